@@ -52,6 +52,7 @@ class Kept(Faulty):
 
     def __init__(self, kept=None, catalog="meta", **options):
         super().__init__(cn=1, **options)
+        self.fe_conf += "\ncatalog_trash_expire_second = 2147483647\n"  # what a sample has dropped is older than a day
         self.kept = kept is not None
         self.password = PASSWORD if self.kept else ""
         if self.kept:

@@ -404,9 +404,11 @@ def test_arrays_side_by_side_are_rows(engine):
 
 
 def test_types_of_columns_have_starrocks_names(engine):
-    engine.sql("CREATE TABLE typed (k INT, m MAP<INT, VARCHAR(9)>, s STRUCT<a BIGINT, b ARRAY<DATE>>, j JSON, b BITMAP, d ARRAY<DECIMALV2>) "
+    engine.sql("CREATE TABLE typed (k INT, m MAP<INT, VARCHAR(9)>, s STRUCT<a BIGINT, b ARRAY<DATE>>, j JSON, b BITMAP, "
+               "d ARRAY<DECIMALV2>) "
                "DISTRIBUTED BY HASH(k) BUCKETS 1", database="v")
-    engine.sql("INSERT INTO typed VALUES (1, MAP{1: 'x'}, ROW(5, ['2024-01-31']), PARSE_JSON('1'), TO_BITMAP(1), [1.25, 2.5])", database="v")
+    engine.sql("INSERT INTO typed VALUES (1, MAP{1: 'x'}, ROW(5, ['2024-01-31']), PARSE_JSON('1'), TO_BITMAP(1), [1.25, 2.5])",
+               database="v")
     assert engine.sql("SELECT TYPEOF(m), TYPEOF(s), TYPEOF(s.b), TYPEOF(s.b[1]), TYPEOF(j), TYPEOF(b) FROM typed", database="v") == (
         ("map<int,varchar>", "struct<a bigint, b array<date>>", "array<date>", "date", "json", "bitmap"),)
     assert engine.sql("SELECT ARRAY_SUM(d), ARRAY_AVG(d), ARRAY_INTERSECT(d, [2.50]) FROM typed", database="v") == (
@@ -422,7 +424,8 @@ def test_modes_of_starrocks_own(engine):
         cursor.execute("SET sql_mode = 'ERROR_IF_OVERFLOW'")
         with pytest.raises(pymysql.MySQLError, match="to decimal overflows"):
             one("SELECT CAST(k * 100 AS DECIMAL(3,1)) FROM border WHERE k = 2")
-        sql = "SELECT /*+ SET_VAR(sql_mode = 'GROUP_CONCAT_LEGACY') */ GROUP_CONCAT(k), GROUP_CONCAT(k, '/') FROM border WHERE k = 2 OR k = 2"
+        sql = ("SELECT /*+ SET_VAR(sql_mode = 'GROUP_CONCAT_LEGACY') */ GROUP_CONCAT(k), GROUP_CONCAT(k, '/') "
+               "FROM border WHERE k = 2 OR k = 2")
         assert one(sql) == ("2", "2")
         assert one("SELECT /*+ SET_VAR(sql_mode = 'GROUP_CONCAT_LEGACY') */ GROUP_CONCAT(7) FROM border WHERE k < 2") == ("7, 7",)
 
@@ -443,7 +446,8 @@ def test_means_of_decimals_are_exact(engine):
 
 
 def test_a_window_may_be_in_an_order_of_chance(engine):
-    sql = ("SELECT k, n FROM (SELECT k, ROW_NUMBER() OVER (PARTITION BY k % 2 ORDER BY RAND()) AS n FROM border) x WHERE n = 1 ORDER BY k % 2")
+    sql = ("SELECT k, n FROM (SELECT k, ROW_NUMBER() OVER (PARTITION BY k % 2 ORDER BY RAND()) AS n FROM border) x "
+           "WHERE n = 1 ORDER BY k % 2")
     found = {engine.sql(sql, database="v") for _ in range(20)}
     assert len(found) > 1 and all([k % 2 for k, _ in rows] == [0, 1] for rows in found)
 

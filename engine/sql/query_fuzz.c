@@ -74,8 +74,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static const struct coord_node nodes[] = { { 1, META_BE, "be:1" },
 		                                   { 2, META_CN, "cn:1" },
 		                                   { 3, META_CN, "cn:2" } };
-	static const struct sql_allow_context cx = { "d",  "u",   "8",  1,    0,
-		                                     NULL, "UTC", NULL, NULL, NULL };
+	static const struct sql_allow_context cx = {
+		.db = "d", .user = "u", .version = "8", .connection_id = 1, .zone = "UTC"
+	};
 	struct bind_catalog catalog = { .table = find_table };
 	struct err err = ERR_INIT;
 	json_t *tree = NULL;
