@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "engine/admit/admit.h"
+#include "engine/admit/gate.h"
+#include "engine/admit/history.h"
 #include "engine/backup/backup.h"
 #include "engine/cluster/cluster.h"
 #include "engine/conf/fe.h"
@@ -18,6 +20,7 @@
 #include "engine/meta/meta.h"
 #include "engine/meta/txn.h"
 #include "engine/profile/profile.h"
+#include "engine/rpc.h"
 #include "engine/sql/audit.h"
 #include "engine/sql/connections.h"
 #include "engine/sql/kept.h"
@@ -78,7 +81,12 @@ static void on_change(void *arg)
 		if (!all[i].alive || all[i].draining)
 			continue;
 		bool cn = all[i].role == META_CN;
-		nodes[n_slots++] = (struct admit_node){ all[i].id, cn, all[i].slots };
+		nodes[n_slots++] = (struct admit_node){ all[i].id,
+			                                cn,
+			                                all[i].slots,
+			                                all[i].cpu_cores,
+			                                rpc_query_memory(all[i].mem_limit),
+			                                all[i].warehouse };
 		sum[cn] += all[i].slots;
 	}
 	log_info("slots be=%d cn=%d", sum[0], sum[1]);
@@ -310,6 +318,8 @@ static int start_sql(struct fe *fe, struct err *err)
 		                       .s3_path = fe->conf.s3_path,
 		                       .everywhere_rows = fe->conf.everywhere_rows,
 		                       .trash_ms = fe->conf.trash_s * 1000,
+		                       .history = admit_history_new(),
+		                       .planning = admit_gate_new(),
 		                       .kept = sql_kept_new(),
 		                       .plans = sql_plans_new(),
 		                       .results = sql_results_new(),
@@ -423,6 +433,8 @@ static void stop(struct fe *fe, int64_t grace_ms)
 	sql_kept_free(fe->sql.kept);
 	sql_plans_free(fe->sql.plans);
 	sql_results_free(fe->sql.results);
+	admit_history_free(fe->sql.history);
+	admit_gate_free(fe->sql.planning);
 	sql_audit_close(fe->sql.audit);
 	profile_close(fe->profiles);
 	meta_close(fe->meta);

@@ -13,7 +13,8 @@
  *   {v, cluster_id:int, node_id:int, fe:"host:rpc_port", ts, generation:int?}
  *   -> {v, role:"be"|"cn", cluster_id, node_id, version, start_ts, be_port, http_port, brpc_port,
  *       cpu_cores:int, mem_limit:int, mem_used:int, disk_total:int, disk_avail:int, data_used:int,
- *       running:int (tasks), slots:int, draining:bool, tablets:int, cached_bytes:int}
+ *       running:int (tasks), slots:int, draining:bool, tablets:int, cached_bytes:int,
+ *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
  *   A worker keeps the first cluster_id that it hears and refuses another (409, RPC_E_CLUSTER). It keeps the highest generation as
  *   well (engine/meta/quorum.h; absent: 0) and refuses lower ones (409, RPC_E_PAST): their FE was given up.
  *
@@ -21,7 +22,8 @@
  * POST /rpc/v1/tasks       runs one task attempt; the answer comes when it has ended (the connection is
  *   held), so a broken connection means: the worker or the network is gone.
  *   {v, query, stage:int, task:int, attempt:int, digest:hex, timeout_ms, mem_limit:int (bytes, 0 = group's),
- *    group:"default_wg",
+ *    group:"default_wg", limits:{weight, cores, memory, spill (parts of 1), big_query:bool (mem_limit is the group's)}?,
+ *    cpu:{limit_ms, used_ms (by the query's tasks before, on this worker)}?,
  *    sql: the fragment: one SELECT in DuckDB's SQL that names its inputs as tables; or instead of it
  *    ast: the same in the form of DuckDB's json_serialize_sql(),
  *    kept:{sql, values:[int or text…]}? (sql once more with ? for these values, of a statement that comes again with others),
@@ -31,7 +33,7 @@
  *    leaves nothing on the worker, neither a file nor the answer itself),
  *    inputs:[INPUT…], output: OUTPUT}
  *   -> 200 {v, rows:int, bytes:int, partitions:[{rows,bytes}…], columns:[{name,type}…],
- *       data: the output in base64? (inline), stats:{wall_ms,cpu_ms,peak_mem,input_bytes}, rowsets:[ROWSET…] or objects:[OBJECT…] (sinks)}
+ *       data: the output in base64? (inline), stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes}, rowsets:[ROWSET…] or objects:[OBJECT…] (sinks)}
  *   INPUT is one of
  *    {name, kind:"tablets", columns:[{name,type}…], tablets:[{id:int, rowsets:[{id,rows,bytes,crc}…],
  *       from:["host:brpc_port"…]?}…]}
@@ -95,6 +97,8 @@
 #ifndef ROOST_ENGINE_RPC_H
 #define ROOST_ENGINE_RPC_H
 
+#include <stdint.h>
+
 enum {
 	RPC_VERSION = 1,
 	RPC_ID_LEN = 32,
@@ -107,6 +111,12 @@ enum {
 	RPC_INLINE_MAX = 64 * 1024,
 	RPC_HEARTBEAT_MS = 1000,
 };
+
+/* What queries may have of a worker's mem_limit; the rest is for what DuckDB does not count. */
+static inline int64_t rpc_query_memory(int64_t mem_limit)
+{
+	return mem_limit / 100 * 70;
+}
 
 /* Error codes: what the receiver does with each. */
 #define RPC_E_SQL "sql" /* the statement's fault: shown to the user, never retried */

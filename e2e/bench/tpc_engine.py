@@ -57,6 +57,16 @@ def enter_namespace() -> None:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
+def enter_with(*suites: Suite) -> None:
+    """The same, once all that needs the network is there."""
+    if not RUN:
+        for suite in suites:
+            suite.prepare()
+        c_client()
+        subprocess.run([engine_fixture.REPO / "e2e/cluster/build-bin", "minio"], check=True, stdout=subprocess.DEVNULL)
+    enter_namespace()
+
+
 class Loaded(engine_fixture.Engine):
     """be backends and cn compute nodes; with compute nodes the fact tables lie in the bucket."""
 

@@ -27,7 +27,7 @@ BUILD = pathlib.Path(os.environ.get("ROOST_BUILD", REPO / "build"))
 
 
 # As in conftest.py: only a fault reaches it.
-PATIENCE = 600
+PATIENCE = int(os.environ.get("ROOST_PATIENCE", "600"))
 PORTS = itertools.cycle(range(14000, 30000))
 for _ in range(random.SystemRandom().randrange(16000)):
     next(PORTS)

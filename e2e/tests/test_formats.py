@@ -40,6 +40,11 @@ def test_engine_data(folder, catalog):
             if int(folder.name) >= 6:
                 e.sql("RECOVER TABLE shop.dropped")
                 assert e.scalar("SELECT count(*) FROM shop.dropped") == len(CSV.splitlines())
+            if int(folder.name) >= 7:
+                group = e.rows("SHOW RESOURCE GROUPS")[-1]
+                assert [group[key] for key in ("name", "cpu_weight", "mem_limit", "concurrency_limit")] == ["etl", "3", "25.0%", "7"]
+                assert "db in (etl)" in group["classifiers"]
+                assert [row["Name"] for row in e.rows("SHOW WAREHOUSES")] == ["default_warehouse", "etl"]
             # It goes on: labels are taken, and old tables take rows, which a restart finds beside the old ones.
             alike = [table for table in then["rows"] if "all types" in then["definitions"][table]]
             for table in alike:

@@ -56,6 +56,24 @@ def test_no_query_is_killed_by_a_scale_in(quick):
     print(f"{done} pods left by scale-in in {time.monotonic() - began:.0f} s; {asking.right} queries answered, {len(asking.wrong)} failed")
 
 
+def test_a_warehouse_gets_a_node_for_its_first_query(quick, cluster, tmp_path):
+    template = {key: value for key, value in quick.object()["spec"]["starRocksCnSpec"].items()
+                if key in ("image", "imagePullPolicy", "requests", "limits", "configMapInfo")}
+    template |= {"replicas": 0, "roostAutoscaling": {"minReplicas": 0, "maxReplicas": 1}}
+    manifest = tmp_path / "warehouse.json"
+    manifest.write_text(json.dumps({"apiVersion": "starrocks.com/v1", "kind": "StarRocksWarehouse",
+                                    "metadata": {"name": "etl", "namespace": quick.object()["metadata"]["namespace"]},
+                                    "spec": {"starRocksCluster": NAME, "template": template}}))
+    quick.sql("CREATE WAREHOUSE etl")  # else by its first node
+    cluster.kubectl("apply", "-f", str(manifest))
+    try:
+        assert quick.sql(QUICK, init_command="SET WAREHOUSE etl") == QUICK_ROWS
+        assert [n["WarehouseName"] for n in quick.nodes()].count("etl") == 1
+    finally:
+        cluster.kubectl("delete", "-f", str(manifest), timeout=600)
+    assert len(quick.sql("SHOW WAREHOUSES")) == 1
+
+
 def test_an_evicted_compute_node_takes_no_query_with_it(quick):
     """As `kubectl drain` does it: through the Eviction API, which asks the PodDisruptionBudget."""
     with Asking(quick) as asking:

@@ -14,7 +14,7 @@ void admit_list_add(struct list *l, struct admit_ticket *t)
 	l->n++;
 }
 
-void admit_list_del(struct list *l, struct admit_ticket *t)
+static void list_del(struct list *l, struct admit_ticket *t)
 {
 	if (t->prev)
 		t->prev->next = t->next;
@@ -32,6 +32,7 @@ int admit_new(struct admit **ret, struct err *err)
 	(void)err;
 	struct admit *a = xcalloc(1, sizeof(*a));
 	pthread_mutex_init(&a->lock, NULL);
+	a->cores = 1;
 	admit_share_init(a);
 	*ret = a;
 	return 0;
@@ -42,6 +43,7 @@ void admit_free(struct admit *a)
 	if (!a)
 		return;
 	admit_share_free(a);
+	admit_fair_free(a);
 	for (size_t i = 0; i < a->nodes.n; i++)
 		free(a->nodes.v[i]);
 	vec_free(&a->nodes);
@@ -49,7 +51,7 @@ void admit_free(struct admit *a)
 	free(a);
 }
 
-static struct slots *find(const struct admit *a, int64_t id)
+struct slots *admit_find(const struct admit *a, int64_t id)
 {
 	for (size_t i = 0; i < a->nodes.n; i++) {
 		if (a->nodes.v[i]->id == id)
@@ -60,7 +62,7 @@ static struct slots *find(const struct admit *a, int64_t id)
 
 struct slots *admit_node_of(struct admit *a, int64_t id, bool cn)
 {
-	struct slots *s = find(a, id);
+	struct slots *s = admit_find(a, id);
 	if (!s) {
 		s = xcalloc(1, sizeof(*s));
 		s->id = id;
@@ -70,145 +72,36 @@ struct slots *admit_node_of(struct admit *a, int64_t id, bool cn)
 	return s;
 }
 
-bool admit_is_free(const struct slots *n)
-{
-	return n->used + n->owed < n->slots;
-}
-
-int admit_slots_of(const struct admit *a, enum kind k, bool used)
+int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool used)
 {
 	int sum = 0;
 	for (size_t i = 0; i < a->nodes.n; i++) {
-		if (a->nodes.v[i]->kind == k)
-			sum += used ? a->nodes.v[i]->used : a->nodes.v[i]->slots;
+		const struct slots *n = a->nodes.v[i];
+		if (n->kind == k && (warehouse == ADMIT_ANY || n->warehouse == warehouse))
+			sum += used ? n->used : n->slots;
 	}
 	return sum;
 }
 
-static void hold(struct admit_ticket *t, struct slots *n)
+void admit_hold(struct admit_ticket *t, struct hold h)
 {
-	n->used++;
-	n->refs++;
-	vec_push(&t->holds, (struct hold){ .node = n, .base = 1, .held = 1 });
-}
-
-static void block(struct admit *a, struct slots *n)
-{
-	a->blocked[n->kind] += n->slots > 0 && !n->blocked;
-	n->blocked = true;
-}
-
-/* Compute nodes with a slot for it, up to what it wants: those of its plan, then the emptiest. 0: too few of them. */
-static size_t choose_cns(const struct admit *a, const struct admit_ticket *t, struct slots **out)
-{
-	int want = t->want[CN] < a->alive[CN] ? t->want[CN] : a->alive[CN], n = 0;
-	for (size_t i = 0; i < t->n_cn && n < want; i++) {
-		struct slots *s = find(a, t->cn[i]);
-		if (s && s->kind == CN && admit_is_free(s) && !s->blocked)
-			out[n++] = s;
-	}
-	while (n < want) {
-		struct slots *best = NULL;
-		for (size_t i = 0; i < a->nodes.n; i++) {
-			struct slots *s = a->nodes.v[i];
-			bool taken = s->kind != CN || s->blocked || !admit_is_free(s);
-			for (int k = 0; k < n && !taken; k++)
-				taken = out[k] == s;
-			if (!taken && (!best || s->slots - s->used > best->slots - best->used))
-				best = s;
-		}
-		if (!best)
-			break;
-		out[n++] = best;
-	}
-	return n >= (want + 1) / 2 ? (size_t)n : 0;
-}
-
-bool admit_bes_are_free(const struct admit *a, const struct admit_ticket *t)
-{
-	for (int i = 0; i < t->want[BE]; i++) {
-		const struct slots *n = find(a, t->be[i]);
-		if (n && n->slots > 0 && (n->blocked || !admit_is_free(n)))
-			return false;
-	}
-	return true;
+	h.bytes = t->way == BY_LANE ? 0 : admit_bytes(t, h.node->memory);
+	h.node->reserved += h.bytes;
+	h.node->in_lane += t->way == BY_LANE;
+	h.node->used += h.held;
+	h.node->refs++;
+	vec_push(&t->holds, h);
 }
 
 void admit_runs(struct admit *a, struct admit_ticket *t)
 {
-	admit_list_del(&a->pending, t);
+	list_del(&a->pending, t);
 	admit_list_add(&a->running, t);
 	t->pending = false;
+	admit_fair_begin(a, t);
 	t->since_ts = clock_real_ms();
 	t->since_us = clock_mono_us();
 	pthread_cond_signal(&t->granted);
-}
-
-/* Admits it when everything that it runs on has a slot for it. */
-static bool grant(struct admit *a, struct admit_ticket *t)
-{
-	size_t n = 0;
-	if (!admit_bes_are_free(a, t))
-		return false;
-	autofree struct slots **cns = xcalloc((size_t)a->alive[CN] + 1, sizeof(struct slots *));
-	if (t->want[CN] > 0)
-		n = choose_cns(a, t, cns);
-	if (t->want[CN] > 0 && n == 0)
-		return false;
-	for (size_t i = 0; i < n; i++)
-		hold(t, cns[i]);
-	for (int i = 0; i < t->want[BE]; i++) {
-		struct slots *be = find(a, t->be[i]);
-		if (be && be->slots > 0)
-			hold(t, be);
-	}
-	admit_runs(a, t);
-	if (t->from) {
-		t->from->waits = true;
-		pthread_cond_broadcast(&a->admitted);
-	}
-	return true;
-}
-
-/* Whether there is any node of each kind that it wants. */
-static bool is_possible(const struct admit *a, const struct admit_ticket *t)
-{
-	return (t->want[BE] == 0 || a->alive[BE] > 0) && (t->want[CN] == 0 || a->alive[CN] > 0);
-}
-
-/* What it waits for is not for those behind it: its backends, and every compute node, since any will do. One that needs
- * a kind of which there is nothing at all keeps nothing of the other from them. */
-static void block_for(struct admit *a, const struct admit_ticket *t)
-{
-	if (!is_possible(a, t))
-		return;
-	for (int i = 0; i < t->want[BE]; i++) {
-		struct slots *n = find(a, t->be[i]);
-		if (n)
-			block(a, n);
-	}
-	for (size_t i = 0; i < a->nodes.n && t->want[CN] > 0; i++) {
-		if (a->nodes.v[i]->kind == CN)
-			block(a, a->nodes.v[i]);
-	}
-}
-
-/* Admits whom it can, first come first served: a wide query is not starved by narrow ones behind it. */
-void admit_dispatch(struct admit *a)
-{
-	struct admit_ticket *next = NULL;
-	if (a->follows || a->settle_ms)
-		return;
-	for (size_t i = 0; i < a->nodes.n; i++)
-		a->nodes.v[i]->blocked = false;
-	memset(a->blocked, 0, sizeof(a->blocked));
-	for (struct admit_ticket *t = a->pending.first; t; t = next) {
-		next = t->next;
-		if (!is_possible(a, t) || !grant(a, t))
-			block_for(a, t);
-		if (a->blocked[BE] == a->alive[BE] && a->blocked[CN] == a->alive[CN])
-			return;
-	}
 }
 
 void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
@@ -224,14 +117,19 @@ void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
 			free(s);
 	}
 	a->nodes.n = kept;
-	memset(a->alive, 0, sizeof(a->alive));
+	a->backends = 0;
+	double cores = 0;
 	for (size_t i = 0; i < n; i++) {
 		if (nodes[i].slots <= 0)
 			continue;
 		struct slots *s = admit_node_of(a, nodes[i].id, nodes[i].cn);
 		s->slots = nodes[i].slots;
-		a->alive[s->kind]++;
+		s->memory = nodes[i].memory;
+		s->warehouse = nodes[i].warehouse;
+		a->backends += s->kind == BE;
+		cores += nodes[i].cores / (double)n;
 	}
+	a->cores = cores > 1 ? cores : 1;
 	admit_dispatch(a);
 	pthread_mutex_unlock(&a->lock);
 }
@@ -272,7 +170,7 @@ enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, i
 		h->busy++;
 		return ADMIT_TASK_GO;
 	}
-	struct slots *n = find(a, id);
+	struct slots *n = admit_find(a, id);
 	bool mine = h && h->busy > 0;
 	if (!n || n->slots == 0)
 		return mine ? ADMIT_TASK_WAIT : ADMIT_TASK_GONE;
@@ -282,8 +180,7 @@ enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, i
 			owe(t, NULL);
 		n->used++;
 		if (!h) {
-			n->refs++;
-			vec_push(&t->holds, (struct hold){ .node = n });
+			admit_hold(t, (struct hold){ .node = n });
 			h = &t->holds.v[t->holds.n - 1];
 		}
 		h->held++;
@@ -303,8 +200,12 @@ enum admit_task admit_task_begin(struct admit_ticket *t, int64_t node)
 	if (!t)
 		return ADMIT_TASK_GO;
 	pthread_mutex_lock(&t->owner->lock);
-	enum admit_task rc = t->owner->follows ? admit_share_task(t->owner, t, node)
-	                                       : admit_task_begin_here(t->owner, t, node);
+	const struct slots *n = t->way == BY_SLOT ? NULL : admit_find(t->owner, node);
+	enum admit_task rc =
+		n && (n->slots > 0 || admit_hold_of(t, node)) ? ADMIT_TASK_GO : ADMIT_TASK_GONE;
+	if (t->way == BY_SLOT)
+		rc = t->owner->follows ? admit_share_task(t->owner, t, node)
+		                       : admit_task_begin_here(t->owner, t, node);
 	pthread_mutex_unlock(&t->owner->lock);
 	return rc;
 }
@@ -314,9 +215,10 @@ void admit_task_end(struct admit_ticket *t, int64_t node)
 	if (!t)
 		return;
 	pthread_mutex_lock(&t->owner->lock);
-	struct hold *h = admit_hold_of(t, node);
-	h->busy--;
-	if (h->held > h->base) {
+	struct hold *h = t->way == BY_SLOT ? admit_hold_of(t, node) : NULL;
+	if (h)
+		h->busy--;
+	if (h && h->held > h->base) {
 		h->held--;
 		h->node->used--;
 		admit_share_news(t->owner, t);
@@ -358,6 +260,7 @@ struct admit_ticket *admit_ticket_new(struct admit *a, const struct admit_reques
 	pthread_condattr_destroy(&attr);
 	t->owner = a;
 	t->pending = true;
+	t->terms = rq->terms;
 	t->want[BE] = (int)rq->n_be;
 	t->want[CN] = rq->slots_cn > 0 ? rq->slots_cn : 0;
 	t->be = copy_ids(rq->be, rq->n_be);
@@ -391,25 +294,48 @@ static void wait_a_little(struct admit *a, struct admit_ticket *t, struct deadli
 /* Why a query waited in vain, for its user: what was missing is what an operator acts on. */
 static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *err)
 {
-	a->timeouts++;
-	const char *missing = "";
-	if (t->want[CN] && a->alive[CN] == 0)
+	int be = admit_slots_of(a, BE, ADMIT_ANY, false),
+	    cn = admit_slots_of(a, CN, t->terms.warehouse, false), place = 1;
+	const char *missing = "", *limit = admit_limit_reached(a, t);
+	t->queue->timeouts++;
+	if (t->want[CN] && cn == 0)
 		missing = ": there is no alive compute node";
-	else if (t->want[BE] && a->alive[BE] == 0)
+	else if (t->want[BE] && be == 0)
 		missing = ": there is no alive backend";
+	for (const struct admit_ticket *o = a->pending.first; o; o = o->next)
+		place += o->queue == t->queue && o->due_us < t->due_us;
 	return err_set(err, SQL_ERR(1064),
 	               "Pending timeout [%lld s] in the query queue%s (wants %d BE and %d CN slots "
-	               "of %d and %d; %d queries run)",
+	               "of %d and %d; %d queries run). It was number %d of %d in resource group "
+	               "%s. Raise query_queue_pending_timeout_second or %s",
 	               (long long)((clock_mono_us() - t->since_us) / 1000000), missing, t->want[BE],
-	               t->want[CN], admit_slots_of(a, BE, false), admit_slots_of(a, CN, false),
-	               a->running.n);
+	               t->want[CN], be, cn, a->running.n, place, t->queue->account.pending,
+	               t->group, limit ? limit : "add nodes");
+}
+
+/* A follower knows that one has to wait only when the leader has had the time to say otherwise. */
+static int check_capacity(struct admit *a, const struct admit_ticket *t, int place, struct err *err)
+{
+	int64_t most = t->terms.all_pending > 0 && t->terms.all_pending < ADMIT_PENDING_MAX
+	                       ? t->terms.all_pending
+	                       : ADMIT_PENDING_MAX;
+	if (place <= most || a->pending.n <= most ||
+	    (a->follows && clock_mono_us() - t->since_us < 1000LL * ADMIT_SETTLE_MS))
+		return 0;
+	t->queue->rejected++;
+	return err_set(err, SQL_ERR(1064),
+	               "Need be queued but exceed query queue capacity [%lld]. It would be number "
+	               "%d, and the first has waited %lld s. Ask again later, raise "
+	               "query_queue_max_queued_queries or add nodes",
+	               (long long)most, place,
+	               (long long)((clock_mono_us() - a->pending.first->since_us) / 1000000));
 }
 
 /* With the lock; returns with the ticket admitted (0), or out of the queue. */
 static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct admit_request *rq,
                           struct err *err)
 {
-	int rc = 0;
+	int rc = 0, place = a->pending.n;
 	while (t->pending && rc == 0) {
 		bool cancelled = false;
 		if (rq->cancelled) {
@@ -424,10 +350,12 @@ static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct 
 		else if (deadline_passed(rq->by))
 			rc = timed_out(a, t, err);
 		else
+			rc = check_capacity(a, t, place, err);
+		if (rc == 0)
 			wait_a_little(a, t, rq->by);
 	}
 	if (rc < 0) {
-		admit_list_del(&a->pending, t);
+		admit_remove(a, t);
 		admit_share_left(a, t);
 		admit_dispatch(a); /* whom it held up */
 	}
@@ -438,21 +366,15 @@ int admit_enter(struct admit *a, const struct admit_request *rq, struct admit_ti
                 struct err *err)
 {
 	struct admit_ticket *t = admit_ticket_new(a, rq);
-	int rc = 0;
 	pthread_mutex_lock(&a->lock);
-	a->total++;
-	if (a->pending.n >= ADMIT_PENDING_MAX) {
-		a->rejected++;
-		rc = err_set(err, SQL_ERR(1064),
-		             "Need be queued but exceed query queue capacity [%d]",
-		             ADMIT_PENDING_MAX);
-	} else {
-		t->number = ++a->last_number;
-		admit_list_add(&a->pending, t);
-		admit_share_news(a, t);
-		admit_dispatch(a);
-		rc = wait_for_slots(a, t, rq, err);
-	}
+	t->number = ++a->last_number;
+	admit_list_add(&a->pending, t);
+	admit_fair_join(a, t);
+	t->queue->total++;
+	t->queue->arrivals += !a->follows;
+	admit_share_news(a, t);
+	admit_dispatch(a);
+	int rc = wait_for_slots(a, t, rq, err);
 	pthread_mutex_unlock(&a->lock);
 	if (rc < 0)
 		admit_ticket_free(t);
@@ -465,20 +387,32 @@ void admit_drop_holds(struct admit_ticket *t)
 {
 	for (size_t i = 0; i < t->holds.n; i++) {
 		t->holds.v[i].node->used -= t->holds.v[i].held;
+		t->holds.v[i].node->reserved -= t->holds.v[i].bytes;
+		t->holds.v[i].node->in_lane -= t->way == BY_LANE;
 		t->holds.v[i].node->refs--;
 	}
 	t->holds.n = 0;
 }
 
-void admit_release(struct admit_ticket *t)
+void admit_remove(struct admit *a, struct admit_ticket *t)
 {
+	struct queue *q = t->queue;
+	int64_t now = clock_mono_us();
+	if (!t->pending && !a->follows) {
+		q->history[q->finished++ % HISTORY] = (struct service){ now, now - t->since_us };
+		admit_fair_charge(a, t, t->terms.work_ms);
+	}
+	list_del(t->pending ? &a->pending : &a->running, t);
 	admit_drop_holds(t);
 	owe(t, NULL);
+	admit_fair_leave(t);
 }
 
-void admit_count(struct admit *a, const struct admit_ticket *t)
+void admit_used(struct admit_ticket *t, int64_t work_ms)
 {
-	a->history[a->finished++ % HISTORY] = (double)(clock_mono_us() - t->since_us) / 1e6;
+	pthread_mutex_lock(&t->owner->lock);
+	t->terms.work_ms = work_ms;
+	pthread_mutex_unlock(&t->owner->lock);
 }
 
 void admit_leave(struct admit_ticket *t)
@@ -487,10 +421,7 @@ void admit_leave(struct admit_ticket *t)
 		return;
 	struct admit *a = t->owner;
 	pthread_mutex_lock(&a->lock);
-	admit_list_del(&a->running, t);
-	admit_release(t);
-	if (!a->follows)
-		admit_count(a, t);
+	admit_remove(a, t);
 	admit_share_left(a, t);
 	admit_dispatch(a);
 	pthread_mutex_unlock(&a->lock);

@@ -3,8 +3,9 @@
  * Slots are counted by node: a query holds one slot of each node that it runs on, and its tasks there run in that slot,
  * one after the other; a node's slots are never given twice. A BE is wanted by name (it has the tablets), a CN by
  * number: any with a free slot will do, rather those of the plan, so that a new CN has work at once.
- * Thread: safe; admit_enter() blocks its caller. Fairness: first come first served within a resource group; a query
- * that needs CNs while there is none waits without holding up those that need none.
+ * A query also reserves its estimate of each node's memory. Small queries have a lane beside the slots.
+ * Thread: safe; admit_enter() blocks its caller. Fairness: groups by their weights, a group's users alike, a user's queries the
+ * shortest first, with ageing; a query that needs CNs while there is none waits without holding up those that need none.
  * StarRocks' words: slot, pending timeout, query queue. Limits: ADMIT_PENDING_MAX waiting queries. */
 #ifndef ROOST_ENGINE_ADMIT_ADMIT_H
 #define ROOST_ENGINE_ADMIT_ADMIT_H
@@ -18,10 +19,21 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 
-enum { ADMIT_PENDING_MAX = 16384 };
+enum { ADMIT_PENDING_MAX = 16384, ADMIT_SMALL_MS = 50 /* less work is a small query */ };
 
 struct admit;
 struct admit_ticket;
+
+struct admit_terms { /* what a query costs, and the limits that hold for it; 0: not known, or none */
+	int64_t warehouse;      /* whose compute nodes it gets */
+	int64_t work_ms, bytes; /* as admit_cost's */
+	int64_t weight;         /* of its group; 0: the processors of a worker */
+	int64_t cores; /* that its group has for itself: so many of its queries run on a node, without slots */
+	int64_t group_ppm,
+		node_ppm; /* millionths of a node's memory that its group, and all, may reserve */
+	int64_t group_running, all_running, all_pending; /* queries */
+	int64_t unqueued; /* 1: it waits only while there is no node */
+};
 
 struct admit_request {
 	const char *query_id, *user, *group; /* copied */
@@ -32,9 +44,9 @@ struct admit_request {
 	int slots_cn; /* on how many compute nodes it would run; it starts when half of those have a free slot */
 	const int64_t *cn; /* rather on these */
 	size_t n_cn;
-	struct deadline by; /* the pending timeout */
-	bool (*cancelled)(
-		void *arg); /* asked about ten times a second while waiting; may be NULL */
+	struct admit_terms terms;
+	struct deadline by;           /* the pending timeout */
+	bool (*cancelled)(void *arg); /* asked about twice a second while waiting; may be NULL */
 	void *arg;
 };
 
@@ -44,7 +56,9 @@ void admit_free(struct admit *a);
 struct admit_node {
 	int64_t id;
 	bool cn;
-	int slots;
+	int slots, cores;
+	int64_t memory; /* for queries */
+	int64_t warehouse;
 };
 /* All live, not draining nodes; cluster's on_change ends here. A node that is not named gets no new query. */
 void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n);
@@ -54,6 +68,8 @@ void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n);
 int admit_enter(struct admit *a, const struct admit_request *rq, struct admit_ticket **ret,
                 struct err *err);
 void admit_leave(struct admit_ticket *t);
+/* Before it leaves: the processor time that it took, which its group and user are charged in place of the estimate. */
+void admit_used(struct admit_ticket *t, int64_t work_ms);
 /* The compute nodes of an admitted query: it is to be planned on them. At most max; how many there are is returned. */
 size_t admit_granted(struct admit_ticket *t, int64_t *out, size_t max);
 
@@ -87,22 +103,32 @@ int admit_answer(struct admit *a, const json_t *question, json_t **ret, struct e
 
 struct admit_load {
 	int pending, running;
-	int required_slots; /* of pending and running queries, CN kind */
-	int running_slots_cn;
+	/* Of pending and running queries, CN kind; without those that a limit of concurrency holds back, whom no node would help. */
+	int required_slots;
+	int64_t required_bytes;
+	int held_back; /* these, of pending */
+	int running_slots_cn, slots_cn;
 	struct { /* the same of the BE kind, without queries that wait for CN slots */
 		int pending, running, required_slots;
+		int64_t required_bytes;
 		double oldest_wait_s;
 	} be;
 	double oldest_wait_s; /* of a pending query that waits for CN slots; 0 when none waits */
 	double service_p50_s, service_p95_s; /* of the last 256 finished queries */
-	uint64_t total, timeouts, rejected;
+	uint64_t total, timeouts, rejected;  /* of this FE's clients */
+	uint64_t arrivals;                   /* of all, as far as this FE has led */
 };
 void admit_get_load(struct admit *a, struct admit_load *ret);
+/* Of one warehouse (ADMIT_ANY: all) and group (NULL: all). */
+enum { ADMIT_ANY = -1 };
+void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
+                       struct admit_load *ret);
 
 struct admit_query { /* a row of SHOW RUNNING QUERIES */
 	char query_id[40], user[64], group[64], sql[260];
 	bool pending;
 	int64_t since_ts; /* ms since 1970 */
+	int64_t warehouse;
 	int slots;
 };
 size_t admit_queries(struct admit *a, struct admit_query *out, size_t max);

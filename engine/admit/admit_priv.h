@@ -10,14 +10,16 @@
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
 
-enum { HISTORY = 256, ASK_CANCELLED_MS = 100 };
+enum { HISTORY = 256, ASK_CANCELLED_MS = 500 };
 enum kind { BE, CN, KINDS };
+enum way { BY_SLOT, BY_LANE, BESIDE }; /* how it was admitted; the last two hold no slot */
 
 struct slots { /* of a node; kept while a ticket holds some */
 	int64_t id;
 	enum kind kind;
 	int slots; /* 0: it is gone, or draining */
-	int used;
+	int used, in_lane;
+	int64_t warehouse, memory, reserved;
 	int refs;     /* holds that name it */
 	int owed;     /* to tasks of admitted queries, which come before those that wait */
 	bool blocked; /* while dispatch() looks: kept for somebody who came earlier */
@@ -26,6 +28,33 @@ struct slots { /* of a node; kept while a ticket holds some */
 struct hold {
 	struct slots *node;
 	int base, held, busy; /* base: kept between tasks */
+	int64_t bytes;
+};
+
+struct account { /* of a group, or of a user in it */
+	char name[64];
+	double served; /* ms of processors, by its weight */
+	int pending, running;
+	struct admit_ticket *first; /* while admit_fair_next() looks */
+};
+
+struct queue { /* of a group in a warehouse */
+	int64_t warehouse;
+	struct account account;
+	double clock,
+		users_clock; /* virtual times: among the warehouse's groups, among its users */
+	VEC(struct account *) users; /* who have a query */
+	bool full;       /* while dispatch() looks: the group has no memory for its first */
+	int64_t counted; /* while the load is summed */
+	struct service {
+		int64_t ended_us, took_us;
+	} history[HISTORY]; /* a ring */
+	uint64_t finished, arrivals, total, timeouts, rejected;
+};
+
+struct gone { /* one of ours that is over */
+	uint64_t number;
+	int64_t work_ms;
 };
 
 struct admit_ticket {
@@ -33,6 +62,12 @@ struct admit_ticket {
 	struct admit_ticket *prev, *next;
 	pthread_cond_t granted;
 	bool pending;
+	enum way way;
+	struct admit_terms terms;
+	struct queue *queue;
+	struct account *account; /* of its user */
+	double charged;
+	int64_t due_us;
 	int want[KINDS];
 	int64_t *be, *cn; /* want[BE] of them; n_cn */
 	size_t n_cn;
@@ -61,10 +96,9 @@ struct admit {
 	pthread_mutex_t lock;
 	struct list pending, running; /* first come first */
 	VEC(struct slots *) nodes;
-	int alive[KINDS], blocked[KINDS]; /* nodes */
-	double history[HISTORY];          /* seconds, a ring */
-	uint64_t finished;
-	uint64_t total, timeouts, rejected;
+	int backends; /* alive */
+	double cores; /* of a worker, on average */
+	VEC(struct queue *) queues;
 
 	struct admit_share_config share; /* share.c; ask NULL: nobody shares this queue */
 	bool follows, synced, stop;      /* another FE admits; it knows all of ours */
@@ -74,7 +108,7 @@ struct admit {
 		settle_ms; /* settle_ms: until then the others may say first what they have */
 	size_t expected;   /* of them */
 	VEC(struct admit_ticket *) news; /* ours that changed */
-	VEC(uint64_t) left;              /* ours that are over */
+	VEC(struct gone) left;
 	VEC(struct guest *) guests;
 	struct map *theirs; /* "guest.number" -> ticket */
 	pthread_cond_t some, listen,
@@ -83,23 +117,39 @@ struct admit {
 	size_t n_threads;
 };
 
-/* admit.c, with the lock */
+/* fair.c, with the lock. A ticket joins once it is in a list, begins when it is admitted, and leaves. */
+void admit_fair_join(struct admit *a, struct admit_ticket *t);
+void admit_fair_begin(struct admit *a, struct admit_ticket *t);
+void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms /* in all */);
+void admit_fair_leave(struct admit_ticket *t);
+typedef bool (*admit_test)(const struct admit *a, const struct admit_ticket *t);
+struct admit_ticket *admit_fair_next(struct admit *a, admit_test may); /* NULL: nobody may */
+void admit_fair_free(struct admit *a);
+
+/* dispatch.c, with the lock */
 void admit_dispatch(struct admit *a);
+bool admit_is_free(const struct slots *n);
+int64_t admit_bytes(const struct admit_ticket *t, int64_t memory); /* of a node with so much */
+/* Not so of one that waits for compute nodes: backends would not help it, and they never leave by themselves. */
+bool admit_lacks_backends(const struct admit *a, const struct admit_ticket *t);
+/* The name of the limit of concurrency that holds it back, or NULL. */
+const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t);
+
+/* admit.c, with the lock */
+struct slots *admit_find(const struct admit *a, int64_t id);
+void admit_hold(struct admit_ticket *t, struct hold h);
 void admit_list_add(struct list *l, struct admit_ticket *t);
-void admit_list_del(struct list *l, struct admit_ticket *t);
 struct slots *admit_node_of(struct admit *a, int64_t id, bool cn); /* made when it is not known */
 enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, int64_t node);
-/* As the other side has it: [[node, is it a CN, base, held, busy]…]. */
-void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *list);
+/* As the other side has it: {way?, holds:[[node, is it a CN, base, held, busy]…]}. */
+void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *from);
+void admit_terms_decode(const json_t *j, struct admit_terms *ret);
 json_t *admit_holds_encode(const struct admit_ticket *t);
 struct hold *admit_hold_of(struct admit_ticket *t, int64_t node);
-bool admit_is_free(const struct slots *n);
-bool admit_bes_are_free(const struct admit *a, const struct admit_ticket *t);
-int admit_slots_of(const struct admit *a, enum kind k, bool used);
+int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool used);
 void admit_runs(struct admit *a, struct admit_ticket *t); /* it waited, and runs from now on */
 void admit_drop_holds(struct admit_ticket *t);
-void admit_release(struct admit_ticket *t); /* all that it holds, and is owed */
-void admit_count(struct admit *a, const struct admit_ticket *t); /* how long it ran */
+void admit_remove(struct admit *a, struct admit_ticket *t); /* with all that it holds and is owed */
 struct admit_ticket *admit_ticket_new(struct admit *a, const struct admit_request *rq);
 void admit_ticket_free(struct admit_ticket *t);
 

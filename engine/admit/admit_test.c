@@ -92,9 +92,9 @@ static void set_nodes(struct admit *a, int be, int first_cn, int cn, int slots)
 	struct admit_node nodes[2 * NODES_MAX];
 	size_t n = 0;
 	for (int i = 0; i < be; i++)
-		nodes[n++] = (struct admit_node){ i + 1, false, slots };
+		nodes[n++] = (struct admit_node){ .id = i + 1, .cn = false, .slots = slots };
 	for (int i = 0; i < cn; i++)
-		nodes[n++] = (struct admit_node){ first_cn + i, true, slots };
+		nodes[n++] = (struct admit_node){ .id = first_cn + i, .cn = true, .slots = slots };
 	admit_set_nodes(a, nodes, n);
 }
 

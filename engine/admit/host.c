@@ -18,10 +18,7 @@ static void drop(struct admit *a, struct admit_ticket *t)
 	char key[KEY_MAX];
 	key_of(key, t->from, t->number);
 	(void)map_del(a->theirs, key);
-	if (!t->pending)
-		admit_count(a, t);
-	admit_list_del(t->pending ? &a->pending : &a->running, t);
-	admit_release(t);
+	admit_remove(a, t);
 	admit_ticket_free(t);
 }
 
@@ -128,6 +125,7 @@ static struct admit_ticket *add(struct admit *a, struct guest *g, const json_t *
 		                    .slots_cn = (int)data_get_int(j, "want_cn", 0) };
 	rq.n_be = decode_ids(json_object_get(j, "be"), &be);
 	rq.n_cn = decode_ids(json_object_get(j, "cn"), &cn);
+	admit_terms_decode(json_object_get(j, "terms"), &rq.terms);
 	rq.be = be;
 	rq.cn = cn;
 	struct admit_ticket *t = admit_ticket_new(a, &rq);
@@ -143,6 +141,8 @@ static struct admit_ticket *add(struct admit *a, struct guest *g, const json_t *
 		queue(a, t);
 	else
 		admit_list_add(&a->running, t);
+	admit_fair_join(a, t);
+	t->queue->arrivals++;
 	key_of(key, g, t->number);
 	map_put(a->theirs, key, t);
 	return t;
@@ -177,7 +177,7 @@ static int take_ticket(struct admit *a, struct guest *g, const json_t *j, struct
 		t = add(a, g, j);
 	/* Of one that waits here, or was admitted a moment ago, its FE knows less than this one. */
 	if (t && !t->pending && t->told && (is_new || turn > t->turn)) {
-		admit_take_holds(a, t, holds);
+		admit_take_holds(a, t, j);
 		t->turn = turn;
 	}
 	*ret = t;
@@ -196,6 +196,9 @@ static int take_news(struct admit *a, struct guest *g, const json_t *question, s
 		char key[KEY_MAX];
 		key_of(key, g, (uint64_t)json_integer_value(json_array_get(left, i)));
 		t = map_get(a->theirs, key);
+		const json_t *work = json_array_get(json_object_get(question, "work_ms"), i);
+		if (t && json_integer_value(work) > 0)
+			t->terms.work_ms = json_integer_value(work);
 		if (t)
 			drop(a, t);
 	}
@@ -211,8 +214,9 @@ static json_t *admitted(const struct admit *a, struct guest *g)
 		if (t->from != g || t->told)
 			continue;
 		t->told = true;
-		json_array_append_new(list, json_pack("{s:I, s:o}", "n", (json_int_t)t->number,
-		                                      "holds", admit_holds_encode(t)));
+		json_array_append_new(list, json_pack("{s:I, s:i, s:o}", "n", (json_int_t)t->number,
+		                                      "way", (int)t->way, "holds",
+		                                      admit_holds_encode(t)));
 	}
 	g->waits = false;
 	return json_pack("{s:o}", "admitted", list);

@@ -34,11 +34,41 @@ static json_t *encode_ids(const int64_t *ids, size_t n)
 	return list;
 }
 
+#define TERM(name) { #name, offsetof(struct admit_terms, name) }
+static const struct {
+	const char *name;
+	size_t offset;
+} terms[] = { TERM(warehouse),   TERM(work_ms),   TERM(bytes),    TERM(weight),
+	      TERM(cores),       TERM(group_ppm), TERM(node_ppm), TERM(group_running),
+	      TERM(all_running), TERM(unqueued) };
+
+static json_t *encode_terms(const struct admit_terms *from)
+{
+	json_t *j = json_object();
+	for (size_t i = 0; i < ARRAY_LEN(terms); i++) {
+		int64_t value;
+		memcpy(&value, (const char *)from + terms[i].offset, sizeof(value));
+		if (value)
+			json_object_set_new(j, terms[i].name, json_integer(value));
+	}
+	return j;
+}
+
+void admit_terms_decode(const json_t *j, struct admit_terms *ret)
+{
+	for (size_t i = 0; i < ARRAY_LEN(terms); i++) {
+		int64_t value = data_get_int(j, terms[i].name, 0);
+		if (value > 0)
+			memcpy((char *)ret + terms[i].offset, &value, sizeof(value));
+	}
+}
+
 /* What changes of it, and all of it when the leader does not know it. */
 static json_t *encode_ticket(const struct admit_ticket *t)
 {
-	json_t *j = json_pack("{s:I, s:I, s:o}", "n", (json_int_t)t->number, "turn",
-	                      (json_int_t)t->turn, "holds", admit_holds_encode(t));
+	json_t *j =
+		json_pack("{s:I, s:i, s:I, s:o}", "n", (json_int_t)t->number, "way", (int)t->way,
+	                  "turn", (json_int_t)t->turn, "holds", admit_holds_encode(t));
 	if (t->told)
 		return j;
 	_cleanup_json_ json_t *all = json_pack(
@@ -49,6 +79,7 @@ static json_t *encode_ticket(const struct admit_ticket *t)
 		"be", encode_ids(t->be, (size_t)t->want[BE]), "want_cn", t->want[CN], "cn",
 		encode_ids(t->cn, t->n_cn));
 	(void)json_object_update(j, all);
+	json_object_set_new(j, "terms", encode_terms(&t->terms));
 	return j;
 }
 
@@ -80,13 +111,13 @@ void admit_share_left(struct admit *a, struct admit_ticket *t)
 	forget_news(a, t);
 	if (!a->follows || !t->told)
 		return;
-	vec_push(&a->left, t->number);
+	vec_push(&a->left, (struct gone){ t->number, t->terms.work_ms });
 	pthread_cond_signal(&a->some);
 }
 
 static json_t *take_news(struct admit *a)
 {
-	json_t *tickets = json_array(), *left = json_array();
+	json_t *tickets = json_array(), *left = json_array(), *work = json_array();
 	bool all = !a->synced;
 	if (all) {
 		a->session++;
@@ -106,18 +137,24 @@ static json_t *take_news(struct admit *a)
 		a->news.v[i]->told = true;
 		a->news.v[i]->news = false;
 	}
-	for (size_t i = 0; i < a->left.n; i++)
-		json_array_append_new(left, json_integer((json_int_t)a->left.v[i]));
+	for (size_t i = 0; i < a->left.n; i++) {
+		json_array_append_new(left, json_integer((json_int_t)a->left.v[i].number));
+		json_array_append_new(work, json_integer(a->left.v[i].work_ms));
+	}
 	a->news.n = a->left.n = 0;
-	return json_pack("{s:I, s:I, s:b, s:o, s:o}", "fe", (json_int_t)a->self, "session",
-	                 (json_int_t)a->session, "all", all, "tickets", tickets, "left", left);
+	return json_pack("{s:I, s:I, s:b, s:o, s:o, s:o}", "fe", (json_int_t)a->self, "session",
+	                 (json_int_t)a->session, "all", all, "tickets", tickets, "left", left,
+	                 "work_ms", work);
 }
 
 /* ---- what comes back ---- */
 
-void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *list)
+void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *from)
 {
+	const json_t *list = json_object_get(from, "holds");
+	int64_t way = data_get_int(from, "way", BY_SLOT);
 	admit_drop_holds(t);
+	t->way = way == BY_LANE || way == BESIDE ? (enum way)way : BY_SLOT;
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *j = json_array_get(list, i);
 		struct hold h = {
@@ -127,9 +164,7 @@ void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *lis
 			.held = (int)json_integer_value(json_array_get(j, 3)),
 			.busy = (int)json_integer_value(json_array_get(j, 4)),
 		};
-		h.node->used += h.held;
-		h.node->refs++;
-		vec_push(&t->holds, h);
+		admit_hold(t, h);
 	}
 }
 
@@ -143,7 +178,7 @@ static void take_admitted(struct admit *a, const json_t *answer)
 			t = t->next;
 		if (!t)
 			continue; /* it has given up, and the leader is told so */
-		admit_take_holds(a, t, json_object_get(j, "holds"));
+		admit_take_holds(a, t, j);
 		admit_runs(a, t);
 	}
 }
@@ -240,7 +275,7 @@ enum admit_task admit_share_task(struct admit *a, struct admit_ticket *t, int64_
 	                             (json_int_t)node);
 	if (exchange(a, question, TASK_MS, &answer) != DONE || !json_object_get(answer, "holds"))
 		return ADMIT_TASK_WAIT;
-	admit_take_holds(a, t, json_object_get(answer, "holds"));
+	admit_take_holds(a, t, answer);
 	return (enum admit_task)data_get_int(answer, "may", ADMIT_TASK_WAIT);
 }
 

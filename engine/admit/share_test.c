@@ -59,7 +59,7 @@ static void make(struct fes *f)
 	*f = (struct fes){ .leader = -1 };
 	pthread_rwlock_init(&f->lock, NULL);
 	for (int i = 0; i < CNS; i++)
-		nodes[i] = (struct admit_node){ FIRST_CN + i, true, 1 };
+		nodes[i] = (struct admit_node){ .id = FIRST_CN + i, .cn = true, .slots = 1 };
 	for (int i = 0; i < FES; i++) {
 		const struct admit_share_config share = { ask, f };
 		assert_int_equal(admit_new(&f->a[i], &err), 0);

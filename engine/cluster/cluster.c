@@ -62,7 +62,7 @@ void cluster_stop(struct cluster *c)
 	if (c->mover_run)
 		(void)pthread_join(c->mover, NULL);
 	for (size_t i = 0; i < c->live.n; i++)
-		free(c->live.v[i]);
+		cluster_live_free(c->live.v[i]);
 	vec_free(&c->live);
 	pthread_cond_destroy(&c->wake);
 	pthread_mutex_destroy(&c->lock);
@@ -167,6 +167,7 @@ static void from_catalog(const struct meta_node *n, struct cluster_node *out)
 	out->heartbeat_port = n->heartbeat_port;
 	out->decommissioned = n->decommissioned;
 	out->added_ts = n->added_ts;
+	out->warehouse = n->warehouse;
 }
 
 static struct cluster_node *by_id(struct cluster_node *nodes, size_t n, int64_t id)
@@ -259,6 +260,21 @@ bool cluster_node(struct cluster *c, int64_t id, struct cluster_node *out)
 	}
 	pthread_mutex_unlock(&c->lock);
 	return true;
+}
+
+void cluster_live_free(struct cluster_live *l)
+{
+	json_decref(l->groups);
+	free(l);
+}
+
+json_t *cluster_group_usage(struct cluster *c, int64_t node)
+{
+	pthread_mutex_lock(&c->lock);
+	const struct cluster_live *l = cluster_find(c, node);
+	json_t *groups = l ? json_deep_copy(l->groups) : NULL;
+	pthread_mutex_unlock(&c->lock);
+	return groups;
 }
 
 void cluster_slots(struct cluster *c, int *ret_be, int *ret_cn)

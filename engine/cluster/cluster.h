@@ -22,6 +22,7 @@ struct cluster;
 struct cluster_node {
 	int64_t id;
 	enum meta_role role;
+	int64_t warehouse; /* as meta_node's */
 	char host[META_NAME_MAX];
 	int heartbeat_port, be_port, http_port, brpc_port;
 	char rpc[META_NAME_MAX + 16]; /* "host:brpc_port", IPv6 bracketed */
@@ -54,6 +55,8 @@ size_t cluster_nodes(struct cluster *c, unsigned roles, struct cluster_node *out
 /* All of those roles; free() them. Never NULL. */
 struct cluster_node *cluster_list(struct cluster *c, unsigned roles, size_t *ret_n);
 bool cluster_node(struct cluster *c, int64_t id, struct cluster_node *out);
+/* "groups" of its last heartbeat (rpc.h), or NULL. */
+json_t *cluster_group_usage(struct cluster *c, int64_t node);
 /* The node-to-node token: the first line of its file, or "" when there is none; read each time, so that a Secret may
  * rotate. */
 void cluster_token(const struct cluster *c, char out[CLUSTER_TOKEN_MAX]);
@@ -71,7 +74,7 @@ int64_t cluster_silent_ms(struct cluster *c, int64_t node);
 /* For ALTER SYSTEM DECOMMISSION BACKEND: 0, or an SQL_ERR refusal when the BEs that would stay are fewer than the
  * largest replication_num in use. */
 int cluster_can_decommission(struct cluster *c, int64_t node, struct err *err);
-/* The sum of the slots of the alive, not draining nodes of each kind: for admit_set_capacity(). */
+/* The sum of the slots of the alive, not draining nodes of each kind. */
 void cluster_slots(struct cluster *c, int *ret_be, int *ret_cn);
 
 #endif

@@ -30,9 +30,12 @@ struct cluster_live {
 	int64_t due_ms;  /* monotonic; of the next heartbeat */
 	int64_t told_ms; /* monotonic; when the worker itself said something about draining */
 	bool says_draining;
+	json_t *groups;           /* of its last heartbeat */
 	int64_t drain_until_ms;   /* monotonic; what was asked for */
 	struct cluster_beat beat; /* the heartbeat thread's alone */
 };
+
+void cluster_live_free(struct cluster_live *l);
 
 struct cluster {
 	struct meta *meta;

@@ -16,6 +16,7 @@ struct answer {
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes;
 	bool draining;
+	json_t *groups;
 };
 
 static int decode(const json_t *j, struct answer *a, struct err *err)
@@ -71,6 +72,8 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->running = (int)a->running;
 	n->mem_limit = a->mem_limit;
 	n->mem_used = a->mem_used;
+	json_decref(l->groups);
+	l->groups = json_incref(a->groups);
 	n->disk_total = a->disk_total;
 	n->disk_avail = a->disk_avail;
 	n->data_used = a->data_used;
@@ -105,6 +108,7 @@ static int check_reply(const struct cluster_live *l, const struct http_done *don
 		rc = decode(j, a, err);
 	if (rc < 0)
 		return err_wrap(err, "heartbeat");
+	a->groups = json_incref(json_object_get(j, "groups"));
 	const char *role = l->node.role == META_BE ? "be" : "cn";
 	if (strcmp(a->role, role) != 0)
 		return err_set(err, -EPROTO, "is a %.8s, but was added as a %s", a->role, role);
@@ -148,6 +152,7 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 	free(l->beat.body);
 	l->beat.body = NULL;
 	free(a.role);
+	json_decref(a.groups);
 	free(a.version);
 }
 
@@ -183,7 +188,7 @@ static void review(struct cluster *c)
 		}
 		cluster_settle_drain(l);
 		if (l->gone && !l->beat.under_way)
-			free(l);
+			cluster_live_free(l);
 		else
 			c->live.v[kept++] = l;
 	}
@@ -205,6 +210,7 @@ static void add_live(struct cluster *c, const struct meta_node *n)
 	l->node.heartbeat_port = n->heartbeat_port;
 	l->node.decommissioned = n->decommissioned;
 	l->node.added_ts = n->added_ts;
+	l->node.warehouse = n->warehouse;
 	(void)snprintf(l->node.host, sizeof(l->node.host), "%s", n->host);
 	vec_push(&c->live, l);
 	for (size_t i = c->live.n - 1; i > 0 && c->live.v[i - 1]->node.id > n->id; i--) {

@@ -14,6 +14,7 @@
 #include <jansson.h>
 
 #include "engine/coord/dag.h"
+#include "engine/meta/workload.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 
@@ -40,11 +41,13 @@ void coord_free(struct coord *c);
 struct coord_job {
 	const char *query_id; /* 32 hex digits */
 	struct deadline by;
-	int64_t mem_limit;           /* of a task; 0: the group's */
-	const char *group;           /* NULL: default_wg */
-	struct admit_ticket *ticket; /* a task needs a slot of it; NULL: none (tests) */
-	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms}…] by stage, of the tasks
-	 * that are done; rows and bytes are what they made, task_rows one of them at most, wall_ms the longest one's. The caller
+	int64_t mem_limit;              /* of a task; 0: the group's */
+	bool big_query;                 /* that is the group's big_query_mem_limit */
+	const struct meta_group *group; /* NULL: default_wg */
+	struct admit_ticket *ticket;    /* a task needs a slot of it; NULL: none (tests) */
+	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, mem_bytes, out_of_memory}…]
+	 * by stage, of the tasks that are done; out_of_memory counts attempts, mem_bytes is the most of one task;
+	 * rows and bytes are what they made, task_rows one of them at most, wall_ms the longest one's. The caller
 	 * owns it. NULL: nobody asks. */
 	json_t **profile;
 	/* Told about ten times a second, not at once: how many tasks of each stage are done. May be NULL. */

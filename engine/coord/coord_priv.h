@@ -32,11 +32,11 @@ enum task_state { TASK_WAITING, TASK_RUNNING, TASK_DONE };
 struct run_task {
 	enum task_state state;
 	size_t stage, task;
-	size_t node;  /* of the attempt that runs or is done */
-	int attempts; /* begun so far; the last one's number is attempts - 1 */
-	int crashes;
-	json_t *answer; /* of the attempt that is done */
-	bool avoid;     /* the attempt before failed by itself: rather another node */
+	size_t node;                /* of the attempt that runs or is done */
+	int attempts;               /* begun so far; the last one's number is attempts - 1 */
+	int crashes, out_of_memory; /* the second are among the first */
+	json_t *answer;             /* of the attempt that is done */
+	bool avoid;                 /* the attempt before failed by itself: rather another node */
 	bool recalled; /* the attempt that runs is broken off: a silent node has it, or its input */
 	char *url, *body;
 	struct http_call call; /* of the attempt that runs */

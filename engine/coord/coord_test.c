@@ -315,7 +315,7 @@ static int run_once(struct coord *c, const struct coord_dag *d, int64_t ms,
 	/* It holds a slot of the first node; those of the others are taken task by task. */
 	struct admit_node slots[NODES];
 	for (int i = 0; i < NODES; i++)
-		slots[i] = (struct admit_node){ i + 1, false, 1 };
+		slots[i] = (struct admit_node){ .id = i + 1, .cn = false, .slots = 1 };
 	const int64_t first = 1;
 	struct admit_request rq = { .be = &first, .n_be = 1, .by = deadline_in(20000) };
 	struct admit *admit = NULL;

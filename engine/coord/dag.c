@@ -44,6 +44,7 @@ void coord_dag_free(struct coord_dag *d)
 	free(d->stages);
 	free(d->nodes);
 	free(d->versions);
+	json_decref(d->cost.dbs);
 	free(d);
 }
 

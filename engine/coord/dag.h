@@ -69,6 +69,13 @@ struct coord_version { /* an input of the query, as it was when planned */
 	int64_t table, version;
 };
 
+struct coord_cost {     /* the planner's estimate */
+	int64_t values; /* that are read: rows times columns */
+	int64_t work_ms;
+	int64_t bytes, scan_rows; /* on one node */
+	json_t *dbs;              /* [name…] of its tables */
+};
+
 struct coord_dag {
 	atomic_int users; /* besides the first */
 	struct coord_node *nodes;
@@ -80,6 +87,7 @@ struct coord_dag {
 	/* What admission is asked for. With needs_cn (a table in a bucket while there is no CN) there are no stages:
 	 * the query waits for slots_cn and is planned again. */
 	int slots_be, slots_cn;
+	struct coord_cost cost;
 	bool needs_cn;
 	bool guessed; /* planned before the statistics of its tables were there */
 	char fallback

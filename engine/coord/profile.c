@@ -8,11 +8,14 @@ json_t *coord_profile(const struct run *r)
 	json_t *stages = json_array();
 	for (size_t s = 0; s < r->d->n_stages; s++) {
 		int64_t rows = 0, bytes = 0, input = 0, wall = 0, cpu = 0, retries = 0, done = 0;
-		int64_t most = 0;
+		int64_t most = 0, memory = 0, out_of_memory = 0;
 		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++) {
 			const struct run_task *t = &r->tasks[r->first[s] + i];
 			int64_t ms = data_get_int(t->answer, "stats.wall_ms", 0);
 			int64_t made = data_get_int(t->answer, "rows", 0);
+			int64_t held = data_get_int(t->answer, "stats.mem", 0);
+			memory = held > memory ? held : memory;
+			out_of_memory += t->out_of_memory;
 			rows += made;
 			most = made > most ? made : most;
 			bytes += data_get_int(t->answer, "bytes", 0);
@@ -22,13 +25,14 @@ json_t *coord_profile(const struct run *r)
 			retries += t->attempts > 1 ? t->attempts - 1 : 0;
 			done += t->state == TASK_DONE;
 		}
-		json_array_append_new(stages,
-		                      json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "done",
-		                                (json_int_t)done, "task_rows", (json_int_t)most,
-		                                "retries", (json_int_t)retries, "rows",
-		                                (json_int_t)rows, "bytes", (json_int_t)bytes,
-		                                "input_bytes", (json_int_t)input, "wall_ms",
-		                                (json_int_t)wall, "cpu_ms", (json_int_t)cpu));
+		json_array_append_new(
+			stages,
+			json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "done",
+		                  (json_int_t)done, "task_rows", (json_int_t)most, "retries",
+		                  (json_int_t)retries, "rows", (json_int_t)rows, "bytes",
+		                  (json_int_t)bytes, "input_bytes", (json_int_t)input, "wall_ms",
+		                  (json_int_t)wall, "cpu_ms", (json_int_t)cpu, "mem_bytes",
+		                  (json_int_t)memory, "out_of_memory", (json_int_t)out_of_memory));
 	}
 	return stages;
 }

@@ -103,9 +103,34 @@ static json_t *head(const struct run *r, const struct run_task *t)
 		(json_int_t)t->task, "attempt", t->attempts - 1, "digest", s->digest, "timeout_ms",
 		(json_int_t)deadline_left_ms(r->job->by), "mem_limit",
 		(json_int_t)r->job->mem_limit, "group",
-		r->job->group ? r->job->group : "default_wg", "ast", s->ast, "sql", s->sql, "kept",
-		s->kept, "alone", t->crashes > 0, "inline",
+		r->job->group ? r->job->group->name : "default_wg", "ast", s->ast, "sql", s->sql,
+		"kept", s->kept, "alone", t->crashes > 0, "inline",
 		r->wants_rows && t->stage + 1 == r->d->n_stages ? RPC_INLINE_MAX : 0);
+}
+
+static void add_limits(const struct run *r, const struct run_task *t, json_t *request)
+{
+	const struct meta_group *g = r->job->group;
+	if (!g)
+		return;
+	if (g->cpu_weight || g->exclusive_cpu_cores || g->mem_limit < 1 ||
+	    g->spill_mem_limit_threshold < 1 || r->job->big_query)
+		json_object_set_new(request, "limits",
+		                    json_pack("{s:I, s:I, s:f, s:f, s:b}", "weight",
+		                              (json_int_t)g->cpu_weight, "cores",
+		                              (json_int_t)g->exclusive_cpu_cores, "memory",
+		                              g->mem_limit, "spill", g->spill_mem_limit_threshold,
+		                              "big_query", r->job->big_query));
+	if (!g->big_query_cpu_second_limit)
+		return;
+	json_int_t used = 0;
+	for (const struct run_task *before = r->tasks; before < t; before++)
+		used += before->node == t->node ? data_get_int(before->answer, "stats.cpu_ms", 0)
+		                                : 0;
+	json_object_set_new(request, "cpu",
+	                    json_pack("{s:I, s:I}", "limit_ms",
+	                              (json_int_t)g->big_query_cpu_second_limit * 1000, "used_ms",
+	                              used));
 }
 
 static json_t *settings(const struct coord_stage *s)
@@ -118,6 +143,7 @@ char *coord_request(const struct run *r, const struct run_task *t)
 {
 	const struct coord_stage *s = &r->d->stages[t->stage];
 	_cleanup_json_ json_t *all = head(r, t);
+	add_limits(r, t, all);
 	if (s->fixed) {
 		autofree char *text = data_json_text(all);
 		return xasprintf("%.*s,%s}", (int)strlen(text) - 1, text, s->fixed);

@@ -298,6 +298,7 @@ static int task_refused(struct run *r, struct run_task *t)
 	if (strcmp(code, RPC_E_TIMEOUT) == 0)
 		return fail(r, 3024, message);
 	bool oom = strcmp(code, RPC_E_OOM) == 0;
+	t->out_of_memory += oom;
 	if (oom || strcmp(code, RPC_E_CRASHED) == 0)
 		/* Perhaps another task was to blame: once more, alone, and there, where the executor is new. */
 		return t->crashes++ ? fail(r, oom ? 1064 : 1105, message) : 0;

@@ -127,6 +127,9 @@ static json_t *session_value(const struct sql_allow_context *cx, enum plan_rewri
 	sql_note_moment(cx);
 	if (how == PLAN_RW_ROLE)
 		return role(cx, call);
+	if (how == PLAN_RW_WAREHOUSE)
+		return ast_new_string(cx->warehouse && *cx->warehouse ? cx->warehouse
+		                                                      : "default_warehouse");
 	if (how == PLAN_RW_HOST)
 		return ast_new_string(gethostname(host, sizeof(host) - 1) == 0 ? host : "");
 	if (how == PLAN_RW_CONNECTION_ID)
@@ -353,12 +356,7 @@ int sql_rewrite(const struct sql_allow_context *cx, const struct plan_function *
 	case PLAN_RW_DISTINCT_COUNT:
 		count_distinct(call);
 		return 0;
-	case PLAN_RW_DATABASE:
-	case PLAN_RW_USER:
-	case PLAN_RW_VERSION:
-	case PLAN_RW_CONNECTION_ID:
-	case PLAN_RW_HOST:
-	case PLAN_RW_ROLE:
+	case PLAN_RW_DATABASE ... PLAN_RW_ROLE:
 		*ret_new = session_value(cx, f->rewrite, call);
 		return 0;
 	default:

@@ -32,7 +32,8 @@ struct duck {
 	char *optimizers; /* what it is now */
 	struct duck_attach *attach;
 	struct duck_ready *ready;
-	atomic_bool broken; /* DuckDB says that this instance is beyond use */
+	struct duck_meter *meter; /* of an executor */
+	atomic_bool broken;       /* DuckDB says that this instance is beyond use */
 };
 
 int duck_open(const struct duck_config *config, struct duck **ret, struct err *err);

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "engine/duck/meter.h"
 #include "engine/duck/parse.h"
 #include "engine/duck/sandbox.h"
 #include "engine/duck/task.h"
@@ -32,6 +33,7 @@ struct server {
 	struct job *jobs; /* waiting and running, oldest first */
 	size_t n_jobs;
 	bool closing;
+	int64_t memory_limit; /* that is still to be set; 0: none. The reading thread's */
 };
 
 static int send_frame(struct server *s, struct buf *frame, struct err *err)
@@ -253,9 +255,7 @@ static int dispatch(struct server *s, json_t *request /* stolen */, struct err *
 	if (op && strcmp(op, "cancel") == 0) {
 		cancel(s, data_get_int(request, "target", 0));
 	} else if (op && strcmp(op, "limits") == 0) {
-		int64_t bytes = data_get_int(request, "memory_limit", 0);
-		int set = duck_set_memory(s->duck, bytes, &why);
-		rc = reply(s, id, set < 0 ? duck_refusal(&why) : json_pack("{s:b}", "ok", 1), err);
+		s->memory_limit = data_get_int(request, "memory_limit", 0);
 	} else {
 		(void)err_set(&why, -EIO, "op is not run, cancel or limits");
 		rc = reply(s, id, duck_refusal(&why), err);
@@ -267,9 +267,15 @@ static int dispatch(struct server *s, json_t *request /* stolen */, struct err *
 static int read_requests(struct server *s, struct err *err)
 {
 	for (;;) {
+		struct err why = ERR_INIT;
+		if (s->memory_limit && duck_set_memory(s->duck, s->memory_limit, &why) == 0)
+			s->memory_limit = 0;
 		bool interrupting = interrupt_cancelled(s);
 		struct pollfd p = { .fd = s->fd, .events = POLLIN, .revents = 0 };
-		int n = poll(&p, 1, interrupting ? INTERRUPT_MS : -1);
+		int n = poll(&p, 1,
+		             interrupting      ? INTERRUPT_MS
+		             : s->memory_limit ? DUCK_METER_MS
+		                               : -1);
 		if (n == 0 || (n < 0 && errno == EINTR))
 			continue;
 		json_t *request = NULL;
@@ -289,6 +295,8 @@ int duck_serve_executor(int fd, bool sandbox, struct err *err)
 	(void)pthread_cond_init(&s.work, NULL);
 	int concurrency = 0, started = 0;
 	int rc = begin(&s, false, sandbox, &concurrency, err);
+	if (rc == 0)
+		rc = duck_meter_start(s.duck, &s.duck->meter, err);
 	pthread_t threads[CONCURRENCY_MAX];
 	for (; rc == 0 && started < concurrency; started++)
 		if (pthread_create(&threads[started], NULL, worker, &s) != 0) {
@@ -306,6 +314,7 @@ int duck_serve_executor(int fd, bool sandbox, struct err *err)
 		clock_sleep_ms(INTERRUPT_MS);
 	for (int i = 0; i < started; i++)
 		(void)pthread_join(threads[i], NULL);
+	duck_meter_stop(s.duck ? s.duck->meter : NULL);
 	duck_close(s.duck);
 	return rc == EXEC_FRAME_END ? 0 : rc;
 }

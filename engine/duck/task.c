@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 
 #include "engine/duck/input.h"
+#include "engine/duck/meter.h"
 #include "engine/duck/output.h"
 #include "engine/duck/ready.h"
 #include "engine/duck/scan.h"
@@ -124,13 +125,9 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 	               "output.kind: exchange, tablets, objects, native or stats is wanted");
 }
 
-static int64_t cpu_ms(void)
+static void cancel(void *task)
 {
-	struct rusage u;
-	if (getrusage(RUSAGE_SELF, &u) < 0)
-		return 0;
-	return (u.ru_utime.tv_sec + u.ru_stime.tv_sec) * 1000 +
-	       (u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1000;
+	duck_task_cancel(task);
 }
 
 static int64_t peak_memory(void)
@@ -142,7 +139,13 @@ static int64_t peak_memory(void)
 json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request)
 {
 	struct err err = ERR_INIT;
-	int64_t began = clock_mono_ms(), cpu = cpu_ms();
+	int64_t began = clock_mono_ms();
+	int64_t limit = data_get_int(request, "cpu.limit_ms", 0),
+		before = data_get_int(request, "cpu.used_ms", 0);
+	struct duck_usage used = { .over = cancel, .arg = t };
+	if (limit > 0)
+		used.cpu_limit_us = limit > before ? 1000 * (limit - before) : 1;
+	duck_meter_begin(d->meter, &used);
 	_cleanup_json_ json_t *reply = json_pack("{s:b}", "ok", 1);
 	/* What is planned already has a connection. */
 	bool kept = json_object_get(request, "kept") != NULL;
@@ -161,18 +164,26 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		rc = duck_fragment(t, &err);
 	if (rc == 0)
 		rc = output(t, request, reply, &err);
+	duck_meter_end(d->meter, &used);
 	/* An interrupt may surface as another failure. */
-	if (rc < 0 && atomic_load(&t->session.cancelled))
+	if (limit > 0 && used.cpu_us > used.cpu_limit_us)
+		rc = err_set(&err, -EINVAL,
+		             "exceed big query cpu limit: current is %lld000000ns but limit is "
+		             "%lld000000ns",
+		             (long long)before + used.cpu_us / 1000, (long long)limit);
+	else if (rc < 0 && atomic_load(&t->session.cancelled))
 		(void)err_set(&err, -ECANCELED, "cancelled");
 	if (rc < 0) {
 		json_decref(reply);
 		reply = duck_refusal(&err);
 	}
-	(void)json_object_set_new(
-		reply, "stats",
-		json_pack("{s:I, s:I, s:I, s:I}", "wall_ms", (json_int_t)(clock_mono_ms() - began),
-	                  "cpu_ms", (json_int_t)(cpu_ms() - cpu), "peak_mem",
-	                  (json_int_t)peak_memory(), "input_bytes", (json_int_t)t->input_bytes));
+	(void)json_object_set_new(reply, "stats",
+	                          json_pack("{s:I, s:I, s:I, s:I, s:I}", "wall_ms",
+	                                    (json_int_t)(clock_mono_ms() - began), "cpu_ms",
+	                                    (json_int_t)((used.cpu_us + 500) / 1000), "mem",
+	                                    (json_int_t)used.bytes, "peak_mem",
+	                                    (json_int_t)peak_memory(), "input_bytes",
+	                                    (json_int_t)t->input_bytes));
 	if (t->load)
 		(void)json_object_set(reply, "load", t->load);
 	return TAKE_PTR(reply);

@@ -122,7 +122,7 @@ int exec_open(const struct exec_config *config, struct exec **ret, struct err *e
 	e->memory_limit = or_default(config->memory_limit, 256LL << 20);
 	e->rss_limit = or_default(config->rss_limit, e->memory_limit * 3 / 2 + (256LL << 20));
 	e->concurrency = parser ? 1 : (int)or_default(config->concurrency, 8);
-	e->stats.memory_limit = e->memory_limit;
+	e->told_memory = e->stats.memory_limit = e->memory_limit;
 	int rc = start(e, config, err);
 	if (rc < 0)
 		release(e);
@@ -234,13 +234,29 @@ static json_t *take_turn(struct exec *e, const struct patience *p, struct exec_c
 	return NULL;
 }
 
+int exec_tell_memory(struct exec *e, struct err *err)
+{
+	_cleanup_buf_ struct buf frame = BUF_INIT(256);
+	(void)pthread_mutex_lock(&e->lock);
+	int64_t limit = e->ready ? e->stats.memory_limit : e->told_memory;
+	(void)pthread_mutex_unlock(&e->lock);
+	if (limit == e->told_memory)
+		return 0;
+	e->told_memory = limit;
+	_cleanup_json_ json_t *j =
+		json_pack("{s:s, s:I}", "op", "limits", "memory_limit", (json_int_t)limit);
+	int rc = exec_frame_add(&frame, j, err);
+	return rc < 0 ? rc : exec_child_send(e->fd, frame.p, frame.len, deadline_in(WRITE_MS), err);
+}
+
 /* A child that takes no bytes, or only a part, is of no more use. */
 static void send_bytes(struct exec *e, const struct buf *frame)
 {
 	struct err err = ERR_INIT;
 	(void)pthread_mutex_lock(&e->write_lock);
 	if (e->fd >= 0 &&
-	    exec_child_send(e->fd, frame->p, frame->len, deadline_in(WRITE_MS), &err) < 0)
+	    (exec_tell_memory(e, &err) < 0 ||
+	     exec_child_send(e->fd, frame->p, frame->len, deadline_in(WRITE_MS), &err) < 0))
 		(void)shutdown(e->fd, SHUT_RDWR); /* the supervisor sees the end of the stream */
 	(void)pthread_mutex_unlock(&e->write_lock);
 }
@@ -360,5 +376,6 @@ void exec_stats(struct exec *e, struct exec_stats *ret)
 	(void)pthread_mutex_lock(&e->lock);
 	*ret = e->stats;
 	ret->waiting = e->waiting;
+	ret->cpu_ms = ret->pid ? exec_child_cpu_ms(ret->pid) : 0;
 	(void)pthread_mutex_unlock(&e->lock);
 }

@@ -9,6 +9,7 @@
 #ifndef ROOST_ENGINE_EXEC_EXEC_H
 #define ROOST_ENGINE_EXEC_EXEC_H
 
+#include <sched.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -82,8 +83,16 @@ struct exec_stats {
 	uint64_t started;        /* children, ever */
 	uint64_t crashes, kills; /* of them: died by themselves, killed for memory */
 	int64_t rss, memory_limit;
+	int64_t cpu_ms; /* of this child */
 };
 void exec_stats(struct exec *e, struct exec_stats *ret);
+
+/* steer.c, from any thread; none of them waits for the child. Limits hold for later children too, and for each request that is
+ * sent afterwards; memory that running statements hold is given up when they let go of it. */
+void exec_set_memory(struct exec *e, int64_t memory_limit, int64_t rss_limit);
+void exec_pause(struct exec *e, bool paused);
+void exec_pin(struct exec *e, const cpu_set_t *cpus);
+int exec_runnable(struct exec *e); /* threads that run, or would */
 
 DEFINE_CLEANUP(struct exec, exec_close)
 

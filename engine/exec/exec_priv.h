@@ -30,12 +30,13 @@ struct exec {
 	enum exec_mode mode;
 	char *group, *program, *temp_dir;
 	json_t *open_message;
-	int64_t memory_limit, rss_limit;
+	int64_t memory_limit; /* that a child begins with; stats has that of now */
 	int concurrency;
 	int wake_fd; /* eventfd */
 	pthread_t thread;
 
 	pthread_mutex_t write_lock; /* around writes to fd; taken before lock, never after */
+	int64_t told_memory;        /* under write_lock */
 
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t turn, gone;
@@ -43,7 +44,7 @@ struct exec {
 	int fd; /* -1 while there is no child; closed by the supervisor under both locks */
 	pid_t pid;
 	struct exec_call *calls;
-	int64_t last_id;
+	int64_t last_id, rss_limit;
 	int users, waiting, waiting_alone;
 	bool alone;     /* the one call that runs wants no other beside it */
 	int bad_starts; /* in a row, up to now; why_down: what the last one failed of */
@@ -56,6 +57,9 @@ struct exec {
 	struct exec_use use; /* of a parser */
 	char *refusal;       /* what the child said instead of coming up */
 };
+
+/* exec.c, with write_lock: tells a child that is ready of a new limit. */
+int exec_tell_memory(struct exec *e, struct err *err);
 
 /* child.c */
 char *exec_child_program(void);

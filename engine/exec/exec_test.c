@@ -413,15 +413,10 @@ static void memory_is_limited_twice(void **state)
 static void limits_change_while_it_runs(void **state)
 {
 	(void)state;
-	struct err err = ERR_INIT;
 	static const char sql[] = "SELECT len(list(range)) FROM range(8000000)";
 	_cleanup_(exec_closep) struct exec *e = open_tasks(512 << 20, 0, 2);
 	assert_string_equal(outcome(e, sql, "big", 60000), "ok");
-	_cleanup_json_ json_t *reply = NULL;
-	assert_int_equal(exec_run(e,
-	                          json_pack("{s:s, s:i}", "op", "limits", "memory_limit", 64 << 20),
-	                          deadline_in(60000), NULL, NULL, &reply, &err),
-	                 0);
+	exec_set_memory(e, 64 << 20, 1 << 30);
 	assert_string_equal(outcome(e, sql, "big", 60000), RPC_E_OOM);
 }
 

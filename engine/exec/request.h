@@ -4,14 +4,15 @@
  * Paths are absolute, inside the folders of the config; names of columns and inputs are as they come, never SQL text.
  *
  * {"id":n,"op":"open", …}  first of all, made from struct exec_config -> {"id":n,"ok":true,"landlock":abi}
- * {"id":n,"op":"run", sql? or ast?, kept?, settings?, inputs:[INPUT…], output:OUTPUT, alone?}
+ * {"id":n,"op":"run", sql? or ast?, kept?, settings?, inputs:[INPUT…], output:OUTPUT, alone?, cpu?}
+ *   cpu: as rpc.h's
  *   alone: true waits until nothing else runs and lets nothing in beside it (exec.c; the child does not look)
  *   sql: one SELECT naming the inputs as tables, run as it is; ast: the same as json_serialize_sql()'s object;
  *    neither: all of the only input
  *   kept: {"sql","values":[integer or text…]}: the same as sql with ? for these, when more of its kind are to be expected
  *   settings: {"disabled_optimizers":"join_order"}
  *   -> {"id":n,"ok":true, rows, bytes, partitions:[{rows,bytes}…], columns:[{name,type}…],
- *       stats:{wall_ms,cpu_ms,peak_mem,input_bytes},
+ *       stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes},
  *       rowsets:[{bucket,path,rows,bytes,crc:"8 hex"}…]   output "tablets": one a bucket that has rows
  *       objects:[{path,rows,bytes}…]                      output "objects"
  *       load:{total,loaded,filtered,unselected,first_error}}   with an input "file"
@@ -44,9 +45,9 @@
  *    {kind:"native", path}     one new file as "tablets" read it, with the fragment's columns -> bytes
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/tally) instead of rows, and a
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as tally_from_json()
- * stats: cpu_ms and peak_mem are the whole process', also what ran beside the task.
+ * stats: cpu_ms and mem are the task's (duck/meter.h), peak_mem is the whole process'.
  * {"id":n,"op":"cancel","target":id}   no answer of its own: the target's answer comes sooner
- * {"id":n,"op":"limits","memory_limit":bytes} -> {"id":n,"ok":true}
+ * {"op":"limits","memory_limit":bytes}   no answer: it holds as soon as what runs fits into it
  * {"id":n,"op":"serialize","sql"} -> {"id":n,"ok":true,"ast":{…}}                           parser
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_SQL,"message","position":int or -1}}
  * {"id":n,"op":"deserialize","ast"} -> {"id":n,"ok":true,"sql"}                              parser

@@ -70,6 +70,9 @@ static void fail_all(struct exec *e, const char *code, const char *message)
 static void lose_child(struct exec *e, const char *code, const char *why)
 {
 	char death[64] = "";
+	(void)pthread_mutex_lock(&e->lock);
+	e->stats.pid = 0; /* steer.c */
+	(void)pthread_mutex_unlock(&e->lock);
 	exec_child_end(e->pid, death, sizeof(death));
 	bool meant = strcmp(code, RPC_E_CANCELLED) == 0;
 	log_at(meant ? LOG_DEBUG_ : LOG_WARN_, "group=%s pid=%d executor ended: %s (%s)", e->group,
@@ -82,7 +85,7 @@ static void lose_child(struct exec *e, const char *code, const char *why)
 	e->ready = false;
 	fd_closep(&e->fd);
 	e->pid = 0;
-	e->stats.pid = 0;
+	e->told_memory = e->memory_limit;
 	e->stats.rss = 0;
 	if (strcmp(code, RPC_E_OOM) == 0)
 		e->stats.kills++;
@@ -224,6 +227,7 @@ static void watch_child(struct exec *e)
 	int64_t rss = exec_child_rss(e->pid), now = clock_mono_ms(), oldest = INT64_MAX;
 	(void)pthread_mutex_lock(&e->lock);
 	e->stats.rss = rss;
+	int64_t rss_limit = e->rss_limit;
 	int64_t parsing = e->mode == EXEC_PARSER && e->ready && e->calls ? e->calls->id : 0;
 	for (const struct exec_call *c = e->calls; c; c = c->next)
 		if (c->abandoned && c->abandoned_ms < oldest)
@@ -232,11 +236,11 @@ static void watch_child(struct exec *e)
 	int64_t patience = e->mode == EXEC_PARSER ? 0 : ABANDONED_MS;
 	const char *code = NULL;
 	const char *stuck = parsing ? parser_stuck(e, parsing, now, &code) : NULL;
-	if (rss > e->rss_limit) {
+	if (rss > rss_limit) {
 		autofree char *why =
 			xasprintf("Memory of %s exceed limit. Used: %" PRId64 ", Limit: %" PRId64
 		                  ". Mem usage has exceed the limit of the process",
-		                  e->group, rss, e->rss_limit);
+		                  e->group, rss, rss_limit);
 		lose_child(e, RPC_E_OOM, why);
 	} else if (stuck) {
 		lose_child(e, code, stuck);
@@ -267,6 +271,18 @@ static bool closing(struct exec *e)
 	return is;
 }
 
+/* Never waits for a writer, who may wait for the child, and that for this thread to read. */
+static void tell_memory(struct exec *e)
+{
+	struct err err = ERR_INIT;
+	if (pthread_mutex_trylock(&e->write_lock) != 0)
+		return;
+	int rc = exec_tell_memory(e, &err);
+	(void)pthread_mutex_unlock(&e->write_lock);
+	if (rc < 0)
+		lose_child(e, RPC_E_CRASHED, err.msg);
+}
+
 void *exec_supervise(void *exec)
 {
 	struct exec *e = exec;
@@ -285,6 +301,7 @@ void *exec_supervise(void *exec)
 			           e->refusal ? e->refusal : "the executor process died");
 		free(e->refusal);
 		e->refusal = NULL;
+		tell_memory(e);
 		if (e->pid && clock_mono_ms() - watched >= TICK_MS / 2) {
 			watch_child(e);
 			watched = clock_mono_ms();

@@ -37,6 +37,7 @@ static void set_routes(struct front *f)
 	const struct http_route http[] = {
 		{ .method = "GET", .path = "/api/health", .handler = front_health },
 		{ .method = "GET", .path = "/api/bootstrap", .handler = front_bootstrap },
+		{ .method = "GET", .path = "/api/v2/feature", .handler = front_features },
 		{ .method = "GET", .path = "/metrics", .handler = front_metrics },
 		{ .method = "GET",
 		  .path = "/api/roost/load",

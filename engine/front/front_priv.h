@@ -15,7 +15,7 @@
 #include "lib/net/http_push.h"
 #include "lib/net/http_server.h"
 
-enum { FRONT_ROUTES_MAX = 16, FRONT_QUERIES_SHOWN = 200, FRONT_ENDED_SHOWN = 50 };
+enum { FRONT_ROUTES_MAX = 24, FRONT_QUERIES_SHOWN = 200, FRONT_ENDED_SHOWN = 50 };
 enum { FRONT_RESULT_MAX = 64 * 1024 * 1024 };
 
 /* Who asks for the page's data: all, or a user who signed in and sees statements. Also the kinds of http_push. */
@@ -53,6 +53,9 @@ struct front {
 /* http_port */
 void front_health(void *front, struct http_req *r);
 void front_bootstrap(void *front, struct http_req *r);
+void front_features(void *front, struct http_req *r);
+json_t *front_groups(struct front *f); /* the load of each resource group */
+void front_workload_metrics(struct front *f, struct buf *out);
 void front_metrics(void *front, struct http_req *r);
 void front_load_document(void *front, struct http_req *r);
 void front_drain(void *front, struct http_req *r);

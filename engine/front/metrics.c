@@ -47,9 +47,6 @@ static void of_plans(struct buf *out, struct front *f)
 
 static void of_queue(struct buf *out, struct front *f, const struct admit_load *l)
 {
-	static const char name[] = "starrocks_fe_warehouse_query_queue";
-	int be = 0, cn = 0;
-	cluster_slots(f->config.cluster, &be, &cn);
 	one(out, "starrocks_fe_query_queue_pending", "gauge", "Queries that wait for slots",
 	    (double)l->pending);
 	one(out, "starrocks_fe_query_queue_total", "counter", "Queries that entered the queue",
@@ -58,21 +55,7 @@ static void of_queue(struct buf *out, struct front *f, const struct admit_load *
 	    "Queries whose pending timeout passed", (double)l->timeouts);
 	one(out, "starrocks_fe_query_queue_rejected", "counter",
 	    "Queries refused because the queue was full", (double)l->rejected);
-	const struct {
-		const char *field;
-		double value;
-	} fields[] = {
-		{ "query_pending_length", l->pending },
-		{ "query_running_length", l->running },
-		{ "max_slots", cn },
-		{ "remain_slots", cn > l->running_slots_cn ? cn - l->running_slots_cn : 0 },
-		{ "required_slots", l->required_slots },
-		{ "earliest_query_wait_time", l->oldest_wait_s },
-	};
-	prom_family(out, name, "gauge", "The query queue of the warehouse's compute nodes");
-	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
-		prom_series(out, name, fields[i].value, "warehouse_name", "default_warehouse",
-		            "field", fields[i].field, NULL);
+	front_workload_metrics(f, out);
 }
 
 static void of_nodes(struct buf *out, struct front *f)

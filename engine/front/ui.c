@@ -105,9 +105,9 @@ static json_t *queries_json(struct front *f, bool sql)
 	json_t *list = json_array();
 	for (size_t i = 0; i < n; i++) {
 		const struct admit_query *q = &queries[i];
-		json_t *j =
-			json_pack("{s:s, s:b, s:I, s:i}", "id", q->query_id, "pending", q->pending,
-		                  "age_ms", (json_int_t)(now - q->since_ts), "slots", q->slots);
+		json_t *j = json_pack("{s:s, s:s, s:b, s:I, s:i}", "id", q->query_id, "group",
+		                      q->group, "pending", q->pending, "age_ms",
+		                      (json_int_t)(now - q->since_ts), "slots", q->slots);
 		if (sql) {
 			json_object_set_new(j, "sql", whole_text(q->sql));
 			json_object_set_new(j, "user", whole_text(q->user));
@@ -162,6 +162,7 @@ json_t *front_document(struct front *f, enum front_who who)
 	                              "errors", (json_int_t)s.query_errors, "p50_s",
 	                              l.service_p50_s, "p95_s", l.service_p95_s, "loads",
 	                              (json_int_t)meta_txn_running(f->config.meta)));
+	json_object_set_new(j, "groups", front_groups(f));
 	json_object_set_new(j, "nodes", nodes_json(f));
 	json_object_set_new(j, "queries", queries_json(f, sql));
 	json_object_set_new(j, "ended", ended_json(f, sql));

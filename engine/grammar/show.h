@@ -14,6 +14,7 @@ enum {
 	SQL_SHOW_NAME = 4,  /* [db.]name, asked for */
 	SQL_SHOW_PATH = 8,  /* 'text', asked for */
 	SQL_SHOW_USER = 16, /* [FOR user] */
+	SQL_SHOW_ALL = 32,  /* [ALL] */
 };
 
 /* X(name, words, follows): the first whose words match wins. Each has sql_show_<name>(). */
@@ -63,7 +64,10 @@ enum {
 	X(analyze_status, "ANALYZE STATUS", SQL_SHOW_PLAIN)        \
 	X(stats_meta, "STATS META", SQL_SHOW_PLAIN)                \
 	X(histogram_meta, "HISTOGRAM META", SQL_SHOW_PLAIN)        \
-	X(resource_groups, "RESOURCE GROUPS", SQL_SHOW_PLAIN)      \
+	X(resource_groups, "RESOURCE GROUPS", SQL_SHOW_ALL)        \
+	X(resource_groups, "RESOURCE GROUP", SQL_SHOW_NAME)        \
+	X(group_usage, "USAGE RESOURCE GROUPS", SQL_SHOW_PLAIN)    \
+	X(group_usage, "USAGE RESOURCE GROUP", SQL_SHOW_NAME)      \
 	X(storage_volumes, "STORAGE VOLUMES", SQL_SHOW_PLAIN)      \
 	X(warehouses, "WAREHOUSES", SQL_SHOW_PLAIN)                \
 	X(catalogs, "CATALOGS", SQL_SHOW_PLAIN)                    \

@@ -37,6 +37,8 @@ static int parse_object(struct sql_parser *p, int follows, struct sql_show *q)
 		(void)sql_accept(p, "IF NOT EXISTS");
 		return sql_expect_qualified(p, "a name", &q->db, &q->name);
 	}
+	if (follows & SQL_SHOW_ALL && sql_accept(p, "ALL"))
+		q->all = true;
 	if (follows & SQL_SHOW_PATH)
 		return sql_expect_string(p, "a path in quotes", &q->path);
 	if (follows & SQL_SHOW_USER && sql_accept(p, "FOR CURRENT_USER")) {
@@ -82,8 +84,8 @@ static int parse_tail(struct sql_parser *p, const char *db, struct sql_show *q)
 
 int sql_parse_show(struct sql_parser *p, const char *db, struct sql_show *q)
 {
-	static const char *const scopes[] = { "FULL",  "EXTENDED", "SESSION",
-		                              "LOCAL", "GLOBAL",   "ALL" };
+	static const char *const scopes[] = { "FULL",   "EXTENDED", "SESSION", "LOCAL",
+		                              "GLOBAL", "ALL",      "VERBOSE" };
 	q->limit = -1;
 	sql_advance(p);
 	for (size_t i = 0; i < ARRAY_LEN(scopes); i++) {

@@ -26,6 +26,8 @@ void sql_statement_free(struct sql_statement *st)
 	json_decref(st->files);
 	sql_rights_free(st->rights);
 	json_decref(st->steps);
+	json_decref(st->payload);
+	free(st->warehouse);
 	json_decref(st->partitions);
 	for (size_t i = 0; i < st->sets.n; i++) {
 		free(st->sets.v[i].name);
@@ -164,14 +166,6 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 			;
 		return sql_expect_end(p);
 	}
-	if (sql_accept(p, "WAREHOUSE")) {
-		st->kind = SQL_STATEMENT_NOTHING;
-		st->if_exists = sql_accept(p, "IF NOT EXISTS");
-		(void)sql_expect_name(p, "a warehouse", &st->name);
-		if (p->rc == 0 && (!st->if_exists || strcmp(st->name, "default_warehouse") != 0))
-			return sql_not_built(p, "CREATE WAREHOUSE (there is default_warehouse)");
-		return sql_expect_end(p);
-	}
 	if (sql_at(p, "VIEW") || sql_at_all(p, "OR REPLACE VIEW"))
 		return sql_parse_create_view(p, st);
 	if (sql_at(p, "MATERIALIZED"))
@@ -211,9 +205,8 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 	bool view = !database && sql_accept(p, "VIEW");
 	st->materialized = !database && !view && sql_accept(p, "MATERIALIZED VIEW");
 	if (!database && !view && !st->materialized && !sql_accept(p, "TABLE")) {
-		static const char *const words[] = { "WAREHOUSE", "CATALOG", "RESOURCE",
-			                             "FUNCTION",  "STORAGE", "TEMPORARY",
-			                             "STATS" };
+		static const char *const words[] = { "CATALOG", "RESOURCE",  "FUNCTION",
+			                             "STORAGE", "TEMPORARY", "STATS" };
 		for (size_t i = 0; i < ARRAY_LEN(words); i++) {
 			if (sql_at(p, words[i])) {
 				autofree char *what = xasprintf("DROP %s", words[i]);
@@ -328,6 +321,8 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		"PREPARE", "DEALLOCATE", "CALL",    "LOCK",      "UNLOCK",    "FLUSH", "SAVEPOINT",
 		"RELEASE", "REPLACE",    "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
+	if (sql_parse_workload(p, st))
+		return p->rc;
 	if (sql_at_rights(p)) {
 		st->kind = SQL_STATEMENT_RIGHTS;
 		return sql_parse_rights(p, &st->rights);

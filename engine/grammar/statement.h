@@ -38,6 +38,7 @@
 	X(ANALYZE, analyze)                 \
 	X(PROFILE, profile)                 \
 	X(RIGHTS, rights)                   \
+	X(WORKLOAD, workload)               \
 	X(BEGIN, begin)                     \
 	X(COMMIT, commit)                   \
 	X(ROLLBACK, rollback)               \
@@ -127,6 +128,9 @@ struct sql_statement {
 	int64_t number; /* KILL */
 	bool kill_query;
 	struct sql_rights *rights;
+	char *warehouse;           /* ALTER SYSTEM; NULL: none is named */
+	enum meta_command command; /* WORKLOAD: resource groups and warehouses */
+	json_t *payload;
 };
 
 /* db: the session's, or NULL. */
@@ -149,6 +153,9 @@ int sql_parse_alter_view(struct sql_parser *p, struct sql_statement *st);   /* a
 int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st);  /* at TABLE */
 int sql_parse_create_index(struct sql_parser *p, struct sql_statement *st); /* at INDEX */
 int sql_parse_drop_index(struct sql_parser *p, struct sql_statement *st);   /* at INDEX */
+
+/* workload.c. False: it is another statement; else p->rc tells. */
+bool sql_parse_workload(struct sql_parser *p, struct sql_statement *st);
 
 /* statement_view.c, at MATERIALIZED or REFRESH */
 int sql_parse_create_materialized(struct sql_parser *p, struct sql_statement *st);

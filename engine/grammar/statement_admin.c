@@ -51,19 +51,11 @@ static int parse_addresses(struct sql_parser *p, struct sql_statement *st)
 	return 0;
 }
 
-static int parse_warehouse(struct sql_parser *p)
+static void parse_warehouse(struct sql_parser *p, struct sql_statement *st)
 {
-	autofree char *name = NULL;
-	if (!sql_accept(p, "FROM WAREHOUSE") && !sql_accept(p, "INTO WAREHOUSE") &&
-	    !sql_accept(p, "TO WAREHOUSE"))
-		return 0;
-	if (sql_expect_name(p, "a warehouse", &name) < 0)
-		return p->rc;
-	if (strcmp(name, "default_warehouse") != 0)
-		return p->rc = err_set(
-			       p->err, SQL_ERR(1064),
-			       "Warehouse name: %s not exist. (There is default_warehouse.)", name);
-	return 0;
+	if (!st->warehouse && (sql_accept(p, "FROM WAREHOUSE") || sql_accept(p, "INTO WAREHOUSE") ||
+	                       sql_accept(p, "TO WAREHOUSE")))
+		(void)sql_expect_name(p, "a warehouse", &st->warehouse);
 }
 
 int sql_parse_alter(struct sql_parser *p, struct sql_statement *st)
@@ -109,10 +101,10 @@ int sql_parse_alter(struct sql_parser *p, struct sql_statement *st)
 		return sql_not_built(
 			p, "DECOMMISSION of a compute node (it holds no tablets: DROP it)");
 	(void)parse_addresses(p, st);
-	(void)parse_warehouse(p);
+	parse_warehouse(p, st);
 	if (drop)
 		st->force = sql_accept(p, "FORCE");
-	(void)parse_warehouse(p);
+	parse_warehouse(p, st);
 	return sql_expect_end(p);
 }
 
@@ -341,14 +333,18 @@ int sql_parse_set(struct sql_parser *p, struct sql_statement *st)
 			sql_advance(p);
 		return sql_expect_end(p);
 	}
-	bool catalog = sql_accept(p, "CATALOG");
-	if (catalog || sql_at_all(p, "WAREHOUSE default_warehouse")) {
-		if (!catalog)
-			sql_advance(p);
+	if (!sql_at_all(p, "WAREHOUSE =") && sql_accept(p, "WAREHOUSE")) {
+		struct sql_assignment a = { .name = xstrdup("warehouse") };
+		(void)(p->t.kind == SQL_TOK_STRING ? sql_expect_string : sql_expect_name)(
+			p, "a warehouse", &a.value.text);
+		vec_push(&st->sets, a);
+		return sql_expect_end(p);
+	}
+	if (sql_accept(p, "CATALOG")) {
 		st->kind = SQL_STATEMENT_NOTHING;
 		(void)sql_accept(p, "=");
 		(void)sql_expect_name(p, "default_catalog", &st->name);
-		if (p->rc == 0 && catalog && strcmp(st->name, "default_catalog") != 0)
+		if (p->rc == 0 && strcmp(st->name, "default_catalog") != 0)
 			return sql_not_built(p, "an external catalog");
 		return sql_expect_end(p);
 	}

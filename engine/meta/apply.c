@@ -24,9 +24,17 @@ int meta_apply(struct meta_state *s, const json_t *command, json_t **ret_result,
 {
 	const char *name = data_get_str(command, "c");
 	const json_t *p = json_object_get(command, "p");
-	for (size_t i = 0; name && json_is_object(p) && i < META_COMMAND_COUNT; i++)
-		if (strcmp(commands[i].name, name) == 0)
-			return commands[i].apply(s, p, ret_result, err);
+	for (size_t i = 0; name && json_is_object(p) && i < META_COMMAND_COUNT; i++) {
+		json_t *result = NULL;
+		if (strcmp(commands[i].name, name) != 0)
+			continue;
+		int rc = commands[i].apply(s, p, &result, err);
+		if (rc == 0)
+			*ret_result = result ? result : json_object();
+		else
+			json_decref(result);
+		return rc;
+	}
 	return err_set(err, -EBADMSG, "the command %.64s is not known to this version",
 	               name ? name : "?");
 }

@@ -44,6 +44,13 @@ int meta_apply_add_node(struct meta_state *s, const json_t *p, json_t **ret_resu
 			return err_set(err, SQL_ERR(1064), "%s already exists [%s:%d]",
 			               r == META_BE ? "Same backend" : "Same compute node", host,
 			               port);
+	int64_t warehouse = meta_state_warehouse(s, data_get_str(p, "warehouse"), err);
+	if (warehouse < 0)
+		return (int)warehouse;
+	if (warehouse && role == META_BE)
+		return err_set(
+			err, SQL_ERR(1064),
+			"Backends serve all warehouses; only a compute node can be added into one");
 	if (s->nodes.n >= NODES_MAX)
 		return err_set(err, SQL_ERR(1064), "a cluster has at most %d nodes", NODES_MAX);
 	int64_t id = s->next_id++;
@@ -51,6 +58,7 @@ int meta_apply_add_node(struct meta_state *s, const json_t *p, json_t **ret_resu
 	                                        .role = role,
 	                                        .host = xstrdup(host),
 	                                        .heartbeat_port = port,
+	                                        .warehouse = warehouse,
 	                                        .added_ts = ts });
 	*ret_result = json_pack("{s:I}", "id", (json_int_t)id);
 	return 0;

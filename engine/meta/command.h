@@ -41,7 +41,7 @@
  * replace_rows       commit_load's and gone:[rowset id or object key…], which leave at the same moment -> {version}
  *                    1213 when one of them has left already: another statement was faster
  * abort_load         {txn, db, label, reason, ts}   (kept so that SHOW LOAD and the label tell the truth)
- * add_node           {role:"be"|"cn", host, heartbeat_port, ts} -> {id}     refused when the address is there
+ * add_node           {role:"be"|"cn", host, heartbeat_port, ts, warehouse?} -> {id}     refused when the address is there
  * drop_node          {role, host, heartbeat_port, force} -> {id}
  * set_node           {id, decommissioned:bool}
  * set_replicas       {tablet, replicas:[node id…]}   after a copy was made, or before one is deleted
@@ -53,6 +53,12 @@
  * grant              {to, is_role:bool, take:bool, rights:[{on?, db?, name?, may:[words…], option:bool}…]}   (rights.h) on: absent,
  *                    what db.name is; db, name: absent, all of them; take: REVOKE
  * grant_roles        {to, is_role:bool, take:bool, roles:[name…]}
+ * create_group       {name, if_not_exists, or_replace, properties:{name:text}, classifiers:[CLASSIFIER without id…], cores}
+ *                    (workload.h) cores: of the smallest worker, 0: there is none
+ * alter_group        {name, properties?, classifiers? (more), drop:[classifier id…]?, drop_all?, cores}
+ * drop_group         {name, if_exists}
+ * create_warehouse   {name, if_not_exists}
+ * drop_warehouse     {name, if_exists}   with its compute nodes
  * set_variable       {name, value} (SET GLOBAL)
  * found              {cluster_id, ts}  the first command of all; meta_open() submits it
  * reserve_txns       {n} -> {from}  a block of transaction ids, so that ids are unique for ever
@@ -95,7 +101,12 @@
 	X(SET_VARIABLE, set_variable)         \
 	X(FOUND, found)                       \
 	X(RESERVE_TXNS, reserve_txns)         \
-	X(QUORUM, quorum)
+	X(QUORUM, quorum)                     \
+	X(CREATE_GROUP, create_group)         \
+	X(ALTER_GROUP, alter_group)           \
+	X(DROP_GROUP, drop_group)             \
+	X(CREATE_WAREHOUSE, create_warehouse) \
+	X(DROP_WAREHOUSE, drop_warehouse)
 
 enum meta_command {
 #define X(NAME, name) META_##NAME,

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "engine/meta/meta.h"
+#include "engine/meta/log.h"
 #include "engine/meta/meta_priv.h"
 #include "engine/meta/state.h"
 #include "engine/meta/txn.h"
@@ -99,6 +100,24 @@ static inline char *text_of(struct meta *m)
 	_cleanup_buf_ struct buf out = BUF_INIT(1 << 24);
 	meta_snapshot_encode(&m->state, &out);
 	return buf_take(&out);
+}
+
+/* The same after a restart, from the log and from a snapshot. */
+static inline struct meta *reopened_twice(struct meta *m, const char *dir, const char *version)
+{
+	struct err err = ERR_INIT;
+	autofree char *before = text_of(m);
+	assert_non_null(strstr(before, version));
+	meta_close(m);
+	m = open_meta(dir);
+	autofree char *replayed = text_of(m);
+	assert_string_equal(before, replayed);
+	assert_int_equal(meta_log_snapshot(m->log, str_of(before), &err), 0);
+	meta_close(m);
+	m = open_meta(dir);
+	autofree char *decoded = text_of(m);
+	assert_string_equal(before, decoded);
+	return m;
 }
 
 static inline void load_into_t(struct meta *m, const char *label, int64_t *ret_txn)

@@ -131,7 +131,8 @@ struct meta_node {
 	char *host;
 	int heartbeat_port;
 	bool decommissioned;
-	int64_t added_ts; /* ms since 1970 */
+	int64_t warehouse; /* of a compute node; 0: default_warehouse */
+	int64_t added_ts;  /* ms since 1970 */
 };
 
 struct meta_load { /* what became of a label */

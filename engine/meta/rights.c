@@ -265,3 +265,17 @@ bool meta_has_role(struct meta *m, const char *user, const char *role)
 {
 	return meta_state_has_role(&m->state, meta_state_account(&m->state, user, false), role);
 }
+
+bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char *role)
+{
+	const struct meta_account *user = meta_account(m, who->user, false);
+	if (strcmp(role, "public") == 0)
+		return true;
+	if (!user)
+		return strcmp(who->user, "root") == 0 && strcmp(role, "root") == 0;
+	const json_t *active = who->roles       ? who->roles
+	                       : user->defaults ? user->defaults
+	                                        : user->roles;
+	const struct meta_account now = { .roles = (json_t *)(uintptr_t)active };
+	return meta_state_has_role(&m->state, &now, role) && meta_has_role(m, who->user, role);
+}

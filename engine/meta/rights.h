@@ -107,6 +107,8 @@ struct meta_who {
 	const char *user;
 	const json_t *roles; /* active: [name…]; NULL: as after the login */
 };
+/* Whether it is one of his active roles, or one that these have. Under the read lock. */
+bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char *role);
 /* Whether who has one of these rights on db.name (name NULL: on the database, db NULL: on the system, the catalog or, with name, the
  * user). Of what is not there: whether he has it on all of that place. A table's kind need not be said: META_ON_ANY. option: whether
  * he may pass all of them on. */

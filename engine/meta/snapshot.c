@@ -115,6 +115,11 @@ static bool has_nested(const struct meta_table *t)
 static int version_of(const struct meta_state *s)
 {
 	int version = 1;
+	bool workload = s->warehouses.n > 0;
+	for (size_t i = 0; i < s->groups.n; i++)
+		workload |= s->groups.v[i].stored;
+	if (workload)
+		return 7;
 	if (map_count(s->accounts))
 		version = 4;
 	if (s->quorum)
@@ -122,7 +127,7 @@ static int version_of(const struct meta_state *s)
 	for (size_t i = 0; i < s->tables.n; i++) {
 		const struct meta_table *t = s->tables.v[i];
 		if (t->discarded_ts)
-			return META_STATE_VERSION;
+			return 6;
 		if (version < 3 && (t->schema || t->partitions || has_nested(t) ||
 		                    (!t->view && strcmp(t->keys_type, "DUPLICATE") != 0)))
 			version = 3;
@@ -144,10 +149,11 @@ void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 	for (size_t i = 0; i < s->nodes.n; i++) {
 		const struct meta_node *n = &s->nodes.v[i];
 		add_line(out,
-		         json_pack("{s:s, s:I, s:s, s:s, s:i, s:b, s:I}", "k", "node", "id",
+		         json_pack("{s:s, s:I, s:s, s:s, s:i, s:b, s:I, s:o*}", "k", "node", "id",
 		                   (json_int_t)n->id, "role", n->role == META_BE ? "be" : "cn",
 		                   "host", n->host, "port", n->heartbeat_port, "decommissioned",
-		                   n->decommissioned, "added_ts", (json_int_t)n->added_ts));
+		                   n->decommissioned, "added_ts", (json_int_t)n->added_ts,
+		                   "warehouse", n->warehouse ? json_integer(n->warehouse) : NULL));
 	}
 	for (size_t i = 0; i < s->tables.n; i++)
 		add_table(out, s->tables.v[i]);
@@ -157,6 +163,13 @@ void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 		add_line(out, json_pack("{s:s, s:s, s:s}", "k", "user", "name", s->users.v[i],
 		                        "hash", s->users.v[i + 1]));
 	meta_accounts_encode(s, out);
+	for (size_t i = 0; i < s->groups.n; i++)
+		if (s->groups.v[i].stored)
+			add_line(out, meta_group_encode(&s->groups.v[i]));
+	for (size_t i = 0; i < s->warehouses.n; i++)
+		add_line(out, json_pack("{s:s, s:I, s:s}", "k", "warehouse", "id",
+		                        (json_int_t)s->warehouses.v[i].id, "name",
+		                        s->warehouses.v[i].name));
 	if (s->quorum)
 		add_line(out, json_pack("{s:s, s:O}", "k", "quorum", "p", s->quorum));
 	size_t at = 0;
@@ -210,6 +223,7 @@ static int decode_node(struct meta_state *s, const json_t *j, struct err *err)
 	                             .host = xstrdup(host),
 	                             .heartbeat_port = (int)port,
 	                             .decommissioned = data_get_bool(j, "decommissioned", false),
+	                             .warehouse = data_get_int(j, "warehouse", 0),
 	                             .added_ts = ts });
 	return 0;
 }
@@ -383,11 +397,17 @@ static int decode_line(struct meta_state *s, struct str line, bool first, struct
 		const char *kind;
 		int (*decode)(struct meta_state *s, const json_t *j, struct err *err);
 	} kinds[] = {
-		{ "state", decode_state },       { "db", decode_db },
-		{ "node", decode_node },         { "table", decode_table },
-		{ "load", decode_load },         { "user", decode_user },
-		{ "variable", decode_variable }, { "account", meta_account_decode },
+		{ "state", decode_state },
+		{ "db", decode_db },
+		{ "node", decode_node },
+		{ "table", decode_table },
+		{ "load", decode_load },
+		{ "user", decode_user },
+		{ "variable", decode_variable },
+		{ "account", meta_account_decode },
 		{ "quorum", decode_quorum },
+		{ "group", meta_group_decode },
+		{ "warehouse", meta_warehouse_decode },
 	};
 	_cleanup_json_ json_t *j = NULL;
 	_cleanup_buf_ struct buf rest = BUF_INIT(SIZE_MAX / 4);

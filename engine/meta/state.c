@@ -11,6 +11,7 @@ void meta_state_init(struct meta_state *s)
 	s->labels = map_new(NULL);
 	s->variables = map_new(free);
 	s->accounts = map_new(meta_account_free);
+	meta_groups_init(s);
 }
 
 void meta_table_free(struct meta_table *t)
@@ -77,6 +78,10 @@ void meta_state_free(struct meta_state *s)
 		meta_load_free(s->loads.v[i]);
 	for (size_t i = 0; i < s->users.n; i++)
 		free(s->users.v[i]);
+	for (size_t i = 0; i < s->groups.n; i++)
+		json_decref(s->groups.v[i].classifiers);
+	vec_free(&s->groups);
+	vec_free(&s->warehouses);
 	vec_free(&s->dbs);
 	vec_free(&s->tables);
 	vec_free(&s->nodes);

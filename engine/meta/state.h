@@ -6,7 +6,7 @@
 #define ROOST_ENGINE_META_STATE_H
 
 #include "engine/meta/meta.h"
-#include "engine/meta/rights.h"
+#include "engine/meta/workload.h"
 #include "engine/sqlerr.h"
 #include "lib/base/buf.h"
 #include "lib/base/map.h"
@@ -14,9 +14,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION =
-		6, /* of snapshots; version N reads those before; 2: views; 3: changed columns, keys that count once, partitions;
-		    * 4: users and roles; 5: several FEs; 6: what was dropped and can be recovered */
+	META_STATE_VERSION = 7, /* of snapshots: docs/design/storage.md lists them */
 	META_LOADS_MAX = 20000, /* labels remembered; the oldest are forgotten */
 	META_FIRST_ID = 10001,  /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 100000,
@@ -26,6 +24,12 @@ enum {
 struct meta_db {
 	int64_t id;
 	char *name;
+};
+
+struct meta_stored_group {
+	struct meta_group is;
+	json_t *classifiers;
+	bool stored; /* false: built in, and as it came */
 };
 
 struct meta_state {
@@ -41,7 +45,9 @@ struct meta_state {
 	VEC(char *) users;               /* name, hash, name, hash …; sorted by name */
 	struct map *variables;           /* name -> char * */
 	struct map *accounts;            /* "user\001name", "role\001name" -> struct meta_account */
-	json_t *quorum;                  /* the last command of that name; NULL: one FE, always */
+	VEC(struct meta_stored_group) groups;
+	VEC(struct meta_warehouse) warehouses; /* without default_warehouse */
+	json_t *quorum; /* the last command of that name; NULL: one FE, always */
 };
 
 void meta_state_init(struct meta_state *s);
@@ -83,6 +89,16 @@ void meta_grants_forget_db(struct meta_state *s, int64_t id);
 void meta_grants_move(struct meta_state *s, int64_t from, int64_t to);
 void meta_accounts_encode(const struct meta_state *s, struct buf *out);
 int meta_account_decode(struct meta_state *s, const json_t *j, struct err *err);
+
+/* apply_group.c, apply_warehouse.c, classifier.c */
+void meta_groups_init(struct meta_state *s);
+json_t *meta_group_encode(const struct meta_stored_group *g);
+int meta_group_decode(struct meta_state *s, const json_t *j, struct err *err);
+int meta_classifier_check(json_t *classifier /* without an id */, struct err *err);
+int meta_workload_name(const json_t *p, char ret[META_WORKLOAD_NAME], struct err *err);
+/* Its id, or the error. */
+int64_t meta_state_warehouse(const struct meta_state *s, const char *name, struct err *err);
+int meta_warehouse_decode(struct meta_state *s, const json_t *j, struct err *err);
 
 void meta_table_free(struct meta_table *t);
 void meta_load_free(struct meta_load *l);

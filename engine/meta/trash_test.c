@@ -1,24 +1,5 @@
 #include "engine/meta/fixture.h"
-#include "engine/meta/log.h"
 #include "lib/base/log.h"
-
-/* The same after a restart, from the log and from a snapshot. */
-static struct meta *reopened_twice(struct meta *m, const char *dir, const char *version)
-{
-	struct err err = ERR_INIT;
-	autofree char *before = text_of(m);
-	assert_non_null(strstr(before, version));
-	meta_close(m);
-	m = open_meta(dir);
-	autofree char *replayed = text_of(m);
-	assert_string_equal(before, replayed);
-	assert_int_equal(meta_log_snapshot(m->log, str_of(before), &err), 0);
-	meta_close(m);
-	m = open_meta(dir);
-	autofree char *decoded = text_of(m);
-	assert_string_equal(before, decoded);
-	return m;
-}
 
 static size_t stored(struct meta *m)
 {

@@ -198,7 +198,8 @@ static int write_file(struct node *n, const struct pieces *from, const char *kin
 	json_t *request = json_pack("{s:s, s:[{s:s, s:s, s:o, s:o}], s:{s:s, s:s}}", "op", "run",
 	                            "inputs", "name", "t", "kind", kind, "columns", columns,
 	                            "files", files, "output", "kind", "native", "path", path);
-	int rc = exec_run(n->exec, request, deadline_in(MAKE_MS), stopping, n, &reply, err);
+	int rc = node_executors_run(n->executors, NULL, request, deadline_in(MAKE_MS), stopping, n,
+	                            &reply, err);
 	if (rc < 0)
 		return rc;
 	if (rc == EXEC_FAILED) {

@@ -51,6 +51,30 @@ void exec_stats(struct exec *e, struct exec_stats *ret)
 	*ret = (struct exec_stats){ .pid = 1 };
 }
 
+void exec_set_memory(struct exec *e, int64_t memory_limit, int64_t rss_limit)
+{
+	e->config.memory_limit = memory_limit;
+	e->config.rss_limit = rss_limit;
+}
+
+void exec_pause(struct exec *e, bool paused)
+{
+	(void)e;
+	(void)paused;
+}
+
+void exec_pin(struct exec *e, const cpu_set_t *cpus)
+{
+	(void)e;
+	(void)cpus;
+}
+
+int exec_runnable(struct exec *e)
+{
+	(void)e;
+	return 0;
+}
+
 /* One column "v", partition p holds one row each with value p. */
 static void fake_exchange(const char *path, uint32_t partitions)
 {

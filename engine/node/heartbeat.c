@@ -107,7 +107,7 @@ static json_t *report(struct node *n)
 	const struct node_config *c = &n->config;
 	store_usage(n->store, &usage);
 	store_cache_stats(n->cache, &cache);
-	exec_stats(n->exec, &exec);
+	node_executors_stats(n->executors, &exec);
 	int state = atomic_load(&n->state);
 	(void)pthread_mutex_lock(&n->lock);
 	int64_t cluster = n->cluster_id, id = n->node_id;
@@ -135,6 +135,7 @@ static json_t *report(struct node *n)
 	};
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
 		(void)json_object_set_new(j, numbers[i].key, json_integer(numbers[i].value));
+	(void)json_object_set_new(j, "groups", node_executors_usage(n->executors));
 	(void)json_object_set_new(j, "draining", json_boolean(state >= NODE_DRAINING));
 	return j;
 }

@@ -25,7 +25,6 @@ enum {
 	ERROR_LOG_AGE_S = 24 * 3600,
 	STOP_MS = 20 * 1000,
 	STOP_GRACE_MS = 1000,
-	EXEC_MEMORY_PERCENT = 70,
 	IDLE_S = 120,
 };
 
@@ -172,14 +171,14 @@ static int start_executor(struct node *n, struct err *err)
 	const struct exec_config config = {
 		.mode = EXEC_TASKS,
 		.program = n->config.duck,
-		.memory_limit = n->config.mem_limit / 100 * EXEC_MEMORY_PERCENT,
+		.memory_limit = rpc_query_memory(n->config.mem_limit),
 		.rss_limit = n->config.mem_limit,
 		.concurrency = 2 * n->config.slots + 2,
 		.temp_dir = n->exec_dirs[3],
 		.read_dirs = reads,
 		.write_dirs = writes,
 	};
-	return exec_open(&config, &n->exec, err);
+	return node_executors_open(&config, n->cores, &n->executors, err);
 }
 
 static int open_disk(struct node *n, struct err *err)
@@ -385,7 +384,7 @@ void node_stop(struct node *n)
 	if (!n)
 		return;
 	stop_threads(n);
-	exec_close(n->exec);
+	node_executors_close(n->executors);
 	node_tasks_free(n->tasks);
 	free_clients(n);
 	store_cache_close(n->cache);

@@ -7,7 +7,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "engine/exec/exec.h"
+#include "engine/node/executors.h"
 #include "engine/node/fail.h"
 #include "engine/node/node.h"
 #include "engine/node/pool.h"
@@ -50,7 +50,7 @@ struct node {
 	struct store *store;
 	struct store_spill *spill;
 	struct store_cache *cache;
-	struct exec *exec;
+	struct node_executors *executors;
 	char *exec_dirs[5];
 	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *stats_pool;
 	struct node_tasks *tasks;
@@ -113,6 +113,7 @@ struct node_ctx {
 	struct node *node;
 	struct store_attempt id;
 	struct deadline by;
+	const struct node_terms *terms; /* of a task; else NULL */
 	bool (*should_stop)(void *arg); /* cancelled, out of time, nobody waits any more */
 	void *arg;
 	char *scratch; /* its folder; NULL for a task that node_task_is_light() */

@@ -8,7 +8,8 @@
 int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
 {
 	struct err err = ERR_INIT;
-	int rc = exec_run(c->node->exec, request, c->by, c->should_stop, c->arg, ret_reply, &err);
+	int rc = node_executors_run(c->node->executors, c->terms, request, c->by, c->should_stop,
+	                            c->arg, ret_reply, &err);
 	if (rc < 0)
 		return node_ctx_fail_err(c, &err);
 	if (rc == EXEC_FAILED) {
@@ -67,11 +68,12 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 	_cleanup_json_ json_t *reply = NULL;
 	_cleanup_json_ json_t *answer = NULL;
 	json_t *request = json_pack(
-		"{s:s, s:O*, s:O*, s:O*, s:O*, s:o, s:o, s:b}", "op", "run", "sql",
+		"{s:s, s:O*, s:O*, s:O*, s:O*, s:o, s:o, s:b, s:O*}", "op", "run", "sql",
 		json_object_get(task->body, "sql"), "ast", json_object_get(task->body, "ast"),
 		"kept", json_object_get(task->body, "kept"), "settings",
 		json_object_get(task->body, "settings"), "inputs", inputs, "output",
-		output_of(c, task), "alone", (int)data_get_bool(task->body, "alone", false));
+		output_of(c, task), "alone", (int)data_get_bool(task->body, "alone", false), "cpu",
+		json_object_get(task->body, "cpu"));
 	if (node_run_exec(c, request, &reply) < 0)
 		return -1;
 	answer = answer_of(reply);

@@ -372,6 +372,14 @@ static int check_fragment(const json_t *m, struct err *err)
 	return 0;
 }
 
+static int check_cpu(const json_t *cpu, struct err *err)
+{
+	static const int64_t most = 1000LL * INT32_MAX;
+	int64_t ms = 0;
+	int rc = cpu ? want_int(cpu, "limit_ms", 1, most, &ms, err) : 0;
+	return cpu && rc == 0 ? want_int(cpu, "used_ms", 0, most, &ms, err) : rc;
+}
+
 int node_task_decode(json_t *m, struct node_task *ret, struct err *err)
 {
 	struct node_task t = { .timeout_ms = 0 };
@@ -381,6 +389,10 @@ int node_task_decode(json_t *m, struct node_task *ret, struct err *err)
 		rc = want_int(m, "timeout_ms", 1, NODE_TASK_MS_MAX, &t.timeout_ms, err);
 	if (rc == 0)
 		rc = check_fragment(m, err);
+	if (rc == 0)
+		rc = node_terms_decode(m, &t.terms, err);
+	if (rc == 0)
+		rc = check_cpu(json_object_get(m, "cpu"), err);
 	if (rc == 0)
 		rc = want_each(m, "inputs", NODE_INPUTS_MAX, check_input, NULL, err);
 	if (rc < 0)

@@ -6,6 +6,7 @@
 
 #include <jansson.h>
 
+#include "engine/node/executors.h"
 #include "engine/store/spill.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
@@ -23,6 +24,7 @@ struct node_task {
 	struct store_attempt id;
 	int64_t timeout_ms;
 	json_t *body;
+	struct node_terms terms;
 	const json_t *inputs, *output;
 };
 /* Takes a reference to message. -EINVAL names the wrong field and what is allowed. */

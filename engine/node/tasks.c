@@ -145,6 +145,7 @@ static void run_job(void *arg)
 	struct node_ctx c = { .node = n,
 		              .id = r->task.id,
 		              .by = r->by,
+		              .terms = &r->task.terms,
 		              .should_stop = run_should_stop,
 		              .arg = r,
 		              .fail_lock = &fail_lock,

@@ -43,11 +43,36 @@ static double seconds(struct timeval t)
 	return (double)t.tv_sec + (double)t.tv_usec / 1e6;
 }
 
+static void add_groups(struct node *n, struct buf *out)
+{
+	static const struct {
+		const char *name, *type, *help, *key;
+	} families[] = {
+		{ "starrocks_be_resource_group_running_queries", "gauge", "Tasks in its executors.",
+		  "running" },
+		{ "starrocks_be_resource_group_mem_inuse_bytes", "gauge",
+		  "Resident bytes of its executors.", "mem_bytes" },
+		{ "starrocks_be_resource_group_inuse_cpu_cores", "gauge",
+		  "Processors used in the last second.", "cores" },
+		{ "roost_resource_group_cpu_milliseconds_total", "counter",
+		  "Processor time of its executors.", "cpu_ms" },
+	};
+	_cleanup_json_ json_t *groups = node_executors_usage(n->executors);
+	for (size_t f = 0; f < ARRAY_LEN(families); f++) {
+		prom_family(out, families[f].name, families[f].type, families[f].help);
+		for (size_t i = 0; i < json_array_size(groups); i++) {
+			const json_t *g = json_array_get(groups, i);
+			prom_series(out, families[f].name, data_get_num(g, families[f].key, 0),
+			            "name", data_get_str(g, "name"), NULL);
+		}
+	}
+}
+
 static void add_process(struct node *n, struct buf *out)
 {
 	struct exec_stats exec;
 	struct rusage self, children;
-	exec_stats(n->exec, &exec);
+	node_executors_stats(n->executors, &exec);
 	(void)getrusage(RUSAGE_SELF, &self);
 	(void)getrusage(RUSAGE_CHILDREN, &children);
 	one(out, "starrocks_be_process_mem_bytes", "gauge", "Resident bytes, executors included.",
@@ -152,6 +177,7 @@ void node_web_metrics(void *arg, struct http_req *req)
 	struct node *n = arg;
 	_cleanup_buf_ struct buf out = BUF_INIT(METRICS_MAX);
 	add_process(n, &out);
+	add_groups(n, &out);
 	add_tasks(n, &out);
 	add_disk(n, &out);
 	http_answer(req, 200, "text/plain; version=0.0.4", (struct str){ out.p, out.len });

@@ -42,11 +42,12 @@ enum plan_rewrite {
 	PLAN_RW_FROM_UNIXTIME,
 	PLAN_RW_NOW,
 	PLAN_RW_TODAY,
-	PLAN_RW_DATABASE,
+	PLAN_RW_DATABASE, /* from here to ROLE: constants of the session */
 	PLAN_RW_USER,
 	PLAN_RW_VERSION,
 	PLAN_RW_CONNECTION_ID,
 	PLAN_RW_HOST,
+	PLAN_RW_WAREHOUSE,
 	PLAN_RW_ROLE, /* of the session, and whether one is */
 	PLAN_RW_REGEXP,
 	PLAN_RW_DATE,

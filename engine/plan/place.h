@@ -75,6 +75,10 @@ int plan_scan_stage(struct planner *p, const struct plan_scan *s, const char *re
 
 json_t *plan_exchange_output(void);
 
+/* cost.c: before the query is taken apart, and once its stages are there. */
+void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret);
+void plan_cost_stages(struct coord_dag *d);
+
 enum { PLAN_NOT = 1 };
 /* Two-phase over a broadcast join; PLAN_NOT with the reason in `why`. */
 int plan_two_phase(struct planner *p, char *why, size_t why_size);

@@ -192,7 +192,9 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 	if (in->n_nodes)
 		memcpy(dag->nodes, in->nodes, in->n_nodes * sizeof(*dag->nodes));
 	plan_open(&p);
+	plan_cost_scans(q, &dag->cost);
 	int rc = plan(&p);
+	plan_cost_stages(dag);
 	plan_close(&p);
 	if (rc == 0)
 		rc = coord_dag_finish(dag, err);

@@ -168,10 +168,13 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 	                  (json_int_t)row->start_ts, "total_ms", (json_int_t)row->total_ms);
 	for (size_t i = 0; i < PROFILE_PHASES; i++)
 		json_object_set_new(j, took[i], json_integer(r->took_us[i] / 1000));
+	json_object_set_new(j, "queue_us", json_integer(r->took_us[PROFILE_QUEUED]));
 	if (r->into)
 		json_object_set_new(j, "into", text_json(str_of(r->into)));
 	if (end && end->error)
 		json_object_set_new(j, "error", text_json(str_of(end->error)));
+	if (end && end->group)
+		json_object_set_new(j, "group", text_json(str_of(end->group)));
 	if (end && end->fallback)
 		json_object_set_new(j, "fallback", text_json(str_of(end->fallback)));
 	json_object_set_new(j, "stages", stages ? json_deep_copy(stages) : json_array());

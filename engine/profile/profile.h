@@ -3,7 +3,7 @@
  * Thread: safe. A query's struct profile_run lies in its session's frame and is that thread's, but for what is read under the
  * lock here. Limits: PROFILE_KEPT_MAX profiles and PROFILE_BYTES_MAX of them; the oldest go first.
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
- * plan_ms, queue_ms, run_ms, send_ms, fallback, stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
+ * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
  * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries}…]}. What is not known is left out. */
 #ifndef ROOST_ENGINE_PROFILE_PROFILE_H
 #define ROOST_ENGINE_PROFILE_PROFILE_H
@@ -60,6 +60,7 @@ void profile_progress(struct profiles *p, struct profile_run *r, const size_t *d
 struct profile_end {
 	bool keep;
 	const char *error; /* NULL: it went well */
+	const char *group; /* NULL: it never came to the queue */
 	const char *
 		fallback; /* why it was planned the older way, or NULL; counted also when nothing is kept */
 	json_t *stages; /* stolen */

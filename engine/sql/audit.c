@@ -29,6 +29,7 @@ struct entry {
 	const char *user, *peer, *db, *query_id;
 	struct str sql;
 	int64_t took_ms;
+	struct sql_spent spent;
 	uint64_t rows;
 	bool query;
 	int error; /* MySQL's number; 0: none */
@@ -125,14 +126,21 @@ static void add(struct sql_server *server, const struct entry *e)
 	_cleanup_json_ json_t *j =
 		json_pack("{s:s, s:s, s:o, s:s, s:s, s:o, s:s, s:i, s:I, s:I, s:s, s:b, s:s, s:o}",
 	                  "Timestamp", now, "Client", e->peer, "User", text_of(str_of(e->user)),
-	                  "ResourceGroup", "default_wg", "Catalog", "default_catalog", "Db",
-	                  text_of(str_of(e->db)), "State",
+	                  "ResourceGroup", *e->spent.group ? e->spent.group : META_DEFAULT_GROUP,
+	                  "Catalog", "default_catalog", "Db", text_of(str_of(e->db)), "State",
 	                  e->error   ? "ERR"
 	                  : e->query ? "EOF"
 	                             : "OK",
 	                  "ErrorCode", e->error, "Time", (json_int_t)e->took_ms, "ReturnRows",
 	                  (json_int_t)e->rows, "QueryId", e->query_id, "IsQuery", e->query, "feIp",
 	                  server->fe_host ? server->fe_host : "", "Stmt", text_of(e->sql));
+	if (*e->spent.group)
+		json_object_update_new(j, json_pack("{s:I, s:I, s:I, s:I, s:I}", "PendingTimeMs",
+		                                    (json_int_t)e->spent.pending_ms, "CpuCostNs",
+		                                    (json_int_t)e->spent.cpu_ms * 1000000,
+		                                    "MemCostBytes", (json_int_t)e->spent.mem_bytes,
+		                                    "PlanCpuCost", (json_int_t)e->spent.cpu_cost,
+		                                    "PlanMemCost", (json_int_t)e->spent.mem_cost));
 	if (j && data_json_dump(j, &line) == 0 && buf_addc(&line, '\n') == 0)
 		write_line(server->audit, &line);
 }
@@ -211,6 +219,7 @@ int sql_audit_run(struct sql_session *s, struct str sql, struct sql_sink *sink, 
 	int64_t from = clock_mono_ms();
 	s->said = (struct str){ NULL, 0 };
 	s->query_id[0] = '\0';
+	s->last = (struct sql_spent){ 0 };
 	int rc = run(s, sql, &c.sink, err);
 	const struct entry e = { .user = s->user,
 		                 .peer = s->peer,
@@ -218,6 +227,7 @@ int sql_audit_run(struct sql_session *s, struct str sql, struct sql_sink *sink, 
 		                 .query_id = s->query_id,
 		                 .sql = s->said.p ? s->said : unread(sql),
 		                 .took_ms = clock_mono_ms() - from,
+		                 .spent = s->last,
 		                 .rows = c.rows,
 		                 .query = c.query,
 		                 .error = rc < 0 ? sql_err_no(rc) : 0 };

@@ -2,7 +2,7 @@
 
 #include <pthread.h>
 
-#include "engine/sql/session.h"
+#include "engine/sql/session_priv.h"
 #include "lib/base/clock.h"
 #include "lib/base/vec.h"
 
@@ -86,6 +86,18 @@ void sql_connections_doing(struct sql_connections *c, uint32_t id, struct str sq
 	pthread_mutex_unlock(&c->lock);
 }
 
+void sql_connections_warehouse(struct sql_connections *c, uint32_t id, const char *name)
+{
+	if (!c)
+		return;
+	pthread_mutex_lock(&c->lock);
+	struct entry *e = find(c, id);
+	if (e)
+		(void)snprintf(e->shown.warehouse, sizeof(e->shown.warehouse), "%s",
+		               name ? name : "");
+	pthread_mutex_unlock(&c->lock);
+}
+
 bool sql_connections_is_of(struct sql_connections *c, uint32_t id, const char *user)
 {
 	pthread_mutex_lock(&c->lock);
@@ -115,8 +127,10 @@ size_t sql_connections_list(struct sql_connections *c, struct sql_connection *ou
 {
 	pthread_mutex_lock(&c->lock);
 	size_t n = c->entries.n < max ? c->entries.n : max;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		out[i] = c->entries.v[i].shown;
+		out[i].pending = c->entries.v[i].session->pending;
+	}
 	pthread_mutex_unlock(&c->lock);
 	if (n)
 		qsort(out, n, sizeof(*out), by_id);

@@ -23,6 +23,8 @@ void sql_connections_add(struct sql_connections *c, uint32_t id, struct sql_sess
 void sql_connections_del(struct sql_connections *c, uint32_t id, const struct sql_session *s);
 /* What the session does now: a statement (sql.p not NULL) or nothing; and its database. */
 void sql_connections_doing(struct sql_connections *c, uint32_t id, struct str sql, const char *db);
+void sql_connections_warehouse(struct sql_connections *c /* may be NULL */, uint32_t id,
+                               const char *name);
 bool sql_connections_is_of(struct sql_connections *c, uint32_t id, const char *user);
 /* false: no such connection. */
 bool sql_connections_kill(struct sql_connections *c, uint32_t id, bool connection);
@@ -33,7 +35,8 @@ struct sql_connection { /* a row of SHOW PROCESSLIST */
 		info[SQL_INFO_MAX]; /* info: the statement's start, or "" */
 	int64_t connected_ts;       /* ms since 1970 */
 	int64_t since_ms;           /* monotonic: of the statement, or of its end */
-	bool running;
+	bool running, pending;
+	char warehouse[64]; /* "": the session has set none */
 };
 size_t sql_connections_list(struct sql_connections *c, struct sql_connection *out, size_t max);
 

@@ -232,6 +232,7 @@ void sql_kept_plan_drop(struct sql_kept_plan *p)
 	free(p->nodes);
 	free(p->versions);
 	json_decref(p->inputs);
+	json_decref(p->cost.dbs);
 	json_decref(p->output);
 	json_decref(p->reads);
 	free(p->fixed);

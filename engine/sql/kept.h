@@ -61,6 +61,7 @@ struct sql_kept_plan {
 	struct coord_version *versions; /* of its tables */
 	size_t n_versions;
 	json_t *inputs, *output, *reads;
+	struct coord_cost cost;
 	char *fixed;
 	char **names;
 	bool *large;

@@ -171,6 +171,7 @@ static int fill(struct sql_server *server, const struct view *v, bool (*cancelle
 	uint64_t rows = 0;
 	const struct sql_query_context cx = { .server = server,
 		                              .db = v->in_db,
+		                              .group = META_MV_GROUP,
 		                              .user = "root",
 		                              .query_id = id,
 		                              .query_timeout_ms = TIMEOUT_MS,

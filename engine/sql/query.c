@@ -11,7 +11,6 @@
 
 #include "engine/admit/admit.h"
 #include "engine/bind/bind.h"
-#include "engine/cluster/cluster.h"
 #include "engine/coord/coord.h"
 #include "engine/exchange/format.h"
 #include "engine/exec/exec.h"
@@ -28,7 +27,7 @@
 #include "lib/data/json.h"
 
 enum { LARGE_TEXT = 64 * 1024 };
-enum { REPLANS_MAX = 8, REPLAN_PAUSE_MS = 250, REPLAN_AFTER_MS = 20, NODES_FIRST = 64 };
+enum { REPLANS_MAX = 8 };
 
 void sql_query_free(struct sql_query *q)
 {
@@ -97,6 +96,7 @@ int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_
 		                           .now_ms = clock_real_ms(),
 		                           .momentary = &q->momentary,
 		                           .zone = cx->zone[0] ? cx->zone : "UTC",
+		                           .warehouse = cx->warehouse,
 		                           .roles = roles_of,
 		                           .roles_arg = cx->session,
 		                           .parser = cx->server->parser,
@@ -109,74 +109,6 @@ int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_
 static int parse(struct sql_query *q)
 {
 	return sql_query_parse(q, q->cx->db ? q->cx->db : "", buf_cstr(&q->text), &q->ast);
-}
-
-/* Compute nodes on which it has a slot; while it has none of any, all may be planned for. */
-static bool is_granted(const struct sql_query *q, const struct cluster_node *node,
-                       const int64_t *granted, size_t n)
-{
-	if (!q->ticket || node->role != META_CN)
-		return true;
-	for (size_t i = 0; i < n; i++) {
-		if (granted[i] == node->id)
-			return true;
-	}
-	return false;
-}
-
-static int64_t *get_granted(const struct sql_query *q, size_t *ret_n)
-{
-	*ret_n = q->ticket ? admit_granted(q->ticket, NULL, 0) : 0;
-	int64_t *granted = xcalloc(*ret_n + 1, sizeof(*granted));
-	if (*ret_n)
-		(void)admit_granted(q->ticket, granted, *ret_n);
-	return granted;
-}
-
-/* Objects are for compute nodes; those of FILES(), when it reads nothing else and there is none, for backends. */
-static void use_backends(struct sql_query *q)
-{
-	bool files = q->bound && q->bound->n_tables;
-	for (size_t i = 0; files && i < q->bound->n_tables; i++)
-		files = q->bound->tables[i]->s3 != NULL;
-	for (size_t i = 0; i < q->n_nodes; i++)
-		files = files && q->nodes[i].role == META_BE;
-	q->on_backends = files;
-	if (!files)
-		return;
-	/* Each stands there twice: rows go to tablets from backends alone. */
-	size_t n = q->n_nodes;
-	q->nodes = xreallocarray(q->nodes, 2 * n + 1, sizeof(*q->nodes));
-	for (size_t i = 0; i < n; i++) {
-		q->nodes[q->n_nodes] = q->nodes[i];
-		q->nodes[q->n_nodes++].role = META_CN;
-	}
-}
-
-/* The workers that may be given tasks, as they are now. */
-void sql_query_look_at_nodes(struct sql_query *q)
-{
-	size_t max = NODES_FIRST, n;
-	struct cluster_node *all = NULL;
-	do {
-		max *= 4;
-		all = xreallocarray(all, max, sizeof(*all));
-		n = cluster_nodes(q->cx->server->cluster, 1u << META_BE | 1u << META_CN, all, max);
-	} while (n == max && max < CLUSTER_NODES_MAX);
-	size_t n_granted;
-	autofree int64_t *granted = get_granted(q, &n_granted);
-	free(q->nodes);
-	q->nodes = xcalloc(n + 1, sizeof(*q->nodes));
-	q->n_nodes = 0;
-	for (size_t i = 0; i < n; i++) {
-		if (!all[i].alive || all[i].draining || !is_granted(q, &all[i], granted, n_granted))
-			continue;
-		struct coord_node *node = &q->nodes[q->n_nodes++];
-		*node = (struct coord_node){ .id = all[i].id, .role = all[i].role };
-		snprintf(node->rpc, sizeof(node->rpc), "%s", all[i].rpc);
-	}
-	free(all);
-	use_backends(q);
 }
 
 static int optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
@@ -231,108 +163,13 @@ int sql_query_plan(struct sql_query *q)
 	return plan_make(q->bound, &in, &q->dag, q->err);
 }
 
-/* The nodes of that role on which a task of the plan runs; at most one for each node of the plan. */
-static size_t planned_on(const struct coord_dag *d, enum meta_role role, int64_t *out)
-{
-	size_t n = 0;
-	for (size_t k = 0; k < d->n_nodes; k++) {
-		bool used = false;
-		for (size_t s = 0; s < d->n_stages; s++) {
-			for (size_t i = 0; i < d->stages[s].n_tasks; i++)
-				used = used || d->stages[s].tasks[i].node == k;
-		}
-		if (used && d->nodes[k].role == role)
-			out[n++] = d->nodes[k].id;
-	}
-	return n;
-}
-
-/* The backends on which it runs, each once; also those that stand in for compute nodes. */
-static size_t backends(const struct sql_query *q, int64_t *out)
-{
-	size_t n = planned_on(q->dag, META_BE, out), kept = n;
-	if (!q->on_backends)
-		return n;
-	size_t all = n + planned_on(q->dag, META_CN, out + n);
-	for (size_t i = n; i < all; i++) {
-		bool there = false;
-		for (size_t k = 0; k < kept; k++)
-			there = there || out[k] == out[i];
-		if (!there)
-			out[kept++] = out[i];
-	}
-	return kept;
-}
-
-static int enter(struct sql_query *q, struct str sql, struct deadline by)
-{
-	autofree int64_t *be = xcalloc(q->dag->n_nodes + 1, sizeof(*be));
-	autofree int64_t *cn = xcalloc(q->dag->n_nodes + 1, sizeof(*cn));
-	const char *into = q->watch.into;
-	sql = sql_without_secrets(sql);
-	autofree char *text = xasprintf("%s%s%s%.*s", into ? "INSERT INTO " : "", into ? into : "",
-	                                into ? " " : "", sql.len < 256 ? (int)sql.len : 256, sql.p);
-	struct admit_request rq = { .query_id = q->cx->query_id,
-		                    .user = q->cx->user,
-		                    .group = "default_wg",
-		                    .sql = text,
-		                    .be = be,
-		                    .n_be = backends(q, be),
-		                    .slots_cn = q->on_backends ? 0 : q->dag->slots_cn,
-		                    .cn = cn,
-		                    .n_cn = q->on_backends ? 0 : planned_on(q->dag, META_CN, cn),
-		                    .by = by,
-		                    .cancelled = q->cancelled,
-		                    .arg = q->cancelled_arg };
-	return admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
-}
-
-/* Whether it was given the compute nodes that it was planned for. */
-static bool is_as_planned(const struct sql_query *q)
-{
-	size_t n, n_granted;
-	autofree int64_t *cn = xcalloc(q->dag->n_nodes + 1, sizeof(*cn));
-	autofree int64_t *granted = get_granted(q, &n_granted);
-	n = q->on_backends ? 0 : planned_on(q->dag, META_CN, cn);
-	for (size_t i = 0; i < n; i++) {
-		const struct cluster_node node = { .id = cn[i], .role = META_CN };
-		if (!is_granted(q, &node, granted, n_granted))
-			return false;
-	}
-	return true;
-}
-
-/* Waits for its turn; what was planned before the wait is planned again, since nodes and tables may have changed. */
-static int admit(struct sql_query *q, struct str sql)
-{
-	struct deadline by = deadline_in(q->cx->pending_timeout_ms);
-	for (;;) {
-		int64_t before = clock_mono_ms();
-		bool waits = q->dag->needs_cn;
-		profile_enter(&q->watch, PROFILE_QUEUED);
-		int rc = enter(q, sql, by);
-		profile_enter(&q->watch, PROFILE_PLANNING);
-		if (rc < 0)
-			return rc;
-		if (waits || clock_mono_ms() - before > REPLAN_AFTER_MS || !is_as_planned(q))
-			rc = sql_query_from_kept(q) ? 0 : sql_query_plan(q);
-		if (rc < 0 || !q->dag->needs_cn)
-			return rc;
-		/* The CN that came is gone again, or has not said yet that it lives. */
-		admit_leave(TAKE_PTR(q->ticket));
-		clock_sleep_ms(REPLAN_PAUSE_MS);
-		rc = sql_query_plan(q);
-		if (rc < 0)
-			return rc;
-	}
-}
-
 /* Whether a worker refused a statement that the planner wrote. It is never the user's: his own is run as it is instead, for
  * its answer or its error. Memory that was short is not to be asked for on one node. */
 static bool is_refused(struct sql_query *q, int rc)
 {
 	bool refused = rc == SQL_ERR(1064) && !q->whole && q->dag->n_stages &&
-	               q->dag->stages[0].sql && !strstr(q->err->msg, "Memory of ");
+	               q->dag->stages[0].sql && !strstr(q->err->msg, "Memory of ") &&
+	               !strstr(q->err->msg, "exceed big query ");
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
 	q->whole |= refused;
@@ -340,13 +177,23 @@ static bool is_refused(struct sql_query *q, int rc)
 	return refused;
 }
 
+static bool sink_cancelled(void *arg)
+{
+	struct sql_sink *sink = arg;
+	return sink->cancelled && sink->cancelled(sink);
+}
+
 /* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
 int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
                       struct xchg_reader **ret_rows)
 {
-	int rc = sql_query_from_kept(q) || sql_query_from_plans(q) ? 0 : sql_query_plan(q);
+	if (!q->cancelled && q->cx->session && q->cx->session->client) {
+		q->cancelled = sink_cancelled;
+		q->cancelled_arg = q->cx->session->client;
+	}
+	int rc = sql_query_first_plan(q);
 	if (rc == 0)
-		rc = admit(q, sql);
+		rc = sql_query_admit(q, sql);
 	if (rc < 0)
 		return rc;
 	char id[RPC_ID_LEN + 1];
@@ -360,9 +207,12 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		                 .arg = q->cancelled_arg };
 	for (int i = 0;; i++) {
 		job.ticket = q->ticket; /* perhaps another than the last time */
+		sql_query_limit_job(q, &job);
+		int64_t from = clock_mono_ms();
 		profile_enter(&q->watch, PROFILE_RUNNING);
 		rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
 		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
+		sql_query_account(q, rc, clock_mono_ms() - from);
 		bool refused = is_refused(q, rc);
 		if (rc != COORD_REPLAN && !refused)
 			break;
@@ -371,7 +221,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 			               q->err->msg);
 		if (!refused) {
 			log_info("query=%s event=replan reason=\"%s\"", id, q->err->msg);
-			clock_sleep_ms(REPLAN_PAUSE_MS * (i + 1));
+			clock_sleep_ms(SQL_REPLAN_PAUSE_MS * (i + 1));
 		}
 		/* Another id: what the attempt before left behind is being dropped. */
 		fd_random_hex(id, RPC_ID_LEN / 2);
@@ -380,19 +230,13 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 			admit_leave(TAKE_PTR(q->ticket));
 			rc = sql_query_plan(q); /* with all compute nodes that there are */
 			if (rc == 0)
-				rc = admit(q, sql);
+				rc = sql_query_admit(q, sql);
 		}
 		if (rc < 0)
 			return rc;
 	}
 	admit_leave(TAKE_PTR(q->ticket));
 	return rc;
-}
-
-static bool sink_cancelled(void *arg)
-{
-	struct sql_sink *sink = arg;
-	return sink->cancelled && sink->cancelled(sink);
 }
 
 static int run_select(struct sql_query *q, struct str sql)

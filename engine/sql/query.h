@@ -6,6 +6,7 @@
 
 #include <stdint.h>
 
+#include "engine/meta/workload.h"
 #include "engine/sql/kept.h"
 #include "engine/sql/session.h"
 
@@ -17,6 +18,9 @@ struct sql_query_context {
 		scope; /* whose plans and results may serve it: db, and who has not all rights; NULL: db */
 	const char *query_id; /* 32 hex digits */
 	int64_t query_timeout_ms, pending_timeout_ms;
+	int64_t mem_limit;                  /* query_mem_limit */
+	char group[META_WORKLOAD_NAME];     /* "": as classifiers say */
+	char warehouse[META_WORKLOAD_NAME]; /* "": default_warehouse */
 	uint32_t connection_id;
 	char zone[64];  /* time_zone, as sql/zone.h keeps it; "": UTC */
 	unsigned modes; /* SQL_MODE_… */

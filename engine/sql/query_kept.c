@@ -84,6 +84,8 @@ bool sql_query_from_kept(struct sql_query *q)
 		return false;
 	coord_dag_free(q->dag);
 	q->dag = coord_dag_new();
+	q->dag->cost = q->plan->cost;
+	json_incref(q->dag->cost.dbs);
 	q->dag->nodes = xcalloc(1, sizeof(*q->dag->nodes));
 	q->dag->nodes[q->dag->n_nodes++] = *node;
 	struct coord_stage *s = coord_dag_stage(q->dag, META_BE);
@@ -199,6 +201,8 @@ static void take(struct sql_query *q, struct coord_dag *d, struct sql_kept_plan 
 	p->n_versions = d->n_versions;
 	p->versions = xcalloc(d->n_versions + 1, sizeof(*p->versions));
 	memcpy(p->versions, d->versions, d->n_versions * sizeof(*p->versions));
+	p->cost = d->cost;
+	json_incref(p->cost.dbs);
 	p->inputs = json_incref(t->inputs);
 	p->output = json_incref(d->stages[0].output);
 	p->reads = json_incref(d->stages[0].reads);

@@ -15,7 +15,7 @@ static char *key_of(const struct sql_query *q)
 	if (!cx->server->plans || !q->sink || cx->plan_seed || q->output || q->shape ||
 	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
-	return xasprintf("%s\n%u\n%u\n%s", sql_query_scope(cx), cx->modes,
+	return xasprintf("%s\n%s\n%u\n%u\n%s", sql_query_scope(cx), cx->warehouse, cx->modes,
 	                 (unsigned)(str_hash(str_of(cx->query_id), 0) % VARIANTS),
 	                 buf_cstr(&q->text));
 }
@@ -45,7 +45,9 @@ bool sql_query_from_plans(struct sql_query *q)
 	}
 	coord_dag_free(q->dag);
 	q->dag = coord_dag_use(p->dag);
+	sql_plan_drop(q->planned);
 	q->planned = p;
+	q->shaped = p->shaped;
 	return true;
 }
 

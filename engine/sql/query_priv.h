@@ -9,7 +9,9 @@
 #include "engine/sql/plans.h"
 #include "engine/sql/query.h"
 
+struct admit_terms;
 struct admit_ticket;
+struct coord_job;
 struct xchg_reader;
 
 /* A query on its way. */
@@ -34,10 +36,13 @@ struct sql_query {
 	bool momentary;                 /* depends on the clock or the session */
 	const struct sql_insert *newer; /* of upkeep or a Stream Load, or NULL */
 	const struct plan_query
-		*like; /* the tablets that this one read are read, whatever the keys */
-	bool whole;    /* no statement of the planner's own: one was refused */
+		*like;      /* the tablets that this one read are read, whatever the keys */
+	bool whole;         /* no statement of the planner's own: one was refused */
+	bool refused;       /* that was why */
+	uint64_t statement; /* admit_history_key() */
+	int64_t warehouse, node_memory; /* the second: for queries, of the largest of nodes */
+	struct meta_group group;        /* once it is planned */
 	struct admit_ticket *ticket;
-	bool refused;             /* that was why */
 	struct profile_run watch; /* what others may see of it */
 	json_t *took;             /* by stage, as coord_run() tells it */
 	json_t *output;           /* of an INSERT */
@@ -67,6 +72,18 @@ int sql_files_target(const struct sql_query *q, const json_t *options, json_t **
                      const char **ret_key, struct err *err);
 /* Binds and plans it as things are now; parses it first when nobody has. */
 int sql_query_plan(struct sql_query *q);
+
+/* query_terms.c. Of a planned query: chooses its group, and refuses it when that does. */
+int sql_query_terms(struct sql_query *q, struct admit_terms *ret);
+void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
+/* After a run that ended with rc: tells the queue, the history and the audit log what it took. */
+void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms);
+
+/* query_admit.c. Its first plan, from what is kept or when it is its turn to plan. */
+int sql_query_first_plan(struct sql_query *q);
+/* Waits for its turn, and plans again if nodes or tables have changed meanwhile. */
+int sql_query_admit(struct sql_query *q, struct str sql);
+enum { SQL_REPLAN_PAUSE_MS = 250 };
 
 /* query_kept.c: whether its shape is known; the same as sql_query_plan() from what is kept, false when that does not do; and
  * keeping what was planned. */

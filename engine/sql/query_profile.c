@@ -32,6 +32,7 @@ int sql_query_watched(struct sql_query *q, int rc)
 	struct profile_end end = {
 		.keep = cx->server->profiles &&
 		        (cx->keep_profile || (cx->big_query_ms && ms >= cx->big_query_ms)),
+		.group = *q->group.name ? q->group.name : NULL,
 		.error = rc < 0 ? q->err->msg : NULL,
 	};
 	if (q->refused)

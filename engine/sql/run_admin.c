@@ -4,7 +4,7 @@
 
 struct found {
 	bool there;
-	int64_t id;
+	int64_t id, warehouse;
 	bool decommissioned;
 };
 
@@ -15,7 +15,7 @@ static struct found find(struct sql_session *s, enum meta_role role, const struc
 	meta_rdlock(m);
 	const struct meta_node *n = meta_node_at(m, role, a->host, a->port);
 	if (n)
-		f = (struct found){ true, n->id, n->decommissioned };
+		f = (struct found){ true, n->id, n->warehouse, n->decommissioned };
 	meta_rdunlock(m);
 	return f;
 }
@@ -106,13 +106,14 @@ static int check_not_last(struct sql_session *s, int64_t node, const struct sql_
 	return 0;
 }
 
-static int add(struct sql_session *s, enum meta_role role, const struct sql_address *a,
+static int add(struct sql_session *s, const struct sql_statement *st, const struct sql_address *a,
                struct err *err)
 {
 	return sql_session_submit(
 		s, META_ADD_NODE,
-		json_pack("{s:s, s:s, s:i, s:I}", "role", role == META_BE ? "be" : "cn", "host",
-	                  a->host, "heartbeat_port", a->port, "ts", (json_int_t)clock_real_ms()),
+		json_pack("{s:s*, s:s, s:s, s:i, s:I}", "warehouse", st->warehouse, "role",
+	                  st->role == META_BE ? "be" : "cn", "host", a->host, "heartbeat_port",
+	                  a->port, "ts", (json_int_t)clock_real_ms()),
 		err);
 }
 
@@ -133,9 +134,15 @@ static int check(struct sql_session *s, const struct sql_statement *st, const st
 {
 	if (st->alter == SQL_ALTER_ADD)
 		return check_new(s, a, err);
-	int rc = check_there(s, st->role, a, ret, err);
+	int64_t warehouse = 0;
+	int rc = meta_warehouse_id(s->server->meta, st->warehouse, &warehouse, err);
+	if (rc == 0)
+		rc = check_there(s, st->role, a, ret, err);
 	if (rc < 0)
 		return rc;
+	if (st->warehouse && warehouse != ret->warehouse)
+		return err_set(err, SQL_ERR(1064), "%s [%s:%d] is not of warehouse %s",
+		               words(st->role), a->host, a->port, st->warehouse);
 	if (st->alter == SQL_ALTER_DROP && st->role == META_BE && !st->force)
 		return check_not_last(s, ret->id, a, err);
 	if (st->alter == SQL_ALTER_DECOMMISSION && !ret->decommissioned)
@@ -148,7 +155,7 @@ static int change(struct sql_session *s, const struct sql_statement *st,
 {
 	switch (st->alter) {
 	case SQL_ALTER_ADD:
-		return add(s, st->role, a, err);
+		return add(s, st, a, err);
 	case SQL_ALTER_DROP:
 		return drop(s, st->role, a, err);
 	default:

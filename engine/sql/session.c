@@ -55,6 +55,7 @@ void sql_session_reset(struct sql_session *s)
 	map_free(s->user_variables);
 	s->variables = map_new(free);
 	s->user_variables = map_new(free);
+	sql_connections_warehouse(s->server->connections, s->id, NULL);
 }
 
 void sql_session_on_kill(struct sql_session *s, void (*fn)(void *arg), void *arg)
@@ -101,17 +102,13 @@ static bool database_exists(struct sql_session *s, const char *db)
 
 int sql_session_use(struct sql_session *s, const char *db, struct err *err)
 {
-	/* COM_INIT_DB and USE also change catalog and warehouse in StarRocks; there is one of each. */
-	static const char *const words[][2] = { { "catalog ", "default_catalog" },
-		                                { "warehouse ", "default_warehouse" } };
-	for (size_t i = 0; i < ARRAY_LEN(words); i++) {
-		size_t n = strlen(words[i][0]);
-		if (strncasecmp(db, words[i][0], n) != 0)
-			continue;
-		if (strcmp(db + n, words[i][1]) == 0)
-			return 0;
-		return err_set(err, SQL_ERR(1064), "Unknown %s'%s'", words[i][0], db + n);
-	}
+	/* COM_INIT_DB and USE also change catalog and warehouse in StarRocks. */
+	if (strncasecmp(db, "warehouse ", 10) == 0)
+		return sql_var_set(s, "warehouse", SQL_SCOPE_SESSION, db + 10, err);
+	if (strncasecmp(db, "catalog ", 8) == 0)
+		return strcmp(db + 8, "default_catalog") == 0
+		               ? 0
+		               : err_set(err, SQL_ERR(1064), "Unknown catalog '%s'", db + 8);
 	const char *dot = strchr(db, '.');
 	if (dot && strncmp(db, "default_catalog.", 16) == 0)
 		db = dot + 1;
@@ -215,11 +212,16 @@ static const char *scope(struct sql_session *s)
 	return s->scope;
 }
 
+static void copy_variable(struct sql_session *s, const char *name, char *to, size_t size)
+{
+	autofree char *value = NULL;
+	(void)sql_var_get(s, name, SQL_SCOPE_SESSION, &value, NULL, NULL);
+	(void)snprintf(to, size, "%s", value ? value : "");
+}
+
 struct sql_query_context sql_session_context(struct sql_session *s)
 {
-	autofree char *zone = NULL;
 	fd_random_hex(s->query_id, 16);
-	(void)sql_var_get(s, "time_zone", SQL_SCOPE_SESSION, &zone, NULL, NULL);
 	struct sql_query_context cx = {
 		.server = s->server,
 		.session = s,
@@ -231,13 +233,16 @@ struct sql_query_context sql_session_context(struct sql_session *s)
 		.plan_seed = (uint64_t)sql_session_int(s, "roost_plan_seed", 0),
 		.pending_timeout_ms =
 			1000 * sql_session_int(s, "query_queue_pending_timeout_second", 300),
+		.mem_limit = sql_session_int(s, "query_mem_limit", 0),
 		.connection_id = s->id,
 		.modes = modes(s),
 		.keep_profile = sql_session_bool(s, "enable_profile"),
 		.keep_results = sql_session_bool(s, "enable_query_cache"),
 		.big_query_ms = sql_session_ms(s, "big_query_profile_threshold"),
 	};
-	(void)snprintf(cx.zone, sizeof(cx.zone), "%s", zone ? zone : "");
+	copy_variable(s, "time_zone", cx.zone, sizeof(cx.zone));
+	copy_variable(s, "resource_group", cx.group, sizeof(cx.group));
+	copy_variable(s, "warehouse", cx.warehouse, sizeof(cx.warehouse));
 	return cx;
 }
 
@@ -302,8 +307,12 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 
 int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
 {
-	return s->server->audit ? sql_audit_run(s, sql, sink, run_text, err)
-	                        : run_text(s, sql, sink, err);
+	struct sql_sink *outer = s->client;
+	s->client = sink;
+	int rc = s->server->audit ? sql_audit_run(s, sql, sink, run_text, err)
+	                          : run_text(s, sql, sink, err);
+	s->client = outer;
+	return rc;
 }
 
 int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -26,7 +26,9 @@ struct sql_server {
 	struct meta *meta;
 	struct cluster *cluster;
 	struct admit *admit;
-	struct exec *parser; /* engine/exec in parse mode */
+	struct admit_history *history; /* NULL: the planner's estimates alone */
+	struct admit_gate *planning;   /* NULL: all plan at once */
+	struct exec *parser;           /* engine/exec in parse mode */
 	struct coord *coord;
 	struct stats *stats; /* may be NULL */
 	const char *fe_host; /* of SHOW FRONTENDS */

@@ -50,6 +50,20 @@ bool cluster_node(struct cluster *c, int64_t id, struct cluster_node *out)
 	return false;
 }
 
+struct cluster_node *cluster_list(struct cluster *c, unsigned roles, size_t *ret_n)
+{
+	struct cluster_node *all = xcalloc(n_nodes + 1, sizeof(*all));
+	*ret_n = cluster_nodes(c, roles, all, n_nodes);
+	return all;
+}
+
+json_t *cluster_group_usage(struct cluster *c, int64_t node)
+{
+	(void)c;
+	(void)node;
+	return NULL;
+}
+
 void cluster_kick(struct cluster *c)
 {
 	(void)c;

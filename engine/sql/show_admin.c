@@ -168,6 +168,8 @@ int sql_show_processlist(struct sql_session *s, const struct sql_show *q, struct
 	autofree struct sql_connection *all = xcalloc(CONNECTIONS_MAX, sizeof(*all));
 	size_t n = sql_connections_list(s->server->connections, all, CONNECTIONS_MAX);
 	bool others = sql_is_operator(s);
+	autofree char *usual = NULL;
+	(void)sql_var_get(s, "warehouse", SQL_SCOPE_GLOBAL, &usual, NULL, NULL);
 	for (size_t i = 0; i < n; i++) {
 		const struct sql_connection *c = &all[i];
 		if (!others && strcmp(c->user, s->user) != 0)
@@ -181,8 +183,8 @@ int sql_show_processlist(struct sql_session *s, const struct sql_show *q, struct
 		sql_rows_addf(rows, "%lld", (long long)(clock_mono_ms() - c->since_ms) / 1000);
 		sql_rows_add(rows, c->running ? "RUNNING" : "OK");
 		sql_rows_addf(rows, "%.*s", q->full ? SQL_INFO_MAX : SHORT_INFO, c->info);
-		sql_rows_add(rows, "false");
-		sql_rows_add(rows, "default_warehouse");
+		sql_rows_add(rows, c->pending ? "true" : "false");
+		sql_rows_add(rows, *c->warehouse ? c->warehouse : usual);
 	}
 	return 0;
 }
@@ -251,27 +253,6 @@ int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_ro
 	return 0;
 }
 
-int sql_show_resource_groups(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
-                             struct err *err)
-{
-	(void)s;
-	(void)q;
-	(void)err;
-	sql_rows_init(rows,
-	              "name,id,cpu_weight,exclusive_cpu_cores,mem_limit,big_query_cpu_second_limit,"
-	              "big_query_scan_rows_limit,big_query_mem_limit,concurrency_limit,"
-	              "spill_mem_limit_threshold,classifiers");
-	sql_rows_add(rows, "default_wg");
-	sql_rows_add(rows, "1");
-	sql_rows_add(rows, "1");
-	sql_rows_add(rows, "0");
-	sql_rows_add(rows, "100.0%");
-	sql_rows_addn(rows, 4, "0");
-	sql_rows_add(rows, "100%");
-	sql_rows_add(rows, "(id=0, weight=0.0)");
-	return 0;
-}
-
 int sql_show_storage_volumes(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                              struct err *err)
 {
@@ -280,19 +261,6 @@ int sql_show_storage_volumes(struct sql_session *s, const struct sql_show *q, st
 	sql_rows_init(rows, "Storage Volume");
 	if (s->server->s3_json)
 		sql_rows_add(rows, "builtin_storage_volume");
-	return 0;
-}
-
-int sql_show_warehouses(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
-                        struct err *err)
-{
-	(void)s;
-	(void)q;
-	(void)err;
-	sql_rows_init(rows, "Id,Name,State");
-	sql_rows_add(rows, "0");
-	sql_rows_add(rows, "default_warehouse");
-	sql_rows_add(rows, "AVAILABLE");
 	return 0;
 }
 

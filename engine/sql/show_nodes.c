@@ -61,7 +61,7 @@ static void add_backend(struct sql_rows *rows, const struct cluster_node *n)
 	sql_rows_add(rows, "");
 }
 
-static void add_compute_node(struct sql_rows *rows, const struct cluster_node *n)
+static void add_compute_node(struct meta *m, struct sql_rows *rows, const struct cluster_node *n)
 {
 	add_head(rows, n);
 	add_error(rows, n);
@@ -73,17 +73,24 @@ static void add_compute_node(struct sql_rows *rows, const struct cluster_node *n
 	sql_rows_add(rows, yes(n->disk_total > 0)); /* HasStoragePath: for its cache */
 	sql_rows_add(rows, "0");                    /* StarletPort: no starlet here */
 	sql_rows_addf(rows, "%lld", (long long)n->id);
-	sql_rows_add(rows, "default_warehouse");
+	struct meta_warehouse all[META_WAREHOUSES_MAX + 1];
+	size_t at = meta_warehouses(m, all) - 1;
+	while (at > 0 && all[at].id != n->warehouse)
+		at--;
+	sql_rows_add(rows, all[at].name);
 	sql_rows_add(rows, "0");
 }
 
-static void add_nodes(struct sql_session *s, enum meta_role role, struct sql_rows *rows,
-                      void (*add)(struct sql_rows *rows, const struct cluster_node *n))
+static void add_nodes(struct sql_session *s, enum meta_role role, struct sql_rows *rows)
 {
 	autofree struct cluster_node *nodes = xcalloc(CLUSTER_NODES_MAX, sizeof(*nodes));
 	size_t n = cluster_nodes(s->server->cluster, 1u << role, nodes, CLUSTER_NODES_MAX);
-	for (size_t i = 0; i < n; i++)
-		add(rows, &nodes[i]);
+	for (size_t i = 0; i < n; i++) {
+		if (role == META_BE)
+			add_backend(rows, &nodes[i]);
+		else
+			add_compute_node(s->server->meta, rows, &nodes[i]);
+	}
 }
 
 int sql_show_backends(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -97,7 +104,7 @@ int sql_show_backends(struct sql_session *s, const struct sql_show *q, struct sq
 	              "DataUsedCapacity,AvailCapacity,TotalCapacity,UsedPct,MaxDiskUsedPct,"
 	              "ErrMsg,Version,Status,DataTotalCapacity,DataUsedPct,CpuCores,MemLimit,"
 	              "NumRunningQueries,MemUsedPct,CpuUsedPct,DataCacheMetrics,Location");
-	add_nodes(s, META_BE, rows, add_backend);
+	add_nodes(s, META_BE, rows);
 	return 0;
 }
 
@@ -110,7 +117,7 @@ int sql_show_compute_nodes(struct sql_session *s, const struct sql_show *q, stru
 	                    "LastHeartbeat,Alive,SystemDecommissioned,ClusterDecommissioned,ErrMsg,"
 	                    "Version,CpuCores,NumRunningQueries,MemUsedPct,CpuUsedPct,"
 	                    "HasStoragePath,StarletPort,WorkerId,WarehouseName,TabletNum");
-	add_nodes(s, META_CN, rows, add_compute_node);
+	add_nodes(s, META_CN, rows);
 	return 0;
 }
 

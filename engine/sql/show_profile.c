@@ -72,6 +72,7 @@ static void add_summary(struct buf *out, const json_t *j)
 	add_text(out, j, "QueryId", "query_id");
 	add_text(out, j, "State", "state");
 	add_text(out, j, "Error", "error");
+	add_text(out, j, "ResourceGroup", "group");
 	add_text(out, j, "InsertInto", "into");
 	add_text(out, j, "PlannedTheOlderWay", "fallback");
 	add_times(out, j, times, ARRAY_LEN(times));

@@ -4,11 +4,12 @@
 
 #include "engine/dialect/mode.h"
 #include "engine/dialect/zone.h"
+#include "engine/sql/connections.h"
 #include "lib/data/json.h"
 
 /* What values a variable takes, and what becomes of them. Without OBEYED it is a hint, or what clients set without meaning it:
  * taken, and nothing follows. One whose effect would be missed is FIXED: only its default is taken. */
-enum { READ_ONLY = 1, OBEYED = 2, FIXED = 4, SECONDS = 8, COUNT = 16, CHARSET = 32 };
+enum { READ_ONLY = 1, OBEYED = 2, FIXED = 4, SECONDS = 8, COUNT = 16, CHARSET = 32, PART = 64 };
 
 static const struct var {
 	const char *name;
@@ -36,6 +37,7 @@ static const struct var {
 	{ "disable_function_fold_constants", SQL_VAR_BOOL, "false", 0 },
 	{ "div_precision_increment", SQL_VAR_INT, "4", FIXED },
 	{ "enable_exchange_pass_through", SQL_VAR_BOOL, "true", 0 },
+	{ "enable_group_level_query_queue", SQL_VAR_BOOL, "true", FIXED },
 	{ "enable_materialized_view_rewrite", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_multi_cast_limit_push_down", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_optimize_skew_join_by_broadcast_skew_values", SQL_VAR_BOOL, "true", 0 },
@@ -44,9 +46,10 @@ static const struct var {
 	{ "enable_plan_analyzer", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_profile", SQL_VAR_BOOL, "false", OBEYED },
 	{ "enable_query_cache", SQL_VAR_BOOL, "false", OBEYED },
-	{ "enable_query_queue_load", SQL_VAR_BOOL, "true", 0 },
-	{ "enable_query_queue_select", SQL_VAR_BOOL, "true", 0 },
+	{ "enable_query_queue_load", SQL_VAR_BOOL, "true", OBEYED },
+	{ "enable_query_queue_select", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_statistic", SQL_VAR_BOOL, "false", 0 },
+	{ "enable_resource_group", SQL_VAR_BOOL, "true", FIXED },
 	{ "enable_rewrite_simple_agg_to_meta_scan", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_scan_predicate_expr_reuse", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_sort_aggregate", SQL_VAR_BOOL, "false", 0 },
@@ -83,11 +86,16 @@ static const struct var {
 	{ "protocol_version", SQL_VAR_INT, "10", READ_ONLY },
 	{ "query_cache_size", SQL_VAR_INT, "0", COUNT },
 	{ "query_cache_type", SQL_VAR_INT, "0", COUNT },
-	{ "query_mem_limit", SQL_VAR_INT, "0", 0 },
-	{ "query_queue_max_queued_queries", SQL_VAR_INT, "16384", 0 },
+	{ "query_mem_limit", SQL_VAR_INT, "0", OBEYED },
+	{ "query_queue_concurrency_limit", SQL_VAR_INT, "0", OBEYED | COUNT },
+	{ "query_queue_cpu_used_permille_limit", SQL_VAR_INT, "0", COUNT },
+	{ "query_queue_driver_high_water", SQL_VAR_INT, "-1", 0 },
+	{ "query_queue_driver_low_water", SQL_VAR_INT, "-1", 0 },
+	{ "query_queue_max_queued_queries", SQL_VAR_INT, "16384", OBEYED },
+	{ "query_queue_mem_used_pct_limit", SQL_VAR_STRING, "0", OBEYED | PART },
 	{ "query_queue_pending_timeout_second", SQL_VAR_INT, "300", OBEYED | SECONDS },
 	{ "query_timeout", SQL_VAR_INT, "300", OBEYED | SECONDS },
-	{ "resource_group", SQL_VAR_STRING, "", 0 },
+	{ "resource_group", SQL_VAR_STRING, "", OBEYED },
 	{ "rewrite_count_distinct_to_bitmap_hll", SQL_VAR_BOOL, "true", 0 },
 	{ "roost_plan_seed", SQL_VAR_INT, "0",
 	  OBEYED }, /* not 0: plans are chosen by it instead of by cost */
@@ -95,6 +103,7 @@ static const struct var {
 	{ "session_track_schema", SQL_VAR_BOOL, "true", OBEYED },
 	{ "session_track_system_variables", SQL_VAR_STRING,
 	  "autocommit,time_zone,transaction_isolation", OBEYED },
+	{ "spill_mode", SQL_VAR_STRING, "auto", 0 },
 	{ "sql_auto_is_null", SQL_VAR_BOOL, "false", FIXED },
 	{ "sql_dialect", SQL_VAR_STRING, "StarRocks", FIXED },
 	{ "sql_mode", SQL_VAR_STRING, "ONLY_FULL_GROUP_BY", OBEYED },
@@ -116,7 +125,7 @@ static const struct var {
 	{ "version_compile_machine", SQL_VAR_STRING, "x86_64", READ_ONLY },
 	{ "version_compile_os", SQL_VAR_STRING, "Linux", READ_ONLY },
 	{ "wait_timeout", SQL_VAR_INT, "28800", OBEYED | SECONDS },
-	{ "warehouse", SQL_VAR_STRING, "default_warehouse", READ_ONLY },
+	{ "warehouse", SQL_VAR_STRING, "default_warehouse", OBEYED },
 };
 
 static const struct var *find(const char *name)
@@ -258,6 +267,9 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 		allowed = "1 to 259200 seconds";
 	if (v->flags & COUNT && n < 0)
 		allowed = "0 or more";
+	double part = 0;
+	if (v->flags & PART && (str_to_double(str_of(value), &part) < 0 || part < 0 || part > 1))
+		allowed = "0 to 1";
 	if (!allowed)
 		return 0;
 	return err_set(err, SQL_ERR(1231), "Variable '%s' can't be set to the value of '%s': %s",
@@ -285,6 +297,9 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 		               "Incorrect argument type to variable '%s': an integer", v->name);
 	if (strcmp(v->name, "time_zone") == 0)
 		return sql_zone_parse(s->server->parser, value, ret, err);
+	if (strcmp(v->name, "warehouse") == 0 &&
+	    meta_warehouse_id(s->server->meta, value, &n, err) < 0)
+		return err->code;
 	unsigned modes = 0;
 	if (strcmp(v->name, "sql_mode") == 0 && sql_mode_parse(value, &modes, err) < 0)
 		return err->code;
@@ -318,6 +333,8 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 	else
 		(void)map_del(s->variables, v->name);
 	map_put(s->changed, v->name, s);
+	if (strcmp(v->name, "warehouse") == 0)
+		sql_connections_warehouse(s->server->connections, s->id, value);
 	return 0;
 }
 

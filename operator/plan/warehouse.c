@@ -63,7 +63,7 @@ static bool admitted(struct step *s)
 		             "StarRocksCluster %s/%s does not name namespace %s in "
 		             "spec.warehouseNamespaces",
 		             m->fe_ns, m->fe_name, m->ns);
-	} else if (!m->part[MODEL_FE].ports.shared_data) {
+	} else if (!m->engine && !m->part[MODEL_FE].ports.shared_data) {
 		step_trouble(s, "NotSharedData",
 		             "warehouses need run_mode = shared_data in the FE's "
 		             "configuration");

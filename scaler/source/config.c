@@ -416,9 +416,6 @@ int source_target_of_cr(const json_t *cr, enum source_role role, const char *dns
 
 static int may_ask(const json_t *cluster, const char *ns, const char *fe_ns, struct err *err)
 {
-	const char *engine = data_get_str(cluster, "metadata.annotations.roost\\.io/engine");
-	if (engine && strcmp(engine, "true") == 0)
-		return err_set(err, -ENOTSUP, "Roost's own engine has no warehouses");
 	if (strcmp(ns, fe_ns) != 0 && !data_has(data_get(cluster, "spec.warehouseNamespaces"), ns))
 		return err_set(err, -EPERM,
 		               "its cluster does not name namespace %s in spec.warehouseNamespaces",
@@ -465,7 +462,7 @@ int source_target_of_warehouse(const json_t *cr, const json_t *cluster, const ch
 	}
 	t.fe_ns = t.ns;
 	t.ns = TAKE_PTR(ns);
-	free(t.cluster);
+	t.fe_cluster = t.cluster;
 	t.cluster = xasprintf("%s-warehouse", name);
 	t.house = sql_name(name);
 	t.limits.replicas = data_get_int(spec, "replicas", -1);

@@ -193,7 +193,9 @@ static void note_wanted(void *arg, const char *key, const struct source_target *
 	vec_push(v, (struct wanted){ .ns = xstrdup(t->fe_ns ? t->fe_ns : t->ns),
 	                             .key = xstrdup(key),
 	                             .secret = secret ? xstrdup(secret)
-	                                              : xasprintf("%s-roost-token", t->cluster),
+	                                              : xasprintf("%s-roost-token",
+	                                                          t->fe_cluster ? t->fe_cluster
+	                                                                        : t->cluster),
 	                             .secret_key = xstrdup(secret ? secret_key : "token"),
 	                             .what = what });
 }

@@ -82,16 +82,16 @@ static char *as_text(const json_t *j)
 	return json_dumps(j, JSON_COMPACT | JSON_SORT_KEYS);
 }
 
-/* NULL: an FE that has no warehouses. */
 static char *cluster_text(const json_t *cr)
 {
-	static const char *const paths[] = { "metadata.namespace", "metadata.name",
-		                             "spec.sqlUser",       "spec.rootPasswordSecret",
-		                             "spec.tls",           "spec.warehouseNamespaces" };
-	const char *engine = data_get_str(cr, "metadata.annotations.roost\\.io/engine");
+	static const char *const paths[] = { "metadata.namespace",
+		                             "metadata.name",
+		                             "spec.sqlUser",
+		                             "spec.rootPasswordSecret",
+		                             "spec.tls",
+		                             "spec.warehouseNamespaces",
+		                             "metadata.annotations.roost\\.io/engine" };
 	_cleanup_json_ json_t *slim = json_object();
-	if (engine && strcmp(engine, "true") == 0)
-		return NULL;
 	keep(slim, cr, paths, ARRAY_LEN(paths));
 	keep_named(slim, cr, "spec.starRocksFeSpec.feEnvVars", "name", "MYSQL_PWD");
 	keep_named(slim, cr, "status.conditions", "type", "RootSql");

@@ -1,6 +1,6 @@
 /* The pools that are StarRocksWarehouses: each takes its own CR and that of the cluster whose FE is asked.
  *
- * What is kept of a cluster is how its FE is asked, as text; of Roost's own engine, which has no warehouses, nothing.
+ * What is kept of a cluster is how its FE is asked, as text.
  * Thread: safe; calls into the source under its own lock. */
 #ifndef ROOST_SCALER_SOURCE_HOUSES_H
 #define ROOST_SCALER_SOURCE_HOUSES_H

@@ -193,7 +193,7 @@ static void a_warehouse_becomes_a_target(void **state)
 		{ WAREHOUSE("etl", SCALED), CLUSTER("", ",\"warehouseNamespaces\":[\"etl2\"]"),
 		  -EPERM },
 		{ WAREHOUSE("data", SCALED),
-		  CLUSTER(",\"annotations\":{\"roost.io/engine\":\"true\"}", ""), -ENOTSUP },
+		  CLUSTER(",\"annotations\":{\"roost.io/engine\":\"true\"}", ""), 0 },
 		{ WAREHOUSE("data", "{\"replicas\":2}"), CLUSTER("", ""), SOURCE_NO_POOL },
 		{ WAREHOUSE("data", "{\"roostAutoscaling\":{\"maxReplicas\":3,\"enabled\":false}}"),
 		  CLUSTER("", ""), SOURCE_NO_POOL },

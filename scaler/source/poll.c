@@ -219,7 +219,7 @@ static void completed(struct source_poller *p, const struct http_done *done)
 {
 	struct source *s = p->s;
 	struct fe *f = done->tag;
-	struct source_load load;
+	__attribute__((cleanup(source_load_free))) struct source_load load = { 0 };
 	struct err err = done->err;
 	int rc = done->rc;
 	bool answered = rc == 0 && f->call->reply.status == 200;

@@ -86,6 +86,7 @@ static struct source_target who(const struct entry *e)
 		                       .pool = (char *)(uintptr_t)e->pool,
 		                       .house = (char *)(uintptr_t)e->house,
 		                       .fe_ns = (char *)(uintptr_t)e->fe_ns,
+		                       .fe_cluster = (char *)(uintptr_t)e->fe_cluster,
 		                       .uid = (char *)(uintptr_t)e->uid,
 		                       .role = e->role };
 }

@@ -72,12 +72,29 @@ static int take_nodes(const json_t *j, const char *own, struct source_snapshot *
 	return 0;
 }
 
+/* Memory in the slots of the nodes that it fills: the policy then orders by whichever runs out first. Older FEs tell none. */
+static int64_t slots_for_bytes(const json_t *part)
+{
+	const json_t *node;
+	size_t i;
+	double slots = 0, memory = 0, bytes = data_get_num(part, "required_bytes", 0);
+	json_array_foreach(data_get(part, "nodes"), i, node)
+	{
+		slots += data_get_num(node, "slots", 0);
+		memory += data_get_num(node, "memory_bytes", 0);
+	}
+	return bytes > 0 && memory > 0 && slots > 0
+	               ? (int64_t)fmin(ceil(bytes * slots / memory), SOURCE_COUNT_MAX)
+	               : 0;
+}
+
 /* part: what is said of that kind of node; j says the rest. */
 static int take_part(const json_t *j, const json_t *part, const char *own,
                      struct source_snapshot *ret, struct err *err)
 {
 	struct source_snapshot s = { 0 };
 	const json_t *epoch = data_get(j, "epoch"), *ts = data_get(j, "ts");
+	const json_t *times = json_object_get(part, "service_time_s") ? part : j;
 	int rc;
 	if (!json_is_integer(epoch) || !json_is_number(ts) || !isfinite(json_number_value(ts)))
 		return err_set(err, -EINVAL, "load: epoch must be an integer and ts a number");
@@ -87,12 +104,27 @@ static int take_part(const json_t *j, const json_t *part, const char *own,
 	    (rc = take_count(part, "running", &s.running, err)) < 0 ||
 	    (rc = take_count(part, "required_slots", &s.slots_asked, err)) < 0 ||
 	    (rc = take_seconds(part, "oldest_wait_s", &s.oldest_wait_s, err)) < 0 ||
-	    (rc = take_seconds(j, "service_time_s.p50", &s.service_p50_s, err)) < 0 ||
-	    (rc = take_seconds(j, "service_time_s.p95", &s.service_p95_s, err)) < 0 ||
+	    (rc = take_seconds(times, "service_time_s.p50", &s.service_p50_s, err)) < 0 ||
+	    (rc = take_seconds(times, "service_time_s.p95", &s.service_p95_s, err)) < 0 ||
 	    (rc = take_nodes(part, own, &s, err)) < 0)
 		return rc;
+	int64_t filled = slots_for_bytes(part);
+	s.slots_asked = filled > s.slots_asked ? filled : s.slots_asked;
 	*ret = s;
 	return 0;
+}
+
+static void take_houses(const json_t *j, struct source_load *l)
+{
+	const json_t *list = json_object_get(j, "warehouses");
+	struct err ignored = ERR_INIT;
+	l->n_houses = json_array_size(list) <= SOURCE_NODES_MAX ? json_array_size(list) : 0;
+	l->houses = l->n_houses ? xcalloc(l->n_houses, sizeof(*l->houses)) : NULL;
+	for (size_t i = 0; i < l->n_houses; i++) {
+		const json_t *part = json_array_get(list, i);
+		l->houses[i].name = str_dup(str_of(data_get_str(part, "name")));
+		l->houses[i].known = take_part(j, part, "cn", &l->houses[i].of, &ignored) == 0;
+	}
 }
 
 static int read_document(struct str body, json_t **ret, struct err *err)
@@ -113,6 +145,7 @@ int source_load_parse(struct str body, struct source_load *ret, struct err *err)
 		return rc;
 	const json_t *be = json_object_get(j, "be");
 	memset(ret, 0, sizeof(*ret));
+	take_houses(j, ret);
 	ret->rc[SOURCE_CN] = take_part(j, j, "cn", &ret->of[SOURCE_CN], &ret->err[SOURCE_CN]);
 	ret->rc[SOURCE_BE] = be ? take_part(j, be, "be", &ret->of[SOURCE_BE], &ret->err[SOURCE_BE])
 	                        : err_set(&ret->err[SOURCE_BE], -EINVAL,

@@ -39,7 +39,7 @@ struct source_snapshot {
 
 enum source_role { SOURCE_CN, SOURCE_BE, SOURCE_ROLES };
 
-struct source_house { /* a warehouse of StarRocks', by its name in SQL */
+struct source_house { /* a warehouse, by its name in SQL */
 	char *name;
 	bool known; /* each number that is needed was said */
 	struct source_snapshot of;

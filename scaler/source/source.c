@@ -29,13 +29,14 @@ static void copy_names(const struct source_target *t, struct entry *e)
 {
 	free(e->names);
 	char *at = xcalloc(1, room(t->ns) + room(t->cluster) + room(t->pool) + room(t->house) +
-	                              room(t->fe_ns) + room(t->uid));
+	                              room(t->fe_ns) + room(t->fe_cluster) + room(t->uid));
 	e->names = at;
 	e->ns = put_down(&at, t->ns);
 	e->cluster = put_down(&at, t->cluster);
 	e->pool = put_down(&at, t->pool);
 	e->house = put_down(&at, t->house);
 	e->fe_ns = put_down(&at, t->fe_ns);
+	e->fe_cluster = put_down(&at, t->fe_cluster);
 	e->uid = put_down(&at, t->uid);
 	e->role = t->role;
 }

@@ -57,9 +57,9 @@ void source_login_free(struct source_login *l);
 
 struct source_target {
 	char *ns, *cluster, *pool;
-	enum source_role role; /* whose nodes the pool has */
-	char *house;           /* the SQL name of the warehouse that it is; NULL: a cluster's */
-	char *fe_ns;           /* where the FE's Secrets are; NULL: ns */
+	enum source_role role;    /* whose nodes the pool has */
+	char *house;              /* the SQL name of the warehouse that it is; NULL: a cluster's */
+	char *fe_ns, *fe_cluster; /* whose FE and Secrets it uses; NULL: ns, cluster */
 	char *uid; /* of the StarRocksCluster, or StarRocksWarehouse; NULL: from a file */
 	char *url; /* of the load document */
 	struct source_login login;

@@ -40,8 +40,8 @@ struct entry { /* a pool; there are thousands, so what its fe or our listener ke
 	char *key;
 	char *names; /* the next three lines, in one piece */
 	const char *ns, *cluster, *pool;
-	const char *house, *fe_ns; /* as the target's; may be NULL */
-	const char *uid;           /* NULL: from a file */
+	const char *house, *fe_ns, *fe_cluster; /* as the target's; may be NULL */
+	const char *uid;                        /* NULL: from a file */
 	enum source_role role;
 	struct fe *fe;
 	size_t at; /* in fe->pools */

@@ -365,6 +365,27 @@ static void backends_have_a_part_of_their_own(void **state)
 	assert_int_equal(l.rc[SOURCE_BE], -EINVAL);
 }
 
+static void memory_counts_as_slots_in_each_warehouse(void **state)
+{
+	(void)state;
+	struct source_load l;
+	struct source_snapshot s;
+	struct err err = ERR_INIT;
+	static const char text[] =
+		DOC(FIELDS
+	            ",\"warehouses\":[{\"name\":\"etl\",\"pending\":2,\"running\":1,\"oldest_wait_"
+	            "s\":1,"
+	            "\"required_slots\":3,\"required_bytes\":2500,\"nodes\":[{\"slots\":4,"
+	            "\"running\":1,\"draining\":false,\"memory_bytes\":1000}]},{\"name\":\"cut\"}]",
+	            "");
+	assert_int_equal(source_load_parse(str_of(text), &l, &err), 0);
+	assert_int_equal(source_load_house(&l, "etl", &s, &err), 0);
+	assert_int_equal(s.pending, 2);
+	assert_int_equal(s.slots_asked, 10);
+	assert_int_equal(source_load_house(&l, "cut", &s, &err), -ENOENT);
+	source_load_free(&l);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -376,6 +397,7 @@ int main(void)
 		cmocka_unit_test(a_password_is_found_by_name),
 		cmocka_unit_test(a_cluster_says_as_whom_and_over_what_it_is_asked),
 		cmocka_unit_test(backends_have_a_part_of_their_own),
+		cmocka_unit_test(memory_counts_as_slots_in_each_warehouse),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,6 +40,7 @@ void source_target_free(struct source_target *t)
 	free(t->pool);
 	free(t->house);
 	free(t->fe_ns);
+	free(t->fe_cluster);
 	free(t->uid);
 	free(t->url);
 	free(t->token_file);

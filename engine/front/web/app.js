@@ -97,8 +97,17 @@ function queryRow(q, shown) {
   progress(row, q);
   cell(row, span(q.age_ms / 1000), "num");
   cell(row, q.slots, "num");
+  cell(row, q.group);
   cell(row, shown ? q.user : "–");
   cell(row, shown ? q.sql : "–", "mono sql").title = shown ? q.sql : "";
+  return row;
+}
+
+function groupRow(g) {
+  const row = document.createElement("tr");
+  cell(row, g.name);
+  for (const n of [g.running, g.pending + g.held_back, g.arrivals]) cell(row, n, "num");
+  for (const s of [g.service_time_s.p50, g.service_time_s.p95]) cell(row, s ? span(s) : "–", "num");
   return row;
 }
 
@@ -146,7 +155,8 @@ function show(d) {
   put("node-count", `${alive} of ${d.nodes.length} alive`);
   put("query-count", d.queries.length ? `${d.queries.length}` : "");
   fill("nodes", d.nodes.map(nodeRow), 9, "No backend or compute node has been added yet.");
-  fill("running-queries", d.queries.map((one) => queryRow(one, d.sql)), 7, "Nothing is running.");
+  fill("groups", d.groups.map(groupRow), 6, "");
+  fill("running-queries", d.queries.map((one) => queryRow(one, d.sql)), 8, "Nothing is running.");
   fill("ended", d.ended.map((one) => endedRow(one, d.sql)), 6, "None was kept: of queries of 100 ms and more, or all with enable_profile.");
   $("login").hidden = d.sql;
   history.push({ run: q.running, wait: q.pending });

@@ -1,0 +1,30 @@
+/* What statements cost when they ran before, by a hash of their text without its values.
+ *
+ * Thread: safe. Limits: ADMIT_HISTORY_MAX statements; one takes the place of another whose hash falls on it. */
+#ifndef ROOST_ENGINE_ADMIT_HISTORY_H
+#define ROOST_ENGINE_ADMIT_HISTORY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/str.h"
+
+enum { ADMIT_HISTORY_MAX = 16384 };
+
+struct admit_cost {
+	int64_t work_ms; /* of processors, on all nodes */
+	int64_t bytes;   /* of memory, on one */
+};
+
+struct admit_history;
+struct admit_history *admit_history_new(void);
+void admit_history_free(struct admit_history *h);
+
+/* The same for statements that differ in numbers, texts in single quotes, the length of lists of these, case and blanks. */
+uint64_t admit_history_key(const char *db, struct str sql);
+/* False: it has not run. h may be NULL. */
+bool admit_history_get(struct admit_history *h, uint64_t key, struct admit_cost *ret);
+/* Work is a moving mean. Memory rises at once and falls slowly: too little costs a second attempt, too much only waiting. */
+void admit_history_put(struct admit_history *h, uint64_t key, struct admit_cost used);
+
+#endif
