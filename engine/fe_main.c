@@ -5,6 +5,7 @@
 #include <getopt.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/admit/admit.h"
@@ -281,6 +282,22 @@ static int start_wire(struct fe *fe, struct err *err)
 	return 0;
 }
 
+/* Another build may compute something else from the same statement. Without a cache queries are only slower. */
+static struct cache *open_cache(const struct fe *fe)
+{
+	struct cache *cache = NULL;
+	struct err err = ERR_INIT;
+	struct stat program = { 0 };
+	(void)stat("/proc/self/exe", &program);
+	autofree char *dir = xasprintf("%s/query_cache", fe->conf.meta_dir);
+	autofree char *salt = xasprintf("%s %lld %lld", ROOST_VERSION, (long long)program.st_size,
+	                                (long long)program.st_mtime);
+	int64_t capacity = fe->conf.query_cache_bytes;
+	if ((capacity ? cache_open(dir, capacity, salt, &cache, &err) : fd_rm_rf(dir, &err)) < 0)
+		log_warn("query cache: %s", err.msg);
+	return cache;
+}
+
 static int start_sql(struct fe *fe, struct err *err)
 {
 	const char *const reads[] = { fe->stats_dir, NULL }; /* samples, for the planner */
@@ -320,6 +337,7 @@ static int start_sql(struct fe *fe, struct err *err)
 		                       .trash_ms = fe->conf.trash_s * 1000,
 		                       .history = admit_history_new(),
 		                       .planning = admit_gate_new(),
+		                       .cache = open_cache(fe),
 		                       .kept = sql_kept_new(),
 		                       .plans = sql_plans_new(),
 		                       .results = sql_results_new(),
@@ -384,6 +402,7 @@ static int start_front(struct fe *fe, struct err *err)
 		                                                    : fe->conf.fe_host,
 		                      .s3_json = fe->conf.s3_json,
 		                      .s3_path = fe->conf.s3_path,
+		                      .cache = fe->sql.cache,
 		                      .stats = get_stats,
 		                      .expression = read_expression,
 		                      .update = update_rows,
@@ -434,6 +453,7 @@ static void stop(struct fe *fe, int64_t grace_ms)
 	sql_plans_free(fe->sql.plans);
 	sql_results_free(fe->sql.results);
 	admit_history_free(fe->sql.history);
+	cache_close(fe->sql.cache);
 	admit_gate_free(fe->sql.planning);
 	sql_audit_close(fe->sql.audit);
 	profile_close(fe->profiles);

@@ -42,7 +42,7 @@
  *    {name, kind:"objects", columns:[…], s3:S3, objects:[OBJECT…]}       read through the local cache
  *    {name, kind:"exchange", columns:[…], rows:int,
  *       parts:[{addr:"host:brpc_port", stage:int, task:int, attempt:int, from:int, to:int}…]}
- *       partitions [from, to) of those attempts' outputs of the same query
+ *       partitions [from, to) of those attempts' outputs of the same query; or a part is {data: one partition in base64}
  *    {name, kind:"file", path, format:"csv"|"json", columns:[{name,type}…], options:{…}}   loads only; local
  *       to the worker and never accepted from the network
  *   Beside tables' columns: forms:{"n":[FORM…]}?, one a column, for rowsets and objects with "schema":n (absent: 0), which were

@@ -162,7 +162,7 @@ class Crowd:
         gate = max((2, 4, 8), key=lambda g: self.native(n, g).rate())
         rates = [(self.roost(n).rate(), self.native(n, gate).rate()) for _ in range(ROUNDS)]
         ours, theirs = map(statistics.median, zip(*rates, strict=True))
-        return f"| queries a second, {n} sessions, to DuckDB behind its best gate ({gate}) | {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |"
+        return f"| queries/s, {n} sessions, to DuckDB behind its best gate ({gate}) | {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |"
 
     def weights(self) -> str:
         ports = [int(row["HttpPort"]) for row in self.engine.nodes("cn")]

@@ -17,6 +17,7 @@ ROWS = 3000
 ENDLESS = "SELECT count(*) FROM w.t a, w.t b, w.t c, w.t d WHERE (a.k * b.k + c.k * d.k) % 7 = 9"
 SUM, RIGHT = "SELECT sum(k) FROM w.t", sum(range(ROWS))
 NO_SPILL = "SELECT array_length(array_agg(a.k * b.k)) FROM w.t a, w.t b WHERE b.k < 1500"  # 4.5 million values in one array
+RUNNING = "starrocks_be_resource_group_running_queries"
 BASE = "'cpu_weight' = '1', 'mem_limit' = '40%'"
 
 
@@ -68,16 +69,16 @@ def metric(e, series, name):
 @contextlib.contextmanager
 def endless(e, group="default_wg", statement=ENDLESS):
     """While a query of that group runs."""
-    before = metric(e, "starrocks_be_resource_group_running_queries", group)
+    before = metric(e, RUNNING, group)
     with e.connect(init_command=f"SET resource_group = '{group}', query_timeout = 3600") as c, ThreadPoolExecutor() as pool:
         ended = pool.submit(c.cursor().execute, statement)
         try:
-            e.wait("it runs", lambda: of_group(e, group)["running"] and metric(e, "starrocks_be_resource_group_running_queries", group) > before)
+            e.wait("it runs", lambda: of_group(e, group)["running"] and metric(e, RUNNING, group) > before)
             yield
         finally:
             e.sql(f"KILL QUERY {c.thread_id()}")
         assert ended.exception().args[0] == 1317
-    e.wait("its work ends", lambda: metric(e, "starrocks_be_resource_group_running_queries", group) <= before)
+    e.wait("its work ends", lambda: metric(e, RUNNING, group) <= before)
 
 
 @pytest.mark.parametrize(("rest", "words"), [

@@ -35,6 +35,7 @@ ARROWS = {
     "scaler/sim": LIB[:2] + ["scaler/source", "scaler/policy"],
     "engine/conf": LIB[:2],
     "engine/exchange": ["lib/base"],
+    "engine/cache": ["lib/base", "engine/exchange"],
     "engine/profile": LIB[:2],
     "engine/types": LIB[:2],
     "engine/tally": LIB[:2] + ["engine/exchange"],
@@ -52,8 +53,8 @@ ARROWS = {
     "engine/local": LIB[:3] + ["lib/mysql", "engine/conf"],
 }
 ARROWS["engine/stats"] = ARROWS["engine/cluster"] + ["engine/cluster"]
-ARROWS["engine/front"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/profile"]
-ARROWS["engine/coord"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit"] + ["engine/sql/sink.h"]
+ARROWS["engine/front"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/cache", "engine/profile"]
+ARROWS["engine/coord"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/cache"] + ["engine/sql/sink.h"]
 ARROWS["engine/plan"] = ARROWS["engine/coord"] + ["engine/coord", "engine/stats", "engine/rel"]
 ARROWS["engine/bind"] = ARROWS["engine/plan"] + ["engine/plan"]
 ARROWS["engine/dialect"] = ARROWS["engine/plan"] + ["engine/plan", "engine/exec"]

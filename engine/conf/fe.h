@@ -9,6 +9,7 @@
  *   min_graceful_exit_time_second 15 (0..3600), max_graceful_exit_time_second 60 (min..86400)
  *   meta_delay_toleration_second (none)  statements are refused when no front end has led for so long
  *   catalog_trash_expire_second 86400  for so long RECOVER brings back what was dropped; 0: it is gone at once
+ *   query_cache_capacity 536870912  bytes under meta_dir/query_cache; 0: none
  *   roost_everywhere_rows 1000000 (1..1000000000)  tables of up to so many rows are kept by every node that reads them
  *   run_mode                     shared_nothing, shared_data: both accepted, a table's storage decides
  *   aws_s3_path "bucket[/prefix]", aws_s3_endpoint, aws_s3_region us-east-1, aws_s3_access_key[_file],
@@ -45,7 +46,7 @@ struct conf_fe {
 	int64_t min_grace_s, max_grace_s;
 	int64_t stale_s; /* -1: not given */
 	int64_t copy_s;  /* 0: no copies */
-	int64_t trash_s;
+	int64_t trash_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
 	bool load_needs_token, fe_tls_required;
 	int64_t everywhere_rows;

@@ -41,10 +41,11 @@ void coord_free(struct coord *c);
 struct coord_job {
 	const char *query_id; /* 32 hex digits */
 	struct deadline by;
-	int64_t mem_limit;              /* of a task; 0: the group's */
-	bool big_query;                 /* that is the group's big_query_mem_limit */
-	const struct meta_group *group; /* NULL: default_wg */
-	struct admit_ticket *ticket;    /* a task needs a slot of it; NULL: none (tests) */
+	int64_t mem_limit;               /* of a task; 0: the group's */
+	bool big_query;                  /* that is the group's big_query_mem_limit */
+	const struct meta_group *group;  /* NULL: default_wg */
+	struct admit_ticket *ticket;     /* a task needs a slot of it; NULL: none (tests) */
+	const struct coord_cache *cache; /* that the plan was made with */
 	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, mem_bytes, out_of_memory}…]
 	 * by stage, of the tasks that are done; out_of_memory counts attempts, mem_bytes is the most of one task;
 	 * rows and bytes are what they made, task_rows one of them at most, wall_ms the longest one's. The caller

@@ -64,6 +64,7 @@ struct run {
 	struct http_reply fetched;
 };
 
+void coord_keep(struct run *r); /* keep.c */
 /* What each stage took, as coord.h has it. */
 json_t *coord_profile(const struct run *r);
 void coord_tell_progress(struct run *r); /* when it is time to */

@@ -19,13 +19,19 @@ struct coord_dag *coord_dag_new(void)
 	return xcalloc(1, sizeof(struct coord_dag));
 }
 
+void coord_tasks_free(struct coord_task *tasks, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		json_decref(tasks[i].inputs);
+		free(tasks[i].others);
+		free(tasks[i].entry.pieces);
+	}
+	free(tasks);
+}
+
 static void stage_free(struct coord_stage *s)
 {
-	for (size_t i = 0; i < s->n_tasks; i++) {
-		json_decref(s->tasks[i].inputs);
-		free(s->tasks[i].others);
-	}
-	free(s->tasks);
+	coord_tasks_free(s->tasks, s->n_tasks);
 	free(s->links);
 	json_decref(s->ast);
 	json_decref(s->reads);
@@ -45,6 +51,7 @@ void coord_dag_free(struct coord_dag *d)
 	free(d->nodes);
 	free(d->versions);
 	json_decref(d->cost.dbs);
+	json_decref(d->cached.input);
 	free(d);
 }
 

@@ -13,6 +13,7 @@
 
 #include <jansson.h>
 
+#include "engine/cache/cache.h"
 #include "engine/meta/meta.h"
 #include "lib/base/err.h"
 
@@ -31,6 +32,7 @@ struct coord_task {
 	json_t *inputs; /* INPUTs of kind tablets or objects (rpc.h); exchanges are added when it starts */
 	int part; /* of hashed inputs; -1: none */
 	int64_t est_bytes;
+	struct cache_key entry; /* of the query cache, which its output is; n 0: none */
 };
 
 enum coord_flow {
@@ -76,6 +78,13 @@ struct coord_cost {     /* the planner's estimate */
 	json_t *dbs;              /* [name…] of its tables */
 };
 
+struct coord_cache {                     /* how a session uses the query cache */
+	struct cache *store;             /* NULL: it has no capacity */
+	int64_t least_rows;              /* that are worth an entry */
+	int64_t entry_rows, entry_bytes; /* at most */
+	bool verify;                     /* all is computed, and compared with what is kept */
+};
+
 struct coord_dag {
 	atomic_int users; /* besides the first */
 	struct coord_node *nodes;
@@ -88,6 +97,11 @@ struct coord_dag {
 	 * the query waits for slots_cn and is planned again. */
 	int slots_be, slots_cn;
 	struct coord_cost cost;
+	struct { /* the stage before the last computes the pieces that are not kept */
+		size_t pieces, hits; /* 0 pieces: the query cache is not used */
+		const char *why;     /* not, although it is on; static */
+		json_t *input;       /* of the last stage: the rows of the hits, or NULL */
+	} cached;
 	bool needs_cn;
 	bool guessed; /* planned before the statistics of its tables were there */
 	char fallback
@@ -100,6 +114,7 @@ struct coord_dag *coord_dag_use(struct coord_dag *d); /* one more; nobody change
 struct coord_stage *coord_dag_stage(struct coord_dag *d, enum meta_role place); /* appends */
 void coord_dag_drop_last(struct coord_dag *d); /* the stage that was appended last */
 struct coord_task *coord_stage_task(struct coord_stage *s, size_t node); /* appends */
+void coord_tasks_free(struct coord_task *tasks, size_t n);
 void coord_stage_link(struct coord_stage *s, size_t stage, const char *name, enum coord_flow flow);
 /* Names a table that the statement reads, for the digest. columns: [{name…}…], as in an INPUT. */
 void coord_stage_reads(struct coord_stage *s, const char *name, int64_t table, int64_t version,

@@ -88,7 +88,7 @@ static bool stays_here(const struct coord_dag *d, size_t stage)
 static json_t *output_of(const struct run *r, size_t stage)
 {
 	json_t *output = json_copy(r->d->stages[stage].output);
-	if (stays_here(r->d, stage))
+	if (stays_here(r->d, stage) && !r->d->cached.pieces)
 		json_object_set_new(output, "codec", json_string("raw"));
 	return output;
 }
@@ -139,6 +139,20 @@ static json_t *settings(const struct coord_stage *s)
 	return json_pack("{s:s*}", "disabled_optimizers", off);
 }
 
+/* Beside the rows that were computed now, if any were. */
+static void add_cached(json_t *inputs, json_t *cached)
+{
+	json_t *computed = json_array_get(inputs, 0);
+	if (!computed) {
+		json_array_append(inputs, cached);
+		return;
+	}
+	json_array_extend(json_object_get(computed, "parts"), json_object_get(cached, "parts"));
+	json_object_set_new(
+		computed, "rows",
+		json_integer(data_get_int(computed, "rows", 0) + data_get_int(cached, "rows", 0)));
+}
+
 char *coord_request(const struct run *r, const struct run_task *t)
 {
 	const struct coord_stage *s = &r->d->stages[t->stage];
@@ -151,6 +165,8 @@ char *coord_request(const struct run *r, const struct run_task *t)
 	json_t *inputs = json_copy(s->tasks[t->task].inputs);
 	for (size_t i = 0; i < s->n_links; i++)
 		json_array_append_new(inputs, exchange_input(r, t, &s->links[i]));
+	if (r->d->cached.input && t->stage + 1 == r->d->n_stages)
+		add_cached(inputs, r->d->cached.input);
 	json_object_set_new(all, "settings", settings(s));
 	json_object_set_new(all, "inputs", inputs);
 	json_object_set_new(all, "output", output_of(r, t->stage));

@@ -3,8 +3,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <openssl/evp.h>
-
 #include "engine/duck/convert.h"
 #include "engine/duck/emit.h"
 #include "engine/duck/output.h"
@@ -12,6 +10,7 @@
 #include "engine/exchange/shuffle.h"
 #include "lib/base/fd.h"
 #include "lib/base/str.h"
+#include "lib/data/base64.h"
 #include "lib/data/json.h"
 
 /* Plans the fragment, once more with casts when its columns are not all of exchanged types. */
@@ -217,8 +216,7 @@ static void add_data(const struct sink *s, json_t *reply)
 	const void *held = s->writer ? xchg_writer_held(s->writer, &len) : NULL;
 	if (!held)
 		return;
-	autofree char *text = xmalloc(4 * (len / 3 + 1) + 1);
-	(void)EVP_EncodeBlock((unsigned char *)text, held, (int)len);
+	autofree char *text = data_base64_encode((struct str){ held, len });
 	(void)json_object_set_new(reply, "data", json_string(text));
 }
 

@@ -41,6 +41,7 @@ struct front_config {
 	struct meta *meta;
 	struct cluster *cluster;
 	struct admit *admit;
+	struct cache *cache;        /* may be NULL */
 	struct profiles *profiles;  /* may be NULL */
 	const char *listen_address; /* "0.0.0.0", "127.0.0.1", "::" */
 	int http_port, rpc_port;    /* 0: any free one */

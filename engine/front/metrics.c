@@ -1,3 +1,4 @@
+#include "engine/cache/cache.h"
 #include "engine/front/front_priv.h"
 #include "engine/meta/frontends.h"
 #include "lib/net/prom.h"
@@ -43,6 +44,20 @@ static void of_plans(struct buf *out, struct front *f)
 	            "Queries whose plan could not be spread over the nodes, by reason");
 	for (size_t i = 0; i < n; i++)
 		prom_series(out, name, (double)all[i].queries, "reason", all[i].reason, NULL);
+}
+
+static void of_cache(struct buf *out, struct cache_stats s)
+{
+	one(out, "roost_fe_query_cache_capacity_bytes", "gauge", "query_cache_capacity",
+	    (double)s.capacity);
+	one(out, "roost_fe_query_cache_bytes", "gauge", "Partial aggregates that are kept",
+	    (double)s.usage);
+	one(out, "roost_fe_query_cache_lookups_total", "counter",
+	    "Pieces of tables that were looked up", (double)s.lookups);
+	one(out, "roost_fe_query_cache_hits_total", "counter",
+	    "Pieces that did not have to be read", (double)s.hits);
+	one(out, "roost_fe_query_cache_differed_total", "counter",
+	    "Entries that differed when they were computed again", (double)s.differed);
 }
 
 static void of_queue(struct buf *out, struct front *f, const struct admit_load *l)
@@ -97,6 +112,7 @@ void front_metrics(void *arg, struct http_req *r)
 	admit_get_load(f->config.admit, &load);
 	of_queries(&out, &stats, &load);
 	of_plans(&out, f);
+	of_cache(&out, cache_stats(f->config.cache));
 	of_queue(&out, f, &load);
 	of_nodes(&out, f);
 	one(&out, "starrocks_fe_max_journal_id", "gauge", "Index of the last catalog change",

@@ -178,7 +178,7 @@ static bool is_operator(struct front *f, const char *user)
 
 /* Without root's password the page is open, but shows neither statements nor users to one who has not signed in as who may
  * operate the system. Whoever is refused has been answered. ret_user: who signed in, for the caller to free; may be NULL. */
-static enum front_who asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user)
+enum front_who front_asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user)
 {
 	autofree char *user = NULL;
 	bool signed_in = front_login(f, r, &user);
@@ -197,7 +197,7 @@ static enum front_who asks(struct front *f, struct http_req *r, bool must_sign_i
 void front_ui(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
-	enum front_who who = asks(f, r, http_req_query(r, "login") != NULL, NULL);
+	enum front_who who = front_asks(f, r, http_req_query(r, "login") != NULL, NULL);
 	char key[2 * FRONT_KEY_BYTES + 1];
 	if (who == FRONT_REFUSED)
 		return;
@@ -213,7 +213,7 @@ void front_profile(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
 	autofree char *user = NULL;
-	enum front_who who = asks(f, r, true, &user);
+	enum front_who who = front_asks(f, r, true, &user);
 	if (who == FRONT_REFUSED)
 		return;
 	const char *id = http_req_query(r, "query_id");

@@ -190,10 +190,17 @@ json_t *meta_table_merge(const struct meta_table *t);
 /* indexed.c. A property of this name and an index's: {columns, using, comment} as text, "" when it is dropped. */
 #define META_INDEX "roost.index."
 json_t *meta_table_indexed(const struct meta_table *t); /* [column…] */
-/* Whether the partition may hold a row of which column n of by, of that DuckDB type, compares so with the text. */
-enum meta_compare { META_EQUAL, META_LESS, META_AT_MOST, META_MORE, META_AT_LEAST };
-bool meta_partition_may(const struct meta_partitions *p, size_t partition, size_t column,
-                        const char *type, enum meta_compare op, const char *text);
+/* Which rows of the partition a comparison may be true for. */
+struct meta_condition {
+	size_t column;    /* of by */
+	const char *type; /* its DuckDB type */
+	const char *unit; /* its date_trunc() is compared; NULL: itself */
+	enum meta_compare { META_EQUAL, META_LESS, META_AT_MOST, META_MORE, META_AT_LEAST } op;
+	const char *text; /* NULL: not known */
+};
+enum meta_rows { META_NO_ROW, META_SOME_ROWS /* or not known */, META_ALL_ROWS };
+enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t partition,
+                                    const struct meta_condition *c);
 /* {from?, to?}, texts, to not included; or {in:[[text or null…]…]}, a value of each column. New. */
 json_t *meta_partition_values(const struct meta_partition *p);
 bool meta_partition_unit(const char *unit); /* one that date_trunc() of a partition knows */

@@ -6,12 +6,10 @@
 #include "lib/data/json.h"
 
 enum {
-	VALUE_MAX = 1024,
+
 	COLUMNS_MAX = META_PARTITION_COLUMNS_MAX,
-	PACKED_MAX = COLUMNS_MAX * VALUE_MAX,
+	PACKED_MAX = COLUMNS_MAX * META_VALUE_MAX,
 	NAME_PART = 24,
-	DATE_LEN = 10,
-	DATETIME_LEN = 19
 };
 
 void meta_partitions_free(struct meta_partitions *p)
@@ -51,160 +49,6 @@ json_t *meta_partitions_encode(const struct meta_partitions *p)
 	return json_pack("{s:o, s:o}", "by", json_deep_copy(p->by), "list", list);
 }
 
-/* == values ================================================================================================== */
-static bool is_whole(const char *type)
-{
-	static const char *const types[] = { "TINYINT", "SMALLINT", "INTEGER", "BIGINT" };
-	for (size_t i = 0; *type != 'D' && i < ARRAY_LEN(types); i++) { /* dates are common */
-		if (strcmp(types[i], type) == 0)
-			return true;
-	}
-	return false;
-}
-
-static bool is_date(const char *text, size_t len)
-{
-	static const char form[] = "0000-00-00 00:00:00";
-	for (size_t i = 0; i < len; i++) {
-		if (form[i] == '0' ? text[i] < '0' || text[i] > '9' : text[i] != form[i])
-			return false;
-	}
-	return true;
-}
-
-/* The text as values of the type are compared; false: it is none, or one that lies between two of them. */
-static bool normal(const char *type, const char *text, char out[VALUE_MAX])
-{
-	static const char midnight[] = " 00:00:00";
-	int64_t number = 0;
-	size_t len = strlen(text);
-	bool date = strcmp(type, "DATE") == 0, time = strcmp(type, "TIMESTAMP") == 0;
-	if (is_whole(type)) {
-		if (str_to_i64(str_of(text), &number) < 0)
-			return false;
-		(void)snprintf(out, VALUE_MAX, "%lld", (long long)number);
-		return true;
-	}
-	if (!date && !time) {
-		memcpy(out, text, len < VALUE_MAX ? len + 1 : 0);
-		return len < VALUE_MAX && strcmp(type, "VARCHAR") == 0;
-	}
-	if ((len != DATE_LEN && len != DATETIME_LEN) || !is_date(text, len) ||
-	    (date && len == DATETIME_LEN && strcmp(text + DATE_LEN, midnight) != 0))
-		return false;
-	memcpy(out, text, DATE_LEN);
-	memcpy(out + DATE_LEN, len == DATE_LEN ? midnight : text + DATE_LEN, sizeof(midnight));
-	out[date ? DATE_LEN : DATETIME_LEN] = '\0';
-	return true;
-}
-
-static int compare(const char *type, const char *a, const char *b)
-{
-	int64_t x = 0, y = 0;
-	if (!is_whole(type))
-		return strcmp(a, b);
-	(void)str_to_i64(str_of(a), &x);
-	(void)str_to_i64(str_of(b), &y);
-	return (x > y) - (x < y);
-}
-
-/* The beginning of the unit that a normal date lies in. */
-static void truncate_to(const char *unit, char text[VALUE_MAX])
-{
-	static const char first[] = "0000-01-01 00:00:00";
-	static const struct {
-		const char *unit;
-		size_t keeps;
-	} units[] = {
-		{ "year", 4 }, { "month", 7 }, { "day", 10 }, { "hour", 13 }, { "minute", 16 }
-	};
-	size_t len = strlen(text);
-	if (strcmp(unit, "quarter") == 0) {
-		int month = (text[5] - '0') * 10 + text[6] - '0';
-		month = (month - 1) / 3 * 3 + 1;
-		text[5] = (char)('0' + month / 10);
-		text[6] = (char)('0' + month % 10);
-		memcpy(text + 7, first + 7, len - 7);
-	} else if (strcmp(unit, "week") == 0) {
-		struct tm tm = { 0 };
-		char day[DATE_LEN + 1];
-		(void)strptime(text, "%Y-%m-%d", &tm);
-		time_t at = timegm(&tm) - (time_t)((tm.tm_wday + 6) % 7) * 86400;
-		(void)strftime(day, sizeof(day), "%Y-%m-%d", gmtime_r(&at, &tm));
-		memcpy(text, day, DATE_LEN);
-		memcpy(text + DATE_LEN, first + DATE_LEN, len - DATE_LEN);
-	}
-	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-		if (strcmp(unit, units[i].unit) == 0 && units[i].keeps < len)
-			memcpy(text + units[i].keeps, first + units[i].keeps, len - units[i].keeps);
-	}
-}
-
-bool meta_partition_unit(const char *unit)
-{
-	static const char *const known[] = { "year", "quarter", "month", "week",
-		                             "day",  "hour",    "minute" };
-	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
-		if (strcmp(known[i], unit) == 0)
-			return true;
-	}
-	return false;
-}
-
-static bool holds(enum meta_compare op, int order)
-{
-	switch (op) {
-	case META_EQUAL:
-		return order == 0;
-	case META_LESS:
-		return order < 0;
-	case META_AT_MOST:
-		return order <= 0;
-	case META_MORE:
-		return order > 0;
-	case META_AT_LEAST:
-		return order >= 0;
-	}
-	return true;
-}
-
-static bool range_may(const char *from, const char *to, const char *type, enum meta_compare op,
-                      const char *value)
-{
-	bool up = op == META_MORE || op == META_AT_LEAST || op == META_EQUAL;
-	bool down = op == META_LESS || op == META_AT_MOST || op == META_EQUAL;
-	if (up && to && compare(type, to, value) <= 0)
-		return false;
-	return !(down && from &&
-	         !holds(op == META_LESS ? META_LESS : META_AT_MOST, compare(type, from, value)));
-}
-
-bool meta_partition_may(const struct meta_partitions *p, size_t partition, size_t column,
-                        const char *type, enum meta_compare op, const char *text)
-{
-	char value[VALUE_MAX];
-	size_t columns = 0;
-	const char *end = NULL, *at = meta_partition_packed(&p->v[partition], &columns, &end);
-	const json_t *c = json_array_get(json_object_get(p->by, "columns"), column);
-	const char *unit = data_get_str(c, "unit");
-	if (!normal(type, text, value))
-		return true;
-	if (columns == 0) {
-		const char *from = meta_partition_next(&at), *to = meta_partition_next(&at);
-		return range_may(from, to, type, op, value);
-	}
-	if (unit && op != META_LESS && op != META_AT_MOST) {
-		truncate_to(unit, value);
-		op = op == META_MORE ? META_AT_LEAST : op;
-	}
-	for (size_t i = 0; at < end; i = (i + 1) % columns) {
-		const char *one = meta_partition_next(&at);
-		if (i == column && one && holds(op, compare(type, one, value)))
-			return true;
-	}
-	return false; /* a NULL matches no comparison */
-}
-
 /* == definitions ============================================================================================= */
 static const char *type_of(const struct meta_table *t, const struct meta_partitions *p, size_t i)
 {
@@ -227,11 +71,11 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 		if (!column)
 			return err_set(err, SQL_ERR(1064), "Partition column '%.200s' is not there",
 			               name ? name : "");
-		char ignored[VALUE_MAX];
-		bool dated = normal(column->type, "2000-01-01", ignored) &&
+		char ignored[META_VALUE_MAX];
+		bool dated = meta_value_normal(column->type, "2000-01-01", ignored) &&
 		             strcmp(column->type, "VARCHAR") != 0;
-		if (!dated &&
-		    (unit || (!is_whole(column->type) && strcmp(column->type, "VARCHAR") != 0)))
+		if (!dated && (unit || (!meta_value_is_whole(column->type) &&
+		                        strcmp(column->type, "VARCHAR") != 0)))
 			return err_set(
 				err, SQL_ERR(1064),
 				"Partition column '%s' has the type %s: whole numbers, texts "
@@ -251,13 +95,13 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 static int read_value(const struct meta_table *t, const struct meta_partitions *p, size_t column,
                       const json_t *from, json_t **ret, struct err *err)
 {
-	char value[VALUE_MAX];
+	char value[META_VALUE_MAX];
 	const char *text = json_string_value(from);
 	if (!from || json_is_null(from)) {
 		*ret = json_null();
 		return 0;
 	}
-	if (!text || !normal(type_of(t, p, column), text, value))
+	if (!text || !meta_value_normal(type_of(t, p, column), text, value))
 		return err_set(err, SQL_ERR(1064),
 		               "Invalid partition value '%.64s' for a column of "
 		               "type %s",
@@ -294,8 +138,8 @@ static void follow(const struct meta_table *t, const struct meta_partitions *p, 
 	const char *type = type_of(t, p, 0), *to = data_get_str(values, "to"), *from = NULL;
 	for (size_t i = 0; i < p->n; i++) {
 		const char *end = range_of(&p->v[i]).to;
-		if (end && (!to || compare(type, end, to) < 0) &&
-		    (!from || compare(type, end, from) > 0))
+		if (end && (!to || meta_value_compare(type, end, to) < 0) &&
+		    (!from || meta_value_compare(type, end, from) > 0))
 			from = end;
 	}
 	if (from)
@@ -318,7 +162,7 @@ static int read_range(const struct meta_table *t, const struct meta_partitions *
 	if (data_get_bool(from, "less", false))
 		follow(t, p, values);
 	const char *low = data_get_str(values, "from"), *high = data_get_str(values, "to");
-	return low && high && compare(type_of(t, p, 0), low, high) >= 0
+	return low && high && meta_value_compare(type_of(t, p, 0), low, high) >= 0
 	               ? err_set(err, SQL_ERR(1064), "A partition from '%s' to '%s' is empty", low,
 	                         high)
 	               : 0;
@@ -354,8 +198,8 @@ static bool overlap(const char *type, const struct meta_partition *a,
 	const char *end = NULL, *ends = NULL, *at = meta_partition_packed(a, &columns, &end);
 	if (columns == 0) {
 		struct range x = range_of(a), y = range_of(b);
-		return !(x.to && y.from && compare(type, x.to, y.from) <= 0) &&
-		       !(y.to && x.from && compare(type, y.to, x.from) <= 0);
+		return !(x.to && y.from && meta_value_compare(type, x.to, y.from) <= 0) &&
+		       !(y.to && x.from && meta_value_compare(type, y.to, x.from) <= 0);
 	}
 	while (at < end) {
 		const char *tuple = at, *other = meta_partition_packed(b, &others, &ends);
@@ -390,7 +234,7 @@ static bool comes_last(const char *type, const struct meta_partitions *p,
 	if (p->n == 0)
 		return true;
 	const char *end = range_of(&p->v[p->n - 1]).to, *from = range_of(made).from;
-	return end && from && compare(type, end, from) <= 0;
+	return end && from && meta_value_compare(type, end, from) <= 0;
 }
 
 /* Takes it over; else names the one that has values in common with it. */
@@ -448,16 +292,16 @@ bool meta_partition_put(const char *const *types, struct meta_partitions *p,
                         struct meta_partition made)
 {
 	size_t columns = 0;
-	char value[VALUE_MAX];
+	char value[META_VALUE_MAX];
 	const char *end = NULL, *at = meta_partition_packed(&made, &columns, &end);
 	for (size_t i = 0; at < end; i++) {
 		const char *text = meta_partition_next(&at);
-		if (text && (!normal(types[columns ? i % columns : 0], text, value) ||
+		if (text && (!meta_value_normal(types[columns ? i % columns : 0], text, value) ||
 		             strcmp(text, value) != 0))
 			return false;
 	}
 	struct range r = columns ? (struct range){ 0 } : range_of(&made);
-	bool empty = r.from && r.to && compare(types[0], r.from, r.to) >= 0;
+	bool empty = r.from && r.to && meta_value_compare(types[0], r.from, r.to) >= 0;
 	return !empty && p->n < META_PARTITIONS_MAX && !is_taken(p, made.name) &&
 	       !put(types[0], p, made);
 }
@@ -523,7 +367,7 @@ static char *name_value(const struct meta_partitions *p, const json_t *value)
 	} units[] = {
 		{ "year", 4 }, { "quarter", 6 }, { "month", 6 }, { "hour", 10 }, { "minute", 12 }
 	};
-	_cleanup_buf_ struct buf name = BUF_INIT(VALUE_MAX);
+	_cleanup_buf_ struct buf name = BUF_INIT(META_VALUE_MAX);
 	size_t i;
 	json_t *one;
 	(void)buf_addc(&name, 'p');

@@ -9,6 +9,14 @@
 #include "engine/meta/state.h"
 #include "lib/data/json.h"
 
+static bool may(const struct meta_partitions *p, size_t partition, const char *type,
+                enum meta_compare op, const char *text)
+{
+	return meta_partition_judge(p, partition,
+	                            &(struct meta_condition){
+					    .type = type, .op = op, .text = text }) != META_NO_ROW;
+}
+
 /* JSON written with ' for ". */
 static json_t *json_of(const char *text)
 {
@@ -53,7 +61,8 @@ static void what_may_match(void **state)
 		{ "BIGINT", RANGES, "9", "10", META_EQUAL, "9", "b" },
 		{ "BIGINT", RANGES, "9", "10", META_LESS, "9", "a" },
 		{ "BIGINT", RANGES, "9", "10", META_AT_MOST, "9", "ab" },
-		{ "BIGINT", RANGES, "9", "10", META_MORE, "8", "abc" },
+		{ "BIGINT", RANGES, "9", "10", META_MORE, "7", "abc" },
+		{ "BIGINT", RANGES, "9", "10", META_MORE, "8", "bc" },
 		{ "BIGINT", RANGES, "9", "10", META_AT_LEAST, "100", "c" },
 		{ "BIGINT", RANGES, "9", "10", META_EQUAL, "9.5", "abc" },
 		{ "DATE", RANGES, "2024-01-31", "2024-03-01", META_EQUAL, "2024-02-01", "b" },
@@ -79,8 +88,7 @@ static void what_may_match(void **state)
 			text = xasprintf(RANGES, cases[i].one, cases[i].two);
 		assert_int_equal(make(cases[i].type, text, &t), 0);
 		for (size_t k = 0; k < t->partitions->n; k++) {
-			if (meta_partition_may(t->partitions, k, 0, cases[i].type, cases[i].op,
-			                       cases[i].value))
+			if (may(t->partitions, k, cases[i].type, cases[i].op, cases[i].value))
 				got[n++] = t->partitions->v[k].name[0];
 		}
 		if (strcmp(got, cases[i].want) != 0)
@@ -101,10 +109,8 @@ static void units_of_time(void **state)
 		_cleanup_(meta_table_freep) struct meta_table *t = NULL;
 		autofree char *text = xasprintf(UNITS, cases[i][0], cases[i][1], "1999-01-01");
 		assert_int_equal(make("DATE", text, &t), 0);
-		assert_true(
-			meta_partition_may(t->partitions, 0, 0, "DATE", META_EQUAL, cases[i][2]));
-		assert_false(
-			meta_partition_may(t->partitions, 1, 0, "DATE", META_EQUAL, cases[i][2]));
+		assert_true(may(t->partitions, 0, "DATE", META_EQUAL, cases[i][2]));
+		assert_false(may(t->partitions, 1, "DATE", META_EQUAL, cases[i][2]));
 	}
 }
 

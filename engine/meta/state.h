@@ -135,6 +135,12 @@ struct str meta_partitions_cut(struct str line, struct buf *rest);
 int meta_partitions_read(struct str list, struct meta_table *t, struct err *err);
 /* The line, of a table without a partition, with all of them. */
 void meta_partitions_fill(const struct meta_partitions *p, struct str line, struct buf *out);
+/* partition_judge.c. */
+enum { META_VALUE_MAX = 1024 };
+bool meta_value_is_whole(const char *type);
+bool meta_value_normal(const char *type, const char *text, char out[META_VALUE_MAX]);
+int meta_value_compare(const char *type, const char *a, const char *b);
+void meta_value_truncate(const char *unit, char text[META_VALUE_MAX]);
 /* partition_values.c. */
 struct meta_partition meta_partition_make(int64_t id, const char *name, const json_t *values);
 struct meta_partition meta_partition_pack(int64_t id, struct str name, struct str packed);

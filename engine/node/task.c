@@ -175,6 +175,8 @@ static int check_part(const json_t *item, void *arg, struct err *err)
 	const char *addr;
 	int64_t n, from, to;
 	(void)arg;
+	if (data_get_str(item, "data"))
+		return 0;
 	int rc = want_text(item, "addr", &addr, err);
 	if (rc == 0 && !node_address_valid(addr))
 		rc = err_set(err, -EINVAL, "addr: must be host:port");

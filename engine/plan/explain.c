@@ -28,12 +28,22 @@ static json_t *explain_inputs(const struct coord_stage *s)
 	return json_string(buf_cstr(&b));
 }
 
-/* Of the last stage also why the query was planned the older way. */
+/* Of the last stage also why the query was planned the older way, and what the query cache did. */
 static char *explain_reason(const struct coord_dag *d, size_t stage)
 {
-	bool last = stage + 1 == d->n_stages && d->fallback[0];
-	return xasprintf("%s%s%s", d->stages[stage].reason, last ? "; planned the older way: " : "",
-	                 last ? d->fallback : "");
+	struct buf text = BUF_INIT(4096);
+	(void)buf_adds(&text, d->stages[stage].reason);
+	if (stage + 1 < d->n_stages)
+		return buf_take(&text);
+	if (d->fallback[0])
+		(void)buf_addf(&text, "; planned the older way: %s", d->fallback);
+	if (d->cached.why)
+		(void)buf_addf(&text, "; not cached: %s", d->cached.why);
+	if (d->cached.pieces)
+		(void)buf_addf(&text, "; query cache: %zu of %zu pieces, %lld rows", d->cached.hits,
+		               d->cached.pieces,
+		               (long long)data_get_int(d->cached.input, "rows", 0));
+	return buf_take(&text);
 }
 
 json_t *plan_explain(const struct coord_dag *d)

@@ -6,12 +6,8 @@
 #include "engine/plan/convert.h"
 #include "engine/plan/query.h"
 #include "lib/base/str.h"
+#include "lib/base/vec.h"
 #include "lib/data/json.h"
-
-struct prune {
-	struct plan_scan *s;
-	const struct meta_partitions *p;
-};
 
 const char *plan_constant_text(const json_t *node)
 {
@@ -25,38 +21,48 @@ const char *plan_constant_text(const json_t *node)
 	return text ? text : plan_constant(node, "INTEGER");
 }
 
-/* The place of a column among those that partition; -1: it is none of them, or no column. */
-static int part_of(const struct prune *x, const json_t *node, const char **ret_type)
+/* What stands on one side of a comparison, if that is a column that partitions, or its date_trunc(). */
+static bool part_of(const struct plan_scan *s, const json_t *node, struct meta_condition *ret)
 {
 	const char *relation, *name;
-	const json_t *columns = json_object_get(x->p->by, "columns");
-	if (!ast_column(node, &relation, &name) || strcmp(relation, x->s->name) != 0)
-		return -1;
-	for (size_t i = 0; i < json_array_size(columns); i++) {
-		if (!str_caseeq(str_of(ast_str(json_array_get(columns, i), "name")), str_of(name)))
-			continue;
-		*ret_type = plan_column_type(x->s->table, name);
-		return **ret_type ? (int)i : -1;
+	const json_t *columns = json_object_get(s->table->partitions->by, "columns");
+	const char *cast = "";
+	if (ast_is(node, "CAST")) {
+		cast = ast_str(json_object_get(node, "type_expr"), "type_name");
+		node = json_object_get(node, "child");
 	}
-	return -1;
+	ret->unit = NULL;
+	if (strcmp(ast_str(node, "function_name"), "date_trunc") == 0) {
+		ret->unit = plan_constant(data_get(node, "arguments.0.expression"), "STRING");
+		node = ret->unit && meta_partition_unit(ret->unit)
+		               ? data_get(node, "arguments.1.expression")
+		               : NULL;
+	}
+	if (!ast_column(node, &relation, &name) || strcmp(relation, s->name) != 0)
+		return false;
+	ret->type = plan_column_type(s->table, name);
+	for (ret->column = 0; ret->column < json_array_size(columns); ret->column++)
+		if (str_caseeq(str_of(ast_str(json_array_get(columns, ret->column), "name")),
+		               str_of(name)))
+			return *ret->type && (!*cast || strcasecmp(cast, ret->type) == 0);
+	return false;
 }
 
-/* Keeps the partitions that may hold a row where the column compares so with one of the constants. */
-static void keep_matching(struct prune *x, const json_t *column, enum meta_compare op,
-                          const char *const *texts, size_t n)
+/* A condition as comparisons of one such column with constants: all of them, or with `any` one. */
+struct test {
+	VEC(struct meta_condition) parts;
+	bool any;
+};
+
+static void add(struct test *t, struct meta_condition c, enum meta_compare op,
+                const json_t *constant)
 {
-	const char *type = NULL;
-	int at = part_of(x, column, &type);
-	for (size_t i = 0; at >= 0 && i < x->p->n; i++) {
-		bool may = false;
-		for (size_t k = 0; k < n; k++)
-			may |= !texts[k] ||
-			       meta_partition_may(x->p, i, (size_t)at, type, op, texts[k]);
-		x->s->pruned[i] |= !may;
-	}
+	c.op = op;
+	c.text = plan_constant_text(constant);
+	vec_push(&t->parts, c);
 }
 
-static void look_comparison(struct prune *x, const json_t *c)
+static struct test test_of(const struct plan_scan *s, const json_t *e)
 {
 	static const struct {
 		const char *type;
@@ -68,52 +74,66 @@ static void look_comparison(struct prune *x, const json_t *c)
 		{ "COMPARE_GREATERTHAN", META_MORE, META_LESS },
 		{ "COMPARE_GREATERTHANOREQUALTO", META_AT_LEAST, META_AT_MOST },
 	};
-	const json_t *left = json_object_get(c, "left"), *right = json_object_get(c, "right");
-	const char *text = plan_constant_text(right), *other = plan_constant_text(left);
-	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
-		if (strcmp(ast_type(c), known[i].type) != 0)
-			continue;
-		if (text)
-			keep_matching(x, left, known[i].op, &text, 1);
-		else if (other)
-			keep_matching(x, right, known[i].turned, &other, 1);
+	const char *type = ast_type(e);
+	const json_t *left = json_object_get(e, "left"), *right = json_object_get(e, "right"),
+		     *list = json_object_get(e, "children");
+	struct test t = { .any = strcmp(type, "COMPARE_IN") == 0 };
+	struct meta_condition c = { 0 };
+	if (t.any && part_of(s, json_array_get(list, 0), &c))
+		for (size_t i = 1; i < json_array_size(list); i++)
+			add(&t, c, META_EQUAL, json_array_get(list, i));
+	if (ast_is(e, "BETWEEN") && part_of(s, json_object_get(e, "input"), &c)) {
+		add(&t, c, META_AT_LEAST, json_object_get(e, "lower"));
+		add(&t, c, META_AT_MOST, json_object_get(e, "upper"));
 	}
+	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+		if (strcmp(type, known[i].type) != 0)
+			continue;
+		if (part_of(s, left, &c))
+			add(&t, c, known[i].op, right);
+		else if (part_of(s, right, &c))
+			add(&t, c, known[i].turned, left);
+	}
+	return t;
 }
 
-static void look_in(struct prune *x, const json_t *c)
+static enum meta_rows judge(const struct test *t, const struct meta_partitions *p, size_t partition)
 {
-	const json_t *children = json_object_get(c, "children");
-	size_t n = json_array_size(children);
-	if (n < 2)
-		return;
-	autofree const char **texts = xcalloc(n, sizeof(*texts));
-	for (size_t i = 1; i < n; i++)
-		texts[i - 1] = plan_constant_text(json_array_get(children, i));
-	keep_matching(x, json_array_get(children, 0), META_EQUAL, texts, n - 1);
+	enum meta_rows rows = t->any ? META_NO_ROW : META_ALL_ROWS;
+	for (size_t i = 0; i < t->parts.n; i++) {
+		enum meta_rows one = meta_partition_judge(p, partition, &t->parts.v[i]);
+		rows = (t->any ? one > rows : one < rows) ? one : rows;
+	}
+	return t->parts.n ? rows : META_SOME_ROWS;
 }
 
 void plan_prune(struct plan_scan *s)
 {
-	struct prune x = { s, s->table->partitions };
-	size_t i;
-	json_t *c;
-	if (!x.p || !x.p->n)
+	const struct meta_partitions *p = s->table->partitions;
+	if (!p || !p->n)
 		return;
 	free(s->pruned);
-	s->pruned = xcalloc(x.p->n, sizeof(*s->pruned));
-	json_array_foreach(s->filters, i, c)
-	{
-		if (ast_is(c, "COMPARISON")) {
-			look_comparison(&x, c);
-		} else if (ast_is(c, "BETWEEN")) {
-			const char *low = plan_constant_text(json_object_get(c, "lower"));
-			const char *high = plan_constant_text(json_object_get(c, "upper"));
-			keep_matching(&x, json_object_get(c, "input"), META_AT_LEAST, &low, 1);
-			keep_matching(&x, json_object_get(c, "input"), META_AT_MOST, &high, 1);
-		} else if (strcmp(ast_type(c), "COMPARE_IN") == 0) {
-			look_in(&x, c);
-		}
+	s->pruned = xcalloc(p->n, sizeof(*s->pruned));
+	for (size_t k = 0; k < json_array_size(s->filters); k++) {
+		struct test t = test_of(s, json_array_get(s->filters, k));
+		for (size_t i = 0; i < p->n; i++)
+			s->pruned[i] = s->pruned[i] || judge(&t, p, i) == META_NO_ROW;
+		vec_free(&t.parts);
 	}
+}
+
+bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition)
+{
+	const struct meta_partitions *p = s->table->partitions;
+	bool holds = false;
+	if (!p)
+		return false;
+	struct test t = test_of(s, condition);
+	for (size_t i = 0; t.parts.n && i < p->n; i++)
+		if (p->v[i].id == partition)
+			holds = judge(&t, p, i) == META_ALL_ROWS;
+	vec_free(&t.parts);
+	return holds;
 }
 
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition)

@@ -6,7 +6,7 @@
 
 #include "engine/plan/ast.h"
 #include "engine/plan/convert.h"
-#include "engine/plan/place.h"
+#include "engine/plan/split.h"
 #include "engine/rpc.h"
 #include "engine/sqlerr.h"
 #include "lib/base/str.h"
@@ -165,12 +165,15 @@ static int plan(struct planner *p)
 	int node = plan_final_node(p);
 	if (node < 0)
 		return no_node(p);
+	int rc = p->in->cache ? plan_cached(p) : PLAN_NOT;
+	if (rc != PLAN_NOT)
+		return rc;
 	int64_t small = p->in->router_bytes ? p->in->router_bytes : PLAN_ROUTER_BYTES;
 	bool all_there = direct_at(p, (size_t)node, 0).scans == p->q->n_scans;
 	size_t peers = plan_count(p, p->in->nodes[node].role);
 	if (all_there && (bytes <= small || peers == 1) && !p->in->random)
 		return gather(p, (size_t)node, "");
-	int rc = p->in->optimise ? plan_distribute(p, why, sizeof(why)) : PLAN_NOT;
+	rc = p->in->optimise ? plan_distribute(p, why, sizeof(why)) : PLAN_NOT;
 	snprintf(p->dag->fallback, sizeof(p->dag->fallback), "%s", rc == PLAN_NOT ? why : "");
 	if (rc == PLAN_NOT)
 		rc = plan_two_phase(p, why, sizeof(why));

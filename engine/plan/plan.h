@@ -31,8 +31,9 @@ struct plan_input {
 	void *optimise_arg; /* of count as well */
 	/* The text of a statement's only value; inputs: as a task's, of kind exchange. NULL: what filters keep is guessed. */
 	int (*count)(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err);
-	struct stats *stats; /* NULL: nothing is known of tables */
-	uint64_t random;     /* not 0: strategies are chosen by it instead of by cost (tests) */
+	const struct coord_cache *cache; /* NULL: the query cache is off */
+	struct stats *stats;             /* NULL: nothing is known of tables */
+	uint64_t random; /* not 0: strategies are chosen by it instead of by cost (tests) */
 };
 
 /* q->node is taken apart: plan a query once. To plan again, bind again (the catalog has changed as well). */

@@ -99,6 +99,8 @@ struct plan_scan *plan_query_find(const struct plan_query *q, const char *relati
 /* partition.c: fills pruned from filters; whether a piece of that partition is left out; "2/12", malloc'd, NULL: no partitions. */
 void plan_prune(struct plan_scan *s);
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition);
+/* Whether a condition is surely true for each row of that partition. */
+bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition);
 char *plan_pruned_text(const struct plan_scan *s);
 /* The text of a constant that a column may be compared with, whatever it is cast to; NULL: it is none. */
 const char *plan_constant_text(const json_t *node);

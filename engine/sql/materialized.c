@@ -169,13 +169,19 @@ static int fill(struct sql_server *server, const struct view *v, bool (*cancelle
 {
 	char id[33];
 	uint64_t rows = 0;
-	const struct sql_query_context cx = { .server = server,
-		                              .db = v->in_db,
-		                              .group = META_MV_GROUP,
-		                              .user = "root",
-		                              .query_id = id,
-		                              .query_timeout_ms = TIMEOUT_MS,
-		                              .pending_timeout_ms = TIMEOUT_MS };
+	const struct sql_query_context cx = {
+		.server = server,
+		.db = v->in_db,
+		.group = META_MV_GROUP,
+		.cached = true, /* so that an aggregate reads what is new alone */
+		.cache = { server->cache, .least_rows = SQL_CACHE_LEAST_ROWS,
+		           .entry_rows = SQL_CACHE_ENTRY_ROWS,
+		           .entry_bytes = SQL_CACHE_ENTRY_BYTES },
+		.user = "root",
+		.query_id = id,
+		.query_timeout_ms = TIMEOUT_MS,
+		.pending_timeout_ms = TIMEOUT_MS
+	};
 	const struct sql_insert insert = { .db = v->db,
 		                           .table = v->name,
 		                           .query = str_of(v->query),

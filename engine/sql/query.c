@@ -158,6 +158,7 @@ int sql_query_plan(struct sql_query *q)
 		                 .optimise_arg = cx->server->parser,
 		                 .count = count,
 		                 .stats = cx->server->stats,
+		                 .cache = cx->cached && !q->whole ? &cx->cache : NULL,
 		                 .everywhere_rows = cx->server->everywhere_rows,
 		                 .random = cx->plan_seed };
 	return plan_make(q->bound, &in, &q->dag, q->err);
@@ -168,7 +169,8 @@ int sql_query_plan(struct sql_query *q)
 static bool is_refused(struct sql_query *q, int rc)
 {
 	bool refused = rc == SQL_ERR(1064) && !q->whole && q->dag->n_stages &&
-	               q->dag->stages[0].sql && !strstr(q->err->msg, "Memory of ") &&
+	               (q->dag->stages[0].sql || q->dag->cached.pieces) &&
+	               !strstr(q->err->msg, "Memory of ") &&
 	               !strstr(q->err->msg, "exceed big query ");
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
@@ -194,12 +196,15 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 	int rc = sql_query_first_plan(q);
 	if (rc == 0)
 		rc = sql_query_admit(q, sql);
+	if (rc == 0)
+		rc = sql_query_claim(q, sql);
 	if (rc < 0)
 		return rc;
 	char id[RPC_ID_LEN + 1];
 	snprintf(id, sizeof(id), "%s", run_id);
 	struct coord_job job = { .query_id = id,
 		                 .by = deadline_in(q->cx->query_timeout_ms),
+		                 .cache = &q->cx->cache,
 		                 .profile = &q->took,
 		                 .progress = sql_query_progress,
 		                 .progress_arg = q,
@@ -212,6 +217,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		profile_enter(&q->watch, PROFILE_RUNNING);
 		rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
 		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
+		sql_query_unclaim(q);
 		sql_query_account(q, rc, clock_mono_ms() - from);
 		bool refused = is_refused(q, rc);
 		if (rc != COORD_REPLAN && !refused)
@@ -260,7 +266,7 @@ static int run_select(struct sql_query *q, struct str sql)
 		                     q->bound->n_names, q->sink, q->err);
 	if (rc == 0)
 		sql_query_keep_result(q, rows);
-	if (q->planned)
+	if (q->planned || q->dag->cached.pieces) /* the second: it is of what the cache has now */
 		return rc;
 	if (rc == 0)
 		sql_query_keep_plan(q);

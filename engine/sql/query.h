@@ -10,6 +10,11 @@
 #include "engine/sql/kept.h"
 #include "engine/sql/session.h"
 
+/* Defaults of struct coord_cache. */
+#define SQL_CACHE_LEAST_ROWS 500000
+#define SQL_CACHE_ENTRY_ROWS 409600
+#define SQL_CACHE_ENTRY_BYTES 4194304
+
 struct sql_query_context {
 	struct sql_server *server;
 	struct sql_session *session; /* whose variables it may name; NULL: nobody's */
@@ -25,7 +30,8 @@ struct sql_query_context {
 	char zone[64];  /* time_zone, as sql/zone.h keeps it; "": UTC */
 	unsigned modes; /* SQL_MODE_… */
 	uint64_t plan_seed;
-	bool keep_results;    /* enable_query_cache */
+	bool cached, keep_results; /* enable_query_cache; and roost_enable_result_cache */
+	struct coord_cache cache;
 	bool keep_profile;    /* enable_profile */
 	int64_t big_query_ms; /* big_query_profile_threshold; 0: none */
 };

@@ -43,9 +43,10 @@ struct sql_query {
 	int64_t warehouse, node_memory; /* the second: for queries, of the largest of nodes */
 	struct meta_group group;        /* once it is planned */
 	struct admit_ticket *ticket;
-	struct profile_run watch; /* what others may see of it */
-	json_t *took;             /* by stage, as coord_run() tells it */
-	json_t *output;           /* of an INSERT */
+	const struct cache_key *claimed; /* of dag */
+	struct profile_run watch;        /* what others may see of it */
+	json_t *took;                    /* by stage, as coord_run() tells it */
+	json_t *output;                  /* of an INSERT */
 	/* What an INSERT does to the bound query. */
 	int (*shape)(struct plan_query *q, void *arg, struct err *err);
 	void *shape_arg;
@@ -84,6 +85,10 @@ int sql_query_first_plan(struct sql_query *q);
 /* Waits for its turn, and plans again if nodes or tables have changed meanwhile. */
 int sql_query_admit(struct sql_query *q, struct str sql);
 enum { SQL_REPLAN_PAUSE_MS = 250 };
+
+/* query_cached.c: once it is admitted, which it may be anew; and after its run. */
+int sql_query_claim(struct sql_query *q, struct str sql);
+void sql_query_unclaim(struct sql_query *q);
 
 /* query_kept.c: whether its shape is known; the same as sql_query_plan() from what is kept, false when that does not do; and
  * keeping what was planned. */

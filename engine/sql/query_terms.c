@@ -79,7 +79,8 @@ int sql_query_terms(struct sql_query *q, struct admit_terms *ret)
 		               "%lld (big_query_scan_rows_limit of resource group %s)",
 		               (long long)cost->scan_rows, (long long)g->big_query_scan_rows_limit,
 		               g->name);
-	(void)admit_history_get(q->cx->server->history, q->statement, &expected);
+	if (!q->dag->cached.hits)
+		(void)admit_history_get(q->cx->server->history, q->statement, &expected);
 	int64_t limit = memory_limit(q);
 	*ret = (struct admit_terms){ .warehouse = q->warehouse,
 		                     .work_ms = expected.work_ms,
@@ -122,6 +123,7 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 	admit_used(q->ticket, used.work_ms);
 	if (rc != 0 && short_of_memory)
 		used.bytes = q->node_memory;
-	if (rc == 0 || short_of_memory || used.work_ms > q->dag->cost.work_ms)
+	if (!q->dag->cached.hits &&
+	    (rc == 0 || short_of_memory || used.work_ms > q->dag->cost.work_ms))
 		admit_history_put(q->cx->server->history, q->statement, used);
 }

@@ -109,7 +109,7 @@ static size_t nodes_from(const json_t *catalog, struct coord_node *out)
 
 static const struct sql_allow_context allow_cx = { "d",           "root", "8.0.33", 7,
 	                                           1700000000000, NULL,   "UTC",    NULL,
-	                                           NULL,          NULL,   0 };
+	                                           NULL,          NULL,   NULL,     0 };
 
 static int bind_text(json_t *catalog, const char *sql, json_t *node, struct plan_query **ret,
                      struct err *err)

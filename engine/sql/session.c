@@ -203,13 +203,28 @@ static unsigned modes(struct sql_session *s)
 /* root's plans are of the database alone; another's are his own, and those that an UPDATE was allowed are no SELECT's. */
 static const char *scope(struct sql_session *s)
 {
-	if (strcmp(s->user, "root") == 0)
+	bool cached = sql_session_bool(s, "enable_query_cache"); /* which plans otherwise */
+	if (!cached && strcmp(s->user, "root") == 0)
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
-	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%s", s->db, s->user,
-	               (unsigned long long)(roles ? str_hash(str_of(roles), 0) : 0),
+	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
+	               (unsigned long long)(roles ? str_hash(str_of(roles), 0) : 0), cached,
 	               s->changes_table ? "\001" : "");
 	return s->scope;
+}
+
+static void use_caches(struct sql_session *s, struct sql_query_context *cx)
+{
+	uint64_t one_in = (uint64_t)sql_session_int(s, "roost_query_cache_verify", 0);
+	cx->cached = true;
+	cx->cache = (struct coord_cache){
+		.store = s->server->cache,
+		.least_rows = sql_session_int(s, "roost_query_cache_rows", 0),
+		.entry_rows = sql_session_int(s, "query_cache_entry_max_rows", 0),
+		.entry_bytes = sql_session_int(s, "query_cache_entry_max_bytes", 0),
+		.verify = one_in && str_hash(str_of(s->query_id), 0) % one_in == 0
+	};
+	cx->keep_results = !cx->cache.verify && sql_session_bool(s, "roost_enable_result_cache");
 }
 
 static void copy_variable(struct sql_session *s, const char *name, char *to, size_t size)
@@ -237,12 +252,14 @@ struct sql_query_context sql_session_context(struct sql_session *s)
 		.connection_id = s->id,
 		.modes = modes(s),
 		.keep_profile = sql_session_bool(s, "enable_profile"),
-		.keep_results = sql_session_bool(s, "enable_query_cache"),
+
 		.big_query_ms = sql_session_ms(s, "big_query_profile_threshold"),
 	};
 	copy_variable(s, "time_zone", cx.zone, sizeof(cx.zone));
 	copy_variable(s, "resource_group", cx.group, sizeof(cx.group));
 	copy_variable(s, "warehouse", cx.warehouse, sizeof(cx.warehouse));
+	if (sql_session_bool(s, "enable_query_cache"))
+		use_caches(s, &cx);
 	return cx;
 }
 

@@ -44,6 +44,7 @@ struct sql_server {
 	 * struct frees it (sql_connections_free) once nothing does. NULL: no SHOW PROCESSLIST, no KILL. */
 	struct sql_connections *connections;
 	struct sql_kept *kept;       /* NULL: each small query is planned */
+	struct cache *cache;         /* the query cache; NULL: none */
 	struct sql_results *results; /* NULL: none are kept */
 	struct sql_plans *plans;     /* NULL: each other as well */
 	struct profiles *profiles;   /* NULL: no profile is kept */

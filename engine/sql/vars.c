@@ -11,6 +11,9 @@
  * taken, and nothing follows. One whose effect would be missed is FIXED: only its default is taken. */
 enum { READ_ONLY = 1, OBEYED = 2, FIXED = 4, SECONDS = 8, COUNT = 16, CHARSET = 32, PART = 64 };
 
+#define TEXT(number) #number
+#define TEXT_OF(macro) TEXT(macro)
+
 static const struct var {
 	const char *name;
 	enum sql_var_type type;
@@ -84,6 +87,10 @@ static const struct var {
 	{ "pipeline_dop", SQL_VAR_INT, "0", COUNT },
 	{ "port", SQL_VAR_INT, "9030", READ_ONLY },
 	{ "protocol_version", SQL_VAR_INT, "10", READ_ONLY },
+	{ "query_cache_entry_max_bytes", SQL_VAR_INT, TEXT_OF(SQL_CACHE_ENTRY_BYTES),
+	  OBEYED | COUNT },
+	{ "query_cache_entry_max_rows", SQL_VAR_INT, TEXT_OF(SQL_CACHE_ENTRY_ROWS),
+	  OBEYED | COUNT },
 	{ "query_cache_size", SQL_VAR_INT, "0", COUNT },
 	{ "query_cache_type", SQL_VAR_INT, "0", COUNT },
 	{ "query_mem_limit", SQL_VAR_INT, "0", OBEYED },
@@ -97,8 +104,11 @@ static const struct var {
 	{ "query_timeout", SQL_VAR_INT, "300", OBEYED | SECONDS },
 	{ "resource_group", SQL_VAR_STRING, "", OBEYED },
 	{ "rewrite_count_distinct_to_bitmap_hll", SQL_VAR_BOOL, "true", 0 },
+	{ "roost_enable_result_cache", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_plan_seed", SQL_VAR_INT, "0",
 	  OBEYED }, /* not 0: plans are chosen by it instead of by cost */
+	{ "roost_query_cache_rows", SQL_VAR_INT, TEXT_OF(SQL_CACHE_LEAST_ROWS), OBEYED | COUNT },
+	{ "roost_query_cache_verify", SQL_VAR_INT, "0", OBEYED | COUNT },
 	{ "run_mode", SQL_VAR_STRING, "shared_nothing", READ_ONLY },
 	{ "session_track_schema", SQL_VAR_BOOL, "true", OBEYED },
 	{ "session_track_system_variables", SQL_VAR_STRING,

@@ -2,6 +2,10 @@
 
 #include <errno.h>
 
+#include <openssl/evp.h>
+
+#include "lib/base/mem.h"
+
 static int digit(char c)
 {
 	if (c >= 'A' && c <= 'Z')
@@ -34,4 +38,12 @@ int data_base64_decode(struct str text, struct buf *out)
 			return rc;
 	}
 	return 0;
+}
+
+char *data_base64_encode(struct str bytes)
+{
+	char *text = xmalloc(4 * (bytes.len / 3 + 1) + 1);
+	(void)EVP_EncodeBlock((unsigned char *)text, (const unsigned char *)bytes.p,
+	                      (int)bytes.len);
+	return text;
 }

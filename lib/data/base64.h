@@ -10,5 +10,7 @@
 /* Appends the bytes; padding may be missing, white space is refused. -EINVAL (out may then hold a part),
  * -E2BIG. */
 int data_base64_decode(struct str text, struct buf *out);
+/* The other way, of less than 2 GiB; malloc'd. */
+char *data_base64_encode(struct str bytes);
 
 #endif

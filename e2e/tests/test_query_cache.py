@@ -1,0 +1,211 @@
+"""The query cache: what shares entries, what a change costs, and a generated mix in which it must answer as DuckDB does."""
+
+import collections
+import json
+import os
+import re
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+import duckdb
+import pymysql
+import pytest
+
+from faults_fixture import KINDS, Faulty, call, rng, rounds
+
+ON = "SET enable_query_cache = true, roost_enable_result_cache = false, roost_query_cache_rows = 1"
+COLUMNS = "k BIGINT NOT NULL, d DATE {null}, ts DATETIME, g VARCHAR(9), dim INT, v INT, m DECIMAL(10, 2)"
+MONTHS = "PARTITION BY date_trunc('month', d)"
+RANGES = ("PARTITION BY RANGE(d) (PARTITION a VALUES LESS THAN ('2024-02-01'), PARTITION b VALUES LESS THAN ('2024-03-16'), "
+          "PARTITION c VALUES LESS THAN ('2024-05-01'), PARTITION z VALUES LESS THAN MAXVALUE)")
+TABLES = {"months": f"{MONTHS} {KINDS['local']}", "ranges": f"{RANGES} {KINDS['local']}", "plain": KINDS["local"],
+          "times": f"PARTITION BY date_trunc('month', ts) {KINDS['bucket']}", "keyed": f"PRIMARY KEY(k, d) {MONTHS} {KINDS['local']}",
+          "keyed_lake": f"PRIMARY KEY(k, d) {MONTHS} DISTRIBUTED BY HASH(k) {KINDS['bucket']}"}
+DAYS = [f"2024-{day}" for day in ("01-01", "01-31", "02-01", "02-15", "02-29", "03-01", "03-15", "03-16", "03-31", "04-30", "05-01")]
+
+
+def values(keys, chance, nulls=False):
+    def row(k):
+        day = DAYS[k % len(DAYS)]
+        time = chance.choice(("00:00:00", "12:00:00", "23:59:59.5"))
+        d, v = ("NULL" if nulls and chance.random() < 0.1 else x for x in (f"'{day}'", chance.randrange(9)))
+        return f"({k}, {d}, '{day} {time}', '{'abc'[k % 3]}', {k % 5}, {v}, {chance.randrange(999)}.25)"
+    return "VALUES " + ", ".join(map(row, keys))
+
+
+@pytest.fixture(scope="module")
+def e():
+    with Faulty(be=2, cn=2) as engine:
+        engine.sql("CREATE DATABASE c")
+        for name in ("months", "keyed", "keyed_lake"):
+            engine.sql(f"CREATE TABLE c.{name} ({COLUMNS.format(null='NOT NULL')}) {TABLES[name]}")
+            engine.sql(f"INSERT INTO c.{name} {values(range(220), rng(name))}")
+        engine.sql("CREATE TABLE c.dim DISTRIBUTED BY HASH(id) BUCKETS 1 AS SELECT range AS id, range % 2 AS odd FROM range(4)")
+        yield engine
+
+
+def stat(e):
+    return json.loads(call(e.http_port, "GET", "/api/query_cache/stat")[2])
+
+
+def pieces(e, sql, setting=ON):
+    """How many were kept, of how many; its rows are those without the cache."""
+    before = stat(e)
+    assert sorted(e.sql(sql, database="c", init_command=setting), key=repr) == sorted(e.sql(sql, database="c"), key=repr)
+    after = stat(e)
+    return after["hit_count"] - before["hit_count"], after["lookup_count"] - before["lookup_count"]
+
+
+def told(e, sql, setting=ON):
+    return e.sql(f"EXPLAIN {sql}", database="c", init_command=setting)[-1][-1]
+
+
+def test_equal_in_meaning_is_equal(e):
+    assert pieces(e, "SELECT g, dim, sum(v), max(m) FROM months WHERE v > 1 AND k < 200 GROUP BY g, dim") == (0, 10)
+    for sql in ("SELECT max(x.m) AS top, sum(v) s, dim, g FROM months x WHERE k < 200 AND v > 1 GROUP BY 3, 4 HAVING s > 50",
+                "SELECT count(*) FROM (SELECT sum(v) + max(m) AS n FROM months WHERE v > 1 AND k < 200 GROUP BY dim, g) t WHERE n > 0",
+                "WITH t AS (SELECT sum(v) s, max(m) FROM months WHERE v > 1 AND k < 200 GROUP BY ROLLUP(g, dim)) SELECT s FROM t",
+                "SELECT g, count(DISTINCT dim), max(m), rank() OVER (ORDER BY sum(v)) FROM months WHERE v > 1 AND k < 200 GROUP BY g"):
+        assert "query cache: 10 of 10 pieces" in told(e, sql)
+        assert pieces(e, sql) == (10, 10)
+    assert pieces(e, "SELECT g, dim, sum(v), max(m) FROM months WHERE v > 2 AND k < 200 GROUP BY g, dim") == (0, 10)
+
+
+def test_ranges_share_the_partitions_that_they_cover(e):
+    for condition, want in (("d BETWEEN '2024-01-01' AND '2024-02-29'", (0, 4)), ("d >= '2024-02-01' AND d < '2024-04-01'", (2, 4)),
+                            ("d BETWEEN '2024-02-15' AND '2024-03-31'", (2, 4)), ("d >= '2024-02-15'", (4, 8)),
+                            ("date_trunc('month', d) IN ('2024-01-01', '2024-05-01')", (4, 4)),
+                            ("date_trunc('quarter', d) = '2024-01-01'", (6, 6))):
+        assert pieces(e, f"SELECT avg(m) FROM months WHERE {condition}") == want, condition
+
+
+@pytest.mark.parametrize("table", ["keyed", "keyed_lake"])
+def test_a_change_costs_what_it_touches(e, table):
+    sql = f"SELECT odd, count(*), sum(v) FROM {table} JOIN dim ON dim = id GROUP BY 1"
+    assert pieces(e, sql)[0] == 0
+    for change in (f"INSERT INTO {table} {values([1000], rng(table))}", f"DELETE FROM {table} WHERE k = 2"):
+        e.sql(change, database="c")
+        hits, of = pieces(e, sql)
+        assert 0 < hits < of, (change, told(e, sql))
+    e.sql("UPDATE c.dim SET odd = odd + 1")
+    assert pieces(e, sql)[0] == 0
+
+
+def test_equal_misses_compute_once(e):
+    before = stat(e)
+    with ThreadPoolExecutor(8) as pool:
+        assert len(set(pool.map(lambda _: e.sql("SELECT sum(k * v) FROM c.months", init_command=ON), range(8)))) == 1
+    assert stat(e)["hit_count"] - before["hit_count"] == 7 * 10
+
+
+def test_what_is_not_cached_says_why(e):
+    for sql, why in (("SELECT sum(v) FROM months WHERE rand() < 2", "another value at each call"), ("SELECT k FROM months", "no aggregate"),
+                     ("SELECT stddev(v) FROM months", "two steps"), ("SELECT (SELECT max(id) FROM dim), sum(v) FROM months", "one FROM")):
+        assert re.search(f"not cached: .*{why}", told(e, sql)), sql
+    large, tight = "SELECT k + 1, sum(v) FROM months GROUP BY 1", f"{ON}, query_cache_entry_max_rows = 3"
+    assert [pieces(e, large, tight) for _ in range(2)] == [(0, 10), (0, 0)]
+    assert "query_cache_entry_max_rows" in told(e, large, tight)
+    e.sql("CREATE USER stranger")
+    assert pieces(e, "SELECT min(v) FROM months") == (0, 10)
+    with pytest.raises(pymysql.MySQLError, match="Access denied"):
+        e.sql("SELECT min(v) FROM c.months", user="stranger", init_command=ON)
+
+
+def test_a_restart_begins_warm_and_damage_is_a_miss(e):
+    sql, path = "SELECT sum(v + 1) FROM months", "/api/query_cache/invalidate_all"
+    assert call(e.http_port, "PUT", path)[0] == 401
+    assert call(e.http_port, "PUT", path, headers={"Authorization": "Basic cm9vdDo="})[0] == 200
+    assert stat(e)["usage"] == 0 and pieces(e, sql) == (0, 10)
+    e.kill("fe")
+    e.back("fe")
+    e.wait_alive()
+    assert pieces(e, sql) == (10, 10)
+    entry = next((e.folder / "meta/query_cache").iterdir())
+    entry.write_bytes(entry.read_bytes()[:-1] + b"\xa5")
+    assert 0 < pieces(e, sql)[0] < 10
+    assert pieces(e, sql, f"{ON}, roost_query_cache_verify = 1") == (0, 10)
+    assert stat(e)["compared_count"] > 0 == stat(e)["differed_count"]
+
+
+def test_a_materialized_view_reads_what_is_new(e):
+    e.sql(f"CREATE TABLE c.large {KINDS['local']} AS SELECT range AS k FROM range(600000)")
+    e.sql("CREATE MATERIALIZED VIEW c.sums REFRESH MANUAL AS SELECT k % 2 AS odd, count(*) AS n FROM c.large GROUP BY 1")
+    e.sql("REFRESH MATERIALIZED VIEW c.sums WITH SYNC MODE")
+    e.sql("INSERT INTO c.large VALUES (1)")
+    before = stat(e)
+    e.sql("REFRESH MATERIALIZED VIEW c.sums WITH SYNC MODE")
+    assert e.sql("SELECT n FROM c.sums ORDER BY odd") == ((300000,), (300001,))
+    assert stat(e)["hit_count"] == before["hit_count"] + 2
+
+
+class Mix:
+    """The same tables in the engine and in DuckDB."""
+
+    def __init__(self, e):
+        self.e, self.duck, self.chance = e, duckdb.connect(config={"threads": 1}), rng("mix")
+        e.sql("CREATE DATABASE mix")
+        self.connect()
+        self.both("CREATE TABLE dim AS SELECT range AS id, range % 2 AS odd FROM range(4)")
+        for name, rest in TABLES.items():
+            columns = COLUMNS.format(null="NOT NULL" if "keyed" in name else "")
+            self.cursor.execute(f"CREATE TABLE {name} ({columns}) {rest}")
+            self.duck.execute(f"CREATE TABLE {name} ({columns})")
+            self.append(name, 150)
+
+    def connect(self):
+        self.cursor = self.e.connect(database="mix", init_command=f"{ON}, roost_query_cache_rows = 20, roost_query_cache_verify = 20").cursor()
+
+    def both(self, sql):
+        self.cursor.execute(sql)
+        self.duck.execute(sql)
+
+    def append(self, table, n):
+        keys = self.chance.sample(range(300), n)
+        if "keyed" in table:
+            self.duck.execute(f"DELETE FROM {table} WHERE k IN {tuple(keys)}")
+        self.both(f"INSERT INTO {table} {values(keys, self.chance, nulls='keyed' not in table)}")
+
+    def change(self, table):
+        n, kind = self.chance.randrange(40), self.chance.random()
+        if kind < 0.5:
+            self.append(table, 4)
+        elif kind < 0.85:
+            self.both(self.chance.choice((f"DELETE FROM {table} WHERE k % 40 = {n}", f"UPDATE {table} SET v = 3 WHERE k = {n}",
+                                          f"UPDATE dim SET odd = {n % 3} WHERE id = {n % 4}")))
+        elif kind < 0.97:
+            self.both(f"ALTER TABLE {table} DROP COLUMN m")
+            self.both(f"ALTER TABLE {table} ADD COLUMN m DECIMAL(10, 2) DEFAULT '{n}'")
+        else:
+            assert stat(self.e)["differed_count"] == 0
+            name = self.chance.choice(("fe", "cn0", "be1"))
+            self.e.kill(name, signal.SIGKILL)
+            self.e.back(name)
+            self.e.wait_alive()
+            self.connect()
+
+    def condition(self, column):
+        pick = self.chance.choice
+        a, b = sorted(f"'{pick(DAYS)}{pick(('', ' 23:59:59')) if column == 'ts' else ''}'" for _ in range(2))
+        what = pick((column, column, f"date_trunc('{pick(('day', 'week', 'month', 'quarter'))}', {column})"))
+        op = pick(("<", "<=", "=", ">", ">=", "<>"))
+        return pick((f"{what} {op} {a}", f"{b} {op} {what}", f"{what} BETWEEN {a} AND {b}", f"{what} {pick(('', 'NOT'))} IN ({a}, {b})",
+                     f"{what} NOT BETWEEN {a} AND {b}", f"{what} {op} CAST({a} AS DATE)", f"{what} >= {a} AND v > 4", "k IN (7, 8)", "v > 99"))
+
+    def query(self, table):
+        pick = self.chance.choice
+        where = self.condition("ts" if table == "times" else "d")
+        sql = pick((f"SELECT count(*), sum(v), min(m) FROM {table} WHERE {where}",
+                    f"SELECT g, count(v), count(DISTINCT dim), sum(m) FROM {table} WHERE {where} GROUP BY {pick(('g', 'ROLLUP(g)'))}",
+                    f"SELECT odd, max(ts), round(avg(v) * count(v)) FROM {table} {pick(('', 'LEFT'))} JOIN dim ON dim = id WHERE {where} GROUP BY 1"))
+        self.both(sql)
+        assert collections.Counter(self.cursor.fetchall()) == collections.Counter(self.duck.fetchall()), sql
+
+
+@pytest.mark.timeout(4 * 3600)
+def test_a_generated_mix(e):
+    mix = Mix(e)
+    for _ in range(int(os.environ.get("ROOST_CACHE_STEPS", rounds(300, 50000)))):
+        (mix.change if mix.chance.random() < 0.06 else mix.query)(mix.chance.choice(list(TABLES)))
+    print(stat(e))
+    assert stat(e)["differed_count"] == 0
+    assert "event=whole" not in e.processes["fe"].log.read_text(), "a statement of the cache's was refused"
