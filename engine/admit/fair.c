@@ -111,8 +111,8 @@ void admit_fair_begin(struct admit *a, struct admit_ticket *t)
 		if (a->queues.v[i]->warehouse == q->warehouse)
 			a->queues.v[i]->clock = clock;
 	q->users_clock = fmax(q->users_clock, finish(t->account, t, 1));
-	q->account.served = fmax(q->account.served, q->clock - CREDIT_MS);
-	t->account->served = fmax(t->account->served, q->users_clock - CREDIT_MS);
+	q->account.served = fmax(q->account.served, q->clock - (double)CREDIT_MS);
+	t->account->served = fmax(t->account->served, q->users_clock - (double)CREDIT_MS);
 	q->account.pending--;
 	t->account->pending--;
 	q->account.running++;

@@ -80,9 +80,9 @@ void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret)
 	}
 	ret->values = bounded(values);
 	ret->work_ms = 1 + ret->values / VALUES_A_MS + (q->n_scans == 1 ? 0 : UNKNOWN_MS);
-	ret->bytes =
-		bounded(LEAST_BYTES +
-	                (held - largest) * VALUE_BYTES); /* the largest streams past the others */
+	ret->bytes = bounded((double)LEAST_BYTES +
+	                     (held - largest) *
+	                             (double)VALUE_BYTES); /* the largest streams past the others */
 }
 
 void plan_cost_stages(struct coord_dag *d)
@@ -93,6 +93,6 @@ void plan_cost_stages(struct coord_dag *d)
 		rows = fmax(rows, (double)d->stages[i].est_rows);
 		d->cost.work_ms += STAGE_MS;
 	}
-	d->cost.bytes = bounded(((double)d->cost.bytes + rows * ROW_BYTES) / tasks);
+	d->cost.bytes = bounded(((double)d->cost.bytes + rows * (double)ROW_BYTES) / tasks);
 	d->cost.scan_rows /= (int64_t)tasks;
 }
