@@ -24,7 +24,8 @@ CLIENTS = 10
 ON = "SET enable_query_cache = true, roost_enable_result_cache = false"
 OFF = "SET enable_query_cache = false"
 RANGES = [(19920101, 19971231), (19920101, 19981231), (19930101, 19971231), (19920630, 19980630), (19920701, 19980331)]  # a round each
-QUARTERS = ", ".join(f"PARTITION p{year}{month:02} VALUES LESS THAN ('{year}{month:02}01')" for year in range(1992, 2000) for month in (1, 4, 7, 10))
+QUARTERS = ", ".join(f"PARTITION p{year}{month:02} VALUES LESS THAN ('{year}{month:02}01')"
+                     for year in range(1992, 2000) for month in (1, 4, 7, 10))
 LOCAL = "DISTRIBUTED BY HASH(lo_custkey) BUCKETS 1"
 BUCKET = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
 JOINS = (" JOIN dates ON lo_orderdate = d_datekey JOIN customer ON lo_custkey = c_custkey JOIN supplier ON lo_suppkey = s_suppkey "
@@ -101,9 +102,11 @@ def main() -> int:
     suite, wrong = tpc_data.Suite("ssb", SCALE), 0
     tpc_engine.enter_with(suite)
     lines = ["# The query cache", "",
-             f"`ROOST_BENCH_SCALE={SCALE} make bench PART=cache`, {os.cpu_count()} cores for all processes: one backend, one compute node. The "
+             f"`ROOST_BENCH_SCALE={SCALE} make bench PART=cache`, {os.cpu_count()} cores for all processes: "
+             "one backend, one compute node. The "
              "Star Schema Benchmark's 13\nqueries over tables partitioned by quarter, result cache off, answers compared with DuckDB's. "
-             f"Times faster than without the cache:\ngeometric mean (worst). Warm: {CLIENTS} clients, the median of five ranges of dates that "
+             f"Times faster than without the cache:\ngeometric mean (worst). Warm: {CLIENTS} clients, "
+             "the median of five ranges of dates that "
              "widen, narrow and slide. The others: one client, once.", "",
              "| table | first run | warm | after a restart of all | first run after 1% was appended |", "|---|---|---|---|---|"]
     with tpc_engine.loaded(suite, 1, 1) as engine:

@@ -153,7 +153,8 @@ class Mix:
             self.append(name, 150)
 
     def connect(self):
-        self.cursor = self.e.connect(database="mix", init_command=f"{ON}, roost_query_cache_rows = 20, roost_query_cache_verify = 20").cursor()
+        small = f"{ON}, roost_query_cache_rows = 20, roost_query_cache_verify = 20"
+        self.cursor = self.e.connect(database="mix", init_command=small).cursor()
 
     def both(self, sql):
         self.cursor.execute(sql)
@@ -189,14 +190,16 @@ class Mix:
         what = pick((column, column, f"date_trunc('{pick(('day', 'week', 'month', 'quarter'))}', {column})"))
         op = pick(("<", "<=", "=", ">", ">=", "<>"))
         return pick((f"{what} {op} {a}", f"{b} {op} {what}", f"{what} BETWEEN {a} AND {b}", f"{what} {pick(('', 'NOT'))} IN ({a}, {b})",
-                     f"{what} NOT BETWEEN {a} AND {b}", f"{what} {op} CAST({a} AS DATE)", f"{what} >= {a} AND v > 4", "k IN (7, 8)", "v > 99"))
+                     f"{what} NOT BETWEEN {a} AND {b}", f"{what} {op} CAST({a} AS DATE)", f"{what} >= {a} AND v > 4",
+                     "k IN (7, 8)", "v > 99"))
 
     def query(self, table):
         pick = self.chance.choice
         where = self.condition("ts" if table == "times" else "d")
         sql = pick((f"SELECT count(*), sum(v), min(m) FROM {table} WHERE {where}",
                     f"SELECT g, count(v), count(DISTINCT dim), sum(m) FROM {table} WHERE {where} GROUP BY {pick(('g', 'ROLLUP(g)'))}",
-                    f"SELECT odd, max(ts), round(avg(v) * count(v)) FROM {table} {pick(('', 'LEFT'))} JOIN dim ON dim = id WHERE {where} GROUP BY 1"))
+                    f"SELECT odd, max(ts), round(avg(v) * count(v)) FROM {table} {pick(('', 'LEFT'))} JOIN dim ON dim = id "
+                    f"WHERE {where} GROUP BY 1"))
         self.both(sql)
         assert collections.Counter(self.cursor.fetchall()) == collections.Counter(self.duck.fetchall()), sql
 

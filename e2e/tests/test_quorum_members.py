@@ -1,6 +1,7 @@
 """Front ends that come, go and know no time: as the operator changes their number, by ALTER SYSTEM and processes."""
 
 import os
+import re
 import signal
 import threading
 import time
@@ -85,24 +86,32 @@ def test_one_three_five_and_back():
 def test_a_clock_that_is_an_hour_off():
     """It harms nothing that front ends agree on, and the one that has it says so; also while it leads."""
     off = [f"LD_PRELOAD={FAKETIME}", "FAKETIME=+3600", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+
+    def says(fe, way):  # less by the time that the question took
+        return re.search(rf"clock is (3600|359\d) s {way} that of 127.0.0.1, which leads", q.processes[q.name(fe)].log.read_text())
+
+    def lead():  # others go until it does
+        leader = q.leader()
+        if leader in (0, 1):
+            q.kill_fe(leader)
+            q.run_fe(leader)
+            q.wait("all are there", lambda: q.leader() is not None and are(q, *range(3)))
+        return leader == 2
+
     with Quorum(be=1) as q:
         q.sql("CREATE DATABASE d")
         q.sql("CREATE TABLE d.t (a INT, at DATETIME DEFAULT CURRENT_TIMESTAMP) DISTRIBUTED BY HASH(a)")
         q.kill_fe(2, signal.SIGTERM)
         q.run_fe(2, env=off)
         q.wait("all are there", lambda: are(q, *range(3)))
-        q.wait("it says so", lambda: "clock is 3600 s ahead of that of 127.0.0.1, which leads" in q.processes["fe2"].log.read_text())
+        q.wait("it says so", lambda: says(2, "ahead of") or says(0, "behind"))
         rows = 0
-        while q.leader() != 2:  # others go until it leads
-            leader = q.leader()
-            q.kill_fe(leader)
-            q.run_fe(leader)
-            q.wait("all are there", lambda: q.leader() is not None and are(q, *range(3)))
+        q.wait("it leads", lead)
         for fe in range(3):
             q.sql(f"CREATE TABLE d.t{fe} (a INT)", fe=fe)
             q.sql(f"INSERT INTO d.t (a) VALUES ({fe})", fe=fe)
             rows += 1
             assert q.sql("SELECT count(*) FROM d.t", fe=(fe + 1) % 3) == ((rows,),)
-        q.wait("the others say so", lambda: "clock is 3600 s behind that of" in q.processes["fe"].tail() + q.processes["fe1"].tail())
+        q.wait("the others say so", lambda: lead() and (says(0, "behind") or says(1, "behind")))
         assert [row["Alive"] for row in q.frontends().values()] == ["true"] * 3
         assert [row["Alive"] for row in q.nodes("be")] == ["true"]

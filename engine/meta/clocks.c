@@ -44,7 +44,7 @@ void meta_clocks_compare(struct meta_quorum *q)
 		log_warn("this front end's clock is %lld s %s that of %s, which leads: times that "
 		         "people see change with the leader. Set the one that is wrong, and let "
 		         "NTP keep both",
-		         (long long)(ahead < 0 ? -ahead : ahead) / 1000,
+		         (long long)((ahead < 0 ? -ahead : ahead) + 500) / 1000,
 		         ahead < 0 ? "behind" : "ahead of", leader.host);
 	else if (!off && q->clock_off)
 		log_info("this front end's clock agrees with the leader's again");

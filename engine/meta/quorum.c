@@ -355,7 +355,10 @@ static void *raft_main(void *arg)
 		show(q, now);
 		pthread_mutex_lock(&q->lock);
 	}
+	bool past = q->past;
 	pthread_mutex_unlock(&q->lock);
+	if (past) /* perhaps heard a moment ago: the next start has to know */
+		work(q, &(struct quorum_item){ .task = QUORUM_PAST });
 	keep_promise(q, clock_mono_ms(), true);
 	return NULL;
 }
