@@ -82,6 +82,22 @@ def test_one_three_five_and_back():
         assert {name for (name,) in q.sql("SHOW DATABASES") if name.startswith("m")} == maker.made
 
 
+def test_the_named_one_takes_over():
+    with Quorum(be=0) as q:
+        def transfer(port, through):
+            try:
+                return q.sql(f'ALTER SYSTEM TRANSFER LEADER TO "127.0.0.1:{port}"', fe=through) or ""
+            except pymysql.MySQLError as error:
+                return str(error)
+        # Asked of the leader, of the heir, of the third; again when a busy machine has elected another.
+        for to, through in ((1, 0), (2, 2), (0, 1), (0, 0)):
+            q.wait(f"{to} leads", lambda to=to, through=through: not transfer(q.fe_ports[to][3], through) and q.leader() == to)
+        assert "frontend does not exist [127.0.0.1:1]" in transfer(1, 0)
+        q.kill_fe(2)
+        q.wait("it is missed", lambda: q.frontends()[2]["Alive"] == "false")
+        q.wait("it is refused", lambda: "cannot lead: it does not answer" in transfer(q.fe_ports[2][3], 1))
+
+
 @pytest.mark.skipif(not os.path.exists(FAKETIME), reason="no libfaketime: e2e/tools/deps check")
 def test_a_clock_that_is_an_hour_off():
     """It harms nothing that front ends agree on, and the one that has it says so; also while it leads."""

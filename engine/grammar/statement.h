@@ -90,7 +90,13 @@ enum sql_member {
 	SQL_MEMBER_FOLLOWER,
 	SQL_MEMBER_OBSERVER
 }; /* of ALTER SYSTEM */
-enum sql_alter { SQL_ALTER_ADD, SQL_ALTER_DROP, SQL_ALTER_DECOMMISSION, SQL_ALTER_CANCEL };
+enum sql_alter {
+	SQL_ALTER_ADD,
+	SQL_ALTER_DROP,
+	SQL_ALTER_DECOMMISSION,
+	SQL_ALTER_CANCEL,
+	SQL_ALTER_TRANSFER
+};
 
 struct sql_statement {
 	enum sql_statement_kind kind;

@@ -58,6 +58,15 @@ static void parse_warehouse(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_expect_name(p, "a warehouse", &st->warehouse);
 }
 
+static int parse_transfer(struct sql_parser *p, struct sql_statement *st)
+{
+	st->alter = SQL_ALTER_TRANSFER;
+	st->member = SQL_MEMBER_FOLLOWER;
+	if (parse_addresses(p, st) == 0 && st->nodes.n > 1)
+		return sql_unexpected(p, "one address");
+	return sql_expect_end(p);
+}
+
 int sql_parse_alter(struct sql_parser *p, struct sql_statement *st)
 {
 	st->kind = SQL_STATEMENT_ALTER_SYSTEM;
@@ -78,10 +87,12 @@ int sql_parse_alter(struct sql_parser *p, struct sql_statement *st)
 		}
 		return sql_unexpected(p, "SYSTEM, TABLE or VIEW");
 	}
+	if (sql_accept(p, "TRANSFER LEADER TO"))
+		return parse_transfer(p, st);
 	bool decommission = sql_accept(p, "DECOMMISSION");
 	bool drop = !decommission && sql_accept(p, "DROP");
 	if (!decommission && !drop && !sql_at(p, "ADD"))
-		return sql_unexpected(p, "ADD, DROP or DECOMMISSION");
+		return sql_unexpected(p, "ADD, DROP, DECOMMISSION or TRANSFER LEADER TO");
 	if (!decommission && !drop)
 		sql_advance(p);
 	st->alter = decommission ? SQL_ALTER_DECOMMISSION : drop ? SQL_ALTER_DROP : SQL_ALTER_ADD;

@@ -233,6 +233,7 @@ static const struct {
 	{ "submit", do_submit },
 	{ "frontend", do_frontend },
 	{ "frontends", meta_frontends_tell },
+	{ "transfer", meta_transfer_asked },
 	{ "load_begin", meta_txn_do_begin },
 	{ "load_commit", meta_txn_do_commit },
 	{ "load_commit_all", meta_txn_do_commit_all },

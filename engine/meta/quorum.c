@@ -261,7 +261,7 @@ static void work(struct meta_quorum *q, struct quorum_item *item)
 		propose(q, item->waiter);
 		break;
 	case QUORUM_HAND_OVER:
-		(void)raft_transfer(q->raft, 0, clock_mono_ms());
+		(void)raft_transfer(q->raft, item->heir, clock_mono_ms());
 		break;
 	case QUORUM_INSTALL:
 		install(q, item);

@@ -31,6 +31,7 @@ struct quorum_item {
 	struct waiter *waiter;
 	struct meta_state *state;
 	uint64_t index;
+	uint64_t heir; /* 0: any */
 };
 
 struct quorum_record { /* committed; or a snapshot's state */
@@ -118,3 +119,6 @@ int meta_ask_answer(void *arg, const json_t *question, json_t **ret);
 int64_t meta_ask_applied(void *arg);
 
 #endif
+
+/* transfer.c: the leader's part. */
+int meta_transfer_asked(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);

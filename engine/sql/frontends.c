@@ -8,6 +8,8 @@ int sql_alter_frontends(struct sql_session *s, const struct sql_statement *st, s
 {
 	struct meta *m = s->server->meta;
 	bool observer = st->member == SQL_MEMBER_OBSERVER;
+	if (st->alter == SQL_ALTER_TRANSFER)
+		return meta_transfer_leader(m, st->nodes.v[0].host, st->nodes.v[0].port, err);
 	for (size_t i = 0; i < st->nodes.n; i++) {
 		const struct sql_address *a = &st->nodes.v[i];
 		int rc = st->alter == SQL_ALTER_ADD
