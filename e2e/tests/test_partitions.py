@@ -40,9 +40,9 @@ def test_by_month(engine, kind):
     engine.sql("INSERT INTO d.t VALUES (1, '2024-01-05'), (2, '2024-02-07'), (3, '2024-02-29'), (4, '2025-01-01'), (5, NULL)")
     assert partitions(engine) == {"p202401": 1, "p202402": 2, "p202501": 1, "pNULL": 1}
     for where, want in (("day >= '2024-02-01'", ("2/4", 3)), ("day = '2024-02-07'", ("1/4", 1)), ("day < '2024-02-01'", ("1/4", 1)),
-                        ("day > '2024-02-29'", ("2/4", 1)), ("day BETWEEN '2024-01-06' AND '2024-02-01'", ("2/4", 0)),
+                        ("day > '2024-02-29'", ("1/4", 1)), ("day BETWEEN '2024-01-06' AND '2024-02-01'", ("2/4", 0)),
                         ("day IN ('2024-01-05', '2025-01-02')", ("2/4", 1)), ("'2024-02-08' <= day", ("2/4", 2)),
-                        ("day IS NULL", ("4/4", 1)), ("k = 1", ("4/4", 1))):
+                        ("day > '2024-02-28'", ("2/4", 2)), ("day IS NULL", ("4/4", 1)), ("k = 1", ("4/4", 1))):
         assert read(engine, where) == want, where
     engine.sql("INSERT INTO d.t VALUES (6, '2024-01-31')")
     engine.sql("ALTER TABLE d.t DROP PARTITION p202402")
@@ -63,7 +63,8 @@ def test_ranges(engine, kind):
     engine.sql("ALTER TABLE d.t ADD PARTITION rest VALUES LESS THAN MAXVALUE")
     engine.sql("INSERT INTO d.t VALUES (40, 1), (NULL, 1)")
     assert partitions(engine) == {"low": 2, "mid": 2, "p20": 0, "p30": 1, "rest": 1}
-    assert read(engine, "k > 19 AND k < 40") == ("3/5", 1)
+    assert read(engine, "k > 19 AND k < 40") == ("2/5", 1)
+    assert read(engine, "k > 18 AND k < 40") == ("3/5", 2)
     assert read(engine, "k >= 40") == ("1/5", 1)
     refused(engine, "ALTER TABLE d.t ADD PARTITION x VALUES [('5'), ('6'))", 1064)
     refused(engine, "ALTER TABLE d.t ADD PARTITION MID VALUES [('5'), ('6'))", 1517)
