@@ -165,9 +165,10 @@ void meta_classify(struct meta *m, const struct meta_asker *q, struct meta_group
 	for (size_t at = 0; meta_next_group(m, &at, &group, &list);) {
 		for (size_t i = 0; i < json_array_size(list); i++) {
 			const json_t *c = json_array_get(list, i);
-			if (!takes(m, c, q) || meta_classifier_weight(c) <= best)
+			double weight = takes(m, c, q) ? meta_classifier_weight(c) : 0;
+			if (weight <= best)
 				continue;
-			best = meta_classifier_weight(c);
+			best = weight;
 			*ret = group;
 		}
 	}

@@ -20,11 +20,6 @@ static void add(pieces *all, size_t from, struct plan_cached_piece one, const ch
 	vec_push(all, one);
 }
 
-static int64_t number(const json_t *rowset, const char *key)
-{
-	return json_integer_value(json_object_get(rowset, key));
-}
-
 /* A load may give its rowsets in several tablets one id. */
 static void rowset_name(const struct plan_tablet *t, const json_t *rowset, char *ret, size_t size)
 {
@@ -42,8 +37,9 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 		for (size_t k = 0;
 		     !t->tablets[i].skipped && k < json_array_size(t->tablets[i].rowsets); k++) {
 			const json_t *r = json_array_get(t->tablets[i].rowsets, k);
-			struct plan_cached_piece one = { .partition = number(r, "partition"),
-				                         .rows = number(r, "rows"),
+			struct plan_cached_piece one = { .partition =
+				                                 data_get_int(r, "partition", 0),
+				                         .rows = data_get_int(r, "rows", 0),
 				                         .at = i,
 				                         .rowset = t->merge ? SIZE_MAX : k };
 			if (plan_is_pruned(s, one.partition))
@@ -91,7 +87,8 @@ static void take_rowsets(const struct plan_tablet *from, const struct plan_cache
 	if (!all)
 		json_array_append(to->rowsets, json_array_get(from->rowsets, piece->rowset));
 	for (size_t k = 0; all && k < json_array_size(from->rowsets); k++)
-		if (number(json_array_get(from->rowsets, k), "partition") == piece->partition)
+		if (data_get_int(json_array_get(from->rowsets, k), "partition", 0) ==
+		    piece->partition)
 			json_array_append(to->rowsets, json_array_get(from->rowsets, k));
 }
 
