@@ -10,7 +10,7 @@
 #include "engine/sql/query_priv.h"
 #include "engine/sql/session_priv.h"
 
-enum { REPLAN_AFTER_MS = 20, NODES_FIRST = 64 };
+enum { REPLAN_AFTER_MS = 20 };
 
 /* Compute nodes on which it has a slot; while it has none of any, all may be planned for. */
 static bool is_granted(const struct sql_query *q, const struct cluster_node *node,
@@ -63,13 +63,9 @@ static int find_warehouse(struct sql_query *q, struct err *err)
 
 void sql_query_look_at_nodes(struct sql_query *q)
 {
-	size_t max = NODES_FIRST, n;
-	struct cluster_node *all = NULL;
-	do {
-		max *= 4;
-		all = xreallocarray(all, max, sizeof(*all));
-		n = cluster_nodes(q->cx->server->cluster, 1u << META_BE | 1u << META_CN, all, max);
-	} while (n == max && max < CLUSTER_NODES_MAX);
+	size_t n = 0;
+	struct cluster_node *all =
+		cluster_list(q->cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
 	size_t n_granted;
 	autofree int64_t *granted = get_granted(q, &n_granted);
 	free(q->nodes);
