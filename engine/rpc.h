@@ -13,7 +13,7 @@
  *   {v, cluster_id:int, node_id:int, fe:"host:rpc_port", ts, generation:int?}
  *   -> {v, role:"be"|"cn", cluster_id, node_id, version, start_ts, be_port, http_port, brpc_port,
  *       cpu_cores:int, mem_limit:int, mem_used:int, disk_total:int, disk_avail:int, data_used:int,
- *       running:int (tasks), slots:int, draining:bool, tablets:int, cached_bytes:int,
+ *       running:int (tasks), slots:int, draining:bool, spot:bool?, tablets:int, cached_bytes:int,
  *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
  *   A worker keeps the first cluster_id that it hears and refuses another (409, RPC_E_CLUSTER). It keeps the highest generation as
  *   well (engine/meta/quorum.h; absent: 0) and refuses lower ones (409, RPC_E_PAST): their FE was given up.
@@ -31,9 +31,14 @@
  *    attempt whose executor died or was out of memory, for which another task may have been to blame),
  *    inline:int? (an exchange output of one partition and at most so many bytes, RPC_INLINE_MAX, comes in the answer and
  *    leaves nothing on the worker, neither a file nor the answer itself),
+ *    bucket:{hedge:bool, serial:bool (how it is asked: s3.h), s3:S3?, keys:[key…]? (an exchange output with rows is stored under
+ *     each), after_ms (not by a task that ends sooner), optional:bool (the task succeeds without)}?,
+ *    ahead:bool? (its inputs are fetched for the attempt to come, and nothing runs),
+ *    combine:{from, to}? (in the place of sql: these partitions of its one input become the same of its output),
  *    inputs:[INPUT…], output: OUTPUT}
  *   -> 200 {v, rows:int, bytes:int, partitions:[{rows,bytes}…], columns:[{name,type}…],
- *       data: the output in base64? (inline), stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes}, rowsets:[ROWSET…] or objects:[OBJECT…] (sinks)}
+ *       data: the output in base64? (inline), stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes}, rowsets:[ROWSET…] or objects:[OBJECT…] (sinks),
+ *       stored:[{key, etag, bytes}…]? (empty: the bucket did not take it), gets?, puts?, hedged?, bytes_read?, bytes_written?}
  *   INPUT is one of
  *    {name, kind:"tablets", columns:[{name,type}…], tablets:[{id:int, rowsets:[{id,rows,bytes,crc}…],
  *       from:["host:brpc_port"…]?}…]}
@@ -42,7 +47,8 @@
  *    {name, kind:"objects", columns:[…], s3:S3, objects:[OBJECT…]}       read through the local cache
  *    {name, kind:"exchange", columns:[…], rows:int,
  *       parts:[{addr:"host:brpc_port", stage:int, task:int, attempt:int, from:int, to:int}…]}
- *       partitions [from, to) of those attempts' outputs of the same query; or a part is {data: one partition in base64}
+ *       partitions [from, to) of those attempts' outputs of the same query; or a part is {data: one partition in base64};
+ *       with stored:[…], header, at, end it is read from the bucket: bytes [0, header) and [at, end) of the first that has them
  *    {name, kind:"file", path, format:"csv"|"json", columns:[{name,type}…], options:{…}}   loads only; local
  *       to the worker and never accepted from the network
  *   Beside tables' columns: forms:{"n":[FORM…]}?, one a column, for rowsets and objects with "schema":n (absent: 0), which were
@@ -108,6 +114,7 @@ enum {
 	RPC_TASKS_MAX = 10000, /* of a stage */
 	RPC_PARTITIONS_MAX = 4096,
 	RPC_ATTEMPTS_MAX = 4,
+	RPC_KEYS_MAX = 2,
 	RPC_INLINE_MAX = 64 * 1024,
 	RPC_HEARTBEAT_MS = 1000,
 };

@@ -54,7 +54,7 @@ ARROWS = {
 }
 ARROWS["engine/stats"] = ARROWS["engine/cluster"] + ["engine/cluster"]
 ARROWS["engine/front"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/cache", "engine/profile"]
-ARROWS["engine/coord"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/cache"] + ["engine/sql/sink.h"]
+ARROWS["engine/coord"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/cache", "engine/s3", "engine/sql/sink.h"]
 ARROWS["engine/plan"] = ARROWS["engine/coord"] + ["engine/coord", "engine/stats", "engine/rel"]
 ARROWS["engine/bind"] = ARROWS["engine/plan"] + ["engine/plan"]
 ARROWS["engine/dialect"] = ARROWS["engine/plan"] + ["engine/plan", "engine/exec"]

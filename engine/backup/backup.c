@@ -39,7 +39,9 @@ static bool should_stop(void *arg)
 
 static struct s3_wait wait_of(atomic_bool *stop)
 {
-	return (struct s3_wait){ deadline_in(CALL_MS), should_stop, stop };
+	return (struct s3_wait){ .by = deadline_in(CALL_MS),
+		                 .should_stop = should_stop,
+		                 .arg = stop };
 }
 
 static void close_bucket(struct bucket *b)

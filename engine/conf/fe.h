@@ -15,6 +15,7 @@
  *   aws_s3_path "bucket[/prefix]", aws_s3_endpoint, aws_s3_region us-east-1, aws_s3_access_key[_file],
  *   aws_s3_secret_key[_file], aws_s3_path_style (true when an endpoint is given)
  *   roost_bucket_path            a local folder whose folders are the buckets; then no endpoint and no keys
+ *   roost_exchange_sweep_second 300  how often the bucket is looked through for what ended queries left
  *   roost_catalog_copy_second 60 (0: none)  how often the leader copies the catalog to the bucket
  *   roost_catalog_restore        true or a cluster's id: an FE with an empty disk begins with the copy (environment:
  *                                RESTORE_CLUSTER_SNAPSHOT)
@@ -46,7 +47,7 @@ struct conf_fe {
 	int64_t min_grace_s, max_grace_s;
 	int64_t stale_s; /* -1: not given */
 	int64_t copy_s;  /* 0: no copies */
-	int64_t trash_s, query_cache_bytes;
+	int64_t trash_s, sweep_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
 	bool load_needs_token, fe_tls_required;
 	int64_t everywhere_rows;

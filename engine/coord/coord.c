@@ -29,6 +29,7 @@ struct forget {
 struct coord {
 	struct coord_config config;
 	char *token_file, *spool_dir;
+	struct coord_sweep *sweep;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	pthread_t thread;
@@ -83,6 +84,11 @@ int coord_token(struct coord *c, struct buf *out, struct err *err)
 const char *coord_spool_dir(const struct coord *c)
 {
 	return c->spool_dir;
+}
+
+struct coord_sweep *coord_sweep(const struct coord *c)
+{
+	return c->sweep;
 }
 
 void coord_suspect(struct coord *c, const struct coord_node *n)
@@ -205,6 +211,8 @@ int coord_new(const struct coord_config *config, struct coord **ret, struct err 
 	if (rc)
 		return err_set(err, -rc, "starting coord's thread: %s", strerror(rc));
 	c->started = true;
+	if (config->bucket.s3_json && coord_sweep_start(&config->bucket, &c->sweep, err) < 0)
+		log_warn("no exchange through the bucket: %s", err->msg);
 	*ret = TAKE_PTR(c);
 	return 0;
 }
@@ -219,6 +227,7 @@ void coord_free(struct coord *c)
 	pthread_mutex_unlock(&c->lock);
 	if (c->started)
 		pthread_join(c->thread, NULL);
+	coord_sweep_stop(c->sweep);
 	for (size_t i = 0; i < c->n_idle; i++)
 		http_batch_free(c->idle[i]);
 	for (size_t i = 0; i < c->forgets.n; i++)

@@ -14,6 +14,8 @@
 #include <jansson.h>
 
 #include "engine/coord/dag.h"
+#include "engine/coord/sweep.h"
+#include "engine/coord/terms.h"
 #include "engine/meta/workload.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
@@ -34,6 +36,7 @@ struct coord_config {
 	const char *token_file; /* NULL: no token is sent (tests) */
 	const char *self;       /* "host:rpc_port" of this FE, for logs */
 	const char *spool_dir;  /* where large results wait; NULL: /tmp */
+	struct coord_bucket bucket;
 };
 int coord_new(const struct coord_config *config, struct coord **ret, struct err *err);
 void coord_free(struct coord *c);
@@ -46,7 +49,10 @@ struct coord_job {
 	const struct meta_group *group;  /* NULL: default_wg */
 	struct admit_ticket *ticket;     /* a task needs a slot of it; NULL: none (tests) */
 	const struct coord_cache *cache; /* that the plan was made with */
-	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, mem_bytes, out_of_memory}…]
+	struct coord_terms terms;
+	struct coord_usage *usage; /* is added to; may be NULL */
+	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, mem_bytes, out_of_memory,
+	 * stored (outputs in the bucket)}…]
 	 * by stage, of the tasks that are done; out_of_memory counts attempts, mem_bytes is the most of one task;
 	 * rows and bytes are what they made, task_rows one of them at most, wall_ms the longest one's. The caller
 	 * owns it. NULL: nobody asks. */

@@ -27,6 +27,8 @@ void coord_suspect(struct coord *c, const struct coord_node *n);
 bool coord_is_silent(struct coord *c, const struct coord_node *n);
 const char *coord_spool_dir(const struct coord *c);
 
+struct coord_sweep *coord_sweep(const struct coord *c); /* NULL: there is no bucket */
+
 enum task_state { TASK_WAITING, TASK_RUNNING, TASK_DONE };
 
 struct run_task {
@@ -38,6 +40,7 @@ struct run_task {
 	json_t *answer;             /* of the attempt that is done */
 	bool avoid;                 /* the attempt before failed by itself: rather another node */
 	bool recalled; /* the attempt that runs is broken off: a silent node has it, or its input */
+	bool ahead;    /* it only reads, for the task of that number */
 	char *url, *body;
 	struct http_call call; /* of the attempt that runs */
 	struct http_reply reply;
@@ -52,9 +55,20 @@ struct run {
 	struct http_batch *batch;
 	struct buf token;
 	struct run_task *tasks; /* of all stages, in order */
-	size_t *first;          /* by stage: index of its first task */
-	bool *gone;             /* by node: a connection broke; what it held is lost */
-	bool *closed;           /* by node: draining; takes no task, but serves what it has */
+	size_t n_tasks;
+	struct run_task *aheads; /* as many, once one is sent */
+	int64_t *mostly_ms;      /* by stage: since when most of its inputs are there; monotonic */
+	struct run_busy {
+		int tasks;
+		int64_t since_us;
+	} *busy;      /* by node */
+	char *prefix; /* of its keys in the bucket; NULL: all is direct */
+	struct deadline direct_until;
+	bool bucket_failed;
+	int64_t tick_ms;
+	size_t *first; /* by stage: index of its first task */
+	bool *gone;    /* by node: a connection broke; what it held is lost */
+	bool *closed;  /* by node: draining; takes no task, but serves what it has */
 	bool *used;
 	bool wants_rows;        /* of the last stage */
 	bool waits;             /* a task that could run has no slot */
@@ -64,6 +78,19 @@ struct run {
 	struct http_reply fetched;
 };
 
+/* bucket.c */
+void coord_bucket_begin(struct run *r);
+void coord_bucket_end(struct run *r);
+bool coord_stores(const struct run *r, const struct run_task *t); /* if it ended now */
+bool coord_is_stored(const struct run_task *t);
+json_t *coord_bucket_terms(const struct run *r, const struct run_task *t); /* rpc.h's "bucket" */
+/* Tells a part where partitions [from, to) of t's output lie. */
+void coord_name_stored(const struct run_task *t, int from, int to, json_t *part);
+bool coord_is_mostly_ready(const struct run *r, size_t stage); /* and some input is in the bucket */
+
+/* profile.c: a call to its node has begun; it has ended, with its answer if any. */
+void coord_count_begin(struct run *r, const struct run_task *t);
+void coord_count_end(struct run *r, const struct run_task *t);
 void coord_keep(struct run *r); /* keep.c */
 /* What each stage took, as coord.h has it. */
 json_t *coord_profile(const struct run *r);

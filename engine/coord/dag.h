@@ -18,11 +18,15 @@
 #include "lib/base/err.h"
 
 enum { COORD_DIGEST_LEN = 64 };
+enum {
+	COORD_INLINE_BYTES = 8 * 1024
+}; /* a smaller output of one partition travels in the messages */
 
 struct coord_node { /* a worker that this query may use */
 	int64_t id;
 	enum meta_role role;
 	char rpc[META_NAME_MAX + 16];
+	bool spot;
 };
 
 struct coord_task {
@@ -33,12 +37,17 @@ struct coord_task {
 	int part; /* of hashed inputs; -1: none */
 	int64_t est_bytes;
 	struct cache_key entry; /* of the query cache, which its output is; n 0: none */
+	struct {
+		int from, to;      /* partitions */
+		size_t first, end; /* of these tasks */
+	} combines;
 };
 
 enum coord_flow {
-	COORD_WHOLE, /* every output of the stage, to each task */
-	COORD_SPLIT, /* partition i of every output, to the task whose part is i */
-	COORD_OWN,   /* outputs of the stage's tasks on the same node */
+	COORD_WHOLE,    /* every output of the stage, to each task */
+	COORD_SPLIT,    /* partition i of every output, to the task whose part is i */
+	COORD_OWN,      /* outputs of the stage's tasks on the same node */
+	COORD_COMBINED, /* what the task `combines`; its stage has no statement */
 };
 
 struct coord_link { /* outputs of an earlier stage under a name */
@@ -102,6 +111,7 @@ struct coord_dag {
 		const char *why;     /* not, although it is on; static */
 		json_t *input;       /* of the last stage: the rows of the hits, or NULL */
 	} cached;
+	char choice[160]; /* of medium and tasks, for EXPLAIN; "": direct and fast */
 	bool needs_cn;
 	bool guessed; /* planned before the statistics of its tables were there */
 	char fallback
@@ -116,6 +126,10 @@ void coord_dag_drop_last(struct coord_dag *d); /* the stage that was appended la
 struct coord_task *coord_stage_task(struct coord_stage *s, size_t node); /* appends */
 void coord_tasks_free(struct coord_task *tasks, size_t n);
 void coord_stage_link(struct coord_stage *s, size_t stage, const char *name, enum coord_flow flow);
+static inline bool coord_stage_combines(const struct coord_stage *s)
+{
+	return s->n_links && s->links[0].flow == COORD_COMBINED;
+}
 /* Names a table that the statement reads, for the digest. columns: [{name…}…], as in an INPUT. */
 void coord_stage_reads(struct coord_stage *s, const char *name, int64_t table, int64_t version,
                        const json_t *columns);

@@ -15,9 +15,27 @@ static void range(const struct run *r, const struct run_task *to, const struct c
 	if (link->flow == COORD_SPLIT) {
 		*ret_from = planned->part < 0 ? 0 : planned->part;
 		*ret_to = planned->part < 0 ? 0 : planned->part + 1;
+	} else if (link->flow == COORD_COMBINED) {
+		bool its =
+			from->task >= planned->combines.first && from->task < planned->combines.end;
+		*ret_from = planned->combines.from;
+		*ret_to = its ? planned->combines.to : *ret_from;
 	} else if (link->flow == COORD_OWN && maker->node != planned->node) {
 		*ret_to = 0;
 	}
+}
+
+static json_t *part_of(const struct run *r, const struct run_task *t, int from, int to)
+{
+	json_t *data = json_object_get(t->answer, "data");
+	if (data)
+		return json_pack("{s:O}", "data", data);
+	json_t *part = json_pack("{s:s, s:I, s:I, s:i, s:i, s:i}", "addr", r->d->nodes[t->node].rpc,
+	                         "stage", (json_int_t)t->stage, "task", (json_int_t)t->task,
+	                         "attempt", t->attempts - 1, "from", from, "to", to);
+	if (coord_is_stored(t))
+		coord_name_stored(t, from, to, part);
+	return part;
 }
 
 /* Outputs of an earlier stage under one name. */
@@ -30,6 +48,8 @@ static json_t *exchange_input(const struct run *r, const struct run_task *to,
 	json_t *columns = NULL;
 	for (size_t i = 0; i < from->n_tasks; i++) {
 		const struct run_task *t = &r->tasks[r->first[link->stage] + i];
+		if (to->ahead && !coord_is_stored(t))
+			continue;
 		int first, end;
 		range(r, to, link, t, &first, &end);
 		columns = json_object_get(t->answer, "columns");
@@ -42,14 +62,11 @@ static json_t *exchange_input(const struct run *r, const struct run_task *to,
 		rows += some;
 		if (sizes && !some)
 			continue; /* nobody need ask for it */
-		json_array_append_new(parts, json_pack("{s:s, s:I, s:I, s:i, s:i, s:i}", "addr",
-		                                       r->d->nodes[t->node].rpc, "stage",
-		                                       (json_int_t)link->stage, "task",
-		                                       (json_int_t)i, "attempt", t->attempts - 1,
-		                                       "from", first, "to", end));
+		json_array_append_new(parts, part_of(r, t, first, end));
 	}
-	return json_pack("{s:s, s:s, s:O, s:I, s:o}", "name", link->name, "kind", "exchange",
-	                 "columns", columns ? columns : json_null(), "rows", rows, "parts", parts);
+	return json_pack("{s:s, s:s, s:o, s:I, s:o}", "name", link->name, "kind", "exchange",
+	                 "columns", columns ? json_incref(columns) : json_array(), "rows", rows,
+	                 "parts", parts);
 }
 
 /* Fragments carry no distinct counts: aggregates stay above joins, and where two exchanged inputs meet the planner's own
@@ -85,12 +102,26 @@ static bool stays_here(const struct coord_dag *d, size_t stage)
 	return stage + 1 < d->n_stages && (one || own); /* the result goes to the FE */
 }
 
-static json_t *output_of(const struct run *r, size_t stage)
+static json_t *output_of(const struct run *r, const struct run_task *t)
 {
-	json_t *output = json_copy(r->d->stages[stage].output);
-	if (stays_here(r->d, stage) && !r->d->cached.pieces)
+	json_t *output = json_copy(r->d->stages[t->stage].output);
+	if (stays_here(r->d, t->stage) && !r->d->cached.pieces && !coord_stores(r, t))
 		json_object_set_new(output, "codec", json_string("raw"));
 	return output;
+}
+
+/* Small outputs pass through the coordinator, which saves a request for each and outlives their node; it may have to send each to
+ * every node. */
+static int inline_max(const struct run *r, size_t stage)
+{
+	enum { STAGE_BYTES = 1024 * 1024 };
+	const struct coord_stage *s = &r->d->stages[stage];
+	if (stage + 1 == r->d->n_stages)
+		return r->wants_rows ? RPC_INLINE_MAX : 0;
+	if (data_get_int(s->output, "partitions", 1) > 1)
+		return 0;
+	size_t share = STAGE_BYTES / s->n_tasks / r->d->n_nodes;
+	return share < COORD_INLINE_BYTES ? (int)share : COORD_INLINE_BYTES;
 }
 
 /* What each attempt has of its own. */
@@ -104,8 +135,7 @@ static json_t *head(const struct run *r, const struct run_task *t)
 		(json_int_t)deadline_left_ms(r->job->by), "mem_limit",
 		(json_int_t)r->job->mem_limit, "group",
 		r->job->group ? r->job->group->name : "default_wg", "ast", s->ast, "sql", s->sql,
-		"kept", s->kept, "alone", t->crashes > 0, "inline",
-		r->wants_rows && t->stage + 1 == r->d->n_stages ? RPC_INLINE_MAX : 0);
+		"kept", s->kept, "alone", t->crashes > 0, "inline", inline_max(r, t->stage));
 }
 
 static void add_limits(const struct run *r, const struct run_task *t, json_t *request)
@@ -157,7 +187,12 @@ char *coord_request(const struct run *r, const struct run_task *t)
 {
 	const struct coord_stage *s = &r->d->stages[t->stage];
 	_cleanup_json_ json_t *all = head(r, t);
-	add_limits(r, t, all);
+	if (t->ahead)
+		json_object_set_new(all, "ahead", json_true());
+	else
+		add_limits(r, t, all);
+	if (r->prefix || s->place == META_CN)
+		json_object_set_new(all, "bucket", coord_bucket_terms(r, t));
 	if (s->fixed) {
 		autofree char *text = data_json_text(all);
 		return xasprintf("%.*s,%s}", (int)strlen(text) - 1, text, s->fixed);
@@ -169,7 +204,11 @@ char *coord_request(const struct run *r, const struct run_task *t)
 		add_cached(inputs, r->d->cached.input);
 	json_object_set_new(all, "settings", settings(s));
 	json_object_set_new(all, "inputs", inputs);
-	json_object_set_new(all, "output", output_of(r, t->stage));
+	json_object_set_new(all, "output", output_of(r, t));
+	if (coord_stage_combines(s))
+		json_object_set_new(all, "combine",
+		                    json_pack("{s:i, s:i}", "from", s->tasks[t->task].combines.from,
+		                              "to", s->tasks[t->task].combines.to));
 	return data_json_text(all);
 }
 

@@ -13,19 +13,16 @@
 
 enum { TOKEN_MAX = 4096, SLACK_MS = 2000 /* a worker's own timeout comes first */ };
 
-static size_t task_count(const struct coord_dag *d)
-{
-	size_t n = 0;
-	for (size_t i = 0; i < d->n_stages; i++)
-		n += d->stages[i].n_tasks;
-	return n;
-}
-
 static void run_init(struct run *r)
 {
 	size_t at = 0;
 	const struct coord_dag *d = r->d;
-	r->tasks = xcalloc(task_count(d) + 1, sizeof(*r->tasks));
+	for (size_t i = 0; i < d->n_stages; i++)
+		r->n_tasks += d->stages[i].n_tasks;
+	r->mostly_ms = xcalloc(d->n_stages, sizeof(*r->mostly_ms));
+	r->busy = xcalloc(d->n_nodes + 1, sizeof(*r->busy));
+	coord_bucket_begin(r);
+	r->tasks = xcalloc(r->n_tasks + 1, sizeof(*r->tasks));
 	r->first = xcalloc(d->n_stages + 1, sizeof(*r->first));
 	r->gone = xcalloc(d->n_nodes + 1, sizeof(bool));
 	r->closed = xcalloc(d->n_nodes + 1, sizeof(bool));
@@ -40,17 +37,24 @@ static void run_init(struct run *r)
 	}
 }
 
+static void tasks_free(struct run_task *tasks, size_t n)
+{
+	for (size_t i = 0; tasks && i < n; i++) {
+		json_decref(tasks[i].answer);
+		free(tasks[i].url);
+		free(tasks[i].body);
+		http_reply_free(&tasks[i].reply);
+	}
+	free(tasks);
+}
+
 static void run_free(struct run *r)
 {
-	size_t n = task_count(r->d);
-	for (size_t i = 0; r->tasks && i < n; i++) {
-		struct run_task *t = &r->tasks[i];
-		json_decref(t->answer);
-		free(t->url);
-		free(t->body);
-		http_reply_free(&t->reply);
-	}
-	free(r->tasks);
+	coord_bucket_end(r);
+	tasks_free(r->tasks, r->n_tasks);
+	tasks_free(r->aheads, r->n_tasks);
+	free(r->mostly_ms);
+	free(r->busy);
 	free(r->first);
 	free(r->gone);
 	free(r->closed);
@@ -99,6 +103,15 @@ static void wait_again(struct run_task *t)
 	t->answer = NULL;
 }
 
+/* Whether its output is on its node and nowhere else. */
+static bool is_held(const struct run *r, const struct run_task *t)
+{
+	bool unread = t->stage + 1 < r->d->n_stages && json_object_get(t->answer, "partitions") &&
+	              data_get_int(t->answer, "rows", -1) == 0;
+	return t->state == TASK_DONE && !unread && !coord_is_stored(t) &&
+	       !json_object_get(t->answer, "data");
+}
+
 /* What it held is lost: its tasks that somebody still needs run again, later stages first. */
 static void node_gone(struct run *r, size_t node)
 {
@@ -109,7 +122,7 @@ static void node_gone(struct run *r, size_t node)
 	for (size_t s = r->d->n_stages; s-- > 0;) {
 		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++) {
 			struct run_task *t = &r->tasks[r->first[s] + i];
-			if (t->state == TASK_DONE && t->node == node && stage_needed(r, s))
+			if (t->node == node && is_held(r, t) && stage_needed(r, s))
 				wait_again(t);
 		}
 	}
@@ -136,14 +149,14 @@ static void recall(struct run *r, struct run_task *t)
 /* What runs on the node, and what elsewhere reads from it: neither's connection breaks. */
 static void lose_silent(struct run *r, size_t node)
 {
-	size_t n = task_count(r->d);
+	size_t n = r->n_tasks;
 	log_warn("query=%s node=%lld address=%s event=silent", r->job->query_id,
 	         (long long)r->d->nodes[node].id, r->d->nodes[node].rpc);
 	for (size_t i = 0; i < n; i++) {
 		if (r->tasks[i].node != node)
 			continue;
 		recall(r, &r->tasks[i]);
-		for (size_t k = 0; k < n && r->tasks[i].state == TASK_DONE; k++) {
+		for (size_t k = 0; k < n && is_held(r, &r->tasks[i]); k++) {
 			if (reads_from(r, &r->tasks[k], r->tasks[i].stage))
 				recall(r, &r->tasks[k]);
 		}
@@ -200,20 +213,9 @@ static enum choice choose_node(struct run *r, const struct run_task *t, size_t *
 	return best == NOBODY && usable(r, t->node) ? try_node(r, t->node, ret) : best;
 }
 
-static int launch(struct run *r, struct run_task *t)
+static int send_task(struct run *r, struct run_task *t)
 {
-	if (t->attempts >= RPC_ATTEMPTS_MAX)
-		return err_set(r->err, SQL_ERR(1105), "task %zu.%zu failed %d times: %.400s",
-		               t->stage, t->task, t->attempts, t->last.msg);
-	enum choice choice = choose_node(r, t, &t->node);
-	if (choice == NO_SLOT) {
-		r->waits = true;
-		return 0;
-	}
-	if (choice == NOBODY) {
-		*r->err = t->last;
-		return COORD_REPLAN;
-	}
+	coord_count_begin(r, t);
 	t->attempts++;
 	free(t->url);
 	free(t->body);
@@ -239,24 +241,71 @@ static int launch(struct run *r, struct run_task *t)
 	return http_batch_add(r->batch, &t->call, &t->reply, t, r->err);
 }
 
+static int launch(struct run *r, struct run_task *t)
+{
+	if (t->attempts >= RPC_ATTEMPTS_MAX)
+		return err_set(r->err, SQL_ERR(1105), "task %zu.%zu failed %d times: %.400s",
+		               t->stage, t->task, t->attempts, t->last.msg);
+	enum choice choice = choose_node(r, t, &t->node);
+	if (choice == NO_SLOT) {
+		r->waits = true;
+		return 0;
+	}
+	if (choice == NOBODY) {
+		*r->err = t->last;
+		return COORD_REPLAN;
+	}
+	return send_task(r, t);
+}
+
+/* Pipelining: the stage's nodes read what is there while the last producers work. Not at once: those are often right behind. */
+static int read_ahead(struct run *r, size_t stage)
+{
+	int64_t now = clock_mono_ms();
+	if (!r->prefix || !r->job->terms.pipelining || !coord_is_mostly_ready(r, stage))
+		return 0;
+	if (!r->mostly_ms[stage])
+		r->mostly_ms[stage] = now;
+	if (now - r->mostly_ms[stage] < S3_LINK_LATENCY_MS) {
+		r->tick_ms = S3_LINK_LATENCY_MS;
+		return 0;
+	}
+	if (!r->aheads)
+		r->aheads = xcalloc(r->n_tasks, sizeof(*r->aheads));
+	int rc = 0;
+	for (size_t i = 0, at = r->first[stage]; rc == 0 && i < r->d->stages[stage].n_tasks;
+	     i++, at++) {
+		if (r->aheads[at].attempts || r->tasks[at].attempts ||
+		    !usable(r, r->tasks[at].node))
+			continue;
+		r->aheads[at] = (struct run_task){
+			.stage = stage, .task = i, .node = r->tasks[at].node, .ahead = true
+		};
+		rc = send_task(r, &r->aheads[at]);
+	}
+	return rc;
+}
+
 static int launch_ready(struct run *r)
 {
+	int rc = 0;
 	r->waits = false;
-	for (size_t s = 0; s < r->d->n_stages; s++) {
-		if (!stage_ready(r, s))
+	r->tick_ms = COORD_TICK_MS;
+	for (size_t s = 0; rc == 0 && s < r->d->n_stages; s++) {
+		if (!stage_ready(r, s)) {
+			rc = read_ahead(r, s);
 			continue;
-		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++) {
+		}
+		for (size_t i = 0; rc == 0 && i < r->d->stages[s].n_tasks; i++) {
 			struct run_task *t = &r->tasks[r->first[s] + i];
-			int rc = t->state == TASK_WAITING ? launch(r, t) : 0;
-			if (rc != 0)
-				return rc;
+			rc = t->state == TASK_WAITING ? launch(r, t) : 0;
 		}
 	}
-	return 0;
+	return rc;
 }
 
 /* The task that the worker misses is run again, unless a newer attempt of it is there already. */
-static void input_lost(struct run *r, const json_t *input)
+static void input_lost(struct run *r, const json_t *input, const char *why)
 {
 	int64_t stage = data_get_int(input, "stage", -1), task = data_get_int(input, "task", -1);
 	const char *node = data_get_str(input, "node");
@@ -265,7 +314,8 @@ static void input_lost(struct run *r, const json_t *input)
 		return;
 	struct run_task *t = &r->tasks[r->first[stage] + (size_t)task];
 	if (t->state == TASK_DONE && (!node || strcmp(node, r->d->nodes[t->node].rpc) == 0)) {
-		t->last = (struct err){ .code = SQL_ERR(1105), .msg = "its output was lost" };
+		err_set(&t->last, SQL_ERR(1105), "its output was lost: %s", why);
+		r->bucket_failed |= coord_is_stored(t);
 		t->avoid = true; /* perhaps only workers cannot reach that node */
 		wait_again(t);
 	}
@@ -306,7 +356,7 @@ static int task_refused(struct run *r, struct run_task *t)
 	if (strcmp(code, RPC_E_DRAINING) == 0) {
 		r->closed[t->node] = true;
 	} else if (strcmp(code, RPC_E_INPUT_LOST) == 0) {
-		input_lost(r, json_object_get(answer, "input"));
+		input_lost(r, json_object_get(answer, "input"), message);
 	} else if (strcmp(code, RPC_E_CANCELLED) != 0 && !data_get_bool(e, "retryable", false)) {
 		return fail(r, 1105, t->last.msg);
 	}
@@ -340,7 +390,20 @@ static int task_ended(struct run *r, struct run_task *t, const struct http_done 
 	if (rc < 0)
 		return 0;
 	t->state = TASK_DONE;
+	r->bucket_failed |= json_object_get(t->answer, "stored") && !coord_is_stored(t);
 	return 0;
+}
+
+/* What went wrong in reading ahead is found again by the task itself. */
+static int call_ended(struct run *r, struct run_task *t, const struct http_done *done)
+{
+	int rc = t->ahead ? 0 : task_ended(r, t, done);
+	if (t->ahead) {
+		t->state = TASK_DONE;
+		(void)data_json_parse(str_of(buf_cstr(&t->reply.body)), &t->answer, NULL);
+	}
+	coord_count_end(r, t);
+	return rc;
 }
 
 static int check_time(struct run *r)
@@ -364,7 +427,7 @@ static int run_stages(struct run *r)
 			return rc;
 		struct http_done done;
 		coord_tell_progress(r);
-		rc = http_batch_next(r->batch, deadline_in(COORD_TICK_MS), &done, r->err);
+		rc = http_batch_next(r->batch, deadline_in(r->tick_ms), &done, r->err);
 		if (rc < 0)
 			return rc;
 		if (rc == HTTP_BATCH_IDLE && r->waits)
@@ -372,7 +435,7 @@ static int run_stages(struct run *r)
 		else if (rc == HTTP_BATCH_IDLE)
 			return err_set(r->err, -EIO, "a query with nothing left to run");
 		if (rc == 0)
-			rc = task_ended(r, done.tag, &done);
+			rc = call_ended(r, done.tag, &done);
 		if (rc < 0)
 			return rc;
 	}
@@ -408,23 +471,30 @@ static int run_result(struct run *r, json_t **ret_answer, struct xchg_reader **r
 }
 
 /* Gives back the slots of what still runs; true when nothing does. */
-static bool all_quiet(const struct run *r)
+static bool all_quiet(struct run *r)
 {
 	bool quiet = true;
-	for (size_t i = 0; i < task_count(r->d); i++) {
+	for (size_t i = 0; i < r->n_tasks; i++) {
+		if (r->aheads && r->aheads[i].state == TASK_RUNNING) {
+			quiet = false;
+			coord_count_end(r, &r->aheads[i]);
+		}
 		if (r->tasks[i].state != TASK_RUNNING)
 			continue;
 		quiet = false;
+		coord_count_end(r, &r->tasks[i]);
 		admit_task_end(r->job->ticket, r->d->nodes[r->tasks[i].node].id);
 	}
 	return quiet;
 }
 
-/* One task whose answer held its output: the worker has nothing left of it. */
+/* Workers have nothing left of tasks whose answers held their outputs. */
 static bool left_nothing(const struct run *r)
 {
-	return task_count(r->d) == 1 && r->tasks[0].attempts == 1 && r->tasks[0].answer &&
-	       json_object_get(r->tasks[0].answer, "data");
+	for (size_t i = 0; i < r->n_tasks; i++)
+		if (r->tasks[i].attempts != 1 || !json_object_get(r->tasks[i].answer, "data"))
+			return false;
+	return true;
 }
 
 int coord_run(struct coord *c, const struct coord_dag *d, const struct coord_job *job,

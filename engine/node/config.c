@@ -35,6 +35,7 @@ static const char *const known[] = { "be_port",
 	                             "roost_bucket_path",
 	                             "streaming_load_max_mb",
 	                             "roost_slots",
+	                             "roost_spot",
 	                             "roost_bind_address",
 	                             "roost_token_file",
 	                             "roost_drain_timeout_s",
@@ -172,6 +173,8 @@ static int numbers(const struct conf *c, struct node_config *to, struct err *err
 	if (rc == 0)
 		rc = conf_int(c, "roost_drain_accept_ms", DRAIN_ACCEPT_MS, 0, 60000,
 		              &to->drain_accept_ms, err);
+	if (rc == 0)
+		rc = conf_bool(c, "roost_spot", false, &to->spot, err);
 	if (rc < 0)
 		return rc;
 	to->slots = (int)slots;

@@ -15,7 +15,7 @@
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
-enum { FETCH_THREADS = 4, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3 };
+enum { FETCH_THREADS = 4, BUCKET_THREADS = 16, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3 };
 
 enum file_kind { FILE_ROWSET, FILE_OBJECT, FILE_PART, FILE_MADE /* of several rowsets */ };
 
@@ -112,8 +112,11 @@ static int link_part(struct node_ctx *c, struct file *f)
 {
 	struct store_attempt a = producer(c, f);
 	autofree char *from = NULL;
-	if (store_spill_find(c->node->spill, &a, &from) == STORE_ABSENT)
-		return lost(c, f, "not here");
+	struct err err = { .msg = "not here" };
+	if (store_spill_find(c->node->spill, &a, &from) == STORE_ABSENT &&
+	    (!json_object_get(f->from, "stored") ||
+	     node_bucket_get(c, &a, f->from, &from, &err) < 0))
+		return lost(c, f, err.msg);
 	if (link(from, f->path) < 0)
 		return lost(c, f, strerror(errno));
 	return 0;
@@ -213,7 +216,7 @@ static int fetch_part(struct node_ctx *c, struct file *f)
 	f->part_to = data_get_int(f->from, "to", 0) - data_get_int(f->from, "from", 0);
 	if (data_get_str(f->from, "data"))
 		return write_part(c, f);
-	if (node_is_self(c->node, addr)) {
+	if (json_object_get(f->from, "stored") || node_is_self(c->node, addr)) {
 		f->part_from = data_get_int(f->from, "from", 0);
 		f->part_to = data_get_int(f->from, "to", 0);
 		return link_part(c, f);
@@ -426,6 +429,18 @@ static json_t *exec_inputs(const struct node_inputs *all)
 	return list;
 }
 
+/* Threads for the files that may have to be waited for. */
+static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
+{
+	unsigned far = 0, most = FETCH_THREADS;
+	for (size_t i = 0; i < all->files.n; i++) {
+		const struct file *f = &all->files.v[i];
+		far += f->kind == FILE_OBJECT || f->peers || json_object_get(f->from, "addr");
+		most = json_object_get(f->from, "stored") ? BUCKET_THREADS : most;
+	}
+	return node_s3_wait(c).serial ? 1 : far < most ? far : most;
+}
+
 int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_inputs,
                struct node_inputs **ret)
 {
@@ -443,7 +458,7 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 	for (i = 0; i < all->inputs.n; i++) /* the list of inputs has its final address now */
 		for (size_t k = all->inputs.v[i].first; k < all->inputs.v[i].end; k++)
 			all->files.v[k].s3 = &all->inputs.v[i].s3;
-	node_pool_each(all->files.n, FETCH_THREADS, fetch_one, &fetch);
+	node_pool_each(all->files.n, threads_for(c, all), fetch_one, &fetch);
 	if (node_ctx_failed(c))
 		return -1;
 	all->given = true;

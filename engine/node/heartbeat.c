@@ -112,11 +112,11 @@ static json_t *report(struct node *n)
 	(void)pthread_mutex_lock(&n->lock);
 	int64_t cluster = n->cluster_id, id = n->node_id;
 	(void)pthread_mutex_unlock(&n->lock);
-	json_t *j =
-		json_pack("{s:i, s:s, s:s, s:I, s:i, s:i, s:i, s:i}", "v", RPC_VERSION, "role",
-	                  c->role == NODE_BE ? "be" : "cn", "version", NODE_VERSION, "start_ts",
-	                  (json_int_t)n->start_ms, "be_port", c->be_port, "http_port",
-	                  node_http_port(n), "brpc_port", node_brpc_port(n), "cpu_cores", n->cores);
+	json_t *j = json_pack("{s:i, s:s, s:s, s:I, s:i, s:i, s:i, s:i, s:b}", "v", RPC_VERSION,
+	                      "role", c->role == NODE_BE ? "be" : "cn", "version", NODE_VERSION,
+	                      "start_ts", (json_int_t)n->start_ms, "be_port", c->be_port,
+	                      "http_port", node_http_port(n), "brpc_port", node_brpc_port(n),
+	                      "cpu_cores", n->cores, "spot", c->spot);
 	const struct {
 		const char *key;
 		int64_t value;

@@ -24,6 +24,7 @@ struct node_config {
 	int64_t cache_bytes;
 	int64_t mem_limit; /* of the whole worker; executors get 70% of it */
 	int slots;
+	bool spot;         /* its machine may be taken away at any time */
 	char *bucket_path; /* the buckets that are local folders (engine/s3); NULL: none */
 	char *token_file;
 	int64_t load_max_bytes;   /* body of one Stream Load */

@@ -34,6 +34,7 @@ struct node_counters {
 	atomic_uint_fast64_t replicas_received, replicas_sent;
 	atomic_uint_fast64_t foreign_asked, foreign_bytes;
 	atomic_uint_fast64_t columns_made, columns_read; /* native files of objects */
+	struct s3_usage bucket;                          /* of tasks that have ended */
 };
 
 struct map;
@@ -64,6 +65,7 @@ struct node {
 	atomic_int state; /* enum node_state */
 	atomic_int loads; /* from their first byte to their answer */
 	struct node_counters count;
+	struct s3_link link;
 
 	pthread_mutex_t lock;        /* for what follows */
 	pthread_cond_t wake;         /* of the keeper */
@@ -119,6 +121,9 @@ struct node_ctx {
 	char *scratch; /* its folder; NULL for a task that node_task_is_light() */
 	pthread_mutex_t *fail_lock;
 	struct node_fail *fail; /* the first failure, under fail_lock */
+	const json_t *bucket;   /* of a task (rpc.h); may be NULL */
+	int64_t began_ms;       /* of a task; monotonic */
+	struct s3_usage usage;
 };
 /* The steps fail with -1 and ctx->fail filled. */
 int node_ctx_fail(struct node_ctx *c, const char *code, bool retryable, const char *fmt, ...)
@@ -186,6 +191,18 @@ int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t
                     const json_t *columns, struct store_cached **ret, bool *ret_native);
 /* Whether the cached object at path, `size` bytes long, has all that is read of these columns. */
 bool node_object_has(const char *path, int64_t size, const json_t *columns);
+
+/* == bucket.c: exchange through the bucket ================================================================== */
+struct s3_wait node_s3_wait(struct node_ctx *c); /* as the task says; counted in c->usage */
+/* Once a task: what it has asked of the bucket, to the node's sums and the answer, which may be NULL. */
+void node_bucket_account(struct node_ctx *c, json_t *answer);
+/* Stores the output when the task says so, and adds "stored" to its answer. */
+int node_bucket_put(struct node_ctx *c, const char *path, json_t *answer);
+/* A part that is stored, as a file that goes with the query. */
+int node_bucket_get(struct node_ctx *c, const struct store_attempt *of, const json_t *part,
+                    char **ret_path, struct err *err);
+/* combine.c: in the place of node_run_exec(); run: {from, to}. */
+int node_combine(struct node_ctx *c, const json_t *run, const json_t *request, json_t **ret_reply);
 
 /* == sink.c: the output ===================================================================================== */
 /* What the executor is told to write. */

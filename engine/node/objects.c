@@ -155,9 +155,8 @@ int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t
 		          .key = data_get_str(object, "key"),
 		          .known = { .bytes = data_get_int(object, "bytes", 0) },
 		          .columns = columns,
-		          .wait = { .by = c->by, .should_stop = load_stop } };
+		          .wait = node_s3_wait(c) };
 	const char *etag = data_get_str(object, "etag");
-	l.wait.arg = &l;
 	(void)snprintf(l.known.etag, sizeof(l.known.etag), "%s", etag ? etag : "");
 	autofree char *name =
 		xasprintf("%s\n%s\n%s\n%s", s3->endpoint, s3->bucket, l.key, l.known.etag);

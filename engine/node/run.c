@@ -63,35 +63,38 @@ static json_t *output_of(struct node_ctx *c, const struct node_task *task)
 }
 
 static int run_with_inputs(struct node_ctx *c, const struct node_task *task, json_t *inputs,
-                           char **ret_text, bool *ret_inline)
+                           json_t **ret_answer)
 {
 	_cleanup_json_ json_t *reply = NULL;
-	_cleanup_json_ json_t *answer = NULL;
-	json_t *request = json_pack(
-		"{s:s, s:O*, s:O*, s:O*, s:O*, s:o, s:o, s:b, s:O*}", "op", "run", "sql",
+	const json_t *combine = json_object_get(task->body, "combine");
+	_cleanup_json_ json_t *request = json_pack(
+		"{s:s, s:O*, s:O*, s:O*, s:O*, s:O, s:o, s:b, s:O*}", "op", "run", "sql",
 		json_object_get(task->body, "sql"), "ast", json_object_get(task->body, "ast"),
 		"kept", json_object_get(task->body, "kept"), "settings",
 		json_object_get(task->body, "settings"), "inputs", inputs, "output",
 		output_of(c, task), "alone", (int)data_get_bool(task->body, "alone", false), "cpu",
 		json_object_get(task->body, "cpu"));
-	if (node_run_exec(c, request, &reply) < 0)
+	if ((combine ? node_combine(c, combine, request, &reply)
+	             : node_run_exec(c, TAKE_PTR(request), &reply)) < 0)
 		return -1;
-	answer = answer_of(reply);
-	if (node_sink_finish(c, task->output, reply, answer) < 0)
-		return -1;
-	*ret_text = data_json_text(answer);
-	*ret_inline = json_object_get(answer, "data") != NULL;
-	return 0;
+	*ret_answer = answer_of(reply);
+	return node_sink_finish(c, task->output, reply, *ret_answer);
 }
 
 int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_text,
                   bool *ret_inline)
 {
 	struct node_inputs *held = NULL;
-	json_t *inputs = NULL;
+	_cleanup_json_ json_t *inputs = NULL;
+	_cleanup_json_ json_t *answer = task->ahead ? answer_of(NULL) : NULL;
 	int rc = node_fetch(c, task->inputs, &inputs, &held);
-	if (rc == 0)
-		rc = run_with_inputs(c, task, inputs, ret_text, ret_inline);
+	if (rc == 0 && !task->ahead)
+		rc = run_with_inputs(c, task, inputs, &answer);
+	node_bucket_account(c, answer);
+	if (rc == 0) {
+		*ret_text = data_json_text(answer);
+		*ret_inline = task->ahead || json_object_get(answer, "data");
+	}
 	if (rc < 0)
 		node_sink_abandon(c);
 	node_inputs_free(c, held);

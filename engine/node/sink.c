@@ -257,7 +257,9 @@ static void put_one(void *arg, size_t i)
 	struct node_ctx *c = all->ctx;
 	struct object_out *out = &all->made.v[i];
 	struct err err = ERR_INIT;
-	const struct s3_wait wait = { .by = c->by, .should_stop = sink_stop, .arg = c };
+	const struct s3_wait wait = {
+		.by = c->by, .should_stop = sink_stop, .arg = c, .usage = &c->usage
+	};
 	if (node_ctx_failed(c))
 		return;
 	struct s3_client *client = node_s3_take(c->node, &err);
@@ -331,6 +333,8 @@ int node_sink_finish(struct node_ctx *c, const json_t *output, const json_t *rep
 		if (json_object_get(reply, "data"))
 			return 0;
 		autofree char *path = exchange_path(c);
+		if (node_bucket_put(c, path, answer) < 0)
+			return -1;
 		if (store_spill_commit(c->node->spill, &c->id, path, &err) < 0)
 			return node_ctx_fail_err(c, &err);
 		return 0;

@@ -170,6 +170,17 @@ static int check_s3(const json_t *from, struct err *err)
 	return s3_target_decode(json_object_get(from, "s3"), &t, err);
 }
 
+static int check_stored(const json_t *part, struct err *err)
+{
+	int64_t header = 0, at = 0, end = 0, size = data_get_int(part, "stored.0.bytes", -1);
+	int rc = want_each(part, "stored", RPC_KEYS_MAX, check_object, NULL, err);
+	if (rc == 0)
+		rc = want_int(part, "header", 1, size, &header, err);
+	if (rc == 0)
+		rc = want_int(part, "at", header, size, &at, err);
+	return rc < 0 ? rc : want_int(part, "end", at, size, &end, err);
+}
+
 static int check_part(const json_t *item, void *arg, struct err *err)
 {
 	const char *addr;
@@ -192,7 +203,7 @@ static int check_part(const json_t *item, void *arg, struct err *err)
 		rc = want_int(item, "to", 0, RPC_PARTITIONS_MAX, &to, err);
 	if (rc == 0 && from > to)
 		rc = err_set(err, -EINVAL, "from: must not be after to");
-	return rc;
+	return rc == 0 && json_object_get(item, "stored") ? check_stored(item, err) : rc;
 }
 
 static int check_form(const json_t *item, void *arg, struct err *err)
@@ -357,10 +368,22 @@ static int decode_id(const json_t *m, struct store_attempt *ret, struct err *err
 	return 0;
 }
 
+static int check_combine(const json_t *m, const json_t *run, struct err *err)
+{
+	int64_t from = 0, to = 0;
+	if (!str_eqs(str_of(data_get_str(m, "inputs.0.kind")), "exchange") ||
+	    !str_eqs(str_of(data_get_str(m, "output.kind")), "exchange"))
+		return err_set(err, -EINVAL, "combine: input and output must be of kind exchange");
+	int rc = want_int(run, "from", 0, RPC_PARTITIONS_MAX, &from, err);
+	return rc < 0 ? rc : want_int(run, "to", from, RPC_PARTITIONS_MAX, &to, err);
+}
+
 /* What it says is the executor's to judge, which takes nothing but one SELECT. */
 static int check_fragment(const json_t *m, struct err *err)
 {
 	const json_t *sql = json_object_get(m, "sql"), *ast = json_object_get(m, "ast");
+	if (json_object_get(m, "combine"))
+		return check_combine(m, json_object_get(m, "combine"), err);
 	if (sql && ast)
 		return err_set(err, -EINVAL, "sql, ast: must not both be there");
 	if (sql && json_string_length(sql) == 0)
@@ -384,7 +407,7 @@ static int check_cpu(const json_t *cpu, struct err *err)
 
 int node_task_decode(json_t *m, struct node_task *ret, struct err *err)
 {
-	struct node_task t = { .timeout_ms = 0 };
+	struct node_task t = { .ahead = data_get_bool(m, "ahead", false) };
 	const json_t *output = json_object_get(m, "output");
 	int rc = decode_id(m, &t.id, err);
 	if (rc == 0)
@@ -395,6 +418,8 @@ int node_task_decode(json_t *m, struct node_task *ret, struct err *err)
 		rc = node_terms_decode(m, &t.terms, err);
 	if (rc == 0)
 		rc = check_cpu(json_object_get(m, "cpu"), err);
+	if (rc == 0 && data_get(m, "bucket.keys"))
+		rc = want_each(data_get(m, "bucket"), "keys", RPC_KEYS_MAX, check_name, NULL, err);
 	if (rc == 0)
 		rc = want_each(m, "inputs", NODE_INPUTS_MAX, check_input, NULL, err);
 	if (rc < 0)

@@ -23,6 +23,7 @@ enum {
 struct node_task {
 	struct store_attempt id;
 	int64_t timeout_ms;
+	bool ahead; /* only its inputs are fetched */
 	json_t *body;
 	struct node_terms terms;
 	const json_t *inputs, *output;

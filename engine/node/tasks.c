@@ -61,9 +61,10 @@ void node_tasks_free(struct node_tasks *t)
 	free(t);
 }
 
-static void key_of(const struct store_attempt *id, char out[KEY_MAX])
+static void key_of(const struct store_attempt *id, bool ahead, char out[KEY_MAX])
 {
-	(void)snprintf(out, KEY_MAX, "%s/%d/%d/%d", id->query, id->stage, id->task, id->attempt);
+	(void)snprintf(out, KEY_MAX, "%s/%d/%d/%d%s", id->query, id->stage, id->task, id->attempt,
+	               ahead ? "/ahead" : "");
 }
 
 /* Nobody who asked is there any more. Only while the run is not done: a waiting request is answered exactly once,
@@ -146,6 +147,8 @@ static void run_job(void *arg)
 		              .id = r->task.id,
 		              .by = r->by,
 		              .terms = &r->task.terms,
+		              .bucket = json_object_get(r->task.body, "bucket"),
+		              .began_ms = clock_mono_ms(),
 		              .should_stop = run_should_stop,
 		              .arg = r,
 		              .fail_lock = &fail_lock,
@@ -181,7 +184,7 @@ void node_tasks_submit(struct node_tasks *t, struct node_task *task, struct http
 	char key[KEY_MAX];
 	autofree char *answer = NULL;
 	bool start = false;
-	key_of(&task->id, key);
+	key_of(&task->id, task->ahead, key);
 	(void)pthread_mutex_lock(&t->lock);
 	struct node_run *r = map_get(t->runs, key);
 	if (r && r->done) {
@@ -213,7 +216,7 @@ void node_tasks_submit(struct node_tasks *t, struct node_task *task, struct http
 void node_tasks_cancel(struct node_tasks *t, const struct store_attempt *id)
 {
 	char key[KEY_MAX];
-	key_of(id, key);
+	key_of(id, false, key);
 	(void)pthread_mutex_lock(&t->lock);
 	struct node_run *r = map_get(t->runs, key);
 	if (r && !r->done)

@@ -124,6 +124,11 @@ static void add_tasks(struct node *n, struct buf *out)
 	    (double)atomic_load(&c->exchange_bytes_sent));
 	one(out, "roost_exchange_fetched_bytes_total", "counter", "Exchange bytes read from peers.",
 	    (double)atomic_load(&c->exchange_bytes_fetched));
+	for (size_t i = 0; i < S3_COUNTS; i++) {
+		autofree char *name = xasprintf("roost_bucket_%s_total", s3_count_names[i]);
+		one(out, name, "counter", "What tasks asked of the bucket.",
+		    (double)c->bucket.of[i]);
+	}
 	one(out, "roost_replicas_received_total", "counter", "Rowset replicas that peers sent.",
 	    (double)atomic_load(&c->replicas_received));
 	one(out, "roost_foreign_rowset_bytes_total", "counter",

@@ -5,6 +5,7 @@
 
 #include "engine/exchange/format.h"
 #include "engine/plan/ast.h"
+#include "engine/plan/price.h"
 #include "engine/plan/spread.h"
 #include "lib/base/str.h"
 #include "lib/base/vec.h"
@@ -100,6 +101,9 @@ static int collect(struct body *b, const struct rel *n)
 	if (n->op == REL_MOVE) {
 		size_t stage = *n->move->stage - 1;
 		int rc = *n->move->stage ? 0 : make_stage(c, n->kids[0], &n->cols, n->move, &stage);
+		if (rc == 0 && !*n->move->stage && n->spread->lie == PLAN_PART)
+			stage = plan_combine(c->s->p->dag, stage, c->s->workers, c->s->n_workers,
+			                     c->s->p->in->terms);
 		*n->move->stage = rc == 0 ? stage + 1 : 0;
 		b->exchanged++;
 		return rc == 0 ? add_leaf(b, n, stage) : rc;

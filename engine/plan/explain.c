@@ -35,6 +35,8 @@ static char *explain_reason(const struct coord_dag *d, size_t stage)
 	(void)buf_adds(&text, d->stages[stage].reason);
 	if (stage + 1 < d->n_stages)
 		return buf_take(&text);
+	if (d->choice[0])
+		(void)buf_addf(&text, "%s%s", text.len ? "; " : "", d->choice);
 	if (d->fallback[0])
 		(void)buf_addf(&text, "; planned the older way: %s", d->fallback);
 	if (d->cached.why)
@@ -100,9 +102,10 @@ json_t *plan_analyze(const struct coord_dag *d, const json_t *profile)
 
 static json_t *links_json(const struct coord_stage *s)
 {
-	static const char *const flows[] = {
-		[COORD_WHOLE] = "whole", [COORD_SPLIT] = "split", [COORD_OWN] = "own"
-	};
+	static const char *const flows[] = { [COORD_WHOLE] = "whole",
+		                             [COORD_SPLIT] = "split",
+		                             [COORD_OWN] = "own",
+		                             [COORD_COMBINED] = "combined" };
 	json_t *links = json_array();
 	for (size_t i = 0; i < s->n_links; i++)
 		json_array_append_new(links, json_pack("{s:I, s:s}", "stage",

@@ -9,6 +9,7 @@
 #define ROOST_ENGINE_PLAN_PLAN_H
 
 #include "engine/coord/dag.h"
+#include "engine/coord/terms.h"
 #include "engine/plan/query.h"
 #include "lib/base/err.h"
 
@@ -32,6 +33,7 @@ struct plan_input {
 	/* The text of a statement's only value; inputs: as a task's, of kind exchange. NULL: what filters keep is guessed. */
 	int (*count)(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err);
 	const struct coord_cache *cache; /* NULL: the query cache is off */
+	const struct coord_terms *terms; /* NULL: all is direct */
 	struct stats *stats;             /* NULL: nothing is known of tables */
 	uint64_t random; /* not 0: strategies are chosen by it instead of by cost (tests) */
 };

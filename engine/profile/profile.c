@@ -175,6 +175,8 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 		json_object_set_new(j, "error", text_json(str_of(end->error)));
 	if (end && end->group)
 		json_object_set_new(j, "group", text_json(str_of(end->group)));
+	if (end && end->cost)
+		json_object_set(j, "cost", end->cost);
 	if (end && end->fallback)
 		json_object_set_new(j, "fallback", text_json(str_of(end->fallback)));
 	json_object_set_new(j, "stages", stages ? json_deep_copy(stages) : json_array());

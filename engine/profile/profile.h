@@ -4,7 +4,8 @@
  * lock here. Limits: PROFILE_KEPT_MAX profiles and PROFILE_BYTES_MAX of them; the oldest go first.
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
  * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
- * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries}…]}. What is not known is left out. */
+ * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored}…], cost: {gets, puts, hedged, bytes_read,
+ * bytes_written, node_seconds, money: {requests, bytes, nodes, total}}}. What is not known is left out. */
 #ifndef ROOST_ENGINE_PROFILE_PROFILE_H
 #define ROOST_ENGINE_PROFILE_PROFILE_H
 
@@ -64,6 +65,7 @@ struct profile_end {
 	const char *
 		fallback; /* why it was planned the older way, or NULL; counted also when nothing is kept */
 	json_t *stages; /* stolen */
+	json_t *cost;   /* may be NULL */
 };
 void profile_end(struct profiles *p, struct profile_run *r, struct profile_end *end);
 

@@ -1,17 +1,9 @@
 #include "engine/s3/s3.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <openssl/evp.h>
 
 #include "engine/s3/folder.h"
 #include "engine/s3/request.h"
-#include "lib/base/fd.h"
 
 enum { ANSWER_MAX = 8 * 1024 * 1024, IDLE_MS = 20000 };
 
@@ -48,10 +40,9 @@ static int pause_for(int64_t ms, const struct s3_wait *wait, struct err *err)
 	return stopped(wait) ? err_set(err, -ECANCELED, "cancelled") : 0;
 }
 
-/* One call with retries; *ret_tries: how many requests were sent. The reply is the last one's. */
+/* One call with retries. The reply is the last one's. */
 static int call(struct s3_client *c, const struct s3_target *t, const struct s3_spec *spec,
-                const char *body_file, const struct s3_wait *wait, struct http_reply *reply,
-                unsigned *ret_tries, struct err *err)
+                const struct s3_wait *wait, struct http_reply *reply, struct err *err)
 {
 	for (unsigned attempt = 0;; attempt++) {
 		struct s3_request request;
@@ -61,7 +52,7 @@ static int call(struct s3_client *c, const struct s3_target *t, const struct s3_
 		const struct http_call http = { .method = spec->method,
 			                        .url = request.url,
 			                        .headers = request.list,
-			                        .body_file = body_file,
+
 			                        .by = wait->by,
 			                        .idle_timeout_ms = IDLE_MS,
 			                        .body_max = ANSWER_MAX,
@@ -71,7 +62,7 @@ static int call(struct s3_client *c, const struct s3_target *t, const struct s3_
 		*reply = (struct http_reply)HTTP_REPLY_INIT;
 		rc = http_call(c->http, &http, reply, err);
 		s3_request_free(&request);
-		*ret_tries = attempt + 1;
+		s3_count(wait, S3_GETS, 1);
 		int64_t ms = s3_request_pause(attempt, rc, reply, wait->by);
 		if (ms < 0)
 			return rc < 0 ? s3_request_fail(t, spec->key, rc, 0, str_of(""), err) : 0;
@@ -93,10 +84,9 @@ int s3_head(struct s3_client *c, const struct s3_target *t, const char *key,
 {
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	const struct s3_spec spec = { .method = "HEAD", .key = key, .payload_hash = S3_HASH_EMPTY };
-	unsigned tries;
 	if (s3_in_folder(t))
 		return s3_folder_head(c->folder, t, key, wait, ret, err);
-	int rc = call(c, t, &spec, NULL, wait, &reply, &tries, err);
+	int rc = call(c, t, &spec, wait, &reply, err);
 	if (rc < 0)
 		return rc;
 	if (reply.status == 404)
@@ -106,85 +96,6 @@ int s3_head(struct s3_client *c, const struct s3_target *t, const char *key,
 	s3_request_etag(reply.etag, ret->etag);
 	ret->bytes = reply.content_length;
 	return 0;
-}
-
-/* SHA-256 for the signature and MD5, which is the etag of a plain PUT. */
-static int file_hashes(const char *path, char sha[S3_HASH_HEX], char md5[S3_HASH_HEX],
-                       int64_t *ret_bytes, struct err *err)
-{
-	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-	enum { CHUNK = 256 * 1024 };
-	autofree unsigned char *chunk = xmalloc(CHUNK);
-	EVP_MD_CTX *ctx[2] = { EVP_MD_CTX_new(), EVP_MD_CTX_new() };
-	const EVP_MD *md[2] = { EVP_sha256(), EVP_md5() };
-	char *out[2] = { sha, md5 };
-	ssize_t n = fd < 0 ? -1 : 0;
-	*ret_bytes = 0;
-	for (int i = 0; i < 2; i++)
-		if (!ctx[i] || EVP_DigestInit_ex(ctx[i], md[i], NULL) != 1)
-			abort();
-	while (fd >= 0 && (n = read(fd, chunk, CHUNK)) > 0) {
-		*ret_bytes += n;
-		for (int i = 0; i < 2; i++)
-			(void)EVP_DigestUpdate(ctx[i], chunk, (size_t)n);
-	}
-	int rc = n < 0 ? err_errno(err, "%s", path) : 0;
-	for (int i = 0; i < 2; i++) {
-		unsigned char digest[EVP_MAX_MD_SIZE];
-		unsigned len = 0;
-		(void)EVP_DigestFinal_ex(ctx[i], digest, &len);
-		EVP_MD_CTX_free(ctx[i]);
-		for (unsigned b = 0; b < len; b++)
-			(void)snprintf(out[i] + (size_t)2 * b, 3, "%02x", digest[b]);
-	}
-	return rc;
-}
-
-/* A PUT whose first answer was lost finds its own object: the same bytes are there. */
-static int put_taken(struct s3_client *c, const struct s3_target *t, const char *key,
-                     const char *md5, const struct s3_wait *wait, struct s3_object *object,
-                     struct err *err)
-{
-	struct s3_object there;
-	int rc = s3_head(c, t, key, wait, &there, err);
-	if (rc < 0)
-		return rc;
-	if (rc == S3_NOT_FOUND || there.bytes != object->bytes || strcmp(there.etag, md5) != 0)
-		return S3_EXISTS;
-	*object = there;
-	return 0;
-}
-
-int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key, const char *path,
-                bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err)
-{
-	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	char sha[S3_HASH_HEX], md5[S3_HASH_HEX];
-	struct s3_object object = { .bytes = 0 };
-	unsigned tries;
-	if (s3_in_folder(t))
-		return s3_folder_put(c->folder, t, key, path, only_new, wait, ret, err);
-	int rc = file_hashes(path, sha, md5, &object.bytes, err);
-	if (rc < 0)
-		return rc;
-	if (object.bytes > S3_PUT_MAX)
-		return err_set(err, -EFBIG, "s3://%s/%s: %lld bytes; an object has at most %lld",
-		               t->bucket, key, (long long)object.bytes, (long long)S3_PUT_MAX);
-	const struct s3_spec spec = {
-		.method = "PUT", .key = key, .payload_hash = sha, .only_new = only_new
-	};
-	rc = call(c, t, &spec, path, wait, &reply, &tries, err);
-	if (rc < 0)
-		return rc;
-	if (reply.status == 412 && only_new)
-		rc = tries > 1 ? put_taken(c, t, key, md5, wait, &object, err) : S3_EXISTS;
-	else if (reply.status != 200)
-		rc = refused(t, key, &reply, err);
-	else
-		s3_request_etag(*reply.etag ? reply.etag : md5, object.etag);
-	if (rc == 0)
-		*ret = object;
-	return rc;
 }
 
 static int list_query(const char *prefix, const char *token, struct buf *out, struct err *err)
@@ -215,8 +126,7 @@ int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
 			                      .key = "",
 			                      .query = buf_cstr(&query),
 			                      .payload_hash = S3_HASH_EMPTY };
-		unsigned tries;
-		rc = call(c, t, &spec, NULL, wait, &reply, &tries, err);
+		rc = call(c, t, &spec, wait, &reply, err);
 		if (rc < 0)
 			return rc;
 		if (reply.status != 200)
@@ -237,13 +147,48 @@ int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,
 	const struct s3_spec spec = { .method = "DELETE",
 		                      .key = key,
 		                      .payload_hash = S3_HASH_EMPTY };
-	unsigned tries;
 	if (s3_in_folder(t))
 		return s3_folder_delete(c->folder, t, key, err);
-	int rc = call(c, t, &spec, NULL, wait, &reply, &tries, err);
+	int rc = call(c, t, &spec, wait, &reply, err);
 	if (rc < 0)
 		return rc;
 	if (reply.status != 204 && reply.status != 200 && reply.status != 404)
 		return refused(t, key, &reply, err);
 	return 0;
+}
+
+void s3_delete_some(struct s3_client *c, const struct s3_target *t, char *const *keys, size_t n,
+                    const struct s3_wait *wait)
+{
+	struct err err = ERR_INIT;
+	struct http_done done;
+	struct s3_request requests[S3_DELETES];
+	for (size_t i = 0; s3_in_folder(t) && i < n; i++)
+		(void)s3_folder_delete(c->folder, t, keys[i], &err);
+	if (s3_in_folder(t) || (!c->batch && http_batch_new(NULL, &c->batch, &err) < 0))
+		return;
+	autofree struct http_reply *replies = xcalloc(S3_DELETES, sizeof(*replies));
+	for (size_t i = 0; i < n; i++) {
+		const struct s3_spec spec = { .method = "DELETE",
+			                      .key = keys[i],
+			                      .payload_hash = S3_HASH_EMPTY };
+		if (s3_request_build(t, &spec, &requests[i], &err) < 0)
+			continue;
+		const struct http_call http = { .method = "DELETE",
+			                        .url = requests[i].url,
+			                        .headers = requests[i].list,
+			                        .by = wait->by,
+			                        .should_stop = wait->should_stop,
+			                        .arg = wait->arg };
+		(void)http_batch_add(c->batch, &http, &replies[i], NULL, &err);
+	}
+	int rc = 0;
+	while (rc == 0)
+		rc = http_batch_next(c->batch, wait->by, &done, &err);
+	if (rc != HTTP_BATCH_IDLE)
+		http_batch_free(TAKE_PTR(c->batch));
+	for (size_t i = 0; i < n; i++) {
+		s3_request_free(&requests[i]);
+		http_reply_free(&replies[i]);
+	}
 }

@@ -1,4 +1,5 @@
-/* Reading an object in parallel ranges, each with its own retries; what arrived is not asked for again. */
+/* Reading an object in parallel ranges, each with its own retries; what arrived is not asked for again. A part that is
+ * late by link.h gets a twin, which writes the same bytes to the same place; the first that is whole ends both. */
 #include "engine/s3/s3.h"
 
 #include <errno.h>
@@ -9,13 +10,17 @@
 #include "engine/s3/folder.h"
 #include "engine/s3/request.h"
 
-enum { IDLE_MS = 10000, REFUSAL_MAX = 4096, WAIT_MS = 1000 };
+enum { IDLE_MS = 10000, REFUSAL_MAX = 4096, TICK_MS = 10 };
 
 struct part {
 	struct get *get;
 	int64_t at, end; /* what is still missing: [at, end) */
 	unsigned attempt;
 	int64_t not_before_ms;
+	struct part *twin;
+	int64_t sent_ms, asked,
+		allowed_ms;    /* of its request: when, how many bytes, how long it may take */
+	bool second, hedged;   /* it is the twin; its twin was sent */
 	bool under_way, whole; /* whole: asked for without a range */
 	int io_error;          /* errno of the local write */
 	struct s3_request request;
@@ -34,7 +39,7 @@ struct get {
 	const struct s3_range *ranges;
 	size_t n_ranges, at_range;
 	int64_t next; /* of that range: the first byte that no part covers yet */
-	struct part parts[S3_PARALLEL];
+	struct part parts[2 * S3_PARALLEL]; /* the second half are twins */
 };
 
 static int on_body(void *arg, int status, const char *data, size_t len)
@@ -53,6 +58,7 @@ static int on_body(void *arg, int status, const char *data, size_t len)
 			return 1;
 		}
 		p->at += n;
+		s3_count(p->get->wait, S3_BYTES_READ, n);
 		data += n;
 		len -= (size_t)n;
 	}
@@ -63,6 +69,13 @@ static bool should_stop(void *arg)
 {
 	const struct s3_wait *wait = ((struct part *)arg)->get->wait;
 	return wait->should_stop && wait->should_stop(wait->arg);
+}
+
+static void set_under_way(struct part *p, bool now)
+{
+	if (p->get->wait->link)
+		p->get->wait->link->reads += now - p->under_way;
+	p->under_way = now;
 }
 
 static int part_send(struct part *p, struct err *err)
@@ -91,7 +104,12 @@ static int part_send(struct part *p, struct err *err)
 		                        .should_stop = should_stop,
 		                        .arg = p };
 	rc = http_batch_add(g->client->batch, &call, &p->reply, p, err);
-	p->under_way = rc == 0;
+	set_under_way(p, rc == 0);
+	s3_count(g->wait, S3_GETS, 1);
+	s3_count(g->wait, S3_HEDGED, p->second);
+	p->sent_ms = clock_mono_ms();
+	p->asked = p->end - p->at;
+	p->allowed_ms = 0;
 	return rc;
 }
 
@@ -105,11 +123,37 @@ static bool part_claim(struct get *g, struct part *p)
 		return false;
 	int64_t end = g->ranges[g->at_range].end;
 	p->at = g->next;
-	p->end = g->next + S3_PART_BYTES < end ? g->next + S3_PART_BYTES : end;
+	p->hedged = false;
+	p->end = !g->wait->unsplit && g->next + S3_PART_BYTES < end ? g->next + S3_PART_BYTES : end;
 	p->attempt = 0;
 	p->not_before_ms = 0;
 	g->next = p->end;
 	return true;
+}
+
+static int part_hedge(struct part *p, int64_t now, struct err *err)
+{
+	struct s3_link *link = p->get->wait->link;
+	if (!link || p->hedged || p->at == p->end || !*p->get->known->etag)
+		return 0;
+	int64_t allowed = s3_link_allowed_ms(link, S3_READ, p->asked);
+	if (allowed > p->allowed_ms) /* by the most requests that it has shared the link with */
+		p->allowed_ms = allowed;
+	if (now - p->sent_ms <= p->allowed_ms)
+		return 0;
+	p->hedged = true;
+	p->twin->at = p->at;
+	p->twin->end = p->end;
+	return part_send(p->twin, err);
+}
+
+static void part_won(struct part *p)
+{
+	if (p->get->wait->link)
+		s3_link_learn(p->get->wait->link, S3_READ, p->hedged);
+	p->twin->at = p->twin->end;
+	if (p->twin->under_way)
+		http_batch_cancel(p->get->client->batch, p->twin);
 }
 
 static int part_done(struct part *p, const struct http_done *done, struct err *err)
@@ -117,12 +161,14 @@ static int part_done(struct part *p, const struct http_done *done, struct err *e
 	struct get *g = p->get;
 	int status = done->reply->status, rc = done->rc;
 	bool data = status == 206 || status == 200;
-	p->under_way = false;
+	set_under_way(p, false);
 	s3_request_free(&p->request);
 	if (p->io_error)
 		return err_set(err, -p->io_error, "writing s3://%s/%s to disk: %s",
 		               g->target->bucket, g->key, strerror(p->io_error));
-	if (data && p->at == p->end)
+	if (p->at == p->end && rc != -ECANCELED)
+		part_won(p);
+	if (p->at == p->end || p->second)
 		return 0;
 	if (data && rc == -ECANCELED && !should_stop(p))
 		return err_set(err, -ESTALE, "s3://%s/%s: is larger than the catalog says",
@@ -145,14 +191,16 @@ static int get_fill(struct get *g, bool *ret_open, struct err *err)
 {
 	int64_t now = clock_mono_ms();
 	*ret_open = false;
-	for (size_t i = 0; i < S3_PARALLEL; i++) {
+	for (size_t i = 0; i < (g->wait->serial ? 1 : S3_PARALLEL); i++) {
 		struct part *p = &g->parts[i];
-		if (p->at == p->end && !part_claim(g, p))
+		if (!p->under_way && !p->twin->under_way && p->at == p->end && !part_claim(g, p))
 			continue;
 		*ret_open = true;
-		if (p->under_way || p->not_before_ms > now)
-			continue;
-		int rc = part_send(p, err);
+		int rc = 0;
+		if (p->under_way)
+			rc = part_hedge(p, now, err);
+		else if (p->at < p->end && p->not_before_ms <= now)
+			rc = part_send(p, err);
 		if (rc < 0)
 			return rc;
 	}
@@ -172,11 +220,11 @@ static int get_run(struct get *g, struct err *err)
 		if (deadline_passed(g->wait->by))
 			return err_set(err, -ETIMEDOUT, "s3://%s/%s: out of time",
 			               g->target->bucket, g->key);
-		rc = http_batch_next(g->client->batch, deadline_in(WAIT_MS), &done, err);
+		rc = http_batch_next(g->client->batch, deadline_in(TICK_MS), &done, err);
 		if (rc < 0)
 			return rc;
 		if (rc == HTTP_BATCH_IDLE)
-			clock_sleep_ms(10); /* every part waits for its next try */
+			clock_sleep_ms(TICK_MS); /* every part waits for its next try */
 		if (rc == 0)
 			rc = part_done(done.tag, &done, err);
 		if (rc < 0)
@@ -209,8 +257,10 @@ int s3_get_ranges(struct s3_client *c, const struct s3_target *t, const char *ke
 	int rc = c->batch ? 0 : http_batch_new(NULL, &c->batch, err);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < S3_PARALLEL; i++) {
+	for (size_t i = 0; i < ARRAY_LEN(g.parts); i++) {
 		g.parts[i].get = &g;
+		g.parts[i].second = i >= S3_PARALLEL;
+		g.parts[i].twin = &g.parts[(i + S3_PARALLEL) % ARRAY_LEN(g.parts)];
 		g.parts[i].reply = (struct http_reply)HTTP_REPLY_INIT;
 		g.parts[i].refusal = (struct buf)BUF_INIT(REFUSAL_MAX);
 	}
@@ -219,7 +269,8 @@ int s3_get_ranges(struct s3_client *c, const struct s3_target *t, const char *ke
 		http_batch_free(c->batch);
 		c->batch = NULL;
 	}
-	for (size_t i = 0; i < S3_PARALLEL; i++) {
+	for (size_t i = 0; i < ARRAY_LEN(g.parts); i++) {
+		set_under_way(&g.parts[i], false);
 		s3_request_free(&g.parts[i].request);
 		http_reply_free(&g.parts[i].reply);
 		buf_free(&g.parts[i].refusal);

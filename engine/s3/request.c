@@ -229,7 +229,9 @@ int s3_request_fail(const struct s3_target *t, const char *key, int rc, int stat
 int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *reply,
                          struct deadline by)
 {
-	enum http_retry class = http_retry_class(rc, reply);
+	/* 409: two conditional writes of one key have met, and S3 asks for another try. */
+	enum http_retry class =
+		rc == 0 && reply->status == 409 ? HTTP_RETRY_YES : http_retry_class(rc, reply);
 	if (class == HTTP_RETRY_NO || attempt + 1 >= S3_TRIES)
 		return -1;
 	int64_t pause = http_backoff_ms(attempt, BACKOFF_MS, BACKOFF_CAP_MS);
@@ -251,4 +253,13 @@ void s3_request_etag(const char *from, char out[S3_ETAG_MAX])
 		s.len -= 2;
 	}
 	(void)snprintf(out, S3_ETAG_MAX, "%.*s", STR_ARG(s));
+}
+
+const char *const s3_count_names[S3_COUNTS] = { "gets", "puts", "hedged", "bytes_read",
+	                                        "bytes_written" };
+
+void s3_count(const struct s3_wait *wait, enum s3_count what, int64_t n)
+{
+	if (wait->usage)
+		wait->usage->of[what] += n;
 }

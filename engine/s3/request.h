@@ -44,4 +44,6 @@ int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *repl
 /* An etag as headers carry it, without quotes or a W/ prefix. */
 void s3_request_etag(const char *from, char out[S3_ETAG_MAX]);
 
+void s3_count(const struct s3_wait *wait, enum s3_count what, int64_t n);
+
 #endif

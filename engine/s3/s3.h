@@ -17,6 +17,7 @@
 
 #include <jansson.h>
 
+#include "engine/s3/link.h"
 #include "engine/s3/xml.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
@@ -48,11 +49,23 @@ int s3_client_new(const char *folder, struct s3_client **ret, struct err *err);
 void s3_client_free(struct s3_client *c);
 DEFINE_CLEANUP(struct s3_client, s3_client_free)
 
-/* How long a call may take, and who may end it. */
+/* What a store charges for; a folder counts nothing. S3_HEDGED: of the requests, those beside a slow one. */
+enum s3_count { S3_GETS, S3_PUTS, S3_HEDGED, S3_BYTES_READ, S3_BYTES_WRITTEN, S3_COUNTS };
+extern const char *const s3_count_names[S3_COUNTS];
+struct s3_usage {
+	_Atomic int64_t of[S3_COUNTS];
+};
+
+/* How long a call may take, who may end it, and how it asks. */
 struct s3_wait {
 	struct deadline by;
 	bool (*should_stop)(void *arg); /* may be NULL; asked about once a second */
 	void *arg;
+	struct s3_usage *usage; /* may be NULL */
+	struct s3_link *
+		link; /* not NULL: slow reads of a known etag and slow writes of a new key are sent again */
+	bool serial;  /* one range at a time */
+	bool unsplit; /* a range is one request, however long */
 };
 
 struct s3_object {
@@ -86,5 +99,10 @@ int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
 /* Success when it was not there. */
 int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,
               const struct s3_wait *wait, struct err *err);
+
+/* Up to S3_DELETES at once, each asked for once: what stays is not told. */
+enum { S3_DELETES = 32 };
+void s3_delete_some(struct s3_client *c, const struct s3_target *t, char *const *keys, size_t n,
+                    const struct s3_wait *wait);
 
 #endif

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "engine/admit/admit.h"
+#include "engine/admit/history.h"
 #include "engine/bind/bind.h"
 #include "engine/coord/coord.h"
 #include "engine/exchange/format.h"
@@ -122,7 +123,7 @@ static int count(void *arg, const json_t *inputs, const char *sql, char **ret, s
 	return exec_count(arg, inputs, sql, ret, err);
 }
 
-int sql_query_plan(struct sql_query *q)
+static int plan(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	struct bind_catalog catalog = sql_query_catalog(q);
@@ -157,11 +158,28 @@ int sql_query_plan(struct sql_query *q)
 		                 .optimise = q->whole ? NULL : optimise,
 		                 .optimise_arg = cx->server->parser,
 		                 .count = count,
+		                 .terms = sql_query_exchange(q),
 		                 .stats = cx->server->stats,
 		                 .cache = cx->cached && !q->whole ? &cx->cache : NULL,
 		                 .everywhere_rows = cx->server->everywhere_rows,
 		                 .random = cx->plan_seed };
 	return plan_make(q->bound, &in, &q->dag, q->err);
+}
+
+int sql_query_plan(struct sql_query *q)
+{
+	q->width = 0;
+	int rc = plan(q);
+	if (rc < 0 || !q->dag->n_stages)
+		return rc;
+	const struct plan_width chosen = sql_query_width(q);
+	if (chosen.tasks < (size_t)q->dag->slots_cn) {
+		q->width = chosen.tasks;
+		rc = plan(q);
+	}
+	if (rc == 0)
+		sql_query_tell_choice(q, &chosen);
+	return rc;
 }
 
 /* Whether a worker refused a statement that the planner wrote. It is never the user's: his own is run as it is instead, for
@@ -206,6 +224,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		                 .by = deadline_in(q->cx->query_timeout_ms),
 		                 .cache = &q->cx->cache,
 		                 .profile = &q->took,
+		                 .usage = &q->usage,
 		                 .progress = sql_query_progress,
 		                 .progress_arg = q,
 		                 .cancelled = q->cancelled,
@@ -213,6 +232,8 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 	for (int i = 0;; i++) {
 		job.ticket = q->ticket; /* perhaps another than the last time */
 		sql_query_limit_job(q, &job);
+		if (q->dag->n_stages > 1 || q->dag->slots_cn)
+			job.terms = *sql_query_exchange(q);
 		int64_t from = clock_mono_ms();
 		profile_enter(&q->watch, PROFILE_RUNNING);
 		rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
@@ -270,7 +291,7 @@ static int run_select(struct sql_query *q, struct str sql)
 		return rc;
 	if (rc == 0)
 		sql_query_keep_plan(q);
-	if (rc == 0 && q->kept == SQL_KEPT_MAKE)
+	if (rc == 0 && q->kept == SQL_KEPT_MAKE && !q->width)
 		sql_query_keep(q);
 	return rc;
 }
@@ -323,6 +344,7 @@ static int run_kind(const struct sql_query_context *cx, struct str sql, enum sql
 	}
 	if (kind == SQL_QUERY_ANALYZE)
 		return sql_query_watched(&q, run_analyze(&q, sql));
+	q.statement = admit_history_key(cx->db, (struct str){ q.text.p, q.text.len });
 	rc = sql_query_plan(&q);
 	if (rc < 0)
 		return rc;

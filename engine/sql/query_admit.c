@@ -80,11 +80,15 @@ void sql_query_look_at_nodes(struct sql_query *q)
 		if (rpc_query_memory(all[i].mem_limit) > q->node_memory)
 			q->node_memory = rpc_query_memory(all[i].mem_limit);
 		struct coord_node *node = &q->nodes[q->n_nodes++];
-		*node = (struct coord_node){ .id = all[i].id, .role = all[i].role };
+		*node = (struct coord_node){ .id = all[i].id,
+			                     .role = all[i].role,
+			                     .spot = all[i].spot };
+		q->node_cores = all[i].cpu_cores > q->node_cores ? all[i].cpu_cores : q->node_cores;
 		snprintf(node->rpc, sizeof(node->rpc), "%s", all[i].rpc);
 	}
 	free(all);
 	use_backends(q);
+	sql_query_narrow(q);
 }
 
 /* The nodes of that role on which a task of the plan runs; at most one for each node of the plan. */

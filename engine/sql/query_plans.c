@@ -9,13 +9,18 @@
 enum { VARIANTS = 4 };
 
 /* NULL: such a query's plan is not kept. */
-static char *key_of(const struct sql_query *q)
+static char *key_of(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	if (!cx->server->plans || !q->sink || cx->plan_seed || q->output || q->shape ||
 	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
-	return xasprintf("%s\n%s\n%u\n%u\n%s", sql_query_scope(cx), cx->warehouse, cx->modes,
+	const struct coord_terms *t = sql_query_exchange(q);
+	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
+		return NULL;
+	return xasprintf("%d %d %g %g %g %g\n%s\n%s\n%u\n%u\n%s", (int)t->medium, t->double_write,
+	                 t->prices.get, t->prices.put, t->prices.byte, t->prices.node_ms,
+	                 sql_query_scope(cx), cx->warehouse, cx->modes,
 	                 (unsigned)(str_hash(str_of(cx->query_id), 0) % VARIANTS),
 	                 buf_cstr(&q->text));
 }
@@ -26,6 +31,7 @@ static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)
 		return false;
 	for (size_t i = 0; i < q->n_nodes; i++)
 		if (q->nodes[i].id != d->nodes[i].id || q->nodes[i].role != d->nodes[i].role ||
+		    q->nodes[i].spot != d->nodes[i].spot ||
 		    strcmp(q->nodes[i].rpc, d->nodes[i].rpc) != 0)
 			return false;
 	return true;

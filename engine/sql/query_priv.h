@@ -4,6 +4,7 @@
 
 #include "engine/bind/bind.h"
 #include "engine/plan/plan.h"
+#include "engine/plan/price.h"
 #include "engine/profile/profile.h"
 #include "engine/sql/kept.h"
 #include "engine/sql/plans.h"
@@ -42,6 +43,11 @@ struct sql_query {
 	uint64_t statement; /* admit_history_key() */
 	int64_t warehouse, node_memory; /* the second: for queries, of the largest of nodes */
 	struct meta_group group;        /* once it is planned */
+	int node_cores;
+	bool has_terms;
+	struct coord_terms terms; /* sql_query_exchange() */
+	struct coord_usage usage;
+	size_t width; /* compute nodes at most; 0: all */
 	struct admit_ticket *ticket;
 	const struct cache_key *claimed; /* of dag */
 	struct profile_run watch;        /* what others may see of it */
@@ -79,6 +85,12 @@ int sql_query_terms(struct sql_query *q, struct admit_terms *ret);
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
 /* After a run that ended with rc: tells the queue, the history and the audit log what it took. */
 void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms);
+
+/* query_goal.c */
+const struct coord_terms *sql_query_exchange(struct sql_query *q);
+struct plan_width sql_query_width(struct sql_query *q); /* once it is planned for all nodes */
+void sql_query_narrow(struct sql_query *q); /* leaves q->width compute nodes in q->nodes */
+void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w);
 
 /* query_admit.c. Its first plan, from what is kept or when it is its turn to plan. */
 int sql_query_first_plan(struct sql_query *q);

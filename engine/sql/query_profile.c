@@ -2,6 +2,7 @@
 #include "engine/dialect/lex.h"
 #include "engine/sql/query_priv.h"
 #include "engine/dialect/words.h"
+#include "lib/data/json.h"
 
 void sql_query_watch(struct sql_query *q, struct str sql, const char *into)
 {
@@ -41,6 +42,9 @@ int sql_query_watched(struct sql_query *q, int rc)
 		end.fallback = q->dag->fallback;
 	if (end.keep && q->dag)
 		end.stages = plan_profile(q->dag, q->took);
+	_cleanup_json_ json_t *cost =
+		end.keep ? coord_cost_json(&q->usage, &sql_query_exchange(q)->prices) : NULL;
+	end.cost = cost;
 	profile_end(cx->server->profiles, &q->watch, &end);
 	return rc;
 }

@@ -78,6 +78,24 @@ static void add_summary(struct buf *out, const json_t *j)
 	add_times(out, j, times, ARRAY_LEN(times));
 }
 
+static void add_cost(struct buf *out, const json_t *j)
+{
+	(void)buf_addf(out,
+	               "Cost: $%.7f\n    Requests: %lld GET, %lld PUT, %lld of them beside a slow "
+	               "one: $%.7f\n",
+	               json_number_value(data_get(j, "money.total")),
+	               (long long)data_get_int(j, "gets", 0), (long long)data_get_int(j, "puts", 0),
+	               (long long)data_get_int(j, "hedged", 0),
+	               json_number_value(data_get(j, "money.requests")));
+	(void)buf_addf(out,
+	               "    Bytes: %lld read, %lld written: $%.7f\n    NodeSeconds: %.3f: $%.7f\n",
+	               (long long)data_get_int(j, "bytes_read", 0),
+	               (long long)data_get_int(j, "bytes_written", 0),
+	               json_number_value(data_get(j, "money.bytes")),
+	               json_number_value(data_get(j, "node_seconds")),
+	               json_number_value(data_get(j, "money.nodes")));
+}
+
 static void add_stage(struct buf *out, size_t number, const json_t *s)
 {
 	static const char *const times[][2] = { { "LongestTask", "wall_ms" }, { "CPU", "cpu_ms" } };
@@ -99,6 +117,9 @@ static void add_stage(struct buf *out, size_t number, const json_t *s)
 	               (long long)data_get_int(s, "input_bytes", 0),
 	               (long long)data_get_int(s, "bytes", 0));
 	add_times(out, s, times, ARRAY_LEN(times));
+	if (data_get_int(s, "stored", 0))
+		(void)buf_addf(out, "    OutputsInTheBucket: %lld\n",
+		               (long long)data_get_int(s, "stored", 0));
 	add_text(out, s, "Reason", "reason");
 }
 
@@ -110,6 +131,8 @@ char *sql_profile_text(const struct sql_server *server, const char *query_id)
 	if (!text || data_json_parse(str_of(text), &j, NULL) < 0)
 		return NULL;
 	add_summary(&out, j);
+	if (json_object_get(j, "cost"))
+		add_cost(&out, json_object_get(j, "cost"));
 	size_t i;
 	json_t *stage;
 	json_array_foreach(json_object_get(j, "stages"), i, stage) add_stage(&out, i, stage);

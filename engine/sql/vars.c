@@ -1,6 +1,7 @@
 #include "engine/sql/vars.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 #include "engine/dialect/mode.h"
 #include "engine/dialect/zone.h"
@@ -9,7 +10,17 @@
 
 /* What values a variable takes, and what becomes of them. Without OBEYED it is a hint, or what clients set without meaning it:
  * taken, and nothing follows. One whose effect would be missed is FIXED: only its default is taken. */
-enum { READ_ONLY = 1, OBEYED = 2, FIXED = 4, SECONDS = 8, COUNT = 16, CHARSET = 32, PART = 64 };
+enum {
+	READ_ONLY = 1,
+	OBEYED = 2,
+	FIXED = 4,
+	SECONDS = 8,
+	COUNT = 16,
+	CHARSET = 32,
+	PART = 64,
+	DURATION = 128,
+	PRICE = 256
+};
 
 #define TEXT(number) #number
 #define TEXT_OF(macro) TEXT(macro)
@@ -22,7 +33,7 @@ static const struct var {
 } vars[] = {
 	{ "auto_increment_increment", SQL_VAR_INT, "1", COUNT },
 	{ "autocommit", SQL_VAR_BOOL, "true", 0 },
-	{ "big_query_profile_threshold", SQL_VAR_STRING, "100ms", OBEYED },
+	{ "big_query_profile_threshold", SQL_VAR_STRING, "100ms", OBEYED | DURATION },
 	{ "broadcast_row_limit", SQL_VAR_INT, "15000000", COUNT },
 	{ "catalog", SQL_VAR_STRING, "default_catalog", READ_ONLY },
 	{ "cbo_enable_low_cardinality_optimize", SQL_VAR_BOOL, "true", 0 },
@@ -58,6 +69,10 @@ static const struct var {
 	{ "enable_sort_aggregate", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_spill", SQL_VAR_BOOL, "true", 0 },
 	{ "event_scheduler", SQL_VAR_STRING, "OFF", READ_ONLY },
+	{ "exchange_bucket_threshold", SQL_VAR_STRING, "60s", OBEYED | DURATION },
+	{ "exchange_double_write", SQL_VAR_BOOL, "false", OBEYED },
+	{ "exchange_medium", SQL_VAR_STRING, "auto", OBEYED },
+	{ "exchange_pipelining", SQL_VAR_BOOL, "true", OBEYED },
 	{ "exec_mem_limit", SQL_VAR_INT, "0", 0 },
 	{ "foreign_key_checks", SQL_VAR_BOOL, "false", 0 },
 	{ "group_concat_max_len", SQL_VAR_INT, "1024", COUNT },
@@ -93,6 +108,7 @@ static const struct var {
 	  OBEYED | COUNT },
 	{ "query_cache_size", SQL_VAR_INT, "0", COUNT },
 	{ "query_cache_type", SQL_VAR_INT, "0", COUNT },
+	{ "query_goal", SQL_VAR_STRING, "fast", OBEYED },
 	{ "query_mem_limit", SQL_VAR_INT, "0", OBEYED },
 	{ "query_queue_concurrency_limit", SQL_VAR_INT, "0", OBEYED | COUNT },
 	{ "query_queue_cpu_used_permille_limit", SQL_VAR_INT, "0", COUNT },
@@ -104,9 +120,15 @@ static const struct var {
 	{ "query_timeout", SQL_VAR_INT, "300", OBEYED | SECONDS },
 	{ "resource_group", SQL_VAR_STRING, "", OBEYED },
 	{ "rewrite_count_distinct_to_bitmap_hll", SQL_VAR_BOOL, "true", 0 },
+	{ "roost_bucket_hedging", SQL_VAR_BOOL, "true", OBEYED },
+	{ "roost_bucket_parallel_reads", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_enable_result_cache", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_plan_seed", SQL_VAR_INT, "0",
 	  OBEYED }, /* not 0: plans are chosen by it instead of by cost */
+	{ "roost_price_1000_gets", SQL_VAR_STRING, "0.0004", OBEYED | PRICE },
+	{ "roost_price_1000_puts", SQL_VAR_STRING, "0.005", OBEYED | PRICE },
+	{ "roost_price_gb", SQL_VAR_STRING, "0", OBEYED | PRICE },
+	{ "roost_price_node_hour", SQL_VAR_STRING, "0.2", OBEYED | PRICE },
 	{ "roost_query_cache_rows", SQL_VAR_INT, TEXT_OF(SQL_CACHE_LEAST_ROWS), OBEYED | COUNT },
 	{ "roost_query_cache_verify", SQL_VAR_INT, "0", OBEYED | COUNT },
 	{ "run_mode", SQL_VAR_STRING, "shared_nothing", READ_ONLY },
@@ -141,7 +163,7 @@ static const struct var {
 static const struct var *find(const char *name)
 {
 	for (size_t i = 0; i < ARRAY_LEN(vars); i++) {
-		if (str_caseeqs(str_of(name), vars[i].name))
+		if ((*name | 0x20) == *vars[i].name && strcasecmp(name, vars[i].name) == 0)
 			return &vars[i];
 	}
 	return NULL;
@@ -239,6 +261,44 @@ int64_t sql_session_ms(struct sql_session *s, const char *variable)
 	return ms < 0 ? 0 : ms;
 }
 
+char *sql_session_text(struct sql_session *s, const char *variable)
+{
+	const struct var *v = find(variable);
+	return v ? value_of(s, v, SQL_SCOPE_SESSION) : xstrdup("");
+}
+
+static bool is_amount(struct str text, double *ret)
+{
+	return str_to_double(text, ret) == 0 && *ret >= 0 && *ret <= 1e9;
+}
+
+bool sql_var_medium(const char *text, enum coord_medium *ret)
+{
+	static const char *const names[] = {
+		[COORD_DIRECT] = "direct", [COORD_BUCKET] = "bucket", [COORD_AUTO] = "auto"
+	};
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		*ret = (enum coord_medium)i;
+		if (str_caseeqs(str_of(text), names[i]))
+			return true;
+	}
+	return false;
+}
+
+bool sql_var_goal(const char *text, enum coord_goal *ret, double *ret_limit)
+{
+	struct str s = str_of(text);
+	*ret = str_caseeqs(s, "fast")    ? COORD_FAST
+	       : str_caseeqs(s, "cheap") ? COORD_CHEAP
+	       : *text == '$'            ? COORD_MONEY
+	                                 : COORD_SECONDS;
+	*ret_limit = (double)duration_ms(text) / 1000;
+	if (*ret == COORD_MONEY)
+		return is_amount(str_of(text + 1), ret_limit);
+	return *ret != COORD_SECONDS || *ret_limit >= 0 ||
+	       (str_ends(s, "s") && is_amount((struct str){ s.p, s.len - 1 }, ret_limit));
+}
+
 static const char *as_bool(const char *value)
 {
 	static const char *const words[][2] = {
@@ -280,6 +340,14 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 	double part = 0;
 	if (v->flags & PART && (str_to_double(str_of(value), &part) < 0 || part < 0 || part > 1))
 		allowed = "0 to 1";
+	enum coord_medium medium;
+	enum coord_goal goal;
+	if (v->flags & PRICE && !is_amount(str_of(value), &part))
+		allowed = "a price from 0 to 1000000000";
+	if (strcmp(v->name, "exchange_medium") == 0 && !sql_var_medium(value, &medium))
+		allowed = "direct, bucket or auto";
+	if (strcmp(v->name, "query_goal") == 0 && !sql_var_goal(value, &goal, &part))
+		allowed = "fast, cheap, a time such as 30s, or money such as $0.05";
 	if (!allowed)
 		return 0;
 	return err_set(err, SQL_ERR(1231), "Variable '%s' can't be set to the value of '%s': %s",
@@ -310,10 +378,14 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	if (strcmp(v->name, "warehouse") == 0 &&
 	    meta_warehouse_id(s->server->meta, value, &n, err) < 0)
 		return err->code;
+	if (strcmp(v->name, "exchange_medium") == 0 && str_caseeqs(str_of(value), "bucket") &&
+	    !s->server->s3_json)
+		return err_set(err, SQL_ERR(1231),
+		               "exchange_medium 'bucket' needs aws_s3_path in fe.conf");
 	unsigned modes = 0;
 	if (strcmp(v->name, "sql_mode") == 0 && sql_mode_parse(value, &modes, err) < 0)
 		return err->code;
-	if (strcmp(v->name, "big_query_profile_threshold") == 0 && duration_ms(value) < 0)
+	if (v->flags & DURATION && duration_ms(value) < 0)
 		return err_set(err, SQL_ERR(1231),
 		               "Variable '%s' can't be set to the value of '%s': a time such as "
 		               "500ms, 30s, 5m or 1h",

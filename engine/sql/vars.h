@@ -5,6 +5,7 @@
 #ifndef ROOST_ENGINE_SQL_VARS_H
 #define ROOST_ENGINE_SQL_VARS_H
 
+#include "engine/coord/terms.h"
 #include "engine/grammar/statement.h"
 #include "engine/sql/rows.h"
 #include "engine/sql/session_priv.h"
@@ -18,5 +19,10 @@ int sql_var_get(struct sql_session *s, const char *name, enum sql_scope scope, c
 int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, const char *value,
                 struct err *err);
 void sql_var_list(struct sql_session *s, enum sql_scope scope, struct sql_rows *rows);
+
+char *sql_session_text(struct sql_session *s, const char *variable); /* malloc'd */
+/* Values of exchange_medium and query_goal; false: it is none. */
+bool sql_var_medium(const char *text, enum coord_medium *ret);
+bool sql_var_goal(const char *text, enum coord_goal *ret, double *ret_limit);
 
 #endif

@@ -103,6 +103,20 @@ void store_spill_scratch_free(char *path)
 }
 
 /* The rename happens under the lock, so that a query that was dropped meanwhile keeps no folder. */
+int store_spill_input(struct store_spill *s, const struct store_attempt *a, int from, int to,
+                      char **ret_path, struct err *err)
+{
+	autofree char *dir = folder(s, a->query);
+	autofree char *output = file(s, a);
+	(void)pthread_mutex_lock(&s->lock);
+	int rc = fd_mkdir_p(dir, 0700, err);
+	touch(s, a->query);
+	(void)pthread_mutex_unlock(&s->lock);
+	if (rc == 0)
+		*ret_path = xasprintf("%s.%d-%d", output, from, to);
+	return rc;
+}
+
 int store_spill_commit(struct store_spill *s, const struct store_attempt *a, const char *path,
                        struct err *err)
 {

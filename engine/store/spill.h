@@ -37,6 +37,9 @@ int store_spill_commit(struct store_spill *s, const struct store_attempt *a, con
                        struct err *err);
 /* Its path; counts as a touch. STORE_ABSENT. */
 int store_spill_find(struct store_spill *s, const struct store_attempt *a, char **ret_path);
+/* Where a copy of partitions [from, to) of another node's output belongs; its folder is made. */
+int store_spill_input(struct store_spill *s, const struct store_attempt *a, int from, int to,
+                      char **ret_path, struct err *err);
 void store_spill_drop(struct store_spill *s, const char *query);
 /* Drops queries that nobody touched for age_ms; returns how many. */
 size_t store_spill_expire(struct store_spill *s, int64_t age_ms);

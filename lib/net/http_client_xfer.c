@@ -185,9 +185,10 @@ static int on_progress(void *arg, curl_off_t dltotal, curl_off_t dlnow, curl_off
                        curl_off_t ulnow)
 {
 	(void)dltotal;
-	(void)ultotal;
 	struct http_xfer *x = arg;
 	int64_t now = clock_mono_ms();
+	if (ultotal && ulnow == ultotal && !x->reply->sent_ms)
+		x->reply->sent_ms = now;
 	if (dlnow + ulnow != x->moved_bytes) {
 		x->moved_bytes = dlnow + ulnow;
 		x->moved_ms = now;

@@ -92,6 +92,7 @@ function drawProfile(p) {
   put("profile-sql", `${p.into ? `INSERT INTO ${p.into} ` : ""}${p.sql}`);
   const phases = [["planning", p.plan_ms], ["waiting", p.queue_ms], ["running", p.run_ms], ["sending", p.send_ms]];
   put("profile-about", [`${p.state} after ${span(p.total_ms / 1000)}: ${phases.map(([name, ms]) => `${name} ${span(ms / 1000)}`).join(", ")}`,
+    p.cost && `$${p.cost.money.total.toFixed(7)} for ${p.cost.node_seconds.toFixed(2)} node seconds and ${p.cost.gets + p.cost.puts} requests`,
     p.error, p.fallback && `Not spread over the nodes: ${p.fallback}`].filter(Boolean).join(" · "));
   const arrows = stages.flatMap((stage, i) => stage.links.map((link) =>
     arrow(places[link.stage], places[i], stages[link.stage], link.flow)));

@@ -1,0 +1,83 @@
+"""Stands before MinIO on loopback, writes down each request, and lets a rule slow it, refuse it or lie about it."""
+import contextlib
+import dataclasses
+import http.client
+import http.server
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+
+@dataclasses.dataclass
+class Request:
+    method: str
+    path: str
+    if_match: str | None
+    # What a rule may set:
+    answer: tuple[int, str] | None = None  # status and S3's code, in the store's place; a body is thrown away
+    body: Callable[[bytes], bytes] = bytes  # what the store's answer becomes
+    hold: Callable[[], Any] = lambda: None  # runs when the request is whole, before the store sees it
+    bytes_a_second: float = float("inf")
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: "StoreProxy"
+
+    def handle(self) -> None:
+        self.store = http.client.HTTPConnection("127.0.0.1", self.server.store_port, timeout=600)
+        with contextlib.closing(self.store), contextlib.suppress(OSError, http.client.HTTPException):
+            super().handle()
+
+    def take(self, request: Request) -> bytes:
+        size, done, began, pieces = int(self.headers.get("Content-Length", 0)), 0, time.monotonic(), []
+        while done < size:
+            piece = self.rfile.read(min(size - done, 1 << 20))
+            if not piece:
+                raise ConnectionResetError
+            done += len(piece)
+            pieces.append(b"" if request.answer else piece)
+            time.sleep(max(0, began + done / request.bytes_a_second - time.monotonic()))
+        return b"".join(pieces)
+
+    def serve(self) -> None:
+        request = Request(self.command, self.path, self.headers["If-Match"])
+        self.server.seen.append(request)
+        self.server.rule(request)
+        sent = self.take(request)
+        request.hold()
+        if request.answer:
+            status, code = request.answer
+            body = f"<Error><Code>{code}</Code></Error>".encode() if code and self.command != "HEAD" else b""
+            headers = [("Content-Length", str(len(body))), ("ETag", '"0"')]
+        else:
+            self.store.request(self.command, self.path, sent or None, {k: v for k, v in self.headers.items() if k != "Expect"})
+            reply = self.store.getresponse()
+            status, headers, body = reply.status, reply.getheaders(), request.body(reply.read())
+        time.sleep(len(body) / request.bytes_a_second)
+        self.send_response_only(status)
+        for name, value in headers:
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_GET = do_PUT = do_HEAD = do_DELETE = serve
+
+
+class StoreProxy(http.server.ThreadingHTTPServer):
+    request_queue_size = 1024
+
+    def __init__(self, store_port: int) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.store_port = store_port
+        self.reset()
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def reset(self, rule: Callable[[Request], Any] = lambda _: None) -> None:
+        self.rule = rule
+        self.seen: list[Request] = []
+
+    def exchanged(self, method: str) -> list[Request]:
+        return [r for r in self.seen if r.method == method and "/_exchange/" in r.path]
