@@ -295,7 +295,7 @@ class Bench:
         looks, backs, program = [], [], None
         for _ in range(5):
             if program:
-                settle(program, 2)
+                settle(program, 2, 10)
                 program.stop()
             self.api.call("DELETE", f"{SVC}/{name}-fe-service")
             log = self.plane.folder / "operator.log"
@@ -308,7 +308,20 @@ class Bench:
                  f"after {sorted(backs)[2]:.3f} s", "under 0.3 s")
         return program
 
+    def many(self, n):
+        """Without waiting for quiet: the controllers take a quarter of an hour for the pods of a thousand."""
+        program = Program(self.plane, OURS)
+        seconds = make_clusters(self.api, 0, n)
+        self.row(f"{n} clusters at once", f"{seconds:.1f} s, {program.cpu():.1f} CPU seconds", "")
+        self.memory(program, f"{n} clusters", "60 MiB anonymous")
+        program.stop()
+        program = self.first_reconcile("k0", f"{n} clusters")
+        self.memory(program, f"{n} clusters, restarted", "60 MiB anonymous")
+        program.stop()
+
     def run(self):
+        if self.args.many:
+            return self.many(self.args.many)
         a, sizes = self.args, [int(n) for n in self.args.clusters.split(",")]
         self.one_cluster()
         program = Program(self.plane, OURS)
@@ -391,6 +404,7 @@ class Bench:
 
 def main():
     parser = argparse.ArgumentParser()
+    parser.add_argument("--many", type=int, help="only memory and start, with so many clusters")
     parser.add_argument("--clusters", default="50,200")
     parser.add_argument("--foreign", type=int, default=10000)
     parser.add_argument("--idle", type=int, default=600)

@@ -1,6 +1,7 @@
 #include "operator/observe/queue.h"
 
 #include <pthread.h>
+#include <string.h>
 #include <time.h>
 
 #include "lib/base/clock.h"
@@ -19,6 +20,8 @@ struct entry {
 	int64_t rest_until_ms[WHYS]; /* not due before */
 	int64_t taken_ms;            /* due_ms[ADDED] as it was when the taker came */
 	bool taken;
+	size_t place; /* in the heap; 0: not there */
+	char key[];
 };
 
 struct observe_queue {
@@ -28,6 +31,9 @@ struct observe_queue {
 	bool watched;
 	int64_t watched_until_ms;
 	struct map *entries;
+	VEC(struct entry *)
+	heap; /* from 1 on: what is due at some time and not taken, the earliest first */
+
 	int64_t swept_ms;
 	bool closed;
 };
@@ -43,6 +49,7 @@ struct observe_queue *observe_queue_new(void)
 	pthread_cond_init(&q->turn, &attr);
 	pthread_condattr_destroy(&attr);
 	q->entries = map_new(free);
+	vec_push(&q->heap, NULL);
 	return q;
 }
 
@@ -51,6 +58,7 @@ void observe_queue_free(struct observe_queue *q)
 	if (!q)
 		return;
 	map_free(q->entries);
+	vec_free(&q->heap);
 	pthread_cond_destroy(&q->due);
 	pthread_cond_destroy(&q->turn);
 	pthread_mutex_destroy(&q->lock);
@@ -72,11 +80,38 @@ static void earlier(int64_t *due, int64_t at)
 		*due = at;
 }
 
-/* Somebody who sleeps longer than until then is woken. */
-static void due_at(struct observe_queue *q, int64_t at)
+static void put(struct observe_queue *q, size_t place, struct entry *e)
 {
-	if (q->watched && at < q->watched_until_ms)
+	q->heap.v[place] = e;
+	e->place = place;
+}
+
+/* It is due, or earlier than it was. Somebody who sleeps longer than until then is woken. */
+static void rise(struct observe_queue *q, struct entry *e)
+{
+	size_t at = e->place ? e->place : q->heap.n;
+	if (!e->place)
+		vec_push(&q->heap, e);
+	for (; at > 1 && due_of(e) < due_of(q->heap.v[at / 2]); at /= 2)
+		put(q, at, q->heap.v[at / 2]);
+	put(q, at, e);
+	if (q->watched && due_of(e) < q->watched_until_ms)
 		pthread_cond_signal(&q->due);
+}
+
+static void pop(struct observe_queue *q)
+{
+	struct entry *first = q->heap.v[1], *last = q->heap.v[--q->heap.n];
+	size_t at = 1;
+	for (size_t child = 2; child < q->heap.n; at = child, child *= 2) {
+		child += child + 1 < q->heap.n &&
+		         due_of(q->heap.v[child + 1]) < due_of(q->heap.v[child]);
+		if (due_of(last) < due_of(q->heap.v[child]))
+			break;
+		put(q, at, q->heap.v[child]);
+	}
+	put(q, at, last);
+	first->place = 0;
 }
 
 static void add(struct observe_queue *q, const char *key, enum why why, int64_t delay_ms)
@@ -85,7 +120,8 @@ static void add(struct observe_queue *q, const char *key, enum why why, int64_t 
 	pthread_mutex_lock(&q->lock);
 	struct entry *e = map_get(q->entries, key);
 	if (!e && map_count(q->entries) < QUEUE_KEYS_MAX) {
-		e = xcalloc(1, sizeof(*e));
+		e = xcalloc(1, sizeof(*e) + strlen(key) + 1);
+		memcpy(e->key, key, strlen(key) + 1);
 		e->taken_ms = -1;
 		for (int w = 0; w < WHYS; w++)
 			e->due_ms[w] = -1;
@@ -95,7 +131,7 @@ static void add(struct observe_queue *q, const char *key, enum why why, int64_t 
 		due = due < e->rest_until_ms[why] ? e->rest_until_ms[why] : due;
 		earlier(&e->due_ms[why], due);
 		if (!e->taken)
-			due_at(q, due);
+			rise(q, e);
 	}
 	pthread_mutex_unlock(&q->lock);
 }
@@ -132,24 +168,6 @@ static void sweep(struct observe_queue *q, int64_t now)
 	vec_free(&gone);
 }
 
-/* The key that is due first among those that nobody holds. */
-static const char *first(struct observe_queue *q, struct entry **ret, int64_t *ret_due)
-{
-	size_t at = 0;
-	const char *key, *best = NULL;
-	void *value;
-	while (map_next(q->entries, &at, &key, &value)) {
-		struct entry *e = value;
-		int64_t due = e->taken ? -1 : due_of(e);
-		if (due < 0 || (best && due >= *ret_due))
-			continue;
-		best = key;
-		*ret = e;
-		*ret_due = due;
-	}
-	return best;
-}
-
 static void wait_until(struct observe_queue *q, int64_t due_ms)
 {
 	struct timespec at = clock_timespec(due_ms);
@@ -176,17 +194,17 @@ char *observe_queue_take_any(struct observe_queue *q, bool *ret_touched)
 	char *ret = NULL;
 	pthread_mutex_lock(&q->lock);
 	while (!q->closed && !ret) {
-		struct entry *e = NULL;
-		int64_t now = clock_mono_ms(), due = INT64_MAX;
-		const char *key = first(q, &e, &due);
-		if (key && due <= now) {
+		struct entry *e = q->heap.n > 1 ? q->heap.v[1] : NULL;
+		int64_t now = clock_mono_ms(), due = e ? due_of(e) : INT64_MAX;
+		if (e && due <= now) {
+			pop(q);
 			e->taken = true;
 			e->taken_ms = e->due_ms[ADDED];
 			if (ret_touched)
 				*ret_touched = e->taken_ms < 0 || e->taken_ms > now;
 			for (int w = 0; w < WHYS; w++)
 				e->due_ms[w] = -1;
-			ret = xstrdup(key);
+			ret = xstrdup(e->key);
 		} else {
 			wait_until(q, due);
 		}
@@ -210,7 +228,7 @@ static void let_go(struct observe_queue *q, struct entry *e)
 {
 	e->taken = false;
 	if (due_of(e) >= 0)
-		due_at(q, due_of(e));
+		rise(q, e);
 }
 
 void observe_queue_done(struct observe_queue *q, const char *key)
