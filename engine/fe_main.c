@@ -31,6 +31,7 @@
 #include "engine/sql/results.h"
 #include "engine/sql/query.h"
 #include "engine/sql/session.h"
+#include "engine/sql/task_runs.h"
 #include "engine/sql/upkeep.h"
 #include "engine/stats/stats.h"
 #include "engine/wire/follow.h"
@@ -44,7 +45,7 @@
 #define ROOST_VERSION "0.1.0"
 #define SERVER_VERSION "8.0.33-roost-" ROOST_VERSION
 
-enum { STOP_MS = 2000, TOKEN_BYTES = 32 };
+enum { STOP_MS = 2000 };
 enum { FOLLOW_MS = 50, HAND_OVER_MS = 1000 };
 enum { HOOK_MS = 3000 }; /* between the signal of a hook and that of the kubelet */
 
@@ -106,35 +107,6 @@ static void get_stats(void *arg, struct front_stats *ret)
 		                     .query_seconds = s.query_seconds };
 	if (fe->sql.results)
 		sql_results_count(fe->sql.results, &ret->kept_results, &ret->kept_bytes);
-}
-
-/* Later it is read for each use, since a Secret rotates; here so that a wrong path is one clear line. */
-static int check_token(const char *path, struct err *err)
-{
-	_cleanup_buf_ struct buf text = BUF_INIT(64 * 1024);
-	int rc = fd_read_file(path, &text, err);
-	if (rc == 0 && str_trim((struct str){ text.p, text.len }).len == 0)
-		rc = err_set(err, -EINVAL, "%s is empty", path);
-	explicit_bzero(text.p, text.p ? text.len : 0);
-	return rc < 0 ? err_wrap(err, "roost_token_file") : 0;
-}
-
-/* The token between the nodes: the configured file, or, on loopback only, one
- * that is made beside the catalog. */
-static int find_token(struct fe *fe, struct err *err)
-{
-	char token[2 * TOKEN_BYTES + 2];
-	if (fe->conf.token_file) {
-		fe->token_file = xstrdup(fe->conf.token_file);
-		return check_token(fe->token_file, err);
-	}
-	fe->token_file = xasprintf("%s/token", fe->conf.meta_dir);
-	if (fd_exists(fe->token_file))
-		return 0;
-	fd_random_hex(token, TOKEN_BYTES);
-	memcpy(token + (size_t)2 * TOKEN_BYTES, "\n", 2);
-	int rc = fd_mkdir_p(fe->conf.meta_dir, 0700, err);
-	return rc < 0 ? rc : fd_write_file(fe->token_file, token, strlen(token), 0600, err);
 }
 
 /* What fe.conf says of a global variable holds from each start on, as if it
@@ -205,7 +177,7 @@ static int open_catalog(struct fe *fe, struct err *err)
 
 static int start_ground(struct fe *fe, struct err *err)
 {
-	int rc = find_token(fe, err);
+	int rc = conf_fe_token(&fe->conf, &fe->token_file, err);
 	if (rc == 0)
 		rc = open_catalog(fe, err);
 	fe->profiles = profile_open();
@@ -273,6 +245,7 @@ static int start_wire(struct fe *fe, struct err *err)
 		                    .version = SERVER_VERSION,
 		                    .tls_location = fe->conf.tls_location,
 		                    .tls_password = fe->conf.tls_password,
+		                    .tls_authorities = fe->conf.tls_authorities,
 		                    .elsewhere = wire_follow_elsewhere(fe->follow),
 		                    .first_id = first_connection(fe) };
 	rc = wire_start(&wire, &fe->wire, err);
@@ -337,11 +310,14 @@ static int start_sql(struct fe *fe, struct err *err)
 		                       .s3_json = fe->conf.s3_json,
 		                       .s3_path = fe->conf.s3_path,
 		                       .everywhere_rows = fe->conf.everywhere_rows,
+		                       .validate_password = fe->conf.validate_password,
+		                       .no_password_reuse = !fe->conf.password_reuse,
 		                       .trash_ms = fe->conf.trash_s * 1000,
 		                       .history = admit_history_new(),
 		                       .planning = admit_gate_new(),
 		                       .cache = open_cache(fe),
 		                       .kept = sql_kept_new(),
+		                       .task_runs = sql_task_runs_new(),
 		                       .plans = sql_plans_new(),
 		                       .results = sql_results_new(),
 		                       .profiles = fe->profiles };
@@ -453,6 +429,7 @@ static void stop(struct fe *fe, int64_t grace_ms)
 	exec_close(fe->parser);
 	admit_free(fe->admit);
 	sql_kept_free(fe->sql.kept);
+	sql_task_runs_free(fe->sql.task_runs);
 	sql_plans_free(fe->sql.plans);
 	sql_results_free(fe->sql.results);
 	admit_history_free(fe->sql.history);

@@ -86,7 +86,7 @@
  *
  * == FE: rpc_port (9020) ==
  * POST /rpc/v1/load/begin   worker -> FE, for a Stream Load whose headers it received; the body is taken only after 200
- *   {v, db, table, label ("" = make one), user, password, bytes:int (Content-Length or 0), columns:[name…] (of the
+ *   {v, db, table, label ("" = make one), user, password, peer (the client's address), bytes:int (Content-Length or 0), columns:[name…] (of the
  *    "columns" header, may be empty), expressions:[{name, sql}…]?, where:sql?, timeout_ms, worker:"host:brpc_port"}
  *   -> 200 {v, txn:int, label, columns:[{name,type,nullable,default?,auto?}…], output: OUTPUT, query:id,
  *    (auto: the number of the first row, where the file has none)

@@ -52,6 +52,7 @@ cluster:
   enabled: false
   name: roost
   rootPassword: ""                 # any text; empty: made once in the cluster. It lies in Secret <name>-root-password
+  users: []                        # {name, secret, key: password, hosts: "%", grants: [db_admin, "SELECT ON shop.*"]}; made when missing
   fe: {replicas: 1, storage: 10Gi, conf: ""}
   be: {replicas: 1, storage: 20Gi, conf: ""}
   cn: {minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, conf: ""}

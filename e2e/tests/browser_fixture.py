@@ -17,7 +17,7 @@ import time
 import pytest
 import websocket  # comes with kubernetes
 
-PATIENCE = 600
+from engine_fixture import PATIENCE
 
 
 class Browser:

@@ -114,6 +114,19 @@ def test_any_text_is_a_password(engine, tmp_path, password):
     engine.sql("SET PASSWORD = PASSWORD('')", password=password.encode())
 
 
+def test_users_are_made_from_secrets(engine):
+    users = [{"name": "ann", "secret": "a", "hosts": "127.%", "grants": ["SELECT ON later.*", "db_admin"]}, {"name": "bo", "secret": "b"}]
+    docs = rendered("-f", "-", stdin=json.dumps({"cluster": {"enabled": True, "users": users}}))
+    container = one(docs, "Job", "-users")["spec"]["template"]["spec"]["containers"][0]
+    secrets = {"roost-root-password": "", "a": "it's a \\ $(x)", "b": "7"}
+    env = {e["name"]: e["value"] if "value" in e else secrets[e["valueFrom"]["secretKeyRef"]["name"]] for e in container["env"]}
+    script = container["command"][-1].replace("host=roost-fe-service port=9030", f"host=127.0.0.1 port={engine.query_port}")
+    for status in 1, 0:
+        assert subprocess.run(["bash", "-c", script], env=os.environ | env, timeout=60).returncode == status
+        engine.sql("CREATE DATABASE IF NOT EXISTS later", user="ann", password=secrets["a"])
+    assert engine.sql("SHOW GRANTS", user="bo", password="7") == ()
+
+
 def test_the_packaged_chart_is_the_same(tmp_path):
     """Its CRDs are a link in the tree."""
     run(TOOLS / "helm", "package", CHART, "--destination", tmp_path)

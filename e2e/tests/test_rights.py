@@ -1,10 +1,14 @@
 """Users, roles and grants: each path is open with its grants and closed when one is taken away."""
 
+import base64
+import json
+
 import pymysql
 import pytest
-from faults_fixture import Faulty
+from faults_fixture import Faulty, call, rng, rounds
 
 TABLE = "(k INT NOT NULL, n INT) DUPLICATE KEY(k) DISTRIBUTED BY HASH(k) BUCKETS 1"
+GROUP = "CREATE RESOURCE GROUP IF NOT EXISTS g TO (db = 'none') WITH ('cpu_weight' = '1', 'mem_limit' = '1%')"
 # A statement, what it needs, and what undoes it.
 CASES = [
     ("SELECT * FROM d.t", ["SELECT ON TABLE d.t"], ""),
@@ -33,6 +37,16 @@ CASES = [
     ("ALTER VIEW d.v AS SELECT * FROM d.t", ["ALTER ON VIEW d.v", "SELECT ON TABLE d.t"], ""),
     ("CREATE DATABASE fresh", ["CREATE DATABASE ON CATALOG default_catalog"], "DROP DATABASE IF EXISTS fresh"),
     ("DROP DATABASE d2", ["DROP ON DATABASE d2"], "CREATE DATABASE IF NOT EXISTS d2"),
+    ("DROP TABLE d.spare FORCE", ["DROP ON TABLE d.spare"], f"CREATE TABLE IF NOT EXISTS d.spare {TABLE}"),
+    ("DROP VIEW d.v", ["DROP ON VIEW d.v"], "CREATE VIEW IF NOT EXISTS d.v AS SELECT * FROM d.t"),
+    ("INSERT OVERWRITE d.spare VALUES (1, 10), (2, 20)", ["INSERT ON TABLE d.spare"], ""),
+    ("CREATE MATERIALIZED VIEW d.fresh REFRESH DEFERRED MANUAL AS SELECT k FROM d.t",
+     ["CREATE MATERIALIZED VIEW ON DATABASE d", "SELECT ON TABLE d.t"], "DROP MATERIALIZED VIEW IF EXISTS d.fresh"),
+    ("SET @n = (SELECT max(n) FROM d.t)", ["SELECT ON TABLE d.t"], ""),
+    ("EXPLAIN ANALYZE SELECT * FROM d.v", ["SELECT ON VIEW d.v"], ""),
+    ("SELECT /*+ SET_VAR(enable_query_cache = true) */ sum(n) FROM d.t", ["SELECT ON TABLE d.t"], ""),
+    ("ALTER RESOURCE GROUP g WITH ('cpu_weight' = '2')", ["ALTER ON RESOURCE GROUP g"], ""),
+    ("DROP RESOURCE GROUP g", ["DROP ON RESOURCE GROUP g"], GROUP),
     ("SET GLOBAL query_timeout = 301", ["OPERATE ON SYSTEM"], ""),
     ("SHOW BACKENDS", ["OPERATE ON SYSTEM"], ""),
     ("CREATE USER another", ["GRANT ON SYSTEM"], "DROP USER IF EXISTS another"),
@@ -59,6 +73,7 @@ def engine():
         e.sql("CREATE MATERIALIZED VIEW d.kept REFRESH MANUAL AS SELECT k, sum(n) AS n FROM d.t GROUP BY k")
         e.sql("CREATE ROLE readers")
         e.sql("CREATE USER u2")
+        e.sql(GROUP)
         yield e
 
 
@@ -97,6 +112,97 @@ def test_each_path_needs_its_grants(engine, user, case):
     engine.sql(statement, **user)
     if undo:
         engine.sql(undo)
+
+
+def paths(engine, statement, user):
+    """Each way to send it; a way tells whether it was let in."""
+    def by_mysql(send):
+        try:
+            with engine.connect(**user) as connection:
+                send(connection)
+        except pymysql.MySQLError as error:
+            assert error.args[0] == 5203, (statement, error)
+            return False
+        return True
+
+    def prepared(connection):
+        connection._execute_command(pymysql.constants.COMMAND.COM_STMT_PREPARE, statement)
+        _, number, columns = connection._read_packet().read_struct("<B4sH")
+        for _ in range(columns + (columns > 0)):
+            connection._read_packet()
+        connection._execute_command(pymysql.constants.COMMAND.COM_STMT_EXECUTE, number + b"\0\1\0\0\0")
+        connection._read_packet()
+
+    def by_http():
+        headers = {"Authorization": "Basic " + base64.b64encode(b"ann:plum 7").decode(), "Content-Type": "application/json"}
+        status, _, text = call(engine.http_port, "POST", "/api/v1/catalogs/default_catalog/sql", json.dumps({"query": statement}), headers)
+        assert status == 200 or "Access denied; you need" in text, text
+        return status == 200
+
+    yield "text", lambda: by_mysql(lambda connection: connection.query(statement))
+    if statement.startswith(("SELECT", "WITH", "INSERT", "UPDATE", "DELETE")):
+        yield "prepared", lambda: by_mysql(prepared)
+    if statement.startswith(("SELECT", "WITH", "SHOW", "EXPLAIN")):
+        yield "HTTP", by_http
+    if statement.startswith("INSERT INTO d.t VALUES"):
+        yield "Stream Load", lambda: engine.stream_load("d", "t", "7\t7\n", **user)["Status"] == "Success"
+
+
+def test_the_table_of_grants_and_paths(engine, user):
+    """With all grants but one, and with that one alone: every statement on every path."""
+    grants, cells, wrong = sorted({grant for _, needs, _ in CASES for grant in needs}), 0, []
+    for held in [{g} for g in grants] + [set(grants) - {g} for g in rng("table").sample(grants, rounds(3, len(grants)))]:
+        engine.sql("CREATE ROLE held")
+        engine.sql("GRANT held TO ann")
+        for grant in held:
+            engine.sql(f"GRANT {grant} TO ROLE held")
+        for statement, needs, undo in CASES:
+            for path, send in paths(engine, statement, user):
+                cells, let_in = cells + 1, send()
+                wrong += [(statement, path, held, let_in)] if let_in != held.issuperset(needs) else []
+                if let_in and (undo or "SWAP" in statement):
+                    engine.sql(undo or statement)
+                    for grant in held if statement.startswith("DROP") else ():
+                        engine.sql(f"GRANT {grant} TO ROLE held")
+        engine.sql("DROP ROLE held")
+    print(f"{cells} cells, {len(wrong)} wrong")
+    assert not wrong
+
+
+def test_no_list_names_what_is_hidden(engine, user):
+    engine.sql("CREATE MATERIALIZED VIEW d.secret_sum REFRESH MANUAL AS SELECT sum(n) AS secret FROM hidden.secret")
+    engine.sql("INSERT INTO d.spare WITH LABEL secret_load VALUES (1, 1)")
+    engine.sql("SELECT /*+ SET_VAR(enable_profile = true) */ * FROM hidden.secret")
+    engine.sql("ANALYZE TABLE hidden.secret")
+    engine.sql("GRANT SELECT ON d.t TO ann")
+    shown = ["TABLE STATUS", "FULL TABLES", "MATERIALIZED VIEWS", "LOAD", "ALTER TABLE COLUMN", "STATS META", "ANALYZE STATUS",
+             "PROFILELIST", "FULL PROCESSLIST", "RUNNING QUERIES"]
+    tables = [f"information_schema.{name}" for name, in engine.sql("SHOW TABLES FROM information_schema")]
+    statements = [f"SHOW {what}" for what in shown] + [f"SELECT * FROM {t}" for t in [*tables, "_statistics_.column_statistics"]]
+    assert [s for s in statements if "secret" in str(engine.sql(s, database="d", **user))] == []
+    assert "on TABLE secret_sum" in refused(engine, "SELECT * FROM d.secret_sum", user)
+    engine.sql("DROP MATERIALIZED VIEW d.secret_sum")
+
+
+def test_a_role_that_was_set_ends_with_its_grant(engine, user):
+    engine.sql("GRANT db_admin, user_admin TO ann")
+    for statement in "CREATE USER boss DEFAULT ROLE root", "EXECUTE AS root WITH NO REVERT":
+        refused(engine, statement, user)
+    with engine.connect(**user, init_command="SET ROLE ALL EXCEPT user_admin") as connection:
+        connection.query("SELECT * FROM d.t")
+        engine.sql("REVOKE db_admin FROM ann")
+        for statement in "SELECT * FROM d.t", "SHOW USERS":
+            with pytest.raises(pymysql.MySQLError, match="5203"):
+                connection.query(statement)
+
+
+def test_grants_on_volumes_and_functions_are_kept(engine, user):
+    for on in "STORAGE VOLUME builtin_storage_volume", "ALL GLOBAL FUNCTIONS", "ALL FUNCTIONS IN DATABASE d":
+        statement = f"GRANT USAGE ON {on} TO USER 'ann'@'%'"
+        engine.sql(statement)
+        assert engine.sql("SHOW GRANTS", **user)[-1][2] == statement
+    for on in "STORAGE VOLUME", "RESOURCE GROUP":
+        assert "cannot find" in refused(engine, f"GRANT DROP ON {on} none TO ann", {}, 1064)
 
 
 def test_what_one_may_not_see_is_not_there(engine, user):
@@ -195,7 +301,6 @@ def test_passwords(engine, user):
     refused(engine, "SELECT 1", user, 1045)
     engine.sql("ALTER USER ann IDENTIFIED BY 'plum 7'")
     assert engine.sql("SELECT current_user(), current_role()", **user) == (("'ann'@'%'", "NONE"),)
-    refused(engine, "CREATE USER 'x'@'10.0.0.1'", {}, 1235)
     refused(engine, "CREATE USER ann", {}, 1396)
     refused(engine, "DROP USER root", {}, 1396)
 

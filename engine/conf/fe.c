@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 enum { HOST_NAME_MAX_LEN = 256 };
@@ -34,6 +35,9 @@ static const char *const known[] = { "http_port",
 	                             "roost_bucket_path",
 	                             "audit_log_dir",
 	                             "audit_log_roll_num",
+	                             "roost_client_ca_file",
+	                             "enable_validate_password",
+	                             "enable_password_reuse",
 	                             "ssl_keystore_location",
 	                             "ssl_keystore_password",
 	                             "ssl_key_password",
@@ -122,6 +126,9 @@ static int read_trust(struct conf_fe *c, struct err *err)
 		               "ROOST_TOKEN_FILE), or bind to loopback with roost_bind_address = "
 		               "127.0.0.1");
 	const char *tls = conf_str(c->raw, "roost_fe_tls", "preferred");
+	if (conf_bool(c->raw, "enable_validate_password", false, &c->validate_password, err) < 0 ||
+	    conf_bool(c->raw, "enable_password_reuse", true, &c->password_reuse, err) < 0)
+		return err->code;
 	c->fe_tls_required = strcmp(tls, "required") == 0;
 	if (!c->fe_tls_required && strcmp(tls, "preferred") != 0)
 		return err_set(err, -EINVAL, "roost_fe_tls = %.32s: preferred or required", tls);
@@ -135,6 +142,7 @@ static void read_texts(struct conf_fe *c)
 	c->restore = restore && *restore && strcmp(restore, "false") != 0 ? restore : NULL;
 	c->bucket_folder = conf_str(c->raw, "roost_bucket_path", NULL);
 	c->audit_dir = conf_str(c->raw, "audit_log_dir", NULL);
+	c->tls_authorities = conf_str(c->raw, "roost_client_ca_file", NULL);
 	c->tls_location = conf_str(c->raw, "ssl_keystore_location", NULL);
 	c->tls_password = conf_str(c->raw, "ssl_keystore_password",
 	                           conf_str(c->raw, "ssl_key_password", NULL));
@@ -293,4 +301,32 @@ int conf_fe_load(const char *path, const char *host_type, struct conf_fe *ret, s
 	struct conf *raw = NULL;
 	int rc = conf_load(path, &raw, err);
 	return rc < 0 ? rc : finish(raw, host_type, ret, err);
+}
+
+/* Later it is read for each use, since a Secret rotates; here so that a wrong path is one clear line. */
+static int check_token(const char *path, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(64 * 1024);
+	int rc = fd_read_file(path, &text, err);
+	if (rc == 0 && str_trim((struct str){ text.p, text.len }).len == 0)
+		rc = err_set(err, -EINVAL, "%s is empty", path);
+	explicit_bzero(text.p, text.p ? text.len : 0);
+	return rc < 0 ? err_wrap(err, "roost_token_file") : 0;
+}
+
+int conf_fe_token(const struct conf_fe *c, char **ret_file, struct err *err)
+{
+	enum { TOKEN_BYTES = 32 };
+	char token[2 * TOKEN_BYTES + 2];
+	if (c->token_file) {
+		*ret_file = xstrdup(c->token_file);
+		return check_token(*ret_file, err);
+	}
+	*ret_file = xasprintf("%s/token", c->meta_dir);
+	if (fd_exists(*ret_file))
+		return 0;
+	fd_random_hex(token, TOKEN_BYTES);
+	memcpy(token + (size_t)2 * TOKEN_BYTES, "\n", 2);
+	int rc = fd_mkdir_p(c->meta_dir, 0700, err);
+	return rc < 0 ? rc : fd_write_file(*ret_file, token, strlen(token), 0600, err);
 }

@@ -20,7 +20,8 @@
  *   roost_catalog_restore        true or a cluster's id: an FE with an empty disk begins with the copy (environment:
  *                                RESTORE_CLUSTER_SNAPSHOT)
  *   audit_log_dir (none), audit_log_roll_num 8 (1..1000)    see sql/audit.h
- *   ssl_keystore_location, ssl_keystore_password    see wire/tls.h
+ *   enable_validate_password false, enable_password_reuse true
+ *   ssl_keystore_location, ssl_keystore_password, roost_client_ca_file    see wire/tls.h
  *   roost_bind_address 0.0.0.0, roost_fe_host (else self_host, POD_IP, the host's name), roost_token_file (else the
  *   environment's ROOST_TOKEN_FILE), roost_load_needs_token false, roost_fe_tls preferred (or required), roost_cluster_name
  * Without a token file only loopback may be bound: then the caller makes one. */
@@ -41,7 +42,8 @@ struct conf_fe {
 	const char *cluster_name;
 	const char *audit_dir; /* NULL: no audit log */
 	int64_t audit_kept;
-	const char *tls_location, *tls_password; /* NULL: no TLS on the query_port */
+	const char *tls_location, *tls_password,
+		*tls_authorities; /* NULL: no TLS on the query_port */
 	int64_t max_connections;
 	int64_t query_timeout_s, pending_timeout_s; /* 0: not given */
 	int64_t min_grace_s, max_grace_s;
@@ -49,7 +51,7 @@ struct conf_fe {
 	int64_t copy_s;  /* 0: no copies */
 	int64_t trash_s, sweep_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
-	bool load_needs_token, fe_tls_required;
+	bool load_needs_token, validate_password, password_reuse, fe_tls_required;
 	int64_t everywhere_rows;
 	char *s3_json; /* rpc.h's S3 object (holds a secret), NULL: no bucket */
 	char *s3_path; /* prefix in the bucket, "" at its root */
@@ -60,5 +62,9 @@ int conf_fe_parse(struct str text, const char *name, const char *host_type, stru
                   struct err *err);
 void conf_fe_free(struct conf_fe *c); /* also for the cleanup attribute */
 #define _cleanup_conf_fe_ __attribute__((cleanup(conf_fe_free)))
+
+/* The token between the nodes: the configured file, or, on loopback only, one that is made beside the catalog. *ret_file is the
+ * caller's, also after a failure. */
+int conf_fe_token(const struct conf_fe *c, char **ret_file, struct err *err);
 
 #endif

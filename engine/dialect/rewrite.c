@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "engine/meta/login.h"
 #include "engine/plan/ast.h"
 #include "engine/plan/functions.h"
 #include "engine/dialect/allow.h"
@@ -138,7 +139,7 @@ static json_t *session_value(const struct sql_allow_context *cx, enum plan_rewri
 		return ast_new_string(cx->version);
 	if (how == PLAN_RW_DATABASE)
 		return *cx->db ? ast_new_string(cx->db) : ast_new_cast(ast_new_null(), "VARCHAR");
-	autofree char *user = xasprintf("'%s'@'%%'", cx->user);
+	autofree char *user = xasprintf(META_USER, META_USER_ARG(cx->user));
 	return ast_new_string(user);
 }
 

@@ -109,6 +109,8 @@ int front_start(const struct front_config *config, struct front **ret, struct er
 {
 	struct front *f = xcalloc(1, sizeof(*f));
 	f->config = *config;
+	pthread_mutex_init(&f->decisions_lock, NULL);
+	f->decisions = json_array();
 	f->start_ts = clock_real_ms();
 	set_routes(f);
 	int rc = front_live_start(f, err);
@@ -146,6 +148,7 @@ void front_stop(struct front *f, int64_t grace_ms)
 		http_server_stop(f->rpc, grace_ms);
 	http_push_free(f->push);
 	pthread_mutex_destroy(&f->keys.lock);
+	json_decref(f->decisions);
 	free(f);
 }
 
@@ -165,15 +168,6 @@ struct front_stats front_get_stats(struct front *f)
 	if (f->config.stats)
 		f->config.stats(f->config.arg, &stats);
 	return stats;
-}
-
-bool front_login(struct front *f, const struct http_req *r, char **ret_user)
-{
-	char *password = NULL;
-	bool ok = http_req_basic(r, ret_user, &password) &&
-	          meta_password_ok(f->config.meta, *ret_user, password);
-	mem_free_secret(password);
-	return ok;
 }
 
 void front_answer(struct http_req *r, int status, json_t *j)

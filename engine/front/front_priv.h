@@ -43,6 +43,9 @@ struct front {
 	struct http_route http_routes[FRONT_ROUTES_MAX], rpc_routes[FRONT_ROUTES_MAX];
 	struct front_shared shared[2 * FRONT_ROUTES_MAX];
 	size_t n_shared;
+	pthread_mutex_t decisions_lock;
+	json_t *decisions; /* newest first */
+
 	int64_t start_ts;
 	atomic_bool draining;
 	atomic_uint next_worker; /* round robin of the redirects */
@@ -68,7 +71,8 @@ void front_profile(void *front, struct http_req *r);
 int front_live_start(struct front *f, struct err *err);
 void front_live(void *front, struct http_req *r);
 void front_live_key(struct front *f, enum front_who who, char out[2 * FRONT_KEY_BYTES + 1]);
-json_t *front_document(struct front *f, enum front_who who);
+/* only: a user who sees his own queries and no nodes; or NULL. */
+json_t *front_document(struct front *f, enum front_who who, const char *only);
 void front_page(void *front, struct http_req *r);
 void front_sql(void *arg, struct http_req *r);
 extern const struct http_stream front_stream_load;
@@ -94,7 +98,18 @@ void front_node_draining(void *front, struct http_req *r);
 struct front_stats front_get_stats(struct front *f);
 /* Whether the request has a user of the database and his password. *ret_user: whom it names, for the caller to free; NULL:
  * nobody. */
-bool front_login(struct front *f, const struct http_req *r, char **ret_user);
+/* login.c. 0: *ret_user is the caller's; else the status to answer with, and err says why. */
+int front_login(struct front *f, struct http_req *r, char **ret_user, struct err *err);
+#define FRONT_PEER \
+	"X-Roost-Peer" /* whom a follower passes on; counts with the token in FRONT_RELAY */
+#define FRONT_RELAY "X-Roost-Relay"
+const char *front_peer(const struct front *f, const struct http_req *r);
+char *front_token(const struct front *f); /* "": unreadable; mem_free_secret() */
+bool front_has_token(const struct front *f, const struct http_req *r, const char *header);
+/* decisions.c */
+#define FRONT_DECIDED "X-Roost-Decided" /* texts between | */
+void front_hear_decisions(struct front *f, const struct http_req *r);
+json_t *front_decisions(struct front *f);
 /* Answers with the JSON (stolen). */
 void front_answer(struct http_req *r, int status, json_t *j);
 

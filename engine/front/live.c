@@ -10,7 +10,7 @@ enum { KEY_MS = 60000 };
 
 static char *text(void *arg, unsigned kind)
 {
-	_cleanup_json_ json_t *j = front_document(arg, kind);
+	_cleanup_json_ json_t *j = front_document(arg, kind, NULL);
 	return data_json_text(j);
 }
 

@@ -130,11 +130,13 @@ void front_load_begin(void *arg, struct http_req *r)
 	_cleanup_json_ json_t *j = message(r);
 	if (!j)
 		return;
-	if (!meta_password_ok(f->config.meta, text(j, "user"), text(j, "password"))) {
-		refuse(r, 401, RPC_E_AUTH, false, "Access denied: wrong user or password");
+	char user[META_USER_MAX];
+	if (meta_login(f->config.meta, text(j, "user"), text(j, "password"), text(j, "peer"), user,
+	               &err) < 0) {
+		refuse(r, 401, RPC_E_AUTH, false, err.msg);
 		return;
 	}
-	const struct meta_who who = { .user = text(j, "user") };
+	const struct meta_who who = { .user = user };
 	if (!meta_may(f->config.meta, &who, META_ON_ANY, text(j, "db"), text(j, "table"),
 	              META_MAY(INSERT))) {
 		refuse(r, 403, RPC_E_AUTH, false,
@@ -145,7 +147,7 @@ void front_load_begin(void *arg, struct http_req *r)
 	struct meta_txn_request rq = { .db = text(j, "db"),
 		                       .table = text(j, "table"),
 		                       .label = text(j, "label"),
-		                       .user = text(j, "user"),
+		                       .user = user,
 		                       .worker = text(j, "worker"),
 		                       .timeout_ms = data_get_int(j, "timeout_ms", 0),
 		                       .resolve = resolve,

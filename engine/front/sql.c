@@ -44,7 +44,7 @@ static void *run(void *arg)
 	_cleanup_buf_ struct buf out = BUF_INIT(FRONT_RESULT_MAX);
 	char query_id[33] = "";
 	const struct front_sql q = { .user = s->user,
-		                     .peer = http_req_peer(s->req),
+		                     .peer = front_peer(f, s->req),
 		                     .db = s->db,
 		                     .request = s->request,
 		                     .gone = is_gone,
@@ -92,9 +92,9 @@ void front_sql(void *arg, struct http_req *r)
 		       "POST /api/v1/catalogs/default_catalog/databases/{db}/sql is what there is");
 		return;
 	}
-	if (!front_login(f, r, &user)) {
-		http_answer_header(r, "WWW-Authenticate", "Basic realm=\"roost\"");
-		refuse(r, 401, "Access denied: a user of the database and his password");
+	int denied = front_login(f, r, &user, &err);
+	if (denied) {
+		refuse(r, denied, err.msg);
 	} else if (!is_json(r)) {
 		refuse(r, 415, "Content-Type: application/json is wanted");
 	} else if (data_json_parse(http_req_body(r), &request, &err) < 0 ||

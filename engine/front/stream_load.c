@@ -71,11 +71,10 @@ static void on_head(void *arg, struct http_req *r, void **state)
 		http_answer_error(r, 404, "PUT /api/{db}/{table}/_stream_load is what there is");
 		return;
 	}
-	if (!front_login(f, r, &user)) {
-		http_answer_header(r, "WWW-Authenticate", "Basic realm=\"roost\"");
-		refuse(r, 401,
-		       user ? "Access denied: wrong user or password"
-		            : "Access denied: HTTP Basic credentials are needed");
+	struct err err = ERR_INIT;
+	int denied = front_login(f, r, &user, &err);
+	if (denied) {
+		refuse(r, denied, err.msg);
 		return;
 	}
 	struct cluster_node to;

@@ -1,6 +1,7 @@
 /* /api/transaction/…: each request of a transaction goes to the worker that began it; and what became of a label. */
 #include "engine/front/front_priv.h"
 #include "engine/meta/frontends.h"
+#include "engine/meta/rights.h"
 #include "engine/meta/txn.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
@@ -47,9 +48,10 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	const char *db = http_req_header(r, "db"), *label = http_req_header(r, "label");
 	autofree char *user = NULL;
 	(void)state;
-	if (!front_login(f, r, &user)) {
-		http_answer_header(r, "WWW-Authenticate", "Basic realm=\"roost\"");
-		say(r, 401, "FAILED", "Access denied: wrong user or password");
+	struct err err = ERR_INIT;
+	int denied = front_login(f, r, &user, &err);
+	if (denied) {
+		say(r, denied, "FAILED", err.msg);
 	} else if (!meta_leads(f->config.meta) && meta_leader(f->config.meta, &leader) &&
 	           !leader.self) {
 		front_go_to(r, leader.host, leader.http_port);
@@ -92,14 +94,19 @@ void front_label_state(void *front, struct http_req *r)
 		http_answer_error(r, 404, "GET /api/{db}/get_load_state?label= is what there is");
 		return;
 	}
-	if (!front_login(f, r, &user)) {
-		http_answer_header(r, "WWW-Authenticate", "Basic realm=\"roost\"");
-		say(r, 401, "FAILED", "Access denied: wrong user or password");
+	struct err err = ERR_INIT;
+	int denied = front_login(f, r, &user, &err);
+	if (denied) {
+		say(r, denied, "FAILED", err.msg);
 		return;
 	}
 	autofree char *name = str_dup(db);
-	char state[META_TXN_STATE_MAX];
-	meta_txn_state(f->config.meta, name, label, state);
+	char state[META_TXN_STATE_MAX] = "";
+	meta_rdlock(f->config.meta);
+	bool sees = meta_sees_db(f->config.meta, &(struct meta_who){ .user = user }, name);
+	meta_rdunlock(f->config.meta);
+	if (sees)
+		meta_txn_state(f->config.meta, name, label, state);
 	size_t i = 0;
 	while (i + 1 < ARRAY_LEN(words) && strcmp(words[i].ours, state) != 0)
 		i++;

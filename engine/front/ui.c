@@ -1,4 +1,4 @@
-/* The web page: three embedded files and the document that they show. */
+/* The web page: embedded files and the document that they show. */
 #include "engine/front/front_priv.h"
 #include "engine/meta/rights.h"
 #include "engine/meta/txn.h"
@@ -14,6 +14,9 @@ EMBED(index, "index.html");
 EMBED(script, "app.js");
 EMBED(profile, "profile.js");
 EMBED(query, "query.js");
+EMBED(catalog, "catalog.js");
+EMBED(chart, "chart.js");
+EMBED(download, "download.js");
 EMBED(style, "style.css");
 
 static const struct {
@@ -25,6 +28,11 @@ static const struct {
 	{ "/web/profile.js", "text/javascript; charset=utf-8", front_profile_start,
 	  front_profile_end },
 	{ "/web/query.js", "text/javascript; charset=utf-8", front_query_start, front_query_end },
+	{ "/web/catalog.js", "text/javascript; charset=utf-8", front_catalog_start,
+	  front_catalog_end },
+	{ "/web/chart.js", "text/javascript; charset=utf-8", front_chart_start, front_chart_end },
+	{ "/web/download.js", "text/javascript; charset=utf-8", front_download_start,
+	  front_download_end },
 	{ "/web/style.css", "text/css; charset=utf-8", front_style_start, front_style_end },
 };
 
@@ -94,17 +102,19 @@ static void add_progress(json_t *j, const char *id, const struct profile_row *li
 }
 
 /* sql: whether statements and users are shown. */
-static json_t *queries_json(struct front *f, bool sql)
+static json_t *queries_json(struct front *f, bool sql, const char *only)
 {
-	enum { LIVE_MAX = 4 * FRONT_QUERIES_SHOWN };
-	autofree struct admit_query *queries = xcalloc(FRONT_QUERIES_SHOWN, sizeof(*queries));
+	enum { LIVE_MAX = 10 * FRONT_QUERIES_SHOWN };
+	autofree struct admit_query *queries = xcalloc(LIVE_MAX, sizeof(*queries));
 	autofree struct profile_row *live = xcalloc(LIVE_MAX, sizeof(*live));
-	size_t n = admit_queries(f->config.admit, queries, FRONT_QUERIES_SHOWN);
+	size_t n = admit_queries(f->config.admit, queries, LIVE_MAX);
 	size_t n_live = profile_list(f->config.profiles, PROFILE_LIVE, live, LIVE_MAX);
 	int64_t now = clock_real_ms();
 	json_t *list = json_array();
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < n && json_array_size(list) < FRONT_QUERIES_SHOWN; i++) {
 		const struct admit_query *q = &queries[i];
+		if (only && strcmp(only, q->user) != 0)
+			continue;
 		json_t *j = json_pack("{s:s, s:s, s:b, s:I, s:i}", "id", q->query_id, "group",
 		                      q->group, "pending", q->pending, "age_ms",
 		                      (json_int_t)(now - q->since_ts), "slots", q->slots);
@@ -119,12 +129,14 @@ static json_t *queries_json(struct front *f, bool sql)
 }
 
 /* Those that have a profile. */
-static json_t *ended_json(struct front *f, bool sql)
+static json_t *ended_json(struct front *f, bool sql, const char *only)
 {
-	autofree struct profile_row *rows = xcalloc(FRONT_ENDED_SHOWN, sizeof(*rows));
-	size_t n = profile_list(f->config.profiles, PROFILE_ENDED, rows, FRONT_ENDED_SHOWN);
+	autofree struct profile_row *rows = xcalloc(PROFILE_KEPT_MAX, sizeof(*rows));
+	size_t n = profile_list(f->config.profiles, PROFILE_ENDED, rows, PROFILE_KEPT_MAX);
 	json_t *list = json_array();
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < n && json_array_size(list) < FRONT_ENDED_SHOWN; i++) {
+		if (only && strcmp(only, rows[i].user) != 0)
+			continue;
 		json_t *j = json_pack("{s:s, s:s, s:I, s:I}", "id", rows[i].query_id, "state",
 		                      rows[i].state, "start", (json_int_t)rows[i].start_ts,
 		                      "total_ms", (json_int_t)rows[i].total_ms);
@@ -137,9 +149,9 @@ static json_t *ended_json(struct front *f, bool sql)
 	return list;
 }
 
-json_t *front_document(struct front *f, enum front_who who)
+json_t *front_document(struct front *f, enum front_who who, const char *only)
 {
-	bool sql = who == FRONT_SIGNED_IN;
+	bool sql = who == FRONT_SIGNED_IN || only;
 	struct admit_load l;
 	struct front_stats s = front_get_stats(f);
 	int be = 0, cn = 0;
@@ -163,9 +175,10 @@ json_t *front_document(struct front *f, enum front_who who)
 	                              l.service_p50_s, "p95_s", l.service_p95_s, "loads",
 	                              (json_int_t)meta_txn_running(f->config.meta)));
 	json_object_set_new(j, "groups", front_groups(f));
-	json_object_set_new(j, "nodes", nodes_json(f));
-	json_object_set_new(j, "queries", queries_json(f, sql));
-	json_object_set_new(j, "ended", ended_json(f, sql));
+	json_object_set_new(j, "nodes", only ? json_array() : nodes_json(f));
+	json_object_set_new(j, "decisions", only ? json_array() : front_decisions(f));
+	json_object_set_new(j, "queries", queries_json(f, sql, only));
+	json_object_set_new(j, "ended", ended_json(f, sql, only));
 	return j;
 }
 
@@ -181,29 +194,37 @@ static bool is_operator(struct front *f, const char *user)
 enum front_who front_asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user)
 {
 	autofree char *user = NULL;
-	bool signed_in = front_login(f, r, &user);
-	bool all = signed_in && is_operator(f, user);
-	if (signed_in && ret_user)
-		*ret_user = TAKE_PTR(user);
-	if (signed_in)
-		return all ? FRONT_SIGNED_IN : FRONT_ANYBODY;
-	if (!user && !must_sign_in && meta_password_ok(f->config.meta, "root", ""))
+	struct err err = ERR_INIT;
+	if (!must_sign_in && !http_req_header(r, "Authorization") &&
+	    meta_password_ok(f->config.meta, "root", ""))
 		return FRONT_ANYBODY;
-	http_answer_header(r, "WWW-Authenticate", "Basic realm=\"roost\"");
-	http_answer_error(r, 401, "sign in as a user of the database");
-	return FRONT_REFUSED;
+	int denied = front_login(f, r, &user, &err);
+	if (denied) {
+		http_answer_error(r, denied, "%s", err.msg);
+		return FRONT_REFUSED;
+	}
+	bool all = is_operator(f, user);
+	if (ret_user)
+		*ret_user = TAKE_PTR(user);
+	return all ? FRONT_SIGNED_IN : FRONT_ANYBODY;
 }
 
 void front_ui(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
-	enum front_who who = front_asks(f, r, http_req_query(r, "login") != NULL, NULL);
+	autofree char *user = NULL;
+	enum front_who who = front_asks(f, r, http_req_query(r, "login") != NULL, &user);
 	char key[2 * FRONT_KEY_BYTES + 1];
 	if (who == FRONT_REFUSED)
 		return;
 	front_live_key(f, who, key);
-	json_t *j = front_document(f, who);
-	json_object_set_new(j, "key", json_string(key));
+	const char *only = who == FRONT_ANYBODY ? user : NULL;
+	json_t *j = front_document(f, who, only);
+	if (user)
+		json_object_set_new(j, "user", whole_text(user));
+	if (!only) /* what is pushed is the same for all */
+
+		json_object_set_new(j, "key", json_string(key));
 	http_answer_header(r, "Cache-Control", "no-store");
 	front_answer(r, 200, j);
 }

@@ -68,6 +68,7 @@ void front_load_document(void *front, struct http_req *r)
 	autofree struct cluster_node *nodes =
 		cluster_list(f->config.cluster, 1U << META_BE | 1U << META_CN, &n);
 	json_t *j = NULL, *others = json_array();
+	front_hear_decisions(f, r);
 	for (size_t i = 0, count = meta_warehouses(f->config.meta, all); i < count; i++) {
 		json_t *one = part(f, all[i].name, all[i].id, NULL);
 		json_object_set_new(one, "nodes", list_nodes(nodes, n, META_CN, all[i].id));

@@ -54,8 +54,15 @@ int sql_parse_user(struct sql_parser *p, char **ret)
 	if (p->t.kind != SQL_TOK_USERVAR)
 		return 0;
 	autofree char *host = sql_token_value(&p->t);
-	if (strcmp(host, "%") != 0)
-		return sql_not_built(p, "a user of certain hosts ('name'@'%' is one of all)");
+	if (strcmp(host, "localhost") != 0 &&
+	    (!*host ||
+	     host[strspn(host, strchr(host, ':') ? "0123456789abcdefABCDEF:%_" : "0123456789.%_")]))
+		return sql_not_built(p,
+		                     "hosts by name or mask (write addresses, such as '10.1.%')");
+	if (strcmp(host, "%") != 0) {
+		autofree char *name = *ret;
+		*ret = xasprintf("%s" META_AT "%s", name, host);
+	}
 	sql_advance(p);
 	return p->rc;
 }
@@ -83,9 +90,14 @@ static int parse_identified(struct sql_parser *p, struct sql_rights *r)
 		autofree char *method = NULL;
 		if (parse_name(p, "a method", &method) < 0)
 			return p->rc;
+		if (strcasecmp(method, "authentication_certificate") == 0) {
+			r->hashed = true;
+			r->password = xstrdup(META_BY_CERTIFICATE);
+			return 0;
+		}
 		if (strcasecmp(method, "mysql_native_password") != 0 &&
 		    strcasecmp(method, "caching_sha2_password") != 0)
-			return sql_not_built(p, "any login but by password");
+			return sql_not_built(p, "any login but by password or certificate");
 		r->hashed = sql_accept(p, "AS");
 		if (!r->hashed && !sql_at(p, "BY")) {
 			r->password = xstrdup("");
@@ -105,8 +117,8 @@ static int parse_which(struct sql_parser *p, struct sql_rights *r)
 	           : sql_accept(p, "NONE")    ? SQL_ROLES_NONE
 	           : sql_accept(p, "DEFAULT") ? SQL_ROLES_DEFAULT
 	                                      : SQL_ROLES_THESE;
-	if (sql_at(p, "EXCEPT"))
-		return sql_not_built(p, "ALL EXCEPT");
+	if (r->does == SQL_SET_ROLE && r->which == SQL_ROLES_ALL && sql_accept(p, "EXCEPT"))
+		return parse_names(p, false, &r->roles);
 	return r->which == SQL_ROLES_THESE ? parse_names(p, false, &r->roles) : p->rc;
 }
 
@@ -178,7 +190,7 @@ static int parse_place(struct sql_parser *p, struct sql_rights *r, const char *o
 	return 0;
 }
 
-static int parse_database_or_user(struct sql_parser *p, struct sql_rights *r, enum meta_on on)
+static int parse_named(struct sql_parser *p, struct sql_rights *r, enum meta_on on)
 {
 	do {
 		autofree char *name = NULL;
@@ -188,7 +200,7 @@ static int parse_database_or_user(struct sql_parser *p, struct sql_rights *r, en
 		if (on == META_ON_CATALOG && strcmp(name, "default_catalog") != 0)
 			return sql_not_built(p, "an external catalog");
 		add_place(r, meta_on_words(on), on == META_ON_DATABASE ? name : NULL,
-		          on == META_ON_USER ? name : NULL);
+		          on >= META_ON_USER ? name : NULL);
 	} while (sql_accept(p, ","));
 	return p->rc;
 }
@@ -203,9 +215,12 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 		      { "MATERIALIZED VIEW", "ALL MATERIALIZED VIEWS", META_ON_MATERIALIZED },
 		      { "DATABASE", "ALL DATABASES", META_ON_DATABASE },
 		      { "CATALOG", "ALL CATALOGS", META_ON_CATALOG },
-		      { "USER", "ALL USERS", META_ON_USER } };
-	static const char *const not_built[] = { "FUNCTION", "GLOBAL",    "RESOURCE", "STORAGE",
-		                                 "PIPE",     "WAREHOUSE", "ALL" };
+		      { "USER", "ALL USERS", META_ON_USER },
+		      { "RESOURCE GROUP", "ALL RESOURCE GROUPS", META_ON_GROUP },
+		      { "STORAGE VOLUME", "ALL STORAGE VOLUMES", META_ON_VOLUME },
+		      { "FUNCTION", "ALL FUNCTIONS", META_ON_FUNCTION },
+		      { "GLOBAL FUNCTION", "ALL GLOBAL FUNCTIONS", META_ON_GLOBAL_FUNCTION } };
+	static const char *const not_built[] = { "RESOURCE", "PIPE", "WAREHOUSE", "ALL" };
 	const char *on = NULL;
 	if (sql_accept(p, "SYSTEM")) {
 		add_place(r, "SYSTEM", NULL, NULL);
@@ -214,15 +229,17 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
 		bool rows = kinds[i].on <= META_ON_MATERIALIZED && kinds[i].on >= META_ON_TABLE;
 		if (sql_accept(p, kinds[i].all)) {
-			if (rows)
+			if (rows || kinds[i].on == META_ON_FUNCTION)
 				return parse_all(p, r, kinds[i].words);
 			add_place(r, kinds[i].words, NULL, NULL);
 			return p->rc;
 		}
 		if (!sql_accept(p, kinds[i].words))
 			continue;
+		if (META_ON_FUNCTIONS & 1U << kinds[i].on)
+			return sql_not_built(p, "a function of a user's own");
 		if (!rows)
-			return parse_database_or_user(p, r, kinds[i].on);
+			return parse_named(p, r, kinds[i].on);
 		on = kinds[i].words;
 		break;
 	}

@@ -1,6 +1,6 @@
 /* Users, roles, GRANT and REVOKE as they were written.
  *
- * Thread: plain values. A user is 'name'@'%': from everywhere; other hosts are refused by name (1235). */
+ * Thread: plain values. Users are called as in meta/login.h. */
 #ifndef ROOST_ENGINE_GRAMMAR_RIGHTS_H
 #define ROOST_ENGINE_GRAMMAR_RIGHTS_H
 
@@ -40,7 +40,7 @@ void sql_rights_free(struct sql_rights *r);
 /* At CREATE, ALTER, DROP, GRANT, REVOKE, SET or EXECUTE; false: it is another statement of that word. */
 bool sql_at_rights(const struct sql_parser *p);
 int sql_parse_rights(struct sql_parser *p, struct sql_rights **ret);
-/* 'name'@'%' */
+/* 'name'@'hosts' */
 int sql_parse_user(struct sql_parser *p, char **ret);
 
 #endif

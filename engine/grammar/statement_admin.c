@@ -137,7 +137,10 @@ int sql_parse_kill(struct sql_parser *p, struct sql_statement *st)
 	st->kill_query = sql_accept(p, "QUERY");
 	if (!st->kill_query)
 		(void)sql_accept(p, "CONNECTION");
-	(void)sql_expect_integer(p, "a connection id", 0, UINT32_MAX, &st->number);
+	if (st->kill_query && p->t.kind == SQL_TOK_STRING)
+		(void)sql_expect_string(p, "a query id", &st->name);
+	else
+		(void)sql_expect_integer(p, "a connection id", 0, UINT32_MAX, &st->number);
 	return sql_expect_end(p);
 }
 

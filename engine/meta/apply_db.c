@@ -42,8 +42,9 @@ int meta_apply_drop_database(struct meta_state *s, const json_t *p, json_t **ret
 
 bool meta_is_hash(const char *hash)
 {
-	return hash && (!*hash || (strlen(hash) == 41 && hash[0] == '*' &&
-	                           strspn(hash + 1, "0123456789ABCDEFabcdef") == 40));
+	return hash && (!*hash || strcmp(hash, META_BY_CERTIFICATE) == 0 ||
+	                (strlen(hash) == 41 && hash[0] == '*' &&
+	                 strspn(hash + 1, "0123456789ABCDEFabcdef") == 40));
 }
 
 int meta_apply_set_password(struct meta_state *s, const json_t *p, json_t **ret_result,

@@ -9,7 +9,7 @@ enum {
 	ACCOUNTS_MAX = 10000,
 	GRANTS_MAX = 10000,
 	ROLES_MAX = 64,
-	USER_MAX = 63,
+	USER_MAX = META_USER_MAX - 1,
 	COMMENT_MAX = 4096
 };
 
@@ -55,8 +55,8 @@ static struct meta_account *add_account(struct meta_state *s, const char *name, 
 }
 
 /* fn: whether the grant goes. */
-static void each_grant(struct meta_state *s, bool (*fn)(struct meta_grant *g, const int64_t *arg),
-                       const int64_t *arg)
+static void each_grant(struct meta_state *s, bool (*fn)(struct meta_grant *g, const void *arg),
+                       const void *arg)
 {
 	size_t at = 0;
 	const char *key;
@@ -74,21 +74,34 @@ static void each_grant(struct meta_state *s, bool (*fn)(struct meta_grant *g, co
 	}
 }
 
-static bool is_of_table(struct meta_grant *g, const int64_t *id)
+static bool is_of_table(struct meta_grant *g, const void *id)
 {
-	return g->id == *id;
+	return g->id == *(const int64_t *)id;
 }
 
-static bool is_of_db(struct meta_grant *g, const int64_t *id)
+static bool is_of_db(struct meta_grant *g, const void *id)
 {
-	return g->db == *id;
+	return g->db == *(const int64_t *)id;
 }
 
-static bool follow(struct meta_grant *g, const int64_t *ids)
+static bool follow(struct meta_grant *g, const void *arg)
 {
+	const int64_t *ids = arg;
 	if (g->id == ids[0])
 		g->id = ids[1];
 	return false;
+}
+
+static bool is_of_name(struct meta_grant *g, const void *arg)
+{
+	const struct meta_grant *like = arg;
+	return g->on == like->on && g->name && strcmp(g->name, like->name) == 0;
+}
+
+void meta_grants_forget_name(struct meta_state *s, enum meta_on on, const char *name)
+{
+	each_grant(s, is_of_name,
+	           &(struct meta_grant){ .on = on, .name = (char *)(uintptr_t)name });
 }
 
 void meta_grants_forget_table(struct meta_state *s, int64_t id)
@@ -110,7 +123,8 @@ void meta_grants_move(struct meta_state *s, int64_t from, int64_t to)
 static int unknown(bool is_role, const char *name, struct err *err)
 {
 	return is_role ? err_set(err, SQL_ERR(3530), "cannot find role %s!", name)
-	               : err_set(err, SQL_ERR(1133), "cannot find user '%s'@'%%'!", name);
+	               : err_set(err, SQL_ERR(1133), "cannot find user " META_USER "!",
+	                         META_USER_ARG(name));
 }
 
 static bool role_exists(const struct meta_state *s, const char *name)
@@ -138,7 +152,8 @@ static int check_new(const struct meta_state *s, const char *name, bool is_role,
 {
 	if (!is_role && strlen(name) > USER_MAX)
 		return err_set(err, SQL_ERR(1470),
-		               "User name '%.70s' is too long: at most %d bytes", name, USER_MAX);
+		               "User name '%.70s' is too long: at most %d bytes, with its hosts",
+		               name, USER_MAX);
 	if (map_count(s->accounts) >= ACCOUNTS_MAX)
 		return err_set(err, SQL_ERR(1064), "at most %d users and roles", ACCOUNTS_MAX);
 	return 0;
@@ -153,9 +168,9 @@ int meta_apply_create_user(struct meta_state *s, const json_t *p, json_t **ret_r
 	bool there = meta_state_user(s, name) != NULL;
 	if (there && !data_get_bool(p, "if_not_exists", false))
 		return err_set(err, SQL_ERR(1396),
-		               "Operation CREATE USER failed for '%s'@'%%' : "
-		               "user already exists",
-		               name);
+		               "Operation CREATE USER failed for " META_USER
+		               " : user already exists",
+		               META_USER_ARG(name));
 	int rc = there ? 0 : check_new(s, name, false, err);
 	if (rc == 0 && !there)
 		rc = check_roles(s, json_object_get(p, "roles"), err);
@@ -170,6 +185,7 @@ int meta_apply_create_user(struct meta_state *s, const json_t *p, json_t **ret_r
 	meta_state_set_user(s, name, hash);
 	struct meta_account *a = add_account(s, name, false);
 	json_array_extend(a->roles, json_object_get(p, "roles"));
+	a->made = data_get_int(p, "made", 0);
 	return 0;
 }
 
@@ -233,8 +249,10 @@ int meta_apply_drop_account(struct meta_state *s, const json_t *p, json_t **ret_
 	(void)map_del(s->accounts, key);
 	if (there && is_role)
 		forget_role(s, name);
-	if (there && !is_role)
+	if (there && !is_role) {
 		meta_state_drop_user(s, name);
+		meta_grants_forget_name(s, META_ON_USER, name);
+	}
 	*ret_result = json_object();
 	return 0;
 }
@@ -256,7 +274,8 @@ int meta_apply_default_roles(struct meta_state *s, const json_t *p, json_t **ret
 		const char *one = json_is_string(role) ? json_string_value(role) : "?";
 		if (!meta_state_has_role(s, a, one))
 			return err_set(err, SQL_ERR(3530),
-			               "Role %.200s is not granted to '%s'@'%%'", one, name);
+			               "Role %.200s is not granted to " META_USER, one,
+			               META_USER_ARG(name));
 	}
 	json_decref(a->defaults);
 	a->defaults = json_is_array(roles) ? json_copy((json_t *)(uintptr_t)roles) : NULL;
@@ -463,9 +482,10 @@ static json_t *encode(const struct meta_account *a)
 		                                (json_int_t)g->id, "name", g->name, "may",
 		                                words_of(g->may), "option", words_of(g->option)));
 	}
-	return json_pack("{s:s, s:s, s:b, s:s*, s:o, s:O, s:O*}", "k", "account", "name", a->name,
-	                 "is_role", a->is_role, "comment", a->comment, "grants", grants, "roles",
-	                 a->roles, "defaults", a->defaults);
+	return json_pack("{s:s, s:s, s:b, s:s*, s:o, s:O, s:O*, s:o*}", "k", "account", "name",
+	                 a->name, "is_role", a->is_role, "comment", a->comment, "grants", grants,
+	                 "roles", a->roles, "defaults", a->defaults, "made",
+	                 a->made ? json_integer(a->made) : NULL);
 }
 
 void meta_accounts_encode(const struct meta_state *s, struct buf *out)
@@ -478,6 +498,21 @@ void meta_accounts_encode(const struct meta_state *s, struct buf *out)
 		(void)data_json_dump(j, out);
 		(void)buf_addc(out, '\n');
 	}
+}
+
+bool meta_accounts_need_8(const struct meta_state *s)
+{
+	bool needed = false;
+	void *value;
+	for (size_t i = 0; i < s->users.n; i += 2)
+		needed |= strstr(s->users.v[i], META_AT) ||
+		          strcmp(s->users.v[i + 1], META_BY_CERTIFICATE) == 0;
+	for (size_t at = 0; map_next(s->accounts, &at, NULL, &value);) {
+		const struct meta_account *a = value;
+		for (size_t i = 0; i < a->grants.n; i++)
+			needed |= a->grants.v[i].on > META_ON_USER;
+	}
+	return needed;
 }
 
 static bool are_names(const json_t *names)
@@ -517,6 +552,7 @@ int meta_account_decode(struct meta_state *s, const json_t *j, struct err *err)
 		return err_set(err, -EBADMSG, "account %s twice", name);
 	struct meta_account *a = add_account(s, name, is_role);
 	a->comment = comment ? xstrdup(comment) : NULL;
+	a->made = data_get_int(j, "made", 0);
 	json_array_extend(a->roles, (json_t *)(uintptr_t)roles);
 	a->defaults = defaults ? json_copy((json_t *)(uintptr_t)defaults) : NULL;
 	const json_t *grants = json_object_get(j, "grants");

@@ -139,7 +139,8 @@ bool meta_classifier_is_for(struct meta *m, const json_t *classifier, const stru
 	const char *user = data_get_str(classifier, "user"),
 		   *role = data_get_str(classifier, "role");
 	const char *cidr = data_get_str(classifier, "source_ip");
-	return (!user || strcmp(user, q->who.user) == 0) && (!cidr || is_from(q->peer, cidr)) &&
+	return (!user || str_eqs(meta_user_name(q->who.user), user)) &&
+	       (!cidr || is_from(q->peer, cidr)) &&
 	       (!role || meta_role_is_active(m, &q->who, role));
 }
 

@@ -90,6 +90,8 @@ void meta_close(struct meta *m)
 	meta_txns_free(&m->txns);
 	meta_state_free(&m->state);
 	pthread_mutex_destroy(&m->writer);
+	pthread_mutex_destroy(&m->logins_lock);
+	map_free(m->logins);
 	pthread_mutex_destroy(&m->members);
 	pthread_rwlock_destroy(&m->lock);
 	pthread_rwlock_destroy(&m->answer.lock);

@@ -53,6 +53,9 @@ struct meta_answer { /* ask.h */
 
 struct meta {
 	pthread_mutex_t writer;
+	pthread_mutex_t logins_lock;
+	struct map *logins; /* login.c: by address; by address and name, who got in */
+
 	pthread_rwlock_t lock;
 	struct meta_state state;
 	int64_t shaped; /* the last command since the start that changed more than rows */

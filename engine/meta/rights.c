@@ -60,7 +60,9 @@ static const struct {
 	uint64_t system;
 } built_in[] = {
 	{ "root", ~0U, META_MAY_ALL },
-	{ "db_admin", META_ON_ROWS | META_ON(DATABASE) | META_ON(CATALOG), 0 },
+	{ "db_admin",
+	  META_ON_ROWS | META_ON(DATABASE) | META_ON(CATALOG) | META_ON_NAMED | META_ON_FUNCTIONS,
+	  0 },
 	{ "cluster_admin", 0, META_MAY(NODE) },
 	{ "user_admin", META_ON(USER), META_MAY(GRANT) },
 	{ "security_admin", 0, META_MAY(SECURITY) | META_MAY(OPERATE) },
@@ -138,7 +140,11 @@ static void add_account(const struct meta_state *s, const struct meta_account *a
 		sum->option |= a->grants.v[k].option;
 	}
 	json_array_foreach((json_t *)(uintptr_t)roles, i, role)
-		add_role(s, json_string_value(role), t, deep, sum);
+	{
+		/* One that was chosen may have been revoked since. */
+		if (roles == a->roles || meta_state_has_role(s, a, json_string_value(role)))
+			add_role(s, json_string_value(role), t, deep, sum);
+	}
 }
 
 static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,

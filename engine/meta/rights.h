@@ -7,6 +7,7 @@
 #ifndef ROOST_ENGINE_META_RIGHTS_H
 #define ROOST_ENGINE_META_RIGHTS_H
 
+#include "engine/meta/login.h"
 #include "engine/meta/meta.h"
 #include "lib/base/vec.h"
 
@@ -18,7 +19,11 @@
 	X(TABLE, "TABLE")                    \
 	X(VIEW, "VIEW")                      \
 	X(MATERIALIZED, "MATERIALIZED VIEW") \
-	X(USER, "USER")
+	X(USER, "USER")                      \
+	X(GROUP, "RESOURCE GROUP")           \
+	X(VOLUME, "STORAGE VOLUME")          \
+	X(FUNCTION, "FUNCTION")              \
+	X(GLOBAL_FUNCTION, "GLOBAL FUNCTION")
 
 enum meta_on {
 #define X(NAME, words) META_ON_##NAME,
@@ -29,37 +34,40 @@ enum meta_on {
 };
 
 #define META_ON(NAME) (1U << META_ON_##NAME)
+#define META_ON_FUNCTIONS (META_ON(FUNCTION) | META_ON(GLOBAL_FUNCTION))
+#define META_ON_NAMED (META_ON(GROUP) | META_ON(VOLUME))
 #define META_ON_ROWS (META_ON(TABLE) | META_ON(VIEW) | META_ON(MATERIALIZED))
 
 /* X(NAME, words, on): StarRocks' privileges. Some are of things that Roost has not; scripts that grant them run. */
-#define META_RIGHTS(X)                                                         \
-	X(SELECT, "SELECT", META_ON_ROWS)                                      \
-	X(INSERT, "INSERT", META_ON(TABLE))                                    \
-	X(UPDATE, "UPDATE", META_ON(TABLE))                                    \
-	X(DELETE, "DELETE", META_ON(TABLE))                                    \
-	X(EXPORT, "EXPORT", META_ON(TABLE))                                    \
-	X(ALTER, "ALTER", META_ON_ROWS | META_ON(DATABASE))                    \
-	X(DROP, "DROP", META_ON_ROWS | META_ON(DATABASE) | META_ON(CATALOG))   \
-	X(REFRESH, "REFRESH", META_ON(TABLE) | META_ON(MATERIALIZED))          \
-	X(USAGE, "USAGE", META_ON(CATALOG))                                    \
-	X(CREATE_DATABASE, "CREATE DATABASE", META_ON(CATALOG))                \
-	X(CREATE_TABLE, "CREATE TABLE", META_ON(DATABASE))                     \
-	X(CREATE_VIEW, "CREATE VIEW", META_ON(DATABASE))                       \
-	X(CREATE_MATERIALIZED, "CREATE MATERIALIZED VIEW", META_ON(DATABASE))  \
-	X(CREATE_FUNCTION, "CREATE FUNCTION", META_ON(DATABASE))               \
-	X(NODE, "NODE", META_ON(SYSTEM))                                       \
-	X(GRANT, "GRANT", META_ON(SYSTEM))                                     \
-	X(OPERATE, "OPERATE", META_ON(SYSTEM))                                 \
-	X(SECURITY, "SECURITY", META_ON(SYSTEM))                               \
-	X(PLUGIN, "PLUGIN", META_ON(SYSTEM))                                   \
-	X(FILE, "FILE", META_ON(SYSTEM))                                       \
-	X(BLACKLIST, "BLACKLIST", META_ON(SYSTEM))                             \
-	X(REPOSITORY, "REPOSITORY", META_ON(SYSTEM))                           \
-	X(CREATE_RESOURCE, "CREATE RESOURCE", META_ON(SYSTEM))                 \
-	X(CREATE_RESOURCE_GROUP, "CREATE RESOURCE GROUP", META_ON(SYSTEM))     \
-	X(CREATE_EXTERNAL_CATALOG, "CREATE EXTERNAL CATALOG", META_ON(SYSTEM)) \
-	X(CREATE_GLOBAL_FUNCTION, "CREATE GLOBAL FUNCTION", META_ON(SYSTEM))   \
-	X(CREATE_STORAGE_VOLUME, "CREATE STORAGE VOLUME", META_ON(SYSTEM))     \
+#define META_RIGHTS(X)                                                                             \
+	X(SELECT, "SELECT", META_ON_ROWS)                                                          \
+	X(INSERT, "INSERT", META_ON(TABLE))                                                        \
+	X(UPDATE, "UPDATE", META_ON(TABLE))                                                        \
+	X(DELETE, "DELETE", META_ON(TABLE))                                                        \
+	X(EXPORT, "EXPORT", META_ON(TABLE))                                                        \
+	X(ALTER, "ALTER", META_ON_ROWS | META_ON_NAMED | META_ON(DATABASE))                        \
+	X(DROP, "DROP",                                                                            \
+	  META_ON_ROWS | META_ON_NAMED | META_ON_FUNCTIONS | META_ON(DATABASE) | META_ON(CATALOG)) \
+	X(REFRESH, "REFRESH", META_ON(TABLE) | META_ON(MATERIALIZED))                              \
+	X(USAGE, "USAGE", META_ON(CATALOG) | META_ON(VOLUME) | META_ON_FUNCTIONS)                  \
+	X(CREATE_DATABASE, "CREATE DATABASE", META_ON(CATALOG))                                    \
+	X(CREATE_TABLE, "CREATE TABLE", META_ON(DATABASE))                                         \
+	X(CREATE_VIEW, "CREATE VIEW", META_ON(DATABASE))                                           \
+	X(CREATE_MATERIALIZED, "CREATE MATERIALIZED VIEW", META_ON(DATABASE))                      \
+	X(CREATE_FUNCTION, "CREATE FUNCTION", META_ON(DATABASE))                                   \
+	X(NODE, "NODE", META_ON(SYSTEM))                                                           \
+	X(GRANT, "GRANT", META_ON(SYSTEM))                                                         \
+	X(OPERATE, "OPERATE", META_ON(SYSTEM))                                                     \
+	X(SECURITY, "SECURITY", META_ON(SYSTEM))                                                   \
+	X(PLUGIN, "PLUGIN", META_ON(SYSTEM))                                                       \
+	X(FILE, "FILE", META_ON(SYSTEM))                                                           \
+	X(BLACKLIST, "BLACKLIST", META_ON(SYSTEM))                                                 \
+	X(REPOSITORY, "REPOSITORY", META_ON(SYSTEM))                                               \
+	X(CREATE_RESOURCE, "CREATE RESOURCE", META_ON(SYSTEM))                                     \
+	X(CREATE_RESOURCE_GROUP, "CREATE RESOURCE GROUP", META_ON(SYSTEM))                         \
+	X(CREATE_EXTERNAL_CATALOG, "CREATE EXTERNAL CATALOG", META_ON(SYSTEM))                     \
+	X(CREATE_GLOBAL_FUNCTION, "CREATE GLOBAL FUNCTION", META_ON(SYSTEM))                       \
+	X(CREATE_STORAGE_VOLUME, "CREATE STORAGE VOLUME", META_ON(SYSTEM))                         \
 	X(IMPERSONATE, "IMPERSONATE", META_ON(USER))
 
 enum meta_right {
@@ -84,12 +92,13 @@ uint64_t meta_rights_on(enum meta_on on);
 struct meta_grant {
 	enum meta_on on;
 	int64_t db, id;       /* 0: all of them; a grant on a database has it in db */
-	char *name;           /* of a user; NULL: all */
+	char *name;           /* of a user, group or volume; NULL: all */
 	uint64_t may, option; /* option: those that it may pass on */
 };
 struct meta_account { /* a user but root, or a role but those of StarRocks */
 	char *name, *comment;
 	bool is_role;
+	int64_t made; /* tells a user from one of his name before him */
 	VEC(struct meta_grant) grants;
 	json_t *roles;    /* that it was granted: [name…] */
 	json_t *defaults; /* of a user: active after the login; NULL: all */

@@ -118,6 +118,8 @@ static int version_of(const struct meta_state *s)
 	bool workload = s->warehouses.n > 0;
 	for (size_t i = 0; i < s->groups.n; i++)
 		workload |= s->groups.v[i].stored;
+	if (meta_accounts_need_8(s))
+		return 8;
 	if (workload)
 		return 7;
 	if (map_count(s->accounts))

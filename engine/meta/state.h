@@ -14,7 +14,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION = 7, /* of snapshots: docs/design/storage.md lists them */
+	META_STATE_VERSION = 8, /* of snapshots: docs/design/storage.md lists them */
 	META_LOADS_MAX = 20000, /* labels remembered; the oldest are forgotten */
 	META_FIRST_ID = 10001,  /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 100000,
@@ -85,6 +85,9 @@ bool meta_state_has_role(const struct meta_state *s, const struct meta_account *
 void meta_account_free(void *account);
 /* What was granted on a thing goes with it, or is granted on what took its place. */
 void meta_grants_forget_table(struct meta_state *s, int64_t id);
+void meta_grants_forget_name(struct meta_state *s, enum meta_on on, const char *name);
+/* Whether there are users of certain hosts or with certificates, or grants on more than META_ON_USER and those before it. */
+bool meta_accounts_need_8(const struct meta_state *s);
 void meta_grants_forget_db(struct meta_state *s, int64_t id);
 void meta_grants_move(struct meta_state *s, int64_t from, int64_t to);
 void meta_accounts_encode(const struct meta_state *s, struct buf *out);

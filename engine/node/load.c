@@ -134,7 +134,7 @@ static int head_check(struct node_load *l, struct http_req *req)
 		return refuse(l, req, 503, "this node is leaving: send the load to the front end");
 	if (target(l, http_req_tail(req)) < 0)
 		return refuse(l, req, 404, "path: must be /api/DATABASE/TABLE/_stream_load");
-	if (!http_req_basic(req, &l->user, &l->password)) {
+	if (!node_load_credentials(l, req)) {
 		http_answer_header(req, "WWW-Authenticate", "Basic realm=\"roost\"");
 		return refuse(l, req, 401, "no valid Basic authorization");
 	}
@@ -380,3 +380,9 @@ static void load_end_free(void *arg, void *state)
 }
 
 const struct http_stream node_load_stream = { load_head, load_piece, load_end, load_end_free };
+
+bool node_load_credentials(struct node_load *l, const struct http_req *req)
+{
+	(void)snprintf(l->peer, sizeof(l->peer), "%s", http_req_peer(req));
+	return http_req_basic(req, &l->user, &l->password);
+}

@@ -34,6 +34,7 @@ struct node_load {
 	struct node *node;
 	struct http_req *req;
 	char *db, *table, *user, *password;
+	char peer[64];
 	struct node_load_spec spec;
 	struct node_ctx ctx; /* its fail, too */
 	struct node_fail fail;
@@ -76,6 +77,8 @@ enum node_load_status {
 	NODE_LOAD_LABEL_EXISTS,
 	NODE_LOAD_FAIL,
 };
+bool node_load_credentials(struct node_load *l,
+                           const struct http_req *req); /* false: it has none */
 /* Asks the front end, which checks user and password: NODE_LOAD_SUCCESS, _LABEL_EXISTS or _FAIL. */
 enum node_load_status node_load_begin(struct node_load *l);
 /* load_shape.c: what the headers make of columns and output; of a load that was begun before them, update alone. */

@@ -197,8 +197,9 @@ static char *key_of(const struct node_load *l)
 	                  "op", (int)s->op, "packed", s->packed ? (int)s->compression : -1,
 	                  "partial", s->partial, "ms", (json_int_t)s->merge_ms);
 	autofree char *text = data_json_text(all);
-	return xasprintf("%s\n%s\n%s\n%s\n%s\n%s\n%s", l->db, l->table, l->user, l->password,
-	                 s->where ? s->where : "", s->condition ? s->condition : "", text);
+	return xasprintf("%s\n%s\n%s\n%s\n%s\n%s\n%s\n%s", l->peer, l->db, l->table, l->user,
+	                 l->password, s->where ? s->where : "", s->condition ? s->condition : "",
+	                 text);
 }
 
 static const char *header(void *arg, const char *name)
@@ -219,6 +220,7 @@ static struct group *new_group(struct node_merged *m, const struct node_load *fr
 	l->db = xstrdup(from->db);
 	l->table = xstrdup(from->table);
 	l->user = xstrdup(from->user);
+	memcpy(l->peer, from->peer, sizeof(l->peer));
 	l->password = xstrdup(from->password);
 	l->bodies = json_array();
 	l->ctx.by = deadline_in(l->spec.timeout_ms + l->spec.merge_ms);

@@ -34,6 +34,7 @@ static json_t *begin_message(const struct node_load *l)
 		(void)json_object_set_new(m, "where", node_json_text(l->spec.where));
 	(void)json_object_set_new(m, "user", node_json_text(l->user));
 	(void)json_object_set_new(m, "password", node_json_text(l->password));
+	(void)json_object_set_new(m, "peer", node_json_text(l->peer));
 	return m;
 }
 

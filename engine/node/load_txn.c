@@ -175,7 +175,7 @@ static struct txn *new_txn(struct node *n, struct http_req *req)
 		(void)err_set(&err, -EAGAIN, "this node is leaving: send it to the front end");
 	else if (!db || !table || !label || !*db || !*table || !*label)
 		(void)err_set(&err, -EINVAL, "the headers db, table and label are needed");
-	else if (!http_req_basic(req, &l->user, &l->password))
+	else if (!node_load_credentials(l, req))
 		(void)err_set(&err, -EACCES, "no valid Basic authorization");
 	else
 		(void)node_load_spec(header, req, &l->spec, &err);

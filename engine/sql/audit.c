@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "engine/dialect/lex.h"
+#include "engine/meta/login.h"
 #include "engine/sql/session_priv.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
@@ -123,17 +124,17 @@ static void add(struct sql_server *server, const struct entry *e)
 	char now[CLOCK_RFC3339_MAX];
 	_cleanup_buf_ struct buf line = BUF_INIT((size_t)8 * SQL_AUDIT_TEXT);
 	clock_sql(clock_real_ms(), now);
-	_cleanup_json_ json_t *j =
-		json_pack("{s:s, s:s, s:o, s:s, s:s, s:o, s:s, s:i, s:I, s:I, s:s, s:b, s:s, s:o}",
-	                  "Timestamp", now, "Client", e->peer, "User", text_of(str_of(e->user)),
-	                  "ResourceGroup", *e->spent.group ? e->spent.group : META_DEFAULT_GROUP,
-	                  "Catalog", "default_catalog", "Db", text_of(str_of(e->db)), "State",
-	                  e->error   ? "ERR"
-	                  : e->query ? "EOF"
-	                             : "OK",
-	                  "ErrorCode", e->error, "Time", (json_int_t)e->took_ms, "ReturnRows",
-	                  (json_int_t)e->rows, "QueryId", e->query_id, "IsQuery", e->query, "feIp",
-	                  server->fe_host ? server->fe_host : "", "Stmt", text_of(e->sql));
+	_cleanup_json_ json_t *j = json_pack(
+		"{s:s, s:s, s:o, s:s, s:s, s:o, s:s, s:i, s:I, s:I, s:s, s:b, s:s, s:o}",
+		"Timestamp", now, "Client", e->peer, "User", text_of(meta_user_name(e->user)),
+		"ResourceGroup", *e->spent.group ? e->spent.group : META_DEFAULT_GROUP, "Catalog",
+		"default_catalog", "Db", text_of(str_of(e->db)), "State",
+		e->error   ? "ERR"
+		: e->query ? "EOF"
+			   : "OK",
+		"ErrorCode", e->error, "Time", (json_int_t)e->took_ms, "ReturnRows",
+		(json_int_t)e->rows, "QueryId", e->query_id, "IsQuery", e->query, "feIp",
+		server->fe_host ? server->fe_host : "", "Stmt", text_of(e->sql));
 	if (*e->spent.group)
 		json_object_update_new(j, json_pack("{s:I, s:I, s:I, s:I, s:I}", "PendingTimeMs",
 		                                    (json_int_t)e->spent.pending_ms, "CpuCostNs",

@@ -13,7 +13,7 @@ struct entry {
 
 struct sql_connections {
 	pthread_mutex_t lock;
-	VEC(struct entry) entries;
+	VEC(struct entry *) entries;
 	struct sql_stats stats;
 };
 
@@ -33,35 +33,53 @@ void sql_connections_free(struct sql_connections *c)
 	free(c);
 }
 
+/* Entries are in the order of their ids: where the first of that id, or of a larger one, is. */
+static size_t place_of(const struct sql_connections *c, uint32_t id)
+{
+	size_t low = 0, high = c->entries.n;
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		if (c->entries.v[middle]->shown.id < id)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
 static struct entry *find(struct sql_connections *c, uint32_t id)
 {
-	for (size_t i = 0; i < c->entries.n; i++) {
-		if (c->entries.v[i].shown.id == id)
-			return &c->entries.v[i];
-	}
-	return NULL;
+	size_t i = place_of(c, id);
+	return i < c->entries.n && c->entries.v[i]->shown.id == id ? c->entries.v[i] : NULL;
 }
 
 void sql_connections_add(struct sql_connections *c, uint32_t id, struct sql_session *s,
                          const char *user, const char *peer)
 {
-	struct entry e = {
+	struct entry *e = xmalloc(sizeof(*e));
+	*e = (struct entry){
 		.session = s,
 		.shown = { .id = id, .connected_ts = clock_real_ms(), .since_ms = clock_mono_ms() }
 	};
-	(void)snprintf(e.shown.user, sizeof(e.shown.user), "%s", user);
-	(void)snprintf(e.shown.peer, sizeof(e.shown.peer), "%s", peer);
+	(void)snprintf(e->shown.user, sizeof(e->shown.user), "%s", user);
+	(void)snprintf(e->shown.peer, sizeof(e->shown.peer), "%s", peer);
 	pthread_mutex_lock(&c->lock);
+	size_t at = place_of(c, id);
 	vec_push(&c->entries, e);
+	memmove(c->entries.v + at + 1, c->entries.v + at,
+	        (c->entries.n - 1 - at) * sizeof(struct entry *));
+	c->entries.v[at] = e;
 	pthread_mutex_unlock(&c->lock);
 }
 
 void sql_connections_del(struct sql_connections *c, uint32_t id, const struct sql_session *s)
 {
 	pthread_mutex_lock(&c->lock);
-	for (size_t i = 0; i < c->entries.n; i++) {
-		if (c->entries.v[i].shown.id == id && c->entries.v[i].session == s) {
-			c->entries.v[i] = c->entries.v[--c->entries.n];
+	for (size_t i = place_of(c, id); i < c->entries.n; i++) {
+		if (c->entries.v[i]->session == s) {
+			free(c->entries.v[i]);
+			memmove(c->entries.v + i, c->entries.v + i + 1,
+			        (--c->entries.n - i) * sizeof(struct entry *));
 			break;
 		}
 	}
@@ -128,8 +146,8 @@ size_t sql_connections_list(struct sql_connections *c, struct sql_connection *ou
 	pthread_mutex_lock(&c->lock);
 	size_t n = c->entries.n < max ? c->entries.n : max;
 	for (size_t i = 0; i < n; i++) {
-		out[i] = c->entries.v[i].shown;
-		out[i].pending = c->entries.v[i].session->pending;
+		out[i] = c->entries.v[i]->shown;
+		out[i].pending = c->entries.v[i]->session->pending;
 	}
 	pthread_mutex_unlock(&c->lock);
 	if (n)
@@ -155,4 +173,22 @@ void sql_connections_stats(struct sql_connections *c, struct sql_stats *ret)
 	*ret = c->stats;
 	ret->connections = c->entries.n;
 	pthread_mutex_unlock(&c->lock);
+}
+
+bool sql_connections_kill_query(struct sql_connections *c, const char *query_id, const char *user)
+{
+	bool found = false;
+	pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; !found && i < c->entries.n; i++) {
+		const struct entry *e = c->entries.v[i];
+		if (!e->shown.running || (user && strcmp(e->shown.user, user) != 0))
+			continue;
+		pthread_mutex_lock(&e->session->lock);
+		found = *query_id && strcmp(e->session->query_id, query_id) == 0;
+		pthread_mutex_unlock(&e->session->lock);
+		if (found)
+			sql_session_kill(e->session, false);
+	}
+	pthread_mutex_unlock(&c->lock);
+	return found;
 }

@@ -28,6 +28,8 @@ void sql_connections_warehouse(struct sql_connections *c /* may be NULL */, uint
 bool sql_connections_is_of(struct sql_connections *c, uint32_t id, const char *user);
 /* false: no such connection. */
 bool sql_connections_kill(struct sql_connections *c, uint32_t id, bool connection);
+/* user NULL: whoever's it is. */
+bool sql_connections_kill_query(struct sql_connections *c, const char *query_id, const char *user);
 
 struct sql_connection { /* a row of SHOW PROCESSLIST */
 	uint32_t id;

@@ -1,4 +1,5 @@
 /* Tables of information_schema beyond names and columns: how tables are made, who may what, variables. */
+#include "engine/meta/login.h"
 #include "engine/sql/infoschema.h"
 #include "engine/sql/may.h"
 #include "engine/sql/vars.h"
@@ -79,11 +80,40 @@ void sql_infoschema_user_privileges(struct sql_session *s, struct sql_rows *rows
 	static const char *const all[] = { "SELECT", "INSERT", "UPDATE", "DELETE", "CREATE",
 		                           "DROP",   "ALTER",  "SUPER",  "PROCESS" };
 	for (size_t i = 0; i < ARRAY_LEN(all); i++) {
-		sql_rows_addf(rows, "'%s'@'%%'", s->user);
+		sql_rows_addf(rows, META_USER, META_USER_ARG(s->user));
 		sql_rows_add(rows, "def");
 		sql_rows_add(rows, all[i]);
 		sql_rows_add(rows, "YES");
 	}
+}
+
+static void add_role(struct sql_session *s, const char *role, bool usual, struct sql_rows *rows)
+{
+	if (!meta_has_role(s->server->meta, s->user, role) &&
+	    (strcmp(s->user, "root") != 0 || strcmp(role, "root") != 0))
+		return;
+	for (int i = 0; i < 2; i++) {
+		sql_rows_addf(rows, "%.*s", STR_ARG(meta_user_name(s->user)));
+		sql_rows_add(rows, meta_user_hosts(s->user));
+	}
+	const char *const rest[] = { role, "%", "NO", usual ? "YES" : "NO", "NO" };
+	for (size_t i = 0; i < ARRAY_LEN(rest); i++)
+		sql_rows_add(rows, rest[i]);
+}
+
+void sql_infoschema_roles(struct sql_session *s, struct sql_rows *rows)
+{
+	struct meta *m = s->server->meta;
+	const struct meta_who at_login = { .user = s->user };
+	size_t at = 0;
+	meta_rdlock(m);
+	for (size_t i = 0; meta_built_in_role(i); i++)
+		add_role(s, meta_built_in_role(i),
+		         meta_role_is_active(m, &at_login, meta_built_in_role(i)), rows);
+	for (const struct meta_account *a; (a = meta_next_account(m, &at));)
+		if (a->is_role && !meta_role_is_built_in(a->name))
+			add_role(s, a->name, meta_role_is_active(m, &at_login, a->name), rows);
+	meta_rdunlock(m);
 }
 
 void sql_infoschema_global_variables(struct sql_session *s, struct sql_rows *rows)

@@ -1,5 +1,6 @@
 /* SELECT without FROM of variables, literals and session functions: what clients send when they connect and to see
  * whether the server lives, so it must not wait for a node. */
+#include "engine/meta/login.h"
 #include "engine/profile/profile.h"
 #include "engine/sql/literal_call.h"
 #include "engine/sql/may.h"
@@ -74,10 +75,10 @@ static char *quoted_user(const struct sql_session *s, bool with_peer)
 {
 	const char *colon = strrchr(s->peer, ':');
 	if (with_peer)
-		return xasprintf("'%s'@'%.*s'", s->user,
+		return xasprintf("'%.*s'@'%.*s'", STR_ARG(meta_user_name(s->user)),
 		                 (int)(colon ? (size_t)(colon - s->peer) : strlen(s->peer)),
 		                 s->peer);
-	return xasprintf("'%s'@'%%'", s->user);
+	return xasprintf(META_USER, META_USER_ARG(s->user));
 }
 
 enum function {

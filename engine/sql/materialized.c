@@ -7,9 +7,11 @@
 
 #include "engine/meta/frontends.h"
 #include "engine/meta/meta.h"
+#include "engine/sql/may.h"
 #include "engine/sql/query.h"
 #include "engine/sql/run.h"
 #include "engine/sql/show.h"
+#include "engine/sql/task_runs.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -116,8 +118,8 @@ int sql_show_materialized_views(struct sql_session *s, const struct sql_show *q,
 		return rc;
 	sql_rows_init(rows, "id,database_name,name,refresh_type,is_active,rows,text");
 	meta_rdlock(m);
-	for (const struct meta_table *t = meta_next_table(m, db, &at); t;
-	     t = meta_next_table(m, db, &at)) {
+	for (const struct meta_table *t = sql_next_table(s, db, &at); t;
+	     t = sql_next_table(s, db, &at)) {
 		if (!sql_is_materialized(t))
 			continue;
 		autofree char *state = state_of(m, t);
@@ -192,7 +194,9 @@ static int fill(struct sql_server *server, const struct view *v, bool (*cancelle
 	int rc = 0;
 	for (int i = 0; i < TRIES; i++) {
 		fd_random_hex(id, 16);
+		uint64_t run = sql_task_run_begin(server->task_runs, id, v->id);
 		rc = sql_query_insert(&cx, &insert, &rows, err);
+		sql_task_run_end(server->task_runs, run, rows, rc < 0 ? err : NULL);
 		if (rc != SQL_ERR(1213)) /* two refreshes at once */
 			break;
 	}

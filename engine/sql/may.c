@@ -50,7 +50,7 @@ static const char *words_for(struct sql_session *s, enum meta_on on, const char 
                              const char *name)
 {
 	const struct meta_table *t = db && name ? meta_table(s->server->meta, db, name) : NULL;
-	return meta_on_words(t ? meta_on_of(t) : on);
+	return meta_on_words(t && sql_sees_table(s, t) ? meta_on_of(t) : on);
 }
 
 static int refuse(struct sql_session *s, enum meta_on on, const char *db, const char *name,
@@ -117,6 +117,12 @@ bool sql_sees_table(struct sql_session *s, const struct meta_table *t)
 {
 	const struct meta_who me = who(s);
 	return is_root(s) || meta_sees_table(s->server->meta, &me, t);
+}
+
+bool sql_sees_load(struct sql_session *s, const struct meta_load *l)
+{
+	const struct meta_table *t = meta_table_by_id(s->server->meta, l->table);
+	return is_root(s) || (t && sql_sees_table(s, t));
 }
 
 bool sql_sees_db(struct sql_session *s, const char *db)

@@ -21,6 +21,7 @@ bool sql_is_operator(const struct sql_session *s);
 char *sql_active_roles(const struct sql_session *s);
 
 bool sql_sees_table(struct sql_session *s, const struct meta_table *t);
+bool sql_sees_load(struct sql_session *s, const struct meta_load *l);
 bool sql_sees_db(struct sql_session *s, const char *db);
 /* meta_next_db() and meta_next_table() without what he does not see. */
 const char *sql_next_db(struct sql_session *s, size_t *at);

@@ -17,7 +17,8 @@ static int check_root(struct sql_session *s, const struct sql_rights *r, struct 
 	bool root = false;
 	for (size_t i = 0; i < r->names.n; i++)
 		root = root || strcmp(r->names.v[i], "root") == 0;
-	for (size_t i = 0; r->does == SQL_GRANT_ROLES && i < r->roles.n; i++)
+	for (size_t i = 0;
+	     (r->does == SQL_GRANT_ROLES || r->does == SQL_CREATE_USER) && i < r->roles.n; i++)
 		root = root || strcmp(r->roles.v[i], "root") == 0;
 	if (!root || strcmp(s->user, "root") == 0)
 		return 0;
@@ -34,7 +35,9 @@ static int check_rights(struct sql_session *s, const struct sql_rights *r, struc
 	if (r->does == SQL_SET_ROLE)
 		return 0;
 	if (r->does == SQL_EXECUTE_AS)
-		return sql_may(s, META_ON_USER, NULL, r->names.v[0], META_MAY(IMPERSONATE), err);
+		return check_root(s, r, err) < 0 ? err->code
+		                                 : sql_may(s, META_ON_USER, NULL, r->names.v[0],
+		                                           META_MAY(IMPERSONATE), err);
 	int rc = check_root(s, r, err);
 	if (rc < 0 || (r->does == SQL_DEFAULT_ROLE && own) ||
 	    (r->does == SQL_ALTER_USER && own && r->which == SQL_ROLES_DEFAULT))
@@ -50,16 +53,52 @@ static int check_rights(struct sql_session *s, const struct sql_rights *r, struc
 	return 0;
 }
 
+static int check_logins(struct sql_session *s, const struct sql_rights *r, struct err *err)
+{
+	int rc = 0;
+	bool made = r->does == SQL_CREATE_USER;
+	for (size_t i = 0; rc == 0 && (made || r->password) && i < r->names.n; i++) {
+		const char *user = r->names.v[i];
+		if (str_eqs(meta_user_name(user), "root") &&
+		    (strstr(user, META_AT) ||
+		     (r->hashed && strcmp(r->password, META_BY_CERTIFICATE) == 0)))
+			rc = err_set(err, SQL_ERR(1396),
+			             "root is a user of all hosts, with a password");
+		else if (!r->hashed)
+			rc = sql_password_check(s->server, made ? "" : user,
+			                        r->password ? r->password : "", err);
+	}
+	return rc;
+}
+
+static int check_named(struct sql_session *s, const json_t *right, struct err *err)
+{
+	const char *name = data_get_str(right, "name");
+	enum meta_on on = meta_on_called(str_of(data_get_str(right, "on")).p);
+	struct meta_group group;
+	if (!name || !(META_ON_NAMED & 1U << on))
+		return 0;
+	meta_rdlock(s->server->meta);
+	bool there = on == META_ON_GROUP ? meta_group(s->server->meta, name, &group)
+	                                 : strcmp(name, "builtin_storage_volume") == 0;
+	meta_rdunlock(s->server->meta);
+	return there ? 0
+	             : err_set(err, SQL_ERR(1064), "cannot find %s %.200s", meta_on_words(on),
+	                       name);
+}
+
 static int create_users(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	char hash[SQL_PASSWORD_HASH_MAX];
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < r->names.n; i++)
-		rc = sql_session_submit(s, META_CREATE_USER,
-		                        json_pack("{s:s, s:s, s:b, s:o}", "user", r->names.v[i],
-		                                  "hash", hash_of(r, hash), "if_not_exists",
-		                                  r->exists, "roles", sql_names_json(&r->roles)),
-		                        err);
+		rc = sql_session_submit(
+			s, META_CREATE_USER,
+			json_pack("{s:I, s:s, s:s, s:b, s:o}", "made",
+		                  (json_int_t)(clock_real_ms() * 1000 + clock_mono_us() % 1000),
+		                  "user", r->names.v[i], "hash", hash_of(r, hash), "if_not_exists",
+		                  r->exists, "roles", sql_names_json(&r->roles)),
+			err);
 	return rc;
 }
 
@@ -123,7 +162,7 @@ static int place_rights(struct sql_session *s, const struct sql_rights *r, struc
 	{
 		const char *db = NULL, *on = data_get_str(right, "on");
 		if (!data_get_str(right, "name") || data_get_str(right, "db") ||
-		    (on && strcmp(on, "USER") == 0))
+		    (on && meta_on_called(on) >= META_ON_USER))
 			continue;
 		if (sql_session_resolve(s, NULL, &db, err) < 0)
 			return err->code;
@@ -136,6 +175,8 @@ static int grant(struct sql_session *s, const struct sql_rights *r, struct err *
 {
 	bool roles = r->does == SQL_GRANT_ROLES;
 	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < json_array_size(r->rights); i++)
+		rc = check_named(s, json_array_get(r->rights, i), err);
 	for (size_t i = 0; rc == 0 && i < r->names.n; i++)
 		rc = sql_session_submit(
 			s, roles ? META_GRANT_ROLES : META_GRANT,
@@ -144,6 +185,16 @@ static int grant(struct sql_session *s, const struct sql_rights *r, struct err *
 		                  roles ? sql_names_json(&r->roles) : json_deep_copy(r->rights)),
 			err);
 	return rc;
+}
+
+static json_t *all_except(const struct meta_account *a, const sql_names *names)
+{
+	_cleanup_json_ json_t *except = sql_names_json(names);
+	json_t *roles = json_array();
+	for (size_t i = 0; a && i < json_array_size(a->roles); i++)
+		if (!data_has(except, json_string_value(json_array_get(a->roles, i))))
+			json_array_append(roles, json_array_get(a->roles, i));
+	return roles;
 }
 
 static int set_role(struct sql_session *s, const struct sql_rights *r, struct err *err)
@@ -157,13 +208,13 @@ static int set_role(struct sql_session *s, const struct sql_rights *r, struct er
 		meta_rdunlock(m);
 		if (!has)
 			return err_set(err, SQL_ERR(3530),
-			               "Role %.200s is not granted to '%s'@'%%'", r->roles.v[i],
-			               s->user);
+			               "Role %.200s is not granted to " META_USER, r->roles.v[i],
+			               META_USER_ARG(s->user));
 	}
 	meta_rdlock(m);
 	const struct meta_account *a = meta_account(m, s->user, false);
 	json_t *roles = r->which == SQL_ROLES_DEFAULT ? NULL
-	                : r->which == SQL_ROLES_ALL   ? json_copy(a ? a->roles : json_array())
+	                : r->which == SQL_ROLES_ALL   ? all_except(a, &r->roles)
 	                                              : sql_names_json(&r->roles);
 	meta_rdunlock(m);
 	json_decref(s->roles);
@@ -176,9 +227,9 @@ static int execute_as(struct sql_session *s, const struct sql_rights *r, struct 
 {
 	char hash[SQL_PASSWORD_HASH_MAX];
 	if (!sql_server_password(s->server, r->names.v[0], hash))
-		return err_set(err, SQL_ERR(1133), "cannot find user '%.200s'@'%%'!",
-		               r->names.v[0]);
-	(void)snprintf(s->user, sizeof(s->user), "%s", r->names.v[0]);
+		return err_set(err, SQL_ERR(1133), "cannot find user " META_USER "!",
+		               META_USER_ARG(r->names.v[0]));
+	sql_session_become(s, r->names.v[0]);
 	json_decref(s->roles);
 	s->roles = NULL;
 	return 0;
@@ -204,6 +255,8 @@ int sql_run_rights(struct sql_session *s, const struct sql_statement *st, struct
 	int rc = place_rights(s, r, err);
 	if (rc == 0)
 		rc = check_rights(s, r, err);
+	if (rc == 0)
+		rc = check_logins(s, r, err);
 	if (rc == 0)
 		rc = runs[r->does](s, r, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);

@@ -32,11 +32,14 @@ static int set_password(struct sql_session *s, const struct sql_assignment *a, s
 	char hash[SQL_PASSWORD_HASH_MAX];
 	const char *user = a->name ? a->name : s->user;
 	if (a->hashed) {
-		if (strlen(a->value.text) >= sizeof(hash))
+		if (strlen(a->value.text) >= sizeof(hash) ||
+		    (*a->value.text && *a->value.text != '*'))
 			return err_set(err, SQL_ERR(1372),
 			               "Password hash should be a 41-digit hexadecimal number");
 		(void)snprintf(hash, sizeof(hash), "%s", a->value.text);
 	} else {
+		if (sql_password_check(s->server, user, a->value.text, err) < 0)
+			return err->code;
 		sql_password_hash(a->value.text, hash);
 	}
 	return sql_session_submit(s, META_SET_PASSWORD,

@@ -14,6 +14,31 @@
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 
+static int64_t made_of(const struct sql_session *s)
+{
+	if (strcmp(s->user, "root") == 0 || !s->server->meta)
+		return 0;
+	meta_rdlock(s->server->meta);
+	const struct meta_account *a = meta_account(s->server->meta, s->user, false);
+	int64_t made = a ? a->made : -1;
+	meta_rdunlock(s->server->meta);
+	return made;
+}
+
+void sql_session_become(struct sql_session *s, const char *user)
+{
+	(void)snprintf(s->user, sizeof(s->user), "%s", user);
+	s->made = made_of(s);
+}
+
+int sql_session_check_user(struct sql_session *s, struct err *err)
+{
+	return made_of(s) == s->made ? 0
+	                             : err_set(err, SQL_ERR(1045),
+	                                       "Access denied; user " META_USER " was dropped",
+	                                       META_USER_ARG(s->user));
+}
+
 int sql_session_new(struct sql_server *server, uint32_t connection_id, const char *user,
                     const char *peer, struct sql_session **ret, struct err *err)
 {
@@ -21,7 +46,7 @@ int sql_session_new(struct sql_server *server, uint32_t connection_id, const cha
 	struct sql_session *s = xcalloc(1, sizeof(*s));
 	s->server = server;
 	s->id = connection_id;
-	(void)snprintf(s->user, sizeof(s->user), "%s", user);
+	sql_session_become(s, user);
 	(void)snprintf(s->peer, sizeof(s->peer), "%s", peer);
 	s->variables = map_new(free);
 	s->user_variables = map_new(free);
@@ -236,7 +261,9 @@ static void copy_variable(struct sql_session *s, const char *name, char *to, siz
 
 struct sql_query_context sql_session_context(struct sql_session *s)
 {
+	pthread_mutex_lock(&s->lock);
 	fd_random_hex(s->query_id, 16);
+	pthread_mutex_unlock(&s->lock);
 	struct sql_query_context cx = {
 		.server = s->server,
 		.session = s,
@@ -423,6 +450,13 @@ int sql_run_kill(struct sql_session *s, const struct sql_statement *st, struct s
 	uint32_t id = (uint32_t)st->number;
 	/* Another's is as good as none to who may not. */
 	bool all = sql_is_operator(s), may = c && (all || sql_connections_is_of(c, id, s->user));
+	if (st->name)
+		return c && sql_connections_kill_query(c, st->name, all ? NULL : s->user)
+		               ? sink->ok(sink, 0, NULL, err)
+		               : err_set(err, SQL_ERR(1094),
+		                         "Unknown query id: %.40s (it has ended, or runs at "
+		                         "another FE)",
+		                         st->name);
 	if ((!may || !sql_connections_kill(c, id, !st->kill_query)) &&
 	    (!server->kill_elsewhere ||
 	     !server->kill_elsewhere(server->kill_arg, id, !st->kill_query, all ? NULL : s->user)))

@@ -23,6 +23,9 @@ struct profiles;
 
 /* What the FE is made of; made once by fe_main, borrowed by all sessions. */
 struct sql_server {
+	struct sql_task_runs *task_runs;
+	bool validate_password, no_password_reuse; /* of fe.conf */
+
 	struct meta *meta;
 	struct cluster *cluster;
 	struct admit *admit;
@@ -91,6 +94,11 @@ bool sql_server_password(struct sql_server *server, const char *user,
                          char out[SQL_PASSWORD_HASH_MAX]);
 /* "*" and 40 hexadecimal digits, as meta keeps it; "" for "". */
 void sql_password_hash(const char *password, char out[SQL_PASSWORD_HASH_MAX]);
+/* The rules for a new password. */
+int sql_password_check(struct sql_server *server, const char *user, const char *password,
+                       struct err *err);
+/* 1045 when its user was dropped, also when another has got his name. */
+int sql_session_check_user(struct sql_session *s, struct err *err);
 
 #include "lib/base/mem.h"
 DEFINE_CLEANUP(struct sql_session, sql_session_free)

@@ -15,6 +15,7 @@ struct sql_session {
 	struct sql_server *server;
 	uint32_t id;
 	char user[64], peer[64], db[META_NAME_MAX];
+	int64_t made;               /* as its user's account had it */
 	struct map *variables;      /* name -> text: what SET SESSION changed */
 	struct map *user_variables; /* @name -> the literal that means its value */
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
@@ -34,13 +35,14 @@ struct sql_session {
 	atomic_bool pending; /* it waits in the queue */
 	struct sql_txn txn;
 	atomic_bool killed, killed_connection;
-	pthread_mutex_t lock; /* guards on_kill */
+	pthread_mutex_t lock; /* guards on_kill, and changes of query_id */
 	void (*on_kill)(void *arg);
 	void *on_kill_arg;
 };
 
 /* The database that an unqualified name is in: db, or the session's; 1046 when there is none. */
 int sql_session_resolve(struct sql_session *s, const char *db, const char **ret, struct err *err);
+void sql_session_become(struct sql_session *s, const char *user);
 /* Of the next query of the session, under a new id. */
 struct sql_query_context sql_session_context(struct sql_session *s);
 /* meta_submit() without a result; payload is stolen. */

@@ -175,7 +175,7 @@ int sql_show_processlist(struct sql_session *s, const struct sql_show *q, struct
 		if (!others && strcmp(c->user, s->user) != 0)
 			continue;
 		sql_rows_addf(rows, "%u", c->id);
-		sql_rows_add(rows, c->user);
+		sql_rows_addf(rows, "%.*s", STR_ARG(meta_user_name(c->user)));
 		sql_rows_add(rows, c->peer);
 		sql_rows_add(rows, c->db);
 		sql_rows_add(rows, c->running ? "Query" : "Sleep");
@@ -231,7 +231,7 @@ int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_ro
 	meta_rdlock(m);
 	for (const struct meta_load *l = meta_next_load(m, &at); l; l = meta_next_load(m, &at)) {
 		bool finished = strcmp(l->state, "FINISHED") == 0;
-		if (strcmp(l->db, db) != 0)
+		if (strcmp(l->db, db) != 0 || !sql_sees_load(s, l))
 			continue;
 		sql_rows_addf(rows, "%lld", (long long)l->txn);
 		sql_rows_add(rows, l->label);

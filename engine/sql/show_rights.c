@@ -7,7 +7,7 @@ enum { GRANT_TEXT = 16384 };
 /* 'u'@'%' as people write it, or a role's name in quotes. */
 static char *identity(const char *name, bool is_role)
 {
-	return is_role ? xasprintf("'%s'", name) : xasprintf("'%s'@'%%'", name);
+	return is_role ? xasprintf("'%s'", name) : xasprintf(META_USER, META_USER_ARG(name));
 }
 
 static void add_words(struct buf *out, uint64_t may)
@@ -34,7 +34,7 @@ static void add_place(struct meta *m, struct buf *out, const struct meta_grant *
 {
 	const char *words = meta_on_words(g->on);
 	const struct meta_table *t = g->id ? meta_table_by_id(m, g->id) : NULL;
-	bool rows = META_ON_ROWS & (1U << g->on);
+	bool rows = (META_ON_ROWS | META_ON(FUNCTION)) & (1U << g->on);
 	if (g->on == META_ON_SYSTEM)
 		(void)buf_adds(out, words);
 	else if (g->on == META_ON_CATALOG)
@@ -46,7 +46,9 @@ static void add_place(struct meta *m, struct buf *out, const struct meta_grant *
 	else if (rows)
 		(void)buf_addf(out, "ALL %sS IN ALL DATABASES", words);
 	else if (g->on == META_ON_USER && g->name)
-		(void)buf_addf(out, "%s '%s'@'%%'", words, g->name);
+		(void)buf_addf(out, "%s " META_USER, words, META_USER_ARG(g->name));
+	else if (g->name)
+		(void)buf_addf(out, "%s %s", words, g->name);
 	else if (g->db)
 		(void)buf_addf(out, "%s %s", words, db_called(m, g->db));
 	else
@@ -152,7 +154,7 @@ int sql_show_users(struct sql_session *s, const struct sql_show *q, struct sql_r
 	meta_rdlock(s->server->meta);
 	for (const struct meta_account *a; (a = meta_next_account(s->server->meta, &at));)
 		if (!a->is_role)
-			sql_rows_addf(rows, "'%s'@'%%'", a->name);
+			sql_rows_addf(rows, META_USER, META_USER_ARG(a->name));
 	meta_rdunlock(s->server->meta);
 	sql_rows_sort(rows, 0, false);
 	return 0;
@@ -188,9 +190,10 @@ int sql_show_roles(struct sql_session *s, const struct sql_show *q, struct sql_r
 static void add_login(struct sql_session *s, struct sql_rows *rows, const char *name)
 {
 	const char *hash = meta_password_hash(s->server->meta, name);
-	sql_rows_addf(rows, "'%s'@'%%'", name);
-	sql_rows_add(rows, hash && *hash ? "Yes" : "No");
-	sql_rows_add(rows, "MYSQL_NATIVE_PASSWORD");
+	sql_rows_addf(rows, META_USER, META_USER_ARG(name));
+	sql_rows_add(rows, hash && *hash == '*' ? "Yes" : "No");
+	sql_rows_add(rows, str_eqs(str_of(hash), META_BY_CERTIFICATE) ? "AUTHENTICATION_CERTIFICATE"
+	                                                              : "MYSQL_NATIVE_PASSWORD");
 	sql_rows_add(rows, NULL);
 }
 
@@ -207,7 +210,8 @@ int sql_show_authentication(struct sql_session *s, const struct sql_show *q, str
 	_cleanup_meta_rdunlock_ struct meta *locked = m;
 	meta_rdlock(m);
 	if (!q->all && !meta_password_hash(m, name))
-		return err_set(err, SQL_ERR(1133), "cannot find user '%s'@'%%'!", name);
+		return err_set(err, SQL_ERR(1133), "cannot find user " META_USER "!",
+		               META_USER_ARG(name));
 	add_login(s, rows, q->all ? "root" : name);
 	for (const struct meta_account *a; q->all && (a = meta_next_account(m, &at));)
 		if (!a->is_role)

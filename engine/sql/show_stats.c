@@ -68,7 +68,7 @@ int sql_show_analyze_status(struct sql_session *s, const struct sql_show *q, str
 	for (size_t i = 0; i < n; i++) {
 		const struct stats_round *r = &rounds[i];
 		const struct meta_table *t = meta_table_by_id(s->server->meta, r->table);
-		if (!t)
+		if (!t || !sql_sees_table(s, t))
 			continue;
 		sql_rows_addf(rows, "%lld", (long long)r->table);
 		sql_rows_add(rows, t->db);

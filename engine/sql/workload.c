@@ -35,6 +35,10 @@ int sql_run_workload(struct sql_session *s, const struct sql_statement *st, stru
 		return sink->ok(sink, 0, NULL, err);
 	int rc = sql_may(s, META_ON_SYSTEM, NULL, NULL,
 	                 warehouse ? META_MAY(NODE) : META_MAY(CREATE_RESOURCE_GROUP), err);
+	if (rc < 0 && (st->command == META_ALTER_GROUP || st->command == META_DROP_GROUP))
+		rc = sql_may(s, META_ON_GROUP, NULL, st->name,
+		             st->command == META_DROP_GROUP ? META_MAY(DROP) : META_MAY(ALTER),
+		             err);
 	if (rc < 0)
 		return rc;
 	json_t *payload = json_copy(st->payload);

@@ -1,6 +1,7 @@
 #include "engine/wire/conn.h"
 
 #include <errno.h>
+#include <poll.h>
 
 #include "engine/wire/command.h"
 #include "engine/wire/handshake.h"
@@ -73,22 +74,40 @@ static struct deadline idle_deadline(struct wire_conn *c)
 	return deadline_in(1000 * sql_session_int(c->session, "wait_timeout", WAIT_TIMEOUT_S));
 }
 
-static void serve(struct wire_conn *c)
+static bool is_idle(struct wire_conn *c)
+{
+	enum { PARK_MS = 1000 };
+	struct pollfd pfd = { .fd = c->io.fd, .events = POLLIN };
+	c->idle_until = idle_deadline(c);
+	if (wire_tls_has_more(&c->io) || poll(&pfd, 1, PARK_MS) != 0)
+		return false;
+	buf_free(&c->in);
+	buf_free(&c->io.out);
+	return true;
+}
+
+static bool serve(struct wire_conn *c)
 {
 	struct err err = ERR_INIT;
 	for (;;) {
+		if (is_idle(c))
+			return true;
 		c->io.seq = 0;
-		int rc = wire_read(&c->io, idle_deadline(c), false, &c->in, &err);
+		int rc = wire_read(&c->io, c->idle_until, false, &c->in, &err);
 		if (rc == -E2BIG || rc == -EPROTO) {
 			(void)err_set(&err, SQL_ERR(rc == -E2BIG ? 1153 : 1156), "%s", err.msg);
 			(void)wire_send_failure(c, &err);
 		}
 		if (rc || sql_session_killed(c->session, true) || !wire_conn_begin(c))
-			return;
-		rc = wire_dispatch(c, (struct str){ buf_cstr(&c->in), c->in.len });
+			return false;
+		rc = sql_session_check_user(c->session, &err);
+		if (rc < 0)
+			(void)wire_send_failure(c, &err);
+		else
+			rc = wire_dispatch(c, (struct str){ buf_cstr(&c->in), c->in.len });
 		wire_conn_end(c);
 		if (rc < 0 || sql_session_killed(c->session, true))
-			return;
+			return false;
 		if (c->in.cap > 4 * (size_t)WIRE_FLUSH)
 			buf_free(&c->in);
 	}
@@ -102,7 +121,7 @@ void wire_conn_drop_stmts(struct wire_conn *c)
 	c->stmt_bytes = 0;
 }
 
-void wire_conn_run(struct wire_conn *c)
+static bool greet(struct wire_conn *c)
 {
 	struct err err = ERR_INIT;
 	bool tell = false;
@@ -112,13 +131,19 @@ void wire_conn_run(struct wire_conn *c)
 		log_debug("peer=%s connection=%u login failed: %s", c->peer, c->id, err.msg);
 		if (tell)
 			(void)wire_send_failure(c, &err);
-	} else if (wire_send_ok(c) == 0) {
-		c->in.max = WIRE_PACKET_MAX;
-		serve(c);
 	}
+	c->in.max = WIRE_PACKET_MAX;
+	return rc == 0 && wire_send_ok(c) == 0;
+}
+
+bool wire_conn_run(struct wire_conn *c)
+{
+	if ((c->session || greet(c)) && serve(c))
+		return true;
 	wire_conn_drop_stmts(c);
 	sql_session_free(c->session);
 	c->session = NULL;
 	buf_free(&c->in);
 	wire_io_free(&c->io);
+	return false;
 }

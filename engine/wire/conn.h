@@ -1,4 +1,4 @@
-/* One client connection, from greeting to end, on its own thread.
+/* One client connection, from greeting to end, on a thread of its own while it is not idle.
  *
  * Thread: its own; wire.c only touches what its lock guards (list links, busy). */
 #ifndef ROOST_ENGINE_WIRE_CONN_H
@@ -29,7 +29,10 @@ struct wire_conn {
 	struct wire_io io;
 	struct buf in;
 	uint32_t id, caps;
-	char user[256], peer[64];
+	char user[64] /* whom the last login was for */, peer[64];
+	bool parked;                /* under the same lock */
+	struct deadline idle_until; /* wait_timeout */
+
 	char scramble[WIRE_SCRAMBLE_LEN + 1];
 	bool only_sha2;              /* it has no mysql_native_password */
 	struct sql_session *session; /* NULL before the login */
@@ -38,8 +41,9 @@ struct wire_conn {
 	uint32_t last_stmt;
 };
 
-/* Talks until the client or the server ends it; frees all but the struct and the descriptor. */
-void wire_conn_run(struct wire_conn *c);
+/* Talks until the client or the server ends it; frees all but the struct and the descriptor. True: it is only idle, and
+ * is to be run again when the socket has something, or is shut down at idle_until. */
+bool wire_conn_run(struct wire_conn *c);
 
 /* Makes c->session of user, or 1045. response: to c->scramble, as the client sent it unasked; asked: it is one of
  * mysql_native_password, else another is asked for. */

@@ -1,11 +1,13 @@
-/* From a user's name to a session: both methods of proving a password. */
+/* From a user's name to a session: both methods of proving a password, and a certificate. */
 #include <errno.h>
 #include <sys/socket.h>
 
+#include "engine/meta/login.h"
 #include "engine/sql/audit.h"
 #include "engine/wire/conn.h"
 #include "engine/wire/handshake.h"
 #include "engine/wire/sha2.h"
+#include "engine/wire/tls.h"
 
 enum { FAST_GOOD = 3, ASK_ALL = 4, WANTS_KEY = 2 }; /* bytes of caching_sha2_password */
 
@@ -41,28 +43,37 @@ static int ask(struct wire_conn *c, const char *method, struct deadline by, stru
 	return exchange(c, by, ret, err);
 }
 
-/* Makes c->session of who has proved it, or 1045. */
-static int enter(struct wire_conn *c, const char *user, bool good, bool password, struct err *err)
+static char *address_of(const struct wire_conn *c)
 {
-	if (!good) {
-		char host[sizeof(c->peer)];
-		(void)snprintf(host, sizeof(host), "%s", c->peer);
-		char *colon = strrchr(host, ':');
-		if (colon)
-			*colon = '\0';
-		sql_audit_refused(c->server, user, c->peer);
+	const char *colon = strrchr(c->peer, ':');
+	return xstrndup(c->peer, colon ? (size_t)(colon - c->peer) : strlen(c->peer));
+}
+
+/* Makes c->session of who has proved it, or 1045. The turn is waited for whatever the answer is, or its time would tell. */
+static int enter(struct wire_conn *c, const char *name, bool good, bool password, struct err *err)
+{
+	enum { PATIENCE_MS = 10000 };
+	autofree char *address = address_of(c);
+	int64_t wait = password ? meta_login_turn(c->server->meta, name, address, PATIENCE_MS) : 0;
+	if (wait > 0)
+		clock_sleep_ms(wait);
+	if (password && wait >= 0)
+		meta_login_tried(c->server->meta, name, address, good);
+	if (!good || wait < 0)
+		sql_audit_refused(c->server, name, c->peer);
+	if (wait < 0)
+		return err_set(err, SQL_ERR(1129), META_LOGIN_SLOWED);
+	if (!good)
 		return err_set(err, SQL_ERR(1045),
-		               "Access denied for user '%s'@'%s' (using password: %s)", user, host,
-		               password ? "YES" : "NO");
-	}
+		               "Access denied for user '%s'@'%s' (using password: %s)", name,
+		               address, password ? "YES" : "NO");
 	_cleanup_(sql_session_freep) struct sql_session *session = NULL;
-	int rc = sql_session_new(c->server, c->id, user, c->peer, &session, err);
+	int rc = sql_session_new(c->server, c->id, c->user, c->peer, &session, err);
 	if (rc < 0)
 		return rc;
 	sql_session_on_kill(session, on_kill, c);
 	sql_session_free(c->session);
 	c->session = TAKE_PTR(session);
-	(void)snprintf(c->user, sizeof(c->user), "%s", user);
 	return 0;
 }
 
@@ -105,7 +116,10 @@ static int login_sha2(struct wire_conn *c, const char *user, const char *hash, b
 		return rc;
 	if (response.len == 0 || (response.len == 1 && !response.p[0]))
 		return enter(c, user, known && !hash[0], false, err);
-	if (known && wire_sha2_check(wire_sha2_of(c->wire), user, hash, c->scramble, response)) {
+	/* That it has failed would be told at once, and uncounted: a source that is slowed says the password itself. */
+	autofree char *address = address_of(c);
+	if (known && meta_login_turn(c->server->meta, user, address, 0) == 0 &&
+	    wire_sha2_check(wire_sha2_of(c->wire), user, hash, c->scramble, response)) {
 		wire_begin(&c->io);
 		(void)buf_addle(&c->io.out, 1 | FAST_GOOD << 8, 2);
 		rc = wire_end(&c->io, err);
@@ -113,8 +127,10 @@ static int login_sha2(struct wire_conn *c, const char *user, const char *hash, b
 	}
 	autofree char *password = NULL;
 	rc = ask_password(c, by, &password, err);
-	if (rc < 0)
+	if (rc < 0) {
+		meta_login_tried(c->server->meta, user, address, false);
 		return rc;
+	}
 	char mine[SQL_PASSWORD_HASH_MAX];
 	sql_password_hash(password, mine);
 	bool good = known && hash[0] && str_eq_secret(str_of(mine), str_of(hash));
@@ -128,7 +144,14 @@ int wire_login(struct wire_conn *c, const char *user, struct str response, bool 
                struct deadline by, struct err *err)
 {
 	char hash[SQL_PASSWORD_HASH_MAX] = "";
-	bool known = sql_server_password(c->server, user, hash);
+	autofree char *address = address_of(c);
+	meta_login_user(c->server->meta, user, address, c->user);
+	bool known = sql_server_password(c->server, c->user, hash);
+	if (strcmp(hash, META_BY_CERTIFICATE) == 0) {
+		if (wire_tls_proves(&c->io, user))
+			return enter(c, user, true, false, err);
+		known = false;
+	}
 	/* The same work for a user that does not exist. */
 	if (!known)
 		(void)snprintf(hash, sizeof(hash), "*%040d", 0);

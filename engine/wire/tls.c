@@ -20,7 +20,7 @@
 enum { FILE_MAX = 1024 * 1024 };
 
 struct wire_tls {
-	char *location, *password;
+	char *location, *password, *authorities;
 	pthread_mutex_t lock;
 	SSL_CTX *now;
 	struct timespec changed;
@@ -101,6 +101,24 @@ static int read_files(const struct wire_tls *t, SSL_CTX *ctx, struct err *err)
 	                  t->password, err);
 }
 
+/* Who shows a certificate of somebody else's may have a password. */
+static int go_on(int verified, X509_STORE_CTX *store)
+{
+	(void)verified;
+	(void)store;
+	return 1;
+}
+
+static int trust(SSL_CTX *ctx, const char *authorities, struct err *err)
+{
+	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, go_on);
+	SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"roost", 5);
+	return SSL_CTX_load_verify_file(ctx, authorities) == 1
+	               ? 0
+	               : err_set(err, -EINVAL, "roost_client_ca_file: %s: no PEM certificate in it",
+	                         authorities);
+}
+
 static int make(const struct wire_tls *t, SSL_CTX **ret, struct err *err)
 {
 	SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
@@ -114,6 +132,8 @@ static int make(const struct wire_tls *t, SSL_CTX **ret, struct err *err)
 	SSL_CTX_set_default_passwd_cb(ctx, give_password);
 	SSL_CTX_set_default_passwd_cb_userdata(ctx, t->password);
 	int rc = read_files(t, ctx, err);
+	if (rc == 0 && t->authorities)
+		rc = trust(ctx, t->authorities, err);
 	if (rc == 0 && SSL_CTX_check_private_key(ctx) != 1)
 		rc = refuse(t->location, "the key is not the certificate's", err);
 	if (rc < 0)
@@ -130,14 +150,19 @@ static struct timespec changed(const struct wire_tls *t)
 	autofree char *certificates = xasprintf("%s/tls.crt", t->location);
 	if (stat(certificates, &st) < 0)
 		(void)stat(t->location, &st);
-	return st.st_mtim;
+	struct timespec sum = st.st_mtim;
+	if (t->authorities && stat(t->authorities, &st) == 0)
+		sum = (struct timespec){ sum.tv_sec + st.st_mtim.tv_sec,
+			                 sum.tv_nsec + st.st_mtim.tv_nsec };
+	return sum;
 }
 
-int wire_tls_open(const char *location, const char *password, struct wire_tls **ret,
-                  struct err *err)
+int wire_tls_open(const char *location, const char *password, const char *authorities,
+                  struct wire_tls **ret, struct err *err)
 {
 	struct wire_tls *t = xcalloc(1, sizeof(*t));
 	t->location = xstrdup(location);
+	t->authorities = authorities ? xstrdup(authorities) : NULL;
 	t->password = password ? xstrdup(password) : NULL;
 	pthread_mutex_init(&t->lock, NULL);
 	t->changed = changed(t);
@@ -156,6 +181,7 @@ void wire_tls_close(struct wire_tls *t)
 	SSL_CTX_free(t->now);
 	pthread_mutex_destroy(&t->lock);
 	free(t->location);
+	free(t->authorities);
 	mem_free_secret(t->password);
 	free(t);
 }
@@ -210,4 +236,26 @@ int wire_tls_start(struct wire_tls *t, struct wire_io *io, struct deadline by, s
 		if (left <= 0 || poll(&pfd, 1, (int)left) == 0)
 			return err_set(err, -ETIMEDOUT, "the client was silent for too long");
 	}
+}
+
+bool wire_tls_proves(const struct wire_io *io, const char *name)
+{
+	X509 *certificate = io->ssl ? SSL_get0_peer_certificate(io->ssl) : NULL;
+	if (!certificate || SSL_get_verify_result(io->ssl) != X509_V_OK)
+		return false;
+	const X509_NAME *subject = X509_get_subject_name(certificate);
+	int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+	unsigned char *text = NULL;
+	if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+		return false;
+	int len = ASN1_STRING_to_UTF8(&text,
+	                              X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+	bool same = len > 0 && str_eqs((struct str){ (const char *)text, (size_t)len }, name);
+	OPENSSL_free(text);
+	return same;
+}
+
+bool wire_tls_has_more(const struct wire_io *io)
+{
+	return io->ssl && SSL_has_pending(io->ssl);
 }

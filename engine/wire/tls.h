@@ -12,13 +12,17 @@
 struct wire_io;
 struct wire_tls;
 /* location: a PKCS#12 file, as StarRocks has it; a PEM file with certificates and key; or a folder with tls.crt and tls.key, as
- * Kubernetes mounts a Secret of that type. password: of the file or its key, may be NULL. */
-int wire_tls_open(const char *location, const char *password, struct wire_tls **ret,
-                  struct err *err);
+ * Kubernetes mounts a Secret of that type. password: of the file or its key, may be NULL. authorities: a PEM file of
+ * those who sign clients' certificates, or NULL. */
+int wire_tls_open(const char *location, const char *password, const char *authorities,
+                  struct wire_tls **ret, struct err *err);
 void wire_tls_close(struct wire_tls *t); /* NULL is fine */
 
 /* Speaks TLS on io from now on. */
 int wire_tls_start(struct wire_tls *t, struct wire_io *io, struct deadline by, struct err *err);
+/* Whether the client has shown a certificate of the authorities with this one common name. */
+bool wire_tls_proves(const struct wire_io *io, const char *name);
+bool wire_tls_has_more(const struct wire_io *io); /* that has left the socket and was not read */
 
 #include "lib/base/mem.h"
 DEFINE_CLEANUP(struct wire_tls, wire_tls_close)

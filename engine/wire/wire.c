@@ -7,7 +7,9 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -21,13 +23,20 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 
-enum { STACK_BYTES = 1024 * 1024, BACKLOG = 1024, LAST_WAIT_MS = 5000, SHORT_OF_FDS_MS = 100 };
+enum {
+	STACK_BYTES = 1024 * 1024,
+	BACKLOG = 1024,
+	LAST_WAIT_MS = 5000,
+	SHORT_OF_FDS_MS = 100,
+	SWEEP_MS = 500
+};
 
 struct wire {
 	struct sql_server *server;
 	const char *version;
 	unsigned max_connections;
 	int listen_fd, wake_fd, port;
+	int parked_fd; /* epoll: idle connections, which have no thread */
 	int64_t started_ms;
 	pthread_t acceptor;
 	struct sql_connections *connections;
@@ -113,15 +122,28 @@ void wire_conn_end(struct wire_conn *c)
 	pthread_mutex_unlock(&c->wire->lock);
 }
 
+/* True: it is the acceptor's from now on. */
+static bool park(struct wire *w, struct wire_conn *c)
+{
+	struct epoll_event event = { .events = EPOLLIN, .data.ptr = c };
+	pthread_mutex_lock(&w->lock);
+	bool parked = !w->stopping && epoll_ctl(w->parked_fd, EPOLL_CTL_ADD, c->io.fd, &event) == 0;
+	c->parked = parked;
+	pthread_mutex_unlock(&w->lock);
+	return parked;
+}
+
 static void *conn_main(void *arg)
 {
 	struct wire_conn *c = arg;
 	struct wire *w = c->wire;
-	if (c->gone || !w->elsewhere.where || !wire_relay(c, &w->elsewhere)) {
+	if (c->session || c->gone || !w->elsewhere.where || !wire_relay(c, &w->elsewhere)) {
 		pthread_mutex_lock(&w->lock);
 		c->here = true;
 		pthread_mutex_unlock(&w->lock);
-		wire_conn_run(c);
+		while (wire_conn_run(c))
+			if (park(w, c))
+				return NULL;
 	}
 	if (c->gone)
 		c->gone(c->gone_arg);
@@ -234,16 +256,49 @@ void wire_move(struct wire *w)
 	pthread_mutex_unlock(&w->lock);
 }
 
+/* Under the lock. Without a thread it stays, and is found again. */
+static bool resume(struct wire *w, struct wire_conn *c)
+{
+	if (thread_detached(conn_main, c, STACK_BYTES) < 0)
+		return false;
+	c->parked = false;
+	(void)epoll_ctl(w->parked_fd, EPOLL_CTL_DEL, c->io.fd, NULL);
+	return true;
+}
+
+static void look_at_parked(struct wire *w, struct deadline *next_sweep)
+{
+	struct epoll_event events[64];
+	bool resumed = true;
+	int n = epoll_wait(w->parked_fd, events, ARRAY_LEN(events), 0);
+	pthread_mutex_lock(&w->lock);
+	for (int i = 0; resumed && i < n; i++)
+		resumed = resume(w, events[i].data.ptr);
+	if (deadline_passed(*next_sweep)) {
+		*next_sweep = deadline_in(SWEEP_MS);
+		for (const struct wire_conn *c = w->head; c; c = c->next)
+			if (c->parked && deadline_passed(c->idle_until))
+				(void)shutdown(c->io.fd, SHUT_RD);
+	}
+	pthread_mutex_unlock(&w->lock);
+	if (!resumed)
+		clock_sleep_ms(SHORT_OF_FDS_MS);
+}
+
 static void *accept_main(void *arg)
 {
 	struct wire *w = arg;
-	for (;;) {
-		struct pollfd pfd[2] = { { .fd = w->listen_fd, .events = POLLIN },
-			                 { .fd = w->wake_fd, .events = POLLIN } };
-		if (poll(pfd, 2, -1) < 0 && errno != EINTR)
+	for (struct deadline sweep = { 0 };;) {
+		struct pollfd pfd[] = { { .fd = w->listen_fd, .events = POLLIN },
+			                { .fd = w->wake_fd, .events = POLLIN },
+			                { .fd = w->parked_fd, .events = POLLIN } };
+		if (poll(pfd, ARRAY_LEN(pfd), SWEEP_MS) < 0 && errno != EINTR)
 			return NULL;
 		if (pfd[1].revents)
 			return NULL;
+		look_at_parked(w, &sweep);
+		if (!pfd[0].revents)
+			continue;
 		struct sockaddr_storage sa;
 		socklen_t len = sizeof(sa);
 		int fd = accept4(w->listen_fd, (struct sockaddr *)&sa, &len, SOCK_CLOEXEC);
@@ -310,16 +365,20 @@ int wire_start(const struct wire_config *config, struct wire **ret, struct err *
 {
 	_cleanup_(fd_closep) int fd = -1;
 	_cleanup_(wire_tls_closep) struct wire_tls *tls = NULL;
-	int rc = config->tls_location
-	                 ? wire_tls_open(config->tls_location, config->tls_password, &tls, err)
-	                 : 0;
+	int rc = config->tls_location ? wire_tls_open(config->tls_location, config->tls_password,
+	                                              config->tls_authorities, &tls, err)
+	                              : 0;
 	if (rc == 0)
 		rc = listen_on(config->listen_address, config->port, &fd, err);
 	if (rc < 0)
 		return rc;
 	_cleanup_(fd_closep) int wake = eventfd(0, EFD_CLOEXEC);
-	if (wake < 0)
-		return err_errno(err, "eventfd");
+	_cleanup_(fd_closep) int parked = epoll_create1(EPOLL_CLOEXEC);
+	if (wake < 0 || parked < 0)
+		return err_errno(err, "query_port");
+	struct rlimit files;
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+		(void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){ files.rlim_max, files.rlim_max });
 	struct wire *w = xcalloc(1, sizeof(*w));
 	w->server = config->server;
 	w->version = config->version;
@@ -329,6 +388,7 @@ int wire_start(const struct wire_config *config, struct wire **ret, struct err *
 	w->started_ms = clock_mono_ms();
 	w->listen_fd = fd;
 	w->wake_fd = wake;
+	w->parked_fd = parked;
 	pthread_mutex_init(&w->lock, NULL);
 	pthread_condattr_t attr;
 	pthread_condattr_init(&attr);
@@ -353,6 +413,7 @@ int wire_start(const struct wire_config *config, struct wire **ret, struct err *
 	}
 	(void)TAKE_FD(fd);
 	(void)TAKE_FD(wake);
+	(void)TAKE_FD(parked);
 	*ret = w;
 	return 0;
 }
@@ -382,7 +443,10 @@ size_t wire_stop(struct wire *w, int64_t grace_ms)
 	for (struct wire_conn *c = w->head; c; c = c->next) {
 		if (!c->busy)
 			(void)shutdown(c->io.fd, SHUT_RD);
+		if (c->parked)
+			(void)resume(w, c);
 	}
+	close(w->parked_fd);
 	wait_gone(w, grace_ms);
 	size_t killed = 0;
 	for (struct wire_conn *c = w->head; c; c = c->next) {

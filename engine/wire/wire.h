@@ -37,9 +37,9 @@ struct wire_config {
 	unsigned max_connections;   /* qe_max_connection; 0: WIRE_CONNECTIONS_DEFAULT */
 	struct sql_server *server;  /* its `connections` is made here when NULL */
 	const char *version;        /* of the handshake: "8.0.33-roost-0.1.0" */
-	const char *tls_location, *tls_password; /* see tls.h; NULL: no TLS */
-	struct wire_elsewhere elsewhere;         /* where NULL: always here */
-	uint32_t first_id;                       /* connections are numbered from here on */
+	const char *tls_location, *tls_password, *tls_authorities; /* see tls.h; NULL: no TLS */
+	struct wire_elsewhere elsewhere;                           /* where NULL: always here */
+	uint32_t first_id; /* connections are numbered from here on */
 };
 
 int wire_start(const struct wire_config *config, struct wire **ret, struct err *err);

@@ -41,6 +41,8 @@ struct pool {
 	struct source_limits limits;
 	struct policy_state state;
 	struct policy_decision decision;
+	bool untold; /* to its FE */
+
 	struct source_snapshot snap;
 	int64_t at_ms;                  /* when the snapshot came; 0: none yet */
 	char *problem;                  /* why the last try brought none; NULL: it did */
@@ -196,6 +198,7 @@ static void decide(struct serve_pools *p, const char *key, struct pool *pool,
 	policy_step(&pool->limits, snap, now, &pool->state, &pool->decision);
 	const struct policy_decision *is = &pool->decision;
 	bool moved = first || is->desired != was.desired;
+	pool->untold = moved && !p->follows;
 	if (moved)
 		log_info("pool=%s desired=%lld current=%lld reason=%s", key, (long long)is->desired,
 		         (long long)snap->nodes, is->reason);
@@ -204,6 +207,20 @@ static void decide(struct serve_pools *p, const char *key, struct pool *pool,
 		serve_decisions_add(p->decisions, key, &pool->limits, snap, now, &before, is);
 	if (p->follows && pool->adopted_ms && now - pool->adopted_ms <= SERVE_ADOPT_MS)
 		adopt(pool, pool->adopted, snap, now);
+}
+
+static char *news(void *arg, const char *key)
+{
+	struct serve_pools *p = arg;
+	(void)pthread_mutex_lock(&p->lock);
+	const struct pool *pool = map_get(p->pools, key);
+	char *text = pool && pool->untold
+	                     ? xasprintf("%s from %lld to %lld nodes: %s", key,
+	                                 (long long)pool->snap.nodes,
+	                                 (long long)pool->decision.desired, pool->decision.reason)
+	                     : NULL;
+	(void)pthread_mutex_unlock(&p->lock);
+	return text;
 }
 
 static void on_snapshot(void *arg, const char *key, const struct source_snapshot *snap)
@@ -243,7 +260,7 @@ static void on_failure(void *arg, const char *key, const struct err *err)
 
 struct source_events serve_pools_events(struct serve_pools *p)
 {
-	return (struct source_events){ on_target, on_gone, on_snapshot, on_failure, p };
+	return (struct source_events){ on_target, on_gone, on_snapshot, on_failure, p, news };
 }
 
 /* ---- answers ---------------------------------------------------------------------------------- */

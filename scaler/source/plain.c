@@ -110,6 +110,8 @@ static int send_request(int fd, const struct http_call *call)
 	               *path == '/' ? "" : "/", path, length, host);
 	if (call->bearer && !strpbrk(call->bearer, "\r\n"))
 		(void)buf_addf(&text, "Authorization: Bearer %s\r\n", call->bearer);
+	for (size_t i = 0; call->headers && call->headers[i]; i++)
+		(void)buf_addf(&text, "%s\r\n", call->headers[i]);
 	(void)buf_adds(&text, "Accept: */*\r\n\r\n");
 	if (text.overflow)
 		return -EPROTO;

@@ -36,6 +36,7 @@ static void call_free(struct call *c)
 	if (!c)
 		return;
 	mem_free_secret(c->token);
+	free(c->headers[0]);
 	http_reply_free(&c->reply);
 	free(c);
 }
@@ -54,6 +55,7 @@ void source_fe_free(struct fe *f)
 	mem_free_secret(f->token);
 	vec_free(&f->pools);
 	free(f->token_file);
+	free(f->news);
 	free(f->name);
 	free(f);
 }
@@ -107,6 +109,7 @@ static void ask(struct source_poller *p, struct fe *f, int64_t now)
 	c->token = f->token && *f->token ? xstrdup(f->token) : NULL;
 	/* A Service may have led elsewhere while it was young, and a kept connection goes on leading there. */
 	c->fresh = f->failed;
+	c->headers[0] = TAKE_PTR(f->news);
 	f->next_ms = next_after(p, f, now);
 	f->call = c;
 	f->busy = true;
@@ -169,6 +172,7 @@ static void send_one(struct source_poller *p, struct fe *f)
 {
 	struct http_call call = { .url = f->url,
 		                  .bearer = f->call->token,
+		                  .headers = (const char *const *)f->call->headers,
 		                  .by = deadline_in(SOURCE_CALL_MS),
 		                  .body_max = SOURCE_BODY_MAX,
 		                  .chunk = CHUNK_BYTES,

@@ -85,6 +85,13 @@ void source_known(struct source *s, struct fe *f, const struct source_load *load
 			log_info("pool=%s load known again", e->key);
 		e->failed = false;
 		s->events.on_snapshot(s->events.arg, e->key, &snap);
+		autofree char *news =
+			s->events.news && f->poller ? s->events.news(s->events.arg, e->key) : NULL;
+		if (news && !strpbrk(news, "\r\n") && str_of(f->news).len < SOURCE_NEWS_MAX) {
+			autofree char *before = f->news;
+			f->news = before ? xasprintf("%s|%s", before, news)
+			                 : xasprintf("X-Roost-Decided: %s", news);
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ enum {
 	SOURCE_PERIOD_MAX_MS = 800, /* with thousands of FEs */
 	SOURCE_CALLS_S = 12500,     /* from which on the period is longer */
 	SOURCE_CALL_MS = 2000,
+	SOURCE_NEWS_MAX = 1024, /* bytes for one call, after which no more are added */
 	SOURCE_REFUSED_MS = 5000,
 	SOURCE_REFUSED_MAX_MS = 60000,
 	SOURCE_CA_EVERY_MS = 60000,    /* a CA that holds is read again */
@@ -78,6 +79,8 @@ struct source_events {
 	void (*on_snapshot)(void *arg, const char *key, const struct source_snapshot *s);
 	void (*on_failure)(void *arg, const char *key, const struct err *err);
 	void *arg;
+	/* After on_snapshot: one line that the FE is to be told with the next question, malloc'd, or NULL. May be NULL. */
+	char *(*news)(void *arg, const char *key);
 };
 
 struct http_tls;

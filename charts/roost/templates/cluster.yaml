@@ -57,13 +57,14 @@ spec:
       scaleInWindowSeconds: {{ $c.cn.scaleInWindowSeconds }}
 ---
 {{- include "roost.job" (dict "root" . "name" $c.name "end" "initpwd" "part" "roost-cluster"
-      "spec" (include "roost.initpwdJob" (dict "root" . "secret" $secret))) }}
+      "spec" (include "roost.initpwdJob" (dict "root" .))) }}
 {{- end }}
-{{- define "roost.initpwdJob" }}
+{{- /* A Job that speaks SQL as root, up to its env. */}}
+{{- define "roost.sqlJob" }}
 backoffLimit: 20
 template:
   metadata:
-    labels: {{- include "roost.selector" (dict "root" .root "name" "roost-initpwd") | nindent 6 }}
+    labels: {{- include "roost.selector" (dict "root" .root "name" (print "roost-" .name)) | nindent 6 }}
   spec:
     restartPolicy: OnFailure
     automountServiceAccountToken: false
@@ -72,13 +73,16 @@ template:
     imagePullSecrets: {{- toYaml . | nindent 4 }}
     {{- end }}
     containers:
-    - name: initpwd
+    - name: {{ .name }}
       image: {{ .root.Values.image.engine }}
       imagePullPolicy: {{ .root.Values.image.pullPolicy }}
       securityContext: {{- include "roost.containerSecurity" .root | nindent 8 }}
       env:
       - name: ROOT_PASSWORD
-        valueFrom: {secretKeyRef: {name: {{ .secret }}, key: password}}
+        valueFrom: {secretKeyRef: {name: {{ .root.Values.cluster.name }}-root-password, key: password}}
+{{- end }}
+{{- define "roost.initpwdJob" }}
+{{- include "roost.sqlJob" (dict "root" .root "name" "initpwd") }}
       command:
       - /bin/bash
       - -c

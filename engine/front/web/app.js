@@ -5,6 +5,7 @@ const $ = (id) => document.getElementById(id);
 const KEEP = 180;
 const history = [];
 let login = false, watched = location.hash.slice(1); // the query whose profile is shown
+let me = "", latest = { queries: [] };
 
 const put = (id, text) => { $(id).textContent = text; };
 const many = (n, one, more) => `${n} ${n === 1 ? one : more}`;
@@ -24,13 +25,11 @@ function bytes(n) {
   return `${n < 10 && u ? n.toFixed(1) : Math.round(n)} ${units[u]}`;
 }
 
-function cell(row, text, kind) {
-  const td = document.createElement("td");
-  td.textContent = text;
-  if (kind) td.className = kind;
-  row.append(td);
-  return td;
+function element(tag, text = "", className = "") {
+  return Object.assign(document.createElement(tag), { textContent: text, className });
 }
+
+const cell = (row, text, kind) => row.appendChild(element("td", text, kind));
 
 function pill(row, text, kind) {
   const mark = document.createElement("span");
@@ -48,7 +47,9 @@ function fill(id, rows, columns, none) {
     cell(row, none, "none").colSpan = columns;
     rows = [row];
   }
+  const focused = body.contains(document.activeElement) && document.activeElement.title; // the keyboard keeps its place
   body.replaceChildren(...rows);
+  if (focused) [...body.querySelectorAll("a, button")].find((one) => one.title === focused)?.focus({ preventScroll: true });
 }
 
 function nodeRow(n) {
@@ -100,6 +101,16 @@ function queryRow(q, shown) {
   cell(row, q.group);
   cell(row, shown ? q.user : "–");
   cell(row, shown ? q.sql : "–", "mono sql").title = shown ? q.sql : "";
+  const kill = Object.assign(element("button", "Kill"), { title: `Kill ${q.id}`, hidden: !shown });
+  kill.addEventListener("click", () => sql(`KILL QUERY ${literal(q.id)}`, "").catch((problem) => put("told", problem.message)));
+  cell(row, "").append(kill);
+  return row;
+}
+
+function decisionRow(d) {
+  const row = element("tr");
+  cell(row, new Date(d.at).toLocaleString());
+  cell(row, d.text);
   return row;
 }
 
@@ -136,7 +147,8 @@ function draw() {
 function show(d) {
   const q = d.queue, t = d.totals;
   put("name", d.name);
-  put("about", `${d.version} · up ${span((d.now - d.start) / 1000)}`);
+  latest = d;
+  put("about", `${me && `${me.replace("'@'", "@")} · `}${d.version} · up ${span((d.now - d.start) / 1000)}`);
   $("state").className = `pill ${d.draining ? "wait" : "good"}`;
   put("state", d.draining ? "shutting down" : "live");
   put("running", q.running);
@@ -156,7 +168,8 @@ function show(d) {
   put("query-count", d.queries.length ? `${d.queries.length}` : "");
   fill("nodes", d.nodes.map(nodeRow), 9, "No backend or compute node has been added yet.");
   fill("groups", d.groups.map(groupRow), 6, "");
-  fill("running-queries", d.queries.map((one) => queryRow(one, d.sql)), 8, "Nothing is running.");
+  fill("running-queries", d.queries.map((one) => queryRow(one, d.sql)), 9, "Nothing is running.");
+  fill("decisions", d.decisions.map(decisionRow), 2, "None was told since this front end started.");
   fill("ended", d.ended.map((one) => endedRow(one, d.sql)), 6, "None was kept: of queries of 100 ms and more, or all with enable_profile.");
   $("login").hidden = d.sql;
   history.push({ run: q.running, wait: q.pending });
@@ -200,9 +213,13 @@ let socket = null;
 async function connect() {
   let wait = 1000;
   try {
-    const first = await ask(login ? "/api/roost/ui?login=1" : "/api/roost/ui");
+    const first = await ask(login || me ?  "/api/roost/ui?login=1" : "/api/roost/ui");
     login = false;
+    if (first.user && !me) showCatalog();
+    me = first.user || "";
+    $("cluster").hidden = !first.key;
     show(first);
+    if (!first.key) return setTimeout(connect, wait); // one's own queries alone are not pushed
     socket = new WebSocket(`${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/api/roost/live?key=${first.key}`);
     socket.onmessage = (event) => show(JSON.parse(event.data));
     await new Promise((ended) => { socket.onclose = ended; });
@@ -228,5 +245,4 @@ function signIn() {
 $("login").addEventListener("click", signIn);
 $("profile-close").addEventListener("click", () => { location.hash = ""; });
 window.addEventListener("hashchange", choose);
-connect();
-showProfile();
+window.addEventListener("DOMContentLoaded", () => { connect(); showProfile(); });

@@ -1,0 +1,138 @@
+"""The page in Chromium, as a person with few rights uses it. ROOST_PICTURES names a folder for pictures."""
+import concurrent.futures
+import csv
+import json
+import os
+
+import duckdb
+import pytest
+
+from browser_fixture import Browser
+from engine_fixture import BUILD, free_ports
+from faults_fixture import Faulty
+
+ODD = "ö <b>'\"% #?\\" + "ß" * 52
+ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 8"
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1, s3=False) as e:
+        for statement in ("CREATE DATABASE shop", f"CREATE DATABASE `{ODD}`", f"CREATE TABLE `{ODD}`.`<i>x` (k INT)",
+                          "CREATE TABLE shop.salaries (k INT)",
+                          "CREATE TABLE shop.sales (day DATE, price DECIMAL(9, 2), `unit count` INT) PARTITION BY date_trunc('year', day)",
+                          "INSERT INTO shop.sales SELECT days_add('2024-12-25', range), range * 1.5 - 3, range * 7 % 11 FROM range(12)",
+                          "CREATE MATERIALIZED VIEW shop.daily REFRESH MANUAL AS SELECT day, sum(price) p FROM shop.sales GROUP BY day",
+                          "REFRESH MATERIALIZED VIEW shop.daily",
+                          "CREATE USER ann IDENTIFIED BY 'plum'", f"GRANT SELECT ON shop.sales, shop.daily, `{ODD}`.* TO ann"):
+            e.sql(statement)
+        yield e
+
+
+class Page(Browser):
+    def text(self, name):
+        return self.run(f"$('{name}').textContent")
+
+    def shows(self, name, words):
+        self.until(f"{words} in #{name}", lambda: words in self.text(name))
+
+    def choose(self, name, value):
+        self.run(f"$('{name}').value = {json.dumps(value)}; $('{name}').dispatchEvent(new Event('change'))")
+
+    def press(self, key, modifiers=0):
+        self.call("Input.dispatchKeyEvent", type="rawKeyDown", key=key, modifiers=modifiers)
+
+    def ask(self, sql, words):
+        self.choose("sql", sql)
+        self.run("$('run').click()")
+        self.shows("told", words)
+
+
+@pytest.fixture(scope="module")
+def page(engine):
+    with Page(credentials=("ann", "plum")) as p:
+        p.open(f"http://127.0.0.1:{engine.http_port}/")
+        p.wait("document.readyState === 'complete' && document.querySelector('#login:not([hidden])') !== null")
+        p.run("$('login').click()")
+        p.shows("about", "ann")
+        yield p
+        assert [problem for problem in p.problems if "500" not in str(problem)] == []
+
+
+def test_from_the_catalog_by_keyboard_to_a_chart(page):
+    page.choose("db", "shop")
+    page.shows("views", "daily")
+    page.shows("tasks", "SUCCESS")
+    assert "salaries" not in page.run("document.body.textContent + names")
+    page.run("[...document.querySelectorAll('#tables button')].find((b) => b.textContent === 'sales').click(); $('sql').focus()")
+    page.shows("table-partitions", "p2025")
+    for typed in ("sel", " day, pr", ", un", " FROM sa", " ord"):
+        page.call("Input.insertText", text=typed)
+        page.press("Tab")
+    page.call("Input.insertText", text=" 1")
+    assert page.run("$('sql').value") == "SELECT day, price, `unit count` FROM sales ORDER BY 1"
+    page.press("Enter", modifiers=2)
+    page.shows("told", "12 rows")
+    page.shows("ended", "unit count")
+    for width, scheme, view, mark in ((1280, "light", "bars", "rect"), (390, "dark", "lines", "circle")):
+        page.call("Emulation.setDeviceMetricsOverride", width=width, height=800, deviceScaleFactor=1, mobile=False)
+        page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+        page.choose("view", view)
+        assert page.run(f"document.querySelectorAll('#chart {mark}').length") == 24
+        assert page.run("document.documentElement.scrollWidth") <= width
+        if "ROOST_PICTURES" in os.environ:
+            page.picture(f"{os.environ['ROOST_PICTURES']}/page-{width}.png")
+    page.choose("view", "table")
+
+
+def test_odd_names_and_large_cells_stay_text(page):
+    page.choose("db", ODD)
+    page.shows("tables", "<i>x")
+    page.ask("SELECT repeat('1234567890', 1000000), count(*) FROM `<i>x`", "1 row")
+    assert "(10,000,000 characters)" in page.text("rows") and not page.run("document.querySelector('main b, #tables i')")
+
+
+def test_a_large_result_is_paged_and_downloaded_whole(engine, page, tmp_path):
+    sql = ("SELECT range + 9007199254740993 AS k, CAST(-range / 4 AS DECIMAL(20, 2)) d, if(range % 3 = 0, NULL, concat('=ü', range)) t, "
+           "CAST('1969-12-30' AS DATE) a, CAST('2024-02-29 01:02:03.04' AS DATETIME) b, range / 8 f FROM range(100000) ORDER BY 1")
+    page.ask(sql, "100000 rows")
+    page.run("$('next').click()")
+    assert page.text("rows").startswith("9007199254741193-50.00")
+    page.call("HeapProfiler.collectGarbage")
+    used = page.call("Runtime.getHeapUsage")
+    print(used)
+    assert sum(size for name, size in used.items() if name != "totalSize") < 60e6
+    page.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(tmp_path))
+    for button, name in (("save", "result.csv"), ("save-parquet", "result.parquet")):
+        page.run(f"$('{button}').click()")
+        page.until(name, lambda path=tmp_path / name: page.run("true") and path.exists() and path.stat().st_size)
+    assert duckdb.execute("FROM read_parquet(?)", [str(tmp_path / "result.parquet")]).fetchall() == list(engine.sql(sql))
+    rows = list(csv.reader((tmp_path / "result.csv").read_text("utf-8-sig").splitlines()))
+    assert len(rows) == 100001 and rows[2][:3] == ["9007199254740994", "-0.25", "'=ü1"]
+
+
+def test_one_stops_and_kills_ones_own_and_sees_no_others(engine, page):
+    page.ask(ENDLESS, "tasks done")
+    page.run("$('stop').click()")
+    page.shows("running-queries", "Nothing is running")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        others = pool.submit(engine.sql, ENDLESS + " AND 'secret' <> ''")
+        query = engine.wait("root's query", lambda: engine.sql("SHOW RUNNING QUERIES"))[0][0]
+        own = pool.submit(engine.sql, ENDLESS, user="ann", password="plum")
+        page.shows("running-queries", "range")
+        seen = page.run("JSON.stringify(latest)")
+        page.run("document.querySelector('#running-queries button').click()")
+        page.ask(f"KILL QUERY '{query}'", "Unknown query id")
+        assert own.exception().args[0] == 1317 and not others.done()
+        engine.sql(f"KILL QUERY '{query}'")
+    assert others.exception().args[0] == 1317 and "secret" not in seen and json.loads(seen)["nodes"] == []
+
+
+def test_the_scalers_decisions(engine, tmp_path):
+    pool = {"namespace": "n", "name": "c", "fe": f"127.0.0.1:{engine.http_port}", "minReplicas": 2, "maxReplicas": 4,
+            "tokenFile": str(engine.folder / "meta/token")}
+    (tmp_path / "pools.json").write_text(json.dumps({"clusters": [pool]}))
+    engine.start("scaler", BUILD / "roost-scaler", "--config", tmp_path / "pools.json", "--listen", f"127.0.0.1:{free_ports(1)[0]}")
+    with Page() as p:
+        p.open(f"http://127.0.0.1:{engine.http_port}/")
+        p.wait("document.getElementById('decisions')?.textContent.includes('n/c/cn from 0 to 2 nodes: ')")
