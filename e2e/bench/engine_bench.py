@@ -28,6 +28,7 @@ import tpc_engine
 REPO = pathlib.Path(__file__).resolve().parents[2]
 SCALE = os.environ.get("ROOST_BENCH_SCALE", "1")
 ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "5"))
+WARM = 2  # rounds before, in which workers make files of the columns that are read
 TICK = os.sysconf("SC_CLK_TCK")
 PARTS = ("front end", "parser", "workers", "executors")
 
@@ -41,6 +42,7 @@ class Work:
     be: int = 1
     cn: int = 0
     peers: bool = False
+    scale: str = SCALE
 
 
 WORKS = [
@@ -50,6 +52,7 @@ WORKS = [
     Work("SSB, star, fact table in the bucket, one backend, two compute nodes", "ssb", cn=2),
     Work("SSB, flat, one backend", "ssbflat"),
     Work("TPC-DS, three backends", "tpcds", be=3),
+    Work("TPC-H at ten times the scale, three backends", "tpch", be=3, scale=f"{10 * float(SCALE):g}"),
 ]
 
 
@@ -65,6 +68,18 @@ def cpu(engine: Any) -> dict[str, float]:
             if part:
                 total[part] += (int(fields[11]) + int(fields[12])) / TICK
     return total
+
+
+def wait_until_idle(engine: Any) -> None:
+    before = -1.0
+    while (now := sum(cpu(engine).values())) - before > 0.1:
+        before = now
+        time.sleep(1)
+
+
+def peak_gb(processes: str, name: str) -> float:
+    texts = [path.read_text() for path in pathlib.Path("/proc").glob(f"{processes}/status")]
+    return sum(int(t.split("VmHWM:")[1].split()[0]) for t in texts if t.startswith(f"Name:\t{name}") and "VmHWM" in t) / 1e6
 
 
 class Peer:
@@ -106,7 +121,7 @@ def timed(call: Callable[[], Any]) -> tuple[float, Any]:
 
 
 class Run:
-    """The queries of one work in ROUNDS rounds, after one that is not counted."""
+    """The queries of one work in ROUNDS rounds, after WARM that are not counted."""
 
     def __init__(self, work: Work, engine: Any, suite: tpc_data.Suite) -> None:
         self.work, self.engine, self.suite = work, engine, suite
@@ -115,6 +130,7 @@ class Run:
         self.native = 0.0  # DuckDB's processor seconds
         self.times: dict[str, dict[str, list[float]]] = {}
         self.wrong: dict[str, str] = {}
+        self.first: dict[str, float] = {}
         self.unknown: dict[str, set[str]] = {}
 
     def connect(self) -> Any:
@@ -131,6 +147,7 @@ class Run:
         complaint = tpc_answers.difference(self.con, sql, got, want, columns)
         if complaint:
             self.wrong[name] = complaint
+        self.first.setdefault(name, ours / native)
         times = self.times.setdefault(name, {})
         found = {"Roost": ours, "DuckDB": native}
         for peer, ask in others.items():
@@ -148,10 +165,13 @@ class Run:
 
     def all(self, others: dict[str, Callable[[str], dict]]) -> None:
         cursor = self.connect()
-        for number in range(ROUNDS + 1):
+        pathlib.Path("/proc/self/clear_refs").write_text("5")  # the peak of memory is this work's
+        for number in range(WARM + ROUNDS):
+            if number == WARM:
+                wait_until_idle(self.engine)
             for name, sql in self.suite.queries().items():
                 try:
-                    self.query(cursor, name, sql, others, number > 0)
+                    self.query(cursor, name, sql, others if number >= WARM else {}, number >= WARM)
                 except tpc_engine.c_client().MySQLError as error:
                     self.wrong[name] = str(error)[:200]
                     cursor = self.connect()
@@ -170,8 +190,9 @@ def line(run: Run) -> str:
     all_cpu = sum(run.spent.values()) or 1
     shares = ", ".join(f"{part} {100 * run.spent[part] / all_cpu:.0f}%" for part in PARTS)
     n = len(run.suite.queries())
-    return (f"| {run.work.title} | {mean(ratios):.2f} ({worst}) | {n - len(run.wrong)} of {n} | "
-            f"{all_cpu / ROUNDS:.1f} s, {all_cpu / run.native:.2f} | {shares} |")
+    return (f"| {run.work.title} | {mean(ratios):.2f} ({worst}) | {mean(run.first):.2f} | {n - len(run.wrong)} of {n} | "
+            f"{all_cpu / ROUNDS:.1f} s, {all_cpu / run.native:.2f} | {shares} | "
+            f"{peak_gb('[0-9]*', 'roost'):.1f}, {peak_gb('self', ''):.1f} |")
 
 
 def peers_lines(run: Run) -> Iterator[str]:
@@ -183,7 +204,7 @@ def peers_lines(run: Run) -> Iterator[str]:
 
 
 def measure(work: Work, out: dict[str, list[str]]) -> None:
-    suite = tpc_data.Suite(work.suite, SCALE)
+    suite = tpc_data.Suite(work.suite, work.scale)
     asks, started = {}, []
     if work.peers:
         asks["DuckDB on Parquet"] = parquet(suite)
@@ -267,10 +288,10 @@ def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
     path.write_text("\n".join([
         "# TPC-H, TPC-DS, SSB and small queries through Roost and its peers", "",
         f"`ROOST_BENCH_SCALE={SCALE} make bench PART=engine`, {time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores. One run, "
-        f"interleaved, median of {ROUNDS} after one that is not counted; every answer compared with DuckDB's. 1.00 is DuckDB "
+        f"interleaved, median of {ROUNDS} after {WARM} that are not counted; every answer compared with DuckDB's. 1.00 is DuckDB "
         f"{duckdb.__version__} on its own file with 2 threads. All of Roost's processes share the machine.", "",
-        "| work | time, geometric mean (worst) | equal answers | processor time of a round, to DuckDB's | where it went |",
-        "|---|---|---|---|---|", *out["works"], "",
+        "| work | time, geometric mean (worst) | first round | equal answers | processor time of a round, to DuckDB's | where it went | "
+        "GB at most: all processes, DuckDB's |", "|---|---|---|---|---|---|---|", *out["works"], "",
         "TPC-H through others, over Parquet files, with 2 threads:", "",
         "| engine | time, geometric mean | queries with equal answers |", "|---|---|---|", *out["peers"], "",
         "Small queries on one backend:", "", "| query | Roost | DuckDB, in this process |", "|---|---|---|", *out["small"], "",
@@ -285,8 +306,9 @@ def main() -> int:
     parser.add_argument("--out", required=True, type=pathlib.Path)
     args = parser.parse_args()
     if not tpc_engine.RUN:
-        for name in {w.suite for w in WORKS}:
-            tpc_data.Suite(name, SCALE).prepare()
+        for work in WORKS:
+            tpc_data.Suite(work.suite, work.scale).prepare()
+        tpc_engine.c_client()
         tpc_data.environment("peers", tpc_data.PEERS)
         subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], check=True, stdout=subprocess.DEVNULL)
         subprocess.run("gcc -O2 -std=gnu17 -D_GNU_SOURCE -Wall -o build/sqlload e2e/bench/sqlload.c "

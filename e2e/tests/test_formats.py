@@ -46,9 +46,9 @@ def test_engine_data(folder, catalog):
                 assert "db in (etl)" in group["classifiers"]
                 assert [row["Name"] for row in e.rows("SHOW WAREHOUSES")] == ["default_warehouse", "etl"]
             if int(folder.name) >= 8:
-            assert e.sql("SHOW GRANTS FOR near@'127.%'")[0][2] == "GRANT ALTER ON RESOURCE GROUP etl TO USER 'near'@'127.%'"
-            assert e.sql("SHOW AUTHENTICATION FOR signed")[0][2] == "AUTHENTICATION_CERTIFICATE"
-        # It goes on: labels are taken, and old tables take rows, which a restart finds beside the old ones.
+                assert e.sql("SHOW GRANTS FOR near@'127.%'")[0][2] == "GRANT ALTER ON RESOURCE GROUP etl TO USER 'near'@'127.%'"
+                assert e.sql("SHOW AUTHENTICATION FOR signed")[0][2] == "AUTHENTICATION_CERTIFICATE"
+            # It goes on: labels are taken, and old tables take rows, which a restart finds beside the old ones.
             alike = [table for table in then["rows"] if "all types" in then["definitions"][table]]
             for table in alike:
                 db, name = table.split(".")

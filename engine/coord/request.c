@@ -71,9 +71,9 @@ static json_t *exchange_input(const struct run *r, const struct run_task *to,
 
 /* Fragments carry no distinct counts: aggregates stay above joins, and where two exchanged inputs meet the planner's own
  * order of joins is the better one. */
-static const char *optimizers_off(const struct coord_stage *s)
+static const char *optimizers_off(const struct coord_stage *s, bool whole)
 {
-	if (!s->sql)
+	if (!s->sql || whole || !s->n_links)
 		return s->keep_join_order ? "join_order" : NULL;
 	return s->keep_join_order ? "partial_aggregate_pushdown,join_order,build_side_probe_side"
 	                          : "partial_aggregate_pushdown";
@@ -163,9 +163,9 @@ static void add_limits(const struct run *r, const struct run_task *t, json_t *re
 	                              used));
 }
 
-static json_t *settings(const struct coord_stage *s)
+static json_t *settings(const struct coord_stage *s, bool whole)
 {
-	const char *off = optimizers_off(s);
+	const char *off = optimizers_off(s, whole);
 	return json_pack("{s:s*}", "disabled_optimizers", off);
 }
 
@@ -202,7 +202,7 @@ char *coord_request(const struct run *r, const struct run_task *t)
 		json_array_append_new(inputs, exchange_input(r, t, &s->links[i]));
 	if (r->d->cached.input && t->stage + 1 == r->d->n_stages)
 		add_cached(inputs, r->d->cached.input);
-	json_object_set_new(all, "settings", settings(s));
+	json_object_set_new(all, "settings", settings(s, r->d->n_stages == 1));
 	json_object_set_new(all, "inputs", inputs);
 	json_object_set_new(all, "output", output_of(r, t));
 	if (coord_stage_combines(s))
@@ -214,8 +214,8 @@ char *coord_request(const struct run *r, const struct run_task *t)
 
 char *coord_stage_fixed(const struct coord_stage *s)
 {
-	_cleanup_json_ json_t *all = json_pack("{s:o, s:O, s:O}", "settings", settings(s), "inputs",
-	                                       s->tasks[0].inputs, "output", s->output);
+	_cleanup_json_ json_t *all = json_pack("{s:o, s:O, s:O}", "settings", settings(s, true),
+	                                       "inputs", s->tasks[0].inputs, "output", s->output);
 	autofree char *text = data_json_text(all);
 	return xstrndup(text + 1, strlen(text) - 2); /* without its braces */
 }

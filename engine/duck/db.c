@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <time.h>
 
 #include "engine/duck/attach.h"
 #include "engine/duck/emit.h"
@@ -275,16 +276,6 @@ static int set_optimizers(struct duck_session *s, struct err *err)
 	return rc;
 }
 
-int duck_session_optimizers(struct duck_session *s, struct err *err)
-{
-	int rc = duck_session_connect(s, err);
-	(void)pthread_mutex_lock(&s->duck->plan_lock);
-	if (rc == 0)
-		rc = set_optimizers(s, err);
-	(void)pthread_mutex_unlock(&s->duck->plan_lock);
-	return rc;
-}
-
 static int cancelled(const struct duck_session *s, struct err *err)
 {
 	return atomic_load(&s->cancelled) ? err_set(err, -ECANCELED, "cancelled") : 0;
@@ -347,6 +338,39 @@ int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, str
 	rc = duck_fail(s, duckdb_result_error_type(ret), duckdb_result_error(ret), err);
 	log_debug("failed sql=%s", sql);
 	duckdb_destroy_result(ret);
+	return rc;
+}
+
+bool duck_wait(duckdb_pending_result pending)
+{
+	const struct timespec pause = { .tv_nsec = 100000 };
+	for (;;) {
+		duckdb_pending_state state = duckdb_pending_execute_task(pending);
+		if (state == DUCKDB_PENDING_NO_TASKS_AVAILABLE)
+			(void)nanosleep(&pause, NULL);
+		else if (state != DUCKDB_PENDING_RESULT_NOT_READY)
+			return state != DUCKDB_PENDING_ERROR;
+	}
+}
+
+int duck_select_long(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err)
+{
+	duckdb_prepared_statement statement = NULL;
+	duckdb_pending_result pending = NULL;
+	/* As a parameter it is planned when it runs, and not before as well. */
+	int rc = duck_prepare(s, "FROM query($1)", &statement, err);
+	if (rc == 0 && duckdb_bind_varchar(statement, 1, sql) == DuckDBError)
+		rc = err_set(err, -EINVAL, "text is not UTF-8");
+	if (rc == 0 && duckdb_pending_prepared(statement, &pending) == DuckDBError)
+		rc = duck_fail(s, DUCKDB_ERROR_INVALID, duckdb_pending_error(pending), err);
+	if (rc == 0 && !duck_wait(pending))
+		rc = duck_fail(s, DUCKDB_ERROR_INVALID, duckdb_pending_error(pending), err);
+	if (rc == 0 && duckdb_execute_pending(pending, ret) == DuckDBError) {
+		rc = duck_fail(s, duckdb_result_error_type(ret), duckdb_result_error(ret), err);
+		duckdb_destroy_result(ret);
+	}
+	duckdb_destroy_pending(&pending);
+	duckdb_destroy_prepare(&statement);
 	return rc;
 }
 

@@ -51,8 +51,6 @@ struct duck_session {
 int duck_session_open(struct duck *d, struct duck_session *s, struct err *err);
 /* Statements connect a session by themselves that has a duck alone. */
 int duck_session_connect(struct duck_session *s, struct err *err);
-/* For what duck_select() plans next. Another task may set its own meanwhile: that is slower, not wrong. */
-int duck_session_optimizers(struct duck_session *s, struct err *err);
 void duck_session_close(struct duck_session *s);
 
 /* One statement, never more. */
@@ -62,6 +60,10 @@ int duck_run(struct duck_session *s, const char *sql, struct err *err);
 /* A SELECT over little, planned once, under whatever optimisers are on: a prepared one is planned again when it runs. All its
  * rows are in memory, outside of DuckDB's limit: the statement must bound them. */
 int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err);
+/* The same for one SELECT with much to do: with duck_wait(), for a little more planning. */
+int duck_select_long(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err);
+/* Until the first rows are there, or all; false: it failed. DuckDB's own wait asks for work without a pause while other threads do it. */
+bool duck_wait(duckdb_pending_result pending);
 /* The first column of the first row as text, or NULL (also when there is no row). */
 int duck_value(struct duck_session *s, const char *sql, char **ret, struct err *err);
 int duck_number(struct duck_session *s, const char *sql, int64_t *ret, struct err *err);

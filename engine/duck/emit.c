@@ -194,12 +194,16 @@ int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, s
 	char token[TOKEN_LEN + 1];
 	duckdb_result result;
 	fd_random_hex(token, TOKEN_LEN / 2);
-	autofree char *sql = xasprintf(
-		"SELECT sum(roost_emit('%s', " ROWS ")) FROM (%s\n) AS " ROWS, token, select);
+	/* DuckDB keeps the order of what a window with an empty OVER numbers, and runs what follows it on one thread. */
+	autofree char *sql =
+		e->in_order
+			? xasprintf("SELECT sum(roost_emit('%s', r)), max(n) FROM (SELECT " ROWS
+	                            " AS r, row_number() OVER () AS n FROM (%s\n) AS " ROWS ")",
+	                            token, select)
+			: xasprintf("SELECT sum(roost_emit('%s', " ROWS ")) FROM (%s\n) AS " ROWS,
+	                            token, select);
 	enter(&r, token);
-	int rc = duck_session_optimizers(s, err);
-	if (rc == 0)
-		rc = duck_select(s, sql, &result, err);
+	int rc = duck_select_long(s, sql, &result, err);
 	leave(token);
 	if (rc == 0)
 		return check(&r, &result, err);

@@ -2,7 +2,7 @@
  *
  * The SELECT stands inside one that calls roost_emit() for each row, so that it is planned once and its rows are never
  * put in line for a reader: a streamed statement costs twice the planning, and for many rows more than twice the processor
- * time. Rows come in any order. */
+ * time. */
 #ifndef ROOST_ENGINE_DUCK_EMIT_H
 #define ROOST_ENGINE_DUCK_EMIT_H
 
@@ -19,6 +19,7 @@ struct duck_emit {
 	int (*take)(void *arg, const struct xchg_block *b, struct err *err);
 	void *arg;
 	struct duck_columns *columns; /* filled; the caller's to clear */
+	bool in_order;                /* rows come as the SELECT sorted them, on one thread */
 };
 
 /* DUCK_EMIT_ODD: no row was taken, nothing was opened; its columns are to be converted or have names that a subquery cannot give. */

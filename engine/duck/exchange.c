@@ -1,6 +1,5 @@
 #include <errno.h>
 #include <fcntl.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "engine/duck/convert.h"
@@ -91,19 +90,6 @@ static int take_result(struct duck_task *t, struct sink *s, duckdb_result *resul
 	return rc;
 }
 
-/* Until the first rows are there, or all. Whoever fetches them before asks for work without a pause while other threads do it. */
-static void wait_for_rows(duckdb_pending_result pending)
-{
-	const struct timespec pause = { .tv_nsec = 100000 };
-	for (;;) {
-		duckdb_pending_state state = duckdb_pending_execute_task(pending);
-		if (state == DUCKDB_PENDING_NO_TASKS_AVAILABLE)
-			(void)nanosleep(&pause, NULL);
-		else if (state != DUCKDB_PENDING_RESULT_NOT_READY)
-			return;
-	}
-}
-
 static int stream(struct duck_task *t, duckdb_prepared_statement statement, struct sink *s,
                   struct err *err)
 {
@@ -114,7 +100,7 @@ static int stream(struct duck_task *t, duckdb_prepared_statement statement, stru
 		rc = duck_fail(&t->session, DUCKDB_ERROR_INVALID, duckdb_pending_error(pending),
 		               err);
 	if (rc == 0)
-		wait_for_rows(pending);
+		(void)duck_wait(pending);
 	if (rc == 0 && duckdb_execute_pending(pending, &result) == DuckDBError)
 		rc = duck_fail(&t->session, duckdb_result_error_type(&result),
 		               duckdb_result_error(&result), err);
@@ -273,12 +259,12 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 	return rc;
 }
 
-/* Rows whose order says nothing. */
 static int run_emitted(struct duck_task *t, struct sink *s, struct err *err)
 {
-	struct duck_emit e = { open_sink, take_block, s, &s->columns };
-	int rc = t->is_select && !t->is_ordered ? duck_emit(&t->session, t->fragment, &e, err)
-	                                        : DUCK_EMIT_ODD;
+	struct duck_emit e = { open_sink, take_block, s, &s->columns, t->order == DUCK_SORTED };
+	int rc = t->is_query && t->order != DUCK_PERHAPS_SORTED
+	                 ? duck_emit(&t->session, t->fragment, &e, err)
+	                 : DUCK_EMIT_ODD;
 	if (rc == DUCK_EMIT_ODD)
 		duck_columns_clear(&s->columns);
 	return rc == DUCK_EMIT_ODD ? MANY : rc;

@@ -164,9 +164,10 @@ char *duck_behind_inputs(const struct duck_task *t, const char *select)
 	return buf_take(&sql);
 }
 
-/* Whether an ORDER BY stands anywhere but in a call (windows, aggregates), or may do so. */
-static bool is_ordered(const char *fragment)
+/* An ORDER BY in a call (windows, aggregates) does not count. */
+static enum duck_order order_of(const char *fragment)
 {
+	enum duck_order order = DUCK_UNSORTED;
 	struct token t, next;
 	const char *at = fragment;
 	int depth = 0, call = 0; /* the level at which the outermost call began; 0: outside */
@@ -181,12 +182,12 @@ static bool is_ordered(const char *fragment)
 			call = call == depth ? 0 : call;
 			depth--;
 		} else if (!call && is(&t, "ORDER")) {
-			return true;
+			order = depth ? DUCK_PERHAPS_SORTED : DUCK_SORTED;
 		}
 	}
 	while (isspace((unsigned char)*at))
 		at++;
-	return *at != '\0';
+	return *at ? DUCK_PERHAPS_SORTED : order;
 }
 
 int duck_fragment(struct duck_task *t, struct err *err)
@@ -194,7 +195,9 @@ int duck_fragment(struct duck_task *t, struct err *err)
 	const char *rest = NULL;
 	_cleanup_buf_ struct buf named_ = BUF_INIT(DUCK_SQL_MAX), sql = BUF_INIT(DUCK_SQL_MAX);
 	t->is_select = begins(t->fragment, "SELECT", &rest) && !strchr(t->fragment, ';');
-	t->is_ordered = is_ordered(t->fragment);
+	t->is_query =
+		t->is_select || (begins(t->fragment, "WITH", &rest) && !strchr(t->fragment, ';'));
+	t->order = order_of(t->fragment);
 	bool direct = t->is_select && name_tables(t, t->fragment, &named_);
 	with_inputs(t, direct ? buf_cstr(&named_) : t->fragment, direct, &sql);
 	if (sql.overflow || named_.overflow)

@@ -4,11 +4,36 @@
 #include <unistd.h>
 
 #include "engine/duck/output.h"
+#include "engine/duck/types.h"
 #include "lib/data/json.h"
 
-static int write_table(struct duck_task *t, const char *name, struct err *err)
+/* Numbers that are not packed are scanned without a copy: TPC-H takes a ninth less time, and three times the memory. */
+static int create_plain(struct duck_task *t, const char *name, const struct duck_columns *c,
+                        int64_t room, bool *ret_made, struct err *err)
 {
-	autofree char *create = xasprintf("CREATE TABLE %s.main.t AS %s", name, t->fragment);
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	autofree char *count = xasprintf("SELECT count(*) FROM (%s\n)", t->fragment);
+	int64_t rows = 0, width = 0;
+	(void)buf_addf(&sql, "CREATE TABLE %s.main.t (", name);
+	for (size_t i = 0; i < c->n; i++) {
+		duck_ident(&sql, c->v[i].name);
+		(void)buf_addc(&sql, ' ');
+		(void)xchg_type_name(&c->v[i], &sql);
+		(void)buf_addf(&sql, "%s%s",
+		               xchg_width(&c->v[i]) ? " USING COMPRESSION uncompressed" : "",
+		               i + 1 < c->n ? ", " : ")");
+		width += (int64_t)xchg_width(&c->v[i]);
+	}
+	int rc = duck_number(&t->session, count, &rows, err);
+	*ret_made = rc == 0 && rows * width <= room;
+	return *ret_made ? duck_run(&t->session, buf_cstr(&sql), err) : rc;
+}
+
+static int write_table(struct duck_task *t, const char *name, bool made, struct err *err)
+{
+	autofree char *create =
+		xasprintf(made ? "INSERT INTO %s.main.t %s" : "CREATE TABLE %s.main.t AS %s", name,
+	                  t->fragment);
 	autofree char *checkpoint = xasprintf("CHECKPOINT %s", name);
 	int rc = duck_run(&t->session, create, err);
 	return rc < 0 ? rc : duck_run(&t->session, checkpoint, err);
@@ -31,6 +56,11 @@ int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply,
 	/* The fragment stands inside our statement: it must be one whole SELECT. */
 	duckdb_prepared_statement statement = NULL;
 	int rc = duck_task_prepare(t, &statement, err);
+	__attribute__((cleanup(duck_columns_clear))) struct duck_columns columns = { 0 };
+	int64_t room = rc == 0 && duck_columns_of(statement, &columns)
+	                       ? data_get_int(output, "plain_bytes", 0)
+	                       : 0;
+	bool plain = false;
 	duckdb_destroy_prepare(&statement);
 	if (rc < 0)
 		return rc;
@@ -42,7 +72,10 @@ int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply,
 	rc = duck_run(&t->session, buf_cstr(&sql), err);
 	if (rc < 0)
 		return rc;
-	rc = write_table(t, name, err);
+	if (room > 0)
+		rc = create_plain(t, name, &columns, room, &plain, err);
+	if (rc == 0)
+		rc = write_table(t, name, plain, err);
 	detach(t, name);
 	struct stat st;
 	if (rc == 0 && stat(path, &st) < 0)

@@ -22,8 +22,13 @@ struct duck_task {
 	VEC(struct duck_attached *) attached;
 	VEC(char *) tokens; /* of duck_scan_add() */
 	VEC(struct duck_input) inputs;
-	bool is_select;     /* the fragment is one SELECT for certain, without a look at its plan */
-	bool is_ordered;    /* its rows may be wanted in their order */
+	bool is_select; /* the fragment is one SELECT for certain, without a look at its plan */
+	bool is_query;  /* the same, or behind a WITH of its own */
+	enum duck_order {
+		DUCK_UNSORTED,
+		DUCK_SORTED,
+		DUCK_PERHAPS_SORTED /* by a subquery */
+	} order;
 	const json_t *kept; /* the fragment with ? for values, and these; borrowed */
 	char *fragment;     /* SQL of one SELECT: duck_task_prepare() refuses anything else */
 	json_t *load;       /* counts of a load, for the answer */

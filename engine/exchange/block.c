@@ -7,14 +7,6 @@
 
 #include "lib/base/crc.h"
 
-uint64_t xchg_get_le(const uint8_t *p, size_t bytes)
-{
-	uint64_t v = 0;
-	for (size_t i = 0; i < bytes; i++)
-		v |= (uint64_t)p[i] << (8 * i);
-	return v;
-}
-
 void xchg_put_le(uint8_t *p, uint64_t value, size_t bytes)
 {
 	for (size_t i = 0; i < bytes; i++)

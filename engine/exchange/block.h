@@ -4,6 +4,9 @@
 #ifndef ROOST_ENGINE_EXCHANGE_BLOCK_H
 #define ROOST_ENGINE_EXCHANGE_BLOCK_H
 
+#include <endian.h>
+#include <string.h>
+
 #include "engine/exchange/format.h"
 #include "lib/base/str.h"
 
@@ -58,7 +61,17 @@ int xchg_header_encode(const struct xchg_column *columns, size_t n,
                        struct buf *out, struct err *err);
 int xchg_header_read(const struct xchg_source *source, struct xchg_header *ret, struct err *err);
 
-uint64_t xchg_get_le(const uint8_t *p, size_t bytes);
+static inline uint64_t xchg_get_le(const uint8_t *p, size_t bytes)
+{
+	uint64_t v = 0;
+	if (bytes == sizeof(v)) {
+		memcpy(&v, p, sizeof(v));
+		return le64toh(v);
+	}
+	for (size_t i = 0; i < bytes; i++)
+		v |= (uint64_t)p[i] << (8 * i);
+	return v;
+}
 void xchg_put_le(uint8_t *p, uint64_t value, size_t bytes);
 int xchg_pread_exact(int fd, uint64_t offset, void *to, size_t len, struct err *err);
 int xchg_pwrite_all(int fd, uint64_t offset, const void *from, size_t len, struct err *err);

@@ -42,7 +42,8 @@
  *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, list} (meta's): a rowset or object has rows of
  *      one, and says in "partition" which: an id, or the values of one that may not be there yet
  *    {kind:"objects", dir, prefix, columns, rows_per_object}   files dir/prefix<n>.parquet
- *    {kind:"native", path}     one new file as "tablets" read it, with the fragment's columns -> bytes
+ *    {kind:"native", path, plain_bytes?}   one new file as "tablets" read it, with the fragment's columns; their numbers are not
+ *       packed when they take at most plain_bytes -> bytes
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/tally) instead of rows, and a
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as tally_from_json()
  * stats: cpu_ms and mem are the task's (duck/meter.h), peak_mem is the whole process'.

@@ -20,6 +20,8 @@ enum {
 	MORE_ROWSETS = 8,     /* it is made anew when so many are beside the file, */
 	MORE_BYTES = 4 << 20, /* or so many bytes, if they are */
 	MORE_PART = 4,        /* this part of it */
+	PLAIN_PART =
+		4, /* numbers are not packed while all files take less than this part of the queries' memory */
 	IDLE_LOOK_MS = 100,   /* how often a job looks whether the queries are done */
 	IDLE_WAIT_MS = 10000, /* and how long it lets them go first */
 	MAKE_MS = 600 * 1000, /* the longest that an object may take */
@@ -47,6 +49,7 @@ struct node_columns {
 	struct node_pool *pool;
 	pthread_mutex_t lock;
 	struct map *sources;
+	int64_t file_bytes; /* of all sources */
 };
 
 struct job {
@@ -188,16 +191,17 @@ static int pin_rowsets(struct node *n, const json_t *rowsets, struct pieces *all
 
 /* -EAGAIN: the executor could not; it may be tried again. */
 static int write_file(struct node *n, const struct pieces *from, const char *kind,
-                      json_t *columns /* stolen */, const char *path, int64_t *ret_bytes,
-                      struct err *err)
+                      json_t *columns /* stolen */, const char *path, int64_t plain_bytes,
+                      int64_t *ret_bytes, struct err *err)
 {
 	_cleanup_json_ json_t *reply = NULL;
 	json_t *files = json_array();
 	for (size_t i = 0; i < from->v.n; i++)
 		(void)json_array_append_new(files, json_string(from->v.v[i].path));
-	json_t *request = json_pack("{s:s, s:[{s:s, s:s, s:o, s:o}], s:{s:s, s:s}}", "op", "run",
-	                            "inputs", "name", "t", "kind", kind, "columns", columns,
-	                            "files", files, "output", "kind", "native", "path", path);
+	json_t *request = json_pack("{s:s, s:[{s:s, s:s, s:o, s:o}], s:{s:s, s:s, s:I}}", "op",
+	                            "run", "inputs", "name", "t", "kind", kind, "columns", columns,
+	                            "files", files, "output", "kind", "native", "path", path,
+	                            "plain_bytes", (json_int_t)plain_bytes);
 	int rc = node_executors_run(n->executors, NULL, request, deadline_in(MAKE_MS), stopping, n,
 	                            &reply, err);
 	if (rc < 0)
@@ -212,7 +216,7 @@ static int write_file(struct node *n, const struct pieces *from, const char *kin
 
 struct made { /* what a job makes of a source */
 	const char *name;
-	int64_t bytes;
+	int64_t bytes, plain_bytes;
 	json_t *columns, *kept, *rowsets;
 };
 
@@ -232,6 +236,7 @@ static void replace(struct node_columns *c, const struct made *m, const char *fi
 	json_decref(o->kept);
 	json_decref(o->kept_rowsets);
 	o->file = xstrdup(file);
+	c->file_bytes += bytes - o->file_bytes;
 	o->file_bytes = bytes;
 	o->kept = json_incref(m->kept);
 	o->kept_rowsets = json_incref(m->rowsets);
@@ -252,7 +257,7 @@ static int make(struct node_columns *c, const struct made *m, struct err *err)
 	(void)unlink(path);
 	if (rc == 0)
 		rc = write_file(n, &from, m->rowsets ? "tablets" : "objects",
-		                json_incref(m->columns), path, &bytes, err);
+		                json_incref(m->columns), path, m->plain_bytes, &bytes, err);
 	let_go(n, &from);
 	if (rc == 0)
 		rc = store_cache_add(n->cache, STORE_CACHE_COLUMNS, file, path, bytes, err);
@@ -277,6 +282,8 @@ static void job_run(void *arg)
 	struct source *o = map_get(c->sources, j->source);
 	struct made m = { .name = j->source,
 		          .bytes = o->bytes,
+		          .plain_bytes = rpc_query_memory(c->node->config.mem_limit) / PLAIN_PART -
+		                         c->file_bytes + o->file_bytes,
 		          .rowsets = json_incref(o->rowsets) };
 	m.columns = hot_columns(o->uses, &m.kept);
 	(void)pthread_mutex_unlock(&c->lock);

@@ -119,7 +119,7 @@ static int spread(struct spreader *s, char *why, size_t why_size)
 	q->root = plan_reorder(s, q->root);
 	rel_prune(q);
 	plan_share_joins(s);
-	q->root = plan_spread_tree(s, q->root);
+	q->root = plan_spread_tree(s, plan_sink_entries(q->root));
 	return plan_cut(s, q->root, why, why_size) == 0 ? 0 : PLAN_NOT;
 }
 

@@ -117,15 +117,25 @@ static void put(struct filter *f)
 	*at = semi;
 }
 
+/* A move at or below a side that has all of its keys, and perhaps more; NULL: none. */
+static struct rel *keys_from(const struct rel *join, size_t side)
+{
+	const struct filter of_side = { .join = join, .left = side == 0 };
+	struct rel *const *at = &join->kids[side];
+	while (at && (*at)->op != REL_MOVE)
+		at = input(&of_side, *at);
+	return at ? *at : NULL;
+}
+
 void plan_filter_moves(struct spreader *s, const struct rel *join)
 {
 	for (size_t i = 0; i < 2; i++) {
 		struct filter f = { .s = s,
 			            .join = join,
 			            .large = join->kids[i],
-			            .small = join->kids[1 - i],
+			            .small = keys_from(join, 1 - i),
 			            .left = i == 0 };
-		if (f.large->op == REL_MOVE && f.small->op == REL_MOVE && join->n_eq &&
+		if (f.large->op == REL_MOVE && f.small && join->n_eq &&
 		    needs_match(join->join, f.left) && pays(&f)) {
 			put(&f);
 			return;

@@ -227,3 +227,28 @@ void plan_share_joins(struct spreader *s)
 	}
 	vec_free(&j.at);
 }
+
+static size_t find_refs(struct rel **at, uint32_t number, struct rel ***ret_last)
+{
+	size_t refs = (*at)->op == REL_REF && (*at)->number == number;
+	if (refs)
+		*ret_last = at;
+	for (size_t i = 0; i < (*at)->n_kids; i++)
+		refs += find_refs(&(*at)->kids[i], number, ret_last);
+	return refs;
+}
+
+struct rel *plan_sink_entries(struct rel *n)
+{
+	struct rel **ref = NULL;
+	for (size_t i = 0; i < n->n_kids; i++)
+		n->kids[i] = plan_sink_entries(n->kids[i]);
+	if (n->op != REL_CTE || find_refs(&n->kids[1], n->number, &ref) != 1 || ref == &n->kids[1])
+		return n;
+	struct rel *body = n->kids[1];
+	n->kids[1] = *ref;
+	n->cols = (*ref)->cols;
+	n->rows = -1;
+	*ref = n;
+	return body;
+}

@@ -7,6 +7,8 @@
 enum { ROW_BYTES = 12, COLUMN_BYTES = 8 };
 /* So few rows are as quick on one node as on several. */
 #define FEW_ROWS 20000
+/* Rows of small tables that are worth a stage, rather than being read by every node. */
+#define MUCH_READ 600000
 
 double plan_bytes(const struct rel *n)
 {
@@ -157,6 +159,67 @@ static bool all_lie(const struct rel *n, enum plan_lie lie)
 	return all;
 }
 
+static double table_rows(const struct spreader *s, const struct rel *n)
+{
+	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
+	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
+		rows += table_rows(s, n->kids[i]);
+	return rows;
+}
+
+/* What each node could make whole, each makes of its own pieces of the largest table. */
+static bool in_parts(struct spreader *s, struct rel *n)
+{
+	if (n->spread->lie != PLAN_ALL)
+		return false;
+	if (n->op == REL_SCAN) {
+		const struct plan_spread *d = plan_scan_parts(s, n);
+		n->spread = d->role == s->p->in->nodes[s->workers[0]].role ? d : n->spread;
+		return n->spread == d;
+	}
+	bool join = n->op == REL_JOIN && n->join != REL_FULL;
+	if (!join && n->op != REL_FILTER && n->op != REL_PROJECT)
+		return false;
+	bool right =
+		join &&
+		(n->join == REL_RIGHT ||
+	         (n->join == REL_INNER && table_rows(s, n->kids[1]) > table_rows(s, n->kids[0])));
+	if (!in_parts(s, n->kids[right]))
+		return false;
+	n->spread = n->kids[right]->spread;
+	return true;
+}
+
+void plan_make_once(struct spreader *s, struct rel *n)
+{
+	if (s->random ? plan_dice(s, 4) == 0
+	              : n->op != REL_SCAN && table_rows(s, n) > MUCH_READ && is_light(s, n))
+		(void)in_parts(s, n);
+}
+
+/* The place among its columns of the one by whose hash a kid lies; else their number. */
+static size_t hashed_at(const struct rel *n, size_t kid)
+{
+	const struct plan_spread *d = n->kids[kid]->spread;
+	size_t at =
+		d->lie == PLAN_PART && d->layout == PLAN_HASHED && d->n_keys == 1 ? 0 : n->cols.n;
+	while (at < n->cols.n && !rel_cols_has(&d->keys[0], n->maps[kid].v[at]))
+		at++;
+	return at;
+}
+
+/* Equal rows meet by any of their columns: by that of the first kid, if it lies so. */
+static void hash_kids(struct spreader *s, struct rel *n)
+{
+	size_t at = hashed_at(n, 0), from = at < n->cols.n ? at : 0,
+	       count = at < n->cols.n ? 1 : n->cols.n;
+	for (size_t i = 0; i < n->n_kids; i++)
+		if (at == n->cols.n || hashed_at(n, i) != at)
+			n->kids[i] = plan_move_to(s, n->kids[i], PLAN_PART,
+			                          &(struct rel_cols){ n->maps[i].v + from, count });
+	n->spread = part(s, PLAN_HASHED, &(struct rel_cols){ n->cols.v + from, count });
+}
+
 struct rel *plan_spread_setop(struct spreader *s, struct rel *n)
 {
 	bool part_of = false, stay = strcmp(n->setop, "UNION ALL") == 0;
@@ -171,6 +234,8 @@ struct rel *plan_spread_setop(struct spreader *s, struct rel *n)
 		return n;
 	}
 	struct plan_spread *d = part(s, PLAN_HASHED, NULL);
+	for (size_t i = 0; stay && part_of && i < n->n_kids; i++)
+		(void)in_parts(s, n->kids[i]);
 	bool alike = stay && all_lie(n, PLAN_PART);
 	for (size_t i = 0; i < n->n_kids; i++)
 		alike &= n->kids[i]->spread->role == n->kids[0]->spread->role;
@@ -181,11 +246,15 @@ struct rel *plan_spread_setop(struct spreader *s, struct rel *n)
 	}
 	bool few = s->random ? plan_dice(s, 2) : rows < FEW_ROWS;
 	bool gather = !part_of || few || !n->cols.n;
+	if (!gather && !stay) {
+		hash_kids(s, n);
+		return n;
+	}
 	for (size_t i = 0; i < n->n_kids; i++) {
 		struct rel *k = n->kids[i];
 		if (gather)
 			n->kids[i] = plan_move_to(s, k, PLAN_ONE, NULL);
-		else if (!stay || k->spread->lie != PLAN_PART || k->spread->role != d->role)
+		else if (k->spread->lie != PLAN_PART || k->spread->role != d->role)
 			n->kids[i] = plan_move_to(s, k, PLAN_PART, &n->maps[i]);
 	}
 	n->spread = gather ? &one : d;

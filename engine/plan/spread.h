@@ -65,6 +65,8 @@ struct rel *plan_reorder(struct spreader *s, struct rel *n);
 /* ---- share.c ---- */
 /* Equal joins become one WITH entry, where that pays. */
 void plan_share_joins(struct spreader *s);
+/* A WITH entry with one reader goes right above it: then it is no stage of its own. */
+struct rel *plan_sink_entries(struct rel *n);
 
 /* ---- spread*.c ---- */
 /* Gives every operator its spread, with MOVEs where rows must go elsewhere; the result's rows are on one node. */
@@ -76,6 +78,8 @@ struct rel *plan_spread_setop(struct spreader *s, struct rel *n);
 /* n, or a MOVE over it when its rows do not lie so. */
 struct rel *plan_move_to(struct spreader *s, struct rel *n, enum plan_lie to,
                          const struct rel_cols *keys);
+/* What every node would make of much that it reads is made in parts instead, when little comes of it. */
+void plan_make_once(struct spreader *s, struct rel *n);
 void plan_set_spread(struct spreader *s, struct rel *n, const struct plan_spread *spread);
 /* How the rows of a scan lie when each node reads its own pieces of the table. */
 const struct plan_spread *plan_scan_parts(struct spreader *s, const struct rel *n);

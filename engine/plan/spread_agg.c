@@ -1,9 +1,11 @@
 /* Aggregates: where the groups lie, or in two steps, or after the rows have moved. */
+#include <math.h>
 #include <string.h>
 
 #include "engine/plan/spread.h"
 
 #define FEW_GROUPS 20000
+#define FEW_PARTIAL_ROWS 200000
 /* A key with so many values for each node spreads rows evenly; more keys only cost. */
 #define MANY_VALUES 50
 
@@ -224,10 +226,12 @@ struct rel *plan_spread_agg(struct spreader *s, struct rel *n)
 		n->spread = kid->spread;
 		return n;
 	}
-	bool few = s->random ? plan_dice(s, 2) : n->rows < FEW_GROUPS;
+	bool few = s->random ? plan_dice(s, 2)
+	                     : n->rows < FEW_GROUPS || fmin(n->rows * (double)s->n_workers,
+	                                                    kid->rows) < FEW_PARTIAL_ROWS;
 	bool gather = n->n_sets || !n->n_groups || few;
-	bool shrinks =
-		s->random ? plan_dice(s, 3) > 0 : n->rows * (double)s->n_workers < 0.7 * kid->rows;
+	/* Whatever the estimate: rows that lie together are often of one group, and a row costs several times more to move than to group. */
+	bool shrinks = !s->random || plan_dice(s, 3) > 0;
 	if (can_split(s, n) && (shrinks || !n->n_groups))
 		return in_two_steps(s, n, gather);
 	if (gather && n->n_groups && !n->n_sets && kid->rows > FEW_GROUPS && !s->random)

@@ -1,5 +1,6 @@
 /* Joins: the cheapest of sending a side to all nodes, hashing one or both sides, and gathering both. */
 #include <float.h>
+#include <string.h>
 
 #include "engine/plan/spread.h"
 
@@ -252,6 +253,32 @@ static bool read_parts(struct joined *j, struct rel *n, const struct plan_spread
 	return d != NULL;
 }
 
+/* Where it only counts whether there is a match, equal rows of the right side move once. */
+static void move_distinct(struct spreader *s, const struct rel *join)
+{
+	struct rel *move = join->kids[1];
+	if (move->op != REL_MOVE ||
+	    (join->join != REL_SEMI && join->join != REL_ANTI && join->join != REL_MARK) ||
+	    !move->cols.n)
+		return;
+	struct rel *values = rel_new(s->q, REL_AGG, 1);
+	values->kids[0] = move->kids[0];
+	values->spread = move->kids[0]->spread;
+	values->cols = move->cols;
+	values->groups = rel_alloc(s->q, move->cols.n * sizeof(*values->groups));
+	for (size_t i = 0; i < move->cols.n; i++) {
+		const char *type = s->q->columns[move->cols.v[i]].type;
+		if (!type || strcmp(type, "DOUBLE") == 0 ||
+		    strcmp(type, "FLOAT") == 0) /* 0 and -0 are one group */
+			return;
+		values->groups[values->n_groups++] =
+			(struct rel_group){ move->cols.v[i], move->cols.v[i] };
+	}
+	plan_estimate(s, values);
+	if (s->random ? plan_dice(s, 2) > 0 : 3 * values->rows < values->kids[0]->rows)
+		move->kids[0] = values;
+}
+
 struct rel *plan_spread_join(struct spreader *s, struct rel *n)
 {
 	struct joined j = { .s = s, .n = n };
@@ -266,6 +293,8 @@ struct rel *plan_spread_join(struct spreader *s, struct rel *n)
 		n->spread = j.l->spread->lie == PLAN_ONE ? j.l->spread : j.r->spread;
 		return n;
 	}
+	plan_make_once(s, j.l);
+	plan_make_once(s, j.r);
 	find_ways(&j);
 	const struct way *way = choose(&j);
 	if (way->how == HOW_RIGHT) {
@@ -286,6 +315,7 @@ struct rel *plan_spread_join(struct spreader *s, struct rel *n)
 	n->kids[0] = j.l;
 	n->kids[1] = j.r;
 	plan_filter_moves(s, n);
+	move_distinct(s, n);
 	add_equal(&j);
 	return n;
 }

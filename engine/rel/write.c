@@ -208,7 +208,8 @@ static const struct rel *with(struct rel_writer *w, const struct rel *n)
 		const struct items def = { .cols = &n->maps[0], .result = true };
 		if (w->input && w->input(w->arg, n))
 			continue;
-		(void)buf_addf(w->out, "%s w%u AS MATERIALIZED (", any ? "," : "WITH", n->number);
+		(void)buf_addf(w->out, "%s w%u AS %sMATERIALIZED (", any ? "," : "WITH", n->number,
+		               n->kids[1]->op == REL_REF ? "NOT " : "");
 		select_from(w, n->kids[0], &def);
 		add(w, ")");
 		any = true;

@@ -2,10 +2,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/exec/exec.h"
 #include "engine/sql/query_priv.h"
 #include "lib/base/str.h"
 
-/* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. */
+/* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. The next is
+ * made when those before are running. */
 enum { VARIANTS = 4 };
 
 /* NULL: such a query's plan is not kept. */
@@ -20,8 +22,7 @@ static char *key_of(struct sql_query *q)
 		return NULL;
 	return xasprintf("%d %d %g %g %g %g\n%s\n%s\n%u\n%u\n%s", (int)t->medium, t->double_write,
 	                 t->prices.get, t->prices.put, t->prices.byte, t->prices.node_ms,
-	                 sql_query_scope(cx), cx->warehouse, cx->modes,
-	                 (unsigned)(str_hash(str_of(cx->query_id), 0) % VARIANTS),
+	                 sql_query_scope(cx), cx->warehouse, cx->modes, q->variant,
 	                 buf_cstr(&q->text));
 }
 
@@ -37,10 +38,27 @@ static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)
 	return true;
 }
 
+static struct sql_plan *get(struct sql_query *q, unsigned variant)
+{
+	q->variant = variant;
+	autofree char *key = key_of(q);
+	return key ? sql_plans_get(q->cx->server->plans, key) : NULL;
+}
+
+static struct sql_plan *choose(struct sql_query *q)
+{
+	for (unsigned i = 0; i < VARIANTS; i++) {
+		struct sql_plan *p = get(q, i);
+		if (!p || p->users <= 2) /* the list and this query */
+			return p;
+		sql_plan_drop(p);
+	}
+	return get(q, (unsigned)(str_hash(str_of(q->cx->query_id), 0) % VARIANTS));
+}
+
 bool sql_query_from_plans(struct sql_query *q)
 {
-	autofree char *key = key_of(q);
-	struct sql_plan *p = key ? sql_plans_get(q->cx->server->plans, key) : NULL;
+	struct sql_plan *p = choose(q);
 	if (!p)
 		return false;
 	sql_query_look_at_nodes(q);
@@ -84,6 +102,12 @@ void sql_query_keep_plan(struct sql_query *q)
 	autofree char *key = key_of(q);
 	if (!key)
 		return;
+	/* A tree is a hundred times its text, and three processes would read it each time. */
+	struct coord_stage *whole = &d->stages[0];
+	struct err ignored = ERR_INIT;
+	if (d->n_stages == 1 && whole->ast &&
+	    exec_deparse(q->cx->server->parser, whole->ast, &whole->sql, &ignored) == 0)
+		json_decref(TAKE_PTR(whole->ast));
 	struct sql_plan p = { .dag = q->dag,
 		              .shaped = q->shaped,
 		              .repeatable = sql_query_is_repeatable(q),

@@ -34,6 +34,7 @@ struct sql_query {
 	struct sql_kept_plan *plan;     /* then */
 	int64_t shaped;                 /* meta_last_shaped() before it was planned */
 	struct sql_plan *planned;       /* the whole plan was kept: no tree either */
+	unsigned variant;               /* of its text's plans */
 	bool momentary;                 /* depends on the clock or the session */
 	const struct sql_insert *newer; /* of upkeep or a Stream Load, or NULL */
 	const struct plan_query
