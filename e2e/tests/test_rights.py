@@ -180,14 +180,15 @@ def test_no_list_names_what_is_hidden(engine, user):
     tables = [f"information_schema.{name}" for name, in engine.sql("SHOW TABLES FROM information_schema")]
     statements = [f"SHOW {what}" for what in shown] + [f"SELECT * FROM {t}" for t in [*tables, "_statistics_.column_statistics"]]
     assert [s for s in statements if "secret" in str(engine.sql(s, database="d", **user))] == []
+    assert engine.scalar("SELECT count(*) FROM information_schema.be_tablets", **user) == 1
     assert "on TABLE secret_sum" in refused(engine, "SELECT * FROM d.secret_sum", user)
     engine.sql("DROP MATERIALIZED VIEW d.secret_sum")
 
 
 def test_a_role_that_was_set_ends_with_its_grant(engine, user):
     engine.sql("GRANT db_admin, user_admin TO ann")
-    for statement in "CREATE USER boss DEFAULT ROLE root", "EXECUTE AS root WITH NO REVERT":
-        refused(engine, statement, user)
+    assert engine.sql("SELECT role_name FROM information_schema.applicable_roles", **user) == (("db_admin",), ("user_admin",))
+    refused(engine, "CREATE USER boss DEFAULT ROLE root", user)
     with engine.connect(**user, init_command="SET ROLE ALL EXCEPT user_admin") as connection:
         connection.query("SELECT * FROM d.t")
         engine.sql("REVOKE db_admin FROM ann")

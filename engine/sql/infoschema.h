@@ -29,10 +29,11 @@ bool sql_infoschema_reads(struct sql_session *s, struct str sql);
  * there are none. */
 bool sql_infoschema_assign(struct str sql, struct buf *out);
 
-/* infoschema_config.c: the rows of tables_config, user_privileges, global_variables and session_variables. */
+/* infoschema_config.c: the rows of the tables about configuration, tablets, rights and variables. */
 void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows);     /* trash.c */
 void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows); /* task_runs.c */
 void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_roles(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_user_privileges(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_global_variables(struct sql_session *s, struct sql_rows *rows);

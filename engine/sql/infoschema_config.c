@@ -87,6 +87,32 @@ void sql_infoschema_user_privileges(struct sql_session *s, struct sql_rows *rows
 	}
 }
 
+static void add_tablet(const struct meta_table *t, const struct meta_tablet *tablet,
+                       struct sql_rows *rows)
+{
+	int64_t count = 0, bytes = 0;
+	for (size_t i = 0; i < tablet->n_rowsets; i++) {
+		count += (int64_t)tablet->rowsets[i].rows;
+		bytes += (int64_t)tablet->rowsets[i].bytes;
+	}
+	for (size_t i = 0; i < tablet->n_replicas; i++) {
+		const int64_t cells[] = { tablet->replicas[i],        t->id, tablet->id, t->version,
+			                  (int64_t)tablet->n_rowsets, count, bytes };
+		for (size_t k = 0; k < ARRAY_LEN(cells); k++)
+			sql_rows_addf(rows, "%lld", (long long)cells[k]);
+	}
+}
+
+void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows)
+{
+	size_t at = 0;
+	meta_rdlock(s->server->meta);
+	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));)
+		for (size_t i = 0; i < t->n_tablets; i++)
+			add_tablet(t, &t->tablets[i], rows);
+	meta_rdunlock(s->server->meta);
+}
+
 static void add_role(struct sql_session *s, const char *role, bool usual, struct sql_rows *rows)
 {
 	if (!meta_has_role(s->server->meta, s->user, role) &&

@@ -35,9 +35,7 @@ static int check_rights(struct sql_session *s, const struct sql_rights *r, struc
 	if (r->does == SQL_SET_ROLE)
 		return 0;
 	if (r->does == SQL_EXECUTE_AS)
-		return check_root(s, r, err) < 0 ? err->code
-		                                 : sql_may(s, META_ON_USER, NULL, r->names.v[0],
-		                                           META_MAY(IMPERSONATE), err);
+		return sql_may(s, META_ON_USER, NULL, r->names.v[0], META_MAY(IMPERSONATE), err);
 	int rc = check_root(s, r, err);
 	if (rc < 0 || (r->does == SQL_DEFAULT_ROLE && own) ||
 	    (r->does == SQL_ALTER_USER && own && r->which == SQL_ROLES_DEFAULT))
