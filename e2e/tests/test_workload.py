@@ -117,7 +117,7 @@ def test_the_heaviest_classifier_decides(e):
             ("root", "SET resource_group = 'far'", SUM, "far"), ("ann", "SET resource_group = 'none'", SUM, "of_ann")):
         assert audited(e, statement, user=user, init_command=setting)["ResourceGroup"] == group, (user, statement)
     assert {r[0] for r in e.sql("SHOW RESOURCE GROUPS ALL", user="bob")} == {"default_wg", "default_mv_wg", "of_role", "of_db", "costly"}
-    fails(e, "DROP RESOURCE GROUP far", "CREATE RESOURCE GROUP privilege", user="bob")
+    fails(e, "DROP RESOURCE GROUP far", "DROP privilege.* on RESOURCE GROUP", user="bob")
     fails(e, "DROP RESOURCE GROUP default_wg", "builtin")
     told = e.rows("SHOW RESOURCE GROUP of_ann")[0]["classifiers"]
     number = re.fullmatch(r"\(id=(\d+), weight=1.0, user=ann\)", told)[1]
