@@ -150,8 +150,8 @@ class Run:
         self.first.setdefault(name, ours / native)
         times = self.times.setdefault(name, {})
         found = {"Roost": ours, "DuckDB": native}
-        for peer, ask in others.items():
-            answer = ask(sql)
+        for peer, other in others.items():
+            answer = other(sql)
             if "error" in answer or ssb_oracle.difference([tuple(r) for r in answer["rows"]], want):
                 self.unknown.setdefault(peer, set()).add(name)
             else:

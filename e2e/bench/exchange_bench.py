@@ -129,7 +129,9 @@ class Bench:
             self.proxy.reset()
             first, second = self.run("shuffle", BUCKET, "roost_bucket_hedging = false", *prices)["stages"][:2]
             formula = second["reason"] if prices else f"2sr = {2 * first['tasks'] * second['tasks']}"
-            yield f"reads of a shuffle, {title} | {len(self.proxy.exchanged('GET'))} counted; {formula}"
+            stages = ("0", "1") if prices else ("0",)  # later exchanges of the query are not the shuffle's
+            reads = sum(r.path.split("-")[-4] in stages for r in self.proxy.exchanged("GET"))
+            yield f"reads of a shuffle, {title} | {reads} counted; {formula}"
         self.proxy.reset(slowed)
         none, every = (p["run_ms"] for p in self.medians("q12", f"{BUCKET}, {NONE}", BUCKET, cold=True))
         yield f"Q12, slowed, caches empty, no measure against all | {none} ms, {every} ms: {none / every:.1f} times"
