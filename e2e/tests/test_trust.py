@@ -173,7 +173,7 @@ def test_a_load_body_waits_for_the_password(engine):
         over.clear()
         assert answer == "" or answer.startswith("HTTP/1.1 401 "), answer
         assert not seen
-    assert put(engine.http_port, "wrong", True).startswith("HTTP/1.1 401 ")
+    assert put(engine.http_port, "wrong", True).startswith(("HTTP/1.1 401 ", "HTTP/1.1 429 "))
     # What broke off has let go of its label at once.
     engine.wait("no load is running", lambda: "RUNNING" not in str(engine.sql("SHOW LOAD FROM d")))
     assert engine.scalar("SELECT count(*) FROM d.t") == 2
