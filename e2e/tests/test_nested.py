@@ -186,3 +186,35 @@ def test_refusals_name_the_cause(engine, sql, words):
 def test_the_page_of_functions_tells_the_table():
     """After a change of either: e2e/tools/functions."""
     assert subprocess.run([REPO / "e2e/tools/functions", "--check"]).returncode == 0
+
+
+@pytest.fixture(scope="module")
+def event(engine):
+    engine.sql("CREATE TABLE event (k INT, j JSON)", database="n")
+    engine.sql("""INSERT INTO event VALUES (1, '{"s": "x", "n": "12", "f": 2.7, "t": true, "d": "2024-01-05",
+                  "l": [{"a": 1}, {"b": 2}, {"a": [3]}]}')""", database="n")
+    return engine
+
+
+@pytest.mark.parametrize("items,want", [
+    ("j->'s', CAST(j->'s' AS VARCHAR), UPPER(j->'s'), CONCAT(j->'s', '!'), JSON_STRING(j->'s')", ('"x"', "x", "X", "x!", '"x"')),
+    ("j->'s' = 'x', j->'s' = '\"x\"', j->'s' IN ('y', 'x'), j->'s' <> 'x', j->'s' LIKE 'x%', j->'f' > 2", (1, 1, 1, 0, 1, 1)),
+    ("CAST(j->'n' AS INT), CAST(j->'f' AS INT), CAST(j->'t' AS INT), CAST(j->'s' AS INT), CAST(j->'f' AS DOUBLE)", (12, 2, 1, None, 2.7)),
+    ("CAST(j->'d' AS DATE), CAST(j->'t' AS BOOLEAN), TYPEOF(j->'s'), COALESCE(j->'s', 'none')",
+     (datetime.date(2024, 1, 5), 1, "json", "x")),
+    ("JSON_OBJECT('all', j)->'all.s', JSON_ARRAY(j)->'[0].n', JSON_OBJECT(j->'s', 1)", ('"x"', '"12"', '{"x": 1}')),
+    ("j->'l[*].a', j->'l[*].a[*]', j->'s[*]', JSON_LENGTH(j, '$.l[*].b')", ("[1, [3]]", "[[3]]", None, 1)),
+    ("ARRAY_CONTAINS([1, NULL], NULL), ARRAY_CONTAINS([2], NULLIF(k, 1)), ARRAY_CONTAINS([1], k), ARRAY_CONTAINS(NULL, k)",
+     (1, 0, 1, None)),
+    ("ARRAY_DISTINCT([k, NULL, 1, NULL]), ARRAY_DISTINCT(NULL), REVERSE([k, 2]), ARRAY_INTERSECT([1, 2], [2, 1], [2])",
+     ("[1,null]", None, "[2,1]", "[2]")),
+])
+def test_json_and_arrays_meet_other_values(event, items, want):
+    assert event.sql(f"SELECT {items} FROM event", database="n") == (want,)
+
+
+def test_json_stays_json_in_tables_and_views_made_of_it(event):
+    event.sql("CREATE VIEW member AS SELECT j->'n' AS v FROM event", database="n")
+    event.sql("CREATE TABLE copied AS SELECT v FROM member", database="n")
+    event.sql("INSERT INTO copied SELECT v FROM copied", database="n")
+    assert event.sql("SELECT v, CAST(v AS INT), TYPEOF(v) FROM copied", database="n") == (('"12"', 12, "json"),) * 2

@@ -395,6 +395,22 @@ def test_rows_belong_to_sessions_and_lists_to_rows(engine):
         (1, 1), (1, 2), (2, 2), (2, 3))
 
 
+def test_members_of_json_are_rows(engine):
+    engine.sql("CREATE TABLE docs (k INT, j JSON)", database="v")
+    engine.sql("""INSERT INTO docs VALUES (1, '{"b":{"c":[1,2]},"a":"x"}'), (2, '[7,null]'), (3, '5'), (4, NULL)""", database="v")
+    assert engine.sql("SELECT k, `key`, value FROM docs, LATERAL JSON_EACH(j) ORDER BY 1, 2", database="v") == (
+        (1, "a", '"x"'), (1, "b", '{"c": [1, 2]}'), (2, "0", "7"), (2, "1", "null"))
+
+
+@pytest.mark.parametrize("rows", ["TABLE(GENERATE_SERIES(12, 12))", "TABLE(UNNEST([12]))", "(SELECT 12 k) t, GENERATE_SERIES(k, k)"])
+def test_columns_of_table_functions_have_types(engine, rows):
+    assert engine.sql(f"SELECT x = '12.4', CAST(x / 7 AS INT) FROM {rows} AS s(x)") == ((0, 1),)
+
+
+def test_arrays_side_by_side_have_types(engine):
+    assert engine.sql("SELECT x = y FROM TABLE(UNNEST([12], ['12.4'])) AS s(x, y)") == ((0,),)
+
+
 def test_arrays_side_by_side_are_rows(engine):
     engine.sql("CREATE TABLE pairs (k INT, a ARRAY<INT>, x ARRAY<VARCHAR(9)>) DISTRIBUTED BY HASH(k) BUCKETS 1", database="v")
     engine.sql("INSERT INTO pairs VALUES (1, [1, 2], ['a']), (2, NULL, []), (3, [7], ['b', 'c'])", database="v")

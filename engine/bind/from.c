@@ -262,6 +262,25 @@ static size_t side_by_side(json_t *call)
 	return n;
 }
 
+static json_t *as_json(const json_t *e)
+{
+	return ast_new_cast(ast_new_call1("roost_json", json_deep_copy(e)), "JSON");
+}
+
+/* json_each(j) is unnest() of keys and values: of an object's members, of an array's places. Each is empty for the other. */
+static void keys_and_values(json_t *call)
+{
+	_cleanup_json_ json_t *j = ast_arg(call, 0);
+	json_t *places = ast_new_call1(
+		"range", ast_new_cast(ast_new_call1("json_array_length", as_json(j)), "BIGINT"));
+	json_t *keys = ast_new_call2("list_concat", ast_new_call1("json_keys", as_json(j)),
+	                             ast_new_cast(places, "VARCHAR[]"));
+	json_t *values = ast_new_call2(
+		"list_concat", ast_new_call2("json_extract", as_json(j), ast_new_string("$.*")),
+		ast_new_call2("json_extract", as_json(j), ast_new_string("$[*]")));
+	json_object_update_new(call, ast_new_call2("unnest", keys, values));
+}
+
 /* The last n columns are parts of c0. */
 static void take_apart(struct bind_scope *s, size_t n)
 {
@@ -281,15 +300,29 @@ static int from_function(struct from *f, json_t *ref)
 	const char *alias = ast_str(ref, "alias");
 	if (strcmp(ast_str(call, "function_name"), "files") == 0)
 		return from_files(f, ref, call);
+	bool each = strcmp(ast_str(call, "function_name"), "json_each") == 0;
+	if (each)
+		keys_and_values(call);
 	size_t n = side_by_side(call);
 	for (size_t i = 0; i < n; i++)
-		vec_push(&names, xstrdup(ast_str(call, "function_name")));
+		vec_push(&names, xstrdup(!each ? ast_str(call, "function_name")
+		                         : i   ? "value"
+		                               : "key"));
 	of_each_row(call);
 	int rc = bind_outer(f, call, "arguments");
 	if (rc == 0)
-		rc = add_derived(f, ref, *alias ? alias : names.v[0], &names, true);
+		rc = add_derived(f, ref,
+		                 *alias ? alias
+		                 : each ? "json_each"
+		                        : names.v[0],
+		                 &names, true);
 	if (rc == 0 && n > 1)
 		take_apart(f->s, n);
+	if (rc == 0 && each) {
+		struct bind_column *c = &f->s->columns.v[f->s->columns.n - 2];
+		c[0].expr = ast_new_cast(c[0].expr, "VARCHAR");
+		c[1].expr = ast_new_call1("roost_json", ast_new_cast(c[1].expr, "VARCHAR"));
+	}
 	bind_names_free(&names);
 	if (rc < 0)
 		return rc;

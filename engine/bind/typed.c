@@ -8,6 +8,7 @@
 #include "engine/plan/convert.h"
 #include "engine/sqlerr.h"
 #include "lib/base/mem.h"
+#include "lib/data/json.h"
 
 static void know(struct typed *t, const char *relation, const char *column, struct types_type type)
 {
@@ -44,8 +45,11 @@ static void row_free(void *p)
 static int table(struct typed *t, json_t *ref)
 {
 	const struct plan_scan *s = plan_query_find(t->q, ast_str(ref, "table_name"));
-	for (size_t i = 0; s && i < s->table->n_columns; i++)
-		know(t, s->name, s->table->columns[i].name, types_parse(s->table->columns[i].type));
+	for (size_t i = 0; s && i < s->table->n_columns; i++) {
+		const struct plan_column *c = &s->table->columns[i];
+		bool json = c->own && strcmp(c->own, "json") == 0;
+		know(t, s->name, c->name, json ? types_of_json() : types_parse(c->type));
+	}
 	const struct typed_row *cte = s ? NULL : map_get(t->ctes, ast_str(ref, "table_name"));
 	if (cte)
 		know_row(t, ast_str(ref, "alias"), "c", cte);
@@ -70,6 +74,26 @@ static int values(struct typed *t, json_t *ref)
 	return rc;
 }
 
+/* unnest() gives the items of its array, a series whole numbers. */
+static int function(struct typed *t, json_t *ref)
+{
+	json_t *call = json_object_get(ref, "function");
+	bool unnest = strcmp(ast_str(call, "function_name"), "unnest") == 0;
+	struct types_type type = { 0 };
+	_cleanup_json_ json_t *series = unnest ? ast_arg(call, 0) : json_incref(call);
+	bool counts = strcmp(ast_str(series, "function_name"), "generate_series") == 0 ||
+	              strcmp(ast_str(series, "function_name"), "range") == 0;
+	int rc = 0;
+	for (size_t i = ast_arg_count(counts ? series : call); rc == 0 && i-- > 0;) {
+		_cleanup_json_ json_t *arg = ast_arg(counts ? series : call, i);
+		rc = bind_typed_expr(t, arg, &type);
+	}
+	know(t, ast_str(ref, "alias"), "c0",
+	     counts ? types_of(types_is_whole(type) ? TYPES_BIGINT : TYPES_UNKNOWN)
+	            : bind_typed_item(t, type));
+	return rc;
+}
+
 static int from(struct typed *t, json_t *ref)
 {
 	const char *type = ast_type(ref);
@@ -78,6 +102,8 @@ static int from(struct typed *t, json_t *ref)
 		return table(t, ref);
 	if (strcmp(type, "EXPRESSION_LIST") == 0)
 		return values(t, ref);
+	if (strcmp(type, "TABLE_FUNCTION") == 0)
+		return function(t, ref);
 	if (strcmp(type, "JOIN") == 0) {
 		int rc = from(t, json_object_get(ref, "left"));
 		if (rc == 0)

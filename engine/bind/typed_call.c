@@ -168,6 +168,8 @@ static void take(const struct call *c, size_t i, char letter, struct types_type 
 		to = types_is_time(from) ? from : types_of(TYPES_DATETIME);
 	else if (letter == 'A')
 		to = common;
+	else if (letter == 'j')
+		to = from.json ? from : types_of(TYPES_VARCHAR);
 	bool numbers = types_is_numeric(from) && types_is_numeric(to);
 	/* DuckDB widens by itself. */
 	if (numbers && types_cast(from, to) == TYPES_WIDER)
@@ -189,6 +191,8 @@ static struct types_type result_of(const struct call *c, char letter, struct typ
 		return types_is_numeric(first) || first.kind == TYPES_UNKNOWN
 		               ? first
 		               : types_of(TYPES_DOUBLE);
+	case 'j':
+		return types_of_json();
 	case 'S':
 		return types_sum(first);
 	case 'V':
@@ -298,6 +302,31 @@ static int refuse_arguments(const struct call *c, const char *name, struct err *
 	           : 0;
 }
 
+/* What is JSON already goes into other JSON as it is, not as a string. */
+static void nest_json(const struct call *c, const char *name)
+{
+	bool object = strcmp(name, "json_object") == 0;
+	if (!object && strcmp(name, "json_array") != 0 && strcmp(name, "to_json") != 0)
+		return;
+	for (size_t i = 0; i < c->n; i++) {
+		if (c->types[i].json && object && i % 2 == 0)
+			plan_convert(c->args[i], c->types[i], types_of(TYPES_VARCHAR));
+		else if (c->types[i].json)
+			plan_become(c->args[i],
+			            ast_new_cast(ast_alias(json_copy(c->args[i]), ""), "JSON"));
+	}
+}
+
+/* One name to StarRocks, two to DuckDB. */
+static bool reverse_array(const struct call *c, const char *name, struct types_type *ret)
+{
+	if (strcmp(name, "reverse") != 0 || !c->types[0].nested)
+		return false;
+	json_object_set_new(c->e, "function_name", json_string("list_reverse"));
+	*ret = c->types[0];
+	return true;
+}
+
 static int others(struct typed *t, json_t *e)
 {
 	static const char *const keys[] = { "filter",      "partitions",   "orders",
@@ -350,7 +379,8 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	if (strcmp(name, "len") == 0 && types[0].nested && strncmp(types[0].nested, "MAP(", 4) == 0)
 		plan_become(e, ast_new_cast(ast_new_call1("cardinality", json_incref(args[0])),
 		                            "BIGINT"));
-	if (median_time(&c, name, ret))
+	nest_json(&c, name);
+	if (median_time(&c, name, ret) || reverse_array(&c, name, ret))
 		return 0;
 	if (is_of_no_percentile(&c, name)) {
 		*ret = types_of(TYPES_DOUBLE);

@@ -125,8 +125,9 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	if (!types_meet_all(use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);
 	for (size_t i = 1; i < n; i++)
-		alike = alike && (meets_alike(types[0], types[i], common) ||
-		                  types[i].kind == TYPES_NULL || types[i].kind == types[0].kind);
+		alike = alike &&
+		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||
+		         (types[i].kind == types[0].kind && types[i].json == types[0].json));
 	for (size_t i = 0; !alike && i < n; i++)
 		plan_convert(items[i], types[i], common);
 	return 0;

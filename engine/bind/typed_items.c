@@ -49,7 +49,10 @@ struct types_type bind_typed_item(struct typed *t, struct types_type array)
 
 struct types_type bind_typed_field(struct typed *t, struct types_type of, const json_t *name)
 {
-	const char *text = plan_constant(name, "STRING");
+	const char *place = plan_constant(name, "INTEGER");
+	autofree char *numbered = place ? xasprintf("col%s", place) : NULL;
+	const char *text = place ? numbered : plan_constant(name, "STRING");
+
 	char *field = of.nested && text ? types_field(of.nested, text) : NULL;
 	return field ? keep(t, field) : types_of(TYPES_UNKNOWN);
 }
@@ -65,7 +68,8 @@ struct types_type bind_typed_made(struct typed *t, const json_t *call,
 {
 	const char *name = ast_str(call, "function_name");
 	bool map = strcmp(name, "map") == 0 && n == 2;
-	bool row = strcmp(name, "row") == 0, pack = strcmp(name, "struct_pack") == 0;
+	bool zip = strcmp(name, "list_zip") == 0;
+	bool row = zip || strcmp(name, "row") == 0, pack = strcmp(name, "struct_pack") == 0;
 	_cleanup_buf_ struct buf text = BUF_INIT(TYPE_TEXT);
 	if (!map && !row && !pack)
 		return types_of(TYPES_UNKNOWN);
@@ -77,10 +81,11 @@ struct types_type bind_typed_made(struct typed *t, const json_t *call,
 			(void)buf_addf(&text, "\"col%zu\" ", i + 1);
 		if (pack)
 			(void)buf_addf(&text, "\"%s\" ", ast_str(arg, "name"));
-		if (!put_type(map ? bind_typed_item(t, args[i]) : args[i], &text))
+		if (!put_type(map || zip ? bind_typed_item(t, args[i]) : args[i], &text))
 			return types_of(TYPES_UNKNOWN);
 	}
-	return buf_addc(&text, ')') < 0 ? types_of(TYPES_UNKNOWN) : keep(t, buf_take(&text));
+	return buf_adds(&text, zip ? ")[]" : ")") < 0 ? types_of(TYPES_UNKNOWN)
+	                                              : keep(t, buf_take(&text));
 }
 
 static bool show_leaf(const char *duck, struct buf *out)
@@ -103,6 +108,8 @@ char *bind_typed_name(const struct typed *t, const json_t *e, struct types_type 
 		if (c->own && strcmp(c->name, column) == 0)
 			return xstrdup(c->own);
 	}
+	if (type.json)
+		return xstrdup("json");
 	types_show(type, shown, sizeof(shown));
 	if (type.nested)
 		return types_show_nested(type.nested, show_leaf, &out) ? buf_take(&out) : NULL;

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "engine/plan/ast.h"
+#include "engine/plan/convert.h"
 #include "lib/base/buf.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
+#include "lib/data/json.h"
 
 static json_t *operator(const char *type, json_t *children)
 {
@@ -21,6 +23,20 @@ static json_t *named(const json_t *args)
 	json_t *made = ast_new_function("list_transform",
 	                                json_pack("[o,O]", list, json_array_get(args, 1)));
 	return operator("ARRAY_EXTRACT", json_pack("[o,o]", made, ast_new_int(1)));
+}
+
+static json_t *form(const char **at, const json_t *args);
+
+/* list_contains() is quick, but finds no NULL. The length makes the answer for no list NULL. */
+static json_t *has(json_t *args)
+{
+	const json_t *item = json_array_get(args, 1);
+	_cleanup_json_ json_t *quick = ast_new_function("list_contains", json_copy(args));
+	const char *at = "let(row($1,$2),\\r:<(*(len(struct_extract(@r,1)),0),coalesce(list_"
+			 "position(struct_extract(@r,1),struct_extract(@r,2)),0)))";
+	if (ast_is(item, "CONSTANT") && !plan_constant(item, "NULL_LITERAL"))
+		return TAKE_PTR(quick);
+	return form(&at, json_object_get(quick, "arguments"));
 }
 
 /* What is no function in a tree; args are stolen when there is a result. */
@@ -48,6 +64,8 @@ static json_t *special(const char *name, json_t *args)
 	}
 	if (strcmp(name, "and") == 0)
 		made = ast_and(args);
+	if (strcmp(name, "has") == 0)
+		made = has(args);
 	if (strcmp(name, "let") == 0)
 		made = named(args);
 	if (made)
@@ -63,8 +81,6 @@ static json_t *own_parameter(const char *name)
 	autofree char *own = xasprintf(OWN "%s", name);
 	return ast_new_parameter(own);
 }
-
-static json_t *form(const char **at, const json_t *args);
 
 /* \x;y:form, behind its first sign. */
 static json_t *lambda(const char **at, const json_t *args)

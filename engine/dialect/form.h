@@ -1,7 +1,7 @@
 /* What a function becomes, as plan/functions.c writes it: "roost_units('month',$2,$1)".
  *
  * A form is $n (the n-th argument), 'text', a whole number, cast(form,TYPE), or name(form,…), where name may be an operator, a
- * comparison, coalesce, not, and, is_null, not_null, distinct (IS DISTINCT FROM) or item (x[k]).
+ * comparison, coalesce, not, and, is_null, not_null, distinct (IS DISTINCT FROM), item (x[k]) or has (an array an item, NULL too).
  * \x;y:form is a function of items, x and y in it are @x and @y; let(form,\x:form) names a value.
  * Forms for one, two… arguments more than the least stand behind |. Only a constant may stand twice, so that nesting does not
  * multiply: the others are named. Thread: any. */

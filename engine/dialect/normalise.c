@@ -399,7 +399,8 @@ static int put_parenthesis(struct sql_norm *n, const struct sql_token *t, const 
 	const struct sql_token *back = &n->back[0];
 	const struct sql_ahead at = { &n->lx, &n->last, &n->next };
 	bool tables = sql_norm_begins_tables(n, f), lambda = false;
-	if (sql_norm_op(t, "(") && n->next.kind == SQL_TOK_WORD) {
+	bool argument = sql_norm_op(back, "(") || sql_norm_op(back, ","); /* not f(j)->'a' */
+	if (argument && sql_norm_op(t, "(") && n->next.kind == SQL_TOK_WORD) {
 		int rc = sql_lambda_head(&at, n->out, &lambda, n->err);
 		if (rc < 0 || lambda)
 			return rc;

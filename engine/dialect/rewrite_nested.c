@@ -10,16 +10,6 @@
 #include "lib/data/json.h"
 
 /* == JSON ==================================================================================================== */
-static bool is_json(const json_t *e)
-{
-	static const char *const names[] = { "roost_json", "roost_json_query", "roost_json_keys" };
-	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-		if (strcmp(ast_str(e, "function_name"), names[i]) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* The values of a row are called col1, col2… */
 static json_t *with_names(void *arg, json_t *node)
 {
@@ -41,14 +31,12 @@ static json_t *with_names(void *arg, json_t *node)
 	return made;
 }
 
-/* DuckDB's function makes the value, ours gives it its form. What is JSON already goes in as it is. */
+/* DuckDB's function makes the value, ours gives it its form.  */
 static json_t *to_json(const struct plan_function *f, const json_t *call)
 {
 	json_t *args = json_array();
-	for (size_t i = 0; i < ast_arg_count(call); i++) {
-		json_t *e = ast_arg(call, i);
-		json_array_append_new(args, is_json(e) ? ast_new_cast(e, "JSON") : e);
-	}
+	for (size_t i = 0; i < ast_arg_count(call); i++)
+		json_array_append_new(args, ast_arg(call, i));
 	ast_replace(args, with_names, NULL);
 	json_t *made = ast_new_cast(ast_new_function(f->name, args), "VARCHAR");
 	return ast_new_function("roost_json", json_pack("[o]", made));

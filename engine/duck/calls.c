@@ -167,8 +167,10 @@ static bool ngrams(vectors v, idx_t at, vectors out)
 {
 	if (number(v, 2, at) <= 0)
 		return duck_refuse("ngram search's third parameter must be a positive number");
-	((double *)out->data)[at] = types_ngrams(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
-	                                         number(v, 2, at), number(v, 3, at) != 0);
+	/* StarRocks computes it as a FLOAT. */
+	((double *)out->data)[at] =
+		(double)(float)types_ngrams(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
+	                                    number(v, 2, at), number(v, 3, at) != 0);
 	return true;
 }
 

@@ -1,5 +1,8 @@
 /* Functions of JSON values (engine/types/json.h), row by row. */
 #include <jansson.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "engine/duck/values.h"
 #include "engine/types/json.h"
@@ -22,32 +25,63 @@ static bool parse(vectors v, idx_t at, vectors out)
 	return put(out, at, good, &text);
 }
 
-static bool find(vectors v, idx_t at, struct str *ret)
+/* *ret lies in the row's text, or in made. */
+static bool find(vectors v, idx_t at, struct buf *made, struct str *ret)
 {
-	return types_json_find(duck_text_at(&v[0], at), duck_text_at(&v[1], at), ret);
+	struct str text = duck_text_at(&v[0], at), path = duck_text_at(&v[1], at);
+	if (types_json_find(text, path, ret))
+		return true;
+	bool found = types_json_find_each(text, path, made);
+	*ret = (struct str){ made->p, made->len };
+	return found;
+}
+
+/* The text that a cast to a number reads. */
+static bool number(vectors v, idx_t at, vectors out)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(VALUE_MAX);
+	struct str value = duck_text_at(&v[0], at);
+	if (str_eqs(value, "true") || str_eqs(value, "false"))
+		return duck_put_text(out, at, str_of(*value.p == 't' ? "1" : "0"));
+	bool good = types_json_text(value, &text);
+	return put(out, at, good, &text);
+}
+
+/* A number loses its fraction, where a string that has one is no whole number. */
+static bool whole(vectors v, idx_t at, vectors out)
+{
+	struct str value = duck_text_at(&v[0], at);
+	autofree char *text = xstrndup(value.p, value.len);
+	if (!strchr("-0123456789", *text) || !strpbrk(text, ".eE"))
+		return number(v, at, out);
+	autofree char *cut = xasprintf("%.0f", trunc(strtod(text, NULL)));
+	return duck_put_text(out, at, str_of(cut));
 }
 
 static bool query(vectors v, idx_t at, vectors out)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(VALUE_MAX);
+	_cleanup_buf_ struct buf made = BUF_INIT(VALUE_MAX);
 	struct str value;
-	bool good = find(v, at, &value) && types_json_normal(value, &text);
+	bool good = find(v, at, &made, &value) && types_json_normal(value, &text);
 	return put(out, at, good, &text);
 }
 
 static bool string(vectors v, idx_t at, vectors out)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(VALUE_MAX);
+	_cleanup_buf_ struct buf made = BUF_INIT(VALUE_MAX);
 	struct str value;
-	bool good = find(v, at, &value) && types_json_text(value, &text);
+	bool good = find(v, at, &made, &value) && types_json_text(value, &text);
 	return put(out, at, good, &text);
 }
 
 static bool keys(vectors v, idx_t at, vectors out)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(VALUE_MAX);
+	_cleanup_buf_ struct buf made = BUF_INIT(VALUE_MAX);
 	struct str value;
-	bool good = find(v, at, &value) && types_json_keys(value, &text);
+	bool good = find(v, at, &made, &value) && types_json_keys(value, &text);
 	return put(out, at, good, &text);
 }
 
@@ -93,15 +127,17 @@ static bool fields(vectors v, idx_t at, vectors out)
 
 static bool exists(vectors v, idx_t at, vectors out)
 {
+	_cleanup_buf_ struct buf made = BUF_INIT(VALUE_MAX);
 	struct str value;
-	((bool *)out->data)[at] = find(v, at, &value);
+	((bool *)out->data)[at] = find(v, at, &made, &value);
 	return true;
 }
 
 static bool length(vectors v, idx_t at, vectors out)
 {
+	_cleanup_buf_ struct buf made = BUF_INIT(VALUE_MAX);
 	struct str value;
-	((int64_t *)out->data)[at] = find(v, at, &value) ? types_json_length(value) : 0;
+	((int64_t *)out->data)[at] = find(v, at, &made, &value) ? types_json_length(value) : 0;
 	return true;
 }
 
@@ -111,6 +147,9 @@ duckdb_state duck_json_register(duckdb_connection con)
 {
 	static const struct duck_function functions[] = {
 		{ "roost_json", parse, TEXT, { TEXT } },
+		{ "roost_json_text", parse, TEXT, { TEXT } },
+		{ "roost_json_number", number, TEXT, { TEXT } },
+		{ "roost_json_whole", whole, TEXT, { TEXT } },
 		{ "roost_json_query", query, TEXT, { TEXT, TEXT } },
 		{ "roost_json_string", string, TEXT, { TEXT, TEXT } },
 		{ "roost_json_fields", fields, TEXT, { TEXT, TEXT } },

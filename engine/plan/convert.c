@@ -140,8 +140,23 @@ static bool is_nothing(const json_t *e, struct types_type from, struct types_typ
 	return numbers && way == TYPES_WIDER && ast_is(e, "CONSTANT");
 }
 
+/* JSON becomes another type through what it holds: a string has no quotes, true is 1 (cast_expr.cpp). */
+static void open_json(json_t *e, struct types_type from, struct types_type to)
+{
+	if (!from.json || to.json || to.kind == TYPES_UNKNOWN)
+		return;
+	json_t *held = types_is_whole(to) ? ast_new_call1("roost_json_whole", inner(e))
+	               : types_is_numeric(to)
+	                       ? ast_new_call1("roost_json_number", inner(e))
+	                       : ast_new_call2("roost_json_string", inner(e), ast_new_string("$"));
+	plan_become(e, held);
+}
+
 void plan_convert(json_t *e, struct types_type from, struct types_type to)
 {
+	open_json(e, from, to);
+	if (to.json && !from.json && from.kind == TYPES_VARCHAR)
+		plan_become(e, ast_new_call1("roost_json", inner(e)));
 	if (is_nothing(e, from, to))
 		return;
 	json_t *fresh = constant(e, to);
@@ -152,6 +167,7 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 {
 	json_t *child = json_object_get(cast, "child");
 	enum types_way way = types_cast(from, to);
+	open_json(child, from, to);
 	if (from.kind == TYPES_UNKNOWN || to.kind == TYPES_UNKNOWN) {
 		json_object_set_new(cast, "try_cast", json_true());
 		return;

@@ -80,7 +80,8 @@ struct plan_function {
 	unsigned char flags;
 	enum plan_rewrite rewrite;
 	/* Types of its arguments and, after >, of its result, for bind/typed_call.c; NULL: not known. Letters of engine/types, and:
-	 * n any number, w any whole one, T a day or a moment, a anything as it is, A all of them one type; * repeats the last.
+	 * n any number, w any whole one, T a day or a moment, j JSON or its text, a anything as it is,
+	 * A all of them one type; * repeats the last.
 	 * Results besides: = the first argument's, i of its items and m of their sum, S and V those of sum() and avg(), L an array of A,
 	 * or of the last argument's. */
 	const char *types;

@@ -235,7 +235,8 @@ void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, 
 		else
 			value = ast_new_null();
 		struct types_type have = types_of(TYPES_VARCHAR),
-				  want = types_parse(targets[i].type);
+				  want = targets[i].json ? types_of_json()
+		                                         : types_parse(targets[i].type);
 		if (targets[i].from >= 0)
 			have = q->types ? q->types[targets[i].from] : types_of(TYPES_UNKNOWN);
 		value = ast_new_cast(value, targets[i].type);

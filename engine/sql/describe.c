@@ -125,9 +125,11 @@ static int add_column(const struct plan_query *bound, size_t i, const char *type
 		return err_set(err, SQL_ERR(1064),
 		               "Column '%.200s' has the type %.100s, which no table holds: CAST it",
 		               bound->names[i], type);
-	return json_array_append_new(columns, json_pack("{s:s, s:s, s:s, s:b}", "name",
-	                                                bound->names[i], "type", name.type,
-	                                                "declared", name.declared, "nullable", 1));
+	bool json = bound->types && bound->types[i].json;
+	return json_array_append_new(columns,
+	                             json_pack("{s:s, s:s, s:s, s:b}", "name", bound->names[i],
+	                                       "type", name.type, "declared",
+	                                       json ? "json" : name.declared, "nullable", 1));
 }
 
 static int add_columns(struct sql_query *q, json_t *columns)

@@ -386,6 +386,43 @@ bool types_json_find(struct str text, struct str path, struct str *ret)
 	return !str_eqs(*ret, "null");
 }
 
+static bool find_each(struct str text, struct str path, int level, struct buf *out)
+{
+	const char *each = path.len ? memmem(path.p, path.len, "[*]", 3) : NULL;
+	struct str head = { path.p, each ? (size_t)(each - path.p) : path.len }, value;
+	if ((!each && level == 0) || level > TYPES_JSON_LEVELS ||
+	    !types_json_find(text, head, &value))
+		return false;
+	if (!each)
+		return buf_add(out, value.p, value.len) == 0;
+	struct reader r = { value.p, value.p + value.len, 0 };
+	_cleanup_buf_ struct buf rest = BUF_INIT(TEXT_MAX), item = BUF_INIT(TEXT_MAX);
+	const char *comma = "";
+	(void)buf_addc(&rest, '$');
+	(void)buf_add(&rest, each + 3, path.len - head.len - 3);
+	if (!accept(&r, '['))
+		return false;
+	(void)buf_addc(out, '[');
+	while (!accept(&r, ']')) {
+		const char *from = r.p;
+		if (!skip(&r))
+			return false;
+		buf_reset(&item);
+		if (find_each((struct str){ from, (size_t)(r.p - from) },
+		              (struct str){ rest.p, rest.len }, level + 1, &item)) {
+			(void)buf_addf(out, "%s%s", comma, buf_cstr(&item));
+			comma = ", ";
+		}
+		(void)accept(&r, ',');
+	}
+	return buf_addc(out, ']') == 0 && !out->overflow;
+}
+
+bool types_json_find_each(struct str text, struct str path, struct buf *out)
+{
+	return find_each(text, path, 0, out);
+}
+
 /* == of a value ============================================================================================== */
 bool types_json_text(struct str value, struct buf *out)
 {

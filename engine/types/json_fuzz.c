@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (types_json_find(value, path, &found) &&
 	    (found.p < value.p || found.p + found.len > value.p + value.len))
 		abort();
+	(void)types_json_find_each(value, path, &text);
 	(void)types_json_length(value);
 	(void)types_json_keys(value, &text);
 	buf_reset(&text);

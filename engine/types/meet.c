@@ -105,6 +105,11 @@ bool types_meet(enum types_use use, struct types_type a, struct types_type b,
 	*ret = types_of(TYPES_UNKNOWN);
 	if (row < 0 || column < 0)
 		return true;
+	/* BinaryPredicate.getCmpType(): what is compared with JSON is read as JSON. */
+	if (a.kind == b.kind && a.json != b.json && (use == TYPES_EQUAL || use == TYPES_IN)) {
+		*ret = types_of_json();
+		return true;
+	}
 	bool text = a.kind == TYPES_VARCHAR || b.kind == TYPES_VARCHAR;
 	char letter = tables[use][row][column];
 	if (use == TYPES_IN && text && equal[row][column] == 'c')

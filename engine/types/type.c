@@ -27,7 +27,7 @@ enum types_kind types_letter(char letter)
 
 struct types_type types_decimal(int precision, int scale)
 {
-	return (struct types_type){ TYPES_DECIMAL, precision, scale, NULL };
+	return (struct types_type){ .kind = TYPES_DECIMAL, .precision = precision, .scale = scale };
 }
 
 struct types_type types_parse(const char *duck)
@@ -121,6 +121,6 @@ bool types_equal(struct types_type a, struct types_type b)
 {
 	if (a.nested || b.nested)
 		return a.nested && b.nested && strcmp(a.nested, b.nested) == 0;
-	return a.kind == b.kind &&
+	return a.kind == b.kind && a.json == b.json &&
 	       (a.kind != TYPES_DECIMAL || (a.precision == b.precision && a.scale == b.scale));
 }

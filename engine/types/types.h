@@ -43,6 +43,7 @@ enum { TYPES_DECIMAL_MAX = 38 };
 struct types_type {
 	enum types_kind kind; /* UNKNOWN: nothing is converted and DuckDB's rules hold */
 	int precision, scale; /* DECIMAL */
+	bool json;            /* VARCHAR: the text of a JSON value (json.h) */
 	const char *
 		nested; /* UNKNOWN: DuckDB's text of an array, a map or a struct, borrowed; NULL: none */
 };
@@ -50,6 +51,10 @@ struct types_type {
 static inline struct types_type types_of(enum types_kind kind)
 {
 	return (struct types_type){ .kind = kind };
+}
+static inline struct types_type types_of_json(void)
+{
+	return (struct types_type){ .kind = TYPES_VARCHAR, .json = true };
 }
 struct types_type types_decimal(int precision, int scale);
 
