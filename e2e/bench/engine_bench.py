@@ -237,6 +237,17 @@ def ask(cursor: Any, sql: str) -> Any:
     return cursor.fetchall()
 
 
+def rights(engine: Any, database: str) -> str:
+    """What the checks of grants cost: root is not checked."""
+    for sql in ("CREATE ROLE reader", f"GRANT SELECT ON TABLE {database}.points TO ROLE reader", "CREATE USER ann", "GRANT reader TO ann"):
+        engine.sql(sql)
+    with contextlib.ExitStack() as stack:
+        cursors = [stack.enter_context(engine.connect(database=database, user=user)).cursor() for user in ("root", "ann")]
+        times = [[timed(functools.partial(ask, c, "SELECT v FROM points WHERE k = 123"))[0] for c in cursors] for _ in range(2000)]
+    root, ann = map(statistics.median, zip(*times, strict=True))
+    return f"| a row by its key, as a user with a role | {ann / root:.3f} times root's | |"
+
+
 def small(engine: Any, database: str) -> list[str]:
     """One client's small queries beside DuckDB's, and 64 clients that ask for rows by their keys."""
     for table, rows in (("points", 300), ("counted", 2500)):
@@ -260,6 +271,7 @@ def small(engine: Any, database: str) -> list[str]:
             ours, duck = map(statistics.median, times)
             lines.append(f"| {title}, one client | {ours:.2f} ms | {duck:.2f} ms |")
             print(lines[-1], flush=True)
+    lines.append(rights(engine, database))
     for kind in ("text", "prepared"):
         done = subprocess.run([REPO / "build/sqlload", str(engine.query_port), database, kind, "64", "10", "300"],
                               check=True, stdout=subprocess.PIPE, text=True)

@@ -126,7 +126,8 @@ def test_queries_elsewhere_outlive_their_leader(busy):
     busy.wait("it runs", lambda: states(busy, others[1]) == ["RUNNING"])
     waiting = []
     for i in range(5):
-        waiting.append(Asker(busy, others[i % 2], f"SELECT sum(k) + {i} FROM d.n", ended))
+        # A slot is free before its client has the rows: a query of no work could overtake them.
+        waiting.append(Asker(busy, others[i % 2], f"SELECT max(x) + {i} FROM ({long_query(2)}) q(x)", ended))
         busy.wait("it waits", lambda i=i: states(busy, leader) == ["RUNNING"] + ["PENDING"] * (i + 1))
     busy.kill_fe(leader)
     busy.wait("another leads", lambda: busy.leader(fe=others[0]) in others)
@@ -135,7 +136,7 @@ def test_queries_elsewhere_outlive_their_leader(busy):
         asker.join()
         assert asker.error is None
     assert sorted(runs.rows) == [(ROWS**3 + i,) for i in range(25)]
-    assert [asker.rows[0][0] for asker in waiting] == [sum(range(ROWS)) + i for i in range(5)]
+    assert [asker.rows[0][0] for asker in waiting] == [ROWS**3 + 1 + i for i in range(5)]
     assert ended == [runs, *waiting]
     busy.run_fe(leader)
     busy.wait("all are there", lambda: [f["ErrMsg"] for f in busy.frontends(fe=others[0]).values()] == [""] * 3)

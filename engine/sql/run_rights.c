@@ -93,7 +93,7 @@ static int create_users(struct sql_session *s, const struct sql_rights *r, struc
 		rc = sql_session_submit(
 			s, META_CREATE_USER,
 			json_pack("{s:I, s:s, s:s, s:b, s:o}", "made",
-		                  (json_int_t)(clock_real_ms() * 1000 + clock_mono_us() % 1000),
+		                  (json_int_t)clock_real_ms() * 1000 + clock_mono_us() % 1000,
 		                  "user", r->names.v[i], "hash", hash_of(r, hash), "if_not_exists",
 		                  r->exists, "roles", sql_names_json(&r->roles)),
 			err);

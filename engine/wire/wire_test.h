@@ -60,6 +60,13 @@ void sql_session_kill(struct sql_session *s, bool connection)
 		s->on_kill(s->arg);
 }
 
+int sql_session_check_user(struct sql_session *s, struct err *err)
+{
+	(void)s;
+	(void)err;
+	return 0;
+}
+
 bool sql_session_killed(struct sql_session *s, bool connection)
 {
 	return connection ? s->gone : s->killed;
