@@ -1,4 +1,5 @@
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,6 +13,7 @@
 #include <cmocka.h>
 #include <mariadb/mysql.h>
 
+#include "engine/meta/meta.h"
 #include "engine/sql/connections.h"
 #include "engine/dialect/lex.h"
 #include "engine/sql/sink.h"
@@ -20,6 +22,7 @@
 #include "lib/base/fd.h"
 
 struct fixture {
+	char dir[32];
 	struct sql_server server;
 	struct wire *wire;
 };
@@ -31,17 +34,26 @@ static void start(struct fixture *f, unsigned max)
 		                      .server = &f->server,
 		                      .version = "8.0.33-roost-test" };
 	struct err err = ERR_INIT;
-	*f = (struct fixture){ 0 };
+	*f = (struct fixture){ .dir = "/tmp/roost-wire-XXXXXX" };
+	assert_non_null(mkdtemp(f->dir));
+	assert_int_equal(meta_open(f->dir, &f->server.meta, &err), 0);
 	config.server = &f->server;
 	root_hash[0] = '\0';
 	if (wire_start(&config, &f->wire, &err) < 0)
 		fail_msg("%s", err.msg);
 }
 
+static void clean_up(struct fixture *f)
+{
+	sql_connections_free(f->server.connections);
+	meta_close(f->server.meta);
+	assert_int_equal(fd_rm_rf(f->dir, &(struct err)ERR_INIT), 0);
+}
+
 static void stop(struct fixture *f)
 {
 	assert_int_equal(wire_stop(f->wire, 1000), 0);
-	sql_connections_free(f->server.connections);
+	clean_up(f);
 }
 
 static MYSQL *try_connect(struct fixture *f, const char *user, const char *password, const char *db,
@@ -322,7 +334,7 @@ static void kill_and_stop(void **state)
 	int64_t from = clock_mono_ms();
 	assert_int_equal(wire_stop(f.wire, 200), 1);
 	assert_true(clock_mono_ms() - from >= 190);
-	sql_connections_free(f.server.connections);
+	clean_up(&f);
 	pthread_join(thread, NULL);
 	assert_int_not_equal(s.no, 0);
 	mysql_close(s.m);
@@ -347,7 +359,8 @@ static void limits(void **state)
 	a = must_connect(&f);
 	wait_timeout = 1; /* from the next statement on */
 	check_text(a, "x", "x");
-	clock_sleep_ms(1500);
+	struct pollfd closed = { .fd = mysql_get_socket(a), .events = POLLIN };
+	assert_int_equal(poll(&closed, 1, 60000), 1);
 	assert_int_not_equal(mysql_ping(a), 0);
 	wait_timeout = 600;
 	mysql_close(a);
