@@ -74,7 +74,7 @@ def wait_until_idle(engine: Any) -> None:
     before = -1.0
     while (now := sum(cpu(engine).values())) - before > 0.1:
         before = now
-        time.sleep(1)
+        time.sleep(2)
 
 
 def peak_gb(processes: str, name: str) -> float:
@@ -167,7 +167,7 @@ class Run:
         cursor = self.connect()
         pathlib.Path("/proc/self/clear_refs").write_text("5")  # the peak of memory is this work's
         for number in range(WARM + ROUNDS):
-            if number == WARM:
+            if number in (0, WARM):  # rowsets are put together after the load, columns after their use
                 wait_until_idle(self.engine)
             for name, sql in self.suite.queries().items():
                 try:
@@ -299,7 +299,7 @@ def planning() -> list[str]:
 def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
     path.write_text("\n".join([
         "# TPC-H, TPC-DS, SSB and small queries through Roost and its peers", "",
-        f"`ROOST_BENCH_SCALE={SCALE} make bench PART=engine`, {time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores. One run, "
+        f"`ROOST_BENCH_SCALE={SCALE} make bench PART=engine`, {time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores. A row is one run, "
         f"interleaved, median of {ROUNDS} after {WARM} that are not counted; every answer compared with DuckDB's. 1.00 is DuckDB "
         f"{duckdb.__version__} on its own file with 2 threads. All of Roost's processes share the machine.", "",
         "| work | time, geometric mean (worst) | first round | equal answers | processor time of a round, to DuckDB's | where it went | "

@@ -54,15 +54,15 @@ def normal(value):
     return value
 
 
-def same_cell(a, b):
+def same_cell(a, b, apart=1e-8):
     a, b = normal(a), normal(b)
     if isinstance(a, float) or isinstance(b, float):
         # An average of decimals has eight digits behind the point.
-        return a is not None and b is not None and math.isclose(float(a), float(b), rel_tol=1e-9, abs_tol=1e-8)
+        return a is not None and b is not None and math.isclose(float(a), float(b), rel_tol=1e-9, abs_tol=apart)
     return a == b or str(a) == str(b)
 
 
-def difference(got, want):
+def difference(got, want, apart=1e-8):
     """None when the two are the same multiset of rows, else one line that says how they differ."""
     if len(got) != len(want):
         return f"{len(got)} rows, DuckDB says {len(want)}"
@@ -71,6 +71,6 @@ def difference(got, want):
         return [str(normal(c)) if not isinstance(normal(c), float) else f"{normal(c):.6g}" for c in row]
 
     for g, w in zip(sorted(got, key=key), sorted(want, key=key)):
-        if len(g) != len(w) or not all(same_cell(a, b) for a, b in zip(g, w)):
+        if len(g) != len(w) or not all(same_cell(a, b, apart) for a, b in zip(g, w)):
             return f"row {tuple(map(normal, g))}, DuckDB says {tuple(map(normal, w))}"
     return None

@@ -5,6 +5,8 @@ import re
 import duckdb
 import ssb_oracle
 
+APART = 1e-6  # a quotient of decimals may have six digits behind the point, as in StarRocks; DuckDB's is a DOUBLE
+
 
 def order_positions(con: duckdb.DuckDBPyConnection, sql: str, names: list[str]) -> list[int]:
     """The leading ORDER BY terms that are columns of the result, as their positions."""
@@ -28,13 +30,13 @@ def order_positions(con: duckdb.DuckDBPyConnection, sql: str, names: list[str]) 
 
 def difference(con: duckdb.DuckDBPyConnection, sql: str, got: list[tuple], want: list[tuple], names: list[str]) -> str | None:
     """None when got answers sql as want does, else one line that says how not."""
-    complaint = ssb_oracle.difference(got, want)
+    complaint = ssb_oracle.difference(got, want, APART)
     if complaint and re.search(r"\blimit \d+$", sql, re.I) and len(got) == len(want):
         complaint = complaint + " (rows at the limit may tie)"
     if complaint:
         return complaint
     positions = order_positions(con, sql, [n.lower() for n in names])
     for number, (g, w) in enumerate(zip(got, want, strict=True)):
-        if not all(ssb_oracle.same_cell(g[i], w[i]) for i in positions):
+        if not all(ssb_oracle.same_cell(g[i], w[i], APART) for i in positions):
             return f"row {number} is out of order: {g}, DuckDB says {w}"
     return None
