@@ -87,9 +87,13 @@ static void keep_small_objects(struct plan_table *t)
 
 void plan_table_small(struct plan_table *t)
 {
+	int64_t taken = 0;
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		json_t *all = t->tablets[i].rowsets;
-		t->tablets[i].rowsets = small_rowsets(all);
+		json_t *small = taken < PLAN_SMALL_AT_ONCE ? small_rowsets(all) : json_array();
+		for (size_t k = 0; k < json_array_size(small); k++)
+			taken += data_get_int(json_array_get(small, k), "bytes", 0);
+		t->tablets[i].rowsets = small;
 		json_decref(all);
 	}
 	keep_small_objects(t);

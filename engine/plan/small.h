@@ -15,6 +15,9 @@ enum {
 	PLAN_SMALL_LEAST = 10,         /* as many must be there */
 	PLAN_SMALL_SHARE = 4,          /* as large as so many times all that are smaller */
 	PLAN_SMALL_BYTES = 1073741824, /* a larger one stays as it is */
+	PLAN_SMALL_AT_ONCE =
+		32
+		<< 20, /* bytes after which further tablets wait: unpacked rows take many times that */
 };
 
 struct plan_piece {
@@ -24,7 +27,7 @@ struct plan_piece {
 };
 /* Of one tablet; puts them into another order. How many are small. */
 size_t plan_small(struct plan_piece *v, size_t n);
-/* Leaves out what is not small. */
+/* Leaves out what is not small, and tablets whose turn comes later. */
 void plan_table_small(struct plan_table *t);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "engine/plan/query.h"
 #include "engine/plan/small.h"
 #include "lib/base/mem.h"
 
@@ -72,10 +73,30 @@ static void files_stay_few_and_rows_are_seldom_written(void **state)
 	assert_true(written < (int64_t)LOADS * (MB / 16) * 20);
 }
 
+static void large_tablets_take_turns(void **state)
+{
+	(void)state;
+	static const int64_t bytes[] = { 1000, PLAN_SMALL_AT_ONCE, 1000 };
+	struct plan_tablet tablets[ARRAY_LEN(bytes)] = { 0 };
+	struct plan_table table = { .tablets = tablets, .n_tablets = ARRAY_LEN(tablets) };
+	for (size_t i = 0; i < ARRAY_LEN(tablets); i++) {
+		tablets[i].rowsets = json_array();
+		for (size_t k = 0; k < PLAN_SMALL_LEAST; k++)
+			json_array_append_new(tablets[i].rowsets,
+			                      json_pack("{s:I}", "bytes", (json_int_t)bytes[i]));
+	}
+	plan_table_small(&table);
+	for (size_t i = 0; i < ARRAY_LEN(tablets); i++) {
+		assert_int_equal(json_array_size(tablets[i].rowsets), i < 2 ? PLAN_SMALL_LEAST : 0);
+		json_decref(tablets[i].rowsets);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_small_ones_are_chosen),
+		cmocka_unit_test(large_tablets_take_turns),
 		cmocka_unit_test(files_stay_few_and_rows_are_seldom_written),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -164,6 +164,7 @@ static void *run(void *arg)
 {
 	struct sql_upkeep *u = arg;
 	int64_t next = clock_mono_ms() + LOOK_MS, partitions = 0, hurry = 0;
+	int64_t rest = REST_MS, again = 0; /* what fails each time must not hold the processors */
 	while (!atomic_load(&u->stop)) {
 		clock_sleep_ms(50);
 		if (clock_mono_ms() < next)
@@ -177,12 +178,16 @@ static void *run(void *arg)
 		if (sql_trash_upkeep(u->server, clock_mono_ms() >= hurry))
 			hurry = clock_mono_ms() + FREED_MS;
 		struct due d = { 0 };
-		if (applied == u->applied || !meta_leads(u->server->meta))
+		if (applied == u->applied || clock_mono_ms() < again ||
+		    !meta_leads(u->server->meta))
 			continue;
-		if (choose(u, &d) && !put_together(u, &d))
-			next = clock_mono_ms() + REST_MS;
-		else
+		if (choose(u, &d) && !put_together(u, &d)) {
+			again = clock_mono_ms() + rest;
+			rest = rest < TIMEOUT_MS ? 2 * rest : rest;
+		} else {
 			u->applied = d.name ? 0 : applied;
+			rest = REST_MS;
+		}
 		free(d.db);
 		free(d.name);
 	}
