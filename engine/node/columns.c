@@ -272,9 +272,9 @@ static int make(struct node_columns *c, const struct made *m, struct err *err)
 	return 0;
 }
 
-static void job_run(void *arg)
+/* True: more columns became hot meanwhile. They are not left to the next query, which would share its time with them. */
+static bool make_hot(const struct job *j)
 {
-	struct job *j = arg;
 	struct node_columns *c = j->c;
 	struct err err = ERR_INIT;
 	let_queries_end(c->node);
@@ -296,9 +296,22 @@ static void job_run(void *arg)
 	json_decref(m.rowsets);
 	(void)pthread_mutex_lock(&c->lock);
 	o = map_get(c->sources, j->source);
-	o->queued = false;
+	_cleanup_json_ json_t *hot = NULL;
+	json_decref(hot_columns(o->uses, &hot));
+	bool more =
+		rc == 0 && !stopping(c->node) && json_object_size(hot) > json_object_size(o->kept);
+	o->queued = more;
 	o->not_before_ms = rc < 0 ? clock_mono_ms() + AGAIN_MS : 0;
 	(void)pthread_mutex_unlock(&c->lock);
+	return more;
+}
+
+static void job_run(void *arg)
+{
+	struct job *j = arg;
+	while (make_hot(j))
+		;
+
 	free(j->source);
 	free(j);
 }
@@ -462,7 +475,7 @@ struct store_cached *node_rowsets_get(struct node_columns *c,
 	if (o && keeps(o, columns) && covers(o, rowsets, n, covered))
 		found = store_cache_find(c->node->cache, STORE_CACHE_COLUMNS, o->file,
 		                         o->file_bytes);
-	if (o && !found && !o->queued && is_due(c, o, columns)) {
+	if (o && !found && is_due(c, o, columns)) {
 		json_decref(o->rowsets);
 		o->rowsets = as_read(rowsets, n);
 		enqueue(c, o);
