@@ -52,7 +52,6 @@ WORKS = [
     Work("SSB, star, fact table in the bucket, one backend, two compute nodes", "ssb", cn=2),
     Work("SSB, flat, one backend", "ssbflat"),
     Work("TPC-DS, three backends", "tpcds", be=3),
-    Work("TPC-H at ten times the scale, three backends", "tpch", be=3, scale=f"{10 * float(SCALE):g}"),
 ]
 
 
@@ -72,9 +71,9 @@ def cpu(engine: Any) -> dict[str, float]:
 
 def wait_until_idle(engine: Any) -> None:
     before = -1.0
-    while (now := sum(cpu(engine).values())) - before > 0.1:
+    while (now := sum(cpu(engine).values())) - before > 0.5:
         before = now
-        time.sleep(2)
+        time.sleep(12)  # longer than compaction rests when the backends were not up yet
 
 
 def peak_gb(processes: str, name: str) -> float:
