@@ -115,8 +115,8 @@ def test_each_role_on_its_machines_spot_first(karpenter, placed):
     claim = next(c for c in karpenter.get("nodeclaims")["items"] if c["status"].get("nodeName") == node)["metadata"]["name"]
     karpenter.kubectl("delete", "nodeclaim", claim, "--wait=false")
     wait_until("the pod leaves", lambda: name not in {p["metadata"]["name"] for p in pods(karpenter, namespace, "cn")}, 60)
-    moved = wait_placed(karpenter, namespace, "cn", 2)
-    assert node not in {p["spec"]["nodeName"] for p in moved}
+    # Until Karpenter has tainted the machine a replacement may land there. It is driven away too.
+    wait_until("two run elsewhere", lambda: node not in {p["spec"]["nodeName"] for p in wait_placed(karpenter, namespace, "cn", 2)}, 240)
     wait_until("the machine is gone", lambda: node not in karpenter.machines("cn"), 120)
 
     # Fewer are wanted: the machine that is empty goes (consolidateAfter 2m; not waited for in a sample).
