@@ -54,7 +54,7 @@ CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) -fPIE -ffile-prefix-map=$(CURDIR)=.
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)
 LDFLAGS_ALL = $(if $(SAN),-fsanitize=$(SAN)) -pie -Wl,-z,relro,-z,now,-z,noexecstack \
 	-Wl,--as-needed $(LDFLAGS)
-LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lseccomp \
+LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lsnappy -lseccomp \
 	-lpthread -lm
 # The program finds the library beside itself or in build/; only tests know the absolute path, so that two builds of
 # the programs in two folders are the same bytes.

@@ -17,6 +17,7 @@
 #include "engine/coord/coord.h"
 #include "engine/exec/exec.h"
 #include "engine/front/front.h"
+#include "engine/lake/lake.h"
 #include "engine/meta/frontends.h"
 #include "engine/meta/meta.h"
 #include "engine/meta/txn.h"
@@ -318,6 +319,7 @@ static int start_sql(struct fe *fe, struct err *err)
 		                       .cache = open_cache(fe),
 		                       .kept = sql_kept_new(),
 		                       .task_runs = sql_task_runs_new(),
+		                       .lake = lake_new(),
 		                       .plans = sql_plans_new(),
 		                       .results = sql_results_new(),
 		                       .profiles = fe->profiles };
@@ -430,6 +432,7 @@ static void stop(struct fe *fe, int64_t grace_ms)
 	admit_free(fe->admit);
 	sql_kept_free(fe->sql.kept);
 	sql_task_runs_free(fe->sql.task_runs);
+	lake_free(fe->sql.lake);
 	sql_plans_free(fe->sql.plans);
 	sql_results_free(fe->sql.results);
 	admit_history_free(fe->sql.history);

@@ -45,6 +45,11 @@
  *       a worker (BE or CN) without a replica takes the rowset from one of `from` and keeps a copy in its cache; the
  *       task fails, retryable, when none of them gives it, or when `from` is missing
  *    {name, kind:"objects", columns:[…], s3:S3, objects:[OBJECT…]}       read through the local cache
+ *    {name, kind:"lake", columns:[…], s3:S3 without a bucket, lake:{table (for messages), owner (of cached copies), zone (a name, or
+ *       seconds east), fields:[FIELD…] (formats/field.h)}, objects:[OBJECT with lake:LAKE…]}   of an external table
+ *       LAKE: {bucket, format:FORMAT? (absent: Parquet), values:{column:text or null}? (where the file has none), uri and
+ *        gone:[OBJECT with lake:{bucket, fields? (compared; absent: positions)}…]? (Iceberg's deletes)} or {rows:[{column:value}…]}
+ *       FORMAT: {kind:"orc"|"json"|"csv", delimiters (of fields, then of items by level), quote, escape, null?, skip}
  *    {name, kind:"exchange", columns:[…], rows:int,
  *       parts:[{addr:"host:brpc_port", stage:int, task:int, attempt:int, from:int, to:int}…]}
  *       partitions [from, to) of those attempts' outputs of the same query; or a part is {data: one partition in base64};
@@ -63,8 +68,11 @@
  *       rows are split by RPC_BUCKET_HASH, one rowset a tablet, copied to every replica before the answer
  *       index:[column…]?   whose values are to be found without reading all (duck/index.h)
  *    {kind:"objects", table:int, columns:[…], s3:S3, prefix:"…/", rows_per_object:int}
+ *       lake:{fields, zone, partitions:[{column, transform}…]}?   for Iceberg: each OBJECT has partition:[text or null…] and
+ *       bounds:{column:{nulls, min:[text…], max:[…]}}, by row group
  *     of both partitions? and merge:{keys, how?}? (engine/exec/request.h); op:true: the last column is __op, and the pieces are told as deletes
- *   S3: {endpoint:"http://host:port", region, bucket, path_style:bool, access_key, secret_key}; endpoint "file:": a folder (s3.h)
+ *   S3: {endpoint:"http://host:port", region, bucket, path_style:bool, access_key, secret_key, identity? (s3/identity.h)};
+ *    endpoint "file:": a folder (s3.h)
  *   OBJECT: {key, etag, bytes:int, rows:int, schema:int?, deletes:bool?, partition?}
  *   ROWSET: {tablet:int, id, rows:int, bytes:int, crc:"8 hex", schema:int?, deletes:bool?, partition?}
  * DELETE /rpc/v1/tasks/{query}/{stage}/{task}/{attempt}   cancels; 200 also when unknown
@@ -138,6 +146,8 @@ static inline int64_t rpc_query_memory(int64_t mem_limit)
 #define RPC_E_PAST "past"
 #define RPC_E_AUTH "auth"
 #define RPC_E_INTERNAL "internal" /* retryable as its flag says */
+
+#define RPC_LAKE_TABLE "External table " /* begins the message when one of its files is to blame */
 
 /* The bucket of a row, in SQL that every executor evaluates alike: hash(col, …) % buckets of DuckDB 2.0,
  * each column cast to VARCHAR first so that widening a type never moves rows. */

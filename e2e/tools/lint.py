@@ -15,7 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 LIB = ["lib/base", "lib/data", "lib/net", "lib/kube", "lib/mysql"]
 WORDS = ["lib/kube/kinds.h", "lib/kube/login.h"]  # what can be said of Kubernetes without a client
-LEAVES = ["engine/rpc.h", "engine/sqlerr.h", "engine/exchange", "engine/conf", "engine/tally", "engine/types"]
+LEAVES = ["engine/rpc.h", "engine/sqlerr.h", "engine/exchange", "engine/conf", "engine/tally", "engine/types", "engine/formats"]
 # Room -> the rooms that it may include besides itself; docs/MAP.md shows them (--map).
 ARROWS = {
     "lib/base": [],
@@ -38,11 +38,14 @@ ARROWS = {
     "engine/cache": ["lib/base", "engine/exchange"],
     "engine/profile": LIB[:2],
     "engine/types": LIB[:2],
+    "engine/formats": LIB[:2] + ["engine/types"],
     "engine/tally": LIB[:2] + ["engine/exchange"],
     "engine/rel": LIB[:2] + ["engine/exchange"],
     "engine/exec": LIB[:3] + LEAVES,
     "engine/duck": LIB[:3] + LEAVES + ["engine/exec"],
     "engine/s3": LIB[:3],
+    "engine/metastore": LIB[:3] + LEAVES + ["engine/s3"],
+    "engine/lake": LIB[:3] + LEAVES + ["engine/s3", "engine/metastore"],
     "engine/store": LIB[:3] + LEAVES + ["engine/s3"],
     "engine/node": LIB[:3] + LEAVES + ["engine/s3", "engine/store", "engine/exec"],
     "engine/raft": ["lib/base"],
@@ -58,8 +61,10 @@ ARROWS["engine/coord"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/a
 ARROWS["engine/plan"] = ARROWS["engine/coord"] + ["engine/coord", "engine/stats", "engine/rel"]
 ARROWS["engine/bind"] = ARROWS["engine/plan"] + ["engine/plan"]
 ARROWS["engine/dialect"] = ARROWS["engine/plan"] + ["engine/plan", "engine/exec"]
+ARROWS["engine/trino"] = ARROWS["engine/dialect"] + ["engine/dialect"]
 ARROWS["engine/grammar"] = ARROWS["engine/dialect"] + ["engine/dialect"]
-ARROWS["engine/sql"] = ARROWS["engine/grammar"] + ["engine/grammar", "engine/bind", "engine/profile"]
+ARROWS["engine/sql"] = ARROWS["engine/grammar"] + ["engine/grammar", "engine/bind", "engine/profile", "engine/metastore", "engine/lake",
+                                                   "engine/trino"]
 ARROWS["engine/wire"] = ARROWS["engine/sql"] + ["engine/sql"]
 
 PREFIXES = {
@@ -70,6 +75,7 @@ PREFIXES = {
     "lib/kube": "kube_",
     "lib/mysql": "mysqlc_",
     "engine/exchange": "xchg_",
+    "engine/formats": "avro_ bytes_ datum_ field_ orc_ parquet_ thrift_",
     "engine/dialect": "sql_",  # three rooms of one language
     "engine/grammar": "sql_",
     "engine/plan": "plan_ ast_",  # ast_: the one module for the parsed tree, which bind uses too

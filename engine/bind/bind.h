@@ -12,6 +12,7 @@
 
 #include <jansson.h>
 
+#include "engine/meta/external.h"
 #include "engine/plan/query.h"
 #include "lib/base/err.h"
 
@@ -36,9 +37,12 @@ struct bind_catalog { /* where tables come from */
 	void *may_arg;
 	/* The table that FILES() is: text has its options as JSON. Owned by the caller. NULL: there is none. */
 	int (*files)(void *arg, const char *text, struct plan_table **ret, struct err *err);
-	void *files_arg;
-	bool wraps;  /* SQL_MODE_WRAPS */
-	bool raises; /* SQL_MODE_ERROR_IF_OVERFLOW */
+	/* As table, of an external catalog, without its objects; name may say AS OF (dialect/normalise_priv.h). NULL: there is none. */
+	int (*external)(void *arg, const char *db, const char *name, struct plan_table **ret,
+	                struct err *err);
+	void *files_arg; /* of both */
+	bool wraps;      /* SQL_MODE_WRAPS */
+	bool raises;     /* SQL_MODE_ERROR_IF_OVERFLOW */
 };
 /* The catalog of engine/meta; who asks for views sets view. */
 struct bind_catalog bind_meta(struct meta *m);

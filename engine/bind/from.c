@@ -76,9 +76,16 @@ static void add_table(struct plan_query *q, struct plan_table *t /* taken over *
 static int find_table(struct from *f, const char *db, const char *name, struct plan_table **ret)
 {
 	struct plan_query *q = f->b->query;
-	if (!*db)
+	if (!*meta_db_name(db))
 		return err_set(f->b->err, SQL_ERR(1046), "No database selected");
 	const struct bind_catalog *catalog = f->b->catalog;
+	bool external = meta_is_external(db);
+	if (external && !catalog->external)
+		return err_set(f->b->err, SQL_ERR(1064), "Unknown catalog '%.*s'",
+		               STR_ARG(meta_catalog_name(db)));
+	if (!external && strstr(name, META_IN))
+		return err_set(f->b->err, SQL_ERR(1235),
+		               "Only Iceberg tables are read AS OF a version or a time");
 	if (catalog->may && !f->b->owner && catalog->may(catalog->may_arg, db, name, f->b->err) < 0)
 		return f->b->err->code;
 	for (size_t i = 0; i < q->n_tables; i++) {
@@ -87,7 +94,8 @@ static int find_table(struct from *f, const char *db, const char *name, struct p
 			return 0;
 		}
 	}
-	int rc = catalog->table(catalog->arg, db, name, ret, f->b->err);
+	int rc = (external ? catalog->external : catalog->table)(
+		external ? catalog->files_arg : catalog->arg, db, name, ret, f->b->err);
 	if (rc < 0 || (*ret)->view)
 		return rc;
 	add_table(q, *ret);
@@ -151,17 +159,16 @@ static int from_table(struct from *f, json_t *ref)
 		if (strcasecmp(c->name, name) == 0)
 			return from_cte(f, ref, c);
 	}
-	if (*catalog && strcmp(catalog, "default_catalog") != 0)
-		return err_set(f->b->err, SQL_ERR(1064),
-		               "Unknown catalog '%.200s': there is default_catalog", catalog);
+	autofree char *in = meta_db_in(catalog, db, f->b->db),
+		      *called = xstrndup(name, strcspn(name, META_IN));
 	if (f->b->query->n_scans >= BIND_TABLES_MAX)
 		return err_set(f->b->err, SQL_ERR(1116), "Too many tables: at most %d in a query",
 		               BIND_TABLES_MAX);
 	struct plan_table *t;
-	int rc = find_table(f, *db ? db : f->b->db, name, &t);
+	int rc = find_table(f, *db ? in : f->b->db, name, &t);
 	if (rc < 0 || t->view)
 		return rc < 0 ? rc : from_view(f, ref, t);
-	return add_scan(f, ref, t, *alias ? alias : name, !*alias);
+	return add_scan(f, ref, t, *alias ? alias : called, !*alias);
 }
 
 static int from_subquery(struct from *f, json_t *ref)

@@ -64,6 +64,13 @@ const json_t *bind_bare(const struct bind_column *c)
 }
 
 /* Looks in one scope: how many columns answer; the first of them in *ret. */
+/* said has its catalog only where that was written, and then also default_catalog. */
+static bool is_in(const char *db, const char *said)
+{
+	return strcmp(meta_db_name(db), meta_db_name(said)) == 0 &&
+	       (!meta_is_external(said) || str_eq(meta_catalog_name(db), meta_catalog_name(said)));
+}
+
 static size_t look(const struct bind_context *cx, const struct bind_scope *s, const char *db,
                    const char *table, const char *name, const struct bind_column **ret)
 {
@@ -75,7 +82,7 @@ static size_t look(const struct bind_context *cx, const struct bind_scope *s, co
 			continue;
 		if (table ? strcasecmp(r->alias, table) != 0 : c->hidden)
 			continue;
-		if (db && (!r->db || strcmp(r->db, db) != 0))
+		if (db && (!r->db || !is_in(r->db, db)))
 			continue;
 		if (strcasecmp(c->name, name) != 0)
 			continue;
@@ -123,16 +130,16 @@ static int resolve(struct bind_context *cx, const json_t *column_ref, json_t **r
 	const char *table = n > 1 ? json_string_value(json_array_get(names, n - 2)) : NULL;
 	const char *db = n > 2 ? json_string_value(json_array_get(names, n - 3)) : NULL;
 	const char *catalog = n > 3 ? json_string_value(json_array_get(names, 0)) : NULL;
-	bool other = n > 3 && (!catalog || strcmp(catalog, "default_catalog") != 0);
-	if (!name || n > 4 || other || (n > 1 && !table) || (n > 2 && !db))
+	autofree char *in = catalog && db ? xasprintf("%s" META_IN "%s", catalog, db) : NULL;
+	if (!name || n > 4 || (n > 3 && !in) || (n > 1 && !table) || (n > 2 && !db))
 		return err_set(cx->b->err, SQL_ERR(1064),
-		               "A column is [[[default_catalog.]db.]table.]column");
+		               "A column is [[[catalog.]db.]table.]column");
 	int alias = table ? -1 : bind_alias(cx, name);
 	if (alias >= 0 && cx->aliases == BIND_ALIASES_FIRST)
 		return bind_copy_item(cx, (size_t)alias, ret);
 	for (const struct bind_scope *s = cx->scope; s; s = s->parent) {
 		const struct bind_column *c = NULL;
-		size_t found = look(cx, s, db, table, name, &c);
+		size_t found = look(cx, s, in ? in : db, table, name, &c);
 		if (found > 1)
 			return err_set(cx->b->err, SQL_ERR(1052),
 			               "Column '%.*s' in %s is ambiguous", NAME_SHOWN_MAX, name,

@@ -32,6 +32,10 @@ static const char *const known[] = { "http_port",
 	                             "aws_s3_secret_key_file",
 	                             "aws_s3_path_style",
 	                             "aws_s3_use_instance_profile",
+	                             "aws_s3_use_aws_sdk_default_behavior",
+	                             "aws_s3_use_web_identity_token_file",
+	                             "aws_s3_iam_role_arn",
+	                             "aws_s3_external_id",
 	                             "roost_bucket_path",
 	                             "audit_log_dir",
 	                             "audit_log_roll_num",
@@ -210,21 +214,45 @@ static int read_folder(struct conf_fe *c, struct err *err)
 	return j ? 0 : err_set(err, -EINVAL, "aws_s3_path: is not UTF-8");
 }
 
+/* engine/s3/identity.h's; NULL where the keys are all. */
+static int read_identity(struct conf_fe *c, const char *access, const char *secret,
+                         const char *region, json_t **ret, struct err *err)
+{
+	static const char *const sources[][2] = {
+		{ "aws_s3_use_aws_sdk_default_behavior", "default" },
+		{ "aws_s3_use_instance_profile", "instance" },
+		{ "aws_s3_use_web_identity_token_file", "web_identity" }
+	};
+	const char *source = NULL, *role = conf_str(c->raw, "aws_s3_iam_role_arn", NULL);
+	for (size_t i = 0; !(access && secret) && !source; i++) {
+		bool on = false;
+		if (i == ARRAY_LEN(sources))
+			return err_set(err, -EINVAL,
+			               "aws_s3_path needs aws_s3_access_key(_file) and "
+			               "aws_s3_secret_key(_file), or %s = true",
+			               sources[0][0]);
+		if (conf_bool(c->raw, sources[i][0], false, &on, err) < 0)
+			return -EINVAL;
+		source = on ? sources[i][1] : NULL;
+	}
+	if (source || role)
+		*ret = json_pack("{s:s*, s:s*, s:s*, s:s*, s:s*, s:s}", "source", source,
+		                 "access_key", access, "secret_key", secret, "role_arn", role,
+		                 "external_id", conf_str(c->raw, "aws_s3_external_id", NULL),
+		                 "region", region);
+	return 0;
+}
+
 static int read_s3(struct conf_fe *c, struct err *err)
 {
 	const char *path = conf_str(c->raw, "aws_s3_path", NULL);
 	const char *region = conf_str(c->raw, "aws_s3_region", "us-east-1");
 	const char *endpoint = conf_str(c->raw, "aws_s3_endpoint", NULL);
-	bool profile = false, path_style = false;
-	int rc = conf_bool(c->raw, "aws_s3_use_instance_profile", false, &profile, err);
-	if (rc == 0)
-		rc = conf_bool(c->raw, "aws_s3_path_style", endpoint != NULL, &path_style, err);
+	bool path_style = false;
+	json_t *identity = NULL;
+	int rc = conf_bool(c->raw, "aws_s3_path_style", endpoint != NULL, &path_style, err);
 	if (rc < 0 || !path)
 		return rc;
-	if (profile)
-		return err_set(err, -EINVAL,
-		               "aws_s3_use_instance_profile = true: not supported yet; give "
-		               "aws_s3_access_key_file and aws_s3_secret_key_file");
 	autofree char *bucket = NULL;
 	char *access = NULL, *secret = NULL;
 	rc = split_path(path, &bucket, &c->s3_path, err);
@@ -232,18 +260,17 @@ static int read_s3(struct conf_fe *c, struct err *err)
 		rc = conf_secret(c->raw, "aws_s3_access_key", &access, err);
 	if (rc == 0)
 		rc = conf_secret(c->raw, "aws_s3_secret_key", &secret, err);
-	if (rc == 0 && (!access || !secret))
-		rc = err_set(err, -EINVAL,
-		             "aws_s3_path needs aws_s3_access_key(_file) and "
-		             "aws_s3_secret_key(_file)");
+	if (rc == 0)
+		rc = read_identity(c, access, secret, region, &identity, err);
 	if (rc == 0) {
 		autofree char *url = !endpoint ? xasprintf("https://s3.%s.amazonaws.com", region)
 		                     : strstr(endpoint, "://") ? xstrdup(endpoint)
 		                                               : xasprintf("https://%s", endpoint);
 		_cleanup_json_ json_t *j =
-			json_pack("{s:s, s:s, s:s, s:b, s:s, s:s}", "endpoint", url, "region",
+			json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:o*}", "endpoint", url, "region",
 		                  region, "bucket", bucket, "path_style", path_style, "access_key",
-		                  access, "secret_key", secret);
+		                  identity ? "" : access, "secret_key", identity ? "" : secret,
+		                  "identity", identity);
 		c->s3_json = j ? data_json_text(j) : NULL;
 		if (!j)
 			rc = err_set(err, -EINVAL, "aws_s3_*: a value is not UTF-8");

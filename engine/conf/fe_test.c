@@ -58,8 +58,8 @@ static void bad_values_are_one_line_each(void **state)
 		{ LOCAL "aws_s3_path = bucket\naws_s3_access_key = a\n"
 		        "aws_s3_secret_key_file = /nonexistent\n",
 		  "aws_s3_secret_key_file" },
-		{ LOCAL "aws_s3_path = bucket\naws_s3_use_instance_profile = true\n",
-		  "not supported yet" },
+		{ LOCAL "aws_s3_path = bucket\naws_s3_use_instance_profile = perhaps\n",
+		  "aws_s3_use_instance_profile" },
 		{ LOCAL "roost_bucket_path = /b\n", "it needs aws_s3_path" },
 		{ LOCAL "roost_bucket_path = /b\naws_s3_path = roost\naws_s3_endpoint = http://a\n",
 		  "no aws_s3_endpoint" },

@@ -381,9 +381,13 @@ int sql_split(struct str *rest, struct str *ret, struct err *err)
 
 struct str sql_without_secrets(struct str sql)
 {
-	static const char word[] = "secret";
-	for (size_t i = 0; i + sizeof(word) <= sql.len; i++) {
-		if (strncasecmp(sql.p + i, word, sizeof(word) - 1) != 0)
+	static const char *const words[] = { "secret", "oauth2.", "session_token" };
+	for (size_t i = 0; i < sql.len; i++) {
+		bool found = false;
+		for (size_t k = 0; k < ARRAY_LEN(words); k++)
+			found |= (sql.p[i] | ' ') == *words[k] && i + strlen(words[k]) < sql.len &&
+			         strncasecmp(sql.p + i, words[k], strlen(words[k])) == 0;
+		if (!found)
 			continue;
 		while (i > 0 && sql.p[i] != '(')
 			i--;

@@ -326,7 +326,9 @@ static bool is_name(struct sql_norm *n, const struct sql_token *t)
 static int put_word(struct sql_norm *n, const struct sql_token *t)
 {
 	bool done;
-	int rc = put_keyword(n, t, &done);
+	int rc = sql_norm_as_of(n, t, &done);
+	if (rc == 0 && !done)
+		rc = put_keyword(n, t, &done);
 	if (rc < 0 || done)
 		return rc;
 	struct sql_frame *f = &n->frames.v[n->frames.n - 1];

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/dialect/normalise_priv.h"
+#include "engine/meta/external.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -135,4 +136,50 @@ int sql_norm_files(struct sql_norm *n)
 			(void)buf_addc(n->out, '\'');
 	}
 	return buf_adds(n->out, "')");
+}
+
+static bool accept_word(struct sql_norm *n, const char *word)
+{
+	struct sql_token t;
+	return sql_norm_word(&n->next, word) && sql_norm_advance(n, &t) == 0;
+}
+
+/* 'T' or 'V', and n is behind OF; else 0. */
+static char accept_as_of(struct sql_norm *n, const struct sql_token *t)
+{
+	struct sql_norm ahead = *n;
+	struct sql_token kind = *t;
+	ahead.err = &(struct err)ERR_INIT;
+	if ((sql_norm_word(t, "FOR") && sql_norm_advance(&ahead, &kind) < 0) ||
+	    !accept_word(&ahead, "AS") || !accept_word(&ahead, "OF"))
+		return '\0';
+	ahead.err = n->err;
+	*n = ahead;
+	return sql_norm_word(&kind, "TIMESTAMP") || sql_norm_word(&kind, "SYSTEM_TIME") ? 'T' : 'V';
+}
+
+int sql_norm_as_of(struct sql_norm *n, const struct sql_token *t, bool *ret_done)
+{
+	bool begins = sql_norm_word(t, "FOR") || sql_norm_word(t, "VERSION") ||
+	              sql_norm_word(t, "TIMESTAMP");
+	char kind = begins && n->frames.v[n->frames.n - 1].from ? accept_as_of(n, t) : '\0';
+	size_t from = n->next.at;
+	struct sql_token last;
+	int rc = 0, depth = 0;
+	*ret_done = kind;
+	if (!kind)
+		return 0;
+	do { /* a literal, a call, or something in parentheses */
+		rc = sql_norm_advance(n, &last);
+		depth += sql_norm_op(&last, "(") - sql_norm_op(&last, ")");
+	} while (rc == 0 && n->next.kind != SQL_TOK_END &&
+	         (depth > 0 || (last.kind == SQL_TOK_WORD &&
+	                        (n->next.kind == SQL_TOK_STRING || sql_norm_op(&n->next, "(")))));
+	autofree char *table = sql_token_value(&n->back[0]);
+	autofree char *name = xasprintf("%s" META_IN "%c%.*s", table, kind,
+	                                (int)(last.at + last.text.len - from), n->sql.p + from);
+	n->out->len = n->back_at;
+	(void)buf_addc(n->out, ' ');
+	buf_add_quoted(n->out, name, '"');
+	return rc;
 }

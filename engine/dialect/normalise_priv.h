@@ -71,6 +71,8 @@ void sql_norm_condition(struct sql_norm *n, struct sql_frame *f);
 int sql_norm_end_joins(struct sql_norm *n, struct sql_frame *f);
 /* At FILES(: what follows becomes one text, its options as JSON. */
 int sql_norm_files(struct sql_norm *n);
+/* t [FOR] VERSION|TIMESTAMP AS OF x becomes one name: t, META_IN, V or T, x. */
+int sql_norm_as_of(struct sql_norm *n, const struct sql_token *t, bool *ret_done);
 /* ( after FROM, a comma or JOIN: a list of tables unless it is a query. */
 bool sql_norm_begins_tables(const struct sql_norm *n, const struct sql_frame *f);
 

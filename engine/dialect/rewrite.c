@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "engine/meta/external.h"
 #include "engine/meta/login.h"
 #include "engine/plan/ast.h"
 #include "engine/plan/functions.h"
@@ -138,7 +139,11 @@ static json_t *session_value(const struct sql_allow_context *cx, enum plan_rewri
 	if (how == PLAN_RW_VERSION)
 		return ast_new_string(cx->version);
 	if (how == PLAN_RW_DATABASE)
-		return *cx->db ? ast_new_string(cx->db) : ast_new_cast(ast_new_null(), "VARCHAR");
+		return *meta_db_name(cx->db) ? ast_new_string(meta_db_name(cx->db))
+		                             : ast_new_cast(ast_new_null(), "VARCHAR");
+	autofree char *catalog = str_dup(meta_catalog_name(cx->db));
+	if (how == PLAN_RW_CATALOG)
+		return ast_new_string(catalog);
 	autofree char *user = xasprintf(META_USER, META_USER_ARG(cx->user));
 	return ast_new_string(user);
 }

@@ -125,13 +125,31 @@ int sql_expect_qualified(struct sql_parser *p, const char *what, char **ret_db, 
 		if (sql_expect_name(p, what, &name) < 0)
 			return p->rc;
 	}
-	if (catalog && strcmp(catalog, "default_catalog") != 0)
-		return p->rc = err_set(p->err, SQL_ERR(1064), "Unknown catalog '%s'", catalog);
 	free(*ret_db);
 	free(*ret_name);
-	*ret_db = TAKE_PTR(db);
+	*ret_db = db ? meta_db_in(catalog, db, p->db) : NULL;
 	*ret_name = TAKE_PTR(name);
 	return 0;
+}
+
+int sql_expect_database(struct sql_parser *p, char **ret)
+{
+	autofree char *first = NULL, *second = NULL;
+	if (sql_expect_name(p, "a database", &first) < 0 ||
+	    (sql_accept(p, ".") && sql_expect_name(p, "a database", &second) < 0))
+		return p->rc;
+	free(*ret);
+	*ret = meta_db_in(second ? first : NULL, second ? second : first, p->db);
+	return 0;
+}
+
+int sql_expect_catalog(struct sql_parser *p, char **ret)
+{
+	autofree char *name = NULL;
+	if ((p->t.kind == SQL_TOK_STRING ? sql_expect_string : sql_expect_name)(p, "a catalog",
+	                                                                        &name) == 0)
+		*ret = meta_db_in(name, "", NULL);
+	return p->rc;
 }
 
 int sql_expect_string(struct sql_parser *p, const char *what, char **ret)

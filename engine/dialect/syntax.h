@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "engine/dialect/lex.h"
+#include "engine/meta/external.h"
 #include "engine/sqlerr.h"
 
 struct sql_parser {
@@ -17,6 +18,7 @@ struct sql_parser {
 	size_t last_end;    /* where the token before ended */
 	struct err *err;
 	int rc;
+	const char *db; /* the session's, whose catalog names are in; may be NULL */
 };
 
 void sql_parser_init(struct sql_parser *p, struct str sql, struct err *err);
@@ -35,8 +37,10 @@ int sql_expect_end(struct sql_parser *p);
 
 /* A name (plain or quoted); what: "a database" for the message. *ret is malloc'd. */
 int sql_expect_name(struct sql_parser *p, const char *what, char **ret);
-/* [[catalog.]database.]name; *ret_db is NULL when there is none. Only default_catalog is known. */
+/* [[catalog.]database.]name; *ret_db, as meta/external.h has it, is NULL when there is none. */
 int sql_expect_qualified(struct sql_parser *p, const char *what, char **ret_db, char **ret_name);
+int sql_expect_database(struct sql_parser *p, char **ret); /* [catalog.]database */
+int sql_expect_catalog(struct sql_parser *p, char **ret);  /* as its database "" */
 int sql_expect_string(struct sql_parser *p, const char *what, char **ret);
 int sql_expect_integer(struct sql_parser *p, const char *what, int64_t min, int64_t max,
                        int64_t *ret);

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "engine/duck/index.h"
+#include "engine/duck/lake.h"
 #include "engine/duck/merge.h"
 #include "engine/duck/scan.h"
 #include "lib/base/str.h"
@@ -291,7 +292,10 @@ int duck_input(struct duck_task *t, const json_t *input, struct err *err)
 		const char *kind;
 		int (*view)(struct duck_task *t, const json_t *input,
 		            const struct duck_columns *columns, struct buf *sql, struct err *err);
-	} kinds[] = { { "tablets", tablets }, { "objects", objects }, { "exchange", exchange } };
+	} kinds[] = { { "tablets", tablets },
+		      { "objects", objects },
+		      { "exchange", exchange },
+		      { "lake", duck_lake_input } };
 	const char *name = data_get_str(input, "name"), *kind = data_get_str(input, "kind");
 	if (!name || !kind)
 		return err_set(err, -EINVAL, "inputs: name and kind are needed");

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "engine/duck/index.h"
+#include "engine/duck/lake.h"
 #include "engine/duck/merge.h"
 #include "engine/duck/output.h"
 #include "engine/duck/part.h"
@@ -97,6 +98,8 @@ static int stage(struct duck_task *t, const json_t *output, const struct duck_co
 	const json_t *partitions = data_get(output, "partitions");
 	if (partitions)
 		rc = duck_part(&sql, columns, partitions, err);
+	else if (data_get(output, "lake"))
+		duck_lake_part(&sql, data_get(output, "lake"));
 	else
 		(void)buf_adds(&sql, "CAST(NULL AS VARCHAR)");
 	if (rc < 0)
@@ -353,7 +356,10 @@ static int copy_objects(struct duck_task *t, const json_t *output, const char *f
 	rows = rows > 0 ? rows : 16 * GROUP;
 	int64_t group = rows < GROUP ? rows : GROUP;
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	const json_t *lake = data_get(output, "lake");
 	(void)buf_adds(&sql, "COPY (");
+	duck_lake_select(&sql, lake);
+	(void)buf_adds(&sql, lake ? " FROM (" : "");
 	if (piece) {
 		(void)buf_adds(&sql, "SELECT ");
 		(void)name_list(columns, NULL, true, "", "", &sql, err);
@@ -361,12 +367,14 @@ static int copy_objects(struct duck_task *t, const json_t *output, const char *f
 	} else {
 		target_select(t, output, columns, &sql);
 	}
-	(void)buf_adds(&sql, ") TO ");
+	(void)buf_adds(&sql, lake ? ")) TO " : ") TO ");
 	duck_literal(&sql, folder);
 	(void)buf_addf(&sql,
 	               " (FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE %" PRId64
-	               ", ROW_GROUPS_PER_FILE %" PRId64 ", RETURN_STATS true)",
-	               group, (rows + group - 1) / group);
+	               ", ROW_GROUPS_PER_FILE %" PRId64 ", RETURN_STATS true%s",
+	               group, (rows + group - 1) / group, lake ? ", FIELD_IDS {" : "");
+	duck_lake_ids(&sql, json_object_get(lake, "fields"));
+	(void)buf_adds(&sql, lake ? "})" : ")");
 	duckdb_prepared_statement statement = NULL;
 	int rc = duck_prepare(&t->session, buf_cstr(&sql), &statement, err);
 	if (rc < 0)
@@ -413,9 +421,11 @@ int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply
 	rc = fd_rm_rf(folder, err);
 	json_t *list = json_array();
 	if (rc == 0)
-		rc = data_get(output, "partitions")
+		rc = data_get(output, "partitions") || data_get(output, "lake.partitions.0")
 		             ? copy_partitions(t, output, folder, &columns, list, err)
 		             : copy_objects(t, output, folder, &columns, NULL, list, err);
+	DATA_EACH(object, data_get(output, "lake") ? list : NULL)
+		rc = rc < 0 ? rc : duck_lake_bounds(t, object, err);
 	struct err ignored = ERR_INIT;
 	(void)fd_rm_rf(folder, &ignored);
 	if (rc < 0) {

@@ -6,25 +6,14 @@
 #include "engine/duck/nested.h"
 #include "lib/data/json.h"
 
-static void quoted(struct buf *sql, const char *text, char quote)
-{
-	(void)buf_addc(sql, quote);
-	for (; *text; text++) {
-		if (*text == quote)
-			(void)buf_addc(sql, quote);
-		(void)buf_addc(sql, *text);
-	}
-	(void)buf_addc(sql, quote);
-}
-
 void duck_ident(struct buf *sql, const char *name)
 {
-	quoted(sql, name, '"');
+	buf_add_quoted(sql, name, '"');
 }
 
 void duck_literal(struct buf *sql, const char *text)
 {
-	quoted(sql, text, '\'');
+	buf_add_quoted(sql, text, '\'');
 }
 
 static const struct {

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/duck/lake.h"
 #include "engine/duck/types.h"
 #include "engine/types/value.h"
 #include "lib/base/mem.h"
@@ -321,15 +322,12 @@ int duck_values_register(duckdb_connection con, struct err *err)
 	duckdb_state state = duck_functions_add(con, functions, ARRAY_LEN(functions));
 	for (int scale = 6; scale <= SCALE_MAX && state == DuckDBSuccess; scale++)
 		state = add_divide(con, scale);
-	if (state == DuckDBSuccess)
-		state = duck_calls_register(con);
-	if (state == DuckDBSuccess)
-		state = duck_json_register(con);
-	if (state == DuckDBSuccess)
-		state = duck_words_register(con);
-	if (state == DuckDBSuccess)
-		state = duck_weighted_register(con);
-	if (state == DuckDBSuccess)
-		state = duck_sessions_register(con);
+	duckdb_state (*const others[])(duckdb_connection) = {
+		duck_calls_register,    duck_json_register,     duck_words_register,
+		duck_weighted_register, duck_sessions_register, duck_lake_register,
+		duck_orc_register
+	};
+	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
+		state = others[i](con);
 	return state == DuckDBError ? err_set(err, -EIO, "cannot register functions") : 0;
 }

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/front/front_priv.h"
+#include "engine/meta/external.h"
 #include "engine/meta/txn.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
@@ -65,13 +66,14 @@ static void *run(void *arg)
 static char *db_of(struct str tail)
 {
 	struct str catalog, word, db = { "", 0 }, extra;
-	if (!str_split(&tail, '/', &catalog) || !str_eqs(catalog, "default_catalog") ||
-	    !str_split(&tail, '/', &word))
+	if (!str_split(&tail, '/', &catalog) || !str_split(&tail, '/', &word))
 		return NULL;
 	if (str_eqs(word, "databases") &&
 	    (!str_split(&tail, '/', &db) || !str_split(&tail, '/', &word)))
 		return NULL;
-	return str_eqs(word, "sql") && !str_split(&tail, '/', &extra) ? str_dup(db) : NULL;
+	autofree char *in = str_dup(catalog), *name = str_dup(db);
+	return str_eqs(word, "sql") && !str_split(&tail, '/', &extra) ? meta_db_in(in, name, NULL)
+	                                                              : NULL;
 }
 
 /* A page of somebody else's cannot send JSON in a person's name without asking: browsers allow it for forms only. */
@@ -89,7 +91,7 @@ void front_sql(void *arg, struct http_req *r)
 	_cleanup_json_ json_t *request = NULL;
 	if (!db || !f->config.sql) {
 		refuse(r, 404,
-		       "POST /api/v1/catalogs/default_catalog/databases/{db}/sql is what there is");
+		       "POST /api/v1/catalogs/{catalog}/databases/{db}/sql is what there is");
 		return;
 	}
 	int denied = front_login(f, r, &user, &err);

@@ -50,6 +50,7 @@ void sql_create_table_free(struct sql_create_table *c)
 	json_decref(c->properties);
 	json_decref(c->indexes);
 	json_decref(c->partitions);
+	json_decref(c->transforms);
 	free(c->refresh);
 	free(c);
 }
@@ -305,6 +306,8 @@ static int parse_options(struct sql_parser *p, struct sql_create_table *c)
 			(void)parse_engine(p);
 		else if (accept_keys(p, c))
 			continue;
+		else if (c->external && sql_accept(p, "PARTITION BY"))
+			(void)sql_parse_transforms(p, &c->transforms);
 		else if (!c->partitions && sql_accept(p, "PARTITION BY"))
 			(void)sql_parse_partition_by(p, &c->partitions);
 		else if (sql_accept(p, "COMMENT"))
@@ -450,12 +453,14 @@ static bool at_bare_names(const struct sql_parser *p)
 	return sql_at(&look, ",") || sql_at(&look, ")");
 }
 
-static int parse(struct sql_parser *p, bool materialized, struct sql_create_table **ret)
+static int parse(struct sql_parser *p, bool materialized, bool external,
+                 struct sql_create_table **ret)
 {
 	_cleanup_(sql_create_table_freep) struct sql_create_table *c = xcalloc(1, sizeof(*c));
 	c->refresh = materialized ? xstrdup("MANUAL") : NULL;
 	c->properties = json_object();
 	c->indexes = json_object();
+	c->external = external;
 	c->keys_type = "DUPLICATE";
 	bool as = materialized || !sql_at(p, "(") || at_bare_names(p);
 	if ((as ? sql_at(p, "(") && parse_name_list(p, materialized, &c->names) < 0
@@ -480,14 +485,19 @@ static int parse(struct sql_parser *p, bool materialized, struct sql_create_tabl
 
 int sql_parse_create_table(struct sql_parser *p, struct sql_create_table **ret)
 {
-	return parse(p, false, ret);
+	return parse(p, false, false, ret);
+}
+
+int sql_parse_external_table(struct sql_parser *p, struct sql_create_table **ret)
+{
+	return parse(p, false, true, ret);
 }
 
 int sql_parse_materialized(struct sql_parser *p, struct sql_create_table **ret)
 {
 	if (sql_at(p, "AS"))
 		return sql_not_built(p, "a materialized view without REFRESH and DISTRIBUTED BY");
-	return parse(p, true, ret);
+	return parse(p, true, false, ret);
 }
 
 int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, struct err *err)

@@ -49,6 +49,8 @@ struct sql_create_table {
 	json_t *properties; /* name -> text */
 	json_t *indexes;    /* the same of its indexes */
 	json_t *partitions; /* create_table's (meta/command.h); NULL: none */
+	bool external;
+	json_t *transforms; /* in their place, of an external table: [{column, transform}…] */
 	char *refresh; /* of a materialized view: MANUAL, ASYNC or EVERY seconds; NULL: a table */
 	bool deferred; /* its first rows come with the first refresh */
 	/* AS query; its columns are then known by sql_create_table_columns() only, and names may rename them. */
@@ -66,6 +68,9 @@ int sql_parse_index_on(struct sql_parser *p, char **ret_db, char **ret_table, js
 int sql_parse_no_index(struct sql_parser *p, json_t *properties);
 /* At the "(" after the table's name. Checks that keys and distribution name columns. */
 int sql_parse_create_table(struct sql_parser *p, struct sql_create_table **ret);
+int sql_parse_external_table(struct sql_parser *p, struct sql_create_table **ret);
+int sql_parse_transforms(struct sql_parser *p,
+                         json_t **ret); /* catalog.c, after its PARTITION BY */
 /* The same of a materialized view. */
 int sql_parse_materialized(struct sql_parser *p, struct sql_create_table **ret);
 /* columns: as sql_query_describe() gives them. Checks what could not be checked before. */

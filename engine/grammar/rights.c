@@ -148,17 +148,25 @@ static void add_place(struct sql_rights *r, const char *on, const char *db, cons
 	                      json_pack("{s:s*, s:s*, s:s*}", "on", on, "db", db, "name", name));
 }
 
+/* All of the session's catalog. */
+static void add_all(const struct sql_parser *p, struct sql_rights *r, const char *on)
+{
+	autofree char *catalog = meta_db_in(NULL, "", p->db);
+	bool inside = (META_ON_ROWS | META_ON(DATABASE)) & 1U << meta_on_called(on);
+	add_place(r, on, inside && *catalog ? catalog : NULL, NULL);
+}
+
 /* IN ALL DATABASES, IN DATABASE d, … */
 static int parse_all(struct sql_parser *p, struct sql_rights *r, const char *on)
 {
 	if (sql_accept(p, "IN ALL DATABASES")) {
-		add_place(r, on, NULL, NULL);
+		add_all(p, r, on);
 		return p->rc;
 	}
 	(void)sql_expect(p, "IN DATABASE");
 	do {
 		autofree char *db = NULL;
-		if (sql_expect_name(p, "a database", &db) < 0)
+		if (sql_expect_database(p, &db) < 0)
 			return p->rc;
 		add_place(r, on, db, NULL);
 	} while (sql_accept(p, ","));
@@ -170,7 +178,7 @@ static int parse_place(struct sql_parser *p, struct sql_rights *r, const char *o
 {
 	autofree char *db = NULL, *name = NULL;
 	if (sql_accept(p, "* . *") || sql_accept(p, "*")) {
-		add_place(r, on ? on : "TABLE", NULL, NULL);
+		add_all(p, r, on ? on : "TABLE");
 		return p->rc;
 	}
 	struct sql_parser ahead = *p;
@@ -178,7 +186,8 @@ static int parse_place(struct sql_parser *p, struct sql_rights *r, const char *o
 	if (sql_expect_name(&ahead, "", &db) == 0 && sql_accept(&ahead, ". *")) {
 		ahead.err = p->err;
 		*p = ahead;
-		add_place(r, on ? on : "TABLE", db, NULL);
+		autofree char *in = meta_db_in(NULL, db, p->db);
+		add_place(r, on ? on : "TABLE", in, NULL);
 		return 0;
 	}
 	free(TAKE_PTR(db));
@@ -197,9 +206,10 @@ static int parse_named(struct sql_parser *p, struct sql_rights *r, enum meta_on 
 		if (on == META_ON_USER ? sql_parse_user(p, &name) < 0
 		                       : parse_name(p, "a name", &name) < 0)
 			return p->rc;
-		if (on == META_ON_CATALOG && strcmp(name, "default_catalog") != 0)
-			return sql_not_built(p, "an external catalog");
-		add_place(r, meta_on_words(on), on == META_ON_DATABASE ? name : NULL,
+		autofree char *db = on == META_ON_CATALOG ? meta_db_in(name, "", NULL)
+		                                          : meta_db_in(NULL, name, p->db);
+		add_place(r, meta_on_words(on),
+		          on == META_ON_DATABASE || (on == META_ON_CATALOG && *db) ? db : NULL,
 		          on >= META_ON_USER ? name : NULL);
 	} while (sql_accept(p, ","));
 	return p->rc;
@@ -231,7 +241,7 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 		if (sql_accept(p, kinds[i].all)) {
 			if (rows || kinds[i].on == META_ON_FUNCTION)
 				return parse_all(p, r, kinds[i].words);
-			add_place(r, kinds[i].words, NULL, NULL);
+			add_all(p, r, kinds[i].words);
 			return p->rc;
 		}
 		if (!sql_accept(p, kinds[i].words))

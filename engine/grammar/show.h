@@ -9,18 +9,19 @@
 /* What may follow the words of a SHOW. */
 enum {
 	SQL_SHOW_PLAIN = 0,
-	SQL_SHOW_DB = 1,    /* [FROM|IN db] */
-	SQL_SHOW_TABLE = 2, /* FROM|IN [db.]table [FROM|IN db], asked for */
-	SQL_SHOW_NAME = 4,  /* [db.]name, asked for */
-	SQL_SHOW_PATH = 8,  /* 'text', asked for */
-	SQL_SHOW_USER = 16, /* [FOR user] */
-	SQL_SHOW_ALL = 32,  /* [ALL] */
+	SQL_SHOW_DB = 1,       /* [FROM|IN db] */
+	SQL_SHOW_TABLE = 2,    /* FROM|IN [db.]table [FROM|IN db], asked for */
+	SQL_SHOW_NAME = 4,     /* [db.]name, asked for */
+	SQL_SHOW_PATH = 8,     /* 'text', asked for */
+	SQL_SHOW_USER = 16,    /* [FOR user] */
+	SQL_SHOW_ALL = 32,     /* [ALL] */
+	SQL_SHOW_CATALOG = 64, /* [FROM|IN catalog] */
 };
 
 /* X(name, words, follows): the first whose words match wins. Each has sql_show_<name>(). */
 #define SQL_SHOWS(X)                                               \
-	X(databases, "DATABASES", SQL_SHOW_PLAIN)                  \
-	X(databases, "SCHEMAS", SQL_SHOW_PLAIN)                    \
+	X(databases, "DATABASES", SQL_SHOW_CATALOG)                \
+	X(databases, "SCHEMAS", SQL_SHOW_CATALOG)                  \
 	X(table_status, "TABLE STATUS", SQL_SHOW_DB)               \
 	X(tables, "TABLES", SQL_SHOW_DB)                           \
 	X(columns, "COLUMNS", SQL_SHOW_TABLE)                      \
@@ -71,6 +72,7 @@ enum {
 	X(storage_volumes, "STORAGE VOLUMES", SQL_SHOW_PLAIN)      \
 	X(warehouses, "WAREHOUSES", SQL_SHOW_PLAIN)                \
 	X(catalogs, "CATALOGS", SQL_SHOW_PLAIN)                    \
+	X(create_catalog, "CREATE CATALOG", SQL_SHOW_NAME)         \
 	X(grants, "GRANTS", SQL_SHOW_USER)                         \
 	X(users, "USERS", SQL_SHOW_PLAIN)                          \
 	X(roles, "ROLES", SQL_SHOW_PLAIN)                          \

@@ -53,12 +53,11 @@ static int parse_object(struct sql_parser *p, int follows, struct sql_show *q)
 			return sql_unexpected(p, "FROM and a table");
 		(void)sql_expect_qualified(p, "a table", &q->db, &q->name);
 		if (sql_accept(p, "FROM") || sql_accept(p, "IN"))
-			(void)sql_expect_name(p, "a database", &q->db);
+			(void)sql_expect_database(p, &q->db);
 	} else if (from && follows & SQL_SHOW_DB) {
-		autofree char *catalog = NULL;
-		(void)sql_expect_qualified(p, "a database", &catalog, &q->db);
-		if (p->rc == 0 && catalog && strcmp(catalog, "default_catalog") != 0)
-			return sql_not_built(p, "an external catalog");
+		(void)sql_expect_database(p, &q->db);
+	} else if (from && follows & SQL_SHOW_CATALOG) {
+		(void)sql_expect_catalog(p, &q->db);
 	} else if (from) {
 		return sql_unexpected(p, "LIKE, WHERE or the end of the statement");
 	}

@@ -150,14 +150,11 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 {
 	sql_advance(p);
 	if (sql_accept(p, "DATABASE") || sql_accept(p, "SCHEMA")) {
-		char *catalog = NULL;
 		st->kind = SQL_STATEMENT_CREATE_DATABASE;
 		st->if_exists = sql_accept(p, "IF NOT EXISTS");
-		(void)sql_expect_qualified(p, "a database", &catalog, &st->name);
-		bool other = catalog && strcmp(catalog, "default_catalog") != 0;
-		free(catalog);
-		if (p->rc == 0 && other)
-			return sql_not_built(p, "a database in an external catalog");
+		(void)sql_expect_database(p, &st->name);
+		if (meta_is_external(st->name) && sql_accept(p, "PROPERTIES"))
+			(void)sql_parse_properties(p, st->payload = json_object());
 		/* Clients for MySQL say which character set; there is only one. */
 		while (sql_accept(p, "DEFAULT") || sql_accept(p, "CHARACTER") ||
 		       sql_accept(p, "SET") || sql_accept(p, "CHARSET") ||
@@ -193,7 +190,10 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_expect_qualified(p, "a table", &st->other_db, &st->other);
 		return sql_expect_end(p);
 	}
-	return rc < 0 ? rc : sql_parse_create_table(p, &st->create);
+	return rc < 0 ? rc
+	              : (meta_is_external(st->db ? st->db : p->db)
+	                         ? sql_parse_external_table
+	                         : sql_parse_create_table)(p, &st->create);
 }
 
 static int parse_drop(struct sql_parser *p, struct sql_statement *st)
@@ -205,8 +205,8 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 	bool view = !database && sql_accept(p, "VIEW");
 	st->materialized = !database && !view && sql_accept(p, "MATERIALIZED VIEW");
 	if (!database && !view && !st->materialized && !sql_accept(p, "TABLE")) {
-		static const char *const words[] = { "CATALOG", "RESOURCE",  "FUNCTION",
-			                             "STORAGE", "TEMPORARY", "STATS" };
+		static const char *const words[] = { "RESOURCE", "FUNCTION", "STORAGE", "TEMPORARY",
+			                             "STATS" };
 		for (size_t i = 0; i < ARRAY_LEN(words); i++) {
 			if (sql_at(p, words[i])) {
 				autofree char *what = xasprintf("DROP %s", words[i]);
@@ -220,7 +220,7 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 	                    : SQL_STATEMENT_DROP_TABLE;
 	st->if_exists = sql_accept(p, "IF EXISTS");
 	if (database)
-		(void)sql_expect_name(p, "a database", &st->name);
+		(void)sql_expect_database(p, &st->name);
 	else
 		(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
 	st->force = sql_accept(p, "FORCE");
@@ -266,16 +266,13 @@ static int parse_truncate(struct sql_parser *p, struct sql_statement *st)
 
 static int parse_use(struct sql_parser *p, struct sql_statement *st)
 {
-	autofree char *catalog = NULL;
 	st->kind = SQL_STATEMENT_USE;
 	sql_advance(p);
 	/* USE 'catalog x' is how clients of StarRocks change the catalog. */
 	if (p->t.kind == SQL_TOK_STRING)
 		(void)sql_expect_string(p, "a database", &st->name);
 	else
-		(void)sql_expect_qualified(p, "a database", &catalog, &st->name);
-	if (p->rc == 0 && catalog && strcmp(catalog, "default_catalog") != 0)
-		return sql_not_built(p, "an external catalog");
+		(void)sql_expect_database(p, &st->db);
 	return sql_expect_end(p);
 }
 
@@ -321,7 +318,7 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		"PREPARE", "DEALLOCATE", "CALL",    "LOCK",      "UNLOCK",    "FLUSH", "SAVEPOINT",
 		"RELEASE", "REPLACE",    "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
-	if (sql_parse_workload(p, st))
+	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st))
 		return p->rc;
 	if (sql_at_rights(p)) {
 		st->kind = SQL_STATEMENT_RIGHTS;
@@ -349,6 +346,7 @@ int sql_statement_parse(struct str sql, const char *db, struct sql_statement **r
 	_cleanup_(sql_statement_freep) struct sql_statement *st = xcalloc(1, sizeof(*st));
 	struct sql_parser p;
 	sql_parser_init(&p, sql, err);
+	p.db = db;
 	if (p.rc == 0 && p.t.kind == SQL_TOK_END)
 		return err_set(err, SQL_ERR(1065), "Query was empty");
 	int rc = p.rc < 0 ? p.rc : parse_one(&p, db, st);

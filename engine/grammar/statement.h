@@ -13,7 +13,7 @@
 #include "engine/meta/meta.h"
 #include "lib/base/vec.h"
 
-/* X(NAME, name): each has sql_run_<name>() in one of the run files. */
+/* X(NAME, name): each has sql_run_<name>() in one of the run files. UPDATE to REFRESH change a table or a database. */
 #define SQL_STATEMENTS(X)                   \
 	X(QUERY, query)                     \
 	X(EXPLAIN, explain)                 \
@@ -39,6 +39,7 @@
 	X(PROFILE, profile)                 \
 	X(RIGHTS, rights)                   \
 	X(WORKLOAD, workload)               \
+	X(CATALOG, catalog)                 \
 	X(BEGIN, begin)                     \
 	X(COMMIT, commit)                   \
 	X(ROLLBACK, rollback)               \
@@ -135,7 +136,7 @@ struct sql_statement {
 	bool kill_query;
 	struct sql_rights *rights;
 	char *warehouse;           /* ALTER SYSTEM; NULL: none is named */
-	enum meta_command command; /* WORKLOAD: resource groups and warehouses */
+	enum meta_command command; /* WORKLOAD, CATALOG */
 	json_t *payload;
 };
 
@@ -160,8 +161,9 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st);  /* a
 int sql_parse_create_index(struct sql_parser *p, struct sql_statement *st); /* at INDEX */
 int sql_parse_drop_index(struct sql_parser *p, struct sql_statement *st);   /* at INDEX */
 
-/* workload.c. False: it is another statement; else p->rc tells. */
+/* workload.c, catalog.c. False: it is another statement; else p->rc tells. */
 bool sql_parse_workload(struct sql_parser *p, struct sql_statement *st);
+bool sql_parse_catalog(struct sql_parser *p, struct sql_statement *st);
 
 /* statement_view.c, at MATERIALIZED or REFRESH */
 int sql_parse_create_materialized(struct sql_parser *p, struct sql_statement *st);

@@ -355,11 +355,9 @@ int sql_parse_set(struct sql_parser *p, struct sql_statement *st)
 		return sql_expect_end(p);
 	}
 	if (sql_accept(p, "CATALOG")) {
-		st->kind = SQL_STATEMENT_NOTHING;
+		st->kind = SQL_STATEMENT_USE;
 		(void)sql_accept(p, "=");
-		(void)sql_expect_name(p, "default_catalog", &st->name);
-		if (p->rc == 0 && strcmp(st->name, "default_catalog") != 0)
-			return sql_not_built(p, "an external catalog");
+		(void)sql_expect_catalog(p, &st->db);
 		return sql_expect_end(p);
 	}
 	do {

@@ -64,6 +64,13 @@ int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st)
 {
 	st->kind = SQL_STATEMENT_REFRESH;
 	sql_advance(p);
+	if (sql_accept(p, "EXTERNAL TABLE")) {
+		(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
+		for (bool some = sql_accept(p, "PARTITION (");
+		     some && p->t.kind != SQL_TOK_END && !sql_accept(p, ")");)
+			sql_advance(p); /* all are read anew */
+		return sql_expect_end(p);
+	}
 	(void)sql_expect(p, "MATERIALIZED VIEW");
 	(void)sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
 	if (sql_at(p, "PARTITION"))

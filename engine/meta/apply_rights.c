@@ -310,6 +310,15 @@ static int read_place(struct meta_state *s, const json_t *p, struct meta_grant *
 	g->on = words ? meta_on_called(words) : t ? meta_on_of(t) : META_ON_TABLE;
 	if (g->on == META_ON_COUNT)
 		return err_set(err, SQL_ERR(1064), "nothing is granted on %.60s", words);
+	if (meta_is_external(db) && meta_state_catalog(s, db) > 0) {
+		if (name && (!*meta_db_name(db) || !*name || strpbrk(name, "$" META_IN)))
+			return err_set(err, SQL_ERR(1064),
+			               "Rights are on a table in a database, and hold for its "
+			               "metadata tables");
+		g->db = meta_state_catalog(s, db);
+		g->name = meta_external_grant_name(db, name);
+		return 0;
+	}
 	if (db && !d)
 		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", db);
 	if (db && name && (!t || meta_on_of(t) != g->on))

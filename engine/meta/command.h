@@ -59,6 +59,8 @@
  * drop_group         {name, if_exists}
  * create_warehouse   {name, if_not_exists}
  * drop_warehouse     {name, if_exists}   with its compute nodes
+ * define             {kind, name, if_not_exists, is}   (external.h)
+ * redefine           {kind, name, if_exists, id?, is?}   is: merged into what it is; absent: it is dropped
  * set_variable       {name, value} (SET GLOBAL)
  * found              {cluster_id, ts}  the first command of all; meta_open() submits it
  * reserve_txns       {n} -> {from}  a block of transaction ids, so that ids are unique for ever
@@ -106,7 +108,9 @@
 	X(ALTER_GROUP, alter_group)           \
 	X(DROP_GROUP, drop_group)             \
 	X(CREATE_WAREHOUSE, create_warehouse) \
-	X(DROP_WAREHOUSE, drop_warehouse)
+	X(DROP_WAREHOUSE, drop_warehouse)     \
+	X(DEFINE, define)                     \
+	X(REDEFINE, redefine)
 
 enum meta_command {
 #define X(NAME, name) META_##NAME,

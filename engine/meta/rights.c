@@ -87,6 +87,8 @@ struct target {
 	enum meta_on on; /* META_ON_ANY: anything in the database */
 	int64_t db, id;
 	const char *name;
+	const char *
+		external; /* its database, when that is in another catalog: db is then the catalog */
 };
 struct sum {
 	uint64_t may, option;
@@ -105,8 +107,24 @@ static uint64_t built_in_rights(const char *role, const struct target *t)
 	return 0;
 }
 
+/* By name, since nobody tells us when such a table is dropped. */
+static bool covers_external(const struct meta_grant *g, const struct target *t)
+{
+	if (g->db != t->db)
+		return false;
+	autofree char *own = meta_external_grant_name(t->external, t->name),
+		      *all = meta_external_grant_name(t->external, NULL);
+	if (t->on == META_ON_ANY)
+		return !all ||
+		       (g->on != META_ON_CATALOG && (!g->name || str_starts(str_of(g->name), all)));
+	return g->on == t->on &&
+	       (!g->name || str_eqs(str_of(own), g->name) || str_eqs(str_of(all), g->name));
+}
+
 static bool covers(const struct meta_grant *g, const struct target *t)
 {
+	if (t->external)
+		return covers_external(g, t);
 	if (t->on == META_ON_ANY)
 		return (META_ON_ROWS | META_ON(DATABASE)) & (1U << g->on) &&
 		       (!g->db || g->db == t->db);
@@ -171,6 +189,11 @@ enum { NOT_THERE = -1 };
 static struct target target_of(struct meta_state *s, enum meta_on on, const char *db,
                                const char *name)
 {
+	if (meta_is_external(db))
+		return (struct target){ .on = name ? META_ON_TABLE : on,
+			                .db = meta_state_catalog(s, db),
+			                .name = name,
+			                .external = db };
 	struct target t = { .on = on, .name = db ? NULL : name };
 	const struct meta_db *d = db ? meta_state_db(s, db) : NULL;
 	const struct meta_table *table = d && name ? meta_state_table(s, db, name) : NULL;

@@ -7,6 +7,7 @@
 #ifndef ROOST_ENGINE_META_RIGHTS_H
 #define ROOST_ENGINE_META_RIGHTS_H
 
+#include "engine/meta/external.h"
 #include "engine/meta/login.h"
 #include "engine/meta/meta.h"
 #include "lib/base/vec.h"

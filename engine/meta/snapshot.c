@@ -118,6 +118,8 @@ static int version_of(const struct meta_state *s)
 	bool workload = s->warehouses.n > 0;
 	for (size_t i = 0; i < s->groups.n; i++)
 		workload |= s->groups.v[i].stored;
+	if (json_object_size(s->definitions))
+		return 9;
 	if (meta_accounts_need_8(s))
 		return 8;
 	if (workload)
@@ -172,6 +174,9 @@ void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 		add_line(out, json_pack("{s:s, s:I, s:s}", "k", "warehouse", "id",
 		                        (json_int_t)s->warehouses.v[i].id, "name",
 		                        s->warehouses.v[i].name));
+	_cleanup_json_ json_t *definitions = meta_state_definitions(s, NULL);
+	DATA_EACH(d, definitions)
+		add_line(out, json_incref(d));
 	if (s->quorum)
 		add_line(out, json_pack("{s:s, s:O}", "k", "quorum", "p", s->quorum));
 	size_t at = 0;
@@ -410,6 +415,7 @@ static int decode_line(struct meta_state *s, struct str line, bool first, struct
 		{ "quorum", decode_quorum },
 		{ "group", meta_group_decode },
 		{ "warehouse", meta_warehouse_decode },
+		{ "definition", meta_definition_decode },
 	};
 	_cleanup_json_ json_t *j = NULL;
 	_cleanup_buf_ struct buf rest = BUF_INIT(SIZE_MAX / 4);

@@ -10,6 +10,7 @@ void meta_state_init(struct meta_state *s)
 	s->table_names = map_new(NULL);
 	s->labels = map_new(NULL);
 	s->variables = map_new(free);
+	s->definitions = json_object();
 	s->accounts = map_new(meta_account_free);
 	meta_groups_init(s);
 }
@@ -90,6 +91,7 @@ void meta_state_free(struct meta_state *s)
 	map_free(s->table_names);
 	map_free(s->labels);
 	map_free(s->variables);
+	json_decref(s->definitions);
 	json_decref(s->quorum);
 	map_free(s->accounts);
 }

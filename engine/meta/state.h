@@ -14,7 +14,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION = 8, /* of snapshots: docs/design/storage.md lists them */
+	META_STATE_VERSION = 9, /* of snapshots: docs/design/storage.md lists them */
 	META_LOADS_MAX = 20000, /* labels remembered; the oldest are forgotten */
 	META_FIRST_ID = 10001,  /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 100000,
@@ -47,6 +47,7 @@ struct meta_state {
 	struct map *accounts;            /* "user\001name", "role\001name" -> struct meta_account */
 	VEC(struct meta_stored_group) groups;
 	VEC(struct meta_warehouse) warehouses; /* without default_warehouse */
+	json_t *definitions;                   /* by kind, by name (external.h) */
 	json_t *quorum; /* the last command of that name; NULL: one FE, always */
 };
 
@@ -102,6 +103,13 @@ int meta_workload_name(const json_t *p, char ret[META_WORKLOAD_NAME], struct err
 /* Its id, or the error. */
 int64_t meta_state_warehouse(const struct meta_state *s, const char *name, struct err *err);
 int meta_warehouse_decode(struct meta_state *s, const json_t *j, struct err *err);
+
+/* external.c. A grant in an external catalog has that one's id as its db, and this name: NULL of all its databases. */
+char *meta_external_grant_name(const char *db,
+                               const char *name /* NULL: all its tables, or itself */);
+int64_t meta_state_catalog(const struct meta_state *s, const char *db); /* -1: there is none */
+json_t *meta_state_definitions(const struct meta_state *s, const char *kind /* NULL: all */);
+int meta_definition_decode(struct meta_state *s, const json_t *j, struct err *err);
 
 void meta_table_free(struct meta_table *t);
 void meta_load_free(struct meta_load *l);

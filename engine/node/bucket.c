@@ -8,6 +8,7 @@
 #include "engine/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/thread.h"
 #include "lib/data/json.h"
 
 static bool should_stop(void *arg)
@@ -75,7 +76,7 @@ int node_bucket_put(struct node_ctx *c, const char *path, json_t *answer)
 		all[i] = (struct upload){ .ctx = c,
 			                  .path = path,
 			                  .key = json_string_value(json_array_get(keys, i)) };
-	node_pool_each(n, RPC_KEYS_MAX, upload, all);
+	thread_each(n, RPC_KEYS_MAX, upload, all);
 	json_t *stored = json_array();
 	json_object_set_new(answer, "stored", stored);
 	for (const struct upload *u = all; u < all + n; u++) {

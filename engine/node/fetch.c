@@ -11,13 +11,20 @@
 #include "engine/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/thread.h"
 #include "lib/base/vec.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
 enum { FETCH_THREADS = 4, BUCKET_THREADS = 16, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3 };
 
-enum file_kind { FILE_ROWSET, FILE_OBJECT, FILE_PART, FILE_MADE /* of several rowsets */ };
+enum file_kind {
+	FILE_ROWSET,
+	FILE_OBJECT,
+	FILE_LAKE,
+	FILE_PART,
+	FILE_MADE /* of several rowsets */
+};
 
 struct file {
 	enum file_kind kind;
@@ -31,6 +38,8 @@ struct file {
 	char *path;
 	int64_t part_from, part_to; /* of the file at path */
 	size_t number;
+	const json_t *input; /* of FILE_LAKE */
+	struct node_lake_file lake;
 };
 
 struct input {
@@ -249,6 +258,9 @@ static void fetch_one(void *arg, size_t i)
 	case FILE_OBJECT:
 		(void)fetch_object(x->ctx, f);
 		break;
+	case FILE_LAKE:
+		(void)node_lake_get(x->ctx, f->input, f->from, &f->lake);
+		break;
 	case FILE_PART:
 		(void)fetch_part(x->ctx, f);
 		break;
@@ -378,6 +390,9 @@ static int list_input(struct node_ctx *c, struct node_inputs *all, const json_t 
 	} else if (strcmp(kind, "objects") == 0) {
 		rc = s3_target_decode(json_object_get(json, "s3"), &in->s3, err);
 		list_objects(all, in);
+	} else if (strcmp(kind, "lake") == 0) {
+		DATA_EACH(object, json_object_get(json, "objects"))
+			add_file(all, FILE_LAKE, object)->input = json;
 	} else {
 		json_array_foreach(json_object_get(json, "parts"), i, item)(void)
 			add_file(all, FILE_PART, item);
@@ -393,7 +408,7 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 		const struct file *f = &all->files.v[i];
 		const char *form =
 			f->from && f->kind != FILE_PART ? form_of(in->json, f->from) : NULL;
-		json_t *item = json_string(f->path);
+		json_t *item = f->lake.item ? json_incref(f->lake.item) : json_string(f->path);
 		if (f->kind == FILE_PART)
 			item = json_pack("{s:o, s:I, s:I}", "path", item, "from",
 			                 (json_int_t)f->part_from, "to", (json_int_t)f->part_to);
@@ -424,6 +439,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 		                  json_object_get(in->json, "merge"), "needles",
 		                  json_object_get(in->json, "needles"), "rows",
 		                  json_object_get(in->json, "rows"), "files", exec_files(all, in));
+		(void)json_object_set(item, "lake", json_object_get(in->json, "lake"));
 		(void)json_array_append_new(list, item);
 	}
 	return list;
@@ -435,8 +451,10 @@ static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
 	unsigned far = 0, most = FETCH_THREADS;
 	for (size_t i = 0; i < all->files.n; i++) {
 		const struct file *f = &all->files.v[i];
-		far += f->kind == FILE_OBJECT || f->peers || json_object_get(f->from, "addr");
-		most = json_object_get(f->from, "stored") ? BUCKET_THREADS : most;
+		far += f->kind == FILE_OBJECT || f->kind == FILE_LAKE || f->peers ||
+		       json_object_get(f->from, "addr");
+		most = f->kind == FILE_LAKE || json_object_get(f->from, "stored") ? BUCKET_THREADS
+		                                                                  : most;
 	}
 	return node_s3_wait(c).serial ? 1 : far < most ? far : most;
 }
@@ -458,7 +476,7 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 	for (i = 0; i < all->inputs.n; i++) /* the list of inputs has its final address now */
 		for (size_t k = all->inputs.v[i].first; k < all->inputs.v[i].end; k++)
 			all->files.v[k].s3 = &all->inputs.v[i].s3;
-	node_pool_each(all->files.n, threads_for(c, all), fetch_one, &fetch);
+	thread_each(all->files.n, threads_for(c, all), fetch_one, &fetch);
 	if (node_ctx_failed(c))
 		return -1;
 	all->given = true;
@@ -516,6 +534,8 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 			store_unpin(c->node->store, f->rowset.tablet, f->rowset.id);
 		if (f->cached)
 			store_cache_release(c->node->cache, f->cached);
+		if (f->lake.item)
+			node_lake_release(c, f->input, &f->lake);
 		free(f->path);
 	}
 	for (size_t i = 0; i < all->inputs.n; i++) {

@@ -16,6 +16,7 @@
 #include "engine/store/cache.h"
 #include "engine/store/spill.h"
 #include "engine/store/store.h"
+#include "lib/base/vec.h"
 #include "lib/net/http_client.h"
 #include "lib/net/http_server.h"
 
@@ -189,8 +190,26 @@ struct store_cached *node_rowsets_get(struct node_columns *c,
  * Parquet file's footer. */
 int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t *object,
                     const json_t *columns, struct store_cached **ret, bool *ret_native);
+struct node_object {
+	const struct s3_target *s3;
+	const json_t *object, *columns; /* NULL: its footer */
+	const char *owner;              /* nobody else gets this copy; may be NULL */
+	bool whole, packed /* never decoded */;
+};
+int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,
+                      bool *ret_native, struct err *err);
 /* Whether the cached object at path, `size` bytes long, has all that is read of these columns. */
 bool node_object_has(const char *path, int64_t size, const json_t *columns);
+
+/* == lake.c ================================================================================================== */
+struct node_lake_file {
+	json_t *item; /* for the executor */
+	VEC(struct store_cached *) pinned;
+};
+/* *ret is to be released after a failure too. */
+int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
+                  struct node_lake_file *ret);
+void node_lake_release(struct node_ctx *c, const json_t *input, struct node_lake_file *f);
 
 /* == bucket.c: exchange through the bucket ================================================================== */
 struct s3_wait node_s3_wait(struct node_ctx *c); /* as the task says; counted in c->usage */

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "engine/node/node_priv.h"
-#include "engine/store/parquet.h"
+#include "engine/formats/parquet.h"
 #include "lib/base/fd.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -24,6 +24,7 @@ struct load {
 	struct s3_object known;
 	const json_t *columns;
 	struct s3_wait wait;
+	bool whole;
 };
 
 static bool load_stop(void *arg)
@@ -59,44 +60,18 @@ static int fetch_end(struct load *l, int64_t bytes, int fd, struct err *err)
 	return fetch_missing(l, &end, 1, fd, err);
 }
 
-static int read_at(int fd, char *to, int64_t bytes, int64_t at, struct err *err)
-{
-	for (int64_t done = 0; done < bytes;) {
-		ssize_t n = pread(fd, to + done, (size_t)(bytes - done), at + done);
-		if (n <= 0)
-			return n < 0 ? err_errno(err, "a cached object")
-			             : err_set(err, -EIO, "a cached object is too short");
-		done += n;
-	}
-	return 0;
-}
-
-/* The length of the footer, tail included; 0 when there is none that can be read: whoever reads the file says so. */
-static int footer_bytes(int fd, int64_t size, int64_t *ret, struct err *err)
-{
-	char tail[PARQUET_TAIL];
-	int rc =
-		size < PARQUET_TAIL ? 0 : read_at(fd, tail, PARQUET_TAIL, size - PARQUET_TAIL, err);
-	*ret = 0;
-	if (rc == 0 && size >= PARQUET_TAIL)
-		(void)store_parquet_footer(tail, size, ret, NULL);
-	return rc;
-}
-
-/* What the columns need, by the footer in the file. */
-static int needed(int fd, int64_t size, int64_t footer, const json_t *columns,
-                  struct parquet_range **ret, size_t *ret_n, struct err *err)
+/* What the columns need, by the footer in the file; all when there is none that can be read: whoever reads the file says so. */
+static int needed(int fd, int64_t size, const json_t *columns, struct parquet_range **ret,
+                  size_t *ret_n)
 {
 	size_t n = json_array_size(columns);
-	autofree char *text = xmalloc((size_t)footer);
+	_cleanup_buf_ struct buf footer = { 0 };
 	autofree const char **names = xcalloc(n + 1, sizeof(*names));
-	int rc = read_at(fd, text, footer - PARQUET_TAIL, size - footer, err);
-	if (rc < 0)
-		return rc;
 	for (size_t i = 0; i < n; i++)
 		names[i] = data_get_str(json_array_get(columns, i), "name");
-	rc = store_parquet_ranges((struct str){ text, (size_t)(footer - PARQUET_TAIL) }, size,
-	                          names, n, ret, ret_n, NULL);
+	int rc = parquet_footer_read(fd, size, &footer, NULL);
+	if (rc == 0)
+		rc = parquet_ranges(buf_str(&footer), size, names, n, ret, ret_n, NULL);
 	return rc < 0 ? PARQUET_ALL : rc;
 }
 
@@ -106,13 +81,10 @@ static int load_columns(struct load *l, int fd, struct err *err)
 	size_t n = 0;
 	int64_t footer = 0;
 	int rc = fetch_end(l, END_BYTES, fd, err);
-	if (rc == 0)
-		rc = footer_bytes(fd, l->known.bytes, &footer, err);
-	if (rc == 0)
+	if (rc == 0 && parquet_footer_bytes(fd, l->known.bytes, &footer, NULL) == 0)
 		rc = fetch_end(l, footer, fd, err);
-	if (rc == 0)
-		rc = footer ? needed(fd, l->known.bytes, footer, l->columns, &ranges, &n, err)
-		            : PARQUET_ALL;
+	if (rc == 0 && l->columns)
+		rc = needed(fd, l->known.bytes, l->columns, &ranges, &n);
 	return rc == 0 ? fetch_missing(l, ranges, n, fd, err) : rc;
 }
 
@@ -121,11 +93,9 @@ bool node_object_has(const char *path, int64_t size, const json_t *columns)
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
 	autofree struct parquet_range *ranges = NULL;
 	size_t n = 0;
-	int64_t footer = 0;
 	if (fd < 0 || store_cache_has(fd, 0, size))
 		return fd >= 0;
-	if (footer_bytes(fd, size, &footer, NULL) < 0 || !footer ||
-	    needed(fd, size, footer, columns, &ranges, &n, NULL) != 0)
+	if (needed(fd, size, columns, &ranges, &n) != 0)
 		return false;
 	for (size_t i = 0; i < n; i++)
 		if (!store_cache_has(fd, ranges[i].at, ranges[i].end))
@@ -141,25 +111,25 @@ static int load(void *arg, int fd, struct err *err)
 	int rc = PARQUET_ALL;
 	if (fstat(fd, &st) < 0 || (st.st_size == 0 && ftruncate(fd, l->known.bytes) < 0))
 		return err_errno(err, "a cached object");
-	if (l->known.bytes > SMALL && store_cache_sparse(l->ctx->node->cache))
+	if (!l->whole && l->known.bytes > SMALL && store_cache_sparse(l->ctx->node->cache))
 		rc = load_columns(l, fd, err);
 	return rc == PARQUET_ALL ? fetch_missing(l, &whole, 1, fd, err) : rc;
 }
 
-int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t *object,
-                    const json_t *columns, struct store_cached **ret, bool *ret_native)
+int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,
+                      bool *ret_native, struct err *err)
 {
-	struct err err = ERR_INIT;
+	const json_t *columns = o->packed ? NULL : o->columns;
 	struct load l = { .ctx = c,
-		          .s3 = s3,
-		          .key = data_get_str(object, "key"),
-		          .known = { .bytes = data_get_int(object, "bytes", 0) },
-		          .columns = columns,
-		          .wait = node_s3_wait(c) };
-	const char *etag = data_get_str(object, "etag");
-	(void)snprintf(l.known.etag, sizeof(l.known.etag), "%s", etag ? etag : "");
-	autofree char *name =
-		xasprintf("%s\n%s\n%s\n%s", s3->endpoint, s3->bucket, l.key, l.known.etag);
+		          .s3 = o->s3,
+		          .key = data_text(o->object, "key"),
+		          .known = { .bytes = data_get_int(o->object, "bytes", 0) },
+		          .columns = o->columns,
+		          .wait = node_s3_wait(c),
+		          .whole = o->whole };
+	data_get_copy(o->object, "etag", l.known.etag, sizeof(l.known.etag));
+	autofree char *name = xasprintf("%s%s\n%s\n%s\n%s", o->owner ? o->owner : "",
+	                                o->s3->endpoint, o->s3->bucket, l.key, l.known.etag);
 	*ret = columns ? node_columns_get(c->node->columns, name, l.known.bytes, columns) : NULL;
 	*ret_native = *ret != NULL;
 	if (*ret)
@@ -171,8 +141,16 @@ int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t
 		                             .should_stop = load_stop,
 		                             .arg = &l,
 		                             .by = c->by };
-	if (store_cache_get(c->node->cache, &ask, ret, &err) < 0)
-		return node_ctx_fail_err(c, &err);
-	node_columns_count(c->node->columns, name, l.known.bytes, columns);
-	return 0;
+	int rc = store_cache_get(c->node->cache, &ask, ret, err);
+	if (rc == 0)
+		node_columns_count(c->node->columns, name, l.known.bytes, columns);
+	return rc;
+}
+
+int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t *object,
+                    const json_t *columns, struct store_cached **ret, bool *ret_native)
+{
+	struct err err = ERR_INIT;
+	const struct node_object o = { .s3 = s3, .object = object, .columns = columns };
+	return node_object_fetch(c, &o, ret, ret_native, &err) < 0 ? node_ctx_fail_err(c, &err) : 0;
 }

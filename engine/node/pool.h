@@ -15,7 +15,4 @@ size_t node_pool_pending(struct node_pool *p); /* running and waiting */
 /* Waits until every job, also the waiting ones, has ended. NULL is fine. */
 void node_pool_free(struct node_pool *p);
 
-/* Runs job(arg, 0 … n-1) on at most `threads` threads, this one among them; returns when all have ended. */
-void node_pool_each(size_t n, unsigned threads, void (*job)(void *arg, size_t i), void *arg);
-
 #endif

@@ -8,6 +8,7 @@
 
 #include "engine/node/node_priv.h"
 #include "lib/base/fd.h"
+#include "lib/base/thread.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
@@ -39,10 +40,10 @@ void node_sink_abandon(struct node_ctx *c)
 json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 {
 	json_t *request = json_pack("{s:O}", "kind", json_object_get(output, "kind"));
-	static const char *const same[] = {
-		"partitions",      "keys",  "codec",      "columns", "sort", "distribution",
-		"rows_per_object", "merge", "partitions", "index"
-	};
+	static const char *const same[] = { "partitions",      "keys",  "codec",
+		                            "columns",         "sort",  "distribution",
+		                            "rows_per_object", "merge", "partitions",
+		                            "index",           "lake" };
 	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
 		json_t *value = json_object_get(output, same[i]);
 		if (value)
@@ -228,7 +229,7 @@ static int finish_rowsets(struct node_ctx *c, const json_t *output, const json_t
 	struct rowsets all = { .ctx = c };
 	int rc = list_rowsets(&all, output, reply);
 	if (rc == 0) {
-		node_pool_each(all.copies.n, SINK_THREADS, copy_one, &all);
+		thread_each(all.copies.n, SINK_THREADS, copy_one, &all);
 		rc = node_ctx_failed(c) ? -1 : install_own(&all, list);
 	}
 	vec_free(&all.made);
@@ -241,7 +242,7 @@ struct object_out {
 	const char *path;
 	char *key;
 	int64_t rows;
-	const json_t *partition;
+	const json_t *partition, *bounds;
 	struct s3_object object;
 };
 
@@ -289,6 +290,7 @@ static int list_objects(struct objects *all, const char *prefix, const json_t *r
 		struct object_out *out = vec_more(&all->made);
 		*out = (struct object_out){ .path = made_path(all->ctx, made),
 			                    .rows = data_get_int(made, "rows", 0),
+			                    .bounds = json_object_get(made, "bounds"),
 			                    .partition = json_object_get(made, "partition") };
 		if (!out->path)
 			return -1;
@@ -307,18 +309,18 @@ static int finish_objects(struct node_ctx *c, const json_t *output, const json_t
 		return node_ctx_fail_err(c, &err);
 	int rc = list_objects(&all, data_get_str(output, "prefix"), reply);
 	if (rc == 0) {
-		node_pool_each(all.made.n, SINK_THREADS, put_one, &all);
+		thread_each(all.made.n, SINK_THREADS, put_one, &all);
 		rc = node_ctx_failed(c) ? -1 : 0;
 	}
 	for (size_t i = 0; i < all.made.n; i++) {
 		const struct object_out *out = &all.made.v[i];
 		if (rc == 0)
-			(void)json_array_append_new(list, json_pack("{s:s, s:s, s:I, s:I, s:O*}",
-			                                            "key", out->key, "etag",
-			                                            out->object.etag, "bytes",
-			                                            (json_int_t)out->object.bytes,
-			                                            "rows", (json_int_t)out->rows,
-			                                            "partition", out->partition));
+			(void)json_array_append_new(
+				list,
+				json_pack("{s:O*, s:s, s:s, s:I, s:I, s:O*}", "bounds", out->bounds,
+			                  "key", out->key, "etag", out->object.etag, "bytes",
+			                  (json_int_t)out->object.bytes, "rows",
+			                  (json_int_t)out->rows, "partition", out->partition));
 		free(out->key);
 	}
 	vec_free(&all.made);

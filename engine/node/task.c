@@ -158,7 +158,7 @@ static int check_object(const json_t *item, void *arg, struct err *err)
 	(void)arg;
 	int rc = want_text(item, "key", &key, err);
 	if (rc == 0)
-		rc = want_int(item, "bytes", 0, S3_PUT_MAX, &bytes, err);
+		rc = want_int(item, "bytes", 0, S3_OBJECT_MAX, &bytes, err);
 	if (rc == 0 && json_string_length(json_object_get(item, "etag")) >= S3_ETAG_MAX)
 		rc = err_set(err, -EINVAL, "etag: at most %d bytes", S3_ETAG_MAX - 1);
 	return rc;
@@ -271,6 +271,8 @@ static int check_input(const json_t *item, void *arg, struct err *err)
 		return want_each(item, "tablets", NODE_FILES_MAX, check_tablet, NULL, err);
 	if (strcmp(kind, "exchange") == 0)
 		return want_each(item, "parts", NODE_FILES_MAX, check_part, NULL, err);
+	if (strcmp(kind, "lake") == 0)
+		return want_each(item, "objects", NODE_FILES_MAX, check_object, NULL, err);
 	if (strcmp(kind, "objects") == 0) {
 		rc = check_s3(item, err);
 		return rc < 0 ? rc

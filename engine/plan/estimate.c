@@ -82,6 +82,9 @@ static double distinct(const struct spreader *s, uint32_t scan, const char *name
 		if (strcmp(t->columns[i].name, name) == 0 && st->columns[i].distinct > 0)
 			return least(st->columns[i].distinct, rows);
 	}
+	for (size_t i = 0; name && i < t->n_columns; i++)
+		if (t->columns[i].distinct > 0 && strcmp(t->columns[i].name, name) == 0)
+			return least(t->columns[i].distinct, rows);
 	/* The first column of the distribution is most often a key. */
 	bool key = !name || (t->n_distribution && strcmp(t->distribution[0], name) == 0);
 	return key || rows < 100 ? rows : rows / 10;

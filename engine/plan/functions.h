@@ -43,6 +43,7 @@ enum plan_rewrite {
 	PLAN_RW_NOW,
 	PLAN_RW_TODAY,
 	PLAN_RW_DATABASE, /* from here to ROLE: constants of the session */
+	PLAN_RW_CATALOG,
 	PLAN_RW_USER,
 	PLAN_RW_VERSION,
 	PLAN_RW_CONNECTION_ID,

@@ -264,7 +264,7 @@ const struct plan_function plan_functions_more[] = {
 	      "list_inner_product(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
 	FN_IS("is_nan", 1, 1, "isnan(cast($1,DOUBLE))"),
 	FN_IS("pmod", 2, 2, "let($2,\\m:%(+(%($1,@m),@m),@m))"),
-	FN_IS("catalog", 0, 0, "cast('default_catalog',VARCHAR)"),
+	FN_RW("catalog", 0, 0, CATALOG, NULL),
 	FN_RW("current_warehouse", 0, 0, WAREHOUSE, NULL),
 	FN_RW("current_version", 0, 0, VERSION, NULL),
 	FN_RW("current_role", 0, 0, ROLE, NULL),

@@ -27,6 +27,13 @@ static void rowset_name(const struct plan_tablet *t, const json_t *rowset, char 
 	               json_string_value(json_object_get(rowset, "id")));
 }
 
+/* An external file's rows also depend on its bytes, its partition and its deletes. */
+static char *object_name(const struct plan_object *o)
+{
+	autofree char *lake = o->lake ? data_json_text(o->lake) : NULL;
+	return lake ? xasprintf("%s\n%s\n%s", o->key, o->etag, lake) : xstrdup(o->key);
+}
+
 struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 {
 	const struct plan_table *t = s->table;
@@ -54,8 +61,9 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 			                         .rows = o->rows,
 			                         .at = i,
 			                         .rowset = t->merge ? SIZE_MAX : 0 };
+		autofree char *called = object_name(o);
 		if (!plan_is_pruned(s, o->partition))
-			add(&all, 0, one, o->key);
+			add(&all, 0, one, called);
 	}
 	*ret_n = all.n;
 	return all.v;
@@ -72,8 +80,10 @@ uint64_t plan_table_rows_id(const struct plan_table *t)
 			id = cache_piece(id, name);
 		}
 	}
-	for (size_t i = 0; i < t->n_objects; i++)
-		id = cache_piece(id, t->objects[i].key);
+	for (size_t i = 0; i < t->n_objects; i++) {
+		autofree char *called = object_name(&t->objects[i]);
+		id = cache_piece(id, called);
+	}
 	return id;
 }
 

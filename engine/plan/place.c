@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/cluster/affinity.h"
+#include "engine/formats/field.h"
 #include "engine/plan/ast.h"
 #include "engine/sqlerr.h"
 #include "lib/base/str.h"
@@ -332,7 +333,15 @@ void plan_input_columns(json_t *input, const struct plan_table *t, json_t *seen)
 	size_t n = json_array_size(columns);
 	json_object_set(input, "columns", columns);
 	json_object_del(input, "forms");
-	if (!t->schema)
+	if (t->lake) {
+		json_t *lake = json_copy(t->lake), *fields = json_array();
+		DATA_EACH(c, columns)
+			json_array_append(fields,
+			                  field_by_name(field_kids(t->lake), ast_str(c, "name")));
+		json_object_set_new(lake, "fields", fields);
+		json_object_set_new(input, "lake", lake);
+	}
+	if (!t->schema || t->lake)
 		return;
 	autofree struct meta_form *forms = xcalloc(n + 1, sizeof(*forms));
 	for (size_t i = 0; i < n; i++) {
@@ -438,18 +447,20 @@ json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
 			                  "rowsets", read_rowsets(s, t->tablets[i].rowsets), "from",
 			                  peers(p, &t->tablets[i], node));
 		else
-			piece = json_pack("{s:s, s:s, s:I, s:I, s:o*, s:o*}", "key",
-			                  t->objects[i].key, "etag", t->objects[i].etag, "bytes",
-			                  (json_int_t)t->objects[i].bytes, "rows",
-			                  (json_int_t)t->objects[i].rows, "schema",
-			                  t->objects[i].schema ? json_integer(t->objects[i].schema)
-			                                       : NULL,
-			                  "deletes", t->objects[i].deletes ? json_true() : NULL);
+			piece = json_pack(
+				"{s:O*, s:s, s:s, s:I, s:I, s:o*, s:o*}", "lake",
+				t->objects[i].lake, "key", t->objects[i].key, "etag",
+				t->objects[i].etag, "bytes", (json_int_t)t->objects[i].bytes,
+				"rows", (json_int_t)t->objects[i].rows, "schema",
+				t->objects[i].schema ? json_integer(t->objects[i].schema) : NULL,
+				"deletes", t->objects[i].deletes ? json_true() : NULL);
 		json_array_append_new(pieces, piece);
 	}
 	_cleanup_json_ json_t *columns = plan_columns(s);
-	json_t *input =
-		json_pack("{s:s, s:s}", "name", s->name, "kind", local ? "tablets" : "objects");
+	json_t *input = json_pack("{s:s, s:s}", "name", s->name, "kind",
+	                          local     ? "tablets"
+	                          : t->lake ? "lake"
+	                                    : "objects");
 	plan_input_columns(input, t, columns);
 	autofree char *parts = plan_pruned_text(s);
 	autofree char *tablets = plan_skipped_text(t);

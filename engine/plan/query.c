@@ -88,11 +88,11 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 		                  .n_columns = t->n_columns };
 	c->columns = xcalloc(t->n_columns + 1, sizeof(*c->columns));
 	for (size_t i = 0; i < t->n_columns; i++)
-		c->columns[i] =
-			(struct plan_column){ xstrdup(t->columns[i].name),
-			                      xstrdup(t->columns[i].type),
-			                      json_deep_copy(t->columns[i].past), t->columns[i].key,
-			                      own_type(t->columns[i].declared) };
+		c->columns[i] = (struct plan_column){
+			xstrdup(t->columns[i].name),        xstrdup(t->columns[i].type),
+			json_deep_copy(t->columns[i].past), t->columns[i].key,
+			own_type(t->columns[i].declared),   0
+		};
 	c->distribution = xcalloc(t->n_distribution + 1, sizeof(char *));
 	for (; c->n_distribution < t->n_distribution; c->n_distribution++)
 		c->distribution[c->n_distribution] = xstrdup(t->distribution[c->n_distribution]);
@@ -122,7 +122,7 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 			xstrdup(t->objects[i].key),   xstrdup(t->objects[i].etag),
 			(int64_t)t->objects[i].bytes, (int64_t)t->objects[i].rows,
 			t->objects[i].schema,         t->objects[i].partition,
-			t->objects[i].deletes
+			t->objects[i].deletes,        NULL
 		};
 		add_schema(c, t->objects[i].schema);
 	}
@@ -191,6 +191,7 @@ void plan_table_free(struct plan_table *t)
 	for (size_t i = 0; i < t->n_objects; i++) {
 		free(t->objects[i].key);
 		free(t->objects[i].etag);
+		json_decref(t->objects[i].lake);
 	}
 	for (size_t i = 0; i < t->n_distribution; i++)
 		free(t->distribution[i]);
@@ -206,6 +207,7 @@ void plan_table_free(struct plan_table *t)
 	}
 	free(t->view);
 	json_decref(t->s3);
+	json_decref(t->lake);
 	free(t);
 }
 

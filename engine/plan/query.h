@@ -22,6 +22,7 @@ struct plan_column {
 	json_t *past; /* as meta_column's */
 	bool key;
 	char *own; /* StarRocks' name of a type that DuckDB has no word for: json, bitmap, hll; else NULL */
+	double distinct; /* of an external table: values at most; 0: not known */
 };
 
 struct plan_tablet {
@@ -37,6 +38,7 @@ struct plan_object {
 	char *key, *etag;
 	int64_t bytes, rows, schema, partition;
 	bool deletes;
+	json_t *lake; /* rpc.h's LAKE, or NULL */
 };
 
 struct plan_table { /* a table as it was when the query was bound */
@@ -60,6 +62,7 @@ struct plan_table { /* a table as it was when the query was bound */
 	struct meta_partitions *partitions; /* or NULL */
 	struct meta_view *view;             /* or NULL */
 	json_t *s3; /* rpc.h's S3 of its objects; NULL: the FE's own bucket */
+	json_t *lake; /* of an external table: its input's, with all fields and what EXPLAIN is `told` */
 };
 struct plan_table *plan_table_copy(const struct meta_table *t);
 /* Leaves out the oldest rowset of each tablet and partition that is so many times as large as what is newer. takes: keys that

@@ -100,13 +100,14 @@ void plan_look_at_tables(struct spreader *s)
 	s->kept = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->kept));
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
-		const struct stats_table *known = stats_get(p->in->stats, t->id, t->version);
+		const struct stats_table *known =
+			stats_get(t->s3 ? NULL : p->in->stats, t->id, t->version);
 		if (known && known->schema != t->schema) { /* of other columns */
 			stats_put(p->in->stats, known);
 			known = NULL;
 		}
 		s->known[i] = known;
-		p->dag->guessed |= !known || known->version != t->version;
+		p->dag->guessed |= !t->lake && (!known || known->version != t->version);
 		s->kept[i] = -1;
 	}
 	struct samples m = { .s = s,

@@ -55,7 +55,8 @@ static int call(struct s3_client *c, const struct s3_target *t, const struct s3_
 
 			                        .by = wait->by,
 			                        .idle_timeout_ms = IDLE_MS,
-			                        .body_max = ANSWER_MAX,
+			                        .body_max = spec->body_max ? spec->body_max
+			                                                   : ANSWER_MAX,
 			                        .should_stop = wait->should_stop,
 			                        .arg = wait->arg };
 		http_reply_free(reply);
@@ -98,20 +99,36 @@ int s3_head(struct s3_client *c, const struct s3_target *t, const char *key,
 	return 0;
 }
 
-static int list_query(const char *prefix, const char *token, struct buf *out, struct err *err)
+int s3_get(struct s3_client *c, const struct s3_target *t, const char *key,
+           const struct s3_wait *wait, struct buf *out, struct err *err)
+{
+	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
+	const struct s3_spec spec = { .method = "GET",
+		                      .key = key,
+		                      .payload_hash = S3_HASH_EMPTY,
+		                      .body_max = out->max - out->len };
+	int rc = call(c, t, &spec, wait, &reply, err);
+	if (rc < 0 || reply.status != 200)
+		return rc < 0 ? rc : refused(t, key, &reply, err);
+	return buf_add(out, buf_cstr(&reply.body), reply.body.len);
+}
+
+static int list_query(const char *prefix, bool deep, const char *token, struct buf *out,
+                      struct err *err)
 {
 	if (*token) {
 		(void)buf_adds(out, "continuation-token=");
 		(void)http_url_encode(str_of(token), false, out);
 		(void)buf_addc(out, '&');
 	}
+	(void)buf_adds(out, deep ? "" : "delimiter=%2F&");
 	(void)buf_adds(out, "encoding-type=url&list-type=2&prefix=");
 	(void)http_url_encode(str_of(prefix), false, out);
 	return out->overflow ? err_set(err, -EINVAL, "S3 prefix is too long") : 0;
 }
 
-int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
-            const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
+static int list(struct s3_client *c, const struct s3_target *t, const char *prefix, bool deep,
+                const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(2048);
 	if (s3_in_folder(t))
@@ -119,7 +136,7 @@ int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
 	do {
 		_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 		_cleanup_buf_ struct buf query = BUF_INIT(8192);
-		int rc = list_query(prefix, buf_cstr(&token), &query, err);
+		int rc = list_query(prefix, deep, buf_cstr(&token), &query, err);
 		if (rc < 0)
 			return rc;
 		const struct s3_spec spec = { .method = "GET",
@@ -130,7 +147,7 @@ int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
 		if (rc < 0)
 			return rc;
 		if (reply.status != 200)
-			return refused(t, "", &reply, err);
+			return refused(t, prefix, &reply, err);
 		buf_reset(&token);
 		rc = s3_xml_list((struct str){ buf_cstr(&reply.body), reply.body.len }, fn, arg,
 		                 &token, err);
@@ -138,6 +155,18 @@ int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
 			return rc;
 	} while (token.len);
 	return 0;
+}
+
+int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
+            const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
+{
+	return list(c, t, prefix, true, wait, fn, arg, err);
+}
+
+int s3_list_folder(struct s3_client *c, const struct s3_target *t, const char *prefix,
+                   const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
+{
+	return list(c, t, prefix, false, wait, fn, arg, err);
 }
 
 int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,

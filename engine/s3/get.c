@@ -177,7 +177,9 @@ static int part_done(struct part *p, const struct http_done *done, struct err *e
 		rc = err_set(err, -ECONNRESET, "the answer ended early");
 	else if (rc < 0)
 		*err = done->err;
-	int64_t pause = s3_request_pause(p->attempt, rc, done->reply, g->wait->by);
+	struct http_reply whole = *done->reply;
+	whole.body = p->refusal;
+	int64_t pause = s3_request_pause(p->attempt, rc, &whole, g->wait->by);
 	if (pause < 0)
 		return s3_request_fail(g->target, g->key, rc, status,
 		                       (struct str){ buf_cstr(&p->refusal), p->refusal.len }, err);

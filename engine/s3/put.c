@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <openssl/evp.h>
@@ -64,18 +65,35 @@ static int own_etag(struct put *p, struct err *err)
 	return file_hash(p->path, EVP_md5(), p->object.etag, &p->object.bytes, err);
 }
 
+/* Under a KMS key an etag is no MD5: only the bytes tell. */
+static int compare_bytes(struct put *p, const struct s3_object *there, struct err *err)
+{
+	_cleanup_(s3_client_freep) struct s3_client *client = NULL; /* ours has calls under way */
+	_cleanup_(fd_closep) int fd = memfd_create("object", MFD_CLOEXEC);
+	autofree char *path = xasprintf("/proc/self/fd/%d", fd);
+	struct s3_object read = { .bytes = 0 };
+	int rc = s3_client_new(NULL, &client, err);
+	if (rc == 0)
+		rc = s3_get_file(client, p->target, p->spec.key, there, fd, p->wait, err);
+	if (rc == 0)
+		rc = file_hash(path, EVP_md5(), read.etag, &read.bytes, err);
+	return rc < 0 || strcmp(read.etag, p->object.etag) == 0 ? rc : S3_EXISTS;
+}
+
 /* A request whose answer was lost, or is late, has left the same bytes there. */
 static int taken(struct put *p, struct err *err)
 {
+	enum { COMPARED_MAX = 64 * 1024 * 1024 };
 	struct s3_object there = { .bytes = -1 };
 	int rc = own_etag(p, err);
 	if (rc == 0)
 		rc = s3_head(p->client, p->target, p->spec.key, p->wait, &there, err);
-	if (rc < 0)
-		return rc;
-	return there.bytes == p->object.bytes && strcmp(there.etag, p->object.etag) == 0
-	               ? 0
-	               : S3_EXISTS;
+	if (rc < 0 || there.bytes != p->object.bytes)
+		return rc < 0 ? rc : S3_EXISTS;
+	if (strcmp(there.etag, p->object.etag) != 0)
+		rc = there.bytes <= COMPARED_MAX ? compare_bytes(p, &there, err) : S3_EXISTS;
+	p->object = there;
+	return rc;
 }
 
 static void set_under_way(struct put *p, struct copy *c, bool now)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/s3/folder.h"
+#include "engine/s3/identity.h"
 #include "lib/data/json.h"
 
 enum { URL_MAX = 16 * 1024, BACKOFF_MS = 100, BACKOFF_CAP_MS = 5000 };
@@ -16,6 +17,7 @@ void s3_target_free(struct s3_target *t)
 	free(t->bucket);
 	free(t->access_key);
 	mem_free_secret(t->secret_key);
+	json_decref(t->identity);
 	*t = (struct s3_target){ .endpoint = NULL };
 }
 
@@ -52,6 +54,8 @@ static int target_check(const struct s3_target *t, struct err *err)
 		return 0;
 	if (!*t->region || strlen(t->region) > 64 || !only_of(t->region, "-_"))
 		return err_set(err, -EINVAL, "s3.region: must be letters, digits and dashes");
+	if (t->identity)
+		return 0;
 	if (!*t->access_key || strlen(t->access_key) > 256 || !only_of(t->access_key, "-_.+=@"))
 		return err_set(err, -EINVAL, "s3.access_key: must be letters and digits");
 	if (!*t->secret_key || strlen(t->secret_key) > 1024)
@@ -76,12 +80,20 @@ int s3_target_decode(const json_t *from, struct s3_target *ret, struct err *err)
 	size_t len = strlen(t.endpoint);
 	if (len && t.endpoint[len - 1] == '/')
 		t.endpoint[len - 1] = '\0';
+	t.identity = json_deep_copy(json_object_get(from, "identity"));
 	rc = target_check(&t, err);
 	if (rc < 0)
 		return rc;
 	*ret = t;
 	t = (struct s3_target){ .endpoint = NULL };
 	return 0;
+}
+
+int s3_target_in(const json_t *from, struct str bucket, struct s3_target *ret, struct err *err)
+{
+	_cleanup_json_ json_t *s3 = json_deep_copy(from);
+	json_object_set_new(s3, "bucket", json_stringn_nocheck(bucket.p, bucket.len));
+	return s3_target_decode(s3, ret, err);
 }
 
 /* The host as curl sends it: a scheme's default port is left out. */
@@ -124,12 +136,14 @@ int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, stru
 	_cleanup_buf_ struct buf path = BUF_INIT(URL_MAX);
 	_cleanup_buf_ struct buf url = BUF_INIT(URL_MAX);
 	_cleanup_buf_ struct buf host = BUF_INIT(512);
-	_cleanup_buf_ struct buf auth = BUF_INIT(2048);
+	autofree struct s3_keys *keys = t->identity ? xmalloc(sizeof(*keys)) : NULL;
 	char date[S3_DATE_MAX], match[S3_ETAG_MAX + 2];
 	struct s3_sign_header headers[S3_REQUEST_HEADERS];
 	size_t n = 0;
 	*ret = (struct s3_request){ .url = NULL };
 	int rc = url_parts(t, spec, &path, &url, err);
+	if (rc == 0 && keys)
+		rc = s3_keys_get(t->identity, keys, err);
 	if (rc < 0)
 		return rc;
 	host_header(t, &host);
@@ -146,6 +160,8 @@ int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, stru
 		headers[n++] = (struct s3_sign_header){ "range", spec->range };
 	headers[n++] = (struct s3_sign_header){ "x-amz-content-sha256", spec->payload_hash };
 	headers[n++] = (struct s3_sign_header){ "x-amz-date", date };
+	if (keys && *keys->token)
+		headers[n++] = (struct s3_sign_header){ "x-amz-security-token", keys->token };
 	const struct s3_sign sign = { spec->method,
 		                      buf_cstr(&path),
 		                      spec->query ? spec->query : "",
@@ -155,17 +171,24 @@ int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, stru
 		                      date,
 		                      t->region,
 		                      "s3",
-		                      t->access_key,
-		                      t->secret_key };
-	rc = s3_sign(&sign, &auth, err);
+		                      keys ? keys->access : t->access_key,
+		                      keys ? keys->secret : t->secret_key };
+	rc = s3_request_sign(&sign, ret, err);
+	ret->url = rc == 0 ? buf_take(&url) : NULL;
+	return rc;
+}
+
+int s3_request_sign(const struct s3_sign *sign, struct s3_request *r, struct err *err)
+{
+	_cleanup_buf_ struct buf auth = BUF_INIT(2048);
+	size_t n = sign->n_headers;
+	int rc = s3_sign(sign, &auth, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < n; i++)
-		ret->header[i] = xasprintf("%s: %s", headers[i].name, headers[i].value);
-	ret->header[n++] = xasprintf("Authorization: %s", buf_cstr(&auth));
-	for (size_t i = 0; i < n; i++)
-		ret->list[i] = ret->header[i];
-	ret->url = buf_take(&url);
+		r->list[i] = r->header[i] =
+			xasprintf("%s: %s", sign->headers[i].name, sign->headers[i].value);
+	r->list[n] = r->header[n] = xasprintf("Authorization: %s", buf_cstr(&auth));
 	return 0;
 }
 
@@ -221,6 +244,17 @@ int s3_request_fail(const struct s3_target *t, const char *key, int rc, int stat
 		return err_wrap(err, "s3://%s/%s", t->bucket, key);
 	struct s3_xml_error e;
 	s3_xml_error(body, &e);
+	if (status == 416)
+		return err_set(err, -ESTALE, "s3://%s/%s: is smaller than the catalog says",
+		               t->bucket, key);
+	if (status == 301 || status == 307 || strcmp(e.code, "AuthorizationHeaderMalformed") == 0) {
+		autofree char *right = s3_xml_text(body, status == 400 ? "Region" : "Endpoint");
+		return err_set(
+			err, -EINVAL,
+			"s3://%s/%s: the bucket is not in the region %s%s%.200s (%s, HTTP %d)",
+			t->bucket, key, t->region, *right ? ", but at " : "", right, e.code,
+			status);
+	}
 	return err_set(err, code_of(e.code, status), "s3://%s/%s: %s%s%s (HTTP %d)", t->bucket, key,
 	               *e.code ? e.code : "the server refused", *e.message ? ": " : "", e.message,
 	               status);
@@ -230,8 +264,10 @@ int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *repl
                          struct deadline by)
 {
 	/* 409: two conditional writes of one key have met, and S3 asks for another try. */
-	enum http_retry class =
-		rc == 0 && reply->status == 409 ? HTTP_RETRY_YES : http_retry_class(rc, reply);
+	bool again =
+		reply->status == 409 ||
+		(reply->status == 400 && strstr(buf_cstr(&reply->body), "<Code>RequestTimeout<"));
+	enum http_retry class = rc == 0 && again ? HTTP_RETRY_YES : http_retry_class(rc, reply);
 	if (class == HTTP_RETRY_NO || attempt + 1 >= S3_TRIES)
 		return -1;
 	int64_t pause = http_backoff_ms(attempt, BACKOFF_MS, BACKOFF_CAP_MS);

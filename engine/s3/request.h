@@ -22,6 +22,7 @@ struct s3_spec { /* what to ask; all borrowed */
 	const char *payload_hash;
 	const char *range, *if_match /* etag without quotes */;
 	bool only_new;
+	size_t body_max; /* of the answer; 0: of a list's */
 };
 
 struct s3_request {
@@ -32,6 +33,8 @@ struct s3_request {
 /* Signed with the present time: build again for each try. */
 int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, struct s3_request *ret,
                      struct err *err);
+int s3_request_sign(const struct s3_sign *sign, struct s3_request *r,
+                    struct err *err); /* its headers alone */
 void s3_request_free(struct s3_request *r);
 
 /* The error for an answer that is not the wanted one; rc, reply: as http_call() gave them. */
@@ -41,9 +44,6 @@ int s3_request_fail(const struct s3_target *t, const char *key, int rc, int stat
  * asks for a minute and is ready in a second); negative: no further try. */
 int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *reply,
                          struct deadline by);
-/* An etag as headers carry it, without quotes or a W/ prefix. */
-void s3_request_etag(const char *from, char out[S3_ETAG_MAX]);
-
 void s3_count(const struct s3_wait *wait, enum s3_count what, int64_t n);
 
 #endif

@@ -30,16 +30,20 @@
 
 enum { S3_KEY_MAX = 1024, S3_ETAG_MAX = 128, S3_TRIES = 8, S3_PARALLEL = 8 };
 #define S3_PART_BYTES ((int64_t)8 * 1024 * 1024)
+#define S3_OBJECT_MAX ((int64_t)5 << 40)
 #define S3_PUT_MAX ((int64_t)5 * 1024 * 1024 * 1024)
 
 struct s3_target { /* where, and as whom */
 	char *endpoint; /* "http://host:port", "https://s3.eu-west-1.amazonaws.com"; or S3_FOLDER_ENDPOINT */
 	char *region, *bucket;
 	char *access_key, *secret_key;
-	bool path_style; /* http://host/bucket/key, not http://bucket.host/key */
+	bool path_style;  /* http://host/bucket/key, not http://bucket.host/key */
+	json_t *identity; /* in the place of the keys (identity.h), or NULL */
 };
 /* From the S3 object of engine/rpc.h; the message names the wrong field. */
 int s3_target_decode(const json_t *from, struct s3_target *ret, struct err *err);
+int s3_target_in(const json_t *from, struct str bucket, struct s3_target *ret,
+                 struct err *err);        /* another than it names */
 void s3_target_free(struct s3_target *t); /* clears the secret; also for the cleanup attribute */
 #define _cleanup_s3_target_ __attribute__((cleanup(s3_target_free)))
 
@@ -73,6 +77,9 @@ struct s3_object {
 	int64_t bytes;
 };
 
+/* An etag as headers carry it, without quotes or a W/ prefix. */
+void s3_request_etag(const char *from, char out[S3_ETAG_MAX]);
+
 enum { S3_NOT_FOUND = 1, S3_EXISTS = 2 };
 
 /* 0 or S3_NOT_FOUND. */
@@ -96,6 +103,11 @@ int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key,
 /* Every object under the prefix, page by page; fn's non-zero result ends it and is returned. */
 int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
             const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err);
+/* Not of S3_FOLDER_ENDPOINT: what lies right under a prefix, folders with "/" at their end; and a whole object, up to out's maximum. */
+int s3_list_folder(struct s3_client *c, const struct s3_target *t, const char *prefix,
+                   const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err);
+int s3_get(struct s3_client *c, const struct s3_target *t, const char *key,
+           const struct s3_wait *wait, struct buf *out, struct err *err);
 /* Success when it was not there. */
 int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,
               const struct s3_wait *wait, struct err *err);

@@ -217,6 +217,19 @@ static void copy_text(struct str text, char *to, size_t size)
 		(void)snprintf(to, size, "%s", buf_cstr(&b));
 }
 
+char *s3_xml_text(struct str text, const char *name)
+{
+	struct buf value = BUF_INIT(text.len);
+	struct s3_xml x;
+	enum s3_xml_event event;
+	struct str s;
+	s3_xml_init(&x, text);
+	while (!value.len && s3_xml_next(&x, &event, &s, NULL) == 0 && event != S3_XML_EOF)
+		if (event == S3_XML_TEXT && x.depth && str_eqs(x.open[x.depth - 1], name))
+			(void)s3_xml_unescape(str_trim(s), &value, NULL);
+	return buf_take(&value);
+}
+
 void s3_xml_error(struct str text, struct s3_xml_error *ret)
 {
 	struct s3_xml x;
@@ -263,7 +276,7 @@ static int list_field(struct list *l, struct str name, struct str text, struct e
 	int rc = s3_xml_unescape(text, &l->scratch, err);
 	if (rc < 0)
 		return rc;
-	if (str_eqs(name, "Key")) {
+	if (str_eqs(name, "Key") || str_eqs(name, "Prefix")) {
 		buf_reset(&l->key);
 		if (percent_decode(buf_cstr(&l->scratch), &l->key) < 0)
 			return err_set(err, -EBADMSG, "S3 answered a bad Key in its list");
@@ -288,6 +301,11 @@ static int list_entry(struct list *l)
 	return rc;
 }
 
+static bool is_entry(struct str name)
+{
+	return str_eqs(name, "Contents") || str_eqs(name, "CommonPrefixes");
+}
+
 static int list_walk(struct s3_xml *x, struct list *l, struct buf *ret_token, struct err *err)
 {
 	enum s3_xml_event event;
@@ -303,14 +321,13 @@ static int list_walk(struct s3_xml *x, struct list *l, struct buf *ret_token, st
 			if (!str_eqs(s, "ListBucketResult"))
 				return bad(x, err, "not a ListBucketResult");
 			seen = true;
-		} else if (event == S3_XML_TEXT && x->depth == 3 &&
-		           str_eqs(x->open[1], "Contents")) {
+		} else if (event == S3_XML_TEXT && x->depth == 3 && is_entry(x->open[1])) {
 			rc = list_field(l, x->open[2], s, err);
 		} else if (event == S3_XML_TEXT && x->depth == 2 &&
 		           str_eqs(x->open[1], "NextContinuationToken")) {
 			buf_reset(ret_token);
 			rc = s3_xml_unescape(s, ret_token, err);
-		} else if (event == S3_XML_CLOSE && x->depth == 1 && str_eqs(s, "Contents")) {
+		} else if (event == S3_XML_CLOSE && x->depth == 1 && is_entry(s)) {
 			rc = list_entry(l);
 		}
 		if (rc)

@@ -30,6 +30,9 @@ int s3_xml_next(struct s3_xml *x, enum s3_xml_event *ret_event, struct str *ret,
 /* Appends text with its entities replaced; -EBADMSG for an unknown one. */
 int s3_xml_unescape(struct str text, struct buf *out, struct err *err);
 
+/* Of the first element of that name, malloc'd; "": there is none. */
+char *s3_xml_text(struct str text, const char *name);
+
 /* <Error><Code/><Message/></Error>: empty strings when it is something else. */
 struct s3_xml_error {
 	char code[64];

@@ -125,10 +125,11 @@ static void add(struct sql_server *server, const struct entry *e)
 	_cleanup_buf_ struct buf line = BUF_INIT((size_t)8 * SQL_AUDIT_TEXT);
 	clock_sql(clock_real_ms(), now);
 	_cleanup_json_ json_t *j = json_pack(
-		"{s:s, s:s, s:o, s:s, s:s, s:o, s:s, s:i, s:I, s:I, s:s, s:b, s:s, s:o}",
+		"{s:s, s:s, s:o, s:s, s:o, s:o, s:s, s:i, s:I, s:I, s:s, s:b, s:s, s:o}",
 		"Timestamp", now, "Client", e->peer, "User", text_of(meta_user_name(e->user)),
 		"ResourceGroup", *e->spent.group ? e->spent.group : META_DEFAULT_GROUP, "Catalog",
-		"default_catalog", "Db", text_of(str_of(e->db)), "State",
+		text_of(meta_catalog_name(e->db)), "Db", text_of(str_of(meta_db_name(e->db))),
+		"State",
 		e->error   ? "ERR"
 		: e->query ? "EOF"
 			   : "OK",

@@ -8,6 +8,7 @@
 #include "engine/dialect/lex.h"
 #include "engine/dialect/normalise.h"
 #include "engine/plan/small.h"
+#include "engine/sql/lake.h"
 #include "engine/sql/load_update.h"
 #include "engine/sql/may.h"
 #include "engine/sql/query_priv.h"
@@ -69,6 +70,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.view = open_view;
 	catalog.view_arg = q;
 	catalog.files = sql_files_table;
+	catalog.external = sql_lake_table;
 	catalog.files_arg = q;
 	if (q->cx->session) {
 		catalog.may = sql_may_read;
@@ -185,6 +187,7 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 		*ret_tables = names_of(q.bound);
 	buf_free(&q.text);
 	json_decref(q.ast);
+	sql_lake_clear(&q);
 	plan_query_free(q.bound);
 	free(q.large);
 	return rc;

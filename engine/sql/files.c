@@ -4,6 +4,7 @@
 #include "engine/coord/coord.h"
 #include "engine/grammar/create_table.h"
 #include "engine/rpc.h"
+#include "engine/s3/identity.h"
 #include "engine/sql/may.h"
 #include "engine/sql/query_priv.h"
 #include "lib/data/json.h"
@@ -26,6 +27,12 @@ static int check_options(const json_t *options, struct err *err)
 		                             "aws.s3.enable_ssl",
 		                             "aws.s3.enable_path_style_access",
 		                             "aws.s3.use_instance_profile",
+		                             "aws.s3.session_token",
+		                             "aws.s3.iam_role_arn",
+		                             "aws.s3.external_id",
+		                             "aws.s3.sts.endpoint",
+		                             "aws.s3.sts.region",
+		                             "aws.s3.use_web_identity_token_file",
 		                             "aws.s3.use_aws_sdk_default_behavior" };
 	const char *name;
 	json_t *value;
@@ -49,67 +56,26 @@ static int check_options(const json_t *options, struct err *err)
 	return 0;
 }
 
-/* The bucket of the FE's configuration, with its keys: they open the tables of everybody. */
-static int own_bucket(const struct sql_query *q, json_t **ret, struct err *err)
+/* Without keys it is read as the cluster reads the tables of everybody: by fe.conf, or as the nodes are known to AWS. */
+static int target(const struct sql_query_context *cx, const json_t *options, struct str bucket,
+                  json_t **ret, struct err *err)
 {
-	const struct sql_query_context *cx = q->cx;
-	if (!cx->server->s3_json)
+	_cleanup_json_ json_t *s3 = s3_of_properties(options), *own = NULL;
+	bool borrowed = !s3 || data_get(s3, "identity.source");
+	if (borrowed && cx->server->s3_json && !data_get(s3, "identity.role_arn"))
+		(void)data_json_parse(str_of(cx->server->s3_json), &own, NULL);
+	if (!s3 && !own)
 		return err_set(err, SQL_ERR(1064),
 		               "FILES() needs \"aws.s3.access_key\" and \"aws.s3.secret_key\"");
-	if (cx->session && strcmp(cx->user, "root") != 0 && !sql_is_operator(cx->session))
+	if (borrowed && cx->session && strcmp(cx->user, "root") != 0 &&
+	    !sql_is_operator(cx->session))
 		return err_set(
 			err, SQL_ERR(5203),
 			"Access denied; without keys of one's own FILES() takes those of the "
 			"cluster, and the OPERATE privilege on SYSTEM");
-	return data_json_parse(str_of(cx->server->s3_json), ret, err);
-}
-
-static int target(const struct sql_query *q, const json_t *options, struct str bucket, json_t **ret,
-                  struct err *err)
-{
-	const char *key = option(options, "aws.s3.access_key");
-	const char *secret = option(options, "aws.s3.secret_key");
-	const char *endpoint = option(options, "aws.s3.endpoint");
-	const char *region = option(options, "aws.s3.region");
-	const char *style = option(options, "aws.s3.enable_path_style_access");
-	json_t *s3 = NULL;
-	int rc = key && secret ? 0 : own_bucket(q, &s3, err);
-	if (rc < 0)
-		return rc;
-	region = region ? region : "us-east-1";
-	autofree char *amazon = xasprintf("https://s3.%s.amazonaws.com", region);
-	autofree char *whole =
-		endpoint && !strstr(endpoint, "://") ? xasprintf("https://%s", endpoint) : NULL;
-	if (!s3)
-		s3 = json_pack("{s:s, s:s, s:s, s:s, s:b}", "endpoint",
-		               whole      ? whole
-		               : endpoint ? endpoint
-		                          : amazon,
-		               "region", region, "access_key", key, "secret_key", secret,
-		               "path_style",
-		               style ? strcasecmp(style, "true") == 0 : endpoint != NULL);
-	json_object_set_new(s3, "bucket", json_stringn(bucket.p, bucket.len));
-	*ret = s3;
+	*ret = json_incref(own && (!s3 || !json_object_get(own, "identity")) ? own : s3);
+	json_object_set_new(*ret, "bucket", json_stringn(bucket.p, bucket.len));
 	return 0;
-}
-
-/* "s3://bucket/key" */
-static int split_path(const char *path, struct str *ret_bucket, const char **ret_key,
-                      struct err *err)
-{
-	static const char *const schemes[] = { "s3://", "s3a://", "s3n://" };
-	for (size_t i = 0; i < ARRAY_LEN(schemes); i++) {
-		size_t n = strlen(schemes[i]);
-		const char *slash =
-			strncmp(path, schemes[i], n) == 0 ? strchr(path + n, '/') : NULL;
-		if (!slash || slash == path + n || !slash[1])
-			continue;
-		*ret_bucket = (struct str){ path + n, (size_t)(slash - path) - n };
-		*ret_key = slash + 1;
-		return 0;
-	}
-	return err_set(err, SQL_ERR(1064),
-	               "FILES(): \"path\" is s3://bucket/folder/file, not %.200s", path);
 }
 
 /* Any worker can look. */
@@ -186,11 +152,16 @@ static struct plan_table *table_of(const json_t *answer, json_t *s3, const char 
 int sql_files_target(const struct sql_query *q, const json_t *options, json_t **ret_s3,
                      const char **ret_key, struct err *err)
 {
-	struct str bucket = { "", 0 };
+	struct str bucket, key;
 	int rc = check_options(options, err);
-	if (rc == 0)
-		rc = split_path(option(options, "path"), &bucket, ret_key, err);
-	return rc == 0 ? target(q, options, bucket, ret_s3, err) : rc;
+	if (rc < 0)
+		return rc;
+	if (!s3_split_path(str_of(option(options, "path")), &bucket, &key) || !key.len)
+		return err_set(err, SQL_ERR(1064),
+		               "FILES(): \"path\" is s3://bucket/folder/file, not %.200s",
+		               option(options, "path"));
+	*ret_key = key.p;
+	return target(q->cx, options, bucket, ret_s3, err);
 }
 
 int sql_files_table(void *arg, const char *text, struct plan_table **ret, struct err *err)

@@ -1,6 +1,7 @@
 #include "engine/sql/infoschema.h"
 
 #include "engine/meta/txn.h"
+#include "engine/sql/lake.h"
 #include "engine/sql/may.h"
 #include "engine/sql/run.h"
 #include "engine/sql/show.h"
@@ -179,16 +180,20 @@ static void add_column(struct sql_rows *rows, const struct meta_table *t, size_t
 	sql_rows_addn(rows, 2, NULL);
 }
 
+static void add_columns(struct sql_rows *rows, const struct meta_table *t)
+{
+	for (size_t i = 0; i < t->n_columns; i++)
+		add_column(rows, t, i);
+}
+
 static void fill_columns(struct sql_session *s, struct sql_rows *rows)
 {
 	struct meta *m = s->server->meta;
 	size_t at = 0;
 	meta_rdlock(m);
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
-	     t = sql_next_table(s, NULL, &at)) {
-		for (size_t i = 0; i < t->n_columns; i++)
-			add_column(rows, t, i);
-	}
+	     t = sql_next_table(s, NULL, &at))
+		add_columns(rows, t);
 	meta_rdunlock(m);
 }
 
@@ -373,6 +378,16 @@ static const struct infotable *find(const char *name, struct err *err)
 	return NULL;
 }
 
+static void add_external_schema(struct sql_rows *rows, const struct meta_table *t)
+{
+	add_schema(rows, t->db);
+}
+
+static void add_external_table(struct sql_rows *rows, const struct meta_table *t)
+{
+	add_table(rows, t->db, t->name, t);
+}
+
 int sql_infoschema_rows(struct sql_session *s, const char *table, struct sql_rows *rows,
                         struct err *err)
 {
@@ -380,6 +395,15 @@ int sql_infoschema_rows(struct sql_session *s, const char *table, struct sql_row
 	if (!t)
 		return SQL_ERR(1109);
 	sql_rows_init(rows, t->columns);
+	static const struct {
+		fill_fn own;
+		void (*add)(struct sql_rows *rows, const struct meta_table *t);
+	} external[] = { { fill_schemata, add_external_schema },
+		         { fill_tables, add_external_table },
+		         { fill_columns, add_columns } };
+	for (enum sql_lake_depth i = 0; meta_is_external(s->db) && i < ARRAY_LEN(external); i++)
+		if (t->fill == external[i].own)
+			return sql_lake_each(s, i, external[i].add, rows, err);
 	t->fill(s, rows);
 	return 0;
 }

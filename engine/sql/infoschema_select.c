@@ -317,7 +317,7 @@ int sql_infoschema_select(struct sql_session *s, struct str sql, struct sql_sink
 	_cleanup_select_ struct select q = { 0 };
 	struct sql_parser p;
 	sql_parser_init(&p, sql, err);
-	if (parse_select(&p, s->db[0] ? s->db : NULL, &q) < 0)
+	if (parse_select(&p, s->db[0] ? meta_db_name(s->db) : NULL, &q) < 0)
 		return SQL_INFOSCHEMA_REWRITE;
 	return run(s, &q, sink, err);
 }

@@ -99,7 +99,7 @@ static void eval_function(const struct sql_session *s, enum function f, struct i
 	it->column.type = SQL_TYPE_VARCHAR;
 	switch (f) {
 	case DATABASE:
-		it->value = s->db[0] ? xstrdup(s->db) : NULL;
+		it->value = *meta_db_name(s->db) ? xstrdup(meta_db_name(s->db)) : NULL;
 		break;
 	case VERSION:
 		it->value = xstrdup(s->server->version);
@@ -120,7 +120,7 @@ static void eval_function(const struct sql_session *s, enum function f, struct i
 		it->value = xasprintf("%u", f == CONNECTION ? s->id : 0);
 		break;
 	case CATALOG:
-		it->value = xstrdup("default_catalog");
+		it->value = str_dup(meta_catalog_name(s->db));
 		break;
 	case LAST_QUERY:
 		it->value = s->query_id[0] ? xstrdup(s->query_id) : NULL;

@@ -16,10 +16,11 @@ static struct plan_column take_column(const struct plan_table *t, const char *na
 {
 	for (size_t i = 0; i < t->n_columns; i++) {
 		if (strcmp(t->columns[i].name, name) == 0)
-			return (struct plan_column){ xstrdup(name), xstrdup(t->columns[i].type),
-				                     NULL, t->columns[i].key, NULL };
+			return (struct plan_column){ .name = xstrdup(name),
+				                     .type = xstrdup(t->columns[i].type),
+				                     .key = t->columns[i].key };
 	}
-	return (struct plan_column){ xstrdup(name), xstrdup("TINYINT"), NULL, false, NULL };
+	return (struct plan_column){ .name = xstrdup(name), .type = xstrdup("TINYINT") };
 }
 
 static void set_columns(struct plan_table *t, const struct sql_loaded *l)

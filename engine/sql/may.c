@@ -59,7 +59,8 @@ static int refuse(struct sql_session *s, enum meta_on on, const char *db, const 
 	struct meta *m = s->server->meta;
 	_cleanup_buf_ struct buf rights = BUF_INIT(512), active = BUF_INIT(512),
 				 idle = BUF_INIT(512);
-	const char *what = name ? name : on == META_ON_CATALOG ? "default_catalog" : db;
+	autofree char *catalog = str_dup(meta_catalog_name(db));
+	const char *what = name ? name : on == META_ON_CATALOG ? catalog : db;
 	add_rights(&rights, any_of);
 	meta_rdlock(m);
 	add_roles(s, true, &active);
@@ -249,7 +250,8 @@ int sql_may_run(struct sql_session *s, const struct sql_statement *st, struct er
 		return 0;
 	switch (st->kind) {
 	case SQL_STATEMENT_CREATE_DATABASE:
-		return sql_may(s, META_ON_CATALOG, NULL, NULL, META_MAY(CREATE_DATABASE), err);
+		return sql_may(s, META_ON_CATALOG, meta_is_external(st->name) ? st->name : NULL,
+		               NULL, META_MAY(CREATE_DATABASE), err);
 	case SQL_STATEMENT_RECOVER:
 		return st->name
 		               ? sql_may(s, META_ON_DATABASE, db, NULL, META_MAY(CREATE_TABLE), err)

@@ -1,5 +1,6 @@
 #include "engine/dialect/mode.h"
 #include "engine/dialect/words.h"
+#include "engine/sql/lake.h"
 #include "engine/sql/may.h"
 #include "engine/sql/query_priv.h"
 
@@ -35,6 +36,7 @@ void sql_query_free(struct sql_query *q)
 	bool large = q->text.len > LARGE_TEXT;
 	buf_free(&q->text);
 	json_decref(q->ast);
+	sql_lake_clear(q);
 	plan_query_free(q->bound);
 	free(q->large);
 	coord_dag_free(q->dag);
@@ -130,6 +132,7 @@ static int plan(struct sql_query *q)
 	catalog.wraps = cx->modes & SQL_MODE_WRAPS;
 	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
 	q->shaped = meta_last_shaped(cx->server->meta);
+	sql_lake_clear(q);
 	plan_query_free(q->bound);
 	coord_dag_free(q->dag);
 	q->bound = NULL;
@@ -141,6 +144,8 @@ static int plan(struct sql_query *q)
 	if (rc == 0)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
 		                json_deep_copy(q->ast), &q->bound, q->err);
+	if (rc == 0)
+		rc = sql_lake_files(q);
 	if (rc == 0 && q->like)
 		plan_skip_like(q->bound, q->like);
 	if (rc == 0 && q->shape)
@@ -170,6 +175,8 @@ int sql_query_plan(struct sql_query *q)
 {
 	q->width = 0;
 	int rc = plan(q);
+	if (sql_lake_was_stale(q, rc))
+		rc = plan(q);
 	if (rc < 0 || !q->dag->n_stages)
 		return rc;
 	const struct plan_width chosen = sql_query_width(q);
@@ -188,7 +195,7 @@ static bool is_refused(struct sql_query *q, int rc)
 {
 	bool refused = rc == SQL_ERR(1064) && !q->whole && q->dag->n_stages &&
 	               (q->dag->stages[0].sql || q->dag->cached.pieces) &&
-	               !strstr(q->err->msg, "Memory of ") &&
+	               !strstr(q->err->msg, "Memory of ") && !strstr(q->err->msg, RPC_LAKE_TABLE) &&
 	               !strstr(q->err->msg, "exceed big query ");
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
@@ -240,7 +247,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
 		sql_query_unclaim(q);
 		sql_query_account(q, rc, clock_mono_ms() - from);
-		bool refused = is_refused(q, rc);
+		bool refused = sql_lake_was_stale(q, rc) || is_refused(q, rc);
 		if (rc != COORD_REPLAN && !refused)
 			break;
 		if (i == REPLANS_MAX)

@@ -34,12 +34,16 @@ static int64_t *get_granted(const struct sql_query *q, size_t *ret_n)
 	return granted;
 }
 
-/* Objects are for compute nodes; those of FILES(), when it reads nothing else and there is none, for backends. */
+/* Objects are for compute nodes. Those of FILES() and external tables are for backends while there is none, unless it waits for one anyway. */
 static void use_backends(struct sql_query *q)
 {
-	bool files = q->bound && q->bound->n_tables;
-	for (size_t i = 0; files && i < q->bound->n_tables; i++)
-		files = q->bound->tables[i]->s3 != NULL;
+	bool files = false, waits = !q->n_nodes;
+	for (size_t i = 0; q->bound && i < q->bound->n_tables; i++) {
+		const struct plan_table *t = q->bound->tables[i];
+		files |= t->s3 != NULL;
+		waits |= !t->s3 && t->storage == META_BUCKET;
+	}
+	files = files && !waits;
 	for (size_t i = 0; i < q->n_nodes; i++)
 		files = files && q->nodes[i].role == META_BE;
 	q->on_backends = files;

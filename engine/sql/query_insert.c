@@ -5,6 +5,7 @@
 
 #include "engine/exchange/format.h"
 #include "engine/meta/txn.h"
+#include "engine/sql/lake.h"
 #include "engine/sql/query_priv.h"
 #include "engine/sql/transaction.h"
 #include "lib/data/json.h"
@@ -208,6 +209,38 @@ static void add_op(json_t *output)
 	json_object_set_new(output, "op", json_true());
 }
 
+/* By the table as it is now, not as it is remembered. */
+static int run_external(struct sql_query *q, const struct sql_insert *insert, uint64_t *ret_rows)
+{
+	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
+	_cleanup_json_ json_t *output = NULL, *answer = NULL;
+	if (insert->replace || insert->within)
+		return err_set(q->err, SQL_ERR(1235),
+		               "An external table takes INSERT INTO, outside of transactions");
+	int rc = sql_external_visit(q->cx->server, insert->db, insert->table, &x, q->err);
+	if (rc < 0)
+		return rc;
+	const struct lake_name name = sql_external_name(x);
+	lake_forget(x->server->lake, lake_id(&name));
+	rc = lake_open(x->server->lake, &x->m, &name, &x->table);
+	if (rc < 0 || (rc = lake_output(x->table, &output)) < 0)
+		return sql_external_result(x, rc);
+	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
+	struct insert in = { insert, json_object_get(output, "columns") };
+	autofree char *into = meta_shown(xasprintf("%s.%s", insert->db, insert->table));
+	q->shape = shape_insert;
+	q->shape_arg = &in;
+	q->output = output;
+	sql_query_watch(q, insert->query, into);
+	rc = sql_query_execute(q, insert->query, q->cx->query_id, &answer, NULL);
+	q->shape_arg = NULL;
+	if (rc == 0)
+		rc = sql_external_result(
+			x, lake_append(x->table, output, json_object_get(answer, "objects")));
+	*ret_rows = (uint64_t)data_get_int(answer, "rows", 0);
+	return sql_query_watched(q, rc);
+}
+
 static int run_insert(const struct sql_query_context *cx, const struct sql_insert *insert,
                       uint64_t *ret_rows, struct err *err)
 {
@@ -221,6 +254,8 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 	int rc = sql_query_normalise(&q, insert->query);
 	if (rc == 0)
 		rc = sql_query_parse(&q, cx->db ? cx->db : "", buf_cstr(&q.text), &q.ast);
+	if (rc == 0 && meta_is_external(insert->db))
+		return run_external(&q, insert, ret_rows);
 	if (rc == 0)
 		rc = begin(&q, insert, &txn);
 	if (rc < 0)

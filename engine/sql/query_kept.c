@@ -5,18 +5,21 @@
 #include "engine/cluster/cluster.h"
 #include "engine/coord/dag.h"
 #include "engine/exec/exec.h"
+#include "engine/lake/lake.h"
 #include "engine/plan/ast.h"
 #include "engine/sql/query_priv.h"
 #include "engine/sql/route.h"
 #include "lib/data/json.h"
 
-static bool is_current(struct meta *m, const struct coord_version *v, size_t n)
+static bool is_current(const struct sql_server *server, const struct coord_version *v, size_t n)
 {
+	struct meta *m = server->meta;
 	bool same = true;
 	meta_rdlock(m);
 	for (size_t i = 0; same && i < n; i++) {
 		const struct meta_table *t = meta_table_by_id(m, v[i].table);
-		same = t && t->version == v[i].version;
+		same = t ? t->version == v[i].version
+		         : lake_is_current(server->lake, v[i].table, v[i].version);
 	}
 	meta_rdunlock(m);
 	return same;
@@ -24,7 +27,7 @@ static bool is_current(struct meta *m, const struct coord_version *v, size_t n)
 
 bool sql_query_is_current(const struct sql_query *q, const struct coord_version *v, size_t n)
 {
-	return is_current(q->cx->server->meta, v, n);
+	return is_current(q->cx->server, v, n);
 }
 
 void sql_query_look(struct sql_query *q)
@@ -116,7 +119,7 @@ bool sql_query_known(struct sql_server *server, const char *scope, unsigned mode
 		ret->plan = sql_kept_peek(server->kept, &ret->shape, ret->at);
 	}
 	if (ret->plan && ret->plan->raw &&
-	    is_current(server->meta, ret->plan->versions, ret->plan->n_versions))
+	    is_current(server, ret->plan->versions, ret->plan->n_versions))
 		return true;
 	sql_known_clear(ret);
 	return false;
@@ -247,7 +250,7 @@ void sql_query_keep(struct sql_query *q)
 	struct sql_kept *kept = q->cx->server->kept;
 	_cleanup_(sql_kept_plan_dropp) struct sql_kept_plan *p = sql_kept_plan_new();
 	struct sql_route *route = NULL;
-	bool good = !q->momentary && is_small(q->dag) && make(q, p, &route);
+	bool good = !q->momentary && !q->externals.n && is_small(q->dag) && make(q, p, &route);
 	p->raw = good && is_raw(q);
 	/* What was planned while the catalog changed is nobody's plan. */
 	if (meta_last_shaped(q->cx->server->meta) == q->kept_at)

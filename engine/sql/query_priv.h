@@ -23,8 +23,10 @@ struct sql_query {
 	struct buf text;       /* normalised */
 	json_t *ast;           /* allowed, not bound */
 	struct plan_query *bound;
-	bool *large;      /* by column of the result: see sql/result.h */
-	bool on_backends; /* backends read the files of FILES(), since there is no compute node */
+	VEC(struct sql_external *) externals; /* its tables of other catalogs */
+	bool renewed;                         /* their metadata was, after a failure */
+	bool *large;                          /* by column of the result: see sql/result.h */
+	bool on_backends; /* backends read the files of others, since there is no compute node */
 	struct coord_node *nodes;
 	size_t n_nodes;
 	struct coord_dag *dag;

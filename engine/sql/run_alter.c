@@ -216,8 +216,8 @@ static int look_at_rows(struct alter *a)
 {
 	int64_t n = 0;
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	(void)buf_addf(&text, "SELECT count(*) FROM `%s`.`%s` WHERE %s", a->db, a->name,
-	               buf_cstr(&a->look));
+	(void)buf_addf(&text, "SELECT count(*) FROM default_catalog.`%s`.`%s` WHERE %s", a->db,
+	               a->name, buf_cstr(&a->look));
 	int rc =
 		sql_run_count(a->s, (struct str){ buf_cstr(&text), text.len }, a->sink, &n, a->err);
 	if (rc == 0 && n)

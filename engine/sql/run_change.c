@@ -22,6 +22,7 @@ static void add_name(struct buf *b, const char *name)
 static void add_from(struct buf *b, const struct sql_statement *st, const char *db)
 {
 	(void)buf_adds(b, " FROM ");
+	(void)buf_adds(b, "default_catalog."); /* the session may be in another */
 	add_name(b, db);
 	(void)buf_addc(b, '.');
 	add_name(b, st->name);

@@ -1,5 +1,6 @@
 #include "engine/sql/auto_ids.h"
 #include "engine/sql/hints.h"
+#include "engine/sql/lake.h"
 #include "engine/sql/materialized.h"
 #include "engine/sql/session.h"
 
@@ -13,6 +14,7 @@
 #include "engine/sql/variables.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/data/json.h"
 
 static int64_t made_of(const struct sql_session *s)
 {
@@ -125,31 +127,44 @@ static bool database_exists(struct sql_session *s, const char *db)
 	return there;
 }
 
+/* Naming the catalog that it is in leaves it in its database. */
+static int enter(struct sql_session *s, const char *db, struct err *err)
+{
+	bool external = meta_is_external(db);
+	if (external && sql_lake_check_db(s, db, err) < 0)
+		return err_set(err, err->code, "%s", meta_shown(err->msg));
+	if (strlen(db) >= sizeof(s->db) || (!external && *db && !database_exists(s, db)))
+		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", meta_db_name(db));
+	if (*meta_db_name(db) || !str_eq(meta_catalog_name(db), meta_catalog_name(s->db)))
+		(void)snprintf(s->db, sizeof(s->db), "%s", db);
+	if (s->server->connections)
+		sql_connections_doing(s->server->connections, s->id, (struct str){ NULL, 0 },
+		                      meta_db_name(s->db));
+	return 0;
+}
+
 int sql_session_use(struct sql_session *s, const char *db, struct err *err)
 {
 	/* COM_INIT_DB and USE also change catalog and warehouse in StarRocks. */
 	if (strncasecmp(db, "warehouse ", 10) == 0)
 		return sql_var_set(s, "warehouse", SQL_SCOPE_SESSION, db + 10, err);
-	if (strncasecmp(db, "catalog ", 8) == 0)
-		return strcmp(db + 8, "default_catalog") == 0
-		               ? 0
-		               : err_set(err, SQL_ERR(1064), "Unknown catalog '%s'", db + 8);
 	const char *dot = strchr(db, '.');
-	if (dot && strncmp(db, "default_catalog.", 16) == 0)
-		db = dot + 1;
-	if (strlen(db) >= sizeof(s->db) || !database_exists(s, db))
-		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", db);
-	(void)snprintf(s->db, sizeof(s->db), "%s", db);
-	if (s->server->connections)
-		sql_connections_doing(s->server->connections, s->id, (struct str){ NULL, 0 },
-		                      s->db);
-	return 0;
+	autofree char *first = xstrndup(db, strcspn(db, "."));
+	_cleanup_json_ json_t *catalog =
+		dot && !database_exists(s, db)
+			? meta_definition(s->server->meta, META_CATALOG, str_of(first))
+			: NULL;
+	autofree char *in = strncasecmp(db, "catalog ", 8) == 0 ? meta_db_in(db + 8, "", NULL)
+	                    : catalog || (dot && strcmp(first, META_DEFAULT_CATALOG) == 0)
+	                            ? meta_db_in(first, dot + 1, NULL)
+	                            : meta_db_in(NULL, db, s->db);
+	return *db ? enter(s, in, err) : err_set(err, SQL_ERR(1049), "Unknown database ''");
 }
 
 int sql_session_resolve(struct sql_session *s, const char *db, const char **ret, struct err *err)
 {
 	*ret = db && db[0] ? db : s->db;
-	if (!(*ret)[0])
+	if (!*meta_db_name(*ret))
 		return err_set(err, SQL_ERR(1046), "No database selected");
 	return 0;
 }
@@ -176,6 +191,9 @@ bool sql_server_password(struct sql_server *server, const char *user,
 static int run(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                struct err *err)
 {
+	int rc = sql_lake_run(s, st, sink, err);
+	if (rc != SQL_NOT_MINE)
+		return rc;
 	switch (st->kind) {
 #define X(NAME, name)              \
 	case SQL_STATEMENT_##NAME: \
@@ -294,7 +312,7 @@ static void begins(struct sql_session *s, struct str sql)
 {
 	s->said = sql;
 	if (s->server->connections)
-		sql_connections_doing(s->server->connections, s->id, sql, s->db);
+		sql_connections_doing(s->server->connections, s->id, sql, meta_db_name(s->db));
 }
 
 /* SQL_NOT_MINE: it has to be read. */
@@ -317,7 +335,7 @@ static void ended(struct sql_session *s, bool query, int rc, int64_t from)
 	struct sql_connections *c = s->server->connections;
 	if (!c)
 		return;
-	sql_connections_doing(c, s->id, (struct str){ NULL, 0 }, s->db);
+	sql_connections_doing(c, s->id, (struct str){ NULL, 0 }, meta_db_name(s->db));
 	sql_connections_count(c, query, rc < 0, (double)(clock_mono_us() - from) / 1e6);
 }
 
@@ -356,6 +374,8 @@ int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink
 	int rc = s->server->audit ? sql_audit_run(s, sql, sink, run_text, err)
 	                          : run_text(s, sql, sink, err);
 	s->client = outer;
+	if (rc < 0)
+		(void)meta_shown(err->msg);
 	return rc;
 }
 
@@ -438,7 +458,7 @@ int sql_run_nothing(struct sql_session *s, const struct sql_statement *st, struc
 int sql_run_use(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                 struct err *err)
 {
-	int rc = sql_session_use(s, st->name, err);
+	int rc = st->db ? enter(s, st->db, err) : sql_session_use(s, st->name, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 

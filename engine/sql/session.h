@@ -34,6 +34,7 @@ struct sql_server {
 	struct exec *parser;           /* engine/exec in parse mode */
 	struct coord *coord;
 	struct stats *stats; /* may be NULL */
+	struct lake *lake;   /* NULL: no external catalog is read */
 	const char *fe_host; /* of SHOW FRONTENDS */
 	int http_port, rpc_port, query_port, edit_log_port;
 	int64_t start_ts;

@@ -1,5 +1,6 @@
 #include "engine/sql/show.h"
 
+#include "engine/sql/lake.h"
 #include "engine/sql/may.h"
 #include "engine/sql/run.h"
 #include "lib/base/clock.h"
@@ -17,7 +18,9 @@ int sql_run_show(struct sql_session *s, const struct sql_statement *st, struct s
 {
 	const struct sql_show *q = &st->show;
 	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
-	int rc = runs[q->kind](s, q, &rows, err);
+	int rc = sql_lake_show(s, q, &rows, err);
+	if (rc == SQL_NOT_MINE)
+		rc = runs[q->kind](s, q, &rows, err);
 	if (rc == 0 && q->like)
 		sql_rows_like(&rows, q->like);
 	if (rc == 0 && q->where)

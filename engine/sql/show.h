@@ -18,6 +18,9 @@ SQL_SHOWS(X)
 const struct meta_table *sql_show_find(struct sql_session *s, const char *db, const char *name,
                                        struct err *err);
 
+void sql_show_tables_head(struct sql_rows *rows, const char *db, bool full);
+void sql_show_columns_of(struct sql_rows *rows,
+                         const struct meta_table *t /* NULL: the head alone */, bool full);
 /* text in double quotes, as SHOW CREATE writes it */
 void sql_add_quoted(struct buf *b, const char *text);
 /* "1.234 GB", as StarRocks shows sizes; and "12.34 %". */

@@ -263,16 +263,3 @@ int sql_show_storage_volumes(struct sql_session *s, const struct sql_show *q, st
 		sql_rows_add(rows, "builtin_storage_volume");
 	return 0;
 }
-
-int sql_show_catalogs(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
-                      struct err *err)
-{
-	(void)s;
-	(void)q;
-	(void)err;
-	sql_rows_init(rows, "Catalog,Type,Comment");
-	sql_rows_add(rows, "default_catalog");
-	sql_rows_add(rows, "Internal");
-	sql_rows_add(rows, "the tables of this cluster");
-	return 0;
-}

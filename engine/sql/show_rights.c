@@ -30,12 +30,30 @@ static const char *db_called(struct meta *m, int64_t id)
 	return db ? db : "?";
 }
 
+static void add_external(struct buf *out, const struct meta_grant *g, const char *catalog)
+{
+	const char *words = meta_on_words(g->on);
+	bool rows = g->on > META_ON_DATABASE;
+	struct str db = meta_catalog_name(g->name); /* what stands before META_IN */
+	if (g->on == META_ON_CATALOG)
+		(void)buf_addf(out, "%s %s", words, catalog);
+	else if (!g->name)
+		(void)buf_addf(out, "ALL %sS%s", words, rows ? " IN ALL DATABASES" : "");
+	else if (*meta_db_name(g->name) || !rows)
+		(void)buf_addf(out, "%s %.*s%s%s", words, STR_ARG(db), rows ? "." : "",
+		               meta_db_name(g->name));
+	else
+		(void)buf_addf(out, "ALL %sS IN DATABASE %.*s", words, STR_ARG(db));
+}
+
 static void add_place(struct meta *m, struct buf *out, const struct meta_grant *g)
 {
 	const char *words = meta_on_words(g->on);
 	const struct meta_table *t = g->id ? meta_table_by_id(m, g->id) : NULL;
 	bool rows = (META_ON_ROWS | META_ON(FUNCTION)) & (1U << g->on);
-	if (g->on == META_ON_SYSTEM)
+	if (meta_catalog_called(m, g->db))
+		add_external(out, g, meta_catalog_called(m, g->db));
+	else if (g->on == META_ON_SYSTEM)
 		(void)buf_adds(out, words);
 	else if (g->on == META_ON_CATALOG)
 		(void)buf_addf(out, "%s default_catalog", words);
@@ -62,11 +80,13 @@ static void add_grant(struct meta *m, struct sql_rows *rows, const struct meta_a
 	autofree char *to = identity(a->name, a->is_role);
 	bool gone = (g->id && !meta_table_by_id(m, g->id)) ||
 	            (g->db && *db_called(m, g->db) == '?'); /* dropped, and may be recovered */
-	if (!may || gone)
+	const char *catalog = meta_catalog_called(m, g->db);
+	if (!may || (gone && !catalog))
 		return;
 	sql_rows_add(rows, a->is_role ? a->name : to);
-	sql_rows_add(rows,
-	             g->on == META_ON_SYSTEM || g->on == META_ON_USER ? NULL : "default_catalog");
+	sql_rows_add(rows, catalog || g->on == META_ON_SYSTEM || g->on == META_ON_USER
+	                           ? catalog
+	                           : "default_catalog");
 	(void)buf_adds(&text, "GRANT ");
 	add_words(&text, may);
 	(void)buf_adds(&text, " ON ");

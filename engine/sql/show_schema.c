@@ -37,6 +37,13 @@ static int resolve(struct sql_session *s, const struct sql_show *q, const char *
 	return there ? 0 : err_set(err, SQL_ERR(1049), "Unknown database '%s'", *ret);
 }
 
+void sql_show_tables_head(struct sql_rows *rows, const char *db, bool full)
+{
+	sql_rows_init(rows, full ? "Tables,Table_type" : "Tables");
+	free((char *)(uintptr_t)rows->columns[0].name);
+	rows->columns[0].name = xasprintf("Tables_in_%s", db);
+}
+
 int sql_show_tables(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                     struct err *err)
 {
@@ -46,9 +53,7 @@ int sql_show_tables(struct sql_session *s, const struct sql_show *q, struct sql_
 	int rc = resolve(s, q, &db, err);
 	if (rc < 0)
 		return rc;
-	sql_rows_init(rows, q->full ? "Tables,Table_type" : "Tables");
-	free((char *)(uintptr_t)rows->columns[0].name);
-	rows->columns[0].name = xasprintf("Tables_in_%s", db);
+	sql_show_tables_head(rows, db, q->full);
 	if (str_caseeqs(str_of(db), "information_schema")) {
 		for (size_t i = 0; sql_infoschema_table(i); i++) {
 			sql_rows_add(rows, sql_infoschema_table(i));
@@ -130,6 +135,14 @@ static void add_column(struct sql_rows *rows, const struct meta_table *t,
 	}
 }
 
+void sql_show_columns_of(struct sql_rows *rows, const struct meta_table *t, bool full)
+{
+	sql_rows_init(rows, full ? "Field,Type,Collation,Null,Key,Default,Extra,Privileges,Comment"
+	                         : "Field,Type,Null,Key,Default,Extra");
+	for (size_t i = 0; t && i < t->n_columns; i++)
+		add_column(rows, t, &t->columns[i], full);
+}
+
 int sql_show_columns(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                      struct err *err)
 {
@@ -137,16 +150,14 @@ int sql_show_columns(struct sql_session *s, const struct sql_show *q, struct sql
 	int rc = sql_session_resolve(s, q->db, &db, err);
 	if (rc < 0)
 		return rc;
-	sql_rows_init(rows,
-	              q->full ? "Field,Type,Collation,Null,Key,Default,Extra,Privileges,Comment"
-	                      : "Field,Type,Null,Key,Default,Extra");
-	if (str_caseeqs(str_of(db), "information_schema"))
+	if (str_caseeqs(str_of(db), "information_schema")) {
+		sql_show_columns_of(rows, NULL, q->full);
 		return sql_infoschema_columns(q->name, q->full, rows, err);
+	}
 	struct meta *m = s->server->meta;
 	meta_rdlock(m);
 	const struct meta_table *t = sql_show_find(s, db, q->name, err);
-	for (size_t i = 0; t && i < t->n_columns; i++)
-		add_column(rows, t, &t->columns[i], q->full);
+	sql_show_columns_of(rows, t, q->full);
 	meta_rdunlock(m);
 	return t ? 0 : err->code;
 }

@@ -20,7 +20,7 @@ bool sql_session_changes(struct sql_session *s, sql_change_fn told, void *arg)
 	autofree char *list = NULL;
 	bool any = false;
 	if (strcmp(s->told_db, s->db) != 0 && sql_session_bool(s, "session_track_schema")) {
-		told(arg, NULL, s->db);
+		told(arg, NULL, meta_db_name(s->db));
 		any = true;
 	}
 	(void)snprintf(s->told_db, sizeof(s->told_db), "%s", s->db);

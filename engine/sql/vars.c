@@ -183,7 +183,8 @@ static char *own_value(const struct sql_session *s, const struct var *v)
 
 static char *value_of(struct sql_session *s, const struct var *v, enum sql_scope scope)
 {
-	char *own = own_value(s, v);
+	char *own = strcmp(v->name, "catalog") == 0 ? str_dup(meta_catalog_name(s->db))
+	                                            : own_value(s, v);
 	if (own)
 		return own;
 	const char *text = scope == SQL_SCOPE_SESSION ? map_get(s->variables, v->name) : NULL;

@@ -112,3 +112,19 @@ void buf_free(struct buf *b)
 	b->len = b->cap = 0;
 	b->overflow = false;
 }
+
+struct str buf_str(const struct buf *b)
+{
+	return (struct str){ buf_cstr(b), b->len };
+}
+
+void buf_add_quoted(struct buf *b, const char *text, char quote)
+{
+	(void)buf_addc(b, quote);
+	for (; *text; text++) {
+		if (*text == quote)
+			(void)buf_addc(b, quote);
+		(void)buf_addc(b, *text);
+	}
+	(void)buf_addc(b, quote);
+}

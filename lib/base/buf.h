@@ -12,6 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/str.h"
+
 struct buf {
 	char *p;
 	size_t len;
@@ -27,6 +29,8 @@ int buf_adds(struct buf *b, const char *s);
 int buf_addc(struct buf *b, char c);
 int buf_addf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
+/* Between two of these quotes, which are doubled inside: as SQL has names and texts. */
+void buf_add_quoted(struct buf *b, const char *text, char quote);
 /* Room for n more bytes without a further allocation; returns where they go, or NULL past max.
  * The caller then raises len by what it wrote (and writes the NUL with buf_addz). */
 char *buf_reserve(struct buf *b, size_t n);
@@ -38,7 +42,8 @@ void buf_consume(struct buf *b, size_t n); /* drops the first n bytes */
 void buf_reset(struct buf *b);             /* empties, keeps the memory */
 char *buf_take(struct buf *b);             /* the bytes as a malloc'd C string; b is empty after */
 const char *buf_cstr(const struct buf *b); /* never NULL */
-void buf_free(struct buf *b);              /* also clears; the struct may be used again */
+struct str buf_str(const struct buf *b);
+void buf_free(struct buf *b); /* also clears; the struct may be used again */
 
 #define _cleanup_buf_ __attribute__((cleanup(buf_free)))
 

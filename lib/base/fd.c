@@ -222,3 +222,11 @@ void fd_random_hex(char *out, size_t n)
 	}
 	out[2 * n] = '\0';
 }
+
+void fd_random_uuid(char out[FD_UUID])
+{
+	fd_random_hex(out, FD_UUID / 2);
+	out[8] = out[13] = out[18] = out[23] = '-';
+	out[14] = '4'; /* version and variant */
+	out[19] = '8';
+}

@@ -42,5 +42,7 @@ bool fd_exists(const char *path);
 
 /* 2n hexadecimal digits of the kernel's randomness into out[2n + 1]. */
 void fd_random_hex(char *out, size_t n);
+enum { FD_UUID = 37 };
+void fd_random_uuid(char out[FD_UUID]);
 
 #endif

@@ -291,3 +291,29 @@ json_t *data_json_string(const char *text, const char *instead)
 		j = json_stringn(text, len - cut);
 	return j ? j : json_string(instead);
 }
+
+const char *data_text(const json_t *root, const char *path)
+{
+	return data_str(data_get(root, path)).p;
+}
+
+bool data_is(const json_t *root, const char *path, const char *text)
+{
+	return strcmp(data_text(root, path), text) == 0;
+}
+
+struct str data_str(const json_t *string)
+{
+	return (struct str){ json_is_string(string) ? json_string_value(string) : "",
+		             json_string_length(string) };
+}
+
+json_t *data_find_int(const json_t *array, const char *key, int64_t value)
+{
+	DATA_EACH(item, array) {
+		const json_t *n = json_object_get(item, key);
+		if (json_is_integer(n) && json_integer_value(n) == value)
+			return item;
+	}
+	return NULL;
+}

@@ -42,6 +42,19 @@ double data_get_num(const json_t *root, const char *path, double absent);
 /* The string at path, cut to size; "" where there is none. */
 void data_get_copy(const json_t *root, const char *path, char *to, size_t size);
 bool data_has(const json_t *array, const char *text); /* whether one of its strings is text */
+const char *data_text(const json_t *root, const char *path); /* "" unless a string */
+bool data_is(const json_t *root, const char *path, const char *text);
+struct str data_str(const json_t *string); /* empty unless it is one */
+/* The first object of the array that has this number under key; borrowed, or NULL. */
+json_t *data_find_int(const json_t *array, const char *key, int64_t value);
+/* A loop over an array (or NULL), which is evaluated once: declares `item` and its index `item_at`. */
+// NOLINTBEGIN(bugprone-macro-parentheses): item is declared
+#define DATA_EACH(item, array)                                                             \
+	for (json_t *item##_all = (json_t *)(uintptr_t)(const json_t *){ array }, *item;   \
+	     item##_all; item##_all = NULL)                                                \
+		for (size_t item##_at = 0; (item = json_array_get(item##_all, item##_at)); \
+		     item##_at++)
+// NOLINTEND(bugprone-macro-parentheses)
 /* Sets, making objects on the way; steals value, also on failure. Parts of digits step into array
  * elements that exist. -EINVAL when another step is not an object. */
 int data_set(json_t *root, const char *path, json_t *value);

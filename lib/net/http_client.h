@@ -107,6 +107,11 @@ int64_t http_backoff_ms(unsigned attempt, int64_t base_ms, int64_t cap_ms);
 
 /* "%"-encodes everything outside RFC 3986's unreserved set; keep_slash leaves "/" alone. */
 int http_url_encode(struct str text, bool keep_slash, struct buf *out);
+/* "&name=value" of a body of this type; nothing for an empty value. */
+#define HTTP_FORM "application/x-www-form-urlencoded"
+void http_form_add(struct buf *body, const char *name, struct str value);
+/* A TCP connection for another protocol; it does not block. */
+int http_connect(struct str host_port, struct deadline by, int *ret, struct err *err);
 /* host[:port] for a URL (no port when it is 0); IPv6 literals are bracketed. */
 int http_host_port(const char *host, int port, struct buf *out);
 

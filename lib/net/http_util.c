@@ -59,6 +59,12 @@ int http_url_encode(struct str text, bool keep_slash, struct buf *out)
 	return 0;
 }
 
+void http_form_add(struct buf *body, const char *name, struct str value)
+{
+	if (value.len && buf_addf(body, "&%s=", name) == 0)
+		(void)http_url_encode(value, false, body);
+}
+
 int http_host_port(const char *host, int port, struct buf *out)
 {
 	bool bracket = strchr(host, ':') && host[0] != '[';

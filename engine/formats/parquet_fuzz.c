@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "engine/store/parquet.h"
+#include "engine/formats/parquet.h"
 #include "lib/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -11,8 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const int64_t file = 1 << 20;
 	autofree struct parquet_range *ranges = NULL;
 	size_t n = 0;
-	if (store_parquet_ranges((struct str){ (const char *)data, size }, file, columns, 2,
-	                         &ranges, &n, NULL) != 0)
+	if (parquet_ranges((struct str){ (const char *)data, size }, file, columns, 2, &ranges, &n,
+	                   NULL) != 0)
 		return 0;
 	for (size_t i = 0; i < n; i++)
 		if (ranges[i].at < 0 || ranges[i].at > ranges[i].end || ranges[i].end > file ||

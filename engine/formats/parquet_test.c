@@ -7,14 +7,14 @@
 
 #include <cmocka.h>
 
-#include "engine/store/parquet.h"
+#include "engine/formats/parquet.h"
 #include "lib/base/fd.h"
 #include "lib/base/mem.h"
 
 /* Footers of files that DuckDB and Arrow wrote: columns k, v, g (the first also l, a list), three row groups. */
 static void read_footer(const char *name, struct buf *out)
 {
-	autofree char *path = xasprintf("engine/store/corpus/parquet/%s", name);
+	autofree char *path = xasprintf("engine/formats/corpus/parquet/%s", name);
 	assert_int_equal(fd_read_file(path, out, NULL), 0);
 }
 
@@ -55,9 +55,9 @@ static void columns_lie_where_other_readers_find_them(void **state)
 		autofree struct parquet_range *r = NULL;
 		size_t n = 0;
 		read_footer(cases[i].file, &footer);
-		assert_int_equal(store_parquet_ranges((struct str){ footer.p, footer.len },
-		                                      cases[i].size, cases[i].columns,
-		                                      cases[i].columns[1] ? 2 : 1, &r, &n, NULL),
+		assert_int_equal(parquet_ranges((struct str){ footer.p, footer.len }, cases[i].size,
+		                                cases[i].columns, cases[i].columns[1] ? 2 : 1, &r,
+		                                &n, NULL),
 		                 0);
 		for (size_t k = 0; k < 4 && cases[i].inside[k]; k++)
 			if (!covers(r, n, cases[i].inside[k]))
@@ -79,23 +79,22 @@ static void what_cannot_be_told_is_everything(void **state)
 	size_t n = 0;
 	read_footer("duck", &footer);
 	struct str text = { footer.p, footer.len };
-	assert_int_equal(store_parquet_ranges(text, 405196, absent, 2, &r, &n, NULL), PARQUET_ALL);
+	assert_int_equal(parquet_ranges(text, 405196, absent, 2, &r, &n, NULL), PARQUET_ALL);
 	/* Pages beyond the end of the file. */
-	assert_int_equal(store_parquet_ranges(text, 200000, k, 1, &r, &n, NULL), PARQUET_ALL);
+	assert_int_equal(parquet_ranges(text, 200000, k, 1, &r, &n, NULL), PARQUET_ALL);
 	for (text.len = 0; text.len < footer.len; text.len++)
-		assert_int_equal(store_parquet_ranges(text, 405196, k, 1, &r, &n, NULL), -EBADMSG);
+		assert_int_equal(parquet_ranges(text, 405196, k, 1, &r, &n, NULL), -EBADMSG);
 }
 
 static void the_tail_says_how_long_the_footer_is(void **state)
 {
 	(void)state;
 	int64_t n = 0;
-	assert_int_equal(store_parquet_footer("\x10\x01\0\0PAR1", 1000, &n, NULL), 0);
+	assert_int_equal(parquet_footer("\x10\x01\0\0PAR1", 1000, &n, NULL), 0);
 	assert_int_equal(n, 0x110 + PARQUET_TAIL);
-	assert_int_equal(store_parquet_footer("\x10\x01\0\0PAR1", 200, &n, NULL), -EBADMSG);
-	assert_int_equal(store_parquet_footer("\x10\x01\0\0PARE", 1000, &n, NULL), -EBADMSG);
-	assert_int_equal(store_parquet_footer("\xff\xff\xff\xffPAR1", INT64_MAX, &n, NULL),
-	                 -EBADMSG);
+	assert_int_equal(parquet_footer("\x10\x01\0\0PAR1", 200, &n, NULL), -EBADMSG);
+	assert_int_equal(parquet_footer("\x10\x01\0\0PARE", 1000, &n, NULL), -EBADMSG);
+	assert_int_equal(parquet_footer("\xff\xff\xff\xffPAR1", INT64_MAX, &n, NULL), -EBADMSG);
 }
 
 int main(void)

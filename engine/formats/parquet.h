@@ -2,12 +2,15 @@
  *
  * Thread: plain values. Limits: PARQUET_FOOTER_MAX bytes of footer, PARQUET_RANGES_MAX ranges.
  * Format: parquet.thrift of github.com/apache/parquet-format, in Thrift's compact protocol. */
-#ifndef ROOST_ENGINE_STORE_PARQUET_H
-#define ROOST_ENGINE_STORE_PARQUET_H
+#ifndef ROOST_ENGINE_FORMATS_PARQUET_H
+#define ROOST_ENGINE_FORMATS_PARQUET_H
 
 #include <stddef.h>
 #include <stdint.h>
 
+#include <jansson.h>
+
+#include "lib/base/buf.h"
 #include "lib/base/err.h"
 #include "lib/base/str.h"
 
@@ -24,13 +27,19 @@ struct parquet_range {
 };
 
 /* Footer and tail together, from the last PARQUET_TAIL bytes of a file; -EBADMSG when it is none of Parquet's. */
-int store_parquet_footer(const char tail[PARQUET_TAIL], int64_t file_bytes, int64_t *ret,
-                         struct err *err);
+int parquet_footer(const char tail[PARQUET_TAIL], int64_t file_bytes, int64_t *ret,
+                   struct err *err);
+
+/* The same of an open file; and its footer without the tail, into an empty buffer. */
+int parquet_footer_bytes(int fd, int64_t size, int64_t *ret, struct err *err);
+int parquet_footer_read(int fd, int64_t size, struct buf *out, struct err *err);
+/* Its columns, as field.h has them. */
+int parquet_fields(struct str footer, json_t **ret, struct err *err);
 
 enum { PARQUET_ALL = 1 };
 /* What is read of the named columns, sorted and apart from each other; *ret is malloc'd. footer: without the tail.
  * PARQUET_ALL: that cannot be told (a column that is not there, or encrypted); -EBADMSG: broken. */
-int store_parquet_ranges(struct str footer, int64_t file_bytes, const char *const *columns,
-                         size_t n, struct parquet_range **ret, size_t *ret_n, struct err *err);
+int parquet_ranges(struct str footer, int64_t file_bytes, const char *const *columns, size_t n,
+                   struct parquet_range **ret, size_t *ret_n, struct err *err);
 
 #endif

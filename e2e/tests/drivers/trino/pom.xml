@@ -1,0 +1,14 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>roost</groupId>
+  <artifactId>trino</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency>
+      <groupId>io.trino</groupId><artifactId>trino-main</artifactId><version>435</version>
+    </dependency>
+    <dependency>
+      <groupId>io.trino</groupId><artifactId>trino-tpch</artifactId><version>435</version>
+    </dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,157 @@
+"""Iceberg and Hive tables in all four kinds of catalogs, judged by pyiceberg and Iceberg's Java library. ROOST_SOAK=1: 200 tables."""
+import concurrent.futures
+import datetime
+import json
+import os
+import random
+import subprocess
+
+import duckdb
+import pyarrow as pa
+import pytest
+from hive_metastore import ttypes
+from pyiceberg.expressions import EqualTo
+from pyiceberg.table import StaticTable
+
+from lake_fixture import Lake, parquet
+from lake_generator import Generated
+
+SOAK = os.environ.get("ROOST_SOAK") == "1"
+SEED = int(os.environ.get("ROOST_SEED", "1"))
+CATALOGS = ["rest", "glue", "hive"]
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(java=True, be=1, cn=2) as e:
+        yield e
+
+
+def check(lake, name, made, rows):
+    lake.same(name, rows)
+    oracle = duckdb.connect()
+    oracle.execute("SET TimeZone = 'UTC'; CREATE TABLE t AS FROM rows")
+    for _ in range(12):
+        where = made.rng.choice([" AND ", " OR "]).join(made.condition() for _ in range(made.rng.choice([1, 1, 2])))
+        want = oracle.execute(f"SELECT id FROM t WHERE {where} ORDER BY 1".replace("`", '"')).fetchall()
+        assert list(lake.sql(f"SELECT id FROM {name} WHERE {where} ORDER BY 1")) == want, where
+
+
+@pytest.mark.parametrize("n", range(200 if SOAK else 6))
+def test_generated_tables_are_read(lake, n):
+    catalog, rng = CATALOGS[n % 3], random.Random(f"{SEED}-{n}")
+    made = Generated(rng, lake.judges[catalog], f"d.read{n}")
+    first, before = made.table.current_snapshot().snapshot_id, made.table.scan().to_arrow()
+    for step in rng.sample([made.evolve] * 3 + [made.append, made.append, made.partition, made.delete], 7):
+        step()
+    check(lake, f"{catalog}.d.read{n}", made, made.table.scan().to_arrow())
+    lake.same(f"{catalog}.d.read{n} FOR VERSION AS OF {first}", before)
+
+
+@pytest.mark.parametrize("n", range(60 if SOAK else 3))
+def test_generated_tables_are_written(lake, n):
+    catalog, rng = CATALOGS[n % 3], random.Random(f"{SEED}+{n}")
+    made, name = Generated(rng, lake.judges[catalog], f"d.written{n}", writable=True), f"{catalog}.d.written{n}"
+    made.partition()
+    old = made.table.scan().to_arrow()
+    lake.sql(f"INSERT INTO {name} SELECT id + 8, {', '.join(old.column_names[1:])} FROM {name}",
+             init_command=f"SET time_zone = '{rng.choice(['UTC', '+05:30', 'Asia/Tokyo'])}'")
+    new = made.table.refresh().scan().to_arrow().sort_by("id")
+    assert new.drop("id").to_pylist() == 2 * old.sort_by("id").drop("id").to_pylist()
+    for f in made.ordered():  # the judge prunes by our partitions and bounds
+        for value in new[f.name].drop_null().to_pylist()[:1]:
+            assert len(made.table.scan(EqualTo(f.name, value), ("id",)).to_arrow()) == new[f.name].to_pylist().count(value), f
+    check(lake, name, made, new)
+
+
+def test_position_and_equality_deletes(lake):
+    lake.sql("CREATE TABLE rest.d.ours PARTITION BY bucket(k, 2), s AS SELECT range id, CAST(range % 3 AS INT) k, 'ä' s FROM range(9)")
+    names = ["ours", *(f"deletes{i}" for i in range(40 if SOAK else 2))]
+    told = subprocess.check_output(lake.java("Deletes", SEED, *names), text=True)
+    for name, line in zip(names, (line for line in told.splitlines() if line.startswith("rows ")), strict=True):
+        want = sorted(map(tuple, json.loads(line[5:])))
+        assert list(lake.sql(f"SELECT * FROM rest.d.{name} ORDER BY 1")) == want and 0 < len(want) < 84
+        assert lake.sql(f"SELECT count(*) FROM rest.d.{name} WHERE k = 1") == ((sum(row[1] == 1 for row in want),),)
+        lake.sql(f"INSERT INTO rest.d.{name} SELECT * FROM rest.d.{name}")
+        assert lake.sql(f"SELECT count(*) FROM rest.d.{name}") == ((2 * len(want),),)
+
+
+@pytest.mark.parametrize("catalog", ["rest", "hive", "folder"])
+def test_no_commit_is_lost_among_many_writers(lake, catalog):
+    lake.sql(f"CREATE TABLE {catalog}.d.race (id BIGINT NOT NULL, tags ARRAY<STRUCT<a TINYINT>>, m MAP<STRING, DECIMAL(5, 1)>)")
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda i: lake.sql(f"INSERT INTO {catalog}.d.race (id) VALUES ({i})"), range(8)))
+    table = (lake.judges[catalog].load_table("d.race") if catalog in lake.judges else
+             StaticTable.from_metadata("s3://lake/folder/d/race/metadata/v9.metadata.json", lake.file_io))
+    assert sorted(table.scan().to_arrow()["id"].to_pylist()) == list(range(8))
+    assert table.current_snapshot().summary["total-records"] == "8"
+
+
+@pytest.mark.parametrize("catalog", CATALOGS)
+def test_a_databases_life(lake, catalog):
+    lake.sql(f"CREATE DATABASE {catalog}.life PROPERTIES ('location' = 's3://lake/life/{catalog}')")
+    lake.sql(f"CREATE DATABASE IF NOT EXISTS {catalog}.life")
+    here = {"database": f"{catalog}.life"}
+    lake.sql("CREATE TABLE t PARTITION BY (month(d)) AS SELECT 1 k, CAST('2024-02-29' AS DATE) d", **here)
+    lake.same(f"{catalog}.life.t", lake.judges[catalog].load_table("life.t").scan().to_arrow())
+    assert "PARTITION BY month(`d`)" in lake.sql("SHOW CREATE TABLE t", **here)[0][1]
+    assert [row[:2] for row in lake.sql(f"DESC {catalog}.life.t")] == [("k", "int"), ("d", "date")]
+    lake.refused("CREATE TABLE t (k INT)", 1050, **here)
+    lake.refused("CREATE TABLE u AS SELECT assert_true(k = 2) a FROM t", 1064, **here)
+    assert lake.sql("SHOW TABLES", **here) == (("t",),)
+    lake.refused(f"DROP DATABASE {catalog}.life", "not empty")
+    lake.sql("DROP TABLE t", **here)
+    lake.sql("DROP TABLE IF EXISTS t", **here)
+    lake.refused("SELECT * FROM t", 1146, f"{catalog}.life.t", **here)
+    lake.sql(f"DROP DATABASE {catalog}.life")
+    lake.refused(f"USE {catalog}.life", 1049)
+
+
+def test_pruning_time_travel_and_metadata_tables(lake):
+    lake.sql("CREATE TABLE rest.d.p (id BIGINT, ts DATETIME, k INT) PARTITION BY day(ts), bucket(k, 4)")
+    for half in 0, 1:
+        lake.sql(f"INSERT INTO rest.d.p SELECT range, hours_add('2024-01-01', range), range % 24 FROM range({half} * 72, {half} * 72 + 72)")
+    for where, files, rows in (("true", 24, 144), ("k = 7", 6, 6), ("id = 30 AND k = 6", 1, 1), ("ts < '2024-01-02'", 4, 24),
+                               ("date(ts) = date_add('2024-01-01', INTERVAL 2 DAY)", 4, 24), ("id IS NULL", 0, 0)):
+        assert f"files={files}/24" in lake.explain(f"SELECT * FROM rest.d.p WHERE {where}"), where
+        assert lake.sql(f"SELECT count(*) FROM rest.d.p WHERE {where}") == ((rows,),)
+    assert lake.sql("SELECT a.id, b.id FROM rest.d.p a, rest.d.p b WHERE a.id = 1 AND b.id = 140") == ((1, 140),)
+    table = lake.judges["rest"].load_table("d.p")
+    first = table.snapshots()[0]
+    table.manage_snapshots().create_tag(first.snapshot_id, "audited").commit()
+    lake.sql("REFRESH EXTERNAL TABLE rest.d.p")
+    then = datetime.datetime(1970, 1, 1, 9) + datetime.timedelta(milliseconds=first.timestamp_ms)
+    tokyo = {"init_command": "SET time_zone = 'Asia/Tokyo'", "database": "rest.d"}
+    for clause, rows in (("VERSION AS OF 'audited'", 72), (f"FOR TIMESTAMP AS OF TIMESTAMP '{then}'", 72),
+                         ("FOR TIMESTAMP AS OF (now() + INTERVAL 1 DAY)", 144)):
+        assert lake.sql(f"SELECT count(x.id) FROM p {clause} x JOIN p USING (id)", **tokyo) == ((rows,),)
+    lake.refused("SELECT * FROM p FOR TIMESTAMP AS OF '2001-01-01'", "no snapshot", **tokyo)
+    assert lake.sql("SELECT committed_at, snapshot_id, summary['added-records'] FROM p$snapshots WHERE parent_id IS NULL",
+                    **tokyo) == ((then, first.snapshot_id, "72"),)
+    for name in "history", "refs", "manifests", "files", "partitions", "metadata_log_entries":
+        assert len(lake.sql(f"SELECT * FROM rest.d.p${name}")) == len(getattr(table.inspect, name)()), name
+
+
+def test_files_without_field_ids_go_by_the_name_mapping(lake):
+    rows = pa.table({"id": [1], "a": ["x"]})
+    lake.put("added.parquet", parquet(rows))
+    table = lake.judges["rest"].create_table("d.added", rows.schema)
+    table.add_files(["s3://lake/added.parquet"])
+    table.update_schema().rename_column("a", "b").commit()
+    assert lake.sql("SELECT b FROM rest.d.added") == (("x",),)
+
+
+def test_partitions_of_the_hive_metastore(lake):
+    def storage(folder):
+        return ttypes.StorageDescriptor([ttypes.FieldSchema("id", "bigint")], f"s3://lake/{folder}", "MapredParquetInputFormat",
+                                        serdeInfo=ttypes.SerDeInfo(serializationLib="ParquetHiveSerDe", parameters={}))
+    with lake.judges["hive"]._client as hive:
+        hive.create_table(ttypes.Table("parts", "d", sd=storage("parts"), tableType="EXTERNAL_TABLE", parameters={"EXTERNAL": "TRUE"},
+                                       partitionKeys=[ttypes.FieldSchema("s", "string"), ttypes.FieldSchema("n", "int")]))
+        for i, values in enumerate((["a/b: ü", "01"], ["c", "10"], ["__HIVE_DEFAULT_PARTITION__"] * 2)):
+            hive.add_partition(ttypes.Partition(values, "d", "parts", sd=storage(f"elsewhere{i}"), parameters={}))
+            lake.put(f"elsewhere{i}/0", parquet({"ID": [i]}))
+    assert lake.sql("SELECT * FROM hive.d.parts ORDER BY 1") == ((0, "a/b: ü", 1), (1, "c", 10), (2, None, None))
+    for where, found in (("s = 'a/b: ü'", 0), ("n > 9", 1), ("n IS NULL", 2), ("concat(upper(s), n) LIKE 'C1%'", 1)):
+        assert lake.sql(f"SELECT id FROM hive.d.parts WHERE {where}") == ((found,),)
+        assert "partitions=1," in lake.explain(f"SELECT id FROM hive.d.parts WHERE {where}")

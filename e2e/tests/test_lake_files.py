@@ -1,0 +1,259 @@
+"""Hive's formats, rights and sessions in external catalogs, and lakes that are not well. Backends read: there is no compute node."""
+import datetime
+import decimal
+import gzip
+import io
+import itertools
+import json
+import random
+
+import pyarrow as pa
+import pyarrow.orc
+import pytest
+import requests
+
+from lake_fixture import Lake, parquet, properties
+from store_proxy import StoreProxy
+
+SERDES = {"parquet": "ParquetHiveSerDe", "orc": "OrcSerde", "text": "LazySimpleSerDe", "csv": "OpenCSVSerde", "json": "JsonSerDe"}
+NAMES = (f"t{i}" for i in itertools.count())
+NESTED = "id:int l:array<string> m:map<string,int> s:struct<a:int,b:array<int>>"
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(be=2) as e:
+        e.sql("CREATE DATABASE d")
+        yield e
+
+
+def hive(lake, kind, columns, files, parts="", **more):
+    """A table in Glue; files: {path: bytes}, each folder a partition."""
+    def listed(text):
+        return [dict(zip(("Name", "Type"), c.split(":", 1), strict=True)) for c in text.split()]
+    name = next(NAMES)
+    storage = {"Columns": listed(columns), "Location": f"s3://lake/{name}", "SerdeInfo": {"SerializationLibrary": SERDES.get(kind, kind)}}
+    lake.glue.create_table(DatabaseName="d", TableInput={"Name": name, "StorageDescriptor": storage, "PartitionKeys": listed(parts)} | more)
+    for path, body in files.items():
+        lake.put(f"{name}/{path}", body)
+    for folder in {path.split("/")[0] for path in files if parts and not more}:
+        lake.glue.create_partition(DatabaseName="d", TableName=name, PartitionInput={
+            "Values": [folder.split("=")[1]], "StorageDescriptor": storage | {"Location": f"s3://lake/{name}/{folder}"}})
+    return f"glue.d.{name}"
+
+
+def orc(rows, **options):
+    out = io.BytesIO()
+    pyarrow.orc.write_table(pa.table(rows), out, **options)
+    return out.getvalue()
+
+
+@pytest.fixture(scope="module")
+def many():
+    """Runs of each kind: equal, rising, scattered, small with a few large ones."""
+    rng, n = random.Random(1), 5000
+    start = datetime.datetime(1965, 1, 1)
+    makers = {"boolean": (pa.bool_(), lambda i: i % 3 == 0), "tinyint": (pa.int8(), lambda i: i // 7 % 256 - 128),
+              "smallint": (pa.int16(), lambda i: -(i // 5)), "int": (pa.int32(), lambda i: rng.randrange(-9, 9) if i % 97 else 2**30),
+              "bigint": (pa.int64(), lambda i: rng.getrandbits(64) - 2**63 if i < 2000 else -i * i),
+              "float": (pa.float32(), lambda i: i / 4), "double": (pa.float64(), lambda _: rng.random()),
+              "string": (pa.string(), lambda i: "é" * (i % 20)), "binary": (pa.binary(), lambda i: rng.randbytes(i % 3)),
+              "date": (pa.date32(), lambda i: start.date() + datetime.timedelta(i)),
+              "timestamp": (pa.timestamp("us"), lambda i: start + datetime.timedelta(i, 9, 10 ** (i % 7))),
+              "decimal(4,1)": (pa.decimal128(4, 1), lambda i: decimal.Decimal(i - 99) / 10),
+              "decimal(28,3)": (pa.decimal128(28, 3), lambda i: decimal.Decimal(-i**7) / 1000),
+              "array<struct<a:bigint,b:array<string>>>": (None, lambda i: [{"a": i, "b": ["x", None]}, None][:i % 3]),
+              "map<string,bigint>": (pa.map_(pa.string(), pa.int64()), lambda i: [("k", i), ("l", None)][:i % 3])}
+    columns = {f"c{k}": pa.array([None if rng.random() < 0.1 else make(i) for i in range(n)], kind)
+               for k, (kind, make) in enumerate(makers.values())}
+    return "id:bigint " + " ".join(f"c{k}:{kind}" for k, kind in enumerate(makers)), pa.table({"id": range(n)} | columns)
+
+
+@pytest.mark.parametrize(("version", "codec", "dictionary"), [("0.12", "zlib", 1), ("0.12", "snappy", 0), ("0.12", "zstd", 0),
+                                                              ("0.11", "lz4", 1), ("0.11", "uncompressed", 0)])
+def test_orc(lake, many, version, codec, dictionary):
+    columns, rows = many
+    options = {"file_version": version, "compression": codec, "dictionary_key_size_threshold": dictionary, "stripe_size": 1 << 16,
+               "compression_strategy": "compression" if dictionary else "speed"}
+    table = hive(lake, "orc", columns, {"0": orc(rows[:4500], **options), "1": orc(rows[4500:], **options), "_SUCCESS": b"x"})
+    lake.same(table, rows)
+    assert lake.sql(f"SELECT count(*) FROM {table}") == ((len(rows),),)
+
+
+def test_parquet_of_older_writers(lake, many):
+    columns, rows = many
+    old = rows.set_column(8, "C7", rows["c7"].cast(pa.binary()))
+    files = {"0": parquet(old, use_deprecated_int96_timestamps=True, use_compliant_nested_type=False, store_schema=False)}
+    lake.same(hive(lake, "parquet", columns, files), rows)
+
+
+@pytest.mark.parametrize(("kind", "columns", "files", "options", "want"), [
+    ("text", "a:int b:string c:date", {"0": b"1\x01\"x\x012024-02-29\x01more\n2\x01\\N\nx\x01\x01y"}, {},
+     [(None, "", None), (1, '"x', datetime.date(2024, 2, 29)), (2, None, None)]),
+    ("text", "a:int b:string", {"0.gz": gzip.compress(b"a\tb\r\n1\tx\r\n"), "1": "\ufeffa\tb\n2\tü\n".encode(), "2": b"a\tb\n"},
+     {"field.delim": "\t", "skip.header.line.count": "1"}, [(1, "x"), (2, "ü")]),
+    ("text", NESTED, {"0": b"1\x01x\x02\\N\x01k\x031\x02l\x032\x017\x028\x039\n2\x01\x01\\N\x01\\N\n"}, {},
+     [(1, '["x",null]', '{"k":1,"l":2}', '{"a":7,"b":[8,9]}'), (2, "[]", None, None)]),
+    ("csv", "a:int b:string", {"0": b'1,"x, ""y""\nz"\n2,\n'}, {}, [(1, 'x, "y"\nz'), (2, "")]),
+    ("json", NESTED, {"0": b'{"ID":1,"l":["x",null,2],"m":{"K":1},"s":{"A":"7","b":[8]},"z":0}\n\n{"id":2,"l":null,"m":null,"s":null}'}, {},
+     [(1, '["x",null,"2"]', '{"K":1}', '{"a":7,"b":[8]}'), (2, None, None, None)]),
+    ("orc", "a:bigint b:string", {"0": orc({"_col0": [1], "_col1": ["x"]}), "1": orc({"z": [0], "A": [2]})}, {}, [(1, "x"), (2, None)]),
+])
+def test_files_as_people_have_them(lake, kind, columns, files, options, want):
+    assert list(lake.sql(f"SELECT * FROM {hive(lake, kind, columns, files, Parameters=options)} ORDER BY 1")) == want
+
+
+@pytest.mark.parametrize(("kind", "body"), [("parquet", lambda i: parquet({"id": [i]})), ("orc", lambda i: orc({"id": [i]})),
+                                            ("parquet", lambda i: parquet({"id": [i], "file_index": [0]})),
+                                            ("text", lambda i: b"%d" % i), ("json", lambda i: b'{"id":%d}' % i)])
+def test_partitions(lake, kind, body):
+    files = {f"dt=2024-01-0{i}/f": body(i) for i in range(1, 8)}
+    for more in {}, {"Parameters": {"projection.enabled": "true"}}:
+        query = f"SELECT * FROM {hive(lake, kind, 'id:int', files, 'dt:string', **more)} WHERE dt >= '2024-01-02' AND day(dt) < 6"
+        assert sorted(lake.sql(query)) == [(i, f"2024-01-0{i}") for i in range(2, 6)] and "files=4," in lake.explain(query)
+
+
+def test_a_folder_of_parquet_files_joined_with_a_local_table(lake):
+    for i in 0, 1:
+        lake.put(f"folder/plain/sales/shop=s%2F{i}/0.parquet", parquet({"k": range(300000), "s": [{"a": [i]}] * 300000}))
+    lake.sql("CREATE TABLE d.keys_ DISTRIBUTED BY HASH(k) PROPERTIES ('replication_num' = '1') AS SELECT range * 2 k FROM range(300000)")
+    assert lake.sql("SHOW TABLES FROM folder.plain") == (("sales",),)
+    for seed in range(4):
+        assert lake.sql("SELECT shop, count(*), sum(s.a[1]) FROM folder.plain.sales JOIN d.keys_ ON folder.plain.sales.k = keys_.k "
+                        "GROUP BY 1 ORDER BY 1", init_command=f"SET roost_plan_seed = {seed}") == (("s/0", 150000, 0), ("s/1", 150000, 150000))
+
+
+def test_metadata_is_kept_until_it_is_refreshed_or_found_wrong(lake):
+    table = hive(lake, "parquet", "id:int", {"0": parquet({"id": [1]})})
+    query, folder = f"SELECT sum(id) FROM {table}", table.split(".")[-1]
+    cached = {"init_command": "SET enable_query_cache = true, roost_query_cache_rows = 1"}
+    lake.catalog("fresh", lake.glue_keys | {"enable_metastore_cache": "false"})
+    lake.sql("ALTER CATALOG glue SET ('metastore_cache_refresh_interval_sec' = '3600')")
+    assert " s old" in lake.explain(query)
+    lake.put(f"{folder}/0", parquet({"id": [2]}))
+    assert lake.sql(query, **cached) == ((2,),)
+    lake.put(f"{folder}/0", parquet({"id": [3]}))
+    assert lake.sql(query, **cached) == ((2,),) and lake.sql(query.replace("glue", "fresh")) == ((3,),)
+    lake.sql(f"REFRESH EXTERNAL TABLE {table}")
+    assert lake.sql(query, **cached) == ((3,),)
+
+
+def test_a_session_in_a_catalog_leaves_tables_of_the_same_name_alone(lake):
+    lake.sql("CREATE TABLE d.twin AS SELECT 1 k, 1 v")
+    lake.sql("CREATE TABLE folder.d.twin AS SELECT 2 k, 2 v")
+    with lake.connect(database="d") as connection, connection.cursor() as c:
+        for statement, want in (("SELECT v FROM twin", [(1,)]), ("SET CATALOG folder", []), ("SELECT catalog(), database()", [("folder", None)]),
+                                ("USE d", []), ("SELECT v FROM twin", [(2,)]), ("SELECT @@catalog, database() FROM twin", [("folder", "d")]),
+                                ("UPDATE default_catalog.d.twin SET v = v + 10", []), ("INSERT INTO twin VALUES (3, 3)", []),
+                                ("SELECT column_name FROM information_schema.columns WHERE table_name = 'twin'", [("k",), ("v",)]),
+                                ("CREATE VIEW default_catalog.d.far AS SELECT sum(v) FROM twin", []),
+                                ("USE default_catalog.d", []), ("SELECT * FROM twin, far", [(1, 11, 5)])):
+            c.execute(statement)
+            assert list(c.fetchall()) == want, statement
+    for statement in "DELETE FROM twin WHERE k = 1", "TRUNCATE TABLE d.twin", "INSERT OVERWRITE twin VALUES (1, 1)", "DROP TABLE twin":
+        lake.refused(statement, 1235, database="folder.d")
+    answer = requests.post(f"http://127.0.0.1:{lake.http_port}/api/v1/catalogs/folder/databases/d/sql", auth=("root", ""),
+                           json={"query": "SELECT max(v) FROM twin"}, timeout=120)
+    assert {"data": [3]} in map(json.loads, answer.text.splitlines())
+
+
+def test_rights_and_secrets(lake):
+    ann, where = {"user": "ann"}, {"type": "iceberg", "iceberg.catalog.type": "hadoop", "warehouse": "s3://lake/guarded"}
+    lake.catalog("guarded", where)
+    for statement in ("CREATE TABLE guarded.a.t AS SELECT 1 k", "CREATE TABLE guarded.a.t2 AS SELECT 2 k", "CREATE DATABASE guarded.ab",
+                      "CREATE USER ann", "GRANT ALL ON ALL TABLES IN ALL DATABASES TO ann", "GRANT ALL ON ALL DATABASES TO ann"):
+        lake.sql(statement)
+    assert len(lake.sql("SHOW CATALOGS", **ann)) == 1
+    lake.refused("SELECT * FROM guarded.a.t", 5203, **ann)
+    lake.refused("SHOW CREATE CATALOG guarded", "Unknown catalog", **ann)
+    lake.sql("GRANT SELECT ON TABLE t TO ann", database="guarded.a")
+    lake.kill("fe")
+    lake.back("fe")
+    lake.wait_alive()
+    assert ("guarded", "GRANT SELECT ON TABLE a.t TO USER 'ann'@'%'") in [row[1:] for row in lake.sql("SHOW GRANTS", **ann)]
+    for statement, want in (("SHOW DATABASES FROM guarded", "a"), ("SHOW TABLES FROM guarded.a", "t"), ("SELECT * FROM guarded.a.t", 1),
+                            ("SELECT count(*) FROM guarded.a.t$files", 1)):
+        assert lake.sql(statement, **ann) == ((want,),)
+    for statement in ("SELECT * FROM guarded.a.t2", "SELECT * FROM guarded.a.t2$files", "SELECT * FROM guarded.a.t2 VERSION AS OF 'main'",
+                      "INSERT INTO guarded.a.t VALUES (1)", "DROP TABLE guarded.a.t", "CREATE TABLE guarded.a.u (k INT)",
+                      "CREATE DATABASE guarded.c", "DROP DATABASE guarded.ab", "DROP CATALOG guarded", "REFRESH EXTERNAL TABLE guarded.a.t",
+                      "ALTER CATALOG guarded SET ('a' = 'b')", f"CREATE EXTERNAL CATALOG own PROPERTIES ({properties(where)})"):
+        lake.refused(statement, 5203, **ann)
+    lake.refused("DESC guarded.a.t2", 1146, **ann)
+    lake.sql("GRANT SELECT ON ALL TABLES IN DATABASE a TO ann", init_command="SET CATALOG guarded")
+    lake.refused("SELECT * FROM guarded.a.`../ab/t`", "one folder", **ann)
+    assert lake.sql("SELECT * FROM guarded.a.t2", **ann) == ((2,),)
+    assert lake.keys["aws.s3.secret_key"] not in str(lake.sql("SHOW CREATE CATALOG guarded"))
+    lake.sql("DROP CATALOG guarded")
+    lake.catalog("guarded", where)
+    lake.refused("SELECT * FROM guarded.a.t2", 5203, **ann)
+
+
+@pytest.mark.parametrize(("kind", "files", "more", "words"), [
+    ("parquet", {"f": parquet({"id": [1]})[:-9]}, {}, "/f: it is no Parquet file, or cut"),
+    ("orc", {"f": orc({"id": [1]})[:-9]}, {}, "/f: it is no ORC file"), ("json", {"f": b'{"id": 1}\n{"id'}, {}, "/f"),
+    ("text", {"f.bz2": b"BZ"}, {}, "only .gz and .zst"), ("AvroSerDe", {"f": b"x"}, {}, "AvroSerDe is not supported"),
+    ("orc", {}, {"Parameters": {"transactional": "true"}}, "ACID"), ("parquet", {}, {"Parameters": {"table_type": "DELTA"}}, "Delta"),
+    ("parquet", {}, {"TableType": "VIRTUAL_VIEW"}, "a view"),
+    ("parquet", {}, {"Parameters": {"table_type": "ICEBERG", "metadata_location": "hdfs://nn/m.json"}}, "points to 'hdfs://nn/m.json'"),
+])
+def test_what_cannot_be_read_is_named(lake, kind, files, more, words):
+    table = hive(lake, kind, "id:int", files, **more)
+    lake.refused(f"SELECT * FROM {table}", f"External table {table}: ", words)
+
+
+@pytest.mark.parametrize(("end", "change", "words"), [
+    (".parquet", None, "NoSuchKey"), (".parquet", lambda b: b[:-20], "is smaller"), (".avro", None, "NoSuchKey"),
+    (".avro", lambda b: b[:-20], "cut"), ("v2.metadata.json", lambda b: b[:-20], "line 1"),
+    ("v2.metadata.json", lambda b: b.replace(b'"format-version":2', b'"format-version":3'), "deletion vectors")])
+def test_an_iceberg_table_with_a_bad_file(lake, end, change, words):
+    name = next(NAMES)
+    lake.sql(f"CREATE TABLE folder.bad.{name} AS SELECT 1 k")
+    key = next(o["Key"] for o in lake.s3.list_objects(Bucket="lake", Prefix=f"folder/bad/{name}/")["Contents"] if o["Key"].endswith(end))
+    whole = lake.s3.get_object(Bucket="lake", Key=key)["Body"].read()
+    lake.s3.delete_object(Bucket="lake", Key=key)
+    if change:
+        lake.put(key, change(whole))
+    lake.refused(f"SELECT * FROM folder.bad.{name}", f"folder.bad.{name}: ", words, "" if "vectors" in words else key)
+    lake.put(key, whole)
+    assert lake.sql(f"SELECT * FROM folder.bad.{name}") == ((1,),)
+
+
+@pytest.fixture(scope="module")
+def proxy(lake):
+    with StoreProxy(int(lake.endpoint.rpartition(":")[2])) as p:
+        lake.catalog("far", {"type": "iceberg", "iceberg.catalog.type": "hadoop", "warehouse": "s3://lake/far",
+                             "aws.s3.endpoint": f"http://127.0.0.1:{p.server_port}"})
+        yield p
+        p.shutdown()
+
+
+@pytest.mark.parametrize("answer", [(503, "SlowDown"), (400, "RequestTimeout"), (409, "ConditionalRequestConflict")])
+def test_what_passes_is_tried_again(lake, proxy, answer):
+    def first_of_each(request):
+        request.answer = answer if sum((r.method, r.path) == (request.method, request.path) for r in proxy.seen) == 1 else None
+    proxy.reset(first_of_each)
+    lake.sql(f"CREATE TABLE far.d.{answer[1]} AS SELECT 7 k")
+    assert lake.sql(f"SELECT * FROM far.d.{answer[1]}") == ((7,),)
+
+
+@pytest.mark.parametrize(("answer", "words"), [((403, "AccessDenied"), ""), ((403, "RequestTimeTooSkewed"), ""),
+                                               ((301, "PermanentRedirect"), "not in the region us-east-1")])
+def test_what_stays_is_told_at_once(lake, proxy, answer, words):
+    proxy.reset()
+    lake.sql(f"CREATE TABLE far.d.{answer[1]} AS SELECT 7 k")
+    proxy.reset(lambda request: setattr(request, "answer", answer if ".parquet" in request.path else None))
+    lake.refused(f"SELECT * FROM far.d.{answer[1]}", f"far.d.{answer[1]}: s3://lake/far/", ".parquet", f"HTTP {answer[0]}", words)
+    assert sum(r.answer is not None for r in proxy.seen) == 1
+
+
+def test_a_commit_whose_answer_is_lost_counts_once(lake, proxy):
+    def lose(_):
+        raise ConnectionResetError
+
+    def rule(request):
+        if request.method == "PUT" and "v2.metadata" in request.path:
+            request.body = lose
+    proxy.reset(rule)
+    lake.sql("CREATE TABLE far.d.once AS SELECT 7 k")
+    assert lake.sql("SELECT * FROM far.d.once") == ((7,),)
