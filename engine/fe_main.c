@@ -35,6 +35,7 @@
 #include "engine/sql/task_runs.h"
 #include "engine/sql/upkeep.h"
 #include "engine/stats/stats.h"
+#include "engine/trino/trino.h"
 #include "engine/wire/follow.h"
 #include "engine/wire/http_sql.h"
 #include "engine/wire/wire.h"
@@ -517,6 +518,7 @@ static int usage(FILE *to)
 {
 	fprintf(to,
 	        "usage: roost-fe --conf FILE [--host_type FQDN|IP] [--helper HOST:EDIT_LOG_PORT]\n"
+	        "       roost-fe check-dialect PATH...   (do these queries of Trino run?)\n"
 	        "       roost-fe --version\n"
 	        "FILE is StarRocks' fe.conf; unknown keys are ignored. With --helper an FE "
 	        "without\n"
@@ -537,6 +539,8 @@ int main(int argc, char **argv)
 		{ 0 },
 	};
 	const char *path = NULL, *host_type = NULL, *helper = NULL;
+	if (argc > 2 && strcmp(argv[1], "check-dialect") == 0)
+		return trino_check(argv + 2, stdout);
 	for (int o = getopt_long(argc, argv, "", options, NULL); o != -1;
 	     o = getopt_long(argc, argv, "", options, NULL)) {
 		if (o == 'c') {

@@ -190,7 +190,7 @@ def same(a, b):
 
 
 def key(row):
-    return [(v is not None, f"{v:.10g}" if isinstance(v, (int, float)) else str(v)) for v in map(normal, row)]
+    return [(v is not None, f"{v + 0:.10g}" if isinstance(v, (int, float)) else str(v)) for v in map(normal, row)]
 
 
 def compare(sql, got, want):

@@ -61,8 +61,8 @@ ARROWS["engine/coord"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/a
 ARROWS["engine/plan"] = ARROWS["engine/coord"] + ["engine/coord", "engine/stats", "engine/rel"]
 ARROWS["engine/bind"] = ARROWS["engine/plan"] + ["engine/plan"]
 ARROWS["engine/dialect"] = ARROWS["engine/plan"] + ["engine/plan", "engine/exec"]
-ARROWS["engine/trino"] = ARROWS["engine/dialect"] + ["engine/dialect"]
 ARROWS["engine/grammar"] = ARROWS["engine/dialect"] + ["engine/dialect"]
+ARROWS["engine/trino"] = ARROWS["engine/grammar"] + ["engine/grammar"]
 ARROWS["engine/sql"] = ARROWS["engine/grammar"] + ["engine/grammar", "engine/bind", "engine/profile", "engine/metastore", "engine/lake",
                                                    "engine/trino"]
 ARROWS["engine/wire"] = ARROWS["engine/sql"] + ["engine/sql"]

@@ -61,4 +61,8 @@ void bind_typed_meet_items(struct typed *t, const char *function, json_t *const 
 /* typed_call.c: a function or a window, whose arguments it looks at. */
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret);
 
+/* An operator whose two operands have been looked at. */
+struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types);
+int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret);
+
 #endif

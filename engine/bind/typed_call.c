@@ -17,12 +17,12 @@ struct call {
 	size_t n;
 };
 
-static json_t *arg_of(const json_t *e, size_t i)
+/* == operators =============================================================================================== */
+static void cast_in_place(json_t *e, const char *type)
 {
-	return json_object_get(json_array_get(json_object_get(e, "arguments"), i), "expression");
+	plan_become(e, ast_new_cast(ast_alias(json_copy(e), ""), type));
 }
 
-/* == operators =============================================================================================== */
 /* What DuckDB gives for two whole numbers: constants take the other's type. */
 static enum types_kind given(const struct call *c)
 {
@@ -41,7 +41,7 @@ static void widen(const struct call *c, struct types_type to)
 	json_t *e = plan_constant(c->args[0], "INTEGER") ? c->args[1] : c->args[0];
 	char name[32];
 	types_print(to, name, sizeof(name));
-	plan_become(e, ast_new_cast(ast_alias(json_copy(e), ""), name));
+	cast_in_place(e, name);
 }
 
 static void divide(const struct call *c, struct types_type result)
@@ -114,7 +114,7 @@ static void multiply_wide(const struct call *c)
 		return;
 	types_print(types_decimal(WIDE, first.kind == TYPES_DECIMAL ? first.scale : 0), name,
 	            sizeof(name));
-	plan_become(c->args[0], ast_new_cast(ast_alias(json_copy(c->args[0]), ""), name));
+	cast_in_place(c->args[0], name);
 }
 
 /* The same for results that are too large for DuckDB's check, as StarRocks' own processor instructions do. */
@@ -134,6 +134,17 @@ static void wrap(const struct call *c, const char *op, struct types_type result)
 		json_object_set_new(c->e, "function_name", json_string(name));
 		json_object_set_new(c->e, "is_operator", json_false());
 	}
+}
+
+struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types)
+{
+	autofree char *op = xstrdup(ast_str(e, "function_name"));
+	const struct call c = { t, e, (json_t *[]){ ast_argument(e, 0), ast_argument(e, 1) }, types,
+		                2 };
+	struct types_type result = reckon(&c, op);
+	if (t->wraps)
+		wrap(&c, op, result);
+	return result;
 }
 
 static bool is_reckoning(const char *name)
@@ -251,7 +262,7 @@ static void shorten(const struct call *c)
 		return;
 	char name[32];
 	types_print(sum, name, sizeof(name));
-	plan_become(c->args[0], ast_new_cast(ast_alias(json_copy(c->args[0]), ""), name));
+	cast_in_place(c->args[0], name);
 	c->types[0] = sum;
 }
 
@@ -262,7 +273,7 @@ static bool median_time(const struct call *c, const char *name, struct types_typ
 		return false;
 	*ret = c->types[0];
 	if (ret->kind == TYPES_DATE)
-		plan_become(c->e, ast_new_cast(ast_alias(json_copy(c->e), ""), "DATE"));
+		cast_in_place(c->e, "DATE");
 	return true;
 }
 
@@ -312,8 +323,7 @@ static void nest_json(const struct call *c, const char *name)
 		if (c->types[i].json && object && i % 2 == 0)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_VARCHAR));
 		else if (c->types[i].json)
-			plan_become(c->args[i],
-			            ast_new_cast(ast_alias(json_copy(c->args[i]), ""), "JSON"));
+			cast_in_place(c->args[i], "JSON");
 	}
 }
 
@@ -355,7 +365,7 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	c.args = args;
 	c.types = types;
 	for (size_t i = 0; rc == 0 && i < c.n; i++) {
-		args[i] = arg_of(e, i);
+		args[i] = ast_argument(e, i);
 		rc = i == 1 && ast_is(args[i], "LAMBDA")
 		             ? bind_typed_lambda(t, args[i], types[0],
 		                                 strcmp(name, "list_reduce") == 0, &types[i])
@@ -392,9 +402,7 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		*ret = function(&c, f->types);
 		exact_mean(e, *ret);
 	} else if (c.n == 2 && is_reckoning(name)) {
-		*ret = reckon(&c, name);
-		if (t->wraps)
-			wrap(&c, name, *ret);
+		*ret = bind_typed_reckon(t, e, types);
 	} else if (f && f->types) {
 		if (strcmp(name, "sum") == 0)
 			shorten(&c);
@@ -402,6 +410,9 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	}
 	if (strcmp(name, "struct_extract") == 0 && c.n == 2)
 		*ret = bind_typed_field(t, types[0], args[1]);
+	if (f && str_starts(str_of(f->name), PLAN_FN_DUCK))
+		json_object_set_new(e, "function_name",
+		                    json_string(f->name + strlen(PLAN_FN_DUCK)));
 	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
 		*ret = bind_typed_made(t, e, types, c.n);
 	return 0;

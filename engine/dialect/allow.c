@@ -379,7 +379,7 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 	bool json = strcasecmp(ast_str(json_object_get(e, "type_expr"), "type_name"), "JSON") == 0;
 	int rc = allow_children(a, e);
 	const struct plan_function *f = plan_function(ast_str(e, "function_name"));
-	bool taker = f && f->rewrite == PLAN_RW_LAMBDA;
+	bool taker = f && (f->rewrite == PLAN_RW_LAMBDA || f->flags & PLAN_FN_ITEMS);
 	if (ast_is(e, "LAMBDA") && a->takers == 0)
 		return refuse(a, "a function of items", "outside of array_map() and its like");
 	a->takers += taker;

@@ -12,14 +12,9 @@ static __int128 floor_div(__int128 a, int64_t b)
 	return a / b - (a % b < 0);
 }
 
-static bool is_number(struct types_type t)
-{
-	return types_is_whole(t) || t.kind == TYPES_DECIMAL;
-}
-
 static bool is_ordered(struct types_type t)
 {
-	return is_number(t) || types_is_time(t) || t.kind == TYPES_BOOLEAN ||
+	return types_is_exact(t) || types_is_time(t) || t.kind == TYPES_BOOLEAN ||
 	       t.kind == TYPES_VARCHAR;
 }
 
@@ -55,7 +50,7 @@ struct datum datum_parse(struct types_type type, struct str text)
 	if (type.kind == TYPES_BOOLEAN) {
 		d.number = str_eqs(text, "true");
 		d.known = d.number || str_eqs(text, "false");
-	} else if (is_number(type)) {
+	} else if (types_is_exact(type)) {
 		d.known = parse_scaled(text, type.scale, &d.number);
 	} else if (types_is_time(type) && parse_time(text, &micros)) {
 		d.known = type.kind != TYPES_DATE || micros % DAY == 0;
@@ -144,7 +139,7 @@ static bool takes(const struct datum_transform *t)
 	case DATUM_BUCKET:
 		return t->n && is_ordered(t->from) && t->from.kind != TYPES_BOOLEAN;
 	case DATUM_TRUNCATE:
-		return t->n && (is_number(t->from) || t->from.kind == TYPES_VARCHAR);
+		return t->n && (types_is_exact(t->from) || t->from.kind == TYPES_VARCHAR);
 	default:
 		return t->kind == DATUM_VOID || types_is_time(t->from);
 	}

@@ -223,10 +223,15 @@ json_t *ast_new_call2(const char *name, json_t *a, json_t *b)
 	return ast_new_function(name, json_pack("[o,o]", a, b));
 }
 
+json_t *ast_argument(const json_t *function, size_t i)
+{
+	return json_object_get(json_array_get(json_object_get(function, "arguments"), i),
+	                       "expression");
+}
+
 json_t *ast_arg(const json_t *function, size_t i)
 {
-	return json_incref(json_object_get(
-		json_array_get(json_object_get(function, "arguments"), i), "expression"));
+	return json_incref(ast_argument(function, i));
 }
 
 size_t ast_arg_count(const json_t *function)

@@ -50,6 +50,7 @@ json_t *ast_new_call1(const char *name, json_t *a);
 json_t *ast_new_call2(const char *name, json_t *a, json_t *b);
 /* A new reference to argument i of a function; NULL: there is none. */
 json_t *ast_arg(const json_t *function, size_t i);
+json_t *ast_argument(const json_t *function, size_t i); /* borrowed */
 size_t ast_arg_count(const json_t *function);
 json_t *ast_new_operator(const char *name, json_t *left, json_t *right);
 /* "a,b -> body"; parameters: names with ; between them. */

@@ -326,7 +326,10 @@ static const struct plan_function *row(size_t i)
 	if (i < ARRAY_LEN(table))
 		return &table[i];
 	i -= ARRAY_LEN(table);
-	return i < plan_functions_more_n ? &plan_functions_more[i] : NULL;
+	if (i < plan_functions_more_n)
+		return &plan_functions_more[i];
+	i -= plan_functions_more_n;
+	return i < plan_functions_trino_n ? &plan_functions_trino[i] : NULL;
 }
 
 const struct plan_function *plan_function(const char *name)
@@ -350,5 +353,9 @@ const struct plan_function *plan_function_called(const char *name)
 		if (!found && strcasecmp(f->name, name) == 0)
 			found = f;
 	}
+	for (f = plan_functions_trino; !found && f < plan_functions_trino + plan_functions_trino_n;
+	     f++)
+		if (f->flags & AGG && strcmp(f->name + strlen(PLAN_FN_DUCK), name) == 0)
+			found = f;
 	return found;
 }

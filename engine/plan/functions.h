@@ -14,7 +14,9 @@ enum {
 	PLAN_FN_TABLE = 8,    /* in FROM only */
 	PLAN_FN_NUMERIC = 16, /* of numbers, it gives a number */
 	PLAN_FN_MADE = 32,    /* only what others become: no user calls it */
+	PLAN_FN_ITEMS = 64,   /* takes a function of items as it is */
 };
+#define PLAN_FN_DUCK "duck_" /* begins a name that loses it when its types are known */
 enum { PLAN_FN_MANY = 255 }; /* of arguments: as many as a statement may have */
 
 /* How MySQL's or StarRocks' spelling becomes DuckDB's: see dialect/rewrite.c. */

@@ -29,7 +29,7 @@ enum { MANY = PLAN_FN_MANY, AGG = PLAN_FN_AGGREGATE, NUM = PLAN_FN_NUMERIC, WIN 
 #define FN_MADE(name, types) { name, NULL, 0, MANY, PLAN_FN_MADE, PLAN_RW_NONE, types }
 
 /* functions_more.c: of arrays, maps, JSON, sets, digests; and what others become. */
-extern const struct plan_function plan_functions_more[];
-extern const size_t plan_functions_more_n;
+extern const struct plan_function plan_functions_more[], plan_functions_trino[];
+extern const size_t plan_functions_more_n, plan_functions_trino_n;
 
 #endif

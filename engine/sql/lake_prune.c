@@ -61,11 +61,6 @@ struct side { /* a column, perhaps in a cast that keeps its order */
 	bool zoned, days /* of a DATETIME */;
 };
 
-static bool is_exact(struct types_type t)
-{
-	return types_is_whole(t) || t.kind == TYPES_DECIMAL;
-}
-
 static bool side_of(const struct prune *p, const json_t *e, struct side *ret)
 {
 	const char *relation, *name;
@@ -76,8 +71,8 @@ static bool side_of(const struct prune *p, const json_t *e, struct side *ret)
 			return false;
 		struct types_type to = types_parse(buf_cstr(&text));
 		ret->days |= ret->type.kind == TYPES_DATETIME && to.kind == TYPES_DATE;
-		return is_exact(to) ? is_exact(ret->type) && to.scale >= ret->type.scale
-		                    : types_is_time(to) && types_is_time(ret->type);
+		return types_is_exact(to) ? types_is_exact(ret->type) && to.scale >= ret->type.scale
+		                          : types_is_time(to) && types_is_time(ret->type);
 	}
 	DATA_EACH(f, ast_column(e, &relation, &name) ? p->x->table->fields : NULL) {
 		*ret = (struct side){ f_at, lake_type(f), data_is(f, "stored", "TIMESTAMPTZ"),
@@ -104,7 +99,7 @@ static struct datum constant(struct prune *p, json_t *e, struct types_type type)
 		has = type;
 	struct datum d = datum_parse(type, str_of(data_text(answer, "0")));
 	d.known &= data_get_str(answer, "0") &&
-	           (has.kind == type.kind || (is_exact(has) && is_exact(type)) ||
+	           (has.kind == type.kind || (types_is_exact(has) && types_is_exact(type)) ||
 	            (types_is_time(has) && types_is_time(type)));
 	return d.known ? d : (struct datum){ .known = false };
 }

@@ -12,6 +12,7 @@
 #include "engine/sql/query.h"
 #include "engine/sql/run.h"
 #include "engine/sql/variables.h"
+#include "engine/trino/trino.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -53,6 +54,7 @@ int sql_session_new(struct sql_server *server, uint32_t connection_id, const cha
 	s->variables = map_new(free);
 	s->user_variables = map_new(free);
 	s->changed = map_new(NULL);
+	sql_var_note_dialect(s);
 	pthread_mutex_init(&s->lock, NULL);
 	if (server->connections)
 		sql_connections_add(server->connections, s->id, s, user, peer);
@@ -82,6 +84,7 @@ void sql_session_reset(struct sql_session *s)
 	map_free(s->user_variables);
 	s->variables = map_new(free);
 	s->user_variables = map_new(free);
+	sql_var_note_dialect(s);
 	sql_connections_warehouse(s->server->connections, s->id, NULL);
 }
 
@@ -354,6 +357,7 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 	if (rc < 0)
 		return rc;
 	begins(s, shown(st, sql));
+	bool trino = s->trino;
 	rc = sql_may_run(s, st, err);
 	if (rc == 0 && s->txn.open && ends_transaction(st))
 		rc = sql_txn_commit(&s->txn, s->server->meta, err);
@@ -362,21 +366,63 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 	if (rc == 0)
 		rc = run(s, st, sink, err);
 	sql_hints_end(s, &hints);
+	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
+		s->trino = trino;
 	s->changes_db = s->changes_table = NULL;
 	ended(s, st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT, rc, from);
 	return rc;
 }
 
-int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+static int run_audited(struct sql_session *s, struct str sql, typeof(run_text) *how,
+                       struct sql_sink *sink, struct err *err)
 {
 	struct sql_sink *outer = s->client;
 	s->client = sink;
-	int rc = s->server->audit ? sql_audit_run(s, sql, sink, run_text, err)
-	                          : run_text(s, sql, sink, err);
+	int rc = s->server->audit ? sql_audit_run(s, sql, sink, how, err) : how(s, sql, sink, err);
 	s->client = outer;
 	if (rc < 0)
 		(void)meta_shown(err->msg);
 	return rc;
+}
+
+int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	return run_audited(s, sql, run_text, sink, err);
+}
+
+bool sql_session_speaks_trino(struct sql_session *s)
+{
+	return s && s->trino;
+}
+
+int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, struct err *err)
+{
+	return s->trino ? trino_split(rest, ret) : sql_split(rest, ret, err);
+}
+
+int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err)
+{
+	int rc = s->trino ? trino_translate(*sql, NULL, to, err) : 0;
+	*sql = s->trino ? buf_str(to) : *sql;
+	return rc;
+}
+
+static int run_said(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	struct str ours = sql;
+	int rc = sql_session_translate(s, &ours, &text, err);
+	if (rc == 0)
+		rc = run_text(s, ours, sink, err);
+	if (text.p && s->said.p == text.p)
+		s->said = sql_without_secrets(sql);
+	return rc;
+}
+
+int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink *sink,
+                         struct err *err)
+{
+	return run_audited(s, sql, run_said, sink, err);
 }
 
 int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

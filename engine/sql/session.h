@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "engine/sql/sink.h"
+#include "lib/base/buf.h"
 #include "lib/base/err.h"
 #include "lib/base/str.h"
 
@@ -67,6 +68,14 @@ int sql_session_use(struct sql_session *s, const char *db,
 const char *sql_session_db(const struct sql_session *s); /* "" when none */
 /* Runs one statement (the wire splits multi-statements by sql_split()). */
 int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err);
+
+/* The same, and sql_split(), for what a client says in its sql_dialect. In Trino's a backslash escapes nothing. */
+int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink *sink,
+                         struct err *err);
+int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, struct err *err);
+/* *sql becomes ours, and may lie in `to` then. */
+int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err);
+bool sql_session_speaks_trino(struct sql_session *s);
 
 /* Tells to->columns what the statement's result would have, without running it; nothing when there is no result, or its
  * columns are known only by running it. */

@@ -74,7 +74,7 @@ static void variables(void **state)
 	check(f, "set names gbk", "error 1115");
 	check(f, "set names utf8", "OK 0 ");
 	check(f, "select @@character_set_results", "@@character_set_results\nutf8\n");
-	check(f, "set sql_dialect = 'trino'", "error 1235");
+	check(f, "set sql_dialect = 'hive'", "error 1231");
 	check(f, "set sql_dialect = 'starrocks', sql_auto_is_null = 0", "OK 0 ");
 	check(f, "set sql_auto_is_null = 1", "error 1235");
 	check(f, "set character_set_results = gbk", "error 1115");

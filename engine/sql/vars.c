@@ -137,7 +137,7 @@ static const struct var {
 	  "autocommit,time_zone,transaction_isolation", OBEYED },
 	{ "spill_mode", SQL_VAR_STRING, "auto", 0 },
 	{ "sql_auto_is_null", SQL_VAR_BOOL, "false", FIXED },
-	{ "sql_dialect", SQL_VAR_STRING, "StarRocks", FIXED },
+	{ "sql_dialect", SQL_VAR_STRING, "StarRocks", 0 },
 	{ "sql_mode", SQL_VAR_STRING, "ONLY_FULL_GROUP_BY", OBEYED },
 	{ "sql_notes", SQL_VAR_BOOL, "true", 0 },
 	{ "sql_quote_show_create", SQL_VAR_BOOL, "true", 0 },
@@ -383,6 +383,12 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	    !s->server->s3_json)
 		return err_set(err, SQL_ERR(1231),
 		               "exchange_medium 'bucket' needs aws_s3_path in fe.conf");
+	if (strcmp(v->name, "sql_dialect") == 0 && strcasecmp(value, "trino") != 0 &&
+	    strcasecmp(value, "starrocks") != 0)
+		return err_set(err, SQL_ERR(1231),
+		               "Variable 'sql_dialect' can't be set to the value of '%s': "
+		               "StarRocks or trino",
+		               value);
 	unsigned modes = 0;
 	if (strcmp(v->name, "sql_mode") == 0 && sql_mode_parse(value, &modes, err) < 0)
 		return err->code;
@@ -395,6 +401,12 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	if (rc == 0)
 		*ret = xstrdup(word);
 	return rc;
+}
+
+void sql_var_note_dialect(struct sql_session *s)
+{
+	autofree char *dialect = value_of(s, find("sql_dialect"), SQL_SCOPE_SESSION);
+	s->trino = strcasecmp(dialect, "trino") == 0;
 }
 
 int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, const char *value,
@@ -416,6 +428,8 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 	else
 		(void)map_del(s->variables, v->name);
 	map_put(s->changed, v->name, s);
+	if (strcmp(v->name, "sql_dialect") == 0)
+		sql_var_note_dialect(s);
 	if (strcmp(v->name, "warehouse") == 0)
 		sql_connections_warehouse(s->server->connections, s->id, value);
 	return 0;

@@ -107,6 +107,11 @@ bool types_is_whole(struct types_type t)
 	return t.kind >= TYPES_TINYINT && t.kind <= TYPES_LARGEINT;
 }
 
+bool types_is_exact(struct types_type t)
+{
+	return types_is_whole(t) || t.kind == TYPES_DECIMAL;
+}
+
 bool types_is_numeric(struct types_type t)
 {
 	return t.kind >= TYPES_TINYINT && t.kind <= TYPES_DECIMAL;

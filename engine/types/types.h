@@ -68,7 +68,8 @@ void types_show(struct types_type t, char *out, size_t size);
 struct types_type types_number(const char *text);
 
 bool types_is_whole(struct types_type t);   /* TINYINT to LARGEINT */
-bool types_is_numeric(struct types_type t); /* these, FLOAT, DOUBLE and DECIMAL */
+bool types_is_exact(struct types_type t);   /* these and DECIMAL */
+bool types_is_numeric(struct types_type t); /* these, FLOAT and DOUBLE */
 bool types_is_time(struct types_type t);    /* DATE and DATETIME */
 bool types_equal(struct types_type a, struct types_type b);
 

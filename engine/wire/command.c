@@ -53,7 +53,7 @@ static int run_one(struct wire_conn *c, struct str sql, bool binary, bool more, 
 	struct err err = ERR_INIT;
 	struct wire_result r;
 	wire_result_init(&r, &c->io, c->session, c->caps, binary, more);
-	int rc = sql_session_run(c->session, sql, &r.sink, &err);
+	int rc = (binary ? sql_session_run : sql_session_run_said)(c->session, sql, &r.sink, &err);
 	*ret_failed = rc < 0;
 	rc = wire_result_end(&r, rc, &err);
 	wire_result_free(&r);
@@ -64,16 +64,17 @@ int wire_do_query(struct wire_conn *c, struct str payload)
 {
 	struct err err = ERR_INIT;
 	struct str rest = payload, one, next;
-	int have = sql_split(&rest, &one, &err);
+	int have = sql_session_split(c->session, &rest, &one, &err);
 	if (have == 0)
 		have = err_set(&err, SQL_ERR(1065), "Query was empty");
 	while (have > 0) {
 		/* The result of one statement says whether another follows, so the next is cut first; an error in
 		 * what follows is a result as well. */
-		int follows = sql_split(&rest, &next, &err);
+		struct str after = rest;
+		int follows = sql_session_split(c->session, &after, &next, &err);
 		if (follows && !(c->caps & WIRE_CAP_MULTI_STATEMENTS)) {
 			size_t at = follows > 0 ? (size_t)(next.p - payload.p)
-			                        : (size_t)(rest.p - payload.p);
+			                        : (size_t)(after.p - payload.p);
 			have = sql_syntax_error(payload, at, &err,
 			                        "several statements, which the client did not ask "
 			                        "to send (MULTI_STATEMENTS)");
@@ -83,8 +84,8 @@ int wire_do_query(struct wire_conn *c, struct str payload)
 		int rc = run_one(c, one, false, follows != 0, &failed);
 		if (rc < 0 || failed || follows == 0)
 			return rc;
-		one = next;
-		have = follows;
+		have = sql_session_split(c->session, &rest, &one,
+		                         &err); /* perhaps in another dialect */
 	}
 	return wire_send_failure(c, &err);
 }
@@ -121,9 +122,9 @@ static int field_done(struct sql_sink *sink, struct err *err)
 	struct buf *out = &f->conn->io.out;
 	wire_begin(&f->conn->io);
 	if (f->conn->caps & WIRE_CAP_DEPRECATE_EOF)
-		wire_put_ok(out, 0xfe, 0, WIRE_STATUS_AUTOCOMMIT, NULL);
+		wire_put_ok(out, 0xfe, 0, wire_status(f->conn->session), NULL);
 	else
-		wire_put_eof(out, WIRE_STATUS_AUTOCOMMIT);
+		wire_put_eof(out, wire_status(f->conn->session));
 	return wire_end(&f->conn->io, err);
 }
 
@@ -208,9 +209,9 @@ int wire_do_set_option(struct wire_conn *c, struct str payload)
 		c->caps &= ~(uint32_t)WIRE_CAP_MULTI_STATEMENTS;
 	wire_begin(&c->io);
 	if (c->caps & WIRE_CAP_DEPRECATE_EOF)
-		wire_put_ok(&c->io.out, 0xfe, 0, WIRE_STATUS_AUTOCOMMIT, NULL);
+		wire_put_ok(&c->io.out, 0xfe, 0, wire_status(c->session), NULL);
 	else
-		wire_put_eof(&c->io.out, WIRE_STATUS_AUTOCOMMIT);
+		wire_put_eof(&c->io.out, wire_status(c->session));
 	return wire_end(&c->io, NULL) < 0 ? -EPIPE : wire_flush(&c->io, NULL);
 }
 
@@ -259,7 +260,7 @@ static int send_eof(struct wire_conn *c)
 	if (c->caps & WIRE_CAP_DEPRECATE_EOF)
 		return 0;
 	wire_begin(&c->io);
-	wire_put_eof(&c->io.out, WIRE_STATUS_AUTOCOMMIT);
+	wire_put_eof(&c->io.out, wire_status(c->session));
 	return wire_end(&c->io, NULL);
 }
 
@@ -304,7 +305,8 @@ int wire_do_stmt_prepare(struct wire_conn *c, struct str payload)
 {
 	struct err err = ERR_INIT;
 	struct wire_stmt *s = NULL;
-	int rc = 0;
+	_cleanup_buf_ struct buf ours = BUF_INIT(SQL_TEXT_MAX);
+	int rc = sql_session_translate(c->session, &payload, &ours, &err);
 	if (c->stmts.n >= WIRE_STMTS_MAX || c->stmt_bytes + payload.len > WIRE_STMTS_BYTES_MAX)
 		rc = err_set(&err, SQL_ERR(1461),
 		             "Can't create more than %d prepared statements of together %d bytes",

@@ -5,13 +5,14 @@
 
 #include "engine/wire/command.h"
 #include "engine/wire/handshake.h"
+#include "engine/wire/result.h"
 #include "engine/wire/tls.h"
 #include "lib/base/log.h"
 
 int wire_send_ok(struct wire_conn *c)
 {
 	wire_begin(&c->io);
-	wire_put_ok(&c->io.out, 0, 0, WIRE_STATUS_AUTOCOMMIT, NULL);
+	wire_put_ok(&c->io.out, 0, 0, wire_status(c->session), NULL);
 	return wire_end(&c->io, NULL) < 0 ? -EPIPE : wire_flush(&c->io, NULL);
 }
 

@@ -175,19 +175,23 @@ static int set_variables(struct sql_session *s, const json_t *variables, struct 
 }
 
 /* The only statement of the text, when it is one that this way is for. */
-static int read_statement(const struct wire_http_sql *q, struct str *ret, bool *ret_explain,
-                          struct err *err)
+static int read_statement(const struct wire_http_sql *q, struct sql_session *session,
+                          struct str *ret, bool *ret_explain, struct err *err)
 {
 	const char *text = data_get_str(q->request, "query");
 	struct str rest = str_of(text ? text : ""), more;
 	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
 	if (!text)
 		return err_set(err, SQL_ERR(1064), "\"query\" is missing: a statement as text");
-	int rc = sql_split(&rest, ret, err);
-	if (rc > 0 && sql_split(&rest, &more, err) > 0)
+	int rc = sql_session_split(session, &rest, ret, err);
+	if (rc > 0 && sql_session_split(session, &rest, &more, err) > 0)
 		return err_set(err, SQL_ERR(1064), "one statement a request");
+	_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
+	struct str ours = rc > 0 ? *ret : str_of("");
 	if (rc >= 0)
-		rc = sql_statement_parse(rc ? *ret : str_of(""), *q->db ? q->db : NULL, &st, err);
+		rc = sql_session_translate(session, &ours, &translated, err);
+	if (rc == 0)
+		rc = sql_statement_parse(ours, *q->db ? q->db : NULL, &st, err);
 	if (rc < 0)
 		return rc;
 	*ret_explain = st->kind == SQL_STATEMENT_EXPLAIN;
@@ -209,18 +213,18 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 		               .out = out };
 	struct str sql = { "", 0 };
 	uint32_t id = wire_next_id(w);
-	int rc = read_statement(q, &sql, &s.explain, err);
-	if (rc == 0)
-		rc = sql_session_new(wire_server(w), id, q->user, q->peer, &session, err);
+	int rc = sql_session_new(wire_server(w), id, q->user, q->peer, &session, err);
 	if (rc == 0 && *q->db)
 		rc = sql_session_use(session, q->db, err);
 	if (rc == 0)
 		rc = set_variables(session, json_object_get(q->request, "sessionVariables"), err);
+	if (rc == 0)
+		rc = read_statement(q, session, &sql, &s.explain, err);
 	if (rc < 0)
 		return rc;
 	s.session = session;
 	(void)buf_addf(out, "{\"connectionId\":%u}\n", id);
-	rc = sql_session_run(session, sql, &s.sink, err);
+	rc = sql_session_run_said(session, sql, &s.sink, err);
 	(void)snprintf(ret_query_id, 33, "%s", session->query_id);
 	free(s.types);
 	return rc;

@@ -35,7 +35,7 @@ static int on_columns(struct sql_sink *sink, const struct sql_column *columns, s
 	if (rc < 0 || r->caps & WIRE_CAP_DEPRECATE_EOF)
 		return rc;
 	wire_begin(r->io);
-	wire_put_eof(&r->io->out, r->status);
+	wire_put_eof(&r->io->out, r->status | wire_status(r->session));
 	return end_packet(r, err);
 }
 
@@ -88,9 +88,9 @@ static int on_done(struct sql_sink *sink, struct err *err)
 	struct wire_result *r = (struct wire_result *)sink;
 	wire_begin(r->io);
 	if (r->caps & WIRE_CAP_DEPRECATE_EOF)
-		wire_put_ok(&r->io->out, 0xfe, 0, r->status, NULL);
+		wire_put_ok(&r->io->out, 0xfe, 0, r->status | wire_status(r->session), NULL);
 	else
-		wire_put_eof(&r->io->out, r->status);
+		wire_put_eof(&r->io->out, r->status | wire_status(r->session));
 	r->finished = true;
 	return end_packet(r, err);
 }
@@ -113,7 +113,8 @@ static int on_ok(struct sql_sink *sink, uint64_t affected_rows, const char *info
 	_cleanup_buf_ struct buf changes = BUF_INIT(CHANGES_MAX);
 	bool changed = r->caps & WIRE_CAP_SESSION_TRACK &&
 	               sql_session_changes(r->session, put_change, &changes) && !changes.overflow;
-	unsigned status = r->status | (changed ? WIRE_STATUS_SESSION_CHANGED : 0);
+	unsigned status =
+		r->status | wire_status(r->session) | (changed ? WIRE_STATUS_SESSION_CHANGED : 0);
 	wire_begin(r->io);
 	wire_put_ok(&r->io->out, 0, affected_rows, (uint16_t)status, changed && !info ? "" : info);
 	if (changed)
@@ -135,6 +136,12 @@ static bool on_cancelled(struct sql_sink *sink)
 	return r->broken;
 }
 
+uint16_t wire_status(struct sql_session *session)
+{
+	return WIRE_STATUS_AUTOCOMMIT |
+	       (sql_session_speaks_trino(session) ? WIRE_STATUS_NO_BACKSLASH_ESCAPES : 0);
+}
+
 void wire_result_init(struct wire_result *r, struct wire_io *io, struct sql_session *session,
                       uint32_t caps, bool binary, bool more)
 {
@@ -147,8 +154,7 @@ void wire_result_init(struct wire_result *r, struct wire_io *io, struct sql_sess
 		.io = io,
 		.session = session,
 		.caps = caps,
-		.status =
-			(uint16_t)(WIRE_STATUS_AUTOCOMMIT | (more ? WIRE_STATUS_MORE_RESULTS : 0)),
+		.status = more ? WIRE_STATUS_MORE_RESULTS : 0,
 		.binary = binary,
 	};
 }

@@ -27,4 +27,7 @@ void wire_result_free(struct wire_result *r);
 /* Ends the result of a statement that returned rc: an ERR packet where it failed. Negative: the connection is gone. */
 int wire_result_end(struct wire_result *r, int rc, struct err *err);
 
+/* Drivers quote parameters by it. session may be NULL. */
+uint16_t wire_status(struct sql_session *session);
+
 #endif
