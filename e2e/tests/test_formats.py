@@ -48,6 +48,10 @@ def test_engine_data(folder, catalog):
             if int(folder.name) >= 8:
                 assert e.sql("SHOW GRANTS FOR near@'127.%'")[0][2] == "GRANT ALTER ON RESOURCE GROUP etl TO USER 'near'@'127.%'"
                 assert e.sql("SHOW AUTHENTICATION FOR signed")[0][2] == "AUTHENTICATION_CERTIFICATE"
+            if int(folder.name) >= 9:
+                assert [row[0] for row in e.sql("SHOW CATALOGS")] == ["default_catalog", "lake"]
+                assert "enable_metastore_cache" in e.sql("SHOW CREATE CATALOG lake")[0][1]
+                assert "USAGE ON CATALOG lake" in str(e.sql("SHOW GRANTS FOR signed"))
             # It goes on: labels are taken, and old tables take rows, which a restart finds beside the old ones.
             alike = [table for table in then["rows"] if "all types" in then["definitions"][table]]
             for table in alike:

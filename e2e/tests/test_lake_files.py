@@ -120,7 +120,8 @@ def test_a_folder_of_parquet_files_joined_with_a_local_table(lake):
     assert lake.sql("SHOW TABLES FROM folder.plain") == (("sales",),)
     for seed in range(4):
         assert lake.sql("SELECT shop, count(*), sum(s.a[1]) FROM folder.plain.sales JOIN d.keys_ ON folder.plain.sales.k = keys_.k "
-                        "GROUP BY 1 ORDER BY 1", init_command=f"SET roost_plan_seed = {seed}") == (("s/0", 150000, 0), ("s/1", 150000, 150000))
+                        "GROUP BY 1 ORDER BY 1", init_command=f"SET roost_plan_seed = {seed}") == (
+            ("s/0", 150000, 0), ("s/1", 150000, 150000))
 
 
 def test_metadata_is_kept_until_it_is_refreshed_or_found_wrong(lake):
@@ -138,12 +139,24 @@ def test_metadata_is_kept_until_it_is_refreshed_or_found_wrong(lake):
     assert lake.sql(query, **cached) == ((3,),)
 
 
+def test_views_follow_an_external_table(lake):
+    lake.sql("CREATE TABLE glue.d.base AS SELECT 1 k")
+    lake.sql("CREATE VIEW default_catalog.d.plain AS SELECT k FROM base", database="glue.d")
+    lake.sql("CREATE MATERIALIZED VIEW d.kept REFRESH ASYNC EVERY(INTERVAL 1 SECOND) AS SELECT sum(k) s FROM glue.d.base")
+    for total in 3, 5:
+        lake.sql("INSERT INTO glue.d.base VALUES (2)")
+        lake.wait("a refresh", lambda total=total: lake.sql("SELECT s FROM d.kept") == ((total,),))
+    assert lake.scalar("SELECT sum(k) FROM d.plain") == 5
+    lake.sql("DROP MATERIALIZED VIEW d.kept")
+
+
 def test_a_session_in_a_catalog_leaves_tables_of_the_same_name_alone(lake):
     lake.sql("CREATE TABLE d.twin AS SELECT 1 k, 1 v")
     lake.sql("CREATE TABLE folder.d.twin AS SELECT 2 k, 2 v")
     with lake.connect(database="d") as connection, connection.cursor() as c:
-        for statement, want in (("SELECT v FROM twin", [(1,)]), ("SET CATALOG folder", []), ("SELECT catalog(), database()", [("folder", None)]),
-                                ("USE d", []), ("SELECT v FROM twin", [(2,)]), ("SELECT @@catalog, database() FROM twin", [("folder", "d")]),
+        for statement, want in (("SELECT v FROM twin", [(1,)]), ("SET CATALOG folder", []),
+                                ("SELECT catalog(), database()", [("folder", None)]), ("USE d", []),
+                                ("SELECT v FROM twin", [(2,)]), ("SELECT @@catalog, database() FROM twin", [("folder", "d")]),
                                 ("UPDATE default_catalog.d.twin SET v = v + 10", []), ("INSERT INTO twin VALUES (3, 3)", []),
                                 ("SELECT column_name FROM information_schema.columns WHERE table_name = 'twin'", [("k",), ("v",)]),
                                 ("CREATE VIEW default_catalog.d.far AS SELECT sum(v) FROM twin", []),

@@ -1,8 +1,13 @@
 """The main job as a user runs it (make run), then what deleting the cluster leaves: nothing of ours."""
 
+import base64
+import concurrent.futures
+import os
 import re
 import subprocess
+import threading
 
+import pymysql
 import pytest
 
 from conftest import REPO, TOOLS, run, wait_until
@@ -52,9 +57,36 @@ def test_pods_are_restricted_and_own_no_token_of_the_api(printed, cluster):
             assert text.strip() == "1000"
 
 
-def test_no_secret_in_any_log(printed, cluster):
-    import base64
+@pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="a minute: make soak")
+def test_iceberg_facts_join_local_dimensions_while_compute_nodes_come_and_go(printed, cluster):
+    def sql(text):
+        with pymysql.connect(host=re.search(r"mysql -h (\S+)", printed)[1], port=9030, user="root", database="ssb") as c, c.cursor() as cur:
+            cur.execute(text)
+            return cur.fetchall()
 
+    keys = {k: cluster.kubectl("-n", NAMESPACE, "exec", "quickstart-fe-0", "--", "cat", f"/etc/roost/s3/{k}").strip()
+            for k in ("access_key", "secret_key")} | {"endpoint": f"http://s3.{NAMESPACE}.svc:9000"}
+    sql("CREATE EXTERNAL CATALOG lake PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', 'warehouse' = 's3://roost/lake'"
+        + "".join(f", 'aws.s3.{k}' = '{v}'" for k, v in keys.items()) + ")")
+    sql("CREATE TABLE lake.d.facts PARTITION BY bucket(lo_custkey, 8) AS SELECT lo_custkey, lo_suppkey, lo_revenue FROM lineorder")
+    query = ("SELECT c_nation, s_region, sum(lo_revenue) FROM {} JOIN customer ON lo_custkey = c_custkey "
+             "JOIN supplier ON lo_suppkey = s_suppkey WHERE rand() < 2 GROUP BY 1, 2 ORDER BY 1, 2")  # no cache takes rand()
+    want, stop = sql(query.format("lineorder")), threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        right = pool.submit(lambda: [sql(query.format("lake.d.facts")) == want for _ in iter(stop.is_set, True)])
+        try:
+            for how in ([], ["--force", "--grace-period=0"]) * 2:
+                before = {row[0] for row in sql("SHOW COMPUTE NODES")}
+                cluster.kubectl("-n", NAMESPACE, "delete", "pods", "-l", "app.starrocks.ownerreference/name=quickstart-cn", *how)
+                wait_until("a new node", lambda: any(row[0] not in before and "true" in row for row in sql("SHOW COMPUTE NODES")), 120)
+                assert sql(query.format("lake.d.facts")) == want
+        finally:
+            stop.set()
+    print(len(right.result()), "joins")
+    assert want and set(right.result()) == {True}
+
+
+def test_no_secret_in_any_log(printed, cluster):
     token = cluster.get("secret", "-n", NAMESPACE, "quickstart-roost-token")["data"]["token"]
     secrets = [base64.b64decode(token).decode().strip(), "quickstart-only"]
     for pod in cluster.get("pods", "-n", NAMESPACE)["items"]:

@@ -1,10 +1,12 @@
 """The page in Chromium, as a person with few rights uses it. ROOST_PICTURES names a folder for pictures."""
 import concurrent.futures
+import contextlib
 import csv
 import json
 import os
 
 import duckdb
+import pymysql
 import pytest
 
 from browser_fixture import Browser
@@ -126,6 +128,18 @@ def test_one_stops_and_kills_ones_own_and_sees_no_others(engine, page):
         assert own.exception().args[0] == 1317 and not others.done()
         engine.sql(f"KILL QUERY '{query}'")
     assert others.exception().args[0] == 1317 and "secret" not in seen and json.loads(seen)["nodes"] == []
+
+
+@pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="a thousand sessions: make soak")
+def test_a_thousand_queries_at_once(engine, page):
+    with contextlib.ExitStack() as sessions:
+        for connection in [sessions.enter_context(engine.connect(user="ann", password="plum")) for _ in range(1000)]:
+            connection._execute_command(pymysql.constants.COMMAND.COM_QUERY, ENDLESS)  # without waiting for the answer
+        engine.wait("all are there", lambda: len(engine.sql("SHOW RUNNING QUERIES")) == 1000)
+        page.wait("document.querySelectorAll('#running-queries button').length === 200")
+        page.run("document.querySelector('#running-queries button').click()")
+        engine.wait("one is killed", lambda: len(engine.sql("SHOW RUNNING QUERIES")) == 999)
+    page.shows("running-queries", "Nothing is running")
 
 
 def test_the_scalers_decisions(engine, tmp_path):

@@ -18,7 +18,7 @@ TRINO = {"init_command": "SET sql_dialect = 'trino'"}
 
 def ask_trino(queries):
     jars = subprocess.check_output([BUILD.parent / "e2e/tools/drivers", "trino"], text=True).strip() + "/trino"
-        said = subprocess.check_output(["java", "-Dfile.encoding=UTF-8", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}/classes:{jars}/*", "Judge"],
+    said = subprocess.check_output(["java", "-Dfile.encoding=UTF-8", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}/classes:{jars}/*", "Judge"],
                                    input=queries, text=True)
     return "".join(line + "\n" for line in said.splitlines() if line.startswith(("[", "null")))  # the JVM warns there too
 

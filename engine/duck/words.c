@@ -9,6 +9,7 @@
 
 #include "engine/duck/values.h"
 #include "engine/types/address.h"
+#include "engine/types/calendar.h"
 #include "engine/types/text.h"
 #include "lib/base/mem.h"
 
@@ -50,6 +51,14 @@ static bool initcap(vectors v, idx_t at, vectors out)
 	_cleanup_buf_ struct buf text = BUF_INIT(VALUE_MAX);
 	types_initcap(duck_text_at(&v[0], at), &text);
 	return put(out, at, &text);
+}
+
+static bool joda(vectors v, idx_t at, vectors out)
+{
+	_cleanup_buf_ struct buf format = BUF_INIT(VALUE_MAX);
+	char unknown = types_joda(duck_text_at(&v[0], at), &format);
+	return unknown ? duck_refuse("'%c' is not supported in a pattern of dates", unknown)
+	               : put(out, at, &format);
 }
 
 static bool format_bytes(vectors v, idx_t at, vectors out)
@@ -230,6 +239,7 @@ duckdb_state duck_words_register(duckdb_connection con)
 		{ "roost_sphere", sphere, REAL, { REAL, REAL, REAL, REAL } },
 		{ "roost_url_part", url_part, TEXT, { TEXT, TEXT } },
 		{ "roost_inet_aton", inet_aton_, WHOLE, { TEXT } },
+		{ "roost_joda", joda, TEXT, { TEXT } },
 		{ "roost_initcap", initcap, TEXT, { TEXT } },
 		{ "roost_format_bytes", format_bytes, TEXT, { WHOLE } },
 		{ "roost_time_seconds", time_seconds, WHOLE, { TEXT } },

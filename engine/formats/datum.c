@@ -5,7 +5,7 @@
 #include "lib/base/mem.h"
 
 #define HOUR ((int64_t)3600 * 1000 * 1000)
-#define DAY (24 * HOUR)
+#define DAY INT64_C(86400000000)
 
 static __int128 floor_div(__int128 a, int64_t b)
 {

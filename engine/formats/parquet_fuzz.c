@@ -11,6 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const int64_t file = 1 << 20;
 	autofree struct parquet_range *ranges = NULL;
 	size_t n = 0;
+	json_t *fields = NULL;
+	if (parquet_fields((struct str){ (const char *)data, size }, &fields, NULL) == 0)
+		json_decref(fields);
 	if (parquet_ranges((struct str){ (const char *)data, size }, file, columns, 2, &ranges, &n,
 	                   NULL) != 0)
 		return 0;

@@ -151,7 +151,7 @@ static int add_delete(struct scan *s, const struct lake_entry *e, const json_t *
 	return json_array_append_new(
 		json_object_get(s->deletes, scope),
 		json_pack("{s:O, s:I}", "object", json_array_get(one, 0), "below",
-	                  (json_int_t)((uint64_t)sequence_of(s, e) + positions)));
+	                  (json_int_t)((__int128)sequence_of(s, e) + positions)));
 }
 
 static int attach_deletes(struct scan *s, const struct lake_entry *e, const json_t *partition,

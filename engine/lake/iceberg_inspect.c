@@ -81,8 +81,8 @@ static int partitions(const struct lake_table *t, json_t *all)
 		}
 		DATA_EACH(sum,
 		          json_array_get(p, 1 + (size_t)(uint8_t)data_get_int(file, "content", 0)))
-			json_integer_set(sum, (json_int_t)((uint64_t)json_integer_value(sum) +
-			                                   (uint64_t)more[sum_at]));
+			json_integer_set(sum, (json_int_t)((__int128)json_integer_value(sum) +
+			                                   more[sum_at]));
 	}
 	return rc;
 }

@@ -3,10 +3,7 @@
 
 /* The text of such a shape; NULL: it is none. */
 #define SHAPE(kind) "nullif(regexp_extract($1,'^" kind " [(][-0-9.eE, ()]+[)]$',0),'')"
-/* The second argument, a form of dates by Joda and by Teradata, as MySQL writes it. */
-#define JODA                                                                                       \
-	"replace(replace(replace(replace(replace(replace(replace($2,'yyyy','%Y'),'yy','%y'),'MM'," \
-	"'%m'),'dd','%d'),'HH','%H'),'mm','%i'),'ss','%s')"
+/* The second argument, a form of dates by Teradata, as MySQL writes it. */
 #define TERADATA                                                                                 \
 	"replace(replace(replace(replace(replace(replace($2,'hh24','%H'),'mi','%i'),'ss','%s')," \
 	"'yyyy','%Y'),'mm','%m'),'dd','%d')"
@@ -38,6 +35,7 @@ const struct plan_function plan_functions_more[] = {
 	FN_MADE("roost_format_bytes", "8>s"),
 	FN_MADE("roost_inet_aton", "s>8"),
 	FN_MADE("roost_initcap", "s>s"),
+	FN_MADE("roost_joda", "s>s"),
 	FN_MADE("roost_sha2", "s8>s"),
 	FN_MADE("roost_time_seconds", "s>8"),
 	FN_MADE("roost_url_part", "s*>s"),
@@ -275,8 +273,8 @@ const struct plan_function plan_functions_more[] = {
 	      "if($1,cast(1,BOOLEAN),error($2))"),
 	FN_IS("equiwidth_bucket", 4, 4,
 	      "let($2,\\m:cast(//(-($1,@m),+(//(-($3,@m),$4),1)),BIGINT))"),
-	FN_IS("jodatime_format", 2, 2, "roost_format($1," JODA ")"),
-	FN_IS("str_to_jodatime", 2, 2, "roost_parse_time($1," JODA ")"),
+	FN_IS("jodatime_format", 2, 2, "roost_format($1,roost_joda($2))"),
+	FN_IS("str_to_jodatime", 2, 2, "roost_parse_time($1,roost_joda($2))"),
 	FN_IS("time_format", 2, 2, "roost_format($1,$2)"),
 	FN_IS("to_tera_date", 2, 2, "cast(roost_parse_time($1," TERADATA "),DATE)"),
 	FN_IS("to_tera_timestamp", 2, 2, "roost_parse_time($1," TERADATA ")"),

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/lake/lake.h"
+#include "engine/meta/external.h"
 #include "engine/meta/frontends.h"
 #include "engine/meta/meta.h"
 #include "engine/sql/may.h"
@@ -99,6 +101,14 @@ static char *state_of(struct meta *m, const struct meta_table *view)
 			continue;
 		autofree char *db = xstrndup(name.p, (size_t)(dot - name.p));
 		autofree char *table = xstrndup(dot + 1, name.len - (size_t)(dot - name.p) - 1);
+		if (meta_is_external(db)) { /* nobody tells of its changes: time stands for them */
+			bool timed = str_starts(str_of(data_get_str(view->properties, REFRESH)),
+			                        "EVERY ");
+			(void)buf_addf(
+				&state, "%lld ",
+				(long long)(clock_mono_ms() / 1000 / (timed ? 1 : LAKE_FRESH_S)));
+			continue;
+		}
 		const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, table) : NULL;
 		if (!t)
 			return NULL;

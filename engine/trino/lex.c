@@ -33,9 +33,9 @@ static bool in_word(char c)
 /* 0: it has no end. */
 static size_t quoted_length(struct str s)
 {
-	for (size_t n = 1; n < s.len && s.p[n]; n++)
-		if (s.p[n] == *s.p && (++n == s.len || s.p[n] != *s.p))
-			return n;
+	for (size_t n = 1; n < s.len && s.p[n]; n += s.p[n] == *s.p ? 2 : 1)
+		if (s.p[n] == *s.p && (n + 1 == s.len || s.p[n + 1] != *s.p))
+			return n + 1;
 	return 0;
 }
 

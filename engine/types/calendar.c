@@ -232,6 +232,7 @@ static bool put_number(const struct moment *t, char letter, struct buf *out)
 		{ 's', 2, t->second },
 		{ 'S', 2, t->second },
 		{ 'f', 6, t->micro },
+		{ TYPES_MILLIS[1], 3, t->micro / 1000 },
 		{ 'j', 3, (int)(t->days - new_year + 1) },
 		{ 'w', 1, (weekday(t->days) + 1) % 7 },
 	};
@@ -435,6 +436,7 @@ static bool read_letter(struct reading *r, char letter)
 		good = read_digits(r, 2, &r->year);
 		r->year += r->year < 70 ? 2000 : 1900;
 		return good;
+	case '\003': /* TYPES_MILLIS */
 	case 'f':
 		return read_micro(r);
 	case 'p':

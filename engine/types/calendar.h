@@ -24,6 +24,9 @@ bool types_is_moment(int64_t moment);
 bool types_slice(int64_t moment, int64_t n, struct str unit, bool end, int64_t *ret);
 /* DATE_FORMAT(): the letters of MySQL, and "yyyyMMdd", "yyyy-MM-dd", "yyyy-MM-dd HH:mm:ss". */
 void types_format(int64_t moment, struct str format, struct buf *out);
+/* Joda's pattern as such a format. Returns a letter that has none (zones, eras), or 0. */
+char types_joda(struct str pattern, struct buf *out);
+#define TYPES_MILLIS "%\003" /* for which MySQL has no letter */
 /* STR_TO_DATE() */
 bool types_parse_time(struct str text, struct str format, int64_t *ret);
 
