@@ -33,6 +33,7 @@
 #include "engine/sql/query.h"
 #include "engine/sql/session.h"
 #include "engine/sql/task_runs.h"
+#include "engine/sql/tasks.h"
 #include "engine/sql/upkeep.h"
 #include "engine/stats/stats.h"
 #include "engine/trino/trino.h"
@@ -66,6 +67,7 @@ struct fe {
 	struct sql_server sql;
 	struct sql_upkeep *upkeep;
 	struct sql_refresher *refresher;
+	struct sql_tasks *tasks;
 	struct wire *wire;
 	struct wire_follow *follow;
 	struct backup *backup;
@@ -331,6 +333,7 @@ static int start_sql(struct fe *fe, struct err *err)
 		return rc;
 	fe->upkeep = sql_upkeep_start(&fe->sql);
 	fe->refresher = sql_refresher_start(&fe->sql);
+	fe->tasks = sql_tasks_start(&fe->sql);
 	return start_wire(fe, err);
 }
 
@@ -367,6 +370,11 @@ static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out
 	return wire_http_sql(fe->wire, &q, out, ret_query_id, err);
 }
 
+static void take_event(void *arg, const char *path, json_t *views)
+{
+	sql_refresher_event(((struct fe *)arg)->refresher, path, views);
+}
+
 static int start_front(struct fe *fe, struct err *err)
 {
 	struct front_config front = { .meta = fe->meta,
@@ -389,6 +397,7 @@ static int start_front(struct fe *fe, struct err *err)
 		                      .expression = read_expression,
 		                      .update = update_rows,
 		                      .sql = run_http_sql,
+		                      .event = take_event,
 		                      .mysql = take_mysql,
 		                      .arg = fe };
 	return front_start(&front, &fe->front, err);
@@ -421,9 +430,10 @@ static void stop(struct fe *fe, int64_t grace_ms)
 	size_t killed = fe->wire ? wire_stop(fe->wire, grace_ms) : 0;
 	if (killed)
 		log_warn("%zu statements were killed", killed);
-	sql_refresher_stop(fe->refresher);
+	sql_tasks_stop(fe->tasks);
 	sql_upkeep_stop(fe->upkeep);
 	front_stop(fe->front, STOP_MS);
+	sql_refresher_stop(fe->refresher); /* events come through the front */
 	wire_follow_free(fe->follow);
 	coord_free(fe->coord);
 	stats_stop(fe->stats);

@@ -11,6 +11,7 @@ import pyarrow as pa
 import pyarrow.orc
 import pytest
 import requests
+import requests
 
 from lake_fixture import Lake, parquet, properties
 from store_proxy import StoreProxy
@@ -148,6 +149,25 @@ def test_views_follow_an_external_table(lake):
         lake.wait("a refresh", lambda total=total: lake.sql("SELECT s FROM d.kept") == ((total,),))
     assert lake.scalar("SELECT sum(k) FROM d.plain") == 5
     lake.sql("DROP MATERIALIZED VIEW d.kept")
+
+
+def test_events_start_the_views_of_their_prefix(lake):
+    def post(event, user="root"):
+        return requests.post(f"http://127.0.0.1:{lake.http_port}/api/mv/event", json=event, auth=(user, ""), timeout=60)
+    table = hive(lake, "parquet", "id:int", {"0": parquet({"id": [1] * 9})})
+    folder, query = table.split(".")[-1], f"SELECT sum(id) s FROM {table}"
+    lake.sql(f"CREATE MATERIALIZED VIEW d.told REFRESH ASYNC EVERY(INTERVAL 1 DAY) AS {query}")
+    lake.wait("its row", lambda: lake.sql("SELECT s FROM d.told"))
+    lake.put(f"{folder}/a b", parquet({"id": [2]}))
+    lake.sql(f"REFRESH EXTERNAL TABLE {table}")
+    assert "told and " in lake.explain(query) and lake.scalar(query) == 11
+    lake.put(f"{folder}/c", parquet({"id": [4]}))
+    what = {"bucket": {"name": "lake"}, "object": {"key": f"{folder}%2Fc"}}
+    assert post({"Records": [{"s3": what}]}).json()["views"] == post({"detail": what}).json()["views"] == ["d.told"]
+    lake.wait("the new rows", lambda: lake.scalar("SELECT s FROM d.told") == 15)
+    other = {"detail": what | {"object": {"key": f"{folder}x/c"}}}
+    assert [r.status_code for r in (post(other), post([]), post(other, "nobody"))] == [404, 400, 401]
+    lake.sql("DROP MATERIALIZED VIEW d.told")
 
 
 def test_a_session_in_a_catalog_leaves_tables_of_the_same_name_alone(lake):

@@ -1,5 +1,8 @@
 """Materialized views: rows that follow their tables, or wait for REFRESH."""
 
+import concurrent.futures
+import json
+
 import pymysql
 import pytest
 from faults_fixture import Faulty
@@ -101,3 +104,51 @@ def test_what_is_shown_makes_it_again(engine):
     assert engine.sql("SHOW CREATE MATERIALIZED VIEW d.shown")[0][1] == text
     engine.sql("DROP MATERIALIZED VIEW IF EXISTS d.shown")
     engine.sql("DROP MATERIALIZED VIEW IF EXISTS d.shown")
+
+
+def runs(engine, view):
+    """The newest first."""
+    told = engine.sql("SELECT state, extra_message FROM information_schema.task_runs")
+    return [json.loads(extra) | {"state": state} for state, extra in told if f'"{view}"' in extra]
+
+
+def test_a_refresh_that_was_killed_goes_on(engine):
+    engine.sql("CREATE TABLE d.days (day DATE, v INT) PARTITION BY date_trunc('day', day) DISTRIBUTED BY HASH(v) BUCKETS 1")
+    engine.sql("INSERT INTO d.days SELECT days_add('2024-01-01', range % 100), range FROM range(1000)")
+    query = "SELECT day, sum(v) s FROM d.days GROUP BY 1"
+    engine.sql(f"CREATE MATERIALIZED VIEW d.parts PARTITION BY date_trunc('month', day) REFRESH DEFERRED MANUAL AS {query}")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for stop in (lambda: engine.sql("CANCEL REFRESH MATERIALIZED VIEW d.parts"), lambda: engine.kill("fe")):
+            refresh = pool.submit(engine.sql, "REFRESH MATERIALIZED VIEW d.parts")
+            while not refresh.done() and not (seen := [r for r in runs(engine, "parts") if r["rows"] and r["state"] == "RUNNING"]):
+                pass
+            stop()
+            assert refresh.exception() and "seconds_left" in seen[0]
+    engine.back("fe")
+    engine.wait_alive()
+    left = 100 - len(rows(engine, "parts"))
+    assert 0 < left < 99
+    for change, steps in (("SELECT 1", left), ("SELECT 1", 0), ("INSERT INTO d.days VALUES ('2024-01-05', 1), ('2025-01-01', 1)", 2),
+                          ("ALTER TABLE d.days DROP PARTITION p20240102", 1)):
+        engine.sql(change)
+        engine.sql("REFRESH MATERIALIZED VIEW d.parts")
+        assert runs(engine, "parts")[0]["done"] == steps
+        assert rows(engine, "parts") == engine.sql(f"{query} ORDER BY 1", init_command="SET enable_materialized_view_rewrite = false")
+    print(seen, runs(engine, "parts")[-1])
+
+
+def test_alter_circles_and_dropped_tables(engine):
+    def reason():
+        return engine.scalar("SELECT inactive_reason FROM information_schema.materialized_views WHERE table_name = 'b'")
+    for statement in ("CREATE TABLE a AS SELECT 1 k", "CREATE MATERIALIZED VIEW first REFRESH DEFERRED MANUAL AS SELECT k FROM a",
+                      "ALTER MATERIALIZED VIEW first RENAME b", "ALTER MATERIALIZED VIEW b INACTIVE",
+                      "ALTER MATERIALIZED VIEW b REFRESH ASYNC"):
+        engine.sql(statement, database="d")
+    assert "INACTIVE" in reason()
+    engine.sql("ALTER MATERIALIZED VIEW d.b ACTIVE")
+    engine.wait("its row", lambda: rows(engine, "b"))
+    refused(engine, "ALTER MATERIALIZED VIEW d.b SET ('roost.mv_query' = 'SELECT 2')", 1064, "Unknown properties")
+    engine.sql("DROP TABLE d.a")
+    assert "is gone" in reason()
+    refused(engine, "REFRESH MATERIALIZED VIEW d.b", 1146)
+    refused(engine, "CREATE MATERIALIZED VIEW d.a REFRESH ASYNC AS SELECT k FROM d.b", 1462)

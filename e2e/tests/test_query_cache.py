@@ -127,9 +127,9 @@ def test_a_restart_begins_warm_and_damage_is_a_miss(e):
     assert stat(e)["compared_count"] > 0 == stat(e)["differed_count"]
 
 
-def test_a_materialized_view_reads_what_is_new(e):
+def test_a_materialized_view_that_cannot_be_merged_reads_what_is_new(e):
     e.sql(f"CREATE TABLE c.large {KINDS['local']} AS SELECT range AS k FROM range(600000)")
-    e.sql("CREATE MATERIALIZED VIEW c.sums REFRESH MANUAL AS SELECT k % 2 AS odd, count(*) AS n FROM c.large GROUP BY 1")
+    e.sql("CREATE MATERIALIZED VIEW c.sums REFRESH MANUAL AS SELECT k % 2 AS odd, count(*) AS n FROM c.large GROUP BY 1 HAVING n > 0")
     e.sql("REFRESH MATERIALIZED VIEW c.sums WITH SYNC MODE")
     e.sql("INSERT INTO c.large VALUES (1)")
     before = stat(e)

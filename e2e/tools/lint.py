@@ -62,9 +62,10 @@ ARROWS["engine/plan"] = ARROWS["engine/coord"] + ["engine/coord", "engine/stats"
 ARROWS["engine/bind"] = ARROWS["engine/plan"] + ["engine/plan"]
 ARROWS["engine/dialect"] = ARROWS["engine/plan"] + ["engine/plan", "engine/exec"]
 ARROWS["engine/grammar"] = ARROWS["engine/dialect"] + ["engine/dialect"]
+ARROWS["engine/rewrite"] = ARROWS["engine/bind"]
 ARROWS["engine/trino"] = ARROWS["engine/grammar"] + ["engine/grammar"]
 ARROWS["engine/sql"] = ARROWS["engine/grammar"] + ["engine/grammar", "engine/bind", "engine/profile", "engine/metastore", "engine/lake",
-                                                   "engine/trino"]
+                                                   "engine/trino", "engine/rewrite"]
 ARROWS["engine/wire"] = ARROWS["engine/sql"] + ["engine/sql"]
 
 PREFIXES = {

@@ -50,6 +50,7 @@ void coord_dag_free(struct coord_dag *d)
 	free(d->stages);
 	free(d->nodes);
 	free(d->versions);
+	free(d->views);
 	json_decref(d->cost.dbs);
 	json_decref(d->cached.input);
 	free(d);

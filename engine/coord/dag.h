@@ -112,6 +112,7 @@ struct coord_dag {
 		json_t *input;       /* of the last stage: the rows of the hits, or NULL */
 	} cached;
 	char choice[160]; /* of medium and tasks, for EXPLAIN; "": direct and fast */
+	char *views;      /* what EXPLAIN adds of materialized views, or NULL */
 	bool needs_cn;
 	bool guessed; /* planned before the statistics of its tables were there */
 	char fallback

@@ -20,13 +20,18 @@ void front_cache_stat(void *front, struct http_req *r)
 	                       (json_int_t)s.compared, "differed_count", (json_int_t)s.differed));
 }
 
-void front_cache_invalidate(void *front, struct http_req *r)
+bool front_admits_operator(struct front *f, struct http_req *r)
 {
-	struct front *f = front;
 	enum front_who who = front_asks(f, r, true, NULL);
 	if (who == FRONT_ANYBODY)
 		http_answer_error(r, 403, "it takes the right OPERATE or NODE");
-	if (who != FRONT_SIGNED_IN)
+	return who == FRONT_SIGNED_IN;
+}
+
+void front_cache_invalidate(void *front, struct http_req *r)
+{
+	struct front *f = front;
+	if (!front_admits_operator(f, r))
 		return;
 	if (f->config.cache)
 		cache_clear(f->config.cache);

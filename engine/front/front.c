@@ -42,6 +42,7 @@ static void set_routes(struct front *f)
 		{ .method = "PUT",
 		  .path = "/api/query_cache/invalidate_all",
 		  .handler = front_cache_invalidate },
+		{ .method = "POST", .path = "/api/mv/event", .handler = front_event },
 		{ .method = "GET", .path = "/metrics", .handler = front_metrics },
 		{ .method = "GET",
 		  .path = "/api/roost/load",

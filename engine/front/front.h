@@ -60,6 +60,8 @@ struct front_config {
 	/* Runs it for as long as it takes; out: lines of JSON. NULL: there is no such API. */
 	int (*sql)(void *arg, const struct front_sql *q, struct buf *out, char ret_query_id[33],
 	           struct err *err);
+	/* "bucket/key" has changed; views gets the names of those that follow it, as keys. */
+	void (*event)(void *arg, const char *path, json_t *views);
 	/* A client of another FE; fd is taken over, gone(gone_arg) is to be called at its end. NULL: none is taken. */
 	void (*mysql)(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),
 	              void *gone_arg);

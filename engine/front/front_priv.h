@@ -58,6 +58,8 @@ void front_health(void *front, struct http_req *r);
 void front_bootstrap(void *front, struct http_req *r);
 enum front_who front_asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user);
 void front_cache_stat(void *front, struct http_req *r);
+bool front_admits_operator(struct front *f, struct http_req *r); /* false: it is answered */
+void front_event(void *front, struct http_req *r);
 void front_cache_invalidate(void *front, struct http_req *r);
 void front_features(void *front, struct http_req *r);
 json_t *front_groups(struct front *f); /* the load of each resource group */

@@ -272,7 +272,7 @@ static int parse_every(struct sql_parser *p, int64_t *ret)
 	return sql_unexpected(p, "SECOND, MINUTE, HOUR or DAY");
 }
 
-static int parse_refresh(struct sql_parser *p, struct sql_create_table *c)
+int sql_parse_schedule(struct sql_parser *p, struct sql_create_table *c)
 {
 	int64_t every = 0;
 	c->deferred = sql_accept(p, "DEFERRED");
@@ -319,7 +319,7 @@ static int parse_options(struct sql_parser *p, struct sql_create_table *c)
 		else if (sql_accept(p, "PROPERTIES"))
 			(void)sql_parse_properties(p, c->properties);
 		else if (c->refresh && sql_accept(p, "REFRESH"))
-			(void)parse_refresh(p, c);
+			(void)sql_parse_schedule(p, c);
 		else
 			return sql_unexpected(p, "ENGINE, ... KEY, COMMENT, PARTITION BY, "
 			                         "DISTRIBUTED BY, ORDER BY or PROPERTIES");
@@ -495,9 +495,13 @@ int sql_parse_external_table(struct sql_parser *p, struct sql_create_table **ret
 
 int sql_parse_materialized(struct sql_parser *p, struct sql_create_table **ret)
 {
-	if (sql_at(p, "AS"))
-		return sql_not_built(p, "a materialized view without REFRESH and DISTRIBUTED BY");
-	return parse(p, true, false, ret);
+	bool synchronous = sql_at(p, "AS");
+	int rc = parse(p, true, false, ret);
+	if (rc == 0 && synchronous) {
+		free((*ret)->refresh);
+		(*ret)->refresh = xstrdup("SYNC");
+	}
+	return rc;
 }
 
 int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, struct err *err)

@@ -51,7 +51,7 @@ struct sql_create_table {
 	json_t *partitions; /* create_table's (meta/command.h); NULL: none */
 	bool external;
 	json_t *transforms; /* in their place, of an external table: [{column, transform}…] */
-	char *refresh; /* of a materialized view: MANUAL, ASYNC or EVERY seconds; NULL: a table */
+	char *refresh; /* of a materialized view: SYNC, MANUAL, ASYNC or EVERY seconds; NULL: a table */
 	bool deferred; /* its first rows come with the first refresh */
 	/* AS query; its columns are then known by sql_create_table_columns() only, and names may rename them. */
 	struct str query;
@@ -73,6 +73,10 @@ int sql_parse_transforms(struct sql_parser *p,
                          json_t **ret); /* catalog.c, after its PARTITION BY */
 /* The same of a materialized view. */
 int sql_parse_materialized(struct sql_parser *p, struct sql_create_table **ret);
+int sql_parse_schedule(struct sql_parser *p, struct sql_create_table *c); /* behind REFRESH */
+#define SQL_MV_REFRESH \
+	"roost.mv_refresh" /* properties: c->refresh; not "" after ALTER … INACTIVE */
+#define SQL_MV_INACTIVE "roost.mv_inactive"
 /* columns: as sql_query_describe() gives them. Checks what could not be checked before. */
 int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, struct err *err);
 void sql_create_table_free(struct sql_create_table *c);

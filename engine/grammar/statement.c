@@ -313,13 +313,17 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		{ "RECOVER", parse_recover },
 	};
 	static const char *const not_built[] = {
-		"MERGE",   "ADMIN",      "BACKUP",  "RESTORE",   "EXPORT",    "LOAD",  "SUBMIT",
-		"PAUSE",   "RESUME",     "STOP",    "INSTALL",   "SYNC",      "CLEAN", "EXECUTE",
-		"PREPARE", "DEALLOCATE", "CALL",    "LOCK",      "UNLOCK",    "FLUSH", "SAVEPOINT",
-		"RELEASE", "REPLACE",    "HANDLER", "UNINSTALL", "TRANSLATE",
+		"MERGE",      "ADMIN",   "BACKUP",    "RESTORE",   "EXPORT", "LOAD",      "PAUSE",
+		"RESUME",     "STOP",    "INSTALL",   "SYNC",      "CLEAN",  "EXECUTE",   "PREPARE",
+		"DEALLOCATE", "CALL",    "LOCK",      "UNLOCK",    "FLUSH",  "SAVEPOINT", "RELEASE",
+		"REPLACE",    "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
-	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st))
+	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st) || sql_parse_task(p, st))
 		return p->rc;
+	if (sql_at_all(p, "CANCEL REFRESH MATERIALIZED")) {
+		sql_advance(p);
+		st->alter = SQL_ALTER_CANCEL;
+	}
 	if (sql_at_rights(p)) {
 		st->kind = SQL_STATEMENT_RIGHTS;
 		return sql_parse_rights(p, &st->rights);

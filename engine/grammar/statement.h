@@ -40,6 +40,9 @@
 	X(RIGHTS, rights)                   \
 	X(WORKLOAD, workload)               \
 	X(CATALOG, catalog)                 \
+	X(SUBMIT, submit)                   \
+	X(DROP_TASK, drop_task)             \
+	X(TEMPORARY, temporary)             \
 	X(BEGIN, begin)                     \
 	X(COMMIT, commit)                   \
 	X(ROLLBACK, rollback)               \
@@ -104,7 +107,7 @@ struct sql_statement {
 	bool invoker;      /* of a view: SECURITY INVOKER */
 	bool if_exists;    /* IF EXISTS, IF NOT EXISTS */
 	bool force, async; /* async: ANALYZE … WITH ASYNC MODE */
-	bool materialized; /* DROP TABLE: it is a materialized view */
+	bool materialized; /* DROP and ALTER TABLE: it is a materialized view */
 	char *db, *name,
 		*label; /* name: of ANALYZE PROFILE, the query's id; db: of RECOVER DATABASE */
 	bool overwrite, by_name; /* INSERT */
@@ -125,14 +128,14 @@ struct sql_statement {
 	bool swap;
 	json_t *partitions; /* ALTER TABLE: to add, as add_partitions' */
 	bool truncate;      /* ALTER TABLE: only the rows of the partitions in names go */
-	json_t *steps; /* ALTER TABLE: as alter_table's (meta/command.h), before the table is looked at */
+	json_t *steps; /* ALTER TABLE: as alter_table's (meta/command.h), before the table is looked at. SUBMIT: texts */
 	VEC(struct sql_assignment) sets;
 	struct sql_show show;
 	enum sql_alter alter;
 	enum sql_member member;
 	enum meta_role role; /* of a worker */
 	VEC(struct sql_address) nodes;
-	int64_t number; /* KILL */
+	int64_t number; /* KILL; ttl_second */
 	bool kill_query;
 	struct sql_rights *rights;
 	char *warehouse;           /* ALTER SYSTEM; NULL: none is named */
@@ -165,7 +168,10 @@ int sql_parse_drop_index(struct sql_parser *p, struct sql_statement *st);   /* a
 bool sql_parse_workload(struct sql_parser *p, struct sql_statement *st);
 bool sql_parse_catalog(struct sql_parser *p, struct sql_statement *st);
 
+bool sql_parse_task(struct sql_parser *p,
+                    struct sql_statement *st); /* false: it is none of task.c's */
 /* statement_view.c, at MATERIALIZED or REFRESH */
+int sql_parse_alter_materialized(struct sql_parser *p, struct sql_statement *st);
 int sql_parse_create_materialized(struct sql_parser *p, struct sql_statement *st);
 int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st);
 

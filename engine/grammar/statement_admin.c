@@ -73,12 +73,13 @@ int sql_parse_alter(struct sql_parser *p, struct sql_statement *st)
 	sql_advance(p);
 	if (sql_at(p, "TABLE"))
 		return sql_parse_alter_table(p, st);
+	if (sql_at(p, "MATERIALIZED"))
+		return sql_parse_alter_materialized(p, st);
 	if (sql_at(p, "VIEW"))
 		return sql_parse_alter_view(p, st);
 	if (!sql_accept(p, "SYSTEM")) {
-		static const char *const words[] = { "DATABASE", "MATERIALIZED", "WAREHOUSE",
-			                             "RESOURCE", "CATALOG",      "ROLE",
-			                             "STORAGE" };
+		static const char *const words[] = { "DATABASE", "WAREHOUSE", "RESOURCE",
+			                             "CATALOG",  "ROLE",      "STORAGE" };
 		for (size_t i = 0; i < ARRAY_LEN(words); i++) {
 			if (sql_at(p, words[i])) {
 				autofree char *what = xasprintf("ALTER %s", words[i]);

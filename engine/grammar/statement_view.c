@@ -60,6 +60,34 @@ int sql_parse_create_materialized(struct sql_parser *p, struct sql_statement *st
 	return rc < 0 ? rc : sql_parse_materialized(p, &st->create);
 }
 
+int sql_parse_alter_materialized(struct sql_parser *p, struct sql_statement *st)
+{
+	json_t *set = json_object();
+	st->kind = SQL_STATEMENT_ALTER_TABLE;
+	st->materialized = true;
+	st->steps = json_pack("[{s:s, s:o}]", "do", "set", "properties", set);
+	(void)sql_expect(p, "MATERIALIZED VIEW");
+	(void)sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
+	st->swap = sql_accept(p, "SWAP WITH");
+	if (st->swap || sql_accept(p, "RENAME TO") || sql_accept(p, "RENAME")) {
+		(void)sql_expect_name(p, "a name in the same database", &st->other);
+	} else if (sql_accept(p, "SET")) {
+		(void)sql_parse_properties(p, st->payload = json_incref(set));
+	} else if (sql_accept(p, "REFRESH")) {
+		struct sql_create_table c = { 0 };
+		(void)sql_parse_schedule(p, &c);
+		json_object_set_new(set, SQL_MV_REFRESH, json_string(c.refresh));
+		free(c.refresh);
+	} else if (sql_at(p, "ACTIVE") || sql_at(p, "INACTIVE")) {
+		json_object_set_new(set, SQL_MV_INACTIVE,
+		                    json_string(sql_at(p, "ACTIVE") ? "" : "true"));
+		sql_advance(p);
+	} else {
+		return sql_unexpected(p, "RENAME, SWAP WITH, SET, REFRESH, ACTIVE or INACTIVE");
+	}
+	return sql_expect_end(p);
+}
+
 int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st)
 {
 	st->kind = SQL_STATEMENT_REFRESH;
@@ -75,7 +103,7 @@ int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st)
 	(void)sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
 	if (sql_at(p, "PARTITION"))
 		return sql_not_built(p, "REFRESH of partitions");
-	(void)sql_accept(p, "FORCE");
+	st->force = sql_accept(p, "FORCE");
 	if (sql_accept(p, "WITH") && !sql_accept(p, "SYNC MODE") && !sql_accept(p, "ASYNC MODE"))
 		return sql_unexpected(p, "SYNC MODE or ASYNC MODE");
 	return sql_expect_end(p);

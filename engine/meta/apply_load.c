@@ -231,7 +231,8 @@ struct ready {
 	struct meta_load *load; /* NULL: it is already */
 	struct meta_table *table;
 	struct pieces pieces;
-	struct map *gone; /* NULL: it only adds */
+	struct map *gone;   /* NULL: it only adds */
+	json_t *properties; /* borrowed, or NULL */
 	int64_t schema, version;
 	bool changes; /* it is an UPDATE or DELETE by keys */
 };
@@ -292,7 +293,23 @@ static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, str
 	if (rc == 0 && json_object_get(p, "gone"))
 		rc = decode_gone(p, t, &ret->gone, err);
 	ret->changes = read > 0;
+	ret->properties = json_object_get(p, "properties");
 	return rc;
+}
+
+/* In a copy: others may hold the old ones. */
+static void set_properties(struct meta_table *t, json_t *changes)
+{
+	_cleanup_json_ json_t *old = t->properties;
+	const char *name;
+	json_t *value;
+	t->properties = json_copy(old);
+	json_object_foreach(changes, name, value)
+	{
+		(void)(json_is_string(value)
+		               ? json_object_set_new(t->properties, name, json_copy(value))
+		               : json_object_del(t->properties, name));
+	}
 }
 
 /* Cannot fail. */
@@ -317,6 +334,8 @@ static void finish(struct meta_state *s, struct ready *r)
 	add_pieces(t, &r->pieces, once ? newest : l->version, r->schema);
 	if (r->gone)
 		count_again(t);
+	if (r->properties)
+		set_properties(t, r->properties);
 	if (r->changes)
 		t->changed = l->version;
 	meta_state_add_load(s, TAKE_PTR(r->load));

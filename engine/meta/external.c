@@ -84,6 +84,19 @@ json_t *meta_definitions(struct meta *m, const char *kind)
 	return list;
 }
 
+json_t *meta_definitions_where(struct meta *m, const char *kind, size_t most,
+                               bool (*wanted)(void *arg, const json_t *d), void *arg)
+{
+	meta_rdlock(m);
+	json_t *list = json_array(), *all = json_object_get(m->state.definitions, kind);
+	for (void *at = json_object_iter(all); at && json_array_size(list) < most;
+	     at = json_object_iter_next(all, at))
+		if (wanted(arg, json_object_iter_value(at)))
+			json_array_append_new(list, json_deep_copy(json_object_iter_value(at)));
+	meta_rdunlock(m);
+	return list;
+}
+
 static int add(struct meta_state *s, const json_t *p, int64_t id, struct err *err)
 {
 	const char *kind = meta_name(p, "kind", err), *name = meta_name(p, "name", err);

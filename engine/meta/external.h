@@ -25,6 +25,9 @@ enum { META_DEFINITIONS_MAX = 20000 };
 json_t *meta_definition(struct meta *m, const char *kind,
                         struct str name); /* NULL: there is none */
 json_t *meta_definitions(struct meta *m, const char *kind);
+/* The oldest of those that are wanted, which is asked under the lock. */
+json_t *meta_definitions_where(struct meta *m, const char *kind, size_t most,
+                               bool (*wanted)(void *arg, const json_t *d), void *arg);
 const char *meta_catalog_called(struct meta *m, int64_t id); /* under the lock; NULL: it is none */
 
 #endif

@@ -385,6 +385,8 @@ static json_t *payload_of(struct meta *m, const struct meta_txn *t,
 	                      field, json_deep_copy(part->pieces));
 	if (part->gone)
 		json_object_set_new(p, "gone", json_deep_copy(part->gone));
+	if (part->properties)
+		json_object_set_new(p, "properties", json_deep_copy(part->properties));
 	if (part->read)
 		json_object_set_new(p, "read", json_integer(part->read));
 	if (t->schema)
@@ -438,7 +440,7 @@ int meta_txn_commit_part(struct meta *m, const struct meta_txn_part *part, int64
 int meta_txn_commit(struct meta *m, int64_t txn, uint64_t rows, uint64_t bytes,
                     const json_t *pieces, int64_t *ret_version, struct err *err)
 {
-	const struct meta_txn_part part = { txn, rows, bytes, pieces, NULL, 0, false };
+	const struct meta_txn_part part = { txn, rows, bytes, pieces, NULL, 0, NULL, false };
 	return meta_txn_commit_part(m, &part, ret_version, err);
 }
 

@@ -69,7 +69,8 @@ struct meta_txn_part {
 	const json_t *
 		gone; /* rowsets (objects) that leave at the same moment, 1213 when one has already; NULL: none */
 	int64_t read; /* of an UPDATE or DELETE by keys: the version that it read, 1213 when another came after; else 0 */
-	bool again; /* after 1213 the transaction runs on */
+	const json_t *properties; /* of the table, set at the same moment, null: removed; or NULL */
+	bool again;               /* after 1213 the transaction runs on */
 };
 int meta_txn_commit_part(struct meta *m, const struct meta_txn_part *part, int64_t *ret_version,
                          struct err *err);

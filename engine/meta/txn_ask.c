@@ -68,10 +68,10 @@ int meta_txn_do_begin(struct meta *m, const json_t *p, json_t **ret_r, struct er
 
 static json_t *encode(const struct meta_txn_part *part)
 {
-	return json_pack("{s:I, s:I, s:I, s:O, s:O*, s:I, s:b}", "txn", (json_int_t)part->txn,
+	return json_pack("{s:I, s:I, s:I, s:O, s:O*, s:I, s:b, s:O*}", "txn", (json_int_t)part->txn,
 	                 "rows", (json_int_t)part->rows, "bytes", (json_int_t)part->bytes, "pieces",
 	                 part->pieces, "gone", part->gone, "read", (json_int_t)part->read, "again",
-	                 part->again);
+	                 part->again, "properties", part->properties);
 }
 
 static int decode(const json_t *p, struct meta_txn_part *ret, struct err *err)
@@ -81,6 +81,7 @@ static int decode(const json_t *p, struct meta_txn_part *ret, struct err *err)
 		                       .rows = (uint64_t)rows,
 		                       .bytes = (uint64_t)bytes,
 		                       .pieces = json_object_get(p, "pieces"),
+		                       .properties = json_object_get(p, "properties"),
 		                       .gone = json_object_get(p, "gone"),
 		                       .read = data_get_int(p, "read", 0),
 		                       .again = data_get_bool(p, "again", false) };

@@ -32,7 +32,7 @@ static json_t *explain_inputs(const struct coord_stage *s)
 /* Of the last stage also why the query was planned the older way, and what the query cache did. */
 static char *explain_reason(const struct coord_dag *d, size_t stage)
 {
-	struct buf text = BUF_INIT(4096);
+	struct buf text = BUF_INIT(32768);
 	(void)buf_adds(&text, d->stages[stage].reason);
 	if (stage + 1 < d->n_stages)
 		return buf_take(&text);
@@ -40,6 +40,8 @@ static char *explain_reason(const struct coord_dag *d, size_t stage)
 		(void)buf_addf(&text, "%s%s", text.len ? "; " : "", d->choice);
 	if (d->fallback[0])
 		(void)buf_addf(&text, "; planned the older way: %s", d->fallback);
+	if (d->views)
+		(void)buf_adds(&text, d->views);
 	if (d->cached.why)
 		(void)buf_addf(&text, "; not cached: %s", d->cached.why);
 	if (d->cached.pieces)

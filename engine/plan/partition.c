@@ -21,8 +21,8 @@ const char *plan_constant_text(const json_t *node)
 	return text ? text : plan_constant(node, "INTEGER");
 }
 
-/* What stands on one side of a comparison, if that is a column that partitions, or its date_trunc(). */
-static bool part_of(const struct plan_scan *s, const json_t *node, struct meta_condition *ret)
+bool plan_partition_column(const struct plan_scan *s, const json_t *node,
+                           struct meta_condition *ret)
 {
 	const char *relation, *name;
 	const json_t *columns = json_object_get(s->table->partitions->by, "columns");
@@ -79,19 +79,19 @@ static struct test test_of(const struct plan_scan *s, const json_t *e)
 		     *list = json_object_get(e, "children");
 	struct test t = { .any = strcmp(type, "COMPARE_IN") == 0 };
 	struct meta_condition c = { 0 };
-	if (t.any && part_of(s, json_array_get(list, 0), &c))
+	if (t.any && plan_partition_column(s, json_array_get(list, 0), &c))
 		for (size_t i = 1; i < json_array_size(list); i++)
 			add(&t, c, META_EQUAL, json_array_get(list, i));
-	if (ast_is(e, "BETWEEN") && part_of(s, json_object_get(e, "input"), &c)) {
+	if (ast_is(e, "BETWEEN") && plan_partition_column(s, json_object_get(e, "input"), &c)) {
 		add(&t, c, META_AT_LEAST, json_object_get(e, "lower"));
 		add(&t, c, META_AT_MOST, json_object_get(e, "upper"));
 	}
 	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
 		if (strcmp(type, known[i].type) != 0)
 			continue;
-		if (part_of(s, left, &c))
+		if (plan_partition_column(s, left, &c))
 			add(&t, c, known[i].op, right);
-		else if (part_of(s, right, &c))
+		else if (plan_partition_column(s, right, &c))
 			add(&t, c, known[i].turned, left);
 	}
 	return t;

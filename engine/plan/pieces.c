@@ -140,3 +140,84 @@ json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
 	free(t.objects);
 	return input;
 }
+
+json_t *plan_piece_names(const struct plan_table *t)
+{
+	json_t *names = json_array();
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		size_t k;
+		json_t *rowset;
+		json_array_foreach(t->tablets[i].rowsets, k, rowset)
+			json_array_append(names, json_object_get(rowset, "id"));
+	}
+	for (size_t i = 0; i < t->n_objects; i++)
+		json_array_append_new(names, json_string(t->objects[i].key));
+	return names;
+}
+
+static void count_again(struct plan_table *t)
+{
+	t->rows = t->bytes = 0;
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		struct plan_tablet *tablet = &t->tablets[i];
+		tablet->bytes = 0;
+		DATA_EACH(r, tablet->rowsets) {
+			t->rows += data_get_int(r, "rows", 0);
+			tablet->bytes += data_get_int(r, "bytes", 0);
+		}
+		t->bytes += tablet->bytes;
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		t->rows += t->objects[i].rows;
+		t->bytes += t->objects[i].bytes;
+	}
+	t->read_bytes = t->bytes;
+}
+
+static void keep_objects(struct plan_table *t, const bool *wanted)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < t->n_objects; i++) {
+		if (wanted[i]) {
+			t->objects[n++] = t->objects[i];
+			continue;
+		}
+		free(t->objects[i].key);
+		free(t->objects[i].etag);
+		json_decref(t->objects[i].lake);
+	}
+	t->n_objects = n;
+}
+
+void plan_keep_named(struct plan_table *t, const json_t *names)
+{
+	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		json_t *all = t->tablets[i].rowsets;
+		for (size_t k = json_array_size(all); k-- > 0;)
+			if (!json_object_get(names, data_text(json_array_get(all, k), "id")))
+				json_array_remove(all, k);
+	}
+	for (size_t i = 0; i < t->n_objects; i++)
+		wanted[i] = json_object_get(names, t->objects[i].key);
+	keep_objects(t, wanted);
+	count_again(t);
+}
+
+void plan_keep_pieces(struct plan_table *t, const struct plan_cached_piece *some, size_t n)
+{
+	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
+	autofree struct plan_tablet *kept = xcalloc(t->n_tablets + 1, sizeof(*kept));
+	for (size_t i = 0; i < n; i++) {
+		if (t->storage == META_LOCAL)
+			take_rowsets(&t->tablets[some[i].at], &some[i], &kept[some[i].at]);
+		for (size_t k = some[i].at; k < t->n_objects && (k == some[i].at || t->merge); k++)
+			wanted[k] |= t->objects[k].partition == some[i].partition;
+	}
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		json_decref(t->tablets[i].rowsets);
+		t->tablets[i].rowsets = kept[i].rowsets ? kept[i].rowsets : json_array();
+	}
+	keep_objects(t, wanted);
+	count_again(t);
+}

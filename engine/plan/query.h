@@ -71,6 +71,8 @@ enum { PLAN_NEWER_SHARE = 4 };
 void plan_table_newer(struct plan_table *t, bool takes);
 /* "": no such column. */
 const char *plan_column_type(const struct plan_table *t, const char *column);
+json_t *plan_piece_names(const struct plan_table *t); /* [id of a rowset or key of an object…] */
+void plan_keep_named(struct plan_table *t, const json_t *names); /* {name: true} */
 void plan_table_free(struct plan_table *t);
 
 struct plan_scan { /* one reference to a base table */
@@ -104,6 +106,9 @@ void plan_prune(struct plan_scan *s);
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition);
 /* Whether a condition is surely true for each row of that partition. */
 bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition);
+/* Whether it is a column that partitions, or its date_trunc(). */
+bool plan_partition_column(const struct plan_scan *s, const json_t *node,
+                           struct meta_condition *ret);
 char *plan_pruned_text(const struct plan_scan *s);
 /* The text of a constant that a column may be compared with, whatever it is cast to; NULL: it is none. */
 const char *plan_constant_text(const json_t *node);

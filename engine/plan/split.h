@@ -1,5 +1,5 @@
 /* One SELECT over a large table and small ones as two: partial results of any part of the large table, and what combines them;
- * plan/'s own. Thread: one. */
+ * for plan/ and rewrite/. Thread: one. */
 #ifndef ROOST_ENGINE_PLAN_SPLIT_H
 #define ROOST_ENGINE_PLAN_SPLIT_H
 
@@ -40,6 +40,7 @@ struct plan_cached_piece {
 struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n);
 json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
                           const struct plan_cached_piece *some, size_t n);
+void plan_keep_pieces(struct plan_table *t, const struct plan_cached_piece *some, size_t n);
 uint64_t plan_table_rows_id(const struct plan_table *t); /* another when it has other pieces */
 
 /* cached.c. PLAN_NOT: dag->cached.why says why. */

@@ -10,6 +10,7 @@
 #include "engine/plan/small.h"
 #include "engine/sql/lake.h"
 #include "engine/sql/load_update.h"
+#include "engine/sql/materialized.h"
 #include "engine/sql/may.h"
 #include "engine/sql/query_priv.h"
 #include "engine/sql/result.h"
@@ -60,9 +61,22 @@ static int newer_table(void *arg, const char *db, const char *name, struct plan_
 	return rc;
 }
 
+static int named_table(void *meta, const char *db, const char *name, struct plan_table **ret,
+                       struct err *err)
+{
+	int rc = bind_meta(meta).table(meta, db, name, ret, err);
+	meta_rdlock(meta);
+	const struct meta_table *t = rc == 0 ? meta_table_by_id(meta, (*ret)->id) : NULL;
+	if (t && sql_is_synchronous(t))
+		(*ret)->view = sql_synchronous_view(t);
+	meta_rdunlock(meta);
+	return rc;
+}
+
 struct bind_catalog sql_query_catalog(struct sql_query *q)
 {
 	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
+	catalog.table = named_table;
 	if (q->newer) {
 		catalog.table = q->newer->loaded ? loaded_table : newer_table;
 		catalog.arg = q;

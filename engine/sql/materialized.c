@@ -1,50 +1,145 @@
 #include "engine/sql/materialized.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "engine/lake/lake.h"
-#include "engine/meta/external.h"
-#include "engine/meta/frontends.h"
-#include "engine/meta/meta.h"
+#include "engine/grammar/partition.h"
+#include "engine/plan/ast.h"
+#include "engine/sql/infoschema.h"
 #include "engine/sql/may.h"
-#include "engine/sql/query.h"
+#include "engine/sql/mv_priv.h"
 #include "engine/sql/run.h"
 #include "engine/sql/show.h"
 #include "engine/sql/task_runs.h"
-#include "lib/base/clock.h"
-#include "lib/base/fd.h"
-#include "lib/base/log.h"
-#include "lib/base/map.h"
 #include "lib/data/json.h"
 
-#define QUERY "roost\\.mv_query"
-#define REFRESH "roost\\.mv_refresh"
-#define READS "roost\\.mv_reads"
-#define IN_DB "roost\\.mv_db"
+enum { TIMEOUT_MS = 3600 * 1000 };
 
-enum { LOOK_MS = 1000, AGAIN_MS = 10 * 1000, TIMEOUT_MS = 3600 * 1000, TRIES = 3 };
-
-/* == in the catalog ========================================================================================== */
 bool sql_is_materialized(const struct meta_table *t)
 {
 	return json_object_get(t->properties, META_MATERIALIZED) != NULL;
 }
 
-void sql_materialized_describe(const struct sql_create_table *c, const char *db,
-                               const json_t *reads, json_t *properties)
+bool sql_is_synchronous(const struct meta_table *t)
 {
+	return strcmp(ast_str(t->properties, SQL_MV_REFRESH), "SYNC") == 0;
+}
+
+int64_t sql_mv_number(const json_t *properties, const char *name)
+{
+	int64_t n = 0;
+	return str_to_i64(str_of(ast_str(properties, name)), &n) < 0 ? 0 : n;
+}
+
+struct meta_view *sql_synchronous_view(const struct meta_table *t)
+{
+	struct meta_view *v = xcalloc(1, sizeof(*v));
+	v->query = xstrdup(ast_str(t->properties, META_MATERIALIZED));
+	v->db = xstrdup(ast_str(t->properties, SQL_MV_DB));
+	v->mode = sql_mv_number(t->properties, SQL_MV_MODE);
+	return v;
+}
+
+struct sql_query_context sql_mv_context(struct sql_server *server, const json_t *properties)
+{
+	struct sql_query_context cx = { .server = server,
+		                        .db = ast_str(properties, SQL_MV_DB),
+		                        .modes = (unsigned)sql_mv_number(properties, SQL_MV_MODE),
+		                        .group = META_MV_GROUP,
+		                        .cache = { server->cache,
+		                                   .least_rows = SQL_CACHE_LEAST_ROWS,
+		                                   .entry_rows = SQL_CACHE_ENTRY_ROWS,
+		                                   .entry_bytes = SQL_CACHE_ENTRY_BYTES },
+		                        .user = "root",
+		                        .query_id = "",
+		                        .query_timeout_ms = TIMEOUT_MS,
+		                        .pending_timeout_ms = TIMEOUT_MS };
+	(void)snprintf(cx.zone, sizeof(cx.zone), "%s", ast_str(properties, SQL_MV_ZONE));
+	return cx;
+}
+
+static const struct meta_table *table_called(struct meta *m, struct str name)
+{
+	struct str before = name;
+	(void)str_split(&name, '.', &before);
+	autofree char *db = str_dup(before), *table = str_dup(name);
+	return meta_has_db(m, db) ? meta_table(m, db, table) : NULL;
+}
+
+static void add_read(struct meta *m, const json_t *properties, json_t *all)
+{
+	for (struct str rest = str_of(ast_str(properties, SQL_MV_READS)), name;
+	     rest.len && str_split(&rest, '\n', &name);) {
+		const struct meta_table *t =
+			json_object_getn(all, name.p, name.len) ? NULL : table_called(m, name);
+		json_object_setn_new(all, name.p, name.len, json_true());
+		if (t)
+			add_read(m, t->properties, all);
+	}
+}
+
+static bool reads_itself(struct meta *m, const char *db, const char *name, const json_t *properties)
+{
+	_cleanup_json_ json_t *all = json_object();
+	autofree char *own = xasprintf("%s.%s", db, name);
+	add_read(m, properties, all);
+	return json_object_get(all, own);
+}
+
+const char *sql_mv_inactive(struct meta *m, const struct meta_table *view, struct buf *state)
+{
+	for (struct str rest = str_of(ast_str(view->properties, SQL_MV_READS)), name;
+	     rest.len && str_split(&rest, '\n', &name);) {
+		const struct meta_table *t = table_called(m, name);
+		if (!t && !memchr(name.p, *META_IN, name.len))
+			return "a table that it reads is gone";
+		if (t && state)
+			(void)buf_addf(state, "%lld:%lld ", (long long)t->id,
+			               (long long)t->version);
+	}
+	return *ast_str(view->properties, SQL_MV_INACTIVE) ? "it was set INACTIVE"
+	       : reads_itself(m, view->db, view->name, view->properties)
+	               ? "it reads itself through other views"
+	               : NULL;
+}
+
+int sql_materialized_describe(const struct sql_query_context *cx, const struct sql_statement *st,
+                              const char *db, const json_t *reads, struct err *err)
+{
+	const struct sql_create_table *c = st->create;
 	_cleanup_buf_ struct buf names = BUF_INIT(SQL_TEXT_MAX);
-	size_t i;
-	json_t *name;
-	json_array_foreach((json_t *)(uintptr_t)reads, i, name)(void)
-		buf_addf(&names, "%s%s", i ? "\n" : "", json_string_value(name));
-	json_object_set_new(properties, META_MATERIALIZED, json_stringn(c->query.p, c->query.len));
-	json_object_set_new(properties, "roost.mv_refresh", json_string(c->refresh));
-	json_object_set_new(properties, "roost.mv_reads", json_string(buf_cstr(&names)));
-	json_object_set_new(properties, "roost.mv_db", json_string(db));
+	DATA_EACH(name, reads)
+		(void)buf_addf(&names, "%s%s", name_at ? "\n" : "", json_string_value(name));
+	if (json_object_update_new(c->properties,
+	                           json_pack("{s:s%, s:s, s:s, s:s, s:s, s:o}", META_MATERIALIZED,
+	                                     c->query.p, c->query.len, SQL_MV_REFRESH, c->refresh,
+	                                     SQL_MV_READS, buf_cstr(&names), SQL_MV_DB, cx->db,
+	                                     SQL_MV_ZONE, cx->zone, SQL_MV_MODE,
+	                                     json_sprintf("%u", cx->modes))) < 0)
+		return err_set(err, SQL_ERR(1064), "The query is not UTF-8");
+	_cleanup_meta_rdunlock_ struct meta *m = cx->server->meta;
+	meta_rdlock(m);
+	return !(meta_has_db(m, db) && meta_table(m, db, st->name)) &&
+	                       reads_itself(m, db, st->name, c->properties)
+	               ? err_set(err, SQL_ERR(1462), "`%s`.`%s` contains view recursion", db,
+	                         st->name)
+	               : 0;
+}
+
+int sql_materialized_properties(const json_t *properties, struct err *err)
+{
+	static const char *const numbers[] = { "mv_rewrite_staleness_second",
+		                               "partition_refresh_number" };
+	static const char *const ways[] = { "", "checked", "loose", "force_mv", "disable" };
+	_cleanup_json_ json_t *rest = json_deep_copy(properties);
+	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+		if (json_object_del(rest, numbers[i]) == 0 &&
+		    str_to_i64(str_of(data_text(properties, numbers[i])), &(int64_t){ 0 }) < 0)
+			return err_set(err, SQL_ERR(1064), "%s is a number", numbers[i]);
+	(void)json_object_del(rest, "query_rewrite_consistency");
+	for (size_t i = 0; i < ARRAY_LEN(ways); i++)
+		if (str_caseeqs(str_of(data_text(properties, "query_rewrite_consistency")),
+		                ways[i]))
+			return sql_check_properties(rest, err);
+	return err_set(err, SQL_ERR(1064),
+	               "query_rewrite_consistency is checked, loose, force_mv or disable");
 }
 
 int sql_check_materialized(struct sql_server *server, const char *db, const char *name, bool wanted,
@@ -65,17 +160,9 @@ int sql_check_materialized(struct sql_server *server, const char *db, const char
 		db, name);
 }
 
-void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
+static void add_asynchronous(struct buf *b, const struct meta_table *t)
 {
-	const char *when = data_get_str(t->properties, REFRESH);
-	(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s` (", t->name);
-	for (size_t i = 0; i < t->n_columns; i++)
-		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->columns[i].name);
-	(void)buf_adds(b, ")");
-	if (t->comment && *t->comment) {
-		(void)buf_adds(b, "\nCOMMENT ");
-		sql_add_quoted(b, t->comment);
-	}
+	const char *when = ast_str(t->properties, SQL_MV_REFRESH);
 	if (t->n_distribution)
 		(void)buf_adds(b, "\nDISTRIBUTED BY HASH(");
 	for (size_t i = 0; i < t->n_distribution; i++)
@@ -86,35 +173,53 @@ void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
 		(void)buf_addf(b, "\nREFRESH ASYNC EVERY(INTERVAL %s SECOND)", when + 6);
 	else
 		(void)buf_addf(b, "\nREFRESH %s", when);
-	(void)buf_addf(b, "\nPROPERTIES (\n\"replication_num\" = \"%d\"\n)\nAS %s;",
-	               t->replication_num, data_get_str(t->properties, QUERY));
 }
 
-/* Which tables it reads, as they are now: ids and versions. Under meta's lock. */
-static char *state_of(struct meta *m, const struct meta_table *view)
+void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
 {
-	struct str rest = str_of(data_get_str(view->properties, READS)), name;
-	_cleanup_buf_ struct buf state = BUF_INIT(SQL_TEXT_MAX);
-	while (rest.len && str_split(&rest, '\n', &name)) {
-		const char *dot = memchr(name.p, '.', name.len);
-		if (!dot)
-			continue;
-		autofree char *db = xstrndup(name.p, (size_t)(dot - name.p));
-		autofree char *table = xstrndup(dot + 1, name.len - (size_t)(dot - name.p) - 1);
-		if (meta_is_external(db)) { /* nobody tells of its changes: time stands for them */
-			bool timed = str_starts(str_of(data_get_str(view->properties, REFRESH)),
-			                        "EVERY ");
-			(void)buf_addf(
-				&state, "%lld ",
-				(long long)(clock_mono_ms() / 1000 / (timed ? 1 : LAKE_FRESH_S)));
-			continue;
-		}
-		const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, table) : NULL;
-		if (!t)
-			return NULL;
-		(void)buf_addf(&state, "%lld:%lld ", (long long)t->id, (long long)t->version);
+	if (sql_is_synchronous(t)) {
+		(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s`\nAS %s;", t->name,
+		               ast_str(t->properties, META_MATERIALIZED));
+		return;
 	}
-	return buf_take(&state);
+	(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s` (", t->name);
+	for (size_t i = 0; i < t->n_columns; i++)
+		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->columns[i].name);
+	(void)buf_adds(b, ")");
+	if (t->comment && *t->comment) {
+		(void)buf_adds(b, "\nCOMMENT ");
+		sql_add_quoted(b, t->comment);
+	}
+	sql_partitions_ddl(b, t);
+	add_asynchronous(b, t);
+	sql_properties_ddl(b, t);
+	(void)buf_addf(b, "\nAS %s;", ast_str(t->properties, META_MATERIALIZED));
+}
+
+/* The first five columns of both lists; returns why it is not active. */
+static const char *add_view(struct meta *m, const struct meta_table *t, struct sql_rows *rows)
+{
+	const char *when = ast_str(t->properties, SQL_MV_REFRESH),
+		   *why = sql_mv_inactive(m, t, NULL);
+	sql_rows_addf(rows, "%lld", (long long)t->id);
+	sql_rows_add(rows, t->db);
+	sql_rows_add(rows, t->name);
+	sql_rows_add(rows, strchr(when, ' ') ? "ASYNC" : when);
+	sql_rows_add(rows, why ? "false" : "true");
+	return why;
+}
+
+void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows)
+{
+	size_t at = 0;
+	meta_rdlock(s->server->meta);
+	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));) {
+		if (!sql_is_materialized(t))
+			continue;
+		sql_rows_add(rows, add_view(s->server->meta, t, rows));
+		sql_rows_addf(rows, "mv-%lld", (long long)t->id);
+	}
+	meta_rdunlock(s->server->meta);
 }
 
 int sql_show_materialized_views(struct sql_session *s, const struct sql_show *q,
@@ -132,16 +237,10 @@ int sql_show_materialized_views(struct sql_session *s, const struct sql_show *q,
 	     t = sql_next_table(s, db, &at)) {
 		if (!sql_is_materialized(t))
 			continue;
-		autofree char *state = state_of(m, t);
+
 		_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
 		sql_materialized_ddl(&ddl, t);
-		sql_rows_addf(rows, "%lld", (long long)t->id);
-		sql_rows_add(rows, t->db);
-		sql_rows_add(rows, t->name);
-		sql_rows_add(rows, strcmp(data_get_str(t->properties, REFRESH), "MANUAL") == 0
-		                           ? "MANUAL"
-		                           : "ASYNC");
-		sql_rows_add(rows, state ? "true" : "false");
+		(void)add_view(m, t, rows);
 		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
 		sql_rows_add(rows, buf_cstr(&ddl));
 	}
@@ -149,87 +248,28 @@ int sql_show_materialized_views(struct sql_session *s, const struct sql_show *q,
 	return 0;
 }
 
-/* == a refresh =============================================================================================== */
-struct view { /* as it was in the catalog */
-	int64_t id;
-	char *db, *name, *in_db, *query, *state;
-};
-
-static void view_clear(struct view *v)
+static bool is_cancelled(void *arg)
 {
-	free(v->db);
-	free(v->name);
-	free(v->in_db);
-	free(v->query);
-	free(v->state);
-	*v = (struct view){ 0 };
+	struct sql_sink *client = arg;
+	return client && client->cancelled && client->cancelled(client);
 }
 
-/* Under meta's lock. */
-static struct view view_of(struct meta *m, const struct meta_table *t)
-{
-	return (struct view){ .id = t->id,
-		              .db = xstrdup(t->db),
-		              .name = xstrdup(t->name),
-		              .in_db = xstrdup(data_get_str(t->properties, IN_DB)),
-		              .query = xstrdup(data_get_str(t->properties, QUERY)),
-		              .state = state_of(m, t) };
-}
-
-static int fill(struct sql_server *server, const struct view *v, bool (*cancelled)(void *arg),
-                void *arg, struct err *err)
-{
-	char id[33];
-	uint64_t rows = 0;
-	const struct sql_query_context cx = {
-		.server = server,
-		.db = v->in_db,
-		.group = META_MV_GROUP,
-		.cached = true, /* so that an aggregate reads what is new alone */
-		.cache = { server->cache, .least_rows = SQL_CACHE_LEAST_ROWS,
-		           .entry_rows = SQL_CACHE_ENTRY_ROWS,
-		           .entry_bytes = SQL_CACHE_ENTRY_BYTES },
-		.user = "root",
-		.query_id = id,
-		.query_timeout_ms = TIMEOUT_MS,
-		.pending_timeout_ms = TIMEOUT_MS
-	};
-	const struct sql_insert insert = { .db = v->db,
-		                           .table = v->name,
-		                           .query = str_of(v->query),
-		                           .replace = true,
-		                           .cancelled = cancelled,
-		                           .cancelled_arg = arg };
-	int64_t began = clock_mono_ms();
-	int rc = 0;
-	for (int i = 0; i < TRIES; i++) {
-		fd_random_hex(id, 16);
-		uint64_t run = sql_task_run_begin(server->task_runs, id, v->id);
-		rc = sql_query_insert(&cx, &insert, &rows, err);
-		sql_task_run_end(server->task_runs, run, rows, rc < 0 ? err : NULL);
-		if (rc != SQL_ERR(1213)) /* two refreshes at once */
-			break;
-	}
-	log_info("view=%s.%s rows=%llu ms=%lld refreshed%s%s", v->db, v->name,
-	         (unsigned long long)rows, (long long)(clock_mono_ms() - began),
-	         rc < 0 ? " not: " : "", rc < 0 ? err->msg : "");
-	return rc;
-}
-
-int sql_materialized_refresh(struct sql_server *server, const char *db, const char *name,
+int sql_materialized_refresh(struct sql_session *s, const struct sql_statement *st, const char *db,
                              struct err *err)
 {
-	__attribute__((cleanup(view_clear))) struct view v = { 0 };
-	meta_rdlock(server->meta);
-	const struct meta_table *t =
-		meta_has_db(server->meta, db) ? meta_table(server->meta, db, name) : NULL;
-	if (t && sql_is_materialized(t))
-		v = view_of(server->meta, t);
-	meta_rdunlock(server->meta);
-	if (!v.name)
+	struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, st->name) : NULL;
+	const struct sql_refresh r = { s->server, t && sql_is_materialized(t) ? t->id : 0,
+		                       st->force, .cancelled = is_cancelled, .arg = s->client };
+	meta_rdunlock(m);
+	if (!r.view)
 		return err_set(err, SQL_ERR(1064), "Can not find materialized view '%s.%s'", db,
-		               name);
-	return fill(server, &v, NULL, NULL, err);
+		               st->name);
+	if (st->alter != SQL_ALTER_CANCEL)
+		return sql_mv_refresh(&r, err);
+	sql_task_runs_cancel(s->server->task_runs, r.view);
+	return 0;
 }
 
 int sql_run_refresh(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
@@ -238,112 +278,6 @@ int sql_run_refresh(struct sql_session *s, const struct sql_statement *st, struc
 	const char *db = NULL;
 	int rc = sql_session_resolve(s, st->db, &db, err);
 	if (rc == 0)
-		rc = sql_materialized_refresh(s->server, db, st->name, err);
+		rc = sql_materialized_refresh(s, st, db, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
-}
-
-/* == the refresher =========================================================================================== */
-struct last {        /* refresh of a view */
-	char *state; /* of its tables; NULL: it failed */
-	int64_t at_ms;
-};
-
-struct sql_refresher {
-	struct sql_server *server;
-	pthread_t thread;
-	atomic_bool stop;
-	struct map *views; /* by "id" */
-};
-
-static void last_free(void *p)
-{
-	struct last *l = p;
-	free(l->state);
-	free(l);
-}
-
-static bool is_stopping(void *arg)
-{
-	return atomic_load(&((struct sql_refresher *)arg)->stop);
-}
-
-/* Whether time has come for it, its tables aside. */
-static bool is_time(const struct meta_table *t, const struct last *l)
-{
-	const char *when = data_get_str(t->properties, REFRESH);
-	if (!when || strcmp(when, "MANUAL") == 0)
-		return false;
-	int64_t every = 0;
-	if (strncmp(when, "EVERY ", 6) == 0)
-		(void)str_to_i64(str_of(when + 6), &every);
-	int64_t wait = l && !l->state ? AGAIN_MS : every * 1000;
-	return !l || clock_mono_ms() - l->at_ms >= wait;
-}
-
-/* The first view that is older than its tables. False: none is. */
-static bool choose(struct sql_refresher *r, struct view *ret)
-{
-	struct meta *m = r->server->meta;
-	size_t at = 0;
-	bool found = false;
-	meta_rdlock(m);
-	for (const struct meta_table *t = meta_next_table(m, NULL, &at); t && !found;
-	     t = meta_next_table(m, NULL, &at)) {
-		if (!sql_is_materialized(t))
-			continue;
-		autofree char *key = xasprintf("%lld", (long long)t->id);
-		const struct last *l = map_get(r->views, key);
-		if (!is_time(t, l))
-			continue;
-		autofree char *state = state_of(m, t);
-		if (!state || (l && l->state && strcmp(l->state, state) == 0))
-			continue;
-		*ret = view_of(m, t);
-		found = true;
-	}
-	meta_rdunlock(m);
-	return found;
-}
-
-static void *run(void *arg)
-{
-	struct sql_refresher *r = arg;
-	int64_t next = clock_mono_ms() + LOOK_MS;
-	while (!atomic_load(&r->stop)) {
-		__attribute__((cleanup(view_clear))) struct view v = { 0 };
-		struct err err = ERR_INIT;
-		clock_sleep_ms(50);
-		if (clock_mono_ms() < next)
-			continue;
-		next = clock_mono_ms() + LOOK_MS;
-		if (!meta_leads(r->server->meta) || !choose(r, &v))
-			continue;
-		autofree char *key = xasprintf("%lld", (long long)v.id);
-		struct last *l = xcalloc(1, sizeof(*l));
-		int rc = fill(r->server, &v, is_stopping, r, &err);
-		*l = (struct last){ rc < 0 ? NULL : TAKE_PTR(v.state), clock_mono_ms() };
-		map_put(r->views, key, l);
-		next = 0; /* another may wait */
-	}
-	return NULL;
-}
-
-struct sql_refresher *sql_refresher_start(struct sql_server *server)
-{
-	struct sql_refresher *r = xcalloc(1, sizeof(*r));
-	r->server = server;
-	r->views = map_new(last_free);
-	if (pthread_create(&r->thread, NULL, run, r) != 0)
-		abort();
-	return r;
-}
-
-void sql_refresher_stop(struct sql_refresher *r)
-{
-	if (!r)
-		return;
-	atomic_store(&r->stop, true);
-	(void)pthread_join(r->thread, NULL);
-	map_free(r->views);
-	free(r);
 }

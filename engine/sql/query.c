@@ -43,6 +43,8 @@ void sql_query_free(struct sql_query *q)
 	if (q->ticket)
 		admit_leave(q->ticket);
 	free(q->nodes);
+	free(q->views.told);
+	vec_free(&q->views.versions);
 	sql_shape_clear(&q->shape_kept);
 	sql_kept_plan_drop(q->plan);
 	sql_plan_drop(q->planned);
@@ -125,27 +127,34 @@ static int count(void *arg, const json_t *inputs, const char *sql, char **ret, s
 	return exec_count(arg, inputs, sql, ret, err);
 }
 
-static int plan(struct sql_query *q)
+int sql_query_bind(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	struct bind_catalog catalog = sql_query_catalog(q);
 	catalog.wraps = cx->modes & SQL_MODE_WRAPS;
 	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
-	q->shaped = meta_last_shaped(cx->server->meta);
 	sql_lake_clear(q);
-	plan_query_free(q->bound);
-	coord_dag_free(q->dag);
-	q->bound = NULL;
-	q->dag = NULL;
-	profile_set_stages(cx->server->profiles, &q->watch, NULL);
-	q->kept = q->kept == SQL_KEPT_YES ? SQL_KEPT_NO : q->kept;
-	sql_plan_drop(TAKE_PTR(q->planned));
+	plan_query_free(TAKE_PTR(q->bound));
 	int rc = q->ast ? 0 : parse(q);
 	if (rc == 0)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
 		                json_deep_copy(q->ast), &q->bound, q->err);
-	if (rc == 0)
-		rc = sql_lake_files(q);
+	return rc < 0 ? rc : sql_lake_files(q);
+}
+
+static int plan(struct sql_query *q)
+{
+	const struct sql_query_context *cx = q->cx;
+	q->shaped = meta_last_shaped(cx->server->meta);
+	coord_dag_free(TAKE_PTR(q->dag));
+	profile_set_stages(cx->server->profiles, &q->watch, NULL);
+	q->kept = q->kept == SQL_KEPT_YES ? SQL_KEPT_NO : q->kept;
+	sql_plan_drop(TAKE_PTR(q->planned));
+	q->views.used = false;
+	q->views.versions.n = 0;
+	int rc = sql_query_bind(q);
+	if (rc == 0 && q->step)
+		rc = sql_mv_step_plan(q);
 	if (rc == 0 && q->like)
 		plan_skip_like(q->bound, q->like);
 	if (rc == 0 && q->shape)
@@ -154,6 +163,8 @@ static int plan(struct sql_query *q)
 		return rc;
 	free(q->large);
 	q->large = sql_result_large(q->bound); /* planning takes the tree apart */
+	if (cx->rewrites && !q->whole)
+		sql_query_rewrite(q);
 	sql_query_look_at_nodes(q);
 	struct plan_input in = { .nodes = q->nodes,
 		                 .n_nodes = q->n_nodes,
@@ -168,7 +179,14 @@ static int plan(struct sql_query *q)
 		                 .cache = cx->cached && !q->whole ? &cx->cache : NULL,
 		                 .everywhere_rows = cx->server->everywhere_rows,
 		                 .random = cx->plan_seed };
-	return plan_make(q->bound, &in, &q->dag, q->err);
+	rc = plan_make(q->bound, &in, &q->dag, q->err);
+	if (rc < 0)
+		return rc;
+	q->dag->views = TAKE_PTR(q->views.told);
+	for (size_t i = 0; i < q->views.versions.n; i++)
+		coord_dag_version(q->dag, q->views.versions.v[i].table,
+		                  q->views.versions.v[i].version);
+	return 0;
 }
 
 int sql_query_plan(struct sql_query *q)
@@ -177,6 +195,11 @@ int sql_query_plan(struct sql_query *q)
 	int rc = plan(q);
 	if (sql_lake_was_stale(q, rc))
 		rc = plan(q);
+	if (rc < 0 && q->views.used) { /* the view may lie on a node that is away */
+		q->whole = true;
+		free(TAKE_PTR(q->views.told));
+		rc = plan(q);
+	}
 	if (rc < 0 || !q->dag->n_stages)
 		return rc;
 	const struct plan_width chosen = sql_query_width(q);
@@ -194,7 +217,7 @@ int sql_query_plan(struct sql_query *q)
 static bool is_refused(struct sql_query *q, int rc)
 {
 	bool refused = rc == SQL_ERR(1064) && !q->whole && q->dag->n_stages &&
-	               (q->dag->stages[0].sql || q->dag->cached.pieces) &&
+	               (q->dag->stages[0].sql || q->dag->cached.pieces || q->views.used) &&
 	               !strstr(q->err->msg, "Memory of ") && !strstr(q->err->msg, RPC_LAKE_TABLE) &&
 	               !strstr(q->err->msg, "exceed big query ");
 	if (refused)
@@ -298,7 +321,7 @@ static int run_select(struct sql_query *q, struct str sql)
 		return rc;
 	if (rc == 0)
 		sql_query_keep_plan(q);
-	if (rc == 0 && q->kept == SQL_KEPT_MAKE && !q->width)
+	if (rc == 0 && q->kept == SQL_KEPT_MAKE && !q->width && !q->views.used)
 		sql_query_keep(q);
 	return rc;
 }

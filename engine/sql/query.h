@@ -30,6 +30,8 @@ struct sql_query_context {
 	char zone[64];  /* time_zone, as sql/zone.h keeps it; "": UTC */
 	unsigned modes; /* SQL_MODE_… */
 	uint64_t plan_seed;
+	bool rewrites; /* materialized views may answer: only what a user asks for himself */
+
 	bool cached, keep_results; /* enable_query_cache; and roost_enable_result_cache */
 	struct coord_cache cache;
 	bool keep_profile;    /* enable_profile */
@@ -93,7 +95,8 @@ struct sql_insert {
 	/* Of a Stream Load: its transaction, which goes on when this fails, and the rows that the query reads as SQL_LOADED. */
 	int64_t txn;
 	const struct sql_loaded *loaded;
-	struct sql_txn *within; /* they become visible with it; NULL: at once */
+	struct sql_mv_step *step; /* of a refresh, or NULL */
+	struct sql_txn *within;   /* they become visible with it; NULL: at once */
 };
 /* *ret_rows: rows inserted. */
 int sql_query_insert(const struct sql_query_context *cx, const struct sql_insert *insert,

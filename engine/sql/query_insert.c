@@ -132,27 +132,13 @@ static int begin(struct sql_query *q, const struct sql_insert *in, struct meta_t
 }
 
 /* What the table consisted of when the query was planned last. */
-static json_t *get_seen(const struct plan_table *t)
-{
-	json_t *names = json_array();
-	for (size_t i = 0; i < t->n_tablets; i++) {
-		size_t k;
-		json_t *rowset;
-		json_array_foreach(t->tablets[i].rowsets, k, rowset)
-			json_array_append(names, json_object_get(rowset, "id"));
-	}
-	for (size_t i = 0; i < t->n_objects; i++)
-		json_array_append_new(names, json_string(t->objects[i].key));
-	return names;
-}
-
 static json_t *get_gone(const struct sql_query *q, int64_t table, struct plan_table *before)
 {
 	for (size_t i = 0; i < q->bound->n_tables; i++) {
 		if (q->bound->tables[i]->id == table)
-			return get_seen(q->bound->tables[i]);
+			return plan_piece_names(q->bound->tables[i]);
 	}
-	return get_seen(before);
+	return plan_piece_names(before);
 }
 
 static struct plan_table *get_table(struct meta *m, int64_t id)
@@ -193,6 +179,8 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 		                            .read = in->changes ? get_read(q, txn->table) : 0,
 		                            .again = in->txn != 0 };
 	*ret_rows = part.rows;
+	if (in->step)
+		return sql_mv_step_commit(q, txn->table, part);
 	if (in->changes && part.rows == 0 && !in->txn)
 		return meta_txn_abort(m, txn->txn, "no row was meant", q->err);
 	return in->within ? sql_txn_add(in->within, txn->table, &part, q->err)
@@ -248,6 +236,7 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 	_cleanup_meta_txn_ struct meta_txn_begun txn = { 0 };
 	_cleanup_(plan_table_freep) struct plan_table *before = NULL;
 	q.newer = insert->newer || insert->loaded ? insert : NULL;
+	q.step = insert->step;
 	q.momentary = insert->loaded != NULL;
 	q.cancelled = insert->cancelled;
 	q.cancelled_arg = insert->cancelled_arg;

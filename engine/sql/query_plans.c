@@ -95,7 +95,8 @@ static size_t pieces(const struct coord_dag *d)
 void sql_query_keep_plan(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	bool small = d->n_stages < 2 && q->kept != SQL_KEPT_NEVER; /* kept.h's, perhaps */
+	bool small = d->n_stages < 2 && q->kept != SQL_KEPT_NEVER &&
+	             !q->views.used; /* kept.h's, perhaps */
 	if (q->momentary || q->whole || d->guessed || !d->n_stages || small ||
 	    pieces(d) > SQL_PLANS_PIECES)
 		return;

@@ -3,6 +3,7 @@
 #define ROOST_ENGINE_SQL_QUERY_PRIV_H
 
 #include "engine/bind/bind.h"
+#include "engine/meta/txn.h"
 #include "engine/plan/plan.h"
 #include "engine/plan/price.h"
 #include "engine/profile/profile.h"
@@ -26,6 +27,12 @@ struct sql_query {
 	VEC(struct sql_external *) externals; /* its tables of other catalogs */
 	bool renewed;                         /* their metadata was, after a failure */
 	bool *large;                          /* by column of the result: see sql/result.h */
+	struct sql_mv_step *step;             /* of a refresh, or NULL */
+	struct {                              /* materialized ones */
+		bool used;
+		char *told;
+		VEC(struct coord_version) versions; /* that the choice depends on */
+	} views;
 	bool on_backends; /* backends read the files of others, since there is no compute node */
 	struct coord_node *nodes;
 	size_t n_nodes;
@@ -82,6 +89,13 @@ int sql_files_target(const struct sql_query *q, const json_t *options, json_t **
                      const char **ret_key, struct err *err);
 /* Binds and plans it as things are now; parses it first when nobody has. */
 int sql_query_plan(struct sql_query *q);
+
+int sql_query_bind(struct sql_query *q); /* its first half */
+
+/* mv_rewrite.c, mv_refresh.c: of a bound query. */
+void sql_query_rewrite(struct sql_query *q);
+int sql_mv_step_plan(struct sql_query *q);
+int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part);
 
 /* query_terms.c. Of a planned query: chooses its group, and refuses it when that does. */
 int sql_query_terms(struct sql_query *q, struct admit_terms *ret);

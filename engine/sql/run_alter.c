@@ -290,11 +290,21 @@ int sql_run_alter_table(struct sql_session *s, const struct sql_statement *st,
 	if (rc == 0)
 		rc = sql_refuse_system(db, err);
 	if (rc == 0)
-		rc = sql_check_materialized(s->server, db, st->name, false, err);
+		rc = sql_check_materialized(s->server, db, st->name, st->materialized, err);
+	if (rc == 0 && st->swap && st->materialized)
+		rc = sql_check_materialized(s->server, db, st->other, true, err);
+	if (rc == 0 && st->payload)
+		rc = sql_materialized_properties(st->payload, err);
 	if (rc == 0 && st->other) {
 		rc = sql_session_submit(s, st->swap ? META_SWAP_TABLES : META_RENAME_TABLE,
 		                        json_pack("{s:s, s:s, s:s}", "db", db, "name", st->name,
 		                                  st->swap ? "with" : "to", st->other),
+		                        err);
+	} else if (rc == 0 && st->materialized) {
+		rc = sql_session_submit(s, META_ALTER_TABLE,
+		                        json_pack("{s:s, s:s, s:I, s:O}", "db", db, "name",
+		                                  st->name, "ts", (json_int_t)clock_real_ms(),
+		                                  "steps", st->steps),
 		                        err);
 	} else if (rc == 0 && (st->partitions || st->names.n)) {
 		rc = alter_partitions(s, st, db, err);

@@ -3,6 +3,8 @@
 #include "engine/sql/placement.h"
 #include "engine/sql/partition_life.h"
 #include "engine/sql/run.h"
+#include "engine/sql/tasks.h"
+#include "engine/sql/variables.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -293,10 +295,15 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 {
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
 	struct sql_query_context cx = sql_session_context(s);
-	int rc = sql_query_describe(&cx, st->create->query, NULL, NULL, &columns, &reads, err);
+	_cleanup_buf_ struct buf put = BUF_INIT(SQL_TEXT_MAX);
+	int rc = st->create->refresh ? 0 : sql_variables_put(s, st->create->query, &put, err);
+	if (rc >= 0)
+		rc = sql_query_describe(&cx, rc ? buf_str(&put) : st->create->query, NULL, NULL,
+		                        &columns, &reads, err);
 	if (rc == 0 && st->create->refresh)
-		sql_materialized_describe(st->create, cx.db ? cx.db : "", reads,
-		                          st->create->properties);
+		rc = sql_materialized_describe(&cx, st, db, reads, err);
+	if (*s->label)
+		json_object_set_new(st->create->properties, SQL_MADE_BY, json_string(s->label));
 	if (rc == 0)
 		rc = sql_create_table_columns(st->create, columns, err);
 	if (rc == 0)
@@ -309,8 +316,11 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 		return rc;
 	const struct sql_insert insert = { .db = db,
 		                           .table = st->name,
-		                           .query = st->create->query };
-	rc = sql_query_insert(&cx, &insert, ret_rows, err);
+		                           .query = st->create->query,
+		                           .label = *s->label ? s->label : NULL };
+	cx.rewrites = sql_session_bool(s, "enable_materialized_view_rewrite");
+	rc = st->create->refresh ? sql_materialized_refresh(s, st, db, err)
+	                         : sql_query_insert(&cx, &insert, ret_rows, err);
 	if (rc < 0) {
 		struct err ignored = ERR_INIT;
 		(void)sql_session_submit(
@@ -362,7 +372,8 @@ int sql_run_create_table(struct sql_session *s, const struct sql_statement *st,
 	if (rc == 0)
 		rc = sql_refuse_system(db, err);
 	if (rc == 0 && st->create)
-		rc = sql_check_properties(st->create->properties, err);
+		rc = (st->create->refresh ? sql_materialized_properties
+		                          : sql_check_properties)(st->create->properties, err);
 	if (rc < 0)
 		return rc;
 	if (st->other)

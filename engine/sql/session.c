@@ -246,16 +246,22 @@ static unsigned modes(struct sql_session *s)
 	return ret;
 }
 
+static bool rewrites(struct sql_session *s)
+{
+	return sql_session_bool(s, "enable_materialized_view_rewrite");
+}
+
 /* root's plans are of the database alone; another's are his own, and those that an UPDATE was allowed are no SELECT's. */
 static const char *scope(struct sql_session *s)
 {
 	bool cached = sql_session_bool(s, "enable_query_cache"); /* which plans otherwise */
-	if (!cached && strcmp(s->user, "root") == 0)
+	bool plain = !rewrites(s);
+	if (!cached && !plain && strcmp(s->user, "root") == 0)
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
 	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
-	               (unsigned long long)(roles ? str_hash(str_of(roles), 0) : 0), cached,
-	               s->changes_table ? "\001" : "");
+	               (unsigned long long)(roles ? str_hash(str_of(roles), 0) : 0),
+	               cached + 2 * plain, s->changes_table ? "\001" : "");
 	return s->scope;
 }
 
@@ -445,6 +451,7 @@ int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct 
 	if (rc != SQL_NOT_MINE)
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);
+	cx.rewrites = rewrites(s);
 	return sql_query_run(&cx, text, SQL_QUERY_SELECT, sink, err);
 }
 
@@ -452,6 +459,7 @@ int sql_run_explain(struct sql_session *s, const struct sql_statement *st, struc
                     struct err *err)
 {
 	struct sql_query_context cx = sql_session_context(s);
+	cx.rewrites = rewrites(s);
 	return sql_query_run(&cx, st->query, st->analyze ? SQL_QUERY_ANALYZE : SQL_QUERY_EXPLAIN,
 	                     sink, err);
 }
@@ -470,7 +478,10 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);
 	uint64_t rows = 0;
-	autofree char *label = st->label ? xstrdup(st->label) : xasprintf("insert_%s", cx.query_id);
+	cx.rewrites = rewrites(s) && !st->overwrite;
+	autofree char *label = st->label   ? xstrdup(st->label)
+	                       : *s->label ? xstrdup(s->label)
+	                                   : xasprintf("insert_%s", cx.query_id);
 	struct sql_insert insert = { .db = db,
 		                     .table = st->name,
 		                     .columns = (const char *const *)st->names.v,

@@ -20,6 +20,7 @@ struct sql_session {
 	struct map *user_variables; /* @name -> the literal that means its value */
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
 	bool trino; /* sql_dialect as of its login or last SET: its client must know before it quotes a text */
+	char label[48]; /* of a task's step; else "" */
 	char told_db[META_NAME_MAX];
 	char query_id[33]; /* of the last query */
 	struct str

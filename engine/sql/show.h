@@ -28,4 +28,6 @@ void sql_rows_add_bytes(struct sql_rows *rows, int64_t bytes);
 void sql_rows_add_percent(struct sql_rows *rows, int64_t part, int64_t whole);
 void sql_rows_add_time(struct sql_rows *rows, int64_t ts); /* ms since 1970; 0: "" */
 
+void sql_properties_ddl(struct buf *b, const struct meta_table *t);
+
 #endif

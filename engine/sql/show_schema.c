@@ -202,7 +202,7 @@ static void add_column_ddl(struct buf *b, const struct meta_column *c)
 	}
 }
 
-static void add_properties(struct buf *b, const struct meta_table *t)
+void sql_properties_ddl(struct buf *b, const struct meta_table *t)
 {
 	const char *name;
 	json_t *value;
@@ -216,7 +216,7 @@ static void add_properties(struct buf *b, const struct meta_table *t)
 		(void)buf_adds(b, " = ");
 		sql_add_quoted(b, json_string_value(value));
 	}
-	(void)buf_adds(b, "\n);");
+	(void)buf_adds(b, "\n)");
 }
 
 static void add_table_ddl(struct buf *b, const struct meta_table *t)
@@ -255,7 +255,8 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 	const char *order = data_get_str(t->properties, "roost\\.order_by");
 	if (order)
 		(void)buf_addf(b, "\nORDER BY(%s)", order);
-	add_properties(b, t);
+	sql_properties_ddl(b, t);
+	(void)buf_addc(b, ';');
 }
 
 static void add_view_ddl(struct buf *b, const struct meta_table *t)

@@ -6,18 +6,20 @@
 #include "engine/sql/infoschema.h"
 #include "engine/sql/may.h"
 #include "engine/sql/run.h"
+#include "engine/sql/tasks.h"
 #include "lib/data/json.h"
 
 struct task_run {
-	char query_id[SQL_QUERY_ID];
+	struct sql_progress progress;
 	int64_t view, began_ts, ended_ts;
-	uint64_t rows;
+	bool cancelled;
 	char *error;
 };
 
 struct sql_task_runs {
 	pthread_mutex_t lock;
 	uint64_t begun;
+	VEC(int64_t) claimed;
 	struct task_run ring[SQL_TASK_RUNS];
 };
 
@@ -32,80 +34,159 @@ void sql_task_runs_free(struct sql_task_runs *t)
 {
 	for (size_t i = 0; t && i < SQL_TASK_RUNS; i++)
 		free(t->ring[i].error);
+	if (t)
+		vec_free(&t->claimed);
 	free(t);
 }
 
-uint64_t sql_task_run_begin(struct sql_task_runs *t, const char *query_id, int64_t view)
+bool sql_task_runs_claim(struct sql_task_runs *t, int64_t view)
 {
-	if (!t)
-		return 0;
+	bool idle = true;
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < t->claimed.n; i++)
+		idle &= t->claimed.v[i] != view;
+	if (idle)
+		vec_push(&t->claimed, view);
+	pthread_mutex_unlock(&t->lock);
+	return idle;
+}
+
+void sql_task_runs_release(struct sql_task_runs *t, int64_t view)
+{
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < t->claimed.n; i++)
+		if (t->claimed.v[i] == view)
+			t->claimed.v[i] = t->claimed.v[--t->claimed.n];
+	pthread_mutex_unlock(&t->lock);
+}
+
+void sql_task_runs_cancel(struct sql_task_runs *t, int64_t view)
+{
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < SQL_TASK_RUNS; i++)
+		t->ring[i].cancelled |= t->ring[i].view == view;
+	pthread_mutex_unlock(&t->lock);
+}
+
+uint64_t sql_task_run_begin(struct sql_task_runs *t, int64_t view)
+{
 	pthread_mutex_lock(&t->lock);
 	uint64_t run = t->begun++;
 	struct task_run *r = &t->ring[run % SQL_TASK_RUNS];
 	free(r->error);
 	*r = (struct task_run){ .view = view, .began_ts = clock_real_ms() };
-	(void)snprintf(r->query_id, sizeof(r->query_id), "%s", query_id);
 	pthread_mutex_unlock(&t->lock);
 	return run;
 }
 
-void sql_task_run_end(struct sql_task_runs *t, uint64_t run, uint64_t rows,
-                      const struct err *failure)
+/* Takes the lock. NULL: newer ones have its place. */
+static struct task_run *lock_run(struct sql_task_runs *t, uint64_t run)
 {
-	if (!t)
-		return;
 	pthread_mutex_lock(&t->lock);
-	struct task_run *r = &t->ring[run % SQL_TASK_RUNS];
-	if (t->begun - run <= SQL_TASK_RUNS) {
+	return t->begun - run <= SQL_TASK_RUNS ? &t->ring[run % SQL_TASK_RUNS] : NULL;
+}
+
+void sql_task_run_tell(struct sql_task_runs *t, uint64_t run, const struct sql_progress *p)
+{
+	struct task_run *r = lock_run(t, run);
+	if (r)
+		r->progress = *p;
+	pthread_mutex_unlock(&t->lock);
+}
+
+bool sql_task_run_cancelled(struct sql_task_runs *t, uint64_t run)
+{
+	const struct task_run *r = lock_run(t, run);
+	bool cancelled = r && r->cancelled;
+	pthread_mutex_unlock(&t->lock);
+	return cancelled;
+}
+
+void sql_task_run_end(struct sql_task_runs *t, uint64_t run, const struct err *failure)
+{
+	struct task_run *r = lock_run(t, run);
+	if (r) {
 		r->ended_ts = clock_real_ms();
-		r->rows = rows;
 		r->error = failure ? xstrdup(failure->msg) : NULL;
 	}
 	pthread_mutex_unlock(&t->lock);
 }
 
-static size_t percent(const struct sql_server *server, const struct task_run *r)
+/* Of a query that runs, from 0 to 1. */
+static double part_done(const struct sql_server *server, const char *query_id)
 {
-	if (r->ended_ts)
-		return r->error ? 0 : 100;
 	autofree struct profile_row *live = xcalloc(PROFILE_KEPT_MAX, sizeof(*live));
 	for (size_t i = profile_list(server->profiles, PROFILE_LIVE, live, PROFILE_KEPT_MAX);
 	     i-- > 0;)
-		if (live[i].tasks && strcmp(live[i].query_id, r->query_id) == 0)
-			return 100 * live[i].done / live[i].tasks;
+		if (live[i].tasks && strcmp(live[i].query_id, query_id) == 0)
+			return (double)live[i].done / (double)live[i].tasks;
 	return 0;
 }
 
-static void add_run(struct sql_session *s, const struct task_run *r, struct sql_rows *rows)
+static void add_time(struct sql_rows *rows, const json_t *ts)
+{
+	if (json_integer_value(ts))
+		sql_rows_add_time(rows, json_integer_value(ts));
+	else
+		sql_rows_add(rows, NULL);
+}
+
+/* is: as tasks.h's TASK; a refresh has view and total besides. */
+static void add_run(struct sql_session *s, const char *name, const json_t *is,
+                    struct sql_rows *rows)
+{
+	_cleanup_buf_ struct buf definition = BUF_INIT(SQL_TEXT_MAX);
+	json_int_t done = data_get_int(is, "done", 0),
+		   total = data_get_int(is, "total",
+	                                (int64_t)json_array_size(data_get(is, "steps")));
+	bool runs = data_is(is, "state", "RUNNING");
+	double part = total ? ((double)done +
+	                       (runs ? part_done(s->server, data_text(is, "query_id")) : 0)) /
+	                              (double)total
+	                    : data_is(is, "state", "SUCCESS");
+	double seconds = (double)(clock_real_ms() - data_get_int(is, "created", 0)) / 1000;
+	_cleanup_json_ json_t *extra = json_pack(
+		"{s:O*, s:I, s:I, s:I, s:o*}", "view", data_get(is, "view"), "done", done, "total",
+		total, "rows", (json_int_t)data_get_int(is, "rows", 0), "seconds_left",
+		runs && part > 0 ? json_integer((json_int_t)(seconds / part - seconds)) : NULL);
+	autofree char *text = data_json_text(extra);
+	DATA_EACH(step, data_get(is, "steps"))
+		(void)buf_addf(&definition, "%s%.*s", step_at ? " THEN " : "",
+		               STR_ARG(sql_without_secrets(str_of(json_string_value(step)))));
+	sql_rows_add(rows, data_get_str(is, "query_id"));
+	sql_rows_add(rows, name);
+	add_time(rows, data_get(is, "created"));
+	add_time(rows, data_get(is, "ended"));
+	sql_rows_add(rows, data_text(is, "state"));
+	sql_rows_addf(rows, "%.*s", STR_ARG(meta_catalog_name(data_text(is, "db"))));
+	sql_rows_add(rows, meta_db_name(data_text(is, "db")));
+	sql_rows_add(rows, buf_cstr(&definition));
+	add_time(rows, data_get(is, "expires"));
+	sql_rows_addf(rows, "%lld", (long long)data_get_int(is, "code", 0));
+	sql_rows_add(rows, data_get_str(is, "error"));
+	sql_rows_addf(rows, "%d%%", (int)(100 * part));
+	sql_rows_add(rows, text);
+	sql_rows_add(rows, "{}");
+}
+
+static void add_refresh(struct sql_session *s, const struct task_run *r, struct sql_rows *rows)
 {
 	const struct meta_table *view = meta_table_by_id(s->server->meta, r->view);
 	if (!view || !sql_sees_table(s, view))
 		return;
-	_cleanup_json_ json_t *extra =
-		json_pack("{s:s, s:I}", "view", view->name, "rows", (json_int_t)r->rows);
-	autofree char *text = data_json_text(extra);
-	sql_rows_add(rows, r->query_id);
-	sql_rows_addf(rows, "mv-%lld", (long long)r->view);
-	sql_rows_add_time(rows, r->began_ts);
-	if (r->ended_ts)
-		sql_rows_add_time(rows, r->ended_ts);
-	else
-		sql_rows_add(rows, NULL);
-	const char *const texts[] = { !r->ended_ts ? "RUNNING"
-		                      : r->error   ? "FAILED"
-		                                   : "SUCCESS",
-		                      "default_catalog",
-		                      view->db,
-		                      json_string_value(
-					      json_object_get(view->properties, META_MATERIALIZED)),
-		                      NULL,
-		                      r->error ? "-1" : "0",
-		                      r->error };
-	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		sql_rows_add(rows, texts[i]);
-	sql_rows_addf(rows, "%zu%%", percent(s->server, r));
-	sql_rows_add(rows, text);
-	sql_rows_add(rows, "{}");
+	const struct sql_progress *p = &r->progress;
+	autofree char *name = xasprintf("mv-%lld", (long long)r->view);
+	_cleanup_json_ json_t *is = json_pack(
+		"{s:s, s:s, s:[O], s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:i, s:o*}", "view",
+		view->name, "db", view->db, "steps",
+		json_object_get(view->properties, META_MATERIALIZED), "state",
+		!r->ended_ts ? "RUNNING"
+		: r->error   ? "FAILED"
+			     : "SUCCESS",
+		"query_id", p->query_id, "done", (json_int_t)p->done, "total", (json_int_t)p->total,
+		"rows", (json_int_t)p->rows, "created", (json_int_t)r->began_ts, "ended",
+		(json_int_t)r->ended_ts, "code", r->error ? -1 : 0, "error", json_string(r->error));
+	add_run(s, name, is, rows);
 }
 
 void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows)
@@ -113,10 +194,16 @@ void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows)
 	struct sql_task_runs *t = s->server->task_runs;
 	if (!t)
 		return;
+	_cleanup_json_ json_t *tasks =
+		sql_is_operator(s) ? meta_definitions(s->server->meta, SQL_TASK)
+				   : meta_definitions_where(s->server->meta, SQL_TASK, SIZE_MAX,
+	                                                    sql_task_is_own, s);
+	DATA_EACH(d, tasks)
+		add_run(s, data_text(d, "name"), data_get(d, "is"), rows);
 	meta_rdlock(s->server->meta);
 	pthread_mutex_lock(&t->lock);
 	for (uint64_t age = 1; age <= t->begun && age <= SQL_TASK_RUNS; age++)
-		add_run(s, &t->ring[(t->begun - age) % SQL_TASK_RUNS], rows);
+		add_refresh(s, &t->ring[(t->begun - age) % SQL_TASK_RUNS], rows);
 	pthread_mutex_unlock(&t->lock);
 	meta_rdunlock(s->server->meta);
 }

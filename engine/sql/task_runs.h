@@ -1,8 +1,10 @@
 /* What this FE does or did in the background, for information_schema.task_runs: the last SQL_TASK_RUNS refreshes of materialized
- * views. In memory. Thread: safe. NULL for the list is fine. */
+ * views. In memory. Thread: safe. Submitted tasks are shown beside them. */
 #ifndef ROOST_ENGINE_SQL_TASK_RUNS_H
 #define ROOST_ENGINE_SQL_TASK_RUNS_H
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/err.h"
@@ -13,9 +15,21 @@ struct sql_task_runs;
 struct sql_task_runs *sql_task_runs_new(void);
 void sql_task_runs_free(struct sql_task_runs *t);
 
+/* A view has one refresh at a time; false: another's. */
+bool sql_task_runs_claim(struct sql_task_runs *t, int64_t view);
+void sql_task_runs_release(struct sql_task_runs *t, int64_t view);
+void sql_task_runs_cancel(struct sql_task_runs *t, int64_t view);
+
+struct sql_progress {
+	char query_id[33]; /* of the last step */
+	size_t done, total;
+	uint64_t rows;
+};
 /* The number of the run. */
-uint64_t sql_task_run_begin(struct sql_task_runs *t, const char *query_id, int64_t view);
-void sql_task_run_end(struct sql_task_runs *t, uint64_t run, uint64_t rows,
+uint64_t sql_task_run_begin(struct sql_task_runs *t, int64_t view);
+void sql_task_run_tell(struct sql_task_runs *t, uint64_t run, const struct sql_progress *p);
+bool sql_task_run_cancelled(struct sql_task_runs *t, uint64_t run);
+void sql_task_run_end(struct sql_task_runs *t, uint64_t run,
                       const struct err *failure /* or NULL */);
 
 #endif

@@ -8,6 +8,7 @@
 #include "engine/meta/meta.h"
 #include "engine/plan/query.h"
 #include "engine/plan/small.h"
+#include "engine/sql/materialized.h"
 #include "engine/sql/partition_life.h"
 #include "engine/sql/query.h"
 #include "engine/sql/trash.h"
@@ -101,7 +102,7 @@ static bool choose(struct sql_upkeep *u, struct due *ret)
 	for (const struct meta_table *t = meta_next_table(m, NULL, &at); t;
 	     t = meta_next_table(m, NULL, &at)) {
 		struct due d = { .pieces = ret->pieces };
-		if (t->view)
+		if (t->view || sql_is_materialized(t)) /* bookmarks name its pieces */
 			continue;
 		count(t, &d);
 		if (d.pieces == ret->pieces)

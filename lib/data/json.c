@@ -317,3 +317,11 @@ json_t *data_find_int(const json_t *array, const char *key, int64_t value)
 	}
 	return NULL;
 }
+
+json_t *data_keys(json_t *object)
+{
+	json_t *keys = json_array();
+	for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at))
+		json_array_append_new(keys, json_string(json_object_iter_key(at)));
+	return keys;
+}

@@ -54,6 +54,7 @@ json_t *data_find_int(const json_t *array, const char *key, int64_t value);
 	     item##_all; item##_all = NULL)                                                \
 		for (size_t item##_at = 0; (item = json_array_get(item##_all, item##_at)); \
 		     item##_at++)
+json_t *data_keys(json_t *object); /* a new array */
 // NOLINTEND(bugprone-macro-parentheses)
 /* Sets, making objects on the way; steals value, also on failure. Parts of digits step into array
  * elements that exist. -EINVAL when another step is not an object. */

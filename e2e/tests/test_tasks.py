@@ -1,0 +1,72 @@
+"""SUBMIT TASK and temporary databases."""
+import json
+
+import pymysql
+import pytest
+
+from faults_fixture import Faulty
+
+ANN = {"user": "ann"}
+SLOW = "SELECT count(*) n FROM d.gate, range(100000000000000) WHERE range % 7 = n"  # as long as the gate has a row
+
+
+@pytest.fixture(scope="module")
+def e():
+    with Faulty(be=1, s3=False) as engine:
+        for statement in ("CREATE DATABASE d", "CREATE TABLE d.sales AS SELECT range % 4 k, range v FROM range(100)", "CREATE USER ann",
+                          "CREATE USER bob", "GRANT SELECT ON d.sales TO ann", "GRANT CREATE DATABASE ON CATALOG default_catalog TO ann",
+                          "CREATE TABLE d.gate (n INT)", "CREATE TABLE d.log (n INT)"):
+            engine.sql(statement)
+        yield engine
+
+
+def reaches(e, task, state, **who):
+    return e.wait(f"{task}: {state}", lambda: e.sql("SELECT progress, extra_message, error_message FROM information_schema.task_runs "
+                                                    f"WHERE task_name = '{task}' AND state = '{state}'", **who))[0]
+
+
+def test_requests_are_private_and_end(e):
+    for i in range(12):
+        e.sql(f"CREATE TEMPORARY DATABASE r{i}", **ANN)
+        e.sql(f"CREATE TABLE r{i}.inputs (k INT, factor INT)", **ANN)
+        e.sql(f"INSERT INTO r{i}.inputs VALUES (1, {i})", **ANN)
+        assert e.sql(f"SUBMIT TASK r{i} AS CREATE TABLE a AS SELECT CASE WHEN 1 THEN v * factor END x FROM d.sales JOIN inputs USING (k) "
+                     "THEN CREATE TABLE b AS SELECT sum(x) + @more s FROM a", database=f"r{i}", init_command="SET @more = 7",
+                     **ANN) == ((f"r{i}", "SUBMITTED"),)
+    for i in range(12):
+        progress, extra, _ = reaches(e, f"r{i}", "SUCCESS", **ANN)
+        assert (progress, json.loads(extra)) == ("100%", {"done": 2, "total": 2, "rows": 26})
+        assert e.sql(f"SELECT s FROM r{i}.b", **ANN) == ((1225 * i + 7,),)
+    assert not e.sql("SELECT * FROM information_schema.task_runs", user="bob")
+    for statement in ("SELECT * FROM r1.b", "DROP TASK r1", "CREATE TEMPORARY DATABASE x", "SUBMIT TASK AS INSERT INTO d.log VALUES (1)"):
+        with pytest.raises(pymysql.MySQLError, match=r"denied|Unknown task"):
+            e.sql(statement, user="bob")
+    e.sql("SUBMIT TASK peek AS CREATE TABLE r1.c AS SELECT * FROM d.log", **ANN)
+    assert "denied" in reaches(e, "peek", "FAILED")[2]
+    for statement in ("CREATE TEMPORARY DATABASE again PROPERTIES ('ttl_second' = '1')", "DROP DATABASE IF EXISTS again",
+                      "CREATE DATABASE again", "CREATE TEMPORARY DATABASE brief PROPERTIES ('ttl_second' = '1')"):
+        e.sql(statement)
+    e.wait("its end", lambda: ("brief",) not in e.sql("SHOW DATABASES"))
+    assert {("again",), ("r1",)} <= set(e.sql("SHOW DATABASES"))
+
+
+def test_a_task_goes_on_after_its_last_finished_step(e):
+    e.sql("INSERT INTO d.gate VALUES (1)")
+    e.sql(f"SUBMIT TASK dropped AS INSERT INTO d.log {SLOW}")
+    e.sql(f"SUBMIT TASK long AS INSERT INTO d.log VALUES (1) THEN CREATE TABLE d.late AS {SLOW} THEN INSERT INTO d.log VALUES (3)")
+    e.wait("both run", lambda: reaches(e, "long", "RUNNING")[0] == "33%" and len(e.sql("SHOW RUNNING QUERIES")) == 2)
+    e.sql("DROP TASK dropped")
+    e.wait("one runs", lambda: len(e.sql("SHOW RUNNING QUERIES")) == 1)
+    e.sql("TRUNCATE TABLE d.gate")
+    e.kill("fe")
+    e.back("fe")
+    reaches(e, "long", "SUCCESS")
+    assert e.sql("SELECT * FROM d.log, d.late ORDER BY 1") == ((1, 0), (3, 0))
+
+
+@pytest.mark.parametrize(("statement", "words"), [
+    ("SUBMIT TASK AS SELECT 1", "INSERT or CREATE"), ("SUBMIT TASK t AS", "empty"), ("SUBMIT TASK t SCHEDULE EVERY", "SCHEDULE"),
+    ("CREATE TEMPORARY DATABASE d", "exists"), ("CREATE TEMPORARY DATABASE x PROPERTIES ('ttl_second' = '1h')", "a number")])
+def test_refusals(e, statement, words):
+    with pytest.raises(pymysql.MySQLError, match=words):
+        e.sql(statement)
