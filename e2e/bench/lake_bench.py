@@ -16,6 +16,7 @@ from pyiceberg.catalog import load_catalog
 from pyiceberg.conversions import to_bytes
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.typedef import Record
+from pyiceberg.types import LongType
 
 import tpc_answers
 import tpc_data
@@ -80,6 +81,8 @@ class Bench:
 
     def tpch(self) -> Iterator[str]:
         oracle, ratios = tpc_data.oracle(self.suite), {}
+        for db in ("default_catalog.tpch", "lake.d") * 4:  # nodes decode in the background what is read twice
+            self.run(f"USE {db}", *self.suite.queries().values())
         for name, sql in self.suite.queries().items():
             rounds = [[self.run(f"USE {db}", sql) for db in ("default_catalog.tpch", "lake.d")] for _ in range(2 + ROUNDS)][2:]
             names = [d[0] for d in self.cursor.description]
@@ -98,7 +101,7 @@ class Bench:
             for first in range(0, MANIFESTS * FILES_EACH, FILES_EACH):
                 with change.update_snapshot().fast_append() as append:
                     for k in range(first, first + FILES_EACH):
-                        bounds = {1: to_bytes(table.schema().find_type(1), k)}
+                        bounds = {1: to_bytes(LongType(), k)}
                         append.append_data_file(DataFile.from_args(
                             content=DataFileContent.DATA, file_path=f"{table.location()}/{k}.parquet", file_format=FileFormat.PARQUET,
                             partition=Record(), record_count=1, file_size_in_bytes=len(body), lower_bounds=bounds, upper_bounds=bounds))

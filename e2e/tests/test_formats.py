@@ -52,6 +52,11 @@ def test_engine_data(folder, catalog):
                 assert [row[0] for row in e.sql("SHOW CATALOGS")] == ["default_catalog", "lake"]
                 assert "enable_metastore_cache" in e.sql("SHOW CREATE CATALOG lake")[0][1]
                 assert "USAGE ON CATALOG lake" in str(e.sql("SHOW GRANTS FOR signed"))
+            if int(folder.name) >= 10:
+                e.sql("INSERT INTO request.made VALUES (2)")
+                e.sql("REFRESH MATERIALIZED VIEW request.counted")
+                assert e.sql("SELECT n FROM request.counted") == ((2,),)
+                assert e.sql("SELECT state FROM information_schema.task_runs WHERE task_name = 'kept'") == (("SUCCESS",),)
             # It goes on: labels are taken, and old tables take rows, which a restart finds beside the old ones.
             alike = [table for table in then["rows"] if "all types" in then["definitions"][table]]
             for table in alike:

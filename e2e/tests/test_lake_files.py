@@ -11,7 +11,6 @@ import pyarrow as pa
 import pyarrow.orc
 import pytest
 import requests
-import requests
 
 from lake_fixture import Lake, parquet, properties
 from store_proxy import StoreProxy

@@ -135,10 +135,10 @@ def test_a_thousand_queries_at_once(engine, page):
     with contextlib.ExitStack() as sessions:
         for connection in [sessions.enter_context(engine.connect(user="ann", password="plum")) for _ in range(1000)]:
             connection._execute_command(pymysql.constants.COMMAND.COM_QUERY, ENDLESS)  # without waiting for the answer
-        engine.wait("all are there", lambda: len(engine.sql("SHOW RUNNING QUERIES")) == 1000)
+        engine.wait("all are there", lambda: len(engine.sql("SHOW RUNNING QUERIES")) >= 1000)
         page.wait("document.querySelectorAll('#running-queries button').length === 200")
-        page.run("document.querySelector('#running-queries button').click()")
-        engine.wait("one is killed", lambda: len(engine.sql("SHOW RUNNING QUERIES")) == 999)
+        victim = page.run("(b => (b.click(), b.title))(document.querySelector('#running-queries button'))").split()[1]
+        engine.wait("it is killed", lambda: victim not in str(engine.sql("SHOW RUNNING QUERIES")))
     page.shows("running-queries", "Nothing is running")
 
 

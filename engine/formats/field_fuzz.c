@@ -1,5 +1,6 @@
 #include "engine/formats/datum.h"
 #include "engine/formats/field.h"
+#include "lib/base/mem.h"
 #include "lib/data/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,3 +1,5 @@
+#include <errno.h>
+
 #include "engine/formats/bytes.h"
 #include "engine/formats/thrift.h"
 #include "lib/data/json.h"

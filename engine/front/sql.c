@@ -51,7 +51,8 @@ static void *run(void *arg)
 		                     .gone = is_gone,
 		                     .gone_arg = s };
 	int rc = f->config.sql(f->config.arg, &q, &out, query_id, &err);
-	http_answer_header(s->req, "X-StarRocks-Query-Id", query_id);
+	if (*query_id)
+		http_answer_header(s->req, "X-StarRocks-Query-Id", query_id);
 	if (rc < 0)
 		refuse(s->req, 500, err.msg);
 	else

@@ -144,7 +144,7 @@ static void queries_and_inserts(void **state)
 		{ "insert into t (select 1)", "insert t [(select 1)]" },
 		{ "insert into t (a) (select 1)", "insert t columns=a [(select 1)]" },
 		{ "insert into default_catalog.d.t values (1)", "insert d.t [values (1)]" },
-		{ "insert into hive.d.t values (1)", "error 1064 Unknown catalog 'hive'" },
+		{ "insert into hive.d.t values (1)", "insert hive" META_IN "d.t [values (1)]" },
 		{ "insert into t (a b) values (1)",
 		  "error 1064 Getting syntax error at line 1, column 17, near 'b) values (1)'" },
 		{ "insert into t set a=1", "error 1064" },
@@ -281,7 +281,7 @@ static void materialized_views(void **state)
 		{ "create materialized view v refresh daily as select 1", "error 1064" },
 		{ "create materialized view v refresh manual", "error 1064" },
 		{ "create materialized view v as select 1",
-		  "error 1235 a materialized view without" },
+		  "create_table v keys= dist= as [select 1] refresh=SYNC buckets=0 {}" },
 		{ "create table t refresh async as select 1", "error 1064" },
 		{ "drop materialized view if exists v", "drop_table v if" },
 		{ "refresh materialized view d.v force with sync mode", "refresh d.v" },
@@ -385,7 +385,7 @@ static void assignments(void **state)
 		{ "set a = -5", "set 0/0:a=0:-5" },
 		{ "set session transaction isolation level read committed", "nothing" },
 		{ "set property for u 'a' = '1'", "error 1235 SET PROPERTY" },
-		{ "set catalog default_catalog", "nothing default_catalog" },
+		{ "set catalog default_catalog", "use" },
 	};
 	check(cases, ARRAY_LEN(cases));
 }

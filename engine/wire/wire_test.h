@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "engine/dialect/lex.h"
 #include "engine/sql/connections.h"
 #include "engine/sql/session.h"
 #include "lib/base/clock.h"
@@ -178,6 +179,30 @@ void sql_session_columns(struct sql_session *s, struct str sql, struct sql_sink 
 		(void)to->columns(to, columns, ARRAY_LEN(columns), NULL);
 	else if (str_eqs(sql, "a  NULL  b  NULL "))
 		(void)to->columns(to, &column, 1, NULL);
+}
+
+bool sql_session_speaks_trino(struct sql_session *s)
+{
+	(void)s;
+	return false;
+}
+
+int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, struct err *err)
+{
+	(void)s;
+	return sql_split(rest, ret, err);
+}
+
+int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err)
+{
+	(void)s, (void)sql, (void)to, (void)err;
+	return 0;
+}
+
+int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink *sink,
+                         struct err *err)
+{
+	return sql_session_run(s, sql, sink, err);
 }
 
 int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
