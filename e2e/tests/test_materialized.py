@@ -11,6 +11,7 @@ from faults_fixture import Faulty
 @pytest.fixture(scope="module")
 def engine():
     with Faulty(be=1) as e:
+        e.sql("SET GLOBAL enable_materialized_view_rewrite = false")  # or a view would be compared with itself
         e.sql("CREATE DATABASE d")
         e.sql("CREATE TABLE d.t (b VARCHAR(20), c DECIMAL(10,2)) DISTRIBUTED BY HASH(b) BUCKETS 2")
         yield e
@@ -133,7 +134,7 @@ def test_a_refresh_that_was_killed_goes_on(engine):
         engine.sql(change)
         engine.sql("REFRESH MATERIALIZED VIEW d.parts")
         assert runs(engine, "parts")[0]["done"] == steps
-        assert rows(engine, "parts") == engine.sql(f"{query} ORDER BY 1", init_command="SET enable_materialized_view_rewrite = false")
+        assert rows(engine, "parts") == engine.sql(f"{query} ORDER BY 1")
     print(seen, runs(engine, "parts")[-1])
 
 

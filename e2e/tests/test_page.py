@@ -133,12 +133,14 @@ def test_one_stops_and_kills_ones_own_and_sees_no_others(engine, page):
 @pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="a thousand sessions: make soak")
 def test_a_thousand_queries_at_once(engine, page):
     with contextlib.ExitStack() as sessions:
-        for connection in [sessions.enter_context(engine.connect(user="ann", password="plum")) for _ in range(1000)]:
+        for connection in [engine.connect(user="ann", password="plum") for _ in range(1000)]:
+            sessions.callback(connection._force_close)  # a statement that COM_QUIT follows runs to its end
             connection._execute_command(pymysql.constants.COMMAND.COM_QUERY, ENDLESS)  # without waiting for the answer
-        engine.wait("all are there", lambda: len(engine.sql("SHOW RUNNING QUERIES")) >= 1000)
+        engine.wait("all are there", lambda: len(engine.sql("SHOW RUNNING QUERIES")) == 1000)
         page.wait("document.querySelectorAll('#running-queries button').length === 200")
         victim = page.run("(b => (b.click(), b.title))(document.querySelector('#running-queries button'))").split()[1]
-        engine.wait("it is killed", lambda: victim not in str(engine.sql("SHOW RUNNING QUERIES")))
+        page.until("its end", lambda: victim[:13] not in page.text("running-queries"))
+        assert len(engine.sql("SHOW RUNNING QUERIES")) == 999
     page.shows("running-queries", "Nothing is running")
 
 

@@ -118,6 +118,16 @@ def test_never_staler_than_allowed(engine):
     assert "joined: it is stale" in shop.check("SELECT name, min(v) FROM t JOIN u ON k = uk GROUP BY 1")
 
 
+def test_a_view_does_not_round(shop):
+    for text in ("CREATE TABLE n AS SELECT '' k, 1 v, CAST('100000000000000000000' AS LARGEINT) l, [1, 2] a",
+                 "CREATE MATERIALIZED VIEW items AS SELECT u.* FROM n, unnest(a) u",
+                 "CREATE MATERIALIZED VIEW m REFRESH MANUAL AS SELECT sum(v) v, sum(l) l FROM n", "ALTER TABLE n MODIFY COLUMN v DOUBLE",
+                 "INSERT INTO n (v) VALUES (0.25)", "REFRESH MATERIALIZED VIEW m"):
+        shop.sql(text)
+    assert shop.sql("SELECT sum(v) FROM n") == ((1.25,),) and int(shop.sql("SELECT l FROM m")[0][0]) == 10**20
+    assert len(shop.sql("SELECT * FROM items [_SYNC_MV_]")) == 2
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_generated_mix(engine, kind):
     shop, told = Shop(engine, f"mix_{kind}", kind), []

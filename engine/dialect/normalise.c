@@ -446,7 +446,8 @@ static int put_op(struct sql_norm *n, const struct sql_token *t)
 	}
 	/* t[_META_]: how the answer is found is the planner's to say, too. */
 	if (sql_norm_op(t, "[") &&
-	    (sql_norm_word(&n->back[0], "JOIN") || sql_norm_word(&n->next, "_META_")))
+	    (sql_norm_word(&n->back[0], "JOIN") || sql_norm_word(&n->next, "_META_") ||
+	     sql_norm_word(&n->next, "_SYNC_MV_")))
 		return skip_hint(n);
 	if (sql_norm_op(t, "^"))
 		return sql_norm_refuse(n, t, "^ is not supported: write bitxor(a, b)");

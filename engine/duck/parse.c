@@ -283,6 +283,7 @@ static int count(struct duck_session *s, const json_t *request, struct buf *out,
 
 static int planned_types(struct duck_session *s, const char *sql, json_t **ret, struct err *err)
 {
+	s->optimizers = ""; /* without some, 2.0.0 cannot prepare a lateral unnest() */
 	duckdb_prepared_statement statement = NULL;
 	int rc = duck_prepare(s, sql, &statement, err);
 	if (rc < 0)

@@ -159,7 +159,9 @@ static int add_columns(struct sql_query *q, json_t *columns)
 	if (rc < 0)
 		return q->err->code = SQL_ERR(1064);
 	for (size_t i = 0; rc == 0 && i < q->bound->n_names && i < json_array_size(types); i++)
-		rc = add_column(q->bound, i, type_of(json_array_get(types, i), q->large[i]),
+		rc = add_column(q->bound, i,
+		                type_of(json_array_get(types, i),
+		                        q->large[i] || q->bound->types[i].kind == TYPES_LARGEINT),
 		                columns, q->err);
 	return rc;
 }

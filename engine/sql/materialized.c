@@ -105,6 +105,11 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 {
 	const struct sql_create_table *c = st->create;
 	_cleanup_buf_ struct buf names = BUF_INIT(SQL_TEXT_MAX);
+	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
+	int rc = sql_query_normalise(&q, c->query);
+	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
+		return rc;
+	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.bound));
 	DATA_EACH(name, reads)
 		(void)buf_addf(&names, "%s%s", name_at ? "\n" : "", json_string_value(name));
 	if (json_object_update_new(c->properties,

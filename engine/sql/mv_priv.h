@@ -13,9 +13,11 @@
 #define SQL_MV_DB "roost.mv_db"       /* these three: of the session that made it */
 #define SQL_MV_MODE "roost.mv_mode"
 #define SQL_MV_ZONE "roost.mv_zone"
+#define SQL_MV_TYPES "roost.mv_types"   /* of the columns that it read then */
 #define SQL_MV_WHOLE "roost.mv_whole"   /* ms: when all of it was fresh last */
 #define SQL_MV_PLACES "roost.mv_places" /* "bucket/folder" of external tables, one a line */
 
+json_t *sql_mv_types(const struct plan_query *def);
 int64_t sql_mv_number(const json_t *properties, const char *name); /* 0: none */
 /* Under meta's lock. Why it is not refreshed, or NULL; state, which may be NULL, gets a text that changes with its tables. */
 const char *sql_mv_inactive(struct meta *m, const struct meta_table *view, struct buf *state);

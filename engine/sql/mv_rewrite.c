@@ -19,20 +19,17 @@ static json_t *places_of(const struct sql_query *q)
 	return json_string(buf_cstr(&all));
 }
 
-/* After ALTER TABLE the query may give what the view's columns would round. */
-static bool has_its_types(const struct rewrite_view *v)
+json_t *sql_mv_types(const struct plan_query *def)
 {
-	for (size_t i = 0; i < v->def->n_names && i < v->stored->n_columns; i++) {
-		struct types_type now = v->def->types[i],
-				  then = types_parse(v->stored->columns[i].type);
-		bool known =
-			now.kind > TYPES_NULL && then.kind > TYPES_NULL &&
-			!(types_is_whole(now) && types_is_whole(then) && now.kind <= then.kind);
-		if (known && (now.kind != then.kind || now.scale != then.scale ||
-		              now.precision > then.precision))
-			return false;
+	_cleanup_buf_ struct buf all = BUF_INIT(SQL_TEXT_MAX);
+	for (size_t i = 0; i < def->n_scans; i++) {
+		const struct plan_table *t = def->scans[i].table;
+		for (size_t k = 0; k < t->n_columns; k++)
+			if (def->scans[i].used[k])
+				(void)buf_addf(&all, "%s %s\n", t->columns[k].name,
+				               t->columns[k].type);
 	}
-	return true;
+	return json_string(buf_cstr(&all));
 }
 
 int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, struct rewrite_view *ret,
@@ -57,8 +54,10 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, struct re
 	ret->def = TAKE_PTR(q.bound);
 	ret->unsteady |= q.momentary;
 	rewrite_compare(ret);
-	if (!ret->why && !has_its_types(ret))
-		ret->why = "its query gives other types than its columns have";
+	/* Else its query may give what its columns would round. */
+	_cleanup_json_ json_t *types = sql_mv_types(ret->def);
+	if (!ret->why && !json_equal(types, json_object_get(ret->properties, SQL_MV_TYPES)))
+		ret->why = "the types that it reads may have changed: create it again";
 	return 0;
 }
 
