@@ -98,6 +98,7 @@ class Generated:
                 return
             if "." not in path and self.rng.random() < 0.3:
                 change.delete_column(path)
+                change.add_column(f"c {next(self.ids)}", types.LongType())  # the REST server refuses to lose the highest id
             else:
                 change.rename_column(path, f"c {next(self.ids)}")
         with self.table.update_schema() as change:

@@ -62,6 +62,8 @@ static char *parsed(const char *sql)
 		return xasprintf("error %d %s", sql_err_no(rc), err.msg);
 	struct buf b = BUF_INIT(65536);
 	(void)buf_adds(&b, kinds[st->kind]);
+	if (st->kind == SQL_STATEMENT_USE && st->db && *st->db)
+		(void)buf_addf(&b, " %s", st->db);
 	if (st->name)
 		(void)buf_addf(&b, " %s%s%s", st->db ? st->db : "", st->db ? "." : "", st->name);
 	if (st->if_exists)
@@ -169,7 +171,7 @@ static void queries_and_inserts(void **state)
 		{ "'x'", "error 1064" },
 		{ "use d", "use d" },
 		{ "use default_catalog.d;", "use d" },
-		{ "use hive.d", "error 1235" },
+		{ "use hive.d", "use hive" META_IN "d" },
 		{ "begin", "begin" },
 		{ "START TRANSACTION WITH CONSISTENT SNAPSHOT", "begin" },
 		{ "commit work", "commit" },
@@ -284,7 +286,7 @@ static void materialized_views(void **state)
 		  "create_table v keys= dist= as [select 1] refresh=SYNC buckets=0 {}" },
 		{ "create table t refresh async as select 1", "error 1064" },
 		{ "drop materialized view if exists v", "drop_table v if" },
-		{ "refresh materialized view d.v force with sync mode", "refresh d.v" },
+		{ "refresh materialized view d.v force with sync mode", "refresh d.v force" },
 		{ "refresh materialized view v partition start ('a') end ('b')", "error 1235" },
 		{ "refresh table t", "error 1064" },
 	};

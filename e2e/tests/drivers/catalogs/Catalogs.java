@@ -48,6 +48,7 @@ public class Catalogs {
         "metastore.expression.proxy", "org.apache.hadoop.hive.metastore.DefaultPartitionExpressionProxy",
         "metastore.task.threads.always", "org.apache.hadoop.hive.metastore.events.EventCleanerTask",
         "metastore.try.direct.sql", "false", "metastore.stats.autogather", "false").forEach(conf::set);
+    conf.set("metastore.disallow.incompatible.col.type.changes", "false"); // as Iceberg's manual asks
     TxnDbUtil.prepDb(conf);
     HiveMetaStore.startMetaStore(Integer.parseInt(args[3]), HadoopThriftAuthBridge.getBridge(), conf);
   }
