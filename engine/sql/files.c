@@ -64,7 +64,8 @@ static int target(const struct sql_query_context *cx, const json_t *options, str
 	bool borrowed = !s3 || data_get(s3, "identity.source");
 	if (borrowed && cx->server->s3_json && !data_get(s3, "identity.role_arn"))
 		(void)data_json_parse(str_of(cx->server->s3_json), &own, NULL);
-	if (!s3 && !own)
+	bool named = option(options, "aws.s3.access_key") && option(options, "aws.s3.secret_key");
+	if (!s3 && (!own || named))
 		return err_set(err, SQL_ERR(1064),
 		               "FILES() needs \"aws.s3.access_key\" and \"aws.s3.secret_key\"");
 	if (borrowed && cx->session && strcmp(cx->user, "root") != 0 &&
