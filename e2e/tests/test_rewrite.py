@@ -86,6 +86,7 @@ def shop(engine):
     ("SELECT sum(k) FROM t", "not from daily: an aggregate cannot"),
     ("SELECT k FROM t", "not from daily: the query wants single rows"),
     ("SELECT uk, min(v) FROM u, t x WHERE uk = x.k GROUP BY 1", "View: joined"),
+    ("SELECT uk, k, min(v) FROM t JOIN u ON uk = k GROUP BY ROLLUP(uk, k)", "not from joined: it lacks a column"),
     ("SELECT name, day, sum(v) FROM t JOIN u ON k = uk GROUP BY 1, 2", "View: daily"),
     ("SELECT name, sum(v) FROM t LEFT JOIN u ON k = uk GROUP BY 1", "View: lefts"),
     ("SELECT k, rank() OVER (ORDER BY sum(v)), (SELECT count(*) FROM u) FROM t GROUP BY 1", "View: daily"),

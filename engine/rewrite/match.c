@@ -131,6 +131,8 @@ static void list_offers(struct matcher *t, const struct rewrite_block *view)
 	DATA_EACH(e, data_get(t->def, "select_list"))
 		if (rewrite_holds(e))
 			offer(t, e, ast_new_column(REWRITE_VIEW, t->v->stored->columns[e_at].name));
+	if (data_get(t->m->made, "group_sets.1"))
+		return; /* of two equal columns a set may have one alone */
 	DATA_EACH(e, view->conjuncts) {
 		json_t *a = data_get(e, "left"), *b = data_get(e, "right");
 		if (!data_is(e, "type", "COMPARE_EQUAL") || !*type_of(t, a) ||
