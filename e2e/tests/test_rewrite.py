@@ -34,6 +34,7 @@ class Shop:
 
     def __init__(self, engine, db, kind="local"):
         self.engine, self.db, self.rng, self.oracle, self.ids = engine, db, random.Random(f"{SEED}{db}"), duckdb.connect(), 0
+        self.oracle.execute("SET disabled_optimizers = 'grouping_sets'")  # as engine/duck/db.c
         engine.sql(f"CREATE DATABASE {db}")
         self.oracle.execute(f"CREATE TABLE t {COLUMNS}")
         self.sql(f"CREATE TABLE t {COLUMNS} {{}} PARTITION BY date_trunc('month', day) DISTRIBUTED BY HASH(id) BUCKETS 2 {{}}"
@@ -83,6 +84,8 @@ def shop(engine):
     ("SELECT month(day), avg(v), round(avg(p), 1) > 0, count(DISTINCT k) FROM t WHERE k > 0 GROUP BY 1 ORDER BY 1", "View: daily"),
     ("SELECT k, day, count(DISTINCT s) FROM t GROUP BY 1, 2", "View: daily"),
     ("SELECT k, count(DISTINCT s) FROM t GROUP BY 1", "not from daily: it lacks a column"),
+    ("SELECT date_trunc('year', day), sum(v), avg(v) FROM t LEFT JOIN u ON k = uk WHERE day >= '2024-01-02' "
+     "GROUP BY ROLLUP(date_trunc('year', day))", "not from daily: it joins"),
     ("SELECT sum(k) FROM t", "not from daily: an aggregate cannot"),
     ("SELECT k FROM t", "not from daily: the query wants single rows"),
     ("SELECT uk, min(v) FROM u, t x WHERE uk = x.k GROUP BY 1", "View: joined"),

@@ -255,11 +255,12 @@ void duck_session_close(struct duck_session *s)
 		duckdb_disconnect(&s->con);
 }
 
-/* DuckDB 2.0.0 with this one answers with no row, as soon as no row of r passes the filter:
+/* DuckDB 2.0.0 with the first answers with no row, as soon as no row of r passes the filter:
  *   SELECT l.a, count(l.b) FROM l LEFT JOIN r ON l.k = r.k AND r.s LIKE 'b%' GROUP BY 1 HAVING sum(l.b) > 3
  * Without statistics_propagation or filter_pushdown it is right, too; this one is the cheapest to lose. DIALECT in
- * e2e/tests/test_queries.py has the case: it tells when a newer DuckDB needs this no more. */
-#define NEVER_OPTIMIZER "projection_pullup"
+ * e2e/tests/test_queries.py has the case: it tells when a newer DuckDB needs this no more.
+ * With grouping_sets, sum(v) beside avg(v) under ROLLUP can invalidate the database; test_rewrite.py has that case. */
+#define NEVER_OPTIMIZER "projection_pullup,grouping_sets"
 
 static int set_optimizers(struct duck_session *s, struct err *err)
 {
