@@ -174,8 +174,9 @@ static int open_catalog(struct fe *fe, struct err *err)
 	                 : 0;
 	if (rc == 0)
 		rc = meta_open_as(&meta, &fe->meta, err);
-	if (rc == 0 && place.s3_json && fe->conf.copy_s)
-		rc = backup_start(fe->meta, &place, 1000 * fe->conf.copy_s, &fe->backup, err);
+	if (rc == 0 && place.s3_json)
+		rc = backup_start(fe->meta, &place, 1000 * fe->conf.copy_s,
+		                  1000 * fe->conf.garbage_s, &fe->backup, err);
 	return rc == 0 && meta_leads(fe->meta) ? set_variables(fe, err) : rc;
 }
 
@@ -195,6 +196,8 @@ static int start_ground(struct fe *fe, struct err *err)
 	struct cluster_config cluster = { .meta = fe->meta,
 		                          .token_file = fe->token_file,
 		                          .fe_rpc = fe->fe_rpc,
+		                          .lost_ms = 1000 * fe->conf.lost_s,
+		                          .balance_ms = 1000 * fe->conf.balance_s,
 		                          .on_change = on_change,
 		                          .arg = fe };
 	return cluster_start(&cluster, &fe->cluster, err);
@@ -313,6 +316,8 @@ static int start_sql(struct fe *fe, struct err *err)
 		                       .version = SERVER_VERSION,
 		                       .s3_json = fe->conf.s3_json,
 		                       .s3_path = fe->conf.s3_path,
+		                       .bucket_folder = fe->conf.bucket_folder,
+		                       .meta_dir = fe->conf.meta_dir,
 		                       .everywhere_rows = fe->conf.everywhere_rows,
 		                       .validate_password = fe->conf.validate_password,
 		                       .no_password_reuse = !fe->conf.password_reuse,
@@ -344,11 +349,11 @@ static void take_mysql(void *arg, int fd, const char *peer, void (*gone)(void *g
 	wire_adopt(fe->wire, fd, peer, gone, gone_arg);
 }
 
-static int read_expression(void *arg, const char *db, const char *sql, json_t **ret,
-                           struct err *err)
+static int read_expression(void *arg, const char *db, json_t *columns, const char *sql,
+                           json_t **ret, struct err *err)
 {
 	struct fe *fe = arg;
-	return sql_load_expression(&fe->sql, db, sql, ret, err);
+	return sql_load_expression(&fe->sql, db, columns, sql, ret, err);
 }
 
 static int update_rows(void *arg, const json_t *message, int64_t *ret_version, struct err *err)

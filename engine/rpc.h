@@ -13,7 +13,7 @@
  *   {v, cluster_id:int, node_id:int, fe:"host:rpc_port", ts, generation:int?}
  *   -> {v, role:"be"|"cn", cluster_id, node_id, version, start_ts, be_port, http_port, brpc_port,
  *       cpu_cores:int, mem_limit:int, mem_used:int, disk_total:int, disk_avail:int, data_used:int,
- *       running:int (tasks), slots:int, draining:bool, spot:bool?, tablets:int, cached_bytes:int,
+ *       running:int (tasks), slots:int, draining:bool, spot:bool?, tablets:int, cached_bytes:int, damaged:int? (rowsets found so),
  *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
  *   A worker keeps the first cluster_id that it hears and refuses another (409, RPC_E_CLUSTER). It keeps the highest generation as
  *   well (engine/meta/quorum.h; absent: 0) and refuses lower ones (409, RPC_E_PAST): their FE was given up.
@@ -54,11 +54,12 @@
  *       parts:[{addr:"host:brpc_port", stage:int, task:int, attempt:int, from:int, to:int}…]}
  *       partitions [from, to) of those attempts' outputs of the same query; or a part is {data: one partition in base64};
  *       with stored:[…], header, at, end it is read from the bucket: bytes [0, header) and [at, end) of the first that has them
- *    {name, kind:"file", path, format:"csv"|"json", columns:[{name,type}…], options:{…}}   loads only; local
+ *    {name, kind:"file", path, format:"csv"|"json"|"parquet", columns:[{name,type}…], options:{…}}   loads only; local
  *       to the worker and never accepted from the network
  *   Beside tables' columns: forms:{"n":[FORM…]}?, one a column, for rowsets and objects with "schema":n (absent: 0), which were
  *    written when the columns were others; what is not in it has the columns as they are
- *    FORM: {name, types:[type…]}, called so there, cast through these types, or {fill:text or absent, types}, not there
+ *    FORM: {name, types:[type…]}, called so there, cast through these types, or {fill:text or absent, types}, not there;
+ *     or {sql, of:[FORM with as:name…], types}, made of others
  *    merge:{seen, keys, how?}? (engine/exec/request.h), of tables where a key counts once: pieces are in order, oldest first
  *    needles:{column, texts:[…]}?   of "tablets": only rows with one of these values there are needed; others may come
  *   OUTPUT is one of
@@ -70,11 +71,13 @@
  *    {kind:"objects", table:int, columns:[…], s3:S3, prefix:"…/", rows_per_object:int}
  *       lake:{fields, zone, partitions:[{column, transform}…]}?   for Iceberg: each OBJECT has partition:[text or null…] and
  *       bounds:{column:{nulls, min:[text…], max:[…]}}, by row group
+ *     a column with generated:{sql} gets that value, whatever the fragment gives
  *     of both partitions? and merge:{keys, how?}? (engine/exec/request.h); op:true: the last column is __op, and the pieces are told as deletes
  *   S3: {endpoint:"http://host:port", region, bucket, path_style:bool, access_key, secret_key, identity? (s3/identity.h)};
  *    endpoint "file:": a folder (s3.h)
  *   OBJECT: {key, etag, bytes:int, rows:int, schema:int?, deletes:bool?, partition?}
  *   ROWSET: {tablet:int, id, rows:int, bytes:int, crc:"8 hex", schema:int?, deletes:bool?, partition?}
+ *    of both, where expressions partition: bounds:[[least, greatest] of the first column of each…]
  * DELETE /rpc/v1/tasks/{query}/{stage}/{task}/{attempt}   cancels; 200 also when unknown
  * DELETE /rpc/v1/queries/{query}                          cancels its tasks, drops its exchange files
  * GET  /rpc/v1/exchange/{query}/{stage}/{task}/{attempt}?from=P&to=Q
@@ -84,6 +87,9 @@
  * POST /rpc/v1/tablets/clone   {v, tablet, rowsets:[{id,rows,bytes,crc}…], from:"host:brpc_port"} -> {v, copied:int}
  * POST /rpc/v1/tablets/keep    {v, tablets:[{id, rowsets:[id…]}…], grace_ms}  deletes what is not named and is
  *   older than the grace -> {v, deleted:int}; the leader FE sends it now and then (garbage collection)
+ * POST /rpc/v1/tablets/lacking {v, tablets: as of keep} -> {v, tablets:[id…]} of which a rowset is not here, or damaged
+ * POST /rpc/v1/copy            {v, from:PLACE, to:PLACE} -> {v, etag, crc}   for BACKUP and RESTORE
+ *   PLACE: {s3:S3, key, bytes, etag?, crc?}; one of the two may be a ROWSET on this node
  * POST /rpc/v1/stats           what is known of the rows of an input's rowsets or objects; made at the first request, then kept
  *   {v, timeout_ms, sample:int (rows, at most 1000), part:bool (the table has more than these pieces),
  *    input: INPUT of kind "tablets" or "objects", with the table's columns}

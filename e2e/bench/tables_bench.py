@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Tables that are loaded and changed all day: one large Stream Load beside a small one.
+"""Tables that are loaded and changed all day: large loads, many small ones beside queries, upserts, a new column.
 
-ROOST_BENCH_LOADS is how often lineitem at scale 1 (0.77 GB of CSV) is repeated, in each load (1,11).
+ROOST_BENCH_LOADS is how often lineitem at scale 1 (0.77 GB of CSV) is repeated in the largest load (11); ROOST_BENCH_SECONDS how long
+the small ones go on (600).
 """
 import argparse
 import contextlib
@@ -9,12 +10,14 @@ import http.client
 import json
 import os
 import pathlib
+import random
+import statistics
 import sys
-import tempfile
 import threading
 import time
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import duckdb
 import tpc_data
@@ -23,9 +26,11 @@ REPO = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(REPO / "e2e/tests"))
 
 from engine_fixture import Engine  # noqa: E402 (the path is set above)
-from faults_fixture import child_of  # noqa: E402
+from faults_fixture import KINDS, Faulty, child_of  # noqa: E402
 
-TIMES = [int(n) for n in os.environ.get("ROOST_BENCH_LOADS", "1,11").split(",")]
+TIMES = int(os.environ.get("ROOST_BENCH_LOADS", "11"))
+SECONDS = int(os.environ.get("ROOST_BENCH_SECONDS", "600"))
+LOCAL = "DISTRIBUTED BY HASH(l_orderkey) BUCKETS 8"
 COLUMNS = """l_orderkey BIGINT, l_partkey BIGINT, l_suppkey BIGINT, l_linenumber BIGINT, l_quantity DECIMAL(15,2),
     l_extendedprice DECIMAL(15,2), l_discount DECIMAL(15,2), l_tax DECIMAL(15,2), l_returnflag VARCHAR(1), l_linestatus VARCHAR(1),
     l_shipdate DATE, l_commitdate DATE, l_receiptdate DATE, l_shipinstruct VARCHAR(25), l_shipmode VARCHAR(10), l_comment VARCHAR(44)"""
@@ -82,37 +87,97 @@ def put(engine: Engine, table: str, body: object, size: int, **headers: str) -> 
     return answer
 
 
-def large_load(engine: Engine, out: list[str]) -> None:
-    suite = tpc_data.Suite("tpch", "1")
-    with tempfile.TemporaryDirectory(dir=engine.folder) as folder:
-        path = pathlib.Path(folder) / "lineitem.csv"
-        with duckdb.connect(suite.native, read_only=True, config={"threads": 2}) as con:
-            con.execute(f"COPY lineitem TO '{path}' (FORMAT csv, HEADER false, DELIMITER '|', QUOTE '', ESCAPE '')")
-            rows = con.execute("SELECT count(*) FROM lineitem").fetchall()[0][0]
-        size = path.stat().st_size
-        out += ["| Stream Load | MB/s | memory of the backend, MB | temporary space, MB |", "|---|---|---|---|"]
-        for times in TIMES:
-            engine.sql("DROP TABLE IF EXISTS lineitem", database="d")
-            engine.sql(f"CREATE TABLE lineitem ({COLUMNS}) DISTRIBUTED BY HASH(l_orderkey) BUCKETS 8", database="d")
-            began = time.monotonic()
-            with Watch(engine, "be0") as watch:
-                put(engine, "lineitem", repeated(path, times), size * times)
-            took = time.monotonic() - began
-            assert engine.sql("SELECT count(*) FROM lineitem", database="d")[0][0] == rows * times
-            out.append(f"| lineitem, {size * times / 1e9:.1f} GB of CSV | {size * times / took / 1e6:.0f} | "
-                       f"{watch.memory / 1e6:.0f} | {watch.disk / 1e6:.0f} |")
-            print(out[-1], flush=True)
+def seconds(work: Callable[..., object], *args: object) -> float:
+    began = time.perf_counter()
+    work(*args)
+    return time.perf_counter() - began
+
+
+def large(engine: Engine) -> Iterator[tuple[str, str]]:
+    path, native = engine.folder / "lineitem.csv", engine.folder / "native.duckdb"
+    with duckdb.connect(tpc_data.Suite("tpch", "1").native, read_only=True) as con:
+        rows = con.execute(f"COPY lineitem TO '{path}' (FORMAT csv, HEADER false, DELIMITER '|', QUOTE '', ESCAPE '')").fetchall()[0][0]
+    size = path.stat().st_size
+
+    def theirs() -> None:
+        with duckdb.connect(native) as con:
+            con.execute(f"CREATE TABLE t ({COLUMNS}); COPY t FROM '{path}' (DELIMITER '|'); CHECKPOINT")
+        native.unlink()
+
+    def ours(place: str, times: int = 1) -> float:
+        engine.sql(f"CREATE TABLE d.lineitem ({COLUMNS}) {place}")
+        took = seconds(put, engine, "lineitem", repeated(path, times), size * times)
+        assert engine.sql("SELECT count(*) FROM d.lineitem")[0][0] == rows * times
+        added.append(seconds(engine.sql, "ALTER TABLE d.lineitem ADD COLUMN more INT DEFAULT '1'"))
+        engine.sql("DROP TABLE d.lineitem FORCE")
+        return took
+
+    added: list[float] = []
+    duck, *own = map(statistics.median, zip(*[(seconds(theirs), ours(LOCAL), ours(KINDS["bucket"])) for _ in range(5)], strict=True))
+    for where, took in zip(("a backend", "the bucket"), own, strict=True):
+        yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s; {duck / took:.2f} of DuckDB's COPY"
+    with Watch(engine, "be0") as watch:
+        took = ours(LOCAL, TIMES)
+    yield (f"{size * TIMES / 1e9:.1f} GB in one load",
+           f"{size * TIMES / took / 1e6:.0f} MB/s; {watch.memory / 1e6:.0f} MB of memory, {watch.disk / 1e6:.0f} MB of temporary files")
+    yield "ADD COLUMN on those rows", f"{added[-1]:.3f} s"
+
+
+def fill(engine: Engine, table: str, values: str, millions: int) -> None:
+    for n in range(0, millions * 10**6, 2 * 10**6):
+        engine.sql(f"INSERT INTO d.{table} SELECT {values} FROM TABLE(generate_series({n}, {n + 2 * 10**6 - 1})) AS s(g)")
+
+
+def upserts(engine: Engine) -> Iterator[tuple[str, str]]:
+    engine.sql("CREATE TABLE d.keyed (k BIGINT, n BIGINT, s STRING) PRIMARY KEY (k) DISTRIBUTED BY HASH(k) BUCKETS 2")
+    fill(engine, "keyed", "g, 0, md5(g)", 10)
+    keys = [random.Random(n).sample(range(10**7), 10000) for n in range(100)]
+    bodies = ["".join(f"{k}|1|new {k}\n" for k in some).encode() for some in keys]
+    took = sum(seconds(put, engine, "keyed", body, len(body)) for body in bodies)
+    assert engine.sql("SELECT count(*), sum(n) FROM d.keyed") == ((10**7, len({k for some in keys for k in some})),)
+    yield "100 loads of 10,000 upserts into 10 million rows, one client", f"{10**6 / took:,.0f} rows/s"
+    engine.sql("DROP TABLE d.keyed FORCE")
+
+
+def small(engine: Engine) -> Iterator[tuple[str, str]]:
+    engine.sql("CREATE TABLE d.events (k BIGINT, kind INT, n BIGINT) DISTRIBUTED BY HASH(k) BUCKETS 2")
+    fill(engine, "events", "g, g % 1000, 0", 10)
+
+    def query() -> float:
+        time.sleep(0.5)
+        return seconds(engine.sql, "SELECT kind, sum(k), max(n) FROM d.events GROUP BY 1 ORDER BY 2 LIMIT 5")
+
+    def load(n: int) -> None:
+        time.sleep(max(0, began + n / 100 - time.monotonic()))
+        body = f"{n}|{n % 1000}|1\n".encode() * 10
+        put(engine, "events", body, len(body), enable_merge_commit="true")
+
+    alone, beside, files, began = statistics.median(query() for _ in range(15)), [], 0, time.monotonic()
+    with ThreadPoolExecutor(250) as pool:
+        loads = [pool.submit(load, n) for n in range(100 * SECONDS)]
+        while not loads[-1].done():
+            beside.append(query() / alone)
+            files = max(files, *(int(row["VersionCount"]) for row in engine.rows("SHOW TABLET FROM d.events")))
+    assert engine.sql("SELECT sum(n) FROM d.events") == ((10 * len([one.result() for one in loads]),),)
+    yield (f"{len(loads) / (time.monotonic() - began):.0f} small loads a second with merge commit for {SECONDS} s",
+           f"a query takes {statistics.median(beside):.2f} times as long (worst {max(beside):.1f}); at most {files} files a tablet")
 
 
 def main() -> None:
+    parts = {part.__name__: part for part in (large, upserts, small)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("/dev/stdout"))
+    parser.add_argument("--only", choices=parts, nargs="+", default=parts)
     args = parser.parse_args()
     out = ["# Tables that are loaded and changed", "",
-           "One backend with `mem_limit = 1G` on 2 cores, which its client and the FE share.", ""]
-    with Engine(be=1, worker_conf="mem_limit = 1G") as engine:
-        engine.sql("CREATE DATABASE d")
-        large_load(engine, out)
+           f"`make bench PART=tables`: a backend and a compute node with `mem_limit = 1G`; {os.cpu_count()} cores for them, FE, MinIO and "
+           "clients.", "", "| work | result |", "|---|---|"]
+    for name in args.only:
+        with Faulty(be=1, cn=1, worker_conf="mem_limit = 1G") as engine:
+            engine.sql("CREATE DATABASE d")
+            for work, result in parts[name](engine):
+                out.append(f"| {work} | {result} |")
+                print(out[-1], file=sys.stderr, flush=True)
     args.out.write_text("\n".join(out) + "\n", encoding="utf-8")
 
 

@@ -167,3 +167,10 @@ def test_killed_while_it_is_written(engine, table):
     thread.join()
     seen = {k: g for k, g, _ in rows(engine)}
     assert all(acknowledged[key] <= seen[key] <= tried[key] for key in acknowledged), (acknowledged, seen, tried)
+
+
+def test_changes_by_another_table(engine):
+    engine.sql("CREATE TABLE d.joined PRIMARY KEY (k) AS SELECT g AS k, 0 AS v FROM TABLE(generate_series(1, 3)) AS s(g)")
+    engine.sql("UPDATE d.joined SET v = o.v FROM (SELECT 2 AS k, 7 AS v) o WHERE joined.k = o.k")
+    engine.sql("DELETE FROM d.joined USING (SELECT 1 AS k) a, (SELECT 2 AS k) b WHERE joined.k = a.k + b.k")
+    assert engine.sql("SELECT * FROM d.joined ORDER BY k") == ((1, 0), (2, 7))

@@ -140,3 +140,59 @@ def test_what_such_partitions_need(engine):
                  "PARTITION BY RANGE(d) () PROPERTIES ('dynamic_partition.enable' = 'true', 'dynamic_partition.time_unit' = 'DAY')",
                  "PROPERTIES ('partition_ttl' = '1 DAY')", "PARTITION BY (d) PROPERTIES ('partition_ttl' = 'soon')"):
         refused(engine, f"CREATE TABLE d.never (d DATE, k BIGINT) {more}", 1064)
+
+
+def test_by_an_expression(engine, kind):
+    engine.sql(f"CREATE TABLE d.t (k INT, ts BIGINT) PARTITION BY from_unixtime(ts, '%Y%m%d') {kind}",
+               init_command="SET time_zone = '+01:00'")
+    engine.sql("INSERT INTO d.t VALUES (1, 1000), (2, 86000), (3, 200000), (4, NULL)")
+    assert engine.stream_load("d", "t", "5\t5000\n")["Message"] == "OK"
+    assert partitions(engine) == {"p19700101": 2, "p19700102": 1, "p19700103": 1, "pNULL": 1}
+    for where, want in (("ts = 1000", ("2/4", 1)), ("ts = 5000", ("2/4", 1)), ("ts > 5000", ("3/4", 2)),
+                        ("from_unixtime(ts, '%Y%m%d') = '19700101'", ("4/4", 3))):  # in another zone it is another expression
+        assert read(engine, where) == want, where
+    refused(engine, "ALTER TABLE d.t DROP COLUMN ts", 1064)
+    refused(engine, "CREATE TABLE d.u (k INT, v INT) PRIMARY KEY (k) PARTITION BY k + v", 1064)
+
+
+@pytest.mark.parametrize(("by", "where"), [
+    ("RANGE(str2date(s, '%d.%m.%Y')) (START ('2024-01-01') END ('2024-03-01') EVERY (INTERVAL 1 MONTH))",
+     "str2date(s, '%d.%m.%Y') >= '2024-02-01'"),
+    ("date_trunc('month', str2date(s, '%d.%m.%Y'))", "s = '01.02.2024'"), ("time_slice(at, INTERVAL 7 DAY)", "at > '2024-02-01 10:00:00'"),
+    ("(m)", "m <> 1"), ("date_trunc('day', at)", "date(at) = '2024-02-01'"),
+    ("date_trunc('day', at)", "at > date_sub('2024-02-03', INTERVAL 7 DAY)"),
+    ("date_trunc('day', at)", "at >= current_date() - INTERVAL 1 DAY OR (at >= '2024-02-01' AND k > 0)")])
+def test_what_leaves_one_out(engine, by, where):
+    engine.sql(f"CREATE TABLE d.t (k INT, s STRING, `at` DATETIME, m INT AS month(`at`)) PARTITION BY {by}")
+    ddl = engine.sql("SHOW CREATE TABLE d.t")[0][1]
+    engine.sql("DROP TABLE d.t")
+    engine.sql(ddl, database="d")
+    engine.sql("INSERT INTO d.t VALUES (1, '05.01.2024', '2024-01-05'), (2, '01.02.2024', '2024-02-01 10:00:00.5')")
+    assert read(engine, where) == ("1/2", 1)
+
+
+@pytest.mark.parametrize("keys", ["DUPLICATE", "PRIMARY"])
+def test_changes_of_some(engine, kind, keys):
+    engine.sql(f"CREATE TABLE d.t (k INT, day DATE) {keys} KEY (k, day) PARTITION BY date_trunc('month', day) {kind}")
+    engine.sql("INSERT INTO d.t VALUES (1, '2024-01-05'), (2, '2024-02-07'), (3, '2024-03-01')")
+    refused(engine, "INSERT OVERWRITE d.t PARTITION (p202401) VALUES (9, '2024-02-01')", 1748)
+    refused(engine, "INSERT INTO d.t PARTITION (p202401) VALUES (9, '2030-02-01')", 1748)
+    refused(engine, "INSERT OVERWRITE d.t PARTITION (day = 'soon') VALUES (9, '2024-02-01')", 1064)
+    refused(engine, "DELETE FROM d.t PARTITION none WHERE k > 0", 1735)
+    for statement, left in (
+            ("INSERT OVERWRITE d.t PARTITION (p202401) SELECT k + 3, day FROM d.t WHERE k = 1", "234"),
+            ("INSERT OVERWRITE d.t PARTITION (day = '2024-04-01') VALUES (5, '2024-04-02'), (6, '2024-04-03')", "23456"),
+            ("INSERT /*+ SET_VAR(dynamic_overwrite = true) */ OVERWRITE d.t VALUES (7, '2024-02-01'), (8, '2024-05-01')", "345678"),
+            ("DELETE FROM d.t PARTITION p202404 WHERE k < 6", "34678"),
+            ("DELETE FROM d.t WHERE day > '2024-04-30' AND k = (SELECT 2 * min(k) + 2 FROM d.t)", "3467"),
+            ("ALTER TABLE d.t DROP PARTITIONS WHERE day < '2024-05-15' - INTERVAL 2 MONTH", "36")):
+        engine.sql(statement)
+        assert "".join(str(k) for k, in engine.sql("SELECT k FROM d.t ORDER BY k")) == left, statement
+
+
+def test_a_change_writes_only_its_partitions(engine):
+    engine.sql("CREATE TABLE d.t (k INT, p INT) PARTITION BY (p)")
+    engine.sql("INSERT INTO d.t VALUES (1, 1), (2, 1), (3, 2), (4, 2)")
+    engine.sql("DELETE FROM d.t WHERE p = 1 AND k = 2")
+    assert engine.sql("SELECT sink_rows FROM information_schema.loads WHERE table_name = 't' ORDER BY id") == ((4,), (1,))
+    assert partitions(engine) == {"p1": 1, "p2": 2}

@@ -110,3 +110,12 @@ def test_each_load_is_there_once():
         for fe in range(3):
             assert Inserter(q, fe).load(there[0]) and Streamer(q, fe).load(there[-1])
         assert q.sql("SELECT count(*) FROM d.t") == ((len(there),),)
+
+
+def test_each_front_end_gives_numbers():
+    with Quorum(be=1) as q:
+        q.sql("CREATE DATABASE d")
+        q.sql("CREATE TABLE d.t (k BIGINT AUTO_INCREMENT, v INT)")
+        for row in q.frontends().values():
+            q.sql("INSERT INTO d.t (v) VALUES (1)", port=int(row["QueryPort"]))
+        assert q.sql("SELECT count(DISTINCT k) FROM d.t") == ((3,),)

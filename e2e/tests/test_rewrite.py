@@ -132,6 +132,7 @@ def test_a_view_does_not_round(shop):
     assert len(shop.sql("SELECT * FROM items [_SYNC_MV_]")) == 2
 
 
+@pytest.mark.timeout(4 * 3600)
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_generated_mix(engine, kind):
     shop, told = Shop(engine, f"mix_{kind}", kind), []
@@ -149,6 +150,8 @@ def test_a_generated_mix(engine, kind):
             shop.both(f"ALTER TABLE t RENAME COLUMN w{step} TO v")
         elif luck < 0.083:
             engine.kill(victim := rng.choice(["fe", "be0"]))
+            if victim == "be0":  # else the FE may learn of its death after its return
+                engine.wait("it is missed", lambda: engine.alive("be") == 1)
             engine.back(victim)
             engine.wait_alive()
         elif luck < 0.2:

@@ -65,7 +65,7 @@ ARROWS["engine/grammar"] = ARROWS["engine/dialect"] + ["engine/dialect"]
 ARROWS["engine/rewrite"] = ARROWS["engine/bind"]
 ARROWS["engine/trino"] = ARROWS["engine/grammar"] + ["engine/grammar"]
 ARROWS["engine/sql"] = ARROWS["engine/grammar"] + ["engine/grammar", "engine/bind", "engine/profile", "engine/metastore", "engine/lake",
-                                                   "engine/trino", "engine/rewrite"]
+                                                   "engine/backup", "engine/trino", "engine/rewrite"]
 ARROWS["engine/wire"] = ARROWS["engine/sql"] + ["engine/sql"]
 
 PREFIXES = {

@@ -1,6 +1,6 @@
 /* The catalog in the bucket: PREFIX/catalog/CLUSTER_ID/GENERATION-INDEX, whole copies, the newest few.
  *
- * The leader writes one each BACKUP_EVERY_MS when something has changed, but takes no more than a hundredth of the time for it. An FE
+ * The leader writes one each copy_ms when something has changed, but takes no more than a hundredth of the time for it. An FE
  * whose disk is empty begins with the newest (docs/operating.md says what that gives up). */
 #ifndef ROOST_ENGINE_BACKUP_BACKUP_H
 #define ROOST_ENGINE_BACKUP_BACKUP_H
@@ -8,7 +8,7 @@
 #include "engine/meta/meta.h"
 #include "lib/base/err.h"
 
-enum { BACKUP_EVERY_MS = 60 * 1000, BACKUP_KEPT = 3 };
+enum { BACKUP_KEPT = 3 };
 
 struct backup;
 struct backup_place {                  /* borrowed */
@@ -16,9 +16,9 @@ struct backup_place {                  /* borrowed */
 	const char *folder;            /* where buckets are folders; or NULL */
 	const char *dir;               /* for what is on its way */
 };
-/* every_ms 0: BACKUP_EVERY_MS. */
-int backup_start(struct meta *m, const struct backup_place *place, int64_t every_ms,
-                 struct backup **ret, struct err *err);
+/* Each garbage_ms it deletes objects that no table has named for so long. 0: never. */
+int backup_start(struct meta *m, const struct backup_place *place, int64_t copy_ms,
+                 int64_t garbage_ms, struct backup **ret, struct err *err);
 void backup_stop(struct backup *b);
 
 /* Puts the newest copy where meta_open_as() will find a catalog. which: "true", or the id of one of several clusters. Nothing happens

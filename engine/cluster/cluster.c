@@ -30,6 +30,8 @@ int cluster_start(const struct cluster_config *config, struct cluster **ret, str
 	c->token_file = config->token_file ? xstrdup(config->token_file) : NULL;
 	c->fe_rpc = xstrdup(config->fe_rpc);
 	c->heartbeat_ms = config->heartbeat_ms ? config->heartbeat_ms : RPC_HEARTBEAT_MS;
+	c->lost_ms = config->lost_ms;
+	c->balance_ms = config->balance_ms;
 	c->on_change = config->on_change;
 	c->arg = config->arg;
 	pthread_mutex_init(&c->lock, NULL);
@@ -265,6 +267,7 @@ bool cluster_node(struct cluster *c, int64_t id, struct cluster_node *out)
 void cluster_live_free(struct cluster_live *l)
 {
 	json_decref(l->groups);
+	json_decref(l->bad);
 	free(l);
 }
 

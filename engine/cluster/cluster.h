@@ -1,8 +1,7 @@
 /* Who is alive: heartbeats to every BE and CN of the catalog, and what each said last.
  *
- * Thread: safe; two threads of its own: one sends the heartbeats (all at once, each with a deadline), the other drives
- * decommissions (tablet copies, then set_replicas, then the node leaves the catalog) and collects garbage on the BEs, where
- * this FE leads.
+ * Thread: safe; two threads of its own: one sends the heartbeats (all at once, each with a deadline), the other moves and
+ * repairs replicas (moves.h) and collects garbage on the BEs, where this FE leads.
  * Ownership: results are copies.
  * A node is alive while its last good answer is younger than CLUSTER_ALIVE_MS and its port does not refuse. */
 #ifndef ROOST_ENGINE_CLUSTER_CLUSTER_H
@@ -32,6 +31,7 @@ struct cluster_node {
 	bool spot;
 	int cpu_cores, slots, running; /* running: tasks, as the node said; see admit for ours */
 	int64_t mem_limit, mem_used, disk_total, disk_avail, data_used;
+	int64_t damaged;      /* rowsets that it found so since its start */
 	int64_t cached_bytes; /* of objects in buckets */
 	size_t tablets;       /* of the catalog */
 };
@@ -40,7 +40,9 @@ struct cluster_config {
 	struct meta *meta;
 	const char *token_file; /* may be NULL: tests only */
 	const char *fe_rpc;     /* "host:rpc_port" that workers are told: of the leader */
-	int heartbeat_ms;       /* 0: RPC_HEARTBEAT_MS */
+	int64_t lost_ms; /* replicas of a backend that is dead for so long are made anew; 0: never */
+	int64_t balance_ms; /* tablets are evened out once all backends are well for so long; 0: never */
+	int heartbeat_ms; /* 0: RPC_HEARTBEAT_MS */
 	void (*on_change)(
 		void *arg); /* membership, liveness or slots changed; called without locks held */
 	void *arg;
@@ -61,6 +63,8 @@ json_t *cluster_group_usage(struct cluster *c, int64_t node);
 /* The node-to-node token: the first line of its file, or "" when there is none; read each time, so that a Secret may
  * rotate. */
 void cluster_token(const struct cluster *c, char out[CLUSTER_TOKEN_MAX]);
+/* Whether it lacks rowsets, or has them damaged, that no other replica could give; known where this FE leads. */
+bool cluster_replica_is_bad(struct cluster *c, int64_t node, int64_t tablet);
 /* Asks for heartbeats now (after ADD), without waiting. */
 void cluster_kick(struct cluster *c);
 /* A worker said so itself (rpc node/draining): no new tasks from this moment. */

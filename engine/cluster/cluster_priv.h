@@ -8,7 +8,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "engine/cluster/cluster.h"
+#include "engine/cluster/moves.h"
 #include "lib/base/vec.h"
 #include "lib/net/http_client.h"
 
@@ -30,6 +30,7 @@ struct cluster_live {
 	int64_t due_ms;  /* monotonic; of the next heartbeat */
 	int64_t told_ms; /* monotonic; when the worker itself said something about draining */
 	bool says_draining;
+	json_t *bad;              /* [{id}…]: tablets that could not be repaired there */
 	json_t *groups;           /* of its last heartbeat */
 	int64_t drain_until_ms;   /* monotonic; what was asked for */
 	struct cluster_beat beat; /* the heartbeat thread's alone */
@@ -41,6 +42,7 @@ struct cluster {
 	struct meta *meta;
 	char *token_file, *fe_rpc;
 	int heartbeat_ms;
+	int64_t lost_ms, balance_ms;
 	void (*on_change)(void *arg);
 	void *arg;
 
@@ -62,12 +64,14 @@ void cluster_settle_drain(struct cluster_live *l);
 struct cluster_live *cluster_find(struct cluster *c, int64_t id);
 /* One POST to a worker with the token; 0 only for status 200. *ret_reply may be NULL. */
 int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, const char *path,
-                 const json_t *body, struct deadline by, struct err *err);
+                 const json_t *body, struct deadline by, json_t **ret_reply, struct err *err);
 /* Waits for a kick, the stop or the time; true: stop. */
 bool cluster_wait(struct cluster *c, int64_t ms);
 
-/* One step of the decommissions that are under way: one tablet; true when there may be more at once. */
-bool cluster_move_step(struct cluster *c, struct http_client *http);
+/* replica.c. Whether it has moved; whether the backend has all that it should, now. */
+bool cluster_move(struct cluster *c, struct http_client *http, const struct cluster_move *mv);
+bool cluster_mend(struct cluster *c, struct http_client *http, const struct cluster_node *node);
+json_t *cluster_wanted_on(struct meta *m, int64_t node); /* as rpc.h's tablets/lacking */
 /* Garbage collection: what each BE keeps. previous: of the last round, by node; taken over, the new one is returned. */
 json_t *cluster_keep_round(struct cluster *c, struct http_client *http, json_t *previous);
 

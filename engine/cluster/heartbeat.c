@@ -14,7 +14,7 @@ enum { SOON_MS = 100, SOON_FOR_MS = 60000 };
 struct answer {
 	char *role, *version;
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
-	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes;
+	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged;
 	bool draining, spot;
 	json_t *groups;
 };
@@ -32,6 +32,7 @@ static int decode(const json_t *j, struct answer *a, struct err *err)
 		NEED(data_used, DATA_INT, false),  NEED(running, DATA_INT, false),
 		NEED(slots, DATA_INT, true),       NEED(spot, DATA_BOOL, false),
 		NEED(draining, DATA_BOOL, false),  NEED(cached_bytes, DATA_INT, false),
+		NEED(damaged, DATA_INT, false),
 	};
 #undef NEED
 	int rc = data_decode(j, fields, ARRAY_LEN(fields), a, err);
@@ -71,6 +72,7 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->disk_avail = a->disk_avail;
 	n->data_used = a->data_used;
 	n->cached_bytes = a->cached_bytes;
+	n->damaged = a->damaged;
 	/* An answer that was asked for before the worker itself spoke is older than what it said. */
 	if (l->beat.sent_ms > l->told_ms)
 		l->says_draining = a->draining;

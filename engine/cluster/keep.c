@@ -1,5 +1,6 @@
 #include "engine/cluster/cluster_priv.h"
 #include "engine/meta/frontends.h"
+#include "engine/meta/stored.h"
 #include "engine/meta/txn.h"
 #include "engine/rpc.h"
 #include "lib/base/log.h"
@@ -25,8 +26,8 @@ static json_t *child(json_t *parent, int64_t id)
 	return there;
 }
 
-/* What the catalog wants where: {node:{tablet:{rowset:true}}}; every BE has an entry, be it empty. */
-static json_t *wanted(struct meta *m)
+/* What the catalog wants where: {node:{tablet:{rowset:true}}}; every BE has an entry, be it empty. only: a node, or 0. */
+static json_t *wanted(struct meta *m, int64_t only)
 {
 	json_t *all = json_object();
 	size_t at = 0;
@@ -41,6 +42,8 @@ static json_t *wanted(struct meta *m)
 		for (size_t i = 0; i < t->n_tablets; i++) {
 			const struct meta_tablet *tablet = &t->tablets[i];
 			for (size_t r = 0; r < tablet->n_replicas; r++) {
+				if (only && tablet->replicas[r] != only)
+					continue;
 				json_t *keep = child(child(all, tablet->replicas[r]), tablet->id);
 				for (size_t k = 0; k < tablet->n_rowsets; k++)
 					json_object_set_new(keep, tablet->rowsets[k].id,
@@ -68,12 +71,20 @@ static json_t *message(json_t *tablets, int64_t grace_ms)
 	                 (json_int_t)grace_ms);
 }
 
+json_t *cluster_wanted_on(struct meta *m, int64_t node)
+{
+	_cleanup_json_ json_t *all = wanted(m, node);
+	return message(child(all, node), 0);
+}
+
 json_t *cluster_keep_round(struct cluster *c, struct http_client *http, json_t *previous)
 {
 	/* Before the catalog is read: a load that began earlier is either in the catalog or among those that run, and
 	 * nothing that it has written is older than it. */
 	int64_t grace = GRACE_MS + meta_txn_oldest_ms(c->meta);
-	json_t *now = wanted(c->meta);
+	if (meta_pieces_held(c->meta))
+		return previous;
+	json_t *now = wanted(c->meta, 0);
 	size_t n = 0;
 	autofree struct cluster_node *nodes = cluster_list(c, 1U << META_BE, &n);
 	for (size_t i = 0; previous && i < n; i++) {
@@ -91,7 +102,8 @@ json_t *cluster_keep_round(struct cluster *c, struct http_client *http, json_t *
 		struct deadline by = deadline_in(KEEP_TIMEOUT_MS);
 		if (!meta_leads(c->meta))
 			break;
-		if (cluster_post(c, http, nodes[i].rpc, "/rpc/v1/tablets/keep", body, by, &err) < 0)
+		if (cluster_post(c, http, nodes[i].rpc, "/rpc/v1/tablets/keep", body, by, NULL,
+		                 &err) < 0)
 			log_warn("backend=%lld garbage collection: %s", (long long)nodes[i].id,
 			         err.msg);
 	}

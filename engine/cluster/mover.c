@@ -2,21 +2,11 @@
 
 #include "engine/cluster/cluster_priv.h"
 #include "engine/meta/frontends.h"
-#include "engine/meta/txn.h"
 #include "engine/rpc.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { CLONE_TIMEOUT_MS = 30 * 60 * 1000, STEP_MS = 1000, KEEP_EVERY_MS = 5 * 60 * 1000 };
-enum { TRIES = 3, PATIENCE_MS = 100 };
-
-/* One tablet that has to leave a backend. */
-struct move {
-	int64_t tablet, from, version; /* version: of the table when it was looked at */
-	int64_t replicas[META_REPLICAS_MAX];
-	size_t n_replicas;
-	json_t *rowsets; /* [{id,rows,bytes,crc}…] */
-};
+enum { STEP_MS = 1000, REST_MS = 30 * 1000, KEEP_EVERY_MS = 5 * 60 * 1000 };
 
 static bool should_stop(void *arg)
 {
@@ -25,7 +15,7 @@ static bool should_stop(void *arg)
 }
 
 int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, const char *path,
-                 const json_t *body, struct deadline by, struct err *err)
+                 const json_t *body, struct deadline by, json_t **ret_reply, struct err *err)
 {
 	char token[CLUSTER_TOKEN_MAX];
 	cluster_token(c, token);
@@ -38,6 +28,7 @@ int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, c
 		                  .body = str_of(text),
 		                  .content_type = "application/json",
 		                  .by = by,
+		                  .body_max = RPC_BODY_MAX,
 		                  .should_stop = should_stop,
 		                  .arg = c };
 	int rc = http_call(http, &call, &reply, err);
@@ -45,7 +36,7 @@ int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, c
 	if (rc < 0)
 		return rc;
 	if (reply.status == 200)
-		return 0;
+		return ret_reply ? data_json_parse(buf_str(&reply.body), ret_reply, err) : 0;
 	_cleanup_json_ json_t *j = NULL;
 	struct err ignored = ERR_INIT;
 	(void)data_json_parse((struct str){ buf_cstr(&reply.body), reply.body.len }, &j, &ignored);
@@ -54,143 +45,10 @@ int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, c
 	               why ? why : "");
 }
 
-static json_t *rowsets_of(const struct meta_tablet *t)
-{
-	json_t *rowsets = json_array();
-	for (size_t i = 0; i < t->n_rowsets; i++) {
-		const struct meta_rowset *r = &t->rowsets[i];
-		char crc[9];
-		(void)snprintf(crc, sizeof(crc), "%08x", r->crc);
-		json_array_append_new(rowsets, json_pack("{s:s, s:I, s:I, s:s}", "id", r->id,
-		                                         "rows", (json_int_t)r->rows, "bytes",
-		                                         (json_int_t)r->bytes, "crc", crc));
-	}
-	return rowsets;
-}
-
-static bool lives_on(const struct meta_tablet *t, int64_t node)
-{
-	for (size_t i = 0; i < t->n_replicas; i++)
-		if (t->replicas[i] == node)
-			return true;
-	return false;
-}
-
-/* The first tablet on the node with an id above `after`. */
-static bool next_move(struct meta *m, int64_t node, int64_t after, struct move *ret)
-{
-	size_t at = 0;
-	_cleanup_meta_rdunlock_ struct meta *locked = m;
-	meta_rdlock(m);
-	for (const struct meta_table *t = meta_next_stored(m, &at); t;
-	     t = meta_next_stored(m, &at)) {
-		for (size_t i = 0; i < t->n_tablets; i++) {
-			const struct meta_tablet *tablet = &t->tablets[i];
-			if (tablet->id <= after || !lives_on(tablet, node))
-				continue;
-			*ret = (struct move){ .tablet = tablet->id,
-				              .from = node,
-				              .version = t->version,
-				              .n_replicas = tablet->n_replicas,
-				              .rowsets = rowsets_of(tablet) };
-			memcpy(ret->replicas, tablet->replicas, sizeof(ret->replicas));
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool holds(const struct move *mv, int64_t node)
-{
-	for (size_t i = 0; i < mv->n_replicas; i++)
-		if (mv->replicas[i] == node)
-			return true;
-	return false;
-}
-
-/* Where to, and from which replica; false when there is no such place now. */
-static bool choose(const struct move *mv, const struct cluster_node *nodes, size_t n,
-                   const struct cluster_node **ret_to, const struct cluster_node **ret_source)
-{
-	const struct cluster_node *to = NULL, *source = NULL;
-	for (size_t i = 0; i < n; i++) {
-		const struct cluster_node *node = &nodes[i];
-		if (!node->alive)
-			continue;
-		if (holds(mv, node->id)) {
-			/* One that stays is asked first: the leaving one may go at any time. */
-			if (!source || source->id == mv->from)
-				source = node;
-		} else if (!node->decommissioned && !node->draining &&
-		           (!to || node->tablets < to->tablets)) {
-			to = node;
-		}
-	}
-	*ret_to = to;
-	*ret_source = source;
-	return to && (source || json_array_size(mv->rowsets) == 0);
-}
-
-/* Copies and switches over: 0, META_TXN_BUSY, META_TXN_MOVED, or a failure. The copy comes directly before the switch,
- * each time: it also brings back what garbage collection took from an earlier try. */
-static int move_tablet(struct cluster *c, struct http_client *http, const struct move *mv,
-                       const struct cluster_node *to, const struct cluster_node *source,
-                       struct err *err)
-{
-	if (json_array_size(mv->rowsets)) {
-		_cleanup_json_ json_t *body = json_pack("{s:i, s:I, s:O, s:s}", "v", RPC_VERSION,
-		                                        "tablet", (json_int_t)mv->tablet, "rowsets",
-		                                        mv->rowsets, "from", source->rpc);
-		int rc = cluster_post(c, http, to->rpc, "/rpc/v1/tablets/clone", body,
-		                      deadline_in(CLONE_TIMEOUT_MS), err);
-		if (rc < 0)
-			return err_wrap(err, "clone to %s", to->rpc);
-	}
-	int64_t replicas[META_REPLICAS_MAX];
-	for (size_t i = 0; i < mv->n_replicas; i++)
-		replicas[i] = mv->replicas[i] == mv->from ? to->id : mv->replicas[i];
-	return meta_txn_set_replicas(c->meta, mv->tablet, replicas, mv->n_replicas, mv->version,
-	                             err);
-}
-
 static bool is_decommissioned(struct cluster *c, int64_t node)
 {
 	struct cluster_node now;
 	return cluster_node(c, node, &now) && now.decommissioned;
-}
-
-/* Moves one tablet, with a few tries while loads change it. True: it has moved. */
-static bool try_tablet(struct cluster *c, struct http_client *http,
-                       const struct cluster_node *nodes, size_t n, struct move *mv)
-{
-	for (int i = 0; i < TRIES && !atomic_load(&c->stopping); i++) {
-		const struct cluster_node *to = NULL, *source = NULL;
-		struct err err = ERR_INIT;
-		if (!choose(mv, nodes, n, &to, &source)) {
-			log_debug("tablet=%lld waits for a backend to move to",
-			          (long long)mv->tablet);
-			return false;
-		}
-		int rc = move_tablet(c, http, mv, to, source, &err);
-		if (rc == 0) {
-			log_info("tablet=%lld moved from backend=%lld to backend=%lld",
-			         (long long)mv->tablet, (long long)mv->from, (long long)to->id);
-			return true;
-		}
-		if (rc < 0) {
-			log_warn("tablet=%lld move to backend=%lld failed: %s",
-			         (long long)mv->tablet, (long long)to->id, err.msg);
-			return false;
-		}
-		if (rc == META_TXN_BUSY)
-			clock_sleep_ms(PATIENCE_MS);
-		int64_t tablet = mv->tablet, from = mv->from;
-		json_decref(mv->rowsets);
-		mv->rowsets = NULL;
-		if (!next_move(c->meta, from, tablet - 1, mv) || mv->tablet != tablet)
-			return false;
-	}
-	return false;
 }
 
 /* A backend without tablets leaves the catalog: as in StarRocks it vanishes when it is drained. */
@@ -209,52 +67,107 @@ static void drop_drained(struct cluster *c, const struct cluster_node *n)
 	cluster_kick(c);
 }
 
-bool cluster_move_step(struct cluster *c, struct http_client *http)
+struct mover {
+	struct cluster *c;
+	struct http_client *http;
+	int64_t led_ms, calm_ms; /* since when this FE leads, and the same backends are all well */
+	int64_t rest_ms;         /* after a failure only decommissions go on until then */
+	int64_t members;         /* the sum of their ids */
+	json_t *mended; /* by backend: {start_ts, damaged} when it was asked what it lacks, and when it is asked `again` */
+};
+
+static bool is_calm(struct mover *m, const struct cluster_node *nodes, size_t n)
+{
+	int64_t members = 0;
+	bool well = true;
+	for (size_t i = 0; i < n; i++) {
+		members += nodes[i].id;
+		well &= nodes[i].alive && !nodes[i].decommissioned && !nodes[i].draining;
+	}
+	if (!well || members != m->members)
+		m->calm_ms = clock_mono_ms();
+	m->members = members;
+	return m->c->balance_ms && clock_mono_ms() - m->calm_ms >= m->c->balance_ms;
+}
+
+static bool next_move(struct mover *m, bool rested, int64_t after, struct cluster_move *ret)
+{
+	struct cluster *c = m->c;
+	size_t n = 0, at = 0;
+	autofree struct cluster_node *nodes = cluster_list(c, 1U << META_BE, &n);
+	autofree bool *lost = xcalloc(n + 1, sizeof(*lost));
+	for (size_t i = 0; c->lost_ms && clock_mono_ms() - m->led_ms > c->lost_ms && i < n; i++)
+		lost[i] = cluster_silent_ms(c, nodes[i].id) > c->lost_ms;
+	const struct cluster_scene scene = { nodes, lost, n, rested,
+		                             is_calm(m, nodes, n) && rested };
+	_cleanup_meta_rdunlock_ struct meta *locked = c->meta;
+	meta_rdlock(c->meta);
+	for (const struct meta_table *t; (t = meta_next_stored(c->meta, &at));)
+		if (cluster_next_move(&scene, t, after, ret))
+			return true;
+	return false;
+}
+
+/* A tablet that cannot move now does not hold up those behind it. */
+static void move_tablets(struct mover *m)
+{
+	bool rested = clock_mono_ms() >= m->rest_ms;
+	for (struct cluster_move mv = { 0 }; !atomic_load(&m->c->stopping) &&
+	                                     meta_leads(m->c->meta) &&
+	                                     next_move(m, rested, mv.tablet, &mv);)
+		if (!cluster_move(m->c, m->http, &mv) && rested)
+			m->rest_ms = clock_mono_ms() + REST_MS;
+}
+
+/* After each start of a backend, which may be on a new disk, and when it has found damage. */
+static void mend(struct mover *m, const struct cluster_node *node)
+{
+	autofree char *key = xasprintf("%lld", (long long)node->id);
+	const json_t *last = json_object_get(m->mended, key);
+	if (data_get_int(last, "start_ts", 0) == node->start_ts &&
+	    data_get_int(last, "damaged", 0) == node->damaged &&
+	    clock_mono_ms() < data_get_int(last, "again", 0))
+		return;
+	json_int_t again =
+		cluster_mend(m->c, m->http, node) ? INT64_MAX : clock_mono_ms() + REST_MS;
+	json_object_set_new(m->mended, key,
+	                    json_pack("{s:I, s:I, s:I}", "start_ts", (json_int_t)node->start_ts,
+	                              "damaged", (json_int_t)node->damaged, "again", again));
+}
+
+static void step(struct mover *m)
 {
 	size_t n = 0;
-	autofree struct cluster_node *nodes = cluster_list(c, 1U << META_BE, &n);
-	for (size_t i = 0; i < n && !atomic_load(&c->stopping); i++) {
-		if (!nodes[i].decommissioned)
-			continue;
-		struct move mv = { 0 };
-		bool moved = false, any = false;
-		/* One that cannot move now does not hold up those behind it. */
-		for (int64_t after = 0;
-		     !moved && next_move(c->meta, nodes[i].id, after, &mv) &&
-		     is_decommissioned(c, nodes[i].id) && !atomic_load(&c->stopping);
-		     after = mv.tablet) {
-			any = true;
-			moved = try_tablet(c, http, nodes, n, &mv);
-			json_decref(mv.rowsets);
-			mv.rowsets = NULL;
-		}
-		json_decref(mv.rowsets);
-		if (moved)
-			return true;
-		if (!any)
-			drop_drained(c, &nodes[i]);
+	move_tablets(m);
+	autofree struct cluster_node *nodes = cluster_list(m->c, 1U << META_BE, &n);
+	for (size_t i = 0; i < n && !atomic_load(&m->c->stopping); i++) {
+		if (nodes[i].decommissioned && !nodes[i].tablets)
+			drop_drained(m->c, &nodes[i]);
+		else if (nodes[i].alive)
+			mend(m, &nodes[i]);
 	}
-	return false;
 }
 
 void *cluster_mover_main(void *arg)
 {
 	struct cluster *c = arg;
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
-	_cleanup_json_ json_t *kept = NULL;
+	_cleanup_json_ json_t *kept = NULL, *mended = json_object();
 	struct err err = ERR_INIT;
 	if (http_client_new(NULL, &http, &err) < 0) {
 		log_error("tablet moves: %s", err.msg);
 		return NULL;
 	}
 	int64_t keep_at = clock_mono_ms();
+	struct mover m = { .c = c, .http = http, .led_ms = keep_at, .mended = mended };
 	for (bool stop = false; !stop;) {
 		bool leads = meta_leads(c->meta);
-		while (leads && !atomic_load(&c->stopping) && cluster_move_step(c, http))
-			;
+		if (leads)
+			step(&m);
 		if (!leads) { /* what was wanted a round ago is another's to say */
 			json_decref(kept);
 			kept = NULL;
+			m.led_ms = m.calm_ms = clock_mono_ms();
 		} else if (clock_mono_ms() >= keep_at && !atomic_load(&c->stopping)) {
 			kept = cluster_keep_round(c, http, TAKE_PTR(kept));
 			keep_at = clock_mono_ms() + KEEP_EVERY_MS;

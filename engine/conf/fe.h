@@ -47,8 +47,9 @@ struct conf_fe {
 	int64_t max_connections;
 	int64_t query_timeout_s, pending_timeout_s; /* 0: not given */
 	int64_t min_grace_s, max_grace_s;
-	int64_t stale_s; /* -1: not given */
-	int64_t copy_s;  /* 0: no copies */
+	int64_t stale_s;                      /* -1: not given */
+	int64_t copy_s;                       /* 0: no copies */
+	int64_t lost_s, balance_s, garbage_s; /* 0: never */
 	int64_t trash_s, sweep_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
 	bool load_needs_token, validate_password, password_reuse, fe_tls_required;

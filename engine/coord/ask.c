@@ -5,14 +5,14 @@
 
 enum { TOKEN_MAX = 4096 };
 
-int coord_ask(struct coord *c, const char *rpc, const char *path, const json_t *message,
-              struct deadline by, json_t **ret, struct err *err)
+int coord_ask(struct coord *c, const struct coord_question *q, json_t **ret, struct err *err)
 {
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
 	__attribute__((cleanup(http_reply_free))) struct http_reply reply = HTTP_REPLY_INIT;
 	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX);
 	_cleanup_json_ json_t *answer = NULL;
-	autofree char *url = xasprintf("http://%s%s", rpc, path), *text = data_json_text(message);
+	autofree char *url = xasprintf("http://%s%s", q->rpc, q->path),
+		      *text = data_json_text(q->message);
 	int rc = http_client_new(NULL, &http, err);
 	if (rc == 0)
 		rc = coord_token(c, &token, err);
@@ -21,7 +21,9 @@ int coord_ask(struct coord *c, const char *rpc, const char *path, const json_t *
 		                        .bearer = token.len ? buf_cstr(&token) : NULL,
 		                        .body = str_of(text),
 		                        .content_type = "application/json",
-		                        .by = by,
+		                        .by = q->by,
+		                        .should_stop = q->should_stop,
+		                        .arg = q->arg,
 		                        .body_max = RPC_BODY_MAX };
 	if (rc == 0)
 		rc = http_call(http, &call, &reply, err);

@@ -72,8 +72,14 @@ int coord_run(struct coord *c, const struct coord_dag *d, const struct coord_job
               json_t **ret_answer, struct xchg_reader **ret_rows, struct err *err);
 
 /* One message to a worker (rpc.h) outside of a query, and its answer; SQL_ERR(1105) with the worker's words. */
-int coord_ask(struct coord *c, const char *rpc, const char *path, const json_t *message,
-              struct deadline by, json_t **ret, struct err *err);
+struct coord_question {
+	const char *rpc, *path;
+	const json_t *message;
+	struct deadline by;
+	bool (*should_stop)(void *arg); /* may be NULL */
+	void *arg;
+};
+int coord_ask(struct coord *c, const struct coord_question *q, json_t **ret, struct err *err);
 
 #include "lib/base/mem.h"
 DEFINE_CLEANUP(struct coord, coord_free)

@@ -25,6 +25,12 @@ void sql_note_moment(const struct sql_allow_context *cx)
 }
 
 /* == zones =================================================================================================== */
+static void note_zone(const struct sql_allow_context *cx)
+{
+	if (!cx->zone_stays)
+		sql_note_moment(cx);
+}
+
 /* Seconds since 1970 as a moment of the session. */
 static json_t *local_time(const struct sql_allow_context *cx, json_t *seconds)
 {
@@ -56,7 +62,7 @@ static json_t *now(const struct sql_allow_context *cx, const char *zone, const c
 static json_t *unix_timestamp(const struct sql_allow_context *cx, const json_t *call)
 {
 	int offset;
-	sql_note_moment(cx);
+	(ast_arg_count(call) ? note_zone : sql_note_moment)(cx);
 	if (ast_arg_count(call) == 0)
 		return ast_new_cast(ast_new_int(cx->now_ms / 1000), "BIGINT");
 	json_t *t = ast_arg_count(call) == 2
@@ -67,15 +73,6 @@ static json_t *unix_timestamp(const struct sql_allow_context *cx, const json_t *
 		t = ast_new_call2("timezone", ast_new_string(cx->zone), t);
 	json_t *seconds = ast_new_cast(ast_new_call1("floor", ast_new_call1("epoch", t)), "BIGINT");
 	return fixed && offset ? ast_new_operator("-", seconds, ast_new_int(offset)) : seconds;
-}
-
-static json_t *from_unixtime(const struct sql_allow_context *cx, bool milliseconds,
-                             const json_t *call)
-{
-	sql_note_moment(cx);
-	json_t *n = ast_new_cast(ast_arg(call, 0), "BIGINT");
-	json_t *t = local_time(cx, milliseconds ? ast_new_operator("//", n, ast_new_int(1000)) : n);
-	return ast_arg_count(call) == 2 ? ast_new_call2("roost_format", t, ast_arg(call, 1)) : t;
 }
 
 static json_t *minutes(int seconds)
@@ -115,6 +112,29 @@ static json_t *shift_zone(const struct sql_allow_context *cx, json_t *t, const j
 		                     ast_new_operator("-", t, minutes(offset)));
 	return ast_new_operator("+", ast_new_call2("timezone", ast_new_string("UTC"), t),
 	                        minutes(offset));
+}
+
+/* NULL before 1970 and after 9999, and in a zone that nobody knows. */
+static json_t *from_unixtime(const struct sql_allow_context *cx, bool milliseconds,
+                             const json_t *call)
+{
+	static const int64_t last = 253402243199;
+	note_zone(cx);
+	json_t *n = ast_new_cast(ast_arg(call, 0), "BIGINT");
+	json_t *seconds = milliseconds
+	                          ? ast_new_operator("//", json_deep_copy(n), ast_new_int(1000))
+	                          : json_deep_copy(n);
+	_cleanup_json_ json_t *inside = json_pack(
+		"[o, o]", ast_new_compare("COMPARE_GREATERTHANOREQUALTO", n, ast_new_int(0)),
+		ast_new_compare("COMPARE_LESSTHANOREQUALTO", json_deep_copy(seconds),
+	                        ast_new_int(last)));
+	seconds = ast_new_case(ast_and(inside), seconds, ast_new_null());
+	json_t *t = ast_arg_count(call) < 3 ? local_time(cx, seconds)
+	                                    : shift_zone(cx, ast_new_call1("to_timestamp", seconds),
+	                                                 ast_argument(call, 2), false);
+	if (!t)
+		return ast_new_cast(ast_new_null(), "VARCHAR");
+	return ast_arg_count(call) > 1 ? ast_new_call2("roost_format", t, ast_arg(call, 1)) : t;
 }
 
 /* Zones that nobody knows give NULL. */
@@ -250,7 +270,7 @@ int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_funct
 		*ret_new = str_to_date(call);
 		return 0;
 	case PLAN_RW_ZONE:
-		sql_note_moment(cx);
+		note_zone(cx);
 		*ret_new = ast_new_string(cx->zone);
 		return 0;
 	case PLAN_RW_CLOCK:

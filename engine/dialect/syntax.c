@@ -184,3 +184,34 @@ int sql_expect_query(struct sql_parser *p, struct str *ret)
 	*ret = rest;
 	return 0;
 }
+
+static bool at_any(const struct sql_parser *p, const char *words)
+{
+	for (struct str rest = str_of(words), word; str_split(&rest, '|', &word);) {
+		autofree char *one = str_dup(word);
+		if (sql_at_all(p, one))
+			return true;
+	}
+	return false;
+}
+
+int sql_expect_expression(struct sql_parser *p, const char *ends, struct str *ret)
+{
+	size_t from = p->t.at;
+	int deep = 0;
+	while (p->rc == 0 && p->t.kind != SQL_TOK_END &&
+	       (deep > 0 || !(sql_at(p, ";") || sql_at(p, ")") ||
+	                      (p->t.at > from && ends && at_any(p, ends))))) {
+		deep += sql_at(p, "(") || sql_at(p, "[") || sql_at(p, "{");
+		deep -= sql_at(p, ")") || sql_at(p, "]") || sql_at(p, "}");
+		if (deep < 0 || (p->t.at == from && (sql_at(p, ",") || sql_at(p, "WHERE"))))
+			return sql_unexpected(p, "an expression");
+		if (!sql_accept(p, "DISTINCT FROM"))
+			sql_advance(p);
+	}
+	if (p->rc == 0 && (deep > 0 || p->last_end <= from))
+		return sql_unexpected(p, "an expression");
+	if (p->rc == 0)
+		*ret = (struct str){ p->sql.p + from, p->last_end - from };
+	return p->rc;
+}

@@ -46,6 +46,8 @@ int sql_expect_integer(struct sql_parser *p, const char *what, int64_t min, int6
                        int64_t *ret);
 /* What is left, which must begin like a query; a semicolon and blanks at its end are cut. */
 int sql_expect_query(struct sql_parser *p, struct str *ret);
+/* Its text: up to one of `ends` ("a|b c", or NULL) outside of brackets, a bracket that it did not open, or the end. */
+int sql_expect_expression(struct sql_parser *p, const char *ends, struct str *ret);
 /* The error at the current token; wanted: what is allowed there. */
 int sql_unexpected(struct sql_parser *p, const char *wanted);
 /* The error 1235 for something known that is not built; at the current token. */

@@ -38,20 +38,53 @@ static void cast_through(struct buf *value, const json_t *types)
 	}
 }
 
+static void form_value(struct buf *value, const json_t *form);
+
+/* A generated column, in a file that is older. */
+static void computed_value(struct buf *value, const json_t *form)
+{
+	_cleanup_buf_ struct buf row = BUF_INIT(DUCK_SQL_MAX);
+	bool plain = true;
+	DATA_EACH(source, json_object_get(form, "of")) {
+		_cleanup_buf_ struct buf one = BUF_INIT(DUCK_SQL_MAX);
+		plain &= data_is(source, "name", data_text(source, "as"));
+		DATA_EACH(type, json_object_get(source, "types"))
+			plain &= json_equal(type, data_get(source, "types.0"));
+		form_value(&one, source);
+		(void)buf_addf(&row, "%s%s", source_at ? ", " : "", buf_cstr(&one));
+	}
+	(void)buf_addf(value, plain ? "(%s" : "(SELECT %s", data_text(form, "sql"));
+	if (!plain)
+		(void)buf_addf(value, " FROM (SELECT %s) AS \"__row\"", buf_cstr(&row));
+	DATA_EACH(source, plain ? NULL : json_object_get(form, "of")) {
+		(void)buf_addc(value, source_at ? ',' : '(');
+		duck_ident(value, data_text(source, "as"));
+	}
+	(void)buf_adds(value, plain ? ")" : "))");
+}
+
+static void form_value(struct buf *value, const json_t *form)
+{
+	if (data_get_str(form, "name"))
+		duck_ident(value, data_text(form, "name"));
+	else if (data_get_str(form, "sql"))
+		computed_value(value, form);
+	else if (data_get_str(form, "fill"))
+		duck_literal(value, data_text(form, "fill"));
+	else
+		(void)buf_adds(value, "NULL");
+	cast_through(value, json_object_get(form, "types"));
+}
+
 void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t i,
                      const json_t *forms)
 {
 	const json_t *form = json_array_get(forms, i);
-	const char *name = form ? data_get_str(form, "name") : columns->v[i].name;
-	const char *fill = data_get_str(form, "fill");
 	_cleanup_buf_ struct buf value = BUF_INIT(DUCK_SQL_MAX);
-	if (name)
-		duck_ident(&value, name);
-	else if (fill)
-		duck_literal(&value, fill);
+	if (form)
+		form_value(&value, form);
 	else
-		(void)buf_adds(&value, "NULL");
-	cast_through(&value, json_object_get(form, "types"));
+		duck_ident(&value, columns->v[i].name);
 	duck_cast(sql, &columns->v[i], buf_cstr(&value));
 }
 

@@ -11,4 +11,8 @@
 int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
               struct err *err);
 
+/* An aggregate: rpc.h's bounds of a piece, or NULL. */
+void duck_part_bounds(struct buf *sql, const struct duck_columns *columns,
+                      const json_t *partitions);
+
 #endif

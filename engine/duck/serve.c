@@ -165,7 +165,10 @@ static void run_job(struct server *s, struct job *job)
 	(void)pthread_mutex_unlock(&s->lock);
 	duck_task_close(&job->task);
 	struct err err = ERR_INIT;
-	if (reply(s, job->id, j, &err) < 0)
+	/* Another statement broke it: without an answer this one runs again in the next executor. */
+	bool innocent = atomic_load(&s->duck->broken) &&
+	                strstr(data_text(j, "error.message"), "previous fatal error");
+	if (!innocent && reply(s, job->id, j, &err) < 0)
 		log_warn("reply lost: %s", err.msg);
 	json_decref(job->request);
 	free(job);

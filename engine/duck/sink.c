@@ -50,17 +50,37 @@ static void plain_select(struct duck_task *t, const struct duck_columns *columns
 	(void)buf_addc(sql, ')');
 }
 
+/* The same, with the values of generated columns. */
+static void whole_select(struct duck_task *t, const json_t *output,
+                         const struct duck_columns *columns, struct buf *sql)
+{
+	bool any = false;
+	DATA_EACH(c, json_object_get(output, "columns")) {
+		const char *value = data_get_str(c, "generated.sql");
+		if (!value)
+			continue;
+		(void)buf_adds(sql, any ? ", " : "SELECT * REPLACE (");
+		duck_cast(sql, &columns->v[c_at], value);
+		(void)buf_adds(sql, " AS ");
+		duck_ident(sql, columns->v[c_at].name);
+		any = true;
+	}
+	(void)buf_adds(sql, any ? ") FROM (" : "");
+	plain_select(t, columns, sql);
+	(void)buf_adds(sql, any ? ")" : "");
+}
+
 /* The same, with each key once when the table wants it so. */
 static void target_select(struct duck_task *t, const json_t *output,
                           const struct duck_columns *columns, struct buf *sql)
 {
 	const json_t *merge = data_get(output, "merge");
 	if (!merge) {
-		plain_select(t, columns, sql);
+		whole_select(t, output, columns, sql);
 		return;
 	}
 	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX);
-	plain_select(t, columns, &rows);
+	whole_select(t, output, columns, &rows);
 	duck_merge_write(sql, columns, merge, buf_cstr(&rows));
 }
 
@@ -169,6 +189,8 @@ static void add_part(json_t *answer, const json_t *piece)
 	json_t *part = text ? json_loads(text, JSON_DECODE_ANY, NULL) : NULL;
 	if (part)
 		(void)json_object_set_new(answer, "partition", part);
+	if (json_is_array(json_array_get(piece, 3)))
+		(void)json_object_set(answer, "bounds", json_array_get(piece, 3));
 }
 
 /* Writes one rowset file from the staged rows of a piece: table t, checkpointed and closed. */
@@ -206,16 +228,19 @@ static int write_rowset(struct duck_task *t, const json_t *output,
 	return rc;
 }
 
-/* The staged buckets and partitions with their rows, as [[bucket, rows, partition]…]. */
-static int staged_pieces(struct duck_task *t, json_t **ret, struct err *err)
+/* The staged buckets and partitions with their rows, as [[bucket, rows, partition, bounds]…]. */
+static int staged_pieces(struct duck_task *t, const json_t *output,
+                         const struct duck_columns *columns, json_t **ret, struct err *err)
 {
 	autofree char *text = NULL;
-	int rc = duck_value(
-		&t->session,
-		"SELECT CAST(coalesce(to_json(list(json_array(b, n, p))), '[]') AS VARCHAR) "
-		"FROM (SELECT CAST(\"__roost_bucket\" AS BIGINT) AS b, count(*) AS n, " PART
-		" AS p FROM " STAGE " GROUP BY 1, 3 ORDER BY 1, 3)",
-		&text, err);
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_adds(
+		&sql,
+		"SELECT CAST(coalesce(to_json(list(json_array(b, n, p, e))), '[]') AS VARCHAR) "
+		"FROM (SELECT CAST(\"__roost_bucket\" AS BIGINT), count(*), " PART ", ");
+	duck_part_bounds(&sql, columns, json_object_get(output, "partitions"));
+	(void)buf_adds(&sql, " FROM " STAGE " GROUP BY 1, 3 ORDER BY 1, 3) AS pieces(b, n, p, e)");
+	int rc = duck_value(&t->session, buf_cstr(&sql), &text, err);
 	if (rc < 0)
 		return rc;
 	json_error_t why;
@@ -304,7 +329,7 @@ int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply
 		rc = stage(t, output, &columns, buckets, err);
 	_cleanup_json_ json_t *staged = NULL;
 	if (rc == 0)
-		rc = staged_pieces(t, &staged, err);
+		rc = staged_pieces(t, output, &columns, &staged, err);
 	if (rc < 0)
 		return rc;
 	json_t *list = json_array();
@@ -397,7 +422,7 @@ static int copy_partitions(struct duck_task *t, const json_t *output, const char
 	_cleanup_json_ json_t *staged = NULL;
 	int rc = stage(t, output, columns, 1, err);
 	if (rc == 0)
-		rc = staged_pieces(t, &staged, err);
+		rc = staged_pieces(t, output, columns, &staged, err);
 	for (size_t i = 0; rc == 0 && i < json_array_size(staged); i++) {
 		rc = copy_objects(t, output, folder, columns, json_array_get(staged, i), list, err);
 		if (rc == 0)

@@ -15,7 +15,8 @@
  *       stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes},
  *       rowsets:[{bucket,path,rows,bytes,crc:"8 hex"}…]   output "tablets": one a bucket that has rows
  *       objects:[{path,rows,bytes}…]                      output "objects"
- *       load:{total,loaded,filtered,unselected,first_error}}   with an input "file"
+ *       load:{total,loaded,filtered,unselected,first_error, errors:[text…]?, unread:[{Column,Count,FirstValue,FirstRow}…]?,
+ *             empty:[column that is NULL in all rows of JSON…]?}}   with an input "file"
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_…,"message"}, load?}
  *   INPUT is one of (columns: [{name,type}…], in the order and with the types that the fragment sees)
  *    {name, kind:"tablets", columns, files:[path…]}      rowsets: DuckDB files with a table t; none: no rows

@@ -52,8 +52,8 @@ struct front_config {
 	const char *name;              /* of the cluster or FE, on the page */
 	const char *s3_json, *s3_path; /* meta/txn.h */
 	void (*stats)(void *arg, struct front_stats *ret); /* may be NULL */
-	/* SQL of a Stream Load's headers as a tree for executors: of "SELECT expression"; NULL: there is none. */
-	int (*expression)(void *arg, const char *db, const char *sql, json_t **ret,
+	/* SQL of a Stream Load's headers as a tree for executors: of "SELECT expression" over [{name, type}…]; NULL: there is none. */
+	int (*expression)(void *arg, const char *db, json_t *columns, const char *sql, json_t **ret,
 	                  struct err *err);
 	/* load/commit of rows that are joined with their table first: engine/rpc.h's "update". Takes a while. NULL: none is. */
 	int (*update)(void *arg, const json_t *message, int64_t *ret_version, struct err *err);

@@ -74,6 +74,29 @@ static bool resolve(void *arg, int64_t node, char *out, size_t size)
 	return true;
 }
 
+static json_t *columns_of(struct meta *m, const json_t *j)
+{
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, text(j, "db"), text(j, "table"));
+	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
+	meta_rdunlock(m);
+	json_t *columns = json_incref(json_object_get(definition, "columns"));
+	json_array_append_new(columns, json_pack("{s:s, s:s}", "name", "__op", "type", "TINYINT"));
+	return columns;
+}
+
+/* Those of the file are texts. */
+static json_t *fields_of(const json_t *names, const json_t *columns)
+{
+	json_t *fields = json_array();
+	DATA_EACH(one, json_array_size(names) ? names : columns)
+		json_array_append_new(
+			fields, json_pack("{s:O, s:s}", "name",
+		                          json_is_string(one) ? one : json_object_get(one, "name"),
+		                          "type", "VARCHAR"));
+	return fields;
+}
+
 /* What the headers say in SQL: for each column its tree, and that of the condition. */
 static int read_expressions(struct front *f, const json_t *j, json_t *answer, struct err *err)
 {
@@ -83,18 +106,22 @@ static int read_expressions(struct front *f, const json_t *j, json_t *answer, st
 	json_t *one, *trees = json_object(), *tree = NULL;
 	int rc = 0;
 	json_object_set_new(answer, "expressions", trees);
-	if ((json_array_size(list) || where) && !f->config.expression)
+	if (!json_array_size(list) && !where)
+		return 0;
+	_cleanup_json_ json_t *columns = columns_of(f->config.meta, j),
+			      *fields = fields_of(json_object_get(j, "columns"), columns);
+	if (!f->config.expression)
 		return err_set(err, SQL_ERR(1235), "Expressions in headers are not supported here");
 	json_array_foreach((json_t *)(uintptr_t)list, i, one)
 	{
-		rc = f->config.expression(f->config.arg, text(j, "db"), text(one, "sql"), &tree,
-		                          err);
+		rc = f->config.expression(f->config.arg, text(j, "db"), fields, text(one, "sql"),
+		                          &tree, err);
 		if (rc < 0)
 			return err_wrap(err, "columns: %.100s", text(one, "name"));
 		json_object_set_new(trees, text(one, "name"), tree);
 	}
 	if (where)
-		rc = f->config.expression(f->config.arg, text(j, "db"), where, &tree, err);
+		rc = f->config.expression(f->config.arg, text(j, "db"), columns, where, &tree, err);
 	if (rc < 0)
 		return err_wrap(err, "where");
 	if (where)
@@ -189,7 +216,7 @@ void front_load_begin(void *arg, struct http_req *r)
 /* A refusal is for good; only a disk's failure may go better the next time. */
 static void refuse_commit(struct http_req *r, const struct err *err)
 {
-	if (err->code <= SQL_ERR(0))
+	if (err->code <= SQL_ERR(0) || err->code == -ENOSPC || err->code == -EROFS)
 		refuse(r, 409, RPC_E_SQL, false, err->msg);
 	else
 		refuse(r, 503, RPC_E_INTERNAL, true, err->msg);

@@ -29,10 +29,13 @@ void sql_column_def_clear(struct sql_column_def *d)
 
 json_t *sql_column_json(const struct sql_column_def *d, bool key)
 {
-	return json_pack("{s:s, s:s, s:s, s:b, s:b, s:s*, s:s*, s:s*}", "name", d->name, "type",
-	                 d->type.type, "declared", d->type.declared, "nullable", d->nullable, "key",
-	                 key, "default", d->default_text, "comment", d->comment, "aggregate",
-	                 d->aggregate);
+	return json_pack("{s:s, s:s, s:s, s:b, s:b, s:s*, s:s*, s:s*, s:o*}", "name", d->name,
+	                 "type", d->type.type, "declared", d->type.declared, "nullable",
+	                 d->nullable, "key", key, "default", d->default_text, "comment", d->comment,
+	                 "aggregate", d->aggregate, "generated",
+	                 d->generated.p ? json_pack("{s:o*}", "text",
+	                                            json_stringn(d->generated.p, d->generated.len))
+	                                : NULL);
 }
 
 void sql_create_table_free(struct sql_create_table *c)
@@ -127,8 +130,10 @@ static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
 				                       "The AUTO_INCREMENT column must be BIGINT");
 			c->default_text = xstrdup(META_AUTO);
 			c->nullable = false;
-		} else if (sql_at(p, "AS")) {
-			return sql_not_built(p, "a generated column");
+		} else if (sql_accept(p, "AS") || sql_accept(p, "GENERATED ALWAYS AS")) {
+			(void)sql_expect_expression(p, ",|COMMENT|FIRST|AFTER|STORED",
+			                            &c->generated);
+			(void)sql_accept(p, "STORED");
 		} else if (sql_accept(p, "KEY")) {
 			c->key = true;
 		} else if (sql_at_all(p, "PRIMARY KEY") || sql_at_all(p, "UNIQUE KEY")) {
@@ -210,6 +215,8 @@ static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
 		struct sql_column_def *d = vec_more(&c->columns);
 		if (sql_parse_column(p, d) < 0)
 			return p->rc;
+		if (d->generated.p && c->external)
+			return sql_not_built(p, "a generated column of an external table");
 		if (d->key)
 			return sql_not_built(
 				p, "KEY at a column (say DUPLICATE KEY(...) after the columns)");
@@ -434,7 +441,7 @@ static void choose_keys(struct sql_create_table *c)
 		return;
 	for (size_t i = 0; c->keys.n == i && i < c->columns.n && i < DEFAULT_KEYS; i++) {
 		const struct sql_column_def *d = &c->columns.v[i];
-		if (!d->type.can_be_key)
+		if (!d->type.can_be_key || d->generated.p)
 			return;
 		vec_push(&c->keys, xstrdup(d->name));
 		if (d->type.is_text)

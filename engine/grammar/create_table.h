@@ -28,6 +28,7 @@ struct sql_column_def {
 	char *name, *default_text /* the value, without quotes; NULL: none */,
 		*comment /* NULL: none */;
 	struct sql_type_name type;
+	struct str generated; /* p NULL: it is not */
 	bool nullable;
 	bool key;              /* said so at the column */
 	const char *aggregate; /* as meta_column's */

@@ -96,6 +96,8 @@ static void add_range(json_t *list, const char *name, const char *from, const ch
 static bool read_date(const char *text, struct tm *ret)
 {
 	const char *rest = strptime(text, "%Y-%m-%d", ret);
+	if (!rest && strlen(text) == strlen("20240131"))
+		rest = strptime(text, "%Y%m%d", ret);
 	if (rest && *rest)
 		rest = strptime(rest, " %H:%M:%S", ret);
 	return rest && !*rest;
@@ -205,6 +207,15 @@ static int parse_values(struct sql_parser *p, json_t *values)
 	return p->rc;
 }
 
+/* All partitions lie in the tablets of their table: properties and buckets of their own mean nothing. */
+static int skip_options(struct sql_parser *p)
+{
+	struct str ignored;
+	return sql_at(p, "(") || sql_at(p, "DISTRIBUTED") || sql_at(p, "PROPERTIES")
+	               ? sql_expect_expression(p, ",", &ignored)
+	               : p->rc;
+}
+
 int sql_parse_partition(struct sql_parser *p, json_t *list)
 {
 	autofree char *name = NULL;
@@ -215,7 +226,7 @@ int sql_parse_partition(struct sql_parser *p, json_t *list)
 			rc = s.unit ? add_dates(p, &s, list) : add_numbers(p, &s, list);
 		free(s.start);
 		free(s.end);
-		return rc;
+		return rc < 0 ? rc : skip_options(p);
 	}
 	(void)sql_expect(p, "PARTITION");
 	bool optional = sql_accept(p, "IF NOT EXISTS");
@@ -226,30 +237,58 @@ int sql_parse_partition(struct sql_parser *p, json_t *list)
 	json_object_set_new(one, "values", values);
 	json_object_set_new(one, "if_not_exists", json_boolean(optional));
 	json_object_set_new(one, "name", json_string(name));
-	return parse_values(p, values);
+	(void)parse_values(p, values);
+	return skip_options(p);
+}
+
+int sql_parse_partitions_meant(struct sql_parser *p, json_t **ret)
+{
+	if (sql_at(p, "TEMPORARY"))
+		return sql_not_built(p, "a temporary partition");
+	if (!sql_accept(p, "PARTITION") && !sql_accept(p, "PARTITIONS"))
+		return p->rc;
+	bool brackets = sql_accept(p, "(");
+	*ret = json_array();
+	do {
+		autofree char *name = NULL, *value = NULL;
+		if (sql_expect_name(p, "a partition", &name) < 0 ||
+		    (sql_accept(p, "=") && parse_value(p, &value) < 0))
+			return p->rc;
+		if (json_array_append_new(
+			    *ret, value ? json_pack("{s:s, s:s}", "column", name, "value", value)
+					: json_string(name)) < 0)
+			return sql_unexpected(p, "UTF-8");
+	} while (brackets && sql_accept(p, ","));
+	return brackets ? sql_expect(p, ")") : p->rc;
 }
 
 /* == PARTITION BY ============================================================================================ */
-/* column, or date_trunc('month', column) */
+/* An expression, or date_trunc('month', one). */
 static int parse_element(struct sql_parser *p, json_t *columns)
 {
+	static const char ends[] =
+		",|( PARTITION|( START|DISTRIBUTED|ORDER BY|PROPERTIES|COMMENT|REFRESH|ENGINE|AS|"
+		"DUPLICATE KEY|PRIMARY KEY|UNIQUE KEY|AGGREGATE KEY|( )";
 	autofree char *name = NULL, *unit = NULL;
-	bool trunc = sql_at_all(p, "date_trunc (");
+	struct str text = { 0 };
+	bool trunc = sql_accept(p, "date_trunc (");
 	if (trunc) {
-		(void)sql_accept(p, "date_trunc (");
 		(void)sql_expect_string(p, "a unit in quotes", &unit);
 		(void)sql_expect(p, ",");
 	}
-	if (sql_expect_name(p, "a column", &name) < 0)
+	struct sql_parser first = *p, second = *p;
+	if (sql_expect_expression(p, ends, &text) < 0)
 		return p->rc;
-	if (sql_at(p, "("))
-		return sql_not_built(p,
-		                     "PARTITION BY a function other than date_trunc(unit, column)");
+	sql_advance(&second);
+	if (second.t.at == p->t.at && sql_expect_name(&first, "a column", &name) < 0)
+		return p->rc = first.rc;
 	if (trunc)
 		(void)sql_expect(p, ")");
 	for (char *c = unit; c && *c; c++)
 		*c = (char)(*c >= 'A' && *c <= 'Z' ? *c + 32 : *c);
-	json_array_append_new(columns, json_pack("{s:s, s:s*}", "name", name, "unit", unit));
+	json_array_append_new(
+		columns, json_pack("{s:s*, s:s*, s:o*}", "name", name, "unit", unit, "expression",
+	                           name ? NULL : json_pack("{s:s%}", "text", text.p, text.len)));
 	return p->rc;
 }
 
@@ -327,6 +366,46 @@ void sql_partition_values(struct buf *b, const json_t *values)
 	(void)buf_addc(b, ')');
 }
 
+static void add_element(struct buf *b, const json_t *c, bool truncated)
+{
+	const char *unit = truncated ? data_get_str(c, "unit") : NULL,
+		   *text = data_get_str(c, "expression.text");
+	if (unit)
+		(void)buf_addf(b, "date_trunc('%s', ", unit);
+	(void)buf_addf(b, text ? "%s%s" : "`%s`%s", text ? text : data_text(c, "name"),
+	               unit ? ")" : "");
+}
+
+static void add_comparison(struct buf *b, const struct meta_partitions *p, size_t column,
+                           const char *op, const json_t *value)
+{
+	(void)buf_addc(b, '(');
+	add_element(b, json_array_get(json_object_get(p->by, "columns"), column),
+	            data_get_bool(p->by, "auto", false));
+	(void)buf_addf(b, ") %s ", json_is_string(value) ? op : "IS");
+	add_quoted(b, value, "NULL");
+}
+
+void sql_partition_condition(struct buf *b, const struct meta_partitions *p, size_t partition)
+{
+	_cleanup_json_ json_t *values = meta_partition_values(&p->v[partition]);
+	const json_t *from = json_object_get(values, "from"), *to = json_object_get(values, "to");
+	DATA_EACH(tuple, json_object_get(values, "in")) {
+		DATA_EACH(value, tuple) {
+			(void)buf_adds(b, value_at ? " AND " : tuple_at ? " OR " : "");
+			add_comparison(b, p, value_at, "=", value);
+		}
+	}
+	if (json_object_get(values, "in"))
+		return;
+	add_comparison(b, p, 0, ">=", from);
+	(void)buf_adds(b, from ? " AND " : " OR ");
+	if (to)
+		add_comparison(b, p, 0, "<", to);
+	else
+		(void)buf_adds(b, "TRUE");
+}
+
 void sql_partitions_ddl(struct buf *b, const struct meta_table *t)
 {
 	const struct meta_partitions *p = t->partitions;
@@ -343,13 +422,9 @@ void sql_partitions_ddl(struct buf *b, const struct meta_table *t)
 	               : list     ? "LIST"
 	                          : "RANGE",
 	               one ? "" : "(");
-	for (size_t i = 0; i < json_array_size(columns); i++) {
-		const json_t *c = json_array_get(columns, i);
-		const char *unit = data_get_str(c, "unit");
-		(void)buf_adds(b, i ? ", " : "");
-		if (unit)
-			(void)buf_addf(b, "date_trunc('%s', ", unit);
-		(void)buf_addf(b, "`%s`%s", data_get_str(c, "name"), unit ? ")" : "");
+	DATA_EACH(c, columns) {
+		(void)buf_adds(b, c_at ? ", " : "");
+		add_element(b, c, true);
 	}
 	(void)buf_adds(b, one ? "" : ")");
 	for (size_t i = 0; !loads_make && i < p->n; i++) {

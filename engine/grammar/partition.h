@@ -20,4 +20,9 @@ void sql_partitions_ddl(struct buf *b, const struct meta_table *t);
 /* Of SHOW PARTITIONS: "[("2024-01-01"), ("2024-02-01"))" or "(("a"), ("b"))". */
 void sql_partition_values(struct buf *b, const json_t *values);
 
+/* [PARTITION[S] (…)] of a change: *ret, NULL without it, is [name or {column, value}…]. */
+int sql_parse_partitions_meant(struct sql_parser *p, json_t **ret);
+/* What holds for the rows of that partition, and no others. */
+void sql_partition_condition(struct buf *b, const struct meta_partitions *p, size_t partition);
+
 #endif

@@ -61,6 +61,10 @@ enum {
 	X(compute_nodes, "COMPUTE NODES", SQL_SHOW_PLAIN)          \
 	X(running_queries, "RUNNING QUERIES", SQL_SHOW_PLAIN)      \
 	X(profile_list, "PROFILELIST", SQL_SHOW_PLAIN)             \
+	X(repositories, "REPOSITORIES", SQL_SHOW_PLAIN)            \
+	X(snapshots, "SNAPSHOT ON", SQL_SHOW_NAME)                 \
+	X(backup, "BACKUP", SQL_SHOW_DB)                           \
+	X(restore, "RESTORE", SQL_SHOW_DB)                         \
 	X(load, "LOAD", SQL_SHOW_DB)                               \
 	X(analyze_status, "ANALYZE STATUS", SQL_SHOW_PLAIN)        \
 	X(stats_meta, "STATS META", SQL_SHOW_PLAIN)                \

@@ -1,6 +1,8 @@
 #include "engine/grammar/statement.h"
 
+#include "engine/grammar/partition.h"
 #include "lib/base/mem.h"
+#include "lib/data/json.h"
 
 void sql_statement_free(struct sql_statement *st)
 {
@@ -103,6 +105,22 @@ static int parse_explain(struct sql_parser *p, struct sql_statement *st)
 	return rc < 0 ? rc : sql_expect_end(p);
 }
 
+static void parse_insert_options(struct sql_parser *p, struct sql_statement *st)
+{
+	if (!st->label && !sql_at_all(p, "WITH LABEL AS") && sql_accept(p, "WITH LABEL"))
+		(void)(p->t.kind == SQL_TOK_STRING ? sql_expect_string
+		                                   : sql_expect_name)(p, "a label", &st->label);
+	st->by_name |= sql_accept(p, "BY NAME");
+	if (!sql_accept(p, "PROPERTIES"))
+		return;
+	_cleanup_json_ json_t *properties = json_object();
+	if (sql_parse_properties(p, properties) == 0 &&
+	    (json_object_size(properties) > 1 ||
+	     str_to_i64(str_of(data_text(properties, "timeout")), &st->number) < 0 ||
+	     st->number < 1 || st->number > INT32_MAX))
+		(void)sql_not_built(p, "a property of INSERT other than a timeout in seconds");
+}
+
 int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 {
 	st->kind = SQL_STATEMENT_INSERT;
@@ -122,12 +140,8 @@ int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 		return p->rc;
 	}
 	int rc = sql_expect_qualified(p, "a table", &st->db, &st->name);
-	if (sql_at(p, "PARTITION") || sql_at(p, "PARTITIONS") || sql_at(p, "TEMPORARY"))
-		return sql_not_built(p, "INSERT into a partition");
-	if (sql_accept(p, "WITH LABEL"))
-		rc = p->t.kind == SQL_TOK_STRING ? sql_expect_string(p, "a label", &st->label)
-		                                 : sql_expect_name(p, "a label", &st->label);
-	st->by_name = sql_accept(p, "BY NAME");
+	(void)sql_parse_partitions_meant(p, &st->partitions);
+	parse_insert_options(p, st);
 	/* "(" begins either the columns or a query. */
 	bool query = sql_at_all(p, "( SELECT") || sql_at_all(p, "( WITH") ||
 	             sql_at_all(p, "( VALUES") || sql_at_all(p, "( (");
@@ -140,6 +154,7 @@ int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 		} while (rc == 0 && sql_accept(p, ","));
 		(void)sql_expect(p, ")");
 	}
+	parse_insert_options(p, st);
 	if (p->rc == 0 && !at_query(p))
 		return sql_unexpected(p, "VALUES or a query");
 	st->query = rest_of(p);
@@ -171,9 +186,9 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 		return sql_parse_create_index(p, st);
 	if (!sql_accept(p, "TABLE")) {
 		static const char *const words[] = {
-			"EXTERNAL", "TEMPORARY",  "INDEX",   "FUNCTION",   "GLOBAL", "RESOURCE",
-			"CATALOG",  "STORAGE",    "ROUTINE", "REPOSITORY", "PIPE",   "ANALYZE",
-			"OR",       "DICTIONARY", "FILE",    "SECURITY",
+			"EXTERNAL", "TEMPORARY", "INDEX",      "FUNCTION", "GLOBAL",
+			"RESOURCE", "CATALOG",   "STORAGE",    "ROUTINE",  "PIPE",
+			"ANALYZE",  "OR",        "DICTIONARY", "FILE",     "SECURITY",
 		};
 		for (size_t i = 0; i < ARRAY_LEN(words); i++) {
 			if (sql_at(p, words[i])) {
@@ -313,12 +328,13 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		{ "RECOVER", parse_recover },
 	};
 	static const char *const not_built[] = {
-		"MERGE",      "ADMIN",   "BACKUP",    "RESTORE",   "EXPORT", "LOAD",      "PAUSE",
-		"RESUME",     "STOP",    "INSTALL",   "SYNC",      "CLEAN",  "EXECUTE",   "PREPARE",
-		"DEALLOCATE", "CALL",    "LOCK",      "UNLOCK",    "FLUSH",  "SAVEPOINT", "RELEASE",
-		"REPLACE",    "HANDLER", "UNINSTALL", "TRANSLATE",
+		"MERGE",      "ADMIN",   "EXPORT",  "LOAD",      "PAUSE",     "RESUME",
+		"STOP",       "INSTALL", "SYNC",    "CLEAN",     "EXECUTE",   "PREPARE",
+		"DEALLOCATE", "CALL",    "LOCK",    "UNLOCK",    "FLUSH",     "SAVEPOINT",
+		"RELEASE",    "REPLACE", "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
-	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st) || sql_parse_task(p, st))
+	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st) || sql_parse_task(p, st) ||
+	    sql_parse_backup(p, st))
 		return p->rc;
 	if (sql_at_all(p, "CANCEL REFRESH MATERIALIZED")) {
 		sql_advance(p);

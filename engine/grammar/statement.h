@@ -40,6 +40,9 @@
 	X(RIGHTS, rights)                   \
 	X(WORKLOAD, workload)               \
 	X(CATALOG, catalog)                 \
+	X(REPOSITORY, repository)           \
+	X(BACKUP, backup)                   \
+	X(RESTORE, restore)                 \
 	X(SUBMIT, submit)                   \
 	X(DROP_TASK, drop_task)             \
 	X(TEMPORARY, temporary)             \
@@ -112,9 +115,10 @@ struct sql_statement {
 		*label; /* name: of ANALYZE PROFILE, the query's id; db: of RECOVER DATABASE */
 	bool overwrite, by_name; /* INSERT */
 	json_t *files;           /* INSERT INTO FILES(): its options; NULL: into a table */
-	struct str query;        /* QUERY, EXPLAIN, INSERT, CREATE_VIEW: the text for the planner */
-	bool analyze;            /* EXPLAIN: run it, too */
-	VEC(char *) names;       /* INSERT's, ANALYZE's and a view's columns */
+	struct str
+		query; /* QUERY, EXPLAIN, INSERT, CREATE_VIEW: the text for the planner; FROM of UPDATE, USING */
+	bool analyze;      /* EXPLAIN: run it, too */
+	VEC(char *) names; /* INSERT's, ANALYZE's and a view's columns */
 	struct sql_create_table *create;
 	enum sql_replace replace;
 	VEC(struct sql_change) changes;
@@ -126,8 +130,9 @@ struct sql_statement {
 	char *other; /* ALTER TABLE: the new name, or the table to swap with; CREATE TABLE: LIKE this one */
 	char *other_db; /* of LIKE */
 	bool swap;
-	json_t *partitions; /* ALTER TABLE: to add, as add_partitions' */
-	bool truncate;      /* ALTER TABLE: only the rows of the partitions in names go */
+	json_t *partitions; /* ALTER TABLE: to add, as add_partitions'; of a change: sql_parse_partitions_meant() */
+	bool compact;  /* ALTER TABLE */
+	bool truncate; /* ALTER TABLE: only the rows of the partitions in names go */
 	json_t *steps; /* ALTER TABLE: as alter_table's (meta/command.h), before the table is looked at. SUBMIT: texts */
 	VEC(struct sql_assignment) sets;
 	struct sql_show show;
@@ -135,7 +140,7 @@ struct sql_statement {
 	enum sql_member member;
 	enum meta_role role; /* of a worker */
 	VEC(struct sql_address) nodes;
-	int64_t number; /* KILL; ttl_second */
+	int64_t number; /* KILL; ttl_second; INSERT's timeout */
 	bool kill_query;
 	struct sql_rights *rights;
 	char *warehouse;           /* ALTER SYSTEM; NULL: none is named */
@@ -164,8 +169,9 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st);  /* a
 int sql_parse_create_index(struct sql_parser *p, struct sql_statement *st); /* at INDEX */
 int sql_parse_drop_index(struct sql_parser *p, struct sql_statement *st);   /* at INDEX */
 
-/* workload.c, catalog.c. False: it is another statement; else p->rc tells. */
+/* workload.c, backup.c, catalog.c. False: it is another statement; else p->rc tells. */
 bool sql_parse_workload(struct sql_parser *p, struct sql_statement *st);
+bool sql_parse_backup(struct sql_parser *p, struct sql_statement *st);
 bool sql_parse_catalog(struct sql_parser *p, struct sql_statement *st);
 
 bool sql_parse_task(struct sql_parser *p,

@@ -44,8 +44,11 @@ static int parse_partition_names(struct sql_parser *p, struct sql_statement *st)
 {
 	sql_advance(p);
 	st->if_exists = sql_accept(p, "IF EXISTS");
-	if (sql_at(p, "WHERE"))
-		return sql_not_built(p, "DROP PARTITIONS WHERE");
+	if (sql_accept(p, "WHERE")) {
+		(void)sql_expect_expression(p, ",|FORCE", &st->where);
+		(void)sql_accept(p, "FORCE");
+		return sql_expect_end(p);
+	}
 	bool brackets = sql_accept(p, "(");
 	do {
 		char *name = NULL;
@@ -98,10 +101,7 @@ static int parse_add(struct sql_parser *p, struct sql_statement *st)
 	}
 	if (sql_at(p, "PARTITION") || sql_accept(p, "PARTITIONS")) {
 		st->partitions = st->partitions ? st->partitions : json_array();
-		(void)sql_parse_partition(p, st->partitions);
-		if (sql_at(p, "DISTRIBUTED") || sql_at(p, "("))
-			return sql_not_built(p, "a partition with properties of its own");
-		return p->rc;
+		return sql_parse_partition(p, st->partitions);
 	}
 	if (!sql_accept(p, "COLUMN"))
 		return sql_not_built(p, "ALTER TABLE ... ADD of anything but columns");
@@ -184,6 +184,23 @@ static int parse_set(struct sql_parser *p, struct sql_statement *st)
 	return add_step(p, st, json_pack("{s:s, s:o}", "do", "set", "properties", properties));
 }
 
+static int parse_order(struct sql_parser *p, struct sql_statement *st)
+{
+	json_t *names = json_array();
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	do {
+		autofree char *name = NULL;
+		if (sql_expect_name(p, "a column", &name) < 0)
+			break;
+		json_array_append_new(names, json_string(name));
+		(void)buf_addf(&text, "%s`%s`", text.len ? ", " : "", name);
+	} while (sql_accept(p, ","));
+	(void)sql_expect(p, ")");
+	return add_step(p, st,
+	                json_pack("{s:s, s:o, s:{s:s}}", "do", "set", "order", names, "properties",
+	                          "roost.order_by", buf_cstr(&text)));
+}
+
 static int parse_step(struct sql_parser *p, struct sql_statement *st)
 {
 	if (sql_accept(p, "ADD"))
@@ -205,8 +222,10 @@ static int parse_step(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_accept(p, "=");
 		return sql_expect_string(p, "a comment", &st->comment);
 	}
-	if (sql_at(p, "ORDER") || sql_at(p, "COMPACT") || sql_at(p, "DISTRIBUTED") ||
-	    sql_at(p, "PARTITION") || sql_at(p, "REPLACE"))
+	if (sql_accept(p, "ORDER BY ("))
+		return parse_order(p, st);
+	if (sql_at(p, "COMPACT") || sql_at(p, "DISTRIBUTED") || sql_at(p, "PARTITION") ||
+	    sql_at(p, "REPLACE"))
 		return sql_not_built(p, "ALTER TABLE ... of this kind");
 	return sql_unexpected(p, "ADD, DROP, MODIFY, RENAME, SWAP WITH, SET or COMMENT");
 }
@@ -216,6 +235,10 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)
 	st->kind = SQL_STATEMENT_ALTER_TABLE;
 	sql_advance(p);
 	(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
+	st->compact = sql_accept(p, "COMPACT") || sql_accept(p, "BASE COMPACT") ||
+	              sql_accept(p, "CUMULATIVE COMPACT");
+	if (st->compact)
+		return sql_expect_end(p);
 	st->swap = sql_accept(p, "SWAP WITH");
 	if (st->swap) {
 		(void)sql_expect_name(p, "a table of the same database", &st->other);
@@ -224,7 +247,7 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)
 	do {
 		if (parse_step(p, st) < 0)
 			return p->rc;
-		bool parts = st->names.n || st->partitions;
+		bool parts = st->names.n || st->partitions || st->where.p;
 		if ((st->other || parts) &&
 		    (st->steps || st->comment || (sql_at(p, ",") && !parts)))
 			return sql_unexpected(p, "a new name, or partitions, as the only change");

@@ -89,6 +89,53 @@ static json_t *as_it_was(const json_t *column)
 	                 json_object_get(column, "type"));
 }
 
+/* What rows have in it that are older than the column. */
+static json_t *as_it_begins(const struct alter *a, const json_t *column, const char *fill)
+{
+	json_t *of = json_object_get(column, "generated") ? json_array() : NULL;
+	DATA_EACH(source, a->columns) {
+		if (!data_has(data_get(column, "generated.of"), data_text(source, "name")))
+			continue;
+		json_t *one = as_it_was(source);
+		(void)json_object_set_new(one, "past",
+		                          json_deep_copy(json_object_get(source, "past")));
+		json_array_append_new(of, one);
+	}
+	return json_pack("{s:s*, s:s*, s:o*}", "fill", fill, "sql",
+	                 data_get_str(column, "generated.sql"), "of", of);
+}
+
+/* Expressions keep the names and types that they were written for. */
+static int check_unused(const struct alter *a, const char *name)
+{
+	const json_t *user = NULL;
+	DATA_EACH(c, a->columns)
+		user = data_has(data_get(c, "generated.of"), name) ? json_object_get(c, "generated")
+		                                                   : user;
+	DATA_EACH(c, a->parts)
+		user = data_has(data_get(c, "expression.of"), name)
+		               ? json_object_get(c, "expression")
+		               : user;
+	return user ? err_set(a->err, SQL_ERR(1064),
+	                      "Column '%.200s' is used by the expression %.200s", name,
+	                      data_text(user, "text"))
+	            : 0;
+}
+
+/* Its stored values are given up, for those of the new expression. */
+static int regenerate(struct alter *a, const json_t *old, json_t *column)
+{
+	const char *name = data_text(old, "name");
+	if (!json_object_get(old, "generated") || !json_object_get(column, "generated"))
+		return err_set(a->err, SQL_ERR(1064),
+		               "Column '%.200s' stays generated, or stays not: drop it and add it",
+		               name);
+	if (find_part(a, name) || data_has(a->distribution, name))
+		return err_set(a->err, SQL_ERR(1064), "Column '%.200s' says where rows lie", name);
+	(void)json_object_del(column, "past");
+	return add_past(a, column, as_it_begins(a, column, NULL));
+}
+
 static int add_column(struct alter *a, const json_t *step)
 {
 	json_t *column = json_deep_copy(json_object_get(step, "column"));
@@ -103,8 +150,12 @@ static int add_column(struct alter *a, const json_t *step)
 		return err_set(a->err, SQL_ERR(1064), "add: a column is wanted");
 	}
 	(void)json_object_del(column, "past");
-	(void)add_past(a, column, json_pack("{s:s*}", "fill", data_get_str(step, "fill")));
-	return place(a, step, column, json_array_size(a->columns));
+	(void)add_past(a, column, as_it_begins(a, column, data_get_str(step, "fill")));
+	size_t at = json_array_size(a->columns);
+	while (at && !json_object_get(column, "generated") &&
+	       json_object_get(json_array_get(a->columns, at - 1), "generated"))
+		at--;
+	return place(a, step, column, at);
 }
 
 static int drop_column(struct alter *a, const json_t *step)
@@ -120,6 +171,8 @@ static int drop_column(struct alter *a, const json_t *step)
 		return err_set(a->err, SQL_ERR(1064),
 		               "Can not drop key column in %s KEY table: %.200s", a->t->keys_type,
 		               exact);
+	if (check_unused(a, exact) < 0)
+		return a->err->code;
 	if (find_part(a, exact))
 		return err_set(a->err, SQL_ERR(1064), "Partition column[%.200s] cannot be dropped",
 		               exact);
@@ -156,7 +209,9 @@ static int modify_column(struct alter *a, const json_t *step)
 	if (other && find_part(a, data_get_str(old, "name")))
 		return err_set(a->err, SQL_ERR(1064), "Can not modify partition column[%.200s]",
 		               data_get_str(old, "name"));
-	if (other)
+	if (json_object_get(old, "generated") || json_object_get(column, "generated"))
+		rc = regenerate(a, old, column);
+	else if (other && (rc = check_unused(a, data_text(old, "name"))) == 0)
 		rc = add_past(a, column, as_it_was(old));
 	(void)json_array_remove(a->columns, at);
 	return rc < 0 ? rc : place(a, step, json_incref(column), at);
@@ -188,6 +243,8 @@ static int rename_column(struct alter *a, const json_t *step)
 	if (there < json_array_size(a->columns) && there != at)
 		return err_set(a->err, SQL_ERR(1060), "Duplicate column name '%.200s'", to);
 	autofree char *from = xstrdup(data_get_str(column, "name"));
+	if (check_unused(a, from) < 0)
+		return a->err->code;
 	rc = add_past(a, column, as_it_was(column));
 	json_object_set_new(column, "name", json_string(to));
 	json_array_foreach(a->distribution, i, name)
@@ -274,6 +331,7 @@ static void take_over(struct meta_table *t, struct meta_table *from)
 	SWAP(t->n_distribution, from->n_distribution);
 	SWAP(t->properties, from->properties);
 	SWAP(t->comment, from->comment);
+	t->replication_num = from->replication_num;
 	SWAP(t->partitions, from->partitions);
 }
 
@@ -330,6 +388,9 @@ int meta_apply_alter_table(struct meta_state *s, const json_t *p, json_t **ret_r
 		           .err = err };
 	if (json_object_get(p, "comment"))
 		json_object_set(definition, "comment", json_object_get(p, "comment"));
+	if (json_object_get(p, "replication_num"))
+		json_object_set(definition, "replication_num",
+		                json_object_get(p, "replication_num"));
 	rc = run_steps(&a, p, definition, &next);
 	if (rc < 0)
 		return rc;

@@ -10,7 +10,7 @@ struct pieces {
 	struct meta_rowset *rowsets; /* META_LOCAL, with their tablets */
 	struct meta_tablet **tablets;
 	struct meta_object *objects; /* META_BUCKET */
-	const json_t **partitions;   /* what each says of its own; borrowed */
+	const json_t *said;          /* borrowed */
 };
 
 static void pieces_free(struct pieces *p)
@@ -22,7 +22,6 @@ static void pieces_free(struct pieces *p)
 	free(p->rowsets);
 	free(p->tablets);
 	free(p->objects);
-	free(p->partitions);
 }
 
 static int decode_rowset(const json_t *j, struct meta_table *t, struct pieces *out, struct err *err)
@@ -51,12 +50,11 @@ static int decode_pieces(const json_t *p, struct meta_table *t, struct pieces *o
 	out->rowsets = xcalloc(n + 1, sizeof(*out->rowsets));
 	out->tablets = xcalloc(n + 1, sizeof(struct meta_tablet *));
 	out->objects = xcalloc(n + 1, sizeof(*out->objects));
-	out->partitions = xcalloc(n + 1, sizeof(json_t *));
+	out->said = list;
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		const json_t *j = json_array_get(list, i);
-		out->partitions[i] = json_object_get(j, "partition");
-		rc = meta_partition_check(t, out->partitions[i], err);
+		rc = meta_partition_check(t, json_object_get(j, "partition"), err);
 		if (rc < 0)
 			return rc;
 		if (t->storage == META_LOCAL) {
@@ -328,7 +326,9 @@ static void finish(struct meta_state *s, struct ready *r)
 	int64_t newest = r->gone ? drop_pieces(t, r->gone) : l->version;
 	bool once = strcmp(t->keys_type, "DUPLICATE") != 0;
 	for (size_t i = 0; i < r->pieces.n; i++) {
-		int64_t partition = meta_partition_of(s, t, r->pieces.partitions[i]);
+		const json_t *said = json_array_get(r->pieces.said, i);
+		int64_t partition = meta_partition_of(s, t, json_object_get(said, "partition"));
+		meta_partition_widen(t, partition, json_object_get(said, "bounds"));
 		r->pieces.rowsets[i].partition = r->pieces.objects[i].partition = partition;
 	}
 	add_pieces(t, &r->pieces, once ? newest : l->version, r->schema);

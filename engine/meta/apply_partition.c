@@ -11,14 +11,6 @@ static int find_partitioned(struct meta_state *s, const json_t *p, struct meta_t
 	return rc;
 }
 
-static size_t find(const struct meta_partitions *p, const char *name)
-{
-	size_t i = 0;
-	while (i < p->n && !str_caseeq(str_of(p->v[i].name), str_of(name)))
-		i++;
-	return i;
-}
-
 int meta_apply_add_partitions(struct meta_state *s, const json_t *p, json_t **ret_result,
                               struct err *err)
 {
@@ -35,7 +27,8 @@ int meta_apply_add_partitions(struct meta_state *s, const json_t *p, json_t **re
 	json_array_foreach((json_t *)(uintptr_t)list, i, one)
 	{
 		const char *name = data_get_str(one, "name");
-		bool there = name && find(t->partitions, name) < t->partitions->n;
+		bool there = name &&
+		             meta_partition_called(t->partitions, str_of(name)) < t->partitions->n;
 		if (rc == 0 && !(there && optional))
 			rc = meta_partition_add(t, next, one, id++, err);
 	}
@@ -104,7 +97,7 @@ int meta_apply_drop_partitions(struct meta_state *s, const json_t *p, json_t **r
 	json_array_foreach((json_t *)(uintptr_t)names, i, one)
 	{
 		const char *name = json_string_value(one);
-		size_t at = find(all, name ? name : "");
+		size_t at = meta_partition_called(all, data_str(one));
 		if (at == all->n && !data_get_bool(p, "if_exists", false))
 			return err_set(err, SQL_ERR(1507), "Error in list of partitions: %.200s",
 			               name ? name : "");
@@ -117,6 +110,8 @@ int meta_apply_drop_partitions(struct meta_state *s, const json_t *p, json_t **r
 	drop_rows(t, ids);
 	size_t kept = 0;
 	for (i = 0; i < all->n; i++) {
+		if (goes(ids, all->v[i].id))
+			meta_partition_emptied(all, all->v[i].id);
 		if (data_get_bool(p, "only_rows", false) || !goes(ids, all->v[i].id)) {
 			all->v[kept++] = all->v[i];
 			continue;

@@ -238,6 +238,7 @@ static const struct {
 	{ "load_commit", meta_txn_do_commit },
 	{ "load_commit_all", meta_txn_do_commit_all },
 	{ "load_abort", meta_txn_do_abort },
+	{ "take_ids", meta_txn_do_ids },
 	{ "clock", meta_clocks_tell },
 };
 

@@ -10,11 +10,12 @@
 /* X(NAME, name)      payload -> result
  * create_database    {name, if_not_exists} -> {id}
  * drop_database      {name, if_exists}  drops its tables as well
- * create_table       {db, name, if_not_exists, columns:[{name,type,declared,nullable,key,default?,comment?}…],
+ * create_table       {db, name, if_not_exists, columns:[{name,type,declared,nullable,key,default?,comment?,generated:EXPRESSION?}…],
  *                     keys_type:"DUPLICATE"|…, keys:[…], distribution:[…], buckets, replication_num,
  *                     storage:"local"|"bucket", volume?, properties:{…}, comment?, replicas:[[node id…] per bucket],
- *                     partitions:{by:{columns:[{name, unit?}…], auto:bool}, list:[{name, values}…]}?}
- *                    unit: of date_trunc(); auto: loads make new ones; values: of meta_partition
+ *                     partitions:{by:{columns:[{name, unit?, expression:EXPRESSION?}…], auto:bool}, list:[{name, values}…]}?}
+ *                    unit: of date_trunc(); auto: loads make new ones; values: of meta_partition; name: beside an expression, its first column
+ *                    EXPRESSION {text (as it was said), sql (DuckDB's), type, of:[column…], digest (plan_row_digest())}
  *                    -> {id, tablets:[id…]}
  * create_view        {db, name, if_not_exists, or_replace, columns:[as create_table's], comment?,
  *                     view:{query, db, mode, own_names:bool, invoker?:bool}} -> {id}
@@ -25,7 +26,7 @@
  * forget_discarded   {before}   ms
  * rename_table       {db, name, to}
  * swap_tables        {db, name, with}   each gets the other's name
- * alter_table        {db, name, ts, steps:[STEP…], comment?, seen?}   all or none -> {schema}
+ * alter_table        {db, name, ts, steps:[STEP…], comment?, replication_num?, seen?}   all or none -> {schema}
  *                    STEP {do:"add", column:{as create_table's}, fill?, first?, after?}   fill: in the rows that are there
  *                         {do:"drop", column}   {do:"rename", column, to}   {do:"comment", column, comment}
  *                         {do:"modify", column:{…}, was?, first?, after?}   was: its type so far
@@ -62,6 +63,8 @@
  * drop_warehouse     {name, if_exists}   with its compute nodes
  * define             {kind, name, if_not_exists, is}   (external.h)
  * redefine           {kind, name, if_exists, id?, is?}   is: merged into what it is; absent: it is dropped
+ * reserve_ids        {n} -> {from}   of tables and tablets, whose files are written before they are there
+ * restore_tables     {ts, tables:[as stored.h has them…]}   all or none; what has their names is discarded
  * set_variable       {name, value} (SET GLOBAL)
  * found              {cluster_id, ts}  the first command of all; meta_open() submits it
  * reserve_txns       {n} -> {from}  a block of transaction ids, so that ids are unique for ever
@@ -111,7 +114,9 @@
 	X(CREATE_WAREHOUSE, create_warehouse) \
 	X(DROP_WAREHOUSE, drop_warehouse)     \
 	X(DEFINE, define)                     \
-	X(REDEFINE, redefine)
+	X(REDEFINE, redefine)                 \
+	X(RESERVE_IDS, reserve_ids)           \
+	X(RESTORE_TABLES, restore_tables)
 
 enum meta_command {
 #define X(NAME, name) META_##NAME,

@@ -1,6 +1,6 @@
 /* Columns change and rowsets do not: what a column was called, and of which type, in pieces that are older than its last
  * change. meta_column's past is [{before, name, type}…], oldest first: until schema `before`; without a name there was no
- * such column, and its rows have the text `fill` (none: NULL). */
+ * such column, and its rows have the text `fill` (none: NULL), or what `sql` makes of the columns `of`: [{name, type, past?}…]. */
 #include "engine/meta/meta.h"
 #include "lib/data/json.h"
 
@@ -28,8 +28,19 @@ static json_t *form_of(const struct meta_form *c, int64_t schema)
 			json_array_append(types, type);
 	}
 	const char *name = data_get_str(then, "name");
-	return json_pack("{s:s*, s:s*, s:o}", "name", name, "fill",
-	                 name ? NULL : data_get_str(then, "fill"), "types", types);
+	json_t *of = json_object_get(then, "sql") ? json_array() : NULL;
+	DATA_EACH(column, json_object_get(then, "of")) {
+		const struct meta_form source = { data_text(column, "name"),
+			                          data_text(column, "type"),
+			                          json_object_get(column, "past") };
+		json_t *form = form_of(&source, schema);
+		json_object_set_new(form, "as", json_string(source.name));
+		json_array_append_new(json_object_get(form, "types"), json_string(source.type));
+		json_array_append_new(of, form);
+	}
+	return json_pack("{s:s*, s:s*, s:o, s:s*, s:o*}", "name", name, "fill",
+	                 name ? NULL : data_get_str(then, "fill"), "types", types, "sql",
+	                 data_get_str(then, "sql"), "of", of);
 }
 
 json_t *meta_forms(const struct meta_form *columns, size_t n, const int64_t *schemas,

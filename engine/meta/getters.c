@@ -26,6 +26,15 @@ const struct meta_table *meta_table_by_id(struct meta *m, int64_t id)
 	return t && !t->discarded_ts ? t : NULL;
 }
 
+const struct meta_tablet *meta_tablet_by_id(struct meta *m, int64_t id,
+                                            const struct meta_table **ret_table)
+{
+	struct meta_table *t = NULL;
+	const struct meta_tablet *tablet = meta_state_tablet(&m->state, id, &t);
+	*ret_table = t;
+	return tablet;
+}
+
 json_t *meta_table_definition(const struct meta_table *t)
 {
 	json_t *definition = meta_table_encode(t), *column, *columns;
@@ -35,6 +44,7 @@ json_t *meta_table_definition(const struct meta_table *t)
 	if (t->partitions && data_get_bool(t->partitions->by, "auto", false))
 		json_object_set_new(json_object_get(definition, "partitions"), "list",
 		                    json_array());
+	(void)json_object_del(data_get(definition, "partitions.by"), "bounds");
 	columns = json_object_get(definition, "columns");
 	json_array_foreach(columns, i, column)(void) json_object_del(column, "past");
 	return definition;

@@ -3,9 +3,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "engine/meta/ask.h"
 #include "engine/meta/frontends.h"
 #include "engine/meta/meta_priv.h"
 #include "engine/meta/txn.h"
+#include "engine/meta/txn_ask.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -40,6 +42,8 @@ int meta_take_ids(struct meta *m, int64_t table, int64_t n, int64_t *ret_first, 
 {
 	autofree char *db = NULL, *name = NULL;
 	int64_t most = 0;
+	if (meta_follows(m))
+		return meta_txn_ask_ids(m, table, n, ret_first, err);
 	uint64_t term = meta_term(m);
 	if (!term)
 		return err_set(err, -EAGAIN, "this front end does not lead");

@@ -57,3 +57,16 @@ json_t *meta_table_indexed(const struct meta_table *t)
 	}
 	return columns;
 }
+
+json_t *meta_table_order(const struct meta_table *t)
+{
+	json_t *names = json_array();
+	for (struct str rest = data_str(json_object_get(t->properties, "roost.order_by")), part;
+	     str_split(&rest, '`', &part) && str_split(&rest, '`', &part);) {
+		autofree char *name = str_dup(part);
+		const struct meta_column *c = meta_table_column(t, name);
+		if (c)
+			json_array_append_new(names, json_string(c->name));
+	}
+	return names;
+}

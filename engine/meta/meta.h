@@ -16,6 +16,7 @@
 
 #include "engine/meta/command.h"
 #include "lib/base/err.h"
+#include "lib/base/str.h"
 
 enum {
 	META_NAME_MAX = 256,
@@ -38,7 +39,8 @@ struct meta_column {
 	char *default_text; /* NULL: none */
 	char *comment;      /* NULL: none */
 	char *aggregate; /* of AGGREGATE KEY tables: SUM, MIN, MAX, REPLACE, REPLACE_IF_NOT_NULL; else NULL */
-	json_t *past; /* how pieces of older schemas have it (form.c); NULL: as it is now */
+	json_t *generated; /* command.h's EXPRESSION, or NULL */
+	json_t *past;      /* how pieces of older schemas have it (form.c); NULL: as it is now */
 };
 
 struct meta_rowset {
@@ -183,6 +185,9 @@ bool meta_has_db(struct meta *m, const char *db);
 int64_t meta_db_id(struct meta *m, const char *db); /* 0: there is none */
 const struct meta_table *meta_table(struct meta *m, const char *db, const char *name);
 const struct meta_table *meta_table_by_id(struct meta *m, int64_t id);
+/* Of discarded tables, too. */
+const struct meta_tablet *meta_tablet_by_id(struct meta *m, int64_t id,
+                                            const struct meta_table **ret_table);
 const struct meta_column *meta_table_column(const struct meta_table *t,
                                             const char *name); /* case folded */
 /* How its pieces become rows where a key counts once: rpc.h's "merge" without seen; NULL: as they are. */
@@ -190,6 +195,7 @@ json_t *meta_table_merge(const struct meta_table *t);
 /* indexed.c. A property of this name and an index's: {columns, using, comment} as text, "" when it is dropped. */
 #define META_INDEX "roost.index."
 json_t *meta_table_indexed(const struct meta_table *t); /* [column…] */
+json_t *meta_table_order(const struct meta_table *t);   /* the same, of its ORDER BY */
 /* Which rows of the partition a comparison may be true for. */
 struct meta_condition {
 	size_t column;    /* of by */
@@ -197,10 +203,21 @@ struct meta_condition {
 	const char *unit; /* its date_trunc() is compared; NULL: itself */
 	enum meta_compare { META_EQUAL, META_LESS, META_AT_MOST, META_MORE, META_AT_LEAST } op;
 	const char *text; /* NULL: not known */
+	bool source; /* the column is not what partitions, but what its expression is made of */
 };
 enum meta_rows { META_NO_ROW, META_SOME_ROWS /* or not known */, META_ALL_ROWS };
 enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t partition,
                                     const struct meta_condition *c);
+/* Places among them, p->n: there is none. The last takes what a written piece says, and adds a partition, without an id, for values
+ * that none holds. */
+size_t meta_partition_at(const struct meta_partitions *p, int64_t id);
+size_t meta_partition_called(const struct meta_partitions *p, struct str name);
+size_t meta_partition_holding(struct meta_partitions *p, const json_t *value);
+/* [least, greatest] that the first column of an expression has had in the partition; NULL: not known. */
+const json_t *meta_partition_bounds(const struct meta_partitions *p, size_t partition,
+                                    size_t column);
+enum { META_VALUE_MAX = 1024 };
+bool meta_value_normal(const char *type, const char *text, char out[META_VALUE_MAX]);
 /* {from?, to?}, texts, to not included; or {in:[[text or null…]…]}, a value of each column. New. */
 json_t *meta_partition_values(const struct meta_partition *p);
 bool meta_partition_unit(const char *unit); /* one that date_trunc() of a partition knows */

@@ -53,7 +53,8 @@ json_t *meta_partitions_encode(const struct meta_partitions *p)
 static const char *type_of(const struct meta_table *t, const struct meta_partitions *p, size_t i)
 {
 	const json_t *c = json_array_get(json_object_get(p->by, "columns"), i);
-	return meta_table_column(t, data_get_str(c, "name"))->type;
+	const char *type = data_get_str(c, "expression.type");
+	return type ? type : meta_table_column(t, data_get_str(c, "name"))->type;
 }
 
 static int check_by(const struct meta_table *t, const json_t *by, struct err *err)
@@ -71,19 +72,27 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 		if (!column)
 			return err_set(err, SQL_ERR(1064), "Partition column '%.200s' is not there",
 			               name ? name : "");
+		const json_t *expression = json_object_get(c, "expression");
+		if (expression && meta_expression_check(t, expression, err) < 0)
+			return err->code;
+		const char *type = expression ? data_text(expression, "type") : column->type;
 		char ignored[META_VALUE_MAX];
-		bool dated = meta_value_normal(column->type, "2000-01-01", ignored) &&
-		             strcmp(column->type, "VARCHAR") != 0;
-		if (!dated && (unit || (!meta_value_is_whole(column->type) &&
-		                        strcmp(column->type, "VARCHAR") != 0)))
+		bool dated = meta_value_normal(type, "2000-01-01", ignored) &&
+		             strcmp(type, "VARCHAR") != 0;
+		if (!dated &&
+		    (unit || (!meta_value_is_whole(type) && strcmp(type, "VARCHAR") != 0)))
 			return err_set(
 				err, SQL_ERR(1064),
 				"Partition column '%s' has the type %s: whole numbers, texts "
 				"and dates are possible, date_trunc() of dates only",
-				column->name, column->declared);
+				expression ? data_text(expression, "text") : column->name,
+				expression ? type : column->declared);
 		if (unit && !meta_partition_unit(unit))
 			return err_set(err, SQL_ERR(1064), "date_trunc('%.32s') is no partition",
 			               unit);
+		DATA_EACH(source, json_object_get(expression, "of"))
+			column = column->key ? meta_table_column(t, json_string_value(source))
+			                     : column;
 		if (strcmp(t->keys_type, "DUPLICATE") != 0 && !column->key)
 			return err_set(err, SQL_ERR(1064), "Partition column[%s] is not key column",
 			               column->name);
@@ -393,6 +402,16 @@ static char *name_value(const struct meta_partitions *p, const json_t *value)
 	return buf_take(&name);
 }
 
+static void append(struct meta_partitions *p, const json_t *value, int64_t id)
+{
+	autofree char *plain = name_value(p, value);
+	autofree char *name =
+		is_taken(p, plain) ? xasprintf("%s_%lld", plain, (long long)id) : xstrdup(plain);
+	p->v = xreallocarray(p->v, p->n + 1, sizeof(*p->v));
+	_cleanup_json_ json_t *values = json_pack("{s:[o]}", "in", json_deep_copy(value));
+	p->v[p->n++] = meta_partition_make(id, name, values);
+}
+
 int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json_t *value)
 {
 	struct meta_partitions *p = t->partitions;
@@ -401,17 +420,33 @@ int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json
 	if (json_is_integer(value))
 		return json_integer_value(value);
 	size_t at = find_value(p, value);
-	if (at < p->n)
-		return p->v[at].id;
-	autofree char *name = name_value(p, value);
-	int64_t id = s->next_id++;
-	if (is_taken(p, name)) {
-		autofree char *other = xasprintf("%s_%lld", name, (long long)id);
-		free(name);
-		name = TAKE_PTR(other);
-	}
-	p->v = xreallocarray(p->v, p->n + 1, sizeof(*p->v));
-	_cleanup_json_ json_t *values = json_pack("{s:[o]}", "in", json_deep_copy(value));
-	p->v[p->n++] = meta_partition_make(id, name, values);
-	return id;
+	if (at == p->n)
+		append(p, value, s->next_id++);
+	return p->v[at].id;
+}
+
+size_t meta_partition_holding(struct meta_partitions *p, const json_t *value)
+{
+	if (!json_is_array(value))
+		return meta_partition_at(p, json_integer_value(value));
+	size_t at = find_value(p, value);
+	if (at == p->n)
+		append(p, value, 0);
+	return at;
+}
+
+size_t meta_partition_at(const struct meta_partitions *p, int64_t id)
+{
+	size_t i = 0;
+	while (i < p->n && p->v[i].id != id)
+		i++;
+	return i;
+}
+
+size_t meta_partition_called(const struct meta_partitions *p, struct str name)
+{
+	size_t i = 0;
+	while (i < p->n && !str_caseeq(str_of(p->v[i].name), name))
+		i++;
+	return i;
 }

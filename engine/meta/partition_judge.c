@@ -144,6 +144,56 @@ static bool next_unit(const char *unit, char text[META_VALUE_MAX])
 	return known;
 }
 
+/* An expression may be any, so a comparison of its column says nothing of its value. But what a partition has had in that column is
+ * known: by.bounds is {id:[for each of by.columns [least, greatest], or null]}. */
+const json_t *meta_partition_bounds(const struct meta_partitions *p, size_t partition,
+                                    size_t column)
+{
+	char key[24];
+	(void)snprintf(key, sizeof(key), "%lld", (long long)p->v[partition].id);
+	const json_t *pair =
+		json_array_get(json_object_get(json_object_get(p->by, "bounds"), key), column);
+	return json_is_array(pair) ? pair : NULL;
+}
+
+static json_t *widened(const char *type, const json_t *old, const json_t *more)
+{
+	char low[META_VALUE_MAX], high[META_VALUE_MAX];
+	if (json_is_null(old) || !data_get_str(more, "0") || !data_get_str(more, "1") ||
+	    !meta_value_normal(type, data_text(more, "0"), low) ||
+	    !meta_value_normal(type, data_text(more, "1"), high))
+		return json_null();
+	const char *least = old ? data_text(old, "0") : low,
+		   *greatest = old ? data_text(old, "1") : high;
+	return json_pack("[s, s]", meta_value_compare(type, low, least) < 0 ? low : least,
+	                 meta_value_compare(type, high, greatest) > 0 ? high : greatest);
+}
+
+void meta_partition_widen(struct meta_table *t, int64_t id, const json_t *bounds)
+{
+	json_t *by = t->partitions ? t->partitions->by : NULL;
+	_cleanup_json_ json_t *now = json_array();
+	autofree char *key = xasprintf("%lld", (long long)id);
+	const json_t *old = json_object_get(json_object_get(by, "bounds"), key);
+	bool any = false;
+	DATA_EACH(c, json_object_get(by, "columns")) {
+		any |= json_object_get(c, "expression") != NULL;
+		json_array_append_new(now, widened(meta_table_column(t, data_text(c, "name"))->type,
+		                                   json_array_get(old, c_at),
+		                                   json_array_get(bounds, c_at)));
+	}
+	if (any && !json_object_get(by, "bounds"))
+		json_object_set_new(by, "bounds", json_object());
+	if (any)
+		json_object_set(json_object_get(by, "bounds"), key, now);
+}
+
+void meta_partition_emptied(struct meta_partitions *p, int64_t id)
+{
+	autofree char *key = xasprintf("%lld", (long long)id);
+	(void)json_object_del(json_object_get(p->by, "bounds"), key);
+}
+
 struct span { /* of values */
 	char low[META_VALUE_MAX], high[META_VALUE_MAX];
 	bool has_low, has_high, open; /* open: high is not among them */
@@ -198,6 +248,16 @@ enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t part
 	if (!c->text || !meta_value_normal(c->type, c->text, value) ||
 	    (c->unit && !is_time(c->type)))
 		return META_SOME_ROWS;
+	if (c->source) {
+		const json_t *bounds = meta_partition_bounds(p, partition, c->column);
+		s.has_low = s.has_high =
+			bounds && meta_value_normal(c->type, data_text(bounds, "0"), s.low) &&
+			meta_value_normal(c->type, data_text(bounds, "1"), s.high);
+		s.open = false;
+		return judge_span(&s, c, value) == META_NO_ROW
+		               ? META_NO_ROW
+		               : META_SOME_ROWS; /* NULLs are not counted */
+	}
 	if (columns == 0) {
 		const char *from = meta_partition_next(&at), *to = meta_partition_next(&at);
 		s.has_low = from && meta_value_normal(c->type, from, s.low);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/meta/stored.h"
 #include "lib/data/json.h"
 
 static void add_line(struct buf *out, json_t *j)
@@ -41,7 +42,7 @@ static json_t *encode_tablet(const struct meta_tablet *t)
 	                 "rowsets", rowsets);
 }
 
-static json_t *encode_table(const struct meta_table *t)
+json_t *meta_stored_encode(const struct meta_table *t)
 {
 	json_t *tablets = json_array(), *objects = json_array();
 	for (size_t i = 0; i < t->n_tablets; i++)
@@ -79,14 +80,14 @@ static json_t *encode_table(const struct meta_table *t)
 static void add_table(struct buf *out, const struct meta_table *t)
 {
 	if (!t->partitions) {
-		add_line(out, encode_table(t));
+		add_line(out, meta_stored_encode(t));
 		return;
 	}
 	struct meta_partitions none = { .by = t->partitions->by };
 	struct meta_table bare = *t;
 	_cleanup_buf_ struct buf line = BUF_INIT(SIZE_MAX / 4);
 	bare.partitions = &none;
-	add_line(&line, encode_table(&bare));
+	add_line(&line, meta_stored_encode(&bare));
 	meta_partitions_fill(t->partitions, (struct str){ line.p, line.len }, out);
 }
 
@@ -111,6 +112,14 @@ static bool has_nested(const struct meta_table *t)
 	return false;
 }
 
+static bool has_expression(const struct meta_table *t)
+{
+	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
+		if (json_object_get(c, "expression"))
+			return true;
+	return t->columns[t->n_columns - 1].generated != NULL;
+}
+
 /* The oldest that can tell all of it: a program of before reads it while nothing new is used. */
 static int version_of(const struct meta_state *s)
 {
@@ -118,6 +127,9 @@ static int version_of(const struct meta_state *s)
 	bool workload = s->warehouses.n > 0;
 	for (size_t i = 0; i < s->groups.n; i++)
 		workload |= s->groups.v[i].stored;
+	for (size_t i = 0; i < s->tables.n; i++)
+		if (has_expression(s->tables.v[i]))
+			return 11;
 	if (json_object_size(s->definitions))
 		return 9;
 	if (meta_accounts_need_8(s))
@@ -300,13 +312,13 @@ static int decode_objects(const json_t *list, struct meta_table *t, struct err *
 	return rc;
 }
 
-static int decode_table(struct meta_state *s, const json_t *j, struct err *err)
+int meta_stored_decode(const json_t *j, int64_t last_id, struct meta_table **ret, struct err *err)
 {
 	_cleanup_(meta_table_freep) struct meta_table *t = NULL;
 	int64_t rows = 0, bytes = 0;
 	int rc = meta_table_decode(json_object_get(j, "def"), &t, err);
 	if (rc == 0)
-		rc = meta_int(j, "id", 1, s->next_id - 1, &t->id, err);
+		rc = meta_int(j, "id", 1, last_id, &t->id, err);
 	if (rc == 0)
 		rc = meta_int(j, "version", 1, INT64_MAX - 1, &t->version, err);
 	if (rc == 0)
@@ -330,13 +342,23 @@ static int decode_table(struct meta_state *s, const json_t *j, struct err *err)
 		rc = decode_objects(json_object_get(j, "objects"), t, err);
 	if (rc < 0)
 		return rc;
-	if ((!t->discarded_ts && meta_state_table(s, t->db, t->name)) ||
-	    meta_state_table_by_id(s, t->id))
-		return err_set(err, -EBADMSG, "table %s.%s twice", t->db, t->name);
 	const json_t *alters = json_object_get(j, "alters");
 	t->alters = json_is_array(alters) ? json_deep_copy(alters) : NULL;
 	t->rows = (uint64_t)rows;
 	t->bytes = (uint64_t)bytes;
+	*ret = TAKE_PTR(t);
+	return 0;
+}
+
+static int decode_table(struct meta_state *s, const json_t *j, struct err *err)
+{
+	_cleanup_(meta_table_freep) struct meta_table *t = NULL;
+	int rc = meta_stored_decode(j, s->next_id - 1, &t, err);
+	if (rc < 0)
+		return rc;
+	if ((!t->discarded_ts && meta_state_table(s, t->db, t->name)) ||
+	    meta_state_table_by_id(s, t->id))
+		return err_set(err, -EBADMSG, "table %s.%s twice", t->db, t->name);
 	meta_state_add_table(s, TAKE_PTR(t));
 	return 0;
 }

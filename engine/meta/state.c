@@ -27,6 +27,7 @@ void meta_table_free(struct meta_table *t)
 		free(t->columns[i].comment);
 		free(t->columns[i].aggregate);
 		json_decref(t->columns[i].past);
+		json_decref(t->columns[i].generated);
 	}
 	for (size_t i = 0; i < t->n_distribution; i++)
 		free(t->distribution[i]);

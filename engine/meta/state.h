@@ -14,9 +14,9 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION = 9, /* of snapshots: docs/design/storage.md lists them */
-	META_LOADS_MAX = 20000, /* labels remembered; the oldest are forgotten */
-	META_FIRST_ID = 10001,  /* as StarRocks: ids look like ids */
+	META_STATE_VERSION = 11, /* of snapshots: docs/design/storage.md lists them */
+	META_LOADS_MAX = 20000,  /* labels remembered; the oldest are forgotten */
+	META_FIRST_ID = 10001,   /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 100000,
 	META_PARTITION_COLUMNS_MAX = 8,
 };
@@ -120,6 +120,8 @@ DEFINE_CLEANUP(struct meta_load, meta_load_free)
  * checked: SQL_ERR(1064) or a better one names the field. And back, for the snapshot. */
 int meta_table_decode(const json_t *p, struct meta_table **ret, struct err *err);
 json_t *meta_table_encode(const struct meta_table *t);
+int meta_stored_decode(const json_t *j, int64_t last_id, struct meta_table **ret,
+                       struct err *err); /* stored.h */
 /* The table, not a view, that a payload's db and name mean: 1049, 1051, 1347. */
 int meta_find_table(struct meta_state *s, const json_t *p, struct meta_table **ret,
                     struct err *err);
@@ -134,6 +136,11 @@ int meta_partition_add(const struct meta_table *t, struct meta_partitions *p, co
 /* What a piece says of its partition, an id or the values of a new one: whether it can be taken, and its id then. */
 int meta_partition_check(const struct meta_table *t, const json_t *value, struct err *err);
 int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json_t *value);
+/* Widens its bounds by those of a piece; forgets them, when its rows are gone. */
+void meta_partition_widen(struct meta_table *t, int64_t id, const json_t *bounds);
+void meta_partition_emptied(struct meta_partitions *p, int64_t id);
+/* An EXPRESSION over columns that are stored as they come. */
+int meta_expression_check(const struct meta_table *t, const json_t *expression, struct err *err);
 json_t *meta_partition_encode(const struct meta_partition *p);
 /* One that is whole, unless anything is wrong with it: then it stays the caller's. types: of the table's partition columns. */
 bool meta_partition_put(const char *const *types, struct meta_partitions *p,
@@ -147,9 +154,7 @@ int meta_partitions_read(struct str list, struct meta_table *t, struct err *err)
 /* The line, of a table without a partition, with all of them. */
 void meta_partitions_fill(const struct meta_partitions *p, struct str line, struct buf *out);
 /* partition_judge.c. */
-enum { META_VALUE_MAX = 1024 };
 bool meta_value_is_whole(const char *type);
-bool meta_value_normal(const char *type, const char *text, char out[META_VALUE_MAX]);
 int meta_value_compare(const char *type, const char *a, const char *b);
 void meta_value_truncate(const char *unit, char text[META_VALUE_MAX]);
 /* partition_values.c. */

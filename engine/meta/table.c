@@ -163,6 +163,7 @@ static int decode_column(const json_t *p, struct meta_column *c, struct err *err
 	if (past && check_past(past, name, err) < 0)
 		return err->code;
 	c->past = past ? json_deep_copy(past) : NULL;
+	c->generated = json_deep_copy(json_object_get(p, "generated"));
 	c->name = xstrdup(name);
 	c->type = xstrdup(type);
 	c->declared = xstrdup(declared);
@@ -316,6 +317,44 @@ static int check_keys(const struct meta_table *t, struct err *err)
 	               : 0;
 }
 
+int meta_expression_check(const struct meta_table *t, const json_t *expression, struct err *err)
+{
+	const char *text = data_get_str(expression, "text");
+	if (!text || !data_get_str(expression, "sql") || !data_get_str(expression, "type"))
+		return err_set(err, SQL_ERR(1064), "an expression has text, sql and type");
+	DATA_EACH(name, json_object_get(expression, "of")) {
+		const struct meta_column *c =
+			json_is_string(name) ? meta_table_column(t, json_string_value(name)) : NULL;
+		if (!c || c->generated)
+			return err_set(err, SQL_ERR(1064),
+			               "%.200s: '%.*s' must be a column that is not generated",
+			               text, STR_ARG(data_str(name)));
+	}
+	return 0;
+}
+
+static int check_generated(const struct meta_table *t, struct err *err)
+{
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const struct meta_column *c = &t->columns[i];
+		if (!c->generated)
+			continue;
+		if (i == 0 || (i + 1 < t->n_columns && !c[1].generated))
+			return err_set(err, SQL_ERR(1064),
+			               "Generated columns must come after all others: '%s'",
+			               c->name);
+		if (c->key || !c->nullable || c->default_text ||
+		    strcmp(t->keys_type, "AGGREGATE") == 0)
+			return err_set(err, SQL_ERR(1064),
+			               "The generated column '%s' cannot be a key, NOT NULL, have "
+			               "a DEFAULT, or be in an AGGREGATE KEY table",
+			               c->name);
+		if (meta_expression_check(t, c->generated, err) < 0)
+			return err->code;
+	}
+	return 0;
+}
+
 int meta_table_decode(const json_t *p, struct meta_table **ret, struct err *err)
 {
 	_cleanup_(meta_table_freep) struct meta_table *t = xcalloc(1, sizeof(*t));
@@ -328,6 +367,8 @@ int meta_table_decode(const json_t *p, struct meta_table **ret, struct err *err)
 		rc = decode_columns(p, t, err);
 	if (rc == 0)
 		rc = decode_distribution(p, t, err);
+	if (rc == 0)
+		rc = check_generated(t, err);
 	if (rc == 0)
 		rc = check_keys(t, err);
 	if (rc == 0 && !view && json_object_get(p, "partitions"))
@@ -350,6 +391,8 @@ static json_t *encode_columns(const struct meta_table *t)
 		                      c->nullable, "key", c->key, "default", c->default_text,
 		                      "comment", c->comment, "aggregate", c->aggregate, "past",
 		                      c->past ? json_deep_copy(c->past) : NULL);
+		if (c->generated)
+			json_object_set_new(j, "generated", json_deep_copy(c->generated));
 		json_array_append_new(columns, j);
 	}
 	return columns;

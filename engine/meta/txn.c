@@ -5,6 +5,7 @@
 #include "engine/meta/ask.h"
 #include "engine/meta/frontends.h"
 #include "engine/meta/meta_priv.h"
+#include "engine/meta/stored.h"
 #include "engine/meta/txn_ask.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
@@ -129,8 +130,8 @@ static json_t *tablet_outputs(const struct meta_table *t)
 	return tablets;
 }
 
-static int object_output(const struct meta_table *t, const struct meta_txn_request *rq, int64_t txn,
-                         json_t *output, struct err *err)
+static int object_output(const struct meta_table *t, const struct meta_txn_request *rq,
+                         const char *folder, int64_t txn, json_t *output, struct err *err)
 {
 	json_t *s3 = NULL;
 	if (!rq->s3_json)
@@ -140,9 +141,7 @@ static int object_output(const struct meta_table *t, const struct meta_txn_reque
 		               t->db, t->name);
 	if (data_json_parse(str_of(rq->s3_json), &s3, err) < 0)
 		return err->code = SQL_ERR(1105);
-	const char *path = rq->s3_path ? rq->s3_path : "";
-	autofree char *prefix = xasprintf("%s%s%lld/%lld/", path, *path ? "/" : "",
-	                                  (long long)t->id, (long long)txn);
+	autofree char *prefix = xasprintf("%s%lld/%lld/", folder, (long long)t->id, (long long)txn);
 	json_object_set_new(output, "s3", s3);
 	json_object_set_new(output, "prefix", json_string(prefix));
 	json_object_set_new(output, "rows_per_object", json_integer(ROWS_PER_OBJECT));
@@ -153,6 +152,7 @@ static int object_output(const struct meta_table *t, const struct meta_txn_reque
 static int describe(struct meta *m, const struct meta_txn_request *rq, struct meta_txn_begun *b,
                     struct err *err)
 {
+	autofree char *folder = meta_objects_folder(m, rq->s3_path);
 	_cleanup_meta_rdunlock_ struct meta *locked = m;
 	meta_rdlock(m);
 	if (!meta_has_db(m, rq->db))
@@ -195,11 +195,13 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 		json_object_set(b->output, "sort", json_object_get(merge, "keys"));
 		json_object_set_new(b->output, "merge", merge);
 	}
+	if (!merge)
+		json_object_set_new(b->output, "sort", meta_table_order(t));
 	if (t->partitions)
 		json_object_set_new(b->output, "partitions", meta_partitions_encode(t->partitions));
 	json_object_set_new(b->output, "index", meta_table_indexed(t));
 	if (t->storage == META_BUCKET)
-		return object_output(t, rq, b->txn, b->output, err);
+		return object_output(t, rq, folder, b->txn, b->output, err);
 	json_object_set_new(b->output, "tablets", tablet_outputs(t));
 	return 0;
 }

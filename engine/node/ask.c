@@ -36,10 +36,10 @@ static void job(void *arg)
 	free(a);
 }
 
-void node_ask_run(const struct node_ask *ask)
+void node_ask_run(struct node_pool *pool, const struct node_ask *ask)
 {
 	struct node_ask *a = xcalloc(1, sizeof(*a));
 	*a = *ask;
 	http_hold(a->req);
-	node_pool_run(a->node->stats_pool, job, a);
+	node_pool_run(pool, job, a);
 }

@@ -64,7 +64,9 @@ struct fetch {
 static int fetch_rowset(struct node_ctx *c, struct file *f)
 {
 	struct err err = ERR_INIT;
-	int rc = store_pin(c->node->store, &f->rowset, &f->path, &err);
+	bool better = json_array_size(f->peers) &&
+	              !store_has(c->node->store, &f->rowset); /* than a damaged one */
+	int rc = better ? STORE_ABSENT : store_pin(c->node->store, &f->rowset, &f->path, &err);
 	if (rc < 0)
 		return node_ctx_fail_err(c, &err);
 	if (rc == STORE_ABSENT && json_array_size(f->peers)) {
@@ -333,11 +335,22 @@ static const char *form_of(const json_t *input, const json_t *piece)
 	return found;
 }
 
+static void add_stored(json_t *columns, const json_t *forms)
+{
+	DATA_EACH(form, forms) {
+		const char *name = data_get_str(form, "name");
+		DATA_EACH(there, columns)
+			name = name && data_is(there, "name", name) ? NULL : name;
+		if (name)
+			json_array_append_new(columns, json_pack("{s:s, s:s}", "name", name, "type",
+			                                         data_text(form, "types.0")));
+		add_stored(columns, json_object_get(form, "of"));
+	}
+}
+
 /* Those of the columns that an object of that form has, as it has them; and whether keys go, when it tells. */
 static const json_t *stored_columns(struct input *in, const char *form, bool deletes)
 {
-	size_t i;
-	json_t *column;
 	if (!form && !deletes)
 		return json_object_get(in->json, "columns");
 	if (!in->stored)
@@ -353,15 +366,7 @@ static const json_t *stored_columns(struct input *in, const char *form, bool del
 		                      json_pack("{s:s, s:s}", "name", "__op", "type", "TINYINT"));
 	if (!form)
 		return columns;
-	json_array_foreach(json_object_get(json_object_get(in->json, "forms"), form), i, column)
-	{
-		json_t *name = json_object_get(column, "name");
-		if (name)
-			json_array_append_new(
-				columns,
-				json_pack("{s:O, s:O}", "name", name, "type",
-			                  json_array_get(json_object_get(column, "types"), 0)));
-	}
+	add_stored(columns, json_object_get(json_object_get(in->json, "forms"), form));
 	return columns;
 }
 
@@ -497,11 +502,12 @@ static bool failed_strangely(struct node_ctx *c)
 }
 
 /* What was made here is made anew, whether it is to blame or not. */
-static bool damaged(const struct file *f)
+static bool damaged(struct store *store, const struct file *f)
 {
 	if (f->native || f->kind == FILE_MADE)
 		return true;
-	return f->kind == FILE_ROWSET && f->path && !node_rowset_whole(&f->rowset, f->path);
+	return f->kind == FILE_ROWSET && f->path &&
+	       !(f->cached ? store_file_is(f->path, &f->rowset) : store_verify(store, &f->rowset));
 }
 
 /* A damaged rowset is this disk's fault: another node has it whole, and so has this one once its copy is fetched anew. */
@@ -509,7 +515,7 @@ static void find_damage(struct node_ctx *c, struct node_inputs *all)
 {
 	for (size_t i = 0; i < all->files.n; i++) {
 		struct file *f = &all->files.v[i];
-		if (!damaged(f))
+		if (!damaged(c->node->store, f))
 			continue;
 		if (f->kind == FILE_ROWSET)
 			log_error("file=%s rowset=%s tablet=%" PRId64 " is damaged", f->path,
@@ -518,6 +524,11 @@ static void find_damage(struct node_ctx *c, struct node_inputs *all)
 			store_cache_condemn(c->node->cache, f->cached);
 		(void)pthread_mutex_lock(c->fail_lock);
 		c->fail->retryable = true;
+		if (f->kind == FILE_ROWSET && !f->native)
+			(void)snprintf(c->fail->message, sizeof(c->fail->message),
+			               "rowset %s of tablet %" PRId64
+			               " is damaged on this node's disk",
+			               f->rowset.id, f->rowset.tablet);
 		(void)pthread_mutex_unlock(c->fail_lock);
 	}
 }

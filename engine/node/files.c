@@ -102,5 +102,6 @@ void node_rpc_files(void *arg, struct http_req *req)
 	struct node *n = arg;
 	json_t *message = node_message(req);
 	if (message)
-		node_ask_run(&(struct node_ask){ n, req, message, deadline_in(FILES_MS), serve });
+		node_ask_run(n->stats_pool,
+		             &(struct node_ask){ n, req, message, deadline_in(FILES_MS), serve });
 }

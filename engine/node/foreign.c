@@ -138,20 +138,3 @@ int node_foreign_get(struct node_ctx *c, const struct store_rowset *rowset, cons
 	return store_cache_get(c->node->cache, &ask, ret, &err) < 0 ? node_ctx_fail_err(c, &err)
 	                                                            : 0;
 }
-
-bool node_rowset_whole(const struct store_rowset *rowset, const char *path)
-{
-	enum { PIECE = 256 * 1024 };
-	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-	autofree char *piece = xmalloc(PIECE);
-	uint32_t crc = 0;
-	int64_t bytes = 0;
-	ssize_t n;
-	if (fd < 0)
-		return false;
-	while ((n = read(fd, piece, PIECE)) > 0) {
-		crc = crc32c(crc, piece, (size_t)n);
-		bytes += n;
-	}
-	return n == 0 && bytes == rowset->bytes && crc == rowset->crc;
-}

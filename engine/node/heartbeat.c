@@ -131,6 +131,7 @@ static json_t *report(struct node *n)
 		{ "cached_bytes", cache.used },
 		{ "running", (int64_t)node_tasks_running(n->tasks) },
 		{ "slots", c->slots },
+		{ "damaged", (int64_t)usage.damaged },
 		{ "tablets", (int64_t)usage.tablets },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)

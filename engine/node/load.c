@@ -32,6 +32,10 @@ void node_load_free(struct node_load *l)
 	json_decref(l->output);
 	json_decref(l->update);
 	free(l->first_error);
+	json_decref(l->errors);
+	json_decref(l->unread);
+	json_decref(l->empty);
+	node_recode_free(l->recode);
 	(void)pthread_mutex_destroy(&l->fail_lock);
 	(void)pthread_mutex_destroy(&l->arrival.lock);
 	free(l);
@@ -119,8 +123,8 @@ static int open_body(struct node_load *l, struct err *err)
 	int rc = store_spill_scratch(l->node->spill, &l->ctx.id, &l->ctx.scratch, err);
 	if (rc < 0)
 		return rc;
-	if (!l->spec.packed)
-		node_cut_init(&cut, strcmp(l->spec.format, "json") == 0, l->spec.options);
+	if (!node_load_is_fed(l))
+		node_load_cut(l, &cut);
 	l->body =
 		node_slices_new(l->ctx.scratch, "body", &cut, node_load_slice_bytes(l), arrived, l);
 	return 0;
@@ -236,7 +240,7 @@ static int load_piece(void *arg, struct http_req *req, void *state, const char *
 
 static int take(struct node_load *l, struct node_slice slice)
 {
-	if (!l->spec.packed)
+	if (!node_load_is_fed(l))
 		return node_load_take(l, slice);
 	int rc = node_load_feed(l, slice.path);
 	free(slice.path);

@@ -8,6 +8,7 @@
 #define ROOST_ENGINE_NODE_LOAD_H
 
 #include "engine/node/load_merged.h"
+#include "engine/node/load_recode.h"
 #include "engine/node/load_slices.h"
 #include "engine/node/load_spec.h"
 #include "engine/node/node_priv.h"
@@ -59,11 +60,13 @@ struct node_load {
 	struct node_batch batch;
 	struct node_slices *plain; /* of what is unpacked, or was too large */
 	struct data_unpacker *unpack;
+	struct node_recode *recode;
 	unsigned fed;
 	json_t *made; /* rowsets or objects until now */
 	/* Of the executor. */
 	int64_t total, loaded, filtered, unselected, written;
 	char *first_error;
+	json_t *errors, *unread, *empty; /* as the executor tells them; NULL: none */
 	char error_file[RPC_ID_LEN + 1];
 };
 
@@ -96,12 +99,15 @@ int node_load_write(struct node_load *l, json_t **ret_message);
 enum node_load_status node_load_commit(struct node_load *l, const json_t *message);
 /* Of a load that was begun before its headers said all: the trees of what they say in SQL. */
 int node_load_read_sql(struct node_load *l);
+/* Whether its bytes are unpacked or recoded before rows can be seen in them; and where those end. */
+bool node_load_is_fed(const struct node_load *l);
+void node_load_cut(const struct node_load *l, struct node_cut *ret);
 void node_load_abort(struct node_load *l);
 void node_load_count(const struct node_load *l, enum node_load_status status); /* for metrics */
 /* StarRocks' answer. */
 char *node_load_answer(const struct node_load *l, enum node_load_status status);
 json_t *node_load_report(const struct node_load *l, enum node_load_status status);
-/* Writes first_error where ErrorURL finds it. */
+/* Writes its errors where ErrorURL finds them. */
 void node_load_keep_error(struct node_load *l);
 
 /* load_txn.c: loads whose rows come in several bodies and are visible when their client says so. */

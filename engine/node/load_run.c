@@ -25,9 +25,11 @@ static json_t *begin_message(const struct node_load *l)
 	node_self(l->node, self);
 	json_t *m = json_pack("{s:i, s:s, s:s, s:s, s:I, s:O, s:I, s:s}", "v", RPC_VERSION, "db",
 	                      l->db, "table", l->table, "label", l->spec.label, "bytes",
-	                      (json_int_t)(l->spec.packed ? 0 : l->announced), "columns",
-	                      l->spec.columns, "timeout_ms", (json_int_t)l->spec.timeout_ms,
-	                      "worker", self);
+	                      (json_int_t)(l->spec.packed || strcmp(l->spec.format, "parquet") == 0
+	                                           ? 0
+	                                           : l->announced),
+	                      "columns", l->spec.columns, "timeout_ms",
+	                      (json_int_t)l->spec.timeout_ms, "worker", self);
 	if (json_array_size(l->spec.expressions))
 		(void)json_object_set(m, "expressions", l->spec.expressions);
 	if (l->spec.where)
@@ -236,11 +238,14 @@ void node_load_keep_error(struct node_load *l)
 		return;
 	fd_random_hex(name, RPC_ID_LEN / 2);
 	autofree char *path = xasprintf("%s/%s", dir, name);
-	autofree char *text =
-		xasprintf("label %s: %" PRId64 " of %" PRId64 " rows filtered; the first: %s\n",
-	                  l->label, l->filtered, l->total, l->first_error);
+	_cleanup_buf_ struct buf text = BUF_INIT(NODE_ERROR_LOG_MAX);
+	(void)buf_addf(&text, "label %s: %" PRId64 " of %" PRId64 " rows filtered; the first: %s\n",
+	               l->label, l->filtered, l->total, l->first_error);
+	DATA_EACH(error, l->errors)
+		if (error_at)
+			(void)buf_addf(&text, "%.*s\n", STR_ARG(data_str(error)));
 	if (fd_mkdir_p(dir, 0700, NULL) == 0 &&
-	    fd_write_file(path, text, strlen(text), 0600, NULL) == 0)
+	    fd_write_file(path, text.p, text.len, 0600, NULL) == 0)
 		memcpy(l->error_file, name, sizeof(name));
 }
 
@@ -280,9 +285,12 @@ json_t *node_load_report(const struct node_load *l, enum node_load_status status
 		{ "WriteDataTimeMs", l->write_ms },
 		{ "CommitAndPublishTimeMs", l->commit_ms },
 	};
+	json_t *unread = json_deep_copy(l->unread),
+	       *empty = json_array_size(l->empty) ? json_deep_copy(l->empty) : NULL;
 	(void)pthread_mutex_unlock(lock);
-	json_t *j = json_pack("{s:s, s:s}", "Status", names[status], "Label",
-	                      l->label[0] ? l->label : l->spec.label);
+	json_t *j =
+		json_pack("{s:o*, s:o*, s:s, s:s}", "NullColumns", empty, "UnreadValues", unread,
+	                  "Status", names[status], "Label", l->label[0] ? l->label : l->spec.label);
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
 		(void)json_object_set_new(j, numbers[i].key, json_integer(numbers[i].value));
 	autofree char *exists =

@@ -8,16 +8,15 @@
 /* Rows of a PRIMARY KEY table have one more column, which says what becomes of them. */
 static int add_op(struct node_load *l)
 {
-	size_t i;
-	json_t *column;
 	if (l->spec.op == NODE_OP_NONE)
 		return 0;
 	if (!data_get_bool(l->output, "merge.deletes", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "columns: only tables with a PRIMARY KEY have __op");
 	if (!json_array_size(l->spec.columns)) { /* the file's fields are the table's columns */
-		json_array_foreach(l->columns, i, column)
-			json_array_append(l->spec.columns, json_object_get(column, "name"));
+		DATA_EACH(column, l->columns)
+			if (!json_object_get(column, "generated"))
+				json_array_append(l->spec.columns, json_object_get(column, "name"));
 		json_object_set(l->spec.options, "columns", l->spec.columns);
 	}
 	json_t *columns = json_copy(l->columns),

@@ -41,6 +41,11 @@ static int unescape(const char *text, struct buf *out)
 {
 	if (strcmp(text, "\\") == 0)
 		return buf_addc(out, '\\');
+	size_t digits =
+		strncasecmp(text, "\\x", 2) == 0 ? strspn(text + 2, "0123456789abcdefABCDEF") : 0;
+	if (digits && digits % 2 == 0 && !text[2 + digits]) /* StarRocks' \x0102 */
+		for (text += 2; *text; text += 2)
+			(void)buf_addc(out, (char)(hex_digit(text[0]) * 16 + hex_digit(text[1])));
 	for (const char *p = text; *p; p++) {
 		if (*p != '\\') {
 			(void)buf_addc(out, *p);
@@ -80,14 +85,18 @@ static int text_option(const struct from *f, struct node_load_spec *s, const cha
 	return json_object_set_new(s->options, name, value);
 }
 
-static int row_delimiter(const struct from *f, struct node_load_spec *s, struct err *err)
+/* What DuckDB cannot read as it is becomes options.recode (load_recode.h). */
+static void choose_dialect(struct node_load_spec *s)
 {
-	int rc = text_option(f, s, "row_delimiter", SEPARATOR_MAX, err);
-	const char *is = data_get_str(s->options, "row_delimiter");
-	if (rc == 0 && is && strcmp(is, "\n") != 0 && strcmp(is, "\r\n") != 0)
-		return err_set(err, -EINVAL,
-		               "row_delimiter: only \\n and \\r\\n are supported yet");
-	return rc;
+	enum { DUCK_SEPARATOR_MAX = 4 };
+	const char *rows = data_text(s->options, "row_delimiter");
+	bool lines = !*rows || strcmp(rows, "\n") == 0 || strcmp(rows, "\r\n") == 0;
+	if (strcmp(s->format, "csv") != 0 ||
+	    (lines && strlen(data_text(s->options, "column_separator")) <= DUCK_SEPARATOR_MAX))
+		return;
+	json_object_update_new(s->options,
+	                       json_pack("{s:o, s:s, s:s, s:s}", "recode", json_copy(s->options),
+	                                 "column_separator", ",", "enclose", "\"", "escape", "\""));
 }
 
 static int bool_option(const struct from *f, struct node_load_spec *s, const char *name,
@@ -341,8 +350,10 @@ static int label_and_format(const struct from *f, struct node_load_spec *s, stru
 	s->format = "csv";
 	if (format && strcasecmp(format, "json") == 0)
 		s->format = "json";
+	else if (format && strcasecmp(format, "parquet") == 0)
+		s->format = "parquet";
 	else if (format && strcasecmp(format, "csv") != 0)
-		return err_set(err, -EINVAL, "format: must be csv or json");
+		return err_set(err, -EINVAL, "format: must be csv, json or parquet");
 	return 0;
 }
 
@@ -365,7 +376,7 @@ int node_load_spec(const char *(*header)(void *arg, const char *name), void *arg
 	if (rc == 0)
 		rc = text_option(&f, &s, "column_separator", SEPARATOR_MAX, err);
 	if (rc == 0)
-		rc = row_delimiter(&f, &s, err);
+		rc = text_option(&f, &s, "row_delimiter", SEPARATOR_MAX, err);
 	if (rc == 0)
 		rc = text_option(&f, &s, "enclose", 1, err);
 	if (rc == 0)
@@ -390,6 +401,7 @@ int node_load_spec(const char *(*header)(void *arg, const char *name), void *arg
 		node_load_spec_free(&s);
 		return rc;
 	}
+	choose_dialect(&s);
 	*ret = s;
 	return 0;
 }

@@ -22,6 +22,7 @@ enum {
 	LOAD_THREADS = 8,
 	STATS_THREADS = 1, /* so that statistics never take a node from its queries */
 	KEEPER_MS = 10 * 1000,
+	SCRUB_BYTES = 40 * 1000 * 1000, /* in that time */
 	ERROR_LOG_AGE_S = 24 * 3600,
 	STOP_MS = 20 * 1000,
 	STOP_GRACE_MS = 1000,
@@ -75,7 +76,7 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
 
 /* Routes are borrowed by their server, so they live as long as the node. */
 struct routes {
-	struct http_route heartbeat[1], brpc[11], web[6];
+	struct http_route heartbeat[1], brpc[13], web[6];
 };
 
 static struct routes *routes_new(struct node *n)
@@ -100,6 +101,10 @@ static struct routes *routes_new(struct node *n)
 		          { .method = "POST",
 		            .path = "/rpc/v1/tablets/keep",
 		            .handler = node_rpc_keep },
+		          { .method = "POST",
+		            .path = "/rpc/v1/tablets/lacking",
+		            .handler = node_rpc_lacking },
+		          { .method = "POST", .path = "/rpc/v1/copy", .handler = node_rpc_copy },
 		          { .method = "GET",
 		            .path = "/rpc/v1/tablets/*",
 		            .handler = node_rpc_tablet_get },
@@ -214,6 +219,7 @@ static void expire_error_logs(const struct node *n)
 static void *keeper(void *arg)
 {
 	struct node *n = arg;
+	int64_t credit = 0; /* below 0 after a large rowset */
 	(void)pthread_mutex_lock(&n->lock);
 	while (atomic_load(&n->state) != NODE_STOPPING) {
 		int64_t at = clock_mono_ms() + KEEPER_MS;
@@ -226,6 +232,9 @@ static void *keeper(void *arg)
 		node_tasks_expire(n->tasks, SPILL_AGE_MS);
 		node_txns_expire(n->txns);
 		expire_error_logs(n);
+		credit = (credit < 0 ? credit : 0) + SCRUB_BYTES;
+		if (!node_refuses(n))
+			credit -= store_scrub(n->store, credit);
 		(void)pthread_mutex_lock(&n->lock);
 	}
 	(void)pthread_mutex_unlock(&n->lock);
@@ -262,6 +271,7 @@ static struct node *node_new(const struct node_config *config)
 	n->begin_pool = node_pool_new(BEGIN_THREADS);
 	n->load_pool = node_pool_new(LOAD_THREADS);
 	n->copy_pool = node_pool_new(COPY_THREADS);
+	n->backup_pool = node_pool_new(COPY_THREADS);
 	n->stats_pool = node_pool_new(STATS_THREADS);
 	n->tasks = node_tasks_new(n);
 	n->columns = node_columns_new(n);
@@ -374,6 +384,7 @@ static void stop_threads(struct node *n)
 	node_pool_free(n->load_pool);
 	node_merged_free(n->merged);
 	node_pool_free(n->copy_pool);
+	node_pool_free(n->backup_pool);
 	node_pool_free(n->stats_pool);
 	node_txns_free(n->txns);
 	node_columns_free(n->columns);

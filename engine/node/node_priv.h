@@ -54,7 +54,7 @@ struct node {
 	struct store_cache *cache;
 	struct node_executors *executors;
 	char *exec_dirs[5];
-	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *stats_pool;
+	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *backup_pool, *stats_pool;
 	struct node_tasks *tasks;
 	struct node_columns *columns;
 	struct node_txns *txns;
@@ -151,7 +151,7 @@ struct node_ask {
 	/* Answers req, or fails with -1 and ctx->fail filled. */
 	int (*serve)(struct node_ctx *c, const struct node_ask *a);
 };
-void node_ask_run(const struct node_ask *ask);
+void node_ask_run(struct node_pool *pool, const struct node_ask *ask);
 bool node_ask_should_stop(void *ask);
 
 /* == fetch.c: inputs become local files ===================================================================== */
@@ -166,8 +166,6 @@ int node_foreign_get(struct node_ctx *c, const struct store_rowset *rowset, cons
                      struct store_cached **ret);
 /* As the cache knows such a copy. */
 char *node_foreign_name(const struct store_rowset *rowset);
-/* Whether the file holds the rowset's bytes. */
-bool node_rowset_whole(const struct store_rowset *rowset, const char *path);
 
 /* == columns.c: what is read again and again, as one file ===================================================== */
 struct node_columns *node_columns_new(struct node *n);
@@ -238,6 +236,8 @@ void node_rpc_query_delete(void *arg, struct http_req *req);
 void node_rpc_exchange(void *arg, struct http_req *req);
 void node_rpc_tablet_get(void *arg, struct http_req *req);
 void node_rpc_clone(void *arg, struct http_req *req);
+void node_rpc_copy(void *arg, struct http_req *req);
+void node_rpc_lacking(void *arg, struct http_req *req);
 void node_rpc_keep(void *arg, struct http_req *req);
 void node_rpc_drain(void *arg, struct http_req *req);
 void node_rpc_stats(void *arg, struct http_req *req);
@@ -250,6 +250,7 @@ int node_cluster_load(struct node *n, struct err *err);
 void node_web_health(void *arg, struct http_req *req);
 void node_web_metrics(void *arg, struct http_req *req);
 void node_web_cache(void *arg, struct http_req *req);
+enum { NODE_ERROR_LOG_MAX = 2 * 1024 * 1024 };
 void node_web_error_log(void *arg, struct http_req *req);
 extern const struct http_stream node_load_stream; /* arg: struct node */
 

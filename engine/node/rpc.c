@@ -308,8 +308,8 @@ static int clone_rowset(struct node *n, struct http_req *req, const char *from,
 	if (rc < 0)
 		return err_wrap(err, "%s", from);
 	if (reply.status != 200)
-		return err_set(err, -EIO, "%s answers HTTP %d for rowset %s", from, reply.status,
-		               rowset->id);
+		return err_set(err, -ENODATA, "%s answers HTTP %d for rowset %s", from,
+		               reply.status, rowset->id);
 	rc = store_writer_commit(writer, rowset->crc, &got, err);
 	return rc < 0 ? rc : 0;
 }
@@ -323,6 +323,7 @@ static void clone_job(void *arg)
 	size_t i;
 	json_t *item;
 	int rc = 0;
+	bool lacks = false;
 	json_array_foreach(json_object_get(c->message, "rowsets"), i, item)
 	{
 		struct store_rowset rowset;
@@ -331,10 +332,12 @@ static void clone_job(void *arg)
 			rc = clone_rowset(c->node, c->req, from, &rowset, &err);
 			copied += rc == 0;
 		}
-		if (rc < 0)
+		lacks |= rc < 0;
+		if (rc < 0 && rc != -EBADMSG &&
+		    rc != -ENODATA) /* else another replica may have this one, and lack the next */
 			break;
 	}
-	if (rc < 0)
+	if (lacks)
 		answer_fail(c->req, RPC_E_INTERNAL, rc != -EINVAL, err.msg);
 	else
 		answer_json(c->req, json_pack("{s:i, s:I}", "v", RPC_VERSION, "copied",
@@ -434,6 +437,25 @@ void node_rpc_keep(void *arg, struct http_req *req)
 	if (deleted)
 		log_info("rowsets_deleted=%zu named by no version any more", deleted);
 	answer_json(req, json_pack("{s:i, s:I}", "v", RPC_VERSION, "deleted", (json_int_t)deleted));
+}
+
+void node_rpc_lacking(void *arg, struct http_req *req)
+{
+	struct node *n = arg;
+	_cleanup_json_ json_t *message = node_message(req);
+	if (!message)
+		return;
+	json_t *lacking = json_array();
+	DATA_EACH(tablet, json_object_get(message, "tablets")) {
+		int64_t id = data_get_int(tablet, "id", 0);
+		bool whole = true;
+		DATA_EACH(rowset, json_object_get(tablet, "rowsets"))
+			whole = whole && json_is_string(rowset) &&
+			        store_has_id(n->store, id, json_string_value(rowset));
+		if (!whole)
+			json_array_append_new(lacking, json_integer(id));
+	}
+	answer_json(req, json_pack("{s:i, s:o}", "v", RPC_VERSION, "tablets", lacking));
 }
 
 void node_rpc_drain(void *arg, struct http_req *req)

@@ -86,7 +86,7 @@ struct rowset_out {
 	struct store_rowset rowset;
 	int64_t rows;
 	const char *path;
-	const json_t *replicas, *partition;
+	const json_t *replicas, *partition, *bounds;
 };
 
 struct rowsets {
@@ -174,6 +174,7 @@ static int list_rowsets(struct rowsets *all, const json_t *output, const json_t 
 		*out = (struct rowset_out){ .rows = data_get_int(made, "rows", 0),
 			                    .path = made_path(c, made),
 			                    .replicas = json_object_get(target, "replicas"),
+			                    .bounds = json_object_get(made, "bounds"),
 			                    .partition = json_object_get(made, "partition") };
 		if (!out->path)
 			return -1;
@@ -213,12 +214,12 @@ static int install_own(struct rowsets *all, json_t *list)
 		    store_install(c->node->store, out->path, &out->rowset, &err) < 0)
 			return node_ctx_fail_err(c, &err);
 		store_crc_text(out->rowset.crc, crc);
-		(void)json_array_append_new(list,
-		                            json_pack("{s:I, s:s, s:I, s:I, s:s, s:O*}", "tablet",
-		                                      (json_int_t)out->rowset.tablet, "id",
-		                                      out->rowset.id, "rows", (json_int_t)out->rows,
-		                                      "bytes", (json_int_t)out->rowset.bytes, "crc",
-		                                      crc, "partition", out->partition));
+		(void)json_array_append_new(
+			list, json_pack("{s:O*, s:I, s:s, s:I, s:I, s:s, s:O*}", "bounds",
+		                        out->bounds, "tablet", (json_int_t)out->rowset.tablet, "id",
+		                        out->rowset.id, "rows", (json_int_t)out->rows, "bytes",
+		                        (json_int_t)out->rowset.bytes, "crc", crc, "partition",
+		                        out->partition));
 	}
 	return 0;
 }

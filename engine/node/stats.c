@@ -218,7 +218,8 @@ void node_rpc_stats(void *arg, struct http_req *req)
 		node_fail_answer(&fail, req);
 		return;
 	}
-	node_ask_run(&(struct node_ask){ n, req, message, deadline_in(timeout_ms), serve });
+	node_ask_run(n->stats_pool,
+	             &(struct node_ask){ n, req, message, deadline_in(timeout_ms), serve });
 }
 
 /* == what goes ================================================================================================ */

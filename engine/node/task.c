@@ -214,6 +214,8 @@ static int check_form(const json_t *item, void *arg, struct err *err)
 	if (rc == 0 && name && (rc = check_name(name, NULL, err)) == 0 &&
 	    json_array_size(json_object_get(item, "types")) == 0)
 		rc = err_set(err, -EINVAL, "types: must not be empty");
+	if (rc == 0 && json_object_get(item, "of"))
+		rc = each(json_object_get(item, "of"), "of", check_form, NULL, err);
 	return rc == 0 && fill && !json_is_string(fill)
 	               ? err_set(err, -EINVAL, "fill: must be text")
 	               : rc;

@@ -11,7 +11,7 @@
 #include "lib/data/json.h"
 #include "lib/net/prom.h"
 
-enum { METRICS_MAX = 256 * 1024, ERROR_LOG_MAX = 1024 * 1024 };
+enum { METRICS_MAX = 256 * 1024 };
 
 void node_web_health(void *arg, struct http_req *req)
 {
@@ -208,7 +208,7 @@ void node_web_error_log(void *arg, struct http_req *req)
 {
 	struct node *n = arg;
 	const char *file = http_req_query(req, "file");
-	_cleanup_buf_ struct buf text = BUF_INIT(ERROR_LOG_MAX);
+	_cleanup_buf_ struct buf text = BUF_INIT(NODE_ERROR_LOG_MAX);
 	if (!file || !store_id_valid(file)) {
 		http_answer_error(req, 400, "file: must be the name that ErrorURL carries");
 		return;

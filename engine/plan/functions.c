@@ -232,7 +232,7 @@ static const struct plan_function table[] = {
 	FN_IS("days_diff", 2, 2, "roost_units('days',$2,$1)"),
 	FN_IS("from_days", 1, 1,
 	      "cast(+(cast('1970-01-01',DATE),to_days(cast(-($1,719528),INTEGER))),DATE)"),
-	FN_RW("from_unixtime", 1, 2, FROM_UNIXTIME, NULL),
+	FN_RW("from_unixtime", 1, 3, FROM_UNIXTIME, NULL),
 	FN_IS("makedate", 2, 3, "cast(roost_make_day($1,$2),DATE)|make_date($1,$2,$3)"),
 	FN_IS("next_day", 2, 2, "cast(roost_next_day($1,$2),DATE)"),
 	FN_IS("previous_day", 2, 2, "cast(roost_previous_day($1,$2),DATE)"),

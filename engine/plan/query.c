@@ -64,7 +64,7 @@ static bool may_overlap(const struct meta_table *t)
 	return false;
 }
 
-static char *own_type(const char *declared)
+char *plan_own_type(const char *declared)
 {
 	static const char *const names[] = { "json", "bitmap", "hll" };
 	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
@@ -89,9 +89,9 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 	c->columns = xcalloc(t->n_columns + 1, sizeof(*c->columns));
 	for (size_t i = 0; i < t->n_columns; i++)
 		c->columns[i] = (struct plan_column){
-			xstrdup(t->columns[i].name),        xstrdup(t->columns[i].type),
-			json_deep_copy(t->columns[i].past), t->columns[i].key,
-			own_type(t->columns[i].declared),   0
+			xstrdup(t->columns[i].name),           xstrdup(t->columns[i].type),
+			json_deep_copy(t->columns[i].past),    t->columns[i].key,
+			plan_own_type(t->columns[i].declared), 0
 		};
 	c->distribution = xcalloc(t->n_distribution + 1, sizeof(char *));
 	for (; c->n_distribution < t->n_distribution; c->n_distribution++)

@@ -25,6 +25,8 @@ struct plan_column {
 	double distinct; /* of an external table: values at most; 0: not known */
 };
 
+char *plan_own_type(const char *declared); /* malloc'd */
+
 struct plan_tablet {
 	int64_t id;
 	int64_t replicas[META_REPLICAS_MAX];
@@ -103,10 +105,16 @@ struct plan_scan *plan_query_scan(struct plan_query *q, struct plan_table *table
 struct plan_scan *plan_query_find(const struct plan_query *q, const char *relation);
 /* partition.c: fills pruned from filters; whether a piece of that partition is left out; "2/12", malloc'd, NULL: no partitions. */
 void plan_prune(struct plan_scan *s);
+void plan_prune_by(struct plan_scan *s, const json_t *condition); /* one more */
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition);
 /* Whether a condition is surely true for each row of that partition. */
 bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition);
-/* Whether it is a column that partitions, or its date_trunc(). */
+enum meta_rows *plan_judge_partitions(const struct plan_scan *s,
+                                      const json_t *condition); /* for each; malloc'd */
+/* A copy that names the scan's columns alone, which are added to `of`; and a number that equal ones have in common. */
+json_t *plan_row_expression(const struct plan_scan *s, const json_t *node, json_t *of);
+int64_t plan_row_digest(const struct plan_scan *s, const json_t *node);
+/* Whether it is what partitions, or the first column of that, or the date_trunc() of either. */
 bool plan_partition_column(const struct plan_scan *s, const json_t *node,
                            struct meta_condition *ret);
 char *plan_pruned_text(const struct plan_scan *s);

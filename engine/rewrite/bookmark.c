@@ -82,8 +82,8 @@ static int key_letters(const struct rewrite_view *v)
 		int most = 0, own = letters_of(data_get_str(column, "unit"));
 		DATA_EACH(group, groups) {
 			struct meta_condition c = { 0 };
-			if (!plan_partition_column(v->fact, group, &c) || c.column != column_at ||
-			    (c.unit && (!own || own == BY_ID)))
+			if (!plan_partition_column(v->fact, group, &c) || c.source ||
+			    c.column != column_at || (c.unit && (!own || own == BY_ID)))
 				continue;
 			int n = letters_of(c.unit) >= own ? BY_ID : letters_of(c.unit);
 			most = n > most ? n : most;

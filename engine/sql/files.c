@@ -93,8 +93,9 @@ static int ask(struct sql_query *q, const json_t *s3, const char *pattern, json_
 		               "No alive backend or compute node in warehouse default_warehouse.");
 	_cleanup_json_ json_t *message =
 		json_pack("{s:i, s:O, s:s}", "v", RPC_VERSION, "s3", s3, "pattern", pattern);
-	return coord_ask(q->cx->server->coord, node->rpc, "/rpc/v1/files", message,
-	                 deadline_in(ASK_MS), ret, err);
+	const struct coord_question question = { node->rpc, "/rpc/v1/files", message,
+		                                 .by = deadline_in(ASK_MS) };
+	return coord_ask(q->cx->server->coord, &question, ret, err);
 }
 
 /* What a table here can have for a type of Parquet's. */
@@ -150,7 +151,7 @@ static struct plan_table *table_of(const json_t *answer, json_t *s3, const char 
 	return t;
 }
 
-int sql_files_target(const struct sql_query *q, const json_t *options, json_t **ret_s3,
+int sql_files_target(const struct sql_query_context *cx, const json_t *options, json_t **ret_s3,
                      const char **ret_key, struct err *err)
 {
 	struct str bucket, key;
@@ -162,7 +163,7 @@ int sql_files_target(const struct sql_query *q, const json_t *options, json_t **
 		               "FILES(): \"path\" is s3://bucket/folder/file, not %.200s",
 		               option(options, "path"));
 	*ret_key = key.p;
-	return target(q->cx, options, bucket, ret_s3, err);
+	return target(cx, options, bucket, ret_s3, err);
 }
 
 int sql_files_table(void *arg, const char *text, struct plan_table **ret, struct err *err)
@@ -173,7 +174,7 @@ int sql_files_table(void *arg, const char *text, struct plan_table **ret, struct
 	q->momentary = true; /* files come and go */
 	if (data_json_parse(str_of(text), &options, err) < 0)
 		return err->code = SQL_ERR(1064);
-	int rc = sql_files_target(q, options, &s3, &key, err);
+	int rc = sql_files_target(q->cx, options, &s3, &key, err);
 	if (rc == 0)
 		rc = ask(q, s3, key, &answer, err);
 	if (rc == 0)

@@ -31,6 +31,7 @@ bool sql_infoschema_assign(struct str sql, struct buf *out);
 
 /* infoschema_config.c: the rows of the tables about configuration, tablets, rights and variables. */
 void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows);        /* trash.c */
+void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows);        /* show_admin.c */
 void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows);    /* task_runs.c */
 void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows); /* materialized.c */
 void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows);

@@ -236,6 +236,7 @@ int sql_load_update(struct sql_server *server, const json_t *message, int64_t *r
 			                           .table = table,
 			                           .query = { buf_cstr(&query), query.len },
 			                           .changes = true,
+			                           .whole = true,
 			                           .takes = loaded.op,
 			                           .txn = txn,
 			                           .loaded = &loaded };

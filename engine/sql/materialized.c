@@ -131,7 +131,8 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 int sql_materialized_properties(const json_t *properties, struct err *err)
 {
 	static const char *const numbers[] = { "mv_rewrite_staleness_second",
-		                               "partition_refresh_number" };
+		                               "partition_refresh_number",
+		                               "partition_refresh_strategy" };
 	static const char *const ways[] = { "", "checked", "loose", "force_mv", "disable" };
 	_cleanup_json_ json_t *rest = json_deep_copy(properties);
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)

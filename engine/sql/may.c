@@ -276,7 +276,8 @@ int sql_may_run(struct sql_session *s, const struct sql_statement *st, struct er
 	int rc = sql_may(s, META_ON_ANY, db, st->name, right, err);
 	if (rc == 0 && st->swap)
 		rc = sql_may(s, META_ON_ANY, db, st->other, right, err);
-	if (st->kind == SQL_STATEMENT_UPDATE || st->kind == SQL_STATEMENT_DELETE) {
+	if (st->kind == SQL_STATEMENT_UPDATE || st->kind == SQL_STATEMENT_DELETE || st->compact ||
+	    st->where.p) {
 		s->changes_db = db;
 		s->changes_table = st->name;
 	}

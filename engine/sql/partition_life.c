@@ -111,6 +111,10 @@ static bool span_of(const struct meta_partitions *all, size_t at, struct span *r
 		if (unit)
 			(void)unit_of(str_of(unit), &step);
 		ret->to = add(ret->from, step, 1);
+		time_t last = 0; /* of time_slice() and its like */
+		if (time_of(data_get_str(meta_partition_bounds(all, at, i), "1"), &last) &&
+		    last > ret->to)
+			ret->to = last;
 		return true;
 	}
 	return false;
@@ -222,7 +226,8 @@ json_t *sql_partitions_new(const struct meta_table *t, time_t now)
 	const struct meta_column *column = meta_table_column(
 		t, data_get_str(json_array_get(json_object_get(t->partitions->by, "columns"), 0),
 	                        "name"));
-	bool timed = column && strcmp(column->type, "TIMESTAMP") == 0;
+	const char *type = data_get_str(t->partitions->by, "columns.0.expression.type");
+	bool timed = column && strcmp(type ? type : column->type, "TIMESTAMP") == 0;
 	for (int64_t i = 0; i <= ahead && i <= AHEAD_MAX; i++) {
 		time_t from = add(floor_of(now, unit), unit, i), to = add(from, unit, 1);
 		char name[META_NAME_MAX];

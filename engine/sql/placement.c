@@ -92,6 +92,10 @@ int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct clus
 			*ret = same_as(t);
 	}
 	meta_rdunlock(m);
+	if (rc == 0 && !*ret && (uint64_t)p->replicas > n)
+		return err_set(err, SQL_ERR(1064),
+		               "replication_num is %lld, and %zu backends are alive",
+		               (long long)p->replicas, n);
 	if (rc == 0 && !*ret)
 		*ret = n && p->buckets >= (int64_t)n
 		               ? in_turn(nodes, n, p->buckets, p->replicas)

@@ -2,6 +2,7 @@
 #include "engine/dialect/words.h"
 #include "engine/sql/lake.h"
 #include "engine/sql/may.h"
+#include "engine/sql/partitions.h"
 #include "engine/sql/query_priv.h"
 
 #include <errno.h>
@@ -100,6 +101,7 @@ int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_
 		                           .connection_id = cx->connection_id,
 		                           .now_ms = clock_real_ms(),
 		                           .momentary = &q->momentary,
+		                           .zone_stays = q->zone_stays,
 		                           .zone = cx->zone[0] ? cx->zone : "UTC",
 		                           .warehouse = cx->warehouse,
 		                           .roles = roles_of,
@@ -165,6 +167,7 @@ static int plan(struct sql_query *q)
 	q->large = sql_result_large(q->bound); /* planning takes the tree apart */
 	if (cx->rewrites && !q->whole)
 		sql_query_rewrite(q);
+	sql_query_prune(q);
 	sql_query_look_at_nodes(q);
 	struct plan_input in = { .nodes = q->nodes,
 		                 .n_nodes = q->n_nodes,

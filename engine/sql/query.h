@@ -82,7 +82,12 @@ struct sql_insert {
 	/* The rows take the place of those that the query saw (1213: another statement was faster), or, when it does not read
 	 * the table, of all that were there. What is loaded meanwhile stays. */
 	bool replace;
-	bool by_name; /* the query's columns are called as the table's */
+	const json_t *
+		partitions; /* sql_parse_partitions_meant(): only these take rows, and are replaced; or NULL */
+	bool dynamic;         /* only partitions that get rows are replaced */
+	const json_t *spared; /* names of partitions that would be written as they are; or NULL */
+	bool whole;           /* the query has places for generated columns, too */
+	bool by_name;         /* the query's columns are called as the table's */
 	/* Of a PRIMARY KEY table: the query read the rows that it changes (1213 when others were faster); and with takes, its
 	 * last column says 1 where a row goes. */
 	bool changes, takes;
@@ -104,8 +109,8 @@ int sql_query_insert(const struct sql_query_context *cx, const struct sql_insert
 
 /* An expression of a Stream Load's headers, over its fields or columns: the tree of "SELECT expression". 1064: it is none, or
  * reads more than them. */
-int sql_load_expression(struct sql_server *server, const char *db, const char *text, json_t **ret,
-                        struct err *err);
+int sql_load_expression(struct sql_server *server, const char *db, json_t *columns,
+                        const char *text, json_t **ret, struct err *err);
 
 /* The columns that a query would give, without running it: [{name, type, declared, nullable}…] as in create_table's payload.
  * ret_tables: "db.table"… that it reads, views as theirs; may be NULL. db, name: of the view that is made of it, which it must not read (1462); NULL: none. 1064: no table can hold one. */

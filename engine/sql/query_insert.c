@@ -6,6 +6,7 @@
 #include "engine/exchange/format.h"
 #include "engine/meta/txn.h"
 #include "engine/sql/lake.h"
+#include "engine/sql/partitions.h"
 #include "engine/sql/query_priv.h"
 #include "engine/sql/transaction.h"
 #include "lib/data/json.h"
@@ -31,6 +32,15 @@ static int check_names(const struct insert *insert, size_t given, struct err *er
 {
 	const struct sql_insert *in = insert->rq;
 	size_t want = in->n ? in->n : json_array_size(insert->wanted) + in->takes;
+	DATA_EACH(c, in->whole ? NULL : insert->wanted) {
+		if (!json_object_get(c, "generated"))
+			continue;
+		want -= !in->n;
+		if (in->n && source_of(insert, c_at, data_text(c, "name")) >= 0)
+			return err_set(err, SQL_ERR(3105),
+			               "generated column '%s' can not be specified",
+			               data_text(c, "name"));
+	}
 	if (given != want)
 		return err_set(err, SQL_ERR(1136),
 		               "Column count doesn't match value count: %zu columns, %zu values",
@@ -82,7 +92,7 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 			                   .constant = data_get_str(c, "default"),
 			                   .max_bytes = xchg_text_max(data_get_str(c, "declared")),
 			                   .json = is_json(c) };
-		t->from = source_of(in, i, t->name);
+		t->from = json_object_get(c, "generated") ? -1 : source_of(in, i, t->name);
 		if (t->from < 0 && !t->constant && !data_get_bool(c, "nullable", true))
 			return err_set(err, SQL_ERR(1364),
 			               "Field '%.200s' doesn't have a default value", t->name);
@@ -90,6 +100,8 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 	if (in->rq->takes)
 		targets[n] =
 			(struct plan_target){ .name = "__op", .type = "TINYINT", .from = (int)n };
+	if (json_array_size(in->rq->spared) && q->n_scans == 1)
+		sql_partitions_spare(q->scans->table, in->rq->spared);
 	plan_cast_columns(q, targets, n + in->rq->takes);
 	return 0;
 }
@@ -132,13 +144,14 @@ static int begin(struct sql_query *q, const struct sql_insert *in, struct meta_t
 }
 
 /* What the table consisted of when the query was planned last. */
-static json_t *get_gone(const struct sql_query *q, int64_t table, struct plan_table *before)
+static struct plan_table *get_seen(const struct sql_query *q, int64_t table,
+                                   struct plan_table *before)
 {
 	for (size_t i = 0; i < q->bound->n_tables; i++) {
 		if (q->bound->tables[i]->id == table)
-			return plan_piece_names(q->bound->tables[i]);
+			return q->bound->tables[i];
 	}
-	return plan_piece_names(before);
+	return before;
 }
 
 static struct plan_table *get_table(struct meta *m, int64_t id)
@@ -165,11 +178,15 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
                   uint64_t *ret_rows)
 {
 	struct meta *m = q->cx->server->meta;
-	_cleanup_json_ json_t *gone = before ? get_gone(q, txn->table, before) : NULL;
+	struct plan_table *seen = before ? get_seen(q, txn->table, before) : NULL;
 	const json_t *pieces = json_object_get(answer, "rowsets");
 	if (!pieces)
 		pieces = json_object_get(answer, "objects");
-	_cleanup_json_ json_t *none = json_array();
+	if (seen && (in->partitions || in->dynamic) &&
+	    sql_partitions_written(in, pieces, seen, q->err) < 0)
+		return q->err->code;
+	_cleanup_json_ json_t *none = json_array(),
+			      *gone = seen && in->replace ? plan_piece_names(seen) : NULL;
 	int64_t version;
 	const struct meta_txn_part part = { .txn = txn->txn,
 		                            .rows = (uint64_t)data_get_int(answer, "rows", 0),
@@ -202,7 +219,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 {
 	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
 	_cleanup_json_ json_t *output = NULL, *answer = NULL;
-	if (insert->replace || insert->within)
+	if (insert->replace || insert->within || insert->partitions)
 		return err_set(q->err, SQL_ERR(1235),
 		               "An external table takes INSERT INTO, outside of transactions");
 	int rc = sql_external_visit(q->cx->server, insert->db, insert->table, &x, q->err);
@@ -253,7 +270,7 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 		rc = sql_txn_may_change(insert->within, txn.table, err);
 	if (insert->takes)
 		add_op(txn.output);
-	if (insert->replace)
+	if (insert->replace || insert->partitions)
 		before = get_table(cx->server->meta, txn.table);
 	struct insert in = { insert, txn.columns };
 	q.shape = shape_insert;

@@ -45,6 +45,7 @@ struct sql_query {
 	struct sql_plan *planned;       /* the whole plan was kept: no tree either */
 	unsigned variant;               /* of its text's plans */
 	bool momentary;                 /* depends on the clock or the session */
+	bool zone_stays;                /* allow.h */
 	const struct sql_insert *newer; /* of upkeep or a Stream Load, or NULL */
 	const struct plan_query
 		*like;      /* the tablets that this one read are read, whatever the keys */
@@ -85,7 +86,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q);
 /* files.c: bind_catalog's files; arg: the query. */
 int sql_files_table(void *arg, const char *text, struct plan_table **ret, struct err *err);
 /* rpc.h's S3 that the options mean, and the path in the bucket; *ret_key lies in options. */
-int sql_files_target(const struct sql_query *q, const json_t *options, json_t **ret_s3,
+int sql_files_target(const struct sql_query_context *cx, const json_t *options, json_t **ret_s3,
                      const char **ret_key, struct err *err);
 /* Binds and plans it as things are now; parses it first when nobody has. */
 int sql_query_plan(struct sql_query *q);

@@ -23,9 +23,15 @@ int sql_refuse_system(const char *db, struct err *err);
 /* The number that a query of one number gives, while the client waits. */
 int sql_run_count(struct sql_session *s, struct str query, struct sql_sink *client, int64_t *ret,
                   struct err *err);
+/* run_change.c: sql_partitions_where() of the statement's table and WHERE. */
+int sql_partitions_meant(struct sql_session *s, const struct sql_statement *st, const char *db,
+                         enum meta_rows rows, json_t **ret, struct err *err);
 /* unload.c: INSERT INTO FILES() */
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                struct err *err);
+/* Gives it replicas: as many as the properties of a RESTORE say, else as it had, where there are so many backends. */
+int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *properties,
+                       struct err *err);
 /* 1064 for a table's property that StarRocks has not either. */
 int sql_check_properties(const json_t *properties, struct err *err);
 

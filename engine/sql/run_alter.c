@@ -5,6 +5,7 @@
 #include "engine/exchange/format.h"
 #include "engine/exec/exec.h"
 #include "engine/meta/txn.h"
+#include "engine/sql/expression.h"
 #include "engine/sql/indexes.h"
 #include "engine/sql/materialized.h"
 #include "engine/sql/run.h"
@@ -18,8 +19,9 @@ struct alter {
 	const char *db, *name;
 	struct sql_sink *sink; /* the client's, asked whether it still waits */
 	json_t *steps;
-	int64_t seen;    /* the table's version whose texts were looked at; 0: none were */
-	struct buf look; /* conditions that no row may meet */
+	int64_t replicas; /* 0: as before */
+	int64_t seen;     /* the table's version whose texts were looked at; 0: none were */
+	struct buf look;  /* conditions that no row may meet */
 	struct err *err;
 };
 
@@ -32,6 +34,8 @@ static const char *zero_of(const char *type)
 		if (strcmp(type, none[i]) == 0)
 			return NULL;
 	}
+	if (str_ends(str_of(type), "[]"))
+		return "[]";
 	return strcmp(type, "VARCHAR") == 0 || strcmp(type, "BLOB") == 0 ? "" : "0";
 }
 
@@ -167,6 +171,8 @@ static int complete_modify(struct alter *a, const struct meta_table *t, json_t *
 	json_object_set_new(column, "key", json_boolean(old->key));
 	if (old->comment && !json_object_get(column, "comment"))
 		json_object_set_new(column, "comment", json_string(old->comment));
+	if (old->generated)
+		return 0;
 	if (old->nullable && !data_get_bool(column, "nullable", true))
 		return err_set(a->err, SQL_ERR(1064),
 		               "Can not change from nullable to non-nullable column: '%.200s'",
@@ -202,6 +208,11 @@ static int complete_steps(struct alter *a)
 	json_array_foreach(a->steps, i, step)
 	{
 		const char *what = data_get_str(step, "do");
+		DATA_EACH(name, json_object_get(step, "order"))
+			if (!meta_table_column(t, json_string_value(name)))
+				rc = err_set(a->err, SQL_ERR(1091),
+				             "Column does not exists: %.200s",
+				             json_string_value(name));
 		if (rc == 0 && strcmp(what, "modify") == 0)
 			rc = complete_modify(a, t, step);
 		else if (rc == 0 && data_get_bool(step, "index", false))
@@ -227,19 +238,63 @@ static int look_at_rows(struct alter *a)
 	return rc;
 }
 
+static int complete_set(struct alter *a, json_t *properties)
+{
+	json_t *replicas = json_object_get(properties, "default.replication_num");
+	if (replicas)
+		json_object_set(properties, "replication_num", replicas);
+	(void)json_object_del(properties, "default.replication_num");
+	replicas = json_object_get(properties, "replication_num");
+	if (replicas && (str_to_i64(data_str(replicas), &a->replicas) < 0 || a->replicas < 1 ||
+	                 a->replicas > META_REPLICAS_MAX))
+		return err_set(a->err, SQL_ERR(1064), "Invalid replication_num '%.40s': 1 to %d",
+		               json_string_value(replicas), META_REPLICAS_MAX);
+	return sql_check_properties(properties, a->err);
+}
+
+/* Each over the columns as the steps before it leave them. */
+static int compile_steps(struct alter *a)
+{
+	meta_rdlock(a->s->server->meta);
+	const struct meta_table *t = sql_show_find(a->s, a->db, a->name, a->err);
+	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
+	meta_rdunlock(a->s->server->meta);
+	json_t *columns = json_object_get(definition, "columns");
+	int rc = t ? 0 : a->err->code;
+	DATA_EACH(step, a->steps) {
+		json_t *column = json_object_get(step, "column");
+		const char *name = json_is_string(column) ? json_string_value(column)
+		                                          : data_text(column, "name");
+		if (rc == 0)
+			rc = sql_expression_compile(a->s, columns, data_text(column, "declared"),
+			                            json_object_get(column, "generated"), a->err);
+		DATA_EACH(c, columns) {
+			if (strcasecmp(data_text(c, "name"), name) != 0)
+				continue;
+			json_object_set(c, "type", json_object_get(column, "type"));
+			json_object_set(c, "name", json_object_get(step, "to"));
+			if (data_is(step, "do", "drop"))
+				json_array_remove(columns, c_at);
+		}
+		if (data_is(step, "do", "add"))
+			json_array_append_new(columns, json_deep_copy(column));
+	}
+	return rc;
+}
+
 static int alter(struct alter *a, const char *comment)
 {
 	size_t i;
 	json_t *step;
-	int rc = 0;
+	int rc = compile_steps(a);
 	json_array_foreach(a->steps, i, step)
 	{
 		const char *what = data_get_str(step, "do");
 		if (rc == 0 && strcmp(what, "add") == 0)
 			rc = complete_add(a, step);
-		else if (rc == 0 && strcmp(what, "set") == 0 &&
+		else if (rc == 0 && strcmp(what, "set") == 0 && !json_object_get(step, "order") &&
 		         !data_get_bool(step, "index", false))
-			rc = sql_check_properties(json_object_get(step, "properties"), a->err);
+			rc = complete_set(a, json_object_get(step, "properties"));
 	}
 	for (int tries = 0; rc == 0 && tries < TRIES; tries++) {
 		rc = complete_steps(a);
@@ -250,6 +305,8 @@ static int alter(struct alter *a, const char *comment)
 		json_t *p = json_pack("{s:s, s:s, s:I, s:O, s:s*}", "db", a->db, "name", a->name,
 		                      "ts", (json_int_t)clock_real_ms(), "steps", a->steps,
 		                      "comment", comment);
+		if (a->replicas)
+			json_object_set_new(p, "replication_num", json_integer(a->replicas));
 		if (a->seen)
 			json_object_set_new(p, "seen", json_integer(a->seen));
 		rc = sql_session_submit(a->s, META_ALTER_TABLE, p, a->err);
@@ -272,7 +329,9 @@ static int alter_partitions(struct sql_session *s, const struct sql_statement *s
 		                                    "partitions", json_deep_copy(st->partitions)),
 		                          err);
 	}
-	json_t *names = json_array();
+	json_t *names = st->where.p ? NULL : json_array();
+	if (!names && sql_partitions_meant(s, st, db, META_ALL_ROWS, &names, err) < 0)
+		return err->code;
 	for (size_t i = 0; i < st->names.n; i++)
 		json_array_append_new(names, json_string(st->names.v[i]));
 	return sql_session_submit(s, META_DROP_PARTITIONS,
@@ -295,6 +354,8 @@ int sql_run_alter_table(struct sql_session *s, const struct sql_statement *st,
 		rc = sql_check_materialized(s->server, db, st->other, true, err);
 	if (rc == 0 && st->payload)
 		rc = sql_materialized_properties(st->payload, err);
+	if (rc == 0 && st->compact)
+		return sql_run_update(s, st, sink, err);
 	if (rc == 0 && st->other) {
 		rc = sql_session_submit(s, st->swap ? META_SWAP_TABLES : META_RENAME_TABLE,
 		                        json_pack("{s:s, s:s, s:s}", "db", db, "name", st->name,
@@ -306,7 +367,7 @@ int sql_run_alter_table(struct sql_session *s, const struct sql_statement *st,
 		                                  st->name, "ts", (json_int_t)clock_real_ms(),
 		                                  "steps", st->steps),
 		                        err);
-	} else if (rc == 0 && (st->partitions || st->names.n)) {
+	} else if (rc == 0 && (st->partitions || st->names.n || st->where.p)) {
 		rc = alter_partitions(s, st, db, err);
 	} else if (rc == 0) {
 		_cleanup_json_ json_t *steps = st->steps ? json_deep_copy(st->steps) : json_array();

@@ -2,7 +2,9 @@
  * the new rows are enough: they hide the old ones, and so does a key that is gone. */
 #include <string.h>
 
+#include "engine/grammar/partition.h"
 #include "engine/sql/materialized.h"
+#include "engine/sql/partitions.h"
 #include "engine/sql/run.h"
 #include "lib/data/json.h"
 
@@ -80,6 +82,9 @@ static int check_changes(const struct sql_statement *st, const struct meta_table
 		if (strcmp(t->keys_type, "PRIMARY") == 0 && meta_table_column(t, c->name)->key)
 			return err_set(err, SQL_ERR(1064),
 			               "primary key column cannot be updated: %.200s", c->name);
+		if (meta_table_column(t, c->name)->generated)
+			return err_set(err, SQL_ERR(3105),
+			               "generated column cannot be updated: %.200s", c->name);
 		if (find_change(st, c->name) != c)
 			return err_set(err, SQL_ERR(1110), "Column '%.200s' specified twice",
 			               c->name);
@@ -100,7 +105,11 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 	if (t->view)
 		return err_set(err, SQL_ERR(1288), "The target table %s of the %s is not updatable",
 		               st->name, takes ? "DELETE" : "UPDATE");
-	bool by_key = *ret_by_key = strcmp(t->keys_type, "PRIMARY") == 0;
+	bool by_key = *ret_by_key = strcmp(t->keys_type, "PRIMARY") == 0 && !st->compact;
+	if (st->query.p && !by_key)
+		return err_set(
+			err, SQL_ERR(1235),
+			"UPDATE ... FROM and DELETE ... USING need a PRIMARY KEY: say a subquery");
 	int rc = s->txn.open ? sql_txn_may_change(&s->txn, t->id, err) : 0;
 	if (rc == 0)
 		rc = check_changes(st, t, err);
@@ -112,6 +121,8 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 	}
 	(void)buf_adds(out, by_key && takes ? ", 1" : "");
 	add_from(out, st, db);
+	if (st->query.p)
+		(void)buf_addf(out, ", %.*s", STR_ARG(st->query));
 	if (by_key) {
 		(void)buf_adds(out, " WHERE ");
 		add_where(out, st);
@@ -124,34 +135,78 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 	                                : rc;
 }
 
+static void add_count(struct buf *b, const struct sql_statement *st, const char *db)
+{
+	(void)buf_addf(b, "%.*sSELECT count(*)", STR_ARG(st->with));
+	add_from(b, st, db);
+	(void)buf_adds(b, " WHERE ");
+	add_where(b, st);
+}
+
 static int count_rows(struct sql_session *s, const struct sql_statement *st, const char *db,
                       struct sql_sink *client, int64_t *ret, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	(void)buf_addf(&text, "%.*sSELECT count(*)", STR_ARG(st->with));
-	add_from(&text, st, db);
-	(void)buf_adds(&text, " WHERE ");
-	add_where(&text, st);
-	return sql_run_count(s, (struct str){ buf_cstr(&text), text.len }, client, ret, err);
+	add_count(&text, st, db);
+	return sql_run_count(s, buf_str(&text), client, ret, err);
 }
 
-static int change(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+int sql_partitions_meant(struct sql_session *s, const struct sql_statement *st, const char *db,
+                         enum meta_rows rows, json_t **ret, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	const struct sql_query_context cx = sql_session_context(s);
+	add_count(&text, st, db);
+	return sql_partitions_where(&cx, buf_str(&text), rows, ret, err);
+}
+
+/* PARTITION (…) becomes a part of its WHERE, which then lies in `where`. */
+static int narrow(struct sql_session *s, const char *db, struct sql_statement *st,
+                  struct buf *where, struct err *err)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = s->server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *t = sql_show_find(s, db, st->name, err);
+	if (!t)
+		return err->code;
+	add_where(where, st);
+	DATA_EACH(name, st->partitions) {
+		size_t at =
+			t->partitions ? meta_partition_called(t->partitions, data_str(name)) : 0;
+		if (!t->partitions || at == t->partitions->n)
+			return err_set(err, SQL_ERR(1735), "Unknown partition '%.*s' in table '%s'",
+			               STR_ARG(data_str(name)), t->name);
+		(void)buf_adds(where, name_at ? " OR " : " AND (");
+		sql_partition_condition(where, t->partitions, at);
+	}
+	(void)buf_addc(where, ')');
+	st->where = buf_str(where);
+	return where->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
+}
+
+static int change(struct sql_session *s, const struct sql_statement *said, struct sql_sink *sink,
                   struct err *err)
 {
+	struct sql_statement own = *said, *st = &own;
 	const char *db = NULL;
 	int64_t n = 0;
-	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX), where = BUF_INIT(SQL_TEXT_MAX);
 	int rc = sql_session_resolve(s, st->db, &db, err);
 	if (rc == 0)
 		rc = sql_refuse_system(db, err);
 	if (rc == 0)
 		rc = sql_check_materialized(s->server, db, st->name, false, err);
+	if (rc == 0 && st->partitions)
+		rc = narrow(s, db, st, &where, err);
 	for (int i = 0; rc == 0; i++) {
+		_cleanup_json_ json_t *spared = NULL;
 		bool by_key = false;
 		uint64_t written = 0;
 		rc = write_query(s, st, db, &query, &by_key, err);
 		if (rc == 0 && !by_key)
 			rc = count_rows(s, st, db, sink, &n, err);
+		if (rc == 0 && !by_key && n)
+			rc = sql_partitions_meant(s, st, db, META_NO_ROW, &spared, err);
 		if (rc < 0 || (!by_key && n == 0))
 			break;
 		struct sql_query_context cx = sql_session_context(s);
@@ -159,6 +214,8 @@ static int change(struct sql_session *s, const struct sql_statement *st, struct 
 			                           .table = st->name,
 			                           .query = { buf_cstr(&query), query.len },
 			                           .replace = !by_key,
+			                           .whole = true,
+			                           .spared = spared,
 			                           .changes = by_key,
 			                           .takes = by_key &&
 			                                    st->kind == SQL_STATEMENT_DELETE,

@@ -1,4 +1,5 @@
 #include "engine/cluster/cluster.h"
+#include "engine/sql/expression.h"
 #include "engine/sql/materialized.h"
 #include "engine/sql/placement.h"
 #include "engine/sql/partition_life.h"
@@ -230,7 +231,7 @@ static json_t *table_properties(const struct sql_create_table *c)
 }
 
 /* p: create_table's payload but for the replicas. */
-static int place_and_create(struct sql_session *s, json_t *p, struct err *err)
+static int place(struct sql_session *s, json_t *p, struct err *err)
 {
 	autofree struct cluster_node *nodes = NULL;
 	size_t n = usable_backends(s, &nodes);
@@ -248,7 +249,27 @@ static int place_and_create(struct sql_session *s, json_t *p, struct err *err)
 	if (rc < 0)
 		return rc;
 	json_object_set_new(p, "replicas", places ? places : json_array());
-	return sql_session_submit(s, META_CREATE_TABLE, json_incref(p), err);
+	return 0;
+}
+
+static int place_and_create(struct sql_session *s, json_t *p, struct err *err)
+{
+	int rc = place(s, p, err);
+	return rc < 0 ? rc : sql_session_submit(s, META_CREATE_TABLE, json_incref(p), err);
+}
+
+int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *properties,
+                       struct err *err)
+{
+	autofree struct cluster_node *nodes = NULL;
+	size_t n = usable_backends(s, &nodes);
+	int64_t replicas = data_get_int(definition, "replication_num", 1);
+	int rc = json_object_get(properties, "replication_num") || (uint64_t)replicas > n
+	                 ? choose_replication(properties, data_text(definition, "name"), nodes, n,
+	                                      &replicas, err)
+	                 : 0;
+	json_object_set_new(definition, "replication_num", json_integer(replicas));
+	return rc < 0 ? rc : place(s, definition, err);
 }
 
 static int create_table(struct sql_session *s, const struct sql_statement *st, const char *db,
@@ -283,7 +304,9 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		c->partitions ? json_deep_copy(c->partitions) : NULL);
 	if (!payload)
 		return err_set(err, SQL_ERR(1064), "a name or a text is not UTF-8");
-	rc = place_and_create(s, payload, err);
+	rc = sql_expressions_compile(s, payload, err);
+	if (rc == 0)
+		rc = place_and_create(s, payload, err);
 	if (rc == 0 && json_object_get(c->properties, "dynamic_partition.time_unit"))
 		sql_partition_upkeep(s->server); /* the first load wants them */
 	return rc;
@@ -349,6 +372,11 @@ static int create_like(struct sql_session *s, const struct sql_statement *st, co
 	meta_rdunlock(s->server->meta);
 	if (!p)
 		return err->code;
+	_cleanup_json_ json_t *names = data_keys(json_object_get(p, "properties"));
+	DATA_EACH(name, names) /* of a materialized view it is a plain table */
+		if (strncmp(json_string_value(name), "roost.mv_", 9) == 0)
+			(void)json_object_del(json_object_get(p, "properties"),
+			                      json_string_value(name));
 	json_object_set_new(p, "db", json_string(db));
 	json_object_set_new(p, "name", json_string(st->name));
 	json_object_set_new(p, "if_not_exists", json_boolean(st->if_exists));

@@ -216,6 +216,7 @@ static bool ends_transaction(const struct sql_statement *st)
 		SQL_STATEMENT_DROP_TABLE,     SQL_STATEMENT_CREATE_VIEW,
 		SQL_STATEMENT_DROP_VIEW,      SQL_STATEMENT_ALTER_TABLE,
 		SQL_STATEMENT_TRUNCATE_TABLE, SQL_STATEMENT_RECOVER,
+		SQL_STATEMENT_RESTORE,
 	};
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
 		if (st->kind == kinds[i])
@@ -479,6 +480,8 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 	struct sql_query_context cx = sql_session_context(s);
 	uint64_t rows = 0;
 	cx.rewrites = rewrites(s) && !st->overwrite;
+	if (st->number)
+		cx.query_timeout_ms = 1000 * st->number;
 	autofree char *label = st->label   ? xstrdup(st->label)
 	                       : *s->label ? xstrdup(s->label)
 	                                   : xasprintf("insert_%s", cx.query_id);
@@ -490,6 +493,9 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 		                     .label = label,
 		                     .replace = st->overwrite,
 		                     .by_name = st->by_name,
+		                     .partitions = st->partitions,
+		                     .dynamic = st->overwrite &&
+		                                sql_session_bool(s, "dynamic_overwrite"),
 		                     .within = s->txn.open ? &s->txn : NULL };
 	_cleanup_buf_ struct buf counted = BUF_INIT(SQL_TEXT_MAX);
 	autofree const char **names = xcalloc(st->names.n + 1, sizeof(char *));

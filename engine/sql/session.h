@@ -42,9 +42,10 @@ struct sql_server {
 	const char *version; /* "8.0.33-roost-0.1.0": what the handshake says */
 	const char *
 		s3_json; /* the default storage volume as rpc.h's S3 object, or NULL: none configured */
-	const char *s3_path;     /* prefix inside the bucket */
-	int64_t everywhere_rows; /* plan.h's */
-	int64_t trash_ms;        /* what was dropped can be recovered for so long; 0: not at all */
+	const char *s3_path;                  /* prefix inside the bucket */
+	const char *bucket_folder, *meta_dir; /* of fe.conf */
+	int64_t everywhere_rows;              /* plan.h's */
+	int64_t trash_ms; /* what was dropped can be recovered for so long; 0: not at all */
 	/* Made by wire_start() when NULL. It outlives the wire, since /metrics may still read it: the owner of this
 	 * struct frees it (sql_connections_free) once nothing does. NULL: no SHOW PROCESSLIST, no KILL. */
 	struct sql_connections *connections;

@@ -1,5 +1,6 @@
 #include "engine/admit/admit.h"
 #include "engine/sql/connections.h"
+#include "engine/sql/infoschema.h"
 #include "engine/sql/may.h"
 #include "engine/sql/show.h"
 #include "engine/sql/vars.h"
@@ -215,6 +216,11 @@ int sql_show_running_queries(struct sql_session *s, const struct sql_show *q, st
 	return 0;
 }
 
+static const char *type_of(const struct meta_load *l)
+{
+	return strncmp(l->label, "insert_", 7) == 0 ? "INSERT" : "STREAM_LOAD";
+}
+
 int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                   struct err *err)
 {
@@ -237,7 +243,7 @@ int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_ro
 		sql_rows_add(rows, l->label);
 		sql_rows_add(rows, l->state);
 		sql_rows_add(rows, finished ? "ETL:100%; LOAD:100%" : "ETL:N/A; LOAD:N/A");
-		sql_rows_add(rows, strncmp(l->label, "insert_", 7) == 0 ? "INSERT" : "STREAM_LOAD");
+		sql_rows_add(rows, type_of(l));
 		sql_rows_add(rows, "NORMAL");
 		sql_rows_addf(rows, "%llu", (unsigned long long)l->rows);
 		sql_rows_addn(rows, 2, "0");
@@ -251,6 +257,37 @@ int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_ro
 	}
 	meta_rdunlock(m);
 	return 0;
+}
+
+void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows)
+{
+	struct meta *m = s->server->meta;
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_load *l; (l = meta_next_load(m, &at));) {
+		const struct meta_table *t = meta_table_by_id(m, l->table);
+		bool finished = strcmp(l->state, "FINISHED") == 0;
+		const char *const texts[] = { l->label,   NULL,
+			                      l->db,      t ? t->name : NULL,
+			                      l->user,    NULL,
+			                      l->state,   finished ? "100%" : "0%",
+			                      type_of(l), "NORMAL" };
+		if (!sql_sees_load(s, l))
+			continue;
+		sql_rows_addf(rows, "%lld", (long long)l->txn);
+		for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+			sql_rows_add(rows, texts[i]);
+		sql_rows_addn(rows, 4, NULL); /* only the answer of a load tells what it read */
+		sql_rows_addf(rows, "%llu", (unsigned long long)l->rows);
+		sql_rows_addf(rows, "{\"txn_id\": %lld}", (long long)l->txn);
+		for (int i = 0; i < 4; i++)
+			sql_rows_add_time(rows, l->ts);
+		sql_rows_add(rows, NULL);
+		sql_rows_add(rows, finished ? NULL : l->reason);
+		sql_rows_addn(rows, 2, NULL);
+		sql_rows_addf(rows, "%lld", (long long)l->txn);
+	}
+	meta_rdunlock(m);
 }
 
 int sql_show_storage_volumes(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,

@@ -1,3 +1,4 @@
+#include "engine/cluster/cluster.h"
 #include "engine/sql/indexes.h"
 #include "engine/sql/infoschema.h"
 #include "engine/grammar/partition.h"
@@ -110,6 +111,8 @@ int sql_show_table_status(struct sql_session *s, const struct sql_show *q, struc
 static const char *extra_of(const struct meta_table *t, const struct meta_column *c)
 {
 	bool replaces = strcmp(t->keys_type, "UNIQUE") == 0 && !c->key;
+	if (c->generated)
+		return "STORED GENERATED";
 	if (meta_column_is_auto(c))
 		return "auto_increment";
 	return c->aggregate ? c->aggregate : replaces ? "REPLACE" : "";
@@ -188,7 +191,9 @@ static void add_column_ddl(struct buf *b, const struct meta_column *c)
 	(void)buf_addf(b, "  `%s` %s %s%s%s", c->name, c->declared,
 	               c->aggregate ? c->aggregate : "", c->aggregate ? " " : "",
 	               c->nullable ? "NULL" : "NOT NULL");
-	if (meta_column_is_auto(c)) {
+	if (c->generated) {
+		(void)buf_addf(b, " AS %s", data_text(c->generated, "text"));
+	} else if (meta_column_is_auto(c)) {
 		(void)buf_adds(b, " AUTO_INCREMENT");
 	} else if (c->default_text && strcmp(c->default_text, "CURRENT_TIMESTAMP") == 0) {
 		(void)buf_adds(b, " DEFAULT CURRENT_TIMESTAMP");
@@ -453,7 +458,9 @@ int sql_show_tablets(struct sql_session *s, const struct sql_show *q, struct sql
                      struct err *err)
 {
 	struct meta *m = s->server->meta;
-	sql_rows_init(rows, "TabletId,ReplicaId,BackendId,Version,DataSize,RowCount,State,Bucket");
+	sql_rows_init(
+		rows,
+		"TabletId,ReplicaId,BackendId,Version,DataSize,RowCount,State,Bucket,VersionCount");
 	meta_rdlock(m);
 	const struct meta_table *t = sql_show_find(s, q->db, q->name, err);
 	for (size_t i = 0; t && i < t->n_tablets; i++) {
@@ -470,8 +477,12 @@ int sql_show_tablets(struct sql_session *s, const struct sql_show *q, struct sql
 			sql_rows_addf(rows, "%lld", (long long)t->version);
 			sql_rows_add_bytes(rows, (int64_t)bytes);
 			sql_rows_addf(rows, "%llu", (unsigned long long)row_count);
-			sql_rows_add(rows, "NORMAL");
+			sql_rows_add(rows, cluster_replica_is_bad(s->server->cluster,
+			                                          tablet->replicas[r], tablet->id)
+			                           ? "BAD"
+			                           : "NORMAL");
 			sql_rows_addf(rows, "%d", tablet->bucket);
+			sql_rows_addf(rows, "%zu", tablet->n_rowsets);
 		}
 	}
 	meta_rdunlock(m);

@@ -45,11 +45,11 @@ int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql
                struct err *err)
 {
 	const struct sql_query_context cx = sql_session_context(s);
-	const struct sql_query q = { .cx = &cx };
+
 	_cleanup_json_ json_t *s3 = NULL, *columns = NULL;
 	const char *key = NULL;
 	uint64_t rows = 0;
-	int rc = sql_files_target(&q, st->files, &s3, &key, err);
+	int rc = sql_files_target(&cx, st->files, &s3, &key, err);
 	if (rc == 0 && strpbrk(key, "*?["))
 		rc = err_set(err, SQL_ERR(1064), "INSERT INTO FILES() takes a folder: %.200s", key);
 	if (rc == 0)

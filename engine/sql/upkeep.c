@@ -144,6 +144,7 @@ static bool put_together(struct sql_upkeep *u, const struct due *d)
 		                           .table = d->name,
 		                           .query = { buf_cstr(&text), text.len },
 		                           .replace = true,
+		                           .whole = true,
 		                           .newer = d->newer,
 		                           .cancelled = is_stopping,
 		                           .cancelled_arg = u,

@@ -52,6 +52,7 @@ static const struct var {
 	{ "div_precision_increment", SQL_VAR_INT, "4", FIXED },
 	{ "enable_exchange_pass_through", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_group_level_query_queue", SQL_VAR_BOOL, "true", FIXED },
+	{ "dynamic_overwrite", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_materialized_view_rewrite", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_multi_cast_limit_push_down", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_optimize_skew_join_by_broadcast_skew_values", SQL_VAR_BOOL, "true", 0 },

@@ -105,6 +105,7 @@ int store_open(const char *root, struct store **ret, struct err *err)
 {
 	_cleanup_(store_closep) struct store *s = xcalloc(1, sizeof(*s));
 	s->lock_fd = -1;
+	s->scrub_ms = clock_real_ms();
 	(void)pthread_mutex_init(&s->lock, NULL);
 	s->rowsets = map_new(free);
 	s->tablets = map_new(free);
@@ -177,7 +178,17 @@ void store_unpin(struct store *s, int64_t tablet, const char *rowset)
 bool store_has(struct store *s, const struct store_rowset *rowset)
 {
 	(void)pthread_mutex_lock(&s->lock);
-	bool found = same(find(s, rowset->tablet, rowset->id), rowset);
+	const struct store_entry *e = find(s, rowset->tablet, rowset->id);
+	bool found = same(e, rowset) && !e->damaged;
+	(void)pthread_mutex_unlock(&s->lock);
+	return found;
+}
+
+bool store_has_id(struct store *s, int64_t tablet, const char *rowset)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	const struct store_entry *e = find(s, tablet, rowset);
+	bool found = e && !e->damaged;
 	(void)pthread_mutex_unlock(&s->lock);
 	return found;
 }
@@ -246,6 +257,7 @@ void store_usage(struct store *s, struct store_usage *ret)
 	ret->tablets = map_count(s->tablets);
 	ret->rowsets = map_count(s->rowsets);
 	ret->bytes = s->bytes;
+	ret->damaged = s->damaged;
 	ret->quarantined = s->quarantined;
 	(void)pthread_mutex_unlock(&s->lock);
 	if (statvfs(s->root, &fs) == 0) {

@@ -64,14 +64,24 @@ void store_unpin(struct store *s, int64_t tablet, const char *rowset);
 /* Its file for sending. STORE_ABSENT. */
 int store_read(struct store *s, int64_t tablet, const char *rowset, int *ret_fd,
                struct store_rowset *ret, struct err *err);
+/* Not one that was found damaged. */
 bool store_has(struct store *s, const struct store_rowset *rowset);
+bool store_has_id(struct store *s, int64_t tablet, const char *rowset);
+
+/* Bytes and crc of any file; whether they are the rowset's. */
+int store_file_sum(const char *path, struct store_rowset *ret, struct err *err);
+bool store_file_is(const char *path, const struct store_rowset *rowset);
+/* Reads it, and remembers whether it is whole. */
+bool store_verify(struct store *s, const struct store_rowset *rowset);
+/* Verifies the next rowsets until so many bytes are read, each once a day at most; returns the bytes. */
+int64_t store_scrub(struct store *s, int64_t bytes);
 
 /* Deletes every rowset older than grace_ms that keep does not want and nobody has pinned. */
 typedef bool (*store_keep_fn)(void *arg, int64_t tablet, const char *rowset);
 size_t store_keep(struct store *s, store_keep_fn keep, void *arg, int64_t grace_ms);
 
 struct store_usage {
-	size_t tablets, rowsets, quarantined /* by this start */;
+	size_t tablets, rowsets, quarantined /* by this start */, damaged /* found since */;
 	int64_t bytes;                  /* of rowsets */
 	int64_t disk_total, disk_avail; /* of the root's file system */
 };

@@ -15,7 +15,9 @@
 struct store_entry {
 	struct store_rowset rowset;
 	int64_t installed_ms;
+	int64_t verified_ms; /* 0: not since the start */
 	unsigned pins;
+	bool damaged;
 };
 
 struct store {
@@ -27,6 +29,8 @@ struct store {
 	struct map *tablets; /* "TABLET" -> size_t, its rowsets here */
 	int64_t bytes;
 	uint64_t next_tmp;
+	size_t damaged;
+	int64_t scrub_ms; /* when this round of verifying all began */
 };
 
 char *store_key(int64_t tablet, const char *rowset);

@@ -77,7 +77,7 @@ static int already(struct store *s, const struct store_rowset *r, struct err *er
 	autofree char *key = store_key(r->tablet, r->id);
 	(void)pthread_mutex_lock(&s->lock);
 	const struct store_entry *e = map_get(s->rowsets, key);
-	int rc = !e                                                       ? 0
+	int rc = !e || e->damaged                                         ? 0
 	         : e->rowset.bytes == r->bytes && e->rowset.crc == r->crc ? STORE_PRESENT
 	                                                                  : -EEXIST;
 	(void)pthread_mutex_unlock(&s->lock);
@@ -114,6 +114,9 @@ static int place(struct store *s, const char *path, const struct store_rowset *r
 	(void)pthread_mutex_lock(&s->lock);
 	if (!map_get(s->rowsets, key))
 		store_index_add(s, r, clock_real_ms());
+	struct store_entry *e = map_get(s->rowsets, key);
+	e->damaged = false;
+	e->verified_ms = clock_real_ms();
 	(void)pthread_mutex_unlock(&s->lock);
 	return 0;
 }
@@ -141,18 +144,6 @@ int store_writer_commit(struct store_writer *w, uint32_t crc, struct store_rowse
 	return rc;
 }
 
-static int file_crc(int fd, struct store_rowset *ret, struct err *err)
-{
-	enum { CHUNK = 1024 * 1024 };
-	autofree char *chunk = xmalloc(CHUNK);
-	ssize_t n;
-	while ((n = read(fd, chunk, CHUNK)) > 0) {
-		ret->crc = crc32c(ret->crc, chunk, (size_t)n);
-		ret->bytes += n;
-	}
-	return n < 0 ? err_errno(err, "rowset %s", ret->id) : 0;
-}
-
 int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
                   struct err *err)
 {
@@ -160,11 +151,11 @@ int store_install(struct store *s, const char *path, const struct store_rowset *
 	int rc = check_names(rowset->tablet, rowset->id, err);
 	if (rc < 0)
 		return rc;
-	memcpy(is.id, rowset->id, sizeof(is.id));
+
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return err_errno(err, "%s", path);
-	rc = file_crc(fd, &is, err);
+	rc = store_file_sum(path, &is, err);
 	if (rc < 0)
 		return rc;
 	if (is.bytes != rowset->bytes || is.crc != rowset->crc)

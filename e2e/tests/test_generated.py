@@ -1,0 +1,55 @@
+"""Generated columns have their value however rows come, and in rows that were there before them."""
+import pymysql
+import pytest
+from faults_fixture import KINDS, Faulty
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1, cn=1) as e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.r (k INT, a INT, g INT AS a + 1) DUPLICATE KEY (k)")
+        yield e
+
+
+@pytest.mark.parametrize("keys", ["DUPLICATE", "PRIMARY"])
+@pytest.mark.parametrize("kind", KINDS)
+def test_however_rows_come(engine, kind, keys):
+    def check(n):
+        rows = engine.sql("SELECT k, a, city, half, late FROM d.t")
+        assert rows == tuple((k, a, f"c{k}", a // 2, f"{a}-7") for k, a, *_ in rows)
+        assert sorted(engine.sql("SELECT late FROM d.t")) == sorted(row[-1:] for row in rows)
+        assert len(rows) == n
+    engine.sql("DROP TABLE IF EXISTS d.t")
+    engine.sql(f"CREATE TABLE d.t (k INT, j JSON, old SMALLINT, city STRING AS get_json_string(j, '$.c') COMMENT 'of j') {keys} KEY (k) "
+               + KINDS[kind])
+    engine.sql("""INSERT INTO d.t VALUES (1, '{"c": "c1"}', 11)""")
+    engine.sql("ALTER TABLE d.t RENAME COLUMN old TO a")
+    engine.sql("ALTER TABLE d.t MODIFY COLUMN a BIGINT, ADD COLUMN b INT DEFAULT '7', ADD COLUMN half INT AS a / 3")
+    engine.sql("""INSERT INTO d.t (a, j, k) VALUES (23, '{"c": "c2"}', 2)""")
+    engine.sql("ALTER TABLE d.t MODIFY COLUMN half INT AS a / 2, ADD COLUMN late STRING AS array_join(array_map(x -> x, [a, b]), '-')")
+    check(2)
+    assert engine.stream_load("d", "t", '3\t{"c": "c3"}\t35\t7\n')["Message"] == "OK"
+    engine.sql("UPDATE d.t SET a = 100 WHERE half = 11")
+    if keys == "PRIMARY":
+        assert engine.stream_load("d", "t", "3\t50\n", partial_update="true", columns="k,a")["Message"] == "OK"
+    check(3)
+    engine.sql("ALTER TABLE d.t COMPACT")
+    check(3)
+    ddl = engine.sql("SHOW CREATE TABLE d.t")[0][1]
+    engine.sql("DROP TABLE d.t")
+    engine.sql(ddl, database="d")
+    engine.sql("""INSERT INTO d.t VALUES (4, '{"c": "c4"}', 47, 7)""")
+    check(1)
+
+
+@pytest.mark.parametrize(("statement", "words"), [
+    ("INSERT INTO r VALUES (1, 2, 3)", "2 columns, 3 values"), ("INSERT INTO r (k, g) VALUES (1, 2)", "can not be specified"),
+    ("UPDATE r SET g = 1 WHERE k = 1", "cannot be updated"), ("ALTER TABLE r DROP COLUMN a", "is used by"),
+    ("ALTER TABLE r RENAME COLUMN a TO b", "is used by"), ("ALTER TABLE r MODIFY COLUMN a BIGINT", "is used by"),
+    ("ALTER TABLE r MODIFY COLUMN g INT", "stays generated"), ("ALTER TABLE r ADD COLUMN h INT AS g + 1", "that is not generated"),
+    ("ALTER TABLE r ADD COLUMN h INT AS none", "none"), ("CREATE TABLE x (k INT, g INT AS k, a INT)", "after all others"),
+    *[(f"ALTER TABLE r ADD COLUMN h STRING AS {e}", "its row alone") for e in ("now()", "rand()", "sum(a)", "(SELECT max(k) FROM r)")]])
+def test_what_is_wrong_is_named(engine, statement, words):
+    with pytest.raises(pymysql.MySQLError, match=words):
+        engine.sql(statement, database="d")
