@@ -57,6 +57,15 @@ def test_engine_data(folder, catalog):
                 e.sql("REFRESH MATERIALIZED VIEW request.counted")
                 assert e.sql("SELECT n FROM request.counted") == ((2,),)
                 assert e.sql("SELECT state FROM information_schema.task_runs WHERE task_name = 'kept'") == (("SUCCESS",),)
+            if int(folder.name) >= 11:
+                e.sql("RESTORE SNAPSHOT again.kept FROM saved")
+                e.sql("INSERT INTO again.derived VALUES (3, '20240301')")
+                assert e.sql("SELECT k, m, twice FROM again.derived ORDER BY k") == ((1, 1, 2), (3, 3, 6))
+            for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
+                e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
+                e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")
+                e.sql(f"DELETE FROM {table} WHERE later = 0")
+                assert e.scalar(f"SELECT count(*) FROM {table} WHERE later = k + 1") == len(then["rows"][table])
             # It goes on: labels are taken, and old tables take rows, which a restart finds beside the old ones.
             alike = [table for table in then["rows"] if "all types" in then["definitions"][table]]
             for table in alike:

@@ -135,3 +135,15 @@ def test_expressions_mean_what_they_mean_in_mariadb(both):
         wrong += [(item, ROWS[k], f"want {w[i]!r}, got {g[i]!r}") for i, item in enumerate(items)
                   for k, (w, g) in enumerate(zip(want, got, strict=True)) if not same(w[i], g[i])][:3]
     assert not wrong, "\n".join(map(str, (len(wrong), *wrong[:40])))
+
+
+@pytest.mark.parametrize("shape", ["PRIMARY KEY (k)", "PARTITION BY date_trunc('year', d)"])
+def test_changes_leave_the_same_rows(both, shape):
+    pick = random.Random(SEED)
+    for _ in range(EXPRESSIONS // 200):
+        changes = [f"{head} WHERE {expression(pick, 'B', 2)}"
+                   for head in (f"UPDATE h SET j = {expression(pick, 'N', 2)}", "UPDATE h SET d = DATE(m)", "DELETE FROM h")]
+        for cursor, own in zip(both, ("", shape), strict=True):
+            for statement in ("DROP TABLE IF EXISTS h", f"CREATE TABLE h {own} AS SELECT * FROM g", *changes, "SELECT * FROM h ORDER BY k"):
+                cursor.execute(statement)
+        assert both[0].fetchall() == both[1].fetchall(), changes
