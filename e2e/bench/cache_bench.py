@@ -41,8 +41,8 @@ class Table:
         columns = sorted(set(re.findall(r"\b(?:lo|[dcsp])_\w+" if flat else r"\blo_\w+", " ".join(self.queries.values()))))
         self.source = f"SELECT {', '.join(columns)} FROM lineorder{JOINS if flat else ''}"
         self.change(f"CREATE TABLE {name} PARTITION BY RANGE(lo_orderdate) ({QUARTERS}) {place} AS {self.source} LIMIT 0")
-        for year in range(1992, 1999):
-            self.change(f"INSERT INTO {name} {self.source} WHERE lo_orderdate BETWEEN {year}0101 AND {year}1231")
+        for first in (year * 10000 + half for year in range(1992, 1999) for half in (101, 701)):
+            self.change(f"INSERT INTO {name} {self.source} WHERE lo_orderdate BETWEEN {first} AND {first + 599}")
         self.change(f"ANALYZE TABLE {name}")
 
     def change(self, sql: str) -> None:

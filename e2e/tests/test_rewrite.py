@@ -9,7 +9,7 @@ import pytest
 from faults_fixture import Faulty
 
 SEED = int(os.environ.get("ROOST_SEED", "1"))
-STEPS = 12500 if os.environ.get("ROOST_SOAK") == "1" else 150
+ROUNDS, STEPS = (25, 500) if os.environ.get("ROOST_SOAK") == "1" else (1, 150)
 COLUMNS = "(id INT NOT NULL, day DATE NOT NULL, k INT, s VARCHAR(9), v INT, p DECIMAL(9, 2))"
 BUCKET = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
 KINDS = {"local": ("", ""), "keys": ("PRIMARY KEY (id, day)", ""), "bucket": ("", BUCKET), "both": ("PRIMARY KEY (id, day)", BUCKET)}
@@ -132,10 +132,10 @@ def test_a_view_does_not_round(shop):
     assert len(shop.sql("SELECT * FROM items [_SYNC_MV_]")) == 2
 
 
-@pytest.mark.timeout(4 * 3600)
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_generated_mix(engine, kind):
-    shop, told = Shop(engine, f"mix_{kind}", kind), []
+@pytest.mark.parametrize("number", range(ROUNDS))
+def test_a_generated_mix(engine, kind, number):
+    shop, told = Shop(engine, f"mix_{kind}{number or ''}", kind), []
     rng = shop.rng
     for step in range(STEPS):
         luck, name = rng.random(), rng.choice(list(VIEWS))
@@ -163,3 +163,4 @@ def test_a_generated_mix(engine, kind):
     used, tails = (sum(words in one for one in told) for words in ("View:", "newer rows"))
     print(f"{len(told)} queries, {used} from views, {tails} with newer rows")
     assert used
+    engine.sql(f"DROP DATABASE {shop.db} FORCE")

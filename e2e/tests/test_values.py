@@ -508,7 +508,7 @@ def test_what_is_most_frequent_and_in_all(engine):
                "(3, 'a', TO_BITMAP(2))", database="v")
     sql = "SELECT APPROX_TOP_K(x, 1), APPROX_TOP_K(k), BITMAP_TO_STRING(BITMAP_INTERSECT(b)), PERCENTILE_DISC_LC(k, 0.9) FROM tops_of"
     assert engine.sql(sql, database="v") == (
-        ('[{"item":"a","count":2}]', '[{"item":3,"count":1},{"item":2,"count":1},{"item":1,"count":1}]', "2", 2),)
+        ('[{"item":"a","count":2}]', '[{"item":3,"count":1},{"item":2,"count":1},{"item":1,"count":1}]', "2", 3),)
 
 
 def test_maps_are_summed_and_bitmaps_become_rows(engine):

@@ -33,11 +33,24 @@ static void add_item(struct select *s, json_t *item, char *name, const char *ali
 static int open_star(struct select *s, const json_t *star)
 {
 	const char *relation = ast_str(star, "relation_name");
+	DATA_EACH(name, json_object_get(star, "exclude_list")) {
+		size_t i = 0;
+		while (i < s->scope.columns.n &&
+		       !str_caseeqs(data_str(name), s->scope.columns.v[i].name))
+			i++;
+		if (i == s->scope.columns.n)
+			return err_set(s->b->err, SQL_ERR(1054),
+			               "Unknown column '%.*s' in 'EXCLUDE'",
+			               STR_ARG(data_str(name)));
+	}
 	size_t before = s->names.n;
 	for (size_t i = 0; i < s->scope.columns.n; i++) {
 		const struct bind_column *c = &s->scope.columns.v[i];
 		const char *alias = s->scope.relations.v[c->relation].alias;
-		if (*relation ? strcasecmp(alias, relation) == 0 : !c->hidden)
+		bool excluded = false;
+		DATA_EACH(name, json_object_get(star, "exclude_list"))
+			excluded |= str_caseeqs(data_str(name), c->name);
+		if (!excluded && (*relation ? strcasecmp(alias, relation) == 0 : !c->hidden))
 			add_item(s, json_deep_copy(*relation ? c->expr : bind_bare(c)),
 			         xstrdup(c->name), "");
 		if (s->names.n > META_COLUMNS_MAX)

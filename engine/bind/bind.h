@@ -40,7 +40,10 @@ struct bind_catalog { /* where tables come from */
 	/* As table, of an external catalog, without its objects; name may say AS OF (dialect/normalise_priv.h). NULL: there is none. */
 	int (*external)(void *arg, const char *db, const char *name, struct plan_table **ret,
 	                struct err *err);
-	void *files_arg; /* of both */
+	/* A view of some partitions of a table, which name says as well. NULL: there is none. */
+	int (*partitions)(void *arg, const char *db, const char *name, struct plan_table **ret,
+	                  struct err *err);
+	void *files_arg; /* of these three */
 	bool wraps;      /* SQL_MODE_WRAPS */
 	bool raises;     /* SQL_MODE_ERROR_IF_OVERFLOW */
 };

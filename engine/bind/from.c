@@ -72,6 +72,19 @@ static void add_table(struct plan_query *q, struct plan_table *t /* taken over *
 	q->tables[q->n_tables++] = t;
 }
 
+static int find_partitions(struct bind *b, const char *db, const char *name,
+                           struct plan_table **ret)
+{
+	const struct bind_catalog *c = b->catalog;
+	autofree char *table = xstrndup(name, strcspn(name, META_IN));
+	if (!c->partitions || meta_is_external(db))
+		return err_set(b->err, SQL_ERR(1235),
+		               "PARTITION cannot stand here: say it in WHERE");
+	if (c->may && !b->owner && c->may(c->may_arg, db, table, b->err) < 0)
+		return b->err->code;
+	return c->partitions(c->files_arg, db, name, ret, b->err);
+}
+
 /* *ret is the query's; a view is the caller's. */
 static int find_table(struct from *f, const char *db, const char *name, struct plan_table **ret)
 {
@@ -83,6 +96,8 @@ static int find_table(struct from *f, const char *db, const char *name, struct p
 	if (external && !catalog->external)
 		return err_set(f->b->err, SQL_ERR(1064), "Unknown catalog '%.*s'",
 		               STR_ARG(meta_catalog_name(db)));
+	if (strstr(name, META_IN "P") == name + strcspn(name, META_IN))
+		return find_partitions(f->b, db, name, ret);
 	if (!external && strstr(name, META_IN))
 		return err_set(f->b->err, SQL_ERR(1235),
 		               "Only Iceberg tables are read AS OF a version or a time");
@@ -477,12 +492,28 @@ static int check_lateral(const struct from *f, const json_t *ref)
 	           : 0;
 }
 
+/* RIGHT SEMI and RIGHT ANTI come as RIGHT, with a mark first in ON (dialect/normalise_from.c). */
+static void turn_semi(json_t *ref)
+{
+	json_t *first = json_object_get(ref, "condition");
+	while (ast_is(first, "CONJUNCTION"))
+		first = data_get(first, "children.0");
+	const char *mark = plan_constant(first, "STRING");
+	if (!mark || (strcmp(mark, META_IN "SEMI") != 0 && strcmp(mark, META_IN "ANTI") != 0))
+		return;
+	json_object_update_new(ref, json_pack("{s:s, s:O, s:O}", "join_type", mark + 1, "left",
+	                                      json_object_get(ref, "right"), "right",
+	                                      json_object_get(ref, "left")));
+	plan_become(first, ast_new_cast(ast_new_int(1), "BOOLEAN"));
+}
+
 static int from_join(struct from *f, json_t *ref)
 {
 	size_t relations = f->s->relations.n, left = f->s->columns.n;
 	if (*ast_str(ref, "alias"))
 		return err_set(f->b->err, SQL_ERR(1064), "A join has no alias: '%.200s'",
 		               ast_str(ref, "alias"));
+	turn_semi(ref);
 	int rc = check_lateral(f, ref);
 	if (rc == 0)
 		rc = from_ref(f, json_object_get(ref, "left"));

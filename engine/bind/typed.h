@@ -65,4 +65,15 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret);
 struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types);
 int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret);
 
+struct typed_call { /* whose arguments have their types */
+	struct typed *t;
+	json_t *e;
+	json_t **args;
+	struct types_type *types;
+	size_t n;
+};
+
+/* typed_overload.c: what is one function to StarRocks and several to DuckDB. False: the table of functions says the rest. */
+bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct types_type *ret);
+
 #endif

@@ -9,14 +9,6 @@
 #include "engine/sqlerr.h"
 #include "lib/base/mem.h"
 
-struct call {
-	struct typed *t;
-	json_t *e;
-	json_t **args;
-	struct types_type *types;
-	size_t n;
-};
-
 /* == operators =============================================================================================== */
 static void cast_in_place(json_t *e, const char *type)
 {
@@ -24,7 +16,7 @@ static void cast_in_place(json_t *e, const char *type)
 }
 
 /* What DuckDB gives for two whole numbers: constants take the other's type. */
-static enum types_kind given(const struct call *c)
+static enum types_kind given(const struct typed_call *c)
 {
 	bool first = plan_constant(c->args[0], "INTEGER") != NULL;
 	bool second = plan_constant(c->args[1], "INTEGER") != NULL;
@@ -36,7 +28,7 @@ static enum types_kind given(const struct call *c)
 	return a > b ? a : b;
 }
 
-static void widen(const struct call *c, struct types_type to)
+static void widen(const struct typed_call *c, struct types_type to)
 {
 	json_t *e = plan_constant(c->args[0], "INTEGER") ? c->args[1] : c->args[0];
 	char name[32];
@@ -44,7 +36,7 @@ static void widen(const struct call *c, struct types_type to)
 	cast_in_place(e, name);
 }
 
-static void divide(const struct call *c, struct types_type result)
+static void divide(const struct typed_call *c, struct types_type result)
 {
 	for (size_t i = 0; i < c->n; i++) {
 		if (c->types[i].kind == TYPES_BOOLEAN)
@@ -56,12 +48,14 @@ static void divide(const struct call *c, struct types_type result)
 }
 
 /* A time and an INTERVAL; other arithmetic of these is DuckDB's. */
-static struct types_type shift(const struct call *c)
+static struct types_type shift(const struct typed_call *c)
 {
 	size_t time = c->types[0].kind == TYPES_INTERVAL;
 	if (c->types[time].kind == TYPES_INTERVAL || c->types[time].kind == TYPES_UNKNOWN)
 		return types_of(TYPES_UNKNOWN);
-	if (!types_is_time(c->types[time]))
+	if (c->types[time].kind == TYPES_NULL)
+		cast_in_place(c->args[time], "TIMESTAMP");
+	else if (!types_is_time(c->types[time]))
 		plan_convert(c->args[time], c->types[time], types_of(TYPES_DATETIME));
 	return types_of(TYPES_DATETIME);
 }
@@ -78,7 +72,7 @@ static void divide_by(json_t *e)
 	plan_become(e, ast_new_function("nullif", json_pack("[o,o]", inside, ast_new_int(0))));
 }
 
-static struct types_type reckon(const struct call *c, const char *op)
+static struct types_type reckon(const struct typed_call *c, const char *op)
 {
 	struct types_type left, right, result;
 	if (c->types[0].kind == TYPES_INTERVAL || c->types[1].kind == TYPES_INTERVAL)
@@ -105,7 +99,7 @@ static struct types_type reckon(const struct call *c, const char *op)
 }
 
 /* DuckDB multiplies decimals of up to 18 digits in 64 bits. */
-static void multiply_wide(const struct call *c)
+static void multiply_wide(const struct typed_call *c)
 {
 	enum { WIDE = 19 };
 	struct types_type first = c->types[0];
@@ -118,7 +112,7 @@ static void multiply_wide(const struct call *c)
 }
 
 /* The same for results that are too large for DuckDB's check, as StarRocks' own processor instructions do. */
-static void wrap(const struct call *c, const char *op, struct types_type result)
+static void wrap(const struct typed_call *c, const char *op, struct types_type result)
 {
 	static const char *const names[] = { "+", "roost_plus",  "-", "roost_minus",
 		                             "*", "roost_times", "%", "roost_rest" };
@@ -139,8 +133,8 @@ static void wrap(const struct call *c, const char *op, struct types_type result)
 struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types)
 {
 	autofree char *op = xstrdup(ast_str(e, "function_name"));
-	const struct call c = { t, e, (json_t *[]){ ast_argument(e, 0), ast_argument(e, 1) }, types,
-		                2 };
+	const struct typed_call c = { t, e, (json_t *[]){ ast_argument(e, 0), ast_argument(e, 1) },
+		                      types, 2 };
 	struct types_type result = reckon(&c, op);
 	if (t->wraps)
 		wrap(&c, op, result);
@@ -168,7 +162,7 @@ static char letter_of(const char *types, size_t i)
 	return types[n] == '*' && n > 0 ? types[n - 1] : '?';
 }
 
-static void take(const struct call *c, size_t i, char letter, struct types_type common)
+static void take(const struct typed_call *c, size_t i, char letter, struct types_type common)
 {
 	struct types_type from = c->types[i], to = types_of(types_letter(letter));
 	if (letter == 'n') /* any number */
@@ -190,7 +184,8 @@ static void take(const struct call *c, size_t i, char letter, struct types_type 
 	plan_convert(c->args[i], from, to);
 }
 
-static struct types_type result_of(const struct call *c, char letter, struct types_type common)
+static struct types_type result_of(const struct typed_call *c, char letter,
+                                   struct types_type common)
 {
 	struct types_type first = c->n ? c->types[0] : types_of(TYPES_UNKNOWN);
 	switch (letter) {
@@ -221,7 +216,7 @@ static struct types_type result_of(const struct call *c, char letter, struct typ
 	}
 }
 
-static struct types_type function(const struct call *c, const char *types)
+static struct types_type function(const struct typed_call *c, const char *types)
 {
 	struct types_type common = types_of(TYPES_UNKNOWN);
 	autofree struct types_type *alike = xcalloc(c->n + 1, sizeof(*alike));
@@ -255,7 +250,7 @@ static void exact_mean(json_t *e, struct types_type result)
 }
 
 /* Decimals with more digits behind the point than a sum has. */
-static void shorten(const struct call *c)
+static void shorten(const struct typed_call *c)
 {
 	struct types_type sum = types_sum(c->types[0]);
 	if (c->types[0].kind != TYPES_DECIMAL || sum.scale == c->types[0].scale)
@@ -267,7 +262,7 @@ static void shorten(const struct call *c)
 }
 
 /* Between two moments lies one; of days it is a day. */
-static bool median_time(const struct call *c, const char *name, struct types_type *ret)
+static bool median_time(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	if (strcmp(name, "quantile_cont") != 0 || !c->n || !types_is_time(c->types[0]))
 		return false;
@@ -291,7 +286,7 @@ static bool is_text(struct types_type t)
 }
 
 /* What DuckDB would take in another sense: it counts a part of -0.1 from above. */
-static int refuse_arguments(const struct call *c, const char *name, struct err *err)
+static int refuse_arguments(const struct typed_call *c, const char *name, struct err *err)
 {
 	const char *why = NULL;
 	if (strcmp(name, "quantile_cont") == 0 && c->n == 2 && is_negative(c->args[1]))
@@ -314,7 +309,7 @@ static int refuse_arguments(const struct call *c, const char *name, struct err *
 }
 
 /* What is JSON already goes into other JSON as it is, not as a string. */
-static void nest_json(const struct call *c, const char *name)
+static void nest_json(const struct typed_call *c, const char *name)
 {
 	bool object = strcmp(name, "json_object") == 0;
 	if (!object && strcmp(name, "json_array") != 0 && strcmp(name, "to_json") != 0)
@@ -325,16 +320,6 @@ static void nest_json(const struct call *c, const char *name)
 		else if (c->types[i].json)
 			cast_in_place(c->args[i], "JSON");
 	}
-}
-
-/* One name to StarRocks, two to DuckDB. */
-static bool reverse_array(const struct call *c, const char *name, struct types_type *ret)
-{
-	if (strcmp(name, "reverse") != 0 || !c->types[0].nested)
-		return false;
-	json_object_set_new(c->e, "function_name", json_string("list_reverse"));
-	*ret = c->types[0];
-	return true;
 }
 
 static int others(struct typed *t, json_t *e)
@@ -349,7 +334,7 @@ static int others(struct typed *t, json_t *e)
 }
 
 /* percentile_approx(x, CAST(NULL AS DOUBLE)) */
-static bool is_of_no_percentile(const struct call *c, const char *name)
+static bool is_of_no_percentile(const struct typed_call *c, const char *name)
 {
 	const json_t *of = c->n == 2 ? json_object_get(c->args[1], "child") : NULL;
 	return strcmp(name, "approx_quantile") == 0 && of && plan_constant(of, "NULL_LITERAL");
@@ -358,7 +343,9 @@ static bool is_of_no_percentile(const struct call *c, const char *name)
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 {
 	autofree char *name = xstrdup(ast_str(e, "function_name")); /* it may change */
-	struct call c = { .t = t, .e = e, .n = json_array_size(json_object_get(e, "arguments")) };
+	struct typed_call c = { .t = t,
+		                .e = e,
+		                .n = json_array_size(json_object_get(e, "arguments")) };
 	autofree json_t **args = xcalloc(c.n + 1, sizeof(json_t *));
 	autofree struct types_type *types = xcalloc(c.n + 1, sizeof(*types));
 	int rc = others(t, e);
@@ -390,7 +377,7 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		plan_become(e, ast_new_cast(ast_new_call1("cardinality", json_incref(args[0])),
 		                            "BIGINT"));
 	nest_json(&c, name);
-	if (median_time(&c, name, ret) || reverse_array(&c, name, ret))
+	if (median_time(&c, name, ret) || bind_typed_overloaded(&c, name, ret))
 		return 0;
 	if (is_of_no_percentile(&c, name)) {
 		*ret = types_of(TYPES_DOUBLE);

@@ -185,7 +185,8 @@ static void become(json_t *e, struct types_type from, struct types_type to, int 
 void bind_typed_meet_items(struct typed *t, const char *function, json_t *const *args,
                            struct types_type *types)
 {
-	static const char *const functions[] = { "list_has_any", "list_has_all", "list_intersect" };
+	static const char *const functions[] = { "list_has_any", "list_has_all", "list_intersect",
+		                                 "||" };
 	struct types_type common;
 	int levels, other;
 	bool meets = false;
@@ -194,10 +195,13 @@ void bind_typed_meet_items(struct typed *t, const char *function, json_t *const 
 	if (!meets)
 		return;
 	struct types_type x = bottom(t, types[0], &levels), y = bottom(t, types[1], &other);
-	if (x.kind == TYPES_UNKNOWN || y.kind == TYPES_UNKNOWN || levels != other ||
+	if (x.kind == TYPES_UNKNOWN || y.kind == TYPES_UNKNOWN || levels != other || !levels ||
 	    !types_meet(TYPES_ONE_COLUMN, x, y, &common) ||
 	    (types_is_numeric(x) && types_is_numeric(y) && common.kind != TYPES_DOUBLE))
 		return;
 	become(args[0], x, common, levels);
 	become(args[1], y, common, levels);
+	for (int i = 0; i < levels; i++)
+		common = bind_typed_array(t, common);
+	types[0] = types[1] = common;
 }

@@ -74,7 +74,7 @@ static const struct kind expressions[] = {
 	{ "CAST", "child:E try_cast:S type_expr:T" },
 	{ "SUBQUERY",
 	  "subquery_type=SCALAR|EXISTS|NOT_EXISTS|ANY subquery:Q child:E comparison_type:S" },
-	{ "STAR", "relation_name:S" },
+	{ "STAR", "relation_name:S exclude_list:S" },
 	{ "LAMBDA", "lhs:E expr:E syntax_type=LAMBDA_KEYWORD" },
 };
 

@@ -212,7 +212,11 @@ static int put_nested_word(struct sql_norm *n, const struct sql_token *t, bool *
 	}
 	if (sql_norm_op(&n->next, "<") &&
 	    (sql_norm_word(t, "ARRAY") || sql_norm_word(t, "MAP") || sql_norm_word(t, "STRUCT")))
-		return sql_nested_type(&at, n->out, n->err);
+		return sql_norm_type(n);
+	if (sql_norm_word(t, "IGNORE") && sql_norm_word(&n->next, "NULLS"))
+		return sql_norm_ignore_nulls(n);
+	if (sql_norm_word(t, "TIMESTAMP") && call && !n->frames.v[n->frames.n - 1].type)
+		return buf_adds(n->out, "to_moment");
 	*ret_done = false;
 	return sql_norm_op(&n->next, "->") ? sql_lambda_head(&at, n->out, ret_done, n->err) : 0;
 }
@@ -326,7 +330,7 @@ static bool is_name(struct sql_norm *n, const struct sql_token *t)
 static int put_word(struct sql_norm *n, const struct sql_token *t)
 {
 	bool done;
-	int rc = sql_norm_as_of(n, t, &done);
+	int rc = sql_norm_from_word(n, t, &done);
 	if (rc == 0 && !done)
 		rc = put_keyword(n, t, &done);
 	if (rc < 0 || done)
@@ -419,6 +423,7 @@ static int put_parenthesis(struct sql_norm *n, const struct sql_token *t, const 
 	n->amount = n->amount && !sql_norm_op(t, "(");
 	if (sql_norm_op(t, ")") && n->frames.n > 1) {
 		const struct sql_frame *over = &n->frames.v[--n->frames.n];
+		(void)buf_adds(n->out, over->ignore_nulls ? " IGNORE NULLS" : "");
 		if (over->unseen)
 			return 0;
 		if (over->amount && sql_norm_word(&n->next, "OVER")) {
@@ -449,8 +454,7 @@ static int put_op(struct sql_norm *n, const struct sql_token *t)
 	    (sql_norm_word(&n->back[0], "JOIN") || sql_norm_word(&n->next, "_META_") ||
 	     sql_norm_word(&n->next, "_SYNC_MV_")))
 		return skip_hint(n);
-	if (sql_norm_op(t, "^"))
-		return sql_norm_refuse(n, t, "^ is not supported: write bitxor(a, b)");
+
 	if (sql_norm_op(t, "->"))
 		return put_arrow(n);
 	n->braces += sql_norm_op(t, "{") && sql_norm_word(&n->back[0], "MAP");
@@ -458,6 +462,8 @@ static int put_op(struct sql_norm *n, const struct sql_token *t)
 	    sql_norm_op(t, "->>") || sql_norm_op(t, "=>"))
 		return sql_norm_refuse(n, t, "not an operator here");
 	n->braces -= sql_norm_op(t, "}");
+	if (strchr("[]{}", t->text.p[0]))
+		return sql_norm_bracket(n, t);
 	if (sql_norm_op(t, ",") && f->limit_at && n->back[0].kind == SQL_TOK_NUMBER &&
 	    sql_norm_word(&n->back[1], "LIMIT"))
 		return put_limit_comma(n, f);
@@ -547,5 +553,8 @@ int sql_normalise(struct str sql, unsigned modes, struct buf *out, struct err *e
 	vec_push(&n.frames, (struct sql_frame){ 0 });
 	int rc = normalise(&n);
 	vec_free(&n.frames);
+	for (size_t i = 0; i < n.literals.n; i++)
+		free(n.literals.v[i].type);
+	vec_free(&n.literals);
 	return rc;
 }

@@ -183,3 +183,55 @@ int sql_norm_as_of(struct sql_norm *n, const struct sql_token *t, bool *ret_done
 	buf_add_quoted(n->out, name, '"');
 	return rc;
 }
+
+static int put_partitions(struct sql_norm *n)
+{
+	_cleanup_buf_ struct buf name = BUF_INIT(SQL_TEXT_MAX);
+	struct sql_token t;
+	int rc = sql_norm_advance(n, &t);
+	(void)sql_token_bytes(&n->back[0], &name);
+	for (const char *mark = META_IN "P"; rc == 0 && (rc = sql_norm_advance(n, &t)) == 0;
+	     mark = META_IN) {
+		if (t.kind != SQL_TOK_WORD && t.kind != SQL_TOK_QUOTED)
+			return sql_norm_refuse(n, &t, "the name of a partition is expected");
+		(void)buf_adds(&name, mark);
+		(void)sql_token_bytes(&t, &name);
+		if ((rc = sql_norm_advance(n, &t)) < 0 || sql_norm_op(&t, ")"))
+			break;
+		if (!sql_norm_op(&t, ","))
+			return sql_norm_refuse(n, &t, "a comma is expected");
+	}
+	n->out->len = n->back_at;
+	(void)buf_addc(n->out, ' ');
+	buf_add_quoted(n->out, buf_cstr(&name), '"');
+	return rc;
+}
+
+int sql_norm_from_word(struct sql_norm *n, const struct sql_token *t, bool *ret_done)
+{
+	struct sql_frame *f = &n->frames.v[n->frames.n - 1];
+	const struct sql_token *before = &n->back[1];
+	bool behind_table =
+		(n->back[0].kind == SQL_TOK_WORD || n->back[0].kind == SQL_TOK_QUOTED) &&
+		(sql_norm_word(before, "FROM") || sql_norm_word(before, "JOIN") ||
+	         sql_norm_op(before, ".") || sql_norm_op(before, ",") || sql_norm_op(before, "("));
+	*ret_done = f->from;
+	if (!f->from)
+		return 0;
+	if (behind_table && (sql_norm_word(t, "PARTITION") || sql_norm_word(t, "PARTITIONS")) &&
+	    sql_norm_op(&n->next, "("))
+		return put_partitions(n);
+	if (sql_norm_word(&n->back[0], "RIGHT") &&
+	    (sql_norm_word(t, "SEMI") || sql_norm_word(t, "ANTI"))) {
+		f->semi = sql_norm_word(t, "SEMI") ? "SEMI" : "ANTI";
+		return 0;
+	}
+	if (f->semi && (sql_norm_word(t, "USING") ||
+	                (sql_norm_word(t, "JOIN") && !sql_norm_word(&n->back[0], f->semi))))
+		return sql_norm_refuse(n, t, "ON is expected behind the table of this join");
+	*ret_done = f->semi && sql_norm_word(t, "ON");
+	if (!*ret_done)
+		return sql_norm_as_of(n, t, ret_done);
+	sql_norm_condition(n, f);
+	return buf_addf(n->out, "ON '" META_IN "%s' AND ", TAKE_PTR(f->semi));
+}

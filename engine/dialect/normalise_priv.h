@@ -16,23 +16,32 @@ struct sql_join {
 
 struct sql_frame { /* of one open parenthesis */
 	bool cast, concat;
-	bool convert;    /* CONVERT(x, type): a CAST whose AS is a comma */
-	bool type;       /* after the AS of a CAST */
-	bool interval;   /* after INTERVAL: a unit comes */
-	unsigned nots;   /* "(NOT" of ! that end with the operand */
-	unsigned cases;  /* CASE without its END */
-	size_t order_at; /* where ORDER BY begins in the output, of a GROUP_CONCAT; 0: nowhere */
-	size_t limit_at; /* where the first number of LIMIT begins; 0: nowhere */
-	bool from;       /* in a FROM clause */
-	bool tables;     /* all of it is a list of tables: FROM a, (b, c) */
-	bool comma;      /* with a comma in it */
-	bool unseen;     /* TABLE(f(x)) is f(x) */
-	bool amount;     /* of INTERVAL f(x) DAY: parentheses around all of it end here */
+	bool convert;      /* CONVERT(x, type): a CAST whose AS is a comma */
+	bool type;         /* after the AS of a CAST */
+	bool interval;     /* after INTERVAL: a unit comes */
+	unsigned nots;     /* "(NOT" of ! that end with the operand */
+	unsigned cases;    /* CASE without its END */
+	size_t order_at;   /* where ORDER BY begins in the output, of a GROUP_CONCAT; 0: nowhere */
+	size_t limit_at;   /* where the first number of LIMIT begins; 0: nowhere */
+	bool from;         /* in a FROM clause */
+	bool tables;       /* all of it is a list of tables: FROM a, (b, c) */
+	bool comma;        /* with a comma in it */
+	bool ignore_nulls; /* said of an argument: DuckDB wants it behind the last */
+	const char *semi;  /* "SEMI" or "ANTI", of a RIGHT join until its ON */
+	bool unseen;       /* TABLE(f(x)) is f(x) */
+	bool amount;       /* of INTERVAL f(x) DAY: parentheses around all of it end here */
 	struct sql_join joins[SQL_NORM_JOINS];
 	size_t n_joins;
 };
 
+struct sql_literal { /* ARRAY<INT>[1, 2]: it is cast where its bracket closes */
+	char *type;
+	int depth;
+};
+
 struct sql_norm {
+	VEC(struct sql_literal) literals;
+	int depth; /* of [ and { */
 	struct str sql;
 	unsigned modes;
 	struct sql_lexer lx;
@@ -73,7 +82,14 @@ int sql_norm_end_joins(struct sql_norm *n, struct sql_frame *f);
 int sql_norm_files(struct sql_norm *n);
 /* t [FOR] VERSION|TIMESTAMP AS OF x becomes one name: t, META_IN, V or T, x. */
 int sql_norm_as_of(struct sql_norm *n, const struct sql_token *t, bool *ret_done);
+/* Likewise t PARTITION (a, b): t, META_IN, P, the names with META_IN between. And RIGHT SEMI JOIN, RIGHT ANTI JOIN. */
+int sql_norm_from_word(struct sql_norm *n, const struct sql_token *t, bool *ret_done);
 /* ( after FROM, a comma or JOIN: a list of tables unless it is a query. */
 bool sql_norm_begins_tables(const struct sql_norm *n, const struct sql_frame *f);
+
+/* == normalise_values.c: at ARRAY, MAP or STRUCT before a <; at one of []{}; at IGNORE before NULLS ========== */
+int sql_norm_type(struct sql_norm *n);
+int sql_norm_bracket(struct sql_norm *n, const struct sql_token *t);
+int sql_norm_ignore_nulls(struct sql_norm *n);
 
 #endif

@@ -26,13 +26,22 @@ static json_t *concat(const json_t *call)
 	return all;
 }
 
+/* Of texts, or of arrays: bind/typed_overload.c */
+static json_t *concat_any(const json_t *call)
+{
+	json_t *all = ast_new_call1("roost_joined", ast_arg(call, 0));
+	for (size_t i = 1; i < ast_arg_count(call); i++)
+		all = ast_new_operator("||", all, ast_new_call1("roost_joined", ast_arg(call, i)));
+	return all;
+}
+
 /* d + INTERVAL…, where d may be text and a plain number counts days. */
 static json_t *date_shift(const json_t *call, const char *op)
 {
 	json_t *d = ast_arg(call, 0), *by = ast_arg(call, 1);
 	if (strncmp(ast_str(by, "function_name"), "to_", 3) != 0)
 		by = ast_new_call1("to_days", ast_new_cast(by, "INTEGER"));
-	return ast_new_operator(op, d, by);
+	return ast_new_call1("roost_moment", ast_new_operator(op, d, by));
 }
 
 /* NULL when any argument is: DuckDB's own skips them. Sorted, since a repeated argument doubles with each nesting. */
@@ -174,6 +183,19 @@ static int group_concat(const struct sql_allow_context *cx, const struct plan_fu
 	json_t *by = said ? ast_arg(last, 0) : ast_new_string(legacy ? ", " : ",");
 	if (said)
 		json_array_remove(args, n - 1);
+	DATA_EACH(order, data_get(call, "order_bys.orders")) {
+		int64_t place = 0;
+		if (!ast_int(json_object_get(order, "expression"), &place))
+			continue;
+		if (place < 1 || (uint64_t)place > ast_arg_count(call)) {
+			json_decref(by);
+			return err_set(err, SQL_ERR(1064),
+			               "ORDER BY position %lld is not in group_concat output list.",
+			               (long long)place);
+		}
+		json_object_set_new(order, "expression",
+		                    json_deep_copy(ast_argument(call, (size_t)place - 1)));
+	}
 	json_t *all = ast_arg_count(call) > 1 ? concat(call) : ast_arg(call, 0);
 	json_object_set_new(call, "arguments",
 	                    json_pack("[{s:s, s:o}, {s:s, s:o}]", "name", "", "expression", all,
@@ -215,22 +237,36 @@ static json_t *field(const json_t *call)
 static void count_distinct(json_t *call)
 {
 	bool sum = strcasecmp(ast_str(call, "function_name"), "multi_distinct_sum") == 0;
+	bool all = strcasecmp(ast_str(call, "function_name"), "array_agg_distinct") == 0;
 	json_t *args = json_object_get(call, "arguments");
 	while (json_array_size(args) > 1)
 		json_array_remove(args, json_array_size(args) - 1);
-	json_object_set_new(call, "function_name", json_string(sum ? "sum" : "count"));
+	json_object_set_new(call, "function_name",
+	                    json_string(sum   ? "sum"
+	                                : all ? "list"
+	                                      : "count"));
 	json_object_set_new(call, "distinct", json_true());
 }
 
 /* The hash so far is the next one's seed. */
-static json_t *murmur(const json_t *call)
+static json_t *murmur(const struct plan_function *f, const json_t *call)
 {
 	enum { SEED = 104729 };
-	json_t *hash = ast_new_int(SEED);
+	json_t *hash = ast_new_int(f->duck ? 0 : SEED);
 	for (size_t i = 0; i < ast_arg_count(call); i++)
-		hash = ast_new_call2("roost_murmur", ast_new_cast(ast_arg(call, i), "VARCHAR"),
-		                     hash);
+		hash = ast_new_call2(f->duck ? f->duck : "roost_murmur",
+		                     ast_new_cast(ast_arg(call, i), "VARCHAR"), hash);
 	return hash;
+}
+
+/* To md5sum() a NULL is an empty text. */
+static json_t *together(const struct plan_function *f, const json_t *call)
+{
+	json_t *all = json_array();
+	for (size_t i = 0; i < ast_arg_count(call); i++)
+		json_array_append_new(all, ast_arg(call, i));
+	_cleanup_json_ json_t *lenient = ast_new_function("concat", all);
+	return ast_new_call1(f->duck, strstr(f->name, "md5") ? TAKE_PTR(lenient) : concat(call));
 }
 
 /* to_binary(x, 'hex') and from_binary(). */
@@ -268,9 +304,13 @@ static json_t *days_between(const json_t *call)
 }
 
 /* Those that need nothing but their arguments. */
-static json_t *rewrite_plain(enum plan_rewrite how, json_t *call)
+static json_t *rewrite_plain(const struct plan_function *f, json_t *call)
 {
-	switch (how) {
+	switch (f->rewrite) {
+	case PLAN_RW_FORM:
+		return sql_form(f, call);
+	case PLAN_RW_TOGETHER:
+		return together(f, call);
 	case PLAN_RW_REGEXP:
 		return ast_new_call2("regexp_matches", ast_arg(call, 0), ast_arg(call, 1));
 	case PLAN_RW_DATE:
@@ -284,13 +324,13 @@ static json_t *rewrite_plain(enum plan_rewrite how, json_t *call)
 		return ast_new_operator("-", ast_new_call1("isodow", ast_arg(call, 0)),
 		                        ast_new_int(1));
 	case PLAN_RW_CONCAT:
-		return concat(call);
+		return concat_any(call);
 	case PLAN_RW_GREATEST:
 		return extreme(call, "DESC");
 	case PLAN_RW_LEAST:
 		return extreme(call, "ASC");
 	case PLAN_RW_MURMUR:
-		return murmur(call);
+		return murmur(f, call);
 	case PLAN_RW_FIELD:
 		return field(call);
 	case PLAN_RW_FINITE:
@@ -352,11 +392,6 @@ int sql_rewrite(const struct sql_allow_context *cx, const struct plan_function *
 	case PLAN_RW_FIELDS:
 	case PLAN_RW_LAMBDA:
 		return sql_rewrite_nested(f, call, ret_new, err);
-	case PLAN_RW_FORM:
-	case PLAN_RW_TOGETHER:
-		*ret_new = f->rewrite == PLAN_RW_FORM ? sql_form(f, call)
-		                                      : ast_new_call1(f->duck, concat(call));
-		return 0;
 	case PLAN_RW_GROUP_CONCAT:
 		return group_concat(cx, f, call, err);
 	case PLAN_RW_DISTINCT_COUNT:
@@ -366,7 +401,7 @@ int sql_rewrite(const struct sql_allow_context *cx, const struct plan_function *
 		*ret_new = session_value(cx, f->rewrite, call);
 		return 0;
 	default:
-		*ret_new = rewrite_plain(f->rewrite, call);
+		*ret_new = rewrite_plain(f, call);
 		return 0;
 	}
 }

@@ -37,6 +37,8 @@ static json_t *to_json(const struct plan_function *f, const json_t *call)
 	json_t *args = json_array();
 	for (size_t i = 0; i < ast_arg_count(call); i++)
 		json_array_append_new(args, ast_arg(call, i));
+	if (strcmp(f->name, "json_object") == 0 && ast_arg_count(call) % 2)
+		json_array_append_new(args, ast_new_null());
 	ast_replace(args, with_names, NULL);
 	json_t *made = ast_new_cast(ast_new_function(f->name, args), "VARCHAR");
 	return ast_new_function("roost_json", json_pack("[o]", made));
@@ -45,25 +47,16 @@ static json_t *to_json(const struct plan_function *f, const json_t *call)
 /* == structs ================================================================================================= */
 static int fields(json_t *call, json_t **ret_new, struct err *err)
 {
-	size_t n = ast_arg_count(call);
-	json_t *args = json_array();
-	for (size_t i = 0; i + 1 < n; i += 2) {
-		_cleanup_json_ json_t *name = ast_arg(call, i);
-		const char *text = ast_str(json_object_get(name, "literal"), "text");
-		if (!*text)
-			break;
-		json_array_append_new(args, json_pack("{s:s, s:o}", "name", text, "expression",
-		                                      ast_alias(ast_arg(call, i + 1), text)));
-	}
-	*ret_new = ast_new_function("struct_pack", json_array());
-	json_object_set(*ret_new, "arguments", args);
-	bool good = n % 2 == 0 && json_array_size(args) == n / 2;
-	json_decref(args);
-	return good ? 0
-	            : err_set(err, SQL_ERR(1064),
-	                      "Getting analyzing error. Detail message: named_struct takes pairs "
-	                      "of "
-	                      "a name in quotes and a value.");
+	_cleanup_json_ json_t *args = json_array();
+	for (size_t i = 0; i < ast_arg_count(call); i++)
+		json_array_append_new(args, ast_arg(call, i));
+	*ret_new = sql_named_struct(args);
+	return *ret_new ? 0
+	                : err_set(err, SQL_ERR(1064),
+	                          "Getting analyzing error. Detail message: named_struct takes "
+	                          "pairs "
+	                          "of "
+	                          "a name in quotes and a value.");
 }
 
 /* map(1, 'a', 2, 'b'); of two arrays, as the parser makes them of MAP{…}, it is DuckDB's. */
@@ -191,20 +184,53 @@ static json_t *one_array(const json_t *call, size_t from, size_t n, json_t **fun
 	return n == 1 ? ast_new_function("map_entries", all) : side_by_side(all);
 }
 
+/* Whether an item is so; NULL where one that is not known would decide it. */
+#define ANY_IS(truth)                                                                              \
+	"let(cast($1,BOOLEAN[]),\\l:if(list_contains(@l,cast(" truth ",BOOLEAN)),cast(1,BOOLEAN)," \
+	"when(=(len(@l),list_count(@l)),cast(0,BOOLEAN))))"
+
+static json_t *matches(const struct plan_function *f, json_t *truths)
+{
+	return sql_form_of(strcmp(f->name, "any_match") == 0   ? ANY_IS("1")
+	                   : strcmp(f->name, "all_match") == 0 ? "not(" ANY_IS("0") ")"
+	                                                       : "not(" ANY_IS("1") ")",
+	                   json_pack("[o]", truths));
+}
+
+static json_t *filtered(json_t *array, json_t *truths)
+{
+	return sql_form_of("each(list_filter($1,\\x;i:item($2,@i)))",
+	                   json_pack("[o,o]", array, ast_new_cast(truths, "BOOLEAN[]")));
+}
+
+static json_t *sorted_by(json_t *array, json_t *keys)
+{
+	return sql_form_of(
+		"each(coalesce(list_select($1,list_grade_up($2,'ASC','NULLS FIRST')),$1))",
+		json_pack("[o,o]", array, keys));
+}
+
+/* Keys that are all NULL leave the order alone. Inside of a row DuckDB puts NULL last. */
+static json_t *one_key(json_t *keys, const json_t *array)
+{
+	json_t *parts = json_array();
+	for (size_t i = 1; i <= json_array_size(keys); i++) {
+		json_t *part = ast_new_call2("struct_extract", ast_new_parameter("__keys"),
+		                             ast_new_int((int64_t)i));
+		json_array_append_new(parts, ast_new_not_null(part));
+		json_array_append_new(parts, part);
+	}
+	json_t *rows = ast_new_call2("list_resize", ast_new_function("list_zip", json_incref(keys)),
+	                             length_of(array));
+	return ast_new_call2("list_transform", rows,
+	                     ast_new_lambda("__keys", ast_new_function("row", parts)));
+}
+
 /* What becomes of the items that the function made. */
 static json_t *outcome(const struct plan_function *f, const json_t *call, bool leads, json_t *made)
 {
-	static const char *const truths[][2] = { { "all_match", "list_bool_and" },
-		                                 { "any_match", "list_bool_or" },
-		                                 { "none_match", "list_bool_or" } };
-	for (size_t i = 0; i < ARRAY_LEN(truths); i++) {
-		if (strcmp(f->name, truths[i][0]) != 0)
-			continue;
-		made = ast_new_function(truths[i][1], json_pack("[o]", made));
-		return i < 2 ? made
-		             : json_pack("{s:s, s:s, s:s, s:[o]}", "class", "OPERATOR", "type",
-		                         "OPERATOR_NOT", "alias", "", "children", made);
-	}
+	if (strstr(f->name, "_match"))
+		return matches(f, made);
 	if (strcmp(f->name, "map_filter") == 0 || strcmp(f->name, "map_apply") == 0)
 		return ast_new_function("map_from_entries", json_pack("[o]", made));
 	json_t *map = ast_arg(call, leads);
@@ -225,26 +251,16 @@ static int without_function(const struct plan_function *f, const json_t *call, j
 	size_t n = ast_arg_count(call);
 	bool filter = strcmp(f->name, "array_filter") == 0;
 	bool sort = strcmp(f->name, "array_sortby") == 0;
-	if (filter) {
-		static const struct plan_function by_truth = {
-			.min_args = 2,
-			.rewrite = PLAN_RW_FORM,
-			.duck = "let($1,\\a:if(is_null(@a),@a,list_transform(list_filter(list_zip(@"
-				"a,"
-				"coalesce(cast($2,BOOLEAN[]),cast(list_pack(),BOOLEAN[])),"
-				"cast(1,BOOLEAN)),\\p:coalesce(struct_extract(@p,2),"
-				"cast(0,BOOLEAN))),\\p:struct_extract(@p,1))))"
-		};
-		*ret_new = sql_form(&by_truth, call);
+	if (filter && n == 2)
+		*ret_new = filtered(ast_arg(call, 0), ast_arg(call, 1));
+	else if (strcmp(f->name, "map_filter") == 0)
+		*ret_new = ast_new_call1(
+			"map_from_entries",
+			filtered(ast_new_call1("map_entries", ast_arg(call, 0)), ast_arg(call, 1)));
+	else if (n == 1)
+		*ret_new = matches(f, ast_arg(call, 0));
+	if (*ret_new)
 		return 0;
-	}
-	if (n == 1) {
-		json_t *truth = ast_new_cast(ast_arg(call, 0), "BOOLEAN[]");
-		*ret_new = ast_new_function(strcmp(f->name, "all_match") == 0 ? "list_bool_and"
-		                                                              : "list_bool_or",
-		                            json_pack("[o]", truth));
-		return 0;
-	}
 	if (!sort)
 		return err_set(err, SQL_ERR(1064),
 		               "Getting analyzing error. Detail message: %s takes arrays and a "
@@ -253,15 +269,8 @@ static int without_function(const struct plan_function *f, const json_t *call, j
 	_cleanup_json_ json_t *keys = json_array(), *array = ast_arg(call, 0);
 	for (size_t i = 1; i < n; i++)
 		json_array_append_new(keys, ast_arg(call, i));
-	json_t *by = json_incref(json_array_get(keys, 0));
-	if (n > 2) { /* keys that are all NULL leave the order alone */
-		json_decref(by);
-		by = ast_new_call2("list_resize", ast_new_function("list_zip", json_incref(keys)),
-		                   length_of(array));
-	}
-	json_t *order = ast_new_call1("list_grade_up", by);
-	json_t *sorted = ast_new_coalesce(ast_new_call2("list_select", json_incref(array), order),
-	                                  json_incref(array));
+	json_t *sorted =
+		sorted_by(json_incref(array), n > 2 ? one_key(keys, array) : ast_arg(call, 1));
 	*ret_new = of_one_size(sorted, array, keys,
 	                       "Input arrays' size are not equal in array_sortby.");
 	return 0;
@@ -279,12 +288,11 @@ static int of_items(const struct plan_function *f, const json_t *call, json_t **
 		return without_function(f, call, ret_new, err);
 	json_t *function = json_incref(leads ? first : last);
 	json_t *items = one_array(call, leads, n - 1, &function);
-	json_t *made = ast_new_call2(filter ? "list_filter" : "list_transform", json_incref(items),
-	                             function);
-	if (sort)
-		made = ast_new_call2("list_select", json_incref(items),
-		                     ast_new_function("list_grade_up", json_pack("[o]", made)));
-	json_decref(items);
+	json_t *made =
+		ast_new_call2(filter && n == 2 ? "list_filter" : "list_transform", items, function);
+	if (sort || (filter && n > 2))
+		made = (sort ? sorted_by : filtered)(json_deep_copy(ast_argument(call, leads)),
+		                                     made);
 	*ret_new = outcome(f, call, leads, made);
 	return 0;
 }

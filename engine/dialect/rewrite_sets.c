@@ -1,6 +1,7 @@
 /* BITMAP and HLL: sets of whole numbers, which are arrays here. Of an HLL they are what its registers have seen. */
 #include <string.h>
 
+#include "engine/dialect/form.h"
 #include "engine/plan/ast.h"
 #include "engine/plan/functions.h"
 #include "engine/dialect/allow.h"
@@ -50,6 +51,21 @@ static json_t *all_of(const json_t *call, const json_t *set)
 	return ast_new_call1("list_distinct", all); /* without NULL */
 }
 
+/* (set, column, value…): the numbers that rows of each of the values have. */
+static json_t *in_all(const json_t *call)
+{
+	json_t *common = NULL;
+	for (size_t i = 2; i < ast_arg_count(call); i++) {
+		_cleanup_json_ json_t *own = sql_form_of(
+			"when(=($2,$3),$1)",
+			json_pack("[o,o,o]", json_deep_copy(ast_argument(call, 0)),
+		                  json_deep_copy(ast_argument(call, 1)), ast_arg(call, i)));
+		common = common ? ast_new_call2("list_intersect", common, all_of(call, own))
+		                : all_of(call, own);
+	}
+	return common;
+}
+
 int sql_rewrite_sets(const struct plan_function *f, const json_t *call, json_t **ret_new,
                      struct err *err)
 {
@@ -64,11 +80,24 @@ int sql_rewrite_sets(const struct plan_function *f, const json_t *call, json_t *
 		                                                      ast_new_string(","))));
 		return 0;
 	}
+	if (strcmp(f->name, "intersect_count") == 0) {
+		*ret_new = sql_form_of("coalesce(len($1),0)", json_pack("[o]", in_all(call)));
+		return 0;
+	}
+	if (strcmp(f->name, "array_unique_agg") == 0) {
+		_cleanup_json_ json_t *all = ast_new_call1(
+			"",
+			ast_new_call1("flatten", aggregate(call, "list", json_incref(set), false)));
+		*ret_new =
+			ast_new_call1("list_sort", sql_form(plan_function("array_distinct"), all));
+		return 0;
+	}
 	json_t *one = counts ? only_item(set) : NULL;
 	if (one) { /* nobody asks for the numbers themselves */
 		*ret_new = aggregate(call, "count", one, true);
 		return 0;
 	}
-	*ret_new = ast_new_call1(counts ? "len" : "list_sort", all_of(call, set));
+	*ret_new = sql_form_of(counts ? "coalesce(len($1),0)" : "list_sort($1)",
+	                       json_pack("[o]", all_of(call, set)));
 	return 0;
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/dialect/form.h"
 #include "engine/plan/ast.h"
 #include "engine/plan/functions.h"
 #include "engine/dialect/allow.h"
@@ -27,7 +28,9 @@ void sql_note_moment(const struct sql_allow_context *cx)
 /* == zones =================================================================================================== */
 static void note_zone(const struct sql_allow_context *cx)
 {
-	if (!cx->zone_stays)
+	if (cx->zoned)
+		*cx->zoned = true;
+	else
 		sql_note_moment(cx);
 }
 
@@ -72,7 +75,8 @@ static json_t *unix_timestamp(const struct sql_allow_context *cx, const json_t *
 	if (!fixed)
 		t = ast_new_call2("timezone", ast_new_string(cx->zone), t);
 	json_t *seconds = ast_new_cast(ast_new_call1("floor", ast_new_call1("epoch", t)), "BIGINT");
-	return fixed && offset ? ast_new_operator("-", seconds, ast_new_int(offset)) : seconds;
+	seconds = fixed && offset ? ast_new_operator("-", seconds, ast_new_int(offset)) : seconds;
+	return ast_new_call2("roost_at_least", seconds, ast_new_int(0));
 }
 
 static json_t *minutes(int seconds)
@@ -118,23 +122,32 @@ static json_t *shift_zone(const struct sql_allow_context *cx, json_t *t, const j
 static json_t *from_unixtime(const struct sql_allow_context *cx, bool milliseconds,
                              const json_t *call)
 {
-	static const int64_t last = 253402243199;
 	note_zone(cx);
-	json_t *n = ast_new_cast(ast_arg(call, 0), "BIGINT");
-	json_t *seconds = milliseconds
-	                          ? ast_new_operator("//", json_deep_copy(n), ast_new_int(1000))
-	                          : json_deep_copy(n);
-	_cleanup_json_ json_t *inside = json_pack(
-		"[o, o]", ast_new_compare("COMPARE_GREATERTHANOREQUALTO", n, ast_new_int(0)),
-		ast_new_compare("COMPARE_LESSTHANOREQUALTO", json_deep_copy(seconds),
-	                        ast_new_int(last)));
-	seconds = ast_new_case(ast_and(inside), seconds, ast_new_null());
+	json_t *seconds = sql_form_of(milliseconds ? "//(roost_natural(cast($1,BIGINT)),1000)"
+	                                           : "roost_natural(cast($1,BIGINT))",
+	                              json_pack("[o]", ast_arg(call, 0)));
+	seconds = sql_form_of("-(253402243199,roost_natural(-(253402243199,$1)))",
+	                      json_pack("[o]", seconds));
 	json_t *t = ast_arg_count(call) < 3 ? local_time(cx, seconds)
 	                                    : shift_zone(cx, ast_new_call1("to_timestamp", seconds),
 	                                                 ast_argument(call, 2), false);
 	if (!t)
 		return ast_new_cast(ast_new_null(), "VARCHAR");
 	return ast_arg_count(call) > 1 ? ast_new_call2("roost_format", t, ast_arg(call, 1)) : t;
+}
+
+/* Seconds since 1970, or with a scale of 3 or 6 parts of them. */
+static json_t *to_datetime(const struct sql_allow_context *cx, bool local, const json_t *call)
+{
+	_cleanup_json_ json_t *zone = ast_new_string(local ? cx->zone : "UTC");
+	note_zone(cx);
+	json_t *t = sql_form_of(
+		"timezone('UTC',roost_moment(make_timestamp(cast(*(cast(cast($1,BIGINT),HUGEINT),"
+		"item(list_pack(1000000,1000,1),list_position(list_pack(0,3,6),$2))),BIGINT))))",
+		json_pack("[o,o]", ast_arg(call, 0),
+	                  ast_arg_count(call) > 1 ? ast_arg(call, 1) : ast_new_int(0)));
+	t = shift_zone(cx, t, zone, false);
+	return ast_new_call1("roost_moment", t ? t : ast_new_null());
 }
 
 /* Zones that nobody knows give NULL. */
@@ -261,7 +274,9 @@ int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_funct
 		*ret_new = unix_timestamp(cx, call);
 		return 0;
 	case PLAN_RW_FROM_UNIXTIME:
-		*ret_new = from_unixtime(cx, strstr(f->name, "_ms") != NULL, call);
+		*ret_new = strstr(f->name, "to_datetime")
+		                   ? to_datetime(cx, !strstr(f->name, "_ntz"), call)
+		                   : from_unixtime(cx, strstr(f->name, "_ms") != NULL, call);
 		return 0;
 	case PLAN_RW_CONVERT_TZ:
 		*ret_new = convert_tz(cx, call);
@@ -284,6 +299,11 @@ int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_funct
 		return 0;
 	default: /* PLAN_RW_NOW, PLAN_RW_TODAY */
 		*ret_new = now(cx, cx->zone, f->rewrite == PLAN_RW_NOW ? "TIMESTAMP" : "DATE");
+		if (ast_arg_count(call)) /* so many digits of a second */
+			*ret_new = sql_form_of(
+				"+($1,to_milliseconds(cast(trunc($2,-($3,3)),BIGINT)))",
+				json_pack("[o,o,o]", *ret_new, ast_new_int(cx->now_ms % 1000),
+			                  ast_arg(call, 0)));
 		return 0;
 	}
 }

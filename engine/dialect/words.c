@@ -50,6 +50,22 @@ static bool between(const char *msg, const char *before, const char *after, stru
 	return true;
 }
 
+static void add_signature(struct str said, struct buf *out)
+{
+	static const char *const words[][2] = { { "roost_", "" },           { "list_", "array_" },
+		                                { "_LITERAL", "" },         { "STRING", "VARCHAR" },
+		                                { "HUGEINT", "LARGEINT" },  { "BLOB", "VARBINARY" },
+		                                { "TIMESTAMP", "DATETIME" } };
+	while (said.len) {
+		size_t i = 0;
+		while (i < ARRAY_LEN(words) && !str_starts(said, words[i][0]))
+			i++;
+		size_t len = i < ARRAY_LEN(words) ? strlen(words[i][0]) : 1;
+		(void)(i < ARRAY_LEN(words) ? buf_adds(out, words[i][1]) : buf_addc(out, *said.p));
+		said = (struct str){ said.p + len, said.len - len };
+	}
+}
+
 /* Faults that StarRocks has words of its own for. */
 static bool known_fault(const char *msg, struct buf *out)
 {
@@ -71,7 +87,9 @@ static bool known_fault(const char *msg, struct buf *out)
 	}
 	if (!between(msg, "No function matches the given name and argument types '", "'", &name))
 		return false;
-	(void)buf_addf(out, ANALYZING "No matching function with signature: %.*s.", STR_ARG(name));
+	(void)buf_adds(out, ANALYZING "No matching function with signature: ");
+	add_signature(name, out);
+	(void)buf_addc(out, '.');
 	return true;
 }
 

@@ -10,6 +10,7 @@
 #include "engine/duck/values.h"
 #include "engine/types/address.h"
 #include "engine/types/calendar.h"
+#include "engine/types/funnel.h"
 #include "engine/types/text.h"
 #include "lib/base/mem.h"
 
@@ -71,6 +72,50 @@ static bool format_bytes(vectors v, idx_t at, vectors out)
 static bool time_seconds(vectors v, idx_t at, vectors out)
 {
 	return types_time_seconds(duck_text_at(&v[0], at), number(out, at));
+}
+
+static bool natural(vectors v, idx_t at, vectors out)
+{
+	return (*number(out, at) = *number(&v[0], at)) >= 0;
+}
+
+static bool at_least(vectors v, idx_t at, vectors out)
+{
+	*number(out, at) = *number(&v[*number(&v[0], at) < *number(&v[1], at)], at);
+	return true;
+}
+
+static bool shift_left(vectors v, idx_t at, vectors out)
+{
+	uint64_t by = (uint64_t)*number(&v[1], at);
+	*number(out, at) = by < 64 ? (int64_t)((uint64_t)*number(&v[0], at) << by) : 0;
+	return true;
+}
+
+static bool percentile_place(vectors v, idx_t at, vectors out)
+{
+	double part = ((double *)v[1].data)[at];
+	if (!(part >= 0 && part <= 1))
+		return duck_refuse(
+			"percentile_disc second parameter'value should be between 0 and 1");
+	*number(out, at) = 1 + (int64_t)ceil((double)(*number(&v[0], at) - 1) * part);
+	return true;
+}
+
+/* NULL outside of the years 0 to 9999. */
+static bool moment(vectors v, idx_t at, vectors out)
+{
+	int64_t micros = *number(out, at) = *number(&v[0], at);
+	return micros >= -62167219200000000 && micros < 253402300800000000;
+}
+
+static bool funnel(vectors v, idx_t at, vectors out)
+{
+	if (*number(&v[1], at) < 0)
+		return duck_refuse("window_funnel: the window must be 0 or more");
+	*number(out, at) =
+		types_funnel(duck_text_at(&v[0], at), *number(&v[1], at), *number(&v[2], at));
+	return true;
 }
 
 /* == bytes written as text =================================================================================== */
@@ -186,6 +231,27 @@ static bool xx3(vectors v, idx_t at, vectors out)
 	return true;
 }
 
+static bool xx3_seeded(vectors v, idx_t at, vectors out)
+{
+	struct str text = duck_text_at(&v[0], at);
+	((uint64_t *)out->data)[at] =
+		XXH3_64bits_withSeed(text.p, text.len, (uint64_t)*number(&v[1], at));
+	return true;
+}
+
+static bool md5_number(vectors v, idx_t at, vectors out)
+{
+	const struct str text = duck_text_at(&v[0], at);
+	unsigned char digest[EVP_MAX_MD_SIZE];
+	unsigned __int128 n = 0;
+	if (!EVP_Digest(text.p, text.len, digest, NULL, EVP_md5(), NULL))
+		return false;
+	for (size_t i = 0; i < sizeof(n); i++)
+		n = n << 8 | digest[i];
+	memcpy((char *)out->data + at * sizeof(n), &n, sizeof(n));
+	return true;
+}
+
 static bool xx3_large(vectors v, idx_t at, vectors out)
 {
 	struct str text = duck_text_at(&v[0], at);
@@ -235,6 +301,14 @@ duckdb_state duck_words_register(duckdb_connection con)
 		{ "roost_url_parameter", url_parameter, TEXT, { TEXT, TEXT } },
 		{ "roost_xx3", xx3, WHOLE, { TEXT } },
 		{ "roost_xx3_large", xx3_large, DUCKDB_TYPE_HUGEINT, { TEXT } },
+		{ "roost_xx3_seeded", xx3_seeded, WHOLE, { TEXT, WHOLE } },
+		{ "roost_md5_number", md5_number, DUCKDB_TYPE_HUGEINT, { TEXT } },
+		{ "roost_natural", natural, WHOLE, { WHOLE } },
+		{ "roost_at_least", at_least, WHOLE, { WHOLE, WHOLE } },
+		{ "roost_shift_left", shift_left, WHOLE, { WHOLE, WHOLE } },
+		{ "roost_percentile_place", percentile_place, WHOLE, { WHOLE, REAL } },
+		{ "roost_moment", moment, DUCKDB_TYPE_TIMESTAMP, { DUCKDB_TYPE_TIMESTAMP } },
+		{ "roost_funnel", funnel, WHOLE, { TEXT, WHOLE, WHOLE } },
 		{ "roost_point", point, TEXT, { REAL, REAL } },
 		{ "roost_sphere", sphere, REAL, { REAL, REAL, REAL, REAL } },
 		{ "roost_url_part", url_part, TEXT, { TEXT, TEXT } },

@@ -15,7 +15,7 @@
  *                     storage:"local"|"bucket", volume?, properties:{…}, comment?, replicas:[[node id…] per bucket],
  *                     partitions:{by:{columns:[{name, unit?, expression:EXPRESSION?}…], auto:bool}, list:[{name, values}…]}?}
  *                    unit: of date_trunc(); auto: loads make new ones; values: of meta_partition; name: beside an expression, its first column
- *                    EXPRESSION {text (as it was said), sql (DuckDB's), type, of:[column…], digest (plan_row_digest())}
+ *                    EXPRESSION {text (as it was said), sql (DuckDB's), type, of:[column…], digest (plan_row_digest()), zone?}
  *                    -> {id, tablets:[id…]}
  * create_view        {db, name, if_not_exists, or_replace, columns:[as create_table's], comment?,
  *                     view:{query, db, mode, own_names:bool, invoker?:bool}} -> {id}

@@ -19,9 +19,9 @@ enum { MANY = PLAN_FN_MANY, AGG = PLAN_FN_AGGREGATE, NUM = PLAN_FN_NUMERIC, WIN 
 #define FN_RW(name, least, most, how, types) { name, NULL, least, most, 0, PLAN_RW_##how, types }
 #define FN_IS(name, least, most, form) { name, form, least, most, 0, PLAN_RW_FORM, NULL }
 /* years_add() and its like */
-#define FN_SHIFT(unit, type)                                                      \
-	FN_IS(unit "_add", 2, 2, "+($1,to_" unit "(cast($2," type ")))"),         \
-		FN_IS(unit "_sub", 2, 2, "-($1,to_" unit "(cast($2," type ")))"), \
+#define FN_SHIFT(unit, type)                                                                    \
+	FN_IS(unit "_add", 2, 2, "roost_moment(+($1,to_" unit "(cast($2," type "))))"),         \
+		FN_IS(unit "_sub", 2, 2, "roost_moment(-($1,to_" unit "(cast($2," type "))))"), \
 		FN_IS(unit "_diff", 2, 2, "roost_units('" unit "',$2,$1)")
 /* Letters that two stand for: DuckDB's functions give one for one. */
 #define LOWER "lower(replace($1,'İ','i̇'))"

@@ -12,6 +12,7 @@
 #include "engine/sql/load_update.h"
 #include "engine/sql/materialized.h"
 #include "engine/sql/may.h"
+#include "engine/sql/partitions.h"
 #include "engine/sql/query_priv.h"
 #include "engine/sql/result.h"
 #include "lib/data/json.h"
@@ -85,6 +86,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.view_arg = q;
 	catalog.files = sql_files_table;
 	catalog.external = sql_lake_table;
+	catalog.partitions = sql_partitions_view;
 	catalog.files_arg = q;
 	if (q->cx->session) {
 		catalog.may = sql_may_read;

@@ -44,7 +44,7 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	const char *db = *q->cx->db && !meta_is_external(q->cx->db) ? q->cx->db : "none";
 	q->said = str_of(text);
 	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX);
-	q->zone_stays = true;
+
 	int rc = sql_normalise(q->said, q->cx->modes, &q->text, q->err);
 	if (rc == 0)
 		rc = sql_query_parse(q, db, buf_cstr(&q->text), &q->ast);
@@ -111,7 +111,11 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 	                               : xasprintf("SELECT (%s) FROM t", said);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
 	_cleanup_json_ json_t *own = json_deep_copy(columns);
+	bool zoned = false;
+	q.zoned = &zoned;
 	int rc = bind_row(&q, own, text, true);
+	if (zoned)
+		json_object_set_new(expression, "zone", json_string(cx.zone));
 	if (rc == 0)
 		rc = translate(&q, own, expression);
 	return rc < 0 ? err_wrap(err, "%.200s", said) : 0;

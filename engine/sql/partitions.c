@@ -1,6 +1,7 @@
 #include "engine/sql/partitions.h"
 
 #include "engine/exec/exec.h"
+#include "engine/grammar/partition.h"
 #include "engine/plan/ast.h"
 #include "engine/rewrite/block.h"
 #include "lib/data/json.h"
@@ -194,5 +195,55 @@ int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, st
 		chosen[at] = true;
 	}
 	keep_chosen(t, chosen);
+	return 0;
+}
+
+int sql_partitions_condition(const struct meta_table *t, const json_t *names, const char *zone,
+                             struct buf *out, struct err *err)
+{
+	const struct meta_partitions *p = t->partitions;
+	if (!p && data_is(names, "0", t->name))
+		return buf_adds(out, "TRUE");
+	DATA_EACH(c, p ? json_object_get(p->by, "columns") : NULL)
+		if (data_get(c, "expression.zone") && !data_is(c, "expression.zone", zone))
+			return err_set(err, SQL_ERR(1064),
+			               "To name partitions of %s, SET time_zone = '%s', in which "
+			               "they are made",
+			               t->name, data_text(c, "expression.zone"));
+	DATA_EACH(name, names) {
+		size_t at = p ? meta_partition_called(p, data_str(name)) : 0;
+		if (!p || at == p->n)
+			return err_set(err, SQL_ERR(1735), "Unknown partition '%.*s' in table '%s'",
+			               STR_ARG(data_str(name)), t->name);
+		(void)buf_adds(out, name_at ? " OR " : "(");
+		sql_partition_condition(out, p, at);
+	}
+	(void)buf_addc(out, ')');
+	return 0;
+}
+
+int sql_partitions_view(void *query, const char *db, const char *name, struct plan_table **ret,
+                        struct err *err)
+{
+	struct sql_query *q = query;
+	struct str rest = str_of(strstr(name, META_IN) + 2), one;
+	autofree char *table = xstrndup(name, strcspn(name, META_IN));
+	_cleanup_json_ json_t *names = json_array();
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	while (str_split(&rest, *META_IN, &one))
+		json_array_append_new(names, json_stringn(one.p, one.len));
+	_cleanup_meta_rdunlock_ struct meta *locked = q->cx->server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table(locked, db, table);
+	if (!t || t->view)
+		return err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", db, table);
+	(void)buf_adds(&text, "SELECT * FROM ");
+	buf_add_quoted(&text, table, '`');
+	(void)buf_adds(&text, " WHERE ");
+	if (sql_partitions_condition(t, names, q->cx->zone, &text, err) < 0)
+		return err->code;
+	*ret = plan_table_copy(t);
+	(*ret)->view = xcalloc(1, sizeof(struct meta_view));
+	*(*ret)->view = (struct meta_view){ buf_take(&text), xstrdup(db), .invoker = true };
 	return 0;
 }

@@ -18,4 +18,11 @@ void sql_partitions_spare(struct plan_table *t, const json_t *names);
 int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, struct plan_table *t,
                            struct err *err);
 
+/* Under meta's lock: what holds for the rows of those and no others, in a session of that zone. */
+int sql_partitions_condition(const struct meta_table *t, const json_t *names, const char *zone,
+                             struct buf *out, struct err *err);
+/* bind_catalog's partitions. */
+int sql_partitions_view(void *query, const char *db, const char *name, struct plan_table **ret,
+                        struct err *err);
+
 #endif

@@ -101,7 +101,7 @@ int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_
 		                           .connection_id = cx->connection_id,
 		                           .now_ms = clock_real_ms(),
 		                           .momentary = &q->momentary,
-		                           .zone_stays = q->zone_stays,
+		                           .zoned = q->zoned,
 		                           .zone = cx->zone[0] ? cx->zone : "UTC",
 		                           .warehouse = cx->warehouse,
 		                           .roles = roles_of,

@@ -45,7 +45,7 @@ struct sql_query {
 	struct sql_plan *planned;       /* the whole plan was kept: no tree either */
 	unsigned variant;               /* of its text's plans */
 	bool momentary;                 /* depends on the clock or the session */
-	bool zone_stays;                /* allow.h */
+	bool *zoned;                    /* allow.h */
 	const struct sql_insert *newer; /* of upkeep or a Stream Load, or NULL */
 	const struct plan_query
 		*like;      /* the tablets that this one read are read, whatever the keys */

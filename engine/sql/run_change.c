@@ -2,7 +2,6 @@
  * the new rows are enough: they hide the old ones, and so does a key that is gone. */
 #include <string.h>
 
-#include "engine/grammar/partition.h"
 #include "engine/sql/materialized.h"
 #include "engine/sql/partitions.h"
 #include "engine/sql/run.h"
@@ -164,22 +163,16 @@ int sql_partitions_meant(struct sql_session *s, const struct sql_statement *st, 
 static int narrow(struct sql_session *s, const char *db, struct sql_statement *st,
                   struct buf *where, struct err *err)
 {
+	const struct sql_query_context cx = sql_session_context(s);
 	_cleanup_meta_rdunlock_ struct meta *locked = s->server->meta;
 	meta_rdlock(locked);
 	const struct meta_table *t = sql_show_find(s, db, st->name, err);
 	if (!t)
 		return err->code;
 	add_where(where, st);
-	DATA_EACH(name, st->partitions) {
-		size_t at =
-			t->partitions ? meta_partition_called(t->partitions, data_str(name)) : 0;
-		if (!t->partitions || at == t->partitions->n)
-			return err_set(err, SQL_ERR(1735), "Unknown partition '%.*s' in table '%s'",
-			               STR_ARG(data_str(name)), t->name);
-		(void)buf_adds(where, name_at ? " OR " : " AND (");
-		sql_partition_condition(where, t->partitions, at);
-	}
-	(void)buf_addc(where, ')');
+	(void)buf_adds(where, " AND ");
+	if (sql_partitions_condition(t, st->partitions, cx.zone, where, err) < 0)
+		return err->code;
 	st->where = buf_str(where);
 	return where->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
 }

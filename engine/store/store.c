@@ -226,26 +226,34 @@ static bool remove_files(const struct store *s, const struct store_entry *e)
 	return true;
 }
 
+/* Under the lock for one at a time: heartbeats and queries must not wait for thousands. */
+static bool remove_unused(struct store *s, const struct store_rowset *rowset)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	const struct store_entry *e = find(s, rowset->tablet, rowset->id);
+	bool gone = e && !e->pins && remove_files(s, e);
+	if (gone)
+		index_drop(s, e);
+	(void)pthread_mutex_unlock(&s->lock);
+	(void)sched_yield();
+	return gone;
+}
+
 size_t store_keep(struct store *s, store_keep_fn keep, void *arg, int64_t grace_ms)
 {
 	int64_t before = clock_real_ms() - grace_ms;
 	size_t deleted = 0, at = 0, n = 0;
 	void *value;
 	(void)pthread_mutex_lock(&s->lock);
-	struct store_entry **go = xcalloc(map_count(s->rowsets) + 1, sizeof(struct store_entry *));
+	autofree struct store_rowset *go = xcalloc(map_count(s->rowsets) + 1, sizeof(*go));
 	while (map_next(s->rowsets, &at, NULL, &value)) {
-		struct store_entry *e = value;
-		if (!e->pins && e->installed_ms <= before &&
-		    !keep(arg, e->rowset.tablet, e->rowset.id))
-			go[n++] = e;
+		const struct store_entry *e = value;
+		if (e->installed_ms <= before && !keep(arg, e->rowset.tablet, e->rowset.id))
+			go[n++] = e->rowset;
 	}
-	for (size_t i = 0; i < n; i++)
-		if (remove_files(s, go[i])) {
-			index_drop(s, go[i]);
-			deleted++;
-		}
 	(void)pthread_mutex_unlock(&s->lock);
-	free(go);
+	for (size_t i = 0; i < n; i++)
+		deleted += remove_unused(s, &go[i]);
 	return deleted;
 }
 

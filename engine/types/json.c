@@ -365,7 +365,8 @@ bool types_json_find(struct str text, struct str path, struct str *ret)
 	_cleanup_buf_ struct buf rooted = BUF_INIT(TEXT_MAX);
 	path = str_trim(path);
 	if (path.len && path.p[0] == '$') {
-		path = (struct str){ path.p + 1, path.len - 1 };
+		size_t root = str_eqs(path, "$.") || str_starts(path, "$.[") ? 2 : 1;
+		path = (struct str){ path.p + root, path.len - root };
 	} else if (path.len && path.p[0] != '[') { /* a.b is $.a.b */
 		(void)buf_addc(&rooted, '.');
 		(void)buf_add(&rooted, path.p, path.len);
@@ -386,9 +387,29 @@ bool types_json_find(struct str text, struct str path, struct str *ret)
 	return !str_eqs(*ret, "null");
 }
 
+/* The first [*] or [from:to] of a path. p NULL: it has none. */
+static struct str find_slice(struct str path, uint64_t *from, uint64_t *to)
+{
+	struct str part, inside, first;
+	for ((void)str_split(&path, '[', &part); str_split(&path, '[', &part);) {
+		if (!str_split(&part, ']', &inside) || !part.p)
+			continue;
+		const struct str whole = { inside.p - 1, inside.len + 2 };
+		*from = 0;
+		*to = UINT64_MAX;
+		if (str_eqs(inside, "*") ||
+		    (str_split(&inside, ':', &first) && inside.p &&
+		     !str_to_u64(str_trim(first), from) && !str_to_u64(str_trim(inside), to)))
+			return whole;
+	}
+	return (struct str){ 0 };
+}
+
 static bool find_each(struct str text, struct str path, int level, struct buf *out)
 {
-	const char *each = path.len ? memmem(path.p, path.len, "[*]", 3) : NULL;
+	uint64_t first = 0, end = 0;
+	const struct str slice = find_slice(path, &first, &end);
+	const char *each = slice.p;
 	struct str head = { path.p, each ? (size_t)(each - path.p) : path.len }, value;
 	if ((!each && level == 0) || level > TYPES_JSON_LEVELS ||
 	    !types_json_find(text, head, &value))
@@ -399,16 +420,17 @@ static bool find_each(struct str text, struct str path, int level, struct buf *o
 	_cleanup_buf_ struct buf rest = BUF_INIT(TEXT_MAX), item = BUF_INIT(TEXT_MAX);
 	const char *comma = "";
 	(void)buf_addc(&rest, '$');
-	(void)buf_add(&rest, each + 3, path.len - head.len - 3);
+	(void)buf_add(&rest, each + slice.len, path.len - head.len - slice.len);
 	if (!accept(&r, '['))
 		return false;
 	(void)buf_addc(out, '[');
-	while (!accept(&r, ']')) {
+	for (uint64_t i = 0; !accept(&r, ']'); i++) {
 		const char *from = r.p;
 		if (!skip(&r))
 			return false;
 		buf_reset(&item);
-		if (find_each((struct str){ from, (size_t)(r.p - from) },
+		if (i >= first && i < end &&
+		    find_each((struct str){ from, (size_t)(r.p - from) },
 		              (struct str){ rest.p, rest.len }, level + 1, &item)) {
 			(void)buf_addf(out, "%s%s", comma, buf_cstr(&item));
 			comma = ", ";
