@@ -383,7 +383,7 @@ def test_arrays_of_two_types_meet(engine):
     engine.sql("INSERT INTO lists VALUES (1, [1, 2], ['2', NULL], ['2024-01-31']), (2, [NULL], ['b'], NULL)", database="v")
     sql = ("SELECT ARRAYS_OVERLAP(n, x), ARRAYS_OVERLAP(x, [NULL]), ARRAY_INTERSECT(d, ['2024-01-31', '2024-02-01']), "
            "ARRAY_CONTAINS_ALL(n, x) FROM lists ORDER BY k")
-    assert engine.sql(sql, database="v") == ((1, 1, '["2024-01-31"]', 1), (0, 0, None, 0))
+    assert engine.sql(sql, database="v") == ((1, 1, '["2024-01-31"]', 0), (0, 0, None, 0))  # n lacks x's NULL
 
 
 def test_rows_belong_to_sessions_and_lists_to_rows(engine):

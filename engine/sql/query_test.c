@@ -107,9 +107,12 @@ static size_t nodes_from(const json_t *catalog, struct coord_node *out)
 	return i;
 }
 
-static const struct sql_allow_context allow_cx = { "d",           "root", "8.0.33", 7,
-	                                           1700000000000, NULL,   "UTC",    NULL,
-	                                           NULL,          NULL,   NULL,     0 };
+static const struct sql_allow_context allow_cx = { .db = "d",
+	                                           .user = "root",
+	                                           .version = "8.0.33",
+	                                           .connection_id = 7,
+	                                           .now_ms = 1700000000000,
+	                                           .zone = "UTC" };
 
 static int bind_text(json_t *catalog, const char *sql, json_t *node, struct plan_query **ret,
                      struct err *err)
