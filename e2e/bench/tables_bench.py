@@ -115,7 +115,7 @@ def large(engine: Engine) -> Iterator[tuple[str, str]]:
     added: list[float] = []
     duck, *own = map(statistics.median, zip(*[(seconds(theirs), ours(LOCAL), ours(KINDS["bucket"])) for _ in range(5)], strict=True))
     for where, took in zip(("a backend", "the bucket"), own, strict=True):
-        yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s; {duck / took:.2f} of DuckDB's COPY"
+        yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s; {duck / took:.2f} of DuckDB's"
     with Watch(engine, "be0") as watch:
         took = ours(LOCAL, TIMES)
     yield (f"{size * TIMES / 1e9:.1f} GB in one load",

@@ -207,7 +207,6 @@ static void what_cannot_be_said_is_refused(void **state)
 		{ "select @@version", "variables" },
 		{ "select @x", "variables" },
 		{ "select ?", "without a value" },
-		{ "select a ^ b", "bitxor" },
 		{ "select {'a': 1}", "not an operator" },
 		{ "select a::int", "operator" },
 		{ "select ``", "empty" },

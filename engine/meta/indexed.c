@@ -61,8 +61,8 @@ json_t *meta_table_indexed(const struct meta_table *t)
 json_t *meta_table_order(const struct meta_table *t)
 {
 	json_t *names = json_array();
-	for (struct str rest = data_str(json_object_get(t->properties, "roost.order_by")), part;
-	     str_split(&rest, '`', &part) && str_split(&rest, '`', &part);) {
+	struct str rest = data_str(json_object_get(t->properties, "roost.order_by")), before, part;
+	while (str_split(&rest, '`', &before) && str_split(&rest, '`', &part)) {
 		autofree char *name = str_dup(part);
 		const struct meta_column *c = meta_table_column(t, name);
 		if (c)

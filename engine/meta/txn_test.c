@@ -322,8 +322,9 @@ static void objects_go_under_a_prefix(void **state)
 		.db = "d", .table = "b", .s3_json = "{\"bucket\":\"k\"}", .s3_path = "base"
 	};
 	assert_int_equal(meta_txn_begin(f->m, &rq, &b, &err), 0);
-	autofree char *want = xasprintf("base/%lld/%lld/", (long long)b.table, (long long)b.txn);
-	assert_string_equal(data_get_str(b.output, "prefix"), want);
+	autofree char *want = xasprintf("-0/%lld/%lld/", (long long)b.table, (long long)b.txn);
+	const struct str prefix = str_of(data_get_str(b.output, "prefix"));
+	assert_true(str_starts(prefix, "base/tables/") && str_ends(prefix, want));
 	assert_string_equal(data_get_str(b.output, "s3.bucket"), "k");
 	_cleanup_json_ json_t *pieces =
 		parse("[{\"key\":\"base/1/2/a.parquet\",\"etag\":\"e\",\"bytes\":5,\"rows\":1}]");

@@ -64,6 +64,14 @@ json_t *cluster_group_usage(struct cluster *c, int64_t node)
 	return NULL;
 }
 
+bool cluster_replica_is_bad(struct cluster *c, int64_t node, int64_t tablet)
+{
+	(void)c;
+	(void)node;
+	(void)tablet;
+	return false;
+}
+
 void cluster_kick(struct cluster *c)
 {
 	(void)c;

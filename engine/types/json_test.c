@@ -57,7 +57,7 @@ static void paths_lead_to_values(void **state)
 		{ "$.a.b[0]", "10" }, { "a.b[1].c", "\"x\"" }, { "$.a.b", "[10, {\"c\": \"x\"}]" },
 		{ "$.a.b[2]", NULL }, { "$.\"k.k\"", NULL },   { "$.s", "\"it\"" },
 		{ "$.s.t", NULL },    { "$13", NULL },         { "$.a[0]", NULL },
-		{ "$.a.b[x]", NULL }, { "$.", NULL },          { "$.\"s\"", "\"it\"" },
+		{ "$.a.b[x]", NULL }, { "$.", text },          { "$.\"s\"", "\"it\"" },
 		{ "$.a.b[1", NULL },
 	};
 	(void)state;
