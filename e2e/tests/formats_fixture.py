@@ -9,6 +9,7 @@ import ctypes
 import fcntl
 import json
 import os
+import pathlib
 import socket
 import struct
 import tarfile
@@ -64,7 +65,7 @@ class Kept(Faulty):
         if self.kept:
             self.wait("the object store answers", self.has_bucket)
             objects = self.folder / "objects"
-            for path in objects.rglob("*.*"):
+            for path in filter(pathlib.Path.is_file, objects.rglob("*")):
                 self.bucket().put_object(Bucket="roost", Key=str(path.relative_to(objects)), Body=path.read_bytes())
         return super().__enter__()
 

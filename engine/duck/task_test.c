@@ -150,7 +150,7 @@ static void loads_count_what_they_drop(void **state)
 		{ "csv", "1\ta\nzz\tb\n3\tc\n", "{\"max_filter_ratio\":0.5}", "1|a\n3|c\n", 2, 1, 0,
 		  "column k has no value and is not nullable (row 2)" },
 		{ "csv", "1\ta\nzz\tb\n3\tc\n", "{\"max_filter_ratio\":0.5,\"strict\":true}",
-		  "1|a\n3|c\n", 2, 1, 0, "line 2" },
+		  "1|a\n3|c\n", 2, 1, 0, "its column: zz (row 2)" },
 		{ "csv", "1\ta\n2\tb\n3\tc\n", "{\"where_sql\":\"SELECT k > 1 AND v <> 'c'\"}",
 		  "2|b\n", 1, 0, 2, "" },
 		{ "csv", "", "{}", "", 0, 0, 0, "" },
