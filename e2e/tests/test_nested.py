@@ -218,3 +218,24 @@ def test_json_stays_json_in_tables_and_views_made_of_it(event):
     event.sql("CREATE TABLE copied AS SELECT v FROM member", database="n")
     event.sql("INSERT INTO copied SELECT v FROM copied", database="n")
     assert event.sql("SELECT v, CAST(v AS INT), TYPEOF(v) FROM copied", database="n") == (('"12"', 12, "json"),) * 2
+
+
+@pytest.mark.parametrize("where", ["", "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"], ids=["here", "lake"])
+def test_fields_come_and_go_and_may_be_json(engine, where):
+    def sql(statement):
+        return engine.sql(statement, database="n")
+
+    sql("DROP TABLE IF EXISTS shaped")
+    sql(f"CREATE TABLE shaped (k INT, s STRUCT<a INT, b STRUCT<c INT>>, l ARRAY<STRUCT<x INT, y INT>>) {where}")
+    sql("INSERT INTO shaped VALUES (1, ROW(1.9, ROW(2)), [ROW(3, 4)])")
+    for change in ("s ADD FIELD b.j JSON FIRST", "l DROP FIELD [*].x", "l ADD FIELD [*].x DATE AFTER y"):
+        sql(f"ALTER TABLE shaped MODIFY COLUMN {change}")
+    sql("""INSERT INTO shaped VALUES (2, ROW(5, ROW('{"z":1,"a":"x"}', 6)), [ROW(7, 20240229)])""")
+    assert sql("SELECT s, l, s.b.j->'z' FROM shaped ORDER BY k") == (
+        ('{"a":1,"b":{"j":null,"c":2}}', '[{"y":4,"x":null}]', None),  # not the 3 of the x that was dropped
+        ("""{"a":5,"b":{"j":'{"a": "x", "z": 1}',"c":6}}""", '[{"y":7,"x":"2024-02-29"}]', "1"))
+    assert sql("SELECT TO_JSON(s.b) FROM shaped WHERE k = 2") == (('{"c": 6, "j": {"a": "x", "z": 1}}',),)
+    for change, words in (("s ADD FIELD a INT", "exists already"), ("s DROP FIELD b.no", "does not exist: no"),
+                          ("l DROP FIELD x", "has no field x"), ("k ADD FIELD a INT", "has no field a")):
+        with pytest.raises(pymysql.MySQLError, match=words):
+            sql(f"ALTER TABLE shaped MODIFY COLUMN {change}")

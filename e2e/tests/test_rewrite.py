@@ -96,6 +96,7 @@ def shop(engine):
     ("WITH w AS (SELECT id FROM t WHERE v BETWEEN 6 AND 8) SELECT * FROM w, total", "View: large"),
     ("SELECT id FROM t WHERE v >= 5", "not from large: it has a condition"),
     ("SELECT count(*) FROM t WHERE k = 9", "View: daily"),
+    ("SELECT /*+ SET_VAR(materialized_view_rewrite_mode = 'DISABLE') */ count(*) FROM t", None),
     ("SELECT /*+ SET_VAR(enable_materialized_view_rewrite = false) */ count(*) FROM t", None)])
 def test_explain_says_which_and_why_not(shop, query, words):
     shop.oracle.execute(f"CREATE OR REPLACE VIEW total {VIEWS['total']}")

@@ -35,6 +35,7 @@ CASES = [
     ("CREATE TABLE d.fresh LIKE d.t", ["CREATE TABLE ON DATABASE d", "SELECT ON TABLE d.t"], "DROP TABLE IF EXISTS d.fresh"),
     ("CREATE VIEW d.fresh AS SELECT * FROM d.t", ["CREATE VIEW ON DATABASE d", "SELECT ON TABLE d.t"], "DROP VIEW IF EXISTS d.fresh"),
     ("ALTER VIEW d.v AS SELECT * FROM d.t", ["ALTER ON VIEW d.v", "SELECT ON TABLE d.t"], ""),
+    ("ALTER VIEW d.v SET SECURITY NONE", ["ALTER ON VIEW d.v", "SELECT ON TABLE d.t"], ""),
     ("CREATE DATABASE fresh", ["CREATE DATABASE ON CATALOG default_catalog"], "DROP DATABASE IF EXISTS fresh"),
     ("DROP DATABASE d2", ["DROP ON DATABASE d2"], "CREATE DATABASE IF NOT EXISTS d2"),
     ("DROP TABLE d.spare FORCE", ["DROP ON TABLE d.spare"], f"CREATE TABLE IF NOT EXISTS d.spare {TABLE}"),
@@ -79,7 +80,9 @@ def engine():
 
 def test_a_view_says_whose_rights_it_needs(engine):
     assert "SECURITY INVOKER" in engine.sql("SHOW CREATE VIEW d.own")[0][1]
-    assert "SECURITY" not in engine.sql("SHOW CREATE VIEW d.v")[0][1]
+    for how in ("INVOKER", "NONE"):
+        engine.sql(f"ALTER VIEW d.v SET SECURITY {how}")
+        assert ("SECURITY" in engine.sql("SHOW CREATE VIEW d.v")[0][1]) == (how == "INVOKER")
 
 
 @pytest.fixture

@@ -250,8 +250,13 @@ int bind_key(struct bind_context *cx, json_t *holder, const char *key)
 
 static int bind_object(struct bind_context *cx, json_t *e, json_t **ret_new)
 {
-	if (ast_is(e, "COLUMN_REF"))
-		return bind_resolve(cx, e, ret_new);
+	if (ast_is(e, "COLUMN_REF")) {
+		int rc = bind_resolve(cx, e, ret_new);
+		if (rc == 0)
+			(void)json_object_set(*ret_new, PLAN_ARGUMENT_OF,
+			                      json_object_get(e, PLAN_ARGUMENT_OF));
+		return rc;
+	}
 	if (ast_is(e, "SUBQUERY"))
 		return bind_subquery(cx, e);
 	if (ast_is(e, "LAMBDA"))

@@ -6,6 +6,7 @@
 
 #include "engine/plan/ast.h"
 #include "engine/plan/convert.h"
+#include "engine/plan/functions.h"
 #include "engine/sqlerr.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -48,7 +49,9 @@ static int table(struct typed *t, json_t *ref)
 	for (size_t i = 0; s && i < s->table->n_columns; i++) {
 		const struct plan_column *c = &s->table->columns[i];
 		bool json = c->own && strcmp(c->own, "json") == 0;
-		know(t, s->name, c->name, json ? types_of_json() : types_parse(c->type));
+		know(t, s->name, c->name,
+		     json ? types_of_json()
+		          : types_parse(c->own && types_is_nested(c->own) ? c->own : c->type));
 	}
 	const struct typed_row *cte = s ? NULL : map_get(t->ctes, ast_str(ref, "table_name"));
 	if (cte)
@@ -108,7 +111,7 @@ static int from(struct typed *t, json_t *ref)
 		int rc = from(t, json_object_get(ref, "left"));
 		if (rc == 0)
 			rc = from(t, json_object_get(ref, "right"));
-		return rc < 0 ? rc : bind_typed_all(t, json_object_get(ref, "condition"));
+		return rc < 0 ? rc : bind_typed_condition(t, json_object_get(ref, "condition"));
 	}
 	if (strcmp(type, "SUBQUERY") != 0)
 		return 0;
@@ -138,15 +141,16 @@ static int modifiers(struct typed *t, json_t *node)
 
 static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
 {
-	static const char *const parts[] = { "where_clause", "group_expressions", "having",
-		                             "qualify" };
+	static const char *const parts[] = { "where_clause", "having", "qualify" };
 	json_t *list = json_object_get(node, "select_list");
 	int rc = from(t, json_object_get(node, "from_table"));
 	*ret = row_of(json_array_size(list));
 	for (size_t i = 0; rc == 0 && i < ret->n; i++)
 		rc = bind_typed_expr(t, json_array_get(list, i), &ret->v[i]);
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(parts); i++)
-		rc = bind_typed_all(t, json_object_get(node, parts[i]));
+		rc = bind_typed_condition(t, json_object_get(node, parts[i]));
+	if (rc == 0)
+		rc = bind_typed_all(t, json_object_get(node, "group_expressions"));
 	return rc < 0 ? rc : modifiers(t, node);
 }
 
@@ -163,8 +167,9 @@ void bind_typed_convert_part(struct typed *t, json_t *node, const struct typed_r
 	bool same = true;
 	for (size_t i = 0; i < want->n; i++)
 		same = same &&
-		       (types_equal(have->v[i], want->v[i]) || have->v[i].kind == TYPES_UNKNOWN ||
-		        want->v[i].kind == TYPES_UNKNOWN ||
+		       (types_equal(have->v[i], want->v[i]) ||
+		        (!(have->v[i].nested && want->v[i].nested) &&
+		         (have->v[i].kind == TYPES_UNKNOWN || want->v[i].kind == TYPES_UNKNOWN)) ||
 		        (types_is_numeric(have->v[i]) && types_is_numeric(want->v[i])));
 	if (same)
 		return;
@@ -214,7 +219,7 @@ static int common_row(struct typed *t, const struct typed_row *rows, size_t n,
 	for (size_t c = 0; c < ret->n; c++) {
 		for (size_t i = 0; i < n; i++)
 			column[i] = rows[i].n == ret->n ? rows[i].v[c] : types_of(TYPES_UNKNOWN);
-		if (!types_meet_all(TYPES_ONE_COLUMN, column, n, &ret->v[c]))
+		if (!bind_typed_common(t, TYPES_ONE_COLUMN, column, n, &ret->v[c]))
 			return err_set(
 				t->err, SQL_ERR(1064),
 				"Getting analyzing error. Detail message: Incompatible return "
@@ -276,6 +281,14 @@ int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret)
 	                                                  : set_node(t, node, ret);
 }
 
+static int unmark(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	(void)json_object_del(node, PLAN_ARGUMENT_OF);
+	return 0;
+}
+
 int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err)
 {
 	struct typed t = { .q = q,
@@ -283,14 +296,12 @@ int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err)
 		           .raises = raises,
 		           .err = err,
 		           .columns = map_new(free),
-		           .texts = map_new(free),
 		           .ctes = map_new(row_free) };
 	struct typed_row row = { 0 };
+	q->texts = map_new(free);
 	int rc = bind_typed_node(&t, q->node, &row);
+	(void)ast_walk(q->node, unmark, NULL, NULL);
 	map_free(t.columns);
-	for (size_t i = 0; i < row.n; i++)
-		row.v[i].nested = NULL; /* its text is no more */
-	map_free(t.texts);
 	map_free(t.ctes);
 	free(q->types);
 	q->types = row.v;

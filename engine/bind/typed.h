@@ -23,7 +23,6 @@ struct typed {
 	struct plan_query *q;
 	struct map *
 		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
-	struct map *texts;  /* of types that hold others, each to itself */
 	struct map *ctes;   /* name to struct typed_row */
 	bool wraps, raises; /* of struct bind_catalog */
 	size_t wrapped;     /* names given to queries that were put into others */
@@ -42,11 +41,20 @@ int bind_typed_all(struct typed *t, json_t *v);
 /* The items become one type, which is returned. */
 int bind_typed_meet(struct typed *t, enum types_use use, json_t *const *items, size_t n,
                     struct types_type *ret);
-/* typed_items.c: the array of such items, and of an array or a map its items; UNKNOWN where nobody knows. */
+/* An expression that is true or not. */
+int bind_typed_condition(struct typed *t, json_t *e);
+/* typed_items.c: types_meet_all(), also of arrays, maps and structs. */
+bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
+                       size_t n, struct types_type *ret);
+/* As StarRocks says it; malloc'd. */
+char *bind_typed_shown(struct types_type type);
+/* The array of such items, and of an array or a map its items; UNKNOWN where nobody knows. */
 struct types_type bind_typed_array(struct typed *t, struct types_type item);
 struct types_type bind_typed_item(struct typed *t, struct types_type array);
 struct types_type bind_typed_field(struct typed *t, struct types_type of, const json_t *name);
-/* What a cast says; what map(), row() and struct_pack() make of such arguments. */
+/* e is args[0].args[1]: the fields of row(…) have no names to DuckDB. */
+void bind_typed_by_place(json_t *e, json_t *const *args, struct types_type of);
+/* What a cast says; what map(), map_keys(), row() and their like make of such arguments. */
 struct types_type bind_typed_written(struct typed *t, const json_t *type);
 struct types_type bind_typed_made(struct typed *t, const json_t *call,
                                   const struct types_type *args, size_t n);
@@ -55,7 +63,7 @@ char *bind_typed_name(const struct typed *t, const json_t *e, struct types_type 
 /* x -> … over a list; reduces: (x, y) -> … has two items. *ret: of what it gives. */
 int bind_typed_lambda(struct typed *t, json_t *lambda, struct types_type list, bool reduces,
                       struct types_type *ret);
-/* The two arrays of a function that compares their items; types may change. */
+/* The two arrays, or the array and the item, of a function that compares them; types may change. */
 void bind_typed_meet_items(struct typed *t, const char *function, json_t *const *args,
                            struct types_type *types);
 /* typed_call.c: a function or a window, whose arguments it looks at. */
@@ -73,6 +81,10 @@ struct typed_call { /* whose arguments have their types */
 	size_t n;
 };
 
+/* typed_check.c: refuses arguments of a kind that the function does not take. */
+int bind_typed_check(const struct typed_call *c, const char *name);
+/* What plan_function's types say of argument i. */
+char bind_typed_letter(const char *types, size_t i);
 /* typed_overload.c: what is one function to StarRocks and several to DuckDB. False: the table of functions says the rest. */
 bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct types_type *ret);
 

@@ -6,7 +6,6 @@
 #include "engine/plan/ast.h"
 #include "engine/plan/convert.h"
 #include "engine/plan/functions.h"
-#include "engine/sqlerr.h"
 #include "lib/base/mem.h"
 
 /* == operators =============================================================================================== */
@@ -153,8 +152,7 @@ static bool is_reckoning(const char *name)
 }
 
 /* == functions =============================================================================================== */
-/* The letter of argument i: the last one before * holds for all that follow. */
-static char letter_of(const char *types, size_t i)
+char bind_typed_letter(const char *types, size_t i)
 {
 	size_t n = strcspn(types, "*>");
 	if (i < n)
@@ -208,6 +206,8 @@ static struct types_type result_of(const struct typed_call *c, char letter,
 	case 'm':
 		return types_sum(bind_typed_item(c->t, first));
 	case 'L':
+		if (!c->n)
+			return bind_typed_array(c->t, types_of(TYPES_NULL));
 		return bind_typed_array(c->t, common.kind == TYPES_UNKNOWN && !common.nested && c->n
 		                                      ? c->types[c->n - 1]
 		                                      : common);
@@ -222,13 +222,13 @@ static struct types_type function(const struct typed_call *c, const char *types)
 	autofree struct types_type *alike = xcalloc(c->n + 1, sizeof(*alike));
 	size_t n = 0;
 	for (size_t i = 0; i < c->n; i++) {
-		if (letter_of(types, i) == 'A')
+		if (bind_typed_letter(types, i) == 'A')
 			alike[n++] = c->types[i];
 	}
-	if (n && !types_meet_all(TYPES_ONE_COLUMN, alike, n, &common))
+	if (n && !bind_typed_common(c->t, TYPES_ONE_COLUMN, alike, n, &common))
 		common = types_of(TYPES_UNKNOWN);
 	for (size_t i = 0; i < c->n; i++)
-		take(c, i, letter_of(types, i), common);
+		take(c, i, bind_typed_letter(types, i), common);
 	const char *result = strchr(types, '>');
 	return result_of(c, result ? result[1] : '?', common);
 }
@@ -272,42 +272,6 @@ static bool median_time(const struct typed_call *c, const char *name, struct typ
 	return true;
 }
 
-static bool is_negative(const json_t *e)
-{
-	const char *text = plan_constant(e, "INTEGER");
-	if (!text)
-		text = plan_constant(e, "NUMERIC");
-	return text ? *text == '-' : strcmp(ast_str(e, "function_name"), "-") == 0;
-}
-
-static bool is_text(struct types_type t)
-{
-	return t.kind == TYPES_UNKNOWN || t.kind == TYPES_NULL || t.kind == TYPES_VARCHAR;
-}
-
-/* What DuckDB would take in another sense: it counts a part of -0.1 from above. */
-static int refuse_arguments(const struct typed_call *c, const char *name, struct err *err)
-{
-	const char *why = NULL;
-	if (strcmp(name, "quantile_cont") == 0 && c->n == 2 && is_negative(c->args[1]))
-		why = "percentile_cont second parameter'value should be between 0 and 1";
-	if (strcmp(name, "approx_quantile") == 0 && c->n == 2 && c->types[1].kind == TYPES_NULL)
-		why = "percentile_approx requires the second parameter's type is numeric type.";
-	if (strcmp(name, "roost_weighted") == 0 && c->types[0].kind != TYPES_UNKNOWN &&
-	    !types_is_numeric(c->types[0]))
-		why = "percentile_approx requires the first parameter's type is numeric type.";
-	if (strcmp(name, "roost_weighted") == 0 && c->types[1].kind == TYPES_NULL)
-		why = "percentile_approx requires the second parameter's type is bigint type "
-		      "column.";
-	if (strcmp(name, "roost_ngrams") == 0 && !(is_text(c->types[0]) && is_text(c->types[1])))
-		why = "ngram_search function 's first parameter and second parameter must be "
-		      "string type.";
-	if (strcmp(name, "roost_sessions") == 0 && c->n == 2 && !ast_is(c->args[1], "CONSTANT"))
-		why = "session_number requires its second parameter to be a constant number.";
-	return why ? err_set(err, SQL_ERR(1064), "Getting analyzing error. Detail message: %s", why)
-	           : 0;
-}
-
 /* What is JSON already goes into other JSON as it is, not as a string. */
 static void nest_json(const struct typed_call *c, const char *name)
 {
@@ -319,6 +283,7 @@ static void nest_json(const struct typed_call *c, const char *name)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_VARCHAR));
 		else if (c->types[i].json)
 			cast_in_place(c->args[i], "JSON");
+		plan_name_json(c->args[i], c->types[i]);
 	}
 }
 
@@ -368,7 +333,7 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		*ret = types_of(TYPES_VARCHAR);
 		return 0;
 	}
-	rc = refuse_arguments(&c, name, t->err);
+	rc = bind_typed_check(&c, name);
 	if (rc < 0)
 		return rc;
 	if (c.n == 2)
@@ -395,8 +360,6 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 			shorten(&c);
 		*ret = function(&c, f->types);
 	}
-	if (strcmp(name, "struct_extract") == 0 && c.n == 2)
-		*ret = bind_typed_field(t, types[0], args[1]);
 	if (f && str_starts(str_of(f->name), PLAN_FN_DUCK))
 		json_object_set_new(e, "function_name",
 		                    json_string(f->name + strlen(PLAN_FN_DUCK)));

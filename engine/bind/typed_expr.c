@@ -6,17 +6,14 @@
 #include "engine/plan/ast.h"
 #include "engine/plan/convert.h"
 #include "engine/sqlerr.h"
+#include "engine/types/parts.h"
 #include "engine/types/value.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-enum { SHOWN = 64 };
-
 static int refuse(struct typed *t, struct types_type a, struct types_type b)
 {
-	char left[SHOWN], right[SHOWN];
-	types_show(a, left, sizeof(left));
-	types_show(b, right, sizeof(right));
+	autofree char *left = bind_typed_shown(a), *right = bind_typed_shown(b);
 	return err_set(
 		t->err, SQL_ERR(1064),
 		"Getting analyzing error. Detail message: types %s and %s cannot be matched.", left,
@@ -42,7 +39,7 @@ int bind_typed_meet(struct typed *t, enum types_use use, json_t *const *items, s
 		if (rc < 0)
 			return rc;
 	}
-	if (!types_meet_all(use, types, n, ret))
+	if (!bind_typed_common(t, use, types, n, ret))
 		return refuse(t, types[0], types[n - 1]);
 	bool alike = true;
 	for (size_t i = 1; i < n; i++)
@@ -95,7 +92,7 @@ static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 		return rc;
 	take_type(a, &x, y);
 	take_type(b, &y, x);
-	if (!types_meet(use, x, y, &common))
+	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
 		return refuse(t, x, y);
 	if (!meets_alike(x, y, common)) {
 		plan_convert(a, x, common);
@@ -122,12 +119,13 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		return rc;
 	for (size_t i = 1; i < n; i++)
 		take_type(items[i], &types[i], types[0]);
-	if (!types_meet_all(use, types, n, &common))
+	if (!bind_typed_common(t, use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);
 	for (size_t i = 1; i < n; i++)
 		alike = alike &&
 		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||
-		         (types[i].kind == types[0].kind && types[i].json == types[0].json));
+		         (!common.nested && types[i].kind == types[0].kind &&
+		          types[i].json == types[0].json));
 	for (size_t i = 0; !alike && i < n; i++)
 		plan_convert(items[i], types[i], common);
 	return 0;
@@ -141,7 +139,7 @@ static int between(struct typed *t, json_t *e)
 }
 
 /* x[k], x.name */
-static int part(struct typed *t, json_t *const *items, struct types_type *ret)
+static int part(struct typed *t, json_t *e, json_t *const *items, struct types_type *ret)
 {
 	struct types_type of, key;
 	int rc = bind_typed_expr(t, items[0], &of);
@@ -150,6 +148,8 @@ static int part(struct typed *t, json_t *const *items, struct types_type *ret)
 	*ret = bind_typed_field(t, of, items[1]);
 	if (rc == 0 && ret->kind == TYPES_UNKNOWN && !ret->nested)
 		*ret = bind_typed_item(t, of);
+	if (rc == 0)
+		bind_typed_by_place(e, items, of);
 	return rc;
 }
 
@@ -166,11 +166,13 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 	if (strcmp(type, "OPERATOR_TRY") == 0)
 		return bind_typed_expr(t, items[0], ret);
 	if (strstr(type, "EXTRACT") && n == 2)
-		return part(t, items, ret);
+		return part(t, e, items, ret);
 	*ret = types_of(strstr(type, "CONSTRUCTOR")              ? TYPES_UNKNOWN
 	                : strcmp(type, "GROUPING_FUNCTION") == 0 ? TYPES_BIGINT
 	                                                         : TYPES_BOOLEAN);
 	bool in = strcmp(type, "COMPARE_IN") == 0 || strcmp(type, "COMPARE_NOT_IN") == 0;
+	if (strcmp(type, "OPERATOR_NOT") == 0)
+		return bind_typed_condition(t, items[0]);
 	return in ? members(t, TYPES_IN, items, n) : bind_typed_all(t, children);
 }
 
@@ -182,7 +184,8 @@ static int cases(struct typed *t, json_t *e, struct types_type *ret)
 	autofree json_t **results = xcalloc(n + 2, sizeof(json_t *));
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < n; i++) {
-		rc = bind_typed_all(t, json_object_get(json_array_get(checks, i), "when_expr"));
+		rc = bind_typed_condition(t,
+		                          json_object_get(json_array_get(checks, i), "when_expr"));
 		results[i] = json_object_get(json_array_get(checks, i), "then_expr");
 	}
 	if (json_is_object(last))
@@ -232,28 +235,43 @@ static json_t *shape_of(const json_t *type)
 	return json_pack("{s:o}", "fields", fields);
 }
 
+/* A text is JSON, whose members go into a struct by name, and items by their places. */
+static void take_members(json_t *e)
+{
+	_cleanup_json_ json_t *shape = shape_of(json_object_get(e, "type_expr"));
+	autofree char *said = json_dumps(shape, JSON_COMPACT);
+	json_object_set_new(e, "child",
+	                    ast_new_call2("roost_json_fields",
+	                                  json_incref(json_object_get(e, "child")),
+	                                  ast_new_string(said ? said : "null")));
+}
+
 static int cast(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct types_type from;
 	int rc = bind_typed_expr(t, json_object_get(e, "child"), &from);
+	if (rc < 0)
+		return rc;
 	*ret = written_type(t, e);
-	if (rc == 0)
-		plan_convert_cast(e, from, *ret);
-	if (rc == 0 && t->raises && ret->kind == TYPES_DECIMAL && types_is_numeric(from))
-		json_object_set_new(e, "try_cast", json_false());
-	/* A text is JSON, whose members go into a struct by name, and items by their places. */
-	const json_t *type = json_object_get(e, "type_expr");
-	if (rc == 0 && from.kind == TYPES_VARCHAR && has_struct(type)) {
-		_cleanup_json_ json_t *shape = shape_of(type);
-		autofree char *said = json_dumps(shape, JSON_COMPACT);
-		json_t *text =
-			ast_new_call2("roost_json_fields", json_incref(json_object_get(e, "child")),
-		                      ast_new_string(said ? said : "null"));
-		json_t *json = ast_new_cast(text, "JSON");
-		json_object_set_new(json, "try_cast", json_true());
-		json_object_set_new(e, "child", json);
+	if (from.nested && ret->kind != TYPES_UNKNOWN && ret->kind != TYPES_VARCHAR) {
+		autofree char *left = bind_typed_shown(from), *right = bind_typed_shown(*ret);
+		return err_set(t->err, SQL_ERR(1064),
+		               "Getting analyzing error. Detail message: Invalid type cast from "
+		               "%.200s to %s.",
+		               left, right);
 	}
-	return rc;
+	if (from.kind == TYPES_VARCHAR && has_struct(json_object_get(e, "type_expr"))) {
+		take_members(e);
+		from.json = true;
+	}
+	if (ret->nested && strstr(ret->nested, TYPES_JSON_LEAF)) {
+		autofree char *plain = types_with_leaves(ret->nested, "VARCHAR", NULL);
+		json_object_set_new(e, "type_expr", ast_new_type(plain));
+	}
+	plan_convert_cast(e, from, *ret);
+	if (t->raises && ret->kind == TYPES_DECIMAL && types_is_numeric(from))
+		json_object_set_new(e, "try_cast", json_false());
+	return 0;
 }
 
 static int subquery(struct typed *t, json_t *e, struct types_type *ret)
@@ -323,6 +341,23 @@ int bind_typed_all(struct typed *t, json_t *v)
 	return rc;
 }
 
+int bind_typed_condition(struct typed *t, json_t *e)
+{
+	struct types_type type = { 0 };
+	int rc = json_is_object(e) ? bind_typed_expr(t, e, &type) : 0;
+	if (rc == 0 && (type.kind == TYPES_VARCHAR || types_is_time(type)))
+		plan_convert(e, type, types_of(TYPES_BOOLEAN));
+	return rc;
+}
+
+static int conjunction(struct typed *t, json_t *e)
+{
+	int rc = 0;
+	DATA_EACH(part, json_object_get(e, "children"))
+		rc = rc < 0 ? rc : bind_typed_condition(t, part);
+	return rc;
+}
+
 int bind_typed_expr(struct typed *t, json_t *e, struct types_type *ret)
 {
 	const char *class = ast_class(e);
@@ -348,7 +383,7 @@ int bind_typed_expr(struct typed *t, json_t *e, struct types_type *ret)
 	else
 		*ret = types_of(TYPES_BOOLEAN);
 	if (strcmp(class, "CONJUNCTION") == 0)
-		return bind_typed_all(t, json_object_get(e, "children"));
+		return conjunction(t, e);
 	if (strcmp(class, "BETWEEN") == 0)
 		return between(t, e);
 	return strcmp(class, "COMPARISON") == 0

@@ -57,6 +57,7 @@ static bool as_json(const struct typed_call *c, struct types_type *ret)
 {
 	if (!c->types[0].nested && c->types[0].kind != TYPES_BOOLEAN)
 		return false;
+	plan_name_json(c->args[0], c->types[0]);
 	plan_become(c->args[0],
 	            ast_new_cast(ast_new_call1("to_json", json_copy(c->args[0])), "VARCHAR"));
 	*ret = types_of_json();
@@ -125,6 +126,85 @@ static bool shift_left(const struct typed_call *c, struct types_type *ret)
 	return true;
 }
 
+/* Of a day it is a day. */
+static bool date_trunc(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->types[1].kind != TYPES_DATE)
+		return false;
+	plan_become(c->e, ast_new_cast(ast_alias(json_copy(c->e), ""), "DATE"));
+	*ret = c->types[1];
+	return true;
+}
+
+/* The least number of a type has no opposite in it. */
+static bool absolute(const struct typed_call *c, struct types_type *ret)
+{
+	if (!types_is_whole(c->types[0]) || c->types[0].kind >= TYPES_BIGINT)
+		return false;
+	*ret = types_of(c->types[0].kind + 1);
+	plan_convert(c->args[0], c->types[0], *ret);
+	return true;
+}
+
+/* ceil(), floor() and round() of a floating number are a BIGINT. */
+static bool whole(const struct typed_call *c, struct types_type *ret)
+{
+	enum types_kind kind = c->types[0].kind;
+	if (c->n > 1 || (kind != TYPES_FLOAT && kind != TYPES_DOUBLE && kind != TYPES_VARCHAR))
+		return false;
+	if (kind == TYPES_VARCHAR)
+		plan_convert(c->args[0], c->types[0], types_of(TYPES_DOUBLE));
+	plan_become(c->e, ast_new_try_cast(ast_alias(json_copy(c->e), ""), "BIGINT"));
+	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
+/* DuckDB's gives the type of its argument, and would round. */
+static bool of_doubles(const struct typed_call *c, struct types_type *ret)
+{
+	(void)ret;
+	if (types_is_exact(c->types[0])) {
+		plan_become(c->args[0],
+		            ast_new_cast(ast_alias(json_copy(c->args[0]), ""), "DOUBLE"));
+		c->types[0] = types_of(TYPES_DOUBLE);
+	}
+	return false;
+}
+
+static bool field(const struct typed_call *c, struct types_type *ret)
+{
+	*ret = bind_typed_field(c->t, c->types[0], c->args[1]);
+	bind_typed_by_place(c->e, c->args, c->types[0]);
+	return true;
+}
+
+/* null_or_empty(), of a text or an array */
+static bool is_empty(const struct typed_call *c, struct types_type *ret)
+{
+	plan_convert(c->args[0], c->types[0],
+	             c->types[0].nested ? c->types[0] : types_of(TYPES_VARCHAR));
+	plan_become(c->e,
+	            ast_new_compare("COMPARE_EQUAL",
+	                            ast_new_coalesce(ast_new_call1("len", json_incref(c->args[0])),
+	                                             ast_new_int(0)),
+	                            ast_new_int(0)));
+	*ret = types_of(TYPES_BOOLEAN);
+	return true;
+}
+
+/* Zeros come in from above, at the width of the type. */
+static bool shift_logical(const struct typed_call *c, struct types_type *ret)
+{
+	bool narrow = types_is_whole(c->types[0]) && c->types[0].kind < TYPES_BIGINT;
+	*ret = types_of(TYPES_BIGINT);
+	for (size_t i = 0; i < c->n; i++)
+		plan_convert(c->args[i], c->types[i], *ret);
+	json_t *bits = ast_new_int(narrow ? 8 << (c->types[0].kind - TYPES_TINYINT) : 64);
+	json_array_append_new(json_object_get(c->e, "arguments"),
+	                      json_pack("{s:s, s:o}", "name", "", "expression", bits));
+	return true;
+}
+
 bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	static const struct {
@@ -138,7 +218,19 @@ bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct 
 		    { "roost_joined", joined },
 		    { "||", join },
 		    { "quantile_disc", percentile },
-		    { "<<", shift_left } };
+		    { "<<", shift_left },
+		    { "roost_shift_logical", shift_logical },
+		    { "date_trunc", date_trunc },
+		    { "abs", absolute },
+		    { "quantile_cont", of_doubles },
+		    { "approx_quantile", of_doubles },
+		    { "median", of_doubles },
+		    { "struct_extract", field },
+		    { "ceil", whole },
+		    { "ceiling", whole },
+		    { "floor", whole },
+		    { "round", whole },
+		    { "roost_empty", is_empty } };
 	for (size_t i = 0; c->n && i < ARRAY_LEN(all); i++)
 		if (strcmp(all[i].name, name) == 0)
 			return all[i].choose(c, ret);

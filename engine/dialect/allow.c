@@ -6,8 +6,10 @@
 
 #include "engine/plan/ast.h"
 #include "engine/plan/functions.h"
+#include "engine/dialect/form.h"
 #include "engine/dialect/lex.h"
 #include "engine/sqlerr.h"
+#include "engine/types/types.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
@@ -124,7 +126,12 @@ static const char *const types[][2] = {
 	{ "SIGNED", "BIGINT" },     { "SMALLINT", "SMALLINT" },   { "STRING", "VARCHAR" },
 	{ "TEXT", "VARCHAR" },      { "TIMESTAMP", "TIMESTAMP" }, { "TINYINT", "TINYINT" },
 	{ "UNSIGNED", "UBIGINT" },  { "VARBINARY", "BLOB" },      { "VARCHAR", "VARCHAR" },
+	{ "TIME", "VARCHAR" },
 };
+/* CAST(x AS TIME), which is text here: of '1:02:03', or of a moment. */
+#define TIME_OF                                                                               \
+	"let(cast($1,VARCHAR),\\t:coalesce(roost_seconds_text(roost_time_seconds(@t)),roost_" \
+	"format(@t,'%H:%i:%s')))"
 
 static int refuse(struct allow *a, const char *what, const char *name)
 {
@@ -240,9 +247,12 @@ static int allow_nested(struct allow *a, json_t *t, const char *name)
 	json_t *part;
 	json_array_foreach(json_object_get(t, "children"), i, part)
 	{
+		bool json = strcasecmp(ast_str(part, "type_name"), "JSON") == 0;
 		int rc = allow_type(a, part);
 		if (rc < 0)
 			return rc;
+		if (json)
+			set_type(part, TYPES_JSON_LEAF);
 	}
 	set_type(t, name);
 	return i > 0 ? 0 : refuse(a, "type", name);
@@ -282,14 +292,23 @@ static int allow_type(struct allow *a, json_t *t)
 	return refuse(a, "type", name);
 }
 
+/* So that a refusal names what the user wrote, whatever the call becomes. */
+static void mark_arguments(const struct plan_function *f, const json_t *call)
+{
+	enum { MARKED_MAX = 4 };
+	for (size_t i = 0; i < ast_arg_count(call) && i < MARKED_MAX; i++)
+		json_object_set_new(ast_argument(call, i), PLAN_ARGUMENT_OF,
+		                    json_sprintf("argument %zu of %s", i + 1, f->name));
+}
+
 static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool window)
 {
 	const char *name = ast_str(e, "function_name");
 	const struct plan_function *f = plan_function(name);
 	size_t n = json_array_size(json_object_get(e, "arguments"));
 	int wanted = PLAN_FN_WINDOW | (window ? 0 : PLAN_FN_TABLE);
-	bool set = f && f->rewrite == PLAN_RW_SET;
-	if (window ? f && !set && !(f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_WINDOW))
+	bool set = f && f->rewrite == PLAN_RW_SET, form = f && f->rewrite == PLAN_RW_FORM;
+	if (window ? f && !set && !form && !(f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_WINDOW))
 	           : f && (f->flags & wanted))
 		f = NULL;
 	if (!f)
@@ -308,8 +327,13 @@ static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool win
 		               "Getting analyzing error. Detail message: No matching function with "
 		               "signature: %s takes %d to %d arguments, not %zu.",
 		               name, f->min_args, f->max_args, n);
+	mark_arguments(f, e);
 	if (!window || set)
 		return sql_rewrite(a->cx, f, e, ret_new, a->err);
+	if (form)
+		return (*ret_new = sql_form_over(f, e))
+		               ? 0
+		               : refuse(a, "OVER behind the function", name);
 	if (f->duck)
 		json_object_set_new(e, "function_name", json_string(f->duck));
 	return 0;
@@ -376,7 +400,8 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 {
 	const char *class_ = ast_class(e), *type = ast_type(e);
 	bool window = strcmp(class_, "WINDOW") == 0;
-	bool json = strcasecmp(ast_str(json_object_get(e, "type_expr"), "type_name"), "JSON") == 0;
+	bool json = strcasecmp(data_text(e, "type_expr.type_name"), "JSON") == 0;
+	bool clock = strcasecmp(data_text(e, "type_expr.type_name"), "TIME") == 0;
 	int rc = allow_children(a, e);
 	const struct plan_function *f = plan_function(ast_str(e, "function_name"));
 	bool taker = f && (f->rewrite == PLAN_RW_LAMBDA || f->flags & PLAN_FN_ITEMS);
@@ -398,7 +423,9 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 	if (strcmp(class_, "COLUMN_REF") == 0)
 		rc = allow_column(a, e, ret_new);
 	if (rc == 0 && !*ret_new)
-		*ret_new = json_value(e, json);
+		*ret_new =
+			clock ? sql_form_of(TIME_OF, json_pack("[O]", json_object_get(e, "child")))
+			      : json_value(e, json);
 	if (rc == 0 && *ret_new)
 		take_place(e, *ret_new);
 	return rc;

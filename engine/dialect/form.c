@@ -261,3 +261,35 @@ json_t *sql_form(const struct plan_function *f, const json_t *call)
 		at = next + 1;
 	return form(&at, args);
 }
+
+struct over {
+	const json_t *window;
+	bool used;
+};
+
+static int put_over(void *arg, json_t *node, struct err *err)
+{
+	struct over *o = arg;
+	const struct plan_function *f =
+		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
+					 : NULL;
+	(void)err;
+	if (json_object_get(node, PLAN_ARGUMENT_OF)) /* the user's own */
+		return AST_SKIP;
+	if (!f || !(f->flags & PLAN_FN_AGGREGATE))
+		return 0;
+	json_t *window = ast_alias(json_deep_copy(o->window), "");
+	json_object_set(window, "function_name", json_object_get(node, "function_name"));
+	json_object_set(window, "arguments", json_object_get(node, "arguments"));
+	plan_become(node, window);
+	o->used = true;
+	return AST_SKIP;
+}
+
+json_t *sql_form_over(const struct plan_function *f, const json_t *window)
+{
+	struct over o = { window, false };
+	_cleanup_json_ json_t *made = sql_form(f, window);
+	(void)ast_walk(made, put_over, &o, NULL);
+	return o.used ? TAKE_PTR(made) : NULL;
+}

@@ -17,6 +17,9 @@
 /* A new tree that holds the call's arguments. */
 json_t *sql_form(const struct plan_function *f, const json_t *call);
 
+/* The same of a window: the form's aggregates are over it. NULL: it has none. */
+json_t *sql_form_over(const struct plan_function *f, const json_t *window);
+
 json_t *sql_form_of(const char *text, json_t *arguments /* stolen */);
 
 /* struct('name',form,…) of a form. NULL: they are no pairs of a name and a value. */

@@ -59,26 +59,42 @@ static int fields(json_t *call, json_t **ret_new, struct err *err)
 	                          "a name in quotes and a value.");
 }
 
-/* map(1, 'a', 2, 'b'); of two arrays, as the parser makes them of MAP{…}, it is DuckDB's. */
+/* Whether no two of the items of an array can be equal. */
+static bool are_distinct(const json_t *array)
+{
+	_cleanup_json_ json_t *seen = json_object();
+	for (size_t i = 0; i < ast_arg_count(array); i++) {
+		const json_t *item = ast_argument(array, i);
+		if (!ast_is(item, "CONSTANT") && ast_arg_count(array) > 1)
+			return false;
+		json_object_set_new(seen, data_text(item, "literal.text"), json_true());
+	}
+	return json_object_size(seen) == ast_arg_count(array);
+}
+
+/* map(1, 'a', 2, 'b'), or two arrays, as the parser makes them of MAP{…}. Of equal keys the last counts. */
 static int pairs(json_t *call, json_t **ret_new, struct err *err)
 {
 	size_t n = ast_arg_count(call);
-	_cleanup_json_ json_t *first = ast_arg(call, 0), *second = ast_arg(call, 1);
-	bool arrays = n == 2 && strncmp(ast_str(first, "function_name"), "list_", 5) == 0 &&
-	              strncmp(ast_str(second, "function_name"), "list_", 5) == 0;
-	if (arrays)
-		return 0;
+	bool arrays = n == 2;
 	if (n % 2)
 		return err_set(err, SQL_ERR(1064),
 		               "Getting analyzing error. Detail message: map takes pairs of a key "
 		               "and a value.");
-	json_t *keys = json_array(), *values = json_array();
-	for (size_t i = 0; i < n; i += 2) {
-		json_array_append_new(keys, ast_arg(call, i));
-		json_array_append_new(values, ast_arg(call, i + 1));
+	for (size_t i = 0; arrays && i < n; i++)
+		arrays = str_starts(str_of(ast_str(ast_argument(call, i), "function_name")),
+		                    "list_");
+	json_t *both[2];
+	for (size_t side = 0; side < 2; side++) {
+		_cleanup_json_ json_t *items = json_array();
+		for (size_t i = side; i < n; i += 2)
+			json_array_append_new(items, ast_arg(call, i));
+		both[side] = arrays ? ast_arg(call, side)
+		                    : ast_new_function("list_pack", TAKE_PTR(items));
 	}
-	*ret_new = ast_new_call2("map", ast_new_function("list_pack", keys),
-	                         ast_new_function("list_pack", values));
+	_cleanup_json_ json_t *made = ast_new_call2("map", both[0], both[1]);
+	*ret_new = are_distinct(both[0]) ? TAKE_PTR(made)
+	                                 : sql_form(plan_function("map_from_arrays"), made);
 	return 0;
 }
 
@@ -205,9 +221,8 @@ static json_t *filtered(json_t *array, json_t *truths)
 
 static json_t *sorted_by(json_t *array, json_t *keys)
 {
-	return sql_form_of(
-		"each(coalesce(list_select($1,list_grade_up($2,'ASC','NULLS FIRST')),$1))",
-		json_pack("[o,o]", array, keys));
+	return sql_form_of("each(coalesce(list_select($1," PLAN_PLACES_IN_ORDER("$2") "),$1))",
+	                   json_pack("[o,o]", array, keys));
 }
 
 /* Keys that are all NULL leave the order alone. Inside of a row DuckDB puts NULL last. */

@@ -74,10 +74,8 @@ int sql_rewrite_sets(const struct plan_function *f, const json_t *call, json_t *
 	bool counts = strstr(f->name, "count") != NULL;
 	(void)err;
 	if (strcmp(f->name, "hll_union_agg") == 0) {
-		*ret_new = ast_new_call1(
-			"roost_hll_count",
-			ast_new_function("array_to_string", json_pack("[o,o]", all_of(call, set),
-		                                                      ast_new_string(","))));
+		*ret_new = sql_form_of("coalesce(roost_hll_count(array_to_string($1,',')),0)",
+		                       json_pack("[o]", all_of(call, set)));
 		return 0;
 	}
 	if (strcmp(f->name, "intersect_count") == 0) {

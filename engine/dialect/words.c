@@ -16,6 +16,7 @@ static const char *const kinds[][2] = {
 	{ "Binder Error: ", ANALYZING },
 	{ "Catalog Error: ", ANALYZING },
 	{ "Not implemented Error: ", ANALYZING },
+	{ "Mismatch Type Error: ", ANALYZING },
 	{ "Parser Error: ", "Getting syntax error. Detail message: " },
 	{ "Conversion Error: ", "Expr evaluate meet error: " },
 	{ "Out of Range Error: ", "Expr evaluate meet error: " },
@@ -52,10 +53,14 @@ static bool between(const char *msg, const char *before, const char *after, stru
 
 static void add_signature(struct str said, struct buf *out)
 {
-	static const char *const words[][2] = { { "roost_", "" },           { "list_", "array_" },
-		                                { "_LITERAL", "" },         { "STRING", "VARCHAR" },
-		                                { "HUGEINT", "LARGEINT" },  { "BLOB", "VARBINARY" },
-		                                { "TIMESTAMP", "DATETIME" } };
+	static const char *const words[][2] = { { "roost_", "" },
+		                                { "list_", "array_" },
+		                                { "_LITERAL", "" },
+		                                { "STRING", "VARCHAR" },
+		                                { "HUGEINT", "LARGEINT" },
+		                                { "BLOB", "VARBINARY" },
+		                                { "TIMESTAMP", "DATETIME" },
+		                                { "INTEGER", "INT" } };
 	while (said.len) {
 		size_t i = 0;
 		while (i < ARRAY_LEN(words) && !str_starts(said, words[i][0]))

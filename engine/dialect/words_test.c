@@ -20,7 +20,7 @@ static void clients_read_starrocks_words(void **state)
 		{ "Binder Error: No function matches the given name and argument types "
 		  "'sum(BLOB)'. You might need to add casts",
 		  "Getting analyzing error. Detail message: No matching function with signature: "
-		  "sum(BLOB)." },
+		  "sum(VARBINARY)." },
 		{ "Conversion Error: Could not convert __s0.x or \"__q12\".c0",
 		  "Expr evaluate meet error: Could not convert x or c0" },
 		{ "Invalid Input Error: String of column x is too long",

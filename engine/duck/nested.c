@@ -9,6 +9,7 @@ enum { LEVELS = 32 };
 struct duck_nested {
 	enum { LEAF, LIST, STRUCT, MAP } kind;
 	struct xchg_column leaf;
+	bool json;                 /* StarRocks writes such a leaf in single quotes */
 	struct duck_nested **kids; /* of a MAP its keys' and its values' */
 	char **names;              /* of a STRUCT's fields */
 	size_t n;
@@ -40,6 +41,14 @@ static bool add_fields(struct duck_nested *to, duckdb_logical_type type, int lev
 	return good && n > 0;
 }
 
+static bool is_json(duckdb_logical_type type)
+{
+	char *alias = duckdb_logical_type_get_alias(type);
+	bool is = alias && strcmp(alias, "JSON") == 0;
+	duckdb_free(alias);
+	return is;
+}
+
 static struct duck_nested *tree_of(duckdb_logical_type type, int level)
 {
 	_cleanup_(duck_nested_freep) struct duck_nested *n = xcalloc(1, sizeof(*n));
@@ -61,6 +70,7 @@ static struct duck_nested *tree_of(duckdb_logical_type type, int level)
 	default: /* bytes have no text that is read back as they are */
 		good = good && level > 0 && duck_type_of(type, &n->leaf) &&
 		       n->leaf.type != XCHG_BLOB;
+		n->json = is_json(type);
 	}
 	return good ? TAKE_PTR(n) : NULL;
 }
@@ -103,23 +113,25 @@ void duck_nested_name(const struct duck_nested *n, struct buf *out)
 	(void)buf_adds(out, n->kind == LIST ? "[]" : ")");
 }
 
-static void quoted(const char *p, size_t len, struct buf *out)
+static void quoted(const char *p, size_t len, char quote, struct buf *out)
 {
-	(void)buf_addc(out, '"');
+	(void)buf_addc(out, quote);
 	for (size_t i = 0; i < len; i++) {
-		if (p[i] == '"' || p[i] == '\\')
+		if (p[i] == quote || p[i] == '\\')
 			(void)buf_addc(out, '\\');
 		(void)buf_addc(out, p[i]);
 	}
-	(void)buf_addc(out, '"');
+	(void)buf_addc(out, quote);
 }
 
-static void leaf_text(const struct xchg_column *c, duckdb_vector v, idx_t row, struct buf *out)
+static void leaf_text(const struct duck_nested *n, duckdb_vector v, idx_t row, struct buf *out)
 {
+	const struct xchg_column *c = &n->leaf;
 	bool time = c->type == XCHG_DATE || c->type == XCHG_TIMESTAMP;
 	if (c->type == XCHG_VARCHAR) {
 		duckdb_string_t *s = (duckdb_string_t *)duckdb_vector_get_data(v) + row;
-		quoted(duckdb_string_t_data(s), duckdb_string_t_length(*s), out);
+		quoted(duckdb_string_t_data(s), duckdb_string_t_length(*s), n->json ? '\'' : '"',
+		       out);
 		return;
 	}
 	const struct xchg_vector value = { .data = (const uint8_t *)duckdb_vector_get_data(v) +
@@ -158,7 +170,7 @@ static void items_text(const struct duck_nested *n, duckdb_vector v, idx_t row, 
 void duck_nested_text(const struct duck_nested *n, duckdb_vector v, idx_t row, struct buf *out)
 {
 	if (n->kind == LEAF) {
-		leaf_text(&n->leaf, v, row, out);
+		leaf_text(n, v, row, out);
 		return;
 	}
 	(void)buf_addc(out, n->kind == LIST ? '[' : '{');
@@ -166,7 +178,7 @@ void duck_nested_text(const struct duck_nested *n, duckdb_vector v, idx_t row, s
 		items_text(n, v, row, out);
 	for (size_t i = 0; n->kind == STRUCT && i < n->n; i++) {
 		(void)buf_adds(out, i ? "," : "");
-		quoted(n->names[i], strlen(n->names[i]), out);
+		quoted(n->names[i], strlen(n->names[i]), '"', out);
 		(void)buf_addc(out, ':');
 		value_text(n->kids[i], duckdb_struct_vector_get_child(v, i), row, out);
 	}

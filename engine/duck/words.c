@@ -92,6 +92,14 @@ static bool shift_left(vectors v, idx_t at, vectors out)
 	return true;
 }
 
+static bool shift_logical(vectors v, idx_t at, vectors out)
+{
+	uint64_t by = (uint64_t)*number(&v[1], at), unused = 64 - (uint64_t)*number(&v[2], at);
+	uint64_t bits = (uint64_t)*number(&v[0], at) << unused % 64 >> unused % 64;
+	*number(out, at) = !by ? *number(&v[0], at) : by < 64 ? (int64_t)(bits >> by) : 0;
+	return true;
+}
+
 static bool percentile_place(vectors v, idx_t at, vectors out)
 {
 	double part = ((double *)v[1].data)[at];
@@ -306,6 +314,7 @@ duckdb_state duck_words_register(duckdb_connection con)
 		{ "roost_natural", natural, WHOLE, { WHOLE } },
 		{ "roost_at_least", at_least, WHOLE, { WHOLE, WHOLE } },
 		{ "roost_shift_left", shift_left, WHOLE, { WHOLE, WHOLE } },
+		{ "roost_shift_logical", shift_logical, WHOLE, { WHOLE, WHOLE, WHOLE } },
 		{ "roost_percentile_place", percentile_place, WHOLE, { WHOLE, REAL } },
 		{ "roost_moment", moment, DUCKDB_TYPE_TIMESTAMP, { DUCKDB_TYPE_TIMESTAMP } },
 		{ "roost_funnel", funnel, WHOLE, { TEXT, WHOLE, WHOLE } },

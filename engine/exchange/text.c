@@ -129,14 +129,14 @@ static void number_text(const struct xchg_column *c, const uint8_t *p, struct bu
 /* As StarRocks shows it: a map has colons, too. */
 static void nested_text(const uint8_t *p, size_t len, struct buf *out)
 {
-	bool quoted = false;
+	char quoted = 0; /* by this */
 	for (size_t i = 0; i < len; i++) {
 		char c = (char)p[i];
 		if (quoted && c == '\\' && i + 1 < len) {
 			(void)buf_addc(out, c);
 			c = (char)p[++i];
-		} else if (c == '"') {
-			quoted = !quoted;
+		} else if (quoted ? c == quoted : c == '"' || c == '\'') {
+			quoted ^= c;
 		}
 		(void)buf_addc(out, (char)(!quoted && c == '=' ? ':' : c));
 	}

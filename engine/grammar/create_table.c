@@ -524,8 +524,9 @@ int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, 
 		*d = (struct sql_column_def){ .nullable = true };
 		d->name = xstrdup(c->names.n ? c->names.v[i] : data_get_str(column, "name"));
 		(void)sql_type_of(data_get_str(column, "type"), &d->type);
-		if (str_eqs(str_of(data_get_str(column, "declared")), "json"))
-			(void)snprintf(d->type.declared, sizeof(d->type.declared), "json");
+		if (strstr(data_text(column, "declared"), "json"))
+			(void)snprintf(d->type.declared, sizeof(d->type.declared), "%s",
+			               data_text(column, "declared"));
 	}
 	int rc = check(c, err);
 	if (rc == 0 && !c->keys.n)

@@ -31,6 +31,8 @@ enum {
 	X(indexes, "KEYS", SQL_SHOW_TABLE)                         \
 	X(alters, "ALTER TABLE COLUMN", SQL_SHOW_DB)               \
 	X(partitions, "PARTITIONS", SQL_SHOW_TABLE)                \
+	X(data, "DATA FROM", SQL_SHOW_NAME)                        \
+	X(data, "DATA", SQL_SHOW_PLAIN)                            \
 	X(tablets, "TABLET", SQL_SHOW_TABLE)                       \
 	X(tablets, "TABLETS", SQL_SHOW_TABLE)                      \
 	X(create_table, "CREATE TABLE", SQL_SHOW_NAME)             \

@@ -168,8 +168,11 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 		st->kind = SQL_STATEMENT_CREATE_DATABASE;
 		st->if_exists = sql_accept(p, "IF NOT EXISTS");
 		(void)sql_expect_database(p, &st->name);
-		if (meta_is_external(st->name) && sql_accept(p, "PROPERTIES"))
+		if (sql_accept(p, "PROPERTIES"))
 			(void)sql_parse_properties(p, st->payload = json_object());
+		if (json_object_get(st->payload, "storage_volume"))
+			return sql_not_built(
+				p, "a storage_volume of a database (say it of its tables)");
 		/* Clients for MySQL say which character set; there is only one. */
 		while (sql_accept(p, "DEFAULT") || sql_accept(p, "CHARACTER") ||
 		       sql_accept(p, "SET") || sql_accept(p, "CHARSET") ||

@@ -103,8 +103,11 @@ static int parse_add(struct sql_parser *p, struct sql_statement *st)
 		st->partitions = st->partitions ? st->partitions : json_array();
 		return sql_parse_partition(p, st->partitions);
 	}
-	if (!sql_accept(p, "COLUMN"))
-		return sql_not_built(p, "ALTER TABLE ... ADD of anything but columns");
+	if (sql_at(p, "ROLLUP"))
+		return sql_not_built(p, "a rollup (a materialized view does its work)");
+	if (sql_at(p, "TEMPORARY"))
+		return sql_not_built(p, "a temporary partition");
+	(void)sql_accept(p, "COLUMN");
 	if (!sql_accept(p, "("))
 		return parse_definition(p, "add", st);
 	do {
@@ -135,21 +138,63 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 	return add_step(p, st, json_pack("{s:s, s:s}", "do", "drop", "column", name));
 }
 
-/* name COMMENT "text": the definition stays. */
-static bool at_comment(const struct sql_parser *p)
+/* Whether these words follow the name. */
+static bool behind_name(const struct sql_parser *p, const char *words)
 {
 	struct err ignored = ERR_INIT;
 	struct sql_parser look = *p;
 	look.err = &ignored;
 	sql_advance(&look);
-	return sql_at(&look, "COMMENT");
+	return sql_at_all(&look, words);
+}
+
+/* column ADD FIELD a.[*].b type [FIRST | AFTER c], column DROP FIELD a.b: sql/fields.h makes the column of it. */
+static int parse_field(struct sql_parser *p, struct sql_statement *st)
+{
+	autofree char *column = NULL;
+	struct sql_type_name type;
+	json_t *field = json_pack("{s:[]}", "path");
+	(void)sql_expect_name(p, "a column", &column);
+	bool add = sql_accept(p, "ADD FIELD") || !sql_accept(p, "DROP FIELD");
+	do {
+		autofree char *name = NULL;
+		if (!sql_accept(p, "[ * ]"))
+			(void)sql_expect_name(p, "a field", &name);
+		json_array_append_new(json_object_get(field, "path"),
+		                      name ? json_string(name) : json_null());
+	} while (sql_accept(p, "."));
+	if (add && sql_parse_type(p, &type) == 0) {
+		json_object_update_new(field, json_pack("{s:s, s:s}", "type", type.type, "declared",
+		                                        type.declared));
+		(void)parse_place(p, field);
+	}
+	return add_step(p, st,
+	                json_pack("{s:s, s:{s:s}, s:o}", "do", "modify", "column", "name", column,
+	                          "field", field));
+}
+
+/* Properties of single partitions mean nothing here. */
+static int skip_partition_properties(struct sql_parser *p)
+{
+	struct str which;
+	_cleanup_json_ json_t *properties = json_object();
+	(void)sql_expect_expression(p, "SET", &which);
+	(void)sql_expect(p, "SET");
+	if (sql_parse_properties(p, properties) == 0 &&
+	    json_object_get(properties, "replication_num"))
+		return sql_not_built(p, "replication_num of a partition (SET it for the table)");
+	return p->rc;
 }
 
 static int parse_modify(struct sql_parser *p, struct sql_statement *st)
 {
 	autofree char *name = NULL, *comment = NULL;
-	(void)sql_expect(p, "COLUMN");
-	if (!at_comment(p))
+	if (sql_accept(p, "PARTITION"))
+		return skip_partition_properties(p);
+	(void)sql_accept(p, "COLUMN");
+	if (behind_name(p, "ADD FIELD") || behind_name(p, "DROP FIELD"))
+		return parse_field(p, st);
+	if (!behind_name(p, "COMMENT"))
 		return parse_definition(p, "modify", st);
 	(void)sql_expect_name(p, "a column", &name);
 	(void)sql_expect(p, "COMMENT");
@@ -237,6 +282,9 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)
 	(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
 	st->compact = sql_accept(p, "COMPACT") || sql_accept(p, "BASE COMPACT") ||
 	              sql_accept(p, "CUMULATIVE COMPACT");
+	struct str partitions; /* all are put together */
+	if (st->compact && p->t.kind != SQL_TOK_END && !sql_at(p, ";"))
+		(void)sql_expect_expression(p, NULL, &partitions);
 	if (st->compact)
 		return sql_expect_end(p);
 	st->swap = sql_accept(p, "SWAP WITH");
@@ -247,6 +295,9 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)
 	do {
 		if (parse_step(p, st) < 0)
 			return p->rc;
+		_cleanup_json_ json_t *of_job = json_object(); /* there is none that runs on */
+		if (sql_accept(p, "PROPERTIES"))
+			(void)sql_parse_properties(p, of_job);
 		bool parts = st->names.n || st->partitions || st->where.p;
 		if ((st->other || parts) &&
 		    (st->steps || st->comment || (sql_at(p, ",") && !parts)))

@@ -41,8 +41,6 @@ int sql_parse_update(struct sql_parser *p, struct sql_statement *st)
 		*c = (struct sql_change){ 0 };
 		(void)sql_expect_qualified(p, "a column", &table, &c->name);
 		(void)sql_expect(p, "=");
-		if (sql_at(p, "DEFAULT"))
-			return sql_not_built(p, "SET column = DEFAULT");
 		if (sql_expect_expression(p, ",|WHERE|FROM", &c->value) < 0)
 			return p->rc;
 	} while (sql_accept(p, ","));

@@ -162,12 +162,11 @@ static void queries_and_inserts(void **state)
 		  "-- c",
 		  "update d.t as x a=(select max(b), 2 from u where 1) b='where' where a in (1, "
 		  "2)" },
-		{ "update t set a = default", "error 1235" },
 		{ "update t set a = ", "error 1064" },
 		{ "update t set a = 1, where b = 2", "error 1064" },
 		{ "delete from t;", "delete t" },
 		{ "delete from t where a = f(1;", "error 1064" },
-		{ "delete from t using u where t.a = u.a", "error 1235" },
+		{ "delete from t using u where t.a = u.a", "delete t [u] where t.a = u.a" },
 		{ "'x'", "error 1064" },
 		{ "use d", "use d" },
 		{ "use default_catalog.d;", "use d" },
@@ -256,7 +255,9 @@ static void types_with_parts(void **state)
 {
 	(void)state;
 	static const struct parse_case cases[] = {
-		{ "create table t (a array<map<int, json>>)", "error 1235 JSON inside" },
+		{ "create table t (a array<map<int, json>>)",
+		  "create_table t a:MAP(INTEGER, VARCHAR)[]/array<map<int,json>> keys= dist= "
+		  "buckets=0 {}" },
 		{ "create table t (a array<struct<b int>>)",
 		  "create_table t a:STRUCT(\"b\" INTEGER)[]/array<struct<b int>> keys= dist= "
 		  "buckets=0 {}" },
@@ -287,7 +288,7 @@ static void materialized_views(void **state)
 		{ "create table t refresh async as select 1", "error 1064" },
 		{ "drop materialized view if exists v", "drop_table v if" },
 		{ "refresh materialized view d.v force with sync mode", "refresh d.v force" },
-		{ "refresh materialized view v partition start ('a') end ('b')", "error 1235" },
+		{ "refresh materialized view v partition start ('a') end ('b')", "refresh v" },
 		{ "refresh table t", "error 1064" },
 	};
 	check(cases, ARRAY_LEN(cases));

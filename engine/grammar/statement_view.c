@@ -18,17 +18,22 @@ static int parse_columns(struct sql_parser *p, struct sql_statement *st)
 	return sql_expect(p, ")");
 }
 
+static int parse_security(struct sql_parser *p, struct sql_statement *st)
+{
+	st->invoker = sql_accept(p, "INVOKER");
+	return st->invoker || sql_accept(p, "NONE") ? 0 : sql_unexpected(p, "NONE or INVOKER");
+}
+
 static int parse_body(struct sql_parser *p, struct sql_statement *st)
 {
 	(void)sql_expect_qualified(p, "a view", &st->db, &st->name);
+	if (st->replace == SQL_REPLACE_MUST && sql_accept(p, "SET SECURITY"))
+		return parse_security(p, st) < 0 ? p->rc : sql_expect_end(p);
 	(void)parse_columns(p, st);
 	if (sql_accept(p, "COMMENT"))
 		(void)sql_expect_string(p, "a comment", &st->comment);
-	if (sql_accept(p, "SECURITY")) {
-		st->invoker = sql_accept(p, "INVOKER");
-		if (!st->invoker && !sql_accept(p, "NONE"))
-			return sql_unexpected(p, "NONE or INVOKER");
-	}
+	if (sql_accept(p, "SECURITY"))
+		(void)parse_security(p, st);
 	return sql_expect(p, "AS") < 0 ? p->rc : sql_expect_query(p, &st->query);
 }
 
@@ -101,9 +106,11 @@ int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st)
 	}
 	(void)sql_expect(p, "MATERIALIZED VIEW");
 	(void)sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
-	if (sql_at(p, "PARTITION"))
-		return sql_not_built(p, "REFRESH of partitions");
+	struct str partitions; /* all that are stale are refreshed */
 	st->force = sql_accept(p, "FORCE");
+	if (sql_accept(p, "PARTITION"))
+		(void)sql_expect_expression(p, "FORCE|WITH", &partitions);
+	st->force |= sql_accept(p, "FORCE");
 	if (sql_accept(p, "WITH") && !sql_accept(p, "SYNC MODE") && !sql_accept(p, "ASYNC MODE"))
 		return sql_unexpected(p, "SYNC MODE or ASYNC MODE");
 	return sql_expect_end(p);

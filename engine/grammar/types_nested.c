@@ -32,8 +32,6 @@ static int part(struct sql_parser *p, int level, struct both *to)
 	int rc = sql_parse_nested_type(p, level + 1, &t);
 	if (rc > 0)
 		rc = sql_parse_type(p, &t);
-	if (rc == 0 && strcmp(t.declared, "json") == 0)
-		return sql_not_built(p, "JSON inside of an array, a map or a struct");
 	(void)buf_adds(&to->type, rc == 0 ? t.type : "");
 	(void)buf_adds(&to->declared, rc == 0 ? t.declared : "");
 	return rc;
@@ -98,6 +96,8 @@ int sql_parse_nested_type(struct sql_parser *p, int level, struct sql_type_name 
 static bool declared(const char *duck, struct buf *out)
 {
 	struct sql_type_name t;
+	if (strcmp(duck, TYPES_JSON_LEAF) == 0)
+		return buf_adds(out, "json") == 0;
 	return sql_type_of(duck, &t) && buf_adds(out, t.declared) == 0;
 }
 

@@ -338,6 +338,13 @@ bool ast_int(const json_t *node, int64_t *ret)
 	       str_to_i64(str_of(ast_str(literal, "text")), ret) == 0;
 }
 
+json_t *ast_new_try_cast(json_t *expr, const char *type)
+{
+	json_t *cast = ast_new_cast(expr, type);
+	json_object_set_new(cast, "try_cast", json_true());
+	return cast;
+}
+
 json_t *ast_new_parameter(const char *name)
 {
 	return json_pack("{s:s, s:s, s:s, s:[s]}", "class", "COLUMN_REF", "type", "COLUMN_REF",

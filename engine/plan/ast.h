@@ -58,10 +58,11 @@ json_t *ast_new_lambda(const char *parameters, json_t *body);
 json_t *ast_new_parameter(const char *name);
 json_t *ast_new_compare(const char *type, json_t *left, json_t *right);
 json_t *ast_new_case(json_t *when, json_t *then, json_t *otherwise);
-json_t *ast_new_not_null(const json_t *e);              /* of a copy */
-json_t *ast_new_cast(json_t *expr, const char *type);   /* "DECIMAL(10,2)" */
-json_t *ast_new_type(const char *name);                 /* the same, as a cast has it */
-int ast_type_text(const json_t *type, struct buf *out); /* and back */
+json_t *ast_new_not_null(const json_t *e);                /* of a copy */
+json_t *ast_new_cast(json_t *expr, const char *type);     /* "DECIMAL(10,2)" */
+json_t *ast_new_try_cast(json_t *expr, const char *type); /* NULL where it fails */
+json_t *ast_new_type(const char *name);                   /* the same, as a cast has it */
+int ast_type_text(const json_t *type, struct buf *out);   /* and back */
 json_t *ast_new_coalesce(json_t *a, json_t *b);
 json_t *ast_new_table(const char *name);
 json_t *ast_new_subquery(json_t *node, const char *alias);

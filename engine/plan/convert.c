@@ -36,10 +36,7 @@ static json_t *cast_to(json_t *e, struct types_type to, bool try)
 {
 	char name[TYPE_NAME];
 	types_print(to, name, sizeof(name));
-	json_t *cast = ast_new_cast(e, name);
-	if (try)
-		json_object_set_new(cast, "try_cast", json_true());
-	return cast;
+	return (try ? ast_new_try_cast : ast_new_cast)(e, name);
 }
 
 /* A constant text as a constant of another type; NULL: it must be converted where the query runs. */
@@ -154,9 +151,18 @@ static void open_json(json_t *e, struct types_type from, struct types_type to)
 
 void plan_convert(json_t *e, struct types_type from, struct types_type to)
 {
+	if (to.nested)
+		plan_convert_nested(e, from, to.nested);
 	open_json(e, from, to);
-	if (to.json && !from.json && from.kind == TYPES_VARCHAR)
-		plan_become(e, ast_new_call1("roost_json", inner(e)));
+	if (to.json && !from.json && (from.nested || from.kind > TYPES_NULL)) {
+		plan_name_json(e, from);
+		json_t *text =
+			from.kind == TYPES_VARCHAR
+				? inner(e)
+				: ast_new_cast(ast_new_call1("to_json", inner(e)), "VARCHAR");
+		plan_become(e, ast_new_call1("roost_json", text));
+		return;
+	}
 	if (is_nothing(e, from, to))
 		return;
 	json_t *fresh = constant(e, to);
@@ -167,6 +173,8 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 {
 	json_t *child = json_object_get(cast, "child");
 	enum types_way way = types_cast(from, to);
+	if (to.nested || (to.json && from.nested))
+		plan_convert(child, from, to);
 	open_json(child, from, to);
 	if (from.kind == TYPES_UNKNOWN || to.kind == TYPES_UNKNOWN) {
 		json_object_set_new(cast, "try_cast", json_true());

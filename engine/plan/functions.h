@@ -17,6 +17,8 @@ enum {
 	PLAN_FN_ITEMS = 64,   /* takes a function of items as it is */
 };
 #define PLAN_FN_DUCK "duck_" /* begins a name that loses it when its types are known */
+#define PLAN_ARGUMENT_OF \
+	"argument_of" /* key of an expression until it is bound: its place in the user's call */
 enum { PLAN_FN_MANY = 255 }; /* of arguments: as many as a statement may have */
 
 /* How MySQL's or StarRocks' spelling becomes DuckDB's: see dialect/rewrite.c. */
@@ -75,6 +77,11 @@ enum plan_rewrite {
 	PLAN_RW_TOGETHER, /* of all texts as one */
 	PLAN_RW_LAMBDA,   /* a function of items, on either side of the arrays */
 };
+
+/* A form: the places of an array's items in their order, NULL first. DuckDB's list_grade_up() mixes those of equal ones. */
+#define PLAN_PLACES_IN_ORDER(array)                      \
+	"list_transform(list_sort(list_transform(" array \
+	",\\k;n:row(not_null(@k),@k,@n))),\\k:struct_extract(@k,3))"
 
 struct plan_function {
 	const char *name; /* lower case */

@@ -10,7 +10,13 @@
 	"'yyyy','%Y'),'mm','%m'),'dd','%d')"
 #define TO_MAP(a, b)                                                                             \
 	"strict(map_from_entries(list_transform(string_split($1," a "),\\e:row(split_part(@e," b \
-	",1),when(contains(@e," b "),substring(@e,+(instr(@e," b "),len(" b "))))))))"
+	",1),when(contains(@e," b "),substring(@e,+(instr(@e," b "),length(" b "))))))))"
+/* Of equal keys the last counts. */
+#define LAST_OF(k, a) \
+	"list_filter(" a ",\\x;i:not(list_contains(list_slice(" k ",+(@i,1),-1),item(" k ",@i))))"
+#define MAP_OF(k, v)                                                     \
+	"if(=(len(list_distinct(" k ")),list_count(" k ")),map(" k "," v \
+	"),map(" LAST_OF(k, k) "," LAST_OF(k, v) "))"
 /* The most frequent values. */
 #define TOP_K(n)                                                                                 \
 	"list_transform(list_slice(list_sort(list_transform(map_entries(histogram($1)),\\e:row(" \
@@ -159,9 +165,11 @@ const struct plan_function plan_functions_more[] = {
 	FN_IS("array_contains_all", 2, 2,
 	      "strict(and(list_has_all($1,$2),not(and(<(list_count($2),len($2)),"
 	      "not(<(list_count($1),len($1)))))))"),
-	FN_IS("array_distinct", 1, 1, /* a NULL stays */
-	      "let($1,\\a:let(list_distinct(@a),\\d:list_resize(@d,+(len(@d),if(<(list_count(@a),"
-	      "len(@a)),1,0)))))"),
+	FN_IS("array_distinct", 1, 1, /* the first of equal items, each where it stood */
+	      "let($1,\\a:let(" PLAN_PLACES_IN_ORDER(
+		      "@a") ",\\g:let(list_select(@a,@g),\\s:list_select(@a,list_sort(list_filter(@"
+	                    "g,\\p;i:not(and(<(1,@i),not(distinct(item(@s,@i),item(@s,-(@i,1)))))))"
+	                    ")))))"),
 	FN_RW("array_filter", 2, 9, LAMBDA, NULL),
 	FN_IS("array_flatten", 1, 1, "flatten($1)"),
 	FN_IS("array_generate", 1, 3,
@@ -201,11 +209,8 @@ const struct plan_function plan_functions_more[] = {
 	FN_AS("list_value", "list_pack", 0, MANY, "A*>L"), /* what [1, 2] becomes in the parser */
 	FN_RW("map", 2, MANY, PAIRS, NULL),                /* and MAP{1: 2} */
 	FN_AS("map_concat", "map_concat", 1, MANY, NULL),
-	FN_IS("map_from_arrays", 2, 2,
-	      "each(if(=(len(list_distinct($1)),list_count($1)),map($1,$2),"
-	      "map(list_filter($1,\\x;i:not(list_contains(list_slice($1,+(@i,1),-1),"
-	      "item($1,@i)))),list_filter($2,\\x;i:not(list_contains(list_slice($1,+(@i,"
-	      "1),-1),item($1,@i)))))))"),
+	FN_IS("map_from_arrays", 2, 2, "each(" MAP_OF("$1", "$2") ")"),
+	FN("map_entries", 1, 1, NULL),
 	FN("map_keys", 1, 1, NULL),
 	FN_IS("map_size", 1, 1, "cast(cardinality($1),BIGINT)"),
 	FN("map_values", 1, 1, NULL),
@@ -268,7 +273,7 @@ const struct plan_function plan_functions_more[] = {
 	FN_IS("lower_utf8", 1, 1, LOWER),
 	{ "md5sum_numeric", "roost_md5_number", 1, MANY, 0, PLAN_RW_TOGETHER, "s>h" },
 	FN_IS("money_format", 1, 1, "format('{:,.2f}',cast($1,DOUBLE))"),
-	FN_IS("null_or_empty", 1, 1, "=(coalesce($1,''),'')"),
+	FN_IS("null_or_empty", 1, 1, "roost_empty($1)"),
 	FN_IS("parse_url", 2, 3,
 	      "roost_url_part($1,$2)|if(=(upper($2),'QUERY'),roost_url_parameter($1,$3),cast('',"
 	      "VARCHAR))"),
@@ -294,6 +299,7 @@ const struct plan_function plan_functions_more[] = {
 	      "list_cosine_similarity(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
 	FN_IS("cosine_similarity_norm", 2, 2,
 	      "list_inner_product(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
+	FN_IS("inner_product", 2, 2, "list_inner_product(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
 	FN_IS("l2_distance", 2, 2, "list_distance(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
 	FN_IS("is_nan", 1, 1, "isnan(cast($1,DOUBLE))"),
 	FN_IS("pmod", 2, 2, "let($2,\\m:%(+(%($1,@m),@m),@m))"),
@@ -379,7 +385,7 @@ const struct plan_function plan_functions_more[] = {
 	FN_RW("array_unique_agg", 1, 1, SET, NULL),
 	FN_AS("arrays_zip", "list_zip", 1, MANY, NULL),
 	FN_RW("none_match", 1, 9, LAMBDA, NULL),
-	FN_IS("map_agg", 2, 2, "map(list($1),list($2))"),
+	FN_IS("map_agg", 2, 2, "let(list($1),\\k:let(list($2),\\v:" MAP_OF("@k", "@v") "))"),
 	FN_RW("map_apply", 2, 2, LAMBDA, NULL),
 	FN_RW("map_filter", 2, 2, LAMBDA, NULL),
 	FN("map_from_entries", 1, 1, NULL),

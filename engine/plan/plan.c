@@ -9,6 +9,7 @@
 #include "engine/plan/split.h"
 #include "engine/rpc.h"
 #include "engine/sqlerr.h"
+#include "engine/types/parts.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -196,7 +197,12 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 		memcpy(dag->nodes, in->nodes, in->n_nodes * sizeof(*dag->nodes));
 	plan_open(&p);
 	plan_cost_scans(q, &dag->cost);
+	if (!in->output)
+		plan_show_json(q, q->node);
 	int rc = plan(&p);
+	if (rc == 0 && !in->output && dag->n_stages > 1) /* between stages it is text again */
+		plan_show_json(q,
+		               data_get(dag->stages[dag->n_stages - 1].ast, "statements.0.node"));
 	plan_cost_stages(dag);
 	plan_close(&p);
 	if (rc == 0)
@@ -207,6 +213,13 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 	return 0;
 }
 
+static json_t *too_long(const json_t *value, const struct plan_target *t)
+{
+	return ast_new_compare("COMPARE_GREATERTHAN",
+	                       ast_new_call1("strlen", json_deep_copy(value)),
+	                       ast_new_int(t->max_bytes));
+}
+
 /* The value, or the statement's failure when it is longer than VARCHAR(n) lets it be. */
 static json_t *bounded(json_t *value, const struct plan_target *t)
 {
@@ -215,36 +228,40 @@ static json_t *bounded(json_t *value, const struct plan_target *t)
 	autofree char *text =
 		xasprintf("String of column %s is too long: the maximum is %lld bytes", t->name,
 	                  (long long)t->max_bytes);
-	json_t *length = ast_new_function("strlen", json_pack("[o]", json_deep_copy(value)));
-	json_t *check = ast_new_compare("COMPARE_GREATERTHAN", length, ast_new_int(t->max_bytes));
-	json_t *fail = ast_new_function("error", json_pack("[o]", ast_new_string(text)));
-	return ast_new_case(check, fail, value);
+	return ast_new_case(too_long(value, t), ast_new_call1("error", ast_new_string(text)),
+	                    value);
 }
 
-void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n)
+static json_t *target_value(const struct plan_query *q, const struct plan_target *t)
+{
+	char number[24];
+	snprintf(number, sizeof(number), "c%d", t->from);
+	autofree char *marked = types_marked(t->type, t->declared);
+	struct types_type have = t->from < 0 ? types_of(t->constant ? TYPES_VARCHAR : TYPES_NULL)
+	                         : q->types  ? q->types[t->from]
+	                                     : types_of(TYPES_UNKNOWN),
+			  want = types_parse(marked);
+	json_t *value = ast_new_cast(t->from >= 0  ? ast_new_column("__insert", number)
+	                             : t->constant ? ast_new_string(t->constant)
+	                                           : ast_new_null(),
+	                             t->type);
+	plan_convert_cast(value, have, want);
+	return want.json ? ast_new_call1("roost_json", value) : value;
+}
+
+void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n,
+                       bool lenient)
 {
 	json_t *list = json_array();
-	for (size_t i = 0; i < n; i++) {
-		char number[24];
-		json_t *value;
-		snprintf(number, sizeof(number), "c%d", targets[i].from);
-		if (targets[i].from >= 0)
-			value = ast_new_column("__insert", number);
-		else if (targets[i].constant)
-			value = ast_new_string(targets[i].constant);
-		else
-			value = ast_new_null();
-		struct types_type have = types_of(TYPES_VARCHAR),
-				  want = targets[i].json ? types_of_json()
-		                                         : types_parse(targets[i].type);
-		if (targets[i].from >= 0)
-			have = q->types ? q->types[targets[i].from] : types_of(TYPES_UNKNOWN);
-		value = ast_new_cast(value, targets[i].type);
-		plan_convert_cast(value, have, want);
-		if (targets[i].json)
-			value = ast_new_function("roost_json", json_pack("[o]", value));
-		value = bounded(value, &targets[i]);
-		json_array_append_new(list, ast_alias(value, targets[i].name));
+	_cleanup_json_ json_t *fit = json_array();
+	for (const struct plan_target *t = targets; t < targets + n; t++) {
+		json_t *value = target_value(q, t);
+		if (lenient && t->required)
+			json_array_append_new(fit, ast_new_not_null(value));
+		if (lenient && t->max_bytes > 0)
+			json_array_append_new(fit, ast_new_case(too_long(value, t), ast_new_int(0),
+			                                        ast_new_int(1)));
+		json_array_append_new(list, ast_alias(bounded(value, t), t->name));
 	}
-	q->node = ast_new_select(list, ast_new_subquery(q->node, "__insert"), NULL);
+	q->node = ast_new_select(list, ast_new_subquery(q->node, "__insert"), ast_and(fit));
 }

@@ -43,14 +43,16 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
               struct err *err);
 
 /* For INSERT: the query's columns cast to these types under these names, in this order; from[i] is the query's column
- * or -1 for constant texts[i] (NULL: NULL). Replaces q->node. */
+ * or -1 for constant texts[i] (NULL: NULL). Replaces q->node. lenient: rows that would fail the statement are left out. */
 struct plan_target {
 	const char *name, *type, *constant;
 	int from;
-	int64_t max_bytes; /* a longer text fails the statement; 0: any */
-	bool json;         /* a text that holds JSON */
+	int64_t max_bytes;    /* a longer text fails the statement; 0: any */
+	const char *declared; /* StarRocks' name of the type; may be NULL */
+	bool required;        /* it is never NULL */
 };
-void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n);
+void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n,
+                       bool lenient);
 
 /* EXPLAIN's lines, each with PLAN_EXPLAIN_COLUMNS texts: an array of arrays of strings. */
 enum { PLAN_EXPLAIN_COLUMNS = 8 };

@@ -5,6 +5,7 @@
 
 #include "engine/plan/ast.h"
 #include "engine/plan/functions.h"
+#include "engine/types/parts.h"
 #include "lib/data/json.h"
 #include "lib/base/str.h"
 
@@ -64,14 +65,14 @@ static bool may_overlap(const struct meta_table *t)
 	return false;
 }
 
-char *plan_own_type(const char *declared)
+char *plan_own_type(const char *type, const char *declared)
 {
 	static const char *const names[] = { "json", "bitmap", "hll" };
 	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
 		if (strcmp(declared, names[i]) == 0)
 			return xstrdup(declared);
 	}
-	return NULL;
+	return strstr(declared, "json") ? types_marked(type, declared) : NULL;
 }
 
 struct plan_table *plan_table_copy(const struct meta_table *t)
@@ -88,11 +89,13 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 		                  .n_columns = t->n_columns };
 	c->columns = xcalloc(t->n_columns + 1, sizeof(*c->columns));
 	for (size_t i = 0; i < t->n_columns; i++)
-		c->columns[i] = (struct plan_column){
-			xstrdup(t->columns[i].name),           xstrdup(t->columns[i].type),
-			json_deep_copy(t->columns[i].past),    t->columns[i].key,
-			plan_own_type(t->columns[i].declared), 0
-		};
+		c->columns[i] = (struct plan_column){ xstrdup(t->columns[i].name),
+			                              xstrdup(t->columns[i].type),
+			                              json_deep_copy(t->columns[i].past),
+			                              t->columns[i].key,
+			                              plan_own_type(t->columns[i].type,
+			                                            t->columns[i].declared),
+			                              0 };
 	c->distribution = xcalloc(t->n_distribution + 1, sizeof(char *));
 	for (; c->n_distribution < t->n_distribution; c->n_distribution++)
 		c->distribution[c->n_distribution] = xstrdup(t->distribution[c->n_distribution]);
@@ -235,6 +238,7 @@ void plan_query_free(struct plan_query *q)
 	free(q->scans);
 	free(q->names);
 	free(q->types);
+	map_free(q->texts);
 	json_decref(q->node);
 	free(q);
 }

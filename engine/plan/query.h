@@ -15,17 +15,18 @@
 
 #include "engine/meta/meta.h"
 #include "engine/types/types.h"
+#include "lib/base/map.h"
 #include "lib/base/str.h"
 
 struct plan_column {
 	char *name, *type;
 	json_t *past; /* as meta_column's */
 	bool key;
-	char *own; /* StarRocks' name of a type that DuckDB has no word for: json, bitmap, hll; else NULL */
+	char *own; /* StarRocks' name of a type that DuckDB has no word for: json, bitmap, hll; types_marked() of one with JSON inside; else NULL */
 	double distinct; /* of an external table: values at most; 0: not known */
 };
 
-char *plan_own_type(const char *declared); /* malloc'd */
+char *plan_own_type(const char *type, const char *declared); /* malloc'd */
 
 struct plan_tablet {
 	int64_t id;
@@ -96,6 +97,7 @@ struct plan_query {
 	char **names; /* of the result's columns, as the user sees them */
 	size_t n_names;
 	struct types_type *types; /* of the same, in StarRocks' terms */
+	struct map *texts;        /* of those that hold others, each to itself */
 };
 struct plan_query *plan_query_new(void);
 void plan_query_free(struct plan_query *q);

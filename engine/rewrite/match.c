@@ -125,12 +125,24 @@ static const char *type_of(const struct matcher *t, const json_t *e)
 	return s ? plan_column_type(s->table, column) : "";
 }
 
+/* An older version may have made it a DATETIME of date_trunc(), a DOUBLE of floor(). */
+static json_t *stored_column(const struct rewrite_view *v, size_t at)
+{
+	const struct plan_column *c = &v->stored->columns[at];
+	json_t *column = ast_new_column(REWRITE_VIEW, c->name);
+	enum types_kind kind = v->def->types[at].kind, stored = types_parse(c->type).kind;
+	if (kind == TYPES_DATE && stored == TYPES_DATETIME)
+		return ast_new_cast(column, "DATE");
+	return kind == TYPES_BIGINT && stored == TYPES_DOUBLE ? ast_new_cast(column, "BIGINT")
+	                                                      : column;
+}
+
 static void list_offers(struct matcher *t, const struct rewrite_block *view)
 {
 	/* Not a constant: it would be taken for the same one in ORDER BY. */
 	DATA_EACH(e, data_get(t->def, "select_list"))
 		if (rewrite_holds(e))
-			offer(t, e, ast_new_column(REWRITE_VIEW, t->v->stored->columns[e_at].name));
+			offer(t, e, stored_column(t->v, e_at));
 	if (data_get(t->m->made, "group_sets.1"))
 		return; /* of two equal columns a set may have one alone */
 	DATA_EACH(e, view->conjuncts) {

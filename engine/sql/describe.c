@@ -138,12 +138,15 @@ static const char *type_of(const json_t *column, bool large)
 static int add_column(const struct plan_query *bound, size_t i, const char *type, json_t *columns,
                       struct err *err)
 {
-	struct sql_type_name name;
+	struct sql_type_name name, marked;
 	if (!sql_type_of(type, &name))
 		return err_set(err, SQL_ERR(1064),
 		               "Column '%.200s' has the type %.100s, which no table holds: CAST it",
 		               bound->names[i], type);
 	bool json = bound->types && bound->types[i].json;
+	const char *nested = bound->types ? bound->types[i].nested : NULL;
+	if (nested && strstr(nested, TYPES_JSON_LEAF) && sql_nested_type_of(nested, &marked))
+		memcpy(name.declared, marked.declared, sizeof(name.declared));
 	return json_array_append_new(columns,
 	                             json_pack("{s:s, s:s, s:s, s:b}", "name", bound->names[i],
 	                                       "type", name.type, "declared",

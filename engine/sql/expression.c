@@ -18,10 +18,10 @@ static int row_table(void *columns, const char *db, const char *name, struct pla
 	t->name = xstrdup(name);
 	t->columns = xcalloc(json_array_size(columns) + 1, sizeof(*t->columns));
 	DATA_EACH(c, columns)
-		t->columns[t->n_columns++] =
-			(struct plan_column){ xstrdup(data_text(c, "name")),
-			                      xstrdup(data_text(c, "type")),
-			                      .own = plan_own_type(data_text(c, "declared")) };
+		t->columns[t->n_columns++] = (struct plan_column){
+			xstrdup(data_text(c, "name")), xstrdup(data_text(c, "type")),
+			.own = plan_own_type(data_text(c, "type"), data_text(c, "declared"))
+		};
 	return 0;
 }
 

@@ -132,13 +132,27 @@ int sql_materialized_properties(const json_t *properties, struct err *err)
 {
 	static const char *const numbers[] = { "mv_rewrite_staleness_second",
 		                               "partition_refresh_number",
-		                               "partition_refresh_strategy" };
+		                               "auto_refresh_partitions_limit",
+		                               "partition_ttl_number" };
+	/* Of StarRocks' own way to refresh and to rewrite. */
+	static const char *const hints[] = { "partition_refresh_strategy",
+		                             "excluded_trigger_tables",
+		                             "resource_group",
+		                             "unique_constraints",
+		                             "foreign_key_constraints",
+		                             "force_external_table_query_rewrite",
+		                             "mv_sort_keys",
+		                             "session.query_timeout",
+		                             "session.insert_timeout",
+		                             "session.enable_spill" };
 	static const char *const ways[] = { "", "checked", "loose", "force_mv", "disable" };
 	_cleanup_json_ json_t *rest = json_deep_copy(properties);
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
 		if (json_object_del(rest, numbers[i]) == 0 &&
 		    str_to_i64(str_of(data_text(properties, numbers[i])), &(int64_t){ 0 }) < 0)
 			return err_set(err, SQL_ERR(1064), "%s is a number", numbers[i]);
+	for (size_t i = 0; i < ARRAY_LEN(hints); i++)
+		(void)json_object_del(rest, hints[i]);
 	(void)json_object_del(rest, "query_rewrite_consistency");
 	for (size_t i = 0; i < ARRAY_LEN(ways); i++)
 		if (str_caseeqs(str_of(data_text(properties, "query_rewrite_consistency")),

@@ -63,12 +63,6 @@ static int check_names(const struct insert *insert, size_t given, struct err *er
 	return 0;
 }
 
-static bool is_json(const json_t *column)
-{
-	const char *declared = data_get_str(column, "declared");
-	return declared && strcmp(declared, "json") == 0;
-}
-
 static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 {
 	struct insert own = *(const struct insert *)arg, *in = &own;
@@ -91,7 +85,9 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 			                   .type = data_get_str(c, "type"),
 			                   .constant = data_get_str(c, "default"),
 			                   .max_bytes = xchg_text_max(data_get_str(c, "declared")),
-			                   .json = is_json(c) };
+			                   .declared = data_get_str(c, "declared"),
+			                   .required = !data_get_bool(c, "nullable", true) &&
+			                               !json_object_get(c, "generated") };
 		t->from = json_object_get(c, "generated") ? -1 : source_of(in, i, t->name);
 		if (t->from < 0 && !t->constant && !data_get_bool(c, "nullable", true))
 			return err_set(err, SQL_ERR(1364),
@@ -102,7 +98,7 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 			(struct plan_target){ .name = "__op", .type = "TINYINT", .from = (int)n };
 	if (json_array_size(in->rq->spared) && q->n_scans == 1)
 		sql_partitions_spare(q->scans->table, in->rq->spared);
-	plan_cast_columns(q, targets, n + in->rq->takes);
+	plan_cast_columns(q, targets, n + in->rq->takes, in->rq->lenient);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "engine/exec/exec.h"
 #include "engine/meta/txn.h"
 #include "engine/sql/expression.h"
+#include "engine/sql/fields.h"
 #include "engine/sql/indexes.h"
 #include "engine/sql/materialized.h"
 #include "engine/sql/run.h"
@@ -214,7 +215,8 @@ static int complete_steps(struct alter *a)
 				             "Column does not exists: %.200s",
 				             json_string_value(name));
 		if (rc == 0 && strcmp(what, "modify") == 0)
-			rc = complete_modify(a, t, step);
+			rc = json_object_get(step, "field") ? sql_field_step(t, step, a->err)
+			                                    : complete_modify(a, t, step);
 		else if (rc == 0 && data_get_bool(step, "index", false))
 			rc = sql_check_index(t, json_object_get(step, "properties"), a->err);
 	}

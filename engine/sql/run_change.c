@@ -2,6 +2,7 @@
  * the new rows are enough: they hide the old ones, and so does a key that is gone. */
 #include <string.h>
 
+#include "engine/sql/defaults.h"
 #include "engine/sql/materialized.h"
 #include "engine/sql/partitions.h"
 #include "engine/sql/run.h"
@@ -48,26 +49,35 @@ static const struct sql_change *find_change(const struct sql_statement *st, cons
 	return NULL;
 }
 
+static int add_value(struct buf *b, struct str value, const struct meta_column *c, struct err *err)
+{
+	if (str_caseeqs(value, "DEFAULT"))
+		return sql_default_add(c, b, err);
+	(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
+	return 0;
+}
+
 /* The column as it shall be; of its own type, so that a CASE does not round what stays. */
-static void add_column(struct buf *b, const struct sql_statement *st, const struct meta_column *c,
-                       bool by_key)
+static int add_column(struct buf *b, const struct sql_statement *st, const struct meta_column *c,
+                      bool by_key, struct err *err)
 {
 	const struct sql_change *change = find_change(st, c->name);
-	if (change && by_key) {
-		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(change->value), c->declared);
-		return;
-	}
+	int rc = 0;
+	if (change && by_key)
+		return add_value(b, change->value, c, err);
 	if (change) {
 		(void)buf_adds(b, "CASE WHEN ");
 		add_where(b, st);
-		(void)buf_addf(b, " THEN CAST((%.*s) AS %s) ELSE ", STR_ARG(change->value),
-		               c->declared);
+		(void)buf_adds(b, " THEN ");
+		rc = add_value(b, change->value, c, err);
+		(void)buf_adds(b, " ELSE ");
 	}
 	add_name(b, st->alias ? st->alias : st->name);
 	(void)buf_addc(b, '.');
 	add_name(b, c->name);
 	if (change)
 		(void)buf_adds(b, " END");
+	return rc;
 }
 
 static int check_changes(const struct sql_statement *st, const struct meta_table *t,
@@ -114,9 +124,9 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 		rc = check_changes(st, t, err);
 	buf_reset(out);
 	(void)buf_addf(out, "%.*sSELECT ", STR_ARG(st->with));
-	for (size_t i = 0; i < t->n_columns; i++) {
+	for (size_t i = 0; rc == 0 && i < t->n_columns; i++) {
 		(void)buf_adds(out, i ? ", " : "");
-		add_column(out, st, &t->columns[i], by_key);
+		rc = add_column(out, st, &t->columns[i], by_key, err);
 	}
 	(void)buf_adds(out, by_key && takes ? ", 1" : "");
 	add_from(out, st, db);

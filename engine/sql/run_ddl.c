@@ -142,6 +142,10 @@ int sql_check_properties(const json_t *properties, struct err *err)
 		"storage_type",
 		"labels.location",
 		"file_bundling",
+		"unique_constraints",
+		"foreign_key_constraints",
+		"flat_json.enable",
+		"compaction_strategy",
 		"base_compaction_forbidden_time_ranges",
 		"partition_ttl",
 		"partition_live_number",
@@ -341,7 +345,7 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 		                           .table = st->name,
 		                           .query = st->create->query,
 		                           .label = *s->label ? s->label : NULL };
-	cx.rewrites = sql_session_bool(s, "enable_materialized_view_rewrite");
+	cx.rewrites = sql_session_rewrites(s);
 	rc = st->create->refresh ? sql_materialized_refresh(s, st, db, err)
 	                         : sql_query_insert(&cx, &insert, ret_rows, err);
 	if (rc < 0) {

@@ -1,4 +1,5 @@
 #include "engine/sql/auto_ids.h"
+#include "engine/sql/defaults.h"
 #include "engine/sql/hints.h"
 #include "engine/sql/lake.h"
 #include "engine/sql/materialized.h"
@@ -247,16 +248,20 @@ static unsigned modes(struct sql_session *s)
 	return ret;
 }
 
-static bool rewrites(struct sql_session *s)
+bool sql_session_rewrites(struct sql_session *s)
 {
-	return sql_session_bool(s, "enable_materialized_view_rewrite");
+	autofree char *mode = NULL;
+	(void)sql_var_get(s, "materialized_view_rewrite_mode", SQL_SCOPE_SESSION, &mode, NULL,
+	                  NULL);
+	return sql_session_bool(s, "enable_materialized_view_rewrite") &&
+	       !(mode && strcasecmp(mode, "disable") == 0);
 }
 
 /* root's plans are of the database alone; another's are his own, and those that an UPDATE was allowed are no SELECT's. */
 static const char *scope(struct sql_session *s)
 {
 	bool cached = sql_session_bool(s, "enable_query_cache"); /* which plans otherwise */
-	bool plain = !rewrites(s);
+	bool plain = !sql_session_rewrites(s);
 	if (!cached && !plain && strcmp(s->user, "root") == 0)
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
@@ -452,7 +457,7 @@ int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct 
 	if (rc != SQL_NOT_MINE)
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);
-	cx.rewrites = rewrites(s);
+	cx.rewrites = sql_session_rewrites(s);
 	return sql_query_run(&cx, text, SQL_QUERY_SELECT, sink, err);
 }
 
@@ -460,7 +465,7 @@ int sql_run_explain(struct sql_session *s, const struct sql_statement *st, struc
                     struct err *err)
 {
 	struct sql_query_context cx = sql_session_context(s);
-	cx.rewrites = rewrites(s);
+	cx.rewrites = sql_session_rewrites(s);
 	return sql_query_run(&cx, st->query, st->analyze ? SQL_QUERY_ANALYZE : SQL_QUERY_EXPLAIN,
 	                     sink, err);
 }
@@ -479,7 +484,7 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);
 	uint64_t rows = 0;
-	cx.rewrites = rewrites(s) && !st->overwrite;
+	cx.rewrites = sql_session_rewrites(s) && !st->overwrite;
 	if (st->number)
 		cx.query_timeout_ms = 1000 * st->number;
 	autofree char *label = st->label   ? xstrdup(st->label)
@@ -493,14 +498,17 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 		                     .label = label,
 		                     .replace = st->overwrite,
 		                     .by_name = st->by_name,
+		                     .lenient = !sql_session_bool(s, "enable_insert_strict"),
 		                     .partitions = st->partitions,
 		                     .dynamic = st->overwrite &&
 		                                sql_session_bool(s, "dynamic_overwrite"),
 		                     .within = s->txn.open ? &s->txn : NULL };
-	_cleanup_buf_ struct buf counted = BUF_INIT(SQL_TEXT_MAX);
+	_cleanup_buf_ struct buf counted = BUF_INIT(SQL_TEXT_MAX), filled = BUF_INIT(SQL_TEXT_MAX);
 	autofree const char **names = xcalloc(st->names.n + 1, sizeof(char *));
 	autofree char *column = NULL;
-	rc = sql_insert_ids(s->server, &insert, &counted, names, &column, err);
+	rc = sql_insert_defaults(s->server, &insert, &filled, err);
+	if (rc == 0)
+		rc = sql_insert_ids(s->server, &insert, &counted, names, &column, err);
 	if (rc == 0)
 		rc = sql_query_insert(&cx, &insert, &rows, err);
 	if (rc < 0)

@@ -107,6 +107,51 @@ int sql_show_table_status(struct sql_session *s, const struct sql_show *q, struc
 	return 0;
 }
 
+static size_t replicas_of(const struct meta_table *t)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < t->n_tablets; i++)
+		n += t->tablets[i].n_replicas;
+	return n;
+}
+
+/* Sizes are of all replicas. */
+int sql_show_data(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                  struct err *err)
+{
+	const char *db = NULL;
+	size_t at = 0, replicas = 0;
+	int64_t bytes = 0;
+	int rc = resolve(s, q, &db, err);
+	if (rc < 0)
+		return rc;
+	sql_rows_init(rows, q->name ? "TableName,IndexName,Size,ReplicaCount,RowCount"
+	                            : "TableName,Size,ReplicaCount");
+	_cleanup_meta_rdunlock_ struct meta *locked = s->server->meta;
+	meta_rdlock(locked);
+	if (q->name && !sql_show_find(s, db, q->name, err))
+		return err->code;
+	for (const struct meta_table *t; (t = sql_next_table(s, db, &at));) {
+		if (t->view || (q->name && strcmp(q->name, t->name) != 0))
+			continue;
+		int64_t size = (int64_t)t->bytes * t->replication_num;
+		sql_rows_addn(rows, q->name ? 2 : 1, t->name);
+		sql_rows_add_bytes(rows, size);
+		sql_rows_addf(rows, "%zu", replicas_of(t));
+		if (q->name)
+			sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
+		bytes += size;
+		replicas += replicas_of(t);
+	}
+	sql_rows_sort(rows, 0, false);
+	sql_rows_addn(rows, q->name != NULL, "");
+	sql_rows_add(rows, "Total");
+	sql_rows_add_bytes(rows, bytes);
+	sql_rows_addf(rows, "%zu", replicas);
+	sql_rows_addn(rows, q->name != NULL, "");
+	return 0;
+}
+
 /* What DESC calls Extra: how the rows of a key become one. */
 static const char *extra_of(const struct meta_table *t, const struct meta_column *c)
 {

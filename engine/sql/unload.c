@@ -20,7 +20,7 @@ static int shape(struct plan_query *q, void *arg, struct err *err)
 			.type = data_get_str(json_array_get(columns, i), "type"),
 			.from = (int)i,
 		};
-	plan_cast_columns(q, targets, n);
+	plan_cast_columns(q, targets, n, false);
 	return 0;
 }
 

@@ -1,6 +1,7 @@
 #include "engine/sql/vars.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "engine/dialect/mode.h"
@@ -36,7 +37,9 @@ static const struct var {
 	{ "big_query_profile_threshold", SQL_VAR_STRING, "100ms", OBEYED | DURATION },
 	{ "broadcast_row_limit", SQL_VAR_INT, "15000000", COUNT },
 	{ "catalog", SQL_VAR_STRING, "default_catalog", READ_ONLY },
+	{ "cbo_decimal_cast_string_strict", SQL_VAR_BOOL, "true", FIXED },
 	{ "cbo_enable_low_cardinality_optimize", SQL_VAR_BOOL, "true", 0 },
+	{ "cbo_eq_base_type", SQL_VAR_STRING, "decimal", FIXED },
 	{ "cbo_push_down_topn_limit", SQL_VAR_INT, "1000", 0 },
 	{ "character_set_client", SQL_VAR_STRING, "utf8mb4", CHARSET },
 	{ "character_set_connection", SQL_VAR_STRING, "utf8mb4", CHARSET },
@@ -53,6 +56,7 @@ static const struct var {
 	{ "enable_exchange_pass_through", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_group_level_query_queue", SQL_VAR_BOOL, "true", FIXED },
 	{ "dynamic_overwrite", SQL_VAR_BOOL, "false", 0 },
+	{ "enable_insert_strict", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_materialized_view_rewrite", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_multi_cast_limit_push_down", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_optimize_skew_join_by_broadcast_skew_values", SQL_VAR_BOOL, "true", 0 },
@@ -64,6 +68,7 @@ static const struct var {
 	{ "enable_query_queue_load", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_select", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_statistic", SQL_VAR_BOOL, "false", 0 },
+	{ "enable_recursive_cte", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_resource_group", SQL_VAR_BOOL, "true", FIXED },
 	{ "enable_rewrite_simple_agg_to_meta_scan", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_scan_predicate_expr_reuse", SQL_VAR_BOOL, "true", 0 },
@@ -76,21 +81,26 @@ static const struct var {
 	{ "exchange_pipelining", SQL_VAR_BOOL, "true", OBEYED },
 	{ "exec_mem_limit", SQL_VAR_INT, "0", 0 },
 	{ "foreign_key_checks", SQL_VAR_BOOL, "false", 0 },
+	{ "forward_to_leader", SQL_VAR_BOOL, "false", 0 },
 	{ "group_concat_max_len", SQL_VAR_INT, "1024", COUNT },
 	{ "have_query_cache", SQL_VAR_STRING, "NO", READ_ONLY },
 	{ "have_ssl", SQL_VAR_STRING, "DISABLED", READ_ONLY },
 	{ "hostname", SQL_VAR_STRING, "", READ_ONLY },
 	{ "init_connect", SQL_VAR_STRING, "", 0 },
+	{ "innodb_read_only", SQL_VAR_BOOL, "false", 0 },
 	{ "insert_timeout", SQL_VAR_INT, "14400", SECONDS },
 	{ "interactive_timeout", SQL_VAR_INT, "3600", SECONDS },
 	{ "jit_level", SQL_VAR_INT, "1", 0 },
 	{ "language", SQL_VAR_STRING, "en", READ_ONLY },
 	{ "license", SQL_VAR_STRING, "Apache-2.0", READ_ONLY },
+	{ "load_mem_limit", SQL_VAR_INT, "0", COUNT },
 	{ "lower_case_file_system", SQL_VAR_BOOL, "false", READ_ONLY },
 	{ "lower_case_table_names", SQL_VAR_INT, "0", READ_ONLY },
 	{ "lower_upper_support_utf8", SQL_VAR_BOOL, "true", 0 },
+	{ "materialized_view_rewrite_mode", SQL_VAR_STRING, "default", OBEYED },
 	{ "max_allowed_packet", SQL_VAR_INT, "16777216", READ_ONLY },
 	{ "max_connections", SQL_VAR_INT, "4096", READ_ONLY },
+	{ "max_execution_time", SQL_VAR_INT, "0", COUNT },
 	{ "net_buffer_length", SQL_VAR_INT, "16384", COUNT },
 	{ "net_read_timeout", SQL_VAR_INT, "60", SECONDS },
 	{ "net_write_timeout", SQL_VAR_INT, "60", SECONDS },
@@ -152,6 +162,7 @@ static const struct var {
 	{ "transaction_read_only", SQL_VAR_BOOL, "false", 0 },
 	{ "tx_isolation", SQL_VAR_STRING, "REPEATABLE-READ", 0 },
 	{ "tx_read_only", SQL_VAR_BOOL, "false", 0 },
+	{ "tx_visible_wait_timeout", SQL_VAR_INT, "10", COUNT },
 	{ "unique_checks", SQL_VAR_BOOL, "true", 0 },
 	{ "version", SQL_VAR_STRING, "", READ_ONLY },
 	{ "version_comment", SQL_VAR_STRING, "Roost (StarRocks' dialect)", READ_ONLY },
@@ -160,6 +171,54 @@ static const struct var {
 	{ "wait_timeout", SQL_VAR_INT, "28800", OBEYED | SECONDS },
 	{ "warehouse", SQL_VAR_STRING, "default_warehouse", OBEYED },
 };
+
+/* Some hundred switches of StarRocks choose among its own ways to the same rows. They are known by a part of their name, and taken
+ * without being kept. */
+static bool is_tuning(const char *name)
+{
+	static const char *const parts[] = {
+		"cbo_",
+		"pipeline_",
+		"spill",
+		"runtime_filter",
+		"low_cardinality",
+		"skew_join",
+		"join_reorder",
+		"_optimize",
+		"_push_down",
+		"_pushdown",
+		"_prune",
+		"_datacache",
+		"_tablet_internal_parallel",
+		"group_execution",
+		"preaggregation",
+		"materialized_view_",
+		"_mv_rewrite",
+		"colocate_join",
+		"bucket_join",
+		"hash_join",
+		"late_materialization",
+		"enable_rewrite_",
+		"enable_ukfk_",
+		"enable_eliminate_agg",
+		"enable_local_shuffle_agg",
+		"enable_parallel_merge",
+		"enable_shared_scan",
+		"_async_profile",
+		"_adaptive_",
+		"chunk_size",
+		"_instance_num",
+		"join_implementation_mode",
+		"window_partition_mode",
+		"count_distinct_",
+		"_page_cache",
+		"transmission_",
+	};
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		if (strcasestr(name, parts[i]))
+			return true;
+	return false;
+}
 
 static const struct var *find(const char *name)
 {
@@ -348,6 +407,9 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 		allowed = "a price from 0 to 1000000000";
 	if (strcmp(v->name, "exchange_medium") == 0 && !sql_var_medium(value, &medium))
 		allowed = "direct, bucket or auto";
+	if (strcmp(v->name, "partial_update_mode") == 0 && strcasecmp(value, "auto") != 0 &&
+	    strcasecmp(value, "row") != 0 && strcasecmp(value, "column") != 0)
+		allowed = "auto, row or column";
 	if (strcmp(v->name, "query_goal") == 0 && !sql_var_goal(value, &goal, &part))
 		allowed = "fast, cheap, a time such as 30s, or money such as $0.05";
 	if (!allowed)
@@ -415,7 +477,7 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 {
 	const struct var *v = find(name);
 	if (!v)
-		return unknown(name, err);
+		return is_tuning(name) ? 0 : unknown(name, err);
 	autofree char *text = NULL;
 	int rc = checked(s, v, value ? value : v->value, &text, err);
 	if (rc < 0)

@@ -35,6 +35,10 @@ struct types_type types_parse(const char *duck)
 	int precision = 10, scale = 0;
 	if (types_is_nested(duck))
 		return (struct types_type){ .kind = TYPES_UNKNOWN, .nested = duck };
+	if (strcmp(duck, TYPES_JSON_LEAF) == 0)
+		return types_of_json();
+	if (strcmp(duck, TYPES_NULL_LEAF) == 0)
+		return types_of(TYPES_NULL);
 	if (strncmp(duck, "DECIMAL", 7) == 0) {
 		struct str rest = str_of(duck + 7), part;
 		int64_t n;
@@ -68,7 +72,7 @@ void types_show(struct types_type t, char *out, size_t size)
 	if (t.kind == TYPES_DECIMAL)
 		(void)snprintf(out, size, "decimal%d(%d, %d)", bits, t.precision, t.scale);
 	else
-		(void)snprintf(out, size, "%s", kinds[t.kind].name);
+		(void)snprintf(out, size, "%s", t.json ? "json" : kinds[t.kind].name);
 }
 
 struct types_type types_number(const char *text)

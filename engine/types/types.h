@@ -39,6 +39,8 @@ enum types_kind {
 };
 
 enum { TYPES_DECIMAL_MAX = 38 };
+#define TYPES_JSON_LEAF "JSON_TEXT" /* parts.h */
+#define TYPES_NULL_LEAF "NULL_TYPE"
 
 struct types_type {
 	enum types_kind kind; /* UNKNOWN: nothing is converted and DuckDB's rules hold */
@@ -78,10 +80,6 @@ bool types_is_nested(const char *duck);
 /* "array<int>"; leaf writes a type that holds no other. False: it does not know one. */
 typedef bool (*types_leaf)(const char *duck, struct buf *out);
 bool types_show_nested(const char *duck, types_leaf leaf, struct buf *out);
-/* Of an array's items, of a map's values; malloc'd, NULL: it has none. */
-char *types_item(const char *duck);
-/* Of a struct's field; the same. */
-char *types_field(const char *duck, const char *name);
 
 /* == meet.c ================================================================================================== */
 enum types_use {

@@ -1,4 +1,4 @@
-#include "engine/types/types.h"
+#include "engine/types/parts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -145,13 +145,17 @@ static void nested_types_have_parts(void **state)
 		  "struct<a, ( bigint, b array<struct<b date>>>", NULL, "STRUCT(\"b\" DATE)[]" },
 		{ "STRUCT(\"a\" BIGINT", NULL, NULL, NULL },
 		{ "STRUCT(a BIGINT)", NULL, NULL, NULL },
-		{ "MAP(DATE", NULL, "", NULL },
+		{ "MAP(DATE", NULL, "DATE", NULL },
 		{ "TIME[]", NULL, "TIME", NULL },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		_cleanup_buf_ struct buf out = BUF_INIT(256);
-		autofree char *item = types_item(cases[i].duck);
-		autofree char *field = types_field(cases[i].duck, "b");
+		_cleanup_types_parts_ struct types_parts p = types_split(cases[i].duck, NULL);
+		size_t b = types_find(&p, "B");
+		const char *item = p.shape == TYPES_ARRAY || p.shape == TYPES_MAP
+		                           ? p.of.v[p.of.n - 1].type
+		                           : NULL;
+		const char *field = b < p.of.n ? p.of.v[b].type : NULL;
 		assert_true(types_is_nested(cases[i].duck));
 		assert_int_equal(types_show_nested(cases[i].duck, leaf, &out),
 		                 cases[i].shown != NULL);
@@ -162,10 +166,37 @@ static void nested_types_have_parts(void **state)
 	}
 }
 
+static void nested_types_meet_leaf_by_leaf(void **state)
+{
+	(void)state;
+	static const char *const cases[][3] = {
+		{ "TINYINT[][]", "VARCHAR[][]", "VARCHAR[][]" },
+		{ "NULL_TYPE[]", "DATE[][]", "DATE[][]" },
+		{ "MAP(INTEGER, DATE)", "MAP(BIGINT, TIMESTAMP)", "MAP(BIGINT, TIMESTAMP)" },
+		{ "STRUCT(\"col1\" BIGINT)", "STRUCT(\"a\"\"b\" INTEGER)",
+		  "STRUCT(\"a\"\"b\" BIGINT)" },
+		{ "STRUCT(\"a\" DATE, \"b\" INTEGER)", "STRUCT(\"b\" BIGINT, \"a\" DATE)",
+		  "STRUCT(\"a\" DATE, \"b\" BIGINT)" },
+		{ "INTEGER[]", "INTEGER[][]", "-" },
+		{ "DATE[]", "BOOLEAN[]", "-" },
+		{ "STRUCT(\"a\" DATE)", "STRUCT(\"a\" DATE, \"b\" DATE)", "-" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		autofree char *met = types_meet_nested(cases[i][0], cases[i][1]);
+		assert_string_equal(met ? met : "-", cases[i][2]);
+	}
+	autofree char *marked =
+		types_marked("STRUCT(\"json\" VARCHAR, \"m\" MAP(DECIMAL(4,1), VARCHAR[]))",
+	                     "struct<json string, m map<decimal(4,1),array<json>>>");
+	assert_string_equal(marked,
+	                    "STRUCT(\"json\" VARCHAR, \"m\" MAP(DECIMAL(4,1), JSON_TEXT[]))");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(nested_types_have_parts),
+		cmocka_unit_test(nested_types_meet_leaf_by_leaf),
 		cmocka_unit_test(names_go_both_ways),
 		cmocka_unit_test(numbers_have_the_narrowest_type),
 		cmocka_unit_test(two_types_become_one),

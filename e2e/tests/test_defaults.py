@@ -1,0 +1,42 @@
+"""DEFAULT in the place of a value, and INSERT that leaves out what does not fit."""
+import decimal
+
+import pymysql
+import pytest
+from engine_fixture import Engine
+
+
+@pytest.fixture(scope="module")
+def sql():
+    with Engine() as e:
+        e.sql("CREATE DATABASE d")
+        yield lambda statement, **options: e.sql(statement, database="d", **options)
+
+
+@pytest.mark.parametrize("keys", ["PRIMARY", "DUPLICATE"])
+def test_default_is_the_columns(sql, keys):
+    sql(rf"""CREATE TABLE t_{keys} (k INT NOT NULL, s STRING DEFAULT 'a"\\', m DECIMAL(5, 2) DEFAULT '1.5', n INT,
+             t DATETIME DEFAULT CURRENT_TIMESTAMP) {keys} KEY (k)""")
+    sql(f"INSERT INTO t_{keys} VALUES (1, DEFAULT, default, DEFAULT, DEFAULT), (2, 'DEFAULT', 2, IF(TRUE, 3, NULL), NULL)")
+    sql(f"UPDATE t_{keys} SET m = DEFAULT WHERE k = 2")
+    half = decimal.Decimal("1.50")
+    assert sql(f"SELECT s, m, n, t IS NULL FROM t_{keys} ORDER BY k") == (('a"\\', half, None, 0), ("DEFAULT", half, 3, 1))
+    with pytest.raises(pymysql.MySQLError, match="'k' doesn't have a default"):
+        sql(f"INSERT INTO t_{keys} (n, k) VALUES (1, DEFAULT)")
+
+
+def test_default_and_null_get_a_number(sql):
+    sql("CREATE TABLE counted (id BIGINT AUTO_INCREMENT, v INT DEFAULT '4') PRIMARY KEY (id)")
+    sql("INSERT INTO counted VALUES (DEFAULT, 1), (NULL, DEFAULT), (-7, NULL)")
+    sql("INSERT INTO counted (v) VALUES (DEFAULT)")
+    assert sql("SELECT count(*), min(id), sum(v) FROM counted") == ((4, -7, 9),)
+
+
+def test_an_insert_that_is_not_strict_leaves_rows_out(sql):
+    insert = "INSERT INTO narrow VALUES (1, 'long'), (NULL, 'a'), (3, 'ok'), (4, NULL)"
+    sql("CREATE TABLE narrow (k INT NOT NULL, s VARCHAR(2))")
+    with pytest.raises(pymysql.MySQLError):
+        sql(insert)
+    sql(insert, init_command="SET enable_insert_strict = false, cbo_cte_reuse = false")
+    assert sql("SELECT k FROM narrow ORDER BY k") == ((3,), (4,))
+    assert [row[3:] for row in sql("SHOW DATA FROM narrow")] == [("1", "2"), ("1", "")]
