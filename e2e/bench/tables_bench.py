@@ -95,7 +95,9 @@ def seconds(work: Callable[..., object], *args: object) -> float:
 
 def large(engine: Engine) -> Iterator[tuple[str, str]]:
     path, native = engine.folder / "lineitem.csv", engine.folder / "native.duckdb"
-    with duckdb.connect(tpc_data.Suite("tpch", "1").native, read_only=True) as con:
+    suite = tpc_data.Suite("tpch", "1")
+    suite.prepare()
+    with duckdb.connect(suite.native, read_only=True) as con:
         rows = con.execute(f"COPY lineitem TO '{path}' (FORMAT csv, HEADER false, DELIMITER '|', QUOTE '', ESCAPE '')").fetchall()[0][0]
     size = path.stat().st_size
 

@@ -40,3 +40,13 @@ def test_an_insert_that_is_not_strict_leaves_rows_out(sql):
     sql(insert, init_command="SET enable_insert_strict = false, cbo_cte_reuse = false")
     assert sql("SELECT k FROM narrow ORDER BY k") == ((3,), (4,))
     assert [row[3:] for row in sql("SHOW DATA FROM narrow")] == [("1", "2"), ("1", "")]
+
+
+def test_a_number_that_is_too_large_is_not_stored_as_null(sql):
+    sql("CREATE TABLE money (k INT, m DECIMAL(4, 2)) PRIMARY KEY (k)")
+    sql("INSERT INTO money VALUES (1, 99.994), (2, NULL)")
+    for change in ("INSERT INTO money VALUES (3, 99.996)", "INSERT INTO money SELECT 3, k * 1e2 FROM money", "UPDATE money SET m = m + 1"):
+        with pytest.raises(pymysql.MySQLError, match="Out of range value for column m"):
+            sql(change)
+    sql("INSERT INTO money PROPERTIES ('strict_mode' = 'false') VALUES (3, 100), (4, 1)")
+    assert sql("SELECT k, CAST(m AS STRING) FROM money ORDER BY k") == ((1, "99.99"), (2, None), (4, "1.00"))

@@ -260,6 +260,15 @@ static int parse_engine(struct sql_parser *p)
 	return sql_not_built(p, "ENGINE other than OLAP");
 }
 
+/* They change no answer, and are not kept. */
+static int skip_rollups(struct sql_parser *p)
+{
+	struct str all;
+	(void)sql_expect(p, "(");
+	(void)sql_expect_expression(p, NULL, &all);
+	return sql_expect(p, ")");
+}
+
 /* (INTERVAL n HOUR), as seconds. */
 static int parse_every(struct sql_parser *p, int64_t *ret)
 {
@@ -305,14 +314,14 @@ int sql_parse_schedule(struct sql_parser *p, struct sql_create_table *c)
 static int parse_options(struct sql_parser *p, struct sql_create_table *c)
 {
 	while (p->rc == 0 && p->t.kind != SQL_TOK_END && !sql_at(p, ";")) {
-		if (sql_at(p, "ROLLUP"))
-			return sql_not_built(p, "CREATE TABLE ... ROLLUP");
 		if (sql_accept(p, "AS"))
 			return sql_expect_query(p, &c->query);
 		if (sql_accept(p, "ENGINE"))
 			(void)parse_engine(p);
 		else if (accept_keys(p, c))
 			continue;
+		else if (sql_accept(p, "ROLLUP"))
+			(void)skip_rollups(p);
 		else if (c->external && sql_accept(p, "PARTITION BY"))
 			(void)sql_parse_transforms(p, &c->transforms);
 		else if (!c->partitions && sql_accept(p, "PARTITION BY"))

@@ -81,22 +81,34 @@ static int parse_with(struct sql_parser *p, struct sql_statement *st)
 	return sql_at(p, "UPDATE") ? sql_parse_update(p, st) : sql_parse_delete(p, st);
 }
 
+/* How much EXPLAIN shall tell: there is one form. */
+static bool at_level(const struct sql_parser *p)
+{
+	struct err ignored = ERR_INIT;
+	struct sql_parser next = *p;
+	next.err = &ignored;
+	sql_advance(&next);
+	return (sql_at(p, "LOGICAL") || sql_at(p, "VERBOSE") || sql_at(p, "COSTS")) &&
+	       (at_query(&next) || sql_at(&next, "INSERT"));
+}
+
 /* DESC and EXPLAIN of a table are SHOW COLUMNS; of a query, its plan. */
 static int parse_explain(struct sql_parser *p, struct sql_statement *st)
 {
 	sql_advance(p);
 	st->analyze = sql_accept(p, "ANALYZE");
-	if (sql_at_all(p, "LOGICAL SELECT") || sql_at_all(p, "VERBOSE SELECT") ||
-	    sql_at_all(p, "COSTS SELECT") || sql_at_all(p, "LOGICAL WITH") ||
-	    sql_at_all(p, "VERBOSE WITH") || sql_at_all(p, "COSTS WITH"))
+	if (at_level(p))
 		sql_advance(p);
+	if (!st->analyze && sql_at(p, "INSERT") && sql_parse_insert(p, st) < 0)
+		return p->rc; /* else it stands at the query, whose plan is told */
 	if (at_query(p)) {
 		st->kind = SQL_STATEMENT_EXPLAIN;
 		st->query = rest_of(p);
 		return 0;
 	}
-	if (st->analyze || sql_at(p, "INSERT") || sql_at(p, "UPDATE") || sql_at(p, "DELETE"))
-		return sql_not_built(p, "EXPLAIN of anything but a query");
+	if (st->analyze || sql_at(p, "UPDATE") || sql_at(p, "DELETE"))
+		return sql_not_built(p, st->analyze ? "EXPLAIN ANALYZE of anything but a query"
+		                                    : "EXPLAIN of UPDATE and DELETE");
 	st->kind = SQL_STATEMENT_SHOW;
 	st->show.kind = sql_show_kind("COLUMNS");
 	st->show.limit = -1;
@@ -114,11 +126,17 @@ static void parse_insert_options(struct sql_parser *p, struct sql_statement *st)
 	if (!sql_accept(p, "PROPERTIES"))
 		return;
 	_cleanup_json_ json_t *properties = json_object();
-	if (sql_parse_properties(p, properties) == 0 &&
-	    (json_object_size(properties) > 1 ||
-	     str_to_i64(str_of(data_text(properties, "timeout")), &st->number) < 0 ||
-	     st->number < 1 || st->number > INT32_MAX))
-		(void)sql_not_built(p, "a property of INSERT other than a timeout in seconds");
+	if (sql_parse_properties(p, properties) < 0)
+		return;
+	const char *timeout = data_get_str(properties, "timeout");
+	const struct str strict = str_of(data_text(properties, "strict_mode"));
+	st->strict = str_caseeqs(strict, "true");
+	st->lenient = str_caseeqs(strict, "false");
+	bool timed = timeout && str_to_i64(str_of(timeout), &st->number) == 0 && st->number >= 1 &&
+	             st->number <= INT32_MAX;
+	if (json_object_size(properties) != (size_t)timed + st->strict + st->lenient)
+		(void)sql_not_built(
+			p, "a property of INSERT other than timeout (seconds) and strict_mode");
 }
 
 int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
@@ -331,13 +349,12 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		{ "RECOVER", parse_recover },
 	};
 	static const char *const not_built[] = {
-		"MERGE",      "ADMIN",   "EXPORT",  "LOAD",      "PAUSE",     "RESUME",
-		"STOP",       "INSTALL", "SYNC",    "CLEAN",     "EXECUTE",   "PREPARE",
-		"DEALLOCATE", "CALL",    "LOCK",    "UNLOCK",    "FLUSH",     "SAVEPOINT",
-		"RELEASE",    "REPLACE", "HANDLER", "UNINSTALL", "TRANSLATE",
+		"MERGE",     "ADMIN",   "EXPORT",  "LOAD",    "PAUSE",     "RESUME",    "STOP",
+		"INSTALL",   "SYNC",    "CLEAN",   "CALL",    "LOCK",      "UNLOCK",    "FLUSH",
+		"SAVEPOINT", "RELEASE", "REPLACE", "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
 	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st) || sql_parse_task(p, st) ||
-	    sql_parse_backup(p, st))
+	    sql_parse_backup(p, st) || sql_parse_prepared(p, st))
 		return p->rc;
 	if (sql_at_all(p, "CANCEL REFRESH MATERIALIZED")) {
 		sql_advance(p);

@@ -46,6 +46,9 @@
 	X(SUBMIT, submit)                   \
 	X(DROP_TASK, drop_task)             \
 	X(TEMPORARY, temporary)             \
+	X(PREPARE, prepare)                 \
+	X(EXECUTE, execute)                 \
+	X(DEALLOCATE, deallocate)           \
 	X(BEGIN, begin)                     \
 	X(COMMIT, commit)                   \
 	X(ROLLBACK, rollback)               \
@@ -114,11 +117,12 @@ struct sql_statement {
 	char *db, *name,
 		*label; /* name: of ANALYZE PROFILE, the query's id; db: of RECOVER DATABASE */
 	bool overwrite, by_name; /* INSERT */
+	bool strict, lenient;    /* INSERT: its strict_mode says so */
 	json_t *files;           /* INSERT INTO FILES(): its options; NULL: into a table */
 	struct str
 		query; /* QUERY, EXPLAIN, INSERT, CREATE_VIEW: the text for the planner; FROM of UPDATE, USING */
 	bool analyze;      /* EXPLAIN: run it, too */
-	VEC(char *) names; /* INSERT's, ANALYZE's and a view's columns */
+	VEC(char *) names; /* INSERT's, ANALYZE's and a view's columns; EXECUTE's variables */
 	struct sql_create_table *create;
 	enum sql_replace replace;
 	VEC(struct sql_change) changes;
@@ -127,7 +131,7 @@ struct sql_statement {
 	char *alias;          /* of their table, or NULL */
 	char *comment;        /* of a view; NULL: none */
 	VEC(char *) comments; /* of its columns, as many as names; NULL: none */
-	char *other; /* ALTER TABLE: the new name, or the table to swap with; CREATE TABLE: LIKE this one */
+	char *other; /* ALTER TABLE: the new name, or the table to swap with; CREATE TABLE: LIKE this one; PREPARE: the query */
 	char *other_db; /* of LIKE */
 	bool swap;
 	json_t *partitions; /* ALTER TABLE: to add, as add_partitions'; of a change: sql_parse_partitions_meant() */
@@ -169,10 +173,11 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st);  /* a
 int sql_parse_create_index(struct sql_parser *p, struct sql_statement *st); /* at INDEX */
 int sql_parse_drop_index(struct sql_parser *p, struct sql_statement *st);   /* at INDEX */
 
-/* workload.c, backup.c, catalog.c. False: it is another statement; else p->rc tells. */
+/* workload.c, backup.c, catalog.c, prepare.c. False: it is another statement; else p->rc tells. */
 bool sql_parse_workload(struct sql_parser *p, struct sql_statement *st);
 bool sql_parse_backup(struct sql_parser *p, struct sql_statement *st);
 bool sql_parse_catalog(struct sql_parser *p, struct sql_statement *st);
+bool sql_parse_prepared(struct sql_parser *p, struct sql_statement *st);
 
 bool sql_parse_task(struct sql_parser *p,
                     struct sql_statement *st); /* false: it is none of task.c's */

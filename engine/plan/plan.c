@@ -213,35 +213,44 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 	return 0;
 }
 
-static json_t *too_long(const json_t *value, const struct plan_target *t)
+static json_t *source_of(const struct plan_target *t)
 {
-	return ast_new_compare("COMPARE_GREATERTHAN",
-	                       ast_new_call1("strlen", json_deep_copy(value)),
-	                       ast_new_int(t->max_bytes));
+	char number[24];
+	snprintf(number, sizeof(number), "c%d", t->from);
+	return ast_new_column("__insert", number);
 }
 
-/* The value, or the statement's failure when it is longer than VARCHAR(n) lets it be. */
-static json_t *bounded(json_t *value, const struct plan_target *t)
+/* When the value does not fit its column, and what is said then; NULL: it always does. */
+static json_t *misfit(const struct plan_query *q, const struct plan_target *t, const json_t *value,
+                      char **ret_why)
 {
-	if (t->max_bytes <= 0)
-		return value;
-	autofree char *text =
-		xasprintf("String of column %s is too long: the maximum is %lld bytes", t->name,
-	                  (long long)t->max_bytes);
-	return ast_new_case(too_long(value, t), ast_new_call1("error", ast_new_string(text)),
-	                    value);
+	if (t->max_bytes > 0) {
+		*ret_why = xasprintf("String of column %s is too long: the maximum is %lld bytes",
+		                     t->name, (long long)t->max_bytes);
+		return ast_new_compare("COMPARE_GREATERTHAN",
+		                       ast_new_call1("strlen", json_deep_copy(value)),
+		                       ast_new_int(t->max_bytes));
+	}
+	const struct types_type want = types_parse(t->type);
+	if (want.kind != TYPES_DECIMAL || t->from < 0 || !q->types ||
+	    !types_is_numeric(q->types[t->from]) ||
+	    types_cast(q->types[t->from], want) == TYPES_AS_IT_IS ||
+	    types_cast(q->types[t->from], want) == TYPES_WIDER)
+		return NULL;
+	*ret_why = xasprintf("Out of range value for column %s, which is %s", t->name, t->type);
+	_cleanup_json_ json_t *cast = json_deep_copy(value), *source = source_of(t);
+	return ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(cast),
+	                       ast_new_not_null(source));
 }
 
 static json_t *target_value(const struct plan_query *q, const struct plan_target *t)
 {
-	char number[24];
-	snprintf(number, sizeof(number), "c%d", t->from);
 	autofree char *marked = types_marked(t->type, t->declared);
 	struct types_type have = t->from < 0 ? types_of(t->constant ? TYPES_VARCHAR : TYPES_NULL)
 	                         : q->types  ? q->types[t->from]
 	                                     : types_of(TYPES_UNKNOWN),
 			  want = types_parse(marked);
-	json_t *value = ast_new_cast(t->from >= 0  ? ast_new_column("__insert", number)
+	json_t *value = ast_new_cast(t->from >= 0  ? source_of(t)
 	                             : t->constant ? ast_new_string(t->constant)
 	                                           : ast_new_null(),
 	                             t->type);
@@ -258,10 +267,15 @@ void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, 
 		json_t *value = target_value(q, t);
 		if (lenient && t->required)
 			json_array_append_new(fit, ast_new_not_null(value));
-		if (lenient && t->max_bytes > 0)
-			json_array_append_new(fit, ast_new_case(too_long(value, t), ast_new_int(0),
-			                                        ast_new_int(1)));
-		json_array_append_new(list, ast_alias(bounded(value, t), t->name));
+		autofree char *why = NULL;
+		json_t *bad = misfit(q, t, value, &why);
+		if (bad && lenient)
+			json_array_append_new(fit,
+			                      ast_new_case(bad, ast_new_int(0), ast_new_int(1)));
+		else if (bad)
+			value = ast_new_case(bad, ast_new_call1("error", ast_new_string(why)),
+			                     value);
+		json_array_append_new(list, ast_alias(value, t->name));
 	}
 	q->node = ast_new_select(list, ast_new_subquery(q->node, "__insert"), ast_and(fit));
 }

@@ -49,11 +49,16 @@ static const struct sql_change *find_change(const struct sql_statement *st, cons
 	return NULL;
 }
 
-static int add_value(struct buf *b, struct str value, const struct meta_column *c, struct err *err)
+/* Without the cast it is converted as an INSERT does, which refuses a number that is too large. */
+static int add_value(struct buf *b, struct str value, const struct meta_column *c, bool cast,
+                     struct err *err)
 {
 	if (str_caseeqs(value, "DEFAULT"))
 		return sql_default_add(c, b, err);
-	(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
+	if (cast)
+		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
+	else
+		(void)buf_addf(b, "(%.*s)", STR_ARG(value));
 	return 0;
 }
 
@@ -64,12 +69,12 @@ static int add_column(struct buf *b, const struct sql_statement *st, const struc
 	const struct sql_change *change = find_change(st, c->name);
 	int rc = 0;
 	if (change && by_key)
-		return add_value(b, change->value, c, err);
+		return add_value(b, change->value, c, strncmp(c->type, "DECIMAL", 7) != 0, err);
 	if (change) {
 		(void)buf_adds(b, "CASE WHEN ");
 		add_where(b, st);
 		(void)buf_adds(b, " THEN ");
-		rc = add_value(b, change->value, c, err);
+		rc = add_value(b, change->value, c, true, err);
 		(void)buf_adds(b, " ELSE ");
 	}
 	add_name(b, st->alias ? st->alias : st->name);
@@ -213,7 +218,11 @@ static int change(struct sql_session *s, const struct sql_statement *said, struc
 		if (rc < 0 || (!by_key && n == 0))
 			break;
 		struct sql_query_context cx = sql_session_context(s);
+		autofree char *label =
+			xasprintf("%s_%s", st->kind == SQL_STATEMENT_DELETE ? "delete" : "update",
+		                  cx.query_id);
 		const struct sql_insert insert = { .db = db,
+			                           .label = label,
 			                           .table = st->name,
 			                           .query = { buf_cstr(&query), query.len },
 			                           .replace = !by_key,

@@ -54,6 +54,7 @@ int sql_session_new(struct sql_server *server, uint32_t connection_id, const cha
 	(void)snprintf(s->peer, sizeof(s->peer), "%s", peer);
 	s->variables = map_new(free);
 	s->user_variables = map_new(free);
+	s->prepared = map_new(free);
 	s->changed = map_new(NULL);
 	sql_var_note_dialect(s);
 	pthread_mutex_init(&s->lock, NULL);
@@ -72,6 +73,7 @@ void sql_session_free(struct sql_session *s)
 	sql_txn_drop(&s->txn, s->server->meta, "the connection ended");
 	map_free(s->variables);
 	map_free(s->user_variables);
+	map_free(s->prepared);
 	map_free(s->changed);
 	json_decref(s->roles);
 	pthread_mutex_destroy(&s->lock);
@@ -83,6 +85,8 @@ void sql_session_reset(struct sql_session *s)
 	sql_txn_drop(&s->txn, s->server->meta, "the connection was reset");
 	map_free(s->variables);
 	map_free(s->user_variables);
+	map_free(s->prepared);
+	s->prepared = map_new(free);
 	s->variables = map_new(free);
 	s->user_variables = map_new(free);
 	sql_var_note_dialect(s);
@@ -381,7 +385,10 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
 		s->trino = trino;
 	s->changes_db = s->changes_table = NULL;
-	ended(s, st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT, rc, from);
+	ended(s,
+	      st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT ||
+	              st->kind == SQL_STATEMENT_EXECUTE,
+	      rc, from);
 	return rc;
 }
 
@@ -490,19 +497,21 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 	autofree char *label = st->label   ? xstrdup(st->label)
 	                       : *s->label ? xstrdup(s->label)
 	                                   : xasprintf("insert_%s", cx.query_id);
-	struct sql_insert insert = { .db = db,
-		                     .table = st->name,
-		                     .columns = (const char *const *)st->names.v,
-		                     .n = st->names.n,
-		                     .query = st->query,
-		                     .label = label,
-		                     .replace = st->overwrite,
-		                     .by_name = st->by_name,
-		                     .lenient = !sql_session_bool(s, "enable_insert_strict"),
-		                     .partitions = st->partitions,
-		                     .dynamic = st->overwrite &&
-		                                sql_session_bool(s, "dynamic_overwrite"),
-		                     .within = s->txn.open ? &s->txn : NULL };
+	struct sql_insert insert = {
+		.db = db,
+		.table = st->name,
+		.columns = (const char *const *)st->names.v,
+		.n = st->names.n,
+		.query = st->query,
+		.label = label,
+		.replace = st->overwrite,
+		.by_name = st->by_name,
+		.lenient =
+			st->lenient || !(st->strict || sql_session_bool(s, "enable_insert_strict")),
+		.partitions = st->partitions,
+		.dynamic = st->overwrite && sql_session_bool(s, "dynamic_overwrite"),
+		.within = s->txn.open ? &s->txn : NULL
+	};
 	_cleanup_buf_ struct buf counted = BUF_INIT(SQL_TEXT_MAX), filled = BUF_INIT(SQL_TEXT_MAX);
 	autofree const char **names = xcalloc(st->names.n + 1, sizeof(char *));
 	autofree char *column = NULL;

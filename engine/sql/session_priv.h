@@ -18,6 +18,7 @@ struct sql_session {
 	int64_t made;               /* as its user's account had it */
 	struct map *variables;      /* name -> text: what SET SESSION changed */
 	struct map *user_variables; /* @name -> the literal that means its value */
+	struct map *prepared;       /* name -> text, of PREPARE */
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
 	bool trino; /* sql_dialect as of its login or last SET: its client must know before it quotes a text */
 	char label[48]; /* of a task's step; else "" */
