@@ -187,6 +187,7 @@ int duck_open(const struct duck_config *config, struct duck **ret, struct err *e
 	_cleanup_(duck_closep) struct duck *d = xcalloc(1, sizeof(*d));
 	(void)pthread_mutex_init(&d->plan_lock, NULL);
 	d->group = xstrdup(config->group ? config->group : "process");
+	d->threads = config->threads;
 	d->optimizers = xstrdup("");
 	atomic_store(&d->memory_limit, config->memory_limit);
 	d->attach = duck_attach_new();
@@ -308,6 +309,18 @@ int duck_prepare(struct duck_session *s, const char *sql, duckdb_prepared_statem
 	else
 		*ret = statement;
 	return rc;
+}
+
+void duck_detach(struct duck_session *s, const char *name)
+{
+	enum { TRIES = 10 }; /* the interruption of a cancelled task may hit this statement */
+	autofree char *sql = xasprintf("DETACH DATABASE IF EXISTS %s", name);
+	duckdb_state state = DuckDBError;
+	for (int i = 0; s->con && state == DuckDBError && i < TRIES; i++) {
+		duckdb_result result;
+		state = duckdb_query(s->con, sql, &result);
+		duckdb_destroy_result(&result);
+	}
 }
 
 /* With one text parameter, unless text is NULL. */

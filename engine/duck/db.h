@@ -26,6 +26,7 @@ struct duck_config {
 struct duck {
 	duckdb_database db;
 	char *group;
+	int threads;
 	_Atomic int64_t memory_limit;
 	pthread_mutex_t
 		plan_lock; /* disabled_optimizers is one for all connections: set and plan under it */
@@ -57,6 +58,8 @@ void duck_session_close(struct duck_session *s);
 int duck_prepare(struct duck_session *s, const char *sql, duckdb_prepared_statement *ret,
                  struct err *err);
 int duck_run(struct duck_session *s, const char *sql, struct err *err);
+/* Also in a session that is cancelled. */
+void duck_detach(struct duck_session *s, const char *name);
 /* A SELECT over little, planned once, under whatever optimisers are on: a prepared one is planned again when it runs. All its
  * rows are in memory, outside of DuckDB's limit: the statement must bound them. */
 int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err);

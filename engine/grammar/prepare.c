@@ -28,16 +28,12 @@ bool sql_parse_prepared(struct sql_parser *p, struct sql_statement *st)
 {
 	if (sql_accept(p, "PREPARE"))
 		st->kind = SQL_STATEMENT_PREPARE;
-	else if (sql_accept(p, "EXECUTE"))
+	else if (!sql_at_rights(p) && sql_accept(p, "EXECUTE"))
 		st->kind = SQL_STATEMENT_EXECUTE;
 	else if (sql_accept(p, "DEALLOCATE PREPARE") || sql_accept(p, "DROP PREPARE"))
 		st->kind = SQL_STATEMENT_DEALLOCATE;
 	else
 		return false;
-	if (st->kind == SQL_STATEMENT_EXECUTE && sql_at(p, "AS")) {
-		(void)sql_not_built(p, "EXECUTE AS");
-		return true;
-	}
 	(void)sql_expect_name(p, "the name of a statement", &st->name);
 	if (st->kind == SQL_STATEMENT_PREPARE) {
 		parse_prepare(p, st);

@@ -138,7 +138,7 @@ static void queries_and_inserts(void **state)
 		{ "explain select 1", "explain [select 1]" },
 		{ "EXPLAIN COSTS select 1", "explain [select 1]" },
 		{ "explain analyze select 1", "explain [select 1]" },
-		{ "explain analyze insert into t select 1", "error 1235 EXPLAIN of anything but" },
+		{ "explain analyze insert into t select 1", "error 1235 EXPLAIN ANALYZE of" },
 		{ "desc d.t", "show db=d name=t like= where=0 limit=-1" },
 		{ "insert into d.t values (1)", "insert d.t [values (1)]" },
 		{ "INSERT INTO `t` WITH LABEL l1 (a, `b`) SELECT 1, 2",
