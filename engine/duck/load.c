@@ -366,6 +366,8 @@ static int say_encoding(struct err *err)
 	char *at = strstr(err->msg, " in file \""), *end = at ? strchr(at + 10, '"') : NULL;
 	if (end)
 		memmove(at, end + 1, strlen(end + 1) + 1);
+	if ((at = strstr(err->msg, "Try setting format="))) /* DuckDB's option, not ours */
+		*at = '\0';
 	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
 		return err_set(err, -EINVAL, "the file is no Parquet file, or is cut off");
 	if (strstr(err->msg, "state machine reached an invalid state"))

@@ -159,6 +159,8 @@ static bool read_parts(struct str s, int64_t p[PARTS])
 			p[MICRO] = fraction(&s);
 			return true;
 		}
+		if (i == DAY && run <= 2 && s.len && is_digit(*s.p))
+			return false; /* 01.12.2023 is not 2001-12-20 at 23:00 */
 		if (i == DAY && s.len && *s.p == 'T')
 			s = (struct str){ s.p + 1, s.len - 1 };
 		else
