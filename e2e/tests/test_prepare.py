@@ -54,3 +54,10 @@ def test_sleep_ends_with_its_query(sql):
     with pytest.raises(pymysql.MySQLError, match="(?i)time"):
         sql("SELECT /*+ SET_VAR(query_timeout = 1) */ sleep(100000)")
     assert sql("SELECT count(*) FROM t WHERE sleep(0)") == ((3,),)
+
+
+@pytest.mark.parametrize("write", ["INSERT INTO t (k)", "CREATE TABLE slow AS"])
+def test_insert_timeout_is_for_writes(sql, write):
+    sql("SET insert_timeout = 1")
+    with pytest.raises(pymysql.MySQLError, match="(?i)time"):
+        sql(f"{write} SELECT sleep(30) AS k")

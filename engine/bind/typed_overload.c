@@ -146,10 +146,17 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 	return true;
 }
 
-/* ceil(), floor() and round() of a floating number are a BIGINT. */
+/* ceil(), floor() and round() of a floating number are a BIGINT; of a DECIMAL, one without a fraction. */
 static bool whole(const struct typed_call *c, struct types_type *ret)
 {
 	enum types_kind kind = c->types[0].kind;
+	if (c->n == 1 && kind == TYPES_DECIMAL && c->types[0].scale > 0) {
+		autofree char *name =
+			xasprintf("DECIMAL(%d,0)", c->types[0].precision - c->types[0].scale + 1);
+		plan_become(c->e, ast_new_cast(ast_alias(json_copy(c->e), ""), name));
+		*ret = types_parse(name);
+		return true;
+	}
 	if (c->n > 1 || (kind != TYPES_FLOAT && kind != TYPES_DOUBLE && kind != TYPES_VARCHAR))
 		return false;
 	if (kind == TYPES_VARCHAR)

@@ -217,7 +217,7 @@ static int change(struct sql_session *s, const struct sql_statement *said, struc
 			rc = sql_partitions_meant(s, st, db, META_NO_ROW, &spared, err);
 		if (rc < 0 || (!by_key && n == 0))
 			break;
-		struct sql_query_context cx = sql_session_context(s);
+		struct sql_query_context cx = sql_session_write_context(s);
 		autofree char *label =
 			xasprintf("%s_%s", st->kind == SQL_STATEMENT_DELETE ? "delete" : "update",
 		                  cx.query_id);

@@ -321,7 +321,7 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
                          uint64_t *ret_rows, struct err *err)
 {
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
-	struct sql_query_context cx = sql_session_context(s);
+	struct sql_query_context cx = sql_session_write_context(s);
 	_cleanup_buf_ struct buf put = BUF_INIT(SQL_TEXT_MAX);
 	int rc = st->create->refresh ? 0 : sql_variables_put(s, st->create->query, &put, err);
 	if (rc >= 0)

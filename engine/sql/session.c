@@ -327,6 +327,16 @@ struct sql_query_context sql_session_context(struct sql_session *s)
 	return cx;
 }
 
+struct sql_query_context sql_session_write_context(struct sql_session *s)
+{
+	enum { UNSET = 14400 }; /* then query_timeout holds for writes, too */
+	struct sql_query_context cx = sql_session_context(s);
+	int64_t seconds = sql_session_int(s, "insert_timeout", UNSET);
+	if (seconds != UNSET || map_get(s->variables, "insert_timeout"))
+		cx.query_timeout_ms = 1000 * seconds;
+	return cx;
+}
+
 static void begins(struct sql_session *s, struct str sql)
 {
 	s->said = sql;
@@ -489,7 +499,7 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 	rc = sql_check_materialized(s->server, db, st->name, false, err);
 	if (rc < 0)
 		return rc;
-	struct sql_query_context cx = sql_session_context(s);
+	struct sql_query_context cx = sql_session_write_context(s);
 	uint64_t rows = 0;
 	cx.rewrites = sql_session_rewrites(s) && !st->overwrite;
 	if (st->number)

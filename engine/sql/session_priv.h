@@ -48,6 +48,7 @@ int sql_session_resolve(struct sql_session *s, const char *db, const char **ret,
 void sql_session_become(struct sql_session *s, const char *user);
 /* Of the next query of the session, under a new id. */
 struct sql_query_context sql_session_context(struct sql_session *s);
+struct sql_query_context sql_session_write_context(struct sql_session *s); /* with insert_timeout */
 /* meta_submit() without a result; payload is stolen. */
 int sql_session_submit(struct sql_session *s, enum meta_command command, json_t *payload,
                        struct err *err);

@@ -88,7 +88,7 @@ static const struct var {
 	{ "hostname", SQL_VAR_STRING, "", READ_ONLY },
 	{ "init_connect", SQL_VAR_STRING, "", 0 },
 	{ "innodb_read_only", SQL_VAR_BOOL, "false", 0 },
-	{ "insert_timeout", SQL_VAR_INT, "14400", SECONDS },
+	{ "insert_timeout", SQL_VAR_INT, "14400", OBEYED | SECONDS },
 	{ "interactive_timeout", SQL_VAR_INT, "3600", SECONDS },
 	{ "jit_level", SQL_VAR_INT, "1", 0 },
 	{ "language", SQL_VAR_STRING, "en", READ_ONLY },
