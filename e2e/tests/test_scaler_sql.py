@@ -187,6 +187,9 @@ def test_a_queue_that_is_off_is_no_rest(w):
     scaler = begin(w)
     scaler.knows()
     w.patch(cn={"roostAutoscaling": {"queryQueue": False}})
+    # An operator that has not read this yet would switch the queue on again.
+    wait_until("the operator has read it", lambda: all(c["status"]["observedGeneration"] == c["metadata"]["generation"]
+                                                       for c in w.plane.get("-n", w.namespace, "src")["items"]), 60)
     w.double.queued = False
     pool = wait_until("it says so", lambda: (lambda s, t: s == 200 and '"off":true' in t and json.loads(t))(*scaler.pool()), 60)
     assert pool["queue"]["pending"] == 0 and pool["desired"] >= 1 and pool["active"] == 1
