@@ -102,11 +102,11 @@ struct admit {
 
 	struct admit_share_config share; /* share.c; ask NULL: nobody shares this queue */
 	bool follows, synced, stop;      /* another FE admits; it knows all of ours */
-	int64_t self, session;
+	int64_t self, session, answered; /* answered: the last session that the leader has */
 	uint64_t last_number, term;
-	int64_t told_ms,
-		settle_ms; /* settle_ms: until then the others may say first what they have */
-	size_t expected;   /* of them */
+	int64_t told_ms;
+	int64_t settle_us;               /* until then the others may say first what they have */
+	size_t expected;                 /* of them */
 	VEC(struct admit_ticket *) news; /* ours that changed */
 	VEC(struct gone) left;
 	VEC(struct guest *) guests;

@@ -198,7 +198,7 @@ static bool any_slot(const struct admit *a)
 void admit_dispatch(struct admit *a)
 {
 	struct admit_ticket *t = NULL;
-	if (a->follows || a->settle_ms || !a->pending.n)
+	if (a->follows || a->settle_us || !a->pending.n)
 		return;
 	while (any_slot(a) && (t = admit_fair_next(a, may_have_slots)) != NULL) {
 		if (fits(a, t, has_slot_for_group))

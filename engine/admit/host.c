@@ -54,9 +54,9 @@ void admit_host_clear(struct admit *a)
 
 static void settle(struct admit *a)
 {
-	if (!a->settle_ms || (a->guests.n < a->expected && clock_mono_ms() < a->settle_ms))
+	if (!a->settle_us || (a->guests.n < a->expected && clock_mono_us() < a->settle_us))
 		return;
-	a->settle_ms = 0;
+	a->settle_us = 0;
 	admit_dispatch(a);
 }
 

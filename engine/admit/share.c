@@ -195,12 +195,19 @@ static enum outcome exchange(struct admit *a, json_t *question, int64_t ms, json
 	if (session != a->session || !a->follows)
 		return STALE;
 	if (rc == 0 && !data_get_bool(*ret, "again", false)) {
+		a->answered = session;
 		take_admitted(a, *ret);
 		return DONE;
 	}
 	a->synced = false;
 	pthread_cond_signal(&a->some);
 	return FAILED;
+}
+
+/* A question that overtook the first of its session would be refused, and all would be told anew, again and again. */
+static bool may_ask(const struct admit *a)
+{
+	return a->synced && a->answered == a->session;
 }
 
 /* ---- the threads ---- */
@@ -221,7 +228,7 @@ static void *tell_main(void *arg)
 		bool quiet = a->synced && a->news.n == 0 && a->left.n == 0;
 		if (!a->follows) {
 			admit_host_look(a);
-			wait_for(a, &a->some, a->settle_ms ? AGAIN_MS : ALIVE_MS);
+			wait_for(a, &a->some, a->settle_us ? AGAIN_MS : ALIVE_MS);
 		} else if (quiet && now - a->told_ms < ALIVE_MS) {
 			wait_for(a, &a->some, ALIVE_MS - (now - a->told_ms));
 		} else {
@@ -243,7 +250,7 @@ static void *listen_main(void *arg)
 	pthread_mutex_lock(&a->lock);
 	while (!a->stop) {
 		_cleanup_json_ json_t *answer = NULL;
-		if (!a->follows || !a->synced || a->pending.n == 0) {
+		if (!a->follows || !may_ask(a) || a->pending.n == 0) {
 			wait_for(a, &a->listen, ALIVE_MS);
 			continue;
 		}
@@ -267,7 +274,7 @@ enum admit_task admit_share_task(struct admit *a, struct admit_ticket *t, int64_
 		h->busy++;
 		return ADMIT_TASK_GO;
 	}
-	if (!a->synced || !t->told || (h && h->busy && a->pending.n))
+	if (!may_ask(a) || !t->told || (h && h->busy && a->pending.n))
 		return ADMIT_TASK_WAIT;
 	t->turn++; /* what was told before says nothing of this moment */
 	json_t *question = json_pack("{s:I, s:I, s:o, s:I}", "fe", (json_int_t)a->self, "session",
@@ -301,14 +308,14 @@ void admit_share_role(struct admit *a, bool follows, uint64_t term, size_t other
 		a->term = term;
 		a->synced = false;
 		a->expected = others;
-		a->settle_ms = follows || !others ? 0 : clock_mono_ms() + ADMIT_SETTLE_MS;
+		a->settle_us = follows || !others ? 0 : clock_mono_us() + 1000LL * ADMIT_SETTLE_MS;
 		admit_host_clear(a);
 		while (a->news.n)
 			forget_news(a, a->news.v[a->news.n - 1]);
 		a->left.n = 0;
 		admit_dispatch(a);
 		pthread_cond_broadcast(&a->some);
-	} else if (a->settle_ms) {
+	} else if (a->settle_us) {
 		a->expected = others;
 	}
 	pthread_mutex_unlock(&a->lock);

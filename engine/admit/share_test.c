@@ -21,7 +21,31 @@ struct fes {
 	uint64_t term;
 	atomic_int lost; /* every so many answers do not arrive; 0: all do */
 	atomic_int asked;
+	_Atomic int64_t greets; /* the FE and session whose first question is on its way */
+	atomic_int overtaken;
 };
+
+/* The queue's clock stands between arrivals: however long a thread is kept waiting, a message takes no time. */
+static _Atomic int64_t now_us = 1;
+
+int64_t __wrap_clock_mono_us(void); /* in place of clock_mono_us(): Makefile */
+int64_t __wrap_clock_mono_us(void)
+{
+	return atomic_load(&now_us);
+}
+
+/* It tells all, and so takes longest. */
+static void delay_the_first(struct fes *f, const json_t *q)
+{
+	int64_t of = data_get_int(q, "fe", 0) ^ data_get_int(q, "session", 0);
+	if (!data_get_bool(q, "all", false)) {
+		atomic_fetch_add(&f->overtaken, of && atomic_load(&f->greets) == of);
+		return;
+	}
+	atomic_store(&f->greets, of);
+	clock_sleep_ms(30);
+	atomic_store(&f->greets, 0);
+}
 
 /* As the network has it: the question arrives, the answer perhaps not. */
 static int ask(void *arg, json_t *question, int64_t ms, json_t **ret, struct err *err)
@@ -32,6 +56,7 @@ static int ask(void *arg, json_t *question, int64_t ms, json_t **ret, struct err
 	pthread_rwlock_rdlock(&f->lock);
 	struct admit *leader = f->leader < 0 ? NULL : f->a[f->leader];
 	pthread_rwlock_unlock(&f->lock);
+	delay_the_first(f, q);
 	int rc = leader ? admit_answer(leader, q, ret, err) : -EAGAIN;
 	int every = atomic_load(&f->lost);
 	if (rc == 0 && every && atomic_fetch_add(&f->asked, 1) % every == 0) {
@@ -75,6 +100,7 @@ static void end(struct fes *f)
 		admit_share_stop(f->a[i]);
 	for (int i = 0; i < FES; i++)
 		admit_free(f->a[i]);
+	assert_int_equal(atomic_load(&f->overtaken), 0);
 	pthread_rwlock_destroy(&f->lock);
 }
 
@@ -115,6 +141,7 @@ static void start(struct fes *f, struct query *q, int fe, int pending)
 {
 	*q = (struct query){ .a = f->a[fe] };
 	atomic_store(&q->rc, 1);
+	atomic_fetch_add(&now_us, 1);
 	assert_int_equal(pthread_create(&q->thread, NULL, enter, q), 0);
 	WAIT_FOR(load_of(f).pending == pending);
 }
