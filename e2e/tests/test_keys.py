@@ -1,5 +1,6 @@
 """PRIMARY, UNIQUE and AGGREGATE KEY tables: a key counts once, whoever loads, changes or deletes beside, and after any kill."""
 
+import re
 import threading
 from decimal import Decimal
 
@@ -136,6 +137,21 @@ def test_rowsets_are_put_together(engine):
     engine.wait("few are left", lambda: "put together" in (engine.folder / "fe.log").read_text(), 60)
     assert engine.sql("SELECT count(*), sum(v) FROM d.many") == ((20000 - 15, 15 + sum(range(2, 16))),)
     engine.sql("DROP TABLE d.many")
+
+
+def test_a_large_table_in_the_bucket_comes_to_rest(engine):
+    """Its objects are full: only the small ones behind them are put together."""
+    def written():
+        return re.findall(r"table=d.large .* rows=(\d+) .*put together", (engine.folder / "fe.log").read_text())
+    engine.sql(f"CREATE TABLE d.large (k TINYINT) {KINDS['bucket']}")
+    for _ in range(10):
+        engine.sql("INSERT INTO d.large SELECT 1 FROM range(600000)")
+    for _ in range(10):
+        engine.sql("INSERT INTO d.large VALUES (2)")
+    engine.wait("the small ones are put together", written)
+    assert written() == ["10"]
+    assert engine.sql("SELECT count(*) FROM d.large") == ((6000010,),)
+    engine.sql("DROP TABLE d.large")
 
 
 def test_killed_while_it_is_written(engine, table):

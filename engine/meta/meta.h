@@ -63,6 +63,7 @@ struct meta_tablet {
 	size_t n_rowsets;
 };
 
+enum { META_OBJECT_ROWS = 1000000 }; /* after about so many a writer begins the next */
 struct meta_object {
 	char *key, *etag;
 	int64_t version, schema, partition;

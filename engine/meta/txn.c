@@ -12,7 +12,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { ROWS_PER_OBJECT = 1000000, ADDRESS_MAX = META_NAME_MAX + 16 };
+enum { ADDRESS_MAX = META_NAME_MAX + 16 };
 
 void meta_txns_init(struct meta_txns *t)
 {
@@ -144,7 +144,7 @@ static int object_output(const struct meta_table *t, const struct meta_txn_reque
 	autofree char *prefix = xasprintf("%s%lld/%lld/", folder, (long long)t->id, (long long)txn);
 	json_object_set_new(output, "s3", s3);
 	json_object_set_new(output, "prefix", json_string(prefix));
-	json_object_set_new(output, "rows_per_object", json_integer(ROWS_PER_OBJECT));
+	json_object_set_new(output, "rows_per_object", json_integer(META_OBJECT_ROWS));
 	return 0;
 }
 

@@ -31,6 +31,12 @@ static size_t small_of(struct plan_piece *v, size_t n)
 	return count;
 }
 
+struct plan_piece plan_object_piece(int64_t partition, int64_t bytes, int64_t rows, size_t at)
+{
+	return (struct plan_piece){ partition, rows < META_OBJECT_ROWS / 2 ? bytes : INT64_MAX, at,
+		                    false };
+}
+
 size_t plan_small(struct plan_piece *v, size_t n)
 {
 	size_t all = 0;
@@ -69,8 +75,8 @@ static void keep_small_objects(struct plan_table *t)
 	autofree bool *small = xcalloc(t->n_objects + 1, sizeof(*small));
 	size_t kept = 0;
 	for (size_t i = 0; i < t->n_objects; i++)
-		v[i] = (struct plan_piece){ t->objects[i].partition, t->objects[i].bytes, i,
-			                    false };
+		v[i] = plan_object_piece(t->objects[i].partition, t->objects[i].bytes,
+		                         t->objects[i].rows, i);
 	(void)plan_small(v, t->n_objects);
 	for (size_t i = 0; i < t->n_objects; i++)
 		small[v[i].at] = v[i].small;

@@ -25,6 +25,8 @@ struct plan_piece {
 	size_t at;
 	bool small; /* the answer */
 };
+/* The piece of an object. One that is half full or more counts as large: written again it would be cut as it was. */
+struct plan_piece plan_object_piece(int64_t partition, int64_t bytes, int64_t rows, size_t at);
 /* Of one tablet; puts them into another order. How many are small. */
 size_t plan_small(struct plan_piece *v, size_t n);
 /* Leaves out what is not small, and tablets whose turn comes later. */

@@ -73,6 +73,17 @@ static void files_stay_few_and_rows_are_seldom_written(void **state)
 	assert_true(written < (int64_t)LOADS * (MB / 16) * 20);
 }
 
+static void full_objects_stay(void **state)
+{
+	enum { FULL = 55, ALL = FULL + PLAN_SMALL_LEAST };
+	struct plan_piece v[ALL];
+	(void)state;
+	for (size_t i = 0; i < ALL; i++)
+		v[i] = plan_object_piece(0, 24L * MB, META_OBJECT_ROWS / (i < FULL ? 1 : 3), i);
+	assert_int_equal(plan_small(v, FULL), 0);
+	assert_int_equal(plan_small(v, ALL), PLAN_SMALL_LEAST);
+}
+
 static void large_tablets_take_turns(void **state)
 {
 	(void)state;
@@ -96,6 +107,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_small_ones_are_chosen),
+		cmocka_unit_test(full_objects_stay),
 		cmocka_unit_test(large_tablets_take_turns),
 		cmocka_unit_test(files_stay_few_and_rows_are_seldom_written),
 	};
