@@ -50,3 +50,14 @@ def test_a_number_that_is_too_large_is_not_stored_as_null(sql):
             sql(change)
     sql("INSERT INTO money PROPERTIES ('strict_mode' = 'false') VALUES (3, 100), (4, 1)")
     assert sql("SELECT k, CAST(m AS STRING) FROM money ORDER BY k") == ((1, "99.99"), (2, None), (4, "1.00"))
+
+
+def test_nor_by_an_update_of_a_table_without_a_key(sql):
+    sql("CREATE TABLE cash (k INT, `it's` DECIMAL(4, 2)) DUPLICATE KEY (k)")
+    sql("INSERT INTO cash VALUES (1, 99.99), (2, NULL), (3, 1)")
+    for value in ("`it's` + 1", "100", "1e2"):
+        with pytest.raises(pymysql.MySQLError, match="Out of range value for column it's"):
+            sql(f"UPDATE cash SET `it's` = {value}")
+    sql("UPDATE cash SET `it's` = 100 WHERE k = 9")
+    sql("UPDATE cash SET `it's` = `it's` + 1 WHERE k > 1")
+    assert sql("SELECT k, CAST(`it's` AS STRING) FROM cash ORDER BY k") == ((1, "99.99"), (2, None), (3, "2.00"))

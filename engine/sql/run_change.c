@@ -49,16 +49,26 @@ static const struct sql_change *find_change(const struct sql_statement *st, cons
 	return NULL;
 }
 
-/* Without the cast it is converted as an INSERT does, which refuses a number that is too large. */
-static int add_value(struct buf *b, struct str value, const struct meta_column *c, bool cast,
+/* A cast makes NULL of a number that is too large for its DECIMAL: that is refused, as an INSERT does. */
+static int add_value(struct buf *b, struct str value, const struct meta_column *c, bool by_key,
                      struct err *err)
 {
 	if (str_caseeqs(value, "DEFAULT"))
 		return sql_default_add(c, b, err);
-	if (cast)
+	if (strncmp(c->type, "DECIMAL", 7) != 0) {
 		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
-	else
+	} else if (by_key) { /* inserted as it is */
 		(void)buf_addf(b, "(%.*s)", STR_ARG(value));
+	} else {
+		autofree char *why = xasprintf("Out of range value for column %s, which is %s",
+		                               c->name, c->type);
+		(void)buf_addf(b,
+		               "coalesce(CAST((%.*s) AS %s), if(assert_true(CAST((%.*s) AS DOUBLE) "
+		               "IS NULL, ",
+		               STR_ARG(value), c->declared, STR_ARG(value));
+		sql_add_quoted(b, why);
+		(void)buf_adds(b, "), NULL, NULL))");
+	}
 	return 0;
 }
 
@@ -69,12 +79,12 @@ static int add_column(struct buf *b, const struct sql_statement *st, const struc
 	const struct sql_change *change = find_change(st, c->name);
 	int rc = 0;
 	if (change && by_key)
-		return add_value(b, change->value, c, strncmp(c->type, "DECIMAL", 7) != 0, err);
+		return add_value(b, change->value, c, true, err);
 	if (change) {
 		(void)buf_adds(b, "CASE WHEN ");
 		add_where(b, st);
 		(void)buf_adds(b, " THEN ");
-		rc = add_value(b, change->value, c, true, err);
+		rc = add_value(b, change->value, c, false, err);
 		(void)buf_adds(b, " ELSE ");
 	}
 	add_name(b, st->alias ? st->alias : st->name);
