@@ -224,7 +224,7 @@ class Scene:
         for operator in self.started:
             if operator.process.poll() is None:
                 operator.process.kill()
-                operator.process.wait(10)
+                operator.process.wait(PATIENCE)
 
 
 @contextlib.contextmanager

@@ -20,7 +20,7 @@ import urllib.request
 import ssl
 import uuid
 
-from conftest import REPO, Cluster, run, wait_until
+from conftest import PATIENCE, REPO, Cluster, run, wait_until
 from engine_fixture import free_ports
 
 TOOLS = REPO / "e2e" / "cluster"
@@ -80,7 +80,7 @@ class Plane(Cluster):
         process = self.processes.pop(name, None)
         if process and process.poll() is None:
             process.send_signal(how)
-            process.wait(30)
+            process.wait(PATIENCE)
 
     def tail(self, name, lines=20):
         return "\n".join((self.folder / f"{name}.log").read_text(errors="replace").splitlines()[-lines:])

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from conftest import TOOLS, run, wait_until
+from conftest import PATIENCE, TOOLS, run, wait_until
 
 pytestmark = [
     pytest.mark.cluster,
@@ -131,7 +131,7 @@ def test_interrupted_up_can_be_run_again(after):
     first = subprocess.Popen([TOOLS / "up"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
     time.sleep(after)
     os.killpg(first.pid, signal.SIGINT)
-    first.wait(30)
+    first.wait(PATIENCE)
     assert "is up" in up()
     assert run(TOOLS / "status", timeout=60).returncode == 0
     run(TOOLS / "down", timeout=120)

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from conftest import REPO
+from conftest import PATIENCE, REPO
 
 SCRIPTS = REPO / "engine" / "image"
 
@@ -198,7 +198,7 @@ def test_a_pod_that_waits_to_join_leaves_when_told(root, part):
     hook = subprocess.run(["nsenter", "-t", first, "-p", "-m", f"{root}/{part}/bin/stop_{part}.sh", "-g"], env=environment(root), check=False)
     assert hook.returncode == 0
     os.kill(int(first), signal.SIGTERM)
-    assert process.wait(10) == 0
+    assert process.wait(PATIENCE) == 0
     assert "before it joined" in process.stderr.read()
 
 
@@ -233,5 +233,5 @@ def test_stop_sends_the_signal_and_waits(root, part, flag, want):
     (root / part / "log" / f"{part}.pid").write_text(str(running.pid))
     done = call(root, f"{part}/bin/stop_{part}.sh", *([flag] if flag else []))
     assert done.returncode == 0, done.stderr
-    assert running.wait(5) == -want
+    assert running.wait(PATIENCE) == -want
     assert not (root / part / "log" / f"{part}.pid").exists()

@@ -16,7 +16,7 @@ import threading
 import pytest
 import yaml
 
-from conftest import REPO, debian, wait_until
+from conftest import PATIENCE, REPO, debian, wait_until
 from engine_fixture import free_ports
 
 sys.path.insert(0, str(REPO / "e2e" / "tools"))
@@ -123,7 +123,7 @@ def proxy(tmp_path):
     wait_until("nginx serves", up, 30)
     yield cluster, fe, be, hops, call
     process.terminate()
-    process.wait(20)
+    process.wait(PATIENCE)
     fe.shutdown()
     be.shutdown()
 

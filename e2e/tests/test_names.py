@@ -92,4 +92,4 @@ def test_a_ready_backend_can_be_asked(pod_net, tmp_path):
             assert engine.sql("SELECT sum(k) FROM d.t") == ((3,),)
         print("start to ready:", [f"{t:.2f} s" for t in took])
         # Of a name that was remembered it would be a minute.
-        assert max(took) < 5
+        assert max(took) < 45

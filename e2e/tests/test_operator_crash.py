@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from conftest import wait_until
+from conftest import PATIENCE, wait_until
 from fault_plane import SEED, SOAK, Kept, Oracle, actions, cluster_cr, difference, sample, scene
 from operator_fixture import cr, part
 from test_adoption import all_ready, make, volumes_for
@@ -163,7 +163,7 @@ def crash(plane, folder, plan, learnt):
             act(s)
             if when == "at once":
                 first.process.kill()
-                first.process.wait(30)
+                first.process.wait(PATIENCE)
             # A life with fewer writes than the learnt one ends without the crash.
             wait_until("the crash", lambda: first.process.poll() is not None or idle_since(s) > 20, 120, 0.05)
             rule.times = rule.fired

@@ -15,7 +15,7 @@ import urllib.request
 
 import pytest
 
-from conftest import wait_until
+from conftest import PATIENCE, wait_until
 from fault_plane import SOAK, Kept, actions, cluster_cr, difference, sample, scene
 
 OBJECT = r"/(services|statefulsets|deployments)/c-"
@@ -233,11 +233,11 @@ def test_an_old_view_destroys_nothing(kwok_plane, tmp_path):
         s.apply(cluster_cr(s.namespace, be=2))
         s.settle()
         s.operator.process.kill()
-        s.operator.process.wait(10)
+        s.operator.process.wait(PATIENCE)
         s.start()  # this one's lists are what will be replayed
         wait_until("its lists", lambda: "lists=complete" in s.operator.log.read_text(), 30)
         s.operator.process.kill()
-        s.operator.process.wait(10)
+        s.operator.process.wait(PATIENCE)
         s.patch({"spec": {"starRocksBeSpec": {"replicas": 3}, "starRocksCnSpec": None}})
         s.proxy.calm()
         s.start()
@@ -245,7 +245,7 @@ def test_an_old_view_destroys_nothing(kwok_plane, tmp_path):
         s.settle()
         deletes = len(s.deletes())
         s.operator.process.kill()
-        s.operator.process.wait(10)
+        s.operator.process.wait(PATIENCE)
         s.proxy.rule(stale.replay, verb="LIST")
         s.proxy.rule(actions.hang, verb="WATCH")
         s.start()
@@ -265,6 +265,7 @@ def test_a_leader_that_was_stopped_writes_no_more(kwok_plane, tmp_path):
         first = s.start("operator-a", "--leader-elect")
         s.apply(cluster_cr(s.namespace))
         s.settle()
+        s.quiet()  # a write that is on its way when its writer is stopped cannot be called back
         os.kill(first.process.pid, signal.SIGSTOP)
         s.start("operator-b", "--leader-elect")
         s.patch({"spec": {"starRocksCnSpec": {"replicas": 3}}})
@@ -276,7 +277,7 @@ def test_a_leader_that_was_stopped_writes_no_more(kwok_plane, tmp_path):
         began = next(i for i, w in enumerate(s.own_writes()) if w.identity == "operator-b")
         late = [w for w in s.own_writes()[began:] if w.identity == "operator-a"]
         assert not late, late
-        assert first.process.wait(30) != 0, "a deposed leader ends"
+        assert first.process.wait(PATIENCE) != 0, "a deposed leader ends"
 
 
 def test_objects_at_the_size_limit(kwok_plane, tmp_path):

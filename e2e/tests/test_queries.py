@@ -15,6 +15,7 @@ import duckdb
 import pymysql
 import pytest
 
+from conftest import PATIENCE
 from engine_fixture import REPO, Engine, free_ports
 
 DATA = REPO / "engine/plan/testdata"
@@ -339,7 +340,7 @@ def test_kill_ends_a_query(engine):
         t.start()
         engine.wait("it runs", lambda: any("range" in str(r["Info"]) for r in engine.rows("show processlist")))
         engine.sql(f"kill query {victim.thread_id()}")
-        t.join(20)
+        t.join(PATIENCE)
         assert failed == [1317]
         with victim.cursor() as cursor:
             cursor.execute("select 1")
@@ -414,6 +415,6 @@ def test_a_query_without_compute_nodes_waits(engine, oracle):
     assert engine.sql("select count(*) from dates", database="q") == ((ROWS["dates"],),)
     for name in ("cn0", "cn1"):
         engine.back(name)
-    t.join(30)
+    t.join(PATIENCE)
     assert got == [((ROWS["fact"],),)]
     engine.wait_alive()

@@ -11,7 +11,7 @@ import time
 import pytest
 
 import go_modules
-from conftest import wait_until
+from conftest import PATIENCE, wait_until
 from operator_fixture import cr, operators, part
 from plane_fixture import BIN
 
@@ -104,7 +104,7 @@ class Farewell:
                                          "--watch", "-o", "json"], stdout=subprocess.PIPE, text=True)
         self.began = threading.Event()
         threading.Thread(target=self.read, daemon=True).start()
-        assert self.began.wait(30)
+        assert self.began.wait(PATIENCE)
 
     def read(self):
         text, decoder = "", json.JSONDecoder()
@@ -120,7 +120,7 @@ class Farewell:
 
     def close(self):
         self.process.kill()
-        self.process.wait(10)
+        self.process.wait(PATIENCE)
 
 
 def test_each_notice_drains_within_its_time(placed):

@@ -5,7 +5,7 @@ what they would have besides is told once, and made when the right for it is giv
 import json
 import time
 
-from conftest import wait_until
+from conftest import PATIENCE, wait_until
 from fault_plane import Oracle, account, cluster_cr, scene
 
 # Of upstream's deploy/operator.yaml, as a Role in the one namespace that is served here.
@@ -126,7 +126,7 @@ def test_nothing_stops_before_its_number_is_kept(kwok_plane, tmp_path):
         assert s.api.get("statefulsets", "c-fe")["spec"]["replicas"] == 1
         s.proxy.calm()  # the CRDs are applied anew, and the operator with them
         s.operator.process.kill()
-        s.operator.process.wait(10)
+        s.operator.process.wait(PATIENCE)
         s.start()
         wait_until("it sleeps", lambda: s.api.get("statefulsets", "c-fe")["spec"]["replicas"] == 0, 90)
         assert not s.degraded()

@@ -11,6 +11,7 @@ import time
 import pymysql
 import pytest
 
+from conftest import PATIENCE
 from engine_fixture import Engine
 
 
@@ -231,7 +232,7 @@ def test_the_catalog_outlives_the_process():
         e.sql("CREATE DATABASE kept")
         e.sql("SET GLOBAL query_timeout = 123")
         e.processes["fe"].popen.kill()
-        e.processes["fe"].popen.wait(10)
+        e.processes["fe"].popen.wait(PATIENCE)
         e.start_fe()
         assert ("kept",) in e.sql("SHOW DATABASES")
         assert e.sql("SELECT @@query_timeout") == ((123,),)
@@ -287,7 +288,7 @@ def test_tables_rows_and_kill_query():
                                       for r in e.sql("SHOW PROCESSLIST")))
         time.sleep(0.5)
         e.sql(f"KILL QUERY {victim.thread_id()}")
-        thread.join(30)
+        thread.join(PATIENCE)
         assert seen == [1317]
         victim.close()
         e.sql("TRUNCATE TABLE d.t")

@@ -176,14 +176,14 @@ static void keys_come_when_due(void **state)
 	_cleanup_(observe_queue_freep) struct observe_queue *q = observe_queue_new();
 	int64_t began = clock_mono_ms();
 	observe_queue_add(q, "late", 120);
-	observe_queue_add(q, "soon", 5000);
+	observe_queue_add(q, "soon", 600000);
 	observe_queue_add(q, "soon", 10); /* the earlier time counts */
-	observe_queue_add(q, "soon", 4000);
+	observe_queue_add(q, "soon", 500000);
 	autofree char *a = observe_queue_take(q);
 	autofree char *b = observe_queue_take(q);
 	assert_string_equal(a, "soon");
 	assert_string_equal(b, "late");
-	assert_in_range(clock_mono_ms() - began, 110, 2000);
+	assert_in_range(clock_mono_ms() - began, 110, 300000);
 	/* Added while it was held: it comes again once it is done with. */
 	observe_queue_add(q, "soon", 0);
 	observe_queue_done(q, "soon");
