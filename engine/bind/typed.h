@@ -46,6 +46,7 @@ int bind_typed_condition(struct typed *t, json_t *e);
 /* typed_items.c: types_meet_all(), also of arrays, maps and structs. */
 bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
                        size_t n, struct types_type *ret);
+bool bind_is_one_of(const char *name, const char *names /* with blanks between */);
 /* As StarRocks says it; malloc'd. */
 char *bind_typed_shown(struct types_type type);
 /* The array of such items, and of an array or a map its items; UNKNOWN where nobody knows. */

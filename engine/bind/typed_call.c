@@ -9,11 +9,6 @@
 #include "lib/base/mem.h"
 
 /* == operators =============================================================================================== */
-static void cast_in_place(json_t *e, const char *type)
-{
-	plan_become(e, ast_new_cast(ast_alias(json_copy(e), ""), type));
-}
-
 /* What DuckDB gives for two whole numbers: constants take the other's type. */
 static enum types_kind given(const struct typed_call *c)
 {
@@ -32,7 +27,7 @@ static void widen(const struct typed_call *c, struct types_type to)
 	json_t *e = plan_constant(c->args[0], "INTEGER") ? c->args[1] : c->args[0];
 	char name[32];
 	types_print(to, name, sizeof(name));
-	cast_in_place(e, name);
+	plan_cast(e, name);
 }
 
 static void divide(const struct typed_call *c, struct types_type result)
@@ -53,7 +48,7 @@ static struct types_type shift(const struct typed_call *c)
 	if (c->types[time].kind == TYPES_INTERVAL || c->types[time].kind == TYPES_UNKNOWN)
 		return types_of(TYPES_UNKNOWN);
 	if (c->types[time].kind == TYPES_NULL)
-		cast_in_place(c->args[time], "TIMESTAMP");
+		plan_cast(c->args[time], "TIMESTAMP");
 	else if (!types_is_time(c->types[time]))
 		plan_convert(c->args[time], c->types[time], types_of(TYPES_DATETIME));
 	return types_of(TYPES_DATETIME);
@@ -107,7 +102,7 @@ static void multiply_wide(const struct typed_call *c)
 		return;
 	types_print(types_decimal(WIDE, first.kind == TYPES_DECIMAL ? first.scale : 0), name,
 	            sizeof(name));
-	cast_in_place(c->args[0], name);
+	plan_cast(c->args[0], name);
 }
 
 /* The same for results that are too large for DuckDB's check, as StarRocks' own processor instructions do. */
@@ -257,7 +252,7 @@ static void shorten(const struct typed_call *c)
 		return;
 	char name[32];
 	types_print(sum, name, sizeof(name));
-	cast_in_place(c->args[0], name);
+	plan_cast(c->args[0], name);
 	c->types[0] = sum;
 }
 
@@ -268,7 +263,7 @@ static bool median_time(const struct typed_call *c, const char *name, struct typ
 		return false;
 	*ret = c->types[0];
 	if (ret->kind == TYPES_DATE)
-		cast_in_place(c->e, "DATE");
+		plan_cast(c->e, "DATE");
 	return true;
 }
 
@@ -282,7 +277,7 @@ static void nest_json(const struct typed_call *c, const char *name)
 		if (c->types[i].json && object && i % 2 == 0)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_VARCHAR));
 		else if (c->types[i].json)
-			cast_in_place(c->args[i], "JSON");
+			plan_cast(c->args[i], "JSON");
 		plan_name_json(c->args[i], c->types[i]);
 	}
 }

@@ -69,7 +69,7 @@ static const char *wanted(const struct typed_call *c, const char *name, size_t i
 	char letter = f && f->types ? bind_typed_letter(f->types, i) : '?';
 	if (strchr("nw48r", letter) || (f && !f->types && f->flags & PLAN_FN_NUMERIC))
 		return "a number";
-	if (letter == 's' && !strstr(" concat_ws reverse string_agg || ", name))
+	if (letter == 's' && !bind_is_one_of(name, "concat_ws reverse string_agg ||"))
 		return "a text";
 	return letter == 'T' ? "a date" : NULL;
 }

@@ -117,7 +117,7 @@ static struct types_type of_map(struct typed *t, const char *name, struct types_
 			   : holding(t, TYPES_STRUCT, pair, (const char *[]){ "key", "value" }, 2));
 }
 
-static bool is_one_of(const char *name, const char *names)
+bool bind_is_one_of(const char *name, const char *names)
 {
 	struct str rest = str_of(names), one;
 	while (str_split(&rest, ' ', &one))
@@ -130,9 +130,9 @@ struct types_type bind_typed_made(struct typed *t, const json_t *call,
                                   const struct types_type *args, size_t n)
 {
 	const char *name = ast_str(call, "function_name");
-	if (is_one_of(name, "string_split regexp_split_to_array regexp_extract_all"))
+	if (bind_is_one_of(name, "string_split regexp_split_to_array regexp_extract_all"))
 		return bind_typed_array(t, types_of(TYPES_VARCHAR));
-	if (n == 1 && is_one_of(name, "map_keys map_values map_entries"))
+	if (n == 1 && bind_is_one_of(name, "map_keys map_values map_entries"))
 		return of_map(t, name, args[0]);
 	if (n == 1 && strcmp(name, "map_from_entries") == 0) {
 		struct types_type entry = bind_typed_item(t, args[0]);
@@ -141,7 +141,7 @@ struct types_type bind_typed_made(struct typed *t, const json_t *call,
 		               NULL, 2);
 	}
 	bool map = strcmp(name, "map") == 0 && n == 2, zip = strcmp(name, "list_zip") == 0;
-	if (!map && !zip && !is_one_of(name, "row struct_pack"))
+	if (!map && !zip && !bind_is_one_of(name, "row struct_pack"))
 		return types_of(TYPES_UNKNOWN);
 	autofree struct types_type *parts = xcalloc(n + 1, sizeof(*parts));
 	autofree const char **names = (const char **)xcalloc(n + 1, sizeof(char *));
@@ -220,9 +220,9 @@ int bind_typed_lambda(struct typed *t, json_t *lambda, struct types_type list, b
 void bind_typed_meet_items(struct typed *t, const char *function, json_t *const *args,
                            struct types_type *types)
 {
-	bool item = is_one_of(function, "list_contains list_position");
+	bool item = bind_is_one_of(function, "list_contains list_position");
 	if (!types[0].nested ||
-	    (!item && !is_one_of(function, "list_has_any list_has_all list_intersect ||")))
+	    (!item && !bind_is_one_of(function, "list_has_any list_has_all list_intersect ||")))
 		return;
 	struct types_type common,
 		pair[] = { types[0], item ? bind_typed_array(t, types[1]) : types[1] };

@@ -24,7 +24,7 @@ static bool array_to_string(const struct typed_call *c, struct types_type *ret)
 {
 	(void)ret;
 	if (c->types[0].nested && strcmp(c->types[0].nested, "BOOLEAN[]") == 0)
-		plan_become(c->args[0], ast_new_cast(json_copy(c->args[0]), "TINYINT[]"));
+		plan_cast(c->args[0], "TINYINT[]");
 	return false;
 }
 
@@ -88,7 +88,7 @@ static bool join(const struct typed_call *c, struct types_type *ret)
 	}
 	for (size_t i = 0; i < c->n; i++)
 		if (is_array(c, i))
-			plan_become(c->args[i], ast_new_cast(json_copy(c->args[i]), "VARCHAR"));
+			plan_cast(c->args[i], "VARCHAR");
 	return false;
 }
 
@@ -131,7 +131,7 @@ static bool date_trunc(const struct typed_call *c, struct types_type *ret)
 {
 	if (c->types[1].kind != TYPES_DATE)
 		return false;
-	plan_become(c->e, ast_new_cast(ast_alias(json_copy(c->e), ""), "DATE"));
+	plan_cast(c->e, "DATE");
 	*ret = c->types[1];
 	return true;
 }
@@ -153,7 +153,7 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 	if (c->n == 1 && kind == TYPES_DECIMAL && c->types[0].scale > 0) {
 		autofree char *name =
 			xasprintf("DECIMAL(%d,0)", c->types[0].precision - c->types[0].scale + 1);
-		plan_become(c->e, ast_new_cast(ast_alias(json_copy(c->e), ""), name));
+		plan_cast(c->e, name);
 		*ret = types_parse(name);
 		return true;
 	}
@@ -171,8 +171,7 @@ static bool of_doubles(const struct typed_call *c, struct types_type *ret)
 {
 	(void)ret;
 	if (types_is_exact(c->types[0])) {
-		plan_become(c->args[0],
-		            ast_new_cast(ast_alias(json_copy(c->args[0]), ""), "DOUBLE"));
+		plan_cast(c->args[0], "DOUBLE");
 		c->types[0] = types_of(TYPES_DOUBLE);
 	}
 	return false;

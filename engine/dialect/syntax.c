@@ -19,6 +19,14 @@ void sql_advance(struct sql_parser *p)
 		p->t = (struct sql_token){ .kind = SQL_TOK_END, .text = { "", 0 }, .at = p->lx.at };
 }
 
+struct sql_parser sql_ahead(const struct sql_parser *p)
+{
+	struct sql_parser ahead = *p;
+	ahead.err = NULL;
+	sql_advance(&ahead);
+	return ahead;
+}
+
 static bool token_is(const struct sql_token *t, struct str word)
 {
 	return (t->kind == SQL_TOK_WORD || t->kind == SQL_TOK_OP) && str_caseeq(t->text, word);

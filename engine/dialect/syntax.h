@@ -23,6 +23,8 @@ struct sql_parser {
 
 void sql_parser_init(struct sql_parser *p, struct str sql, struct err *err);
 void sql_advance(struct sql_parser *p);
+/* A copy that is one token further and tells no error. */
+struct sql_parser sql_ahead(const struct sql_parser *p);
 
 /* The current token is this keyword or operator (keywords in any case). */
 bool sql_at(const struct sql_parser *p, const char *word);

@@ -461,10 +461,7 @@ static void choose_keys(struct sql_create_table *c)
 /* (a, b): what the columns of a query shall be called. */
 static bool at_bare_names(const struct sql_parser *p)
 {
-	struct err ignored = ERR_INIT;
-	struct sql_parser look = *p;
-	look.err = &ignored;
-	sql_advance(&look);
+	struct sql_parser look = sql_ahead(p);
 	sql_advance(&look);
 	return sql_at(&look, ",") || sql_at(&look, ")");
 }

@@ -84,10 +84,7 @@ static int parse_with(struct sql_parser *p, struct sql_statement *st)
 /* How much EXPLAIN shall tell: there is one form. */
 static bool at_level(const struct sql_parser *p)
 {
-	struct err ignored = ERR_INIT;
-	struct sql_parser next = *p;
-	next.err = &ignored;
-	sql_advance(&next);
+	struct sql_parser next = sql_ahead(p);
 	return (sql_at(p, "LOGICAL") || sql_at(p, "VERBOSE") || sql_at(p, "COSTS")) &&
 	       (at_query(&next) || sql_at(&next, "INSERT"));
 }

@@ -141,10 +141,7 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 /* Whether these words follow the name. */
 static bool behind_name(const struct sql_parser *p, const char *words)
 {
-	struct err ignored = ERR_INIT;
-	struct sql_parser look = *p;
-	look.err = &ignored;
-	sql_advance(&look);
+	struct sql_parser look = sql_ahead(p);
 	return sql_at_all(&look, words);
 }
 

@@ -9,6 +9,11 @@
 
 enum { TYPE_NAME = 32 };
 
+void plan_cast(json_t *e, const char *type)
+{
+	plan_become(e, ast_new_cast(ast_alias(json_copy(e), ""), type));
+}
+
 const char *plan_constant(const json_t *e, const char *kind)
 {
 	const json_t *literal = json_object_get(e, "literal");

@@ -21,6 +21,8 @@ void plan_name_json(json_t *e, struct types_type type);
 void plan_show_json(const struct plan_query *q, json_t *node);
 /* e takes the form of fresh (stolen), which may hold a shallow copy of e. */
 void plan_become(json_t *e, json_t *fresh);
+/* e becomes DuckDB's plain cast of it. */
+void plan_cast(json_t *e, const char *type);
 /* The text of a constant of that kind ("STRING", "INTEGER", "NUMERIC"); NULL: it is none. */
 const char *plan_constant(const json_t *e, const char *kind);
 

@@ -238,8 +238,8 @@ static json_t *misfit(const struct plan_query *q, const struct plan_target *t, c
 	    types_cast(q->types[t->from], want) == TYPES_WIDER)
 		return NULL;
 	*ret_why = xasprintf("Out of range value for column %s, which is %s", t->name, t->type);
-	_cleanup_json_ json_t *cast = json_deep_copy(value), *source = source_of(t);
-	return ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(cast),
+	_cleanup_json_ json_t *source = source_of(t);
+	return ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(value),
 	                       ast_new_not_null(source));
 }
 

@@ -37,9 +37,7 @@ static void end_item(struct assigns *a, size_t from, size_t to)
 /* An assignment is dropped: its item stands for the variable in those behind it. Whether it was one. */
 static bool take_assignment(struct assigns *a, struct sql_parser *p, size_t item)
 {
-	struct sql_parser ahead = *p;
-	ahead.err = NULL;
-	sql_advance(&ahead);
+	struct sql_parser ahead = sql_ahead(p);
 	autofree char *name = sql_token_value(&p->t);
 	if (!sql_at(&ahead, ":=") || strlen(name) >= sizeof(a->all[0].name) ||
 	    (a->n == ASSIGNED_MAX && !find(a, name)))

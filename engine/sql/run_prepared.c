@@ -71,8 +71,7 @@ int sql_run_execute(struct sql_session *s, const struct sql_statement *st, struc
 int sql_run_deallocate(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                        struct err *err)
 {
-	if (!map_get(s->prepared, st->name))
+	if (!map_del(s->prepared, st->name))
 		return unknown(st->name, err);
-	(void)map_del(s->prepared, st->name);
 	return sink->ok(sink, 0, NULL, err);
 }
