@@ -66,8 +66,9 @@ class Process:
         self.name = name
         self.log = folder / f"{name}.log"
         with open(self.log, "ab") as log:
+            # No session of its own: Linux gives each as much of the processors as all other tests have together.
             self.popen = subprocess.Popen([str(a) for a in argv], cwd=folder, stdin=subprocess.DEVNULL, stdout=log,
-                                          stderr=log, start_new_session=True)
+                                          stderr=log, process_group=0)
 
     def tail(self, lines=20):
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])

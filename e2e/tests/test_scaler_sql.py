@@ -133,8 +133,8 @@ def w(plane, tmp_path, monkeypatch):
                 one.scaler.process.stop()
 
 
-def begin(w):
-    w.create(fe=(1, {}), cn=(1, {"roostAutoscaling": {"maxReplicas": 6}}))
+def begin(w, **scaling):
+    w.create(fe=(1, {}), cn=(1, {"roostAutoscaling": {"maxReplicas": 6, **scaling}}))
     service = f"c-fe-service.{w.namespace}.svc"
     (w.folder / "hosts").write_text(f"127.0.0.1 localhost\n{w.double.server.getsockname()[0]} {service} {service}.cluster.local\n")
     w.scaler = Scaler(w, w.folder)
@@ -184,12 +184,8 @@ def test_it_asks_as_the_operators_user_and_follows_its_password(w):
 
 def test_a_queue_that_is_off_is_no_rest(w):
     """StarRocks' default. Nobody waits, and a cluster without compute nodes would never get one."""
-    scaler = begin(w)
+    scaler = begin(w, queryQueue=False)  # from the start: a question that is on its way to the FE would still switch it on
     scaler.knows()
-    w.patch(cn={"roostAutoscaling": {"queryQueue": False}})
-    # An operator that has not read this yet would switch the queue on again.
-    wait_until("the operator has read it", lambda: all(c["status"]["observedGeneration"] == c["metadata"]["generation"]
-                                                       for c in w.plane.get("-n", w.namespace, "src")["items"]), 60)
     w.double.queued = False
     pool = wait_until("it says so", lambda: (lambda s, t: s == 200 and '"off":true' in t and json.loads(t))(*scaler.pool()), 60)
     assert pool["queue"]["pending"] == 0 and pool["desired"] >= 1 and pool["active"] == 1
