@@ -104,6 +104,16 @@ class Cluster:
         )
 
 
+def pytest_addoption(parser):
+    parser.addoption("--times", type=int, default=1, help="each test so often, with one start of what tests share")
+
+
+def pytest_generate_tests(metafunc):
+    if (times := metafunc.config.getoption("times", 1)) > 1:
+        metafunc.fixturenames.append("time_number")
+        metafunc.parametrize("time_number", range(times))
+
+
 def pytest_configure(config):
     config.addinivalue_line("markers", "cluster: runs on a real Kubernetes")
     config.addinivalue_line("markers", "down: ends the local Kubernetes")
