@@ -224,12 +224,15 @@ def test_the_pin_holds_without_the_operator(keda, tmp_path):
 
 
 def test_zero_to_many_to_zero_and_unknown_is_held(keda, tmp_path):
-    with roost(keda, tmp_path, desired=0, keda={"cooldownSeconds": 5, "fallbackReplicas": 2}) as (namespace, scaler, _):
+    with roost(keda, tmp_path, desired=0, keda={"cooldownSeconds": 600, "fallbackReplicas": 2}) as (namespace, scaler, _):
         wait_until("zero", lambda: replicas(keda, namespace) == 0 and scaled(keda, namespace), 60)
         settled(keda, namespace, 5, scaler)
         scaler.desired = None
         assert not stays(keda, namespace, 5, 40), "503 holds what is there"
         scaler.desired = 0
+        # Only now so short: among failed polls KEDA now and then takes one for "no need", and then the cooldown alone holds the nodes.
+        keda.kubectl("-n", namespace, "patch", "src", "c", "--type=merge", "-p",
+                     '{"spec":{"starRocksCnSpec":{"roostAutoscaling":{"keda":{"cooldownSeconds":5}}}}}')
         # Until KEDA has asked again it may start one for the need of before.
         wait_until("zero again, and KEDA knows", lambda: replicas(keda, namespace) == 0 and condition(
             keda.get("-n", namespace, "scaledobject")["items"][0], "Active") == "False", 60)
