@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -270,6 +271,7 @@ static int start_daemons(struct http_server *s, bool plain_too, struct err *err)
 {
 	bool either = s->tls && plain_too;
 	int rc = start_daemon(s, s->tls != NULL, either, &s->daemon, err);
+	s->lent = rc == 0 && !either;
 	if (rc == 0 && either)
 		rc = start_daemon(s, false, true, &s->plain, err);
 	if (rc == 0 && either)
@@ -294,7 +296,8 @@ static void server_free(struct http_server *s)
 	http_sweeper_free(s->sweeper);
 	http_tokens_free(s->tokens);
 	http_tls_server_free(s->tls);
-	fd_closep(&s->listen_fd);
+	if (!s->lent)
+		fd_closep(&s->listen_fd);
 	(void)pthread_cond_destroy(&s->quiet);
 	(void)pthread_mutex_destroy(&s->lock);
 	free(s->routes);
@@ -370,14 +373,24 @@ static void cut_held(struct http_server *s)
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
+/* New connections are refused, not left waiting. Not by MHD_quiesce_daemon(), which aborts the process when a busy thread of the daemon
+ * takes the socket out of its epoll set first: a socket that is closed leaves those sets by itself. */
+static void stop_listening(struct http_server *s)
+{
+	(void)shutdown(s->listen_fd, SHUT_RDWR);
+	int idle = eventfd(0, EFD_CLOEXEC); /* keeps the number for the daemon */
+	if (idle >= 0)
+		(void)dup3(idle, s->listen_fd, O_CLOEXEC);
+	fd_closep(&idle);
+}
+
 void http_server_stop(struct http_server *s, int64_t grace_ms)
 {
 	if (!s)
 		return;
 	http_either_free(s->either);
 	s->either = NULL;
-	(void)MHD_quiesce_daemon(s->daemon);
-	(void)shutdown(s->listen_fd, SHUT_RDWR); /* new connections are refused, not left waiting */
+	stop_listening(s);
 	wait_quiet(s, grace_ms);
 	cut_held(s);
 	server_free(s);

@@ -74,6 +74,7 @@ struct http_server {
 	struct http_tls_server *tls;
 	struct http_sweeper *sweeper;
 	int listen_fd, port;
+	bool lent; /* daemon accepts from listen_fd by itself, and closes it */
 	pthread_mutex_t lock;
 	pthread_cond_t quiet; /* signalled when active falls to 0 */
 	struct http_conn *conns;

@@ -1,9 +1,14 @@
-/* Where a server listens, and what keeps it from starting. */
+/* Where a server listens, and what keeps it from starting, and its end. */
+#include <arpa/inet.h>
 #include <errno.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -85,11 +90,60 @@ static void ipv6_too(void **state)
 	http_server_stop(s, 0);
 }
 
+struct knocker {
+	int port;
+	atomic_int taken;
+};
+
+/* Until it is refused. */
+static void *knock(void *arg)
+{
+	struct knocker *k = arg;
+	const struct sockaddr_in to = { .sin_family = AF_INET,
+		                        .sin_port = htons((uint16_t)k->port),
+		                        .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	for (int rc = 0; rc == 0; atomic_fetch_add(&k->taken, 1)) {
+		int fd = socket(AF_INET, SOCK_STREAM, 0);
+		rc = connect(fd, (const struct sockaddr *)&to, sizeof(to));
+		(void)close(fd);
+	}
+	return NULL;
+}
+
+static int first_free_descriptor(void)
+{
+	int fd = dup(STDERR_FILENO);
+	(void)close(fd);
+	return fd;
+}
+
+static void it_ends_while_connections_come(void **state)
+{
+	(void)state;
+	const struct http_server_config c = {
+		.listen = "127.0.0.1:0", .routes = open_route, .n_routes = 1, .limits.threads = 8
+	};
+	int before = first_free_descriptor();
+	for (int i = 0; i < 200; i++) {
+		struct http_server *s = NULL;
+		pthread_t thread;
+		assert_int_equal(http_server_start(&c, &s, NULL), 0);
+		struct knocker k = { .port = http_server_port(s) };
+		assert_int_equal(pthread_create(&thread, NULL, knock, &k), 0);
+		while (atomic_load(&k.taken) < 1)
+			sched_yield();
+		http_server_stop(s, 0);
+		assert_int_equal(pthread_join(thread, NULL), 0);
+	}
+	assert_int_equal(first_free_descriptor(), before);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(bad_starts_say_why),
 		cmocka_unit_test(ipv6_too),
+		cmocka_unit_test(it_ends_while_connections_come),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
