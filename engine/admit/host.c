@@ -250,6 +250,8 @@ static struct guest *greet(struct admit *a, const json_t *question)
 {
 	int64_t id = data_get_int(question, "fe", 0),
 		session = data_get_int(question, "session", 0);
+	if (id == a->self) /* it was on its way when this one began to lead */
+		return NULL;
 	struct guest *g = find_guest(a, id);
 	if (data_get_bool(question, "all", false) && (!g || session > g->session)) {
 		if (!g) {

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "engine/admit/admit.h"
+#include "engine/admit/admit_priv.h"
 #include "lib/data/json.h"
 
 enum { FES = 3, FIRST_CN = 11, CNS = 3, PATIENCE_MS = 300 * 1000 };
@@ -182,6 +182,20 @@ static void the_order_outlives_a_leader(void **state)
 	end(&f);
 }
 
+static void a_leader_is_not_its_own_guest(void **state)
+{
+	struct fes f;
+	struct err err = ERR_INIT;
+	(void)state;
+	make(&f);
+	_cleanup_json_ json_t *answer = NULL,
+			      *own = json_pack("{s:I, s:i, s:b}", "fe", (json_int_t)f.a[0]->self,
+	                                       "session", 1, "all", true);
+	assert_int_equal(admit_answer(f.a[0], own, &answer, &err), 0);
+	end(&f);
+	assert_true(data_get_bool(answer, "again", false));
+}
+
 static void who_is_silent_holds_nothing(void **state)
 {
 	struct fes f;
@@ -267,6 +281,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_order_outlives_a_leader),
+		cmocka_unit_test(a_leader_is_not_its_own_guest),
 		cmocka_unit_test(who_is_silent_holds_nothing),
 		cmocka_unit_test(a_crowd_at_all_of_them),
 	};
