@@ -148,7 +148,9 @@ def test_consumers_read_while_the_last_producer_works(engine, gate):
     engine.when("PUT", first=1, hold=gate.wait)
     with beside(gate, engine.run, SHUFFLE) as query:
         engine.wait("reads", lambda: len(engine.proxy.exchanged("GET")) >= once // 2)
-    assert retries(query.result()) == [0, 0, 0] and len(engine.proxy.exchanged("GET")) == once
+    assert retries(query.result()) == [0, 0, 0]
+    # Not exactly as many: that depends on where the tasks run.
+    assert len(engine.proxy.exchanged("GET")) < once + once // 2, "what was read ahead is read again"
 
 
 @pytest.mark.parametrize("method", ["GET", "PUT"])
