@@ -20,4 +20,5 @@ def test_a_cluster_is_made_in_eight_writes(kwok_plane, tmp_path):
         print(f"{len(writes)} writes in {took:.1f} s")
         # On a machine so busy that the pods take longer, a first status says what is awaited, and an Event when it is over.
         assert len(writes) == 8 if took < FIRST_STATUS_S else len(writes) <= 10, writes
-        assert not s.oracle.refused
+        # A set's controller may write its status between the operator's look and its write.
+        assert set(s.oracle.refused) <= {409} and s.oracle.refused.total() <= 2
