@@ -170,10 +170,12 @@ class Engine:
         """Rows of SHOW BACKENDS or SHOW COMPUTE NODES as dictionaries."""
         return self.rows("SHOW BACKENDS" if role == "be" else "SHOW COMPUTE NODES")
 
+    def alive(self, role):
+        return sum(r["Alive"] == "true" for r in self.nodes(role))
+
     def wait_alive(self):
         for role, n in self.want.items():
-            self.wait(f"{n} {role} alive",
-                      lambda role=role, n=n: sum(r["Alive"] == "true" for r in self.nodes(role)) == n)
+            self.wait(f"{n} {role} alive", lambda role=role, n=n: self.alive(role) == n)
 
     def wait(self, what, probe, timeout=30):
         timeout = max(timeout, PATIENCE)

@@ -47,6 +47,7 @@ class Faulty(Engine):
 
     def __init__(self, *args, s3=True, **options):
         super().__init__(*args, **options)
+        self.unheard = set()  # workers that are back, and that the FE has not called since
         if s3:
             self.start_s3()
 
@@ -56,11 +57,21 @@ class Faulty(Engine):
         self.start("s3", "env", f"MINIO_ROOT_USER={S3_USER}", f"MINIO_ROOT_PASSWORD={S3_PASSWORD}", "MINIO_BROWSER=off",
                    f"HOME={self.folder}", minio(), "server", self.folder / "s3",
                    "--address", f"127.0.0.1:{port}", "--console-address", f"127.0.0.1:{console}")
+        self.wait("the object store knows its bucket", lambda: call(port, "GET", "/roost")[0] == 403)
         self.fe_conf += (f"\naws_s3_path = roost\naws_s3_endpoint = http://127.0.0.1:{port}\naws_s3_region = us-east-1\n"
                          f"aws_s3_access_key = {S3_USER}\naws_s3_secret_key = {S3_PASSWORD}\n")
 
+    def is_ready(self, name):
+        try:
+            return call(int(self.conf(name)["be_http_port"]), "GET", "/api/health")[0] == 200
+        except (OSError, http.client.HTTPException):
+            return False
+
     def alive(self, role):
-        return sum(r["Alive"] == "true" for r in self.nodes(role))
+        """Without those of which the FE only knows the process before."""
+        self.unheard = {name for name in self.unheard if name in self.processes and not self.is_ready(name)}
+        stale = {self.conf(name)["heartbeat_service_port"] for name in self.unheard}
+        return sum(r["Alive"] == "true" and str(r["HeartbeatPort"]) not in stale for r in self.nodes(role))
 
     def kill(self, name, how=signal.SIGKILL, timeout=30):
         """Ends a process; its exit code."""
@@ -71,6 +82,7 @@ class Faulty(Engine):
             self.start_fe()
         else:
             self.start(name, BUILD / "roost-be", "--role", name[:2], "--conf", self.folder / f"{name}.conf")
+            self.unheard.add(name)
 
     def conf(self, name):
         """A process' configuration as a dictionary."""

@@ -63,3 +63,13 @@ class Quorum(Engine):
 
     def leader(self, **options):
         return next((i for i, row in self.frontends(**options).items() if row["Role"] == "LEADER"), None)
+
+    def wait_together(self):
+        """Until each of them answers, misses no other and knows the same leader, which is returned. One alone cannot tell: of one that
+        was started again it may know the process before."""
+        def leaders():
+            views = [self.frontends(fe=fe) for fe in self.fe_ports]
+            assert all({fe: row["ErrMsg"] for fe, row in view.items()} == dict.fromkeys(self.fe_ports, "") for view in views), views
+            named = {tuple(fe for fe, row in view.items() if row["Role"] == "LEADER") for view in views}
+            return len(named) == 1 and named.pop()
+        return self.wait("all are there", leaders)[0]

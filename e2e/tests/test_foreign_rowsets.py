@@ -38,11 +38,6 @@ class Workers(Faulty):
         answer = json.loads(text)
         return answer["rows"] if status == 200 else answer["error"]
 
-    def lose_cn(self):
-        """Until the FE has missed it, its "alive" is of the process before."""
-        self.kill("cn0")
-        self.wait("it is missed", lambda: self.alive("cn") == 0)
-
     def metric(self, name, family):
         text = call(int(self.conf(name)["be_http_port"]), "GET", "/metrics")[2]
         return next(float(line.split()[-1]) for line in text.splitlines() if line.startswith(family + " "))
@@ -84,7 +79,7 @@ def test_what_is_damaged_or_gone_fails_so_that_another_may_try(engine):
     assert 0 < want < ROWS
     assert engine.number("cn0", tablets, "count(*)") == want
     # The executor has read the old files; a new one meets the damage.
-    engine.lose_cn()
+    engine.kill("cn0")
     for path in (engine.folder / "cn0/datacache").glob("*.duckdb"):
         with open(path, "r+b") as file:
             for at in range(0, path.stat().st_size, 4096):
@@ -98,13 +93,12 @@ def test_what_is_damaged_or_gone_fails_so_that_another_may_try(engine):
     # A peer that is gone.
     for path in (engine.folder / "cn0/datacache").glob("*.duckdb"):
         path.unlink()
-    engine.lose_cn()
+    engine.kill("cn0")
     engine.back("cn0")
     engine.wait("the compute node", lambda: engine.alive("cn") == 1)
     engine.kill(name)
     failed = engine.number("cn0", tablets, "count(*)")
     assert failed["retryable"] is True and failed["code"] != "sql", failed
-    engine.wait("the backend is missed", lambda: engine.alive("be") == 2)
     engine.back(name)
     engine.wait("the backend", lambda: engine.alive("be") == 3)
     assert engine.number("cn0", tablets, "count(*)") == want

@@ -64,12 +64,8 @@ def judge(history):
                           timeout=600, env={**os.environ, "GOTOOLCHAIN": "local", "GOWORK": "off"})
 
 
-def all_there(q):
-    return [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3
-
-
 def kill_or_pause(q, fault, choose):
-    leader = q.leader()
+    leader = q.wait_together()
     process = q.processes[q.name(leader)]
     if fault % 2:
         q.kill_fe(leader)
@@ -84,7 +80,7 @@ def kill_or_pause(q, fault, choose):
 def cut_off(q, fault, choose):
     """The leader alone, or any one, or any set of ways between two, each of which may be lost in one direction only."""
     ways = list(itertools.permutations(range(3), 2))
-    one = q.leader() if fault % 3 == 0 else choose.randrange(3)
+    one = q.wait_together() if fault % 3 == 0 else choose.randrange(3)
     lost = [way for way in ways if one in way] if fault % 3 < 2 else choose.sample(ways, choose.randint(1, 4))
     for way in lost:
         q.cut(*way)
@@ -99,10 +95,10 @@ def history_of(q, faults, strike, seed):
     for client in clients:
         client.start()
     for fault in range(faults):
-        q.wait("all are there", lambda: all_there(q))
+        q.wait_together()
         time.sleep(0.5)
         strike(q, fault, choose)
-    q.wait("all are there", lambda: all_there(q))
+    q.wait_together()
     for client in clients:
         client.ended = True
     for client in clients:

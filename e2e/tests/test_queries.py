@@ -7,8 +7,6 @@ import json
 import math
 import os
 import random
-import signal
-import subprocess
 import threading
 
 import duckdb
@@ -16,7 +14,8 @@ import pymysql
 import pytest
 
 from conftest import PATIENCE
-from engine_fixture import REPO, Engine, free_ports
+from engine_fixture import REPO
+from faults_fixture import Faulty
 
 DATA = REPO / "engine/plan/testdata"
 CATALOG = json.loads((DATA / "catalog.json").read_text())
@@ -116,31 +115,6 @@ def literal(v):
     return "NULL" if v is None else repr(v) if isinstance(v, (int, float)) else f"'{v}'"
 
 
-class Cluster(Engine):
-    """With an object store, and nodes that die and come back."""
-
-    def start_fe(self):
-        build = subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], capture_output=True, text=True)
-        assert build.returncode == 0, build.stdout + build.stderr
-        (self.folder / "s3/roost").mkdir(parents=True)
-        port, console = free_ports(2)
-        self.start("s3", "env", "MINIO_ROOT_USER=roost-test", "MINIO_ROOT_PASSWORD=roost-test", "MINIO_BROWSER=off",
-                   f"HOME={self.folder}", build.stdout.split()[-1], "server", self.folder / "s3",
-                   "--address", f"127.0.0.1:{port}", "--console-address", f"127.0.0.1:{console}")
-        self.fe_conf += (f"aws_s3_path = roost\naws_s3_endpoint = http://127.0.0.1:{port}\naws_s3_region = us-east-1\n"
-                         "aws_s3_access_key = roost-test\naws_s3_secret_key = roost-test\n")
-        super().start_fe()
-
-    def alive(self, role):
-        return sum(r["Alive"] == "true" for r in self.nodes(role))
-
-    def kill(self, name):
-        self.processes.pop(name).stop(signal.SIGKILL)
-
-    def back(self, name):
-        self.start(name, REPO / "build/roost-be", "--role", name[:2], "--conf", self.folder / f"{name}.conf")
-
-
 @pytest.fixture(scope="module")
 def oracle():
     db = duckdb.connect(config={"default_null_order": "nulls_first_on_asc_last_on_desc"})
@@ -152,7 +126,7 @@ def oracle():
 @pytest.fixture(scope="module")
 def engine(oracle):
     rng = random.Random(SEED)
-    with Cluster(be=3, cn=2) as e:
+    with Faulty(be=3, cn=2) as e:
         e.sql("create database q")
         for t in CATALOG["tables"]:
             columns = ", ".join(f"`{n}` {k.replace('TIMESTAMP', 'DATETIME')}" for n, k in t["columns"])

@@ -120,7 +120,7 @@ def states(quorum, fe):
 
 def test_queries_elsewhere_outlive_their_leader(busy):
     """One runs at a follower and five wait at both while the leader dies: all end well, first come first served."""
-    leader, ended = busy.leader(), []
+    leader, ended = busy.wait_together(), []
     others = [fe for fe in range(3) if fe != leader]
     runs = Asker(busy, others[0], long_query(25), ended)
     busy.wait("it runs", lambda: states(busy, others[1]) == ["RUNNING"])
@@ -139,7 +139,7 @@ def test_queries_elsewhere_outlive_their_leader(busy):
     assert [asker.rows[0][0] for asker in waiting] == [ROWS**3 + 1 + i for i in range(5)]
     assert ended == [runs, *waiting]
     busy.run_fe(leader)
-    busy.wait("all are there", lambda: [f["ErrMsg"] for f in busy.frontends(fe=others[0]).values()] == [""] * 3)
+    busy.wait_together()
 
 
 def test_the_scaler_hears_the_same_from_each(busy):
@@ -204,8 +204,7 @@ def test_no_acknowledged_change_is_lost():
             writer.start()
         took = []
         for i in range(KILLS):
-            q.wait("all are there", lambda: [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3)
-            leader = q.leader()
+            leader = q.wait_together()
             q.kill_fe(leader)
             took.append(time_to_change(q, f"kill{i}", [fe for fe in range(3) if fe != leader]))
             q.run_fe(leader)
@@ -218,8 +217,8 @@ def test_no_acknowledged_change_is_lost():
         print(f"{KILLS} leaders killed, {len(tables)} tables and {len(rows)} loads acknowledged; next change after "
               f"{statistics.median(took):.2f} s (median), {max(took):.2f} s (worst)")
         assert len(rows) > KILLS
+        q.wait_together()
         assert all(q.sql(f"SELECT sum(a) FROM d.{name}") == ((3,),) for name in sorted(rows)[:50])
-        q.wait("all are there", lambda: [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3)
         journal = q.frontends()[0]["ReplayedJournalId"]
         q.wait("all have it", lambda: all(int(f["ReplayedJournalId"]) >= int(journal) for f in q.frontends().values()))
         # Each one's own copy: alone it answers from that, and changes nothing.
@@ -234,7 +233,7 @@ def test_no_acknowledged_change_is_lost():
                 q.sql("CREATE TABLE d.never (a INT)", fe=fe)
             for other in others:
                 q.run_fe(other)
-            q.wait("all are there", lambda: [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3)
+            q.wait_together()
 
 
 def test_what_others_cost_a_change():
@@ -243,7 +242,7 @@ def test_what_others_cost_a_change():
         took = {three: [], one: []}
         for q in took:
             q.sql("CREATE DATABASE d")
-        connections = {q: q.connect(fe=q.leader()) for q in took}
+        connections = {q: q.connect(fe=q.wait_together()) for q in took}
         for number in range(CHANGES):
             for q, connection in connections.items():
                 began = time.monotonic()
@@ -303,7 +302,7 @@ def test_restarts_one_by_one_are_not_noticed():
                 break
             assert q.kill_fe(fe, signal.SIGUSR1) == 0
             q.run_fe(fe)
-            q.wait("all are there", lambda: [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3)
+            q.wait_together()
         for reader in readers:
             reader.ended = True
         for reader in readers:

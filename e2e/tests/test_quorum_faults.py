@@ -46,15 +46,11 @@ class Small(Quorum):
         (self.folder_of(i) / "ballast").unlink()
 
 
-def all_there(q):
-    return [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3
-
-
 def test_full_disks():
     """One that is full costs nothing, two or three refuse changes; freed, they have what the others have."""
     with Small(be=0) as q:
         q.sql("CREATE DATABASE before")
-        leader = q.leader()
+        leader = q.wait_together()
         q.fill(leader)
         number = 0
         while q.leader() == leader:  # its last page takes some more
@@ -76,7 +72,7 @@ def test_full_disks():
         for i in range(3):
             q.free(i)
         q.wait("it is made", lambda: q.sql("CREATE DATABASE IF NOT EXISTS freed") is not None)
-        q.wait("all are there", lambda: all_there(q))
+        q.wait_together()
         seen = {q.sql("SHOW DATABASES", fe=fe) for fe in range(3)}
         assert len(seen) == 1 and ("freed",) in seen.pop()
 
@@ -114,7 +110,7 @@ def test_disks_of_others():
         shutil.rmtree(meta)
         (q.folder / "kept").rename(meta)
         q.run_fe(2)
-        q.wait("all are there", lambda: all_there(q))
+        q.wait_together()
         assert ("ours",) in q.sql("SHOW DATABASES", fe=2)
 
 

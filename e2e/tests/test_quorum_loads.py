@@ -82,10 +82,10 @@ def test_each_load_is_there_once():
         for loader in loaders:
             loader.start()
         for change in range(CHANGES):
-            q.wait("all are there", lambda: [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3)
+            q.wait_together()
             before = [len(loader.there) for loader in loaders]
             q.wait("all load", lambda before=before: all(len(loader.there) > n for loader, n in zip(loaders, before, strict=True)))
-            leader = q.leader()
+            leader = q.wait_together()
             if change % 2:
                 q.kill_fe(leader)
                 time.sleep(1)
@@ -104,9 +104,9 @@ def test_each_load_is_there_once():
         print(f"{CHANGES} leaders killed or asleep, {len(there)} loads, {again.total()} attempts repeated:")
         print(*again.most_common(20), sep="\n")
         assert not [row for loader in loaders for row in loader.gave_up]
+        q.wait_together()
         assert sorted(k for (k,) in q.sql("SELECT k FROM d.t")) == sorted(there)
         # One whose answer was lost, though all of it was done.
-        q.wait("all are there", lambda: [f["ErrMsg"] for f in q.frontends().values()] == [""] * 3)
         for fe in range(3):
             assert Inserter(q, fe).load(there[0]) and Streamer(q, fe).load(there[-1])
         assert q.sql("SELECT count(*) FROM d.t") == ((len(there),),)

@@ -14,11 +14,6 @@ from quorum_fixture import Quorum
 FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 
 
-def are(q, *fes):
-    """Whether these, and no others, are one; all alive and with a vote."""
-    return {fe: row["ErrMsg"] for fe, row in q.frontends().items()} == dict.fromkeys(fes, "")
-
-
 class Maker(threading.Thread):
     """Makes one database after the other, asking again where it finds somebody; remembers which it was told of."""
 
@@ -47,12 +42,12 @@ class Maker(threading.Thread):
 
 def leave(q, fe):
     """The last one goes: dropped first, ended then. A leader is restarted before, so that another leads."""
-    if q.leader() == fe:
+    if q.wait_together() == fe:
         assert q.kill_fe(fe, signal.SIGUSR1) == 0
         q.run_fe(fe)
-        q.wait("another leads", lambda: q.leader() not in (None, fe) and are(q, *range(fe + 1)))
+        q.wait("another leads", lambda: q.wait_together() != fe)
     q.sql(f'ALTER SYSTEM DROP FOLLOWER "127.0.0.1:{q.fe_ports[fe][3]}"')
-    q.wait("it is gone", lambda: are(q, *range(fe)))
+    q.wait("it is gone", lambda: fe not in q.frontends())
     q.kill_fe(fe, signal.SIGTERM)
     q.fe_ports.pop(fe)
 
@@ -63,19 +58,18 @@ def test_one_three_five_and_back():
         maker.start()
         for fe in range(1, 5):
             q.add_fe(fe)
-        q.wait("five are one", lambda: are(q, *range(5)))
         # Two of five may be lost at once, the leader with them.
-        lost = {q.leader(), 4 if q.leader() != 4 else 3}
+        leader = q.wait_together()
+        lost = {leader, 4 if leader != 4 else 3}
         for fe in lost:
             q.kill_fe(fe)
         before = len(maker.made)
         q.wait("three go on", lambda: len(maker.made) > before + 1)
         for fe in lost:
             q.run_fe(fe)
-        q.wait("five are one", lambda: are(q, *range(5)))
         for fe in (4, 3, 2, 1):
             leave(q, fe)
-        q.wait("the first leads alone", lambda: q.leader() == 0)
+        assert q.wait_together() == 0
         maker.ended = True
         maker.join()
         print(f"{len(maker.made)} databases made meanwhile, the slowest after {maker.longest:.2f} s")
@@ -107,11 +101,10 @@ def test_a_clock_that_is_an_hour_off():
         return re.search(rf"clock is (3600|359\d) s {way} that of 127.0.0.1, which leads", q.processes[q.name(fe)].log.read_text())
 
     def lead():  # others go until it does
-        leader = q.leader()
+        leader = q.wait_together()
         if leader in (0, 1):
             q.kill_fe(leader)
             q.run_fe(leader)
-            q.wait("all are there", lambda: q.leader() is not None and are(q, *range(3)))
         return leader == 2
 
     with Quorum(be=1) as q:
@@ -119,7 +112,7 @@ def test_a_clock_that_is_an_hour_off():
         q.sql("CREATE TABLE d.t (a INT, at DATETIME DEFAULT CURRENT_TIMESTAMP) DISTRIBUTED BY HASH(a)")
         q.kill_fe(2, signal.SIGTERM)
         q.run_fe(2, env=off)
-        q.wait("all are there", lambda: are(q, *range(3)))
+        q.wait_together()
         q.wait("it says so", lambda: says(2, "ahead of") or says(0, "behind"))
         rows = 0
         q.wait("it leads", lead)

@@ -16,9 +16,9 @@ import duckdb
 import pymysql
 import pytest
 
-from engine_fixture import Engine
 from query_generator import COLUMNS, TABLES, Generator, value
-from test_queries import REPO, SEED, Cluster, compare, literal
+from faults_fixture import Faulty
+from test_queries import REPO, SEED, compare, literal
 
 # Backends and compute nodes; without compute nodes all tables are local.
 SHAPES = {"1 worker": (1, 0), "2 workers": (2, 0), "3 workers": (1, 2), "4 workers": (3, 1)}
@@ -44,7 +44,7 @@ def new_oracle():
 
 @contextlib.contextmanager
 def new_engine(oracle, be, cn):
-    with (Cluster if cn else Engine)(be=be, cn=cn) as e:
+    with Faulty(be=be, cn=cn, s3=cn > 0) as e:
         e.sql("create database q")
         columns = ", ".join(f"{c} {kind.replace('TIMESTAMP', 'DATETIME').replace('HUGEINT', 'LARGEINT')}" for c, kind in COLUMNS.items())
         for name, (storage, buckets, _) in TABLES.items():

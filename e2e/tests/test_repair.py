@@ -45,22 +45,16 @@ def held(e, table="t"):
     return sorted(collections.Counter(node for _, node in places(e, table)).values())
 
 
-def stop(e, name):
-    before = e.alive("be")
-    e.kill(name)
-    e.wait("it is missed", lambda: e.alive("be") < before)
-
-
 def test_a_new_disk_is_filled_and_damage_is_found_without_a_query():
     with Faulty(be=2, s3=False) as e:
         make(e, 2)
         whole = contents(e, "be0")
-        stop(e, "be1")
+        e.kill("be1")
         shutil.rmtree(e.folder / "be1")
         e.back("be1")
         e.wait("it has all", lambda: contents(e, "be1") == whole)
         for i in range(2):
-            stop(e, f"be{i}")
+            e.kill(f"be{i}")
             flip(files(e, f"be{i}")[i])
         for i in range(2):
             e.back(f"be{i}")
@@ -72,7 +66,7 @@ def test_a_new_disk_is_filled_and_damage_is_found_without_a_query():
 def test_a_query_meets_damage(replicas):
     with Faulty(be=replicas, s3=False) as e:
         make(e, replicas)
-        stop(e, "be0")
+        e.kill("be0")
         for path in files(e, "be0"):
             flip(path)
         e.back("be0")
@@ -93,10 +87,11 @@ def test_replicas_follow_their_number_and_leave_a_lost_backend():
         for n in (3, 2):
             e.sql(f"ALTER TABLE d.t SET ('replication_num' = '{n}')")
             e.wait(f"{n} of each", lambda n=n: held(e) == [n] * 3)
-        stop(e, "be0")
+        e.kill("be0")
         e.wait("the others have all", lambda: held(e) == [3, 3])
         e.sql("INSERT INTO d.t VALUES (0, NULL)")
-        stop(e, "be1")
+        e.kill("be1")
+        e.wait("it is missed", lambda: e.alive("be") == 1)
         assert e.sql(ALL + " WHERE k > 0") == RIGHT
 
 

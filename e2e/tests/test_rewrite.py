@@ -151,8 +151,6 @@ def test_a_generated_mix(engine, kind, number):
             shop.both(f"ALTER TABLE t RENAME COLUMN w{step} TO v")
         elif luck < 0.083:
             engine.kill(victim := rng.choice(["fe", "be0"]))
-            if victim == "be0":  # else the FE may learn of its death after its return
-                engine.wait("it is missed", lambda: engine.alive("be") == 1)
             engine.back(victim)
             engine.wait_alive()
         elif luck < 0.2:

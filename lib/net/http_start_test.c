@@ -1,6 +1,7 @@
 /* Where a server listens, and what keeps it from starting, and its end. */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -110,11 +111,12 @@ static void *knock(void *arg)
 	return NULL;
 }
 
-static int first_free_descriptor(void)
+static int open_descriptors(void)
 {
-	int fd = dup(STDERR_FILENO);
-	(void)close(fd);
-	return fd;
+	int n = 0;
+	for (int fd = 0; fd < 4096; fd++)
+		n += fcntl(fd, F_GETFD) >= 0;
+	return n;
 }
 
 static void it_ends_while_connections_come(void **state)
@@ -123,7 +125,7 @@ static void it_ends_while_connections_come(void **state)
 	const struct http_server_config c = {
 		.listen = "127.0.0.1:0", .routes = open_route, .n_routes = 1, .limits.threads = 8
 	};
-	int before = first_free_descriptor();
+	int before = open_descriptors();
 	for (int i = 0; i < 200; i++) {
 		struct http_server *s = NULL;
 		pthread_t thread;
@@ -135,7 +137,7 @@ static void it_ends_while_connections_come(void **state)
 		http_server_stop(s, 0);
 		assert_int_equal(pthread_join(thread, NULL), 0);
 	}
-	assert_int_equal(first_free_descriptor(), before);
+	assert_int_equal(open_descriptors(), before);
 }
 
 int main(void)
