@@ -31,7 +31,8 @@ static size_t small_of(struct plan_piece *v, size_t n)
 	return count;
 }
 
-struct plan_piece plan_object_piece(int64_t partition, int64_t bytes, int64_t rows, size_t at)
+/* One that is half full or more counts as large: written again it would be cut as it was. */
+static struct plan_piece object_piece(int64_t partition, int64_t bytes, int64_t rows, size_t at)
 {
 	return (struct plan_piece){ partition, rows < META_OBJECT_ROWS / 2 ? bytes : INT64_MAX, at,
 		                    false };
@@ -49,6 +50,23 @@ size_t plan_small(struct plan_piece *v, size_t n)
 		all += small_of(v + i, end - i);
 	}
 	return all;
+}
+
+size_t plan_small_objects(const struct meta_object *objects, size_t n)
+{
+	autofree struct plan_piece *v = xcalloc(n + 1, sizeof(*v));
+	const struct meta_object *first = NULL;
+	for (size_t i = 0; i < n; i++)
+		v[i] = object_piece(objects[i].partition, (int64_t)objects[i].bytes,
+		                    (int64_t)objects[i].rows, i);
+	size_t small = plan_small(v, n);
+	for (size_t i = 0; i < n; i++) {
+		const struct meta_object *o = &objects[v[i].at];
+		if (v[i].small && first && o->version != first->version)
+			return small;
+		first = v[i].small ? o : first;
+	}
+	return 0;
 }
 
 static json_t *small_rowsets(const json_t *all)
@@ -75,8 +93,8 @@ static void keep_small_objects(struct plan_table *t)
 	autofree bool *small = xcalloc(t->n_objects + 1, sizeof(*small));
 	size_t kept = 0;
 	for (size_t i = 0; i < t->n_objects; i++)
-		v[i] = plan_object_piece(t->objects[i].partition, t->objects[i].bytes,
-		                         t->objects[i].rows, i);
+		v[i] = object_piece(t->objects[i].partition, t->objects[i].bytes,
+		                    t->objects[i].rows, i);
 	(void)plan_small(v, t->n_objects);
 	for (size_t i = 0; i < t->n_objects; i++)
 		small[v[i].at] = v[i].small;

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct meta_object;
 struct plan_table;
 
 enum {
@@ -25,10 +26,10 @@ struct plan_piece {
 	size_t at;
 	bool small; /* the answer */
 };
-/* The piece of an object. One that is half full or more counts as large: written again it would be cut as it was. */
-struct plan_piece plan_object_piece(int64_t partition, int64_t bytes, int64_t rows, size_t at);
 /* Of one tablet; puts them into another order. How many are small. */
 size_t plan_small(struct plan_piece *v, size_t n);
+/* The same of a table in the bucket. None if one write has left them all, an object for each of its tasks: the next would leave as many. */
+size_t plan_small_objects(const struct meta_object *objects, size_t n);
 /* Leaves out what is not small, and tablets whose turn comes later. */
 void plan_table_small(struct plan_table *t);
 

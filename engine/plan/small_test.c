@@ -76,12 +76,28 @@ static void files_stay_few_and_rows_are_seldom_written(void **state)
 static void full_objects_stay(void **state)
 {
 	enum { FULL = 55, ALL = FULL + PLAN_SMALL_LEAST };
-	struct plan_piece v[ALL];
+	struct meta_object v[ALL];
 	(void)state;
 	for (size_t i = 0; i < ALL; i++)
-		v[i] = plan_object_piece(0, 24L * MB, META_OBJECT_ROWS / (i < FULL ? 1 : 3), i);
-	assert_int_equal(plan_small(v, FULL), 0);
-	assert_int_equal(plan_small(v, ALL), PLAN_SMALL_LEAST);
+		v[i] = (struct meta_object){ .bytes = 24L * MB,
+			                     .rows = i < FULL ? META_OBJECT_ROWS
+			                                      : META_OBJECT_ROWS / 3,
+			                     .version = (int64_t)i };
+	assert_int_equal(plan_small_objects(v, FULL), 0);
+	assert_int_equal(plan_small_objects(v, ALL), PLAN_SMALL_LEAST);
+}
+
+static void what_one_write_left_stays(void **state)
+{
+	enum { TASKS = 12 };
+	struct meta_object v[TASKS + 1];
+	(void)state;
+	for (size_t i = 0; i <= TASKS; i++)
+		v[i] = (struct meta_object){ .bytes = MB,
+			                     .rows = 1000,
+			                     .version = i < TASKS ? 2 : 3 };
+	assert_int_equal(plan_small_objects(v, TASKS), 0);
+	assert_int_equal(plan_small_objects(v, TASKS + 1), TASKS + 1);
 }
 
 static void large_tablets_take_turns(void **state)
@@ -108,6 +124,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_small_ones_are_chosen),
 		cmocka_unit_test(full_objects_stay),
+		cmocka_unit_test(what_one_write_left_stays),
 		cmocka_unit_test(large_tablets_take_turns),
 		cmocka_unit_test(files_stay_few_and_rows_are_seldom_written),
 	};

@@ -62,6 +62,8 @@ static void count_objects(const struct meta_table *t, struct due *d)
 
 static size_t small_rowsets(const struct meta_tablet *t)
 {
+	if (t->n_rowsets < PLAN_SMALL_LEAST)
+		return 0;
 	autofree struct plan_piece *v = xcalloc(t->n_rowsets + 1, sizeof(*v));
 	for (size_t i = 0; i < t->n_rowsets; i++)
 		v[i] = (struct plan_piece){ t->rowsets[i].partition, (int64_t)t->rowsets[i].bytes,
@@ -69,30 +71,13 @@ static size_t small_rowsets(const struct meta_tablet *t)
 	return plan_small(v, t->n_rowsets);
 }
 
-/* None if one write has left them all, an object for each of its tasks: the next would leave as many. */
-static size_t small_objects(const struct meta_table *t)
-{
-	autofree struct plan_piece *v = xcalloc(t->n_objects + 1, sizeof(*v));
-	const struct meta_object *first = NULL;
-	for (size_t i = 0; i < t->n_objects; i++)
-		v[i] = plan_object_piece(t->objects[i].partition, (int64_t)t->objects[i].bytes,
-		                         (int64_t)t->objects[i].rows, i);
-	size_t small = plan_small(v, t->n_objects);
-	for (size_t i = 0; i < t->n_objects; i++) {
-		const struct meta_object *o = &t->objects[v[i].at];
-		if (v[i].small && first && o->version != first->version)
-			return small;
-		first = v[i].small ? o : first;
-	}
-	return 0;
-}
-
 /* Where rows only come: the most pieces of a tablet that are worth it. */
 static void count_small(const struct meta_table *t, struct due *d)
 {
 	bool local = t->storage == META_LOCAL;
 	for (size_t i = 0; i < (local ? t->n_tablets : 1); i++) {
-		size_t small = local ? small_rowsets(&t->tablets[i]) : small_objects(t);
+		size_t small = local ? small_rowsets(&t->tablets[i])
+		                     : plan_small_objects(t->objects, t->n_objects);
 		if (small > d->pieces)
 			*d = (struct due){ .pieces = small, .newer = true, .small = true };
 	}
