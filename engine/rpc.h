@@ -42,7 +42,7 @@
  *   INPUT is one of
  *    {name, kind:"tablets", columns:[{name,type}…], tablets:[{id:int, rowsets:[{id,rows,bytes,crc}…],
  *       from:["host:brpc_port"…]?}…]}
- *       a worker (BE or CN) without a replica takes the rowset from one of `from` and keeps a copy in its cache; the
+ *       a worker (BE or CN) without a whole replica takes the rowset from another of `from` and keeps a copy in its cache; the
  *       task fails, retryable, when none of them gives it, or when `from` is missing
  *    {name, kind:"objects", columns:[…], s3:S3, objects:[OBJECT…]}       read through the local cache
  *    {name, kind:"lake", columns:[…], s3:S3 without a bucket, lake:{table (for messages), owner (of cached copies), zone (a name, or

@@ -57,14 +57,19 @@ struct coord_job {
 	 * rows and bytes are what they made, task_rows one of them at most, wall_ms the longest one's. The caller
 	 * owns it. NULL: nobody asks. */
 	json_t **profile;
+	struct coord_side
+		*outgrown; /* filled with COORD_OUTGROWN; NULL: the plan runs whatever comes */
 	/* Told about ten times a second, not at once: how many tasks of each stage are done. May be NULL. */
 	void (*progress)(void *arg, const size_t *done, size_t n_stages);
 	void *progress_arg;
 	bool (*cancelled)(void *arg); /* client gone or KILL; may be NULL */
 	void *arg;
 };
-/* Positive outcome: a node that no other can stand in for is gone: plan again and run again. */
-enum { COORD_REPLAN = 1 };
+/* Positive outcomes, which mean: plan again and run again. */
+enum {
+	COORD_REPLAN = 1,   /* a node that no other can stand in for is gone */
+	COORD_OUTGROWN = 2, /* a stage has made more rows than its `most` */
+};
 /* Runs d. *ret_answer: the final task's answer ({rows, columns, rowsets, objects…}, rpc.h); may be NULL. The result of a
  * final stage with an exchange output comes back in *ret_rows (NULL otherwise, or when ret_rows is NULL).
  * Errors: SQL_ERR codes: the worker's words; 1317 cancelled; 3024 query timeout; 1105 otherwise. */

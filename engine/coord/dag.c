@@ -83,6 +83,24 @@ struct coord_task *coord_stage_task(struct coord_stage *s, size_t node)
 	return t;
 }
 
+void coord_inputs_dump(const json_t *inputs, struct buf *out)
+{
+	(void)buf_addc(out, '[');
+	DATA_EACH(input, inputs) {
+		struct str objects = data_str(json_object_get(input, "objects"));
+		_cleanup_json_ json_t *rest = objects.len ? json_copy(input) : NULL;
+		(void)json_object_del(rest, "objects");
+		(void)buf_adds(out, input_at ? "," : "");
+		if (data_json_dump(rest ? rest : input, out) < 0 || !rest)
+			continue;
+		out->len--; /* its brace */
+		(void)buf_adds(out, ",\"objects\":");
+		(void)buf_add(out, objects.p, objects.len);
+		(void)buf_addc(out, '}');
+	}
+	(void)buf_addc(out, ']');
+}
+
 void coord_stage_link(struct coord_stage *s, size_t stage, const char *name, enum coord_flow flow)
 {
 	s->links = xreallocarray(s->links, s->n_links + 1, sizeof(*s->links));
@@ -193,11 +211,14 @@ int coord_dag_finish(struct coord_dag *d, struct err *err)
 
 static json_t *task_json(const struct coord_dag *d, const struct coord_task *t)
 {
-	json_t *others = json_array();
+	_cleanup_buf_ struct buf text = BUF_INIT(JSON_TEXT_MAX);
+	json_t *others = json_array(), *inputs = NULL;
+	coord_inputs_dump(t->inputs, &text);
+	(void)data_json_parse(buf_str(&text), &inputs, NULL);
 	for (size_t i = 0; i < t->n_others; i++)
 		json_array_append_new(others, json_integer(d->nodes[t->others[i]].id));
-	return json_pack("{s:I, s:o, s:O, s:i, s:I}", "node", (json_int_t)d->nodes[t->node].id,
-	                 "others", others, "inputs", t->inputs, "part", t->part, "est_bytes",
+	return json_pack("{s:I, s:o, s:o, s:i, s:I}", "node", (json_int_t)d->nodes[t->node].id,
+	                 "others", others, "inputs", inputs, "part", t->part, "est_bytes",
 	                 (json_int_t)t->est_bytes);
 }
 

@@ -15,6 +15,7 @@
 
 #include "engine/cache/cache.h"
 #include "engine/meta/meta.h"
+#include "lib/base/buf.h"
 #include "lib/base/err.h"
 
 enum { COORD_DIGEST_LEN = 64 };
@@ -33,7 +34,9 @@ struct coord_task {
 	size_t node;    /* where the first attempt runs: index into dag.nodes */
 	size_t *others; /* where else it may run, best first */
 	size_t n_others;
-	json_t *inputs; /* INPUTs of kind tablets or objects (rpc.h); exchanges are added when it starts */
+	/* INPUTs of kind tablets or objects (rpc.h); exchanges are added when it starts. "objects" is the list's text: there may be a
+	 * million, which as a tree take seconds to make, write and free. */
+	json_t *inputs;
 	int part; /* of hashed inputs; -1: none */
 	int64_t est_bytes;
 	struct cache_key entry; /* of the query cache, which its output is; n 0: none */
@@ -56,6 +59,11 @@ struct coord_link { /* outputs of an earlier stage under a name */
 	char name[32];
 };
 
+struct coord_side {    /* rows of one side of a join */
+	size_t number; /* the planner's */
+	int64_t rows;
+};
+
 struct coord_stage {
 	char name[32];    /* "scan lineorder", "aggregate", "final": for people */
 	char reason[160]; /* why it is so, for EXPLAIN */
@@ -74,6 +82,8 @@ struct coord_stage {
 	size_t n_tasks;
 	int64_t est_bytes;
 	int64_t est_rows; /* that it makes; 0: not estimated */
+	/* Of one that goes to every node: with more rows it is cheaper to begin again with another plan. 0: never. */
+	struct coord_side most;
 };
 
 struct coord_version { /* an input of the query, as it was when planned */
@@ -113,6 +123,7 @@ struct coord_dag {
 	} cached;
 	char choice[160]; /* of medium and tasks, for EXPLAIN; "": direct and fast */
 	char *views;      /* what EXPLAIN adds of materialized views, or NULL */
+	int64_t outgrown; /* rows of the side for which it was planned again; 0: it was not */
 	bool needs_cn;
 	bool guessed; /* planned before the statistics of its tables were there */
 	char fallback
@@ -125,6 +136,7 @@ struct coord_dag *coord_dag_use(struct coord_dag *d); /* one more; nobody change
 struct coord_stage *coord_dag_stage(struct coord_dag *d, enum meta_role place); /* appends */
 void coord_dag_drop_last(struct coord_dag *d); /* the stage that was appended last */
 struct coord_task *coord_stage_task(struct coord_stage *s, size_t node); /* appends */
+void coord_inputs_dump(const json_t *inputs, struct buf *out);           /* as a request has them */
 void coord_tasks_free(struct coord_task *tasks, size_t n);
 void coord_stage_link(struct coord_stage *s, size_t stage, const char *name, enum coord_flow flow);
 static inline bool coord_stage_combines(const struct coord_stage *s)

@@ -197,19 +197,24 @@ char *coord_request(const struct run *r, const struct run_task *t)
 		autofree char *text = data_json_text(all);
 		return xasprintf("%.*s,%s}", (int)strlen(text) - 1, text, s->fixed);
 	}
-	json_t *inputs = json_copy(s->tasks[t->task].inputs);
+	_cleanup_json_ json_t *inputs = json_copy(s->tasks[t->task].inputs);
 	for (size_t i = 0; i < s->n_links; i++)
 		json_array_append_new(inputs, exchange_input(r, t, &s->links[i]));
 	if (r->d->cached.input && t->stage + 1 == r->d->n_stages)
 		add_cached(inputs, r->d->cached.input);
 	json_object_set_new(all, "settings", settings(s, r->d->n_stages == 1));
-	json_object_set_new(all, "inputs", inputs);
 	json_object_set_new(all, "output", output_of(r, t));
 	if (coord_stage_combines(s))
 		json_object_set_new(all, "combine",
 		                    json_pack("{s:i, s:i}", "from", s->tasks[t->task].combines.from,
 		                              "to", s->tasks[t->task].combines.to));
-	return data_json_text(all);
+	struct buf text = BUF_INIT(SIZE_MAX / 4);
+	(void)data_json_dump(all, &text);
+	text.len--; /* its brace */
+	(void)buf_adds(&text, ",\"inputs\":");
+	coord_inputs_dump(inputs, &text);
+	(void)buf_addc(&text, '}');
+	return buf_take(&text);
 }
 
 char *coord_stage_fixed(const struct coord_stage *s)

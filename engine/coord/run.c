@@ -406,6 +406,23 @@ static int call_ended(struct run *r, struct run_task *t, const struct http_done 
 	return rc;
 }
 
+/* Tasks that have not ended are taken to make as many as those that have. */
+static bool is_outgrown(const struct run *r, size_t stage)
+{
+	const struct coord_stage *s = &r->d->stages[stage];
+	int64_t rows = 0, done = 0;
+	for (size_t i = 0; r->job->outgrown && s->most.rows && i < s->n_tasks; i++) {
+		const struct run_task *t = &r->tasks[r->first[stage] + i];
+		done += t->state == TASK_DONE;
+		rows += data_get_int(t->answer, "rows", 0);
+	}
+	if (!done || rows <= s->most.rows)
+		return false;
+	*r->job->outgrown =
+		(struct coord_side){ s->most.number, rows * (int64_t)s->n_tasks / done };
+	return true;
+}
+
 static int check_time(struct run *r)
 {
 	if (r->job->cancelled && r->job->cancelled(r->job->arg))
@@ -434,10 +451,14 @@ static int run_stages(struct run *r)
 			clock_sleep_ms(COORD_TICK_MS);
 		else if (rc == HTTP_BATCH_IDLE)
 			return err_set(r->err, -EIO, "a query with nothing left to run");
-		if (rc == 0)
-			rc = call_ended(r, done.tag, &done);
+		if (rc != 0)
+			continue;
+		struct run_task *t = done.tag;
+		rc = call_ended(r, t, &done);
 		if (rc < 0)
 			return rc;
+		if (is_outgrown(r, t->stage))
+			return COORD_OUTGROWN;
 	}
 	return 0;
 }

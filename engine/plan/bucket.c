@@ -174,8 +174,10 @@ void plan_skip_tablets(struct plan_query *q)
 				mark_wanted(&q->scans[k], wanted);
 		}
 		t->read_bytes = t->bytes;
+		t->n_skipped = 0;
 		for (size_t k = 0; k < t->n_tablets; k++) {
 			t->tablets[k].skipped = !all && !wanted[k];
+			t->n_skipped += t->tablets[k].skipped;
 			t->read_bytes -= t->tablets[k].skipped ? t->tablets[k].bytes : 0;
 		}
 	}
@@ -183,10 +185,8 @@ void plan_skip_tablets(struct plan_query *q)
 
 char *plan_skipped_text(const struct plan_table *t)
 {
-	size_t read = 0;
-	for (size_t i = 0; i < t->n_tablets; i++)
-		read += !t->tablets[i].skipped;
-	return read < t->n_tablets ? xasprintf("%zu/%zu", read, t->n_tablets) : NULL;
+	return t->n_skipped ? xasprintf("%zu/%zu", t->n_tablets - t->n_skipped, t->n_tablets)
+	                    : NULL;
 }
 
 void plan_skip_like(struct plan_query *q, const struct plan_query *other)
@@ -194,8 +194,11 @@ void plan_skip_like(struct plan_query *q, const struct plan_query *other)
 	for (size_t i = 0; i < q->n_tables && i < other->n_tables; i++) {
 		struct plan_table *t = q->tables[i];
 		const struct plan_table *o = other->tables[i];
-		for (size_t k = 0; t->id == o->id && k < t->n_tablets && k < o->n_tablets; k++)
+		if (t->id != o->id)
+			continue;
+		for (size_t k = 0; k < t->n_tablets && k < o->n_tablets; k++)
 			t->tablets[k].skipped = o->tablets[k].skipped;
-		t->read_bytes = t->id == o->id ? o->read_bytes : t->read_bytes;
+		t->n_skipped = o->n_skipped;
+		t->read_bytes = o->read_bytes;
 	}
 }

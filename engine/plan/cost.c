@@ -22,7 +22,7 @@ static int64_t rows_read(const struct plan_scan *s)
 		rows += plan_is_pruned(s, t->objects[i].partition) ? 0 : t->objects[i].rows;
 	if (t->storage == META_BUCKET) /* FILES() are not counted */
 		return rows || t->rows ? rows : t->bytes / ROW_BYTES;
-	if (!s->pruned && t->read_bytes == t->bytes)
+	if (!s->n_pruned && t->read_bytes == t->bytes)
 		return t->rows;
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0;

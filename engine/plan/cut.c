@@ -433,6 +433,8 @@ static int fill_stage(struct body *b, const struct rel_cols *cols, const struct 
 	stage->output = output_of(b->c, cols, move);
 	add_tasks(b, stage, b->c->one);
 	describe(b, move, stage);
+	if (move)
+		stage->most = move->most;
 	*ret = find_equal(d, d->n_stages - 1);
 	if (*ret != d->n_stages - 1)
 		coord_dag_drop_last(d);

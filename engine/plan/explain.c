@@ -40,6 +40,9 @@ static char *explain_reason(const struct coord_dag *d, size_t stage)
 		(void)buf_addf(&text, "%s%s", text.len ? "; " : "", d->choice);
 	if (d->fallback[0])
 		(void)buf_addf(&text, "; planned the older way: %s", d->fallback);
+	if (d->outgrown)
+		(void)buf_addf(&text, "%splanned again: a side for every node had %lld rows",
+		               text.len ? "; " : "", (long long)d->outgrown);
 	if (d->views)
 		(void)buf_adds(&text, d->views);
 	if (d->cached.why)

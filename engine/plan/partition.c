@@ -194,15 +194,28 @@ void plan_prune(struct plan_scan *s)
 		return;
 	free(s->pruned);
 	s->pruned = xcalloc(p->n, sizeof(*s->pruned));
+	s->n_pruned = 0;
 	DATA_EACH(filter, s->filters)
 		plan_prune_by(s, filter);
+}
+
+static int by_id(const void *a, const void *b)
+{
+	const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+	return (x > y) - (x < y);
 }
 
 void plan_prune_by(struct plan_scan *s, const json_t *condition)
 {
 	autofree enum meta_rows *rows = plan_judge_partitions(s, condition);
-	for (size_t i = 0; i < s->table->partitions->n; i++)
-		s->pruned[i] |= rows[i] == META_NO_ROW;
+	const struct meta_partitions *p = s->table->partitions;
+	size_t n = s->n_pruned;
+	for (size_t i = 0; i < p->n; i++)
+		if (rows[i] == META_NO_ROW && !plan_is_pruned(s, p->v[i].id))
+			s->pruned[n++] = p->v[i].id;
+	if (n > s->n_pruned)
+		qsort(s->pruned, n, sizeof(*s->pruned), by_id);
+	s->n_pruned = n;
 }
 
 bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition)
@@ -221,18 +234,12 @@ bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t 
 
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition)
 {
-	const struct meta_partitions *p = s->table->partitions;
-	for (size_t i = 0; s->pruned && i < p->n; i++) {
-		if (p->v[i].id == partition)
-			return s->pruned[i];
-	}
-	return false;
+	return s->n_pruned &&
+	       bsearch(&partition, s->pruned, s->n_pruned, sizeof(*s->pruned), by_id);
 }
 
 char *plan_pruned_text(const struct plan_scan *s)
 {
-	size_t kept = 0, n = s->pruned ? s->table->partitions->n : 0;
-	for (size_t i = 0; i < n; i++)
-		kept += !s->pruned[i];
-	return n ? xasprintf("%zu/%zu", kept, n) : NULL;
+	size_t n = s->pruned ? s->table->partitions->n : 0;
+	return n ? xasprintf("%zu/%zu", n - s->n_pruned, n) : NULL;
 }

@@ -49,9 +49,8 @@ void plan_close(struct planner *p)
 	p->backends = NULL;
 }
 
-/* The nodes that live and have the tablet, in their order; how many. */
-static size_t holders(const struct planner *p, const struct plan_tablet *t,
-                      size_t out[META_REPLICAS_MAX])
+size_t plan_holders(const struct planner *p, const struct plan_tablet *t,
+                    size_t out[META_REPLICAS_MAX])
 {
 	size_t n = 0;
 	for (size_t i = 0; i < t->n_replicas; i++) {
@@ -148,7 +147,7 @@ bool plan_is_fetched(const struct planner *p, const struct plan_table *t)
 		return false;
 	size_t at[META_REPLICAS_MAX];
 	for (size_t i = 0; i < t->n_tablets; i++)
-		if (!t->tablets[i].skipped && !holders(p, &t->tablets[i], at))
+		if (!t->tablets[i].skipped && !plan_holders(p, &t->tablets[i], at))
 			return false;
 	return true;
 }
@@ -165,7 +164,7 @@ void plan_near_bytes(const struct planner *p, const struct plan_table *t, int64_
 		if (p->in->nodes[i].role == META_CN)
 			near[i] += t->bytes / (int64_t)plan_count(p, META_CN);
 	for (size_t i = 0; t->storage != META_BUCKET && i < t->n_tablets; i++) {
-		size_t n = t->tablets[i].skipped ? 0 : holders(p, &t->tablets[i], at);
+		size_t n = t->tablets[i].skipped ? 0 : plan_holders(p, &t->tablets[i], at);
 		for (size_t k = 0; k < n; k++)
 			near[at[k]] += t->tablets[i].bytes;
 	}
@@ -184,7 +183,7 @@ static int place_tablets(struct planner *p, struct plan_table *t, struct plan_pl
 	/* Starting elsewhere for each query evens out small tables. */
 	size_t start = n_nodes ? (size_t)(p->in->spread % n_nodes) : 0;
 	for (size_t i = 0; i < t->n_tablets; i++) {
-		size_t best = SIZE_MAX, n = holders(p, &t->tablets[i], at), from = 0;
+		size_t best = SIZE_MAX, n = plan_holders(p, &t->tablets[i], at), from = 0;
 		while (from < n && at[from] < start)
 			from++;
 		for (size_t k = 0; k < n; k++) {
@@ -230,6 +229,8 @@ static int place_objects(struct planner *p, const struct plan_table *t, struct p
 	_cleanup_(cluster_affinity_freep) struct cluster_affinity *nodes =
 		compute_nodes(p, &at, &n);
 	autofree int64_t *load = xcalloc(n + 1, sizeof(*load));
+	/* By slot: 1 + the node that its last object came to; those before that were full. */
+	autofree uint32_t *last = xcalloc(AFFINITY_SLOTS, sizeof(*last));
 	int64_t total = 0, largest = 0;
 	if (!n)
 		return err_set(p->err, SQL_ERR(5905),
@@ -244,10 +245,12 @@ static int place_objects(struct planner *p, const struct plan_table *t, struct p
 	for (size_t i = 0; i < t->n_objects; i++) {
 		int64_t bytes = t->objects[i].bytes;
 		size_t slot = cluster_affinity_slot(t->merge ? t->name : t->objects[i].key);
-		size_t first = cluster_affinity_first(nodes, slot), node = first;
+		size_t first = cluster_affinity_first(nodes, slot),
+		       node = last[slot] ? last[slot] - 1 : first;
 		while (node < n && load[node] + bytes > share)
 			node = cluster_affinity_next(nodes, slot, node);
 		node = node < n ? node : first;
+		last[slot] = 1 + (uint32_t)node;
 		ret->of[i] = at[node];
 		load[node] += bytes;
 	}
@@ -396,84 +399,6 @@ int64_t plan_scan_bytes(const struct plan_scan *s)
 double plan_scan_rows(const struct plan_scan *s)
 {
 	return (double)s->table->rows * keeps(s);
-}
-
-/* Where whoever has no replica gets the rowsets: the node itself, or one that takes its place when it dies. NULL: from no
- * other node. */
-static json_t *peers(const struct planner *p, const struct plan_tablet *t, size_t node)
-{
-	json_t *from = NULL;
-	size_t at[META_REPLICAS_MAX], n = holders(p, t, at);
-	for (size_t k = 0; k < n; k++) {
-		if (at[k] == node)
-			continue;
-		from = from ? from : json_array();
-		json_array_append_new(from, json_string(p->in->nodes[at[k]].rpc));
-	}
-	return from;
-}
-
-/* Of a tablet those that the filters leave. */
-static json_t *read_rowsets(const struct plan_scan *s, json_t *all)
-{
-	size_t i;
-	json_t *rowset;
-	if (!s->pruned)
-		return json_incref(all);
-	json_t *kept = json_array();
-	json_array_foreach(all, i, rowset)
-	{
-		if (!plan_is_pruned(s, json_integer_value(json_object_get(rowset, "partition"))))
-			json_array_append(kept, rowset);
-	}
-	return kept;
-}
-
-json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
-                        const struct plan_place *place, size_t node)
-{
-	const struct plan_table *t = s->table;
-	json_t *pieces = json_array();
-	bool local = t->storage == META_LOCAL;
-	size_t k = place ? place->first[node] : 0;
-	size_t end = place ? place->first[node + 1] : local ? t->n_tablets : t->n_objects;
-	for (; k < end; k++) {
-		size_t i = place ? place->order[k] : k;
-		if (local ? t->tablets[i].skipped : plan_is_pruned(s, t->objects[i].partition))
-			continue;
-		json_t *piece;
-		if (local)
-			piece = json_pack("{s:I, s:o, s:o*}", "id", (json_int_t)t->tablets[i].id,
-			                  "rowsets", read_rowsets(s, t->tablets[i].rowsets), "from",
-			                  peers(p, &t->tablets[i], node));
-		else
-			piece = json_pack(
-				"{s:O*, s:s, s:s, s:I, s:I, s:o*, s:o*}", "lake",
-				t->objects[i].lake, "key", t->objects[i].key, "etag",
-				t->objects[i].etag, "bytes", (json_int_t)t->objects[i].bytes,
-				"rows", (json_int_t)t->objects[i].rows, "schema",
-				t->objects[i].schema ? json_integer(t->objects[i].schema) : NULL,
-				"deletes", t->objects[i].deletes ? json_true() : NULL);
-		json_array_append_new(pieces, piece);
-	}
-	_cleanup_json_ json_t *columns = plan_columns(s);
-	json_t *input = json_pack("{s:s, s:s}", "name", s->name, "kind",
-	                          local     ? "tablets"
-	                          : t->lake ? "lake"
-	                                    : "objects");
-	plan_input_columns(input, t, columns);
-	autofree char *parts = plan_pruned_text(s);
-	autofree char *tablets = plan_skipped_text(t);
-	if (parts)
-		json_object_set_new(input, "partitions", json_string(parts));
-	if (tablets)
-		json_object_set_new(input, "tabletRatio", json_string(tablets));
-	if (local && s->needles)
-		json_object_set(input, "needles", s->needles);
-	json_object_set_new(input, local ? "tablets" : "objects", pieces);
-	if (!local)
-		json_object_set(input, "s3", t->s3 ? t->s3 : (json_t *)(uintptr_t)p->s3);
-	return input;
 }
 
 void plan_note_reads(struct coord_stage *stage, const char *name, const struct plan_scan *s,

@@ -35,6 +35,9 @@ int plan_place(struct planner *p, struct plan_table *t, struct plan_place *ret);
 bool plan_place_like(const struct planner *p, const struct plan_table *t,
                      const struct plan_place *other, struct plan_place *ret);
 
+/* The nodes that live and have the tablet, in their order; how many. */
+size_t plan_holders(const struct planner *p, const struct plan_tablet *t,
+                    size_t out[META_REPLICAS_MAX]);
 /* Adds the bytes that node reads of t; false: no piece. */
 bool plan_place_bytes(const struct plan_table *t, const struct plan_place *p, size_t node,
                       int64_t *bytes);

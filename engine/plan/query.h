@@ -61,6 +61,7 @@ struct plan_table { /* a table as it was when the query was bound */
 	size_t n_distribution;
 	json_t *indexed; /* meta_table_indexed() */
 	int64_t rows, bytes;
+	size_t n_skipped;                   /* of the tablets */
 	int64_t read_bytes;                 /* without tablets that are skipped */
 	struct meta_partitions *partitions; /* or NULL */
 	struct meta_view *view;             /* or NULL */
@@ -83,7 +84,9 @@ struct plan_scan { /* one reference to a base table */
 	struct plan_table *table; /* borrowed from the query */
 	bool *used;               /* by column: whether anything reads it */
 	json_t *filters;          /* conjuncts that need this scan alone and may run in it */
-	bool *pruned; /* by partition: whether the filters leave none of its rows; NULL: no partition is */
+	int64_t *
+		pruned; /* ids of the partitions of which the filters leave no row, sorted; NULL: the table has no partitions */
+	size_t n_pruned;
 	json_t *keys;    /* by distribution column: the texts that rows may have there; NULL: any */
 	json_t *needles; /* rpc.h's, of an indexed column; NULL: none */
 };

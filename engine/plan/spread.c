@@ -10,9 +10,14 @@ enum { ROW_BYTES = 12, COLUMN_BYTES = 8 };
 /* Rows of small tables that are worth a stage, rather than being read by every node. */
 #define MUCH_READ 600000
 
+double plan_row_bytes(const struct rel *n)
+{
+	return (double)ROW_BYTES + (double)COLUMN_BYTES * (double)n->cols.n;
+}
+
 double plan_bytes(const struct rel *n)
 {
-	return n->rows * ((double)ROW_BYTES + (double)COLUMN_BYTES * (double)n->cols.n);
+	return n->rows * plan_row_bytes(n);
 }
 
 size_t plan_dice(struct spreader *s, size_t n)
@@ -159,11 +164,11 @@ static bool all_lie(const struct rel *n, enum plan_lie lie)
 	return all;
 }
 
-static double table_rows(const struct spreader *s, const struct rel *n)
+double plan_table_rows(const struct spreader *s, const struct rel *n)
 {
 	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
 	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
-		rows += table_rows(s, n->kids[i]);
+		rows += plan_table_rows(s, n->kids[i]);
 	return rows;
 }
 
@@ -180,10 +185,9 @@ static bool in_parts(struct spreader *s, struct rel *n)
 	bool join = n->op == REL_JOIN && n->join != REL_FULL;
 	if (!join && n->op != REL_FILTER && n->op != REL_PROJECT)
 		return false;
-	bool right =
-		join &&
-		(n->join == REL_RIGHT ||
-	         (n->join == REL_INNER && table_rows(s, n->kids[1]) > table_rows(s, n->kids[0])));
+	bool right = join && (n->join == REL_RIGHT ||
+	                      (n->join == REL_INNER &&
+	                       plan_table_rows(s, n->kids[1]) > plan_table_rows(s, n->kids[0])));
 	if (!in_parts(s, n->kids[right]))
 		return false;
 	n->spread = n->kids[right]->spread;
@@ -193,7 +197,7 @@ static bool in_parts(struct spreader *s, struct rel *n)
 void plan_make_once(struct spreader *s, struct rel *n)
 {
 	if (s->random ? plan_dice(s, 4) == 0
-	              : n->op != REL_SCAN && table_rows(s, n) > MUCH_READ && is_light(s, n))
+	              : n->op != REL_SCAN && plan_table_rows(s, n) > MUCH_READ && is_light(s, n))
 		(void)in_parts(s, n);
 }
 

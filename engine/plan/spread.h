@@ -28,8 +28,9 @@ struct plan_move {
 	enum plan_lie to; /* PART: by the hash of keys */
 	struct rel_cols keys;
 	struct plan_spread from;
-	size_t *stage; /* what makes these rows + 1, once it is cut; 0: not yet */
-	bool filters;  /* its stage is another MOVE's: each reader takes all rows, for their keys */
+	size_t *stage;          /* what makes these rows + 1, once it is cut; 0: not yet */
+	struct coord_side most; /* its stage's */
+	bool filters; /* its stage is another MOVE's: each reader takes all rows, for their keys */
 };
 
 enum { PLAN_HASHED = 0 /* the layout that a MOVE makes; tables follow */ };
@@ -44,6 +45,7 @@ struct spreader {
 	bool *everywhere;                 /* by scan: each worker can read all of it */
 	const struct stats_table **known; /* by scan: what is known of its table, or NULL */
 	double *kept;    /* by scan: the part that its filters keep, < 0: not known */
+	size_t sides;    /* of the joins so far */
 	uint64_t random; /* not 0: strategies are chosen by it, not by cost (tests) */
 };
 
@@ -89,6 +91,9 @@ bool plan_is_together(const struct plan_spread *spread, const struct rel_cols *c
 #define PLAN_MOVE_BYTES 2e6
 /* What moving n costs, roughly, in bytes. */
 double plan_bytes(const struct rel *n);
+double plan_row_bytes(const struct rel *n);
+/* Of the tables that n's own stage reads. */
+double plan_table_rows(const struct spreader *s, const struct rel *n);
 /* A number below n of the test's random choice. */
 size_t plan_dice(struct spreader *s, size_t n);
 

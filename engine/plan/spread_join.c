@@ -7,6 +7,9 @@
 /* What a row costs that each node handles instead of one of them, in the bytes of plan_bytes(). */
 #define REPEATED_ROW 30
 #define MANY_VALUES 50
+/* What it costs to begin again, beside the side's own rows: once, and for each row that is read to make them. */
+#define AGAIN_BYTES (8 * PLAN_MOVE_BYTES)
+#define AGAIN_ROW_READ 2
 
 enum how {
 	HOW_STAY,  /* both sides lie as they should */
@@ -29,6 +32,7 @@ struct joined {
 	struct rel *n, *l, *r;
 	struct way ways[8];
 	size_t n_ways;
+	size_t sides; /* the number of the left one; the right one has the next */
 };
 
 /* The bytes that travel when n goes to one node, to all, or by a hash. */
@@ -169,6 +173,49 @@ static const struct way *choose(struct joined *j)
 	return best;
 }
 
+/* From how many rows of the side it pays to make them again and hash them, rather than send them to all; 0: from none. */
+static int64_t most_rows(const struct joined *j, const struct way *way)
+{
+	bool left = way->how == HOW_LEFT;
+	const struct rel *side = left ? j->l : j->r;
+	double w = (double)j->s->n_workers, most = 0;
+	double bytes = plan_row_bytes(side), sent = bytes * (w - 1) + REPEATED_ROW * (w - 1) / w;
+	double again =
+		AGAIN_BYTES + plan_bytes(side) + AGAIN_ROW_READ * plan_table_rows(j->s, side);
+	for (const struct way *o = j->ways; !j->s->random && o < j->ways + j->n_ways; o++) {
+		double saves = sent - bytes - ((left ? o->move_left : o->move_right) ? bytes : 0);
+		if ((o->how != HOW_HASH && o->how != HOW_STAY) || saves <= 0)
+			continue;
+		double rows = side->rows + (o->cost - way->cost + again) / saves;
+		most = most > 0 && most < rows ? most : rows;
+	}
+	return most < (double)INT64_MAX ? (int64_t)most : 0;
+}
+
+static struct rel *to_all(const struct joined *j, const struct way *way)
+{
+	bool left = way->how == HOW_LEFT;
+	struct rel *side = left ? j->l : j->r, *moved = plan_move_to(j->s, side, PLAN_ALL, NULL);
+	if (moved == side)
+		return side;
+	struct plan_move *move = rel_alloc(j->s->q, sizeof(*move));
+	*move = *moved->move;
+	move->most = (struct coord_side){ j->sides + !left, most_rows(j, way) };
+	moved->move = move;
+	return moved;
+}
+
+/* A side with the rows that it really had, where a run has found that out. */
+static struct rel *spread_side(struct spreader *s, struct rel *side, size_t number)
+{
+	const struct plan_input *in = s->p->in;
+	side = plan_spread_node(s, side);
+	for (size_t i = 0; i < in->n_outgrown; i++)
+		if (in->outgrown[i].number == number)
+			side->rows = (double)in->outgrown[i].rows;
+	return side;
+}
+
 /* Keys of the result: rows of either side lie by theirs, except where the other side's gaps are filled with NULLs. */
 static void keep_keys(struct joined *j, const struct way *way)
 {
@@ -281,9 +328,10 @@ static void move_distinct(struct spreader *s, const struct rel *join)
 
 struct rel *plan_spread_join(struct spreader *s, struct rel *n)
 {
-	struct joined j = { .s = s, .n = n };
-	j.l = n->kids[0] = plan_spread_node(s, n->kids[0]);
-	j.r = n->kids[1] = plan_spread_node(s, n->kids[1]);
+	struct joined j = { .s = s, .n = n, .sides = s->sides };
+	s->sides += 2;
+	j.l = n->kids[0] = spread_side(s, n->kids[0], j.sides);
+	j.r = n->kids[1] = spread_side(s, n->kids[1], j.sides + 1);
 	/* Who asks NOT IN must see all rows, for the NULLs among them. */
 	if (n->join != REL_MARK && (!s->random || plan_dice(s, 2))) {
 		(void)read_parts(&j, j.l, j.r->spread, true);
@@ -298,10 +346,10 @@ struct rel *plan_spread_join(struct spreader *s, struct rel *n)
 	find_ways(&j);
 	const struct way *way = choose(&j);
 	if (way->how == HOW_RIGHT) {
-		j.r = plan_move_to(s, j.r, PLAN_ALL, NULL);
+		j.r = to_all(&j, way);
 		n->spread = j.l->spread;
 	} else if (way->how == HOW_LEFT) {
-		j.l = plan_move_to(s, j.l, PLAN_ALL, NULL);
+		j.l = to_all(&j, way);
 		n->spread = j.r->spread;
 	} else if (way->how == HOW_GATHER) {
 		j.l = plan_move_to(s, j.l, PLAN_ONE, NULL);

@@ -5,7 +5,7 @@
  * A plan serves while its tables have the rows that it was made for, the catalog is as it was and the same workers are there,
  * and at most SQL_PLANS_MS: newer statistics may know better.
  * Thread: safe. Limits: SQL_PLANS_MAX plans, the one that was used longest ago goes first; SQL_PLANS_TEXT bytes of text,
- * SQL_PLANS_PIECES rowsets and objects in one. */
+ * about SQL_PLANS_PIECES rowsets and objects in one. */
 #ifndef ROOST_ENGINE_SQL_PLANS_H
 #define ROOST_ENGINE_SQL_PLANS_H
 

@@ -181,6 +181,8 @@ static int plan(struct sql_query *q)
 		                 .stats = cx->server->stats,
 		                 .cache = cx->cached && !q->whole ? &cx->cache : NULL,
 		                 .everywhere_rows = cx->server->everywhere_rows,
+		                 .outgrown = q->outgrown,
+		                 .n_outgrown = q->n_outgrown,
 		                 .random = cx->plan_seed };
 	rc = plan_make(q->bound, &in, &q->dag, q->err);
 	if (rc < 0)
@@ -267,19 +269,21 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		sql_query_limit_job(q, &job);
 		if (q->dag->n_stages > 1 || q->dag->slots_cn)
 			job.terms = *sql_query_exchange(q);
+		job.outgrown =
+			q->n_outgrown < ARRAY_LEN(q->outgrown) ? &q->outgrown[q->n_outgrown] : NULL;
 		int64_t from = clock_mono_ms();
 		profile_enter(&q->watch, PROFILE_RUNNING);
 		rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
 		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
 		sql_query_unclaim(q);
 		sql_query_account(q, rc, clock_mono_ms() - from);
-		bool refused = sql_lake_was_stale(q, rc) || is_refused(q, rc);
-		if (rc != COORD_REPLAN && !refused)
+		q->n_outgrown += rc == COORD_OUTGROWN;
+		if (rc <= 0 && !sql_lake_was_stale(q, rc) && !is_refused(q, rc))
 			break;
 		if (i == REPLANS_MAX)
 			return err_set(q->err, SQL_ERR(1105), "no worker could run it: %.400s",
 			               q->err->msg);
-		if (!refused) {
+		if (rc == COORD_REPLAN) {
 			log_info("query=%s event=replan reason=\"%s\"", id, q->err->msg);
 			clock_sleep_ms(SQL_REPLAN_PAUSE_MS * (i + 1));
 		}

@@ -77,6 +77,7 @@ bool sql_query_from_plans(struct sql_query *q)
 
 static size_t pieces(const struct coord_dag *d)
 {
+	enum { OBJECT_TEXT = 128 }; /* about */
 	size_t n = 0, k;
 	const json_t *input, *tablet;
 	for (size_t s = 0; s < d->n_stages; s++)
@@ -84,7 +85,8 @@ static size_t pieces(const struct coord_dag *d)
 			json_array_foreach(d->stages[s].tasks[i].inputs, k, input)
 			{
 				size_t at;
-				n += json_array_size(json_object_get(input, "objects"));
+				n += json_string_length(json_object_get(input, "objects")) /
+				     OBJECT_TEXT;
 				json_array_foreach(json_object_get(input, "tablets"), at, tablet)
 					n += json_array_size(json_object_get(tablet, "rowsets"));
 			}

@@ -58,6 +58,8 @@ struct sql_query {
 	bool has_terms;
 	struct coord_terms terms; /* sql_query_exchange() */
 	struct coord_usage usage;
+	struct coord_side outgrown[2]; /* as often it begins again for that */
+	size_t n_outgrown;
 	size_t width; /* compute nodes at most; 0: all */
 	struct admit_ticket *ticket;
 	const struct cache_key *claimed; /* of dag */

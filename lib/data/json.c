@@ -88,6 +88,39 @@ char *data_json_text(const json_t *j)
 	return buf_take(&out);
 }
 
+void data_json_add_string(struct buf *out, const char *text)
+{
+	(void)buf_addc(out, '"');
+	for (;;) {
+		size_t plain = 0;
+		while ((unsigned char)text[plain] >= ' ' && text[plain] != '"' &&
+		       text[plain] != '\\')
+			plain++;
+		(void)buf_add(out, text, plain);
+		char c = text[plain];
+		if (!c)
+			break;
+		if (c < ' ')
+			(void)buf_addf(out, "\\u%04x", (unsigned)c);
+		else
+			(void)buf_add(out, (char[]){ '\\', c }, 2);
+		text += plain + 1;
+	}
+	(void)buf_addc(out, '"');
+}
+
+void data_json_add_int(struct buf *out, int64_t value)
+{
+	char digits[20], *end = digits + sizeof(digits), *at = end;
+	uint64_t rest = value < 0 ? -(uint64_t)value : (uint64_t)value;
+	do
+		*--at = (char)('0' + rest % 10);
+	while (rest /= 10);
+	if (value < 0)
+		*--at = '-';
+	(void)buf_add(out, at, (size_t)(end - at));
+}
+
 /* The next part of a path, unescaped; false at its end or when a part is too long to be a key. */
 static bool next_part(const char **path, char part[PATH_PART_MAX])
 {

@@ -161,6 +161,26 @@ static void decode_fills_or_names_the_field(void **state)
 	}
 }
 
+static void text_without_a_tree_reads_the_same(void **state)
+{
+	static const char *const texts[] = { "", "a/b.parquet", "\"e\\tag\"", "\n\x01\x1f \x7f",
+		                             "Zürich 東京" };
+	static const int64_t numbers[] = { 0, -1, 1234567890, INT64_MAX, INT64_MIN };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+		_cleanup_buf_ struct buf b = BUF_INIT(256);
+		_cleanup_json_ json_t *j = NULL;
+		(void)buf_addc(&b, '[');
+		data_json_add_string(&b, texts[i]);
+		(void)buf_addc(&b, ',');
+		data_json_add_int(&b, numbers[i]);
+		(void)buf_addc(&b, ']');
+		assert_int_equal(data_json_parse(buf_str(&b), &j, NULL), 0);
+		assert_string_equal(data_get_str(j, "0"), texts[i]);
+		assert_int_equal(data_get_int(j, "1", 7), numbers[i]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -168,6 +188,7 @@ int main(void)
 		cmocka_unit_test(an_error_does_not_quote_the_text),
 		cmocka_unit_test(depth_is_bounded),
 		cmocka_unit_test(dump_is_canonical),
+		cmocka_unit_test(text_without_a_tree_reads_the_same),
 		cmocka_unit_test(paths),
 		cmocka_unit_test(decode_fills_or_names_the_field),
 	};
