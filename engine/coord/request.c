@@ -209,8 +209,9 @@ char *coord_request(const struct run *r, const struct run_task *t)
 		                    json_pack("{s:i, s:i}", "from", s->tasks[t->task].combines.from,
 		                              "to", s->tasks[t->task].combines.to));
 	struct buf text = BUF_INIT(SIZE_MAX / 4);
-	(void)data_json_dump(all, &text);
-	text.len--; /* its brace */
+	if (data_json_dump(all, &text) < 0)
+		return buf_take(&text); /* nothing: the worker refuses it */
+	text.len--;                     /* its brace */
 	(void)buf_adds(&text, ",\"inputs\":");
 	coord_inputs_dump(inputs, &text);
 	(void)buf_addc(&text, '}');
