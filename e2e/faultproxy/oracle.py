@@ -131,7 +131,8 @@ class Oracle:
             have = self.sets.get((w.namespace, f"{w.name}-{role}"))
             # A webhook may have put a registry of the house before the image.
             image = have["template"]["spec"]["containers"][0]["image"] if have else ""
-            if want and have and (have["replicas"] != want.get("replicas", 1) or not f"/{image}".endswith(f"/{want['image']}")):
+            replicas = 0 if cr["spec"].get("hibernate") else (want or {}).get("replicas", 1)
+            if want and have and (have["replicas"] != replicas or not f"/{image}".endswith(f"/{want['image']}")):
                 self.say(w, f"Ready, but {role} is {have['replicas']} x {image}")
 
     def secrecy(self, w):

@@ -129,4 +129,5 @@ def test_nothing_stops_before_its_number_is_kept(kwok_plane, tmp_path):
         s.operator.process.wait(PATIENCE)
         s.start()
         wait_until("it sleeps", lambda: s.api.get("statefulsets", "c-fe")["spec"]["replicas"] == 0, 90)
+        s.settle()
         assert not s.degraded()
