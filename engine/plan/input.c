@@ -61,9 +61,9 @@ static json_t *tablets_of(const struct planner *p, const struct plan_scan *s, st
 static void add_object(struct buf *text, const struct plan_object *o)
 {
 	(void)buf_adds(text, text->len > 1 ? ",{\"key\":" : "{\"key\":");
-	data_json_add_string(text, o->key);
+	data_json_add_string(text, str_of(o->key));
 	(void)buf_adds(text, ",\"etag\":");
-	data_json_add_string(text, o->etag);
+	data_json_add_string(text, str_of(o->etag));
 	(void)buf_adds(text, ",\"bytes\":");
 	data_json_add_int(text, o->bytes);
 	(void)buf_adds(text, ",\"rows\":");

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/vec.h"
+#include "lib/data/json.h"
 
 enum { TEXT_MAX = 16 * 1024 * 1024 };
 
@@ -103,22 +104,6 @@ static bool string(struct reader *r, struct buf *out)
 	return closed;
 }
 
-static void put_string(struct str s, struct buf *out)
-{
-	static const char from[] = "\"\\\b\f\n\r\t", to[] = "\"\\bfnrt";
-	(void)buf_addc(out, '"');
-	for (size_t i = 0; i < s.len; i++) {
-		const char *plain = s.p[i] ? strchr(from, s.p[i]) : NULL;
-		if (plain)
-			(void)buf_addf(out, "\\%c", to[plain - from]);
-		else if ((unsigned char)s.p[i] < ' ')
-			(void)buf_addf(out, "\\u%04x", (unsigned char)s.p[i]);
-		else
-			(void)buf_addc(out, s.p[i]);
-	}
-	(void)buf_addc(out, '"');
-}
-
 /* == values ================================================================================================== */
 static size_t digits(const char *p, const char *end)
 {
@@ -185,7 +170,7 @@ static bool key_of(struct reader *r, struct buf *out)
 	_cleanup_buf_ struct buf key = BUF_INIT(TEXT_MAX);
 	if (look(r) != '"' || !string(r, &key) || !accept(r, ':'))
 		return false;
-	put_string((struct str){ buf_cstr(&key), key.len }, out);
+	data_json_add_string(out, (struct str){ buf_cstr(&key), key.len });
 	return true;
 }
 
@@ -248,7 +233,7 @@ static bool normal(struct reader *r, struct buf *out)
 	} else if (c == '"') {
 		_cleanup_buf_ struct buf text = BUF_INIT(TEXT_MAX);
 		good = string(r, &text);
-		put_string((struct str){ buf_cstr(&text), text.len }, out);
+		data_json_add_string(out, (struct str){ buf_cstr(&text), text.len });
 	} else if (scalar(r, &plain)) {
 		good = buf_add(out, plain.p, plain.len) == 0;
 	}
@@ -271,7 +256,7 @@ bool types_json_parse(struct str text, struct buf *out)
 	if (out->overflow || (c && strchr("{[\"", c)))
 		return false;
 	buf_reset(out);
-	put_string(text, out);
+	data_json_add_string(out, text);
 	return !out->overflow;
 }
 

@@ -88,24 +88,25 @@ char *data_json_text(const json_t *j)
 	return buf_take(&out);
 }
 
-void data_json_add_string(struct buf *out, const char *text)
+void data_json_add_string(struct buf *out, struct str text)
 {
+	static const char from[] = "\"\\\b\f\n\r\t", to[] = "\"\\bfnrt";
+	size_t written = 0;
 	(void)buf_addc(out, '"');
-	for (;;) {
-		size_t plain = 0;
-		while ((unsigned char)text[plain] >= ' ' && text[plain] != '"' &&
-		       text[plain] != '\\')
-			plain++;
-		(void)buf_add(out, text, plain);
-		char c = text[plain];
-		if (!c)
-			break;
-		if (c < ' ')
-			(void)buf_addf(out, "\\u%04x", (unsigned)c);
+	for (size_t i = 0; i < text.len; i++) {
+		unsigned char c = (unsigned char)text.p[i];
+		if (c >= ' ' && c != '"' && c != '\\')
+			continue;
+		const char *known = memchr(from, c, sizeof(from) - 1);
+		(void)buf_add(out, text.p + written, i - written);
+		if (known)
+			(void)buf_add(out, (char[]){ '\\', to[known - from] }, 2);
 		else
-			(void)buf_add(out, (char[]){ '\\', c }, 2);
-		text += plain + 1;
+			(void)buf_addf(out, "\\u%04x", c);
+		written = i + 1;
 	}
+	if (written < text.len)
+		(void)buf_add(out, text.p + written, text.len - written);
 	(void)buf_addc(out, '"');
 }
 

@@ -28,7 +28,7 @@ int data_json_parse(struct str text, json_t **ret, struct err *err);
 int data_json_dump(const json_t *j, struct buf *out);
 char *data_json_text(const json_t *j); /* the same, malloc'd */
 /* For what is too many for a tree. text: UTF-8, which the reader checks. */
-void data_json_add_string(struct buf *out, const char *text);
+void data_json_add_string(struct buf *out, struct str text);
 void data_json_add_int(struct buf *out, int64_t value);
 
 /* A text that was cut at a length, perhaps inside a character: JSON takes whole ones only. instead: of what is no UTF-8. */

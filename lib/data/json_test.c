@@ -171,7 +171,7 @@ static void text_without_a_tree_reads_the_same(void **state)
 		_cleanup_buf_ struct buf b = BUF_INIT(256);
 		_cleanup_json_ json_t *j = NULL;
 		(void)buf_addc(&b, '[');
-		data_json_add_string(&b, texts[i]);
+		data_json_add_string(&b, str_of(texts[i]));
 		(void)buf_addc(&b, ',');
 		data_json_add_int(&b, numbers[i]);
 		(void)buf_addc(&b, ']');
