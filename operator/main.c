@@ -443,8 +443,9 @@ static int lead(struct program *p, struct kube_client *kube, bool led, struct er
 	if (rc != 0)
 		log_debug("lease: %s", why.msg);
 	if (led && !held)
-		return err_set(err, -ESTALE, "the lease is lost: %s",
-		               why.msg[0] ? why.msg : "another operator holds it");
+		return err_set(err, -ESTALE, "the lease is lost: %s (its last holder: %s)",
+		               why.msg[0] ? why.msg : "it was not renewed in time",
+		               kube_lease_holder(p->lease));
 	return held;
 }
 

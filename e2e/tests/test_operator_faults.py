@@ -262,22 +262,32 @@ def test_an_old_view_destroys_nothing(kwok_plane, tmp_path):
 def test_a_leader_that_was_stopped_writes_no_more(kwok_plane, tmp_path):
     """Split brain: SIGSTOP past the lease, a second leads, SIGCONT."""
     with scene(kwok_plane, tmp_path) as s:
-        first = s.start("operator-a", "--leader-elect")
+        def until(identity, what, condition):
+            """A leader whose API server takes 10 s for a renewal ends, and its kubelet starts it again."""
+            def restarted_or_true():
+                if not s.alive() and "the lease is lost" in s.operator.log.read_text():
+                    s.start(identity, "--leader-elect")
+                return condition()
+            wait_until(what, restarted_or_true, PATIENCE)
+
+        s.start("operator-a", "--leader-elect")
         s.apply(cluster_cr(s.namespace))
-        s.settle()
+        until("operator-a", "it is settled", s.is_settled)
         s.quiet()  # a write that is on its way when its writer is stopped cannot be called back
-        os.kill(first.process.pid, signal.SIGSTOP)
+        first = s.operator
+        first.process.send_signal(signal.SIGSTOP)
         s.start("operator-b", "--leader-elect")
         s.patch({"spec": {"starRocksCnSpec": {"replicas": 3}}})
-        wait_until("the second leads", lambda: [w for w in s.own_writes() if w.identity == "operator-b"], 60)
-        s.settle()
+        until("operator-b", "the second leads", lambda: [w for w in s.own_writes() if w.identity == "operator-b"])
+        until("operator-b", "it is settled", s.is_settled)
         s.patch({"spec": {"starRocksCnSpec": None}})
-        os.kill(first.process.pid, signal.SIGCONT)
-        wait_until("the compute nodes are gone", lambda: not s.api.get("deployments", "c-cn"), 90)
+        first.process.send_signal(signal.SIGCONT)
+        until("operator-b", "the compute nodes are gone", lambda: not s.api.get("deployments", "c-cn"))
         began = next(i for i, w in enumerate(s.own_writes()) if w.identity == "operator-b")
         late = [w for w in s.own_writes()[began:] if w.identity == "operator-a"]
         assert not late, late
         assert first.process.wait(PATIENCE) != 0, "a deposed leader ends"
+        assert "the lease is lost" in first.log.read_text()
 
 
 def test_objects_at_the_size_limit(kwok_plane, tmp_path):
