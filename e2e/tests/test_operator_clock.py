@@ -23,7 +23,7 @@ class Clock:
         self.file, self.monkeypatch = folder / "clock", monkeypatch
         self.set("+0")
         self.env = {"LD_PRELOAD": LIBRARY, "FAKETIME_TIMESTAMP_FILE": str(self.file), "FAKETIME_NO_CACHE": "1",
-                    "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+                    "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0"}  # or timed waits spin
 
     def set(self, offset):
         half = self.file.with_suffix(".half")

@@ -95,7 +95,8 @@ def test_the_named_one_takes_over():
 @pytest.mark.skipif(not os.path.exists(FAKETIME), reason="no libfaketime: e2e/tools/deps check")
 def test_a_clock_that_is_an_hour_off():
     """It harms nothing that front ends agree on, and the one that has it says so; also while it leads."""
-    off = [f"LD_PRELOAD={FAKETIME}", "FAKETIME=+3600", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+    off = [f"LD_PRELOAD={FAKETIME}", "FAKETIME=+3600", "FAKETIME_DONT_FAKE_MONOTONIC=1",
+           "FAKETIME_FORCE_MONOTONIC_FIX=0"]  # with its fix a timed wait ends at once, and every thread spins
 
     def says(fe, way):  # less by the time that the question took
         return re.search(rf"clock is (3600|359\d) s {way} that of 127.0.0.1, which leads", q.processes[q.name(fe)].log.read_text())
