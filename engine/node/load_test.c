@@ -70,7 +70,7 @@ static void rows_are_committed(void **state)
 static void lines(char out[901])
 {
 	for (int i = 0; i < 90; i++)
-		(void)snprintf(out + (ptrdiff_t)i * 10, 11, "%09d\n", i);
+		(void)snprintf(out + (ptrdiff_t)i * 10, 11, "%09u\n", (unsigned)i % 90);
 }
 
 static void a_large_body_is_read_while_it_comes(void **state)

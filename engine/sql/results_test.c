@@ -33,7 +33,7 @@ static void what_is_used_stays(void **state)
 	size_t bytes;
 	(void)state;
 	for (int i = 0; i < 4; i++) {
-		char key[8];
+		char key[16];
 		(void)snprintf(key, sizeof(key), "k%d", i);
 		sql_results_put(r, key, result_of(EACH));
 	}
