@@ -108,6 +108,7 @@ same_file() { # FROM TO
 compile_tool() { # NAME STAMP
   # One at a time: each uses all processors, and most of them begin with the same packages of Kubernetes.
   # A quarter of a compiler's time is its own garbage collection: with room it collects seldom.
+  # Another fifth goes into inlining and debugging information, which no test needs.
   local free_kb gogc=100
   free_kb=$(awk '/^MemAvailable/ { print $2 }' /proc/meminfo)
   if ((free_kb > 12 * 1024 * 1024)); then gogc=400; fi
@@ -117,7 +118,8 @@ compile_tool() { # NAME STAMP
   rm -f "$bin/.stamp/$1"
   long "building $1" "$log/build-$1.log" env -C "$here/$dir" \
     CGO_ENABLED=0 GOFLAGS=-mod=readonly GOTOOLCHAIN=local GOWORK=off "GOGC=$gogc" \
-    nice -n "${ROOST_BUILD_NICE:-10}" go build -buildvcs=false -trimpath -ldflags "-s -w $ld" -o "$bin/.new.$1" "$pkg" ||
+    nice -n "${ROOST_BUILD_NICE:-10}" go build -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l' \
+    -ldflags "-s -w $ld" -o "$bin/.new.$1" "$pkg" ||
     build_failed "$1"
   exec 6>&-
   # A running program cannot be written to, but it can be replaced.
