@@ -45,6 +45,13 @@ def test_by_another_column_rows_move(engine):
     assert len(stages) > 2, stages
 
 
+def test_one_null_on_the_right_of_not_in_counts_on_every_node(engine):
+    """The right side is the larger: hashing both would be cheapest, and bring its NULL to one node alone."""
+    sql = f"select count(*) from orders where ok not in (select nullif(ok + {ROWS}, {{}}) from lines)"
+    assert engine.sql(sql.format(-1), database="d") == ((ROWS,),)
+    assert engine.sql(sql.format(ROWS + 7), database="d") == ((0,),)
+
+
 def test_a_group_holds_its_tables_together(engine):
     where = [[r["Backends"] if "Backends" in r else r["BackendId"] for r in engine.rows(f"show tablet from d.{t}")] for t in "ab"]
     assert where[0] == where[1]

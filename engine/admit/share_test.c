@@ -121,6 +121,7 @@ static struct admit_load load_of(struct fes *f)
 
 struct query { /* all compute nodes, in a thread of its own */
 	struct admit *a;
+	char id[2]; /* its place in the queue, as a digit */
 	pthread_t thread;
 	struct admit_ticket *ticket;
 	atomic_int rc; /* 1 while waiting */
@@ -130,7 +131,7 @@ static void *enter(void *arg)
 {
 	struct query *q = arg;
 	struct err err = ERR_INIT;
-	const struct admit_request rq = { .query_id = "q",
+	const struct admit_request rq = { .query_id = q->id,
 		                          .slots_cn = CNS,
 		                          .by = deadline_in(PATIENCE_MS) };
 	atomic_store(&q->rc, admit_enter(q->a, &rq, &q->ticket, &err));
@@ -139,7 +140,7 @@ static void *enter(void *arg)
 
 static void start(struct fes *f, struct query *q, int fe, int pending)
 {
-	*q = (struct query){ .a = f->a[fe] };
+	*q = (struct query){ .a = f->a[fe], .id = { (char)('0' + pending) } };
 	atomic_store(&q->rc, 1);
 	atomic_fetch_add(&now_us, 1);
 	assert_int_equal(pthread_create(&q->thread, NULL, enter, q), 0);
@@ -168,6 +169,10 @@ static void the_order_outlives_a_leader(void **state)
 		start(&f, &q[i], (i * 2 + 1) % FES, i + 1);
 	lead(&f, 1);
 	WAIT_FOR(load_of(&f).pending == 9 && load_of(&f).running == 1);
+	struct admit_query listed[10];
+	assert_int_equal(admit_queries(f.a[1], listed, 10), 10);
+	for (int i = 0; i < 9; i++)
+		assert_string_equal(listed[i + 1].query_id, q[i].id);
 	for (int i = 0; i < 9; i++) {
 		assert_int_equal(atomic_load(&q[i].rc), 1);
 		if (i == 4) {
