@@ -20,7 +20,7 @@ REPO = pathlib.Path(__file__).resolve().parent.parent
 TOOLS = REPO / "e2e" / "cluster"
 # How long a test waits for what must happen. Only a fault reaches it, however busy the machine is; what a thing may cost in time is
 # measured in e2e/bench.
-PATIENCE = 600
+PATIENCE = int(os.environ.get("ROOST_PATIENCE", "600"))
 
 
 def run(*args, timeout=120, check=True, stdin=None):
