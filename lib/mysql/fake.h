@@ -35,6 +35,8 @@ struct mysqlc_fake {
 	/* Answers on fd; false ends the connection. */
 	bool (*on_statement)(void *arg, int fd, const char *sql);
 	void *arg;
+	char refused[4096];   /* the last such login */
+	_Atomic int refusals; /* but for those that repeat it: the salt stays, so by password */
 };
 
 static inline void mysqlc_fake_packet(int fd, int seq, const struct buf *body)
@@ -164,6 +166,8 @@ static inline void mysqlc_fake_converse(struct mysqlc_fake *f, int fd)
 	if (mysqlc_fake_read(fd, text, sizeof(text), &n) < 0)
 		return;
 	if (memmem(text, n, "nobody", 6)) {
+		f->refusals += memcmp(f->refused, text, n) != 0;
+		memcpy(f->refused, text, n);
 		mysqlc_fake_err(fd, 2, 1045, "Access denied");
 		return;
 	}

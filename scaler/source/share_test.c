@@ -329,11 +329,13 @@ static void a_plain_password_that_changes_is_tried(void **state)
 	for (int i = 1; i <= 6; i++) {
 		(void)snprintf(password, sizeof(password), "p%d", i);
 		source_put(s, &t);
+		wait_for(&fake.refusals, i);
 		wait_for(&seen[0].failures, i);
 		source_put(s, &t);
 	}
 	t.login.password = NULL;
 	source_put(s, &t);
+	wait_for(&fake.refusals, 7);
 	wait_for(&seen[0].failures, 7);
 	assert_in_range(atomic_load(&seen[0].failures), 7, 9); /* the same again is no reason */
 	source_stop(s);
