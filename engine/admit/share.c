@@ -308,7 +308,9 @@ void admit_share_role(struct admit *a, bool follows, uint64_t term, size_t other
 		a->term = term;
 		a->synced = false;
 		a->expected = others;
-		a->settle_us = follows || !others ? 0 : clock_mono_us() + 1000LL * ADMIT_SETTLE_MS;
+		/* One whose queries all run speaks only each ALIVE_MS, and its slots are not free. */
+		int64_t settle_ms = ALIVE_MS + ADMIT_SETTLE_MS;
+		a->settle_us = follows || !others ? 0 : clock_mono_us() + 1000 * settle_ms;
 		admit_host_clear(a);
 		while (a->news.n)
 			forget_news(a, a->news.v[a->news.n - 1]);
