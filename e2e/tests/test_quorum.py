@@ -114,6 +114,11 @@ def long_query(times):
     return " UNION ALL ".join([f"SELECT sum((a.k * b.k + c.k) % {i + 7} < {i + 9}) + {i} FROM d.n a, d.n b, d.n c" for i in range(times)])
 
 
+def slow_query(seconds, plus):
+    """Holds a slot for so long on any machine. No front end has seen its like: one that had would know its cost, and put it later."""
+    return f"SELECT count(*) + {plus} AS new{time.time_ns()} FROM d.n WHERE k = 0 AND sleep(CASE WHEN k = 0 THEN {seconds} ELSE 0 END)"
+
+
 def states(quorum, fe):
     return [row[5] for row in quorum.sql("SHOW RUNNING QUERIES", fe=fe)]
 
@@ -122,12 +127,12 @@ def test_queries_elsewhere_outlive_their_leader(busy):
     """One runs at a follower and five wait at both while the leader dies: all end well, first come first served."""
     leader, ended = busy.wait_together(), []
     others = [fe for fe in range(3) if fe != leader]
-    runs = Asker(busy, others[0], long_query(25), ended)
+    runs = Asker(busy, others[0], slow_query(25, 100), ended)
     busy.wait("it runs", lambda: states(busy, others[1]) == ["RUNNING"])
     waiting = []
     for i in range(5):
         # A slot is free before its client has the rows: a query of no work could overtake them.
-        waiting.append(Asker(busy, others[i % 2], f"SELECT max(x) + {i} FROM ({long_query(2)}) q(x)", ended))
+        waiting.append(Asker(busy, others[i % 2], slow_query(1, i), ended))
         busy.wait("it waits", lambda i=i: states(busy, leader) == ["RUNNING"] + ["PENDING"] * (i + 1))
     busy.kill_fe(leader)
     busy.wait("another leads", lambda: busy.leader(fe=others[0]) in others)
@@ -135,8 +140,7 @@ def test_queries_elsewhere_outlive_their_leader(busy):
     for asker in [runs, *waiting]:
         asker.join()
         assert asker.error is None
-    assert sorted(runs.rows) == [(ROWS**3 + i,) for i in range(25)]
-    assert [asker.rows[0][0] for asker in waiting] == [ROWS**3 + 1 + i for i in range(5)]
+    assert [asker.rows for asker in [runs, *waiting]] == [((1 + i,),) for i in [100, *range(5)]]
     assert ended == [runs, *waiting]
     busy.run_fe(leader)
     busy.wait_together()

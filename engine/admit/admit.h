@@ -83,10 +83,10 @@ void admit_task_end(struct admit_ticket *t, int64_t node);
 
 /* Several front ends have one queue, the leader's: each of the others tells it what waits and runs at its clients, and is told who
  * is admitted. When another leads, all tell the new one, with the age of each query, so that the order stays (of queries that
- * came further apart than a message takes); it admits nobody before they have, or a second and ADMIT_SETTLE_MS have passed. */
+ * came further apart than a message takes); it admits nobody before they have, or ADMIT_GUEST_MS have passed. */
 enum {
-	ADMIT_SETTLE_MS = 500,
-	ADMIT_GUEST_MS = 5000 /* silent for so long, its queries are gone */
+	ADMIT_SETTLE_MS = 500, /* for the leader's answer, before the queue counts as full */
+	ADMIT_GUEST_MS = 5000  /* silent for so long, its queries are gone */
 };
 struct admit_share_config {
 	/* Has the leader do admit_answer(); question is stolen. */

@@ -309,8 +309,7 @@ void admit_share_role(struct admit *a, bool follows, uint64_t term, size_t other
 		a->synced = false;
 		a->expected = others;
 		/* One whose queries all run speaks only each ALIVE_MS, and its slots are not free. */
-		int64_t settle_ms = ALIVE_MS + ADMIT_SETTLE_MS;
-		a->settle_us = follows || !others ? 0 : clock_mono_us() + 1000 * settle_ms;
+		a->settle_us = follows || !others ? 0 : clock_mono_us() + 1000LL * ADMIT_GUEST_MS;
 		admit_host_clear(a);
 		while (a->news.n)
 			forget_news(a, a->news.v[a->news.n - 1]);

@@ -221,6 +221,27 @@ static void who_is_silent_holds_nothing(void **state)
 	end(&f);
 }
 
+/* Its queries may run, so its slots are not free: for as long as the last leader would have kept them. */
+static void a_new_leader_waits_for_who_is_silent(void **state)
+{
+	struct fes f;
+	struct query waits;
+	(void)state;
+	make(&f);
+	admit_share_stop(f.a[1]);
+	lead(&f, 2);
+	atomic_fetch_add(&now_us, 1000LL * (ADMIT_GUEST_MS - 1));
+	pthread_mutex_lock(&f.a[2]->lock);
+	admit_host_look(f.a[2]);
+	bool settled = !f.a[2]->settle_us;
+	pthread_mutex_unlock(&f.a[2]->lock);
+	assert_false(settled);
+	start(&f, &waits, 2, 1);
+	atomic_fetch_add(&now_us, 1000);
+	leave(&waits);
+	end(&f);
+}
+
 struct crowd {
 	struct fes *f;
 	struct admit *a;
@@ -288,6 +309,7 @@ int main(void)
 		cmocka_unit_test(the_order_outlives_a_leader),
 		cmocka_unit_test(a_leader_is_not_its_own_guest),
 		cmocka_unit_test(who_is_silent_holds_nothing),
+		cmocka_unit_test(a_new_leader_waits_for_who_is_silent),
 		cmocka_unit_test(a_crowd_at_all_of_them),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
