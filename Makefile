@@ -149,6 +149,7 @@ plain-duck:
 # Their doubles take the place of single functions of files that are linked for others.
 $(O)/tests/engine/sql/session_test $(O)/tests/engine/sql/show_test: private LDFLAGS_ALL += -Wl,--allow-multiple-definition
 $(O)/tests/engine/admit/share_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_us
+$(O)/tests/engine/meta/quorum_test: private LDFLAGS_ALL += -Wl,--wrap=meta_peers_send
 # Archives in two passes: a duck test needs libduckdb, every other must do without.
 $(O)/tests/engine/duck/%: $(O)/engine/duck/%.o $(O)/libduck.a $(ARCHIVES)
 	$(call link,$<,$(O)/libduck.a $(ARCHIVES),$(DUCK_TEST_LIBS) -lcmocka)

@@ -113,8 +113,31 @@ def check(history, what):
     assert verdict.stdout.strip() == "Ok", verdict.stderr
 
 
-def test_as_if_there_were_one():
+def test_who_slept_long_asks_first():
+    """That it has heard no leader while it did not run is no sign that there is none: the others may have gone on."""
     with Quorum(be=0) as q:
+        leader, told = q.wait_together(), []
+
+        def tell(fes, number):
+            for fe in fes:
+                told.append((fe, number))
+                q.processes[q.name(fe)].popen.send_signal(number)
+
+        others = threading.Timer(0.5, tell, [{0, 1, 2} - {leader}, signal.SIGCONT])
+        with q.connect(fe=leader) as connection, connection.cursor() as cursor:
+            tell(range(3), signal.SIGSTOP)
+            time.sleep(3.5)  # more than the patience of one that is without a leader
+            tell([leader], signal.SIGCONT)
+            others.start()
+            cursor.execute(READ)
+            awake = [fe for fe, number in told if number == signal.SIGCONT]
+        others.join()
+        assert len(awake) > 1, "it answered alone"
+
+
+def test_as_if_there_were_one():
+    # Else one that a slow machine leaves without a leader for seconds answers from what it has, as it is meant to.
+    with Quorum(be=0, fe_conf="meta_delay_toleration_second = 0") as q:
         history = history_of(q, FAULTS, kill_or_pause, 0)
     check(history, f"{FAULTS} leaders killed or paused")
     # And it does see what is wrong.

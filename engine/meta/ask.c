@@ -23,7 +23,7 @@ bool meta_follows(struct meta *m)
 bool meta_try_again(struct meta *m, int rc, struct deadline by)
 {
 	struct meta_quorum *q = quorum_of(m);
-	if (rc != -EAGAIN || !q || deadline_passed(by) || meta_leaderless_ms(m) > META_PATIENCE_MS)
+	if (rc != -EAGAIN || !q || deadline_passed(by) || meta_has_waited_out(m))
 		return false;
 	pthread_mutex_lock(&q->lock);
 	bool stop = q->stop || q->view.dropped;
@@ -86,8 +86,11 @@ static void note_led(struct meta_quorum *q, bool leads)
 int meta_catch_up(struct meta *m, struct deadline by, struct err *err)
 {
 	struct meta_quorum *q = quorum_of(m);
-	if (!q || meta_leads(m))
+	if (!q)
 		return 0;
+	int64_t own = meta_ask_committed(q);
+	if (own >= 0)
+		return wait_applied(q, own, by, err);
 	struct timespec until = clock_timespec(by.at_ms);
 	int rc = 0;
 	pthread_mutex_lock(&q->lock);
@@ -280,16 +283,17 @@ int meta_ask_answer(void *arg, const json_t *question, json_t **ret)
 	return rc == -ENOENT ? 404 : 200;
 }
 
-int64_t meta_ask_applied(void *arg)
+int64_t meta_ask_committed(void *arg)
 {
 	struct meta_quorum *q = arg;
 	if (!meta_leads(q->meta))
 		return -1;
-	/* Read after it was sure to lead: so whatever was acknowledged before the question is in it. */
+	/* Read after it was sure to lead: so whatever was acknowledged before the question is in it. What it has applied would be
+	 * too little: a follower may have applied more, and shown it. */
 	pthread_mutex_lock(&q->lock);
-	int64_t applied = (int64_t)q->applied;
+	int64_t committed = (int64_t)q->handed;
 	pthread_mutex_unlock(&q->lock);
-	return applied;
+	return committed;
 }
 
 void meta_set_answer(struct meta *m, meta_answer_fn fn, void *arg)

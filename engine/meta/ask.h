@@ -18,8 +18,8 @@ enum {
 /* Whether this one has a leader, or waits for one. */
 bool meta_follows(struct meta *m);
 
-/* All that was acknowledged anywhere before the call is in this one's catalog when it returns 0. META_CATCH_ELSEWHERE: this one
- * cannot have it, for its leader or itself is of an older version, or its disk is full; clients go to the leader. */
+/* All that was acknowledged or read anywhere before the call is in this one's catalog when it returns 0. META_CATCH_ELSEWHERE: this
+ * one cannot have it, for its leader or itself is of an older version, or its disk is full; clients go to the leader. */
 enum { META_CATCH_ELSEWHERE = 1 };
 int meta_catch_up(struct meta *m, struct deadline by, struct err *err);
 

@@ -139,14 +139,24 @@ bool meta_leads(struct meta *m)
 	return v.leads;
 }
 
-int64_t meta_leaderless_ms(struct meta *m)
+static int64_t unled_ms(struct meta *m, bool noticed)
 {
 	struct meta_quorum *q = quorum_of(m);
 	struct meta_quorum_view v = { .leader = 1 };
 	if (q)
 		meta_quorum_look(q, &v);
 	/* An elected one that can store nothing, or whose followers cannot, never leads. */
-	return v.leader ? v.unled_ms : v.leader_heard_ms + 1;
+	return v.leader ? v.unled_ms : (noticed ? v.leader_missed_ms : v.leader_heard_ms) + 1;
+}
+
+int64_t meta_leaderless_ms(struct meta *m)
+{
+	return unled_ms(m, false);
+}
+
+bool meta_has_waited_out(struct meta *m)
+{
+	return unled_ms(m, true) > META_PATIENCE_MS;
 }
 
 bool meta_is_dropped(struct meta *m)

@@ -5,7 +5,7 @@
  * GET  /rpc/v1/raft/tls       asked in clear text and without the token: 200: it speaks TLS on the same port
  * POST /rpc/v1/raft           raft's messages (engine/raft/wire.h); X-Roost-Cluster: its id; X-Roost-From: host:edit_log_port
  * GET  /rpc/v1/raft/snapshot  the newest snapshot's file
- * GET  /rpc/v1/raft/applied   how much of the log the leader has applied, as text; 421: another leads
+ * GET  /rpc/v1/raft/applied   how much of the log the asker has to apply (what is committed), as text; 421: another leads
  * POST /rpc/v1/raft/ask       {v, do, p} -> {v, rc, message?, applied, r?}: see ask.h; 421: another leads
  * POST /rpc/v1/raft/hello     {v, id, host, edit_log_port, http_port, query_port, rpc_port, start_ts, version} of an FE that has
  *                             started -> {v, cluster_id}; 421 {v, leader:"host:port"}: ask there; 404: nobody has added it
@@ -55,7 +55,7 @@ void meta_peers_send(struct meta_peers *p, uint64_t id, const char *address, str
 int meta_peers_hello(struct meta_peers *p, const char *address, const json_t *hello,
                      char ret_leader[META_ADDRESS_MAX], struct err *err);
 int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out, struct err *err);
-/* How much a leader has applied: META_PEER_ELSEWHERE when it is none, META_PEER_OLD when its version does not say. */
+/* How much a leader has committed: META_PEER_ELSEWHERE when it is none, META_PEER_OLD when its version does not say. */
 enum { META_PEER_ELSEWHERE = 1, META_PEER_OLD = 2 };
 int meta_peers_applied(struct meta_peers *p, const char *address, struct deadline by, int64_t *ret,
                        struct err *err);

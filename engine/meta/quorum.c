@@ -102,6 +102,12 @@ static void on_send(void *arg, const struct raft_message *m)
 	_cleanup_buf_ struct buf out = BUF_INIT(RAFT_BODY_MAX);
 	if (q->promise.past) /* nobody shall take it for a leader, nor count its vote */
 		return;
+	/* Its vote, or its word to an heir, lets another lead at once: before show() would tell that this one does not. */
+	if (m->kind == RAFT_VOTE_ANSWER || m->kind == RAFT_TIMEOUT_NOW) {
+		pthread_mutex_lock(&q->lock);
+		q->lease_ms = raft_lease_ms(q->raft);
+		pthread_mutex_unlock(&q->lock);
+	}
 	raft_encode(m, &out);
 	for (size_t i = 0; i < q->book.n; i++)
 		if (q->book.v[i].id == m->to)
@@ -312,6 +318,8 @@ static void show(struct meta_quorum *q, int64_t now_ms)
 	}
 	v.disk_failed = q->disk_failed;
 	v.dropped = q->past || (q->view.dropped && !v.leader);
+	if (q->view.leader)
+		q->leader_missed_ms = now_ms;
 	q->view = v;
 	q->lease_ms = lease;
 	q->lead_from_seen = q->lead_from;
@@ -372,6 +380,7 @@ void meta_quorum_look(struct meta_quorum *q, struct meta_quorum_view *ret)
 	*ret = q->view;
 	ret->leads = !q->past && q->lease_ms > now && q->applied >= q->lead_from_seen;
 	ret->leader_heard_ms = now - q->leader_heard_ms;
+	ret->leader_missed_ms = now - q->leader_missed_ms;
 	ret->unled_ms =
 		!ret->leads && q->asked.unled_from_ms && now - q->asked.unled_ms <= META_PATIENCE_MS
 			? now - q->asked.unled_from_ms
@@ -466,7 +475,7 @@ int meta_quorum_start(const struct meta_quorum_config *c, struct err *err)
 	_cleanup_buf_ struct buf self = BUF_INIT(META_ADDRESS_MAX - 1);
 	q->meta = c->meta;
 	q->promise = c->promise;
-	q->leader_heard_ms = clock_mono_ms();
+	q->leader_heard_ms = q->leader_missed_ms = clock_mono_ms();
 	q->base_quorum = json_deep_copy(c->base_quorum); /* counts of references are one thread's */
 	init_locks(q);
 	start_raft(q, c);
@@ -482,7 +491,7 @@ int meta_quorum_start(const struct meta_quorum_config *c, struct err *err)
 		                                 .on_messages = meta_quorum_messages,
 		                                 .on_refused = meta_quorum_refused,
 		                                 .open_snapshot = meta_quorum_open_snapshot,
-		                                 .applied = meta_ask_applied,
+		                                 .applied = meta_ask_committed,
 		                                 .on_hello = meta_frontends_hello,
 		                                 .on_ask = meta_ask_answer,
 		                                 .arg = q };

@@ -63,10 +63,11 @@ void meta_quorum_hand_over(struct meta_quorum *q);
 
 struct meta_quorum_view {
 	uint64_t id, leader, term, commit, last;
-	bool leads;              /* and nobody else can; and all that was committed is applied */
-	bool disk_failed;        /* it gets no further */
-	bool dropped;            /* the others have gone on without this one */
-	int64_t leader_heard_ms; /* ago */
+	bool leads;               /* and nobody else can; and all that was committed is applied */
+	bool disk_failed;         /* it gets no further */
+	bool dropped;             /* the others have gone on without this one */
+	int64_t leader_heard_ms;  /* ago */
+	int64_t leader_missed_ms; /* ago, of one that has none: when it noticed */
 	int64_t unled_ms; /* for so long whoever was elected could not lead; 0: it leads, or nobody asked lately */
 	size_t n;
 	struct {

@@ -51,7 +51,6 @@ struct meta_quorum {
 	struct raft *raft; /* the first thread's alone, and all down to the next blank line */
 	struct meta_promise promise;
 	int64_t promised_ms;
-	uint64_t handed; /* to those who apply */
 	VEC(struct quorum_address) book;
 	json_t *base_quorum;
 	bool disk_failed, word_failed; /* no entry can be stored; no promise */
@@ -64,8 +63,9 @@ struct meta_quorum {
 	VEC(struct quorum_record) records; /* to apply, from `next` on */
 	size_t next;
 	VEC(struct waiter *) waiters;
+	uint64_t handed; /* to those who apply; the first thread writes it */
 	uint64_t applied, snapshot;
-	int64_t lease_ms, leader_heard_ms;
+	int64_t lease_ms, leader_heard_ms, leader_missed_ms;
 	uint64_t lead_from_seen;
 	struct meta_quorum_view view;
 	char fetch_from[META_ADDRESS_MAX]; /* not empty: a snapshot is asked for there */
@@ -116,7 +116,7 @@ void meta_clocks_compare(struct meta_quorum *q);
 int meta_clocks_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
 /* ask.c */
 int meta_ask_answer(void *arg, const json_t *question, json_t **ret);
-int64_t meta_ask_applied(void *arg);
+int64_t meta_ask_committed(void *arg); /* -1: it does not lead */
 
 #endif
 

@@ -4,6 +4,7 @@
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>
@@ -14,6 +15,8 @@
 #include "engine/meta/ask.h"
 #include "engine/meta/copy.h"
 #include "engine/meta/frontends.h"
+#include "engine/meta/peers.h"
+#include "engine/raft/wire.h"
 #include "engine/sqlerr.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
@@ -189,6 +192,38 @@ static void all_have_what_one_said(void **state)
 	                 SQL_ERR(1064));
 	assert_int_equal(meta_drop_frontend(f->m[0], "127.0.0.1", f->ports[0], false, &err),
 	                 SQL_ERR(1064));
+}
+
+static void *create_shown(void *m)
+{
+	(void)create(m, "shown");
+	return NULL;
+}
+
+/* One follower applies a change while readers keep the leader and the other from doing so: neither may serve without it. */
+static void nobody_is_behind_what_another_has_shown(void **state)
+{
+	struct fes *f = *state;
+	struct err err = ERR_INIT;
+	pthread_t thread;
+	gather(f);
+	meta_rdlock(f->m[0]);
+	meta_rdlock(f->m[2]);
+	assert_int_equal(pthread_create(&thread, NULL, create_shown, f->m[0]), 0);
+	while (!has(f->m[1], "shown") && meta_leads(f->m[0]))
+		clock_sleep_ms(2);
+	bool shown = has(f->m[1], "shown");
+	bool leader_serves = meta_catch_up(f->m[0], deadline_in(200), &err) == 0;
+	bool other_serves = meta_catch_up(f->m[2], deadline_in(200), &err) == 0;
+	meta_rdunlock(f->m[2]);
+	meta_rdunlock(f->m[0]);
+	(void)pthread_join(thread, NULL);
+	assert_false(shown && leader_serves);
+	assert_false(shown && other_serves);
+	for (int i = 0; i < FES; i++) {
+		WAIT_FOR(meta_catch_up(f->m[i], deadline_in(PATIENCE_MS), &err) == 0);
+		assert_true(has(f->m[i], "shown"));
+	}
 }
 
 static void the_others_go_on(void **state)
@@ -481,13 +516,37 @@ static void the_token_may_change(void **state)
 	}
 }
 
+/* Whether this one still says that it leads when it tells its heir, who may lead a moment later. */
+static _Atomic(struct meta *) watched;
+static atomic_bool led_on;
+
+/* In place of meta_peers_send(): Makefile. */
+__typeof__(meta_peers_send) __real_meta_peers_send, __wrap_meta_peers_send;
+void __wrap_meta_peers_send(struct meta_peers *p, uint64_t id, const char *address,
+                            struct str message)
+{
+	autofree struct raft_entry *entries = xcalloc(RAFT_BATCH_MAX, sizeof(*entries));
+	struct str rest = message;
+	struct raft_message m;
+	struct err err = ERR_INIT;
+	if (raft_decode(&rest, entries, &m, &err) == 0 && m.kind == RAFT_TIMEOUT_NOW) {
+		struct meta *leaves = atomic_exchange(&watched, NULL);
+		if (leaves)
+			atomic_store(&led_on, meta_leads(leaves));
+	}
+	__real_meta_peers_send(p, id, address, message);
+}
+
 static void leadership_is_handed_over(void **state)
 {
 	struct fes *f = *state;
 	struct err err = ERR_INIT;
 	gather(f);
+	atomic_store(&watched, f->m[0]);
 	meta_hand_over(f->m[0]);
 	WAIT_FOR(leader(f) > 0);
+	atomic_store(&watched, NULL);
+	assert_false(atomic_load(&led_on));
 	int now = leader(f);
 	assert_int_equal(create(f->m[now], "after"), 0);
 	WAIT_FOR(has(f->m[0], "after"));
@@ -503,6 +562,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(all_have_what_one_said, make, drop),
+		cmocka_unit_test_setup_teardown(nobody_is_behind_what_another_has_shown, make,
+		                                drop),
 		cmocka_unit_test_setup_teardown(the_others_go_on, make, drop),
 		cmocka_unit_test_setup_teardown(a_wiped_disk_joins_anew, make, drop),
 		cmocka_unit_test_setup_teardown(members_leave_and_return, make, drop),

@@ -51,7 +51,7 @@ static int where(void *arg, struct wire_place *ret, struct err *err)
 	struct wire_follow *f = arg;
 	struct meta *m = f->config.meta;
 	struct deadline lag = deadline_in(LAG_MS);
-	while (!meta_leads(m)) {
+	for (;;) {
 		struct err late = ERR_INIT;
 		if (meta_is_dropped(m))
 			return err_set(err, -EPERM, "this front end was dropped from its cluster");
@@ -62,11 +62,10 @@ static int where(void *arg, struct wire_place *ret, struct err *err)
 		/* What takes so long to come is there at the leader. */
 		if ((rc == META_CATCH_ELSEWHERE || deadline_passed(lag)) && find_leader(f, ret))
 			return WIRE_THERE;
-		if (meta_leaderless_ms(m) > META_PATIENCE_MS || atomic_load(&f->ends))
+		if (meta_has_waited_out(m) || atomic_load(&f->ends))
 			return is_too_stale(f, err) ? -EAGAIN : WIRE_HERE;
 		clock_sleep_ms(AGAIN_MS);
 	}
-	return WIRE_HERE;
 }
 
 struct wire_elsewhere wire_follow_elsewhere(struct wire_follow *f)
@@ -139,7 +138,7 @@ static void tell_queue(const struct wire_follow *f, bool led)
 	for (size_t i = 0; i < n; i++)
 		others += all[i].id && !all[i].self && (!led || all[i].alive);
 	free(all);
-	bool follows = !term && !atomic_load(&f->old) && meta_leaderless_ms(m) <= META_PATIENCE_MS;
+	bool follows = !term && !atomic_load(&f->old) && !meta_has_waited_out(m);
 	admit_share_role(f->config.admit, follows, term, others);
 }
 
