@@ -195,9 +195,10 @@ room-%:
 		"$(room) has no units of its own; $(room)/README.md says what tests it")
 	@for t in $(room_tests); do timeout 300 $$t || exit 1; done
 
-run: ; +@e2e/tools/run
+# No "+" before what leaves programs running: they would hold the jobserver's pipe, and make would wait for them for ever.
+run: ; @env -u MAKEFLAGS -u MAKELEVEL e2e/tools/run
 down: ; @e2e/tools/down
-engine: all ; +@e2e/tools/engine
+engine: all ; @e2e/tools/engine
 engine-down: ; @e2e/tools/engine-down
 package: all ; @e2e/tools/package
 test: ; @e2e/tools/test

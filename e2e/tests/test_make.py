@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -37,6 +38,19 @@ def test_without_root_it_says_so(tmp_path):
                           text=True, capture_output=True, timeout=60)
     assert done.returncode != 0
     assert done.stderr.strip().splitlines()[-1].startswith("make run: ") and "root" in done.stderr
+
+
+@pytest.mark.parametrize("target", ["run", "engine"])
+def test_it_returns_while_what_it_started_goes_on(tmp_path, target):
+    """In place of the cluster, one program that outlives its starter and keeps all that it inherits."""
+    tool = tmp_path / "e2e/tools" / target
+    tool.parent.mkdir(parents=True)
+    tool.write_text("#!/bin/sh\nsleep 300 >/dev/null 2>&1 &\necho $! >pid\n")
+    tool.chmod(0o755)
+    try:
+        assert make("-j2", "-C", tmp_path, "-f", REPO / "Makefile", "--assume-old=all", target).returncode == 0
+    finally:
+        os.kill(int((tmp_path / "pid").read_text()), signal.SIGKILL)
 
 
 def test_a_room_without_units_and_one_that_is_not_there():
