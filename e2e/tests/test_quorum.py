@@ -127,10 +127,12 @@ def test_queries_elsewhere_outlive_their_leader(busy):
     """One runs at a follower and five wait at both while the leader dies: all end well, first come first served."""
     leader, ended = busy.wait_together(), []
     others = [fe for fe in range(3) if fe != leader]
-    runs = Asker(busy, others[0], slow_query(25, 100), ended)
+    runs = Asker(busy, others[0], slow_query(35, 100), ended)
     busy.wait("it runs", lambda: states(busy, others[1]) == ["RUNNING"])
     waiting = []
     for i in range(5):
+        # A new leader is told ages, so it can order only what came further apart than a message takes: 2 s at most.
+        time.sleep(2 if i else 0)
         # A slot is free before its client has the rows: a query of no work could overtake them.
         waiting.append(Asker(busy, others[i % 2], slow_query(1, i), ended))
         busy.wait("it waits", lambda i=i: states(busy, leader) == ["RUNNING"] + ["PENDING"] * (i + 1))
