@@ -1,172 +1,18 @@
-#include <errno.h>
-#include <netinet/in.h>
 #include <pthread.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <cmocka.h>
 
 #include "engine/meta/ask.h"
 #include "engine/meta/copy.h"
-#include "engine/meta/frontends.h"
-#include "engine/meta/peers.h"
-#include "engine/raft/wire.h"
+#include "engine/meta/quorum_fixture.h"
 #include "engine/sqlerr.h"
-#include "lib/base/clock.h"
-#include "lib/base/fd.h"
 #include "lib/base/log.h"
-#include "lib/data/json.h"
-
-enum { FES = 3, PATIENCE_MS = 300 * 1000 };
-
-struct fes {
-	char dir[64], token[96];
-	char *folders[FES], helper[32];
-	int ports[FES];
-	struct meta *m[FES];
-};
-
-static int free_port(void)
-{
-	struct sockaddr_in sa = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
-	socklen_t len = sizeof(sa);
-	int fd = socket(AF_INET, SOCK_STREAM, 0);
-	assert_int_equal(bind(fd, (struct sockaddr *)&sa, len), 0);
-	assert_int_equal(getsockname(fd, (struct sockaddr *)&sa, &len), 0);
-	close(fd);
-	return ntohs(sa.sin_port);
-}
-
-static int make(void **state)
-{
-	struct fes *f = xcalloc(1, sizeof(*f));
-	struct err err = ERR_INIT;
-	(void)snprintf(f->dir, sizeof(f->dir), "/tmp/roost-quorum-XXXXXX");
-	if (!mkdtemp(f->dir))
-		return -1;
-	(void)snprintf(f->token, sizeof(f->token), "%s/token", f->dir);
-	for (int i = 0; i < FES; i++) {
-		f->ports[i] = free_port();
-		f->folders[i] = xasprintf("%s/%d", f->dir, i);
-	}
-	(void)snprintf(f->helper, sizeof(f->helper), "127.0.0.1:%d", f->ports[0]);
-	*state = f;
-	return fd_write_file(f->token, "secret\n", 7, 0600, &err);
-}
-
-static int drop(void **state)
-{
-	struct fes *f = *state;
-	struct err err = ERR_INIT;
-	for (int i = FES - 1; i >= 0; i--)
-		meta_close(f->m[i]);
-	for (int i = 0; i < FES; i++)
-		free(f->folders[i]);
-	int rc = fd_rm_rf(f->dir, &err);
-	free(f);
-	return rc;
-}
-
-static void open_fe(struct fes *f, int i, const char *helper)
-{
-	struct err err = ERR_INIT;
-	const struct meta_config c = { .dir = f->folders[i],
-		                       .host = "127.0.0.1",
-		                       .listen_address = "127.0.0.1",
-		                       .token_file = f->token,
-		                       .version = "test",
-		                       .edit_log_port = f->ports[i],
-		                       .start_ts = clock_real_ms(),
-		                       .helper = helper };
-	int rc = meta_open_as(&c, &f->m[i], &err);
-	if (rc < 0)
-		print_error("%s\n", err.msg);
-	assert_int_equal(rc, 0);
-}
-
-static void close_fe(struct fes *f, int i)
-{
-	meta_close(f->m[i]);
-	f->m[i] = NULL;
-}
-
-#define WAIT_FOR(condition)                                     \
-	do {                                                    \
-		struct deadline by_ = deadline_in(PATIENCE_MS); \
-		while (!(condition) && !deadline_passed(by_))   \
-			clock_sleep_ms(2);                      \
-		assert_true(condition);                         \
-	} while (0)
-
-static int create_once(struct meta *m, const char *db)
-{
-	struct err err = ERR_INIT;
-	return meta_submit(m, META_CREATE_DATABASE,
-	                   json_pack("{s:s, s:b}", "name", db, "if_not_exists", false), NULL, &err);
-}
-
-/* On a busy machine leaders change, and between two of them nothing is done. */
-static int create(struct meta *m, const char *db)
-{
-	struct deadline by = deadline_in(PATIENCE_MS);
-	int rc = 0;
-	do
-		rc = create_once(m, db);
-	while (rc == -EAGAIN && !deadline_passed(by));
-	return rc;
-}
-
-static bool has(struct meta *m, const char *db)
-{
-	meta_rdlock(m);
-	bool there = meta_has_db(m, db);
-	meta_rdunlock(m);
-	return there;
-}
-
-static int leader(struct fes *f)
-{
-	for (int i = 0; i < FES; i++)
-		if (f->m[i] && meta_leads(f->m[i]))
-			return i;
-	return -1;
-}
-
-static size_t voters(struct meta *m)
-{
-	struct meta_frontend all[META_FRONTENDS_MAX];
-	size_t n = meta_frontends(m, all), found = 0;
-	for (size_t i = 0; i < n; i++)
-		found += all[i].voter && all[i].alive;
-	return found;
-}
-
-/* All three, with the first as leader. */
-static void gather(struct fes *f)
-{
-	struct err err = ERR_INIT;
-	open_fe(f, 0, NULL);
-	assert_int_equal(create(f->m[0], "before"), 0);
-	for (int i = 1; i < FES; i++) {
-		assert_int_equal(meta_add_frontend(f->m[0], "127.0.0.1", f->ports[i], false, &err),
-		                 0);
-		open_fe(f, i, f->helper);
-		WAIT_FOR(voters(f->m[0]) == (size_t)i + 1);
-	}
-}
 
 static void all_have_what_one_said(void **state)
 {
 	struct fes *f = *state;
 	struct err err = ERR_INIT;
 	gather(f);
-	assert_int_equal(leader(f), 0);
+	WAIT_FOR(leader(f) == 0);
 	assert_int_equal(create(f->m[0], "after"), 0);
 	assert_int_equal(create(f->m[0], "after"),
 	                 SQL_ERR(1007)); /* a refusal comes back as ever */
@@ -194,35 +40,51 @@ static void all_have_what_one_said(void **state)
 	                 SQL_ERR(1064));
 }
 
-static void *create_shown(void *m)
+struct change {
+	struct meta *at;
+	char db[32];
+};
+
+static void *create_beside(void *arg)
 {
-	(void)create(m, "shown");
+	const struct change *c = arg;
+	(void)create(c->at, c->db);
 	return NULL;
 }
 
-/* One follower applies a change while readers keep the leader and the other from doing so: neither may serve without it. */
+/* One follower applies a change while readers keep the leader and the other from doing so: neither may serve without it.
+ * false: the leader lost its lease before the follower had the change. */
+static bool is_shown_by_one(struct fes *f, struct change *c)
+{
+	struct err err = ERR_INIT;
+	pthread_t thread;
+	struct meta *first = f->m[1], *other = f->m[2];
+	(void)snprintf(c->db, sizeof(c->db), "shown%lld", (long long)clock_mono_ms());
+	meta_rdlock(c->at);
+	meta_rdlock(other);
+	assert_int_equal(pthread_create(&thread, NULL, create_beside, c), 0);
+	while (!has(first, c->db) && meta_leads(c->at))
+		clock_sleep_ms(2);
+	bool shown = has(first, c->db);
+	bool leader_serves = meta_catch_up(c->at, deadline_in(200), &err) == 0;
+	bool other_serves = meta_catch_up(other, deadline_in(200), &err) == 0;
+	meta_rdunlock(other);
+	meta_rdunlock(c->at);
+	(void)pthread_join(thread, NULL);
+	assert_false(shown && (leader_serves || other_serves));
+	return shown;
+}
+
 static void nobody_is_behind_what_another_has_shown(void **state)
 {
 	struct fes *f = *state;
 	struct err err = ERR_INIT;
-	pthread_t thread;
 	gather(f);
-	meta_rdlock(f->m[0]);
-	meta_rdlock(f->m[2]);
-	assert_int_equal(pthread_create(&thread, NULL, create_shown, f->m[0]), 0);
-	while (!has(f->m[1], "shown") && meta_leads(f->m[0]))
-		clock_sleep_ms(2);
-	bool shown = has(f->m[1], "shown");
-	bool leader_serves = meta_catch_up(f->m[0], deadline_in(200), &err) == 0;
-	bool other_serves = meta_catch_up(f->m[2], deadline_in(200), &err) == 0;
-	meta_rdunlock(f->m[2]);
-	meta_rdunlock(f->m[0]);
-	(void)pthread_join(thread, NULL);
-	assert_false(shown && leader_serves);
-	assert_false(shown && other_serves);
+	struct change c = { .at = f->m[0] };
+	WAIT_FOR(meta_leads(c.at) && is_shown_by_one(f, &c));
 	for (int i = 0; i < FES; i++) {
 		WAIT_FOR(meta_catch_up(f->m[i], deadline_in(PATIENCE_MS), &err) == 0);
-		assert_true(has(f->m[i], "shown"));
+		assert_true(has(f->m[i], c.db));
 	}
 }
 
@@ -232,23 +94,20 @@ static void the_others_go_on(void **state)
 	gather(f);
 	assert_int_equal(create(f->m[0], "one"), 0);
 	close_fe(f, 0);
-	WAIT_FOR(leader(f) > 0);
-	int now = leader(f);
+	int now = keep_leader(f);
 	assert_true(has(f->m[now], "one"));
 	assert_int_equal(create(f->m[now], "two"), 0);
 	open_fe(f, 0, NULL);
 	WAIT_FOR(has(f->m[0], "two"));
 	/* Two are gone: nothing is changed, and what is there is read. */
-	int last = leader(f);
-	close_fe(f, (last + 1) % FES);
-	close_fe(f, (last + 2) % FES);
-	WAIT_FOR(!meta_leads(f->m[last]));
-	WAIT_FOR(meta_leaderless_ms(f->m[last]));
-	assert_int_equal(create_once(f->m[last], "never"), -EAGAIN);
-	assert_true(has(f->m[last], "two"));
-	open_fe(f, (last + 1) % FES, NULL);
-	WAIT_FOR(leader(f) >= 0);
-	assert_int_equal(create(f->m[leader(f)], "three"), 0);
+	close_fe(f, (now + 1) % FES);
+	close_fe(f, (now + 2) % FES);
+	WAIT_FOR(!meta_leads(f->m[now]));
+	WAIT_FOR(meta_leaderless_ms(f->m[now]));
+	assert_int_equal(create_once(f->m[now], "never"), -EAGAIN);
+	assert_true(has(f->m[now], "two"));
+	open_fe(f, (now + 1) % FES, NULL);
+	assert_int_equal(create(f->m[keep_leader(f)], "three"), 0);
 }
 
 static void a_wiped_disk_joins_anew(void **state)
@@ -277,7 +136,9 @@ static void members_leave_and_return(void **state)
 	for (int i = 1; i < FES; i++) {
 		assert_int_equal(meta_drop_frontend(f->m[0], "127.0.0.1", f->ports[i], false, &err),
 		                 0);
+		let_anybody_lead(); /* it is told when it asks for votes */
 		WAIT_FOR(meta_is_dropped(f->m[i]));
+		WAIT_FOR(keep_leader(f) == 0);
 	}
 	assert_int_equal(create(f->m[0], "alone"), 0);
 	assert_false(has(f->m[1], "alone"));
@@ -335,10 +196,10 @@ static void who_slept_through_snapshots_catches_up(void **state)
 	WAIT_FOR(voters(f->m[0]) == FES);
 	/* The others are gone, and so is nothing. */
 	close_fe(f, 0);
-	WAIT_FOR(leader(f) > 0);
-	int now = leader(f);
+	int now = keep_leader(f);
 	assert_true(has(f->m[now], "last"));
 	assert_int_equal(meta_drop_frontend(f->m[now], "127.0.0.1", f->ports[0], false, &err), 0);
+	let_anybody_lead(); /* of two, the first is given the lead */
 	assert_int_equal(fd_rm_rf(f->folders[0], &err), 0);
 	assert_int_equal(meta_add_frontend(f->m[now], "127.0.0.1", f->ports[0], true, &err), 0);
 	(void)snprintf(f->helper, sizeof(f->helper), "127.0.0.1:%d",
@@ -377,14 +238,16 @@ static void changes_side_by_side(void **state)
 	char db[32];
 	int made = 0;
 	gather(f);
+	let_anybody_lead();
 	for (int i = 0; i < WRITERS; i++) {
 		w[i] = (struct writer){ .fes = f, .number = i };
 		assert_int_equal(pthread_create(&w[i].thread, NULL, write_some, &w[i]), 0);
 	}
 	for (int i = 0; i < 5; i++) {
 		clock_sleep_ms(20);
-		if (leader(f) >= 0)
-			meta_hand_over(f->m[leader(f)]);
+		int at = leader(f);
+		if (at >= 0)
+			meta_hand_over(f->m[at]);
 	}
 	for (int i = 0; i < WRITERS; i++)
 		(void)pthread_join(w[i].thread, NULL);
@@ -409,13 +272,14 @@ static void a_person_can_let_one_go_on_alone(void **state)
 		close_fe(f, i);
 	autofree char *ask = xasprintf("%s/go-on-alone", f->folders[2]);
 	assert_int_equal(fd_write_file(ask, "", 0, 0600, &err), 0);
+	let_anybody_lead();
 	open_fe(f, 2, NULL);
 	assert_false(fd_exists(ask));
 	assert_true(has(f->m[2], "one"));
 	assert_int_equal(create(f->m[2], "two"), 0);
 	close_fe(f, 2);
 	open_fe(f, 2, NULL);
-	assert_int_equal(create(f->m[2], "three"), 0);
+	assert_int_equal(create(f->m[keep_leader(f)], "three"), 0);
 	assert_int_equal(fd_rm_rf(f->folders[1], &err), 0);
 	assert_int_equal(meta_add_frontend(f->m[2], "127.0.0.1", f->ports[1], false, &err), 0);
 	(void)snprintf(f->helper, sizeof(f->helper), "127.0.0.1:%d", f->ports[2]);
@@ -437,6 +301,7 @@ static void who_was_given_up_stays_away(void **state)
 		close_fe(f, i);
 	autofree char *ask = xasprintf("%s/go-on-alone", f->folders[2]);
 	assert_int_equal(fd_write_file(ask, "", 0, 0600, &err), 0);
+	let_anybody_lead();
 	open_fe(f, 2, NULL);
 	for (int i = 0; i < 2; i++)
 		open_fe(f, i, NULL);
@@ -471,6 +336,7 @@ static void a_copy_begins_a_new_disk(void **state)
 		close_fe(f, i);
 		assert_int_equal(fd_rm_rf(f->folders[i], &err), 0);
 	}
+	let_anybody_lead();
 	assert_int_equal(fd_mkdir_p(f->folders[1], 0700, &err), 0);
 	assert_false(meta_has_catalog(f->folders[1]));
 	const struct meta_config c = { .dir = f->folders[1],
@@ -516,25 +382,12 @@ static void the_token_may_change(void **state)
 	}
 }
 
-/* Whether this one still says that it leads when it tells its heir, who may lead a moment later. */
-static _Atomic(struct meta *) watched;
-static atomic_bool led_on;
-
-/* In place of meta_peers_send(): Makefile. */
-__typeof__(meta_peers_send) __real_meta_peers_send, __wrap_meta_peers_send;
-void __wrap_meta_peers_send(struct meta_peers *p, uint64_t id, const char *address,
-                            struct str message)
+/* Who leads then: the same, when its heir was slow. */
+static int hand_over(struct fes *f, int from)
 {
-	autofree struct raft_entry *entries = xcalloc(RAFT_BATCH_MAX, sizeof(*entries));
-	struct str rest = message;
-	struct raft_message m;
-	struct err err = ERR_INIT;
-	if (raft_decode(&rest, entries, &m, &err) == 0 && m.kind == RAFT_TIMEOUT_NOW) {
-		struct meta *leaves = atomic_exchange(&watched, NULL);
-		if (leaves)
-			atomic_store(&led_on, meta_leads(leaves));
-	}
-	__real_meta_peers_send(p, id, address, message);
+	let_anybody_lead();
+	meta_hand_over(f->m[from]);
+	return keep_leader(f);
 }
 
 static void leadership_is_handed_over(void **state)
@@ -543,17 +396,16 @@ static void leadership_is_handed_over(void **state)
 	struct err err = ERR_INIT;
 	gather(f);
 	atomic_store(&watched, f->m[0]);
-	meta_hand_over(f->m[0]);
-	WAIT_FOR(leader(f) > 0);
+	int now = 0;
+	WAIT_FOR((now = hand_over(f, 0)) > 0);
 	atomic_store(&watched, NULL);
 	assert_false(atomic_load(&led_on));
-	int now = leader(f);
 	assert_int_equal(create(f->m[now], "after"), 0);
 	WAIT_FOR(has(f->m[0], "after"));
 	/* Of two, the first leads, so that the other can be dropped. */
 	assert_int_equal(
 		meta_drop_frontend(f->m[now], "127.0.0.1", f->ports[FES - now], false, &err), 0);
-	WAIT_FOR(leader(f) == 0);
+	WAIT_FOR(keep_leader(f) == 0);
 	assert_int_equal(meta_drop_frontend(f->m[0], "127.0.0.1", f->ports[now], false, &err), 0);
 	assert_int_equal(create(f->m[0], "alone"), 0);
 }
