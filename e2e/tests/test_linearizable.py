@@ -116,23 +116,26 @@ def check(history, what):
 def test_who_slept_long_asks_first():
     """That it has heard no leader while it did not run is no sign that there is none: the others may have gone on."""
     with Quorum(be=0) as q:
-        leader, told = q.wait_together(), []
+        leader, woken = q.wait_together(), threading.Event()
 
         def tell(fes, number):
             for fe in fes:
-                told.append((fe, number))
                 q.processes[q.name(fe)].popen.send_signal(number)
 
-        others = threading.Timer(0.5, tell, [{0, 1, 2} - {leader}, signal.SIGCONT])
+        def wake_others():
+            woken.set()
+            tell({0, 1, 2} - {leader}, signal.SIGCONT)
+
+        others = threading.Timer(0.5, wake_others)
         with q.connect(fe=leader) as connection, connection.cursor() as cursor:
             tell(range(3), signal.SIGSTOP)
             time.sleep(3.5)  # more than the patience of one that is without a leader
             tell([leader], signal.SIGCONT)
             others.start()
             cursor.execute(READ)
-            awake = [fe for fe, number in told if number == signal.SIGCONT]
+            alone = not woken.is_set()
         others.join()
-        assert len(awake) > 1, "it answered alone"
+        assert not alone
 
 
 def test_as_if_there_were_one():

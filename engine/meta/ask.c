@@ -8,7 +8,7 @@
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
 
-enum { AGAIN_MS = 10, APPLIED_MS = 1000, OTHERS_MS = 1000 };
+enum { AGAIN_MS = 10, COMMITTED_MS = 1000, OTHERS_MS = 1000 };
 
 static struct meta_quorum *quorum_of(struct meta *m)
 {
@@ -62,13 +62,13 @@ static int wait_applied(struct meta_quorum *q, int64_t index, struct deadline by
 	return there ? 0 : err_set(err, -ETIMEDOUT, "this front end lacks what its leader has");
 }
 
-static int ask_applied(struct meta_quorum *q, struct deadline by, int64_t *ret, struct err *err)
+static int ask_committed(struct meta_quorum *q, struct deadline by, int64_t *ret, struct err *err)
 {
 	char address[META_ADDRESS_MAX];
 	if (!leader_address(q->meta, address))
 		return err_set(err, -EAGAIN, "no front end leads");
-	int rc = meta_peers_applied(q->peers, address, deadline_min(by, deadline_in(APPLIED_MS)),
-	                            ret, err);
+	int rc = meta_peers_committed(q->peers, address,
+	                              deadline_min(by, deadline_in(COMMITTED_MS)), ret, err);
 	if (rc == META_PEER_ELSEWHERE)
 		return err_set(err, -EAGAIN, "front end %s does not lead any more", address);
 	return rc == META_PEER_OLD ? META_CATCH_ELSEWHERE : rc;
@@ -101,26 +101,26 @@ int meta_catch_up(struct meta *m, struct deadline by, struct err *err)
 			rc = -pthread_cond_timedwait(&q->answered, &q->lock, &until);
 			continue;
 		}
-		int64_t applied = 0;
+		int64_t committed = 0;
 		uint64_t upto = q->asked.wanted;
 		q->asked.under_way = true;
 		pthread_mutex_unlock(&q->lock);
-		rc = ask_applied(q, by, &applied, err);
+		rc = ask_committed(q, by, &committed, err);
 		pthread_mutex_lock(&q->lock);
 		q->asked.under_way = false;
 		note_led(q, rc != -EAGAIN);
 		if (rc == 0) {
 			q->asked.answered = upto;
-			q->asked.applied = applied;
+			q->asked.committed = committed;
 		}
 		pthread_cond_broadcast(&q->answered);
 	}
-	int64_t applied = q->asked.applied;
-	bool stuck = q->too_old || (q->view.disk_failed && (int64_t)q->applied < applied);
+	int64_t committed = q->asked.committed;
+	bool stuck = q->too_old || (q->view.disk_failed && (int64_t)q->applied < committed);
 	pthread_mutex_unlock(&q->lock);
 	if (rc || stuck)
 		return rc ? rc : META_CATCH_ELSEWHERE;
-	return wait_applied(q, applied, by, err);
+	return wait_applied(q, committed, by, err);
 }
 
 /* What the other answered: its refusal is this one's. */

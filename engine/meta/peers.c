@@ -225,15 +225,15 @@ static void take_ask(void *arg, struct http_req *r)
 	take_question(p, r, p->config.on_ask);
 }
 
-static void give_applied(void *arg, struct http_req *r)
+static void give_committed(void *arg, struct http_req *r)
 {
 	struct meta_peers *p = arg;
 	char text[24];
 	if (!is_ours(p, r))
 		return;
-	int64_t applied = p->config.applied(p->config.arg);
-	int len = snprintf(text, sizeof(text), "%lld", (long long)applied);
-	if (applied < 0)
+	int64_t committed = p->config.committed(p->config.arg);
+	int len = snprintf(text, sizeof(text), "%lld", (long long)committed);
+	if (committed < 0)
 		http_answer_error(r, 421, "another front end leads");
 	else
 		http_answer(r, 200, "text/plain", (struct str){ text, (size_t)len });
@@ -254,7 +254,7 @@ static int listen_on(struct meta_peers *p, struct err *err)
 	static const struct http_route routes[] = {
 		{ .method = "POST", .path = "/rpc/v1/raft", .handler = take_messages },
 		{ .method = "GET", .path = "/rpc/v1/raft/snapshot", .handler = give_snapshot },
-		{ .method = "GET", .path = "/rpc/v1/raft/applied", .handler = give_applied },
+		{ .method = "GET", .path = "/rpc/v1/raft/applied", .handler = give_committed },
 		{ .method = "GET", .path = "/rpc/v1/raft/tls", .handler = say_tls },
 		{ .method = "POST", .path = "/rpc/v1/raft/hello", .handler = take_hello },
 		{ .method = "POST", .path = "/rpc/v1/raft/ask", .handler = take_ask },

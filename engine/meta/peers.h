@@ -40,7 +40,7 @@ struct meta_peers_config {
 	int (*on_messages)(void *arg, struct str body, const char *from);
 	void (*on_refused)(void *arg, int status); /* another answers so to this one */
 	int (*open_snapshot)(void *arg, int *ret_fd, uint64_t *ret_len, struct err *err);
-	int64_t (*applied)(void *arg); /* -1: this one does not lead */
+	int64_t (*committed)(void *arg); /* -1: this one does not lead */
 	/* Status and answer; each runs in a thread of its own. */
 	int (*on_hello)(void *arg, const json_t *hello, json_t **ret);
 	int (*on_ask)(void *arg, const json_t *question, json_t **ret);
@@ -57,8 +57,8 @@ int meta_peers_hello(struct meta_peers *p, const char *address, const json_t *he
 int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out, struct err *err);
 /* How much a leader has committed: META_PEER_ELSEWHERE when it is none, META_PEER_OLD when its version does not say. */
 enum { META_PEER_ELSEWHERE = 1, META_PEER_OLD = 2 };
-int meta_peers_applied(struct meta_peers *p, const char *address, struct deadline by, int64_t *ret,
-                       struct err *err);
+int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
+                         int64_t *ret, struct err *err);
 /* question: {v, do, p}. once: nothing is ever sent twice, so that -ECONNREFUSED and -EHOSTUNREACH mean that nothing was done. */
 int meta_peers_ask(struct meta_peers *p, const char *address, const json_t *question, bool once,
                    struct deadline by, json_t **ret, struct err *err);

@@ -203,8 +203,8 @@ int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out,
 	return rc;
 }
 
-int meta_peers_applied(struct meta_peers *p, const char *address, struct deadline by, int64_t *ret,
-                       struct err *err)
+int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
+                         int64_t *ret, struct err *err)
 {
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	struct http_call c = { .by = by };

@@ -102,10 +102,10 @@ static void on_send(void *arg, const struct raft_message *m)
 	_cleanup_buf_ struct buf out = BUF_INIT(RAFT_BODY_MAX);
 	if (q->promise.past) /* nobody shall take it for a leader, nor count its vote */
 		return;
-	/* Its vote, or its word to an heir, lets another lead at once: before show() would tell that this one does not. */
-	if (m->kind == RAFT_VOTE_ANSWER || m->kind == RAFT_TIMEOUT_NOW) {
+	/* A vote, or a word to an heir, lets another lead at once: before show() would tell that this one does not. */
+	if (!raft_lease_ms(q->raft)) {
 		pthread_mutex_lock(&q->lock);
-		q->lease_ms = raft_lease_ms(q->raft);
+		q->lease_ms = 0;
 		pthread_mutex_unlock(&q->lock);
 	}
 	raft_encode(m, &out);
@@ -491,7 +491,7 @@ int meta_quorum_start(const struct meta_quorum_config *c, struct err *err)
 		                                 .on_messages = meta_quorum_messages,
 		                                 .on_refused = meta_quorum_refused,
 		                                 .open_snapshot = meta_quorum_open_snapshot,
-		                                 .applied = meta_ask_committed,
+		                                 .committed = meta_ask_committed,
 		                                 .on_hello = meta_frontends_hello,
 		                                 .on_ask = meta_ask_answer,
 		                                 .arg = q };

@@ -74,7 +74,7 @@ struct meta_quorum {
 	bool past;    /* others went on without this one */
 	struct {
 		uint64_t wanted, answered; /* by those who came so far */
-		int64_t applied;           /* by the leader */
+		int64_t committed;         /* by the leader */
 		bool under_way;
 		int64_t unled_from_ms,
 			unled_ms; /* first and last answer that nobody leads; 0: none */
