@@ -61,6 +61,12 @@ EOF
   say "KEDA 2.21.0 runs in namespace keda"
 }
 
+# kwok may overlook the stages that it lists at its start, and then does nothing until one changes.
+kwok_has_its_stages() {
+  kube annotate stages --all --overwrite "roost.io/touched=$(date +%s%N)" &&
+    (($(kube -n kube-system logs deployment/kwok-controller | grep -c 'Start stage controller') >= 2))
+}
+
 part_kwok() {
   local dir module
   build_tool kwok
@@ -75,6 +81,7 @@ images: [{name: registry.k8s.io/kwok/kwok, newName: roost/kwok, newTag: "1"}]
 EOF
   apply_overlay "$dir"
   rolled_out kube-system deployment/kwok-controller
+  wait_for 600 kwok_has_its_stages || die "kwok does not take up its stages"
   say "kwok keeps nodes with the annotation kwok.x-k8s.io/node=fake"
 }
 
