@@ -52,7 +52,9 @@ HARDEN := -O1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=al
 endif
 CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) -fPIE -ffile-prefix-map=$(CURDIR)=. \
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)
-LDFLAGS_ALL = $(if $(SAN),-fsanitize=$(SAN)) -pie -Wl,-z,relro,-z,now,-z,noexecstack \
+# Two hundred test programs are linked, by mold in a fifth of the time; what is shipped is linked by the system's linker.
+MOLD := $(if $(shell command -v mold 2>/dev/null),-fuse-ld=mold)
+LDFLAGS_ALL = $(if $(SAN),-fsanitize=$(SAN) $(MOLD)) -pie -Wl,-z,relro,-z,now,-z,noexecstack \
 	-Wl,--as-needed $(LDFLAGS)
 LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lsnappy -lseccomp \
 	-lpthread -lm

@@ -11,7 +11,7 @@ import re
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from remembered import ROOT, digest, note_clean, was_clean
 
 LIB = ["lib/base", "lib/data", "lib/net", "lib/kube", "lib/mysql"]
 WORDS = ["lib/kube/kinds.h", "lib/kube/login.h"]  # what can be said of Kubernetes without a client
@@ -189,10 +189,14 @@ def check_prefixes(objects, findings):
 
 def check_format(files, findings):
     tool = "clang-format-19"
+    keys = {path: digest(tool, ".clang-format", str(path.relative_to(ROOT))) for path in files}
+    files = [path for path in files if not was_clean(keys[path])]
     for i in range(0, len(files), 40):
-        out = subprocess.run([tool, "--dry-run", "-Werror", "--ferror-limit=1", *map(str, files[i:i + 40])], cwd=ROOT,
-                             capture_output=True, text=True).stderr
-        for line in out.splitlines():
+        done = subprocess.run([tool, "--dry-run", "-Werror", "--ferror-limit=1", *map(str, files[i:i + 40])], cwd=ROOT,
+                              capture_output=True, text=True)
+        for path in files[i:i + 40] if done.returncode == 0 else ():
+            note_clean(keys[path])
+        for line in done.stderr.splitlines():
             m = re.match(r"(.*?):(\d+):\d+: error:", line)
             if m:
                 name = pathlib.Path(m.group(1))
