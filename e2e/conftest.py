@@ -5,6 +5,8 @@ ROOST_USE_KUBECONFIG=1) and leaves it up: the next run is quick, and `make down`
 ends it. `namespace` gives each test a namespace of its own.
 """
 
+import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -13,8 +15,12 @@ import time
 import uuid
 
 import pytest
+import yaml
 
-from kubeget import Missing, NotHere, Reader
+from kubeclient import Client, Missing, NotHere
+
+# The same documents in a tenth of the time: definitions of custom resources are megabytes.
+yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 REPO = pathlib.Path(__file__).resolve().parent.parent
 TOOLS = REPO / "e2e" / "cluster"
@@ -61,7 +67,10 @@ class Cluster:
     def __init__(self, kubeconfig, foreign):
         self.kubeconfig = kubeconfig
         self.foreign = foreign
-        self.reader = None
+
+    @functools.cached_property
+    def client(self):
+        return Client(self.kubeconfig)
 
     def kubectl(self, *args, stdin=None, check=True, timeout=120):
         """Standard output of kubectl."""
@@ -70,8 +79,7 @@ class Cluster:
     def get(self, *args):
         """An object, or a list of them, as JSON."""
         try:
-            self.reader = self.reader or Reader(self.kubeconfig)
-            return self.reader.get(*map(str, args))
+            return self.client.get(*map(str, args))
         except NotHere:
             return json.loads(self.kubectl("get", *args, "-o", "json"))
 
@@ -92,9 +100,27 @@ class Cluster:
     def apply(self, manifest, namespace=None):
         """Applies YAML text, or Python objects."""
         if not isinstance(manifest, str):
-            manifest = json.dumps({"apiVersion": "v1", "kind": "List", "items": list(manifest)})
+            items = list(manifest)
+            with contextlib.suppress(NotHere):
+                while items:
+                    self.client.apply_new(items[0], namespace)
+                    items.pop(0)
+                return
+            manifest = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
         where = ("-n", namespace) if namespace else ()
-        return self.kubectl(*where, "apply", "-f", "-", stdin=manifest)
+        self.kubectl(*where, "apply", "-f", "-", stdin=manifest)
+
+    def new_namespace(self):
+        name = f"t-{uuid.uuid4().hex[:8]}"
+        self.apply([{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}])
+        # A pod that is made before its account exists is refused.
+        wait_until("service account default", lambda: self.there("-n", name, "sa", "default"), every=0.1)
+        return name
+
+    def drop_namespace(self, name):
+        """Without waiting for it."""
+        with contextlib.suppress(NotHere):
+            self.client.write("DELETE", self.client.path("namespaces", "", name))
 
     def wait_pod(self, namespace, pod, condition="Ready", timeout=90):
         timeout = max(timeout, PATIENCE)
@@ -145,49 +171,64 @@ def debian_image(cluster):
 
 @pytest.fixture
 def namespace(cluster):
-    name = f"t-{uuid.uuid4().hex[:8]}"
-    cluster.kubectl("create", "namespace", name)
-    # A pod that is made before its account exists is refused.
-    wait_until("service account default",
-               lambda: cluster.there("-n", name, "sa", "default"))
+    name = cluster.new_namespace()
     yield name
-    cluster.kubectl("delete", "namespace", name, "--wait=false", check=False)
+    cluster.drop_namespace(name)
 
 
-@pytest.fixture(scope="session")
-def plane():
-    """A control plane for the session (tests/plane_fixture.py), without kwok, with our CRDs. Its Services have loopback
-    addresses, on which doubles of the FE listen."""
+# Control planes that the tests of all files share, by the name of their fixture. An idle one costs a twentieth of a processor:
+# spread.py ends it when no test is left for it.
+shared_planes = {}
+
+
+def shared_plane(name, kwok):
     from plane_fixture import Plane
 
-    with Plane() as p:
-        p.crds()
-        yield p
+    if name not in shared_planes:
+        with contextlib.ExitStack() as stack:
+            p = stack.enter_context(Plane(kwok=kwok))
+            p.crds()
+            if kwok:
+                p.fake_node("fake-0")
+            shared_planes[name] = p, stack.pop_all()
+    return shared_planes[name][0]
 
 
-@pytest.fixture(scope="session")
+def end_shared_plane(name):
+    if name in shared_planes:
+        shared_planes.pop(name)[1].close()
+
+
+def pytest_sessionfinish():
+    for name in list(shared_planes):
+        end_shared_plane(name)
+
+
+@pytest.fixture(scope="module")
+def plane():
+    """A shared control plane (tests/plane_fixture.py), without kwok, with our CRDs. Its Services have loopback addresses, on
+    which doubles of the FE listen."""
+    return shared_plane("plane", kwok=False)
+
+
+@pytest.fixture(scope="module")
 def kwok_plane():
     """The same with the scheduler, kwok and one large fake node."""
-    from plane_fixture import Plane
-
-    with Plane(kwok=True) as p:
-        p.crds()
-        p.fake_node("fake-0")
-        yield p
+    return shared_plane("kwok_plane", kwok=True)
 
 
 @pytest.fixture
 def plane_namespace(plane):
     name = plane.new_namespace()
     yield name
-    plane.kubectl("delete", "namespace", name, "--wait=false", check=False)
+    plane.drop_namespace(name)
 
 
 @pytest.fixture
 def kwok_namespace(kwok_plane):
     name = kwok_plane.new_namespace()
     yield name
-    kwok_plane.kubectl("delete", "namespace", name, "--wait=false", check=False)
+    kwok_plane.drop_namespace(name)
 
 
 @pytest.fixture

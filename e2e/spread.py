@@ -4,6 +4,8 @@ line of JSON for each test that has ended.
 The tests of a file go to one worker, since they mostly share a fixture that is dear to start. A file whose tests share nothing
 but the session's fixtures says `pytestmark = pytest.mark.spread`: each of its tests may go to another worker.
 
+Files that need a shared control plane (conftest.py) come before those that do not, so that a worker can end its planes early.
+
 ROOST_RECORD_TO names the file of records; ROOST_TIMES one of earlier runs, seconds by test. Both are optional.
 """
 
@@ -18,6 +20,10 @@ import pytest
 from xdist.scheduler import LoadScopeScheduling
 
 UNKNOWN_SECONDS = 5.0
+PLANES = ("kwok_plane", "plane")
+LONG = 1 / 20  # of all the time: a group that takes more begins at once, whatever it needs
+# By file: the first of PLANES that a test of it needs, or their number.
+first_plane: dict[str, int] = {}
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -34,9 +40,12 @@ def is_spread(file: str) -> bool:
     return re.search(r"^pytestmark = .*pytest\.mark\.spread", pathlib.Path(file).read_text(encoding="utf-8"), re.M) is not None
 
 
+def file_of(nodeid: str) -> str:
+    return nodeid.split("::")[0]
+
+
 def group(nodeid: str) -> str:
-    file = nodeid.split("::")[0]
-    return nodeid if is_spread(file) else file
+    return nodeid if is_spread(file_of(nodeid)) else file_of(nodeid)
 
 
 class Groups(LoadScopeScheduling):
@@ -58,7 +67,7 @@ def known_times() -> dict[str, float]:
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """The longest groups first; the order is the same in each worker, as xdist wants it."""
+    """By their planes, then the longest groups first; the order is the same in each worker, as xdist wants it."""
     if not hasattr(config, "workerinput"):
         return
     times = known_times()
@@ -66,7 +75,19 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     for item in items:
         name = group(item.nodeid)
         weight[name] = weight.get(name, 0) + times.get(item.nodeid, UNKNOWN_SECONDS)
-    items.sort(key=lambda item: (-weight[group(item.nodeid)], group(item.nodeid)))
+        needs = [i for i, plane in enumerate(PLANES) if plane in getattr(item, "fixturenames", ())]
+        first_plane[file_of(name)] = min([first_plane.get(file_of(name), len(PLANES)), *needs])
+    long = LONG * sum(weight.values())
+    place = {name: (-1 if seconds > long else first_plane[file_of(name)], -seconds, name) for name, seconds in weight.items()}
+    items.sort(key=lambda item: place[group(item.nodeid)])
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    from conftest import end_shared_plane  # pytest has to be the first to import it
+
+    for plane in PLANES[:first_plane.get(file_of(item.nodeid), 0)]:
+        end_shared_plane(plane)
 
 
 class Recorder:

@@ -10,7 +10,7 @@ import tempfile
 
 import yaml
 
-from conftest import REPO, wait_until
+from conftest import REPO
 
 KEDA = "github.com/kedacore/keda/v2@v2.21.0"
 OLDEST_KEDA = "github.com/kedacore/keda/v2@v2.14.1"
@@ -97,9 +97,7 @@ def install(plane, docs):
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": docs})
     plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", stdin=text, timeout=300)
     for d in docs:
-        name = f"crd/{d['metadata']['name']}"
-        wait_until(f"{name} is established", lambda name=name: plane.kubectl(
-            "wait", "--for=condition=Established", name, "--timeout=60s", check=False), timeout=120)
+        plane.wait_established(d["metadata"]["name"])
 
 
 if __name__ == "__main__":

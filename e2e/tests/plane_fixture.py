@@ -10,6 +10,7 @@ namespace that has a loopback interface. The `cluster` fixture is the real thing
 
 import ctypes
 import json
+import os
 import pathlib
 import secrets
 import shutil
@@ -18,14 +19,18 @@ import subprocess
 import tempfile
 import urllib.request
 import ssl
-import uuid
 
 from conftest import PATIENCE, REPO, Cluster, run, wait_until
 from engine_fixture import free_ports
+from kubeclient import NotHere
 
 TOOLS = REPO / "e2e" / "cluster"
 BIN = REPO / "build" / "cluster" / "bin"
 GATES = "--feature-gates=HPAConfigurableTolerance=true"
+# Collecting garbage is a fifth of what these Go programs compute: half as often, for twice the memory.
+THRIFTY = {"GOGC": "250"}
+# Nothing routes to a plane's pods, and a pod with a loopback address makes these fail and try again for ever.
+CONTROLLERS = "--controllers=*,-endpoints-controller,-endpointslice-controller,-endpointslice-mirroring-controller"
 
 
 def die_with_parent():
@@ -73,7 +78,7 @@ class Plane(Cluster):
     def start(self, name, *argv):
         with open(self.folder / f"{name}.log", "ab") as log:
             self.processes[name] = subprocess.Popen([str(a) for a in argv], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                                    cwd=self.folder, preexec_fn=die_with_parent)
+                                                    cwd=self.folder, env=os.environ | THRIFTY, preexec_fn=die_with_parent)
         return self.processes[name]
 
     def stop(self, name, how=signal.SIGTERM):
@@ -107,7 +112,7 @@ class Plane(Cluster):
         self.start("controllers", BIN / f"kube-controller-manager{self.version}", *common, f"--secure-port={self.controller_port}",
                    f"--cert-dir={self.folder}/controllers", "--use-service-account-credentials=true",
                    f"--service-account-private-key-file={self.folder}/sa.key", f"--root-ca-file={self.folder}/apiserver/apiserver.crt",
-                   "--allocate-node-cidrs=false", *self.gates, *self.controller_flags)
+                   "--allocate-node-cidrs=false", CONTROLLERS, *self.gates, *self.controller_flags)
         if self.kwok:
             self.start("scheduler", BIN / "kube-scheduler", *common, f"--secure-port={self.scheduler_port}",
                        f"--cert-dir={self.folder}/scheduler")
@@ -157,19 +162,18 @@ class Plane(Cluster):
         self.kubectl("apply", "--server-side", "--force-conflicts", "-f", REPO / "crds" / "starrocks.com_starrocksclusters.yaml",
                      "-f", REPO / "crds" / "starrocks.com_starrockswarehouses.yaml")
         for kind in ("starrocksclusters", "starrockswarehouses"):
-            # A definition that is younger than its first condition makes kubectl wait fail at once.
-            wait_until(f"{kind} is established", lambda kind=kind: self.kubectl(
-                "wait", "--for=condition=Established", f"crd/{kind}.starrocks.com", "--timeout=60s", check=False))
+            self.wait_established(f"{kind}.starrocks.com")
 
-    def new_namespace(self):
-        name = f"t-{uuid.uuid4().hex[:8]}"
-        self.kubectl("create", "namespace", name)
-        wait_until("service account default", lambda: self.there("-n", name, "sa", "default"))
-        return name
+    def wait_established(self, crd):
+        wait_until(f"{crd} is established", lambda: any((c["type"], c["status"]) == ("Established", "True")
+                                                        for c in self.get("crd", crd)["status"]["conditions"] or ()))
 
     def set_status(self, namespace, kind, name, status):
         """What a kubelet or a controller would report."""
-        self.kubectl("-n", namespace, "patch", kind, name, "--subresource=status", "--type=merge", "-p", json.dumps({"status": status}))
+        try:
+            self.client.write("PATCH", self.client.path(kind, namespace, name, "status?fieldManager=kubectl-patch"), {"status": status})
+        except NotHere:
+            self.kubectl("-n", namespace, "patch", kind, name, "--subresource=status", "--type=merge", "-p", json.dumps({"status": status}))
 
     def fake_node(self, name, labels=None, taints=()):
         """A node that kwok keeps Ready; pods scheduled to it become Ready without running."""

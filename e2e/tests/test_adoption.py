@@ -35,7 +35,8 @@ def plain(o):
 def make(plane, namespace, case, annotations=None):
     """Creates everything as upstream's operator did; gives the CR's name."""
     for i in range(1, 7):
-        plane.fake_node(f"fake-{i}")
+        if not plane.there("node", f"fake-{i}"):
+            plane.fake_node(f"fake-{i}")
     text = (FIXTURES / f"{case}.json").read_text()
     first = json.loads(text)["items"][0]
     was = first["metadata"]["namespace"]
@@ -86,9 +87,8 @@ def managers(o):
 
 
 def objects_of(plane, namespace):
-    kinds = "sts,svc,hpa"
-    text = plane.kubectl("-n", namespace, "get", kinds, "-l", "app.starrocks.ownerreference/name", "-o", "json", "--show-managed-fields")
-    return {f"{o['kind']}/{o['metadata']['name']}": o for o in json.loads(text)["items"]}
+    return {f"{o['kind']}/{o['metadata']['name']}": o for kind in ("sts", "svc", "hpa")
+            for o in plane.get("-n", namespace, kind, "-l", "app.starrocks.ownerreference/name", "--show-managed-fields")["items"]}
 
 
 @pytest.mark.parametrize("case", CASES)

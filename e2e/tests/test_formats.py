@@ -85,7 +85,6 @@ def test_engine_data(folder, catalog):
 @pytest.mark.parametrize("folder", FORMATS, ids=lambda folder: folder.name)
 def test_clusters_and_their_status(folder, plane, plane_namespace, plane_start):
     ns = plane_namespace
-    plane.crds()
     for kept in json.loads((folder / "resources.json").read_text()).values():
         plane.kubectl("-n", ns, "delete", "src", "c", "--ignore-not-found")
         plane.apply([cr(ns, **kept["spec"])])
@@ -116,7 +115,6 @@ def test_a_history_foresees(folder, plane, plane_namespace, tmp_path):
     then = [line.split(" ", 1) for line in (folder / "history.txt").read_text().splitlines()]
     shift = int(time.time()) // 86400 - 1 - int(then[-1][0])
     history = "".join(f"{int(day) + shift} {needs}\n" for day, needs in then)
-    plane.crds()
     plane.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c-roost-history", "namespace": plane_namespace},
                   "data": {"cn": history}}])
     (tmp_path / "fe-token").write_text(TOKEN)

@@ -117,9 +117,7 @@ def test_a_warehouse_has_a_scaled_object_of_its_own(bare, tmp_path):
         start(f"--scaler-url={scaler.url}", f"--scaler-token-file={tmp_path}/token")
         wait_until("the FE's pod", lambda: bare.there("-n", namespace, "pod", "c-fe-0"), 60)
         bare.set_status(namespace, "pod", "c-fe-0", {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
-        text = wait_until("a ScaledObject", lambda: bare.kubectl("-n", namespace, "get", "scaledobject", "w-warehouse-cn", "-o", "json",
-                                                                check=False), 60)
-        spec = json.loads(text)["spec"]
+        spec = wait_until("a ScaledObject", lambda: bare.find("-n", namespace, "scaledobject", "w-warehouse-cn"), 60)["spec"]
         assert spec["scaleTargetRef"] == {"apiVersion": "starrocks.com/v1", "kind": "StarRocksWarehouse", "name": "w"}
         path = f"/v1/namespaces/{namespace}/clusters/w-warehouse/pools/cn"
         assert spec["triggers"][0]["metadata"]["url"] == scaler.url + path and path in scaler.asked

@@ -34,7 +34,6 @@ def pools():
 @pytest.fixture(scope="module")
 def judge(plane):
     """The API server with the CRDs of KEDA, Karpenter and its AWS provider, and ours."""
-    plane.crds()
     go_modules.install(plane, go_modules.keda_crds() + go_modules.karpenter_crds() + go_modules.aws_crds())
     return plane
 

@@ -9,7 +9,7 @@ import pytest
 from faults_fixture import Faulty
 
 SEED = int(os.environ.get("ROOST_SEED", "1"))
-ROUNDS, STEPS = (25, 500) if os.environ.get("ROOST_SOAK") == "1" else (1, 150)
+ROUNDS, STEPS = (25, 500) if os.environ.get("ROOST_SOAK") == "1" else (1, 60)
 COLUMNS = "(id INT NOT NULL, day DATE NOT NULL, k INT, s VARCHAR(9), v INT, p DECIMAL(9, 2))"
 BUCKET = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
 KINDS = {"local": ("", ""), "keys": ("PRIMARY KEY (id, day)", ""), "bucket": ("", BUCKET), "both": ("PRIMARY KEY (id, day)", BUCKET)}

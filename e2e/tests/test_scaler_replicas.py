@@ -35,7 +35,6 @@ def document(scaler):
 
 
 def test_two_agree_and_one_is_enough(plane, plane_namespace, fe, tmp_path):
-    plane.crds()
     lease = ("--lease", f"{plane_namespace}/roost-scaler")
     a = start(tmp_path / "a", plane, plane_namespace, fe, *lease)
     b = None
@@ -81,7 +80,6 @@ def test_two_agree_and_one_is_enough(plane, plane_namespace, fe, tmp_path):
 
 
 def test_a_forecast_comes_from_prior_days_and_outlives_a_scaler(plane, plane_namespace, fe, tmp_path):
-    plane.crds()
     fe.quiet = True
     today = int(time.time()) // 86400
     history = "\n".join(f"{today - day} 4*1440" for day in (3, 2, 1)) + "\n"

@@ -1,4 +1,4 @@
-"""`kubectl get … -o json` without a kubectl, which costs a tenth of a second of processor each time: tests ask often."""
+"""The calls that tests make most, without a kubectl, which costs one or two tenths of a second of processor each time."""
 
 import base64
 import http.client
@@ -13,6 +13,8 @@ from typing import Any
 
 import yaml
 
+JSON = "application/json"
+MANAGED = "--show-managed-fields"
 DISCOVERY = ",".join(f"application/json;g=apidiscovery.k8s.io;v={v};as=APIGroupDiscoveryList" for v in ("v2", "v2beta1"))
 
 
@@ -24,8 +26,8 @@ class Missing(AssertionError):
     """There is no such object."""
 
 
-class Reader:
-    """Reads with the rights of a kubeconfig, over one kept connection a thread."""
+class Client:
+    """Calls with the rights of a kubeconfig, over one kept connection a thread."""
 
     def __init__(self, kubeconfig: str) -> None:
         config = yaml.safe_load(pathlib.Path(kubeconfig).read_text(encoding="utf-8"))
@@ -42,13 +44,14 @@ class Reader:
         self.kinds: dict[str, dict[str, Any]] = {}
         self.local = threading.local()
 
-    def call(self, path: str, accept: str = "application/json") -> tuple[int, Any]:
+    def call(self, path: str, accept: str = JSON, method: str = "GET", body: object = None) -> tuple[int, Any]:
+        headers = {**self.headers, "Accept": accept, "Content-Type": "application/merge-patch+json" if method == "PATCH" else JSON}
         for last in (False, True):
             try:
                 # The server closes a connection that has rested for long.
                 if getattr(self.local, "used", 0) < time.monotonic() - 20:
                     self.local.connection = http.client.HTTPSConnection(self.address.netloc, context=self.tls, timeout=60)
-                self.local.connection.request("GET", path, headers={**self.headers, "Accept": accept})
+                self.local.connection.request(method, path, None if body is None else json.dumps(body), headers)
                 answer = self.local.connection.getresponse()
                 text = answer.read()
                 self.local.used = time.monotonic()
@@ -56,11 +59,11 @@ class Reader:
             except (OSError, http.client.HTTPException) as error:
                 self.local.used = 0
                 if last:
-                    raise AssertionError(f"GET {path}: {error!r}") from error
+                    raise AssertionError(f"{method} {path}: {error!r}") from error
         raise AssertionError("not reached")
 
     def kind(self, name: str) -> dict[str, Any]:
-        """What a name as kubectl takes it stands for: plural, singular or short."""
+        """What a name as kubectl takes it stands for: plural, singular or short; or apiVersion/kind."""
         for root in ("/api", "/apis") if name not in self.kinds else ():
             for group in self.call(root, DISCOVERY)[1]["items"]:
                 of = group["metadata"].get("name", "")
@@ -70,15 +73,39 @@ class Reader:
                         found = {"api": api, "base": f"{root}/{api}", "plural": r["resource"], "kind": r["responseKind"]["kind"],
                                  "namespaced": r["scope"] == "Namespaced"}
                         # The core group and the preferred version come first and keep their names.
-                        for word in (r["resource"], r.get("singularResource"), *r.get("shortNames", [])):
+                        for word in (r["resource"], r.get("singularResource"), *r.get("shortNames", []), f"{api}/{found['kind']}"):
                             self.kinds.setdefault(word, found)
         if name not in self.kinds:
             raise NotHere(name)
         return self.kinds[name]
 
+    def path(self, kind: str, namespace: str, *below: str) -> str:
+        found = self.kind(kind)
+        within = f"/namespaces/{namespace}" if found["namespaced"] and namespace else ""
+        return "/".join([f"{found['base']}{within}", found["plural"], *below])
+
+    def write(self, method: str, path: str, body: object = None) -> None:
+        """What does not succeed is left to kubectl, which says why in its own words."""
+        try:
+            status = self.call(path, method=method, body=body)[0]
+        except AssertionError as error:
+            raise NotHere(path) from error
+        if status >= 300:
+            raise NotHere(path)
+
+    def apply_new(self, o: dict[str, Any], namespace: str | None) -> None:
+        """As `kubectl apply` makes an object that is not there yet."""
+        kind, meta = f"{o['apiVersion']}/{o['kind']}", {**o["metadata"], "annotations": o["metadata"].get("annotations") or {}}
+        if self.kind(kind)["namespaced"]:
+            meta.setdefault("namespace", namespace or "default")
+        applied = {"kubectl.kubernetes.io/last-applied-configuration": json.dumps({**o, "metadata": meta})}
+        path = self.path(kind, namespace or meta.get("namespace", ""))
+        self.write("POST", f"{path}?fieldManager=kubectl-client-side-apply&fieldValidation=Strict",
+                   {**o, "metadata": {**meta, "annotations": meta["annotations"] | applied}})
+
     def get(self, *args: str) -> Any:
         """An object or a list of them, as `kubectl get ARGS -o json` prints it; AssertionError where that would fail."""
-        namespace, labels, rest = "default", "", list(args)
+        namespace, labels, rest = "default", "", [word for word in args if word != MANAGED]
         words: list[str] = []
         while rest:
             word = rest.pop(0)
@@ -95,14 +122,13 @@ class Reader:
         if len(words) not in (1, 2):
             raise NotHere(" ".join(words))
         kind = self.kind(words[0])
-        within = f"/namespaces/{namespace}" if kind["namespaced"] and namespace else ""
-        path = "/".join([f"{kind['base']}{within}", kind["plural"], *words[1:]])
+        path = self.path(words[0], namespace, *words[1:])
         status, found = self.call(path + (f"?labelSelector={urllib.parse.quote(labels)}" if labels else ""))
         if status != 200:
             raise (Missing if status == 404 else AssertionError)(f"get {' '.join(args)}: {status} {found.get('message')}")
         if "items" in found:
             found["items"] = [{"apiVersion": kind["api"], "kind": kind["kind"], **o} for o in found["items"] or []]
-        for o in found.get("items", [found]):
+        for o in found.get("items", [found]) if MANAGED not in args else ():
             o["metadata"].pop("managedFields", None)  # as kubectl leaves them out
         return found
 
