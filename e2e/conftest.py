@@ -221,7 +221,7 @@ def kwok_plane():
 def plane_namespace(plane):
     name = plane.new_namespace()
     yield name
-    plane.drop_namespace(name)
+    plane.leave_namespace(name)
 
 
 @pytest.fixture

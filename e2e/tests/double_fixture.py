@@ -229,4 +229,4 @@ def world(plane, folder):
                 w.kubelet.stop()
             if w.double:
                 w.double.close()
-            plane.kubectl("delete", "namespace", namespace, "--wait=false", check=False)
+            plane.leave_namespace(namespace)

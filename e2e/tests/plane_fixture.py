@@ -8,6 +8,7 @@ namespace that has a loopback interface. The `cluster` fixture is the real thing
         plane.apply([...])
 """
 
+import contextlib
 import ctypes
 import json
 import os
@@ -167,6 +168,12 @@ class Plane(Cluster):
     def wait_established(self, crd):
         wait_until(f"{crd} is established", lambda: any((c["type"], c["status"]) == ("Established", "True")
                                                         for c in self.get("crd", crd)["status"]["conditions"] or ()))
+
+    def leave_namespace(self, name):
+        """Where no pod runs. Removes only what would keep controllers busy: to delete a namespace costs a second of processor."""
+        for kind in ("starrocksclusters", "starrockswarehouses", "pvc"):
+            with contextlib.suppress(NotHere):
+                self.client.write("DELETE", self.client.path(kind, name))
 
     def set_status(self, namespace, kind, name, status):
         """What a kubelet or a controller would report."""

@@ -1,8 +1,8 @@
 """Mutated CRs (Acto's way): each leaf field of our CRD with primitive values, and semantic sequences.
 
 What the API server accepts, the operator must answer with a condition for that very generation and stay alive; putting
-the CR back must bring every object back to what it was. Two lanes: every mutation through the pure step
-(`roost-operator replay`), and on a real control plane a sample of SAMPLE by ROOST_SEED, or all of them with ROOST_SOAK=1.
+the CR back must bring every object back to what it was. Two lanes: REPLAYED mutations through the pure step
+(`roost-operator replay`) and SAMPLE on a real control plane, picked by ROOST_SEED; all of them in both with ROOST_SOAK=1.
 """
 
 import collections
@@ -19,12 +19,12 @@ import time
 import yaml
 
 from conftest import REPO, wait_until
-from fault_plane import SEED, SOAK, Kept, cluster_cr, difference, normal, scene
+from fault_plane import SEED, SOAK, Kept, cluster_cr, difference, normal, sample, scene
 from operator_fixture import OPERATOR
 
 CRD = yaml.safe_load((REPO / "crds/starrocks.com_starrocksclusters.yaml").read_text())
 SPEC = CRD["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
-SAMPLE = 60
+REPLAYED, SAMPLE = 400, 60
 JOBS = int(os.environ.get("ROOST_JOBS", "6"))
 VALUES = {
     "string": ["x", "", "../../etc/passwd\n{{a}}${b}", "y" * 300],
@@ -127,7 +127,7 @@ def mutations():
     return list(primitive()) + list(semantic())
 
 
-# ---- the pure step, all of them ----
+# ---- the pure step ----
 def replay(item):
     name, specs = item
     world = {"now_ms": 1, "cr": {"apiVersion": "starrocks.com/v1", "kind": "StarRocksCluster",
@@ -141,9 +141,10 @@ def replay(item):
     return None
 
 
-def test_every_mutation_through_the_step():
+def test_mutations_through_the_step():
     items = mutations()
     assert len(items) >= 1000
+    items = sample(items, REPLAYED)
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         bad = [line for line in pool.map(replay, items) if line]
     print(f"replayed {len(items)} mutations of {sum(1 for _ in leaves(SPEC))} leaf fields, {len(bad)} bad")
@@ -253,8 +254,8 @@ def chosen():
     if SOAK:
         items = [(f"{i} {name}", specs) for i, (name, specs) in enumerate(primitives + semantics)]
         return pick.sample(items, len(items))
-    sample = pick.sample(primitives, SAMPLE - 12) + pick.sample(semantics, 12)
-    return list(dict([*sample, *(p for p in primitives if p[0] in FOUND)]).items())
+    some = pick.sample(primitives, SAMPLE - 12) + pick.sample(semantics, 12)
+    return list(dict([*some, *(p for p in primitives if p[0] in FOUND)]).items())
 
 
 def test_mutated_clusters_on_a_control_plane(kwok_plane, tmp_path):

@@ -172,19 +172,17 @@ def check_prose(path, text, lines, findings):
 
 
 def check_prefixes(objects, findings):
-    for obj in sorted(objects.glob("*/*/**/*.o")):
-        room = "/".join(obj.relative_to(objects).parts[:2])
-        if obj.stem.endswith(("_test", "_fuzz")) or room not in ARROWS:
-            continue
-        allowed = PREFIXES.get(room, room.split("/")[1] + "_").split()
-        out = subprocess.run(["nm", "-g", "--defined-only", "--format=posix", str(obj)], check=True,
-                             capture_output=True, text=True).stdout
-        for line in out.splitlines():
-            symbol, kind = line.split()[:2]
-            if kind not in "TDBRVW" or symbol.startswith("_"):
-                continue
-            if not symbol.lower().startswith(tuple(allowed)):
-                findings.append(f"{obj.relative_to(objects).with_suffix('.c')}: {symbol} lacks the room's prefix ({' '.join(allowed)})")
+    rooms_of = {str(obj.relative_to(objects)): "/".join(obj.relative_to(objects).parts[:2]) for obj in objects.glob("*/*/**/*.o")}
+    ours = sorted(obj for obj, room in rooms_of.items() if room in ARROWS and not obj.endswith(("_test.o", "_fuzz.o")))
+    if not ours:
+        return
+    out = subprocess.run(["nm", "-A", "-g", "--defined-only", "--format=posix", *ours], cwd=objects, check=True,
+                         capture_output=True, text=True).stdout
+    for line in out.splitlines():
+        obj, symbol, kind = line.replace(": ", " ", 1).split()[:3]
+        allowed = PREFIXES.get(rooms_of[obj], rooms_of[obj].split("/")[1] + "_").split()
+        if kind in "TDBRVW" and not symbol.startswith("_") and not symbol.lower().startswith(tuple(allowed)):
+            findings.append(f"{obj.removesuffix('.o')}.c: {symbol} lacks the room's prefix ({' '.join(allowed)})")
 
 
 def check_format(files, findings):
