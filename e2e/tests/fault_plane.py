@@ -199,7 +199,11 @@ class Scene:
                 and ready[0]["observedGeneration"] == cr["metadata"]["generation"])
 
     def settle(self, name="c", timeout=PATIENCE):
-        wait_until(f"{name} is settled", lambda: self.is_settled(name), timeout, 0.1)
+        try:
+            wait_until(f"{name} is settled", lambda: self.is_settled(name), timeout, 0.1)
+        except AssertionError as error:
+            pods = [(p["metadata"]["name"], p["status"]["phase"], p["metadata"].get("deletionTimestamp")) for p in self.api.items("pods")]
+            raise AssertionError(f"{error}; {self.condition('Ready', name)}; pods, and when they were deleted: {pods}") from error
 
     def quiet(self, seconds=4):
         """At rest, no write."""
