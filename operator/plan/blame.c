@@ -149,7 +149,8 @@ bool step_pod_blame(const json_t *pod, int64_t now, struct blame *b)
 	const char *why = data_get_str(scheduled, "message");
 	if (data_get_str(pod, "metadata.deletionTimestamp"))
 		return false;
-	if (step_condition_is(scheduled, "False")) {
+	/* A scheduler that failed at the pod before this one of its name may say so here, and nobody takes it back. */
+	if (step_condition_is(scheduled, "False") && !data_get_str(pod, "spec.nodeName")) {
 		const char *reason = data_get_str(scheduled, "reason");
 		say(b, reason ? reason : "Unschedulable", NULL,
 		    why ? why : "no node takes the pod");

@@ -247,12 +247,27 @@ static void the_pod_to_blame_is_named(void **state)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		_cleanup_json_ json_t *w = settled(1, 1);
 		json_t *pods = json_object_get(w, "pods");
-		json_object_set_new(json_array_get(pods, json_array_size(pods) - 1), "status",
-		                    parse(cases[i].status));
+		json_t *pod = json_array_get(pods, json_array_size(pods) - 1);
+		json_object_set_new(pod, "status", parse(cases[i].status));
+		if (strcmp(cases[i].reason, "Unschedulable") == 0)
+			json_object_del(json_object_get(pod, "spec"), "nodeName");
 		_cleanup_json_ json_t *plan = plan_of(w);
 		assert_string_equal(condition(plan, "Degraded", "reason"), cases[i].reason);
 		assert_string_equal(condition(plan, "Ready", "status"), "False");
 	}
+}
+
+static void a_pod_on_a_node_is_not_blamed_by_the_scheduler(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = settled(1, 1);
+	json_t *pod = json_array_get(json_object_get(w, "pods"), 0);
+	data_set(pod, "spec.nodeName", json_string("n"));
+	json_t *conditions = json_object_get(json_object_get(pod, "status"), "conditions");
+	json_array_append_new(conditions, json_pack("{s:s, s:s, s:s}", "type", "PodScheduled",
+	                                            "status", "False", "reason", "SchedulerError"));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_string_equal(condition(plan, "Ready", "status"), "True");
 }
 
 static void a_refused_write_is_told(void **state)
@@ -292,6 +307,7 @@ int main(void)
 		cmocka_unit_test(ghosts_are_dropped_by_identity),
 		cmocka_unit_test(the_old_set_goes_when_the_deployment_carries),
 		cmocka_unit_test(the_pod_to_blame_is_named),
+		cmocka_unit_test(a_pod_on_a_node_is_not_blamed_by_the_scheduler),
 		cmocka_unit_test(a_refused_write_is_told),
 		cmocka_unit_test(differences_are_merge_patches),
 	};
