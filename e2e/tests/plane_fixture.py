@@ -167,7 +167,7 @@ class Plane(Cluster):
 
     def wait_established(self, crd):
         wait_until(f"{crd} is established", lambda: any((c["type"], c["status"]) == ("Established", "True")
-                                                        for c in self.get("crd", crd)["status"]["conditions"] or ()))
+                                                        for c in self.get("crd", crd)["status"].get("conditions") or ()))
 
     def leave_namespace(self, name):
         """Where no pod runs. Removes only what would keep controllers busy: to delete a namespace costs a second of processor."""
