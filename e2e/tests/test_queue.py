@@ -15,7 +15,8 @@ CLIENTS = 1000 if SOAK else 200
 LOCAL = "SELECT sum(k), count(*) FROM q.local WHERE k >= %d"
 BUCKET = "SELECT sum(k), count(*) FROM q.bucket WHERE k >= %d"
 ROWS = 500
-SLOW = "SELECT count(*) FROM q.{0} a, q.{0} b, q.{0} c WHERE (a.k * b.k + c.k) % 7 < 9"  # some tenths of a second of work
+HELD = ROWS if SOAK else 80  # rows of the third table in a query that holds a slot
+SLOW = "SELECT count(*) FROM q.{0} a, q.{0} b, q.{0} c WHERE (a.k * b.k + c.k) % 7 < 9"  # about a second of work
 
 
 @pytest.fixture(scope="module")
@@ -79,7 +80,7 @@ def test_many_clients_and_few_slots(engine):
     for i in range(CLIENTS):
         table = ("local", "bucket")[i % 2]
         if i % 10 < 2:  # they hold the slots, behind which the others wait
-            work.append((SLOW.format(table), ((ROWS**3,),)))
+            work.append((SLOW.format(table) + f" AND c.k < {HELD}", ((ROWS**2 * HELD,),)))
         else:
             work.append(((LOCAL if i % 2 else BUCKET) % (i % ROWS), right(i % ROWS)))
         clients.append(Client(engine, work[-1][0]))
