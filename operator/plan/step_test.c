@@ -270,6 +270,21 @@ static void a_pod_on_a_node_is_not_blamed_by_the_scheduler(void **state)
 	assert_string_equal(condition(plan, "Ready", "status"), "True");
 }
 
+static void a_scheduler_that_tries_again_is_waited_for(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = settled(1, 1);
+	json_t *pod = json_array_get(json_object_get(w, "pods"), 0);
+	json_object_del(json_object_get(pod, "spec"), "nodeName");
+	json_object_set_new(pod, "status",
+	                    json_pack("{s:s, s:[{s:s, s:s, s:s}]}", "phase", "Pending",
+	                              "conditions", "type", "PodScheduled", "status", "False",
+	                              "reason", "SchedulerError"));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_string_equal(condition(plan, "Degraded", "reason"), "SchedulerError");
+	assert_string_equal(condition(plan, "Stalled", "status"), "");
+}
+
 static void a_refused_write_is_told(void **state)
 {
 	(void)state;
@@ -308,6 +323,7 @@ int main(void)
 		cmocka_unit_test(the_old_set_goes_when_the_deployment_carries),
 		cmocka_unit_test(the_pod_to_blame_is_named),
 		cmocka_unit_test(a_pod_on_a_node_is_not_blamed_by_the_scheduler),
+		cmocka_unit_test(a_scheduler_that_tries_again_is_waited_for),
 		cmocka_unit_test(a_refused_write_is_told),
 		cmocka_unit_test(differences_are_merge_patches),
 	};
