@@ -52,7 +52,7 @@ HARDEN := -O1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=al
 endif
 CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) -fPIE -ffile-prefix-map=$(CURDIR)=. \
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)
-# Two hundred test programs are linked, by mold in a fifth of the time; what is shipped is linked by the system's linker.
+# Two hundred test programs are linked, by mold in half the time; what is shipped is linked by the system's linker.
 MOLD := $(if $(shell command -v mold 2>/dev/null),-fuse-ld=mold)
 LDFLAGS_ALL = $(if $(SAN),-fsanitize=$(SAN) $(MOLD)) -pie -Wl,-z,relro,-z,now,-z,noexecstack \
 	-Wl,--as-needed $(LDFLAGS)

@@ -28,7 +28,7 @@ from kubeclient import NotHere
 TOOLS = REPO / "e2e" / "cluster"
 BIN = REPO / "build" / "cluster" / "bin"
 GATES = "--feature-gates=HPAConfigurableTolerance=true"
-# Collecting garbage is a fifth of what these Go programs compute: half as often, for twice the memory.
+# Collecting garbage is a fifth of what these Go programs compute: less often, for more memory.
 THRIFTY = {"GOGC": "250"}
 # Nothing routes to a plane's pods, and a pod with a loopback address makes these fail and try again for ever.
 CONTROLLERS = "--controllers=*,-endpoints-controller,-endpointslice-controller,-endpointslice-mirroring-controller"
