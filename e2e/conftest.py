@@ -19,7 +19,7 @@ import yaml
 
 from kubeclient import Client, Missing, NotHere
 
-# The same documents in a tenth of the time: definitions of custom resources are megabytes.
+# The parser in C: definitions of custom resources are megabytes.
 yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 REPO = pathlib.Path(__file__).resolve().parent.parent
@@ -70,7 +70,7 @@ class Cluster:
 
     @functools.cached_property
     def client(self):
-        return Client(self.kubeconfig)
+        return Client(self.kubeconfig, PATIENCE)
 
     def kubectl(self, *args, stdin=None, check=True, timeout=120):
         """Standard output of kubectl."""

@@ -29,7 +29,8 @@ class Missing(AssertionError):
 class Client:
     """Calls with the rights of a kubeconfig, over one kept connection a thread."""
 
-    def __init__(self, kubeconfig: str) -> None:
+    def __init__(self, kubeconfig: str, timeout: float) -> None:
+        self.timeout = timeout
         config = yaml.safe_load(pathlib.Path(kubeconfig).read_text(encoding="utf-8"))
         cluster, user = config["clusters"][0]["cluster"], config["users"][0]["user"]
         self.address = urllib.parse.urlsplit(cluster["server"])
@@ -44,23 +45,29 @@ class Client:
         self.kinds: dict[str, dict[str, Any]] = {}
         self.local = threading.local()
 
+    def send(self, method: str, path: str, body: object, headers: dict[str, str], again: bool) -> tuple[int, Any]:
+        """(status, object). With `again`, a call whose answer was lost is made a second time."""
+        try:
+            # The server closes a connection that has rested for long.
+            if getattr(self.local, "used", 0) < time.monotonic() - 20:
+                self.local.connection = http.client.HTTPSConnection(self.address.netloc, context=self.tls, timeout=self.timeout)
+            self.local.connection.request(method, path, None if body is None else json.dumps(body), self.headers | headers)
+            answer = self.local.connection.getresponse()
+            text = answer.read()
+        except (OSError, http.client.HTTPException):
+            self.local.used = 0
+            if not again:
+                raise
+            return self.send(method, path, body, headers, again=False)
+        self.local.used = time.monotonic()
+        return answer.status, json.loads(text)
+
     def call(self, path: str, accept: str = JSON, method: str = "GET", body: object = None) -> tuple[int, Any]:
-        headers = {**self.headers, "Accept": accept, "Content-Type": "application/merge-patch+json" if method == "PATCH" else JSON}
-        for last in (False, True):
-            try:
-                # The server closes a connection that has rested for long.
-                if getattr(self.local, "used", 0) < time.monotonic() - 20:
-                    self.local.connection = http.client.HTTPSConnection(self.address.netloc, context=self.tls, timeout=60)
-                self.local.connection.request(method, path, None if body is None else json.dumps(body), headers)
-                answer = self.local.connection.getresponse()
-                text = answer.read()
-                self.local.used = time.monotonic()
-                return answer.status, json.loads(text)
-            except (OSError, http.client.HTTPException) as error:
-                self.local.used = 0
-                if last:
-                    raise AssertionError(f"{method} {path}: {error!r}") from error
-        raise AssertionError("not reached")
+        headers = {"Accept": accept, "Content-Type": "application/merge-patch+json" if method == "PATCH" else JSON}
+        try:
+            return self.send(method, path, body, headers, again=True)
+        except (OSError, http.client.HTTPException) as error:
+            raise AssertionError(f"{method} {path}: {error!r}") from error
 
     def kind(self, name: str) -> dict[str, Any]:
         """What a name as kubectl takes it stands for: plural, singular or short; or apiVersion/kind."""

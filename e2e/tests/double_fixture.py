@@ -4,11 +4,9 @@ Service. Service addresses are loopback addresses here, so that the operator rea
 
 import contextlib
 import datetime
-import http.client
 import itertools
 import json
 import pathlib
-import ssl
 import sys
 import threading
 
@@ -25,30 +23,6 @@ def now():
     return datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-class Api:
-    """The API server over one kept connection: kubectl would be a process for each look."""
-
-    def __init__(self, plane):
-        self.plane = plane
-        self.context = ssl.create_default_context(cafile=plane.folder / "apiserver/apiserver.crt")
-        self.connection = None
-
-    def call(self, method, path, body=None, kind="application/merge-patch+json"):
-        for last in (False, True):
-            try:
-                if not self.connection:
-                    self.connection = http.client.HTTPSConnection("127.0.0.1", self.plane.port, context=self.context, timeout=30)
-                self.connection.request(method, path, json.dumps(body) if body is not None else None,
-                                        {"Authorization": f"Bearer {self.plane.token}", "Content-Type": kind})
-                answer = self.connection.getresponse()
-                return answer.status, json.loads(answer.read())
-            except (OSError, http.client.HTTPException):
-                self.connection = None
-                if last:
-                    raise
-        return None
-
-
 class Kubelet(threading.Thread):
     """Reports pods as running, and tells the double which of its nodes live. `broken`: images whose pods never become ready;
     `changes`: (role, pod, image) in the order in which pods became ready; `mute`: pods that have no address yet;
@@ -56,7 +30,7 @@ class Kubelet(threading.Thread):
 
     def __init__(self, plane, namespace, double, tablets=4):
         super().__init__(daemon=True)
-        self.api, self.namespace, self.double, self.tablets = Api(plane), namespace, double, tablets
+        self.api, self.namespace, self.double, self.tablets = plane.client, namespace, double, tablets
         self.known, self.broken, self.mute, self.changes = {}, set(), False, []
         self.high, self.low, self.ended, self.error = {}, {}, threading.Event(), None
         self.start()
@@ -65,7 +39,7 @@ class Kubelet(threading.Thread):
         while not self.ended.wait(0.1):
             try:
                 self.look()
-            except OSError as error:
+            except (AssertionError, OSError) as error:
                 self.error = error
 
     def stop(self):
@@ -73,7 +47,7 @@ class Kubelet(threading.Thread):
         self.join(10)
 
     def look(self):
-        _, pods = self.api.call("GET", f"/api/v1/namespaces/{self.namespace}/pods")
+        _, pods = self.api.call(f"/api/v1/namespaces/{self.namespace}/pods")
         if "items" not in pods:
             return
         seen = {p["metadata"]["uid"]: p for p in pods["items"]}
@@ -109,8 +83,8 @@ class Kubelet(threading.Thread):
                      DEFAULT)
         entry = {"role": role, "name": pod["metadata"]["name"], "ip": ip, "image": image, "ready": ready, "house": house}
         with self.double.lock:  # an entrypoint joins before its pod is ready: nobody is answered in between
-            code, _ = self.api.call("PATCH", f"/api/v1/namespaces/{self.namespace}/pods/{pod['metadata']['name']}/status",
-                                    {"metadata": {"uid": uid}, "status": status})
+            code, _ = self.api.call(f"/api/v1/namespaces/{self.namespace}/pods/{pod['metadata']['name']}/status",
+                                    method="PATCH", body={"metadata": {"uid": uid}, "status": status})
             if code != 200:
                 return
             self.known[uid] = entry

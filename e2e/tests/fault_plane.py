@@ -2,12 +2,10 @@
 
 import contextlib
 import hashlib
-import http.client
 import json
 import os
 import pathlib
 import random
-import ssl
 import sys
 import threading
 import time
@@ -15,6 +13,7 @@ import types
 import uuid
 
 from conftest import PATIENCE, REPO, wait_until
+from kubeclient import Client
 from operator_fixture import OPERATOR, Operator, part
 
 sys.path.insert(0, str(REPO / "e2e"))
@@ -53,29 +52,14 @@ class Api:
               "ingresses": "apis/networking.k8s.io/v1"}
 
     def __init__(self, plane, namespace):
-        self.plane, self.namespace, self.local = plane, namespace, threading.local()
-        self.context = ssl.create_default_context(cafile=plane.folder / "apiserver/apiserver.crt")
+        self.namespace, self.client = namespace, Client(plane.kubeconfig, PATIENCE)
 
     def path(self, plural, name=None):
         return f"/{self.GROUPS.get(plural, 'api/v1')}/namespaces/{self.namespace}/{plural}" + (f"/{name}" if name else "")
 
     def call(self, method, path, body=None, kind="application/json"):
         """(status, object). Reads are tried again; a write whose answer was lost is not."""
-        headers = {"Authorization": f"Bearer {self.plane.token}", "Content-Type": kind}
-        data = None if body is None else json.dumps(body)
-        for last in (method != "GET", True):
-            try:
-                if getattr(self.local, "used", 0) < time.monotonic() - 20:
-                    self.local.connection = http.client.HTTPSConnection("127.0.0.1", self.plane.port, context=self.context, timeout=PATIENCE)
-                self.local.connection.request(method, path, data, headers)
-                answer = self.local.connection.getresponse()
-                self.local.used, text = time.monotonic(), answer.read()
-                return answer.status, json.loads(text)
-            except (OSError, http.client.HTTPException):
-                self.local.used = 0
-                if last:
-                    raise
-        return None
+        return self.client.send(method, path, body, {"Content-Type": kind}, again=method == "GET")
 
     def get(self, plural, name):
         """The object, or None when there is none."""
@@ -104,15 +88,6 @@ class Api:
     def delete(self, plural, name):
         status, answer = self.call("DELETE", self.path(plural, name))
         assert status in (200, 202, 404), answer
-
-
-def namespace_of_its_own(plane):
-    """As Plane.new_namespace, without processes."""
-    api = Api(plane, f"t-{uuid.uuid4().hex[:8]}")
-    status, answer = api.call("POST", "/api/v1/namespaces", {"metadata": {"name": api.namespace}})
-    assert status == 201, answer
-    wait_until("service account default", lambda: api.get("serviceaccounts", "default"), 60, 0.05)
-    return api.namespace
 
 
 def built():
@@ -233,7 +208,7 @@ class Scene:
 
 @contextlib.contextmanager
 def scene(plane, folder, oracle=None, namespace=None):
-    namespace = namespace or namespace_of_its_own(plane)
+    namespace = namespace or plane.new_namespace()
     folder = pathlib.Path(folder) / uuid.uuid4().hex[:6]
     folder.mkdir()
     with Proxy(plane, oracle or Oracle()) as proxy:
@@ -247,7 +222,7 @@ def scene(plane, folder, oracle=None, namespace=None):
                                  f"\n--- refused: {dict(s.oracle.refused)}") from error
         finally:
             s.close()
-            s.api.call("DELETE", f"/api/v1/namespaces/{namespace}")
+            plane.drop_namespace(namespace)
 
 
 def account(s, rules, name="op"):

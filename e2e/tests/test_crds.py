@@ -93,7 +93,7 @@ def here(plane):
     """A namespace for all of these: most write nothing."""
     plane.kubectl("create", "namespace", "crds")
     yield "crds"
-    plane.kubectl("delete", "namespace", "crds", "--wait=false", check=False)
+    plane.drop_namespace("crds")
 
 
 @pytest.mark.parametrize("rule", CREATED)

@@ -31,7 +31,7 @@ def quick(cluster):
         q.sql("INSERT INTO d.kept SELECT r.range FROM range(1000) r")
         yield q
         cluster.kubectl("-n", name, "delete", "src", "--all", "--wait=true", check=False, timeout=180)
-    cluster.kubectl("delete", "namespace", name, "--wait=false", check=False)
+    cluster.drop_namespace(name)
 
 
 @pytest.mark.timeout(3600)

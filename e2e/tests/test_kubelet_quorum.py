@@ -29,7 +29,7 @@ def three(cluster):
         q.start()
         yield q
         cluster.kubectl("-n", name, "delete", "src", "--all", "--wait=true", check=False, timeout=180)
-    cluster.kubectl("delete", "namespace", name, "--wait=false", check=False)
+    cluster.drop_namespace(name)
 
 
 def roles(q):

@@ -16,7 +16,7 @@ import pymysql
 import pytest
 
 from conftest import wait_until
-from double_fixture import Api, World, now
+from double_fixture import World, now
 from engine_fixture import BUILD
 from operator_fixture import operators
 from test_entrypoints import lay_out
@@ -35,7 +35,7 @@ class Kubelet(threading.Thread):
 
     def __init__(self, plane, namespace, folder):
         super().__init__(daemon=True)
-        self.api, self.namespace, self.folder = Api(plane), namespace, folder
+        self.api, self.namespace, self.folder = plane.client, namespace, folder
         self.running, self.ended, self.error = {}, threading.Event(), None
         (folder / "token").write_text("0123456789abcdef\n")
         for name, text in (("mysql", MYSQL), ("hostname", HOSTNAME)):
@@ -54,11 +54,11 @@ class Kubelet(threading.Thread):
         while not self.ended.wait(0.2):
             try:
                 self.look()
-            except OSError as error:
+            except (AssertionError, OSError) as error:
                 self.error = error
 
     def look(self):
-        _, pods = self.api.call("GET", f"/api/v1/namespaces/{self.namespace}/pods")
+        _, pods = self.api.call(f"/api/v1/namespaces/{self.namespace}/pods")
         here = {p["metadata"]["uid"]: p["metadata"]["name"] for p in pods.get("items", [])}
         for uid in [uid for uid in self.running if uid not in here]:
             self.end(self.running.pop(uid)[1])
@@ -101,7 +101,8 @@ class Kubelet(threading.Thread):
 
     def report(self, uid, name, ready):
         ip = self.address(int(name.rsplit("-", 1)[1]))
-        self.api.call("PATCH", f"/api/v1/namespaces/{self.namespace}/pods/{name}/status", {"metadata": {"uid": uid}, "status": {
+        path = f"/api/v1/namespaces/{self.namespace}/pods/{name}/status"
+        self.api.call(path, method="PATCH", body={"metadata": {"uid": uid}, "status": {
             "phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "hostIP": "127.0.0.1",
             "conditions": [{"type": t, "status": str(ready), "lastTransitionTime": now()} for t in ("Ready", "ContainersReady")],
             "containerStatuses": [{"name": "fe", "image": "x", "imageID": "", "ready": ready, "started": True, "restartCount": 0,

@@ -18,7 +18,7 @@ def start(plane, tmp_path):
     with operators(plane, f"{a},{b}", tmp_path) as go:
         yield a, b, go
     for name in (a, b):
-        plane.kubectl("delete", "namespace", name, "--wait=false", check=False)
+        plane.drop_namespace(name)
 
 
 def warehouse(namespace, name="big-loads", **spec):

@@ -136,7 +136,7 @@ def s(plane, tmp_path):
         finally:
             scene.stop()
             for namespace in (data, far):
-                plane.kubectl("delete", "namespace", namespace, "--wait=false", check=False)
+                plane.drop_namespace(namespace)
 
 
 def test_each_pool_follows_its_own_queue(s):
