@@ -1,9 +1,10 @@
 """What the operator renders, judged by a real API server: our examples, the golden cases, and upstream's own examples where a
-copy of its repository lies beside the project.
+clone of its repository lies beside the project, or where ROOST_UPSTREAM says.
 """
 
 import importlib.machinery
 import importlib.util
+import os
 import pathlib
 import subprocess
 
@@ -12,7 +13,7 @@ import yaml
 
 from conftest import REPO
 
-UPSTREAM = pathlib.Path("/work/.mirror/StarRocks+starrocks-kubernetes-operator/repo")
+UPSTREAM = pathlib.Path(os.environ.get("ROOST_UPSTREAM", REPO.parent / "starrocks-kubernetes-operator"))
 EXAMPLES = sorted((REPO / "manifests" / "examples").glob("*.yaml"))
 # Those that a plain server refuses rightly: two address families, a device claim of a pod that has none.
 NOT_HERE = ("extras", "fields", "fields-warehouse")
