@@ -4,9 +4,10 @@
     fe.mode = "nan"                         # see FAULTS; "ok" heals it
 
 Strict: what a scaler must not ask (another path, another statement, a wrong token, two calls at once) is kept in
-`fe.violations`. Requests are counted in `fe.asked`. `fe.watch_recovery()` heals and counts from then on: `fe.cost` is the number
-of requests up to the end of the first whole, good reading (None: not yet), and `fe.due` whether a request came after it: one
-call is in flight per cluster, so whoever asks again has dealt with the answer.
+`fe.violations`. Requests are counted in `fe.asked`; `fe.refused` is the number of the first in this mode whose credentials were
+refused. `fe.watch_recovery()` heals and counts from then on: `fe.cost` is the number of requests up to the end of the first
+whole, good reading (None: not yet), and `fe.due` whether a request came after it: one call is in flight per cluster, so whoever
+asks again has dealt with the answer.
 """
 
 import hashlib
@@ -52,7 +53,7 @@ class Stop(Exception):
 class FeDouble:
     def __init__(self, kind, folder, tls=False):
         self.kind, self.folder, self.tls = kind, folder, tls
-        self.violations, self.asked = [], 0
+        self.violations, self.asked, self.refused = [], 0, None
         self.lock, self.in_flight, self.open = threading.Lock(), 0, set()
         self.http, self.sql = socket.create_server(("127.0.0.1", 0)), socket.create_server(("127.0.0.1", 0))
         self.http_port, self.sql_port = self.http.getsockname()[1], self.sql.getsockname()[1]
@@ -78,7 +79,7 @@ class FeDouble:
     def mode(self, mode):
         """The connections that are open end: what is asked next meets the new mode."""
         assert mode == "ok" or mode == "slow-1" or mode in FAULTS, mode
-        self._mode = mode
+        self.refused, self._mode = None, mode
         with self.lock:
             for connection in list(self.open):
                 try:
@@ -191,6 +192,7 @@ class FeDouble:
         status, body = 200, (self.load() if self.kind == "roost" else self.metrics())
         if self.mode == "wrong-password" and self.kind == "roost":
             status, body = 401, "{}"
+            self.refused = self.refused or self.asked
         elif self.mode == "not-leader" and self.kind == "roost":
             status, body = 503, '{"error":{"message":"not the leader"}}'
         elif self.mode == "garbage":
@@ -237,6 +239,7 @@ class FeDouble:
             if self.mode == "wrong-password" or not proves(login):
                 if self.mode != "wrong-password":
                     self.violations.append("wrong password sent")
+                self.refused = self.refused or self.asked
                 send(connection, 2, b"\xff" + struct.pack("<H", 1045) + b"#28000Access denied")
                 return
             send(connection, 2, b"\0\0\0\2\0\0\0")

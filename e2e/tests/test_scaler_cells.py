@@ -117,6 +117,8 @@ def tell(fes, scaler):
         first[name] = look(scaler, name)
     story["warm"] = {name: [first[name], *later] for name, later in watch(fes, scaler, 2 * MAX_AGE_MS / 1000 + 3).items()}
     story["asked"] = {name: fe.asked - asked[name] for name, fe in fes.items()}
+    # The rest of a reading that began before the fault is no new try.
+    story["asked again"] = {name: fe.asked - fe.refused for name, fe in fes.items() if fe.refused}
     story["warm took"] = time.monotonic() - begun
     story["queries"] = {name: scaler.get(f'/api/v1/query?query=roost_pool_desired%7Bcluster%3D%22{name}%22%7D') for name in fes}
     story["metrics"] = scaler.get("/metrics")[2].decode()
@@ -171,7 +173,7 @@ def test_known_again_within_one_poll(world, kind, fault):
 @pytest.mark.parametrize("kind", ["roost", "starrocks"])
 def test_a_wrong_password_backs_off(world, kind):
     _, _, _, story = world
-    assert story["asked"][f"{kind}-wrong-password"] <= 2 + story["warm took"] / 5, "one each 5 s or more"
+    assert story["asked again"][f"{kind}-wrong-password"] <= 1 + story["warm took"] / 5, "one each 5 s or more"
     assert story["asked"][f"{kind}-rst"] > 4, "others are asked on"
 
 
