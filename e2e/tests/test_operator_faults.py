@@ -121,12 +121,15 @@ def test_a_fault_costs_time_only(kwok_plane, tmp_path, undisturbed):
 def test_410_is_answered_by_a_fresh_list(kwok_plane, tmp_path, how):
     """Never by a watch from the beginning or from the version that was refused, and not in a hot loop."""
     with scene(kwok_plane, tmp_path) as s:
-        s.start()
+        # A watch that the operator gives up on a busy machine would be refused unheard.
+        s.start("operator", f"--watch-idle-seconds={PATIENCE}")
         s.apply(cluster_cr(s.namespace))
         s.settle()
+        wait_until("Services are watched", lambda: any((r.verb, r.plural) == ("WATCH", "services") for r in s.proxy.requests))
         first = len(s.proxy.requests)
         act = actions.watch_gone_at_once if how == "event" else actions.status(410, "Expired")
         rule = s.proxy.rule(act, verb="WATCH", path="/services", times=4)
+        s.proxy.cut_all()
         s.patch({"spec": {"starRocksFeSpec": {"service": {"annotations": {"a": "b"}}}}})
         s.plane.kubectl("-n", s.namespace, "annotate", "svc", "c-fe-service", "x=y")
         wait_until("the watch was refused four times", lambda: rule.fired == 4, 90)
