@@ -40,7 +40,7 @@ class Oracle:
         self.refused = collections.Counter()
         self.lock = threading.Lock()
         self.pods = lambda: []  # the pods as they are now, past the proxy
-        self.disruptions = 0
+        self.disruptions = 0  # well pods that were deleted; a delete that the API server refuses is none
 
     def say(self, write, why):
         self.broken.append(f"{write!r}: {why}")
@@ -56,8 +56,8 @@ class Oracle:
         group = victim["metadata"]["labels"].get("app.starrocks.ownerreference/name")
         unwell = [n for n, p in pods.items() if n != request.name and not is_well(p)
                   and p["metadata"]["labels"].get("app.starrocks.ownerreference/name") == group]
+        request.disrupts = True
         with self.lock:
-            self.disruptions += 1
             if unwell:
                 self.broken.append(f"pod {request.name} was ready and is deleted while {unwell} are not")
 
@@ -68,6 +68,7 @@ class Oracle:
         write = Write(request, reply)
         with self.lock:
             self.writes.append(write)
+            self.disruptions += getattr(request, "disrupts", False)
             if write.plural != "leases" and OPERATOR.match(write.identity):
                 for check in (self.destructive, self.shrinking, self.owners, self.generations, self.secrecy):
                     check(write)
