@@ -68,7 +68,7 @@ class Oracle:
         write = Write(request, reply)
         with self.lock:
             self.writes.append(write)
-            self.disruptions += getattr(request, "disrupts", False)
+            self.disruptions += request.disrupts
             if write.plural != "leases" and OPERATOR.match(write.identity):
                 for check in (self.destructive, self.shrinking, self.owners, self.generations, self.secrecy):
                     check(write)

@@ -30,6 +30,7 @@ class Request:
         part = re.match(r"/(?:api/v1|apis/[^/]+/[^/]+)(?:/namespaces/([^/]+)(?=/))?/([^/]+)(?:/([^/]+))?(?:/([^/]+))?$", self.path)
         self.namespace, self.plural, self.name, self.sub = part.groups() if part else (None, "", None, None)
         self.verb, self.status = self.method, None
+        self.disrupts = False  # the oracle found that it would delete a well pod
         if self.method == "GET" and "watch" in self.query:
             self.verb = "WATCH"
         elif self.method == "GET" and not self.name:
