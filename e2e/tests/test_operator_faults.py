@@ -7,9 +7,11 @@ ROOST_SEED. Where a fault must show (RBAC, quota) the Degraded condition is look
 
 import asyncio
 import concurrent.futures
+import itertools
 import json
 import os
 import signal
+import statistics
 import time
 import urllib.request
 
@@ -171,11 +173,11 @@ def test_conflicts_on_one_cluster_hold_up_no_other(kwok_plane, tmp_path):
         s.start()
         s.apply(cluster_cr(s.namespace), cluster_cr(s.namespace, "d"))
         s.settle("d")
-        wait_until("the other one was refused several times", lambda: rule.fired >= 3, 60)
-        began, before = time.monotonic(), rule.fired
-        time.sleep(5)
-        fired = rule.fired - before
-        assert fired <= 2 * (time.monotonic() - began), "more than 2 requests a second for one cluster"
+        wait_until("the other one was refused in eight tries", lambda: len(rule.exchanges) >= 16)
+        # A try is an apply and a forced one. Each of the two statuses that tell of it brings one try ahead of its time.
+        tries = [began for began, _ in rule.exchanges[:16:2]]
+        pauses = [round(b - a, 2) for a, b in itertools.pairwise(tries)]
+        assert statistics.median(pauses) >= 1 and sum(pauses) >= len(pauses) - 2, f"more than 2 requests a second: {pauses}"
         s.proxy.calm()
         s.settle("c", 180)
 
