@@ -119,8 +119,10 @@ class Cluster:
 
     def drop_namespace(self, name):
         """Without waiting for it."""
-        with contextlib.suppress(NotHere):
+        try:
             self.client.write("DELETE", self.client.path("namespaces", "", name))
+        except NotHere:
+            self.kubectl("delete", "namespace", name, "--wait=false", check=False)
 
     def wait_pod(self, namespace, pod, condition="Ready", timeout=90):
         timeout = max(timeout, PATIENCE)
