@@ -23,24 +23,32 @@ def now():
     return datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-class Kubelet(threading.Thread):
+class Poller(threading.Thread):
+    """Calls look() until it is ended. A look that fails is tried again, and told: it may be why a test waits in vain."""
+
+    def __init__(self, every):
+        super().__init__(daemon=True)
+        self.every, self.ended = every, threading.Event()
+
+    def run(self):
+        while not self.ended.wait(self.every):
+            try:
+                self.look()
+            except (AssertionError, OSError) as error:
+                print(f"{type(self).__name__}: {error!r}", file=sys.stderr)
+
+
+class Kubelet(Poller):
     """Reports pods as running, and tells the double which of its nodes live. `broken`: images whose pods never become ready;
     `changes`: (role, pod, image) in the order in which pods became ready; `mute`: pods that have no address yet;
     `high`, `low`: the most and the fewest ready pods of a role."""
 
     def __init__(self, plane, namespace, double, tablets=4):
-        super().__init__(daemon=True)
+        super().__init__(every=0.1)
         self.api, self.namespace, self.double, self.tablets = plane.client, namespace, double, tablets
         self.known, self.broken, self.mute, self.changes = {}, set(), False, []
-        self.high, self.low, self.ended, self.error = {}, {}, threading.Event(), None
+        self.high, self.low = {}, {}
         self.start()
-
-    def run(self):
-        while not self.ended.wait(0.1):
-            try:
-                self.look()
-            except (AssertionError, OSError) as error:
-                self.error = error
 
     def stop(self):
         self.ended.set()

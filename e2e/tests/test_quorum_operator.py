@@ -16,7 +16,7 @@ import pymysql
 import pytest
 
 from conftest import wait_until
-from double_fixture import World, now
+from double_fixture import Poller, World, now
 from engine_fixture import BUILD
 from operator_fixture import operators
 from test_entrypoints import lay_out
@@ -30,13 +30,13 @@ HOSTNAME = '#!/bin/bash\necho "$POD_FQDN"\n'
 ENTER = 'mount --bind "$HOSTS" /etc/hosts && exec "$@"'
 
 
-class Kubelet(threading.Thread):
+class Kubelet(Poller):
     """Runs what the API server has as pods of front ends; a volume goes with its claim."""
 
     def __init__(self, plane, namespace, folder):
-        super().__init__(daemon=True)
+        super().__init__(every=0.2)
         self.api, self.namespace, self.folder = plane.client, namespace, folder
-        self.running, self.ended, self.error = {}, threading.Event(), None
+        self.running = {}
         (folder / "token").write_text("0123456789abcdef\n")
         for name, text in (("mysql", MYSQL), ("hostname", HOSTNAME)):
             (folder / name).write_text(text)
@@ -49,13 +49,6 @@ class Kubelet(threading.Thread):
 
     def fqdn(self, number):
         return f"c-fe-{number}.c-fe-search.{self.namespace}.svc.cluster.local"
-
-    def run(self):
-        while not self.ended.wait(0.2):
-            try:
-                self.look()
-            except (AssertionError, OSError) as error:
-                self.error = error
 
     def look(self):
         _, pods = self.api.call(f"/api/v1/namespaces/{self.namespace}/pods")
