@@ -37,6 +37,7 @@ class Oracle:
         self.may_lower, self.may_delete_claims = may_lower, may_delete_claims
         self.replicas, self.secrets, self.foreign, self.sets = {}, set(), set(), {}
         self.set_owners = {}
+        self.deleted: set[str] = set()  # uids of CRs that a test has deleted
         self.refused = collections.Counter()
         self.lock = threading.Lock()
         self.pods = lambda: []  # the pods as they are now, past the proxy
@@ -93,6 +94,8 @@ class Oracle:
         key, now = (w.namespace, w.name), w.answer.get("spec", {}).get("replicas", 1)
         # What is made for another CR of the same name begins anew.
         owner = w.answer["metadata"].get("ownerReferences", [{}])[0].get("uid")
+        if owner in self.deleted and w.created:  # made again by an operator that has not heard of it yet
+            return
         before = self.replicas.get(key) if owner == self.set_owners.setdefault(key, owner) else None
         self.set_owners[key] = owner
         if before is not None and now < before and not self.may_lower(w.plural, w.name, before, now):

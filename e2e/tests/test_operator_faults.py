@@ -425,15 +425,24 @@ def test_a_compaction_of_etcd_is_survived(bare_plane, tmp_path):
 
 
 def test_the_crd_goes_and_comes_back(bare_plane, tmp_path):
-    """Removing the CRD removes every cluster."""
+    """Removing the CRD removes every cluster, also for an operator whose watch is cut off meanwhile."""
     with scene(bare_plane, tmp_path) as s:
         s.start()
         s.apply(cluster_cr(s.namespace))
         s.settle()
-        bare_plane.kubectl("delete", "crd", "starrocksclusters.starrocks.com", timeout=180)
-        time.sleep(5)
-        first = len(s.proxy.requests)
+        cut_off = s.proxy.rule(actions.status(503, "ServiceUnavailable"), verb="WATCH", path="/starrocksclusters")
+        s.proxy.cut_all()
+        wait_until("its watch is refused", lambda: cut_off.fired)
+        s.oracle.deleted.add(s.cr()["metadata"]["uid"])
+        bare_plane.kubectl("delete", "crd", "starrocksclusters.starrocks.com", timeout=PATIENCE)
+        s.proxy.calm()
+        wait_until("its list is told 404", lambda: any(
+            (r.verb, r.plural, r.status) == ("LIST", "starrocksclusters", 404) for r in s.proxy.requests))
+        s.quiet()
+        first, writes = len(s.proxy.requests), len(s.own_writes())
+        s.api.delete("services", "c-be-service")
         time.sleep(10)
+        assert not s.own_writes()[writes:], "a cluster that is gone is still served"
         asked = sum(r.plural == "starrocksclusters" for r in s.proxy.requests[first:])
         assert asked < 40, f"a hot loop without the CRD: {asked} requests in 10 s"
         assert s.alive() and not s.deletes()

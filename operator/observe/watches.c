@@ -97,12 +97,20 @@ static void on_listed(void *arg, struct str item)
 	observe_store_listed(o->all->config.store, o->number, item);
 }
 
+/* Clusters go with their CRD, and a watch that was cut off meanwhile never hears of it. Before the first list there is
+ * nothing to forget, and the operator is not ready. */
+static bool lost_its_clusters(const struct one *o)
+{
+	return collections[o->number % KINDS].kind == &KUBE_CLUSTER && o->listing &&
+	       observe_store_synced(o->all->config.store, o->number);
+}
+
 /* Whether the kind is not there for us: its CRD is missing, or what we may not list is something that no cluster needs. */
 static bool counts_as_absent(struct one *o, int rc)
 {
 	bool optional = collections[o->number % KINDS].optional;
 	if (rc == KUBE_NOT_FOUND)
-		return optional;
+		return optional || lost_its_clusters(o);
 	if (rc != KUBE_FORBIDDEN || !o->listing)
 		return false;
 	return optional || (collections[o->number % KINDS].spare && ++o->refusals >= REFUSALS);
@@ -116,7 +124,7 @@ static void on_trouble(void *arg, int rc, const struct err *err)
 		/* The watch goes on asking: that is how a later installation, or right, is seen. */
 		set_refused(o, rc == KUBE_FORBIDDEN ? err->msg : NULL);
 		observe_store_absent(o->all->config.store, o->number);
-		if (rc == KUBE_NOT_FOUND)
+		if (rc == KUBE_NOT_FOUND && collections[o->number % KINDS].optional)
 			return;
 	}
 	observe_metric_add(OBSERVE_WATCH_TROUBLES, 1);
