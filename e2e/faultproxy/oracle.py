@@ -92,10 +92,10 @@ class Oracle:
         if w.plural != "statefulsets" or w.sub or not isinstance(w.answer, dict) or w.verb == "DELETE":
             return
         key, now = (w.namespace, w.name), w.answer.get("spec", {}).get("replicas", 1)
-        # What is made for another CR of the same name begins anew.
         owner = w.answer["metadata"].get("ownerReferences", [{}])[0].get("uid")
         if owner in self.deleted and w.created:  # made again by an operator that has not heard of it yet
             return
+        # What is made for another CR of the same name begins anew.
         before = self.replicas.get(key) if owner == self.set_owners.setdefault(key, owner) else None
         self.set_owners[key] = owner
         if before is not None and now < before and not self.may_lower(w.plural, w.name, before, now):

@@ -10,6 +10,7 @@ import subprocess
 import pymysql
 import pytest
 
+from conftest import PATIENCE
 from engine_fixture import Engine
 from quorum_fixture import Quorum
 
@@ -148,6 +149,6 @@ def test_all_disks_are_lost():
         (e.folder / "old").rename(meta)
         fe = e.start("fe", *e.fe_command)
         e.wait("it is refused", lambda: "catalog is of the past" in fe.log.read_text())
-        e.wait("it listens, which may be later", lambda: not socket.create_connection(("127.0.0.1", e.query_port)).close())
+        e.wait("it listens, which may be later", lambda: not socket.create_connection(("127.0.0.1", e.query_port), PATIENCE).close())
         with pytest.raises(pymysql.MySQLError, match="dropped"):
             e.sql("SHOW DATABASES")
