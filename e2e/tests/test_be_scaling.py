@@ -26,8 +26,8 @@ def test_out_on_the_signal_and_never_in(w):
     assert w.replicas("be") == 2
     w.scaler.desired = 3
     wait_until("a third backend", lambda: w.replicas("be") == 3, 60)
+    assert w.status()["starRocksBeStatus"]["scaledTo"] == 3  # noted before the set grows
     w.settle()
-    assert w.status()["starRocksBeStatus"]["scaledTo"] == 3
     # Less, nothing, silence: it stays, and no backend is emptied.
     for desired in (1, 0, None):
         w.scaler.desired = desired

@@ -50,6 +50,8 @@ void step_wait(struct step *s, const char *fmt, ...) __attribute__((format(print
 void step_requeue(struct step *s, int64_t ms);
 void step_ask(struct step *s, int64_t ms);
 void step_delete(struct step *s, const char *kind, const json_t *live);
+/* The operator's own status brings no next look: what waits for a number to stand there asks for one in this time. */
+enum { STEP_NOTED_MS = 1000 };
 
 /* ---- objects ---- */
 /* Whether objects of the kind are left alone since they cannot be read; says that one is wanted (refused.c). */

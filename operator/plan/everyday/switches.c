@@ -9,7 +9,7 @@
 #define NOTE "hibernatedReplicas"
 static const char *const status_key[MODEL_ROLES] = { "starRocksFeStatus", "starRocksBeStatus",
 	                                             "starRocksCnStatus" };
-enum { DAY_MIN = 24 * 60, LOOK_DAYS = 8, MIN_MS = 60000, NOTED_MS = 1000 };
+enum { DAY_MIN = 24 * 60, LOOK_DAYS = 8, MIN_MS = 60000 };
 
 void step_switches(struct step *s)
 {
@@ -123,7 +123,7 @@ static int64_t going_to_sleep(struct step *s, enum model_role role)
 				"status.%s is not kept by the API server: the CRDs are older than "
 				"the operator; nothing is stopped before they are applied anew",
 				unkept);
-		step_requeue(s, NOTED_MS);
+		step_requeue(s, STEP_NOTED_MS);
 		return have;
 	}
 	if (has_pods(s, role))

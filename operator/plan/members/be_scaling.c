@@ -29,11 +29,16 @@ void step_scale_backends(struct step *s, struct model_cluster *m)
 	    !s->everyday.hibernating && data_get_int(wish, "replicas", 0) > n)
 		n = data_get_int(wish, "replicas", 0);
 	n = n > max ? max : n;
-	if (n > before && n > part->replicas)
+	s->members.be_scaled = n;
+	if (n > before && n > part->replicas) {
 		step_event(s, "Normal", "BackendsAdded",
 		           "queries wait for backends: %lld of them are wanted, at most %lld",
 		           (long long)n, (long long)max);
-	s->members.be_scaled = n;
+		/* A backend that no status tells of would be emptied as soon as the scaler wants fewer. */
+		step_wait(s, "backends are to be added: their number is noted first");
+		step_requeue(s, STEP_NOTED_MS);
+		n = before;
+	}
 	if (n > part->replicas)
 		part->replicas = n;
 }

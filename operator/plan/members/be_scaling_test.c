@@ -8,6 +8,13 @@ static int64_t shall(const json_t *w, const json_t *plan)
 	         : data_get_int(object_of(w, "StatefulSet/c-be"), "spec.replicas", -1);
 }
 
+/* The next look, after the plan's status was written. */
+static json_t *plan_after(json_t *w, const json_t *plan)
+{
+	json_object_set(json_object_get(w, "cr"), "status", json_object_get(plan, "status"));
+	return plan_of(w);
+}
+
 static void only_up(void **state)
 {
 	(void)state;
@@ -44,11 +51,13 @@ static void only_up(void **state)
 			json_object_set_new(w, "wanted_be",
 			                    json_pack("{s:i, s:I}", "replicas", cases[i].wish,
 			                              "at_ms", NOW_MS - cases[i].age_s * 1000));
-		_cleanup_json_ json_t *plan = plan_of(w);
+		_cleanup_json_ json_t *first = plan_of(w);
+		_cleanup_json_ json_t *plan = plan_after(w, first);
 		int64_t n = shall(w, plan);
 		/* Disabled: backends go the usual, careful way; here the FE does not answer, so all stay. */
 		bool careful = cases[i].scaling && strstr(cases[i].scaling, "false");
-		if (n != (careful ? 5 : cases[i].shall))
+		if (n != (careful ? 5 : cases[i].shall) || shall(w, first) > n ||
+		    shall(w, first) < data_get_int(status, "scaledTo", 3))
 			fail_msg("case %zu: %lld", i, (long long)n);
 		if (!careful && strstr(cases[i].status, "5") &&
 		    data_get_int(plan, "status.starRocksBeStatus.scaledTo", 0) < 5)
@@ -56,7 +65,7 @@ static void only_up(void **state)
 	}
 }
 
-/* Out is remembered, and said once. */
+/* Out is remembered before it is done, and said once. */
 static void what_was_raised_is_remembered(void **state)
 {
 	(void)state;
@@ -66,11 +75,14 @@ static void what_was_raised_is_remembered(void **state)
 	json_object_set_new(w, "wanted_be",
 	                    json_pack("{s:i, s:I}", "replicas", 4, "at_ms", NOW_MS));
 	_cleanup_json_ json_t *plan = plan_of(w);
-	assert_int_equal(shall(w, plan), 4);
+	assert_int_equal(shall(w, plan), 3);
 	assert_int_equal(data_get_int(plan, "status.starRocksBeStatus.scaledTo", 0), 4);
 	assert_string_equal(data_get_str(plan, "events.0.reason"), "BackendsAdded");
+	assert_in_range(data_get_int(plan, "requeue_ms", 0), 1, 1000);
+	_cleanup_json_ json_t *noted = plan_after(w, plan);
+	assert_int_equal(shall(w, noted), 4);
+	assert_int_equal(json_array_size(json_object_get(noted, "events")), 0);
 	/* Asleep nothing is wished for, and it wakes up to the number with its data. */
-	json_object_set(json_object_get(w, "cr"), "status", json_object_get(plan, "status"));
 	data_set(w, "cr.spec.hibernate", json_true());
 	_cleanup_json_ json_t *asleep = plan_of(w);
 	assert_int_equal(data_get_int(asleep, "status.starRocksBeStatus.scaledTo", 0), 4);
