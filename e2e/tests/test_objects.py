@@ -46,7 +46,8 @@ WANT = [(g, len(range(g, ROWS, 17)), sum(range(g, ROWS, 17))) for g in range(17)
 def test_columns_that_nobody_reads_are_not_fetched(engine):
     assert list(engine.sql(NUMBERS)) == WANT
     assert engine.sql(TEXTS) == ((1000, 1000, 25),)
-    whole = engine.cache("used_bytes")
+    # Not what the cache uses: it may be writing decoded columns beside the object by now.
+    whole, = (file.stat().st_size for file in (engine.folder / "cn0/datacache").glob("*.parquet"))
     engine.fresh()
     assert list(engine.sql(NUMBERS)) == WANT
     part = engine.cache("fetched_bytes_total")
