@@ -225,10 +225,11 @@ static uint32_t first_connection(struct fe *fe)
 {
 	char block[5];
 	struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
-	size_t n = meta_frontends(fe->meta, all);
+	/* One that joins has no list yet, or only the beginning of the log, in which it is not. */
+	bool alone = meta_frontends(fe->meta, all) == 1 && all[0].self;
 	free(all);
 	fd_random_hex(block, 2);
-	return n > 1 ? (uint32_t)strtoul(block, NULL, 16) << 15 : 0;
+	return alone ? 0 : (uint32_t)strtoul(block, NULL, 16) << 15;
 }
 
 static int start_wire(struct fe *fe, struct err *err)

@@ -40,6 +40,18 @@ def test_any_of_them_serves(quorum):
         assert quorum.frontends(fe=fe).keys() == rows.keys()
 
 
+def test_a_number_names_one_connection(quorum):
+    """Also at front ends that have just joined: KILL has nothing else to go by."""
+    with contextlib.ExitStack() as stack:
+        at = [[stack.enter_context(quorum.connect(fe=fe)) for _ in range(40)] for fe in range(3)]
+        assert len({connection.thread_id() for connections in at for connection in connections}) == 120
+        quorum.sql(f"KILL {at[1][0].thread_id()}", fe=2)
+        with pytest.raises(pymysql.OperationalError):
+            at[1][0].query("SELECT 1")
+        for connection in at[0] + at[1][1:] + at[2]:
+            connection.query("SELECT 1")
+
+
 def test_http_of_any_of_them(quorum):
     """A Stream Load finds its way through each."""
     def curl(fe, path, *more):
