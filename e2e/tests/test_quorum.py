@@ -40,15 +40,26 @@ def test_any_of_them_serves(quorum):
         assert quorum.frontends(fe=fe).keys() == rows.keys()
 
 
-def test_a_number_names_one_connection(quorum):
+def test_a_number_names_one_connection():
     """Also at front ends that have just joined: KILL has nothing else to go by."""
-    with contextlib.ExitStack() as stack:
-        at = [[stack.enter_context(quorum.connect(fe=fe)) for _ in range(40)] for fe in range(3)]
-        assert len({connection.thread_id() for connections in at for connection in connections}) == 120
-        quorum.sql(f"KILL {at[1][0].thread_id()}", fe=2)
+    with Quorum(fes=1, be=0) as q, contextlib.ExitStack() as stack:
+        # Several, and a log to fetch: in about every second run one of them listens before it has all of it.
+        for i in range(300):
+            q.sql(f"CREATE DATABASE d{i}")
+        for fe in range(1, 5):
+            q.add_fe(fe)
+        # Numbers that begin at 1 would reach those that the first one gives now.
+        n = 1 + q.sql("SELECT connection_id()")[0][0]
+        here = [stack.enter_context(q.connect(fe=0)) for _ in range(2)]
+        for fe in range(1, 5):
+            for _ in range(n):
+                with q.connect(fe=fe) as connection:
+                    assert connection.thread_id() not in [other.thread_id() for other in here]
+        there = stack.enter_context(q.connect(fe=1))
+        q.sql(f"KILL {there.thread_id()}", fe=2)
         with pytest.raises(pymysql.OperationalError):
-            at[1][0].query("SELECT 1")
-        for connection in at[0] + at[1][1:] + at[2]:
+            there.query("SELECT 1")
+        for connection in here:
             connection.query("SELECT 1")
 
 
