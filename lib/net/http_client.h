@@ -22,6 +22,7 @@
 struct http_client;
 
 struct http_tls { /* all optional; paths are read at each new connection, so that rotation works */
+	/* A CA that is given is trusted alone; without one, the system's are. */
 	const char *ca_file;
 	const char *cert_file, *key_file;
 	struct str ca_pem; /* instead of ca_file */

@@ -85,6 +85,9 @@ static void set_tls(CURL *easy, const struct http_tls_copy *t)
 		set_blob(easy, CURLOPT_CAINFO_BLOB, t->ca_pem, t->ca_pem_len);
 	else if (t->ca_file)
 		curl_easy_setopt(easy, CURLOPT_CAINFO, t->ca_file);
+	/* Debian's curl looks into the system's folder of CAs as well, unless it is taken away. */
+	if (t->ca_pem || t->ca_file)
+		curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
 	if (t->cert_pem)
 		set_blob(easy, CURLOPT_SSLCERT_BLOB, t->cert_pem, t->cert_pem_len);
 	else if (t->cert_file)

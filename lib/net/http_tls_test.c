@@ -1,11 +1,13 @@
 /* TLS both ways: verification, reload without restart, client certificates. */
 #include <errno.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -189,6 +191,43 @@ static void certificates_are_verified_and_reloaded(void **state)
 	free_pem(&b);
 }
 
+#define SYSTEM_CAS "/etc/ssl/certs"
+
+/* Makes ca the system's one authority, for this thread alone: in the bundle and under its hash. */
+static void let_the_system_trust(const struct buf *ca)
+{
+	assert_int_equal(unshare(CLONE_NEWNS), 0);
+	assert_int_equal(mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+	assert_int_equal(mount("none", SYSTEM_CAS, "tmpfs", 0, NULL), 0);
+	BIO *bio = BIO_new_mem_buf(ca->p, (int)ca->len);
+	X509 *x = PEM_read_bio_X509(bio, NULL, NULL, NULL);
+	autofree char *hashed = xasprintf(SYSTEM_CAS "/%08lx.0", X509_subject_name_hash(x));
+	X509_free(x);
+	BIO_free(bio);
+	write_text(hashed, ca);
+	write_text(SYSTEM_CAS "/ca-certificates.crt", ca);
+}
+
+static void a_named_authority_is_the_only_one(void **state)
+{
+	(void)state;
+	struct pem public = make_pem(), ours = make_pem();
+	write_text(cert_path, &public.cert);
+	write_text(key_path, &public.key);
+	write_text(ca_path, &ours.cert);
+	struct http_server *s = start(false);
+	struct http_tls as_text = { .ca_pem = pem_str(&ours.cert) },
+			as_file = { .ca_file = ca_path };
+	let_the_system_trust(&public.cert);
+	assert_int_equal(try_get(s, NULL, "https"), 200);
+	assert_int_equal(try_get(s, &as_text, "https"), -EPROTO);
+	assert_int_equal(try_get(s, &as_file, "https"), -EPROTO);
+	assert_int_equal(umount(SYSTEM_CAS), 0);
+	http_server_stop(s, 100);
+	free_pem(&public);
+	free_pem(&ours);
+}
+
 static void clients_need_a_certificate(void **state)
 {
 	(void)state;
@@ -318,6 +357,7 @@ int main(void)
 	(void)snprintf(ca_path, sizeof(ca_path), "%s/ca.crt", dir);
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(certificates_are_verified_and_reloaded),
+		cmocka_unit_test(a_named_authority_is_the_only_one),
 		cmocka_unit_test(clients_need_a_certificate),
 		cmocka_unit_test(a_body_is_refused_over_tls_too),
 		cmocka_unit_test(one_port_takes_both),
