@@ -60,15 +60,21 @@ static inline void let_anybody_lead(void)
 	atomic_store(&only_candidate, 0);
 }
 
-static inline int free_port(void)
+/* Each is held until all are chosen: the kernel may give one that was closed again at once. */
+static inline void free_ports(int ports[FES])
 {
-	struct sockaddr_in sa = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
-	socklen_t len = sizeof(sa);
-	int fd = socket(AF_INET, SOCK_STREAM, 0);
-	assert_int_equal(bind(fd, (struct sockaddr *)&sa, len), 0);
-	assert_int_equal(getsockname(fd, (struct sockaddr *)&sa, &len), 0);
-	close(fd);
-	return ntohs(sa.sin_port);
+	int fds[FES];
+	for (int i = 0; i < FES; i++) {
+		struct sockaddr_in sa = { .sin_family = AF_INET,
+			                  .sin_addr = { htonl(INADDR_LOOPBACK) } };
+		socklen_t len = sizeof(sa);
+		fds[i] = socket(AF_INET, SOCK_STREAM, 0);
+		assert_int_equal(bind(fds[i], (struct sockaddr *)&sa, len), 0);
+		assert_int_equal(getsockname(fds[i], (struct sockaddr *)&sa, &len), 0);
+		ports[i] = ntohs(sa.sin_port);
+	}
+	for (int i = 0; i < FES; i++)
+		close(fds[i]);
 }
 
 static inline int make(void **state)
@@ -79,10 +85,9 @@ static inline int make(void **state)
 	if (!mkdtemp(f->dir))
 		return -1;
 	(void)snprintf(f->token, sizeof(f->token), "%s/token", f->dir);
-	for (int i = 0; i < FES; i++) {
-		f->ports[i] = free_port();
+	free_ports(f->ports);
+	for (int i = 0; i < FES; i++)
 		f->folders[i] = xasprintf("%s/%d", f->dir, i);
-	}
 	(void)snprintf(f->helper, sizeof(f->helper), "127.0.0.1:%d", f->ports[0]);
 	*state = f;
 	let_anybody_lead();
