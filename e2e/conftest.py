@@ -144,6 +144,7 @@ def pytest_generate_tests(metafunc):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "cluster: runs on a real Kubernetes")
+    config.addinivalue_line("markers", "late: comes last, since a fresh machine builds its programs while the others run")
     config.addinivalue_line("markers", "down: ends the local Kubernetes")
 
 
@@ -152,6 +153,7 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if "cluster" in getattr(item, "fixturenames", ()):
             item.add_marker(pytest.mark.cluster)
+    items.sort(key=lambda item: [item.get_closest_marker(name) is not None for name in ("down", "late")])
 
 
 @pytest.fixture(scope="session")

@@ -51,6 +51,7 @@ def test_kwok_nodes_and_pods_become_ready(cluster, namespace):
         cluster.kubectl("delete", "node", node, check=False)
 
 
+@pytest.mark.late
 def test_keda_answers_on_the_aggregation_layer(cluster, namespace):
     """A ScaledObject makes an HPA: KEDA watches, and the API server reaches its adapter."""
     with_part(cluster, "keda")
@@ -69,6 +70,7 @@ def test_keda_answers_on_the_aggregation_layer(cluster, namespace):
     wait_until("KEDA scales from zero", lambda: cluster.get("-n", namespace, "deployment", "d")["spec"]["replicas"] >= 1, timeout=60)
 
 
+@pytest.mark.late
 def test_karpenter_makes_a_node_for_a_pod(cluster, namespace):
     with_part(cluster, "karpenter")
     pool = f"pool-{namespace}"

@@ -11,6 +11,7 @@ SCALING = {"minReplicas": 0, "maxReplicas": 3, "slotsPerNode": 2, "waitTargetSec
            "keda": {"cooldownSeconds": 5}}
 
 
+@pytest.mark.late
 @pytest.mark.timeout(1500)
 def test_keda_scales_our_cluster_from_none_to_many_and_back(cluster, namespace):
     if cluster.foreign:
