@@ -118,9 +118,9 @@ class Kept:
 class Scene:
     """One namespace, one proxy, operators that see the API server through it; the test itself looks past the proxy."""
 
-    def __init__(self, plane, namespace, folder, proxy):
+    def __init__(self, plane, namespace, folder, proxy, flags=()):
         self.plane, self.namespace, self.folder, self.proxy = plane, namespace, pathlib.Path(folder), proxy
-        self.oracle, self.started, self.gates = proxy.oracle, [], {}
+        self.oracle, self.started, self.gates, self.flags = proxy.oracle, [], {}, flags
         self.api, self.began = Api(plane, namespace), time.monotonic()
         self.oracle.pods = lambda: self.api.items("pods")
 
@@ -129,8 +129,7 @@ class Scene:
             self.gates[identity] = str(self.proxy.gate(identity, token))
         log = self.folder / f"{identity}-{len(self.started)}.log"
         with open(log, "w", encoding="utf-8") as out:
-            operator = Operator(types.SimpleNamespace(kubeconfig=self.gates[identity]), self.namespace, out,
-                                "--watch-idle-seconds=3", *flags)
+            operator = Operator(types.SimpleNamespace(kubeconfig=self.gates[identity]), self.namespace, out, *self.flags, *flags)
         operator.log = log
         self.started.append(operator)
         return operator
@@ -207,12 +206,12 @@ class Scene:
 
 
 @contextlib.contextmanager
-def scene(plane, folder, oracle=None, namespace=None):
+def scene(plane, folder, oracle=None, namespace=None, flags=()):
     namespace = namespace or plane.new_namespace()
     folder = pathlib.Path(folder) / uuid.uuid4().hex[:6]
     folder.mkdir()
     with Proxy(plane, oracle or Oracle()) as proxy:
-        s = Scene(plane, namespace, folder, proxy)
+        s = Scene(plane, namespace, folder, proxy, flags)
         try:
             yield s
             proxy.calm()
@@ -223,6 +222,12 @@ def scene(plane, folder, oracle=None, namespace=None):
         finally:
             s.close()
             plane.drop_namespace(namespace)
+
+
+def restless_scene(plane, folder, **more):
+    """Its operators open each silent watch anew after 3 s, so that what is planted on watches is met soon. That costs a tenth
+    of a processor for as long as the scene lasts."""
+    return scene(plane, folder, flags=("--watch-idle-seconds=3",), **more)
 
 
 def account(s, rules, name="op"):

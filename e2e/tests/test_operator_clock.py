@@ -8,7 +8,7 @@ import pytest
 
 from conftest import wait_until
 from double_fixture import World
-from fault_plane import SOAK, cluster_cr, sample, scene
+from fault_plane import SOAK, cluster_cr, restless_scene, sample
 
 LIBRARY = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 JUMPS = ["+3h", "-5h", "+0 x2", "+30d", "-1h"]
@@ -45,7 +45,7 @@ def lease(s):
 
 
 def jumps(plane, folder, clock, renewals):
-    with scene(plane, folder) as s:
+    with restless_scene(plane, folder) as s:
         async def pass_on(_):
             pass
 
@@ -98,7 +98,7 @@ def test_an_upgrade_by_a_clock_that_is_wrong(plane, tmp_path, monkeypatch, offse
     """The FE's answers and the API server's times come from different clocks: neither does the change halt, nor do two pods go
     for one answer."""
     clock = Clock(tmp_path, monkeypatch)
-    with scene(plane, tmp_path) as s:
+    with restless_scene(plane, tmp_path) as s:
         def go():
             clock.set(offset)
             with clock:

@@ -18,7 +18,7 @@ import urllib.request
 import pytest
 
 from conftest import PATIENCE, wait_until
-from fault_plane import SOAK, Kept, actions, cluster_cr, difference, sample, scene
+from fault_plane import SOAK, Kept, actions, cluster_cr, difference, restless_scene, sample
 
 OBJECT = r"/(services|statefulsets|deployments)/c-"
 
@@ -60,7 +60,7 @@ JOBS = int(os.environ.get("ROOST_JOBS", "4" if SOAK else "2"))
 @pytest.fixture(scope="module")
 def undisturbed(kwok_plane, tmp_path_factory):
     """End state and counts of the same life without a fault."""
-    with scene(kwok_plane, tmp_path_factory.mktemp("undisturbed")) as s:
+    with restless_scene(kwok_plane, tmp_path_factory.mktemp("undisturbed")) as s:
         began = time.monotonic()
         s.start()
         life(s)
@@ -82,7 +82,7 @@ def life(s):
 def alone(plane, folder, undisturbed, fault):
     """One life under one fault; a line about it. How long it took beyond the fault (wanted: two undisturbed lives) is told and not
     asserted: it is a time, and true of ROOST_JOBS=1 on a quiet machine only."""
-    with scene(plane, folder) as s:
+    with restless_scene(plane, folder) as s:
         began = time.monotonic()
         for act, where in FAULTS[fault]:
             s.proxy.rule(act, **where)
@@ -122,7 +122,7 @@ def test_a_fault_costs_time_only(kwok_plane, tmp_path, undisturbed):
 @pytest.mark.parametrize("how", ["event", "http"])
 def test_410_is_answered_by_a_fresh_list(kwok_plane, tmp_path, how):
     """Never by a watch from the beginning or from the version that was refused, and not in a hot loop."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         # A watch that the operator gives up on a busy machine would be refused unheard.
         s.start("operator", f"--watch-idle-seconds={PATIENCE}")
         s.apply(cluster_cr(s.namespace))
@@ -147,7 +147,7 @@ def test_410_is_answered_by_a_fresh_list(kwok_plane, tmp_path, how):
 
 def test_a_change_that_a_status_overtakes_is_not_lost(kwok_plane, tmp_path):
     """Before each of four statuses a person changes something: the answer to the status shows it before the watch does."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         def change(value):
             s.patch({"spec": {"starRocksFeSpec": {"service": {"annotations": {"value": str(value)}}}}})
 
@@ -168,7 +168,7 @@ def test_a_change_that_a_status_overtakes_is_not_lost(kwok_plane, tmp_path):
 
 
 def test_conflicts_on_one_cluster_hold_up_no_other(kwok_plane, tmp_path):
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         rule = s.proxy.rule(actions.status(409, "Conflict"), verb="PATCH", path="/c-")
         s.start()
         s.apply(cluster_cr(s.namespace), cluster_cr(s.namespace, "d"))
@@ -184,7 +184,7 @@ def test_conflicts_on_one_cluster_hold_up_no_other(kwok_plane, tmp_path):
 
 @pytest.mark.parametrize("kind", sample(["services", "count/statefulsets.apps", "count/deployments.apps"], 1))
 def test_a_quota_shows_and_heals(kwok_plane, tmp_path, kind):
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         s.apply({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "q", "namespace": s.namespace},
                  "spec": {"hard": {kind: "0"}}})
         wait_until("the quota counts", lambda: s.plane.get("-n", s.namespace, "quota", "q").get("status", {}).get("used"), 60)
@@ -198,7 +198,7 @@ def test_a_quota_shows_and_heals(kwok_plane, tmp_path, kind):
 
 
 def test_a_terminating_namespace_is_not_fought(kwok_plane, tmp_path):
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         s.apply({"apiVersion": "v1", "kind": "ConfigMap",
                  "metadata": {"name": "holds", "namespace": s.namespace, "finalizers": ["roost.io/test"]}})
         s.start()
@@ -213,7 +213,7 @@ def test_a_terminating_namespace_is_not_fought(kwok_plane, tmp_path):
 
 def test_a_foreign_object_is_not_taken(kwok_plane, tmp_path):
     """Also when it carries no label that a watch would show."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         s.apply({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "c-fe-service", "namespace": s.namespace},
                  "spec": {"selector": {"app": "mine"}, "ports": [{"port": 80}]}})
         s.oracle.foreign.add((s.namespace, "services", "c-fe-service"))
@@ -231,7 +231,7 @@ def test_a_foreign_object_is_not_taken(kwok_plane, tmp_path):
 
 def test_an_old_view_destroys_nothing(kwok_plane, tmp_path):
     """A restarted operator that is shown the past (another API server, behind) writes nothing destructive from it."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         stale = actions.Stale()
         s.proxy.rule(stale.learn, verb="LIST")
         s.start()
@@ -266,7 +266,7 @@ def test_an_old_view_destroys_nothing(kwok_plane, tmp_path):
 
 def test_a_leader_that_was_stopped_writes_no_more(kwok_plane, tmp_path):
     """Split brain: SIGSTOP past the lease, a second leads, SIGCONT."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         def until(identity, what, condition):
             """A leader whose API server takes 10 s for a renewal ends, and its kubelet starts it again."""
             def restarted_or_true():
@@ -298,7 +298,7 @@ def test_a_leader_that_was_stopped_writes_no_more(kwok_plane, tmp_path):
 def test_objects_at_the_size_limit(kwok_plane, tmp_path):
     """A configuration of 1 MB, and clusters up to the 1.5 MB that etcd takes: memory stays bounded, what etcd refuses is told, a
     neighbour is served."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         s.start()
         s.apply(cluster_cr(s.namespace))
         s.settle()
@@ -344,7 +344,7 @@ HOSTILE = {
 
 def test_hostile_clusters_harm_nobody(kwok_plane, tmp_path):
     """Refused by the API server, or Degraded with a reason; a neighbour is served, the process lives."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         s.start()
         told = {}
         for i, (name, spec) in enumerate(HOSTILE.items()):
@@ -393,7 +393,7 @@ def compact(plane):
 def test_a_compaction_of_etcd_is_survived(bare_plane, tmp_path):
     """A true 410: what a watch would go on from is compacted away while the operator is cut off; what happened meanwhile is
     seen by a fresh list."""
-    with scene(bare_plane, tmp_path) as s:
+    with restless_scene(bare_plane, tmp_path) as s:
         s.start()
         s.apply(cluster_cr(s.namespace))
         s.settle()
@@ -426,7 +426,7 @@ def test_a_compaction_of_etcd_is_survived(bare_plane, tmp_path):
 
 def test_the_crd_goes_and_comes_back(bare_plane, tmp_path):
     """Removing the CRD removes every cluster, also for an operator whose watch is cut off meanwhile."""
-    with scene(bare_plane, tmp_path) as s:
+    with restless_scene(bare_plane, tmp_path) as s:
         s.start()
         s.apply(cluster_cr(s.namespace))
         s.settle()

@@ -1,13 +1,13 @@
 """What one cluster costs the API server, counted at the proxy between the operator and it."""
 
-from fault_plane import cluster_cr, scene
+from fault_plane import cluster_cr, restless_scene
 
 FIRST_STATUS_S = 5  # FIRST_STATUS_MS of operator/act/run.c
 
 
 def test_a_cluster_is_made_in_eight_writes(kwok_plane, tmp_path):
     """Each object once, the backends' replicas when an FE serves, and one status."""
-    with scene(kwok_plane, tmp_path) as s:
+    with restless_scene(kwok_plane, tmp_path) as s:
         s.start()
         cr = cluster_cr(s.namespace)
         del cr["spec"]["starRocksCnSpec"]

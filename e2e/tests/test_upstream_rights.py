@@ -24,7 +24,7 @@ BUDGETS = {"apiGroups": ["policy"], "resources": ["poddisruptionbudgets"], "verb
 
 def test_a_cluster_is_served_with_the_rights_of_upstreams_operator(kwok_plane, tmp_path):
     with scene(kwok_plane, tmp_path) as s:
-        s.start("operator", "--watch-idle-seconds=90", token=account(s, UPSTREAMS))
+        s.start("operator", token=account(s, UPSTREAMS))
         s.apply(cluster_cr(s.namespace, fe=3, be=3, cn=2))
         s.settle()
         assert not s.degraded() and not s.api.items("poddisruptionbudgets")
