@@ -29,7 +29,13 @@ def plain(o):
     if o["kind"] == "Service" and o["spec"].get("clusterIP") != "None":
         o["spec"].pop("clusterIP", None)
         o["spec"].pop("clusterIPs", None)
-    return json.dumps(o)
+    return o
+
+
+def create(plane, namespace, o, manager):
+    path = plane.client.path(f"{o['apiVersion']}/{o['kind']}", namespace)
+    status, answer = plane.client.call(f"{path}?fieldManager={manager}&fieldValidation=Strict", method="POST", body=plain(o))
+    assert status == 201, answer
 
 
 def make(plane, namespace, case, annotations=None):
@@ -44,12 +50,11 @@ def make(plane, namespace, case, annotations=None):
     text = re.sub(rf'(?<=[".]){was}(?=\\*")', namespace, text)
     cr = json.loads(text)["items"][0]
     cr["metadata"]["annotations"].update(annotations or {})
-    plane.kubectl("-n", namespace, "create", "-f", "-", stdin=plain(cr))
+    create(plane, namespace, cr, "kubectl-create")
     name = first["metadata"]["name"]
     uid = plane.get("-n", namespace, "src", name)["metadata"]["uid"]
     for o in json.loads(text.replace(first["metadata"]["uid"], uid))["items"][1:]:
-        manager = UPSTREAM if o["metadata"].get("ownerReferences") else "kubectl"
-        plane.kubectl("-n", namespace, "create", f"--field-manager={manager}", "-f", "-", stdin=plain(o))
+        create(plane, namespace, o, UPSTREAM if o["metadata"].get("ownerReferences") else "kubectl")
     return name
 
 

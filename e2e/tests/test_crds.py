@@ -99,10 +99,11 @@ def here(plane):
 @pytest.mark.parametrize("rule", CREATED)
 def test_an_object_is_taken_or_refused_with_a_reason(plane, here, rule):
     good, bad, message = CREATED[rule]
-    taken, said = apply(plane, here, [good], "--dry-run=server")
-    assert taken, said
-    taken, said = apply(plane, here, [bad], "--dry-run=server")
-    assert not taken and message in said, said
+    path = plane.client.path(good["kind"].lower(), here) + "?dryRun=All&fieldValidation=Strict"
+    status, answer = plane.client.call(path, method="POST", body=good)
+    assert status == 201, answer
+    status, answer = plane.client.call(path, method="POST", body=bad)
+    assert status >= 400 and message in answer["message"], answer
 
 
 def fe(replicas):
