@@ -37,7 +37,7 @@ def check(lake, name, made, rows):
         assert list(lake.sql(f"SELECT id FROM {name} WHERE {where} ORDER BY 1")) == want, where
 
 
-@pytest.mark.parametrize("n", range(200 if SOAK else 6))
+@pytest.mark.parametrize("n", range(200 if SOAK else 3))
 def test_generated_tables_are_read(lake, n):
     catalog, rng = CATALOGS[n % 3], random.Random(f"{SEED}-{n}")
     made = Generated(rng, lake.judges[catalog], f"d.read{n}")

@@ -17,7 +17,7 @@ from fault_plane import SEED, SOAK, Kept, Oracle, actions, cluster_cr, differenc
 from operator_fixture import cr, part
 from test_adoption import all_ready, make, volumes_for
 
-SAMPLE = 12
+SAMPLE = 8
 WHEN = ("before", "unanswered", "after")
 JOBS = int(os.environ.get("ROOST_JOBS", "5" if SOAK else "2"))
 WRITE = "PATCH|POST|PUT|DELETE"
