@@ -92,8 +92,8 @@ class Process:
 class Engine:
     everywhere_rows = 250000  # less than people have, so that plans over many nodes come of small tables
 
-    def __init__(self, be=1, cn=0, fe_conf="", worker_conf=""):
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="roost-engine-"))
+    def __init__(self, be=1, cn=0, fe_conf="", worker_conf="", under=None):
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="roost-engine-", dir=under))
         self.want = {"be": be, "cn": cn}
         self.fe_conf = fe_conf
         self.worker_conf = worker_conf

@@ -267,7 +267,8 @@ def test_no_acknowledged_change_is_lost():
 
 def test_what_others_cost_a_change():
     """The same table is made with three front ends and with one, in turns, so that both have the same machine."""
-    with Quorum(be=1) as three, Quorum(fes=1, be=1) as one:
+    on_disk = bool(os.environ.get("ROOST_SOAK"))  # a figure needs real syncs
+    with Quorum(be=1, on_disk=on_disk) as three, Quorum(fes=1, be=1, on_disk=on_disk) as one:
         took = {three: [], one: []}
         for q in took:
             q.sql("CREATE DATABASE d")
