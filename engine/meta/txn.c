@@ -322,9 +322,11 @@ static int committed_before(struct meta *m, int64_t txn, int64_t *ret_version, s
 		*ret_version = l->version;
 		return 0;
 	}
-	return err_set(err, SQL_ERR(1105), "transaction %lld %s%s", (long long)txn,
-	               l ? "was aborted: " : "is not known (timed out, or the FE was restarted)",
-	               l ? l->reason : "");
+	return err_set(
+		err, SQL_ERR(1105), "transaction %lld %s%s", (long long)txn,
+		l ? "was aborted: "
+		  : "is not known (timed out, or the FE was restarted, or another one leads)",
+		l ? l->reason : "");
 }
 
 int meta_txn_again(struct meta *m, int64_t txn, const struct meta_txn_request *rq,
