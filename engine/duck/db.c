@@ -6,6 +6,7 @@
 
 #include "engine/duck/attach.h"
 #include "engine/duck/emit.h"
+#include "engine/duck/lake.h"
 #include "engine/duck/ready.h"
 #include "engine/duck/scan.h"
 #include "engine/duck/stats.h"
@@ -154,6 +155,19 @@ static int lock_down(duckdb_connection con, const struct duck_config *config, st
 	return rc;
 }
 
+static int register_functions(duckdb_connection con, struct err *err)
+{
+	duckdb_state state = duck_values_register(con);
+	duckdb_state (*const others[])(duckdb_connection) = {
+		duck_calls_register,    duck_json_register,     duck_words_register,
+		duck_weighted_register, duck_sessions_register, duck_lake_register,
+		duck_orc_register
+	};
+	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
+		state = others[i](con);
+	return state == DuckDBError ? err_set(err, -EIO, "cannot register functions") : 0;
+}
+
 static int set_memory(duckdb_connection con, int64_t bytes, struct err *err)
 {
 	autofree char *size = xasprintf("'%" PRId64 "B'", bytes);
@@ -173,7 +187,7 @@ static int prepare_instance(struct duck *d, const struct duck_config *config, st
 	if (rc == 0)
 		rc = duck_stats_register(con, err);
 	if (rc == 0)
-		rc = duck_values_register(con, err);
+		rc = register_functions(con, err);
 	if (rc == 0)
 		rc = set_memory(con, config->memory_limit, err);
 	if (rc == 0)

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/duck/lake.h"
 #include "engine/duck/types.h"
 #include "engine/types/value.h"
 #include "lib/base/mem.h"
@@ -317,17 +316,10 @@ duckdb_state duck_functions_add(duckdb_connection con, const struct duck_functio
 	return state;
 }
 
-int duck_values_register(duckdb_connection con, struct err *err)
+duckdb_state duck_values_register(duckdb_connection con)
 {
 	duckdb_state state = duck_functions_add(con, functions, ARRAY_LEN(functions));
 	for (int scale = 6; scale <= SCALE_MAX && state == DuckDBSuccess; scale++)
 		state = add_divide(con, scale);
-	duckdb_state (*const others[])(duckdb_connection) = {
-		duck_calls_register,    duck_json_register,     duck_words_register,
-		duck_weighted_register, duck_sessions_register, duck_lake_register,
-		duck_orc_register
-	};
-	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
-		state = others[i](con);
-	return state == DuckDBError ? err_set(err, -EIO, "cannot register functions") : 0;
+	return state;
 }

@@ -9,7 +9,7 @@
 #include "lib/base/err.h"
 #include "lib/base/str.h"
 
-int duck_values_register(duckdb_connection con, struct err *err);
+duckdb_state duck_values_register(duckdb_connection con);
 
 /* == what its files share ==================================================================================== */
 enum { DUCK_ARGS_MAX = 4 };

@@ -1,5 +1,6 @@
 /* The web page: embedded files and the document that they show. */
 #include "engine/front/front_priv.h"
+#include "engine/meta/login.h"
 #include "engine/meta/rights.h"
 #include "engine/meta/txn.h"
 #include "lib/data/json.h"

@@ -1,7 +1,7 @@
 #include <openssl/evp.h>
 
 #include "engine/meta/meta_priv.h"
-#include "engine/meta/txn.h"
+#include "engine/meta/login.h"
 #include "lib/data/json.h"
 
 bool meta_has_db(struct meta *m, const char *db)
@@ -147,4 +147,14 @@ bool meta_password_ok(struct meta *m, const char *user, const char *password)
 	for (char *c = stored; *c; c++)
 		*c = (char)(*c >= 'a' && *c <= 'f' ? *c - 32 : *c);
 	return str_eq_secret(str_of(stored), str_of(given));
+}
+
+void meta_rdlock(struct meta *m)
+{
+	pthread_rwlock_rdlock(&m->lock);
+}
+
+void meta_rdunlock(struct meta *m)
+{
+	pthread_rwlock_unlock(&m->lock);
 }

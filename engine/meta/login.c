@@ -4,7 +4,6 @@
 #include <fnmatch.h>
 
 #include "engine/meta/meta_priv.h"
-#include "engine/meta/txn.h"
 #include "lib/base/clock.h"
 
 enum { FORGET_MS = 60000, SOURCES_MAX = 20000 };

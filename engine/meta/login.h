@@ -32,4 +32,7 @@ int meta_login(struct meta *m, const char *name, const char *password, const cha
 #define META_LOGIN_SLOWED \
 	"Access denied: too many wrong passwords from this address; try again in a second"
 
+/* Whether the plain password is the user's (no such user: false). */
+bool meta_password_ok(struct meta *m, const char *user, const char *password);
+
 #endif

@@ -4,8 +4,10 @@
 #include <pthread.h>
 
 #include "engine/meta/ask.h"
+#include "engine/meta/frontends.h"
 #include "engine/meta/log.h"
 #include "engine/meta/quorum.h"
+#include "engine/meta/stored.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -204,12 +206,10 @@ int64_t meta_last_shaped(struct meta *m)
 	return shaped;
 }
 
-void meta_rdlock(struct meta *m)
+char *meta_objects_folder(struct meta *m, const char *path)
 {
-	pthread_rwlock_rdlock(&m->lock);
-}
-
-void meta_rdunlock(struct meta *m)
-{
-	pthread_rwlock_unlock(&m->lock);
+	path = path ? path : "";
+	return xasprintf("%s%stables/%lld-%llu/", path,
+	                 *path && !str_ends(str_of(path), "/") ? "/" : "",
+	                 (long long)meta_cluster_id(m), (unsigned long long)meta_generation(m));
 }

@@ -8,14 +8,6 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
-char *meta_objects_folder(struct meta *m, const char *path)
-{
-	path = path ? path : "";
-	return xasprintf("%s%stables/%lld-%llu/", path,
-	                 *path && !str_ends(str_of(path), "/") ? "/" : "",
-	                 (long long)meta_cluster_id(m), (unsigned long long)meta_generation(m));
-}
-
 bool meta_job_runs(const json_t *definition)
 {
 	return data_get_int(definition, "is.until", 0) > clock_real_ms();

@@ -105,7 +105,4 @@ const struct meta_column *meta_auto_column(const struct meta_table *t);
 enum { META_IDS_MAX = INT32_MAX };
 int meta_take_ids(struct meta *m, int64_t table, int64_t n, int64_t *ret_first, struct err *err);
 
-/* Whether the plain password is the user's (no such user: false). */
-bool meta_password_ok(struct meta *m, const char *user, const char *password);
-
 #endif

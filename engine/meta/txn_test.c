@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "engine/meta/state.h"
+#include "engine/meta/login.h"
 #include "engine/meta/txn.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"

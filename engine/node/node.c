@@ -29,11 +29,6 @@ enum {
 	IDLE_S = 120,
 };
 
-bool node_refuses(const struct node *n)
-{
-	return atomic_load(&n->state) >= NODE_REFUSING;
-}
-
 void node_set_state(struct node *n, enum node_state state)
 {
 	int is = atomic_load(&n->state);
@@ -49,11 +44,6 @@ int node_heartbeat_port(const struct node *n)
 int node_brpc_port(const struct node *n)
 {
 	return http_server_port(n->brpc_server);
-}
-
-int node_http_port(const struct node *n)
-{
-	return http_server_port(n->web_server);
 }
 
 /* == servers ================================================================================================= */

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "engine/plan/query.h"
+#include "engine/types/types.h"
 
 /* e, of type from, becomes its value as a `to`, in place (its alias stays outside). A constant is converted here where its
  * text allows it, so that it can be compared in a scan. Nothing happens to unknown types, and where no cast is possible. */
@@ -17,8 +17,6 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 void plan_convert_nested(json_t *e, struct types_type from, const char *to);
 /* JSON inside of e gets DuckDB's type of that name: to_json() keeps it as it is, and an executor writes it as clients know it. */
 void plan_name_json(json_t *e, struct types_type type);
-/* The same of each column of q's result, in the query node that gives it. */
-void plan_show_json(const struct plan_query *q, json_t *node);
 /* e takes the form of fresh (stolen), which may hold a shallow copy of e. */
 void plan_become(json_t *e, json_t *fresh);
 /* e becomes DuckDB's plain cast of it. */

@@ -122,23 +122,3 @@ void plan_name_json(json_t *e, struct types_type type)
 	autofree char *named = types_with_leaves(type.nested, "JSON", NULL);
 	plan_become(e, ast_new_try_cast(ast_alias(json_copy(e), ""), named));
 }
-
-static void show_json(json_t *node, size_t column, struct types_type type)
-{
-	json_t *e = json_array_get(json_object_get(node, "select_list"), column);
-	if (e)
-		plan_name_json(e, type);
-	DATA_EACH(part, json_object_get(node, "children"))
-		show_json(part, column, type);
-	for (const char *const *side = (const char *const[]){ "left", "right", NULL }; *side;
-	     side++)
-		if (json_is_object(json_object_get(node, *side)))
-			show_json(json_object_get(node, *side), column, type);
-}
-
-void plan_show_json(const struct plan_query *q, json_t *node)
-{
-	for (size_t i = 0; q->types && i < q->n_names; i++)
-		if (q->types[i].nested)
-			show_json(node, i, q->types[i]);
-}

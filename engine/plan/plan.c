@@ -6,6 +6,7 @@
 
 #include "engine/plan/ast.h"
 #include "engine/plan/convert.h"
+#include "engine/plan/final_priv.h"
 #include "engine/plan/split.h"
 #include "engine/rpc.h"
 #include "engine/sqlerr.h"
@@ -17,72 +18,6 @@ static int no_node(struct planner *p)
 {
 	return err_set(p->err, SQL_ERR(5905),
 	               "No alive backend or compute node in warehouse default_warehouse.");
-}
-
-/* The role that the last stage must have; -1: any. Rows for tablets are split on a BE. */
-static int wanted_role(const struct planner *p)
-{
-	return strcmp(ast_str(p->in->output, "kind"), "tablets") == 0 ? META_BE : -1;
-}
-
-struct direct { /* what of the query's tables a node has */
-	size_t node;
-	size_t scans;  /* that it can read whole */
-	int64_t bytes; /* roughly, that need not travel to it */
-};
-
-/* By itself, or after it has fetched a small table's rowsets once. */
-static bool reads_alone(const struct planner *p, const struct plan_table *t, size_t node,
-                        bool only_cn)
-{
-	if (t->storage == META_BUCKET)
-		return only_cn && plan_reads(p, t, node);
-	return plan_reads(p, t, node) || (p->in->optimise && plan_is_fetched(p, t));
-}
-
-static struct direct direct_at(const struct planner *p, size_t node, int64_t near)
-{
-	struct direct d = { .node = node, .bytes = near };
-	bool only_cn = plan_count(p, META_CN) == 1;
-	for (size_t i = 0; i < p->q->n_scans; i++) {
-		const struct plan_table *t = p->q->scans[i].table;
-		/* Objects stay with the CN whose cache has them, unless there is one CN. */
-		if (!reads_alone(p, t, node, only_cn))
-			continue;
-		d.scans++;
-	}
-	return d;
-}
-
-/* Where a single last task runs: the node that can read most itself; among equals a CN when the query reads a bucket
- * (its data flows there anyway), else a BE. */
-int plan_final_node(const struct planner *p)
-{
-	bool bucket = false;
-	for (size_t i = 0; i < p->q->n_scans; i++)
-		bucket |= p->q->scans[i].table->storage == META_BUCKET;
-	enum meta_role liked = bucket ? META_CN : META_BE;
-	int role = wanted_role(p), best = -1;
-	struct direct best_direct = { 0 };
-	autofree int64_t *near = xcalloc(p->in->n_nodes + 1, sizeof(*near));
-	for (size_t i = 0; i < p->q->n_scans; i++)
-		plan_near_bytes(p, p->q->scans[i].table, near);
-	for (size_t k = 0; k < p->in->n_nodes; k++) {
-		size_t node = (k + (size_t)p->in->spread) % p->in->n_nodes;
-		if (role >= 0 && (int)p->in->nodes[node].role != role)
-			continue;
-		struct direct d = direct_at(p, node, near[node]);
-		bool better = best < 0 || d.bytes > best_direct.bytes ||
-		              (d.bytes == best_direct.bytes && d.scans > best_direct.scans);
-		bool equal =
-			best >= 0 && d.bytes == best_direct.bytes && d.scans == best_direct.scans;
-		if (better || (equal && p->in->nodes[node].role == liked &&
-		               p->in->nodes[best].role != liked)) {
-			best = (int)node;
-			best_direct = d;
-		}
-	}
-	return best;
 }
 
 static bool reads_same(const struct planner *p, size_t node, size_t other, const bool *direct)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/plan/ast.h"
+#include "engine/plan/convert.h"
 #include "engine/plan/functions.h"
 #include "engine/types/parts.h"
 #include "lib/data/json.h"
@@ -368,4 +369,24 @@ void plan_query_collect(struct plan_query *q)
 	for (size_t i = 0; i < q->n_scans; i++)
 		plan_prune(&q->scans[i]);
 	plan_skip_tablets(q);
+}
+
+static void show_json(json_t *node, size_t column, struct types_type type)
+{
+	json_t *e = json_array_get(json_object_get(node, "select_list"), column);
+	if (e)
+		plan_name_json(e, type);
+	DATA_EACH(part, json_object_get(node, "children"))
+		show_json(part, column, type);
+	for (const char *const *side = (const char *const[]){ "left", "right", NULL }; *side;
+	     side++)
+		if (json_is_object(json_object_get(node, *side)))
+			show_json(json_object_get(node, *side), column, type);
+}
+
+void plan_show_json(const struct plan_query *q, json_t *node)
+{
+	for (size_t i = 0; q->types && i < q->n_names; i++)
+		if (q->types[i].nested)
+			show_json(node, i, q->types[i]);
 }

@@ -140,4 +140,7 @@ void plan_query_collect(struct plan_query *q);
 DEFINE_CLEANUP(struct plan_table, plan_table_free)
 DEFINE_CLEANUP(struct plan_query, plan_query_free)
 
+/* plan_name_json() of each column of q's result, in the query node that gives it. */
+void plan_show_json(const struct plan_query *q, json_t *node);
+
 #endif

@@ -10,51 +10,6 @@
 #include "engine/sql/task_runs.h"
 #include "lib/data/json.h"
 
-enum { TIMEOUT_MS = 3600 * 1000 };
-
-bool sql_is_materialized(const struct meta_table *t)
-{
-	return json_object_get(t->properties, META_MATERIALIZED) != NULL;
-}
-
-bool sql_is_synchronous(const struct meta_table *t)
-{
-	return strcmp(ast_str(t->properties, SQL_MV_REFRESH), "SYNC") == 0;
-}
-
-int64_t sql_mv_number(const json_t *properties, const char *name)
-{
-	int64_t n = 0;
-	return str_to_i64(str_of(ast_str(properties, name)), &n) < 0 ? 0 : n;
-}
-
-struct meta_view *sql_synchronous_view(const struct meta_table *t)
-{
-	struct meta_view *v = xcalloc(1, sizeof(*v));
-	v->query = xstrdup(ast_str(t->properties, META_MATERIALIZED));
-	v->db = xstrdup(ast_str(t->properties, SQL_MV_DB));
-	v->mode = sql_mv_number(t->properties, SQL_MV_MODE);
-	return v;
-}
-
-struct sql_query_context sql_mv_context(struct sql_server *server, const json_t *properties)
-{
-	struct sql_query_context cx = { .server = server,
-		                        .db = ast_str(properties, SQL_MV_DB),
-		                        .modes = (unsigned)sql_mv_number(properties, SQL_MV_MODE),
-		                        .group = META_MV_GROUP,
-		                        .cache = { server->cache,
-		                                   .least_rows = SQL_CACHE_LEAST_ROWS,
-		                                   .entry_rows = SQL_CACHE_ENTRY_ROWS,
-		                                   .entry_bytes = SQL_CACHE_ENTRY_BYTES },
-		                        .user = "root",
-		                        .query_id = "",
-		                        .query_timeout_ms = TIMEOUT_MS,
-		                        .pending_timeout_ms = TIMEOUT_MS };
-	(void)snprintf(cx.zone, sizeof(cx.zone), "%s", ast_str(properties, SQL_MV_ZONE));
-	return cx;
-}
-
 static const struct meta_table *table_called(struct meta *m, struct str name)
 {
 	struct str before = name;

@@ -38,4 +38,15 @@ struct sql_refresh {
 };
 int sql_mv_refresh(const struct sql_refresh *r, struct err *err);
 
+struct sql_mv_step {
+	const struct sql_refresh *r;
+	uint64_t run;
+	const char *key;
+	/* As it was planned last: */
+	struct rewrite_view v;
+	struct rewrite_unit *unit;
+	int64_t version, ts;
+	bool last;
+};
+
 #endif

@@ -10,69 +10,6 @@
 
 enum { TRIES = 20 };
 
-struct sql_mv_step {
-	const struct sql_refresh *r;
-	uint64_t run;
-	const char *key;
-	/* As it was planned last: */
-	struct rewrite_view v;
-	struct rewrite_unit *unit;
-	int64_t version, ts;
-	bool last;
-};
-
-int sql_mv_step_plan(struct sql_query *q)
-{
-	struct sql_mv_step *s = q->step;
-	struct rewrite_view *v = &s->v;
-	__attribute__((cleanup(rewrite_match_clear))) struct rewrite_match m = { 0 };
-	rewrite_view_clear(v);
-	s->ts = clock_real_ms();
-	int rc = sql_mv_open(s->r->server, s->r->view, q->cx->modes & SQL_MODE_WRAPS, v, q->err);
-	if (rc < 0)
-		return rc;
-	s->version = v->stored->version;
-	s->unit = v->units.v; /* it takes the rows of one that is gone meanwhile */
-	for (size_t i = 0; i < v->units.n; i++)
-		if (strcmp(v->units.v[i].key, s->key) == 0)
-			s->unit = &v->units.v[i];
-	s->last = v->due == (s->unit->state != REWRITE_FRESH);
-	bool merge = s->unit->state != REWRITE_STALE && v->fact && !s->r->force && !q->whole &&
-	             !rewrite_match(q->bound, v, true, &m);
-	if (!merge)
-		s->unit->state = REWRITE_STALE;
-	rewrite_narrow(v, s->unit);
-	q->views.used = merge;
-	if (merge) {
-		rewrite_apply(q->bound, v, &m);
-	} else {
-		plan_query_free(q->bound);
-		q->bound = TAKE_PTR(v->def);
-	}
-	return 0;
-}
-
-int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part)
-{
-	struct sql_mv_step *s = q->step;
-	if (table != s->r->view)
-		return err_set(q->err, SQL_ERR(1064),
-		               "The materialized view got another name meanwhile");
-	json_t *rows = json_array();
-	int64_t version;
-	DATA_EACH(piece, part.pieces)
-		json_array_append(rows, data_get(piece, data_get(piece, "key") ? "key" : "id"));
-	_cleanup_json_ json_t *gone = data_keys(s->unit->rows),
-			      *set = rewrite_bookmark(&s->v, s->unit, rows);
-	json_object_set(set, SQL_MV_PLACES, json_object_get(s->v.properties, SQL_MV_PLACES));
-	if (s->last)
-		json_object_set_new(set, SQL_MV_WHOLE, json_sprintf("%lld", (long long)s->ts));
-	part.gone = gone;
-	part.properties = set;
-	part.read = s->version;
-	return meta_txn_commit_part(s->r->server->meta, &part, &version, q->err);
-}
-
 static bool is_cancelled(void *arg)
 {
 	const struct sql_mv_step *s = arg;

@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/mem.h"
 
 void sql_rows_init(struct sql_rows *r, const char *columns)
@@ -187,4 +188,27 @@ int sql_rows_send(const struct sql_rows *r, struct sql_sink *sink, struct err *e
 		rc = sink->row(sink, cells, r->n_columns, err);
 	}
 	return rc < 0 ? rc : sink->done(sink, err);
+}
+
+/* A text in double quotes, which both StarRocks and we read back. */
+void sql_add_quoted(struct buf *b, const char *text)
+{
+	(void)buf_addc(b, '"');
+	for (const char *c = text; *c; c++) {
+		if (*c == '"' || *c == '\\')
+			(void)buf_addc(b, '\\');
+		if (*c == '\n')
+			(void)buf_adds(b, "\\n");
+		else
+			(void)buf_addc(b, *c);
+	}
+	(void)buf_addc(b, '"');
+}
+
+void sql_rows_add_time(struct sql_rows *rows, int64_t ts)
+{
+	char text[CLOCK_RFC3339_MAX] = "";
+	if (ts)
+		clock_sql(ts, text);
+	sql_rows_add(rows, text);
 }

@@ -6,6 +6,7 @@
 
 #include "engine/grammar/filter.h"
 #include "engine/sql/sink.h"
+#include "lib/base/buf.h"
 #include "lib/base/vec.h"
 
 enum { SQL_ROWS_CELLS_MAX = 16 * 1024 * 1024 };
@@ -35,5 +36,10 @@ void sql_rows_like(struct sql_rows *r, const char *pattern);
 void sql_rows_sort(struct sql_rows *r, size_t column, bool descending); /* stable */
 void sql_rows_limit(struct sql_rows *r, int64_t offset, int64_t limit);
 int sql_rows_send(const struct sql_rows *r, struct sql_sink *sink, struct err *err);
+
+/* text in double quotes, as SHOW CREATE writes it */
+void sql_add_quoted(struct buf *b, const char *text);
+
+void sql_rows_add_time(struct sql_rows *rows, int64_t ts); /* ms since 1970; 0: "" */
 
 #endif

@@ -71,12 +71,6 @@ int sql_run_drop_task(struct sql_session *s, const struct sql_statement *st, str
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 
-bool sql_task_is_own(void *session, const json_t *d)
-{
-	const struct sql_session *s = session;
-	return data_is(d, "is.user", s->user) && data_get_int(d, "is.made", -1) == s->made;
-}
-
 int sql_run_temporary(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                       struct err *err)
 {

@@ -37,24 +37,6 @@ int sql_run_show(struct sql_session *s, const struct sql_statement *st, struct s
 	return rc < 0 ? rc : sql_rows_send(&rows, sink, err);
 }
 
-const struct meta_table *sql_show_find(struct sql_session *s, const char *db, const char *name,
-                                       struct err *err)
-{
-	struct meta *m = s->server->meta;
-	if (sql_session_resolve(s, db, &db, err) < 0)
-		return NULL;
-	if (!meta_has_db(m, db) || !sql_sees_db(s, db)) {
-		(void)err_set(err, SQL_ERR(1049), "Unknown database '%s'", db);
-		return NULL;
-	}
-	const struct meta_table *t = meta_table(m, db, name);
-	if (t && !sql_sees_table(s, t))
-		t = NULL;
-	if (!t)
-		(void)err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", db, name);
-	return t;
-}
-
 void sql_rows_add_bytes(struct sql_rows *rows, int64_t bytes)
 {
 	static const char *const units[] = { "B", "KB", "MB", "GB", "TB", "PB" };
@@ -70,12 +52,4 @@ void sql_rows_add_bytes(struct sql_rows *rows, int64_t bytes)
 void sql_rows_add_percent(struct sql_rows *rows, int64_t part, int64_t whole)
 {
 	sql_rows_addf(rows, "%.2f %%", whole > 0 ? 100.0 * (double)part / (double)whole : 0.0);
-}
-
-void sql_rows_add_time(struct sql_rows *rows, int64_t ts)
-{
-	char text[CLOCK_RFC3339_MAX] = "";
-	if (ts)
-		clock_sql(ts, text);
-	sql_rows_add(rows, text);
 }

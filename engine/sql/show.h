@@ -21,12 +21,9 @@ const struct meta_table *sql_show_find(struct sql_session *s, const char *db, co
 void sql_show_tables_head(struct sql_rows *rows, const char *db, bool full);
 void sql_show_columns_of(struct sql_rows *rows,
                          const struct meta_table *t /* NULL: the head alone */, bool full);
-/* text in double quotes, as SHOW CREATE writes it */
-void sql_add_quoted(struct buf *b, const char *text);
 /* "1.234 GB", as StarRocks shows sizes; and "12.34 %". */
 void sql_rows_add_bytes(struct sql_rows *rows, int64_t bytes);
 void sql_rows_add_percent(struct sql_rows *rows, int64_t part, int64_t whole);
-void sql_rows_add_time(struct sql_rows *rows, int64_t ts); /* ms since 1970; 0: "" */
 
 void sql_properties_ddl(struct buf *b, const struct meta_table *t);
 

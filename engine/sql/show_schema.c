@@ -216,21 +216,6 @@ static void add_names(struct buf *b, char *const *names, size_t n)
 		(void)buf_addf(b, "%s`%s`", i ? ", " : "", names[i]);
 }
 
-/* A text in double quotes, which both StarRocks and we read back. */
-void sql_add_quoted(struct buf *b, const char *text)
-{
-	(void)buf_addc(b, '"');
-	for (const char *c = text; *c; c++) {
-		if (*c == '"' || *c == '\\')
-			(void)buf_addc(b, '\\');
-		if (*c == '\n')
-			(void)buf_adds(b, "\\n");
-		else
-			(void)buf_addc(b, *c);
-	}
-	(void)buf_addc(b, '"');
-}
-
 static void add_column_ddl(struct buf *b, const struct meta_column *c)
 {
 	(void)buf_addf(b, "  `%s` %s %s%s%s", c->name, c->declared,
@@ -250,23 +235,6 @@ static void add_column_ddl(struct buf *b, const struct meta_column *c)
 		(void)buf_adds(b, " COMMENT ");
 		sql_add_quoted(b, c->comment);
 	}
-}
-
-void sql_properties_ddl(struct buf *b, const struct meta_table *t)
-{
-	const char *name;
-	json_t *value;
-	(void)buf_addf(b, "\nPROPERTIES (\n\"replication_num\" = \"%d\"", t->replication_num);
-	json_object_foreach(t->properties, name, value)
-	{
-		if (strcmp(name, "replication_num") == 0 || strncmp(name, "roost.", 6) == 0)
-			continue;
-		(void)buf_adds(b, ",\n");
-		sql_add_quoted(b, name);
-		(void)buf_adds(b, " = ");
-		sql_add_quoted(b, json_string_value(value));
-	}
-	(void)buf_adds(b, "\n)");
 }
 
 static void add_table_ddl(struct buf *b, const struct meta_table *t)

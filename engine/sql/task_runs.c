@@ -6,6 +6,7 @@
 #include "engine/sql/infoschema.h"
 #include "engine/sql/may.h"
 #include "engine/sql/run.h"
+#include "engine/sql/session_priv.h"
 #include "engine/sql/tasks.h"
 #include "lib/data/json.h"
 
@@ -206,4 +207,10 @@ void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows)
 		add_refresh(s, &t->ring[(t->begun - age) % SQL_TASK_RUNS], rows);
 	pthread_mutex_unlock(&t->lock);
 	meta_rdunlock(s->server->meta);
+}
+
+bool sql_task_is_own(void *session, const json_t *d)
+{
+	const struct sql_session *s = session;
+	return data_is(d, "is.user", s->user) && data_get_int(d, "is.made", -1) == s->made;
 }
