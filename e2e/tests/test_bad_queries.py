@@ -8,7 +8,7 @@ import pymysql
 import pytest
 
 from engine_fixture import Engine
-from test_queries import compare
+from query_compare import compare
 
 ROWS, WIDTH = 450_000, 1000
 BIG = f"select range k, concat(lpad(cast((range * 7919) % {ROWS} as char), 7, '0'), repeat('x', {WIDTH})) pad from range({ROWS})"

@@ -8,9 +8,9 @@ import time
 
 import pytest
 
-from conftest import PATIENCE, REPO
+from conftest import PATIENCE
+from image_layout import lay_out
 
-SCRIPTS = REPO / "engine" / "image"
 
 # Keeps the list of nodes in a file; answers like a front end of one.
 MYSQL = r"""#!/bin/bash
@@ -31,22 +31,6 @@ esac
 PROGRAM = """#!/bin/bash
 echo "$0 $*"
 """
-
-
-def lay_out(top):
-    """/opt/starrocks as the Dockerfile has it, but for the programs in lib/."""
-    (top / "scripts").mkdir(parents=True)
-    for script in SCRIPTS.glob("*.sh"):
-        shutil.copy(script, top / "scripts")
-    for part in ("fe", "be", "cn"):
-        worker = "fe" if part == "fe" else "worker"
-        for folder in ("bin", "conf", "log"):
-            (top / part / folder).mkdir(parents=True)
-        shutil.copy(SCRIPTS / f"{part}.conf", top / part / "conf")
-        (top / part / "lib").symlink_to("../lib")
-        (top / f"{part}_entrypoint.sh").symlink_to(f"scripts/{worker}_entrypoint.sh")
-        (top / part / "bin" / f"start_{part}.sh").symlink_to(f"../../scripts/start_{worker}.sh")
-        (top / part / "bin" / f"stop_{part}.sh").symlink_to("../../scripts/stop.sh")
 
 
 @pytest.fixture

@@ -11,7 +11,8 @@ import duckdb
 import pymysql
 import pytest
 
-from faults_fixture import Clients, Faulty, child_of, rng, rounds
+from faults_fixture import Faulty, child_of, rng, rounds
+from fault_rows import ROWS, Rows, plain
 
 QUERIES = [
     "SELECT g, count(*), sum(k), min(v), max(v) FROM d.f GROUP BY g",
@@ -23,18 +24,6 @@ QUERIES = [
     "SELECT count(*), sum((a.k * b.k) % 7) FROM d.f a JOIN d.f b ON a.g = b.g",
 ]
 LOCAL = [q for q in QUERIES if "d.f" not in q]
-ROWS = 30000
-
-
-def plain(value):
-    return float(value) if isinstance(value, (int, float)) or type(value).__name__ == "Decimal" else value
-
-
-class Rows(Clients):
-    """Compares by value: MySQL's DECIMAL of a sum is DuckDB's HUGEINT."""
-
-    def ask(self, query):
-        return [tuple(map(plain, row)) for row in super().ask(query)]
 
 
 @pytest.fixture(scope="module")
@@ -317,4 +306,3 @@ def test_a_front_end_that_is_told_to_go_lets_queries_finish(engine, answers):
     engine.start_fe()
     engine.wait_alive()
     assert engine.scalar("SELECT count(*) FROM d.f") == ROWS
-

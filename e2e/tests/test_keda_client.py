@@ -7,7 +7,7 @@ import pytest
 
 from conftest import REPO, TOOLS, run, wait_until
 from scaler_double import TOKEN, FeDouble
-from test_scaler_cells import Scaler, healthy
+from scaler_process import Scaler, healthy
 
 BIN = REPO / "build" / "cluster" / "bin"
 PATH = "/v1/namespaces/ns/clusters/c/pools/cn"

@@ -8,7 +8,7 @@ import pytest
 from conftest import TOOLS, run, wait_until
 from operator_fixture import condition, cr, part
 from plane_fixture import BIN
-from test_status import generic_status, make_ready, pods
+from cluster_status import generic_status, make_ready, pods
 
 
 @pytest.fixture(scope="module")

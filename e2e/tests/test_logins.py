@@ -10,8 +10,8 @@ import pymysql
 import pytest
 
 from faults_fixture import Faulty, rounds
-from test_query_port_tls import certificate, run
-from test_rights import refused
+from query_tls import certificate, run
+from access_denied import refused
 
 GOOD = "Plum 7 pear"
 

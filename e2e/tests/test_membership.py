@@ -7,7 +7,7 @@ import pytest
 
 from conftest import TOOLS, run, wait_until
 from operator_fixture import cr, wait_ready
-from test_operator import crds, start  # noqa: F401 (fixtures)
+from operator_on_cluster import crds, start  # noqa: F401 (fixtures)
 
 IMAGE = os.environ.get("ROOST_ENGINE_IMAGE", "roost/engine:dev")
 

@@ -8,17 +8,13 @@ import pytest
 
 from conftest import wait_until
 from double_fixture import world
+from double_statements import statements
 
 
 @pytest.fixture
 def w(plane, tmp_path):
     with world(plane, tmp_path) as one:
         yield one
-
-
-def statements(w, word):
-    with w.double.lock:
-        return [s for s in w.double.log if word in s]
 
 
 # ---- backends ----

@@ -9,23 +9,8 @@ import json
 import pytest
 
 from conftest import REPO, run, wait_until
-from operator_fixture import OPERATOR, PAUSE, condition, cr, operators, part, wait_ready
-
-
-@pytest.fixture(scope="session")
-def crds(cluster):
-    if not OPERATOR.exists():
-        run("make", "-C", REPO, timeout=1800)
-    cluster.kubectl("apply", "--server-side", "--force-conflicts", "-f", REPO / "crds" / "starrocks.com_starrocksclusters.yaml",
-                    "-f", REPO / "crds" / "starrocks.com_starrockswarehouses.yaml")
-    for kind in ("starrocksclusters", "starrockswarehouses"):
-        cluster.kubectl("wait", "--for=condition=Established", f"crd/{kind}.starrocks.com", "--timeout=30s")
-
-
-@pytest.fixture
-def start(cluster, crds, namespace, tmp_path):
-    with operators(cluster, namespace, tmp_path) as go:
-        yield go
+from operator_fixture import PAUSE, condition, cr, part, wait_ready
+from operator_on_cluster import crds, start  # noqa: F401 (fixtures)
 
 
 def test_a_cluster_lives_and_goes(cluster, namespace, start):

@@ -15,7 +15,7 @@ import pytest
 from conftest import PATIENCE, wait_until
 from fault_plane import SEED, SOAK, Kept, Oracle, actions, cluster_cr, difference, sample, scene
 from operator_fixture import cr, part
-from test_adoption import all_ready, make, volumes_for
+from upstream_objects import all_ready, make, volumes_for
 
 SAMPLE = 8
 WHEN = ("before", "unanswered", "after")

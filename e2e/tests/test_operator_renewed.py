@@ -5,7 +5,7 @@ import json
 import operator_fixture
 from conftest import wait_until
 from operator_fixture import cr, operators, part
-from test_status import make_ready, wait_cluster_ready
+from cluster_status import make_ready, wait_cluster_ready
 
 ROLES = ("fe", "be", "cn")
 

@@ -16,7 +16,7 @@ import pytest
 from conftest import wait_until
 from engine_fixture import Engine
 from operator_fixture import condition, cr, part
-from test_status import events, make_ready
+from cluster_status import events, make_ready
 
 
 def pump(a, b):

@@ -1,11 +1,8 @@
 """Queries through a MySQL client against FE, BE and CN processes, compared with DuckDB over the same rows: the planner's
 golden cases, MySQL's dialect, errors, and queries while nodes die."""
 import contextlib
-import datetime
 import decimal
 import json
-import math
-import os
 import random
 import threading
 
@@ -16,12 +13,12 @@ import pytest
 from conftest import PATIENCE
 from engine_fixture import REPO
 from faults_fixture import Faulty
+from query_compare import SEED, compare, literal
 
 DATA = REPO / "engine/plan/testdata"
 CATALOG = json.loads((DATA / "catalog.json").read_text())
 CASES = dict(line.split(": ", 1) for line in (DATA / "cases.txt").read_text().splitlines())
 ROWS = {"fact": 3000, "dates": 30, "customer": 40, "part": 25, "sales": 900, "hollow": 0, "other": 300, "parcels": 600, "labels": 90}
-SEED = int(os.environ.get("ROOST_SEED", "7"))
 
 # MySQL's spelling, and DuckDB's where that differs.
 DIALECT = [
@@ -111,10 +108,6 @@ def value(rng, table, column, kind, i):
     return rng.randrange(12)
 
 
-def literal(v):
-    return "NULL" if v is None else repr(v) if isinstance(v, (int, float)) else f"'{v}'"
-
-
 @pytest.fixture(scope="module")
 def oracle():
     db = duckdb.connect(config={"default_null_order": "nulls_first_on_asc_last_on_desc"})
@@ -143,37 +136,6 @@ def engine(oracle):
                 e.sql(f"insert into {t['name']} values {values}", database="q")
                 oracle.execute(f"insert into {t['name']} values {values}")
         yield e
-
-
-def normal(v):
-    if isinstance(v, bool):
-        return int(v)
-    if isinstance(v, decimal.Decimal):
-        return float(v)
-    if isinstance(v, datetime.datetime):
-        return v.isoformat(" ")
-    if isinstance(v, datetime.date):
-        return f"{v.isoformat()} 00:00:00"
-    return v
-
-
-def same(a, b):
-    a, b = normal(a), normal(b)
-    if isinstance(a, (int, float)) and isinstance(b, (int, float)):
-        return math.isclose(a, b, rel_tol=1e-9, abs_tol=1e-9)
-    return a == b
-
-
-def key(row):
-    return [(v is not None, f"{v + 0:.10g}" if isinstance(v, (int, float)) else str(v)) for v in map(normal, row)]
-
-
-def compare(sql, got, want):
-    if "order by" not in sql.rsplit(")", 1)[-1]:
-        got, want = sorted(got, key=key), sorted(want, key=key)
-    assert len(got) == len(want), (sql, got[:5], want[:5])
-    for a, b in zip(got, want):
-        assert len(a) == len(b) and all(map(same, a, b)), (sql, a, b)
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -19,8 +19,8 @@ from conftest import wait_until
 from double_fixture import Poller, World, now
 from engine_fixture import BUILD
 from operator_fixture import operators
-from test_entrypoints import lay_out
-from test_quorum_pods import MYSQL
+from image_layout import lay_out
+from mysql_shim import MYSQL
 
 # Of the control plane, one after the other; less than a majority cannot leave at once.
 SIZES = (3, 5, 3, 2, 1) if os.environ.get("ROOST_SOAK") else (3, 2, 1)

@@ -4,7 +4,6 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 
 import pymysql
 import pytest
@@ -12,20 +11,8 @@ import pytest
 from conftest import wait_until
 from engine_fixture import BUILD
 from formats_fixture import in_own_network
-from test_entrypoints import lay_out
-
-# What the scripts use of the client.
-MYSQL = f"""#!{sys.executable}
-import sys, pymysql
-host, port, statement = (sys.argv[sys.argv.index(f) + 1] for f in ("-h", "-P", "-e"))
-try:
-    with pymysql.connect(host=host, port=int(port), user="root", connect_timeout=2) as c, c.cursor() as cursor:
-        cursor.execute(statement)
-        for row in cursor.fetchall():
-            print(*row, sep="\\t")
-except pymysql.MySQLError as error:
-    sys.exit(f"ERROR {{error}}")
-"""
+from image_layout import lay_out
+from mysql_shim import MYSQL
 
 
 class Pod:

@@ -18,7 +18,7 @@ import pytest
 
 from query_generator import COLUMNS, TABLES, Generator, value
 from faults_fixture import Faulty
-from test_queries import REPO, SEED, compare, literal
+from query_compare import REPO, SEED, compare, literal
 
 # Backends and compute nodes; without compute nodes all tables are local.
 SHAPES = {"1 worker": (1, 0), "2 workers": (2, 0), "3 workers": (1, 2), "4 workers": (3, 1)}

@@ -6,6 +6,7 @@ import json
 import pymysql
 import pytest
 from faults_fixture import Faulty, call, rng, rounds
+from access_denied import refused
 
 TABLE = "(k INT NOT NULL, n INT) DUPLICATE KEY(k) DISTRIBUTED BY HASH(k) BUCKETS 1"
 GROUP = "CREATE RESOURCE GROUP IF NOT EXISTS g TO (db = 'none') WITH ('cpu_weight' = '1', 'mem_limit' = '1%')"
@@ -90,13 +91,6 @@ def user(engine):
     engine.sql("CREATE USER 'ann'@'%' IDENTIFIED BY 'plum 7'")
     yield {"user": "ann", "password": "plum 7"}
     engine.sql("DROP USER ann")
-
-
-def refused(engine, statement, who, code=5203):
-    with pytest.raises(pymysql.MySQLError) as error:
-        engine.sql(statement, **who)
-    assert error.value.args[0] == code, (statement, error.value)
-    return error.value.args[1]
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case[0][:40])

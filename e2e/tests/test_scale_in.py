@@ -13,7 +13,7 @@ import duckdb
 import pytest
 
 from faults_fixture import Faulty, rng, rounds
-from test_faults import ROWS, Rows, plain
+from fault_rows import ROWS, Rows, plain
 
 QUERIES = [
     "SELECT g, count(*), sum(k), min(v), max(v) FROM d.f GROUP BY g",

@@ -8,38 +8,16 @@ import json
 import pathlib
 import subprocess
 import time
-import urllib.error
-import urllib.request
 
 import pytest
 
 from conftest import PATIENCE, wait_until
-from engine_fixture import BUILD, Process, free_ports
+from engine_fixture import BUILD
 from scaler_double import FAULTS, PASSWORD, PENDING, TOKEN, FeDouble, certificates
+from scaler_process import Scaler, healthy
 
 MAX_AGE_MS, WANTED = 3000, 5
 CELLS = [(kind, fault) for kind in ("roost", "starrocks") for fault in (*FAULTS, "slow-1")]
-
-
-class Scaler:
-    def __init__(self, folder, config, *flags):
-        (folder / "scaler.json").write_text(json.dumps(config))
-        (folder / "caller-token").write_text("caller\n")
-        self.port = free_ports(1)[0]
-        self.process = Process("scaler", [BUILD / "roost-scaler", "--config", folder / "scaler.json", "--token-file",
-                                          folder / "caller-token", "--listen", f"127.0.0.1:{self.port}", *flags], folder)
-
-    def get(self, path, token="caller"):
-        """(status, headers, body)."""
-        request = urllib.request.Request(f"http://127.0.0.1:{self.port}{path}", headers={"Authorization": f"Bearer {token}"})
-        try:
-            with urllib.request.urlopen(request, timeout=10) as answer:
-                return answer.status, answer.headers, answer.read()
-        except urllib.error.HTTPError as error:
-            return error.code, error.headers, error.read()
-
-    def pool(self, name):
-        return self.get(f"/v1/namespaces/ns/clusters/{name}/pools/cn")
 
 
 @pytest.fixture(scope="module")
@@ -60,13 +38,6 @@ def world(tmp_path_factory):
     scaler.process.stop()
     for fe in fes.values():
         fe.close()
-
-
-def healthy(scaler):
-    try:
-        return scaler.get("/healthz")[0] == 200
-    except OSError:
-        return False
 
 
 def look(scaler, name):

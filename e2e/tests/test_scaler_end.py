@@ -12,7 +12,7 @@ import pytest
 from conftest import wait_until
 from engine_fixture import BUILD, Process, free_ports
 from scaler_double import PASSWORD, TOKEN, FeDouble
-from test_scaler_cells import Scaler, healthy
+from scaler_process import Scaler, healthy
 
 POOLS = 20
 # 5 s are declared. Unbounded it is 2 s for each history and 10 s for a list; a machine that is loaded gets the difference.

@@ -1,6 +1,5 @@
 """Two scalers with one Lease on a real API server: they agree, and losing one leaves no gap; histories outlive a scaler."""
 
-import json
 import signal
 import threading
 import time
@@ -9,7 +8,7 @@ import pytest
 
 from conftest import wait_until
 from scaler_double import TOKEN, FeDouble
-from test_scaler_cells import Scaler, healthy
+from scaler_replica import document, start
 
 
 @pytest.fixture
@@ -18,20 +17,6 @@ def fe(tmp_path):
     double = FeDouble("roost", tmp_path)
     yield double
     double.close()
-
-
-def start(folder, plane, namespace, fe, *flags):
-    folder.mkdir()
-    entry = {**fe.config("c"), "namespace": namespace, "tokenFile": str(fe.folder / "fe-token"), "scaleInWindow": 3600}
-    scaler = Scaler(folder, {"clusters": [entry], "maxAge": "10s"}, "--kubeconfig", plane.kubeconfig, *flags)
-    wait_until("the scaler answers", lambda: healthy(scaler), 120)
-    scaler.path = f"/v1/namespaces/{namespace}/clusters/c/pools/cn"
-    return scaler
-
-
-def document(scaler):
-    status, _, body = scaler.get(scaler.path)
-    return json.loads(body) if status == 200 else None
 
 
 def test_two_agree_and_one_is_enough(plane, plane_namespace, fe, tmp_path):

@@ -20,7 +20,7 @@ import operator_fixture
 from conftest import REPO, wait_until
 from double_fixture import world
 from engine_fixture import BUILD, Process, free_ports
-from test_tls import authority, put
+from tls_authority import authority, put
 
 USER = "roost_operator"
 ASKED = "SHOW RUNNING QUERIES"  # by nobody but a scaler

@@ -7,7 +7,7 @@ import pytest
 
 from conftest import wait_until
 from double_fixture import world
-from test_membership_double import statements
+from double_statements import statements
 
 USER = "roost_operator"
 

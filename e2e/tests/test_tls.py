@@ -3,20 +3,16 @@ the clear, and nobody else notices. The FE's name leads to its Service's address
 """
 
 import base64
-import itertools
 import json
 import os
 import re
-import ssl
 
 import pytest
 
 import operator_fixture
 from conftest import wait_until
 from double_fixture import world
-from scaler_double import certificates
-
-TURN = itertools.count(1)
+from tls_authority import authority, put
 
 
 @pytest.fixture
@@ -32,25 +28,6 @@ def w(plane, tmp_path, monkeypatch):
     with world(plane, tmp_path) as one:
         one.hosts = hosts
         yield one
-
-
-def authority(folder, name):
-    """A CA and certificates for that name: {good, expired} as contexts of a server, and ca as text."""
-    folder.mkdir()
-    certificates(folder, f"DNS:{name}")
-    made = {"ca": (folder / "ca.pem").read_text()}
-    for which in ("good", "expired"):
-        made[which] = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        made[which].load_cert_chain(folder / f"{which}.pem")
-    return made
-
-
-def put(w, ca):
-    """The CA under a new name, so that the FE is asked at once; the old one stays."""
-    name = f"ca-{next(TURN)}"
-    w.plane.apply([{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": {"ca.crt": ca}}], w.namespace)
-    w.plane.kubectl("-n", w.namespace, "patch", "src", "c", "--type=merge", "-p", json.dumps({"spec": {"tls": {"caSecretName": name}}}))
-    return name
 
 
 def silent(w):
@@ -95,5 +72,3 @@ def test_only_a_certificate_that_holds_is_talked_to(w, tmp_path):
     data = {"data": {"ca.crt": base64.b64encode(other["ca"].encode()).decode()}}
     w.plane.kubectl("-n", w.namespace, "patch", "secret", at, "--type=merge", "-p", json.dumps(data))
     wait_until("it is asked over the new one", lambda: not silent(w), 120)
-
-

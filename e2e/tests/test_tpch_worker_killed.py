@@ -13,7 +13,7 @@ import pymysql
 import pytest
 
 from engine_fixture import BUILD, REPO
-from test_queries import SEED
+from query_compare import SEED
 
 sys.path.insert(0, str(REPO / "e2e/bench"))
 import tpc_answers
