@@ -69,10 +69,11 @@ plain = $(filter-out %_test.c %_fuzz.c,$(wildcard $(1)))
 LIB_SRC := $(call plain,lib/*/*.c)
 OPERATOR_SRC := $(call plain,operator/*/*.c operator/plan/*/*.c)
 SCALER_SRC := $(call plain,scaler/*/*.c)
-DUCK_SRC := $(call plain,engine/duck/*.c)
-ENGINE_SRC := $(filter-out $(DUCK_SRC),$(call plain,engine/*/*.c))
-TEST_SRC := $(wildcard lib/*/*_test.c operator/*/*_test.c operator/plan/*/*_test.c scaler/*/*_test.c engine/*/*_test.c)
-FUZZ_SRC := $(wildcard lib/*/*_fuzz.c operator/*/*_fuzz.c scaler/*/*_fuzz.c engine/*/*_fuzz.c)
+DUCK_SRC := $(call plain,engine/executor/*/*.c)
+ENGINE_SRC := $(filter-out $(DUCK_SRC),$(call plain,engine/*/*.c engine/*/*/*.c))
+TEST_SRC := $(wildcard lib/*/*_test.c operator/*/*_test.c operator/plan/*/*_test.c scaler/*/*_test.c engine/*/*_test.c \
+	engine/*/*/*_test.c)
+FUZZ_SRC := $(wildcard lib/*/*_fuzz.c operator/*/*_fuzz.c scaler/*/*_fuzz.c engine/*/*_fuzz.c engine/*/*/*_fuzz.c)
 obj = $(patsubst %.c,$(O)/%.o,$(1))
 
 ARCHIVES := $(O)/liboperator.a $(O)/libscaler.a $(O)/libengine.a $(O)/libroost.a
@@ -100,11 +101,11 @@ third_party: deps
 $(O)/%.o: %.c
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
-	@$(CCACHE) $(CC) $(CFLAGS_ALL) $(if $(filter engine/duck/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include) -c -o $@ $<
+	@$(CCACHE) $(CC) $(CFLAGS_ALL) $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include) -c -o $@ $<
 
 # Templates are embedded with .incbin, which -MMD does not see.
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)
-$(call obj,$(wildcard engine/cluster/*.c engine/meta/*.c engine/*/*.c)): $(wildcard engine/*/web/*)
+$(O)/engine/server/http/ui.o: $(wildcard engine/server/http/web/*)
 
 $(O)/libroost.a: $(call obj,$(LIB_SRC))
 $(O)/liboperator.a: $(call obj,$(OPERATOR_SRC))
@@ -144,16 +145,16 @@ build/%: $(O)/bin/%
 TESTS := $(patsubst %.c,$(O)/tests/%,$(TEST_SRC))
 FUZZERS := $(patsubst %.c,$(O)/fuzz/%,$(FUZZ_SRC))
 # Tests that start executors start the program as it is shipped, whatever the test itself is built with.
-$(filter $(O)/tests/engine/exec/% $(O)/tests/engine/node/% $(O)/tests/engine/sql/%,$(TESTS)): | plain-duck
+$(filter $(O)/tests/engine/common/exec/% $(O)/tests/engine/worker/% $(O)/tests/engine/sql/%,$(TESTS)): | plain-duck
 .PHONY: plain-duck
 plain-duck:
 	@$(MAKE) --no-print-directory CC=gcc SAN= build/roost-duck
 # Their doubles take the place of single functions of files that are linked for others.
-$(O)/tests/engine/sql/session_test $(O)/tests/engine/sql/show_test: private LDFLAGS_ALL += -Wl,--allow-multiple-definition
-$(O)/tests/engine/admit/share_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_us
-$(O)/tests/engine/meta/quorum_test: private LDFLAGS_ALL += -Wl,--wrap=meta_peers_send
+$(O)/tests/engine/sql/dispatch/session_test $(O)/tests/engine/sql/dispatch/show_test: private LDFLAGS_ALL += -Wl,--allow-multiple-definition
+$(O)/tests/engine/scheduler/admit/share_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_us
+$(O)/tests/engine/catalog/meta/quorum_test: private LDFLAGS_ALL += -Wl,--wrap=meta_peers_send
 # Archives in two passes: a duck test needs libduckdb, every other must do without.
-$(O)/tests/engine/duck/%: $(O)/engine/duck/%.o $(O)/libduck.a $(ARCHIVES)
+$(O)/tests/engine/executor/%: $(O)/engine/executor/%.o $(O)/libduck.a $(ARCHIVES)
 	$(call link,$<,$(O)/libduck.a $(ARCHIVES),$(DUCK_TEST_LIBS) -lcmocka)
 # lib, operator and scaler know nothing of the rest: their tests need not wait for it.
 $(O)/tests/lib/%: $(O)/lib/%.o $(O)/libroost.a
@@ -164,7 +165,7 @@ $(O)/tests/operator/%: $(O)/operator/%.o $(O)/liboperator.a $(O)/libroost.a
 	$(call link,$<,$(O)/liboperator.a $(O)/libroost.a,-lcmocka)
 $(O)/tests/%: $(O)/%.o $(ARCHIVES)
 	$(call link,$<,$(ARCHIVES),-lcmocka)
-$(O)/fuzz/engine/duck/%: $(O)/engine/duck/%.o $(O)/e2e/tools/fuzz_replay.o $(O)/libduck.a $(ARCHIVES)
+$(O)/fuzz/engine/executor/%: $(O)/engine/executor/%.o $(O)/e2e/tools/fuzz_replay.o $(O)/libduck.a $(ARCHIVES)
 	$(call link,$< $(O)/e2e/tools/fuzz_replay.o,$(O)/libduck.a $(ARCHIVES),$(DUCK_TEST_LIBS))
 $(O)/fuzz/%: $(O)/%.o $(O)/e2e/tools/fuzz_replay.o $(ARCHIVES)
 	$(call link,$< $(O)/e2e/tools/fuzz_replay.o,$(ARCHIVES))

@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import subprocess
+import sys
 import time
 import uuid
 
@@ -23,6 +24,7 @@ from kubeclient import Client, Missing, NotHere
 yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 REPO = pathlib.Path(__file__).resolve().parent.parent
+sys.path.insert(0, str(REPO / "e2e/tests/support"))
 TOOLS = REPO / "e2e" / "cluster"
 # How long a test waits for what must happen. Only a fault reaches it, however busy the machine is; what a thing may cost in time is
 # measured in e2e/bench.
@@ -210,7 +212,7 @@ def pytest_sessionfinish():
 
 @pytest.fixture(scope="module")
 def plane():
-    """A shared control plane (tests/plane_fixture.py), without kwok, with our CRDs. Its Services have loopback addresses, on
+    """A shared control plane (tests/support/plane_fixture.py), without kwok, with our CRDs. Its Services have loopback addresses, on
     which doubles of the FE listen."""
     return shared_plane("plane", kwok=False)
 

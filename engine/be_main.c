@@ -7,7 +7,7 @@
 
 #include <curl/curl.h>
 
-#include "engine/node/node.h"
+#include "engine/worker/node/node.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 

@@ -2,9 +2,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/duck/sandbox.h"
-#include "engine/duck/serve.h"
-#include "engine/exec/request.h"
+#include "engine/executor/runtime/sandbox.h"
+#include "engine/executor/runtime/serve.h"
+#include "engine/common/exec/request.h"
 #include "lib/base/log.h"
 
 /* Read by jemalloc. What is free goes back to the system, since the address space in use is what is limited. */

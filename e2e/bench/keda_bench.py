@@ -21,7 +21,7 @@ import time
 import urllib.request
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(REPO / "e2e"), str(REPO / "e2e/tests")]
+sys.path[:0] = [str(REPO / "e2e"), str(REPO / "e2e/tests/support")]
 from engine_fixture import BUILD, free_ports  # noqa: E402
 from faults_fixture import Faulty  # noqa: E402
 from keda_fixture import KedaPlane  # noqa: E402

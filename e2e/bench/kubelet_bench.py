@@ -16,7 +16,7 @@ import threading
 import time
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(REPO / "e2e"), str(REPO / "e2e/tests")]
+sys.path[:0] = [str(REPO / "e2e"), str(REPO / "e2e/tests/support")]
 from conftest import TOOLS, Cluster, run, wait_until  # noqa: E402
 from kubelet_fixture import NAME, QUICK, QUICK_ROWS, Quick, Scaler, helm_roost, images, timeline  # noqa: E402
 

@@ -23,7 +23,7 @@ import time
 import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "e2e"), str(ROOT / "e2e" / "tests")]
+sys.path[:0] = [str(ROOT / "e2e"), str(ROOT / "e2e" / "tests/support")]
 from conftest import wait_until  # noqa: E402
 from engine_fixture import free_ports  # noqa: E402
 from faultproxy.proxy import Proxy  # noqa: E402

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/bind/bind.h"
-#include "engine/exec/exec.h"
-#include "engine/plan/plan.h"
-#include "engine/sqlerr.h"
+#include "engine/planner/bind/bind.h"
+#include "engine/common/exec/exec.h"
+#include "engine/planner/placement/plan.h"
+#include "engine/common/sqlerr.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 

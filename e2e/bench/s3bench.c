@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/s3/s3.h"
+#include "engine/common/s3/s3.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 

@@ -23,7 +23,7 @@ import duckdb
 import tpc_data
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(REPO / "e2e/tests"))
+sys.path.insert(0, str(REPO / "e2e/tests/support"))
 
 from engine_fixture import Engine  # noqa: E402 (the path is set above)
 from faults_fixture import KINDS, Faulty, child_of  # noqa: E402

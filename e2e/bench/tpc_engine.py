@@ -24,7 +24,7 @@ from typing import Any
 import duckdb
 import pymysql
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 import engine_fixture
 from tpc_data import FACTS, STORE, Suite
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks of the tree that a compiler does not make: arrows between rooms, one prefix a room, sizes, format.
 
-Usage: lint.py [--objects DIR] [--map]   DIR: where the objects of a plain build lie (prefixes are read from them);
+Usage: lint.py [--objects DIR] [--map]   DIR: where the objects of a plain build lie (prefixes and references are read from them);
 --map writes the picture of the rooms into docs/MAP.md.
 Prints one line a finding, `path:line: what is wrong and what is allowed`; exit 1 when there is one.
 """
@@ -15,7 +15,6 @@ from remembered import ROOT, digest, note_clean, was_clean
 
 LIB = ["lib/base", "lib/data", "lib/net", "lib/kube", "lib/mysql"]
 WORDS = ["lib/kube/kinds.h", "lib/kube/login.h"]  # what can be said of Kubernetes without a client
-LEAVES = ["engine/rpc.h", "engine/sqlerr.h", "engine/exchange", "engine/conf", "engine/tally", "engine/types", "engine/formats"]
 # Room -> the rooms that it may include besides itself; docs/MAP.md shows them (--map).
 ARROWS = {
     "lib/base": [],
@@ -33,41 +32,51 @@ ARROWS = {
     "scaler/policy": LIB[:2] + ["scaler/source"],
     "scaler/serve": LIB + ["scaler/source", "scaler/policy"],
     "scaler/sim": LIB[:2] + ["scaler/source", "scaler/policy"],
-    "engine/conf": LIB[:2],
-    "engine/exchange": ["lib/base"],
-    "engine/cache": ["lib/base", "engine/exchange"],
-    "engine/profile": LIB[:2],
-    "engine/types": LIB[:2],
-    "engine/formats": LIB[:2] + ["engine/types"],
-    "engine/tally": LIB[:2] + ["engine/exchange"],
-    "engine/rel": LIB[:2] + ["engine/exchange"],
-    "engine/exec": LIB[:3] + LEAVES,
-    "engine/duck": LIB[:3] + LEAVES + ["engine/exec"],
-    "engine/s3": LIB[:3],
-    "engine/metastore": LIB[:3] + LEAVES + ["engine/s3"],
-    "engine/lake": LIB[:3] + LEAVES + ["engine/s3", "engine/metastore"],
-    "engine/store": LIB[:3] + LEAVES + ["engine/s3"],
-    "engine/node": LIB[:3] + LEAVES + ["engine/s3", "engine/store", "engine/exec"],
-    "engine/raft": ["lib/base"],
-    "engine/meta": LIB[:3] + LEAVES + ["engine/raft"],
-    "engine/admit": LIB[:3] + LEAVES,
-    "engine/cluster": LIB[:3] + LEAVES + ["engine/raft", "engine/meta"],
-    "engine/backup": LIB[:3] + LEAVES + ["engine/s3", "engine/raft", "engine/meta"],
-    "engine/local": LIB[:3] + ["lib/mysql", "engine/conf"],
 }
-ARROWS["engine/stats"] = ARROWS["engine/cluster"] + ["engine/cluster"]
-ARROWS["engine/front"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/cache", "engine/profile"]
-ARROWS["engine/coord"] = ARROWS["engine/cluster"] + ["engine/cluster", "engine/admit", "engine/cache", "engine/s3", "engine/sql/sink.h"]
-ARROWS["engine/plan"] = ARROWS["engine/coord"] + ["engine/coord", "engine/stats", "engine/rel"]
-ARROWS["engine/bind"] = ARROWS["engine/plan"] + ["engine/plan"]
-ARROWS["engine/dialect"] = ARROWS["engine/plan"] + ["engine/plan", "engine/exec"]
-ARROWS["engine/grammar"] = ARROWS["engine/dialect"] + ["engine/dialect"]
-ARROWS["engine/rewrite"] = ARROWS["engine/bind"]
-ARROWS["engine/trino"] = ARROWS["engine/grammar"] + ["engine/grammar"]
-ARROWS["engine/sql"] = ARROWS["engine/grammar"] + ["engine/grammar", "engine/bind", "engine/profile", "engine/metastore", "engine/lake",
-                                                   "engine/backup", "engine/trino", "engine/rewrite"]
-ARROWS["engine/wire"] = ARROWS["engine/sql"] + ["engine/sql"]
+# Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
+GROUPS = {
+    "common": ("", "conf types formats exchange tally s3 exec"),
+    "executor": ("common", "types functions runtime"),
+    "worker": ("common", "store node load server"),
+    "catalog": ("common", "raft log state meta metastore lake"),
+    "cluster": ("catalog", "nodes stats backup"),
+    "scheduler": ("cluster", "admit cache profile coord"),
+    "parser": ("catalog", "ast functions dialect grammar trino"),
+    "planner": ("parser scheduler", "query bind rel placement twophase distribute rewrite plan"),
+    "sql": ("planner", "result plancache session query jobs mv dml ddl admin show dispatch"),
+    "server": ("sql", "http mysql"),
+}
+# Modules that use less than their place allows, so that they can be tested without a network or a catalog.
+NARROW = {
+    "engine/common": [],
+    "engine/common/conf": LIB[:2],
+    "engine/common/types": LIB[:2],
+    "engine/common/formats": LIB[:2] + ["engine/common/types"],
+    "engine/common/exchange": ["lib/base"],
+    "engine/common/tally": LIB[:2] + ["engine/common/exchange"],
+    "engine/common/s3": LIB[:3],
+    "engine/catalog/raft": ["lib/base"],
+    "engine/scheduler/admit": LIB[:3] + ["engine/common", "engine/common/conf"],
+    "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
+    "engine/scheduler/profile": LIB[:2],
+    "engine/planner/rel": LIB[:2] + ["engine/common/exchange"],
+    "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf"],
+}
 
+
+def engine_arrows() -> dict[str, list[str]]:
+    arrows, through = {}, {}
+    for group, (uses, modules) in GROUPS.items():
+        below = list(dict.fromkeys([*LIB[:3], "engine/common", *(m for used in uses.split() for m in through[used])]))
+        own = [f"engine/{group}/{module}" for module in modules.split()]
+        arrows |= {module: below + own[:i] for i, module in enumerate(own)}
+        through[group] = below + own
+    return arrows | NARROW
+
+
+ARROWS |= engine_arrows()
+
+# By module, or by group for those of its modules that are not listed; otherwise the module's name.
 PREFIXES = {
     "operator/plan": "step_",
     "lib/base": "err_ log_ buf_ str_ map_ mem_ x clock_ deadline_ fd_ crc thread_",
@@ -75,11 +84,25 @@ PREFIXES = {
     "lib/net": "http_ prom_",
     "lib/kube": "kube_",
     "lib/mysql": "mysqlc_",
-    "engine/exchange": "xchg_",
-    "engine/formats": "avro_ bytes_ datum_ field_ orc_ parquet_ thrift_",
-    "engine/dialect": "sql_",  # three rooms of one language
-    "engine/grammar": "sql_",
-    "engine/plan": "plan_ ast_",  # ast_: the one module for the parsed tree, which bind uses too
+    "engine/common/exchange": "xchg_",
+    "engine/common/formats": "avro_ bytes_ datum_ field_ orc_ parquet_ thrift_",
+    "engine/executor": "duck_",
+    "engine/worker/load": "node_",
+    "engine/worker/server": "node_",
+    "engine/catalog/log": "meta_",
+    "engine/catalog/state": "meta_",
+    "engine/cluster/nodes": "cluster_",
+    "engine/parser/ast": "plan_ ast_",
+    "engine/parser/functions": "plan_",
+    "engine/parser/dialect": "sql_",
+    "engine/parser/grammar": "sql_",
+    "engine/planner": "plan_",
+    "engine/planner/bind": "bind_",
+    "engine/planner/rel": "rel_",
+    "engine/planner/rewrite": "rewrite_",
+    "engine/sql": "sql_",
+    "engine/server/http": "front_",
+    "engine/server/mysql": "wire_",
 }
 
 FILE_LINES, FUNCTION_LINES, README_LINES = 600, 70, 30
@@ -89,17 +112,18 @@ def rooms() -> str:
     """ARROWS as docs/MAP.md shows them; `x+` is x and all that x may include."""
     lines = []
     for room, allowed in ARROWS.items():
+        if room.startswith("engine/") and room != "engine/local":
+            continue
         whole = {a: {a, *ARROWS[a]} for a in allowed if a in ARROWS and set(ARROWS[a]) <= set(allowed)}
-        all_leaves = set(LEAVES) <= set(allowed)
-        names, left = [], set(allowed) - set(LEAVES if all_leaves else [])
+        names, left = [], set(allowed)
         for a in sorted(allowed, key=lambda a: -len(whole.get(a, ""))):
             if a in left:
                 left -= whole.get(a, {a})
                 names.append(a.removeprefix(room.split("/")[0] + "/") + "+" * (len(whole.get(a, "")) > 1))
-        if all_leaves and not any(set(LEAVES) <= whole.get(a, set()) for a in allowed):
-            names.append("leaves")
         lines.append(f"{room:<20}{', '.join(names) or '-'}\n")
-    lines.append(f"{'leaves':<20}{', '.join(LEAVES)}\n")
+    for group, (uses, modules) in GROUPS.items():
+        below = ", ".join(f"{used}+" for used in uses.split()) or "lib/net+"
+        lines.append(f"{'engine/' + group:<20}{below:<22}{' < '.join(modules.split())}\n")
     return "".join(lines)
 
 
@@ -121,16 +145,22 @@ def tracked(pattern):
 
 def room_of(path):
     parts = path.relative_to(ROOT).parts
+    if len(parts) > 3 and parts[0] == "engine" and parts[1] in GROUPS:
+        return "/".join(parts[:3])
     return "/".join(parts[:2]) if len(parts) > 2 else None
+
+
+def may_use(room: str, file: str) -> bool:
+    """Whether the module may include the header, or refer to a symbol of the object file."""
+    return room_of(ROOT / file) in (room, *ARROWS[room]) or re.sub(r"\.o$", ".h", file) in ARROWS[room]
 
 
 def check_arrows(path, lines, findings):
     room = room_of(path)
     if room is None or not room.startswith(("lib/", "operator/", "scaler/", "engine/")):
         return
-    allowed = ARROWS.get(room)
-    if allowed is None:
-        findings.append(f"{path.relative_to(ROOT)}:1: room {room} is not in ARROWS of e2e/tools/lint.py: add it, then lint.py --map")
+    if room not in ARROWS:
+        findings.append(f"{path.relative_to(ROOT)}:1: room {room} is not in ARROWS or GROUPS of e2e/tools/lint.py: add it, then lint.py --map")
         return
     for number, line in enumerate(lines, 1):
         m = re.match(r'\s*#\s*include\s+"([^"]+)"', line)
@@ -140,10 +170,8 @@ def check_arrows(path, lines, findings):
         if not (ROOT / target).exists():
             findings.append(f"{path.relative_to(ROOT)}:{number}: include \"{target}\" is not written from the root of the tree")
             continue
-        if target.startswith(room + "/"):
-            continue
-        if not any(target == a or target.startswith(a + "/") for a in allowed):
-            findings.append(f"{path.relative_to(ROOT)}:{number}: {room} may not include {target} (an arrow that goes up); allowed: {', '.join(allowed) or 'nothing'}")
+        if not may_use(room, target):
+            findings.append(f"{path.relative_to(ROOT)}:{number}: {room} may not include {target} (an arrow that goes up); docs/MAP.md has the order")
 
 
 def check_sizes(path, lines, findings):
@@ -171,18 +199,36 @@ def check_prose(path, text, lines, findings):
             findings.append(f"{name}:{number}: goto; use a cleanup attribute")
 
 
-def check_prefixes(objects, findings):
-    rooms_of = {str(obj.relative_to(objects)): "/".join(obj.relative_to(objects).parts[:2]) for obj in objects.glob("*/*/**/*.o")}
-    ours = sorted(obj for obj, room in rooms_of.items() if room in ARROWS and not obj.endswith(("_test.o", "_fuzz.o")))
-    if not ours:
-        return
-    out = subprocess.run(["nm", "-A", "-g", "--defined-only", "--format=posix", *ours], cwd=objects, check=True,
-                         capture_output=True, text=True).stdout
-    for line in out.splitlines():
-        obj, symbol, kind = line.replace(": ", " ", 1).split()[:3]
-        allowed = PREFIXES.get(rooms_of[obj], rooms_of[obj].split("/")[1] + "_").split()
+def symbols(objects: pathlib.Path) -> list[tuple[str, str, str, str]]:
+    """(module, object file, name, kind) of the global symbols in the programs' objects whose sources still exist."""
+    sources = [p for p in tracked("*.c") if room_of(p) in ARROWS and not p.stem.endswith(("_test", "_fuzz"))]
+    rooms_of = {str(p.relative_to(ROOT).with_suffix(".o")): room_of(p) for p in sources}
+    built = [obj for obj in rooms_of if (objects / obj).exists()]
+    if not built:
+        return []
+    out = subprocess.run(["nm", "-A", "-g", "--format=posix", *built], cwd=objects, check=True, capture_output=True, text=True).stdout
+    rows = (line.replace(": ", " ", 1).split() for line in out.splitlines())
+    return [(rooms_of[row[0]], row[0], row[1], row[2]) for row in rows]
+
+
+def check_prefixes(table, findings):
+    for room, obj, symbol, kind in table:
+        group, name = room.rsplit("/", 1)
+        allowed = PREFIXES.get(room, PREFIXES.get(group, name + "_")).split()
         if kind in "TDBRVW" and not symbol.startswith("_") and not symbol.lower().startswith(tuple(allowed)):
             findings.append(f"{obj.removesuffix('.o')}.c: {symbol} lacks the room's prefix ({' '.join(allowed)})")
+
+
+def check_references(table: list[tuple[str, str, str, str]], findings: list[str]) -> None:
+    """Includes alone miss a call upward through a header that declares the handlers of higher modules."""
+    defined: dict[str, list[str]] = {}
+    for _, obj, symbol, kind in table:
+        if kind in "TDBRVW":
+            defined.setdefault(symbol, []).append(obj)
+    for room, obj, symbol, kind in table:
+        if kind == "U" and symbol in defined and not any(may_use(room, where) for where in defined[symbol]):
+            findings.append(f"{obj.removesuffix('.o')}.c: {room} may not use {symbol} of {defined[symbol][0].removesuffix('.o')}.c; "
+                            "docs/MAP.md has the order")
 
 
 def check_format(files, findings):
@@ -217,11 +263,13 @@ def main():
         check_sizes(path, lines, findings)
         check_prose(path, text, lines, findings)
     for path in tracked("*/README.md"):
-        if room_of(path) and len(path.read_text().splitlines()) > README_LINES:
+        if room_of(path) not in (None, *(f"engine/{group}" for group in GROUPS)) and len(path.read_text().splitlines()) > README_LINES:
             findings.append(f"{path.relative_to(ROOT)}: more than {README_LINES} lines")
     check_format(sources, findings)
     if args.objects:
-        check_prefixes(args.objects, findings)
+        table = symbols(args.objects)
+        check_prefixes(table, findings)
+        check_references(table, findings)
     print("\n".join(findings) if findings else f"lint: {len(sources)} files, no finding")
     return 1 if findings else 0
 

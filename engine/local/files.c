@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/conf/conf.h"
+#include "engine/common/conf/conf.h"
 #include "engine/local/local_priv.h"
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"

@@ -1,6 +1,6 @@
 //go:build tools
 
-// Flux' own types of a HelmRelease, and the tool that makes a CRD of them: e2e/tests/go_modules.py runs it.
+// Flux' own types of a HelmRelease, and the tool that makes a CRD of them: e2e/tests/support/go_modules.py runs it.
 package flux
 
 import (

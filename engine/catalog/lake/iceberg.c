@@ -1,0 +1,219 @@
+/* An Iceberg table's metadata: its snapshots, schemas and partition specs (iceberg.apache.org/spec). */
+#include "engine/catalog/lake/lake_priv.h"
+
+static int read_metadata(struct metastore *m, json_t *table)
+{
+	_cleanup_buf_ struct buf file = BUF_INIT(METASTORE_BYTES_MAX),
+				 plain = BUF_INIT(METASTORE_BYTES_MAX);
+	const char *path = data_text(table, "metadata_location");
+	json_t *metadata = NULL;
+	int rc = metastore_get(m, path, &file);
+	if (rc < 0)
+		return rc;
+	if (str_starts(buf_str(&file), "\x1f\x8b"))
+		rc = bytes_unpack(BYTES_GZIP, buf_str(&file), plain.max, &plain, m->err);
+	if (rc == 0)
+		rc = data_json_parse(buf_str(plain.len ? &plain : &file), &metadata, m->err);
+	return rc < 0 ? err_wrap(m->err, "%s", path)
+	              : json_object_set_new(table, "metadata", metadata);
+}
+
+int lake_iceberg_load(struct metastore *m, json_t *table)
+{
+	int rc = json_object_get(table, "metadata") ? 0 : read_metadata(m, table);
+	json_t *metadata = json_object_get(table, "metadata");
+	int64_t version = data_get_int(metadata, "format-version", 0);
+	if (rc < 0)
+		return rc;
+	if (version < 1)
+		return err_set(m->err, -EBADMSG, "%s is no metadata of an Iceberg table",
+		               data_text(table, "metadata_location"));
+	if (version > 2)
+		return err_set(m->err, -ENOTSUP,
+		               "Iceberg's format version %lld (deletion vectors, default values, "
+		               "row lineage) is not supported: 1 and 2 are",
+		               (long long)version);
+	if (!json_object_get(metadata, "partition-specs")) /* the first writers knew one */
+		json_object_set_new(metadata, "partition-specs",
+		                    json_pack("[{s:i, s:O}]", "spec-id", 0, "fields",
+		                              json_object_get(metadata, "partition-spec")));
+	return 0;
+}
+
+json_t *lake_current(const json_t *metadata, const char *list, const char *key, const char *current)
+{
+	return data_find_int(json_object_get(metadata, list), key,
+	                     data_get_int(metadata, current, -1));
+}
+
+const json_t *lake_spec(const struct lake_table *t, int64_t id)
+{
+	return json_object_get(
+		data_find_int(json_object_get(t->metadata, "partition-specs"), "spec-id", id),
+		"fields");
+}
+
+/* == schemas ================================================================================================= */
+/* The kids of any nested type, as a struct has them. */
+static json_t *members(const json_t *type)
+{
+	static const char *const parts[][2] = { { "element", "element-id" },
+		                                { "key", "key-id" },
+		                                { "value", "value-id" } };
+	json_t *all = json_array();
+	json_array_extend(all, json_object_get(type, "fields"));
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		json_array_append_new(all, json_pack("{s:s, s:O, s:O}", "name", parts[i][0], "type",
+		                                     json_object_get(type, parts[i][0]), "id",
+		                                     json_object_get(type, parts[i][1])));
+	return all;
+}
+
+static json_t *fields_of(const json_t *type, const json_t *mapping, int depth, struct err *err);
+
+static json_t *field_of(const json_t *member, const json_t *mapping, int depth, struct err *err)
+{
+	const json_t *type = json_object_get(member, "type");
+	int64_t id = data_get_int(member, "id", -1);
+	const json_t *mapped = data_find_int(mapping, "field-id", id);
+	struct str name = str_of(data_text(member, "name"));
+	json_t *f = NULL;
+	if (json_is_string(type))
+		(void)field_parse(name, data_str(type).p, &f, err);
+	else if (depth < FIELD_DEPTH_MAX)
+		f = field_new_nested(name,
+		                     data_is(type, "type", "list") || data_is(type, "type", "map")
+		                             ? data_text(type, "type")
+		                             : "struct",
+		                     fields_of(type, field_kids(mapped), depth + 1, err));
+	json_object_update_new(f,
+	                       json_pack("{s:I, s:b, s:s*, s:o*, s:o*}", "id", (json_int_t)id,
+	                                 "required", data_get_bool(member, "required", false),
+	                                 "doc", data_get_str(member, "doc"), "names",
+	                                 mapped ? json_deep_copy(json_object_get(mapped, "names"))
+	                                 : mapping ? json_array()
+	                                           : NULL,
+	                                 "unwritable",
+	                                 str_starts(data_str(type), "fixed") ? json_true() : NULL));
+	return f;
+}
+
+static json_t *fields_of(const json_t *type, const json_t *mapping, int depth, struct err *err)
+{
+	_cleanup_json_ json_t *all = members(type), *fields = json_array();
+	DATA_EACH(member, all)
+		if (field_by_name(fields, data_text(member, "name")) ||
+		    json_array_append_new(fields, field_of(member, mapping, depth, err)) < 0)
+			return NULL;
+	return TAKE_PTR(fields);
+}
+
+json_t *lake_any_field(const struct lake_table *t, int64_t id)
+{
+	const json_t *last = NULL;
+	if (field_by_id(t->fields, id))
+		return json_incref(field_by_id(t->fields, id));
+	DATA_EACH(schema, json_object_get(t->metadata, "schemas"))
+		last = field_by_id(field_kids(schema), id) ? field_by_id(field_kids(schema), id)
+		                                           : last;
+	return last ? field_of(last, NULL, 0, NULL) : NULL;
+}
+
+/* == snapshots =============================================================================================== */
+static int64_t snapshot_at(const json_t *metadata, int64_t ts)
+{
+	int64_t id = -1;
+	DATA_EACH(entry, json_object_get(metadata, "snapshot-log"))
+		if (data_get_int(entry, "timestamp-ms", 0) <= ts)
+			id = data_get_int(entry, "snapshot-id", -1);
+	return id;
+}
+
+int lake_iceberg_open(struct lake_table *t, const struct lake_name *name)
+{
+	const json_t *ref =
+		name->version ? json_object_get(json_object_get(t->metadata, "refs"), name->version)
+			      : NULL;
+	bool past = name->version || name->at_ts;
+	int64_t id = name->at_ts ? snapshot_at(t->metadata, name->at_ts)
+	             : past      ? data_get_int(ref, "snapshot-id", -1)
+	                         : data_get_int(t->metadata, "current-snapshot-id", -1);
+	if (name->version && !ref)
+		(void)str_to_i64(str_of(name->version), &id);
+	t->snapshot = data_find_int(json_object_get(t->metadata, "snapshots"), "snapshot-id", id);
+	if (!t->snapshot && (past || id != -1))
+		return name->version
+		               ? err_set(t->m->err, -EINVAL, "it has no snapshot, branch or tag %s",
+		                         name->version)
+		               : err_set(t->m->err, -EINVAL, "it has no snapshot of that time");
+	/* A branch goes on with the table's schema; a snapshot keeps its own. */
+	const json_t *schema =
+		past && !data_is(ref, "type", "branch")
+			? data_find_int(json_object_get(t->metadata, "schemas"), "schema-id",
+	                                data_get_int(t->snapshot, "schema-id", -1))
+			: NULL;
+	schema = schema ? schema
+	                : lake_current(t->metadata, "schemas", "schema-id", "current-schema-id");
+	_cleanup_json_ json_t *mapping = NULL;
+	struct err why = { -ENOTSUP,
+		           "its schema is empty, too deep, or has names that differ only in case" };
+	(void)data_json_parse(
+		str_of(data_text(t->metadata, "properties.schema\\.name-mapping\\.default")),
+		&mapping, NULL);
+	t->fields = fields_of(schema ? schema : json_object_get(t->metadata, "schema"), mapping, 0,
+	                      &why);
+	return json_array_size(t->fields) ? 0 : err_set(t->m->err, -ENOTSUP, "%s", why.msg);
+}
+
+/* == partitions ============================================================================================== */
+struct datum_transform lake_transform(const struct lake_table *t, const json_t *of_spec)
+{
+	return datum_transform_of(
+		str_of(data_text(of_spec, "transform")),
+		lake_type(field_by_id(t->fields, data_get_int(of_spec, "source-id", -1))));
+}
+
+struct datum lake_datum(struct types_type type, struct avro_value v)
+{
+	struct str bytes = avro_text(v);
+	return bytes.p ? datum_decode(type, bytes)
+	               : (struct datum){ .number = avro_int(v, 0),
+		                         .known = v.type && type.kind != TYPES_VARCHAR };
+}
+
+json_t *lake_partition(const struct lake_table *t, const json_t *spec, struct avro_value values)
+{
+	json_t *partition = json_object();
+	struct avro_items all = avro_items(values);
+	struct avro_value v;
+	for (size_t i = 0; i < json_array_size(spec) && avro_next(&all, &v); i++) {
+		_cleanup_buf_ struct buf text = BUF_INIT(AVRO_BYTES_MAX);
+		struct types_type type = lake_transform(t, json_array_get(spec, i)).to;
+		struct datum d = lake_datum(type, v);
+		if (d.known)
+			datum_print(type, d, &text);
+		for (size_t k = 0; !d.known && k < v.bytes.len; k++)
+			(void)buf_addf(&text, "%02x", (uint8_t)v.bytes.p[k]);
+		if (!data_is(json_array_get(spec, i), "transform", "void"))
+			json_object_set_new(partition, data_text(json_array_get(spec, i), "name"),
+			                    v.type ? data_json_string(buf_cstr(&text), "?")
+			                           : json_null());
+	}
+	return partition;
+}
+
+json_t *lake_partitioning(const struct lake_table *t)
+{
+	json_t *list = json_array();
+	DATA_EACH(f, lake_spec(t, data_get_int(t->metadata, "default-spec-id", 0)))
+		json_array_append_new(
+			list, json_pack("{s:s, s:s}", "column",
+		                        data_text(field_by_id(t->fields,
+		                                              data_get_int(f, "source-id", -1)),
+		                                  "name"),
+		                        "transform", data_text(f, "transform")));
+	DATA_EACH(f, t->metadata ? NULL : json_object_get(t->is, "partition_columns"))
+		json_array_append_new(list, json_pack("{s:s, s:s}", "column", data_text(f, "name"),
+		                                      "transform", "identity"));
+	return list;
+}

@@ -1,0 +1,200 @@
+/* New files become a snapshot: one more manifest beside those of whatever snapshot is the current one by then. */
+#include "engine/catalog/lake/lake_priv.h"
+#include "lib/base/fd.h"
+
+enum {
+	ROWS_PER_FILE = 5 * 1000 * 1000,
+	TRIES = 20,
+	PAUSE_MS = 50,
+	PAUSE_MAX_MS = 2000,
+	LOG_KEPT = 100
+};
+
+static bool is_unwritable(const json_t *field)
+{
+	bool any = json_object_get(field, "unwritable");
+	DATA_EACH(kid, field_kids(field))
+		any |= is_unwritable(kid);
+	return any;
+}
+
+static int check_writable(const struct lake_table *t)
+{
+	const json_t *spec = lake_spec(t, data_get_int(t->metadata, "default-spec-id", 0));
+	if (t->rows || data_get_int(t->metadata, "format-version", 0) != 2 || !spec ||
+	    !lake_current(t->metadata, "schemas", "schema-id", "current-schema-id"))
+		return err_set(t->m->err, -ENOTSUP,
+		               "only Iceberg tables of format version 2 are written");
+	DATA_EACH(f, t->fields)
+		if (is_unwritable(f))
+			return err_set(t->m->err, -ENOTSUP,
+			               "writing the type fixed, of %s, is not supported",
+			               data_text(f, "name"));
+	DATA_EACH(f, spec)
+		if (lake_transform(t, f).kind == DATUM_UNKNOWN)
+			return err_set(t->m->err, -ENOTSUP,
+			               "writing its partitions by %s is not supported",
+			               data_text(f, "name"));
+	return 0;
+}
+
+int lake_output(struct lake_table *t, json_t **ret)
+{
+	const char *own = data_get_str(t->metadata, "properties.write\\.data\\.path");
+	autofree char *folder = metastore_join(own ? own : t->location, own ? "" : "data/");
+	struct str bucket, prefix;
+	int rc = check_writable(t);
+	if (rc == 0)
+		rc = metastore_split(t->m, str_of(folder), &bucket, &prefix);
+	if (rc < 0)
+		return rc;
+	json_t *columns = json_array(), *s3 = json_deep_copy(t->m->s3);
+	json_object_set_new(s3, "bucket", json_stringn(bucket.p, bucket.len));
+	DATA_EACH(f, t->fields)
+		json_array_append_new(columns,
+		                      json_pack("{s:s, s:s, s:b}", "name", data_text(f, "name"),
+		                                "type", data_text(f, "type"), "nullable",
+		                                !data_get_bool(f, "required", false)));
+	*ret = json_pack("{s:s, s:i, s:o, s:[], s:o, s:s, s:i, s:{s:O, s:o}}", "kind", "objects",
+	                 "table", 0, "columns", columns, "distribution", "s3", s3, "prefix",
+	                 prefix.p, "rows_per_object", ROWS_PER_FILE, "lake", "fields", t->fields,
+	                 "partitions", lake_partitioning(t));
+	return 0;
+}
+
+struct append {
+	const struct lake_table *t;
+	json_int_t id;
+	json_t *listed;
+	int64_t bytes;
+};
+
+static json_t *summary_of(const struct append *a, const json_t *parent)
+{
+	static const char *const names[] = {
+		"data-files",   "records",          "files-size",
+		"delete-files", "position-deletes", "equality-deletes"
+	};
+	const int64_t more[ARRAY_LEN(names)] = { data_get_int(a->listed, LIST_ADDED, 0),
+		                                 data_get_int(a->listed, LIST_ADDED_ROWS, 0),
+		                                 a->bytes };
+	json_t *summary = json_pack("{s:s}", "operation", "append");
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		autofree char *added = xasprintf("added-%s", names[i]),
+			      *total = xasprintf("total-%s", names[i]);
+		uint64_t before = 0;
+		if (more[i])
+			json_object_set_new(summary, added,
+			                    json_sprintf("%lld", (long long)more[i]));
+		if (!parent ||
+		    str_to_u64(str_of(data_text(json_object_get(parent, "summary"), total)),
+		               &before) == 0)
+			json_object_set_new(summary, total,
+			                    json_sprintf("%llu", (unsigned long long)before +
+			                                                 (uint64_t)more[i]));
+	}
+	return summary;
+}
+
+static json_t *add_to(json_t *metadata, const char *list, json_t *item /* stolen */)
+{
+	if (!json_is_array(json_object_get(metadata, list)))
+		json_object_set_new(metadata, list, json_array());
+	json_array_append_new(json_object_get(metadata, list), item);
+	return json_object_get(metadata, list);
+}
+
+static int try_commit(const struct append *a, const json_t *table)
+{
+	_cleanup_json_ json_t *next = json_deep_copy(json_object_get(table, "metadata")),
+			      *list = NULL, *written = NULL;
+	const json_t *parent =
+		lake_current(next, "snapshots", "snapshot-id", "current-snapshot-id");
+	json_int_t sequence = data_get_int(next, "last-sequence-number", 0) + 1,
+		   before = data_get_int(next, "last-updated-ms", 0);
+	json_int_t now = clock_real_ms() > before
+	                         ? clock_real_ms()
+	                         : before + 1; /* the logs are in order, whosever clock is off */
+	int rc = lake_manifest_list(a->t, parent, &list);
+	json_object_update_new(a->listed, json_pack("{s:I, s:I}", LIST_SEQUENCE, sequence,
+	                                            LIST_LEAST_SEQUENCE, sequence));
+	json_array_insert(list, 0, a->listed);
+	if (rc == 0)
+		rc = lake_manifest_list_write(a->t, list, &written);
+	if (rc < 0)
+		return rc;
+	add_to(next, "snapshots",
+	       json_pack("{s:I, s:O*, s:I, s:I, s:s, s:o, s:O*}", "snapshot-id", a->id,
+	                 "parent-snapshot-id", json_object_get(parent, "snapshot-id"),
+	                 "sequence-number", sequence, "timestamp-ms", now, "manifest-list",
+	                 data_text(written, LIST_PATH), "summary", summary_of(a, parent),
+	                 "schema-id", json_object_get(next, "current-schema-id")));
+	add_to(next, "snapshot-log",
+	       json_pack("{s:I, s:I}", "snapshot-id", a->id, "timestamp-ms", now));
+	json_t *log =
+		add_to(next, "metadata-log",
+	               json_pack("{s:s, s:I}", "metadata-file",
+	                         data_text(table, "metadata_location"), "timestamp-ms", before));
+	if (json_array_size(log) > LOG_KEPT)
+		json_array_remove(log, 0);
+	_cleanup_json_ json_t *head =
+		json_pack("{s:I, s:I, s:I, s:{s:{s:I, s:s}}}", "current-snapshot-id", a->id,
+	                  "last-sequence-number", sequence, "last-updated-ms", now, "refs", "main",
+	                  "snapshot-id", a->id, "type", "branch");
+	json_object_update_recursive(next, head);
+	return a->t->m->kind->commit(a->t->m, table, next);
+}
+
+/* After any failure the table tells whether the commit has happened; and of two tries on the same state one wins at most. */
+static int commit(const struct append *a)
+{
+	struct metastore *m = a->t->m;
+	struct err last = ERR_INIT;
+	for (unsigned attempt = 0, unknown = 0;; attempt++) {
+		_cleanup_json_ json_t *table = NULL;
+		int rc = lake_load(m, data_text(a->t->is, "db"), data_text(a->t->is, "name"),
+		                   &table);
+		if (data_find_int(data_get(table, "metadata.snapshots"), "snapshot-id", a->id))
+			return 0;
+		if (rc == 0 &&
+		    !data_is(table, "metadata.table-uuid", data_text(a->t->metadata, "table-uuid")))
+			return err_set(m->err, -ESTALE, "it was dropped and made anew meanwhile");
+		if (rc == 0 && (attempt == TRIES || unknown > 1))
+			rc = err_set(m->err, -EIO, "%s", last.msg);
+		if (rc < 0)
+			return unknown ? err_wrap(m->err,
+			                          "it is not known whether snapshot %lld was "
+			                          "committed",
+			                          (long long)a->id)
+			               : rc;
+		rc = try_commit(a, table);
+		if (rc == 0 || rc == -EACCES || rc == -ENOTSUP)
+			return rc;
+		last = *m->err;
+		unknown += rc != -EEXIST;
+		clock_sleep_ms(http_backoff_ms(attempt, PAUSE_MS, PAUSE_MAX_MS));
+	}
+}
+
+int lake_append(struct lake_table *t, const json_t *output, const json_t *objects)
+{
+	char hex[17];
+	fd_random_hex(hex, 8);
+	struct append a = { .t = t, .id = (json_int_t)(strtoull(hex, NULL, 16) >> 1) };
+	DATA_EACH(o, objects) {
+		if (!json_object_get(o, "bounds"))
+			return err_set(t->m->err, -EAGAIN,
+			               "a worker of an older version wrote its files: try again "
+			               "after the upgrade");
+		a.bytes += data_get_int(o, "bytes", 0);
+	}
+	if (!a.bytes)
+		return 0;
+	t->m->wait.by = deadline_in(LAKE_ASK_MS);
+	int rc = lake_manifest_write(t, a.id, data_text(output, "s3.bucket"), objects, &a.listed);
+	if (rc == 0)
+		rc = commit(&a);
+	json_decref(a.listed);
+	lake_forget(t->lake, t->id);
+	return rc;
+}

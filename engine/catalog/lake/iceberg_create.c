@@ -1,0 +1,171 @@
+/* A new Iceberg table, of format version 2. */
+#include "engine/catalog/lake/lake_priv.h"
+#include "lib/base/fd.h"
+
+enum { FIRST_PARTITION_ID = 1000 };
+
+static char *plain_type(const json_t *field, bool hive)
+{
+	static const char *const names[TYPES_N] = { [TYPES_BOOLEAN] = "boolean",
+		                                    "int",
+		                                    "int",
+		                                    "int",
+		                                    "long",
+		                                    [TYPES_FLOAT] = "float",
+		                                    "double",
+		                                    [TYPES_DATE] = "date",
+		                                    "timestamp",
+		                                    "string",
+		                                    "binary" };
+	struct types_type type = lake_type(field);
+	if (type.kind == TYPES_DECIMAL)
+		return xasprintf("decimal(%d,%s%d)", type.precision, hive ? "" : " ", type.scale);
+	return xstrdup(hive && type.kind == TYPES_BIGINT ? "bigint" : names[type.kind]);
+}
+
+/* Metastores show it to people. */
+static void hive_type(const json_t *field, struct buf *out)
+{
+	autofree char *plain = field_kids(field) ? NULL : plain_type(field, true);
+	(void)buf_adds(out, plain                            ? plain
+	                    : data_is(field, "kind", "list") ? "array"
+	                                                     : data_text(field, "kind"));
+	DATA_EACH(kid, field_kids(field)) {
+		(void)buf_addc(out, kid_at ? ',' : '<');
+		if (data_is(field, "kind", "struct"))
+			(void)buf_addf(out, "%s:", data_text(kid, "name"));
+		hive_type(kid, out);
+	}
+	(void)buf_adds(out, plain ? "" : ">");
+}
+
+/* The kids of one type have ids that follow each other. */
+static json_t *iceberg_type(const json_t *field, int *last_id)
+{
+	int id = *last_id + 1;
+	if (!field_kids(field)) {
+		autofree char *plain = plain_type(field, false);
+		return json_string(plain);
+	}
+	_cleanup_json_ json_t *kids = json_array();
+	*last_id += (int)json_array_size(field_kids(field));
+	DATA_EACH(kid, field_kids(field))
+		json_array_append_new(kids,
+		                      json_pack("{s:i, s:s, s:b, s:s*, s:o}", "id",
+		                                id + (int)kid_at, "name", data_text(kid, "name"),
+		                                "required", data_get_bool(kid, "required", false),
+		                                "doc", data_get_str(kid, "doc"), "type",
+		                                iceberg_type(kid, last_id)));
+	if (data_is(field, "kind", "list"))
+		return json_pack("{s:s, s:i, s:O, s:b}", "type", "list", "element-id", id,
+		                 "element", data_get(kids, "0.type"), "element-required", 0);
+	if (data_is(field, "kind", "map"))
+		return json_pack("{s:s, s:i, s:O, s:i, s:O, s:b}", "type", "map", "key-id", id,
+		                 "key", data_get(kids, "0.type"), "value-id", id + 1, "value",
+		                 data_get(kids, "1.type"), "value-required", 0);
+	return json_pack("{s:s, s:O}", "type", "struct", "fields", kids);
+}
+
+static int add_columns(const json_t *columns, json_t *table, struct err *err)
+{
+	DATA_EACH(c, columns) {
+		_cleanup_buf_ struct buf shown = BUF_INIT(FIELD_TYPE_MAX);
+		json_t *field = NULL;
+		int rc = field_parse(str_of(data_text(c, "name")), data_text(c, "declared"), &field,
+		                     err);
+		if (rc < 0)
+			return rc;
+		json_object_update_new(field,
+		                       json_pack("{s:i, s:b, s:s*}", "id", (int)c_at + 1,
+		                                 "required", !data_get_bool(c, "nullable", true),
+		                                 "doc", data_get_str(c, "comment")));
+		hive_type(field, &shown);
+		json_array_append_new(json_object_get(table, "fields"), field);
+		json_array_append_new(json_object_get(table, "columns"),
+		                      json_pack("{s:s, s:s}", "name", data_text(c, "name"), "type",
+		                                buf_cstr(&shown)));
+	}
+	return 0;
+}
+
+static int add_spec(const json_t *fields, const json_t *partitions, json_t *spec, struct err *err)
+{
+	DATA_EACH(p, partitions) {
+		const json_t *field = field_by_name(fields, data_text(p, "column"));
+		const char *how = data_text(p, "transform");
+		struct datum_transform t = datum_transform_of(str_of(how), lake_type(field));
+		int suffix = t.kind == DATUM_IDENTITY ? 0 : (int)strcspn(how, "[");
+		autofree char *name = xasprintf("%s%s%.*s", data_text(field, "name"),
+		                                suffix ? "_" : "", suffix, how);
+		if (t.kind >= DATUM_VOID || field_by_name(spec, name) ||
+		    (suffix && field_by_name(fields, name)))
+			return err_set(err, -EINVAL, "it cannot be partitioned by %s of %s: %s",
+			               how, data_text(p, "column"),
+			               !field                 ? "there is no such column"
+			               : t.kind >= DATUM_VOID ? "that is no transform for its type"
+			                                      : "the name is taken");
+		json_array_append_new(spec, json_pack("{s:O, s:i, s:s, s:s}", "source-id",
+		                                      json_object_get(field, "id"), "field-id",
+		                                      FIRST_PARTITION_ID + (int)p_at, "name", name,
+		                                      "transform", how));
+	}
+	return 0;
+}
+
+/* *ret stays NULL where the catalog chooses. */
+static int choose_location(struct metastore *m, const struct lake_name *name, char **ret)
+{
+	autofree char *of_db = NULL, *inside = xasprintf("%s.db/%s", name->db, name->table);
+	int rc = m->kind->location ? m->kind->location(m, name->db, &of_db) : 0;
+	if (rc < 0 || !of_db)
+		return rc;
+	if (!*of_db && !*metastore_warehouse(m))
+		return err_set(m->err, -EINVAL,
+		               "its database has no location: give it the property \"location\"");
+	*ret = *of_db ? metastore_join(of_db, name->table)
+	              : metastore_join(metastore_warehouse(m), inside);
+	return 0;
+}
+
+int lake_create(struct metastore *m, const struct lake_name *name, const json_t *columns,
+                const json_t *partitions, json_t *properties)
+{
+	_cleanup_json_ json_t *table = json_pack("{s:s, s:s, s:[], s:[]}", "db", name->db, "name",
+	                                         name->table, "fields", "columns");
+	_cleanup_json_ json_t *spec = json_array(), *kept = json_copy(properties);
+	autofree char *location =
+		data_get_str(kept, "location") ? xstrdup(data_text(kept, "location")) : NULL;
+	char uuid[FD_UUID];
+	int last_id = 0;
+	if (!table || strpbrk(name->table, "/$") || *name->table == '.')
+		return err_set(m->err, -EINVAL,
+		               "a table's name has no / and no $, and does not begin with a dot");
+	if ((data_get(kept, "file_format") &&
+	     strcasecmp(data_text(kept, "file_format"), "parquet") != 0) ||
+	    (data_get(kept, "format-version") && !data_is(kept, "format-version", "2")))
+		return err_set(m->err, -ENOTSUP,
+		               "new tables have \"file_format\" parquet and \"format-version\" 2");
+	int rc = add_columns(columns, table, m->err);
+	if (rc == 0)
+		rc = add_spec(field_kids(table), partitions, spec, m->err);
+	if (rc == 0 && !location)
+		rc = choose_location(m, name, &location);
+	if (rc < 0)
+		return rc;
+	json_t *schema = iceberg_type(table, &last_id);
+	json_object_set_new(schema, "schema-id", json_integer(0));
+	json_object_del(kept, "location");
+	json_object_del(kept, "format-version");
+	fd_random_uuid(uuid);
+	_cleanup_json_ json_t *metadata =
+		json_pack("{s:i, s:s, s:s*, s:i, s:I, s:i, s:[o], s:i, s:[{s:i, s:O}], s:i, s:i, "
+	                  "s:[{s:i, s:[]}], s:i, s:O, s:i}",
+	                  "format-version", 2, "table-uuid", uuid, "location", location,
+	                  "last-sequence-number", 0, "last-updated-ms", (json_int_t)clock_real_ms(),
+	                  "last-column-id", last_id, "schemas", schema, "current-schema-id", 0,
+	                  "partition-specs", "spec-id", 0, "fields", spec, "default-spec-id", 0,
+	                  "last-partition-id", FIRST_PARTITION_ID - 1 + (int)json_array_size(spec),
+	                  "sort-orders", "order-id", 0, "fields", "default-sort-order-id", 0,
+	                  "properties", kept, "current-snapshot-id", -1);
+	return m->kind->commit(m, table, metadata);
+}

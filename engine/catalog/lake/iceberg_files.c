@@ -1,0 +1,263 @@
+/* The files of a snapshot that a query needs, each with the deletes that apply to it: "Scan Planning" of the specification. */
+#include "engine/catalog/lake/lake_priv.h"
+
+enum { FILE_PATH_ID = 2147483546, BOUNDS_OF_FILES = 1000, GONE_MAX = 1000 * 1000 };
+
+struct column {
+	int64_t id;
+	struct types_type type;
+	struct datum least, most; /* of the files that are read */
+};
+
+struct part { /* a field of a partition spec */
+	int64_t source;
+	struct datum_transform transform;
+	struct lake_range range;
+};
+
+struct scan {
+	const struct lake_table *t;
+	const struct lake_test *test;
+	struct column *columns;
+	const json_t *listed, *spec; /* the manifest at hand */
+	VEC(struct part) parts;
+	const struct lake_entry *data; /* whose bounds count, or NULL */
+	json_t *deletes; /* by scope: [{object, below: it applies to lower sequence numbers}…] */
+	size_t gone;
+	struct lake_files *to;
+};
+
+static void scan_clear(struct scan *s)
+{
+	free(s->columns);
+	vec_free(&s->parts);
+	json_decref(s->deletes);
+}
+
+/* == pruning ================================================================================================= */
+static struct datum bound(struct avro_value bounds, const struct column *c)
+{
+	return datum_decode(c->type, avro_text(lake_of_column(bounds, c->id)));
+}
+
+static bool may_hold(const struct lake_test *leaf, void *arg)
+{
+	const struct scan *s = arg;
+	const struct column *c = &s->columns[leaf->column];
+	const struct lake_entry *e = s->data;
+	for (size_t i = 0; i < s->parts.n; i++)
+		if (s->parts.v[i].source == c->id &&
+		    !lake_overlaps(leaf, &s->parts.v[i].transform, s->parts.v[i].range))
+			return false;
+	if (!e || c->type.kind == TYPES_UNKNOWN)
+		return true;
+	if (!lake_overlaps(
+		    leaf, NULL,
+		    (struct lake_range){ bound(e->lower, c), bound(e->upper, c), true, true }))
+		return false;
+	int64_t nulls = avro_int(lake_of_column(e->nulls, c->id), -1);
+	return lake_overlaps(
+		leaf, NULL, (struct lake_range){ .nulls = nulls != 0, .values = nulls != e->rows });
+}
+
+static struct datum summarised(struct types_type type, const json_t *summary, const char *end)
+{
+	const json_t *bytes = json_object_get(summary, end);
+	return datum_decode(type,
+	                    (struct str){ json_string_value(bytes), json_string_length(bytes) });
+}
+
+static bool enter_manifest(struct scan *s, const json_t *listed)
+{
+	s->listed = listed;
+	s->spec = lake_spec(s->t, data_get_int(listed, LIST_SPEC, 0));
+	s->parts.n = 0;
+	s->data = NULL;
+	DATA_EACH(field, s->spec) {
+		const json_t *summary =
+			json_array_get(json_object_get(listed, LIST_PARTITIONS), field_at);
+		struct datum_transform how = lake_transform(s->t, field);
+		vec_push(&s->parts,
+		         (struct part){ data_get_int(field, "source-id", -1),
+		                        how,
+		                        { summarised(how.to, summary, LIST_LOWER),
+		                          summarised(how.to, summary, LIST_UPPER),
+		                          data_get_int(summary, LIST_HAS_NULL, 1), true } });
+	}
+	return lake_may_pass(s->test, may_hold, s);
+}
+
+static bool enter_file(struct scan *s, const struct lake_entry *e)
+{
+	struct avro_items values = avro_items(e->partition);
+	struct avro_value v;
+	for (size_t i = 0; i < s->parts.n && avro_next(&values, &v); i++) {
+		struct datum d = lake_datum(s->parts.v[i].transform.to, v);
+		s->parts.v[i].range = (struct lake_range){ d, d, !v.type, v.type };
+	}
+	s->data = e->content == LAKE_DATA ? e : NULL;
+	return lake_may_pass(s->test, may_hold, s);
+}
+
+/* == deletes ================================================================================================= */
+static int64_t sequence_of(const struct scan *s, const struct lake_entry *e)
+{
+	return e->sequence < 0 ? data_get_int(s->listed, LIST_SEQUENCE, 0) : e->sequence;
+}
+
+/* "": of all partitions. */
+static char *scope_of(const struct scan *s, const json_t *partition)
+{
+	autofree char *values = data_json_text(partition);
+	return json_object_size(partition)
+	               ? xasprintf("%d%s", (int)data_get_int(s->listed, LIST_SPEC, 0), values)
+	               : xstrdup("");
+}
+
+static int compared_fields(const struct scan *s, const struct lake_entry *e, json_t *more)
+{
+	json_t *fields = json_array();
+	struct avro_value id;
+	bool plain = true;
+	json_object_set_new(more, "fields", fields);
+	for (struct avro_items ids = avro_items(e->equality); plain && avro_next(&ids, &id);) {
+		json_t *field = lake_any_field(s->t, avro_int(id, -1));
+		plain = json_array_append_new(fields, field) == 0 && !field_kids(field);
+	}
+	return plain && json_array_size(fields)
+	               ? 0
+	               : err_set(s->t->m->err, -ENOTSUP,
+	                         "%.*s: equality deletes by nested fields are not supported",
+	                         STR_ARG(e->path));
+}
+
+static int add_delete(struct scan *s, const struct lake_entry *e, const json_t *partition)
+{
+	_cleanup_json_ json_t *one = json_array();
+	json_t *more = NULL;
+	bool positions = e->content == LAKE_POSITIONS;
+	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", one, &more);
+	if (rc == 0 && !positions)
+		rc = compared_fields(s, e, more);
+	if (rc < 0)
+		return rc;
+	struct str first = avro_text(lake_of_column(e->lower, FILE_PATH_ID)),
+		   last = avro_text(lake_of_column(e->upper, FILE_PATH_ID));
+	autofree char *scope = positions && first.len && str_eq(first, last)
+	                               ? str_dup(first)
+	                               : scope_of(s, partition);
+	if (!json_object_get(s->deletes, scope))
+		json_object_set_new_nocheck(s->deletes, scope, json_array());
+	return json_array_append_new(
+		json_object_get(s->deletes, scope),
+		json_pack("{s:O, s:I}", "object", json_array_get(one, 0), "below",
+	                  (json_int_t)((__int128)sequence_of(s, e) + positions)));
+}
+
+static int attach_deletes(struct scan *s, const struct lake_entry *e, const json_t *partition,
+                          json_t *more)
+{
+	_cleanup_json_ json_t *gone = json_array();
+	autofree char *path = str_dup(e->path), *own = scope_of(s, partition);
+	const char *scopes[] = { "", path, own };
+	for (size_t i = 0; i < ARRAY_LEN(scopes) - !*own; i++)
+		DATA_EACH(d, json_object_get(s->deletes, scopes[i]))
+			if (sequence_of(s, e) < data_get_int(d, "below", 0))
+				json_array_append(gone, json_object_get(d, "object"));
+	if (json_array_size(gone))
+		json_object_update_new(more, json_pack("{s:O, s:s}", "gone", gone, "uri", path));
+	s->gone += json_array_size(gone);
+	return s->gone > GONE_MAX
+	               ? err_set(s->t->m->err, -E2BIG,
+	                         "more than %d pairs of data and delete files: compact the table",
+	                         GONE_MAX)
+	               : 0;
+}
+
+/* == data ==================================================================================================== */
+static void widen_bounds(struct scan *s, const struct lake_entry *e)
+{
+	for (struct column *c = s->columns; c < s->columns + json_array_size(s->t->fields); c++) {
+		if (!types_is_whole(c->type) && c->type.kind != TYPES_DATE)
+			continue;
+		struct datum low = bound(e->lower, c), high = bound(e->upper, c);
+		c->least = low.known && (!c->least.known || low.number < c->least.number)
+		                   ? low
+		                   : c->least;
+		c->most = high.known && (!c->most.known || high.number > c->most.number) ? high
+		                                                                         : c->most;
+		if (c->least.known && c->most.known)
+			s->to->distinct[c - s->columns] =
+				(double)(c->most.number - c->least.number + 1);
+	}
+}
+
+static int add_data(struct scan *s, const struct lake_entry *e, const json_t *partition)
+{
+	_cleanup_json_ json_t *values = json_object();
+	json_t *more = NULL;
+	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", s->to->objects, &more);
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < s->parts.n;
+	     i++) /* files that were taken over from Hive lack these columns */
+		if (s->parts.v[i].transform.kind == DATUM_IDENTITY)
+			json_object_set(
+				values,
+				data_text(field_by_id(s->t->fields, s->parts.v[i].source), "name"),
+				json_object_get(partition,
+			                        data_text(json_array_get(s->spec, i), "name")));
+	if (json_object_size(values))
+		json_object_set(more, "values", values);
+	if (json_array_size(s->to->objects) <= BOUNDS_OF_FILES)
+		widen_bounds(s, e);
+	return json_object_size(s->deletes) ? attach_deletes(s, e, partition, more) : 0;
+}
+
+static int add_manifest(struct scan *s, const struct lake_item *manifest)
+{
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < manifest->entries.n; i++) {
+		const struct lake_entry *e = &manifest->entries.v[i];
+		if (!enter_file(s, e))
+			continue;
+		if (!str_caseeqs(e->format, "parquet"))
+			return err_set(
+				s->t->m->err, -ENOTSUP,
+				"%.*s: Iceberg's files in %.*s are not supported, only in Parquet",
+				STR_ARG(e->path), STR_ARG(e->format));
+		_cleanup_json_ json_t *partition = lake_partition(s->t, s->spec, e->partition);
+		rc = (e->content == LAKE_DATA ? add_data : add_delete)(s, e, partition);
+	}
+	return rc;
+}
+
+int lake_iceberg_files(struct lake_table *t, const struct lake_test *test, struct lake_files *ret)
+{
+	__attribute__((cleanup(scan_clear))) struct scan s = {
+		.t = t, .test = test, .deletes = json_object(), .to = ret
+	};
+	_cleanup_json_ json_t *list = NULL, *needed = json_array();
+	_cleanup_lake_items_ lake_items manifests = { 0 };
+	s.columns = xcalloc(json_array_size(t->fields), sizeof(*s.columns));
+	DATA_EACH(field, t->fields)
+		s.columns[field_at] = (struct column){ .id = data_get_int(field, "id", -1),
+			                               .type = lake_type(field) };
+	int rc = lake_manifest_list(t, t->snapshot, &list);
+	DATA_EACH(listed, list) {
+		bool data = data_get_int(listed, LIST_CONTENT, LAKE_DATA) == LAKE_DATA;
+		ret->all += data ? (uint32_t)data_get_int(listed, LIST_ADDED, 0) +
+		                            (uint32_t)data_get_int(listed, LIST_EXISTING, 0)
+		                 : 0;
+		if (enter_manifest(&s, listed))
+			json_array_insert(needed, data ? json_array_size(needed) : 0,
+			                  listed); /* deletes first */
+	}
+	if (rc == 0)
+		rc = lake_manifests(t, needed, &manifests);
+	for (size_t i = 0; rc == 0 && i < manifests.n; i++) {
+		(void)enter_manifest(&s, json_array_get(needed, i));
+		rc = add_manifest(&s, manifests.v[i]);
+	}
+	return rc;
+}

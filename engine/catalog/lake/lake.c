@@ -1,0 +1,238 @@
+#include <pthread.h>
+
+#include "engine/catalog/lake/lake_priv.h"
+#include "lib/base/thread.h"
+
+enum { THREADS = 16 };
+
+int64_t lake_id(const struct lake_name *name)
+{
+	autofree char *all =
+		xasprintf("%lld\n%s\n%s\n%s\n%lld", (long long)name->catalog, name->db, name->table,
+	                  name->version ? name->version : "", (long long)name->at_ts);
+	return (int64_t)(str_hash(str_of(all), 0) >> 2) | LAKE_ID;
+}
+
+static char *key_of(int64_t id)
+{
+	return xasprintf("%lld", (long long)id);
+}
+
+bool lake_is_current(struct lake *l, int64_t id, int64_t version)
+{
+	autofree char *key = key_of(id);
+	_cleanup_(lake_item_dropp) struct lake_item *i = l ? lake_kept(l, key) : NULL;
+	return i && i->serial == version && clock_mono_ms() < i->until_ms;
+}
+
+void lake_forget(struct lake *l, int64_t id)
+{
+	autofree char *key = key_of(id);
+	lake_keep(l, key, NULL);
+}
+
+static int64_t fresh_s(const struct metastore *m)
+{
+	static const char *const ages[] = { "metastore_cache_refresh_interval_sec",
+		                            "metastore_cache_ttl_sec", "iceberg_meta_cache_ttl_sec",
+		                            "iceberg_table_cache_refresh_interval_sec" };
+	int64_t least = INT32_MAX, s = 0;
+	if (strcasecmp(metastore_property(m, "enable_metastore_cache"), "false") == 0 ||
+	    strcasecmp(metastore_property(m, "enable_iceberg_metadata_cache"), "false") == 0)
+		return 0;
+	for (size_t i = 0; i < ARRAY_LEN(ages);
+	     i++) /* StarRocks refreshes within a time to live, so a long one changes nothing */
+		if (str_to_i64(str_of(metastore_property(m, ages[i])), &s) == 0 && s >= 0 &&
+		    s < least && (s < LAKE_FRESH_S || !strstr(ages[i], "ttl")))
+			least = s;
+	return least == INT32_MAX ? LAKE_FRESH_S : least;
+}
+
+int lake_load(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *table = NULL;
+	int rc = m->kind->table(m, db, name, &table);
+	if (rc == 0 && json_object_get(table, "metadata_location") &&
+	    lake_iceberg_load(m, table) < 0)
+		return m->err->code = m->err->code == -ENOENT
+		                              ? -ESTALE
+		                              : m->err->code; /* the table itself is there */
+	if (rc == 0)
+		*ret = TAKE_PTR(table);
+	return rc;
+}
+
+static int get_table(struct lake_table *t, const struct lake_name *name)
+{
+	autofree char *key = key_of(lake_id(name));
+	_cleanup_(lake_item_dropp) struct lake_item *old = lake_kept(t->lake, key);
+	if (old && clock_mono_ms() < old->until_ms &&
+	    data_get_int(old->json, "catalog", 0) == name->catalog &&
+	    data_is(old->json, "db", name->db) && data_is(old->json, "name", name->table)) {
+		t->item = TAKE_PTR(old);
+		return 0;
+	}
+	int64_t removals = lake_removals(t->lake);
+	struct lake_item *i = t->item = lake_item_new(NULL);
+	int rc = lake_load(t->m, name->db, name->table, &i->json);
+	if (rc < 0)
+		return rc;
+	json_object_set_new(i->json, "catalog", json_integer(name->catalog));
+	i->until_ms = i->made_ms + 1000 * fresh_s(t->m);
+	if (old && json_object_get(i->json, "metadata") && json_equal(old->json, i->json))
+		i->serial = old->serial; /* plans and results stay */
+	lake_keep(t->lake, key, i);
+	if (lake_removals(t->lake) !=
+	    removals) /* it may be from before a commit that has been told */
+		lake_forget(t->lake, lake_id(name));
+	return 0;
+}
+
+int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
+              struct lake_table **ret)
+{
+	_cleanup_(lake_closep) struct lake_table *t = xcalloc(1, sizeof(*t));
+	const char *inspected = strchr(name->table, '$');
+	autofree char *table = xstrndup(name->table, strcspn(name->table, "$"));
+	*t = (struct lake_table){
+		.lake = l, .m = m, .catalog = name->catalog, .id = lake_id(name)
+	};
+	int rc = get_table(
+		t, &(struct lake_name){ .catalog = name->catalog, .db = name->db, .table = table });
+	if (rc < 0)
+		return rc;
+	t->is = t->item->json;
+	t->version = t->item->serial;
+	t->age_ms = clock_mono_ms() - t->item->made_ms;
+	t->metadata = json_object_get(t->is, "metadata");
+	t->location = data_text(t->is, t->metadata ? "metadata.location" : "storage.location");
+	if (!m->s3)
+		m->s3 = json_deep_copy(json_object_get(t->is, "s3"));
+	if (!t->metadata && (inspected || name->version || name->at_ts))
+		return err_set(m->err, -ENOTSUP,
+		               "only Iceberg tables have versions and metadata tables");
+	rc = t->metadata ? lake_iceberg_open(t, name) : lake_hive_open(t);
+	if (rc == 0 && inspected)
+		rc = lake_inspect(t, inspected + 1);
+	if (rc == 0)
+		*ret = TAKE_PTR(t);
+	return rc;
+}
+
+void lake_close(struct lake_table *t)
+{
+	if (!t)
+		return;
+	lake_item_drop(t->item);
+	json_decref(t->fields);
+	json_decref(t->rows);
+	free(t);
+}
+
+struct types_type lake_type(const json_t *field)
+{
+	bool alike = !json_object_get(field, "stored") || data_is(field, "stored", "TIMESTAMPTZ");
+	return alike ? types_parse(data_text(field, "type")) : types_of(TYPES_UNKNOWN);
+}
+
+int lake_add_object(const struct lake_table *t, struct str path, int64_t bytes, int64_t rows,
+                    const char *etag, json_t *objects, json_t **ret_lake)
+{
+	struct str bucket, key;
+	int rc = metastore_split(t->m, path, &bucket, &key);
+	if (rc < 0)
+		return rc;
+	if (json_array_size(objects) == LAKE_FILES_MAX)
+		return err_set(
+			t->m->err, -E2BIG,
+			"the query reads more than %d files: filter by its partition columns",
+			LAKE_FILES_MAX);
+	json_t *o = json_pack("{s:s%, s:s, s:I, s:I, s:{s:s%}}", "key", key.p, key.len, "etag",
+	                      etag, "bytes", (json_int_t)bytes, "rows", (json_int_t)rows, "lake",
+	                      "bucket", bucket.p, bucket.len);
+	*ret_lake = json_object_get(o, "lake");
+	if (json_array_append_new(objects, o) < 0 || bytes < 0 || bytes > S3_OBJECT_MAX ||
+	    rows < 0 || rows > S3_OBJECT_MAX)
+		return err_set(t->m->err, -EBADMSG,
+		               "its metadata has a file with an impossible name or size");
+	return 0;
+}
+
+int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret)
+{
+	*ret = (struct lake_files){ .objects = json_array(),
+		                    .distinct =
+		                            xcalloc(json_array_size(t->fields), sizeof(double)) };
+	if (!t->rows)
+		return t->metadata ? lake_iceberg_files(t, &wanted->test, ret)
+		                   : lake_hive_files(t, wanted, ret);
+	return json_array_append_new(ret->objects,
+	                             json_pack("{s:s, s:s, s:i, s:I, s:{s:O}}", "key", "metadata",
+	                                       "etag", "", "bytes", 1, "rows",
+	                                       (json_int_t)json_array_size(t->rows), "lake", "rows",
+	                                       t->rows));
+}
+
+void lake_files_clear(struct lake_files *f)
+{
+	json_decref(f->objects);
+	free(f->distinct);
+}
+
+/* == many at once ============================================================================================ */
+struct all {
+	const struct lake_table *t;
+	const json_t *jobs;
+	lake_maker make;
+	struct lake_item **items;
+	atomic_size_t next;
+	atomic_bool failed;
+	pthread_t asker;
+};
+
+static void work(void *arg, size_t thread)
+{
+	struct all *a = arg;
+	struct metastore *of = a->t->m;
+	struct err err = ERR_INIT;
+	_cleanup_metastore_ struct metastore m = { .properties = of->properties,
+		                                   .kind = of->kind,
+		                                   .s3 = json_deep_copy(of->s3),
+		                                   .wait = of->wait,
+		                                   .err = &err };
+	(void)thread;
+	if (!pthread_equal(pthread_self(), a->asker))
+		m.wait.should_stop = NULL; /* the client's connection is its thread's */
+	for (size_t i; !a->failed && (i = a->next++) < json_array_size(a->jobs);) {
+		const json_t *job = json_array_get(a->jobs, i);
+		if (a->items[i])
+			continue;
+		a->items[i] = lake_item_new(NULL);
+		if (a->make(&m, job, a->items[i]) == 0)
+			lake_keep(a->t->lake, data_text(job, "key"), a->items[i]);
+		else if (!atomic_exchange(&a->failed, true))
+			*of->err = err;
+	}
+}
+
+int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make, lake_items *ret)
+{
+	size_t missing = 0;
+	DATA_EACH(job, jobs) {
+		struct lake_item *i = lake_kept(t->lake, data_text(job, "key"));
+		vec_push(ret, i);
+		missing += !i;
+	}
+	struct all a = {
+		.t = t, .jobs = jobs, .make = make, .items = ret->v, .asker = pthread_self()
+	};
+	thread_each(missing < THREADS ? missing : THREADS, THREADS, work, &a);
+	return a.failed ? t->m->err->code : 0;
+}
+
+void lake_items_clear(lake_items *all)
+{
+	for (size_t i = 0; i < all->n; i++)
+		lake_item_drop(all->v[i]);
+	vec_free(all);
+}

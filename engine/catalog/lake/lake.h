@@ -1,0 +1,89 @@
+/* Tables of external catalogs.
+ *
+ * What a metastore said of a table is believed for as long as its catalog's properties say (LAKE_FRESH_S); manifests never change.
+ * Thread: struct lake is safe; an open table is one statement's, and stays as it was opened.
+ * Limits: LAKE_KEPT_BYTES of metadata in memory, LAKE_FILES_MAX files a query. Errors: metastore.h's, in m->err; -ENOTSUP by name. */
+#ifndef ROOST_ENGINE_LAKE_LAKE_H
+#define ROOST_ENGINE_LAKE_LAKE_H
+
+#include "engine/common/formats/datum.h"
+#include "engine/catalog/metastore/metastore.h"
+#include "lib/base/vec.h"
+
+enum {
+	LAKE_ASK_MS = 120 * 1000,
+	LAKE_FRESH_S = 60,
+	LAKE_KEPT_BYTES = 512 * 1024 * 1024,
+	LAKE_FILES_MAX = 200 * 1000
+};
+#define LAKE_ID ((int64_t)1 << 62) /* set in ids of external tables, and of no others */
+
+struct lake;
+struct lake *lake_new(void);
+void lake_free(struct lake *l);
+
+struct lake_name {
+	int64_t catalog;
+	const char *db, *table; /* "t$snapshots": of its metadata */
+	const char *version;    /* a snapshot's id, a branch or a tag; or NULL */
+	int64_t at_ts;          /* as it was then; or 0 */
+};
+
+struct lake_table {
+	struct lake *lake;
+	struct metastore *m;
+	int64_t catalog, id, version, age_ms;
+	const json_t *is;       /* metastore.h's TABLE */
+	const json_t *metadata; /* Iceberg's; NULL: it is Hive's */
+	const json_t *snapshot; /* NULL: none */
+	const char *location;
+	json_t *fields; /* formats/field.h's */
+	json_t *rows;   /* of a metadata table, or NULL */
+	struct lake_item *item;
+};
+/* m outlives it, and gets the keys that the catalog lends. */
+int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
+              struct lake_table **ret);
+void lake_close(struct lake_table *t);
+DEFINE_CLEANUP(struct lake_table, lake_close)
+int64_t lake_id(const struct lake_name *name);
+/* Whether opening it now would give that version without asking anybody. l may be NULL. */
+bool lake_is_current(struct lake *l, int64_t id, int64_t version);
+void lake_forget(struct lake *l, int64_t id);
+
+struct types_type
+lake_type(const json_t *field); /* unknown where files order it otherwise than queries */
+
+struct lake_test { /* true of every row that is needed; zeroed: of all */
+	enum { LAKE_ALL, LAKE_ANY, LAKE_RANGE, LAKE_NULL, LAKE_NOT_NULL } kind;
+	size_t column;
+	struct datum low, high; /* both included; not known: open */
+	VEC(struct lake_test) kids;
+};
+void lake_test_clear(struct lake_test *t);
+
+struct lake_wanted {
+	struct lake_test test;
+	/* Of a Hive table's PARTITIONs that the test leaves, a new list of those that are needed; NULL (both): all. */
+	json_t *(*choose)(void *arg, const json_t *partitions);
+	void *arg;
+};
+struct lake_files {
+	json_t *objects;    /* rpc.h's OBJECT, with "lake" */
+	int64_t all;        /* files of Iceberg before pruning */
+	int64_t partitions; /* of Hive, that were listed */
+	double *distinct;   /* by column, at most; 0: not known */
+};
+int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret);
+void lake_files_clear(struct lake_files *f);
+
+/* An Iceberg table. columns: [{name, declared, nullable, comment?}…]; partitions: [{column, transform}…]. */
+int lake_create(struct metastore *m, const struct lake_name *name, const json_t *columns,
+                const json_t *partitions, json_t *properties);
+/* [{column, transform}…] of new rows. */
+json_t *lake_partitioning(const struct lake_table *t);
+/* rpc.h's OUTPUT for new rows, and the commit of the objects that it gave; tried again while others are faster. */
+int lake_output(struct lake_table *t, json_t **ret);
+int lake_append(struct lake_table *t, const json_t *output, const json_t *objects);
+
+#endif

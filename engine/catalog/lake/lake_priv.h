@@ -1,0 +1,103 @@
+/* What the files of the room share. */
+#ifndef ROOST_ENGINE_LAKE_LAKE_PRIV_H
+#define ROOST_ENGINE_LAKE_LAKE_PRIV_H
+
+#include <errno.h>
+#include <stdatomic.h>
+
+#include "engine/common/formats/avro.h"
+#include "engine/common/formats/field.h"
+#include "engine/catalog/lake/lake.h"
+#include "lib/data/json.h"
+
+enum { LAKE_DATA, LAKE_POSITIONS, LAKE_EQUALITY };
+
+struct lake_entry { /* of a manifest: a file that is part of the table */
+	int64_t content, sequence /* -1: the manifest's */, rows, bytes;
+	struct str path, format;
+	struct avro_value partition, nulls, lower, upper, equality;
+};
+
+/* == kept.c: read only once it is put ======================================================================== */
+struct lake_item {
+	atomic_uint users;
+	int64_t serial, made_ms, until_ms, used_ms;
+	size_t bytes;
+	json_t *json;
+	struct avro *avro;
+	VEC(struct lake_entry) entries;
+};
+struct lake_item *lake_item_new(json_t *json /* stolen */);
+void lake_item_drop(struct lake_item *i);
+DEFINE_CLEANUP(struct lake_item, lake_item_drop)
+struct lake_item *lake_kept(struct lake *l, const char *key);
+void lake_keep(struct lake *l, const char *key, struct lake_item *i /* NULL: none */);
+int64_t lake_removals(struct lake *l);
+
+/* == lake.c ================================================================================================== */
+int lake_load(struct metastore *m, const char *db, const char *name, json_t **ret);
+/* For each of jobs what is kept under its "key", or else what make() makes, many at once. */
+typedef VEC(struct lake_item *) lake_items;
+typedef int (*lake_maker)(struct metastore *m, const json_t *job, struct lake_item *to);
+int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make, lake_items *ret);
+void lake_items_clear(lake_items *all);
+#define _cleanup_lake_items_ __attribute__((cleanup(lake_items_clear)))
+/* {key, bytes, rows, etag, lake:{bucket}}, appended; *ret_lake is borrowed. */
+int lake_add_object(const struct lake_table *t, struct str path, int64_t bytes, int64_t rows,
+                    const char *etag, json_t *objects, json_t **ret_lake);
+
+/* == test.c ================================================================================================== */
+struct lake_range {
+	struct datum low, high;
+	bool nulls, values; /* may be there */
+};
+bool lake_may_pass(const struct lake_test *t, bool (*leaf)(const struct lake_test *leaf, void *arg),
+                   void *arg);
+/* r: of the column's values, or with `through` of what a transform made of them. */
+bool lake_overlaps(const struct lake_test *leaf, const struct datum_transform *through,
+                   struct lake_range r);
+
+int lake_hive_open(struct lake_table *t);
+int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret);
+
+/* == Iceberg ================================================================================================= */
+int lake_iceberg_load(struct metastore *m, json_t *table);
+int lake_iceberg_open(struct lake_table *t, const struct lake_name *name);
+int lake_iceberg_files(struct lake_table *t, const struct lake_test *test, struct lake_files *ret);
+int lake_inspect(struct lake_table *t, const char *what);
+/* The member of list ("schemas") whose key is the metadata's `current`. */
+json_t *lake_current(const json_t *metadata, const char *list, const char *key,
+                     const char *current);
+const json_t *lake_spec(const struct lake_table *t, int64_t id);
+json_t *lake_any_field(const struct lake_table *t,
+                       int64_t id); /* also a dropped column; new, or NULL */
+
+/* Rows of a manifest list, as avro_json() gives them. */
+#define LIST_PATH "500"
+#define LIST_BYTES "501"
+#define LIST_SPEC "502"
+#define LIST_SNAPSHOT "503"
+#define LIST_ADDED "504"
+#define LIST_EXISTING "505"
+#define LIST_PARTITIONS "507"
+#define LIST_HAS_NULL "509"
+#define LIST_LOWER "510"
+#define LIST_UPPER "511"
+#define LIST_ADDED_ROWS "512"
+#define LIST_SEQUENCE "515"
+#define LIST_LEAST_SEQUENCE "516"
+#define LIST_CONTENT "517"
+int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_t **ret);
+int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret);
+int lake_manifest_read(struct str file, struct lake_item *to, struct err *err);
+int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const char *bucket,
+                        const json_t *objects, json_t **ret_listed);
+int lake_manifest_list_write(const struct lake_table *t, const json_t *list,
+                             json_t **ret); /* *ret has LIST_PATH */
+struct avro_value lake_of_column(struct avro_value map, int64_t id);
+struct datum lake_datum(struct types_type type, struct avro_value v);
+/* {name: text or null}: equal for equal partitions. */
+json_t *lake_partition(const struct lake_table *t, const json_t *spec, struct avro_value values);
+struct datum_transform lake_transform(const struct lake_table *t, const json_t *of_spec);
+
+#endif

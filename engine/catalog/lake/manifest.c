@@ -1,0 +1,121 @@
+/* Manifests and manifest lists, read by the field ids of Iceberg's specification. */
+#include "engine/catalog/lake/lake_priv.h"
+
+int lake_manifest_read(struct str file, struct lake_item *to, struct err *err)
+{
+	enum { STATUS, SEQUENCE, DATA_FILE, OF_ENTRY, DELETED = 2 };
+	enum {
+		CONTENT,
+		PATH,
+		FORMAT,
+		PARTITION,
+		ROWS,
+		BYTES,
+		NULLS,
+		LOWER,
+		UPPER,
+		EQUALITY,
+		OF_FILE
+	};
+	static const int entry_ids[OF_ENTRY] = { 0, 3, 2 },
+			 file_ids[OF_FILE] = { 134, 100, 101, 102, 103, 104, 110, 125, 128, 135 };
+	struct avro_value row, e[OF_ENTRY], f[OF_FILE];
+	int rc = avro_open(file, &to->avro, err);
+	if (rc < 0)
+		return rc;
+	for (struct avro_items rows = avro_rows(to->avro); avro_next(&rows, &row);) {
+		avro_fields(row, entry_ids, OF_ENTRY, e);
+		avro_fields(e[DATA_FILE], file_ids, OF_FILE, f);
+		if (!avro_text(f[PATH]).p || !avro_text(f[FORMAT]).p ||
+		    to->entries.n == METASTORE_NAMES_MAX)
+			return err_set(err, -EBADMSG,
+			               "it is no manifest, or has more than %d files",
+			               METASTORE_NAMES_MAX);
+		if (avro_int(e[STATUS], 0) != DELETED)
+			vec_push(&to->entries,
+			         (struct lake_entry){
+					 avro_int(f[CONTENT], LAKE_DATA), avro_int(e[SEQUENCE], -1),
+					 avro_int(f[ROWS], 0), avro_int(f[BYTES], 0),
+					 avro_text(f[PATH]), avro_text(f[FORMAT]), f[PARTITION],
+					 f[NULLS], f[LOWER], f[UPPER], f[EQUALITY] });
+	}
+	return 0;
+}
+
+static int list_read(struct str file, struct lake_item *to, struct err *err)
+{
+	_cleanup_(avro_closep) struct avro *a = NULL;
+	struct avro_value row;
+	int rc = avro_open(file, &a, err);
+	if (rc < 0)
+		return rc;
+	to->json = json_array();
+	for (struct avro_items rows = avro_rows(a); avro_next(&rows, &row);) {
+		json_t *listed = avro_json(row);
+		json_array_append_new(to->json, listed);
+		if (!data_get_str(listed, LIST_PATH) || rows.left > METASTORE_NAMES_MAX)
+			return err_set(err, -EBADMSG, "it is no manifest list, or too long");
+	}
+	return 0;
+}
+
+/* bytes: what its list says; -1: it is a list. A file that was cut between two blocks is whole to Avro. */
+static int fetch(struct metastore *m, const json_t *job, struct lake_item *to)
+{
+	_cleanup_buf_ struct buf file = BUF_INIT(METASTORE_BYTES_MAX);
+	int64_t bytes = data_get_int(job, "bytes", 0);
+	int rc = metastore_get(m, data_text(job, "path"), &file);
+	if (rc < 0)
+		return rc;
+	rc = (int64_t)file.len < bytes
+	             ? err_set(m->err, -EBADMSG, "it is cut")
+	             : (bytes < 0 ? list_read : lake_manifest_read)(buf_str(&file), to, m->err);
+	return rc < 0 ? err_wrap(m->err, "%s", data_text(job, "path")) : 0;
+}
+
+/* By catalog: another's keys may not open it. */
+static json_t *job_of(const struct lake_table *t, const char *path, int64_t bytes)
+{
+	autofree char *key = xasprintf("%s %lld %s", bytes < 0 ? "list" : "manifest",
+	                               (long long)t->catalog, path);
+	return json_pack("{s:o, s:o, s:I}", "key", json_string_nocheck(key), "path",
+	                 json_string_nocheck(path), "bytes", (json_int_t)bytes);
+}
+
+int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_t **ret)
+{
+	_cleanup_lake_items_ lake_items items = { 0 };
+	_cleanup_json_ json_t *jobs =
+		snapshot ? json_pack("[o]", job_of(t, data_text(snapshot, "manifest-list"), -1))
+			 : NULL;
+	int rc = lake_get_all(t, jobs, fetch, &items);
+	if (rc == 0)
+		*ret = snapshot ? json_copy(items.v[0]->json) : json_array();
+	return rc;
+}
+
+int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret)
+{
+	_cleanup_json_ json_t *jobs = json_array();
+	DATA_EACH(one, listed) {
+		int64_t bytes = data_get_int(one, LIST_BYTES, 0);
+		if (!lake_spec(t, data_get_int(one, LIST_SPEC, 0)))
+			return err_set(t->m->err, -EBADMSG,
+			               "%s has a partition spec that the table has not",
+			               data_text(one, LIST_PATH));
+		json_array_append_new(jobs,
+		                      job_of(t, data_text(one, LIST_PATH), bytes < 0 ? 0 : bytes));
+	}
+	return lake_get_all(t, jobs, fetch, ret);
+}
+
+struct avro_value lake_of_column(struct avro_value map, int64_t id)
+{
+	struct avro_value pair, v;
+	for (struct avro_items all = avro_items(map); avro_next(&all, &pair);) {
+		struct avro_items both = avro_items(pair);
+		if (avro_next(&both, &v) && avro_int(v, -1) == id && avro_next(&both, &v))
+			return v;
+	}
+	return (struct avro_value){ .type = NULL };
+}

@@ -1,0 +1,97 @@
+/* Numbers of AUTO_INCREMENT columns: each is given once. The leader counts in memory; a property of the table says how far it may
+ * have come, so that the next leader goes on behind that. */
+#include <errno.h>
+#include <string.h>
+
+#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/meta_priv.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/catalog/meta/txn_ask.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+
+enum { AHEAD = 100000 }; /* so many more are noted at once */
+
+#define NOTED "roost.auto_increment"
+
+static struct meta_ids *entry(struct meta *m, int64_t table)
+{
+	for (size_t i = 0; i < m->txns.ids.n; i++)
+		if (m->txns.ids.v[i].table == table)
+			return &m->txns.ids.v[i];
+	struct meta_ids *ids = vec_more(&m->txns.ids);
+	*ids = (struct meta_ids){ .table = table };
+	return ids;
+}
+
+static int note(struct meta *m, struct meta_ids *ids, const char *db, const char *name,
+                int64_t most, struct err *err)
+{
+	autofree char *text = xasprintf("%lld", (long long)most);
+	json_t *p = json_pack("{s:s, s:s, s:I, s:[{s:s, s:{s:s}}]}", "db", db, "name", name, "ts",
+	                      (json_int_t)clock_real_ms(), "steps", "do", "set", "properties",
+	                      NOTED, text);
+	int rc = meta_submit_in(m, ids->term, META_ALTER_TABLE, p, NULL, err);
+	if (rc == 0)
+		ids->most = most;
+	return rc;
+}
+
+int meta_take_ids(struct meta *m, int64_t table, int64_t n, int64_t *ret_first, struct err *err)
+{
+	autofree char *db = NULL, *name = NULL;
+	int64_t most = 0;
+	if (meta_follows(m))
+		return meta_txn_ask_ids(m, table, n, ret_first, err);
+	uint64_t term = meta_term(m);
+	if (!term)
+		return err_set(err, -EAGAIN, "this front end does not lead");
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table_by_id(m, table);
+	const char *noted = t ? json_string_value(json_object_get(t->properties, NOTED)) : NULL;
+	if (noted && str_to_i64(str_of(noted), &most) < 0)
+		most = 0;
+	db = t ? xstrdup(t->db) : NULL;
+	name = t ? xstrdup(t->name) : NULL;
+	meta_rdunlock(m);
+	if (!t)
+		return err_set(err, SQL_ERR(1146), "Table %lld doesn't exist any more",
+		               (long long)table);
+	pthread_mutex_lock(&m->txns.ids_lock);
+	struct meta_ids *ids = entry(m, table);
+	if (ids->term != term)
+		*ids = (struct meta_ids){ table, term, most + 1, most };
+	int rc = 0;
+	if (n > META_IDS_MAX || ids->next > INT64_MAX - META_IDS_MAX - AHEAD)
+		rc = err_set(err, SQL_ERR(1467),
+		             "Failed to read auto-increment value from storage "
+		             "engine: %lld more are too many",
+		             (long long)n);
+	else if (ids->next + n - 1 > ids->most)
+		rc = note(m, ids, db, name, ids->next + n + AHEAD - 1, err);
+	if (rc == 0) {
+		*ret_first = ids->next;
+		ids->next += n;
+	}
+	pthread_mutex_unlock(&m->txns.ids_lock);
+	return rc;
+}
+
+bool meta_is_auto(const char *type, const char *default_text)
+{
+	return default_text && strcmp(default_text, META_AUTO) == 0 && strcmp(type, "BIGINT") == 0;
+}
+
+bool meta_column_is_auto(const struct meta_column *c)
+{
+	return meta_is_auto(c->type, c->default_text);
+}
+
+const struct meta_column *meta_auto_column(const struct meta_table *t)
+{
+	for (size_t i = 0; i < t->n_columns; i++)
+		if (meta_column_is_auto(&t->columns[i]))
+			return &t->columns[i];
+	return NULL;
+}

@@ -1,0 +1,215 @@
+#include "engine/catalog/state/meta.h"
+
+#include <errno.h>
+#include <pthread.h>
+
+#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/catalog/log/log.h"
+#include "engine/catalog/meta/quorum.h"
+#include "engine/catalog/state/stored.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum { SNAPSHOT_EVERY = 8 * 1024 * 1024, TXN_BLOCK = 1000, COMMAND_MAX = META_LOG_RECORD_MAX };
+
+/* ---- from log to state ---- */
+
+/* Commands after which every table is what it was, but for its rows and version. */
+static bool shapes_nothing(const json_t *command)
+{
+	static const enum meta_command rows[] = { META_COMMIT_LOAD, META_REPLACE_ROWS,
+		                                  META_COMMIT_ALL, META_ABORT_LOAD,
+		                                  META_RESERVE_TXNS };
+	const char *name = data_get_str(command, "c");
+	for (size_t i = 0; name && i < ARRAY_LEN(rows); i++)
+		if (strcmp(name, meta_command_name(rows[i])) == 0)
+			return true;
+	return false;
+}
+
+int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t **ret_result,
+                  struct err *err)
+{
+	pthread_rwlock_wrlock(&m->lock);
+	int rc = meta_apply(&m->state, command, ret_result, err);
+	m->state.applied = (int64_t)index;
+	atomic_store(&m->cluster_id, m->state.cluster_id);
+	if (!shapes_nothing(command))
+		m->shaped = (int64_t)index;
+	pthread_rwlock_unlock(&m->lock);
+	return rc;
+}
+
+int meta_take_record(struct meta *m, uint64_t index, struct str bytes, struct meta_own *own,
+                     struct err *err)
+{
+	_cleanup_json_ json_t *command = NULL;
+	_cleanup_json_ json_t *result = NULL;
+	int rc = own ? 0 : data_json_parse(bytes, &command, err);
+	if (own)
+		own->rc = meta_apply_at(m, index, own->command, own->ret_result, own->err);
+	else if (rc == 0)
+		rc = meta_apply_at(m, index, command, &result, err);
+	if (meta_log_bytes(m->log) > SNAPSHOT_EVERY)
+		meta_make_snapshot(m);
+	/* A refusal was a refusal when it was submitted, too: the state has not changed. */
+	return rc == -EBADMSG || rc == -EINVAL ? rc : 0;
+}
+
+void meta_take_state(struct meta *m, struct meta_state *state)
+{
+	pthread_rwlock_wrlock(&m->lock);
+	struct meta_state old = m->state;
+	m->state = *state;
+	m->shaped = m->state.applied;
+	atomic_store(&m->cluster_id, m->state.cluster_id);
+	pthread_rwlock_unlock(&m->lock);
+	meta_state_free(&old);
+	free(state);
+}
+
+/* By the one thread that changes the state, so it stands still meanwhile; a failure costs disk space, no data, and is tried again
+ * with the next command. */
+void meta_make_snapshot(struct meta *m)
+{
+	_cleanup_buf_ struct buf bytes = BUF_INIT(SIZE_MAX / 4);
+	struct err err = ERR_INIT;
+	uint64_t index = (uint64_t)m->state.applied;
+	meta_snapshot_encode(&m->state, &bytes);
+	if (meta_log_snapshot_at(m->log, index, (struct str){ bytes.p, bytes.len }, &err) < 0)
+		log_warn("the catalog's snapshot failed: %s", err.msg);
+	else if (m->quorum)
+		meta_quorum_snapshot_made(m->quorum, index);
+}
+
+void meta_close(struct meta *m)
+{
+	if (!m)
+		return;
+	meta_quorum_stop(m->quorum);
+	meta_log_close(m->log);
+	meta_txns_free(&m->txns);
+	meta_state_free(&m->state);
+	pthread_mutex_destroy(&m->writer);
+	pthread_mutex_destroy(&m->logins_lock);
+	map_free(m->logins);
+	pthread_mutex_destroy(&m->members);
+	pthread_rwlock_destroy(&m->lock);
+	pthread_rwlock_destroy(&m->answer.lock);
+	meta_config_free(&m->config);
+	free(m);
+}
+
+static int append_and_apply(struct meta *m, struct str bytes, struct meta_own *own, struct err *err)
+{
+	uint64_t index = 0;
+	int rc = meta_log_append(m->log, bytes, &index, err);
+	if (rc < 0)
+		return err_wrap(err, "the change is not saved");
+	(void)meta_take_record(m, index, bytes, own, err);
+	return own->rc;
+}
+
+/* Alone, a command is on disk and applied when the next begins; with others, many are on their way at once. */
+static int commit_here(struct meta *m, struct str bytes, struct meta_own *own, struct err *err)
+{
+	pthread_mutex_lock(&m->writer);
+	struct meta_quorum *q = m->quorum;
+	int rc = q ? 0 : append_and_apply(m, bytes, own, err);
+	pthread_mutex_unlock(&m->writer);
+	return q ? meta_quorum_submit(q, bytes, own, err) : rc;
+}
+
+int meta_submit_command(struct meta *m, uint64_t term, const json_t *whole, json_t **ret_result,
+                        struct err *err)
+{
+	const char *name = data_get_str(whole, "c");
+	_cleanup_json_ json_t *result = NULL;
+	_cleanup_buf_ struct buf bytes = BUF_INIT(COMMAND_MAX);
+	if (data_json_dump(whole, &bytes) < 0)
+		return err_set(err, SQL_ERR(1105), "%s: a change of more than %d bytes",
+		               name ? name : "?", COMMAND_MAX);
+	/* What a restart could not read back must not be written; and what is applied is what is written. */
+	_cleanup_json_ json_t *back = NULL;
+	if (data_json_parse((struct str){ bytes.p, bytes.len }, &back, err) < 0)
+		return err->code = SQL_ERR(1105);
+	struct meta_own own = { .command = back, .ret_result = &result, .err = err, .term = term };
+	struct deadline by = deadline_in(META_ASK_MS);
+	int rc = 0;
+	do
+		rc = !term && meta_follows(m)
+		             ? meta_ask_submit(m, back, &result, err)
+		             : commit_here(m, (struct str){ bytes.p, bytes.len }, &own, err);
+	while (!term && meta_try_again(m, rc, by));
+	if (rc == 0 && ret_result)
+		*ret_result = TAKE_PTR(result);
+	return rc;
+}
+
+int meta_submit_in(struct meta *m, uint64_t term, enum meta_command command, json_t *payload,
+                   json_t **ret_result, struct err *err)
+{
+	_cleanup_json_ json_t *whole =
+		json_pack("{s:s, s:o}", "c", meta_command_name(command), "p", payload);
+	if (!whole || !json_is_object(json_object_get(whole, "p")))
+		return err_set(err, SQL_ERR(1105),
+		               "%s: not a valid request (text that is not "
+		               "UTF-8?)",
+		               meta_command_name(command));
+	return meta_submit_command(m, term, whole, ret_result, err);
+}
+
+int meta_submit(struct meta *m, enum meta_command command, json_t *payload, json_t **ret_result,
+                struct err *err)
+{
+	return meta_submit_in(m, 0, command, payload, ret_result, err);
+}
+
+int meta_next_txn(struct meta *m, int64_t *ret, struct err *err)
+{
+	pthread_mutex_lock(&m->txns.id_lock);
+	int rc = 0;
+	if (m->txns.next == m->txns.end) {
+		_cleanup_json_ json_t *result = NULL;
+		rc = meta_submit(m, META_RESERVE_TXNS, json_pack("{s:i}", "n", TXN_BLOCK), &result,
+		                 err);
+		if (rc == 0) {
+			m->txns.next = data_get_int(result, "from", 0);
+			m->txns.end = m->txns.next + TXN_BLOCK;
+		}
+	}
+	if (rc == 0)
+		*ret = m->txns.next++;
+	pthread_mutex_unlock(&m->txns.id_lock);
+	return rc;
+}
+
+int64_t meta_cluster_id(const struct meta *m)
+{
+	return atomic_load(&m->cluster_id);
+}
+
+int64_t meta_last_applied(struct meta *m)
+{
+	meta_rdlock(m);
+	int64_t applied = m->state.applied;
+	meta_rdunlock(m);
+	return applied;
+}
+
+int64_t meta_last_shaped(struct meta *m)
+{
+	meta_rdlock(m);
+	int64_t shaped = m->shaped;
+	meta_rdunlock(m);
+	return shaped;
+}
+
+char *meta_objects_folder(struct meta *m, const char *path)
+{
+	path = path ? path : "";
+	return xasprintf("%s%stables/%lld-%llu/", path,
+	                 *path && !str_ends(str_of(path), "/") ? "/" : "",
+	                 (long long)meta_cluster_id(m), (unsigned long long)meta_generation(m));
+}

@@ -1,0 +1,69 @@
+#include "engine/catalog/meta/quorum.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+enum { SECTOR = 512 };
+
+static const struct data_field promise_fields[] = {
+	{ "id", DATA_INT, offsetof(struct meta_promise, id), true },
+	{ "term", DATA_INT, offsetof(struct meta_promise, term), true },
+	{ "vote", DATA_INT, offsetof(struct meta_promise, vote), true },
+	{ "commit", DATA_INT, offsetof(struct meta_promise, commit), true },
+	{ "past", DATA_BOOL, offsetof(struct meta_promise, past), false },
+};
+
+int meta_promise_read(const char *dir, struct meta_promise *ret, struct err *err)
+{
+	autofree char *path = xasprintf("%s/quorum", dir);
+	_cleanup_buf_ struct buf text = BUF_INIT(4096);
+	_cleanup_json_ json_t *j = NULL;
+	if (!fd_exists(path))
+		return 1;
+	int rc = fd_read_file(path, &text, err);
+	if (rc == 0)
+		rc = data_json_parse((struct str){ buf_cstr(&text), text.len }, &j, err);
+	if (rc == 0)
+		rc = data_decode(j, promise_fields, ARRAY_LEN(promise_fields), ret, err);
+	return rc < 0 ? err_wrap(err, "%s", path) : 0;
+}
+
+/* A new file needs room, the old one has its own: so one with a full disk still keeps its word, and follows who leads. What is written
+ * lies in one sector. */
+static int write_in_place(const char *path, const char *text, size_t len, struct err *err)
+{
+	char sector[SECTOR];
+	_cleanup_(fd_closep) int fd = open(path, O_WRONLY | O_CLOEXEC);
+	if (fd < 0)
+		return err_errno(err, "%s", path);
+	memset(sector, ' ', sizeof(sector));
+	memcpy(sector, text, len);
+	if (pwrite(fd, sector, sizeof(sector), 0) != (ssize_t)sizeof(sector) || fdatasync(fd) < 0)
+		return err_errno(err, "%s", path);
+	return 0;
+}
+
+int meta_promise_write(const char *dir, const struct meta_promise *p, struct err *err)
+{
+	autofree char *path = xasprintf("%s/quorum", dir);
+	autofree char *text = xasprintf(
+		"{\"id\":%llu,\"term\":%llu,\"vote\":%llu,\"commit\":%llu%s}\n",
+		(unsigned long long)p->id, (unsigned long long)p->term, (unsigned long long)p->vote,
+		(unsigned long long)p->commit, p->past ? ",\"past\":true" : "");
+	int rc = fd_write_file(path, text, strlen(text), 0600, err);
+	return rc == -ENOSPC ? write_in_place(path, text, strlen(text), err) : rc;
+}
+
+uint64_t meta_promise_new_id(void)
+{
+	uint64_t id = 0;
+	while (id == 0)
+		if (getrandom(&id, 6, 0) != 6)
+			id = 0;
+	return id;
+}

@@ -1,0 +1,124 @@
+/* What struct meta_quorum is made of: for quorum*.c only. */
+#ifndef ROOST_ENGINE_META_QUORUM_PRIV_H
+#define ROOST_ENGINE_META_QUORUM_PRIV_H
+
+#include <stdatomic.h>
+
+#include "engine/catalog/meta/peers.h"
+#include "engine/catalog/meta/quorum.h"
+#include "engine/catalog/raft/raft.h"
+
+struct waiter { /* a change that somebody waits for; on his stack */
+	struct str bytes;
+	struct meta_own *own;
+	uint64_t index, term; /* 0: not in the log yet */
+	bool applying, done;
+	int rc;
+};
+
+enum quorum_task {
+	QUORUM_MESSAGES,
+	QUORUM_PROPOSE,
+	QUORUM_HAND_OVER,
+	QUORUM_INSTALL,
+	QUORUM_PAST,
+	QUORUM_COMPACT
+};
+struct quorum_item {
+	enum quorum_task task;
+	struct str bytes; /* owned: messages, or a snapshot's file */
+	char from[META_ADDRESS_MAX];
+	struct waiter *waiter;
+	struct meta_state *state;
+	uint64_t index;
+	uint64_t heir; /* 0: any */
+};
+
+struct quorum_record { /* committed; or a snapshot's state */
+	uint64_t index, term;
+	struct str bytes;
+	struct meta_state *state;
+};
+
+struct quorum_address {
+	uint64_t id;
+	char text[META_ADDRESS_MAX];
+};
+
+struct meta_quorum {
+	struct meta *meta;
+	struct meta_peers *peers;
+	struct raft *raft; /* the first thread's alone, and all down to the next blank line */
+	struct meta_promise promise;
+	int64_t promised_ms;
+	VEC(struct quorum_address) book;
+	json_t *base_quorum;
+	bool disk_failed, word_failed; /* no entry can be stored; no promise */
+	uint64_t lead_term, lead_from; /* it leads that term, and knows all once this is applied */
+
+	pthread_mutex_t lock;
+	pthread_cond_t wake, some, answered, look_after; /* the three threads; those who wait */
+	bool stop;
+	VEC(struct quorum_item) items;
+	VEC(struct quorum_record) records; /* to apply, from `next` on */
+	size_t next;
+	VEC(struct waiter *) waiters;
+	uint64_t handed; /* to those who apply; the first thread writes it */
+	uint64_t applied, snapshot;
+	int64_t lease_ms, leader_heard_ms, leader_missed_ms;
+	uint64_t lead_from_seen;
+	struct meta_quorum_view view;
+	char fetch_from[META_ADDRESS_MAX]; /* not empty: a snapshot is asked for there */
+	bool fetching, greeted;
+	bool too_old; /* for a record of the log */
+	bool past;    /* others went on without this one */
+	struct {
+		uint64_t wanted, answered; /* by those who came so far */
+		int64_t committed;         /* by the leader */
+		bool under_way;
+		int64_t unled_from_ms,
+			unled_ms; /* first and last answer that nobody leads; 0: none */
+	} asked;                  /* ask.c: how far the leader is */
+	int catching;             /* who wait for more to be applied */
+	int64_t clock_next_ms;    /* clocks.c: of the thread that looks after the members */
+	bool clock_off;
+	pthread_t threads[4];
+	size_t n_threads;
+};
+
+#define META_PAST                                                                                \
+	"%s: most front ends were lost, and another one went on alone without this one, whose "  \
+	"catalog "                                                                               \
+	"is of the past: it serves nobody. Empty the folder (in Kubernetes, delete the claim), " \
+	"and it "                                                                                \
+	"joins anew"
+
+/* quorum_heard.c: for peers.h. */
+int64_t meta_quorum_cluster_id(void *arg);
+int meta_quorum_messages(void *arg, struct str body, const char *from);
+void meta_quorum_refused(void *arg, int status);
+int meta_quorum_open_snapshot(void *arg, int *ret_fd, uint64_t *ret_len, struct err *err);
+/* quorum.c */
+void meta_quorum_push(struct meta_quorum *q, struct quorum_item item);
+bool meta_quorum_is_members(struct str bytes);
+/* quorum_apply.c */
+void *meta_quorum_apply_main(void *arg);
+void *meta_quorum_fetch_main(void *arg);
+/* Its place in the log may be another's by now; with `lock`. */
+void meta_quorum_answer(struct meta_quorum *q, struct waiter *w, int rc);
+/* frontends.c: one thread, and what others say. */
+struct meta_frontend meta_frontend_of(const struct meta_config *c); /* as it was started */
+void *meta_frontends_main(void *arg);
+int meta_frontends_hello(void *arg, const json_t *j, json_t **ret);
+int meta_frontends_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
+/* clocks.c: at a follower now and then; at the leader. */
+void meta_clocks_compare(struct meta_quorum *q);
+int meta_clocks_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
+/* ask.c */
+int meta_ask_answer(void *arg, const json_t *question, json_t **ret);
+int64_t meta_ask_committed(void *arg); /* -1: it does not lead */
+
+#endif
+
+/* transfer.c: the leader's part. */
+int meta_transfer_asked(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);

@@ -1,0 +1,147 @@
+/* No service: warehouse/database/table is Iceberg's when it has metadata/, as Iceberg's HadoopCatalog writes it, and else a folder
+ * of Parquet files. A commit is the one who first makes the next version's file. */
+#include "engine/common/formats/field.h"
+#include "engine/catalog/metastore/metastore_priv.h"
+
+static int path_of(struct metastore *m, const char *db, const char *name, char **ret)
+{
+	if (strchr(db, '/') || strchr(name, '/') || *db == '.' || *name == '.')
+		return err_set(m->err, -EINVAL,
+		               "a name is one folder: it has no / and does not begin with a dot");
+	autofree char *inside = xasprintf("%s%s%s", db, *name ? "/" : "", name);
+	*ret = metastore_join(metastore_warehouse(m), inside);
+	return 0;
+}
+
+static int location(struct metastore *m, const char *db, char **ret)
+{
+	return path_of(m, db, "", ret);
+}
+
+static int tables(struct metastore *m, const char *db, json_t *names)
+{
+	_cleanup_json_ json_t *entries = json_array();
+	autofree char *folder = NULL;
+	int rc = location(m, db, &folder);
+	if (rc == 0)
+		rc = metastore_entries(m, folder, entries);
+	DATA_EACH(entry, entries)
+		if (str_ends(data_str(entry), "/"))
+			json_array_append_new(
+				names, json_stringn(data_str(entry).p, data_str(entry).len - 1));
+	return rc;
+}
+
+static int databases(struct metastore *m, json_t *names)
+{
+	return tables(m, "", names);
+}
+
+/* v12.metadata.json, 00012-….gz.metadata.json */
+static long version_of(struct str name)
+{
+	bool is = str_ends(name, ".metadata.json") || str_ends(name, ".metadata.json.gz");
+	char *end = NULL;
+	long version = strtol(name.p + (*name.p == 'v'), &end, 10);
+	return is && (*name.p == 'v' ? *end == '.' : *end == '-' && end - name.p < 8) ? version
+	                                                                              : -1;
+}
+
+static int parquet_table(struct metastore *m, const char *folder, json_t *t)
+{
+	_cleanup_json_ json_t *files = json_array(), *fields = NULL;
+	int rc = metastore_files(m, folder, 1, files);
+	const json_t *first = json_array_get(files, 0);
+	if (rc == 0)
+		rc = first ? metastore_parquet_fields(m, first, &fields)
+		           : err_set(m->err, -ENOENT, "no file lies in %s", folder);
+	if (rc < 0)
+		return rc;
+	_cleanup_json_ json_t *values = metastore_partition_values(
+		str_of(data_text(first, "path") + data_get_int(first, "at", 0)));
+	json_t *columns = json_array(), *value;
+	const char *name;
+	json_object_foreach(values, name, value)
+	{
+		if (!field_by_name(fields, name))
+			json_array_append_new(
+				columns, json_pack("{s:s, s:s}", "name", name, "type", "string"));
+	}
+	return json_object_update_new(t,
+	                              json_pack("{s:O, s:o, s:b, s:{s:s, s:s}}", "fields", fields,
+	                                        "partition_columns", columns, "discover", 1,
+	                                        "storage", "location", folder, "serde", "parquet"));
+}
+
+static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *names = json_array(),
+			      *t = json_pack("{s:s, s:s}", "db", db, "name", name);
+	autofree char *folder = NULL;
+	int rc = path_of(m, db, name, &folder);
+	if (rc < 0)
+		return rc;
+	autofree char *metadata = metastore_join(folder, "metadata/");
+	long newest = -1;
+	rc = metastore_entries(m, metadata, names);
+	DATA_EACH(file, names) {
+		if (version_of(data_str(file)) <= newest)
+			continue;
+		newest = version_of(data_str(file));
+		json_object_set_new(t, "metadata_location",
+		                    json_sprintf("%s%s", metadata, data_str(file).p));
+	}
+	if (rc == 0 && newest < 0)
+		rc = parquet_table(m, folder, t);
+	return rc < 0 ? rc : metastore_finish(m, TAKE_PTR(t), ret);
+}
+
+static int create_database(struct metastore *m, const char *db, const char *elsewhere)
+{
+	autofree char *mark = NULL;
+	if (*elsewhere)
+		return err_set(m->err, -EINVAL,
+		               "the databases of a folder lie in it: leave \"location\" out");
+	int rc = path_of(m, db, "_database", &mark);
+	return rc < 0 ? rc : metastore_put(m, mark, STR_LIT("\n"));
+}
+
+static int drop_database(struct metastore *m, const char *db)
+{
+	(void)db;
+	return err_set(m->err, -ENOTSUP,
+	               "in a catalog of folders nothing is dropped: delete the files");
+}
+
+static int drop_table(struct metastore *m, const char *db, const char *name)
+{
+	(void)name;
+	return drop_database(m, db);
+}
+
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+{
+	const char *before = strrchr(data_text(t, "metadata_location"), '/');
+	autofree char *folder = NULL, *text = data_json_text(metadata);
+	if (before && before[1] != 'v')
+		return err_set(
+			m->err, -ENOTSUP,
+			"it belongs to another catalog, which would not learn of the change");
+	int rc = path_of(m, data_text(t, "db"), data_text(t, "name"), &folder);
+	if (rc < 0)
+		return rc;
+	autofree char *path = xasprintf("%s/metadata/v%lu.metadata.json", folder,
+	                                before ? strtoul(before + 2, NULL, 10) + 1 : 1);
+	return metastore_put(m, path, str_of(text));
+}
+
+const struct metastore_kind metastore_folder = {
+	.databases = databases,
+	.tables = tables,
+	.table = table,
+	.location = location,
+	.create_database = create_database,
+	.drop_database = drop_database,
+	.drop_table = drop_table,
+	.commit = commit,
+};

@@ -1,0 +1,280 @@
+/* The Hive metastore, 2.3 and later, without Kerberos. The numbers of fields are those of hive_metastore.thrift. */
+#include <sys/socket.h>
+
+#include "engine/common/formats/thrift.h"
+#include "engine/catalog/metastore/metastore_priv.h"
+#include "lib/base/fd.h"
+
+enum { CONNECT_MS = 5000, NAMES_AT_ONCE = 300, LOCK_STEP_MS = 50 };
+
+static const char *const column_keys[] = { "1s", "2s", "3s" };
+
+struct connection {
+	int fd;
+	struct deadline by;
+	size_t at, n;
+	char bytes[16384];
+};
+
+static int receive(void *arg, void *to, size_t n, struct err *err)
+{
+	struct connection *c = arg;
+	if (c->at == c->n) {
+		ssize_t got = recv(c->fd, c->bytes, sizeof(c->bytes), MSG_DONTWAIT);
+		c->at = 0;
+		c->n = got > 0 ? (size_t)got : 0;
+	}
+	size_t here = n < c->n - c->at ? n : c->n - c->at;
+	memcpy(to, c->bytes + c->at, here);
+	c->at += here;
+	return here == n ? 0 : fd_read_by(c->fd, (char *)to + here, n - here, c->by, err);
+}
+
+/* The first of them that answers. */
+static int connect_one(struct metastore *m, int *ret)
+{
+	static const char scheme[] = "thrift://";
+	struct str rest = str_of(metastore_property(m, "hive.metastore.uris")), uri;
+	int rc = -EINVAL;
+	while (rc < 0 && str_split(&rest, ',', &uri)) {
+		uri = str_trim(uri);
+		if (!str_starts(uri, scheme))
+			return err_set(m->err, -EINVAL,
+			               "\"hive.metastore.uris\" is thrift://host:port");
+		rc = http_connect((struct str){ uri.p + strlen(scheme), uri.len - strlen(scheme) },
+		                  deadline_min(m->wait.by, deadline_in(CONNECT_MS)), ret, m->err);
+	}
+	return rc;
+}
+
+struct method {
+	const char *name;
+	const char *exception; /* the field of the one that means `code`, or NULL */
+	int code;
+};
+
+/* *ret (may be NULL): what the method returns. */
+static int call(struct metastore *m, struct method method, json_t *arguments /* stolen */,
+                json_t **ret)
+{
+	_cleanup_json_ json_t *sent = arguments, *result = NULL;
+	_cleanup_buf_ struct buf message = BUF_INIT(THRIFT_BYTES_MAX);
+	_cleanup_(fd_closep) int fd = -1;
+	thrift_call(method.name, sent, &message);
+	int rc = sent ? connect_one(m, &fd) : err_set(m->err, -EINVAL, "a name is not UTF-8");
+	if (rc == 0)
+		rc = fd_write_by(fd, message.p, message.len, m->wait.by, m->err);
+	if (rc == 0)
+		rc = thrift_reply(receive, &(struct connection){ .fd = fd, .by = m->wait.by },
+		                  &result, m->err);
+	const char *key = json_object_iter_key(json_object_iter(result));
+	json_t *value = key ? json_object_get(result, key) : NULL;
+	if (rc == THRIFT_EXCEPTION)
+		rc = err_set(m->err, -EIO, "%s", data_text(result, "1s"));
+	else if (key && *key != '0')
+		rc = err_set(m->err, str_eqs(str_of(method.exception), key) ? method.code : -EIO,
+		             "%s", data_text(value, "1s"));
+	if (rc < 0)
+		return err_wrap(m->err, "the Hive metastore's %s", method.name);
+	if (ret)
+		*ret = json_incref(value);
+	return 0;
+}
+
+static int names_of(struct metastore *m, const char *method, json_t *arguments, json_t *names)
+{
+	_cleanup_json_ json_t *list = NULL;
+	int rc = call(m, (struct method){ .name = method }, arguments, &list);
+	DATA_EACH(name, list)
+		json_array_append_new(names, json_string(data_str(name).p));
+	return rc < 0 ? rc : metastore_bound(m, names);
+}
+
+static int databases(struct metastore *m, json_t *names)
+{
+	return names_of(m, "get_all_databases", json_object(), names);
+}
+
+static int tables(struct metastore *m, const char *db, json_t *names)
+{
+	return names_of(m, "get_all_tables", json_pack("{s:s}", "1s", db), names);
+}
+
+static json_t *storage_of(const json_t *s)
+{
+	return json_pack("{s:s, s:s, s:s, s:O*}", "location", data_text(s, "2s"), "input",
+	                 data_text(s, "3s"), "serde", data_text(s, "7r.2s"), "parameters",
+	                 data_get(s, "7r.3Mss"));
+}
+
+static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *answer = NULL;
+	int rc = call(m, (struct method){ "get_table_req", "2r", -ENOENT },
+	              json_pack("{s:{s:s, s:s}}", "1r", "1s", db, "2s", name), &answer);
+	if (rc < 0)
+		return rc;
+	json_t *t = json_object_get(answer, "1r");
+	return metastore_finish(
+		m,
+		json_pack("{s:s, s:s, s:O, s:O*, s:b, s:o, s:o, s:o}", "db", db, "name", name,
+	                  "raw", t, "parameters", json_object_get(t, "9Mss"), "view",
+	                  data_is(t, "12s", "VIRTUAL_VIEW"), "storage",
+	                  storage_of(json_object_get(t, "7r")), "columns",
+	                  metastore_columns(data_get(t, "7r.1Lr"), column_keys, NULL),
+	                  "partition_columns",
+	                  metastore_columns(json_object_get(t, "8Lr"), column_keys, NULL)),
+		ret);
+}
+
+static json_t *about(const json_t *t, const char *key, json_t *value /* stolen */)
+{
+	return json_pack("{s:s, s:s, s:o}", "1s", data_text(t, "db"), "2s", data_text(t, "name"),
+	                 key, value);
+}
+
+static int partitions(struct metastore *m, const json_t *t, const char *filter, json_t *list)
+{
+	_cleanup_json_ json_t *names = json_array();
+	(void)filter;
+	int rc = names_of(m, "get_partition_names", about(t, "3h", json_integer(-1)), names);
+	DATA_EACH(name, names) {
+		autofree char *folder = metastore_join(data_str(name).p, "");
+		json_array_append_new(list, json_pack("{s:O, s:o}", "name", name, "values",
+		                                      metastore_values_in(t, str_of(folder))));
+	}
+	return rc;
+}
+
+static int locate(struct metastore *m, const json_t *t, const json_t *wanted, json_t *list)
+{
+	int rc = 0;
+	for (size_t at = 0; rc == 0 && at < json_array_size(wanted); at += NAMES_AT_ONCE) {
+		_cleanup_json_ json_t *found = NULL;
+		json_t *names = json_array();
+		for (size_t i = at; i < at + NAMES_AT_ONCE; i++)
+			json_array_append(names,
+			                  json_object_get(json_array_get(wanted, i), "name"));
+		rc = call(m, (struct method){ .name = "get_partitions_by_names" },
+		          about(t, "3Ls", names), &found);
+		DATA_EACH(p, found)
+			json_array_append_new(
+				list, metastore_partition(json_object_get(p, "1Ls"),
+			                                  storage_of(json_object_get(p, "6r"))));
+	}
+	return rc;
+}
+
+static int location(struct metastore *m, const char *db, char **ret)
+{
+	_cleanup_json_ json_t *answer = NULL;
+	int rc = call(m, (struct method){ "get_database", "1r", -ENOENT },
+	              json_pack("{s:s}", "1s", db), &answer);
+	if (rc == 0)
+		*ret = xstrdup(data_text(answer, "3s"));
+	return rc;
+}
+
+static int create_database(struct metastore *m, const char *db, const char *at)
+{
+	return call(m, (struct method){ "create_database", "1r", -EEXIST },
+	            json_pack("{s:{s:s, s:s*}}", "1r", "1s", db, "3s", *at ? at : NULL), NULL);
+}
+
+static int drop_database(struct metastore *m, const char *db)
+{
+	return call(m, (struct method){ "drop_database", "1r", -ENOENT },
+	            json_pack("{s:s, s:i, s:i}", "1s", db, "2b", 0, "3b", 0), NULL);
+}
+
+static int drop_table(struct metastore *m, const char *db, const char *name)
+{
+	return call(m, (struct method){ "drop_table", "1r", -ENOENT },
+	            json_pack("{s:s, s:s, s:i}", "1s", db, "2s", name, "3b", 0), NULL);
+}
+
+static int create(struct metastore *m, const json_t *t, const char *at, json_t *parameters)
+{
+	json_t *storage =
+		json_pack("{s:o, s:s, s:s, s:s, s:{s:s}}", "1Lr",
+	                  metastore_columns(json_object_get(t, "columns"), NULL, column_keys), "2s",
+	                  at, "3s", "org.apache.hadoop.mapred.FileInputFormat", "4s",
+	                  "org.apache.hadoop.mapred.FileOutputFormat", "7r", "2s",
+	                  "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe");
+	return call(m, (struct method){ "create_table", "1r", -EEXIST },
+	            json_pack("{s:{s:s, s:s, s:o, s:[], s:O, s:s}}", "1r", "1s",
+	                      data_text(t, "name"), "2s", data_text(t, "db"), "7r", storage, "8Lr",
+	                      "9Mss", parameters, "12s", "EXTERNAL_TABLE"),
+	            NULL);
+}
+
+/* Under the lock. Newer metastores compare by themselves, for writers that take none. */
+static int alter(struct metastore *m, const json_t *t, json_t *parameters)
+{
+	_cleanup_json_ json_t *now = NULL;
+	const char *before = data_text(t, "metadata_location");
+	int rc = table(m, data_text(t, "db"), data_text(t, "name"), &now);
+	if (rc < 0 || !data_is(now, "metadata_location", before))
+		return rc < 0 ? rc : err_set(m->err, -EEXIST, "another commit was faster");
+	json_t *arguments = about(t, "3r", json_incref(json_object_get(now, "raw")));
+	json_object_set(json_object_get(now, "raw"), "9Mss", parameters);
+	json_object_set_new(arguments, "4r",
+	                    json_pack("{s:{s:s, s:s, s:s}}", "1Mss", "DO_NOT_UPDATE_STATS", "true",
+	                              "expected_parameter_key", "metadata_location",
+	                              "expected_parameter_value", before));
+	rc = call(m, (struct method){ .name = "alter_table_with_environment_context" }, arguments,
+	          NULL);
+	return rc < 0 && strstr(m->err->msg, "The table has been modified") ? -EEXIST : rc;
+}
+
+static int alter_locked(struct metastore *m, const json_t *t, json_t *parameters)
+{
+	enum { EXCLUSIVE = 3, OF_TABLE = 2, ACQUIRED = 1, WAITING = 2 };
+	_cleanup_json_ json_t *lock = NULL;
+	int rc = call(m, (struct method){ .name = "lock" },
+	              json_pack("{s:{s:[{s:i, s:i, s:s, s:s}], s:s, s:s}}", "1r", "1Lr", "1i",
+	                        EXCLUSIVE, "2i", OF_TABLE, "3s", data_text(t, "db"), "4s",
+	                        data_text(t, "name"), "3s", "roost", "4s", "roost"),
+	              &lock);
+	if (rc < 0)
+		return rc;
+	json_t *id = json_pack("{s:{s:I}}", "1r", "1l", (json_int_t)data_get_int(lock, "1l", 0));
+	while (rc == 0 && data_get_int(lock, "2i", 0) == WAITING && !deadline_passed(m->wait.by)) {
+		clock_sleep_ms(LOCK_STEP_MS);
+		json_decref(TAKE_PTR(lock));
+		rc = call(m, (struct method){ .name = "check_lock" }, json_incref(id), &lock);
+	}
+	if (rc == 0)
+		rc = data_get_int(lock, "2i", 0) == ACQUIRED
+		             ? alter(m, t, parameters)
+		             : err_set(m->err, -EEXIST, "another writer holds its lock");
+	struct metastore last = { .properties = m->properties,
+		                  .wait.by = deadline_in(CONNECT_MS),
+		                  .err = &(struct err)ERR_INIT };
+	(void)call(&last, (struct method){ .name = "unlock" }, id, NULL);
+	return rc;
+}
+
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+{
+	_cleanup_json_ json_t *parameters = NULL;
+	int rc = metastore_next_parameters(m, t, metadata, &parameters);
+	if (rc < 0)
+		return rc;
+	return json_object_get(t, "raw")
+	               ? alter_locked(m, t, parameters)
+	               : create(m, t, data_text(metadata, "location"), parameters);
+}
+
+const struct metastore_kind metastore_hive = {
+	.databases = databases,
+	.tables = tables,
+	.table = table,
+	.partitions = partitions,
+	.locate = locate,
+	.location = location,
+	.create_database = create_database,
+	.drop_database = drop_database,
+	.drop_table = drop_table,
+	.commit = commit,
+};

@@ -1,0 +1,148 @@
+#include "engine/catalog/metastore/metastore_priv.h"
+#include "lib/base/fd.h"
+
+const char *metastore_property(const struct metastore *m, const char *name)
+{
+	const char *value = s3_property(m->properties, "iceberg.catalog.", name);
+	return *value ? value : s3_property(m->properties, "", name);
+}
+
+const char *metastore_warehouse(const struct metastore *m)
+{
+	return metastore_property(m, "warehouse");
+}
+
+int metastore_open(struct metastore *m)
+{
+	static const char *const types[][2] = { { "iceberg", "iceberg.catalog.type" },
+		                                { "hive", "hive.metastore.type" },
+		                                { "unified", "unified.metastore.type" } };
+	static const struct {
+		const char *name, *needs;
+		const struct metastore_kind *kind;
+	} kinds[] = { { "hive", "hive.metastore.uris", &metastore_hive },
+		      { "glue", "aws.glue.region", &metastore_glue },
+		      { "rest", "uri", &metastore_rest },
+		      { "hadoop", "warehouse", &metastore_folder },
+		      { "folder", "warehouse", &metastore_folder } };
+	size_t t = 0, k = 0;
+	while (t < ARRAY_LEN(types) &&
+	       strcasecmp(data_text(m->properties, "type"), types[t][0]) != 0)
+		t++;
+	if (t == ARRAY_LEN(types))
+		return err_set(m->err, -EINVAL, "\"type\" is iceberg, hive or unified");
+	const char *name = metastore_property(m, types[t][1]);
+	while (*name && k < ARRAY_LEN(kinds) && strcasecmp(name, kinds[k].name) != 0)
+		k++;
+	if (k == ARRAY_LEN(kinds))
+		return err_set(m->err, -EINVAL, "\"%s\" is hive, glue, rest, hadoop or folder",
+		               types[t][1]);
+	if (!*metastore_property(m, kinds[k].needs))
+		return err_set(m->err, -EINVAL, "\"%s\" is missing", kinds[k].needs);
+	m->kind = kinds[k].kind;
+	m->s3 = s3_of_properties(m->properties);
+	return 0;
+}
+
+void metastore_close(struct metastore *m)
+{
+	json_decref(m->s3);
+	s3_client_free(m->objects);
+	http_client_free(m->http);
+}
+
+int metastore_call(struct metastore *m, const struct s3_service *service, struct http_call call,
+                   json_t **ret)
+{
+	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
+	call.by = m->wait.by;
+	call.should_stop = m->wait.should_stop;
+	call.arg = m->wait.arg;
+	call.body_max = METASTORE_BYTES_MAX;
+	int rc = m->http ? 0 : http_client_new(NULL, &m->http, m->err);
+	if (rc == 0)
+		rc = s3_service_call(m->http, service, call, &reply, m->err);
+	json_decref(TAKE_PTR(*ret));
+	(void)data_json_parse(buf_str(&reply.body), ret, NULL);
+	return rc < 0 ? rc : reply.status;
+}
+
+int metastore_bound(struct metastore *m, const json_t *list)
+{
+	return json_array_size(list) > METASTORE_NAMES_MAX
+	               ? err_set(m->err, -E2BIG, "a list has more than %d entries",
+	                         METASTORE_NAMES_MAX)
+	               : 0;
+}
+
+int metastore_next_parameters(struct metastore *m, const json_t *table, const json_t *metadata,
+                              json_t **ret)
+{
+	const char *before = data_get_str(table, "metadata_location"),
+		   *name = before ? strrchr(before, '/') : NULL;
+	char nonce[FD_UUID];
+	fd_random_uuid(nonce);
+	autofree char *file = xasprintf("metadata/%05lu-%s.metadata.json",
+	                                name ? strtoul(name + 1, NULL, 10) + 1 : 0, nonce);
+	autofree char *path = metastore_join(data_text(metadata, "location"), file),
+		      *text = data_json_text(metadata);
+	int rc = metastore_put(m, path, str_of(text));
+	if (rc < 0)
+		return rc;
+	*ret = json_pack("{s:s, s:s, s:s, s:s*}", "table_type", "ICEBERG", "EXTERNAL", "TRUE",
+	                 "metadata_location", path, "previous_metadata_location", before);
+	(void)json_object_update_missing(*ret, json_object_get(table, "parameters"));
+	return 0;
+}
+
+json_t *metastore_columns(const json_t *columns, const char *const *from, const char *const *to)
+{
+	static const char *const ours[] = { "name", "type", "doc" };
+	json_t *list = json_array();
+	DATA_EACH(column, columns) {
+		json_t *one = json_object();
+		for (size_t i = 0; i < ARRAY_LEN(ours); i++)
+			json_object_set_new(
+				one, (to ? to : ours)[i],
+				json_string(data_get_str(column, (from ? from : ours)[i])));
+		json_array_append_new(list, one);
+	}
+	return list;
+}
+
+int metastore_finish(struct metastore *m, json_t *table, json_t **ret)
+{
+	if (!table)
+		return err_set(m->err, -EBADMSG, "the metastore's answer is no table");
+	if (strcasecmp(data_text(table, "parameters.table_type"), "iceberg") == 0)
+		json_object_set_new(table, "metadata_location",
+		                    json_string(data_text(table, "parameters.metadata_location")));
+	*ret = table;
+	return 0;
+}
+
+json_t *metastore_partition(const json_t *texts, json_t *storage)
+{
+	json_t *values = json_array();
+	DATA_EACH(value, texts)
+		json_array_append_new(values, str_eqs(data_str(value), METASTORE_NULL)
+		                                      ? json_null()
+		                                      : data_json_string(data_str(value).p, "?"));
+	return json_pack("{s:o, s:o*}", "values", values, "storage", storage);
+}
+
+json_t *metastore_values_in(const json_t *table, struct str path)
+{
+	_cleanup_json_ json_t *named = metastore_partition_values(path);
+	json_t *values = json_array(), *value;
+	const char *name;
+	DATA_EACH(column, json_object_get(table, "partition_columns")) {
+		json_array_append(values, json_null());
+		json_object_foreach(named, name, value)
+		{
+			if (strcasecmp(name, data_text(column, "name")) == 0)
+				json_array_set(values, column_at, value);
+		}
+	}
+	return values;
+}

@@ -1,0 +1,66 @@
+/* A visit to the service that knows an external catalog's tables.
+ *
+ * TABLE: {db, name, parameters:{…}, view:bool?, raw (the service's own, for a commit)} and
+ *   of Iceberg: metadata_location, metadata? (when the service gives it), s3? (with keys that it lends)
+ *   of Hive: columns and partition_columns:[{name, type, doc?}…] or fields (formats/field.h), storage:STORAGE, discover:true? (the
+ *   service knows no partitions: they are the folders name=value)
+ * STORAGE: {location, input (format's class), serde, parameters}
+ * PARTITION: {values:[text or null…], storage?, name?}
+ * Thread: a visit is one thread's. Limits: METASTORE_BYTES_MAX an answer or file, METASTORE_NAMES_MAX a list.
+ * Errors, in m->err: -ENOENT (no such database or table), -EEXIST (it is there, or another commit was faster), -EACCES, the network's. */
+#ifndef ROOST_ENGINE_METASTORE_METASTORE_H
+#define ROOST_ENGINE_METASTORE_METASTORE_H
+
+#include "engine/common/s3/identity.h"
+
+enum { METASTORE_BYTES_MAX = 64 * 1024 * 1024, METASTORE_NAMES_MAX = 1000 * 1000 };
+
+struct metastore {
+	const json_t *properties;
+	const struct metastore_kind *kind;
+	json_t *s3; /* rpc.h's, without a bucket; NULL: no keys are known */
+	struct s3_wait wait;
+	struct err *err;
+	struct s3_client *objects;
+	struct http_client *http;
+};
+
+/* Lists are appended to. */
+struct metastore_kind {
+	int (*databases)(struct metastore *m, json_t *names);
+	int (*tables)(struct metastore *m, const char *db, json_t *names);
+	int (*table)(struct metastore *m, const char *db, const char *name, json_t **ret);
+	/* filter: a condition in Glue's syntax, or ""; more may come. locate (may be NULL) gives them their storage. */
+	int (*partitions)(struct metastore *m, const json_t *table, const char *filter,
+	                  json_t *list);
+	int (*locate)(struct metastore *m, const json_t *table, const json_t *partitions,
+	              json_t *list);
+	bool filters;
+	/* Where its new tables go; "": it does not say. NULL: the service places them. */
+	int (*location)(struct metastore *m, const char *db, char **ret);
+	int (*create_database)(struct metastore *m, const char *db, const char *location);
+	int (*drop_database)(struct metastore *m, const char *db);
+	int (*drop_table)(struct metastore *m, const char *db, const char *name);
+	/* Iceberg: metadata is the table's from now on, if that is still as it was read; a table without metadata_location is new, and
+	 * has columns. After other errors than -EEXIST nobody knows whether it is. */
+	int (*commit)(struct metastore *m, const json_t *table, const json_t *metadata);
+};
+
+/* m has properties, wait and err. -EINVAL names the property that is missing or wrong. Asks nobody. */
+int metastore_open(struct metastore *m);
+void metastore_close(struct metastore *m);
+#define _cleanup_metastore_ __attribute__((cleanup(metastore_close)))
+const char *metastore_property(const struct metastore *m, const char *name); /* "": absent */
+const char *metastore_warehouse(const struct metastore *m);
+
+int metastore_split(struct metastore *m, struct str path, struct str *ret_bucket,
+                    struct str *ret_key);
+int metastore_get(struct metastore *m, const char *path, struct buf *out);
+int metastore_put(struct metastore *m, const char *path, struct str bytes); /* -EEXIST */
+/* Appends {path, at (where its part below the folder begins), etag, bytes} of all files below; none that is hidden or empty. */
+int metastore_files(struct metastore *m, const char *folder, size_t most, json_t *list);
+/* A PARTITION's values, by the folders name=value in a file's path. */
+json_t *metastore_values_in(const json_t *table, struct str path);
+char *metastore_join(const char *folder, const char *name);
+
+#endif

@@ -1,0 +1,33 @@
+/* What the kinds of metastores share. */
+#ifndef ROOST_ENGINE_METASTORE_METASTORE_PRIV_H
+#define ROOST_ENGINE_METASTORE_METASTORE_PRIV_H
+
+#include <errno.h>
+
+#include "engine/catalog/metastore/metastore.h"
+#include "lib/data/json.h"
+
+#define METASTORE_NULL "__HIVE_DEFAULT_PARTITION__"
+
+extern const struct metastore_kind metastore_rest, metastore_glue, metastore_hive, metastore_folder;
+
+/* Of a JSON service: the status, or an error. *ret is NULL for what is no JSON. */
+int metastore_call(struct metastore *m, const struct s3_service *service, struct http_call call,
+                   json_t **ret);
+int metastore_bound(struct metastore *m, const json_t *list);
+/* What lies right in the folder; folders end with "/". */
+int metastore_entries(struct metastore *m, const char *folder, json_t *names);
+int metastore_parquet_fields(struct metastore *m, const json_t *file, json_t **ret);
+/* "a=1/b=x%2Fy/file": {"a":"1", "b":"x/y"}, Hive's default partition as null. */
+json_t *metastore_partition_values(struct str path);
+json_t *metastore_partition(const json_t *texts, json_t *storage /* stolen */);
+/* Writes the metadata beside the table's, and gives the parameters that name it. */
+int metastore_next_parameters(struct metastore *m, const json_t *table, const json_t *metadata,
+                              json_t **ret);
+/* Each {from[0]:…, from[1]:…, from[2]:…} with the keys of `to`; NULL: name, type, doc. */
+json_t *metastore_columns(const json_t *columns, const char *const *from, const char *const *to);
+/* Sets metadata_location where the parameters say that it is Iceberg's. */
+int metastore_finish(struct metastore *m, json_t *table /* stolen; NULL: malformed */,
+                     json_t **ret);
+
+#endif

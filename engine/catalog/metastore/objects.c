@@ -1,0 +1,171 @@
+#include <ctype.h>
+#include <sys/mman.h>
+
+#include "engine/common/formats/parquet.h"
+#include "engine/catalog/metastore/metastore_priv.h"
+#include "lib/base/fd.h"
+
+char *metastore_join(const char *folder, const char *name)
+{
+	return xasprintf("%s%s%s", folder, str_ends(str_of(folder), "/") ? "" : "/", name);
+}
+
+int metastore_split(struct metastore *m, struct str path, struct str *ret_bucket,
+                    struct str *ret_key)
+{
+	if (!s3_split_path(path, ret_bucket, ret_key))
+		return err_set(m->err, -EINVAL,
+		               "its metadata points to '%.*s', and only s3:// is read",
+		               STR_ARG(path));
+	if (!m->s3)
+		return err_set(m->err, -EACCES,
+		               "the catalog has no credentials: give it \"aws.s3.access_key\" and "
+		               "\"aws.s3.secret_key\", "
+		               "or \"aws.s3.use_aws_sdk_default_behavior\" = \"true\"");
+	return 0;
+}
+
+static int target_of(struct metastore *m, const char *path, struct s3_target *ret,
+                     const char **ret_key)
+{
+	struct str bucket, key;
+	int rc = metastore_split(m, str_of(path), &bucket, &key);
+	if (rc == 0 && !m->objects)
+		rc = s3_client_new(NULL, &m->objects, m->err);
+	if (rc < 0)
+		return rc;
+	*ret_key = key.p;
+	return s3_target_in(m->s3, bucket, ret, m->err);
+}
+
+int metastore_get(struct metastore *m, const char *path, struct buf *out)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	const char *key = NULL;
+	int rc = target_of(m, path, &t, &key);
+	return rc < 0 ? rc : s3_get(m->objects, &t, key, &m->wait, out, m->err);
+}
+
+int metastore_put(struct metastore *m, const char *path, struct str bytes)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	_cleanup_(fd_closep) int fd = memfd_create("metadata", MFD_CLOEXEC);
+	autofree char *file = xasprintf("/proc/self/fd/%d", fd);
+	const char *key = NULL;
+	struct s3_object made;
+	int rc = target_of(m, path, &t, &key);
+	if (rc == 0)
+		rc = fd_write_all(fd, bytes.p, bytes.len, m->err);
+	if (rc == 0)
+		rc = s3_put_file(m->objects, &t, key, file, true, &m->wait, &made, m->err);
+	return rc == S3_EXISTS ? err_set(m->err, -EEXIST, "%s is there already", path) : rc;
+}
+
+int metastore_parquet_fields(struct metastore *m, const json_t *file, json_t **ret)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	_cleanup_(fd_closep) int fd = memfd_create("footer", MFD_CLOEXEC);
+	_cleanup_buf_ struct buf footer = { 0 };
+	const struct s3_object o = { .bytes = data_get_int(file, "bytes", 0) };
+	const char *key = NULL;
+	int64_t n = o.bytes < PARQUET_TAIL ? o.bytes : PARQUET_TAIL;
+	int rc = target_of(m, data_text(file, "path"), &t, &key);
+	for (int step = 0; rc == 0 && step < 2; step++) { /* the tail, then all that it tells of */
+		rc = s3_get_ranges(m->objects, &t, key, &o,
+		                   &(struct s3_range){ o.bytes - n, o.bytes }, 1, fd, &m->wait,
+		                   m->err);
+		if (rc == 0)
+			rc = parquet_footer_bytes(fd, o.bytes, &n, m->err);
+	}
+	if (rc == 0)
+		rc = parquet_footer_read(fd, o.bytes, &footer, m->err);
+	if (rc == 0)
+		rc = parquet_fields(buf_str(&footer), ret, m->err);
+	return rc == -EBADMSG ? err_wrap(m->err, "%s", data_text(file, "path")) : rc;
+}
+
+struct listing {
+	const char *folder, *prefix;
+	json_t *list;
+	size_t most;
+	bool deep;
+};
+
+/* _SUCCESS, .hive-staging/…, and the marks that EMR makes for folders; a partition column may begin with _. */
+static bool is_hidden(struct str path)
+{
+	struct str name;
+	while (str_split(&path, '/', &name))
+		if (str_starts(name, ".") ||
+		    (str_starts(name, "_") && !memchr(name.p, '=', name.len)) ||
+		    str_ends(name, "_$folder$"))
+			return true;
+	return false;
+}
+
+static int on_entry(void *arg, const struct s3_xml_entry *e)
+{
+	struct listing *l = arg;
+	const char *name = str_starts(str_of(e->key), l->prefix) ? e->key + strlen(l->prefix) : "";
+	if (!*name || is_hidden(str_of(name)) || (l->deep && !e->bytes))
+		return 0;
+	char etag[S3_ETAG_MAX];
+	s3_request_etag(e->etag, etag);
+	json_array_append_new(l->list,
+	                      l->deep ? json_pack("{s:s+, s:I, s:s, s:I}", "path", l->folder, name,
+	                                          "at", (json_int_t)strlen(l->folder), "etag", etag,
+	                                          "bytes", (json_int_t)e->bytes)
+	                              : json_string(name));
+	return json_array_size(l->list) >= l->most;
+}
+
+static int list_folder(struct metastore *m, const char *path, struct listing l)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	autofree char *folder = metastore_join(path, "");
+	l.folder = folder;
+	int rc = target_of(m, folder, &t, &l.prefix);
+	if (rc == 0)
+		rc = (l.deep ? s3_list : s3_list_folder)(m->objects, &t, l.prefix, &m->wait,
+		                                         on_entry, &l, m->err);
+	return rc < 0 ? rc : metastore_bound(m, l.list);
+}
+
+int metastore_files(struct metastore *m, const char *folder, size_t most, json_t *list)
+{
+	return list_folder(m, folder, (struct listing){ .list = list, .most = most, .deep = true });
+}
+
+int metastore_entries(struct metastore *m, const char *folder, json_t *names)
+{
+	return list_folder(m, folder,
+	                   (struct listing){ .list = names, .most = METASTORE_NAMES_MAX + 1 });
+}
+
+static char *unescaped(struct str s)
+{
+	char *text = str_dup(s), *to = text;
+	for (const char *at = text; *at; to++) {
+		bool escaped = *at == '%' && isxdigit((unsigned char)at[1]) &&
+		               isxdigit((unsigned char)at[2]);
+		*to = escaped ? (char)strtol((char[]){ at[1], at[2], '\0' }, NULL, 16) : *at;
+		at += escaped ? 3 : 1;
+	}
+	*to = '\0';
+	return text;
+}
+
+json_t *metastore_partition_values(struct str path)
+{
+	json_t *values = json_object();
+	struct str folder, name;
+	while (str_split(&path, '/', &folder) && path.p) {
+		if (!str_split(&folder, '=', &name) || !folder.p)
+			continue;
+		autofree char *key = unescaped(name), *value = unescaped(folder);
+		json_object_set_new(values, key,
+		                    str_eqs(folder, METASTORE_NULL) ? json_null()
+		                                                    : data_json_string(value, "?"));
+	}
+	return values;
+}

@@ -1,0 +1,274 @@
+/* Iceberg's REST catalog: rest-catalog-open-api.yaml. The levels of a namespace are written with dots. */
+#include <pthread.h>
+
+#include "engine/catalog/metastore/metastore_priv.h"
+
+enum { URL_MAX = 16 * 1024, LOGINS_MAX = 1000 };
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static json_t *logins; /* by a catalog's properties: {base, token?}, until the token is refused */
+
+static int send_one(struct metastore *m, const json_t *login, struct http_call call, json_t **ret)
+{
+	autofree struct s3_keys *keys = xmalloc(sizeof(*keys));
+	const char *name = metastore_property(m, "rest.signing-name"),
+		   *region = metastore_property(m, "rest.signing-region");
+	struct s3_service service = { .name = *name ? name : "execute-api",
+		                      .region = *region ? region
+		                                        : s3_region_of(m->properties, "aws.s3."),
+		                      .once = strcmp(call.method, "GET") != 0 };
+	_cleanup_json_ json_t *identity = s3_identity_of(m->properties, "aws.s3.");
+	if (identity && strcasecmp(metastore_property(m, "rest.sigv4-enabled"), "true") == 0) {
+		service.keys = keys;
+		if (s3_keys_get(identity, keys, m->err) < 0)
+			return m->err->code;
+	}
+	static const char *const lend[] = { "X-Iceberg-Access-Delegation: vended-credentials",
+		                            NULL };
+	call.headers = identity ? NULL : lend;
+	call.bearer = *data_text(login, "token") ? data_text(login, "token") : NULL;
+	int status = metastore_call(m, &service, call, ret);
+	if (status < 0)
+		return err_wrap(m->err, "the REST catalog");
+	if (status == 204 || (status == 200 && (*ret || service.once)))
+		return 0;
+	int code = status == 404                    ? -ENOENT
+	           : status == 409                  ? -EEXIST
+	           : status == 401 || status == 419 ? -EKEYEXPIRED
+	           : status == 403                  ? -EACCES
+	                                            : -EIO;
+	return err_set(m->err, code, "the REST catalog refused: %s%s (HTTP %d)",
+	               data_text(*ret, "error.message"), data_text(*ret, "error"), status);
+}
+
+static int get_token(struct metastore *m, json_t *login)
+{
+	_cleanup_buf_ struct buf body = BUF_INIT(URL_MAX);
+	_cleanup_json_ json_t *answer = NULL;
+	const char *server = metastore_property(m, "oauth2.server-uri"),
+		   *scope = metastore_property(m, "oauth2.scope");
+	struct str secret = str_of(metastore_property(m, "oauth2.credential")), id = STR_LIT("");
+	autofree char *own = metastore_join(data_text(login, "base"), "oauth/tokens");
+	if (!secret.len)
+		return 0;
+	if (strchr(secret.p, ':'))
+		(void)str_split(&secret, ':', &id);
+	(void)buf_adds(&body, "grant_type=client_credentials");
+	http_form_add(&body, "client_id", id);
+	http_form_add(&body, "client_secret", secret);
+	http_form_add(&body, "scope", str_of(*scope ? scope : "catalog"));
+	int rc = send_one(m, NULL,
+	                  (struct http_call){ .method = "POST",
+	                                      .url = *server ? server : own,
+	                                      .body = buf_str(&body),
+	                                      .content_type = HTTP_FORM },
+	                  &answer);
+	json_object_set(login, "token", json_object_get(answer, "access_token"));
+	return rc;
+}
+
+static int log_in(struct metastore *m, json_t **ret)
+{
+	autofree char *base = metastore_join(metastore_property(m, "uri"), "v1/");
+	_cleanup_json_ json_t *login = json_pack("{s:s, s:s}", "base", base, "token",
+	                                         metastore_property(m, "oauth2.token")),
+			      *config = NULL;
+	_cleanup_buf_ struct buf url = BUF_INIT(URL_MAX);
+	(void)buf_addf(&url, "%sconfig%s", base, *metastore_warehouse(m) ? "?warehouse=" : "");
+	(void)http_url_encode(str_of(metastore_warehouse(m)), false, &url);
+	int rc = get_token(m, login);
+	if (rc == 0)
+		rc = send_one(m, login,
+		              (struct http_call){ .method = "GET", .url = buf_cstr(&url) },
+		              &config);
+	if (rc < 0)
+		return rc == -ENOENT ? err_set(m->err, -EIO, "%s: %s", buf_cstr(&url), m->err->msg)
+		                     : rc;
+	const char *prefix =
+		data_text(config, data_get_str(config, "overrides.prefix") ? "overrides.prefix"
+	                                                                   : "defaults.prefix");
+	json_object_set_new(login, "base", json_sprintf("%s%s", base, prefix));
+	*ret = TAKE_PTR(login);
+	return 0;
+}
+
+static int login_of(struct metastore *m, bool anew, json_t **ret)
+{
+	autofree char *key = data_json_text(m->properties);
+	pthread_mutex_lock(&lock);
+	*ret = anew ? NULL : json_deep_copy(json_object_get(logins, key));
+	pthread_mutex_unlock(&lock);
+	if (*ret)
+		return 0;
+	int rc = log_in(m, ret);
+	pthread_mutex_lock(&lock);
+	if (!logins || json_object_size(logins) >= LOGINS_MAX) {
+		json_decref(logins);
+		logins = json_object();
+	}
+	json_object_set_new(logins, key, json_deep_copy(*ret));
+	pthread_mutex_unlock(&lock);
+	return rc;
+}
+
+/* path and body are taken over; ret may be NULL. */
+static int call(struct metastore *m, const char *method, char *path, json_t *body, json_t **ret)
+{
+	autofree char *below = path, *text = body ? data_json_text(body) : NULL;
+	_cleanup_json_ json_t *answer = NULL;
+	int rc = -EKEYEXPIRED;
+	json_decref(body);
+	for (int again = 0; rc == -EKEYEXPIRED && again < 2; again++) {
+		_cleanup_json_ json_t *login = NULL;
+		rc = login_of(m, again, &login);
+		autofree char *url = metastore_join(data_text(login, "base"), below);
+		if (rc == 0)
+			rc = send_one(m, login,
+			              (struct http_call){
+					      .method = method,
+					      .url = url,
+					      .body = text ? str_of(text) : (struct str){ 0 },
+					      .content_type = text ? "application/json" : NULL },
+			              &answer);
+	}
+	if (rc == 0 && ret)
+		*ret = TAKE_PTR(answer);
+	return rc;
+}
+
+/* name: NULL, of the namespace; "", of its tables. */
+static char *path_of(const char *db, const char *name)
+{
+	struct buf path = BUF_INIT(URL_MAX);
+	struct str rest = str_of(db), level;
+	(void)buf_adds(&path, "namespaces/");
+	while (str_split(&rest, '.', &level)) {
+		(void)http_url_encode(level, false, &path);
+		(void)buf_adds(&path, rest.p ? "%1F" : "");
+	}
+	(void)buf_adds(&path, !name ? "" : *name ? "/tables/" : "/tables");
+	(void)http_url_encode(str_of(name), false, &path);
+	return buf_take(&path);
+}
+
+static int pages(struct metastore *m, const char *path, const char *member, const char *name,
+                 json_t *names)
+{
+	_cleanup_buf_ struct buf query = BUF_INIT(URL_MAX);
+	for (;;) {
+		_cleanup_json_ json_t *page = NULL;
+		int rc = call(m, "GET", xasprintf("%s%s", path, buf_cstr(&query)), NULL, &page);
+		DATA_EACH(item, json_object_get(page, member))
+			json_array_append_new(names, json_string(data_text(item, name)));
+		if (rc == 0)
+			rc = metastore_bound(m, names);
+		if (rc < 0 || !*data_text(page, "next-page-token"))
+			return rc;
+		buf_reset(&query);
+		(void)buf_adds(&query, "?pageToken=");
+		(void)http_url_encode(str_of(data_text(page, "next-page-token")), false, &query);
+	}
+}
+
+static int databases(struct metastore *m, json_t *names)
+{
+	return pages(m, "namespaces", "namespaces", "0", names);
+}
+
+static int tables(struct metastore *m, const char *db, json_t *names)
+{
+	autofree char *path = path_of(db, "");
+	return pages(m, path, "identifiers", "name", names);
+}
+
+/* The catalog's own properties win. */
+static json_t *lent(const struct metastore *m, const json_t *answer)
+{
+	static const char *const keys[][2] = { { "s3.access-key-id", "aws.s3.access_key" },
+		                               { "s3.secret-access-key", "aws.s3.secret_key" },
+		                               { "s3.session-token", "aws.s3.session_token" },
+		                               { "s3.endpoint", "aws.s3.endpoint" },
+		                               { "client.region", "aws.s3.region" } };
+	_cleanup_json_ json_t *properties = json_object(), *own = s3_of_properties(m->properties);
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		json_object_set(properties, keys[i][1],
+		                json_object_get(json_object_get(answer, "config"), keys[i][0]));
+		json_object_set(properties, keys[i][1],
+		                json_object_get(data_get(answer, "storage-credentials.0.config"),
+		                                keys[i][0]));
+	}
+	json_object_update_new(properties, json_deep_copy(m->properties));
+	return own ? NULL : s3_of_properties(properties);
+}
+
+static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *answer = NULL;
+	int rc = call(m, "GET", path_of(db, name), NULL, &answer);
+	return rc < 0 ? rc
+	              : metastore_finish(m,
+	                                 json_pack("{s:s, s:s, s:s, s:O, s:o*}", "db", db, "name",
+	                                           name, "metadata_location",
+	                                           data_text(answer, "metadata-location"),
+	                                           "metadata", json_object_get(answer, "metadata"),
+	                                           "s3", lent(m, answer)),
+	                                 ret);
+}
+
+static int create_database(struct metastore *m, const char *db, const char *at)
+{
+	json_t *levels = json_array();
+	struct str rest = str_of(db), level;
+	while (str_split(&rest, '.', &level))
+		json_array_append_new(levels, json_stringn(level.p, level.len));
+	return call(m, "POST", xstrdup("namespaces"),
+	            json_pack("{s:o, s:{s:s*}}", "namespace", levels, "properties", "location",
+	                      *at ? at : NULL),
+	            NULL);
+}
+
+static int drop_database(struct metastore *m, const char *db)
+{
+	return call(m, "DELETE", path_of(db, NULL), NULL, NULL);
+}
+
+static int drop_table(struct metastore *m, const char *db, const char *name)
+{
+	return call(m, "DELETE", path_of(db, name), NULL, NULL);
+}
+
+/* The service writes the metadata itself: it is told the difference, which is a new table or one snapshot. */
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+{
+	const char *db = data_text(t, "db"), *name = data_text(t, "name");
+	const json_t *snapshots = json_object_get(metadata, "snapshots");
+	const json_t *added = json_array_get(snapshots, json_array_size(snapshots) - 1);
+	if (!added)
+		return call(m, "POST", path_of(db, ""),
+		            json_pack("{s:s, s:s*, s:O, s:O, s:O}", "name", name, "location",
+		                      data_get_str(metadata, "location"), "schema",
+		                      data_get(metadata, "schemas.0"), "partition-spec",
+		                      data_get(metadata, "partition-specs.0"), "properties",
+		                      json_object_get(metadata, "properties")),
+		            NULL);
+	json_t *branch = json_pack("{s:s, s:s}", "action", "set-snapshot-ref", "ref-name", "main");
+	json_object_update(branch, data_get(metadata, "refs.main"));
+	return call(m, "POST", path_of(db, name),
+	            json_pack("{s:[{s:s, s:s}, {s:s, s:s, s:O?}], s:[{s:s, s:O}, o]}",
+	                      "requirements", "type", "assert-table-uuid", "uuid",
+	                      data_text(metadata, "table-uuid"), "type", "assert-ref-snapshot-id",
+	                      "ref", "main", "snapshot-id",
+	                      json_object_get(added, "parent-snapshot-id"), "updates", "action",
+	                      "add-snapshot", "snapshot", added, branch),
+	            NULL);
+}
+
+const struct metastore_kind metastore_rest = {
+	.databases = databases,
+	.tables = tables,
+	.table = table,
+	.create_database = create_database,
+	.drop_database = drop_database,
+	.drop_table = drop_table,
+	.commit = commit,
+};

@@ -1,0 +1,434 @@
+#include "engine/catalog/state/state.h"
+
+#include "lib/data/json.h"
+
+enum { REASON_MAX = 1024 };
+
+/* What a load brings, checked before anything changes. */
+struct pieces {
+	size_t n;
+	struct meta_rowset *rowsets; /* META_LOCAL, with their tablets */
+	struct meta_tablet **tablets;
+	struct meta_object *objects; /* META_BUCKET */
+	const json_t *said;          /* borrowed */
+};
+
+static void pieces_free(struct pieces *p)
+{
+	for (size_t i = 0; p->objects && i < p->n; i++) {
+		free(p->objects[i].key);
+		free(p->objects[i].etag);
+	}
+	free(p->rowsets);
+	free(p->tablets);
+	free(p->objects);
+}
+
+static int decode_rowset(const json_t *j, struct meta_table *t, struct pieces *out, struct err *err)
+{
+	int64_t id = 0;
+	int rc = meta_int(j, "tablet", 1, INT64_MAX, &id, err);
+	if (rc == 0)
+		rc = meta_rowset_decode(j, &out->rowsets[out->n], err);
+	if (rc < 0)
+		return rc;
+	if (id < t->tablets[0].id || id > t->tablets[t->n_tablets - 1].id)
+		return err_set(err, SQL_ERR(1105), "tablet %lld is not of table %s.%s",
+		               (long long)id, t->db, t->name);
+	out->tablets[out->n++] = &t->tablets[id - t->tablets[0].id];
+	return 0;
+}
+
+static int decode_pieces(const json_t *p, struct meta_table *t, struct pieces *out, struct err *err)
+{
+	const char *field = t->storage == META_LOCAL ? "rowsets" : "objects";
+	const json_t *list = json_object_get(p, field);
+	size_t n = json_array_size(list);
+	if (!json_is_array(list) || n > META_PIECES_MAX)
+		return err_set(err, SQL_ERR(1105), "%s: a list of at most %d is wanted", field,
+		               META_PIECES_MAX);
+	out->rowsets = xcalloc(n + 1, sizeof(*out->rowsets));
+	out->tablets = xcalloc(n + 1, sizeof(struct meta_tablet *));
+	out->objects = xcalloc(n + 1, sizeof(*out->objects));
+	out->said = list;
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		const json_t *j = json_array_get(list, i);
+		rc = meta_partition_check(t, json_object_get(j, "partition"), err);
+		if (rc < 0)
+			return rc;
+		if (t->storage == META_LOCAL) {
+			rc = decode_rowset(j, t, out, err);
+		} else {
+			rc = meta_object_decode(j, &out->objects[out->n], err);
+			out->n += rc == 0;
+		}
+	}
+	return rc;
+}
+
+/* By version, which is not the newest where pieces take the place of others. */
+static void insert_rowset(struct meta_tablet *tablet, const struct meta_rowset *r)
+{
+	tablet->rowsets =
+		xreallocarray(tablet->rowsets, tablet->n_rowsets + 1, sizeof(*tablet->rowsets));
+	size_t at = tablet->n_rowsets++;
+	for (; at > 0 && tablet->rowsets[at - 1].version > r->version; at--)
+		tablet->rowsets[at] = tablet->rowsets[at - 1];
+	tablet->rowsets[at] = *r;
+}
+
+/* Cannot fail: takes over what the pieces own. */
+static void add_pieces(struct meta_table *t, struct pieces *p, int64_t version, int64_t schema)
+{
+	for (size_t i = 0; t->storage == META_LOCAL && i < p->n; i++) {
+		p->rowsets[i].version = version;
+		p->rowsets[i].schema = schema;
+		insert_rowset(p->tablets[i], &p->rowsets[i]);
+	}
+	if (t->storage == META_LOCAL || p->n == 0)
+		return;
+	t->objects = xreallocarray(t->objects, t->n_objects + p->n, sizeof(*t->objects));
+	for (size_t i = 0; i < p->n; i++) {
+		p->objects[i].version = version;
+		p->objects[i].schema = schema;
+		size_t at = t->n_objects++;
+		for (; at > 0 && t->objects[at - 1].version > version; at--)
+			t->objects[at] = t->objects[at - 1];
+		t->objects[at] = p->objects[i];
+	}
+	p->n = 0; /* key and etag have a new owner */
+}
+
+static int decode_load(const json_t *p, struct meta_load **ret, struct err *err)
+{
+	_cleanup_(meta_load_freep) struct meta_load *l = xcalloc(1, sizeof(*l));
+	const char *db = meta_name(p, "db", err);
+	const char *label = db ? meta_name(p, "label", err) : NULL;
+	if (!label)
+		return SQL_ERR(1064);
+	int rc = meta_int(p, "txn", 1, INT64_MAX, &l->txn, err);
+	if (rc == 0)
+		rc = meta_int(p, "ts", 0, INT64_MAX, &l->ts, err);
+	if (rc < 0)
+		return rc;
+	const char *user = data_get_str(p, "user");
+	l->db = xstrdup(db);
+	l->label = xstrdup(label);
+	l->user = user ? xstrndup(user, META_NAME_MAX) : xstrdup("");
+	*ret = TAKE_PTR(l);
+	return 0;
+}
+
+static int changed_meanwhile(const struct meta_table *t, struct err *err)
+{
+	return err_set(err, SQL_ERR(1213),
+	               "Table %s.%s was changed by another statement meanwhile; try restarting "
+	               "this one",
+	               t->db, t->name);
+}
+
+/* == replacing =============================================================================================== */
+/* A piece's name, or NULL at the end: a rowset's id, an object's key. */
+static const char *piece_name(const struct meta_table *t, size_t *tablet, size_t *i)
+{
+	if (t->storage == META_BUCKET)
+		return *i < t->n_objects ? t->objects[(*i)++].key : NULL;
+	while (*tablet < t->n_tablets && *i >= t->tablets[*tablet].n_rowsets) {
+		(*tablet)++;
+		*i = 0;
+	}
+	return *tablet < t->n_tablets ? t->tablets[*tablet].rowsets[(*i)++].id : NULL;
+}
+
+/* *ret: the names that leave. A statement saw all of them: when one is gone, what it wrote is of another table. */
+static int decode_gone(const json_t *p, const struct meta_table *t, struct map **ret,
+                       struct err *err)
+{
+	const json_t *list = json_object_get(p, "gone");
+	size_t n = json_array_size(list), there = 0, tablet = 0, i = 0;
+	if (!json_is_array(list) || n > META_PIECES_MAX)
+		return err_set(err, SQL_ERR(1105), "gone: a list of at most %d is wanted",
+		               META_PIECES_MAX);
+	struct map *gone = *ret = map_new(NULL);
+	for (size_t k = 0; k < n; k++) {
+		const char *name = json_string_value(json_array_get(list, k));
+		if (!name)
+			return err_set(err, SQL_ERR(1105), "gone: names are wanted");
+		map_put(gone, name, gone);
+	}
+	for (const char *name = piece_name(t, &tablet, &i); name; name = piece_name(t, &tablet, &i))
+		there += map_get(gone, name) != NULL;
+	if (there == map_count(gone))
+		return 0;
+	return changed_meanwhile(t, err);
+}
+
+/* Gives the version of the newest that left; 1: none did. */
+static int64_t drop_pieces(struct meta_table *t, const struct map *gone)
+{
+	size_t kept = 0;
+	int64_t newest = 1;
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		struct meta_tablet *tablet = &t->tablets[i];
+		kept = 0;
+		for (size_t k = 0; k < tablet->n_rowsets; k++) {
+			if (!map_get(gone, tablet->rowsets[k].id))
+				tablet->rowsets[kept++] = tablet->rowsets[k];
+			else if (tablet->rowsets[k].version > newest)
+				newest = tablet->rowsets[k].version;
+		}
+		tablet->n_rowsets = kept;
+	}
+	kept = 0;
+	for (size_t i = 0; i < t->n_objects; i++) {
+		if (!map_get(gone, t->objects[i].key)) {
+			t->objects[kept++] = t->objects[i];
+			continue;
+		}
+		if (t->objects[i].version > newest)
+			newest = t->objects[i].version;
+		free(t->objects[i].key);
+		free(t->objects[i].etag);
+	}
+	t->n_objects = kept;
+	return newest;
+}
+
+static void count_again(struct meta_table *t)
+{
+	t->rows = t->bytes = 0;
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
+			t->rows += t->tablets[i].rowsets[k].rows;
+			t->bytes += t->tablets[i].rowsets[k].bytes;
+		}
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		t->rows += t->objects[i].rows;
+		t->bytes += t->objects[i].bytes;
+	}
+}
+
+/* The schema that the pieces were written under. */
+static int decode_schema(const json_t *p, const struct meta_table *t, int64_t *ret, struct err *err)
+{
+	if (json_object_get(p, "schema") && meta_int(p, "schema", 0, t->schema, ret, err) < 0)
+		return err->code;
+	if (*ret >= t->schema_least)
+		return 0;
+	return err_set(err, SQL_ERR(1213),
+	               "A column of table %s.%s got another type meanwhile; try restarting this "
+	               "statement or load",
+	               t->db, t->name);
+}
+
+/* == ends ==================================================================================================== */
+/* A load that can be made visible: whatever could refuse it has been looked at. */
+struct ready {
+	struct meta_load *load; /* NULL: it is already */
+	struct meta_table *table;
+	struct pieces pieces;
+	struct map *gone;   /* NULL: it only adds */
+	json_t *properties; /* borrowed, or NULL */
+	int64_t schema, version;
+	bool changes; /* it is an UPDATE or DELETE by keys */
+};
+
+static void ready_clear(struct ready *r)
+{
+	pieces_free(&r->pieces);
+	map_free(r->gone);
+	meta_load_free(r->load);
+}
+
+/* 0, or the version at which it became visible before, or an error. */
+static int64_t decode_label(struct meta_state *s, const json_t *p, struct meta_load **ret,
+                            struct err *err)
+{
+	_cleanup_(meta_load_freep) struct meta_load *l = NULL;
+	int64_t rows = 0, bytes = 0;
+	int rc = decode_load(p, &l, err);
+	if (rc == 0)
+		rc = meta_int(p, "table", 1, INT64_MAX, &l->table, err);
+	if (rc == 0)
+		rc = meta_int(p, "rows", 0, INT64_MAX, &rows, err);
+	if (rc == 0)
+		rc = meta_int(p, "bytes", 0, INT64_MAX, &bytes, err);
+	if (rc < 0)
+		return rc;
+	const struct meta_load *same = meta_state_load(s, l->db, l->label);
+	if (same && same->txn == l->txn && strcmp(same->state, "FINISHED") == 0)
+		return same->version;
+	if (same && (same->txn == l->txn || strcmp(same->state, "FINISHED") == 0))
+		return err_set(err, SQL_ERR(1105), "Label [%s] is %s already", l->label,
+		               same->state);
+	l->rows = (uint64_t)rows;
+	l->bytes = (uint64_t)bytes;
+	*ret = TAKE_PTR(l);
+	return 0;
+}
+
+/* Changes nothing; the caller clears ret, whatever comes of it. */
+static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, struct err *err)
+{
+	int64_t read = 0, rc64 = decode_label(s, p, &ret->load, err);
+	if (rc64) {
+		ret->version = rc64;
+		return rc64 < 0 ? (int)rc64 : 0;
+	}
+	struct meta_table *t = ret->table = meta_state_table_by_id(s, ret->load->table);
+	if (!t || t->discarded_ts)
+		return err_set(err, SQL_ERR(1146), "Table %lld doesn't exist any more",
+		               (long long)ret->load->table);
+	int rc = decode_schema(p, t, &ret->schema, err);
+	if (rc == 0 && json_object_get(p, "read"))
+		rc = meta_int(p, "read", 1, INT64_MAX, &read, err);
+	if (rc == 0 && read && read < t->changed)
+		rc = changed_meanwhile(t, err);
+	if (rc == 0)
+		rc = decode_pieces(p, t, &ret->pieces, err);
+	if (rc == 0 && json_object_get(p, "gone"))
+		rc = decode_gone(p, t, &ret->gone, err);
+	ret->changes = read > 0;
+	ret->properties = json_object_get(p, "properties");
+	return rc;
+}
+
+/* In a copy: others may hold the old ones. */
+static void set_properties(struct meta_table *t, json_t *changes)
+{
+	_cleanup_json_ json_t *old = t->properties;
+	const char *name;
+	json_t *value;
+	t->properties = json_copy(old);
+	json_object_foreach(changes, name, value)
+	{
+		(void)(json_is_string(value)
+		               ? json_object_set_new(t->properties, name, json_copy(value))
+		               : json_object_del(t->properties, name));
+	}
+}
+
+/* Cannot fail. */
+static void finish(struct meta_state *s, struct ready *r)
+{
+	struct meta_table *t = r->table;
+	struct meta_load *l = r->load;
+	if (!l)
+		return;
+	r->version = l->version = ++t->version;
+	l->state = xstrdup("FINISHED");
+	l->reason = xstrdup("");
+	t->rows += l->rows;
+	t->bytes += l->bytes;
+	/* Where a key counts once, rows that were loaded meanwhile are newer than those that take others' place. */
+	int64_t newest = r->gone ? drop_pieces(t, r->gone) : l->version;
+	bool once = strcmp(t->keys_type, "DUPLICATE") != 0;
+	for (size_t i = 0; i < r->pieces.n; i++) {
+		const json_t *said = json_array_get(r->pieces.said, i);
+		int64_t partition = meta_partition_of(s, t, json_object_get(said, "partition"));
+		meta_partition_widen(t, partition, json_object_get(said, "bounds"));
+		r->pieces.rowsets[i].partition = r->pieces.objects[i].partition = partition;
+	}
+	add_pieces(t, &r->pieces, once ? newest : l->version, r->schema);
+	if (r->gone)
+		count_again(t);
+	if (r->properties)
+		set_properties(t, r->properties);
+	if (r->changes)
+		t->changed = l->version;
+	meta_state_add_load(s, TAKE_PTR(r->load));
+}
+
+static int commit_load(struct meta_state *s, const json_t *p, json_t **ret_result, struct err *err)
+{
+	struct ready r = { 0 };
+	int rc = prepare(s, p, &r, err);
+	if (rc == 0) {
+		finish(s, &r);
+		*ret_result = json_pack("{s:I}", "version", (json_int_t)r.version);
+	}
+	ready_clear(&r);
+	return rc;
+}
+
+int meta_apply_commit_load(struct meta_state *s, const json_t *p, json_t **ret_result,
+                           struct err *err)
+{
+	if (json_object_get(p, "gone"))
+		return err_set(err, SQL_ERR(1064), "commit_load replaces nothing");
+	return commit_load(s, p, ret_result, err);
+}
+
+int meta_apply_replace_rows(struct meta_state *s, const json_t *p, json_t **ret_result,
+                            struct err *err)
+{
+	if (!json_object_get(p, "gone"))
+		return err_set(err, SQL_ERR(1105), "gone: a list of at most %d is wanted",
+		               META_PIECES_MAX);
+	return commit_load(s, p, ret_result, err);
+}
+
+/* What one load of a transaction would change under another's feet. */
+static int check_together(const struct ready *r, size_t n, struct err *err)
+{
+	for (size_t i = 0; i < n; i++) {
+		for (size_t k = 0; k < i && r[i].load; k++) {
+			if (!r[k].load)
+				continue;
+			if (r[i].gone && r[k].gone && r[i].table == r[k].table)
+				return err_set(err, SQL_ERR(1235),
+				               "%s.%s is changed twice in one transaction",
+				               r[i].table->db, r[i].table->name);
+			if (strcmp(r[i].load->label, r[k].load->label) == 0 &&
+			    strcmp(r[i].load->db, r[k].load->db) == 0)
+				return err_set(err, SQL_ERR(1105), "Label [%s] is there twice",
+				               r[i].load->label);
+		}
+	}
+	return 0;
+}
+
+int meta_apply_commit_all(struct meta_state *s, const json_t *p, json_t **ret_result,
+                          struct err *err)
+{
+	const json_t *loads = json_object_get(p, "loads");
+	size_t n = json_array_size(loads);
+	if (!json_is_array(loads) || n > META_TXN_PARTS_MAX)
+		return err_set(err, SQL_ERR(1105), "loads: a list of at most %d is wanted",
+		               META_TXN_PARTS_MAX);
+	struct ready *all = xcalloc(n + 1, sizeof(*all));
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = prepare(s, json_array_get(loads, i), &all[i], err);
+	if (rc == 0)
+		rc = check_together(all, n, err);
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		finish(s, &all[i]);
+	if (rc == 0)
+		*ret_result = json_object();
+	for (size_t i = 0; i < n; i++)
+		ready_clear(&all[i]);
+	free(all);
+	return rc;
+}
+
+int meta_apply_abort_load(struct meta_state *s, const json_t *p, json_t **ret_result,
+                          struct err *err)
+{
+	_cleanup_(meta_load_freep) struct meta_load *l = NULL;
+	int rc = decode_load(p, &l, err);
+	if (rc < 0)
+		return rc;
+	const struct meta_load *same = meta_state_load(s, l->db, l->label);
+	if (same && (same->txn == l->txn || strcmp(same->state, "FINISHED") == 0))
+		return err_set(err, SQL_ERR(1105), "Label [%s] is %s already", l->label,
+		               same->state);
+	const char *reason = data_get_str(p, "reason");
+	l->reason = reason ? xstrndup(reason, REASON_MAX) : xstrdup("");
+	l->state = xstrdup("CANCELLED");
+	*ret_result = json_object();
+	meta_state_add_load(s, TAKE_PTR(l));
+	return 0;
+}

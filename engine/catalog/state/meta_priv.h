@@ -1,0 +1,89 @@
+/* What struct meta is made of: for meta.c, getters.c and txn.c only.
+ *
+ * Thread: locks, taken in this order: txns.lock (running loads), members, writer (one command at a time), lock (the
+ * state). id_lock is a leaf above writer. */
+#ifndef ROOST_ENGINE_META_META_PRIV_H
+#define ROOST_ENGINE_META_META_PRIV_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "engine/catalog/state/state.h"
+
+struct meta_log;
+struct meta_quorum;
+
+struct meta_own { /* a command of this FE's, until it is applied */
+	const json_t *command;
+	json_t **ret_result;
+	struct err *err;
+	uint64_t term; /* only while this FE leads that one; 0: any */
+	int rc;
+};
+
+struct meta_txn { /* a running load */
+	int64_t txn, table, begun_ms, deadline_ms;
+	int64_t schema; /* of the table when it began */
+	uint64_t term;  /* the leader's: under another one tablets may have moved meanwhile */
+	char *db, *label, *user, *worker;
+};
+
+struct meta_ids { /* ids.c: what an AUTO_INCREMENT column gives next, and how far the catalog knows of it */
+	int64_t table;
+	uint64_t term;
+	int64_t next, most;
+};
+
+struct meta_txns {
+	pthread_mutex_t lock;
+	VEC(struct meta_txn) running;
+	pthread_mutex_t ids_lock;
+	VEC(struct meta_ids) ids;
+	pthread_mutex_t id_lock;
+	int64_t next, end; /* of the reserved block of ids */
+};
+void meta_txns_init(struct meta_txns *t);
+void meta_txns_free(struct meta_txns *t);
+
+struct meta_answer { /* ask.h */
+	pthread_rwlock_t lock;
+	int (*fn)(void *arg, const char *what, const json_t *p, json_t **ret_r, struct err *err);
+	void *arg;
+};
+
+struct meta {
+	pthread_mutex_t writer;
+	pthread_mutex_t logins_lock;
+	struct map *logins; /* login.c: by address; by address and name, who got in */
+
+	pthread_rwlock_t lock;
+	struct meta_state state;
+	int64_t shaped; /* the last command since the start that changed more than rows */
+	_Atomic int64_t cluster_id; /* as in state */
+	struct meta_log *log;
+	struct meta_txns txns;
+
+	struct meta_config config; /* its texts are owned */
+	_Atomic(struct meta_quorum *)
+		quorum;          /* NULL: the only FE; set once, with the writer's lock */
+	pthread_mutex_t members; /* one change of them at a time; before the writer's lock */
+	struct meta_answer answer;
+	atomic_bool past; /* of one that is alone: as in quorum_priv.h */
+};
+
+int meta_submit_in(struct meta *m, uint64_t term, enum meta_command command, json_t *payload,
+                   json_t **ret_result, struct err *err);
+/* whole: {"c":name,"p":payload}. */
+int meta_submit_command(struct meta *m, uint64_t term, const json_t *whole, json_t **ret_result,
+                        struct err *err);
+void meta_config_free(struct meta_config *c);
+int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t **ret_result,
+                  struct err *err);
+/* The next record of the log: parsed unless it is this FE's own. A refusal of it is own->rc; negative: it cannot be read. */
+int meta_take_record(struct meta *m, uint64_t index, struct str bytes, struct meta_own *own,
+                     struct err *err);
+/* Everything at once; state is taken over. */
+void meta_take_state(struct meta *m, struct meta_state *state);
+void meta_make_snapshot(struct meta *m);
+
+#endif

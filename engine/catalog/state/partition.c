@@ -1,0 +1,452 @@
+/* Partitions: which values each holds, which may match a condition, and new ones for what a load brings. A partition is a mark
+ * on rowsets and objects: tablets lie as without any, and dropping one drops what has its mark. */
+#include <time.h>
+
+#include "engine/catalog/state/state.h"
+#include "lib/data/json.h"
+
+enum {
+
+	COLUMNS_MAX = META_PARTITION_COLUMNS_MAX,
+	PACKED_MAX = COLUMNS_MAX * META_VALUE_MAX,
+	NAME_PART = 24,
+};
+
+void meta_partitions_free(struct meta_partitions *p)
+{
+	if (!p)
+		return;
+	for (size_t i = 0; i < p->n; i++)
+		free(p->v[i].name);
+	free(p->v);
+	json_decref(p->by);
+	free(p);
+}
+
+struct meta_partitions *meta_partitions_copy(const struct meta_partitions *p)
+{
+	struct meta_partitions *copy = p ? xcalloc(1, sizeof(*copy)) : NULL;
+	if (!p)
+		return NULL;
+	copy->by = json_deep_copy(p->by);
+	copy->v = xcalloc(p->n + 1, sizeof(*copy->v));
+	for (; copy->n < p->n; copy->n++)
+		copy->v[copy->n] = meta_partition_copy(&p->v[copy->n]);
+	return copy;
+}
+
+json_t *meta_partition_encode(const struct meta_partition *p)
+{
+	return json_pack("{s:I, s:s, s:o}", "id", (json_int_t)p->id, "name", p->name, "values",
+	                 meta_partition_values(p));
+}
+
+json_t *meta_partitions_encode(const struct meta_partitions *p)
+{
+	json_t *list = json_array();
+	for (size_t i = 0; i < p->n; i++)
+		json_array_append_new(list, meta_partition_encode(&p->v[i]));
+	return json_pack("{s:o, s:o}", "by", json_deep_copy(p->by), "list", list);
+}
+
+/* == definitions ============================================================================================= */
+static const char *type_of(const struct meta_table *t, const struct meta_partitions *p, size_t i)
+{
+	const json_t *c = json_array_get(json_object_get(p->by, "columns"), i);
+	const char *type = data_get_str(c, "expression.type");
+	return type ? type : meta_table_column(t, data_get_str(c, "name"))->type;
+}
+
+static int check_by(const struct meta_table *t, const json_t *by, struct err *err)
+{
+	const json_t *columns = json_object_get(by, "columns");
+	size_t i;
+	json_t *c;
+	if (json_array_size(columns) < 1 || json_array_size(columns) > COLUMNS_MAX)
+		return err_set(err, SQL_ERR(1064), "PARTITION BY takes 1 to %d columns",
+		               COLUMNS_MAX);
+	json_array_foreach((json_t *)(uintptr_t)columns, i, c)
+	{
+		const char *name = data_get_str(c, "name"), *unit = data_get_str(c, "unit");
+		const struct meta_column *column = name ? meta_table_column(t, name) : NULL;
+		if (!column)
+			return err_set(err, SQL_ERR(1064), "Partition column '%.200s' is not there",
+			               name ? name : "");
+		const json_t *expression = json_object_get(c, "expression");
+		if (expression && meta_expression_check(t, expression, err) < 0)
+			return err->code;
+		const char *type = expression ? data_text(expression, "type") : column->type;
+		char ignored[META_VALUE_MAX];
+		bool dated = meta_value_normal(type, "2000-01-01", ignored) &&
+		             strcmp(type, "VARCHAR") != 0;
+		if (!dated &&
+		    (unit || (!meta_value_is_whole(type) && strcmp(type, "VARCHAR") != 0)))
+			return err_set(
+				err, SQL_ERR(1064),
+				"Partition column '%s' has the type %s: whole numbers, texts "
+				"and dates are possible, date_trunc() of dates only",
+				expression ? data_text(expression, "text") : column->name,
+				expression ? type : column->declared);
+		if (unit && !meta_partition_unit(unit))
+			return err_set(err, SQL_ERR(1064), "date_trunc('%.32s') is no partition",
+			               unit);
+		DATA_EACH(source, json_object_get(expression, "of"))
+			column = column->key ? meta_table_column(t, json_string_value(source))
+			                     : column;
+		if (strcmp(t->keys_type, "DUPLICATE") != 0 && !column->key)
+			return err_set(err, SQL_ERR(1064), "Partition column[%s] is not key column",
+			               column->name);
+	}
+	return 0;
+}
+
+/* A value of the column, or absent; *ret: as it is compared. */
+static int read_value(const struct meta_table *t, const struct meta_partitions *p, size_t column,
+                      const json_t *from, json_t **ret, struct err *err)
+{
+	char value[META_VALUE_MAX];
+	const char *text = json_string_value(from);
+	if (!from || json_is_null(from)) {
+		*ret = json_null();
+		return 0;
+	}
+	if (!text || !meta_value_normal(type_of(t, p, column), text, value))
+		return err_set(err, SQL_ERR(1064),
+		               "Invalid partition value '%.64s' for a column of "
+		               "type %s",
+		               text ? text : "", type_of(t, p, column));
+	*ret = json_string(value);
+	return 0;
+}
+
+struct range {
+	const char *from, *to; /* NULL: open */
+};
+
+static bool is_range(const struct meta_partition *one)
+{
+	size_t columns = 0;
+	const char *end = NULL;
+	(void)meta_partition_packed(one, &columns, &end);
+	return columns == 0;
+}
+
+/* Of one that is a range. */
+static struct range range_of(const struct meta_partition *one)
+{
+	size_t columns = 0;
+	const char *end = NULL, *at = meta_partition_packed(one, &columns, &end);
+	struct range r = { .from = meta_partition_next(&at) };
+	r.to = meta_partition_next(&at);
+	return r;
+}
+
+/* LESS THAN: from where the partition before it ends. */
+static void follow(const struct meta_table *t, const struct meta_partitions *p, json_t *values)
+{
+	const char *type = type_of(t, p, 0), *to = data_get_str(values, "to"), *from = NULL;
+	for (size_t i = 0; i < p->n; i++) {
+		const char *end = range_of(&p->v[i]).to;
+		if (end && (!to || meta_value_compare(type, end, to) < 0) &&
+		    (!from || meta_value_compare(type, end, from) > 0))
+			from = end;
+	}
+	if (from)
+		json_object_set_new(values, "from", json_string(from));
+}
+
+static int read_range(const struct meta_table *t, const struct meta_partitions *p,
+                      const json_t *from, json_t *values, struct err *err)
+{
+	static const char *const ends[] = { "from", "to" };
+	for (size_t i = 0; i < ARRAY_LEN(ends); i++) {
+		json_t *end = NULL;
+		if (read_value(t, p, 0, json_object_get(from, ends[i]), &end, err) < 0)
+			return err->code;
+		if (json_is_null(end))
+			json_decref(end);
+		else
+			json_object_set_new(values, ends[i], end);
+	}
+	if (data_get_bool(from, "less", false))
+		follow(t, p, values);
+	const char *low = data_get_str(values, "from"), *high = data_get_str(values, "to");
+	return low && high && meta_value_compare(type_of(t, p, 0), low, high) >= 0
+	               ? err_set(err, SQL_ERR(1064), "A partition from '%s' to '%s' is empty", low,
+	                         high)
+	               : 0;
+}
+
+static int read_in(const struct meta_table *t, const struct meta_partitions *p, const json_t *from,
+                   json_t *in, struct err *err)
+{
+	size_t n = json_array_size(json_object_get(p->by, "columns")), i;
+	json_t *tuple;
+	json_array_foreach((json_t *)(uintptr_t)from, i, tuple)
+	{
+		json_t *copy = json_array();
+		json_array_append_new(in, copy);
+		if (json_array_size(tuple) != n)
+			return err_set(err, SQL_ERR(1064), "A partition has %zu values, not %zu", n,
+			               json_array_size(tuple));
+		for (size_t k = 0; k < n; k++) {
+			json_t *value = NULL;
+			if (read_value(t, p, k, json_array_get(tuple, k), &value, err) < 0)
+				return err->code;
+			json_array_append_new(copy, value);
+		}
+	}
+	return 0;
+}
+
+/* Whether two of the same kind have a value in common. */
+static bool overlap(const char *type, const struct meta_partition *a,
+                    const struct meta_partition *b)
+{
+	size_t columns = 0, others = 0;
+	const char *end = NULL, *ends = NULL, *at = meta_partition_packed(a, &columns, &end);
+	if (columns == 0) {
+		struct range x = range_of(a), y = range_of(b);
+		return !(x.to && y.from && meta_value_compare(type, x.to, y.from) <= 0) &&
+		       !(y.to && x.from && meta_value_compare(type, y.to, x.from) <= 0);
+	}
+	while (at < end) {
+		const char *tuple = at, *other = meta_partition_packed(b, &others, &ends);
+		for (size_t i = 0; i < columns; i++)
+			(void)meta_partition_next(&at);
+		while (other < ends) {
+			const char *from = other;
+			for (size_t i = 0; i < others; i++)
+				(void)meta_partition_next(&other);
+			if (other - from == at - tuple &&
+			    memcmp(from, tuple, (size_t)(at - tuple)) == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
+static bool is_taken(const struct meta_partitions *p, const char *name)
+{
+	uint32_t hash = meta_partition_hash(name);
+	for (size_t i = 0; i < p->n; i++) {
+		if (p->v[i].hash == hash && str_caseeq(str_of(p->v[i].name), str_of(name)))
+			return true;
+	}
+	return false;
+}
+
+/* After ranges in order one more of them, as nearly all are written: it need not be compared with each. */
+static bool comes_last(const char *type, const struct meta_partitions *p,
+                       const struct meta_partition *made)
+{
+	if (p->n == 0)
+		return true;
+	const char *end = range_of(&p->v[p->n - 1]).to, *from = range_of(made).from;
+	return end && from && meta_value_compare(type, end, from) <= 0;
+}
+
+/* Takes it over; else names the one that has values in common with it. */
+static const char *put(const char *type, struct meta_partitions *p, struct meta_partition made)
+{
+	bool ranges = is_range(&made);
+	bool last = ranges && p->ordered == p->n && comes_last(type, p, &made);
+	for (size_t i = 0; !last && i < p->n; i++)
+		if (is_range(&p->v[i]) != ranges || overlap(type, &p->v[i], &made))
+			return p->v[i].name;
+	p->v = xreallocarray(p->v, p->n + 1, sizeof(*p->v));
+	p->v[p->n++] = made;
+	p->ordered = last ? p->n : 0;
+	return NULL;
+}
+
+int meta_partition_add(const struct meta_table *t, struct meta_partitions *p, const json_t *from,
+                       int64_t id, struct err *err)
+{
+	const char *name = meta_name(from, "name", err);
+	const json_t *given = json_object_get(from, "values");
+	const json_t *in = json_object_get(given, "in");
+	if (!name)
+		return err->code;
+	if (is_taken(p, name))
+		return err_set(err, SQL_ERR(1517), "Duplicate partition name %s", name);
+	if (p->n >= META_PARTITIONS_MAX)
+		return err_set(err, SQL_ERR(1064), "A table has %d partitions at most",
+		               META_PARTITIONS_MAX);
+	_cleanup_json_ json_t *values = json_object();
+	json_t *list = in ? json_array() : NULL;
+	if (list)
+		json_object_set_new(values, "in", list);
+	int rc = in ? read_in(t, p, in, list, err) : read_range(t, p, given, values, err);
+	if (rc < 0)
+		return rc;
+	struct meta_partition made = meta_partition_make(id, name, values);
+	const char *other = put(type_of(t, p, 0), p, made);
+	if (!other)
+		return 0;
+	free(made.name);
+	return err_set(err, SQL_ERR(1064),
+	               "Range or values of partition %s intersect with those of %s", name, other);
+}
+
+size_t meta_partition_types(const struct meta_table *t, const char *ret[META_PARTITION_COLUMNS_MAX])
+{
+	size_t n = json_array_size(json_object_get(t->partitions->by, "columns"));
+	for (size_t i = 0; i < n; i++)
+		ret[i] = type_of(t, t->partitions, i);
+	return n;
+}
+
+bool meta_partition_put(const char *const *types, struct meta_partitions *p,
+                        struct meta_partition made)
+{
+	size_t columns = 0;
+	char value[META_VALUE_MAX];
+	const char *end = NULL, *at = meta_partition_packed(&made, &columns, &end);
+	for (size_t i = 0; at < end; i++) {
+		const char *text = meta_partition_next(&at);
+		if (text && (!meta_value_normal(types[columns ? i % columns : 0], text, value) ||
+		             strcmp(text, value) != 0))
+			return false;
+	}
+	struct range r = columns ? (struct range){ 0 } : range_of(&made);
+	bool empty = r.from && r.to && meta_value_compare(types[0], r.from, r.to) >= 0;
+	return !empty && p->n < META_PARTITIONS_MAX && !is_taken(p, made.name) &&
+	       !put(types[0], p, made);
+}
+
+int meta_partitions_decode(const json_t *from, struct meta_table *t, struct err *err)
+{
+	size_t i;
+	json_t *one;
+	const json_t *by = json_object_get(from, "by");
+	if (check_by(t, by, err) < 0)
+		return err->code;
+	t->partitions = xcalloc(1, sizeof(*t->partitions));
+	t->partitions->by = json_deep_copy(by);
+	json_array_foreach(json_object_get(from, "list"), i, one)
+	{
+		if (meta_partition_add(t, t->partitions, one, data_get_int(one, "id", 0), err) < 0)
+			return err->code;
+	}
+	return 0;
+}
+
+/* == what a load brings ====================================================================================== */
+static size_t find_value(const struct meta_partitions *p, const json_t *value)
+{
+	_cleanup_buf_ struct buf packed = BUF_INIT(PACKED_MAX);
+	meta_partition_pack_tuple(value, &packed);
+	for (size_t i = 0; i < p->n; i++) {
+		size_t columns = 0;
+		const char *end = NULL, *at = meta_partition_packed(&p->v[i], &columns, &end);
+		if (columns && (size_t)(end - at) >= packed.len &&
+		    memcmp(at, packed.p, packed.len) == 0)
+			return i;
+	}
+	return p->n;
+}
+
+int meta_partition_check(const struct meta_table *t, const json_t *value, struct err *err)
+{
+	const struct meta_partitions *p = t->partitions;
+	if (!p)
+		return 0;
+	for (size_t i = 0; json_is_integer(value) && i < p->n; i++) {
+		if (p->v[i].id == json_integer_value(value))
+			return 0;
+	}
+	if (json_is_array(value) && data_get_bool(p->by, "auto", false)) {
+		_cleanup_json_ json_t *in = json_array(), *list = json_pack("[O]", value);
+		if (find_value(p, value) == p->n && p->n >= META_PARTITIONS_MAX)
+			return err_set(err, SQL_ERR(1064), "Table %s.%s has %d partitions at most",
+			               t->db, t->name, META_PARTITIONS_MAX);
+		return read_in(t, p, list, in, err);
+	}
+	return err_set(err, SQL_ERR(1064), "A partition of table %s.%s was dropped meanwhile",
+	               t->db, t->name);
+}
+
+/* p20240105 of 2024-01-05, pberlin of berlin: as StarRocks calls them, of ASCII letters and digits. */
+static char *name_value(const struct meta_partitions *p, const json_t *value)
+{
+	static const struct {
+		const char *unit;
+		size_t digits;
+	} units[] = {
+		{ "year", 4 }, { "quarter", 6 }, { "month", 6 }, { "hour", 10 }, { "minute", 12 }
+	};
+	_cleanup_buf_ struct buf name = BUF_INIT(META_VALUE_MAX);
+	size_t i;
+	json_t *one;
+	(void)buf_addc(&name, 'p');
+	json_array_foreach((json_t *)(uintptr_t)value, i, one)
+	{
+		const char *text = json_is_null(one) ? "NULL" : json_string_value(one);
+		const char *unit =
+			data_get_str(json_array_get(json_object_get(p->by, "columns"), i), "unit");
+		size_t most = unit ? 8 : NAME_PART;
+		for (size_t k = 0; unit && k < ARRAY_LEN(units); k++)
+			most = strcmp(unit, units[k].unit) == 0 ? units[k].digits : most;
+		(void)buf_adds(&name, i ? "_" : "");
+		for (size_t n = 0; *text && n < most; text++) {
+			bool plain = (*text >= 'a' && *text <= 'z') ||
+			             (*text >= 'A' && *text <= 'Z') ||
+			             (*text >= '0' && *text <= '9') || (*text == '_' && !unit);
+			if (!plain)
+				continue;
+			(void)buf_addc(&name, *text);
+			n++;
+		}
+	}
+	return buf_take(&name);
+}
+
+static void append(struct meta_partitions *p, const json_t *value, int64_t id)
+{
+	autofree char *plain = name_value(p, value);
+	autofree char *name =
+		is_taken(p, plain) ? xasprintf("%s_%lld", plain, (long long)id) : xstrdup(plain);
+	p->v = xreallocarray(p->v, p->n + 1, sizeof(*p->v));
+	_cleanup_json_ json_t *values = json_pack("{s:[o]}", "in", json_deep_copy(value));
+	p->v[p->n++] = meta_partition_make(id, name, values);
+}
+
+int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json_t *value)
+{
+	struct meta_partitions *p = t->partitions;
+	if (!p || !value)
+		return 0;
+	if (json_is_integer(value))
+		return json_integer_value(value);
+	size_t at = find_value(p, value);
+	if (at == p->n)
+		append(p, value, s->next_id++);
+	return p->v[at].id;
+}
+
+size_t meta_partition_holding(struct meta_partitions *p, const json_t *value)
+{
+	if (!json_is_array(value))
+		return meta_partition_at(p, json_integer_value(value));
+	size_t at = find_value(p, value);
+	if (at == p->n)
+		append(p, value, 0);
+	return at;
+}
+
+size_t meta_partition_at(const struct meta_partitions *p, int64_t id)
+{
+	size_t i = 0;
+	while (i < p->n && p->v[i].id != id)
+		i++;
+	return i;
+}
+
+size_t meta_partition_called(const struct meta_partitions *p, struct str name)
+{
+	size_t i = 0;
+	while (i < p->n && !str_caseeq(str_of(p->v[i].name), name))
+		i++;
+	return i;
+}

@@ -1,0 +1,22 @@
+/* Tables with their rowsets and objects, for who copies or deletes those. Thread: safe, but for the first. */
+#ifndef ROOST_ENGINE_META_STORED_H
+#define ROOST_ENGINE_META_STORED_H
+
+#include "engine/catalog/state/meta.h"
+
+/* Under the read lock: {def: as create_table's payload, id, tablets:[{id, replicas, rowsets}…], objects, …}, as in a snapshot. */
+json_t *meta_stored_encode(const struct meta_table *t);
+int meta_stored_check(const json_t *table, struct err *err);
+
+/* Where this cluster, in this generation, puts objects of tables: "PATH/tables/CLUSTER-GENERATION/", malloc'd. path may be NULL. */
+char *meta_objects_folder(struct meta *m, const char *path);
+
+/* Definitions (external.h) of the last BACKUP and RESTORE of each database. While the `until` of one (ms) lies ahead, no rowset or
+ * object is garbage. */
+#define META_BACKUP "backup"
+#define META_RESTORE "restore"
+#define META_REPOSITORY "repository"
+bool meta_job_runs(const json_t *definition);
+bool meta_pieces_held(struct meta *m);
+
+#endif

@@ -1,0 +1,231 @@
+#include "engine/cluster/backup/repository.h"
+
+#include <errno.h>
+#include <pthread.h>
+
+#include "engine/cluster/backup/bucket.h"
+#include "engine/catalog/state/stored.h"
+#include "engine/common/rpc.h"
+#include "lib/base/fd.h"
+#include "lib/base/thread.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+enum { VERSION = 11, AT_ONCE = 8 };
+
+struct copy {
+	json_t *message; /* its own: values are one thread's */
+	json_t *nodes;   /* of which one is to do it */
+	json_t *piece;   /* borrowed: an object, which learns its etag and crc; or NULL */
+};
+
+struct copies {
+	const struct backup_job *job;
+	json_t *repository, *volume; /* rpc.h's S3 */
+	char *folder;
+	VEC(struct copy) all;
+	atomic_bool failed;
+	struct err *err;
+};
+
+static void copies_clear(struct copies *c)
+{
+	for (size_t i = 0; i < c->all.n; i++) {
+		json_decref(c->all.v[i].message);
+		json_decref(c->all.v[i].nodes);
+	}
+	vec_free(&c->all);
+	json_decref(c->repository);
+	json_decref(c->volume);
+	free(c->folder);
+}
+
+static struct copies copies_of(const struct backup_job *job, const char *id, struct err *err)
+{
+	const char *path = job->repository.s3_path;
+	struct copies c = { .job = job,
+		            .err = err,
+		            .folder = xasprintf("%s%sdata/%s/%s/", path, *path ? "/" : "",
+		                                job->name, id) };
+	(void)data_json_parse(str_of(job->repository.s3_json), &c.repository, NULL);
+	if (job->volume.s3_json)
+		(void)data_json_parse(str_of(job->volume.s3_json), &c.volume, NULL);
+	return c;
+}
+
+/* tablet NULL: the piece is an object. nodes: stolen. */
+static void add(struct copies *c, json_t *piece, const json_t *tablet, json_t *nodes, bool outward)
+{
+	json_t *here = json_deep_copy(piece), *there = json_deep_copy(piece);
+	json_object_set_new(here, tablet ? "tablet" : "s3",
+	                    json_deep_copy(tablet ? json_object_get(tablet, "id") : c->volume));
+	json_object_set_new(there, "s3", json_deep_copy(c->repository));
+	json_object_set_new(
+		there, "key",
+		json_sprintf("%s%lld", c->folder, (long long)data_get_int(piece, "file", 0)));
+	(void)json_object_del(there, "etag"); /* a repository may have been copied */
+	json_t *message = json_pack("{s:i, s:o, s:o}", "v", RPC_VERSION, outward ? "from" : "to",
+	                            here, outward ? "to" : "from", there);
+	vec_push(&c->all, (struct copy){ message, nodes, tablet ? NULL : piece });
+}
+
+static void copy_one(void *arg, size_t i)
+{
+	struct copies *c = arg;
+	const struct copy *one = &c->all.v[i];
+	_cleanup_json_ json_t *answer = NULL;
+	struct err err = ERR_INIT;
+	int rc = err_set(&err, -ENOENT, "a tablet has no replica left");
+	DATA_EACH(node, one->nodes)
+		if (rc < 0 && !atomic_load(&c->failed))
+			rc = c->job->copy(c->job->arg, json_integer_value(node), one->message,
+			                  &answer, &err);
+	if (rc < 0 && !atomic_exchange(&c->failed, true))
+		*c->err = err;
+	if (rc < 0 || !one->piece)
+		return;
+	json_object_set(one->piece, "etag", json_object_get(answer, "etag"));
+	json_object_set(one->piece, "crc", json_object_get(answer, "crc"));
+}
+
+static int run(struct copies *c)
+{
+	for (size_t i = 0; i < c->all.n; i++)
+		if (c->all.v[i].piece && !c->volume)
+			return err_set(c->err, -EINVAL,
+			               "a table lies in a bucket, and fe.conf has no aws_s3_path");
+	thread_each(c->all.n, AT_ONCE, copy_one, c);
+	return atomic_load(&c->failed) ? c->err->code : 0;
+}
+
+static json_t *any_worker(void)
+{
+	return json_pack("[i, i]", 0, 0); /* and another, when it goes meanwhile */
+}
+
+int backup_snapshots(const struct backup_place *repository, const char *name, json_t **ret,
+                     struct err *err)
+{
+	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
+	_cleanup_json_ json_t *keys = NULL;
+	int rc = backup_bucket_open(repository, &b, err);
+	autofree char *folder = xasprintf("%ssnapshots/", b.prefix);
+	if (rc < 0 || (rc = backup_bucket_list(&b, folder, &keys, err)) < 0)
+		return rc;
+	*ret = json_array();
+	DATA_EACH(key, keys) {
+		const char *own = strrchr(json_string_value(key), '/'),
+			   *time = own ? strchr(++own, '@') : NULL;
+		if (time && (!name || str_eqs((struct str){ own, (size_t)(time - own) }, name)))
+			json_array_append_new(*ret, json_pack("{s:s%, s:s, s:O}", "name", own,
+			                                      (size_t)(time - own), "time",
+			                                      time + 1, "key", key));
+	}
+	return 0;
+}
+
+static int put_snapshot(const struct backup_job *job, const json_t *snapshot, int64_t ts,
+                        struct err *err)
+{
+	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
+	autofree char *text = data_json_text(snapshot);
+	char time[CLOCK_RFC3339_MAX];
+	clock_sql(ts, time);
+	for (char *c = time; (c = strpbrk(c, " :"));)
+		*c = '-';
+	if (strlen(text) > JSON_TEXT_MAX / 2)
+		return err_set(err, -E2BIG, "too many files for one snapshot: name fewer tables");
+	int rc = backup_bucket_open(&job->repository, &b, err);
+	autofree char *key =
+		xasprintf("%ssnapshots/%s@%s-%03d", b.prefix, job->name, time, (int)(ts % 1000));
+	return rc < 0 ? rc : backup_bucket_put(&b, key, str_of(text), err);
+}
+
+int backup_write(const struct backup_job *job, const char *db, json_t *tables, struct err *err)
+{
+	char id[RPC_ID_LEN + 1];
+	int64_t ts = clock_real_ms();
+	_cleanup_json_ json_t *same = NULL;
+	int rc = backup_snapshots(&job->repository, job->name, &same, err);
+	if (rc < 0 || json_array_size(same))
+		return rc < 0 ? rc
+		              : err_set(err, -EEXIST,
+		                        "Snapshot with name '%s' already exist in repository",
+		                        job->name);
+	fd_random_hex(id, RPC_ID_LEN / 2);
+	_cleanup_(copies_clear) struct copies c = copies_of(job, id, err);
+	DATA_EACH(table, tables) {
+		DATA_EACH(tablet, json_object_get(table, "tablets")) {
+			DATA_EACH(rowset, json_object_get(tablet, "rowsets")) {
+				json_object_set_new(rowset, "file",
+				                    json_integer((json_int_t)c.all.n));
+				add(&c, rowset, tablet,
+				    json_deep_copy(json_object_get(tablet, "replicas")), true);
+			}
+		}
+		DATA_EACH(object, json_object_get(table, "objects")) {
+			json_object_set_new(object, "file", json_integer((json_int_t)c.all.n));
+			add(&c, object, NULL, any_worker(), true);
+		}
+	}
+	rc = run(&c);
+	_cleanup_json_ json_t *snapshot = json_pack("{s:i, s:s, s:s, s:O}", "v", VERSION, "db", db,
+	                                            "data", id, "tables", tables);
+	return rc < 0 ? rc : put_snapshot(job, snapshot, ts, err);
+}
+
+int backup_read(const struct backup_job *job, const char *time, json_t **ret_snapshot,
+                struct err *err)
+{
+	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
+	_cleanup_json_ json_t *all = NULL, *snapshot = NULL;
+	_cleanup_buf_ struct buf text = BUF_INIT(JSON_TEXT_MAX);
+	const char *key = NULL;
+	int rc = backup_snapshots(&job->repository, job->name, &all, err);
+	DATA_EACH(one, all)
+		key = !time || data_is(one, "time", time) ? data_text(one, "key") : key;
+	if (rc == 0 && !key)
+		rc = err_set(err, -ENOENT, "the repository has no snapshot '%s'%s%.40s", job->name,
+		             time ? " of " : "", time ? time : "");
+	if (rc == 0)
+		rc = backup_bucket_open(&job->repository, &b, err);
+	if (rc < 0 || (rc = backup_bucket_get(&b, key, &text, err)) < 0)
+		return rc;
+	rc = data_json_parse(buf_str(&text), &snapshot, err);
+	if (rc == 0 && data_get_int(snapshot, "v", VERSION + 1) > VERSION)
+		rc = err_set(err, -EBADMSG, "a later version of Roost made it");
+	DATA_EACH(table, json_object_get(snapshot, "tables"))
+		rc = rc < 0 ? rc : meta_stored_check(table, err);
+	if (rc < 0)
+		return err_wrap(err, "%s cannot be read", key);
+	*ret_snapshot = TAKE_PTR(snapshot);
+	return 0;
+}
+
+int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *tables,
+                 struct err *err)
+{
+	_cleanup_(copies_clear) struct copies c = copies_of(job, data_text(snapshot, "data"), err);
+	autofree char *folder = meta_objects_folder(job->meta, job->volume.s3_path);
+	DATA_EACH(table, tables) {
+		DATA_EACH(tablet, json_object_get(table, "tablets")) {
+			DATA_EACH(rowset, json_object_get(tablet, "rowsets")) {
+				char id[RPC_ID_LEN +
+				        1]; /* caches know a rowset by it, and its old table may be there */
+				fd_random_hex(id, RPC_ID_LEN / 2);
+				json_object_set_new(rowset, "id", json_string(id));
+				DATA_EACH(node, json_object_get(tablet, "replicas"))
+					add(&c, rowset, tablet, json_pack("[o]", json_copy(node)),
+					    false);
+			}
+		}
+		DATA_EACH(object, json_object_get(table, "objects")) {
+			json_object_set_new(object, "key",
+			                    json_sprintf("%s%lld/restored/%zu.parquet", folder,
+			                                 (long long)data_get_int(table, "id", 0),
+			                                 object_at));
+			add(&c, object, NULL, any_worker(), false);
+		}
+	}
+	return run(&c);
+}

@@ -1,0 +1,398 @@
+/* One table: which of its pieces are asked for, whom, and what comes of the answers. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/cluster/nodes/affinity.h"
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/common/exchange/format.h"
+#include "engine/catalog/state/meta.h"
+#include "engine/common/rpc.h"
+#include "engine/cluster/stats/stats_priv.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+/* Rows that workers look at for one table, and bytes that compute nodes fetch for it. */
+#define ROWS_MAX ((uint64_t)16 * 1000 * 1000)
+#define BYTES_MAX ((uint64_t)1024 * 1024 * 1024)
+
+struct piece {
+	uint64_t rows, bytes;
+	int64_t version;
+	size_t tablet, at; /* of the table: its rowset, or object */
+};
+
+struct want { /* of one worker */
+	const struct stats_fetch *f;
+	struct cluster_node node;
+	json_t *items;
+	int64_t rows;
+	char *url, *body;
+	struct http_call call;
+	struct http_reply reply;
+	struct tally *tally;
+};
+
+struct job {
+	const struct stats_fetch *f;
+	int64_t table, version, schema;
+	uint64_t rows;
+	bool local, part; /* part: some pieces are not asked for */
+	json_t *columns, *forms;
+	VEC(struct piece) pieces;
+	VEC(struct want) wants;
+};
+
+static void job_clear(struct job *j)
+{
+	for (size_t i = 0; i < j->wants.n; i++) {
+		json_decref(j->wants.v[i].items);
+		free(j->wants.v[i].url);
+		free(j->wants.v[i].body);
+		http_reply_free(&j->wants.v[i].reply);
+		tally_free(j->wants.v[i].tally);
+	}
+	vec_free(&j->wants);
+	vec_free(&j->pieces);
+	json_decref(j->columns);
+	json_decref(j->forms);
+}
+
+void stats_table_free(struct stats_table *t)
+{
+	if (!t)
+		return;
+	for (size_t i = 0; i < t->n_columns; i++) {
+		free(t->columns[i].min);
+		free(t->columns[i].max);
+	}
+	if (t->sample_path)
+		(void)unlink(t->sample_path);
+	free(t->sample_path);
+	free(t->columns);
+	free(t);
+}
+
+/* == which pieces ============================================================================================= */
+static int by_rows(const void *a, const void *b)
+{
+	const struct piece *x = a, *y = b;
+	return x->rows < y->rows ? 1 : x->rows > y->rows ? -1 : 0;
+}
+
+static int by_age(const void *a, const void *b)
+{
+	const struct piece *x = a, *y = b;
+	return x->version < y->version ? 1 : x->version > y->version ? -1 : 0;
+}
+
+/* The largest and, of the rest, the newest: dates and keys that grow end there. */
+static void choose(struct job *j)
+{
+	size_t half = STATS_PIECES_MAX / 2, n = 0;
+	uint64_t rows = 0, bytes = 0;
+	if (j->pieces.n > STATS_PIECES_MAX) {
+		qsort(j->pieces.v, j->pieces.n, sizeof(*j->pieces.v), by_rows);
+		qsort(j->pieces.v + half, j->pieces.n - half, sizeof(*j->pieces.v), by_age);
+	}
+	while (n < j->pieces.n && n < STATS_PIECES_MAX && rows < ROWS_MAX && bytes < BYTES_MAX) {
+		rows += j->pieces.v[n].rows;
+		bytes += j->local ? 0 : j->pieces.v[n].bytes;
+		n++;
+	}
+	j->part = n < j->pieces.n;
+	j->pieces.n = n;
+}
+
+/* == whom ===================================================================================================== */
+static struct want *want_of(struct job *j, const struct cluster_node *node)
+{
+	for (size_t i = 0; i < j->wants.n; i++)
+		if (j->wants.v[i].node.id == node->id)
+			return &j->wants.v[i];
+	struct want *w = vec_more(&j->wants);
+	*w = (struct want){ .node = *node,
+		            .items = json_array(),
+		            .reply = (struct http_reply)HTTP_REPLY_INIT };
+	return w;
+}
+
+static const struct cluster_node *find(const struct cluster_node *nodes, size_t n, int64_t id)
+{
+	for (size_t i = 0; i < n; i++)
+		if (nodes[i].id == id)
+			return nodes[i].alive ? &nodes[i] : NULL;
+	return NULL;
+}
+
+/* The first replica that is alive, so that one node makes what others need not. */
+static bool ask_rowset(struct job *j, const struct meta_tablet *t, const struct meta_rowset *r,
+                       const struct cluster_node *nodes, size_t n)
+{
+	const struct cluster_node *node = NULL;
+	char crc[16];
+	for (size_t i = 0; i < t->n_replicas && !node; i++)
+		node = find(nodes, n, t->replicas[i]);
+	if (!node)
+		return false;
+	struct want *w = want_of(j, node);
+	(void)snprintf(crc, sizeof(crc), "%08" PRIx32, r->crc);
+	w->rows += (int64_t)r->rows;
+	(void)json_array_append_new(w->items,
+	                            json_pack("{s:I, s:[{s:s, s:I, s:I, s:s, s:I}]}", "id",
+	                                      (json_int_t)t->id, "rowsets", "id", r->id, "rows",
+	                                      (json_int_t)r->rows, "bytes", (json_int_t)r->bytes,
+	                                      "crc", crc, "schema", (json_int_t)r->schema));
+	return true;
+}
+
+/* Where queries read it. */
+static bool ask_object(struct job *j, const struct meta_object *o, struct cluster_affinity *a,
+                       const struct cluster_node *compute, size_t n)
+{
+	if (!n)
+		return false;
+	const struct cluster_node *node =
+		&compute[cluster_affinity_first(a, cluster_affinity_slot(o->key))];
+	struct want *w = want_of(j, node);
+	w->rows += (int64_t)o->rows;
+	(void)json_array_append_new(
+		w->items, json_pack("{s:s, s:s, s:I, s:I, s:I}", "key", o->key, "etag",
+	                            o->etag ? o->etag : "", "bytes", (json_int_t)o->bytes, "rows",
+	                            (json_int_t)o->rows, "schema", (json_int_t)o->schema));
+	return true;
+}
+
+/* How the pieces that are asked for give the columns. */
+static json_t *forms_of(const struct job *j, const struct meta_table *t)
+{
+	autofree struct meta_form *columns = xcalloc(t->n_columns + 1, sizeof(*columns));
+	autofree int64_t *schemas = xcalloc(j->pieces.n + 1, sizeof(*schemas));
+	for (size_t i = 0; i < t->n_columns; i++)
+		columns[i] = (struct meta_form){ t->columns[i].name, t->columns[i].type,
+			                         t->columns[i].past };
+	for (size_t i = 0; i < j->pieces.n; i++) {
+		const struct piece *p = &j->pieces.v[i];
+		schemas[i] = j->local ? t->tablets[p->tablet].rowsets[p->at].schema
+		                      : t->objects[p->at].schema;
+	}
+	return t->schema ? meta_forms(columns, t->n_columns, schemas, j->pieces.n) : NULL;
+}
+
+static void list(struct job *j, const struct meta_table *t)
+{
+	j->version = t->version;
+	j->schema = t->schema;
+	j->rows = t->rows;
+	j->local = t->storage == META_LOCAL;
+	j->columns = json_array();
+	for (size_t i = 0; i < t->n_columns; i++)
+		(void)json_array_append_new(j->columns,
+		                            json_pack("{s:s, s:s}", "name", t->columns[i].name,
+		                                      "type", t->columns[i].type));
+	for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
+			vec_push(&j->pieces, (struct piece){ r->rows, r->bytes, r->version, i, k });
+		}
+	for (size_t i = 0; i < t->n_objects; i++)
+		vec_push(&j->pieces, (struct piece){ t->objects[i].rows, t->objects[i].bytes,
+		                                     t->objects[i].version, 0, i });
+}
+
+/* What is asked of each worker; -ENOENT: there is no such table. */
+static int split(struct job *j, struct err *err)
+{
+	size_t n = 0, lost = 0;
+	autofree struct cluster_node *nodes =
+		cluster_list(j->f->cluster, 1u << META_BE | 1u << META_CN, &n);
+	size_t n_compute = 0;
+	autofree struct cluster_node *compute = xcalloc(n + 1, sizeof(*compute));
+	autofree int64_t *ids = xcalloc(n + 1, sizeof(*ids));
+	for (size_t i = 0; i < n; i++) {
+		if (nodes[i].role != META_CN || !nodes[i].alive || nodes[i].draining)
+			continue;
+		ids[n_compute] = nodes[i].id;
+		compute[n_compute++] = nodes[i];
+	}
+	_cleanup_(cluster_affinity_freep) struct cluster_affinity *by_key =
+		cluster_affinity_new(ids, n_compute);
+	meta_rdlock(j->f->meta);
+	const struct meta_table *t = meta_table_by_id(j->f->meta, j->table);
+	if (t) {
+		list(j, t);
+		choose(j);
+		j->forms = forms_of(j, t);
+	}
+	for (size_t i = 0; t && i < j->pieces.n; i++) {
+		const struct piece *p = &j->pieces.v[i];
+		const struct meta_tablet *tablet = j->local ? &t->tablets[p->tablet] : NULL;
+		lost += !(j->local ? ask_rowset(j, tablet, &tablet->rowsets[p->at], nodes, n)
+		                   : ask_object(j, &t->objects[p->at], by_key, compute, n_compute));
+	}
+	meta_rdunlock(j->f->meta);
+	if (!t)
+		return err_set(err, -ENOENT, "the table is gone");
+	j->part = j->part || lost;
+	if (lost && !j->wants.n)
+		return err_set(err, -EHOSTUNREACH, "no %s that has its rows is alive",
+		               j->local ? "backend" : "compute node");
+	return 0;
+}
+
+/* == the calls ================================================================================================ */
+static json_t *message_of(const struct job *j, const struct want *w, int64_t rows)
+{
+	json_t *input = json_pack("{s:s, s:s, s:O, s:O}", "name", "t", "kind",
+	                          j->local ? "tablets" : "objects", "columns", j->columns,
+	                          j->local ? "tablets" : "objects", w->items);
+	if (j->forms)
+		(void)json_object_set(input, "forms", j->forms);
+	if (!j->local && j->f->s3_json) {
+		json_t *s3 = NULL;
+		(void)data_json_parse(str_of(j->f->s3_json), &s3, NULL);
+		(void)json_object_set_new(input, "s3", s3 ? s3 : json_null());
+	}
+	int64_t sample = rows ? w->rows * TALLY_SAMPLE_ROWS / rows + 1 : 0;
+	return json_pack("{s:i, s:I, s:I, s:b, s:o}", "v", RPC_VERSION, "timeout_ms",
+	                 (json_int_t)STATS_FETCH_MS, "sample",
+	                 (json_int_t)(sample > TALLY_SAMPLE_ROWS ? TALLY_SAMPLE_ROWS : sample),
+	                 "part", (int)j->part, "input", input);
+}
+
+static void take_answer(const struct want *w, const struct http_done *done, struct tally **ret,
+                        struct err *err)
+{
+	struct str body = { done->reply->body.p, done->reply->body.len };
+	if (done->rc < 0) {
+		*err = done->err;
+	} else if (done->reply->status != 200) {
+		_cleanup_json_ json_t *j = NULL;
+		(void)data_json_parse(body, &j, NULL);
+		const char *why = data_get_str(j, "error.message");
+		(void)err_set(err, -EIO, "%s", why ? why : "no reason given");
+	} else if (tally_decode(body, ret, err) == 0) {
+		return;
+	}
+	(void)err_wrap(err, "%s", w->node.rpc);
+	log_debug("statistics: %s", err->msg);
+}
+
+/* A worker that has gone without a word would hold up the other tables. */
+static bool call_should_stop(void *arg)
+{
+	const struct want *w = arg;
+	struct cluster_node now;
+	return w->f->should_stop(w->f->arg) ||
+	       (cluster_node(w->f->cluster, w->node.id, &now) && !now.alive);
+}
+
+static int call_all(struct job *j, struct err *err)
+{
+	_cleanup_(http_batch_freep) struct http_batch *b = NULL;
+	struct deadline by = deadline_in(STATS_FETCH_MS);
+	char token[CLUSTER_TOKEN_MAX];
+	struct http_done done;
+	int64_t rows = 0;
+	int rc = http_batch_new(NULL, &b, err);
+	cluster_token(j->f->cluster, token);
+	for (size_t i = 0; i < j->wants.n; i++)
+		rows += j->wants.v[i].rows;
+	for (size_t i = 0; rc == 0 && i < j->wants.n; i++) {
+		struct want *w = &j->wants.v[i];
+		_cleanup_json_ json_t *message = message_of(j, w, rows);
+		w->url = xasprintf("http://%s/rpc/v1/stats", w->node.rpc);
+		w->body = data_json_text(message);
+		w->call = (struct http_call){ .method = "POST",
+			                      .url = w->url,
+			                      .bearer = *token ? token : NULL,
+			                      .body = str_of(w->body),
+			                      .content_type = "application/json",
+			                      .by = by,
+			                      .body_max = TALLY_BYTES_MAX,
+			                      .should_stop = call_should_stop,
+			                      .arg = w };
+		w->f = j->f;
+		rc = http_batch_add(b, &w->call, &w->reply, w, err);
+	}
+	while (rc == 0 && http_batch_next(b, by, &done, err) == 0)
+		take_answer(done.tag, &done, &((struct want *)done.tag)->tally, err);
+	explicit_bzero(token, sizeof(token));
+	return rc;
+}
+
+/* == what comes of them ======================================================================================= */
+static int keep_sample(const struct job *j, const struct tally *t, struct stats_table *to,
+                       struct err *err)
+{
+	_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
+	char id[17];
+	if (!t->sample.len)
+		return 0;
+	int rc = xchg_reader_open_mem(t->sample.p, t->sample.len, &r, err);
+	if (rc < 0)
+		return rc;
+	to->sample_rows = (int64_t)xchg_reader_rows(r);
+	fd_random_hex(id, 8);
+	to->sample_path = xasprintf("%s/%" PRId64 "-%s.rx", j->f->dir, j->table, id);
+	return fd_write_file(to->sample_path, t->sample.p, t->sample.len, 0600, err);
+}
+
+static int table_of(const struct job *j, struct tally *t, struct stats_table **ret, struct err *err)
+{
+	_cleanup_(stats_table_freep) struct stats_table *s = xcalloc(1, sizeof(*s));
+	s->table = j->table;
+	s->version = j->version;
+	s->schema = j->schema;
+	s->rows = (int64_t)j->rows;
+	s->taken_ts = clock_real_ms();
+	s->n_columns = json_array_size(j->columns);
+	s->columns = xcalloc(s->n_columns, sizeof(*s->columns));
+	if (t && !tally_is_of(t, j->columns))
+		return err_set(err, -EBADMSG, "statistics of other columns");
+	for (size_t i = 0; t && i < s->n_columns; i++) {
+		struct stats_column *c = &s->columns[i];
+		c->distinct = tally_distinct(t, i, s->rows);
+		c->nulls = tally_nulls(t, i, s->rows);
+		c->min = TAKE_PTR(t->columns[i].min);
+		c->max = TAKE_PTR(t->columns[i].max);
+	}
+	s->seen = t ? t->seen : 0;
+	int rc = t ? keep_sample(j, t, s, err) : 0;
+	if (rc == 0)
+		*ret = TAKE_PTR(s);
+	return rc;
+}
+
+int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table **ret,
+                struct err *err)
+{
+	__attribute__((cleanup(job_clear))) struct job j = { .f = f, .table = table };
+	_cleanup_(tally_freep) struct tally *whole = NULL;
+	struct err why = ERR_INIT;
+	int rc = split(&j, err);
+	if (rc == 0)
+		rc = call_all(&j, &why);
+	if (rc < 0 && why.code)
+		*err = why;
+	if (rc < 0)
+		return rc;
+	struct tally **parts = xcalloc(j.wants.n + 1, sizeof(struct tally *));
+	size_t n = 0;
+	for (size_t i = 0; i < j.wants.n; i++)
+		if (j.wants.v[i].tally)
+			parts[n++] = j.wants.v[i].tally;
+	/* Some workers' are better than nothing: what they lack is estimated. */
+	if (j.wants.n && !n) {
+		*err = why;
+		rc = why.code ? why.code : err_set(err, -ETIMEDOUT, "no worker answered in time");
+	} else if (n) {
+		rc = tally_merge(parts, n, j.part && n > 1, TALLY_SAMPLE_ROWS, &whole, err);
+	}
+	free(parts);
+	return rc < 0 ? rc : table_of(&j, whole, ret, err);
+}

@@ -1,0 +1,27 @@
+/* Inside engine/cluster/stats: how a table's statistics come from its workers.
+ *
+ * Thread: the room's own. */
+#ifndef ROOST_ENGINE_STATS_STATS_PRIV_H
+#define ROOST_ENGINE_STATS_STATS_PRIV_H
+
+#include "engine/cluster/stats/stats.h"
+#include "engine/common/tally/tally.h"
+#include "lib/net/http_client.h"
+
+enum { STATS_PIECES_MAX = 128, STATS_FETCH_MS = 120 * 1000 };
+
+struct stats_fetch {
+	struct meta *meta;
+	struct cluster *cluster;
+	const char *dir, *s3_json;
+	bool (*should_stop)(void *arg);
+	void *arg;
+};
+
+/* The statistics of the table's present version; -ENOENT: there is no such table. */
+int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table **ret,
+                struct err *err);
+void stats_table_free(struct stats_table *t); /* its sample as well */
+DEFINE_CLEANUP(struct stats_table, stats_table_free)
+
+#endif

@@ -1,0 +1,71 @@
+/* fe.conf as roost-fe understands it: every key with its default and its range, checked once at the start.
+ *
+ * Thread: plain values. Ownership: conf_fe_free() frees all. Keys (StarRocks' names; ours begin with roost_):
+ *   http_port 8030, rpc_port 9020, query_port 9030, edit_log_port 9010    1..65535, all different (0: any free one,
+ *                                                                         tests only; edit_log_port is not opened)
+ *   meta_dir                     required
+ *   qe_max_connection 4096       1..100000
+ *   query_timeout, query_queue_pending_timeout_second                     1..259200 s; absent: the variables' own 300
+ *   min_graceful_exit_time_second 15 (0..3600), max_graceful_exit_time_second 60 (min..86400)
+ *   meta_delay_toleration_second (none)  statements are refused when no front end has led for so long
+ *   catalog_trash_expire_second 86400  for so long RECOVER brings back what was dropped; 0: it is gone at once
+ *   query_cache_capacity 536870912  bytes under meta_dir/query_cache; 0: none
+ *   roost_everywhere_rows 1000000 (1..1000000000)  tables of up to so many rows are kept by every node that reads them
+ *   run_mode                     shared_nothing, shared_data: both accepted, a table's storage decides
+ *   aws_s3_path "bucket[/prefix]", aws_s3_endpoint, aws_s3_region us-east-1, aws_s3_access_key[_file],
+ *   aws_s3_secret_key[_file], aws_s3_path_style (true when an endpoint is given)
+ *   roost_bucket_path            a local folder whose folders are the buckets; then no endpoint and no keys
+ *   roost_exchange_sweep_second 300  how often the bucket is looked through for what ended queries left
+ *   roost_catalog_copy_second 60 (0: none)  how often the leader copies the catalog to the bucket
+ *   roost_catalog_restore        true or a cluster's id: an FE with an empty disk begins with the copy (environment:
+ *                                RESTORE_CLUSTER_SNAPSHOT)
+ *   audit_log_dir (none), audit_log_roll_num 8 (1..1000)    see sql/session/audit.h
+ *   enable_validate_password false, enable_password_reuse true
+ *   ssl_keystore_location, ssl_keystore_password, roost_client_ca_file    see server/mysql/tls.h
+ *   roost_bind_address 0.0.0.0, roost_fe_host (else self_host, POD_IP, the host's name), roost_token_file (else the
+ *   environment's ROOST_TOKEN_FILE), roost_load_needs_token false, roost_fe_tls preferred (or required), roost_cluster_name
+ * Without a token file only loopback may be bound: then the caller makes one. */
+#ifndef ROOST_ENGINE_CONF_FE_H
+#define ROOST_ENGINE_CONF_FE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "engine/common/conf/conf.h"
+
+struct conf_fe {
+	struct conf *raw;
+	int64_t http_port, rpc_port, query_port, edit_log_port;
+	const char *meta_dir, *bind_address;
+	char *fe_host;
+	const char *token_file; /* NULL: none given, and bound to loopback */
+	const char *cluster_name;
+	const char *audit_dir; /* NULL: no audit log */
+	int64_t audit_kept;
+	const char *tls_location, *tls_password,
+		*tls_authorities; /* NULL: no TLS on the query_port */
+	int64_t max_connections;
+	int64_t query_timeout_s, pending_timeout_s; /* 0: not given */
+	int64_t min_grace_s, max_grace_s;
+	int64_t stale_s;                      /* -1: not given */
+	int64_t copy_s;                       /* 0: no copies */
+	int64_t lost_s, balance_s, garbage_s; /* 0: never */
+	int64_t trash_s, sweep_s, query_cache_bytes;
+	const char *restore, *bucket_folder; /* NULL: not given */
+	bool load_needs_token, validate_password, password_reuse, fe_tls_required;
+	int64_t everywhere_rows;
+	char *s3_json; /* rpc.h's S3 object (holds a secret), NULL: no bucket */
+	char *s3_path; /* prefix in the bucket, "" at its root */
+};
+/* host_type: "FQDN", "IP" or NULL (the environment's HOST_TYPE). */
+int conf_fe_load(const char *path, const char *host_type, struct conf_fe *ret, struct err *err);
+int conf_fe_parse(struct str text, const char *name, const char *host_type, struct conf_fe *ret,
+                  struct err *err);
+void conf_fe_free(struct conf_fe *c); /* also for the cleanup attribute */
+#define _cleanup_conf_fe_ __attribute__((cleanup(conf_fe_free)))
+
+/* The token between the nodes: the configured file, or, on loopback only, one that is made beside the catalog. *ret_file is the
+ * caller's, also after a failure. */
+int conf_fe_token(const struct conf_fe *c, char **ret_file, struct err *err);
+
+#endif

@@ -1,0 +1,65 @@
+/* The messages between exec.h and its child roost-duck: on fd 3 of the child, each u32 length (little-endian) and
+ * that many bytes of JSON, at most EXEC_MESSAGE_MAX. Built and read by both sides of this room only by these names.
+ *
+ * Paths are absolute, inside the folders of the config; names of columns and inputs are as they come, never SQL text.
+ *
+ * {"id":n,"op":"open", …}  first of all, made from struct exec_config -> {"id":n,"ok":true,"landlock":abi}
+ * {"id":n,"op":"run", sql? or ast?, kept?, settings?, inputs:[INPUT…], output:OUTPUT, alone?, cpu?}
+ *   cpu: as rpc.h's
+ *   alone: true waits until nothing else runs and lets nothing in beside it (exec.c; the child does not look)
+ *   sql: one SELECT naming the inputs as tables, run as it is; ast: the same as json_serialize_sql()'s object;
+ *    neither: all of the only input
+ *   kept: {"sql","values":[integer or text…]}: the same as sql with ? for these, when more of its kind are to be expected
+ *   settings: {"disabled_optimizers":"join_order"}
+ *   -> {"id":n,"ok":true, rows, bytes, partitions:[{rows,bytes}…], columns:[{name,type}…],
+ *       stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes},
+ *       rowsets:[{bucket,path,rows,bytes,crc:"8 hex"}…]   output "tablets": one a bucket that has rows
+ *       objects:[{path,rows,bytes}…]                      output "objects"
+ *       load:{total,loaded,filtered,unselected,first_error, errors:[text…]?, unread:[{Column,Count,FirstValue,FirstRow}…]?,
+ *             empty:[column that is NULL in all rows of JSON…]?}}   with an input "file"
+ *   -> {"id":n,"ok":false,"error":{"code":RPC_E_…,"message"}, load?}
+ *   INPUT is one of (columns: [{name,type}…], in the order and with the types that the fragment sees)
+ *    {name, kind:"tablets", columns, files:[path…]}      rowsets: DuckDB files with a table t; none: no rows
+ *      needles:{column, texts}?  as rpc.h's
+ *    {name, kind:"objects", columns, files:[path or {path, native:true}…]}   Parquet; native: as of "tablets"
+ *     of both, a file may be {path, form:"n"}: it has its columns as the input's forms.n says (rpc.h's FORM)
+ *     merge:{seen:n, keys:[name…], how:{column:function}?, keep:bool?}: each key counts once. The fragment sees the first n columns; files are
+ *      {path, group:n, deletes?}, those of a group together and oldest first; deletes: with a column __op that is 1 where a key
+ *      goes. how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
+ *      keep: rows with __op 1 are given, too, and __op may be among the columns
+ *    {name, kind:"lake", columns, lake, files:[rpc.h's LAKE with path, native, shown, fields (the file's), alone; gone:[{path, fields?}…]…]}
+ *    {name, kind:"exchange", columns, files:[{path, from?, to?}…]}   partitions [from, to); absent: all
+ *    {name, kind:"file", format:"csv"|"json", path or [path…], columns:[{name,type,nullable?,default?,auto?}…], options}
+ *      options, all optional: columns:[name…] the file's fields in order (absent: columns, in order; a field that is
+ *       no column is skipped), column_separator ("\t"), row_delimiter ("\n" or "\r\n"), enclose, escape, skip_header
+ *       (lines), null_marker ("\\N"), trim_space, strict (a value that does not convert filters the row; else it is
+ *       NULL), max_filter_ratio (0), where (a tree of SELECT <condition>), expressions ({column: a tree of SELECT <expression>
+ *       over the fields}), jsonpaths:["$.a"…] beside columns,
+ *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages)
+ *  OUTPUT is one of
+ *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?}
+ *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file
+ *    {kind:"tablets", dir, prefix, columns:[{name,type,nullable}…], distribution:[column…], sort:[column…],
+ *     index:[column…]?, buckets:n}   files dir/prefix<bucket>.duckdb; rows are matched to columns by position
+ *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, list} (meta's): a rowset or object has rows of
+ *      one, and says in "partition" which: an id, or the values of one that may not be there yet
+ *    {kind:"objects", dir, prefix, columns, rows_per_object}   files dir/prefix<n>.parquet
+ *    {kind:"native", path, plain_bytes?}   one new file as "tablets" read it, with the fragment's columns; their numbers are not
+ *       packed when they take at most plain_bytes -> bytes
+ *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/common/tally) instead of rows, and a
+ *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as tally_from_json()
+ * stats: cpu_ms and mem are the task's (executor/runtime/meter.h), peak_mem is the whole process'.
+ * {"id":n,"op":"cancel","target":id}   no answer of its own: the target's answer comes sooner
+ * {"op":"limits","memory_limit":bytes}   no answer: it holds as soon as what runs fits into it
+ * {"id":n,"op":"serialize","sql"} -> {"id":n,"ok":true,"ast":{…}}                           parser
+ *   -> {"id":n,"ok":false,"error":{"code":RPC_E_SQL,"message","position":int or -1}}
+ * {"id":n,"op":"deserialize","ast"} -> {"id":n,"ok":true,"sql"}                              parser
+ * {"id":n,"op":"plan","ddl":[…],"ast"} -> {"id":n,"ok":true,"plan":{…}}                      parser
+ * {"id":n,"op":"count","inputs":[INPUT…] of exchange files,"sql"} -> {"id":n,"ok":true,"text"}  parser
+ * {"id":n,"op":"types","ddl":[…],"sql"} -> {"id":n,"ok":true,"columns":[{name,type}…]}       parser */
+#ifndef ROOST_ENGINE_EXEC_REQUEST_H
+#define ROOST_ENGINE_EXEC_REQUEST_H
+
+enum { EXEC_CHILD_FD = 3 };
+
+#endif

@@ -1,0 +1,71 @@
+/* What is changed of an executor while it runs: its memory, its processors, whether it runs at all. A child's pid is used under the
+ * lock only, under which the supervisor gives it up before it reaps the child. */
+#include <dirent.h>
+#include <signal.h>
+
+#include "engine/common/exec/exec_priv.h"
+#include "lib/base/fd.h"
+#include "lib/base/str.h"
+
+void exec_set_memory(struct exec *e, int64_t memory_limit, int64_t rss_limit)
+{
+	(void)pthread_mutex_lock(&e->lock);
+	bool changed = e->stats.memory_limit != memory_limit;
+	e->stats.memory_limit = memory_limit;
+	e->rss_limit = rss_limit;
+	(void)pthread_mutex_unlock(&e->lock);
+	if (changed)
+		exec_wake(e);
+}
+
+void exec_pause(struct exec *e, bool paused)
+{
+	(void)pthread_mutex_lock(&e->lock);
+	if (e->stats.pid)
+		(void)kill(e->stats.pid, paused ? SIGSTOP : SIGCONT);
+	(void)pthread_mutex_unlock(&e->lock);
+}
+
+/* The sum of what fn says of each. */
+static int each_thread(struct exec *e, int (*fn)(pid_t thread, const void *arg), const void *arg)
+{
+	char path[64];
+	int sum = 0;
+	(void)pthread_mutex_lock(&e->lock);
+	(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)e->stats.pid);
+	DIR *dir = opendir(path);
+	for (const struct dirent *d = dir ? readdir(dir) : NULL; d; d = readdir(dir)) {
+		int64_t thread = 0;
+		if (str_to_i64(str_of(d->d_name), &thread) == 0)
+			sum += fn((pid_t)thread, arg);
+	}
+	if (dir)
+		(void)closedir(dir);
+	(void)pthread_mutex_unlock(&e->lock);
+	return sum;
+}
+
+static int pin(pid_t thread, const void *cpus)
+{
+	return sched_setaffinity(thread, sizeof(cpu_set_t), cpus);
+}
+
+void exec_pin(struct exec *e, const cpu_set_t *cpus)
+{
+	(void)each_thread(e, pin, cpus);
+}
+
+static int is_runnable(pid_t thread, const void *arg)
+{
+	char path[64];
+	struct err err = ERR_INIT;
+	_cleanup_buf_ struct buf text = BUF_INIT(4096);
+	(void)arg;
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/stat", (int)thread, (int)thread);
+	return fd_read_file(path, &text, &err) == 0 && strstr(buf_cstr(&text), ") R ");
+}
+
+int exec_runnable(struct exec *e)
+{
+	return each_thread(e, is_runnable, NULL);
+}

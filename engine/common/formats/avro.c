@@ -1,0 +1,298 @@
+#include "engine/common/formats/avro.h"
+
+#include <errno.h>
+
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+enum { SYNC = 16, CRC = 4, DEPTH_MAX = 32, TYPES_MAX = 10000 };
+
+struct avro_type {
+	enum kind { NOTHING, BOOLEAN, NUMBER, FIXED, TEXT, RECORD, ARRAY, MAP, UNION, ROWS } kind;
+	int64_t id; /* as a field */
+	size_t n;   /* kids; bytes of FIXED */
+	struct avro_type *kids;
+};
+
+struct avro {
+	struct avro_type root;
+	struct buf data;
+	uint64_t rows;
+};
+
+static void type_clear(struct avro_type *t)
+{
+	for (size_t i = 0; t->kids && i < t->n; i++)
+		type_clear(&t->kids[i]);
+	free(t->kids);
+}
+
+void avro_close(struct avro *a)
+{
+	if (!a)
+		return;
+	type_clear(&a->root);
+	buf_free(&a->data);
+	free(a);
+}
+
+size_t avro_bytes(const struct avro *a)
+{
+	return a->data.cap;
+}
+
+/* == the schema ============================================================================================== */
+struct compiler {
+	json_t *named;
+	size_t types;
+};
+
+static bool compile(struct compiler *c, json_t *schema, int depth, struct avro_type *t);
+
+static bool compile_kids(struct compiler *c, json_t *kids, int depth, struct avro_type *t)
+{
+	bool several = t->kind == RECORD || t->kind == UNION;
+	t->n = several ? json_array_size(kids) : 1;
+	t->kids = xcalloc(t->n + 1, sizeof(*t->kids));
+	for (size_t i = 0; i < t->n; i++) {
+		json_t *kid = several ? json_array_get(kids, i) : kids;
+		t->kids[i].id = data_get_int(kid, "field-id", -1);
+		if (!compile(c, t->kind == RECORD ? json_object_get(kid, "type") : kid, depth + 1,
+		             &t->kids[i]))
+			return false;
+	}
+	return true;
+}
+
+static bool compile(struct compiler *c, json_t *schema, int depth, struct avro_type *t)
+{
+	static const struct {
+		const char *name;
+		enum kind kind;
+		int bytes;
+		const char *kids;
+	} kinds[] = {
+		{ "null", NOTHING, 0, NULL },      { "boolean", BOOLEAN, 1, NULL },
+		{ "int", NUMBER, 0, NULL },        { "long", NUMBER, 0, NULL },
+		{ "enum", NUMBER, 0, NULL },       { "float", FIXED, 4, NULL },
+		{ "double", FIXED, 8, NULL },      { "fixed", FIXED, 0, NULL },
+		{ "bytes", TEXT, 0, NULL },        { "string", TEXT, 0, NULL },
+		{ "record", RECORD, 0, "fields" }, { "array", ARRAY, 0, "items" },
+		{ "map", MAP, 0, "values" },
+	};
+	if (!schema || depth > DEPTH_MAX || ++c->types > TYPES_MAX)
+		return false;
+	if (json_is_array(schema)) {
+		t->kind = UNION;
+		return compile_kids(c, schema, depth, t);
+	}
+	const char *name =
+		json_is_string(schema) ? json_string_value(schema) : data_text(schema, "type");
+	if (data_get_str(schema, "name"))
+		json_object_set(c->named, data_get_str(schema, "name"), schema);
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		if (strcmp(name, kinds[i].name) != 0)
+			continue;
+		t->kind = kinds[i].kind;
+		t->n = (size_t)(kinds[i].bytes ? kinds[i].bytes : data_get_int(schema, "size", 0));
+		return !kinds[i].kids ||
+		       compile_kids(c, json_object_get(schema, kinds[i].kids), depth, t);
+	}
+	return compile(c, json_object_get(c->named, name), depth + 1, t);
+}
+
+/* == values ================================================================================================== */
+static struct str text(struct bytes *in)
+{
+	return bytes_take(in, (uint64_t)bytes_zigzag(in));
+}
+
+/* The items of the next block of an array or a map. */
+static uint64_t block(struct bytes *in)
+{
+	int64_t n = bytes_zigzag(in);
+	if (n < 0)
+		(void)bytes_zigzag(in); /* their size */
+	return n < 0 ? -(uint64_t)n : (uint64_t)n;
+}
+
+static const struct avro_type *branch(const struct avro_type *t, struct bytes *in)
+{
+	static const struct avro_type nothing = { .kind = NOTHING };
+	while (t->kind == UNION) {
+		uint64_t i = (uint64_t)bytes_zigzag(in);
+		if (i >= t->n)
+			(void)bytes_fail(in);
+		t = in->bad ? &nothing : &t->kids[i];
+	}
+	return t;
+}
+
+static void skip(const struct avro_type *t, struct bytes *in);
+
+static void skip_items(const struct avro_type *t, uint64_t n, struct bytes *in)
+{
+	for (; n && !in->bad; n--) {
+		const uint8_t *before = in->p;
+		if (t->kind == MAP)
+			(void)text(in);
+		skip(t->kids, in);
+		if (in->p == before) /* any number of them would fit */
+			(void)bytes_fail(in);
+	}
+}
+
+static void skip(const struct avro_type *t, struct bytes *in)
+{
+	t = branch(t, in);
+	if (t->kind == NUMBER)
+		(void)bytes_varint(in);
+	else if (t->kind == TEXT)
+		(void)text(in);
+	else if (t->kind == FIXED || t->kind == BOOLEAN)
+		(void)bytes_take(in, t->n);
+	else if (t->kind == RECORD)
+		for (size_t i = 0; i < t->n; i++)
+			skip(&t->kids[i], in);
+	else if (t->kind != NOTHING)
+		for (uint64_t n = block(in); n; n = block(in))
+			skip_items(t, n, in);
+}
+
+static bool is(struct avro_value v, enum kind kind)
+{
+	return v.type && v.type->kind == kind;
+}
+
+struct avro_items avro_rows(const struct avro *a)
+{
+	return (struct avro_items){ &a->root, bytes_of(buf_str(&a->data)), a->rows };
+}
+
+struct avro_items avro_items(struct avro_value v)
+{
+	return (struct avro_items){ v.type, bytes_of(v.bytes), is(v, RECORD) ? v.type->n : 0 };
+}
+
+bool avro_next(struct avro_items *all, struct avro_value *ret)
+{
+	const struct avro_type *t = all->of;
+	if (t && t->kind == ARRAY && !all->left)
+		all->left = block(&all->rest);
+	if (!all->left)
+		return false;
+	t = branch(&t->kids[t->kind == RECORD ? t->n - all->left : 0], &all->rest);
+	const uint8_t *from = all->rest.p;
+	if (--all->left || all->of->kind != RECORD)
+		skip(t, &all->rest);
+	else
+		all->rest.p = all->rest.end;
+	*ret = (struct avro_value){ t->kind == NOTHING ? NULL : t,
+		                    { (const char *)from, (size_t)(all->rest.p - from) } };
+	return true;
+}
+
+void avro_fields(struct avro_value record, const int *ids, size_t n, struct avro_value *ret)
+{
+	struct avro_items all = avro_items(record);
+	struct avro_value v;
+	memset(ret, 0, n * sizeof(*ret));
+	for (size_t at = 0, found = 0; found < n && is(record, RECORD) && avro_next(&all, &v); at++)
+		for (size_t i = 0; i < n; i++)
+			if (record.type->kids[at].id == ids[i]) {
+				ret[i] = v;
+				found++;
+			}
+}
+
+struct avro_value avro_field(struct avro_value record, int id)
+{
+	struct avro_value v;
+	avro_fields(record, &id, 1, &v);
+	return v;
+}
+
+int64_t avro_int(struct avro_value v, int64_t absent)
+{
+	struct bytes in = bytes_of(v.bytes);
+	return is(v, NUMBER) ? bytes_zigzag(&in) : is(v, BOOLEAN) ? bytes_one(&in) != 0 : absent;
+}
+
+struct str avro_text(struct avro_value v)
+{
+	struct bytes in = bytes_of(v.bytes);
+	return is(v, TEXT) ? text(&in) : is(v, FIXED) ? v.bytes : (struct str){ NULL, 0 };
+}
+
+json_t *avro_json(struct avro_value v)
+{
+	struct avro_items all = avro_items(v);
+	struct avro_value item;
+	struct str bytes = avro_text(v);
+	if (bytes.p)
+		return json_stringn_nocheck(bytes.p, bytes.len);
+	if (is(v, NUMBER) || is(v, BOOLEAN))
+		return json_integer(avro_int(v, 0));
+	json_t *j = is(v, RECORD) ? json_object() : is(v, ARRAY) ? json_array() : json_null();
+	for (size_t i = 0; avro_next(&all, &item); i++) {
+		autofree char *id =
+			is(v, RECORD) ? xasprintf("%lld", (long long)v.type->kids[i].id) : NULL;
+		(void)(id ? json_object_set_new(j, id, avro_json(item))
+		          : json_array_append_new(j, avro_json(item)));
+	}
+	return j;
+}
+
+/* == the file ================================================================================================ */
+static int read_head(struct bytes *in, struct avro *a, enum bytes_codec *ret, struct err *err)
+{
+	static const char *const codecs[] = { [BYTES_PLAIN] = "null",
+		                              [BYTES_DEFLATE] = "deflate",
+		                              [BYTES_SNAPPY] = "snappy",
+		                              [BYTES_ZSTD] = "zstandard" };
+	struct str schema = STR_LIT(""), codec = STR_LIT("null");
+	_cleanup_json_ json_t *tree = NULL, *named = json_object();
+	if (!str_eqs(bytes_take(in, 4), "Obj\001"))
+		return err_set(err, -EBADMSG, "it is no Avro file");
+	for (uint64_t n = block(in); n && !in->bad; n = n > 1 ? n - 1 : block(in)) {
+		struct str key = text(in), value = text(in);
+		schema = str_eqs(key, "avro.schema") ? value : schema;
+		codec = str_eqs(key, "avro.codec") ? value : codec;
+	}
+	if (in->bad || data_json_parse(schema, &tree, NULL) < 0 ||
+	    !compile_kids(&(struct compiler){ named, 0 }, tree, 0, &a->root))
+		return err_set(err, -EBADMSG, "the head of the Avro file is damaged or cut");
+	for (*ret = 0; *ret < ARRAY_LEN(codecs); ++*ret)
+		if (str_eqs(codec, codecs[*ret]))
+			return 0;
+	return err_set(err, -EBADMSG, "the Avro codec %.*s is not supported", STR_ARG(codec));
+}
+
+int avro_open(struct str file, struct avro **ret, struct err *err)
+{
+	_cleanup_(avro_closep) struct avro *a = xcalloc(1, sizeof(*a));
+	*a = (struct avro){ .root.kind = ROWS, .data = BUF_INIT(AVRO_BYTES_MAX) };
+	struct bytes in = bytes_of(file);
+	enum bytes_codec codec = BYTES_PLAIN;
+	int rc = read_head(&in, a, &codec, err);
+	struct str sync = bytes_take(&in, SYNC);
+	while (rc == 0 && bytes_left(&in)) {
+		a->rows += (uint64_t)bytes_zigzag(&in);
+		struct str packed = text(&in);
+		packed.len -= codec == BYTES_SNAPPY && packed.len >= CRC ? CRC : 0;
+		if (str_eq(bytes_take(&in, SYNC), sync))
+			rc = bytes_unpack(codec, packed, AVRO_BYTES_MAX, &a->data, err);
+		else
+			(void)bytes_fail(&in);
+	}
+	if (rc < 0)
+		return rc;
+	struct bytes rows = bytes_of(buf_str(&a->data));
+	skip_items(&a->root, a->rows, &rows);
+	if (in.bad || rows.bad || bytes_left(&rows))
+		return err_set(err, -EBADMSG, "the Avro file is damaged or cut");
+	a->data.cap = a->data.len + 1; /* thousands of small ones are kept */
+	a->data.p = xreallocarray(a->data.p, a->data.cap, 1);
+	*ret = TAKE_PTR(a);
+	return 0;
+}

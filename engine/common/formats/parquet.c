@@ -1,0 +1,454 @@
+#include "engine/common/formats/parquet.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "engine/common/formats/bytes.h"
+#include "engine/common/formats/field.h"
+#include "lib/base/mem.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+/* Writers before parquet-mr 1.2.9 leave the dictionary's header out of a chunk's size: every reader reads on. */
+enum { SLACK = 128, DEPTH_MAX = 32 };
+
+/* Types of Thrift's compact protocol. */
+enum {
+	T_TRUE = 1,
+	T_FALSE,
+	T_BYTE,
+	T_I16,
+	T_I32,
+	T_I64,
+	T_DOUBLE,
+	T_BINARY,
+	T_LIST,
+	T_SET,
+	T_MAP,
+	T_STRUCT,
+	T_UUID
+};
+
+static struct str text(struct bytes *in)
+{
+	return bytes_take(in, bytes_varint(in));
+}
+
+/* false at the end of the struct. *id: of the field before, 0 at first. */
+static bool field(struct bytes *in, int64_t *id, int *type)
+{
+	uint8_t head = bytes_one(in);
+	*type = head & 15;
+	if (in->bad || *type == 0)
+		return false;
+	*id = head >> 4 ? *id + (head >> 4) : (int16_t)bytes_zigzag(in);
+	return !in->bad;
+}
+
+/* How many elements follow; each takes a byte at least, so a count is never larger than what is left. */
+static uint64_t list(struct bytes *in, int *type)
+{
+	uint8_t head = bytes_one(in);
+	uint64_t n = head >> 4;
+	*type = head & 15;
+	if (n == 15)
+		n = bytes_varint(in);
+	return n > bytes_left(in) ? bytes_fail(in) : n;
+}
+
+static void skip(struct bytes *in, int type, bool element, int depth);
+
+static void skip_many(struct bytes *in, uint64_t n, int key, int value, int depth)
+{
+	for (uint64_t i = 0; i < n && !in->bad; i++) {
+		if (key)
+			skip(in, key, true, depth);
+		skip(in, value, true, depth);
+	}
+}
+
+static void skip_container(struct bytes *in, int type, int depth)
+{
+	int value = 0, key = 0;
+	uint64_t n;
+	if (type == T_STRUCT) {
+		for (int64_t id = 0; field(in, &id, &value);)
+			skip(in, value, false, depth);
+		return;
+	}
+	if (type == T_MAP) {
+		n = bytes_varint(in);
+		if (n) {
+			uint8_t types = bytes_one(in);
+			key = types >> 4;
+			value = types & 15;
+		}
+		if (n > bytes_left(in))
+			n = bytes_fail(in);
+	} else {
+		n = list(in, &value);
+	}
+	skip_many(in, n, key, value, depth);
+}
+
+static void skip(struct bytes *in, int type, bool element, int depth)
+{
+	int64_t bytes = type == T_DOUBLE ? 8 : type == T_UUID ? 16 : type == T_BYTE ? 1 : 0;
+	switch (type) {
+	case T_TRUE:
+	case T_FALSE: /* a field's value is its type */
+		bytes = element;
+		break;
+	case T_BYTE:
+	case T_DOUBLE:
+	case T_UUID:
+		break;
+	case T_I16:
+	case T_I32:
+	case T_I64:
+		(void)bytes_varint(in);
+		return;
+	case T_BINARY:
+		(void)text(in);
+		return;
+	case T_LIST:
+	case T_SET:
+	case T_MAP:
+	case T_STRUCT:
+		if (depth == DEPTH_MAX)
+			(void)bytes_fail(in);
+		else
+			skip_container(in, type, depth + 1);
+		return;
+	default:
+		(void)bytes_fail(in);
+		return;
+	}
+	if (bytes > in->end - in->p)
+		(void)bytes_fail(in);
+	else
+		in->p += bytes;
+}
+
+/* == the footer ============================================================================================== */
+struct wanted {
+	const char *const *columns;
+	size_t n;
+	bool *found;
+	int64_t file_bytes;
+	bool all; /* it cannot be told */
+	VEC(struct parquet_range) ranges;
+};
+
+struct chunk {
+	struct str column; /* the first name of its path */
+	int64_t at, bytes;
+	int64_t more[3][2]; /* bloom filter, offset index, column index: from, length */
+	bool unreadable;
+};
+
+static void add(struct wanted *w, int64_t at, int64_t bytes)
+{
+	if (at < 0 || bytes < 0 || at > w->file_bytes || bytes > w->file_bytes - at) {
+		w->all = true;
+		return;
+	}
+	int64_t end = (at + bytes + PARQUET_ALIGN - 1) / PARQUET_ALIGN * PARQUET_ALIGN;
+	vec_push(&w->ranges, ((struct parquet_range){ at / PARQUET_ALIGN * PARQUET_ALIGN,
+	                                              end < w->file_bytes ? end : w->file_bytes }));
+}
+
+static struct str first_name(struct bytes *in)
+{
+	int type;
+	uint64_t n = list(in, &type);
+	struct str name = { "", 0 };
+	if (n && type == T_BINARY) {
+		name = text(in);
+		n--;
+	}
+	skip_many(in, n, 0, type, 0);
+	return name;
+}
+
+static void column_meta(struct bytes *in, struct chunk *c)
+{
+	int type;
+	for (int64_t id = 0; field(in, &id, &type);) {
+		bool is_number = type == T_I64 || type == T_I32;
+		if (id == 3 && type == T_LIST) {
+			c->column = first_name(in);
+		} else if (id == 7 && is_number) {
+			c->bytes = bytes_zigzag(in);
+		} else if ((id == 9 || id == 10 || id == 11) && is_number) {
+			int64_t at = bytes_zigzag(in); /* pages begin with the first of these */
+			if (at >= 4 && (!c->at || at < c->at))
+				c->at = at;
+		} else if ((id == 14 || id == 15) && is_number) {
+			c->more[0][id - 14] = bytes_zigzag(in);
+		} else {
+			skip(in, type, false, 0);
+		}
+	}
+}
+
+static void column_chunk(struct bytes *in, struct wanted *w)
+{
+	struct chunk c = { .column = { "", 0 } };
+	int type;
+	for (int64_t id = 0; field(in, &id, &type);) {
+		if (id == 3 && type == T_STRUCT) {
+			column_meta(in, &c);
+		} else if (id >= 4 && id <= 7 && (type == T_I64 || type == T_I32)) {
+			c.more[1 + (id - 4) / 2][id % 2] = bytes_zigzag(in);
+		} else { /* 1: another file; 8, 9: encrypted */
+			c.unreadable = c.unreadable || id == 1 || id == 8 || id == 9;
+			skip(in, type, false, 0);
+		}
+	}
+	for (size_t i = 0; i < w->n; i++) {
+		if (strlen(w->columns[i]) != c.column.len ||
+		    strncasecmp(w->columns[i], c.column.p, c.column.len) != 0)
+			continue;
+		w->found[i] = true;
+		w->all = w->all || c.unreadable || !c.at;
+		add(w, c.at, c.bytes + SLACK < w->file_bytes - c.at ? c.bytes + SLACK : c.bytes);
+		for (size_t k = 0; k < ARRAY_LEN(c.more); k++) {
+			if (c.more[k][0])
+				add(w, c.more[k][0], c.more[k][1]);
+			w->all = w->all || (c.more[k][0] && !c.more[k][1]);
+		}
+		return;
+	}
+}
+
+static void row_group(struct bytes *in, struct wanted *w)
+{
+	int type;
+	for (int64_t id = 0; field(in, &id, &type);) {
+		if (id != 1 || type != T_LIST) {
+			skip(in, type, false, 0);
+			continue;
+		}
+		uint64_t n = list(in, &type);
+		for (uint64_t i = 0; i < n && !in->bad; i++)
+			column_chunk(in, w);
+	}
+}
+
+static void file_meta(struct bytes *in, struct wanted *w)
+{
+	int type;
+	for (int64_t id = 0; field(in, &id, &type);) {
+		if (id != 4 || type != T_LIST) {
+			skip(in, type, false, 0);
+			continue;
+		}
+		uint64_t n = list(in, &type);
+		for (uint64_t i = 0; i < n && !in->bad; i++)
+			row_group(in, w);
+	}
+}
+
+static int by_place(const void *a, const void *b)
+{
+	const struct parquet_range *x = a, *y = b;
+	return x->at < y->at ? -1 : x->at > y->at;
+}
+
+static size_t merge(struct parquet_range *r, size_t n)
+{
+	size_t kept = 0;
+	if (n)
+		qsort(r, n, sizeof(*r), by_place);
+	for (size_t i = 0; i < n; i++) {
+		if (kept && r[i].at <= r[kept - 1].end + PARQUET_NEAR)
+			r[kept - 1].end = r[i].end > r[kept - 1].end ? r[i].end : r[kept - 1].end;
+		else
+			r[kept++] = r[i];
+	}
+	return kept;
+}
+
+int parquet_footer(const char tail[PARQUET_TAIL], int64_t file_bytes, int64_t *ret, struct err *err)
+{
+	const uint8_t *b = (const uint8_t *)tail;
+	int64_t n = PARQUET_TAIL + (int64_t)(b[0] | (uint32_t)b[1] << 8 | (uint32_t)b[2] << 16 |
+	                                     (uint32_t)b[3] << 24);
+	if (memcmp(tail + 4, "PAR1", 4) != 0 || n > file_bytes || n > PARQUET_FOOTER_MAX)
+		return err_set(err, -EBADMSG, "it is no Parquet file, or cut, or encrypted");
+	*ret = n;
+	return 0;
+}
+
+int parquet_ranges(struct str footer, int64_t file_bytes, const char *const *columns, size_t n,
+                   struct parquet_range **ret, size_t *ret_n, struct err *err)
+{
+	struct bytes in = bytes_of(footer);
+	autofree bool *found = xcalloc(n + 1, sizeof(*found));
+	struct wanted w = { .columns = columns, .n = n, .found = found, .file_bytes = file_bytes };
+	file_meta(&in, &w);
+	for (size_t i = 0; i < n; i++)
+		w.all = w.all || !found[i];
+	int rc = in.bad                                             ? -EBADMSG
+	         : w.all || w.ranges.n > (size_t)PARQUET_RANGES_MAX ? PARQUET_ALL
+	                                                            : 0;
+	if (rc != 0) {
+		vec_free(&w.ranges);
+		return rc < 0 ? err_set(err, rc, "the footer of a Parquet file is broken") : rc;
+	}
+	*ret_n = merge(w.ranges.v, w.ranges.n);
+	*ret = w.ranges.v;
+	return 0;
+}
+
+/* == the schema ============================================================================================== */
+enum {
+	PHYSICAL = 1,
+	REPETITION = 3,
+	NAME,
+	CHILDREN,
+	CONVERTED,
+	SCALE,
+	PRECISION,
+	FIELD_ID,
+	LOGICAL,
+	MEMBERS
+};
+enum {
+	REPEATED = 2,
+	CONVERTED_MAP = 1,
+	CONVERTED_PAIR,
+	CONVERTED_LIST,
+	CONVERTED_DECIMAL = 5,
+	LOGICAL_MAP = 2,
+	LOGICAL_LIST
+};
+
+struct element {
+	struct str name;
+	int64_t of[MEMBERS]; /* -1: absent */
+};
+
+static struct element read_element(struct bytes *in)
+{
+	struct element e = { .name = { "", 0 } };
+	int type;
+	memset(e.of, -1, sizeof(e.of));
+	for (int64_t id = 0; field(in, &id, &type);) {
+		if (id == LOGICAL && bytes_left(in))
+			e.of[LOGICAL] = *in->p >> 4; /* which of the union */
+		if (id == NAME && type == T_BINARY)
+			e.name = text(in);
+		else if (id > 0 && id < LOGICAL && type == T_I32)
+			e.of[id] = bytes_zigzag(in);
+		else
+			skip(in, type, false, 0);
+	}
+	return e;
+}
+
+#define NAME_OF(names, i) ((uint64_t)(i) < ARRAY_LEN(names) ? (names)[i] : NULL)
+
+static json_t *leaf(const struct element *e)
+{
+	static const char *const physical[] = { "BOOLEAN", "INTEGER", "BIGINT", "TIMESTAMP",
+		                                "FLOAT",   "DOUBLE",  "BLOB",   "BLOB" };
+	static const char *const converted[] = { "VARCHAR",   [4] = "VARCHAR", [6] = "DATE",
+		                                 "TIME",      "TIME",          "TIMESTAMP",
+		                                 "TIMESTAMP", "SMALLINT",      "INTEGER",
+		                                 "BIGINT",    "HUGEINT",       "TINYINT",
+		                                 "SMALLINT",  [19] = "VARCHAR" };
+	static const char *const logical[] = { [1] = "VARCHAR", [6] = "DATE",  "TIME",
+		                               "TIMESTAMP",     [14] = "UUID", "FLOAT" };
+	char decimal[40];
+	(void)snprintf(decimal, sizeof(decimal), "DECIMAL(%d,%d)", (int)e->of[PRECISION],
+	               e->of[SCALE] < 0 ? 0 : (int)e->of[SCALE]);
+	const char *type = e->of[CONVERTED] == CONVERTED_DECIMAL
+	                           ? decimal
+	                           : NAME_OF(converted, e->of[CONVERTED]);
+	type = type ? type : NAME_OF(logical, e->of[LOGICAL]);
+	type = type ? type : NAME_OF(physical, e->of[PHYSICAL]);
+	return type ? field_new(e->name, type) : NULL;
+}
+
+/* "Lists" and "Maps" of LogicalTypes.md, with the forms of older writers. A repeated kid has come as a list. */
+static json_t *group(const struct element *e, json_t *kids)
+{
+	json_t *item = data_get(kids, "0.fields.0"), *inside = json_object_get(item, "fields");
+	bool wraps = json_array_size(kids) == 1 && data_is(kids, "0.kind", "list");
+	struct str name = str_of(data_text(item, "name"));
+	if (wraps && (e->of[CONVERTED] == CONVERTED_MAP || e->of[CONVERTED] == CONVERTED_PAIR ||
+	              e->of[LOGICAL] == LOGICAL_MAP))
+		return field_new_nested(e->name, "map", json_incref(inside));
+	if (!wraps || (e->of[CONVERTED] != CONVERTED_LIST && e->of[LOGICAL] != LOGICAL_LIST))
+		return field_new_nested(e->name, "struct", json_incref(kids));
+	bool three_levels = data_is(item, "kind", "struct") && json_array_size(inside) == 1 &&
+	                    !str_eqs(name, "array") && !str_ends(name, "_tuple");
+	return field_new_nested(e->name, "list",
+	                        three_levels ? json_incref(inside) : json_pack("[O]", item));
+}
+
+static json_t *read_fields(struct bytes *in, int64_t n, int depth)
+{
+	json_t *fields = json_array();
+	if (depth == DEPTH_MAX)
+		(void)bytes_fail(in);
+	for (; n > 0 && !in->bad; n--) {
+		struct element e = read_element(in);
+		_cleanup_json_ json_t *kids =
+			e.of[CHILDREN] > 0 ? read_fields(in, e.of[CHILDREN], depth + 1) : NULL;
+		json_t *f = kids ? group(&e, kids) : leaf(&e);
+		if (e.of[REPETITION] == REPEATED)
+			f = field_new_nested(e.name, "list", json_pack("[o]", f));
+		if (e.of[FIELD_ID] >= 0)
+			json_object_set_new(f, "id", json_integer(e.of[FIELD_ID]));
+		if (json_array_append_new(fields, f) < 0)
+			(void)bytes_fail(in);
+	}
+	return fields;
+}
+
+int parquet_fields(struct str footer, json_t **ret, struct err *err)
+{
+	struct bytes in = bytes_of(footer);
+	int type;
+	int64_t id = 0;
+	while (field(&in, &id, &type) && id != 2)
+		skip(&in, type, false, 0);
+	(void)list(&in, &type);
+	_cleanup_json_ json_t *fields = read_fields(&in, read_element(&in).of[CHILDREN], 0);
+	if (in.bad || id != 2 || !json_array_size(fields))
+		return err_set(err, -EBADMSG, "the footer of a Parquet file is broken");
+	*ret = TAKE_PTR(fields);
+	return 0;
+}
+
+static bool read_end(int fd, int64_t size, int64_t n, char *to)
+{
+	return n <= size && pread(fd, to, (size_t)n, size - n) == n;
+}
+
+int parquet_footer_bytes(int fd, int64_t size, int64_t *ret, struct err *err)
+{
+	char tail[PARQUET_TAIL] = { 0 };
+	(void)read_end(fd, size, PARQUET_TAIL, tail);
+	return parquet_footer(tail, size, ret, err);
+}
+
+int parquet_footer_read(int fd, int64_t size, struct buf *out, struct err *err)
+{
+	int64_t n = 0;
+	int rc = parquet_footer_bytes(fd, size, &n, err);
+	if (rc < 0)
+		return rc;
+	*out = (struct buf)BUF_INIT(PARQUET_FOOTER_MAX);
+	if (!read_end(fd, size, n, buf_reserve(out, (size_t)n)))
+		return err_errno(err, "the footer of a Parquet file");
+	out->len = (size_t)n - PARQUET_TAIL;
+	return 0;
+}

@@ -1,0 +1,492 @@
+#include "engine/common/types/calendar.h"
+
+#include <string.h>
+
+#include "engine/common/types/value.h"
+#include "lib/base/mem.h"
+
+#define SECOND 1000000LL
+#define DAY (86400 * SECOND)
+
+static int64_t floor_div(int64_t a, int64_t b)
+{
+	return a / b - (a % b < 0);
+}
+
+static int64_t day_of(int64_t moment)
+{
+	return floor_div(moment, DAY);
+}
+
+/* 0 is Monday. */
+static int weekday(int64_t days)
+{
+	return (int)(((days + 3) % 7 + 7) % 7);
+}
+
+/* == units =================================================================================================== */
+struct unit {
+	const char *name;
+	int months;     /* of one */
+	int64_t micros; /* of one, unless months */
+};
+
+static const struct unit units[] = {
+	{ "microsecond", 0, 1 },      { "millisecond", 0, 1000 },
+	{ "second", 0, SECOND },      { "minute", 0, 60 * SECOND },
+	{ "hour", 0, 3600 * SECOND }, { "day", 0, DAY },
+	{ "week", 0, 7 * DAY },       { "month", 1, 0 },
+	{ "quarter", 3, 0 },          { "year", 12, 0 },
+};
+
+static const struct unit *find_unit(struct str name)
+{
+	if (name.len > 1 && (name.p[name.len - 1] | 0x20) == 's')
+		name.len--;
+	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+		if (str_caseeqs(name, units[i].name))
+			return &units[i];
+	}
+	return NULL;
+}
+
+static int64_t months_of(int64_t moment, int64_t *ret_rest)
+{
+	int y, m, d;
+	types_date_of(day_of(moment), &y, &m, &d);
+	*ret_rest = d * DAY + moment - day_of(moment) * DAY;
+	return (int64_t)y * 12 + m - 1;
+}
+
+bool types_units_between(struct str unit, int64_t from, int64_t to, int64_t *ret)
+{
+	const struct unit *u = find_unit(unit);
+	int64_t a, b;
+	if (!u)
+		return false;
+	if (!u->months) {
+		*ret = (to - from) / u->micros;
+		return true;
+	}
+	int64_t n = months_of(to, &b) - months_of(from, &a);
+	n += n > 0 && b < a ? -1 : n < 0 && b > a ? 1 : 0;
+	*ret = n / u->months;
+	return true;
+}
+
+bool types_slice(int64_t moment, int64_t n, struct str unit, bool end, int64_t *ret)
+{
+	const struct unit *u = find_unit(unit);
+	int64_t first = 0, last = 0, rest;
+	if (!u || n <= 0 || !types_day_of(1, 1, 1, &first) || !types_day_of(9999, 12, 31, &last) ||
+	    moment < first * DAY)
+		return false;
+	if (u->months) {
+		int64_t months = months_of(moment, &rest) - 12, step = n * u->months;
+		months = (months / step + end) * step + 12;
+		return months / 12 <= 9999 && types_day_of(months / 12, months % 12 + 1, 1, ret) &&
+		       ((*ret *= DAY), true);
+	}
+	int64_t past = moment - first * DAY, step;
+	if (__builtin_mul_overflow(n, u->micros, &step))
+		step = INT64_MAX / 2;
+	past = past / step * step;
+	if (end && __builtin_add_overflow(past, step, &past))
+		return false;
+	*ret = first * DAY + past;
+	return *ret < (last + 1) * DAY;
+}
+
+/* == weeks =================================================================================================== */
+int types_week(int64_t moment, int mode, int *ret_year)
+{
+	bool monday = mode & 1, whole_year = mode & 2, four_days = mode & 4;
+	int64_t days = day_of(moment), new_year = 0;
+	int y, m, d;
+	/* MySQL's third flag means the other thing when weeks begin on Sunday. */
+	bool first_weekday = monday ? four_days : !four_days;
+	types_date_of(days, &y, &m, &d);
+	for (int year = y + whole_year; year >= y - whole_year; year--) {
+		(void)types_day_of(year, 1, 1, &new_year);
+		int before =
+			(weekday(new_year) + !monday) % 7; /* days that its week has before it */
+		int64_t first = new_year - before;
+		if (first_weekday ? before != 0 : before > 3)
+			first += 7;
+		if (days < first)
+			continue;
+		*ret_year = year;
+		return (int)((days - first) / 7 + 1);
+	}
+	*ret_year = y;
+	return 0; /* before the first week */
+}
+
+static const char *const day_names[] = { "Monday", "Tuesday",  "Wednesday", "Thursday",
+	                                 "Friday", "Saturday", "Sunday" };
+static const char *const month_names[] = { "January",   "February", "March",    "April",
+	                                   "May",       "June",     "July",     "August",
+	                                   "September", "October",  "November", "December" };
+
+bool types_weekday_near(int64_t moment, struct str name, bool after, int64_t *ret)
+{
+	for (int i = 0; i < 7; i++) {
+		bool is = str_eqs(name, day_names[i]) ||
+		          ((name.len == 2 || name.len == 3) &&
+		           memcmp(name.p, day_names[i], name.len) == 0);
+		if (!is)
+			continue;
+		int64_t days = day_of(moment);
+		int ahead = (i - weekday(days) + 7) % 7;
+		*ret = (after ? days + (ahead ? ahead : 7) : days - (ahead ? 7 - ahead : 7)) * DAY;
+		return true;
+	}
+	return false;
+}
+
+bool types_is_moment(int64_t moment)
+{
+	int year, month, day;
+	types_date_of(day_of(moment), &year, &month, &day);
+	return year >= 0 && year <= 9999;
+}
+
+bool types_make_day(int64_t year, int64_t n, int64_t *ret)
+{
+	int64_t first;
+	if (year < 0 || year > 9999 || n < 1 || n > 366 || !types_day_of((int)year, 1, 1, &first))
+		return false;
+	int found, month, day;
+	types_date_of(first + n - 1, &found, &month, &day);
+	*ret = (first + n - 1) * DAY;
+	return found == year;
+}
+
+/* == formats ================================================================================================= */
+struct moment {
+	int year, month, day, hour, minute, second, micro;
+	int64_t days, all;
+};
+
+static struct moment parts_of(int64_t moment)
+{
+	struct moment t = { .days = day_of(moment), .all = moment };
+	int64_t rest = moment - t.days * DAY, s = rest / SECOND;
+	types_date_of(t.days, &t.year, &t.month, &t.day);
+	t.hour = (int)(s / 3600);
+	t.minute = (int)(s / 60 % 60);
+	t.second = (int)(s % 60);
+	t.micro = (int)(rest % SECOND);
+	return t;
+}
+
+static void put_ordinal(int n, struct buf *out)
+{
+	static const char *const endings[] = { "th", "st", "nd", "rd" };
+	int last = n % 100 / 10 == 1 || n % 10 > 3 ? 0 : n % 10;
+	(void)buf_addf(out, "%d%s", n, endings[last]);
+}
+
+static int half_day_hour(const struct moment *t)
+{
+	return (t->hour + 11) % 12 + 1;
+}
+
+static void put_week(const struct moment *t, char letter, struct buf *out)
+{
+	static const struct {
+		char letter;
+		int mode;
+		bool year;
+	} weeks[] = { { 'U', 0, false }, { 'u', 1, false }, { 'V', 2, false },
+		      { 'v', 3, false }, { 'X', 2, true },  { 'x', 3, true } };
+	for (size_t i = 0; i < ARRAY_LEN(weeks); i++) {
+		int year, week = types_week(t->all, weeks[i].mode, &year);
+		if (weeks[i].letter == letter)
+			(void)buf_addf(out, weeks[i].year ? "%04d" : "%02d",
+			               weeks[i].year ? year : week);
+	}
+}
+
+/* Letters that are one number; false: another one. */
+static bool put_number(const struct moment *t, char letter, struct buf *out)
+{
+	int64_t new_year = 0;
+	(void)types_day_of(t->year, 1, 1, &new_year);
+	const struct {
+		char letter, width;
+		int value;
+	} numbers[] = {
+		{ 'Y', 4, t->year },
+		{ 'y', 2, t->year % 100 },
+		{ 'm', 2, t->month },
+		{ 'c', 1, t->month },
+		{ 'd', 2, t->day },
+		{ 'e', 1, t->day },
+		{ 'H', 2, t->hour },
+		{ 'k', 1, t->hour },
+		{ 'h', 2, half_day_hour(t) },
+		{ 'I', 2, half_day_hour(t) },
+		{ 'l', 1, half_day_hour(t) },
+		{ 'i', 2, t->minute },
+		{ 's', 2, t->second },
+		{ 'S', 2, t->second },
+		{ 'f', 6, t->micro },
+		{ TYPES_MILLIS[1], 3, t->micro / 1000 },
+		{ 'j', 3, (int)(t->days - new_year + 1) },
+		{ 'w', 1, (weekday(t->days) + 1) % 7 },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+		if (numbers[i].letter == letter) {
+			(void)buf_addf(out, "%0*d", numbers[i].width, numbers[i].value);
+			return true;
+		}
+	}
+	return false;
+}
+
+static void put_letter(const struct moment *t, char letter, struct buf *out)
+{
+	const char *half = t->hour < 12 ? "AM" : "PM";
+	if (put_number(t, letter, out))
+		return;
+	switch (letter) {
+	case 'a':
+	case 'W':
+		(void)buf_addf(out, "%.*s", letter == 'a' ? 3 : 9, day_names[weekday(t->days)]);
+		return;
+	case 'b':
+	case 'M':
+		(void)buf_addf(out, "%.*s", letter == 'b' ? 3 : 9, month_names[t->month - 1]);
+		return;
+	case 'D':
+		put_ordinal(t->day, out);
+		return;
+	case 'p':
+		(void)buf_adds(out, half);
+		return;
+	case 'r':
+		(void)buf_addf(out, "%02d:%02d:%02d %s", half_day_hour(t), t->minute, t->second,
+		               half);
+		return;
+	case 'T':
+		(void)buf_addf(out, "%02d:%02d:%02d", t->hour, t->minute, t->second);
+		return;
+	case 'U':
+	case 'u':
+	case 'V':
+	case 'v':
+	case 'X':
+	case 'x':
+		put_week(t, letter, out);
+		return;
+	default:
+		(void)buf_addc(out, letter);
+	}
+}
+
+/* Java's spelling of three common formats, as StarRocks takes it. */
+static struct str mysql_format(struct str format)
+{
+	static const char *const same[][2] = { { "yyyyMMdd", "%Y%m%d" },
+		                               { "yyyy-MM-dd", "%Y-%m-%d" },
+		                               { "yyyy-MM-dd HH:mm:ss", "%Y-%m-%d %H:%i:%s" } };
+	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
+		if (str_eqs(format, same[i][0]))
+			return str_of(same[i][1]);
+	}
+	return format;
+}
+
+void types_format(int64_t moment, struct str format, struct buf *out)
+{
+	const struct moment t = parts_of(moment);
+	format = mysql_format(format);
+	for (size_t i = 0; i < format.len; i++) {
+		if (format.p[i] == '%' && i + 1 < format.len)
+			put_letter(&t, format.p[++i], out);
+		else
+			(void)buf_addc(out, format.p[i]);
+	}
+}
+
+/* == reading ================================================================================================= */
+struct reading {
+	struct str text;
+	int year, month, day, hour, minute, second, micro;
+	int weekday, week, year_day; /* -1: not said */
+	bool sunday;                 /* of week */
+	int afternoon;               /* 1: PM; 0: AM; -1: not said */
+	bool half;                   /* hours of 1 to 12 */
+};
+
+static void skip_blanks(struct str *s)
+{
+	while (s->len && (*s->p == ' ' || (*s->p >= '\t' && *s->p <= '\r')))
+		*s = (struct str){ s->p + 1, s->len - 1 };
+}
+
+static bool read_digits(struct reading *r, size_t max, int *ret)
+{
+	size_t n = 0;
+	int v = 0;
+	for (; n < max && n < r->text.len && r->text.p[n] >= '0' && r->text.p[n] <= '9'; n++)
+		v = v * 10 + r->text.p[n] - '0';
+	r->text = (struct str){ r->text.p + n, r->text.len - n };
+	*ret = v;
+	return n > 0;
+}
+
+/* The number of the name that the text begins with, whole or its first three letters. */
+static bool read_name(struct reading *r, const char *const *names, size_t n, bool brief, int *ret)
+{
+	for (size_t i = 0; i < n; i++) {
+		size_t len = brief ? 3 : strlen(names[i]);
+		struct str head = { r->text.p, r->text.len < len ? r->text.len : len };
+		if (!str_caseeq(head, (struct str){ names[i], len }))
+			continue;
+		r->text = (struct str){ r->text.p + len, r->text.len - len };
+		*ret = (int)i;
+		return true;
+	}
+	return false;
+}
+
+static bool read_half(struct reading *r)
+{
+	static const char *const halves[] = { "AM", "PM" };
+	r->half = true;
+	return read_name(r, halves, ARRAY_LEN(halves), false, &r->afternoon);
+}
+
+static bool read_micro(struct reading *r)
+{
+	size_t before = r->text.len;
+	bool any = read_digits(r, 6, &r->micro);
+	for (size_t n = before - r->text.len; n < 6; n++)
+		r->micro *= 10;
+	return any;
+}
+
+static bool read_letter(struct reading *r, char letter);
+
+static bool read_format(struct reading *r, struct str format)
+{
+	for (size_t i = 0; i < format.len && r->text.len; i++) {
+		skip_blanks(&r->text);
+		if (!r->text.len)
+			break;
+		if (format.p[i] == '%' && i + 1 < format.len) {
+			if (!read_letter(r, format.p[++i]))
+				return false;
+		} else if (format.p[i] != ' ') {
+			if (*r->text.p != format.p[i])
+				return false;
+			r->text = (struct str){ r->text.p + 1, r->text.len - 1 };
+		}
+	}
+	return true;
+}
+
+static bool read_number(struct reading *r, char letter, bool *ret_known)
+{
+	const struct {
+		char letter, width;
+		int *to;
+	} numbers[] = { { 'Y', 4, &r->year },   { 'm', 2, &r->month },    { 'c', 2, &r->month },
+		        { 'd', 2, &r->day },    { 'e', 2, &r->day },      { 'H', 2, &r->hour },
+		        { 'k', 2, &r->hour },   { 'h', 2, &r->hour },     { 'I', 2, &r->hour },
+		        { 'l', 2, &r->hour },   { 'i', 2, &r->minute },   { 's', 2, &r->second },
+		        { 'S', 2, &r->second }, { 'j', 3, &r->year_day }, { 'w', 1, &r->weekday },
+		        { 'V', 2, &r->week },   { 'v', 2, &r->week },     { 'U', 2, &r->week },
+		        { 'u', 2, &r->week },   { 'X', 4, &r->year },     { 'x', 4, &r->year } };
+	*ret_known = true;
+	for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+		if (numbers[i].letter == letter)
+			return read_digits(r, (size_t)numbers[i].width, numbers[i].to);
+	}
+	*ret_known = false;
+	return false;
+}
+
+/* AM and PM may be missing. */
+static bool read_half_day_time(struct reading *r)
+{
+	if (!read_format(r, STR_LIT("%I:%i:%S")))
+		return false;
+	struct reading ahead = *r;
+	if (ahead.text.len && read_format(&ahead, STR_LIT(" %p")))
+		*r = ahead;
+	return true;
+}
+
+static bool read_letter(struct reading *r, char letter)
+{
+	bool known, brief = letter == 'a' || letter == 'b';
+	bool good = read_number(r, letter, &known);
+	r->half = r->half || letter == 'h' || letter == 'I' || letter == 'l';
+	r->sunday = r->sunday || letter == 'V' || letter == 'U';
+	if (known) {
+		if (letter == 'w' && good)
+			r->weekday = (r->weekday + 6) % 7;
+		return good;
+	}
+	switch (letter) {
+	case 'y':
+		good = read_digits(r, 2, &r->year);
+		r->year += r->year < 70 ? 2000 : 1900;
+		return good;
+	case '\003': /* TYPES_MILLIS */
+	case 'f':
+		return read_micro(r);
+	case 'p':
+		return read_half(r);
+	case 'a':
+	case 'W':
+		return read_name(r, day_names, ARRAY_LEN(day_names), brief, &r->weekday);
+	case 'b':
+	case 'M':
+		good = read_name(r, month_names, ARRAY_LEN(month_names), brief, &r->month);
+		r->month++;
+		return good;
+	case 'T':
+		return read_format(r, STR_LIT("%H:%i:%S"));
+	case 'r':
+		return read_half_day_time(r);
+	default:
+		return false;
+	}
+}
+
+/* The day that year, month and day say, or a number in the year, or a week and its day. */
+static bool day_read(const struct reading *r, int64_t *ret)
+{
+	if (r->year_day > 0 && types_day_of(r->year, 1, 1, ret)) {
+		*ret += r->year_day - 1;
+		return r->year_day <= 366;
+	}
+	if (r->week < 0 || r->weekday < 0)
+		return types_day_of(r->year, r->month, r->day, ret);
+	if (!types_day_of(r->year, 1, 1, ret) || r->week > 53)
+		return false;
+	int before = (weekday(*ret) + r->sunday) % 7;
+	*ret += (r->sunday ? before != 0 : before > 3) ? 7 - before : -before;
+	*ret += 7LL * (r->week - 1) + (r->weekday + r->sunday) % 7;
+	return true;
+}
+
+bool types_parse_time(struct str text, struct str format, int64_t *ret)
+{
+	struct reading r = {
+		.text = text, .weekday = -1, .week = -1, .year_day = -1, .afternoon = -1
+	};
+	int64_t days;
+	if (!read_format(&r, mysql_format(format)) || (r.half && (r.hour < 1 || r.hour > 12)))
+		return false;
+	if (r.half)
+		r.hour = r.hour % 12 + (r.afternoon == 1 ? 12 : 0);
+	if (r.hour > 23 || r.minute > 59 || r.second > 59 || !day_read(&r, &days))
+		return false;
+	*ret = days * DAY + ((r.hour * 60LL + r.minute) * 60 + r.second) * SECOND + r.micro;
+	return true;
+}

@@ -1,0 +1,298 @@
+/* Functions of texts and times (engine/common/types/text.h, calendar.h), row by row. */
+#include <string.h>
+#include <zlib.h>
+
+#include "engine/executor/functions/values.h"
+#include "engine/common/tally/ndv.h"
+#include "engine/common/types/calendar.h"
+#include "engine/common/types/text.h"
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
+
+enum { FORMAT_MAX = 128, NUMBER_MAX = 72, PADDED_MAX = 1024 * 1024 };
+
+typedef const struct duck_vector *vectors;
+
+static int64_t number(vectors v, size_t i, idx_t at)
+{
+	return ((int64_t *)v[i].data)[at];
+}
+
+static bool put(vectors out, idx_t at, int64_t value)
+{
+	((int64_t *)out->data)[at] = value;
+	return true;
+}
+
+static bool put_buf(vectors out, idx_t at, const struct buf *b)
+{
+	return !b->overflow && duck_put_text(out, at, (struct str){ buf_cstr(b), b->len });
+}
+
+/* == times =================================================================================================== */
+static bool units(vectors v, idx_t at, vectors out)
+{
+	return types_units_between(duck_text_at(&v[0], at), number(v, 1, at), number(v, 2, at),
+	                           &((int64_t *)out->data)[at]);
+}
+
+static bool week(vectors v, idx_t at, vectors out)
+{
+	int year;
+	return put(out, at, types_week(number(v, 0, at), (int)number(v, 1, at) & 7, &year));
+}
+
+static bool yearweek(vectors v, idx_t at, vectors out)
+{
+	int year, n = types_week(number(v, 0, at), ((int)number(v, 1, at) & 7) | 2, &year);
+	return put(out, at, year * 100LL + n);
+}
+
+/* StarRocks' texts of dates have at most 128 bytes. */
+static bool format(vectors v, idx_t at, vectors out)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(FORMAT_MAX);
+	struct str how = duck_text_at(&v[1], at);
+	if (!how.len)
+		return false;
+	types_format(number(v, 0, at), how, &text);
+	return put_buf(out, at, &text);
+}
+
+static bool parse_time(vectors v, idx_t at, vectors out)
+{
+	return types_parse_time(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
+	                        &((int64_t *)out->data)[at]);
+}
+
+static bool weekday_near(vectors v, idx_t at, bool after, vectors out)
+{
+	struct str name = duck_text_at(&v[1], at);
+	int64_t *ret = &((int64_t *)out->data)[at];
+	if (!types_weekday_near(number(v, 0, at), name, after, ret))
+		return duck_refuse("%.*s not supported in %s dow_string", STR_ARG(name),
+		                   after ? "next_day" : "previous_day");
+	return types_is_moment(*ret);
+}
+
+static bool next_day(vectors v, idx_t at, vectors out)
+{
+	return weekday_near(v, at, true, out);
+}
+
+static bool previous_day(vectors v, idx_t at, vectors out)
+{
+	return weekday_near(v, at, false, out);
+}
+
+static bool make_day(vectors v, idx_t at, vectors out)
+{
+	return types_make_day(number(v, 0, at), number(v, 1, at), &((int64_t *)out->data)[at]);
+}
+
+#define FIRST_MOMENT (-719162LL * 86400 * 1000000) /* of the year 1 */
+
+static bool slice(vectors v, idx_t at, vectors out)
+{
+	bool end = str_eqs(duck_text_at(&v[3], at), "ceil");
+	if (number(v, 0, at) < FIRST_MOMENT)
+		return duck_refuse("time used with time_slice can't before 0001-01-01 00:00:00");
+	return types_slice(number(v, 0, at), number(v, 1, at), duck_text_at(&v[2], at), end,
+	                   &((int64_t *)out->data)[at]);
+}
+
+/* Seconds as "-12:34:56"; hours may be more than a day's. */
+static bool clock_text(int64_t seconds, vectors out, idx_t at)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(NUMBER_MAX);
+	int64_t s = seconds < 0 ? -seconds : seconds;
+	(void)buf_addf(&text, "%s%02lld:%02lld:%02lld", seconds < 0 ? "-" : "",
+	               (long long)(s / 3600), (long long)(s / 60 % 60), (long long)(s % 60));
+	return put_buf(out, at, &text);
+}
+
+static bool time_between(vectors v, idx_t at, vectors out)
+{
+	return clock_text((number(v, 0, at) - number(v, 1, at)) / 1000000, out, at);
+}
+
+static bool seconds_text(vectors v, idx_t at, vectors out)
+{
+	return clock_text(number(v, 0, at), out, at);
+}
+
+/* == texts =================================================================================================== */
+static bool split_part(vectors v, idx_t at, vectors out)
+{
+	struct str part;
+	return types_split_part(duck_text_at(&v[0], at), duck_text_at(&v[1], at), number(v, 2, at),
+	                        &part) &&
+	       duck_put_text(out, at, part);
+}
+
+static bool substring_index(vectors v, idx_t at, vectors out)
+{
+	return duck_put_text(out, at,
+	                     types_substring_index(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
+	                                           number(v, 2, at)));
+}
+
+static bool locate(vectors v, idx_t at, vectors out)
+{
+	return put(
+		out, at,
+		types_locate(duck_text_at(&v[0], at), duck_text_at(&v[1], at), number(v, 2, at)));
+}
+
+static bool locate_nth(vectors v, idx_t at, vectors out)
+{
+	return put(out, at,
+	           types_locate_nth(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
+	                            number(v, 2, at)));
+}
+
+static bool murmur(vectors v, idx_t at, vectors out)
+{
+	return put(out, at, types_murmur(duck_text_at(&v[0], at), (uint32_t)number(v, 1, at)));
+}
+
+static bool substring(vectors v, idx_t at, vectors out)
+{
+	return duck_put_text(
+		out, at,
+		types_substring(duck_text_at(&v[0], at), number(v, 1, at), number(v, 2, at)));
+}
+
+static bool ngrams(vectors v, idx_t at, vectors out)
+{
+	if (number(v, 2, at) <= 0)
+		return duck_refuse("ngram search's third parameter must be a positive number");
+	/* StarRocks computes it as a FLOAT. */
+	((double *)out->data)[at] =
+		(double)(float)types_ngrams(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
+	                                    number(v, 2, at), number(v, 3, at) != 0);
+	return true;
+}
+
+/* == HLL: a register's number and the run that it has seen, as one number ====================================== */
+enum { HLL_BITS = 14, HLL_RUNS = 64, HLL_RUN_MAX = 64 - HLL_BITS + 1 };
+
+static uint64_t hash(struct str text)
+{
+	uint64_t h = 0xcbf29ce484222325ULL;
+	for (size_t i = 0; i < text.len; i++)
+		h = (h ^ (unsigned char)text.p[i]) * 0x100000001b3ULL;
+	h = (h ^ h >> 33) * 0xff51afd7ed558ccdULL;
+	h = (h ^ h >> 33) * 0xc4ceb9fe1a85ec53ULL;
+	return h ^ h >> 33;
+}
+
+static bool hll_code(vectors v, idx_t at, vectors out)
+{
+	uint64_t h = hash(duck_text_at(&v[0], at)), rest = h << HLL_BITS;
+	int run = rest ? __builtin_clzll(rest) + 1 : HLL_RUN_MAX;
+	return put(out, at, (int64_t)(h >> (64 - HLL_BITS)) * HLL_RUNS + run);
+}
+
+/* Of codes with commas between them. */
+static bool hll_count(vectors v, idx_t at, vectors out)
+{
+	autofree uint8_t *runs = xcalloc(1 << HLL_BITS, 1);
+	unsigned with[HLL_RUN_MAX + 1] = { 0 };
+	struct str rest = duck_text_at(&v[0], at), code;
+	uint64_t n;
+	while (rest.len && str_split(&rest, ',', &code)) {
+		if (str_to_u64(code, &n) < 0 || n >> (HLL_BITS + 6) || n % HLL_RUNS > HLL_RUN_MAX)
+			return false;
+		if (runs[n / HLL_RUNS] < n % HLL_RUNS)
+			runs[n / HLL_RUNS] = (uint8_t)(n % HLL_RUNS);
+	}
+	for (size_t i = 0; i < 1 << HLL_BITS; i++)
+		with[runs[i]]++;
+	double count = with[0] == 1 << HLL_BITS
+	                       ? 0
+	                       : tally_registers_count(with, HLL_RUN_MAX, 1 << HLL_BITS);
+	return put(out, at, (int64_t)(count + 0.5));
+}
+
+static bool find_in_set(vectors v, idx_t at, vectors out)
+{
+	return put(out, at, types_find_in_set(duck_text_at(&v[0], at), duck_text_at(&v[1], at)));
+}
+
+static bool compare(vectors v, idx_t at, vectors out)
+{
+	struct str a = duck_text_at(&v[0], at), b = duck_text_at(&v[1], at);
+	int order = memcmp(a.p, b.p, a.len < b.len ? a.len : b.len);
+	if (!order)
+		order = a.len < b.len ? -1 : a.len > b.len;
+	return put(out, at, order < 0 ? -1 : order > 0);
+}
+
+static bool pad(vectors v, idx_t at, bool left, vectors out)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(PADDED_MAX);
+	return types_pad(duck_text_at(&v[0], at), number(v, 1, at), duck_text_at(&v[2], at), left,
+	                 &text) &&
+	       put_buf(out, at, &text);
+}
+
+static bool pad_left(vectors v, idx_t at, vectors out)
+{
+	return pad(v, at, true, out);
+}
+
+static bool pad_right(vectors v, idx_t at, vectors out)
+{
+	return pad(v, at, false, out);
+}
+
+static bool conv(vectors v, idx_t at, vectors out)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(NUMBER_MAX);
+	return types_conv(duck_text_at(&v[0], at), number(v, 1, at), number(v, 2, at), &text) &&
+	       put_buf(out, at, &text);
+}
+
+static bool crc_32(vectors v, idx_t at, vectors out)
+{
+	struct str text = duck_text_at(&v[0], at);
+	return put(out, at, (int64_t)crc32(0, (const Bytef *)text.p, (uInt)text.len));
+}
+
+#define TEXT DUCKDB_TYPE_VARCHAR
+#define WHOLE DUCKDB_TYPE_BIGINT
+#define TIME DUCKDB_TYPE_TIMESTAMP
+
+duckdb_state duck_calls_register(duckdb_connection con)
+{
+	static const struct duck_function functions[] = {
+		{ "roost_units", units, WHOLE, { TEXT, TIME, TIME } },
+		{ "roost_week", week, WHOLE, { TIME, WHOLE } },
+		{ "roost_yearweek", yearweek, WHOLE, { TIME, WHOLE } },
+		{ "roost_format", format, TEXT, { TIME, TEXT } },
+		{ "roost_parse_time", parse_time, TIME, { TEXT, TEXT } },
+		{ "roost_make_day", make_day, TIME, { WHOLE, WHOLE } },
+		{ "roost_next_day", next_day, TIME, { TIME, TEXT } },
+		{ "roost_previous_day", previous_day, TIME, { TIME, TEXT } },
+		{ "roost_slice", slice, TIME, { TIME, WHOLE, TEXT, TEXT } },
+		{ "roost_time_between", time_between, TEXT, { TIME, TIME } },
+		{ "roost_seconds_text", seconds_text, TEXT, { WHOLE } },
+		{ "roost_split_part", split_part, TEXT, { TEXT, TEXT, WHOLE } },
+		{ "roost_substring_index", substring_index, TEXT, { TEXT, TEXT, WHOLE } },
+		{ "roost_locate", locate, WHOLE, { TEXT, TEXT, WHOLE } },
+		{ "roost_hll_code", hll_code, WHOLE, { TEXT } },
+		{ "roost_hll_count", hll_count, WHOLE, { TEXT } },
+		{ "roost_substring", substring, TEXT, { TEXT, WHOLE, WHOLE } },
+		{ "roost_locate_nth", locate_nth, WHOLE, { TEXT, TEXT, WHOLE } },
+		{ "roost_murmur", murmur, WHOLE, { TEXT, WHOLE } },
+		{ "roost_ngrams", ngrams, DUCKDB_TYPE_DOUBLE, { TEXT, TEXT, WHOLE, WHOLE } },
+		{ "roost_find_in_set", find_in_set, WHOLE, { TEXT, TEXT } },
+		{ "roost_compare", compare, WHOLE, { TEXT, TEXT } },
+		{ "roost_lpad", pad_left, TEXT, { TEXT, WHOLE, TEXT } },
+		{ "roost_rpad", pad_right, TEXT, { TEXT, WHOLE, TEXT } },
+		{ "roost_conv", conv, TEXT, { TEXT, WHOLE, WHOLE } },
+		{ "roost_crc32", crc_32, WHOLE, { TEXT } },
+	};
+	return duck_functions_add(con, functions, ARRAY_LEN(functions));
+}

@@ -1,0 +1,33 @@
+/* Rowset files, attached read-only and kept so between tasks.
+ *
+ * Thread: any. A file is known by path, inode, size and time, so a path that is used again is another file.
+ * Limits: DUCK_ATTACH_IDLE databases stay attached without a user; the one that was used longest ago goes first. One
+ * whose file was deleted holds its bytes on the disk, until it is found out while others are attached. */
+#ifndef ROOST_ENGINE_DUCK_ATTACH_H
+#define ROOST_ENGINE_DUCK_ATTACH_H
+
+#include "engine/executor/runtime/db.h"
+#include "engine/executor/types/types.h"
+
+enum { DUCK_ATTACH_IDLE = 1024 };
+
+struct duck_attach;
+struct duck_attached; /* one use of a database */
+
+struct duck_attach *duck_attach_new(void);
+void duck_attach_free(struct duck_attach *a);
+/* -ENOENT when the file is not there. */
+int duck_attach_use(struct duck_session *s, const char *path, struct duck_attached **ret,
+                    struct err *err);
+/* Whether its table t has these columns as they are wanted. Asked for the first use alone it says no, for a look costs as much
+ * as casts do. */
+bool duck_attached_has(struct duck_session *s, struct duck_attached *d,
+                       const struct duck_columns *wanted);
+/* After duck_attached_has() said yes: whether they are its table's first ones, in the same order, and how many rows it has. */
+bool duck_attached_begins(const struct duck_attached *d, const struct duck_columns *wanted);
+int64_t duck_attached_rows(const struct duck_attached *d);
+const char *duck_attached_name(const struct duck_attached *d);
+void duck_attach_drop(struct duck_session *s, struct duck_attached *d);
+size_t duck_attach_count(struct duck_attach *a);
+
+#endif

@@ -1,0 +1,22 @@
+/* Inside engine/executor: the inputs of a task become tables with the names that its fragment uses.
+ *
+ * Thread: the task's. */
+#ifndef ROOST_ENGINE_DUCK_INPUT_H
+#define ROOST_ENGINE_DUCK_INPUT_H
+
+#include "engine/executor/runtime/task.h"
+
+int duck_input(struct duck_task *t, const json_t *input, struct err *err);
+/* A file of an input: a text, or an object with its path; and rpc.h's FORMs of its columns, or NULL. */
+const char *duck_file_path(const json_t *file);
+const json_t *duck_file_forms(const json_t *input, const json_t *file);
+/* Column i of a file that has these forms, as the input has it. */
+void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t i,
+                     const json_t *forms);
+/* After the inputs: a fragment that wants the first rows of a large one is told where they end. */
+int duck_top(struct duck_task *t, struct err *err);
+/* kind "file": reads it into a temporary table, counts and holds back the bad rows (t->load). */
+int duck_input_file(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                    struct err *err);
+
+#endif

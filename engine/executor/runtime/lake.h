@@ -1,0 +1,38 @@
+/* Files of external tables as SQL: read as the table has its columns now, and written as Iceberg wants them.
+ *
+ * Thread: the task's. Types of FIELDs (formats/field.h) are parsed before they enter a statement, like all others. */
+#ifndef ROOST_ENGINE_DUCK_LAKE_H
+#define ROOST_ENGINE_DUCK_LAKE_H
+
+#include "engine/executor/runtime/task.h"
+
+/* An input of the kind "lake". */
+int duck_lake_input(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                    struct buf *sql, struct err *err);
+
+/* lake_value.c: the table's `field` made of the expression `from`; malloc'd. */
+struct duck_lake_source {
+	const json_t *zone;     /* the session's: a name, or seconds east of UTC */
+	const json_t *stored;   /* the FIELD in the file; NULL: from is text, or JSON */
+	const char *delimiters; /* of a text's items, by level; NULL: it is JSON */
+	int depth;
+};
+char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);
+char *duck_lake_member(const char *object, const char *name); /* of JSON, in any case */
+char *duck_lake_cast(const char *how, const char *from, const json_t *field);
+char *duck_lake_zoned(const char *from, const json_t *zone, bool to_utc);
+char *duck_quoted(const char *text, char quote);
+
+/* lake_write.c, by an output's "lake": the columns as files have them; a row's partition as a JSON array; COPY's option. */
+void duck_lake_select(struct buf *sql, const json_t *lake);
+void duck_lake_part(struct buf *sql, const json_t *lake);
+void duck_lake_ids(struct buf *sql, const json_t *fields);
+/* Gives {path} its "bounds". */
+int duck_lake_bounds(struct duck_task *t, json_t *object, struct err *err);
+duckdb_state duck_lake_register(duckdb_connection con);
+
+/* orc.c: roost_orc([path…]), of files with the same columns, and file_index. */
+duckdb_state duck_orc_register(duckdb_connection con);
+int duck_orc_fields(const char *path, json_t **ret, struct err *err);
+
+#endif

@@ -1,0 +1,198 @@
+#include "engine/executor/runtime/merge.h"
+
+#include "engine/executor/runtime/input.h"
+#include "lib/data/json.h"
+
+/* So many rowsets after the largest are looked at one by one, more in one go. */
+enum { FEW = 4 };
+
+struct merge {
+	struct buf *sql;
+	const struct duck_columns *columns;
+	const json_t *keys, *how; /* names; column -> function, or NULL: the last row wins */
+	const struct duck_piece *pieces;
+	size_t n, seen;
+	bool keep; /* keys that are gone are rows, too */
+};
+
+static void add_name(struct buf *sql, const char *before, const char *name)
+{
+	(void)buf_adds(sql, before);
+	duck_ident(sql, name);
+}
+
+static void add_keys(struct merge *m, const char *before)
+{
+	size_t i;
+	json_t *key;
+	json_array_foreach((json_t *)(uintptr_t)m->keys, i, key)
+	{
+		(void)buf_adds(m->sql, i ? ", " : "");
+		add_name(m->sql, before, json_string_value(key));
+	}
+}
+
+static void add_seen(struct merge *m, const char *before)
+{
+	for (size_t i = 0; i < m->seen; i++) {
+		(void)buf_adds(m->sql, i ? ", " : "");
+		add_name(m->sql, before, m->columns->v[i].name);
+	}
+}
+
+/* SELECT the columns, or the keys alone, and whether the row is there, FROM the piece. */
+static void add_piece(struct merge *m, size_t at, bool only_keys)
+{
+	const struct duck_piece *p = &m->pieces[at];
+	bool any = false;
+	(void)buf_adds(m->sql, "SELECT ");
+	for (size_t i = 0; i < m->columns->n; i++) {
+		const char *name = m->columns->v[i].name;
+		if (only_keys ? !data_has(m->keys, name) : strcmp(name, "__op") == 0)
+			continue;
+		(void)buf_adds(m->sql, any ? ", " : "");
+		duck_file_value(m->sql, m->columns, i, p->forms);
+		add_name(m->sql, " AS ", name);
+		any = true;
+	}
+	if (!only_keys)
+		(void)buf_addf(m->sql, ", %s AS " DUCK_OP ", %zu AS \"__at\"",
+		               p->deletes ? DUCK_OP : "0", at);
+	(void)buf_addf(m->sql, " FROM %s", p->from);
+}
+
+static void add_pieces(struct merge *m, size_t from, bool only_keys)
+{
+	(void)buf_addc(m->sql, '(');
+	for (size_t i = from; i < m->n; i++) {
+		(void)buf_adds(m->sql, i > from ? " UNION ALL " : "");
+		add_piece(m, i, only_keys);
+	}
+	(void)buf_addc(m->sql, ')');
+}
+
+/* Rows of one piece whose keys no later one has. */
+static void add_last(struct merge *m, size_t at)
+{
+	size_t i;
+	json_t *key;
+	(void)buf_adds(m->sql, at ? " UNION ALL SELECT " : "SELECT ");
+	add_seen(m, "a.");
+	(void)buf_adds(m->sql, " FROM (");
+	add_piece(m, at, false);
+	(void)buf_adds(m->sql, ") AS a");
+	if (at + 1 < m->n) {
+		(void)buf_adds(m->sql, " ANTI JOIN ");
+		add_pieces(m, at + 1, true);
+		(void)buf_adds(m->sql, " AS b ON ");
+		json_array_foreach((json_t *)(uintptr_t)m->keys, i, key)
+		{
+			add_name(m->sql, i ? " AND a." : "a.", json_string_value(key));
+			add_name(m->sql, " IS NOT DISTINCT FROM b.", json_string_value(key));
+		}
+	}
+	if (m->pieces[at].deletes && !m->keep)
+		(void)buf_adds(m->sql, " WHERE a." DUCK_OP " = 0");
+}
+
+/* The same of all pieces from one on, by a sort of their rows. */
+static void add_ranked(struct merge *m, size_t from)
+{
+	(void)buf_adds(m->sql, from ? " UNION ALL SELECT " : "SELECT ");
+	add_seen(m, "");
+	(void)buf_adds(m->sql, " FROM (SELECT *, row_number() OVER (PARTITION BY ");
+	add_keys(m, "");
+	(void)buf_adds(m->sql, " ORDER BY \"__at\" DESC) AS \"__rank\" FROM ");
+	add_pieces(m, from, false);
+	(void)buf_addf(m->sql, ") WHERE \"__rank\" = 1%s", m->keep ? "" : " AND " DUCK_OP " = 0");
+}
+
+/* One value of all rows of a key; order: what tells which is the last. */
+static void add_value(struct merge *m, size_t i, const char *order)
+{
+	_cleanup_buf_ struct buf value = BUF_INIT(DUCK_SQL_MAX);
+	const char *name = m->columns->v[i].name;
+	const char *how = json_string_value(json_object_get(m->how, name));
+	if (!how) { /* a key */
+		duck_ident(m->sql, name);
+		return;
+	}
+	if (strcmp(how, "REPLACE") == 0) {
+		add_name(&value, "last(", name);
+		(void)buf_addf(&value, " ORDER BY %s)", order);
+	} else if (strcmp(how, "REPLACE_IF_NOT_NULL") == 0) {
+		add_name(&value, "arg_max(", name);
+		(void)buf_addf(&value, ", %s)", order);
+	} else if (strstr(how, "_UNION")) {
+		add_name(&value, "list_sort(list_distinct(flatten(list(", name);
+		(void)buf_adds(&value, "))))");
+	} else {
+		(void)buf_adds(&value, how); /* SUM, MIN, MAX: checked by the catalog */
+		add_name(&value, "(", name);
+		(void)buf_addc(&value, ')');
+	}
+	duck_cast(m->sql, &m->columns->v[i], buf_cstr(&value));
+	add_name(m->sql, " AS ", name);
+}
+
+static void add_values(struct merge *m, size_t n, const char *order)
+{
+	(void)buf_adds(m->sql, "SELECT ");
+	for (size_t i = 0; i < n; i++) {
+		(void)buf_adds(m->sql, i ? ", " : "");
+		add_value(m, i, order);
+	}
+	(void)buf_adds(m->sql, " FROM ");
+}
+
+static struct merge merge_of(struct buf *sql, const struct duck_columns *columns,
+                             const json_t *merge)
+{
+	return (struct merge){ .sql = sql,
+		               .columns = columns,
+		               .keys = json_object_get(merge, "keys"),
+		               .how = json_object_get(merge, "how"),
+		               .keep = data_get_bool(merge, "keep", false),
+		               .seen = (size_t)data_get_int(merge, "seen", 0) };
+}
+
+/* The piece with the most rows is most often the oldest: it is never sorted. */
+void duck_merge_read(struct buf *sql, const struct duck_columns *columns, const json_t *merge,
+                     const struct duck_piece *pieces, size_t n)
+{
+	struct merge m = merge_of(sql, columns, merge);
+	m.pieces = pieces;
+	m.n = n;
+	if (m.how && n > 1) {
+		add_values(&m, m.seen, "\"__at\"");
+		add_pieces(&m, 0, false);
+		(void)buf_adds(sql, " GROUP BY ");
+		add_keys(&m, "");
+		return;
+	}
+	size_t one_by_one = n > FEW ? 1 : n;
+	for (size_t i = 0; i < one_by_one; i++)
+		add_last(&m, i);
+	if (one_by_one < n)
+		add_ranked(&m, one_by_one);
+}
+
+void duck_merge_write(struct buf *sql, const struct duck_columns *columns, const json_t *merge,
+                      const char *rows)
+{
+	struct merge m = merge_of(sql, columns, merge);
+	_cleanup_buf_ struct buf numbered = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_addf(&numbered, "(SELECT *, row_number() OVER () AS \"__row\" FROM (%s))", rows);
+	if (m.how) {
+		add_values(&m, columns->n, "\"__row\"");
+		(void)buf_addf(sql, "%s GROUP BY ", buf_cstr(&numbered));
+		add_keys(&m, "");
+		return;
+	}
+	(void)buf_addf(
+		sql,
+		"SELECT * EXCLUDE (\"__row\") FROM %s QUALIFY row_number() OVER (PARTITION BY ",
+		buf_cstr(&numbered));
+	add_keys(&m, "");
+	(void)buf_adds(sql, " ORDER BY \"__row\" DESC) = 1");
+}

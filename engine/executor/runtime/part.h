@@ -1,0 +1,18 @@
+/* Inside engine/executor: in which partition of its table a row lies.
+ *
+ * Thread: the task's. The messages call it "partitions" (engine/common/exec/request.h). */
+#ifndef ROOST_ENGINE_DUCK_PART_H
+#define ROOST_ENGINE_DUCK_PART_H
+
+#include "engine/executor/types/types.h"
+
+/* Appends an expression over the columns: JSON text of the partition's id or, where loads make new ones, of its values. A row
+ * that lies in none fails the statement. */
+int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
+              struct err *err);
+
+/* An aggregate: rpc.h's bounds of a piece, or NULL. */
+void duck_part_bounds(struct buf *sql, const struct duck_columns *columns,
+                      const json_t *partitions);
+
+#endif

@@ -1,0 +1,195 @@
+#include "engine/parser/ast/convert.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/common/types/value.h"
+#include "lib/base/mem.h"
+
+enum { TYPE_NAME = 32 };
+
+void plan_cast(json_t *e, const char *type)
+{
+	plan_become(e, ast_new_cast(ast_alias(json_copy(e), ""), type));
+}
+
+const char *plan_constant(const json_t *e, const char *kind)
+{
+	const json_t *literal = json_object_get(e, "literal");
+	bool is = ast_is(e, "CONSTANT") && strcmp(ast_str(literal, "kind"), kind) == 0;
+	return is ? ast_str(literal, "text") : NULL;
+}
+
+void plan_become(json_t *e, json_t *fresh)
+{
+	json_t *alias = json_incref(json_object_get(e, "alias"));
+	json_object_clear(e);
+	json_object_update(e, fresh);
+	if (alias)
+		json_object_set_new(e, "alias", alias);
+	json_decref(fresh);
+}
+
+/* What e was, to stand inside of what it becomes. */
+static json_t *inner(json_t *e)
+{
+	return ast_alias(json_copy(e), "");
+}
+
+static json_t *cast_to(json_t *e, struct types_type to, bool try)
+{
+	char name[TYPE_NAME];
+	types_print(to, name, sizeof(name));
+	return (try ? ast_new_try_cast : ast_new_cast)(e, name);
+}
+
+/* A constant text as a constant of another type; NULL: it must be converted where the query runs. */
+static json_t *constant_of_text(const char *text, struct types_type to)
+{
+	char shown[TYPES_TIME_TEXT];
+	__int128 whole;
+	int64_t micros;
+	if (types_is_whole(to) && types_whole_of(str_of(text), &whole) && whole >= INT64_MIN &&
+	    whole <= INT64_MAX) {
+		json_t *number = ast_new_int((int64_t)whole);
+		if (types_number(plan_constant(number, "INTEGER")).kind <= to.kind)
+			return number;
+		json_decref(number);
+	}
+	if (!types_is_time(to) || !types_time_of(str_of(text), &micros))
+		return NULL;
+	types_time_text(micros, to.kind == TYPES_DATE, shown);
+	return cast_to(ast_new_string(shown), to, false);
+}
+
+static json_t *constant(const json_t *e, struct types_type to)
+{
+	const char *text = plan_constant(e, "STRING");
+	const char *number = plan_constant(e, "INTEGER");
+	if (text)
+		return constant_of_text(text, to);
+	if (!number)
+		number = plan_constant(e, "NUMERIC");
+	return number && to.kind == TYPES_VARCHAR && !strpbrk(number, "eE") ? ast_new_string(number)
+	                                                                    : NULL;
+}
+
+/* A day or a moment as the number of its digits. */
+static json_t *number_of_time(json_t *e, struct types_type from, struct types_type to)
+{
+	const char *format = from.kind == TYPES_DATE ? "%Y%m%d" : "%Y%m%d%H%M%S";
+	json_t *text = ast_new_function("strftime", json_pack("[o,o]", e, ast_new_string(format)));
+	return cast_to(cast_to(text, types_of(TYPES_BIGINT), false), to, true);
+}
+
+static json_t *text_of(json_t *e, struct types_type from)
+{
+	static const char *const names[TYPES_N] = { [TYPES_FLOAT] = "roost_float_text",
+		                                    [TYPES_DOUBLE] = "roost_double_text",
+		                                    [TYPES_DATETIME] = "roost_time_text" };
+	return ast_new_call1(names[from.kind], e);
+}
+
+static json_t *converted(json_t *e, struct types_type from, struct types_type to)
+{
+	const struct types_type whole = types_of(TYPES_BIGINT);
+	json_t *fresh = e;
+	switch (types_cast(from, to)) {
+	case TYPES_WIDER:
+		return cast_to(e, to, false);
+	case TYPES_TRY:
+		return cast_to(e, to, true);
+	case TYPES_CUT:
+		if (to.kind == TYPES_LARGEINT && from.kind != TYPES_DECIMAL)
+			return cast_to(ast_new_call1("roost_large", e), to, false);
+		return cast_to(ast_new_call1("trunc", e), to, true);
+	case TYPES_BOOL_TEXT:
+		return cast_to(cast_to(e, types_of(TYPES_TINYINT), false), to, false);
+	case TYPES_TEXT_WHOLE:
+		return cast_to(ast_new_call1("roost_whole", e), to, true);
+	case TYPES_TEXT_REAL:
+		fresh = ast_new_call1("roost_real", e);
+		return to.kind == TYPES_DOUBLE ? fresh : cast_to(fresh, to, true);
+	case TYPES_TEXT_BOOL:
+		return ast_new_call1("roost_boolean", e);
+	case TYPES_TEXT_TIME:
+		fresh = ast_new_call1("roost_time", e);
+		return to.kind == TYPES_DATE ? cast_to(fresh, to, false) : fresh;
+	case TYPES_NUMBER_TIME:
+		if (from.kind >= TYPES_FLOAT)
+			e = ast_new_call1("trunc", e);
+		fresh = ast_new_call1("roost_number_time",
+		                      from.kind == TYPES_BIGINT ? e : cast_to(e, whole, true));
+		return to.kind == TYPES_DATE ? cast_to(fresh, to, false) : fresh;
+	case TYPES_TIME_NUMBER:
+		return number_of_time(e, from, to);
+	case TYPES_TO_TEXT:
+		return text_of(e, from);
+	default:
+		return e;
+	}
+}
+
+/* Whether DuckDB sees no difference between the two, or none that it does not see to itself. */
+static bool is_nothing(const json_t *e, struct types_type from, struct types_type to)
+{
+	enum types_way way = types_cast(from, to);
+	if (from.kind == TYPES_UNKNOWN || from.kind == TYPES_NULL || to.kind == TYPES_UNKNOWN ||
+	    way == TYPES_AS_IT_IS || way == TYPES_NEVER)
+		return true;
+	bool numbers = types_is_numeric(from) && types_is_numeric(to);
+	return numbers && way == TYPES_WIDER && ast_is(e, "CONSTANT");
+}
+
+/* JSON becomes another type through what it holds: a string has no quotes, true is 1 (cast_expr.cpp). */
+static void open_json(json_t *e, struct types_type from, struct types_type to)
+{
+	if (!from.json || to.json || to.kind == TYPES_UNKNOWN)
+		return;
+	json_t *held = types_is_whole(to) ? ast_new_call1("roost_json_whole", inner(e))
+	               : types_is_numeric(to)
+	                       ? ast_new_call1("roost_json_number", inner(e))
+	                       : ast_new_call2("roost_json_string", inner(e), ast_new_string("$"));
+	plan_become(e, held);
+}
+
+void plan_convert(json_t *e, struct types_type from, struct types_type to)
+{
+	if (to.nested)
+		plan_convert_nested(e, from, to.nested);
+	open_json(e, from, to);
+	if (to.json && !from.json && (from.nested || from.kind > TYPES_NULL)) {
+		plan_name_json(e, from);
+		json_t *text =
+			from.kind == TYPES_VARCHAR
+				? inner(e)
+				: ast_new_cast(ast_new_call1("to_json", inner(e)), "VARCHAR");
+		plan_become(e, ast_new_call1("roost_json", text));
+		return;
+	}
+	if (is_nothing(e, from, to))
+		return;
+	json_t *fresh = constant(e, to);
+	plan_become(e, fresh ? fresh : converted(inner(e), from, to));
+}
+
+void plan_convert_cast(json_t *cast, struct types_type from, struct types_type to)
+{
+	json_t *child = json_object_get(cast, "child");
+	enum types_way way = types_cast(from, to);
+	if (to.nested || (to.json && from.nested))
+		plan_convert(child, from, to);
+	open_json(child, from, to);
+	if (from.kind == TYPES_UNKNOWN || to.kind == TYPES_UNKNOWN) {
+		json_object_set_new(cast, "try_cast", json_true());
+		return;
+	}
+	if (way == TYPES_AS_IT_IS || way == TYPES_WIDER || way == TYPES_NEVER)
+		return;
+	json_t *fresh = constant(child, to);
+	/* The type that was asked for, whatever the constant would be taken for. */
+	if (fresh && types_is_whole(to))
+		fresh = cast_to(fresh, to, false);
+	plan_become(cast, fresh ? fresh : converted(json_incref(child), from, to));
+}

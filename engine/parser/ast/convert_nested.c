@@ -1,0 +1,124 @@
+/* Conversions of arrays, maps and structs: each leaf as it would be converted alone. DuckDB's own cast rounds, reads dates in its
+ * way and takes fields by name only, so it is left what merely widens. */
+#include <string.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/common/types/parts.h"
+#include "lib/data/json.h"
+
+#define ITEM "__part"
+
+static bool needs_help(const char *from, const char *to)
+{
+	struct types_type a = types_parse(from), b = types_parse(to);
+	if (a.kind == TYPES_NULL || strcmp(from, to) == 0)
+		return false;
+	if (!a.nested || !b.nested) {
+		enum types_way way = types_cast(a, b);
+		return a.json != b.json || a.kind == TYPES_VARCHAR || b.kind == TYPES_VARCHAR ||
+		       (way != TYPES_WIDER && way != TYPES_TRY) || a.kind == TYPES_BOOLEAN;
+	}
+	_cleanup_types_parts_ struct types_parts x = types_split(from, NULL),
+						 y = types_split(to, NULL);
+	for (size_t i = 0, at = 0; i < y.of.n && types_pair(&x, &y, i, &at); i++)
+		if (needs_help(x.of.v[at].type, y.of.v[i].type) ||
+		    (y.of.v[i].name && (at != i || strcmp(x.of.v[at].name, y.of.v[i].name) != 0)))
+			return true;
+	return false;
+}
+
+static json_t *converted(json_t *e, const struct types_part *from, const struct types_part *to)
+{
+	if (needs_help(from->type, to->type))
+		plan_convert(e, types_parse(from->type), types_parse(to->type));
+	return e;
+}
+
+static json_t *field(size_t at)
+{
+	return ast_new_call2("struct_extract_at", ast_new_parameter(ITEM),
+	                     ast_new_int((int64_t)at + 1));
+}
+
+static json_t *each(json_t *list, json_t *body)
+{
+	return ast_new_call2("list_transform", list, ast_new_lambda(ITEM, body));
+}
+
+/* e is the only item of a list, so that it is computed once. */
+static json_t *fields(json_t *e, const struct types_parts *from, const struct types_parts *to)
+{
+	_cleanup_json_ json_t *item = ast_new_parameter(ITEM);
+	json_t *made = ast_new_function("struct_pack", json_array());
+	for (size_t i = 0, at = 0; i < to->of.n && types_pair(from, to, i, &at); i++) {
+		const struct types_part *one = &to->of.v[i];
+		json_array_append_new(
+			json_object_get(made, "arguments"),
+			json_pack(
+				"{s:s, s:o}", "name", one->name, "expression",
+				ast_alias(converted(field(at), &from->of.v[at], one), one->name)));
+	}
+	return ast_new_call2("list_extract",
+	                     each(ast_new_call1("list_pack", e),
+	                          ast_new_case(ast_new_not_null(item), made, ast_new_null())),
+	                     ast_new_int(1));
+}
+
+static void convert_parts(json_t *e, const char *from, const char *to)
+{
+	if (!needs_help(from, to))
+		return;
+	_cleanup_types_parts_ struct types_parts x = types_split(from, NULL),
+						 y = types_split(to, NULL);
+	json_t *inside = ast_alias(json_copy(e), "");
+	if (x.shape == TYPES_ARRAY)
+		plan_become(e, each(inside, converted(ast_new_parameter(ITEM), x.of.v, y.of.v)));
+	else if (x.shape == TYPES_STRUCT)
+		plan_become(e, fields(inside, &x, &y));
+	else
+		plan_become(
+			e,
+			ast_new_call1(
+				"map_from_entries",
+				each(ast_new_call1("map_entries", inside),
+		                     ast_new_call2("row", converted(field(0), x.of.v, y.of.v),
+		                                   converted(field(1), x.of.v + 1, y.of.v + 1)))));
+}
+
+/* DuckDB cuts the text into its leaves, which stay texts. */
+static void convert_text(json_t *e, bool json, const char *to)
+{
+	autofree char *cut =
+		types_with_leaves(to, json ? "JSON" : "VARCHAR", json ? "JSON" : "VARCHAR");
+	autofree char *taken = types_with_leaves(to, "VARCHAR", json ? TYPES_JSON_LEAF : "VARCHAR");
+	json_t *inside = ast_alias(json_copy(e), "");
+	plan_become(e, ast_new_try_cast(json ? ast_new_try_cast(inside, "JSON") : inside, cut));
+	convert_parts(e, taken, to);
+}
+
+static void convert_unknown(json_t *e, const char *to)
+{
+	autofree char *texts = types_with_leaves(to, "VARCHAR", NULL);
+	plan_become(e, ast_new_try_cast(ast_alias(json_copy(e), ""), texts));
+	convert_parts(e, texts, to);
+}
+
+void plan_convert_nested(json_t *e, struct types_type from, const char *to)
+{
+	if (from.nested)
+		convert_parts(e, from.nested, to);
+	else if (from.kind == TYPES_VARCHAR)
+		convert_text(e, from.json || strstr(to, TYPES_JSON_LEAF), to);
+	else if (from.kind == TYPES_UNKNOWN && strstr(to, TYPES_JSON_LEAF))
+		convert_unknown(e, to);
+}
+
+void plan_name_json(json_t *e, struct types_type type)
+{
+	if (!type.nested || !strstr(type.nested, TYPES_JSON_LEAF) ||
+	    strstr(type.nested, TYPES_NULL_LEAF))
+		return;
+	autofree char *named = types_with_leaves(type.nested, "JSON", NULL);
+	plan_become(e, ast_new_try_cast(ast_alias(json_copy(e), ""), named));
+}

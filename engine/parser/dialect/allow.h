@@ -1,0 +1,50 @@
+/* The second wall: nothing passes but the kinds of nodes, types and functions that are listed here.
+ *
+ * Works on the tree of json_serialize_sql(): every object must be of a known kind, every key that says something must
+ * be known for that kind, every function must be in parser/functions/functions.c. On the way MySQL's functions become DuckDB's
+ * (dialect/rewrite.c) and what depends on the session or the clock becomes a constant.
+ * Thread: any. Refusals: SQL_ERR(1064), naming the thing. */
+#ifndef ROOST_ENGINE_DIALECT_ALLOW_H
+#define ROOST_ENGINE_DIALECT_ALLOW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <jansson.h>
+
+#include "lib/base/err.h"
+
+struct sql_allow_context { /* what constants are made of */
+	const char *db, *user, *version;
+	uint32_t connection_id;
+	int64_t now_ms;   /* since 1970, UTC */
+	bool *momentary;  /* set when a constant was made of any of these; may be NULL */
+	const char *zone; /* as sql/zone.h keeps it */
+	bool *zoned;      /* not NULL: set in the place of momentary, when it is the zone alone */
+	const char *warehouse; /* NULL or "": default_warehouse */
+	/* The active roles, "a, b", malloc'd; NULL: there is no session. */
+	char *(*roles)(void *arg);
+	void *roles_arg;
+	struct exec *parser; /* knows the zones; may be NULL */
+	unsigned modes;      /* SQL_MODE_… */
+};
+
+/* root: the query's node; changed in place. */
+int sql_allow(const struct sql_allow_context *cx, json_t *root, struct err *err);
+
+/* One call whose arguments are allowed already: *ret_new takes its place when not NULL. For allow.c alone. */
+struct plan_function;
+int sql_rewrite(const struct sql_allow_context *cx, const struct plan_function *f, json_t *call,
+                json_t **ret_new, struct err *err);
+/* Those of them that need the clock, the zone or words (rewrite_time.c). */
+int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_function *f,
+                     json_t *call, json_t **ret_new, struct err *err);
+/* Those with arrays, structs and JSON (rewrite_nested.c). */
+int sql_rewrite_nested(const struct plan_function *f, json_t *call, json_t **ret_new,
+                       struct err *err);
+/* Aggregates of BITMAP and HLL (rewrite_sets.c). */
+int sql_rewrite_sets(const struct plan_function *f, const json_t *call, json_t **ret_new,
+                     struct err *err);
+void sql_note_moment(const struct sql_allow_context *cx);
+
+#endif

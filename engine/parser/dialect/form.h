@@ -1,0 +1,28 @@
+/* What a function becomes, as parser/functions/functions.c writes it: "roost_units('month',$2,$1)".
+ *
+ * A form is $n (the n-th argument), 'text', a whole number, cast(form,TYPE), or name(form,…), where name may be an operator, a
+ * comparison, coalesce, not, and, is_null, not_null, distinct (IS DISTINCT FROM), item (x[k]), join (||) or has (an array an item, NULL too).
+ * \x;y:form is a function of items, x and y in it are @x and @y; let(form,\x:form) names a value.
+ * Forms for one, two… arguments more than the least stand behind |. Only a constant may stand twice, so that nesting does not
+ * multiply: the others are named, as each(form) does for all of them; strict(form) is besides NULL when one of them is.
+ * when(condition,form) is NULL otherwise. Behind ... a form takes what it gave so far and the next argument, or two where the least are three.
+ * Thread: any. */
+#ifndef ROOST_ENGINE_DIALECT_FORM_H
+#define ROOST_ENGINE_DIALECT_FORM_H
+
+#include "engine/parser/functions/functions.h"
+
+#include <jansson.h>
+
+/* A new tree that holds the call's arguments. */
+json_t *sql_form(const struct plan_function *f, const json_t *call);
+
+/* The same of a window: the form's aggregates are over it. NULL: it has none. */
+json_t *sql_form_over(const struct plan_function *f, const json_t *window);
+
+json_t *sql_form_of(const char *text, json_t *arguments /* stolen */);
+
+/* struct('name',form,…) of a form. NULL: they are no pairs of a name and a value. */
+json_t *sql_named_struct(const json_t *pairs);
+
+#endif

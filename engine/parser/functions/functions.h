@@ -1,0 +1,105 @@
+/* The functions that a statement may call: the allow-list, and what the planner must know of each.
+ *
+ * Thread: constant data. A function that is not in the table is refused by name (dialect/allow.c). Adding one is adding a
+ * line in functions.c. */
+#ifndef ROOST_ENGINE_PLAN_FUNCTIONS_H
+#define ROOST_ENGINE_PLAN_FUNCTIONS_H
+
+#include <stdbool.h>
+
+enum {
+	PLAN_FN_AGGREGATE = 1,
+	PLAN_FN_VOLATILE = 2, /* another value at each call: never moved, never digested as equal */
+	PLAN_FN_WINDOW = 4,   /* only with OVER */
+	PLAN_FN_TABLE = 8,    /* in FROM only */
+	PLAN_FN_NUMERIC = 16, /* of numbers, it gives a number */
+	PLAN_FN_MADE = 32,    /* only what others become: no user calls it */
+	PLAN_FN_ITEMS = 64,   /* takes a function of items as it is */
+};
+#define PLAN_FN_DUCK "duck_" /* begins a name that loses it when its types are known */
+#define PLAN_ARGUMENT_OF \
+	"argument_of" /* key of an expression until it is bound: its place in the user's call */
+enum { PLAN_FN_MANY = 255 }; /* of arguments: as many as a statement may have */
+
+/* How MySQL's or StarRocks' spelling becomes DuckDB's: see dialect/rewrite.c. */
+enum plan_rewrite {
+	PLAN_RW_NONE, /* the same under `duck`, or under its own name when NULL */
+	PLAN_RW_CONCAT,
+	PLAN_RW_DATE_ADD,
+	PLAN_RW_DATE_SUB,
+	PLAN_RW_DATEDIFF,
+	PLAN_RW_FORM, /* `duck` says it in full: see dialect/form.h */
+	PLAN_RW_TIMESTAMPDIFF,
+	PLAN_RW_TIMESTAMPADD,
+	PLAN_RW_SLICE,
+	PLAN_RW_CONVERT_TZ,
+	PLAN_RW_FIELD,
+	PLAN_RW_UTC_NOW,
+	PLAN_RW_CLOCK, /* the time of day, as a text */
+	PLAN_RW_ZONE,
+	PLAN_RW_GROUP_CONCAT,
+	PLAN_RW_DISTINCT_COUNT,
+	PLAN_RW_STR_TO_DATE,
+	PLAN_RW_DAYOFWEEK,
+	PLAN_RW_WEEKDAY,
+	PLAN_RW_UNIX_TIMESTAMP,
+	PLAN_RW_FROM_UNIXTIME,
+	PLAN_RW_NOW,
+	PLAN_RW_TODAY,
+	PLAN_RW_DATABASE, /* from here to ROLE: constants of the session */
+	PLAN_RW_CATALOG,
+	PLAN_RW_USER,
+	PLAN_RW_VERSION,
+	PLAN_RW_CONNECTION_ID,
+	PLAN_RW_HOST,
+	PLAN_RW_WAREHOUSE,
+	PLAN_RW_ROLE, /* of the session, and whether one is */
+	PLAN_RW_REGEXP,
+	PLAN_RW_DATE,
+	PLAN_RW_COALESCE,
+	PLAN_RW_TEXT,
+	PLAN_RW_OF_DATE,
+	PLAN_RW_COUNT,
+	PLAN_RW_DIVIDE,
+	PLAN_RW_INT_DIVIDE,
+	PLAN_RW_FINITE,
+	PLAN_RW_GREATEST,
+	PLAN_RW_LEAST,
+	PLAN_RW_SUBSTRING,
+	PLAN_RW_LEFT,
+	PLAN_RW_JSON,     /* values to a JSON text */
+	PLAN_RW_FIELDS,   /* named_struct('a', 1) */
+	PLAN_RW_ITEM,     /* x[k] */
+	PLAN_RW_PAIRS,    /* map(k, v, k, v) */
+	PLAN_RW_SET,      /* many bitmaps or sketches as one */
+	PLAN_RW_BYTES,    /* texts of a form as bytes, and back */
+	PLAN_RW_MURMUR,   /* a hash of several values */
+	PLAN_RW_TOGETHER, /* of all texts as one */
+	PLAN_RW_LAMBDA,   /* a function of items, on either side of the arrays */
+};
+
+/* A form: the places of an array's items in their order, NULL first. DuckDB's list_grade_up() mixes those of equal ones. */
+#define PLAN_PLACES_IN_ORDER(array)                      \
+	"list_transform(list_sort(list_transform(" array \
+	",\\k;n:row(not_null(@k),@k,@n))),\\k:struct_extract(@k,3))"
+
+struct plan_function {
+	const char *name; /* lower case */
+	const char *duck;
+	unsigned char min_args, max_args;
+	unsigned char flags;
+	enum plan_rewrite rewrite;
+	/* Types of its arguments and, after >, of its result, for bind/typed_call.c; NULL: not known. Letters of engine/common/types, and:
+	 * n any number, w any whole one, T a day or a moment, j JSON or its text, a anything as it is,
+	 * A all of them one type; * repeats the last.
+	 * Results besides: = the first argument's, i of its items and m of their sum, S and V those of sum() and avg(), L an array of A,
+	 * or of the last argument's. */
+	const char *types;
+};
+
+/* By name without regard to case; NULL: not allowed. */
+const struct plan_function *plan_function(const char *name);
+/* The same for a name in a tree that dialect/allow.c has been through, where DuckDB's names stand. */
+const struct plan_function *plan_function_called(const char *name);
+
+#endif

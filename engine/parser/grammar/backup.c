@@ -1,0 +1,91 @@
+/* Repositories, BACKUP and RESTORE. Of the last two, name is the snapshot, other the repository, payload the properties, and steps
+ * are [{name, as?} or {all:"TABLES"|"VIEWS"}…]. */
+#include "engine/parser/grammar/statement.h"
+#include "engine/catalog/state/stored.h"
+#include "lib/data/json.h"
+
+static void parse_repository(struct sql_parser *p, struct sql_statement *st, bool create,
+                             bool read_only)
+{
+	autofree char *location = NULL;
+	_cleanup_json_ json_t *properties = json_object();
+	st->kind = SQL_STATEMENT_REPOSITORY;
+	st->command = create ? META_DEFINE : META_REDEFINE;
+	(void)sql_expect_name(p, "a repository", &st->name);
+	st->payload = json_pack("{s:s, s:s}", "kind", META_REPOSITORY, "name", st->name);
+	if (!create)
+		return;
+	if (sql_accept(p, "WITH BROKER") && !sql_at(p, "ON"))
+		sql_advance(p);
+	(void)sql_expect(p, "ON LOCATION");
+	(void)sql_expect_string(p, "a location in quotes", &location);
+	if (sql_accept(p, "PROPERTIES"))
+		(void)sql_parse_properties(p, properties);
+	json_object_set_new(properties, "path", json_string(location));
+	json_object_set_new(
+		st->payload, "is",
+		json_pack("{s:O, s:b}", "properties", properties, "read_only", read_only));
+}
+
+static json_t *parse_object(struct sql_parser *p, bool restore)
+{
+	autofree char *name = NULL, *as = NULL;
+	if (sql_accept(p, "ALL TABLES") || sql_accept(p, "ALL TABLE"))
+		return json_pack("{s:s}", "all", "TABLES");
+	if (sql_accept(p, "ALL VIEWS") || sql_accept(p, "ALL VIEW"))
+		return json_pack("{s:s}", "all", "VIEWS");
+	if (sql_at(p, "ALL") || sql_at(p, "MATERIALIZED") || sql_at(p, "FUNCTION"))
+		(void)sql_not_built(p, "a snapshot of anything but tables and views");
+	(void)(sql_accept(p, "TABLE") || sql_accept(p, "TABLES") || sql_accept(p, "VIEW") ||
+	       sql_accept(p, "VIEWS"));
+	(void)sql_expect_name(p, "a table", &name);
+	if (sql_at(p, "PARTITION") || sql_at(p, "PARTITIONS"))
+		(void)sql_not_built(p, "a snapshot of single partitions");
+	if (restore && sql_accept(p, "AS"))
+		(void)sql_expect_name(p, "a name for it", &as);
+	return json_pack("{s:o, s:s*}", "name", data_json_string(name ? name : "", "?"), "as", as);
+}
+
+static void parse_job(struct sql_parser *p, struct sql_statement *st, bool restore)
+{
+	autofree char *db = NULL;
+	st->kind = restore ? SQL_STATEMENT_RESTORE : SQL_STATEMENT_BACKUP;
+	st->payload = json_object();
+	if (!restore && sql_accept(p, "DATABASE"))
+		(void)sql_expect_name(p, "a database", &db);
+	(void)sql_expect(p, "SNAPSHOT");
+	(void)sql_expect_qualified(p, "a snapshot", &st->db, &st->name);
+	(void)sql_expect(p, restore ? "FROM" : "TO");
+	(void)sql_expect_name(p, "a repository", &st->other);
+	if (restore && sql_accept(p, "DATABASE") &&
+	    sql_expect_name(p, "a database", &st->other_db) == 0 && sql_accept(p, "AS"))
+		(void)sql_expect_name(p, "a database", &db);
+	if (db) {
+		free(st->db);
+		st->db = TAKE_PTR(db);
+	}
+	if (sql_accept(p, "ON (")) {
+		st->steps = json_array();
+		do
+			json_array_append_new(st->steps, parse_object(p, restore));
+		while (sql_accept(p, ","));
+		(void)sql_expect(p, ")");
+	}
+	if (sql_accept(p, "PROPERTIES"))
+		(void)sql_parse_properties(p, st->payload);
+}
+
+bool sql_parse_backup(struct sql_parser *p, struct sql_statement *st)
+{
+	bool read_only = sql_accept(p, "CREATE READ ONLY REPOSITORY");
+	bool create = read_only || sql_accept(p, "CREATE REPOSITORY"),
+	     restore = sql_at(p, "RESTORE");
+	if (create || sql_accept(p, "DROP REPOSITORY"))
+		parse_repository(p, st, create, read_only);
+	else if (sql_accept(p, restore ? "RESTORE" : "BACKUP"))
+		parse_job(p, st, restore);
+	else
+		return false;
+	(void)sql_expect_end(p);
+	return true;
+}

@@ -1,0 +1,543 @@
+#include "engine/parser/grammar/create_table.h"
+
+#include "engine/catalog/meta/txn.h"
+#include "engine/parser/grammar/partition.h"
+#include "lib/base/mem.h"
+#include "lib/data/json.h"
+
+void sql_names_free(sql_names *names)
+{
+	for (size_t i = 0; i < names->n; i++)
+		free(names->v[i]);
+	vec_free(names);
+}
+
+json_t *sql_names_json(const sql_names *names)
+{
+	json_t *list = json_array();
+	for (size_t i = 0; i < names->n; i++)
+		json_array_append_new(list, json_string(names->v[i]));
+	return list;
+}
+
+void sql_column_def_clear(struct sql_column_def *d)
+{
+	free(d->name);
+	free(d->default_text);
+	free(d->comment);
+}
+
+json_t *sql_column_json(const struct sql_column_def *d, bool key)
+{
+	return json_pack("{s:s, s:s, s:s, s:b, s:b, s:s*, s:s*, s:s*, s:o*}", "name", d->name,
+	                 "type", d->type.type, "declared", d->type.declared, "nullable",
+	                 d->nullable, "key", key, "default", d->default_text, "comment", d->comment,
+	                 "aggregate", d->aggregate, "generated",
+	                 d->generated.p ? json_pack("{s:o*}", "text",
+	                                            json_stringn(d->generated.p, d->generated.len))
+	                                : NULL);
+}
+
+void sql_create_table_free(struct sql_create_table *c)
+{
+	if (!c)
+		return;
+	for (size_t i = 0; i < c->columns.n; i++)
+		sql_column_def_clear(&c->columns.v[i]);
+	vec_free(&c->columns);
+	sql_names_free(&c->keys);
+	sql_names_free(&c->distribution);
+	sql_names_free(&c->order_by);
+	sql_names_free(&c->names);
+	free(c->comment);
+	json_decref(c->properties);
+	json_decref(c->indexes);
+	json_decref(c->partitions);
+	json_decref(c->transforms);
+	free(c->refresh);
+	free(c);
+}
+
+/* DEFAULT: a literal, NULL or CURRENT_TIMESTAMP; the value is kept without its quotes. */
+static int parse_default(struct sql_parser *p, char **ret)
+{
+	bool minus = sql_accept(p, "-");
+	autofree char *text = sql_token_value(&p->t);
+	if (p->t.kind == SQL_TOK_NUMBER) {
+		*ret = xasprintf("%s%s", minus ? "-" : "", text);
+	} else if (minus) {
+		return sql_unexpected(p, "a number");
+	} else if (p->t.kind == SQL_TOK_STRING) {
+		*ret = TAKE_PTR(text);
+	} else if (sql_at(p, "CURRENT_TIMESTAMP")) {
+		*ret = xstrdup("CURRENT_TIMESTAMP");
+		sql_advance(p);
+		(void)sql_accept(p, "( )");
+		return p->rc;
+	} else if (sql_at(p, "TRUE") || sql_at(p, "FALSE")) {
+		*ret = xstrdup(sql_at(p, "TRUE") ? "1" : "0");
+	} else if (sql_at(p, "(")) {
+		return sql_not_built(p, "an expression as DEFAULT");
+	} else if (!sql_at(p, "NULL")) {
+		return sql_unexpected(p, "a literal, NULL or CURRENT_TIMESTAMP");
+	}
+	sql_advance(p);
+	return p->rc;
+}
+
+/* What becomes of the values of a key, in AGGREGATE KEY tables. */
+static bool accept_aggregate(struct sql_parser *p, struct sql_column_def *c)
+{
+	static const char *const known[] = {
+		"SUM", "MAX", "MIN", "REPLACE", "REPLACE_IF_NOT_NULL", "BITMAP_UNION", "HLL_UNION"
+	};
+	static const char *const not_built[] = { "PERCENTILE_UNION" };
+	for (size_t i = 0; i < ARRAY_LEN(not_built); i++) {
+		if (sql_at(p, not_built[i])) {
+			autofree char *what = xasprintf("a column of %s", not_built[i]);
+			(void)sql_not_built(p, what);
+		}
+	}
+	for (size_t i = 0; !c->aggregate && i < ARRAY_LEN(known); i++) {
+		if (sql_accept(p, known[i])) {
+			c->aggregate = known[i];
+			return true;
+		}
+	}
+	return false;
+}
+
+static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
+{
+	for (;;) {
+		if (sql_accept(p, "NOT NULL")) {
+			c->nullable = false;
+		} else if (sql_accept(p, "NULL")) {
+			c->nullable = true;
+		} else if (accept_aggregate(p, c)) {
+			continue;
+		} else if (sql_accept(p, "DEFAULT")) {
+			if (c->default_text)
+				return sql_unexpected(p, "one DEFAULT only");
+			(void)parse_default(p, &c->default_text);
+		} else if (sql_accept(p, "COMMENT")) {
+			if (c->comment)
+				return sql_unexpected(p, "one COMMENT only");
+			(void)sql_expect_string(p, "a comment", &c->comment);
+		} else if (!c->default_text && sql_accept(p, "AUTO_INCREMENT")) {
+			if (strcmp(c->type.type, "BIGINT") != 0)
+				return p->rc = err_set(p->err, SQL_ERR(1064),
+				                       "The AUTO_INCREMENT column must be BIGINT");
+			c->default_text = xstrdup(META_AUTO);
+			c->nullable = false;
+		} else if (sql_accept(p, "AS") || sql_accept(p, "GENERATED ALWAYS AS")) {
+			(void)sql_expect_expression(p, ",|COMMENT|FIRST|AFTER|STORED",
+			                            &c->generated);
+			(void)sql_accept(p, "STORED");
+		} else if (sql_accept(p, "KEY")) {
+			c->key = true;
+		} else if (sql_at_all(p, "PRIMARY KEY") || sql_at_all(p, "UNIQUE KEY")) {
+			return sql_not_built(
+				p, "KEY at a column (say PRIMARY KEY(...) after the columns)");
+		} else {
+			break;
+		}
+		if (p->rc < 0)
+			return p->rc;
+	}
+	return p->rc;
+}
+
+int sql_parse_column(struct sql_parser *p, struct sql_column_def *ret)
+{
+	*ret = (struct sql_column_def){ .nullable = true };
+	if (sql_expect_name(p, "a column", &ret->name) < 0 || sql_parse_type(p, &ret->type) < 0)
+		return p->rc;
+	return parse_column_options(p, ret);
+}
+
+static int parse_name_list(struct sql_parser *p, bool comments, sql_names *names)
+{
+	char *comment = NULL;
+	if (names->n)
+		return sql_unexpected(p, "this clause only once");
+	(void)sql_expect(p, "(");
+	do {
+		char *name = NULL;
+		if (sql_expect_name(p, "a column", &name) < 0)
+			return p->rc;
+		vec_push(names, name);
+		if (comments && sql_accept(p, "COMMENT"))
+			(void)sql_expect_string(p, "a comment", &comment);
+		free(comment); /* only said for those who read the statement */
+		comment = NULL;
+	} while (sql_accept(p, ","));
+	return sql_expect(p, ")");
+}
+
+static int parse_names(struct sql_parser *p, sql_names *names)
+{
+	return parse_name_list(p, false, names);
+}
+
+/* DUPLICATE KEY(a, b) and its kin; false: it is none. */
+static bool accept_keys(struct sql_parser *p, struct sql_create_table *c)
+{
+	static const char *const types[][2] = { { "DUPLICATE KEY", "DUPLICATE" },
+		                                { "PRIMARY KEY", "PRIMARY" },
+		                                { "UNIQUE KEY", "UNIQUE" },
+		                                { "AGGREGATE KEY", "AGGREGATE" } };
+	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+		if (sql_accept(p, types[i][0])) {
+			c->keys_type = types[i][1];
+			(void)parse_names(p, &c->keys);
+			return true;
+		}
+	}
+	return false;
+}
+
+static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
+{
+	if (sql_expect(p, "(") < 0)
+		return p->rc;
+	do {
+		if (sql_accept(p, "INDEX")) {
+			if (sql_parse_index(p, c->indexes) < 0)
+				return p->rc;
+			continue;
+		}
+		if ((sql_at_all(p, "PRIMARY KEY (") || sql_at_all(p, "UNIQUE KEY (")) &&
+		    accept_keys(p, c))
+			continue;
+		if (c->columns.n >= META_COLUMNS_MAX)
+			return sql_unexpected(p, "at most 4096 columns");
+		struct sql_column_def *d = vec_more(&c->columns);
+		if (sql_parse_column(p, d) < 0)
+			return p->rc;
+		if (d->generated.p && c->external)
+			return sql_not_built(p, "a generated column of an external table");
+		if (d->key)
+			return sql_not_built(
+				p, "KEY at a column (say DUPLICATE KEY(...) after the columns)");
+	} while (sql_accept(p, ","));
+	return sql_expect(p, ")");
+}
+
+static int parse_distribution(struct sql_parser *p, struct sql_create_table *c)
+{
+	c->random = sql_accept(p, "RANDOM");
+	if (!c->random) {
+		(void)sql_expect(p, "HASH");
+		(void)parse_names(p, &c->distribution);
+	}
+	if (sql_accept(p, "BUCKETS") && !sql_accept(p, "AUTO"))
+		(void)sql_expect_integer(p, "buckets", 1, META_BUCKETS_MAX, &c->buckets);
+	return p->rc;
+}
+
+int sql_parse_properties(struct sql_parser *p, json_t *properties)
+{
+	(void)sql_expect(p, "(");
+	do {
+		autofree char *name = NULL, *value = NULL;
+		(void)sql_expect_string(p, "a property in quotes", &name);
+		(void)sql_expect(p, "=");
+		if (sql_expect_string(p, "a value in quotes", &value) < 0)
+			break;
+		if (json_object_set_new(properties, name, json_string(value)) < 0)
+			return p->rc = err_set(p->err, SQL_ERR(1064), "property '%s': not UTF-8",
+			                       name);
+	} while (sql_accept(p, ","));
+	return sql_expect(p, ")");
+}
+
+static int parse_engine(struct sql_parser *p)
+{
+	(void)sql_accept(p, "=");
+	if (sql_accept(p, "OLAP"))
+		return p->rc;
+	return sql_not_built(p, "ENGINE other than OLAP");
+}
+
+/* They change no answer, and are not kept. */
+static int skip_rollups(struct sql_parser *p)
+{
+	struct str all;
+	(void)sql_expect(p, "(");
+	(void)sql_expect_expression(p, NULL, &all);
+	return sql_expect(p, ")");
+}
+
+/* (INTERVAL n HOUR), as seconds. */
+static int parse_every(struct sql_parser *p, int64_t *ret)
+{
+	static const struct {
+		const char *unit;
+		int64_t seconds;
+	} units[] = { { "SECOND", 1 }, { "MINUTE", 60 }, { "HOUR", 3600 }, { "DAY", 86400 } };
+	int64_t n = 0;
+	(void)sql_expect(p, "( INTERVAL");
+	(void)sql_expect_integer(p, "a number", 1, INT32_MAX, &n);
+	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+		if (!sql_accept(p, units[i].unit))
+			continue;
+		*ret = n * units[i].seconds;
+		return sql_expect(p, ")");
+	}
+	return sql_unexpected(p, "SECOND, MINUTE, HOUR or DAY");
+}
+
+int sql_parse_schedule(struct sql_parser *p, struct sql_create_table *c)
+{
+	int64_t every = 0;
+	c->deferred = sql_accept(p, "DEFERRED");
+	(void)sql_accept(p, "IMMEDIATE");
+	free(c->refresh);
+	c->refresh = xstrdup(sql_at(p, "MANUAL") ? "MANUAL" : "ASYNC");
+	if (!sql_accept(p, "MANUAL") && !sql_accept(p, "ASYNC"))
+		return sql_unexpected(p, "MANUAL or ASYNC");
+	if (sql_accept(p, "START")) {
+		autofree char *time = NULL; /* the first is when it is made */
+		(void)sql_expect(p, "(");
+		(void)sql_expect_string(p, "a time", &time);
+		(void)sql_expect(p, ")");
+	}
+	if (p->rc == 0 && sql_accept(p, "EVERY") && parse_every(p, &every) == 0) {
+		free(c->refresh);
+		c->refresh = xasprintf("EVERY %lld", (long long)every);
+	}
+	return p->rc;
+}
+
+/* What follows the columns, in any order. */
+static int parse_options(struct sql_parser *p, struct sql_create_table *c)
+{
+	while (p->rc == 0 && p->t.kind != SQL_TOK_END && !sql_at(p, ";")) {
+		if (sql_accept(p, "AS"))
+			return sql_expect_query(p, &c->query);
+		if (sql_accept(p, "ENGINE"))
+			(void)parse_engine(p);
+		else if (accept_keys(p, c))
+			continue;
+		else if (sql_accept(p, "ROLLUP"))
+			(void)skip_rollups(p);
+		else if (c->external && sql_accept(p, "PARTITION BY"))
+			(void)sql_parse_transforms(p, &c->transforms);
+		else if (!c->partitions && sql_accept(p, "PARTITION BY"))
+			(void)sql_parse_partition_by(p, &c->partitions);
+		else if (sql_accept(p, "COMMENT"))
+			(void)sql_expect_string(p, "a comment", &c->comment);
+		else if (sql_accept(p, "DISTRIBUTED BY"))
+			(void)parse_distribution(p, c);
+		else if (sql_accept(p, "ORDER BY"))
+			(void)parse_names(p, &c->order_by);
+		else if (sql_accept(p, "PROPERTIES"))
+			(void)sql_parse_properties(p, c->properties);
+		else if (c->refresh && sql_accept(p, "REFRESH"))
+			(void)sql_parse_schedule(p, c);
+		else
+			return sql_unexpected(p, "ENGINE, ... KEY, COMMENT, PARTITION BY, "
+			                         "DISTRIBUTED BY, ORDER BY or PROPERTIES");
+	}
+	return sql_expect_end(p);
+}
+
+static const struct sql_column_def *find(const struct sql_create_table *c, const char *name)
+{
+	for (size_t i = 0; i < c->columns.n; i++) {
+		if (str_caseeq(str_of(c->columns.v[i].name), str_of(name)))
+			return &c->columns.v[i];
+	}
+	return NULL;
+}
+
+static int check_names(const struct sql_create_table *c, const sql_names *names, const char *clause,
+                       struct err *err)
+{
+	for (size_t i = 0; i < names->n; i++) {
+		if (!find(c, names->v[i]))
+			return err_set(err, SQL_ERR(1064),
+			               "%s column '%s' does not exist in the table", clause,
+			               names->v[i]);
+	}
+	return 0;
+}
+
+/* A key that counts once has a value, and its hash says where it lies. */
+static void complete_keys(struct sql_create_table *c)
+{
+	if (strcmp(c->keys_type, "DUPLICATE") == 0)
+		return;
+	for (size_t i = 0; i < c->keys.n && strcmp(c->keys_type, "PRIMARY") == 0; i++)
+		c->columns.v[i].nullable = false;
+	bool none = !c->distribution.n && !c->random;
+	for (size_t i = 0; none && i < c->keys.n; i++)
+		vec_push(&c->distribution, xstrdup(c->keys.v[i]));
+}
+
+static int check_indexes(const struct sql_create_table *c, struct err *err)
+{
+	const char *name;
+	json_t *value, *column;
+	size_t i;
+	int rc = 0;
+	json_object_foreach(c->indexes, name, value)
+	{
+		_cleanup_json_ json_t *index = NULL;
+		sql_names names = { 0 };
+		(void)data_json_parse(str_of(json_string_value(value)), &index, NULL);
+		json_array_foreach(json_object_get(index, "columns"), i, column)
+			vec_push(&names, xstrdup(json_string_value(column)));
+		if (rc == 0)
+			rc = check_names(c, &names, "INDEX", err);
+		sql_names_free(&names);
+	}
+	return rc;
+}
+
+static int check(const struct sql_create_table *c, struct err *err)
+{
+	size_t counted = 0;
+	for (size_t i = 0; i < c->columns.n; i++) {
+		const struct sql_column_def *d = &c->columns.v[i];
+		if (find(c, d->name) != d)
+			return err_set(err, SQL_ERR(1060), "Duplicate column name '%s'", d->name);
+		counted += meta_is_auto(d->type.type, d->default_text);
+	}
+	if (counted > 1)
+		return err_set(err, SQL_ERR(1064),
+		               "Number of AUTO_INCREMENT columns is %zu, only 1 is allowed",
+		               counted);
+	if (check_names(c, &c->keys, "Key", err) < 0 ||
+	    check_names(c, &c->distribution, "Distribution", err) < 0 ||
+	    check_names(c, &c->order_by, "Order by", err) < 0 || check_indexes(c, err) < 0)
+		return err->code;
+	for (size_t i = 0; i < c->keys.n; i++) {
+		const struct sql_column_def *d = &c->columns.v[i];
+		if (!str_caseeq(str_of(d->name), str_of(c->keys.v[i])))
+			return err_set(err, SQL_ERR(1064),
+			               "Key columns should be a ordered prefix of the schema. "
+			               "KeyColumns[%zu] is '%s', the column there is '%s'",
+			               i, c->keys.v[i], d->name);
+		if (!d->type.can_be_key)
+			return err_set(err, SQL_ERR(1064),
+			               "Invalid data type of key column '%s': '%s'", d->name,
+			               d->type.declared);
+	}
+	return 0;
+}
+
+/* Where values are put together, all columns before them are the key. */
+static bool choose_aggregate(struct sql_create_table *c)
+{
+	size_t n = 0;
+	while (n < c->columns.n && !c->columns.v[n].aggregate)
+		n++;
+	if (n == c->columns.n)
+		return false;
+	c->keys_type = "AGGREGATE";
+	for (size_t i = 0; i < n; i++)
+		vec_push(&c->keys, xstrdup(c->columns.v[i].name));
+	return true;
+}
+
+/* StarRocks' choice without DUPLICATE KEY: up to three first columns, none after a text. */
+static void choose_keys(struct sql_create_table *c)
+{
+	enum { DEFAULT_KEYS = 3 };
+	if (choose_aggregate(c))
+		return;
+	for (size_t i = 0; c->keys.n == i && i < c->columns.n && i < DEFAULT_KEYS; i++) {
+		const struct sql_column_def *d = &c->columns.v[i];
+		if (!d->type.can_be_key || d->generated.p)
+			return;
+		vec_push(&c->keys, xstrdup(d->name));
+		if (d->type.is_text)
+			return;
+	}
+}
+
+/* (a, b): what the columns of a query shall be called. */
+static bool at_bare_names(const struct sql_parser *p)
+{
+	struct sql_parser look = sql_ahead(p);
+	sql_advance(&look);
+	return sql_at(&look, ",") || sql_at(&look, ")");
+}
+
+static int parse(struct sql_parser *p, bool materialized, bool external,
+                 struct sql_create_table **ret)
+{
+	_cleanup_(sql_create_table_freep) struct sql_create_table *c = xcalloc(1, sizeof(*c));
+	c->refresh = materialized ? xstrdup("MANUAL") : NULL;
+	c->properties = json_object();
+	c->indexes = json_object();
+	c->external = external;
+	c->keys_type = "DUPLICATE";
+	bool as = materialized || !sql_at(p, "(") || at_bare_names(p);
+	if ((as ? sql_at(p, "(") && parse_name_list(p, materialized, &c->names) < 0
+	        : parse_columns(p, c) < 0) ||
+	    parse_options(p, c) < 0)
+		return p->rc;
+	if (as && !c->query.p)
+		return sql_unexpected(p, "columns with their types, or AS and a query");
+	if (!as && c->query.p)
+		return p->rc = err_set(p->err, SQL_ERR(1064),
+		                       "CREATE TABLE ... AS takes its columns' types from the "
+		                       "query: say their names only, or CAST in the query");
+	if (!as && (p->rc = check(c, p->err)) < 0)
+		return p->rc;
+	if (!as && !c->keys.n)
+		choose_keys(c);
+	if (!as)
+		complete_keys(c);
+	*ret = TAKE_PTR(c);
+	return 0;
+}
+
+int sql_parse_create_table(struct sql_parser *p, struct sql_create_table **ret)
+{
+	return parse(p, false, false, ret);
+}
+
+int sql_parse_external_table(struct sql_parser *p, struct sql_create_table **ret)
+{
+	return parse(p, false, true, ret);
+}
+
+int sql_parse_materialized(struct sql_parser *p, struct sql_create_table **ret)
+{
+	bool synchronous = sql_at(p, "AS");
+	int rc = parse(p, true, false, ret);
+	if (rc == 0 && synchronous) {
+		free((*ret)->refresh);
+		(*ret)->refresh = xstrdup("SYNC");
+	}
+	return rc;
+}
+
+int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, struct err *err)
+{
+	size_t i;
+	json_t *column;
+	if (c->names.n && c->names.n != json_array_size(columns))
+		return err_set(err, SQL_ERR(1353), "%zu columns are named and the query has %zu",
+		               c->names.n, json_array_size(columns));
+	json_array_foreach((json_t *)(uintptr_t)columns, i, column)
+	{
+		struct sql_column_def *d = vec_more(&c->columns);
+		*d = (struct sql_column_def){ .nullable = true };
+		d->name = xstrdup(c->names.n ? c->names.v[i] : data_get_str(column, "name"));
+		(void)sql_type_of(data_get_str(column, "type"), &d->type);
+		if (strstr(data_text(column, "declared"), "json"))
+			(void)snprintf(d->type.declared, sizeof(d->type.declared), "%s",
+			               data_text(column, "declared"));
+	}
+	int rc = check(c, err);
+	if (rc == 0 && !c->keys.n)
+		choose_keys(c);
+	if (rc == 0)
+		complete_keys(c);
+	return rc;
+}

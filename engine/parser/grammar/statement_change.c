@@ -1,0 +1,50 @@
+/* UPDATE and DELETE: expressions stay the text that they are. */
+#include "engine/parser/grammar/partition.h"
+#include "engine/parser/grammar/statement.h"
+
+static int parse_table(struct sql_parser *p, const char *next, struct sql_statement *st)
+{
+	(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
+	(void)sql_parse_partitions_meant(p, &st->partitions);
+	bool alias = sql_accept(p, "AS") || (p->t.kind == SQL_TOK_WORD && !sql_at(p, next) &&
+	                                     !sql_at(p, "WHERE") && !sql_at(p, "USING"));
+	return alias ? sql_expect_name(p, "an alias", &st->alias) : p->rc;
+}
+
+static int parse_where(struct sql_parser *p, struct sql_statement *st)
+{
+	if (sql_accept(p, "WHERE"))
+		(void)sql_expect_expression(p, ",", &st->where);
+	return sql_expect_end(p);
+}
+
+int sql_parse_delete(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = SQL_STATEMENT_DELETE;
+	sql_advance(p);
+	(void)sql_expect(p, "FROM");
+	(void)parse_table(p, "WHERE", st);
+	if (sql_accept(p, "USING"))
+		(void)sql_expect_expression(p, "WHERE", &st->query);
+	return parse_where(p, st);
+}
+
+int sql_parse_update(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = SQL_STATEMENT_UPDATE;
+	sql_advance(p);
+	(void)parse_table(p, "SET", st);
+	(void)sql_expect(p, "SET");
+	do {
+		struct sql_change *c = vec_more(&st->changes);
+		autofree char *table = NULL;
+		*c = (struct sql_change){ 0 };
+		(void)sql_expect_qualified(p, "a column", &table, &c->name);
+		(void)sql_expect(p, "=");
+		if (sql_expect_expression(p, ",|WHERE|FROM", &c->value) < 0)
+			return p->rc;
+	} while (sql_accept(p, ","));
+	if (sql_accept(p, "FROM"))
+		(void)sql_expect_expression(p, "WHERE", &st->query);
+	return parse_where(p, st);
+}

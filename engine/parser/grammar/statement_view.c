@@ -1,0 +1,117 @@
+/* Views. */
+#include "engine/parser/grammar/statement.h"
+
+/* (name [COMMENT "text"], …) */
+static int parse_columns(struct sql_parser *p, struct sql_statement *st)
+{
+	if (!sql_accept(p, "("))
+		return p->rc;
+	do {
+		char *name = NULL, *comment = NULL;
+		if (sql_expect_name(p, "a column", &name) < 0)
+			return p->rc;
+		vec_push(&st->names, name);
+		if (sql_accept(p, "COMMENT"))
+			(void)sql_expect_string(p, "a comment", &comment);
+		vec_push(&st->comments, comment);
+	} while (sql_accept(p, ","));
+	return sql_expect(p, ")");
+}
+
+static int parse_security(struct sql_parser *p, struct sql_statement *st)
+{
+	st->invoker = sql_accept(p, "INVOKER");
+	return st->invoker || sql_accept(p, "NONE") ? 0 : sql_unexpected(p, "NONE or INVOKER");
+}
+
+static int parse_body(struct sql_parser *p, struct sql_statement *st)
+{
+	(void)sql_expect_qualified(p, "a view", &st->db, &st->name);
+	if (st->replace == SQL_REPLACE_MUST && sql_accept(p, "SET SECURITY"))
+		return parse_security(p, st) < 0 ? p->rc : sql_expect_end(p);
+	(void)parse_columns(p, st);
+	if (sql_accept(p, "COMMENT"))
+		(void)sql_expect_string(p, "a comment", &st->comment);
+	if (sql_accept(p, "SECURITY"))
+		(void)parse_security(p, st);
+	return sql_expect(p, "AS") < 0 ? p->rc : sql_expect_query(p, &st->query);
+}
+
+int sql_parse_create_view(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = SQL_STATEMENT_CREATE_VIEW;
+	if (sql_accept(p, "OR REPLACE"))
+		st->replace = SQL_REPLACE_MAY;
+	sql_advance(p);
+	st->if_exists = sql_accept(p, "IF NOT EXISTS");
+	return parse_body(p, st);
+}
+
+int sql_parse_alter_view(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = SQL_STATEMENT_CREATE_VIEW;
+	st->replace = SQL_REPLACE_MUST;
+	sql_advance(p);
+	return parse_body(p, st);
+}
+
+/* == materialized ones ======================================================================================= */
+int sql_parse_create_materialized(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = SQL_STATEMENT_CREATE_TABLE;
+	(void)sql_expect(p, "MATERIALIZED VIEW");
+	st->if_exists = sql_accept(p, "IF NOT EXISTS");
+	int rc = sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
+	return rc < 0 ? rc : sql_parse_materialized(p, &st->create);
+}
+
+int sql_parse_alter_materialized(struct sql_parser *p, struct sql_statement *st)
+{
+	json_t *set = json_object();
+	st->kind = SQL_STATEMENT_ALTER_TABLE;
+	st->materialized = true;
+	st->steps = json_pack("[{s:s, s:o}]", "do", "set", "properties", set);
+	(void)sql_expect(p, "MATERIALIZED VIEW");
+	(void)sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
+	st->swap = sql_accept(p, "SWAP WITH");
+	if (st->swap || sql_accept(p, "RENAME TO") || sql_accept(p, "RENAME")) {
+		(void)sql_expect_name(p, "a name in the same database", &st->other);
+	} else if (sql_accept(p, "SET")) {
+		(void)sql_parse_properties(p, st->payload = json_incref(set));
+	} else if (sql_accept(p, "REFRESH")) {
+		struct sql_create_table c = { 0 };
+		(void)sql_parse_schedule(p, &c);
+		json_object_set_new(set, SQL_MV_REFRESH, json_string(c.refresh));
+		free(c.refresh);
+	} else if (sql_at(p, "ACTIVE") || sql_at(p, "INACTIVE")) {
+		json_object_set_new(set, SQL_MV_INACTIVE,
+		                    json_string(sql_at(p, "ACTIVE") ? "" : "true"));
+		sql_advance(p);
+	} else {
+		return sql_unexpected(p, "RENAME, SWAP WITH, SET, REFRESH, ACTIVE or INACTIVE");
+	}
+	return sql_expect_end(p);
+}
+
+int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = SQL_STATEMENT_REFRESH;
+	sql_advance(p);
+	if (sql_accept(p, "EXTERNAL TABLE")) {
+		(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
+		for (bool some = sql_accept(p, "PARTITION (");
+		     some && p->t.kind != SQL_TOK_END && !sql_accept(p, ")");)
+			sql_advance(p); /* all are read anew */
+		return sql_expect_end(p);
+	}
+	(void)sql_expect(p, "MATERIALIZED VIEW");
+	(void)sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
+	struct str partitions; /* all that are stale are refreshed */
+	st->force = sql_accept(p, "FORCE");
+	if (sql_accept(p, "PARTITION"))
+		(void)sql_expect_expression(p, "FORCE|WITH", &partitions);
+	st->force |= sql_accept(p, "FORCE");
+	if (sql_accept(p, "WITH") && !sql_accept(p, "SYNC MODE") && !sql_accept(p, "ASYNC MODE"))
+		return sql_unexpected(p, "SYNC MODE or ASYNC MODE");
+	return sql_expect_end(p);
+}

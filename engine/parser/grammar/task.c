@@ -1,0 +1,69 @@
+/* Tasks and temporary databases. */
+#include "engine/parser/grammar/statement.h"
+#include "lib/data/json.h"
+
+enum { TASK_BYTES_MAX = 256 * 1024 };
+
+static void parse_life(struct sql_parser *p, struct sql_statement *st)
+{
+	_cleanup_json_ json_t *properties = json_object();
+	if (!sql_accept(p, "PROPERTIES") || sql_parse_properties(p, properties) < 0)
+		return;
+	if (json_object_size(properties) > 1 ||
+	    str_to_i64(str_of(data_text(properties, "ttl_second")), &st->number) < 0 ||
+	    st->number < 1 || st->number > INT32_MAX)
+		p->rc = err_set(p->err, SQL_ERR(1064),
+		                "The one property here is \"ttl_second\", a number from 1 on");
+}
+
+static bool at_next_step(const struct sql_parser *p)
+{
+	return sql_at_all(p, "THEN INSERT INTO") || sql_at_all(p, "THEN INSERT OVERWRITE") ||
+	       sql_at_all(p, "THEN CREATE TABLE");
+}
+
+static int parse_submit(struct sql_parser *p, struct sql_statement *st)
+{
+	if (p->sql.len > TASK_BYTES_MAX)
+		return p->rc = err_set(p->err, SQL_ERR(1064),
+		                       "A task has at most %d bytes: load its values into a table",
+		                       TASK_BYTES_MAX);
+	if (!sql_at(p, "AS") && !sql_at(p, "PROPERTIES") && !sql_at(p, "SCHEDULE"))
+		(void)sql_expect_name(p, "a task", &st->name);
+	if (sql_at(p, "SCHEDULE"))
+		return sql_not_built(p, "SUBMIT TASK ... SCHEDULE");
+	parse_life(p, st);
+	st->steps = json_array();
+	for (bool more = p->rc == 0 && sql_expect(p, "AS") == 0; more;
+	     more = sql_accept(p, "THEN")) {
+		size_t from = p->last_end;
+		while (p->t.kind != SQL_TOK_END && !sql_at(p, ";") && !at_next_step(p))
+			sql_advance(p);
+		struct str step = str_trim((struct str){ p->sql.p + from, p->last_end - from });
+		if (memchr(step.p, 0, step.len) ||
+		    json_array_append_new(st->steps, json_stringn(step.p, step.len)) < 0)
+			return sql_unexpected(p, "a statement in UTF-8");
+	}
+	return p->rc;
+}
+
+bool sql_parse_task(struct sql_parser *p, struct sql_statement *st)
+{
+	if (sql_accept(p, "SUBMIT TASK")) {
+		st->kind = SQL_STATEMENT_SUBMIT;
+		(void)parse_submit(p, st);
+	} else if (sql_accept(p, "DROP TASK")) {
+		st->kind = SQL_STATEMENT_DROP_TASK;
+		st->if_exists = sql_accept(p, "IF EXISTS");
+		(void)sql_expect_name(p, "a task", &st->name);
+		(void)sql_accept(p, "FORCE");
+	} else if (sql_accept(p, "CREATE TEMPORARY DATABASE")) {
+		st->kind = SQL_STATEMENT_TEMPORARY;
+		(void)sql_expect_name(p, "a database", &st->name);
+		parse_life(p, st);
+	} else {
+		return false;
+	}
+	(void)sql_expect_end(p);
+	return true;
+}

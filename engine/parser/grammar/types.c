@@ -1,0 +1,132 @@
+#include "engine/parser/grammar/create_table.h"
+#include "lib/base/mem.h"
+
+enum args { NONE, WIDTH /* (n), of no meaning */, LENGTH, DECIMAL, DECIMAL_V2 };
+enum { LENGTH_MAX = 1048576, DECIMAL_MAX = 38, WIDE_DECIMAL_MAX = 76, KEY = 1, TEXT = 2 };
+
+/* Ours and StarRocks' other names for them; DuckDB's spelling beside. */
+static const struct {
+	const char *word, *type, *declared;
+	enum args args;
+	int flags;
+} types[] = {
+	{ "BOOLEAN", "BOOLEAN", "boolean", NONE, KEY },
+	{ "BOOL", "BOOLEAN", "boolean", NONE, KEY },
+	{ "TINYINT", "TINYINT", "tinyint", WIDTH, KEY },
+	{ "SMALLINT", "SMALLINT", "smallint", WIDTH, KEY },
+	{ "INT", "INTEGER", "int", WIDTH, KEY },
+	{ "INTEGER", "INTEGER", "int", WIDTH, KEY },
+	{ "BIGINT", "BIGINT", "bigint", WIDTH, KEY },
+	{ "LARGEINT", "HUGEINT", "largeint", WIDTH, KEY },
+	{ "FLOAT", "FLOAT", "float", NONE, 0 },
+	{ "DOUBLE", "DOUBLE", "double", NONE, 0 },
+	{ "DECIMAL", "DECIMAL", "decimal", DECIMAL, KEY },
+	{ "DECIMALV2", "DECIMAL", "decimal", DECIMAL_V2, KEY },
+	{ "DECIMAL32", "DECIMAL", "decimal", DECIMAL, KEY },
+	{ "DECIMAL64", "DECIMAL", "decimal", DECIMAL, KEY },
+	{ "DECIMAL128", "DECIMAL", "decimal", DECIMAL, KEY },
+	{ "NUMERIC", "DECIMAL", "decimal", DECIMAL, KEY },
+	{ "DATE", "DATE", "date", NONE, KEY },
+	{ "DATETIME", "TIMESTAMP", "datetime", WIDTH, KEY },
+	{ "TIMESTAMP", "TIMESTAMP", "datetime", WIDTH, KEY },
+	{ "CHAR", "VARCHAR", "char", LENGTH, KEY | TEXT },
+	{ "VARCHAR", "VARCHAR", "varchar", LENGTH, KEY | TEXT },
+	{ "STRING", "VARCHAR", "string", NONE, KEY | TEXT },
+	{ "TEXT", "VARCHAR", "string", NONE, KEY | TEXT },
+	{ "VARBINARY", "BLOB", "varbinary", LENGTH, 0 },
+	{ "BINARY", "BLOB", "varbinary", LENGTH, 0 },
+	{ "BITMAP", "BIGINT[]", "bitmap", NONE, 0 },
+	{ "HLL", "BIGINT[]", "hll", NONE, 0 },
+	{ "JSON", "VARCHAR", "json", NONE, 0 }, /* text of one form: engine/common/types/json.h */
+};
+static const char *const not_built[] = { "PERCENTILE", "TIME", "DECIMAL256", "VARIANT" };
+
+bool sql_type_of(const char *duck, struct sql_type_name *ret)
+{
+	static const char decimal[] = "DECIMAL";
+	size_t len = strcspn(duck, "(");
+	if (sql_nested_type_of(duck, ret))
+		return true;
+	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+		if (strlen(types[i].type) != len || strncmp(types[i].type, duck, len) != 0)
+			continue;
+		*ret = (struct sql_type_name){ .can_be_key = types[i].flags & KEY,
+			                       .is_text = types[i].flags & TEXT };
+		(void)snprintf(ret->type, sizeof(ret->type), "%s", duck);
+		/* Of a text nobody knows how long it will be. */
+		(void)snprintf(ret->declared, sizeof(ret->declared), "%s%s",
+		               ret->is_text ? "varchar(65533)" : types[i].declared,
+		               strncmp(duck, decimal, len) == 0 ? duck + len : "");
+		return true;
+	}
+	return false;
+}
+
+static int parse_length(struct sql_parser *p, enum args args, struct sql_type_name *ret)
+{
+	int64_t n = 0;
+	if (!sql_accept(p, "("))
+		return 0;
+	if (args == LENGTH && sql_accept(p, "*"))
+		n = LENGTH_MAX;
+	else if (sql_expect_integer(p, args == LENGTH ? "a length" : "a width",
+	                            args == LENGTH ? 1 : 0, LENGTH_MAX, &n) < 0)
+		return p->rc;
+	size_t used = strlen(ret->declared);
+	if (args == LENGTH)
+		(void)snprintf(ret->declared + used, sizeof(ret->declared) - used, "(%lld)",
+		               (long long)n);
+	return sql_expect(p, ")");
+}
+
+/* The older kind has 27 digits, 9 of them behind the point, unless something else is said. */
+static int parse_decimal(struct sql_parser *p, bool older, struct sql_type_name *ret)
+{
+	int64_t precision = older ? 27 : 10, scale = older ? 9 : 0;
+	if (sql_accept(p, "(")) {
+		scale = 0;
+		if (p->t.kind == SQL_TOK_NUMBER && str_to_i64(p->t.text, &precision) == 0 &&
+		    precision > DECIMAL_MAX && precision <= WIDE_DECIMAL_MAX)
+			return sql_not_built(p, "a DECIMAL of more than 38 digits");
+		(void)sql_expect_integer(p, "a precision", 1, DECIMAL_MAX, &precision);
+		if (sql_accept(p, ","))
+			(void)sql_expect_integer(p, "a scale", 0, precision, &scale);
+		(void)sql_expect(p, ")");
+	}
+	(void)snprintf(ret->type, sizeof(ret->type), "DECIMAL(%d,%d)", (int)precision, (int)scale);
+	(void)snprintf(ret->declared, sizeof(ret->declared), "decimal(%d,%d)", (int)precision,
+	               (int)scale);
+	return p->rc;
+}
+
+int sql_parse_type(struct sql_parser *p, struct sql_type_name *ret)
+{
+	int nested = sql_parse_nested_type(p, 0, ret);
+	if (nested <= 0)
+		return nested;
+	for (size_t i = 0; i < ARRAY_LEN(not_built); i++) {
+		if (sql_at(p, not_built[i])) {
+			autofree char *what = xasprintf("the type %s", not_built[i]);
+			return sql_not_built(p, what);
+		}
+	}
+	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+		if (!sql_accept(p, types[i].word))
+			continue;
+		*ret = (struct sql_type_name){ .can_be_key = types[i].flags & KEY,
+			                       .is_text = types[i].flags & TEXT };
+		(void)snprintf(ret->type, sizeof(ret->type), "%s", types[i].type);
+		(void)snprintf(ret->declared, sizeof(ret->declared), "%s", types[i].declared);
+		if (types[i].args == DECIMAL || types[i].args == DECIMAL_V2)
+			return parse_decimal(p, types[i].args == DECIMAL_V2, ret);
+		int rc = types[i].args == NONE ? 0 : parse_length(p, types[i].args, ret);
+		if (rc == 0 && sql_at(p, "UNSIGNED"))
+			return sql_not_built(p, "UNSIGNED");
+		/* StarRocks' CHAR without a length is CHAR(1), VARCHAR the longest. */
+		if (rc == 0 && strcmp(ret->declared, "char") == 0)
+			(void)snprintf(ret->declared, sizeof(ret->declared), "char(1)");
+		return rc;
+	}
+	return sql_unexpected(
+		p, "a type (INT, BIGINT, DECIMAL(p,s), DATE, DATETIME, VARCHAR(n), ...)");
+}

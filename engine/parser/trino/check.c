@@ -1,0 +1,124 @@
+/* Without a cluster: whether statements are translated, and what they become is parsed and allowed. Names and types are not known. */
+#include <fts.h>
+
+#include "engine/parser/dialect/allow.h"
+#include "engine/parser/dialect/normalise.h"
+#include "engine/common/exec/exec.h"
+#include "engine/parser/grammar/statement.h"
+#include "engine/parser/trino/trino.h"
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+enum verdict { AS_IT_IS, TRANSLATED, MISSING, VERDICTS };
+
+struct check {
+	FILE *out;
+	struct exec *parser;
+	const char *path;
+	struct str file, statement;
+	enum verdict verdict;
+	json_t *told; /* each translation once a statement */
+	size_t counts[VERDICTS];
+};
+
+static void tell(const struct check *c, size_t at, const char *kind, const char *what)
+{
+	size_t line = 1, column = 1;
+	for (const char *p = c->file.p; p < c->statement.p + at; p++) {
+		line += *p == '\n';
+		column = *p == '\n' ? 1 : column + ((*p & 0xc0) != 0x80);
+	}
+	(void)fprintf(c->out, "%s:%zu:%zu: %s%.*s\n", c->path, line, column, kind,
+	              (int)strcspn(what, "\r\n\033"), what);
+}
+
+static void note(void *arg, size_t at, bool missing, const char *what)
+{
+	struct check *c = arg;
+	if (missing || !json_object_get(c->told, what))
+		tell(c, at, missing ? "missing: " : "translated: ", what);
+	json_object_set_nocheck(c->told, what, json_true());
+	c->verdict = missing || c->verdict == MISSING ? MISSING : TRANSLATED;
+}
+
+static int is_ours(const struct check *c, struct str sql, struct err *err)
+{
+	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	_cleanup_json_ json_t *tree = NULL;
+	int64_t at = 0;
+	int rc = sql_statement_parse(sql, NULL, &st, err);
+	if (rc < 0 || !(sql = st->create ? st->create->query : st->query).p)
+		return rc;
+	rc = sql_normalise(sql, 0, &text, err);
+	if (rc == 0)
+		rc = exec_parse_at(c->parser, buf_cstr(&text), &tree, &at, err);
+	const struct sql_allow_context cx = {
+		.db = "", .user = "", .version = "", .zone = "UTC", .parser = c->parser
+	};
+	return rc < 0 ? rc : sql_allow(&cx, data_get(tree, "statements.0.node"), err);
+}
+
+static void check_statement(struct check *c)
+{
+	static const char detail[] = "Detail message: ";
+	_cleanup_buf_ struct buf ours = BUF_INIT(SQL_TEXT_MAX);
+	struct err err = ERR_INIT;
+	c->verdict = AS_IT_IS;
+	json_object_clear(c->told);
+	if (trino_translate(c->statement, &(struct trino_notes){ note, c }, &ours, &err) == 0 &&
+	    is_ours(c, buf_str(&ours), &err) < 0)
+		note(c, 0, true,
+		     strstr(err.msg, detail) ? strstr(err.msg, detail) + strlen(detail) : err.msg);
+	if (c->verdict == AS_IT_IS)
+		tell(c, 0, "runs as it is", "");
+	c->counts[c->verdict]++;
+}
+
+static int check_file(struct check *c, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	int rc = fd_read_file(c->path, &text, err);
+	if (rc < 0 || memchr(buf_cstr(&text), '\0', text.len))
+		return rc < 0 ? rc
+		              : err_set(err, -1,
+		                        "%s has zero bytes, as UTF-16 has: save it as UTF-8",
+		                        c->path);
+	if (str_starts(buf_str(&text), "\xef\xbb\xbf"))
+		buf_consume(&text, 3);
+	for (struct str rest = c->file = buf_str(&text); trino_split(&rest, &c->statement);)
+		check_statement(c);
+	return 0;
+}
+
+static int by_name(const FTSENT **a, const FTSENT **b)
+{
+	return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+int trino_check(char *const *paths, FILE *out)
+{
+	struct check c = { .out = out, .told = json_object() };
+	struct err err = ERR_INIT;
+	int rc = exec_open(&(struct exec_config){ .mode = EXEC_PARSER }, &c.parser, &err);
+	FTS *tree = fts_open(paths, FTS_LOGICAL, by_name);
+	if (!tree)
+		rc = err_errno(&err, "the files");
+	for (const FTSENT *f; rc == 0 && (f = fts_read(tree));) {
+		bool named = f->fts_level == 0 || f->fts_info == FTS_DNR ||
+		             str_caseeqs(str_of(strrchr(f->fts_name, '.')), ".sql");
+		c.path = f->fts_path;
+		rc = named && f->fts_info != FTS_D && f->fts_info != FTS_DP ? check_file(&c, &err)
+		                                                            : 0;
+	}
+	if (tree)
+		(void)fts_close(tree);
+	exec_close(c.parser);
+	json_decref(c.told);
+	if (rc < 0)
+		(void)fprintf(stderr, "check-dialect: %s\n", err.msg);
+	else
+		(void)fprintf(out, "%zu run as they are, %zu are translated, %zu do not run\n",
+		              c.counts[AS_IT_IS], c.counts[TRANSLATED], c.counts[MISSING]);
+	return rc < 0 ? 2 : c.counts[MISSING] > 0;
+}

@@ -1,0 +1,23 @@
+/* Statements in Trino's dialect as ours. Queries are parsed; of other statements only quotes change.
+ *
+ * Thread: any. Limits: those of dialect/lex.h. Errors: 1064 with line and column. */
+#ifndef ROOST_ENGINE_TRINO_TRINO_H
+#define ROOST_ENGINE_TRINO_TRINO_H
+
+#include <stdio.h>
+
+#include "engine/parser/dialect/lex.h"
+
+struct trino_notes { /* of what was translated, and of all that is missing */
+	void (*note)(void *arg, size_t at, bool missing, const char *what);
+	void *arg;
+};
+int trino_translate(struct str sql, const struct trino_notes *notes /* may be NULL */,
+                    struct buf *out, struct err *err);
+/* As sql_split(); a backslash is a character like any other. */
+int trino_split(struct str *rest, struct str *ret);
+
+/* Reports on the statements in these files, and in *.sql of these folders. The exit status: 1 when one does not run. */
+int trino_check(char *const *paths, FILE *out);
+
+#endif

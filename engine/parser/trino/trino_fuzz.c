@@ -1,0 +1,14 @@
+#include "engine/parser/trino/trino.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	const struct str in = { (const char *)data, size };
+	struct err err = ERR_INIT;
+	_cleanup_buf_ struct buf out = BUF_INIT(SQL_TEXT_MAX);
+	struct str rest = in, first;
+	(void)trino_split(&rest, &first);
+	(void)trino_translate(in, NULL, &out, &err);
+	return 0;
+}

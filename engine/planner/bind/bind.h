@@ -1,0 +1,57 @@
+/* Names to things: resolves tables, columns, stars, aliases and WITH against the catalog.
+ *
+ * Works on a tree that dialect/allow.c let through and rewrites it as planner/query/query.h says. Visibility is MySQL's: aliases in
+ * GROUP BY (columns win), HAVING and ORDER BY (aliases win, but not inside an aggregate), outer queries from inside
+ * subqueries, never a sibling of FROM; NULLs sort first ascending and last descending.
+ * Thread: any; the catalog's read lock is held only while a table is copied.
+ * A view becomes its query, bound in the database where it was written.
+ * Errors: SQL_ERR 1046 (no database), 1146 (table), 1054 (column), 1052 (ambiguous), 1066 (alias twice), 1222 (columns
+ * of a UNION), 1096 (* without FROM), 1356 (a view's tables are gone), 1462 (views in a circle), 1064. */
+#ifndef ROOST_ENGINE_BIND_BIND_H
+#define ROOST_ENGINE_BIND_BIND_H
+
+#include <jansson.h>
+
+#include "engine/catalog/state/external.h"
+#include "engine/planner/query/query.h"
+#include "lib/base/err.h"
+
+enum {
+	BIND_NODES_MAX = 4 * 1024 * 1024 /* made by repeating aliases */,
+	BIND_TABLES_MAX = 256,
+	BIND_VIEWS_DEEP = 32, /* a view of a view … */
+	BIND_VIEWS_MAX = 1024 /* opened by one query: each may name others twice */
+};
+
+struct bind_catalog { /* where tables come from */
+	/* A copy of db.name, owned by the caller; or SQL_ERR(1146). */
+	int (*table)(void *arg, const char *db, const char *name, struct plan_table **ret,
+	             struct err *err);
+	void *arg;
+	/* The root of a view's query, owned by the caller, and the text it was parsed from (malloc'd). */
+	int (*view)(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
+	            struct err *err);
+	void *view_arg;
+	/* Whether the query may name db.name itself; what a view reads is not asked about. NULL: it may. */
+	int (*may)(void *arg, const char *db, const char *name, struct err *err);
+	void *may_arg;
+	/* The table that FILES() is: text has its options as JSON. Owned by the caller. NULL: there is none. */
+	int (*files)(void *arg, const char *text, struct plan_table **ret, struct err *err);
+	/* As table, of an external catalog, without its objects; name may say AS OF (dialect/normalise_priv.h). NULL: there is none. */
+	int (*external)(void *arg, const char *db, const char *name, struct plan_table **ret,
+	                struct err *err);
+	/* A view of some partitions of a table, which name says as well. NULL: there is none. */
+	int (*partitions)(void *arg, const char *db, const char *name, struct plan_table **ret,
+	                  struct err *err);
+	void *files_arg; /* of these three */
+	bool wraps;      /* SQL_MODE_WRAPS */
+	bool raises;     /* SQL_MODE_ERROR_IF_OVERFLOW */
+};
+/* The catalog of engine/catalog; who asks for views sets view. */
+struct bind_catalog bind_meta(struct meta *m);
+
+/* node: the root query node, stolen, also on failure. text: what it was parsed from, for the names of columns. */
+int bind_query(const struct bind_catalog *catalog, const char *db, const char *text, json_t *node,
+               struct plan_query **ret, struct err *err);
+
+#endif

@@ -1,0 +1,309 @@
+/* Queries: which types the columns of their relations have, and of their results. */
+#include "engine/planner/bind/typed.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/functions/functions.h"
+#include "engine/common/sqlerr.h"
+#include "lib/base/mem.h"
+#include "lib/data/json.h"
+
+static void know(struct typed *t, const char *relation, const char *column, struct types_type type)
+{
+	autofree char *key = xasprintf("%s.%s", relation, column);
+	struct types_type *kept = xcalloc(1, sizeof(*kept));
+	*kept = type;
+	map_put(t->columns, key, kept);
+}
+
+/* Columns c0, c1… or, of VALUES, col0, col1… */
+static void know_row(struct typed *t, const char *relation, const char *prefix,
+                     const struct typed_row *row)
+{
+	for (size_t i = 0; i < row->n; i++) {
+		char column[24];
+		snprintf(column, sizeof(column), "%s%zu", prefix, i);
+		know(t, relation, column, row->v[i]);
+	}
+}
+
+static struct typed_row row_of(size_t n)
+{
+	return (struct typed_row){ xcalloc(n + 1, sizeof(struct types_type)), n };
+}
+
+static void row_free(void *p)
+{
+	struct typed_row *row = p;
+	free(row->v);
+	free(row);
+}
+
+/* == FROM ==================================================================================================== */
+static int table(struct typed *t, json_t *ref)
+{
+	const struct plan_scan *s = plan_query_find(t->q, ast_str(ref, "table_name"));
+	for (size_t i = 0; s && i < s->table->n_columns; i++) {
+		const struct plan_column *c = &s->table->columns[i];
+		bool json = c->own && strcmp(c->own, "json") == 0;
+		know(t, s->name, c->name,
+		     json ? types_of_json()
+		          : types_parse(c->own && types_is_nested(c->own) ? c->own : c->type));
+	}
+	const struct typed_row *cte = s ? NULL : map_get(t->ctes, ast_str(ref, "table_name"));
+	if (cte)
+		know_row(t, ast_str(ref, "alias"), "c", cte);
+	return 0;
+}
+
+/* VALUES: one type for each column. */
+static int values(struct typed *t, json_t *ref)
+{
+	json_t *rows = json_object_get(ref, "values");
+	size_t n = json_array_size(rows), width = json_array_size(json_array_get(rows, 0));
+	autofree json_t **column = xcalloc(n + 1, sizeof(json_t *));
+	struct typed_row row = row_of(width);
+	int rc = 0;
+	for (size_t c = 0; rc == 0 && c < width; c++) {
+		for (size_t r = 0; r < n; r++)
+			column[r] = json_array_get(json_array_get(rows, r), c);
+		rc = bind_typed_meet(t, TYPES_ONE_COLUMN, column, n, &row.v[c]);
+	}
+	know_row(t, ast_str(ref, "alias"), "col", &row);
+	free(row.v);
+	return rc;
+}
+
+/* unnest() gives the items of its array, a series whole numbers. */
+static int function(struct typed *t, json_t *ref)
+{
+	json_t *call = json_object_get(ref, "function");
+	bool unnest = strcmp(ast_str(call, "function_name"), "unnest") == 0;
+	struct types_type type = { 0 };
+	_cleanup_json_ json_t *series = unnest ? ast_arg(call, 0) : json_incref(call);
+	bool counts = strcmp(ast_str(series, "function_name"), "generate_series") == 0 ||
+	              strcmp(ast_str(series, "function_name"), "range") == 0;
+	int rc = 0;
+	for (size_t i = ast_arg_count(counts ? series : call); rc == 0 && i-- > 0;) {
+		_cleanup_json_ json_t *arg = ast_arg(counts ? series : call, i);
+		rc = bind_typed_expr(t, arg, &type);
+	}
+	know(t, ast_str(ref, "alias"), "c0",
+	     counts ? types_of(types_is_whole(type) ? TYPES_BIGINT : TYPES_UNKNOWN)
+	            : bind_typed_item(t, type));
+	return rc;
+}
+
+static int from(struct typed *t, json_t *ref)
+{
+	const char *type = ast_type(ref);
+	struct typed_row row = { 0 };
+	if (strcmp(type, "BASE_TABLE") == 0)
+		return table(t, ref);
+	if (strcmp(type, "EXPRESSION_LIST") == 0)
+		return values(t, ref);
+	if (strcmp(type, "TABLE_FUNCTION") == 0)
+		return function(t, ref);
+	if (strcmp(type, "JOIN") == 0) {
+		int rc = from(t, json_object_get(ref, "left"));
+		if (rc == 0)
+			rc = from(t, json_object_get(ref, "right"));
+		return rc < 0 ? rc : bind_typed_condition(t, json_object_get(ref, "condition"));
+	}
+	if (strcmp(type, "SUBQUERY") != 0)
+		return 0;
+	json_t *node = json_object_get(json_object_get(ref, "subquery"), "node");
+	int rc = bind_typed_node(t, node, &row);
+	if (rc == 0)
+		know_row(t, ast_str(ref, "alias"), "c", &row);
+	free(row.v);
+	return rc;
+}
+
+/* == queries ================================================================================================= */
+static int modifiers(struct typed *t, json_t *node)
+{
+	size_t i;
+	json_t *m;
+	int rc = 0;
+	json_array_foreach(json_object_get(node, "modifiers"), i, m)
+	{
+		if (rc == 0)
+			rc = bind_typed_all(t, json_object_get(m, "orders"));
+		if (rc == 0)
+			rc = bind_typed_all(t, json_object_get(m, "distinct_on_targets"));
+	}
+	return rc;
+}
+
+static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
+{
+	static const char *const parts[] = { "where_clause", "having", "qualify" };
+	json_t *list = json_object_get(node, "select_list");
+	int rc = from(t, json_object_get(node, "from_table"));
+	*ret = row_of(json_array_size(list));
+	for (size_t i = 0; rc == 0 && i < ret->n; i++)
+		rc = bind_typed_expr(t, json_array_get(list, i), &ret->v[i]);
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(parts); i++)
+		rc = bind_typed_condition(t, json_object_get(node, parts[i]));
+	if (rc == 0)
+		rc = bind_typed_all(t, json_object_get(node, "group_expressions"));
+	return rc < 0 ? rc : modifiers(t, node);
+}
+
+/* Whether the types of a SELECT's columns may change without changing which rows it gives. */
+static bool is_plain(const json_t *node)
+{
+	return strcmp(ast_type(node), "SELECT_NODE") == 0 &&
+	       json_array_size(json_object_get(node, "modifiers")) == 0;
+}
+
+void bind_typed_convert_part(struct typed *t, json_t *node, const struct typed_row *have,
+                             const struct typed_row *want)
+{
+	bool same = true;
+	for (size_t i = 0; i < want->n; i++)
+		same = same &&
+		       (types_equal(have->v[i], want->v[i]) ||
+		        (!(have->v[i].nested && want->v[i].nested) &&
+		         (have->v[i].kind == TYPES_UNKNOWN || want->v[i].kind == TYPES_UNKNOWN)) ||
+		        (types_is_numeric(have->v[i]) && types_is_numeric(want->v[i])));
+	if (same)
+		return;
+	json_t *list =
+		is_plain(node) ? json_incref(json_object_get(node, "select_list")) : json_array();
+	char name[24];
+	snprintf(name, sizeof(name), "__u%zu", t->wrapped);
+	for (size_t i = 0; i < want->n; i++) {
+		char column[24];
+		snprintf(column, sizeof(column), "c%zu", i);
+		if (!is_plain(node))
+			json_array_append_new(list,
+			                      ast_alias(ast_new_column(name, column), column));
+		plan_convert(json_array_get(list, i), have->v[i], want->v[i]);
+	}
+	if (is_plain(node)) {
+		json_decref(list);
+		return;
+	}
+	t->wrapped++;
+	json_t *around = ast_new_select(list, ast_new_subquery(json_copy(node), name), NULL);
+	json_object_clear(node);
+	json_object_update(node, around);
+	json_decref(around);
+}
+
+/* The parts of a UNION and its like: children, or left and right. */
+static size_t parts_of(json_t *node, json_t ***ret)
+{
+	json_t *children = json_object_get(node, "children");
+	size_t n = json_array_size(children), at = 0;
+	*ret = xcalloc(n + 3, sizeof(json_t *));
+	for (; at < n; at++)
+		(*ret)[at] = json_array_get(children, at);
+	if (json_is_object(json_object_get(node, "left")))
+		(*ret)[at++] = json_object_get(node, "left");
+	if (json_is_object(json_object_get(node, "right")))
+		(*ret)[at++] = json_object_get(node, "right");
+	return at;
+}
+
+static int common_row(struct typed *t, const struct typed_row *rows, size_t n,
+                      struct typed_row *ret)
+{
+	autofree struct types_type *column = xcalloc(n + 1, sizeof(*column));
+	*ret = row_of(rows[0].n);
+	for (size_t c = 0; c < ret->n; c++) {
+		for (size_t i = 0; i < n; i++)
+			column[i] = rows[i].n == ret->n ? rows[i].v[c] : types_of(TYPES_UNKNOWN);
+		if (!bind_typed_common(t, TYPES_ONE_COLUMN, column, n, &ret->v[c]))
+			return err_set(
+				t->err, SQL_ERR(1064),
+				"Getting analyzing error. Detail message: Incompatible return "
+				"types in column %zu of a UNION.",
+				c + 1);
+	}
+	return 0;
+}
+
+/* A recursive query has the types of its first part. */
+static int set_node(struct typed *t, json_t *node, struct typed_row *ret)
+{
+	autofree json_t **parts = NULL;
+	size_t n = parts_of(node, &parts);
+	const char *self = ast_str(node, "cte_name");
+	autofree struct typed_row *rows = xcalloc(n + 1, sizeof(*rows));
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		rc = bind_typed_node(t, parts[i], &rows[i]);
+		if (rc == 0 && i == 0 && *self) {
+			struct typed_row *kept = xcalloc(1, sizeof(*kept));
+			*kept = row_of(rows[0].n);
+			memcpy(kept->v, rows[0].v, rows[0].n * sizeof(*kept->v));
+			map_put(t->ctes, self, kept);
+		}
+	}
+	if (rc == 0 && n > 0)
+		rc = common_row(t, rows, *self ? 1 : n, ret);
+	for (size_t i = 0; i < n; i++) {
+		if (rc == 0 && rows[i].n == ret->n)
+			bind_typed_convert_part(t, parts[i], &rows[i], ret);
+		free(rows[i].v);
+	}
+	return rc;
+}
+
+static int with(struct typed *t, json_t *node)
+{
+	size_t i;
+	json_t *entry;
+	json_array_foreach(json_object_get(json_object_get(node, "cte_map"), "map"), i, entry)
+	{
+		struct typed_row *row = xcalloc(1, sizeof(*row));
+		json_t *query = json_object_get(json_object_get(entry, "value"), "query_node");
+		int rc = bind_typed_node(t, query, row);
+		map_put(t->ctes, ast_str(entry, "key"), row);
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
+}
+
+int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret)
+{
+	int rc = with(t, node);
+	if (rc < 0)
+		return rc;
+	return strcmp(ast_type(node), "SELECT_NODE") == 0 ? select_node(t, node, ret)
+	                                                  : set_node(t, node, ret);
+}
+
+static int unmark(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	(void)json_object_del(node, PLAN_ARGUMENT_OF);
+	return 0;
+}
+
+int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err)
+{
+	struct typed t = { .q = q,
+		           .wraps = wraps,
+		           .raises = raises,
+		           .err = err,
+		           .columns = map_new(free),
+		           .ctes = map_new(row_free) };
+	struct typed_row row = { 0 };
+	q->texts = map_new(free);
+	int rc = bind_typed_node(&t, q->node, &row);
+	(void)ast_walk(q->node, unmark, NULL, NULL);
+	map_free(t.columns);
+	map_free(t.ctes);
+	free(q->types);
+	q->types = row.v;
+	return rc;
+}

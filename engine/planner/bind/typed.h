@@ -1,0 +1,92 @@
+/* Types of a bound query, and conversions written into it; bind/'s own.
+ *
+ * Every expression gets the type that StarRocks gives it (engine/common/types), from the catalog's columns, the constants and the
+ * functions' table. Where two types meet, their common one is written into the tree, so that DuckDB has nothing to choose.
+ * What is not known stays unknown, and DuckDB's rules hold there.
+ * Thread: one. Errors: SQL_ERR(1064) for types that do not go together. */
+#ifndef ROOST_ENGINE_BIND_TYPED_H
+#define ROOST_ENGINE_BIND_TYPED_H
+
+#include "engine/planner/query/query.h"
+#include "engine/common/types/types.h"
+#include "lib/base/map.h"
+
+/* Changes q->node and fills q->types. */
+int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err);
+
+struct typed_row { /* of a query or a relation */
+	struct types_type *v;
+	size_t n;
+};
+
+struct typed {
+	struct plan_query *q;
+	struct map *
+		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
+	struct map *ctes;   /* name to struct typed_row */
+	bool wraps, raises; /* of struct bind_catalog */
+	size_t wrapped;     /* names given to queries that were put into others */
+	struct err *err;
+};
+
+/* typed.c: a query; its row is the caller's to free. */
+int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret);
+/* The columns of node, of types `have`, become those of `want`. */
+void bind_typed_convert_part(struct typed *t, json_t *node, const struct typed_row *have,
+                             const struct typed_row *want);
+/* typed_expr.c: e and all below it. */
+int bind_typed_expr(struct typed *t, json_t *e, struct types_type *ret);
+/* Expressions of which nobody needs the type, also inside of orders; v may be an object, an array or null. */
+int bind_typed_all(struct typed *t, json_t *v);
+/* The items become one type, which is returned. */
+int bind_typed_meet(struct typed *t, enum types_use use, json_t *const *items, size_t n,
+                    struct types_type *ret);
+/* An expression that is true or not. */
+int bind_typed_condition(struct typed *t, json_t *e);
+/* typed_items.c: types_meet_all(), also of arrays, maps and structs. */
+bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
+                       size_t n, struct types_type *ret);
+bool bind_is_one_of(const char *name, const char *names /* with blanks between */);
+/* As StarRocks says it; malloc'd. */
+char *bind_typed_shown(struct types_type type);
+/* The array of such items, and of an array or a map its items; UNKNOWN where nobody knows. */
+struct types_type bind_typed_array(struct typed *t, struct types_type item);
+struct types_type bind_typed_item(struct typed *t, struct types_type array);
+struct types_type bind_typed_field(struct typed *t, struct types_type of, const json_t *name);
+/* e is args[0].args[1]: the fields of row(…) have no names to DuckDB. */
+void bind_typed_by_place(json_t *e, json_t *const *args, struct types_type of);
+/* What a cast says; what map(), map_keys(), row() and their like make of such arguments. */
+struct types_type bind_typed_written(struct typed *t, const json_t *type);
+struct types_type bind_typed_made(struct typed *t, const json_t *call,
+                                  const struct types_type *args, size_t n);
+/* What typeof(e) says, malloc'd; NULL: DuckDB is asked. */
+char *bind_typed_name(const struct typed *t, const json_t *e, struct types_type type);
+/* x -> … over a list; reduces: (x, y) -> … has two items. *ret: of what it gives. */
+int bind_typed_lambda(struct typed *t, json_t *lambda, struct types_type list, bool reduces,
+                      struct types_type *ret);
+/* The two arrays, or the array and the item, of a function that compares them; types may change. */
+void bind_typed_meet_items(struct typed *t, const char *function, json_t *const *args,
+                           struct types_type *types);
+/* typed_call.c: a function or a window, whose arguments it looks at. */
+int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret);
+
+/* An operator whose two operands have been looked at. */
+struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types);
+int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret);
+
+struct typed_call { /* whose arguments have their types */
+	struct typed *t;
+	json_t *e;
+	json_t **args;
+	struct types_type *types;
+	size_t n;
+};
+
+/* typed_check.c: refuses arguments of a kind that the function does not take. */
+int bind_typed_check(const struct typed_call *c, const char *name);
+/* What plan_function's types say of argument i. */
+char bind_typed_letter(const char *types, size_t i);
+/* typed_overload.c: what is one function to StarRocks and several to DuckDB. False: the table of functions says the rest. */
+bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct types_type *ret);
+
+#endif

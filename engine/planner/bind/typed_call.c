@@ -1,0 +1,364 @@
+/* Operators and functions: what parser/functions/functions.c says of their arguments and results. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/planner/bind/typed.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/functions/functions.h"
+#include "lib/base/mem.h"
+
+/* == operators =============================================================================================== */
+/* What DuckDB gives for two whole numbers: constants take the other's type. */
+static enum types_kind given(const struct typed_call *c)
+{
+	bool first = plan_constant(c->args[0], "INTEGER") != NULL;
+	bool second = plan_constant(c->args[1], "INTEGER") != NULL;
+	enum types_kind a = c->types[0].kind, b = c->types[1].kind;
+	if (first && second)
+		return TYPES_INT;
+	if (first || second)
+		return first ? b : a;
+	return a > b ? a : b;
+}
+
+static void widen(const struct typed_call *c, struct types_type to)
+{
+	json_t *e = plan_constant(c->args[0], "INTEGER") ? c->args[1] : c->args[0];
+	char name[32];
+	types_print(to, name, sizeof(name));
+	plan_cast(e, name);
+}
+
+static void divide(const struct typed_call *c, struct types_type result)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		if (c->types[i].kind == TYPES_BOOLEAN)
+			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
+	}
+	autofree char *name = xasprintf("roost_divide_%d", result.scale);
+	json_object_set_new(c->e, "function_name", json_string(name));
+	json_object_set_new(c->e, "is_operator", json_false());
+}
+
+/* A time and an INTERVAL; other arithmetic of these is DuckDB's. */
+static struct types_type shift(const struct typed_call *c)
+{
+	size_t time = c->types[0].kind == TYPES_INTERVAL;
+	if (c->types[time].kind == TYPES_INTERVAL || c->types[time].kind == TYPES_UNKNOWN)
+		return types_of(TYPES_UNKNOWN);
+	if (c->types[time].kind == TYPES_NULL)
+		plan_cast(c->args[time], "TIMESTAMP");
+	else if (!types_is_time(c->types[time]))
+		plan_convert(c->args[time], c->types[time], types_of(TYPES_DATETIME));
+	return types_of(TYPES_DATETIME);
+}
+
+/* x / 0 is NULL. */
+static void divide_by(json_t *e)
+{
+	const char *number = plan_constant(e, "INTEGER");
+	if (number ? strcmp(number, "0") != 0
+	           : plan_constant(e, "NUMERIC") &&
+	                     strpbrk(plan_constant(e, "NUMERIC"), "123456789"))
+		return;
+	json_t *inside = ast_alias(json_copy(e), "");
+	plan_become(e, ast_new_function("nullif", json_pack("[o,o]", inside, ast_new_int(0))));
+}
+
+static struct types_type reckon(const struct typed_call *c, const char *op)
+{
+	struct types_type left, right, result;
+	if (c->types[0].kind == TYPES_INTERVAL || c->types[1].kind == TYPES_INTERVAL)
+		return shift(c);
+	for (size_t i = 0; i < c->n; i++) { /* beside what is not known it is a number, too */
+		if (c->types[i].kind == TYPES_BOOLEAN && c->types[!i].kind == TYPES_UNKNOWN)
+			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
+	}
+	result = types_reckon(op, c->types[0], c->types[1], &left, &right);
+	bool exact = result.kind == TYPES_DECIMAL && strcmp(op, "/") == 0;
+	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[0]))
+		plan_convert(c->args[0], c->types[0], left);
+	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
+		plan_convert(c->args[1], c->types[1], right);
+	if (exact)
+		divide(c, result);
+	else if (*op == '/' || *op == '%')
+		divide_by(c->args[1]);
+	bool sized = strchr("+-*", *op) && result.kind != TYPES_UNKNOWN &&
+	             types_is_whole(c->types[0]) && types_is_whole(c->types[1]);
+	if (sized && given(c) < result.kind)
+		widen(c, result);
+	return result;
+}
+
+/* DuckDB multiplies decimals of up to 18 digits in 64 bits. */
+static void multiply_wide(const struct typed_call *c)
+{
+	enum { WIDE = 19 };
+	struct types_type first = c->types[0];
+	char name[32];
+	if (first.kind == TYPES_DECIMAL && first.precision >= WIDE)
+		return;
+	types_print(types_decimal(WIDE, first.kind == TYPES_DECIMAL ? first.scale : 0), name,
+	            sizeof(name));
+	plan_cast(c->args[0], name);
+}
+
+/* The same for results that are too large for DuckDB's check, as StarRocks' own processor instructions do. */
+static void wrap(const struct typed_call *c, const char *op, struct types_type result)
+{
+	static const char *const names[] = { "+", "roost_plus",  "-", "roost_minus",
+		                             "*", "roost_times", "%", "roost_rest" };
+	if (result.kind == TYPES_DECIMAL && strcmp(op, "*") == 0)
+		multiply_wide(c);
+	if (!types_is_whole(result) || (result.kind < TYPES_BIGINT && strcmp(op, "%") != 0))
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(names); i += 2) {
+		if (strcmp(op, names[i]) != 0)
+			continue;
+		autofree char *name = xasprintf("%s%s", names[i + 1],
+		                                result.kind == TYPES_LARGEINT ? "_large" : "");
+		json_object_set_new(c->e, "function_name", json_string(name));
+		json_object_set_new(c->e, "is_operator", json_false());
+	}
+}
+
+struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types)
+{
+	autofree char *op = xstrdup(ast_str(e, "function_name"));
+	const struct typed_call c = { t, e, (json_t *[]){ ast_argument(e, 0), ast_argument(e, 1) },
+		                      types, 2 };
+	struct types_type result = reckon(&c, op);
+	if (t->wraps)
+		wrap(&c, op, result);
+	return result;
+}
+
+static bool is_reckoning(const char *name)
+{
+	static const char *const names[] = { "+", "-", "*",  "/",  "%",  "//",
+		                             "&", "|", "<<", ">>", "xor" };
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		if (strcmp(names[i], name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* == functions =============================================================================================== */
+char bind_typed_letter(const char *types, size_t i)
+{
+	size_t n = strcspn(types, "*>");
+	if (i < n)
+		return types[i];
+	return types[n] == '*' && n > 0 ? types[n - 1] : '?';
+}
+
+static void take(const struct typed_call *c, size_t i, char letter, struct types_type common)
+{
+	struct types_type from = c->types[i], to = types_of(types_letter(letter));
+	if (letter == 'n') /* any number */
+		to = types_is_numeric(from) ? from : types_of(TYPES_DOUBLE);
+	else if (letter == 'w') /* any whole one */
+		to = types_is_whole(from) ? from : types_of(TYPES_BIGINT);
+	else if (letter == 'T') /* a day or a moment */
+		to = types_is_time(from) ? from : types_of(TYPES_DATETIME);
+	else if (letter == 'A')
+		to = common;
+	else if (letter == 'j')
+		to = from.json ? from : types_of(TYPES_VARCHAR);
+	bool numbers = types_is_numeric(from) && types_is_numeric(to);
+	/* DuckDB widens by itself. */
+	if (numbers && types_cast(from, to) == TYPES_WIDER)
+		return;
+	if (numbers && plan_constant(c->args[i], "INTEGER") && types_is_whole(to))
+		return;
+	plan_convert(c->args[i], from, to);
+}
+
+static struct types_type result_of(const struct typed_call *c, char letter,
+                                   struct types_type common)
+{
+	struct types_type first = c->n ? c->types[0] : types_of(TYPES_UNKNOWN);
+	switch (letter) {
+	case '=':
+		return first;
+	case 'A':
+		return common;
+	case 'n':
+		return types_is_numeric(first) || first.kind == TYPES_UNKNOWN
+		               ? first
+		               : types_of(TYPES_DOUBLE);
+	case 'j':
+		return types_of_json();
+	case 'S':
+		return types_sum(first);
+	case 'V':
+		return types_avg(first);
+	case 'i':
+		return bind_typed_item(c->t, first);
+	case 'm':
+		return types_sum(bind_typed_item(c->t, first));
+	case 'L':
+		if (!c->n)
+			return bind_typed_array(c->t, types_of(TYPES_NULL));
+		return bind_typed_array(c->t, common.kind == TYPES_UNKNOWN && !common.nested && c->n
+		                                      ? c->types[c->n - 1]
+		                                      : common);
+	default:
+		return types_of(types_letter(letter));
+	}
+}
+
+static struct types_type function(const struct typed_call *c, const char *types)
+{
+	struct types_type common = types_of(TYPES_UNKNOWN);
+	autofree struct types_type *alike = xcalloc(c->n + 1, sizeof(*alike));
+	size_t n = 0;
+	for (size_t i = 0; i < c->n; i++) {
+		if (bind_typed_letter(types, i) == 'A')
+			alike[n++] = c->types[i];
+	}
+	if (n && !bind_typed_common(c->t, TYPES_ONE_COLUMN, alike, n, &common))
+		common = types_of(TYPES_UNKNOWN);
+	for (size_t i = 0; i < c->n; i++)
+		take(c, i, bind_typed_letter(types, i), common);
+	const char *result = strchr(types, '>');
+	return result_of(c, result ? result[1] : '?', common);
+}
+
+static json_t *aggregate(const json_t *e, const char *name)
+{
+	json_t *fresh = ast_alias(json_deep_copy(e), "");
+	json_object_set_new(fresh, "function_name", json_string(name));
+	return fresh;
+}
+
+/* The mean of decimals is one, too: DuckDB's is a DOUBLE, which has sixteen digits. */
+static void exact_mean(json_t *e, struct types_type result)
+{
+	if (result.kind != TYPES_DECIMAL)
+		return;
+	autofree char *name = xasprintf("roost_divide_%d", result.scale);
+	plan_become(e, ast_new_call2(name, aggregate(e, "sum"), aggregate(e, "count")));
+}
+
+/* Decimals with more digits behind the point than a sum has. */
+static void shorten(const struct typed_call *c)
+{
+	struct types_type sum = types_sum(c->types[0]);
+	if (c->types[0].kind != TYPES_DECIMAL || sum.scale == c->types[0].scale)
+		return;
+	char name[32];
+	types_print(sum, name, sizeof(name));
+	plan_cast(c->args[0], name);
+	c->types[0] = sum;
+}
+
+/* Between two moments lies one; of days it is a day. */
+static bool median_time(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	if (strcmp(name, "quantile_cont") != 0 || !c->n || !types_is_time(c->types[0]))
+		return false;
+	*ret = c->types[0];
+	if (ret->kind == TYPES_DATE)
+		plan_cast(c->e, "DATE");
+	return true;
+}
+
+/* What is JSON already goes into other JSON as it is, not as a string. */
+static void nest_json(const struct typed_call *c, const char *name)
+{
+	bool object = strcmp(name, "json_object") == 0;
+	if (!object && strcmp(name, "json_array") != 0 && strcmp(name, "to_json") != 0)
+		return;
+	for (size_t i = 0; i < c->n; i++) {
+		if (c->types[i].json && object && i % 2 == 0)
+			plan_convert(c->args[i], c->types[i], types_of(TYPES_VARCHAR));
+		else if (c->types[i].json)
+			plan_cast(c->args[i], "JSON");
+		plan_name_json(c->args[i], c->types[i]);
+	}
+}
+
+static int others(struct typed *t, json_t *e)
+{
+	static const char *const keys[] = { "filter",      "partitions",   "orders",
+		                            "offset_expr", "default_expr", "filter_expr",
+		                            "arg_orders" };
+	int rc = bind_typed_all(t, json_object_get(json_object_get(e, "order_bys"), "orders"));
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(keys); i++)
+		rc = bind_typed_all(t, json_object_get(e, keys[i]));
+	return rc;
+}
+
+/* percentile_approx(x, CAST(NULL AS DOUBLE)) */
+static bool is_of_no_percentile(const struct typed_call *c, const char *name)
+{
+	const json_t *of = c->n == 2 ? json_object_get(c->args[1], "child") : NULL;
+	return strcmp(name, "approx_quantile") == 0 && of && plan_constant(of, "NULL_LITERAL");
+}
+
+int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
+{
+	autofree char *name = xstrdup(ast_str(e, "function_name")); /* it may change */
+	struct typed_call c = { .t = t,
+		                .e = e,
+		                .n = json_array_size(json_object_get(e, "arguments")) };
+	autofree json_t **args = xcalloc(c.n + 1, sizeof(json_t *));
+	autofree struct types_type *types = xcalloc(c.n + 1, sizeof(*types));
+	int rc = others(t, e);
+	c.args = args;
+	c.types = types;
+	for (size_t i = 0; rc == 0 && i < c.n; i++) {
+		args[i] = ast_argument(e, i);
+		rc = i == 1 && ast_is(args[i], "LAMBDA")
+		             ? bind_typed_lambda(t, args[i], types[0],
+		                                 strcmp(name, "list_reduce") == 0, &types[i])
+		             : bind_typed_expr(t, args[i], &types[i]);
+	}
+	if (rc < 0)
+		return rc;
+	const struct plan_function *f = plan_function_called(name);
+	autofree char *shown =
+		strcmp(name, "typeof") == 0 ? bind_typed_name(t, args[0], types[0]) : NULL;
+	if (shown) {
+		plan_become(e, ast_new_string(shown));
+		*ret = types_of(TYPES_VARCHAR);
+		return 0;
+	}
+	rc = bind_typed_check(&c, name);
+	if (rc < 0)
+		return rc;
+	if (c.n == 2)
+		bind_typed_meet_items(t, name, args, types);
+	if (strcmp(name, "len") == 0 && types[0].nested && strncmp(types[0].nested, "MAP(", 4) == 0)
+		plan_become(e, ast_new_cast(ast_new_call1("cardinality", json_incref(args[0])),
+		                            "BIGINT"));
+	nest_json(&c, name);
+	if (median_time(&c, name, ret) || bind_typed_overloaded(&c, name, ret))
+		return 0;
+	if (is_of_no_percentile(&c, name)) {
+		*ret = types_of(TYPES_DOUBLE);
+		plan_become(e, ast_new_call1("max", ast_new_cast(ast_new_null(), "DOUBLE")));
+		return 0;
+	}
+	if (strcmp(name, "avg") == 0) {
+		shorten(&c);
+		*ret = function(&c, f->types);
+		exact_mean(e, *ret);
+	} else if (c.n == 2 && is_reckoning(name)) {
+		*ret = bind_typed_reckon(t, e, types);
+	} else if (f && f->types) {
+		if (strcmp(name, "sum") == 0)
+			shorten(&c);
+		*ret = function(&c, f->types);
+	}
+	if (f && str_starts(str_of(f->name), PLAN_FN_DUCK))
+		json_object_set_new(e, "function_name",
+		                    json_string(f->name + strlen(PLAN_FN_DUCK)));
+	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
+		*ret = bind_typed_made(t, e, types, c.n);
+	return 0;
+}

@@ -1,0 +1,393 @@
+/* Expressions: where types meet. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/planner/bind/typed.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/common/sqlerr.h"
+#include "engine/common/types/parts.h"
+#include "engine/common/types/value.h"
+#include "lib/base/mem.h"
+#include "lib/data/json.h"
+
+static int refuse(struct typed *t, struct types_type a, struct types_type b)
+{
+	autofree char *left = bind_typed_shown(a), *right = bind_typed_shown(b);
+	return err_set(
+		t->err, SQL_ERR(1064),
+		"Getting analyzing error. Detail message: types %s and %s cannot be matched.", left,
+		right);
+}
+
+/* Whether DuckDB makes of two types by itself what it should. */
+static bool meets_alike(struct types_type a, struct types_type b, struct types_type common)
+{
+	bool real = a.kind == TYPES_FLOAT || a.kind == TYPES_DOUBLE || b.kind == TYPES_FLOAT ||
+	            b.kind == TYPES_DOUBLE;
+	if (types_is_numeric(a) && types_is_numeric(b))
+		return real || common.kind != TYPES_DOUBLE; /* decimals that no decimal holds */
+	return types_is_time(a) && types_is_time(b);
+}
+
+int bind_typed_meet(struct typed *t, enum types_use use, json_t *const *items, size_t n,
+                    struct types_type *ret)
+{
+	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
+	for (size_t i = 0; i < n; i++) {
+		int rc = bind_typed_expr(t, items[i], &types[i]);
+		if (rc < 0)
+			return rc;
+	}
+	if (!bind_typed_common(t, use, types, n, ret))
+		return refuse(t, types[0], types[n - 1]);
+	bool alike = true;
+	for (size_t i = 1; i < n; i++)
+		alike = alike && meets_alike(types[0], types[i], *ret);
+	for (size_t i = 0; !alike && i < n; i++) {
+		if (!types_is_numeric(types[i]) || !types_is_numeric(*ret) ||
+		    ret->kind == TYPES_DOUBLE)
+			plan_convert(items[i], types[i], *ret);
+	}
+	return 0;
+}
+
+/* == comparisons ============================================================================================= */
+/* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can
+ * compare its column as it is. */
+static void take_type(json_t *e, struct types_type *type, struct types_type other)
+{
+	const char *text = plan_constant(e, "STRING");
+	char shown[TYPES_TIME_TEXT];
+	__int128 whole;
+	int64_t micros;
+	if (!text)
+		return;
+	if (types_is_whole(other) && types_whole_of(str_of(text), &whole) && whole >= INT64_MIN &&
+	    whole <= INT64_MAX) {
+		plan_become(e, ast_new_int((int64_t)whole));
+		*type = types_number(plan_constant(e, "INTEGER"));
+	}
+	if (!types_is_time(other) || !types_time_of(str_of(text), &micros))
+		return;
+	bool day = micros % (86400LL * 1000000) == 0;
+	if (other.kind == TYPES_DATE && !day)
+		return;
+	types_time_text(micros, day, shown);
+	*type = other;
+	/* Text that DuckDB reads as well stays as it is: a kept plan has it as a hole (sql/plancache/kept.h). */
+	if (strcmp(shown, text) != 0)
+		types_time_text(micros, other.kind == TYPES_DATE, shown);
+	if (strcmp(shown, text) != 0)
+		plan_become(e, ast_new_string(shown));
+}
+
+static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
+{
+	struct types_type x, y, common;
+	int rc = bind_typed_expr(t, a, &x);
+	if (rc == 0)
+		rc = bind_typed_expr(t, b, &y);
+	if (rc < 0)
+		return rc;
+	take_type(a, &x, y);
+	take_type(b, &y, x);
+	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
+		return refuse(t, x, y);
+	if (!meets_alike(x, y, common)) {
+		plan_convert(a, x, common);
+		plan_convert(b, y, common);
+	}
+	return 0;
+}
+
+static enum types_use use_of(const char *type)
+{
+	return strstr(type, "THAN") ? TYPES_ORDER : TYPES_EQUAL;
+}
+
+/* x IN (a, b…): one type for all; x BETWEEN a AND b as well. */
+static int members(struct typed *t, enum types_use use, json_t **items, size_t n)
+{
+	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
+	struct types_type common;
+	bool alike = true;
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = bind_typed_expr(t, items[i], &types[i]);
+	if (rc < 0)
+		return rc;
+	for (size_t i = 1; i < n; i++)
+		take_type(items[i], &types[i], types[0]);
+	if (!bind_typed_common(t, use, types, n, &common))
+		return refuse(t, types[0], types[n - 1]);
+	for (size_t i = 1; i < n; i++)
+		alike = alike &&
+		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||
+		         (!common.nested && types[i].kind == types[0].kind &&
+		          types[i].json == types[0].json));
+	for (size_t i = 0; !alike && i < n; i++)
+		plan_convert(items[i], types[i], common);
+	return 0;
+}
+
+static int between(struct typed *t, json_t *e)
+{
+	json_t *items[] = { json_object_get(e, "input"), json_object_get(e, "lower"),
+		            json_object_get(e, "upper") };
+	return members(t, TYPES_BETWEEN, items, ARRAY_LEN(items));
+}
+
+/* x[k], x.name */
+static int part(struct typed *t, json_t *e, json_t *const *items, struct types_type *ret)
+{
+	struct types_type of, key;
+	int rc = bind_typed_expr(t, items[0], &of);
+	if (rc == 0)
+		rc = bind_typed_expr(t, items[1], &key);
+	*ret = bind_typed_field(t, of, items[1]);
+	if (rc == 0 && ret->kind == TYPES_UNKNOWN && !ret->nested)
+		*ret = bind_typed_item(t, of);
+	if (rc == 0)
+		bind_typed_by_place(e, items, of);
+	return rc;
+}
+
+static int operator(struct typed *t, json_t *e, struct types_type *ret)
+{
+	const char *type = ast_type(e);
+	json_t *children = json_object_get(e, "children");
+	size_t n = json_array_size(children);
+	autofree json_t **items = xcalloc(n + 1, sizeof(json_t *));
+	for (size_t i = 0; i < n; i++)
+		items[i] = json_array_get(children, i);
+	if (strcmp(type, "OPERATOR_COALESCE") == 0)
+		return bind_typed_meet(t, TYPES_ONE_COLUMN, items, n, ret);
+	if (strcmp(type, "OPERATOR_TRY") == 0)
+		return bind_typed_expr(t, items[0], ret);
+	if (strstr(type, "EXTRACT") && n == 2)
+		return part(t, e, items, ret);
+	*ret = types_of(strstr(type, "CONSTRUCTOR")              ? TYPES_UNKNOWN
+	                : strcmp(type, "GROUPING_FUNCTION") == 0 ? TYPES_BIGINT
+	                                                         : TYPES_BOOLEAN);
+	bool in = strcmp(type, "COMPARE_IN") == 0 || strcmp(type, "COMPARE_NOT_IN") == 0;
+	if (strcmp(type, "OPERATOR_NOT") == 0)
+		return bind_typed_condition(t, items[0]);
+	return in ? members(t, TYPES_IN, items, n) : bind_typed_all(t, children);
+}
+
+/* == the others ============================================================================================== */
+static int cases(struct typed *t, json_t *e, struct types_type *ret)
+{
+	json_t *checks = json_object_get(e, "case_checks"), *last = json_object_get(e, "else_expr");
+	size_t n = json_array_size(checks);
+	autofree json_t **results = xcalloc(n + 2, sizeof(json_t *));
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		rc = bind_typed_condition(t,
+		                          json_object_get(json_array_get(checks, i), "when_expr"));
+		results[i] = json_object_get(json_array_get(checks, i), "then_expr");
+	}
+	if (json_is_object(last))
+		results[n++] = last;
+	return rc < 0 ? rc : bind_typed_meet(t, TYPES_ONE_COLUMN, results, n, ret);
+}
+
+static struct types_type written_type(struct typed *typed, const json_t *cast)
+{
+	const json_t *type = json_object_get(cast, "type_expr"),
+		     *args = json_object_get(type, "children");
+	int64_t precision = 10, scale = 0;
+	struct types_type t = types_parse(ast_str(type, "type_name"));
+	if (t.kind == TYPES_UNKNOWN)
+		return bind_typed_written(typed, type);
+	if (t.kind == TYPES_DECIMAL) {
+		(void)ast_int(json_array_get(args, 0), &precision);
+		(void)ast_int(json_array_get(args, 1), &scale);
+		t = types_decimal((int)precision, (int)scale);
+	}
+	return t;
+}
+
+static bool has_struct(const json_t *type)
+{
+	size_t i;
+	json_t *part;
+	bool has = strcmp(ast_str(type, "type_name"), "STRUCT") == 0;
+	json_array_foreach(json_object_get(type, "children"), i, part) has =
+		has || has_struct(part);
+	return has;
+}
+
+/* What roost_json_fields() has to know of a type: {"fields":[["name",shape]…]}, {"items":shape}, null. */
+static json_t *shape_of(const json_t *type)
+{
+	const json_t *parts = json_object_get(type, "children");
+	size_t i;
+	json_t *part;
+	if (strcasecmp(ast_str(type, "type_name"), "list") == 0)
+		return json_pack("{s:o}", "items", shape_of(json_array_get(parts, 0)));
+	if (strcmp(ast_str(type, "type_name"), "STRUCT") != 0)
+		return json_null();
+	json_t *fields = json_array();
+	json_array_foreach((json_t *)(uintptr_t)parts, i, part) json_array_append_new(
+		fields, json_pack("[s,o]", ast_str(part, "alias"), shape_of(part)));
+	return json_pack("{s:o}", "fields", fields);
+}
+
+/* A text is JSON, whose members go into a struct by name, and items by their places. */
+static void take_members(json_t *e)
+{
+	_cleanup_json_ json_t *shape = shape_of(json_object_get(e, "type_expr"));
+	autofree char *said = json_dumps(shape, JSON_COMPACT);
+	json_object_set_new(e, "child",
+	                    ast_new_call2("roost_json_fields",
+	                                  json_incref(json_object_get(e, "child")),
+	                                  ast_new_string(said ? said : "null")));
+}
+
+static int cast(struct typed *t, json_t *e, struct types_type *ret)
+{
+	struct types_type from;
+	int rc = bind_typed_expr(t, json_object_get(e, "child"), &from);
+	if (rc < 0)
+		return rc;
+	*ret = written_type(t, e);
+	if (from.nested && ret->kind != TYPES_UNKNOWN && ret->kind != TYPES_VARCHAR) {
+		autofree char *left = bind_typed_shown(from), *right = bind_typed_shown(*ret);
+		return err_set(t->err, SQL_ERR(1064),
+		               "Getting analyzing error. Detail message: Invalid type cast from "
+		               "%.200s to %s.",
+		               left, right);
+	}
+	if (from.kind == TYPES_VARCHAR && has_struct(json_object_get(e, "type_expr"))) {
+		take_members(e);
+		from.json = true;
+	}
+	if (ret->nested && strstr(ret->nested, TYPES_JSON_LEAF)) {
+		autofree char *plain = types_with_leaves(ret->nested, "VARCHAR", NULL);
+		json_object_set_new(e, "type_expr", ast_new_type(plain));
+	}
+	plan_convert_cast(e, from, *ret);
+	if (t->raises && ret->kind == TYPES_DECIMAL && types_is_numeric(from))
+		json_object_set_new(e, "try_cast", json_false());
+	return 0;
+}
+
+static int subquery(struct typed *t, json_t *e, struct types_type *ret)
+{
+	struct typed_row row = { 0 };
+	json_t *child = json_object_get(e, "child");
+	json_t *node = json_object_get(json_object_get(e, "subquery"), "node");
+	struct types_type x, common;
+	int rc = bind_typed_node(t, node, &row);
+	bool scalar = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0;
+	*ret = scalar && row.n == 1 ? row.v[0] : types_of(scalar ? TYPES_UNKNOWN : TYPES_BOOLEAN);
+	if (rc == 0 && json_is_object(child)) {
+		rc = bind_typed_expr(t, child, &x);
+		bool one = rc == 0 && row.n == 1 && row.v[0].kind != TYPES_UNKNOWN;
+		/* x = ANY (…): what the query gives takes the type of x where that loses nothing. */
+		if (one &&
+		    types_meet(use_of(ast_str(e, "comparison_type")), x, row.v[0], &common) &&
+		    !(types_is_numeric(x) && types_is_numeric(row.v[0])) &&
+		    !types_equal(x, row.v[0])) {
+			const struct typed_row want = { &common, 1 };
+			plan_convert(child, x, common);
+			bind_typed_convert_part(t, node, &row, &want);
+		}
+	}
+	free(row.v);
+	return rc;
+}
+
+static struct types_type column(struct typed *t, const json_t *e)
+{
+	const char *relation, *name;
+	if (!ast_column(e, &relation, &name)) {
+		relation = "";
+		name = json_string_value(json_array_get(json_object_get(e, "column_names"), 0));
+	}
+	autofree char *key = xasprintf("%s.%s", relation, name ? name : "");
+	const struct types_type *known = map_get(t->columns, key);
+	return known ? *known : types_of(TYPES_UNKNOWN);
+}
+
+static struct types_type constant(const json_t *e)
+{
+	static const struct {
+		const char *kind;
+		enum types_kind type;
+	} kinds[] = { { "STRING", TYPES_VARCHAR },
+		      { "BOOLEAN", TYPES_BOOLEAN },
+		      { "NULL_LITERAL", TYPES_NULL },
+		      { "HEX", TYPES_VARBINARY } };
+	const json_t *literal = json_object_get(e, "literal");
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		if (strcmp(ast_str(literal, "kind"), kinds[i].kind) == 0)
+			return types_of(kinds[i].type);
+	}
+	return types_number(ast_str(literal, "text"));
+}
+
+int bind_typed_all(struct typed *t, json_t *v)
+{
+	struct types_type unused;
+	int rc = 0;
+	if (json_is_object(v))
+		return *ast_class(v) ? bind_typed_expr(t, v, &unused)
+		                     : bind_typed_all(t, json_object_get(v, "expression"));
+	for (size_t i = 0; rc == 0 && i < json_array_size(v); i++)
+		rc = bind_typed_all(t, json_array_get(v, i));
+	return rc;
+}
+
+int bind_typed_condition(struct typed *t, json_t *e)
+{
+	struct types_type type = { 0 };
+	int rc = json_is_object(e) ? bind_typed_expr(t, e, &type) : 0;
+	if (rc == 0 && (type.kind == TYPES_VARCHAR || types_is_time(type)))
+		plan_convert(e, type, types_of(TYPES_BOOLEAN));
+	return rc;
+}
+
+static int conjunction(struct typed *t, json_t *e)
+{
+	int rc = 0;
+	DATA_EACH(part, json_object_get(e, "children"))
+		rc = rc < 0 ? rc : bind_typed_condition(t, part);
+	return rc;
+}
+
+int bind_typed_expr(struct typed *t, json_t *e, struct types_type *ret)
+{
+	const char *class = ast_class(e);
+	*ret = types_of(TYPES_UNKNOWN);
+	if (strcmp(class, "COLUMN_REF") == 0)
+		*ret = column(t, e);
+	else if (strcmp(class, "CONSTANT") == 0)
+		*ret = constant(e);
+	else if (strncmp(ast_str(e, "function_name"), "trino_", 6) == 0)
+		return bind_typed_trino(t, e, ret);
+	else if (strcmp(class, "FUNCTION") == 0 || strcmp(class, "WINDOW") == 0)
+		return bind_typed_call(t, e, ret);
+	else if (strcmp(class, "OPERATOR") == 0)
+		return operator(t, e, ret);
+	else if (strcmp(class, "CASE") == 0)
+		return cases(t, e, ret);
+	else if (strcmp(class, "CAST") == 0)
+		return cast(t, e, ret);
+	else if (strcmp(class, "SUBQUERY") == 0)
+		return subquery(t, e, ret);
+	else if (strcmp(class, "LAMBDA") == 0)
+		return bind_typed_expr(t, json_object_get(e, "expr"), ret);
+	else
+		*ret = types_of(TYPES_BOOLEAN);
+	if (strcmp(class, "CONJUNCTION") == 0)
+		return conjunction(t, e);
+	if (strcmp(class, "BETWEEN") == 0)
+		return between(t, e);
+	return strcmp(class, "COMPARISON") == 0
+	               ? compare(t, use_of(ast_type(e)), json_object_get(e, "left"),
+	                         json_object_get(e, "right"))
+	               : 0;
+}

@@ -1,0 +1,244 @@
+/* Each function here gives the type of its call, which it may have changed, or false. */
+#include <string.h>
+
+#include "engine/planner/bind/typed.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+
+static bool is_array(const struct typed_call *c, size_t i)
+{
+	return c->types[i].nested ? str_ends(str_of(c->types[i].nested), "[]")
+	                          : strcmp(ast_str(c->args[i], "function_name"), "list_pack") == 0;
+}
+
+static bool sum(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->types[0].kind != TYPES_BOOLEAN)
+		return false;
+	plan_convert(c->args[0], c->types[0], types_of(TYPES_TINYINT));
+	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
+static bool array_to_string(const struct typed_call *c, struct types_type *ret)
+{
+	(void)ret;
+	if (c->types[0].nested && strcmp(c->types[0].nested, "BOOLEAN[]") == 0)
+		plan_cast(c->args[0], "TINYINT[]");
+	return false;
+}
+
+static bool reverse(const struct typed_call *c, struct types_type *ret)
+{
+	if (!c->types[0].nested)
+		return false;
+	json_object_set_new(c->e, "function_name", json_string("list_reverse"));
+	*ret = c->types[0];
+	return true;
+}
+
+/* A day as its number, a moment as its second. */
+static bool ticks(const struct typed_call *c, struct types_type *ret)
+{
+	json_t *e = json_incref(c->args[0]);
+	enum types_kind kind = c->types[0].kind;
+	if (kind == TYPES_VARCHAR || types_is_time(c->types[0]))
+		e = ast_new_operator(
+			"//",
+			ast_new_call1("epoch_ms",
+		                      kind == TYPES_VARCHAR ? ast_new_call1("roost_time", e) : e),
+			ast_new_int(kind == TYPES_DATE ? 86400000 : 1000));
+	plan_become(c->e, ast_new_cast(e, "BIGINT"));
+	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
+static bool as_json(const struct typed_call *c, struct types_type *ret)
+{
+	if (!c->types[0].nested && c->types[0].kind != TYPES_BOOLEAN)
+		return false;
+	plan_name_json(c->args[0], c->types[0]);
+	plan_become(c->args[0],
+	            ast_new_cast(ast_new_call1("to_json", json_copy(c->args[0])), "VARCHAR"));
+	*ret = types_of_json();
+	return true;
+}
+
+/* An argument of concat(): a text, unless all are arrays. */
+static bool joined(const struct typed_call *c, struct types_type *ret)
+{
+	bool array = is_array(c, 0);
+	*ret = array ? c->types[0] : types_of(TYPES_VARCHAR);
+	plan_become(c->e, array ? json_incref(c->args[0])
+	                        : ast_new_cast(json_incref(c->args[0]), "VARCHAR"));
+	if (!array)
+		plan_convert_cast(c->e, c->types[0], *ret);
+	return true;
+}
+
+static bool join(const struct typed_call *c, struct types_type *ret)
+{
+	const struct types_type *t = c->types;
+	if (t[0].kind != TYPES_VARCHAR && t[1].kind != TYPES_VARCHAR &&
+	    (t[0].kind == TYPES_UNKNOWN || t[1].kind == TYPES_UNKNOWN)) {
+		*ret = t[0].nested && t[1].nested && strcmp(t[0].nested, t[1].nested) == 0
+		               ? t[0]
+		               : types_of(TYPES_UNKNOWN);
+		return true;
+	}
+	for (size_t i = 0; i < c->n; i++)
+		if (is_array(c, i))
+			plan_cast(c->args[i], "VARCHAR");
+	return false;
+}
+
+/* Between two values StarRocks takes the upper one. */
+static bool percentile(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->n != 2 || !types_is_numeric(c->types[1]))
+		return false;
+	json_t *all = ast_alias(json_deep_copy(c->e), "");
+	json_array_remove(json_object_get(all, "arguments"), 1);
+	json_t *count = json_deep_copy(all);
+	json_object_set_new(all, "function_name", json_string("list"));
+	json_object_set_new(count, "function_name", json_string("count"));
+	json_t *sorted =
+		ast_new_function("list_sort", json_pack("[o,o,o]", all, ast_new_string("ASC"),
+	                                                ast_new_string("NULLS LAST")));
+	plan_become(c->e,
+	            ast_new_call2("list_extract", sorted,
+	                          ast_new_call2("roost_percentile_place", count,
+	                                        ast_new_cast(json_incref(c->args[1]), "DOUBLE"))));
+	*ret = c->types[0];
+	return true;
+}
+
+/* DuckDB refuses what is negative or leaves the type. */
+static bool shift_left(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->types[0].kind == TYPES_LARGEINT || c->types[0].kind == TYPES_UNKNOWN)
+		return false;
+	*ret = types_of(TYPES_BIGINT);
+	for (size_t i = 0; i < c->n; i++)
+		plan_convert(c->args[i], c->types[i], *ret);
+	plan_become(c->e, ast_new_call2("roost_shift_left", json_incref(c->args[0]),
+	                                json_incref(c->args[1])));
+	return true;
+}
+
+/* Of a day it is a day. */
+static bool date_trunc(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->types[1].kind != TYPES_DATE)
+		return false;
+	plan_cast(c->e, "DATE");
+	*ret = c->types[1];
+	return true;
+}
+
+/* The least number of a type has no opposite in it. */
+static bool absolute(const struct typed_call *c, struct types_type *ret)
+{
+	if (!types_is_whole(c->types[0]) || c->types[0].kind >= TYPES_BIGINT)
+		return false;
+	*ret = types_of(c->types[0].kind + 1);
+	plan_convert(c->args[0], c->types[0], *ret);
+	return true;
+}
+
+/* ceil(), floor() and round() of a floating number are a BIGINT; of a DECIMAL, one without a fraction. */
+static bool whole(const struct typed_call *c, struct types_type *ret)
+{
+	enum types_kind kind = c->types[0].kind;
+	if (c->n == 1 && kind == TYPES_DECIMAL && c->types[0].scale > 0) {
+		autofree char *name =
+			xasprintf("DECIMAL(%d,0)", c->types[0].precision - c->types[0].scale + 1);
+		plan_cast(c->e, name);
+		*ret = types_parse(name);
+		return true;
+	}
+	if (c->n > 1 || (kind != TYPES_FLOAT && kind != TYPES_DOUBLE && kind != TYPES_VARCHAR))
+		return false;
+	if (kind == TYPES_VARCHAR)
+		plan_convert(c->args[0], c->types[0], types_of(TYPES_DOUBLE));
+	plan_become(c->e, ast_new_try_cast(ast_alias(json_copy(c->e), ""), "BIGINT"));
+	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
+/* DuckDB's gives the type of its argument, and would round. */
+static bool of_doubles(const struct typed_call *c, struct types_type *ret)
+{
+	(void)ret;
+	if (types_is_exact(c->types[0])) {
+		plan_cast(c->args[0], "DOUBLE");
+		c->types[0] = types_of(TYPES_DOUBLE);
+	}
+	return false;
+}
+
+static bool field(const struct typed_call *c, struct types_type *ret)
+{
+	*ret = bind_typed_field(c->t, c->types[0], c->args[1]);
+	bind_typed_by_place(c->e, c->args, c->types[0]);
+	return true;
+}
+
+/* null_or_empty(), of a text or an array */
+static bool is_empty(const struct typed_call *c, struct types_type *ret)
+{
+	plan_convert(c->args[0], c->types[0],
+	             c->types[0].nested ? c->types[0] : types_of(TYPES_VARCHAR));
+	plan_become(c->e,
+	            ast_new_compare("COMPARE_EQUAL",
+	                            ast_new_coalesce(ast_new_call1("len", json_incref(c->args[0])),
+	                                             ast_new_int(0)),
+	                            ast_new_int(0)));
+	*ret = types_of(TYPES_BOOLEAN);
+	return true;
+}
+
+/* Zeros come in from above, at the width of the type. */
+static bool shift_logical(const struct typed_call *c, struct types_type *ret)
+{
+	bool narrow = types_is_whole(c->types[0]) && c->types[0].kind < TYPES_BIGINT;
+	*ret = types_of(TYPES_BIGINT);
+	for (size_t i = 0; i < c->n; i++)
+		plan_convert(c->args[i], c->types[i], *ret);
+	json_t *bits = ast_new_int(narrow ? 8 << (c->types[0].kind - TYPES_TINYINT) : 64);
+	json_array_append_new(json_object_get(c->e, "arguments"),
+	                      json_pack("{s:s, s:o}", "name", "", "expression", bits));
+	return true;
+}
+
+bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	static const struct {
+		const char *name;
+		bool (*choose)(const struct typed_call *c, struct types_type *ret);
+	} all[] = { { "sum", sum },
+		    { "array_to_string", array_to_string },
+		    { "reverse", reverse },
+		    { "roost_ticks", ticks },
+		    { "roost_json", as_json },
+		    { "roost_joined", joined },
+		    { "||", join },
+		    { "quantile_disc", percentile },
+		    { "<<", shift_left },
+		    { "roost_shift_logical", shift_logical },
+		    { "date_trunc", date_trunc },
+		    { "abs", absolute },
+		    { "quantile_cont", of_doubles },
+		    { "approx_quantile", of_doubles },
+		    { "median", of_doubles },
+		    { "struct_extract", field },
+		    { "ceil", whole },
+		    { "ceiling", whole },
+		    { "floor", whole },
+		    { "round", whole },
+		    { "roost_empty", is_empty } };
+	for (size_t i = 0; c->n && i < ARRAY_LEN(all); i++)
+		if (strcmp(all[i].name, name) == 0)
+			return all[i].choose(c, ret);
+	return false;
+}

@@ -1,0 +1,140 @@
+/* Any query over any number of nodes: DuckDB's own optimised plan, with distribution added to it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/functions/functions.h"
+#include "engine/planner/distribute/spread.h"
+#include "lib/data/json.h"
+
+static int look_volatile(void *arg, json_t *node, struct err *err)
+{
+	bool *found = arg;
+	(void)err;
+	const struct plan_function *f =
+		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
+					 : NULL;
+	*found |= f && (f->flags & PLAN_FN_VOLATILE);
+	return 0;
+}
+
+static int not(char *why, size_t why_size, const char *what)
+{
+	snprintf(why, why_size, "%s", what);
+	return PLAN_NOT;
+}
+
+static int read_plan(struct planner *p, struct rel_query **ret, char *why, size_t why_size)
+{
+	_cleanup_json_ json_t *ddl = json_array();
+	_cleanup_json_ json_t *ast = ast_new_statement(json_incref(p->q->node));
+	_cleanup_json_ json_t *plan = NULL;
+	struct err err = ERR_INIT;
+	bool is_volatile = false;
+	(void)ast_walk(p->q->node, look_volatile, &is_volatile, NULL);
+	if (is_volatile)
+		return not(why, why_size, "a function gives another value at each call");
+	for (size_t i = 0; i < p->q->n_scans; i++)
+		json_array_append_new(ddl, json_pack("{s:s, s:o}", "table", p->q->scans[i].name,
+		                                     "columns", plan_columns(&p->q->scans[i])));
+	/* Whoever is wrong, the statement or DuckDB's serialiser: run whole, it gets its answer or its error. */
+	if (p->in->optimise(p->in->optimise_arg, ddl, ast, &plan, &err) < 0)
+		return not(why, why_size, "no plan for it");
+	return rel_read(plan, ret, why, why_size) == 0 ? 0 : PLAN_NOT;
+}
+
+/* The nodes that share what is hashed: of the kind that has most of the data. */
+static void choose_workers(struct spreader *s)
+{
+	const struct planner *p = s->p;
+	int64_t bucket = 0, local = 0;
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_table *t = p->q->scans[i].table;
+		*(t->storage == META_BUCKET ? &bucket : &local) += t->bytes;
+	}
+	enum meta_role role = bucket > local || !plan_count(p, META_BE) ? META_CN : META_BE;
+	s->workers = rel_alloc(s->q, (p->in->n_nodes + 1) * sizeof(size_t));
+	for (size_t i = 0; i < p->in->n_nodes; i++) {
+		if (p->in->nodes[i].role == role)
+			s->workers[s->n_workers++] = i;
+	}
+}
+
+/* Pieces to nodes; tables whose buckets can meet lie alike. */
+static int place_scans(struct spreader *s)
+{
+	struct planner *p = s->p;
+	s->places = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->places));
+	s->layouts = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->layouts));
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		struct plan_table *t = p->q->scans[i].table;
+		s->layouts[i] = PLAN_HASHED + 1 + i;
+		for (size_t k = 0; k < i && !s->places[i].of; k++) {
+			if (t->storage == META_LOCAL &&
+			    p->q->scans[k].table->storage == META_LOCAL &&
+			    plan_place_like(p, t, &s->places[k], &s->places[i]))
+				s->layouts[i] = s->layouts[k];
+		}
+		int rc = s->places[i].of ? 0 : plan_place(p, t, &s->places[i]);
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
+}
+
+static void find_everywhere(struct spreader *s)
+{
+	const struct planner *p = s->p;
+	s->everywhere = rel_alloc(s->q, p->q->n_scans + 1);
+	bool *involved = rel_alloc(s->q, p->in->n_nodes + 1);
+	int last = plan_final_node(p);
+	if (last >= 0)
+		involved[last] = true;
+	for (size_t i = 0; i < s->n_workers; i++)
+		involved[s->workers[i]] = true;
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_table *t = p->q->scans[i].table;
+		s->everywhere[i] = s->random ? plan_dice(s, 2) == 0 : plan_is_small(p, t);
+		for (size_t k = 0; !s->everywhere[i] && k < s->places[i].n; k++)
+			involved[s->places[i].of[k]] = true;
+	}
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_table *t = p->q->scans[i].table;
+		bool fetched = plan_is_fetched(p, t);
+		for (size_t node = 0; node < p->in->n_nodes; node++)
+			s->everywhere[i] &= !involved[node] || fetched || plan_reads(p, t, node);
+	}
+}
+
+static int spread(struct spreader *s, char *why, size_t why_size)
+{
+	struct rel_query *q = s->q;
+	rel_prune(q);
+	choose_workers(s);
+	int rc = place_scans(s);
+	if (rc < 0)
+		return rc;
+	find_everywhere(s);
+	plan_look_at_tables(s);
+	q->root = plan_reorder(s, q->root);
+	rel_prune(q);
+	plan_share_joins(s);
+	q->root = plan_spread_tree(s, plan_sink_entries(q->root));
+	return plan_cut(s, q->root, why, why_size) == 0 ? 0 : PLAN_NOT;
+}
+
+int plan_distribute(struct planner *p, char *why, size_t why_size)
+{
+	_cleanup_(rel_query_freep) struct rel_query *q = NULL;
+	int rc = read_plan(p, &q, why, why_size);
+	if (rc != 0)
+		return rc;
+	struct spreader s = { .p = p, .q = q, .random = p->in->random };
+	rc = spread(&s, why, why_size);
+	plan_forget_tables(&s);
+	for (size_t i = 0; s.places && i < p->q->n_scans; i++)
+		plan_place_free(&s.places[i]);
+	while (rc != 0 && p->dag->n_stages)
+		coord_dag_drop_last(p->dag);
+	return rc;
+}

@@ -1,0 +1,285 @@
+/* How many rows an operator gives, and how many values each of its columns has. */
+#include <float.h>
+#include <math.h>
+#include <string.h>
+
+#include "engine/planner/distribute/spread.h"
+#include "engine/cluster/stats/stats.h"
+
+/* What a condition keeps about which nothing is known. */
+#define KEEPS 0.3
+/* Of a semi join whose further conditions are not understood. */
+#define SEMI_KEEPS 0.7
+#define LEAST 1e-3
+
+static double least(double a, double b)
+{
+	return a < b ? a : b;
+}
+
+static double most(double a, double b)
+{
+	return a > b ? a : b;
+}
+
+double plan_distinct(const struct rel *n, uint32_t col)
+{
+	size_t i = rel_cols_find(&n->known, col);
+	double d = i < n->known.n ? n->distinct[i] : n->rows;
+	return least(d, most(n->rows, 1));
+}
+
+static void know(struct rel_query *q, struct rel *n, const struct rel_cols *cols)
+{
+	n->known = *cols;
+	n->distinct = rel_alloc(q, (cols->n + 1) * sizeof(double));
+}
+
+/* The values of the kids' columns, at most one a row. */
+static void inherit(struct rel_query *q, struct rel *n)
+{
+	size_t all = 0;
+	for (size_t k = 0; k < n->n_kids; k++)
+		all += n->kids[k]->known.n;
+	struct rel_cols cols = rel_cols_new(q, NULL, 0, all + n->n_made + 1);
+	for (size_t k = 0; k < n->n_kids; k++) {
+		for (size_t i = 0; i < n->kids[k]->known.n; i++)
+			rel_cols_push(&cols, n->kids[k]->known.v[i]);
+	}
+	know(q, n, &cols);
+	size_t at = 0;
+	for (size_t k = 0; k < n->n_kids; k++) {
+		for (size_t i = 0; i < n->kids[k]->known.n; i++)
+			n->distinct[at++] = least(n->kids[k]->distinct[i], most(n->rows, 1));
+	}
+}
+
+/* A guess from the text of a condition, where there is no sample to ask. */
+static double keeps(const struct rel_expr *e)
+{
+	static const struct {
+		const char *sign;
+		double part;
+	} known[] = {
+		{ " IS NOT NULL", 0.95 }, { " BETWEEN ", 0.2 }, { "prefix", 0.05 },
+		{ " IN (", 0.1 },         { " = ", 0.05 },      { "~~", 0.1 },
+		{ ">=", 0.35 },           { "<=", 0.35 },       { " < ", 0.35 },
+		{ " > ", 0.35 },          { " <> ", 0.9 },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+		if (strstr(e->text, known[i].sign))
+			return known[i].part;
+	}
+	return KEEPS;
+}
+
+static double distinct(const struct spreader *s, uint32_t scan, const char *name)
+{
+	const struct plan_table *t = s->p->q->scans[scan].table;
+	const struct stats_table *st = s->known[scan];
+	double rows = most((double)t->rows, 1);
+	for (size_t i = 0; name && st && i < t->n_columns && i < st->n_columns; i++) {
+		if (strcmp(t->columns[i].name, name) == 0 && st->columns[i].distinct > 0)
+			return least(st->columns[i].distinct, rows);
+	}
+	for (size_t i = 0; name && i < t->n_columns; i++)
+		if (t->columns[i].distinct > 0 && strcmp(t->columns[i].name, name) == 0)
+			return least(t->columns[i].distinct, rows);
+	/* The first column of the distribution is most often a key. */
+	bool key = !name || (t->n_distribution && strcmp(t->distribution[0], name) == 0);
+	return key || rows < 100 ? rows : rows / 10;
+}
+
+/* Of so many values those that are left when a part of the rows is: each has as many rows as the others. */
+static double left(double values, double all, double rows)
+{
+	double part = all > 0 ? rows / all : 1;
+	if (part >= 1 || values < 1)
+		return most(values, 1);
+	return most(values * (1 - pow(1 - part, all / values)), 1);
+}
+
+static void scan(struct spreader *s, struct rel *n)
+{
+	const struct plan_table *t = s->p->q->scans[n->number].table;
+	double part = s->kept[n->number];
+	for (size_t i = 0; s->kept[n->number] < 0 && i < n->where.n; i++)
+		part = (i ? part : 1) * keeps(n->where.v[i]);
+	double rows = (double)t->rows * (n->where.n ? part : 1);
+	n->rows = rows;
+	struct rel_cols cols = rel_cols_new(s->q, NULL, 0, n->n_sources);
+	for (size_t i = 0; i < n->n_sources; i++)
+		rel_cols_push(&cols, n->sources[i].col);
+	know(s->q, n, &cols);
+	for (size_t i = 0; i < n->n_sources; i++) {
+		struct rel_column *c = &s->q->columns[n->sources[i].col];
+		n->distinct[i] =
+			left(distinct(s, n->number, n->sources[i].name), (double)t->rows, rows);
+		c->home = n;
+		c->home_rows = most(rows, 1);
+	}
+}
+
+/* Of the columns of one table there are no more combinations than it has rows. */
+static double groups(struct spreader *s, const struct rel *n, const struct rel *kid)
+{
+	double all = 1;
+	for (size_t i = 0; i < n->n_groups; i++) {
+		const struct rel_column *c = &s->q->columns[n->groups[i].from];
+		bool first = true;
+		double together = 1;
+		for (size_t k = 0; k < n->n_groups; k++) {
+			if (k != i &&
+			    (!c->home || s->q->columns[n->groups[k].from].home != c->home))
+				continue;
+			first &= k >= i;
+			together *= plan_distinct(kid, n->groups[k].from);
+		}
+		if (first)
+			all *= c->home ? least(together, c->home_rows) : together;
+	}
+	return all;
+}
+
+static void aggregate(struct spreader *s, struct rel *n)
+{
+	const struct rel *kid = n->kids[0];
+	struct rel_cols cols = rel_cols_new(s->q, NULL, 0, n->n_groups);
+	n->rows =
+		least(groups(s, n, kid), most(kid->rows, 1)) * (double)(n->n_sets ? n->n_sets : 1);
+	for (size_t i = 0; i < n->n_groups; i++) {
+		const struct rel_column *from = &s->q->columns[n->groups[i].from];
+		struct rel_column *to = &s->q->columns[n->groups[i].col];
+		rel_cols_push(&cols, n->groups[i].col);
+		to->home = from->home;
+		to->home_rows = from->home_rows;
+	}
+	know(s->q, n, &cols);
+	for (size_t i = 0; i < n->n_groups; i++)
+		n->distinct[i] = least(plan_distinct(kid, n->groups[i].from), most(n->rows, 1));
+}
+
+double plan_join_rows(enum rel_join join, const struct rel_eq *eq, size_t n_eq, size_t n_other,
+                      const struct rel *l, const struct rel *r)
+{
+	double by = 1, matches = 1;
+	bool first = true;
+	for (size_t i = 0; i < n_eq; i++) {
+		double a = plan_distinct(l, eq[i].left), b = plan_distinct(r, eq[i].right);
+		matches = least(matches, b / most(a, 1));
+		/* Keys of several columns: not more combinations than rows. */
+		by = first ? most(a, b) : most(by, least(by * most(a, b), least(l->rows, r->rows)));
+		first = false;
+	}
+	double rows =
+		l->rows * r->rows / most(by, 1) * pow(KEEPS, (double)(n_other < 4 ? n_other : 4));
+	switch (join) {
+	case REL_SEMI:
+		return l->rows * most(matches * (n_other ? SEMI_KEEPS : 1), 1e-4);
+	case REL_ANTI:
+		return l->rows * most(1 - matches * (n_other ? SEMI_KEEPS : 1), 0.1);
+	case REL_MARK:
+		return l->rows;
+	case REL_LEFT:
+	case REL_SINGLE:
+		return most(rows, l->rows);
+	case REL_RIGHT:
+		return most(rows, r->rows);
+	case REL_FULL:
+		return most(rows, l->rows + r->rows);
+	default:
+		return rows;
+	}
+}
+
+/* Rows like those of another operator, under other columns. */
+static void renamed(struct spreader *s, struct rel *n, const struct rel *from,
+                    const struct rel_cols *map)
+{
+	n->rows = from->rows;
+	know(s->q, n, &n->cols);
+	for (size_t i = 0; i < n->cols.n; i++)
+		n->distinct[i] = plan_distinct(from, map->v[i]);
+}
+
+static void setop(struct spreader *s, struct rel *n)
+{
+	n->rows = 0;
+	for (size_t k = 0; k < n->n_kids; k++)
+		n->rows += n->kids[k]->rows;
+	know(s->q, n, &n->cols);
+	for (size_t k = 0; k < n->n_kids; k++) {
+		for (size_t i = 0; i < n->cols.n; i++)
+			n->distinct[i] += plan_distinct(n->kids[k], n->maps[k].v[i]);
+	}
+}
+
+/* A computed column has about as many values as the richest column in it. */
+static void computed(struct spreader *s, struct rel *n)
+{
+	const struct rel *kid = n->kids[0];
+	n->rows = kid->rows;
+	inherit(s->q, n);
+	for (size_t i = 0; i < n->n_made; i++) {
+		double d = 1;
+		for (uint32_t k = 0; k < n->made[i].expr->n_holes; k++)
+			d = most(d, plan_distinct(kid, n->made[i].expr->holes[k].col));
+		n->distinct[n->known.n] = n->op == REL_WINDOW ? kid->rows : d;
+		rel_cols_push(&n->known, n->made[i].col);
+	}
+}
+
+void plan_estimate(struct spreader *s, struct rel *n)
+{
+	if (n->rows >= 0)
+		return;
+	for (size_t k = 0; k < n->n_kids; k++)
+		plan_estimate(s, n->kids[k]);
+	const struct rel *kid = n->n_kids ? n->kids[0] : NULL;
+	switch (n->op) {
+	case REL_SCAN:
+		scan(s, n);
+		break;
+	case REL_VALUES:
+		n->rows = n->cols.n ? (double)n->where.n : 1;
+		know(s->q, n, &n->cols);
+		for (size_t i = 0; i < n->cols.n; i++)
+			n->distinct[i] = n->rows;
+		break;
+	case REL_FILTER:
+		n->rows = kid->rows;
+		for (size_t i = 0; i < n->where.n; i++)
+			n->rows *= keeps(n->where.v[i]);
+		inherit(s->q, n);
+		break;
+	case REL_PROJECT:
+	case REL_WINDOW:
+		computed(s, n);
+		break;
+	case REL_AGG:
+		aggregate(s, n);
+		break;
+	case REL_JOIN:
+		n->rows = plan_join_rows(n->join, n->eq, n->n_eq, n->where.n, kid, n->kids[1]);
+		inherit(s->q, n);
+		break;
+	case REL_SETOP:
+		setop(s, n);
+		break;
+	case REL_SORT:
+		n->rows = n->limit < 0 ? kid->rows : least(kid->rows, (double)n->limit);
+		inherit(s->q, n);
+		break;
+	case REL_CTE:
+		renamed(s, n, n->kids[1], &n->cols);
+		break;
+	case REL_REF:
+		plan_estimate(s, s->q->ctes[n->number]->kids[0]);
+		renamed(s, n, s->q->ctes[n->number]->kids[0], &n->maps[0]);
+		break;
+	case REL_MOVE:
+		renamed(s, n, kid, &n->cols);
+		break;
+	}
+	n->rows = most(n->rows, LEAST);
+}

@@ -1,0 +1,144 @@
+/* Runtime filters. Two sides of a join move to meet each other: when one is small, its keys go to where the other is read, and
+ * only rows that can match move. The small side's stage is what both read; the large side's waits for it. */
+#include "engine/planner/distribute/spread.h"
+
+/* A filter that keeps more is not worth the wait. */
+#define KEEPS_MOST 0.5
+/* What a filter saves must be so many times what it costs: both are guesses. */
+#define GAIN_LEAST 2
+
+struct filter {
+	struct spreader *s;
+	const struct rel *join;
+	struct rel *large, *small; /* both MOVEs */
+	bool left;                 /* the large side is the left one */
+};
+
+static uint32_t key(const struct filter *f, size_t eq)
+{
+	return f->left ? f->join->eq[eq].left : f->join->eq[eq].right;
+}
+
+static uint32_t other_key(const struct filter *f, size_t eq)
+{
+	return f->left ? f->join->eq[eq].right : f->join->eq[eq].left;
+}
+
+/* Whether rows of a side that match nothing make no difference. For NOT IN they do: a NULL among them decides. */
+static bool needs_match(enum rel_join join, bool left)
+{
+	switch (join) {
+	case REL_INNER:
+	case REL_SEMI:
+		return true;
+	case REL_RIGHT:
+		return left;
+	case REL_LEFT:
+	case REL_SINGLE:
+	case REL_ANTI:
+		return !left;
+	case REL_FULL:
+	case REL_MARK:
+		break;
+	}
+	return false;
+}
+
+static bool pays(const struct filter *f)
+{
+	double keeps = 1;
+	if (f->s->random)
+		return plan_dice(f->s, 2);
+	for (size_t i = 0; i < f->join->n_eq; i++) {
+		double part = plan_distinct(f->small, other_key(f, i)) /
+		              plan_distinct(f->large, key(f, i));
+		keeps = part < keeps ? part : keeps;
+	}
+	double saves = plan_bytes(f->large) * (1 - keeps);
+	double costs = plan_bytes(f->small) * (double)f->s->n_workers + PLAN_MOVE_BYTES;
+	return keeps < KEEPS_MOST && saves > GAIN_LEAST * costs;
+}
+
+static bool has_keys(const struct filter *f, const struct rel *n)
+{
+	bool all = true;
+	for (size_t i = 0; i < f->join->n_eq; i++)
+		all &= rel_cols_has(&n->cols, key(f, i));
+	return all;
+}
+
+/* The input of n that alone decides about the keys of its rows, so that it can be filtered instead; NULL: none. */
+static struct rel **input(const struct filter *f, struct rel *n)
+{
+	bool grouped = n->op == REL_AGG && !n->n_sets;
+	if (n->op == REL_FILTER || n->op == REL_PROJECT || n->op == REL_MOVE || grouped)
+		return has_keys(f, n->kids[0]) ? &n->kids[0] : NULL;
+	if (n->op != REL_JOIN)
+		return NULL;
+	if (n->join != REL_RIGHT && n->join != REL_FULL && has_keys(f, n->kids[0]))
+		return &n->kids[0];
+	bool right = n->join == REL_INNER || n->join == REL_RIGHT;
+	return right && has_keys(f, n->kids[1]) ? &n->kids[1] : NULL;
+}
+
+/* Below the last move on the way down: from there the worker itself takes it to the scan. */
+static struct rel **place(const struct filter *f)
+{
+	struct rel **best = &f->large->kids[0];
+	for (struct rel **at = best, **next; (next = input(f, *at)); at = next) {
+		if ((*at)->op == REL_MOVE)
+			best = next;
+	}
+	return best;
+}
+
+static void put(struct filter *f)
+{
+	struct rel_query *q = f->s->q;
+	struct rel **at = place(f);
+	struct rel *semi = rel_new(q, REL_JOIN, 2), *keys = rel_new(q, REL_MOVE, 0);
+	struct plan_move *move = rel_alloc(q, sizeof(*move));
+	*keys = *f->small;
+	*move = *f->small->move;
+	move->filters = true;
+	keys->move = move;
+	plan_set_spread(f->s, keys, &(struct plan_spread){ .lie = PLAN_ALL });
+	semi->join = REL_SEMI;
+	semi->kids[0] = *at;
+	semi->kids[1] = keys;
+	semi->cols = (*at)->cols;
+	semi->spread = (*at)->spread;
+	semi->eq = rel_alloc(q, f->join->n_eq * sizeof(*semi->eq));
+	for (; semi->n_eq < f->join->n_eq; semi->n_eq++)
+		semi->eq[semi->n_eq] =
+			(struct rel_eq){ key(f, semi->n_eq), other_key(f, semi->n_eq),
+			                 f->join->eq[semi->n_eq].nulls };
+	plan_estimate(f->s, semi);
+	*at = semi;
+}
+
+/* A move at or below a side that has all of its keys, and perhaps more; NULL: none. */
+static struct rel *keys_from(const struct rel *join, size_t side)
+{
+	const struct filter of_side = { .join = join, .left = side == 0 };
+	struct rel *const *at = &join->kids[side];
+	while (at && (*at)->op != REL_MOVE)
+		at = input(&of_side, *at);
+	return at ? *at : NULL;
+}
+
+void plan_filter_moves(struct spreader *s, const struct rel *join)
+{
+	for (size_t i = 0; i < 2; i++) {
+		struct filter f = { .s = s,
+			            .join = join,
+			            .large = join->kids[i],
+			            .small = keys_from(join, 1 - i),
+			            .left = i == 0 };
+		if (f.large->op == REL_MOVE && f.small && join->n_eq &&
+		    needs_match(join->join, f.left) && pays(&f)) {
+			put(&f);
+			return;
+		}
+	}
+}

@@ -1,0 +1,140 @@
+/* What is known of the tables, and which part of a sample the filters of each scan keep. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/planner/distribute/spread.h"
+#include "engine/cluster/stats/stats.h"
+#include "lib/base/log.h"
+#include "lib/base/str.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+/* A sample without a single match may yet miss some. */
+#define UNSEEN 0.3
+
+struct samples {
+	struct spreader *s;
+	VEC(const struct rel *) scans; /* that filter, and have a sample */
+	json_t *inputs;
+	struct buf sql;
+	struct buf table; /* of the scan that is being written */
+};
+
+static void collect(struct samples *m, const struct rel *n)
+{
+	for (size_t i = 0; i < n->n_kids; i++)
+		collect(m, n->kids[i]);
+	const struct stats_table *st = n->op == REL_SCAN ? m->s->known[n->number] : NULL;
+	if (st && st->sample_path && st->sample_rows > 0 && n->where.n)
+		vec_push(&m->scans, n);
+}
+
+static void add_input(struct samples *m, const struct rel *n)
+{
+	const struct plan_scan *scan = &m->s->p->q->scans[n->number];
+	const struct plan_table *t = scan->table;
+	json_t *columns = json_array();
+	for (size_t i = 0; i < t->n_columns; i++)
+		json_array_append_new(columns, json_pack("{s:s, s:s}", "name", t->columns[i].name,
+		                                         "type", t->columns[i].type));
+	json_array_append_new(m->inputs, json_pack("{s:s, s:s, s:o, s:[{s:s}]}", "name", scan->name,
+	                                           "kind", "exchange", "columns", columns, "files",
+	                                           "path", m->s->known[n->number]->sample_path));
+}
+
+/* The sample's table has all columns, the scan only some. */
+static const char *sample_columns(void *arg, const struct rel *n)
+{
+	struct samples *m = arg;
+	if (n->op != REL_SCAN)
+		return NULL;
+	buf_reset(&m->table);
+	(void)buf_adds(&m->table, "(SELECT ");
+	for (size_t i = 0; i < n->n_sources; i++) {
+		const char *name = n->sources[i].name;
+		(void)buf_adds(&m->table, i ? ", " : "");
+		if (!name)
+			(void)buf_adds(&m->table, "1");
+		for (const char *c = name ? name : ""; *c; c++)
+			(void)buf_addf(&m->table, "%s%c%s", c == name ? "\"" : "", *c,
+			               *c == '"' ? "\"" : "");
+		(void)buf_adds(&m->table, name ? "\"" : "");
+	}
+	(void)buf_addf(&m->table, " FROM __s%u)", n->number);
+	return buf_cstr(&m->table);
+}
+
+static void write_counts(struct samples *m)
+{
+	const struct rel_cols none = { 0 };
+	autofree uint32_t *names = xcalloc(m->s->q->n_columns + 1, sizeof(*names));
+	struct rel_writer w = {
+		.out = &m->sql, .names = names, .q = m->s->q, .input = sample_columns, .arg = m
+	};
+	(void)buf_adds(&m->sql, "SELECT concat_ws(','");
+	for (size_t i = 0; i < m->scans.n; i++) {
+		add_input(m, m->scans.v[i]);
+		(void)buf_adds(&m->sql, ", (SELECT count(*) FROM (");
+		rel_sql(&w, m->scans.v[i], &none);
+		(void)buf_adds(&m->sql, "))");
+	}
+	(void)buf_addc(&m->sql, ')');
+}
+
+static void take_counts(struct samples *m, const char *text)
+{
+	struct str rest = str_of(text), one;
+	for (size_t i = 0; i < m->scans.n && str_split(&rest, ',', &one); i++) {
+		uint32_t number = m->scans.v[i]->number;
+		double all = (double)m->s->known[number]->sample_rows;
+		int64_t kept;
+		if (str_to_i64(one, &kept) == 0)
+			m->s->kept[number] = (kept ? (double)kept : UNSEEN) / all;
+	}
+}
+
+void plan_look_at_tables(struct spreader *s)
+{
+	const struct planner *p = s->p;
+	s->known = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->known));
+	s->kept = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->kept));
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_table *t = p->q->scans[i].table;
+		const struct stats_table *known =
+			stats_get(t->s3 ? NULL : p->in->stats, t->id, t->version);
+		if (known && known->schema != t->schema) { /* of other columns */
+			stats_put(p->in->stats, known);
+			known = NULL;
+		}
+		s->known[i] = known;
+		p->dag->guessed |= !t->lake && (!known || known->version != t->version);
+		s->kept[i] = -1;
+	}
+	struct samples m = { .s = s,
+		             .inputs = json_array(),
+		             .sql = BUF_INIT(REL_TEXT_MAX),
+		             .table = BUF_INIT(REL_TEXT_MAX) };
+	collect(&m, s->q->root);
+	if (m.scans.n && p->in->count) {
+		struct err why = ERR_INIT;
+		autofree char *text = NULL;
+		write_counts(&m);
+		if (!m.sql.overflow &&
+		    p->in->count(p->in->optimise_arg, m.inputs, buf_cstr(&m.sql), &text, &why) ==
+		            0 &&
+		    text)
+			take_counts(&m, text);
+		else /* guesses serve as well */
+			log_debug("event=no_sample reason=\"%s\"", why.msg);
+	}
+	json_decref(m.inputs);
+	vec_free(&m.scans);
+	buf_free(&m.sql);
+	buf_free(&m.table);
+}
+
+void plan_forget_tables(struct spreader *s)
+{
+	for (size_t i = 0; s->known && i < s->p->q->n_scans; i++)
+		stats_put(s->p->in->stats, s->known[i]);
+}

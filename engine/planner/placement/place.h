@@ -1,0 +1,97 @@
+/* Which node reads which piece of a table; plan/'s own.
+ *
+ * Thread: one, while a query is planned. Ownership: a placement owns its arrays. */
+#ifndef ROOST_ENGINE_PLAN_PLACE_H
+#define ROOST_ENGINE_PLAN_PLACE_H
+
+#include "engine/planner/placement/plan.h"
+
+struct planner {
+	struct plan_query *q;
+	const struct plan_input *in;
+	struct coord_dag *dag;
+	const json_t *s3;
+	struct err *err;
+	struct plan_backend { /* by id */
+		int64_t id;
+		size_t node;
+	} *backends;
+	size_t n_backends;
+};
+/* Fills backends; plan_close() frees them. */
+void plan_open(struct planner *p);
+void plan_close(struct planner *p);
+
+struct plan_place { /* piece i (tablet or object) is read by node of[i] */
+	size_t *of;
+	size_t n;
+	size_t *order; /* the pieces by node: those of node k are order[first[k]] to order[first[k + 1] - 1] */
+	size_t *first;
+};
+void plan_place_free(struct plan_place *p);
+/* Tablets to their live replicas, objects to CNs, both evened out by bytes. */
+int plan_place(struct planner *p, struct plan_table *t, struct plan_place *ret);
+/* The same as another table's, if replicas allow it: then buckets with equal numbers meet. */
+bool plan_place_like(const struct planner *p, const struct plan_table *t,
+                     const struct plan_place *other, struct plan_place *ret);
+
+/* The nodes that live and have the tablet, in their order; how many. */
+size_t plan_holders(const struct planner *p, const struct plan_tablet *t,
+                    size_t out[META_REPLICAS_MAX]);
+/* Adds the bytes that node reads of t; false: no piece. */
+bool plan_place_bytes(const struct plan_table *t, const struct plan_place *p, size_t node,
+                      int64_t *bytes);
+bool plan_is_small(const struct planner *p, const struct plan_table *t);
+/* Whether any worker may fetch its rowsets from a peer and keep them (rpc.h's "from"): a small table on live backends. */
+bool plan_is_fetched(const struct planner *p, const struct plan_table *t);
+/* Whether this node alone can read the whole table. */
+bool plan_reads(const struct planner *p, const struct plan_table *t, size_t node);
+/* Whether `node` can read the pieces that place gives to `task_node` (place NULL: all pieces). */
+bool plan_reads_of(const struct planner *p, const struct plan_table *t,
+                   const struct plan_place *place, size_t task_node, size_t node);
+/* Adds to near, by node, how much of it each has, or would have as one CN of all. */
+void plan_near_bytes(const struct planner *p, const struct plan_table *t, int64_t *near);
+size_t plan_count(const struct planner *p, enum meta_role role);
+/* Of the nodes that pass, the one that `spread` picks; -1: none. */
+int plan_pick(const struct planner *p,
+              bool (*passes)(const struct planner *p, size_t node, void *arg), void *arg);
+
+/* The columns of scan that travel, as rpc.h's columns: the used ones, or one when none is. */
+json_t *plan_columns(const struct plan_scan *s);
+/* What is read of it, roughly: bytes by columns used and filters; rows by filters. */
+int64_t plan_scan_bytes(const struct plan_scan *s);
+double plan_scan_rows(const struct plan_scan *s);
+/* Sets an INPUT's columns, and how older pieces of t have them. */
+void plan_input_columns(json_t *input, const struct plan_table *t, json_t *seen);
+/* INPUT of the pieces that `place` gives to node; place NULL: of all. */
+json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
+                        const struct plan_place *place, size_t node);
+/* Names the scan's table for the stage's digest. */
+void plan_scan_reads(struct coord_stage *stage, const struct plan_scan *s);
+void plan_note_reads(struct coord_stage *stage, const char *name, const struct plan_scan *s,
+                     const json_t *columns);
+/* One task for each node that a placement names, with its pieces as input `s` and the nodes that could stand in. */
+void plan_scan_tasks(struct planner *p, struct coord_stage *stage, const struct plan_scan *s,
+                     const struct plan_place *place);
+/* A stage that reads one table for others: *ret is its number. */
+int plan_scan_stage(struct planner *p, const struct plan_scan *s, const char *reason, size_t *ret);
+
+json_t *plan_exchange_output(void);
+
+/* cost.c: before the query is taken apart, and once its stages are there. */
+void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret);
+void plan_cost_stages(struct coord_dag *d);
+
+enum { PLAN_NOT = 1 };
+/* Two-phase over a broadcast join; PLAN_NOT with the reason in `why`. */
+int plan_two_phase(struct planner *p, char *why, size_t why_size);
+/* Any query over any number of nodes, from DuckDB's own plan; PLAN_NOT as above, with p->dag as it was. */
+int plan_distribute(struct planner *p, char *why, size_t why_size);
+/* A node for a last task, of the role that its output needs; -1: none. */
+int plan_final_node(const struct planner *p);
+
+/* The tables of a FROM without outer joins, fact first and dimensions by how much they filter, as a left-deep tree;
+ * WHERE keeps what no join took. false: left as it was. */
+bool plan_order_joins(const struct plan_query *q, json_t *select, const struct plan_scan *fact);
+
+#endif

@@ -1,0 +1,70 @@
+/* From a bound query to stages and tasks, with the reason of each choice kept for EXPLAIN.
+ *
+ * Router: one node holds all that is read, or may fetch it, so the whole query is one task there. Distributed: DuckDB's
+ * optimised plan with moves of rows where an operator needs them elsewhere. For what that does not know: broadcast (one
+ * large table is scanned where it lies, small ones travel to it), and gather, which is always correct.
+ * Placement: tablets on BEs with a live replica, objects on CNs only (rendezvous hashing, so that caches stay warm).
+ * Thread: any; pure. Errors: SQL_ERR 5905 (no worker for it), 1105 (a tablet without a live replica), 1064. */
+#ifndef ROOST_ENGINE_PLAN_PLAN_H
+#define ROOST_ENGINE_PLAN_PLAN_H
+
+#include "engine/scheduler/coord/dag.h"
+#include "engine/scheduler/coord/terms.h"
+#include "engine/planner/query/query.h"
+#include "lib/base/err.h"
+
+#define PLAN_BROADCAST_BYTES ((int64_t)256 * 1024 * 1024) /* of one table that is sent to all */
+#define PLAN_ROUTER_BYTES ((int64_t)64 * 1024 * 1024)     /* more is worth several nodes */
+
+struct plan_input {
+	const struct coord_node *nodes; /* alive and not draining */
+	size_t n_nodes;
+	const char *s3_json; /* rpc.h's S3 object, for tables in a bucket; may be NULL */
+	uint64_t spread;     /* which of equally good nodes: the query's number */
+	/* Where the final stage writes (rpc.h's OUTPUT, borrowed); NULL: an exchange, for the client. */
+	json_t *output;
+	int64_t router_bytes, broadcast_bytes; /* 0: as above; tests set them */
+	int64_t everywhere_rows; /* of a table that every node may keep; 0: 1,000,000 */
+	/* DuckDB's optimised plan (json_serialize_plan) of a statement over empty tables: ddl is [{table, columns}…]. NULL: queries
+	 * that need it are gathered on one node. */
+	int (*optimise)(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
+	                struct err *err);
+	void *optimise_arg; /* of count as well */
+	/* The text of a statement's only value; inputs: as a task's, of kind exchange. NULL: what filters keep is guessed. */
+	int (*count)(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err);
+	const struct coord_cache *cache;   /* NULL: the query cache is off */
+	const struct coord_terms *terms;   /* NULL: all is direct */
+	struct stats *stats;               /* NULL: nothing is known of tables */
+	const struct coord_side *outgrown; /* what runs of the same query have found */
+	size_t n_outgrown;
+	uint64_t random; /* not 0: strategies are chosen by it instead of by cost (tests) */
+};
+
+/* q->node is taken apart: plan a query once. To plan again, bind again (the catalog has changed as well). */
+int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_dag **ret,
+              struct err *err);
+
+/* For INSERT: the query's columns cast to these types under these names, in this order; from[i] is the query's column
+ * or -1 for constant texts[i] (NULL: NULL). Replaces q->node. lenient: rows that would fail the statement are left out. */
+struct plan_target {
+	const char *name, *type, *constant;
+	int from;
+	int64_t max_bytes;    /* a longer text fails the statement; 0: any */
+	const char *declared; /* StarRocks' name of the type; may be NULL */
+	bool required;        /* it is never NULL */
+};
+void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n,
+                       bool lenient);
+
+/* EXPLAIN's lines, each with PLAN_EXPLAIN_COLUMNS texts: an array of arrays of strings. */
+enum { PLAN_EXPLAIN_COLUMNS = 8 };
+extern const char *const plan_explain_columns[PLAN_EXPLAIN_COLUMNS];
+json_t *plan_explain(const struct coord_dag *d);
+/* The same after it ran; profile: of coord.h. */
+enum { PLAN_ANALYZE_COLUMNS = 13 };
+extern const char *const plan_analyze_columns[PLAN_ANALYZE_COLUMNS];
+json_t *plan_analyze(const struct coord_dag *d, const json_t *profile);
+/* The stages of a profile (engine/scheduler/profile/profile.h); profile may be NULL. */
+json_t *plan_profile(const struct coord_dag *d, const json_t *profile);
+
+#endif

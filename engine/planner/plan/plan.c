@@ -1,0 +1,217 @@
+#include "engine/planner/placement/plan.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/planner/placement/final_priv.h"
+#include "engine/planner/twophase/split.h"
+#include "engine/common/rpc.h"
+#include "engine/common/sqlerr.h"
+#include "engine/common/types/parts.h"
+#include "lib/base/str.h"
+#include "lib/data/json.h"
+
+static int no_node(struct planner *p)
+{
+	return err_set(p->err, SQL_ERR(5905),
+	               "No alive backend or compute node in warehouse default_warehouse.");
+}
+
+static bool reads_same(const struct planner *p, size_t node, size_t other, const bool *direct)
+{
+	if (p->in->nodes[node].role != p->in->nodes[other].role)
+		return false;
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_table *t = p->q->scans[i].table;
+		bool fetched = p->in->optimise && plan_is_fetched(p, t);
+		if (direct[i] && !fetched && !plan_reads(p, t, other))
+			return false;
+	}
+	return node != other;
+}
+
+/* One task with the whole query at node; what it cannot read itself is sent to it. */
+static int gather(struct planner *p, size_t node, const char *why)
+{
+	bool only_cn = plan_count(p, META_CN) == 1;
+	autofree bool *direct = xcalloc(p->q->n_scans + 1, sizeof(bool));
+	autofree size_t *from = xcalloc(p->q->n_scans + 1, sizeof(size_t));
+	size_t sent = 0;
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_scan *s = &p->q->scans[i];
+		direct[i] = reads_alone(p, s->table, node, only_cn);
+		if (direct[i])
+			continue;
+		int rc = plan_scan_stage(p, s, "sent to the last stage", &from[i]);
+		if (rc < 0)
+			return rc;
+		sent++;
+	}
+	struct coord_stage *f = coord_dag_stage(p->dag, p->in->nodes[node].role);
+	snprintf(f->name, sizeof(f->name), "final");
+	if (sent)
+		snprintf(f->reason, sizeof(f->reason), "gather: %s", why);
+	else
+		snprintf(f->reason, sizeof(f->reason), "%s",
+		         p->q->n_scans ? "router: one node has all that is read"
+		                       : "constant: no table is read");
+	f->ast = ast_new_statement(json_incref(p->q->node));
+	f->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
+	struct coord_task *task = coord_stage_task(f, node);
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_scan *s = &p->q->scans[i];
+		f->est_bytes += plan_scan_bytes(s);
+		if (direct[i])
+			plan_scan_reads(f, s);
+		if (direct[i])
+			json_array_append_new(task->inputs, plan_scan_input(p, s, NULL, node));
+		else
+			coord_stage_link(f, from[i], s->name, COORD_WHOLE);
+	}
+	task->est_bytes = f->est_bytes;
+	task->others = xcalloc(p->in->n_nodes + 1, sizeof(*task->others));
+	for (size_t i = 0; i < p->in->n_nodes; i++) {
+		if (reads_same(p, node, i, direct))
+			task->others[task->n_others++] = i;
+	}
+	return 0;
+}
+
+static int plan(struct planner *p)
+{
+	char why[120] = "";
+	int64_t bytes = 0;
+	bool bucket = false, local = wanted_role(p) == META_BE;
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_table *t = p->q->scans[i].table;
+		coord_dag_version(p->dag, t->id, t->version);
+		bytes += plan_scan_bytes(&p->q->scans[i]);
+		bucket |= t->storage == META_BUCKET;
+		local |= t->storage != META_BUCKET;
+	}
+	/* Also rows for a bucket in a cluster of compute nodes alone, scaled to zero: what needs no backend waits. */
+	if ((bucket && plan_count(p, META_CN) == 0) || (!local && p->in->n_nodes == 0)) {
+		p->dag->needs_cn = true;
+		p->dag->slots_cn = 1;
+		return 0;
+	}
+	int node = plan_final_node(p);
+	if (node < 0)
+		return no_node(p);
+	int rc = p->in->cache ? plan_cached(p) : PLAN_NOT;
+	if (rc != PLAN_NOT)
+		return rc;
+	int64_t small = p->in->router_bytes ? p->in->router_bytes : PLAN_ROUTER_BYTES;
+	bool all_there = direct_at(p, (size_t)node, 0).scans == p->q->n_scans;
+	size_t peers = plan_count(p, p->in->nodes[node].role);
+	if (all_there && (bytes <= small || peers == 1) && !p->in->random)
+		return gather(p, (size_t)node, "");
+	rc = p->in->optimise ? plan_distribute(p, why, sizeof(why)) : PLAN_NOT;
+	snprintf(p->dag->fallback, sizeof(p->dag->fallback), "%s", rc == PLAN_NOT ? why : "");
+	if (rc == PLAN_NOT)
+		rc = plan_two_phase(p, why, sizeof(why));
+	return rc == PLAN_NOT ? gather(p, (size_t)node, why) : rc;
+}
+
+int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_dag **ret,
+              struct err *err)
+{
+	_cleanup_(coord_dag_freep) struct coord_dag *dag = coord_dag_new();
+	_cleanup_json_ json_t *s3 = NULL;
+	if (in->s3_json && data_json_parse(str_of(in->s3_json), &s3, err) < 0)
+		return err_wrap(err, "storage volume");
+	if (!s3)
+		s3 = json_object();
+	struct planner p = { .q = q, .in = in, .dag = dag, .s3 = s3, .err = err };
+	dag->outgrown = in->n_outgrown ? in->outgrown[in->n_outgrown - 1].rows : 0;
+	dag->n_nodes = in->n_nodes;
+	dag->nodes = xcalloc(in->n_nodes + 1, sizeof(*dag->nodes));
+	if (in->n_nodes)
+		memcpy(dag->nodes, in->nodes, in->n_nodes * sizeof(*dag->nodes));
+	plan_open(&p);
+	plan_cost_scans(q, &dag->cost);
+	if (!in->output)
+		plan_show_json(q, q->node);
+	int rc = plan(&p);
+	if (rc == 0 && !in->output && dag->n_stages > 1) /* between stages it is text again */
+		plan_show_json(q,
+		               data_get(dag->stages[dag->n_stages - 1].ast, "statements.0.node"));
+	plan_cost_stages(dag);
+	plan_close(&p);
+	if (rc == 0)
+		rc = coord_dag_finish(dag, err);
+	if (rc < 0)
+		return rc;
+	*ret = TAKE_PTR(dag);
+	return 0;
+}
+
+static json_t *source_of(const struct plan_target *t)
+{
+	char number[24];
+	snprintf(number, sizeof(number), "c%d", t->from);
+	return ast_new_column("__insert", number);
+}
+
+/* When the value does not fit its column, and what is said then; NULL: it always does. */
+static json_t *misfit(const struct plan_query *q, const struct plan_target *t, const json_t *value,
+                      char **ret_why)
+{
+	if (t->max_bytes > 0) {
+		*ret_why = xasprintf("String of column %s is too long: the maximum is %lld bytes",
+		                     t->name, (long long)t->max_bytes);
+		return ast_new_compare("COMPARE_GREATERTHAN",
+		                       ast_new_call1("strlen", json_deep_copy(value)),
+		                       ast_new_int(t->max_bytes));
+	}
+	const struct types_type want = types_parse(t->type);
+	if (want.kind != TYPES_DECIMAL || t->from < 0 || !q->types ||
+	    !types_is_numeric(q->types[t->from]) ||
+	    types_cast(q->types[t->from], want) == TYPES_AS_IT_IS ||
+	    types_cast(q->types[t->from], want) == TYPES_WIDER)
+		return NULL;
+	*ret_why = xasprintf("Out of range value for column %s, which is %s", t->name, t->type);
+	_cleanup_json_ json_t *source = source_of(t);
+	return ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(value),
+	                       ast_new_not_null(source));
+}
+
+static json_t *target_value(const struct plan_query *q, const struct plan_target *t)
+{
+	autofree char *marked = types_marked(t->type, t->declared);
+	struct types_type have = t->from < 0 ? types_of(t->constant ? TYPES_VARCHAR : TYPES_NULL)
+	                         : q->types  ? q->types[t->from]
+	                                     : types_of(TYPES_UNKNOWN),
+			  want = types_parse(marked);
+	json_t *value = ast_new_cast(t->from >= 0  ? source_of(t)
+	                             : t->constant ? ast_new_string(t->constant)
+	                                           : ast_new_null(),
+	                             t->type);
+	plan_convert_cast(value, have, want);
+	return want.json ? ast_new_call1("roost_json", value) : value;
+}
+
+void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n,
+                       bool lenient)
+{
+	json_t *list = json_array();
+	_cleanup_json_ json_t *fit = json_array();
+	for (const struct plan_target *t = targets; t < targets + n; t++) {
+		json_t *value = target_value(q, t);
+		if (lenient && t->required)
+			json_array_append_new(fit, ast_new_not_null(value));
+		autofree char *why = NULL;
+		json_t *bad = misfit(q, t, value, &why);
+		if (bad && lenient)
+			json_array_append_new(fit,
+			                      ast_new_case(bad, ast_new_int(0), ast_new_int(1)));
+		else if (bad)
+			value = ast_new_case(bad, ast_new_call1("error", ast_new_string(why)),
+			                     value);
+		json_array_append_new(list, ast_alias(value, t->name));
+	}
+	q->node = ast_new_select(list, ast_new_subquery(q->node, "__insert"), ast_and(fit));
+}

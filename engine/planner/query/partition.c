@@ -1,0 +1,245 @@
+/* Which partitions a scan need not read: those of which no row can pass its filters. */
+#include <string.h>
+#include <strings.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/planner/query/query.h"
+#include "lib/base/str.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+const char *plan_constant_text(const json_t *node)
+{
+	bool dated = false;
+	for (; ast_is(node, "CAST"); node = json_object_get(node, "child")) {
+		const char *type = ast_str(json_object_get(node, "type_expr"), "type_name");
+		if (strcasecmp(type, "BOOLEAN") == 0) /* 5 is 1 as a truth value */
+			return NULL;
+		dated |= strcasecmp(type, "DATE") == 0;
+	}
+	const char *text = plan_constant(node, "STRING");
+	if (text && dated && strchr(text, ':')) /* the cast takes its time away */
+		return NULL;
+	return text ? text : plan_constant(node, "INTEGER");
+}
+
+struct row {
+	const char *scan;
+	json_t *of;
+};
+
+static int unqualify(void *arg, json_t *node, struct err *err)
+{
+	const struct row *r = arg;
+	const char *relation, *name;
+	(void)err;
+	if (!ast_column(node, &relation, &name) || strcmp(relation, r->scan) != 0)
+		return 0;
+	if (!data_has(r->of, name))
+		json_array_append_new(r->of, json_string(name));
+	return json_array_remove(json_object_get(node, "column_names"), 0);
+}
+
+json_t *plan_row_expression(const struct plan_scan *s, const json_t *node, json_t *of)
+{
+	json_t *copy = ast_alias(json_deep_copy(node), "");
+	ast_canonical(copy);
+	(void)ast_walk(copy, unqualify, &(struct row){ s->name, of }, NULL);
+	return copy;
+}
+
+int64_t plan_row_digest(const struct plan_scan *s, const json_t *node)
+{
+	_cleanup_json_ json_t *of = json_array(), *own = plan_row_expression(s, node, of);
+	autofree char *text = data_json_text(own);
+	return (int64_t)(str_hash(str_of(text), 0) >> 1);
+}
+
+static bool is_element(const struct plan_scan *s, const json_t *node, struct meta_condition *ret)
+{
+	const char *relation, *name;
+	bool plain = ast_column(node, &relation, &name), found = false;
+	if (!node || (plain && strcmp(relation, s->name) != 0))
+		return false;
+	DATA_EACH(c, json_object_get(s->table->partitions->by, "columns")) {
+		const json_t *e = json_object_get(c, "expression");
+		if ((found && !ret->source) ||
+		    (plain ? strcasecmp(ast_str(c, "name"), name) != 0
+		           : !e || data_get_int(e, "digest", -1) != plan_row_digest(s, node)))
+			continue;
+		ret->column = c_at;
+		ret->source = plain && e;
+		ret->type = plain ? plan_column_type(s->table, name) : ast_str(e, "type");
+		found = *ret->type;
+	}
+	return found;
+}
+
+bool plan_partition_column(const struct plan_scan *s, const json_t *node,
+                           struct meta_condition *ret)
+{
+	ret->unit = NULL;
+	if (is_element(s, node, ret))
+		return true;
+	if (ast_is(node, "CAST")) {
+		const char *cast = ast_str(json_object_get(node, "type_expr"), "type_name");
+		if (!plan_partition_column(s, json_object_get(node, "child"), ret))
+			return false;
+		if (strcasecmp(cast, "TIMESTAMP") == 0 && strcmp(ret->type, "DATE") == 0)
+			ret->type = "TIMESTAMP";
+		if (strcasecmp(cast, "BIGINT") == 0 &&
+		    (strcmp(ret->type, "INTEGER") == 0 || strcmp(ret->type, "SMALLINT") == 0))
+			ret->type = "BIGINT";
+		if (strcasecmp(cast, "DATE") != 0 || strcmp(ret->type, "TIMESTAMP") != 0 ||
+		    ret->unit)
+			return strcasecmp(cast, ret->type) == 0;
+		ret->unit = "day";
+		return true;
+	}
+	if (strcmp(ast_str(node, "function_name"), "date_trunc") != 0)
+		return false;
+	ret->unit = plan_constant(data_get(node, "arguments.0.expression"), "STRING");
+	return ret->unit && meta_partition_unit(ret->unit) &&
+	       is_element(s, data_get(node, "arguments.1.expression"), ret);
+}
+
+/* A condition as comparisons of one such column with constants: all of them, or with `any` one. */
+struct test {
+	VEC(struct meta_condition) parts;
+	bool any;
+};
+
+static void add(struct test *t, struct meta_condition c, enum meta_compare op,
+                const json_t *constant)
+{
+	c.op = op;
+	c.text = plan_constant_text(constant);
+	vec_push(&t->parts, c);
+}
+
+static struct test test_of(const struct plan_scan *s, const json_t *e)
+{
+	static const struct {
+		const char *type;
+		enum meta_compare op, turned;
+	} known[] = {
+		{ "COMPARE_EQUAL", META_EQUAL, META_EQUAL },
+		{ "COMPARE_LESSTHAN", META_LESS, META_MORE },
+		{ "COMPARE_LESSTHANOREQUALTO", META_AT_MOST, META_AT_LEAST },
+		{ "COMPARE_GREATERTHAN", META_MORE, META_LESS },
+		{ "COMPARE_GREATERTHANOREQUALTO", META_AT_LEAST, META_AT_MOST },
+	};
+	const char *type = ast_type(e);
+	const json_t *left = json_object_get(e, "left"), *right = json_object_get(e, "right"),
+		     *list = json_object_get(e, "children");
+	struct test t = { .any = strcmp(type, "COMPARE_IN") == 0 };
+	struct meta_condition c = { 0 };
+	if (t.any && plan_partition_column(s, json_array_get(list, 0), &c))
+		for (size_t i = 1; i < json_array_size(list); i++)
+			add(&t, c, META_EQUAL, json_array_get(list, i));
+	if (strcmp(type, "COMPARE_NOTEQUAL") == 0 && plan_partition_column(s, left, &c)) {
+		t.any = true;
+		add(&t, c, META_LESS, right);
+		add(&t, c, META_MORE, right);
+	}
+	if (ast_is(e, "BETWEEN") && plan_partition_column(s, json_object_get(e, "input"), &c)) {
+		add(&t, c, META_AT_LEAST, json_object_get(e, "lower"));
+		add(&t, c, META_AT_MOST, json_object_get(e, "upper"));
+	}
+	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+		if (strcmp(type, known[i].type) != 0)
+			continue;
+		if (plan_partition_column(s, left, &c))
+			add(&t, c, known[i].op, right);
+		else if (plan_partition_column(s, right, &c))
+			add(&t, c, known[i].turned, left);
+	}
+	return t;
+}
+
+static enum meta_rows judge(const struct test *t, const struct meta_partitions *p, size_t partition)
+{
+	enum meta_rows rows = t->any ? META_NO_ROW : META_ALL_ROWS;
+	for (size_t i = 0; i < t->parts.n; i++) {
+		enum meta_rows one = meta_partition_judge(p, partition, &t->parts.v[i]);
+		rows = (t->any ? one > rows : one < rows) ? one : rows;
+	}
+	return t->parts.n ? rows : META_SOME_ROWS;
+}
+
+enum meta_rows *plan_judge_partitions(const struct plan_scan *s, const json_t *condition)
+{
+	const struct meta_partitions *p = s->table->partitions;
+	enum meta_rows *rows = xcalloc(p->n + 1, sizeof(*rows));
+	bool any = strcmp(ast_type(condition), "CONJUNCTION_OR") == 0;
+	struct test t = test_of(s, condition);
+	for (size_t i = 0; i < p->n; i++)
+		rows[i] = judge(&t, p, i);
+	vec_free(&t.parts);
+	DATA_EACH(child, ast_is(condition, "CONJUNCTION") ? json_object_get(condition, "children")
+	                                                  : NULL) {
+		autofree enum meta_rows *one = plan_judge_partitions(s, child);
+		for (size_t i = 0; i < p->n; i++)
+			if (!child_at || (any ? one[i] > rows[i] : one[i] < rows[i]))
+				rows[i] = one[i];
+	}
+	return rows;
+}
+
+void plan_prune(struct plan_scan *s)
+{
+	const struct meta_partitions *p = s->table->partitions;
+	if (!p || !p->n)
+		return;
+	free(s->pruned);
+	s->pruned = xcalloc(p->n, sizeof(*s->pruned));
+	s->n_pruned = 0;
+	DATA_EACH(filter, s->filters)
+		plan_prune_by(s, filter);
+}
+
+static int by_id(const void *a, const void *b)
+{
+	const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+	return (x > y) - (x < y);
+}
+
+void plan_prune_by(struct plan_scan *s, const json_t *condition)
+{
+	autofree enum meta_rows *rows = plan_judge_partitions(s, condition);
+	const struct meta_partitions *p = s->table->partitions;
+	size_t n = s->n_pruned;
+	for (size_t i = 0; i < p->n; i++)
+		if (rows[i] == META_NO_ROW && !plan_is_pruned(s, p->v[i].id))
+			s->pruned[n++] = p->v[i].id;
+	if (n > s->n_pruned)
+		qsort(s->pruned, n, sizeof(*s->pruned), by_id);
+	s->n_pruned = n;
+}
+
+bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition)
+{
+	const struct meta_partitions *p = s->table->partitions;
+	bool holds = false;
+	if (!p)
+		return false;
+	struct test t = test_of(s, condition);
+	for (size_t i = 0; t.parts.n && i < p->n; i++)
+		if (p->v[i].id == partition)
+			holds = judge(&t, p, i) == META_ALL_ROWS;
+	vec_free(&t.parts);
+	return holds;
+}
+
+bool plan_is_pruned(const struct plan_scan *s, int64_t partition)
+{
+	return s->n_pruned &&
+	       bsearch(&partition, s->pruned, s->n_pruned, sizeof(*s->pruned), by_id);
+}
+
+char *plan_pruned_text(const struct plan_scan *s)
+{
+	size_t n = s->pruned ? s->table->partitions->n : 0;
+	return n ? xasprintf("%zu/%zu", n - s->n_pruned, n) : NULL;
+}

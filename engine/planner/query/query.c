@@ -1,0 +1,392 @@
+#include "engine/planner/query/query.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/functions/functions.h"
+#include "engine/common/types/parts.h"
+#include "lib/data/json.h"
+#include "lib/base/str.h"
+
+static void add_schema(struct plan_table *t, int64_t schema)
+{
+	for (size_t i = t->n_schemas; i > 0; i--) {
+		if (t->schemas[i - 1] == schema)
+			return;
+	}
+	t->schemas = xreallocarray(t->schemas, t->n_schemas + 1, sizeof(*t->schemas));
+	t->schemas[t->n_schemas++] = schema;
+}
+
+static json_t *copy_rowsets(const struct meta_tablet *t, struct plan_table *table,
+                            struct plan_tablet *to)
+{
+	json_t *rowsets = json_array();
+	for (size_t i = 0; i < t->n_rowsets; i++) {
+		const struct meta_rowset *r = &t->rowsets[i];
+		char crc[9];
+		snprintf(crc, sizeof(crc), "%08x", r->crc);
+		json_t *j =
+			json_pack("{s:s, s:I, s:I, s:s}", "id", r->id, "rows", (json_int_t)r->rows,
+		                  "bytes", (json_int_t)r->bytes, "crc", crc);
+		if (r->schema)
+			json_object_set_new(j, "schema", json_integer(r->schema));
+		if (r->deletes)
+			json_object_set_new(j, "deletes", json_true());
+		if (r->partition)
+			json_object_set_new(j, "partition", json_integer(r->partition));
+		json_array_append_new(rowsets, j);
+		add_schema(table, r->schema);
+		to->bytes += (int64_t)r->bytes;
+	}
+	return rowsets;
+}
+
+/* Pieces of one load have no key in common, nor have those of two partitions; of very many it is not looked for. */
+static bool may_overlap(const struct meta_table *t)
+{
+	enum { MANY = 64 };
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		const struct meta_tablet *tablet = &t->tablets[i];
+		for (size_t k = 0; k < tablet->n_rowsets; k++) {
+			if (tablet->rowsets[k].deletes || tablet->n_rowsets > MANY)
+				return true;
+			for (size_t j = 0; j < k; j++) {
+				if (tablet->rowsets[j].partition == tablet->rowsets[k].partition)
+					return true;
+			}
+		}
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		if (t->objects[i].deletes || t->objects[i].version != t->objects[0].version)
+			return true;
+	}
+	return false;
+}
+
+char *plan_own_type(const char *type, const char *declared)
+{
+	static const char *const names[] = { "json", "bitmap", "hll" };
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		if (strcmp(declared, names[i]) == 0)
+			return xstrdup(declared);
+	}
+	return strstr(declared, "json") ? types_marked(type, declared) : NULL;
+}
+
+struct plan_table *plan_table_copy(const struct meta_table *t)
+{
+	struct plan_table *c = xcalloc(1, sizeof(*c));
+	*c = (struct plan_table){ .id = t->id,
+		                  .version = t->version,
+		                  .schema = t->schema,
+		                  .db = xstrdup(t->db),
+		                  .name = xstrdup(t->name),
+		                  .storage = t->storage,
+		                  .rows = (int64_t)t->rows,
+		                  .bytes = (int64_t)t->bytes,
+		                  .n_columns = t->n_columns };
+	c->columns = xcalloc(t->n_columns + 1, sizeof(*c->columns));
+	for (size_t i = 0; i < t->n_columns; i++)
+		c->columns[i] = (struct plan_column){ xstrdup(t->columns[i].name),
+			                              xstrdup(t->columns[i].type),
+			                              json_deep_copy(t->columns[i].past),
+			                              t->columns[i].key,
+			                              plan_own_type(t->columns[i].type,
+			                                            t->columns[i].declared),
+			                              0 };
+	c->distribution = xcalloc(t->n_distribution + 1, sizeof(char *));
+	for (; c->n_distribution < t->n_distribution; c->n_distribution++)
+		c->distribution[c->n_distribution] = xstrdup(t->distribution[c->n_distribution]);
+	if (t->view) {
+		c->view = xcalloc(1, sizeof(*c->view));
+		*c->view =
+			(struct meta_view){ xstrdup(t->view->query), xstrdup(t->view->db),
+			                    t->view->mode, t->view->own_names, t->view->invoker };
+	}
+	c->merge = !t->view && may_overlap(t) ? meta_table_merge(t) : NULL;
+	c->partitions = meta_partitions_copy(t->partitions);
+	c->indexed = meta_table_indexed(t);
+	bool local = t->storage == META_LOCAL;
+	c->n_tablets = local ? t->n_tablets : 0;
+	c->tablets = xcalloc(c->n_tablets + 1, sizeof(*c->tablets));
+	for (size_t i = 0; i < c->n_tablets; i++) {
+		struct plan_tablet *to = &c->tablets[i];
+		to->id = t->tablets[i].id;
+		to->n_replicas = t->tablets[i].n_replicas;
+		memcpy(to->replicas, t->tablets[i].replicas, sizeof(to->replicas));
+		to->rowsets = copy_rowsets(&t->tablets[i], c, to);
+	}
+	c->n_objects = local ? 0 : t->n_objects;
+	c->objects = xcalloc(c->n_objects + 1, sizeof(*c->objects));
+	for (size_t i = 0; i < c->n_objects; i++) {
+		c->objects[i] = (struct plan_object){
+			xstrdup(t->objects[i].key),   xstrdup(t->objects[i].etag),
+			(int64_t)t->objects[i].bytes, (int64_t)t->objects[i].rows,
+			t->objects[i].schema,         t->objects[i].partition,
+			t->objects[i].deletes,        NULL
+		};
+		add_schema(c, t->objects[i].schema);
+	}
+	return c;
+}
+
+/* Whether the rowset is the oldest of its partition, and large beside the others. */
+static bool is_base(const json_t *rowsets, size_t at)
+{
+	int64_t partition = data_get_int(json_array_get(rowsets, at), "partition", 0), newer = 0;
+	for (size_t i = 0; i < json_array_size(rowsets); i++) {
+		const json_t *r = json_array_get(rowsets, i);
+		if (i == at || data_get_int(r, "partition", 0) != partition)
+			continue;
+		if (i < at)
+			return false;
+		newer += data_get_int(r, "bytes", 0);
+	}
+	return data_get_int(json_array_get(rowsets, at), "bytes", 0) > PLAN_NEWER_SHARE * newer;
+}
+
+void plan_table_newer(struct plan_table *t, bool takes)
+{
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		json_t *all = t->tablets[i].rowsets, *newer = json_array();
+		for (size_t k = 0; k < json_array_size(all); k++) {
+			if (!is_base(all, k))
+				json_array_append(newer, json_array_get(all, k));
+		}
+		json_decref(all);
+		t->tablets[i].rowsets = newer;
+	}
+	if (!takes || !t->merge)
+		return;
+	json_object_set_new(t->merge, "keep", json_true());
+	/* There is room for it: plan_table_copy(). */
+	t->columns[t->n_columns++] =
+		(struct plan_column){ .name = xstrdup("__op"), .type = xstrdup("TINYINT") };
+}
+
+const char *plan_column_type(const struct plan_table *t, const char *column)
+{
+	for (size_t i = 0; i < t->n_columns; i++) {
+		if (strcmp(t->columns[i].name, column) == 0)
+			return t->columns[i].type;
+	}
+	return "";
+}
+
+void plan_table_free(struct plan_table *t)
+{
+	if (!t)
+		return;
+	for (size_t i = 0; i < t->n_columns; i++) {
+		free(t->columns[i].name);
+		free(t->columns[i].type);
+		free(t->columns[i].own);
+		json_decref(t->columns[i].past);
+	}
+	meta_partitions_free(t->partitions);
+	free(t->schemas);
+	json_decref(t->merge);
+	json_decref(t->indexed);
+	for (size_t i = 0; i < t->n_tablets; i++)
+		json_decref(t->tablets[i].rowsets);
+	for (size_t i = 0; i < t->n_objects; i++) {
+		free(t->objects[i].key);
+		free(t->objects[i].etag);
+		json_decref(t->objects[i].lake);
+	}
+	for (size_t i = 0; i < t->n_distribution; i++)
+		free(t->distribution[i]);
+	free(t->distribution);
+	free(t->columns);
+	free(t->tablets);
+	free(t->objects);
+	free(t->db);
+	free(t->name);
+	if (t->view) {
+		free(t->view->query);
+		free(t->view->db);
+	}
+	free(t->view);
+	json_decref(t->s3);
+	json_decref(t->lake);
+	free(t);
+}
+
+struct plan_query *plan_query_new(void)
+{
+	return xcalloc(1, sizeof(struct plan_query));
+}
+
+void plan_query_free(struct plan_query *q)
+{
+	if (!q)
+		return;
+	for (size_t i = 0; i < q->n_tables; i++)
+		plan_table_free(q->tables[i]);
+	for (size_t i = 0; i < q->n_scans; i++) {
+		free(q->scans[i].used);
+		free(q->scans[i].pruned);
+		json_decref(q->scans[i].filters);
+		json_decref(q->scans[i].keys);
+		json_decref(q->scans[i].needles);
+	}
+	for (size_t i = 0; i < q->n_names; i++)
+		free(q->names[i]);
+	free(q->tables);
+	free(q->scans);
+	free(q->names);
+	free(q->types);
+	map_free(q->texts);
+	json_decref(q->node);
+	free(q);
+}
+
+struct plan_scan *plan_query_scan(struct plan_query *q, struct plan_table *table)
+{
+	q->scans = xreallocarray(q->scans, q->n_scans + 1, sizeof(*q->scans));
+	struct plan_scan *s = &q->scans[q->n_scans];
+	*s = (struct plan_scan){ .table = table,
+		                 .used = xcalloc(table->n_columns + 1, sizeof(bool)),
+		                 .filters = json_array() };
+	snprintf(s->name, sizeof(s->name), "__s%zu", q->n_scans++);
+	return s;
+}
+
+struct plan_scan *plan_query_find(const struct plan_query *q, const char *relation)
+{
+	uint64_t n;
+	if (strncmp(relation, "__s", 3) != 0 || str_to_u64(str_of(relation + 3), &n) < 0 ||
+	    n >= q->n_scans)
+		return NULL;
+	return &q->scans[n];
+}
+
+static int mark_used(void *arg, json_t *node, struct err *err)
+{
+	const struct plan_query *q = arg;
+	const char *relation, *column;
+	(void)err;
+	struct plan_scan *s =
+		ast_column(node, &relation, &column) ? plan_query_find(q, relation) : NULL;
+	for (size_t i = 0; s && i < s->table->n_columns; i++)
+		s->used[i] = s->used[i] || strcmp(s->table->columns[i].name, column) == 0;
+	return 0;
+}
+
+struct alone {
+	const char *scan;
+	bool seen, other;
+};
+
+static int look_alone(void *arg, json_t *node, struct err *err)
+{
+	struct alone *a = arg;
+	const char *relation, *column;
+	(void)err;
+	if (ast_is(node, "COLUMN_REF")) {
+		bool ours = ast_column(node, &relation, &column) && strcmp(relation, a->scan) == 0;
+		a->seen |= ours;
+		a->other |= !ours;
+	}
+	if (ast_is(node, "SUBQUERY") || ast_is(node, "WINDOW"))
+		a->other = true;
+	if (ast_is(node, "FUNCTION")) {
+		const struct plan_function *f =
+			plan_function_called(ast_str(node, "function_name"));
+		a->other |= !f || (f->flags & (PLAN_FN_VOLATILE | PLAN_FN_AGGREGATE));
+	}
+	return 0;
+}
+
+static void push_filters(struct plan_scan *s, const json_t *conjuncts)
+{
+	size_t i;
+	json_t *c;
+	json_array_foreach(conjuncts, i, c)
+	{
+		struct alone a = { .scan = s->name };
+		(void)ast_walk(c, look_alone, &a, NULL);
+		if (a.seen && !a.other)
+			json_array_append_new(s->filters, json_deep_copy(c));
+	}
+}
+
+static json_t *joined(const json_t *a, const json_t *b)
+{
+	json_t *all = json_copy((json_t *)(uintptr_t)a);
+	json_array_extend(all, (json_t *)(uintptr_t)b);
+	return all;
+}
+
+/* Hands down what holds for every row that a scan below must give: never below the side of an outer join that is
+ * filled with NULLs, except by that join's own condition. */
+static void push_down(struct plan_query *q, const json_t *ref, const json_t *conjuncts)
+{
+	const char *type = ast_str(ref, "join_type");
+	if (strcmp(ast_type(ref), "BASE_TABLE") == 0) {
+		struct plan_scan *s = plan_query_find(q, ast_str(ref, "table_name"));
+		if (s) {
+			push_filters(s, conjuncts);
+			plan_look_at_keys(s, conjuncts);
+		}
+		return;
+	}
+	if (strcmp(ast_type(ref), "JOIN") != 0)
+		return;
+	_cleanup_json_ json_t *on = json_array();
+	_cleanup_json_ json_t *none = json_array();
+	ast_conjuncts(json_object_get(ref, "condition"), on);
+	_cleanup_json_ json_t *both = joined(conjuncts, on);
+	const json_t *left = none, *right = none;
+	if (strcmp(type, "INNER") == 0 || strcmp(type, "SEMI") == 0)
+		left = right = both;
+	else if (strcmp(type, "LEFT") == 0 || strcmp(type, "ANTI") == 0)
+		left = conjuncts, right = on;
+	else if (strcmp(type, "RIGHT") == 0)
+		left = on, right = conjuncts;
+	push_down(q, json_object_get(ref, "left"), left);
+	push_down(q, json_object_get(ref, "right"), right);
+}
+
+static int push_select(void *arg, json_t *node, struct err *err)
+{
+	(void)err;
+	if (strcmp(ast_type(node), "SELECT_NODE") != 0)
+		return 0;
+	_cleanup_json_ json_t *where = json_array();
+	ast_conjuncts(json_object_get(node, "where_clause"), where);
+	push_down(arg, json_object_get(node, "from_table"), where);
+	return 0;
+}
+
+void plan_query_collect(struct plan_query *q)
+{
+	(void)ast_walk(q->node, mark_used, q, NULL);
+	(void)ast_walk(q->node, push_select, q, NULL);
+	for (size_t i = 0; i < q->n_scans; i++)
+		plan_prune(&q->scans[i]);
+	plan_skip_tablets(q);
+}
+
+static void show_json(json_t *node, size_t column, struct types_type type)
+{
+	json_t *e = json_array_get(json_object_get(node, "select_list"), column);
+	if (e)
+		plan_name_json(e, type);
+	DATA_EACH(part, json_object_get(node, "children"))
+		show_json(part, column, type);
+	for (const char *const *side = (const char *const[]){ "left", "right", NULL }; *side;
+	     side++)
+		if (json_is_object(json_object_get(node, *side)))
+			show_json(json_object_get(node, *side), column, type);
+}
+
+void plan_show_json(const struct plan_query *q, json_t *node)
+{
+	for (size_t i = 0; q->types && i < q->n_names; i++)
+		if (q->types[i].nested)
+			show_json(node, i, q->types[i]);
+}

@@ -1,0 +1,146 @@
+/* A bound query: what bind/ makes of a statement and plan/ splits into stages.
+ *
+ * Every reference to a column is [relation, column]: relation "__s<n>" is scan n, "__q<n>" a derived table, "__c<n>" a
+ * common table expression; columns of derived tables are c0, c1… So equal meanings have equal trees whatever the
+ * user's aliases were.
+ * Thread: built by one, then read only. Ownership: a query owns its copies of the catalog. */
+#ifndef ROOST_ENGINE_PLAN_QUERY_H
+#define ROOST_ENGINE_PLAN_QUERY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <jansson.h>
+
+#include "engine/catalog/state/meta.h"
+#include "engine/common/types/types.h"
+#include "lib/base/map.h"
+#include "lib/base/str.h"
+
+struct plan_column {
+	char *name, *type;
+	json_t *past; /* as meta_column's */
+	bool key;
+	char *own; /* StarRocks' name of a type that DuckDB has no word for: json, bitmap, hll; types_marked() of one with JSON inside; else NULL */
+	double distinct; /* of an external table: values at most; 0: not known */
+};
+
+char *plan_own_type(const char *type, const char *declared); /* malloc'd */
+
+struct plan_tablet {
+	int64_t id;
+	int64_t replicas[META_REPLICAS_MAX];
+	size_t n_replicas;
+	json_t *rowsets; /* as a task's input names them (rpc.h) */
+	int64_t bytes;
+	bool skipped; /* no scan needs a row of it */
+};
+
+struct plan_object {
+	char *key, *etag;
+	int64_t bytes, rows, schema, partition;
+	bool deletes;
+	json_t *lake; /* rpc.h's LAKE, or NULL */
+};
+
+struct plan_table { /* a table as it was when the query was bound */
+	int64_t id, version, schema;
+	json_t *merge; /* rpc.h's, without seen: a key counts once and more than one piece may have it; NULL: read as it lies */
+	int64_t *schemas; /* that its pieces were written under */
+	size_t n_schemas;
+	char *db, *name;
+	enum meta_storage storage;
+	struct plan_column *columns;
+	size_t n_columns;
+	struct plan_tablet *tablets;
+	size_t n_tablets;
+	struct plan_object *objects;
+	size_t n_objects;
+	char **distribution; /* columns by whose hash rows lie in tablets */
+	size_t n_distribution;
+	json_t *indexed; /* meta_table_indexed() */
+	int64_t rows, bytes;
+	size_t n_skipped;                   /* of the tablets */
+	int64_t read_bytes;                 /* without tablets that are skipped */
+	struct meta_partitions *partitions; /* or NULL */
+	struct meta_view *view;             /* or NULL */
+	json_t *s3; /* rpc.h's S3 of its objects; NULL: the FE's own bucket */
+	json_t *lake; /* of an external table: its input's, with all fields and what EXPLAIN is `told` */
+};
+struct plan_table *plan_table_copy(const struct meta_table *t);
+/* Leaves out the oldest rowset of each tablet and partition that is so many times as large as what is newer. takes: keys that
+ * are gone are rows as well, with 1 in one more column, __op. */
+enum { PLAN_NEWER_SHARE = 4 };
+void plan_table_newer(struct plan_table *t, bool takes);
+/* "": no such column. */
+const char *plan_column_type(const struct plan_table *t, const char *column);
+json_t *plan_piece_names(const struct plan_table *t); /* [id of a rowset or key of an object…] */
+void plan_keep_named(struct plan_table *t, const json_t *names); /* {name: true} */
+void plan_table_free(struct plan_table *t);
+
+struct plan_scan { /* one reference to a base table */
+	char name[24];
+	struct plan_table *table; /* borrowed from the query */
+	bool *used;               /* by column: whether anything reads it */
+	json_t *filters;          /* conjuncts that need this scan alone and may run in it */
+	int64_t *
+		pruned; /* ids of the partitions of which the filters leave no row, sorted; NULL: the table has no partitions */
+	size_t n_pruned;
+	json_t *keys;    /* by distribution column: the texts that rows may have there; NULL: any */
+	json_t *needles; /* rpc.h's, of an indexed column; NULL: none */
+};
+
+struct plan_query {
+	json_t *node; /* SELECT_NODE, SET_OPERATION_NODE… */
+	struct plan_table **tables;
+	size_t n_tables;
+	struct plan_scan *scans;
+	size_t n_scans;
+	char **names; /* of the result's columns, as the user sees them */
+	size_t n_names;
+	struct types_type *types; /* of the same, in StarRocks' terms */
+	struct map *texts;        /* of those that hold others, each to itself */
+};
+struct plan_query *plan_query_new(void);
+void plan_query_free(struct plan_query *q);
+/* table: of q->tables. */
+struct plan_scan *plan_query_scan(struct plan_query *q, struct plan_table *table);
+/* The scan of that name; NULL: another relation. */
+struct plan_scan *plan_query_find(const struct plan_query *q, const char *relation);
+/* partition.c: fills pruned from filters; whether a piece of that partition is left out; "2/12", malloc'd, NULL: no partitions. */
+void plan_prune(struct plan_scan *s);
+void plan_prune_by(struct plan_scan *s, const json_t *condition); /* one more */
+bool plan_is_pruned(const struct plan_scan *s, int64_t partition);
+/* Whether a condition is surely true for each row of that partition. */
+bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition);
+enum meta_rows *plan_judge_partitions(const struct plan_scan *s,
+                                      const json_t *condition); /* for each; malloc'd */
+/* A copy that names the scan's columns alone, which are added to `of`; and a number that equal ones have in common. */
+json_t *plan_row_expression(const struct plan_scan *s, const json_t *node, json_t *of);
+int64_t plan_row_digest(const struct plan_scan *s, const json_t *node);
+/* Whether it is what partitions, or the first column of that, or the date_trunc() of either. */
+bool plan_partition_column(const struct plan_scan *s, const json_t *node,
+                           struct meta_condition *ret);
+char *plan_pruned_text(const struct plan_scan *s);
+/* The text of a constant that a column may be compared with, whatever it is cast to; NULL: it is none. */
+const char *plan_constant_text(const json_t *node);
+/* bucket.c: fills keys from what holds for each row of the scan; marks tablets as skipped once that is done for all scans, or as
+ * another query over the same tables has them; "1/6", malloc'd, NULL: none is. */
+void plan_look_at_keys(struct plan_scan *s, const json_t *conjuncts); /* and needles */
+void plan_skip_tablets(struct plan_query *q);
+void plan_skip_like(struct plan_query *q, const struct plan_query *other);
+char *plan_skipped_text(const struct plan_table *t);
+/* Whether it is the only text of its value in a column of that type, so that its hash is known. */
+bool plan_key_text(const char *type, struct str text);
+/* Fills used, filters, pruned and keys of all scans, and what is skipped, from the tree. */
+void plan_query_collect(struct plan_query *q);
+
+#include "lib/base/mem.h"
+DEFINE_CLEANUP(struct plan_table, plan_table_free)
+DEFINE_CLEANUP(struct plan_query, plan_query_free)
+
+/* plan_name_json() of each column of q's result, in the query node that gives it. */
+void plan_show_json(const struct plan_query *q, json_t *node);
+
+#endif

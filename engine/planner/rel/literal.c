@@ -1,0 +1,130 @@
+/* Types and constants of a plan as SQL. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "engine/common/exchange/format.h"
+#include "engine/planner/rel/rel_priv.h"
+#include "lib/base/str.h"
+
+int rel_unknown(struct rel_reader *r, const char *what, const char *name)
+{
+	(void)snprintf(r->why, r->why_size, "%s %s", what, name);
+	return REL_UNKNOWN;
+}
+
+const char *rel_type_name(struct rel_reader *r, const json_t *type)
+{
+	static const char *const plain[] = {
+		"BOOLEAN",  "TINYINT",   "SMALLINT",
+		"INTEGER",  "BIGINT",    "HUGEINT",
+		"UTINYINT", "USMALLINT", "UINTEGER",
+		"UBIGINT",  "FLOAT",     "DOUBLE",
+		"DATE",     "TIMESTAMP", "VARCHAR",
+		"INTERVAL", "TIME",      "TIMESTAMP WITH TIME ZONE",
+	};
+	const char *id = rel_key_text(type, "id");
+	const json_t *info = rel_key(type, "type_info");
+	for (size_t i = 0; i < ARRAY_LEN(plain); i++) {
+		if (strcmp(id, plain[i]) == 0)
+			return plain[i];
+	}
+	if (strcmp(id, "SQLNULL") == 0 || strcmp(id, "NULL") == 0)
+		return "INTEGER";
+	if (strcmp(id, "DECIMAL") != 0)
+		return NULL;
+	char name[40];
+	int n = snprintf(name, sizeof(name), "DECIMAL(%d,%d)",
+	                 (int)json_integer_value(rel_key(info, "width")),
+	                 (int)json_integer_value(rel_key(info, "scale")));
+	return rel_strndup(r->q, name, (size_t)n);
+}
+
+/* A half of a 128-bit value: text where it does not fit int64. */
+static uint64_t half(const json_t *value, const char *key)
+{
+	const json_t *j = rel_key(value, key);
+	return json_is_string(j) ? strtoull(json_string_value(j), NULL, 10)
+	                         : (uint64_t)json_integer_value(j);
+}
+
+/* The bytes of the value as the exchange format has them, whose text form then serves. */
+static bool bytes_of(const json_t *value, const struct xchg_column *c, uint8_t out[16])
+{
+	double real = json_number_value(value);
+	float single = (float)real;
+	if (c->type == XCHG_DOUBLE || c->type == XCHG_FLOAT) {
+		memcpy(out, c->type == XCHG_FLOAT ? (void *)&single : (void *)&real, xchg_width(c));
+		return json_is_number(value);
+	}
+	uint64_t low = (uint64_t)json_integer_value(value);
+	uint64_t high = json_integer_value(value) < 0 ? UINT64_MAX : 0;
+	if (json_is_object(value)) {
+		low = half(value, "lower");
+		high = half(value, "upper");
+	} else if (json_is_string(value)) { /* a UBIGINT beyond int64 */
+		low = strtoull(json_string_value(value), NULL, 10);
+	}
+	memcpy(out, &low, sizeof(low));
+	memcpy(out + 8, &high, sizeof(high));
+	return !json_is_real(value);
+}
+
+static void interval(const json_t *v, struct rel_text *out)
+{
+	char text[96];
+	(void)snprintf(text, sizeof(text), "'%lld months %lld days %lld microseconds'::INTERVAL",
+	               (long long)json_integer_value(rel_key(v, "months")),
+	               (long long)json_integer_value(rel_key(v, "days")),
+	               (long long)json_integer_value(rel_key(v, "micros")));
+	rel_text_add(out, text);
+}
+
+static int exchanged(struct rel_reader *r, const json_t *value, const char *type,
+                     struct rel_text *out)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(256);
+	struct xchg_column c = { 0 };
+	struct err err = ERR_INIT;
+	uint8_t bytes[16];
+	if (xchg_type_parse(type, &c, &err) < 0 || xchg_width(&c) == 0 ||
+	    !bytes_of(value, &c, bytes))
+		return rel_unknown(r, "a constant of type", type);
+	const struct xchg_vector v = { .data = bytes };
+	(void)xchg_cell_text(&c, &v, 0, &text);
+	/* DuckDB writes years before 1 in another way. */
+	bool dated = c.type == XCHG_DATE || c.type == XCHG_TIMESTAMP;
+	if (dated && (buf_cstr(&text)[0] == '-' || strncmp(buf_cstr(&text), "0000", 4) == 0))
+		return rel_unknown(r, "a date", "before the year 1");
+	rel_text_quote(out, buf_cstr(&text), text.len);
+	rel_text_add(out, "::");
+	rel_text_add(out, type);
+	return 0;
+}
+
+int rel_literal(struct rel_reader *r, const json_t *value, struct rel_text *out)
+{
+	const char *type = rel_type_name(r, rel_key(value, "type"));
+	const json_t *v = rel_key(value, "value");
+	if (!type)
+		return rel_unknown(r, "a constant of type",
+		                   rel_key_text(rel_key(value, "type"), "id"));
+	if (json_is_true(rel_key(value, "is_null"))) {
+		rel_text_add(out, "NULL::");
+		rel_text_add(out, type);
+		return 0;
+	}
+	if (strcmp(type, "VARCHAR") == 0 && json_is_string(v)) {
+		rel_text_quote(out, json_string_value(v), json_string_length(v));
+		return 0;
+	}
+	if (strcmp(type, "BOOLEAN") == 0) {
+		rel_text_add(out, json_is_true(v) ? "TRUE" : "FALSE");
+		return 0;
+	}
+	if (strcmp(type, "INTERVAL") == 0 && json_is_object(v)) {
+		interval(v, out);
+		return 0;
+	}
+	return exchanged(r, v, type, out);
+}

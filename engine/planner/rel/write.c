@@ -1,0 +1,385 @@
+/* A tree as SQL: one SELECT for as many operators as it can hold. */
+#include <string.h>
+
+#include "engine/planner/rel/rel.h"
+
+struct items { /* a select list */
+	const struct rel_cols *cols;
+	const struct rel_cols *as; /* names; NULL: their own */
+	bool result;               /* o0, o1, … instead */
+};
+
+static void select_from(struct rel_writer *w, const struct rel *n, const struct items *items);
+static void from_item(struct rel_writer *w, const struct rel *n);
+
+static void add(struct rel_writer *w, const char *s)
+{
+	(void)buf_adds(w->out, s);
+}
+
+static void column(struct rel_writer *w, uint32_t col)
+{
+	if (!w->names[col])
+		w->names[col] = ++w->n_names;
+	(void)buf_addf(w->out, "c%u", w->names[col]);
+}
+
+static void expression(struct rel_writer *w, const struct rel_expr *e)
+{
+	uint32_t at = 0;
+	for (uint32_t i = 0; i < e->n_holes; i++) {
+		(void)buf_add(w->out, e->text + at, e->holes[i].at - at);
+		at = e->holes[i].at;
+		column(w, e->holes[i].col);
+	}
+	(void)buf_add(w->out, e->text + at, e->len - at);
+}
+
+static void columns(struct rel_writer *w, const struct rel_cols *c)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		add(w, i ? ", " : "");
+		column(w, c->v[i]);
+	}
+}
+
+/* Conditions joined by AND; `more` of them stand already. */
+static size_t conditions(struct rel_writer *w, const struct rel_exprs *list, size_t more)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		add(w, more++ ? " AND " : "");
+		expression(w, list->v[i]);
+	}
+	return more;
+}
+
+static void equality(struct rel_writer *w, const struct rel_eq *e)
+{
+	column(w, e->left);
+	add(w, e->nulls ? " IS NOT DISTINCT FROM " : " = ");
+	column(w, e->right);
+}
+
+/* But for the one at `skip`. */
+static size_t join_conditions(struct rel_writer *w, const struct rel *n, size_t skip)
+{
+	size_t more = 0;
+	for (size_t i = 0; i < n->n_eq; i++) {
+		if (i == skip)
+			continue;
+		add(w, more++ ? " AND " : "");
+		equality(w, &n->eq[i]);
+	}
+	return conditions(w, &n->where, more);
+}
+
+/* FROM … WHERE …, with the filters on top of n. */
+static void source(struct rel_writer *w, const struct rel *n)
+{
+	const struct rel *base = n;
+	while (base->op == REL_FILTER)
+		base = base->kids[0];
+	add(w, " FROM ");
+	from_item(w, base);
+	size_t more = 0;
+	for (const struct rel *f = n;; f = f->kids[0]) {
+		if (f->op != REL_FILTER && f->op != REL_SCAN)
+			break;
+		if (f->where.n && !more)
+			add(w, " WHERE ");
+		more = conditions(w, &f->where, more);
+		if (f->op == REL_SCAN)
+			break;
+	}
+}
+
+/* IN, so that NULLs count as SQL has it, unless nothing but conditions connects the sides. */
+static void mark(struct rel_writer *w, const struct rel *n)
+{
+	size_t in = 0;
+	while (in < n->n_eq && n->eq[in].nulls)
+		in++;
+	bool any = n->n_eq > 1 || n->where.n || (n->n_eq == 1 && in == n->n_eq);
+	add(w, "(");
+	if (in < n->n_eq) {
+		column(w, n->eq[in].left);
+		add(w, " IN (SELECT ");
+		column(w, n->eq[in].right);
+	} else {
+		add(w, "EXISTS (SELECT 1");
+	}
+	/* Not source(): the conditions reach out of this SELECT. */
+	add(w, " FROM ");
+	if (n->kids[1]->op == REL_SCAN && n->kids[1]->where.n) {
+		const struct items all = { .cols = &n->kids[1]->cols };
+		add(w, "(");
+		select_from(w, n->kids[1], &all);
+		add(w, ")");
+	} else {
+		from_item(w, n->kids[1]);
+	}
+	if (any)
+		add(w, " WHERE ");
+	(void)join_conditions(w, n, in);
+	add(w, "))");
+}
+
+/* What a column of n is; false: a column that it hands on. */
+static bool definition(struct rel_writer *w, const struct rel *n, uint32_t col)
+{
+	const struct rel_expr *e = NULL;
+	for (size_t i = 0; i < n->n_made; i++)
+		e = n->made[i].col == col ? n->made[i].expr : e;
+	for (size_t i = 0; i < n->n_aggs; i++)
+		e = n->aggs[i].col == col ? n->aggs[i].call : e;
+	for (size_t i = 0; i < n->n_groupings; i++)
+		e = n->groupings[i].col == col ? n->groupings[i].expr : e;
+	if (e) {
+		expression(w, e);
+		return true;
+	}
+	for (size_t i = 0; i < n->n_groups; i++) {
+		if (n->groups[i].col != col || n->groups[i].from == col)
+			continue;
+		column(w, n->groups[i].from);
+		return true;
+	}
+	if (n->op != REL_JOIN || n->join != REL_MARK || n->mark != col)
+		return false;
+	mark(w, n);
+	return true;
+}
+
+static void select_list(struct rel_writer *w, const struct rel *n, const struct items *items)
+{
+	add(w, "SELECT ");
+	for (size_t i = 0; i < items->cols->n; i++) {
+		uint32_t col = items->cols->v[i];
+		add(w, i ? ", " : "");
+		bool made = definition(w, n, col);
+		if (!made)
+			column(w, col);
+		if (items->result) {
+			(void)buf_addf(w->out, " AS o%zu", i);
+		} else if (items->as || made) {
+			add(w, " AS ");
+			column(w, items->as ? items->as->v[i] : col);
+		}
+	}
+	if (!items->cols->n) /* only rows are counted */
+		add(w, n->op == REL_AGG && !n->n_groups ? "count(*) AS one" : "1 AS one");
+}
+
+static void group_by(struct rel_writer *w, const struct rel *n)
+{
+	if (n->n_sets)
+		add(w, " GROUP BY GROUPING SETS (");
+	else if (n->n_groups)
+		add(w, " GROUP BY ");
+	for (size_t i = 0; i < n->n_sets; i++) {
+		add(w, i ? ", (" : "(");
+		columns(w, &n->sets[i]);
+		add(w, ")");
+	}
+	for (size_t i = 0; !n->n_sets && i < n->n_groups; i++) {
+		add(w, i ? ", " : "");
+		column(w, n->groups[i].from);
+	}
+	add(w, n->n_sets ? ")" : "");
+}
+
+static void order_by(struct rel_writer *w, const struct rel *n)
+{
+	if (n->order) {
+		add(w, " ORDER BY ");
+		expression(w, n->order);
+	}
+	if (n->limit >= 0)
+		(void)buf_addf(w->out, " LIMIT %lld", (long long)n->limit);
+	if (n->offset > 0)
+		(void)buf_addf(w->out, " OFFSET %lld", (long long)n->offset);
+}
+
+/* The WITH entries on top of n but for those that are tables of their own; what they are for. */
+static const struct rel *with(struct rel_writer *w, const struct rel *n)
+{
+	bool any = false;
+	for (; n->op == REL_CTE; n = n->kids[1]) {
+		const struct items def = { .cols = &n->maps[0], .result = true };
+		if (w->input && w->input(w->arg, n))
+			continue;
+		(void)buf_addf(w->out, "%s w%u AS %sMATERIALIZED (", any ? "," : "WITH", n->number,
+		               n->kids[1]->op == REL_REF ? "NOT " : "");
+		select_from(w, n->kids[0], &def);
+		add(w, ")");
+		any = true;
+	}
+	add(w, any ? " " : "");
+	return n;
+}
+
+static void select_from(struct rel_writer *w, const struct rel *n, const struct items *items)
+{
+	n = with(w, n);
+	select_list(w, n, items);
+	switch (n->op) {
+	case REL_PROJECT:
+	case REL_WINDOW:
+		source(w, n->kids[0]);
+		break;
+	case REL_AGG:
+		source(w, n->kids[0]);
+		group_by(w, n);
+		break;
+	case REL_SORT:
+		source(w, n->kids[0]);
+		order_by(w, n);
+		break;
+	case REL_JOIN:
+		source(w, n->join == REL_MARK ? n->kids[0] : n);
+		break;
+	default:
+		source(w, n);
+	}
+}
+
+static void join(struct rel_writer *w, const struct rel *n)
+{
+	static const char *const names[] = {
+		[REL_INNER] = " INNER JOIN ", [REL_LEFT] = " LEFT JOIN ",
+		[REL_RIGHT] = " RIGHT JOIN ", [REL_FULL] = " FULL JOIN ",
+		[REL_SEMI] = " SEMI JOIN ",   [REL_ANTI] = " ANTI JOIN ",
+		[REL_SINGLE] = " LEFT JOIN ",
+	};
+	bool cross = n->join == REL_INNER && !n->n_eq && !n->where.n;
+	for (size_t i = 0; i < 2; i++) {
+		const struct rel *k = n->kids[i];
+		if (i)
+			add(w, cross ? " CROSS JOIN " : names[n->join]);
+		const struct items all = { .cols = &k->cols };
+		bool filtered = k->op == REL_FILTER || (k->op == REL_SCAN && k->where.n);
+		if (filtered) {
+			add(w, "(");
+			select_from(w, k, &all);
+			add(w, ")");
+		} else {
+			from_item(w, k);
+		}
+	}
+	if (cross)
+		return;
+	add(w, " ON ");
+	if (!join_conditions(w, n, SIZE_MAX))
+		add(w, "TRUE");
+}
+
+static void named(struct rel_writer *w, const char *table, const struct rel_cols *cols)
+{
+	(void)buf_addf(w->out, "%s AS t%u", table, ++w->n_tables);
+	if (!cols->n)
+		return;
+	add(w, "(");
+	columns(w, cols);
+	add(w, ")");
+}
+
+static void scan(struct rel_writer *w, const struct rel *n)
+{
+	const char *input = w->input ? w->input(w->arg, n) : NULL;
+	if (input)
+		add(w, input);
+	else
+		(void)buf_addf(w->out, "__s%u", n->number);
+	(void)buf_addf(w->out, " AS t%u", ++w->n_tables);
+	for (size_t i = 0; i < n->n_sources; i++) {
+		add(w, i ? ", " : "(");
+		column(w, n->sources[i].col);
+	}
+	add(w, n->n_sources ? ")" : "");
+}
+
+static void setop(struct rel_writer *w, const struct rel *n)
+{
+	add(w, "(");
+	for (size_t i = 0; i < n->n_kids; i++) {
+		const struct items items = { .cols = &n->maps[i], .as = &n->cols };
+		if (i)
+			(void)buf_addf(w->out, " %s ", n->setop);
+		add(w, "(");
+		select_from(w, n->kids[i], &items);
+		add(w, ")");
+	}
+	add(w, ")");
+}
+
+static void values(struct rel_writer *w, const struct rel *n)
+{
+	if (!n->cols.n || !n->where.n) {
+		add(w, "(SELECT 1 AS one");
+		for (size_t i = 0; i < n->cols.n; i++) {
+			(void)buf_addf(w->out, ", NULL::%s AS ", w->q->columns[n->cols.v[i]].type);
+			column(w, n->cols.v[i]);
+		}
+		add(w, n->cols.n ? " WHERE FALSE)" : ")");
+		return;
+	}
+	add(w, "(VALUES ");
+	for (size_t i = 0; i < n->where.n; i++) {
+		add(w, i ? ", (" : "(");
+		expression(w, n->where.v[i]);
+		add(w, ")");
+	}
+	add(w, ")");
+	named(w, "", &n->cols);
+}
+
+/* The rows of a WITH entry: its table has all columns that anybody reads of it. */
+static void ref(struct rel_writer *w, const struct rel *n)
+{
+	const struct rel_cols *all = &w->q->ctes[n->number]->maps[0];
+	const char *input = w->input ? w->input(w->arg, n) : NULL;
+	if (input)
+		add(w, input);
+	else
+		(void)buf_addf(w->out, "w%u", n->number);
+	(void)buf_addf(w->out, " AS t%u", ++w->n_tables);
+	for (size_t i = 0; i < all->n; i++) {
+		size_t at = rel_cols_find(&n->maps[0], all->v[i]);
+		add(w, i ? ", " : "(");
+		if (at < n->cols.n)
+			column(w, n->cols.v[at]);
+		else
+			(void)buf_addf(w->out, "u%zu", i);
+	}
+	add(w, all->n ? ")" : "");
+}
+
+static void from_item(struct rel_writer *w, const struct rel *n)
+{
+	const struct items all = { .cols = &n->cols };
+	if (n->op == REL_SCAN) {
+		scan(w, n);
+	} else if (n->op == REL_JOIN && n->join != REL_MARK) {
+		add(w, "(");
+		join(w, n);
+		add(w, ")");
+	} else if (n->op == REL_SETOP) {
+		setop(w, n);
+	} else if (n->op == REL_VALUES) {
+		values(w, n);
+	} else if (n->op == REL_REF) {
+		ref(w, n);
+	} else if (n->op == REL_MOVE) {
+		named(w, w->input(w->arg, n), &n->cols);
+	} else {
+		add(w, "(");
+		select_from(w, n, &all);
+		add(w, ")");
+	}
+}
+
+void rel_sql(struct rel_writer *w, const struct rel *n, const struct rel_cols *cols)
+{
+	const struct items items = { .cols = cols, .result = true };
+	select_from(w, n, &items);
+}

@@ -1,0 +1,288 @@
+/* A SELECT in the terms of a view (Goldstein and Larson, "Optimizing Queries Using Materialized Views", 2001). */
+#include "engine/planner/rewrite/block.h"
+
+#define OTHER_TABLES "it joins other tables, or in another way"
+
+struct matcher {
+	const struct plan_query *q;
+	const struct rewrite_view *v;
+	struct rewrite_match *m;
+	json_t *taken;        /* {scan of the query: true} */
+	json_t *def;          /* the view's query over those */
+	json_t *offers;       /* [[expression, its column]…] */
+	bool grouped, scalar; /* the view is an aggregate; one without groups */
+	bool exact;           /* a group of the query is one row of it */
+	bool aggregates;      /* the query does */
+	const char *why;
+};
+
+static void matcher_clear(struct matcher *t)
+{
+	json_decref(t->taken);
+	json_decref(t->def);
+	json_decref(t->offers);
+}
+
+void rewrite_match_clear(struct rewrite_match *m)
+{
+	json_decref(m->made);
+	json_decref(m->others);
+	json_decref(m->conjuncts);
+	*m = (struct rewrite_match){ .tail = m->tail };
+}
+
+static bool pair_scans(struct matcher *t)
+{
+	_cleanup_json_ json_t *free_scans = json_object(), *names = json_object();
+	const struct plan_scan *end = t->q->scans + t->q->n_scans;
+	rewrite_scans(t->q, data_get(t->m->select, "from_table"), true, free_scans);
+	for (size_t i = 0; i < t->v->def->n_scans; i++) {
+		const struct plan_scan *its = &t->v->def->scans[i], *s = t->q->scans;
+		while (s < end &&
+		       (s->table->id != its->table->id || s->table->schema != its->table->schema ||
+		        json_object_del(free_scans, s->name) < 0))
+			s++;
+		if (s == end)
+			return false;
+		size_t n = 0;
+		autofree struct plan_cached_piece *pieces = plan_pieces(s, &n);
+		while (n--)
+			t->m->rows += pieces[n].rows;
+		json_object_set_new(t->taken, s->name, json_true());
+		json_object_set_new(names, its->name, json_string(s->name));
+	}
+	t->def = rewrite_renamed(t->v->def->node, names);
+	return true;
+}
+
+/* The planner takes two scans of a table for the same rows. */
+static bool is_read_elsewhere(const struct matcher *t)
+{
+	for (const struct plan_scan *s = t->q->scans; s < t->q->scans + t->q->n_scans; s++) {
+		const struct plan_table *read = s->table;
+		if (read->id == t->v->stored->id)
+			return true;
+		for (size_t i = 0; i < t->v->def->n_tables && !json_object_get(t->taken, s->name);
+		     i++)
+			if (t->v->def->tables[i]->id == read->id &&
+			    (t->m->tail || t->v->def->tables[i]->version != read->version))
+				return true;
+	}
+	return false;
+}
+
+static const char *subtract(struct matcher *t, const struct rewrite_block *view)
+{
+	_cleanup_json_ json_t *select = json_deep_copy(t->m->select);
+	__attribute__((cleanup(rewrite_block_clear))) struct rewrite_block own =
+		rewrite_block_of(select);
+	t->m->others = json_array();
+	t->m->conjuncts = json_array();
+	DATA_EACH(ref, own.tables)
+		if (data_is(ref, "type", "TABLE_FUNCTION") || !rewrite_among(view->tables, ref))
+			json_array_append(t->m->others, ref);
+	if (json_array_size(own.tables) !=
+	    json_array_size(view->tables) + json_array_size(t->m->others))
+		return OTHER_TABLES;
+	DATA_EACH(its, view->conjuncts) {
+		bool follows = false;
+		DATA_EACH(e, own.conjuncts)
+			follows |= rewrite_implies(t->q, e, its);
+		if (!follows)
+			return "it has a condition that the query has not";
+	}
+	DATA_EACH(e, own.conjuncts)
+		if (!rewrite_among(view->conjuncts, e))
+			json_array_append(t->m->conjuncts, e);
+	json_object_set_new(select, "from_table", json_null());
+	json_object_set_new(select, "where_clause", json_null());
+	t->m->made = TAKE_PTR(select);
+	return NULL;
+}
+
+/* New, or NULL. */
+static json_t *offered(const struct matcher *t, json_t *e)
+{
+	_cleanup_json_ json_t *bare = ast_alias(json_copy(e), "");
+	DATA_EACH(pair, t->offers)
+		if (json_equal(json_array_get(pair, 0), bare))
+			return json_deep_copy(json_array_get(pair, 1));
+	return NULL;
+}
+
+static void offer(struct matcher *t, json_t *e, json_t *column)
+{
+	if (column)
+		json_array_append_new(t->offers,
+		                      json_pack("[o,o]", ast_alias(json_copy(e), ""), column));
+}
+
+static const char *type_of(const struct matcher *t, const json_t *e)
+{
+	const char *relation, *column;
+	const struct plan_scan *s =
+		ast_column(e, &relation, &column) ? plan_query_find(t->q, relation) : NULL;
+	return s ? plan_column_type(s->table, column) : "";
+}
+
+/* An older version may have made it a DATETIME of date_trunc(), a DOUBLE of floor(). */
+static json_t *stored_column(const struct rewrite_view *v, size_t at)
+{
+	const struct plan_column *c = &v->stored->columns[at];
+	json_t *column = ast_new_column(REWRITE_VIEW, c->name);
+	enum types_kind kind = v->def->types[at].kind, stored = types_parse(c->type).kind;
+	if (kind == TYPES_DATE && stored == TYPES_DATETIME)
+		return ast_new_cast(column, "DATE");
+	return kind == TYPES_BIGINT && stored == TYPES_DOUBLE ? ast_new_cast(column, "BIGINT")
+	                                                      : column;
+}
+
+static void list_offers(struct matcher *t, const struct rewrite_block *view)
+{
+	/* Not a constant: it would be taken for the same one in ORDER BY. */
+	DATA_EACH(e, data_get(t->def, "select_list"))
+		if (rewrite_holds(e))
+			offer(t, e, stored_column(t->v, e_at));
+	if (data_get(t->m->made, "group_sets.1"))
+		return; /* of two equal columns a set may have one alone */
+	DATA_EACH(e, view->conjuncts) {
+		json_t *a = data_get(e, "left"), *b = data_get(e, "right");
+		if (!data_is(e, "type", "COMPARE_EQUAL") || !*type_of(t, a) ||
+		    strcmp(type_of(t, a), type_of(t, b)) != 0)
+			continue;
+		offer(t, a, offered(t, b));
+		offer(t, b, offered(t, a));
+	}
+}
+
+/* The call e, under that name, from the view's values of it; or NULL. */
+static json_t *rolled_up(const struct matcher *t, json_t *e, const char *name)
+{
+	static const char *const by[][2] = {
+		{ "sum", "sum" },         { "count", "sum" },
+		{ "count_star", "sum" },  { "min", "min" },
+		{ "max", "max" },         { "bool_and", "bool_and" },
+		{ "bool_or", "bool_or" }, { "any_value", "any_value" }
+	};
+	_cleanup_json_ json_t *call = json_copy(e);
+	json_object_set_new(call, "function_name", json_string(name));
+	for (size_t i = 0; i < ARRAY_LEN(by) && !data_get_bool(e, "distinct", false) &&
+	                   !data_get(e, "order_bys.orders.0");
+	     i++) {
+		json_t *column = strcmp(name, by[i][0]) == 0 ? offered(t, call) : NULL;
+		if (!column)
+			continue;
+		json_t *all = ast_new_call1(by[i][1], column);
+		return strstr(name, "count")
+		               ? ast_new_cast(ast_new_coalesce(all, ast_new_int(0)), "BIGINT")
+		               : all;
+	}
+	return NULL;
+}
+
+static json_t *aggregated(struct matcher *t, json_t *e)
+{
+	const char *name = ast_str(e, "function_name");
+	if (strcmp(name, "avg") != 0)
+		return rolled_up(t, e, name);
+	_cleanup_json_ json_t *sum = rolled_up(t, e, "sum"), *n = rolled_up(t, e, "count");
+	return sum && n ? ast_new_operator("/", ast_new_cast(TAKE_PTR(sum), "DOUBLE"),
+	                                   ast_new_call2("nullif", TAKE_PTR(n), ast_new_int(0)))
+	                : NULL;
+}
+
+static json_t *over_view(void *arg, json_t *e)
+{
+	struct matcher *t = arg;
+	if (data_is(e, "type", "SELECT_NODE"))
+		return json_incref(e); /* its aggregates are its own */
+	if (!*ast_class(e))
+		return NULL;
+	bool call = t->grouped && rewrite_calls(e, PLAN_FN_AGGREGATE);
+	json_t *made = call ? aggregated(t, e) : NULL;
+	t->aggregates |= call;
+	if (!made && (made = offered(t, e)) && rewrite_holds(e) & REWRITE_AGGREGATE) {
+		t->aggregates = true;
+		if (t->exact)
+			made = ast_new_call1("any_value", made);
+		else
+			json_decref(TAKE_PTR(made));
+	}
+	/* To these it does not matter how often a row is there. */
+	bool of_set = data_get_bool(e, "distinct", false) || data_is(e, "function_name", "min") ||
+	              data_is(e, "function_name", "max");
+	if (call && !made && (!of_set || t->scalar))
+		t->why = "an aggregate cannot be made of its own";
+	return made ? ast_alias(made, ast_str(e, "alias")) : NULL;
+}
+
+static const char *compare_groups(struct matcher *t)
+{
+	const struct rewrite_match *m = t->m;
+	const json_t *its = data_get(t->def, "group_expressions"),
+		     *own = data_get(m->made, "group_expressions");
+	t->grouped = json_array_size(its) || rewrite_holds(t->def) & REWRITE_AGGREGATE;
+	t->scalar = t->grouped && !json_array_size(its);
+	t->aggregates = json_array_size(own);
+	t->exact = !m->tail && !json_array_size(m->others) && !data_get(m->made, "group_sets.1");
+	DATA_EACH(group, its)
+		t->exact &= rewrite_among(own, group);
+	/* It has a row also when its tables have none. */
+	return t->scalar && (t->aggregates || json_array_size(m->others) ||
+	                     json_array_size(m->conjuncts))
+	               ? "it has no groups"
+	               : NULL;
+}
+
+static const char *match(struct matcher *t)
+{
+	if (!pair_scans(t))
+		return OTHER_TABLES;
+	__attribute__((cleanup(rewrite_block_clear))) struct rewrite_block view =
+		rewrite_block_of(t->def);
+	if ((t->why = subtract(t, &view)) || (t->why = compare_groups(t)))
+		return t->why;
+	list_offers(t, &view);
+	_cleanup_json_ json_t *parts =
+		json_pack("[O,O,O]", t->m->made, t->m->others, t->m->conjuncts);
+	DATA_EACH(part, parts)
+		ast_replace(part, over_view, t);
+	_cleanup_json_ json_t *left = rewrite_relations(parts), *taken = data_keys(t->taken);
+	DATA_EACH(name, taken)
+		if (!t->why && json_object_get(left, json_string_value(name)))
+			return "it lacks a column";
+	return t->why                         ? t->why
+	       : t->grouped && !t->aggregates ? "the query wants single rows"
+	       : rewrite_holds(parts) & REWRITE_VOLATILE
+	               ? "a function gives another value at each call"
+	       : is_read_elsewhere(t) ? "the query reads it or its tables once more"
+	                              : NULL;
+}
+
+static int visit(void *arg, json_t *node, struct err *err)
+{
+	struct matcher *search = arg;
+	(void)err;
+	if (!search->why || !data_is(node, "type", "SELECT_NODE"))
+		return 0;
+	__attribute__((cleanup(matcher_clear))) struct matcher t = {
+		search->q, search->v, search->m, .taken = json_object(), .offers = json_array()
+	};
+	rewrite_match_clear(t.m);
+	t.m->select = node;
+	const char *why = match(&t);
+	if (!why || strcmp(why, OTHER_TABLES) != 0)
+		search->why = why;
+	return 0;
+}
+
+const char *rewrite_match(const struct plan_query *q, const struct rewrite_view *v, bool tail,
+                          struct rewrite_match *ret)
+{
+	struct matcher search = { q, v, ret, .why = OTHER_TABLES };
+	*ret = (struct rewrite_match){ .tail = tail };
+	if (v->why || v->def->n_names != v->stored->n_columns)
+		return v->why ? v->why : "its query has other columns now";
+	(void)ast_walk(q->node, visit, &search, NULL);
+	return search.why;
+}

@@ -1,0 +1,58 @@
+/* What a materialized view holds, and queries answered from it.
+ *
+ * A view's rows come in units, each made of some partitions of its largest table (the fact) and replaced alone. A unit's bookmark is
+ * a property of the view that is committed with the rows: {of: digest of the query and the other tables, all: digest of the pieces,
+ * read: [their ids], rows: [the view's own pieces]}. Pieces never change, so nothing has to invalidate a bookmark.
+ * Thread: one owner. Limits: of a unit with over REWRITE_PIECES_MAX pieces it is known only whether it is fresh. */
+#ifndef ROOST_ENGINE_REWRITE_REWRITE_H
+#define ROOST_ENGINE_REWRITE_REWRITE_H
+
+#include "engine/planner/query/query.h"
+#include "lib/base/vec.h"
+
+#define REWRITE_BOOKMARK "roost.mv_bookmark." /* and the unit's key */
+enum { REWRITE_PIECES_MAX = 4096 };
+
+struct rewrite_unit {
+	char key[24]; /* "": the first, which also has all rows that no other claims */
+	enum { REWRITE_STALE, REWRITE_BEHIND /* pieces were only added */, REWRITE_FRESH } state;
+	json_t *pieces; /* {id: whether the view has it} */
+	json_t *rows;   /* {name: true} */
+	uint64_t all;
+};
+
+struct rewrite_view {
+	struct plan_query *def; /* its query, bound to the tables as they are now */
+	struct plan_table *stored;
+	json_t *properties;
+	bool unsteady; /* equal tables may give it other rows */
+	/* rewrite_compare()'s: */
+	const char *why;        /* it answers no query; or NULL */
+	struct plan_scan *fact; /* or NULL */
+	json_int_t of;
+	VEC(struct rewrite_unit) units;
+	size_t due;        /* units that are not fresh */
+	int64_t tail_rows; /* of the fact, that it lacks */
+};
+void rewrite_compare(struct rewrite_view *v);
+void rewrite_view_clear(struct rewrite_view *v);
+/* Leaves in the fact what these units (NULL: all) lack, and in `stored` what of them is still right. */
+void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only);
+/* The properties to set once the unit is these pieces (an array, stolen); null: it goes. */
+json_t *rewrite_bookmark(const struct rewrite_view *v, const struct rewrite_unit *u, json_t *rows);
+
+struct rewrite_match {
+	json_t *select; /* of the query */
+	json_t *made, *others,
+		*conjuncts; /* what it becomes, without FROM and WHERE; those beside the view */
+	int64_t rows;       /* that it reads without the view */
+	bool tail;
+};
+/* NULL, or why the view answers no SELECT of q. tail: together with the rows that it lacks. */
+const char *rewrite_match(const struct plan_query *q, const struct rewrite_view *v, bool tail,
+                          struct rewrite_match *ret);
+void rewrite_match_clear(struct rewrite_match *m);
+/* q takes the view's tables. Those that it no longer scans stay in it, since the answer depends on their versions. */
+void rewrite_apply(struct plan_query *q, struct rewrite_view *v, const struct rewrite_match *m);
+
+#endif

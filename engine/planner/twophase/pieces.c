@@ -1,0 +1,223 @@
+/* A table as pieces whose rows never change and do not depend on each other. */
+#include "engine/planner/twophase/split.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+typedef VEC(struct plan_cached_piece) pieces;
+
+/* from: where those begin that it may be one piece with. */
+static void add(pieces *all, size_t from, struct plan_cached_piece one, const char *name)
+{
+	for (size_t i = all->n; one.rowset == SIZE_MAX && i > from; i--) {
+		struct plan_cached_piece *older = &all->v[i - 1];
+		if (older->partition != one.partition)
+			continue;
+		older->id = cache_piece(older->id, name);
+		older->rows += one.rows;
+		return;
+	}
+	one.id = cache_piece(0, name);
+	vec_push(all, one);
+}
+
+/* A load may give its rowsets in several tablets one id. */
+static void rowset_name(const struct plan_tablet *t, const json_t *rowset, char *ret, size_t size)
+{
+	(void)snprintf(ret, size, "%lld/%s", (long long)t->id,
+	               json_string_value(json_object_get(rowset, "id")));
+}
+
+/* An external file's rows also depend on its bytes, its partition and its deletes. */
+static char *object_name(const struct plan_object *o)
+{
+	autofree char *lake = o->lake ? data_json_text(o->lake) : NULL;
+	return lake ? xasprintf("%s\n%s\n%s", o->key, o->etag, lake) : xstrdup(o->key);
+}
+
+struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
+{
+	const struct plan_table *t = s->table;
+	pieces all = { 0 };
+	char name[64];
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		size_t from = all.n;
+		for (size_t k = 0;
+		     !t->tablets[i].skipped && k < json_array_size(t->tablets[i].rowsets); k++) {
+			const json_t *r = json_array_get(t->tablets[i].rowsets, k);
+			struct plan_cached_piece one = { .partition =
+				                                 data_get_int(r, "partition", 0),
+				                         .rows = data_get_int(r, "rows", 0),
+				                         .at = i,
+				                         .rowset = t->merge ? SIZE_MAX : k };
+			if (plan_is_pruned(s, one.partition))
+				continue;
+			rowset_name(&t->tablets[i], r, name, sizeof(name));
+			add(&all, from, one, name);
+		}
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		const struct plan_object *o = &t->objects[i];
+		struct plan_cached_piece one = { .partition = o->partition,
+			                         .rows = o->rows,
+			                         .at = i,
+			                         .rowset = t->merge ? SIZE_MAX : 0 };
+		autofree char *called = object_name(o);
+		if (!plan_is_pruned(s, o->partition))
+			add(&all, 0, one, called);
+	}
+	*ret_n = all.n;
+	return all.v;
+}
+
+uint64_t plan_table_rows_id(const struct plan_table *t)
+{
+	uint64_t id = 0;
+	char name[64];
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		for (size_t k = 0; k < json_array_size(t->tablets[i].rowsets); k++) {
+			rowset_name(&t->tablets[i], json_array_get(t->tablets[i].rowsets, k), name,
+			            sizeof(name));
+			id = cache_piece(id, name);
+		}
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		autofree char *called = object_name(&t->objects[i]);
+		id = cache_piece(id, called);
+	}
+	return id;
+}
+
+static void take_rowsets(const struct plan_tablet *from, const struct plan_cached_piece *piece,
+                         struct plan_tablet *to)
+{
+	bool all = piece->rowset == SIZE_MAX;
+	to->skipped = false;
+	if (!to->rowsets)
+		to->rowsets = json_array();
+	if (!all)
+		json_array_append(to->rowsets, json_array_get(from->rowsets, piece->rowset));
+	for (size_t k = 0; all && k < json_array_size(from->rowsets); k++)
+		if (data_get_int(json_array_get(from->rowsets, k), "partition", 0) ==
+		    piece->partition)
+			json_array_append(to->rowsets, json_array_get(from->rowsets, k));
+}
+
+static void take_objects(const struct plan_table *from, const struct plan_cached_piece *piece,
+                         struct plan_table *to)
+{
+	size_t end = piece->rowset == SIZE_MAX ? from->n_objects : piece->at + 1;
+	for (size_t i = piece->at; i < end; i++)
+		if (from->objects[i].partition == piece->partition)
+			to->objects[to->n_objects++] = from->objects[i];
+}
+
+json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
+                          const struct plan_cached_piece *some, size_t n)
+{
+	struct plan_table t = *s->table; /* as if it had these alone */
+	struct plan_scan scan = *s;
+	scan.table = &t;
+	t.tablets = xcalloc(t.n_tablets + 1, sizeof(*t.tablets));
+	t.objects = xcalloc((t.merge ? t.n_objects : n) + 1, sizeof(*t.objects));
+	t.n_objects = 0;
+	for (size_t i = 0; i < t.n_tablets; i++) {
+		t.tablets[i] = s->table->tablets[i];
+		t.tablets[i].rowsets = NULL;
+		t.tablets[i].skipped = true;
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (t.storage == META_LOCAL)
+			take_rowsets(&s->table->tablets[some[i].at], &some[i],
+			             &t.tablets[some[i].at]);
+		else
+			take_objects(s->table, &some[i], &t);
+	}
+	json_t *input = plan_scan_input(p, &scan, NULL, some->node);
+	(void)json_object_del(input, "tabletRatio");
+	for (size_t i = 0; i < t.n_tablets; i++)
+		json_decref(t.tablets[i].rowsets);
+	free(t.tablets);
+	free(t.objects);
+	return input;
+}
+
+json_t *plan_piece_names(const struct plan_table *t)
+{
+	json_t *names = json_array();
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		size_t k;
+		json_t *rowset;
+		json_array_foreach(t->tablets[i].rowsets, k, rowset)
+			json_array_append(names, json_object_get(rowset, "id"));
+	}
+	for (size_t i = 0; i < t->n_objects; i++)
+		json_array_append_new(names, json_string(t->objects[i].key));
+	return names;
+}
+
+static void count_again(struct plan_table *t)
+{
+	t->rows = t->bytes = 0;
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		struct plan_tablet *tablet = &t->tablets[i];
+		tablet->bytes = 0;
+		DATA_EACH(r, tablet->rowsets) {
+			t->rows += data_get_int(r, "rows", 0);
+			tablet->bytes += data_get_int(r, "bytes", 0);
+		}
+		t->bytes += tablet->bytes;
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		t->rows += t->objects[i].rows;
+		t->bytes += t->objects[i].bytes;
+	}
+	t->read_bytes = t->bytes;
+}
+
+static void keep_objects(struct plan_table *t, const bool *wanted)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < t->n_objects; i++) {
+		if (wanted[i]) {
+			t->objects[n++] = t->objects[i];
+			continue;
+		}
+		free(t->objects[i].key);
+		free(t->objects[i].etag);
+		json_decref(t->objects[i].lake);
+	}
+	t->n_objects = n;
+}
+
+void plan_keep_named(struct plan_table *t, const json_t *names)
+{
+	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		json_t *all = t->tablets[i].rowsets;
+		for (size_t k = json_array_size(all); k-- > 0;)
+			if (!json_object_get(names, data_text(json_array_get(all, k), "id")))
+				json_array_remove(all, k);
+	}
+	for (size_t i = 0; i < t->n_objects; i++)
+		wanted[i] = json_object_get(names, t->objects[i].key);
+	keep_objects(t, wanted);
+	count_again(t);
+}
+
+void plan_keep_pieces(struct plan_table *t, const struct plan_cached_piece *some, size_t n)
+{
+	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
+	autofree struct plan_tablet *kept = xcalloc(t->n_tablets + 1, sizeof(*kept));
+	for (size_t i = 0; i < n; i++) {
+		if (t->storage == META_LOCAL)
+			take_rowsets(&t->tablets[some[i].at], &some[i], &kept[some[i].at]);
+		for (size_t k = some[i].at; k < t->n_objects && (k == some[i].at || t->merge); k++)
+			wanted[k] |= t->objects[k].partition == some[i].partition;
+	}
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		json_decref(t->tablets[i].rowsets);
+		t->tablets[i].rowsets = kept[i].rowsets ? kept[i].rowsets : json_array();
+	}
+	keep_objects(t, wanted);
+	count_again(t);
+}

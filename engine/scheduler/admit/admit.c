@@ -1,0 +1,429 @@
+#include "engine/scheduler/admit/admit_priv.h"
+
+#include "engine/common/sqlerr.h"
+
+void admit_list_add(struct list *l, struct admit_ticket *t)
+{
+	t->prev = l->last;
+	t->next = NULL;
+	if (l->last)
+		l->last->next = t;
+	else
+		l->first = t;
+	l->last = t;
+	l->n++;
+}
+
+static void list_del(struct list *l, struct admit_ticket *t)
+{
+	if (t->prev)
+		t->prev->next = t->next;
+	else
+		l->first = t->next;
+	if (t->next)
+		t->next->prev = t->prev;
+	else
+		l->last = t->prev;
+	l->n--;
+}
+
+int admit_new(struct admit **ret, struct err *err)
+{
+	(void)err;
+	struct admit *a = xcalloc(1, sizeof(*a));
+	pthread_mutex_init(&a->lock, NULL);
+	a->cores = 1;
+	admit_share_init(a);
+	*ret = a;
+	return 0;
+}
+
+void admit_free(struct admit *a)
+{
+	if (!a)
+		return;
+	admit_share_free(a);
+	admit_fair_free(a);
+	for (size_t i = 0; i < a->nodes.n; i++)
+		free(a->nodes.v[i]);
+	vec_free(&a->nodes);
+	pthread_mutex_destroy(&a->lock);
+	free(a);
+}
+
+struct slots *admit_find(const struct admit *a, int64_t id)
+{
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		if (a->nodes.v[i]->id == id)
+			return a->nodes.v[i];
+	}
+	return NULL;
+}
+
+struct slots *admit_node_of(struct admit *a, int64_t id, bool cn)
+{
+	struct slots *s = admit_find(a, id);
+	if (!s) {
+		s = xcalloc(1, sizeof(*s));
+		s->id = id;
+		vec_push(&a->nodes, s);
+	}
+	s->kind = cn ? CN : BE;
+	return s;
+}
+
+int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool used)
+{
+	int sum = 0;
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		const struct slots *n = a->nodes.v[i];
+		if (n->kind == k && (warehouse == ADMIT_ANY || n->warehouse == warehouse))
+			sum += used ? n->used : n->slots;
+	}
+	return sum;
+}
+
+void admit_hold(struct admit_ticket *t, struct hold h)
+{
+	h.bytes = t->way == BY_LANE ? 0 : admit_bytes(t, h.node->memory);
+	h.node->reserved += h.bytes;
+	h.node->in_lane += t->way == BY_LANE;
+	h.node->used += h.held;
+	h.node->refs++;
+	vec_push(&t->holds, h);
+}
+
+void admit_runs(struct admit *a, struct admit_ticket *t)
+{
+	list_del(&a->pending, t);
+	admit_list_add(&a->running, t);
+	t->pending = false;
+	admit_fair_begin(a, t);
+	t->since_ts = clock_real_ms();
+	t->since_us = clock_mono_us();
+	pthread_cond_signal(&t->granted);
+}
+
+void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
+{
+	pthread_mutex_lock(&a->lock);
+	size_t kept = 0;
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		struct slots *s = a->nodes.v[i];
+		s->slots = 0;
+		if (s->refs > 0 || s->owed > 0)
+			a->nodes.v[kept++] = s;
+		else
+			free(s);
+	}
+	a->nodes.n = kept;
+	a->backends = 0;
+	double cores = 0;
+	for (size_t i = 0; i < n; i++) {
+		if (nodes[i].slots <= 0)
+			continue;
+		struct slots *s = admit_node_of(a, nodes[i].id, nodes[i].cn);
+		s->slots = nodes[i].slots;
+		s->memory = nodes[i].memory;
+		s->warehouse = nodes[i].warehouse;
+		a->backends += s->kind == BE;
+		cores += nodes[i].cores / (double)n;
+	}
+	a->cores = cores > 1 ? cores : 1;
+	admit_dispatch(a);
+	pthread_mutex_unlock(&a->lock);
+}
+
+static void owe(struct admit_ticket *t, struct slots *n)
+{
+	if (t->owed_by)
+		t->owed_by->owed--;
+	t->owed_by = n;
+	if (n)
+		n->owed++;
+}
+
+struct hold *admit_hold_of(struct admit_ticket *t, int64_t id)
+{
+	for (size_t i = 0; i < t->holds.n; i++) {
+		if (t->holds.v[i].node->id == id)
+			return &t->holds.v[i];
+	}
+	return NULL;
+}
+
+/* From now on it holds a slot only while a task runs in it. */
+static void give_up_idle(struct admit_ticket *t)
+{
+	for (size_t i = 0; i < t->holds.n; i++) {
+		struct hold *h = &t->holds.v[i];
+		h->node->used -= h->held - h->busy;
+		h->held = h->busy;
+		h->base = 0;
+	}
+}
+
+enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, int64_t id)
+{
+	struct hold *h = admit_hold_of(t, id);
+	if (h && h->busy < h->held) {
+		h->busy++;
+		return ADMIT_TASK_GO;
+	}
+	struct slots *n = admit_find(a, id);
+	bool mine = h && h->busy > 0;
+	if (!n || n->slots == 0)
+		return mine ? ADMIT_TASK_WAIT : ADMIT_TASK_GONE;
+	/* One more where it runs already only when nobody waits. */
+	if (mine ? a->pending.n == 0 && admit_is_free(n) : n->used < n->slots) {
+		if (t->owed_by == n)
+			owe(t, NULL);
+		n->used++;
+		if (!h) {
+			admit_hold(t, (struct hold){ .node = n });
+			h = &t->holds.v[t->holds.n - 1];
+		}
+		h->held++;
+		h->busy++;
+		return ADMIT_TASK_GO;
+	}
+	if (!mine) {
+		owe(t, n);
+		give_up_idle(t);
+		admit_dispatch(a);
+	}
+	return ADMIT_TASK_WAIT;
+}
+
+enum admit_task admit_task_begin(struct admit_ticket *t, int64_t node)
+{
+	if (!t)
+		return ADMIT_TASK_GO;
+	pthread_mutex_lock(&t->owner->lock);
+	const struct slots *n = t->way == BY_SLOT ? NULL : admit_find(t->owner, node);
+	enum admit_task rc =
+		n && (n->slots > 0 || admit_hold_of(t, node)) ? ADMIT_TASK_GO : ADMIT_TASK_GONE;
+	if (t->way == BY_SLOT)
+		rc = t->owner->follows ? admit_share_task(t->owner, t, node)
+		                       : admit_task_begin_here(t->owner, t, node);
+	pthread_mutex_unlock(&t->owner->lock);
+	return rc;
+}
+
+void admit_task_end(struct admit_ticket *t, int64_t node)
+{
+	if (!t)
+		return;
+	pthread_mutex_lock(&t->owner->lock);
+	struct hold *h = t->way == BY_SLOT ? admit_hold_of(t, node) : NULL;
+	if (h)
+		h->busy--;
+	if (h && h->held > h->base) {
+		h->held--;
+		h->node->used--;
+		admit_share_news(t->owner, t);
+		admit_dispatch(t->owner);
+	}
+	pthread_mutex_unlock(&t->owner->lock);
+}
+
+size_t admit_granted(struct admit_ticket *t, int64_t *out, size_t max)
+{
+	size_t n = 0;
+	pthread_mutex_lock(&t->owner->lock);
+	for (size_t i = 0; i < t->holds.n; i++) {
+		if (t->holds.v[i].node->kind != CN)
+			continue;
+		if (n < max)
+			out[n] = t->holds.v[i].node->id;
+		n++;
+	}
+	pthread_mutex_unlock(&t->owner->lock);
+	return n;
+}
+
+static int64_t *copy_ids(const int64_t *ids, size_t n)
+{
+	int64_t *copy = xcalloc(n + 1, sizeof(*copy));
+	if (n)
+		memcpy(copy, ids, n * sizeof(*copy));
+	return copy;
+}
+
+struct admit_ticket *admit_ticket_new(struct admit *a, const struct admit_request *rq)
+{
+	struct admit_ticket *t = xcalloc(1, sizeof(*t));
+	pthread_condattr_t attr;
+	pthread_condattr_init(&attr);
+	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	pthread_cond_init(&t->granted, &attr);
+	pthread_condattr_destroy(&attr);
+	t->owner = a;
+	t->pending = true;
+	t->terms = rq->terms;
+	t->want[BE] = (int)rq->n_be;
+	t->want[CN] = rq->slots_cn > 0 ? rq->slots_cn : 0;
+	t->be = copy_ids(rq->be, rq->n_be);
+	t->cn = copy_ids(rq->cn, rq->n_cn);
+	t->n_cn = rq->n_cn;
+	t->since_ts = clock_real_ms();
+	t->since_us = clock_mono_us();
+	(void)snprintf(t->query_id, sizeof(t->query_id), "%s", rq->query_id ? rq->query_id : "");
+	(void)snprintf(t->user, sizeof(t->user), "%s", rq->user ? rq->user : "");
+	(void)snprintf(t->group, sizeof(t->group), "%s", rq->group ? rq->group : "default_wg");
+	(void)snprintf(t->sql, sizeof(t->sql), "%.256s", rq->sql ? rq->sql : "");
+	return t;
+}
+
+void admit_ticket_free(struct admit_ticket *t)
+{
+	pthread_cond_destroy(&t->granted);
+	vec_free(&t->holds);
+	free(t->be);
+	free(t->cn);
+	free(t);
+}
+
+static void wait_a_little(struct admit *a, struct admit_ticket *t, struct deadline by)
+{
+	int64_t at_ms = deadline_min(by, deadline_in(ASK_CANCELLED_MS)).at_ms;
+	struct timespec at = clock_timespec(at_ms);
+	(void)pthread_cond_timedwait(&t->granted, &a->lock, &at);
+}
+
+/* Why a query waited in vain, for its user: what was missing is what an operator acts on. */
+static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *err)
+{
+	int be = admit_slots_of(a, BE, ADMIT_ANY, false),
+	    cn = admit_slots_of(a, CN, t->terms.warehouse, false), place = 1;
+	const char *missing = "", *limit = admit_limit_reached(a, t);
+	t->queue->timeouts++;
+	if (t->want[CN] && cn == 0)
+		missing = ": there is no alive compute node";
+	else if (t->want[BE] && be == 0)
+		missing = ": there is no alive backend";
+	for (const struct admit_ticket *o = a->pending.first; o; o = o->next)
+		place += o->queue == t->queue && o->due_us < t->due_us;
+	return err_set(err, SQL_ERR(1064),
+	               "Pending timeout [%lld s] in the query queue%s (wants %d BE and %d CN slots "
+	               "of %d and %d; %d queries run). It was number %d of %d in resource group "
+	               "%s. Raise query_queue_pending_timeout_second or %s",
+	               (long long)((clock_mono_us() - t->since_us) / 1000000), missing, t->want[BE],
+	               t->want[CN], be, cn, a->running.n, place, t->queue->account.pending,
+	               t->group, limit ? limit : "add nodes");
+}
+
+/* A follower knows that one has to wait only when the leader has had the time to say otherwise. */
+static int check_capacity(struct admit *a, const struct admit_ticket *t, int place, struct err *err)
+{
+	int64_t most = t->terms.all_pending > 0 && t->terms.all_pending < ADMIT_PENDING_MAX
+	                       ? t->terms.all_pending
+	                       : ADMIT_PENDING_MAX;
+	if (place <= most || a->pending.n <= most ||
+	    (a->follows && clock_mono_us() - t->since_us < 1000LL * ADMIT_SETTLE_MS))
+		return 0;
+	t->queue->rejected++;
+	return err_set(err, SQL_ERR(1064),
+	               "Need be queued but exceed query queue capacity [%lld]. It would be number "
+	               "%d, and the first has waited %lld s. Ask again later, raise "
+	               "query_queue_max_queued_queries or add nodes",
+	               (long long)most, place,
+	               (long long)((clock_mono_us() - a->pending.first->since_us) / 1000000));
+}
+
+/* With the lock; returns with the ticket admitted (0), or out of the queue. */
+static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct admit_request *rq,
+                          struct err *err)
+{
+	int rc = 0, place = a->pending.n;
+	while (t->pending && rc == 0) {
+		bool cancelled = false;
+		if (rq->cancelled) {
+			pthread_mutex_unlock(&a->lock);
+			cancelled = rq->cancelled(rq->arg);
+			pthread_mutex_lock(&a->lock);
+		}
+		if (!t->pending)
+			break;
+		if (cancelled)
+			rc = err_set(err, SQL_ERR(1317), "Query execution was interrupted");
+		else if (deadline_passed(rq->by))
+			rc = timed_out(a, t, err);
+		else
+			rc = check_capacity(a, t, place, err);
+		if (rc == 0)
+			wait_a_little(a, t, rq->by);
+	}
+	if (rc < 0) {
+		admit_remove(a, t);
+		admit_share_left(a, t);
+		admit_dispatch(a); /* whom it held up */
+	}
+	return rc;
+}
+
+int admit_enter(struct admit *a, const struct admit_request *rq, struct admit_ticket **ret,
+                struct err *err)
+{
+	struct admit_ticket *t = admit_ticket_new(a, rq);
+	pthread_mutex_lock(&a->lock);
+	t->number = ++a->last_number;
+	admit_list_add(&a->pending, t);
+	admit_fair_join(a, t);
+	t->queue->total++;
+	t->queue->arrivals += !a->follows;
+	admit_share_news(a, t);
+	admit_dispatch(a);
+	int rc = wait_for_slots(a, t, rq, err);
+	pthread_mutex_unlock(&a->lock);
+	if (rc < 0)
+		admit_ticket_free(t);
+	else
+		*ret = t;
+	return rc;
+}
+
+void admit_drop_holds(struct admit_ticket *t)
+{
+	for (size_t i = 0; i < t->holds.n; i++) {
+		t->holds.v[i].node->used -= t->holds.v[i].held;
+		t->holds.v[i].node->reserved -= t->holds.v[i].bytes;
+		t->holds.v[i].node->in_lane -= t->way == BY_LANE;
+		t->holds.v[i].node->refs--;
+	}
+	t->holds.n = 0;
+}
+
+void admit_remove(struct admit *a, struct admit_ticket *t)
+{
+	struct queue *q = t->queue;
+	int64_t now = clock_mono_us();
+	if (!t->pending && !a->follows) {
+		q->history[q->finished++ % HISTORY] = (struct service){ now, now - t->since_us };
+		admit_fair_charge(a, t, t->terms.work_ms);
+	}
+	list_del(t->pending ? &a->pending : &a->running, t);
+	admit_drop_holds(t);
+	owe(t, NULL);
+	admit_fair_leave(t);
+}
+
+void admit_used(struct admit_ticket *t, int64_t work_ms)
+{
+	pthread_mutex_lock(&t->owner->lock);
+	t->terms.work_ms = work_ms;
+	pthread_mutex_unlock(&t->owner->lock);
+}
+
+void admit_leave(struct admit_ticket *t)
+{
+	if (!t)
+		return;
+	struct admit *a = t->owner;
+	pthread_mutex_lock(&a->lock);
+	admit_remove(a, t);
+	admit_share_left(a, t);
+	admit_dispatch(a);
+	pthread_mutex_unlock(&a->lock);
+	admit_ticket_free(t);
+}

@@ -1,0 +1,175 @@
+/* What struct admit is made of: for the files of engine/scheduler/admit only. All of it under its lock. */
+#ifndef ROOST_ENGINE_ADMIT_ADMIT_PRIV_H
+#define ROOST_ENGINE_ADMIT_ADMIT_PRIV_H
+
+#include <pthread.h>
+
+#include <jansson.h>
+
+#include "engine/scheduler/admit/admit.h"
+#include "lib/base/map.h"
+#include "lib/base/vec.h"
+
+enum { HISTORY = 256, ASK_CANCELLED_MS = 500 };
+enum kind { BE, CN, KINDS };
+enum way { BY_SLOT, BY_LANE, BESIDE }; /* how it was admitted; the last two hold no slot */
+
+struct slots { /* of a node; kept while a ticket holds some */
+	int64_t id;
+	enum kind kind;
+	int slots; /* 0: it is gone, or draining */
+	int used, in_lane;
+	int64_t warehouse, memory, reserved;
+	int refs;     /* holds that name it */
+	int owed;     /* to tasks of admitted queries, which come before those that wait */
+	bool blocked; /* while dispatch() looks: kept for somebody who came earlier */
+};
+
+struct hold {
+	struct slots *node;
+	int base, held, busy; /* base: kept between tasks */
+	int64_t bytes;
+};
+
+struct account { /* of a group, or of a user in it */
+	char name[64];
+	double served; /* ms of processors, by its weight */
+	int pending, running;
+	struct admit_ticket *first; /* while admit_fair_next() looks */
+};
+
+struct queue { /* of a group in a warehouse */
+	int64_t warehouse;
+	struct account account;
+	double clock,
+		users_clock; /* virtual times: among the warehouse's groups, among its users */
+	VEC(struct account *) users; /* who have a query */
+	bool full;       /* while dispatch() looks: the group has no memory for its first */
+	int64_t counted; /* while the load is summed */
+	struct service {
+		int64_t ended_us, took_us;
+	} history[HISTORY]; /* a ring */
+	uint64_t finished, arrivals, total, timeouts, rejected;
+};
+
+struct gone { /* one of ours that is over */
+	uint64_t number;
+	int64_t work_ms;
+};
+
+struct admit_ticket {
+	struct admit *owner;
+	struct admit_ticket *prev, *next;
+	pthread_cond_t granted;
+	bool pending;
+	enum way way;
+	struct admit_terms terms;
+	struct queue *queue;
+	struct account *account; /* of its user */
+	double charged;
+	int64_t due_us;
+	int want[KINDS];
+	int64_t *be, *cn; /* want[BE] of them; n_cn */
+	size_t n_cn;
+	VEC(struct hold) holds;
+	struct slots *owed_by; /* NULL: nobody */
+	struct guest *from;    /* share.c: the FE whose query it is; NULL: this one */
+	uint64_t number, turn; /* there; and how often what it holds has changed */
+	bool told,
+		news; /* of one of ours: the leader knows it; it has changed since. Else: its FE knows that it is admitted */
+	int64_t since_ts, since_us; /* since_us: monotonic; of the arrival, then of the admission */
+	char query_id[40], user[64], group[64], sql[260];
+};
+
+struct guest { /* another FE, at the leader */
+	int64_t id, session;
+	int64_t heard_ms;
+	bool waits; /* one of its queries was admitted, and it does not know */
+};
+
+struct list {
+	struct admit_ticket *first, *last;
+	int n;
+};
+
+struct admit {
+	pthread_mutex_t lock;
+	struct list pending, running; /* first come first */
+	VEC(struct slots *) nodes;
+	int backends; /* alive */
+	double cores; /* of a worker, on average */
+	VEC(struct queue *) queues;
+
+	struct admit_share_config share; /* share.c; ask NULL: nobody shares this queue */
+	bool follows, synced, stop;      /* another FE admits; it knows all of ours */
+	int64_t self, session, answered; /* answered: the last session that the leader has */
+	uint64_t last_number, term;
+	int64_t told_ms;
+	int64_t settle_us;               /* until then the others may say first what they have */
+	size_t expected;                 /* of them */
+	VEC(struct admit_ticket *) news; /* ours that changed */
+	VEC(struct gone) left;
+	VEC(struct guest *) guests;
+	struct map *theirs; /* "guest.number" -> ticket */
+	pthread_cond_t some, listen,
+		admitted; /* the two threads; those who wait for a guest's queries */
+	pthread_t threads[2];
+	size_t n_threads;
+};
+
+/* fair.c, with the lock. A ticket joins once it is in a list, begins when it is admitted, and leaves. */
+void admit_fair_join(struct admit *a, struct admit_ticket *t);
+void admit_fair_begin(struct admit *a, struct admit_ticket *t);
+void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms /* in all */);
+void admit_fair_leave(struct admit_ticket *t);
+typedef bool (*admit_test)(const struct admit *a, const struct admit_ticket *t);
+struct admit_ticket *admit_fair_next(struct admit *a, admit_test may); /* NULL: nobody may */
+void admit_fair_free(struct admit *a);
+
+/* dispatch.c, with the lock */
+void admit_dispatch(struct admit *a);
+bool admit_is_free(const struct slots *n);
+int64_t admit_bytes(const struct admit_ticket *t, int64_t memory); /* of a node with so much */
+/* Not so of one that waits for compute nodes: backends would not help it, and they never leave by themselves. */
+bool admit_lacks_backends(const struct admit *a, const struct admit_ticket *t);
+/* The name of the limit of concurrency that holds it back, or NULL. */
+const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t);
+
+/* admit.c, with the lock */
+struct slots *admit_find(const struct admit *a, int64_t id);
+void admit_hold(struct admit_ticket *t, struct hold h);
+void admit_list_add(struct list *l, struct admit_ticket *t);
+struct slots *admit_node_of(struct admit *a, int64_t id, bool cn); /* made when it is not known */
+enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, int64_t node);
+/* As the other side has it: {way?, holds:[[node, is it a CN, base, held, busy]…]}. */
+void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *from);
+void admit_terms_decode(const json_t *j, struct admit_terms *ret);
+json_t *admit_holds_encode(const struct admit_ticket *t);
+struct hold *admit_hold_of(struct admit_ticket *t, int64_t node);
+int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool used);
+void admit_runs(struct admit *a, struct admit_ticket *t); /* it waited, and runs from now on */
+void admit_drop_holds(struct admit_ticket *t);
+void admit_remove(struct admit *a, struct admit_ticket *t); /* with all that it holds and is owed */
+struct admit_ticket *admit_ticket_new(struct admit *a, const struct admit_request *rq);
+void admit_ticket_free(struct admit_ticket *t);
+
+/* host.c: the leader's side, with the lock. */
+void admit_host_clear(struct admit *a); /* it does not lead any more */
+void admit_host_look(
+	struct admit
+		*a); /* who was silent for long is gone; whether all have said what they have */
+
+/* share.c, with the lock: of a query of ours that another FE is to admit, or has. */
+void admit_share_news(struct admit *a, struct admit_ticket *t);
+void admit_share_left(struct admit *a, struct admit_ticket *t);
+/* GO, WAIT or GONE as the leader says; lets go of the lock meanwhile. */
+enum admit_task admit_share_task(struct admit *a, struct admit_ticket *t, int64_t node);
+/* False: it cannot be asked now. Lets go of the lock meanwhile. */
+bool admit_share_queries(struct admit *a, struct admit_query *out, size_t max, size_t *ret_n);
+void admit_share_init(struct admit *a);
+void admit_share_free(struct admit *a);
+/* report.c */
+json_t *admit_queries_encode(const struct admit_query *q, size_t n);
+size_t admit_queries_decode(const json_t *list, struct admit_query *out, size_t max);
+
+#endif

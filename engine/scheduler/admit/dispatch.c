@@ -1,0 +1,218 @@
+/* Who fits where: slots, memory and the limits of groups, in the order of fair.c. */
+#include "engine/scheduler/admit/admit_priv.h"
+
+enum { SLOTS_A_LANE = 4, MILLION = 1000000 };
+
+bool admit_is_free(const struct slots *n)
+{
+	return n->used + n->owed < n->slots;
+}
+
+static int64_t part_of(int64_t memory, int64_t ppm)
+{
+	return ppm > 0 && ppm < MILLION ? memory / MILLION * ppm : memory;
+}
+
+int64_t admit_bytes(const struct admit_ticket *t, int64_t memory)
+{
+	int64_t most = part_of(memory, t->terms.group_ppm);
+	return t->terms.bytes < most ? t->terms.bytes : most;
+}
+
+/* One that is larger than the node runs there alone, and spills. */
+static bool has_memory(const struct admit_ticket *t, const struct slots *n)
+{
+	return n->reserved == 0 ||
+	       n->reserved + admit_bytes(t, n->memory) <= part_of(n->memory, t->terms.node_ppm);
+}
+
+static bool group_has_room(const struct admit_ticket *t, const struct slots *n)
+{
+	int64_t most = part_of(n->memory, t->terms.group_ppm), bytes = admit_bytes(t, n->memory),
+		queries = 0;
+	if (most == n->memory && !t->terms.cores)
+		return true;
+	for (struct admit_ticket *other = t->owner->running.first; other; other = other->next) {
+		const struct hold *h =
+			strcmp(other->group, t->group) == 0 ? admit_hold_of(other, n->id) : NULL;
+		bytes += h ? h->bytes : 0;
+		queries += h != NULL;
+	}
+	return bytes <= most && (!t->terms.cores || queries < t->terms.cores);
+}
+
+typedef bool (*room_test)(const struct admit_ticket *t, const struct slots *n);
+
+static bool has_slot(const struct admit_ticket *t, const struct slots *n)
+{
+	return admit_is_free(n) && !n->blocked && has_memory(t, n);
+}
+
+static bool has_slot_for_group(const struct admit_ticket *t, const struct slots *n)
+{
+	return has_slot(t, n) && group_has_room(t, n);
+}
+
+/* One slot says that queries are to run one at a time. */
+static bool has_room_beside(const struct admit_ticket *t, const struct slots *n)
+{
+	if (t->terms.unqueued)
+		return true;
+	if (t->terms.cores)
+		return group_has_room(t, n);
+	return n->slots > 1 && n->in_lane * SLOTS_A_LANE < n->slots;
+}
+
+static bool is_its_cn(const struct admit_ticket *t, const struct slots *n)
+{
+	return n->kind == CN && n->slots > 0 && n->warehouse == t->terms.warehouse;
+}
+
+static bool bes_have(const struct admit *a, const struct admit_ticket *t, room_test room)
+{
+	for (int i = 0; i < t->want[BE]; i++) {
+		const struct slots *n = admit_find(a, t->be[i]);
+		if (n && n->slots > 0 && !room(t, n))
+			return false;
+	}
+	return t->want[BE] == 0 || a->backends > 0;
+}
+
+/* Half of those that it wants are enough. */
+static bool cns_have(const struct admit *a, const struct admit_ticket *t, room_test room)
+{
+	int alive = 0, have = 0;
+	for (size_t i = 0; t->want[CN] && i < a->nodes.n; i++) {
+		alive += is_its_cn(t, a->nodes.v[i]);
+		have += is_its_cn(t, a->nodes.v[i]) && room(t, a->nodes.v[i]);
+	}
+	return t->want[CN] == 0 ||
+	       (have > 0 && 2 * have >= (t->want[CN] < alive ? t->want[CN] : alive));
+}
+
+static bool fits(const struct admit *a, const struct admit_ticket *t, room_test room)
+{
+	return bes_have(a, t, room) && cns_have(a, t, room);
+}
+
+bool admit_lacks_backends(const struct admit *a, const struct admit_ticket *t)
+{
+	return a->backends > 0 && !bes_have(a, t, has_slot) && cns_have(a, t, has_slot);
+}
+
+static void hold(struct admit_ticket *t, struct slots *n)
+{
+	int slot = t->way == BY_SLOT;
+	admit_hold(t, (struct hold){ .node = n, .base = slot, .held = slot });
+}
+
+/* Up to what it wants: those of its plan, then the emptiest. */
+static void hold_cns(struct admit *a, struct admit_ticket *t, room_test room)
+{
+	for (size_t i = 0; i < t->n_cn && (int)t->holds.n < t->want[CN]; i++) {
+		struct slots *s = admit_find(a, t->cn[i]);
+		if (s && is_its_cn(t, s) && room(t, s))
+			hold(t, s);
+	}
+	while ((int)t->holds.n < t->want[CN]) {
+		struct slots *best = NULL;
+		for (size_t i = 0; i < a->nodes.n; i++) {
+			struct slots *s = a->nodes.v[i];
+			if (is_its_cn(t, s) &&
+			    (!best || s->slots - s->used > best->slots - best->used) &&
+			    room(t, s) && !admit_hold_of(t, s->id))
+				best = s;
+		}
+		if (!best)
+			return;
+		hold(t, best);
+	}
+}
+
+static void grant(struct admit *a, struct admit_ticket *t, enum way way, room_test room)
+{
+	t->way = way;
+	hold_cns(a, t, room);
+	for (int i = 0; i < t->want[BE]; i++) {
+		struct slots *be = admit_find(a, t->be[i]);
+		if (be && be->slots > 0)
+			hold(t, be);
+	}
+	admit_runs(a, t);
+	if (t->from) {
+		t->from->waits = true;
+		pthread_cond_broadcast(&a->admitted);
+	}
+}
+
+const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t)
+{
+	if (t->terms.group_running > 0 && t->queue->account.running >= t->terms.group_running)
+		return "concurrency_limit of the resource group";
+	return t->terms.all_running > 0 && a->running.n >= t->terms.all_running
+	               ? "query_queue_concurrency_limit"
+	               : NULL;
+}
+
+static bool is_open(const struct admit_ticket *t, const struct slots *n)
+{
+	(void)t;
+	return !n->blocked;
+}
+
+/* One that needs a kind of node of which there is none keeps nothing from the others. */
+static bool may_have_slots(const struct admit *a, const struct admit_ticket *t)
+{
+	return !t->terms.unqueued && !t->terms.cores && !t->queue->full &&
+	       !admit_limit_reached(a, t) && fits(a, t, is_open);
+}
+
+static bool may_run_beside(const struct admit *a, const struct admit_ticket *t)
+{
+	bool small = t->terms.work_ms > 0 && t->terms.work_ms < ADMIT_SMALL_MS;
+	return (t->terms.unqueued || ((small || t->terms.cores) && !admit_limit_reached(a, t))) &&
+	       fits(a, t, has_room_beside);
+}
+
+/* What it waits for is not for those behind it, so that narrow queries do not starve a wide one: its backends, and every
+ * compute node, since any will do. */
+static void block_for(struct admit *a, const struct admit_ticket *t)
+{
+	for (int i = 0; i < t->want[BE]; i++) {
+		struct slots *n = admit_find(a, t->be[i]);
+		if (n)
+			n->blocked = true;
+	}
+	for (size_t i = 0; i < a->nodes.n && t->want[CN] > 0; i++)
+		a->nodes.v[i]->blocked |= is_its_cn(t, a->nodes.v[i]);
+}
+
+static bool any_slot(const struct admit *a)
+{
+	for (size_t i = 0; i < a->nodes.n; i++)
+		if (admit_is_free(a->nodes.v[i]) && !a->nodes.v[i]->blocked)
+			return true;
+	return a->running.n == 0;
+}
+
+void admit_dispatch(struct admit *a)
+{
+	struct admit_ticket *t = NULL;
+	if (a->follows || a->settle_us || !a->pending.n)
+		return;
+	while (any_slot(a) && (t = admit_fair_next(a, may_have_slots)) != NULL) {
+		if (fits(a, t, has_slot_for_group))
+			grant(a, t, BY_SLOT, has_slot_for_group);
+		else if (fits(a, t, has_slot))
+			t->queue->full = true;
+		else
+			block_for(a, t);
+	}
+	for (size_t i = 0; i < a->nodes.n; i++)
+		a->nodes.v[i]->blocked = false;
+	for (size_t i = 0; i < a->queues.n; i++)
+		a->queues.v[i]->full = false;
+	while ((t = admit_fair_next(a, may_run_beside)) != NULL)
+		grant(a, t, t->terms.unqueued || t->terms.cores ? BESIDE : BY_LANE,
+		      has_room_beside);
+}

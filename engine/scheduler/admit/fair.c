@@ -1,0 +1,169 @@
+/* Whose turn it is: self-clocked fair queueing between groups, again between the users of a group, and of one user's queries
+ * the one that is due first. What is shared out is processor time: the estimate when a query begins, the rest when it ends. */
+#include <math.h>
+
+#include "engine/scheduler/admit/admit_priv.h"
+
+enum {
+	DOUBLING_US = 10000000, /* twice the work is due so much later */
+	DOUBLINGS_MAX = 12,
+	LOOK_MS =
+		1000, /* of a query's work counts before it has begun: a large one does not wait for others to catch up */
+	CHARGE_MS =
+		60000, /* of one query: nobody pays for hours for one that ran while nobody else asked */
+	CREDIT_MS = 10000, /* of one that its own limits held back */
+	QUEUES_KEPT = 256, /* empty ones, for their counts */
+};
+
+static void queue_free(struct queue *q)
+{
+	vec_free(&q->users);
+	free(q);
+}
+
+void admit_fair_free(struct admit *a)
+{
+	for (size_t i = 0; i < a->queues.n; i++)
+		queue_free(a->queues.v[i]);
+	vec_free(&a->queues);
+}
+
+static struct queue *queue_of(struct admit *a, const struct admit_ticket *t)
+{
+	size_t empty = a->queues.n;
+	double clock = 0;
+	for (size_t i = 0; i < a->queues.n; i++) {
+		struct queue *q = a->queues.v[i];
+		if (q->warehouse == t->terms.warehouse && strcmp(q->account.name, t->group) == 0)
+			return q;
+		clock = q->warehouse == t->terms.warehouse ? q->clock : clock;
+		empty = q->users.n ? empty : i;
+	}
+	struct queue *q = xcalloc(1, sizeof(*q));
+	memcpy(q->account.name, t->group, sizeof(q->account.name));
+	q->warehouse = t->terms.warehouse;
+	q->clock = clock;
+	if (a->queues.n >= QUEUES_KEPT && empty < a->queues.n) {
+		queue_free(a->queues.v[empty]);
+		a->queues.v[empty] = q;
+	} else {
+		vec_push(&a->queues, q);
+	}
+	return q;
+}
+
+static struct account *user_of(struct queue *q, const struct admit_ticket *t)
+{
+	for (size_t i = 0; i < q->users.n; i++)
+		if (strcmp(q->users.v[i]->name, t->user) == 0)
+			return q->users.v[i];
+	struct account *u = xcalloc(1, sizeof(*u));
+	memcpy(u->name, t->user, sizeof(u->name));
+	vec_push(&q->users, u);
+	return u;
+}
+
+/* Who asked for nothing has saved nothing. */
+static void arrive(struct account *account, double clock, bool pending)
+{
+	if (!account->pending)
+		account->served = fmax(account->served, clock);
+	(*(pending ? &account->pending : &account->running))++;
+}
+
+void admit_fair_join(struct admit *a, struct admit_ticket *t)
+{
+	int64_t doublings = 0;
+	while (doublings < DOUBLINGS_MAX && t->terms.work_ms >= (int64_t)ADMIT_SMALL_MS
+	                                                                << doublings)
+		doublings++;
+	t->due_us = t->since_us + doublings * DOUBLING_US;
+	t->queue = queue_of(a, t);
+	t->account = user_of(t->queue, t);
+	arrive(&t->queue->account, t->queue->clock, t->pending);
+	arrive(t->account, t->queue->users_clock, t->pending);
+}
+
+static double weight_of(const struct admit *a, const struct admit_ticket *t)
+{
+	return t->terms.weight > 0 ? (double)t->terms.weight : a->cores;
+}
+
+/* The virtual time at which the account would have had that query. */
+static double finish(const struct account *account, const struct admit_ticket *t, double weight)
+{
+	return account->served + fmin((double)t->terms.work_ms + 1, LOOK_MS) / weight;
+}
+
+void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms)
+{
+	double all = fmin((double)ms + 1, CHARGE_MS), more = all - t->charged;
+	t->charged = all;
+	t->queue->account.served += more / weight_of(a, t);
+	t->account->served += more;
+}
+
+void admit_fair_begin(struct admit *a, struct admit_ticket *t)
+{
+	struct queue *q = t->queue;
+	double clock = fmax(q->clock, finish(&q->account, t, weight_of(a, t)));
+	for (size_t i = 0; t->way == BY_SLOT && i < a->queues.n; i++)
+		if (a->queues.v[i]->warehouse == q->warehouse)
+			a->queues.v[i]->clock = clock;
+	q->users_clock = fmax(q->users_clock, finish(t->account, t, 1));
+	q->account.served = fmax(q->account.served, q->clock - (double)CREDIT_MS);
+	t->account->served = fmax(t->account->served, q->users_clock - (double)CREDIT_MS);
+	q->account.pending--;
+	t->account->pending--;
+	q->account.running++;
+	t->account->running++;
+	admit_fair_charge(a, t, t->terms.work_ms);
+}
+
+void admit_fair_leave(struct admit_ticket *t)
+{
+	struct queue *q = t->queue;
+	struct account *user = t->account;
+	(*(t->pending ? &q->account.pending : &q->account.running))--;
+	(*(t->pending ? &user->pending : &user->running))--;
+	if (user->pending || user->running)
+		return;
+	size_t at = 0;
+	while (q->users.v[at] != user)
+		at++;
+	q->users.v[at] = q->users.v[--q->users.n];
+	free(user);
+}
+
+struct choice {
+	struct admit_ticket *t;
+	double finish;
+};
+
+static void consider(struct choice *best, struct admit_ticket *t, double finishes)
+{
+	if (!best->t || finishes < best->finish ||
+	    (finishes <= best->finish && t->due_us < best->t->due_us))
+		*best = (struct choice){ t, finishes };
+}
+
+struct admit_ticket *admit_fair_next(struct admit *a, admit_test may)
+{
+	struct choice best = { 0 };
+	for (struct admit_ticket *t = a->pending.first; t; t = t->next)
+		if ((!t->account->first || t->due_us < t->account->first->due_us) && may(a, t))
+			t->account->first = t;
+	for (size_t i = 0; i < a->queues.n; i++) {
+		const struct queue *q = a->queues.v[i];
+		struct choice its = { 0 };
+		for (size_t k = 0; k < q->users.n; k++) {
+			struct admit_ticket *t = TAKE_PTR(q->users.v[k]->first);
+			if (t)
+				consider(&its, t, finish(t->account, t, 1));
+		}
+		if (its.t)
+			consider(&best, its.t,
+			         finish(&q->account, its.t, weight_of(a, its.t)) - q->clock);
+	}
+	return best.t;
+}

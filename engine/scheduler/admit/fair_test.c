@@ -1,0 +1,197 @@
+/* Order, shares and room, without threads or time: tickets are put into the queue and taken out by hand. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "engine/scheduler/admit/admit_priv.h"
+#include "engine/scheduler/admit/history.h"
+
+enum { MB = 1000000, LARGE = 200 };
+
+/* One compute node of 100 MB. */
+static struct admit *make(int slots)
+{
+	struct admit *a = NULL;
+	assert_int_equal(admit_new(&a, NULL), 0);
+	admit_set_nodes(
+		a,
+		&(struct admit_node){ .id = 1, .cn = true, .slots = slots, .memory = 100LL * MB },
+		1);
+	return a;
+}
+
+static void end(struct admit *a)
+{
+	while (a->pending.first || a->running.first)
+		admit_leave(a->pending.first ? a->pending.first : a->running.first);
+	admit_free(a);
+}
+
+static struct admit_ticket *asked(struct admit *a, const char *group, const char *user,
+                                  struct admit_terms terms, int64_t ago_s)
+{
+	struct admit_ticket *t = admit_ticket_new(
+		a, &(struct admit_request){
+			   .group = group, .user = user, .slots_cn = 1, .terms = terms });
+	t->since_us -= ago_s * 1000000;
+	admit_list_add(&a->pending, t);
+	admit_fair_join(a, t);
+	admit_dispatch(a);
+	return t;
+}
+#define ASK(a, group, user, ...) asked(a, group, user, (struct admit_terms){ __VA_ARGS__ }, 0)
+
+static struct admit_ticket *next(struct admit *a)
+{
+	admit_leave(a->running.first);
+	return a->running.last;
+}
+
+static void short_ones_go_first_and_long_ones_age(void **state)
+{
+	(void)state;
+	struct admit *a = make(1);
+	ASK(a, "g", "u", .work_ms = LARGE);
+	struct admit_ticket *longer = ASK(a, "g", "u", .work_ms = 5000),
+			    *shorter = ASK(a, "g", "u", .work_ms = 60);
+	struct admit_ticket *old =
+		asked(a, "g", "u", (struct admit_terms){ .work_ms = 3600000 }, 121);
+	assert_ptr_equal(next(a), old);
+	assert_ptr_equal(next(a), shorter);
+	assert_ptr_equal(next(a), longer);
+	end(a);
+}
+
+static void a_hundred_of_one_user_hold_up_nobody(void **state)
+{
+	(void)state;
+	struct admit *a = make(1);
+	for (int i = 0; i < 100; i++)
+		ASK(a, "g", "many", .work_ms = LARGE);
+	struct admit_ticket *one = ASK(a, "g", "one", .work_ms = LARGE);
+	assert_true(next(a) == one || next(a) == one);
+	/* Nor do people who come and go hold up him. */
+	int his = 0;
+	for (int i = 0; i < 20; i++) {
+		ASK(a, "g", i % 2 ? "odd" : "even", .work_ms = LARGE);
+		his += strcmp(next(a)->user, "many") == 0;
+	}
+	assert_in_range(his, 6, 10);
+	end(a);
+}
+
+/* By what they used, not by what they said or by the number of queries. */
+static void groups_get_their_weights(void **state)
+{
+	(void)state;
+	struct admit *a = make(2);
+	int64_t used[2] = { 0, 0 };
+	for (int i = 0; i < 1000; i++) {
+		ASK(a, "light", "u", .work_ms = LARGE, .weight = 1);
+		ASK(a, "heavy", "u", .work_ms = LARGE, .weight = 3);
+	}
+	for (int i = 0; i < 900; i++) {
+		bool heavy = a->running.first->terms.weight == 3;
+		used[heavy] += heavy ? 100 : 700;
+		admit_used(a->running.first, heavy ? 100 : 700);
+		(void)next(a);
+	}
+	assert_in_range(100 * used[1] / used[0], 280, 320);
+	end(a);
+}
+
+static void what_runs_fits_into_memory(void **state)
+{
+	(void)state;
+	struct admit *a = make(8);
+	ASK(a, "g", "u", .bytes = 60LL * MB);
+	ASK(a, "g", "u", .bytes = 30LL * MB);
+	struct admit_ticket *huge = ASK(a, "g", "u", .bytes = 900LL * MB),
+			    *behind = ASK(a, "g", "u", .bytes = MB);
+	struct admit_load load;
+	admit_get_load(a, &load);
+	assert_int_equal(load.running, 2);
+	assert_int_equal(load.required_bytes, 191LL * MB);
+	(void)next(a);
+	assert_true(huge->pending);
+	assert_ptr_equal(next(a), huge);
+	assert_ptr_equal(next(a), behind);
+	end(a);
+}
+
+static void a_group_at_its_limit_holds_up_no_other(void **state)
+{
+	static const struct admit_terms limits[] = { { .bytes = 15LL * MB, .group_ppm = 200000 },
+		                                     { .group_running = 1 },
+		                                     { .cores = 1 } };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
+		struct admit *a = make(4);
+		struct admit_load load;
+		assert_false(asked(a, "g", "u", limits[i], 0)->pending);
+		struct admit_ticket *second = asked(a, "g", "u", limits[i], 0);
+		assert_false(ASK(a, "other", "u", .work_ms = 5000)->pending);
+		assert_true(second->pending);
+		admit_get_load_of(a, 0, "g", &load);
+		assert_int_equal(load.required_slots, limits[i].group_running ? 1 : 2);
+		assert_ptr_equal(next(a), second);
+		end(a);
+	}
+}
+
+static void some_run_beside_the_slots(void **state)
+{
+	(void)state;
+	struct admit *a = make(2);
+	for (int i = 0; i < 5; i++)
+		ASK(a, "g", "u", .work_ms = LARGE);
+	struct admit_ticket *small = ASK(a, "g", "u", .work_ms = 5),
+			    *second = ASK(a, "g", "u", .work_ms = 5);
+	assert_true(!small->pending && second->pending);
+	assert_int_equal(admit_task_begin(small, 1), ADMIT_TASK_GO);
+	assert_int_equal(admit_task_begin(small, 2), ADMIT_TASK_GONE);
+	admit_task_end(small, 1);
+	admit_leave(small);
+	assert_false(second->pending);
+	assert_false(ASK(a, "own", "u", .cores = 1)->pending);
+	assert_false(ASK(a, "g", "u", .unqueued = 1)->pending);
+	assert_true(ASK(a, "g", "u", .unqueued = 1, .warehouse = 7)->pending);
+	end(a);
+}
+
+static void statements_are_known_without_their_values(void **state)
+{
+	(void)state;
+	struct admit_history *h = admit_history_new();
+	struct admit_cost cost;
+	uint64_t key =
+		admit_history_key("d", str_of("select a from t1 where k in (1, 2) and s = 'x''y'"));
+	assert_true(key == admit_history_key(
+				   "d", str_of("SELECT a FROM t1 WHERE k IN (-7.5)\nAND s = ''")));
+	assert_false(key ==
+	             admit_history_key("d", str_of("select a from t2 where k in (1) and s = ''")));
+	assert_false(admit_history_get(h, key, &cost));
+	admit_history_put(h, key, (struct admit_cost){ 100, 0 });
+	admit_history_put(h, key, (struct admit_cost){ 300, 400 });
+	admit_history_put(h, key, (struct admit_cost){ 200, 0 });
+	assert_true(admit_history_get(h, key, &cost));
+	assert_true(cost.work_ms == 200 && cost.bytes == 300);
+	admit_history_free(h);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(short_ones_go_first_and_long_ones_age),
+		cmocka_unit_test(a_hundred_of_one_user_hold_up_nobody),
+		cmocka_unit_test(groups_get_their_weights),
+		cmocka_unit_test(what_runs_fits_into_memory),
+		cmocka_unit_test(a_group_at_its_limit_holds_up_no_other),
+		cmocka_unit_test(some_run_beside_the_slots),
+		cmocka_unit_test(statements_are_known_without_their_values),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

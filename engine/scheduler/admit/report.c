@@ -1,0 +1,185 @@
+/* What others may know of the queue: the scaler, SHOW RUNNING QUERIES, metrics. */
+#include "engine/scheduler/admit/admit_priv.h"
+
+#include "lib/data/json.h"
+
+struct sum {
+	int64_t warehouse;
+	const char *group;
+	int64_t now_us, memory[KINDS]; /* of the largest node */
+	int64_t counted;
+	VEC(struct service) services;
+	struct admit_load load;
+};
+
+static bool is_asked(const struct sum *s, const struct queue *q)
+{
+	return (s->warehouse == ADMIT_ANY || s->warehouse == q->warehouse) &&
+	       (!s->group || strcmp(s->group, q->account.name) == 0);
+}
+
+static void add_queue(struct sum *s, struct queue *q)
+{
+	q->counted = 0;
+	s->load.total += q->total;
+	s->load.timeouts += q->timeouts;
+	s->load.rejected += q->rejected;
+	s->load.arrivals += q->arrivals;
+	for (size_t i = 0; i < q->finished && i < HISTORY; i++)
+		vec_push(&s->services, q->history[i]);
+}
+
+/* A query is never worth more than the nodes that it runs on. */
+static int64_t bytes_on(const struct sum *s, const struct admit_ticket *t, enum kind k)
+{
+	static const int64_t unknown = 64LL << 30;
+	return t->want[k] * admit_bytes(t, s->memory[k] ? s->memory[k] : unknown);
+}
+
+static void add_ticket(const struct admit *a, struct sum *s, const struct admit_ticket *t)
+{
+	struct admit_load *l = &s->load;
+	double waited = t->pending ? (double)(s->now_us - t->since_us) / 1e6 : 0;
+	(*(t->pending ? &l->pending : &l->running))++;
+	if (t->pending &&
+	    ((t->terms.group_running && t->queue->counted >= t->terms.group_running) ||
+	     (t->terms.all_running && s->counted >= t->terms.all_running))) {
+		l->held_back++;
+		return;
+	}
+	t->queue->counted++;
+	s->counted++;
+	l->required_slots += t->want[CN];
+	l->required_bytes += bytes_on(s, t, CN);
+	if (t->want[CN] && waited > l->oldest_wait_s)
+		l->oldest_wait_s = waited;
+	if (!t->want[BE] || (t->pending && !admit_lacks_backends(a, t)))
+		return;
+	(*(t->pending ? &l->be.pending : &l->be.running))++;
+	l->be.required_slots += t->want[BE];
+	l->be.required_bytes += bytes_on(s, t, BE);
+	if (waited > l->be.oldest_wait_s)
+		l->be.oldest_wait_s = waited;
+}
+
+static void add_tickets(const struct admit *a, struct sum *s)
+{
+	const struct list *const lists[] = { &a->running, &a->pending };
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		const struct slots *n = a->nodes.v[i];
+		bool its =
+			n->kind == BE || s->warehouse == ADMIT_ANY || s->warehouse == n->warehouse;
+		if (its && n->memory > s->memory[n->kind])
+			s->memory[n->kind] = n->memory;
+	}
+	s->load.running_slots_cn = admit_slots_of(a, CN, s->warehouse, true);
+	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+		for (const struct admit_ticket *t = lists[i]->first; t; t = t->next)
+			if (is_asked(s, t->queue))
+				add_ticket(a, s, t);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+	const struct service *x = a, *y = b;
+	return x->ended_us > y->ended_us ? -1 : x->ended_us < y->ended_us;
+}
+
+static int shortest_first(const void *a, const void *b)
+{
+	const struct service *x = a, *y = b;
+	return x->took_us < y->took_us ? -1 : x->took_us > y->took_us;
+}
+
+void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
+                       struct admit_load *ret)
+{
+	struct sum s = { .warehouse = warehouse, .group = group };
+	pthread_mutex_lock(&a->lock);
+	s.now_us = clock_mono_us();
+	for (size_t i = 0; i < a->queues.n; i++)
+		if (is_asked(&s, a->queues.v[i]))
+			add_queue(&s, a->queues.v[i]);
+	s.load.slots_cn = admit_slots_of(a, CN, warehouse, false);
+	if (a->follows) /* its leader tells it for all, so that sums over all FEs are right */
+		s.services.n = 0;
+	else
+		add_tickets(a, &s);
+	pthread_mutex_unlock(&a->lock);
+	size_t n = s.services.n < HISTORY ? s.services.n : HISTORY;
+	if (n) {
+		qsort(s.services.v, s.services.n, sizeof(*s.services.v), newest_first);
+		qsort(s.services.v, n, sizeof(*s.services.v), shortest_first);
+		size_t p50 = (n - 1) / 2, p95 = (n - 1) * 95 / 100;
+		s.load.service_p50_s = (double)s.services.v[p50].took_us / 1e6;
+		s.load.service_p95_s = (double)s.services.v[p95].took_us / 1e6;
+	}
+	vec_free(&s.services);
+	*ret = s.load;
+}
+
+void admit_get_load(struct admit *a, struct admit_load *ret)
+{
+	admit_get_load_of(a, ADMIT_ANY, NULL, ret);
+}
+
+static void describe(const struct admit_ticket *t, struct admit_query *out)
+{
+	memset(out, 0, sizeof(*out));
+	memcpy(out->query_id, t->query_id, sizeof(out->query_id));
+	memcpy(out->user, t->user, sizeof(out->user));
+	memcpy(out->group, t->group, sizeof(out->group));
+	memcpy(out->sql, t->sql, sizeof(out->sql));
+	out->pending = t->pending;
+	out->warehouse = t->terms.warehouse;
+	out->since_ts = t->since_ts;
+	out->slots = t->want[BE] + t->want[CN];
+}
+
+size_t admit_queries(struct admit *a, struct admit_query *out, size_t max)
+{
+	size_t n = 0;
+	pthread_mutex_lock(&a->lock);
+	if (a->follows && admit_share_queries(a, out, max, &n)) {
+		pthread_mutex_unlock(&a->lock);
+		return n;
+	}
+	for (const struct admit_ticket *t = a->running.first; t && n < max; t = t->next)
+		describe(t, &out[n++]);
+	for (const struct admit_ticket *t = a->pending.first; t && n < max; t = t->next)
+		describe(t, &out[n++]);
+	pthread_mutex_unlock(&a->lock);
+	return n;
+}
+
+json_t *admit_queries_encode(const struct admit_query *q, size_t n)
+{
+	json_t *list = json_array();
+	for (size_t i = 0; i < n; i++)
+		json_array_append_new(
+			list,
+			json_pack("{s:s, s:o, s:s, s:o, s:b, s:I, s:i, s:I}", "query_id",
+		                  q[i].query_id, "user", data_json_string(q[i].user, "?"), "group",
+		                  q[i].group, "sql", data_json_string(q[i].sql, "?"), "pending",
+		                  q[i].pending, "since_ts", (json_int_t)q[i].since_ts, "slots",
+		                  q[i].slots, "warehouse", (json_int_t)q[i].warehouse));
+	return list;
+}
+
+size_t admit_queries_decode(const json_t *list, struct admit_query *out, size_t max)
+{
+	size_t n = json_array_size(list) < max ? json_array_size(list) : max;
+	for (size_t i = 0; i < n; i++) {
+		const json_t *j = json_array_get(list, i);
+		memset(&out[i], 0, sizeof(out[i]));
+		data_get_copy(j, "query_id", out[i].query_id, sizeof(out[i].query_id));
+		data_get_copy(j, "user", out[i].user, sizeof(out[i].user));
+		data_get_copy(j, "group", out[i].group, sizeof(out[i].group));
+		data_get_copy(j, "sql", out[i].sql, sizeof(out[i].sql));
+		out[i].pending = data_get_bool(j, "pending", false);
+		out[i].warehouse = data_get_int(j, "warehouse", 0);
+		out[i].since_ts = data_get_int(j, "since_ts", 0);
+		out[i].slots = (int)data_get_int(j, "slots", 0);
+	}
+	return n;
+}

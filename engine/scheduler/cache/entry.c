@@ -1,0 +1,134 @@
+#include "engine/scheduler/cache/entry.h"
+
+#include <errno.h>
+
+#include "engine/common/exchange/shuffle.h"
+#include "lib/base/crc.h"
+
+int cache_entry_encode(const struct cache_entry *e, struct buf *out)
+{
+	uint32_t head[3] = { 0, (uint32_t)(e->pieces.len / sizeof(uint64_t)),
+		             (uint32_t)e->columns.len };
+	(void)buf_add(out, head, sizeof(head));
+	(void)buf_add(out, e->pieces.p, e->pieces.len);
+	(void)buf_add(out, e->columns.p, e->columns.len);
+	(void)buf_add(out, e->rows.p, e->rows.len);
+	if (out->overflow)
+		return -E2BIG;
+	head[0] = crc32c(0, out->p + sizeof(head[0]), out->len - sizeof(head[0]));
+	memcpy(out->p, head, sizeof(head[0]));
+	return 0;
+}
+
+bool cache_entry_decode(struct str bytes, struct cache_entry *ret)
+{
+	uint32_t head[3];
+	if (bytes.len < sizeof(head))
+		return false;
+	memcpy(head, bytes.p, sizeof(head));
+	size_t pieces = head[1] * sizeof(uint64_t), rows_at = sizeof(head) + pieces + head[2];
+	if (!pieces || rows_at > bytes.len ||
+	    head[0] != crc32c(0, bytes.p + sizeof(head[0]), bytes.len - sizeof(head[0])))
+		return false;
+	*ret = (struct cache_entry){ { bytes.p + sizeof(head), pieces },
+		                     { bytes.p + rows_at - head[2], head[2] },
+		                     { bytes.p + rows_at, bytes.len - rows_at } };
+	return true;
+}
+
+static uint64_t sum_of_hashes(struct str rows)
+{
+	_cleanup_(xchg_reader_freep) struct xchg_reader *reader = NULL;
+	struct err err = ERR_INIT;
+	struct xchg_block b;
+	uint64_t sum = 0;
+	size_t n = 0;
+	if (xchg_reader_open_mem(rows.p, rows.len, &reader, &err) < 0)
+		return 0;
+	const struct xchg_column *columns = xchg_reader_columns(reader, &n);
+	while (xchg_reader_next(reader, &b, &err) == 0) {
+		uint64_t hash[XCHG_BLOCK_ROWS] = { 0 };
+		for (size_t i = 0; i < n; i++)
+			if (columns[i].type != XCHG_DOUBLE && columns[i].type != XCHG_FLOAT)
+				xchg_hash(&columns[i], &b.columns[i], b.rows, hash);
+		for (uint32_t i = 0; i < b.rows; i++)
+			sum += hash[i] + 1;
+	}
+	return sum;
+}
+
+bool cache_entry_same(const struct cache_entry *a, const struct cache_entry *b)
+{
+	return str_eq(a->columns, b->columns) && sum_of_hashes(a->rows) == sum_of_hashes(b->rows);
+}
+
+static int no_file(void *arg, struct err *err)
+{
+	(void)arg;
+	return err_set(err, -E2BIG, "too many cached rows");
+}
+
+static int begin(struct cache_rows *r, struct str columns, const struct xchg_column *types,
+                 size_t n, struct err *err)
+{
+	static const struct xchg_room room = { 2UL * CACHE_ROWS_BYTES, no_file, NULL };
+	r->columns = str_dup(columns);
+	r->types = xcalloc(n + 1, sizeof(*r->types));
+	for (; r->n_types < n; r->n_types++) {
+		r->types[r->n_types] = types[r->n_types];
+		r->types[r->n_types].name = xstrdup(types[r->n_types].name);
+	}
+	return xchg_writer_new_held(&room, r->types, n, XCHG_LZ4, &r->writer, err);
+}
+
+static bool has_types(const struct cache_rows *r, const struct xchg_column *types, size_t n)
+{
+	for (size_t i = 0; i < n && i < r->n_types; i++)
+		if (types[i].type != r->types[i].type ||
+		    types[i].precision != r->types[i].precision)
+			return false;
+	return n == r->n_types;
+}
+
+bool cache_rows_add(struct cache_rows *r, const struct cache_entry *e)
+{
+	_cleanup_(xchg_reader_freep) struct xchg_reader *reader = NULL;
+	struct err err = ERR_INIT;
+	struct xchg_block b;
+	size_t n = 0;
+	if (r->broken || r->bytes + e->rows.len > CACHE_ROWS_BYTES ||
+	    xchg_reader_open_mem(e->rows.p, e->rows.len, &reader, &err) < 0)
+		return false;
+	const struct xchg_column *types = xchg_reader_columns(reader, &n);
+	if (r->columns && (!str_eqs(e->columns, r->columns) || !has_types(r, types, n)))
+		return false;
+	int rc = r->columns ? 0 : begin(r, e->columns, types, n, &err);
+	while (rc == 0) {
+		rc = xchg_reader_next(reader, &b, &err);
+		if (rc == 0)
+			rc = xchg_writer_block(r->writer, 0, &b, &err);
+	}
+	r->rows += xchg_reader_rows(reader);
+	r->bytes += e->rows.len;
+	r->broken = rc < 0;
+	return true;
+}
+
+struct str cache_rows_finish(struct cache_rows *r)
+{
+	struct err err = ERR_INIT;
+	struct str all = { NULL, 0 };
+	const uint64_t *rows, *bytes;
+	if (r->writer && !r->broken && xchg_writer_finish(r->writer, &rows, &bytes, &err) == 0)
+		all.p = xchg_writer_held(r->writer, &all.len);
+	return all;
+}
+
+void cache_rows_free(struct cache_rows *r)
+{
+	xchg_writer_free(r->writer);
+	for (size_t i = 0; i < r->n_types; i++)
+		free(r->types[i].name);
+	free(r->types);
+	free(r->columns);
+}

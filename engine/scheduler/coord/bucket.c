@@ -1,0 +1,98 @@
+/* Exchange through the bucket, as the coordinator sees it: which outputs go there, who reads ahead, and what is left to delete. */
+#include "engine/scheduler/coord/coord_priv.h"
+#include "lib/data/json.h"
+
+static json_t *keys_of(const struct run *r, const struct run_task *t, int attempt)
+{
+	json_t *keys = json_array();
+	for (int copy = 0; copy <= r->job->terms.double_write; copy++)
+		json_array_append_new(keys, json_sprintf("%s%zu-%zu-%d-%d", r->prefix, t->stage,
+		                                         t->task, attempt, copy));
+	return keys;
+}
+
+/* How long from now its output may stay on its node alone. */
+static int64_t direct_ms(const struct run *r, const struct run_task *t)
+{
+	if (r->job->terms.medium == COORD_BUCKET || r->d->nodes[t->node].spot)
+		return 0;
+	return deadline_left_ms(r->direct_until);
+}
+
+void coord_bucket_begin(struct run *r)
+{
+	const struct coord_sweep *sweep = coord_sweep(r->c);
+	if (!sweep || r->job->terms.medium == COORD_DIRECT || r->d->n_stages < 2)
+		return;
+	r->prefix = coord_sweep_prefix(sweep, r->job->query_id, r->job->by);
+	r->direct_until = deadline_in(r->job->terms.after_ms);
+}
+
+bool coord_stores(const struct run *r, const struct run_task *t)
+{
+	return r->prefix && t->stage + 1 < r->d->n_stages && direct_ms(r, t) == 0;
+}
+
+json_t *coord_bucket_terms(const struct run *r, const struct run_task *t)
+{
+	const struct coord_terms *terms = &r->job->terms;
+	bool optional = terms->medium == COORD_AUTO;
+	json_t *j = json_pack("{s:b, s:b}", "hedge", terms->hedge, "serial", terms->serial);
+	if (r->prefix)
+		json_object_set_new(j, "s3", coord_sweep_s3(coord_sweep(r->c)));
+	if (r->prefix && t->stage + 1 < r->d->n_stages && !(optional && r->bucket_failed))
+		json_object_update_new(j, json_pack("{s:o, s:I, s:b}", "keys",
+		                                    keys_of(r, t, t->attempts - 1), "after_ms",
+		                                    (json_int_t)direct_ms(r, t), "optional",
+		                                    optional));
+	return j;
+}
+
+bool coord_is_stored(const struct run_task *t)
+{
+	return json_array_size(json_object_get(t->answer, "stored")) > 0;
+}
+
+void coord_name_stored(const struct run_task *t, int from, int to, json_t *part)
+{
+	const json_t *sizes = json_object_get(t->answer, "partitions");
+	json_int_t header = data_get_int(t->answer, "stored.0.bytes", 0), at = 0, end = 0;
+	for (int i = 0; i < (int)json_array_size(sizes); i++) {
+		json_int_t bytes = data_get_int(json_array_get(sizes, (size_t)i), "bytes", 0);
+		header -= bytes;
+		at += i < from ? bytes : 0;
+		end += i < to ? bytes : 0;
+	}
+	json_object_update_new(part, json_pack("{s:O, s:I, s:I, s:I}", "stored",
+	                                       json_object_get(t->answer, "stored"), "header",
+	                                       header, "at", header + at, "end", header + end));
+}
+
+bool coord_is_mostly_ready(const struct run *r, size_t stage)
+{
+	const struct coord_stage *s = &r->d->stages[stage];
+	size_t all = 0, done = 0, stored = 0;
+	for (const struct coord_link *link = s->links; link < s->links + s->n_links; link++) {
+		for (size_t i = 0; i < r->d->stages[link->stage].n_tasks; i++, all++) {
+			const struct run_task *t = &r->tasks[r->first[link->stage] + i];
+			done += t->state == TASK_DONE;
+			stored += coord_is_stored(t);
+		}
+	}
+	return stored && 2 * done > all;
+}
+
+/* An attempt whose answer never came may have written too. */
+void coord_bucket_end(struct run *r)
+{
+	for (const struct run_task *t = r->tasks; r->prefix && t < r->tasks + r->n_tasks; t++) {
+		int attempts = t->attempts - (t->answer && !json_object_get(t->answer, "stored"));
+		for (int i = 0; i < attempts && (coord_stores(r, t) || coord_is_stored(t)); i++) {
+			_cleanup_json_ json_t *keys = keys_of(r, t, i);
+			for (size_t k = 0; k < json_array_size(keys); k++)
+				coord_sweep_delete(coord_sweep(r->c),
+				                   json_string_value(json_array_get(keys, k)));
+		}
+	}
+	free(r->prefix);
+}

@@ -1,0 +1,85 @@
+/* What each stage of a query took, from its tasks' answers, and how far it is. */
+#include "engine/scheduler/coord/coord_priv.h"
+#include "engine/common/rpc.h"
+#include "lib/data/json.h"
+
+json_t *coord_profile(const struct run *r)
+{
+	json_t *stages = json_array();
+	for (size_t s = 0; s < r->d->n_stages; s++) {
+		int64_t rows = 0, bytes = 0, input = 0, wall = 0, cpu = 0, retries = 0, done = 0;
+		int64_t most = 0, memory = 0, out_of_memory = 0, stored = 0;
+		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++) {
+			const struct run_task *t = &r->tasks[r->first[s] + i];
+			int64_t ms = data_get_int(t->answer, "stats.wall_ms", 0);
+			int64_t made = data_get_int(t->answer, "rows", 0);
+			int64_t held = data_get_int(t->answer, "stats.mem", 0);
+			memory = held > memory ? held : memory;
+			out_of_memory += t->out_of_memory;
+			rows += made;
+			stored += coord_is_stored(t);
+			most = made > most ? made : most;
+			bytes += data_get_int(t->answer, "bytes", 0);
+			input += data_get_int(t->answer, "stats.input_bytes", 0);
+			cpu += data_get_int(t->answer, "stats.cpu_ms", 0);
+			wall = ms > wall ? ms : wall;
+			retries += t->attempts > 1 ? t->attempts - 1 : 0;
+			done += t->state == TASK_DONE;
+		}
+		json_array_append_new(
+			stages,
+			json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+		                  "stored", (json_int_t)stored, "done", (json_int_t)done,
+		                  "task_rows", (json_int_t)most, "retries", (json_int_t)retries,
+		                  "rows", (json_int_t)rows, "bytes", (json_int_t)bytes,
+		                  "input_bytes", (json_int_t)input, "wall_ms", (json_int_t)wall,
+		                  "cpu_ms", (json_int_t)cpu, "mem_bytes", (json_int_t)memory,
+		                  "out_of_memory", (json_int_t)out_of_memory));
+	}
+	return stages;
+}
+
+void coord_tell_progress(struct run *r)
+{
+	size_t done[RPC_STAGES_MAX] = { 0 };
+	int64_t now = r->job->progress ? clock_mono_ms() : 0;
+	if (now < r->tell_ms || !r->job->progress)
+		return;
+	bool first = r->tell_ms == 0; /* most queries end before anybody could look */
+	r->tell_ms = now + COORD_TICK_MS;
+	if (first)
+		return;
+	for (size_t s = 0; s < r->d->n_stages; s++) {
+		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++)
+			done[s] += r->tasks[r->first[s] + i].state == TASK_DONE;
+	}
+	r->job->progress(r->job->progress_arg, done, r->d->n_stages);
+}
+
+void coord_count_begin(struct run *r, const struct run_task *t)
+{
+	if (r->busy[t->node].tasks++ == 0)
+		r->busy[t->node].since_us = clock_mono_us();
+}
+
+void coord_count_end(struct run *r, const struct run_task *t)
+{
+	struct coord_usage *u = r->job->usage;
+	if (--r->busy[t->node].tasks == 0 && u)
+		u->node_us += clock_mono_us() - r->busy[t->node].since_us;
+	for (size_t i = 0; u && i < S3_COUNTS; i++)
+		u->of[i] += json_integer_value(json_object_get(t->answer, s3_count_names[i]));
+}
+
+json_t *coord_cost_json(const struct coord_usage *u, const struct coord_prices *p)
+{
+	double requests = (double)u->of[S3_GETS] * p->get + (double)u->of[S3_PUTS] * p->put;
+	double bytes = (double)(u->of[S3_BYTES_READ] + u->of[S3_BYTES_WRITTEN]) * p->byte;
+	double nodes = (double)u->node_us / 1000 * p->node_ms;
+	json_t *j = json_pack("{s:f, s:{s:f, s:f, s:f, s:f}}", "node_seconds",
+	                      (double)u->node_us / 1e6, "money", "requests", requests, "bytes",
+	                      bytes, "nodes", nodes, "total", requests + bytes + nodes);
+	for (size_t i = 0; i < S3_COUNTS; i++)
+		json_object_set_new(j, s3_count_names[i], json_integer(u->of[i]));
+	return j;
+}

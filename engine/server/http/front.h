@@ -1,0 +1,79 @@
+/* The FE's HTTP: health, metrics, what the scaler reads, Stream Load's redirect, the web page (http_port), and the
+ * calls of workers (rpc_port, engine/common/rpc.h).
+ *
+ * Thread: start and stop by one thread, the rest from any. Ownership: config is copied; what it points at is borrowed
+ * until front_stop(). Trust: rpc_port takes the node-to-node token; Stream Load and the page's data take MySQL users
+ * (HTTP Basic); health, metrics and the load document are open, as in StarRocks, and hold no statement and no name
+ * of a user; roost_load_needs_token = true asks for the token there, too. */
+#ifndef ROOST_ENGINE_FRONT_FRONT_H
+#define ROOST_ENGINE_FRONT_FRONT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <jansson.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/err.h"
+
+struct meta;
+struct cluster;
+struct admit;
+struct profiles;
+struct front;
+
+struct front_stats {
+	uint64_t kept_results;          /* queries answered by what was kept of one before */
+	size_t kept_bytes;              /* what sql/ counts; fe_main brings it */
+	uint64_t connections;           /* open now */
+	uint64_t queries, query_errors; /* since the start */
+	double query_seconds;           /* the sum of their latencies */
+};
+
+struct front_sql { /* a statement that came over HTTP */
+	const char *user, *peer, *db;
+	const json_t *request;
+	bool (*gone)(void *arg); /* it is to end */
+	void *gone_arg;
+};
+
+struct front_config {
+	struct meta *meta;
+	struct cluster *cluster;
+	struct admit *admit;
+	struct cache *cache;        /* may be NULL */
+	struct profiles *profiles;  /* may be NULL */
+	const char *listen_address; /* "0.0.0.0", "127.0.0.1", "::" */
+	int http_port, rpc_port;    /* 0: any free one */
+	int query_port;             /* told by /api/bootstrap */
+	const char *token_file;
+	bool load_needs_token;         /* GET /api/roost/load asks for the token, too */
+	const char *version;           /* "8.0.33-roost-0.1.0" */
+	const char *name;              /* of the cluster or FE, on the page */
+	const char *s3_json, *s3_path; /* meta/txn.h */
+	void (*stats)(void *arg, struct front_stats *ret); /* may be NULL */
+	/* SQL of a Stream Load's headers as a tree for executors: of "SELECT expression" over [{name, type}…]; NULL: there is none. */
+	int (*expression)(void *arg, const char *db, json_t *columns, const char *sql, json_t **ret,
+	                  struct err *err);
+	/* load/commit of rows that are joined with their table first: engine/common/rpc.h's "update". Takes a while. NULL: none is. */
+	int (*update)(void *arg, const json_t *message, int64_t *ret_version, struct err *err);
+	/* Runs it for as long as it takes; out: lines of JSON. NULL: there is no such API. */
+	int (*sql)(void *arg, const struct front_sql *q, struct buf *out, char ret_query_id[33],
+	           struct err *err);
+	/* "bucket/key" has changed; views gets the names of those that follow it, as keys. */
+	void (*event)(void *arg, const char *path, json_t *views);
+	/* A client of another FE; fd is taken over, gone(gone_arg) is to be called at its end. NULL: none is taken. */
+	void (*mysql)(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),
+	              void *gone_arg);
+	void *arg;
+};
+int front_start(const struct front_config *config, struct front **ret, struct err *err);
+/* From now on /api/health says 500, so that load balancers look elsewhere; all else goes on. */
+void front_set_draining(struct front *f);
+/* Ends what runs over HTTP, and takes no more of it: before wire_stop(). */
+void front_end_statements(struct front *f, int64_t ms);
+void front_stop(struct front *f, int64_t grace_ms);
+int front_http_port(const struct front *f);
+int front_rpc_port(const struct front *f);
+
+#endif

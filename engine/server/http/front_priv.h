@@ -1,0 +1,118 @@
+/* What struct front is made of, and its handlers: for the files of engine/server/http only. */
+#ifndef ROOST_ENGINE_FRONT_FRONT_PRIV_H
+#define ROOST_ENGINE_FRONT_FRONT_PRIV_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include <jansson.h>
+
+#include "engine/scheduler/admit/admit.h"
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/server/http/front.h"
+#include "engine/catalog/state/meta.h"
+#include "engine/scheduler/profile/profile.h"
+#include "lib/net/http_push.h"
+#include "lib/net/http_server.h"
+
+enum { FRONT_ROUTES_MAX = 24, FRONT_QUERIES_SHOWN = 200, FRONT_ENDED_SHOWN = 50 };
+enum { FRONT_RESULT_MAX = 64 * 1024 * 1024 };
+
+/* Who asks for the page's data: all, or a user who signed in and sees statements. Also the kinds of http_push. */
+enum front_who { FRONT_ANYBODY, FRONT_SIGNED_IN, FRONT_REFUSED };
+
+enum { FRONT_KEY_BYTES = 16 };
+struct front_keys { /* what lets the page's script watch: it is told one each time it asks for the data */
+	pthread_mutex_t lock;
+	int64_t made_ms;
+	/* By generation (the newest first) and enum front_who. */
+	char text[2][FRONT_REFUSED][2 * FRONT_KEY_BYTES + 1];
+};
+
+struct front_shared { /* a route that the leader answers, wherever it is asked */
+	struct front *front;
+	http_handler handler;
+	bool rpc;
+};
+
+struct front {
+	struct front_config config;
+	struct http_server *http, *rpc;
+	struct http_push *push;
+	struct front_keys keys;
+	struct http_route http_routes[FRONT_ROUTES_MAX], rpc_routes[FRONT_ROUTES_MAX];
+	struct front_shared shared[2 * FRONT_ROUTES_MAX];
+	size_t n_shared;
+	pthread_mutex_t decisions_lock;
+	json_t *decisions; /* newest first */
+
+	int64_t start_ts;
+	atomic_bool draining;
+	atomic_uint next_worker; /* round robin of the redirects */
+	atomic_int statements;   /* that run over HTTP */
+	atomic_bool stopping;
+};
+
+/* http_port */
+void front_health(void *front, struct http_req *r);
+void front_bootstrap(void *front, struct http_req *r);
+enum front_who front_asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user);
+void front_cache_stat(void *front, struct http_req *r);
+bool front_admits_operator(struct front *f, struct http_req *r); /* false: it is answered */
+void front_event(void *front, struct http_req *r);
+void front_cache_invalidate(void *front, struct http_req *r);
+void front_features(void *front, struct http_req *r);
+json_t *front_groups(struct front *f); /* the load of each resource group */
+void front_workload_metrics(struct front *f, struct buf *out);
+void front_metrics(void *front, struct http_req *r);
+void front_load_document(void *front, struct http_req *r);
+void front_drain(void *front, struct http_req *r);
+void front_ui(void *front, struct http_req *r);
+void front_profile(void *front, struct http_req *r);
+/* live.c: what front_ui() answers, pushed to watchers; a key is good for one to two minutes. */
+int front_live_start(struct front *f, struct err *err);
+void front_live(void *front, struct http_req *r);
+void front_live_key(struct front *f, enum front_who who, char out[2 * FRONT_KEY_BYTES + 1]);
+/* only: a user who sees his own queries and no nodes; or NULL. */
+json_t *front_document(struct front *f, enum front_who who, const char *only);
+void front_page(void *front, struct http_req *r);
+void front_sql(void *arg, struct http_req *r);
+extern const struct http_stream front_stream_load;
+extern const struct http_stream front_transaction;
+void front_label_state(void *front, struct http_req *r);
+/* What follows a head that is answered: they are never called. */
+int front_no_piece(void *front, struct http_req *r, void *state, const char *data, size_t len);
+void front_no_end(void *front, struct http_req *r, void *state);
+void front_no_free(void *front, void *state);
+/* 307 to the same path there. */
+void front_go_to(struct http_req *r, const char *host, int port);
+/* An alive worker that takes loads: BEs in turn, a CN where there is no BE; the same one for the same number but 0. */
+bool front_choose_worker(struct front *f, uint64_t together, struct cluster_node *ret);
+/* relay.c */
+void front_at_leader(void *arg, struct http_req *r);
+void front_mysql(void *arg, struct http_req *r);
+/* rpc_port */
+void front_load_begin(void *front, struct http_req *r);
+void front_load_commit(void *front, struct http_req *r);
+void front_load_abort(void *front, struct http_req *r);
+void front_node_draining(void *front, struct http_req *r);
+
+struct front_stats front_get_stats(struct front *f);
+/* Whether the request has a user of the database and his password. *ret_user: whom it names, for the caller to free; NULL:
+ * nobody. */
+/* login.c. 0: *ret_user is the caller's; else the status to answer with, and err says why. */
+int front_login(struct front *f, struct http_req *r, char **ret_user, struct err *err);
+#define FRONT_PEER \
+	"X-Roost-Peer" /* whom a follower passes on; counts with the token in FRONT_RELAY */
+#define FRONT_RELAY "X-Roost-Relay"
+const char *front_peer(const struct front *f, const struct http_req *r);
+char *front_token(const struct front *f); /* "": unreadable; mem_free_secret() */
+bool front_has_token(const struct front *f, const struct http_req *r, const char *header);
+/* decisions.c */
+#define FRONT_DECIDED "X-Roost-Decided" /* texts between | */
+void front_hear_decisions(struct front *f, const struct http_req *r);
+json_t *front_decisions(struct front *f);
+/* Answers with the JSON (stolen). */
+void front_answer(struct http_req *r, int status, json_t *j);
+
+#endif

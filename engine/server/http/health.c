@@ -1,0 +1,31 @@
+#include "engine/server/http/front_priv.h"
+#include "engine/catalog/state/frontends.h"
+#include "lib/data/json.h"
+
+void front_health(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	size_t n = 0, online = 0;
+	autofree struct cluster_node *nodes = cluster_list(f->config.cluster, 1U << META_BE, &n);
+	for (size_t i = 0; i < n; i++)
+		online += nodes[i].alive;
+	bool dropped = meta_is_dropped(f->config.meta);
+	bool draining = atomic_load(&f->draining) || dropped;
+	front_answer(r, draining ? 500 : 200,
+	             json_pack("{s:I, s:I, s:s}", "total_backend_num", (json_int_t)n,
+	                       "online_backend_num", (json_int_t)online, "status",
+	                       dropped    ? "DROPPED"
+	                       : draining ? "SHUTDOWN"
+	                                  : "OK"));
+}
+
+void front_bootstrap(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	front_answer(r, 200,
+	             json_pack("{s:I, s:i, s:i, s:I, s:s, s:s, s:s}", "replayedJournalId",
+	                       (json_int_t)meta_last_applied(f->config.meta), "queryPort",
+	                       f->config.query_port, "rpcPort", front_rpc_port(f), "feStartTime",
+	                       (json_int_t)f->start_ts, "feVersion", f->config.version, "status",
+	                       "OK", "msg", "Success"));
+}

@@ -1,0 +1,52 @@
+/* Who sends a request: a user, from which address, or a node of the cluster. */
+#include <errno.h>
+
+#include "engine/server/http/front_priv.h"
+#include "engine/catalog/state/login.h"
+#include "lib/base/fd.h"
+
+char *front_token(const struct front *f)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT((size_t)64 * 1024);
+	(void)fd_read_file(f->config.token_file, &text, NULL);
+	return str_dup(str_trim((struct str){ buf_cstr(&text), strcspn(buf_cstr(&text), "\n") }));
+}
+
+bool front_has_token(const struct front *f, const struct http_req *r, const char *header)
+{
+	const char *given = http_req_header(r, header);
+	char *token = front_token(f);
+	bool has = *token && str_starts(str_of(given), "Bearer ") &&
+	           str_eq_secret(str_of(given + 7), str_of(token));
+	mem_free_secret(token);
+	return has;
+}
+
+const char *front_peer(const struct front *f, const struct http_req *r)
+{
+	const char *told = http_req_header(r, FRONT_PEER);
+	if (!told)
+		return http_req_peer(r);
+	return front_has_token(f, r, FRONT_RELAY) ? told : "unknown";
+}
+
+int front_login(struct front *f, struct http_req *r, char **ret_user, struct err *err)
+{
+	char *password = NULL, user[META_USER_MAX];
+	autofree char *name = NULL;
+	int rc =
+		http_req_basic(r, &name, &password)
+			? meta_login(f->config.meta, name, password, front_peer(f, r), user, err)
+			: err_set(err, -EACCES, "Access denied: HTTP Basic credentials are needed");
+	mem_free_secret(password);
+	if (rc == 0) {
+		*ret_user = xstrdup(user);
+		return 0;
+	}
+	if (rc == -EAGAIN) {
+		http_answer_header(r, "Retry-After", "1");
+		return 429;
+	}
+	http_answer_header(r, "WWW-Authenticate", "Basic realm=\"roost\"");
+	return 401;
+}

@@ -1,0 +1,122 @@
+#include "engine/scheduler/cache/cache.h"
+#include "engine/server/http/front_priv.h"
+#include "engine/catalog/state/frontends.h"
+#include "lib/net/prom.h"
+
+enum { METRICS_MAX = 1024 * 1024 };
+
+static void one(struct buf *out, const char *name, const char *type, const char *help, double value)
+{
+	prom_family(out, name, type, help);
+	prom_series(out, name, value, NULL);
+}
+
+static void of_queries(struct buf *out, const struct front_stats *s, const struct admit_load *l)
+{
+	one(out, "starrocks_fe_connection_total", "gauge", "Open MySQL connections",
+	    (double)s->connections);
+	one(out, "starrocks_fe_query_total", "counter", "Queries", (double)s->queries);
+	one(out, "starrocks_fe_query_err", "counter", "Queries that failed",
+	    (double)s->query_errors);
+	one(out, "starrocks_fe_query_success", "counter", "Queries that succeeded",
+	    (double)(s->queries - s->query_errors));
+	one(out, "starrocks_fe_unfinished_query", "gauge", "Queries that run or wait",
+	    (double)(l->running + l->pending));
+	one(out, "roost_fe_result_cache_hits_total", "counter",
+	    "Queries answered by a result that was kept", (double)s->kept_results);
+	one(out, "roost_fe_result_cache_bytes", "gauge", "Results that are kept",
+	    (double)s->kept_bytes);
+	prom_family(out, "starrocks_fe_query_latency_ms", "summary", "Latency of queries");
+	prom_series(out, "starrocks_fe_query_latency_ms", l->service_p50_s * 1000, "quantile",
+	            "0.50", NULL);
+	prom_series(out, "starrocks_fe_query_latency_ms", l->service_p95_s * 1000, "quantile",
+	            "0.95", NULL);
+	prom_series(out, "starrocks_fe_query_latency_ms_sum", s->query_seconds * 1000, NULL);
+	prom_series(out, "starrocks_fe_query_latency_ms_count", (double)s->queries, NULL);
+}
+
+static void of_plans(struct buf *out, struct front *f)
+{
+	static const char name[] = "roost_fe_query_fallback_total";
+	autofree struct profile_fallback *all = xcalloc(PROFILE_FALLBACKS_MAX, sizeof(*all));
+	size_t n = profile_fallbacks(f->config.profiles, all);
+	prom_family(out, name, "counter",
+	            "Queries whose plan could not be spread over the nodes, by reason");
+	for (size_t i = 0; i < n; i++)
+		prom_series(out, name, (double)all[i].queries, "reason", all[i].reason, NULL);
+}
+
+static void of_cache(struct buf *out, struct cache_stats s)
+{
+	one(out, "roost_fe_query_cache_capacity_bytes", "gauge", "query_cache_capacity",
+	    (double)s.capacity);
+	one(out, "roost_fe_query_cache_bytes", "gauge", "Partial aggregates that are kept",
+	    (double)s.usage);
+	one(out, "roost_fe_query_cache_lookups_total", "counter",
+	    "Pieces of tables that were looked up", (double)s.lookups);
+	one(out, "roost_fe_query_cache_hits_total", "counter",
+	    "Pieces that did not have to be read", (double)s.hits);
+	one(out, "roost_fe_query_cache_differed_total", "counter",
+	    "Entries that differed when they were computed again", (double)s.differed);
+}
+
+static void of_queue(struct buf *out, struct front *f, const struct admit_load *l)
+{
+	one(out, "starrocks_fe_query_queue_pending", "gauge", "Queries that wait for slots",
+	    (double)l->pending);
+	one(out, "starrocks_fe_query_queue_total", "counter", "Queries that entered the queue",
+	    (double)l->total);
+	one(out, "starrocks_fe_query_queue_timeout", "counter",
+	    "Queries whose pending timeout passed", (double)l->timeouts);
+	one(out, "starrocks_fe_query_queue_rejected", "counter",
+	    "Queries refused because the queue was full", (double)l->rejected);
+	front_workload_metrics(f, out);
+}
+
+static void of_nodes(struct buf *out, struct front *f)
+{
+	static const char *const types[] = { [META_BE] = "be_node_num", [META_CN] = "cn_node_num" };
+	size_t n = 0, total[2] = { 0, 0 }, alive[2] = { 0, 0 }, decommissioned = 0;
+	autofree struct cluster_node *nodes =
+		cluster_list(f->config.cluster, 1U << META_BE | 1U << META_CN, &n);
+	for (size_t i = 0; i < n; i++) {
+		total[nodes[i].role]++;
+		alive[nodes[i].role] += nodes[i].alive;
+		decommissioned += nodes[i].decommissioned;
+	}
+	struct meta_frontend fes[META_FRONTENDS_MAX];
+	size_t n_fes = meta_frontends(f->config.meta, fes), fes_alive = 0;
+	for (size_t i = 0; i < n_fes; i++)
+		fes_alive += fes[i].alive;
+	prom_family(out, "node_info", "gauge", "Nodes by kind and state");
+	prom_series(out, "node_info", (double)n_fes, "type", "fe_node_num", "state", "total", NULL);
+	prom_series(out, "node_info", (double)fes_alive, "type", "fe_node_num", "state", "alive",
+	            NULL);
+	prom_series(out, "node_info", meta_leads(f->config.meta), "type", "is_master", NULL);
+	for (int r = META_BE; r <= META_CN; r++) {
+		prom_series(out, "node_info", (double)total[r], "type", types[r], "state", "total",
+		            NULL);
+		prom_series(out, "node_info", (double)alive[r], "type", types[r], "state", "alive",
+		            NULL);
+	}
+	prom_series(out, "node_info", (double)decommissioned, "type", "be_node_num", "state",
+	            "decommissioned", NULL);
+}
+
+void front_metrics(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	_cleanup_buf_ struct buf out = BUF_INIT(METRICS_MAX);
+	struct admit_load load;
+	struct front_stats stats = front_get_stats(f);
+	admit_get_load(f->config.admit, &load);
+	of_queries(&out, &stats, &load);
+	of_plans(&out, f);
+	of_cache(&out, cache_stats(f->config.cache));
+	of_queue(&out, f, &load);
+	of_nodes(&out, f);
+	one(&out, "starrocks_fe_max_journal_id", "gauge", "Index of the last catalog change",
+	    (double)meta_last_applied(f->config.meta));
+	http_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8",
+	            (struct str){ buf_cstr(&out), out.len });
+}

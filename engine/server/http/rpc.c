@@ -1,0 +1,327 @@
+#include <errno.h>
+
+#include "engine/server/http/front_priv.h"
+#include "engine/catalog/state/rights.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/common/rpc.h"
+#include "engine/common/sqlerr.h"
+#include "lib/base/log.h"
+#include "lib/base/thread.h"
+#include "lib/data/json.h"
+
+enum { STACK_BYTES = 1024 * 1024 }; /* of a thread that runs a statement */
+
+static void refuse(struct http_req *r, int status, const char *code, bool retryable,
+                   const char *message)
+{
+	json_t *j = json_pack("{s:i, s:{s:s, s:s, s:b}}", "v", RPC_VERSION, "error", "code", code,
+	                      "message", message, "retryable", retryable);
+	if (!j) /* a message that is not UTF-8 */
+		j = json_pack("{s:i, s:{s:s, s:s, s:b}}", "v", RPC_VERSION, "error", "code", code,
+		              "message", "refused", "retryable", retryable);
+	front_answer(r, status, j);
+}
+
+/* The body as a message of a version that is spoken here; NULL: answered already. */
+static json_t *message(struct http_req *r)
+{
+	struct err err = ERR_INIT;
+	json_t *j = NULL;
+	if (data_json_parse(http_req_body(r), &j, &err) < 0) {
+		refuse(r, 400, RPC_E_INTERNAL, false, err.msg);
+		return NULL;
+	}
+	int64_t v = data_get_int(j, "v", -1);
+	if (v == RPC_VERSION || v == RPC_VERSION - 1)
+		return j;
+	json_decref(j);
+	autofree char *text =
+		xasprintf("v: %d is spoken here, not %lld", RPC_VERSION, (long long)v);
+	refuse(r, 400, RPC_E_INTERNAL, false, text);
+	return NULL;
+}
+
+static const char *text(const json_t *j, const char *path)
+{
+	const char *t = data_get_str(j, path);
+	return t ? t : "";
+}
+
+/* A statement's fault keeps the statement's words; the rest may go better elsewhere or later. */
+static void refuse_err(struct http_req *r, const struct err *err)
+{
+	switch (sql_err_no(err->code)) {
+	case 1049:
+	case 1146:
+	case 1051:
+		refuse(r, 404, RPC_E_SQL, false, err->msg);
+		return;
+	case 1105:
+		refuse(r, 503, RPC_E_INTERNAL, true, err->msg);
+		return;
+	default:
+		refuse(r, 400, RPC_E_SQL, false, err->msg);
+	}
+}
+
+static bool resolve(void *arg, int64_t node, char *out, size_t size)
+{
+	struct front *f = arg;
+	struct cluster_node n;
+	if (!cluster_node(f->config.cluster, node, &n) || !n.alive)
+		return false;
+	(void)snprintf(out, size, "%s", n.rpc);
+	return true;
+}
+
+static json_t *columns_of(struct meta *m, const json_t *j)
+{
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, text(j, "db"), text(j, "table"));
+	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
+	meta_rdunlock(m);
+	json_t *columns = json_incref(json_object_get(definition, "columns"));
+	json_array_append_new(columns, json_pack("{s:s, s:s}", "name", "__op", "type", "TINYINT"));
+	return columns;
+}
+
+/* Those of the file are texts. */
+static json_t *fields_of(const json_t *names, const json_t *columns)
+{
+	json_t *fields = json_array();
+	DATA_EACH(one, json_array_size(names) ? names : columns)
+		json_array_append_new(
+			fields, json_pack("{s:O, s:s}", "name",
+		                          json_is_string(one) ? one : json_object_get(one, "name"),
+		                          "type", "VARCHAR"));
+	return fields;
+}
+
+/* What the headers say in SQL: for each column its tree, and that of the condition. */
+static int read_expressions(struct front *f, const json_t *j, json_t *answer, struct err *err)
+{
+	const json_t *list = json_object_get(j, "expressions");
+	const char *where = data_get_str(j, "where");
+	size_t i;
+	json_t *one, *trees = json_object(), *tree = NULL;
+	int rc = 0;
+	json_object_set_new(answer, "expressions", trees);
+	if (!json_array_size(list) && !where)
+		return 0;
+	_cleanup_json_ json_t *columns = columns_of(f->config.meta, j),
+			      *fields = fields_of(json_object_get(j, "columns"), columns);
+	if (!f->config.expression)
+		return err_set(err, SQL_ERR(1235), "Expressions in headers are not supported here");
+	json_array_foreach((json_t *)(uintptr_t)list, i, one)
+	{
+		rc = f->config.expression(f->config.arg, text(j, "db"), fields, text(one, "sql"),
+		                          &tree, err);
+		if (rc < 0)
+			return err_wrap(err, "columns: %.100s", text(one, "name"));
+		json_object_set_new(trees, text(one, "name"), tree);
+	}
+	if (where)
+		rc = f->config.expression(f->config.arg, text(j, "db"), columns, where, &tree, err);
+	if (rc < 0)
+		return err_wrap(err, "where");
+	if (where)
+		json_object_set_new(answer, "where", tree);
+	return 0;
+}
+
+/* An AUTO_INCREMENT column says from which number on its rows count; a row is a byte at least. */
+static int give_ids(struct front *f, struct meta_txn_begun *b, int64_t bytes, struct err *err)
+{
+	size_t i;
+	json_t *column;
+	int64_t first = 0;
+	json_array_foreach(b->columns, i, column)
+	{
+		if (!meta_is_auto(text(column, "type"), text(column, "default")))
+			continue;
+		int rc = meta_take_ids(f->config.meta, b->table,
+		                       bytes > 0 && bytes < META_IDS_MAX ? bytes : META_IDS_MAX,
+		                       &first, err);
+		if (rc < 0)
+			return rc;
+		json_object_del(column, "default");
+		json_object_set_new(column, "auto", json_integer(first));
+	}
+	return 0;
+}
+
+void front_load_begin(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *j = message(r);
+	if (!j)
+		return;
+	char user[META_USER_MAX];
+	if (meta_login(f->config.meta, text(j, "user"), text(j, "password"), text(j, "peer"), user,
+	               &err) < 0) {
+		refuse(r, 401, RPC_E_AUTH, false, err.msg);
+		return;
+	}
+	const struct meta_who who = { .user = user };
+	if (!meta_may(f->config.meta, &who, META_ON_ANY, text(j, "db"), text(j, "table"),
+	              META_MAY(INSERT))) {
+		refuse(r, 403, RPC_E_AUTH, false,
+		       "Access denied; you need (at least one of) the INSERT privilege(s) on this "
+		       "table");
+		return;
+	}
+	struct meta_txn_request rq = { .db = text(j, "db"),
+		                       .table = text(j, "table"),
+		                       .label = text(j, "label"),
+		                       .user = user,
+		                       .worker = text(j, "worker"),
+		                       .timeout_ms = data_get_int(j, "timeout_ms", 0),
+		                       .resolve = resolve,
+		                       .resolve_arg = f,
+		                       .s3_json = f->config.s3_json,
+		                       .s3_path = f->config.s3_path };
+	_cleanup_json_ json_t *answer = json_object();
+	if (read_expressions(f, j, answer, &err) < 0) {
+		refuse_err(r, &err);
+		return;
+	}
+	if (data_get_int(j, "txn", 0)) { /* begun before its headers said all */
+		(void)json_object_set_new(answer, "v", json_integer(RPC_VERSION));
+		front_answer(r, 200, TAKE_PTR(answer));
+		return;
+	}
+	_cleanup_meta_txn_ struct meta_txn_begun b;
+	int rc = meta_txn_begin(f->config.meta, &rq, &b, &err);
+	if (rc == 0 && (rc = give_ids(f, &b, data_get_int(j, "bytes", 0), &err)) < 0) {
+		struct err ignored = ERR_INIT;
+		(void)meta_txn_abort(f->config.meta, b.txn, err.msg, &ignored);
+	}
+	if (rc < 0)
+		refuse_err(r, &err);
+	else if (rc == META_TXN_LABEL_EXISTS)
+		front_answer(r, 200,
+		             json_pack("{s:i, s:s, s:s, s:s}", "v", RPC_VERSION, "outcome",
+		                       "label_exists", "label", b.label, "existing", b.existing));
+	else
+		front_answer(r, 200,
+		             json_pack("{s:i, s:I, s:s, s:s, s:O, s:O, s:O, s:O*, s:b}", "v",
+		                       RPC_VERSION, "txn", (json_int_t)b.txn, "label", b.label,
+		                       "query", b.query, "columns", b.columns, "output", b.output,
+		                       "expressions", json_object_get(answer, "expressions"),
+		                       "where", json_object_get(answer, "where"), "updates",
+		                       f->config.update != NULL));
+}
+
+/* A refusal is for good; only a disk's failure may go better the next time. */
+static void refuse_commit(struct http_req *r, const struct err *err)
+{
+	if (err->code <= SQL_ERR(0) || err->code == -ENOSPC || err->code == -EROFS)
+		refuse(r, 409, RPC_E_SQL, false, err->msg);
+	else
+		refuse(r, 503, RPC_E_INTERNAL, true, err->msg);
+}
+
+static void answer_version(struct http_req *r, int64_t version)
+{
+	front_answer(r, 200,
+	             json_pack("{s:i, s:I}", "v", RPC_VERSION, "version", (json_int_t)version));
+}
+
+struct update { /* a commit that takes as long as an INSERT */
+	struct front *front;
+	struct http_req *req;
+	json_t *message;
+};
+
+static void *update_main(void *arg)
+{
+	struct update *u = arg;
+	struct front *f = u->front;
+	struct err err = ERR_INIT;
+	int64_t version = 0;
+	if (f->config.update(f->config.arg, u->message, &version, &err) < 0)
+		refuse_commit(u->req, &err);
+	else
+		answer_version(u->req, version);
+	json_decref(u->message);
+	free(u);
+	atomic_fetch_sub(&f->statements, 1);
+	return NULL;
+}
+
+static void update(struct front *f, struct http_req *r, json_t *message /* taken over */)
+{
+	struct update *u = xcalloc(1, sizeof(*u));
+	*u = (struct update){ f, r, message };
+	atomic_fetch_add(&f->statements, 1);
+	http_hold(r);
+	if (f->config.update && !atomic_load(&f->stopping) &&
+	    thread_detached(update_main, u, STACK_BYTES) == 0)
+		return;
+	refuse(r, 503, RPC_E_INTERNAL, true, "no thread for this load");
+	json_decref(message);
+	free(u);
+	atomic_fetch_sub(&f->statements, 1);
+}
+
+void front_load_commit(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	struct err err = ERR_INIT;
+	int64_t version = 0;
+	_cleanup_json_ json_t *j = message(r);
+	if (!j)
+		return;
+	const json_t *pieces = json_object_get(j, "rowsets");
+	if (!pieces)
+		pieces = json_object_get(j, "objects");
+	int64_t rows = data_get_int(j, "rows", -1), bytes = data_get_int(j, "bytes", -1);
+	if (rows < 0 || bytes < 0 || !json_is_array(pieces)) {
+		refuse(r, 400, RPC_E_INTERNAL, false,
+		       "rows, bytes and rowsets (or objects) are wanted");
+		return;
+	}
+	if (json_object_get(j, "update")) {
+		update(f, r, TAKE_PTR(j));
+		return;
+	}
+	if (meta_txn_commit(f->config.meta, data_get_int(j, "txn", 0), (uint64_t)rows,
+	                    (uint64_t)bytes, pieces, &version, &err) < 0) {
+		refuse_commit(r, &err);
+		return;
+	}
+	answer_version(r, version);
+}
+
+void front_load_abort(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *j = message(r);
+	if (!j)
+		return;
+	(void)meta_txn_abort(f->config.meta, data_get_int(j, "txn", 0), text(j, "reason"), &err);
+	front_answer(r, 200, json_pack("{s:i}", "v", RPC_VERSION));
+}
+
+void front_node_draining(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	struct cluster_node n;
+	_cleanup_json_ json_t *j = message(r);
+	if (!j)
+		return;
+	int64_t id = data_get_int(j, "node_id", 0);
+	bool draining = data_get_bool(j, "draining", true);
+	const char *role = text(j, "role");
+	if (!cluster_node(f->config.cluster, id, &n) ||
+	    strcmp(role, n.role == META_BE ? "be" : "cn") != 0) {
+		refuse(r, 404, RPC_E_INTERNAL, false, "there is no such node");
+		return;
+	}
+	log_info("node=%lld address=%s:%d says draining=%d", (long long)id, n.host,
+	         n.heartbeat_port, draining);
+	cluster_set_draining(f->config.cluster, id, draining);
+	front_answer(r, 200, json_pack("{s:i}", "v", RPC_VERSION));
+}

@@ -1,0 +1,131 @@
+/* StarRocks' HTTP SQL API: POST /api/v1/catalogs/{catalog}[/databases/{db}]/sql. Each statement has a thread of its own while it
+ * runs; what it means is config.sql's business. */
+#include <errno.h>
+
+#include "engine/server/http/front_priv.h"
+#include "engine/catalog/state/external.h"
+#include "engine/catalog/meta/txn.h"
+#include "lib/base/log.h"
+#include "lib/base/thread.h"
+#include "lib/data/json.h"
+
+enum { STATEMENTS_MAX = 64, STACK_BYTES = 1024 * 1024, STOP_STEP_MS = 20 };
+
+struct statement {
+	struct front *front;
+	struct http_req *req;
+	char *user, *db;
+	json_t *request;
+};
+
+static void drop(struct statement *s)
+{
+	free(s->user);
+	free(s->db);
+	json_decref(s->request);
+	free(s);
+}
+
+static void refuse(struct http_req *r, int status, const char *message)
+{
+	front_answer(r, status, json_pack("{s:s, s:s}", "status", "FAILED", "msg", message));
+}
+
+static bool is_gone(void *arg)
+{
+	const struct statement *s = arg;
+	return atomic_load(&s->front->stopping) || http_req_gone(s->req);
+}
+
+static void *run(void *arg)
+{
+	struct statement *s = arg;
+	struct front *f = s->front;
+	struct err err = ERR_INIT;
+	_cleanup_buf_ struct buf out = BUF_INIT(FRONT_RESULT_MAX);
+	char query_id[33] = "";
+	const struct front_sql q = { .user = s->user,
+		                     .peer = front_peer(f, s->req),
+		                     .db = s->db,
+		                     .request = s->request,
+		                     .gone = is_gone,
+		                     .gone_arg = s };
+	int rc = f->config.sql(f->config.arg, &q, &out, query_id, &err);
+	if (*query_id)
+		http_answer_header(s->req, "X-StarRocks-Query-Id", query_id);
+	if (rc < 0)
+		refuse(s->req, 500, err.msg);
+	else
+		http_answer(s->req, 200, "application/x-ndjson; charset=utf-8",
+		            (struct str){ buf_cstr(&out), out.len });
+	drop(s);
+	atomic_fetch_sub(&f->statements, 1);
+	return NULL;
+}
+
+/* "default_catalog/databases/d/sql" or "default_catalog/sql": the database, "" when none is named; NULL: another path. */
+static char *db_of(struct str tail)
+{
+	struct str catalog, word, db = { "", 0 }, extra;
+	if (!str_split(&tail, '/', &catalog) || !str_split(&tail, '/', &word))
+		return NULL;
+	if (str_eqs(word, "databases") &&
+	    (!str_split(&tail, '/', &db) || !str_split(&tail, '/', &word)))
+		return NULL;
+	autofree char *in = str_dup(catalog), *name = str_dup(db);
+	return str_eqs(word, "sql") && !str_split(&tail, '/', &extra) ? meta_db_in(in, name, NULL)
+	                                                              : NULL;
+}
+
+/* A page of somebody else's cannot send JSON in a person's name without asking: browsers allow it for forms only. */
+static bool is_json(const struct http_req *r)
+{
+	const char *type = http_req_header(r, "Content-Type");
+	return type && strncasecmp(type, "application/json", 16) == 0;
+}
+
+void front_sql(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	struct err err = ERR_INIT;
+	autofree char *user = NULL, *db = db_of(http_req_tail(r));
+	_cleanup_json_ json_t *request = NULL;
+	if (!db || !f->config.sql) {
+		refuse(r, 404,
+		       "POST /api/v1/catalogs/{catalog}/databases/{db}/sql is what there is");
+		return;
+	}
+	int denied = front_login(f, r, &user, &err);
+	if (denied) {
+		refuse(r, denied, err.msg);
+	} else if (!is_json(r)) {
+		refuse(r, 415, "Content-Type: application/json is wanted");
+	} else if (data_json_parse(http_req_body(r), &request, &err) < 0 ||
+	           !json_is_object(request)) {
+		refuse(r, 400, err.msg[0] ? err.msg : "a JSON object is wanted");
+	} else if (atomic_fetch_add(&f->statements, 1) >= STATEMENTS_MAX ||
+	           atomic_load(&f->stopping)) {
+		atomic_fetch_sub(&f->statements, 1);
+		http_answer_header(r, "Retry-After", "5");
+		refuse(r, 503, "too many statements run over HTTP");
+	} else {
+		struct statement *s = xcalloc(1, sizeof(*s));
+		*s = (struct statement){ f, r, TAKE_PTR(user), TAKE_PTR(db), TAKE_PTR(request) };
+		http_hold(r);
+		if (thread_detached(run, s, STACK_BYTES) < 0) {
+			refuse(r, 503, "no thread for this statement");
+			atomic_fetch_sub(&f->statements, 1);
+			drop(s);
+		}
+	}
+}
+
+void front_end_statements(struct front *f, int64_t ms)
+{
+	struct deadline by = deadline_in(ms);
+	atomic_store(&f->stopping, true);
+	while (atomic_load(&f->statements) > 0 && !deadline_passed(by))
+		clock_sleep_ms(STOP_STEP_MS);
+	if (atomic_load(&f->statements) > 0)
+		log_warn("%d statements over HTTP do not end", atomic_load(&f->statements));
+}

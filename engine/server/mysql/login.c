@@ -1,0 +1,167 @@
+/* From a user's name to a session: both methods of proving a password, and a certificate. */
+#include <errno.h>
+#include <sys/socket.h>
+
+#include "engine/catalog/state/login.h"
+#include "engine/sql/session/audit.h"
+#include "engine/server/mysql/conn.h"
+#include "engine/server/mysql/handshake.h"
+#include "engine/server/mysql/sha2.h"
+#include "engine/server/mysql/tls.h"
+
+enum { FAST_GOOD = 3, ASK_ALL = 4, WANTS_KEY = 2 }; /* bytes of caching_sha2_password */
+
+/* The killer's thread: the connection's own thread then reads the end of the stream. */
+static void on_kill(void *arg)
+{
+	struct wire_conn *c = arg;
+	(void)shutdown(c->io.fd, SHUT_RD);
+}
+
+/* Sends the packet that was begun, and reads the client's answer: *ret lies in c->in. */
+static int exchange(struct wire_conn *c, struct deadline by, struct str *ret, struct err *err)
+{
+	int rc = wire_end(&c->io, err);
+	if (rc == 0)
+		rc = wire_flush(&c->io, err);
+	if (rc == 0)
+		rc = wire_read(&c->io, by, true, &c->in, err);
+	if (rc == WIRE_CLOSED)
+		return err_set(err, -ECONNRESET, "the client went away during the login");
+	if (rc < 0)
+		return rc;
+	*ret = (struct str){ buf_cstr(&c->in), c->in.len };
+	return 0;
+}
+
+/* The greeting's scramble again, as MySQL does: some clients answer a change of user with no other. */
+static int ask(struct wire_conn *c, const char *method, struct deadline by, struct str *ret,
+               struct err *err)
+{
+	wire_begin(&c->io);
+	wire_put_auth_switch(&c->io.out, method, c->scramble);
+	return exchange(c, by, ret, err);
+}
+
+static char *address_of(const struct wire_conn *c)
+{
+	const char *colon = strrchr(c->peer, ':');
+	return xstrndup(c->peer, colon ? (size_t)(colon - c->peer) : strlen(c->peer));
+}
+
+/* Makes c->session of who has proved it, or 1045. The turn is waited for whatever the answer is, or its time would tell. */
+static int enter(struct wire_conn *c, const char *name, bool good, bool password, struct err *err)
+{
+	enum { PATIENCE_MS = 10000 };
+	autofree char *address = address_of(c);
+	int64_t wait = password ? meta_login_turn(c->server->meta, name, address, PATIENCE_MS) : 0;
+	if (wait > 0)
+		clock_sleep_ms(wait);
+	if (password && wait >= 0)
+		meta_login_tried(c->server->meta, name, address, good);
+	if (!good || wait < 0)
+		sql_audit_refused(c->server, name, c->peer);
+	if (wait < 0)
+		return err_set(err, SQL_ERR(1129), META_LOGIN_SLOWED);
+	if (!good)
+		return err_set(err, SQL_ERR(1045),
+		               "Access denied for user '%s'@'%s' (using password: %s)", name,
+		               address, password ? "YES" : "NO");
+	_cleanup_(sql_session_freep) struct sql_session *session = NULL;
+	int rc = sql_session_new(c->server, c->id, c->user, c->peer, &session, err);
+	if (rc < 0)
+		return rc;
+	sql_session_on_kill(session, on_kill, c);
+	sql_session_free(c->session);
+	c->session = TAKE_PTR(session);
+	return 0;
+}
+
+/* The password itself, sealed by the client with our key. */
+static int ask_password(struct wire_conn *c, struct deadline by, char **ret, struct err *err)
+{
+	struct str answer;
+	wire_begin(&c->io);
+	(void)buf_addle(&c->io.out, 1 | ASK_ALL << 8, 2);
+	int rc = exchange(c, by, &answer, err);
+	if (rc == 0 && answer.len == 1 && answer.p[0] == WANTS_KEY) {
+		autofree char *key = NULL;
+		rc = wire_sha2_key(wire_sha2_of(c->wire), &key, err);
+		if (rc < 0)
+			return rc;
+		wire_begin(&c->io);
+		(void)buf_addle(&c->io.out, 1, 1);
+		(void)buf_adds(&c->io.out, key);
+		rc = exchange(c, by, &answer, err);
+	}
+	if (rc < 0)
+		return rc;
+	/* TLS has sealed it already. */
+	if (c->io.ssl) {
+		*ret = str_dup(answer);
+		return 0;
+	}
+	/* What is not sealed proves nothing. */
+	if (wire_sha2_open(wire_sha2_of(c->wire), c->scramble, answer, ret, err) < 0)
+		*ret = xstrdup("");
+	return 0;
+}
+
+static int login_sha2(struct wire_conn *c, const char *user, const char *hash, bool known,
+                      struct str response, struct deadline by, struct err *err)
+{
+	/* MySQL's library keeps silent until it has a scramble of this method. */
+	int rc = response.len != WIRE_SHA2_LEN ? ask(c, WIRE_SHA2, by, &response, err) : 0;
+	if (rc < 0)
+		return rc;
+	if (response.len == 0 || (response.len == 1 && !response.p[0]))
+		return enter(c, user, known && !hash[0], false, err);
+	/* That it has failed would be told at once, and uncounted: a source that is slowed says the password itself. */
+	autofree char *address = address_of(c);
+	if (known && meta_login_turn(c->server->meta, user, address, 0) == 0 &&
+	    wire_sha2_check(wire_sha2_of(c->wire), user, hash, c->scramble, response)) {
+		wire_begin(&c->io);
+		(void)buf_addle(&c->io.out, 1 | FAST_GOOD << 8, 2);
+		rc = wire_end(&c->io, err);
+		return rc < 0 ? rc : enter(c, user, true, true, err);
+	}
+	autofree char *password = NULL;
+	rc = ask_password(c, by, &password, err);
+	if (rc < 0) {
+		meta_login_tried(c->server->meta, user, address, false);
+		return rc;
+	}
+	char mine[SQL_PASSWORD_HASH_MAX];
+	sql_password_hash(password, mine);
+	bool good = known && hash[0] && str_eq_secret(str_of(mine), str_of(hash));
+	if (good)
+		wire_sha2_learn(wire_sha2_of(c->wire), user, hash, password);
+	mem_free_secret(TAKE_PTR(password));
+	return enter(c, user, good, true, err);
+}
+
+int wire_login(struct wire_conn *c, const char *user, struct str response, bool asked,
+               struct deadline by, struct err *err)
+{
+	char hash[SQL_PASSWORD_HASH_MAX] = "";
+	autofree char *address = address_of(c);
+	meta_login_user(c->server->meta, user, address, c->user);
+	bool known = sql_server_password(c->server, c->user, hash);
+	if (strcmp(hash, META_BY_CERTIFICATE) == 0) {
+		if (wire_tls_proves(&c->io, user))
+			return enter(c, user, true, false, err);
+		known = false;
+	}
+	/* The same work for a user that does not exist. */
+	if (!known)
+		(void)snprintf(hash, sizeof(hash), "*%040d", 0);
+	if (c->only_sha2)
+		return login_sha2(c, user, hash, known, response, by, err);
+	/* A client without attributes that sends nothing means that there is no password, whatever its method. */
+	bool none = !response.len && known && !hash[0] && !(c->caps & WIRE_CAP_CONNECT_ATTRS);
+	int rc = asked || none ? 0 : ask(c, WIRE_NATIVE, by, &response, err);
+	if (rc < 0)
+		return rc;
+	bool good = wire_auth_check(hash, c->scramble, response);
+	return enter(c, user, good && known, response.len != 0, err);
+}

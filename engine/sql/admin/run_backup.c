@@ -1,0 +1,309 @@
+/* BACKUP and RESTORE: which tables, where they will lie, and the job that SHOW tells. The statement waits for it. */
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/scheduler/coord/coord.h"
+#include "engine/catalog/state/stored.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/admin/repository.h"
+#include "lib/data/json.h"
+
+enum { LEASE_MS = 60 * 1000, TIMEOUT_S = 86400 };
+
+struct job {
+	struct sql_session *s;
+	const struct sql_statement *st;
+	struct sql_sink *sink;
+	struct sql_repository repository;
+	struct backup_job work;
+	const char *kind, *db;
+	struct deadline by;
+	atomic_size_t asked, copied;
+	pthread_mutex_t lock; /* of the rest */
+	int64_t until;
+	bool stopped;
+};
+
+static json_t *now(void)
+{
+	char text[CLOCK_RFC3339_MAX];
+	clock_sql(clock_real_ms(), text);
+	return json_string(text);
+}
+
+/* is: stolen. */
+static int tell(struct job *j, enum meta_command command, json_t *is, struct err *err)
+{
+	json_object_set_new(is, "Progress", json_sprintf("%zu files", atomic_load(&j->copied)));
+	return meta_submit(j->work.meta, command,
+	                   json_pack("{s:s, s:s, s:o}", "kind", j->kind, "name", j->db, "is", is),
+	                   NULL, err);
+}
+
+/* Renews the lease as well: without it, what was copied may have been taken for garbage. */
+static bool should_stop(void *arg)
+{
+	struct job *j = arg;
+	struct err err = ERR_INIT;
+	pthread_mutex_lock(&j->lock);
+	int64_t ms = clock_real_ms();
+	j->stopped |= ms > j->until || (j->sink->cancelled && j->sink->cancelled(j->sink));
+	if (!j->stopped && j->until - ms < LEASE_MS * 3 / 4 &&
+	    tell(j, META_REDEFINE, json_pack("{s:I}", "until", (json_int_t)ms + LEASE_MS), &err) ==
+	            0)
+		j->until = ms + LEASE_MS;
+	bool stopped = j->stopped;
+	pthread_mutex_unlock(&j->lock);
+	return stopped;
+}
+
+static int go_on(struct job *j, struct err *err)
+{
+	return should_stop(j) ? err_set(err, SQL_ERR(1317), "Query execution was interrupted") : 0;
+}
+
+static int copy(void *arg, int64_t node, const json_t *message, json_t **ret, struct err *err)
+{
+	struct job *j = arg;
+	size_t n = 0, turn = atomic_fetch_add(&j->asked, 1);
+	autofree struct cluster_node *nodes =
+		cluster_list(j->s->server->cluster, 1U << META_BE | 1U << META_CN, &n);
+	if (go_on(j, err) < 0)
+		return err->code;
+	for (size_t i = 0; i < n; i++) {
+		const struct cluster_node *one = &nodes[(turn + i) % n];
+		if (!one->alive || (node ? one->id != node : one->draining))
+			continue;
+		const struct coord_question q = { one->rpc, "/rpc/v1/copy", message,
+			                          j->by,    should_stop,    j };
+		int rc = coord_ask(j->s->server->coord, &q, ret, err);
+		atomic_fetch_add(&j->copied, rc == 0);
+		return rc;
+	}
+	return node ? err_set(err, SQL_ERR(1105), "backend %lld is not alive", (long long)node)
+	            : err_set(err, SQL_ERR(1105), "no worker is alive");
+}
+
+static int open_job(struct job *j, struct err *err)
+{
+	static const char *const known[] = {
+		"type",       "timeout",     "backup_timestamp", "replication_num",
+		"allow_load", "meta_version"
+	};
+	const struct sql_server *server = j->s->server;
+	_cleanup_json_ json_t *others = json_copy(j->st->payload);
+	const char *timeout = data_get_str(others, "timeout");
+	int64_t seconds = TIMEOUT_S;
+	if (timeout &&
+	    (str_to_i64(str_of(timeout), &seconds) < 0 || seconds < 1 || seconds > INT32_MAX))
+		return err_set(err, SQL_ERR(1064), "timeout: seconds are wanted");
+	for (size_t i = 0; i < ARRAY_LEN(known); i++)
+		(void)json_object_del(others, known[i]);
+	if (json_object_size(others))
+		return err_set(err, SQL_ERR(1064), "Unknown properties: {%.200s}",
+		               json_object_iter_key(json_object_iter(others)));
+	if (strpbrk(j->st->name, "/@") || *j->st->name == '.')
+		return err_set(err, SQL_ERR(1064),
+		               "A snapshot's name has no / or @, and begins with no dot");
+	int rc = sql_repository_open(j->s, j->st->other, &j->repository, err);
+	j->by = deadline_in(1000 * seconds);
+	j->work = (struct backup_job){ server->meta,
+		                       j->repository.place,
+		                       { .s3_json = server->s3_json, .s3_path = server->s3_path },
+		                       j->st->name,
+		                       copy,
+		                       j };
+	return rc;
+}
+
+static void job_clear(struct job *j)
+{
+	sql_repository_clear(&j->repository);
+}
+
+static int begin(struct job *j, const char *state, struct err *err)
+{
+	_cleanup_json_ json_t *last = meta_definition(j->work.meta, j->kind, str_of(j->db));
+	if (meta_job_runs(last))
+		return err_set(err, SQL_ERR(1064),
+		               "Can only run one %s job of a database at same time", j->kind);
+	(void)json_object_del(last, "is");
+	int rc = last ? meta_submit(j->work.meta, META_REDEFINE, json_incref(last), NULL, err) : 0;
+	j->until = clock_real_ms() + LEASE_MS;
+	return rc < 0 ? rc
+	              : tell(j, META_DEFINE,
+	                     json_pack("{s:I, s:s, s:s, s:s, s:s, s:s, s:o}", "until",
+	                               (json_int_t)j->until, "SnapshotName", j->st->name, "Label",
+	                               j->st->name, "DbName", j->db, "State", state, "Status",
+	                               "[OK]", "CreateTime", now()),
+	                     err);
+}
+
+static int end(struct job *j, const json_t *tables, int rc, struct err *err)
+{
+	struct err ignored = ERR_INIT;
+	_cleanup_buf_ struct buf names = BUF_INIT(4096);
+	DATA_EACH(t, tables)
+		(void)buf_addf(&names, "%s[%s.%s]", t_at ? ", " : "", j->db,
+		               data_text(t, "def.name"));
+	(void)tell(j, META_REDEFINE,
+	           json_pack("{s:i, s:s, s:o, s:o, s:o}", "until", 0, "State",
+	                     rc < 0 ? "CANCELLED" : "FINISHED", "Status",
+	                     data_json_string(rc < 0 ? err->msg : "[OK]", "?"), "FinishedTime",
+	                     now(),
+	                     j->st->kind == SQL_STATEMENT_BACKUP ? "BackupObjs" : "RestoreObjs",
+	                     data_json_string(buf_cstr(&names), "?")),
+	           &ignored);
+	return rc < 0 ? rc : j->sink->ok(j->sink, json_array_size(tables), NULL, err);
+}
+
+/* Copies of those that ON names, under the names that it gives. */
+static int choose(const struct job *j, const json_t *all, json_t *chosen, struct err *err)
+{
+	_cleanup_json_ json_t *everything =
+				      json_pack("[{s:s}, {s:s}]", "all", "TABLES", "all", "VIEWS"),
+			      *names = json_array();
+	DATA_EACH(step, j->st->steps ? j->st->steps : everything) {
+		const char *name = data_get_str(step, "name"), *as = data_get_str(step, "as");
+		size_t before = json_array_size(chosen);
+		DATA_EACH(t, all) {
+			const char *own = as ? as : data_text(t, "def.name");
+			if (name ? !data_is(t, "def.name", name)
+			         : !data_is(step, "all",
+			                    data_get(t, "def.view") ? "VIEWS" : "TABLES"))
+				continue;
+			if (data_has(names, own))
+				return err_set(err, SQL_ERR(1066),
+				               "Not unique table/alias: '%.200s'", own);
+			json_t *one = json_deep_copy(t);
+			(void)data_set(one, "def.name", json_string(own));
+			json_array_append_new(names, json_string(own));
+			json_array_append_new(chosen, one);
+		}
+		if (name && json_array_size(chosen) == before)
+			return err_set(err, SQL_ERR(1051), "Unknown table or view '%.200s'", name);
+	}
+	return json_array_size(chosen)
+	               ? 0
+	               : err_set(err, SQL_ERR(1064), "There is no table or view to copy");
+}
+
+/* All at one moment. */
+static int take_tables(struct job *j, json_t *chosen, struct err *err)
+{
+	struct meta *m = j->work.meta;
+	_cleanup_json_ json_t *all = json_array();
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_table *t; (t = meta_next_table(m, j->db, &at));)
+		if (!sql_is_materialized(t))
+			json_array_append_new(all, meta_stored_encode(t));
+	int rc = meta_has_db(m, j->db)
+	                 ? choose(j, all, chosen, err)
+	                 : err_set(err, SQL_ERR(1049), "Unknown database '%s'", j->db);
+	json_array_clear(all); /* it shares values with the catalog */
+	meta_rdunlock(m);
+	DATA_EACH(t, chosen)
+		rc = rc < 0 ? rc
+		            : sql_may(j->s, META_ON_ANY, j->db, data_text(t, "def.name"),
+		                      data_get(t, "def.view") ? META_MAY(SELECT) : META_MAY(EXPORT),
+		                      err);
+	return rc;
+}
+
+int sql_run_backup(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                   struct err *err)
+{
+	_cleanup_(job_clear) struct job j = { s, st, sink, .kind = META_BACKUP,
+		                              .lock = PTHREAD_MUTEX_INITIALIZER };
+	_cleanup_json_ json_t *tables = json_array();
+	int rc = open_job(&j, err);
+	if (rc == 0 && j.repository.read_only)
+		rc = err_set(err, SQL_ERR(1064), "Repository %s is read only", st->other);
+	if (rc == 0)
+		rc = sql_session_resolve(s, st->db, &j.db, err);
+	if (rc == 0)
+		rc = take_tables(&j, tables, err);
+	if (rc == 0)
+		rc = begin(&j, "UPLOADING", err);
+	return rc < 0 ? rc : end(&j, tables, backup_write(&j.work, j.db, tables, err), err);
+}
+
+static int may_restore(struct job *j, const json_t *tables, struct err *err)
+{
+	struct meta *m = j->work.meta;
+	int rc = sql_refuse_system(j->db, err);
+	DATA_EACH(t, tables) {
+		const char *name = data_text(t, "def.name");
+		meta_rdlock(m);
+		bool has_db = meta_has_db(m, j->db), there = meta_table(m, j->db, name);
+		meta_rdunlock(m);
+		if (rc == 0)
+			rc = has_db ? sql_may(j->s, META_ON_DATABASE, j->db, NULL,
+			                      META_MAY(CREATE_TABLE), err)
+			            : sql_may(j->s, META_ON_CATALOG, NULL, NULL,
+			                      META_MAY(CREATE_DATABASE), err);
+		if (rc == 0 && there)
+			rc = sql_may(j->s, META_ON_ANY, j->db, name, META_MAY(DROP), err);
+	}
+	return rc;
+}
+
+/* Its database, ids and backends in this cluster. */
+static int settle(struct job *j, json_t *t, struct err *err)
+{
+	json_t *def = json_object_get(t, "def"), *tablets = json_object_get(t, "tablets");
+	_cleanup_json_ json_t *ids = NULL;
+	if (data_is(def, "view.db", data_text(def, "db")))
+		(void)data_set(def, "view.db", json_string(j->db));
+	json_object_set_new(def, "db", json_string(j->db));
+	int rc = json_array_size(tablets) ? sql_place_restored(j->s, def, j->st->payload, err) : 0;
+	if (rc == 0)
+		rc = meta_submit(j->work.meta, META_RESERVE_IDS,
+		                 json_pack("{s:i}", "n", 1 + (int)json_array_size(tablets)), &ids,
+		                 err);
+	int64_t id = data_get_int(ids, "from", 0);
+	json_object_set_new(t, "id", json_integer(id));
+	DATA_EACH(tablet, tablets) {
+		json_object_set_new(tablet, "id", json_integer(++id));
+		json_object_set(tablet, "replicas",
+		                json_array_get(json_object_get(def, "replicas"), tablet_at));
+	}
+	return rc;
+}
+
+int sql_run_restore(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	_cleanup_(job_clear) struct job j = { s, st, sink, .kind = META_RESTORE,
+		                              .lock = PTHREAD_MUTEX_INITIALIZER };
+	_cleanup_json_ json_t *tables = json_array(), *snapshot = NULL;
+	int rc = open_job(&j, err);
+	if (rc == 0)
+		rc = backup_read(&j.work, data_get_str(st->payload, "backup_timestamp"), &snapshot,
+		                 err);
+	j.db = st->db ? st->db : data_text(snapshot, "db");
+	if (rc == 0 && st->other_db && !data_is(snapshot, "db", st->other_db))
+		rc = err_set(err, SQL_ERR(1049), "The snapshot is of the database '%.200s'",
+		             data_text(snapshot, "db"));
+	if (rc == 0)
+		rc = choose(&j, json_object_get(snapshot, "tables"), tables, err);
+	if (rc == 0)
+		rc = may_restore(&j, tables, err);
+	DATA_EACH(t, tables)
+		rc = rc < 0 ? rc : settle(&j, t, err);
+	if (rc < 0 || (rc = begin(&j, "DOWNLOADING", err)) < 0)
+		return rc;
+	rc = backup_bring(&j.work, snapshot, tables, err);
+	if (rc == 0)
+		rc = go_on(&j, err);
+	if (rc == 0)
+		rc = sql_session_submit(s, META_RESTORE_TABLES,
+		                        json_pack("{s:O, s:I}", "tables", tables, "ts",
+		                                  (json_int_t)clock_real_ms()),
+		                        err);
+	return end(&j, tables, rc, err);
+}

@@ -1,0 +1,101 @@
+/* SUBMIT TASK, DROP TASK, CREATE TEMPORARY DATABASE. */
+#include "engine/sql/session/may.h"
+#include "engine/sql/result/rows.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/jobs/tasks.h"
+#include "lib/data/json.h"
+
+static json_int_t expiry(const struct sql_statement *st)
+{
+	return clock_real_ms() + 1000 * (st->number ? st->number : SQL_TASK_TTL_S);
+}
+
+static json_t *saved(const struct map *variables)
+{
+	_cleanup_json_ json_t *all = json_object();
+	const char *name;
+	void *text;
+	for (size_t at = 0; map_next(variables, &at, &name, &text);)
+		if (json_object_set_new(all, name, json_string(text)) < 0)
+			return NULL;
+	return TAKE_PTR(all);
+}
+
+/* Rights are asked for again when it runs. */
+static int check_step(struct sql_session *s, const char *sql, struct err *err)
+{
+	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
+	int rc = sql_statement_parse(str_of(sql), s->db, &st, err);
+	if (rc < 0)
+		return rc;
+	if (st->kind != SQL_STATEMENT_INSERT &&
+	    (!st->create || !st->create->query.p || st->create->refresh))
+		return err_set(err, SQL_ERR(1064),
+		               "A step of a task is INSERT or CREATE TABLE ... AS");
+	return sql_may_run(s, st, err);
+}
+
+int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                   struct err *err)
+{
+	__attribute__((cleanup(sql_rows_free))) struct sql_rows rows = { 0 };
+	autofree char *name = st->name ? xstrdup(st->name)
+	                               : xasprintf("task-%s", sql_session_context(s).query_id);
+	DATA_EACH(step, st->steps)
+		if (check_step(s, json_string_value(step), err) < 0)
+			return err->code;
+	json_t *is = json_pack("{s:s, s:I, s:O*, s:s, s:o, s:o, s:O, s:s, s:I, s:I}", "user",
+	                       s->user, "made", (json_int_t)s->made, "roles", s->roles, "db", s->db,
+	                       "variables", saved(s->variables), "user_variables",
+	                       saved(s->user_variables), "steps", st->steps, "state", "PENDING",
+	                       "created", (json_int_t)clock_real_ms(), "expires", expiry(st));
+	int rc = sql_session_submit(
+		s, META_DEFINE,
+		json_pack("{s:s, s:s, s:o}", "kind", SQL_TASK, "name", name, "is", is), err);
+	sql_rows_init(&rows, "TaskName,Status");
+	sql_rows_add(&rows, name);
+	sql_rows_add(&rows, "SUBMITTED");
+	return rc < 0 ? rc : sql_rows_send(&rows, sink, err);
+}
+
+int sql_run_drop_task(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                      struct err *err)
+{
+	_cleanup_json_ json_t *d = meta_definition(s->server->meta, SQL_TASK, str_of(st->name));
+	json_int_t id =
+		sql_is_operator(s) || sql_task_is_own(s, d) ? data_get_int(d, "id", -1) : -1;
+	int rc = sql_session_submit(s, META_REDEFINE,
+	                            json_pack("{s:s, s:s, s:I, s:b}", "kind", SQL_TASK, "name",
+	                                      st->name, "id", id, "if_exists", st->if_exists),
+	                            err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}
+
+int sql_run_temporary(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                      struct err *err)
+{
+	_cleanup_json_ json_t *made = NULL, *db = json_pack("{s:s}", "name", st->name);
+	int rc = sql_may(s, META_ON_CATALOG, NULL, NULL, META_MAY(CREATE_DATABASE), err);
+	if (rc < 0 || (rc = sql_refuse_system(st->name, err)) < 0 ||
+	    (rc = meta_submit(s->server->meta, META_CREATE_DATABASE,
+	                      db ? json_incref(db) : json_object(), &made, err)) < 0)
+		return rc;
+	json_int_t id = data_get_int(made, "id", 0);
+	rc = sql_session_submit(s, META_DEFINE,
+	                        json_pack("{s:s, s:o, s:{s:s, s:I, s:I}}", "kind", SQL_TEMPORARY,
+	                                  "name", json_sprintf("%lld", id), "is", "db", st->name,
+	                                  "db_id", id, "expires", expiry(st)),
+	                        err);
+	if (rc == 0 && strcmp(s->user, "root") != 0)
+		rc = sql_session_submit(
+			s, META_GRANT,
+			json_pack("{s:s, s:[{s:s, s:s, s:[s,s]}, {s:s, s:s, s:[s,s,s,s,s,s]}]}",
+		                  "to", s->user, "rights", "on", "DATABASE", "db", st->name, "may",
+		                  "CREATE TABLE", "DROP", "on", "TABLE", "db", st->name, "may",
+		                  "SELECT", "INSERT", "UPDATE", "DELETE", "ALTER", "DROP"),
+			err);
+	if (rc < 0)
+		(void)sql_session_submit(s, META_DROP_DATABASE, json_incref(db),
+		                         &(struct err)ERR_INIT);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}

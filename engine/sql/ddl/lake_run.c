@@ -1,0 +1,147 @@
+/* External catalogs are made, and their databases and tables. */
+#include <errno.h>
+
+#include "engine/sql/query/lake.h"
+#include "engine/sql/session/may.h"
+#include "lib/data/json.h"
+
+enum { NAME_LONGEST = 64 };
+
+static int check_catalog(struct sql_session *s, const struct sql_statement *st, struct err *err)
+{
+	_cleanup_json_ json_t *old =
+		st->command == META_REDEFINE
+			? meta_definition(s->server->meta, META_CATALOG, str_of(st->name))
+			: NULL;
+	_cleanup_json_ json_t *properties = json_deep_copy(data_get(st->payload, "is.properties"));
+	_cleanup_metastore_ struct metastore m = { .properties = properties, .err = err };
+	if (strlen(st->name) > NAME_LONGEST || strchr(st->name, '.') ||
+	    strcasecmp(st->name, META_DEFAULT_CATALOG) == 0)
+		return err_set(err, SQL_ERR(1064),
+		               "An external catalog's name has at most %d bytes and no dot, and is "
+		               "not default_catalog",
+		               NAME_LONGEST);
+	(void)json_object_update_missing(properties, data_get(old, "is.properties"));
+	return (old || st->command == META_DEFINE) && metastore_open(&m) < 0
+	               ? err_set(err, SQL_ERR(1064), "Catalog %s: %s", st->name, err->msg)
+	               : 0;
+}
+
+int sql_run_catalog(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	autofree char *db = meta_db_in(st->name, "", NULL);
+	bool defines = json_object_get(st->payload, "is");
+	int rc = st->command == META_REDEFINE
+	                 ? sql_may(s, META_ON_CATALOG, db, NULL, META_MAY(DROP), err)
+	                 : 0;
+	if (rc == 0 && defines)
+		rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(CREATE_EXTERNAL_CATALOG), err);
+	if (rc == 0 && defines)
+		rc = check_catalog(s, st, err);
+	if (rc == 0)
+		rc = sql_session_submit(s, st->command, json_incref(st->payload), err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}
+
+/* Glue would drop its tables with it. */
+static int drop_database(struct metastore *m, const char *db)
+{
+	_cleanup_json_ json_t *tables = json_array();
+	int rc = m->kind->tables(m, db, tables);
+	if (rc == 0 && json_array_size(tables))
+		return err_set(m->err, -ENOTEMPTY, "the database %s is not empty", db);
+	return rc < 0 ? rc : m->kind->drop_database(m, db);
+}
+
+static int create_table(struct sql_session *s, const struct sql_statement *st,
+                        struct sql_external *x, uint64_t *ret_rows, struct err *err)
+{
+	struct sql_create_table *c = st->create;
+	const struct sql_query_context cx = sql_session_context(s);
+	const struct lake_name name = sql_external_name(x);
+	_cleanup_json_ json_t *described = NULL, *columns = json_array(), *there = NULL;
+	if (!c || c->refresh || strcmp(c->keys_type, "DUPLICATE") != 0 ||
+	    strcasecmp(data_text(x->m.properties, "type"), "hive") == 0)
+		return err_set(err, SQL_ERR(1235),
+		               "Only plain tables of Iceberg catalogs are made: no LIKE, keys, "
+		               "materialized views or Hive tables");
+	if (x->m.kind->table(&x->m, name.db, name.table, &there) == 0)
+		return st->if_exists ? 0
+		                     : err_set(err, SQL_ERR(1050), "Table '%s' already exists",
+		                               name.table);
+	if (c->query.p &&
+	    (sql_query_describe(&cx, c->query, NULL, NULL, &described, NULL, err) < 0 ||
+	     sql_create_table_columns(c, described, err) < 0))
+		return err->code;
+	for (size_t i = 0; i < c->columns.n; i++) {
+		if (c->columns.v[i].default_text)
+			return err_set(err, SQL_ERR(1235),
+			               "Columns of Iceberg tables have no DEFAULT: %s",
+			               c->columns.v[i].name);
+		json_array_append_new(columns, sql_column_json(&c->columns.v[i], false));
+	}
+	json_object_set_new(c->properties, "comment", json_string(c->comment));
+	int rc = sql_external_result(
+		x, lake_create(&x->m, &name, columns, c->transforms, c->properties));
+	if (rc < 0 || !c->query.p)
+		return rc;
+	rc = sql_query_insert(
+		&cx, &(struct sql_insert){ .db = x->db, .table = x->name, .query = c->query },
+		ret_rows, err);
+	struct err why = *err;
+	x->m.wait.by = deadline_in(LAKE_ASK_MS);
+	if (rc < 0) /* a table that could not be filled is none */
+		(void)x->m.kind->drop_table(&x->m, name.db, name.table);
+	*err = why;
+	return rc;
+}
+
+static int change(const struct sql_statement *st, struct metastore *m, const struct lake_name *name)
+{
+	_cleanup_json_ json_t *table = NULL;
+	switch (st->kind) {
+	case SQL_STATEMENT_CREATE_DATABASE:
+		return m->kind->create_database(m, name->db, data_text(st->payload, "location"));
+	case SQL_STATEMENT_DROP_DATABASE:
+		return drop_database(m, name->db);
+	case SQL_STATEMENT_REFRESH:
+		return m->kind->table(m, name->db, name->table, &table);
+	default:
+		if (st->kind == SQL_STATEMENT_DROP_TABLE && !st->materialized)
+			return m->kind->drop_table(m, name->db, name->table);
+		return err_set(m->err, -ENOTSUP,
+		               "this statement is not supported in an external catalog: SELECT, "
+		               "INSERT INTO, CREATE and DROP TABLE are");
+	}
+}
+
+int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                 struct err *err)
+{
+	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
+	bool of_db = st->kind == SQL_STATEMENT_CREATE_DATABASE ||
+	             st->kind == SQL_STATEMENT_DROP_DATABASE;
+	bool of_table = (st->kind >= SQL_STATEMENT_UPDATE && st->kind <= SQL_STATEMENT_REFRESH) ||
+	                st->kind == SQL_STATEMENT_ANALYZE;
+	const char *db = of_db ? st->name : !of_table ? NULL : st->db ? st->db : s->db;
+	uint64_t rows = 0;
+	if (!meta_is_external(db))
+		return SQL_NOT_MINE;
+	int rc = sql_external_visit(s->server, db, of_db ? NULL : st->name, &x, err);
+	if (rc < 0)
+		return rc;
+	const struct lake_name name = sql_external_name(x);
+	if (st->kind == SQL_STATEMENT_CREATE_TABLE) {
+		rc = create_table(s, st, x, &rows, err);
+	} else {
+		rc = change(st, &x->m, &name);
+		rc = st->if_exists && rc == (st->kind == SQL_STATEMENT_CREATE_DATABASE ? -EEXIST
+		                                                                       : -ENOENT)
+		             ? 0
+		             : sql_external_result(x, rc);
+	}
+	if (name.table)
+		lake_forget(s->server->lake, lake_id(&name));
+	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
+}

@@ -1,0 +1,104 @@
+#include "engine/sql/ddl/placement.h"
+
+#include <string.h>
+
+#include "engine/common/sqlerr.h"
+#include "lib/data/json.h"
+
+/* For each bucket the least loaded backends, each at most once. */
+static json_t *least_loaded(struct cluster_node *nodes, size_t n, int64_t buckets, int64_t replicas)
+{
+	json_t *places = json_array();
+	autofree bool *used = xcalloc(n + 1, sizeof(*used));
+	for (int64_t b = 0; b < buckets; b++) {
+		json_t *list = json_array();
+		memset(used, 0, n * sizeof(*used));
+		for (int64_t r = 0; r < replicas; r++) {
+			size_t best = n;
+			for (size_t i = 0; i < n; i++) {
+				if (!used[i] &&
+				    (best == n || nodes[i].tablets < nodes[best].tablets))
+					best = i;
+			}
+			used[best] = true;
+			nodes[best].tablets++;
+			json_array_append_new(list, json_integer(nodes[best].id));
+		}
+		json_array_append_new(places, list);
+	}
+	return places;
+}
+
+/* Backends in turn: the same for every table with as many buckets, so that equal buckets of two tables meet. */
+static json_t *in_turn(const struct cluster_node *nodes, size_t n, int64_t buckets,
+                       int64_t replicas)
+{
+	json_t *places = json_array();
+	for (int64_t b = 0; b < buckets; b++) {
+		json_t *list = json_array();
+		for (int64_t r = 0; r < replicas; r++)
+			json_array_append_new(list, json_integer(nodes[(size_t)(b + r) % n].id));
+		json_array_append_new(places, list);
+	}
+	return places;
+}
+
+static json_t *same_as(const struct meta_table *t)
+{
+	json_t *places = json_array();
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		json_t *list = json_array();
+		for (size_t r = 0; r < t->tablets[i].n_replicas; r++)
+			json_array_append_new(list, json_integer(t->tablets[i].replicas[r]));
+		json_array_append_new(places, list);
+	}
+	return places;
+}
+
+/* StarRocks' words. */
+static int check_group(const struct sql_placement *p, const struct meta_table *t, struct err *err)
+{
+	if (t->buckets != p->buckets)
+		return err_set(err, SQL_ERR(1064),
+		               "Colocate tables must have same bucket num: %lld should be %d",
+		               (long long)p->buckets, t->buckets);
+	if (t->replication_num != p->replicas)
+		return err_set(err, SQL_ERR(1064),
+		               "Colocate tables must have same replication num: %lld should be %d",
+		               (long long)p->replicas, t->replication_num);
+	if (t->n_distribution != p->n_distribution)
+		return err_set(
+			err, SQL_ERR(1064),
+			"Colocate tables distribution columns size must be same: %zu should be "
+			"%zu",
+			p->n_distribution, t->n_distribution);
+	return 0;
+}
+
+int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct cluster_node *nodes,
+                      size_t n, json_t **ret, struct err *err)
+{
+	*ret = NULL;
+	int rc = 0;
+	meta_rdlock(m);
+	const struct meta_table *t;
+	size_t at = 0;
+	while (p->group && rc == 0 && !*ret && (t = meta_next_table(m, p->db, &at))) {
+		const char *group = data_get_str(t->properties, "colocate_with");
+		if (!group || strcmp(group, p->group) != 0)
+			continue;
+		rc = check_group(p, t, err);
+		if (rc == 0)
+			*ret = same_as(t);
+	}
+	meta_rdunlock(m);
+	if (rc == 0 && !*ret && (uint64_t)p->replicas > n)
+		return err_set(err, SQL_ERR(1064),
+		               "replication_num is %lld, and %zu backends are alive",
+		               (long long)p->replicas, n);
+	if (rc == 0 && !*ret)
+		*ret = n && p->buckets >= (int64_t)n
+		               ? in_turn(nodes, n, p->buckets, p->replicas)
+		               : least_loaded(nodes, n, p->buckets, p->replicas);
+	return rc;
+}

@@ -1,0 +1,25 @@
+/* On which backends a new table's buckets lie; sql/'s own.
+ *
+ * Tables with as many buckets lie alike, as far as backends did not change between them; those with the same
+ * `colocate_with` always do, so that joins by their distribution columns move no rows. A table with fewer buckets than
+ * there are backends goes to the least loaded.
+ * Thread: any. Errors: SQL_ERR(1064) for a table that does not fit its group, in StarRocks' words. */
+#ifndef ROOST_ENGINE_SQL_PLACEMENT_H
+#define ROOST_ENGINE_SQL_PLACEMENT_H
+
+#include <jansson.h>
+
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/catalog/state/meta.h"
+
+struct sql_placement {
+	const char *db, *group; /* colocate_with, or NULL */
+	int64_t buckets, replicas;
+	size_t n_distribution;
+};
+
+/* nodes: who may take tablets, by id; their tablets are counted up. *ret: the node ids of each bucket's replicas. */
+int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct cluster_node *nodes,
+                      size_t n, json_t **ret, struct err *err);
+
+#endif

@@ -1,0 +1,387 @@
+/* ALTER TABLE: which type may become which, and what the rows that are there get in a new column. The catalog does the
+ * rest (catalog/state/apply_alter.c). */
+#include <string.h>
+
+#include "engine/common/exchange/format.h"
+#include "engine/common/exec/exec.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/sql/query/expression.h"
+#include "engine/sql/ddl/fields.h"
+#include "engine/sql/ddl/indexes.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/session/run.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+
+enum { TRIES = 10 };
+
+struct alter {
+	struct sql_session *s;
+	const char *db, *name;
+	struct sql_sink *sink; /* the client's, asked whether it still waits */
+	json_t *steps;
+	int64_t replicas; /* 0: as before */
+	int64_t seen;     /* the table's version whose texts were looked at; 0: none were */
+	struct buf look;  /* conditions that no row may meet */
+	struct err *err;
+};
+
+/* == new columns ============================================================================================= */
+/* What MySQL gives to rows that are there when nothing is said. */
+static const char *zero_of(const char *type)
+{
+	static const char *const none[] = { "DATE", "TIMESTAMP" };
+	for (size_t i = 0; i < ARRAY_LEN(none); i++) {
+		if (strcmp(type, none[i]) == 0)
+			return NULL;
+	}
+	if (str_ends(str_of(type), "[]"))
+		return "[]";
+	return strcmp(type, "VARCHAR") == 0 || strcmp(type, "BLOB") == 0 ? "" : "0";
+}
+
+/* A text that is none of the type's values would fail every query. */
+static int check_value(struct alter *a, const char *column, const char *type, const char *text)
+{
+	struct err why = ERR_INIT;
+	autofree char *answer = NULL;
+	_cleanup_json_ json_t *none = json_array();
+	_cleanup_buf_ struct buf sql = BUF_INIT((size_t)64 * 1024);
+	(void)buf_adds(&sql, "SELECT CAST(CAST('");
+	for (const char *c = text; *c; c++)
+		(void)buf_addf(&sql, "%s%c", *c == '\'' ? "'" : "", *c);
+	(void)buf_addf(&sql, "' AS %s) AS VARCHAR)", type);
+	if (exec_count(a->s->server->parser, none, buf_cstr(&sql), &answer, &why) == 0)
+		return 0;
+	return err_set(a->err, SQL_ERR(1067), "Invalid default value for '%.200s'", column);
+}
+
+static int complete_add(struct alter *a, json_t *step)
+{
+	const json_t *column = json_object_get(step, "column");
+	const char *name = data_get_str(column, "name"), *type = data_get_str(column, "type");
+	const char *fill = data_get_str(column, "default");
+	char now[CLOCK_RFC3339_MAX];
+	if (meta_is_auto(type, fill))
+		return err_set(
+			a->err, SQL_ERR(1064),
+			"Can not add a AUTO_INCREMENT column '%.200s' to a table that is there",
+			name);
+	if (fill && strcmp(fill, "CURRENT_TIMESTAMP") == 0) {
+		clock_sql(clock_real_ms(), now);
+		fill = now;
+	}
+	if (!fill && !data_get_bool(column, "nullable", true)) {
+		fill = zero_of(type);
+		if (!fill)
+			return err_set(a->err, SQL_ERR(1364),
+			               "Field '%.200s' doesn't have a default value for the rows "
+			               "that are there",
+			               name);
+	}
+	if (!fill)
+		return 0;
+	json_object_set_new(step, "fill", json_string(fill));
+	return strcmp(type, "VARCHAR") == 0 ? 0 : check_value(a, name, type, fill);
+}
+
+/* == other types ============================================================================================= */
+static int whole_digits(const char *type)
+{
+	static const struct {
+		const char *type;
+		int digits;
+	} known[] = { { "BOOLEAN", 1 },  { "TINYINT", 3 }, { "SMALLINT", 5 },
+		      { "INTEGER", 10 }, { "BIGINT", 19 }, { "HUGEINT", 39 } };
+	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+		if (strcmp(known[i].type, type) == 0)
+			return known[i].digits;
+	}
+	return 0;
+}
+
+/* Whether every value of one type is one of the other. */
+static bool holds(const struct xchg_column *from, const char *from_name,
+                  const struct xchg_column *to, const char *to_name)
+{
+	int digits = whole_digits(from_name), room = whole_digits(to_name);
+	if (to->type == XCHG_VARCHAR)
+		return from->type != XCHG_BLOB;
+	if (to->type == XCHG_DOUBLE)
+		return digits || from->type == XCHG_FLOAT || from->type == XCHG_DECIMAL;
+	if (to->type == XCHG_FLOAT)
+		return digits && digits <= 5;
+	if (to->type == XCHG_DECIMAL && from->type == XCHG_DECIMAL)
+		return to->scale >= from->scale &&
+		       to->precision - to->scale >= from->precision - from->scale;
+	if (to->type == XCHG_DECIMAL)
+		return digits && digits <= (int)to->precision - (int)to->scale;
+	if (to->type == XCHG_TIMESTAMP || to->type == XCHG_DATE)
+		return from->type == XCHG_DATE || from->type == XCHG_TIMESTAMP;
+	return digits && digits <= room;
+}
+
+/* The texts that are a value of the type beyond doubt. */
+static const char *pattern_of(const struct xchg_column *to, const char *to_name)
+{
+	int digits = whole_digits(to_name);
+	if (to->type == XCHG_DATE)
+		return "^[0-9]{4}-[0-9]{2}-[0-9]{2}$";
+	if (to->type == XCHG_TIMESTAMP)
+		return "^[0-9]{4}-[0-9]{2}-[0-9]{2}( [0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,6})?)?$";
+	if (to->type == XCHG_DOUBLE || to->type == XCHG_FLOAT)
+		return "^[+-]?[0-9]{1,30}([.][0-9]{1,30})?$";
+	return digits == 3    ? "^[+-]?[0-9]{1,2}$"
+	       : digits == 5  ? "^[+-]?[0-9]{1,4}$"
+	       : digits == 10 ? "^[+-]?[0-9]{1,9}$"
+	       : digits == 19 ? "^[+-]?[0-9]{1,18}$"
+	       : digits == 39 ? "^[+-]?[0-9]{1,38}$"
+	                      : NULL;
+}
+
+static int change_type(struct alter *a, const struct meta_column *old, const json_t *column)
+{
+	struct xchg_column from = { 0 }, to = { 0 };
+	const char *type = data_get_str(column, "type"), *shown = data_get_str(column, "declared");
+	if (xchg_type_parse(old->type, &from, a->err) < 0 || xchg_type_parse(type, &to, a->err) < 0)
+		return a->err->code = SQL_ERR(1064);
+	if (holds(&from, old->type, &to, type))
+		return 0;
+	const char *pattern = from.type == XCHG_VARCHAR ? pattern_of(&to, type) : NULL;
+	if (!pattern)
+		return err_set(a->err, SQL_ERR(1064), "Can not change %s to %s", old->declared,
+		               shown);
+	(void)buf_adds(&a->look, a->look.len ? " OR " : "");
+	(void)buf_addf(&a->look, "(`%s` IS NOT NULL AND (NOT `%s` REGEXP '%s'", old->name,
+	               old->name, pattern);
+	if (to.type == XCHG_DATE || to.type == XCHG_TIMESTAMP)
+		(void)buf_addf(&a->look, " OR CAST(`%s` AS %s) IS NULL", old->name, shown);
+	(void)buf_adds(&a->look, "))");
+	return 0;
+}
+
+/* Under meta's lock. What the statement does not say stays as it is, but for DEFAULT. */
+static int complete_modify(struct alter *a, const struct meta_table *t, json_t *step)
+{
+	json_t *column = json_object_get(step, "column");
+	const char *name = data_get_str(column, "name"), *shown = data_get_str(column, "declared");
+	const struct meta_column *old = meta_table_column(t, name);
+	if (!old)
+		return err_set(a->err, SQL_ERR(1091), "Column does not exists: %.200s", name);
+	json_object_set_new(step, "was", json_string(old->type));
+	json_object_set_new(column, "key", json_boolean(old->key));
+	if (old->comment && !json_object_get(column, "comment"))
+		json_object_set_new(column, "comment", json_string(old->comment));
+	if (old->generated)
+		return 0;
+	if (old->nullable && !data_get_bool(column, "nullable", true))
+		return err_set(a->err, SQL_ERR(1064),
+		               "Can not change from nullable to non-nullable column: '%.200s'",
+		               name);
+	int64_t before = xchg_text_max(old->declared), now = xchg_text_max(shown);
+	if (strcmp(old->type, data_get_str(column, "type")) == 0)
+		return now && (!before || now < before)
+		               ? err_set(a->err, SQL_ERR(1064),
+		                         "Cannot shorten string length: %s "
+		                         "to %s",
+		                         old->declared, shown)
+		               : 0;
+	for (size_t i = 0; i < t->n_distribution; i++) {
+		if (strcmp(t->distribution[i], old->name) == 0)
+			return err_set(a->err, SQL_ERR(1064),
+			               "Can not modify distribution column[%s]", old->name);
+	}
+	return change_type(a, old, column);
+}
+
+/* == the statement =========================================================================================== */
+static int complete_steps(struct alter *a)
+{
+	size_t i;
+	json_t *step;
+	int rc = 0;
+	_cleanup_meta_rdunlock_ struct meta *locked = a->s->server->meta;
+	meta_rdlock(a->s->server->meta);
+	const struct meta_table *t = sql_show_find(a->s, a->db, a->name, a->err);
+	if (!t)
+		return a->err->code;
+	buf_reset(&a->look);
+	json_array_foreach(a->steps, i, step)
+	{
+		const char *what = data_get_str(step, "do");
+		DATA_EACH(name, json_object_get(step, "order"))
+			if (!meta_table_column(t, json_string_value(name)))
+				rc = err_set(a->err, SQL_ERR(1091),
+				             "Column does not exists: %.200s",
+				             json_string_value(name));
+		if (rc == 0 && strcmp(what, "modify") == 0)
+			rc = json_object_get(step, "field") ? sql_field_step(t, step, a->err)
+			                                    : complete_modify(a, t, step);
+		else if (rc == 0 && data_get_bool(step, "index", false))
+			rc = sql_check_index(t, json_object_get(step, "properties"), a->err);
+	}
+	a->seen = a->look.len ? t->version : 0;
+	return rc;
+}
+
+/* Every text that is there must be a value of its new type. */
+static int look_at_rows(struct alter *a)
+{
+	int64_t n = 0;
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	(void)buf_addf(&text, "SELECT count(*) FROM default_catalog.`%s`.`%s` WHERE %s", a->db,
+	               a->name, buf_cstr(&a->look));
+	int rc =
+		sql_run_count(a->s, (struct str){ buf_cstr(&text), text.len }, a->sink, &n, a->err);
+	if (rc == 0 && n)
+		return err_set(a->err, SQL_ERR(1292),
+		               "%lld rows hold a text that is no value of the new type",
+		               (long long)n);
+	return rc;
+}
+
+static int complete_set(struct alter *a, json_t *properties)
+{
+	json_t *replicas = json_object_get(properties, "default.replication_num");
+	if (replicas)
+		json_object_set(properties, "replication_num", replicas);
+	(void)json_object_del(properties, "default.replication_num");
+	replicas = json_object_get(properties, "replication_num");
+	if (replicas && (str_to_i64(data_str(replicas), &a->replicas) < 0 || a->replicas < 1 ||
+	                 a->replicas > META_REPLICAS_MAX))
+		return err_set(a->err, SQL_ERR(1064), "Invalid replication_num '%.40s': 1 to %d",
+		               json_string_value(replicas), META_REPLICAS_MAX);
+	return sql_check_properties(properties, a->err);
+}
+
+/* Each over the columns as the steps before it leave them. */
+static int compile_steps(struct alter *a)
+{
+	meta_rdlock(a->s->server->meta);
+	const struct meta_table *t = sql_show_find(a->s, a->db, a->name, a->err);
+	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
+	meta_rdunlock(a->s->server->meta);
+	json_t *columns = json_object_get(definition, "columns");
+	int rc = t ? 0 : a->err->code;
+	DATA_EACH(step, a->steps) {
+		json_t *column = json_object_get(step, "column");
+		const char *name = json_is_string(column) ? json_string_value(column)
+		                                          : data_text(column, "name");
+		if (rc == 0)
+			rc = sql_expression_compile(a->s, columns, data_text(column, "declared"),
+			                            json_object_get(column, "generated"), a->err);
+		DATA_EACH(c, columns) {
+			if (strcasecmp(data_text(c, "name"), name) != 0)
+				continue;
+			json_object_set(c, "type", json_object_get(column, "type"));
+			json_object_set(c, "name", json_object_get(step, "to"));
+			if (data_is(step, "do", "drop"))
+				json_array_remove(columns, c_at);
+		}
+		if (data_is(step, "do", "add"))
+			json_array_append_new(columns, json_deep_copy(column));
+	}
+	return rc;
+}
+
+static int alter(struct alter *a, const char *comment)
+{
+	size_t i;
+	json_t *step;
+	int rc = compile_steps(a);
+	json_array_foreach(a->steps, i, step)
+	{
+		const char *what = data_get_str(step, "do");
+		if (rc == 0 && strcmp(what, "add") == 0)
+			rc = complete_add(a, step);
+		else if (rc == 0 && strcmp(what, "set") == 0 && !json_object_get(step, "order") &&
+		         !data_get_bool(step, "index", false))
+			rc = complete_set(a, json_object_get(step, "properties"));
+	}
+	for (int tries = 0; rc == 0 && tries < TRIES; tries++) {
+		rc = complete_steps(a);
+		if (rc == 0 && a->look.len)
+			rc = look_at_rows(a);
+		if (rc < 0)
+			return rc;
+		json_t *p = json_pack("{s:s, s:s, s:I, s:O, s:s*}", "db", a->db, "name", a->name,
+		                      "ts", (json_int_t)clock_real_ms(), "steps", a->steps,
+		                      "comment", comment);
+		if (a->replicas)
+			json_object_set_new(p, "replication_num", json_integer(a->replicas));
+		if (a->seen)
+			json_object_set_new(p, "seen", json_integer(a->seen));
+		rc = sql_session_submit(a->s, META_ALTER_TABLE, p, a->err);
+		if (rc != SQL_ERR(1213))
+			return rc;
+		rc = tries + 1 < TRIES ? 0 : rc;
+	}
+	return rc;
+}
+
+static int alter_partitions(struct sql_session *s, const struct sql_statement *st, const char *db,
+                            struct err *err)
+{
+	if (st->partitions) {
+		bool optional =
+			data_get_bool(json_array_get(st->partitions, 0), "if_not_exists", false);
+		return sql_session_submit(s, META_ADD_PARTITIONS,
+		                          json_pack("{s:s, s:s, s:b, s:o}", "db", db, "name",
+		                                    st->name, "if_not_exists", optional,
+		                                    "partitions", json_deep_copy(st->partitions)),
+		                          err);
+	}
+	json_t *names = st->where.p ? NULL : json_array();
+	if (!names && sql_partitions_meant(s, st, db, META_ALL_ROWS, &names, err) < 0)
+		return err->code;
+	for (size_t i = 0; i < st->names.n; i++)
+		json_array_append_new(names, json_string(st->names.v[i]));
+	return sql_session_submit(s, META_DROP_PARTITIONS,
+	                          json_pack("{s:s, s:s, s:b, s:b, s:o}", "db", db, "name", st->name,
+	                                    "if_exists", st->if_exists, "only_rows", st->truncate,
+	                                    "names", names),
+	                          err);
+}
+
+int sql_run_alter_table(struct sql_session *s, const struct sql_statement *st,
+                        struct sql_sink *sink, struct err *err)
+{
+	const char *db = NULL;
+	int rc = sql_session_resolve(s, st->db, &db, err);
+	if (rc == 0)
+		rc = sql_refuse_system(db, err);
+	if (rc == 0)
+		rc = sql_check_materialized(s->server, db, st->name, st->materialized, err);
+	if (rc == 0 && st->swap && st->materialized)
+		rc = sql_check_materialized(s->server, db, st->other, true, err);
+	if (rc == 0 && st->payload)
+		rc = sql_materialized_properties(st->payload, err);
+	if (rc == 0 && st->compact)
+		return sql_run_update(s, st, sink, err);
+	if (rc == 0 && st->other) {
+		rc = sql_session_submit(s, st->swap ? META_SWAP_TABLES : META_RENAME_TABLE,
+		                        json_pack("{s:s, s:s, s:s}", "db", db, "name", st->name,
+		                                  st->swap ? "with" : "to", st->other),
+		                        err);
+	} else if (rc == 0 && st->materialized) {
+		rc = sql_session_submit(s, META_ALTER_TABLE,
+		                        json_pack("{s:s, s:s, s:I, s:O}", "db", db, "name",
+		                                  st->name, "ts", (json_int_t)clock_real_ms(),
+		                                  "steps", st->steps),
+		                        err);
+	} else if (rc == 0 && (st->partitions || st->names.n || st->where.p)) {
+		rc = alter_partitions(s, st, db, err);
+	} else if (rc == 0) {
+		_cleanup_json_ json_t *steps = st->steps ? json_deep_copy(st->steps) : json_array();
+		struct alter a = { .s = s,
+			           .db = db,
+			           .name = st->name,
+			           .sink = sink,
+			           .steps = steps,
+			           .look = BUF_INIT(SQL_TEXT_MAX / 2),
+			           .err = err };
+		rc = alter(&a, st->comment);
+		buf_free(&a.look);
+	}
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}

@@ -1,0 +1,344 @@
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/sql/query/expression.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/ddl/placement.h"
+#include "engine/sql/jobs/partition_life.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/jobs/tasks.h"
+#include "engine/sql/query/variables.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+
+enum { REPLICATION_DEFAULT = 3, BUCKETS_DEFAULT_MAX = 16 };
+
+int sql_run_create_database(struct sql_session *s, const struct sql_statement *st,
+                            struct sql_sink *sink, struct err *err)
+{
+	int rc = sql_refuse_system(st->name, err);
+	if (rc == 0)
+		rc = sql_session_submit(
+			s, META_CREATE_DATABASE,
+			json_pack("{s:s, s:b}", "name", st->name, "if_not_exists", st->if_exists),
+			err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}
+
+int sql_run_drop_database(struct sql_session *s, const struct sql_statement *st,
+                          struct sql_sink *sink, struct err *err)
+{
+	int rc = sql_refuse_system(st->name, err);
+	bool keep = s->server->trash_ms && !st->force;
+	if (rc == 0)
+		rc = sql_session_submit(s, keep ? META_DISCARD_DATABASE : META_DROP_DATABASE,
+		                        json_pack("{s:s, s:b, s:I}", "name", st->name, "if_exists",
+		                                  st->if_exists, "ts", (json_int_t)clock_real_ms()),
+		                        err);
+	if (rc < 0)
+		return rc;
+	if (strcmp(s->db, st->name) == 0)
+		s->db[0] = '\0';
+	return sink->ok(sink, 0, NULL, err);
+}
+
+static int change_table(struct sql_session *s, const struct sql_statement *st,
+                        enum meta_command command, struct sql_sink *sink, struct err *err)
+{
+	const char *db = NULL;
+	int rc = sql_session_resolve(s, st->db, &db, err);
+	if (rc == 0)
+		rc = sql_refuse_system(db, err);
+	if (rc == 0)
+		rc = sql_check_materialized(s->server, db, st->name, st->materialized, err);
+	if (rc == 0)
+		rc = sql_session_submit(s, command,
+		                        json_pack("{s:s, s:s, s:b, s:b, s:I}", "db", db, "name",
+		                                  st->name, "if_exists", st->if_exists, "view",
+		                                  st->kind == SQL_STATEMENT_DROP_VIEW, "ts",
+		                                  (json_int_t)clock_real_ms()),
+		                        err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}
+
+int sql_run_drop_table(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                       struct err *err)
+{
+	bool keep = s->server->trash_ms && !st->force;
+	return change_table(s, st, keep ? META_DISCARD_TABLE : META_DROP_TABLE, sink, err);
+}
+
+int sql_run_drop_view(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                      struct err *err)
+{
+	return change_table(s, st, META_DROP_TABLE, sink, err);
+}
+
+/* TRUNCATE TABLE t PARTITION(p, …) */
+static int truncate_partitions(struct sql_session *s, const struct sql_statement *st,
+                               struct sql_sink *sink, struct err *err)
+{
+	const char *db = NULL;
+	json_t *names = json_array();
+	for (size_t i = 0; i < st->names.n; i++)
+		json_array_append_new(names, json_string(st->names.v[i]));
+	_cleanup_json_ json_t *owned = names;
+	int rc = sql_session_resolve(s, st->db, &db, err);
+	if (rc == 0)
+		rc = sql_session_submit(s, META_DROP_PARTITIONS,
+		                        json_pack("{s:s, s:s, s:O, s:b}", "db", db, "name",
+		                                  st->name, "names", names, "only_rows", 1),
+		                        err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}
+
+int sql_run_truncate_table(struct sql_session *s, const struct sql_statement *st,
+                           struct sql_sink *sink, struct err *err)
+{
+	if (st->names.n)
+		return truncate_partitions(s, st, sink, err);
+	return change_table(s, st, META_TRUNCATE_TABLE, sink, err);
+}
+
+static json_t *columns_json(const struct sql_create_table *c)
+{
+	json_t *columns = json_array();
+	for (size_t i = 0; i < c->columns.n; i++)
+		json_array_append_new(columns, sql_column_json(&c->columns.v[i], i < c->keys.n));
+	return columns;
+}
+
+/* Live backends that may take tablets. */
+static size_t usable_backends(struct sql_session *s, struct cluster_node **ret)
+{
+	struct cluster_node *nodes = xcalloc(CLUSTER_NODES_MAX, sizeof(*nodes));
+	size_t n = cluster_nodes(s->server->cluster, 1u << META_BE, nodes, CLUSTER_NODES_MAX);
+	size_t kept = 0;
+	for (size_t i = 0; i < n; i++) {
+		if (nodes[i].alive && !nodes[i].decommissioned && !nodes[i].draining)
+			nodes[kept++] = nodes[i];
+	}
+	*ret = nodes;
+	return kept;
+}
+
+static int choose_replication(const json_t *properties, const char *table,
+                              const struct cluster_node *nodes, size_t n, int64_t *ret,
+                              struct err *err)
+{
+	const char *text = data_get_str(properties, "replication_num");
+	/* StarRocks' default is 3 and fails below three backends; here a first table works on one. */
+	int64_t want = n < REPLICATION_DEFAULT ? (int64_t)n : REPLICATION_DEFAULT;
+	if (want < 1)
+		want = 1;
+	if (text && (str_to_i64(str_of(text), &want) < 0 || want < 1 || want > META_REPLICAS_MAX))
+		return err_set(err, SQL_ERR(1064), "Invalid replication_num '%s': 1 to %d", text,
+		               META_REPLICAS_MAX);
+	if ((uint64_t)want > n) {
+		_cleanup_buf_ struct buf alive = BUF_INIT(200);
+		for (size_t i = 0; i < n; i++)
+			(void)buf_addf(&alive, "%s%lld", i ? "," : "", (long long)nodes[i].id);
+		return err_set(
+			err, SQL_ERR(1064),
+			"Table replication num should be less than or equal to the number of "
+			"available BE nodes. You can change this default by setting the "
+			"replication_num table properties. Current alive backend is [%s]. , "
+			"table=%s",
+			buf_cstr(&alive), table);
+	}
+	*ret = want;
+	return 0;
+}
+
+static json_t *table_properties(const struct sql_create_table *c)
+{
+	json_t *properties = json_copy(c->properties);
+	_cleanup_buf_ struct buf order = BUF_INIT(64 * 1024);
+	for (size_t i = 0; i < c->order_by.n; i++)
+		(void)buf_addf(&order, "%s`%s`", i ? ", " : "", c->order_by.v[i]);
+	if (order.len)
+		json_object_set_new(properties, "roost.order_by", json_string(order.p));
+	json_object_update(properties, c->indexes);
+	return properties;
+}
+
+/* p: create_table's payload but for the replicas. */
+static int place(struct sql_session *s, json_t *p, struct err *err)
+{
+	autofree struct cluster_node *nodes = NULL;
+	size_t n = usable_backends(s, &nodes);
+	const struct sql_placement placement = {
+		.db = data_get_str(p, "db"),
+		.group = data_get_str(p, "properties.colocate_with"),
+		.buckets = data_get_int(p, "buckets", 1),
+		.replicas = data_get_int(p, "replication_num", 1),
+		.n_distribution = json_array_size(json_object_get(p, "distribution")),
+	};
+	json_t *places = NULL;
+	int rc = 0;
+	if (strcmp(data_get_str(p, "storage"), "local") == 0)
+		rc = sql_place_tablets(s->server->meta, &placement, nodes, n, &places, err);
+	if (rc < 0)
+		return rc;
+	json_object_set_new(p, "replicas", places ? places : json_array());
+	return 0;
+}
+
+static int place_and_create(struct sql_session *s, json_t *p, struct err *err)
+{
+	int rc = place(s, p, err);
+	return rc < 0 ? rc : sql_session_submit(s, META_CREATE_TABLE, json_incref(p), err);
+}
+
+int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *properties,
+                       struct err *err)
+{
+	autofree struct cluster_node *nodes = NULL;
+	size_t n = usable_backends(s, &nodes);
+	int64_t replicas = data_get_int(definition, "replication_num", 1);
+	int rc = json_object_get(properties, "replication_num") || (uint64_t)replicas > n
+	                 ? choose_replication(properties, data_text(definition, "name"), nodes, n,
+	                                      &replicas, err)
+	                 : 0;
+	json_object_set_new(definition, "replication_num", json_integer(replicas));
+	return rc < 0 ? rc : place(s, definition, err);
+}
+
+static int create_table(struct sql_session *s, const struct sql_statement *st, const char *db,
+                        struct err *err)
+{
+	const struct sql_create_table *c = st->create;
+	bool bucket = data_get_str(c->properties, "storage_volume") != NULL;
+	if (bucket && !s->server->s3_json)
+		return err_set(
+			err, SQL_ERR(1064),
+			"storage_volume: builtin_storage_volume has no bucket: set aws_s3_path, "
+			"aws_s3_endpoint and the keys in fe.conf");
+	autofree struct cluster_node *nodes = NULL;
+	size_t n = usable_backends(s, &nodes);
+	int64_t replication = 1, buckets = c->buckets;
+	int rc = sql_partition_check_table(c->properties, c->partitions, err);
+	if (rc == 0 && !bucket)
+		rc = choose_replication(c->properties, st->name, nodes, n, &replication, err);
+	if (rc < 0)
+		return rc;
+	if (!buckets)
+		buckets = bucket || n < 1           ? 1
+		          : n > BUCKETS_DEFAULT_MAX ? BUCKETS_DEFAULT_MAX
+		                                    : (int64_t)n;
+	_cleanup_json_ json_t *payload = json_pack(
+		"{s:s, s:s, s:b, s:o, s:s, s:o, s:o, s:I, s:I, s:s, s:o, s:s*, s:o*}", "db", db,
+		"name", st->name, "if_not_exists", st->if_exists && !c->query.p, "columns",
+		columns_json(c), "keys_type", c->keys_type, "keys", sql_names_json(&c->keys),
+		"distribution", sql_names_json(&c->distribution), "buckets", (json_int_t)buckets,
+		"replication_num", (json_int_t)replication, "storage", bucket ? "bucket" : "local",
+		"properties", table_properties(c), "comment", c->comment, "partitions",
+		c->partitions ? json_deep_copy(c->partitions) : NULL);
+	if (!payload)
+		return err_set(err, SQL_ERR(1064), "a name or a text is not UTF-8");
+	rc = sql_expressions_compile(s, payload, err);
+	if (rc == 0)
+		rc = place_and_create(s, payload, err);
+	if (rc == 0 && json_object_get(c->properties, "dynamic_partition.time_unit"))
+		sql_partition_upkeep(s->server); /* the first load wants them */
+	return rc;
+}
+
+/* AS: filled from the query; a table that could not be filled is none. */
+static int create_filled(struct sql_session *s, const struct sql_statement *st, const char *db,
+                         uint64_t *ret_rows, struct err *err)
+{
+	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
+	struct sql_query_context cx = sql_session_write_context(s);
+	_cleanup_buf_ struct buf put = BUF_INIT(SQL_TEXT_MAX);
+	int rc = st->create->refresh ? 0 : sql_variables_put(s, st->create->query, &put, err);
+	if (rc >= 0)
+		rc = sql_query_describe(&cx, rc ? buf_str(&put) : st->create->query, NULL, NULL,
+		                        &columns, &reads, err);
+	if (rc == 0 && st->create->refresh)
+		rc = sql_materialized_describe(&cx, st, db, reads, err);
+	if (*s->label)
+		json_object_set_new(st->create->properties, SQL_MADE_BY, json_string(s->label));
+	if (rc == 0)
+		rc = sql_create_table_columns(st->create, columns, err);
+	if (rc == 0)
+		rc = create_table(s, st, db, err);
+	if (rc == SQL_ERR(1050) && st->if_exists)
+		return 0; /* somebody was faster */
+	/* The refresher fills those that it looks after. */
+	if (rc < 0 || (st->create->refresh &&
+	               (st->create->deferred || strcmp(st->create->refresh, "MANUAL") != 0)))
+		return rc;
+	const struct sql_insert insert = { .db = db,
+		                           .table = st->name,
+		                           .query = st->create->query,
+		                           .label = *s->label ? s->label : NULL };
+	cx.rewrites = sql_session_rewrites(s);
+	rc = st->create->refresh ? sql_materialized_refresh(s, st, db, err)
+	                         : sql_query_insert(&cx, &insert, ret_rows, err);
+	if (rc < 0) {
+		struct err ignored = ERR_INIT;
+		(void)sql_session_submit(
+			s, META_DROP_TABLE,
+			json_pack("{s:s, s:s, s:b}", "db", db, "name", st->name, "if_exists", 1),
+			&ignored);
+	}
+	return rc;
+}
+
+/* LIKE: the definition of the other table, under this name and without rows. */
+static int create_like(struct sql_session *s, const struct sql_statement *st, const char *db,
+                       struct err *err)
+{
+	const char *other_db = NULL;
+	_cleanup_json_ json_t *p = NULL;
+	int rc = sql_session_resolve(s, st->other_db, &other_db, err);
+	if (rc < 0)
+		return rc;
+	meta_rdlock(s->server->meta);
+	const struct meta_table *t = sql_show_find(s, other_db, st->other, err);
+	if (t && t->view)
+		(void)err_set(err, SQL_ERR(1347), "'%s.%s' is not BASE TABLE", t->db, t->name);
+	else if (t)
+		p = meta_table_definition(t);
+	meta_rdunlock(s->server->meta);
+	if (!p)
+		return err->code;
+	_cleanup_json_ json_t *names = data_keys(json_object_get(p, "properties"));
+	DATA_EACH(name, names) /* of a materialized view it is a plain table */
+		if (strncmp(json_string_value(name), "roost.mv_", 9) == 0)
+			(void)json_object_del(json_object_get(p, "properties"),
+			                      json_string_value(name));
+	json_object_set_new(p, "db", json_string(db));
+	json_object_set_new(p, "name", json_string(st->name));
+	json_object_set_new(p, "if_not_exists", json_boolean(st->if_exists));
+	return place_and_create(s, p, err);
+}
+
+static bool is_there(struct sql_session *s, const char *db, const char *name)
+{
+	meta_rdlock(s->server->meta);
+	bool there = meta_has_db(s->server->meta, db) && meta_table(s->server->meta, db, name);
+	meta_rdunlock(s->server->meta);
+	return there;
+}
+
+int sql_run_create_table(struct sql_session *s, const struct sql_statement *st,
+                         struct sql_sink *sink, struct err *err)
+{
+	const char *db = NULL;
+	uint64_t rows = 0;
+	int rc = sql_session_resolve(s, st->db, &db, err);
+	if (rc == 0)
+		rc = sql_refuse_system(db, err);
+	if (rc == 0 && st->create)
+		rc = (st->create->refresh ? sql_materialized_properties
+		                          : sql_check_properties)(st->create->properties, err);
+	if (rc < 0)
+		return rc;
+	if (st->other)
+		rc = create_like(s, st, db, err);
+	else if (!st->create->query.p)
+		rc = create_table(s, st, db, err);
+	else if (!st->if_exists || !is_there(s, db, st->name))
+		rc = create_filled(s, st, db, &rows, err);
+	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
+}

@@ -1,0 +1,243 @@
+/* Parses a statement, checks its privileges and calls its handler. */
+#include "engine/sql/session/audit.h"
+#include "engine/sql/session/connections.h"
+#include "engine/sql/dispatch/hints.h"
+#include "engine/sql/session/infoschema.h"
+#include "engine/sql/query/lake.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/query.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/scope_priv.h"
+#include "engine/sql/query/variables.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+
+static bool database_exists(struct sql_session *s, const char *db)
+{
+	if (str_caseeqs(str_of(db), "information_schema"))
+		return true;
+	meta_rdlock(s->server->meta);
+	bool there = meta_has_db(s->server->meta, db) && sql_sees_db(s, db);
+	meta_rdunlock(s->server->meta);
+	return there;
+}
+
+/* Naming the catalog that it is in leaves it in its database. */
+static int enter(struct sql_session *s, const char *db, struct err *err)
+{
+	bool external = meta_is_external(db);
+	if (external && sql_lake_check_db(s, db, err) < 0)
+		return err_set(err, err->code, "%s", meta_shown(err->msg));
+	if (strlen(db) >= sizeof(s->db) || (!external && *db && !database_exists(s, db)))
+		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", meta_db_name(db));
+	if (*meta_db_name(db) || !str_eq(meta_catalog_name(db), meta_catalog_name(s->db)))
+		(void)snprintf(s->db, sizeof(s->db), "%s", db);
+	if (s->server->connections)
+		sql_connections_doing(s->server->connections, s->id, (struct str){ NULL, 0 },
+		                      meta_db_name(s->db));
+	return 0;
+}
+
+int sql_session_use(struct sql_session *s, const char *db, struct err *err)
+{
+	/* COM_INIT_DB and USE also change catalog and warehouse in StarRocks. */
+	if (strncasecmp(db, "warehouse ", 10) == 0)
+		return sql_var_set(s, "warehouse", SQL_SCOPE_SESSION, db + 10, err);
+	const char *dot = strchr(db, '.');
+	autofree char *first = xstrndup(db, strcspn(db, "."));
+	_cleanup_json_ json_t *catalog =
+		dot && !database_exists(s, db)
+			? meta_definition(s->server->meta, META_CATALOG, str_of(first))
+			: NULL;
+	autofree char *in = strncasecmp(db, "catalog ", 8) == 0 ? meta_db_in(db + 8, "", NULL)
+	                    : catalog || (dot && strcmp(first, META_DEFAULT_CATALOG) == 0)
+	                            ? meta_db_in(first, dot + 1, NULL)
+	                            : meta_db_in(NULL, db, s->db);
+	return *db ? enter(s, in, err) : err_set(err, SQL_ERR(1049), "Unknown database ''");
+}
+
+static int run(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+               struct err *err)
+{
+	int rc = sql_lake_run(s, st, sink, err);
+	if (rc != SQL_NOT_MINE)
+		return rc;
+	switch (st->kind) {
+#define X(NAME, name)              \
+	case SQL_STATEMENT_##NAME: \
+		return sql_run_##name(s, st, sink, err);
+		SQL_STATEMENTS(X)
+#undef X
+	}
+	return err_set(err, SQL_ERR(1105), "a statement of unknown kind");
+}
+
+/* Definitions take effect at once, and what was written before them with them, as in MySQL. */
+static bool ends_transaction(const struct sql_statement *st)
+{
+	static const enum sql_statement_kind kinds[] = {
+		SQL_STATEMENT_BEGIN,          SQL_STATEMENT_CREATE_DATABASE,
+		SQL_STATEMENT_DROP_DATABASE,  SQL_STATEMENT_CREATE_TABLE,
+		SQL_STATEMENT_DROP_TABLE,     SQL_STATEMENT_CREATE_VIEW,
+		SQL_STATEMENT_DROP_VIEW,      SQL_STATEMENT_ALTER_TABLE,
+		SQL_STATEMENT_TRUNCATE_TABLE, SQL_STATEMENT_RECOVER,
+		SQL_STATEMENT_RESTORE,
+	};
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		if (st->kind == kinds[i])
+			return true;
+	}
+	return false;
+}
+
+/* What others may read of a statement in SHOW PROCESSLIST: never a password. */
+static struct str shown(const struct sql_statement *st, struct str sql)
+{
+	if (st->rights && st->rights->password)
+		return STR_LIT("CREATE OR ALTER USER ***");
+	for (size_t i = 0; i < st->sets.n; i++) {
+		if (st->sets.v[i].kind == SQL_SET_PASSWORD)
+			return STR_LIT("SET PASSWORD = ***");
+	}
+	return sql_without_secrets(sql);
+}
+
+static void begins(struct sql_session *s, struct str sql)
+{
+	s->said = sql;
+	if (s->server->connections)
+		sql_connections_doing(s->server->connections, s->id, sql, meta_db_name(s->db));
+}
+
+/* SQL_NOT_MINE: it has to be read. */
+static int run_known(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	struct sql_known known;
+	if (map_get(s->variables, "sql_select_limit") ||
+	    !sql_query_known(s->server, scope(s), modes(s), sql, &known))
+		return SQL_NOT_MINE;
+	struct sql_query_context cx = sql_session_context(s);
+	begins(s, sql);
+	if (!cx.plan_seed)
+		return sql_query_run_known(&cx, sql, &known, sink, err);
+	sql_known_clear(&known);
+	return SQL_NOT_MINE;
+}
+
+static void ended(struct sql_session *s, bool query, int rc, int64_t from)
+{
+	struct sql_connections *c = s->server->connections;
+	if (!c)
+		return;
+	sql_connections_doing(c, s->id, (struct str){ NULL, 0 }, meta_db_name(s->db));
+	sql_connections_count(c, query, rc < 0, (double)(clock_mono_us() - from) / 1e6);
+}
+
+static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
+	struct sql_hints hints = { 0 };
+	int64_t from = clock_mono_us();
+	s->killed = s->killed_connection;
+	int rc = sql_has_hints(sql) ? SQL_NOT_MINE : run_known(s, sql, sink, err);
+	if (rc != SQL_NOT_MINE) {
+		ended(s, true, rc, from);
+		return rc;
+	}
+	rc = sql_statement_parse(sql, s->db[0] ? s->db : NULL, &st, err);
+	if (rc < 0)
+		return rc;
+	begins(s, shown(st, sql));
+	bool trino = s->trino;
+	rc = sql_may_run(s, st, err);
+	if (rc == 0 && s->txn.open && ends_transaction(st))
+		rc = sql_txn_commit(&s->txn, s->server->meta, err);
+	if (rc == 0)
+		rc = sql_hints_begin(s, sql, &hints, err);
+	if (rc == 0)
+		rc = run(s, st, sink, err);
+	sql_hints_end(s, &hints);
+	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
+		s->trino = trino;
+	s->changes_db = s->changes_table = NULL;
+	ended(s,
+	      st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT ||
+	              st->kind == SQL_STATEMENT_EXECUTE,
+	      rc, from);
+	return rc;
+}
+
+static int run_audited(struct sql_session *s, struct str sql, typeof(run_text) *how,
+                       struct sql_sink *sink, struct err *err)
+{
+	struct sql_sink *outer = s->client;
+	s->client = sink;
+	int rc = s->server->audit ? sql_audit_run(s, sql, sink, how, err) : how(s, sql, sink, err);
+	s->client = outer;
+	if (rc < 0)
+		(void)meta_shown(err->msg);
+	return rc;
+}
+
+int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	return run_audited(s, sql, run_text, sink, err);
+}
+
+static int run_said(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	struct str ours = sql;
+	int rc = sql_session_translate(s, &ours, &text, err);
+	if (rc == 0)
+		rc = run_text(s, ours, sink, err);
+	if (text.p && s->said.p == text.p)
+		s->said = sql_without_secrets(sql);
+	return rc;
+}
+
+int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink *sink,
+                         struct err *err)
+{
+	return run_audited(s, sql, run_said, sink, err);
+}
+
+int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                  struct err *err)
+{
+	_cleanup_buf_ struct buf rewritten = BUF_INIT(SQL_TEXT_MAX),
+				 limited = BUF_INIT(SQL_TEXT_MAX);
+	struct str text = st->query;
+	if (sql_variables_limit(s, text, &limited))
+		text = (struct str){ buf_cstr(&limited), limited.len };
+	int rc = sql_literal_select(s, text, sink, err);
+	if (rc == SQL_NOT_MINE)
+		rc = sql_infoschema_select(s, text, sink, err);
+	if (rc == SQL_INFOSCHEMA_REWRITE) {
+		rc = sql_infoschema_rewrite(s, text, &rewritten, err);
+		text = (struct str){ buf_cstr(&rewritten), rewritten.len };
+		if (rc == 0)
+			rc = SQL_NOT_MINE;
+	}
+	if (rc != SQL_NOT_MINE)
+		return rc;
+	struct sql_query_context cx = sql_session_context(s);
+	cx.rewrites = sql_session_rewrites(s);
+	return sql_query_run(&cx, text, SQL_QUERY_SELECT, sink, err);
+}
+
+int sql_run_explain(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	struct sql_query_context cx = sql_session_context(s);
+	cx.rewrites = sql_session_rewrites(s);
+	return sql_query_run(&cx, st->query, st->analyze ? SQL_QUERY_ANALYZE : SQL_QUERY_EXPLAIN,
+	                     sink, err);
+}
+
+int sql_run_use(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                struct err *err)
+{
+	int rc = st->db ? enter(s, st->db, err) : sql_session_use(s, st->name, err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}

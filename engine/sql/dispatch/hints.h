@@ -1,0 +1,30 @@
+/* Hints: what a statement says of variables for itself alone.
+ *
+ *     SELECT slash*+ SET_VAR(query_timeout = 10, sql_mode = 'PIPES_AS_CONCAT') SET_USER_VARIABLE(@a = (SELECT max(x) FROM t)) *slash @a
+ *
+ * (slash* opens and *slash closes a comment.) Thread: the session's. A variable that SET_VAR does not know is left alone, as
+ * any other hint; an @name that the session has already is refused. */
+#ifndef ROOST_ENGINE_SQL_HINTS_H
+#define ROOST_ENGINE_SQL_HINTS_H
+
+#include "engine/sql/session/session_priv.h"
+#include "lib/base/vec.h"
+
+struct sql_hint {
+	char *name, *before; /* before NULL: it had no value of the session's */
+	bool user;           /* @name */
+};
+
+struct sql_hints {
+	VEC(struct sql_hint) set;
+};
+
+static inline bool sql_has_hints(struct str sql)
+{
+	return memmem(sql.p, sql.len, "/*+", 3) != NULL;
+}
+/* Sets them; also after a failure sql_hints_end() is due, which takes them back. */
+int sql_hints_begin(struct sql_session *s, struct str sql, struct sql_hints *h, struct err *err);
+void sql_hints_end(struct sql_session *s, struct sql_hints *h);
+
+#endif

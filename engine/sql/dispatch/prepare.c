@@ -1,0 +1,87 @@
+/* The columns of a statement's result before it runs. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/session.h"
+#include "lib/data/json.h"
+
+/* Ends a statement that needs no node once its columns are told. */
+struct told {
+	struct sql_sink sink;
+	struct sql_sink *to;
+};
+
+static int on_columns(struct sql_sink *sink, const struct sql_column *columns, size_t n,
+                      struct err *err)
+{
+	struct told *t = (struct told *)sink;
+	int rc = t->to->columns(t->to, columns, n, err);
+	return rc < 0 ? rc : -ECANCELED;
+}
+
+static enum sql_type type_of(const char *duck)
+{
+	static const struct {
+		const char *name;
+		enum sql_type type;
+	} types[] = {
+		{ "BOOLEAN", SQL_TYPE_BOOL },       { "TINYINT", SQL_TYPE_TINYINT },
+		{ "SMALLINT", SQL_TYPE_SMALLINT },  { "INTEGER", SQL_TYPE_INT },
+		{ "BIGINT", SQL_TYPE_BIGINT },      { "HUGEINT", SQL_TYPE_DECIMAL },
+		{ "FLOAT", SQL_TYPE_FLOAT },        { "DOUBLE", SQL_TYPE_DOUBLE },
+		{ "DECIMAL", SQL_TYPE_DECIMAL },    { "DATE", SQL_TYPE_DATE },
+		{ "TIMESTAMP", SQL_TYPE_DATETIME }, { "BLOB", SQL_TYPE_VARBINARY },
+	};
+	size_t len = strcspn(duck, "(");
+	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+		if (str_eqs((struct str){ duck, len }, types[i].name))
+			return types[i].type;
+	}
+	return SQL_TYPE_VARCHAR;
+}
+
+static int tell(const json_t *columns, struct sql_sink *to, struct err *err)
+{
+	size_t n = json_array_size(columns);
+	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
+	for (size_t i = 0; i < n; i++) {
+		const json_t *c = json_array_get(columns, i);
+		const char *type = data_get_str(c, "type"), *open = strchr(type, '(');
+		char *end = NULL;
+		shown[i] = (struct sql_column){ .name = data_get_str(c, "name"),
+			                        .type = type_of(type) };
+		if (shown[i].type != SQL_TYPE_DECIMAL)
+			continue;
+		shown[i].precision = open ? (unsigned)strtoul(open + 1, &end, 10) : 38;
+		shown[i].scale = end && *end == ',' ? (unsigned)strtoul(end + 1, NULL, 10) : 0;
+	}
+	return to->columns(to, shown, n, err);
+}
+
+static int describe(struct sql_session *s, const struct sql_statement *st, struct told *t,
+                    struct err *err)
+{
+	if (st->kind == SQL_STATEMENT_SHOW)
+		return sql_run_show(s, st, &t->sink, err);
+	if (st->kind != SQL_STATEMENT_QUERY)
+		return 0;
+	int rc = sql_literal_select(s, st->query, &t->sink, err);
+	if (rc == SQL_NOT_MINE)
+		rc = sql_infoschema_select(s, st->query, &t->sink, err);
+	if (rc != SQL_NOT_MINE) /* with SQL_INFOSCHEMA_REWRITE: all its rows for a few names */
+		return rc;
+	_cleanup_json_ json_t *columns = NULL;
+	struct sql_query_context cx = sql_session_context(s);
+	rc = sql_query_describe(&cx, st->query, NULL, NULL, &columns, NULL, err);
+	return rc < 0 ? rc : tell(columns, t->to, err);
+}
+
+void sql_session_columns(struct sql_session *s, struct str sql, struct sql_sink *to)
+{
+	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
+	struct err err = ERR_INIT;
+	struct told t = { .sink = { .columns = on_columns }, .to = to };
+	if (sql_statement_parse(sql, s->db[0] ? s->db : NULL, &st, &err) == 0)
+		(void)describe(s, st, &t, &err);
+}

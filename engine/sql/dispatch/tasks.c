@@ -1,0 +1,252 @@
+#include "engine/sql/jobs/tasks.h"
+
+#include "engine/catalog/state/frontends.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/sql/session/run.h"
+#include "lib/base/thread.h"
+#include "lib/data/json.h"
+
+enum { LOOK_MS = 20, EXPIRY_MS = 1000, TRIES = 5, PAUSE_MS = 500 };
+
+struct run {
+	struct sql_sink sink;
+	struct sql_tasks *all;
+	json_t *task, *is; /* NULL: the place is free */
+	int64_t rows;
+	atomic_bool ended;
+};
+
+struct sql_tasks {
+	struct sql_server server; /* without connections: a task has none */
+	pthread_t thread;
+	atomic_bool stop;
+	struct run runs[SQL_TASK_THREADS];
+};
+
+/* is: stolen; NULL: it is dropped. */
+static int redefine(struct sql_tasks *t, const json_t *d, json_t *is, struct err *err)
+{
+	return meta_submit(t->server.meta, META_REDEFINE,
+	                   json_pack("{s:O, s:O, s:O, s:o*}", "kind", data_get(d, "kind"), "name",
+	                             data_get(d, "name"), "id", data_get(d, "id"), "is", is),
+	                   NULL, err);
+}
+
+static bool is_cancelled(struct sql_sink *sink)
+{
+	struct run *r = (struct run *)sink;
+	struct meta *m = r->all->server.meta;
+	_cleanup_json_ json_t *now =
+		meta_definition(m, SQL_TASK, str_of(data_text(r->task, "name")));
+	return r->all->stop || !meta_leads(m) ||
+	       !json_equal(data_get(now, "id"), data_get(r->task, "id"));
+}
+
+static int count_rows(struct sql_sink *sink, uint64_t rows, const char *info, struct err *err)
+{
+	(void)info;
+	(void)err;
+	((struct run *)sink)->rows += (int64_t)rows;
+	return 0;
+}
+
+static void restore(json_t *from, struct map *to)
+{
+	for (void *at = json_object_iter(from); at; at = json_object_iter_next(from, at))
+		map_put(to, json_object_iter_key(at),
+		        str_dup(str_of(json_string_value(json_object_iter_value(at)))));
+}
+
+/* Into a table of ours a step counts once, by its label. */
+static int try_step(struct run *r, struct sql_session *s, struct str sql, struct err *err)
+{
+	struct meta *m = s->server->meta;
+	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
+	int rc = sql_session_check_user(s, err);
+	if (rc < 0 || (rc = sql_statement_parse(sql, s->db, &st, err)) < 0)
+		return rc;
+	const char *db = st->db ? st->db : s->db;
+	if (st->files || st->label || meta_is_external(db)) {
+		if (data_get_bool(r->is, "unsafe", false))
+			return err_set(err, SQL_ERR(1317),
+			               "A step was interrupted that cannot be repeated: look at "
+			               "what it wrote");
+		rc = redefine(r->all, r->task, json_pack("{s:b}", "unsafe", 1), err);
+		json_object_set_new(r->is, "unsafe", json_boolean(rc == 0));
+		return rc < 0 ? rc : sql_session_run(s, sql, &r->sink, err);
+	}
+	meta_rdlock(m);
+	const struct meta_load *load = meta_load_by_label(m, db, s->label);
+	const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, st->name) : NULL;
+	bool done = load && strcmp(load->state, "FINISHED") == 0,
+	     half = t && strcmp(ast_str(t->properties, SQL_MADE_BY), s->label) == 0 && !t->rows;
+	r->rows += done ? (int64_t)load->rows : 0;
+	meta_rdunlock(m);
+	if (half && !done)
+		rc = sql_session_submit(s, META_DROP_TABLE,
+		                        json_pack("{s:s, s:s}", "db", db, "name", st->name), err);
+	return rc < 0 || done ? rc : sql_session_run(s, sql, &r->sink, err);
+}
+
+static int run_step(struct run *r, struct sql_session *s, size_t step, struct err *err)
+{
+	(void)snprintf(s->label, sizeof(s->label), "task_%lld_%zu",
+	               (long long)data_get_int(r->task, "id", 0), step);
+	for (int i = 1;; i++) {
+		int rc = try_step(
+			r, s,
+			str_of(json_string_value(json_array_get(data_get(r->is, "steps"), step))),
+			err);
+		if (rc == 0)
+			break;
+		bool passes = rc == SQL_ERR(1064) || rc == SQL_ERR(1213) || sql_err_no(rc) == 1105;
+		if (i == TRIES || !passes || data_get_bool(r->is, "unsafe", false))
+			return rc;
+		for (int ms = 0; ms < PAUSE_MS << i; ms += LOOK_MS, clock_sleep_ms(LOOK_MS))
+			if (is_cancelled(&r->sink))
+				return rc;
+	}
+	(void)json_object_del(r->is, "unsafe");
+	return redefine(r->all, r->task,
+	                json_pack("{s:I, s:I, s:b, s:s}", "done", (json_int_t)step + 1, "rows",
+	                          (json_int_t)r->rows, "unsafe", 0, "query_id", s->query_id),
+	                err);
+}
+
+static void *run_task(void *arg)
+{
+	struct run *r = arg;
+	struct sql_session *s = NULL;
+	struct err err = ERR_INIT;
+	(void)sql_session_new(&r->all->server, 0, data_text(r->is, "user"), "task", &s, &err);
+	s->made = data_get_int(r->is, "made", 0);
+	s->roles = json_incref(data_get(r->is, "roles"));
+	(void)snprintf(s->db, sizeof(s->db), "%s", data_text(r->is, "db"));
+	restore(data_get(r->is, "variables"), s->variables);
+	restore(data_get(r->is, "user_variables"), s->user_variables);
+	int rc = redefine(r->all, r->task, json_pack("{s:s}", "state", "RUNNING"), &err);
+	for (size_t i = (size_t)data_get_int(r->is, "done", 0);
+	     rc == 0 && i < json_array_size(data_get(r->is, "steps")); i++)
+		rc = run_step(r, s, i, &err);
+	if (!is_cancelled(&r->sink))
+		(void)redefine(r->all, r->task,
+		               json_pack("{s:s, s:I, s:i, s:o*}", "state",
+		                         rc < 0 ? "FAILED" : "SUCCESS", "ended",
+		                         (json_int_t)clock_real_ms(), "code",
+		                         rc < 0 ? (int)sql_err_no(rc) : 0, "error",
+		                         rc < 0 ? json_string(err.msg) : NULL),
+		               &err);
+	sql_session_free(s);
+	r->ended = true;
+	return NULL;
+}
+
+static bool is_waiting(void *arg, const json_t *d)
+{
+	const struct sql_tasks *t = arg;
+	if (data_get(d, "is.ended"))
+		return false;
+	for (size_t i = 0; i < SQL_TASK_THREADS; i++)
+		if (json_equal(data_get(t->runs[i].task, "id"), data_get(d, "id")))
+			return false;
+	return true;
+}
+
+static void start(struct sql_tasks *t, size_t idle)
+{
+	_cleanup_json_ json_t *waiting =
+		meta_definitions_where(t->server.meta, SQL_TASK, idle, is_waiting, t);
+	struct run *r = t->runs;
+	DATA_EACH(d, waiting) {
+		while (r->task)
+			r++;
+		*r = (struct run){ { .ok = count_rows, .cancelled = is_cancelled },
+			           t,
+			           json_incref(d),
+			           data_get(d, "is"),
+			           data_get_int(d, "is.rows", 0),
+			           false };
+		if (thread_detached(run_task, r, 0) < 0)
+			r->ended = true;
+	}
+}
+
+/* How many places are free. */
+static size_t reap(struct sql_tasks *t, bool *ret_any)
+{
+	size_t idle = 0;
+	for (struct run *r = t->runs; r < t->runs + SQL_TASK_THREADS; r++) {
+		if (r->task && r->ended) {
+			json_decref(TAKE_PTR(r->task));
+			*ret_any = true;
+		}
+		idle += !r->task;
+	}
+	return idle;
+}
+
+static bool has_expired(void *now, const json_t *d)
+{
+	return data_get_int(d, "is.expires", INT64_MAX) <= *(int64_t *)now;
+}
+
+static void expire(struct sql_tasks *t, const char *kind)
+{
+	struct meta *m = t->server.meta;
+	int64_t now = clock_real_ms();
+	_cleanup_json_ json_t *old = meta_definitions_where(m, kind, 100, has_expired, &now);
+	DATA_EACH(d, old) {
+		struct err err = ERR_INIT;
+		meta_rdlock(m); /* another may have got its name */
+		bool there =
+			meta_db_id(m, data_text(d, "is.db")) == data_get_int(d, "is.db_id", -1);
+		meta_rdunlock(m);
+		if (!there ||
+		    meta_submit(m, META_DROP_DATABASE,
+		                json_pack("{s:O}", "name", data_get(d, "is.db")), NULL, &err) == 0)
+			(void)redefine(t, d, NULL, &err);
+	}
+}
+
+static void *dispatch(void *arg)
+{
+	struct sql_tasks *t = arg;
+	bool news = false;
+	for (int64_t seen = 0, next = 0; !t->stop; clock_sleep_ms(LOOK_MS)) {
+		size_t idle = reap(t, &news);
+		int64_t shaped = meta_last_shaped(t->server.meta);
+		bool late = clock_mono_ms() >= next;
+		if (!meta_leads(t->server.meta) || (!news && !late && shaped == seen))
+			continue;
+		seen = shaped;
+		news = false;
+		start(t, idle);
+		if (!late)
+			continue;
+		next = clock_mono_ms() + EXPIRY_MS;
+		expire(t, SQL_TASK);
+		expire(t, SQL_TEMPORARY);
+	}
+	while (reap(t, &news) < SQL_TASK_THREADS)
+		clock_sleep_ms(LOOK_MS);
+	return NULL;
+}
+
+struct sql_tasks *sql_tasks_start(struct sql_server *server)
+{
+	struct sql_tasks *t = xcalloc(1, sizeof(*t));
+	t->server = *server;
+	t->server.connections = NULL;
+	if (pthread_create(&t->thread, NULL, dispatch, t) != 0)
+		abort();
+	return t;
+}
+
+void sql_tasks_stop(struct sql_tasks *t)
+{
+	if (!t)
+		return;
+	t->stop = true;
+	(void)pthread_join(t->thread, NULL);
+	free(t);
+}

@@ -1,0 +1,110 @@
+#include "engine/sql/dml/defaults.h"
+
+#include "engine/parser/dialect/syntax.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/sql/session/show.h"
+#include "lib/base/vec.h"
+
+int sql_default_add(const struct meta_column *c, struct buf *out, struct err *err)
+{
+	if (meta_column_is_auto(c) || (!c->default_text && !c->nullable))
+		return err_set(err, SQL_ERR(1364), "Field '%.200s' doesn't have a default value",
+		               c->name);
+	if (!c->default_text || strcmp(c->default_text, "CURRENT_TIMESTAMP") == 0) {
+		(void)buf_adds(out, c->default_text ? "UTC_TIMESTAMP()" : "NULL");
+		return 0;
+	}
+	(void)buf_adds(out, "CAST(");
+	sql_add_quoted(out, c->default_text);
+	(void)buf_addf(out, " AS %s)", c->declared);
+	return 0;
+}
+
+struct blank { /* a DEFAULT or NULL that stands alone */
+	struct str word;
+	size_t column; /* of its row */
+};
+typedef VEC(struct blank) blanks;
+
+static blanks find_blanks(struct str query)
+{
+	blanks found = { 0 };
+	struct sql_parser p;
+	struct err ignored = ERR_INIT; /* the query's own parser tells */
+	sql_parser_init(&p, query, &ignored);
+	for (bool more = sql_accept(&p, "VALUES"); more && sql_accept(&p, "(");
+	     more = sql_accept(&p, ") ,")) {
+		struct str value;
+		for (size_t column = 0; (!column || sql_accept(&p, ",")) &&
+		                        sql_expect_expression(&p, ",", &value) == 0;
+		     column++)
+			if (str_caseeqs(value, "DEFAULT") || str_caseeqs(value, "NULL"))
+				vec_push(&found, (struct blank){ value, column });
+	}
+	return found;
+}
+
+/* NULL: the row is too long, or names what is not there; that is told later. */
+static const struct meta_column *column_of(const struct meta_table *t, const struct sql_insert *in,
+                                           size_t at)
+{
+	if (in->n)
+		return at < in->n ? meta_table_column(t, in->columns[at]) : NULL;
+	return at < t->n_columns ? &t->columns[at] : NULL;
+}
+
+/* How many numbers they need, and of which table. */
+static int64_t count_ids(struct meta *m, const struct sql_insert *in, const blanks *all,
+                         int64_t *ret_table)
+{
+	int64_t n = 0;
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table(m, in->db, in->table);
+	for (size_t i = 0; t && i < all->n; i++) {
+		const struct meta_column *c = column_of(t, in, all->v[i].column);
+		n += c && meta_column_is_auto(c);
+		*ret_table = t->id;
+	}
+	return n;
+}
+
+static int fill(struct meta *m, struct sql_insert *in, const blanks *all, struct buf *text,
+                struct err *err)
+{
+	int64_t table = 0, id = 0, ids = count_ids(m, in, all, &table);
+	int rc = ids ? meta_take_ids(m, table, ids, &id, err) : 0;
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table_by_id(m, table);
+	const char *from = in->query.p;
+	for (size_t i = 0; rc == 0 && t && i < all->n; i++) {
+		const struct str word = all->v[i].word;
+		const struct meta_column *c = column_of(t, in, all->v[i].column);
+		bool counted = c && meta_column_is_auto(c) && ids-- > 0;
+		if (!counted && str_caseeqs(word, "NULL"))
+			continue;
+		(void)buf_add(text, from, (size_t)(word.p - from));
+		from = word.p + word.len;
+		if (counted)
+			(void)buf_addf(text, "%lld", (long long)id++);
+		else if (c)
+			rc = sql_default_add(c, text, err);
+		else
+			(void)buf_adds(text, "NULL");
+	}
+	if (rc < 0 || from == in->query.p)
+		return rc;
+	(void)buf_add(text, from, (size_t)(in->query.p + in->query.len - from));
+	in->query = buf_str(text);
+	return text->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
+}
+
+int sql_insert_defaults(struct sql_server *server, struct sql_insert *in, struct buf *text,
+                        struct err *err)
+{
+	blanks all = find_blanks(in->query);
+	int rc = all.n ? fill(server->meta, in, &all, text, err) : 0;
+	vec_free(&all);
+	return rc;
+}

@@ -1,0 +1,264 @@
+/* UPDATE and DELETE: what stays and what changes is written anew, in place of the rows that were read. Where a key counts once
+ * the new rows are enough: they hide the old ones, and so does a key that is gone. */
+#include <string.h>
+
+#include "engine/sql/dml/defaults.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/partitions.h"
+#include "engine/sql/session/run.h"
+#include "lib/data/json.h"
+
+enum { TRIES = 10 };
+
+static void add_name(struct buf *b, const char *name)
+{
+	(void)buf_addc(b, '`');
+	for (const char *c = name; *c; c++) {
+		if (*c == '`')
+			(void)buf_addc(b, '`');
+		(void)buf_addc(b, *c);
+	}
+	(void)buf_addc(b, '`');
+}
+
+static void add_from(struct buf *b, const struct sql_statement *st, const char *db)
+{
+	(void)buf_adds(b, " FROM ");
+	(void)buf_adds(b, "default_catalog."); /* the session may be in another */
+	add_name(b, db);
+	(void)buf_addc(b, '.');
+	add_name(b, st->name);
+	if (st->alias) {
+		(void)buf_adds(b, " AS ");
+		add_name(b, st->alias);
+	}
+}
+
+static void add_where(struct buf *b, const struct sql_statement *st)
+{
+	(void)buf_addf(b, "(%.*s)", st->where.p ? (int)st->where.len : 4,
+	               st->where.p ? st->where.p : "TRUE");
+}
+
+static const struct sql_change *find_change(const struct sql_statement *st, const char *column)
+{
+	for (size_t i = 0; i < st->changes.n; i++) {
+		if (str_caseeq(str_of(st->changes.v[i].name), str_of(column)))
+			return &st->changes.v[i];
+	}
+	return NULL;
+}
+
+/* A cast makes NULL of a number that is too large for its DECIMAL: that is refused, as an INSERT does. */
+static int add_value(struct buf *b, struct str value, const struct meta_column *c, bool by_key,
+                     struct err *err)
+{
+	if (str_caseeqs(value, "DEFAULT"))
+		return sql_default_add(c, b, err);
+	if (strncmp(c->type, "DECIMAL", 7) != 0) {
+		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
+	} else if (by_key) { /* inserted as it is */
+		(void)buf_addf(b, "(%.*s)", STR_ARG(value));
+	} else {
+		autofree char *why = xasprintf("Out of range value for column %s, which is %s",
+		                               c->name, c->type);
+		(void)buf_addf(b,
+		               "coalesce(CAST((%.*s) AS %s), if(assert_true(CAST((%.*s) AS DOUBLE) "
+		               "IS NULL, ",
+		               STR_ARG(value), c->declared, STR_ARG(value));
+		sql_add_quoted(b, why);
+		(void)buf_adds(b, "), NULL, NULL))");
+	}
+	return 0;
+}
+
+/* The column as it shall be; of its own type, so that a CASE does not round what stays. */
+static int add_column(struct buf *b, const struct sql_statement *st, const struct meta_column *c,
+                      bool by_key, struct err *err)
+{
+	const struct sql_change *change = find_change(st, c->name);
+	int rc = 0;
+	if (change && by_key)
+		return add_value(b, change->value, c, true, err);
+	if (change) {
+		(void)buf_adds(b, "CASE WHEN ");
+		add_where(b, st);
+		(void)buf_adds(b, " THEN ");
+		rc = add_value(b, change->value, c, false, err);
+		(void)buf_adds(b, " ELSE ");
+	}
+	add_name(b, st->alias ? st->alias : st->name);
+	(void)buf_addc(b, '.');
+	add_name(b, c->name);
+	if (change)
+		(void)buf_adds(b, " END");
+	return rc;
+}
+
+static int check_changes(const struct sql_statement *st, const struct meta_table *t,
+                         struct err *err)
+{
+	for (size_t i = 0; i < st->changes.n; i++) {
+		const struct sql_change *c = &st->changes.v[i];
+		if (!meta_table_column(t, c->name))
+			return err_set(err, SQL_ERR(1054),
+			               "Unknown column '%.200s' in 'field list'", c->name);
+		if (strcmp(t->keys_type, "PRIMARY") == 0 && meta_table_column(t, c->name)->key)
+			return err_set(err, SQL_ERR(1064),
+			               "primary key column cannot be updated: %.200s", c->name);
+		if (meta_table_column(t, c->name)->generated)
+			return err_set(err, SQL_ERR(3105),
+			               "generated column cannot be updated: %.200s", c->name);
+		if (find_change(st, c->name) != c)
+			return err_set(err, SQL_ERR(1110), "Column '%.200s' specified twice",
+			               c->name);
+	}
+	return 0;
+}
+
+/* The query whose rows take the place of the table's; by key, of those that are meant. */
+static int write_query(struct sql_session *s, const struct sql_statement *st, const char *db,
+                       struct buf *out, bool *ret_by_key, struct err *err)
+{
+	bool takes = st->kind == SQL_STATEMENT_DELETE;
+	_cleanup_meta_rdunlock_ struct meta *locked = s->server->meta;
+	meta_rdlock(s->server->meta);
+	const struct meta_table *t = sql_show_find(s, db, st->name, err);
+	if (!t)
+		return err->code;
+	if (t->view)
+		return err_set(err, SQL_ERR(1288), "The target table %s of the %s is not updatable",
+		               st->name, takes ? "DELETE" : "UPDATE");
+	bool by_key = *ret_by_key = strcmp(t->keys_type, "PRIMARY") == 0 && !st->compact;
+	if (st->query.p && !by_key)
+		return err_set(
+			err, SQL_ERR(1235),
+			"UPDATE ... FROM and DELETE ... USING need a PRIMARY KEY: say a subquery");
+	int rc = s->txn.open ? sql_txn_may_change(&s->txn, t->id, err) : 0;
+	if (rc == 0)
+		rc = check_changes(st, t, err);
+	buf_reset(out);
+	(void)buf_addf(out, "%.*sSELECT ", STR_ARG(st->with));
+	for (size_t i = 0; rc == 0 && i < t->n_columns; i++) {
+		(void)buf_adds(out, i ? ", " : "");
+		rc = add_column(out, st, &t->columns[i], by_key, err);
+	}
+	(void)buf_adds(out, by_key && takes ? ", 1" : "");
+	add_from(out, st, db);
+	if (st->query.p)
+		(void)buf_addf(out, ", %.*s", STR_ARG(st->query));
+	if (by_key) {
+		(void)buf_adds(out, " WHERE ");
+		add_where(out, st);
+	} else if (takes) {
+		(void)buf_adds(out, " WHERE CASE WHEN ");
+		add_where(out, st);
+		(void)buf_adds(out, " THEN FALSE ELSE TRUE END");
+	}
+	return rc == 0 && out->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long")
+	                                : rc;
+}
+
+static void add_count(struct buf *b, const struct sql_statement *st, const char *db)
+{
+	(void)buf_addf(b, "%.*sSELECT count(*)", STR_ARG(st->with));
+	add_from(b, st, db);
+	(void)buf_adds(b, " WHERE ");
+	add_where(b, st);
+}
+
+static int count_rows(struct sql_session *s, const struct sql_statement *st, const char *db,
+                      struct sql_sink *client, int64_t *ret, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	add_count(&text, st, db);
+	return sql_run_count(s, buf_str(&text), client, ret, err);
+}
+
+int sql_partitions_meant(struct sql_session *s, const struct sql_statement *st, const char *db,
+                         enum meta_rows rows, json_t **ret, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	const struct sql_query_context cx = sql_session_context(s);
+	add_count(&text, st, db);
+	return sql_partitions_where(&cx, buf_str(&text), rows, ret, err);
+}
+
+/* PARTITION (…) becomes a part of its WHERE, which then lies in `where`. */
+static int narrow(struct sql_session *s, const char *db, struct sql_statement *st,
+                  struct buf *where, struct err *err)
+{
+	const struct sql_query_context cx = sql_session_context(s);
+	_cleanup_meta_rdunlock_ struct meta *locked = s->server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *t = sql_show_find(s, db, st->name, err);
+	if (!t)
+		return err->code;
+	add_where(where, st);
+	(void)buf_adds(where, " AND ");
+	if (sql_partitions_condition(t, st->partitions, cx.zone, where, err) < 0)
+		return err->code;
+	st->where = buf_str(where);
+	return where->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
+}
+
+static int change(struct sql_session *s, const struct sql_statement *said, struct sql_sink *sink,
+                  struct err *err)
+{
+	struct sql_statement own = *said, *st = &own;
+	const char *db = NULL;
+	int64_t n = 0;
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX), where = BUF_INIT(SQL_TEXT_MAX);
+	int rc = sql_session_resolve(s, st->db, &db, err);
+	if (rc == 0)
+		rc = sql_refuse_system(db, err);
+	if (rc == 0)
+		rc = sql_check_materialized(s->server, db, st->name, false, err);
+	if (rc == 0 && st->partitions)
+		rc = narrow(s, db, st, &where, err);
+	for (int i = 0; rc == 0; i++) {
+		_cleanup_json_ json_t *spared = NULL;
+		bool by_key = false;
+		uint64_t written = 0;
+		rc = write_query(s, st, db, &query, &by_key, err);
+		if (rc == 0 && !by_key)
+			rc = count_rows(s, st, db, sink, &n, err);
+		if (rc == 0 && !by_key && n)
+			rc = sql_partitions_meant(s, st, db, META_NO_ROW, &spared, err);
+		if (rc < 0 || (!by_key && n == 0))
+			break;
+		struct sql_query_context cx = sql_session_write_context(s);
+		autofree char *label =
+			xasprintf("%s_%s", st->kind == SQL_STATEMENT_DELETE ? "delete" : "update",
+		                  cx.query_id);
+		const struct sql_insert insert = { .db = db,
+			                           .label = label,
+			                           .table = st->name,
+			                           .query = { buf_cstr(&query), query.len },
+			                           .replace = !by_key,
+			                           .whole = true,
+			                           .spared = spared,
+			                           .changes = by_key,
+			                           .takes = by_key &&
+			                                    st->kind == SQL_STATEMENT_DELETE,
+			                           .within = s->txn.open ? &s->txn : NULL };
+		rc = sql_query_insert(&cx, &insert, &written, err);
+		n = by_key ? (int64_t)written : n;
+		if (rc != SQL_ERR(1213) || i == TRIES)
+			break;
+		rc = 0;
+	}
+	return rc < 0 ? rc : sink->ok(sink, (uint64_t)n, NULL, err);
+}
+
+int sql_run_update(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                   struct err *err)
+{
+	return change(s, st, sink, err);
+}
+
+int sql_run_delete(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                   struct err *err)
+{
+	return change(s, st, sink, err);
+}

@@ -1,0 +1,216 @@
+#include "engine/sql/jobs/task_runs.h"
+
+#include <pthread.h>
+
+#include "engine/scheduler/profile/profile.h"
+#include "engine/sql/session/infoschema.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/session_priv.h"
+#include "engine/sql/jobs/tasks.h"
+#include "lib/data/json.h"
+
+struct task_run {
+	struct sql_progress progress;
+	int64_t view, began_ts, ended_ts;
+	bool cancelled;
+	char *error;
+};
+
+struct sql_task_runs {
+	pthread_mutex_t lock;
+	uint64_t begun;
+	VEC(int64_t) claimed;
+	struct task_run ring[SQL_TASK_RUNS];
+};
+
+struct sql_task_runs *sql_task_runs_new(void)
+{
+	struct sql_task_runs *t = xcalloc(1, sizeof(*t));
+	pthread_mutex_init(&t->lock, NULL);
+	return t;
+}
+
+void sql_task_runs_free(struct sql_task_runs *t)
+{
+	for (size_t i = 0; t && i < SQL_TASK_RUNS; i++)
+		free(t->ring[i].error);
+	if (t)
+		vec_free(&t->claimed);
+	free(t);
+}
+
+bool sql_task_runs_claim(struct sql_task_runs *t, int64_t view)
+{
+	bool idle = true;
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < t->claimed.n; i++)
+		idle &= t->claimed.v[i] != view;
+	if (idle)
+		vec_push(&t->claimed, view);
+	pthread_mutex_unlock(&t->lock);
+	return idle;
+}
+
+void sql_task_runs_release(struct sql_task_runs *t, int64_t view)
+{
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < t->claimed.n; i++)
+		if (t->claimed.v[i] == view)
+			t->claimed.v[i] = t->claimed.v[--t->claimed.n];
+	pthread_mutex_unlock(&t->lock);
+}
+
+void sql_task_runs_cancel(struct sql_task_runs *t, int64_t view)
+{
+	pthread_mutex_lock(&t->lock);
+	for (size_t i = 0; i < SQL_TASK_RUNS; i++)
+		t->ring[i].cancelled |= t->ring[i].view == view;
+	pthread_mutex_unlock(&t->lock);
+}
+
+uint64_t sql_task_run_begin(struct sql_task_runs *t, int64_t view)
+{
+	pthread_mutex_lock(&t->lock);
+	uint64_t run = t->begun++;
+	struct task_run *r = &t->ring[run % SQL_TASK_RUNS];
+	free(r->error);
+	*r = (struct task_run){ .view = view, .began_ts = clock_real_ms() };
+	pthread_mutex_unlock(&t->lock);
+	return run;
+}
+
+/* Takes the lock. NULL: newer ones have its place. */
+static struct task_run *lock_run(struct sql_task_runs *t, uint64_t run)
+{
+	pthread_mutex_lock(&t->lock);
+	return t->begun - run <= SQL_TASK_RUNS ? &t->ring[run % SQL_TASK_RUNS] : NULL;
+}
+
+void sql_task_run_tell(struct sql_task_runs *t, uint64_t run, const struct sql_progress *p)
+{
+	struct task_run *r = lock_run(t, run);
+	if (r)
+		r->progress = *p;
+	pthread_mutex_unlock(&t->lock);
+}
+
+bool sql_task_run_cancelled(struct sql_task_runs *t, uint64_t run)
+{
+	const struct task_run *r = lock_run(t, run);
+	bool cancelled = r && r->cancelled;
+	pthread_mutex_unlock(&t->lock);
+	return cancelled;
+}
+
+void sql_task_run_end(struct sql_task_runs *t, uint64_t run, const struct err *failure)
+{
+	struct task_run *r = lock_run(t, run);
+	if (r) {
+		r->ended_ts = clock_real_ms();
+		r->error = failure ? xstrdup(failure->msg) : NULL;
+	}
+	pthread_mutex_unlock(&t->lock);
+}
+
+/* Of a query that runs, from 0 to 1. */
+static double part_done(const struct sql_server *server, const char *query_id)
+{
+	autofree struct profile_row *live = xcalloc(PROFILE_KEPT_MAX, sizeof(*live));
+	for (size_t i = profile_list(server->profiles, PROFILE_LIVE, live, PROFILE_KEPT_MAX);
+	     i-- > 0;)
+		if (live[i].tasks && strcmp(live[i].query_id, query_id) == 0)
+			return (double)live[i].done / (double)live[i].tasks;
+	return 0;
+}
+
+static void add_time(struct sql_rows *rows, const json_t *ts)
+{
+	if (json_integer_value(ts))
+		sql_rows_add_time(rows, json_integer_value(ts));
+	else
+		sql_rows_add(rows, NULL);
+}
+
+/* is: as tasks.h's TASK; a refresh has view and total besides. */
+static void add_run(struct sql_session *s, const char *name, const json_t *is,
+                    struct sql_rows *rows)
+{
+	_cleanup_buf_ struct buf definition = BUF_INIT(SQL_TEXT_MAX);
+	json_int_t done = data_get_int(is, "done", 0),
+		   total = data_get_int(is, "total",
+	                                (int64_t)json_array_size(data_get(is, "steps")));
+	bool runs = data_is(is, "state", "RUNNING");
+	double part = total ? ((double)done +
+	                       (runs ? part_done(s->server, data_text(is, "query_id")) : 0)) /
+	                              (double)total
+	                    : data_is(is, "state", "SUCCESS");
+	double seconds = (double)(clock_real_ms() - data_get_int(is, "created", 0)) / 1000;
+	_cleanup_json_ json_t *extra = json_pack(
+		"{s:O*, s:I, s:I, s:I, s:o*}", "view", data_get(is, "view"), "done", done, "total",
+		total, "rows", (json_int_t)data_get_int(is, "rows", 0), "seconds_left",
+		runs && part > 0 ? json_integer((json_int_t)(seconds / part - seconds)) : NULL);
+	autofree char *text = data_json_text(extra);
+	DATA_EACH(step, data_get(is, "steps"))
+		(void)buf_addf(&definition, "%s%.*s", step_at ? " THEN " : "",
+		               STR_ARG(sql_without_secrets(str_of(json_string_value(step)))));
+	sql_rows_add(rows, data_get_str(is, "query_id"));
+	sql_rows_add(rows, name);
+	add_time(rows, data_get(is, "created"));
+	add_time(rows, data_get(is, "ended"));
+	sql_rows_add(rows, data_text(is, "state"));
+	sql_rows_addf(rows, "%.*s", STR_ARG(meta_catalog_name(data_text(is, "db"))));
+	sql_rows_add(rows, meta_db_name(data_text(is, "db")));
+	sql_rows_add(rows, buf_cstr(&definition));
+	add_time(rows, data_get(is, "expires"));
+	sql_rows_addf(rows, "%lld", (long long)data_get_int(is, "code", 0));
+	sql_rows_add(rows, data_get_str(is, "error"));
+	sql_rows_addf(rows, "%d%%", (int)(100 * part));
+	sql_rows_add(rows, text);
+	sql_rows_add(rows, "{}");
+}
+
+static void add_refresh(struct sql_session *s, const struct task_run *r, struct sql_rows *rows)
+{
+	const struct meta_table *view = meta_table_by_id(s->server->meta, r->view);
+	if (!view || !sql_sees_table(s, view))
+		return;
+	const struct sql_progress *p = &r->progress;
+	autofree char *name = xasprintf("mv-%lld", (long long)r->view);
+	_cleanup_json_ json_t *is = json_pack(
+		"{s:s, s:s, s:[O], s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:i, s:o*}", "view",
+		view->name, "db", view->db, "steps",
+		json_object_get(view->properties, META_MATERIALIZED), "state",
+		!r->ended_ts ? "RUNNING"
+		: r->error   ? "FAILED"
+			     : "SUCCESS",
+		"query_id", p->query_id, "done", (json_int_t)p->done, "total", (json_int_t)p->total,
+		"rows", (json_int_t)p->rows, "created", (json_int_t)r->began_ts, "ended",
+		(json_int_t)r->ended_ts, "code", r->error ? -1 : 0, "error", json_string(r->error));
+	add_run(s, name, is, rows);
+}
+
+void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows)
+{
+	struct sql_task_runs *t = s->server->task_runs;
+	if (!t)
+		return;
+	_cleanup_json_ json_t *tasks =
+		sql_is_operator(s) ? meta_definitions(s->server->meta, SQL_TASK)
+				   : meta_definitions_where(s->server->meta, SQL_TASK, SIZE_MAX,
+	                                                    sql_task_is_own, s);
+	DATA_EACH(d, tasks)
+		add_run(s, data_text(d, "name"), data_get(d, "is"), rows);
+	meta_rdlock(s->server->meta);
+	pthread_mutex_lock(&t->lock);
+	for (uint64_t age = 1; age <= t->begun && age <= SQL_TASK_RUNS; age++)
+		add_refresh(s, &t->ring[(t->begun - age) % SQL_TASK_RUNS], rows);
+	pthread_mutex_unlock(&t->lock);
+	meta_rdunlock(s->server->meta);
+}
+
+bool sql_task_is_own(void *session, const json_t *d)
+{
+	const struct sql_session *s = session;
+	return data_is(d, "is.user", s->user) && data_get_int(d, "is.made", -1) == s->made;
+}

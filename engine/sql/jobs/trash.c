@@ -1,0 +1,116 @@
+#include "engine/sql/jobs/trash.h"
+
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/sql/session/infoschema.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/run.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum {
+	DISK_PART = 20
+}; /* with less than this part of a disk left, rows that are wanted come first */
+
+int sql_run_recover(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	const char *db = NULL;
+	int rc = sql_session_resolve(s, st->db, &db, err);
+	if (rc == 0)
+		rc = sql_refuse_system(db, err);
+	if (rc < 0)
+		return rc;
+	json_t *p = st->name ? json_pack("{s:s, s:s}", "db", db, "name", st->name)
+	                     : json_pack("{s:s}", "name", db);
+	rc = sql_session_submit(s, st->name ? META_RECOVER_TABLE : META_RECOVER_DATABASE, p, err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}
+
+/* Whether no table before it went with the same database. */
+static bool is_first(struct meta *m, const struct meta_table *t)
+{
+	size_t at = 0;
+	const struct meta_table *one = meta_next_stored(m, &at);
+	while (one->discarded_db != t->discarded_db)
+		one = meta_next_stored(m, &at);
+	return one == t;
+}
+
+void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows)
+{
+	struct meta *m = s->server->meta;
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_table *t = meta_next_stored(m, &at); t;
+	     t = meta_next_stored(m, &at)) {
+		if (!t->discarded_ts || !sql_sees_db(s, t->db))
+			continue;
+		if (t->discarded_db && is_first(m, t)) {
+			sql_rows_add(rows, "Database");
+			sql_rows_add(rows, t->db);
+			sql_rows_addf(rows, "%lld", (long long)t->discarded_db);
+			sql_rows_addn(rows, 2, NULL);
+			sql_rows_add_time(rows, t->discarded_ts);
+		}
+		sql_rows_add(rows, "Table");
+		sql_rows_add(rows, t->name);
+		sql_rows_addf(
+			rows, "%lld",
+			(long long)(t->discarded_db ? t->discarded_db : meta_db_id(m, t->db)));
+		sql_rows_addf(rows, "%lld", (long long)t->id);
+		sql_rows_add(rows, NULL);
+		sql_rows_add_time(rows, t->discarded_ts);
+	}
+	meta_rdunlock(m);
+}
+
+static bool disk_is_short(struct sql_server *server)
+{
+	size_t n = 0;
+	autofree struct cluster_node *nodes = cluster_list(server->cluster, 1U << META_BE, &n);
+	for (size_t i = 0; i < n; i++)
+		if (nodes[i].alive && nodes[i].disk_avail < nodes[i].disk_total / DISK_PART)
+			return true;
+	return false;
+}
+
+/* When the one that has been there for the longest was dropped; 0: there is none. */
+static int64_t oldest(struct meta *m)
+{
+	int64_t ts = 0;
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_table *t = meta_next_stored(m, &at); t; t = meta_next_stored(m, &at))
+		if (t->discarded_ts && (!ts || t->discarded_ts < ts))
+			ts = t->discarded_ts;
+	meta_rdunlock(m);
+	return ts;
+}
+
+bool sql_trash_upkeep(struct sql_server *server, bool hurry)
+{
+	struct meta *m = server->meta;
+	struct err err = ERR_INIT;
+	int64_t before = clock_real_ms() - server->trash_ms, first = oldest(m);
+	size_t at = 0, n = 0;
+	if (!first || !meta_leads(m))
+		return false;
+	hurry = hurry && first > before && disk_is_short(server);
+	if (hurry)
+		before = first;
+	meta_rdlock(m);
+	for (const struct meta_table *t = meta_next_stored(m, &at); t; t = meta_next_stored(m, &at))
+		n += t->discarded_ts && t->discarded_ts <= before;
+	meta_rdunlock(m);
+	if (!n)
+		return false;
+	if (meta_submit(m, META_FORGET_DISCARDED, json_pack("{s:I}", "before", (json_int_t)before),
+	                NULL, &err) < 0)
+		log_warn("what was dropped is kept for longer: %s", err.msg);
+	else
+		log_info("%zu tables that were dropped %lld s ago or earlier are gone for good", n,
+		         (long long)((clock_real_ms() - before) / 1000));
+	return hurry;
+}

@@ -1,0 +1,258 @@
+#include "engine/sql/query/materialized.h"
+
+#include "engine/parser/grammar/partition.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/sql/session/infoschema.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/show.h"
+#include "engine/sql/jobs/task_runs.h"
+#include "lib/data/json.h"
+
+static const struct meta_table *table_called(struct meta *m, struct str name)
+{
+	struct str before = name;
+	(void)str_split(&name, '.', &before);
+	autofree char *db = str_dup(before), *table = str_dup(name);
+	return meta_has_db(m, db) ? meta_table(m, db, table) : NULL;
+}
+
+static void add_read(struct meta *m, const json_t *properties, json_t *all)
+{
+	for (struct str rest = str_of(ast_str(properties, SQL_MV_READS)), name;
+	     rest.len && str_split(&rest, '\n', &name);) {
+		const struct meta_table *t =
+			json_object_getn(all, name.p, name.len) ? NULL : table_called(m, name);
+		json_object_setn_new(all, name.p, name.len, json_true());
+		if (t)
+			add_read(m, t->properties, all);
+	}
+}
+
+static bool reads_itself(struct meta *m, const char *db, const char *name, const json_t *properties)
+{
+	_cleanup_json_ json_t *all = json_object();
+	autofree char *own = xasprintf("%s.%s", db, name);
+	add_read(m, properties, all);
+	return json_object_get(all, own);
+}
+
+const char *sql_mv_inactive(struct meta *m, const struct meta_table *view, struct buf *state)
+{
+	for (struct str rest = str_of(ast_str(view->properties, SQL_MV_READS)), name;
+	     rest.len && str_split(&rest, '\n', &name);) {
+		const struct meta_table *t = table_called(m, name);
+		if (!t && !memchr(name.p, *META_IN, name.len))
+			return "a table that it reads is gone";
+		if (t && state)
+			(void)buf_addf(state, "%lld:%lld ", (long long)t->id,
+			               (long long)t->version);
+	}
+	return *ast_str(view->properties, SQL_MV_INACTIVE) ? "it was set INACTIVE"
+	       : reads_itself(m, view->db, view->name, view->properties)
+	               ? "it reads itself through other views"
+	               : NULL;
+}
+
+int sql_materialized_describe(const struct sql_query_context *cx, const struct sql_statement *st,
+                              const char *db, const json_t *reads, struct err *err)
+{
+	const struct sql_create_table *c = st->create;
+	_cleanup_buf_ struct buf names = BUF_INIT(SQL_TEXT_MAX);
+	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
+	int rc = sql_query_normalise(&q, c->query);
+	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
+		return rc;
+	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.bound));
+	DATA_EACH(name, reads)
+		(void)buf_addf(&names, "%s%s", name_at ? "\n" : "", json_string_value(name));
+	if (json_object_update_new(c->properties,
+	                           json_pack("{s:s%, s:s, s:s, s:s, s:s, s:o}", META_MATERIALIZED,
+	                                     c->query.p, c->query.len, SQL_MV_REFRESH, c->refresh,
+	                                     SQL_MV_READS, buf_cstr(&names), SQL_MV_DB, cx->db,
+	                                     SQL_MV_ZONE, cx->zone, SQL_MV_MODE,
+	                                     json_sprintf("%u", cx->modes))) < 0)
+		return err_set(err, SQL_ERR(1064), "The query is not UTF-8");
+	_cleanup_meta_rdunlock_ struct meta *m = cx->server->meta;
+	meta_rdlock(m);
+	return !(meta_has_db(m, db) && meta_table(m, db, st->name)) &&
+	                       reads_itself(m, db, st->name, c->properties)
+	               ? err_set(err, SQL_ERR(1462), "`%s`.`%s` contains view recursion", db,
+	                         st->name)
+	               : 0;
+}
+
+int sql_materialized_properties(const json_t *properties, struct err *err)
+{
+	static const char *const numbers[] = { "mv_rewrite_staleness_second",
+		                               "partition_refresh_number",
+		                               "auto_refresh_partitions_limit",
+		                               "partition_ttl_number" };
+	/* Of StarRocks' own way to refresh and to rewrite. */
+	static const char *const hints[] = { "partition_refresh_strategy",
+		                             "excluded_trigger_tables",
+		                             "resource_group",
+		                             "unique_constraints",
+		                             "foreign_key_constraints",
+		                             "force_external_table_query_rewrite",
+		                             "mv_sort_keys",
+		                             "session.query_timeout",
+		                             "session.insert_timeout",
+		                             "session.enable_spill" };
+	static const char *const ways[] = { "", "checked", "loose", "force_mv", "disable" };
+	_cleanup_json_ json_t *rest = json_deep_copy(properties);
+	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+		if (json_object_del(rest, numbers[i]) == 0 &&
+		    str_to_i64(str_of(data_text(properties, numbers[i])), &(int64_t){ 0 }) < 0)
+			return err_set(err, SQL_ERR(1064), "%s is a number", numbers[i]);
+	for (size_t i = 0; i < ARRAY_LEN(hints); i++)
+		(void)json_object_del(rest, hints[i]);
+	(void)json_object_del(rest, "query_rewrite_consistency");
+	for (size_t i = 0; i < ARRAY_LEN(ways); i++)
+		if (str_caseeqs(str_of(data_text(properties, "query_rewrite_consistency")),
+		                ways[i]))
+			return sql_check_properties(rest, err);
+	return err_set(err, SQL_ERR(1064),
+	               "query_rewrite_consistency is checked, loose, force_mv or disable");
+}
+
+int sql_check_materialized(struct sql_server *server, const char *db, const char *name, bool wanted,
+                           struct err *err)
+{
+	meta_rdlock(server->meta);
+	const struct meta_table *t =
+		meta_has_db(server->meta, db) ? meta_table(server->meta, db, name) : NULL;
+	bool is = t && sql_is_materialized(t), there = t != NULL;
+	meta_rdunlock(server->meta);
+	if (!there || is == wanted)
+		return 0;
+	return err_set(
+		err, SQL_ERR(1064),
+		wanted ? "'%s.%s' is no materialized view"
+		       : "'%s.%s' is a materialized view: REFRESH changes its rows, and DROP "
+			 "MATERIALIZED VIEW drops it",
+		db, name);
+}
+
+static void add_asynchronous(struct buf *b, const struct meta_table *t)
+{
+	const char *when = ast_str(t->properties, SQL_MV_REFRESH);
+	if (t->n_distribution)
+		(void)buf_adds(b, "\nDISTRIBUTED BY HASH(");
+	for (size_t i = 0; i < t->n_distribution; i++)
+		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->distribution[i]);
+	(void)buf_addf(b, "%s BUCKETS %d", t->n_distribution ? ")" : "\nDISTRIBUTED BY RANDOM",
+	               t->buckets);
+	if (strncmp(when, "EVERY ", 6) == 0)
+		(void)buf_addf(b, "\nREFRESH ASYNC EVERY(INTERVAL %s SECOND)", when + 6);
+	else
+		(void)buf_addf(b, "\nREFRESH %s", when);
+}
+
+void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
+{
+	if (sql_is_synchronous(t)) {
+		(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s`\nAS %s;", t->name,
+		               ast_str(t->properties, META_MATERIALIZED));
+		return;
+	}
+	(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s` (", t->name);
+	for (size_t i = 0; i < t->n_columns; i++)
+		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->columns[i].name);
+	(void)buf_adds(b, ")");
+	if (t->comment && *t->comment) {
+		(void)buf_adds(b, "\nCOMMENT ");
+		sql_add_quoted(b, t->comment);
+	}
+	sql_partitions_ddl(b, t);
+	add_asynchronous(b, t);
+	sql_properties_ddl(b, t);
+	(void)buf_addf(b, "\nAS %s;", ast_str(t->properties, META_MATERIALIZED));
+}
+
+/* The first five columns of both lists; returns why it is not active. */
+static const char *add_view(struct meta *m, const struct meta_table *t, struct sql_rows *rows)
+{
+	const char *when = ast_str(t->properties, SQL_MV_REFRESH),
+		   *why = sql_mv_inactive(m, t, NULL);
+	sql_rows_addf(rows, "%lld", (long long)t->id);
+	sql_rows_add(rows, t->db);
+	sql_rows_add(rows, t->name);
+	sql_rows_add(rows, strchr(when, ' ') ? "ASYNC" : when);
+	sql_rows_add(rows, why ? "false" : "true");
+	return why;
+}
+
+void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows)
+{
+	size_t at = 0;
+	meta_rdlock(s->server->meta);
+	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));) {
+		if (!sql_is_materialized(t))
+			continue;
+		sql_rows_add(rows, add_view(s->server->meta, t, rows));
+		sql_rows_addf(rows, "mv-%lld", (long long)t->id);
+	}
+	meta_rdunlock(s->server->meta);
+}
+
+int sql_show_materialized_views(struct sql_session *s, const struct sql_show *q,
+                                struct sql_rows *rows, struct err *err)
+{
+	struct meta *m = s->server->meta;
+	const char *db = NULL;
+	size_t at = 0;
+	int rc = sql_session_resolve(s, q->db, &db, err);
+	if (rc < 0)
+		return rc;
+	sql_rows_init(rows, "id,database_name,name,refresh_type,is_active,rows,text");
+	meta_rdlock(m);
+	for (const struct meta_table *t = sql_next_table(s, db, &at); t;
+	     t = sql_next_table(s, db, &at)) {
+		if (!sql_is_materialized(t))
+			continue;
+
+		_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
+		sql_materialized_ddl(&ddl, t);
+		(void)add_view(m, t, rows);
+		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
+		sql_rows_add(rows, buf_cstr(&ddl));
+	}
+	meta_rdunlock(m);
+	return 0;
+}
+
+static bool is_cancelled(void *arg)
+{
+	struct sql_sink *client = arg;
+	return client && client->cancelled && client->cancelled(client);
+}
+
+int sql_materialized_refresh(struct sql_session *s, const struct sql_statement *st, const char *db,
+                             struct err *err)
+{
+	struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, st->name) : NULL;
+	const struct sql_refresh r = { s->server, t && sql_is_materialized(t) ? t->id : 0,
+		                       st->force, .cancelled = is_cancelled, .arg = s->client };
+	meta_rdunlock(m);
+	if (!r.view)
+		return err_set(err, SQL_ERR(1064), "Can not find materialized view '%s.%s'", db,
+		               st->name);
+	if (st->alter != SQL_ALTER_CANCEL)
+		return sql_mv_refresh(&r, err);
+	sql_task_runs_cancel(s->server->task_runs, r.view);
+	return 0;
+}
+
+int sql_run_refresh(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	const char *db = NULL;
+	int rc = sql_session_resolve(s, st->db, &db, err);
+	if (rc == 0)
+		rc = sql_materialized_refresh(s, st, db, err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}

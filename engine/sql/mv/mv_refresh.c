@@ -1,0 +1,85 @@
+/* A refresh: one INSERT for each unit that is not fresh, which commits its bookmark too. */
+#include "engine/parser/dialect/mode.h"
+#include "engine/catalog/lake/lake.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/jobs/task_runs.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum { TRIES = 20 };
+
+static bool is_cancelled(void *arg)
+{
+	const struct sql_mv_step *s = arg;
+	return s->r->cancelled(s->r->arg) ||
+	       sql_task_run_cancelled(s->r->server->task_runs, s->run);
+}
+
+static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct sql_progress *p,
+                    struct err *err)
+{
+	struct sql_query_context cx = sql_mv_context(s->r->server, v->properties);
+	const struct sql_insert insert = { .db = v->stored->db,
+		                           .table = v->stored->name,
+		                           .query = str_of(
+						   ast_str(v->properties, META_MATERIALIZED)),
+		                           .step = s,
+		                           .cancelled = is_cancelled,
+		                           .cancelled_arg = s };
+	uint64_t rows = 0;
+	int rc = SQL_ERR(1213); /* another refresh was faster */
+	cx.query_id = p->query_id;
+	cx.cached = !s->r->force;
+	for (int i = 0; i < TRIES && rc == SQL_ERR(1213); i++) {
+		fd_random_hex(p->query_id, SQL_QUERY_ID / 2);
+		sql_task_run_tell(cx.server->task_runs, s->run, p);
+		rc = is_cancelled(s) ? err_set(err, SQL_ERR(1317), "The refresh was cancelled")
+		                     : sql_query_insert(&cx, &insert, &rows, err);
+	}
+	rewrite_view_clear(&s->v);
+	p->done += rc == 0;
+	p->rows += rows;
+	sql_task_run_tell(cx.server->task_runs, s->run, p);
+	return rc;
+}
+
+/* What is remembered of external tables is not believed. */
+static int open_view(const struct sql_refresh *r, struct rewrite_view *v, struct err *err)
+{
+	int rc = sql_mv_open(r->server, r->view, 0, v, err);
+	if (rc < 0 || !*ast_str(v->properties, SQL_MV_PLACES))
+		return rc;
+	for (size_t i = 0; i < v->def->n_tables; i++)
+		lake_forget(r->server->lake, v->def->tables[i]->id);
+	rewrite_view_clear(v);
+	return sql_mv_open(r->server, r->view, 0, v, err);
+}
+
+int sql_mv_refresh(const struct sql_refresh *r, struct err *err)
+{
+	__attribute__((cleanup(rewrite_view_clear))) struct rewrite_view v = { 0 };
+	struct sql_task_runs *runs = r->server->task_runs;
+	while (!sql_task_runs_claim(runs, r->view)) {
+		if (r->quiet || r->cancelled(r->arg))
+			return err_set(err, -EBUSY, "Another refresh is running");
+		clock_sleep_ms(10);
+	}
+	int rc = open_view(r, &v, err);
+	if (rc < 0 || v.due || !r->quiet) {
+		struct sql_mv_step s = { r, .run = sql_task_run_begin(runs, r->view) };
+		struct sql_progress p = { .total = r->force ? v.units.n : v.due };
+		for (size_t i = 0; rc == 0 && i < v.units.n; i++) {
+			s.key = v.units.v[i].key;
+			if (r->force || v.units.v[i].state != REWRITE_FRESH)
+				rc = run_step(&s, &v, &p, err);
+		}
+		sql_task_run_end(runs, s.run, rc < 0 ? err : NULL);
+		log_info("view=%lld steps=%zu rows=%llu refreshed%s%s", (long long)r->view, p.done,
+		         (unsigned long long)p.rows, rc < 0 ? " not: " : "",
+		         rc < 0 ? err->msg : "");
+	}
+	sql_task_runs_release(runs, r->view);
+	return rc;
+}

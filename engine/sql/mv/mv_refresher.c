@@ -1,0 +1,159 @@
+/* When materialized views are refreshed by themselves: after a change of their tables, in time, after an event. */
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "engine/catalog/lake/lake.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/sql/query/mv_priv.h"
+#include "lib/base/map.h"
+#include "lib/data/json.h"
+
+enum {
+	LOOK_MS = 1000,
+	AGAIN_MS = 10 * 1000,
+	EVENT_LOOKS = 5, /* a file is there before its table has it */
+};
+
+struct last {           /* refresh of a view */
+	uint64_t state; /* of its tables */
+	int64_t at_ms;
+	int looks; /* that an event still asks for */
+	bool failed;
+};
+
+struct sql_refresher {
+	struct sql_server *server;
+	pthread_t thread;
+	atomic_bool stop, woken;
+	pthread_mutex_t lock; /* of views and their looks; after meta's */
+	struct map *views;    /* by "id" */
+};
+
+static struct last *last_of(struct sql_refresher *r, int64_t view)
+{
+	autofree char *key = xasprintf("%lld", (long long)view);
+	if (!map_get(r->views, key))
+		map_put(r->views, key, xcalloc(1, sizeof(struct last)));
+	return map_get(r->views, key);
+}
+
+static bool is_automatic(const struct meta_table *t)
+{
+	return sql_is_materialized(t) &&
+	       strcmp(ast_str(t->properties, SQL_MV_REFRESH), "MANUAL") != 0;
+}
+
+static bool is_stopping(void *arg)
+{
+	return atomic_load(&((struct sql_refresher *)arg)->stop);
+}
+
+static bool is_due(struct meta *m, const struct meta_table *t, struct last *l)
+{
+	_cleanup_buf_ struct buf state = BUF_INIT(SQL_TEXT_MAX);
+	const char *when = strchr(ast_str(t->properties, SQL_MV_REFRESH), ' ');
+	int64_t every = 0, age = l->at_ms ? clock_mono_ms() - l->at_ms : INT64_MAX;
+	(void)str_to_i64(str_of(when ? when + 1 : ""), &every);
+	if ((!l->looks && age < (l->failed ? AGAIN_MS : every * 1000)) ||
+	    sql_mv_inactive(m, t, &state))
+		return false;
+	uint64_t before = l->state;
+	l->state = str_hash(buf_str(&state), 1);
+	bool polled = meta_is_external(ast_str(t->properties, SQL_MV_READS)) &&
+	              age / 1000 >= LAKE_FRESH_S;
+	return l->looks || l->failed || every || polled || l->state != before;
+}
+
+/* The leader's business, but for events, which any FE gets. */
+static void look(struct sql_refresher *r)
+{
+	struct meta *m = r->server->meta;
+	struct due {
+		int64_t view;
+		struct last *last;
+	};
+	VEC(struct due) due = { 0 };
+	bool leads = meta_leads(m);
+	size_t at = 0;
+	meta_rdlock(m);
+	pthread_mutex_lock(&r->lock);
+	for (const struct meta_table *t; (t = meta_next_table(m, NULL, &at));) {
+		struct last *l = is_automatic(t) ? last_of(r, t->id) : NULL;
+		if (!l || (!leads && !l->looks) || !is_due(m, t, l))
+			continue;
+		l->looks -= l->looks > 0;
+		vec_push(&due, ((struct due){ t->id, l }));
+	}
+	pthread_mutex_unlock(&r->lock);
+	meta_rdunlock(m);
+	for (size_t i = 0; i < due.n && !r->stop; i++) {
+		struct err err = ERR_INIT;
+		const struct sql_refresh job = { r->server, due.v[i].view, .quiet = true,
+			                         .cancelled = is_stopping, .arg = r };
+		int rc = sql_mv_refresh(&job, &err);
+
+		due.v[i].last->failed = rc < 0 && rc != SQL_ERR(1317) && rc != -EBUSY;
+		due.v[i].last->at_ms = clock_mono_ms();
+		if (rc == -EBUSY)
+			due.v[i].last->state = 0;
+	}
+	vec_free(&due);
+}
+
+static void *run(void *arg)
+{
+	struct sql_refresher *r = arg;
+	for (int64_t next = clock_mono_ms() + LOOK_MS; !r->stop; clock_sleep_ms(50)) {
+		if (!atomic_exchange(&r->woken, false) && clock_mono_ms() < next)
+			continue;
+		next = clock_mono_ms() + LOOK_MS;
+		look(r);
+	}
+	return NULL;
+}
+
+void sql_refresher_event(struct sql_refresher *r, const char *path, json_t *views)
+{
+	struct meta *m = r->server->meta;
+	size_t at = 0;
+	meta_rdlock(m);
+	pthread_mutex_lock(&r->lock);
+	for (const struct meta_table *t; (t = meta_next_table(m, NULL, &at));) {
+		for (struct str rest = str_of(ast_str(t->properties, SQL_MV_PLACES)), place;
+		     str_split(&rest, '\n', &place);) {
+			if (!place.len || strncmp(path, place.p, place.len) != 0 ||
+			    !is_automatic(t))
+				continue;
+			autofree char *name = xasprintf("%s.%s", t->db, t->name);
+			json_object_set_new(views, name, json_true());
+			struct last *l = last_of(r, t->id);
+			if (!l->looks)
+				r->woken = true;
+			l->looks = EVENT_LOOKS;
+		}
+	}
+	pthread_mutex_unlock(&r->lock);
+	meta_rdunlock(m);
+}
+
+struct sql_refresher *sql_refresher_start(struct sql_server *server)
+{
+	struct sql_refresher *r = xcalloc(1, sizeof(*r));
+	r->server = server;
+	r->views = map_new(free);
+	pthread_mutex_init(&r->lock, NULL);
+	if (pthread_create(&r->thread, NULL, run, r) != 0)
+		abort();
+	return r;
+}
+
+void sql_refresher_stop(struct sql_refresher *r)
+{
+	if (!r)
+		return;
+	r->stop = true;
+	(void)pthread_join(r->thread, NULL);
+	map_free(r->views);
+	free(r);
+}

@@ -1,0 +1,215 @@
+/* What a query's columns are, and views as queries inside another. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/common/exec/exec.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/grammar/create_table.h"
+#include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/normalise.h"
+#include "engine/planner/query/small.h"
+#include "engine/sql/query/lake.h"
+#include "engine/sql/query/load_update.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/query/partitions.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/result/result.h"
+#include "lib/data/json.h"
+
+static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
+                     struct err *err)
+{
+	struct sql_query *q = arg;
+	_cleanup_buf_ struct buf text = BUF_INIT((size_t)2 * SQL_TEXT_MAX);
+	int rc = sql_normalise(str_of(v->query), (unsigned)v->mode, &text, err);
+	if (rc == 0)
+		rc = sql_query_parse(q, v->db, buf_cstr(&text), ret_node);
+	if (rc == 0)
+		*ret_text = buf_take(&text);
+	return rc;
+}
+
+/* The rows of a Stream Load beside the tables. */
+static int loaded_table(void *arg, const char *db, const char *name, struct plan_table **ret,
+                        struct err *err)
+{
+	const struct sql_query *q = arg;
+	struct meta *m = q->cx->server->meta;
+	struct bind_catalog all = bind_meta(m);
+	if (strcmp(name, SQL_LOADED) != 0)
+		return all.table(all.arg, db, name, ret, err);
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, q->newer->db, q->newer->table);
+	if (!t)
+		return err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", q->newer->db,
+		               q->newer->table);
+	*ret = sql_loaded_table(t, q->newer->loaded);
+	return 0;
+}
+
+static int newer_table(void *arg, const char *db, const char *name, struct plan_table **ret,
+                       struct err *err)
+{
+	const struct sql_query *q = arg;
+	struct bind_catalog all = bind_meta(q->cx->server->meta);
+	int rc = all.table(all.arg, db, name, ret, err);
+	if (rc == 0 && q->newer->small)
+		plan_table_small(*ret);
+	else if (rc == 0)
+		plan_table_newer(*ret, q->newer->takes);
+	return rc;
+}
+
+static int named_table(void *meta, const char *db, const char *name, struct plan_table **ret,
+                       struct err *err)
+{
+	int rc = bind_meta(meta).table(meta, db, name, ret, err);
+	meta_rdlock(meta);
+	const struct meta_table *t = rc == 0 ? meta_table_by_id(meta, (*ret)->id) : NULL;
+	if (t && sql_is_synchronous(t))
+		(*ret)->view = sql_synchronous_view(t);
+	meta_rdunlock(meta);
+	return rc;
+}
+
+struct bind_catalog sql_query_catalog(struct sql_query *q)
+{
+	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
+	catalog.table = named_table;
+	if (q->newer) {
+		catalog.table = q->newer->loaded ? loaded_table : newer_table;
+		catalog.arg = q;
+	}
+	catalog.view = open_view;
+	catalog.view_arg = q;
+	catalog.files = sql_files_table;
+	catalog.external = sql_lake_table;
+	catalog.partitions = sql_partitions_view;
+	catalog.files_arg = q;
+	if (q->cx->session) {
+		catalog.may = sql_may_read;
+		catalog.may_arg = q->cx->session;
+	}
+	return catalog;
+}
+
+/* The catalog without one view: what it is made of cannot be itself. */
+struct others {
+	struct bind_catalog all;
+	const char *db, *name;
+};
+
+static int other_table(void *arg, const char *db, const char *name, struct plan_table **ret,
+                       struct err *err)
+{
+	const struct others *o = arg;
+	if (strcmp(db, o->db) == 0 && strcmp(name, o->name) == 0)
+		return err_set(err, SQL_ERR(1462), "`%s`.`%s` contains view recursion", db, name);
+	return o->all.table(o->all.arg, db, name, ret, err);
+}
+
+static json_t *tables_of(const struct plan_query *q)
+{
+	json_t *ddl = json_array();
+	for (size_t i = 0; i < q->n_scans; i++) {
+		const struct plan_table *t = q->scans[i].table;
+		json_t *columns = json_array();
+		for (size_t k = 0; k < t->n_columns; k++)
+			json_array_append_new(columns,
+			                      json_pack("{s:s, s:s}", "name", t->columns[k].name,
+			                                "type", t->columns[k].type));
+		json_array_append_new(ddl, json_pack("{s:s, s:o}", "table", q->scans[i].name,
+		                                     "columns", columns));
+	}
+	return ddl;
+}
+
+/* A sum of integers is of 128 bits to DuckDB and a BIGINT to StarRocks; what was never more than NULL holds anything. */
+static const char *type_of(const json_t *column, bool large)
+{
+	const char *type = data_get_str(column, "type");
+	if (strcmp(type, "HUGEINT") == 0 && !large)
+		return "BIGINT";
+	return strcmp(type, "NULL") == 0 || strcmp(type, "\"NULL\"") == 0 ? "VARCHAR" : type;
+}
+
+static int add_column(const struct plan_query *bound, size_t i, const char *type, json_t *columns,
+                      struct err *err)
+{
+	struct sql_type_name name, marked;
+	if (!sql_type_of(type, &name))
+		return err_set(err, SQL_ERR(1064),
+		               "Column '%.200s' has the type %.100s, which no table holds: CAST it",
+		               bound->names[i], type);
+	bool json = bound->types && bound->types[i].json;
+	const char *nested = bound->types ? bound->types[i].nested : NULL;
+	if (nested && strstr(nested, TYPES_JSON_LEAF) && sql_nested_type_of(nested, &marked))
+		memcpy(name.declared, marked.declared, sizeof(name.declared));
+	return json_array_append_new(columns,
+	                             json_pack("{s:s, s:s, s:s, s:b}", "name", bound->names[i],
+	                                       "type", name.type, "declared",
+	                                       json ? "json" : name.declared, "nullable", 1));
+}
+
+static int add_columns(struct sql_query *q, json_t *columns)
+{
+	_cleanup_json_ json_t *ddl = tables_of(q->bound), *types = NULL;
+	_cleanup_json_ json_t *tree = ast_new_statement(json_incref(q->bound->node));
+	autofree char *sql = NULL;
+	int rc = exec_deparse(q->cx->server->parser, tree, &sql, q->err);
+	if (rc == 0)
+		rc = exec_types(q->cx->server->parser, ddl, sql, &types, q->err);
+	if (rc < 0)
+		return q->err->code = SQL_ERR(1064);
+	for (size_t i = 0; rc == 0 && i < q->bound->n_names && i < json_array_size(types); i++)
+		rc = add_column(q->bound, i,
+		                type_of(json_array_get(types, i),
+		                        q->large[i] || q->bound->types[i].kind == TYPES_LARGEINT),
+		                columns, q->err);
+	return rc;
+}
+
+static json_t *names_of(const struct plan_query *q)
+{
+	json_t *names = json_array();
+	for (size_t i = 0; i < q->n_tables; i++) {
+		autofree char *name = xasprintf("%s.%s", q->tables[i]->db, q->tables[i]->name);
+		json_array_append_new(names, json_string(name));
+	}
+	return names;
+}
+
+int sql_query_describe(const struct sql_query_context *cx, struct str query, const char *db,
+                       const char *name, json_t **ret_columns, json_t **ret_tables, struct err *err)
+{
+	struct sql_query q = { .cx = cx, .err = err, .text = BUF_INIT((size_t)2 * SQL_TEXT_MAX) };
+	struct others others = { sql_query_catalog(&q), db, name };
+	struct bind_catalog catalog = others.all;
+	if (name) {
+		catalog.table = other_table;
+		catalog.arg = &others;
+	}
+	_cleanup_json_ json_t *columns = json_array();
+	const char *in = cx->db ? cx->db : "";
+	int rc = sql_normalise(query, cx->modes, &q.text, err);
+	if (rc == 0)
+		rc = sql_query_parse(&q, in, buf_cstr(&q.text), &q.ast);
+	if (rc == 0)
+		rc = bind_query(&catalog, in, buf_cstr(&q.text), json_incref(q.ast), &q.bound, err);
+	if (rc == 0) {
+		q.large = sql_result_large(q.bound);
+		rc = add_columns(&q, columns);
+	}
+	if (rc == 0)
+		*ret_columns = json_incref(columns);
+	if (rc == 0 && ret_tables)
+		*ret_tables = names_of(q.bound);
+	buf_free(&q.text);
+	json_decref(q.ast);
+	sql_lake_clear(&q);
+	plan_query_free(q.bound);
+	free(q.large);
+	return rc;
+}

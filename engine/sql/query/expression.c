@@ -1,0 +1,140 @@
+#include "engine/sql/query/expression.h"
+
+#include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/normalise.h"
+#include "engine/common/exec/exec.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/planner/rewrite/block.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/session_priv.h"
+#include "lib/data/json.h"
+
+static int row_table(void *columns, const char *db, const char *name, struct plan_table **ret,
+                     struct err *err)
+{
+	struct plan_table *t = *ret = xcalloc(1, sizeof(*t));
+	(void)err;
+	t->db = xstrdup(db);
+	t->name = xstrdup(name);
+	t->columns = xcalloc(json_array_size(columns) + 1, sizeof(*t->columns));
+	DATA_EACH(c, columns)
+		t->columns[t->n_columns++] = (struct plan_column){
+			xstrdup(data_text(c, "name")), xstrdup(data_text(c, "type")),
+			.own = plan_own_type(data_text(c, "type"), data_text(c, "declared"))
+		};
+	return 0;
+}
+
+/* One expression and nothing around it. */
+static bool is_alone(json_t *node)
+{
+	static const char *const others[] = {
+		"where_clause",        "having",      "qualify",
+		"group_expressions.0", "modifiers.0", "select_list.1"
+	};
+	for (size_t i = 0; i < ARRAY_LEN(others); i++)
+		if (json_is_object(data_get(node, others[i])))
+			return false;
+	return data_is(node, "from_table.type", "BASE_TABLE");
+}
+
+static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool lasting)
+{
+	const struct bind_catalog catalog = { .table = row_table, .arg = columns, .wraps = true };
+	const char *db = *q->cx->db && !meta_is_external(q->cx->db) ? q->cx->db : "none";
+	q->said = str_of(text);
+	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX);
+
+	int rc = sql_normalise(q->said, q->cx->modes, &q->text, q->err);
+	if (rc == 0)
+		rc = sql_query_parse(q, db, buf_cstr(&q->text), &q->ast);
+	if (rc < 0)
+		return rc;
+	if (!is_alone(q->ast))
+		return err_set(q->err, SQL_ERR(1064), "an expression is expected here");
+	unsigned holds = rewrite_holds(json_object_get(q->ast, "select_list"));
+	if (holds & (REWRITE_AGGREGATE | REWRITE_NESTED))
+		return err_set(q->err, SQL_ERR(1064),
+		               "it must depend on its row alone: aggregates, subqueries and "
+		               "windows cannot stand here");
+	if (lasting && (q->momentary || holds & REWRITE_VOLATILE))
+		return err_set(q->err, SQL_ERR(1064),
+		               "it must depend on its row alone, not on clock, session or chance");
+	return bind_query(&catalog, db, buf_cstr(&q->text), json_incref(q->ast), &q->bound, q->err);
+}
+
+static json_t *select_of(const struct plan_query *q, json_t *of)
+{
+	json_t *e = plan_row_expression(q->scans, data_get(q->node, "select_list.0"), of);
+	return ast_new_statement(ast_new_select(json_pack("[o]", e), NULL, NULL));
+}
+
+int sql_load_expression(struct sql_server *server, const char *db, json_t *columns,
+                        const char *text, json_t **ret, struct err *err)
+{
+	const struct sql_query_context cx = { .server = server, .db = db, .user = "root" };
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
+	_cleanup_json_ json_t *of = json_array();
+	autofree char *sql = xasprintf("SELECT %s\nFROM t", text);
+	int rc = bind_row(&q, columns, sql, false);
+	if (rc == 0)
+		*ret = select_of(q.bound, of);
+	return rc;
+}
+
+static int translate(struct sql_query *q, json_t *columns, json_t *expression)
+{
+	_cleanup_json_ json_t *of = json_array(), *types = NULL;
+	const json_t *bound = data_get(q->bound->node, "select_list.0");
+	_cleanup_json_ json_t *tree = select_of(q->bound, of);
+	_cleanup_json_ json_t *ddl = json_pack("[{s:s, s:O}]", "table", "t", "columns", columns);
+	autofree char *select = NULL;
+	if (exec_deparse(q->cx->server->parser, tree, &select, q->err) < 0)
+		return q->err->code = SQL_ERR(1064);
+	autofree char *whole = xasprintf("%s FROM t", select);
+	if (exec_types(q->cx->server->parser, ddl, whole, &types, q->err) < 0)
+		return q->err->code = SQL_ERR(1064);
+	return json_object_update_new(
+		expression, json_pack("{s:s, s:O, s:s, s:I}", "sql", select + strlen("SELECT "),
+	                              "of", of, "type", data_text(types, "0.type"), "digest",
+	                              (json_int_t)plan_row_digest(q->bound->scans, bound)));
+}
+
+int sql_expression_compile(struct sql_session *s, const json_t *columns, const char *declared,
+                           json_t *expression, struct err *err)
+{
+	if (!expression)
+		return 0;
+	const struct sql_query_context cx = sql_session_context(s);
+	const char *said = data_text(expression, "text");
+	autofree char *text = declared ? xasprintf("SELECT CAST((%s) AS %s) FROM t", said, declared)
+	                               : xasprintf("SELECT (%s) FROM t", said);
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
+	_cleanup_json_ json_t *own = json_deep_copy(columns);
+	bool zoned = false;
+	q.zoned = &zoned;
+	int rc = bind_row(&q, own, text, true);
+	if (zoned)
+		json_object_set_new(expression, "zone", json_string(cx.zone));
+	if (rc == 0)
+		rc = translate(&q, own, expression);
+	return rc < 0 ? err_wrap(err, "%.200s", said) : 0;
+}
+
+int sql_expressions_compile(struct sql_session *s, json_t *definition, struct err *err)
+{
+	const json_t *columns = json_object_get(definition, "columns");
+	int rc = 0;
+	DATA_EACH(c, columns)
+		rc = rc < 0 ? rc
+		            : sql_expression_compile(s, columns, data_text(c, "declared"),
+		                                     json_object_get(c, "generated"), err);
+	DATA_EACH(c, data_get(definition, "partitions.by.columns")) {
+		rc = rc < 0 ? rc
+		            : sql_expression_compile(s, columns, NULL,
+		                                     json_object_get(c, "expression"), err);
+		if (data_get(c, "expression.of.0"))
+			json_object_set(c, "name", data_get(c, "expression.of.0"));
+	}
+	return rc;
+}

@@ -1,0 +1,56 @@
+/* External catalogs in statements (engine/catalog/lake).
+ *
+ * Thread: the session's. Errors name the table: 1049 and 1146 what is not there or not to be seen, 1235 what is not built, else 1064. */
+#ifndef ROOST_ENGINE_SQL_LAKE_H
+#define ROOST_ENGINE_SQL_LAKE_H
+
+#include "engine/catalog/lake/lake.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/run.h"
+
+struct sql_external { /* a visit to a catalog, and perhaps a table of it */
+	struct sql_server *server;
+	json_t *definition;
+	struct metastore m;
+	char *db, *name; /* db: as catalog/state/external.h has it */
+	struct lake_table *table;
+	struct plan_table *bound; /* borrowed */
+};
+/* name may be NULL. */
+int sql_external_visit(struct sql_server *server, const char *db, const char *name,
+                       struct sql_external **ret, struct err *err);
+int sql_external_open(struct sql_server *server, const char *db, const char *name,
+                      struct sql_external **ret, struct err *err);
+struct lake_name sql_external_name(const struct sql_external *x);
+/* rc of engine/catalog/lake or engine/catalog/metastore as a statement's. */
+int sql_external_result(const struct sql_external *x, int rc);
+void sql_external_free(struct sql_external *x);
+DEFINE_CLEANUP(struct sql_external, sql_external_free)
+json_t *sql_external_zone(const struct sql_query_context *cx);
+
+/* bind_catalog's external; arg: the query. Its tables get their files once it is bound. */
+int sql_lake_table(void *arg, const char *db, const char *name, struct plan_table **ret,
+                   struct err *err);
+int sql_lake_files(struct sql_query *q);
+void sql_lake_clear(struct sql_query *q);
+/* Whether it failed at files that newer metadata may not have, for the first time; that is then read anew. */
+bool sql_lake_was_stale(struct sql_query *q, int rc);
+
+/* lake_prune.c: what the scans of x need. */
+int sql_lake_prune(struct sql_query *q, struct sql_external *x, struct lake_files *ret);
+/* The first value of a bound SELECT (stolen) behind `with`, which is JSON, by the parser's process; NULL: it failed. */
+json_t *sql_lake_evaluate(struct sql_query *q, const char *with, json_t *select);
+
+/* lake_run.c, lake_show.c: SQL_NOT_MINE unless it is about an external catalog. */
+int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                 struct err *err);
+int sql_lake_show(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                  struct err *err);
+int sql_lake_check_db(struct sql_session *s, const char *db, struct err *err);
+/* For information_schema: each database of the session's catalog, each table, or each with its columns. */
+enum sql_lake_depth { SQL_LAKE_DATABASES, SQL_LAKE_TABLES, SQL_LAKE_COLUMNS };
+int sql_lake_each(struct sql_session *s, enum sql_lake_depth depth,
+                  void (*add)(struct sql_rows *rows, const struct meta_table *t),
+                  struct sql_rows *rows, struct err *err);
+
+#endif

@@ -1,0 +1,251 @@
+#include "engine/sql/query/load_update.h"
+
+#include <string.h>
+
+#include "engine/parser/dialect/lex.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/show.h"
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+enum { TRIES = 10, TIMEOUT_MS = 600 * 1000 };
+
+/* == the table of the rows =================================================================================== */
+static struct plan_column take_column(const struct plan_table *t, const char *name)
+{
+	for (size_t i = 0; i < t->n_columns; i++) {
+		if (strcmp(t->columns[i].name, name) == 0)
+			return (struct plan_column){ .name = xstrdup(name),
+				                     .type = xstrdup(t->columns[i].type),
+				                     .key = t->columns[i].key };
+	}
+	return (struct plan_column){ .name = xstrdup(name), .type = xstrdup("TINYINT") };
+}
+
+static void set_columns(struct plan_table *t, const struct sql_loaded *l)
+{
+	size_t n = json_array_size(l->columns);
+	struct plan_column *columns = xcalloc(n + 2, sizeof(*columns));
+	for (size_t i = 0; i < n; i++)
+		columns[i] = take_column(t, json_string_value(json_array_get(l->columns, i)));
+	if (l->op)
+		columns[n++] = take_column(t, "__op");
+	for (size_t i = 0; i < t->n_columns; i++) {
+		free(t->columns[i].name);
+		free(t->columns[i].type);
+		json_decref(t->columns[i].past);
+	}
+	free(t->columns);
+	t->columns = columns;
+	t->n_columns = n;
+}
+
+static void add_rowset(struct plan_table *t, const json_t *piece)
+{
+	int64_t id = data_get_int(piece, "tablet", 0);
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		if (t->tablets[i].id != id)
+			continue;
+		json_t *rowset = json_copy((json_t *)(uintptr_t)piece);
+		(void)json_object_del(rowset, "partition");
+		(void)json_object_del(rowset, "tablet");
+		json_array_append_new(t->tablets[i].rowsets, rowset);
+		t->tablets[i].bytes += data_get_int(piece, "bytes", 0);
+	}
+}
+
+static void add_object(struct plan_table *t, const json_t *piece)
+{
+	const char *key = data_get_str(piece, "key"), *etag = data_get_str(piece, "etag");
+	t->objects[t->n_objects++] =
+		(struct plan_object){ .key = xstrdup(key ? key : ""),
+		                      .etag = xstrdup(etag ? etag : ""),
+		                      .bytes = data_get_int(piece, "bytes", 0),
+		                      .rows = data_get_int(piece, "rows", 0),
+		                      .deletes = data_get_bool(piece, "deletes", false) };
+}
+
+struct plan_table *sql_loaded_table(const struct meta_table *t, const struct sql_loaded *l)
+{
+	const struct meta_table empty = { .id = t->id | 1LL << 61,
+		                          .db = t->db,
+		                          .name = (char *)(uintptr_t)SQL_LOADED,
+		                          .columns = t->columns,
+		                          .n_columns = t->n_columns,
+		                          .keys_type = t->keys_type,
+		                          .distribution = t->distribution,
+		                          .n_distribution = t->n_distribution,
+		                          .buckets = t->buckets,
+		                          .storage = t->storage,
+		                          .version = t->version + 1 };
+	struct plan_table *p = plan_table_copy(&empty);
+	size_t n = json_array_size(l->pieces), i;
+	json_t *piece;
+	set_columns(p, l);
+	p->merge = meta_table_merge(t);
+	if (l->op)
+		json_object_set_new(p->merge, "keep", json_true());
+	free(p->tablets);
+	free(p->objects);
+	p->tablets = xcalloc(t->n_tablets + 1, sizeof(*p->tablets));
+	p->objects = xcalloc(n + 1, sizeof(*p->objects));
+	for (; p->n_tablets < t->n_tablets; p->n_tablets++) {
+		struct plan_tablet *to = &p->tablets[p->n_tablets];
+		const struct meta_tablet *from = &t->tablets[p->n_tablets];
+		to->id = from->id;
+		to->n_replicas = from->n_replicas;
+		memcpy(to->replicas, from->replicas, sizeof(to->replicas));
+		to->rowsets = json_array();
+	}
+	json_array_foreach((json_t *)(uintptr_t)l->pieces, i, piece)
+	{
+		p->rows += data_get_int(piece, "rows", 0);
+		p->bytes += data_get_int(piece, "bytes", 0);
+		if (t->storage == META_LOCAL)
+			add_rowset(p, piece);
+		else
+			add_object(p, piece);
+	}
+	return p;
+}
+
+/* == the statement =========================================================================================== */
+static void add_name(struct buf *b, const char *table, const char *name)
+{
+	(void)buf_addf(b, "%s`", table);
+	for (const char *c = name; *c; c++)
+		(void)buf_addf(b, "%s%c", *c == '`' ? "`" : "", *c);
+	(void)buf_addc(b, '`');
+}
+
+static bool has(const json_t *names, const char *name)
+{
+	size_t i;
+	json_t *one;
+	json_array_foreach((json_t *)(uintptr_t)names, i, one)
+	{
+		if (strcmp(json_string_value(one), name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* The column of a key that is new. */
+static void add_default(struct buf *b, const char *text)
+{
+	if (!text) {
+		(void)buf_adds(b, "NULL");
+		return;
+	}
+	sql_add_quoted(b, text);
+}
+
+/* columns: of meta_txn_again(), with their defaults as they are now. */
+static void write_query(const struct meta_table *t, const struct sql_loaded *l,
+                        const json_t *columns, const char *condition, struct buf *out)
+{
+	const char *key = NULL;
+	(void)buf_adds(out, "SELECT ");
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const struct meta_column *c = &t->columns[i];
+		key = c->key && !key ? c->name : key;
+		(void)buf_adds(out, i ? ", " : "");
+		if (has(l->columns, c->name)) {
+			add_name(out, "s.", c->name);
+			continue;
+		}
+		(void)buf_adds(out, "CASE WHEN ");
+		add_name(out, "t.", key);
+		(void)buf_adds(out, " IS NULL THEN CAST(");
+		add_default(out, data_get_str(json_array_get(columns, i), "default"));
+		(void)buf_addf(out, " AS %s) ELSE ", c->declared);
+		add_name(out, "t.", c->name);
+		(void)buf_adds(out, " END");
+	}
+	(void)buf_adds(out, l->op ? ", s.`__op` FROM " : " FROM ");
+	add_name(out, "", t->db);
+	(void)buf_adds(out, ".`" SQL_LOADED "` AS s LEFT JOIN ");
+	add_name(out, "", t->db);
+	add_name(out, ".", t->name);
+	(void)buf_adds(out, " AS t ON TRUE");
+	for (size_t i = 0; i < t->n_columns; i++) {
+		if (!t->columns[i].key)
+			continue;
+		add_name(out, " AND s.", t->columns[i].name);
+		add_name(out, " = t.", t->columns[i].name);
+	}
+	if (!condition)
+		return;
+	add_name(out, " WHERE t.", key);
+	add_name(out, " IS NULL OR s.", condition);
+	add_name(out, " >= t.", condition);
+}
+
+static int write_all(struct sql_server *server, int64_t txn, const struct sql_loaded *l,
+                     const char *condition, char **ret_db, char **ret_table, struct buf *out,
+                     struct err *err)
+{
+	_cleanup_meta_txn_ struct meta_txn_begun b;
+	const struct meta_txn_request rq = { .s3_json = server->s3_json,
+		                             .s3_path = server->s3_path };
+	int rc = meta_txn_again(server->meta, txn, &rq, &b, err);
+	if (rc < 0)
+		return rc;
+	_cleanup_meta_rdunlock_ struct meta *locked = server->meta;
+	meta_rdlock(server->meta);
+	const struct meta_table *t = meta_table_by_id(server->meta, b.table);
+	if (!t)
+		return err_set(err, SQL_ERR(1146), "The table doesn't exist any more");
+	if (condition && (!meta_table_column(t, condition) || !has(l->columns, condition)))
+		return err_set(err, SQL_ERR(1064),
+		               "merge_condition: %.100s is no column that is loaded", condition);
+	*ret_db = xstrdup(t->db);
+	*ret_table = xstrdup(t->name);
+	write_query(t, l, b.columns, condition, out);
+	return out->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
+}
+
+int sql_load_update(struct sql_server *server, const json_t *message, int64_t *ret_version,
+                    struct err *err)
+{
+	const json_t *pieces = json_object_get(message, "rowsets");
+	const char *condition = data_get_str(message, "update.condition");
+	const struct sql_loaded loaded = {
+		.columns = data_get(message, "update.columns"),
+		.pieces = pieces ? pieces : json_object_get(message, "objects"),
+		.op = data_get_bool(message, "update.op", false),
+	};
+	int64_t txn = data_get_int(message, "txn", 0);
+	autofree char *db = NULL, *table = NULL;
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+	uint64_t rows = 0;
+	char id[33];
+	if (meta_txn_committed(server->meta, txn, ret_version))
+		return 0;
+	int rc = write_all(server, txn, &loaded, condition, &db, &table, &query, err);
+	for (int i = 0; rc == 0 && i < TRIES; i++) {
+		fd_random_hex(id, 16);
+		const struct sql_query_context cx = { .server = server,
+			                              .db = db,
+			                              .user = "root",
+			                              .query_id = id,
+			                              .query_timeout_ms = TIMEOUT_MS,
+			                              .pending_timeout_ms = TIMEOUT_MS };
+		const struct sql_insert insert = { .db = db,
+			                           .table = table,
+			                           .query = { buf_cstr(&query), query.len },
+			                           .changes = true,
+			                           .whole = true,
+			                           .takes = loaded.op,
+			                           .txn = txn,
+			                           .loaded = &loaded };
+		rc = sql_query_insert(&cx, &insert, &rows, err);
+		if (rc != SQL_ERR(1213) || i == TRIES - 1)
+			break;
+		rc = 0;
+	}
+	if (rc == 0 && !meta_txn_committed(server->meta, txn, ret_version))
+		return err_set(err, SQL_ERR(1105), "transaction %lld is not known", (long long)txn);
+	return rc;
+}

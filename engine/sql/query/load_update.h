@@ -1,0 +1,23 @@
+/* A Stream Load whose rows have not all columns (partial_update), or count only where they are newer (merge_condition): what it
+ * wrote is joined with the table, and the whole rows take the place of the table's.
+ *
+ * Thread: any; takes as long as an INSERT. */
+#ifndef ROOST_ENGINE_SQL_LOAD_UPDATE_H
+#define ROOST_ENGINE_SQL_LOAD_UPDATE_H
+
+#include "engine/sql/session/query.h"
+
+/* The rows of a load, as a table that only the statement sees which makes them part of their own. */
+#define SQL_LOADED "__roost_loaded"
+struct sql_loaded {
+	const json_t *columns; /* [name…], of the load; with op another one behind them, __op */
+	const json_t *pieces;  /* rowsets or objects of load/commit */
+	bool op;
+};
+struct plan_table *sql_loaded_table(const struct meta_table *t, const struct sql_loaded *l);
+
+/* message: load/commit's (engine/common/rpc.h), with "update". Errors are those of an INSERT and of a commit. */
+int sql_load_update(struct sql_server *server, const json_t *message, int64_t *ret_version,
+                    struct err *err);
+
+#endif

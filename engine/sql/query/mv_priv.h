@@ -1,0 +1,52 @@
+/* What the files of materialized views share. Thread: any. */
+#ifndef ROOST_ENGINE_SQL_MV_PRIV_H
+#define ROOST_ENGINE_SQL_MV_PRIV_H
+
+#include <errno.h>
+
+#include "engine/planner/rewrite/rewrite.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/query_priv.h"
+
+/* Properties, beside META_MATERIALIZED and SQL_MV_REFRESH; all are texts. */
+#define SQL_MV_READS "roost.mv_reads" /* "db.table", one a line */
+#define SQL_MV_DB "roost.mv_db"       /* these three: of the session that made it */
+#define SQL_MV_MODE "roost.mv_mode"
+#define SQL_MV_ZONE "roost.mv_zone"
+#define SQL_MV_TYPES "roost.mv_types"   /* of the columns that it read then */
+#define SQL_MV_WHOLE "roost.mv_whole"   /* ms: when all of it was fresh last */
+#define SQL_MV_PLACES "roost.mv_places" /* "bucket/folder" of external tables, one a line */
+
+json_t *sql_mv_types(const struct plan_query *def);
+int64_t sql_mv_number(const json_t *properties, const char *name); /* 0: none */
+/* Under meta's lock. Why it is not refreshed, or NULL; state, which may be NULL, gets a text that changes with its tables. */
+const char *sql_mv_inactive(struct meta *m, const struct meta_table *view, struct buf *state);
+/* As its query is read and refreshed; borrows from properties. */
+struct sql_query_context sql_mv_context(struct sql_server *server, const json_t *properties);
+/* The view against its tables; properties has SQL_MV_PLACES as they are now. modes: beside its own. Clear *ret also after a failure. */
+int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, struct rewrite_view *ret,
+                struct err *err);
+
+struct sql_refresh {
+	struct sql_server *server;
+	int64_t view;
+	bool force; /* also what is fresh */
+	bool quiet; /* it is no run when there is nothing to do, and waits for no other (-EBUSY) */
+
+	bool (*cancelled)(void *arg);
+	void *arg;
+};
+int sql_mv_refresh(const struct sql_refresh *r, struct err *err);
+
+struct sql_mv_step {
+	const struct sql_refresh *r;
+	uint64_t run;
+	const char *key;
+	/* As it was planned last: */
+	struct rewrite_view v;
+	struct rewrite_unit *unit;
+	int64_t version, ts;
+	bool last;
+};
+
+#endif

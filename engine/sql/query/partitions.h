@@ -1,0 +1,28 @@
+/* Which partitions a statement is about. Thread: the session's. */
+#ifndef ROOST_ENGINE_SQL_PARTITIONS_H
+#define ROOST_ENGINE_SQL_PARTITIONS_H
+
+#include "engine/sql/query/query_priv.h"
+
+/* Leaves out more of them, by values that must be computed first: current_date() - INTERVAL 7 DAY. */
+void sql_query_prune(struct sql_query *q);
+
+/* The names of the partitions of db.table in which the query's WHERE surely holds for no row, or for all rows; none when it reads
+ * more than that table. query: SELECT … FROM the table WHERE …. */
+int sql_partitions_where(const struct sql_query_context *cx, struct str query, enum meta_rows rows,
+                         json_t **ret, struct err *err);
+/* Leaves out the pieces of those. */
+void sql_partitions_spare(struct plan_table *t, const json_t *names);
+
+/* Of INSERT … PARTITION and dynamic_overwrite: refuses written pieces that lie elsewhere, and leaves in t what they replace. */
+int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, struct plan_table *t,
+                           struct err *err);
+
+/* Under meta's lock: what holds for the rows of those and no others, in a session of that zone. */
+int sql_partitions_condition(const struct meta_table *t, const json_t *names, const char *zone,
+                             struct buf *out, struct err *err);
+/* bind_catalog's partitions. */
+int sql_partitions_view(void *query, const char *db, const char *name, struct plan_table **ret,
+                        struct err *err);
+
+#endif

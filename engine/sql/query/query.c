@@ -1,0 +1,426 @@
+#include "engine/parser/dialect/mode.h"
+#include "engine/parser/dialect/words.h"
+#include "engine/sql/query/lake.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/query/partitions.h"
+#include "engine/sql/query/query_priv.h"
+
+#include <errno.h>
+#include <malloc.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "engine/scheduler/admit/admit.h"
+#include "engine/scheduler/admit/history.h"
+#include "engine/planner/bind/bind.h"
+#include "engine/scheduler/coord/coord.h"
+#include "engine/common/exchange/format.h"
+#include "engine/common/exec/exec.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/planner/placement/plan.h"
+#include "engine/common/rpc.h"
+#include "engine/parser/dialect/allow.h"
+#include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/normalise.h"
+#include "engine/sql/result/result.h"
+#include "engine/sql/query/variables.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum { LARGE_TEXT = 64 * 1024 };
+enum { REPLANS_MAX = 8 };
+
+void sql_query_free(struct sql_query *q)
+{
+	bool large = q->text.len > LARGE_TEXT;
+	buf_free(&q->text);
+	json_decref(q->ast);
+	sql_lake_clear(q);
+	plan_query_free(q->bound);
+	free(q->large);
+	coord_dag_free(q->dag);
+	if (q->ticket)
+		admit_leave(q->ticket);
+	free(q->nodes);
+	free(q->views.told);
+	vec_free(&q->views.versions);
+	sql_shape_clear(&q->shape_kept);
+	sql_kept_plan_drop(q->plan);
+	sql_plan_drop(q->planned);
+	json_decref(q->took);
+	if (large)
+		(void)malloc_trim(
+			0); /* its tree was a hundred times its text, in many small pieces */
+}
+
+int sql_query_normalise(struct sql_query *q, struct str sql)
+{
+	_cleanup_buf_ struct buf put = BUF_INIT(SQL_TEXT_MAX);
+	q->said = sql;
+	int rc = q->cx->session ? sql_variables_put(q->cx->session, sql, &put, q->err) : 0;
+	if (rc < 0)
+		return rc;
+	if (rc > 0)
+		sql = (struct str){ buf_cstr(&put), put.len };
+	q->text = (struct buf)BUF_INIT(2 * SQL_TEXT_MAX);
+	return sql_normalise(sql, q->cx->modes, &q->text, q->err);
+}
+
+static char *roles_of(void *arg)
+{
+	return arg ? sql_active_roles(arg) : xstrdup("");
+}
+
+int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_t **ret_ast)
+{
+	const struct sql_query_context *cx = q->cx;
+	_cleanup_json_ json_t *parsed = NULL;
+	int64_t at;
+	int rc = exec_parse_at(cx->server->parser, text, &parsed, &at, q->err);
+	if (rc == -EINVAL) {
+		sql_words_of_parser(q->said, text, at, q->err);
+		return q->err->code;
+	}
+	if (rc == -ENOMEM || rc == -ETIMEDOUT)
+		return err_set(
+			q->err, SQL_ERR(1064),
+			"Getting syntax error. Detail message: the statement is too large to be "
+			"parsed: %.300s",
+			q->err->msg);
+	if (rc < 0)
+		return err_wrap(q->err, "the statement could not be parsed");
+	json_t *statements = json_object_get(parsed, "statements");
+	json_t *node = json_object_get(json_array_get(statements, 0), "node");
+	if (json_array_size(statements) != 1 || !json_is_object(node))
+		return err_set(q->err, SQL_ERR(1064), "One SELECT is expected here");
+	struct sql_allow_context allow = { .db = db,
+		                           .user = cx->user,
+		                           .version = cx->server->version,
+		                           .connection_id = cx->connection_id,
+		                           .now_ms = clock_real_ms(),
+		                           .momentary = &q->momentary,
+		                           .zoned = q->zoned,
+		                           .zone = cx->zone[0] ? cx->zone : "UTC",
+		                           .warehouse = cx->warehouse,
+		                           .roles = roles_of,
+		                           .roles_arg = cx->session,
+		                           .parser = cx->server->parser,
+		                           .modes = cx->modes };
+	rc = sql_allow(&allow, node, q->err);
+	*ret_ast = rc == 0 ? json_incref(node) : NULL;
+	return rc;
+}
+
+static int parse(struct sql_query *q)
+{
+	return sql_query_parse(q, q->cx->db ? q->cx->db : "", buf_cstr(&q->text), &q->ast);
+}
+
+static int optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
+                    struct err *err)
+{
+	return exec_plan(arg, ddl, ast, ret_plan, err);
+}
+
+static int count(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err)
+{
+	return exec_count(arg, inputs, sql, ret, err);
+}
+
+int sql_query_bind(struct sql_query *q)
+{
+	const struct sql_query_context *cx = q->cx;
+	struct bind_catalog catalog = sql_query_catalog(q);
+	catalog.wraps = cx->modes & SQL_MODE_WRAPS;
+	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
+	sql_lake_clear(q);
+	plan_query_free(TAKE_PTR(q->bound));
+	int rc = q->ast ? 0 : parse(q);
+	if (rc == 0)
+		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
+		                json_deep_copy(q->ast), &q->bound, q->err);
+	return rc < 0 ? rc : sql_lake_files(q);
+}
+
+static int plan(struct sql_query *q)
+{
+	const struct sql_query_context *cx = q->cx;
+	q->shaped = meta_last_shaped(cx->server->meta);
+	coord_dag_free(TAKE_PTR(q->dag));
+	profile_set_stages(cx->server->profiles, &q->watch, NULL);
+	q->kept = q->kept == SQL_KEPT_YES ? SQL_KEPT_NO : q->kept;
+	sql_plan_drop(TAKE_PTR(q->planned));
+	q->views.used = false;
+	q->views.versions.n = 0;
+	int rc = sql_query_bind(q);
+	if (rc == 0 && q->step)
+		rc = sql_mv_step_plan(q);
+	if (rc == 0 && q->like)
+		plan_skip_like(q->bound, q->like);
+	if (rc == 0 && q->shape)
+		rc = q->shape(q->bound, q->shape_arg, q->err);
+	if (rc < 0)
+		return rc;
+	free(q->large);
+	q->large = sql_result_large(q->bound); /* planning takes the tree apart */
+	if (cx->rewrites && !q->whole)
+		sql_query_rewrite(q);
+	sql_query_prune(q);
+	sql_query_look_at_nodes(q);
+	struct plan_input in = { .nodes = q->nodes,
+		                 .n_nodes = q->n_nodes,
+		                 .s3_json = cx->server->s3_json,
+		                 .spread = str_hash(str_of(cx->query_id), 0),
+		                 .output = q->output,
+		                 .optimise = q->whole ? NULL : optimise,
+		                 .optimise_arg = cx->server->parser,
+		                 .count = count,
+		                 .terms = sql_query_exchange(q),
+		                 .stats = cx->server->stats,
+		                 .cache = cx->cached && !q->whole ? &cx->cache : NULL,
+		                 .everywhere_rows = cx->server->everywhere_rows,
+		                 .outgrown = q->outgrown,
+		                 .n_outgrown = q->n_outgrown,
+		                 .random = cx->plan_seed };
+	rc = plan_make(q->bound, &in, &q->dag, q->err);
+	if (rc < 0)
+		return rc;
+	q->dag->views = TAKE_PTR(q->views.told);
+	for (size_t i = 0; i < q->views.versions.n; i++)
+		coord_dag_version(q->dag, q->views.versions.v[i].table,
+		                  q->views.versions.v[i].version);
+	return 0;
+}
+
+int sql_query_plan(struct sql_query *q)
+{
+	q->width = 0;
+	int rc = plan(q);
+	if (sql_lake_was_stale(q, rc))
+		rc = plan(q);
+	if (rc < 0 && q->views.used) { /* the view may lie on a node that is away */
+		q->whole = true;
+		free(TAKE_PTR(q->views.told));
+		rc = plan(q);
+	}
+	if (rc < 0 || !q->dag->n_stages)
+		return rc;
+	const struct plan_width chosen = sql_query_width(q);
+	if (chosen.tasks < (size_t)q->dag->slots_cn) {
+		q->width = chosen.tasks;
+		rc = plan(q);
+	}
+	if (rc == 0)
+		sql_query_tell_choice(q, &chosen);
+	return rc;
+}
+
+/* Whether a worker refused a statement that the planner wrote. It is never the user's: his own is run as it is instead, for
+ * its answer or its error. Memory that was short is not to be asked for on one node. */
+static bool is_refused(struct sql_query *q, int rc)
+{
+	bool refused = rc == SQL_ERR(1064) && !q->whole && q->dag->n_stages &&
+	               (q->dag->stages[0].sql || q->dag->cached.pieces || q->views.used) &&
+	               !strstr(q->err->msg, "Memory of ") && !strstr(q->err->msg, RPC_LAKE_TABLE) &&
+	               !strstr(q->err->msg, "exceed big query ");
+	if (refused)
+		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
+	q->whole |= refused;
+	q->refused |= refused;
+	return refused;
+}
+
+static bool sink_cancelled(void *arg)
+{
+	struct sql_sink *sink = arg;
+	return sink->cancelled && sink->cancelled(sink);
+}
+
+/* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
+int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
+                      struct xchg_reader **ret_rows)
+{
+	if (!q->cancelled && q->cx->session && q->cx->session->client) {
+		q->cancelled = sink_cancelled;
+		q->cancelled_arg = q->cx->session->client;
+	}
+	int rc = sql_query_first_plan(q);
+	if (rc == 0)
+		rc = sql_query_admit(q, sql);
+	if (rc == 0)
+		rc = sql_query_claim(q, sql);
+	if (rc < 0)
+		return rc;
+	char id[RPC_ID_LEN + 1];
+	snprintf(id, sizeof(id), "%s", run_id);
+	struct coord_job job = { .query_id = id,
+		                 .by = deadline_in(q->cx->query_timeout_ms),
+		                 .cache = &q->cx->cache,
+		                 .profile = &q->took,
+		                 .usage = &q->usage,
+		                 .progress = sql_query_progress,
+		                 .progress_arg = q,
+		                 .cancelled = q->cancelled,
+		                 .arg = q->cancelled_arg };
+	for (int i = 0;; i++) {
+		job.ticket = q->ticket; /* perhaps another than the last time */
+		sql_query_limit_job(q, &job);
+		if (q->dag->n_stages > 1 || q->dag->slots_cn)
+			job.terms = *sql_query_exchange(q);
+		job.outgrown =
+			q->n_outgrown < ARRAY_LEN(q->outgrown) ? &q->outgrown[q->n_outgrown] : NULL;
+		int64_t from = clock_mono_ms();
+		profile_enter(&q->watch, PROFILE_RUNNING);
+		rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
+		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
+		sql_query_unclaim(q);
+		sql_query_account(q, rc, clock_mono_ms() - from);
+		q->n_outgrown += rc == COORD_OUTGROWN;
+		if (rc <= 0 && !sql_lake_was_stale(q, rc) && !is_refused(q, rc))
+			break;
+		if (i == REPLANS_MAX)
+			return err_set(q->err, SQL_ERR(1105), "no worker could run it: %.400s",
+			               q->err->msg);
+		if (rc == COORD_REPLAN) {
+			log_info("query=%s event=replan reason=\"%s\"", id, q->err->msg);
+			clock_sleep_ms(SQL_REPLAN_PAUSE_MS * (i + 1));
+		}
+		/* Another id: what the attempt before left behind is being dropped. */
+		fd_random_hex(id, RPC_ID_LEN / 2);
+		rc = sql_query_plan(q);
+		while (rc == 0 && q->dag->needs_cn) {
+			admit_leave(TAKE_PTR(q->ticket));
+			rc = sql_query_plan(q); /* with all compute nodes that there are */
+			if (rc == 0)
+				rc = sql_query_admit(q, sql);
+		}
+		if (rc < 0)
+			return rc;
+	}
+	admit_leave(TAKE_PTR(q->ticket));
+	return rc;
+}
+
+static int run_select(struct sql_query *q, struct str sql)
+{
+	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
+	bool found = false;
+	int rc = sql_query_from_results(q, &found);
+	if (rc < 0 || found)
+		return rc;
+	rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
+	if (rc < 0)
+		return rc;
+	if (q->kept == SQL_KEPT_YES)
+		return sql_result_send(rows, (const char *const *)q->plan->names, q->plan->large,
+		                       q->plan->n_names, q->sink, q->err);
+	if (q->planned)
+		rc = sql_result_send(rows, (const char *const *)q->planned->names,
+		                     q->planned->large, q->planned->n_names, q->sink, q->err);
+	else
+		rc = sql_result_send(rows, (const char *const *)q->bound->names, q->large,
+		                     q->bound->n_names, q->sink, q->err);
+	if (rc == 0)
+		sql_query_keep_result(q, rows);
+	if (q->planned || q->dag->cached.pieces) /* the second: it is of what the cache has now */
+		return rc;
+	if (rc == 0)
+		sql_query_keep_plan(q);
+	if (rc == 0 && q->kept == SQL_KEPT_MAKE && !q->width && !q->views.used)
+		sql_query_keep(q);
+	return rc;
+}
+
+/* The query's rows stay here; what each stage took is told instead. */
+static int run_analyze(struct sql_query *q, struct str sql)
+{
+	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
+	int rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
+	if (rc < 0)
+		return rc;
+	_cleanup_json_ json_t *lines = plan_analyze(q->dag, q->took);
+	return sql_result_send_lines(lines, plan_analyze_columns, PLAN_ANALYZE_COLUMNS, q->sink,
+	                             q->err);
+}
+
+static int run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
+                     struct sql_sink *sink, struct err *err)
+{
+	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx,
+		                                                        .sink = sink,
+		                                                        .text = known->text,
+		                                                        .shape_kept = known->shape,
+		                                                        .kept = SQL_KEPT_YES,
+		                                                        .kept_at = known->at,
+		                                                        .plan = known->plan,
+		                                                        .cancelled = sink_cancelled,
+		                                                        .cancelled_arg = sink,
+		                                                        .err = err };
+	sql_query_watch(&q, sql, NULL);
+	return sql_query_watched(&q, run_select(&q, sql));
+}
+
+static int run_kind(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
+                    struct sql_sink *sink, struct err *err)
+{
+	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx,
+		                                                        .sink = sink,
+		                                                        .cancelled = sink_cancelled,
+		                                                        .cancelled_arg = sink,
+		                                                        .err = err };
+	int rc = sql_query_normalise(&q, sql);
+	if (rc < 0)
+		return rc;
+	if (kind != SQL_QUERY_EXPLAIN)
+		sql_query_watch(&q, sql, NULL);
+	if (kind == SQL_QUERY_SELECT) {
+		sql_query_look(&q);
+		return sql_query_watched(&q, run_select(&q, sql));
+	}
+	if (kind == SQL_QUERY_ANALYZE)
+		return sql_query_watched(&q, run_analyze(&q, sql));
+	q.statement = admit_history_key(cx->db, (struct str){ q.text.p, q.text.len });
+	rc = sql_query_plan(&q);
+	if (rc < 0)
+		return rc;
+	_cleanup_json_ json_t *lines = plan_explain(q.dag);
+	return sql_result_send_lines(lines, plan_explain_columns, PLAN_EXPLAIN_COLUMNS, sink, err);
+}
+
+bool sql_query_overflows(const struct sql_query_context *cx, int rc, const struct err *err)
+{
+	return rc == SQL_ERR(1064) && !(cx->modes & SQL_MODE_WRAPS) &&
+	       strstr(err->msg, "Overflow in ");
+}
+
+struct sql_query_context sql_query_wrapping(const struct sql_query_context *cx,
+                                            char id[SQL_QUERY_ID])
+{
+	struct sql_query_context wraps = *cx;
+	fd_random_hex(id, SQL_QUERY_ID / 2); /* what the other left behind is being dropped */
+	wraps.query_id = id;
+	wraps.modes |= SQL_MODE_WRAPS;
+	return wraps;
+}
+
+int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
+                  struct sql_sink *sink, struct err *err)
+{
+	int rc = run_kind(cx, sql, kind, sink, err);
+	if (!sql_query_overflows(cx, rc, err))
+		return rc;
+	char id[SQL_QUERY_ID];
+	const struct sql_query_context wraps = sql_query_wrapping(cx, id);
+	return run_kind(&wraps, sql, kind, sink, err);
+}
+
+int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
+                        struct sql_sink *sink, struct err *err)
+{
+	int rc = run_known(cx, sql, known, sink, err);
+	return sql_query_overflows(cx, rc, err)
+	               ? sql_query_run(cx, sql, SQL_QUERY_SELECT, sink, err)
+	               : rc;
+}

@@ -1,0 +1,248 @@
+/* A query's way through the queue: which nodes it may be planned for, asks for and gets. */
+#include <string.h>
+
+#include "engine/scheduler/admit/admit.h"
+#include "engine/scheduler/admit/gate.h"
+#include "engine/scheduler/admit/history.h"
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/parser/dialect/lex.h"
+#include "engine/common/rpc.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/session_priv.h"
+
+enum { REPLAN_AFTER_MS = 20 };
+
+/* Compute nodes on which it has a slot; while it has none of any, all may be planned for. */
+static bool is_granted(const struct sql_query *q, const struct cluster_node *node,
+                       const int64_t *granted, size_t n)
+{
+	if (!q->ticket || node->role != META_CN)
+		return true;
+	for (size_t i = 0; i < n; i++) {
+		if (granted[i] == node->id)
+			return true;
+	}
+	return false;
+}
+
+static int64_t *get_granted(const struct sql_query *q, size_t *ret_n)
+{
+	*ret_n = q->ticket ? admit_granted(q->ticket, NULL, 0) : 0;
+	int64_t *granted = xcalloc(*ret_n + 1, sizeof(*granted));
+	if (*ret_n)
+		(void)admit_granted(q->ticket, granted, *ret_n);
+	return granted;
+}
+
+/* Objects are for compute nodes. Those of FILES() and external tables are for backends while there is none, unless it waits for one anyway. */
+static void use_backends(struct sql_query *q)
+{
+	bool files = false, waits = !q->n_nodes;
+	for (size_t i = 0; q->bound && i < q->bound->n_tables; i++) {
+		const struct plan_table *t = q->bound->tables[i];
+		files |= t->s3 != NULL;
+		waits |= !t->s3 && t->storage == META_BUCKET;
+	}
+	files = files && !waits;
+	for (size_t i = 0; i < q->n_nodes; i++)
+		files = files && q->nodes[i].role == META_BE;
+	q->on_backends = files;
+	if (!files)
+		return;
+	/* Each stands there twice: rows go to tablets from backends alone. */
+	size_t n = q->n_nodes;
+	q->nodes = xreallocarray(q->nodes, 2 * n + 1, sizeof(*q->nodes));
+	for (size_t i = 0; i < n; i++) {
+		q->nodes[q->n_nodes] = q->nodes[i];
+		q->nodes[q->n_nodes++].role = META_CN;
+	}
+}
+
+static int find_warehouse(struct sql_query *q, struct err *err)
+{
+	q->warehouse = -1;
+	return meta_warehouse_id(q->cx->server->meta, *q->cx->warehouse ? q->cx->warehouse : NULL,
+	                         &q->warehouse, err);
+}
+
+void sql_query_look_at_nodes(struct sql_query *q)
+{
+	size_t n = 0;
+	struct cluster_node *all =
+		cluster_list(q->cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
+	size_t n_granted;
+	autofree int64_t *granted = get_granted(q, &n_granted);
+	free(q->nodes);
+	q->nodes = xcalloc(n + 1, sizeof(*q->nodes));
+	q->n_nodes = 0;
+	(void)find_warehouse(q, NULL);
+	for (size_t i = 0; i < n; i++) {
+		if (!all[i].alive || all[i].draining ||
+		    !is_granted(q, &all[i], granted, n_granted) ||
+		    (all[i].role == META_CN && all[i].warehouse != q->warehouse))
+			continue;
+		if (rpc_query_memory(all[i].mem_limit) > q->node_memory)
+			q->node_memory = rpc_query_memory(all[i].mem_limit);
+		struct coord_node *node = &q->nodes[q->n_nodes++];
+		*node = (struct coord_node){ .id = all[i].id,
+			                     .role = all[i].role,
+			                     .spot = all[i].spot };
+		q->node_cores = all[i].cpu_cores > q->node_cores ? all[i].cpu_cores : q->node_cores;
+		snprintf(node->rpc, sizeof(node->rpc), "%s", all[i].rpc);
+	}
+	free(all);
+	use_backends(q);
+	sql_query_narrow(q);
+}
+
+/* The nodes of that role on which a task of the plan runs; at most one for each node of the plan. */
+static size_t planned_on(const struct coord_dag *d, enum meta_role role, int64_t *out)
+{
+	size_t n = 0;
+	for (size_t k = 0; k < d->n_nodes; k++) {
+		bool used = false;
+		for (size_t s = 0; s < d->n_stages; s++) {
+			for (size_t i = 0; i < d->stages[s].n_tasks; i++)
+				used = used || d->stages[s].tasks[i].node == k;
+		}
+		if (used && d->nodes[k].role == role)
+			out[n++] = d->nodes[k].id;
+	}
+	return n;
+}
+
+/* The backends on which it runs, each once; also those that stand in for compute nodes. */
+static size_t backends(const struct sql_query *q, int64_t *out)
+{
+	size_t n = planned_on(q->dag, META_BE, out), kept = n;
+	if (!q->on_backends)
+		return n;
+	size_t all = n + planned_on(q->dag, META_CN, out + n);
+	for (size_t i = n; i < all; i++) {
+		bool there = false;
+		for (size_t k = 0; k < kept; k++)
+			there = there || out[k] == out[i];
+		if (!there)
+			out[kept++] = out[i];
+	}
+	return kept;
+}
+
+static int64_t begin_wait(struct sql_query *q)
+{
+	profile_enter(&q->watch, PROFILE_QUEUED);
+	if (q->cx->session)
+		q->cx->session->pending = true;
+	return clock_mono_ms();
+}
+
+static void end_wait(struct sql_query *q, int64_t from)
+{
+	profile_enter(&q->watch, PROFILE_PLANNING);
+	if (!q->cx->session)
+		return;
+	q->cx->session->pending = false;
+	q->cx->session->last.pending_ms += clock_mono_ms() - from;
+}
+
+static int enter(struct sql_query *q, struct str sql, struct deadline by)
+{
+	autofree int64_t *be = xcalloc(q->dag->n_nodes + 1, sizeof(*be));
+	autofree int64_t *cn = xcalloc(q->dag->n_nodes + 1, sizeof(*cn));
+	const char *into = q->watch.into;
+	sql = sql_without_secrets(sql);
+	autofree char *text = xasprintf("%s%s%s%.*s", into ? "INSERT INTO " : "", into ? into : "",
+	                                into ? " " : "", sql.len < 256 ? (int)sql.len : 256, sql.p);
+	struct admit_request rq = { .query_id = q->cx->query_id,
+		                    .user = q->cx->user,
+		                    .group = q->group.name,
+		                    .sql = text,
+		                    .be = be,
+		                    .n_be = backends(q, be),
+		                    .slots_cn = q->on_backends ? 0 : q->dag->slots_cn,
+		                    .cn = cn,
+		                    .n_cn = q->on_backends ? 0 : planned_on(q->dag, META_CN, cn),
+		                    .by = by,
+		                    .cancelled = q->cancelled,
+		                    .arg = q->cancelled_arg };
+	int rc = sql_query_terms(q, &rq.terms);
+	return rc < 0 ? rc : admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
+}
+
+/* Whether it was given the compute nodes that it was planned for. */
+static bool is_as_planned(const struct sql_query *q)
+{
+	size_t n, n_granted;
+	autofree int64_t *cn = xcalloc(q->dag->n_nodes + 1, sizeof(*cn));
+	autofree int64_t *granted = get_granted(q, &n_granted);
+	n = q->on_backends ? 0 : planned_on(q->dag, META_CN, cn);
+	for (size_t i = 0; i < n; i++) {
+		const struct cluster_node node = { .id = cn[i], .role = META_CN };
+		if (!is_granted(q, &node, granted, n_granted))
+			return false;
+	}
+	return true;
+}
+
+/* After a wait: whether planning again would see the same. */
+static bool is_current(struct sql_query *q)
+{
+	const struct coord_dag *d = q->dag;
+	if (q->kept == SQL_KEPT_YES || d->guessed ||
+	    q->shaped != meta_last_shaped(q->cx->server->meta) ||
+	    !sql_query_is_current(q, d->versions, d->n_versions))
+		return false;
+	autofree int64_t *be = xcalloc(d->n_nodes + 1, sizeof(*be));
+	struct cluster_node now;
+	for (size_t i = 0, n = backends(q, be); i < n; i++)
+		if (!cluster_node(q->cx->server->cluster, be[i], &now) || !now.alive ||
+		    now.draining)
+			return false;
+	return true;
+}
+
+int sql_query_admit(struct sql_query *q, struct str sql)
+{
+	struct deadline by = deadline_in(q->cx->pending_timeout_ms);
+	for (;;) {
+		int64_t before = begin_wait(q);
+		bool waits = q->dag->needs_cn;
+		int rc = enter(q, sql, by);
+		end_wait(q, before);
+		if (rc < 0)
+			return rc;
+		if (waits || (clock_mono_ms() - before > REPLAN_AFTER_MS && !is_current(q)) ||
+		    !is_as_planned(q))
+			rc = sql_query_from_kept(q) ? 0 : sql_query_plan(q);
+		if (rc < 0 || !q->dag->needs_cn)
+			return rc;
+		/* The CN that came is gone again, or has not said yet that it lives. */
+		admit_leave(TAKE_PTR(q->ticket));
+		clock_sleep_ms(SQL_REPLAN_PAUSE_MS);
+		rc = sql_query_plan(q);
+		if (rc < 0)
+			return rc;
+	}
+}
+
+int sql_query_first_plan(struct sql_query *q)
+{
+	const struct sql_server *server = q->cx->server;
+	struct admit_cost known = { .work_ms = ADMIT_SMALL_MS };
+	int rc = find_warehouse(q, q->err);
+	q->statement =
+		admit_history_key(q->cx->db, (struct str){ q->text.p, q->text.len }) + !q->sink;
+	if (rc < 0 || sql_query_from_kept(q) || sql_query_from_plans(q))
+		return rc;
+	(void)admit_history_get(server->history, q->statement, &known);
+	if (!server->planning || known.work_ms < ADMIT_SMALL_MS)
+		return sql_query_plan(q);
+	int64_t from = begin_wait(q);
+	uint64_t pass = admit_gate_enter(server->planning, q->cancelled, q->cancelled_arg);
+	end_wait(q, from);
+	if (!pass)
+		return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
+	rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q);
+	admit_gate_leave(server->planning, pass);
+	return rc;
+}

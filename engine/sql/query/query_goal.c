@@ -1,0 +1,85 @@
+/* What a session says of exchange, goal and prices, and the compute nodes that its goal is worth. */
+#include <math.h>
+
+#include "engine/scheduler/admit/history.h"
+#include "engine/planner/placement/price.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/vars.h"
+
+static double number(struct sql_session *s, const char *name)
+{
+	autofree char *text = sql_session_text(s, name);
+	double value = 0;
+	(void)str_to_double(str_of(text), &value);
+	return value;
+}
+
+const struct coord_terms *sql_query_exchange(struct sql_query *q)
+{
+	struct sql_session *s = q->cx->session;
+	struct coord_terms *t = &q->terms;
+	if (!s || q->has_terms)
+		return t;
+	autofree char *medium = sql_session_text(s, "exchange_medium");
+	autofree char *goal = sql_session_text(s, "query_goal");
+	q->has_terms = true;
+	if (q->cx->server->s3_json)
+		(void)sql_var_medium(medium, &t->medium);
+	(void)sql_var_goal(goal, &t->goal, &t->limit);
+	t->after_ms = sql_session_ms(s, "exchange_bucket_threshold");
+	t->pipelining = t->goal != COORD_CHEAP && sql_session_bool(s, "exchange_pipelining");
+	t->double_write = sql_session_bool(s, "exchange_double_write");
+	t->hedge = sql_session_bool(s, "roost_bucket_hedging");
+	t->serial = !sql_session_bool(s, "roost_bucket_parallel_reads");
+	t->prices = (struct coord_prices){ .get = number(s, "roost_price_1000_gets") / 1e3,
+		                           .put = number(s, "roost_price_1000_puts") / 1e3,
+		                           .byte = number(s, "roost_price_gb") / 1e9,
+		                           .node_ms = number(s, "roost_price_node_hour") / 3.6e6 };
+	return t;
+}
+
+struct plan_width sql_query_width(struct sql_query *q)
+{
+	const struct coord_dag *d = q->dag;
+	struct admit_cost known = { d->cost.work_ms, 0 };
+	(void)admit_history_get(q->cx->server->history, q->statement, &known);
+	const struct plan_work work = { .cpu_ms = (double)known.work_ms,
+		                        .bytes = fmax((double)d->cost.bytes * d->slots_cn,
+		                                      (double)known.bytes),
+		                        .node_cores = fmax(q->node_cores, 1),
+		                        .node_bytes = fmax((double)q->node_memory, 1) };
+	return plan_width(d, &work, sql_query_exchange(q));
+}
+
+/* A statement gets the same ones each time, for their caches. */
+void sql_query_narrow(struct sql_query *q)
+{
+	size_t all = 0, kept = 0;
+	for (size_t i = 0; i < q->n_nodes; i++)
+		all += q->nodes[i].role == META_CN;
+	if (!q->width || all <= q->width)
+		return;
+	for (size_t i = 0, turn = q->statement % all; i < q->n_nodes; i++)
+		if (q->nodes[i].role != META_CN || turn++ % all < q->width)
+			q->nodes[kept++] = q->nodes[i];
+	q->n_nodes = kept;
+}
+
+void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w)
+{
+	const struct coord_terms *terms = sql_query_exchange(q);
+	struct coord_dag *d = q->dag;
+	bool stored = false;
+	for (size_t i = 0; i + 1 < d->n_stages; i++)
+		for (size_t k = 0; k < d->stages[i].n_tasks; k++)
+			stored |= plan_is_stored(terms, &d->nodes[d->stages[i].tasks[k].node]);
+	if (!stored && terms->goal == COORD_FAST)
+		return;
+	autofree char *goal = sql_session_text(q->cx->session, "query_goal");
+	const char *why = terms->medium == COORD_AUTO ? " through the bucket (spot machines)"
+	                                              : " through the bucket";
+	(void)snprintf(d->choice, sizeof(d->choice),
+	               "goal %.20s%s: %zu task%s a stage%s, about %.2f s for $%.7f", goal,
+	               w->missed ? " is out of reach" : "", w->tasks, w->tasks == 1 ? "" : "s",
+	               stored ? why : "", w->seconds, w->money);
+}

@@ -1,0 +1,123 @@
+/* Queries whose whole plan is kept: the use and the making of what plans.h keeps. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/common/exec/exec.h"
+#include "engine/sql/query/query_priv.h"
+#include "lib/base/str.h"
+
+/* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. The next is
+ * made when those before are running. */
+enum { VARIANTS = 4 };
+
+/* NULL: such a query's plan is not kept. */
+static char *key_of(struct sql_query *q)
+{
+	const struct sql_query_context *cx = q->cx;
+	if (!cx->server->plans || !q->sink || cx->plan_seed || q->output || q->shape ||
+	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
+		return NULL;
+	const struct coord_terms *t = sql_query_exchange(q);
+	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
+		return NULL;
+	return xasprintf("%d %d %g %g %g %g\n%s\n%s\n%s\n%u\n%u\n%s", (int)t->medium,
+	                 t->double_write, t->prices.get, t->prices.put, t->prices.byte,
+	                 t->prices.node_ms, sql_query_scope(cx), cx->warehouse, cx->zone, cx->modes,
+	                 q->variant, buf_cstr(&q->text));
+}
+
+static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)
+{
+	if (q->n_nodes != d->n_nodes)
+		return false;
+	for (size_t i = 0; i < q->n_nodes; i++)
+		if (q->nodes[i].id != d->nodes[i].id || q->nodes[i].role != d->nodes[i].role ||
+		    q->nodes[i].spot != d->nodes[i].spot ||
+		    strcmp(q->nodes[i].rpc, d->nodes[i].rpc) != 0)
+			return false;
+	return true;
+}
+
+static struct sql_plan *get(struct sql_query *q, unsigned variant)
+{
+	q->variant = variant;
+	autofree char *key = key_of(q);
+	return key ? sql_plans_get(q->cx->server->plans, key) : NULL;
+}
+
+static struct sql_plan *choose(struct sql_query *q)
+{
+	for (unsigned i = 0; i < VARIANTS; i++) {
+		struct sql_plan *p = get(q, i);
+		if (!p || p->users <= 2) /* the list and this query */
+			return p;
+		sql_plan_drop(p);
+	}
+	return get(q, (unsigned)(str_hash(str_of(q->cx->query_id), 0) % VARIANTS));
+}
+
+bool sql_query_from_plans(struct sql_query *q)
+{
+	struct sql_plan *p = choose(q);
+	if (!p)
+		return false;
+	sql_query_look_at_nodes(q);
+	if (p->shaped != meta_last_shaped(q->cx->server->meta) || !same_nodes(q, p->dag) ||
+	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
+		sql_plan_drop(p);
+		return false;
+	}
+	coord_dag_free(q->dag);
+	q->dag = coord_dag_use(p->dag);
+	sql_plan_drop(q->planned);
+	q->planned = p;
+	q->shaped = p->shaped;
+	return true;
+}
+
+static size_t pieces(const struct coord_dag *d)
+{
+	enum { OBJECT_TEXT = 128 }; /* about */
+	size_t n = 0, k;
+	const json_t *input, *tablet;
+	for (size_t s = 0; s < d->n_stages; s++)
+		for (size_t i = 0; i < d->stages[s].n_tasks; i++) {
+			json_array_foreach(d->stages[s].tasks[i].inputs, k, input)
+			{
+				size_t at;
+				n += json_string_length(json_object_get(input, "objects")) /
+				     OBJECT_TEXT;
+				json_array_foreach(json_object_get(input, "tablets"), at, tablet)
+					n += json_array_size(json_object_get(tablet, "rowsets"));
+			}
+		}
+	return n;
+}
+
+void sql_query_keep_plan(struct sql_query *q)
+{
+	const struct coord_dag *d = q->dag;
+	bool small = d->n_stages < 2 && q->kept != SQL_KEPT_NEVER &&
+	             !q->views.used; /* kept.h's, perhaps */
+	if (q->momentary || q->whole || d->guessed || !d->n_stages || small ||
+	    pieces(d) > SQL_PLANS_PIECES)
+		return;
+	autofree char *key = key_of(q);
+	if (!key)
+		return;
+	/* A tree is a hundred times its text, and three processes would read it each time. */
+	struct coord_stage *whole = &d->stages[0];
+	struct err ignored = ERR_INIT;
+	if (d->n_stages == 1 && whole->ast &&
+	    exec_deparse(q->cx->server->parser, whole->ast, &whole->sql, &ignored) == 0)
+		json_decref(TAKE_PTR(whole->ast));
+	struct sql_plan p = { .dag = q->dag,
+		              .shaped = q->shaped,
+		              .repeatable = sql_query_is_repeatable(q),
+		              .n_names = q->bound->n_names,
+		              .large = TAKE_PTR(q->large),
+		              .names = xcalloc(q->bound->n_names + 1, sizeof(*p.names)) };
+	for (size_t i = 0; i < p.n_names; i++)
+		p.names[i] = xstrdup(q->bound->names[i]);
+	sql_plans_put(q->cx->server->plans, key, &p);
+}

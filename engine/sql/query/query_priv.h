@@ -1,0 +1,149 @@
+/* What the files of a query's way share: its state from text to rows. */
+#ifndef ROOST_ENGINE_SQL_QUERY_PRIV_H
+#define ROOST_ENGINE_SQL_QUERY_PRIV_H
+
+#include "engine/planner/bind/bind.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/planner/placement/plan.h"
+#include "engine/planner/placement/price.h"
+#include "engine/scheduler/profile/profile.h"
+#include "engine/sql/plancache/kept.h"
+#include "engine/sql/plancache/plans.h"
+#include "engine/sql/session/query.h"
+
+struct admit_terms;
+struct admit_ticket;
+struct coord_job;
+struct xchg_reader;
+
+/* A query on its way. */
+struct sql_query {
+	const struct sql_query_context *cx;
+	struct sql_sink *sink; /* NULL: an INSERT */
+	struct str said;       /* as it came */
+	struct buf text;       /* normalised */
+	json_t *ast;           /* allowed, not bound */
+	struct plan_query *bound;
+	VEC(struct sql_external *) externals; /* its tables of other catalogs */
+	bool renewed;                         /* their metadata was, after a failure */
+	bool *large;                          /* by column of the result: see sql/result/result.h */
+	struct sql_mv_step *step;             /* of a refresh, or NULL */
+	struct {                              /* materialized ones */
+		bool used;
+		char *told;
+		VEC(struct coord_version) versions; /* that the choice depends on */
+	} views;
+	bool on_backends; /* backends read the files of others, since there is no compute node */
+	struct coord_node *nodes;
+	size_t n_nodes;
+	struct coord_dag *dag;
+	struct sql_shape shape_kept;    /* its literals cut out; of a SELECT */
+	int64_t kept_at;                /* what the catalog had applied when that was looked up */
+	enum sql_kept_state kept;       /* YES: planned from what was kept, so far without a tree */
+	struct sql_kept_plan *plan;     /* then */
+	int64_t shaped;                 /* meta_last_shaped() before it was planned */
+	struct sql_plan *planned;       /* the whole plan was kept: no tree either */
+	unsigned variant;               /* of its text's plans */
+	bool momentary;                 /* depends on the clock or the session */
+	bool *zoned;                    /* allow.h */
+	const struct sql_insert *newer; /* of upkeep or a Stream Load, or NULL */
+	const struct plan_query
+		*like;      /* the tablets that this one read are read, whatever the keys */
+	bool whole;         /* no statement of the planner's own: one was refused */
+	bool refused;       /* that was why */
+	uint64_t statement; /* admit_history_key() */
+	int64_t warehouse, node_memory; /* the second: for queries, of the largest of nodes */
+	struct meta_group group;        /* once it is planned */
+	int node_cores;
+	bool has_terms;
+	struct coord_terms terms; /* sql_query_exchange() */
+	struct coord_usage usage;
+	struct coord_side outgrown[2]; /* as often it begins again for that */
+	size_t n_outgrown;
+	size_t width; /* compute nodes at most; 0: all */
+	struct admit_ticket *ticket;
+	const struct cache_key *claimed; /* of dag */
+	struct profile_run watch;        /* what others may see of it */
+	json_t *took;                    /* by stage, as coord_run() tells it */
+	json_t *output;                  /* of an INSERT */
+	/* What an INSERT does to the bound query. */
+	int (*shape)(struct plan_query *q, void *arg, struct err *err);
+	void *shape_arg;
+	bool (*cancelled)(void *arg);
+	void *cancelled_arg;
+	struct err *err;
+};
+
+void sql_query_free(struct sql_query *q); /* what it owns */
+int sql_query_normalise(struct sql_query *q, struct str sql);
+/* The workers that may be given tasks, as they are now. */
+void sql_query_look_at_nodes(struct sql_query *q);
+/* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
+int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
+                      struct xchg_reader **ret_rows);
+/* text: normalised; *ret_ast: its root, allowed, not bound. */
+int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_t **ret_ast);
+/* describe.c: the tables, and views as their queries. */
+struct bind_catalog sql_query_catalog(struct sql_query *q);
+/* files.c: bind_catalog's files; arg: the query. */
+int sql_files_table(void *arg, const char *text, struct plan_table **ret, struct err *err);
+/* rpc.h's S3 that the options mean, and the path in the bucket; *ret_key lies in options. */
+int sql_files_target(const struct sql_query_context *cx, const json_t *options, json_t **ret_s3,
+                     const char **ret_key, struct err *err);
+/* Binds and plans it as things are now; parses it first when nobody has. */
+int sql_query_plan(struct sql_query *q);
+
+int sql_query_bind(struct sql_query *q); /* its first half */
+
+/* mv_rewrite.c, mv_refresh.c: of a bound query. */
+void sql_query_rewrite(struct sql_query *q);
+int sql_mv_step_plan(struct sql_query *q);
+int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part);
+
+/* query_terms.c. Of a planned query: chooses its group, and refuses it when that does. */
+int sql_query_terms(struct sql_query *q, struct admit_terms *ret);
+void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
+/* After a run that ended with rc: tells the queue, the history and the audit log what it took. */
+void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms);
+
+/* query_goal.c */
+const struct coord_terms *sql_query_exchange(struct sql_query *q);
+struct plan_width sql_query_width(struct sql_query *q); /* once it is planned for all nodes */
+void sql_query_narrow(struct sql_query *q); /* leaves q->width compute nodes in q->nodes */
+void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w);
+
+/* query_admit.c. Its first plan, from what is kept or when it is its turn to plan. */
+int sql_query_first_plan(struct sql_query *q);
+/* Waits for its turn, and plans again if nodes or tables have changed meanwhile. */
+int sql_query_admit(struct sql_query *q, struct str sql);
+enum { SQL_REPLAN_PAUSE_MS = 250 };
+
+/* query_cached.c: once it is admitted, which it may be anew; and after its run. */
+int sql_query_claim(struct sql_query *q, struct str sql);
+void sql_query_unclaim(struct sql_query *q);
+
+/* query_kept.c: whether its shape is known; the same as sql_query_plan() from what is kept, false when that does not do; and
+ * keeping what was planned. */
+void sql_query_look(struct sql_query *q);
+/* Whether its tables have the rows that it was planned for. */
+bool sql_query_is_current(const struct sql_query *q, const struct coord_version *v, size_t n);
+bool sql_query_from_kept(struct sql_query *q);
+void sql_query_keep(struct sql_query *q);
+
+/* query_plans.c: the same for plans of several stages, by the whole text. */
+bool sql_query_from_plans(struct sql_query *q);
+void sql_query_keep_plan(struct sql_query *q);
+
+/* query_results.c: sends the result that is kept of its text; false: none is. And keeping what was sent, unless its statement gives
+ * another each time. */
+int sql_query_from_results(struct sql_query *q, bool *ret_found);
+bool sql_query_is_repeatable(const struct sql_query *q);
+void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows);
+
+/* query_profile.c: from begin, which fills q->watch, to end, which returns rc, others can see the query; into: of an INSERT. */
+void sql_query_watch(struct sql_query *q, struct str sql, const char *into);
+int sql_query_watched(struct sql_query *q, int rc);
+/* coord's progress of the query arg. */
+void sql_query_progress(void *arg, const size_t *done, size_t n_stages);
+
+#endif

@@ -1,0 +1,88 @@
+/* Queries whose result is kept: the use and the making of what results.h keeps. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/common/exchange/format.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/functions/functions.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/result/result.h"
+#include "engine/sql/plancache/results.h"
+#include "lib/base/buf.h"
+
+/* NULL: this one's result is not kept. */
+static char *key_of(const struct sql_query *q)
+{
+	const struct sql_query_context *cx = q->cx;
+	if (!cx->server->results || !cx->keep_results || cx->plan_seed ||
+	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
+		return NULL;
+	return xasprintf("%s\n%s\n%u\n%s\n%s", cx->user, sql_query_scope(cx), cx->modes, cx->zone,
+	                 buf_cstr(&q->text));
+}
+
+int sql_query_from_results(struct sql_query *q, bool *ret_found)
+{
+	autofree char *key = key_of(q);
+	_cleanup_(sql_result_dropp) struct sql_result *r =
+		key ? sql_results_get(q->cx->server->results, key) : NULL;
+	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
+	*ret_found = r && r->shaped == meta_last_shaped(q->cx->server->meta) &&
+	             sql_query_is_current(q, r->versions, r->n_versions);
+	if (!*ret_found)
+		return 0;
+	sql_results_hit(q->cx->server->results);
+	int rc = xchg_reader_open_mem(r->rows, r->len, &rows, q->err);
+	return rc < 0 ? rc
+	              : sql_result_send(rows, (const char *const *)r->names, r->large, r->n_names,
+	                                q->sink, q->err);
+}
+
+static int look_volatile(void *arg, json_t *node, struct err *err)
+{
+	const struct plan_function *f =
+		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
+					 : NULL;
+	(void)err;
+	*(bool *)arg |= f && (f->flags & PLAN_FN_VOLATILE);
+	return 0;
+}
+
+bool sql_query_is_repeatable(const struct sql_query *q)
+{
+	bool is_volatile = false;
+	if (q->planned)
+		return q->planned->repeatable;
+	if (!q->ast || q->momentary)
+		return false;
+	(void)ast_walk(q->ast, look_volatile, &is_volatile, NULL);
+	return !is_volatile;
+}
+
+void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
+{
+	autofree char *key = key_of(q);
+	_cleanup_buf_ struct buf bytes = BUF_INIT(SQL_RESULT_BYTES);
+	const struct coord_dag *d = q->dag;
+	if (!key || !sql_query_is_repeatable(q) || xchg_reader_copy(rows, &bytes, NULL) < 0)
+		return;
+	struct sql_result *r = xcalloc(1, sizeof(*r));
+	const char *const *names =
+		(const char *const *)(q->planned ? q->planned->names : q->bound->names);
+	const bool *large = q->planned ? q->planned->large : q->large;
+	r->users = 1;
+	r->len = bytes.len;
+	r->rows = buf_take(&bytes);
+	r->n_names = q->planned ? q->planned->n_names : q->bound->n_names;
+	r->names = xcalloc(r->n_names + 1, sizeof(*r->names));
+	r->large = xcalloc(r->n_names + 1, sizeof(*r->large));
+	for (size_t i = 0; i < r->n_names; i++) {
+		r->names[i] = xstrdup(names[i]);
+		r->large[i] = large && large[i];
+	}
+	r->n_versions = d->n_versions;
+	r->versions = xcalloc(d->n_versions + 1, sizeof(*r->versions));
+	memcpy(r->versions, d->versions, d->n_versions * sizeof(*r->versions));
+	r->shaped = q->planned ? q->planned->shaped : q->shaped;
+	sql_results_put(q->cx->server->results, key, r);
+}

@@ -1,0 +1,25 @@
+/* Variables where a value may stand: @name, @@name inside a query, and expressions on the right side of SET.
+ *
+ * Thread: the session's. A user's variable is kept as the literal that means it ('text', 5, 1.5, NULL). */
+#ifndef ROOST_ENGINE_SQL_VARIABLES_H
+#define ROOST_ENGINE_SQL_VARIABLES_H
+
+#include "engine/sql/session/session_priv.h"
+#include "engine/sql/session/vars.h"
+#include "lib/base/buf.h"
+
+/* The scope that "global.x" and the like say (else *scope stays), and the name without it. */
+const char *sql_var_scoped(const char *name, enum sql_scope *scope);
+
+/* The text with each variable as its value: 1; 0: there is none, and nothing is written; 1193 for an unknown one. */
+int sql_variables_put(struct sql_session *s, struct str sql, struct buf *out, struct err *err);
+/* The value of an expression as text (NULL: SQL NULL) and as a literal; both malloc'd. */
+int sql_variables_eval(struct sql_session *s, const char *expression, char **ret_text,
+                       char **ret_literal, struct err *err);
+
+/* The query with sql_select_limit as its LIMIT: 1; 0: it has one, or the variable is not set. */
+int sql_variables_limit(struct sql_session *s, struct str sql, struct buf *out);
+
+void sql_put_text(struct buf *out, struct str text); /* 'text' */
+
+#endif

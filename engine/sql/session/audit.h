@@ -1,0 +1,29 @@
+/* Who did what: a line of JSON for each statement and each refused login, in fe.audit.log, with StarRocks' names for the fields.
+ *
+ * Passwords and keys are left out. Thread: safe. Limits: SQL_AUDIT_TEXT bytes of a statement; files of SQL_AUDIT_FILE bytes, of which
+ * the last ones are kept. A line that cannot be written is counted and told in the FE's log; no statement fails for it. */
+#ifndef ROOST_ENGINE_SQL_AUDIT_H
+#define ROOST_ENGINE_SQL_AUDIT_H
+
+#include "engine/sql/session/session.h"
+
+enum { SQL_AUDIT_TEXT = 64 * 1024, SQL_AUDIT_FILE = 256 * 1024 * 1024, SQL_AUDIT_KEPT = 8 };
+
+struct sql_audit;
+/* file_bytes, kept: 0 for the limits above. */
+int sql_audit_open(const char *dir, int64_t file_bytes, int kept, struct sql_audit **ret,
+                   struct err *err);
+void sql_audit_close(struct sql_audit *a); /* NULL is fine */
+
+typedef int (*sql_run_fn)(struct sql_session *s, struct str sql, struct sql_sink *sink,
+                          struct err *err);
+/* Runs the statement and writes of it. */
+int sql_audit_run(struct sql_session *s, struct str sql, struct sql_sink *sink, sql_run_fn run,
+                  struct err *err);
+/* Somebody was not let in. */
+void sql_audit_refused(struct sql_server *server, const char *user, const char *peer);
+
+#include "lib/base/mem.h"
+DEFINE_CLEANUP(struct sql_audit, sql_audit_close)
+
+#endif

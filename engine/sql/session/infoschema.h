@@ -1,0 +1,44 @@
+/* information_schema: its tables, and a small SELECT over one of them.
+ *
+ * Thread: the session's. What clients ask when they connect or draw their tree is answered here, also without
+ * a node; anything beyond goes to the planner with the rows in its text. */
+#ifndef ROOST_ENGINE_SQL_INFOSCHEMA_H
+#define ROOST_ENGINE_SQL_INFOSCHEMA_H
+
+#include "engine/sql/result/rows.h"
+#include "engine/sql/session/session_priv.h"
+
+/* Whether db.table is answered here: all of information_schema, and _statistics_.column_statistics, whose name *table
+ * (malloc'd) then becomes what the functions below know it by. */
+bool sql_infoschema_is(const char *db, char **table);
+const char *sql_infoschema_table(size_t i); /* lower case; NULL behind the last */
+/* SHOW COLUMNS of one of them; 1146. rows has the columns of SHOW [FULL] COLUMNS. */
+int sql_infoschema_columns(const char *table, bool full, struct sql_rows *rows, struct err *err);
+/* All rows of one of them; 1146, or 1235 for one that is known but not built. */
+int sql_infoschema_rows(struct sql_session *s, const char *table, struct sql_rows *rows,
+                        struct err *err);
+
+/* For what the small SELECT does not know: the query with each of these tables as a list of its rows, which the
+ * planner takes like any other query. Appends to out; a HAVING without GROUP BY, which MySQL's drivers send, becomes
+ * a condition over the result. */
+int sql_infoschema_rewrite(struct sql_session *s, struct str sql, struct buf *out, struct err *err);
+/* Whether the query reads from one of these tables: `db` before it, or it is the session's. */
+bool sql_infoschema_reads(struct sql_session *s, struct str sql);
+
+/* infoschema_assign.c: the query without its assignments (@v := x), what they give in the places of the variables; false:
+ * there are none. */
+bool sql_infoschema_assign(struct str sql, struct buf *out);
+
+/* infoschema_config.c: the rows of the tables about configuration, tablets, rights and variables. */
+void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows);        /* trash.c */
+void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows);        /* show_admin.c */
+void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows);    /* task_runs.c */
+void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows); /* materialized.c */
+void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_roles(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_user_privileges(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_global_variables(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_session_variables(struct sql_session *s, struct sql_rows *rows);
+
+#endif

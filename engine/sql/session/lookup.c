@@ -1,0 +1,46 @@
+/* Catalog lookups that several kinds of statement share. */
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/show.h"
+
+const struct meta_table *sql_show_find(struct sql_session *s, const char *db, const char *name,
+                                       struct err *err)
+{
+	struct meta *m = s->server->meta;
+	if (sql_session_resolve(s, db, &db, err) < 0)
+		return NULL;
+	if (!meta_has_db(m, db) || !sql_sees_db(s, db)) {
+		(void)err_set(err, SQL_ERR(1049), "Unknown database '%s'", db);
+		return NULL;
+	}
+	const struct meta_table *t = meta_table(m, db, name);
+	if (t && !sql_sees_table(s, t))
+		t = NULL;
+	if (!t)
+		(void)err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", db, name);
+	return t;
+}
+
+void sql_properties_ddl(struct buf *b, const struct meta_table *t)
+{
+	const char *name;
+	json_t *value;
+	(void)buf_addf(b, "\nPROPERTIES (\n\"replication_num\" = \"%d\"", t->replication_num);
+	json_object_foreach(t->properties, name, value)
+	{
+		if (strcmp(name, "replication_num") == 0 || strncmp(name, "roost.", 6) == 0)
+			continue;
+		(void)buf_adds(b, ",\n");
+		sql_add_quoted(b, name);
+		(void)buf_adds(b, " = ");
+		sql_add_quoted(b, json_string_value(value));
+	}
+	(void)buf_adds(b, "\n)");
+}
+
+int sql_refuse_system(const char *db, struct err *err)
+{
+	if (!str_caseeqs(str_of(db), "information_schema"))
+		return 0;
+	return err_set(err, SQL_ERR(1044), "Access denied: database '%s' is the system's", db);
+}

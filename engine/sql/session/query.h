@@ -1,0 +1,122 @@
+/* Queries: from text to rows: normalise, parse in the child, allow-list, bind, plan, admit, run.
+ *
+ * Thread: the session's. This file is the seam between statements (sql/) and the planner's people. */
+#ifndef ROOST_ENGINE_SQL_QUERY_H
+#define ROOST_ENGINE_SQL_QUERY_H
+
+#include <stdint.h>
+
+#include "engine/catalog/state/workload.h"
+#include "engine/sql/plancache/kept.h"
+#include "engine/sql/session/session.h"
+
+/* Defaults of struct coord_cache. */
+#define SQL_CACHE_LEAST_ROWS 500000
+#define SQL_CACHE_ENTRY_ROWS 409600
+#define SQL_CACHE_ENTRY_BYTES 4194304
+
+struct sql_query_context {
+	struct sql_server *server;
+	struct sql_session *session; /* whose variables it may name; NULL: nobody's */
+	const char *db, *user;
+	const char *
+		scope; /* whose plans and results may serve it: db, and who has not all rights; NULL: db */
+	const char *query_id; /* 32 hex digits */
+	int64_t query_timeout_ms, pending_timeout_ms;
+	int64_t mem_limit;                  /* query_mem_limit */
+	char group[META_WORKLOAD_NAME];     /* "": as classifiers say */
+	char warehouse[META_WORKLOAD_NAME]; /* "": default_warehouse */
+	uint32_t connection_id;
+	char zone[64];  /* time_zone, as sql/zone.h keeps it; "": UTC */
+	unsigned modes; /* SQL_MODE_… */
+	uint64_t plan_seed;
+	bool rewrites; /* materialized views may answer: only what a user asks for himself */
+
+	bool cached, keep_results; /* enable_query_cache; and roost_enable_result_cache */
+	struct coord_cache cache;
+	bool keep_profile;    /* enable_profile */
+	int64_t big_query_ms; /* big_query_profile_threshold; 0: none */
+};
+
+enum sql_query_kind { SQL_QUERY_SELECT, SQL_QUERY_EXPLAIN, SQL_QUERY_ANALYZE };
+/* A SELECT, WITH, VALUES or a parenthesised query; with EXPLAIN the plan as text rows, with ANALYZE what each of its stages
+ * took as well. */
+int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
+                  struct sql_sink *sink, struct err *err);
+
+/* Whether the statement failed since a whole number was too large: in StarRocks it begins again from below. DuckDB's check costs
+ * nothing, so a statement runs with it, and a second time without (SQL_MODE_WRAPS) when it strikes. */
+bool sql_query_overflows(const struct sql_query_context *cx, int rc, const struct err *err);
+enum { SQL_QUERY_ID = 33 };
+struct sql_query_context sql_query_wrapping(const struct sql_query_context *cx,
+                                            char id[SQL_QUERY_ID]);
+
+static inline const char *sql_query_scope(const struct sql_query_context *cx)
+{
+	return cx->scope ? cx->scope : cx->db ? cx->db : "";
+}
+
+/* A SELECT whose plan is kept (kept.h): it runs without its text being looked at any more. */
+struct sql_known {
+	struct buf text;
+	struct sql_shape shape;
+	int64_t at; /* what the catalog had applied */
+	struct sql_kept_plan *plan;
+};
+/* scope: as the context's; modes: SQL_MODE_…. False: there is nothing to clear. */
+bool sql_query_known(struct sql_server *server, const char *scope, unsigned modes, struct str sql,
+                     struct sql_known *ret);
+void sql_known_clear(struct sql_known *k);
+/* known is taken over. */
+int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
+                        struct sql_sink *sink, struct err *err);
+
+struct sql_txn;
+struct sql_loaded;
+struct sql_insert {
+	const char *db, *table;
+	const char *const *columns; /* n 0: all in order */
+	size_t n;
+	struct str query;  /* SELECT… or VALUES… */
+	const char *label; /* NULL: one is made */
+	/* The rows take the place of those that the query saw (1213: another statement was faster), or, when it does not read
+	 * the table, of all that were there. What is loaded meanwhile stays. */
+	bool replace;
+	const json_t *
+		partitions; /* sql_parse_partitions_meant(): only these take rows, and are replaced; or NULL */
+	bool dynamic;         /* only partitions that get rows are replaced */
+	const json_t *spared; /* names of partitions that would be written as they are; or NULL */
+	bool whole;           /* the query has places for generated columns, too */
+	bool lenient;         /* rows that do not fit are left out */
+	bool by_name;         /* the query's columns are called as the table's */
+	/* Of a PRIMARY KEY table: the query read the rows that it changes (1213 when others were faster); and with takes, its
+	 * last column says 1 where a row goes. */
+	bool changes, takes;
+	/* Of a table where a key counts once: the query reads only what is new beside its old large rowsets, with takes also which
+	 * keys are gone. */
+	bool newer;
+	bool small; /* with newer, of any table: only the pieces that planner/query/small.h marks */
+	bool (*cancelled)(void *arg); /* asked while it runs; NULL: never */
+	void *cancelled_arg;
+	/* Of a Stream Load: its transaction, which goes on when this fails, and the rows that the query reads as SQL_LOADED. */
+	int64_t txn;
+	const struct sql_loaded *loaded;
+	struct sql_mv_step *step; /* of a refresh, or NULL */
+	struct sql_txn *within;   /* they become visible with it; NULL: at once */
+};
+/* *ret_rows: rows inserted. */
+int sql_query_insert(const struct sql_query_context *cx, const struct sql_insert *insert,
+                     uint64_t *ret_rows, struct err *err);
+
+/* An expression of a Stream Load's headers, over its fields or columns: the tree of "SELECT expression". 1064: it is none, or
+ * reads more than them. */
+int sql_load_expression(struct sql_server *server, const char *db, json_t *columns,
+                        const char *text, json_t **ret, struct err *err);
+
+/* The columns that a query would give, without running it: [{name, type, declared, nullable}…] as in create_table's payload.
+ * ret_tables: "db.table"… that it reads, views as theirs; may be NULL. db, name: of the view that is made of it, which it must not read (1462); NULL: none. 1064: no table can hold one. */
+int sql_query_describe(const struct sql_query_context *cx, struct str query, const char *db,
+                       const char *name, json_t **ret_columns, json_t **ret_tables,
+                       struct err *err);
+
+#endif

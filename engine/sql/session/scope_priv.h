@@ -1,0 +1,32 @@
+/* The session state that cached plans are keyed by. Thread: that of the session. */
+#ifndef ROOST_ENGINE_SQL_SCOPE_PRIV_H
+#define ROOST_ENGINE_SQL_SCOPE_PRIV_H
+
+#include "engine/parser/dialect/mode.h"
+#include "engine/sql/session/run.h"
+
+static inline unsigned modes(struct sql_session *s)
+{
+	autofree char *value = NULL;
+	unsigned ret = 0;
+	if (sql_var_get(s, "sql_mode", SQL_SCOPE_SESSION, &value, NULL, NULL) == 0)
+		(void)sql_mode_parse(value, &ret,
+		                     NULL); /* one of an older version: as if not set */
+	return ret;
+}
+
+/* root's plans are of the database alone; another's are his own, and those that an UPDATE was allowed are no SELECT's. */
+static inline const char *scope(struct sql_session *s)
+{
+	bool cached = sql_session_bool(s, "enable_query_cache"); /* which plans otherwise */
+	bool plain = !sql_session_rewrites(s);
+	if (!cached && !plain && strcmp(s->user, "root") == 0)
+		return s->db;
+	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
+	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
+	               (unsigned long long)(roles ? str_hash(str_of(roles), 0) : 0),
+	               cached + 2 * plain, s->changes_table ? "\001" : "");
+	return s->scope;
+}
+
+#endif

@@ -1,0 +1,265 @@
+#include "engine/sql/session/session.h"
+
+#include "engine/sql/session/connections.h"
+#include "engine/sql/session/may.h"
+#include "engine/parser/dialect/mode.h"
+#include "engine/sql/session/query.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/scope_priv.h"
+#include "engine/parser/trino/trino.h"
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+static int64_t made_of(const struct sql_session *s)
+{
+	if (strcmp(s->user, "root") == 0 || !s->server->meta)
+		return 0;
+	meta_rdlock(s->server->meta);
+	const struct meta_account *a = meta_account(s->server->meta, s->user, false);
+	int64_t made = a ? a->made : -1;
+	meta_rdunlock(s->server->meta);
+	return made;
+}
+
+void sql_session_become(struct sql_session *s, const char *user)
+{
+	(void)snprintf(s->user, sizeof(s->user), "%s", user);
+	s->made = made_of(s);
+}
+
+int sql_session_check_user(struct sql_session *s, struct err *err)
+{
+	return made_of(s) == s->made ? 0
+	                             : err_set(err, SQL_ERR(1045),
+	                                       "Access denied; user " META_USER " was dropped",
+	                                       META_USER_ARG(s->user));
+}
+
+int sql_session_new(struct sql_server *server, uint32_t connection_id, const char *user,
+                    const char *peer, struct sql_session **ret, struct err *err)
+{
+	(void)err;
+	struct sql_session *s = xcalloc(1, sizeof(*s));
+	s->server = server;
+	s->id = connection_id;
+	sql_session_become(s, user);
+	(void)snprintf(s->peer, sizeof(s->peer), "%s", peer);
+	s->variables = map_new(free);
+	s->user_variables = map_new(free);
+	s->prepared = map_new(free);
+	s->changed = map_new(NULL);
+	sql_var_note_dialect(s);
+	pthread_mutex_init(&s->lock, NULL);
+	if (server->connections)
+		sql_connections_add(server->connections, s->id, s, user, peer);
+	*ret = s;
+	return 0;
+}
+
+void sql_session_free(struct sql_session *s)
+{
+	if (!s)
+		return;
+	if (s->server->connections)
+		sql_connections_del(s->server->connections, s->id, s);
+	sql_txn_drop(&s->txn, s->server->meta, "the connection ended");
+	map_free(s->variables);
+	map_free(s->user_variables);
+	map_free(s->prepared);
+	map_free(s->changed);
+	json_decref(s->roles);
+	pthread_mutex_destroy(&s->lock);
+	free(s);
+}
+
+void sql_session_reset(struct sql_session *s)
+{
+	sql_txn_drop(&s->txn, s->server->meta, "the connection was reset");
+	map_free(s->variables);
+	map_free(s->user_variables);
+	map_free(s->prepared);
+	s->prepared = map_new(free);
+	s->variables = map_new(free);
+	s->user_variables = map_new(free);
+	sql_var_note_dialect(s);
+	sql_connections_warehouse(s->server->connections, s->id, NULL);
+}
+
+void sql_session_on_kill(struct sql_session *s, void (*fn)(void *arg), void *arg)
+{
+	pthread_mutex_lock(&s->lock);
+	s->on_kill = fn;
+	s->on_kill_arg = arg;
+	pthread_mutex_unlock(&s->lock);
+}
+
+void sql_session_kill(struct sql_session *s, bool connection)
+{
+	/* The larger first: who sees the statement killed must also see that the connection is. */
+	if (connection)
+		s->killed_connection = true;
+	s->killed = true;
+	if (!connection)
+		return;
+	pthread_mutex_lock(&s->lock);
+	if (s->on_kill)
+		s->on_kill(s->on_kill_arg);
+	pthread_mutex_unlock(&s->lock);
+}
+
+bool sql_session_killed(struct sql_session *s, bool connection)
+{
+	return connection ? s->killed_connection : s->killed;
+}
+
+const char *sql_session_db(const struct sql_session *s)
+{
+	return s->db;
+}
+
+int sql_session_resolve(struct sql_session *s, const char *db, const char **ret, struct err *err)
+{
+	*ret = db && db[0] ? db : s->db;
+	if (!*meta_db_name(*ret))
+		return err_set(err, SQL_ERR(1046), "No database selected");
+	return 0;
+}
+
+int sql_session_submit(struct sql_session *s, enum meta_command command, json_t *payload,
+                       struct err *err)
+{
+	if (!payload)
+		return err_set(err, SQL_ERR(1064), "a name or a text is not UTF-8");
+	return meta_submit(s->server->meta, command, payload, NULL, err);
+}
+
+bool sql_server_password(struct sql_server *server, const char *user,
+                         char out[SQL_PASSWORD_HASH_MAX])
+{
+	meta_rdlock(server->meta);
+	const char *hash = meta_password_hash(server->meta, user);
+	if (hash)
+		(void)snprintf(out, SQL_PASSWORD_HASH_MAX, "%s", hash);
+	meta_rdunlock(server->meta);
+	return hash != NULL;
+}
+
+bool sql_session_rewrites(struct sql_session *s)
+{
+	autofree char *mode = NULL;
+	(void)sql_var_get(s, "materialized_view_rewrite_mode", SQL_SCOPE_SESSION, &mode, NULL,
+	                  NULL);
+	return sql_session_bool(s, "enable_materialized_view_rewrite") &&
+	       !(mode && strcasecmp(mode, "disable") == 0);
+}
+
+static void use_caches(struct sql_session *s, struct sql_query_context *cx)
+{
+	uint64_t one_in = (uint64_t)sql_session_int(s, "roost_query_cache_verify", 0);
+	cx->cached = true;
+	cx->cache = (struct coord_cache){
+		.store = s->server->cache,
+		.least_rows = sql_session_int(s, "roost_query_cache_rows", 0),
+		.entry_rows = sql_session_int(s, "query_cache_entry_max_rows", 0),
+		.entry_bytes = sql_session_int(s, "query_cache_entry_max_bytes", 0),
+		.verify = one_in && str_hash(str_of(s->query_id), 0) % one_in == 0
+	};
+	cx->keep_results = !cx->cache.verify && sql_session_bool(s, "roost_enable_result_cache");
+}
+
+static void copy_variable(struct sql_session *s, const char *name, char *to, size_t size)
+{
+	autofree char *value = NULL;
+	(void)sql_var_get(s, name, SQL_SCOPE_SESSION, &value, NULL, NULL);
+	(void)snprintf(to, size, "%s", value ? value : "");
+}
+
+struct sql_query_context sql_session_context(struct sql_session *s)
+{
+	pthread_mutex_lock(&s->lock);
+	fd_random_hex(s->query_id, 16);
+	pthread_mutex_unlock(&s->lock);
+	struct sql_query_context cx = {
+		.server = s->server,
+		.session = s,
+		.db = s->db,
+		.user = s->user,
+		.scope = scope(s),
+		.query_id = s->query_id,
+		.query_timeout_ms = 1000 * sql_session_int(s, "query_timeout", 300),
+		.plan_seed = (uint64_t)sql_session_int(s, "roost_plan_seed", 0),
+		.pending_timeout_ms =
+			1000 * sql_session_int(s, "query_queue_pending_timeout_second", 300),
+		.mem_limit = sql_session_int(s, "query_mem_limit", 0),
+		.connection_id = s->id,
+		.modes = modes(s),
+		.keep_profile = sql_session_bool(s, "enable_profile"),
+
+		.big_query_ms = sql_session_ms(s, "big_query_profile_threshold"),
+	};
+	copy_variable(s, "time_zone", cx.zone, sizeof(cx.zone));
+	copy_variable(s, "resource_group", cx.group, sizeof(cx.group));
+	copy_variable(s, "warehouse", cx.warehouse, sizeof(cx.warehouse));
+	if (sql_session_bool(s, "enable_query_cache"))
+		use_caches(s, &cx);
+	return cx;
+}
+
+struct sql_query_context sql_session_write_context(struct sql_session *s)
+{
+	enum { UNSET = 14400 }; /* then query_timeout holds for writes, too */
+	struct sql_query_context cx = sql_session_context(s);
+	int64_t seconds = sql_session_int(s, "insert_timeout", UNSET);
+	if (seconds != UNSET || map_get(s->variables, "insert_timeout"))
+		cx.query_timeout_ms = 1000 * seconds;
+	return cx;
+}
+
+bool sql_session_speaks_trino(struct sql_session *s)
+{
+	return s && s->trino;
+}
+
+int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, struct err *err)
+{
+	return s->trino ? trino_split(rest, ret) : sql_split(rest, ret, err);
+}
+
+int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err)
+{
+	int rc = s->trino ? trino_translate(*sql, NULL, to, err) : 0;
+	*sql = s->trino ? buf_str(to) : *sql;
+	return rc;
+}
+
+int sql_run_nothing(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	(void)s;
+	(void)st;
+	return sink->ok(sink, 0, NULL, err);
+}
+
+int sql_run_kill(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                 struct err *err)
+{
+	const struct sql_server *server = s->server;
+	struct sql_connections *c = server->connections;
+	uint32_t id = (uint32_t)st->number;
+	/* Another's is as good as none to who may not. */
+	bool all = sql_is_operator(s), may = c && (all || sql_connections_is_of(c, id, s->user));
+	if (st->name)
+		return c && sql_connections_kill_query(c, st->name, all ? NULL : s->user)
+		               ? sink->ok(sink, 0, NULL, err)
+		               : err_set(err, SQL_ERR(1094),
+		                         "Unknown query id: %.40s (it has ended, or runs at "
+		                         "another FE)",
+		                         st->name);
+	if ((!may || !sql_connections_kill(c, id, !st->kill_query)) &&
+	    (!server->kill_elsewhere ||
+	     !server->kill_elsewhere(server->kill_arg, id, !st->kill_query, all ? NULL : s->user)))
+		return err_set(err, SQL_ERR(1094), "Unknown thread id: %lld",
+		               (long long)st->number);
+	return sink->ok(sink, 0, NULL, err);
+}

@@ -1,0 +1,56 @@
+/* What the files of sql/ that run statements share about a session. */
+#ifndef ROOST_ENGINE_SQL_SESSION_PRIV_H
+#define ROOST_ENGINE_SQL_SESSION_PRIV_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "engine/catalog/state/meta.h"
+#include "engine/sql/session/query.h"
+#include "engine/sql/session/session.h"
+#include "engine/sql/session/transaction.h"
+#include "lib/base/map.h"
+
+struct sql_session {
+	struct sql_server *server;
+	uint32_t id;
+	char user[64], peer[64], db[META_NAME_MAX];
+	int64_t made;               /* as its user's account had it */
+	struct map *variables;      /* name -> text: what SET SESSION changed */
+	struct map *user_variables; /* @name -> the literal that means its value */
+	struct map *prepared;       /* name -> text, of PREPARE */
+	struct map *changed;        /* names of those that SET changed since told (track.c) */
+	bool trino; /* sql_dialect as of its login or last SET: its client must know before it quotes a text */
+	char label[48]; /* of a task's step; else "" */
+	char told_db[META_NAME_MAX];
+	char query_id[33]; /* of the last query */
+	struct str
+		said; /* what others may read of the running statement; p NULL: it was not understood */
+	json_t *roles; /* active ones, once SET ROLE said so; NULL: as after the login */
+	char scope[META_NAME_MAX + 96]; /* see query.h */
+	/* The table that the running UPDATE or DELETE may read without the right to. */
+	const char *changes_db, *changes_table;
+	struct sql_sink *client; /* of the running statement */
+	struct sql_spent {       /* by its queries, for the audit log */
+		char group[META_WORKLOAD_NAME];
+		int64_t pending_ms, cpu_ms, mem_bytes, cpu_cost, mem_cost;
+	} last;
+	atomic_bool pending; /* it waits in the queue */
+	struct sql_txn txn;
+	atomic_bool killed, killed_connection;
+	pthread_mutex_t lock; /* guards on_kill, and changes of query_id */
+	void (*on_kill)(void *arg);
+	void *on_kill_arg;
+};
+
+/* The database that an unqualified name is in: db, or the session's; 1046 when there is none. */
+int sql_session_resolve(struct sql_session *s, const char *db, const char **ret, struct err *err);
+void sql_session_become(struct sql_session *s, const char *user);
+/* Of the next query of the session, under a new id. */
+struct sql_query_context sql_session_context(struct sql_session *s);
+struct sql_query_context sql_session_write_context(struct sql_session *s); /* with insert_timeout */
+/* meta_submit() without a result; payload is stolen. */
+int sql_session_submit(struct sql_session *s, enum meta_command command, json_t *payload,
+                       struct err *err);
+
+#endif

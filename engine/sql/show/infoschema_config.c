@@ -1,0 +1,153 @@
+/* Tables of information_schema beyond names and columns: how tables are made, who may what, variables. */
+#include "engine/catalog/state/login.h"
+#include "engine/sql/session/infoschema.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/vars.h"
+#include "lib/data/json.h"
+
+/* `a`, `b` */
+static void add_names(struct sql_rows *rows, char *const *names, size_t n)
+{
+	_cleanup_buf_ struct buf all = BUF_INIT(SQL_TEXT_MAX);
+	for (size_t i = 0; i < n; i++)
+		(void)buf_addf(&all, "%s`%s`", i ? ", " : "", names[i]);
+	sql_rows_add(rows, buf_cstr(&all));
+}
+
+static void add_config(struct sql_rows *rows, const struct meta_table *t)
+{
+	/* The words of CREATE TABLE and those of this table. */
+	static const char *const models[][2] = { { "DUPLICATE", "DUP_KEYS" },
+		                                 { "PRIMARY", "PRI_KEYS" },
+		                                 { "UNIQUE", "UNQ_KEYS" },
+		                                 { "AGGREGATE", "AGG_KEYS" } };
+	const char *model = t->keys_type;
+	for (size_t i = 0; i < ARRAY_LEN(models); i++) {
+		if (strcmp(t->keys_type, models[i][0]) == 0)
+			model = models[i][1];
+	}
+	autofree char **keys = xcalloc(t->n_columns + 1, sizeof(*keys));
+	size_t n = 0;
+	for (size_t i = 0; i < t->n_columns; i++) {
+		if (t->columns[i].key)
+			keys[n++] = t->columns[i].name;
+	}
+	bool unique = strcmp(model, "PRI_KEYS") == 0 || strcmp(model, "UNQ_KEYS") == 0;
+	const char *order = data_get_str(t->properties, "roost\\.order_by");
+	sql_rows_add(rows, t->db);
+	sql_rows_add(rows, t->name);
+	sql_rows_add(rows, "OLAP");
+	sql_rows_add(rows, model);
+	add_names(rows, keys, unique ? n : 0);
+	sql_rows_add(rows, ""); /* PARTITION_KEY */
+	add_names(rows, t->distribution, t->n_distribution);
+	sql_rows_add(rows, t->n_distribution ? "HASH" : "RANDOM");
+	sql_rows_addf(rows, "%d", t->buckets);
+	if (order)
+		sql_rows_add(rows, order);
+	else
+		add_names(rows, keys, n);
+	_cleanup_json_ json_t *properties = json_object();
+	const char *name;
+	json_t *value;
+	json_object_foreach(t->properties, name, value)
+	{
+		if (strncmp(name, "roost.", 6) != 0)
+			json_object_set(properties, name, value);
+	}
+	autofree char *replicas = xasprintf("%d", t->replication_num);
+	json_object_set_new(properties, "replication_num", json_string(replicas));
+	autofree char *text = json_dumps(properties, JSON_COMPACT | JSON_SORT_KEYS);
+	sql_rows_add(rows, text);
+	sql_rows_addf(rows, "%lld", (long long)t->id);
+}
+
+void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows)
+{
+	struct meta *m = s->server->meta;
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
+	     t = sql_next_table(s, NULL, &at)) {
+		if (!t->view)
+			add_config(rows, t);
+	}
+	meta_rdunlock(m);
+}
+
+void sql_infoschema_user_privileges(struct sql_session *s, struct sql_rows *rows)
+{
+	static const char *const all[] = { "SELECT", "INSERT", "UPDATE", "DELETE", "CREATE",
+		                           "DROP",   "ALTER",  "SUPER",  "PROCESS" };
+	for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+		sql_rows_addf(rows, META_USER, META_USER_ARG(s->user));
+		sql_rows_add(rows, "def");
+		sql_rows_add(rows, all[i]);
+		sql_rows_add(rows, "YES");
+	}
+}
+
+static void add_tablet(const struct meta_table *t, const struct meta_tablet *tablet,
+                       struct sql_rows *rows)
+{
+	int64_t count = 0, bytes = 0;
+	for (size_t i = 0; i < tablet->n_rowsets; i++) {
+		count += (int64_t)tablet->rowsets[i].rows;
+		bytes += (int64_t)tablet->rowsets[i].bytes;
+	}
+	for (size_t i = 0; i < tablet->n_replicas; i++) {
+		const int64_t cells[] = { tablet->replicas[i],        t->id, tablet->id, t->version,
+			                  (int64_t)tablet->n_rowsets, count, bytes };
+		for (size_t k = 0; k < ARRAY_LEN(cells); k++)
+			sql_rows_addf(rows, "%lld", (long long)cells[k]);
+	}
+}
+
+void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows)
+{
+	size_t at = 0;
+	meta_rdlock(s->server->meta);
+	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));)
+		for (size_t i = 0; i < t->n_tablets; i++)
+			add_tablet(t, &t->tablets[i], rows);
+	meta_rdunlock(s->server->meta);
+}
+
+static void add_role(struct sql_session *s, const char *role, bool usual, struct sql_rows *rows)
+{
+	if (!meta_has_role(s->server->meta, s->user, role) &&
+	    (strcmp(s->user, "root") != 0 || strcmp(role, "root") != 0))
+		return;
+	for (int i = 0; i < 2; i++) {
+		sql_rows_addf(rows, "%.*s", STR_ARG(meta_user_name(s->user)));
+		sql_rows_add(rows, meta_user_hosts(s->user));
+	}
+	const char *const rest[] = { role, "%", "NO", usual ? "YES" : "NO", "NO" };
+	for (size_t i = 0; i < ARRAY_LEN(rest); i++)
+		sql_rows_add(rows, rest[i]);
+}
+
+void sql_infoschema_roles(struct sql_session *s, struct sql_rows *rows)
+{
+	struct meta *m = s->server->meta;
+	const struct meta_who at_login = { .user = s->user };
+	size_t at = 0;
+	meta_rdlock(m);
+	for (size_t i = 0; meta_built_in_role(i); i++)
+		add_role(s, meta_built_in_role(i),
+		         meta_role_is_active(m, &at_login, meta_built_in_role(i)), rows);
+	for (const struct meta_account *a; (a = meta_next_account(m, &at));)
+		if (a->is_role && !meta_role_is_built_in(a->name))
+			add_role(s, a->name, meta_role_is_active(m, &at_login, a->name), rows);
+	meta_rdunlock(m);
+}
+
+void sql_infoschema_global_variables(struct sql_session *s, struct sql_rows *rows)
+{
+	sql_var_list(s, SQL_SCOPE_GLOBAL, rows);
+}
+
+void sql_infoschema_session_variables(struct sql_session *s, struct sql_rows *rows)
+{
+	sql_var_list(s, SQL_SCOPE_SESSION, rows);
+}

@@ -1,0 +1,263 @@
+/* What external catalogs have, as far as the user may see it. */
+#include "engine/sql/query/lake.h"
+#include "engine/sql/session/may.h"
+#include "lib/data/json.h"
+
+static bool sees(struct sql_session *s, const char *db, const char *name)
+{
+	return meta_may(s->server->meta, &(struct meta_who){ s->user, s->roles }, META_ON_ANY, db,
+	                name, META_MAY_ALL);
+}
+
+static int visit(struct sql_session *s, const char *db, struct sql_external **ret, struct err *err)
+{
+	if (sees(s, db, NULL))
+		return sql_external_visit(s->server, db, NULL, ret, err);
+	return *meta_db_name(db) ? err_set(err, SQL_ERR(1049), "Unknown database '%s'", db)
+	                         : err_set(err, SQL_ERR(1064), "Unknown catalog '%.*s'",
+	                                   STR_ARG(meta_catalog_name(db)));
+}
+
+/* The tables of a database; the databases of a catalog. */
+static int list(struct sql_session *s, const char *db, json_t *names, struct err *err)
+{
+	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
+	_cleanup_json_ json_t *all = json_array();
+	const char *in = meta_db_name(db);
+	int rc = visit(s, db, &x, err);
+	if (rc == 0)
+		rc = sql_external_result(x, *in ? x->m.kind->tables(&x->m, in, all)
+		                                : x->m.kind->databases(&x->m, all));
+	DATA_EACH(name, all) {
+		autofree char *inner = meta_db_in(NULL, data_str(name).p, db);
+		if (*in ? sees(s, db, data_str(name).p) : sees(s, inner, NULL))
+			json_array_append(names, name);
+	}
+	return rc;
+}
+
+int sql_lake_check_db(struct sql_session *s, const char *db, struct err *err)
+{
+	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
+	_cleanup_json_ json_t *names = json_array();
+	autofree char *catalog = meta_db_in(NULL, "", db);
+	const char *name = meta_db_name(db);
+	bool nested = strchr(name, '.'); /* of a REST catalog, which does not list it */
+	int rc = *name ? list(s, nested ? db : catalog, names, err) : visit(s, db, &x, err);
+	return rc < 0 || !*name || nested || data_has(names, name)
+	               ? rc
+	               : err_set(err, SQL_ERR(1049), "Unknown database '%s'", db);
+}
+
+/* == tables ================================================================================================== */
+struct described {
+	struct sql_external *x;
+	struct meta_table t; /* borrows all but its columns and their declared types */
+};
+
+static void described_clear(struct described *d)
+{
+	for (size_t i = 0; i < d->t.n_columns; i++)
+		free(d->t.columns[i].declared);
+	free(d->t.columns);
+	sql_external_free(d->x);
+}
+
+static char *borrowed(const char *text)
+{
+	return (char *)(uintptr_t)text;
+}
+
+static int describe(struct sql_session *s, const char *db, const char *name, struct described *d,
+                    struct err *err)
+{
+	int rc = sees(s, db, name)
+	                 ? sql_external_open(s->server, db, name, &d->x, err)
+	                 : err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", db, name);
+	if (rc < 0)
+		return rc;
+	d->t.keys_type = "DUPLICATE";
+	d->t.columns = xcalloc(json_array_size(d->x->table->fields), sizeof(*d->t.columns));
+	DATA_EACH(f, d->x->table->fields) {
+		struct sql_type_name type;
+		d->t.columns[d->t.n_columns++] = (struct meta_column){
+			.name = borrowed(data_text(f, "name")),
+			.type = borrowed(data_text(f, "type")),
+			.declared = xstrdup(sql_type_of(data_text(f, "type"), &type) ? type.declared
+			                                                             : "unknown"),
+			.nullable = !data_get_bool(f, "required", false),
+			.comment = borrowed(data_get_str(f, "doc"))
+		};
+	}
+	return 0;
+}
+
+static void add_ddl(struct sql_rows *rows, const struct described *d)
+{
+	_cleanup_buf_ struct buf b = BUF_INIT(SQL_TEXT_MAX);
+	_cleanup_json_ json_t *partitions = lake_partitioning(d->x->table);
+	(void)buf_adds(&b, "CREATE TABLE ");
+	buf_add_quoted(&b, d->x->name, '`');
+	for (size_t i = 0; i < d->t.n_columns; i++) {
+		(void)buf_adds(&b, i ? ",\n  " : " (\n  ");
+		buf_add_quoted(&b, d->t.columns[i].name, '`');
+		(void)buf_addf(&b, " %s%s", d->t.columns[i].declared,
+		               d->t.columns[i].nullable ? "" : " NOT NULL");
+	}
+	(void)buf_adds(&b, "\n)");
+	DATA_EACH(p, partitions) {
+		const char *how = data_is(p, "transform", "identity") ? ""
+		                                                      : data_text(p, "transform"),
+			   *n = strchr(how, '[');
+		(void)buf_addf(&b, "%s%.*s%s", p_at ? ", " : "\nPARTITION BY ",
+		               (int)strcspn(how, "["), how, *how ? "(" : "");
+		buf_add_quoted(&b, data_text(p, "column"), '`');
+		if (n)
+			(void)buf_addf(&b, ", %ld", strtol(n + 1, NULL, 10));
+		(void)buf_adds(&b, *how ? ")" : "");
+	}
+	(void)buf_adds(&b, "\nPROPERTIES (\"location\" = ");
+	sql_add_quoted(&b, d->x->table->location);
+	sql_rows_init(rows, "Table,Create Table");
+	sql_rows_add(rows, d->x->name);
+	sql_rows_addf(rows, "%s);", buf_cstr(&b));
+}
+
+static int show_names(struct sql_session *s, const char *db, bool full, struct sql_rows *rows,
+                      struct err *err)
+{
+	_cleanup_json_ json_t *names = json_array();
+	int rc = list(s, db, names, err);
+	if (*meta_db_name(db))
+		sql_show_tables_head(rows, meta_db_name(db), full);
+	else
+		sql_rows_init(rows, "Database");
+	DATA_EACH(name, names) {
+		sql_rows_add(rows, data_str(name).p);
+		sql_rows_addn(rows, rows->n_columns - 1, "BASE TABLE");
+	}
+	sql_rows_sort(rows, 0, false);
+	return rc;
+}
+
+static bool is(const struct sql_show *q, const char *words)
+{
+	return q->kind == sql_show_kind(words);
+}
+
+int sql_lake_show(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                  struct err *err)
+{
+	__attribute__((cleanup(described_clear))) struct described d = { 0 };
+	const char *db = q->db ? q->db : s->db;
+	if (!meta_is_external(db))
+		return SQL_NOT_MINE;
+	autofree char *catalog = meta_db_in(NULL, "", db);
+	if (is(q, "DATABASES") || is(q, "SCHEMAS"))
+		return show_names(s, catalog, false, rows, err);
+	if (is(q, "TABLES"))
+		return sql_session_resolve(s, db, &db, err) < 0
+		               ? err->code
+		               : show_names(s, db, q->full, rows, err);
+	if (is(q, "PARTITIONS"))
+		return err_set(err, SQL_ERR(1235),
+		               "SHOW PARTITIONS of an external table is not supported; Iceberg's "
+		               "have the table %s$partitions",
+		               q->name);
+	if (!is(q, "COLUMNS") && !is(q, "FIELDS") && !is(q, "CREATE TABLE"))
+		return SQL_NOT_MINE;
+	int rc = describe(s, db, q->name, &d, err);
+	if (rc == 0 && is(q, "CREATE TABLE"))
+		add_ddl(rows, &d);
+	else if (rc == 0)
+		sql_show_columns_of(rows, &d.t, q->full);
+	return rc;
+}
+
+int sql_lake_each(struct sql_session *s, enum sql_lake_depth depth,
+                  void (*add)(struct sql_rows *rows, const struct meta_table *t),
+                  struct sql_rows *rows, struct err *err)
+{
+	_cleanup_json_ json_t *dbs = json_array();
+	autofree char *catalog = meta_db_in(NULL, "", s->db);
+	int rc = list(s, catalog, dbs, err);
+	DATA_EACH(in, dbs) {
+		_cleanup_json_ json_t *names =
+			depth == SQL_LAKE_DATABASES ? json_pack("[s]", "") : json_array();
+		autofree char *db = meta_db_in(NULL, data_str(in).p, s->db);
+		if (rc == 0 && depth != SQL_LAKE_DATABASES)
+			rc = list(s, db, names, err);
+		DATA_EACH(name, names) {
+			__attribute__((cleanup(described_clear))) struct described d = {
+				.t = { .db = borrowed(data_str(in).p),
+				       .name = borrowed(data_str(name).p) }
+			};
+			if (s->killed)
+				return err_set(err, SQL_ERR(1317),
+				               "Query execution was interrupted");
+			if (depth == SQL_LAKE_COLUMNS) /* one that cannot be read has none */
+				(void)describe(s, db, d.t.name, &d, err);
+			add(rows, &d.t);
+		}
+	}
+	return rc;
+}
+
+/* == catalogs ================================================================================================ */
+int sql_show_catalogs(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                      struct err *err)
+{
+	_cleanup_json_ json_t *all = meta_definitions(s->server->meta, META_CATALOG);
+	(void)q, (void)err;
+	sql_rows_init(rows, "Catalog,Type,Comment");
+	sql_rows_add(rows, META_DEFAULT_CATALOG);
+	sql_rows_add(rows, "Internal");
+	sql_rows_add(rows, "the tables of this cluster");
+	DATA_EACH(c, all) {
+		autofree char *db = meta_db_in(data_text(c, "name"), "", NULL);
+		const char *type = data_text(c, "is.properties.type");
+		if (!sees(s, db, NULL))
+			continue;
+		sql_rows_add(rows, data_text(c, "name"));
+		sql_rows_add(rows, strcasecmp(type, "hive") == 0      ? "Hive"
+		                   : strcasecmp(type, "iceberg") == 0 ? "Iceberg"
+		                                                      : "Unified");
+		sql_rows_add(rows, data_get_str(c, "is.comment"));
+	}
+	return 0;
+}
+
+static bool is_secret(struct str name)
+{
+	return strcasestr(name.p, "secret") || strcasestr(name.p, "password") ||
+	       str_ends(name, "key") || str_ends(name, "token") || str_ends(name, "credential") ||
+	       str_ends(name, "external_id");
+}
+
+int sql_show_create_catalog(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                            struct err *err)
+{
+	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
+	_cleanup_buf_ struct buf b = BUF_INIT(SQL_TEXT_MAX);
+	autofree char *db = xasprintf("%s" META_IN, q->name);
+	int rc = visit(s, db, &x, err);
+	if (rc < 0)
+		return rc;
+	json_t *properties = data_get(x->definition, "is.properties"), *value;
+	const char *key, *before = "\nPROPERTIES (";
+	buf_add_quoted(&b, q->name, '`');
+	if (data_get(x->definition, "is.comment") && buf_adds(&b, "\nCOMMENT ") == 0)
+		sql_add_quoted(&b, data_text(x->definition, "is.comment"));
+	json_object_foreach(properties, key, value)
+	{
+		(void)buf_adds(&b, before);
+		sql_add_quoted(&b, key);
+		(void)buf_adds(&b, " = ");
+		sql_add_quoted(&b, is_secret(str_of(key)) ? "******" : data_str(value).p);
+		before = ",\n";
+	}
+	sql_rows_init(rows, "Catalog,Create Catalog");
+	sql_rows_add(rows, q->name);
+	sql_rows_addf(rows, "CREATE EXTERNAL CATALOG %s)", buf_cstr(&b));
+	return 0;
+}

@@ -1,0 +1,158 @@
+/* SHOW PROFILELIST and ANALYZE PROFILE: what engine/scheduler/profile keeps, in StarRocks' columns. */
+#include <errno.h>
+
+#include "engine/scheduler/profile/profile.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/run.h"
+#include "lib/data/json.h"
+
+enum { TEXT_MAX = 4 * 1024 * 1024 };
+
+/* "1s234ms", as StarRocks writes times. */
+static void add_time(struct buf *out, int64_t ms)
+{
+	if (ms >= 60000)
+		(void)buf_addf(out, "%lldm", (long long)ms / 60000);
+	if (ms >= 1000)
+		(void)buf_addf(out, "%llds", (long long)ms / 1000 % 60);
+	if (ms < 1000 || (ms < 60000 && ms % 1000))
+		(void)buf_addf(out, "%lldms", (long long)ms % 1000);
+}
+
+int sql_show_profile_list(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                          struct err *err)
+{
+	autofree struct profile_row *all = xcalloc(PROFILE_KEPT_MAX, sizeof(*all));
+	size_t n = profile_list(s->server->profiles, PROFILE_LIVE | PROFILE_ENDED, all,
+	                        PROFILE_KEPT_MAX);
+	(void)q;
+	(void)err;
+	sql_rows_init(rows, "QueryId,StartTime,Time,State,Statement");
+	bool others = sql_is_operator(s);
+	for (size_t i = 0; i < n; i++) {
+		if (!others && strcmp(all[i].user, s->user) != 0)
+			continue;
+		_cleanup_buf_ struct buf time = BUF_INIT(64);
+		add_time(&time, all[i].total_ms);
+		sql_rows_add(rows, all[i].query_id);
+		sql_rows_add_time(rows, all[i].start_ts);
+		sql_rows_add(rows, buf_cstr(&time));
+		sql_rows_add(rows, all[i].state);
+		sql_rows_add(rows, all[i].sql);
+	}
+	return 0;
+}
+
+/* ---- ANALYZE PROFILE ---- */
+
+static void add_times(struct buf *out, const json_t *j, const char *const keys[][2], size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		(void)buf_addf(out, "    %s: ", keys[i][0]);
+		add_time(out, data_get_int(j, keys[i][1], 0));
+		(void)buf_addc(out, '\n');
+	}
+}
+
+static void add_text(struct buf *out, const json_t *j, const char *title, const char *key)
+{
+	const char *text = data_get_str(j, key);
+	if (text && *text)
+		(void)buf_addf(out, "    %s: %s\n", title, text);
+}
+
+static void add_summary(struct buf *out, const json_t *j)
+{
+	static const char *const times[][2] = { { "TotalTime", "total_ms" },
+		                                { "PlanTime", "plan_ms" },
+		                                { "QueueTime", "queue_ms" },
+		                                { "ExecutionTime", "run_ms" },
+		                                { "ResultDeliverTime", "send_ms" } };
+	(void)buf_adds(out, "Summary\n");
+	add_text(out, j, "QueryId", "query_id");
+	add_text(out, j, "State", "state");
+	add_text(out, j, "Error", "error");
+	add_text(out, j, "ResourceGroup", "group");
+	add_text(out, j, "InsertInto", "into");
+	add_text(out, j, "PlannedTheOlderWay", "fallback");
+	add_times(out, j, times, ARRAY_LEN(times));
+}
+
+static void add_cost(struct buf *out, const json_t *j)
+{
+	(void)buf_addf(out,
+	               "Cost: $%.7f\n    Requests: %lld GET, %lld PUT, %lld of them beside a slow "
+	               "one: $%.7f\n",
+	               json_number_value(data_get(j, "money.total")),
+	               (long long)data_get_int(j, "gets", 0), (long long)data_get_int(j, "puts", 0),
+	               (long long)data_get_int(j, "hedged", 0),
+	               json_number_value(data_get(j, "money.requests")));
+	(void)buf_addf(out,
+	               "    Bytes: %lld read, %lld written: $%.7f\n    NodeSeconds: %.3f: $%.7f\n",
+	               (long long)data_get_int(j, "bytes_read", 0),
+	               (long long)data_get_int(j, "bytes_written", 0),
+	               json_number_value(data_get(j, "money.bytes")),
+	               json_number_value(data_get(j, "node_seconds")),
+	               json_number_value(data_get(j, "money.nodes")));
+}
+
+static void add_stage(struct buf *out, size_t number, const json_t *s)
+{
+	static const char *const times[][2] = { { "LongestTask", "wall_ms" }, { "CPU", "cpu_ms" } };
+	const char *name = data_get_str(s, "name"), *on = data_get_str(s, "on");
+	(void)buf_addf(out, "Stage %zu: %s\n", number, name);
+	(void)buf_addf(out, "    Tasks: %lld of %lld done on %s nodes, %lld repeated\n",
+	               (long long)data_get_int(s, "done", 0),
+	               (long long)data_get_int(s, "tasks", 0), on,
+	               (long long)data_get_int(s, "retries", 0));
+	add_text(out, s, "Inputs", "inputs");
+	(void)buf_addf(out, "    OutputRows: %lld", (long long)data_get_int(s, "rows", 0));
+	if (data_get_int(s, "est_rows", 0))
+		(void)buf_addf(out, " (estimated: %lld)",
+		               (long long)data_get_int(s, "est_rows", 0));
+	if (data_get_int(s, "tasks", 0) > 1)
+		(void)buf_addf(out, "\n    OutputRowsOfLargestTask: %lld",
+		               (long long)data_get_int(s, "task_rows", 0));
+	(void)buf_addf(out, "\n    InputBytes: %lld\n    OutputBytes: %lld\n",
+	               (long long)data_get_int(s, "input_bytes", 0),
+	               (long long)data_get_int(s, "bytes", 0));
+	add_times(out, s, times, ARRAY_LEN(times));
+	if (data_get_int(s, "stored", 0))
+		(void)buf_addf(out, "    OutputsInTheBucket: %lld\n",
+		               (long long)data_get_int(s, "stored", 0));
+	add_text(out, s, "Reason", "reason");
+}
+
+char *sql_profile_text(const struct sql_server *server, const char *query_id)
+{
+	struct buf out = BUF_INIT(TEXT_MAX);
+	_cleanup_json_ json_t *j = NULL;
+	autofree char *text = profile_text(server->profiles, query_id);
+	if (!text || data_json_parse(str_of(text), &j, NULL) < 0)
+		return NULL;
+	add_summary(&out, j);
+	if (json_object_get(j, "cost"))
+		add_cost(&out, json_object_get(j, "cost"));
+	size_t i;
+	json_t *stage;
+	json_array_foreach(json_object_get(j, "stages"), i, stage) add_stage(&out, i, stage);
+	return buf_take(&out);
+}
+
+int sql_run_profile(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
+	autofree char *text =
+		profile_is_of(s->server->profiles, st->name, s->user) || sql_is_operator(s)
+			? sql_profile_text(s->server, st->name)
+			: NULL;
+	if (!text)
+		return err_set(err, SQL_ERR(1064), "There is no profile of query '%.40s'",
+		               st->name);
+	sql_rows_init(&rows, "Explain String");
+	struct str rest = str_trim(str_of(text)), line;
+	while (str_split(&rest, '\n', &line))
+		sql_rows_addf(&rows, "%.*s", STR_ARG(line));
+	return sql_rows_send(&rows, sink, err);
+}

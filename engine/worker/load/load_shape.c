@@ -1,0 +1,178 @@
+/* What the headers of a load make of the columns and the output that its begin gave. */
+#include <string.h>
+#include <strings.h>
+
+#include "engine/worker/load/load.h"
+#include "lib/data/json.h"
+
+/* Rows of a PRIMARY KEY table have one more column, which says what becomes of them. */
+static int add_op(struct node_load *l)
+{
+	if (l->spec.op == NODE_OP_NONE)
+		return 0;
+	if (!data_get_bool(l->output, "merge.deletes", false))
+		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+		                     "columns: only tables with a PRIMARY KEY have __op");
+	if (!json_array_size(l->spec.columns)) { /* the file's fields are the table's columns */
+		DATA_EACH(column, l->columns)
+			if (!json_object_get(column, "generated"))
+				json_array_append(l->spec.columns, json_object_get(column, "name"));
+		json_object_set(l->spec.options, "columns", l->spec.columns);
+	}
+	json_t *columns = json_copy(l->columns),
+	       *out = json_copy(json_object_get(l->output, "columns"));
+	json_t *op = json_pack("{s:s, s:s, s:b, s:s}", "name", "__op", "type", "TINYINT",
+	                       "nullable", 0, "default", l->spec.op == NODE_OP_DELETE ? "1" : "0");
+	json_array_append(columns, op);
+	json_array_append_new(out, op);
+	json_decref(l->columns);
+	l->columns = columns;
+	json_object_set_new(l->output, "columns", out);
+	json_object_set_new(l->output, "op", json_true());
+	return 0;
+}
+
+static bool is_loaded(const struct node_load *l, const char *column)
+{
+	size_t i;
+	json_t *one;
+	json_array_foreach(l->spec.columns, i, one)
+	{
+		if (strcasecmp(json_string_value(one), column) == 0)
+			return true;
+	}
+	json_array_foreach(l->spec.expressions, i, one)
+	{
+		if (strcasecmp(data_get_str(one, "name"), column) == 0)
+			return true;
+	}
+	return !l->spec.partial || strcmp(column, "__op") == 0;
+}
+
+static json_t *loaded_of(const struct node_load *l, const json_t *columns)
+{
+	size_t i;
+	json_t *column, *some = json_array();
+	json_array_foreach((json_t *)(uintptr_t)columns, i, column)
+	{
+		if (is_loaded(l, data_get_str(column, "name")))
+			json_array_append(some, column);
+	}
+	return some;
+}
+
+/* Rows that the front end joins with the table's: they lie in no partition yet, and have the columns that are loaded. */
+int node_load_shape_update(struct node_load *l)
+{
+	static const char what[] = "partial_update, merge_condition";
+	size_t i;
+	json_t *one;
+	if ((!l->spec.partial && !l->spec.condition) || l->update)
+		return 0;
+	json_t *names = json_array();
+	l->update = json_pack("{s:o, s:b}", "columns", names, "op",
+	                      data_get_bool(l->output, "op", false));
+	if (l->spec.condition)
+		(void)json_object_set_new(l->update, "condition",
+		                          node_json_text(l->spec.condition));
+	if (!data_get_bool(l->output, "merge.deletes", false))
+		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+		                     "%s: only tables with a PRIMARY KEY can have them", what);
+	if (!l->updates)
+		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+		                     "%s: the front end is too old for them", what);
+	if (l->spec.partial && !json_array_size(l->spec.columns))
+		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+		                     "partial_update: the header columns must name what is loaded");
+	json_array_foreach(data_get(l->output, "merge.keys"), i, one)
+	{
+		if (!is_loaded(l, json_string_value(one)))
+			return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+			                     "partial_update: columns lacks the key column %s",
+			                     json_string_value(one));
+	}
+	json_t *columns = loaded_of(l, l->columns);
+	json_decref(l->columns);
+	l->columns = columns;
+	(void)json_object_set_new(l->output, "columns",
+	                          loaded_of(l, json_object_get(l->output, "columns")));
+	(void)json_object_del(l->output, "partitions");
+	json_array_foreach(columns, i, one)
+	{
+		if (strcmp(data_get_str(one, "name"), "__op") != 0)
+			json_array_append(names, json_object_get(one, "name"));
+	}
+	return 0;
+}
+
+/* Only the named partitions take rows. */
+static int choose_partitions(struct node_load *l)
+{
+	json_t *there = data_get(l->output, "partitions.list"), *some = json_array();
+	size_t i, k;
+	json_t *name, *one;
+	if (!there || data_get_bool(l->output, "partitions.by.auto", false)) {
+		json_decref(some);
+		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+		                     "partitions: the table has none that are made by hand");
+	}
+	json_array_foreach(l->spec.partitions, i, name)
+	{
+		size_t before = json_array_size(some);
+		json_array_foreach(there, k, one)
+		{
+			if (strcasecmp(data_get_str(one, "name"), json_string_value(name)) == 0)
+				json_array_append(some, one);
+		}
+		if (json_array_size(some) > before)
+			continue;
+		json_decref(some);
+		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+		                     "partitions: the table has no partition %.100s",
+		                     json_string_value(name));
+	}
+	json_object_set_new(json_object_get(l->output, "partitions"), "list", some);
+	return 0;
+}
+
+/* Sums with the other sign, as expressions of the headers. */
+int node_load_negate(struct node_load *l)
+{
+	const json_t *how = data_get(l->output, "merge.how");
+	size_t i, k, n = 0;
+	json_t *column, *own = NULL;
+	if (!l->spec.negative)
+		return 0;
+	json_array_foreach(l->columns, i, column)
+	{
+		const char *name = data_get_str(column, "name");
+		const char *sums = json_string_value(json_object_get(how, name));
+		if (!sums || strcasecmp(sums, "SUM") != 0)
+			continue;
+		n++;
+		json_array_foreach(l->spec.expressions, k, own)
+		{
+			if (strcasecmp(data_get_str(own, "name"), name) == 0)
+				break;
+		}
+		bool is_own = k < json_array_size(l->spec.expressions);
+		autofree char *sql = is_own ? xasprintf("-(%s)", data_get_str(own, "sql"))
+		                            : xasprintf("-CAST(`%s` AS %s)", name,
+		                                        data_get_str(column, "declared"));
+		if (is_own)
+			json_object_set_new(own, "sql", json_string(sql));
+		else
+			json_array_append_new(l->spec.expressions,
+			                      json_pack("{s:s, s:s}", "name", name, "sql", sql));
+	}
+	return n ? node_load_read_sql(l)
+	         : node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+	                         "negative: the table has no column that is summed");
+}
+
+int node_load_shape(struct node_load *l)
+{
+	if (add_op(l) < 0 || node_load_shape_update(l) < 0)
+		return -1;
+	return l->spec.partitions ? choose_partitions(l) : 0;
+}

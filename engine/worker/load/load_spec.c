@@ -1,0 +1,418 @@
+#include "engine/worker/load/load_spec.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/mem.h"
+#include "lib/base/str.h"
+#include "lib/data/json.h"
+
+enum {
+	SEPARATOR_MAX = 50,
+	COLUMNS_MAX = 4096,
+	SKIP_MAX = 1000000,
+	MERGE_MS = 1000,
+	MERGE_MAX_MS = 600000
+};
+
+struct from {
+	const char *(*header)(void *arg, const char *name);
+	void *arg;
+};
+
+static const char *get(const struct from *f, const char *name)
+{
+	const char *text = f->header(f->arg, name);
+	return text && *text ? text : NULL;
+}
+
+static int hex_digit(char c)
+{
+	static const char digits[] = "0123456789abcdef";
+	const char *at = c ? strchr(digits, c >= 'A' && c <= 'F' ? c + 32 : c) : NULL;
+	return at ? (int)(at - digits) : -1;
+}
+
+/* "\x01" (any number of them), "\t", "\n", "\r", "\\" and plain bytes; a backslash alone is one. */
+static int unescape(const char *text, struct buf *out)
+{
+	if (strcmp(text, "\\") == 0)
+		return buf_addc(out, '\\');
+	size_t digits =
+		strncasecmp(text, "\\x", 2) == 0 ? strspn(text + 2, "0123456789abcdefABCDEF") : 0;
+	if (digits && digits % 2 == 0 && !text[2 + digits]) /* StarRocks' \x0102 */
+		for (text += 2; *text; text += 2)
+			(void)buf_addc(out, (char)(hex_digit(text[0]) * 16 + hex_digit(text[1])));
+	for (const char *p = text; *p; p++) {
+		if (*p != '\\') {
+			(void)buf_addc(out, *p);
+			continue;
+		}
+		p++;
+		int high = *p == 'x' ? hex_digit(p[1]) : -1;
+		int low = high >= 0 ? hex_digit(p[2]) : -1;
+		if (low >= 0) {
+			(void)buf_addc(out, (char)(high * 16 + low));
+			p += 2;
+			continue;
+		}
+		static const char names[] = "tnr\\", bytes[] = "\t\n\r\\";
+		const char *at = *p ? strchr(names, *p) : NULL;
+		if (!at)
+			return -EINVAL;
+		(void)buf_addc(out, bytes[at - names]);
+	}
+	return out->overflow || !out->len || strlen(out->p) != out->len ? -EINVAL : 0;
+}
+
+static int text_option(const struct from *f, struct node_load_spec *s, const char *name, size_t max,
+                       struct err *err)
+{
+	const char *text = get(f, name);
+	_cleanup_buf_ struct buf bytes = BUF_INIT(SEPARATOR_MAX);
+	if (!text)
+		return 0;
+	if (unescape(text, &bytes) < 0 || bytes.len > max)
+		return err_set(err, -EINVAL,
+		               "%s: must be 1 to %zu bytes; \\xHH, \\t, \\n, \\r and \\\\ are read",
+		               name, max);
+	json_t *value = json_stringn(bytes.p, bytes.len);
+	if (!value)
+		return err_set(err, -EINVAL, "%s: must be UTF-8 text", name);
+	return json_object_set_new(s->options, name, value);
+}
+
+/* What DuckDB cannot read as it is becomes options.recode (load_recode.h). */
+static void choose_dialect(struct node_load_spec *s)
+{
+	enum { DUCK_SEPARATOR_MAX = 4 };
+	const char *rows = data_text(s->options, "row_delimiter");
+	bool lines = !*rows || strcmp(rows, "\n") == 0 || strcmp(rows, "\r\n") == 0;
+	if (strcmp(s->format, "csv") != 0 ||
+	    (lines && strlen(data_text(s->options, "column_separator")) <= DUCK_SEPARATOR_MAX))
+		return;
+	json_object_update_new(s->options,
+	                       json_pack("{s:o, s:s, s:s, s:s}", "recode", json_copy(s->options),
+	                                 "column_separator", ",", "enclose", "\"", "escape", "\""));
+}
+
+static int bool_option(const struct from *f, struct node_load_spec *s, const char *name,
+                       const char *option, struct err *err)
+{
+	const char *text = get(f, name);
+	bool yes = text && strcasecmp(text, "true") == 0;
+	if (!text)
+		return 0;
+	if (!yes && strcasecmp(text, "false") != 0)
+		return err_set(err, -EINVAL, "%s: must be true or false", name);
+	return json_object_set_new(s->options, option, json_boolean(yes));
+}
+
+static int number_options(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *skip = get(f, "skip_header"), *ratio = get(f, "max_filter_ratio");
+	const char *timeout = get(f, "timeout");
+	int64_t n = NODE_LOAD_DEFAULT_S;
+	double share = 0;
+	if (timeout && (str_to_i64(str_of(timeout), &n) < 0 || n < 1 || n > NODE_LOAD_MAX_S))
+		return err_set(err, -EINVAL, "timeout: must be 1 to %d seconds", NODE_LOAD_MAX_S);
+	s->timeout_ms = n * 1000;
+	if (ratio && (str_to_double(str_of(ratio), &share) < 0 || share < 0 || share > 1))
+		return err_set(err, -EINVAL, "max_filter_ratio: must be 0 to 1");
+	(void)json_object_set_new(s->options, "max_filter_ratio", json_real(share));
+	if (!skip)
+		return 0;
+	if (str_to_i64(str_of(skip), &n) < 0 || n < 0 || n > SKIP_MAX)
+		return err_set(err, -EINVAL, "skip_header: must be 0 to %d lines", SKIP_MAX);
+	return json_object_set_new(s->options, "skip_header", json_integer(n));
+}
+
+/* __op = 'delete', or with its number: the same for all rows. */
+static int read_op(struct node_load_spec *s, struct str value, struct err *err)
+{
+	value = str_trim(value);
+	if (value.len > 2 && strchr("'\"", value.p[0]) && value.p[value.len - 1] == value.p[0])
+		value = (struct str){ value.p + 1, value.len - 2 };
+	bool upsert = str_caseeqs(value, "upsert") || str_eqs(value, "0");
+	if (!upsert && !str_caseeqs(value, "delete") && !str_eqs(value, "1"))
+		return err_set(err, -EINVAL, "columns: __op must be 'upsert' (0) or 'delete' (1)");
+	s->op = upsert ? NODE_OP_UPSERT : NODE_OP_DELETE;
+	return 0;
+}
+
+static struct str unquoted(struct str name)
+{
+	name = str_trim(name);
+	if (name.len > 2 && name.p[0] == '`' && name.p[name.len - 1] == '`')
+		return (struct str){ name.p + 1, name.len - 2 };
+	return name;
+}
+
+/* What it says is the front end's to read. */
+static int add_expression(struct node_load_spec *s, struct str name, struct str sql,
+                          struct err *err)
+{
+	name = unquoted(name);
+	sql = str_trim(sql);
+	json_t *n = json_stringn(name.p, name.len), *e = json_stringn(sql.p, sql.len);
+	json_t *both =
+		n && e && name.len && sql.len ? json_pack("{s:O, s:O}", "name", n, "sql", e) : NULL;
+	json_decref(n);
+	json_decref(e);
+	if (!both || json_array_size(s->expressions) >= COLUMNS_MAX)
+		return err_set(err, -EINVAL, "columns: a name, = and an expression are wanted");
+	return json_array_append_new(s->expressions, both);
+}
+
+/* Up to a comma outside of brackets and quotes. */
+static bool next_column(struct str *rest, struct str *ret)
+{
+	int deep = 0;
+	char quote = '\0';
+	size_t i = 0;
+	if (!rest->p)
+		return false;
+	for (; i < rest->len && (quote || deep > 0 || rest->p[i] != ','); i++) {
+		char c = rest->p[i];
+		if (quote)
+			quote = c == quote ? '\0' : quote;
+		else if (c == '\'' || c == '"' || c == '`')
+			quote = c;
+		else
+			deep += (c == '(') - (c == ')');
+	}
+	*ret = (struct str){ rest->p, i };
+	*rest = i < rest->len ? (struct str){ rest->p + i + 1, rest->len - i - 1 }
+	                      : (struct str){ NULL, 0 };
+	return true;
+}
+
+static int add_column(struct node_load_spec *s, struct str name, struct err *err)
+{
+	static const char op[] = "__op";
+	name = str_trim(name);
+	const char *equals = name.len ? memchr(name.p, '=', name.len) : NULL;
+	struct str before = { name.p, equals ? (size_t)(equals - name.p) : name.len };
+	if (str_caseeqs(str_trim(before), op)) {
+		s->op = NODE_OP_FIELD;
+		if (equals)
+			return read_op(s, (struct str){ equals + 1, name.len - before.len - 1 },
+			               err);
+	}
+	if (name.len > 2 && name.p[0] == '`' && name.p[name.len - 1] == '`') {
+		name.p++;
+		name.len -= 2;
+	}
+	if (equals)
+		return add_expression(s, before,
+		                      (struct str){ equals + 1, name.len - before.len - 1 }, err);
+	for (size_t k = 0; k < name.len; k++)
+		if (strchr("()+*`'\"", name.p[k]))
+			return err_set(err, -EINVAL,
+			               "columns: must be names of fields, and columns with their "
+			               "expressions, as in a, b, c = upper(b)");
+	size_t i;
+	json_t *other;
+	json_array_foreach(s->columns, i, other)
+	{
+		if (str_caseeqs(name, json_string_value(other)))
+			return err_set(err, -EINVAL, "columns: %.*s is named twice",
+			               name.len > 64 ? 64 : (int)name.len, name.p);
+	}
+	json_t *value = name.len ? json_stringn(name.p, name.len) : NULL;
+	if (!value || json_array_size(s->columns) == COLUMNS_MAX) {
+		json_decref(value);
+		return err_set(err, -EINVAL, "columns: must be 1 to %d names with commas between",
+		               COLUMNS_MAX);
+	}
+	return json_array_append_new(s->columns, value);
+}
+
+static int columns(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *text = get(f, "columns");
+	struct str rest = str_of(text), name;
+	int rc = 0;
+	while (text && rc == 0 && next_column(&rest, &name))
+		rc = add_column(s, name, err);
+	if (rc == 0 && json_array_size(s->columns))
+		rc = json_object_set(s->options, "columns", s->columns);
+	return rc;
+}
+
+static int jsonpaths(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *text = get(f, "jsonpaths");
+	_cleanup_json_ json_t *paths = NULL;
+	size_t i;
+	json_t *item;
+	if (!text)
+		return 0;
+	if (data_json_parse(str_of(text), &paths, NULL) < 0 || !json_is_array(paths))
+		return err_set(err, -EINVAL,
+		               "jsonpaths: must be a JSON list of texts, as in "
+		               "[\"$.a\",\"$.b\"]");
+	json_array_foreach(paths, i, item) if (!json_is_string(item)) return err_set(
+		err, -EINVAL, "jsonpaths[%zu]: must be text", i);
+	if (json_array_size(s->columns) && json_array_size(s->columns) != json_array_size(paths))
+		return err_set(err, -EINVAL, "jsonpaths: must be as many as columns (%zu)",
+		               json_array_size(s->columns));
+	return json_object_set(s->options, "jsonpaths", paths);
+}
+
+/* "p1, `p 2`" */
+static int partitions(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *text = get(f, "partitions");
+	struct str rest = str_of(text), name;
+	if (get(f, "temporary_partitions"))
+		return err_set(err, -EINVAL, "temporary_partitions: there are none");
+	s->partitions = text ? json_array() : NULL;
+	while (text && next_column(&rest, &name)) {
+		name = unquoted(name);
+		json_t *one = name.len ? json_stringn(name.p, name.len) : NULL;
+		if (!one)
+			return err_set(err, -EINVAL,
+			               "partitions: must be names with commas between");
+		json_array_append_new(s->partitions, one);
+	}
+	return 0;
+}
+
+/* What becomes of rows that are there. */
+static int update(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *condition = get(f, "merge_condition"), *mode = get(f, "partial_update_mode");
+	int rc = bool_option(f, s, "negative", "negative", err);
+	s->negative = data_get_bool(s->options, "negative", false);
+	(void)json_object_del(s->options, "negative");
+	if (rc == 0)
+		rc = bool_option(f, s, "partial_update", "partial_update", err);
+	s->partial = data_get_bool(s->options, "partial_update", false);
+	(void)json_object_del(s->options, "partial_update");
+	s->condition = condition ? xstrdup(condition) : NULL;
+	if (mode && strcasecmp(mode, "row") != 0 && strcasecmp(mode, "column") != 0 &&
+	    strcasecmp(mode, "auto") != 0)
+		return err_set(err, -EINVAL, "partial_update_mode: must be row, column or auto");
+	return rc;
+}
+
+/* A load with a label of its own is a transaction of its own. The other headers of merge commits ask for less than what is done. */
+static int merge_commit(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *interval = get(f, "merge_commit_interval_ms");
+	int64_t ms = MERGE_MS;
+	int rc = bool_option(f, s, "enable_merge_commit", "merge", err);
+	if (rc < 0)
+		return rc;
+	if (interval && (str_to_i64(str_of(interval), &ms) < 0 || ms < 1 || ms > MERGE_MAX_MS))
+		return err_set(err, -EINVAL, "merge_commit_interval_ms: must be 1 to %d",
+		               MERGE_MAX_MS);
+	s->merge_ms = data_get_bool(s->options, "merge", false) && !s->label[0] ? ms : 0;
+	(void)json_object_del(s->options, "merge");
+	return 0;
+}
+
+/* The path to the rows in a file that has more around them. */
+static int json_root(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *text = get(f, "json_root");
+	if (!text)
+		return 0;
+	json_t *path = text[0] == '$' ? json_string(text) : NULL;
+	if (!path)
+		return err_set(err, -EINVAL, "json_root: must be a path, as in $.data");
+	return json_object_set_new(s->options, "json_root", path);
+}
+
+static int compression(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *text = get(f, "compression");
+	s->packed = text && strcasecmp(text, "none") != 0;
+	if (s->packed && !data_unpack_kind_of(text, &s->compression))
+		return err_set(err, -EINVAL,
+		               "compression: must be gzip, bzip2, zstd, lz4_frame or deflate");
+	return 0;
+}
+
+static int label_and_format(const struct from *f, struct node_load_spec *s, struct err *err)
+{
+	const char *label = get(f, "label"), *format = get(f, "format");
+	if (label && (strlen(label) > NODE_LABEL_MAX ||
+	              label[strspn(label, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	                                  "0123456789-_")]))
+		return err_set(err, -EINVAL, "label: must be 1 to %d letters, digits, '-' and '_'",
+		               NODE_LABEL_MAX);
+	(void)snprintf(s->label, sizeof(s->label), "%s", label ? label : "");
+	s->format = "csv";
+	if (format && strcasecmp(format, "json") == 0)
+		s->format = "json";
+	else if (format && strcasecmp(format, "parquet") == 0)
+		s->format = "parquet";
+	else if (format && strcasecmp(format, "csv") != 0)
+		return err_set(err, -EINVAL, "format: must be csv, json or parquet");
+	return 0;
+}
+
+int node_load_spec(const char *(*header)(void *arg, const char *name), void *arg,
+                   struct node_load_spec *ret, struct err *err)
+{
+	const struct from f = { header, arg };
+	struct node_load_spec s = { .columns = json_array(),
+		                    .expressions = json_array(),
+		                    .options = json_object() };
+	const char *where = get(&f, "where");
+	s.where = where ? xstrdup(where) : NULL;
+	int rc = partitions(&f, &s, err);
+	if (rc == 0)
+		rc = label_and_format(&f, &s, err);
+	if (rc == 0)
+		rc = number_options(&f, &s, err);
+	if (rc == 0)
+		rc = columns(&f, &s, err);
+	if (rc == 0)
+		rc = text_option(&f, &s, "column_separator", SEPARATOR_MAX, err);
+	if (rc == 0)
+		rc = text_option(&f, &s, "row_delimiter", SEPARATOR_MAX, err);
+	if (rc == 0)
+		rc = text_option(&f, &s, "enclose", 1, err);
+	if (rc == 0)
+		rc = text_option(&f, &s, "escape", 1, err);
+	if (rc == 0)
+		rc = bool_option(&f, &s, "trim_space", "trim_space", err);
+	if (rc == 0)
+		rc = bool_option(&f, &s, "strict_mode", "strict", err);
+	if (rc == 0)
+		rc = bool_option(&f, &s, "strip_outer_array", "strip_outer_array", err);
+	if (rc == 0)
+		rc = jsonpaths(&f, &s, err);
+	if (rc == 0)
+		rc = json_root(&f, &s, err);
+	if (rc == 0)
+		rc = compression(&f, &s, err);
+	if (rc == 0)
+		rc = update(&f, &s, err);
+	if (rc == 0)
+		rc = merge_commit(&f, &s, err);
+	if (rc < 0) {
+		node_load_spec_free(&s);
+		return rc;
+	}
+	choose_dialect(&s);
+	*ret = s;
+	return 0;
+}
+
+void node_load_spec_free(struct node_load_spec *s)
+{
+	json_decref(s->columns);
+	json_decref(s->expressions);
+	free(s->where);
+	free(s->condition);
+	json_decref(s->partitions);
+	json_decref(s->options);
+	*s = (struct node_load_spec){ .format = NULL };
+}

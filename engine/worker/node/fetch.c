@@ -1,0 +1,559 @@
+/* Inputs of a task become files on this disk: rowsets are pinned, those of other nodes and objects come through the
+ * cache, exchange files of peers are streamed into the scratch folder, our own are linked there. Memory does not grow with
+ * their size. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/worker/node/node_priv.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/base/thread.h"
+#include "lib/base/vec.h"
+#include "lib/data/base64.h"
+#include "lib/data/json.h"
+
+enum { FETCH_THREADS = 4, BUCKET_THREADS = 16, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3 };
+
+enum file_kind {
+	FILE_ROWSET,
+	FILE_OBJECT,
+	FILE_LAKE,
+	FILE_PART,
+	FILE_MADE /* of several rowsets */
+};
+
+struct file {
+	enum file_kind kind;
+	const json_t *from;          /* the ROWSET, OBJECT or part */
+	const struct s3_target *s3;  /* of an object */
+	struct store_rowset rowset;  /* a replica is pinned when path is set and cached is not */
+	const json_t *peers;         /* that have the rowset; may be NULL */
+	const json_t *columns;       /* of an object, that are read */
+	bool native;                 /* not the object, but its columns, decoded */
+	struct store_cached *cached; /* pinned unless NULL */
+	char *path;
+	int64_t part_from, part_to; /* of the file at path */
+	size_t number;
+	const json_t *input; /* of FILE_LAKE */
+	struct node_lake_file lake;
+};
+
+struct input {
+	const json_t *json;
+	struct s3_target s3;
+	size_t first, end; /* its files */
+	json_t *stored;    /* by form: the columns that such objects have */
+};
+
+struct node_inputs {
+	VEC(struct input) inputs;
+	VEC(struct file) files;
+	bool given; /* to the executor: every file is here */
+};
+
+struct fetch {
+	struct node_ctx *ctx;
+	struct node_inputs *inputs;
+};
+
+/* == a rowset ================================================================================================ */
+static int fetch_rowset(struct node_ctx *c, struct file *f)
+{
+	struct err err = ERR_INIT;
+	bool better = json_array_size(f->peers) &&
+	              !store_has(c->node->store, &f->rowset); /* than a damaged one */
+	int rc = better ? STORE_ABSENT : store_pin(c->node->store, &f->rowset, &f->path, &err);
+	if (rc < 0)
+		return node_ctx_fail_err(c, &err);
+	if (rc == STORE_ABSENT && json_array_size(f->peers)) {
+		if (node_foreign_get(c, &f->rowset, f->peers, &f->cached) < 0)
+			return -1;
+		f->path = xstrdup(store_cached_path(f->cached));
+		return 0;
+	}
+	if (rc == STORE_ABSENT)
+		return node_ctx_fail(c, RPC_E_INTERNAL, true,
+		                     "rowset %s of tablet %" PRId64 " is not on this node",
+		                     f->rowset.id, f->rowset.tablet);
+	return 0;
+}
+
+/* == an object =============================================================================================== */
+static int fetch_object(struct node_ctx *c, struct file *f)
+{
+	if (node_object_get(c, f->s3, f->from, f->columns, &f->cached, &f->native) < 0)
+		return -1;
+	f->path = xstrdup(store_cached_path(f->cached));
+	return 0;
+}
+
+/* == a part of an exchange =================================================================================== */
+static int lost(struct node_ctx *c, const struct file *f, const char *why)
+{
+	const char *addr = data_get_str(f->from, "addr");
+	(void)pthread_mutex_lock(c->fail_lock);
+	if (!c->fail->code) {
+		c->fail->stage = (int)data_get_int(f->from, "stage", 0);
+		c->fail->task = (int)data_get_int(f->from, "task", 0);
+		(void)snprintf(c->fail->node, sizeof(c->fail->node), "%s", addr);
+	}
+	(void)node_fail(c->fail, RPC_E_INPUT_LOST, true,
+	                "output of stage %" PRId64 " task %" PRId64 " at %s: %s",
+	                data_get_int(f->from, "stage", 0), data_get_int(f->from, "task", 0), addr,
+	                why);
+	(void)pthread_mutex_unlock(c->fail_lock);
+	return -1;
+}
+
+static struct store_attempt producer(const struct node_ctx *c, const struct file *f)
+{
+	struct store_attempt a = { .stage = (int)data_get_int(f->from, "stage", 0),
+		                   .task = (int)data_get_int(f->from, "task", 0),
+		                   .attempt = (int)data_get_int(f->from, "attempt", 0) };
+	memcpy(a.query, c->id.query, sizeof(a.query));
+	return a;
+}
+
+/* A link keeps the bytes for this task when the query's files are dropped meanwhile. */
+static int link_part(struct node_ctx *c, struct file *f)
+{
+	struct store_attempt a = producer(c, f);
+	autofree char *from = NULL;
+	struct err err = { .msg = "not here" };
+	if (store_spill_find(c->node->spill, &a, &from) == STORE_ABSENT &&
+	    (!json_object_get(f->from, "stored") ||
+	     node_bucket_get(c, &a, f->from, &from, &err) < 0))
+		return lost(c, f, err.msg);
+	if (link(from, f->path) < 0)
+		return lost(c, f, strerror(errno));
+	return 0;
+}
+
+struct part_fetch {
+	struct node_ctx *ctx;
+	int fd;
+	struct err err; /* of the local write */
+	struct buf refusal;
+	int64_t bytes;
+};
+
+static int part_body(void *arg, int status, const char *data, size_t len)
+{
+	struct part_fetch *p = arg;
+	if (status != 200) {
+		(void)buf_add(&p->refusal, data, len);
+		return 0;
+	}
+	p->bytes += (int64_t)len;
+	return fd_write_all(p->fd, data, len, &p->err) < 0;
+}
+
+static bool part_stop(void *arg)
+{
+	struct node_ctx *c = ((struct part_fetch *)arg)->ctx;
+	return node_ctx_failed(c) || c->should_stop(c->arg);
+}
+
+static int part_call(struct node_ctx *c, const struct file *f, struct part_fetch *p,
+                     struct http_reply *reply, struct err *err)
+{
+	struct store_attempt a = producer(c, f);
+	autofree char *url =
+		xasprintf("http://%s/rpc/v1/exchange/%s/%d/%d/%d?from=%" PRId64 "&to=%" PRId64,
+	                  data_get_str(f->from, "addr"), a.query, a.stage, a.task, a.attempt,
+	                  data_get_int(f->from, "from", 0), data_get_int(f->from, "to", 0));
+	const struct http_call call = { .url = url,
+		                        .by = c->by,
+		                        .idle_timeout_ms = FETCH_IDLE_MS,
+		                        .on_body = part_body,
+		                        .should_stop = part_stop,
+		                        .arg = p };
+	return node_call(c->node, &call, reply, err);
+}
+
+/* One try: 0, -1 failed for good (ctx filled), 1 try again (err says why). */
+static int part_try(struct node_ctx *c, struct file *f, struct err *err)
+{
+	_cleanup_(fd_closep) int fd = open(f->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
+	struct part_fetch p = { .ctx = c, .fd = fd, .err = ERR_INIT, .refusal = BUF_INIT(16384) };
+	if (fd < 0) {
+		(void)err_errno(err, "%s", f->path);
+		return node_ctx_fail_err(c, err);
+	}
+	int rc = part_call(c, f, &p, &reply, err);
+	_cleanup_buf_ struct buf refusal = p.refusal;
+	if (p.err.code)
+		return node_ctx_fail_err(c, &p.err);
+	if (rc == -ECANCELED || rc == -ETIMEDOUT) {
+		if (part_stop(&p) || deadline_passed(c->by))
+			return node_ctx_fail_err(c, err);
+		return 1;
+	}
+	if (rc < 0)
+		return 1;
+	if (reply.status == 200) {
+		atomic_fetch_add(&c->node->count.exchange_bytes_fetched, (uint64_t)p.bytes);
+		return 0;
+	}
+	(void)err_set(err, -EIO, "HTTP %d", reply.status);
+	return reply.status == 404 ? lost(c, f, "the node does not have it any more") : 1;
+}
+
+/* One that came with its task. */
+static int write_part(struct node_ctx *c, struct file *f)
+{
+	struct err err = ERR_INIT;
+	_cleanup_buf_ struct buf bytes = BUF_INIT(RPC_BODY_MAX);
+	if (data_base64_decode(str_of(data_get_str(f->from, "data")), &bytes) < 0)
+		return node_ctx_fail(c, RPC_E_INTERNAL, false, "data: must be base64");
+	_cleanup_(fd_closep) int fd = open(f->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	f->part_to = 1;
+	int rc = fd < 0 ? err_errno(&err, "%s", f->path)
+	                : fd_write_all(fd, bytes.p, bytes.len, &err);
+	return rc < 0 ? node_ctx_fail_err(c, &err) : 0;
+}
+
+static int fetch_part(struct node_ctx *c, struct file *f)
+{
+	const char *addr = data_get_str(f->from, "addr");
+	struct err err = ERR_INIT;
+	f->path = xasprintf("%s/in-%zu.rx", c->scratch, f->number);
+	f->part_from = 0;
+	f->part_to = data_get_int(f->from, "to", 0) - data_get_int(f->from, "from", 0);
+	if (data_get_str(f->from, "data"))
+		return write_part(c, f);
+	if (json_object_get(f->from, "stored") || node_is_self(c->node, addr)) {
+		f->part_from = data_get_int(f->from, "from", 0);
+		f->part_to = data_get_int(f->from, "to", 0);
+		return link_part(c, f);
+	}
+	for (unsigned attempt = 0; attempt < FETCH_TRIES; attempt++) {
+		if (attempt)
+			clock_sleep_ms(http_backoff_ms(attempt, 50, 500));
+		int rc = part_try(c, f, &err);
+		if (rc <= 0)
+			return rc;
+	}
+	return lost(c, f, err.msg);
+}
+
+/* == all of them ============================================================================================= */
+static void fetch_one(void *arg, size_t i)
+{
+	struct fetch *x = arg;
+	struct file *f = &x->inputs->files.v[i];
+	if (node_ctx_failed(x->ctx))
+		return;
+	if (x->ctx->should_stop(x->ctx->arg)) {
+		(void)node_ctx_fail(x->ctx, RPC_E_CANCELLED, false, "cancelled");
+		return;
+	}
+	switch (f->kind) {
+	case FILE_ROWSET:
+		(void)fetch_rowset(x->ctx, f);
+		break;
+	case FILE_OBJECT:
+		(void)fetch_object(x->ctx, f);
+		break;
+	case FILE_LAKE:
+		(void)node_lake_get(x->ctx, f->input, f->from, &f->lake);
+		break;
+	case FILE_PART:
+		(void)fetch_part(x->ctx, f);
+		break;
+	case FILE_MADE:
+		break;
+	}
+}
+
+static struct file *add_file(struct node_inputs *all, enum file_kind kind, const json_t *from)
+{
+	struct file *f = vec_more(&all->files);
+	*f = (struct file){ .kind = kind, .from = from, .number = all->files.n };
+	return f;
+}
+
+/* One file in the place of rowsets that are often read together, when it has been made. What a filter left out, or older than
+ * the table's columns are, is read piece by piece. */
+static void read_together(struct node_ctx *c, struct node_inputs *all, const json_t *input,
+                          size_t first)
+{
+	size_t n = all->files.n - first, kept = first;
+	if (n < 2 || json_object_get(input, "merge") || json_object_get(input, "forms") ||
+	    json_object_get(input, "partitions") || json_object_get(input, "needles"))
+		return;
+	autofree const struct store_rowset **rowsets = xcalloc(n, sizeof(*rowsets));
+	autofree bool *covered = xcalloc(n, sizeof(*covered));
+	for (size_t i = 0; i < n; i++)
+		rowsets[i] = &all->files.v[first + i].rowset;
+	struct store_cached *made = node_rowsets_get(c->node->columns, rowsets, n,
+	                                             json_object_get(input, "columns"), covered);
+	if (!made)
+		return;
+	for (size_t i = 0; i < n; i++) {
+		if (!covered[i])
+			all->files.v[kept++] = all->files.v[first + i];
+	}
+	all->files.n = kept;
+	struct file *f = add_file(all, FILE_MADE, NULL);
+	f->cached = made;
+	f->path = xstrdup(store_cached_path(made));
+}
+
+static void list_tablets(struct node_ctx *c, struct node_inputs *all, const json_t *input)
+{
+	size_t first = all->files.n;
+	size_t i, k;
+	json_t *tablet, *rowset;
+	json_array_foreach(json_object_get(input, "tablets"), i, tablet)
+	{
+		int64_t id = data_get_int(tablet, "id", 0);
+		json_array_foreach(json_object_get(tablet, "rowsets"), k, rowset)
+		{
+			struct file *f = add_file(all, FILE_ROWSET, rowset);
+			(void)node_rowset_decode(rowset, id, &f->rowset, NULL);
+			f->peers = json_object_get(tablet, "from");
+		}
+	}
+	read_together(c, all, input, first);
+}
+
+/* rpc.h's name of the form that a rowset or object has; NULL: it has the input's columns. */
+static const char *form_of(const json_t *input, const json_t *piece)
+{
+	char key[24];
+	const char *found = NULL;
+	json_t *form = json_object_get(input, "forms");
+	(void)snprintf(key, sizeof(key), "%" PRId64, data_get_int(piece, "schema", 0));
+	if (json_object_get(form, key))
+		found = json_object_iter_key(json_object_iter_at(form, key));
+	return found;
+}
+
+static void add_stored(json_t *columns, const json_t *forms)
+{
+	DATA_EACH(form, forms) {
+		const char *name = data_get_str(form, "name");
+		DATA_EACH(there, columns)
+			name = name && data_is(there, "name", name) ? NULL : name;
+		if (name)
+			json_array_append_new(columns, json_pack("{s:s, s:s}", "name", name, "type",
+			                                         data_text(form, "types.0")));
+		add_stored(columns, json_object_get(form, "of"));
+	}
+}
+
+/* Those of the columns that an object of that form has, as it has them; and whether keys go, when it tells. */
+static const json_t *stored_columns(struct input *in, const char *form, bool deletes)
+{
+	if (!form && !deletes)
+		return json_object_get(in->json, "columns");
+	if (!in->stored)
+		in->stored = json_object();
+	autofree char *key = xasprintf("%s%s", form ? form : "", deletes ? "-" : "");
+	json_t *columns = json_object_get(in->stored, key);
+	if (columns)
+		return columns;
+	columns = form ? json_array() : json_copy(json_object_get(in->json, "columns"));
+	json_object_set_new(in->stored, key, columns);
+	if (deletes)
+		json_array_append_new(columns,
+		                      json_pack("{s:s, s:s}", "name", "__op", "type", "TINYINT"));
+	if (!form)
+		return columns;
+	add_stored(columns, json_object_get(json_object_get(in->json, "forms"), form));
+	return columns;
+}
+
+static void list_objects(struct node_inputs *all, struct input *in)
+{
+	size_t i;
+	json_t *item;
+	json_array_foreach(json_object_get(in->json, "objects"), i, item)
+	{
+		add_file(all, FILE_OBJECT, item)->columns = stored_columns(
+			in, form_of(in->json, item), data_get_bool(item, "deletes", false));
+	}
+}
+
+static int list_input(struct node_ctx *c, struct node_inputs *all, const json_t *json,
+                      struct err *err)
+{
+	struct input *in = vec_more(&all->inputs);
+	const char *kind = data_get_str(json, "kind");
+	size_t i;
+	json_t *item;
+	*in = (struct input){ .json = json, .first = all->files.n };
+	int rc = 0;
+	if (strcmp(kind, "tablets") == 0) {
+		list_tablets(c, all, json);
+	} else if (strcmp(kind, "objects") == 0) {
+		rc = s3_target_decode(json_object_get(json, "s3"), &in->s3, err);
+		list_objects(all, in);
+	} else if (strcmp(kind, "lake") == 0) {
+		DATA_EACH(object, json_object_get(json, "objects"))
+			add_file(all, FILE_LAKE, object)->input = json;
+	} else {
+		json_array_foreach(json_object_get(json, "parts"), i, item)(void)
+			add_file(all, FILE_PART, item);
+	}
+	in->end = all->files.n;
+	return rc;
+}
+
+static json_t *exec_files(const struct node_inputs *all, const struct input *in)
+{
+	json_t *files = json_array();
+	for (size_t i = in->first; i < in->end; i++) {
+		const struct file *f = &all->files.v[i];
+		const char *form =
+			f->from && f->kind != FILE_PART ? form_of(in->json, f->from) : NULL;
+		json_t *item = f->lake.item ? json_incref(f->lake.item) : json_string(f->path);
+		if (f->kind == FILE_PART)
+			item = json_pack("{s:o, s:I, s:I}", "path", item, "from",
+			                 (json_int_t)f->part_from, "to", (json_int_t)f->part_to);
+		else if (json_object_get(in->json, "merge"))
+			item = json_pack("{s:o, s:b, s:s*, s:I, s:b}", "path", item, "native",
+			                 f->native, "form", form, "group",
+			                 (json_int_t)f->rowset.tablet, "deletes",
+			                 data_get_bool(f->from, "deletes", false));
+		else if (f->native || form)
+			item = json_pack("{s:o, s:b, s:s*}", "path", item, "native", f->native,
+			                 "form", form);
+		(void)json_array_append_new(files, item);
+	}
+	return files;
+}
+
+static json_t *exec_inputs(const struct node_inputs *all)
+{
+	json_t *list = json_array();
+	for (size_t i = 0; i < all->inputs.n; i++) {
+		const struct input *in = &all->inputs.v[i];
+		json_t *item =
+			json_pack("{s:O, s:O, s:O, s:O*, s:O*, s:O*, s:O*, s:o}", "name",
+		                  json_object_get(in->json, "name"), "kind",
+		                  json_object_get(in->json, "kind"), "columns",
+		                  json_object_get(in->json, "columns"), "forms",
+		                  json_object_get(in->json, "forms"), "merge",
+		                  json_object_get(in->json, "merge"), "needles",
+		                  json_object_get(in->json, "needles"), "rows",
+		                  json_object_get(in->json, "rows"), "files", exec_files(all, in));
+		(void)json_object_set(item, "lake", json_object_get(in->json, "lake"));
+		(void)json_array_append_new(list, item);
+	}
+	return list;
+}
+
+/* Threads for the files that may have to be waited for. */
+static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
+{
+	unsigned far = 0, most = FETCH_THREADS;
+	for (size_t i = 0; i < all->files.n; i++) {
+		const struct file *f = &all->files.v[i];
+		far += f->kind == FILE_OBJECT || f->kind == FILE_LAKE || f->peers ||
+		       json_object_get(f->from, "addr");
+		most = f->kind == FILE_LAKE || json_object_get(f->from, "stored") ? BUCKET_THREADS
+		                                                                  : most;
+	}
+	return node_s3_wait(c).serial ? 1 : far < most ? far : most;
+}
+
+int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_inputs,
+               struct node_inputs **ret)
+{
+	struct node_inputs *all = xcalloc(1, sizeof(*all));
+	struct fetch fetch = { .ctx = c, .inputs = all };
+	struct err err = ERR_INIT;
+	size_t i;
+	json_t *input;
+	*ret = all;
+	json_array_foreach(inputs, i, input)
+	{
+		if (list_input(c, all, input, &err) < 0)
+			return node_ctx_fail_err(c, &err);
+	}
+	for (i = 0; i < all->inputs.n; i++) /* the list of inputs has its final address now */
+		for (size_t k = all->inputs.v[i].first; k < all->inputs.v[i].end; k++)
+			all->files.v[k].s3 = &all->inputs.v[i].s3;
+	thread_each(all->files.n, threads_for(c, all), fetch_one, &fetch);
+	if (node_ctx_failed(c))
+		return -1;
+	all->given = true;
+	*ret_exec_inputs = exec_inputs(all);
+	return 0;
+}
+
+/* Whether it failed neither by the statement nor by its time or memory: a damaged file may be the reason. */
+static bool failed_strangely(struct node_ctx *c)
+{
+	static const char *const codes[] = { RPC_E_INTERNAL, RPC_E_CRASHED, RPC_E_INPUT_LOST };
+	bool strange = false;
+	(void)pthread_mutex_lock(c->fail_lock);
+	for (size_t i = 0; c->fail->code && i < ARRAY_LEN(codes); i++)
+		strange = strange || strcmp(c->fail->code, codes[i]) == 0;
+	(void)pthread_mutex_unlock(c->fail_lock);
+	return strange;
+}
+
+/* What was made here is made anew, whether it is to blame or not. */
+static bool damaged(struct store *store, const struct file *f)
+{
+	if (f->native || f->kind == FILE_MADE)
+		return true;
+	return f->kind == FILE_ROWSET && f->path &&
+	       !(f->cached ? store_file_is(f->path, &f->rowset) : store_verify(store, &f->rowset));
+}
+
+/* A damaged rowset is this disk's fault: another node has it whole, and so has this one once its copy is fetched anew. */
+static void find_damage(struct node_ctx *c, struct node_inputs *all)
+{
+	for (size_t i = 0; i < all->files.n; i++) {
+		struct file *f = &all->files.v[i];
+		if (!damaged(c->node->store, f))
+			continue;
+		if (f->kind == FILE_ROWSET)
+			log_error("file=%s rowset=%s tablet=%" PRId64 " is damaged", f->path,
+			          f->rowset.id, f->rowset.tablet);
+		if (f->cached)
+			store_cache_condemn(c->node->cache, f->cached);
+		(void)pthread_mutex_lock(c->fail_lock);
+		c->fail->retryable = true;
+		if (f->kind == FILE_ROWSET && !f->native)
+			(void)snprintf(c->fail->message, sizeof(c->fail->message),
+			               "rowset %s of tablet %" PRId64
+			               " is damaged on this node's disk",
+			               f->rowset.id, f->rowset.tablet);
+		(void)pthread_mutex_unlock(c->fail_lock);
+	}
+}
+
+void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
+{
+	if (!all)
+		return;
+	if (all->given && failed_strangely(c))
+		find_damage(c, all);
+	for (size_t i = 0; i < all->files.n; i++) {
+		struct file *f = &all->files.v[i];
+		if (f->kind == FILE_ROWSET && f->path && !f->cached)
+			store_unpin(c->node->store, f->rowset.tablet, f->rowset.id);
+		if (f->cached)
+			store_cache_release(c->node->cache, f->cached);
+		if (f->lake.item)
+			node_lake_release(c, f->input, &f->lake);
+		free(f->path);
+	}
+	for (size_t i = 0; i < all->inputs.n; i++) {
+		s3_target_free(&all->inputs.v[i].s3);
+		json_decref(all->inputs.v[i].stored);
+	}
+	vec_free(&all->files);
+	vec_free(&all->inputs);
+	free(all);
+}

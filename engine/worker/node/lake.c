@@ -1,0 +1,146 @@
+/* Files of external tables, through the cache. What a Parquet file calls the columns is known from its footer alone. */
+#include <errno.h>
+#include <fcntl.h>
+
+#include "engine/common/formats/field.h"
+#include "engine/common/formats/parquet.h"
+#include "engine/worker/node/node_priv.h"
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+struct get {
+	struct node_ctx *ctx;
+	const json_t *input;
+	struct node_lake_file *file;
+	struct err err;
+};
+
+static int pin(struct get *g, struct node_object o, json_t *item)
+{
+	_cleanup_s3_target_ struct s3_target s3 = { 0 };
+	struct store_cached *cached = NULL;
+	bool native = false;
+	o.s3 = &s3;
+	o.owner = data_text(g->input, "lake.owner");
+	int rc = s3_target_in(json_object_get(g->input, "s3"),
+	                      str_of(data_text(o.object, "lake.bucket")), &s3, &g->err);
+	if (rc == 0)
+		rc = node_object_fetch(g->ctx, &o, &cached, &native, &g->err);
+	if (rc < 0)
+		return rc;
+	vec_push(&g->file->pinned, cached);
+	return json_object_update_new(
+		item, json_pack("{s:s, s:b, s:o}", "path", store_cached_path(cached), "native",
+	                        native, "shown",
+	                        json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
+}
+
+static int read_fields(struct get *g, int64_t bytes, json_t **ret)
+{
+	_cleanup_(fd_closep) int fd = open(data_text(g->file->item, "path"), O_RDONLY | O_CLOEXEC);
+	_cleanup_buf_ struct buf footer = { 0 };
+	int rc = fd < 0 ? err_errno(&g->err, "its copy")
+	                : parquet_footer_read(fd, bytes, &footer, &g->err);
+	if (rc == 0)
+		rc = parquet_fields(buf_str(&footer), ret, &g->err);
+	if (rc < 0) /* somebody may mend it */
+		store_cache_condemn(g->ctx->node->cache, g->file->pinned.v[g->file->pinned.n - 1]);
+	return rc < 0 ? err_wrap(&g->err, "%s", data_text(g->file->item, "shown")) : 0;
+}
+
+/* False: one of them cannot be kept decoded. */
+static bool add_read(const json_t *all, const json_t *wanted, json_t *read)
+{
+	bool plain = true;
+	DATA_EACH(field, wanted) {
+		json_t *found =
+			data_get_bool(field, "partition", false) ? NULL : field_match(all, field);
+		if (found && !field_by_name(read, data_text(found, "name")))
+			json_array_append(read, found);
+		plain = plain && !field_kids(found);
+	}
+	return plain;
+}
+
+static int pin_parquet(struct get *g, const json_t *object)
+{
+	_cleanup_json_ json_t *all = NULL, *read = json_array();
+	json_t *item = g->file->item;
+	int rc = pin(g, (struct node_object){ .object = object }, item);
+	if (rc == 0)
+		rc = read_fields(g, data_get_int(object, "bytes", 0), &all);
+	if (rc < 0)
+		return rc;
+	bool plain = add_read(all, data_get(g->input, "lake.fields"), read), positions = false;
+	DATA_EACH(gone, json_object_get(item, "gone")) {
+		positions |= !field_kids(gone);
+		(void)add_read(all, field_kids(gone), read);
+	}
+	/* They would hide DuckDB's own of these names. */
+	if (positions && field_by_name(all, "file_row_number"))
+		return err_set(&g->err, -EINVAL,
+		               "position deletes beside a column called file_row_number are not "
+		               "supported");
+	json_object_update_new(item, json_pack("{s:O, s:b}", "fields", read, "alone",
+	                                       field_by_name(all, "file_index") != NULL));
+	return json_array_size(read) ? pin(g,
+	                                   (struct node_object){ .object = object,
+	                                                         .columns = read,
+	                                                         .packed = !plain || positions },
+	                                   item)
+	                             : 0;
+}
+
+int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
+                  struct node_lake_file *ret)
+{
+	struct get g = { c, input, ret, ERR_INIT };
+	json_t *item = ret->item = json_deep_copy(json_object_get(object, "lake"));
+	int rc = 0;
+	if (json_object_get(item, "rows"))
+		return 0;
+	DATA_EACH(gone, json_object_get(item, "gone")) {
+		json_t *here = json_pack("{s:O*}", "fields", data_get(gone, "lake.fields"));
+		rc = rc < 0 ? rc
+		            : pin(&g, (struct node_object){ .object = gone, .whole = true }, here);
+		json_array_set_new(gone_all, gone_at, here);
+	}
+	if (rc == 0)
+		rc = json_object_get(item, "format")
+		             ? pin(&g, (struct node_object){ .object = object, .whole = true },
+		                   item)
+		             : pin_parquet(&g, object);
+	if (rc == 0)
+		return 0;
+	(void)err_wrap(&g.err, RPC_LAKE_TABLE "%s", data_text(input, "lake.table"));
+	bool anywhere =
+		rc == -ENOENT || rc == -ESTALE || rc == -EBADMSG || rc == -EACCES || rc == -EINVAL;
+	return anywhere ? node_ctx_fail(c, RPC_E_SQL, false, "%s", g.err.msg)
+	                : node_ctx_fail_err(c, &g.err);
+}
+
+/* An executor knows its copy's path alone. */
+static void rename_file(struct node_ctx *c, const json_t *input, const json_t *item)
+{
+	const char *path = data_text(item, "path");
+	autofree char *said = xstrdup(c->fail->message);
+	const char *at = *path ? strstr(said, path) : NULL;
+	if (at)
+		(void)snprintf(c->fail->message, sizeof(c->fail->message),
+		               RPC_LAKE_TABLE "%s: %.*s%s%s", data_text(input, "lake.table"),
+		               (int)(at - said), said, data_text(item, "shown"), at + strlen(path));
+	DATA_EACH(gone, json_object_get(item, "gone"))
+		rename_file(c, input, gone);
+}
+
+void node_lake_release(struct node_ctx *c, const json_t *input, struct node_lake_file *f)
+{
+	(void)pthread_mutex_lock(c->fail_lock);
+	if (c->fail->code)
+		rename_file(c, input, f->item);
+	(void)pthread_mutex_unlock(c->fail_lock);
+	for (size_t i = 0; i < f->pinned.n; i++)
+		store_cache_release(c->node->cache, f->pinned.v[i]);
+	vec_free(&f->pinned);
+	json_decref(f->item);
+}

@@ -1,0 +1,102 @@
+/* A task from its inputs to its answer. */
+#include <errno.h>
+#include <string.h>
+
+#include "engine/worker/node/node_priv.h"
+#include "lib/data/json.h"
+
+int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
+{
+	struct err err = ERR_INIT;
+	int rc = node_executors_run(c->node->executors, c->terms, request, c->by, c->should_stop,
+	                            c->arg, ret_reply, &err);
+	if (rc < 0)
+		return node_ctx_fail_err(c, &err);
+	if (rc == EXEC_FAILED) {
+		(void)pthread_mutex_lock(c->fail_lock);
+		(void)node_fail_json(c->fail, *ret_reply, "the executor");
+		(void)pthread_mutex_unlock(c->fail_lock);
+		return -1;
+	}
+	return 0;
+}
+
+/* What the answer takes over from the executor's reply. */
+static json_t *answer_of(const json_t *reply)
+{
+	static const char *const keys[] = { "rows",    "bytes", "partitions",
+		                            "columns", "stats", "data" };
+	json_t *answer = json_pack("{s:i}", "v", RPC_VERSION);
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		json_t *value = json_object_get(reply, keys[i]);
+		if (value)
+			(void)json_object_set(answer, keys[i], value);
+	}
+	return answer;
+}
+
+static int64_t inline_max(const struct node_task *task)
+{
+	int64_t max = data_get_int(task->body, "inline", 0);
+	return max < RPC_INLINE_MAX ? max : RPC_INLINE_MAX;
+}
+
+bool node_task_is_light(const struct node_task *task)
+{
+	size_t i;
+	json_t *input;
+	json_array_foreach((json_t *)(uintptr_t)task->inputs, i, input)
+	{
+		if (strcmp(data_get_str(input, "kind"), "tablets") != 0)
+			return false;
+	}
+	return inline_max(task) > 0 && strcmp(data_get_str(task->output, "kind"), "exchange") == 0;
+}
+
+static json_t *output_of(struct node_ctx *c, const struct node_task *task)
+{
+	json_t *output = node_sink_request(c, task->output);
+	if (inline_max(task) > 0)
+		(void)json_object_set_new(output, "inline",
+		                          json_integer((json_int_t)inline_max(task)));
+	return output;
+}
+
+static int run_with_inputs(struct node_ctx *c, const struct node_task *task, json_t *inputs,
+                           json_t **ret_answer)
+{
+	_cleanup_json_ json_t *reply = NULL;
+	const json_t *combine = json_object_get(task->body, "combine");
+	_cleanup_json_ json_t *request = json_pack(
+		"{s:s, s:O*, s:O*, s:O*, s:O*, s:O, s:o, s:b, s:O*}", "op", "run", "sql",
+		json_object_get(task->body, "sql"), "ast", json_object_get(task->body, "ast"),
+		"kept", json_object_get(task->body, "kept"), "settings",
+		json_object_get(task->body, "settings"), "inputs", inputs, "output",
+		output_of(c, task), "alone", (int)data_get_bool(task->body, "alone", false), "cpu",
+		json_object_get(task->body, "cpu"));
+	if ((combine ? node_combine(c, combine, request, &reply)
+	             : node_run_exec(c, TAKE_PTR(request), &reply)) < 0)
+		return -1;
+	*ret_answer = answer_of(reply);
+	return node_sink_finish(c, task->output, reply, *ret_answer);
+}
+
+int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_text,
+                  bool *ret_inline)
+{
+	struct node_inputs *held = NULL;
+	_cleanup_json_ json_t *inputs = NULL;
+	_cleanup_json_ json_t *answer = task->ahead ? answer_of(NULL) : NULL;
+	int rc = node_fetch(c, task->inputs, &inputs, &held);
+	if (rc == 0 && !task->ahead)
+		rc = run_with_inputs(c, task, inputs, &answer);
+	node_bucket_account(c, answer);
+	if (rc == 0) {
+		*ret_text = data_json_text(answer);
+		*ret_inline = task->ahead || json_object_get(answer, "data");
+	}
+	if (rc < 0)
+		node_sink_abandon(c);
+	node_inputs_free(c, held);
+	return rc;
+}

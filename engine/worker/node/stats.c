@@ -1,0 +1,248 @@
+/* Statistics of rowsets and objects (engine/common/tally): made by the executor when they are first asked for, then kept in
+ * storage_path/stats. What they tell of never changes, so they never go stale, and one that is damaged is made again. */
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/worker/node/node_priv.h"
+#include "engine/common/tally/tally.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/base/map.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+enum { PIECES_MAX = 10000, OBJECT_AGE_S = 7 * 24 * 3600, NAME_LEN_MAX = 80 };
+
+static char *dir_of(const struct node *n)
+{
+	return xasprintf("%s/stats", n->config.storage_path);
+}
+
+/* "TABLET-ROWSET"; an object by a hash of what names its bytes, after "o". */
+static void rowset_name(int64_t tablet, const char *rowset, char out[NAME_LEN_MAX])
+{
+	(void)snprintf(out, NAME_LEN_MAX, "%" PRId64 "-%s", tablet, rowset);
+}
+
+static void object_name(const json_t *input, const json_t *object, char out[NAME_LEN_MAX])
+{
+	const char *etag = data_get_str(object, "etag");
+	autofree char *name = xasprintf("%s\n%s\n%s\n%s", data_get_str(input, "s3.endpoint"),
+	                                data_get_str(input, "s3.bucket"),
+	                                data_get_str(object, "key"), etag ? etag : "");
+	(void)snprintf(out, NAME_LEN_MAX, "o%016" PRIx64 "%016" PRIx64, str_hash(str_of(name), 1),
+	               str_hash(str_of(name), 2));
+}
+
+/* == one piece ================================================================================================ */
+struct piece {
+	json_t *input; /* the INPUT of this rowset or object alone */
+	char name[NAME_LEN_MAX];
+};
+
+static bool load(struct node *n, const struct piece *p, struct tally **ret)
+{
+	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
+	_cleanup_(tally_freep) struct tally *t = NULL;
+	struct err err = ERR_INIT;
+	autofree char *dir = dir_of(n), *path = xasprintf("%s/%s", dir, p->name);
+	if (!fd_exists(path) || fd_read_file(path, &bytes, &err) < 0)
+		return false;
+	if (tally_decode((struct str){ bytes.p, bytes.len }, &t, &err) < 0) {
+		log_warn("file=%s %s: made anew", path, err.msg);
+		return false;
+	}
+	if (!tally_is_of(t, json_object_get(p->input, "columns")))
+		return false;
+	*ret = TAKE_PTR(t);
+	return true;
+}
+
+/* Without it the next one who asks waits longer: no reason to fail. */
+static void keep(struct node *n, const struct piece *p, const struct tally *t)
+{
+	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
+	struct err err = ERR_INIT;
+	autofree char *dir = dir_of(n), *path = xasprintf("%s/%s", dir, p->name);
+	int rc = tally_encode(t, &bytes);
+	if (rc == 0)
+		rc = fd_mkdir_p(dir, 0700, &err);
+	if (rc == 0)
+		rc = fd_write_file(path, bytes.p, bytes.len, 0600, &err);
+	if (rc < 0)
+		log_warn("file=%s cannot be kept: %s", path, err.msg);
+}
+
+static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct tally **ret)
+{
+	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_(tally_freep) struct tally *t = NULL;
+	struct err err = ERR_INIT;
+	autofree char *path = xasprintf("%s/sample.rx", c->scratch);
+	json_t *request = json_pack("{s:s, s:o, s:{s:s, s:s, s:s}}", "op", "run", "inputs", inputs,
+	                            "output", "kind", "stats", "path", path, "codec", "lz4");
+	if (node_run_exec(c, request, &reply) < 0)
+		return -1;
+	if (tally_from_json(reply, &t, &err) < 0)
+		return node_ctx_fail(c, RPC_E_INTERNAL, true, "the executor's statistics: %s",
+		                     err.msg);
+	if (t->rows && fd_read_file(path, &t->sample, &err) < 0)
+		return node_ctx_fail_err(c, &err);
+	*ret = TAKE_PTR(t);
+	return 0;
+}
+
+static int make(struct node_ctx *c, const struct piece *p, struct tally **ret)
+{
+	struct node_inputs *held = NULL;
+	json_t *inputs = NULL;
+	_cleanup_json_ json_t *list = json_pack("[O]", p->input);
+	int rc = node_fetch(c, list, &inputs, &held);
+	if (rc == 0)
+		rc = make_with(c, inputs, ret);
+	node_inputs_free(c, held);
+	if (rc == 0)
+		keep(c->node, p, *ret);
+	return rc;
+}
+
+/* == a request ================================================================================================ */
+typedef VEC(struct piece) pieces;
+
+/* Statistics of columns as they were are none of the columns as they are. */
+static void add_form(const json_t *input, const json_t *piece, char name[NAME_LEN_MAX])
+{
+	char key[24];
+	(void)snprintf(key, sizeof(key), "%" PRId64, data_get_int(piece, "schema", 0));
+	const json_t *form = json_object_get(json_object_get(input, "forms"), key);
+	autofree char *text = form ? data_json_text(form) : NULL;
+	size_t len = strlen(name);
+	if (text)
+		(void)snprintf(name + len, NAME_LEN_MAX - len, ".%016" PRIx64,
+		               str_hash(str_of(text), 1));
+}
+
+static void add_piece(pieces *all, const json_t *input, const char *key, json_t *item /* stolen */)
+{
+	struct piece *p = vec_more(all);
+	p->input = json_copy((json_t *)(uintptr_t)input);
+	(void)json_object_set_new(p->input, key, json_pack("[o]", item));
+}
+
+static void list_pieces(const json_t *input, pieces *all)
+{
+	size_t i, k;
+	json_t *tablet, *rowset, *object;
+	json_array_foreach(json_object_get(input, "tablets"), i, tablet)
+	{
+		int64_t id = data_get_int(tablet, "id", 0);
+		json_array_foreach(json_object_get(tablet, "rowsets"), k, rowset)
+		{
+			add_piece(
+				all, input, "tablets",
+				json_pack("{s:I, s:[O]}", "id", (json_int_t)id, "rowsets", rowset));
+			rowset_name(id, data_get_str(rowset, "id"), all->v[all->n - 1].name);
+			add_form(input, rowset, all->v[all->n - 1].name);
+		}
+	}
+	json_array_foreach(json_object_get(input, "objects"), i, object)
+	{
+		add_piece(all, input, "objects", json_incref(object));
+		object_name(input, object, all->v[all->n - 1].name);
+		add_form(input, object, all->v[all->n - 1].name);
+	}
+}
+
+static int answer(struct node_ctx *c, const struct node_ask *a, struct tally *const *parts,
+                  size_t n)
+{
+	_cleanup_(tally_freep) struct tally *whole = NULL;
+	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
+	struct err err = ERR_INIT;
+	if (n == 0)
+		return node_ctx_fail(c, RPC_E_INTERNAL, false,
+		                     "input: no rowset and no object is named");
+	int rc = tally_merge(parts, n, data_get_bool(a->message, "part", false),
+	                     data_get_int(a->message, "sample", 0), &whole, &err);
+	if (rc == 0)
+		rc = tally_encode(whole, &bytes);
+	if (rc < 0)
+		return node_ctx_fail_err(c, &err);
+	http_answer(a->req, 200, "application/octet-stream", (struct str){ bytes.p, bytes.len });
+	return 0;
+}
+
+static int serve(struct node_ctx *c, const struct node_ask *a)
+{
+	pieces all = { 0 };
+	list_pieces(json_object_get(a->message, "input"), &all);
+	struct tally **parts = xcalloc(all.n + 1, sizeof(struct tally *));
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < all.n; i++) {
+		if (node_ask_should_stop(c->arg))
+			rc = node_ctx_fail(c, RPC_E_CANCELLED, false, "cancelled");
+		else if (!load(c->node, &all.v[i], &parts[i]))
+			rc = make(c, &all.v[i], &parts[i]);
+	}
+	if (rc == 0)
+		rc = answer(c, a, parts, all.n);
+	for (size_t i = 0; i < all.n; i++) {
+		json_decref(all.v[i].input);
+		tally_free(parts[i]);
+	}
+	free(parts);
+	vec_free(&all);
+	return rc;
+}
+
+void node_rpc_stats(void *arg, struct http_req *req)
+{
+	struct node *n = arg;
+	struct node_fail fail = { .code = NULL };
+	struct err err = ERR_INIT;
+	json_t *message = node_message(req);
+	if (!message)
+		return;
+	int64_t timeout_ms = 0;
+	if (node_refuses(n))
+		(void)node_fail(&fail, RPC_E_DRAINING, true, "this node is leaving");
+	else if (node_stats_check(message, &timeout_ms, &err) < 0)
+		(void)node_fail(&fail, RPC_E_INTERNAL, false, "%s", err.msg);
+	if (fail.code) {
+		json_decref(message);
+		node_fail_answer(&fail, req);
+		return;
+	}
+	node_ask_run(n->stats_pool,
+	             &(struct node_ask){ n, req, message, deadline_in(timeout_ms), serve });
+}
+
+/* == what goes ================================================================================================ */
+void node_stats_sweep(struct node *n, const struct map *names)
+{
+	autofree char *dir = dir_of(n);
+	time_t before = time(NULL) - OBJECT_AGE_S;
+	const struct dirent *e;
+	DIR *d = opendir(dir);
+	while (d && (e = readdir(d)) != NULL) {
+		autofree char *path = xasprintf("%s/%s", dir, e->d_name);
+		autofree char *key = xstrdup(e->d_name);
+		char *dash = strchr(key, '-');
+		struct stat st;
+		if (dash)
+			*dash = '/';
+		key[strcspn(key, ".")] = '\0'; /* the form */
+		bool goes = e->d_name[0] == 'o'
+		                    ? lstat(path, &st) == 0 && st.st_mtime < before
+		                    : names && e->d_name[0] != '.' && !map_get(names, key);
+		if (goes)
+			(void)unlink(path);
+	}
+	if (d)
+		(void)closedir(d);
+}

@@ -1,0 +1,397 @@
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "engine/worker/store/cache.h"
+#include "lib/base/fd.h"
+
+struct place {
+	char dir[64];
+	struct store_cache *cache;
+};
+
+static int setup(void **state)
+{
+	struct place *p = xcalloc(1, sizeof(*p));
+	(void)snprintf(p->dir, sizeof(p->dir), "/tmp/roost_cache_XXXXXX");
+	assert_non_null(mkdtemp(p->dir));
+	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
+	*state = p;
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	struct place *p = *state;
+	store_cache_close(p->cache);
+	(void)fd_rm_rf(p->dir, NULL);
+	free(p);
+	return 0;
+}
+
+struct source {
+	atomic_int loads;
+	int rc;          /* what a load answers */
+	int64_t bytes;   /* that it writes */
+	int64_t wait_ms; /* before it does */
+	atomic_bool stop;
+};
+
+static int load(void *arg, int fd, struct err *err)
+{
+	struct source *s = arg;
+	char data[128];
+	memset(data, 'x', sizeof(data));
+	atomic_fetch_add(&s->loads, 1);
+	clock_sleep_ms(s->wait_ms);
+	if (s->rc < 0)
+		return err_set(err, s->rc, "the bucket said no");
+	return fd_write_all(fd, data, (size_t)s->bytes, err);
+}
+
+static bool should_stop(void *arg)
+{
+	return atomic_load(&((struct source *)arg)->stop);
+}
+
+static int get(struct place *p, const char *name, int64_t bytes, struct source *s,
+               struct store_cached **ret)
+{
+	const struct store_cache_ask ask = { .name = name,
+		                             .bytes = bytes,
+		                             .load = load,
+		                             .should_stop = should_stop,
+		                             .arg = s,
+		                             .by = deadline_in(10000) };
+	return store_cache_get(p->cache, &ask, ret, NULL);
+}
+
+static void touch(struct place *p, const char *name, int64_t bytes)
+{
+	struct source s = { .bytes = bytes };
+	struct store_cached *o = NULL;
+	assert_int_equal(get(p, name, bytes, &s, &o), 0);
+	assert_true(fd_exists(store_cached_path(o)));
+	store_cache_release(p->cache, o);
+}
+
+static void second_time_is_a_hit_also_after_a_restart(void **state)
+{
+	struct place *p = *state;
+	struct store_cache_stats stats;
+	touch(p, "a", 40);
+	touch(p, "a", 40);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.misses, 1);
+	assert_int_equal(stats.hits, 1);
+	assert_int_equal(stats.used, 40);
+	autofree char *part = xasprintf("%s/tmp-9", p->dir);
+	assert_int_equal(fd_write_file(part, "x", 1, 0600, NULL), 0);
+	store_cache_close(p->cache);
+	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
+	assert_false(fd_exists(part));
+	touch(p, "a", 40);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.hits, 1);
+	assert_int_equal(stats.misses, 0);
+}
+
+static void the_least_recently_used_goes_first(void **state)
+{
+	struct place *p = *state;
+	struct store_cache_stats stats;
+	touch(p, "a", 40);
+	touch(p, "b", 40);
+	touch(p, "a", 40);
+	touch(p, "c", 40); /* b goes */
+	touch(p, "a", 40);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.evictions, 1);
+	assert_int_equal(stats.hits, 2);
+	touch(p, "b", 40);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.misses, 4);
+	assert_int_equal(stats.used, 80);
+}
+
+static void damaged_files_are_fetched_again(void **state)
+{
+	struct place *p = *state;
+	struct source s = { .bytes = 40 };
+	struct store_cache_stats stats;
+	struct store_cached *reader = NULL, *finder = NULL;
+	assert_int_equal(get(p, "a", 40, &s, &reader), 0);
+	assert_int_equal(get(p, "a", 40, &s, &finder), 0);
+	autofree char *path = xstrdup(store_cached_path(finder));
+	store_cache_condemn(p->cache, finder);
+	store_cache_release(p->cache, finder);
+	assert_true(fd_exists(path)); /* somebody reads it still */
+	struct source stopped = { .bytes = 40, .stop = true };
+	struct store_cached *none = NULL;
+	assert_int_equal(get(p, "a", 40, &stopped, &none),
+	                 -ECANCELED); /* and it is given to nobody */
+	store_cache_release(p->cache, reader);
+	assert_false(fd_exists(path));
+	touch(p, "a", 40);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.misses, 2);
+	assert_int_equal(stats.used, 40);
+}
+
+static void rowsets_are_told_from_objects(void **state)
+{
+	struct place *p = *state;
+	struct source s = { .bytes = 10 };
+	const struct store_cache_ask ask = { .kind = STORE_CACHE_ROWSET,
+		                             .name = "a",
+		                             .bytes = 10,
+		                             .load = load,
+		                             .arg = &s,
+		                             .by = deadline_in(10000) };
+	struct store_cache_stats stats;
+	struct store_cached *o = NULL;
+	struct stat before, after;
+	touch(p, "a", 10);
+	assert_int_equal(store_cache_get(p->cache, &ask, &o, NULL), 0);
+	assert_int_equal(atomic_load(&s.loads), 1);
+	assert_int_equal(stat(store_cached_path(o), &before), 0);
+	store_cache_release(p->cache, o);
+	store_cache_close(p->cache);
+	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
+	assert_int_equal(store_cache_get(p->cache, &ask, &o, NULL), 0);
+	assert_int_equal(stat(store_cached_path(o), &after), 0);
+	store_cache_release(p->cache, o);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.objects, 1);
+	assert_int_equal(stats.rowsets, 1);
+	assert_int_equal(stats.misses, 0);
+	/* Readers know a file by this time: a use must not change it. */
+	assert_memory_equal(&before.st_mtim, &after.st_mtim, sizeof(before.st_mtim));
+}
+
+/* 0, or what store_cache_add() says of columns of so many bytes. */
+static int add_columns(struct place *p, const char *name, int64_t bytes)
+{
+	autofree char *path = xasprintf("%s/x", store_cache_making(p->cache));
+	char data[128] = { 0 };
+	assert_int_equal(fd_write_file(path, data, (size_t)bytes, 0600, NULL), 0);
+	return store_cache_add(p->cache, STORE_CACHE_COLUMNS, name, path, bytes, NULL);
+}
+
+static void columns_go_first_and_take_nobodys_place(void **state)
+{
+	struct place *p = *state;
+	struct store_cache_stats stats;
+	touch(p, "a", 40);
+	assert_int_equal(add_columns(p, "ca", 50), 0);
+	assert_int_equal(add_columns(p, "cb", 20), STORE_CACHE_FULL);
+	struct store_cached *o = store_cache_find(p->cache, STORE_CACHE_COLUMNS, "ca", 50);
+	assert_non_null(o);
+	assert_null(store_cache_find(p->cache, STORE_CACHE_OBJECT, "ca", 50));
+	store_cache_release(p->cache, o);
+	touch(p, "b", 40); /* ca goes, though a is older */
+	assert_null(store_cache_find(p->cache, STORE_CACHE_COLUMNS, "ca", 50));
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.objects, 2);
+	assert_int_equal(add_columns(p, "cc", 20), 0);
+	store_cache_close(p->cache);
+	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.objects, 2);
+	assert_int_equal(stats.columns, 0);
+	assert_int_equal(stats.used, 80);
+}
+
+struct pieces { /* what a load adds: the piece `next`, 64 KB in; or half of it, and fails */
+	int next;
+	bool torn;
+};
+
+enum { PIECES_BYTES = 1024 * 1024, PIECE_BYTES = 64 * 1024 };
+
+static int load_piece(void *arg, int fd, struct err *err)
+{
+	struct pieces *p = arg;
+	autofree char *bytes = xcalloc(1, PIECE_BYTES);
+	if (ftruncate(fd, PIECES_BYTES) < 0 ||
+	    pwrite(fd, bytes, p->torn ? 100 : PIECE_BYTES, (off_t)p->next * PIECE_BYTES) < 0)
+		return err_errno(err, "piece");
+	return p->torn ? err_set(err, -EIO, "the bucket is gone") : 0;
+}
+
+static int get_piece(struct store_cache *c, struct pieces *p, struct store_cached **ret)
+{
+	const struct store_cache_ask ask = { .name = "large",
+		                             .bytes = PIECES_BYTES,
+		                             .load = load_piece,
+		                             .parts = true,
+		                             .arg = p,
+		                             .by = deadline_in(10000) };
+	return store_cache_get(c, &ask, ret, NULL);
+}
+
+static bool has_piece(const struct store_cached *o, int piece)
+{
+	int fd = open(store_cached_path(o), O_RDONLY | O_CLOEXEC);
+	bool has = store_cache_has(fd, (int64_t)piece * PIECE_BYTES,
+	                           (int64_t)(piece + 1) * PIECE_BYTES);
+	fd_closep(&fd);
+	return has;
+}
+
+static void parts_of_a_file_come_as_they_are_needed(void **state)
+{
+	struct place *p = *state;
+	struct store_cache_stats stats;
+	struct pieces pieces = { .next = 3 };
+	struct store_cached *o = NULL, *none = NULL;
+	store_cache_close(p->cache);
+	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
+	if (!store_cache_sparse(p->cache))
+		skip(); /* /tmp tells nothing of holes */
+	assert_int_equal(get_piece(p->cache, &pieces, &o), 0);
+	assert_true(has_piece(o, 3));
+	assert_false(has_piece(o, 4));
+	store_cache_release(p->cache, o);
+	pieces.next = 4;
+	assert_int_equal(get_piece(p->cache, &pieces, &o), 0);
+	assert_true(has_piece(o, 3) && has_piece(o, 4));
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.used, 2 * PIECE_BYTES); /* holes take no room */
+	assert_int_equal(stats.bytes_fetched, 2 * PIECE_BYTES);
+	/* A piece that came in part makes the file worthless: it goes with its last reader. */
+	pieces = (struct pieces){ .next = 5, .torn = true };
+	assert_int_equal(get_piece(p->cache, &pieces, &none), -EIO);
+	autofree char *path = xstrdup(store_cached_path(o));
+	assert_true(fd_exists(path));
+	store_cache_release(p->cache, o);
+	assert_false(fd_exists(path));
+	/* So does one that a process left in the middle. */
+	pieces = (struct pieces){ .next = 1 };
+	assert_int_equal(get_piece(p->cache, &pieces, &o), 0);
+	store_cache_release(p->cache, o);
+	store_cache_close(p->cache);
+	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
+	assert_true(fd_exists(path));
+	assert_int_equal(chmod(path, 0700), 0);
+	store_cache_close(p->cache);
+	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
+	assert_false(fd_exists(path));
+}
+
+static void pinned_objects_stay_and_may_pass_the_size(void **state)
+{
+	struct place *p = *state;
+	struct source s = { .bytes = 70 };
+	struct store_cache_stats stats;
+	struct store_cached *a = NULL, *b = NULL;
+	assert_int_equal(get(p, "a", 70, &s, &a), 0);
+	assert_int_equal(get(p, "b", 70, &s, &b), 0);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.used, 140);
+	assert_int_equal(stats.pinned, 2);
+	assert_true(fd_exists(store_cached_path(a)));
+	store_cache_release(p->cache, a);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.used, 70);
+	assert_true(fd_exists(store_cached_path(b)));
+	store_cache_release(p->cache, b);
+}
+
+static void failures_leave_nothing(void **state)
+{
+	struct place *p = *state;
+	struct source no = { .rc = -EACCES }, part = { .bytes = 10 };
+	struct store_cached *o = NULL;
+	struct store_cache_stats stats;
+	assert_int_equal(get(p, "a", 40, &no, &o), -EACCES);
+	assert_int_equal(get(p, "a", 40, &part, &o), -EIO);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.objects, 0);
+	assert_int_equal(stats.used, 0);
+	touch(p, "a", 40);
+}
+
+struct caller {
+	struct place *place;
+	struct source *source;
+	int rc;
+};
+
+static void *call(void *arg)
+{
+	struct caller *c = arg;
+	struct store_cached *o = NULL;
+	c->rc = get(c->place, "shared", 40, c->source, &o);
+	if (c->rc == 0)
+		store_cache_release(c->place->cache, o);
+	return NULL;
+}
+
+static void many_share_one_download(void **state)
+{
+	struct place *p = *state;
+	struct source s = { .bytes = 40, .wait_ms = 100 };
+	struct caller callers[8];
+	pthread_t threads[8];
+	for (size_t i = 0; i < 8; i++) {
+		callers[i] = (struct caller){ p, &s, -1 };
+		assert_int_equal(pthread_create(&threads[i], NULL, call, &callers[i]), 0);
+	}
+	for (size_t i = 0; i < 8; i++) {
+		assert_int_equal(pthread_join(threads[i], NULL), 0);
+		assert_int_equal(callers[i].rc, 0);
+	}
+	assert_int_equal(atomic_load(&s.loads), 1);
+}
+
+static void waiting_ends_when_cancelled(void **state)
+{
+	struct place *p = *state;
+	struct source slow = { .bytes = 40, .wait_ms = 6000 }, stopped = { .bytes = 40 };
+	struct caller caller = { p, &slow, -1 };
+	struct store_cached *o = NULL;
+	pthread_t thread;
+	atomic_store(&stopped.stop, true);
+	assert_int_equal(pthread_create(&thread, NULL, call, &caller), 0);
+	while (!atomic_load(&slow.loads))
+		clock_sleep_ms(5);
+	int64_t before = clock_mono_ms();
+	assert_int_equal(get(p, "shared", 40, &stopped, &o), -ECANCELED);
+	assert_true(clock_mono_ms() - before < 5000);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	assert_int_equal(caller.rc, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(second_time_is_a_hit_also_after_a_restart, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(the_least_recently_used_goes_first, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(damaged_files_are_fetched_again, setup, teardown),
+		cmocka_unit_test_setup_teardown(rowsets_are_told_from_objects, setup, teardown),
+		cmocka_unit_test_setup_teardown(columns_go_first_and_take_nobodys_place, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(parts_of_a_file_come_as_they_are_needed, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(pinned_objects_stay_and_may_pass_the_size, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(failures_leave_nothing, setup, teardown),
+		cmocka_unit_test_setup_teardown(many_share_one_download, setup, teardown),
+		cmocka_unit_test_setup_teardown(waiting_ends_when_cancelled, setup, teardown),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
