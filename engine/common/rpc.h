@@ -5,7 +5,7 @@
  * accepts RPC_VERSION and RPC_VERSION - 1 and refuses others by number. Ids of nodes, tablets and tables
  * are integers; ids of queries and rowsets are 32 hexadecimal digits (RPC_ID_LEN).
  *
- * Errors: any status but 200 carries {"v":1,"error":{"code":RPC_E_…,"message":text,"retryable":bool}};
+ * Errors: any status but 200 carries {"v":1,"error":{"code":RPC_E_…,"message":text,"retryable":bool,"cause":rpc_cause?}};
  * for RPC_E_INPUT_LOST also "input":{"stage":n,"task":n,"node":"host:port"}.
  *
  * == worker: heartbeat_port (9050) ==
@@ -117,6 +117,7 @@
 #ifndef ROOST_ENGINE_RPC_H
 #define ROOST_ENGINE_RPC_H
 
+#include <errno.h>
 #include <stdint.h>
 
 enum {
@@ -152,6 +153,22 @@ static inline int64_t rpc_query_memory(int64_t mem_limit)
 #define RPC_E_PAST "past"
 #define RPC_E_AUTH "auth"
 #define RPC_E_INTERNAL "internal" /* retryable as its flag says */
+
+/* Why a statement failed, where the FE's retry depends on it: error.cause in a message, err.cause in a process. */
+enum rpc_cause {
+	RPC_CAUSE_NONE = 0,
+	RPC_CAUSE_OVERFLOW = 1, /* integer arithmetic: run again with wrap-around */
+	RPC_CAUSE_LIMIT = 2,    /* memory, CPU or scanned rows: a single node would do no better */
+	RPC_CAUSE_LAKE = 3,     /* an external table is unreadable, whatever the plan */
+	RPC_CAUSE_LAKE_STALE = 4, /* its cached metadata or credentials may be out of date */
+};
+
+/* From the code of a failed read of an external table. */
+static inline enum rpc_cause rpc_lake_cause(int code)
+{
+	return code == -ENOENT || code == -ESTALE || code == -EACCES ? RPC_CAUSE_LAKE_STALE
+	                                                             : RPC_CAUSE_LAKE;
+}
 
 #define RPC_LAKE_TABLE "External table " /* begins the message when one of its files is to blame */
 

@@ -17,6 +17,7 @@ int err_set(struct err *err, int code, const char *fmt, ...)
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	err->code = code;
+	err->cause = 0;
 	memcpy(err->msg, text, sizeof(text));
 	return code;
 }
@@ -46,5 +47,13 @@ int err_wrap(struct err *err, const char *fmt, ...)
 	va_end(ap);
 	char inner[ERR_MSG_MAX];
 	memcpy(inner, err->msg, sizeof(inner));
-	return err_set(err, err->code, "%s: %s", context, inner);
+	int cause = err->cause;
+	return err_cause(err, cause, err_set(err, err->code, "%s: %s", context, inner));
+}
+
+int err_cause(struct err *err, int cause, int code)
+{
+	if (err)
+		err->cause = cause;
+	return code;
 }

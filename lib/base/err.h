@@ -12,6 +12,7 @@ enum { ERR_MSG_MAX = 512 };
 struct err {
 	int code;              /* negative errno-like; 0 while nothing failed */
 	char msg[ERR_MSG_MAX]; /* one line for a person; cut, never overrun */
+	int cause; /* a finer class that the program defines; err_set() clears it, err_wrap() keeps it */
 };
 
 #define ERR_INIT { .code = 0, .msg = "" }
@@ -26,5 +27,8 @@ int err_errno(struct err *err, const char *fmt, ...) __attribute__((format(print
 
 /* Puts "context: " before what err says already; returns err's code. */
 int err_wrap(struct err *err, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+/* Adds the cause to a failure and returns its code: `return err_cause(err, X, err_set(err, …))`. */
+int err_cause(struct err *err, int cause, int code);
 
 #endif

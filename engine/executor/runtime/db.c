@@ -64,6 +64,13 @@ static duckdb_error_type type_of_text(const char *text)
 	return strstr(text, "bad_alloc") ? DUCKDB_ERROR_OUT_OF_MEMORY : DUCKDB_ERROR_INVALID;
 }
 
+/* DuckDB has no error type for overflow. The prefix is anchored, because other messages quote users' values. */
+static enum rpc_cause cause_of(const char *text)
+{
+	static const char overflow[] = "Out of Range Error: Overflow in ";
+	return strncmp(text, overflow, strlen(overflow)) == 0 ? RPC_CAUSE_OVERFLOW : RPC_CAUSE_NONE;
+}
+
 int duck_fail(struct duck_session *s, duckdb_error_type type, const char *message, struct err *err)
 {
 	const char *text = message ? message : "unknown error";
@@ -86,7 +93,7 @@ int duck_fail(struct duck_session *s, duckdb_error_type type, const char *messag
 	case DUCKDB_ERROR_PERMISSION:
 		return err_set(err, -EIO, "%.*s", len, text);
 	default:
-		return err_set(err, -EINVAL, "%.*s", len, text);
+		return err_cause(err, cause_of(text), err_set(err, -EINVAL, "%.*s", len, text));
 	}
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "engine/common/rpc.h"
 #include "engine/executor/runtime/input.h"
 #include "engine/executor/runtime/meter.h"
 #include "engine/executor/runtime/output.h"
@@ -18,8 +19,8 @@ json_t *duck_refusal(const struct err *err)
 	json_t *message = json_string(err->msg); /* NULL when the cut went through a character */
 	if (!message)
 		message = json_string_nocheck("statement failed");
-	return json_pack("{s:b, s:{s:s, s:o}}", "ok", 0, "error", "code", duck_rpc_code(err->code),
-	                 "message", message);
+	return json_pack("{s:b, s:{s:s, s:o, s:i}}", "ok", 0, "error", "code",
+	                 duck_rpc_code(err->code), "message", message, "cause", err->cause);
 }
 
 void duck_task_input(struct duck_task *t, const char *name, const char *select, char *table)
@@ -167,10 +168,12 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 	duck_meter_end(d->meter, &used);
 	/* An interrupt may surface as another failure. */
 	if (limit > 0 && used.cpu_us > used.cpu_limit_us)
-		rc = err_set(&err, -EINVAL,
-		             "exceed big query cpu limit: current is %lld000000ns but limit is "
-		             "%lld000000ns",
-		             (long long)before + used.cpu_us / 1000, (long long)limit);
+		rc = err_cause(
+			&err, RPC_CAUSE_LIMIT,
+			err_set(&err, -EINVAL,
+		                "exceed big query cpu limit: current is %lld000000ns but limit is "
+		                "%lld000000ns",
+		                (long long)before + used.cpu_us / 1000, (long long)limit));
 	else if (rc < 0 && atomic_load(&t->session.cancelled))
 		(void)err_set(&err, -ECANCELED, "cancelled");
 	if (rc < 0) {

@@ -344,14 +344,16 @@ static int task_refused(struct run *r, struct run_task *t)
 	message = message ? message : "no message";
 	err_set(&t->last, SQL_ERR(1105), "%s: %s", r->d->nodes[t->node].rpc, message);
 	if (strcmp(code, RPC_E_SQL) == 0)
-		return fail(r, 1064, message);
+		return err_cause(r->err, (int)data_get_int(e, "cause", 0), fail(r, 1064, message));
 	if (strcmp(code, RPC_E_TIMEOUT) == 0)
 		return fail(r, 3024, message);
 	bool oom = strcmp(code, RPC_E_OOM) == 0;
 	t->out_of_memory += oom;
 	if (oom || strcmp(code, RPC_E_CRASHED) == 0)
 		/* Perhaps another task was to blame: once more, alone, and there, where the executor is new. */
-		return t->crashes++ ? fail(r, oom ? 1064 : 1105, message) : 0;
+		return t->crashes++ ? err_cause(r->err, oom ? RPC_CAUSE_LIMIT : RPC_CAUSE_NONE,
+		                                fail(r, oom ? 1064 : 1105, message))
+		                    : 0;
 	t->avoid = strcmp(code, RPC_E_INPUT_LOST) != 0;
 	if (strcmp(code, RPC_E_DRAINING) == 0) {
 		r->closed[t->node] = true;

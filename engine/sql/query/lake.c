@@ -71,7 +71,9 @@ int sql_external_result(const struct sql_external *x, int rc)
 	                   : rc != -EEXIST    ? 1064
 	                   : x->name          ? 1050
 	                                      : 1007);
-	return x->name ? err_set(err, code, RPC_LAKE_TABLE "%s.%s: %s", db, x->name, err->msg)
+	return x->name ? err_cause(err, (int)rpc_lake_cause(rc),
+	                           err_set(err, code, RPC_LAKE_TABLE "%s.%s: %s", db, x->name,
+	                                   err->msg))
 	               : err_set(err, code, "Catalog %s: %s", data_text(x->definition, "name"),
 	                         err->msg);
 }
@@ -238,10 +240,7 @@ void sql_lake_clear(struct sql_query *q)
 
 bool sql_lake_was_stale(struct sql_query *q, int rc)
 {
-	const char *why = q->err->msg;
-	if (rc >= 0 || q->renewed || !strstr(why, RPC_LAKE_TABLE) ||
-	    (!strstr(why, "(HTTP 404)") && !strstr(why, "(HTTP 412)") &&
-	     !strstr(why, "ExpiredToken")))
+	if (rc >= 0 || q->renewed || q->err->cause != RPC_CAUSE_LAKE_STALE)
 		return false;
 	for (size_t i = 0; i < q->externals.n; i++)
 		lake_forget(q->cx->server->lake, q->externals.v[i]->table->id);

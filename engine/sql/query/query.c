@@ -223,8 +223,7 @@ static bool is_refused(struct sql_query *q, int rc)
 {
 	bool refused = rc == SQL_ERR(1064) && !q->whole && q->dag->n_stages &&
 	               (q->dag->stages[0].sql || q->dag->cached.pieces || q->views.used) &&
-	               !strstr(q->err->msg, "Memory of ") && !strstr(q->err->msg, RPC_LAKE_TABLE) &&
-	               !strstr(q->err->msg, "exceed big query ");
+	               (q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
 	q->whole |= refused;
@@ -392,7 +391,7 @@ static int run_kind(const struct sql_query_context *cx, struct str sql, enum sql
 bool sql_query_overflows(const struct sql_query_context *cx, int rc, const struct err *err)
 {
 	return rc == SQL_ERR(1064) && !(cx->modes & SQL_MODE_WRAPS) &&
-	       strstr(err->msg, "Overflow in ");
+	       err->cause == RPC_CAUSE_OVERFLOW;
 }
 
 struct sql_query_context sql_query_wrapping(const struct sql_query_context *cx,

@@ -272,7 +272,10 @@ static int over_limit(const struct node_terms *t, int64_t limit, json_t **ret_re
 	autofree char *text =
 		xasprintf("Memory of %s exceed limit. Limit: %" PRId64 ". Mem usage has exceed %s.",
 	                  t->mem_limit ? "Query" : t->group, limit, which);
-	return failure(RPC_E_SQL, text, ret_reply);
+	int rc = failure(RPC_E_SQL, text, ret_reply);
+	(void)json_object_set_new(json_object_get(*ret_reply, "error"), "cause",
+	                          json_integer(RPC_CAUSE_LIMIT));
+	return rc;
 }
 
 /* Whether it failed with all the memory that it may have: alone it would have no more. */

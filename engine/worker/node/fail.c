@@ -44,6 +44,10 @@ int node_fail(struct node_fail *f, const char *code, bool retryable, const char 
 
 int node_fail_err(struct node_fail *f, const struct err *err)
 {
+	if (err->cause && !f->code) {
+		f->cause = (enum rpc_cause)err->cause;
+		return node_fail(f, RPC_E_SQL, false, "%s", err->msg);
+	}
 	switch (err->code) {
 	case -ECANCELED:
 		return node_fail(f, RPC_E_CANCELLED, false, "%s", err->msg);
@@ -65,6 +69,8 @@ int node_fail_json(struct node_fail *f, const json_t *reply, const char *who)
 	bool retryable = kinds[kind].retryable;
 	if (!code)
 		return node_fail(f, RPC_E_INTERNAL, true, "%s failed without a reason", who);
+	if (!f->code)
+		f->cause = (enum rpc_cause)data_get_int(reply, "error.cause", 0);
 	return node_fail(f, kinds[kind].code, data_get_bool(reply, "error.retryable", retryable),
 	                 "%s", message ? message : code);
 }
@@ -93,6 +99,9 @@ char *node_fail_text(const struct node_fail *f)
 	                  f->code ? f->code : RPC_E_INTERNAL, "retryable", (int)f->retryable);
 	(void)json_object_set_new(json_object_get(body, "error"), "message",
 	                          node_json_text(f->message));
+	if (f->cause)
+		(void)json_object_set_new(json_object_get(body, "error"), "cause",
+		                          json_integer(f->cause));
 	if (f->node[0])
 		(void)json_object_set_new(body, "input",
 		                          json_pack("{s:i, s:i, s:s}", "stage", f->stage, "task",

@@ -17,6 +17,7 @@ enum { NODE_ADDR_MAX = 280 };
 struct node_fail {
 	const char *code; /* RPC_E_…; NULL while nothing failed */
 	bool retryable;
+	enum rpc_cause cause;
 	char message[ERR_MSG_MAX];
 	int stage, task; /* RPC_E_INPUT_LOST: whose output, and where it was */
 	char node[NODE_ADDR_MAX];
@@ -25,7 +26,7 @@ struct node_fail {
 /* Fills f unless it says something already (the first failure counts); returns -1. */
 int node_fail(struct node_fail *f, const char *code, bool retryable, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
-/* From an err of the store, the cache or a call: its code decides what kind it is. */
+/* From an err of the store, the cache or a call: its code decides what kind it is. With a cause it is the statement's fault. */
 int node_fail_err(struct node_fail *f, const struct err *err);
 /* From an executor's or a peer's {"error":{code,message,retryable?}}; also when that is missing. */
 int node_fail_json(struct node_fail *f, const json_t *reply, const char *who);

@@ -115,8 +115,9 @@ int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
 	(void)err_wrap(&g.err, RPC_LAKE_TABLE "%s", data_text(input, "lake.table"));
 	bool anywhere =
 		rc == -ENOENT || rc == -ESTALE || rc == -EBADMSG || rc == -EACCES || rc == -EINVAL;
-	return anywhere ? node_ctx_fail(c, RPC_E_SQL, false, "%s", g.err.msg)
-	                : node_ctx_fail_err(c, &g.err);
+	if (anywhere)
+		g.err.cause = (int)rpc_lake_cause(rc);
+	return node_ctx_fail_err(c, &g.err);
 }
 
 /* An executor knows its copy's path alone. */
@@ -125,10 +126,12 @@ static void rename_file(struct node_ctx *c, const json_t *input, const json_t *i
 	const char *path = data_text(item, "path");
 	autofree char *said = xstrdup(c->fail->message);
 	const char *at = *path ? strstr(said, path) : NULL;
-	if (at)
+	if (at) {
+		c->fail->cause = RPC_CAUSE_LAKE;
 		(void)snprintf(c->fail->message, sizeof(c->fail->message),
 		               RPC_LAKE_TABLE "%s: %.*s%s%s", data_text(input, "lake.table"),
 		               (int)(at - said), said, data_text(item, "shown"), at + strlen(path));
+	}
 	DATA_EACH(gone, json_object_get(item, "gone"))
 		rename_file(c, input, gone);
 }
