@@ -19,6 +19,7 @@ def make(*args, **env):
     (["CC=tcc"], "CC=tcc is not supported: use CC=gcc or CC=clang"),
     (["SAN=memory"], "SAN=memory is not supported: use SAN=address,undefined or SAN=thread"),
     (["engine", "CN=many"], "CN=many is not a number of compute nodes; 0 to 9 are allowed"),
+    (["test", "PART=none"], "PART=none: allowed are acceleration, autoscaling, "),
     (["test", "ROOST_TEST_ONLY=unit"], "ROOST_TEST_ONLY=unit: allowed are check, integration, e2e"),
 ])
 def test_wrong_variable(args, words):
