@@ -155,8 +155,10 @@ int lake_iceberg_open(struct lake_table *t, const struct lake_name *name)
 	schema = schema ? schema
 	                : lake_current(t->metadata, "schemas", "schema-id", "current-schema-id");
 	_cleanup_json_ json_t *mapping = NULL;
-	struct err why = { -ENOTSUP,
-		           "its schema is empty, too deep, or has names that differ only in case" };
+	struct err why = {
+		.code = -ENOTSUP,
+		.msg = "its schema is empty, too deep, or has names that differ only in case"
+	};
 	(void)data_json_parse(
 		str_of(data_text(t->metadata, "properties.schema\\.name-mapping\\.default")),
 		&mapping, NULL);

@@ -11,7 +11,7 @@
 
 #include "lib/base/mem.h"
 
-/* The program as shipped: build/roost-duck, five folders above this test. */
+/* The program as shipped: build/roost-duck, six folders above this test. */
 static inline void exec_name_program(void)
 {
 	char self[PATH_MAX];
@@ -19,7 +19,7 @@ static inline void exec_name_program(void)
 	if (n <= 0)
 		return;
 	self[n] = '\0';
-	for (int i = 0; i < 6; i++) {
+	for (int i = 0; i < 7; i++) {
 		char *slash = strrchr(self, '/');
 		if (slash)
 			*slash = '\0';

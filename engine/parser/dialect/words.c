@@ -119,7 +119,7 @@ void sql_words(struct err *err)
 	}
 	if (!known_fault(buf_cstr(&clean), &out))
 		(void)buf_addf(&out, "%s%.400s", kind, buf_cstr(&clean));
-	(void)err_set(err, err->code, "%s", buf_cstr(&out));
+	(void)snprintf(err->msg, sizeof(err->msg), "%s", buf_cstr(&out));
 }
 
 /* Where the token at byte `at` begins, and how many such tokens stand up to there; 0: none does. */
