@@ -101,64 +101,12 @@ static json_t *encode_load(const struct meta_load *l)
 	                 (json_int_t)l->bytes);
 }
 
-static bool has_nested(const struct meta_table *t)
-{
-	for (size_t i = 0; i < t->n_columns; i++) {
-		if (strchr(t->columns[i].type, '[') ||
-		    strncmp(t->columns[i].type, "MAP(", 4) == 0 ||
-		    strncmp(t->columns[i].type, "STRUCT(", 7) == 0)
-			return true;
-	}
-	return false;
-}
-
-static bool has_expression(const struct meta_table *t)
-{
-	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
-		if (json_object_get(c, "expression"))
-			return true;
-	return t->columns[t->n_columns - 1].generated != NULL;
-}
-
-/* The oldest that can tell all of it: a program of before reads it while nothing new is used. */
-static int version_of(const struct meta_state *s)
-{
-	int version = 1;
-	bool workload = s->warehouses.n > 0;
-	for (size_t i = 0; i < s->groups.n; i++)
-		workload |= s->groups.v[i].stored;
-	for (size_t i = 0; i < s->tables.n; i++)
-		if (has_expression(s->tables.v[i]))
-			return 11;
-	if (json_object_size(s->definitions))
-		return 9;
-	if (meta_accounts_need_8(s))
-		return 8;
-	if (workload)
-		return 7;
-	if (map_count(s->accounts))
-		version = 4;
-	if (s->quorum)
-		version = 5;
-	for (size_t i = 0; i < s->tables.n; i++) {
-		const struct meta_table *t = s->tables.v[i];
-		if (t->discarded_ts)
-			return 6;
-		if (version < 3 && (t->schema || t->partitions || has_nested(t) ||
-		                    (!t->view && strcmp(t->keys_type, "DUPLICATE") != 0)))
-			version = 3;
-		else if (t->view && version < 2)
-			version = 2;
-	}
-	return version;
-}
-
 void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 {
-	add_line(out, json_pack("{s:s, s:i, s:I, s:I, s:I, s:I}", "k", "state", "v", version_of(s),
-	                        "cluster_id", (json_int_t)s->cluster_id, "applied",
-	                        (json_int_t)s->applied, "next_id", (json_int_t)s->next_id,
-	                        "next_txn", (json_int_t)s->next_txn));
+	add_line(out, json_pack("{s:s, s:i, s:I, s:I, s:I, s:I}", "k", "state", "v",
+	                        meta_state_version(s), "cluster_id", (json_int_t)s->cluster_id,
+	                        "applied", (json_int_t)s->applied, "next_id",
+	                        (json_int_t)s->next_id, "next_txn", (json_int_t)s->next_txn));
 	for (size_t i = 0; i < s->dbs.n; i++)
 		add_line(out, json_pack("{s:s, s:I, s:s}", "k", "db", "id",
 		                        (json_int_t)s->dbs.v[i].id, "name", s->dbs.v[i].name));

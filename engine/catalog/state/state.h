@@ -14,7 +14,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION = 11, /* of snapshots: docs/design/storage.md lists them */
+	META_STATE_VERSION = 12, /* of snapshots: docs/design/storage.md lists them */
 	META_LOADS_MAX = 20000,  /* labels remembered; the oldest are forgotten */
 	META_FIRST_ID = 10001,   /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 100000,
@@ -196,5 +196,7 @@ int meta_apply_record(struct meta_state *s, struct str bytes, struct err *err);
 /* The state as lines of JSON: one object a line, so that no size of catalog passes a limit of the parser. */
 void meta_snapshot_encode(const struct meta_state *s, struct buf *out);
 int meta_snapshot_decode(struct str bytes, struct meta_state *s, struct err *err);
+/* The oldest format that can hold s, so older programs read it until a new feature is used. */
+int meta_state_version(const struct meta_state *s);
 
 #endif

@@ -1,0 +1,72 @@
+/* The format version that a snapshot needs; docs/design/storage.md lists the versions. */
+#include "engine/catalog/state/state.h"
+#include "lib/data/json.h"
+
+static bool has_nested(const struct meta_table *t)
+{
+	for (size_t i = 0; i < t->n_columns; i++) {
+		if (strchr(t->columns[i].type, '[') ||
+		    strncmp(t->columns[i].type, "MAP(", 4) == 0 ||
+		    strncmp(t->columns[i].type, "STRUCT(", 7) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool has_expression(const struct meta_table *t)
+{
+	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
+		if (json_object_get(c, "expression"))
+			return true;
+	return t->columns[t->n_columns - 1].generated != NULL;
+}
+
+static bool table_needs_12(const struct meta_table *t)
+{
+	bool needs = false;
+	(void)t;
+	return needs;
+}
+
+/* One `needs |= …` line for each feature, here or in table_needs_12(). */
+static bool needs_12(const struct meta_state *s)
+{
+	bool needs = false;
+	for (size_t i = 0; i < s->tables.n; i++)
+		needs |= table_needs_12(s->tables.v[i]);
+	return needs;
+}
+
+int meta_state_version(const struct meta_state *s)
+{
+	if (needs_12(s))
+		return 12;
+	int version = 1;
+	bool workload = s->warehouses.n > 0;
+	for (size_t i = 0; i < s->groups.n; i++)
+		workload |= s->groups.v[i].stored;
+	for (size_t i = 0; i < s->tables.n; i++)
+		if (has_expression(s->tables.v[i]))
+			return 11;
+	if (json_object_size(s->definitions))
+		return 9;
+	if (meta_accounts_need_8(s))
+		return 8;
+	if (workload)
+		return 7;
+	if (map_count(s->accounts))
+		version = 4;
+	if (s->quorum)
+		version = 5;
+	for (size_t i = 0; i < s->tables.n; i++) {
+		const struct meta_table *t = s->tables.v[i];
+		if (t->discarded_ts)
+			return 6;
+		if (version < 3 && (t->schema || t->partitions || has_nested(t) ||
+		                    (!t->view && strcmp(t->keys_type, "DUPLICATE") != 0)))
+			version = 3;
+		else if (t->view && version < 2)
+			version = 2;
+	}
+	return version;
+}
