@@ -51,7 +51,7 @@ int meta_take_record(struct meta *m, uint64_t index, struct str bytes, struct me
 		own->rc = meta_apply_at(m, index, own->command, own->ret_result, own->err);
 	else if (rc == 0)
 		rc = meta_apply_at(m, index, command, &result, err);
-	if (meta_log_bytes(m->log) > SNAPSHOT_EVERY)
+	if (meta_log_bytes(m->log) > SNAPSHOT_EVERY && meta_log_bytes(m->log) > m->snapshot_after)
 		meta_make_snapshot(m);
 	/* A refusal was a refusal when it was submitted, too: the state has not changed. */
 	return rc == -EBADMSG || rc == -EINVAL ? rc : 0;
@@ -69,15 +69,29 @@ void meta_take_state(struct meta *m, struct meta_state *state)
 	free(state);
 }
 
-/* By the one thread that changes the state, so it stands still meanwhile; a failure costs disk space, no data, and is tried again
- * with the next command. */
+/* A snapshot replaces the log, so it must be known to open. */
+static int check_readable(struct str bytes, struct err *err)
+{
+	struct meta_state copy;
+	meta_state_init(&copy);
+	int rc = meta_snapshot_decode(bytes, &copy, err);
+	meta_state_free(&copy);
+	return rc;
+}
+
+/* By the one thread that changes the state, so it stands still meanwhile; a failure costs disk space, no data. */
 void meta_make_snapshot(struct meta *m)
 {
 	_cleanup_buf_ struct buf bytes = BUF_INIT(SIZE_MAX / 4);
 	struct err err = ERR_INIT;
 	uint64_t index = (uint64_t)m->state.applied;
 	meta_snapshot_encode(&m->state, &bytes);
-	if (meta_log_snapshot_at(m->log, index, (struct str){ bytes.p, bytes.len }, &err) < 0)
+	int rc = check_readable(buf_str(&bytes), &err);
+	if (rc == 0)
+		rc = meta_log_snapshot_at(m->log, index, buf_str(&bytes), &err);
+	/* The cost per command stays constant as the catalog grows. */
+	m->snapshot_after = meta_log_bytes(m->log) + bytes.len / 2;
+	if (rc < 0)
 		log_warn("the catalog's snapshot failed: %s", err.msg);
 	else if (m->quorum)
 		meta_quorum_snapshot_made(m->quorum, index);

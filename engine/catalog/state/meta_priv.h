@@ -61,6 +61,7 @@ struct meta {
 	int64_t shaped; /* the last command since the start that changed more than rows */
 	_Atomic int64_t cluster_id; /* as in state */
 	struct meta_log *log;
+	uint64_t snapshot_after; /* bytes of log before the next snapshot, if above the default */
 	struct meta_txns txns;
 
 	struct meta_config config; /* its texts are owned */

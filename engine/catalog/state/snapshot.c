@@ -93,12 +93,12 @@ static void add_table(struct buf *out, const struct meta_table *t)
 
 static json_t *encode_load(const struct meta_load *l)
 {
-	return json_pack("{s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:I}", "k",
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s, s:o, s:I, s:I, s:I, s:I, s:I}", "k",
 	                 "load", "txn", (json_int_t)l->txn, "db", l->db, "label", l->label, "user",
-	                 l->user, "state", l->state, "reason", l->reason, "table",
-	                 (json_int_t)l->table, "ts", (json_int_t)l->ts, "version",
-	                 (json_int_t)l->version, "rows", (json_int_t)l->rows, "bytes",
-	                 (json_int_t)l->bytes);
+	                 data_json_string(l->user, ""), "state", l->state, "reason",
+	                 data_json_string(l->reason, ""), "table", (json_int_t)l->table, "ts",
+	                 (json_int_t)l->ts, "version", (json_int_t)l->version, "rows",
+	                 (json_int_t)l->rows, "bytes", (json_int_t)l->bytes);
 }
 
 void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
@@ -390,14 +390,17 @@ static int decode_line(struct meta_state *s, struct str line, bool first, struct
 	_cleanup_json_ json_t *j = NULL;
 	_cleanup_buf_ struct buf rest = BUF_INIT(SIZE_MAX / 4);
 	struct str partitions = meta_partitions_cut(line, &rest);
-	int rc = data_json_parse(partitions.len ? (struct str){ rest.p, rest.len } : line, &j, err);
-	if (rc < 0)
-		return rc;
+	struct str text = partitions.len ? (struct str){ rest.p, rest.len } : line;
+	/* Not data_json_parse(): one table may exceed its size limit. */
+	json_error_t syntax;
+	j = json_loadb(text.p, text.len, JSON_REJECT_DUPLICATES, &syntax);
+	if (!j)
+		return err_set(err, -EBADMSG, "invalid JSON at byte %d", syntax.position);
 	const char *kind = data_get_str(j, "k");
 	for (size_t i = 0; kind && i < ARRAY_LEN(kinds); i++) {
 		if (strcmp(kind, kinds[i].kind) != 0 || first != (i == 0))
 			continue;
-		rc = kinds[i].decode(s, j, err);
+		int rc = kinds[i].decode(s, j, err);
 		return rc == 0 && partitions.len ? decode_partitions(s, j, partitions, err) : rc;
 	}
 	return err_set(err, -EBADMSG, "an entry of kind %.32s is not known or out of order",
@@ -409,8 +412,8 @@ int meta_snapshot_decode(struct str bytes, struct meta_state *s, struct err *err
 	struct str line;
 	size_t number = 0;
 	while (str_split(&bytes, '\n', &line)) {
-		if (line.len == 0 && bytes.p == NULL)
-			break; /* after the last newline */
+		if (line.len == 0)
+			continue; /* older programs wrote one for a load with a truncated reason */
 		number++;
 		if (decode_line(s, line, number == 1, err) < 0) {
 			(void)err_wrap(err, "snapshot line %zu", number);
