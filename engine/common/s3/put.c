@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -151,7 +152,9 @@ static int copy_done(struct put *p, struct copy *c, const struct http_done *done
 		s3_request_etag(c->reply.etag, p->object.etag);
 		return *p->object.etag ? 0 : own_etag(p, err);
 	}
-	if (status == 412 && p->spec.only_new) {
+	if (status == 404 && p->spec.if_match && strstr(buf_cstr(&c->reply.body), "NoSuchKey"))
+		return S3_EXISTS;
+	if (status == 412 && (p->spec.only_new || p->spec.if_match)) {
 		int rc = p->sent > 1 ? taken(p, err) : S3_EXISTS;
 		return rc != 0 && p->under_way ? GO_ON : rc;
 	}
@@ -196,23 +199,19 @@ static int put(struct put *p, struct err *err)
 	return rc;
 }
 
-int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key, const char *path,
-                bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err)
+static int put_object(struct s3_client *c, const struct s3_target *t, struct s3_spec spec,
+                      const char *path, const struct s3_wait *wait, struct s3_object *ret,
+                      struct err *err)
 {
 	char sha[S3_HASH_HEX];
-	if (s3_in_folder(t))
-		return s3_folder_put(c->folder, t, key, path, only_new, wait, ret, err);
-	struct put p = {
-		.client = c,
-		.target = t,
-		.path = path,
-		.wait = wait,
-		.spec = { .method = "PUT", .key = key, .payload_hash = sha, .only_new = only_new }
-	};
+	spec.method = "PUT";
+	spec.payload_hash = sha;
+	struct put p = { .client = c, .target = t, .path = path, .wait = wait, .spec = spec };
 	int rc = file_hash(path, EVP_sha256(), sha, &p.object.bytes, err);
 	if (rc == 0 && p.object.bytes > S3_PUT_MAX)
 		return err_set(err, -EFBIG, "s3://%s/%s: %lld bytes; an object has at most %lld",
-		               t->bucket, key, (long long)p.object.bytes, (long long)S3_PUT_MAX);
+		               t->bucket, spec.key, (long long)p.object.bytes,
+		               (long long)S3_PUT_MAX);
 	if (rc == 0 && !c->batch)
 		rc = http_batch_new(NULL, &c->batch, err);
 	if (rc == 0)
@@ -220,4 +219,32 @@ int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key,
 	if (rc == 0)
 		*ret = p.object;
 	return rc;
+}
+
+int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key, const char *path,
+                bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err)
+{
+	if (s3_in_folder(t))
+		return s3_folder_put(c->folder, t, key, path, only_new, wait, ret, err);
+	return put_object(c, t, (struct s3_spec){ .key = key, .only_new = only_new }, path, wait,
+	                  ret, err);
+}
+
+int s3_replace_file(struct s3_client *c, const struct s3_target *t, const char *key,
+                    const char *path, const char *etag, const struct s3_wait *wait,
+                    struct s3_object *ret, struct err *err)
+{
+	struct s3_object there = { .bytes = 0 };
+	if (!*etag)
+		return s3_put_file(c, t, key, path, true, wait, ret, err);
+	if (!s3_in_folder(t))
+		return put_object(c, t, (struct s3_spec){ .key = key, .if_match = etag }, path,
+		                  wait, ret, err);
+	_cleanup_(fd_closep) int lock = open(str_of(c->folder).p, O_RDONLY | O_CLOEXEC);
+	if (lock < 0 || flock(lock, LOCK_EX) < 0)
+		return err_errno(err, "could not lock roost_bucket_path");
+	int rc = s3_head(c, t, key, wait, &there, err);
+	if (rc != 0 || strcmp(there.etag, etag) != 0)
+		return rc < 0 ? rc : S3_EXISTS;
+	return s3_put_file(c, t, key, path, false, wait, ret, err);
 }

@@ -100,6 +100,11 @@ int s3_get_ranges(struct s3_client *c, const struct s3_target *t, const char *ke
  * answer was lost counts as success. */
 int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key, const char *path,
                 bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err);
+/* Compare-and-swap: replaces the object only if its ETag, from s3_head() or a PUT, is still `etag` ("": if it does not exist).
+ * S3_EXISTS: the object has changed or was deleted. */
+int s3_replace_file(struct s3_client *c, const struct s3_target *t, const char *key,
+                    const char *path, const char *etag, const struct s3_wait *wait,
+                    struct s3_object *ret, struct err *err);
 /* Every object under the prefix, page by page; fn's non-zero result ends it and is returned. */
 int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
             const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err);
