@@ -7922,6 +7922,14 @@ spec:
               starRocksFeStatus:
                 type: object
                 properties:
+                  httpPort:
+                    type: integer
+                    format: int32
+                    description: 'Roost: http_port from fe.conf, unless it is 8030.'
+                  queryPort:
+                    type: integer
+                    format: int32
+                    description: 'Roost: query_port from fe.conf, unless it is 9030.'
                   hibernatedReplicas:
                     type: integer
                     format: int32

@@ -4,42 +4,60 @@ It refuses what StarRocks refuses, in its words (ERROR 1064). DECOMMISSION takes
 living majority of its voters. `violations` collects what no operator may do, whoever asked for it. Misbehaviour:
 `hang`, `reset` and `fail` (regular expressions on statements), `lie` {statement: rows}. `log` holds every statement
 that changes something, `by` who sent which. Users have StarRocks' rights: cluster_admin holds NODE, OPERATE is granted.
-With `tls` (an ssl.SSLContext) nobody logs in in the clear. With shared_data nodes live in `warehouses`; open_web() serves what
-an FE's HTTP port says of them. Thread: one a connection; everything under one lock.
+With `tls` (an ssl.SSLContext) nobody logs in in the clear. open_web() serves the HTTP port.
+
+Columns, defaults and errors are those recorded from a real FE; `release` = (4, 2) adds what later releases document
+(docs/starrocks.md). Warehouses exist only with `multi_warehouse`. Only names in `dns` resolve. The node lists lag behind
+started() and stopped() by `heartbeat` seconds, and times are in UTC+8. Thread: one a connection; everything under one lock.
 """
 
 import hashlib
 import http.server
+import itertools
 import json
 import os
 import re
 import socket
+import sqlite3
 import struct
 import threading
 import time
 
-FRONTENDS = ("Name IP EditLogPort HttpPort QueryPort RpcPort Role ClusterId Join Alive ReplayedJournalId LastHeartbeat IsHelper ErrMsg "
+from fe_catalog import Catalog
+
+FRONTENDS = ("Id Name IP EditLogPort HttpPort QueryPort RpcPort Role ClusterId Join Alive ReplayedJournalId LastHeartbeat IsHelper ErrMsg "
              "StartTime Version").split()
 BACKENDS = ("BackendId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive SystemDecommissioned "
             "ClusterDecommissioned TabletNum DataUsedCapacity AvailCapacity TotalCapacity UsedPct MaxDiskUsedPct ErrMsg Version Status "
-            "DataTotalCapacity DataUsedPct CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics Location").split()
+            "DataTotalCapacity DataUsedPct CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics Location StatusCode").split()
 NODES = ("ComputeNodeId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive SystemDecommissioned "
-         "ClusterDecommissioned ErrMsg Version CpuCores NumRunningQueries MemUsedPct CpuUsedPct HasStoragePath StarletPort WorkerId "
-         "WarehouseName TabletNum").split()
+         "ClusterDecommissioned ErrMsg Version CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics "
+         "HasStoragePath StatusCode").split()
+SHARED_DATA = "StarletPort WorkerId WarehouseName TabletNum".split()
 WAREHOUSES = ("Id Name State NodeCount CurrentClusterCount MaxClusterCount StartedClusters RunningSql QueuedSql CreatedOn ResumedOn "
               "UpdatedOn Property Comment").split()
 RUNNING = "QueryId ResourceGroupId StartTime PendingTimeout QueryTimeout State Slots Fragments DOP Frontend FeStartTime".split()
 DEFAULT = "default_warehouse"
 STATISTIC = ("DbId DbName TableNum PartitionNum IndexNum TabletNum ReplicaNum UnhealthyTabletNum InconsistentTabletNum CloningTabletNum "
              "ErrorStateTabletNum").split()
+RECORDED = (3, 5)  # the main branch of June 2025
+IDS = itertools.count(10001)
+
+
+def local_time(seconds):
+    return None if seconds is None else time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(seconds + 8 * 3600))
 
 
 class Refused(Exception):
-    """What the real one answers with ERROR 1064 (HY000)."""
+    """An error packet."""
+
+    def __init__(self, text, code=1064, state="HY000"):
+        super().__init__(text)
+        self.code, self.state = code, state
 
 
-class Denied(Refused):
-    """ERROR 5203 (42000)."""
+def denied(privilege):
+    return Refused(f"Access denied; you need (at least one of) the {privilege} privilege(s) on SYSTEM for this operation.", 5203, "42000")
 
 
 class User:
@@ -54,7 +72,13 @@ class Node:
     def __init__(self, host, port, **more):
         self.host, self.port, self.alive, self.decommissioned, self.tablets, self.running = host, port, True, False, 0, 0
         self.role, self.join, self.drained_from, self.warehouse = "FOLLOWER", True, None, DEFAULT
+        self.id, self.started, self.stale, self.stale_until = next(IDS), time.time(), None, 0
+        self.recycled, self.lagging = 0, False  # tablets of dropped tables; whether its replicas miss the last load
         self.__dict__.update(more)
+
+    def reported(self):
+        """(alive, start time) as of the last heartbeat."""
+        return self.stale if time.monotonic() < self.stale_until else (self.alive, self.started)
 
 
 class Warehouse:
@@ -65,21 +89,23 @@ class Warehouse:
 
 
 class FeDouble:
-    def __init__(self, host, port=9030, shared_data=False, password=""):
+    def __init__(self, host, port=9030, shared_data=False, password="", multi_warehouse=False):
         self.lock = threading.RLock()
         self.frontends, self.backends, self.nodes = {}, {}, {}
         self.replication, self.unhealthy, self.tablets_per_second = 1, 0, 20
-        self.queued = True  # enable_query_queue_select
+        self.queued, self.concurrency_limit = False, 0  # enable_query_queue_select, query_queue_concurrency_limit
+        self.release, self.multi_warehouse, self.http_auth = RECORDED, multi_warehouse, False
+        self.catalog, self.dns, self.heartbeat = Catalog(self), set(), 0.2
+        self.other_states, self.latencies_ms = [], []  # more rows of SHOW RUNNING QUERIES; of every finished SELECT
         self.shared_data, self.password, self.drop_after_decommission = shared_data, password, False
         self.partitions_meta = True
         self.hang = self.reset = self.fail = None
         self.resets = 0
         self.lie, self.log, self.violations, self.asks = {}, [], [], 0
         self.users, self.by, self.knows_users, self.tls, self.hang_tls = {}, [], True, None, False
-        self.hands_over = False  # as StarRocks of late 2026 does
-        self.warehouses, self.web = {DEFAULT: Warehouse()} if shared_data else {}, None
+        self.warehouses, self.web = {DEFAULT: Warehouse()}, None
         self.server = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
-        self.open = True
+        self.open, self.port = True, self.server.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
 
     def close(self):
@@ -88,6 +114,19 @@ class FeDouble:
         if self.web:
             self.web.shutdown()
             self.web.server_close()
+
+    # ---- heartbeats ----
+    def started(self, group, key, **more):
+        node = group.setdefault(key, Node(*key, alive=False, started=None, **more))
+        node.stale, node.stale_until = node.reported(), time.monotonic() + self.heartbeat
+        node.alive, node.join, node.started = True, True, time.time()
+
+    def stopped(self, node):
+        node.stale, node.stale_until = node.reported(), time.monotonic() + 4 * self.heartbeat
+        node.alive = False
+
+    def workers(self):
+        return [b for b in self.backends.values() if b.alive] + self.living_in(DEFAULT)
 
     # ---- warehouses ----
     def open_web(self, port=8030):
@@ -101,8 +140,11 @@ class FeDouble:
     def metrics(self):
         """Of the leader: a follower tells of no warehouse."""
         with self.lock:
-            lines = [f"starrocks_fe_query_queue_pending {sum(w.pending for w in self.warehouses.values())}"]
-            for number, (name, w) in enumerate(self.warehouses.items()):
+            lines = [f"starrocks_fe_query_queue_pending {sum(w.pending for w in self.queues())}"]
+            ranked = sorted(self.latencies_ms) or [0]
+            lines += [f'starrocks_fe_query_latency_ms{{quantile="{q}"}} {ranked[int(q * len(ranked))]:.1f}'
+                      for q in (0.75, 0.95, 0.98, 0.99, 0.999)]
+            for number, (name, w) in enumerate(self.warehouses.items() if self.multi_warehouse else []):
                 slots = 4 * len(self.living_in(name))
                 fields = {"query_pending_length": w.pending, "query_running_length": w.running, "max_query_queue_length": 1024,
                           "earliest_query_wait_time": 20.5 if w.pending else 0.0, "max_query_pending_time_second": 600,
@@ -112,13 +154,18 @@ class FeDouble:
                           for f, v in fields.items() if w.queue]
             return "\n".join(lines) + "\n"
 
+    def queues(self):
+        return [w for w in self.warehouses.values() if (w.queue if self.multi_warehouse else self.queued)]
+
     def queries(self):
-        """SHOW RUNNING QUERIES: of all warehouses, and not of which."""
-        start = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(time.time() - 20))
-        states = [s for w in self.warehouses.values() if w.queue for s in ["PENDING"] * w.pending + ["RUNNING"] * w.running]
-        return RUNNING, [[f"q{i}", "-", start, start, start, s, "1", "1", "1", "fe", start] for i, s in enumerate(states)]
+        """SHOW RUNNING QUERIES: of all warehouses, and not of which. In queue v2 a scan takes a slot on every worker."""
+        start, slots = local_time(time.time() - 20), str(len(self.workers()) if self.release >= (4, 1) else 1)
+        states = [s for w in self.queues() for s in ["PENDING"] * w.pending + ["RUNNING"] * w.running] + self.other_states
+        return RUNNING, [[f"q{i}", "2", start, start, start, s, slots, "1", "0", "fe", start] for i, s in enumerate(states)]
 
     def drop_warehouse(self, name, if_exists):
+        if not self.multi_warehouse:
+            raise Refused("Multi-Warehouse is not implemented")
         if name == DEFAULT or (name not in self.warehouses and not if_exists):
             raise Refused(f"Warehouse {name} does not exist." if name != DEFAULT else "Can't drop the default_warehouse.")
         if self.living_in(name):
@@ -150,19 +197,21 @@ class FeDouble:
             if not b.decommissioned:
                 continue
             gone = int((time.monotonic() - b.drained_from) * self.tablets_per_second)
-            moved = min(gone, b.tablets)
+            moved = min(gone, b.tablets - b.recycled)
             b.drained_from += moved / self.tablets_per_second if moved else 0
             b.tablets -= moved
             others = [o for o in self.backends.values() if o is not b and o.alive and not o.decommissioned]
             for i in range(moved):
                 others[i % len(others)].tablets += 1
-            if b.tablets == 0 and self.drop_after_decommission:
+            if b.tablets == (b.recycled if self.release >= (4, 0) else 0) and self.drop_after_decommission:
                 del self.backends[key]
 
     # ---- statements ----
     def alter(self, verb, kind, host, port, force, house):
         key = (host, port)
         self.commit()
+        if house and house not in self.warehouses:
+            raise Refused(f"Warehouse name: {house} not exist.", 5901)
         if kind in ("FOLLOWER", "OBSERVER"):
             return self.alter_frontend(verb, kind, key)
         group = self.backends if kind == "BACKEND" else self.nodes
@@ -200,9 +249,10 @@ class FeDouble:
         if b.decommissioned:
             return
         stay = [o for o in self.backends.values() if o is not b and o.alive and not o.decommissioned]
-        if len(stay) < self.replication:
-            raise Refused("It will cause insufficient BE number if these BEs are decommissioned because the table d.t requires "
-                          f"{self.replication} replicas.")
+        for (db, table, _), replicas in self.catalog.partitions().items():
+            if db != "_statistics_" and len(stay) < replicas:
+                raise Refused(f"It will cause insufficient BE number if these BEs are decommissioned because the table {db}.{table} "
+                              f"requires {replicas} replicas.")
         if sum(o.decommissioned for o in self.backends.values()) > 0:
             self.violations.append("two backends drain at once")
         b.decommissioned, b.drained_from = True, time.monotonic()
@@ -210,9 +260,11 @@ class FeDouble:
     def alter_frontend(self, verb, kind, key):
         f = self.frontends.get(key)
         if verb == "ADD":
+            if key[0] not in self.dns:
+                raise Refused(f"unknown fqdn host: {key[0]}")
             if f:
                 raise Refused(f"FE with the same host: {key[0]} already exists")
-            self.frontends[key] = Node(*key, role=kind, alive=False, join=False)
+            self.frontends[key] = Node(*key, role=kind, alive=False, join=False, started=None)
             return
         if f and f.role == "LEADER":
             raise Refused("can not drop current master node.")
@@ -269,16 +321,22 @@ class FeDouble:
     def check(self, user, words):
         """What StarRocks asks for before each; `user` is not root."""
         u, w = self.users.get(user), words.upper()
-        node = w.startswith(("ALTER SYSTEM", "CANCEL DECOMMISSION"))
-        shows = w.startswith("SHOW ")
-        if not u or (node and not u.may("NODE")) or (shows and not (u.may("NODE") or u.may("OPERATE"))) or \
-           (w.startswith("SHOW PROC") and not u.may("OPERATE")):
-            raise Denied(f"Access denied; you need (at least one of) the {'NODE' if node else 'OPERATE'} privilege(s) on SYSTEM for this "
-                         "operation.")
-        if w.startswith("SET GLOBAL ") and u.may("OPERATE"):
-            return
-        if not node and not shows and not w.startswith("SELECT "):
-            raise Denied("Access denied; you need (at least one of) the GRANT privilege(s) on SYSTEM for this operation.")
+        needs = next(rights for start, rights in (
+            (("SELECT ", "SHOW RUNNING QUERIES", "SHOW GLOBAL VARIABLES"), []), (("ALTER SYSTEM", "CANCEL DECOMMISSION"), ["NODE"]),
+            (("SHOW PROC", "SET GLOBAL ", "ADMIN SHOW "), ["OPERATE"]), ("SHOW ", ["OPERATE", "NODE"]), ("", ["GRANT"])) if w.startswith(start))
+        if needs and not (u and any(map(u.may, needs))):
+            raise denied(" OR ".join(needs))
+
+    def select(self, words, user):
+        """A query of information_schema, which runs on a node."""
+        if not self.workers():
+            raise (Refused(f"Warehouse {DEFAULT} is not available.", 5904) if self.shared_data else
+                   Refused("Backend node not found. Check if any backend node is down.backend: "))
+        try:
+            return self.catalog.query(words, user)
+        except sqlite3.OperationalError as problem:
+            text = re.sub("no such table: (.*)", r"Unknown table '\1'", str(problem))
+            raise Refused(f"Getting analyzing error. Detail message: {text}.") from None
 
     def execute(self, sql, user="root"):
         """(columns, rows), or None for OK."""
@@ -287,11 +345,12 @@ class FeDouble:
             self.by.append((user, re.sub("BY '[^']*'", "BY '***'", words)))
             self.drain()
             self.elect()
+            if words.upper().startswith("SELECT "):
+                self.latencies_ms.append(18)
             if user != "root":
                 self.check(user, words)
-                if "INFORMATION_SCHEMA.PARTITIONS_META" in words.upper() and self.partitions_meta:
-                    # Rows of tables on which the user has some right: of none.
-                    return ["n"], [[None]]
+                if "INFORMATION_SCHEMA." in words.upper():
+                    return self.select(words, user)
             if self.account(words):
                 return None
             m = re.fullmatch(r'ALTER SYSTEM (ADD|DROP|DECOMMISSION) (FOLLOWER|OBSERVER|BACKEND|COMPUTE NODE) "(\[[^]]+\]|[^":]+):(\d+)"'
@@ -300,7 +359,9 @@ class FeDouble:
                 self.log.append(words)
                 return self.alter(m[1].upper(), m[2].upper(), m[3].strip("[]"), int(m[4]), bool(m[5]), m[6])
             m = re.fullmatch(r'ALTER SYSTEM TRANSFER LEADER TO "([^":]+):(\d+)"(?: FORCE)?', words, re.I)
-            if m and self.hands_over:
+            if m and self.release < (4, 2):
+                raise Refused("Getting syntax error at line 1, column 13. Detail message: Unexpected input 'TRANSFER'.")
+            if m:
                 self.log.append(words)
                 return self.transfer((m[1], int(m[2])))
             m = re.fullmatch(r"DROP WAREHOUSE (IF EXISTS )?`(\w+)`", words, re.I)
@@ -318,7 +379,7 @@ class FeDouble:
     def cancel(self, key):
         self.commit()
         if key not in self.backends:
-            raise Refused(f"Backend does not exists[{key[0]}]")
+            raise Refused(f"Backend does not exist[{key[0]}:{key[1]}]")
         self.backends[key].decommissioned = False
 
     def show(self, words):
@@ -326,29 +387,38 @@ class FeDouble:
         if w in ("SHOW FRONTENDS", "SHOW PROC '/FRONTENDS'"):
             return FRONTENDS, [self.frontend(f) for f in self.frontends.values()]
         if w in ("SHOW BACKENDS", "SHOW PROC '/BACKENDS'"):
-            return BACKENDS, [self.backend(i, b) for i, b in enumerate(self.backends.values())]
+            return BACKENDS, [self.backend(b) for b in self.backends.values()]
         if w in ("SHOW COMPUTE NODES", "SHOW PROC '/COMPUTE_NODES'"):
             self.asks += 1
-            return NODES, [self.node(i, n) for i, n in enumerate(self.nodes.values())]
+            return NODES + SHARED_DATA * self.shared_data, [self.node(n) for n in self.nodes.values()]
         if w == "SHOW PROC '/STATISTIC'":
-            return STATISTIC, [["10001", "d"] + ["1"] * 5 + [str(self.unhealthy), "0", "0", "0"],
-                               ["Total", "1"] + ["1"] * 5 + [str(self.unhealthy), "0", "0", "0"]]
+            counts = ["1"] * 5 + [str(self.unhealthy + self.catalog.unhealthy()), "0", "0", "0"]
+            return STATISTIC, [["10001", "d", *counts], ["Total", "1", *counts]]
         if w == "SHOW PROC '/CLUSTER_BALANCE'":
-            return ["Item", "Number"], [["pending_tablets", "0"], ["running_tablets", "0"], ["history_tablets", "7"]]
-        if "INFORMATION_SCHEMA.PARTITIONS_META" in w:
-            if not self.partitions_meta:
-                raise Refused("Getting analyzing error. Detail message: Unknown table 'information_schema.partitions_meta'.")
-            return ["n"], [[str(self.replication)]]
+            pending = self.catalog.unhealthy()
+            items = {"cluster_load_stat": 1, "working_slots": 4, "sched_stat": 1, "priority_repair": 0, "pending_tablets": pending,
+                     "running_tablets": 0, "history_tablets": 7, "all_tablets": pending}
+            return ["Item", "Number"], [[item, str(n)] for item, n in items.items()]
+        if "INFORMATION_SCHEMA." in w:
+            return self.select(words, "root")
         if w == "SHOW RUNNING QUERIES":
-            return self.queries()
+            columns, rows = self.queries()
+            return [columns[0], "WarehouseId", *columns[1:]], [[row[0], "-", *row[1:]] for row in rows]
         if w == "SHOW WAREHOUSES" and self.shared_data:
             # The two numbers of queries are not built there: always 0.
             return WAREHOUSES, [[str(i), name, "AVAILABLE", str(len(self.living_in(name))), "1", "1", "1", "0", "0", "", "", "", "", ""]
                                 for i, name in enumerate(self.warehouses)]
-        if w == "SHOW GLOBAL VARIABLES LIKE 'ENABLE_QUERY_QUEUE_SELECT'":
-            return ["Variable_name", "Value"], [["enable_query_queue_select", str(self.queued).lower()]]
+        if like := re.fullmatch(r"SHOW GLOBAL VARIABLES LIKE '([\w%]+)'", w):
+            values = {"enable_group_level_query_queue": False, "enable_query_queue_select": self.queued,
+                      "query_queue_concurrency_limit": self.concurrency_limit, "query_queue_cpu_used_permille_limit": 0,
+                      "query_queue_max_queued_queries": 1024, "query_queue_mem_used_pct_limit": 0.0}
+            return ["Variable_name", "Value"], [[name, str(value).lower()] for name, value in values.items()
+                                                if re.fullmatch(like[1].replace("%", ".*"), name, re.I)]
+        if w == "ADMIN SHOW FRONTEND CONFIG LIKE 'ENABLE_QUERY_QUEUE_V2'":
+            return ("Key AliasNames Value Type IsMutable Comment".split(),
+                    [["enable_query_queue_v2", "[]", str(self.release >= (4, 1)).lower(), "boolean", "false", ""]])
         if w == "SELECT NOW() AS NOW":
-            return ["now"], [[time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime())]]
+            return ["now"], [[local_time(time.time())]]
         if w == "SET GLOBAL ENABLE_QUERY_QUEUE_SELECT = TRUE":
             self.queued = True
             return None
@@ -357,23 +427,29 @@ class FeDouble:
         raise Refused(f"Getting syntax error from line 1, column 0. Detail message: Unexpected input '{words[:20]}'.")
 
     # ---- rows ----
+    def last_heartbeat(self, started):
+        return started and local_time(time.time() // self.heartbeat * self.heartbeat)
+
     def frontend(self, f):
-        return [f"{f.host}_{f.port}_1", f.host, str(f.port), "8030", "9030", "9020", f.role, "1", *(str(x).lower() for x in (f.join, f.alive)),
-                "7", "2026-01-01 00:00:00", str(f.role != "OBSERVER").lower(), "", "2026-01-01 00:00:00", "3.5.0-double"]
+        alive, started = (f.alive, f.started) if f.role == "LEADER" else f.reported()
+        ports = [self.web.server_port if self.web else 8030, *((self.port, 9020) if started else (0, 0))]
+        return [str(f.id), f"{f.host}_{f.port}_1", f.host, str(f.port), *map(str, ports), f.role, "1", str(f.join).lower(), str(alive).lower(),
+                "7", self.last_heartbeat(started), str(f.role != "OBSERVER").lower(), "", local_time(started) or "NULL",
+                "double" if started else "NULL"]
 
-    def head(self, i, n):
-        gone = str(n.decommissioned).lower()
-        return [str(10000 + i), n.host, str(n.port), "9060", "8040", "8060", "2026-01-01 00:00:00", "2026-01-01 00:00:00",
-                str(n.alive).lower(), gone, "false"]
+    def head(self, n):
+        alive, started = n.reported()
+        return [str(n.id), n.host, str(n.port), "9060", "8040", "8060", local_time(started), self.last_heartbeat(started),
+                str(alive).lower(), str(n.decommissioned).lower(), "false"]
 
-    def backend(self, i, b):
-        rest = [str(b.tablets), "0.000 ", "1.000 GB", "1.000 GB", "0.00 %", "0.00 %", "", "3.5.0-double", "{}", "0.000 ", "0.00 %", "4",
-                "1.000GB", str(b.running), "0.00 %", "0.0 %", "N/A", ""]
-        return self.head(i, b) + rest
+    def backend(self, b):
+        return self.head(b) + [str(b.tablets), "0.000 B", "1.000 GB", "1.000 GB", "0.00 %", "0.00 %", "", "double", "{}", "1.000 GB", "0.00 %",
+                               "4", "1.000GB", str(b.running), "0.00 %", "0.0 %", "Status: Disabled", "", "OK"]
 
-    def node(self, i, n):
-        return self.head(i, n) + ["", "3.5.0-double", "4", str(n.running), "0.00 %", "0.0 %", "true", "9070", str(i),
-                                  n.warehouse if self.shared_data else "", "0"]
+    def node(self, n):
+        return (self.head(n) + ["", "double", "4", "1.000GB", str(n.running), "0.00 %", "0.0 %",
+                                "Status: Normal, DiskUsage: 1.5GB/20GB, MemUsage: 512MB/1GB", "false", "OK"] +
+                ["9070", str(n.id), n.warehouse, "0"] * self.shared_data)
 
     # ---- the wire ----
     def accept(self):
@@ -440,8 +516,7 @@ class FeDouble:
                 raise Refused("planted failure")
             result = self.execute(sql, user)
         except Refused as refusal:
-            denied = isinstance(refusal, Denied)
-            send(peer, seq + 1, error(5203 if denied else 1064, "42000" if denied else "HY000", str(refusal)))
+            send(peer, seq + 1, error(refusal.code, refusal.state, str(refusal)))
             return True
         if result is None:
             send(peer, seq + 1, b"\0\0\0\2\0\0\0")
@@ -451,14 +526,18 @@ class FeDouble:
 
 
 class Web(http.server.BaseHTTPRequestHandler):
-    """What takes no credential."""
+    """Open to all, unless `http_auth` (enable_http_auth of 4.2) is set."""
 
     def do_GET(self):
         double = self.server.double
+        features = [{"name": name} for name in ["RBAC"] + ["multi-warehouse"] * double.multi_warehouse]
         body = {"/metrics": double.metrics,
-                "/api/v2/feature": lambda: json.dumps({"features": [{"name": "multi-warehouse"}] if double.shared_data else []})}.get(self.path)
-        data = body().encode() if body else b""
-        self.send_response(200 if body else 404)
+                "/api/health": lambda: json.dumps({"online_backend_num": sum(b.alive for b in double.backends.values()),
+                                                   "total_backend_num": len(double.backends), "status": "OK"}),
+                "/api/v2/feature": lambda: json.dumps({"features": features, "version": "main", "status": "OK"})}.get(self.path)
+        status = 401 if double.http_auth else 200 if body else 404
+        data = body().encode() if status == 200 else b""
+        self.send_response(status)
         self.send_header("Content-Length", str(len(data)))
         self.end_headers()
         self.wfile.write(data)

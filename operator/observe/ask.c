@@ -2,9 +2,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/base/log.h"
 #include "lib/data/json.h"
-#include "lib/mysql/client.h"
+#include "lib/mysql/cells.h"
 #include "operator/observe/ask_priv.h"
 #include "operator/observe/metrics.h"
 #include "operator/observe/warehouse.h"
@@ -12,11 +11,11 @@
 enum { LOAD_MS = 1000 };
 
 /* ---- lists ---- */
-static int64_t number(const struct mysqlc_result *r, size_t row, const char *column, int64_t absent)
+/* Left out when the FE has no such value. */
+static void set_known(json_t *object, const char *key, int64_t value)
 {
-	int64_t n = absent;
-	const char *text = mysqlc_cell(r, row, column);
-	return text && str_to_i64(str_of(text), &n) == 0 ? n : absent;
+	if (value >= 0)
+		json_object_set_new(object, key, json_integer(value));
 }
 
 static bool truth(const struct mysqlc_result *r, size_t row, const char *column)
@@ -31,22 +30,25 @@ static json_t *row_json(const struct mysqlc_result *r, size_t i, bool backend)
 	if (!host || !*host)
 		return NULL;
 	json_t *row = json_pack("{s:s, s:I, s:b}", "host", host, "port",
-	                        (json_int_t)number(r, i, "HeartbeatPort", 9050), "alive",
+	                        (json_int_t)mysqlc_int(r, i, "HeartbeatPort", 9050), "alive",
 	                        truth(r, i, "Alive"));
 	if (!row)
 		return NULL;
 	if (backend) {
+		set_known(row, "id", mysqlc_int(r, i, "BackendId", -1));
+		set_known(row, "started_ms", mysqlc_time_ms(r, i, "LastStartTime", -1));
 		json_object_set_new(row, "decommissioned",
 		                    json_boolean(truth(r, i, "SystemDecommissioned") ||
 		                                 truth(r, i, "ClusterDecommissioned")));
-		json_object_set_new(row, "tablets", json_integer(number(r, i, "TabletNum", -1)));
+		json_object_set_new(row, "tablets",
+		                    json_integer(mysqlc_int(r, i, "TabletNum", -1)));
 		return row;
 	}
 	const char *house = mysqlc_cell(r, i, "WarehouseName");
 	if (house)
 		json_object_set_new(row, "warehouse", json_string(house));
 	const char *cache = mysqlc_cell(r, i, "DataCacheMetrics");
-	json_object_set_new(row, "running", json_integer(number(r, i, "NumRunningQueries", 0)));
+	json_object_set_new(row, "running", json_integer(mysqlc_int(r, i, "NumRunningQueries", 0)));
 	if (cache)
 		json_object_set_new(row, "cached_bytes", json_integer(observe_cached_bytes(cache)));
 	return row;
@@ -58,9 +60,12 @@ json_t *observe_frontend(const struct mysqlc_result *r, size_t i)
 	const char *role = mysqlc_cell(r, i, "Role");
 	if (!host || !*host || !role)
 		return NULL;
-	return json_pack("{s:s, s:I, s:s, s:b, s:b}", "host", host, "port",
-	                 (json_int_t)number(r, i, "EditLogPort", 9010), "role", role, "join",
-	                 truth(r, i, "Join"), "alive", truth(r, i, "Alive"));
+	json_t *row = json_pack("{s:s, s:I, s:s, s:b, s:b}", "host", host, "port",
+	                        (json_int_t)mysqlc_int(r, i, "EditLogPort", 9010), "role", role,
+	                        "join", truth(r, i, "Join"), "alive", truth(r, i, "Alive"));
+	set_known(row, "started_ms", mysqlc_time_ms(r, i, "StartTime", -1));
+	set_known(row, "heartbeat_ms", mysqlc_time_ms(r, i, "LastHeartbeat", -1));
+	return row;
 }
 
 json_t *observe_backend(const struct mysqlc_result *r, size_t i)
@@ -101,50 +106,45 @@ static int ask_list(struct ask *a, struct mysqlc *sql, const char *statement, co
 	return rc;
 }
 
-/* ---- what is asked only while a step wants to know it ---- */
-/* The replicas that some partition promises: no fewer backends may stay. Absent when the FE cannot say. */
-static int ask_replication(struct ask *a, struct mysqlc *sql, struct err *err)
+/* Heartbeat times leave the rows, or every answer would differ from the one before. */
+static void take_clock(json_t *answer)
 {
-	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
-	int rc = mysqlc_query(sql,
-	                      "SELECT MAX(REPLICATION_NUM) AS n FROM "
-	                      "information_schema.partitions_meta",
-	                      a->by, &r, err);
-	/* A user without a right on any table is shown no row: nothing is known, and DECOMMISSION itself refuses. */
-	const char *state = data_get_str(a->answer, "sql_user");
-	if (rc == 0 && state && strcmp(state, "used") == 0 &&
-	    (r.n_rows == 0 || !mysqlc_cell(&r, 0, "n")))
-		json_object_set_new(a->answer, "replication_hidden", json_true());
-	else if (rc == 0)
-		json_object_set_new(a->answer, "replication",
-		                    json_integer(r.n_rows ? number(&r, 0, "n", 0) : 0));
-	else if (rc == MYSQLC_REFUSED)
-		json_object_set_new(a->answer, "replication_error", json_string(err->msg));
-	return rc == MYSQLC_REFUSED ? 0 : rc;
+	DATA_EACH(row, json_object_get(answer, "frontends")) {
+		if (data_is(row, "role", "LEADER"))
+			set_known(answer, "clock_ms", data_get_int(row, "heartbeat_ms", -1));
+		json_object_del(row, "heartbeat_ms");
+	}
 }
 
+/* ---- what is asked only while a step wants to know it ---- */
 /* Tablets that are short of a replica, and those that wait for their repair or are in it. */
 static int ask_health(struct ask *a, struct mysqlc *sql, struct err *err)
 {
 	_cleanup_mysqlc_result_ struct mysqlc_result all = { 0 }, repair = { 0 };
-	int64_t bad = 0;
+	int64_t bad = 0, unrepairable = 0;
 	int rc = mysqlc_query(sql, "SHOW PROC '/statistic'", a->by, &all, err);
+	for (size_t i = 0; rc == 0 && i < all.n_rows; i++) {
+		const char *id = mysqlc_cell(&all, i, "DbId");
+		if (id && str_caseeqs(str_of(id), "total"))
+			bad += mysqlc_int(&all, i, "UnhealthyTabletNum", 0) +
+			       mysqlc_int(&all, i, "CloningTabletNum", 0);
+	}
+	if (bad > 0 && data_get_bool(a->target, "want.below", false))
+		rc = observe_unrepairable(a, sql, &unrepairable, err);
 	if (rc == MYSQLC_REFUSED)
 		json_object_set_new(a->answer, "health_error", json_string(err->msg));
 	if (rc != 0)
 		return rc == MYSQLC_REFUSED ? 0 : rc;
-	for (size_t i = 0; i < all.n_rows; i++) {
-		const char *id = mysqlc_cell(&all, i, "DbId");
-		if (id && str_caseeqs(str_of(id), "total"))
-			bad += number(&all, i, "UnhealthyTabletNum", 0) +
-			       number(&all, i, "CloningTabletNum", 0);
-	}
-	rc = mysqlc_query(sql, "SHOW PROC '/cluster_balance'", a->by, &repair, err);
+	/* The scheduler retries those tablets for ever, so its queue never empties. */
+	if (unrepairable > 0 && unrepairable <= bad)
+		bad -= unrepairable;
+	else
+		rc = mysqlc_query(sql, "SHOW PROC '/cluster_balance'", a->by, &repair, err);
 	for (size_t i = 0; rc == 0 && i < repair.n_rows; i++) {
 		const char *item = mysqlc_cell(&repair, i, "Item");
 		if (item &&
 		    (strcmp(item, "pending_tablets") == 0 || strcmp(item, "running_tablets") == 0))
-			bad += number(&repair, i, "Number", 0);
+			bad += mysqlc_int(&repair, i, "Number", 0);
 	}
 	if (rc != 0 && rc != MYSQLC_REFUSED)
 		return rc;
@@ -152,39 +152,15 @@ static int ask_health(struct ask *a, struct mysqlc *sql, struct err *err)
 	return 0;
 }
 
-/* 1, 0; -1: the FE cannot say, as versions without a queue. */
-static int queue_is_on(struct ask *a, struct mysqlc *sql, int *ret, struct err *err)
+bool observe_replicas_to_spare(const struct ask *a, struct mysqlc *sql)
 {
-	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
-	int rc = mysqlc_query(sql, "SHOW GLOBAL VARIABLES LIKE 'enable_query_queue_select'", a->by,
-	                      &r, err);
-	const char *value = rc == 0 && r.n_rows == 1 ? mysqlc_cell(&r, 0, "Value") : NULL;
-	if (value)
-		*ret = str_caseeqs(str_of(value), "true") || str_caseeqs(str_of(value), "on") ||
-		       strcmp(value, "1") == 0;
-	return rc == MYSQLC_REFUSED ? 0 : rc;
-}
-
-static int ask_queue(struct ask *a, struct mysqlc *sql, struct err *err)
-{
-	static const char set[] = "SET GLOBAL enable_query_queue_select = true";
-	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
-	int on = -1, rc = queue_is_on(a, sql, &on, err);
-	if (rc == 0 && on == 0 && data_get_bool(a->target, "want.queue_on", false) &&
-	    a->config->may_write(a->config->arg)) {
-		rc = mysqlc_query(sql, set, a->by, &r, err);
-		observe_count_statement(set, rc == 0 ? "ok" : (rc > 0 ? "refused" : "failed"));
-		if (rc == MYSQLC_REFUSED)
-			json_object_set_new(a->answer, "queue_refused", json_string(err->msg));
-		else if (rc == 0)
-			log_info("cluster=%s/%s the query queue is on: its nodes follow it",
-			         data_get_str(a->target, "ns"), data_get_str(a->target, "name"));
-		on = rc == 0;
-		rc = rc == MYSQLC_REFUSED ? 0 : rc;
-	}
-	if (on >= 0)
-		json_object_set_new(a->answer, "queue", json_boolean(on));
-	return rc;
+	_cleanup_json_ json_t *now = json_object(), *least = observe_least_replicated(a, sql);
+	struct err err = ERR_INIT;
+	struct ask again = *a;
+	again.answer = now;
+	return data_get_int(least, "replicas", 0) >= 2 &&
+	       ask_list(&again, sql, "SHOW BACKENDS", "backends", observe_backend, &err) == 0 &&
+	       ask_health(&again, sql, &err) == 0 && data_get_int(now, "unhealthy", -1) == 0;
 }
 
 static int ask_sql(struct ask *a, const json_t *intents, struct err *err)
@@ -202,12 +178,16 @@ static int ask_sql(struct ask *a, const json_t *intents, struct err *err)
 		rc = ask_list(a, sql, "SHOW COMPUTE NODES", "nodes", observe_node, err);
 	if (rc == 0)
 		rc = ask_list(a, sql, "SHOW FRONTENDS", "frontends", observe_frontend, err);
+	take_clock(a->answer);
 	if (rc == 0 && data_get_bool(a->target, "want.replication", false))
-		rc = ask_replication(a, sql, err);
+		rc = observe_replication(a, sql, err);
 	if (rc == 0 && data_get_bool(a->target, "want.health", false))
 		rc = ask_health(a, sql, err);
 	if (rc == 0 && data_get_bool(a->target, "want.queue", false))
-		rc = ask_queue(a, sql, err);
+		rc = observe_query_queue(a, sql, err);
+	int64_t draining = data_get_int(a->target, "want.tables_on", 0);
+	if (rc == 0 && draining > 0)
+		json_object_set_new(a->answer, "remaining", observe_tables_on(a, draining));
 	return rc;
 }
 

@@ -42,6 +42,17 @@ json_t *observe_frontend(const struct mysqlc_result *r, size_t i);
 int observe_list(struct ask *a, struct mysqlc *sql, const char *statement, observe_row_fn row,
                  json_t **ret, struct err *err);
 
+/* These two add to the answer; observe/fe.h names the fields (query_queue.c, replicas.c). */
+int observe_query_queue(struct ask *a, struct mysqlc *sql, struct err *err);
+int observe_replication(struct ask *a, struct mysqlc *sql, struct err *err);
+/* The answer's least_replicated and remaining; the caller's. */
+json_t *observe_least_replicated(const struct ask *a, struct mysqlc *sql);
+json_t *observe_tables_on(const struct ask *a, int64_t backend_id);
+/* Counts the tablets that have a current replica on every BE and still fewer than replication_num. Outcome: MYSQLC_REFUSED. */
+int observe_unrepairable(const struct ask *a, struct mysqlc *sql, int64_t *ret, struct err *err);
+/* Whether every tablet has at least two healthy replicas at this moment. */
+bool observe_replicas_to_spare(const struct ask *a, struct mysqlc *sql);
+
 /* Marks of Roost's own FEs, for the intents that ask for it (drain.c). */
 void observe_drain(struct ask *a, struct http_client *http, const json_t *intents);
 /* Bytes in the cache, of StarRocks' DataCacheMetrics: "Status: Normal, DiskUsage: 1.50GB/2.00GB, MemUsage: …". */

@@ -27,6 +27,7 @@ struct stage {
 	const char *queue; /* whether the query queue is on, as the FE says it; NULL: it has none */
 	const char *const *frontends; /* name, IP, port, role, join, alive */
 	size_t n_frontends;
+	const char *least; /* the smallest replication_num */
 };
 
 static bool on_statement(void *arg, int fd, const char *sql)
@@ -57,6 +58,10 @@ static bool on_statement(void *arg, int fd, const char *sql)
 		mysqlc_fake_rows(fd, statistic, ARRAY_LEN(statistic), statistics, 2);
 	} else if (strcmp(sql, "SHOW PROC '/cluster_balance'") == 0) {
 		mysqlc_fake_rows(fd, balance, ARRAY_LEN(balance), balances, 2);
+	} else if (strstr(sql, "ORDER BY REPLICATION_NUM")) {
+		mysqlc_fake_rows(fd, (const char *[]){ "REPLICATION_NUM" }, 1, &s->least, 1);
+	} else if (strstr(sql, "FRONTEND CONFIG")) {
+		mysqlc_fake_rows(fd, variable, ARRAY_LEN(variable), NULL, 0);
 	} else if (strstr(sql, "partitions_meta")) {
 		mysqlc_fake_rows(fd, max, 1, maxes, 1);
 	} else if (strcmp(sql, "SHOW BACKENDS") == 0) {
@@ -64,7 +69,7 @@ static bool on_statement(void *arg, int fd, const char *sql)
 		mysqlc_fake_rows(fd, backend, ARRAY_LEN(backend), backends, 2);
 	} else if (strcmp(sql, "SHOW COMPUTE NODES") == 0) {
 		mysqlc_fake_rows(fd, node, ARRAY_LEN(node), nodes, 1);
-	} else if (strstr(sql, "LIKE 'enable_query_queue_select'")) {
+	} else if (strstr(sql, "LIKE '%query_queue%'")) {
 		const char *row[] = { "enable_query_queue_select", s->queue };
 		mysqlc_fake_rows(fd, variable, ARRAY_LEN(variable), row, s->queue != NULL);
 	} else if (atomic_load(&s->refuse)) {
@@ -214,7 +219,8 @@ static void lists_become_rows(void **state)
 	assert_string_equal(
 		text,
 		"{\"backends\":[{\"alive\":true,\"decommissioned\":true,\"host\":\"c-be-0.x\","
-		"\"port\":9050,\"tablets\":12}],\"frontends\":[],\"nodes\":[{\"alive\":false,"
+		"\"id\":1,\"port\":9050,\"tablets\":12}],\"frontends\":[],\"nodes\":[{\"alive\":"
+		"false,"
 		"\"host\":"
 		"\"10.0.0.7\",\"port\":9051,\"running\":3,\"warehouse\":"
 		"\"default_warehouse\"}],\"ok\":true}");
@@ -329,10 +335,6 @@ static void the_database_has_the_last_word(void **state)
 		{ { FE("0", "LEADER", "true") },
 		  "\"do\":\"drop_backend\",\"host\":\"c-be-0.x\",\"port\":9050",
 		  false },
-		{ { FE("0", "LEADER", "true") },
-		  "\"do\":\"drop_backend\",\"host\":\"c-be-0.x\",\"port\":9050,"
-		  "\"below\":true",
-		  true },
 		/* Only one without a vote is dropped as one, and nobody is made known twice. */
 		{ { FE("0", "LEADER", "true"), FE("1", "FOLLOWER", "true"),
 		    FE("2", "OBSERVER", "true") },
@@ -366,6 +368,29 @@ static void the_database_has_the_last_word(void **state)
 		assert_true(data_get_bool(a, "ok", false));
 		if ((s->sent[0] != '\0') != cases[i].sent)
 			fail_msg("case %zu: \"%s\"", i, s->sent);
+	}
+}
+
+/* The fake FE has three unhealthy tablets; with want.below all three turn out to be on every BE. */
+static void replicas_are_checked_again_before_a_full_be_is_dropped(void **state)
+{
+	struct stage *s = *state;
+	static const struct {
+		const char *least;
+		bool healthy, sent;
+	} cases[] = { { "1", true, false },
+		      { NULL, true, false },
+		      { "2", false, false },
+		      { "2", true, true } };
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		s->least = cases[i].least;
+		_cleanup_json_ json_t *a =
+			ask_wanting(s, s->fe.port,
+		                    "[{\"do\":\"drop_backend\",\"host\":\"c-be-0.x\",\"port\":9050,"
+		                    "\"below\":true,\"generation\":4}]",
+		                    json_pack("{s:b}", "below", cases[i].healthy));
+		assert_true(data_get_bool(a, "ok", false));
+		assert_int_equal(s->sent[0] != '\0', cases[i].sent);
 	}
 }
 
@@ -496,6 +521,7 @@ int main(void)
 		TEST(nobody_answers),
 		TEST(black_holes_delay_nobody),
 		TEST(the_database_has_the_last_word),
+		TEST(replicas_are_checked_again_before_a_full_be_is_dropped),
 		TEST(what_costs_is_asked_only_when_wanted),
 		TEST(a_pod_that_is_over_claims_nothing),
 	};

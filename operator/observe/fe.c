@@ -55,7 +55,7 @@ static bool same_answer(const json_t *a, const json_t *b)
 	json_object_foreach((json_t *)(uintptr_t)a, key, value)
 	{
 		if (strcmp(key, "at_ms") == 0 || strcmp(key, "since_ms") == 0 ||
-		    strcmp(key, "load") == 0)
+		    strcmp(key, "clock_ms") == 0 || strcmp(key, "load") == 0)
 			continue;
 		if (!json_equal(value, json_object_get(b, key)))
 			return false;

@@ -186,6 +186,8 @@ static bool database_agrees(struct ask *a, struct mysqlc *sql, const json_t *int
 		{ "transfer_leader", "SHOW FRONTENDS", observe_frontend, living_follower },
 	};
 	_cleanup_json_ json_t *rows = NULL;
+	if (data_get_bool(intent, "below", false) && !observe_replicas_to_spare(a, sql))
+		return false;
 	for (size_t i = 0; i < ARRAY_LEN(reads); i++) {
 		if (strcmp(data_get_str(intent, "do"), reads[i].act) != 0)
 			continue;

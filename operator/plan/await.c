@@ -74,8 +74,7 @@ bool step_unusable(struct step *s, enum model_role role, const char *const *read
 		const json_t *row = step_row_of(s, rows, ready[i]);
 		bool asked = was || data_get_int(fe, "at_ms", 0) >= data_get_int(pod, "seen_ms", 0);
 		/* Under a name that is none of ours it is as good. */
-		if (asked &&
-		    (data_get_bool(row, "alive", false) || (!row && alive(rows) >= (int64_t)n)))
+		if (asked && (step_sees_alive(s, pod, row) || (!row && alive(rows) >= (int64_t)n)))
 			continue;
 		step_ask(s, ASK_SOON_MS);
 		if (asked && s->now_ms - data_get_int(pod, "seen_ms", s->now_ms) > JOIN_MS)

@@ -95,6 +95,15 @@ static void cn_fields(const struct step *s, json_t *out)
 	}
 }
 
+/* The scaler reads them here, so that it need not watch fe.conf. Defaults are left out. */
+static void fe_ports(const struct model_ports *ports, json_t *out)
+{
+	if (ports->query != 9030)
+		json_object_set_new(out, "queryPort", json_integer(ports->query));
+	if (ports->http != 8030)
+		json_object_set_new(out, "httpPort", json_integer(ports->http));
+}
+
 /* Pods that could not be made at all: a Deployment has a condition for it, a StatefulSet only Events. */
 static void set_failure(struct step *s, enum model_role role)
 {
@@ -146,6 +155,8 @@ static json_t *role_status(struct step *s, enum model_role role, const char **re
 	put_names(out, "failedInstances", c.failed.v, c.failed.n);
 	if (role == MODEL_CN)
 		cn_fields(s, out);
+	if (role == MODEL_FE)
+		fe_ports(&s->m->part[role].ports, out);
 	if (strcmp(phase, "running") != 0)
 		step_await(s, role, c.ready.v, c.ready.n, missing);
 	vec_free(&c.ready);

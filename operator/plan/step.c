@@ -233,6 +233,10 @@ static json_t *plan_of(struct step *s, json_t *status)
 		                              s->members.want_replication, "health",
 		                              s->change.want_health, "queue", e->want_queue,
 		                              "queue_on", e->want_queue_on));
+	if (json_object_get(plan, "want") && step_allows_below(s))
+		data_set(plan, "want.below", json_true());
+	if (s->members.want_tables_on)
+		data_set(plan, "want.tables_on", json_integer(s->members.want_tables_on));
 	return plan;
 }
 

@@ -21,7 +21,7 @@ struct step {
 	char reason[64];
 	char message[512];
 	/* What is being waited for: Progressing. */
-	char waiting[256];
+	char waiting[512];
 	char without[512]; /* kinds that would be made if they could be read, and why they cannot */
 	bool fe_was_up;    /* BE and CN may be there */
 	/* What each set shall have now; -1: it is not written. */

@@ -15,6 +15,25 @@ bool render_observer_wanted(const struct model_cluster *m, enum render_object wh
 	return n > 0;
 }
 
+/* An entrypoint before StarRocks 4.1 would register itself as a follower, so a first start waits for ADD OBSERVER.
+ * Arguments: the file that marks a node that has joined, the query port, then the command to run. */
+static const char await_registration[] =
+	"until [ -f \"$1\" ] || timeout 15 mysql --connect-timeout 2 -h \"$FE_SERVICE_NAME\" -P "
+	"\"$2\" "
+	"-u root --batch -e 'SHOW FRONTENDS' | grep -q \"[[:space:]]$POD_NAME[.].*OBSERVER\"; do "
+	"echo \"Waiting for the operator to register $POD_NAME as an observer\" >&2; sleep 2; "
+	"done; "
+	"shift 2; exec \"$@\"";
+
+static void hold_back(const struct model_part *fe, json_t *pod)
+{
+	json_t *command = json_pack("[s, s, s, s, o, o]", "/bin/bash", "-c", await_registration,
+	                            "observer", json_sprintf("%s/fe/meta/image/ROLE", fe->root),
+	                            json_sprintf("%d", fe->ports.query));
+	json_array_extend(command, json_object_get(pod, "command"));
+	json_object_set_new(pod, "command", command);
+}
+
 /* StarRocks' images from 4.1 on read IS_FE_OBSERVER. Older ones find that they are registered already. */
 static void as_observer(const struct model_cluster *m, json_t *pod)
 {
@@ -47,6 +66,7 @@ int render_observer(const struct model_cluster *m, enum render_object what,
 		if (rc < 0)
 			return rc;
 		as_observer(m, pod);
+		hold_back(&m->part[MODEL_FE], pod);
 		json_object_set_new(ctx, "pod", pod);
 		json_object_set_new(ctx, "replicas", json_integer(values->replicas));
 	} else if (what != RENDER_OBSERVER_PDB) {

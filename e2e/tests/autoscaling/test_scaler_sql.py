@@ -3,12 +3,9 @@ chart, against the strict double. Nothing is said as root or in the clear that t
 """
 
 import base64
-import http.server
 import json
 import os
 import re
-import threading
-import time
 import urllib.error
 import urllib.request
 
@@ -27,39 +24,12 @@ ASKED = "SHOW RUNNING QUERIES"  # by nobody but a scaler
 
 
 class Fe(double_fixture.FeDouble):
-    """The double, and what a scaler asks besides: the queue, by SQL and on the HTTP port."""
+    """The double with its HTTP port, and seven queries in its queue."""
 
     def __init__(self, host, **more):
         super().__init__(host, **more)
-        self.web = http.server.ThreadingHTTPServer((host, 8030), Metrics)
-        self.web.fe = self
-        threading.Thread(target=self.web.serve_forever, daemon=True).start()
-
-    def close(self):
-        self.web.shutdown()
-        self.web.server_close()
-        super().close()
-
-    def show(self, words):
-        now = time.time()
-        if words == ASKED:
-            start = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(now - 5))
-            return ["QueryId", "StartTime", "State", "Slots"], [[f"q{i}", start, "PENDING", "1"] for i in range(7 if self.queued else 0)]
-        if words == "SELECT NOW() AS now":
-            return ["now"], [[time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(now))]]
-        return super().show(words)
-
-
-class Metrics(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        body = f"starrocks_fe_query_queue_pending {7 if self.server.fe.queued else 0}\n".encode()
-        self.send_response(200 if self.path == "/metrics" else 404)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
+        self.open_web()
+        self.queued, self.warehouses[double_fixture.DEFAULT].pending = True, 7
 
 
 class Scaler:

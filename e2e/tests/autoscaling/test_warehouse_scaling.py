@@ -41,7 +41,7 @@ class Scene:
         self.go(f"--scaler-url=http://127.0.0.1:{self.port}")
         address = wait_until("the FE Service's address", lambda: self.plane.get(
             "-n", self.data, "svc", "c-fe-service")["spec"]["clusterIP"], 60)
-        self.double = FeDouble(address, shared_data=True)
+        self.double = FeDouble(address, shared_data=True, multi_warehouse=True)
         self.double.open_web()
         self.kubelets = [Kubelet(self.plane, namespace, self.double) for namespace in (self.data, self.far)]
         (self.folder / "hosts").write_text(f"127.0.0.1 localhost\n{address} c-fe-service.{self.data}.svc\n")

@@ -288,7 +288,7 @@ def test_an_upgrade_goes_role_by_role_and_the_leader_last(w):
 def test_no_leader_restarts_where_leadership_can_be_handed_over(w):
     w.create(fe=(3, {}))
     w.settle()
-    w.double.hands_over = True
+    w.double.release = (4, 2)
     led, gone = [], w.kubelet.gone
 
     def noted(entry):

@@ -14,7 +14,7 @@ from conftest import REPO, wait_until
 from operator_fixture import operators
 
 sys.path.insert(0, str(REPO / "e2e" / "doubles"))
-from fe_double import DEFAULT, FeDouble, Node, Warehouse  # noqa: E402
+from fe_double import DEFAULT, FeDouble, Warehouse  # noqa: E402
 
 ADDRESSES = itertools.count(1)
 
@@ -63,7 +63,8 @@ class Kubelet(Poller):
             for uid in [u for u in self.known if u not in seen]:
                 self.gone(self.known.pop(uid))
         for uid, pod in seen.items():
-            if uid not in self.known and not self.mute:
+            held = self.known.get(uid, {}).get("held")
+            if (uid not in self.known and not self.mute) or (held and not self.held_back(pod)):
                 self.begin(uid, pod)
 
         for role in ("fe", "be", "cn"):
@@ -77,25 +78,35 @@ class Kubelet(Poller):
         n = next(ADDRESSES)
         return f"10.{n >> 16}.{n >> 8 & 255}.{n & 255}"
 
+    def fqdn(self, role, name):
+        return f"{name}.c-{role}-search.{self.namespace}.svc.cluster.local"
+
+    def held_back(self, pod):
+        """Whether its command waits for ADD OBSERVER; test_starrocks.py runs that command."""
+        waits = "SHOW FRONTENDS" in " ".join(pod["spec"]["containers"][0].get("command", []))
+        return waits and (self.fqdn("fe-observer", pod["metadata"]["name"]), 9010) not in self.double.frontends
+
     def begin(self, uid, pod):
         role = pod["metadata"]["labels"].get("app.kubernetes.io/component")
-        ip = self.address(role)
+        ip = self.known[uid]["ip"] if uid in self.known else self.address(role)
         image = pod["spec"]["containers"][0]["image"]
-        ready = image not in self.broken
+        held = self.held_back(pod)
+        ready = image not in self.broken and not held
         status = {"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "hostIP": "127.0.0.1",
                   "conditions": [{"type": t, "status": str(ready), "lastTransitionTime": now()} for t in ("Ready", "ContainersReady")],
                   "containerStatuses": [{"name": role, "image": image, "imageID": "", "ready": ready, "started": ready, "restartCount": 0,
-                                         "state": {"running": {"startedAt": now()}} if ready else
+                                         "state": {"running": {"startedAt": now()}} if ready or held else
                                          {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off"}}}]}
         house = next((e.get("value") for e in pod["spec"]["containers"][0].get("env", []) if e["name"] == "KUBE_STARROCKS_MULTI_WAREHOUSE"),
                      DEFAULT)
-        entry = {"role": role, "name": pod["metadata"]["name"], "ip": ip, "image": image, "ready": ready, "house": house}
+        entry = {"role": role, "name": pod["metadata"]["name"], "ip": ip, "image": image, "ready": ready, "house": house, "held": held}
         with self.double.lock:  # an entrypoint joins before its pod is ready: nobody is answered in between
             code, _ = self.api.call(f"/api/v1/namespaces/{self.namespace}/pods/{pod['metadata']['name']}/status",
                                     method="PATCH", body={"metadata": {"uid": uid}, "status": status})
             if code != 200:
                 return
             self.known[uid] = entry
+            self.double.dns.add(self.fqdn(role, entry["name"]))
             if ready:
                 self.joined(entry)
 
@@ -103,32 +114,30 @@ class Kubelet(Poller):
     def joined(self, entry):
         d, name, ip = self.double, entry["name"], entry["ip"]
         self.changes.append((entry["role"], name, entry["image"]))
+        key = (self.fqdn(entry["role"], name), 9050 if entry["role"] == "be" else 9010)
         if entry["role"] == "fe":
-            key = (f"{name}.c-fe-search.{self.namespace}.svc.cluster.local", 9010)
-            d.frontends.setdefault(key, Node(*key)).alive = True
+            d.started(d.frontends, key)
             d.elect()
         elif entry["role"] == "fe-observer":
-            key = (f"{name}.c-fe-observer-search.{self.namespace}.svc.cluster.local", 9010)
             row = d.frontends.get(key)
             if not row or row.role != "OBSERVER":
                 # An image that knows nothing of observers joins as a follower then.
                 d.violations.append(f"{name} started before the FE knew it as an observer")
-            row = d.frontends.setdefault(key, Node(*key))
-            row.alive = row.join = True
+            d.started(d.frontends, key)
         elif entry["role"] == "be":
-            key = (f"{name}.c-be-search.{self.namespace}.svc.cluster.local", 9050)
-            d.backends.setdefault(key, Node(*key, tablets=self.tablets)).alive = True
+            d.started(d.backends, key, tablets=self.tablets)
         elif entry["role"] == "cn":
             if entry["house"] != DEFAULT:
                 d.warehouses.setdefault(entry["house"], Warehouse())
-            d.nodes.setdefault((ip, 9050), Node(ip, 9050, warehouse=entry["house"])).alive = True
+            d.started(d.nodes, (ip, 9050), warehouse=entry["house"])
 
     def gone(self, entry):
         d = self.double
         for group in (d.frontends, d.backends, d.nodes):
             for (host, _), node in group.items():
                 if host == entry["ip"] or host.split(".")[0] == entry["name"]:
-                    node.alive = False
+                    d.stopped(node)
+        d.dns.discard(self.fqdn(entry["role"], entry["name"]))
         if entry["role"] == "be":
             for (host, _), b in d.backends.items():
                 if host.split(".")[0] == entry["name"] and b.decommissioned and b.tablets:
@@ -146,13 +155,13 @@ class World:
         self.double = self.kubelet = None
         self.more = {}  # of the CR's spec
 
-    def create(self, shared_data=False, **parts):
+    def create(self, shared_data=False, port=9030, **parts):
         """Parts as (replicas, more); the double stands behind the Service before the first FE pod is ready."""
         self.plane.apply([self.cr(**parts)])
         self.go()
         address = wait_until("the FE Service's address", lambda: self.plane.get(
             "-n", self.namespace, "svc", "c-fe-service")["spec"]["clusterIP"], 60)
-        self.double = FeDouble(address, shared_data=shared_data)
+        self.double = FeDouble(address, port=port, shared_data=shared_data)
         self.kubelet = Kubelet(self.plane, self.namespace, self.double)
         return self
 

@@ -133,7 +133,7 @@ static void tally_of(const struct step *s, enum model_role role, const json_t *l
 	}
 }
 
-static bool moving(const struct step *s, enum model_role role)
+static bool moving(struct step *s, enum model_role role)
 {
 	const json_t *live = step_live(s, RENDER_ROLE_SET(role));
 	int64_t n = data_get_int(live, "spec.replicas", 1);
@@ -144,7 +144,12 @@ static bool moving(const struct step *s, enum model_role role)
 		return data_get_int(live, "status.updatedReplicas", 0) < n ||
 		       data_get_int(live, "status.availableReplicas", 0) < n;
 	tally_of(s, role, live, &t);
-	return t.stale > 0 || t.ready < n;
+	if (t.stale > 0 || t.ready < n)
+		return true;
+	if (!step_unseen_pod(s, role))
+		return false;
+	step_ask(s, ASK_SOON_MS);
+	return true;
 }
 
 /* ---- order of the roles ---- */
@@ -264,7 +269,7 @@ static bool backends_are_well(struct step *s)
 			continue;
 		const char *name = data_get_str(pod, "metadata.name");
 		const json_t *row = step_row_of(s, json_object_get(fe, "backends"), name);
-		if (!data_get_bool(row, "alive", false)) {
+		if (!step_sees_alive(s, pod, row)) {
 			step_wait(s, "the next backend restarts once the FE sees %s alive", name);
 			return false;
 		}
@@ -289,6 +294,12 @@ static bool frontends_are_well(struct step *s, int64_t pods)
 	const json_t *rows = json_object_get(step_fe(s), "frontends");
 	struct quorum q;
 	step_quorum(rows, NULL, &q);
+	const char *unseen = step_unseen_pod(s, MODEL_FE);
+	if (unseen) {
+		step_wait(s, "the next FE restarts once the leader has a heartbeat from %s",
+		          unseen);
+		return false;
+	}
 	if (q.leaders == 1 && q.alive == q.voters && (q.voters >= pods || s->m->engine))
 		return true;
 	step_wait(s,

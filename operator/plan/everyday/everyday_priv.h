@@ -50,6 +50,9 @@ json_t *step_switch_conditions(struct step *s);
 void step_queue(struct step *s);
 /* Why it is off, and what that means (malloc'd); NULL: it is not, as far as is known. */
 char *step_queue_off(const struct step *s);
+/* The messages of the conditions QueryQueueUnlimited and ComputeNodeKept; NULL: it does not apply. */
+const char *step_queue_unlimited(const struct step *s);
+const char *step_last_node_kept(const struct step *s);
 /* Machines that come and go below compute nodes (nodes.c); before step_keda(). */
 void step_nodes(struct step *s);
 /* KEDA's objects for the compute nodes (autoscale.c). */

@@ -31,6 +31,28 @@ void step_queue(struct step *s)
 		step_ask(s, ASK_SOON_MS);
 }
 
+const char *step_queue_unlimited(const struct step *s)
+{
+	if (!s->everyday.want_queue || !data_get_bool(step_fe(s), "queue_unlimited", false))
+		return NULL;
+	return "StarRocks' query queue has no limit, so no query waits and waitTargetSeconds has "
+	       "no "
+	       "effect; nodes follow running queries. Run SET GLOBAL for "
+	       "query_queue_cpu_used_permille_limit, query_queue_mem_used_pct_limit or "
+	       "query_queue_concurrency_limit";
+}
+
+const char *step_last_node_kept(const struct step *s)
+{
+	const struct model_part *be = &s->m->part[MODEL_BE];
+	if (s->m->engine || !s->m->scaling.enabled || s->m->scaling.min > 0 ||
+	    s->everyday.hibernating || (be->present && be->replicas > 0))
+		return NULL;
+	return "One compute node stays although minReplicas is 0: there are no BEs, and without a "
+	       "node "
+	       "StarRocks fails queries instead of queuing them";
+}
+
 char *step_queue_off(const struct step *s)
 {
 	const json_t *fe = step_fe(s);

@@ -326,6 +326,11 @@ json_t *step_switch_conditions(struct step *s)
 	autofree char *off = step_queue_off(s);
 	if (off)
 		add(list, "QueryQueueOff", "QueueOff", off);
+	const char *unlimited = step_queue_unlimited(s), *kept = step_last_node_kept(s);
+	if (unlimited)
+		add(list, "QueryQueueUnlimited", "NoLimit", unlimited);
+	if (kept)
+		add(list, "ComputeNodeKept", "NoBackends", kept);
 	const char *rival = data_get_str(s->world, "rival");
 	if (rival) {
 		autofree char *text =

@@ -4,11 +4,12 @@
 #include "lib/data/json.h"
 #include "operator/plan/step_priv.h"
 
-enum { ASK_SOON_MS = 1000 };
+enum { ASK_SOON_MS = 1000, SLOW_DRAIN_S = 15, REMAINING_MAX = 4096, LIST_MAX = 100 };
 
-static const json_t *be_spec(const struct step *s, const char *path)
+bool step_allows_below(const struct step *s)
 {
-	return data_get(s->m->part[MODEL_BE].spec, path);
+	return !s->m->engine && data_get_bool(s->m->part[MODEL_BE].spec,
+	                                      "decommission.allowBelowReplication", false);
 }
 
 /* The backends that would stay: alive and not on their way out. */
@@ -39,13 +40,27 @@ static void cancel_decommissions(struct step *s, const json_t *rows, int64_t wan
 
 /* Fewer backends than the copies that tables promise, as the user allowed: no DECOMMISSION can end, so the
  * backend is dropped while every tablet has all its copies, of which it holds one. */
-static void drop_below(struct step *s, const char *pod, const json_t *row, int64_t replication)
+static void drop_below(struct step *s, const char *pod, const json_t *row)
 {
-	const json_t *fe = step_fe(s);
+	const json_t *fe = step_fe(s), *least = json_object_get(fe, "least_replicated");
+	const char *error = data_get_str(least, "error");
 	s->change.want_health = true;
-	if (replication < 2) {
+	error = error ? error : data_get_str(fe, "health_error");
+	if (!least) {
+		step_wait(s, "%s is to leave: reading the smallest replication_num", pod);
+		return;
+	}
+	if (error) {
+		step_trouble(s, "BeScaleInRefused", "%s is kept: could not check its replicas: %s",
+		             pod, error);
+		return;
+	}
+	/* The FE's own guard checks only each table's default, not its partitions. */
+	if (data_get_int(least, "replicas", 0) < 2) {
 		step_trouble(s, "BeScaleInRefused",
-		             "%s may hold the only copy of a tablet (replication_num 1)", pod);
+		             "%s is kept: it may hold the only replica of %s; raise that "
+		             "replication_num to 2 first",
+		             pod, data_text(least, "name"));
 		return;
 	}
 	if (data_get_int(fe, "unhealthy", -1) != 0) {
@@ -61,15 +76,17 @@ static bool enough_stay(struct step *s, const char *pod, const json_t *rows, con
 {
 	const json_t *fe = step_fe(s);
 	const char *error = data_get_str(fe, "replication_error");
-	bool below = json_is_true(be_spec(s, "decommission.allowBelowReplication"));
+	bool below = step_allows_below(s);
 	int64_t replication = data_get_int(fe, "replication", -1);
 	int64_t stay = staying(rows, row);
 	if (s->m->engine)
 		return true;
 	s->members.want_replication = true;
-	/* The FE refuses a DECOMMISSION below it, and a drain that cannot end drops nothing. */
-	if (data_get_bool(fe, "replication_hidden", false))
-		return true;
+	/* Without the numbers only DECOMMISSION is safe, and the FE has rejected it. */
+	if (error && below && data_get_str(fe, "refused"))
+		step_trouble(s, "BeScaleInRefused",
+		             "%s is kept: could not check its replicas: %s; %s", pod, error,
+		             data_get_str(fe, "refused"));
 	if (replication < 0 && error && !below) {
 		step_trouble(s, "BeScaleInRefused",
 		             "%s is kept: the FE does not say which replication_num is in use "
@@ -84,7 +101,7 @@ static bool enough_stay(struct step *s, const char *pod, const json_t *rows, con
 	if (stay >= replication)
 		return true;
 	if (below) {
-		drop_below(s, pod, row, replication);
+		drop_below(s, pod, row);
 		return false;
 	}
 	step_trouble(s, "BeScaleInRefused",
@@ -94,9 +111,39 @@ static bool enough_stay(struct step *s, const char *pod, const json_t *rows, con
 	return false;
 }
 
-/* When the drain began is in the status, since nobody else remembers it. */
-static void draining(struct step *s, const char *pod, int64_t tablets)
+static void add_names(struct buf *out, const char *lead, const json_t *names)
 {
+	size_t end = out->len + LIST_MAX;
+	DATA_EACH(name, names) {
+		if (name_at && out->len + json_string_length(name) > end) {
+			buf_adds(out, " and more");
+			return;
+		}
+		buf_addf(out, "%s%s", name_at ? ", " : lead, data_str(name).p);
+	}
+}
+
+/* Tablets that the FE counts but that belong to no existing partition are in the recycle bin. */
+static void describe_remaining(const json_t *remaining, int64_t tablets, struct buf *out)
+{
+	int64_t live = data_get_int(remaining, "tablets", -1);
+	if (data_get_str(remaining, "error"))
+		buf_addf(out, "; could not list their tables: %s",
+		         data_get_str(remaining, "error"));
+	add_names(out, ": ", json_object_get(remaining, "tables"));
+	if (live < 0 || live >= tablets)
+		return;
+	buf_addf(out, "; %lld belong to dropped tables or partitions in the recycle bin",
+	         (long long)(tablets - live));
+	add_names(out, ", which holds ", json_object_get(remaining, "recycled"));
+	buf_adds(out,
+	         " (RECOVER and DROP ... FORCE them, or wait for catalog_trash_expire_second)");
+}
+
+/* When the drain began is in the status, since nobody else remembers it. */
+static void draining(struct step *s, const char *pod, const json_t *row, int64_t tablets)
+{
+	_cleanup_buf_ struct buf tables = BUF_INIT(REMAINING_MAX);
 	const json_t *was = data_get(s->m->cr, "status.starRocksBeStatus.decommission");
 	const char *who = data_get_str(was, "pod");
 	int64_t since = who && strcmp(who, pod) == 0 ? data_get_int(was, "since", 0) : 0;
@@ -105,11 +152,19 @@ static void draining(struct step *s, const char *pod, int64_t tablets)
 	s->members.decommission =
 		json_pack("{s:s, s:I, s:I}", "pod", pod, "since", (json_int_t)since, "tablets",
 	                  (json_int_t)(tablets < 0 ? 0 : tablets));
-	if (limit > 0 && s->now_ms / 1000 - since >= limit)
+	bool late = limit > 0 && s->now_ms / 1000 - since >= limit;
+	if (!s->m->engine && tablets > 0 && (late || s->now_ms / 1000 - since >= SLOW_DRAIN_S)) {
+		s->members.want_tables_on = data_get_int(row, "id", 0);
+		describe_remaining(json_object_get(step_fe(s), "remaining"), tablets, &tables);
+	}
+	if (late)
 		step_trouble(s, "DecommissionTimeout",
 		             "%s has been decommissioned for more than %lld s and still holds "
-		             "%lld tablets; they go on moving",
-		             pod, (long long)limit, (long long)tablets);
+		             "%lld tablets%s",
+		             pod, (long long)limit, (long long)tablets, buf_cstr(&tables));
+	if (tablets != 0)
+		step_wait(s, "%s is being decommissioned, %lld tablets are left%s", pod,
+		          (long long)tablets, buf_cstr(&tables));
 }
 
 /* What the last one must go through; true: it may leave. */
@@ -140,13 +195,10 @@ static bool may_leave(struct step *s, const json_t *rows, const char *pod)
 		}
 		return false;
 	}
-	draining(s, pod, tablets);
+	draining(s, pod, row, tablets);
 	if (tablets == 0) {
 		step_wait(s, "%s is empty and is to be dropped", pod);
 		step_intent(s, "drop_backend", row);
-	} else {
-		step_wait(s, "%s is being decommissioned, %lld tablets are left", pod,
-		          (long long)tablets);
 	}
 	return false;
 }
@@ -163,7 +215,8 @@ int64_t step_be_replicas(struct step *s)
 			cancel_decommissions(s, rows, want);
 		return want;
 	}
-	step_ask(s, ASK_SOON_MS);
+	/* Listing a BE's tables scans the metadata of all tablets, so it is done less often. */
+	step_ask(s, json_object_get(fe, "remaining") ? 5 * ASK_SOON_MS : ASK_SOON_MS);
 	step_requeue(s, 2 * ASK_SOON_MS);
 	if (!rows) {
 		autofree char *why = step_silence(s);
@@ -171,12 +224,13 @@ int64_t step_be_replicas(struct step *s)
 		          (long long)(have - want), why);
 		return have;
 	}
-	if (refused)
-		step_trouble(s, "BeScaleInRefused", "%s", refused);
 	/* A drain that a lower target no longer concerns would go on for nothing. */
 	cancel_decommissions(s, rows, want);
 	autofree char *pod = xasprintf("%s-be-%lld", s->m->name, (long long)(have - 1));
-	return may_leave(s, rows, pod) ? have - 1 : have;
+	bool leaves = may_leave(s, rows, pod);
+	if (refused)
+		step_trouble(s, "BeScaleInRefused", "%s", refused);
+	return leaves ? have - 1 : have;
 }
 
 bool step_be_removable(struct step *s)

@@ -10,6 +10,7 @@ struct step;
 
 struct step_members {
 	bool want_replication; /* the FE is to be asked for the most replicas that a partition has */
+	int64_t want_tables_on; /* the id of a BE whose drain is slow; 0: none */
 	/* Parts of the status, until step_members_status(): backends and compute nodes on their way out. */
 	json_t *decommission, *drain;
 	json_t *observers;  /* likewise, until step_extras_status() */
@@ -22,6 +23,12 @@ const json_t *step_pod_named(const struct step *s, const char *name);
 const json_t *step_row_of(const struct step *s, const json_t *rows, const char *pod);
 /* Whether the FE's answer is younger than what the pod last became: a row that it lacks is then none. Says so. */
 bool step_answer_covers(struct step *s, const char *pod);
+/* Whether the row is alive and describes the pod's current process (heartbeat.c). */
+bool step_sees_alive(const struct step *s, const json_t *pod, const json_t *row);
+/* The name of an FE or BE pod that has just started and whose first heartbeat is due; NULL: none. */
+const char *step_unseen_pod(const struct step *s, enum model_role role);
+/* Whether a StarRocks cluster may have fewer BEs than replication_num. */
+bool step_allows_below(const struct step *s);
 /* The address of a row that belongs to no pod there is; NULL: none. */
 const char *step_stranger(const struct step *s, const json_t *rows);
 json_t *step_intent(struct step *s, const char *act, const json_t *row);

@@ -76,6 +76,8 @@ static void backends_leave_one_by_one(void **state)
 	}
 }
 
+#define LEAST(fields) ",\"replication\":3,\"least_replicated\":{" fields "}"
+
 static void below_replication_only_as_allowed(void **state)
 {
 	(void)state;
@@ -83,11 +85,12 @@ static void below_replication_only_as_allowed(void **state)
 		const char *more, *act;
 	} cases[] = {
 		{ ",\"replication\":3", NULL },
-		{ ",\"replication\":3,\"unhealthy\":2", NULL },
-		{ ",\"replication\":3,\"unhealthy\":0", "drop_backend" },
+		{ ",\"replication\":3,\"unhealthy\":0", NULL },
+		{ LEAST("\"replicas\":2") ",\"unhealthy\":2", NULL },
+		{ LEAST("\"replicas\":1") ",\"unhealthy\":0", NULL },
+		{ LEAST("\"error\":\"denied\"") ",\"unhealthy\":0", NULL },
+		{ LEAST("\"replicas\":2") ",\"unhealthy\":0", "drop_backend" },
 		{ ",\"replication_error\":\"who knows\"", "decommission" },
-		/* The operator's own user sees no table: the FE's refusal of DECOMMISSION decides. */
-		{ ",\"replication_hidden\":true", "decommission" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		_cleanup_json_ json_t *w = settled(3, 0);

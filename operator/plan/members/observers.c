@@ -1,12 +1,12 @@
-/* FE observers: FE nodes that answer queries and do not vote. Each is made known to the FE before its pod starts
- * (whatever its image, it then joins as what it is registered as), and dropped before its pod goes. Pure. */
+/* FE observers: FE nodes that answer queries and do not vote. The FE registers only names that resolve, so the pod comes first
+ * and waits for its registration (render/observers.c). An observer is dropped before its pod goes. Pure. */
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/data/json.h"
 #include "operator/plan/step_priv.h"
 
-enum { ASK_SOON_MS = 1000 };
+enum { ASK_SOON_MS = 1000, DNS_PATIENCE_MS = 120000 };
 #define SUFFIX "svc.cluster.local"
 
 static char *pod_name(const struct step *s, int64_t ordinal)
@@ -59,19 +59,27 @@ static void add(struct step *s, int64_t ordinal)
 	autofree char *host = xasprintf("%s.%s.%s.%s", pod, search, s->m->ns, suffix);
 	_cleanup_json_ json_t *row =
 		json_pack("{s:s, s:i}", "host", host, "port", s->m->part[MODEL_FE].ports.edit_log);
+	const json_t *live = step_pod_named(s, pod);
+	const char *refused = data_get_str(step_fe(s), "refused");
+	if (!data_get_str(live, "status.podIP"))
+		return;
+	/* DNS needs a while to publish a new pod, and caches the failed lookups. */
+	bool young = s->now_ms - DNS_PATIENCE_MS < data_get_int(live, "seen_ms", s->now_ms);
+	if (refused && !(young && strstr(refused, "unknown fqdn host")))
+		step_trouble(s, "ObserverRefused", "%s", refused);
 	step_wait(s, "observer %s is to be made known to the FE", pod);
 	step_intent(s, "add_observer", row);
 }
 
-/* How many, from the first on, the FE knows as observers. */
-static int64_t known(struct step *s, const json_t *rows, int64_t want)
+/* Registers the pods that exist. Returns how many may exist: none from the first that is registered as a voter. */
+static int64_t admit(struct step *s, const json_t *rows, int64_t want)
 {
 	int64_t n = 0;
 	for (int64_t i = 1; i <= want; i++) {
 		const json_t *row = row_of(s, rows, i);
 		if (!row)
 			add(s, i);
-		else if (!is_role(row, "OBSERVER"))
+		if (row && !is_role(row, "OBSERVER"))
 			step_trouble(s, "ObserverVotes",
 			             "the FE knows %s-" RENDER_OBSERVER
 			             "-%lld as one that votes; drop it there (ALTER SYSTEM "
@@ -81,6 +89,15 @@ static int64_t known(struct step *s, const json_t *rows, int64_t want)
 			n = i;
 	}
 	return n;
+}
+
+/* The template of an older operator does not wait for ADD OBSERVER: a new pod of it could join as a follower. */
+static bool starts_unregistered(const json_t *live)
+{
+	DATA_EACH(c, data_get(live, "spec.template.spec.containers"))
+		if (data_has(json_object_get(c, "command"), "observer"))
+			return false;
+	return live != NULL;
 }
 
 /* An entrypoint that registers itself by address would become a follower beside the row that was made for it. */
@@ -137,6 +154,8 @@ static int64_t replicas(struct step *s, const json_t *live)
 	const char *refused = data_get_str(fe, "refused");
 	if (s->everyday.hibernating)
 		return 0;
+	if (rows && want <= have)
+		(void)admit(s, rows, want);
 	if (want == have || (want > have && !by_name(s)))
 		return have;
 	step_ask(s, ASK_SOON_MS);
@@ -147,12 +166,12 @@ static int64_t replicas(struct step *s, const json_t *live)
 		          want > have ? "join" : "leave", why);
 		return have;
 	}
-	if (refused)
+	if (refused && want < have)
 		step_trouble(s, "ObserverRefused", "%s", refused);
 	if (want < have)
 		return one_less(s, live, rows, have);
-	int64_t n = known(s, rows, want);
-	return n > have ? n : have;
+	int64_t n = admit(s, rows, want);
+	return n > have && !starts_unregistered(live) ? n : have;
 }
 
 /* ---- change: observers, then followers, then the leader ---- */
@@ -196,7 +215,8 @@ bool step_observers_first(struct step *s)
 bool step_shape_observers(struct step *s, const json_t *live, json_t *desired)
 {
 	step_config(s, MODEL_FE, live, desired);
-	if (step_only_renewed(s, MODEL_FE, live, desired))
+	bool must_renew = starts_unregistered(live) && wanted(s) > present(s, live);
+	if (step_only_renewed(s, MODEL_FE, must_renew ? NULL : live, desired))
 		return false;
 	if (!live)
 		return true;

@@ -60,27 +60,37 @@ static int64_t set_replicas(const json_t *plan)
 	return data_get_int(set_write(plan, "apply"), "object.spec.replicas", -1);
 }
 
-static void one_is_known_to_the_fe_before_it_starts(void **state)
+static void one_is_registered_once_its_pod_has_an_address(void **state)
 {
 	(void)state;
-	static const struct {
-		const char *rows;
-		int start;
-		bool add1, add2;
-	} cases[] = {
-		{ "", 0, true, true },
-		{ OBSERVER(1), 1, false, true },
-		{ OBSERVER(2), 0, true, false },
-		{ OBSERVER(1) OBSERVER(2), 2, false, false },
-	};
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		_cleanup_json_ json_t *w = with_observers(2, cases[i].rows);
-		_cleanup_json_ json_t *plan = plan_of(w);
-		assert_int_equal(set_replicas(plan), cases[i].start);
-		assert_int_equal(intent(plan, "add_observer", HOST(1)) != NULL, cases[i].add1);
-		assert_int_equal(intent(plan, "add_observer", HOST(2)) != NULL, cases[i].add2);
-		assert_string_equal(condition(plan, "Ready", "status"), "False");
-	}
+	_cleanup_json_ json_t *w = with_observers(2, "");
+	_cleanup_json_ json_t *first = plan_of(w);
+	assert_int_equal(set_replicas(first), 2);
+	assert_int_equal(json_array_size(json_object_get(first, "intents")), 0);
+	have_set(w, 2);
+	data_set(pod_of(w, "c-fe-observer-1"), "status.podIP", json_string("10.0.3.1"));
+	data_set(w, "fe.refused", json_string("unknown fqdn host: " HOST(1)));
+	_cleanup_json_ json_t *second = plan_of(w);
+	assert_non_null(intent(second, "add_observer", HOST(1)));
+	assert_null(intent(second, "add_observer", HOST(2)));
+	assert_string_equal(condition(second, "Degraded", "status"), "False");
+	data_set(pod_of(w, "c-fe-observer-1"), "seen_ms", json_integer(NOW_MS - 121000));
+	_cleanup_json_ json_t *late = plan_of(w);
+	assert_string_equal(condition(late, "Degraded", "reason"), "ObserverRefused");
+}
+
+static void no_pod_is_made_from_a_template_that_does_not_wait(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_observers(1, "");
+	have_set(w, 0);
+	data_set(object_of(w, SET), "spec.template.spec.containers.0.command",
+	         parse("[\"/fe_entrypoint.sh\"]"));
+	_cleanup_json_ json_t *renewed = plan_of(w);
+	assert_int_equal(set_replicas(renewed), 0);
+	accept_plan(w, renewed);
+	_cleanup_json_ json_t *grown = plan_of(w);
+	assert_int_equal(set_replicas(grown), 1);
 }
 
 static void one_that_votes_or_has_no_name_does_not_start(void **state)
@@ -212,7 +222,8 @@ static void roosts_engine_has_none(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(one_is_known_to_the_fe_before_it_starts),
+		cmocka_unit_test(one_is_registered_once_its_pod_has_an_address),
+		cmocka_unit_test(no_pod_is_made_from_a_template_that_does_not_wait),
 		cmocka_unit_test(one_that_votes_or_has_no_name_does_not_start),
 		cmocka_unit_test(without_an_answer_nothing_changes),
 		cmocka_unit_test(they_leave_one_by_one_each_dropped_first),

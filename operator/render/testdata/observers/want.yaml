@@ -173,7 +173,8 @@ spec:
       automountServiceAccountToken: false
       containers:
       - args: [$(FE_SERVICE_NAME)]
-        command: [/opt/starrocks/fe_entrypoint.sh]
+        command: [/bin/bash, -c, 'until [ -f "$1" ] || timeout 15 mysql --connect-timeout 2 -h "$FE_SERVICE_NAME" -P "$2" -u root --batch -e ''SHOW FRONTENDS'' | grep -q "[[:space:]]$POD_NAME[.].*OBSERVER";
+            do echo "Waiting for the operator to register $POD_NAME as an observer" >&2; sleep 2; done; shift 2; exec "$@"', observer, /opt/starrocks/fe/meta/image/ROLE, '9031', /opt/starrocks/fe_entrypoint.sh]
         env:
         - name: POD_NAME
           valueFrom:
