@@ -23,6 +23,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/common/rpc.h"
+#include "engine/sql/admin/startup.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/plancache/kept.h"
@@ -113,31 +114,6 @@ static void get_stats(void *arg, struct front_stats *ret)
 		sql_results_count(fe->sql.results, &ret->kept_results, &ret->kept_bytes);
 }
 
-/* What fe.conf says of a global variable holds from each start on, as if it
- * were SET GLOBAL. */
-static int set_variable(struct fe *fe, const char *name, int64_t value, struct err *err)
-{
-	autofree char *text = xasprintf("%lld", (long long)value);
-	if (value == 0)
-		return 0;
-	meta_rdlock(fe->meta);
-	const char *now = meta_variable(fe->meta, name);
-	bool same = now && strcmp(now, text) == 0;
-	meta_rdunlock(fe->meta);
-	if (same)
-		return 0;
-	return meta_submit(fe->meta, META_SET_VARIABLE,
-	                   json_pack("{s:s, s:s}", "name", name, "value", text), NULL, err);
-}
-
-static int set_variables(struct fe *fe, struct err *err)
-{
-	int rc = set_variable(fe, "query_timeout", fe->conf.query_timeout_s, err);
-	return rc < 0 ? rc
-	              : set_variable(fe, "query_queue_pending_timeout_second",
-	                             fe->conf.pending_timeout_s, err);
-}
-
 /* Signals are blocked; one that came while the cluster has not taken this FE yet ends the start. */
 static bool is_told_to_stop(void *arg)
 {
@@ -177,7 +153,7 @@ static int open_catalog(struct fe *fe, struct err *err)
 	if (rc == 0 && place.s3_json)
 		rc = backup_start(fe->meta, &place, 1000 * fe->conf.copy_s,
 		                  1000 * fe->conf.garbage_s, &fe->backup, err);
-	return rc == 0 && meta_leads(fe->meta) ? set_variables(fe, err) : rc;
+	return rc == 0 && meta_leads(fe->meta) ? sql_startup_apply(fe->meta, &fe->conf, err) : rc;
 }
 
 static int start_ground(struct fe *fe, struct err *err)
@@ -216,8 +192,9 @@ static int start_stats(struct fe *fe, struct err *err)
 static void leads(void *arg)
 {
 	struct err err = ERR_INIT;
-	if (set_variables(arg, &err) < 0)
-		log_warn("query_timeout: %s", err.msg);
+	struct fe *fe = arg;
+	if (sql_startup_apply(fe->meta, &fe->conf, &err) < 0)
+		log_warn("could not apply the startup settings: %s", err.msg);
 }
 
 /* Several front ends number their connections far from each other, for KILL finds them by number alone. */
@@ -254,6 +231,7 @@ static int start_wire(struct fe *fe, struct err *err)
 		                    .tls_location = fe->conf.tls_location,
 		                    .tls_password = fe->conf.tls_password,
 		                    .tls_authorities = fe->conf.tls_authorities,
+		                    .tls_forced = fe->conf.tls_forced,
 		                    .elsewhere = wire_follow_elsewhere(fe->follow),
 		                    .first_id = first_connection(fe) };
 	rc = wire_start(&wire, &fe->wire, err);
@@ -536,7 +514,7 @@ static int usage(FILE *to)
 	        "usage: roost-fe --conf FILE [--host_type FQDN|IP] [--helper HOST:EDIT_LOG_PORT]\n"
 	        "       roost-fe check-dialect PATH...   (do these queries of Trino run?)\n"
 	        "       roost-fe --version\n"
-	        "FILE is StarRocks' fe.conf; unknown keys are ignored. With --helper an FE "
+	        "FILE is StarRocks' fe.conf; unknown keys are logged. With --helper an FE "
 	        "without\n"
 	        "a catalog joins the cluster of that one, which must have been told its name:\n"
 	        "ALTER SYSTEM ADD FOLLOWER \"host:edit_log_port\".\n");

@@ -24,7 +24,7 @@ static bool has_expression(const struct meta_table *t)
 static bool table_needs_12(const struct meta_table *t)
 {
 	bool needs = false;
-	(void)t;
+	needs |= json_object_get(t->properties, "roost.mv_definer") != NULL;
 	return needs;
 }
 

@@ -12,6 +12,7 @@ enum { ENV_NAME_MAX = 256, SECRET_MAX = 16 * 1024 };
 struct conf {
 	char *name;
 	struct map *values;
+	struct map *asked; /* the keys that were looked up */
 };
 
 void conf_free(struct conf *c)
@@ -19,6 +20,7 @@ void conf_free(struct conf *c)
 	if (!c)
 		return;
 	map_free(c->values);
+	map_free(c->asked);
 	free(c->name);
 	free(c);
 }
@@ -76,6 +78,7 @@ int conf_parse(struct str text, const char *name, struct conf **ret, struct err 
 	_cleanup_(conf_freep) struct conf *c = xcalloc(1, sizeof(*c));
 	c->name = xstrdup(name);
 	c->values = map_new(free);
+	c->asked = map_new(NULL);
 	struct str line;
 	for (int number = 1; str_split(&text, '\n', &line); number++) {
 		int rc = parse_line(c, line, number, err);
@@ -102,7 +105,9 @@ bool conf_has(const struct conf *c, const char *key)
 
 const char *conf_str(const struct conf *c, const char *key, const char *fallback)
 {
-	const char *v = c ? map_get(c->values, key) : NULL;
+	char *v = c ? map_get(c->values, key) : NULL;
+	if (v)
+		map_put(c->asked, key, v);
 	return v && *v ? v : fallback;
 }
 
@@ -195,16 +200,16 @@ int conf_secret(const struct conf *c, const char *key, char **ret, struct err *e
 	return 0;
 }
 
-void conf_log_unknown(const struct conf *c, const char *const *known)
+void conf_log_unknown(const struct conf *c)
 {
 	size_t at = 0;
 	const char *key = NULL;
 	void *value = NULL;
 	while (c && map_next(c->values, &at, &key, &value)) {
-		size_t i = 0;
-		while (known[i] && strcmp(known[i], key) != 0)
-			i++;
-		if (!known[i])
-			log_debug("conf=%s key=%s is not used here", c->name, key);
+		/* The image's start scripts read sys_log_dir. */
+		if (!map_get(c->asked, key) && strcmp(key, "sys_log_dir") != 0)
+			log_warn("%s: configuration key '%s' is ignored: it is unknown or has no "
+			         "effect with the other settings",
+			         c->name, key);
 	}
 }

@@ -1,6 +1,6 @@
 /* StarRocks' configuration files (fe.conf, be.conf, cn.conf): "key = value" lines.
  *
- * Thread: plain values; read-only after conf_load(). Ownership: results are borrowed from the conf.
+ * Thread: one at a time, because lookups are recorded. Ownership: results are borrowed from the conf.
  * Form: '#' starts a comment line; white space around key and value is dropped; ${NAME} in a value is the
  * environment's NAME ("" when unset); a key that comes twice has its last value. Keys that nobody asks for are
  * fine: a file written for StarRocks works.
@@ -36,8 +36,8 @@ int conf_bytes(const struct conf *c, const char *key, const char *fallback, uint
 /* A secret: the value of key, or the content (trimmed) of the file that key_file names; NULL in *ret when neither is
  * set. *ret is malloc'd: mem_free_secret(). */
 int conf_secret(const struct conf *c, const char *key, char **ret, struct err *err);
-/* One debug line for each key of the file that is not in known (NULL-terminated). */
-void conf_log_unknown(const struct conf *c, const char *const *known);
+/* Logs a warning for each key whose value was never looked up. */
+void conf_log_unknown(const struct conf *c);
 
 #include "lib/base/mem.h"
 DEFINE_CLEANUP(struct conf, conf_free)

@@ -8,55 +8,6 @@
 
 enum { HOST_NAME_MAX_LEN = 256 };
 
-static const char *const known[] = { "http_port",
-	                             "rpc_port",
-	                             "query_port",
-	                             "edit_log_port",
-	                             "meta_dir",
-	                             "qe_max_connection",
-	                             "query_timeout",
-	                             "query_queue_pending_timeout_second",
-	                             "min_graceful_exit_time_second",
-	                             "max_graceful_exit_time_second",
-	                             "meta_delay_toleration_second",
-	                             "catalog_trash_expire_second",
-	                             "query_cache_capacity",
-	                             "roost_exchange_sweep_second",
-	                             "run_mode",
-	                             "aws_s3_path",
-	                             "aws_s3_endpoint",
-	                             "aws_s3_region",
-	                             "aws_s3_access_key",
-	                             "aws_s3_access_key_file",
-	                             "aws_s3_secret_key",
-	                             "aws_s3_secret_key_file",
-	                             "aws_s3_path_style",
-	                             "aws_s3_use_instance_profile",
-	                             "aws_s3_use_aws_sdk_default_behavior",
-	                             "aws_s3_use_web_identity_token_file",
-	                             "aws_s3_iam_role_arn",
-	                             "aws_s3_external_id",
-	                             "roost_bucket_path",
-	                             "audit_log_dir",
-	                             "audit_log_roll_num",
-	                             "roost_client_ca_file",
-	                             "enable_validate_password",
-	                             "enable_password_reuse",
-	                             "ssl_keystore_location",
-	                             "ssl_keystore_password",
-	                             "ssl_key_password",
-	                             "roost_bind_address",
-	                             "roost_fe_host",
-	                             "self_host",
-	                             "roost_token_file",
-	                             "roost_load_needs_token",
-	                             "roost_fe_tls",
-	                             "roost_catalog_copy_second",
-	                             "roost_catalog_restore",
-	                             "roost_everywhere_rows",
-	                             "roost_cluster_name",
-	                             NULL };
-
 void conf_fe_free(struct conf_fe *c)
 {
 	conf_free(c->raw);
@@ -136,6 +87,12 @@ static int read_trust(struct conf_fe *c, struct err *err)
 	if (conf_bool(c->raw, "enable_validate_password", false, &c->validate_password, err) < 0 ||
 	    conf_bool(c->raw, "enable_password_reuse", true, &c->password_reuse, err) < 0)
 		return err->code;
+	if (conf_bool(c->raw, "ssl_force_secure_transport", false, &c->tls_forced, err) < 0)
+		return err->code;
+	if (c->tls_forced && !c->tls_location)
+		return err_set(err, -EINVAL,
+		               "ssl_force_secure_transport = true requires a certificate: set "
+		               "ssl_keystore_location");
 	c->fe_tls_required = strcmp(tls, "required") == 0;
 	if (!c->fe_tls_required && strcmp(tls, "preferred") != 0)
 		return err_set(err, -EINVAL, "roost_fe_tls = %.32s: preferred or required", tls);
@@ -293,17 +250,17 @@ static int read_all(struct conf_fe *c, const char *host_type, struct err *err)
 	if (strcmp(mode, "shared_nothing") != 0 && strcmp(mode, "shared_data") != 0)
 		return err_set(err, -EINVAL, "run_mode = %.32s: shared_nothing or shared_data",
 		               mode);
+	read_texts(c);
 	int rc = read_numbers(c, err);
 	if (rc == 0)
 		rc = read_trust(c, err);
-	read_texts(c);
 	if (rc == 0)
 		rc = read_host(c, host_type, err);
 	if (rc == 0)
 		rc = conf_str(c->raw, "roost_bucket_path", NULL) ? read_folder(c, err)
 		                                                 : read_s3(c, err);
 	if (rc == 0)
-		conf_log_unknown(c->raw, known);
+		conf_log_unknown(c->raw);
 	return rc;
 }
 

@@ -22,6 +22,7 @@
  *   audit_log_dir (none), audit_log_roll_num 8 (1..1000)    see sql/session/audit.h
  *   enable_validate_password false, enable_password_reuse true
  *   ssl_keystore_location, ssl_keystore_password, roost_client_ca_file    see server/mysql/tls.h
+ *   ssl_force_secure_transport false  reject MySQL logins without TLS, except from localhost
  *   roost_bind_address 0.0.0.0, roost_fe_host (else self_host, POD_IP, the host's name), roost_token_file (else the
  *   environment's ROOST_TOKEN_FILE), roost_load_needs_token false, roost_fe_tls preferred (or required), roost_cluster_name
  * Without a token file only loopback may be bound: then the caller makes one. */
@@ -52,7 +53,7 @@ struct conf_fe {
 	int64_t lost_s, balance_s, garbage_s; /* 0: never */
 	int64_t trash_s, sweep_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
-	bool load_needs_token, validate_password, password_reuse, fe_tls_required;
+	bool load_needs_token, validate_password, password_reuse, fe_tls_required, tls_forced;
 	int64_t everywhere_rows;
 	char *s3_json; /* rpc.h's S3 object (holds a secret), NULL: no bucket */
 	char *s3_path; /* prefix in the bucket, "" at its root */

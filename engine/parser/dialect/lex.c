@@ -378,20 +378,3 @@ int sql_split(struct str *rest, struct str *ret, struct err *err)
 	*rest = (struct str){ rest->p + lx.at, rest->len - lx.at };
 	return 1;
 }
-
-struct str sql_without_secrets(struct str sql)
-{
-	static const char *const words[] = { "secret", "oauth2.", "session_token" };
-	for (size_t i = 0; i < sql.len; i++) {
-		bool found = false;
-		for (size_t k = 0; k < ARRAY_LEN(words); k++)
-			found |= (sql.p[i] | ' ') == *words[k] && i + strlen(words[k]) < sql.len &&
-			         strncasecmp(sql.p + i, words[k], strlen(words[k])) == 0;
-		if (!found)
-			continue;
-		while (i > 0 && sql.p[i] != '(')
-			i--;
-		return sql.p[i] == '(' ? (struct str){ sql.p, i + 1 } : sql;
-	}
-	return sql;
-}

@@ -53,9 +53,6 @@ char *sql_token_value(const struct sql_token *t);
  * but white space, comments and ';' is left; negative: what is left has no tokens that far. */
 int sql_split(struct str *rest, struct str *ret, struct err *err);
 
-/* The text up to the parenthesis in which a key is called secret, as in FILES("aws.s3.secret_key" = …): for what others see. */
-struct str sql_without_secrets(struct str sql);
-
 /* Fills err with StarRocks' wording of a syntax error (1064): line and column of byte `at`, the text near it, and
  * detail (what is allowed, or why it is refused). Returns its code. */
 int sql_syntax_error(struct str sql, size_t at, struct err *err, const char *detail, ...)

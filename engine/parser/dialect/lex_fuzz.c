@@ -2,6 +2,7 @@
 #include <stdint.h>
 
 #include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/redact.h"
 #include "lib/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -21,6 +22,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		autofree char *value = sql_token_value(&t);
 		(void)value;
 	}
+	_cleanup_buf_ struct buf redacted = BUF_INIT(size);
+	(void)sql_redact(sql, &redacted);
+	if (redacted.overflow)
+		abort();
 	struct str rest = sql, one;
 	size_t left = rest.len;
 	while (sql_split(&rest, &one, NULL) > 0) {

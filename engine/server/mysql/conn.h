@@ -60,6 +60,7 @@ bool wire_conn_begin(struct wire_conn *c);
 void wire_conn_end(struct wire_conn *c);
 size_t wire_uptime_s(const struct wire *w);
 struct wire_sha2 *wire_sha2_of(const struct wire *w);
+bool wire_tls_forced(const struct wire *w);
 struct wire_tls *wire_tls_of(const struct wire *w);
 
 #endif

@@ -8,6 +8,7 @@
 #include "engine/server/mysql/handshake.h"
 #include "engine/server/mysql/sha2.h"
 #include "engine/server/mysql/tls.h"
+#include "lib/net/address.h"
 
 enum { FAST_GOOD = 3, ASK_ALL = 4, WANTS_KEY = 2 }; /* bytes of caching_sha2_password */
 
@@ -145,6 +146,12 @@ int wire_login(struct wire_conn *c, const char *user, struct str response, bool 
 {
 	char hash[SQL_PASSWORD_HASH_MAX] = "";
 	autofree char *address = address_of(c);
+	if (!c->io.ssl && wire_tls_forced(c->wire) && !http_is_localhost(address)) {
+		sql_audit_refused(c->server, user, c->peer);
+		return err_set(
+			err, SQL_ERR(5205),
+			"Connections using insecure transport are prohibited: connect with TLS");
+	}
 	meta_login_user(c->server->meta, user, address, c->user);
 	bool known = sql_server_password(c->server, c->user, hash);
 	if (strcmp(hash, META_BY_CERTIFICATE) == 0) {

@@ -50,7 +50,13 @@ struct wire {
 	struct wire_elsewhere elsewhere;
 	struct wire_sha2 *sha2;
 	struct wire_tls *tls; /* NULL: none */
+	bool tls_forced;
 };
+
+bool wire_tls_forced(const struct wire *w)
+{
+	return w->tls_forced;
+}
 
 struct wire_tls *wire_tls_of(const struct wire *w)
 {
@@ -400,6 +406,7 @@ int wire_start(const struct wire_config *config, struct wire **ret, struct err *
 	w->connections = w->server->connections;
 	w->sha2 = wire_sha2_new();
 	w->tls = TAKE_PTR(tls);
+	w->tls_forced = config->tls_forced;
 	w->elsewhere = config->elsewhere;
 	w->last_id = config->first_id;
 	rc = pthread_create(&w->acceptor, NULL, accept_main, w);

@@ -39,6 +39,7 @@ struct wire_config {
 	const char *version;        /* of the handshake: "8.0.33-roost-0.1.0" */
 	const char *tls_location, *tls_password, *tls_authorities; /* see tls.h; NULL: no TLS */
 	struct wire_elsewhere elsewhere;                           /* where NULL: always here */
+	bool tls_forced;                                           /* ssl_force_secure_transport */
 	uint32_t first_id; /* connections are numbered from here on */
 };
 

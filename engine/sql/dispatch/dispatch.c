@@ -90,21 +90,8 @@ static bool ends_transaction(const struct sql_statement *st)
 	return false;
 }
 
-/* What others may read of a statement in SHOW PROCESSLIST: never a password. */
-static struct str shown(const struct sql_statement *st, struct str sql)
-{
-	if (st->rights && st->rights->password)
-		return STR_LIT("CREATE OR ALTER USER ***");
-	for (size_t i = 0; i < st->sets.n; i++) {
-		if (st->sets.v[i].kind == SQL_SET_PASSWORD)
-			return STR_LIT("SET PASSWORD = ***");
-	}
-	return sql_without_secrets(sql);
-}
-
 static void begins(struct sql_session *s, struct str sql)
 {
-	s->said = sql;
 	if (s->server->connections)
 		sql_connections_doing(s->server->connections, s->id, sql, meta_db_name(s->db));
 }
@@ -147,7 +134,7 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 	rc = sql_statement_parse(sql, s->db[0] ? s->db : NULL, &st, err);
 	if (rc < 0)
 		return rc;
-	begins(s, shown(st, sql));
+	begins(s, sql);
 	bool trino = s->trino;
 	rc = sql_may_run(s, st, err);
 	if (rc == 0 && s->txn.open && ends_transaction(st))
@@ -189,11 +176,7 @@ static int run_said(struct sql_session *s, struct str sql, struct sql_sink *sink
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	struct str ours = sql;
 	int rc = sql_session_translate(s, &ours, &text, err);
-	if (rc == 0)
-		rc = run_text(s, ours, sink, err);
-	if (text.p && s->said.p == text.p)
-		s->said = sql_without_secrets(sql);
-	return rc;
+	return rc == 0 ? run_text(s, ours, sink, err) : rc;
 }
 
 int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink *sink,

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "engine/parser/dialect/redact.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/may.h"
@@ -151,9 +152,10 @@ static void add_run(struct sql_session *s, const char *name, const json_t *is,
 		total, "rows", (json_int_t)data_get_int(is, "rows", 0), "seconds_left",
 		runs && part > 0 ? json_integer((json_int_t)(seconds / part - seconds)) : NULL);
 	autofree char *text = data_json_text(extra);
-	DATA_EACH(step, data_get(is, "steps"))
-		(void)buf_addf(&definition, "%s%.*s", step_at ? " THEN " : "",
-		               STR_ARG(sql_without_secrets(str_of(json_string_value(step)))));
+	DATA_EACH(step, data_get(is, "steps")) {
+		(void)buf_adds(&definition, step_at ? " THEN " : "");
+		(void)sql_redact(data_str(step), &definition);
+	}
 	sql_rows_add(rows, data_get_str(is, "query_id"));
 	sql_rows_add(rows, name);
 	add_time(rows, data_get(is, "created"));

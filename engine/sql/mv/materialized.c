@@ -1,7 +1,9 @@
 #include "engine/sql/query/materialized.h"
 
+#include "engine/parser/dialect/redact.h"
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/sql/mv/definer.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/query/mv_priv.h"
@@ -65,6 +67,7 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
 		return rc;
 	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.bound));
+	sql_mv_set_definer(cx->session, c->properties);
 	DATA_EACH(name, reads)
 		(void)buf_addf(&names, "%s%s", name_at ? "\n" : "", json_string_value(name));
 	if (json_object_update_new(c->properties,
@@ -152,9 +155,11 @@ static void add_asynchronous(struct buf *b, const struct meta_table *t)
 
 void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
 {
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+	(void)sql_redact(str_of(ast_str(t->properties, META_MATERIALIZED)), &query);
 	if (sql_is_synchronous(t)) {
 		(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s`\nAS %s;", t->name,
-		               ast_str(t->properties, META_MATERIALIZED));
+		               buf_cstr(&query));
 		return;
 	}
 	(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s` (", t->name);
@@ -168,7 +173,7 @@ void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
 	sql_partitions_ddl(b, t);
 	add_asynchronous(b, t);
 	sql_properties_ddl(b, t);
-	(void)buf_addf(b, "\nAS %s;", ast_str(t->properties, META_MATERIALIZED));
+	(void)buf_addf(b, "\nAS %s;", buf_cstr(&query));
 }
 
 /* The first five columns of both lists; returns why it is not active. */

@@ -2,6 +2,7 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/catalog/lake/lake.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/sql/mv/definer.h"
 #include "engine/sql/query/mv_priv.h"
 #include "engine/sql/jobs/task_runs.h"
 #include "lib/base/fd.h"
@@ -28,6 +29,8 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 		                           .step = s,
 		                           .cancelled = is_cancelled,
 		                           .cancelled_arg = s };
+	if (sql_mv_check_definer(cx.server, v->properties, err) < 0)
+		return err->code;
 	uint64_t rows = 0;
 	int rc = SQL_ERR(1213); /* another refresh was faster */
 	cx.query_id = p->query_id;

@@ -36,6 +36,7 @@ void sql_query_free(struct sql_query *q)
 {
 	bool large = q->text.len > LARGE_TEXT;
 	buf_free(&q->text);
+	buf_free(&q->redacted);
 	json_decref(q->ast);
 	sql_lake_clear(q);
 	plan_query_free(q->bound);

@@ -5,7 +5,7 @@
 #include "engine/scheduler/admit/gate.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/cluster/nodes/cluster.h"
-#include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/redact.h"
 #include "engine/common/rpc.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/session_priv.h"
@@ -150,13 +150,13 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 	autofree int64_t *be = xcalloc(q->dag->n_nodes + 1, sizeof(*be));
 	autofree int64_t *cn = xcalloc(q->dag->n_nodes + 1, sizeof(*cn));
 	const char *into = q->watch.into;
-	sql = sql_without_secrets(sql);
-	autofree char *text = xasprintf("%s%s%s%.*s", into ? "INSERT INTO " : "", into ? into : "",
-	                                into ? " " : "", sql.len < 256 ? (int)sql.len : 256, sql.p);
+	_cleanup_buf_ struct buf text = BUF_INIT(256);
+	if (into)
+		(void)buf_addf(&text, "INSERT INTO %s ", into);
 	struct admit_request rq = { .query_id = q->cx->query_id,
 		                    .user = q->cx->user,
 		                    .group = q->group.name,
-		                    .sql = text,
+		                    .sql = sql_redact(sql, &text).p,
 		                    .be = be,
 		                    .n_be = backends(q, be),
 		                    .slots_cn = q->on_backends ? 0 : q->dag->slots_cn,

@@ -33,7 +33,8 @@ struct sql_query {
 		char *told;
 		VEC(struct coord_version) versions; /* that the choice depends on */
 	} views;
-	bool on_backends; /* backends read the files of others, since there is no compute node */
+	struct buf redacted; /* the text of watch.sql */
+	bool on_backends;    /* backends read the files of others, since there is no compute node */
 	struct coord_node *nodes;
 	size_t n_nodes;
 	struct coord_dag *dag;

@@ -1,5 +1,5 @@
 /* What others see of a query on its way, and which profiles are kept. */
-#include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/redact.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/parser/dialect/words.h"
 #include "lib/data/json.h"
@@ -7,11 +7,13 @@
 void sql_query_watch(struct sql_query *q, struct str sql, const char *into)
 {
 	const struct sql_query_context *cx = q->cx;
+	buf_free(&q->redacted);
+	q->redacted.max = PROFILE_SQL_MAX;
 	q->watch = (struct profile_run){ .query_id = cx->query_id,
 		                         .user = cx->user,
 		                         .db = cx->db,
 		                         .into = into,
-		                         .sql = sql_without_secrets(sql) };
+		                         .sql = sql_redact(sql, &q->redacted) };
 	profile_begin(cx->server->profiles, &q->watch);
 }
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/redact.h"
 #include "engine/catalog/state/login.h"
 #include "engine/sql/session/session_priv.h"
 #include "lib/base/clock.h"
@@ -201,33 +201,21 @@ static bool on_cancelled(struct sql_sink *sink)
 	return c->to->cancelled && c->to->cancelled(c->to);
 }
 
-/* What could not be read may have a password in it all the same. */
-static struct str unread(struct str sql)
-{
-	static const char *const words[] = { "password", "identified" };
-	struct str s = sql_without_secrets(sql);
-	for (size_t i = 0; i < s.len; i++)
-		for (size_t k = 0; k < ARRAY_LEN(words); k++)
-			if (s.len - i >= strlen(words[k]) &&
-			    strncasecmp(s.p + i, words[k], strlen(words[k])) == 0)
-				return (struct str){ s.p, i };
-	return s;
-}
-
 int sql_audit_run(struct sql_session *s, struct str sql, struct sql_sink *sink, sql_run_fn run,
                   struct err *err)
 {
 	struct counter c = { { on_columns, on_row, on_done, on_ok, on_cancelled }, sink, 0, false };
 	int64_t from = clock_mono_ms();
-	s->said = (struct str){ NULL, 0 };
-	s->query_id[0] = '\0';
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_AUDIT_TEXT);
+	char before[sizeof(s->query_id)];
+	memcpy(before, s->query_id, sizeof(before));
 	s->last = (struct sql_spent){ 0 };
 	int rc = run(s, sql, &c.sink, err);
 	const struct entry e = { .user = s->user,
 		                 .peer = s->peer,
 		                 .db = s->db,
-		                 .query_id = s->query_id,
-		                 .sql = s->said.p ? s->said : unread(sql),
+		                 .query_id = strcmp(before, s->query_id) != 0 ? s->query_id : "",
+		                 .sql = sql_redact(sql, &text),
 		                 .took_ms = clock_mono_ms() - from,
 		                 .spent = s->last,
 		                 .rows = c.rows,

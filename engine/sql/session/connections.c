@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "engine/parser/dialect/redact.h"
 #include "engine/sql/session/session_priv.h"
 #include "lib/base/clock.h"
 #include "lib/base/vec.h"
@@ -88,17 +89,14 @@ void sql_connections_del(struct sql_connections *c, uint32_t id, const struct sq
 
 void sql_connections_doing(struct sql_connections *c, uint32_t id, struct str sql, const char *db)
 {
+	_cleanup_buf_ struct buf info = BUF_INIT(SQL_INFO_MAX - 1);
+	(void)sql_redact(sql, &info);
 	pthread_mutex_lock(&c->lock);
 	struct entry *e = find(c, id);
 	if (e) {
 		e->shown.running = sql.p != NULL;
 		e->shown.since_ms = clock_mono_ms();
-		size_t n = sql.p ? sql.len : 0;
-		if (n >= sizeof(e->shown.info))
-			n = sizeof(e->shown.info) - 1;
-		if (n)
-			memcpy(e->shown.info, sql.p, n);
-		e->shown.info[n] = '\0';
+		memcpy(e->shown.info, buf_cstr(&info), info.len + 1);
 		(void)snprintf(e->shown.db, sizeof(e->shown.db), "%s", db);
 	}
 	pthread_mutex_unlock(&c->lock);

@@ -24,9 +24,7 @@ struct sql_session {
 	char label[48]; /* of a task's step; else "" */
 	char told_db[META_NAME_MAX];
 	char query_id[33]; /* of the last query */
-	struct str
-		said; /* what others may read of the running statement; p NULL: it was not understood */
-	json_t *roles; /* active ones, once SET ROLE said so; NULL: as after the login */
+	json_t *roles;     /* active ones, once SET ROLE said so; NULL: as after the login */
 	char scope[META_NAME_MAX + 96]; /* see query.h */
 	/* The table that the running UPDATE or DELETE may read without the right to. */
 	const char *changes_db, *changes_table;

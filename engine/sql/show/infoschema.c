@@ -1,6 +1,7 @@
 #include "engine/sql/session/infoschema.h"
 
 #include "engine/catalog/meta/txn.h"
+#include "engine/parser/dialect/redact.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
@@ -78,7 +79,8 @@ static void fill_views(struct sql_session *s, struct sql_rows *rows)
 		sql_rows_add(rows, "def");
 		sql_rows_add(rows, t->db);
 		sql_rows_add(rows, t->name);
-		sql_rows_add(rows, t->view->query);
+		_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+		sql_rows_add(rows, sql_redact(str_of(t->view->query), &query).p);
 		sql_rows_add(rows, "NONE");
 		sql_rows_add(rows, "NO");
 		sql_rows_add(rows, "");

@@ -1,5 +1,6 @@
 /* What external catalogs have, as far as the user may see it. */
 #include "engine/sql/query/lake.h"
+#include "engine/parser/dialect/redact.h"
 #include "engine/sql/session/may.h"
 #include "lib/data/json.h"
 
@@ -227,13 +228,6 @@ int sql_show_catalogs(struct sql_session *s, const struct sql_show *q, struct sq
 	return 0;
 }
 
-static bool is_secret(struct str name)
-{
-	return strcasestr(name.p, "secret") || strcasestr(name.p, "password") ||
-	       str_ends(name, "key") || str_ends(name, "token") || str_ends(name, "credential") ||
-	       str_ends(name, "external_id");
-}
-
 int sql_show_create_catalog(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                             struct err *err)
 {
@@ -253,7 +247,9 @@ int sql_show_create_catalog(struct sql_session *s, const struct sql_show *q, str
 		(void)buf_adds(&b, before);
 		sql_add_quoted(&b, key);
 		(void)buf_adds(&b, " = ");
-		sql_add_quoted(&b, is_secret(str_of(key)) ? "******" : data_str(value).p);
+		sql_add_quoted(&b, sql_is_secret_property(str_of(key), data_str(value))
+		                           ? SQL_REDACTED
+		                           : data_str(value).p);
 		before = ",\n";
 	}
 	sql_rows_init(rows, "Catalog,Create Catalog");

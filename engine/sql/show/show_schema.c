@@ -1,4 +1,5 @@
 #include "engine/cluster/nodes/cluster.h"
+#include "engine/parser/dialect/redact.h"
 #include "engine/sql/ddl/indexes.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/parser/grammar/partition.h"
@@ -292,8 +293,9 @@ static void add_view_ddl(struct buf *b, const struct meta_table *t)
 		(void)buf_adds(b, "\nCOMMENT ");
 		sql_add_quoted(b, t->comment);
 	}
-	(void)buf_addf(b, "%s\nAS %s;", t->view->invoker ? "\nSECURITY INVOKER" : "",
-	               t->view->query);
+	(void)buf_addf(b, "%s\nAS ", t->view->invoker ? "\nSECURITY INVOKER" : "");
+	(void)sql_redact(str_of(t->view->query), b);
+	(void)buf_addc(b, ';');
 }
 
 static int show_ddl(struct sql_session *s, const struct sql_show *q, bool only_view,

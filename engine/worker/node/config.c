@@ -20,30 +20,6 @@ enum {
 	DRAIN_ACCEPT_MS = 2000
 };
 
-static const char *const known[] = { "be_port",
-	                             "thrift_port",
-	                             "be_http_port",
-	                             "webserver_port",
-	                             "heartbeat_service_port",
-	                             "heartbeat_port",
-	                             "brpc_port",
-	                             "storage_root_path",
-	                             "mem_limit",
-	                             "priority_networks",
-	                             "datacache_disk_path",
-	                             "datacache_disk_size",
-	                             "roost_bucket_path",
-	                             "streaming_load_max_mb",
-	                             "roost_slots",
-	                             "roost_spot",
-	                             "roost_bind_address",
-	                             "roost_token_file",
-	                             "roost_drain_timeout_s",
-	                             "roost_drain_accept_ms",
-	                             "self_host",
-	                             "sys_log_dir",
-	                             NULL };
-
 /* A port under the name of BE's configuration or CN's; the first that is set counts. */
 static int port(const struct conf *c, const char *key, const char *other, int fallback, int *ret,
                 struct err *err)
@@ -208,7 +184,7 @@ int node_config_load(const char *path, enum node_role role, struct node_config *
 		node_config_free(&to);
 		return rc;
 	}
-	conf_log_unknown(c, known);
+	conf_log_unknown(c);
 	*ret = to;
 	return 0;
 }

@@ -54,6 +54,7 @@ struct node {
 	struct store_cache *cache;
 	struct node_executors *executors;
 	char *exec_dirs[5];
+	const char *exec_reads[3], *exec_writes[3]; /* executors that start later read these */
 	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *backup_pool, *stats_pool;
 	struct node_tasks *tasks;
 	struct node_columns *columns;

@@ -160,9 +160,11 @@ static int start_executor(struct node *n, struct err *err)
 	n->exec_dirs[1] = xstrdup(n->config.cache_path);
 	n->exec_dirs[2] = xasprintf("%s/work", spill);
 	n->exec_dirs[3] = xasprintf("%s/duckdb", spill);
-	const char *const reads[] = { n->exec_dirs[0], n->exec_dirs[1], NULL };
+	n->exec_reads[0] = n->exec_dirs[0];
+	n->exec_reads[1] = n->exec_dirs[1];
 	n->exec_dirs[4] = xstrdup(store_cache_making(n->cache));
-	const char *const writes[] = { n->exec_dirs[2], n->exec_dirs[4], NULL };
+	n->exec_writes[0] = n->exec_dirs[2];
+	n->exec_writes[1] = n->exec_dirs[4];
 	const struct exec_config config = {
 		.mode = EXEC_TASKS,
 		.program = n->config.duck,
@@ -170,8 +172,8 @@ static int start_executor(struct node *n, struct err *err)
 		.rss_limit = n->config.mem_limit,
 		.concurrency = 2 * n->config.slots + 2,
 		.temp_dir = n->exec_dirs[3],
-		.read_dirs = reads,
-		.write_dirs = writes,
+		.read_dirs = n->exec_reads,
+		.write_dirs = n->exec_writes,
 	};
 	return node_executors_open(&config, n->cores, &n->executors, err);
 }

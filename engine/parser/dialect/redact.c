@@ -1,0 +1,189 @@
+#include "engine/parser/dialect/redact.h"
+
+#include "engine/parser/dialect/lex.h"
+#include "lib/base/mem.h"
+
+enum expect {
+	NOTHING,
+	VALUE,       /* after the name of a secret */
+	ACCOUNT,     /* between PASSWORD FOR and = */
+	ANY_LITERAL, /* after IDENTIFIED */
+};
+
+struct scan {
+	struct sql_token previous;
+	enum expect expect;
+};
+
+static const char *const parts[] = { "secret",  "password", "passwd",
+	                             "oauth2.", "jaas",     "authorization" };
+static const char *const endings[] = { "key",         "key_id",      "key-id",
+	                               "key.pem",     "token",       "credential",
+	                               "credentials", "external_id", "user.info" };
+
+/* Case-insensitive; s.len if absent. */
+static size_t find(struct str s, const char *word)
+{
+	size_t n = strlen(word);
+	for (size_t i = 0; i + n <= s.len; i++)
+		if ((s.p[i] | ' ') == *word && strncasecmp(s.p + i, word, n) == 0)
+			return i;
+	return s.len;
+}
+
+static size_t find_any(struct str s, const char *const *words, size_t n)
+{
+	size_t first = s.len;
+	for (size_t i = 0; i < n; i++) {
+		size_t at = find(s, words[i]);
+		first = at < first ? at : first;
+	}
+	return first;
+}
+
+static bool is_secret_name(struct str name)
+{
+	name = str_trim(name);
+	for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
+		size_t n = strlen(endings[i]);
+		if (name.len >= n && strncasecmp(name.p + name.len - n, endings[i], n) == 0)
+			return true;
+	}
+	return find_any(name, parts, ARRAY_LEN(parts)) < name.len;
+}
+
+static bool is_url_with_secret(struct str s)
+{
+	static const char *const parameters[] = { "password=", "token=", "signature=", "secret=" };
+	size_t scheme = find(s, "://");
+	bool colon = false;
+	for (size_t i = scheme + 3; i < s.len && s.p[i] != '/' && s.p[i] != ' '; i++) {
+		if (colon && s.p[i] == '@')
+			return true;
+		colon |= s.p[i] == ':';
+	}
+	return scheme < s.len && find_any(s, parameters, ARRAY_LEN(parameters)) < s.len;
+}
+
+bool sql_is_secret_property(struct str name, struct str value)
+{
+	return is_secret_name(name) || is_url_with_secret(value);
+}
+
+static bool names_secret(const struct sql_token *t, const struct sql_token *previous)
+{
+	if (t->kind == SQL_TOK_WORD || t->kind == SQL_TOK_USERVAR || t->kind == SQL_TOK_QUOTED)
+		return find(t->text, "password") < t->text.len ||
+		       find(t->text, "secret_") < t->text.len;
+	if (t->kind != SQL_TOK_STRING)
+		return false;
+	/* After a keyword or a dot it is an operand, such as a quoted column in the Trino dialect. */
+	bool operand = previous->kind == SQL_TOK_WORD || str_eqs(previous->text, ".");
+	return (!operand || memchr(t->text.p, '.', t->text.len)) &&
+	       is_secret_name((struct str){ t->text.p + 1, t->text.len - 2 });
+}
+
+/* Advances by one token; true if that is a secret. */
+static bool advance(struct scan *s, const struct sql_token *t)
+{
+	bool literal = t->kind == SQL_TOK_STRING || t->kind == SQL_TOK_NUMBER;
+	bool assigns = t->kind == SQL_TOK_OP && strchr("=:(", *t->text.p);
+	bool unquoted = s->expect == ANY_LITERAL && str_caseeqs(s->previous.text, "by") &&
+	                !str_caseeqs(t->text, "password");
+	bool plugin = str_caseeqs(s->previous.text, "with");
+	bool secret = unquoted ||
+	              (literal && !plugin && (s->expect == VALUE || s->expect == ANY_LITERAL));
+	if (secret || str_eqs(t->text, ";") || str_caseeqs(t->text, "from"))
+		s->expect = NOTHING;
+	else if (str_caseeqs(t->text, "identified"))
+		s->expect = ANY_LITERAL;
+	else if (s->expect == VALUE && str_caseeqs(t->text, "for"))
+		s->expect = ACCOUNT;
+	else if (s->expect == ACCOUNT)
+		s->expect = assigns ? VALUE : ACCOUNT;
+	else if (s->expect == ANY_LITERAL)
+		s->expect = t->kind == SQL_TOK_OP ? NOTHING : ANY_LITERAL;
+	else if (!assigns)
+		s->expect = names_secret(t, &s->previous) ? VALUE : NOTHING;
+	s->previous = *t;
+	return secret;
+}
+
+/* For SQL inside a string (PREPARE) or a comment. */
+static bool embeds_secret(struct str text)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	struct scan s = { .previous.text = STR_LIT("") };
+	sql_lex_init(&lx, text);
+	while (sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END)
+		if (advance(&s, &t) && t.kind == SQL_TOK_STRING)
+			return true;
+	return false;
+}
+
+static bool has_quote(struct str s)
+{
+	return s.len && (memchr(s.p, '\'', s.len) || memchr(s.p, '"', s.len));
+}
+
+static bool string_has_secret(const struct sql_token *t)
+{
+	_cleanup_buf_ struct buf value = BUF_INIT(SQL_TEXT_MAX);
+	struct str inside = { t->text.p + 1, t->text.len - 2 };
+	bool json = str_starts(inside, "{") || str_starts(inside, "[");
+	return is_url_with_secret(inside) ||
+	       (!json && has_quote(inside) && sql_token_bytes(t, &value) == 0 &&
+	        embeds_secret(buf_str(&value)));
+}
+
+static bool comment_has_secret(struct str gap)
+{
+	for (struct str line; has_quote(gap) && str_split(&gap, '\n', &line);) {
+		while (line.len && strchr(" \t-#/*+!", *line.p))
+			line = (struct str){ line.p + 1, line.len - 1 };
+		if (has_quote(line) && embeds_secret(line))
+			return true;
+	}
+	return false;
+}
+
+static void add(struct buf *out, struct str s)
+{
+	size_t room = out->max - out->len;
+	(void)buf_add(out, s.p, s.len < room ? s.len : room);
+}
+
+/* With unbalanced quotes, any part of the text may be a literal. */
+static void add_untokenized(struct buf *out, struct str sql)
+{
+	static const char *const others[] = { "identified", "://" };
+	struct str safe = sql;
+	safe.len = find_any(safe, parts, ARRAY_LEN(parts));
+	safe.len = find_any(safe, endings, ARRAY_LEN(endings));
+	safe.len = find_any(safe, others, ARRAY_LEN(others));
+	add(out, safe);
+	add(out, str_of(safe.len < sql.len ? SQL_REDACTED : ""));
+}
+
+struct str sql_redact(struct str sql, struct buf *out)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	struct scan s = { .previous.text = STR_LIT("") };
+	size_t start = out->len;
+	sql_lex_init(&lx, sql);
+	for (size_t at = 0; at < sql.len && out->len < out->max; at = lx.at) {
+		if (sql_lex_next(&lx, &t, NULL) < 0) {
+			out->len = start;
+			add_untokenized(out, sql);
+			break;
+		}
+		struct str gap = { sql.p + at, t.at - at };
+		add(out, comment_has_secret(gap) ? STR_LIT(" /* " SQL_REDACTED " */ ") : gap);
+		bool secret =
+			advance(&s, &t) || (t.kind == SQL_TOK_STRING && string_has_secret(&t));
+		add(out, secret ? STR_LIT("'" SQL_REDACTED "'") : t.text);
+	}
+	return buf_str(out);
+}

@@ -1,0 +1,17 @@
+/* Masks passwords and keys in a statement. Every output of statement text goes through here.
+ *
+ * It works on tokens, so it also covers statements that the grammar rejects. Only secret literals are replaced.
+ * Text that cannot be tokenized is masked from the first word that could introduce a secret. Thread: safe. */
+#ifndef ROOST_ENGINE_DIALECT_REDACT_H
+#define ROOST_ENGINE_DIALECT_REDACT_H
+
+#include "lib/base/buf.h"
+
+#define SQL_REDACTED "******"
+
+/* Appends the redacted statement, truncated to out's maximum, and returns all of out. */
+struct str sql_redact(struct str sql, struct buf *out);
+/* Whether the value of this property must not be shown. */
+bool sql_is_secret_property(struct str name, struct str value);
+
+#endif

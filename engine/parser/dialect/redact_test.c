@@ -1,0 +1,65 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "engine/parser/dialect/redact.h"
+#include "lib/base/mem.h"
+
+static void secrets_are_masked(void **state)
+{
+	(void)state;
+	/* The statement, and a part that must remain. */
+	static const char *const cases[][2] = {
+		{ "CREATE USER a IDENTIFIED BY 'plum' DEFAULT ROLE 'r'", "ROLE 'r'" },
+		{ "ALTER USER a IDENTIFIED WITH 'native' AS \"plum\"", "'native'" },
+		{ "CREATE USER a IDENTIFIED BY PASSWORD '*plum'", "USER a" },
+		{ "CREATE USER a IDENTIFIED BY plum", "USER a" },
+		{ "CREATE USER a IDENTIFIED BY 'plum", "USER a" },
+		{ "SET PASSWORD FOR 'a'@'%' = PASSWORD('plum')", "'a'@'%'" },
+		{ "set password='plum'", "set password" },
+		{ "SELECT * FROM FILES('AWS.S3.Secret_Key' /**/ = 'it''s (plum') JOIN pay",
+		  "JOIN pay" },
+		{ "x ('a.token'='plum', \"b.credential\"=\"plum\", 'type'='rest')", "'rest'" },
+		{ "x ('a' = 'b' 'azure.shared_key' 'plum')", "'b'" },
+		{ "x ('a' = 'b, 'aws.s3.secret_key' = 'plum')", "x (" },
+		{ "x (aws.s3.secret_key = 'plum')", "x (" },
+		{ "x ('uri' = 'https://me:plum@host/')", "'uri'" },
+		{ "x ('uri' = 'jdbc:mysql://host?password=plum')", "'uri'" },
+		{ "x (\n-- 'aws.s3.secret_key' = 'plum',\n'a' = 'b')", "'a' = 'b'" },
+		{ "PREPARE p FROM 'SELECT * FROM FILES(''secret_key'' = ''plum'')'", "PREPARE p" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_buf_ struct buf out = BUF_INIT(1024);
+		const char *got = sql_redact(str_of(cases[i][0]), &out).p;
+		if (strstr(got, "plum") || !strstr(got, cases[i][1]))
+			fail_msg("%s", got);
+	}
+}
+
+static void other_text_is_unchanged(void **state)
+{
+	(void)state;
+	static const char *const cases[] = {
+		"",
+		"SELECT max(pay) FROM t WHERE job IN ('Secretary', 'Clerk') -- it's fine",
+		"SELECT password, identified FROM secret WHERE o_orderkey = '7'",
+		"SELECT 1 FROM t WHERE \"order_key\" = 'x' AND t.\"key\" = 3",
+		"INSERT INTO t VALUES ('token', 'http://host:80/a@b', '{\"key\": \"v\"}')",
+		"SELECT 'unterminated",
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_buf_ struct buf out = BUF_INIT(1024), cut = BUF_INIT(9);
+		assert_string_equal(sql_redact(str_of(cases[i]), &out).p, cases[i]);
+		assert_int_equal(sql_redact(str_of(cases[i]), &cut).len, i ? 9 : 0);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = { cmocka_unit_test(secrets_are_masked),
+		                            cmocka_unit_test(other_text_is_unchanged) };
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

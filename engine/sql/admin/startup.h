@@ -1,0 +1,11 @@
+/* What an FE writes to the catalog when it starts as leader, before it accepts clients, or becomes leader. Thread: any. */
+#ifndef ROOST_ENGINE_SQL_STARTUP_H
+#define ROOST_ENGINE_SQL_STARTUP_H
+
+#include "engine/catalog/state/meta.h"
+#include "engine/common/conf/fe.h"
+
+/* Sets the global variables of fe.conf. If root has no password, it gets $ROOST_INITIAL_ROOT_PASSWORD. */
+int sql_startup_apply(struct meta *m, const struct conf_fe *conf, struct err *err);
+
+#endif
