@@ -195,7 +195,7 @@ room-%:
 	@[ -d $(room) ] || { echo "no such room: $(room)" >&2; exit 2; }
 	@mkdir -p $(O)
 	@$(if $(room_tests),flock $(O)/room.lock $(MAKE) --no-print-directory SAN=address$(comma)undefined $(room_tests) >/dev/null,echo \
-		"$(room) has no units of its own; $(room)/README.md says what tests it")
+		"$(room) has no units of its own; $(or $(wildcard $(room)/README.md),$(dir $(room))README.md) says what tests it")
 	@for t in $(room_tests); do timeout 300 $$t || exit 1; done
 
 # No "+" before what leaves programs running: they would hold the jobserver's pipe, and make would wait for them for ever.
