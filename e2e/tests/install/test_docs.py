@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-FILES = subprocess.run(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, check=True, capture_output=True, text=True).stdout.splitlines()
+FILES = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, text=True).splitlines()
 PAGES = {name: (ROOT / name).read_text() for name in FILES if name.endswith(".md")}
 PATHS = {f"/{path}" for name in FILES for path in (name, *pathlib.PurePath(name).parents)}
 SOURCE = re.compile(r"(?:engine|lib|operator|scaler|e2e|charts|crds|manifests|docs)/.+|[\w*{].*\.(?:c|h|py)")
@@ -48,7 +48,8 @@ def exists(path):
 
 def test_source_paths_exist():
     words = {(name, word.rstrip(".,/")) for name, text in PAGES.items() for word in re.findall(r"[\w.*/{},-]+", text)}
-    missing = sorted(f"{name}: {word}" for name, word in words if SOURCE.fullmatch(word) and not word.startswith("foo") and not exists(word))
+    missing = sorted(f"{name}: {word}" for name, word in words
+                     if SOURCE.fullmatch(word) and not word.startswith("foo") and not exists(word))
     assert not missing, "\n".join(missing)
 
 
@@ -80,7 +81,8 @@ def test_yaml_examples_match_the_crds(schemas):
     examples = [(name, document) for name, text in PAGES.items() for block in re.findall(r"```yaml\n(.*?)```", text, re.S)
                 for document in yaml.safe_load_all(block) if document.get("apiVersion", "starrocks.com/v1") == "starrocks.com/v1"]
     assert examples
-    found = [f"{name}: {problem}" for name, example in examples for problem in violations(example, schemas[example.get("kind", "StarRocksCluster")])]
+    found = [f"{name}: {problem}" for name, example in examples
+             for problem in violations(example, schemas[example.get("kind", "StarRocksCluster")])]
     assert not found, "\n".join(found)
 
 
