@@ -27,6 +27,7 @@
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/plancache/kept.h"
+#include "engine/sql/query/expression.h"
 #include "engine/sql/query/load_update.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/plancache/plans.h"
@@ -328,11 +329,10 @@ static void take_mysql(void *arg, int fd, const char *peer, void (*gone)(void *g
 	wire_adopt(fe->wire, fd, peer, gone, gone_arg);
 }
 
-static int read_expression(void *arg, const char *db, json_t *columns, const char *sql,
-                           json_t **ret, struct err *err)
+static int plan_load(void *arg, const json_t *request, json_t *answer, struct err *err)
 {
 	struct fe *fe = arg;
-	return sql_load_expression(&fe->sql, db, columns, sql, ret, err);
+	return sql_load_plan(&fe->sql, request, answer, err);
 }
 
 static int update_rows(void *arg, const json_t *message, int64_t *ret_version, struct err *err)
@@ -378,7 +378,7 @@ static int start_front(struct fe *fe, struct err *err)
 		                      .s3_path = fe->conf.s3_path,
 		                      .cache = fe->sql.cache,
 		                      .stats = get_stats,
-		                      .expression = read_expression,
+		                      .plan_load = plan_load,
 		                      .update = update_rows,
 		                      .sql = run_http_sql,
 		                      .event = take_event,

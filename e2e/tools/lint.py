@@ -85,7 +85,7 @@ PREFIXES = {
     "lib/kube": "kube_",
     "lib/mysql": "mysqlc_",
     "engine/common/exchange": "xchg_",
-    "engine/common/formats": "avro_ bytes_ datum_ field_ orc_ parquet_ thrift_",
+    "engine/common/formats": "avro_ bytes_ csv_ datum_ field_ literal_ orc_ parquet_ records_ thrift_",
     "engine/executor": "duck_",
     "engine/worker/load": "node_",
     "engine/worker/server": "node_",

@@ -92,7 +92,6 @@ def test_what_is_not_read_is_told(engine):
     for line, words in zip(lines, ["1.234,5 (row 2)", "(row 3)", "column k: a value", "column v: the text is", "line 6: "], strict=True):
         assert words in line
     assert engine.stream_load("d", "t", '{"k": 1, "V": "a"}', format="json")["NullColumns"] == ["v"]
-    assert "end in different ways" in engine.stream_load("d", "t", "1\ta\r\n2\tb\n3\tc\r\n")["Message"]
 
 
 def test_fields_are_converted_as_in_a_query(engine):

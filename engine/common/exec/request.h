@@ -16,7 +16,7 @@
  *       rowsets:[{bucket,path,rows,bytes,crc:"8 hex"}…]   output "tablets": one a bucket that has rows
  *       objects:[{path,rows,bytes}…]                      output "objects"
  *       load:{total,loaded,filtered,unselected,first_error, errors:[text…]?, unread:[{Column,Count,FirstValue,FirstRow}…]?,
- *             empty:[column that is NULL in all rows of JSON…]?}}   with an input "file"
+ *             truncated (like unread), empty:[column that is NULL in all rows of JSON…]?}}   with an input "file"
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_…,"message"}, load?}
  *   INPUT is one of (columns: [{name,type}…], in the order and with the types that the fragment sees)
  *    {name, kind:"tablets", columns, files:[path…]}      rowsets: DuckDB files with a table t; none: no rows
@@ -31,11 +31,13 @@
  *    {name, kind:"exchange", columns, files:[{path, from?, to?}…]}   partitions [from, to); absent: all
  *    {name, kind:"file", format:"csv"|"json", path or [path…], columns:[{name,type,nullable?,default?,auto?}…], options}
  *      options, all optional: columns:[name…] the file's fields in order (absent: columns, in order; a field that is
- *       no column is skipped), column_separator ("\t"), row_delimiter ("\n" or "\r\n"), enclose, escape, skip_header
- *       (lines), null_marker ("\\N"), trim_space, strict (a value that does not convert filters the row; else it is
+ *       no column is skipped), column_separator ("\t"), row_delimiter ("\n"), enclose, escape, skip_header
+ *       (lines), trim_space, strict (a value that does not convert filters the row; else it is
  *       NULL), max_filter_ratio (0), where (a tree of SELECT <condition>), expressions ({column: a tree of SELECT <expression>
  *       over the fields}), jsonpaths:["$.a"…] beside columns,
- *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages)
+ *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages),
+ *       zone (a name or seconds east of UTC), keys:[column…] (rows stay in order), merge_condition, names:[text…] (of the files, for
+ *       messages), framed (the files hold Kafka messages: formats/records.h). A column with op:true is __op
  *  OUTPUT is one of
  *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?}
  *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file

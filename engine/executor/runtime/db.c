@@ -7,6 +7,7 @@
 #include "engine/executor/runtime/attach.h"
 #include "engine/executor/runtime/emit.h"
 #include "engine/executor/runtime/lake.h"
+#include "engine/executor/runtime/load.h"
 #include "engine/executor/runtime/ready.h"
 #include "engine/executor/runtime/scan.h"
 #include "engine/executor/runtime/stats.h"
@@ -168,7 +169,7 @@ static int register_functions(duckdb_connection con, struct err *err)
 	duckdb_state (*const others[])(duckdb_connection) = {
 		duck_calls_register,    duck_json_register,     duck_words_register,
 		duck_weighted_register, duck_sessions_register, duck_lake_register,
-		duck_orc_register
+		duck_orc_register,      duck_load_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
 		state = others[i](con);

@@ -15,7 +15,7 @@ void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t
                      const json_t *forms);
 /* After the inputs: a fragment that wants the first rows of a large one is told where they end. */
 int duck_top(struct duck_task *t, struct err *err);
-/* kind "file": reads it into a temporary table, counts and holds back the bad rows (t->load). */
+/* kind "file": see load.h. */
 int duck_input_file(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
                     struct err *err);
 

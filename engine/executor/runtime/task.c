@@ -6,6 +6,7 @@
 
 #include "engine/common/rpc.h"
 #include "engine/executor/runtime/input.h"
+#include "engine/executor/runtime/load.h"
 #include "engine/executor/runtime/meter.h"
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/ready.h"
@@ -165,6 +166,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		rc = duck_fragment(t, &err);
 	if (rc == 0)
 		rc = output(t, request, reply, &err);
+	rc = duck_load_finish(t, rc, &err);
 	duck_meter_end(d->meter, &used);
 	/* An interrupt may surface as another failure. */
 	if (limit > 0 && used.cpu_us > used.cpu_limit_us)
@@ -209,6 +211,7 @@ void duck_task_close(struct duck_task *t)
 		duck_attach_drop(&t->session, t->attached.v[i]);
 	vec_free(&t->attached);
 	duck_session_close(&t->session);
+	duck_load_close(t);
 	for (size_t i = 0; i < t->tokens.n; i++) {
 		duck_scan_drop(t->tokens.v[i]);
 		free(t->tokens.v[i]);

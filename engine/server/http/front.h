@@ -52,9 +52,8 @@ struct front_config {
 	const char *name;              /* of the cluster or FE, on the page */
 	const char *s3_json, *s3_path; /* meta/txn.h */
 	void (*stats)(void *arg, struct front_stats *ret); /* may be NULL */
-	/* SQL of a Stream Load's headers as a tree for executors: of "SELECT expression" over [{name, type}…]; NULL: there is none. */
-	int (*expression)(void *arg, const char *db, json_t *columns, const char *sql, json_t **ret,
-	                  struct err *err);
+	/* Compiles the SQL of load/begin into its answer; may be NULL. */
+	int (*plan_load)(void *arg, const json_t *request, json_t *answer, struct err *err);
 	/* load/commit of rows that are joined with their table first: engine/common/rpc.h's "update". Takes a while. NULL: none is. */
 	int (*update)(void *arg, const json_t *message, int64_t *ret_version, struct err *err);
 	/* Runs it for as long as it takes; out: lines of JSON. NULL: there is no such API. */

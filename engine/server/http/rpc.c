@@ -74,61 +74,6 @@ static bool resolve(void *arg, int64_t node, char *out, size_t size)
 	return true;
 }
 
-static json_t *columns_of(struct meta *m, const json_t *j)
-{
-	meta_rdlock(m);
-	const struct meta_table *t = meta_table(m, text(j, "db"), text(j, "table"));
-	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
-	meta_rdunlock(m);
-	json_t *columns = json_incref(json_object_get(definition, "columns"));
-	json_array_append_new(columns, json_pack("{s:s, s:s}", "name", "__op", "type", "TINYINT"));
-	return columns;
-}
-
-/* Those of the file are texts. */
-static json_t *fields_of(const json_t *names, const json_t *columns)
-{
-	json_t *fields = json_array();
-	DATA_EACH(one, json_array_size(names) ? names : columns)
-		json_array_append_new(
-			fields, json_pack("{s:O, s:s}", "name",
-		                          json_is_string(one) ? one : json_object_get(one, "name"),
-		                          "type", "VARCHAR"));
-	return fields;
-}
-
-/* What the headers say in SQL: for each column its tree, and that of the condition. */
-static int read_expressions(struct front *f, const json_t *j, json_t *answer, struct err *err)
-{
-	const json_t *list = json_object_get(j, "expressions");
-	const char *where = data_get_str(j, "where");
-	size_t i;
-	json_t *one, *trees = json_object(), *tree = NULL;
-	int rc = 0;
-	json_object_set_new(answer, "expressions", trees);
-	if (!json_array_size(list) && !where)
-		return 0;
-	_cleanup_json_ json_t *columns = columns_of(f->config.meta, j),
-			      *fields = fields_of(json_object_get(j, "columns"), columns);
-	if (!f->config.expression)
-		return err_set(err, SQL_ERR(1235), "Expressions in headers are not supported here");
-	json_array_foreach((json_t *)(uintptr_t)list, i, one)
-	{
-		rc = f->config.expression(f->config.arg, text(j, "db"), fields, text(one, "sql"),
-		                          &tree, err);
-		if (rc < 0)
-			return err_wrap(err, "columns: %.100s", text(one, "name"));
-		json_object_set_new(trees, text(one, "name"), tree);
-	}
-	if (where)
-		rc = f->config.expression(f->config.arg, text(j, "db"), columns, where, &tree, err);
-	if (rc < 0)
-		return err_wrap(err, "where");
-	if (where)
-		json_object_set_new(answer, "where", tree);
-	return 0;
-}
-
 /* An AUTO_INCREMENT column says from which number on its rows count; a row is a byte at least. */
 static int give_ids(struct front *f, struct meta_txn_begun *b, int64_t bytes, struct err *err)
 {
@@ -182,7 +127,7 @@ void front_load_begin(void *arg, struct http_req *r)
 		                       .s3_json = f->config.s3_json,
 		                       .s3_path = f->config.s3_path };
 	_cleanup_json_ json_t *answer = json_object();
-	if (read_expressions(f, j, answer, &err) < 0) {
+	if (f->config.plan_load && f->config.plan_load(f->config.arg, j, answer, &err) < 0) {
 		refuse_err(r, &err);
 		return;
 	}
@@ -205,11 +150,12 @@ void front_load_begin(void *arg, struct http_req *r)
 		                       "label_exists", "label", b.label, "existing", b.existing));
 	else
 		front_answer(r, 200,
-		             json_pack("{s:i, s:I, s:s, s:s, s:O, s:O, s:O, s:O*, s:b}", "v",
+		             json_pack("{s:i, s:I, s:s, s:s, s:O, s:O, s:O*, s:O*, s:O*, s:b}", "v",
 		                       RPC_VERSION, "txn", (json_int_t)b.txn, "label", b.label,
 		                       "query", b.query, "columns", b.columns, "output", b.output,
 		                       "expressions", json_object_get(answer, "expressions"),
-		                       "where", json_object_get(answer, "where"), "updates",
+		                       "where", json_object_get(answer, "where"), "zone",
+		                       json_object_get(answer, "zone"), "updates",
 		                       f->config.update != NULL));
 }
 

@@ -69,11 +69,10 @@ static json_t *select_of(const struct plan_query *q, json_t *of)
 	return ast_new_statement(ast_new_select(json_pack("[o]", e), NULL, NULL));
 }
 
-int sql_load_expression(struct sql_server *server, const char *db, json_t *columns,
-                        const char *text, json_t **ret, struct err *err)
+int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, const char *text,
+                          json_t **ret, struct err *err)
 {
-	const struct sql_query_context cx = { .server = server, .db = db, .user = "root" };
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .err = err };
 	_cleanup_json_ json_t *of = json_array();
 	autofree char *sql = xasprintf("SELECT %s\nFROM t", text);
 	int rc = bind_row(&q, columns, sql, false);

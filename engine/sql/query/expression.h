@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 
+#include "engine/sql/session/query.h"
 #include "engine/sql/session/session.h"
 
 /* Makes catalog/state/command.h's EXPRESSION of one that has only its text. columns: as create_table's. declared: what it is cast to, or NULL. */
@@ -11,5 +12,11 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
                            json_t *expression, struct err *err);
 /* All of them in create_table's payload. */
 int sql_expressions_compile(struct sql_session *s, json_t *definition, struct err *err);
+/* An expression over the fields or columns of a load, as the tree of "SELECT expression". */
+int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, const char *text,
+                          json_t **ret, struct err *err);
+/* load_plan.c: adds expressions, where and zone to the answer to load/begin (rpc.h). request.timezone defaults to the global one. */
+int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answer,
+                  struct err *err);
 
 #endif

@@ -131,19 +131,44 @@ static bool has(const json_t *names, const char *name)
 	return false;
 }
 
-/* The column of a key that is new. */
-static void add_default(struct buf *b, const char *text)
+/* The value of a column that the load omits, for a new key. As in StarRocks, NOT NULL without a default gives zero or empty. */
+static void add_default(struct buf *b, const json_t *column, int64_t first_id)
 {
-	if (!text) {
+	const char *text = data_get_str(column, "default"), *type = data_text(column, "type");
+	if (text && meta_is_auto(type, text))
+		(void)buf_addf(b, "ROW_NUMBER() OVER () + %lld", (long long)first_id - 1);
+	else if (text)
+		sql_add_quoted(b, text);
+	else if (str_ends(str_of(type), "[]") && !data_get_bool(column, "nullable", true))
+		(void)buf_adds(b, "[]");
+	else if (data_get_bool(column, "nullable", true) ||
+	         strchr(data_text(column, "declared"), '<'))
 		(void)buf_adds(b, "NULL");
-		return;
-	}
-	sql_add_quoted(b, text);
+	else if (strcmp(type, "DATE") == 0 || strcmp(type, "TIMESTAMP") == 0)
+		(void)buf_adds(b, "'1970-01-01'");
+	else
+		(void)buf_adds(b, strcmp(type, "VARCHAR") == 0 || strcmp(type, "BLOB") == 0 ? "''"
+		                                                                            : "0");
+}
+
+/* One AUTO_INCREMENT value for each row, since any of them may have a new key. */
+static int take_ids(struct meta *m, const struct meta_txn_begun *b, const struct sql_loaded *l,
+                    int64_t *ret, struct err *err)
+{
+	int64_t rows = 0;
+	DATA_EACH(piece, l->pieces)
+		rows += data_get_int(piece, "rows", 0);
+	DATA_EACH(c, b->columns)
+		if (meta_is_auto(data_text(c, "type"), data_text(c, "default")) &&
+		    !has(l->columns, data_text(c, "name")))
+			return meta_take_ids(m, b->table, rows, ret, err);
+	return 0;
 }
 
 /* columns: of meta_txn_again(), with their defaults as they are now. */
 static void write_query(const struct meta_table *t, const struct sql_loaded *l,
-                        const json_t *columns, const char *condition, struct buf *out)
+                        const json_t *columns, const char *condition, int64_t first_id,
+                        struct buf *out)
 {
 	const char *key = NULL;
 	(void)buf_adds(out, "SELECT ");
@@ -158,7 +183,7 @@ static void write_query(const struct meta_table *t, const struct sql_loaded *l,
 		(void)buf_adds(out, "CASE WHEN ");
 		add_name(out, "t.", key);
 		(void)buf_adds(out, " IS NULL THEN CAST(");
-		add_default(out, data_get_str(json_array_get(columns, i), "default"));
+		add_default(out, json_array_get(columns, i), first_id);
 		(void)buf_addf(out, " AS %s) ELSE ", c->declared);
 		add_name(out, "t.", c->name);
 		(void)buf_adds(out, " END");
@@ -177,9 +202,13 @@ static void write_query(const struct meta_table *t, const struct sql_loaded *l,
 	}
 	if (!condition)
 		return;
-	add_name(out, " WHERE t.", key);
+	add_name(out, " WHERE t.", condition);
 	add_name(out, " IS NULL OR s.", condition);
 	add_name(out, " >= t.", condition);
+	if (!l->op)
+		return;
+	add_name(out, " OR s.", condition);
+	(void)buf_adds(out, " IS NULL AND s.`__op` = 1");
 }
 
 static int write_all(struct sql_server *server, int64_t txn, const struct sql_loaded *l,
@@ -190,6 +219,9 @@ static int write_all(struct sql_server *server, int64_t txn, const struct sql_lo
 	const struct meta_txn_request rq = { .s3_json = server->s3_json,
 		                             .s3_path = server->s3_path };
 	int rc = meta_txn_again(server->meta, txn, &rq, &b, err);
+	int64_t first_id = 0;
+	if (rc == 0)
+		rc = take_ids(server->meta, &b, l, &first_id, err);
 	if (rc < 0)
 		return rc;
 	_cleanup_meta_rdunlock_ struct meta *locked = server->meta;
@@ -202,7 +234,7 @@ static int write_all(struct sql_server *server, int64_t txn, const struct sql_lo
 		               "merge_condition: %.100s is no column that is loaded", condition);
 	*ret_db = xstrdup(t->db);
 	*ret_table = xstrdup(t->name);
-	write_query(t, l, b.columns, condition, out);
+	write_query(t, l, b.columns, condition, first_id, out);
 	return out->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
 }
 

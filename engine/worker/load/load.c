@@ -35,7 +35,7 @@ void node_load_free(struct node_load *l)
 	json_decref(l->errors);
 	json_decref(l->unread);
 	json_decref(l->empty);
-	node_recode_free(l->recode);
+	json_decref(l->truncated);
 	(void)pthread_mutex_destroy(&l->fail_lock);
 	(void)pthread_mutex_destroy(&l->arrival.lock);
 	free(l);
@@ -123,7 +123,7 @@ static int open_body(struct node_load *l, struct err *err)
 	int rc = store_spill_scratch(l->node->spill, &l->ctx.id, &l->ctx.scratch, err);
 	if (rc < 0)
 		return rc;
-	if (!node_load_is_fed(l))
+	if (!l->spec.packed)
 		node_load_cut(l, &cut);
 	l->body =
 		node_slices_new(l->ctx.scratch, "body", &cut, node_load_slice_bytes(l), arrived, l);
@@ -240,7 +240,7 @@ static int load_piece(void *arg, struct http_req *req, void *state, const char *
 
 static int take(struct node_load *l, struct node_slice slice)
 {
-	if (!node_load_is_fed(l))
+	if (!l->spec.packed)
 		return node_load_take(l, slice);
 	int rc = node_load_feed(l, slice.path);
 	free(slice.path);

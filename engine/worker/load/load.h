@@ -8,7 +8,6 @@
 #define ROOST_ENGINE_NODE_LOAD_H
 
 #include "engine/worker/load/load_merged.h"
-#include "engine/worker/load/load_recode.h"
 #include "engine/worker/load/load_slices.h"
 #include "engine/worker/load/load_spec.h"
 #include "engine/worker/node/node_priv.h"
@@ -54,19 +53,19 @@ struct node_load {
 	bool open; /* begun, and neither committed nor aborted */
 	char label[NODE_LABEL_MAX + 1], existing[32];
 	json_t *columns, *output;
-	bool updates;   /* the front end knows such */
-	json_t *update; /* load/commit's; NULL: the rows are the table's as they are */
+	bool headers_later; /* they come with the first body: node_load_read_sql() applies them */
+	bool updates;       /* the front end knows such */
+	json_t *update;     /* load/commit's; NULL: the rows are the table's as they are */
 	/* load_write.c: what was given to it. */
 	struct node_batch batch;
 	struct node_slices *plain; /* of what is unpacked, or was too large */
 	struct data_unpacker *unpack;
-	struct node_recode *recode;
 	unsigned fed;
 	json_t *made; /* rowsets or objects until now */
 	/* Of the executor. */
 	int64_t total, loaded, filtered, unselected, written;
 	char *first_error;
-	json_t *errors, *unread, *empty; /* as the executor tells them; NULL: none */
+	json_t *errors, *unread, *truncated, *empty; /* as the executor tells them; NULL: none */
 	char error_file[RPC_ID_LEN + 1];
 };
 
@@ -84,10 +83,8 @@ bool node_load_credentials(struct node_load *l,
                            const struct http_req *req); /* false: it has none */
 /* Asks the front end, which checks user and password: NODE_LOAD_SUCCESS, _LABEL_EXISTS or _FAIL. */
 enum node_load_status node_load_begin(struct node_load *l);
-/* load_shape.c: what the headers make of columns and output; of a load that was begun before them, update alone. */
+/* load_shape.c: applies the headers to columns, output and expressions, once. */
 int node_load_shape(struct node_load *l);
-int node_load_shape_update(struct node_load *l);
-int node_load_negate(struct node_load *l);
 /* The rest of the transaction: write, commit or abort. */
 enum node_load_status node_load_run(struct node_load *l);
 /* Some of its rows: a slice, or the next bytes of a body that is packed or was not cut. */
@@ -99,8 +96,7 @@ int node_load_write(struct node_load *l, json_t **ret_message);
 enum node_load_status node_load_commit(struct node_load *l, const json_t *message);
 /* Of a load that was begun before its headers said all: the trees of what they say in SQL. */
 int node_load_read_sql(struct node_load *l);
-/* Whether its bytes are unpacked or recoded before rows can be seen in them; and where those end. */
-bool node_load_is_fed(const struct node_load *l);
+/* Where its rows end, once they are decompressed. */
 void node_load_cut(const struct node_load *l, struct node_cut *ret);
 void node_load_abort(struct node_load *l);
 void node_load_count(const struct node_load *l, enum node_load_status status); /* for metrics */

@@ -1,21 +1,16 @@
 #include "engine/worker/load/load_cut.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/data/json.h"
 
-enum { FIELD_START, PLAIN, QUOTED, ESCAPED, QUOTE_SEEN };
 enum { OUTSIDE, IN_TEXT, IN_TEXT_ESCAPED };
 
 void node_cut_init(struct node_cut *c, bool json, const json_t *options)
 {
-	const char *enclose = data_get_str(options, "enclose");
-	const char *escape = data_get_str(options, "escape");
-	const char *separator = data_get_str(options, "column_separator");
 	bool list = data_get_bool(options, "strip_outer_array", false);
 	*c = (struct node_cut){ .head = "", .tail = "" };
-	if (data_get_str(options, "json_root")) {
+	if (json && data_get_str(options, "json_root")) {
 		c->kind = NODE_CUT_NEVER;
 	} else if (json && list) {
 		c->kind = NODE_CUT_LIST;
@@ -25,56 +20,26 @@ void node_cut_init(struct node_cut *c, bool json, const json_t *options)
 	} else if (json) {
 		c->kind = NODE_CUT_OBJECTS;
 	} else {
-		c->kind = enclose && *enclose ? NODE_CUT_QUOTED : NODE_CUT_LINES;
-		c->enclose = enclose ? *enclose : '\0';
-		c->escape = escape && *escape ? *escape : c->enclose;
-		(void)snprintf(c->separator, sizeof(c->separator), "%s",
-		               separator ? separator : "\t");
-		c->separator_len = strlen(c->separator);
+		csv_dialect_init(&c->csv, options);
+		bool plain = c->csv.enclose == CSV_NONE && c->csv.escape == CSV_NONE &&
+		             c->csv.delimiter.len == 1;
+		c->kind = plain ? NODE_CUT_LINES : NODE_CUT_CSV;
 	}
 }
 
-/* A byte outside of quotes. */
-static void plain(struct node_cut *c, char byte)
+static ssize_t next_csv(struct node_cut *c, const char *p, size_t len)
 {
-	c->matched = byte == c->separator[c->matched] ? c->matched + 1 : byte == c->separator[0];
-	c->state = PLAIN;
-	if (c->matched == c->separator_len || byte == '\n') {
-		c->matched = 0;
-		c->state = FIELD_START;
-	}
-}
-
-static void quoted(struct node_cut *c, char byte)
-{
-	if (c->state == ESCAPED)
-		c->state = QUOTED;
-	else if (byte == c->escape && c->escape != c->enclose)
-		c->state = ESCAPED;
-	else if (byte == c->enclose)
-		c->state = QUOTE_SEEN;
-}
-
-static ssize_t next_quoted(struct node_cut *c, const char *p, size_t len)
-{
-	ssize_t end = -1;
-	for (size_t i = 0; i < len; i++) {
-		bool inside = c->state == QUOTED || c->state == ESCAPED;
-		if (inside)
-			quoted(c, p[i]);
-		else if (p[i] == c->enclose && (c->state == FIELD_START || c->state == QUOTE_SEEN))
-			c->state = QUOTED;
-		else if (p[i] != ' ' || c->state != FIELD_START || c->separator[0] == ' ')
-			plain(c, p[i]);
-		if (!inside && p[i] == '\n')
-			end = (ssize_t)i + 1;
-	}
-	return end;
+	size_t end = 0, n;
+	while ((n = csv_scan(&c->csv, &c->scan, (struct str){ p + end, len - end })))
+		end += n;
+	return end ? (ssize_t)end : -1;
 }
 
 /* A byte of JSON outside of texts; whether a row ends here. */
 static bool structure(struct node_cut *c, char byte)
 {
+	if (c->depth == 0 && (byte == '[' || byte == '{'))
+		c->in_array = byte == '[';
 	bool list = c->kind == NODE_CUT_LIST;
 	if (byte == '"')
 		c->state = IN_TEXT;
@@ -82,7 +47,7 @@ static bool structure(struct node_cut *c, char byte)
 		c->depth++;
 	else if (byte == '}' || byte == ']')
 		c->depth -= c->depth > 0;
-	return list ? byte == ',' && c->depth == 1 : byte == '}' && c->depth == 0;
+	return list ? byte == ',' && c->depth == 1 && c->in_array : byte == '}' && c->depth == 0;
 }
 
 static ssize_t next_json(struct node_cut *c, const char *p, size_t len)
@@ -104,10 +69,10 @@ ssize_t node_cut_next(struct node_cut *c, const char *p, size_t len)
 	const char *last;
 	switch (c->kind) {
 	case NODE_CUT_LINES:
-		last = memrchr(p, '\n', len);
+		last = memrchr(p, *c->csv.delimiter.text, len);
 		return last ? last + 1 - p : -1;
-	case NODE_CUT_QUOTED:
-		return next_quoted(c, p, len);
+	case NODE_CUT_CSV:
+		return next_csv(c, p, len);
 	case NODE_CUT_OBJECTS:
 	case NODE_CUT_LIST:
 		return next_json(c, p, len);

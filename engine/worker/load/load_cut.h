@@ -1,7 +1,6 @@
 /* Where a row of a Stream Load's body ends, so that a large body can be read in slices.
  *
- * Thread: one a body. Knows rows as DuckDB does: a quote counts at the start of a field, after spaces too. A file that ends its
- * lines otherwise than with \n, or whose rows lie below a json_root, is never cut. */
+ * Thread: one a body. CSV rows end where the executor's parser ends them. Rows below a json_root are never cut. */
 #ifndef ROOST_ENGINE_NODE_LOAD_CUT_H
 #define ROOST_ENGINE_NODE_LOAD_CUT_H
 
@@ -9,28 +8,28 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#include <jansson.h>
+#include "engine/common/formats/csv.h"
 
 enum node_cut_kind {
 	NODE_CUT_NEVER,
 	NODE_CUT_ANYWHERE, /* packed */
 	NODE_CUT_LINES,
-	NODE_CUT_QUOTED,
+	NODE_CUT_CSV,
 	NODE_CUT_OBJECTS,
 	NODE_CUT_LIST
 };
 
 struct node_cut { /* { .kind = NODE_CUT_ANYWHERE, .head = "", .tail = "" } for what is no text */
 	enum node_cut_kind kind;
-	char enclose, escape;
-	char separator[64];
-	size_t separator_len;
+	struct csv_dialect csv;
 	/* What a slice but the first begins with, a slice but the last ends with, and the bytes between two that are left out. */
 	const char *head, *tail;
 	size_t skip;
 	/* Of the bytes so far: */
 	int state;
-	size_t matched, depth;
+	size_t depth;
+	bool in_array; /* the outermost JSON value */
+	struct csv_scan scan;
 };
 
 /* options: as the executor's INPUT "file" has them; json: the format. */

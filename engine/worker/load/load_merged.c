@@ -190,16 +190,9 @@ static void run(void *arg)
 /* Loads that say the same, by the same user, are one. */
 static char *key_of(const struct node_load *l)
 {
-	const struct node_load_spec *s = &l->spec;
-	_cleanup_json_ json_t *all =
-		json_pack("{s:O, s:O, s:O, s:s, s:i, s:i, s:b, s:I}", "options", s->options,
-	                  "columns", s->columns, "expressions", s->expressions, "format", s->format,
-	                  "op", (int)s->op, "packed", s->packed ? (int)s->compression : -1,
-	                  "partial", s->partial, "ms", (json_int_t)s->merge_ms);
-	autofree char *text = data_json_text(all);
-	return xasprintf("%s\n%s\n%s\n%s\n%s\n%s\n%s\n%s", l->peer, l->db, l->table, l->user,
-	                 l->password, s->where ? s->where : "", s->condition ? s->condition : "",
-	                 text);
+	autofree char *headers = data_json_text(l->spec.headers);
+	return xasprintf("%s\n%s\n%s\n%s\n%s\n%s", l->peer, l->db, l->table, l->user, l->password,
+	                 headers);
 }
 
 static const char *header(void *arg, const char *name)

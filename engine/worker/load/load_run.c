@@ -32,6 +32,7 @@ static json_t *begin_message(const struct node_load *l)
 	                      (json_int_t)l->spec.timeout_ms, "worker", self);
 	if (json_array_size(l->spec.expressions))
 		(void)json_object_set(m, "expressions", l->spec.expressions);
+	(void)json_object_set(m, "timezone", json_object_get(l->spec.headers, "timezone"));
 	if (l->spec.where)
 		(void)json_object_set_new(m, "where", node_json_text(l->spec.where));
 	(void)json_object_set_new(m, "user", node_json_text(l->user));
@@ -50,6 +51,12 @@ static int take_expressions(struct node_load *l, const json_t *reply)
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "columns, where: the front end reads no expressions, or one "
 		                     "column is there twice");
+	if (json_object_get(reply, "zone"))
+		json_object_set(l->spec.options, "zone", json_object_get(reply, "zone"));
+	else if (json_object_get(l->spec.headers, "timezone"))
+		json_array_append_new(
+			l->spec.warnings,
+			json_string("timezone is ignored until the leader FE is upgraded"));
 	if (json_object_size(trees))
 		json_object_set(l->spec.options, "expressions", trees);
 	if (where)
@@ -81,19 +88,21 @@ static int begin_read(struct node_load *l, const json_t *reply)
 	l->columns = json_incref(json_object_get(reply, "columns"));
 	l->output = json_deep_copy(output);
 	l->updates = data_get_bool(reply, "updates", false);
-	return node_load_shape(l) < 0 || take_expressions(l, reply) < 0 ? -1 : node_load_negate(l);
+	if (l->headers_later)
+		return 0;
+	if (l->spec.negative) /* its expressions depend on the columns */
+		return node_load_read_sql(l);
+	return node_load_shape(l) < 0 ? -1 : take_expressions(l, reply);
 }
 
 int node_load_read_sql(struct node_load *l)
 {
+	if (node_load_shape(l) < 0)
+		return -1;
 	_cleanup_json_ json_t *message = begin_message(l);
 	_cleanup_json_ json_t *reply = NULL;
 	struct err err = ERR_INIT;
 	int status = 0;
-	if (node_load_shape_update(l) < 0)
-		return -1;
-	if (!json_array_size(l->spec.expressions) && !l->spec.where)
-		return 0;
 	(void)json_object_set_new(message, "txn", json_integer(l->txn));
 	if (node_fe_call(l->node, "/rpc/v1/load/begin", message,
 	                 deadline_min(l->ctx.by, deadline_in(COMMIT_CALL_MS)), &status, &reply,
@@ -210,6 +219,8 @@ enum node_load_status node_load_begin(struct node_load *l)
 {
 	int64_t since = clock_mono_ms();
 	int rc = begin(l);
+	if (rc < 0 && l->open)
+		node_load_abort(l);
 	l->begin_ms = lap(&since);
 	return rc < 0 ? NODE_LOAD_FAIL : (enum node_load_status)rc;
 }
@@ -285,12 +296,12 @@ json_t *node_load_report(const struct node_load *l, enum node_load_status status
 		{ "WriteDataTimeMs", l->write_ms },
 		{ "CommitAndPublishTimeMs", l->commit_ms },
 	};
-	json_t *unread = json_deep_copy(l->unread),
+	json_t *unread = json_deep_copy(l->unread), *truncated = json_deep_copy(l->truncated),
 	       *empty = json_array_size(l->empty) ? json_deep_copy(l->empty) : NULL;
 	(void)pthread_mutex_unlock(lock);
-	json_t *j =
-		json_pack("{s:o*, s:o*, s:s, s:s}", "NullColumns", empty, "UnreadValues", unread,
-	                  "Status", names[status], "Label", l->label[0] ? l->label : l->spec.label);
+	json_t *j = json_pack("{s:o*, s:o*, s:o*, s:s, s:s}", "TruncatedValues", truncated,
+	                      "NullColumns", empty, "UnreadValues", unread, "Status", names[status],
+	                      "Label", l->label[0] ? l->label : l->spec.label);
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
 		(void)json_object_set_new(j, numbers[i].key, json_integer(numbers[i].value));
 	autofree char *exists =
@@ -301,6 +312,8 @@ json_t *node_load_report(const struct node_load *l, enum node_load_status status
 	(void)json_object_set_new(j, "Message", node_json_text(message));
 	if (status == NODE_LOAD_LABEL_EXISTS)
 		(void)json_object_set_new(j, "ExistingJobStatus", node_json_text(l->existing));
+	if (json_array_size(l->spec.warnings))
+		(void)json_object_set_new(j, "Warnings", json_deep_copy(l->spec.warnings));
 	add_error_url(l, j);
 	return j;
 }

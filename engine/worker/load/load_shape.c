@@ -8,7 +8,10 @@
 /* Rows of a PRIMARY KEY table have one more column, which says what becomes of them. */
 static int add_op(struct node_load *l)
 {
-	if (l->spec.op == NODE_OP_NONE)
+	/* JSON rows carry __op without a header that names it. */
+	bool implicit = l->spec.op == NODE_OP_NONE && strcmp(l->spec.format, "json") == 0 &&
+	                data_get_bool(l->output, "merge.deletes", false);
+	if (l->spec.op == NODE_OP_NONE && !implicit)
 		return 0;
 	if (!data_get_bool(l->output, "merge.deletes", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
@@ -19,10 +22,13 @@ static int add_op(struct node_load *l)
 				json_array_append(l->spec.columns, json_object_get(column, "name"));
 		json_object_set(l->spec.options, "columns", l->spec.columns);
 	}
+	if (implicit)
+		json_array_append_new(l->spec.columns, json_string("__op"));
 	json_t *columns = json_copy(l->columns),
 	       *out = json_copy(json_object_get(l->output, "columns"));
-	json_t *op = json_pack("{s:s, s:s, s:b, s:s}", "name", "__op", "type", "TINYINT",
-	                       "nullable", 0, "default", l->spec.op == NODE_OP_DELETE ? "1" : "0");
+	json_t *op =
+		json_pack("{s:s, s:b, s:s, s:b, s:s}", "name", "__op", "op", 1, "type", "TINYINT",
+	                  "nullable", 0, "default", l->spec.op == NODE_OP_DELETE ? "1" : "0");
 	json_array_append(columns, op);
 	json_array_append_new(out, op);
 	json_decref(l->columns);
@@ -61,27 +67,37 @@ static json_t *loaded_of(const struct node_load *l, const json_t *columns)
 	return some;
 }
 
+static int set_condition(struct node_load *l)
+{
+	DATA_EACH(name, json_object_get(l->update, "columns")) {
+		if (!str_caseeqs(data_str(name), l->spec.condition))
+			continue;
+		json_object_set(l->update, "condition", name);
+		return json_object_set(l->spec.options, "merge_condition", name);
+	}
+	return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+	                     "merge_condition: %.100s is not among the loaded columns",
+	                     l->spec.condition);
+}
+
 /* Rows that the front end joins with the table's: they lie in no partition yet, and have the columns that are loaded. */
-int node_load_shape_update(struct node_load *l)
+static int shape_update(struct node_load *l)
 {
 	static const char what[] = "partial_update, merge_condition";
 	size_t i;
 	json_t *one;
-	if ((!l->spec.partial && !l->spec.condition) || l->update)
+	if (!l->spec.partial && !l->spec.condition)
 		return 0;
 	json_t *names = json_array();
 	l->update = json_pack("{s:o, s:b}", "columns", names, "op",
 	                      data_get_bool(l->output, "op", false));
-	if (l->spec.condition)
-		(void)json_object_set_new(l->update, "condition",
-		                          node_json_text(l->spec.condition));
 	if (!data_get_bool(l->output, "merge.deletes", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "%s: only tables with a PRIMARY KEY can have them", what);
 	if (!l->updates)
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "%s: the front end is too old for them", what);
-	if (l->spec.partial && !json_array_size(l->spec.columns))
+	if (l->spec.partial && !json_object_get(l->spec.headers, "columns"))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "partial_update: the header columns must name what is loaded");
 	json_array_foreach(data_get(l->output, "merge.keys"), i, one)
@@ -102,7 +118,7 @@ int node_load_shape_update(struct node_load *l)
 		if (strcmp(data_get_str(one, "name"), "__op") != 0)
 			json_array_append(names, json_object_get(one, "name"));
 	}
-	return 0;
+	return l->spec.condition ? set_condition(l) : 0;
 }
 
 /* Only the named partitions take rows. */
@@ -136,7 +152,7 @@ static int choose_partitions(struct node_load *l)
 }
 
 /* Sums with the other sign, as expressions of the headers. */
-int node_load_negate(struct node_load *l)
+static int negate(struct node_load *l)
 {
 	const json_t *how = data_get(l->output, "merge.how");
 	size_t i, k, n = 0;
@@ -165,14 +181,31 @@ int node_load_negate(struct node_load *l)
 			json_array_append_new(l->spec.expressions,
 			                      json_pack("{s:s, s:s}", "name", name, "sql", sql));
 	}
-	return n ? node_load_read_sql(l)
+	return n ? 0
 	         : node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 	                         "negative: the table has no column that is summed");
 }
 
+static void warn_unused(struct node_load *l)
+{
+	DATA_EACH(expression, l->spec.expressions) {
+		const char *name = data_text(expression, "name");
+		bool used = false;
+		DATA_EACH(column, l->columns)
+			used |= strcasecmp(data_text(column, "name"), name) == 0;
+		if (!used)
+			json_array_append_new(l->spec.warnings,
+			                      json_sprintf("columns: the expression for %s is "
+			                                   "ignored: the table has no such column",
+			                                   name));
+	}
+}
+
 int node_load_shape(struct node_load *l)
 {
-	if (add_op(l) < 0 || node_load_shape_update(l) < 0)
+	json_object_set(l->spec.options, "keys", data_get(l->output, "merge.keys"));
+	if (add_op(l) < 0 || shape_update(l) < 0 || negate(l) < 0)
 		return -1;
+	warn_unused(l);
 	return l->spec.partitions ? choose_partitions(l) : 0;
 }

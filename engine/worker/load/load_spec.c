@@ -5,77 +5,36 @@
 #include <string.h>
 #include <strings.h>
 
-#include "lib/base/buf.h"
+#include "engine/common/formats/csv.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
-enum {
-	SEPARATOR_MAX = 50,
-	COLUMNS_MAX = 4096,
-	SKIP_MAX = 1000000,
-	MERGE_MS = 1000,
-	MERGE_MAX_MS = 600000
-};
+enum { COLUMNS_MAX = 4096, SKIP_MAX = 1000000, MERGE_MS = 1000, MERGE_MAX_MS = 600000 };
 
 struct from {
 	const char *(*header)(void *arg, const char *name);
 	void *arg;
+	json_t *seen;
 };
 
 static const char *get(const struct from *f, const char *name)
 {
 	const char *text = f->header(f->arg, name);
-	return text && *text ? text : NULL;
-}
-
-static int hex_digit(char c)
-{
-	static const char digits[] = "0123456789abcdef";
-	const char *at = c ? strchr(digits, c >= 'A' && c <= 'F' ? c + 32 : c) : NULL;
-	return at ? (int)(at - digits) : -1;
-}
-
-/* "\x01" (any number of them), "\t", "\n", "\r", "\\" and plain bytes; a backslash alone is one. */
-static int unescape(const char *text, struct buf *out)
-{
-	if (strcmp(text, "\\") == 0)
-		return buf_addc(out, '\\');
-	size_t digits =
-		strncasecmp(text, "\\x", 2) == 0 ? strspn(text + 2, "0123456789abcdefABCDEF") : 0;
-	if (digits && digits % 2 == 0 && !text[2 + digits]) /* StarRocks' \x0102 */
-		for (text += 2; *text; text += 2)
-			(void)buf_addc(out, (char)(hex_digit(text[0]) * 16 + hex_digit(text[1])));
-	for (const char *p = text; *p; p++) {
-		if (*p != '\\') {
-			(void)buf_addc(out, *p);
-			continue;
-		}
-		p++;
-		int high = *p == 'x' ? hex_digit(p[1]) : -1;
-		int low = high >= 0 ? hex_digit(p[2]) : -1;
-		if (low >= 0) {
-			(void)buf_addc(out, (char)(high * 16 + low));
-			p += 2;
-			continue;
-		}
-		static const char names[] = "tnr\\", bytes[] = "\t\n\r\\";
-		const char *at = *p ? strchr(names, *p) : NULL;
-		if (!at)
-			return -EINVAL;
-		(void)buf_addc(out, bytes[at - names]);
-	}
-	return out->overflow || !out->len || strlen(out->p) != out->len ? -EINVAL : 0;
+	if (!text || !*text)
+		return NULL;
+	json_object_set_new(f->seen, name, data_json_string(text, "?"));
+	return text;
 }
 
 static int text_option(const struct from *f, struct node_load_spec *s, const char *name, size_t max,
                        struct err *err)
 {
 	const char *text = get(f, name);
-	_cleanup_buf_ struct buf bytes = BUF_INIT(SEPARATOR_MAX);
+	_cleanup_buf_ struct buf bytes = BUF_INIT(CSV_MARK_MAX);
 	if (!text)
 		return 0;
-	if (unescape(text, &bytes) < 0 || bytes.len > max)
+	if (!csv_mark_decode(text, &bytes) || bytes.len > max)
 		return err_set(err, -EINVAL,
 		               "%s: must be 1 to %zu bytes; \\xHH, \\t, \\n, \\r and \\\\ are read",
 		               name, max);
@@ -85,18 +44,44 @@ static int text_option(const struct from *f, struct node_load_spec *s, const cha
 	return json_object_set_new(s->options, name, value);
 }
 
-/* What DuckDB cannot read as it is becomes options.recode (load_recode.h). */
-static void choose_dialect(struct node_load_spec *s)
+static int csv_options(const struct from *f, struct node_load_spec *s, struct err *err)
 {
-	enum { DUCK_SEPARATOR_MAX = 4 };
-	const char *rows = data_text(s->options, "row_delimiter");
-	bool lines = !*rows || strcmp(rows, "\n") == 0 || strcmp(rows, "\r\n") == 0;
-	if (strcmp(s->format, "csv") != 0 ||
-	    (lines && strlen(data_text(s->options, "column_separator")) <= DUCK_SEPARATOR_MAX))
-		return;
-	json_object_update_new(s->options,
-	                       json_pack("{s:o, s:s, s:s, s:s}", "recode", json_copy(s->options),
-	                                 "column_separator", ",", "enclose", "\"", "escape", "\""));
+	if (text_option(f, s, "column_separator", CSV_MARK_MAX, err) < 0 ||
+	    text_option(f, s, "row_delimiter", CSV_MARK_MAX, err) < 0 ||
+	    text_option(f, s, "enclose", 1, err) < 0 || text_option(f, s, "escape", 1, err) < 0)
+		return -EINVAL;
+	const char *delimiter = data_get_str(s->options, "row_delimiter");
+	if (strstr(data_text(s->options, "column_separator"), delimiter ? delimiter : "\n"))
+		return err_set(err, -EINVAL, "column_separator: must not contain row_delimiter");
+	return 0;
+}
+
+static void warn_ignored(const struct from *f, struct node_load_spec *s)
+{
+	static const struct {
+		const char *format; /* that obeys them; "": none */
+		const char *names;
+	} groups[] = {
+		{ "csv", "column_separator row_delimiter enclose escape trim_space skip_header" },
+		{ "json", "jsonpaths json_root strip_outer_array" },
+		{ "", "load_mem_limit exec_mem_limit load_dop log_rejected_record_num "
+		      "transmission_compression_type enable_replicated_storage "
+		      "merge_commit_async merge_commit_parallel line_delimiter" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(groups); i++) {
+		struct str rest = str_of(groups[i].names), word;
+		while (strcmp(groups[i].format, s->format) != 0 && str_split(&rest, ' ', &word)) {
+			autofree char *name = str_dup(word);
+			if (get(f, name))
+				json_array_append_new(
+					s->warnings,
+					json_sprintf("%s is ignored: it %s%s", name,
+				                     *groups[i].format
+				                             ? "applies only to the format "
+				                             : "is not supported",
+				                     groups[i].format));
+		}
+	}
 }
 
 static int bool_option(const struct from *f, struct node_load_spec *s, const char *name,
@@ -177,12 +162,15 @@ static bool next_column(struct str *rest, struct str *ret)
 		return false;
 	for (; i < rest->len && (quote || deep > 0 || rest->p[i] != ','); i++) {
 		char c = rest->p[i];
-		if (quote)
+		if (quote && c == '\\' && i + 1 < rest->len)
+			i++;
+		else if (quote)
 			quote = c == quote ? '\0' : quote;
 		else if (c == '\'' || c == '"' || c == '`')
 			quote = c;
 		else
-			deep += (c == '(') - (c == ')');
+			deep += (c == '(' || c == '[' || c == '{') -
+			        (c == ')' || c == ']' || c == '}');
 	}
 	*ret = (struct str){ rest->p, i };
 	*rest = i < rest->len ? (struct str){ rest->p + i + 1, rest->len - i - 1 }
@@ -190,26 +178,31 @@ static bool next_column(struct str *rest, struct str *ret)
 	return true;
 }
 
+static bool is_constant(struct str sql)
+{
+	int64_t number;
+	return str_to_i64(sql, &number) == 0 || str_caseeqs(sql, "upsert") ||
+	       str_caseeqs(sql, "delete") ||
+	       (sql.len > 1 && strchr("'\"", *sql.p) &&
+	        memchr(sql.p + 1, *sql.p, sql.len - 1) == sql.p + sql.len - 1);
+}
+
 static int add_column(struct node_load_spec *s, struct str name, struct err *err)
 {
-	static const char op[] = "__op";
 	name = str_trim(name);
 	const char *equals = name.len ? memchr(name.p, '=', name.len) : NULL;
 	struct str before = { name.p, equals ? (size_t)(equals - name.p) : name.len };
-	if (str_caseeqs(str_trim(before), op)) {
-		s->op = NODE_OP_FIELD;
-		if (equals)
-			return read_op(s, (struct str){ equals + 1, name.len - before.len - 1 },
-			               err);
-	}
-	if (name.len > 2 && name.p[0] == '`' && name.p[name.len - 1] == '`') {
-		name.p++;
-		name.len -= 2;
+	struct str sql = equals ? str_trim((struct str){ equals + 1, name.len - before.len - 1 })
+	                        : STR_LIT("");
+	name = unquoted(before);
+	if (str_caseeqs(name, "__op")) {
+		s->op = equals ? NODE_OP_EXPRESSION : NODE_OP_FIELD;
+		if (is_constant(sql))
+			return read_op(s, sql, err);
 	}
 	if (equals)
-		return add_expression(s, before,
-		                      (struct str){ equals + 1, name.len - before.len - 1 }, err);
-	for (size_t k = 0; k < name.len; k++)
+		return add_expression(s, before, sql, err);
+	for (size_t k = 0; name.len == before.len && k < name.len; k++)
 		if (strchr("()+*`'\"", name.p[k]))
 			return err_set(err, -EINVAL,
 			               "columns: must be names of fields, and columns with their "
@@ -257,7 +250,9 @@ static int jsonpaths(const struct from *f, struct node_load_spec *s, struct err 
 		               "[\"$.a\",\"$.b\"]");
 	json_array_foreach(paths, i, item) if (!json_is_string(item)) return err_set(
 		err, -EINVAL, "jsonpaths[%zu]: must be text", i);
-	if (json_array_size(s->columns) && json_array_size(s->columns) != json_array_size(paths))
+	size_t n = json_array_size(s->columns);
+	bool op_last = str_caseeqs(data_str(json_array_get(s->columns, n - 1)), "__op");
+	if (n && n != json_array_size(paths) && n - op_last != json_array_size(paths))
 		return err_set(err, -EINVAL, "jsonpaths: must be as many as columns (%zu)",
 		               json_array_size(s->columns));
 	return json_object_set(s->options, "jsonpaths", paths);
@@ -293,7 +288,7 @@ static int update(const struct from *f, struct node_load_spec *s, struct err *er
 		rc = bool_option(f, s, "partial_update", "partial_update", err);
 	s->partial = data_get_bool(s->options, "partial_update", false);
 	(void)json_object_del(s->options, "partial_update");
-	s->condition = condition ? xstrdup(condition) : NULL;
+	s->condition = condition ? str_dup(unquoted(str_of(condition))) : NULL;
 	if (mode && strcasecmp(mode, "row") != 0 && strcasecmp(mode, "column") != 0 &&
 	    strcasecmp(mode, "auto") != 0)
 		return err_set(err, -EINVAL, "partial_update_mode: must be row, column or auto");
@@ -331,6 +326,9 @@ static int json_root(const struct from *f, struct node_load_spec *s, struct err 
 static int compression(const struct from *f, struct node_load_spec *s, struct err *err)
 {
 	const char *text = get(f, "compression");
+	if (!text && get(f, "Content-Encoding") &&
+	    data_unpack_kind_of(get(f, "Content-Encoding"), &s->compression))
+		text = get(f, "Content-Encoding");
 	s->packed = text && strcasecmp(text, "none") != 0;
 	if (s->packed && !data_unpack_kind_of(text, &s->compression))
 		return err_set(err, -EINVAL,
@@ -360,9 +358,11 @@ static int label_and_format(const struct from *f, struct node_load_spec *s, stru
 int node_load_spec(const char *(*header)(void *arg, const char *name), void *arg,
                    struct node_load_spec *ret, struct err *err)
 {
-	const struct from f = { header, arg };
+	const struct from f = { header, arg, json_object() };
 	struct node_load_spec s = { .columns = json_array(),
 		                    .expressions = json_array(),
+		                    .headers = f.seen,
+		                    .warnings = json_array(),
 		                    .options = json_object() };
 	const char *where = get(&f, "where");
 	s.where = where ? xstrdup(where) : NULL;
@@ -374,13 +374,7 @@ int node_load_spec(const char *(*header)(void *arg, const char *name), void *arg
 	if (rc == 0)
 		rc = columns(&f, &s, err);
 	if (rc == 0)
-		rc = text_option(&f, &s, "column_separator", SEPARATOR_MAX, err);
-	if (rc == 0)
-		rc = text_option(&f, &s, "row_delimiter", SEPARATOR_MAX, err);
-	if (rc == 0)
-		rc = text_option(&f, &s, "enclose", 1, err);
-	if (rc == 0)
-		rc = text_option(&f, &s, "escape", 1, err);
+		rc = csv_options(&f, &s, err);
 	if (rc == 0)
 		rc = bool_option(&f, &s, "trim_space", "trim_space", err);
 	if (rc == 0)
@@ -401,7 +395,10 @@ int node_load_spec(const char *(*header)(void *arg, const char *name), void *arg
 		node_load_spec_free(&s);
 		return rc;
 	}
-	choose_dialect(&s);
+	warn_ignored(&f, &s);
+	(void)get(&f, "timezone"); /* the FE checks it */
+	json_object_del(s.headers, "label");
+	json_object_del(s.headers, "timeout");
 	*ret = s;
 	return 0;
 }
@@ -414,5 +411,7 @@ void node_load_spec_free(struct node_load_spec *s)
 	free(s->condition);
 	json_decref(s->partitions);
 	json_decref(s->options);
+	json_decref(s->headers);
+	json_decref(s->warnings);
 	*s = (struct node_load_spec){ .format = NULL };
 }

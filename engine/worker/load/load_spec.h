@@ -15,6 +15,7 @@ enum { NODE_LABEL_MAX = 128, NODE_LOAD_DEFAULT_S = 600, NODE_LOAD_MAX_S = 259200
 enum node_load_op {
 	NODE_OP_NONE,
 	NODE_OP_FIELD /* each row says so in __op */,
+	NODE_OP_EXPRESSION,
 	NODE_OP_UPSERT,
 	NODE_OP_DELETE
 };
@@ -34,6 +35,8 @@ struct node_load_spec {
 	bool packed;     /* as compression says */
 	enum data_unpack compression;
 	int64_t merge_ms; /* how long others may join its transaction; 0: none does */
+	json_t *headers; /* those that decide how rows are loaded, as given: equal headers mean equal treatment */
+	json_t *warnings; /* for the response */
 	json_t *options;  /* of the executor's INPUT "file" */
 };
 /* header(arg, name): the header's text or NULL. -EINVAL names the header and what is allowed. */

@@ -187,6 +187,7 @@ static struct txn *new_txn(struct node *n, struct http_req *req)
 	l->db = xstrdup(db);
 	l->table = xstrdup(table);
 	l->bodies = json_array();
+	l->headers_later = true;
 	l->ctx.by = deadline_in(l->spec.timeout_ms);
 	t->key = xasprintf("%s\n%s", db, label);
 	return t;
@@ -231,14 +232,7 @@ static int same_spec(struct node_load *l, struct http_req *req, struct err *err)
 		l->spec = spec;
 		return 0;
 	}
-	const char *where = spec.where ? spec.where : "",
-		   *first = l->spec.where ? l->spec.where : "";
-	bool same = spec.op == l->spec.op && spec.packed == l->spec.packed &&
-	            spec.compression == l->spec.compression &&
-	            strcmp(spec.format, l->spec.format) == 0 && strcmp(where, first) == 0 &&
-	            json_equal(spec.options, l->spec.options) &&
-	            json_equal(spec.columns, l->spec.columns) &&
-	            json_equal(spec.expressions, l->spec.expressions);
+	bool same = json_equal(spec.headers, l->spec.headers);
 	node_load_spec_free(&spec);
 	return same ? 0
 	            : err_set(err, -EINVAL,

@@ -13,11 +13,6 @@
 
 enum { ERROR_TEXT_MAX = 64 * 1024, PIECE = 256 * 1024, MEMORY_TRIES = 4, ERRORS_MAX = 1000 };
 
-bool node_load_is_fed(const struct node_load *l)
-{
-	return l->spec.packed || json_object_get(l->spec.options, "recode");
-}
-
 void node_load_cut(const struct node_load *l, struct node_cut *ret)
 {
 	node_cut_init(ret, strcmp(l->spec.format, "json") == 0, l->spec.options);
@@ -28,6 +23,8 @@ void node_load_cut(const struct node_load *l, struct node_cut *ret)
 /* Objects of one load have no key in common (engine/planner): what has one row a key goes to a bucket as a whole. */
 int64_t node_load_slice_bytes(const struct node_load *l)
 {
+	if (l->spec.condition) /* compares all versions of a key */
+		return INT64_MAX;
 	if (json_object_get(l->output, "merge") && !json_object_get(l->output, "tablets"))
 		return INT64_MAX;
 	int64_t bytes = l->node->config.load_slice_bytes;
@@ -35,6 +32,22 @@ int64_t node_load_slice_bytes(const struct node_load *l)
 }
 
 /* == the executor ============================================================================================ */
+static void add_losses(json_t **all, const json_t *of_slice)
+{
+	DATA_EACH(more, of_slice) {
+		json_t *known = NULL;
+		*all = *all ? *all : json_array();
+		DATA_EACH(one, *all)
+			known = data_is(one, "Column", data_text(more, "Column")) ? one : known;
+		if (known)
+			json_object_set_new(known, "Count",
+			                    json_integer(data_get_int(known, "Count", 0) +
+			                                 data_get_int(more, "Count", 0)));
+		else
+			json_array_append_new(*all, json_deep_copy(more));
+	}
+}
+
 static void add_faults(struct node_load *l, const json_t *reply)
 {
 	_cleanup_json_ json_t *before = l->empty;
@@ -47,18 +60,8 @@ static void add_faults(struct node_load *l, const json_t *reply)
 		if (json_array_size(l->errors) < ERRORS_MAX)
 			json_array_append_new(l->errors, json_copy(error));
 	}
-	DATA_EACH(more, data_get(reply, "load.unread")) {
-		json_t *known = NULL;
-		l->unread = l->unread ? l->unread : json_array();
-		DATA_EACH(one, l->unread)
-			known = data_is(one, "Column", data_text(more, "Column")) ? one : known;
-		if (known)
-			json_object_set_new(known, "Count",
-			                    json_integer(data_get_int(known, "Count", 0) +
-			                                 data_get_int(more, "Count", 0)));
-		else
-			json_array_append_new(l->unread, json_deep_copy(more));
-	}
+	add_losses(&l->unread, data_get(reply, "load.unread"));
+	add_losses(&l->truncated, data_get(reply, "load.truncated"));
 }
 
 static void add_counts(struct node_load *l, const json_t *reply)
@@ -172,20 +175,10 @@ static int take_slice(void *arg, struct node_slice slice, struct err *err)
 	return node_load_take(arg, slice) < 0 ? err_set(err, -EIO, "the slice was not read") : 0;
 }
 
-static int add_recoded(struct node_load *l, struct str bytes, bool last, struct err *err)
-{
-	_cleanup_buf_ struct buf plain = BUF_INIT(SIZE_MAX / 4);
-	if (!node_recode_add(l->recode, bytes, last, &plain))
-		return err_set(err, -EINVAL,
-		               "enclose: the file ends inside of a field that began with it");
-	return node_slices_add(l->plain, plain.p, plain.len, err);
-}
-
 static int add_plain(void *arg, const char *data, size_t len, struct err *err)
 {
 	struct node_load *l = arg;
-	return l->recode ? add_recoded(l, (struct str){ data, len }, false, err)
-	                 : node_slices_add(l->plain, data, len, err);
+	return node_slices_add(l->plain, data, len, err);
 }
 
 static int fail(struct node_load *l, const struct err *err)
@@ -206,8 +199,6 @@ int node_load_feed(struct node_load *l, const char *path)
 	ssize_t n = 0;
 	if (!l->plain) {
 		struct node_cut cut;
-		const json_t *dialect = json_object_get(l->spec.options, "recode");
-		l->recode = dialect ? node_recode_new(dialect) : NULL;
 		node_load_cut(l, &cut);
 		autofree char *name = xasprintf("plain-%u", l->fed++);
 		l->plain = node_slices_new(l->ctx.scratch, name, &cut, node_load_slice_bytes(l),
@@ -232,9 +223,6 @@ static int feed_end(struct node_load *l)
 	struct err err = ERR_INIT;
 	struct node_slice slice = { .path = NULL };
 	int rc = l->unpack ? data_unpack_end(l->unpack, &err) : 0;
-	if (rc == 0 && l->recode)
-		rc = add_recoded(l, STR_LIT(""), true, &err);
-	node_recode_free(TAKE_PTR(l->recode));
 	if (rc == 0)
 		rc = node_slices_end(l->plain, &slice, &err);
 	data_unpack_free(TAKE_PTR(l->unpack));
@@ -258,7 +246,7 @@ static int take_bodies(struct node_load *l)
 	{
 		const char *path = json_string_value(body);
 		int64_t bytes = size_of(path);
-		if (rc == 0 && (node_load_is_fed(l) || bytes > node_load_slice_bytes(l)))
+		if (rc == 0 && (l->spec.packed || bytes > node_load_slice_bytes(l)))
 			rc = node_load_feed(l, path) < 0 ? -1 : feed_end(l);
 		else if (rc == 0)
 			rc = node_load_take(l, (struct node_slice){ xstrdup(path), bytes, true });

@@ -1,0 +1,154 @@
+"""Stream Load stores what the file holds, or reports the difference. Python's csv, json, decimal and zoneinfo are the reference."""
+import csv
+import datetime
+import decimal
+import io
+import json
+import random
+import subprocess
+import zoneinfo
+
+import duckdb
+import pytest
+from faults_fixture import Faulty
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1) as e:
+        e.sql("CREATE DATABASE d")
+        yield e
+
+
+def create(engine, columns, rest=""):
+    engine.sql("DROP TABLE IF EXISTS d.t FORCE")
+    engine.sql(f"CREATE TABLE d.t (k INT NOT NULL, {columns}) {rest}")
+
+
+def load(engine, body, **headers):
+    answer = engine.stream_load("d", "t", body, **headers)
+    assert answer["Status"] == "Success", answer["Message"]
+    return answer
+
+
+def rows(engine, select="*"):
+    return list(engine.sql(f"SELECT {select} FROM d.t ORDER BY k"))
+
+
+def losses(answer, kind):
+    return {x["Column"]: (x["Count"], x["FirstValue"]) for x in answer.get(kind, [])}
+
+
+@pytest.mark.parametrize(("body", "headers"), [
+    ("1\t\\N\t1\n3\t30\t0\n", {"columns": "`k`,`v`,`__op`"}),
+    ("1\t\tD\n3\t30\tI\n", {"columns": "k, v, kind, `__op` = if(kind = 'D', 1, 0)"}),
+    ("1\t0\tdelete\n3\t30\tupsert\n", {"columns": "k, v, kind, __op = kind"}),
+    ('{"k": 1, "__op": 1} {"k": 3, "v": 30}', {"format": "json"}),
+    ('{"k": 1, "__op": "1"} {"k": 3, "v": 3}', {"format": "json", "columns": "k, v, v = v * 10", "partial_update": "true"}),
+    ('{"a": {"k": 1}, "o": 1} {"a": {"k": 3}, "v": 30}', {"format": "json", "columns": "k,v,__op", "jsonpaths": '["$.a.k","$.v","$.o"]'})])
+def test_deletes(engine, body, headers):
+    create(engine, "v INT NOT NULL", "PRIMARY KEY (k)")
+    load(engine, "1\t10\n2\t20\n")
+    load(engine, body, **headers)
+    assert rows(engine) == [(2, 20), (3, 30)]
+
+
+def test_a_transaction_obeys_the_headers_of_its_body(engine):
+    create(engine, "v INT", "PRIMARY KEY (k)")
+    load(engine, "1\t10\n2\t20\n")
+    for step, more in (("begin", []), ("load", ["-XPUT", "-Hcolumns:k,v,__op", "-d1\t0\t1"]), ("commit", [])):
+        out = subprocess.check_output(["curl", "-s", "--location-trusted", "-uroot:", "-XPOST", "-Hdb:d", "-Htable:t", "-Hlabel:steps",
+                                       *more,
+                                       f"http://127.0.0.1:{engine.http_port}/api/transaction/{step}"])
+        assert json.loads(out)["Status"] == "OK", out
+    assert rows(engine) == [(2, 20)]
+    assert "must be 0 (upsert) or 1" in engine.stream_load("d", "t", "2\t0\t7", columns="k,v,__op")["Message"]
+
+
+def test_merge_condition_and_new_keys(engine):
+    create(engine, "ver INT, v STRING, n INT NOT NULL, id BIGINT AUTO_INCREMENT", "PRIMARY KEY (k)")
+    headers = {"merge_condition": "VER", "partial_update": "true", "columns": "k,ver,v"}
+    load(engine, "1\t7\ta\n1\t7\tb\n1\t3\tc\n2\t\\N\td\n", **headers)
+    ids = rows(engine, "id")
+    load(engine, "1\t6\te\n2\t1\tf\n3\t1\tg\n", **headers)
+    assert rows(engine, "v, n") == [("b", 0), ("f", 0), ("g", 0)]
+    assert rows(engine, "id")[:2] == ids
+    assert len(set(rows(engine, "id"))) == 3
+
+
+@pytest.mark.parametrize("headers", [{}, {"columns": "k, x, v = x + 0", "where": "v % 2 = 1 OR k = 0"}])
+def test_the_last_row_of_a_key_wins_in_a_large_file(engine, headers):
+    create(engine, "v INT", "PRIMARY KEY (k)")
+    load(engine, "".join(f"{i % 2}\t{i}\n" for i in range(300_000)), **headers)
+    assert rows(engine) == [(0, 299_998), (1, 299_999)]
+
+
+def test_numbers_keep_their_digits(engine):
+    rng = random.Random(1)
+    texts = [f"{rng.randrange(-10**rng.randrange(17), 10**rng.randrange(17))}.{rng.randrange(10**rng.randrange(25))}"
+             + rng.choice(["", "", "e2", "E-7", "e-40"]) for _ in range(3000)]
+    create(engine, "wide DECIMAL(38,18), n BIGINT, f DOUBLE, s STRING")
+    answer = load(engine, "".join(f'{{"k":{k},"wide":{t},"n":{t},"f":{t},"s":{t}}}' for k, t in enumerate(texts)), format="json")
+    with decimal.localcontext(prec=60, rounding=decimal.ROUND_HALF_UP):
+        want = [(decimal.Decimal(t).quantize(decimal.Decimal("1e-18")), int(decimal.Decimal(t)), float(t), t) for t in texts]
+    assert rows(engine, "wide, n, f, s") == want
+    changed = {name: [w[3] for w in want if w[i] != decimal.Decimal(w[3])] for i, name in enumerate(("wide", "n"))}
+    assert losses(answer, "TruncatedValues") == {name: (len(c), c[0]) for name, c in changed.items()}
+
+
+@pytest.mark.parametrize(("dialect", "headers"), [
+    ({}, {"enclose": '"'}), ({"doublequote": False, "escapechar": "\\"}, {"enclose": '"', "escape": "\\"}),
+    ({"quoting": csv.QUOTE_NONE, "escapechar": "\\"}, {"escape": "\\"}),
+                                                  ({"quoting": csv.QUOTE_ALL}, {"enclose": '"', "trim_space": "true"})])
+def test_csv_round_trip(engine, dialect, headers):
+    rng = random.Random(2)
+    want = [(k, *("".join(rng.choices('ab ,"\\\r\né', k=rng.randrange(20))) for _ in range(2))) for k in range(3000)]
+    csv.writer(body := io.StringIO(), **dialect).writerows(want)
+    create(engine, "a STRING, b STRING")
+    load(engine, body.getvalue().encode(), column_separator="0x2c", **headers)
+    assert rows(engine) == want
+
+
+def test_line_ends_and_damaged_files(engine):
+    create(engine, "v STRING")
+    load(engine, "\ufeff1\ta\rb\r\n\n2\tc\n".encode())
+    load(engine, "3\td\r4\te\r")
+    assert "not closed" in engine.stream_load("d", "t", '5\tf\n6\t"g\n7\th\n', enclose='"', max_filter_ratio="1")["Message"]
+    assert "not UTF-8" in engine.stream_load("d", "t", b"5\t\xe4\n")["Message"]
+    assert "byte 15" in engine.stream_load("d", "t", '{"k": 5}\n{"k" 6}', format="json", columns="k, v = k")["Message"]
+    assert rows(engine) == [(1, "a\rb"), (2, "c"), (3, "d"), (4, "e")]
+
+
+@pytest.mark.parametrize("headers", [{}, {"columns": "k, m, s, k = k + 0"}])
+def test_nested_values(engine, headers):
+    create(engine, "m MAP<INT,ARRAY<STRING>>, s STRUCT<a DECIMAL(20,2), b STRING>")
+    text = 'q"\\\n\t, ]} \U0001f600'
+    body = "".join(json.dumps({"k": k, "m": {"7": [text, None, "null"] * 3}, "s": {"B": text}}) for k in range(3000))
+    answer = load(engine, body + '{"k": -1, "m": {"7": [], "07": ["x"], "no": []}, "s": {"a": 123456789012345678.91, "c": 1}}',
+                  format="json", **headers)
+    assert rows(engine, "m[7][1], m[7][2], m[7][9], s.a, s.b") == [
+        ("x", None, None, decimal.Decimal("123456789012345678.91"), None), *[(text, None, "null", None, text)] * 3000]
+    assert (list(losses(answer, "UnreadValues")), list(losses(answer, "TruncatedValues"))) == (["m"], ["s"])
+
+
+def test_times(engine):
+    create(engine, "at DATETIME")
+    start = datetime.datetime(2023, 10, 28, 22, tzinfo=datetime.timezone(datetime.timedelta(hours=-2, minutes=-30)))
+    moments = [start + datetime.timedelta(minutes=10 * i) for i in range(8)]
+    load(engine, "".join(f"{k}\t{m.isoformat()}\n" for k, m in enumerate(moments)), timezone="Europe/Paris")
+    load(engine, "".join(f"{k + 8}\t{m.timestamp():.0f}\n" for k, m in enumerate(moments)), timezone="Europe/Paris",
+         columns="k,s,at=from_unixtime(s)")
+    assert rows(engine, "at") == [(m.astimezone(zoneinfo.ZoneInfo("Europe/Paris")).replace(tzinfo=None),) for m in moments] * 2
+    answer = load(engine, "20\t2023-01-02 12:05 am\n21\t2023/1/2 3:05:00 PM\n22\t2023-01-02 03:05:00 CET\n", json_root="$.a")
+    assert rows(engine, "hour(at)")[16:] == [(0,), (15,), (3,)]
+    assert losses(answer, "TruncatedValues") == {"at": (1, "2023-01-02 03:05:00 CET")}
+    assert answer["Warnings"] == ["json_root is ignored: it applies only to the format json"]
+    assert "time zone" in engine.stream_load("d", "t", "1\t\n", timezone="Mars/Olympus")["Message"]
+
+
+def test_parquet_is_converted_like_text(engine, tmp_path):
+    create(engine, "s STRING, n TINYINT, m MAP<STRING,STRING>")
+    duckdb.execute(f"COPY (SELECT 1.5 AS k, encode('naïve') AS s, 300 AS n, MAP {{'a': 'x\n\\n\"'}} AS m) TO '{tmp_path}/f.parquet'")
+    answer = load(engine, (tmp_path / "f.parquet").read_bytes(), format="parquet")
+    assert rows(engine, "k, s, n, m['a']") == [(1, "naïve", None, 'x\n\\n"')]
+    assert (losses(answer, "TruncatedValues"), losses(answer, "UnreadValues")) == ({"k": (1, "1.5")}, {"n": (1, "300")})

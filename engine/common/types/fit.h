@@ -1,0 +1,22 @@
+/* Parses loaded text into numbers and timestamps, and reports any loss. Exact types never pass through a double. Thread-safe. */
+#ifndef ROOST_ENGINE_TYPES_FIT_H
+#define ROOST_ENGINE_TYPES_FIT_H
+
+#include "lib/base/str.h"
+
+enum types_fit { TYPES_EXACT, TYPES_TRUNCATED, TYPES_INVALID }; /* in order of severity */
+
+/* The number times 10^scale. Further digits are rounded half away from zero, or dropped. Accepts exponents, true and false. */
+enum types_fit types_fit_scaled(struct str text, int scale, bool round, __int128 *ret);
+enum types_fit types_fit_double(struct str text, double *ret);
+enum types_fit types_fit_bool(struct str text, bool *ret);
+
+struct types_timestamp {
+	int64_t micros; /* wall-clock time as written, since 1970 */
+	bool zoned;
+	int offset; /* seconds east of UTC, if zoned */
+};
+/* The formats of types_time_of(), optionally followed by AM or PM and by Z, UTC or an offset. Any other suffix is truncated. */
+enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret);
+
+#endif

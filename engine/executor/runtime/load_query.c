@@ -1,0 +1,203 @@
+/* The inner query of a load, streamed on its own connection: reads Parquet and evaluates the expressions of `columns`.
+ * It returns one value for each of the table's columns, then the row number. */
+#include <errno.h>
+#include <strings.h>
+
+#include "engine/executor/runtime/load_priv.h"
+#include "engine/executor/types/nested.h"
+#include "lib/data/json.h"
+
+struct duck_load_query {
+	struct duck_session session;
+	duckdb_prepared_statement statement;
+	struct duck_columns columns;
+	pthread_mutex_t lock;
+	duckdb_result result;
+	bool started, ended;
+};
+
+int duck_load_expression(const struct duck_load *l, const json_t *tree, struct buf *sql,
+                         struct err *err)
+{
+	autofree char *text = NULL;
+	_cleanup_json_ json_t *own = json_deep_copy(tree);
+	/* As a subquery it would become a join, which reorders the rows. */
+	(void)data_set(own, "statements.0.node.select_list.0.alias", json_string(""));
+	int rc = duck_task_sql(l->task, own, &text, err);
+	if (rc == 0 && !str_starts(str_of(text), "SELECT "))
+		return err_set(err, -EINVAL, "an expression is expected");
+	if (rc == 0)
+		(void)buf_addf(sql, "(%s)", text + strlen("SELECT "));
+	return rc;
+}
+
+static void add_parquet(const struct duck_load *l, struct buf *sql)
+{
+	(void)buf_adds(sql, "(SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
+	for (size_t i = 0; i < l->fields.n; i++) {
+		_cleanup_buf_ struct buf name = BUF_INIT(DUCK_SQL_MAX);
+		duck_ident(&name, l->fields.v[i].name);
+		/* Expressions were typed for fields that are strings. */
+		(void)buf_addf(
+			sql,
+			", f.%1$s AS __roost_field%2$zu, CASE WHEN typeof(f.%1$s) = 'BLOB' THEN "
+			"decode(f.%1$s::VARCHAR::BLOB) ELSE f.%1$s::VARCHAR END AS %1$s",
+			name.p, i);
+	}
+	for (size_t i = 0; i < l->paths.n; i++) {
+		(void)buf_adds(sql, i ? ", " : " FROM read_parquet([");
+		duck_literal(sql, l->paths.v[i]);
+	}
+	(void)buf_adds(sql, "], union_by_name = true, hive_partitioning = false) f)");
+}
+
+static const json_t *expression_of(const struct duck_load *l, const char *column)
+{
+	json_t *all = json_object_get(l->options, "expressions");
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
+		if (strcasecmp(json_object_iter_key(at), column) == 0)
+			return json_object_iter_value(at);
+	return NULL;
+}
+
+static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
+{
+	(void)buf_adds(sql, "SELECT ");
+	for (size_t i = 0; i < l->table.n; i++) {
+		struct duck_load_column *c = &l->table.columns[i];
+		const json_t *tree = expression_of(l, c->name);
+		if (tree) {
+			if (duck_load_expression(l, tree, sql, err) < 0)
+				return err_wrap(err, "columns: %s", c->name);
+		} else if (c->field == DUCK_NO_FIELD) {
+			(void)buf_adds(sql, "NULL");
+		} else if (l->parquet) {
+			(void)buf_addf(sql, "__roost_field%zu", c->field);
+		} else {
+			duck_ident(sql, l->fields.v[c->field].name);
+		}
+		(void)buf_addf(sql, " AS __roost_value%zu, ", i);
+		c->field = tree || c->field != DUCK_NO_FIELD ? i : DUCK_NO_FIELD;
+	}
+	(void)buf_adds(sql, DUCK_LOAD_ROW " FROM ");
+	if (l->parquet)
+		add_parquet(l, sql);
+	else
+		(void)buf_addf(sql, "roost_load('%s')", l->strings.token);
+	return 0;
+}
+
+/* Values that already have the column's type are copied. All others are converted from their text. */
+static void add_cast(struct duck_load *l, size_t i, struct buf *sql)
+{
+	struct duck_load_column *c = &l->table.columns[i];
+	const struct xchg_column *from = &l->query->columns.v[i];
+	duckdb_logical_type type =
+		duckdb_prepared_statement_column_logical_type(l->query->statement, i);
+	duckdb_type id = duckdb_get_type_id(type);
+	duckdb_destroy_logical_type(&type);
+	bool nested = id == DUCKDB_TYPE_LIST || id == DUCKDB_TYPE_MAP || id == DUCKDB_TYPE_STRUCT;
+	bool same = c->target.width && from->type == c->target.type && c->field != DUCK_NO_FIELD &&
+	            i != l->table.op &&
+	            (from->type != XCHG_DECIMAL ||
+	             (from->scale == c->target.scale &&
+	              from->precision == duckdb_decimal_width(c->target.logical)));
+	c->encoding = same ? DUCK_NATIVE : from->type == XCHG_BLOB ? DUCK_BYTES : DUCK_TEXT;
+	if (c->encoding != DUCK_TEXT ||
+	    (from->type == XCHG_NESTED && c->target.type == XCHG_NESTED))
+		(void)buf_addf(sql, "__roost_value%zu, ", i);
+	else
+		(void)buf_addf(sql, "%s(__roost_value%zu)::VARCHAR, ", nested ? "to_json" : "", i);
+}
+
+static int prepare(struct duck_load_query *q, const struct buf *sql, struct err *err)
+{
+	duckdb_destroy_prepare(&q->statement);
+	duck_columns_clear(&q->columns);
+	if (duck_prepare(&q->session, buf_cstr(sql), &q->statement, err) == 0) {
+		(void)duck_columns_of(q->statement, &q->columns);
+		return 0;
+	}
+	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
+		return err_set(err, -EINVAL, "the file is no Parquet file, or is cut off");
+	return err->code;
+}
+
+int duck_load_query_open(struct duck_load *l, struct err *err)
+{
+	_cleanup_buf_ struct buf values = BUF_INIT(DUCK_SQL_MAX), sql = BUF_INIT(DUCK_SQL_MAX);
+	struct duck_load_query *q = l->query = xcalloc(1, sizeof(*q));
+	(void)pthread_mutex_init(&q->lock, NULL);
+	if (duck_session_open(l->task->session.duck, &q->session, err) < 0 ||
+	    add_values(l, &values, err) < 0 || prepare(q, &values, err) < 0)
+		return err->code;
+	(void)buf_adds(&sql, "SELECT ");
+	for (size_t i = 0; i < l->table.n; i++)
+		add_cast(l, i, &sql);
+	(void)buf_addf(&sql, DUCK_LOAD_ROW " FROM (%s)", buf_cstr(&values));
+	return prepare(q, &sql, err);
+}
+
+void duck_load_query_rewind(struct duck_load_query *q)
+{
+	duckdb_destroy_result(&q->result);
+	q->started = q->ended = false;
+}
+
+void duck_load_query_free(struct duck_load_query *q)
+{
+	if (!q)
+		return;
+	duck_load_query_rewind(q);
+	duckdb_destroy_prepare(&q->statement);
+	duck_session_close(&q->session);
+	duck_columns_clear(&q->columns);
+	free(q);
+}
+
+int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct err *err)
+{
+	struct duck_load_query *q = l->query;
+	duckdb_destroy_data_chunk(&b->chunk);
+	(void)pthread_mutex_lock(&q->lock);
+	if (!q->started)
+		q->ended =
+			duckdb_execute_prepared_streaming(q->statement, &q->result) == DuckDBError;
+	q->started = true;
+	b->chunk = q->ended ? NULL : duckdb_fetch_chunk(q->result);
+	b->n = b->chunk ? duckdb_data_chunk_get_size(b->chunk) : 0;
+	q->ended = !b->chunk;
+	const char *error = duckdb_result_error(&q->result);
+	int rc = error ? duck_fail(&q->session, duckdb_result_error_type(&q->result), error, err)
+	               : 0;
+	if (b->n)
+		memcpy(b->rows,
+		       duckdb_vector_get_data(duckdb_data_chunk_get_vector(b->chunk, l->table.n)),
+		       b->n * sizeof(*b->rows));
+	for (size_t i = 0; l->parquet && i < b->n; i++)
+		b->rows[i] = l->rows_before + ++l->total;
+	(void)pthread_mutex_unlock(&q->lock);
+	return rc;
+}
+
+void duck_load_query_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
+{
+	for (size_t c = 0; c < l->table.n; c++) {
+		duckdb_vector v = duckdb_data_chunk_get_vector(b->chunk, c);
+		size_t width = l->table.columns[c].target.width;
+		if (!duckdb_validity_row_is_valid(duckdb_vector_get_validity(v), i)) {
+			b->values[c] = (struct str){ 0 };
+		} else if (l->query->columns.nested[c]) {
+			buf_reset(&b->scratch[c]);
+			duck_nested_text(l->query->columns.nested[c], v, i, &b->scratch[c]);
+			b->values[c] = buf_str(&b->scratch[c]);
+		} else if (l->table.columns[c].encoding == DUCK_NATIVE) {
+			b->values[c] = (struct str){ (char *)duckdb_vector_get_data(v) + i * width,
+				                     width };
+		} else {
+			duckdb_string_t *s = (duckdb_string_t *)duckdb_vector_get_data(v) + i;
+			b->values[c] =
+				(struct str){ duckdb_string_t_data(s), duckdb_string_t_length(*s) };
+		}
+	}
+}
