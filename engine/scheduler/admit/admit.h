@@ -32,7 +32,8 @@ struct admit_terms { /* what a query costs, and the limits that hold for it; 0: 
 	int64_t group_ppm,
 		node_ppm; /* millionths of a node's memory that its group, and all, may reserve */
 	int64_t group_running, all_running, all_pending; /* queries */
-	int64_t unqueued; /* 1: it waits only while there is no node */
+	int64_t cn_demand; /* CN slots that it would use, while BEs do that work for lack of CNs */
+	int64_t unqueued;  /* 1: it waits only while there is no node */
 };
 
 struct admit_request {

@@ -29,11 +29,19 @@ static void add_queue(struct sum *s, struct queue *q)
 		vec_push(&s->services, q->history[i]);
 }
 
+static int demand(const struct admit_ticket *t, enum kind k)
+{
+	enum { MOST = 4096 }; /* another FE may have sent the terms */
+	if (k == BE || t->want[CN])
+		return t->want[k];
+	return t->terms.cn_demand < MOST ? (int)t->terms.cn_demand : MOST;
+}
+
 /* A query is never worth more than the nodes that it runs on. */
 static int64_t bytes_on(const struct sum *s, const struct admit_ticket *t, enum kind k)
 {
 	static const int64_t unknown = 64LL << 30;
-	return t->want[k] * admit_bytes(t, s->memory[k] ? s->memory[k] : unknown);
+	return demand(t, k) * admit_bytes(t, s->memory[k] ? s->memory[k] : unknown);
 }
 
 static void add_ticket(const struct admit *a, struct sum *s, const struct admit_ticket *t)
@@ -49,9 +57,9 @@ static void add_ticket(const struct admit *a, struct sum *s, const struct admit_
 	}
 	t->queue->counted++;
 	s->counted++;
-	l->required_slots += t->want[CN];
+	l->required_slots += demand(t, CN);
 	l->required_bytes += bytes_on(s, t, CN);
-	if (t->want[CN] && waited > l->oldest_wait_s)
+	if (demand(t, CN) && waited > l->oldest_wait_s)
 		l->oldest_wait_s = waited;
 	if (!t->want[BE] || (t->pending && !admit_lacks_backends(a, t)))
 		return;

@@ -40,7 +40,7 @@ static const struct {
 	size_t offset;
 } terms[] = { TERM(warehouse),   TERM(work_ms),   TERM(bytes),    TERM(weight),
 	      TERM(cores),       TERM(group_ppm), TERM(node_ppm), TERM(group_running),
-	      TERM(all_running), TERM(unqueued) };
+	      TERM(all_running), TERM(unqueued),  TERM(cn_demand) };
 
 static json_t *encode_terms(const struct admit_terms *from)
 {

@@ -34,16 +34,23 @@ static int64_t *get_granted(const struct sql_query *q, size_t *ret_n)
 	return granted;
 }
 
-/* Objects are for compute nodes. Those of FILES() and external tables are for backends while there is none, unless it waits for one anyway. */
-static void use_backends(struct sql_query *q)
+/* BEs can scan FILES() and external tables, but not shared-data tables. */
+static bool runs_on_either(const struct sql_query *q)
 {
-	bool files = false, waits = !q->n_nodes;
+	bool files = false;
 	for (size_t i = 0; q->bound && i < q->bound->n_tables; i++) {
 		const struct plan_table *t = q->bound->tables[i];
+		if (!t->s3 && t->storage == META_BUCKET)
+			return false;
 		files |= t->s3 != NULL;
-		waits |= !t->s3 && t->storage == META_BUCKET;
 	}
-	files = files && !waits;
+	return files;
+}
+
+/* They do so only while there is no CN. */
+static void use_backends(struct sql_query *q)
+{
+	bool files = q->n_nodes && runs_on_either(q);
 	for (size_t i = 0; i < q->n_nodes; i++)
 		files = files && q->nodes[i].role == META_BE;
 	q->on_backends = files;
@@ -145,6 +152,38 @@ static void end_wait(struct sql_query *q, int64_t from)
 	q->cx->session->last.pending_ms += clock_mono_ms() - from;
 }
 
+/* Whether the first CN has come, or the last one has left, since the query was planned. */
+static bool waits_for_wrong_role(const struct sql_query *q)
+{
+	size_t n = 0;
+	bool be = false, cn = false;
+	if (!q->dag->slots_cn || !runs_on_either(q))
+		return false;
+	autofree struct cluster_node *all =
+		cluster_list(q->cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
+	for (size_t i = 0; i < n; i++) {
+		bool serves = all[i].alive && !all[i].draining;
+		be |= serves && all[i].role == META_BE;
+		cn |= serves && all[i].role == META_CN && all[i].warehouse == q->warehouse;
+	}
+	return q->on_backends ? cn : be && !cn;
+}
+
+struct waiter {
+	const struct sql_query *q;
+	bool replan;
+};
+
+static bool leaves_queue(void *arg)
+{
+	struct waiter *w = arg;
+	if (w->q->cancelled && w->q->cancelled(w->q->cancelled_arg))
+		return true;
+	w->replan = waits_for_wrong_role(w->q);
+	return w->replan;
+}
+
+/* Without a ticket after success, the query has to be planned again. */
 static int enter(struct sql_query *q, struct str sql, struct deadline by)
 {
 	autofree int64_t *be = xcalloc(q->dag->n_nodes + 1, sizeof(*be));
@@ -153,6 +192,7 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 	_cleanup_buf_ struct buf text = BUF_INIT(256);
 	if (into)
 		(void)buf_addf(&text, "INSERT INTO %s ", into);
+	struct waiter waiter = { .q = q };
 	struct admit_request rq = { .query_id = q->cx->query_id,
 		                    .user = q->cx->user,
 		                    .group = q->group.name,
@@ -163,10 +203,12 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 		                    .cn = cn,
 		                    .n_cn = q->on_backends ? 0 : planned_on(q->dag, META_CN, cn),
 		                    .by = by,
-		                    .cancelled = q->cancelled,
-		                    .arg = q->cancelled_arg };
+		                    .cancelled = leaves_queue,
+		                    .arg = &waiter };
 	int rc = sql_query_terms(q, &rq.terms);
-	return rc < 0 ? rc : admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
+	if (rc == 0)
+		rc = admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
+	return waiter.replan ? 0 : rc;
 }
 
 /* Whether it was given the compute nodes that it was planned for. */
@@ -211,6 +253,12 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 		end_wait(q, before);
 		if (rc < 0)
 			return rc;
+		if (!q->ticket) {
+			rc = sql_query_plan(q);
+			if (rc < 0)
+				return rc;
+			continue;
+		}
 		if (waits || (clock_mono_ms() - before > REPLAN_AFTER_MS && !is_current(q)) ||
 		    !is_as_planned(q))
 			rc = sql_query_from_kept(q) ? 0 : sql_query_plan(q);

@@ -86,6 +86,7 @@ int sql_query_terms(struct sql_query *q, struct admit_terms *ret)
 		                     .work_ms = expected.work_ms,
 		                     .bytes = limit && limit < expected.bytes ? limit
 		                                                              : expected.bytes,
+		                     .cn_demand = q->on_backends ? q->dag->slots_cn : 0,
 		                     .weight = g->cpu_weight,
 		                     .cores = g->exclusive_cpu_cores,
 		                     .group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
