@@ -9,6 +9,7 @@
 
 #include "engine/worker/node/node.h"
 #include "lib/base/clock.h"
+#include "lib/base/crash.h"
 #include "lib/base/log.h"
 
 enum { EXIT_USAGE = 2 };
@@ -48,6 +49,7 @@ static int run(struct node_config *config)
 	(void)sigaddset(&stops, SIGINT);
 	(void)pthread_sigmask(SIG_BLOCK, &stops, NULL); /* every thread inherits it */
 	(void)signal(SIGPIPE, SIG_IGN);
+	log_crashes();
 	int rc = node_start(config, &node, &err);
 	if (rc < 0) {
 		fprintf(stderr, "roost-be: %s\n", err.msg);

@@ -43,6 +43,7 @@
 #include "engine/server/mysql/http_sql.h"
 #include "engine/server/mysql/wire.h"
 #include "lib/base/clock.h"
+#include "lib/base/crash.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/net/http_client.h"
@@ -562,6 +563,7 @@ int main(int argc, char **argv)
 	(void)pthread_sigmask(SIG_BLOCK, &signals, NULL);
 	(void)signal(SIGPIPE, SIG_IGN);
 	log_init("roost-fe");
+	log_crashes();
 	struct fe fe = { .helper = helper };
 	struct err err = ERR_INIT;
 	if (conf_fe_load(path, host_type, &fe.conf, &err) < 0) {

@@ -76,6 +76,15 @@ effective_conf() {
   echo "$out"
 }
 
+# log_to_file CONF: the program copies its log to sys_log_dir. Standard error stays with the container, for kubectl logs.
+log_to_file() {
+  local dir
+  dir=$(conf_value "$1" sys_log_dir "$home/log")
+  dir=${dir//\$\{STARROCKS_HOME\}/$home}
+  [ "${LOG_CONSOLE:-0}" != 1 ] || return 0
+  if can_write "$dir"; then export ROOST_LOG_FILE=$dir/$part.log; else note "sys_log_dir $dir is not writable: logging to the console only"; fi
+}
+
 add_default() { [ -n "$(conf_value "$1" "$2" '')" ] || echo "$2 = $3"; }
 
 # The name under which the others reach this pod.

@@ -20,6 +20,6 @@ done
 self=${self:-$(self_address)} || exit 1
 conf=$(effective_conf "$self") || exit 1
 echo $$ >"$(runtime_dir)/$part.pid"
-if [ "${LOG_CONSOLE:-0}" != 1 ] && can_write "$home/log"; then exec >>"$home/log/fe.log" 2>&1; fi
+log_to_file "$conf"
 export ROOST_INITIAL_ROOT_PASSWORD=${ROOST_INITIAL_ROOT_PASSWORD-${MYSQL_PWD:-}}
 exec "$code/fe/lib/roost-fe" --conf "$conf" ${helper[@]+"${helper[@]}"}

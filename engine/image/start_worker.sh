@@ -20,5 +20,5 @@ self=${self:-$(self_address)} || exit 1
 mkdir -p "$home/storage" 2>/dev/null || true
 conf=$(effective_conf "$self") || exit 1
 echo $$ >"$(runtime_dir)/$part.pid"
-if [ "${LOG_CONSOLE:-0}" != 1 ] && can_write "$home/log"; then exec >>"$home/log/$part.log" 2>&1; fi
+log_to_file "$conf"
 exec "$code/$part/lib/roost-be" --role "$part" --conf "$conf"

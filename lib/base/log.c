@@ -1,5 +1,6 @@
 #include "lib/base/log.h"
 
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +10,7 @@
 #include "lib/base/clock.h"
 
 static const char *program_name = "roost";
+static int copy_fd = -1; /* ROOST_LOG_FILE */
 static enum log_level threshold = LOG_INFO_;
 
 static const char *const level_name[] = { "DEBUG", "INFO", "WARN", "ERROR" };
@@ -16,6 +18,9 @@ static const char *const level_name[] = { "DEBUG", "INFO", "WARN", "ERROR" };
 void log_init(const char *program)
 {
 	program_name = program;
+	const char *copy = getenv("ROOST_LOG_FILE");
+	if (copy && copy_fd < 0)
+		copy_fd = open(copy, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
 	const char *want = getenv("ROOST_LOG");
 	static const char *const word[] = { "debug", "info", "warn", "error" };
 	for (unsigned i = 0; want && i < sizeof(word) / sizeof(word[0]); i++)
@@ -43,5 +48,7 @@ void log_at(enum log_level level, const char *fmt, ...)
 			line[i] = ' ';
 	line[len++] = '\n';
 	ssize_t written = write(STDERR_FILENO, line, len);
+	if (copy_fd >= 0)
+		written = write(copy_fd, line, len);
 	(void)written; /* nowhere left to report it */
 }

@@ -51,7 +51,8 @@ def test_waiting_queries_are_demand_and_move_to_a_new_cn(lake):
 def run_pods(lake, plane, namespace):
     """Does the kubelet's part: one CN process for each scheduled pod. Returns the pods' machines."""
     items = plane.get("-n", namespace, "pods", "-l", "app.kubernetes.io/component=cn")["items"]
-    pods = {p["metadata"]["name"]: p["spec"]["nodeName"] for p in items if "nodeName" in p["spec"] and "deletionTimestamp" not in p["metadata"]}
+    pods = {p["metadata"]["name"]: p["spec"]["nodeName"] for p in items
+            if "nodeName" in p["spec"] and "deletionTimestamp" not in p["metadata"]}
     for name in [name for name in lake.processes if name.startswith("c-cn") and name not in pods]:
         lake.kill(name, signal.SIGTERM)
     for name in pods.keys() - lake.processes.keys():
@@ -83,7 +84,8 @@ def test_a_burst_with_keda_and_a_spot_interruption(lake, tmp_path):
         scaling = limits | {"keda": {"cooldownSeconds": 5}}
         plane.apply([cr("default", starRocksFeSpec=part(),
                         starRocksCnSpec=part(0, roostAutoscaling=scaling, nodeSelector={"karpenter.sh/nodepool": "p"}))])
-        flags = f"--scaler-url=http://127.0.0.1:{scaler.port}", f"--scaler-token-file={tmp_path}/caller-token", "--watch-nodes=karpenter.sh/nodepool"
+        flags = (f"--scaler-url=http://127.0.0.1:{scaler.port}", f"--scaler-token-file={tmp_path}/caller-token",
+                 "--watch-nodes=karpenter.sh/nodepool")
         operator = start(*flags)
         lake.wait("KEDA's HPA", lambda: plane.find("-n", "default", "hpa", "keda-hpa-c-cn"))
         assert not machines()

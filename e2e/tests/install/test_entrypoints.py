@@ -9,6 +9,7 @@ import time
 import pytest
 
 from conftest import PATIENCE
+from engine_fixture import BUILD
 from image_layout import lay_out
 
 
@@ -164,9 +165,19 @@ def test_wrong_host_type(root):
     assert done.returncode == 1 and "use FQDN or IP" in done.stderr
 
 
-def test_log_file_without_console(root):
-    assert call(root, "fe/bin/start_fe.sh", "--self", "h", LOG_CONSOLE="0").returncode == 0
-    assert "roost-fe --conf" in (root / "fe/log/fe.log").read_text()
+@pytest.mark.parametrize("part, key", [("fe", "qe_max_connection"), ("be", "roost_slots")])
+def test_the_console_shows_why_a_program_ends(root, part, key):
+    (root / f"lib/roost-{part}").unlink()
+    (root / f"lib/roost-{part}").symlink_to(BUILD / f"roost-{part}")
+    (root / f"{part}/conf/{part}.conf").write_text(f"{key} = many\n")
+    done = call(root, f"{part}/bin/start_{part}.sh", "--self", "h", LOG_CONSOLE="0")
+    assert done.returncode and key in done.stderr.splitlines()[-1]
+    assert part != "fe" or key in (root / "fe/log/fe.log").read_text()
+
+
+def test_the_front_end_gets_roots_password(root):
+    (root / "lib/roost-fe").write_text('#!/bin/bash\necho "$ROOST_INITIAL_ROOT_PASSWORD"')
+    assert call(root, "fe/bin/start_fe.sh", "--self", "h", MYSQL_PWD="a  $b*").stdout == "a  $b*\n"
 
 
 @pytest.mark.parametrize("part", ["be", "cn", "fe"])

@@ -72,7 +72,7 @@ static bool is_loopback(const char *address)
 
 static int read_trust(struct conf_fe *c, struct err *err)
 {
-	c->bind_address = conf_str(c->raw, "roost_bind_address", "0.0.0.0");
+	c->bind_address = conf_str(c->raw, "roost_bind_address", "::");
 	c->token_file = conf_str(c->raw, "roost_token_file", NULL);
 	if (!c->token_file)
 		c->token_file = getenv("ROOST_TOKEN_FILE");

@@ -23,7 +23,7 @@
  *   enable_validate_password false, enable_password_reuse true
  *   ssl_keystore_location, ssl_keystore_password, roost_client_ca_file    see server/mysql/tls.h
  *   ssl_force_secure_transport false  reject MySQL logins without TLS, except from localhost
- *   roost_bind_address 0.0.0.0, roost_fe_host (else self_host, POD_IP, the host's name), roost_token_file (else the
+ *   roost_bind_address ::, roost_fe_host (else self_host, POD_IP, the host's name), roost_token_file (else the
  *   environment's ROOST_TOKEN_FILE), roost_load_needs_token false, roost_fe_tls preferred (or required), roost_cluster_name
  * Without a token file only loopback may be bound: then the caller makes one. */
 #ifndef ROOST_ENGINE_CONF_FE_H

@@ -348,7 +348,7 @@ static int try_listen(const char *address, int port, int *ret_fd, struct err *er
 
 static int listen_on(const char *address, int port, int *ret_fd, struct err *err)
 {
-	if (address && *address)
+	if (address && *address && strcmp(address, "::") != 0)
 		return try_listen(address, port, ret_fd, err);
 	int rc = try_listen("::", port, ret_fd, err);
 	/* A kernel without IPv6. */

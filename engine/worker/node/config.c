@@ -54,18 +54,22 @@ static int ports(const struct conf *c, struct node_config *to, struct err *err)
 	return rc;
 }
 
-/* "path[,medium:ssd][,capacity:…]"; a second path after ";" would need a choice that is not made yet. */
+/* "path[,medium:ssd][,capacity:…][;path…]" */
 static int storage(const struct conf *c, struct node_config *to, struct err *err)
 {
+	_cleanup_buf_ struct buf all = BUF_INIT(CONF_LINE_MAX);
 	struct str rest = str_of(conf_str(c, "storage_root_path", "")), path, attributes;
-	(void)str_split(&rest, ';', &attributes);
-	if (rest.p && str_trim(rest).len)
-		return err_set(err, -EINVAL, "storage_root_path: one path is allowed, not several");
-	(void)str_split(&attributes, ',', &path);
-	path = str_trim(path);
-	if (!path.len || path.p[0] != '/')
-		return err_set(err, -EINVAL, "storage_root_path: must be an absolute path");
-	to->storage_path = str_dup(path);
+	while (str_split(&rest, ';', &attributes)) {
+		(void)str_split(&attributes, ',', &path);
+		path = str_trim(path);
+		if (!path.len && all.len)
+			continue;
+		if (!str_starts(path, "/"))
+			return err_set(err, -EINVAL, "storage_root_path: must be an absolute path");
+		(void)buf_addf(&all, "%s%.*s", all.len ? ";" : "", STR_ARG(path));
+	}
+	to->storage_paths = buf_take(&all);
+	to->storage_path = xstrndup(to->storage_paths, strcspn(to->storage_paths, ";"));
 	return fd_mkdir_p(to->storage_path, 0700, err) < 0 ? err_wrap(err, "storage_root_path") : 0;
 }
 
@@ -156,7 +160,7 @@ static int numbers(const struct conf *c, struct node_config *to, struct err *err
 	to->slots = (int)slots;
 	to->load_max_bytes = megabytes * MB;
 	to->drain_timeout_ms = seconds * 1000;
-	to->bind_address = xstrdup(conf_str(c, "roost_bind_address", "0.0.0.0"));
+	to->bind_address = xstrdup(conf_str(c, "roost_bind_address", "::"));
 	return 0;
 }
 
@@ -193,6 +197,7 @@ void node_config_free(struct node_config *c)
 {
 	free(c->bind_address);
 	free(c->storage_path);
+	free(c->storage_paths);
 	free(c->cache_path);
 	free(c->bucket_path);
 	free(c->token_file);

@@ -74,7 +74,7 @@ static void a_file_of_starrocks_works(void **state)
 	assert_int_equal(c.mem_limit, 1 << 30);
 	assert_int_equal(c.load_max_bytes, 102400LL << 20);
 	assert_int_equal(c.load_slice_bytes, 64 << 20);
-	assert_string_equal(c.bind_address, "0.0.0.0");
+	assert_string_equal(c.bind_address, "::");
 	assert_true(fd_exists(c.storage_path));
 	assert_true(c.slots >= 1);
 	assert_true(c.cache_bytes > 0);
@@ -102,7 +102,7 @@ static void bad_values_are_named(void **state)
 		{ "mem_limit = 200%", "mem_limit" },
 		{ "roost_slots = 0", "roost_slots" },
 		{ "storage_root_path = relative", "storage_root_path" },
-		{ "storage_root_path = /tmp/a;/tmp/b", "storage_root_path" },
+		{ "storage_root_path = /tmp/a;b", "storage_root_path" },
 		{ "datacache_disk_path = x", "datacache_disk_path" },
 		{ "roost_bucket_path = buckets", "roost_bucket_path" },
 		{ "streaming_load_max_mb = 0", "streaming_load_max_mb" },

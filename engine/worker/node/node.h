@@ -20,7 +20,8 @@ struct node_config {
 	char *bind_address; /* "0.0.0.0", "::", "127.0.0.1" */
 	int heartbeat_port, be_port /* reported, not served */, http_port, brpc_port;
 	char *storage_path; /* data, spill and, unless cache_path says otherwise, the object cache */
-	char *cache_path;   /* NULL: storage_path/datacache */
+	char *storage_paths; /* it and the other volumes for data, separated by ";"; NULL: only it */
+	char *cache_path;    /* NULL: storage_path/datacache */
 	int64_t cache_bytes;
 	int64_t mem_limit; /* of the whole worker; executors get 70% of it */
 	int slots;
@@ -35,13 +36,13 @@ struct node_config {
 /* Reads StarRocks' be.conf or cn.conf. -EINVAL: the message is one line that names key and allowed range.
  *   be_port|thrift_port 9060, be_http_port|webserver_port 8040, heartbeat_service_port|heartbeat_port 9050,
  *   brpc_port 8060                 1..65535, the three that are served differ
- *   storage_root_path              required: one absolute path, its attributes (",medium:ssd") are ignored
+ *   storage_root_path              required: absolute paths separated by ";"; attributes (",medium:ssd") are ignored
  *   mem_limit 90%                  of the control group or host, at least 256M; executors get 70% of it
  *   datacache_disk_path (storage_root_path/datacache), datacache_disk_size 80% of what is free
  *   roost_bucket_path              the same folder as in fe.conf, when the buckets are one
  *   streaming_load_max_mb 102400   1..1048576
  *   roost_slots                    1..1024, else the processors
- *   roost_bind_address 0.0.0.0, roost_token_file (else ROOST_TOKEN_FILE): required, not empty
+ *   roost_bind_address ::, roost_token_file (else ROOST_TOKEN_FILE): required, not empty
  *   roost_drain_timeout_s 110 (0..86400), roost_drain_accept_ms 2000 (0..60000): how long tasks are still accepted
  *                                  after the FE has heard of the drain */
 int node_config_load(const char *path, enum node_role role, struct node_config *ret,

@@ -53,8 +53,8 @@ struct node {
 	struct store_spill *spill;
 	struct store_cache *cache;
 	struct node_executors *executors;
-	char *exec_dirs[5];
-	const char *exec_reads[3], *exec_writes[3]; /* executors that start later read these */
+	char *exec_temp, *exec_reads[STORE_VOLUMES_MAX + 2],
+		*exec_writes[3]; /* borrowed by executors */
 	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *backup_pool, *stats_pool;
 	struct node_tasks *tasks;
 	struct node_columns *columns;

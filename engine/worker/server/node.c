@@ -156,24 +156,21 @@ static int start_servers(struct node *n, struct err *err)
 static int start_executor(struct node *n, struct err *err)
 {
 	const char *spill = store_spill_root(n->spill);
-	n->exec_dirs[0] = xasprintf("%s/data", n->config.storage_path);
-	n->exec_dirs[1] = xstrdup(n->config.cache_path);
-	n->exec_dirs[2] = xasprintf("%s/work", spill);
-	n->exec_dirs[3] = xasprintf("%s/duckdb", spill);
-	n->exec_reads[0] = n->exec_dirs[0];
-	n->exec_reads[1] = n->exec_dirs[1];
-	n->exec_dirs[4] = xstrdup(store_cache_making(n->cache));
-	n->exec_writes[0] = n->exec_dirs[2];
-	n->exec_writes[1] = n->exec_dirs[4];
+	n->exec_reads[0] = xstrdup(n->config.cache_path);
+	for (size_t i = 0; store_volume(n->store, i, NULL); i++)
+		n->exec_reads[i + 1] = xasprintf("%s/data", store_volume(n->store, i, NULL));
+	n->exec_writes[0] = xasprintf("%s/work", spill);
+	n->exec_writes[1] = xstrdup(store_cache_making(n->cache));
+	n->exec_temp = xasprintf("%s/duckdb", spill);
 	const struct exec_config config = {
 		.mode = EXEC_TASKS,
 		.program = n->config.duck,
 		.memory_limit = rpc_query_memory(n->config.mem_limit),
 		.rss_limit = n->config.mem_limit,
 		.concurrency = 2 * n->config.slots + 2,
-		.temp_dir = n->exec_dirs[3],
-		.read_dirs = n->exec_reads,
-		.write_dirs = n->exec_writes,
+		.temp_dir = n->exec_temp,
+		.read_dirs = (const char *const *)n->exec_reads,
+		.write_dirs = (const char *const *)n->exec_writes,
 	};
 	return node_executors_open(&config, n->cores, &n->executors, err);
 }
@@ -181,7 +178,7 @@ static int start_executor(struct node *n, struct err *err)
 static int open_disk(struct node *n, struct err *err)
 {
 	const struct node_config *c = &n->config;
-	int rc = store_open(c->storage_path, &n->store, err);
+	int rc = store_open(c->storage_paths, &n->store, err);
 	if (rc == 0)
 		rc = node_cluster_load(n, err);
 	if (rc == 0)
@@ -239,6 +236,7 @@ static void copy_config(const struct node_config *from, struct node_config *to)
 	*to = *from;
 	to->bind_address = xstrdup(from->bind_address);
 	to->storage_path = xstrdup(from->storage_path);
+	to->storage_paths = xstrdup(from->storage_paths ? from->storage_paths : from->storage_path);
 	to->bucket_path = from->bucket_path ? xstrdup(from->bucket_path) : NULL;
 	to->cache_path = from->cache_path ? xstrdup(from->cache_path)
 	                                  : xasprintf("%s/datacache", from->storage_path);
@@ -393,8 +391,11 @@ void node_stop(struct node *n)
 	store_cache_close(n->cache);
 	store_spill_close(n->spill);
 	store_close(n->store);
-	for (size_t i = 0; i < ARRAY_LEN(n->exec_dirs); i++)
-		free(n->exec_dirs[i]);
+	for (size_t i = 0; n->exec_reads[i]; i++)
+		free(n->exec_reads[i]);
+	for (size_t i = 0; n->exec_writes[i]; i++)
+		free(n->exec_writes[i]);
+	free(n->exec_temp);
 	(void)pthread_cond_destroy(&n->wake);
 	(void)pthread_mutex_destroy(&n->lock);
 	node_config_free(&n->config);

@@ -138,6 +138,26 @@ static void add_tasks(struct node *n, struct buf *out)
 	    (double)atomic_load(&c->replicas_sent));
 }
 
+static void add_volumes(struct node *n, struct buf *out)
+{
+	struct store_usage u;
+	const struct {
+		const char *name, *help;
+		const int64_t *value;
+	} families[] = {
+		{ "starrocks_be_disks_total_capacity", "Bytes of the file system.", &u.disk_total },
+		{ "starrocks_be_disks_avail_capacity", "Bytes that are free.", &u.disk_avail },
+		{ "starrocks_be_disks_data_used_capacity", "Bytes of rowsets.", &u.bytes },
+	};
+	for (size_t f = 0; f < ARRAY_LEN(families); f++) {
+		const char *path;
+		prom_family(out, families[f].name, "gauge", families[f].help);
+		for (size_t i = 0; (path = store_volume(n->store, i, &u)); i++)
+			prom_series(out, families[f].name, (double)*families[f].value, "path", path,
+			            NULL);
+	}
+}
+
 static void add_disk(struct node *n, struct buf *out)
 {
 	struct store_usage u;
@@ -148,15 +168,7 @@ static void add_disk(struct node *n, struct buf *out)
 	one(out, "roost_rowsets", "gauge", "Rowsets here.", (double)u.rowsets);
 	one(out, "roost_rowsets_quarantined", "gauge", "Torn files that the start moved away.",
 	    (double)u.quarantined);
-	prom_family(out, "starrocks_be_disks_total_capacity", "gauge", "Bytes of the file system.");
-	prom_series(out, "starrocks_be_disks_total_capacity", (double)u.disk_total, "path",
-	            n->config.storage_path, NULL);
-	prom_family(out, "starrocks_be_disks_avail_capacity", "gauge", "Bytes that are free.");
-	prom_series(out, "starrocks_be_disks_avail_capacity", (double)u.disk_avail, "path",
-	            n->config.storage_path, NULL);
-	prom_family(out, "starrocks_be_disks_data_used_capacity", "gauge", "Bytes of rowsets.");
-	prom_series(out, "starrocks_be_disks_data_used_capacity", (double)u.bytes, "path",
-	            n->config.storage_path, NULL);
+	add_volumes(n, out);
 	one(out, "roost_datacache_capacity_bytes", "gauge", "datacache_disk_size.",
 	    (double)s.capacity);
 	one(out, "roost_datacache_used_bytes", "gauge", "Bytes of cached files.", (double)s.used);

@@ -26,17 +26,19 @@ static int read_sum(const char *path, struct store_rowset *ret)
 	return store_crc_parse(crc, &ret->crc) < 0 ? -EBADMSG : 0;
 }
 
-static void quarantine(struct store *s, const char *path, const char *name, const char *why)
+static void quarantine(struct store *s, struct store_volume *v, const char *path, const char *name,
+                       const char *why)
 {
 	autofree char *to =
-		xasprintf("%s/quarantine/%" PRId64 "-%s", s->root, clock_real_ms(), name);
+		xasprintf("%s/quarantine/%" PRId64 "-%s", v->root, clock_real_ms(), name);
 	log_warn("file=%s %s: moved to quarantine", path, why);
 	if (rename(path, to) < 0)
 		log_error("file=%s cannot be moved to quarantine: %s", path, strerror(errno));
 	s->quarantined++;
 }
 
-static void scan_file(struct store *s, int64_t tablet, const char *dir, const char *name)
+static void scan_file(struct store *s, struct store_volume *v, int64_t tablet, const char *dir,
+                      const char *name)
 {
 	struct str n = { name, strlen(name) };
 	struct store_rowset rowset = { .tablet = tablet };
@@ -44,42 +46,45 @@ static void scan_file(struct store *s, int64_t tablet, const char *dir, const ch
 	autofree char *path = xasprintf("%s/%s", dir, name);
 	if (n.len == RPC_ID_LEN + sizeof("." STORE_SUM) - 1 && str_ends(n, "." STORE_SUM)) {
 		(void)snprintf(rowset.id, sizeof(rowset.id), "%.*s", RPC_ID_LEN, name);
-		autofree char *data = store_file(s, tablet, rowset.id, STORE_DATA);
+		autofree char *data = store_file(v, tablet, rowset.id, STORE_DATA);
 		if (!fd_exists(data)) /* left behind by a crash before or after its file */
 			(void)unlink(path);
 		return;
 	}
 	if (n.len != RPC_ID_LEN + sizeof("." STORE_DATA) - 1 || !str_ends(n, "." STORE_DATA)) {
-		quarantine(s, path, name, "is no rowset");
+		quarantine(s, v, path, name, "is no rowset");
 		return;
 	}
 	(void)snprintf(rowset.id, sizeof(rowset.id), "%.*s", RPC_ID_LEN, name);
-	autofree char *sum = store_file(s, tablet, rowset.id, STORE_SUM);
+	autofree char *sum = store_file(v, tablet, rowset.id, STORE_SUM);
+	autofree char *key = store_key(tablet, rowset.id);
 	if (!store_id_valid(rowset.id) || read_sum(sum, &rowset) < 0)
-		quarantine(s, path, name, "has no checksum beside it");
+		quarantine(s, v, path, name, "has no checksum beside it");
 	else if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size != rowset.bytes)
-		quarantine(s, path, name, "has not the length that was written");
+		quarantine(s, v, path, name, "has not the length that was written");
+	else if (map_get(s->rowsets, key))
+		quarantine(s, v, path, name, "is on another volume as well");
 	else
-		store_index_add(s, &rowset, (int64_t)st.st_mtim.tv_sec * 1000);
+		store_index_add(s, v, &rowset, (int64_t)st.st_mtim.tv_sec * 1000);
 }
 
-static int scan_tablet(struct store *s, int64_t tablet, struct err *err)
+static int scan_tablet(struct store *s, struct store_volume *v, int64_t tablet, struct err *err)
 {
-	autofree char *dir = xasprintf("%s/data/%" PRId64, s->root, tablet);
+	autofree char *dir = xasprintf("%s/data/%" PRId64, v->root, tablet);
 	DIR *d = opendir(dir);
 	const struct dirent *e;
 	if (!d)
 		return err_errno(err, "%s", dir);
 	while ((e = readdir(d)) != NULL)
 		if (e->d_name[0] != '.')
-			scan_file(s, tablet, dir, e->d_name);
+			scan_file(s, v, tablet, dir, e->d_name);
 	(void)closedir(d);
 	return 0;
 }
 
-int store_scan(struct store *s, struct err *err)
+int store_scan(struct store *s, struct store_volume *v, struct err *err)
 {
-	autofree char *dir = xasprintf("%s/data", s->root);
+	autofree char *dir = xasprintf("%s/data", v->root);
 	DIR *d = opendir(dir);
 	const struct dirent *e;
 	int rc = d ? 0 : err_errno(err, "%s", dir);
@@ -90,7 +95,7 @@ int store_scan(struct store *s, struct err *err)
 		if (str_to_i64(str_of(e->d_name), &tablet) < 0)
 			log_warn("file=%s/%s is no tablet: left alone", dir, e->d_name);
 		else
-			rc = scan_tablet(s, tablet, err);
+			rc = scan_tablet(s, v, tablet, err);
 	}
 	if (d)
 		(void)closedir(d);

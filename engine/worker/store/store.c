@@ -7,9 +7,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "engine/worker/store/store_priv.h"
@@ -42,18 +40,21 @@ char *store_key(int64_t tablet, const char *rowset)
 	return xasprintf("%" PRId64 "/%s", tablet, rowset);
 }
 
-char *store_file(const struct store *s, int64_t tablet, const char *rowset, const char *ending)
+char *store_file(const struct store_volume *v, int64_t tablet, const char *rowset,
+                 const char *ending)
 {
-	return xasprintf("%s/data/%" PRId64 "/%s.%s", s->root, tablet, rowset, ending);
+	return xasprintf("%s/data/%" PRId64 "/%s.%s", v->root, tablet, rowset, ending);
 }
 
 /* Under the lock. */
-void store_index_add(struct store *s, const struct store_rowset *rowset, int64_t installed_ms)
+void store_index_add(struct store *s, struct store_volume *v, const struct store_rowset *rowset,
+                     int64_t installed_ms)
 {
 	struct store_entry *e = xcalloc(1, sizeof(*e));
 	autofree char *key = store_key(rowset->tablet, rowset->id);
 	char tablet[24];
 	(void)snprintf(tablet, sizeof(tablet), "%" PRId64, rowset->tablet);
+	e->volume = v;
 	e->rowset = *rowset;
 	e->installed_ms = installed_ms;
 	map_put(s->rowsets, key, e);
@@ -63,7 +64,7 @@ void store_index_add(struct store *s, const struct store_rowset *rowset, int64_t
 		map_put(s->tablets, tablet, count);
 	}
 	++*count;
-	s->bytes += rowset->bytes;
+	v->bytes += rowset->bytes;
 }
 
 static void index_drop(struct store *s, const struct store_entry *e)
@@ -74,54 +75,22 @@ static void index_drop(struct store *s, const struct store_entry *e)
 	size_t *count = map_get(s->tablets, tablet);
 	if (count && --*count == 0)
 		(void)map_del(s->tablets, tablet);
-	s->bytes -= e->rowset.bytes;
+	e->volume->bytes -= e->rowset.bytes;
 	(void)map_del(s->rowsets, key);
 }
 
-static int lock_root(struct store *s, struct err *err)
-{
-	autofree char *path = xasprintf("%s/roost.lock", s->root);
-	s->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (s->lock_fd < 0)
-		return err_errno(err, "%s", path);
-	if (flock(s->lock_fd, LOCK_EX | LOCK_NB) < 0)
-		return err_set(err, -EBUSY, "%s: another process uses this storage path", s->root);
-	return 0;
-}
-
-static int make_folders(struct store *s, struct err *err)
-{
-	static const char *const names[] = { "data", "tmp", "quarantine" };
-	autofree char *tmp = xasprintf("%s/tmp", s->root);
-	int rc = fd_rm_rf(tmp, err);
-	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(names); i++) {
-		autofree char *path = xasprintf("%s/%s", s->root, names[i]);
-		rc = fd_mkdir_p(path, 0700, err);
-	}
-	return rc;
-}
-
-int store_open(const char *root, struct store **ret, struct err *err)
+int store_open(const char *roots, struct store **ret, struct err *err)
 {
 	_cleanup_(store_closep) struct store *s = xcalloc(1, sizeof(*s));
-	s->lock_fd = -1;
 	s->scrub_ms = clock_real_ms();
 	(void)pthread_mutex_init(&s->lock, NULL);
 	s->rowsets = map_new(free);
 	s->tablets = map_new(free);
-	s->root = xstrdup(root);
-	if (strlen(root) > STORE_PATH_MAX)
-		return err_set(err, -EINVAL, "storage_root_path: at most %d characters",
-		               STORE_PATH_MAX);
-	int rc = fd_mkdir_p(root, 0700, err);
-	if (rc == 0)
-		rc = lock_root(s, err);
-	if (rc == 0)
-		rc = make_folders(s, err);
-	if (rc == 0)
-		rc = store_scan(s, err);
-	if (rc < 0)
-		return rc;
+	for (struct str rest = str_of(roots), root; str_split(&rest, ';', &root);) {
+		int rc = store_volume_add(s, root, err);
+		if (rc < 0)
+			return rc;
+	}
 	*ret = TAKE_PTR(s);
 	return 0;
 }
@@ -132,9 +101,11 @@ void store_close(struct store *s)
 		return;
 	map_free(s->rowsets);
 	map_free(s->tablets);
-	fd_closep(&s->lock_fd);
+	for (size_t i = 0; i < s->n_volumes; i++) {
+		fd_closep(&s->volumes[i].lock_fd);
+		free(s->volumes[i].root);
+	}
 	(void)pthread_mutex_destroy(&s->lock);
-	free(s->root);
 	free(s);
 }
 
@@ -162,7 +133,7 @@ int store_pin(struct store *s, const struct store_rowset *rowset, char **ret_pat
 	(void)pthread_mutex_unlock(&s->lock);
 	if (!found)
 		return STORE_ABSENT;
-	*ret_path = store_file(s, rowset->tablet, rowset->id, STORE_DATA);
+	*ret_path = store_file(e->volume, rowset->tablet, rowset->id, STORE_DATA);
 	return 0;
 }
 
@@ -198,11 +169,11 @@ int store_read(struct store *s, int64_t tablet, const char *rowset, int *ret_fd,
 {
 	if (!store_id_valid(rowset))
 		return STORE_ABSENT;
-	autofree char *path = store_file(s, tablet, rowset, STORE_DATA);
 	(void)pthread_mutex_lock(&s->lock);
 	const struct store_entry *e = find(s, tablet, rowset);
 	int fd = -1, rc = STORE_ABSENT;
 	if (e) {
+		autofree char *path = store_file(e->volume, tablet, rowset, STORE_DATA);
 		fd = open(path, O_RDONLY | O_CLOEXEC);
 		rc = fd < 0 ? err_errno(err, "%s", path) : 0;
 		*ret = e->rowset;
@@ -214,10 +185,10 @@ int store_read(struct store *s, int64_t tablet, const char *rowset, int *ret_fd,
 }
 
 /* The file goes first: a sum without a file is swept at start, a file without a sum is taken for torn. */
-static bool remove_files(const struct store *s, const struct store_entry *e)
+bool store_remove_files(const struct store_volume *v, const struct store_rowset *rowset)
 {
-	autofree char *data = store_file(s, e->rowset.tablet, e->rowset.id, STORE_DATA);
-	autofree char *sum = store_file(s, e->rowset.tablet, e->rowset.id, STORE_SUM);
+	autofree char *data = store_file(v, rowset->tablet, rowset->id, STORE_DATA);
+	autofree char *sum = store_file(v, rowset->tablet, rowset->id, STORE_SUM);
 	if (unlink(data) < 0 && errno != ENOENT) {
 		log_warn("file=%s cannot be deleted: %s", data, strerror(errno));
 		return false;
@@ -231,7 +202,7 @@ static bool remove_unused(struct store *s, const struct store_rowset *rowset)
 {
 	(void)pthread_mutex_lock(&s->lock);
 	const struct store_entry *e = find(s, rowset->tablet, rowset->id);
-	bool gone = e && !e->pins && remove_files(s, e);
+	bool gone = e && !e->pins && store_remove_files(e->volume, rowset);
 	if (gone)
 		index_drop(s, e);
 	(void)pthread_mutex_unlock(&s->lock);
@@ -259,17 +230,20 @@ size_t store_keep(struct store *s, store_keep_fn keep, void *arg, int64_t grace_
 
 void store_usage(struct store *s, struct store_usage *ret)
 {
-	struct statvfs fs;
+	struct store_usage one;
 	*ret = (struct store_usage){ .bytes = 0 };
 	(void)pthread_mutex_lock(&s->lock);
 	ret->tablets = map_count(s->tablets);
 	ret->rowsets = map_count(s->rowsets);
-	ret->bytes = s->bytes;
 	ret->damaged = s->damaged;
 	ret->quarantined = s->quarantined;
 	(void)pthread_mutex_unlock(&s->lock);
-	if (statvfs(s->root, &fs) == 0) {
-		ret->disk_total = (int64_t)(fs.f_blocks * fs.f_frsize);
-		ret->disk_avail = (int64_t)(fs.f_bavail * fs.f_frsize);
+	for (size_t i = 0; store_volume(s, i, &one); i++) {
+		bool counted = false;
+		for (size_t k = 0; k < i; k++)
+			counted |= s->volumes[k].device == s->volumes[i].device;
+		ret->bytes += one.bytes;
+		ret->disk_total += counted ? 0 : one.disk_total;
+		ret->disk_avail += counted ? 0 : one.disk_avail;
 	}
 }

@@ -16,12 +16,12 @@
 #include "lib/base/err.h"
 #include "lib/base/mem.h"
 
-enum { STORE_CRC_MAX = 9, STORE_PATH_MAX = 3072 };
+enum { STORE_CRC_MAX = 9, STORE_PATH_MAX = 3072, STORE_VOLUMES_MAX = 32 };
 
 struct store;
 
-/* -EBUSY: another process owns the root. */
-int store_open(const char *root, struct store **ret, struct err *err);
+/* roots: one for each volume, separated by ";". -EBUSY: another process owns one. */
+int store_open(const char *roots, struct store **ret, struct err *err);
 void store_close(struct store *s);
 DEFINE_CLEANUP(struct store, store_close)
 
@@ -52,7 +52,7 @@ int store_writer_commit(struct store_writer *w, uint32_t crc, struct store_rowse
 void store_writer_free(struct store_writer *w); /* what was not committed disappears */
 DEFINE_CLEANUP(struct store_writer, store_writer_free)
 
-/* Installs a file of the same file system by renaming it; checks it against the rowset's bytes and crc.
+/* Installs a file of the first root's file system by moving it; checks it against the rowset's bytes and crc.
  * Outcomes as store_writer_commit(). */
 int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
                   struct err *err);
@@ -83,8 +83,10 @@ size_t store_keep(struct store *s, store_keep_fn keep, void *arg, int64_t grace_
 struct store_usage {
 	size_t tablets, rowsets, quarantined /* by this start */, damaged /* found since */;
 	int64_t bytes;                  /* of rowsets */
-	int64_t disk_total, disk_avail; /* of the root's file system */
+	int64_t disk_total, disk_avail; /* of the roots' file systems */
 };
 void store_usage(struct store *s, struct store_usage *ret);
+/* The root of volume i, or NULL past the last. ret, which may be NULL, gets its bytes and disk sizes. */
+const char *store_volume(struct store *s, size_t i, struct store_usage *ret);
 
 #endif

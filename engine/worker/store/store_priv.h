@@ -8,11 +8,20 @@
 
 #include "engine/worker/store/store.h"
 #include "lib/base/map.h"
+#include "lib/base/str.h"
 
 #define STORE_DATA "duckdb"
 #define STORE_SUM "sum"
 
+struct store_volume {
+	char *root;
+	int lock_fd;
+	dev_t device;
+	int64_t bytes; /* of its rowsets; under the store's lock */
+};
+
 struct store_entry {
+	struct store_volume *volume;
 	struct store_rowset rowset;
 	int64_t installed_ms;
 	int64_t verified_ms; /* 0: not since the start */
@@ -21,23 +30,28 @@ struct store_entry {
 };
 
 struct store {
-	char *root;
-	int lock_fd;
+	struct store_volume volumes[STORE_VOLUMES_MAX];
+	size_t n_volumes;
 	size_t quarantined;
 	pthread_mutex_t lock;
 	struct map *rowsets; /* "TABLET/ROWSET" -> struct store_entry */
 	struct map *tablets; /* "TABLET" -> size_t, its rowsets here */
-	int64_t bytes;
 	uint64_t next_tmp;
 	size_t damaged;
 	int64_t scrub_ms; /* when this round of verifying all began */
 };
 
 char *store_key(int64_t tablet, const char *rowset);
-char *store_file(const struct store *s, int64_t tablet, const char *rowset, const char *ending);
-void store_index_add(struct store *s, const struct store_rowset *rowset, int64_t installed_ms);
+char *store_file(const struct store_volume *v, int64_t tablet, const char *rowset,
+                 const char *ending);
+void store_index_add(struct store *s, struct store_volume *v, const struct store_rowset *rowset,
+                     int64_t installed_ms);
 
 /* Fills the index from the disk; moves what is torn to quarantine/. */
-int store_scan(struct store *s, struct err *err);
+int store_scan(struct store *s, struct store_volume *v, struct err *err);
+int store_volume_add(struct store *s, struct str root, struct err *err);
+/* The volume that has the rowset; for a new one, the least full. Takes the lock. */
+struct store_volume *store_volume_for(struct store *s, int64_t tablet, const char *rowset);
+bool store_remove_files(const struct store_volume *v, const struct store_rowset *rowset);
 
 #endif

@@ -15,6 +15,7 @@
 
 struct store_writer {
 	struct store *store;
+	struct store_volume *volume;
 	struct store_rowset rowset; /* bytes and crc of what was written so far */
 	char *path;
 	int fd;
@@ -38,10 +39,11 @@ int store_writer_new(struct store *s, int64_t tablet, const char *rowset, struct
 		return rc;
 	_cleanup_(store_writer_freep) struct store_writer *w = xcalloc(1, sizeof(*w));
 	w->store = s;
+	w->volume = store_volume_for(s, tablet, rowset);
 	w->rowset.tablet = tablet;
 	(void)snprintf(w->rowset.id, sizeof(w->rowset.id), "%s", rowset);
 	(void)pthread_mutex_lock(&s->lock);
-	w->path = xasprintf("%s/tmp/%s-%" PRIu64, s->root, rowset, s->next_tmp++);
+	w->path = xasprintf("%s/tmp/%s-%" PRIu64, w->volume->root, rowset, s->next_tmp++);
 	(void)pthread_mutex_unlock(&s->lock);
 	w->fd = open(w->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (w->fd < 0)
@@ -89,12 +91,13 @@ static int already(struct store *s, const struct store_rowset *r, struct err *er
 
 /* Renames the synced file at path into place. Two that install the same rowset at once both succeed: their
  * bytes are the same, checked by crc, so that either may be the last to rename. */
-static int place(struct store *s, const char *path, const struct store_rowset *r, struct err *err)
+static int place(struct store *s, struct store_volume *v, const char *path,
+                 const struct store_rowset *r, struct err *err)
 {
-	autofree char *dir = xasprintf("%s/data/%" PRId64, s->root, r->tablet);
-	autofree char *data_dir = xasprintf("%s/data", s->root);
-	autofree char *data = store_file(s, r->tablet, r->id, STORE_DATA);
-	autofree char *sum = store_file(s, r->tablet, r->id, STORE_SUM);
+	autofree char *dir = xasprintf("%s/data/%" PRId64, v->root, r->tablet);
+	autofree char *data_dir = xasprintf("%s/data", v->root);
+	autofree char *data = store_file(v, r->tablet, r->id, STORE_DATA);
+	autofree char *sum = store_file(v, r->tablet, r->id, STORE_SUM);
 	char line[64], crc[STORE_CRC_MAX];
 	store_crc_text(r->crc, crc);
 	int len = snprintf(line, sizeof(line), "%" PRId64 " %s\n", r->bytes, crc);
@@ -113,8 +116,10 @@ static int place(struct store *s, const char *path, const struct store_rowset *r
 	autofree char *key = store_key(r->tablet, r->id);
 	(void)pthread_mutex_lock(&s->lock);
 	if (!map_get(s->rowsets, key))
-		store_index_add(s, r, clock_real_ms());
+		store_index_add(s, v, r, clock_real_ms());
 	struct store_entry *e = map_get(s->rowsets, key);
+	if (e->volume != v) /* a concurrent writer chose another */
+		(void)store_remove_files(v, r);
 	e->damaged = false;
 	e->verified_ms = clock_real_ms();
 	(void)pthread_mutex_unlock(&s->lock);
@@ -135,13 +140,26 @@ int store_writer_commit(struct store_writer *w, uint32_t crc, struct store_rowse
 	if (rc == 0) {
 		if (fsync(w->fd) < 0)
 			return err_errno(err, "%s", w->path);
-		rc = place(w->store, w->path, &w->rowset, err);
+		rc = place(w->store, w->volume, w->path, &w->rowset, err);
 		if (rc == 0)
 			fd_closep(&w->fd);
 	}
 	if (rc >= 0)
 		*ret = w->rowset;
 	return rc;
+}
+
+static int copy_in(struct store *s, int fd, const struct store_rowset *rowset, struct err *err)
+{
+	enum { CHUNK = 1 << 20 };
+	_cleanup_(store_writer_freep) struct store_writer *w = NULL;
+	autofree char *chunk = xmalloc(CHUNK);
+	struct store_rowset written;
+	int rc = store_writer_new(s, rowset->tablet, rowset->id, &w, err);
+	for (ssize_t n; rc == 0 && (n = read(fd, chunk, CHUNK)) != 0;)
+		rc = n < 0 ? err_errno(err, "rowset %s", rowset->id)
+		           : store_writer_add(w, chunk, (size_t)n, err);
+	return rc < 0 ? rc : store_writer_commit(w, rowset->crc, &written, err);
 }
 
 int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
@@ -163,7 +181,13 @@ int store_install(struct store *s, const char *path, const struct store_rowset *
 	rc = already(s, rowset, err);
 	if (rc != 0)
 		return rc;
+	if (store_volume_for(s, rowset->tablet, rowset->id) != s->volumes) {
+		rc = copy_in(s, fd, rowset, err);
+		if (rc == 0)
+			(void)unlink(path);
+		return rc;
+	}
 	if (fsync(fd) < 0)
 		return err_errno(err, "%s", path);
-	return place(s, path, rowset, err);
+	return place(s, s->volumes, path, rowset, err);
 }
