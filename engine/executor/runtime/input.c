@@ -21,6 +21,22 @@ const json_t *duck_file_forms(const json_t *input, const json_t *file)
 	return form ? json_object_get(json_object_get(input, "forms"), form) : NULL;
 }
 
+/* Prepares a value for a cast to VARCHAR, where DuckDB's text differs from that of Roost's CAST. */
+static void format_as_text(struct buf *value, const json_t *from)
+{
+	static const char *const forms[][3] = { { "BOOLEAN", "CAST(", " AS TINYINT)" },
+		                                { "FLOAT", "roost_float_text(", ")" },
+		                                { "DOUBLE", "roost_double_text(", ")" },
+		                                { "TIMESTAMP", "roost_time_text(", ")" } };
+	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+		if (!str_eqs(data_str(from), forms[i][0]))
+			continue;
+		autofree char *inner = xstrdup(buf_cstr(value));
+		buf_reset(value);
+		(void)buf_addf(value, "%s%s%s", forms[i][1], inner, forms[i][2]);
+	}
+}
+
 /* Through each type that it has had, so that it is what a rewrite at each change would have made of it. */
 static void cast_through(struct buf *value, const json_t *types)
 {
@@ -32,6 +48,8 @@ static void cast_through(struct buf *value, const json_t *types)
 		struct err ignored = ERR_INIT;
 		if (xchg_type_parse(json_string_value(type), &c, &ignored) < 0)
 			continue;
+		if (i && c.type == XCHG_VARCHAR)
+			format_as_text(value, json_array_get(types, i - 1));
 		_cleanup_buf_ struct buf inner = *value;
 		*value = (struct buf)BUF_INIT(DUCK_SQL_MAX);
 		duck_cast(value, &c, buf_cstr(&inner));
@@ -85,6 +103,9 @@ void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t
 		form_value(&value, form);
 	else
 		duck_ident(&value, columns->v[i].name);
+	const json_t *types = json_object_get(form, "types");
+	if (columns->v[i].type == XCHG_VARCHAR)
+		format_as_text(&value, json_array_get(types, json_array_size(types) - 1));
 	duck_cast(sql, &columns->v[i], buf_cstr(&value));
 }
 
@@ -176,19 +197,22 @@ static int same_objects(struct duck_task *t, const json_t *input, const json_t *
                         const struct duck_columns *columns, struct buf *sql, struct err *err)
 {
 	const json_t *files = json_object_get(input, "files");
-	_cleanup_buf_ struct buf list = BUF_INIT(DUCK_SQL_MAX);
+	_cleanup_buf_ struct buf list = BUF_INIT(DUCK_SQL_MAX), select = BUF_INIT(DUCK_SQL_MAX);
+	select_list(&select, columns, forms);
+	/* Before format 12 LARGEINT was stored as DOUBLE, and a list of files takes the types of its first. */
+	bool separate = strstr(buf_cstr(&select), "HUGEINT");
 	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++) {
+	for (size_t i = 0, n = json_array_size(files); rc == 0 && i < n; i++) {
 		const json_t *file = json_array_get(files, i);
 		if (!data_get_bool(file, "native", false) && duck_file_forms(input, file) == forms)
 			rc = select_parquet(t, files, i, &list, err);
+		if (list.len == 0 || (!separate && i + 1 < n))
+			continue;
+		(void)buf_addf(sql, "%s%s FROM read_parquet([%s])", sql->len ? " UNION ALL " : "",
+		               buf_cstr(&select), buf_cstr(&list));
+		buf_reset(&list);
 	}
-	if (rc < 0 || list.len == 0)
-		return rc;
-	(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
-	select_list(sql, columns, forms);
-	(void)buf_addf(sql, " FROM read_parquet([%s])", buf_cstr(&list));
-	return 0;
+	return rc;
 }
 
 /* Those of which the columns are kept decoded are native files, the others Parquet. */

@@ -107,6 +107,15 @@ static void add_ranked(struct merge *m, size_t from)
 	(void)buf_addf(m->sql, ") WHERE \"__rank\" = 1%s", m->keep ? "" : " AND " DUCK_OP " = 0");
 }
 
+static int integer_bits(const struct xchg_column *c)
+{
+	return c->type == XCHG_TINYINT    ? 8
+	       : c->type == XCHG_SMALLINT ? 16
+	       : c->type == XCHG_INTEGER  ? 32
+	       : c->type == XCHG_BIGINT   ? 64
+	                                  : 0;
+}
+
 /* One value of all rows of a key; order: what tells which is the last. */
 static void add_value(struct merge *m, size_t i, const char *order)
 {
@@ -123,6 +132,11 @@ static void add_value(struct merge *m, size_t i, const char *order)
 	} else if (strcmp(how, "REPLACE_IF_NOT_NULL") == 0) {
 		add_name(&value, "arg_max(", name);
 		(void)buf_addf(&value, ", %s)", order);
+	} else if (strcmp(how, "SUM") == 0 && integer_bits(&m->columns->v[i])) {
+		/* Wraps around, as in StarRocks: an error would make the table unreadable. */
+		unsigned long long half = 1ULL << (integer_bits(&m->columns->v[i]) - 1);
+		add_name(&value, "((sum(", name);
+		(void)buf_addf(&value, ") + %llu) & %llu) - %llu", half, half - 1 + half, half);
 	} else if (strstr(how, "_UNION")) {
 		add_name(&value, "list_sort(list_distinct(flatten(list(", name);
 		(void)buf_adds(&value, "))))");

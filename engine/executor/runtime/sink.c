@@ -6,6 +6,7 @@
 #include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/stage.h"
+#include "engine/executor/types/parquet.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -105,13 +106,16 @@ static int copy_objects(const struct duck_stage *s, const char *folder, const js
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	const json_t *lake = data_get(output, "lake");
 	(void)buf_adds(&sql, "COPY (");
-	duck_lake_select(&sql, lake);
-	(void)buf_adds(&sql, lake ? " FROM (" : "");
+	if (lake)
+		duck_lake_select(&sql, lake);
+	else
+		duck_parquet_select(&sql, s->columns);
+	(void)buf_adds(&sql, " FROM (");
 	if (piece)
 		duck_stage_piece(s, piece, &sql);
 	else
 		duck_stage_rows(s, &sql);
-	(void)buf_adds(&sql, lake ? ")) TO " : ") TO ");
+	(void)buf_adds(&sql, ")) TO ");
 	duck_literal(&sql, folder);
 	(void)buf_addf(&sql,
 	               " (FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE %" PRId64

@@ -23,6 +23,9 @@ enum {
 	BIND_VIEWS_MAX = 1024 /* opened by one query: each may name others twice */
 };
 
+/* Key of a table reference that Roost added to a statement: reading it needs no privilege. */
+#define BIND_TRUSTED "trusted"
+
 struct bind_catalog { /* where tables come from */
 	/* A copy of db.name, owned by the caller; or SQL_ERR(1146). */
 	int (*table)(void *arg, const char *db, const char *name, struct plan_table **ret,

@@ -180,7 +180,10 @@ static int from_table(struct from *f, json_t *ref)
 		return err_set(f->b->err, SQL_ERR(1116), "Too many tables: at most %d in a query",
 		               BIND_TABLES_MAX);
 	struct plan_table *t;
+	bool owner = f->b->owner;
+	f->b->owner |= json_object_del(ref, BIND_TRUSTED) == 0;
 	int rc = find_table(f, *db ? in : f->b->db, name, &t);
+	f->b->owner = owner;
 	if (rc < 0 || t->view)
 		return rc < 0 ? rc : from_view(f, ref, t);
 	return add_scan(f, ref, t, *alias ? alias : called, !*alias);

@@ -8,6 +8,8 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/common/sqlerr.h"
+#include "engine/parser/ast/assign.h"
+#include "engine/common/types/parts.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -59,6 +61,50 @@ static int table(struct typed *t, json_t *ref)
 	return 0;
 }
 
+/* Whether a value gives the same `want` directly and through the common type of its list. */
+static bool survives(struct types_type have, struct types_type common, struct types_type want)
+{
+	if (have.kind == TYPES_NULL || (types_is_whole(have) && types_is_whole(common)))
+		return true;
+	if (types_is_exact(have) && common.kind == TYPES_DECIMAL && types_is_exact(want))
+		return common.precision < TYPES_DECIMAL_MAX;
+	return have.kind != TYPES_UNKNOWN && have.json == common.json && types_equal(have, common);
+}
+
+/* A column of INSERT … VALUES: each value is converted by itself, unless a common type changes none. */
+static int assigned(struct typed *t, const json_t *target, json_t *const *items, size_t n,
+                    struct types_type *ret)
+{
+	const char *type = data_text(target, "type"), *declared = data_text(target, "declared");
+	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
+	for (size_t i = 0; i < n; i++)
+		if (bind_typed_expr(t, items[i], &types[i]) < 0)
+			return t->err->code;
+	autofree char *marked = types_marked(type, declared);
+	if (!map_get(t->q->texts, marked))
+		map_put(t->q->texts, marked, xstrdup(marked));
+	const struct types_type want = types_parse(map_get(t->q->texts, marked));
+	bool common = bind_typed_common(t, TYPES_ONE_COLUMN, types, n, ret);
+	for (size_t i = 0; common && n > 1 && i < n; i++)
+		common = survives(types[i], *ret, want);
+	if (common)
+		return 0;
+	for (size_t i = 0; i < n; i++) {
+		autofree char *why = NULL;
+		json_t *value = plan_assign(json_deep_copy(items[i]), types[i], type, declared);
+		json_t *lost = data_get_bool(target, "strict", false)
+		                       ? plan_assign_lost(items[i], value, types[i],
+		                                          data_text(target, "name"), type, &why)
+		                       : NULL;
+		plan_become(items[i],
+		            lost ? ast_new_case(lost, ast_new_call1("error", ast_new_string(why)),
+		                                value)
+		                 : value);
+	}
+	*ret = want;
+	return 0;
+}
+
 /* VALUES: one type for each column. */
 static int values(struct typed *t, json_t *ref)
 {
@@ -70,8 +116,11 @@ static int values(struct typed *t, json_t *ref)
 	for (size_t c = 0; rc == 0 && c < width; c++) {
 		for (size_t r = 0; r < n; r++)
 			column[r] = json_array_get(json_array_get(rows, r), c);
-		rc = bind_typed_meet(t, TYPES_ONE_COLUMN, column, n, &row.v[c]);
+		const json_t *target = json_array_get(json_object_get(ref, PLAN_VALUES_TARGETS), c);
+		rc = target ? assigned(t, target, column, n, &row.v[c])
+		            : bind_typed_meet(t, TYPES_ONE_COLUMN, column, n, &row.v[c]);
 	}
+	(void)json_object_del(ref, PLAN_VALUES_TARGETS);
 	know_row(t, ast_str(ref, "alias"), "col", &row);
 	free(row.v);
 	return rc;

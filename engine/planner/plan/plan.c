@@ -10,7 +10,7 @@
 #include "engine/planner/twophase/split.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
-#include "engine/common/types/parts.h"
+#include "engine/parser/ast/assign.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -158,7 +158,7 @@ static json_t *source_of(const struct plan_target *t)
 
 /* When the value does not fit its column, and what is said then; NULL: it always does. */
 static json_t *misfit(const struct plan_query *q, const struct plan_target *t, const json_t *value,
-                      char **ret_why)
+                      bool lenient, char **ret_why)
 {
 	if (t->max_bytes > 0) {
 		*ret_why = xasprintf("String of column %s is too long: the maximum is %lld bytes",
@@ -167,31 +167,24 @@ static json_t *misfit(const struct plan_query *q, const struct plan_target *t, c
 		                       ast_new_call1("strlen", json_deep_copy(value)),
 		                       ast_new_int(t->max_bytes));
 	}
-	const struct types_type want = types_parse(t->type);
-	if (want.kind != TYPES_DECIMAL || t->from < 0 || !q->types ||
-	    !types_is_numeric(q->types[t->from]) ||
-	    types_cast(q->types[t->from], want) == TYPES_AS_IT_IS ||
-	    types_cast(q->types[t->from], want) == TYPES_WIDER)
+	if (t->from < 0 || !q->types)
 		return NULL;
-	*ret_why = xasprintf("Out of range value for column %s, which is %s", t->name, t->type);
+	const struct types_type have = q->types[t->from];
+	if (lenient && (types_parse(t->type).kind != TYPES_DECIMAL || !types_is_numeric(have)))
+		return NULL; /* stored as NULL */
 	_cleanup_json_ json_t *source = source_of(t);
-	return ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(value),
-	                       ast_new_not_null(source));
+	return plan_assign_lost(source, value, have, t->name, t->type, ret_why);
 }
 
 static json_t *target_value(const struct plan_query *q, const struct plan_target *t)
 {
-	autofree char *marked = types_marked(t->type, t->declared);
-	struct types_type have = t->from < 0 ? types_of(t->constant ? TYPES_VARCHAR : TYPES_NULL)
-	                         : q->types  ? q->types[t->from]
-	                                     : types_of(TYPES_UNKNOWN),
-			  want = types_parse(marked);
-	json_t *value = ast_new_cast(t->from >= 0  ? source_of(t)
-	                             : t->constant ? ast_new_string(t->constant)
-	                                           : ast_new_null(),
-	                             t->type);
-	plan_convert_cast(value, have, want);
-	return want.json ? ast_new_call1("roost_json", value) : value;
+	if (t->from >= 0)
+		return plan_assign(source_of(t),
+		                   q->types ? q->types[t->from] : types_of(TYPES_UNKNOWN), t->type,
+		                   t->declared);
+	return plan_assign(t->constant ? ast_new_string(t->constant) : ast_new_null(),
+	                   types_of(t->constant ? TYPES_VARCHAR : TYPES_NULL), t->type,
+	                   t->declared);
 }
 
 void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n,
@@ -204,7 +197,7 @@ void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, 
 		if (lenient && t->required)
 			json_array_append_new(fit, ast_new_not_null(value));
 		autofree char *why = NULL;
-		json_t *bad = misfit(q, t, value, &why);
+		json_t *bad = misfit(q, t, value, lenient, &why);
 		if (bad && lenient)
 			json_array_append_new(fit,
 			                      ast_new_case(bad, ast_new_int(0), ast_new_int(1)));

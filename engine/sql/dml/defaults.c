@@ -11,7 +11,7 @@ int sql_default_add(const struct meta_column *c, struct buf *out, struct err *er
 		return err_set(err, SQL_ERR(1364), "Field '%.200s' doesn't have a default value",
 		               c->name);
 	if (!c->default_text || strcmp(c->default_text, "CURRENT_TIMESTAMP") == 0) {
-		(void)buf_adds(out, c->default_text ? "UTC_TIMESTAMP()" : "NULL");
+		(void)buf_adds(out, c->default_text ? "now()" : "NULL");
 		return 0;
 	}
 	(void)buf_adds(out, "CAST(");

@@ -6,6 +6,7 @@
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/session/run.h"
+#include "engine/parser/functions/functions.h"
 #include "lib/data/json.h"
 
 enum { TRIES = 10 };
@@ -40,6 +41,30 @@ static void add_where(struct buf *b, const struct sql_statement *st)
 	               st->where.p ? st->where.p : "TRUE");
 }
 
+static void add_from_chosen(struct buf *b, const struct sql_statement *st, const char *db)
+{
+	(void)buf_adds(b, " FROM (SELECT *, ");
+	add_where(b, st);
+	(void)buf_adds(b, " AS roost_chosen");
+	add_from(b, st, db);
+	(void)buf_adds(b, ") AS ");
+	add_name(b, st->alias ? st->alias : st->name);
+}
+
+static bool calls_volatile(struct str expression)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	sql_lex_init(&lx, expression);
+	while (expression.p && sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END) {
+		autofree char *name = str_dup(t.text);
+		const struct plan_function *f = plan_function(name);
+		if (f && f->flags & PLAN_FN_VOLATILE)
+			return true;
+	}
+	return false;
+}
+
 static const struct sql_change *find_change(const struct sql_statement *st, const char *column)
 {
 	for (size_t i = 0; i < st->changes.n; i++) {
@@ -49,13 +74,15 @@ static const struct sql_change *find_change(const struct sql_statement *st, cons
 	return NULL;
 }
 
-/* A cast makes NULL of a number that is too large for its DECIMAL: that is refused, as an INSERT does. */
+/* A cast makes NULL of a value that does not fit: strict mode rejects that, as for an INSERT. */
 static int add_value(struct buf *b, struct str value, const struct meta_column *c, bool by_key,
-                     struct err *err)
+                     bool strict, struct err *err)
 {
 	if (str_caseeqs(value, "DEFAULT"))
 		return sql_default_add(c, b, err);
-	if (strncmp(c->type, "DECIMAL", 7) != 0) {
+	const struct types_type type = types_parse(c->type);
+	if (type.kind != TYPES_DECIMAL &&
+	    !(strict && (types_is_numeric(type) || types_is_time(type)))) {
 		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
 	} else if (by_key) { /* inserted as it is */
 		(void)buf_addf(b, "(%.*s)", STR_ARG(value));
@@ -63,7 +90,7 @@ static int add_value(struct buf *b, struct str value, const struct meta_column *
 		autofree char *why = xasprintf("Out of range value for column %s, which is %s",
 		                               c->name, c->type);
 		(void)buf_addf(b,
-		               "coalesce(CAST((%.*s) AS %s), if(assert_true(CAST((%.*s) AS DOUBLE) "
+		               "coalesce(CAST((%.*s) AS %s), if(assert_true((%.*s) "
 		               "IS NULL, ",
 		               STR_ARG(value), c->declared, STR_ARG(value));
 		sql_add_quoted(b, why);
@@ -74,17 +101,17 @@ static int add_value(struct buf *b, struct str value, const struct meta_column *
 
 /* The column as it shall be; of its own type, so that a CASE does not round what stays. */
 static int add_column(struct buf *b, const struct sql_statement *st, const struct meta_column *c,
-                      bool by_key, struct err *err)
+                      bool by_key, bool strict, struct err *err)
 {
 	const struct sql_change *change = find_change(st, c->name);
 	int rc = 0;
 	if (change && by_key)
-		return add_value(b, change->value, c, true, err);
+		return add_value(b, change->value, c, true, strict, err);
 	if (change) {
 		(void)buf_adds(b, "CASE WHEN ");
 		add_where(b, st);
 		(void)buf_adds(b, " THEN ");
-		rc = add_value(b, change->value, c, false, err);
+		rc = add_value(b, change->value, c, false, strict, err);
 		(void)buf_adds(b, " ELSE ");
 	}
 	add_name(b, st->alias ? st->alias : st->name);
@@ -121,6 +148,7 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
                        struct buf *out, bool *ret_by_key, struct err *err)
 {
 	bool takes = st->kind == SQL_STATEMENT_DELETE;
+	bool strict = sql_session_bool(s, "enable_insert_strict");
 	_cleanup_meta_rdunlock_ struct meta *locked = s->server->meta;
 	meta_rdlock(s->server->meta);
 	const struct meta_table *t = sql_show_find(s, db, st->name, err);
@@ -134,17 +162,21 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 		return err_set(
 			err, SQL_ERR(1235),
 			"UPDATE ... FROM and DELETE ... USING need a PRIMARY KEY: say a subquery");
-	int rc = s->txn.open ? sql_txn_may_change(&s->txn, t->id, err) : 0;
+	int rc = s->txn.open ? sql_txn_may_change(&s->txn, t->id, 0, err) : 0;
 	if (rc == 0)
 		rc = check_changes(st, t, err);
+	/* Each changed column tests the condition, so one that is not deterministic is computed once for all. */
+	bool once = !by_key && !takes && calls_volatile(st->where);
+	struct sql_statement chosen = *st;
+	chosen.where = once ? STR_LIT("roost_chosen") : st->where;
 	buf_reset(out);
 	(void)buf_addf(out, "%.*sSELECT ", STR_ARG(st->with));
 	for (size_t i = 0; rc == 0 && i < t->n_columns; i++) {
 		(void)buf_adds(out, i ? ", " : "");
-		rc = add_column(out, st, &t->columns[i], by_key, err);
+		rc = add_column(out, &chosen, &t->columns[i], by_key, strict, err);
 	}
 	(void)buf_adds(out, by_key && takes ? ", 1" : "");
-	add_from(out, st, db);
+	(once ? add_from_chosen : add_from)(out, st, db);
 	if (st->query.p)
 		(void)buf_addf(out, ", %.*s", STR_ARG(st->query));
 	if (by_key) {

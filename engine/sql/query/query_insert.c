@@ -9,6 +9,7 @@
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/transaction.h"
+#include "engine/parser/ast/assign.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -102,6 +103,29 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 	return 0;
 }
 
+/* Tells the binder which columns a VALUES list is stored in. */
+static void mark_values(json_t *node, const struct insert *in)
+{
+	json_t *from = json_object_get(node, "from_table");
+	if (data_is(from, "left.alias", SQL_INSERT_SOURCE))
+		from = json_object_get(from, "left");
+	if (data_is(from, "alias", SQL_INSERT_SOURCE))
+		mark_values(data_get(from, "subquery.node"), in);
+	if (!data_is(from, "type", "EXPRESSION_LIST") || in->rq->by_name)
+		return;
+	json_t *targets = json_array();
+	for (size_t i = 0; i < (in->rq->n ? in->rq->n : 1); i++)
+		DATA_EACH(c, in->wanted)
+			if (!in->rq->n || strcasecmp(in->rq->columns[i], data_text(c, "name")) == 0)
+				json_array_append_new(targets,
+				                      json_pack("{s:s, s:s, s:s, s:b}", "name",
+				                                data_text(c, "name"), "type",
+				                                data_text(c, "type"), "declared",
+				                                data_text(c, "declared"), "strict",
+				                                !in->rq->lenient));
+	json_object_set_new(from, PLAN_VALUES_TARGETS, targets);
+}
+
 /* Where replicas are written, from the nodes as they were a moment ago: meta's lock is held. */
 static bool resolve(void *arg, int64_t node, char *out, size_t size)
 {
@@ -189,15 +213,32 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 		                            .bytes = (uint64_t)data_get_int(answer, "bytes", 0),
 		                            .pieces = pieces ? pieces : none,
 		                            .gone = gone,
-		                            .read = in->changes ? get_read(q, txn->table) : 0,
-		                            .again = in->txn != 0 };
+		                            .read = in->overwrite && seen ? seen->version
+		                                    : in->changes         ? get_read(q, txn->table)
+		                                                          : 0,
+		                            .again = in->txn != 0 || in->overwrite };
 	*ret_rows = part.rows;
 	if (in->step)
 		return sql_mv_step_commit(q, txn->table, part);
 	if (in->changes && part.rows == 0 && !in->txn)
 		return meta_txn_abort(m, txn->txn, "no row was meant", q->err);
-	return in->within ? sql_txn_add(in->within, txn->table, &part, q->err)
+	return in->within ? sql_txn_add(in->within, txn->table, in->partial, &part, q->err)
 	                  : meta_txn_commit_part(m, &part, &version, q->err);
+}
+
+/* An INSERT OVERWRITE that lost a race need not run again unless it read its target: it replaces what is there now. */
+static int commit_overwrite(struct sql_query *q, const struct sql_insert *in,
+                            const struct meta_txn_begun *txn, const json_t *answer,
+                            uint64_t *ret_rows)
+{
+	enum { TRIES = 20 };
+	int rc = SQL_ERR(1213);
+	for (int i = 0; rc == SQL_ERR(1213) && i < TRIES && !get_read(q, txn->table); i++) {
+		_cleanup_(plan_table_freep) struct plan_table *now =
+			get_table(q->cx->server->meta, txn->table);
+		rc = now ? commit(q, in, txn, answer, now, ret_rows) : rc;
+	}
+	return rc;
 }
 
 /* Beside the table's columns, whether a row goes. */
@@ -229,6 +270,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
 	struct insert in = { insert, json_object_get(output, "columns") };
 	autofree char *into = meta_shown(xasprintf("%s.%s", insert->db, insert->table));
+	mark_values(q->ast, &in);
 	q->shape = shape_insert;
 	q->shape_arg = &in;
 	q->output = output;
@@ -263,12 +305,15 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 	if (rc < 0)
 		return rc;
 	if (insert->replace || insert->changes)
-		rc = sql_txn_may_change(insert->within, txn.table, err);
+		rc = sql_txn_may_change(insert->within, txn.table, insert->partial, err);
 	if (insert->takes)
 		add_op(txn.output);
 	if (insert->replace || insert->partitions)
 		before = get_table(cx->server->meta, txn.table);
 	struct insert in = { insert, txn.columns };
+	mark_values(q.ast, &in);
+	if (insert->partial)
+		json_object_set_new(data_get(q.ast, "from_table.right"), BIND_TRUSTED, json_true());
 	q.shape = shape_insert;
 	q.shape_arg = &in;
 	q.output = txn.output;
@@ -279,6 +324,8 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 		rc = sql_query_execute(&q, insert->query, txn.query, &answer, NULL);
 	if (rc == 0)
 		rc = commit(&q, insert, &txn, answer, before, ret_rows);
+	if (rc == SQL_ERR(1213) && insert->overwrite && answer)
+		rc = commit_overwrite(&q, insert, &txn, answer, ret_rows);
 	rc = sql_query_watched(&q, rc);
 	if (rc < 0 && !insert->txn) {
 		struct err ignored = ERR_INIT;

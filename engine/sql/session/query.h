@@ -71,6 +71,8 @@ void sql_known_clear(struct sql_known *k);
 int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
                         struct sql_sink *sink, struct err *err);
 
+#define SQL_INSERT_SOURCE \
+	"roost_rows" /* alias of the user's query in one that adds omitted columns */
 struct sql_txn;
 struct sql_loaded;
 struct sql_insert {
@@ -82,6 +84,9 @@ struct sql_insert {
 	/* The rows take the place of those that the query saw (1213: another statement was faster), or, when it does not read
 	 * the table, of all that were there. What is loaded meanwhile stays. */
 	bool replace;
+	bool overwrite; /* INSERT OVERWRITE: conflicts with another even where there are no rows to replace */
+	uint64_t
+		partial; /* of a partial update: identifies the set of columns that it writes; else 0 */
 	const json_t *
 		partitions; /* sql_parse_partitions_meant(): only these take rows, and are replaced; or NULL */
 	bool dynamic;         /* only partitions that get rows are replaced */

@@ -3,20 +3,21 @@
 #include "engine/sql/session/run.h"
 #include "lib/data/json.h"
 
-int sql_txn_may_change(const struct sql_txn *t, int64_t table, struct err *err)
+int sql_txn_may_change(const struct sql_txn *t, int64_t table, uint64_t partial, struct err *err)
 {
 	for (size_t i = 0; t && i < t->tables.n; i++) {
-		if (t->tables.v[i] == table)
-			return err_set(
-				err, SQL_ERR(1235),
-				"This transaction has written into the table already, which "
-				"an UPDATE, DELETE or INSERT OVERWRITE would not see: COMMIT "
-				"first");
+		if (t->tables.v[i].id == table && (!partial || t->tables.v[i].partial != partial))
+			return err_set(err, SQL_ERR(1235),
+			               "This transaction has written into the table already, which "
+			               "a partial update, UPDATE, DELETE or INSERT OVERWRITE would "
+			               "not see: COMMIT "
+			               "first");
 	}
 	return 0;
 }
 
-int sql_txn_add(struct sql_txn *t, int64_t table, const struct meta_txn_part *part, struct err *err)
+int sql_txn_add(struct sql_txn *t, int64_t table, uint64_t partial,
+                const struct meta_txn_part *part, struct err *err)
 {
 	if (t->parts.n >= META_TXN_PARTS_MAX)
 		return err_set(err, SQL_ERR(1105), "At most %d statements write in one transaction",
@@ -25,7 +26,7 @@ int sql_txn_add(struct sql_txn *t, int64_t table, const struct meta_txn_part *pa
 	copy.pieces = json_deep_copy(part->pieces);
 	copy.gone = part->gone ? json_deep_copy(part->gone) : NULL;
 	vec_push(&t->parts, copy);
-	vec_push(&t->tables, table);
+	vec_push(&t->tables, (struct sql_txn_table){ table, partial });
 	return 0;
 }
 

@@ -1,0 +1,18 @@
+/* The conversion of a value that is stored in a column. */
+#ifndef ROOST_ENGINE_PARSER_AST_ASSIGN_H
+#define ROOST_ENGINE_PARSER_AST_ASSIGN_H
+
+#include <jansson.h>
+
+#include "engine/common/types/types.h"
+
+/* Key of a VALUES node until it is bound: [{name, type, declared, strict}…], the columns that an INSERT stores it in. */
+#define PLAN_VALUES_TARGETS "targets"
+
+/* value is stolen; declared may be NULL. The result is NULL where the value does not fit. */
+json_t *plan_assign(json_t *value, struct types_type have, const char *type, const char *declared);
+/* A condition that is true where the conversion lost the value, and the message for it; NULL: that cannot happen. */
+json_t *plan_assign_lost(const json_t *source, const json_t *converted, struct types_type have,
+                         const char *column, const char *type, char **ret_message);
+
+#endif
