@@ -98,10 +98,10 @@ def test_keys(engine):
 
 @pytest.mark.parametrize("options,words", [
     ("'path' = 's3://lake/none/*'", "nothing in bucket lake matches none/*"),
-    ("'path' = 's3://lake/sales/readme.txt'", "readme.txt is no Parquet"),
+    ("'path' = 's3://lake/sales/readme.txt'", "cannot read s3://lake/sales/readme.txt"),
     ("'path' = '/tmp/x'", "s3://bucket/folder/file"), ("'format' = 'parquet'", "needs a \"path\""),
-    ("'path' = 's3://lake/x', 'format' = 'csv'", "reads Parquet, not csv"),
-    ("'path' = 's3://lake/x', 'color' = 'red'", "knows no \"color\""),
+    ("'path' = 's3://lake/x', 'format' = 'avro'", "parquet, orc, csv"),
+    ("'path' = 's3://lake/x', 'color' = 'red'", "\"color\" is not supported"),
     ("'path' = 's3://nowhere/x'", "nowhere"), ("path = 'x'", "option of FILES()"),
 ])
 def test_what_is_wrong_is_named(engine, options, words):

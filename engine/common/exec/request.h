@@ -36,8 +36,8 @@
  *       NULL), max_filter_ratio (0), where (a tree of SELECT <condition>), expressions ({column: a tree of SELECT <expression>
  *       over the fields}), jsonpaths:["$.a"…] beside columns,
  *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages),
- *       zone (a name or seconds east of UTC), keys:[column…] (rows stay in order), merge_condition, names:[text…] (of the files, for
- *       messages), framed (the files hold Kafka messages: formats/records.h). A column with op:true is __op
+ *       zone (a name or seconds east of UTC), keys:[column…] (rows stay in order), merge_condition, files:[{shown, values}…] (the name
+ *       of each path, and the last fields, taken from it), exact, inferred and ragged (FILES()), framed (the files hold Kafka messages: formats/records.h). A column with op:true is __op
  *  OUTPUT is one of
  *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?}
  *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file

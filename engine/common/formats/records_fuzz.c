@@ -1,3 +1,4 @@
+#include "engine/common/formats/field_merge.h"
 #include "engine/common/formats/literal.h"
 #include "engine/common/formats/records.h"
 #include "engine/common/types/fit.h"
@@ -38,6 +39,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	size_t kind = data[0] % ARRAY_LEN(dialects);
 	_cleanup_json_ json_t *options = json_loads(dialects[kind], 0, NULL);
+	_cleanup_json_ json_t *schema = json_array();
+	(void)field_infer_csv(schema, (struct str){ (const char *)data, size }, false, options, 9,
+	                      NULL);
 	struct records r;
 	struct str record, fields[4];
 	records_init(&r, kind >= 2, options, ARRAY_LEN(fields));

@@ -134,6 +134,39 @@ enum types_fit types_fit_bool(struct str text, bool *ret)
 	return TYPES_INVALID;
 }
 
+bool types_is_plain_number(struct str text)
+{
+	return !str_starts(text, "+") && !(text.len > 1 && *text.p == '0' && is_digit(text.p[1]));
+}
+
+/* Without leading and trailing zeros. Returns their number, even if it exceeds the buffer. */
+static size_t significant_digits(struct str text, char out[SHORT_DIGITS])
+{
+	size_t n = 0, last = 0;
+	for (size_t i = 0; i < text.len && (text.p[i] | ' ') != 'e'; i++) {
+		if (!is_digit(text.p[i]) || (!n && text.p[i] == '0'))
+			continue;
+		if (n < SHORT_DIGITS)
+			out[n] = text.p[i];
+		n++;
+		last = text.p[i] != '0' ? n : last;
+	}
+	return last;
+}
+
+bool types_is_exact_double(struct str text)
+{
+	char given[SHORT_DIGITS], kept[SHORT_DIGITS], printed[40];
+	size_t n = significant_digits(text, given);
+	double value;
+	if (n >= SHORT_DIGITS || types_fit_double(text, &value) != TYPES_EXACT)
+		return false;
+	if (n <= 15)
+		return true;
+	(void)snprintf(printed, sizeof(printed), "%.*e", (int)n - 1, value);
+	return significant_digits(str_of(printed), kept) == n && memcmp(given, kept, n) == 0;
+}
+
 /* Out of every range unless both characters are digits. */
 static int64_t pair(const char *p)
 {

@@ -10,6 +10,10 @@ enum types_fit { TYPES_EXACT, TYPES_TRUNCATED, TYPES_INVALID }; /* in order of s
 enum types_fit types_fit_scaled(struct str text, int scale, bool round, __int128 *ret);
 enum types_fit types_fit_double(struct str text, double *ret);
 enum types_fit types_fit_bool(struct str text, bool *ret);
+/* False for a plus sign or leading zeros, as in phone numbers and postal codes. */
+bool types_is_plain_number(struct str text);
+/* Whether it is a number whose digits all survive a DOUBLE. */
+bool types_is_exact_double(struct str text);
 
 struct types_timestamp {
 	int64_t micros; /* wall-clock time as written, since 1970 */

@@ -81,7 +81,7 @@ static int open_table(struct duck_load *l, const struct duck_columns *columns, s
 
 static int open_source(struct duck_load *l, struct err *err)
 {
-	if (l->parquet)
+	if (l->columnar)
 		return duck_load_query_open(l, err);
 	int rc = duck_load_text_open(l, err);
 	if (rc < 0 || !json_object_size(data_get(l->options, "expressions")))
@@ -111,28 +111,33 @@ static void add_merge_condition(const struct duck_load *l, const char *column, s
 	(void)buf_adds(sql, " DESC NULLS LAST, " DUCK_LOAD_ROW " DESC) = 1");
 }
 
-int duck_load_input(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
-                    struct buf *sql, struct err *err)
+static int open_load(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                     struct buf *sql, struct err *err)
 {
 	struct duck_load *l = xmalloc(sizeof(*l));
 	json_t *own = json_deep_copy(input), *options = json_object_get(own, "options");
-	*l = (struct duck_load){ .task = t,
-		                 .next = t->loads,
-		                 .input = own,
-		                 .options = options,
-		                 .json = data_is(input, "format", "json"),
-		                 .parquet = data_is(input, "format", "parquet"),
-		                 .strict = data_get_bool(options, "strict", false),
-		                 .rows_before = data_get_int(options, "rows_before", 0),
-		                 .zone = duck_zone_new(t->session.duck,
-		                                       json_object_get(options, "zone")),
-		                 .lock = PTHREAD_MUTEX_INITIALIZER };
+	*l = (struct duck_load){
+		.task = t,
+		.next = t->loads,
+		.input = own,
+		.options = options,
+		.json = data_is(input, "format", "json"),
+		.columnar = data_is(input, "format", "parquet") || data_is(input, "format", "orc"),
+		.exact = data_get_bool(options, "exact", false),
+		.inferred = data_get_bool(options, "inferred", false),
+		.strict = data_get_bool(options, "strict", false),
+		.rows_before = data_get_int(options, "rows_before", 0),
+		.zone = duck_zone_new(t->session.duck, json_object_get(options, "zone")),
+		.lock = PTHREAD_MUTEX_INITIALIZER
+	};
 	t->loads = l;
 	DATA_EACH(name, json_object_get(options, "columns"))
 		add_field(l, data_str(name).p);
 	DATA_EACH(c, l->fields.n ? NULL : json_object_get(own, "columns"))
 		if (!json_object_get(c, "generated"))
 			add_field(l, data_text(c, "name"));
+	size_t from_path = json_object_size(data_get(options, "files.0.values"));
+	l->stored_fields = l->fields.n > from_path ? l->fields.n - from_path : 0;
 	if (add_paths(l, err) < 0 || open_table(l, columns, err) < 0 || open_source(l, err) < 0)
 		return err->code;
 	(void)buf_addf(sql, "SELECT * EXCLUDE (" DUCK_LOAD_ROW ") FROM roost_load('%s')",
@@ -152,7 +157,7 @@ int duck_input_file(struct duck_task *t, const json_t *input, const struct duck_
                     struct err *err)
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	int rc = duck_load_input(t, input, columns, &sql, err);
+	int rc = open_load(t, input, columns, &sql, err);
 	if (rc == 0)
 		duck_task_input(t, data_text(input, "name"), buf_cstr(&sql), NULL);
 	return rc;

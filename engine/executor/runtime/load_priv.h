@@ -52,7 +52,10 @@ struct duck_load {
 	struct duck_load *next;
 	json_t *input;
 	const json_t *options;
-	bool json, parquet, strict;
+	bool json, columnar, strict;
+	bool exact;           /* FILES(): any loss fails the query */
+	bool inferred;        /* its types come from a sample */
+	size_t stored_fields; /* the others come from the file's path */
 	int64_t rows_before;
 	VEC(const char *) paths;
 	VEC(struct duck_load_field) fields;
@@ -63,7 +66,7 @@ struct duck_load {
 
 	_Atomic int64_t total, unselected;
 	pthread_mutex_t lock; /* for the rest, and for the columns' losses */
-	int64_t filtered;
+	_Atomic int64_t filtered;
 	VEC(struct duck_load_error) errors; /* the first ones, by row */
 	struct err failure;
 };
@@ -71,6 +74,7 @@ struct duck_load {
 /* The rows that one thread converts next. */
 struct duck_load_batch {
 	size_t n;
+	const json_t *path_values;                             /* of their file */
 	int64_t rows[XCHG_BLOCK_ROWS], lines[XCHG_BLOCK_ROWS]; /* counted from 1 */
 	struct str records[XCHG_BLOCK_ROWS];
 	duckdb_data_chunk chunk; /* instead of records */
@@ -81,12 +85,18 @@ struct duck_load_batch {
 /* load_text.c. A batch is empty at the end. */
 int duck_load_text_open(struct duck_load *l, struct err *err);
 void duck_load_text_free(struct duck_load_text *t);
-void duck_load_text_rewind(struct duck_load *l);
-int duck_load_text_next(struct duck_load *l, struct duck_load_batch *b, struct err *err);
+struct duck_load_cursor *
+duck_load_cursor_new(const struct duck_load *l); /* one for each scan; free() */
+int duck_load_text_next(struct duck_load *l, struct duck_load_cursor *c, struct duck_load_batch *b,
+                        struct err *err);
 /* Fills b->values, or rejects the row and returns false. */
 bool duck_load_text_row(struct duck_load *l, struct duck_load_batch *b, size_t i);
-/* The Kafka message or the file that a row came from, as a prefix for messages; malloc'd, may be empty. */
-char *duck_load_text_origin(const struct duck_load *l, int64_t row);
+/* Adds the row's number, and its file or Kafka message, to a message. Under l->lock; malloc'd. */
+char *duck_load_locate(const struct duck_load *l, int64_t row, const char *message);
+
+/* load_map.c. name: the file's own, whose extension selects the compression. */
+int duck_load_map(struct duck_session *s, const char *path, const char *name, struct str *ret,
+                  struct err *err);
 
 /* load_query.c */
 int duck_load_query_open(struct duck_load *l, struct err *err);

@@ -1,8 +1,9 @@
-/* The inner query of a load, streamed on its own connection: reads Parquet and evaluates the expressions of `columns`.
+/* The inner query of a load, streamed on its own connection: reads Parquet or ORC and evaluates the expressions of `columns`.
  * It returns one value for each of the table's columns, then the row number. */
 #include <errno.h>
 #include <strings.h>
 
+#include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/load_priv.h"
 #include "engine/executor/types/nested.h"
 #include "lib/data/json.h"
@@ -31,24 +32,28 @@ int duck_load_expression(const struct duck_load *l, const json_t *tree, struct b
 	return rc;
 }
 
-static void add_parquet(const struct duck_load *l, struct buf *sql)
+static void add_file(const struct duck_load *l, size_t at, struct buf *sql)
 {
-	(void)buf_adds(sql, "(SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
+	const json_t *values =
+		json_object_get(json_array_get(data_get(l->options, "files"), at), "values");
+	bool orc = data_is(l->input, "format", "orc");
+	(void)buf_adds(sql, "SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
 	for (size_t i = 0; i < l->fields.n; i++) {
-		_cleanup_buf_ struct buf name = BUF_INIT(DUCK_SQL_MAX);
-		duck_ident(&name, l->fields.v[i].name);
+		const char *constant =
+			json_string_value(json_object_get(values, l->fields.v[i].name));
+		autofree char *name = duck_quoted(l->fields.v[i].name, '"');
+		autofree char *value = i < l->stored_fields ? xasprintf("f.%s", name)
+		                       : constant           ? duck_quoted(constant, '\'')
+		                                            : xstrdup("NULL");
 		/* Expressions were typed for fields that are strings. */
-		(void)buf_addf(
-			sql,
-			", f.%1$s AS __roost_field%2$zu, CASE WHEN typeof(f.%1$s) = 'BLOB' THEN "
-			"decode(f.%1$s::VARCHAR::BLOB) ELSE f.%1$s::VARCHAR END AS %1$s",
-			name.p, i);
+		(void)buf_addf(sql,
+		               ", %1$s AS __roost_field%2$zu, CASE WHEN typeof(%1$s) = 'BLOB' THEN "
+		               "decode(%1$s::VARCHAR::BLOB) ELSE %1$s::VARCHAR END AS %3$s",
+		               value, i, name);
 	}
-	for (size_t i = 0; i < l->paths.n; i++) {
-		(void)buf_adds(sql, i ? ", " : " FROM read_parquet([");
-		duck_literal(sql, l->paths.v[i]);
-	}
-	(void)buf_adds(sql, "], union_by_name = true, hive_partitioning = false) f)");
+	(void)buf_adds(sql, orc ? " FROM roost_orc([" : " FROM read_parquet([");
+	duck_literal(sql, l->paths.v[at]);
+	(void)buf_adds(sql, orc ? "]) f" : "], hive_partitioning = false) f");
 }
 
 static const json_t *expression_of(const struct duck_load *l, const char *column)
@@ -71,7 +76,7 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 				return err_wrap(err, "columns: %s", c->name);
 		} else if (c->field == DUCK_NO_FIELD) {
 			(void)buf_adds(sql, "NULL");
-		} else if (l->parquet) {
+		} else if (l->columnar) {
 			(void)buf_addf(sql, "__roost_field%zu", c->field);
 		} else {
 			duck_ident(sql, l->fields.v[c->field].name);
@@ -80,8 +85,12 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 		c->field = tree || c->field != DUCK_NO_FIELD ? i : DUCK_NO_FIELD;
 	}
 	(void)buf_adds(sql, DUCK_LOAD_ROW " FROM ");
-	if (l->parquet)
-		add_parquet(l, sql);
+	for (size_t i = 0; l->columnar && i < l->paths.n; i++) {
+		(void)buf_adds(sql, i ? " UNION ALL " : "(");
+		add_file(l, i, sql);
+	}
+	if (l->columnar)
+		(void)buf_addc(sql, ')');
 	else
 		(void)buf_addf(sql, "roost_load('%s')", l->strings.token);
 	return 0;
@@ -118,9 +127,20 @@ static int prepare(struct duck_load_query *q, const struct buf *sql, struct err 
 		(void)duck_columns_of(q->statement, &q->columns);
 		return 0;
 	}
-	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
-		return err_set(err, -EINVAL, "the file is no Parquet file, or is cut off");
 	return err->code;
+}
+
+/* DuckDB's message has the path of the local copy. */
+static int name_file(const struct duck_load *l, struct err *err)
+{
+	const json_t *named = NULL;
+	DATA_EACH(file, data_get(l->options, "files"))
+		if (l->paths.n == 1 ||
+		    (file_at < l->paths.n && strstr(err->msg, l->paths.v[file_at])))
+			named = file;
+	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
+		(void)err_set(err, -EINVAL, "the file is no Parquet file, or is cut off");
+	return named ? err_wrap(err, "%s", data_text(named, "shown")) : err->code;
 }
 
 int duck_load_query_open(struct duck_load *l, struct err *err)
@@ -129,8 +149,10 @@ int duck_load_query_open(struct duck_load *l, struct err *err)
 	struct duck_load_query *q = l->query = xcalloc(1, sizeof(*q));
 	(void)pthread_mutex_init(&q->lock, NULL);
 	if (duck_session_open(l->task->session.duck, &q->session, err) < 0 ||
-	    add_values(l, &values, err) < 0 || prepare(q, &values, err) < 0)
+	    add_values(l, &values, err) < 0)
 		return err->code;
+	if (prepare(q, &values, err) < 0)
+		return name_file(l, err);
 	(void)buf_adds(&sql, "SELECT ");
 	for (size_t i = 0; i < l->table.n; i++)
 		add_cast(l, i, &sql);
@@ -174,10 +196,10 @@ int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct 
 		memcpy(b->rows,
 		       duckdb_vector_get_data(duckdb_data_chunk_get_vector(b->chunk, l->table.n)),
 		       b->n * sizeof(*b->rows));
-	for (size_t i = 0; l->parquet && i < b->n; i++)
+	for (size_t i = 0; l->columnar && i < b->n; i++)
 		b->rows[i] = l->rows_before + ++l->total;
 	(void)pthread_mutex_unlock(&q->lock);
-	return rc;
+	return rc < 0 ? name_file(l, err) : 0;
 }
 
 void duck_load_query_row(struct duck_load *l, struct duck_load_batch *b, size_t i)

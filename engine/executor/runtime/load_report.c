@@ -24,6 +24,10 @@ void duck_load_reject(struct duck_load *l, int64_t row, char *message)
 {
 	(void)pthread_mutex_lock(&l->lock);
 	l->filtered++;
+	if (l->exact && !l->failure.code) {
+		autofree char *located = duck_load_locate(l, row, message);
+		(void)err_set(&l->failure, -EINVAL, "FILES(): %s", located);
+	}
 	struct duck_load_error *at = vec_more(&l->errors);
 	for (; at > l->errors.v && at[-1].row > row; at--)
 		*at = at[-1];
@@ -81,8 +85,9 @@ static int report(struct duck_load *l, struct err *err)
 	json_t *errors = json_array(), *empty = json_array();
 	json_int_t total = l->total, filtered = l->filtered, selected = total - l->unselected;
 	for (size_t i = 0; i < l->errors.n; i++) {
-		autofree char *origin = duck_load_text_origin(l, l->errors.v[i].row);
-		json_array_append_new(errors, json_sprintf("%s%s", origin, l->errors.v[i].message));
+		autofree char *message =
+			duck_load_locate(l, l->errors.v[i].row, l->errors.v[i].message);
+		json_array_append_new(errors, json_string(message));
 	}
 	for (size_t i = 0; l->json && filtered < total && i < l->table.n; i++)
 		if (!l->table.columns[i].has_values && !l->table.columns[i].generated)
@@ -108,7 +113,7 @@ int duck_load_finish(struct duck_task *t, int rc, struct err *err)
 			*err = l->failure;
 			return err->code;
 		}
-		rc = rc < 0 ? rc : report(l, err);
+		rc = rc < 0 || l->exact ? rc : report(l, err);
 	}
 	return rc;
 }

@@ -74,8 +74,7 @@ static bool reject(struct scanner *s, const struct duck_load_column *c, const ch
                    struct str value)
 {
 	autofree char *text = duck_load_excerpt(value);
-	duck_load_reject(s->view->load, s->row,
-	                 xasprintf("column %s%s%s (row %" PRId64 ")", c->name, why, text, s->row));
+	duck_load_reject(s->view->load, s->row, xasprintf("column %s%s%s", c->name, why, text));
 	return false;
 }
 
@@ -115,6 +114,11 @@ static bool resolve(struct scanner *s, struct duck_load_column *c, const struct 
 		c->has_values = true;
 		return true;
 	}
+	if (text.len && s->view->load->exact)
+		return reject(s, c,
+		              ": a value does not fit its type; set \"schema\" or "
+		              "\"auto_detect_types\" = \"false\": ",
+		              text);
 	if (outcome.fit == TYPES_INVALID && s->view->load->strict)
 		return reject(s, c, ": a value does not fit the type of its column: ", text);
 	if (is_null && c->required)
@@ -122,6 +126,14 @@ static bool resolve(struct scanner *s, struct duck_load_column *c, const struct 
 	if (text.len) /* an empty field is a usual way to write NULL */
 		vec_push(&s->losses, (struct loss){ c, outcome.fit });
 	return true;
+}
+
+/* Whether the sample would have inferred another type had it contained this value. */
+static bool loses_digits(const struct duck_load_column *c, struct str value)
+{
+	return c->target.width &&
+	       (!types_is_plain_number(value) ||
+	        (c->target.type == XCHG_DOUBLE && value.len > 15 && !types_is_exact_double(value)));
 }
 
 static bool convert_row(struct scanner *s, idx_t at)
@@ -137,6 +149,8 @@ static bool convert_row(struct scanner *s, idx_t at)
 			i == v->op ? (struct str){ s->deletes ? "1" : "0", 1 } : value_of(s, c);
 		bool stored =
 			duck_load_put(&s->conversion, &c->target, &s->slots[i], value, c->encoding);
+		if (v->load->inferred && stored && loses_digits(c, value))
+			s->conversion.fit = TYPES_TRUNCATED;
 		if (stored && !atomic_load_explicit(&c->has_values, memory_order_relaxed))
 			c->has_values = true;
 		if ((stored && !s->conversion.fit) || resolve(s, c, &s->slots[i], !stored))
@@ -187,8 +201,8 @@ static void init(duckdb_init_info info)
 	if (reads_query(v))
 		duck_load_query_rewind(l->query);
 	else
-		duck_load_text_rewind(l);
-	if (v == &l->table)
+		duckdb_init_set_init_data(info, duck_load_cursor_new(l), free);
+	if (v == &l->table && !l->exact) /* a query may scan FILES() twice at once */
 		duck_load_report_clear(l);
 	/* The last row of a key wins, so a table with keys is read in order. */
 	bool serial = l->query || json_object_get(l->options, "keys");
@@ -240,9 +254,11 @@ static void scan(duckdb_function_info info, duckdb_data_chunk out)
 			s->slots[i].data = duckdb_vector_get_data(s->slots[i].vector);
 	}
 	do { /* an empty chunk would end the scan */
-		rc = l->task->session.cancelled ? err_set(&err, -ECANCELED, "cancelled")
-		     : query                    ? duck_load_query_next(l, &s->batch, &err)
-		                                : duck_load_text_next(l, &s->batch, &err);
+		rc = l->task->session.cancelled || (l->exact && l->filtered)
+		             ? err_set(&err, -ECANCELED, "cancelled")
+		     : query ? duck_load_query_next(l, &s->batch, &err)
+		             : duck_load_text_next(l, duckdb_function_get_init_data(info),
+		                                   &s->batch, &err);
 		for (size_t i = 0; rc == 0 && i < s->batch.n; i++) {
 			s->row = s->batch.rows[i];
 			if (query)

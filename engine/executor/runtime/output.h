@@ -11,7 +11,7 @@ int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 
-/* {path}: columns:[{name,type}…] of a Parquet file, instead of any rows. */
+/* {path}: fields (formats/field.h) of an ORC file, instead of any rows. */
 int duck_output_schema(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 
 #endif

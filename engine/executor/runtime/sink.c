@@ -184,28 +184,3 @@ int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply
 	total(reply, "objects", list);
 	return 0;
 }
-
-int duck_output_schema(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
-{
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	const char *path = data_get_str(output, "path");
-	autofree char *text = NULL;
-	json_t *columns = json_array();
-	if (!path)
-		return err_set(err, -EINVAL, "output.path is needed");
-	(void)buf_adds(&sql, "SELECT string_agg(column_name || chr(1) || column_type, chr(2)) FROM "
-	                     "(DESCRIBE SELECT * FROM read_parquet(");
-	duck_literal(&sql, path);
-	(void)buf_adds(&sql, "))");
-	int rc = duck_value(&t->session, buf_cstr(&sql), &text, err);
-	struct str rest = str_of(text ? text : ""), column;
-	while (rc == 0 && text && str_split(&rest, '\2', &column)) {
-		struct str name;
-		if (str_split(&column, '\1', &name))
-			json_array_append_new(columns,
-			                      json_pack("{s:s%, s:s%}", "name", name.p, name.len,
-			                                "type", column.p, column.len));
-	}
-	json_object_set_new(reply, "columns", columns);
-	return rc;
-}

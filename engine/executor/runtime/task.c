@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 
 #include "engine/common/rpc.h"
+#include "engine/executor/runtime/files.h"
 #include "engine/executor/runtime/input.h"
 #include "engine/executor/runtime/load.h"
 #include "engine/executor/runtime/meter.h"
@@ -98,7 +99,8 @@ static int inputs(struct duck_task *t, const json_t *request, struct err *err)
 	json_t *input = NULL;
 	json_array_foreach(data_get(request, "inputs"), i, input)
 	{
-		int rc = duck_input(t, input, err);
+		int rc = (data_get(input, "lake.files") ? duck_files_input : duck_input)(t, input,
+		                                                                         err);
 		if (rc < 0)
 			return rc;
 	}
@@ -118,6 +120,8 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 	};
 	const json_t *to = data_get(request, "output");
 	const char *kind = data_get_str(to, "kind");
+	if (json_object_get(to, "unload"))
+		return duck_files_output(t, to, reply, err);
 	if (kind && strcmp(kind, "stats") == 0)
 		return duck_output_stats(t, request, reply, err);
 	for (size_t i = 0; kind && i < ARRAY_LEN(kinds); i++)

@@ -1,5 +1,6 @@
 #include "engine/parser/grammar/statement.h"
 
+#include "engine/parser/grammar/files.h"
 #include "engine/parser/grammar/partition.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -351,7 +352,7 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		"SAVEPOINT", "RELEASE", "REPLACE", "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
 	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st) || sql_parse_task(p, st) ||
-	    sql_parse_backup(p, st) || sql_parse_prepared(p, st))
+	    sql_parse_backup(p, st) || sql_parse_files(p, st) || sql_parse_prepared(p, st))
 		return p->rc;
 	if (sql_at_all(p, "CANCEL REFRESH MATERIALIZED")) {
 		sql_advance(p);

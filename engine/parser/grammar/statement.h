@@ -43,6 +43,7 @@
 	X(REPOSITORY, repository)           \
 	X(BACKUP, backup)                   \
 	X(RESTORE, restore)                 \
+	X(DESCRIBE_FILES, describe_files)   \
 	X(SUBMIT, submit)                   \
 	X(DROP_TASK, drop_task)             \
 	X(TEMPORARY, temporary)             \

@@ -101,7 +101,7 @@ void plan_look_at_tables(struct spreader *s)
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
 		const struct stats_table *known =
-			stats_get(t->s3 ? NULL : p->in->stats, t->id, t->version);
+			stats_get(t->lake ? NULL : p->in->stats, t->id, t->version);
 		if (known && known->schema != t->schema) { /* of other columns */
 			stats_put(p->in->stats, known);
 			known = NULL;

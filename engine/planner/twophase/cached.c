@@ -91,7 +91,7 @@ static double least_groups(const struct cached *c)
 			continue;
 		const struct plan_table *t = plan_query_find(c->p->q, relation)->table;
 		const struct stats_table *known =
-			stats_get(t->s3 ? NULL : c->p->in->stats, t->id, t->version);
+			stats_get(t->lake ? NULL : c->p->in->stats, t->id, t->version);
 		for (size_t k = 0; known && known->schema == t->schema && k < known->n_columns &&
 		                   k < t->n_columns;
 		     k++)
@@ -112,7 +112,7 @@ static const char *split(struct cached *c)
 	if (!with->store)
 		return "query_cache_capacity is 0";
 	for (size_t i = 0; i < q->n_scans; i++) {
-		if (q->scans[i].table->s3 && !q->scans[i].table->lake)
+		if (json_object_get(q->scans[i].table->lake, "files"))
 			return "it reads FILES()";
 		largest = q->scans[i].table->rows > largest ? q->scans[i].table->rows : largest;
 	}

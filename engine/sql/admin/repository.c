@@ -2,7 +2,7 @@
 
 #include "engine/catalog/state/stored.h"
 #include "engine/sql/session/may.h"
-#include "engine/sql/query/query_priv.h"
+#include "engine/sql/query/files.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -26,7 +26,8 @@ static int locate(struct sql_session *s, const json_t *definition, bool makes,
 		                              .user = s->user };
 	_cleanup_json_ json_t *s3 = NULL;
 	const char *key = NULL;
-	if (sql_files_target(&cx, data_get(definition, "is.properties"), &s3, &key, err) < 0)
+	if (sql_files_check(data_get(definition, "is.properties"), true, err) < 0 ||
+	    sql_files_target(&cx, data_get(definition, "is.properties"), &s3, &key, err) < 0)
 		return err_wrap(err, "A repository is named as files are");
 	ret->s3_json = data_json_text(s3);
 	ret->path = xstrndup(key, strlen(key) - str_ends(str_of(key), "/"));

@@ -1,12 +1,14 @@
-/* INSERT INTO FILES(): a query's rows as Parquet files in a bucket, for other programs. */
+/* INSERT INTO FILES(): a query's rows as CSV or Parquet files in object storage. */
 #include <string.h>
 
-#include "engine/sql/query/query_priv.h"
+#include "engine/cluster/backup/bucket.h"
+#include "engine/common/formats/field.h"
+#include "engine/sql/query/files.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
 #include "lib/data/json.h"
 
-enum { ROWS_PER_FILE = 5 * 1000 * 1000 };
+enum { FILE_BYTES = 1 << 30, CLEANUP_MS = 5000 };
 
 static int shape(struct plan_query *q, void *arg, struct err *err)
 {
@@ -24,6 +26,54 @@ static int shape(struct plan_query *q, void *arg, struct err *err)
 	return 0;
 }
 
+struct strays {
+	const char *query_id;
+	json_t *keys;
+};
+
+static int note_own(void *arg, const struct s3_xml_entry *e)
+{
+	struct strays *s = arg;
+	if (strstr(e->key, s->query_id))
+		json_object_set_new(s->keys, e->key, json_true());
+	return 0;
+}
+
+/* Deletes the files of a failed statement or of retried tasks, as far as the credentials allow. */
+static void delete_strays(const struct sql_query_context *cx, const json_t *output,
+                          const json_t *kept)
+{
+	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
+	_cleanup_json_ json_t *keys = json_object();
+	bool flat = !data_get(output, "unload.partition_by.0");
+	autofree char *s3 = data_json_text(json_object_get(output, "s3"));
+	autofree char *prefix =
+		xasprintf("%s%s%s", data_text(output, "prefix"),
+	                  flat ? data_text(output, "unload.name") : "", flat ? cx->query_id : "");
+	struct s3_wait wait = { .by = deadline_in(CLEANUP_MS) };
+	struct err err = ERR_INIT;
+	if (backup_bucket_open(&(struct backup_place){ .s3_json = s3,
+	                                               .folder = cx->server->bucket_folder,
+	                                               .dir = "" },
+	                       &b, &err) < 0)
+		return;
+	(void)s3_list(b.client, &b.target, prefix, &wait, note_own,
+	              &(struct strays){ cx->query_id, keys }, &err);
+	DATA_EACH(object, kept)
+		json_object_del(keys, data_text(object, "key"));
+	for (void *at = json_object_iter(keys); at; at = json_object_iter_next(keys, at)) {
+		wait.by = deadline_in(CLEANUP_MS);
+		if (s3_delete(b.client, &b.target, json_object_iter_key(at), &wait, &err) < 0)
+			return;
+	}
+}
+
+static bool is_cancelled(void *arg)
+{
+	struct sql_sink *client = arg;
+	return client && client->cancelled && client->cancelled(client);
+}
+
 static int run(const struct sql_query_context *cx, struct str query, json_t *columns,
                json_t *output, uint64_t *ret_rows, struct err *err)
 {
@@ -32,36 +82,82 @@ static int run(const struct sql_query_context *cx, struct str query, json_t *col
 	q.shape = shape;
 	q.shape_arg = columns;
 	q.output = output;
+	q.whole =
+		!data_get_int(output, "unload.file_bytes", 0); /* one task writes the single file */
+	q.cancelled = is_cancelled;
+	q.cancelled_arg = cx->session->client;
 	int rc = sql_query_normalise(&q, query);
 	if (rc < 0)
 		return rc;
 	sql_query_watch(&q, query, "FILES");
 	rc = sql_query_execute(&q, query, cx->query_id, &answer, NULL);
+	delete_strays(cx, output, json_object_get(answer, "objects"));
 	*ret_rows = rc == 0 ? (uint64_t)data_get_int(answer, "rows", 0) : 0;
 	return sql_query_watched(&q, rc);
+}
+
+/* output.unload, for executor/runtime/files_write.c */
+static int write_options(const json_t *options, const json_t *columns, json_t **ret,
+                         struct err *err)
+{
+	bool csv = strcmp(sql_files_format(options), "csv") == 0,
+	     single = sql_files_flag(options, "single", false);
+	const char *compression = data_get_str(options, "compression"),
+		   *name = data_get_str(options, "file_name_prefix");
+	struct str codec = str_of(compression ? compression : csv ? "uncompressed" : "zstd");
+	const char *extension = !csv                                 ? "parquet"
+	                        : str_caseeqs(codec, "gzip")         ? "csv.gz"
+	                        : str_caseeqs(codec, "zstd")         ? "csv.zst"
+	                        : str_caseeqs(codec, "uncompressed") ? "csv"
+	                                                             : NULL;
+	_cleanup_json_ json_t *by = sql_files_names(options, "partition_by");
+	if (!extension)
+		return err_set(err, SQL_ERR(1235),
+		               "CSV files can be compressed only with gzip or zstd");
+	if (single && json_array_size(by))
+		return err_set(err, SQL_ERR(1064),
+		               "cannot use partition_by and single simultaneously");
+	DATA_EACH(column, by)
+		if (json_array_set(by, column_at,
+		                   json_object_get(field_by_name(columns, data_str(column).p),
+		                                   "name")) < 0)
+			return err_set(err, SQL_ERR(1054),
+			               "Unknown column '%.200s' in 'partition_by'",
+			               data_str(column).p);
+	*ret = json_pack("{s:o*, s:b, s:s, s:s, s:s, s:O, s:I}", "csv",
+	                 csv ? sql_files_csv(options) : NULL, "header",
+	                 sql_files_flag(options, "csv.include_header", false), "compression",
+	                 codec.p, "extension", extension, "name", name ? name : "data_",
+	                 "partition_by", by, "file_bytes",
+	                 (json_int_t)(single ? 0
+	                                     : sql_files_number(options, "target_max_file_size",
+	                                                        FILE_BYTES)));
+	return 0;
 }
 
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                struct err *err)
 {
-	const struct sql_query_context cx = sql_session_context(s);
+	const struct sql_query_context cx = sql_session_write_context(s);
 
-	_cleanup_json_ json_t *s3 = NULL, *columns = NULL;
+	_cleanup_json_ json_t *s3 = NULL, *columns = NULL, *unload = NULL;
 	const char *key = NULL;
 	uint64_t rows = 0;
-	int rc = sql_files_target(&cx, st->files, &s3, &key, err);
+	int rc = sql_files_check(st->files, true, err);
+	if (rc == 0)
+		rc = sql_files_target(&cx, st->files, &s3, &key, err);
 	if (rc == 0 && strpbrk(key, "*?["))
 		rc = err_set(err, SQL_ERR(1064), "INSERT INTO FILES() takes a folder: %.200s", key);
 	if (rc == 0)
 		rc = sql_query_describe(&cx, st->query, NULL, NULL, &columns, NULL, err);
-	if (rc < 0)
+	if (rc < 0 || (rc = write_options(st->files, columns, &unload, err)) < 0)
 		return rc;
-	bool folder = key[strlen(key) - 1] == '/';
-	autofree char *prefix = xasprintf("%s%sdata_", key, folder ? "" : "/");
+	autofree char *prefix =
+		xasprintf("%s%s", key, !*key || str_ends(str_of(key), "/") ? "" : "/");
 	_cleanup_json_ json_t *output =
-		json_pack("{s:s, s:I, s:O, s:[], s:O, s:s, s:i}", "kind", "objects", "table",
+		json_pack("{s:s, s:I, s:O, s:[], s:O, s:s, s:i, s:O}", "kind", "objects", "table",
 	                  (json_int_t)0, "columns", columns, "distribution", "s3", s3, "prefix",
-	                  prefix, "rows_per_object", ROWS_PER_FILE);
+	                  prefix, "rows_per_object", META_OBJECT_ROWS, "unload", unload);
 	rc = run(&cx, st->query, columns, output, &rows, err);
 	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
 }

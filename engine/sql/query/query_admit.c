@@ -40,9 +40,9 @@ static bool runs_on_either(const struct sql_query *q)
 	bool files = false;
 	for (size_t i = 0; q->bound && i < q->bound->n_tables; i++) {
 		const struct plan_table *t = q->bound->tables[i];
-		if (!t->s3 && t->storage == META_BUCKET)
+		if (!t->lake && t->storage == META_BUCKET)
 			return false;
-		files |= t->s3 != NULL;
+		files |= t->lake != NULL;
 	}
 	return files;
 }

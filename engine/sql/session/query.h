@@ -113,11 +113,6 @@ struct sql_insert {
 int sql_query_insert(const struct sql_query_context *cx, const struct sql_insert *insert,
                      uint64_t *ret_rows, struct err *err);
 
-/* An expression of a Stream Load's headers, over its fields or columns: the tree of "SELECT expression". 1064: it is none, or
- * reads more than them. */
-int sql_load_expression(struct sql_server *server, const char *db, json_t *columns,
-                        const char *text, json_t **ret, struct err *err);
-
 /* The columns that a query would give, without running it: [{name, type, declared, nullable}…] as in create_table's payload.
  * ret_tables: "db.table"… that it reads, views as theirs; may be NULL. db, name: of the view that is made of it, which it must not read (1462); NULL: none. 1064: no table can hold one. */
 int sql_query_describe(const struct sql_query_context *cx, struct str query, const char *db,

@@ -43,7 +43,7 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 	static const char *const same[] = { "partitions",      "keys",  "codec",
 		                            "columns",         "sort",  "distribution",
 		                            "rows_per_object", "merge", "partitions",
-		                            "index",           "lake" };
+		                            "index",           "lake",  "unload" };
 	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
 		json_t *value = json_object_get(output, same[i]);
 		if (value)
@@ -70,7 +70,7 @@ static const char *made_path(struct node_ctx *c, const json_t *made)
 {
 	const char *path = data_get_str(made, "path");
 	size_t len = strlen(c->scratch);
-	if (path && strncmp(path, c->scratch, len) == 0 && path[len] == '/' && !strstr(path, ".."))
+	if (path && strncmp(path, c->scratch, len) == 0 && path[len] == '/' && !strstr(path, "/.."))
 		return path;
 	(void)node_ctx_fail(c, RPC_E_INTERNAL, true, "the executor names no file of its own");
 	return NULL;
@@ -279,7 +279,7 @@ static void put_one(void *arg, size_t i)
 
 /* The key names the attempt, so that two attempts never meet, and a random part, so that a repeat after a restart of
  * the query's ids does not either. */
-static int list_objects(struct objects *all, const char *prefix, const json_t *reply)
+static int list_objects(struct objects *all, const json_t *output, const json_t *reply)
 {
 	const struct node_ctx *c = all->ctx;
 	size_t i;
@@ -295,8 +295,12 @@ static int list_objects(struct objects *all, const char *prefix, const json_t *r
 			                    .partition = json_object_get(made, "partition") };
 		if (!out->path)
 			return -1;
-		out->key = xasprintf("%s%s-%d-%d-%d-%s-%zu.parquet", prefix, c->id.query,
-		                     c->id.stage, c->id.task, c->id.attempt, nonce, i);
+		out->key =
+			xasprintf("%s%s%s%s-%d-%d-%d-%s-%zu.%s", data_text(output, "prefix"),
+		                  data_text(made, "directory"), data_text(output, "unload.name"),
+		                  c->id.query, c->id.stage, c->id.task, c->id.attempt, nonce, i,
+		                  data_get(output, "unload") ? data_text(output, "unload.extension")
+		                                             : "parquet");
 	}
 	return 0;
 }
@@ -308,7 +312,7 @@ static int finish_objects(struct node_ctx *c, const json_t *output, const json_t
 	struct err err = ERR_INIT;
 	if (s3_target_decode(json_object_get(output, "s3"), &all.s3, &err) < 0)
 		return node_ctx_fail_err(c, &err);
-	int rc = list_objects(&all, data_get_str(output, "prefix"), reply);
+	int rc = list_objects(&all, output, reply);
 	if (rc == 0) {
 		thread_each(all.made.n, SINK_THREADS, put_one, &all);
 		rc = node_ctx_failed(c) ? -1 : 0;
