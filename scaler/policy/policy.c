@@ -129,7 +129,7 @@ static struct demand measure(const struct source_limits *l, const struct source_
 	d.worth = d.waiting == 0 || worth_a_node(&d, snap, s, now);
 	if (!d.worth && d.need > snap->nodes)
 		d.need = at_least(snap->nodes, nodes_for((double)d.running, d.node_slots));
-	d.need = clamp(d.need, l);
+	d.need = clamp(at_least(d.need, snap->needs_node), l);
 	return d;
 }
 
@@ -337,6 +337,8 @@ static void settle(const struct source_limits *l, const struct demand *d,
 	} else if (most >= s->desired && snap->nodes < s->desired) {
 		say(ret, "up: %lld of %lld nodes are there", (long long)snap->nodes,
 		    (long long)s->desired);
+	} else if (snap->needs_node && s->desired == 1 && l->min == 0 && !snap->slots_asked) {
+		say(ret, "floor: one node stays, because StarRocks fails queries without one");
 	} else if (most >= s->desired) {
 		say(ret, s->desired ? "steady" : "idle");
 	}

@@ -358,8 +358,13 @@ static int take_way_in(const json_t *cr, const char *dns_suffix, struct source_t
                        struct err *err)
 {
 	const char *engine = data_get_str(cr, "metadata.annotations.roost\\.io/engine");
+	int64_t http = FE_HTTP_PORT, query = FE_QUERY_PORT;
+	/* The operator copies them from fe.conf. */
+	if (take_int(cr, "status.starRocksFeStatus.httpPort", 1, 65535, &http, err) < 0 ||
+	    take_int(cr, "status.starRocksFeStatus.queryPort", 1, 65535, &query, err) < 0)
+		return -EINVAL;
 	t->url = xasprintf("http://%s-fe-service.%s.svc:%d/api/roost/load", t->cluster, t->ns,
-	                   FE_HTTP_PORT);
+	                   (int)http);
 	if (engine && strcmp(engine, "true") == 0) {
 		t->token_later = true;
 		return 0;
@@ -367,8 +372,8 @@ static int take_way_in(const json_t *cr, const char *dns_suffix, struct source_t
 	autofree char *service = xasprintf("%s-fe-service.%s.%s", t->cluster, t->ns,
 	                                   dns_suffix ? dns_suffix : SOURCE_DNS_SUFFIX);
 	t->login.host = xasprintf("%s-fe-service.%s.svc", t->cluster, t->ns);
-	t->login.query_port = FE_QUERY_PORT;
-	t->login.http_port = FE_HTTP_PORT;
+	t->login.query_port = (int)query;
+	t->login.http_port = (int)http;
 	take_user(cr, t->cluster, &t->login);
 	return take_tls(cr, service, &t->login, err);
 }

@@ -89,6 +89,8 @@ static char *cluster_text(const json_t *cr)
 		                             "spec.sqlUser",
 		                             "spec.rootPasswordSecret",
 		                             "spec.tls",
+		                             "status.starRocksFeStatus.httpPort",
+		                             "status.starRocksFeStatus.queryPort",
 		                             "spec.warehouseNamespaces",
 		                             "metadata.annotations.roost\\.io/engine" };
 	_cleanup_json_ json_t *slim = json_object();

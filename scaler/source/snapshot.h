@@ -35,6 +35,7 @@ struct source_snapshot {
 	int64_t slots_of_a_node; /* the largest; 0 when there is none */
 	int64_t busiest;         /* running on one of them: the most; of an FE of StarRocks' own */
 	bool unqueued; /* queries never wait there: an empty queue says nothing, those that run are all that is known */
+	bool needs_node; /* with no node in this pool, queries fail instead of waiting */
 };
 
 enum source_role { SOURCE_CN, SOURCE_BE, SOURCE_ROLES };

@@ -8,9 +8,10 @@
 #include <sys/stat.h>
 
 #include "lib/base/fd.h"
-#include "scaler/source/starrocks_priv.h"
+#include "lib/mysql/cells.h"
 
 enum { SECRET_MAX = 4096, CA_MAX = 256 * 1024, METRICS_MAX = 8 * 1024 * 1024, QUEUED_MS = 10000 };
+enum { HEARTBEAT_AGE_MAX_MS = 30000 };
 
 struct source_starrocks {
 	struct source_login login;
@@ -22,6 +23,8 @@ struct source_starrocks {
 	const _Atomic bool *stop; /* may be NULL */
 	bool queued;              /* what the FE said last, asked again when it is old */
 	struct deadline queued_by;
+	int64_t backends;       /* alive; read together with queued */
+	int64_t clock_ahead_ms; /* the FE's local time minus our monotonic clock */
 };
 
 int source_starrocks_new(const struct source_login *login, const struct http_tls *tls,
@@ -186,6 +189,16 @@ static int ask_sql(struct source_starrocks *c, const char *sql, struct deadline 
 	return rc == 0 ? 0 : err_set(err, rc < 0 ? rc : -EINVAL, "%s: %s", sql, err->msg);
 }
 
+/* SELECT NOW() would count in the FE's latency metric, from which the service time is read. Each heartbeat is a lower bound
+ * of the FE's time, so the highest one is the best, unless that clock was set back. */
+static void follow_clock(struct source_starrocks *c, int64_t heartbeat_ms)
+{
+	int64_t ahead = heartbeat_ms - clock_mono_ms();
+	if (heartbeat_ms >= 0 &&
+	    (ahead > c->clock_ahead_ms || ahead < c->clock_ahead_ms - HEARTBEAT_AGE_MAX_MS))
+		c->clock_ahead_ms = ahead;
+}
+
 /* Where the leader is; 1 when we talk to another FE and can change to it. Over TLS we stay, since the certificate is not
  * for the leader's address: an FE that follows hands SHOW RUNNING QUERIES on to its leader. */
 static int read_frontends(struct source_starrocks *c, struct deadline by, char **ret_host,
@@ -213,8 +226,8 @@ static int read_frontends(struct source_starrocks *c, struct deadline by, char *
 		                     r.n_rows == 1 ? c->login.http_port : (int)http, &web);
 		free(c->web);
 		c->web = buf_take(&web);
-		*ret_epoch = 0;
-		(void)source_starrocks_time(mysqlc_cell(&r, i, "StartTime"), ret_epoch);
+		*ret_epoch = mysqlc_time_ms(&r, i, "StartTime", 0);
+		follow_clock(c, mysqlc_time_ms(&r, i, "LastHeartbeat", -1));
 		*ret_port = (int)query;
 		*ret_host = xstrdup(ip);
 		return r.n_rows > 1 && !c->login.tls_name && strcmp(ip, c->host) != 0;
@@ -248,6 +261,7 @@ static int read_backends(struct source_starrocks *c, struct deadline by, struct 
 	int rc = ask_sql(c, "SHOW BACKENDS", by, &nodes, err);
 	if (rc == 0)
 		rc = source_starrocks_nodes(&nodes, NULL, s, err);
+	c->backends = s->nodes;
 	return rc;
 }
 
@@ -268,28 +282,27 @@ static int read_queued(struct source_starrocks *c, struct deadline by, struct er
 static int read_sql(struct source_starrocks *c, bool be, struct deadline by, struct source_load *l,
                     struct mysqlc_result *nodes, struct err *err)
 {
-	_cleanup_mysqlc_result_ struct mysqlc_result now = { 0 }, queries = { 0 };
-	struct source_snapshot *s = &l->of[SOURCE_CN];
-	int64_t now_ms = 0;
-	int rc = ask_sql(c, "SELECT NOW() AS now", by, &now, err);
-	if (rc == 0 &&
-	    (now.n_rows != 1 || source_starrocks_time(mysqlc_cell(&now, 0, "now"), &now_ms) < 0))
-		rc = err_set(err, -EINVAL, "SELECT NOW() gave no time");
+	_cleanup_mysqlc_result_ struct mysqlc_result queries = { 0 };
+	struct source_snapshot *cn = &l->of[SOURCE_CN];
+	int rc = be || deadline_passed(c->queued_by) ? read_backends(c, by, &l->of[SOURCE_BE], err)
+	                                             : 0;
+	if (rc == 0)
+		rc = read_queued(c, by, err);
 	if (rc == 0)
 		rc = ask_sql(c, "SHOW RUNNING QUERIES", by, &queries, err);
 	if (rc == 0)
-		rc = source_starrocks_queries(&queries, now_ms, s, err);
-	if (rc == 0)
-		rc = read_queued(c, by, err);
-	s->unqueued = !c->queued;
-	s->ts = (double)now_ms;
-	l->of[SOURCE_BE] = *s; /* there is one queue */
-	if (rc == 0)
 		rc = ask_sql(c, "SHOW COMPUTE NODES", by, nodes, err);
 	if (rc == 0)
-		rc = source_starrocks_nodes(nodes, NULL, s, err);
-	if (rc == 0 && be)
-		rc = read_backends(c, by, &l->of[SOURCE_BE], err);
+		rc = source_starrocks_nodes(nodes, NULL, cn, err);
+	cn->needs_node = c->backends == 0;
+	int64_t now_ms = clock_mono_ms() + c->clock_ahead_ms;
+	for (int i = 0; i < SOURCE_ROLES && rc == 0; i++) { /* there is one queue */
+		struct source_snapshot *s = &l->of[i];
+		s->epoch = cn->epoch;
+		s->ts = (double)now_ms;
+		s->unqueued = !c->queued;
+		rc = source_starrocks_queries(&queries, now_ms, cn->nodes + c->backends, s, err);
+	}
 	return rc;
 }
 
@@ -304,7 +317,8 @@ static int read_metrics(struct source_starrocks *c, struct deadline by,
 	};
 	int rc = http_call(c->http, &call, &r, err);
 	if (rc == 0 && r.status != 200)
-		rc = err_set(err, -EPROTO, "%s answered %d", url, r.status);
+		rc = err_set(err, -EPROTO, "%s answered %d%s", url, r.status,
+		             r.status == 401 ? "; enable_http_auth is not supported" : "");
 	for (int i = 0; i < SOURCE_ROLES && rc == 0; i++)
 		rc = source_starrocks_metrics((struct str){ buf_cstr(&r.body), r.body.len },
 		                              &l->of[i], err);
@@ -312,7 +326,7 @@ static int read_metrics(struct source_starrocks *c, struct deadline by,
 		rc = source_starrocks_houses((struct str){ buf_cstr(&r.body), r.body.len }, nodes,
 		                             l, err);
 	for (int i = 0; i < SOURCE_ROLES && rc == 0; i++)
-		source_starrocks_unqueued(&l->of[i]);
+		source_starrocks_unlisted(&l->of[i]);
 	return rc;
 }
 

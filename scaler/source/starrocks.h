@@ -26,13 +26,15 @@ void source_starrocks_stop_when(struct source_starrocks *c, const _Atomic bool *
 int source_starrocks_ask(struct source_starrocks *c, bool be, struct deadline by,
                          struct source_load *ret, struct err *err);
 
-/* The parts of a reading, for tests: each adds to *s or refuses. */
-int source_starrocks_queries(const struct mysqlc_result *r, int64_t now_ms,
+/* The parts of a reading, for tests: each adds to *s or refuses.
+ * Queue v2 grants a query slots on each of the workers. Only its share of one counts, or demand would grow with every node. */
+int source_starrocks_queries(const struct mysqlc_result *r, int64_t now_ms, int64_t workers,
                              struct source_snapshot *s, struct err *err);
 /* Whether SELECTs are queued, by SHOW GLOBAL VARIABLES. */
 int source_starrocks_queued(const struct mysqlc_result *r, bool *ret, struct err *err);
-/* The last part: without a queue, what the nodes run. */
-void source_starrocks_unqueued(struct source_snapshot *s);
+/* The last part: adds queries that only the nodes report. The FE lists none while its queue is off, and stops listing a
+ * running query after query_queue_pending_timeout_second. */
+void source_starrocks_unlisted(struct source_snapshot *s);
 /* house: the nodes of that warehouse; NULL: of the default one, and of a cluster that has none. */
 int source_starrocks_nodes(const struct mysqlc_result *r, const char *house,
                            struct source_snapshot *s, struct err *err);

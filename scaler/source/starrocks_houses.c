@@ -109,6 +109,7 @@ static int take_house(struct told *t, const struct mysqlc_result *nodes,
 		                    .known = t->seen == (1U << FIELDS) - 1,
 		                    .of = { .ts = cluster->ts,
 		                            .epoch = cluster->epoch,
+		                            .needs_node = true,
 		                            .service_p50_s = cluster->service_p50_s,
 		                            .service_p95_s = cluster->service_p95_s } };
 	if (!h->known)

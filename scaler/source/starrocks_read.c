@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/mysql/cells.h"
 #include "lib/net/prom.h"
 #include "scaler/source/starrocks.h"
 #include "scaler/source/starrocks_priv.h"
@@ -30,31 +31,24 @@ static int take_bool(const struct mysqlc_result *r, size_t row, const char *colu
 	return 0;
 }
 
-int source_starrocks_time(const char *text, int64_t *ret_ms)
-{
-	char rfc[32];
-	if (!text || strlen(text) < 19 || text[10] != ' ')
-		return -EINVAL;
-	(void)snprintf(rfc, sizeof(rfc), "%.10sT%.8sZ", text, text + 11);
-	return clock_from_rfc3339(rfc, ret_ms);
-}
-
-int source_starrocks_queries(const struct mysqlc_result *r, int64_t now_ms,
+int source_starrocks_queries(const struct mysqlc_result *r, int64_t now_ms, int64_t workers,
                              struct source_snapshot *s, struct err *err)
 {
 	for (size_t i = 0; i < r->n_rows; i++) {
 		const char *state = mysqlc_cell(r, i, "State");
-		int64_t slots = 0, start = 0;
+		int64_t slots = 0, start = mysqlc_time_ms(r, i, "StartTime", -1);
+		/* CREATED, FINISHED and the like hold no slot and wait for none. */
+		if (state && strcasecmp(state, "PENDING") != 0 && strcasecmp(state, "RUNNING") != 0)
+			continue;
 		int rc = take_count(r, i, "Slots", &slots, err);
 		if (rc < 0)
 			return err_wrap(err, "SHOW RUNNING QUERIES");
-		if (source_starrocks_time(mysqlc_cell(r, i, "StartTime"), &start) < 0 || !state ||
-		    (strcasecmp(state, "PENDING") != 0 && strcasecmp(state, "RUNNING") != 0))
-			return err_set(err, -EINVAL,
-			               "SHOW RUNNING QUERIES: row %zu: StartTime must be a time, "
-			               "State PENDING or RUNNING",
-			               i + 1);
-		s->slots_asked += slots ? slots : 1;
+		if (start < 0 || !state)
+			return err_set(
+				err, -EINVAL,
+				"SHOW RUNNING QUERIES: row %zu needs a StartTime and a State",
+				i + 1);
+		s->slots_asked += slots && workers ? (slots + workers - 1) / workers : 1;
 		if (strcasecmp(state, "RUNNING") == 0) {
 			s->running++;
 			continue;
@@ -118,12 +112,12 @@ int source_starrocks_nodes(const struct mysqlc_result *r, const char *house,
 	return 0;
 }
 
-void source_starrocks_unqueued(struct source_snapshot *s)
+void source_starrocks_unlisted(struct source_snapshot *s)
 {
-	if (!s->unqueued)
+	if (s->busiest <= s->running)
 		return;
-	s->running = s->busiest > s->running ? s->busiest : s->running;
-	s->slots_asked = s->running > s->slots_asked ? s->running : s->slots_asked;
+	s->slots_asked += s->busiest - s->running;
+	s->running = s->busiest;
 }
 
 struct metrics {

@@ -67,7 +67,7 @@ static void queries(void **state)
 		{ QUERIES "2025-11-28 17:59:50,PENDING,-1", -EINVAL, 0, 0, 0, 0 },
 		{ QUERIES "2025-11-28 17:59:50,PENDING,NaN", -EINVAL, 0, 0, 0, 0 },
 		{ QUERIES "2025-11-28 17:59:50,PENDING,1e308", -EINVAL, 0, 0, 0, 0 },
-		{ QUERIES "2025-11-28 17:59:50,LOST,1", -EINVAL, 0, 0, 0, 0 },
+		{ QUERIES "2025-11-28 17:59:50,LOST,1\n~,CREATED,~", 0, 0, 0, 0, 0 },
 		{ QUERIES "yesterday,PENDING,1", -EINVAL, 0, 0, 0, 0 },
 		{ QUERIES "~,PENDING,1", -EINVAL, 0, 0, 0, 0 },
 		{ "State,Slots\nPENDING,1", -EINVAL, 0, 0, 0, 0 },
@@ -77,7 +77,7 @@ static void queries(void **state)
 		struct table t;
 		struct source_snapshot s = { 0 };
 		struct err err = ERR_INIT;
-		int rc = source_starrocks_queries(table(&t, cases[i].text), NOW, &s, &err);
+		int rc = source_starrocks_queries(table(&t, cases[i].text), NOW, 1, &s, &err);
 		if (rc != cases[i].rc)
 			fail_msg("case %zu: %d %s", i, rc, err.msg);
 		if (rc < 0)
@@ -147,7 +147,7 @@ static void without_a_queue(void **state)
 			                     .slots_asked = cases[i].before };
 		assert_int_equal(source_starrocks_nodes(table(&t, cases[i].text), NULL, &s, NULL),
 		                 0);
-		source_starrocks_unqueued(&s);
+		source_starrocks_unlisted(&s);
 		assert_int_equal(s.running, cases[i].running);
 		assert_int_equal(s.slots_asked, cases[i].running);
 	}

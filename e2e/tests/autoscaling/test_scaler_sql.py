@@ -28,7 +28,7 @@ class Fe(double_fixture.FeDouble):
 
     def __init__(self, host, **more):
         super().__init__(host, **more)
-        self.open_web()
+        self.open_web(self.port - 1000)
         self.queued, self.warehouses[double_fixture.DEFAULT].pending = True, 7
 
 
@@ -103,8 +103,11 @@ def w(plane, tmp_path, monkeypatch):
                 one.scaler.process.stop()
 
 
-def begin(w, **scaling):
-    w.create(fe=(1, {}), cn=(1, {"roostAutoscaling": {"maxReplicas": 6, **scaling}}))
+def begin(w, port=9030, **scaling):
+    w.plane.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "fe-conf"},
+                    "data": {"fe.conf": f"query_port = {port}\nhttp_port = {port - 1000}\n"}}], w.namespace)
+    w.create(port=port, fe=(1, {"configMapInfo": {"configMapName": "fe-conf", "resolveKey": "fe.conf"}}),
+             cn=(1, {"roostAutoscaling": {"maxReplicas": 6, **scaling}}))
     service = f"c-fe-service.{w.namespace}.svc"
     (w.folder / "hosts").write_text(f"127.0.0.1 localhost\n{w.double.server.getsockname()[0]} {service} {service}.cluster.local\n")
     w.scaler = Scaler(w, w.folder)
@@ -167,6 +170,18 @@ def test_a_queue_that_is_off_is_no_rest(w):
     w.patch(cn={"roostAutoscaling": {"queryQueue": None}})
     wait_until("it is on", lambda: w.double.queued and not w.condition("QueryQueueOff"), 120)
     wait_until("the queue counts", lambda: (lambda s, t: s == 200 and '"off":true' not in t)(*scaler.pool()), 60)
+
+
+def test_the_documented_example_with_the_ports_of_fe_conf(w):
+    begin(w, port=9035, minReplicas=0).knows()
+    assert "StarRocks fails queries" in w.condition("ComputeNodeKept")["message"]
+    # Each edit makes the operator read the FE's settings at once.
+    for number, (limit, release, unlimited) in enumerate(((8, (3, 5), False), (0, (3, 5), True), (0, (4, 2), False))):
+        w.double.concurrency_limit, w.double.release = limit, release
+        w.patch(cn={"roostAutoscaling": {"queryQueue": number == 1}})
+        wait_until(f"unlimited: {unlimited}", lambda want=unlimited: bool(w.condition("QueryQueueUnlimited")) == want, 60)
+    w.patch(cn={"roostAutoscaling": {"minReplicas": 1}})
+    wait_until("the condition is removed", lambda: not w.condition("ComputeNodeKept"), 60)
 
 
 def by_a_file(w, folder, name, ours, other):

@@ -264,9 +264,9 @@ class FeDouble:
             raise Stop
         slots = {"nan": "NaN", "negative": "-3", "1e308": "1e308"}.get(self.mode, "1")
         tables = {
-            "SHOW FRONTENDS": (("Name", "IP", "HttpPort", "QueryPort", "Role", "Alive", "StartTime"), [
-                ("a", "127.0.0.1", self.http_port, self.sql_port, "FOLLOWER" if self.mode == "not-leader" else "LEADER", "true", "2026-11-28 10:00:00")]),
-            "SELECT NOW() AS now": (("now",), [(now,)]),
+            "SHOW FRONTENDS": (("Name", "IP", "HttpPort", "QueryPort", "Role", "Alive", "StartTime", "LastHeartbeat"), [
+                ("a", "127.0.0.1", self.http_port, self.sql_port, "FOLLOWER" if self.mode == "not-leader" else "LEADER", "true", "2026-11-28 10:00:00", now)]),
+            "SHOW BACKENDS": (("BackendId", "IP", "Alive"), []),
             "SHOW RUNNING QUERIES": (("QueryId", "StartTime", "State", "Slots"),
                                      [(f"q{i}", start, "RUNNING" if i < 2 else "PENDING", slots) for i in range(SLOTS)]),
             "SHOW GLOBAL VARIABLES LIKE 'enable_query_queue_select'": (("Variable_name", "Value"), [("enable_query_queue_select", "true")]),
