@@ -2002,6 +2002,17 @@ spec:
                     items:
                       type: object
                       properties:
+                        csi:
+                          type: object
+                          required: [driver]
+                          properties:
+                            driver: {type: string}
+                            fsType: {type: string}
+                            nodePublishSecretRef: {type: object, properties: {name: {type: string}}}
+                            readOnly: {type: boolean}
+                            volumeAttributes: {type: object, additionalProperties: {type: string}}
+                        readOnly:
+                          type: boolean
                         hostPath:
                           type: object
                           required:
@@ -4492,6 +4503,17 @@ spec:
                     items:
                       type: object
                       properties:
+                        csi:
+                          type: object
+                          required: [driver]
+                          properties:
+                            driver: {type: string}
+                            fsType: {type: string}
+                            nodePublishSecretRef: {type: object, properties: {name: {type: string}}}
+                            readOnly: {type: boolean}
+                            volumeAttributes: {type: object, additionalProperties: {type: string}}
+                        readOnly:
+                          type: boolean
                         hostPath:
                           type: object
                           required:
@@ -5346,6 +5368,17 @@ spec:
                     items:
                       type: object
                       properties:
+                        csi:
+                          type: object
+                          required: [driver]
+                          properties:
+                            driver: {type: string}
+                            fsType: {type: string}
+                            nodePublishSecretRef: {type: object, properties: {name: {type: string}}}
+                            readOnly: {type: boolean}
+                            volumeAttributes: {type: object, additionalProperties: {type: string}}
+                        readOnly:
+                          type: boolean
                         hostPath:
                           type: object
                           required:
@@ -7405,6 +7438,17 @@ spec:
                     items:
                       type: object
                       properties:
+                        csi:
+                          type: object
+                          required: [driver]
+                          properties:
+                            driver: {type: string}
+                            fsType: {type: string}
+                            nodePublishSecretRef: {type: object, properties: {name: {type: string}}}
+                            readOnly: {type: boolean}
+                            volumeAttributes: {type: object, additionalProperties: {type: string}}
+                        readOnly:
+                          type: boolean
                         hostPath:
                           type: object
                           required:
@@ -7666,9 +7710,13 @@ spec:
               tls:
                 type: object
                 description: 'Roost: the operator''s SQL goes to the FE over TLS, whose certificate must be for serverName; never in the clear.'
-                required:
-                - secretName
+                x-kubernetes-validations:
+                - rule: has(self.secretName) || has(self.caSecretName) && !(has(self.allPorts) && self.allPorts)
+                  message: secretName is required; without allPorts, caSecretName is enough
                 properties:
+                  allPorts:
+                    type: boolean
+                    description: Mounts secretName in every pod and requires TLS from clients and between nodes. Needs Roost's engine.
                   secretName:
                     type: string
                     minLength: 1
@@ -7741,6 +7789,14 @@ spec:
               observedGeneration: -1
               phase: reconciling
             properties:
+              tls:
+                type: object
+                description: 'Roost: what pods are given for spec.tls.allPorts. The mode goes from allowed over preferred to required.'
+                properties:
+                  mode: {type: string}
+                  secretName: {type: string}
+                  caSecretName: {type: string}
+                  serverName: {type: string}
               disasterRecoveryStatus:
                 type: object
                 properties:

@@ -2327,6 +2327,17 @@ spec:
                     items:
                       type: object
                       properties:
+                        csi:
+                          type: object
+                          required: [driver]
+                          properties:
+                            driver: {type: string}
+                            fsType: {type: string}
+                            nodePublishSecretRef: {type: object, properties: {name: {type: string}}}
+                            readOnly: {type: boolean}
+                            volumeAttributes: {type: object, additionalProperties: {type: string}}
+                        readOnly:
+                          type: boolean
                         hostPath:
                           type: object
                           required:

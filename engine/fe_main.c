@@ -47,6 +47,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/net/http_client.h"
+#include "lib/net/node_tls.h"
 
 #define ROOST_VERSION "0.1.0"
 #define SERVER_VERSION "8.0.33-roost-" ROOST_VERSION
@@ -371,6 +372,9 @@ static int start_front(struct fe *fe, struct err *err)
 		                      .rpc_port = (int)fe->conf.rpc_port,
 		                      .query_port = (int)fe->conf.query_port,
 		                      .token_file = fe->token_file,
+		                      .https_port = (int)fe->conf.https_port,
+		                      .tls_location = fe->conf.tls_location,
+		                      .tls_password = fe->conf.tls_password,
 		                      .load_needs_token = fe->conf.load_needs_token,
 		                      .version = SERVER_VERSION,
 		                      .name = fe->conf.cluster_name ? fe->conf.cluster_name
@@ -570,5 +574,6 @@ int main(int argc, char **argv)
 		log_error("%s", err.msg);
 		return 1;
 	}
+	http_node_settings = fe.conf.tls;
 	return run(&fe, &signals);
 }

@@ -31,7 +31,7 @@ enum { EXIT_USAGE = 2, END_MS = 5000, SECRETS_MS = 60000 };
 struct flags {
 	const char *config, *listen, *tls_cert, *tls_key, *client_ca;
 	const char *kubeconfig, *namespaces, *token_file, *decision_log;
-	const char *lease, *advertise, *dns_suffix;
+	const char *lease, *advertise, *dns_suffix, *tls_ca, *tls_name;
 };
 
 static const char usage[] =
@@ -46,6 +46,7 @@ static const char usage[] =
 	"  --token-file FILE    bearer token that callers must send; needed "
 	"but on a loopback address\n"
 	"  --tls-cert FILE --tls-key FILE    answer over TLS\n"
+	"  --tls-ca FILE --tls-server-name NAME    verify other replicas by these\n"
 	"  --client-ca FILE     callers must have a certificate of this CA\n"
 	"  --decision-log FILE  append each change of mind, with all that it was "
 	"made from; \"-\": stderr\n"
@@ -105,6 +106,8 @@ static int parse_flags(int argc, char **argv, struct flags *f)
 		{ "lease", required_argument, NULL, 'i' },
 		{ "advertise", required_argument, NULL, 'r' },
 		{ "dns-domain-suffix", required_argument, NULL, 's' },
+		{ "tls-ca", required_argument, NULL, 'A' },
+		{ "tls-server-name", required_argument, NULL, 'N' },
 		{ "help", no_argument, NULL, 'h' },
 		{ "version", no_argument, NULL, 'v' },
 		{ NULL, 0, NULL, 0 },
@@ -112,7 +115,8 @@ static int parse_flags(int argc, char **argv, struct flags *f)
 	const char **const to[] = { &f->config,     &f->listen,     &f->tls_cert,
 		                    &f->tls_key,    &f->client_ca,  &f->kubeconfig,
 		                    &f->namespaces, &f->token_file, &f->decision_log,
-		                    &f->lease,      &f->advertise,  &f->dns_suffix };
+		                    &f->lease,      &f->advertise,  &f->dns_suffix,
+		                    &f->tls_ca,     &f->tls_name };
 	int which = 0;
 	for (int c; (c = getopt_long(argc, argv, "", options, &which)) != -1;) {
 		if (c == 'h') {
@@ -137,6 +141,8 @@ static int check_flags(const struct flags *f, struct err *err)
 {
 	if (!f->tls_cert != !f->tls_key)
 		return err_set(err, -EINVAL, "--tls-cert and --tls-key go together");
+	if ((f->tls_ca || f->tls_name) && !f->tls_cert)
+		return err_set(err, -EINVAL, "--tls-ca and --tls-server-name require --tls-cert");
 	if (f->client_ca && !f->tls_cert)
 		return err_set(err, -EINVAL, "--client-ca needs --tls-cert and --tls-key");
 	const char *slash = f->lease ? strchr(f->lease, '/') : NULL;
@@ -214,7 +220,10 @@ static int start_replica(struct program *p, const struct flags *f, const struct 
 		                          .lease = f->lease ? slash + 1 : NULL,
 		                          .address = address,
 		                          .token_file = sc->token_file,
-		                          .ca_file = sc->client_ca ? sc->client_ca : sc->tls_cert,
+		                          .server_name = f->tls_name,
+		                          .ca_file = f->tls_ca       ? f->tls_ca
+		                                     : sc->client_ca ? sc->client_ca
+		                                                     : sc->tls_cert,
 		                          .cert_file = sc->tls_cert,
 		                          .key_file = sc->tls_key };
 	return serve_replica_start(&c, &p->replica, err);

@@ -53,3 +53,26 @@ const char *kube_login_ca_field(const json_t *tls)
 {
 	return data_get(tls, "caSecretName") ? "caSecretName" : "secretName";
 }
+
+enum tls_mode kube_login_tls_mode(const json_t *cr)
+{
+	return tls_mode_named(data_get_str(cr, "status.tls.mode"));
+}
+
+const json_t *kube_login_tls(const json_t *cr)
+{
+	if (kube_login_tls_mode(cr) >= TLS_PREFERRED)
+		return data_get(cr, "status.tls");
+	return data_get_bool(cr, "spec.tls.allPorts", false) ? NULL : data_get(cr, "spec.tls");
+}
+
+json_t *kube_login_certificate(const json_t *cr, const char *service)
+{
+	const json_t *tls = data_get(cr, "spec.tls");
+	const char *name = data_get_str(tls, "serverName");
+	if (!data_get_bool(tls, "allPorts", false))
+		return NULL;
+	return json_pack("{s:s, s:s*, s:s}", "secretName", data_text(tls, "secretName"),
+	                 "caSecretName", data_get_str(tls, "caSecretName"), "serverName",
+	                 name ? name : service);
+}

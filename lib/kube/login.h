@@ -6,6 +6,8 @@
 
 #include <jansson.h>
 
+#include "lib/base/tls_mode.h"
+
 /* Where a password is: itself, or a key of a Secret; all NULL: nowhere. */
 struct kube_password {
 	const char *value, *secret, *key;
@@ -23,5 +25,12 @@ char *kube_login_user_secret(const char *cluster);
 
 /* Which field of spec.tls names the Secret with the CA (ca.crt). */
 const char *kube_login_ca_field(const json_t *tls);
+
+/* spec.tls.allPorts: the mode that the operator has reached (status.tls.mode). */
+enum tls_mode kube_login_tls_mode(const json_t *cr);
+/* The settings, shaped as spec.tls, by which clients verify the FE now; NULL: it may have no certificate. */
+const json_t *kube_login_tls(const json_t *cr);
+/* {secretName, caSecretName?, serverName} of spec.tls, new; NULL without allPorts. service: the default name. */
+json_t *kube_login_certificate(const json_t *cr, const char *service);
 
 #endif

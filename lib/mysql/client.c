@@ -125,24 +125,41 @@ static void set_options(MYSQL *m)
 	mysql_options(m, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet);
 }
 
+enum { INSECURE_TRANSPORT = 5205 };
+static enum { DISABLED, PREFERRED, REQUIRED, ON_DEMAND } ssl_mode = ON_DEMAND;
+
+bool mysqlc_set_ssl_mode(const char *name)
+{
+	static const char *const names[] = { "DISABLED", "PREFERRED", "REQUIRED" };
+	for (ssl_mode = DISABLED; ssl_mode < ON_DEMAND; ssl_mode++)
+		if (strcasecmp(name, names[ssl_mode]) == 0)
+			return true;
+	return false;
+}
+
+static void encrypt_unverified(struct mysqlc *c, struct deadline by)
+{
+	my_bool yes = 1;
+	unsigned seconds = (unsigned)(deadline_left_ms(by) / 1000 + 1);
+	mysql_options(c->m, MYSQL_OPT_SSL_ENFORCE, &yes);
+	/* The handshake blocks in the library: these bound each of its reads and writes. */
+	mysql_options(c->m, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
+	mysql_options(c->m, MYSQL_OPT_READ_TIMEOUT, &seconds);
+	mysql_options(c->m, MYSQL_OPT_WRITE_TIMEOUT, &seconds);
+}
+
 /* The library takes the CA by a file's name only: a file without one elsewhere. */
-static int set_tls(struct mysqlc *c, const char *pem, struct deadline by, struct err *err)
+static int set_tls(struct mysqlc *c, const char *pem, struct err *err)
 {
 	my_bool yes = 1;
 	char path[64];
-	unsigned seconds = (unsigned)(deadline_left_ms(by) / 1000 + 1);
 	size_t n = strlen(pem);
 	c->ca = memfd_create("ca", MFD_CLOEXEC);
 	if (c->ca < 0 || write(c->ca, pem, n) != (ssize_t)n)
 		return err_errno(err, "the CA");
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", c->ca);
 	mysql_options(c->m, MYSQL_OPT_SSL_CA, path);
-	mysql_options(c->m, MYSQL_OPT_SSL_ENFORCE, &yes);
 	mysql_options(c->m, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
-	/* The handshake blocks in the library: these bound each of its reads and writes. */
-	mysql_options(c->m, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
-	mysql_options(c->m, MYSQL_OPT_READ_TIMEOUT, &seconds);
-	mysql_options(c->m, MYSQL_OPT_WRITE_TIMEOUT, &seconds);
 	return 0;
 }
 
@@ -152,7 +169,7 @@ static void library_init(void)
 }
 
 /* at: what the library connects to. */
-static int open_at(const struct mysqlc_address *a, const char *at, struct deadline by,
+static int open_at(const struct mysqlc_address *a, const char *at, bool tls, struct deadline by,
                    struct mysqlc **ret, struct err *err)
 {
 	_cleanup_(mysqlc_closep) struct mysqlc *c = xcalloc(1, sizeof(*c));
@@ -167,12 +184,18 @@ static int open_at(const struct mysqlc_address *a, const char *at, struct deadli
 	if (!c->m)
 		return err_set(err, -ENOMEM, "%s: out of memory", what);
 	set_options(c->m);
-	if (a->tls_ca && set_tls(c, a->tls_ca, by, err) < 0)
+	if (tls)
+		encrypt_unverified(c, by);
+	if (a->tls_ca && set_tls(c, a->tls_ca, err) < 0)
 		return -EKEYREJECTED;
 	int wanted =
 		mysql_real_connect_start(&done, c->m, at, a->user, a->password ? a->password : "",
 	                                 NULL, (unsigned)a->port, NULL, 0);
 	DRIVE(c, by, wanted, mysql_real_connect_cont(&done, c->m, got_), what, err);
+	if (!done && !tls && ssl_mode == ON_DEMAND && mysql_errno(c->m) == INSECURE_TRANSPORT)
+		return open_at(a, at, true, by, ret, err);
+	if (done && ssl_mode == REQUIRED && !mysql_get_ssl_cipher(c->m))
+		return err_set(err, -EKEYREJECTED, "%s: the server does not support TLS", what);
 	if (!done) {
 		int rc = failure(c, what, NULL, err);
 		/* The handshake was refused by number ("too many connections"): no session either way. */
@@ -192,10 +215,11 @@ int mysqlc_open(const struct mysqlc_address *a, struct deadline by, struct mysql
 	/* A certificate is for a name, and the library takes that only as what it connects to: it resolves it once more, now
 	 * that the resolver is known to answer. */
 	if (a->tls_ca)
-		return open_at(a, a->host, by, ret, err);
+		return open_at(a, a->host, true, by, ret, err);
 	rc = -ECONNREFUSED;
 	for (size_t i = 0; i < found.n && rc == -ECONNREFUSED; i++)
-		rc = open_at(a, found.text[i], by, ret, err);
+		rc = open_at(a, found.text[i], ssl_mode == PREFERRED || ssl_mode == REQUIRED, by,
+		             ret, err);
 	return rc;
 }
 

@@ -31,6 +31,9 @@ struct mysqlc_address {
 };
 int mysqlc_open(const struct mysqlc_address *a, struct deadline by, struct mysqlc **ret,
                 struct err *err);
+/* Unverified TLS for this process's connections without tls_ca: DISABLED, PREFERRED or REQUIRED; false for another name.
+ * Unless it is called, they use TLS only if the server rejects clear text. Before any thread starts. */
+bool mysqlc_set_ssl_mode(const char *name);
 void mysqlc_close(struct mysqlc *c);
 
 struct mysqlc_result {

@@ -27,6 +27,8 @@ struct http_tls { /* all optional; paths are read at each new connection, so tha
 	const char *cert_file, *key_file;
 	struct str ca_pem; /* instead of ca_file */
 	struct str cert_pem, key_pem;
+	/* Sends http:// URLs over TLS too, and verifies this name in place of their host. */
+	const char *server_name;
 	bool insecure; /* no verification: only where the user's configuration says so */
 };
 
@@ -39,9 +41,10 @@ struct http_call {          /* everything borrowed for the time of the call */
 	const char *url;
 	const char *
 		connect_to; /* "host:port" to connect to instead of the URL's, whose name the certificate has; or NULL */
-	const char *const *headers; /* "Name: value", NULL-terminated; may be NULL */
-	const char *bearer;         /* adds Authorization: Bearer …; never logged */
-	struct str body;            /* sent with Content-Length */
+	const char *ca_pem, *server_name; /* as in http_tls, for this call; may be NULL */
+	const char *const *headers;       /* "Name: value", NULL-terminated; may be NULL */
+	const char *bearer;               /* adds Authorization: Bearer …; never logged */
+	struct str body;                  /* sent with Content-Length */
 	const char *content_type;
 	const char *body_file;   /* instead of body: a file that is streamed */
 	struct deadline by;      /* whole call; required (at_ms != 0) */

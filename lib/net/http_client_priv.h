@@ -10,7 +10,7 @@
 #include "lib/net/http_client.h"
 
 struct http_tls_copy {
-	char *ca_file, *cert_file, *key_file;
+	char *ca_file, *cert_file, *key_file, *server_name;
 	char *ca_pem, *cert_pem, *key_pem;
 	size_t ca_pem_len, cert_pem_len, key_pem_len;
 	bool insecure;

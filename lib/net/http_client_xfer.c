@@ -54,12 +54,14 @@ void http_tls_copy(const struct http_tls *from, struct http_tls_copy *to)
 	to->ca_pem = dup_pem(from->ca_pem, &to->ca_pem_len);
 	to->cert_pem = dup_pem(from->cert_pem, &to->cert_pem_len);
 	to->key_pem = dup_pem(from->key_pem, &to->key_pem_len);
+	to->server_name = dup_or_null(from->server_name);
 	to->insecure = from->insecure;
 }
 
 void http_tls_copy_free(struct http_tls_copy *t)
 {
 	free(t->ca_file);
+	free(t->server_name);
 	free(t->cert_file);
 	free(t->key_file);
 	free(t->ca_pem);
@@ -359,6 +361,31 @@ static void set_common(struct http_xfer *x, bool https)
 	curl_easy_setopt(e, CURLOPT_REDIR_PROTOCOLS_STR, https ? "https" : "http,https");
 }
 
+static void connect_to(struct http_xfer *x, struct str host_port)
+{
+	autofree char *all = xasprintf("::%.*s", STR_ARG(host_port));
+	x->connect_to = curl_slist_append(NULL, all);
+	curl_easy_setopt(x->easy, CURLOPT_CONNECT_TO, x->connect_to);
+}
+
+static void set_peer(struct http_xfer *x, struct http_tls_copy tls, const char *server_name)
+{
+	if (x->call.ca_pem) {
+		tls.ca_pem = (char *)(uintptr_t)x->call.ca_pem;
+		tls.ca_pem_len = strlen(tls.ca_pem);
+	}
+	set_tls(x->easy, &tls);
+	if (server_name) {
+		const char *authority = strstr(x->call.url, "//") + 2;
+		size_t len = strcspn(authority, "/?");
+		autofree char *url = xasprintf("https://%s%s", server_name, authority + len);
+		curl_easy_setopt(x->easy, CURLOPT_URL, url);
+		connect_to(x, (struct str){ authority, len });
+	} else if (x->call.connect_to) {
+		connect_to(x, str_of(x->call.connect_to));
+	}
+}
+
 int http_xfer_begin(struct http_xfer *x, CURL *easy, const struct http_tls_copy *tls,
                     const struct http_call *call, struct http_reply *reply, struct err *err)
 {
@@ -379,13 +406,9 @@ int http_xfer_begin(struct http_xfer *x, CURL *easy, const struct http_tls_copy 
 	reply->body.max = call->body_max ? call->body_max : BODY_MAX_DEFAULT;
 	reply->status = 0;
 	forget_headers(reply);
-	set_common(x, https);
-	set_tls(easy, tls);
-	if (call->connect_to) {
-		autofree char *all = xasprintf("::%s", call->connect_to);
-		x->connect_to = curl_slist_append(NULL, all);
-		curl_easy_setopt(easy, CURLOPT_CONNECT_TO, x->connect_to);
-	}
+	const char *server_name = call->server_name ? call->server_name : tls->server_name;
+	set_common(x, https || server_name);
+	set_peer(x, *tls, server_name);
 	int rc = set_method_and_body(x, err);
 	if (rc == 0)
 		rc = set_headers(x, err);

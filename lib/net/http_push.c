@@ -323,6 +323,10 @@ static bool let_in(struct http_push *p, struct watcher *w)
 void http_push_take(struct http_push *p, struct http_req *r, unsigned kind)
 {
 	const char *key = http_req_header(r, "Sec-WebSocket-Key");
+	if (http_req_tls(r)) {
+		http_answer_error(r, 501, "WebSocket is not supported over TLS");
+		return;
+	}
 	if (!is_upgrade(r, key)) {
 		http_answer_error(r, 400, "a WebSocket request of version 13 is expected here");
 		return;

@@ -249,7 +249,7 @@ static int start_daemon(struct http_server *s, bool tls, bool either, struct MHD
 	o[n++] =
 		(struct MHD_OptionItem){ MHD_OPTION_UNESCAPE_CALLBACK, (intptr_t)leave_escaped, s };
 	o[n++] = (struct MHD_OptionItem){ MHD_OPTION_STRICT_FOR_CLIENT, 1, NULL };
-	if (s->limits.threads > 1 && !either)
+	if (s->limits.threads > 1)
 		o[n++] = (struct MHD_OptionItem){ MHD_OPTION_THREAD_POOL_SIZE, s->limits.threads,
 			                          NULL };
 	if (tls) {
@@ -316,6 +316,7 @@ int http_server_start(const struct http_server_config *config, struct http_serve
 	(void)pthread_condattr_destroy(&mono);
 	(void)pthread_mutex_init(&s->lock, NULL);
 	s->listen_fd = -1;
+	s->plain_paths = config->plain_paths;
 	set_limits(&s->limits, &config->limits);
 	s->routes = xcalloc(config->n_routes + 1, sizeof(s->routes[0]));
 	s->n_routes = config->n_routes;
@@ -327,8 +328,7 @@ int http_server_start(const struct http_server_config *config, struct http_serve
 	if (rc == 0 && config->token_file)
 		rc = http_tokens_new(config->token_file, &s->tokens, err);
 	if (rc == 0 && (config->tls_cert || config->tls_key || config->client_ca))
-		rc = http_tls_server_new(config->tls_cert, config->tls_key, config->client_ca,
-		                         &s->tls, err);
+		rc = http_tls_server_new(config, &s->tls, err);
 	if (rc == 0)
 		rc = open_listener(s, config->listen, err);
 	if (rc == 0)

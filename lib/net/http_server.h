@@ -68,8 +68,11 @@ struct http_server_config {
 	 * Re-read when the file changes, so that a Secret can rotate: one token a line, all are valid. */
 	const char *token_file;
 	const char *tls_cert, *tls_key,
-		*client_ca; /* re-read when they change; a bad pair keeps the old */
-	bool plain_too;     /* the port takes clear text as well; see http_req_tls() */
+		*client_ca;       /* re-read when they change; a bad pair keeps the old */
+	const char *tls_password; /* of the key, or of a PKCS#12 file that both paths name */
+	bool plain_too;           /* the port takes clear text as well; see http_req_tls() */
+	/* With plain_too: the only paths that remote clients get in clear text. NULL-terminated and static; NULL: all. */
+	const char *const *plain_paths;
 };
 
 /* -EADDRINUSE names the port and says that it is in use. */

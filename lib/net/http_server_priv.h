@@ -35,8 +35,8 @@ void http_tokens_free(struct http_tokens *t);
 bool http_tokens_match(struct http_tokens *t, const char *authorization);
 
 struct http_tls_server;
-int http_tls_server_new(const char *cert, const char *key, const char *ca,
-                        struct http_tls_server **ret, struct err *err);
+int http_tls_server_new(const struct http_server_config *config, struct http_tls_server **ret,
+                        struct err *err);
 void http_tls_server_free(struct http_tls_server *t);
 /* libmicrohttpd's certificate callback; finds its http_tls_server through the connection. */
 extern gnutls_certificate_retrieve_function2 http_tls_retrieve;
@@ -67,6 +67,7 @@ struct http_server {
 	struct MHD_Daemon *daemon,
 		*plain; /* plain: beside one with TLS, of http_server_config.plain_too */
 	struct http_either *either;
+	const char *const *plain_paths;
 	struct http_route *routes; /* copy of the array; what it points at is borrowed */
 	size_t n_routes;
 	struct http_limits limits;
@@ -103,7 +104,7 @@ struct http_req {
 	char method[HTTP_METHOD_MAX];
 	char peer[HTTP_PEER_MAX];
 	size_t tail_at;
-	bool has_body;
+	bool has_body, tls;
 	enum http_stage stage;
 	struct buf body;
 	const struct http_route *route;

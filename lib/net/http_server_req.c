@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
+#include "lib/net/address.h"
 #include "lib/net/http_server_priv.h"
 
 struct http_req *http_req_new(struct http_server *s, struct http_conn *conn,
@@ -24,9 +25,22 @@ struct http_req *http_req_new(struct http_server *s, struct http_conn *conn,
 	r->body.max = s->limits.body_bytes;
 	r->raw_answer.max = 1024 * 1024;
 	r->refs = 1;
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+	r->tls = info && info->tls_session;
 	memcpy(r->peer, conn->peer, sizeof(r->peer));
 	(void)pthread_mutex_init(&r->lock, NULL);
 	return r;
+}
+
+static bool needs_tls(const struct http_req *r)
+{
+	const char *const *path = r->server->plain_paths;
+	if (!path || r->tls || http_is_localhost(r->peer))
+		return false;
+	while (*path && !str_eqs(http_req_path(r), *path))
+		path++;
+	return !*path;
 }
 
 static void free_pairs(struct http_pair *v, size_t n)
@@ -162,7 +176,9 @@ static void check_head(struct http_req *r, const char *method, uint64_t body_len
 	}
 	memcpy(r->method, method, strlen(method) + 1);
 	r->route = find_route(r, &path_known);
-	if (!r->route)
+	if (needs_tls(r))
+		http_answer_error(r, 403, "this port requires TLS: use https://");
+	else if (!r->route)
 		http_answer_error(r, path_known ? 405 : 404,
 		                  path_known ? "method not allowed here" : "no such path");
 	else if (r->route->token &&
@@ -224,8 +240,7 @@ static enum MHD_Result on_head(struct http_req *r, const char *method)
 static enum MHD_Result refuse_rest(struct http_req *r)
 {
 	const union MHD_ConnectionInfo *tls =
-		r->server->tls ? MHD_get_connection_info(r->mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION)
-			       : NULL;
+		r->tls ? MHD_get_connection_info(r->mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION) : NULL;
 	if (tls)
 		(void)gnutls_record_send((gnutls_session_t)tls->tls_session, r->raw_answer.p,
 		                         r->raw_answer.len);
@@ -364,9 +379,7 @@ bool http_req_basic(const struct http_req *r, char **ret_user, char **ret_passwo
 
 bool http_req_tls(const struct http_req *r)
 {
-	const union MHD_ConnectionInfo *info =
-		MHD_get_connection_info(r->mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-	return info && info->tls_session;
+	return r->tls;
 }
 
 const char *http_req_peer(const struct http_req *r)
@@ -432,7 +445,7 @@ void http_resume_body(struct http_req *r)
 int http_take_socket(struct http_req *r)
 {
 	http_hold(r);
-	return r->server->tls ? -1 : fcntl(r->conn->fd, F_DUPFD_CLOEXEC, 0);
+	return r->tls ? -1 : fcntl(r->conn->fd, F_DUPFD_CLOEXEC, 0);
 }
 
 void http_end_socket(struct http_req *r)

@@ -8,6 +8,7 @@
 
 #include <gnutls/abstract.h>
 #include <gnutls/gnutls.h>
+#include <gnutls/pkcs12.h>
 #include <gnutls/x509.h>
 
 #include "lib/base/clock.h"
@@ -27,7 +28,7 @@ struct pair {
 };
 
 struct http_tls_server {
-	char *cert, *key, *ca;
+	char *cert, *key, *ca, *password;
 	pthread_mutex_t lock;
 	struct http_mark cert_mark, key_mark, ca_mark;
 	struct pair *current;
@@ -66,15 +67,47 @@ static int load_chain(struct pair *p, const char *path, struct err *err)
 	return 0;
 }
 
-static int load_key(struct pair *p, const char *path, struct err *err)
+static int load_key(struct pair *p, const char *path, const char *password, struct err *err)
 {
 	_cleanup_(datum_free) gnutls_datum_t text = { NULL, 0 };
 	int rc = gnutls_load_file(path, &text);
 	if (rc == 0)
 		rc = gnutls_privkey_init(&p->key);
 	if (rc == 0)
-		rc = gnutls_privkey_import_x509_raw(p->key, &text, GNUTLS_X509_FMT_PEM, NULL, 0);
+		rc = gnutls_privkey_import_x509_raw(p->key, &text, GNUTLS_X509_FMT_PEM, password,
+		                                    0);
 	return rc < 0 ? err_set(err, -EINVAL, "key %s: %s", path, gnutls_strerror(rc)) : 0;
+}
+
+/* Returns 1 if the file is not PKCS#12. */
+static int load_keystore(struct pair *p, const char *path, const char *password, struct err *err)
+{
+	_cleanup_(datum_free) gnutls_datum_t bytes = { NULL, 0 };
+	gnutls_pkcs12_t store = NULL;
+	gnutls_x509_privkey_t key = NULL;
+	gnutls_x509_crt_t *chain = NULL;
+	unsigned n = 0;
+	if (gnutls_load_file(path, &bytes) < 0 || gnutls_pkcs12_init(&store) < 0)
+		return 1;
+	int rc = gnutls_pkcs12_import(store, &bytes, GNUTLS_X509_FMT_DER, 0) < 0 ? 1 : 0;
+	if (rc == 0)
+		rc = gnutls_pkcs12_simple_parse(store, password ? password : "", &key, &chain, &n,
+		                                NULL, NULL, NULL,
+		                                GNUTLS_PKCS12_SP_INCLUDE_SELF_SIGNED);
+	gnutls_pkcs12_deinit(store);
+	if (rc == 0)
+		rc = n ? gnutls_privkey_init(&p->key) : GNUTLS_E_NO_CERTIFICATE_FOUND;
+	if (rc == 0)
+		rc = gnutls_privkey_import_x509(p->key, key, GNUTLS_PRIVKEY_IMPORT_COPY);
+	for (unsigned i = 0; i < n; i++) {
+		if (rc == 0 && i < CHAIN_MAX &&
+		    (rc = gnutls_pcert_import_x509(&p->chain[i], chain[i], 0)) == 0)
+			p->n++;
+		gnutls_x509_crt_deinit(chain[i]);
+	}
+	gnutls_free(chain);
+	gnutls_x509_privkey_deinit(key);
+	return rc < 0 ? err_set(err, -EINVAL, "keystore %s: %s", path, gnutls_strerror(rc)) : rc;
 }
 
 static int load_ca(struct pair *p, const char *path, struct err *err)
@@ -114,9 +147,9 @@ static int check_match(const struct pair *p, struct err *err)
 static int load(struct http_tls_server *t, struct err *err)
 {
 	_cleanup_(pair_freep) struct pair *p = xcalloc(1, sizeof(*p));
-	int rc = load_chain(p, t->cert, err);
-	if (rc == 0)
-		rc = load_key(p, t->key, err);
+	int rc = load_keystore(p, t->cert, t->password, err);
+	if (rc > 0 && (rc = load_chain(p, t->cert, err)) == 0)
+		rc = load_key(p, t->key, t->password, err);
 	if (rc == 0 && t->ca)
 		rc = load_ca(p, t->ca, err);
 	if (rc == 0)
@@ -149,14 +182,16 @@ static bool changed(struct http_tls_server *t)
 	return cert || key || ca;
 }
 
-int http_tls_server_new(const char *cert, const char *key, const char *ca,
-                        struct http_tls_server **ret, struct err *err)
+int http_tls_server_new(const struct http_server_config *config, struct http_tls_server **ret,
+                        struct err *err)
 {
+	const char *cert = config->tls_cert, *key = config->tls_key, *ca = config->client_ca;
 	if (!cert || !key)
 		return err_set(err, -EINVAL, "TLS needs both a certificate and a key");
 	struct http_tls_server *t = xcalloc(1, sizeof(*t));
 	t->cert = xstrdup(cert);
 	t->key = xstrdup(key);
+	t->password = config->tls_password ? xstrdup(config->tls_password) : NULL;
 	t->ca = ca ? xstrdup(ca) : NULL;
 	(void)pthread_mutex_init(&t->lock, NULL);
 	(void)changed(t);
@@ -181,6 +216,7 @@ void http_tls_server_free(struct http_tls_server *t)
 	free(t->cert);
 	free(t->key);
 	free(t->ca);
+	mem_free_secret(t->password);
 	free(t);
 }
 

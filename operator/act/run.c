@@ -104,10 +104,12 @@ static json_t *root_secret_of(const struct model_cluster *m)
 /* By name: the certificate is for one, not for the Service's address. */
 static json_t *tls_of(const struct model_cluster *m, const char *dns)
 {
-	const json_t *tls = data_get(m->cr, "spec.tls");
+	const json_t *tls = kube_login_tls(m->cr);
 	const char *ca = data_get_str(tls, kube_login_ca_field(tls));
 	const char *name = data_get_str(tls, "serverName");
-	return ca ? json_pack("{s:s, s:s}", "ca", ca, "name", name ? name : dns) : NULL;
+	return ca ? json_pack("{s:s, s:s, s:b}", "ca", ca, "name", name ? name : dns, "http",
+	                      kube_login_tls_mode(m->cr) >= TLS_PREFERRED)
+	          : NULL;
 }
 
 json_t *act_target(const struct act *r, const struct model_cluster *m, const json_t *world)
@@ -121,12 +123,13 @@ json_t *act_target(const struct act *r, const struct model_cluster *m, const jso
 	const json_t *env = m->part[MODEL_FE].env;
 	if (ip && (!*ip || strcmp(ip, "None") == 0))
 		ip = dns;
-	return json_pack("{s:s, s:s, s:s, s:s*, s:i, s:i, s:b, s:s, s:o*, s:o*, s:o*, s:o*}", "ns",
-	                 m->ns, "name", m->name, "uid", m->uid, "host", ip, "query_port",
+	return json_pack("{s:s, s:s, s:s, s:s*, s:i, s:i, s:b, s:s, s:o*, s:o*, s:o*, s:o*, s:o*}",
+	                 "ns", m->ns, "name", m->name, "uid", m->uid, "host", ip, "query_port",
 	                 m->part[MODEL_FE].ports.query, "http_port", m->part[MODEL_FE].ports.http,
 	                 "engine", m->engine, "cn_selector", selector, "env",
 	                 env ? json_deep_copy(env) : NULL, "root_secret", root_secret_of(m),
-	                 "sql_user", step_sql_user_target(m), "tls", tls_of(m, dns));
+	                 "sql_user", step_sql_user_target(m), "tls", tls_of(m, dns), "certificate",
+	                 kube_login_certificate(m->cr, dns));
 }
 
 bool act_any_fe_ready(const json_t *world)

@@ -62,6 +62,10 @@ int model_extras_decode(struct model_cluster *m, struct err *err)
 	                           &m->proxy, err);
 	if (rc < 0)
 		return rc;
+	if (data_get_bool(m->cr, "spec.tls.allPorts", false) && (!m->engine || m->proxy.present))
+		return err_set(err, -EINVAL,
+		               "spec.tls.allPorts requires Roost's engine (annotation "
+		               "roost.io/engine) and cannot be used with starRocksFeProxySpec");
 	if (m->proxy.present && strlen(m->name) > PROXY_NAME_MAX)
 		return err_set(err, -EINVAL,
 		               "metadata.name has %zu characters; the Service of the FE proxy is "

@@ -203,7 +203,7 @@ static void ask_load(struct ask *a, struct http_client *http)
 	               (int)data_get_int(a->target, "http_port", 8030), &url);
 	buf_adds(&url, "/api/roost/load");
 	struct http_call call = { .url = url.p, .by = deadline_in(LOAD_MS) };
-	if (http_call(http, &call, &reply, &err) != 0 || reply.status != 200 ||
+	if (observe_http(a, http, call, &reply, &err) != 0 || reply.status != 200 ||
 	    data_json_parse((struct str){ buf_cstr(&reply.body), reply.body.len }, &load, &err) < 0)
 		return;
 	json_object_set_new(a->answer, "load", load);
@@ -215,6 +215,7 @@ json_t *observe_ask(struct kube_client *kube, struct http_client *http, const js
 	struct ask a = { kube, target, config, deadline_in(ms), json_object() };
 	struct err err = ERR_INIT;
 	observe_metric_add(OBSERVE_SQL_ASKS, 1);
+	observe_certificate(&a);
 	int rc = data_get_str(target, "host")
 	                 ? ask_sql(&a, intents, &err)
 	                 : err_set(&err, -EHOSTUNREACH, "the FE Service has no address yet");
@@ -225,7 +226,7 @@ json_t *observe_ask(struct kube_client *kube, struct http_client *http, const js
 		observe_metric_add(OBSERVE_SQL_FAILURES, 1);
 		json_object_set_new(a.answer, "error", json_string(err.msg));
 	} else if (json_object_get(target, "warehouse")) {
-		observe_warehouse_feature(http, target, a.answer);
+		observe_warehouse_feature(&a, http);
 	} else if (data_get_bool(target, "engine", false)) {
 		observe_drain(&a, http, intents);
 		ask_load(&a, http);

@@ -53,6 +53,12 @@ int observe_unrepairable(const struct ask *a, struct mysqlc *sql, int64_t *ret, 
 /* Whether every tablet has at least two healthy replicas at this moment. */
 bool observe_replicas_to_spare(const struct ask *a, struct mysqlc *sql);
 
+/* target.certificate, if any, gives answer.certificate {of, error?} (tls.c). */
+void observe_certificate(struct ask *a);
+/* http_call() to an FE; over TLS when target.tls.http is set. */
+int observe_http(struct ask *a, struct http_client *http, struct http_call call,
+                 struct http_reply *ret, struct err *err);
+
 /* Marks of Roost's own FEs, for the intents that ask for it (drain.c). */
 void observe_drain(struct ask *a, struct http_client *http, const json_t *intents);
 /* Bytes in the cache, of StarRocks' DataCacheMetrics: "Status: Normal, DiskUsage: 1.50GB/2.00GB, MemUsage: …". */

@@ -62,7 +62,7 @@ static void mark_at(struct ask *a, struct http_client *http, const json_t *inten
 	struct http_call call = {
 		.method = "POST", .url = url.p, .bearer = token, .by = deadline_in(CALL_MS)
 	};
-	int rc = http_call(http, &call, &reply, &err);
+	int rc = observe_http(a, http, call, &reply, &err);
 	/* 404: none of them is there any more. */
 	bool done = rc == 0 && (reply.status == 200 || reply.status == 404);
 	observe_count(OBSERVE_SQL, "POST drain", done ? "ok" : "failed");

@@ -12,6 +12,7 @@
 #include "operator/observe/ask_priv.h"
 #include "operator/observe/metrics.h"
 
+enum { SECRET_MAX = 1024 * 1024 }; /* of Kubernetes; a CA bundle is longer than a password */
 enum { PASSWORD_MAX = 4096, STATEMENT_MAX = 2 * PASSWORD_MAX + 64 };
 #define PREVIOUS_KEY "previous"
 
@@ -57,7 +58,7 @@ static json_t *read_secret(struct ask *a, const char *name, struct err *err)
 char *observe_secret_key(const json_t *secret, const char *key)
 {
 	const char *text = json_string_value(json_object_get(json_object_get(secret, "data"), key));
-	_cleanup_buf_ struct buf out = BUF_INIT(PASSWORD_MAX);
+	_cleanup_buf_ struct buf out = BUF_INIT(SECRET_MAX);
 	if (!text || data_base64_decode(str_of(text), &out) < 0)
 		return NULL;
 	return buf_take(&out);

@@ -271,7 +271,8 @@ static void *scale_thread(void *arg)
 	kube_client_timeout(kube, 3000);
 	while (!atomic_load(&s->stop)) {
 		struct deadline next = deadline_in(PERIOD_MS);
-		if (batch || http_batch_new(NULL, &batch, &err) == 0)
+		if (batch || http_batch_new(&(struct http_tls){ .ca_file = s->config.ca_file },
+		                            &batch, &err) == 0)
 			round_of(s, kube, &batch);
 		while (!deadline_passed(next) && !atomic_load(&s->stop)) {
 			int64_t left = deadline_left_ms(next);

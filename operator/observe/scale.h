@@ -12,6 +12,7 @@
 struct observe_scale_config {
 	const struct kube_config *kube;
 	const char *url;        /* http://host:port, without a path; borrowed */
+	const char *ca_file;    /* of an https URL; NULL: the system's */
 	const char *token_file; /* may be NULL; read again each second */
 	struct observe_store *store;
 	bool (*may_write)(void *arg);

@@ -4,6 +4,7 @@
 
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "operator/observe/ask_priv.h"
 #include "operator/observe/fe.h"
 #include "operator/observe/metrics.h"
 #include "operator/observe/warehouse.h"
@@ -74,8 +75,9 @@ int observe_warehouse_offered(struct str body)
 	return 0;
 }
 
-void observe_warehouse_feature(struct http_client *http, const json_t *target, json_t *answer)
+void observe_warehouse_feature(struct ask *a, struct http_client *http)
 {
+	const json_t *target = a->target;
 	_cleanup_buf_ struct buf url = BUF_INIT(512);
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	struct err err = ERR_INIT;
@@ -84,12 +86,12 @@ void observe_warehouse_feature(struct http_client *http, const json_t *target, j
 	               &url);
 	buf_adds(&url, "/api/v2/feature");
 	struct http_call call = { .url = url.p, .by = deadline_in(FEATURE_MS) };
-	if (http_call(http, &call, &reply, &err) != 0 ||
+	if (observe_http(a, http, call, &reply, &err) != 0 ||
 	    (reply.status != 200 && reply.status != 404))
 		return;
 	int rc = reply.status == 404 ? 0
 	                             : observe_warehouse_offered((struct str){
 					       buf_cstr(&reply.body), reply.body.len });
 	if (rc >= 0)
-		json_object_set_new(answer, "multi_warehouse", json_boolean(rc));
+		json_object_set_new(a->answer, "multi_warehouse", json_boolean(rc));
 }

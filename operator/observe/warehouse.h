@@ -9,12 +9,14 @@
 #include "lib/net/http_client.h"
 #include "operator/observe/fe.h"
 
+struct ask;
+
 bool observe_is_warehouse_drop(const json_t *intent);
 /* Intent {do: drop_warehouse, warehouse}: sent only while the live CR is being deleted. */
 void observe_warehouse_drop(struct kube_client *kube, struct mysqlc *sql, struct deadline by,
                             const json_t *target, const json_t *intent,
                             const struct observe_fe_config *config, json_t *answer);
-void observe_warehouse_feature(struct http_client *http, const json_t *target, json_t *answer);
+void observe_warehouse_feature(struct ask *a, struct http_client *http);
 /* Whether the FE's list of features names multi-warehouse: 0 or 1; -EPROTO: no such list. */
 int observe_warehouse_offered(struct str body);
 

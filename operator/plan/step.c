@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "operator/plan/everyday/tls.h"
 #include "operator/plan/step_priv.h"
 
 enum { TOKEN_CHECK_MS = 60000 };
@@ -209,7 +210,10 @@ static void run_passes(struct step *s, struct model_cluster *m)
  * Event even while the cluster is paused. */
 static json_t *status_of(struct step *s)
 {
+	json_t *tls = step_tls_next(s);
 	json_t *status = step_status(s);
+	if (tls)
+		json_object_set_new(status, "tls", tls);
 	step_extras_status(s, status);
 	step_members_status(s, status);
 	step_rest_status(s, status);
@@ -287,6 +291,7 @@ int step_plan(const json_t *world, const struct render_options *options, json_t 
 		*ret_plan = plan_of(&s, json_deep_copy(json_object_get(m->cr, "status")));
 		return 0;
 	}
+	step_tls_begin(&s, m);
 	run_passes(&s, m);
 	*ret_plan = plan_of(&s, status_of(&s));
 	return 0;

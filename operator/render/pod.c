@@ -308,6 +308,7 @@ int render_pod(const struct model_cluster *m, enum model_role role,
 	}
 	if (render_volumes(m, role, options, pod, err) < 0)
 		return err_wrap(err, "spec.%s", spec_key[role]);
+	render_tls(m, pod);
 	*ret = TAKE_PTR(pod);
 	return 0;
 }

@@ -39,6 +39,13 @@ static void add(struct lists *l, const char *name, const char *mount, const char
 	json_array_append_new(l->mounts, m);
 }
 
+/* The one that was added last. */
+static void mount_read_only(struct lists *l)
+{
+	json_object_set_new(json_array_get(l->mounts, json_array_size(l->mounts) - 1), "readOnly",
+	                    json_true());
+}
+
 static void add_empty_dir(struct lists *l, const char *name, const char *mount, const char *sub)
 {
 	add(l, name, mount, sub, json_pack("{s:{}}", "emptyDir"));
@@ -84,6 +91,8 @@ static bool is_dropped(const json_t *v)
 bool render_is_claim(const json_t *v)
 {
 	const char *class = data_get_str(v, "storageClassName");
+	if (json_is_object(data_get(v, "csi")))
+		return false;
 	if (!class)
 		return !is_dropped(v) && !json_is_object(data_get(v, "hostPath"));
 	return !is_dropped(v) && strcasecmp(class, "emptyDir") != 0 &&
@@ -102,6 +111,10 @@ static void add_storage(struct lists *l, const struct model_part *p, bool epheme
 			continue;
 		if (render_is_claim(v))
 			add_claim(l, v, ephemeral);
+		else if (json_is_object(data_get(v, "csi")))
+			add(l, data_get_str(v, "name"), data_get_str(v, "mountPath"),
+			    data_get_str(v, "subPath"),
+			    json_pack("{s:o}", "csi", json_deep_copy(data_get(v, "csi"))));
 		else if (class && strcasecmp(class, "emptyDir") == 0)
 			add_empty_dir(l, data_get_str(v, "name"), data_get_str(v, "mountPath"),
 			              data_get_str(v, "subPath"));
@@ -110,6 +123,8 @@ static void add_storage(struct lists *l, const struct model_part *p, bool epheme
 			    data_get_str(v, "subPath"),
 			    json_pack("{s:o}", "hostPath",
 			              host ? json_deep_copy(host) : json_object()));
+		if (data_get_bool(v, "readOnly", false))
+			mount_read_only(l);
 	}
 }
 
@@ -184,8 +199,7 @@ static void add_engine(struct lists *l, const struct model_cluster *m, enum mode
 		add_empty_dir(l, "roost-tmp", "/tmp", NULL);
 	add(l, "roost-token", TOKEN_MOUNT, NULL,
 	    json_pack("{s:{s:s}}", "secret", "secretName", secret));
-	json_object_set_new(json_array_get(l->mounts, json_array_size(l->mounts) - 1), "readOnly",
-	                    json_true());
+	mount_read_only(l);
 }
 
 static int check_unique(const json_t *list, const char *key, const char *what, struct err *err)

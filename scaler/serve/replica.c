@@ -199,6 +199,7 @@ int serve_replica_start(const struct serve_replica_config *config, struct serve_
 	r->cert_file = copy(config->cert_file);
 	r->key_file = copy(config->key_file);
 	struct http_tls tls = { .ca_file = r->ca_file,
+		                .server_name = config->server_name,
 		                .cert_file = r->cert_file,
 		                .key_file = r->key_file };
 	int rc = kube_client_new(config->kube, &r->kube, err);

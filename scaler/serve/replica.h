@@ -19,6 +19,7 @@ struct serve_replica_config {           /* strings are copied */
 	const char *ns, *lease;         /* lease NULL: alone, and keeps histories only */
 	const char *address;            /* "host:port" where the others reach us */
 	const char *token_file;         /* what /v1/decisions asks for; may be NULL */
+	const char *server_name; /* in the other replicas' certificates; NULL: their address */
 	const char *ca_file, *cert_file, *key_file; /* over TLS when ca_file is there */
 };
 

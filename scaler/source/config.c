@@ -345,7 +345,7 @@ static void take_user(const json_t *cr, const char *cluster, struct source_login
 /* Over TLS to a name, or not at all. */
 static int take_tls(const json_t *cr, const char *service, struct source_login *l, struct err *err)
 {
-	const json_t *tls = data_get(cr, "spec.tls");
+	const json_t *tls = kube_login_tls(cr);
 	if (!tls || json_is_null(tls))
 		return 0;
 	int rc = take_name(tls, kube_login_ca_field(tls), NULL, &l->ca_secret, err);
@@ -367,7 +367,8 @@ static int take_way_in(const json_t *cr, const char *dns_suffix, struct source_t
 	                   (int)http);
 	if (engine && strcmp(engine, "true") == 0) {
 		t->token_later = true;
-		return 0;
+		return kube_login_tls_mode(cr) >= TLS_PREFERRED ? take_tls(cr, NULL, &t->login, err)
+		                                                : 0;
 	}
 	autofree char *service = xasprintf("%s-fe-service.%s.%s", t->cluster, t->ns,
 	                                   dns_suffix ? dns_suffix : SOURCE_DNS_SUFFIX);

@@ -36,6 +36,7 @@ static void call_free(struct call *c)
 	if (!c)
 		return;
 	mem_free_secret(c->token);
+	free(c->ca);
 	free(c->headers[0]);
 	http_reply_free(&c->reply);
 	free(c);
@@ -107,6 +108,8 @@ static void ask(struct source_poller *p, struct fe *f, int64_t now)
 	read_token(f, now);
 	c->reply = (struct http_reply)HTTP_REPLY_INIT;
 	c->token = f->token && *f->token ? xstrdup(f->token) : NULL;
+	/* Until the CA is known, no certificate is trusted. */
+	c->ca = f->login.ca_secret ? xstrdup(f->login.ca ? f->login.ca : "none") : NULL;
 	/* A Service may have led elsewhere while it was young, and a kept connection goes on leading there. */
 	c->fresh = f->failed;
 	c->headers[0] = TAKE_PTR(f->news);
@@ -172,6 +175,8 @@ static void send_one(struct source_poller *p, struct fe *f)
 {
 	struct http_call call = { .url = f->url,
 		                  .bearer = f->call->token,
+		                  .ca_pem = f->call->ca,
+		                  .server_name = f->login.tls_name,
 		                  .headers = (const char *const *)f->call->headers,
 		                  .by = deadline_in(SOURCE_CALL_MS),
 		                  .body_max = SOURCE_BODY_MAX,

@@ -17,7 +17,7 @@ static char **place(struct fe *f, enum source_secret what)
 		return NULL;
 	if (what == SOURCE_TOKEN)
 		return f->login.host ? NULL : &f->token;
-	if (!f->login.host)
+	if (!f->login.host && !f->login.ca_secret)
 		return NULL;
 	return what == SOURCE_CA ? &f->login.ca : &f->login.password;
 }
@@ -71,6 +71,9 @@ static unsigned wanted_now(const struct fe *f, int64_t now)
 {
 	int64_t ago = now - f->secret_asked_ms;
 	unsigned wanted = f->wanted;
+	if (!f->login.host && f->login.ca_secret &&
+	    ago >= (f->failed ? SOURCE_REFUSED_MS : SOURCE_CA_EVERY_MS))
+		wanted |= SOURCE_CA;
 	if (!f->asker)
 		return wanted;
 	if (f->login.ca_secret && ago >= SOURCE_CA_EVERY_MS)

@@ -195,6 +195,11 @@ static char *fe_name(const struct source_target *t, size_t *ret_url_at)
 {
 	const struct source_login *l = &t->login;
 	*ret_url_at = 0;
+	if (!l->host && l->ca_secret) {
+		char *name = xasprintf("%s %s\n%s", l->ca_secret, l->tls_name, t->url);
+		*ret_url_at = strlen(name) - strlen(t->url);
+		return name;
+	}
 	if (l->host)
 		return xasprintf(
 			"%s:%d %d%s %s %s %s %s %s %s %s %s%s", l->host, l->query_port,
@@ -248,13 +253,14 @@ static struct fe *fe_new(struct source *s, char *name /* taken over */, size_t u
 	f->token_file = t->token_file ? xstrdup(t->token_file) : NULL;
 	f->token_later = t->token_later;
 	f->plain = -1;
-	f->clumsy = !str_starts(str_of(f->url), "http://");
+	f->clumsy = t->login.ca_secret || !str_starts(str_of(f->url), "http://");
 	source_login_copy(&t->login, &f->login);
 	if (f->login.host)
 		f->wanted = (f->login.secret ? SOURCE_PASSWORD : 0) |
 		            (f->login.ca_secret ? SOURCE_CA : 0);
 	else
-		f->wanted = t->token_later ? SOURCE_TOKEN : 0;
+		f->wanted =
+			(t->token_later ? SOURCE_TOKEN : 0) | (f->login.ca_secret ? SOURCE_CA : 0);
 	if (f->login.root_instead)
 		log_warn("fe=%s is asked as root: the operator says (condition RootSql) that it "
 		         "refuses the user "

@@ -52,7 +52,7 @@ struct entry { /* a pool; there are thousands, so what its fe or our listener ke
 
 struct call { /* what one call borrows; only those under way have one */
 	struct http_reply reply;
-	char *token;
+	char *token, *ca;
 	bool fresh;
 	char *headers[2]; /* its news */
 };

@@ -6,6 +6,7 @@
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 enum { BEAT_TIMEOUT_MS = 3000, ANSWER_MAX = 64 * 1024, SLICE_MS = 100 };
 enum { SOON_MS = 100, SOON_FOR_MS = 60000 };
@@ -326,7 +327,7 @@ void *cluster_beats_main(void *arg)
 	struct cluster *c = arg;
 	_cleanup_(http_batch_freep) struct http_batch *batch = NULL;
 	struct err err = ERR_INIT;
-	if (http_batch_new(NULL, &batch, &err) < 0) {
+	if (http_batch_new(http_node_tls(), &batch, &err) < 0) {
 		log_error("heartbeats: %s", err.msg);
 		return NULL;
 	}

@@ -5,6 +5,7 @@
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 enum { STEP_MS = 1000, REST_MS = 30 * 1000, KEEP_EVERY_MS = 5 * 60 * 1000 };
 
@@ -154,7 +155,7 @@ void *cluster_mover_main(void *arg)
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
 	_cleanup_json_ json_t *kept = NULL, *mended = json_object();
 	struct err err = ERR_INIT;
-	if (http_client_new(NULL, &http, &err) < 0) {
+	if (http_client_new(http_node_tls(), &http, &err) < 0) {
 		log_error("tablet moves: %s", err.msg);
 		return NULL;
 	}

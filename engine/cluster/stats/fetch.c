@@ -15,6 +15,7 @@
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 /* Rows that workers look at for one table, and bytes that compute nodes fetch for it. */
 #define ROWS_MAX ((uint64_t)16 * 1000 * 1000)
@@ -298,7 +299,7 @@ static int call_all(struct job *j, struct err *err)
 	char token[CLUSTER_TOKEN_MAX];
 	struct http_done done;
 	int64_t rows = 0;
-	int rc = http_batch_new(NULL, &b, err);
+	int rc = http_batch_new(http_node_tls(), &b, err);
 	cluster_token(j->f->cluster, token);
 	for (size_t i = 0; i < j->wants.n; i++)
 		rows += j->wants.v[i].rows;

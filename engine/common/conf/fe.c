@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "engine/common/conf/tls.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -70,6 +71,18 @@ static bool is_loopback(const char *address)
 	       strcmp(address, "localhost") == 0;
 }
 
+static int read_https(struct conf_fe *c, struct err *err)
+{
+	bool enabled = false;
+	int rc = conf_bool(c->raw, "enable_https", false, &enabled, err);
+	if (rc < 0 || !enabled)
+		return rc;
+	return c->tls_location ? conf_int(c->raw, "https_port", 8443, 1, 65535, &c->https_port, err)
+	                       : err_set(err, -EINVAL,
+	                                 "enable_https = true requires a certificate: set "
+	                                 "ssl_keystore_location");
+}
+
 static int read_trust(struct conf_fe *c, struct err *err)
 {
 	c->bind_address = conf_str(c->raw, "roost_bind_address", "::");
@@ -96,6 +109,10 @@ static int read_trust(struct conf_fe *c, struct err *err)
 	c->fe_tls_required = strcmp(tls, "required") == 0;
 	if (!c->fe_tls_required && strcmp(tls, "preferred") != 0)
 		return err_set(err, -EINVAL, "roost_fe_tls = %.32s: preferred or required", tls);
+	if (c->tls.mode == TLS_REQUIRED)
+		c->tls_forced = c->fe_tls_required = true;
+	if (read_https(c, err) < 0)
+		return err->code;
 	return conf_bool(c->raw, "roost_load_needs_token", false, &c->load_needs_token, err);
 }
 
@@ -107,7 +124,7 @@ static void read_texts(struct conf_fe *c)
 	c->bucket_folder = conf_str(c->raw, "roost_bucket_path", NULL);
 	c->audit_dir = conf_str(c->raw, "audit_log_dir", NULL);
 	c->tls_authorities = conf_str(c->raw, "roost_client_ca_file", NULL);
-	c->tls_location = conf_str(c->raw, "ssl_keystore_location", NULL);
+	c->tls_location = conf_str(c->raw, "ssl_keystore_location", c->tls.dir);
 	c->tls_password = conf_str(c->raw, "ssl_keystore_password",
 	                           conf_str(c->raw, "ssl_key_password", NULL));
 }
@@ -250,6 +267,8 @@ static int read_all(struct conf_fe *c, const char *host_type, struct err *err)
 	if (strcmp(mode, "shared_nothing") != 0 && strcmp(mode, "shared_data") != 0)
 		return err_set(err, -EINVAL, "run_mode = %.32s: shared_nothing or shared_data",
 		               mode);
+	if (conf_tls_load(c->raw, &c->tls, err) < 0)
+		return err->code;
 	read_texts(c);
 	int rc = read_numbers(c, err);
 	if (rc == 0)

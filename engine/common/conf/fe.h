@@ -22,6 +22,7 @@
  *   audit_log_dir (none), audit_log_roll_num 8 (1..1000)    see sql/session/audit.h
  *   enable_validate_password false, enable_password_reuse true
  *   ssl_keystore_location, ssl_keystore_password, roost_client_ca_file    see server/mysql/tls.h
+ *   enable_https false, https_port 8443  the routes of http_port, with the certificate of ssl_keystore_location
  *   ssl_force_secure_transport false  reject MySQL logins without TLS, except from localhost
  *   roost_bind_address ::, roost_fe_host (else self_host, POD_IP, the host's name), roost_token_file (else the
  *   environment's ROOST_TOKEN_FILE), roost_load_needs_token false, roost_fe_tls preferred (or required), roost_cluster_name
@@ -33,6 +34,7 @@
 #include <stdint.h>
 
 #include "engine/common/conf/conf.h"
+#include "lib/base/tls_mode.h"
 
 struct conf_fe {
 	struct conf *raw;
@@ -45,6 +47,8 @@ struct conf_fe {
 	int64_t audit_kept;
 	const char *tls_location, *tls_password,
 		*tls_authorities; /* NULL: no TLS on the query_port */
+	struct tls_node tls;
+	int64_t https_port; /* 0: none */
 	int64_t max_connections;
 	int64_t query_timeout_s, pending_timeout_s; /* 0: not given */
 	int64_t min_grace_s, max_grace_s;

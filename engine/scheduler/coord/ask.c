@@ -2,6 +2,7 @@
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 enum { TOKEN_MAX = 4096 };
 
@@ -13,7 +14,7 @@ int coord_ask(struct coord *c, const struct coord_question *q, json_t **ret, str
 	_cleanup_json_ json_t *answer = NULL;
 	autofree char *url = xasprintf("http://%s%s", q->rpc, q->path),
 		      *text = data_json_text(q->message);
-	int rc = http_client_new(NULL, &http, err);
+	int rc = http_client_new(http_node_tls(), &http, err);
 	if (rc == 0)
 		rc = coord_token(c, &token, err);
 	const struct http_call call = { .method = "POST",

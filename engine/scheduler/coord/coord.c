@@ -13,6 +13,7 @@
 #include "lib/base/log.h"
 #include "lib/base/str.h"
 #include "lib/base/vec.h"
+#include "lib/net/node_tls.h"
 
 enum {
 	TOKEN_MAX = 4096,
@@ -109,7 +110,7 @@ int coord_take_batch(struct coord *c, struct http_batch **ret, struct err *err)
 	struct http_batch *b = c->n_idle ? c->idle[--c->n_idle] : NULL;
 	pthread_mutex_unlock(&c->lock);
 	if (!b)
-		return http_batch_new(NULL, ret, err);
+		return http_batch_new(http_node_tls(), ret, err);
 	*ret = b;
 	return 0;
 }
@@ -176,7 +177,7 @@ static void *forget_main(void *arg)
 	struct coord *c = arg;
 	_cleanup_(http_batch_freep) struct http_batch *b = NULL;
 	struct err err = ERR_INIT;
-	if (http_batch_new(NULL, &b, &err) < 0)
+	if (http_batch_new(http_node_tls(), &b, &err) < 0)
 		log_error("%s", err.msg);
 	pthread_mutex_lock(&c->lock);
 	while (b && !(c->stop && c->forgets.n == 0)) {

@@ -3,7 +3,9 @@
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
+#include "lib/base/fd.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 /* Whether only the leader can answer it. */
 static bool is_shared(const struct http_route *r)
@@ -85,6 +87,17 @@ static void set_routes(struct front *f)
 	}
 }
 
+static int start_https(struct front *f, struct http_server_config config, struct err *err)
+{
+	const char *location = f->config.tls_location;
+	autofree char *cert = xasprintf("%s/tls.crt", location),
+		      *key = xasprintf("%s/tls.key", location);
+	config.tls_cert = fd_exists(cert) ? cert : location;
+	config.tls_key = fd_exists(cert) ? key : location;
+	config.tls_password = f->config.tls_password;
+	return http_server_start(&config, &f->https, err) < 0 ? err_wrap(err, "https_port") : 0;
+}
+
 static int start_server(struct front *f, int port, const struct http_route *routes,
                         struct http_server **ret, struct err *err)
 {
@@ -103,6 +116,9 @@ static int start_server(struct front *f, int port, const struct http_route *rout
 		            .body_bytes = routes == f->rpc_routes ? RPC_BODY_MAX : 0 },
 		.token_file = f->config.token_file,
 	};
+	if (ret == &f->https)
+		return start_https(f, config, err);
+	http_node_server(&config, ret == &f->http);
 	return http_server_start(&config, ret, err);
 }
 
@@ -125,6 +141,8 @@ int front_start(const struct front_config *config, struct front **ret, struct er
 		if (rc < 0)
 			(void)err_wrap(err, "rpc_port");
 	}
+	if (rc == 0 && config->https_port)
+		rc = start_server(f, config->https_port, f->http_routes, &f->https, err);
 	if (rc < 0) {
 		front_stop(f, 0);
 		return rc;
@@ -145,6 +163,7 @@ void front_stop(struct front *f, int64_t grace_ms)
 	http_push_stop(f->push);
 	if (f->http)
 		http_server_stop(f->http, grace_ms);
+	http_server_stop(f->https, grace_ms);
 	if (f->rpc)
 		http_server_stop(f->rpc, grace_ms);
 	http_push_free(f->push);

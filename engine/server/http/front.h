@@ -41,11 +41,13 @@ struct front_config {
 	struct meta *meta;
 	struct cluster *cluster;
 	struct admit *admit;
-	struct cache *cache;        /* may be NULL */
-	struct profiles *profiles;  /* may be NULL */
-	const char *listen_address; /* "0.0.0.0", "127.0.0.1", "::" */
-	int http_port, rpc_port;    /* 0: any free one */
-	int query_port;             /* told by /api/bootstrap */
+	struct cache *cache;                     /* may be NULL */
+	struct profiles *profiles;               /* may be NULL */
+	int https_port;                          /* 0: none */
+	const char *tls_location, *tls_password; /* its certificate, as in server/mysql/tls.h */
+	const char *listen_address;              /* "0.0.0.0", "127.0.0.1", "::" */
+	int http_port, rpc_port;                 /* 0: any free one */
+	int query_port;                          /* told by /api/bootstrap */
 	const char *token_file;
 	bool load_needs_token;         /* GET /api/roost/load asks for the token, too */
 	const char *version;           /* "8.0.33-roost-0.1.0" */

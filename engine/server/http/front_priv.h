@@ -37,7 +37,7 @@ struct front_shared { /* a route that the leader answers, wherever it is asked *
 
 struct front {
 	struct front_config config;
-	struct http_server *http, *rpc;
+	struct http_server *http, *https, *rpc;
 	struct http_push *push;
 	struct front_keys keys;
 	struct http_route http_routes[FRONT_ROUTES_MAX], rpc_routes[FRONT_ROUTES_MAX];

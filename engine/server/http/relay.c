@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/net/http_client.h"
+#include "lib/net/node_tls.h"
 
 enum {
 	RELAYS_MAX = 256,
@@ -74,7 +75,7 @@ static void *relay_main(void *arg)
 		.should_stop = is_gone,
 		.arg = x,
 	};
-	int rc = http_client_new(NULL, &http, &err);
+	int rc = http_client_new(http_node_tls(), &http, &err);
 	if (rc == 0)
 		rc = http_call(http, &call, &reply, &err);
 	if (rc < 0) {

@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
+#include "lib/net/node_tls.h"
 
 enum { LOCATION_MAX = 4096 };
 
@@ -48,9 +49,10 @@ bool front_choose_worker(struct front *f, uint64_t together, struct cluster_node
 	return false;
 }
 
-static int location(const struct cluster_node *to, struct str db, struct str table, struct buf *out)
+static int location(const struct http_req *r, const struct cluster_node *to, struct str db,
+                    struct str table, struct buf *out)
 {
-	(void)buf_adds(out, "http://");
+	(void)buf_adds(out, http_node_scheme(r));
 	(void)http_host_port(to->host, to->http_port, out);
 	(void)buf_adds(out, "/api/");
 	(void)http_url_encode(db, false, out);
@@ -90,7 +92,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	} else if (!found) {
 		http_answer_header(r, "Retry-After", "5");
 		refuse(r, 503, "No alive backend or compute node in warehouse default_warehouse.");
-	} else if (location(&to, db, table, &out) < 0) {
+	} else if (location(r, &to, db, table, &out) < 0) {
 		refuse(r, 400, "the names of database and table are too long");
 	} else {
 		http_answer_header(r, "Location", buf_cstr(&out));

@@ -5,6 +5,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
+#include "lib/net/node_tls.h"
 
 enum { LOCATION_MAX = 4096 };
 
@@ -16,7 +17,7 @@ static void say(struct http_req *r, int status, const char *word, const char *me
 void front_go_to(struct http_req *r, const char *host, int port)
 {
 	_cleanup_buf_ struct buf out = BUF_INIT(LOCATION_MAX);
-	(void)buf_adds(&out, "http://");
+	(void)buf_adds(&out, http_node_scheme(r));
 	(void)http_host_port(host, port, &out);
 	(void)http_url_encode(http_req_path(r), true, &out);
 	http_answer_header(r, "Location", buf_cstr(&out));

@@ -12,6 +12,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
+#include "lib/net/node_tls.h"
 
 enum { LOOK_MS = 50, AGAIN_MS = 10, CATCH_MS = 2000, LAG_MS = 10 * 1000 };
 
@@ -61,7 +62,10 @@ static int where(void *arg, struct wire_place *ret, struct err *err)
 			return WIRE_HERE;
 		/* What takes so long to come is there at the leader. */
 		if ((rc == META_CATCH_ELSEWHERE || deadline_passed(lag)) && find_leader(f, ret))
-			return WIRE_THERE;
+			return http_node_tls() /* the relay would send the token in clear text */
+			               ? err_set(err, -EAGAIN,
+			                         "This FE lags behind the leader; connect again")
+			               : WIRE_THERE;
 		if (meta_has_waited_out(m) || atomic_load(&f->ends))
 			return is_too_stale(f, err) ? -EAGAIN : WIRE_HERE;
 		clock_sleep_ms(AGAIN_MS);

@@ -9,6 +9,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 enum {
 	BEGIN_TRY_MS = 5000,
@@ -268,7 +269,8 @@ static void add_error_url(const struct node_load *l, json_t *j)
 	if (!l->error_file[0] || !colon)
 		return;
 	*colon = '\0';
-	autofree char *url = xasprintf("http://%s:%d/api/_load_error_log?file=%s", self,
+	autofree char *url = xasprintf("http%s://%s:%d/api/_load_error_log?file=%s",
+	                               http_node_settings.mode == TLS_REQUIRED ? "s" : "", self,
 	                               node_http_port(l->node), l->error_file);
 	(void)json_object_set_new(j, "ErrorURL", node_json_text(url));
 }

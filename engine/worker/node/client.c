@@ -6,6 +6,7 @@
 
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 static struct http_client *client_take(struct node *n, struct err *err)
 {
@@ -15,7 +16,7 @@ static struct http_client *client_take(struct node *n, struct err *err)
 		c = n->clients[--n->n_clients];
 	(void)pthread_mutex_unlock(&n->lock);
 	if (!c)
-		(void)http_client_new(NULL, &c, err);
+		(void)http_client_new(http_node_tls(), &c, err);
 	return c;
 }
 

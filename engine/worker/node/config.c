@@ -5,11 +5,13 @@
 #include <sys/statvfs.h>
 
 #include "engine/common/conf/conf.h"
+#include "engine/common/conf/tls.h"
 #include "engine/worker/node/machine.h"
 #include "engine/worker/node/node.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
 #include "lib/base/str.h"
+#include "lib/net/node_tls.h"
 
 enum {
 	MB = 1024 * 1024,
@@ -172,6 +174,8 @@ int node_config_load(const char *path, enum node_role role, struct node_config *
 	int rc = conf_load(path, &c, err);
 	if (rc == 0)
 		rc = ports(c, &to, err);
+	if (rc == 0)
+		rc = conf_tls_load(c, &http_node_settings, err);
 	if (rc == 0)
 		rc = numbers(c, &to, err);
 	if (rc == 0)

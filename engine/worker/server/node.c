@@ -14,6 +14,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 enum {
 	COPY_THREADS = 4,
@@ -60,6 +61,7 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
 	const char *host = n->config.bind_address;
 	(void)buf_addf(&listen, strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, port);
 	config.listen = buf_cstr(&listen);
+	http_node_server(&config, ret == &n->web_server);
 	int rc = http_server_start(&config, ret, err);
 	return rc < 0 ? err_wrap(err, "%s %d", key, port) : 0;
 }

@@ -56,6 +56,8 @@ static json_t *common(const struct model_cluster *m, const struct render_options
 		                                      p->brpc, p->arrow_flight));
 	}
 	json_array_append_new(list, without_switches(data_get(m->cr, "spec")));
+	if (data_get(m->cr, "status.tls"))
+		json_array_append(list, data_get(m->cr, "status.tls"));
 	return list;
 }
 
