@@ -171,7 +171,7 @@ def test_weighted_percentiles(engine):
     ("SELECT NEXT_DAY('2023-04-05', 'F')", "F not supported in next_day"), ("SELECT MAP(1, 2, 3)", "pairs"),
     ("SELECT PERCENTILE_APPROX_WEIGHTED(1, 1, 2)", "between 0 and 1"),
     ("SELECT ARRAY_MAP([1], [2])", "x -> x + 1"), ("SELECT ABS(x -> 1)", "function of items"), ("SELECT NAMED_STRUCT('a')", "takes"),
-    ("SELECT a->b FROM here", "function of items"), ("SELECT s.nothing FROM here", "nothing"),
+    ("SELECT a->b FROM here", "a path in quotes"), ("SELECT s.nothing FROM here", "nothing"),
     ("SELECT CAST(a AS ARRAY<INT) FROM here", ">"),
     ("CREATE TABLE bad (a ARRAY<INT>) DUPLICATE KEY(a) DISTRIBUTED BY HASH(a)", "key column"),
     ("SELECT * FROM here PIVOT (SUM(id) FOR id IN ('a', ('b', 1)))", "constant"), ("INSERT INTO here BY NAME SELECT 1 AS no", "no"),

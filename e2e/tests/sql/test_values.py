@@ -528,7 +528,7 @@ def test_what_is_put_into_a_column_is_converted(engine):
     engine.sql("CREATE TABLE into_it (k INT, n INT, c DECIMAL(5,1), d DATE, x VARCHAR(19)) DISTRIBUTED BY HASH(k) BUCKETS 1",
                database="v")
     for row in ("1, '6', '6.55', '20240131', 7", "2, 2.9, 'x', '24-1-31', TRUE", "'3', '6.5', 6.25, NULL, 1.50"):
-        engine.sql(f"INSERT INTO into_it VALUES ({row})", database="v")
+        engine.sql(f"INSERT INTO into_it PROPERTIES ('strict_mode' = 'false') VALUES ({row})", database="v")
     engine.sql("INSERT INTO into_it (k, x) SELECT '4', d FROM into_it WHERE k = 1", database="v")
     day = datetime.date(2024, 1, 31)
     assert engine.sql("SELECT * FROM into_it ORDER BY k", database="v") == (

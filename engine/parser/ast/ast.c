@@ -100,36 +100,11 @@ void ast_canonical(json_t *root)
 	(void)ast_walk(root, drop_noise, NULL, NULL);
 }
 
-struct span {
-	int64_t from, to;
-};
-
-static int widen(void *arg, json_t *node, struct err *err)
+struct str ast_source(const json_t *node, struct str sql)
 {
-	struct span *s = arg;
-	(void)err;
-	const json_t *at = json_object_get(node, "query_location");
-	const json_t *len = json_object_get(node, "query_location_length");
-	/* Nodes of the parser's own making are at 2^64 - 1, which is no integer here or a negative one. */
-	if (!json_is_integer(at) || !json_is_integer(len) || json_integer_value(at) < 0 ||
-	    json_integer_value(len) <= 0 || json_integer_value(at) > INT32_MAX ||
-	    json_integer_value(len) > INT32_MAX)
-		return 0;
-	int64_t from = json_integer_value(at), to = from + json_integer_value(len);
-	if (s->from < 0 || from < s->from)
-		s->from = from;
-	if (to > s->to)
-		s->to = to;
-	return 0;
-}
-
-bool ast_span(json_t *expr, int64_t *ret_from, int64_t *ret_to)
-{
-	struct span s = { -1, -1 };
-	(void)ast_walk(expr, widen, &s, NULL);
-	*ret_from = s.from;
-	*ret_to = s.to;
-	return s.from >= 0;
+	size_t at = (size_t)json_integer_value(json_object_get(node, "query_location"));
+	size_t len = (size_t)json_integer_value(json_object_get(node, "query_location_length"));
+	return at <= sql.len && len <= sql.len - at ? (struct str){ sql.p + at, len } : STR_LIT("");
 }
 
 void ast_conjuncts(json_t *expr, json_t *out)
@@ -274,6 +249,36 @@ json_t *ast_new_coalesce(json_t *a, json_t *b)
 {
 	return json_pack("{s:s, s:s, s:s, s:[o,o]}", "class", "OPERATOR", "type",
 	                 "OPERATOR_COALESCE", "alias", "", "children", a, b);
+}
+
+json_t *ast_new_star(void)
+{
+	return json_pack("{s:s, s:s, s:s, s:s, s:[]}", "class", "STAR", "type", "STAR", "alias", "",
+	                 "relation_name", "", "exclude_list");
+}
+
+json_t *ast_new_values(json_t *rows)
+{
+	return ast_new_select(json_pack("[o]", ast_new_star()),
+	                      json_pack("{s:s, s:s, s:n, s:[], s:[], s:o}", "type",
+	                                "EXPRESSION_LIST", "alias", "valueslist", "sample",
+	                                "expected_names", "expected_types", "values", rows),
+	                      NULL);
+}
+
+json_t *ast_new_table_function(json_t *call)
+{
+	return json_pack("{s:s, s:s, s:n, s:o, s:[], s:s}", "type", "TABLE_FUNCTION", "alias", "",
+	                 "sample", "function", call, "column_name_alias", "with_ordinality",
+	                 "WITHOUT_ORDINALITY");
+}
+
+json_t *ast_new_subquery_value(const char *kind, json_t *node, json_t *left, const char *comparison)
+{
+	return json_pack("{s:s, s:s, s:s, s:s, s:{s:o, s:[]}, s:o?, s:s}", "class", "SUBQUERY",
+	                 "type", "SUBQUERY", "alias", "", "subquery_type", kind, "subquery", "node",
+	                 node, "named_param_map", "child", left, "comparison_type",
+	                 comparison ? comparison : "INVALID");
 }
 
 json_t *ast_new_table(const char *name)

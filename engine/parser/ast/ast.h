@@ -13,6 +13,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/err.h"
+#include "lib/base/str.h"
 
 /* "" when absent or not a string. */
 const char *ast_str(const json_t *node, const char *key);
@@ -31,8 +32,8 @@ void ast_replace(json_t *holder, ast_map fn, void *arg);
 
 /* Drops positions and the doubled names, so that equal meanings are equal trees. */
 void ast_canonical(json_t *root);
-/* The range of the text that an expression came from, before ast_canonical(); false when nothing of it is known. */
-bool ast_span(json_t *expr, int64_t *ret_from, int64_t *ret_to);
+/* The text of a node that the parser located in sql, before ast_canonical(); else empty. */
+struct str ast_source(const json_t *node, struct str sql);
 /* AND's operands, borrowed, appended to the array out (nested ANDs are opened). */
 void ast_conjuncts(json_t *expr, json_t *out);
 /* Copies of these joined by AND; NULL for none. */
@@ -64,6 +65,12 @@ json_t *ast_new_try_cast(json_t *expr, const char *type); /* NULL where it fails
 json_t *ast_new_type(const char *name);                   /* the same, as a cast has it */
 int ast_type_text(const json_t *type, struct buf *out);   /* and back */
 json_t *ast_new_coalesce(json_t *a, json_t *b);
+json_t *ast_new_star(void);
+json_t *ast_new_values(json_t *rows); /* a query */
+json_t *ast_new_table_function(json_t *call);
+/* kind: SCALAR or EXISTS, with left and comparison NULL; or ANY. */
+json_t *ast_new_subquery_value(const char *kind, json_t *node, json_t *left,
+                               const char *comparison);
 json_t *ast_new_table(const char *name);
 json_t *ast_new_subquery(json_t *node, const char *alias);
 json_t *ast_new_join(json_t *left, json_t *right, json_t *condition /* NULL: cross */);

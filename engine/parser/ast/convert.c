@@ -95,6 +95,11 @@ static json_t *converted(json_t *e, struct types_type from, struct types_type to
 {
 	const struct types_type whole = types_of(TYPES_BIGINT);
 	json_t *fresh = e;
+	/* DuckDB's own casts between these write and read \x escapes. */
+	if (from.kind == TYPES_VARCHAR && to.kind == TYPES_VARBINARY)
+		return ast_new_call1("encode", e);
+	if (from.kind == TYPES_VARBINARY && to.kind == TYPES_VARCHAR)
+		return ast_new_call2("decode", e, ast_new_string("replace"));
 	switch (types_cast(from, to)) {
 	case TYPES_WIDER:
 		return cast_to(e, to, false);
@@ -185,7 +190,8 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 		json_object_set_new(cast, "try_cast", json_true());
 		return;
 	}
-	if (way == TYPES_AS_IT_IS || way == TYPES_WIDER || way == TYPES_NEVER)
+	if (way == TYPES_AS_IT_IS || way == TYPES_NEVER ||
+	    (way == TYPES_WIDER && !(from.kind == TYPES_VARCHAR && to.kind == TYPES_VARBINARY)))
 		return;
 	json_t *fresh = constant(child, to);
 	/* The type that was asked for, whatever the constant would be taken for. */

@@ -339,27 +339,13 @@ static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool win
 	return 0;
 }
 
-/* j->'a' comes as j[['a']] (normalise.c); JSON is text of one form. */
-static json_t *json_value(const json_t *e, bool is_json)
-{
-	const json_t *kids = json_object_get(e, "children");
-	const json_t *path =
-		json_array_get(json_object_get(json_array_get(kids, 1), "arguments"), 0);
-	if (is_json)
-		return ast_new_function("roost_json",
-		                        json_pack("[O]", json_object_get(e, "child")));
-	if (strcmp(ast_type(e), "ARRAY_EXTRACT") != 0 || json_array_size(kids) != 2 ||
-	    strcmp(ast_str(json_array_get(kids, 1), "function_name"), "list_pack") != 0)
-		return NULL;
-	return ast_new_function("roost_json_query", json_pack("[O,O]", json_array_get(kids, 0),
-	                                                      json_object_get(path, "expression")));
-}
-
 /* CURRENT_DATE and its like come as columns. */
 static int allow_column(struct allow *a, json_t *e, json_t **ret_new)
 {
-	static const char *const words[] = { "current_date", "current_timestamp", "localtime",
-		                             "localtimestamp", "current_user" };
+	static const char *const words[] = {
+		"current_date",   "current_timestamp", "localtime",
+		"localtimestamp", "current_user",      "current_time"
+	};
 	json_t *names = json_object_get(e, "column_names");
 	const char *name = json_string_value(json_array_get(names, 0));
 	for (size_t i = 0; name && json_array_size(names) == 1 && i < ARRAY_LEN(words); i++) {
@@ -374,13 +360,11 @@ static int allow_column(struct allow *a, json_t *e, json_t **ret_new)
 /* What replaces an expression keeps its alias and its place in the text, which a result's column names come from. */
 static void take_place(json_t *old, json_t *fresh)
 {
-	int64_t from, to;
 	ast_alias(fresh, ast_str(old, "alias"));
 	ast_alias(old, ""); /* it may live on inside the new one */
-	if (ast_span(old, &from, &to)) {
-		json_object_set_new(fresh, "query_location", json_integer(from));
-		json_object_set_new(fresh, "query_location_length", json_integer(to - from));
-	}
+	(void)json_object_set(fresh, "query_location", json_object_get(old, "query_location"));
+	(void)json_object_set(fresh, "query_location_length",
+	                      json_object_get(old, "query_location_length"));
 }
 
 /* StarRocks' expr_children_limit: longer lists cost every process on the way many times their text. */
@@ -422,10 +406,10 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 		rc = allow_function(a, e, ret_new, window);
 	if (strcmp(class_, "COLUMN_REF") == 0)
 		rc = allow_column(a, e, ret_new);
-	if (rc == 0 && !*ret_new)
-		*ret_new =
-			clock ? sql_form_of(TIME_OF, json_pack("[O]", json_object_get(e, "child")))
-			      : json_value(e, json);
+	if (clock)
+		*ret_new = sql_form_of(TIME_OF, json_pack("[O]", json_object_get(e, "child")));
+	if (json) /* JSON is text of one form */
+		*ret_new = ast_new_call1("roost_json", json_incref(json_object_get(e, "child")));
 	if (rc == 0 && *ret_new)
 		take_place(e, *ret_new);
 	return rc;

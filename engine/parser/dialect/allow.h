@@ -1,6 +1,6 @@
 /* The second wall: nothing passes but the kinds of nodes, types and functions that are listed here.
  *
- * Works on the tree of json_serialize_sql(): every object must be of a known kind, every key that says something must
+ * Works on the tree of query/parse.h: every object must be of a known kind, every key that says something must
  * be known for that kind, every function must be in parser/functions/functions.c. On the way MySQL's functions become DuckDB's
  * (dialect/rewrite.c) and what depends on the session or the clock becomes a constant.
  * Thread: any. Refusals: SQL_ERR(1064), naming the thing. */

@@ -128,7 +128,7 @@ static bool is_hex(char c)
 	return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
 }
 
-static int skip_number(struct sql_lexer *lx, struct err *err)
+static int skip_number(struct sql_lexer *lx, struct sql_token *t, struct err *err)
 {
 	size_t from = lx->at;
 	if (peek(lx, 0) == '0' && (peek(lx, 1) == 'x' || peek(lx, 1) == 'X') &&
@@ -148,10 +148,14 @@ static int skip_number(struct sql_lexer *lx, struct err *err)
 			skip_digits(lx);
 		}
 	}
-	if (is_word(peek(lx, 0)))
-		return sql_syntax_error(lx->sql, from, err,
-		                        "neither a number nor a name; a name that starts with a "
-		                        "digit needs `backticks`");
+	if (!is_word(peek(lx, 0)))
+		return 0;
+	for (size_t i = from; i < lx->at; i++)
+		if (!is_word(lx->sql.p[i]))
+			return sql_syntax_error(lx->sql, from, err, "neither a number nor a name");
+	t->kind = SQL_TOK_WORD; /* a name may begin with digits */
+	while (is_word(peek(lx, 0)))
+		lx->at++;
 	return 0;
 }
 
@@ -243,9 +247,11 @@ static int lex_one(struct sql_lexer *lx, struct sql_token *t, struct err *err)
 			lx->at++;
 		return count_cases(lx, (struct str){ lx->sql.p + t->at, lx->at - t->at }, err);
 	}
-	if (is_digit(c) || (c == '.' && is_digit(peek(lx, 1)))) {
+	bool qualifies = c == '.' && lx->at &&
+	                 (is_word(lx->sql.p[lx->at - 1]) || lx->sql.p[lx->at - 1] == '`');
+	if (is_digit(c) || (c == '.' && !qualifies && is_digit(peek(lx, 1)))) {
 		t->kind = SQL_TOK_NUMBER;
-		return skip_number(lx, err);
+		return skip_number(lx, t, err);
 	}
 	if (c == '\'' || c == '"' || c == '`') {
 		t->kind = c == '`' ? SQL_TOK_QUOTED : SQL_TOK_STRING;

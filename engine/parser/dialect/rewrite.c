@@ -165,7 +165,7 @@ static int keep(const struct plan_function *f, json_t *call)
 	return 0;
 }
 
-/* All texts are put together; SEPARATOR comes as a call of that name (dialect/normalise.c). */
+/* All texts are put together; SEPARATOR comes as a call of that name (query/call.c). */
 static int group_concat(const struct sql_allow_context *cx, const struct plan_function *f,
                         json_t *call, struct err *err)
 {

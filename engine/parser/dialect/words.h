@@ -9,7 +9,5 @@
 
 /* Rewrites err->msg; what is said in our own words already stays. */
 void sql_words(struct err *err);
-/* The parser refused byte `at` of normal, which was made of said: err gets the place in said. */
-void sql_words_of_parser(struct str said, const char *normal, int64_t at, struct err *err);
 
 #endif

@@ -38,37 +38,10 @@ static void clients_read_starrocks_words(void **state)
 	}
 }
 
-/* The text that the parser had is not the one that a person wrote. */
-static void a_syntax_error_has_its_place(void **state)
-{
-	(void)state;
-	static const struct {
-		const char *said, *normal;
-		int64_t at;
-		const char *place;
-	} cases[] = {
-		{ "select a,\n  from t", "SELECT a, from t", 10,
-		  "line 2, column 2, near 'from t'" },
-		{ "select 'from' x from from", "select E'from' x from from", 22,
-		  "line 1, column 21, near 'from'" },
-		{ "select 1", "select 1", -1, "syntax error at or near" },
-		{ "select 1", "select somewhere else", 17, "syntax error at or near" },
-	};
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct err err = ERR_INIT;
-		(void)err_set(&err, -EINVAL, "syntax error at or near \"from\"");
-		sql_words_of_parser(str_of(cases[i].said), cases[i].normal, cases[i].at, &err);
-		assert_int_equal(err.code, SQL_ERR(1064));
-		if (!strstr(err.msg, cases[i].place))
-			fail_msg("case %zu: %s", i, err.msg);
-	}
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(clients_read_starrocks_words),
-		cmocka_unit_test(a_syntax_error_has_its_place),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,11 @@
 #include "engine/parser/functions/functions_priv.h"
 
+#include <ctype.h>
+#include <pthread.h>
 #include <string.h>
-#include <strings.h>
 
+#include "engine/parser/ast/ast.h"
+#include "lib/base/map.h"
 #include "lib/base/mem.h"
 
 static const struct plan_function table[] = {
@@ -342,30 +345,65 @@ static const struct plan_function *row(size_t i)
 	return i < plan_functions_trino_n ? &plan_functions_trino[i] : NULL;
 }
 
-const struct plan_function *plan_function(const char *name)
+static struct map *by_name, *by_call;
+
+static void index_as(struct map *index, const char *name, const struct plan_function *f)
+{
+	if (!map_get(index, name))
+		map_put(index, name, (void *)(uintptr_t)f);
+}
+
+/* The first row of a name counts; among called names, DuckDB's come before ours. */
+static void make_indexes(void)
 {
 	const struct plan_function *f;
+	by_name = map_new(NULL);
+	by_call = map_new(NULL);
 	for (size_t i = 0; (f = row(i)) != NULL; i++) {
-		if (!(f->flags & PLAN_FN_MADE) && strcasecmp(f->name, name) == 0)
-			return f;
+		if (!(f->flags & PLAN_FN_MADE))
+			index_as(by_name, f->name, f);
+		if (f->rewrite != PLAN_RW_FORM && f->duck)
+			index_as(by_call, f->duck, f);
 	}
-	return NULL;
+	for (size_t i = 0; (f = row(i)) != NULL; i++)
+		if (f->rewrite != PLAN_RW_FORM)
+			index_as(by_call, f->name, f);
+	for (f = plan_functions_trino; f < plan_functions_trino + plan_functions_trino_n; f++)
+		if (f->flags & AGG)
+			index_as(by_call, f->name + strlen(PLAN_FN_DUCK), f);
+}
+
+static const struct plan_function *find(struct map *const *index, const char *name)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	char lower[64] = "";
+	(void)pthread_once(&once, make_indexes);
+	for (size_t i = 0; name[i] && i + 1 < sizeof(lower); i++)
+		lower[i] = (char)tolower((unsigned char)name[i]);
+	return map_get(*index, lower);
+}
+
+const struct plan_function *plan_function(const char *name)
+{
+	return find(&by_name, name);
 }
 
 const struct plan_function *plan_function_called(const char *name)
 {
-	const struct plan_function *found = NULL, *f;
-	for (size_t i = 0; (f = row(i)) != NULL; i++) {
-		if (f->rewrite == PLAN_RW_FORM)
-			continue;
-		if (f->duck && strcmp(f->duck, name) == 0)
-			return f;
-		if (!found && strcasecmp(f->name, name) == 0)
-			found = f;
-	}
-	for (f = plan_functions_trino; !found && f < plan_functions_trino + plan_functions_trino_n;
-	     f++)
-		if (f->flags & AGG && strcmp(f->name + strlen(PLAN_FN_DUCK), name) == 0)
-			found = f;
-	return found;
+	return find(&by_call, name);
+}
+
+static int stop_at_volatile(void *arg, json_t *node, struct err *err)
+{
+	const char *name = ast_str(node, "function_name");
+	const struct plan_function *f = *name ? plan_function_called(name) : NULL;
+	(void)arg;
+	(void)err;
+	f = f || !*name ? f : plan_function(name);
+	return f && f->flags & PLAN_FN_VOLATILE ? -1 : 0;
+}
+
+bool plan_tree_is_volatile(json_t *tree)
+{
+	return ast_walk(tree, stop_at_volatile, NULL, NULL) < 0;
 }

@@ -7,6 +7,8 @@
 
 #include <stdbool.h>
 
+#include <jansson.h>
+
 enum {
 	PLAN_FN_AGGREGATE = 1,
 	PLAN_FN_VOLATILE = 2, /* another value at each call: never moved, never digested as equal */
@@ -101,5 +103,7 @@ struct plan_function {
 const struct plan_function *plan_function(const char *name);
 /* The same for a name in a tree that dialect/allow.c has been through, where DuckDB's names stand. */
 const struct plan_function *plan_function_called(const char *name);
+/* Whether a tree, which may be NULL, calls a PLAN_FN_VOLATILE function. */
+bool plan_tree_is_volatile(json_t *tree);
 
 #endif

@@ -2,7 +2,7 @@
 #include <fts.h>
 
 #include "engine/parser/dialect/allow.h"
-#include "engine/parser/dialect/normalise.h"
+#include "engine/parser/query/parse.h"
 #include "engine/common/exec/exec.h"
 #include "engine/parser/grammar/statement.h"
 #include "engine/parser/trino/trino.h"
@@ -44,19 +44,15 @@ static void note(void *arg, size_t at, bool missing, const char *what)
 static int is_ours(const struct check *c, struct str sql, struct err *err)
 {
 	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
-	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	_cleanup_json_ json_t *tree = NULL;
-	int64_t at = 0;
 	int rc = sql_statement_parse(sql, NULL, &st, err);
 	if (rc < 0 || !(sql = st->create ? st->create->query : st->query).p)
 		return rc;
-	rc = sql_normalise(sql, 0, &text, err);
-	if (rc == 0)
-		rc = exec_parse_at(c->parser, buf_cstr(&text), &tree, &at, err);
+	rc = qp_parse(sql, &(struct qp_options){ 0 }, &tree, err);
 	const struct sql_allow_context cx = {
 		.db = "", .user = "", .version = "", .zone = "UTC", .parser = c->parser
 	};
-	return rc < 0 ? rc : sql_allow(&cx, data_get(tree, "statements.0.node"), err);
+	return rc < 0 ? rc : sql_allow(&cx, tree, err);
 }
 
 static void check_statement(struct check *c)

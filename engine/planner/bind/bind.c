@@ -8,6 +8,7 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
+#include "engine/parser/functions/functions.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 
@@ -30,6 +31,18 @@ static void add_item(struct select *s, json_t *item, char *name, const char *ali
 	vec_push(&s->alias, xstrdup(alias));
 }
 
+/* table: "" for a column that has no qualified name. */
+static void report_star(const struct bind *b, const json_t *star, const char *table,
+                        const char *column)
+{
+	if (b->catalog->stars && !b->deep && json_object_get(star, "query_location"))
+		json_array_append_new(b->catalog->stars,
+		                      json_pack("{s:O, s:O, s:s, s:s}", "at",
+		                                json_object_get(star, "query_location"), "length",
+		                                json_object_get(star, "query_location_length"),
+		                                "table", table, "column", column));
+}
+
 static int open_star(struct select *s, const json_t *star)
 {
 	const char *relation = ast_str(star, "relation_name");
@@ -50,9 +63,11 @@ static int open_star(struct select *s, const json_t *star)
 		bool excluded = false;
 		DATA_EACH(name, json_object_get(star, "exclude_list"))
 			excluded |= str_caseeqs(data_str(name), c->name);
-		if (!excluded && (*relation ? strcasecmp(alias, relation) == 0 : !c->hidden))
-			add_item(s, json_deep_copy(*relation ? c->expr : bind_bare(c)),
-			         xstrdup(c->name), "");
+		if (excluded || (*relation ? strcasecmp(alias, relation) != 0 : c->hidden))
+			continue;
+		add_item(s, json_deep_copy(*relation ? c->expr : bind_bare(c)), xstrdup(c->name),
+		         "");
+		report_star(s->b, star, c->both && !*relation ? "" : alias, c->name);
 		if (s->names.n > META_COLUMNS_MAX)
 			return err_set(s->b->err, SQL_ERR(1117), "More than %d columns",
 			               META_COLUMNS_MAX);
@@ -190,6 +205,30 @@ static int bind_modifier(struct select *s, json_t *m)
 	return rc < 0 ? rc : bind_key(&none, m, "offset");
 }
 
+static int stop_at_aggregate(void *arg, json_t *node, struct err *err)
+{
+	const struct plan_function *f = plan_function_called(ast_str(node, "function_name"));
+	(void)arg;
+	(void)err;
+	return f && f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_VOLATILE) ? -1 : 0;
+}
+
+/* Without any aggregation HAVING filters rows, as in MySQL. */
+static void having_as_where(json_t *node)
+{
+	static const char *const parts[] = { "select_list", "having", "qualify", "modifiers" };
+	if (!json_is_object(json_object_get(node, "having")) || data_get(node, "group_sets.0"))
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		if (ast_walk(json_object_get(node, parts[i]), stop_at_aggregate, NULL, NULL) < 0)
+			return;
+	_cleanup_json_ json_t *all = json_array();
+	ast_conjuncts(json_object_get(node, "where_clause"), all);
+	ast_conjuncts(json_object_get(node, "having"), all);
+	json_object_set_new(node, "where_clause", ast_and(all));
+	json_object_set_new(node, "having", json_null());
+}
+
 static int bind_select_parts(struct select *s)
 {
 	int rc = bind_from(s->b, s->ctes, &s->scope, json_object_get(s->node, "from_table"));
@@ -201,8 +240,10 @@ static int bind_select_parts(struct select *s)
 	if (rc == 0)
 		rc = bind_groups(s);
 	struct bind_context having = context(s, "having clause", BIND_ALIASES_FIRST);
+	having.groups = json_object_get(s->node, "group_expressions");
 	if (rc == 0)
 		rc = bind_key(&having, s->node, "having");
+	having.groups = NULL;
 	if (rc == 0)
 		rc = bind_key(&having, s->node, "qualify");
 	size_t i;
@@ -227,8 +268,10 @@ static int bind_select(struct bind *b, const struct bind_cte *ctes, const struct
 		snprintf(number, sizeof(number), "c%zu", i);
 		ast_alias(json_array_get(items, i), number);
 	}
-	if (rc == 0)
+	if (rc == 0) {
+		having_as_where(node);
 		bind_shuffle(b, &s.scope, node);
+	}
 	bind_scope_free(&s.scope);
 	bind_names_free(&s.alias);
 	if (rc < 0)

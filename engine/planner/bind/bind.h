@@ -40,15 +40,16 @@ struct bind_catalog { /* where tables come from */
 	void *may_arg;
 	/* The table that FILES() is: text has its options as JSON. Owned by the caller. NULL: there is none. */
 	int (*files)(void *arg, const char *text, struct plan_table **ret, struct err *err);
-	/* As table, of an external catalog, without its objects; name may say AS OF (dialect/normalise_priv.h). NULL: there is none. */
+	/* As table, of an external catalog, without its objects; name may say AS OF (parser/query/from.c). NULL: there is none. */
 	int (*external)(void *arg, const char *db, const char *name, struct plan_table **ret,
 	                struct err *err);
 	/* A view of some partitions of a table, which name says as well. NULL: there is none. */
 	int (*partitions)(void *arg, const char *db, const char *name, struct plan_table **ret,
 	                  struct err *err);
 	void *files_arg; /* of these three */
-	bool wraps;      /* SQL_MODE_WRAPS */
-	bool raises;     /* SQL_MODE_ERROR_IF_OVERFLOW */
+	json_t *stars; /* not NULL: gets {at, length, table, column} for each column that a * in the text stands for */
+	bool wraps;  /* SQL_MODE_WRAPS */
+	bool raises; /* SQL_MODE_ERROR_IF_OVERFLOW */
 };
 /* The catalog of engine/catalog; who asks for views sets view. */
 struct bind_catalog bind_meta(struct meta *m);

@@ -495,28 +495,12 @@ static int check_lateral(const struct from *f, const json_t *ref)
 	           : 0;
 }
 
-/* RIGHT SEMI and RIGHT ANTI come as RIGHT, with a mark first in ON (dialect/normalise_from.c). */
-static void turn_semi(json_t *ref)
-{
-	json_t *first = json_object_get(ref, "condition");
-	while (ast_is(first, "CONJUNCTION"))
-		first = data_get(first, "children.0");
-	const char *mark = plan_constant(first, "STRING");
-	if (!mark || (strcmp(mark, META_IN "SEMI") != 0 && strcmp(mark, META_IN "ANTI") != 0))
-		return;
-	json_object_update_new(ref, json_pack("{s:s, s:O, s:O}", "join_type", mark + 1, "left",
-	                                      json_object_get(ref, "right"), "right",
-	                                      json_object_get(ref, "left")));
-	plan_become(first, ast_new_cast(ast_new_int(1), "BOOLEAN"));
-}
-
 static int from_join(struct from *f, json_t *ref)
 {
 	size_t relations = f->s->relations.n, left = f->s->columns.n;
 	if (*ast_str(ref, "alias"))
 		return err_set(f->b->err, SQL_ERR(1064), "A join has no alias: '%.200s'",
 		               ast_str(ref, "alias"));
-	turn_semi(ref);
 	int rc = check_lateral(f, ref);
 	if (rc == 0)
 		rc = from_ref(f, json_object_get(ref, "left"));

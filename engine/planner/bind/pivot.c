@@ -38,8 +38,7 @@ static void add_item(struct pivot *p, json_t *item, char *name)
 static int bind_source(struct pivot *p, const struct bind_cte *ctes,
                        const struct bind_scope *parent, json_t *ref, json_t **ret)
 {
-	json_t *all = json_pack("[{s:s, s:s, s:s, s:s}]", "class", "STAR", "type", "STAR", "alias",
-	                        "", "relation_name", "");
+	json_t *all = json_pack("[o]", ast_new_star());
 	*ret = ast_new_select(all, json_incref(json_object_get(ref, "source")), NULL);
 	return bind_node(p->b, ctes, parent, *ret, &p->columns);
 }

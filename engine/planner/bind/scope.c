@@ -6,6 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/common/sqlerr.h"
+#include "engine/parser/query/parse.h"
 #include "lib/base/buf.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
@@ -122,6 +123,17 @@ int bind_copy_item(struct bind_context *cx, size_t item, json_t **ret)
 	return 0;
 }
 
+static bool is_grouped(const struct bind_context *cx, const char *name)
+{
+	const struct bind_column *c = NULL;
+	if (!cx->groups || look(cx, cx->scope, NULL, NULL, name, &c) != 1)
+		return false;
+	DATA_EACH(group, cx->groups)
+		if (json_equal(group, bind_bare(c)))
+			return true;
+	return false;
+}
+
 static int resolve(struct bind_context *cx, const json_t *column_ref, json_t **ret)
 {
 	const json_t *names = json_object_get(column_ref, "column_names");
@@ -135,7 +147,7 @@ static int resolve(struct bind_context *cx, const json_t *column_ref, json_t **r
 		return err_set(cx->b->err, SQL_ERR(1064),
 		               "A column is [[[catalog.]db.]table.]column");
 	int alias = table ? -1 : bind_alias(cx, name);
-	if (alias >= 0 && cx->aliases == BIND_ALIASES_FIRST)
+	if (alias >= 0 && cx->aliases == BIND_ALIASES_FIRST && !is_grouped(cx, name))
 		return bind_copy_item(cx, (size_t)alias, ret);
 	for (const struct bind_scope *s = cx->scope; s; s = s->parent) {
 		const struct bind_column *c = NULL;
@@ -301,45 +313,11 @@ int bind_expression(struct bind_context *cx, json_t *v, json_t **ret_new)
 	return 0;
 }
 
-/* lambda "x", "y": was (x, y) ->; the result is never longer. */
-static const char *put_parameters(const char *p, char **to)
-{
-	const char *end = strchr(p, ':');
-	bool many = end && memchr(p, ',', (size_t)(end - p));
-	*to = stpcpy(*to, many ? "(" : "");
-	for (p += strlen("lambda "); end && p < end; p++) {
-		if (*p != '"')
-			*(*to)++ = *p;
-	}
-	*to = stpcpy(*to, many ? ") ->" : " ->");
-	return end ? end + 1 : p;
-}
-
-/* j[['path']] was j->'path' (dialect/normalise.c). */
-static char *as_written(const char *text, size_t len)
-{
-	char *name = xstrndup(text, len), *to = name;
-	for (const char *p = name; *p;) {
-		if (strncmp(p, "lambda \"", 8) == 0) {
-			p = put_parameters(p, &to);
-			continue;
-		}
-		bool open = strncmp(p, "[['", 3) == 0, closed = strncmp(p, "']]", 3) == 0;
-		if (open)
-			to = mempcpy(to, "->'", 3);
-		else
-			*to++ = *p;
-		p += open || closed ? 3 : 1;
-	}
-	*to = '\0';
-	return name;
-}
-
 char *bind_item_name(const struct bind *b, json_t *item)
 {
 	const json_t *names = json_object_get(item, "column_names");
 	const json_t *literal = json_object_get(item, "literal");
-	int64_t from, to;
+	const struct str text = ast_source(item, (struct str){ b->text, b->text_len });
 	if (*ast_str(item, "alias"))
 		return xstrdup(ast_str(item, "alias"));
 	const char *last = json_string_value(json_array_get(names, json_array_size(names) - 1));
@@ -347,7 +325,5 @@ char *bind_item_name(const struct bind *b, json_t *item)
 		return xstrdup(last);
 	if (strcmp(ast_str(literal, "kind"), "STRING") == 0)
 		return xstrdup(ast_str(literal, "text"));
-	if (ast_span(item, &from, &to) && (size_t)to <= b->text_len)
-		return as_written(b->text + from, (size_t)(to - from));
-	return xstrdup("expr");
+	return text.len ? qp_column_name(text) : xstrdup("expr");
 }

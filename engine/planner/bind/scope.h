@@ -69,6 +69,7 @@ struct bind_context { /* where an expression stands */
 	enum bind_aliases aliases;
 	const struct bind_names *alias_names; /* "" where an item has no alias of its own */
 	json_t *items;                        /* the bound select list */
+	const json_t *groups; /* in HAVING: a grouped column hides an alias of its name */
 	int in_aggregate;
 	const struct bind_lambda *lambda;
 };

@@ -49,6 +49,10 @@ static int choose_columns(struct bind *b, const struct plan_table *view, json_t 
 		char from[24], to[24];
 		while (at < names->n && strcasecmp(names->v[at], view->columns[i].name) != 0)
 			at++;
+		/* Earlier versions spelled the names of some expressions differently. */
+		if (at == names->n && names->n == view->n_columns &&
+		    strpbrk(names->v[i], " ('[!|&<>+-*/"))
+			at = i;
 		if (at == names->n) {
 			json_decref(list);
 			return err_set(b->err, SQL_ERR(1356),

@@ -248,11 +248,8 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 {
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
 	struct sql_query_context cx = sql_session_write_context(s);
-	_cleanup_buf_ struct buf put = BUF_INIT(SQL_TEXT_MAX);
-	int rc = st->create->refresh ? 0 : sql_variables_put(s, st->create->query, &put, err);
-	if (rc >= 0)
-		rc = sql_query_describe(&cx, rc ? buf_str(&put) : st->create->query, NULL, NULL,
-		                        &columns, &reads, err);
+	int rc = sql_query_describe(&cx, st->create->query, db,
+	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
 	if (rc == 0 && st->create->refresh)
 		rc = sql_materialized_describe(&cx, st, db, reads, err);
 	if (*s->label)

@@ -159,6 +159,7 @@ static int run_audited(struct sql_session *s, struct str sql, typeof(run_text) *
 {
 	struct sql_sink *outer = s->client;
 	s->client = sink;
+	s->system_tables = sql_infoschema_rewrite;
 	int rc = s->server->audit ? sql_audit_run(s, sql, sink, how, err) : how(s, sql, sink, err);
 	s->client = outer;
 	if (rc < 0)
@@ -188,20 +189,11 @@ int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink 
 int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                   struct err *err)
 {
-	_cleanup_buf_ struct buf rewritten = BUF_INIT(SQL_TEXT_MAX),
-				 limited = BUF_INIT(SQL_TEXT_MAX);
+	_cleanup_buf_ struct buf limited = BUF_INIT(SQL_TEXT_MAX);
 	struct str text = st->query;
 	if (sql_variables_limit(s, text, &limited))
 		text = (struct str){ buf_cstr(&limited), limited.len };
-	int rc = sql_literal_select(s, text, sink, err);
-	if (rc == SQL_NOT_MINE)
-		rc = sql_infoschema_select(s, text, sink, err);
-	if (rc == SQL_INFOSCHEMA_REWRITE) {
-		rc = sql_infoschema_rewrite(s, text, &rewritten, err);
-		text = (struct str){ buf_cstr(&rewritten), rewritten.len };
-		if (rc == 0)
-			rc = SQL_NOT_MINE;
-	}
+	int rc = sql_local_select(s, text, sink, err);
 	if (rc != SQL_NOT_MINE)
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);

@@ -6,6 +6,11 @@
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/query/variables.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/query/parse.h"
+#include "engine/sql/session/infoschema.h"
+#include "engine/sql/session/scope_priv.h"
+#include "lib/data/json.h"
 #include "lib/base/clock.h"
 
 struct item {
@@ -29,29 +34,11 @@ static void select_clear(struct select *q)
 }
 #define _cleanup_select_ __attribute__((cleanup(select_clear)))
 
-static int eval_sysvar(struct sql_session *s, const struct sql_token *t, struct item *it,
-                       struct err *err)
-{
-	autofree char *full = sql_token_value(t);
-	enum sql_scope scope = SQL_SCOPE_SESSION;
-	enum sql_var_type type;
-	const char *name = sql_var_scoped(full, &scope);
-	int rc = sql_var_get(s, name, scope, &it->value, &type, err);
-	if (rc < 0)
-		return rc;
-	it->column.type = type == SQL_VAR_STRING ? SQL_TYPE_VARCHAR : SQL_TYPE_BIGINT;
-	if (type == SQL_VAR_BOOL) {
-		bool on = strcmp(it->value, "true") == 0;
-		free(it->value);
-		it->value = xstrdup(on ? "1" : "0");
-	}
-	return 0;
-}
-
 /* An integer or a decimal number as it stands; others are the engine's to print. */
-static int eval_number(const struct sql_token *t, bool minus, struct item *it)
+static int eval_number(const char *text, struct item *it)
 {
-	struct str s = t->text;
+	bool minus = *text == '-';
+	struct str s = str_of(text + minus);
 	const char *dot = memchr(s.p, '.', s.len);
 	int64_t v = 0;
 	for (size_t i = 0; i < s.len; i++) {
@@ -131,29 +118,28 @@ static void eval_function(const struct sql_session *s, enum function f, struct i
 	}
 }
 
-static int parse_function(struct sql_session *s, struct sql_parser *p, struct item *it)
+static int eval_session(const struct sql_session *s, const char *name, struct item *it)
 {
 	static const struct {
-		const char *words;
+		const char *name;
 		enum function f;
 	} functions[] = {
-		{ "DATABASE ( )", DATABASE },
-		{ "SCHEMA ( )", DATABASE },
-		{ "VERSION ( )", VERSION },
-		{ "CURRENT_VERSION ( )", CURRENT_VERSION },
-		{ "USER ( )", USER },
-		{ "SESSION_USER ( )", USER },
-		{ "SYSTEM_USER ( )", USER },
-		{ "CURRENT_USER ( )", CURRENT_USER },
+		{ "DATABASE", DATABASE },
+		{ "SCHEMA", DATABASE },
+		{ "VERSION", VERSION },
+		{ "CURRENT_VERSION", CURRENT_VERSION },
+		{ "USER", USER },
+		{ "SESSION_USER", USER },
+		{ "SYSTEM_USER", USER },
 		{ "CURRENT_USER", CURRENT_USER },
-		{ "CONNECTION_ID ( )", CONNECTION },
-		{ "CATALOG ( )", CATALOG },
-		{ "LAST_QUERY_ID ( )", LAST_QUERY },
-		{ "LAST_INSERT_ID ( )", LAST_INSERT },
-		{ "CURRENT_ROLE ( )", ROLE },
+		{ "CONNECTION_ID", CONNECTION },
+		{ "CATALOG", CATALOG },
+		{ "LAST_QUERY_ID", LAST_QUERY },
+		{ "LAST_INSERT_ID", LAST_INSERT },
+		{ "CURRENT_ROLE", ROLE },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(functions); i++) {
-		if (sql_accept(p, functions[i].words)) {
+		if (strcasecmp(name, functions[i].name) == 0) {
 			eval_function(s, functions[i].f, it);
 			return 0;
 		}
@@ -161,77 +147,57 @@ static int parse_function(struct sql_session *s, struct sql_parser *p, struct it
 	return SQL_NOT_MINE;
 }
 
-/* GET_QUERY_PROFILE('id' or LAST_QUERY_ID()), after its parenthesis. */
-static int parse_profile(const struct sql_session *s, struct sql_parser *p, struct item *it)
+static int eval(struct sql_session *s, const json_t *e, struct item *it);
+
+static bool eval_integer(struct sql_session *s, const json_t *e, int64_t *ret)
 {
-	autofree char *id = NULL;
-	if (sql_accept(p, "LAST_QUERY_ID ( )"))
-		id = xstrdup(s->query_id);
-	else if (sql_expect_string(p, "a query's id in quotes", &id) < 0)
-		return SQL_NOT_MINE;
-	it->value = profile_is_of(s->server->profiles, id, s->user) || sql_is_operator(s)
-	                    ? sql_profile_text(s->server, id)
-	                    : NULL;
-	return sql_accept(p, ")") ? 0 : SQL_NOT_MINE;
+	struct item it = { 0 };
+	bool known = eval(s, e, &it) == 0 && it.column.type != SQL_TYPE_VARCHAR &&
+	             str_to_i64(str_of(it.value), ret) == 0;
+	free(it.value);
+	return known;
 }
 
-static int parse_value(struct sql_session *s, struct sql_parser *p, struct item *it,
-                       struct err *err);
-
-/* A user's variable is a literal by itself. */
-static int eval_user_variable(struct sql_session *s, const struct sql_token *t, struct item *it,
-                              struct err *err)
+/* a > b [OR …], which drivers use in IF. */
+static int eval_condition(struct sql_session *s, const json_t *e, struct item *it)
 {
-	autofree char *name = sql_token_value(t);
-	const char *literal = map_get(s->user_variables, name);
-	struct sql_parser p;
-	sql_parser_init(&p, str_of(literal ? literal : "NULL"), NULL);
-	return parse_value(s, &p, it, err);
-}
-
-/* a [> b] [OR …]: what stands in the arguments of a driver's IF. */
-static int parse_argument(struct sql_session *s, struct sql_parser *p, char **ret, struct err *err)
-{
-	struct item left = { 0 }, right = { 0 };
-	int rc = parse_value(s, p, &left, err);
 	int64_t a = 0, b = 0;
-	*ret = left.value;
-	if (rc || !sql_accept(p, ">"))
-		return rc;
-	rc = parse_value(s, p, &right, err);
-	bool known = left.value && right.value && str_to_i64(str_of(left.value), &a) == 0 &&
-	             str_to_i64(str_of(right.value), &b) == 0;
-	free(left.value);
-	free(right.value);
-	*ret = xstrdup(a > b ? "1" : "0");
-	if (rc || !known)
-		return rc ? rc : SQL_NOT_MINE;
-	if (!sql_accept(p, "OR"))
-		return 0;
-	autofree char *other = NULL;
-	rc = parse_argument(s, p, &other, err);
-	if (a <= b) {
-		free(*ret);
-		*ret = TAKE_PTR(other);
+	if (ast_is(e, "COMPARISON") && !(eval_integer(s, json_object_get(e, "left"), &a) &&
+	                                 eval_integer(s, json_object_get(e, "right"), &b)))
+		return SQL_NOT_MINE;
+	bool holds = a > b;
+	DATA_EACH(part, json_object_get(e, "children")) {
+		if (!eval_integer(s, part, &a))
+			return SQL_NOT_MINE;
+		holds |= a != 0;
 	}
-	return rc;
+	it->column.type = SQL_TYPE_BOOL;
+	it->value = xstrdup(holds ? "1" : "0");
+	return 0;
 }
 
-/* name(a, b…) of literal_call.h */
-static int parse_call(struct sql_session *s, struct sql_parser *p, struct item *it, struct err *err)
+static int eval_call(struct sql_session *s, const json_t *e, struct item *it)
 {
 	char *args[SQL_LITERAL_ARGS] = { NULL };
-	struct str name = p->t.text;
-	size_t n = 0;
+	const struct str name = str_of(ast_str(e, "function_name"));
+	size_t n = ast_arg_count(e);
 	bool integer = false;
+	if (n == 0 || n > SQL_LITERAL_ARGS || data_get_bool(e, "distinct", false))
+		return n ? SQL_NOT_MINE : eval_session(s, name.p, it);
 	int rc = 0;
-	sql_advance(p);
-	(void)sql_expect(p, "(");
-	do {
-		rc = parse_argument(s, p, &args[n++], err);
-	} while (rc == 0 && n < SQL_LITERAL_ARGS && sql_accept(p, ","));
-	if (rc == 0 &&
-	    (!sql_accept(p, ")") || !sql_literal_call(name, args, n, &it->value, &integer)))
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		struct item argument = { 0 };
+		rc = eval(s, ast_argument(e, i), &argument);
+		args[i] = argument.value;
+		if (i && str_eqs(name, "if") && argument.column.type != SQL_TYPE_VARCHAR)
+			rc = SQL_NOT_MINE; /* the binder knows the result's type */
+	}
+	if (rc == 0 && n == 1 && str_eqs(name, "get_query_profile"))
+		it->value = args[0] && (profile_is_of(s->server->profiles, args[0], s->user) ||
+		                        sql_is_operator(s))
+		                    ? sql_profile_text(s->server, args[0])
+		                    : NULL;
+	else if (rc == 0 && !sql_literal_call(name, args, n, &it->value, &integer))
 		rc = SQL_NOT_MINE;
 	it->column.type = integer ? SQL_TYPE_BIGINT : SQL_TYPE_VARCHAR;
 	for (size_t i = 0; i < n; i++)
@@ -239,81 +205,54 @@ static int parse_call(struct sql_session *s, struct sql_parser *p, struct item *
 	return rc;
 }
 
-static int parse_value(struct sql_session *s, struct sql_parser *p, struct item *it,
-                       struct err *err)
+static int eval(struct sql_session *s, const json_t *e, struct item *it)
 {
-	int rc = 0;
-	it->column.type = SQL_TYPE_VARCHAR;
-	bool minus = sql_accept(p, "-");
-	if (p->t.kind == SQL_TOK_NUMBER) {
-		rc = eval_number(&p->t, minus, it);
-	} else if (minus) {
-		return SQL_NOT_MINE;
-	} else if (p->t.kind == SQL_TOK_SYSVAR) {
-		rc = eval_sysvar(s, &p->t, it, err);
-	} else if (p->t.kind == SQL_TOK_USERVAR) {
-		rc = eval_user_variable(s, &p->t, it, err);
-	} else if (p->t.kind == SQL_TOK_STRING) {
-		it->value = sql_token_value(&p->t);
-	} else if (sql_at(p, "NULL")) {
+	const struct str kind = str_of(data_text(e, "literal.kind"));
+	const char *text = data_text(e, "literal.text");
+	if (str_eqs(kind, "INTEGER") || str_eqs(kind, "NUMERIC"))
+		return eval_number(text, it);
+	if (ast_is(e, "FUNCTION"))
+		return eval_call(s, e, it);
+	if (data_is(e, "type", "COMPARE_GREATERTHAN") || data_is(e, "type", "CONJUNCTION_OR"))
+		return eval_condition(s, e, it);
+	if (strcasecmp(data_text(e, "column_names.0"), "current_user") == 0)
+		return eval_session(s, "current_user", it);
+	if (str_eqs(kind, "STRING"))
+		*it = (struct item){ .value = xstrdup(text), .column.type = SQL_TYPE_VARCHAR };
+	else if (str_eqs(kind, "BOOLEAN"))
+		*it = (struct item){ .value = xstrdup(*text == 't' ? "1" : "0"),
+			             .column.type = SQL_TYPE_BOOL };
+	else if (str_eqs(kind, "NULL_LITERAL"))
 		it->column.type = SQL_TYPE_NULL;
-	} else if (sql_at(p, "TRUE") || sql_at(p, "FALSE")) {
-		it->column.type = SQL_TYPE_BOOL;
-		it->value = xstrdup(sql_at(p, "TRUE") ? "1" : "0");
-	} else if (sql_accept(p, "GET_QUERY_PROFILE (")) {
-		return parse_profile(s, p, it);
-	} else {
-		rc = parse_function(s, p, it);
-		return rc == SQL_NOT_MINE && p->t.kind == SQL_TOK_WORD ? parse_call(s, p, it, err)
-		                                                       : rc;
-	}
-	if (rc == 0)
-		sql_advance(p);
-	return rc;
-}
-
-static int parse_item(struct sql_session *s, struct sql_parser *p, struct item *it, struct err *err)
-{
-	size_t from = p->t.at;
-	int rc = parse_value(s, p, it, err);
-	if (rc)
-		return rc;
-	it->name = xstrndup(p->sql.p + from, p->last_end - from);
-	bool as = sql_accept(p, "AS");
-	bool word = p->t.kind == SQL_TOK_WORD && !sql_at(p, "FROM") && !sql_at(p, "LIMIT");
-	if (p->t.kind == SQL_TOK_STRING)
-		rc = as ? sql_expect_string(p, "an alias", &it->name) : SQL_NOT_MINE;
-	else if (as || word || p->t.kind == SQL_TOK_QUOTED)
-		rc = sql_expect_name(p, "an alias", &it->name);
-	return rc < 0 ? SQL_NOT_MINE : rc;
-}
-
-static int parse_select(struct sql_session *s, struct sql_parser *p, struct select *q,
-                        struct err *err)
-{
-	enum { ITEMS_MAX = 4096 };
-	if (!sql_accept(p, "SELECT"))
+	else
 		return SQL_NOT_MINE;
-	do {
+	return 0;
+}
+
+static int eval_select(struct sql_session *s, struct str sql, const json_t *node, struct select *q)
+{
+	DATA_EACH(m, json_object_get(node, "modifiers"))
+		if (!ast_int(json_object_get(m, "limit"), &q->limit) || q->limit < 0 ||
+		    json_is_object(json_object_get(m, "offset")))
+			return SQL_NOT_MINE;
+	DATA_EACH(e, json_object_get(node, "select_list")) {
+		const struct str text = ast_source(e, sql);
 		struct item *it = vec_more(&q->items);
 		*it = (struct item){ 0 };
-		int rc = parse_item(s, p, it, err);
-		if (rc)
-			return rc;
-	} while (q->items.n < ITEMS_MAX && sql_accept(p, ","));
-	(void)sql_accept(p, "FROM DUAL");
-	if (sql_accept(p, "LIMIT"))
-		(void)sql_expect_integer(p, "a limit", 0, INT64_MAX, &q->limit);
-	return sql_expect_end(p) < 0 ? SQL_NOT_MINE : 0;
+		if (q->items.n > META_COLUMNS_MAX || eval(s, e, it))
+			return SQL_NOT_MINE;
+		it->name = *ast_str(e, "alias") ? xstrdup(ast_str(e, "alias")) : str_dup(text);
+		if (str_starts(text, "@@") && it->column.type == SQL_TYPE_INT)
+			it->column.type = SQL_TYPE_BIGINT;
+	}
+	return json_is_object(json_object_get(node, "where_clause")) ? SQL_NOT_MINE : 0;
 }
 
-int sql_literal_select(struct sql_session *s, struct str sql, struct sql_sink *sink,
-                       struct err *err)
+static int literal_select(struct sql_session *s, struct str sql, const json_t *node,
+                          struct sql_sink *sink, struct err *err)
 {
 	_cleanup_select_ struct select q = { .limit = 1 };
-	struct sql_parser p;
-	sql_parser_init(&p, sql, NULL);
-	int rc = parse_select(s, &p, &q, err);
+	int rc = eval_select(s, sql, node, &q);
 	if (rc)
 		return rc;
 	autofree struct sql_column *columns = xcalloc(q.items.n, sizeof(*columns));
@@ -328,4 +267,32 @@ int sql_literal_select(struct sql_session *s, struct str sql, struct sql_sink *s
 	if (rc == 0 && q.limit > 0)
 		rc = sink->row(sink, cells, q.items.n, err);
 	return rc < 0 ? rc : sink->done(sink, err);
+}
+
+/* Spares queries on tables a second parse. */
+static bool reads_table(struct str sql)
+{
+	struct sql_parser p;
+	for (sql_parser_init(&p, sql, NULL); p.t.kind != SQL_TOK_END; sql_advance(&p))
+		if (sql_at(&p, "FROM"))
+			return !sql_at_all(&p, "FROM DUAL");
+	return false;
+}
+
+int sql_local_select(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	const struct qp_options options = { modes(s), sql_variable_literal, s,
+		                            sql_infoschema_reads(s->db, sql) };
+	_cleanup_json_ json_t *node = NULL;
+	if (!options.metadata && reads_table(sql))
+		return SQL_NOT_MINE;
+	int rc = qp_parse(sql, &options, &node, err);
+	if (rc < 0)
+		return rc;
+	if (!json_is_null(json_object_get(node, "having")) ||
+	    !json_is_null(json_object_get(node, "qualify")) || data_get(node, "group_sets.0") ||
+	    data_get(node, "cte_map.map.0"))
+		return SQL_NOT_MINE;
+	return (data_is(node, "from_table.type", "EMPTY") ? literal_select : sql_infoschema_select)(
+		s, sql, node, sink, err);
 }

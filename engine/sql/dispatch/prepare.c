@@ -4,6 +4,7 @@
 
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session.h"
+#include "engine/sql/session/infoschema.h"
 #include "lib/data/json.h"
 
 /* Ends a statement that needs no node once its columns are told. */
@@ -66,10 +67,9 @@ static int describe(struct sql_session *s, const struct sql_statement *st, struc
 		return sql_run_show(s, st, &t->sink, err);
 	if (st->kind != SQL_STATEMENT_QUERY)
 		return 0;
-	int rc = sql_literal_select(s, st->query, &t->sink, err);
-	if (rc == SQL_NOT_MINE)
-		rc = sql_infoschema_select(s, st->query, &t->sink, err);
-	if (rc != SQL_NOT_MINE) /* with SQL_INFOSCHEMA_REWRITE: all its rows for a few names */
+	int rc = sql_local_select(s, st->query, &t->sink, err);
+	if (rc != SQL_NOT_MINE ||
+	    sql_infoschema_reads(s->db, st->query)) /* all its rows for a few names */
 		return rc;
 	_cleanup_json_ json_t *columns = NULL;
 	struct sql_query_context cx = sql_session_context(s);

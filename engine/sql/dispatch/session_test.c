@@ -43,7 +43,7 @@ static void selects_that_need_no_node(void **state)
 		                              "select count(*) from t",
 		                              "select 1 union select 2",
 		                              "values (1)",
-		                              "select 'a' 'b'",
+
 		                              "select upper('x')" };
 	for (size_t i = 0; i < ARRAY_LEN(others); i++) {
 		check(f, others[i], "OK 0 planned");
@@ -86,14 +86,6 @@ static void variables(void **state)
 	assert_int_equal(sql_session_int(f->s, "sql_mode", 5), 5);
 }
 
-/* Of a text with variables in it. */
-static void check_put(struct fixture *f, const char *sql, const char *want)
-{
-	_cleanup_buf_ struct buf out = BUF_INIT(4096);
-	int rc = sql_variables_put(f->s, str_of(sql), &out, NULL);
-	assert_string_equal(rc < 0 ? "error" : rc ? buf_cstr(&out) : sql, want);
-}
-
 static void variables_as_values(void **state)
 {
 	struct fixture *f = *state;
@@ -105,12 +97,7 @@ static void variables_as_values(void **state)
 	check(f, "set @i = 5, @d = 1.50, @t = 'it''s', @n = null, @`a b` = @i, @w = on", "OK 0 ");
 	check(f, "select @i, @d, @t, @n, @`a b`, @w",
 	      "@i,@d,@t,@n,@`a b`,@w\n5,1.50,it's,NULL,5,on\n");
-	check_put(f, "select @i + @d, '@i', `@i`, @t -- @i",
-	          "select 5 + 1.50, '@i', `@i`, 'it\\'s' -- @i");
-	check_put(f, "select @n, @none, @@autocommit, @@global.wait_timeout",
-	          "select NULL, NULL, 1, 28800");
-	check_put(f, "select 1", "select 1");
-	check_put(f, "select @@nonsense", "error");
+	check(f, "select @none, @@global.wait_timeout w", "@none,w\nNULL,28800\n");
 	check(f, "set sql_select_limit = 3", "OK 0 ");
 	check(f, "select a from t -- all", "OK 0 planned");
 	assert_non_null(strstr(planned.p, "|select a from t LIMIT 3"));

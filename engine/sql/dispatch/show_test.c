@@ -211,55 +211,6 @@ static void information_schema(void **state)
 	check(f, "select * from d.t", "OK 0 planned");
 }
 
-static void information_schema_beyond_the_small_select(void **state)
-{
-	struct fixture *f = *state;
-	check(f, "create database d", "OK 0 ");
-	check(f, "use d", "OK 0 ");
-	check(f,
-	      "select upper(GRANTEE) from information_schema.schema_privileges where 1=1 having x "
-	      "in ('y') order by 1 limit 2",
-	      "OK 0 planned");
-	assert_string_equal(
-		planned.p,
-		"d|root|0|SELECT * FROM (select upper(CAST(GRANTEE AS VARCHAR)) from  (SELECT * "
-		"FROM "
-		"(VALUES (CAST(NULL AS VARCHAR), CAST(NULL AS VARCHAR), CAST(NULL AS VARCHAR), "
-		"CAST(NULL AS VARCHAR), CAST(NULL AS VARCHAR))) AS v(`GRANTEE`, `TABLE_CATALOG`, "
-		"`TABLE_SCHEMA`, `PRIVILEGE_TYPE`, `IS_GRANTABLE`) WHERE 1 = 0) AS "
-		"`schema_privileges`  where 1=1 order by 1 ) AS h WHERE  x in ('y')  limit 2");
-	/* MariaDB's ODBC driver names values, and uses them further right. */
-	check(f,
-	      "select case x when 1 then @a:=2 else @a:= 3 end AS y, @b:=@a+1 z, f(@a) collate "
-	      "utf8 from "
-	      "information_schema.schema_privileges p",
-	      "OK 0 planned");
-	assert_true(strstr(planned.p, "select case x when 1 then 2 else  3 end AS y, "
-	                              "( case x when 1 then 2 else  3 end )+1 z, "));
-	check(f,
-	      "select case when a.CATALOG_NAME='def' then 1 end from "
-	      "default_catalog.information_schema.schemata "
-	      "a, t",
-	      "OK 0 planned");
-	assert_string_equal(planned.p, "d|root|0|select case when a.CATALOG_NAME='def' then 1 end "
-	                               "from  (SELECT * FROM (VALUES (CAST('def' AS "
-	                               "VARCHAR), CAST('information_schema' AS VARCHAR), "
-	                               "CAST('utf8' AS VARCHAR), CAST('utf8_general_ci' "
-	                               "AS VARCHAR), CAST(NULL AS VARCHAR)), ('def', 'd', 'utf8', "
-	                               "'utf8_general_ci', NULL)) AS "
-	                               "v(`CATALOG_NAME`, `SCHEMA_NAME`, "
-	                               "`DEFAULT_CHARACTER_SET_NAME`, `DEFAULT_COLLATION_NAME`, "
-	                               "`SQL_PATH`))  a, t");
-	check(f, "select upper(lower((1)) || f(2)), g() from information_schema.views v",
-	      "OK 0 planned");
-	assert_non_null(strstr(
-		planned.p,
-		"select upper(CAST(lower(CAST((1) AS VARCHAR)) || f(2) AS VARCHAR)), g() from "));
-	check(f, "select upper((select x from information_schema.views)), 2", "OK 0 planned");
-	assert_non_null(strstr(planned.p, "AS `views` ) AS VARCHAR)), 2"));
-	check(f, "select upper(x) from information_schema.nope", "error 1109");
-}
-
 static void statistics(void **state)
 {
 	struct fixture *f = *state;
@@ -287,7 +238,6 @@ static void statistics(void **state)
 	      "select column_name, ndv, null_count, min, max from _statistics_.column_statistics",
 	      "column_name,ndv,null_count,min,max\na,12,3,-1,NULL\n");
 	check(f, "select sum(ndv) from _statistics_.column_statistics", "OK 0 planned");
-	assert_non_null(strstr(planned.p, ") AS `column_statistics`"));
 	check(f, "select 1 from information_schema.column_statistics", "error 1109");
 	check(f, "select 1 from _statistics_.nope", "OK 0 planned");
 	buf_free(&analyzed);
@@ -367,8 +317,6 @@ int main(void)
 		cmocka_unit_test_setup_teardown(statistics, setup, teardown),
 		cmocka_unit_test_setup_teardown(profiles, setup, teardown),
 		cmocka_unit_test_setup_teardown(which_profiles_are_kept, setup, teardown),
-		cmocka_unit_test_setup_teardown(information_schema_beyond_the_small_select, setup,
-		                                teardown),
 	};
 	return cmocka_run_group_tests_name("engine/sql/show/show", tests, NULL, NULL);
 }

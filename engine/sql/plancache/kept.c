@@ -71,7 +71,7 @@ static const char *token_end(const char *p)
 	}
 	if ((p[0] == '-' && p[1] == '-') || (p[0] == '/' && p[1] == '*'))
 		return NULL;
-	if (quote != '\'' && quote != '"')
+	if (quote != '\'' && quote != '"' && quote != '`')
 		return p + 1;
 	for (p++; *p; p++) {
 		if (*p == quote && p[1] != quote)
@@ -96,7 +96,7 @@ bool sql_shape_of(const char *db, unsigned modes, const char *text, struct sql_s
 	*ret = (struct sql_shape){ .key = BUF_INIT((size_t)2 * SQL_KEPT_TEXT) };
 	bool good = strlen(text) <= SQL_KEPT_TEXT && strncasecmp(text, "SELECT", 6) == 0 &&
 	            !strstr(text, MARK_NUMBER) && !strstr(text, MARK_TEXT) &&
-	            !strstr(text, MARK_TIME) && !strpbrk(text, "\1\2\3\4");
+	            !strstr(text, MARK_TIME) && !strpbrk(text, "\1\2\3\4\\");
 	(void)buf_addf(&ret->key, "%s\n%u\n", db, modes);
 	char before = '\0';
 	for (const char *p = text, *to; good && *p; p = to) {

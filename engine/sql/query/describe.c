@@ -6,7 +6,6 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
-#include "engine/parser/dialect/normalise.h"
 #include "engine/planner/query/small.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/load_update.h"
@@ -20,13 +19,10 @@
 static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
                      struct err *err)
 {
-	struct sql_query *q = arg;
-	_cleanup_buf_ struct buf text = BUF_INIT((size_t)2 * SQL_TEXT_MAX);
-	int rc = sql_normalise(str_of(v->query), (unsigned)v->mode, &text, err);
+	(void)err;
+	int rc = sql_query_parse_text(arg, v->db, (unsigned)v->mode, str_of(v->query), ret_node);
 	if (rc == 0)
-		rc = sql_query_parse(q, v->db, buf_cstr(&text), ret_node);
-	if (rc == 0)
-		*ret_text = buf_take(&text);
+		*ret_text = xstrdup(v->query);
 	return rc;
 }
 
@@ -184,7 +180,7 @@ static json_t *names_of(const struct plan_query *q)
 int sql_query_describe(const struct sql_query_context *cx, struct str query, const char *db,
                        const char *name, json_t **ret_columns, json_t **ret_tables, struct err *err)
 {
-	struct sql_query q = { .cx = cx, .err = err, .text = BUF_INIT((size_t)2 * SQL_TEXT_MAX) };
+	struct sql_query q = { .cx = cx, .err = err, .stored = name != NULL };
 	struct others others = { sql_query_catalog(&q), db, name };
 	struct bind_catalog catalog = others.all;
 	if (name) {
@@ -193,9 +189,9 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	}
 	_cleanup_json_ json_t *columns = json_array();
 	const char *in = cx->db ? cx->db : "";
-	int rc = sql_normalise(query, cx->modes, &q.text, err);
+	int rc = sql_query_normalise(&q, query);
 	if (rc == 0)
-		rc = sql_query_parse(&q, in, buf_cstr(&q.text), &q.ast);
+		rc = sql_query_parse(&q);
 	if (rc == 0)
 		rc = bind_query(&catalog, in, buf_cstr(&q.text), json_incref(q.ast), &q.bound, err);
 	if (rc == 0) {

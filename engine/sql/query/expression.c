@@ -1,7 +1,6 @@
 #include "engine/sql/query/expression.h"
 
 #include "engine/parser/dialect/lex.h"
-#include "engine/parser/dialect/normalise.h"
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/rewrite/block.h"
@@ -42,12 +41,8 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 {
 	const struct bind_catalog catalog = { .table = row_table, .arg = columns, .wraps = true };
 	const char *db = *q->cx->db && !meta_is_external(q->cx->db) ? q->cx->db : "none";
-	q->said = str_of(text);
-	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX);
-
-	int rc = sql_normalise(q->said, q->cx->modes, &q->text, q->err);
-	if (rc == 0)
-		rc = sql_query_parse(q, db, buf_cstr(&q->text), &q->ast);
+	q->stored = true;
+	int rc = sql_query_parse_text(q, db, q->cx->modes, str_of(text), &q->ast);
 	if (rc < 0)
 		return rc;
 	if (!is_alone(q->ast))
@@ -60,7 +55,7 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	if (lasting && (q->momentary || holds & REWRITE_VOLATILE))
 		return err_set(q->err, SQL_ERR(1064),
 		               "it must depend on its row alone, not on clock, session or chance");
-	return bind_query(&catalog, db, buf_cstr(&q->text), json_incref(q->ast), &q->bound, q->err);
+	return bind_query(&catalog, db, text, json_incref(q->ast), &q->bound, q->err);
 }
 
 static json_t *select_of(const struct plan_query *q, json_t *of)

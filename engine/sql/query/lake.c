@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "engine/parser/dialect/normalise.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/rpc.h"
@@ -107,23 +106,20 @@ static int no_table(void *arg, const char *db, const char *name, struct plan_tab
 	return err_set(err, SQL_ERR(1064), "AS OF takes a constant");
 }
 
-/* said: as sql_norm_as_of() writes it. *ret: a version's text, or a time's ms. */
+/* said: as parser/query/from.c writes it. *ret: a version's text, or a time's ms. */
 static int as_of(struct sql_query *q, const char *said, json_t **ret)
 {
 	_cleanup_(plan_query_freep) struct plan_query *bound = NULL;
-	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	_cleanup_json_ json_t *zone =
 		str_ends(str_of(said), " UTC'") ? NULL : sql_external_zone(q->cx);
 	bool time = *said == 'T';
 	autofree char *select =
 		xasprintf("SELECT CAST(%s AS %s)", said + !!*said, time ? "DATETIME" : "VARCHAR");
 	json_t *node = NULL;
-	int rc = sql_normalise(str_of(select), q->cx->modes, &text, q->err);
+	int rc = sql_query_parse_text(q, "", q->cx->modes, str_of(select), &node);
 	if (rc == 0)
-		rc = sql_query_parse(q, "", buf_cstr(&text), &node);
-	if (rc == 0)
-		rc = bind_query(&(struct bind_catalog){ .table = no_table }, "-", buf_cstr(&text),
-		                node, &bound, q->err);
+		rc = bind_query(&(struct bind_catalog){ .table = no_table }, "-", select, node,
+		                &bound, q->err);
 	if (rc < 0)
 		return rc;
 	json_t *e = ast_alias(json_incref(data_get(bound->node, "select_list.0")), "");

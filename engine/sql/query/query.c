@@ -1,5 +1,5 @@
 #include "engine/parser/dialect/mode.h"
-#include "engine/parser/dialect/words.h"
+#include "engine/sql/session/infoschema.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/query/partitions.h"
@@ -22,9 +22,10 @@
 #include "engine/common/rpc.h"
 #include "engine/parser/dialect/allow.h"
 #include "engine/parser/dialect/lex.h"
-#include "engine/parser/dialect/normalise.h"
+#include "engine/parser/query/parse.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/query/variables.h"
+#include "engine/parser/functions/functions.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -58,15 +59,16 @@ void sql_query_free(struct sql_query *q)
 
 int sql_query_normalise(struct sql_query *q, struct str sql)
 {
-	_cleanup_buf_ struct buf put = BUF_INIT(SQL_TEXT_MAX);
 	q->said = sql;
-	int rc = q->cx->session ? sql_variables_put(q->cx->session, sql, &put, q->err) : 0;
-	if (rc < 0)
-		return rc;
-	if (rc > 0)
-		sql = (struct str){ buf_cstr(&put), put.len };
-	q->text = (struct buf)BUF_INIT(2 * SQL_TEXT_MAX);
-	return sql_normalise(sql, q->cx->modes, &q->text, q->err);
+	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX);
+	return qp_canonical(sql, &q->text, q->err);
+}
+
+static int variable(void *arg, const struct sql_token *name, char **ret, struct err *err)
+{
+	struct sql_query *q = arg;
+	q->momentary = true;
+	return sql_variable_literal(q->cx->session, name, ret, err);
 }
 
 static char *roles_of(void *arg)
@@ -74,28 +76,22 @@ static char *roles_of(void *arg)
 	return arg ? sql_active_roles(arg) : xstrdup("");
 }
 
-int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_t **ret_ast)
+int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, struct str text,
+                         json_t **ret_ast)
 {
 	const struct sql_query_context *cx = q->cx;
-	_cleanup_json_ json_t *parsed = NULL;
-	int64_t at;
-	int rc = exec_parse_at(cx->server->parser, text, &parsed, &at, q->err);
-	if (rc == -EINVAL) {
-		sql_words_of_parser(q->said, text, at, q->err);
-		return q->err->code;
-	}
-	if (rc == -ENOMEM || rc == -ETIMEDOUT)
-		return err_set(
-			q->err, SQL_ERR(1064),
-			"Getting syntax error. Detail message: the statement is too large to be "
-			"parsed: %.300s",
-			q->err->msg);
+	const struct qp_options options = { .modes = modes,
+		                            .variable = cx->session && !q->stored ? variable : NULL,
+		                            .arg = q,
+		                            .metadata =
+		                                    cx->session && sql_infoschema_reads(db, text) };
+	_cleanup_json_ json_t *node = NULL;
+	int rc = qp_parse(text, &options, &node, q->err);
+	if (rc < 0 && text.p == q->text.p &&
+	    q->said.p) /* for the position in the user's own text */
+		(void)qp_parse(q->said, &options, &node, q->err);
 	if (rc < 0)
-		return err_wrap(q->err, "the statement could not be parsed");
-	json_t *statements = json_object_get(parsed, "statements");
-	json_t *node = json_object_get(json_array_get(statements, 0), "node");
-	if (json_array_size(statements) != 1 || !json_is_object(node))
-		return err_set(q->err, SQL_ERR(1064), "One SELECT is expected here");
+		return rc;
 	struct sql_allow_context allow = { .db = db,
 		                           .user = cx->user,
 		                           .version = cx->server->version,
@@ -110,13 +106,18 @@ int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_
 		                           .parser = cx->server->parser,
 		                           .modes = cx->modes };
 	rc = sql_allow(&allow, node, q->err);
+	q->is_volatile |= rc == 0 && plan_tree_is_volatile(node);
+	q->momentary |= options.metadata;
+	if (rc == 0 && options.metadata && cx->session->system_tables)
+		rc = cx->session->system_tables(cx->session, db, node, q->err);
 	*ret_ast = rc == 0 ? json_incref(node) : NULL;
 	return rc;
 }
 
-static int parse(struct sql_query *q)
+int sql_query_parse(struct sql_query *q)
 {
-	return sql_query_parse(q, q->cx->db ? q->cx->db : "", buf_cstr(&q->text), &q->ast);
+	return sql_query_parse_text(q, q->cx->db ? q->cx->db : "", q->cx->modes, buf_str(&q->text),
+	                            &q->ast);
 }
 
 static int optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
@@ -138,7 +139,7 @@ int sql_query_bind(struct sql_query *q)
 	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
 	sql_lake_clear(q);
 	plan_query_free(TAKE_PTR(q->bound));
-	int rc = q->ast ? 0 : parse(q);
+	int rc = q->ast ? 0 : sql_query_parse(q);
 	if (rc == 0)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
 		                json_deep_copy(q->ast), &q->bound, q->err);

@@ -297,7 +297,7 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 	q.cancelled_arg = insert->cancelled_arg;
 	int rc = sql_query_normalise(&q, insert->query);
 	if (rc == 0)
-		rc = sql_query_parse(&q, cx->db ? cx->db : "", buf_cstr(&q.text), &q.ast);
+		rc = sql_query_parse(&q);
 	if (rc == 0 && meta_is_external(insert->db))
 		return run_external(&q, insert, ret_rows);
 	if (rc == 0)

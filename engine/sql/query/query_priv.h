@@ -38,15 +38,17 @@ struct sql_query {
 	struct coord_node *nodes;
 	size_t n_nodes;
 	struct coord_dag *dag;
-	struct sql_shape shape_kept;    /* its literals cut out; of a SELECT */
-	int64_t kept_at;                /* what the catalog had applied when that was looked up */
-	enum sql_kept_state kept;       /* YES: planned from what was kept, so far without a tree */
-	struct sql_kept_plan *plan;     /* then */
-	int64_t shaped;                 /* meta_last_shaped() before it was planned */
-	struct sql_plan *planned;       /* the whole plan was kept: no tree either */
-	unsigned variant;               /* of its text's plans */
-	bool momentary;                 /* depends on the clock or the session */
-	bool *zoned;                    /* allow.h */
+	struct sql_shape shape_kept; /* its literals cut out; of a SELECT */
+	int64_t kept_at;             /* what the catalog had applied when that was looked up */
+	enum sql_kept_state kept;    /* YES: planned from what was kept, so far without a tree */
+	struct sql_kept_plan *plan;  /* then */
+	int64_t shaped;              /* meta_last_shaped() before it was planned */
+	struct sql_plan *planned;    /* the whole plan was kept: no tree either */
+	unsigned variant;            /* of its text's plans */
+	bool is_volatile; /* it, or a view that it reads, calls a non-deterministic function */
+	bool stored;      /* a definition, which cannot use variables */
+	bool momentary;   /* depends on the clock or the session */
+	bool *zoned;      /* allow.h */
 	const struct sql_insert *newer; /* of upkeep or a Stream Load, or NULL */
 	const struct plan_query
 		*like;      /* the tablets that this one read are read, whatever the keys */
@@ -82,8 +84,10 @@ void sql_query_look_at_nodes(struct sql_query *q);
 /* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
 int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
                       struct xchg_reader **ret_rows);
-/* text: normalised; *ret_ast: its root, allowed, not bound. */
-int sql_query_parse(struct sql_query *q, const char *db, const char *text, json_t **ret_ast);
+int sql_query_parse(struct sql_query *q); /* q->text into q->ast */
+/* Any text that the query involves, such as a view's; *ret_ast is allowed, not bound. */
+int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, struct str text,
+                         json_t **ret_ast);
 /* describe.c: the tables, and views as their queries. */
 struct bind_catalog sql_query_catalog(struct sql_query *q);
 /* files.c: bind_catalog's files; arg: the query. */

@@ -38,25 +38,9 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 	                                q->sink, q->err);
 }
 
-static int look_volatile(void *arg, json_t *node, struct err *err)
-{
-	const struct plan_function *f =
-		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
-					 : NULL;
-	(void)err;
-	*(bool *)arg |= f && (f->flags & PLAN_FN_VOLATILE);
-	return 0;
-}
-
 bool sql_query_is_repeatable(const struct sql_query *q)
 {
-	bool is_volatile = false;
-	if (q->planned)
-		return q->planned->repeatable;
-	if (!q->ast || q->momentary)
-		return false;
-	(void)ast_walk(q->ast, look_volatile, &is_volatile, NULL);
-	return !is_volatile;
+	return q->planned ? q->planned->repeatable : q->ast && !q->momentary && !q->is_volatile;
 }
 
 void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)

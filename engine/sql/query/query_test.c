@@ -16,6 +16,7 @@
 #include "engine/planner/placement/plan.h"
 #include "engine/parser/dialect/allow.h"
 #include "engine/common/sqlerr.h"
+#include "engine/parser/query/parse.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -114,10 +115,25 @@ static const struct sql_allow_context allow_cx = { .db = "d",
 	                                           .now_ms = 1700000000000,
 	                                           .zone = "UTC" };
 
+/* Column names come from where Roost's own parser locates the select items. */
+static void locate_items(const char *sql, json_t *node)
+{
+	_cleanup_json_ json_t *own = NULL;
+	(void)qp_parse(str_of(sql), &(struct qp_options){ 0 }, &own, NULL);
+	DATA_EACH(item, json_object_get(own, "select_list")) {
+		json_t *recorded = json_array_get(json_object_get(node, "select_list"), item_at);
+		json_object_set(recorded, "query_location",
+		                json_object_get(item, "query_location"));
+		json_object_set(recorded, "query_location_length",
+		                json_object_get(item, "query_location_length"));
+	}
+}
+
 static int bind_text(json_t *catalog, const char *sql, json_t *node, struct plan_query **ret,
                      struct err *err)
 {
 	struct bind_catalog bc = { .table = find_table, .arg = catalog };
+	locate_items(sql, node);
 	int rc = sql_allow(&allow_cx, node, err);
 	return rc < 0 ? rc : bind_query(&bc, "d", sql, json_deep_copy(node), ret, err);
 }

@@ -56,30 +56,13 @@ static int put_one(struct sql_session *s, const struct sql_token *t, struct buf 
 	return 0;
 }
 
-int sql_variables_put(struct sql_session *s, struct str sql, struct buf *out, struct err *err)
+int sql_variable_literal(void *session, const struct sql_token *name, char **ret, struct err *err)
 {
-	struct sql_lexer lx;
-	struct sql_token t;
-	size_t copied = 0;
-	if (!memchr(sql.p, '@', sql.len))
-		return 0;
-	sql_lex_init(&lx, sql);
-	while (sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END) {
-		if (t.kind != SQL_TOK_SYSVAR && t.kind != SQL_TOK_USERVAR)
-			continue;
-		(void)buf_add(out, sql.p + copied, t.at - copied);
-		copied = t.at + t.text.len;
-		int rc = put_one(s, &t, out, err);
-		if (rc < 0 && !out->overflow)
-			return rc;
-	}
-	if (copied)
-		(void)buf_add(out, sql.p + copied, sql.len - copied);
-	if (out->overflow)
-		return err_set(err, SQL_ERR(1064),
-		               "Getting syntax error. Detail message: the statement is too long "
-		               "with its variables' values");
-	return copied != 0;
+	_cleanup_buf_ struct buf out = BUF_INIT(SQL_TEXT_MAX);
+	int rc = put_one(session, name, &out, err);
+	if (rc == 0)
+		*ret = buf_take(&out);
+	return rc;
 }
 
 int sql_variables_limit(struct sql_session *s, struct str sql, struct buf *out)

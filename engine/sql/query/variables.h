@@ -11,8 +11,9 @@
 /* The scope that "global.x" and the like say (else *scope stays), and the name without it. */
 const char *sql_var_scoped(const char *name, enum sql_scope *scope);
 
-/* The text with each variable as its value: 1; 0: there is none, and nothing is written; 1193 for an unknown one. */
-int sql_variables_put(struct sql_session *s, struct str sql, struct buf *out, struct err *err);
+/* The `variable` of qp_options; 1193 for an unknown one. */
+struct sql_token;
+int sql_variable_literal(void *session, const struct sql_token *name, char **ret, struct err *err);
 /* The value of an expression as text (NULL: SQL NULL) and as a literal; both malloc'd. */
 int sql_variables_eval(struct sql_session *s, const char *expression, char **ret_text,
                        char **ret_literal, struct err *err);

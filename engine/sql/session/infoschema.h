@@ -1,7 +1,7 @@
 /* information_schema: its tables, and a small SELECT over one of them.
  *
  * Thread: the session's. What clients ask when they connect or draw their tree is answered here, also without
- * a node; anything beyond goes to the planner with the rows in its text. */
+ * a node; anything beyond goes to the planner with the rows in its tree. */
 #ifndef ROOST_ENGINE_SQL_INFOSCHEMA_H
 #define ROOST_ENGINE_SQL_INFOSCHEMA_H
 
@@ -18,16 +18,12 @@ int sql_infoschema_columns(const char *table, bool full, struct sql_rows *rows, 
 int sql_infoschema_rows(struct sql_session *s, const char *table, struct sql_rows *rows,
                         struct err *err);
 
-/* For what the small SELECT does not know: the query with each of these tables as a list of its rows, which the
- * planner takes like any other query. Appends to out; a HAVING without GROUP BY, which MySQL's drivers send, becomes
- * a condition over the result. */
-int sql_infoschema_rewrite(struct sql_session *s, struct str sql, struct buf *out, struct err *err);
-/* Whether the query reads from one of these tables: `db` before it, or it is the session's. */
-bool sql_infoschema_reads(struct sql_session *s, struct str sql);
-
-/* infoschema_assign.c: the query without its assignments (@v := x), what they give in the places of the variables; false:
- * there are none. */
-bool sql_infoschema_assign(struct str sql, struct buf *out);
+/* In these, db is the database of unqualified names. Whether the query may read one of these tables. */
+bool sql_infoschema_reads(const char *db, struct str sql);
+/* The one that a table reference names, malloc'd; else NULL. */
+char *sql_infoschema_named(const char *db, const json_t *ref);
+/* Replaces each of them in a parsed query by its rows. */
+int sql_infoschema_rewrite(struct sql_session *s, const char *db, json_t *query, struct err *err);
 
 /* infoschema_config.c: the rows of the tables about configuration, tablets, rights and variables. */
 void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows);        /* trash.c */

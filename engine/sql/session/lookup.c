@@ -2,6 +2,7 @@
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"
+#include "engine/sql/session/infoschema.h"
 
 const struct meta_table *sql_show_find(struct sql_session *s, const char *db, const char *name,
                                        struct err *err)
@@ -43,4 +44,22 @@ int sql_refuse_system(const char *db, struct err *err)
 	if (!str_caseeqs(str_of(db), "information_schema"))
 		return 0;
 	return err_set(err, SQL_ERR(1044), "Access denied: database '%s' is the system's", db);
+}
+
+bool sql_infoschema_reads(const char *db, struct str sql)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	if (strcasecmp(db, "information_schema") == 0)
+		return true;
+	sql_lex_init(&lx, sql);
+	while (sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END) {
+		struct str name = t.kind == SQL_TOK_QUOTED
+		                          ? (struct str){ t.text.p + 1, t.text.len - 2 }
+		                          : t.text;
+		if (str_caseeqs(name, "information_schema") || str_caseeqs(name, "_statistics_") ||
+		    str_caseeqs(name, "sys"))
+			return true;
+	}
+	return false;
 }

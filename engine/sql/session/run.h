@@ -35,13 +35,12 @@ int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *
 /* 1064 for a table's property that StarRocks has not either. */
 int sql_check_properties(const json_t *properties, struct err *err);
 
-/* Selects that need no node; SQL_NOT_MINE: the planner's; SQL_INFOSCHEMA_REWRITE: its as well, after
- * sql_infoschema_rewrite(). */
-enum { SQL_NOT_MINE = 1, SQL_INFOSCHEMA_REWRITE = 2 };
-int sql_literal_select(struct sql_session *s, struct str sql, struct sql_sink *sink,
-                       struct err *err);
-int sql_infoschema_select(struct sql_session *s, struct str sql, struct sql_sink *sink,
-                          struct err *err);
+/* Answers a SELECT that needs no worker; SQL_NOT_MINE: it must be planned. */
+enum { SQL_NOT_MINE = 1 };
+int sql_local_select(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err);
+/* Its part for one table of information_schema; node is a query block without grouping, parsed from sql. */
+int sql_infoschema_select(struct sql_session *s, struct str sql, const json_t *node,
+                          struct sql_sink *sink, struct err *err);
 
 /* The rows of _statistics_.column_statistics: of tables whose statistics are known. */
 void sql_stats_columns(struct sql_session *s, struct sql_rows *rows);

@@ -35,6 +35,8 @@ struct sql_session {
 		int64_t pending_ms, cpu_ms, mem_bytes, cpu_cost, mem_cost;
 	} last;
 	atomic_bool pending; /* it waits in the queue */
+	/* sql_infoschema_rewrite(), set by the dispatcher: those tables are built in a higher module than queries. */
+	int (*system_tables)(struct sql_session *s, const char *db, json_t *query, struct err *err);
 	struct sql_txn txn;
 	atomic_bool killed, killed_connection;
 	pthread_mutex_t lock; /* guards on_kill, and changes of query_id */

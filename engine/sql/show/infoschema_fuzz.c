@@ -4,6 +4,8 @@
 
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/run.h"
+#include "engine/parser/query/parse.h"
+#include "lib/data/json.h"
 #include "lib/base/fd.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -58,12 +60,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct sql_session *s = session();
 	struct err err = ERR_INIT;
 	(void)snprintf(s->db, sizeof(s->db), "%s", size % 2 ? "information_schema" : "");
-	int rc = sql_literal_select(s, sql, &sink, &err);
-	if (rc == SQL_NOT_MINE)
-		rc = sql_infoschema_select(s, sql, &sink, &err);
-	if (rc == SQL_INFOSCHEMA_REWRITE) {
-		_cleanup_buf_ struct buf out = BUF_INIT(1 << 20);
-		(void)sql_infoschema_rewrite(s, sql, &out, &err);
-	}
+	_cleanup_json_ json_t *tree = NULL;
+	if (sql_local_select(s, sql, &sink, &err) == SQL_NOT_MINE &&
+	    qp_parse(sql, &(struct qp_options){ 0 }, &tree, &err) == 0)
+		(void)sql_infoschema_rewrite(s, s->db, tree, &err);
 	return 0;
 }

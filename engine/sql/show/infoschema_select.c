@@ -2,6 +2,8 @@
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/run.h"
 #include "engine/parser/dialect/syntax.h"
+#include "engine/parser/ast/ast.h"
+#include "lib/data/json.h"
 
 enum item_kind { ITEM_COLUMN, ITEM_ALL, ITEM_LITERAL, ITEM_COUNT };
 
@@ -40,124 +42,72 @@ static void select_clear(struct select *q)
 }
 #define _cleanup_select_ __attribute__((cleanup(select_clear)))
 
-static int parse_item(struct sql_parser *p, const char *db, struct item *it)
+/* The read_ functions return false for what needs the planner. */
+static char *column_of(const json_t *e)
 {
-	size_t from = p->t.at;
-	struct sql_parser ahead = *p;
-	if (p->t.kind == SQL_TOK_WORD || p->t.kind == SQL_TOK_QUOTED)
-		sql_advance(&ahead);
-	if (sql_at_all(&ahead, ". *")) /* alias.* */
-		*p = ahead;
-	if (sql_accept(p, "*") || sql_accept(p, ". *")) {
+	const json_t *names = json_object_get(e, "column_names");
+	return names ? str_dup(data_str(json_array_get(names, json_array_size(names) - 1))) : NULL;
+}
+
+static bool read_item(const json_t *e, struct str sql, const char *db, struct item *it)
+{
+	const struct str function =
+		str_of(ast_is(e, "FUNCTION") ? ast_str(e, "function_name") : "");
+	int64_t number;
+	*it = (struct item){ .kind = ITEM_LITERAL, .column = column_of(e) };
+	if (ast_is(e, "STAR")) {
 		it->kind = ITEM_ALL;
-		return p->rc;
+		return !data_get(e, "exclude_list.0");
 	}
-	if (sql_accept(p, "COUNT ( * )") || sql_accept(p, "COUNT ( 1 )")) {
+	it->name = *ast_str(e, "alias") ? xstrdup(ast_str(e, "alias"))
+	           : it->column         ? xstrdup(it->column)
+	                                : str_dup(ast_source(e, sql));
+	if (it->column)
+		it->kind = ITEM_COLUMN;
+	else if (str_eqs(function, "count_star") ||
+	         (str_eqs(function, "count") && ast_int(ast_argument(e, 0), &number)))
 		it->kind = ITEM_COUNT;
-	} else if (sql_accept(p, "DATABASE ( )") || sql_accept(p, "SCHEMA ( )")) {
-		it->kind = ITEM_LITERAL;
+	else if (str_eqs(function, "database") || str_eqs(function, "schema"))
 		it->value = db ? xstrdup(db) : NULL;
-	} else if (p->t.kind == SQL_TOK_STRING || p->t.kind == SQL_TOK_NUMBER ||
-	           sql_at(p, "NULL")) {
-		it->kind = ITEM_LITERAL;
-		it->value = sql_at(p, "NULL") ? NULL : sql_token_value(&p->t);
-		sql_advance(p);
-	} else {
-		autofree char *table = NULL;
-		(void)sql_expect_qualified(p, "a column, a literal or COUNT(*)", &table,
-		                           &it->column);
-		if (sql_at(p, "("))
-			return sql_not_built(p, "a function over information_schema");
-	}
-	if (p->rc < 0)
-		return p->rc;
-	it->name = it->column ? xstrdup(it->column) : xstrndup(p->sql.p + from, p->last_end - from);
-	bool as = sql_accept(p, "AS");
-	if (p->t.kind == SQL_TOK_STRING)
-		return sql_expect_string(p, "an alias", &it->name);
-	if (as || p->t.kind == SQL_TOK_QUOTED || (p->t.kind == SQL_TOK_WORD && !sql_at(p, "FROM")))
-		return sql_expect_name(p, "an alias", &it->name);
-	return p->rc;
+	else if (!ast_is(e, "CONSTANT") || data_is(e, "literal.kind", "BOOLEAN") ||
+	         data_is(e, "literal.kind", "HEX"))
+		return false;
+	else if (!data_is(e, "literal.kind", "NULL_LITERAL"))
+		it->value = xstrdup(data_text(e, "literal.text"));
+	return !data_get_bool(e, "distinct", false) &&
+	       !json_is_object(json_object_get(e, "filter"));
 }
 
-static int parse_from(struct sql_parser *p, const char *db, struct select *q)
+static bool read_modifier(const json_t *m, struct select *q)
 {
-	autofree char *schema = NULL;
-	(void)sql_expect(p, "FROM");
-	(void)sql_expect_qualified(p, "a table", &schema, &q->table);
-	if (p->rc == 0 && !sql_infoschema_is(schema ? schema : db ? db : "", &q->table))
-		return sql_not_built(p, "information_schema together with other tables");
-	static const char *const more[] = { ",",     "JOIN",  "LEFT",   "INNER",
-		                            "CROSS", "RIGHT", "NATURAL" };
-	static const char *const next[] = { "WHERE", "ORDER", "LIMIT", "GROUP", "HAVING", "UNION" };
-	bool ends = p->t.kind != SQL_TOK_WORD && p->t.kind != SQL_TOK_QUOTED;
-	for (size_t i = 0; i < ARRAY_LEN(next); i++)
-		ends = ends || sql_at(p, next[i]);
-	for (size_t i = 0; i < ARRAY_LEN(more); i++)
-		ends = ends || sql_at(p, more[i]);
-	autofree char *alias = NULL;
-	if (sql_accept(p, "AS") || !ends)
-		(void)sql_expect_name(p, "an alias", &alias);
-	for (size_t i = 0; i < ARRAY_LEN(more); i++) {
-		if (sql_at(p, more[i]))
-			return sql_not_built(p, "a join of information_schema's tables");
-	}
-	return p->rc;
-}
-
-static int parse_order(struct sql_parser *p, struct select *q)
-{
-	do {
-		struct order o = { 0 };
-		autofree char *table = NULL;
-		if (p->t.kind == SQL_TOK_NUMBER) {
-			o.name = sql_token_value(&p->t);
-			sql_advance(p);
-		} else {
-			(void)sql_expect_qualified(p, "a column", &table, &o.name);
-		}
-		o.descending = sql_accept(p, "DESC");
-		if (!o.descending)
-			(void)sql_accept(p, "ASC");
-		if (!o.name)
-			return p->rc;
+	const json_t *offset = json_object_get(m, "offset");
+	q->distinct |= data_is(m, "type", "DISTINCT_MODIFIER");
+	DATA_EACH(order, json_object_get(m, "orders")) {
+		const json_t *e = json_object_get(order, "expression");
+		struct order o = { ast_is(e, "CONSTANT") ? xstrdup(data_text(e, "literal.text"))
+			                                 : column_of(e),
+			           data_is(order, "type", "DESCENDING") };
 		vec_push(&q->orders, o);
-	} while (sql_accept(p, ","));
-	return p->rc;
+		if (!o.name || !data_is(order, "null_order", "ORDER_DEFAULT"))
+			return false;
+	}
+	if (!offset)
+		return !data_get(m, "distinct_on_targets.0");
+	return ast_int(json_object_get(m, "limit"), &q->limit) && q->limit >= 0 &&
+	       (json_is_null(offset) || (ast_int(offset, &q->offset) && q->offset >= 0));
 }
 
-static int parse_limit(struct sql_parser *p, struct select *q)
+static bool read_select(const json_t *node, struct str sql, const char *db, struct select *q)
 {
-	(void)sql_expect_integer(p, "a limit", 0, INT64_MAX, &q->limit);
-	if (sql_accept(p, "OFFSET"))
-		return sql_expect_integer(p, "an offset", 0, INT64_MAX, &q->offset);
-	if (!sql_accept(p, ","))
-		return p->rc;
-	q->offset = q->limit;
-	return sql_expect_integer(p, "a limit", 0, INT64_MAX, &q->limit);
-}
-
-static int parse_select(struct sql_parser *p, const char *db, struct select *q)
-{
-	(void)sql_expect(p, "SELECT");
-	q->limit = -1;
-	q->distinct = sql_accept(p, "DISTINCT");
-	do {
-		struct item *it = vec_more(&q->items);
-		*it = (struct item){ 0 };
-		if (parse_item(p, db, it) < 0)
-			return p->rc;
-	} while (sql_accept(p, ","));
-	(void)parse_from(p, db, q);
-	if (sql_accept(p, "WHERE"))
-		(void)sql_filter_parse(p, db, &q->where);
-	if (sql_at(p, "GROUP") || sql_at(p, "HAVING") || sql_at(p, "UNION"))
-		return sql_not_built(p, "GROUP BY, HAVING or UNION over information_schema");
-	if (sql_accept(p, "ORDER BY"))
-		(void)parse_order(p, q);
-	if (sql_accept(p, "LIMIT"))
-		(void)parse_limit(p, q);
-	return sql_expect_end(p);
+	DATA_EACH(e, json_object_get(node, "select_list"))
+		if (!read_item(e, sql, db, vec_more(&q->items)))
+			return false;
+	DATA_EACH(m, json_object_get(node, "modifiers"))
+		if (!read_modifier(m, q))
+			return false;
+	struct sql_parser p; /* the condition is evaluated like that of SHOW … WHERE */
+	sql_parser_init(&p, ast_source(json_object_get(node, "where_clause"), sql), NULL);
+	return !p.sql.len || (sql_filter_parse(&p, db, &q->where) == 0 && sql_expect_end(&p) == 0);
 }
 
 static int unknown_column(const char *name, const char *where, struct err *err)
@@ -309,15 +259,13 @@ static int run(struct sql_session *s, const struct select *q, struct sql_sink *s
 	return sql_rows_send(&result, sink, err);
 }
 
-int sql_infoschema_select(struct sql_session *s, struct str sql, struct sql_sink *sink,
-                          struct err *err)
+int sql_infoschema_select(struct sql_session *s, struct str sql, const json_t *node,
+                          struct sql_sink *sink, struct err *err)
 {
-	if (!sql_infoschema_reads(s, sql))
+	_cleanup_select_ struct select q = { .table = sql_infoschema_named(
+						     s->db, json_object_get(node, "from_table")),
+		                             .limit = -1 };
+	if (!q.table || !read_select(node, sql, s->db[0] ? meta_db_name(s->db) : NULL, &q))
 		return SQL_NOT_MINE;
-	_cleanup_select_ struct select q = { 0 };
-	struct sql_parser p;
-	sql_parser_init(&p, sql, err);
-	if (parse_select(&p, s->db[0] ? meta_db_name(s->db) : NULL, &q) < 0)
-		return SQL_INFOSCHEMA_REWRITE;
 	return run(s, &q, sink, err);
 }

@@ -1,0 +1,236 @@
+#include "engine/parser/query/parse_priv.h"
+
+#include <ctype.h>
+
+static const struct unit {
+	const char *words, *function;
+	const char *type; /* of the amount; NULL: it may have a fraction */
+} units[] = {
+	{ "YEAR YEARS", "to_years", "INTEGER" },
+	{ "QUARTER QUARTERS", "to_quarters", "INTEGER" },
+	{ "MONTH MONTHS", "to_months", "INTEGER" },
+	{ "WEEK WEEKS", "to_weeks", "INTEGER" },
+	{ "DAY DAYS", "to_days", "INTEGER" },
+	{ "HOUR HOURS", "to_hours", "BIGINT" },
+	{ "MINUTE MINUTES", "to_minutes", "BIGINT" },
+	{ "SECOND SECONDS", "to_seconds", NULL },
+	{ "MILLISECOND MILLISECONDS", "to_milliseconds", NULL },
+	{ "MICROSECOND MICROSECONDS", "to_microseconds", "BIGINT" },
+};
+
+static const struct unit *accept_unit(struct qp *p)
+{
+	for (const struct unit *u = units; u < units + ARRAY_LEN(units); u++) {
+		if (qp_at(p, u->words)) {
+			(void)qp_next(p);
+			return u;
+		}
+	}
+	return NULL;
+}
+
+json_t *qp_interval(struct qp *p)
+{
+	json_t *amount = ast_new_cast(qp_expression(p), "DOUBLE");
+	const struct unit *u = accept_unit(p);
+	if (u)
+		return ast_new_call1(u->function,
+		                     u->type ? ast_new_cast(ast_new_call1("trunc", amount), u->type)
+		                             : amount);
+	json_decref(amount);
+	return qp_unexpected(p, "a unit from YEAR to MICROSECOND");
+}
+
+/* == calls with a syntax of their own: each rule parses what is between the parentheses ====================== */
+static json_t *cast(struct qp *p)
+{
+	json_t *e = qp_expression(p);
+	qp_expect(p, "AS");
+	return qp_cast(e, qp_type(p));
+}
+
+static json_t *try_cast(struct qp *p)
+{
+	json_t *e = cast(p);
+	json_object_set_new(e, "try_cast", json_true());
+	return e;
+}
+
+static json_t *convert(struct qp *p)
+{
+	json_t *e = qp_expression(p);
+	if (qp_accept(p, ",") || qp_accept(p, "AS"))
+		return qp_cast(e, qp_type(p));
+	qp_expect(p, "USING");
+	json_decref(qp_name(p)); /* there is one character set */
+	return ast_new_cast(e, "VARCHAR");
+}
+
+static json_t *extract(struct qp *p)
+{
+	const struct unit *u = accept_unit(p);
+	_cleanup_json_ json_t *field =
+		u ? json_stringn(u->words, strcspn(u->words, " ")) : qp_name(p);
+	qp_expect(p, "FROM");
+	return ast_new_call2("date_part", qp_constant("STRING", data_str(field)), qp_expression(p));
+}
+
+static json_t *position(struct qp *p)
+{
+	json_t *first = qp_value(p);
+	if (qp_accept(p, ","))
+		return ast_new_call2("position", first, qp_expression(p));
+	qp_expect(p, "IN");
+	return ast_new_call2("position", qp_expression(p), first);
+}
+
+static json_t *substring(struct qp *p)
+{
+	json_t *args = json_pack("[o]", qp_expression(p));
+	if (qp_accept(p, "FROM"))
+		json_array_append_new(args, qp_expression(p));
+	else if (qp_at(p, "FOR"))
+		json_array_append_new(args, ast_new_int(1));
+	while (qp_accept(p, "FOR") || qp_comma(p))
+		json_array_append_new(args, qp_expression(p));
+	return ast_new_function("substring", args);
+}
+
+static json_t *trim(struct qp *p)
+{
+	const char *name = qp_accept(p, "LEADING")    ? "ltrim"
+	                   : qp_accept(p, "TRAILING") ? "rtrim"
+	                                              : "trim";
+	(void)qp_accept(p, "BOTH");
+	(void)qp_accept(p, "FROM");
+	json_t *args = json_pack("[o]", qp_expression(p));
+	if (qp_accept(p, "FROM"))
+		json_array_insert_new(args, 0, qp_expression(p));
+	while (qp_comma(p))
+		json_array_append_new(args, qp_expression(p));
+	return ast_new_function(name, args);
+}
+
+static json_t *coalesce(struct qp *p)
+{
+	return qp_operator("OPERATOR_COALESCE", qp_expressions(p));
+}
+
+static json_t *grouping(struct qp *p)
+{
+	return qp_operator("GROUPING_FUNCTION", qp_expressions(p));
+}
+
+/* == ordinary calls ========================================================================================== */
+/* x -> 'a' is a JSON path, and (x) -> 'a' a lambda. */
+static bool at_lambda(const struct qp *p)
+{
+	if (!qp_at(p, "("))
+		return qp_is(qp_peek(p, 1), "->") && qp_is_name(p->t) &&
+		       qp_peek(p, 2)->kind != SQL_TOK_STRING;
+	size_t i = 1;
+	while (qp_is_name(qp_peek(p, i)) && qp_is(qp_peek(p, i + 1), ","))
+		i += 2;
+	return qp_is_name(qp_peek(p, i)) && qp_is(qp_peek(p, i + 1), ")") &&
+	       qp_is(qp_peek(p, i + 2), "->");
+}
+
+json_t *qp_lambda(struct qp *p)
+{
+	if (!at_lambda(p))
+		return NULL;
+	_cleanup_json_ json_t *names = qp_at(p, "(") ? qp_names(p) : json_pack("[o]", qp_name(p));
+	DATA_EACH(name, names)
+		json_array_set_new(names, name_at, ast_new_parameter(json_string_value(name)));
+	qp_expect(p, "->");
+	json_t *lambda = ast_new_lambda("x", qp_expression(p));
+	json_object_set_new(lambda, "lhs",
+	                    json_array_size(names) > 1 ? ast_new_function("row", json_incref(names))
+	                                               : json_incref(json_array_get(names, 0)));
+	return lambda;
+}
+
+static void null_treatment(struct qp *p, const struct sql_token **nulls)
+{
+	const struct sql_token *t = p->t;
+	if (qp_accept(p, "IGNORE NULLS") || qp_accept(p, "RESPECT NULLS"))
+		*nulls = t;
+}
+
+static char *function_name(struct qp *p)
+{
+	/* These names mean something else in the tree. */
+	static const char *const renamed[][2] = { { "CHAR", "chr" },
+		                                  { "TO_DAYS", "day_number" },
+		                                  { "TIMESTAMP", "to_moment" } };
+	for (size_t i = 0; i < ARRAY_LEN(renamed); i++)
+		if (qp_accept(p, renamed[i][0]))
+			return xstrdup(renamed[i][1]);
+	_cleanup_json_ json_t *written = qp_name(p);
+	char *name = xstrdup(json_string_value(written));
+	for (char *c = name; *c; c++)
+		*c = (char)tolower((unsigned char)*c);
+	return name;
+}
+
+static json_t *ordinary(struct qp *p)
+{
+	autofree char *name = function_name(p);
+	const struct sql_token *nulls = NULL;
+	qp_expect(p, "(");
+	bool distinct = qp_accept(p, "DISTINCT");
+	if (!distinct)
+		(void)qp_accept(p, "ALL");
+	json_t *args = json_array();
+	for (bool more = distinct || !(qp_accept(p, "*") || qp_at(p, ") ORDER")); more;
+	     more = qp_comma(p)) {
+		json_array_append_new(args, qp_expression(p));
+		null_treatment(p, &nulls);
+	}
+	json_t *orders = qp_orders(p);
+	null_treatment(p, &nulls);
+	if (strcmp(name, "group_concat") == 0 && qp_accept(p, "SEPARATOR")) {
+		json_t *by = qp_expression(p);
+		if (!ast_is(by, "CONSTANT"))
+			(void)qp_fail(p, "SEPARATOR takes a string constant");
+		json_array_append_new(args, ast_new_call1("separator", by));
+	}
+	qp_expect(p, ")");
+	bool star = strcmp(name, "count") == 0 && json_array_size(args) == 0;
+	json_t *call = ast_new_function(name, args);
+	json_object_set_new(call, "distinct", json_boolean(distinct));
+	json_object_set_new(json_object_get(call, "order_bys"), "orders", orders);
+	if (qp_accept(p, "FILTER (")) {
+		(void)qp_accept(p, "WHERE");
+		json_object_set_new(call, "filter", qp_expression(p));
+		qp_expect(p, ")");
+	}
+	null_treatment(p, &nulls);
+	if (nulls || (qp_at(p, "OVER") && (qp_is(qp_peek(p, 1), "(") || qp_is_name(qp_peek(p, 1)))))
+		return qp_over(p, call, nulls);
+	if (star)
+		json_object_set_new(call, "function_name", json_string("count_star"));
+	return call;
+}
+
+json_t *qp_call(struct qp *p)
+{
+	static const struct {
+		const char *words;
+		json_t *(*rule)(struct qp *p);
+	} special[] = {
+		{ "CAST (", cast },         { "TRY_CAST (", try_cast },
+		{ "CONVERT (", convert },   { "EXTRACT (", extract },
+		{ "POSITION (", position }, { "SUBSTRING (", substring },
+		{ "TRIM (", trim },         { "COALESCE (", coalesce },
+		{ "GROUPING (", grouping }, { "GROUPING_ID (", grouping },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(special); i++) {
+		if (!qp_accept(p, special[i].words))
+			continue;
+		json_t *e = special[i].rule(p);
+		qp_expect(p, ")");
+		return e;
+	}
+	return ordinary(p);
+}

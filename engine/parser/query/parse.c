@@ -1,0 +1,279 @@
+#include "engine/parser/query/parse_priv.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+
+#include "engine/common/sqlerr.h"
+
+enum {
+	HEIGHT_MAX = 640,                     /* bounds recursion until the exact depth is known */
+	TREE_DEPTH_MAX = JSON_DEPTH_MAX - 32, /* the planner and the message add levels */
+	SHOWN_MAX = 64,
+};
+
+const struct sql_token *qp_peek(const struct qp *p, size_t ahead)
+{
+	size_t left = p->tokens.n - 1 - (size_t)(p->t - p->tokens.v);
+	return p->t + (ahead < left ? ahead : left);
+}
+
+const struct sql_token *qp_next(struct qp *p)
+{
+	const struct sql_token *t = p->t;
+	p->t = qp_peek(p, 1);
+	return t;
+}
+
+static bool is_first_word(const struct sql_token *t, const char *words)
+{
+	return (t->kind == SQL_TOK_WORD || t->kind == SQL_TOK_OP) &&
+	       toupper((unsigned char)*t->text.p) == *words &&
+	       strncasecmp(t->text.p, words, t->text.len) == 0 &&
+	       (words[t->text.len] == ' ' || !words[t->text.len]);
+}
+
+bool qp_is(const struct sql_token *t, const char *words)
+{
+	if (t->kind != SQL_TOK_WORD && t->kind != SQL_TOK_OP)
+		return false;
+	int first = toupper((unsigned char)*t->text.p);
+	for (const char *w = strchr(words, first); w; w = strchr(w + 1, first))
+		if ((w == words || w[-1] == ' ') && is_first_word(t, w))
+			return true;
+	return false;
+}
+
+bool qp_at(const struct qp *p, const char *words)
+{
+	return qp_is(p->t, words);
+}
+
+bool qp_accept(struct qp *p, const char *words)
+{
+	for (const struct sql_token *t = p->t; is_first_word(t, words); t++) {
+		words += t->text.len;
+		if (!*words++) {
+			p->t = t + 1;
+			return true;
+		}
+	}
+	return false;
+}
+
+void qp_expect(struct qp *p, const char *words)
+{
+	if (!qp_accept(p, words))
+		(void)qp_unexpected(p, words);
+}
+
+bool qp_comma(struct qp *p)
+{
+	return qp_accept(p, ",") && p->t->kind != SQL_TOK_END &&
+	       !qp_at(p, ") ] } ; FROM WHERE GROUP HAVING ORDER LIMIT UNION");
+}
+
+static json_t *stop(struct qp *p, int rc)
+{
+	p->rc = rc;
+	p->t = &p->tokens.v[p->tokens.n - 1];
+	return json_null();
+}
+
+json_t *qp_fail(struct qp *p, const char *format, ...)
+{
+	char detail[256];
+	va_list ap;
+	va_start(ap, format);
+	(void)vsnprintf(detail, sizeof(detail), format, ap);
+	va_end(ap);
+	return stop(p, p->rc ? p->rc : sql_syntax_error(p->sql, p->t->at, p->err, "%s", detail));
+}
+
+json_t *qp_unexpected(struct qp *p, const char *wanted)
+{
+	const struct str text = p->t->text;
+	if (p->t->kind == SQL_TOK_END)
+		return qp_fail(p, "Unexpected end of the statement, expected %s", wanted);
+	return qp_fail(p, "Unexpected input '%.*s', expected %s",
+	               text.len < SHOWN_MAX ? (int)text.len : SHOWN_MAX, text.p, wanted);
+}
+
+void qp_unsupported(struct qp *p, const char *what, const char *instead)
+{
+	(void)stop(p, err_set(p->err, SQL_ERR(1235), "%s is not supported; %s", what, instead));
+}
+
+bool qp_is_name(const struct sql_token *t)
+{
+	return t->kind == SQL_TOK_QUOTED ||
+	       (t->kind == SQL_TOK_WORD &&
+	        !qp_is(t,
+	               "ALL AND AS ASC CASE COLLATE CREATE DEFAULT DESC DISTINCT ELSE EXCEPT FALSE "
+	               "FETCH FOR FROM GROUP HAVING IN INTERSECT INTO IS JOIN LIMIT NOT NULL ON OR "
+	               "ORDER QUALIFY SELECT TABLE THEN TRUE UNION USING WHEN WHERE WITH"));
+}
+
+json_t *qp_name(struct qp *p)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	if (p->t->kind != SQL_TOK_WORD && p->t->kind != SQL_TOK_QUOTED &&
+	    p->t->kind != SQL_TOK_STRING)
+		(void)qp_unexpected(p, "a name");
+	(void)sql_token_bytes(p->t, &text);
+	json_t *name = text.len && strlen(buf_cstr(&text)) == text.len
+	                       ? json_string(buf_cstr(&text))
+	                       : NULL;
+	if (!name)
+		(void)qp_fail(p, "a name cannot be empty, and must be UTF-8 without zero bytes");
+	(void)qp_next(p);
+	return name ? name : json_string("");
+}
+
+json_t *qp_names(struct qp *p)
+{
+	json_t *names = json_array();
+	qp_expect(p, "(");
+	do
+		json_array_append_new(names, qp_name(p));
+	while (qp_comma(p));
+	qp_expect(p, ")");
+	return names;
+}
+
+json_t *qp_locate(struct qp *p, json_t *node, const struct sql_token *first)
+{
+	if (p->rc || p->unlocated)
+		return node;
+	const struct sql_token *last = p->t - 1;
+	json_object_set_new(node, "query_location", json_integer((json_int_t)first->at));
+	json_object_set_new(node, "query_location_length",
+	                    json_integer((json_int_t)(last->at + last->text.len - first->at)));
+	return node;
+}
+
+static void too_deep(struct qp *p)
+{
+	(void)qp_fail(p, "expressions are nested too deeply: the maximum is about %d levels",
+	              TREE_DEPTH_MAX / 3);
+}
+
+int qp_enter(struct qp *p)
+{
+	int outer = p->height;
+	p->height = p->depth++;
+	qp_grow(p, 1);
+	return outer;
+}
+
+void qp_leave(struct qp *p, int entered)
+{
+	p->depth--;
+	p->height = p->height > entered ? p->height : entered;
+}
+
+void qp_grow(struct qp *p, size_t levels)
+{
+	p->height += (int)levels;
+	if (p->height > HEIGHT_MAX)
+		too_deep(p);
+}
+
+void qp_count(struct qp *p, size_t nodes)
+{
+	p->nodes += nodes;
+	if (p->nodes > QP_NODES_MAX)
+		(void)qp_fail(p, "the statement is too large: the maximum is %d operands",
+		              QP_NODES_MAX);
+}
+
+static int count_copied(void *arg, json_t *node, struct err *err)
+{
+	enum { NODE_BYTES = 256 };
+	struct qp *p = arg;
+	(void)err;
+	size_t bytes = json_string_length(json_object_get(node, "text"));
+	DATA_EACH(name, json_object_get(node, "column_names"))
+		bytes += json_string_length(name);
+	qp_count(p, (*ast_class(node) != '\0') + bytes / NODE_BYTES);
+	return p->rc;
+}
+
+json_t *qp_copy(struct qp *p, json_t *borrowed)
+{
+	return ast_walk(borrowed, count_copied, p, NULL) < 0 ? json_null()
+	                                                     : json_deep_copy(borrowed);
+}
+
+/* Removes the parser's own marks and checks the depth. */
+static void finish(struct qp *p, json_t *node, int depth)
+{
+	const char *key;
+	json_t *value;
+	if (p->rc || (!json_is_object(node) && !json_is_array(node)))
+		return;
+	if (depth > TREE_DEPTH_MAX)
+		too_deep(p);
+	(void)json_object_del(node, QP_TUPLE);
+	DATA_EACH(item, node)
+		finish(p, item, depth + 1);
+	json_object_foreach(node, key, value) finish(p, value, depth + 1);
+}
+
+static int run(struct qp *p, json_t *(*rule)(struct qp *p), json_t **ret)
+{
+	struct sql_lexer lx;
+	struct sql_token t = { 0 };
+	sql_lex_init(&lx, p->sql);
+	do {
+		p->rc = sql_lex_next(&lx, &t, p->err);
+		vec_push(&p->tokens, t);
+	} while (p->rc == 0 && t.kind != SQL_TOK_END);
+	p->t = p->tokens.v;
+	_cleanup_json_ json_t *node = p->rc ? NULL : rule(p);
+	while (p->rc == 0 && p->t->kind != SQL_TOK_END)
+		if (!qp_accept(p, ";"))
+			(void)qp_unexpected(p, "the end of the statement");
+	finish(p, node, 1);
+	vec_free(&p->tokens);
+	json_decref(p->assigned);
+	if (p->rc == 0)
+		*ret = TAKE_PTR(node);
+	return p->rc;
+}
+
+json_t *qp_variable(struct qp *p)
+{
+	const struct sql_token *t = p->t;
+	autofree char *name = str_dup(t->text), *literal = NULL;
+	if (!p->options->variable)
+		return qp_fail(p, "variables are not allowed in this query");
+	(void)qp_next(p);
+	json_t *value = json_object_get(p->assigned, name);
+	if (p->options->metadata && qp_accept(p, ":=")) {
+		p->assigned = p->assigned ? p->assigned : json_object();
+		if (!value)
+			json_object_set_new(p->assigned, name, json_null());
+		return qp_expression(p);
+	}
+	if (json_is_object(value)) {
+		finish(p, value, 1);
+		return qp_copy(p, value);
+	}
+	int rc = p->options->variable(p->options->arg, t, &literal, p->err);
+	struct qp inner = { .sql = str_of(literal),
+		            .options = &(struct qp_options){ 0 },
+		            .unlocated = true,
+		            .err = p->err };
+	if (rc == 0)
+		rc = run(&inner, qp_expression, &value);
+	if (rc < 0)
+		return stop(p, rc);
+	(void)ast_walk(value, count_copied, p, NULL);
+	return qp_locate(p, value, t);
+}
+
+int qp_parse(struct str sql, const struct qp_options *options, json_t **ret, struct err *err)
+{
+	struct qp p = { .sql = sql, .options = options, .err = err };
+	return run(&p, qp_query, ret);
+}

@@ -1,0 +1,30 @@
+/* The parser of queries and expressions in StarRocks' dialect. It builds the tree that ast/ast.h describes.
+ *
+ * Thread: any. Errors: SQL_ERR(1064) with line and column. Limits: those of dialect/lex.h, QP_NODES_MAX operands, and a tree
+ * that fits in a message to a worker. Names and functions are not checked here (dialect/allow.h, planner/bind).
+ * Constants, select items and WHERE conditions carry their position in the text. */
+#ifndef ROOST_ENGINE_PARSER_QUERY_PARSE_H
+#define ROOST_ENGINE_PARSER_QUERY_PARSE_H
+
+#include <jansson.h>
+
+#include "engine/parser/dialect/lex.h"
+
+enum { QP_NODES_MAX = 500000 };
+
+struct qp_options {
+	unsigned modes; /* SQL_MODE_… */
+	/* The value of @x or @@x as a literal (malloc'd), which is parsed by itself. NULL: variables are not allowed. */
+	int (*variable)(void *arg, const struct sql_token *name, char **ret, struct err *err);
+	void *arg;
+	bool metadata; /* accept COLLATE and @x := …, which drivers use in queries on information_schema */
+};
+
+int qp_parse(struct str sql, const struct qp_options *options, json_t **ret, struct err *err);
+
+/* Appends an equivalent statement without comments and with uniform spacing and quotes: the key of the caches. */
+int qp_canonical(struct str sql, struct buf *out, struct err *err);
+/* The name of a result column that has no alias, from its text; malloc'd. */
+char *qp_column_name(struct str expression);
+
+#endif

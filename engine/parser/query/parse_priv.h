@@ -1,0 +1,91 @@
+/* The token cursor and the grammar's rules.
+ *
+ * Errors are sticky: after the first, the cursor is at the end and each rule returns JSON null or a partial node. A rule therefore always
+ * returns a new reference, and steals the nodes that it is given. */
+#ifndef ROOST_ENGINE_PARSER_QUERY_PARSE_PRIV_H
+#define ROOST_ENGINE_PARSER_QUERY_PARSE_PRIV_H
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/query/parse.h"
+#include "lib/base/mem.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+#define QP_TUPLE "tuple" /* while parsing, marks (a, b) as opposed to row(a, b) */
+
+struct qp {
+	struct str sql;
+	const struct qp_options *options;
+	VEC(struct sql_token) tokens; /* the last is SQL_TOK_END */
+	const struct sql_token *t;
+	int depth, height; /* of the current rule, and of the deepest node below it */
+	size_t nodes;
+	const struct sql_token *opened,
+		*closed;    /* the last parentheses around a single expression */
+	bool unlocated;     /* the text is a variable's value, not the statement */
+	bool named_windows; /* a call has referred to one */
+	json_t *assigned;   /* @name := …, to the select item that contains it */
+	struct err *err;
+	int rc;
+};
+
+/* parse.c. `words` are keywords and operators with blanks between them: alternatives in qp_is() and qp_at(), else a sequence. */
+const struct sql_token *qp_peek(const struct qp *p, size_t ahead);
+const struct sql_token *qp_next(struct qp *p);
+bool qp_is(const struct sql_token *t, const char *words);
+bool qp_at(const struct qp *p, const char *words);
+bool qp_accept(struct qp *p, const char *words);
+void qp_expect(struct qp *p, const char *words);
+bool qp_comma(struct qp *p); /* a comma that another item follows */
+json_t *qp_fail(struct qp *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
+json_t *qp_unexpected(struct qp *p, const char *wanted);
+void qp_unsupported(struct qp *p, const char *what, const char *instead);
+bool qp_is_name(const struct sql_token *t); /* quoted, or not reserved */
+json_t *qp_name(struct qp *p);              /* any word, quoted name or string, as a JSON string */
+json_t *qp_names(struct qp *p);             /* (a, b) */
+json_t *qp_locate(struct qp *p, json_t *node, const struct sql_token *first);
+json_t *qp_variable(struct qp *p);
+/* Limits. qp_enter() and qp_leave() surround a recursive rule; qp_grow() counts levels put above what it has parsed. */
+int qp_enter(struct qp *p);
+void qp_leave(struct qp *p, int entered);
+void qp_grow(struct qp *p, size_t levels);
+void qp_count(struct qp *p, size_t nodes);
+json_t *qp_copy(struct qp *p, json_t *borrowed);
+
+/* expression.c */
+json_t *qp_expression(struct qp *p);
+json_t *qp_expressions(struct qp *p);             /* a, b */
+json_t *qp_value(struct qp *p);                   /* without comparisons and logical operators */
+json_t *qp_list(struct qp *p, const char *close); /* after its opening bracket; may be empty */
+json_t *qp_operator(const char *type, json_t *children);
+json_t *qp_not(json_t *e);
+json_t *qp_conjunction(const char *type, json_t *children);
+/* predicate.c: NULL, with left untouched, when no such operator follows. */
+json_t *qp_predicate(struct qp *p, json_t *left);
+json_t *qp_comparison(struct qp *p, json_t *left, json_t *(*operand)(struct qp *p));
+/* primary.c, literal.c, type.c */
+json_t *qp_primary(struct qp *p);
+json_t *qp_subquery(struct qp *p, const char *kind, json_t *left, const char *comparison);
+json_t *qp_constant(const char *kind, struct str text);
+json_t *qp_literal(struct qp *p); /* NULL: there is none */
+json_t *qp_type(struct qp *p);
+json_t *qp_cast(json_t *e, json_t *type);
+/* call.c, window.c */
+json_t *qp_call(struct qp *p);
+json_t *qp_interval(struct qp *p);
+json_t *qp_lambda(struct qp *p); /* NULL: there is none */
+json_t *qp_over(struct qp *p, json_t *call, const struct sql_token *nulls);
+json_t *qp_window_clause(struct qp *p);
+void qp_resolve_windows(struct qp *p, json_t *node, const json_t *named); /* both borrowed */
+/* select.c, group.c, from.c */
+bool qp_at_subquery(const struct qp *p);
+json_t *qp_query(struct qp *p);
+json_t *qp_values(struct qp *p);
+json_t *qp_orders(struct qp *p);      /* an optional ORDER BY */
+bool qp_at_alias(const struct qp *p); /* one without AS */
+json_t *qp_aliased(struct qp *p, json_t *e);
+void qp_group_by(struct qp *p, json_t *select);
+json_t *qp_from(struct qp *p);
+void qp_skip_hint(struct qp *p);
+
+#endif

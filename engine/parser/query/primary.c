@@ -1,0 +1,169 @@
+#include "engine/parser/query/parse_priv.h"
+
+#include "engine/parser/functions/functions.h"
+
+#define OPERAND "roost_operand"
+
+json_t *qp_subquery(struct qp *p, const char *kind, json_t *left, const char *comparison)
+{
+	qp_expect(p, "(");
+	json_t *e = ast_new_subquery_value(kind, qp_query(p), left, comparison);
+	qp_expect(p, ")");
+	return e;
+}
+
+/* Each arm compares the operand, so one that is not deterministic is bound to a lambda's parameter. */
+static json_t *case_expression(struct qp *p)
+{
+	_cleanup_json_ json_t *operand = qp_at(p, "WHEN") ? NULL : qp_expression(p);
+	bool once = plan_tree_is_volatile(operand);
+	json_t *arms = json_array();
+	do {
+		qp_expect(p, "WHEN");
+		json_t *when = qp_expression(p);
+		if (operand)
+			when = ast_new_compare(
+				"COMPARE_EQUAL",
+				once ? ast_new_parameter(OPERAND) : qp_copy(p, operand), when);
+		qp_expect(p, "THEN");
+		json_array_append_new(arms, json_pack("{s:o, s:o}", "when_expr", when, "then_expr",
+		                                      qp_expression(p)));
+	} while (qp_at(p, "WHEN"));
+	json_t *e = ast_new_case(json_null(), json_null(),
+	                         qp_accept(p, "ELSE") ? qp_expression(p) : ast_new_null());
+	json_object_set_new(e, "case_checks", arms);
+	qp_expect(p, "END");
+	if (!once)
+		return e;
+	e = ast_new_call2("array_map", ast_new_lambda(OPERAND, e),
+	                  ast_new_call1("list_value", TAKE_PTR(operand)));
+	return qp_operator("ARRAY_EXTRACT", json_pack("[o,o]", e, ast_new_int(1)));
+}
+
+static json_t *parenthesized(struct qp *p)
+{
+	if (qp_at_subquery(p))
+		return qp_subquery(p, "SCALAR", NULL, NULL);
+	const struct sql_token *open = qp_next(p);
+	if (qp_at(p, ")"))
+		return qp_unexpected(p, "an expression");
+	_cleanup_json_ json_t *items = qp_list(p, ")");
+	if (json_array_size(items) == 1) {
+		p->opened = open;
+		p->closed = p->t - 1;
+		return json_incref(json_array_get(items, 0));
+	}
+	json_t *row = ast_new_function("row", TAKE_PTR(items));
+	json_object_set_new(row, QP_TUPLE, json_true());
+	return row;
+}
+
+/* [a, b] or {k: v} */
+static json_t *collection(struct qp *p)
+{
+	if (qp_accept(p, "["))
+		return ast_new_function("list_value", qp_list(p, "]"));
+	json_t *keys = json_array(), *values = json_array();
+	qp_expect(p, "{");
+	for (bool more = !qp_at(p, "}"); more; more = qp_comma(p)) {
+		json_array_append_new(keys, qp_expression(p));
+		qp_expect(p, ":");
+		json_array_append_new(values, qp_expression(p));
+	}
+	qp_expect(p, "}");
+	return ast_new_call2("map", ast_new_function("list_value", keys),
+	                     ast_new_function("list_value", values));
+}
+
+/* {fn f(x)}, {d '…'}, {t '…'}, {ts '…'} */
+static json_t *odbc_escape(struct qp *p)
+{
+	const char *type = qp_accept(p, "D")    ? "DATE"
+	                   : qp_accept(p, "TS") ? "DATETIME"
+	                   : qp_accept(p, "T")  ? "TIME"
+	                                        : NULL;
+	if (!type)
+		qp_expect(p, "FN");
+	json_t *e = qp_expression(p);
+	qp_expect(p, "}");
+	return type ? ast_new_cast(e, type) : e;
+}
+
+static json_t *column(struct qp *p)
+{
+	json_t *e = ast_new_parameter(""), *names = json_array();
+	do
+		json_array_append_new(names, qp_name(p));
+	while (qp_accept(p, "."));
+	json_object_set_new(e, "column_names", names);
+	return e;
+}
+
+static json_t *word(struct qp *p)
+{
+	const struct sql_token *next = qp_peek(p, 1);
+	if (qp_accept(p, "CASE"))
+		return case_expression(p);
+	if (qp_is(next, "(") && qp_accept(p, "EXISTS"))
+		return qp_subquery(p, "EXISTS", NULL, NULL);
+	bool operand = next->kind == SQL_TOK_OP ? qp_is(next, "( - + ~")
+	               : next->kind == SQL_TOK_WORD
+	                       ? qp_is_name(next) || qp_is(next, "CASE NULL TRUE FALSE")
+	                       : next->kind != SQL_TOK_END;
+	if (operand && qp_accept(p, "INTERVAL"))
+		return qp_interval(p);
+	if ((qp_is(next, "[") && qp_accept(p, "ARRAY")) ||
+	    (qp_is(next, "{") && qp_accept(p, "MAP")))
+		return collection(p);
+	if (qp_at(p, "ARRAY MAP") && qp_is(next, "<")) {
+		json_t *type = qp_type(p);
+		return qp_cast(collection(p), type);
+	}
+	if (!qp_is_name(p->t))
+		return qp_unexpected(p, "an expression");
+	return qp_is(next, "(") ? qp_call(p) : column(p);
+}
+
+static json_t *atom(struct qp *p)
+{
+	qp_count(p, 1);
+	json_t *e = qp_literal(p);
+	if (!e && p->t > p->tokens.v && qp_is(p->t - 1, "( ,"))
+		e = qp_lambda(p);
+	if (e)
+		return e;
+	if (p->t->kind == SQL_TOK_USERVAR || p->t->kind == SQL_TOK_SYSVAR)
+		return qp_variable(p);
+	if (p->t->kind == SQL_TOK_PARAM)
+		return qp_fail(p, "? without a value");
+	if (qp_at(p, "("))
+		return parenthesized(p);
+	if (qp_at(p, "["))
+		return collection(p);
+	return qp_accept(p, "{") ? odbc_escape(p) : word(p);
+}
+
+json_t *qp_primary(struct qp *p)
+{
+	for (json_t *e = atom(p);; qp_grow(p, 1)) {
+		if (qp_accept(p, "[")) {
+			e = qp_operator("ARRAY_EXTRACT", json_pack("[o,o]", e, qp_expression(p)));
+			qp_expect(p, "]");
+		} else if (qp_accept(p, ".")) {
+			_cleanup_json_ json_t *name = qp_name(p);
+			e = qp_operator(
+				"STRUCT_EXTRACT",
+				json_pack("[o,o]", e, qp_constant("STRING", data_str(name))));
+		} else if (qp_at(p, "-> ->>")) {
+			const char *function =
+				qp_is(qp_next(p), "->") ? "json_query" : "get_json_string";
+			bool path = p->t->kind == SQL_TOK_STRING || p->t->kind == SQL_TOK_USERVAR;
+			e = ast_new_call2(function, e,
+			                  path ? atom(p) : qp_unexpected(p, "a path in quotes"));
+		} else if (p->options->metadata && qp_accept(p, "COLLATE")) {
+			json_decref(qp_name(p));
+		} else {
+			return e;
+		}
+	}
+}
