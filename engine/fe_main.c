@@ -20,7 +20,6 @@
 #include "engine/catalog/lake/lake.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta.h"
-#include "engine/catalog/meta/txn.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/common/rpc.h"
 #include "engine/sql/admin/startup.h"
@@ -145,6 +144,9 @@ static int open_catalog(struct fe *fe, struct err *err)
 		                          .rpc_port = (int)fe->conf.rpc_port,
 		                          .start_ts = clock_real_ms(),
 		                          .tls_required = fe->conf.fe_tls_required,
+		                          .label_keep_ms = 1000 * fe->conf.label_keep_s,
+		                          .labels_max = fe->conf.labels_max,
+		                          .prepared_timeout_ms = 1000 * fe->conf.prepared_timeout_s,
 		                          .helper = fe->helper,
 		                          .stop = is_told_to_stop };
 	const struct backup_place place = place_of(fe);
@@ -404,8 +406,9 @@ static void hand_over(struct fe *fe)
 	if (!other)
 		return;
 	meta_hand_over(fe->meta);
-	while (meta_leads(fe->meta) && !deadline_passed(by))
+	while ((!meta_leader(fe->meta, all) || all->self) && !deadline_passed(by))
 		clock_sleep_ms(FOLLOW_MS / 10);
+	clock_sleep_ms((int64_t)2 * FOLLOW_MS); /* the query queue and the workers follow */
 }
 
 /* Statements that still run get grace_ms; everything is ended in the order in
@@ -478,10 +481,8 @@ static int64_t wait_for_end(struct fe *fe, const sigset_t *signals)
 	         "%lld s more",
 	         (long long)fe->conf.min_grace_s);
 	front_set_draining(fe->front);
-	/* Another leads as soon as no load runs, which it could not end; clients of this one are passed on from then. */
 	for (struct deadline by = deadline_in(fe->conf.min_grace_s * 1000); !deadline_passed(by);) {
-		if (meta_txn_running(fe->meta) == 0)
-			hand_over(fe);
+		hand_over(fe);
 		/* Right after a preStop hook the kubelet says SIGTERM as well, and means the same. */
 		if (told_to_stop(signals, FOLLOW_MS) && clock_mono_ms() - started > HOOK_MS)
 			return STOP_MS;

@@ -65,8 +65,9 @@
  *   OUTPUT is one of
  *    {kind:"exchange", partitions:n, keys:[column…] (hash; none: round robin when n > 1), codec:"raw"|"lz4"|"zstd"}
  *    {kind:"tablets", table:int, columns:[{name,type,nullable}…], distribution:[column…],
- *       tablets:[{id:int, bucket:int, replicas:["host:brpc_port"…]}…]}
- *       rows are split by RPC_BUCKET_HASH, one rowset a tablet, copied to every replica before the answer
+ *       tablets:[{id:int, bucket:int, replicas:["host:brpc_port"…], down:[the same, or ""…]?, nodes:[id of each of both…]?, quorum:int?}…]}
+ *       rows are split by RPC_BUCKET_HASH, one rowset a tablet, stored by `quorum` replicas (absent: all) before the answer;
+ *       `down` are tried only for want of a quorum. With `nodes`, each ROWSET has stored_on:[id…]
  *       index:[column…]?   whose values are to be found without reading all (executor/runtime/index.h)
  *    {kind:"objects", table:int, columns:[…], s3:S3, prefix:"…/", rows_per_object:int}
  *       lake:{fields, zone, partitions:[{column, transform}…]}?   for Iceberg: each OBJECT has partition:[text or null…] and
@@ -101,7 +102,8 @@
  * == FE: rpc_port (9020) ==
  * POST /rpc/v1/load/begin   worker -> FE, for a Stream Load whose headers it received; the body is taken only after 200
  *   {v, db, table, label ("" = make one), user, password, peer (the client's address), bytes:int (Content-Length or 0), columns:[name…] (of the
- *    "columns" header, may be empty), expressions:[{name, sql}…]?, where:sql?, timeout_ms, worker:"host:brpc_port"}
+ *    "columns" header, may be empty), expressions:[{name, sql}…]?, where:sql?, timeout_ms, worker:"host:brpc_port",
+ *    start_ts (the worker's), request:id (a repeated request gets the same transaction)}
  *   -> 200 {v, txn:int, label, columns:[{name,type,nullable,default?,auto?}…], output: OUTPUT, query:id,
  *    (auto: the number of the first row, where the file has none)
  *    expressions:{name: tree of SELECT expression}, where: the same?, updates:true (it knows commit's "update")}
@@ -111,7 +113,9 @@
  *   After 200 the rows are visible and durable. Sent again with the same txn it answers the same.
  *   With update:{columns:[name…], op:bool, condition:column?} the rows have these columns (and __op) only, and are joined with
  *   the table by its key first: what they lack stays; with a condition only where it is not less than before.
- * POST /rpc/v1/load/abort   {v, txn, reason} -> {v}
+ * POST /rpc/v1/load/prepare {as commit, counts:{total, filtered, unselected, bytes}, prepared_timeout_ms?} -> {v}   stores the message
+ * POST /rpc/v1/load/resume  {v, db, label, user, password, peer} -> {v, prepared: that message?}
+ * POST /rpc/v1/load/abort   {v, txn, reason, rollback:bool? (the client's: also of a prepared transaction)} -> {v}
  * POST /rpc/v1/node/draining {v, node_id, role, draining:bool}  a worker that got SIGTERM says so at once -> {v}
  */
 #ifndef ROOST_ENGINE_RPC_H
@@ -151,6 +155,7 @@ static inline int64_t rpc_query_memory(int64_t mem_limit)
 	"crashed" /* the executor died; the node lives: retry once, alone, then give up */
 #define RPC_E_CLUSTER "other_cluster"
 #define RPC_E_PAST "past"
+#define RPC_E_NO_LEADER "no_leader" /* an FE failover is in progress: repeat the call */
 #define RPC_E_AUTH "auth"
 #define RPC_E_INTERNAL "internal" /* retryable as its flag says */
 

@@ -65,7 +65,8 @@ def test_rows_of_all_bodies_come_at_once(engine, table):
     assert state(engine, label) == "VISIBLE"
     again = txn(engine, "begin", label, table=table)
     assert (again["Status"], again["ExistingJobStatus"]) == ("LABEL_ALREADY_EXISTS", "FINISHED")
-    assert txn(engine, "commit", label, table=table)["Status"] == "TXN_NOT_EXISTS"
+    assert txn(engine, "commit", label, table=table)["Status"] == "OK", "a commit may be repeated"
+    assert len(rows(engine, table)) == len(got)
 
 
 def test_lists_of_json_with_expressions(engine):

@@ -23,7 +23,7 @@ bool meta_follows(struct meta *m)
 bool meta_try_again(struct meta *m, int rc, struct deadline by)
 {
 	struct meta_quorum *q = quorum_of(m);
-	if (rc != -EAGAIN || !q || deadline_passed(by) || meta_has_waited_out(m))
+	if ((rc != -EAGAIN && rc != -EBUSY) || !q || deadline_passed(by) || meta_has_waited_out(m))
 		return false;
 	pthread_mutex_lock(&q->lock);
 	bool stop = q->stop || q->view.dropped;
@@ -139,6 +139,19 @@ static int take_answer(struct meta_quorum *q, const json_t *answer, struct deadl
 	return rc;
 }
 
+struct asked {
+	struct meta_quorum *q;
+	const char *address;
+};
+
+/* A paused or unreachable leader never closes the connection. */
+static bool leader_changed(void *arg)
+{
+	const struct asked *a = arg;
+	char now[META_ADDRESS_MAX];
+	return !leader_address(a->q->meta, now) || strcmp(now, a->address) != 0;
+}
+
 static int ask_once(struct meta_quorum *q, const char *what, const json_t *question, int how,
                     struct deadline by, json_t **ret_r, struct err *err)
 {
@@ -148,8 +161,11 @@ static int ask_once(struct meta_quorum *q, const char *what, const json_t *quest
 		return err_set(err, -EAGAIN,
 		               "the change is not made: no front end leads, for which most of them "
 		               "must run");
-	int rc =
-		meta_peers_ask(q->peers, address, question, how == META_ASK_ONCE, by, &answer, err);
+	struct asked asked = { q, address };
+	const struct meta_peers_wait wait = { by, how == META_ASK_AGAIN ? leader_changed : NULL,
+		                              &asked };
+	int rc = meta_peers_ask(q->peers, address, question, how == META_ASK_ONCE, &wait, &answer,
+	                        err);
 	if (rc == META_PEER_ELSEWHERE)
 		return err_set(err, -EAGAIN, "the change is not made: front end %s does not lead",
 		               address);
@@ -200,8 +216,10 @@ void meta_ask_others(struct meta *m, const char *what, const json_t *p, struct d
 		if (all[i].self || !all[i].id)
 			continue;
 		(void)http_host_port(all[i].host, all[i].edit_log_port, &at);
-		int rc = meta_peers_ask(q->peers, buf_cstr(&at), question, false,
-		                        deadline_min(by, deadline_in(OTHERS_MS)), &answer, &err);
+		const struct meta_peers_wait wait = { .by = deadline_min(by,
+			                                                 deadline_in(OTHERS_MS)) };
+		int rc = meta_peers_ask(q->peers, buf_cstr(&at), question, false, &wait, &answer,
+		                        &err);
 		buf_free(&at);
 		if (rc == 0 && data_get_int(answer, "rc", 0) == 0 &&
 		    fn(arg, json_object_get(answer, "r")))

@@ -11,7 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { SNAPSHOT_EVERY = 8 * 1024 * 1024, TXN_BLOCK = 1000, COMMAND_MAX = META_LOG_RECORD_MAX };
+enum { SNAPSHOT_EVERY = 8 * 1024 * 1024, COMMAND_MAX = META_LOG_RECORD_MAX };
 
 /* ---- from log to state ---- */
 
@@ -178,25 +178,6 @@ int meta_submit(struct meta *m, enum meta_command command, json_t *payload, json
                 struct err *err)
 {
 	return meta_submit_in(m, 0, command, payload, ret_result, err);
-}
-
-int meta_next_txn(struct meta *m, int64_t *ret, struct err *err)
-{
-	pthread_mutex_lock(&m->txns.id_lock);
-	int rc = 0;
-	if (m->txns.next == m->txns.end) {
-		_cleanup_json_ json_t *result = NULL;
-		rc = meta_submit(m, META_RESERVE_TXNS, json_pack("{s:i}", "n", TXN_BLOCK), &result,
-		                 err);
-		if (rc == 0) {
-			m->txns.next = data_get_int(result, "from", 0);
-			m->txns.end = m->txns.next + TXN_BLOCK;
-		}
-	}
-	if (rc == 0)
-		*ret = m->txns.next++;
-	pthread_mutex_unlock(&m->txns.id_lock);
-	return rc;
 }
 
 int64_t meta_cluster_id(const struct meta *m)

@@ -348,9 +348,8 @@ static void the_sample_of_version_1_is_read(void **state)
 static void what_changes_rows_alone_is_told_apart(void **state)
 {
 	struct meta *m = open_meta(*state);
-	int64_t txn = 0, shaped = meta_last_shaped(m);
-	struct err err = ERR_INIT;
-	assert_int_equal(meta_next_txn(m, &txn, &err), 0);
+	int64_t shaped = meta_last_shaped(m);
+	assert_int_equal(run(m, META_RESERVE_TXNS, "{'n':1}", NULL, NULL), 0);
 	assert_int_equal(run(m, META_ABORT_LOAD,
 	                     "{'txn':1,'db':'d','label':'l','reason':'','ts':1}", NULL, NULL),
 	                 0);

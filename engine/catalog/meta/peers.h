@@ -59,8 +59,13 @@ int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out,
 enum { META_PEER_ELSEWHERE = 1, META_PEER_OLD = 2 };
 int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
                          int64_t *ret, struct err *err);
+struct meta_peers_wait {
+	struct deadline by;
+	bool (*give_up)(void *arg); /* polled; may be NULL */
+	void *arg;
+};
 /* question: {v, do, p}. once: nothing is ever sent twice, so that -ECONNREFUSED and -EHOSTUNREACH mean that nothing was done. */
 int meta_peers_ask(struct meta_peers *p, const char *address, const json_t *question, bool once,
-                   struct deadline by, json_t **ret, struct err *err);
+                   const struct meta_peers_wait *wait, json_t **ret, struct err *err);
 
 #endif

@@ -114,8 +114,10 @@ int meta_peers_call(struct meta_peers *p, struct meta_peers_client *http, const 
 	c->connect_to = tls ? address : NULL;
 	c->headers = headers;
 	c->bearer = buf_cstr(&token);
-	c->should_stop = should_stop;
-	c->arg = p;
+	if (!c->should_stop) {
+		c->should_stop = should_stop;
+		c->arg = p;
+	}
 	rc = http_call(http->http, c, reply, err);
 	explicit_bzero(token.p, token.len);
 	if (rc == -EPROTO && tls) {
@@ -221,9 +223,21 @@ int meta_peers_committed(struct meta_peers *p, const char *address, struct deadl
 	return 0;
 }
 
-int meta_peers_ask(struct meta_peers *p, const char *address, const json_t *question, bool once,
-                   struct deadline by, json_t **ret, struct err *err)
+struct asking {
+	struct meta_peers *peers;
+	const struct meta_peers_wait *wait;
+};
+
+static bool gives_up(void *arg)
 {
+	const struct asking *a = arg;
+	return should_stop(a->peers) || (a->wait->give_up && a->wait->give_up(a->wait->arg));
+}
+
+int meta_peers_ask(struct meta_peers *p, const char *address, const json_t *question, bool once,
+                   const struct meta_peers_wait *wait, json_t **ret, struct err *err)
+{
+	struct asking asking = { p, wait };
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	autofree char *text = data_json_text(question);
 	/* On a connection that turns out dead the call would go out once more. */
@@ -231,7 +245,9 @@ int meta_peers_ask(struct meta_peers *p, const char *address, const json_t *ques
 		               .body = str_of(text),
 		               .content_type = "application/json",
 		               .fresh = once,
-		               .by = by,
+		               .by = wait->by,
+		               .should_stop = gives_up,
+		               .arg = &asking,
 		               .body_max = ANSWER_MAX };
 	int rc = ask(p, address, "/rpc/v1/raft/ask", &c, &reply, err);
 	if (rc < 0)

@@ -1,8 +1,8 @@
 /* Load transactions: what stands between "rows are being written somewhere" and "rows are visible".
  *
  * Both Stream Load (engine/server/http) and INSERT (engine/scheduler/coord) go begin -> write what `output` says -> commit or abort.
- * A running transaction lives in memory only: after a restart of the FE its commit is refused and what it wrote is
- * garbage that the keep call (rpc.h) collects. What became of it (FINISHED, CANCELLED) is in the log.
+ * Open transactions are in the catalog (state/open_txn.h), so they survive a failover. Every step is idempotent and is retried at
+ * the next leader. The files of an aborted transaction are garbage that the keep call (rpc.h) collects.
  * Thread: safe; takes meta's locks itself, so never call under meta_rdlock(). */
 #ifndef ROOST_ENGINE_META_TXN_H
 #define ROOST_ENGINE_META_TXN_H
@@ -27,10 +27,13 @@ typedef bool (*meta_txn_resolve_fn)(void *arg, int64_t node, char *out, size_t s
 
 struct meta_txn_request {
 	const char *db, *table;
-	const char *label;           /* NULL or "": one is made */
-	const char *user;            /* who is named in SHOW LOAD */
-	const char *worker;          /* "host:brpc_port" that received it, or "" (INSERT) */
-	int64_t timeout_ms;          /* 0: META_TXN_TIMEOUT_MS */
+	const char *label;   /* NULL or "": one is made */
+	const char *user;    /* who is named in SHOW LOAD */
+	const char *worker;  /* "host:brpc_port" that received it, or "" (INSERT) */
+	const char *fe;      /* "host:edit_log_port" that runs the INSERT; NULL: this FE */
+	int64_t started;     /* start_ts of that worker or FE; 0: unknown */
+	const char *request; /* 32 hex digits, the same when a begin is repeated; NULL: generated */
+	int64_t timeout_ms;  /* 0: META_TXN_TIMEOUT_MS */
 	meta_txn_resolve_fn resolve; /* NULL: replicas are left empty (tests) */
 	void *resolve_arg;
 	bool ids;            /* replicas stay the ids of their nodes: whoever asked resolves them */
@@ -77,15 +80,21 @@ int meta_txn_commit_part(struct meta *m, const struct meta_txn_part *part, int64
 /* Several transactions at one moment: after 0 all are visible, else none ever will be. */
 int meta_txn_commit_all(struct meta *m, const struct meta_txn_part *parts, size_t n,
                         struct err *err);
-/* The worker that received a running load, as its begin named it; false: there is none. */
-bool meta_txn_worker(struct meta *m, const char *db, const char *label, char *out, size_t size);
-/* "RUNNING", "FINISHED", "CANCELLED", or "" for a label that was never used. */
+/* Stores a load/commit message (rpc.h) for a later commit. timeout_ms 0: the configured default. -EAGAIN: this FE does not lead. */
+int meta_txn_prepare(struct meta *m, const json_t *message, int64_t timeout_ms, struct err *err);
+/* Copies of open transactions (state/open_txn.h); NULL: not open. In the list, `prepared` is only a boolean. */
+json_t *meta_txn_by_id(struct meta *m, int64_t txn);
+json_t *meta_txn_by_label(struct meta *m, const char *db, const char *label);
+json_t *meta_txn_list(struct meta *m);
+/* "RUNNING", "PREPARED", "FINISHED", "CANCELLED", or "" for a label that was never used. */
 enum { META_TXN_STATE_MAX = 16 };
 void meta_txn_state(struct meta *m, const char *db, const char *label,
                     char out[META_TXN_STATE_MAX]);
 /* An unknown or finished transaction is left as it is: 0. */
 int meta_txn_abort(struct meta *m, int64_t txn, const char *reason, struct err *err);
-/* Aborts what has passed its timeout; cluster's thread calls it about once a second. */
+/* The same for a coordinator that failed, which leaves a prepared transaction open. Only at the leader: else -EAGAIN. */
+int meta_txn_abandon(struct meta *m, int64_t txn, const char *reason, struct err *err);
+/* Aborts transactions that timed out or whose FE is gone; the leader calls it about once a second. */
 void meta_txn_sweep(struct meta *m);
 size_t meta_txn_running(struct meta *m);
 int64_t meta_txn_oldest_ms(struct meta *m); /* age of the oldest that runs; 0 when none does */

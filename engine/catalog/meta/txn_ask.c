@@ -12,12 +12,12 @@ int meta_txn_ask_begin(struct meta *m, const struct meta_txn_request *rq,
                        struct meta_txn_begun *ret, struct err *err)
 {
 	_cleanup_json_ json_t *r = NULL;
-	json_t *p = json_pack("{s:s, s:s, s:s*, s:s*, s:s*, s:I, s:s*, s:s*}", "db", rq->db,
-	                      "table", rq->table, "label", rq->label, "user", rq->user, "worker",
-	                      rq->worker, "timeout_ms", (json_int_t)rq->timeout_ms, "s3_json",
-	                      rq->s3_json, "s3_path", rq->s3_path);
-	memset(ret, 0, sizeof(*ret));
-	int rc = meta_ask_leader(m, "load_begin", p, META_ASK_ONCE, deadline_in(META_ASK_MS), &r,
+	json_t *p = json_pack("{s:s, s:s, s:s*, s:s*, s:s*, s:I, s:s*, s:s*, s:s, s:I, s:s}", "db",
+	                      rq->db, "table", rq->table, "label", rq->label, "user", rq->user,
+	                      "worker", rq->worker, "timeout_ms", (json_int_t)rq->timeout_ms,
+	                      "s3_json", rq->s3_json, "s3_path", rq->s3_path, "fe", rq->fe,
+	                      "started", (json_int_t)rq->started, "request", rq->request);
+	int rc = meta_ask_leader(m, "load_begin", p, META_ASK_AGAIN, deadline_in(META_ASK_MS), &r,
 	                         err);
 	if (rc < 0)
 		return rc;
@@ -31,13 +31,7 @@ int meta_txn_ask_begin(struct meta *m, const struct meta_txn_request *rq,
 		return rc;
 	ret->columns = json_incref(json_object_get(r, "columns"));
 	ret->output = json_incref(json_object_get(r, "output"));
-	rc = meta_txn_resolve(rq, ret->output, err);
-	if (rc < 0) {
-		struct err ignored = ERR_INIT;
-		(void)meta_txn_abort(m, ret->txn, err->msg, &ignored);
-		meta_txn_begun_free(ret);
-	}
-	return rc;
+	return rq->ids ? 0 : meta_txn_resolve(rq, ret->output, err);
 }
 
 int meta_txn_do_begin(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
@@ -48,6 +42,9 @@ int meta_txn_do_begin(struct meta *m, const json_t *p, json_t **ret_r, struct er
 		                             .user = data_get_str(p, "user"),
 		                             .worker = data_get_str(p, "worker"),
 		                             .timeout_ms = data_get_int(p, "timeout_ms", 0),
+		                             .fe = data_text(p, "fe"),
+		                             .started = data_get_int(p, "started", 0),
+		                             .request = data_get_str(p, "request"),
 		                             .ids = true,
 		                             .s3_json = data_get_str(p, "s3_json"),
 		                             .s3_path = data_get_str(p, "s3_path") };
@@ -119,7 +116,7 @@ int meta_txn_ask_commit_all(struct meta *m, const struct meta_txn_part *parts, s
 	json_t *list = json_array();
 	for (size_t i = 0; i < n; i++)
 		json_array_append_new(list, encode(&parts[i]));
-	return meta_ask_leader(m, "load_commit_all", list, META_ASK_ONCE, deadline_in(META_ASK_MS),
+	return meta_ask_leader(m, "load_commit_all", list, META_ASK_AGAIN, deadline_in(META_ASK_MS),
 	                       NULL, err);
 }
 

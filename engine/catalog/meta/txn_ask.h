@@ -1,8 +1,9 @@
-/* Loads of an FE that follows: begun and ended by its leader, whose memory they are. For the files of engine/catalog. */
+/* Loads of an FE that follows: begun and ended by its leader. For the files of engine/catalog. */
 #ifndef ROOST_ENGINE_META_TXN_ASK_H
 #define ROOST_ENGINE_META_TXN_ASK_H
 
 #include "engine/catalog/meta/txn.h"
+#include "lib/base/clock.h"
 
 int meta_txn_ask_begin(struct meta *m, const struct meta_txn_request *rq,
                        struct meta_txn_begun *ret, struct err *err);
@@ -20,6 +21,10 @@ int meta_txn_do_begin(struct meta *m, const json_t *p, json_t **ret_r, struct er
 int meta_txn_do_commit(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
 int meta_txn_do_commit_all(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
 int meta_txn_do_abort(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
+
+/* txn_end.c. This leader's term, or -EAGAIN. Whether to repeat an idempotent step. */
+int meta_txn_term(struct meta *m, uint64_t *ret, struct err *err);
+bool meta_txn_retry(struct meta *m, int rc, struct deadline by);
 
 /* txn.c: node ids of an output become addresses. */
 int meta_txn_resolve(const struct meta_txn_request *rq, json_t *output, struct err *err);

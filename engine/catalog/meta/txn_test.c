@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "engine/catalog/state/state.h"
+#include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/login.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/base/clock.h"
@@ -376,6 +376,64 @@ static void tablets_move_between_loads_only(void **state)
 	assert_true(meta_txn_set_replicas(f->m, 1, &to, 1, version, &err) < 0);
 }
 
+static void open_transactions_survive_a_restart(void **state)
+{
+	struct fixture *f = *state;
+	struct err err = ERR_INIT;
+	int64_t version = 0;
+	_cleanup_meta_txn_ struct meta_txn_begun b, again;
+	const struct meta_txn_request rq = {
+		.db = "d", .table = "t", .label = "l", .request = "1"
+	};
+	assert_int_equal(meta_txn_begin(f->m, &rq, &b, &err), 0);
+	_cleanup_json_ json_t *message =
+		json_pack("{s:I, s:o}", "txn", (json_int_t)b.txn, "rowsets", rowset(f, b.query));
+	meta_close(f->m);
+	assert_int_equal(meta_open(f->dir, &f->m, &err), 0);
+	assert_int_equal(meta_txn_begin(f->m, &rq, &again, &err), 0);
+	assert_int_equal(again.txn, b.txn);
+	assert_true(meta_state_version(&f->m->state) < 12);
+	assert_int_equal(meta_txn_prepare(f->m, message, 0, &err), 0);
+	assert_int_equal(meta_state_version(&f->m->state), 12);
+	assert_int_equal(meta_txn_abandon(f->m, b.txn, "its worker stopped", &err), 0);
+	meta_make_snapshot(f->m);
+	meta_close(f->m);
+	assert_int_equal(meta_open(f->dir, &f->m, &err), 0);
+	_cleanup_json_ json_t *open = meta_txn_by_label(f->m, "d", "l");
+	assert_int_equal(meta_txn_commit(f->m, b.txn, 1, 10, data_get(open, "prepared.rowsets"),
+	                                 &version, &err),
+	                 0);
+	assert_int_equal(rows_of(f, "t"), 1);
+	assert_int_equal(meta_txn_running(f->m), 0);
+}
+
+static void labels_outlive_the_load_history(void **state)
+{
+	enum { HOUR_MS = 3600 * 1000 };
+	struct fixture *f = *state;
+	struct err err = ERR_INIT;
+	_cleanup_meta_txn_ struct meta_txn_begun b;
+	json_int_t table = meta_state_table(&f->m->state, "d", "t")->id;
+	for (int i = 1; i <= META_LOADS_MAX + 3; i++) {
+		_cleanup_json_ json_t *result = NULL,
+				      *p = json_pack(
+					      "{s:i, s:I, s:s, s:o, s:b, s:I, s:i, s:i, s:[]}",
+					      "txn", 100 + i, "table", table, "db", "d", "label",
+					      json_sprintf("l%d", i), "generated", i == 3, "ts",
+					      (json_int_t)clock_real_ms() -
+						      (i == 1 ? 2 * HOUR_MS : 0),
+					      "rows", 0, "bytes", 0, "rowsets");
+		assert_int_equal(meta_apply_commit_load(&f->m->state, p, &result, &err), 0);
+	}
+	meta_make_snapshot(f->m);
+	meta_close(f->m);
+	const struct meta_config config = { .dir = f->dir, .label_keep_ms = HOUR_MS };
+	assert_int_equal(meta_open_as(&config, &f->m, &err), 0);
+	assert_int_equal(begin(f, "t", "l2", &b), META_TXN_LABEL_EXISTS);
+	assert_int_equal(begin(f, "t", "l1", &b), 0);
+	assert_int_equal(json_object_size(f->m->state.old_labels), 1);
+}
+
 static void passwords(void **state)
 {
 	struct fixture *f = *state;
@@ -446,6 +504,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(objects_go_under_a_prefix, setup, teardown),
 		cmocka_unit_test_setup_teardown(timeouts_end_a_load, setup, teardown),
 		cmocka_unit_test_setup_teardown(tablets_move_between_loads_only, setup, teardown),
+		cmocka_unit_test_setup_teardown(open_transactions_survive_a_restart, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(labels_outlive_the_load_history, setup, teardown),
 		cmocka_unit_test_setup_teardown(passwords, setup, teardown),
 		cmocka_unit_test_setup_teardown(loads_side_by_side, setup, teardown),
 	};

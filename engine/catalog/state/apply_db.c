@@ -1,5 +1,6 @@
 #include "engine/catalog/state/state.h"
 
+#include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
 int meta_apply_create_database(struct meta_state *s, const json_t *p, json_t **ret_result,
@@ -105,6 +106,7 @@ int meta_apply_reserve_txns(struct meta_state *s, const json_t *p, json_t **ret_
 	if (rc < 0)
 		return rc;
 	*ret_result = json_pack("{s:I}", "from", (json_int_t)s->next_txn);
+	meta_state_reserve_txn(s, p, *ret_result);
 	s->next_txn += n;
 	return 0;
 }

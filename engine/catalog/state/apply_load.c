@@ -1,5 +1,6 @@
 #include "engine/catalog/state/state.h"
 
+#include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
 enum { REASON_MAX = 1024 };
@@ -113,6 +114,7 @@ static int decode_load(const json_t *p, struct meta_load **ret, struct err *err)
 	if (rc < 0)
 		return rc;
 	const char *user = data_get_str(p, "user");
+	l->generated = data_get_bool(p, "generated", false);
 	l->db = xstrdup(db);
 	l->label = xstrdup(label);
 	l->user = user ? xstrndup(user, META_NAME_MAX) : xstrdup("");
@@ -338,6 +340,7 @@ static void finish(struct meta_state *s, struct ready *r)
 		set_properties(t, r->properties);
 	if (r->changes)
 		t->changed = l->version;
+	(void)meta_state_close_txn(s, l->txn);
 	meta_state_add_load(s, TAKE_PTR(r->load));
 }
 
@@ -422,9 +425,11 @@ int meta_apply_abort_load(struct meta_state *s, const json_t *p, json_t **ret_re
 	if (rc < 0)
 		return rc;
 	const struct meta_load *same = meta_state_load(s, l->db, l->label);
+	bool closed = meta_state_close_txn(s, l->txn);
 	if (same && (same->txn == l->txn || strcmp(same->state, "FINISHED") == 0))
-		return err_set(err, SQL_ERR(1105), "Label [%s] is %s already", l->label,
-		               same->state);
+		return closed ? 0
+		              : err_set(err, SQL_ERR(1105), "Label [%s] is %s already", l->label,
+		                        same->state);
 	const char *reason = data_get_str(p, "reason");
 	l->reason = reason ? xstrndup(reason, REASON_MAX) : xstrdup("");
 	l->state = xstrdup("CANCELLED");

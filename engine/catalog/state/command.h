@@ -45,7 +45,7 @@
  * abort_load         {txn, db, label, reason, ts}   (kept so that SHOW LOAD and the label tell the truth)
  * add_node           {role:"be"|"cn", host, heartbeat_port, ts, warehouse?} -> {id}     refused when the address is there
  * drop_node          {role, host, heartbeat_port, force} -> {id}
- * set_node           {id, decommissioned:bool}
+ * set_node           {id, decommissioned:bool, location?}
  * set_replicas       {tablet, replicas:[node id…]}   after a copy was made, or before one is deleted
  * set_password       {user, hash}  (mysql_native_password: "*" + 40 hex digits, "" = none)
  * create_user        {user, hash, if_not_exists, roles:[name…]}
@@ -67,7 +67,9 @@
  * restore_tables     {ts, tables:[as stored.h has them…]}   all or none; what has their names is discarded
  * set_variable       {name, value} (SET GLOBAL)
  * found              {cluster_id, ts}  the first command of all; meta_open() submits it
- * reserve_txns       {n} -> {from}  a block of transaction ids, so that ids are unique for ever
+ * reserve_txns       {n} -> {from}  transaction ids, unique for ever. Beside n (open_txn.h):
+ *                    open:{…}, labels_since (ms), labels_max   begins a transaction and expires labels
+ *                    prepare:{txn, …}, until                   prepares one
  * quorum             {term, frontends:[{id, host, edit_log_port, http_port, query_port, rpc_port, observer:bool, voter:bool,
  *                     added_ts, start_ts, version}…]}   who has this log, from the moment that it is in one (raft.h). The first
  *                    entry of each term is one; id: of the FE's disk, 0: it has not joined yet

@@ -51,7 +51,7 @@ int meta_drop_frontend(struct meta *m, const char *host, int edit_log_port, bool
                        struct err *err);
 /* Another takes over, if one can, within a moment: before this one ends. */
 void meta_hand_over(struct meta *m);
-/* Returns when that one leads. Loads that run end, as with any change of leader. */
+/* Returns when that one leads. */
 int meta_transfer_leader(struct meta *m, const char *host, int edit_log_port, struct err *err);
 
 /* state.quorum's rows, and back; for the files of engine/catalog. */

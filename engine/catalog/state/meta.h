@@ -20,6 +20,7 @@
 
 enum {
 	META_NAME_MAX = 256,
+	META_LOCATION_MAX = 128,
 	META_BUCKETS_MAX = 1024,
 	META_REPLICAS_MAX = 8,
 	META_COLUMNS_MAX = 4096,
@@ -134,13 +135,15 @@ struct meta_node {
 	char *host;
 	int heartbeat_port;
 	bool decommissioned;
-	int64_t warehouse; /* of a compute node; 0: default_warehouse */
-	int64_t added_ts;  /* ms since 1970 */
+	char location[META_LOCATION_MAX]; /* labels.location, "key:value"; or "" */
+	int64_t warehouse;                /* of a compute node; 0: default_warehouse */
+	int64_t added_ts;                 /* ms since 1970 */
 };
 
 struct meta_load { /* what became of a label */
 	int64_t txn;
 	char *db, *label, *user, *state /* FINISHED | CANCELLED */, *reason;
+	bool generated; /* the client gave no label */
 	int64_t table, ts, version;
 	uint64_t rows, bytes;
 };
@@ -151,6 +154,8 @@ struct meta_config { /* of one that others may join, or that joins; copied */
 	const char *dir, *host, *listen_address, *token_file, *version;
 	int edit_log_port, http_port, query_port, rpc_port;
 	int64_t start_ts;
+	int64_t election_timeout_ms;                            /* 0: the minimum */
+	int64_t label_keep_ms, labels_max, prepared_timeout_ms; /* 0: no limit */
 	bool tls_required; /* between front ends, also to older versions, which then cannot take part */
 	const char *
 		helper; /* "host:edit_log_port" of a member, for a disk that has no catalog yet; NULL: it is founded */
@@ -169,8 +174,6 @@ int64_t meta_last_applied(struct meta *m); /* ReplayedJournalId */
 /* The last command that changed more than the rows of tables: while it and a table's version are the same, so is all that a
  * query of that table depends on. */
 int64_t meta_last_shaped(struct meta *m);
-/* A new transaction id, unique for ever (a block of ids is logged ahead). */
-int meta_next_txn(struct meta *m, int64_t *ret, struct err *err);
 
 void meta_rdlock(struct meta *m);
 void meta_rdunlock(struct meta *m);

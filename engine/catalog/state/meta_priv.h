@@ -1,7 +1,7 @@
 /* What struct meta is made of: for meta.c, getters.c and txn.c only.
  *
- * Thread: locks, taken in this order: txns.lock (running loads), members, writer (one command at a time), lock (the
- * state). id_lock is a leaf above writer. */
+ * Thread: locks, taken in this order: txns.lock (one commit, abort or replica change at a time), members, writer (one command at a time), lock (the
+ * state). */
 #ifndef ROOST_ENGINE_META_META_PRIV_H
 #define ROOST_ENGINE_META_META_PRIV_H
 
@@ -21,13 +21,6 @@ struct meta_own { /* a command of this FE's, until it is applied */
 	int rc;
 };
 
-struct meta_txn { /* a running load */
-	int64_t txn, table, begun_ms, deadline_ms;
-	int64_t schema; /* of the table when it began */
-	uint64_t term;  /* the leader's: under another one tablets may have moved meanwhile */
-	char *db, *label, *user, *worker;
-};
-
 struct meta_ids { /* ids.c: what an AUTO_INCREMENT column gives next, and how far the catalog knows of it */
 	int64_t table;
 	uint64_t term;
@@ -36,11 +29,8 @@ struct meta_ids { /* ids.c: what an AUTO_INCREMENT column gives next, and how fa
 
 struct meta_txns {
 	pthread_mutex_t lock;
-	VEC(struct meta_txn) running;
 	pthread_mutex_t ids_lock;
 	VEC(struct meta_ids) ids;
-	pthread_mutex_t id_lock;
-	int64_t next, end; /* of the reserved block of ids */
 };
 void meta_txns_init(struct meta_txns *t);
 void meta_txns_free(struct meta_txns *t);

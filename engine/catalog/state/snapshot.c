@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
 static void add_line(struct buf *out, json_t *j)
@@ -93,20 +94,23 @@ static void add_table(struct buf *out, const struct meta_table *t)
 
 static json_t *encode_load(const struct meta_load *l)
 {
-	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s, s:o, s:I, s:I, s:I, s:I, s:I}", "k",
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:s, s:o, s:I, s:I, s:I, s:I, s:I, s:o*}", "k",
 	                 "load", "txn", (json_int_t)l->txn, "db", l->db, "label", l->label, "user",
 	                 data_json_string(l->user, ""), "state", l->state, "reason",
 	                 data_json_string(l->reason, ""), "table", (json_int_t)l->table, "ts",
 	                 (json_int_t)l->ts, "version", (json_int_t)l->version, "rows",
-	                 (json_int_t)l->rows, "bytes", (json_int_t)l->bytes);
+	                 (json_int_t)l->rows, "bytes", (json_int_t)l->bytes, "generated",
+	                 l->generated ? json_true() : NULL);
 }
 
 void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 {
-	add_line(out, json_pack("{s:s, s:i, s:I, s:I, s:I, s:I}", "k", "state", "v",
-	                        meta_state_version(s), "cluster_id", (json_int_t)s->cluster_id,
-	                        "applied", (json_int_t)s->applied, "next_id",
-	                        (json_int_t)s->next_id, "next_txn", (json_int_t)s->next_txn));
+	json_t *first = json_pack("{s:s, s:i, s:I, s:I, s:I, s:I}", "k", "state", "v",
+	                          meta_state_version(s), "cluster_id", (json_int_t)s->cluster_id,
+	                          "applied", (json_int_t)s->applied, "next_id",
+	                          (json_int_t)s->next_id, "next_txn", (json_int_t)s->next_txn);
+	meta_txns_encode(s, first);
+	add_line(out, first);
 	for (size_t i = 0; i < s->dbs.n; i++)
 		add_line(out, json_pack("{s:s, s:I, s:s}", "k", "db", "id",
 		                        (json_int_t)s->dbs.v[i].id, "name", s->dbs.v[i].name));
@@ -159,6 +163,7 @@ static int decode_state(struct meta_state *s, const json_t *j, struct err *err)
 		rc = meta_int(j, "next_id", META_FIRST_ID, INT64_MAX / 2, &s->next_id, err);
 	if (rc == 0)
 		rc = meta_int(j, "next_txn", 1, INT64_MAX / 2, &s->next_txn, err);
+	meta_txns_decode(s, j);
 	return rc;
 }
 
@@ -320,6 +325,7 @@ static int decode_load(struct meta_state *s, const json_t *j, struct err *err)
 		{ "user", DATA_STR, offsetof(struct meta_load, user), true },
 		{ "state", DATA_STR, offsetof(struct meta_load, state), true },
 		{ "reason", DATA_STR, offsetof(struct meta_load, reason), true },
+		{ "generated", DATA_BOOL, offsetof(struct meta_load, generated), false },
 		{ "txn", DATA_INT, offsetof(struct meta_load, txn), true },
 		{ "table", DATA_INT, offsetof(struct meta_load, table), true },
 		{ "ts", DATA_INT, offsetof(struct meta_load, ts), true },

@@ -1,5 +1,6 @@
 #include "engine/catalog/state/state.h"
 
+#include "engine/catalog/state/open_txn.h"
 #include "lib/base/buf.h"
 
 void meta_state_init(struct meta_state *s)
@@ -11,6 +12,8 @@ void meta_state_init(struct meta_state *s)
 	s->labels = map_new(NULL);
 	s->variables = map_new(free);
 	s->definitions = json_object();
+	s->transactions = json_object();
+	s->old_labels = json_object();
 	s->accounts = map_new(meta_account_free);
 	meta_groups_init(s);
 }
@@ -93,6 +96,8 @@ void meta_state_free(struct meta_state *s)
 	map_free(s->labels);
 	map_free(s->variables);
 	json_decref(s->definitions);
+	json_decref(s->transactions);
+	json_decref(s->old_labels);
 	json_decref(s->quorum);
 	map_free(s->accounts);
 }
@@ -264,6 +269,7 @@ static void forget_oldest_load(struct meta_state *s)
 	autofree char *key = pair_key(l->db, l->label);
 	if (map_get(s->labels, key) == l)
 		(void)map_del(s->labels, key);
+	meta_state_retain_label(s, l);
 	s->loads.n--;
 	memmove(&s->loads.v[0], &s->loads.v[1], s->loads.n * sizeof(struct meta_load *));
 	meta_load_free(l);

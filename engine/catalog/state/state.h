@@ -15,7 +15,7 @@
 
 enum {
 	META_STATE_VERSION = 12, /* of snapshots: docs/design/storage.md lists them */
-	META_LOADS_MAX = 20000,  /* labels remembered; the oldest are forgotten */
+	META_LOADS_MAX = 20000,  /* the load history; older labels are in old_labels */
 	META_FIRST_ID = 10001,   /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 100000,
 	META_PARTITION_COLUMNS_MAX = 8,
@@ -48,6 +48,8 @@ struct meta_state {
 	VEC(struct meta_stored_group) groups;
 	VEC(struct meta_warehouse) warehouses; /* without default_warehouse */
 	json_t *definitions;                   /* by kind, by name (external.h) */
+	json_t *transactions;                  /* open ones, by id (open_txn.h) */
+	json_t *old_labels;                    /* "db/label" -> commit time; oldest first */
 	json_t *quorum; /* the last command of that name; NULL: one FE, always */
 };
 

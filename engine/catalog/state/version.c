@@ -1,5 +1,6 @@
 /* The format version that a snapshot needs; docs/design/storage.md lists the versions. */
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -32,6 +33,7 @@ static bool table_needs_12(const struct meta_table *t)
 static bool needs_12(const struct meta_state *s)
 {
 	bool needs = false;
+	needs |= meta_txns_need_12(s);
 	for (size_t i = 0; i < s->tables.n; i++)
 		needs |= table_needs_12(s->tables.v[i]);
 	return needs;

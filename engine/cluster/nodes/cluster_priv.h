@@ -68,6 +68,8 @@ int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, c
 /* Waits for a kick, the stop or the time; true: stop. */
 bool cluster_wait(struct cluster *c, int64_t ms);
 
+void cluster_abort_orphans(struct cluster *c);
+
 /* replica.c. Whether it has moved; whether the backend has all that it should, now. */
 bool cluster_move(struct cluster *c, struct http_client *http, const struct cluster_move *mv);
 bool cluster_mend(struct cluster *c, struct http_client *http, const struct cluster_node *node);

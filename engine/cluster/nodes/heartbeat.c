@@ -2,7 +2,6 @@
 
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -341,7 +340,6 @@ void *cluster_beats_main(void *arg)
 		if (now != before && c->on_change && !stop)
 			c->on_change(c->arg);
 		before = now;
-		meta_txn_sweep(c->meta);
 	}
 	for (size_t i = 0; i < c->live.n; i++)
 		if (c->live.v[i]->beat.under_way)

@@ -139,6 +139,7 @@ static void mend(struct mover *m, const struct cluster_node *node)
 static void step(struct mover *m)
 {
 	size_t n = 0;
+	cluster_abort_orphans(m->c);
 	move_tablets(m);
 	autofree struct cluster_node *nodes = cluster_list(m->c, 1U << META_BE, &n);
 	for (size_t i = 0; i < n && !atomic_load(&m->c->stopping); i++) {

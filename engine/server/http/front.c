@@ -11,9 +11,9 @@
 static bool is_shared(const struct http_route *r)
 {
 	static const http_handler all[] = {
-		front_load_document, front_drain,      front_ui,          front_profile,
-		front_sql,           front_load_begin, front_load_commit, front_load_abort,
-		front_node_draining, front_label_state
+		front_load_document, front_drain,       front_ui,           front_profile,
+		front_sql,           front_load_begin,  front_load_commit,  front_load_abort,
+		front_node_draining, front_label_state, front_load_prepare, front_load_resume
 	};
 	for (size_t i = 0; i < ARRAY_LEN(all); i++)
 		if (r->handler == all[i])
@@ -72,6 +72,8 @@ static void set_routes(struct front *f)
 	const struct http_route rpc[] = {
 		{ .method = "POST", .path = "/rpc/v1/load/begin", .handler = front_load_begin },
 		{ .method = "POST", .path = "/rpc/v1/load/commit", .handler = front_load_commit },
+		{ .method = "POST", .path = "/rpc/v1/load/prepare", .handler = front_load_prepare },
+		{ .method = "POST", .path = "/rpc/v1/load/resume", .handler = front_load_resume },
 		{ .method = "POST", .path = "/rpc/v1/load/abort", .handler = front_load_abort },
 		{ .method = "POST",
 		  .path = "/rpc/v1/node/draining",

@@ -94,6 +94,8 @@ void front_mysql(void *arg, struct http_req *r);
 /* rpc_port */
 void front_load_begin(void *front, struct http_req *r);
 void front_load_commit(void *front, struct http_req *r);
+void front_load_prepare(void *front, struct http_req *r);
+void front_load_resume(void *front, struct http_req *r);
 void front_load_abort(void *front, struct http_req *r);
 void front_node_draining(void *front, struct http_req *r);
 

@@ -1,6 +1,7 @@
 #include <errno.h>
 
 #include "engine/server/http/front_priv.h"
+#include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/rights.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
@@ -50,6 +51,10 @@ static const char *text(const json_t *j, const char *path)
 /* A statement's fault keeps the statement's words; the rest may go better elsewhere or later. */
 static void refuse_err(struct http_req *r, const struct err *err)
 {
+	if (err->code == -EAGAIN || err->code == -ETIMEDOUT || err->code == -EBUSY) {
+		refuse(r, 503, RPC_E_NO_LEADER, true, err->msg);
+		return;
+	}
 	switch (sql_err_no(err->code)) {
 	case 1049:
 	case 1146:
@@ -95,6 +100,18 @@ static int give_ids(struct front *f, struct meta_txn_begun *b, int64_t bytes, st
 	return 0;
 }
 
+/* False: answered. */
+static bool authenticate(struct front *f, struct http_req *r, const json_t *j,
+                         char user[META_USER_MAX])
+{
+	struct err err = ERR_INIT;
+	if (meta_login(f->config.meta, text(j, "user"), text(j, "password"), text(j, "peer"), user,
+	               &err) >= 0)
+		return true;
+	refuse(r, 401, RPC_E_AUTH, false, err.msg);
+	return false;
+}
+
 void front_load_begin(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
@@ -103,11 +120,8 @@ void front_load_begin(void *arg, struct http_req *r)
 	if (!j)
 		return;
 	char user[META_USER_MAX];
-	if (meta_login(f->config.meta, text(j, "user"), text(j, "password"), text(j, "peer"), user,
-	               &err) < 0) {
-		refuse(r, 401, RPC_E_AUTH, false, err.msg);
+	if (!authenticate(f, r, j, user))
 		return;
-	}
 	const struct meta_who who = { .user = user };
 	if (!meta_may(f->config.meta, &who, META_ON_ANY, text(j, "db"), text(j, "table"),
 	              META_MAY(INSERT))) {
@@ -121,6 +135,8 @@ void front_load_begin(void *arg, struct http_req *r)
 		                       .label = text(j, "label"),
 		                       .user = user,
 		                       .worker = text(j, "worker"),
+		                       .started = data_get_int(j, "start_ts", 0),
+		                       .request = data_get_str(j, "request"),
 		                       .timeout_ms = data_get_int(j, "timeout_ms", 0),
 		                       .resolve = resolve,
 		                       .resolve_arg = f,
@@ -165,7 +181,7 @@ static void refuse_commit(struct http_req *r, const struct err *err)
 	if (err->code <= SQL_ERR(0) || err->code == -ENOSPC || err->code == -EROFS)
 		refuse(r, 409, RPC_E_SQL, false, err->msg);
 	else
-		refuse(r, 503, RPC_E_INTERNAL, true, err->msg);
+		refuse_err(r, err);
 }
 
 static void answer_version(struct http_req *r, int64_t version)
@@ -240,6 +256,47 @@ void front_load_commit(void *arg, struct http_req *r)
 	answer_version(r, version);
 }
 
+static void answer_done(struct http_req *r, int rc, const struct err *err)
+{
+	if (rc < 0)
+		refuse_commit(r, err);
+	else
+		front_answer(r, 200, json_pack("{s:i}", "v", RPC_VERSION));
+}
+
+void front_load_prepare(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *j = message(r);
+	if (j)
+		answer_done(r,
+		            meta_txn_prepare(f->config.meta, j,
+		                             data_get_int(j, "prepared_timeout_ms", 0), &err),
+		            &err);
+}
+
+void front_load_resume(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	char user[META_USER_MAX];
+	_cleanup_json_ json_t *j = message(r);
+	if (!j || !authenticate(f, r, j, user))
+		return;
+	bool leads = meta_leads(f->config.meta);
+	_cleanup_json_ json_t *txn =
+		meta_txn_by_label(f->config.meta, text(j, "db"), text(j, "label"));
+	if (!leads)
+		refuse(r, 503, RPC_E_NO_LEADER, true, "no front end leads");
+	else if (txn && !data_is(txn, "user", user))
+		refuse(r, 403, RPC_E_SQL, false,
+		       "Access denied: another user began the transaction");
+	else
+		front_answer(r, 200,
+		             json_pack("{s:i, s:O*}", "v", RPC_VERSION, "prepared",
+		                       json_object_get(txn, "prepared")));
+}
+
 void front_load_abort(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
@@ -247,8 +304,11 @@ void front_load_abort(void *arg, struct http_req *r)
 	_cleanup_json_ json_t *j = message(r);
 	if (!j)
 		return;
-	(void)meta_txn_abort(f->config.meta, data_get_int(j, "txn", 0), text(j, "reason"), &err);
-	front_answer(r, 200, json_pack("{s:i}", "v", RPC_VERSION));
+	int64_t txn = data_get_int(j, "txn", 0);
+	int rc = data_get_bool(j, "rollback", false)
+	                 ? meta_txn_abort(f->config.meta, txn, text(j, "reason"), &err)
+	                 : meta_txn_abandon(f->config.meta, txn, text(j, "reason"), &err);
+	answer_done(r, rc, &err);
 }
 
 void front_node_draining(void *arg, struct http_req *r)

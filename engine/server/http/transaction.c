@@ -2,12 +2,13 @@
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/rights.h"
+#include "engine/catalog/meta/ask.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
 #include "lib/net/node_tls.h"
 
-enum { LOCATION_MAX = 4096 };
+enum { LOCATION_MAX = 4096, CATCH_UP_MS = 200 };
 
 static void say(struct http_req *r, int status, const char *word, const char *message)
 {
@@ -39,37 +40,64 @@ static bool find_worker(struct front *f, const char *rpc, struct cluster_node *r
 	return false;
 }
 
+/* "" for a user who may not see the database. */
+static void label_state(struct front *f, const char *user, const char *db, const char *label,
+                        char out[META_TXN_STATE_MAX])
+{
+	meta_rdlock(f->config.meta);
+	bool sees = meta_sees_db(f->config.meta, &(struct meta_who){ .user = user }, db);
+	meta_rdunlock(f->config.meta);
+	*out = '\0';
+	if (sees)
+		meta_txn_state(f->config.meta, db, label, out);
+}
+
+static void answer_not_open(struct front *f, struct http_req *r, const char *user)
+{
+	struct meta_frontend leader;
+	char state[META_TXN_STATE_MAX];
+	bool leads = meta_leads(f->config.meta);
+	label_state(f, user, http_req_header(r, "db"), http_req_header(r, "label"), state);
+	if (str_eqs(http_req_tail(r), "commit") && strcmp(state, "FINISHED") == 0)
+		say(r, 200, "OK", "the transaction is already committed");
+	else if (leads)
+		say(r, 200, "TXN_NOT_EXISTS", "no transaction of this db and label is open");
+	else if (meta_leader(f->config.meta, &leader) && !leader.self)
+		front_go_to(r, leader.host, leader.http_port);
+	else
+		say(r, 503, "FAILED", "no front end leads; try again");
+}
+
 /* No byte of a body is read here. */
 static void on_head(void *arg, struct http_req *r, void **state)
 {
 	struct front *f = arg;
-	struct meta_frontend leader;
 	struct cluster_node to;
-	char worker[META_NAME_MAX + 16];
 	const char *db = http_req_header(r, "db"), *label = http_req_header(r, "label");
 	autofree char *user = NULL;
 	(void)state;
 	struct err err = ERR_INIT;
 	int denied = front_login(f, r, &user, &err);
-	if (denied) {
-		say(r, denied, "FAILED", err.msg);
-	} else if (!meta_leads(f->config.meta) && meta_leader(f->config.meta, &leader) &&
-	           !leader.self) {
-		front_go_to(r, leader.host, leader.http_port);
-	} else if (!db || !label) {
-		say(r, 200, "FAILED", "the headers db and label are needed");
-	} else if (str_eqs(http_req_tail(r), "begin")) {
-		if (front_choose_worker(f, 0, &to))
-			front_go_to(r, to.host, to.http_port);
-		else
-			say(r, 503, "FAILED",
-			    "No alive backend or compute node in warehouse default_warehouse.");
-	} else if (meta_txn_worker(f->config.meta, db, label, worker, sizeof(worker)) &&
-	           find_worker(f, worker, &to)) {
-		front_go_to(r, to.host, to.http_port);
-	} else {
-		say(r, 200, "TXN_NOT_EXISTS", "no transaction of this db and label is open");
+	if (denied || !db || !label) {
+		say(r, denied ? denied : 200, "FAILED",
+		    denied ? err.msg : "the headers db and label are needed");
+		return;
 	}
+	(void)meta_catch_up(f->config.meta, deadline_in(CATCH_UP_MS), &err);
+	_cleanup_json_ json_t *txn = meta_txn_by_label(f->config.meta, db, label);
+	bool prepared = json_object_get(txn, "prepared") != NULL;
+	bool anywhere = prepared || str_eqs(http_req_tail(r), "begin");
+	if (prepared && str_eqs(http_req_tail(r), "load"))
+		say(r, 200, "FAILED", "the transaction is prepared: it takes no more rows");
+	else if (anywhere ? front_choose_worker(f, 0, &to)
+	                  : *data_text(txn, "worker") &&
+	                            find_worker(f, data_text(txn, "worker"), &to))
+		front_go_to(r, to.host, to.http_port);
+	else if (anywhere)
+		say(r, 503, "FAILED",
+		    "No alive backend or compute node in warehouse default_warehouse.");
+	else
+		answer_not_open(f, r, user);
 }
 
 const struct http_stream front_transaction = {
@@ -84,6 +112,7 @@ void front_label_state(void *front, struct http_req *r)
 	static const struct {
 		const char *ours, *theirs;
 	} words[] = { { "RUNNING", "PREPARE" },
+		      { "PREPARED", "PREPARED" },
 		      { "FINISHED", "VISIBLE" },
 		      { "CANCELLED", "ABORTED" },
 		      { "", "UNKNOWN" } };
@@ -102,12 +131,8 @@ void front_label_state(void *front, struct http_req *r)
 		return;
 	}
 	autofree char *name = str_dup(db);
-	char state[META_TXN_STATE_MAX] = "";
-	meta_rdlock(f->config.meta);
-	bool sees = meta_sees_db(f->config.meta, &(struct meta_who){ .user = user }, name);
-	meta_rdunlock(f->config.meta);
-	if (sees)
-		meta_txn_state(f->config.meta, name, label, state);
+	char state[META_TXN_STATE_MAX];
+	label_state(f, user, name, label, state);
 	size_t i = 0;
 	while (i + 1 < ARRAY_LEN(words) && strcmp(words[i].ours, state) != 0)
 		i++;

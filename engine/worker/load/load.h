@@ -94,6 +94,12 @@ int64_t node_load_slice_bytes(const struct node_load *l);
 /* The same by steps. *ret_message is for the commit, which may be days later; -1: it is to be aborted. */
 int node_load_write(struct node_load *l, json_t **ret_message);
 enum node_load_status node_load_commit(struct node_load *l, const json_t *message);
+/* Stores the message at the FE, so that any worker can commit it. 0; NODE_LOAD_LOCAL: the FE is too old for that; -1. */
+enum { NODE_LOAD_LOCAL = 1 };
+int node_load_prepare(struct node_load *l, json_t *message, int64_t timeout_ms);
+/* Fetches it by db and label; *ret_message NULL: no such transaction is prepared. */
+int node_load_resume(struct node_load *l, json_t **ret_message);
+int node_load_rollback(struct node_load *l);
 /* Of a load that was begun before its headers said all: the trees of what they say in SQL. */
 int node_load_read_sql(struct node_load *l);
 /* Where its rows end, once they are decompressed. */

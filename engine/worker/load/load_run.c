@@ -12,12 +12,56 @@
 #include "lib/net/node_tls.h"
 
 enum {
-	BEGIN_TRY_MS = 5000,
+	FAILOVER_MS = 15000,
 	COMMIT_CALL_MS = 10000,
 	COMMIT_LEAST_MS = 15000, /* for the commit, however little of the timeout is left */
 	ABORT_TRIES = 3,
 	ABORT_STOPPING_MS = 1000,
 };
+
+static bool stopping(struct node *n)
+{
+	return atomic_load(&n->state) == NODE_STOPPING;
+}
+
+/* An idempotent call, repeated through an FE failover. Returns the HTTP status, or -1; any but 200 sets l->fail. */
+static int call_leader(struct node_load *l, const char *step, const json_t *message,
+                       json_t **ret_reply)
+{
+	struct deadline by = deadline_min(l->ctx.by, deadline_in(FAILOVER_MS));
+	autofree char *path = xasprintf("/rpc/v1/%s", step);
+	for (unsigned attempt = 0;; attempt++) {
+		_cleanup_json_ json_t *reply = NULL;
+		struct err err = ERR_INIT;
+		int status = 0;
+		int rc = node_fe_call(l->node, path, message,
+		                      deadline_min(l->ctx.by, deadline_in(COMMIT_CALL_MS)), &status,
+		                      &reply, &err);
+		/* Without a code it is from a follower that could not reach the leader. */
+		const char *code = data_get_str(reply, "error.code");
+		bool failover =
+			rc < 0 ? rc != -EAGAIN
+			       : status == 503 && (!code || strcmp(code, RPC_E_NO_LEADER) == 0);
+		if (failover && !deadline_passed(by) && !stopping(l->node)) {
+			clock_sleep_ms(http_backoff_ms(attempt, 100, 1000));
+			continue;
+		}
+		if (rc < 0)
+			return node_ctx_fail_err(&l->ctx, &err);
+		if (status != 200)
+			(void)node_fail_json(&l->fail, reply, step);
+		else if (ret_reply)
+			*ret_reply = TAKE_PTR(reply);
+		return status;
+	}
+}
+
+static void add_credentials(const struct node_load *l, json_t *message)
+{
+	(void)json_object_set_new(message, "user", node_json_text(l->user));
+	(void)json_object_set_new(message, "password", node_json_text(l->password));
+	(void)json_object_set_new(message, "peer", node_json_text(l->peer));
+}
 
 /* == begin =================================================================================================== */
 static json_t *begin_message(const struct node_load *l)
@@ -36,9 +80,7 @@ static json_t *begin_message(const struct node_load *l)
 	(void)json_object_set(m, "timezone", json_object_get(l->spec.headers, "timezone"));
 	if (l->spec.where)
 		(void)json_object_set_new(m, "where", node_json_text(l->spec.where));
-	(void)json_object_set_new(m, "user", node_json_text(l->user));
-	(void)json_object_set_new(m, "password", node_json_text(l->password));
-	(void)json_object_set_new(m, "peer", node_json_text(l->peer));
+	add_credentials(l, m);
 	return m;
 }
 
@@ -102,51 +144,70 @@ int node_load_read_sql(struct node_load *l)
 		return -1;
 	_cleanup_json_ json_t *message = begin_message(l);
 	_cleanup_json_ json_t *reply = NULL;
-	struct err err = ERR_INIT;
-	int status = 0;
 	(void)json_object_set_new(message, "txn", json_integer(l->txn));
-	if (node_fe_call(l->node, "/rpc/v1/load/begin", message,
-	                 deadline_min(l->ctx.by, deadline_in(COMMIT_CALL_MS)), &status, &reply,
-	                 &err) < 0)
-		return node_ctx_fail_err(&l->ctx, &err);
-	if (status != 200 || !reply) {
-		(void)node_fail_json(&l->fail, reply, "load/begin");
-		return -1;
-	}
-	return take_expressions(l, reply);
+	return call_leader(l, "load/begin", message, &reply) == 200 ? take_expressions(l, reply)
+	                                                            : -1;
 }
 
-/* Tried again only while nobody answered the connection: a begin that may have been heard is not repeated. */
 static int begin(struct node_load *l)
 {
-	struct deadline tries = deadline_in(BEGIN_TRY_MS);
-	_cleanup_json_ json_t *message = begin_message(l);
-	for (unsigned attempt = 0;; attempt++) {
-		_cleanup_json_ json_t *reply = NULL;
-		struct err err = ERR_INIT;
-		int status = 0;
-		int rc = node_fe_call(l->node, "/rpc/v1/load/begin", message,
-		                      deadline_min(l->ctx.by, deadline_in(COMMIT_CALL_MS)), &status,
-		                      &reply, &err);
-		if ((rc == -ECONNREFUSED || rc == -EHOSTUNREACH) && !deadline_passed(tries)) {
-			clock_sleep_ms(http_backoff_ms(attempt, 100, 1000));
-			continue;
-		}
-		if (rc < 0)
-			return node_ctx_fail_err(&l->ctx, &err);
-		if (status == 200 && reply)
-			return begin_read(l, reply);
-		(void)node_fail_json(&l->fail, reply, "load/begin");
-		return -1;
+	char request[RPC_ID_LEN + 1];
+	_cleanup_json_ json_t *message = begin_message(l), *reply = NULL;
+	fd_random_hex(request, RPC_ID_LEN / 2);
+	(void)json_object_set_new(message, "request", json_string(request));
+	(void)json_object_set_new(message, "start_ts", json_integer(l->node->start_ms));
+	return call_leader(l, "load/begin", message, &reply) == 200 ? begin_read(l, reply) : -1;
+}
+
+/* == two-phase commit ======================================================================================== */
+int node_load_prepare(struct node_load *l, json_t *message, int64_t timeout_ms)
+{
+	(void)json_object_set_new(message, "prepared_timeout_ms", json_integer(timeout_ms));
+	(void)json_object_set_new(message, "counts",
+	                          json_pack("{s:I, s:I, s:I, s:I}", "total", (json_int_t)l->total,
+	                                    "filtered", (json_int_t)l->filtered, "unselected",
+	                                    (json_int_t)l->unselected, "bytes",
+	                                    (json_int_t)l->bytes));
+	int status = call_leader(l, "load/prepare", message, NULL);
+	if (status == 404) {
+		l->fail = (struct node_fail){ .code = NULL };
+		return NODE_LOAD_LOCAL;
 	}
+	if (status != 200)
+		node_load_abort(l);
+	l->open = false;
+	return status == 200 ? 0 : -1;
+}
+
+int node_load_resume(struct node_load *l, json_t **ret_message)
+{
+	_cleanup_json_ json_t *reply = NULL,
+			      *ask = json_pack("{s:i, s:o, s:s}", "v", RPC_VERSION, "db",
+	                                       node_json_text(l->db), "label", l->spec.label);
+	add_credentials(l, ask);
+	int status = call_leader(l, "load/resume", ask, &reply);
+	const json_t *m = *ret_message = json_incref(json_object_get(reply, "prepared"));
+	(void)snprintf(l->label, sizeof(l->label), "%s", l->spec.label);
+	l->txn = data_get_int(m, "txn", 0);
+	l->loaded = data_get_int(m, "rows", 0);
+	l->total = data_get_int(m, "counts.total", 0);
+	l->filtered = data_get_int(m, "counts.filtered", 0);
+	l->unselected = data_get_int(m, "counts.unselected", 0);
+	l->bytes = data_get_int(m, "counts.bytes", 0);
+	l->update = json_incref(json_object_get(m, "update"));
+	return status == 200 || status == 404 ? 0 : -1;
+}
+
+int node_load_rollback(struct node_load *l)
+{
+	_cleanup_json_ json_t *m =
+		json_pack("{s:i, s:I, s:b, s:s}", "v", RPC_VERSION, "txn", (json_int_t)l->txn,
+	                  "rollback", true, "reason", "rolled back by its client");
+	l->open = false;
+	return call_leader(l, "load/abort", m, NULL) == 200 ? 0 : -1;
 }
 
 /* == commit, abort =========================================================================================== */
-static bool stopping(struct node *n)
-{
-	return atomic_load(&n->state) == NODE_STOPPING;
-}
-
 void node_load_abort(struct node_load *l)
 {
 	_cleanup_json_ json_t *m =

@@ -1,6 +1,6 @@
 /* /api/transaction/{begin,load,prepare,commit,rollback}: StarRocks' loads in several bodies, which its connectors for Flink,
  * Kafka and Spark use. Bodies are kept as files; prepare reads and writes their rows, so that a commit is one message to the
- * front end. */
+ * front end. The FE stores that message, and any worker resumes a prepared transaction from there. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -21,6 +21,7 @@ struct txn {
 	struct node_load *load;
 	char *key;
 	bool busy;       /* a request works on it: its alone */
+	bool listed;     /* in node_txns.all; else it lives for one request */
 	json_t *message; /* of the commit, once it is prepared */
 };
 
@@ -40,6 +41,7 @@ struct call { /* one request */
 	struct txn *txn;
 	char *path; /* of the body that comes */
 	int fd;
+	int64_t prepared_timeout_s; /* 0: the default */
 	int64_t bytes;
 };
 
@@ -98,7 +100,7 @@ static void say(struct http_req *req, int http_status, const char *status, const
 /* Made while the load is this request's, and sent when it may be another's already. */
 static char *text_of(const struct node_load *l, enum node_load_status status, int *ret_http_status)
 {
-	static const char *const names[] = { "OK", "OK", "LABEL_ALREADY_EXISTS", "FAILED" };
+	static const char *const names[] = { "OK", "FAILED", "LABEL_ALREADY_EXISTS", "FAILED" };
 	_cleanup_json_ json_t *j = node_load_report(l, status);
 	bool refused = l->fail.code && strcmp(l->fail.code, RPC_E_AUTH) == 0;
 	(void)json_object_set_new(j, "Status", json_string(names[status]));
@@ -124,8 +126,10 @@ static bool owns(const struct node_load *l, const struct http_req *req)
 	return same;
 }
 
+static struct txn *new_txn(struct node *n, struct http_req *req, enum op op);
+
 /* Takes the transaction that the headers name for this request alone; NULL: answered. */
-static struct txn *take(struct node *n, struct http_req *req)
+static struct txn *take(struct node *n, struct http_req *req, enum op op)
 {
 	const char *db = http_req_header(req, "db"), *label = http_req_header(req, "label");
 	autofree char *key = xasprintf("%s\n%s", db ? db : "", label ? label : "");
@@ -141,6 +145,8 @@ static struct txn *take(struct node *n, struct http_req *req)
 	else
 		wake(t);
 	(void)pthread_mutex_unlock(&n->txns->lock);
+	if (!t && op != LOAD)
+		return new_txn(n, req, op);
 	if (why)
 		say(req, 200, status, why);
 	return why ? NULL : t;
@@ -149,21 +155,25 @@ static struct txn *take(struct node *n, struct http_req *req)
 static void give(struct node *n, struct txn *t)
 {
 	(void)pthread_mutex_lock(&n->txns->lock);
+	bool listed = t->listed;
 	rest(t);
 	(void)pthread_mutex_unlock(&n->txns->lock);
+	if (!listed)
+		txn_free(t);
 }
 
 /* It has ended. */
 static void drop(struct node *n, struct txn *t)
 {
 	(void)pthread_mutex_lock(&n->txns->lock);
-	(void)map_take(n->txns->all, t->key);
+	if (t->listed)
+		(void)map_take(n->txns->all, t->key);
 	(void)pthread_mutex_unlock(&n->txns->lock);
 	txn_free(t);
 }
 
 /* == begin =================================================================================================== */
-static struct txn *new_txn(struct node *n, struct http_req *req)
+static struct txn *new_txn(struct node *n, struct http_req *req, enum op op)
 {
 	const char *db = http_req_header(req, "db"), *table = http_req_header(req, "table");
 	const char *label = http_req_header(req, "label");
@@ -173,7 +183,7 @@ static struct txn *new_txn(struct node *n, struct http_req *req)
 	t->busy = true;
 	if (node_refuses(n))
 		(void)err_set(&err, -EAGAIN, "this node is leaving: send it to the front end");
-	else if (!db || !table || !label || !*db || !*table || !*label)
+	else if (!db || !label || !*db || !*label || (op == BEGIN && (!table || !*table)))
 		(void)err_set(&err, -EINVAL, "the headers db, table and label are needed");
 	else if (!node_load_credentials(l, req))
 		(void)err_set(&err, -EACCES, "no valid Basic authorization");
@@ -185,7 +195,7 @@ static struct txn *new_txn(struct node *n, struct http_req *req)
 		return NULL;
 	}
 	l->db = xstrdup(db);
-	l->table = xstrdup(table);
+	l->table = xstrdup(table ? table : "");
 	l->bodies = json_array();
 	l->headers_later = true;
 	l->ctx.by = deadline_in(l->spec.timeout_ms);
@@ -211,7 +221,13 @@ static void begin(struct call *c, struct txn *t)
 		txn_free(t);
 	} else {
 		(void)pthread_mutex_lock(&c->node->txns->lock);
+		struct txn *superseded = map_take(c->node->txns->all, t->key);
+		if (superseded && superseded->busy)
+			superseded->listed = false;
+		else if (superseded)
+			txn_free(superseded);
 		rest(t);
+		t->listed = true;
 		map_put(c->node->txns->all, t->key, t);
 		(void)pthread_mutex_unlock(&c->node->txns->lock);
 	}
@@ -293,14 +309,21 @@ static void finish(struct call *c, struct txn *t)
 	struct node_load *l = t->load;
 	enum node_load_status status = NODE_LOAD_SUCCESS;
 	l->req = c->req;
-	if (c->op == ROLLBACK) {
-		(void)node_ctx_fail(&l->ctx, RPC_E_CANCELLED, false, "rolled back by its client");
-		node_load_abort(l);
-	} else if (prepare(t) < 0) {
-		status = NODE_LOAD_FAIL;
-	} else if (c->op == COMMIT) {
-		status = node_load_commit(l, t->message);
+	int rc = l->txn ? 0 : node_load_resume(l, &t->message);
+	if (rc == 0 && !l->txn) {
+		drop(c->node, t);
+		say(c->req, 200, "TXN_NOT_EXISTS",
+		    "no transaction of this db and label is open here");
+		return;
 	}
+	if (rc == 0)
+		rc = c->op == ROLLBACK ? node_load_rollback(l) : prepare(t);
+	if (rc == 0 && c->op == PREPARE)
+		rc = node_load_prepare(l, t->message, 1000 * c->prepared_timeout_s);
+	if (rc < 0)
+		status = NODE_LOAD_FAIL;
+	else if (c->op == COMMIT)
+		status = node_load_commit(l, t->message);
 	l->req = NULL;
 	log_info("load=%s db=%s table=%s txn=%" PRId64 " %s rows=%" PRId64 " status=%d %s",
 	         l->label, l->db, l->table, l->txn, op_names[c->op], l->loaded, (int)status,
@@ -315,7 +338,7 @@ static void finish(struct call *c, struct txn *t)
 	}
 	int http_status;
 	autofree char *text = text_of(l, status, &http_status);
-	if (c->op == PREPARE && status == NODE_LOAD_SUCCESS)
+	if (rc == NODE_LOAD_LOCAL)
 		give(c->node, t);
 	else
 		drop(c->node, t);
@@ -328,9 +351,7 @@ static void call_free(struct call *c)
 {
 	if (c->txn && c->path)
 		(void)unlink(c->path);
-	if (c->txn && c->op == BEGIN)
-		txn_free(c->txn);
-	else if (c->txn)
+	if (c->txn)
 		give(c->node, c->txn);
 	fd_closep(&c->fd);
 	free(c->path);
@@ -361,11 +382,23 @@ static void on_head(void *arg, struct http_req *req, void **state)
 		                  "/api/transaction/load are what there is");
 		return;
 	}
-	struct txn *t = op == BEGIN ? new_txn(n, req) : take(n, req);
+	const char *timeout = http_req_header(req, "prepared_timeout");
+	int64_t seconds = 0;
+	if (timeout &&
+	    (str_to_i64(str_of(timeout), &seconds) < 0 || seconds < 1 || seconds > INT32_MAX)) {
+		say(req, 200, "FAILED", "prepared_timeout must be a positive number of seconds");
+		return;
+	}
+	struct txn *t = op == BEGIN ? new_txn(n, req, BEGIN) : take(n, req, (enum op)op);
 	if (!t)
 		return;
 	struct call *c = xcalloc(1, sizeof(*c));
-	*c = (struct call){ .node = n, .req = req, .op = (enum op)op, .txn = t, .fd = -1 };
+	*c = (struct call){ .node = n,
+		            .req = req,
+		            .op = (enum op)op,
+		            .txn = t,
+		            .fd = -1,
+		            .prepared_timeout_s = seconds };
 	if (op == LOAD && open_body(c, &err) < 0) {
 		give(n, TAKE_PTR(c->txn));
 		call_free(c);

@@ -112,6 +112,19 @@ int node_call(struct node *n, const struct http_call *call, struct http_reply *r
 	return rc;
 }
 
+struct fe_call {
+	struct node *node;
+	const char *path, *url;
+};
+
+/* A paused or unreachable leader never closes the connection. */
+static bool leader_changed(void *arg)
+{
+	const struct fe_call *c = arg;
+	_cleanup_buf_ struct buf url = BUF_INIT(1024);
+	return fe_url(c->node, c->path, &url, NULL) == 0 && strcmp(buf_cstr(&url), c->url) != 0;
+}
+
 int node_fe_call(struct node *n, const char *path, const json_t *message, struct deadline by,
                  int *ret_status, json_t **ret_reply, struct err *err)
 {
@@ -121,11 +134,14 @@ int node_fe_call(struct node *n, const char *path, const json_t *message, struct
 	if (rc < 0)
 		return rc;
 	autofree char *body = data_json_text(message);
+	struct fe_call sent = { n, path, buf_cstr(&url) };
 	const struct http_call call = { .method = "POST",
 		                        .url = buf_cstr(&url),
 		                        .body = str_of(body),
 		                        .content_type = "application/json",
 		                        .by = by,
+		                        .should_stop = leader_changed,
+		                        .arg = &sent,
 		                        .body_max = RPC_BODY_MAX };
 	rc = node_call(n, &call, &reply, err);
 	explicit_bzero(body, strlen(body)); /* load/begin carries a password */

@@ -1,0 +1,240 @@
+/* Prepare, commit and abort. The leader checks and logs each under txns.lock and within one term. */
+#include <errno.h>
+
+#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/txn_ask.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/meta_priv.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum { FE_LOST_MS = 30 * 1000 };
+
+int meta_txn_term(struct meta *m, uint64_t *ret, struct err *err)
+{
+	*ret = meta_term(m);
+	return *ret ? 0 : err_set(err, -EAGAIN, "this front end does not lead");
+}
+
+bool meta_txn_retry(struct meta *m, int rc, struct deadline by)
+{
+	return meta_try_again(m, rc == -ETIMEDOUT ? -EAGAIN : rc, by);
+}
+
+/* The outcome of a transaction that is not open. */
+static int committed_before(struct meta *m, int64_t txn, int64_t *ret_version, struct err *err)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_load *l = meta_state_load_by_txn(&m->state, txn);
+	if (l && strcmp(l->state, "FINISHED") == 0) {
+		*ret_version = l->version;
+		return 0;
+	}
+	return err_set(err, SQL_ERR(1105), "transaction %lld %s%s", (long long)txn,
+	               l ? "was aborted: "
+	                 : "is not known (it expired, or a retry took over its label)",
+	               l ? l->reason : "");
+}
+
+bool meta_txn_committed(struct meta *m, int64_t txn, int64_t *ret_version)
+{
+	struct err err = ERR_INIT;
+	return committed_before(m, txn, ret_version, &err) == 0;
+}
+
+/* The fields that commit_load and abort_load share. */
+static json_t *load_of(const json_t *t)
+{
+	static const char *const fields[] = { "txn",   "table", "schema",   "db",
+		                              "label", "user",  "generated" };
+	json_t *p = json_pack("{s:I}", "ts", (json_int_t)clock_real_ms());
+	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
+		json_object_set(p, fields[i], json_object_get(t, fields[i]));
+	return p;
+}
+
+static int abort_locked(struct meta *m, int64_t txn, const char *reason, bool even_prepared,
+                        struct err *err)
+{
+	uint64_t term = 0;
+	int rc = meta_txn_term(m, &term, err);
+	_cleanup_json_ json_t *t = meta_txn_by_id(m, txn);
+	if (rc < 0 || !t || (!even_prepared && json_object_get(t, "prepared")))
+		return rc;
+	json_t *p = load_of(t);
+	json_object_set_new(p, "reason", data_json_string(reason ? reason : "", ""));
+	return meta_submit_in(m, term, META_ABORT_LOAD, p, NULL, err);
+}
+
+static int abort_here(struct meta *m, int64_t txn, const char *reason, bool even_prepared,
+                      struct err *err)
+{
+	pthread_mutex_lock(&m->txns.lock);
+	int rc = abort_locked(m, txn, reason, even_prepared, err);
+	pthread_mutex_unlock(&m->txns.lock);
+	return rc;
+}
+
+int meta_txn_abort(struct meta *m, int64_t txn, const char *reason, struct err *err)
+{
+	struct deadline by = deadline_in(META_ASK_MS);
+	int rc = 0;
+	do
+		rc = meta_follows(m) ? meta_txn_ask_abort(m, txn, reason, err)
+		                     : abort_here(m, txn, reason, true, err);
+	while (meta_txn_retry(m, rc, by));
+	return rc;
+}
+
+int meta_txn_abandon(struct meta *m, int64_t txn, const char *reason, struct err *err)
+{
+	return abort_here(m, txn, reason, false, err);
+}
+
+/* commit_load's payload, or replace_rows'. */
+static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn_part *part)
+{
+	meta_rdlock(m);
+	const struct meta_table *table = meta_table_by_id(m, data_get_int(t, "table", 0));
+	const char *field = table && table->storage == META_BUCKET ? "objects" : "rowsets";
+	meta_rdunlock(m);
+	json_t *p = load_of(t);
+	json_object_set_new(p, "rows", json_integer((json_int_t)part->rows));
+	json_object_set_new(p, "bytes", json_integer((json_int_t)part->bytes));
+	json_object_set_new(p, field, json_deep_copy(part->pieces));
+	if (part->gone)
+		json_object_set_new(p, "gone", json_deep_copy(part->gone));
+	if (part->properties)
+		json_object_set_new(p, "properties", json_deep_copy(part->properties));
+	if (part->read)
+		json_object_set_new(p, "read", json_integer(part->read));
+	return p;
+}
+
+static int commit_locked(struct meta *m, const struct meta_txn_part *parts, size_t n,
+                         int64_t *ret_version, struct err *err)
+{
+	_cleanup_json_ json_t *loads = json_array(), *result = NULL;
+	uint64_t term = 0;
+	int rc = meta_txn_term(m, &term, err);
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		_cleanup_json_ json_t *t = meta_txn_by_id(m, parts[i].txn);
+		if (!t) /* all of them end together */
+			return committed_before(m, parts[i].txn, ret_version, err);
+		json_array_append_new(loads, payload_of(m, t, &parts[i]));
+	}
+	if (rc == 0 && n == 1)
+		rc = meta_submit_in(m, term, parts->gone ? META_REPLACE_ROWS : META_COMMIT_LOAD,
+		                    json_incref(json_array_get(loads, 0)), &result, err);
+	else if (rc == 0)
+		rc = meta_submit_in(m, term, META_COMMIT_ALL, json_pack("{s:O}", "loads", loads),
+		                    NULL, err);
+	if (rc == 0)
+		*ret_version = data_get_int(result, "version", 0);
+	return rc;
+}
+
+static int commit_here(struct meta *m, const struct meta_txn_part *parts, size_t n,
+                       int64_t *ret_version, struct err *err)
+{
+	struct err ignored = ERR_INIT;
+	pthread_mutex_lock(&m->txns.lock);
+	int rc = commit_locked(m, parts, n, ret_version, err);
+	/* Only an SQL error is final: a full disk or a failover may pass. */
+	for (size_t i = 0; rc <= SQL_ERR(0) && i < n; i++)
+		if (!parts[i].again || rc != SQL_ERR(1213))
+			(void)abort_locked(m, parts[i].txn, err->msg, true, &ignored);
+	pthread_mutex_unlock(&m->txns.lock);
+	return rc;
+}
+
+static int commit(struct meta *m, const struct meta_txn_part *parts, size_t n, int64_t *ret_version,
+                  struct err *err)
+{
+	struct deadline by = deadline_in(META_ASK_MS);
+	int rc = 0;
+	do {
+		if (!meta_follows(m))
+			rc = commit_here(m, parts, n, ret_version, err);
+		else if (n == 1)
+			rc = meta_txn_ask_commit(m, parts, ret_version, err);
+		else
+			rc = meta_txn_ask_commit_all(m, parts, n, err);
+	} while (meta_txn_retry(m, rc, by));
+	/* An earlier attempt may have reached the log. */
+	if (rc == -EAGAIN)
+		return err_set(err, -ETIMEDOUT,
+		               "it is not known whether the change is made: no front end leads");
+	return rc;
+}
+
+int meta_txn_commit_part(struct meta *m, const struct meta_txn_part *part, int64_t *ret_version,
+                         struct err *err)
+{
+	return commit(m, part, 1, ret_version, err);
+}
+
+int meta_txn_commit(struct meta *m, int64_t txn, uint64_t rows, uint64_t bytes,
+                    const json_t *pieces, int64_t *ret_version, struct err *err)
+{
+	const struct meta_txn_part part = {
+		.txn = txn, .rows = rows, .bytes = bytes, .pieces = pieces
+	};
+	return commit(m, &part, 1, ret_version, err);
+}
+
+int meta_txn_commit_all(struct meta *m, const struct meta_txn_part *parts, size_t n,
+                        struct err *err)
+{
+	int64_t version = 0;
+	return commit(m, parts, n, &version, err);
+}
+
+int meta_txn_prepare(struct meta *m, const json_t *message, int64_t timeout_ms, struct err *err)
+{
+	_cleanup_json_ json_t *result = NULL, *copy = json_deep_copy(message);
+	int64_t version = 0, ms = timeout_ms > 0 ? timeout_ms : m->config.prepared_timeout_ms;
+	json_int_t until = ms ? clock_real_ms() + ms : INT64_MAX;
+	uint64_t term = 0;
+	pthread_mutex_lock(&m->txns.lock);
+	int rc = meta_txn_term(m, &term, err);
+	if (rc == 0)
+		rc = meta_submit_in(
+			m, term, META_RESERVE_TXNS,
+			json_pack("{s:i, s:O, s:I}", "n", 1, "prepare", copy, "until", until),
+			&result, err);
+	pthread_mutex_unlock(&m->txns.lock);
+	if (rc == 0 && !json_object_get(result, "prepared"))
+		return committed_before(m, data_get_int(message, "txn", 0), &version, err);
+	return rc;
+}
+
+static bool fe_is_gone(const json_t *t, const struct meta_frontend *all, size_t n)
+{
+	for (size_t i = 0; !*data_text(t, "worker") && i < n; i++) {
+		autofree char *address = xasprintf("%s:%d", all[i].host, all[i].edit_log_port);
+		if (data_is(t, "fe", address))
+			return all[i].start_ts > data_get_int(t, "started", 0) ||
+			       (all[i].heard_ts && clock_real_ms() - all[i].heard_ts > FE_LOST_MS);
+	}
+	return false;
+}
+
+void meta_txn_sweep(struct meta *m)
+{
+	_cleanup_json_ json_t *open = meta_txn_list(m);
+	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
+	size_t n = meta_frontends(m, all);
+	DATA_EACH(t, open) {
+		struct err err = ERR_INIT;
+		int64_t txn = data_get_int(t, "txn", 0);
+		bool late = clock_real_ms() > data_get_int(t, "until", 0);
+		if ((late || fe_is_gone(t, all, n)) &&
+		    abort_here(m, txn, late ? "timeout" : "its FE stopped",
+		               data_get_bool(t, "prepared", false), &err) < 0) {
+			log_debug("txn=%lld could not be aborted: %s", (long long)txn, err.msg);
+			return;
+		}
+	}
+}

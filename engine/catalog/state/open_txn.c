@@ -1,0 +1,138 @@
+#include "engine/catalog/state/open_txn.h"
+
+#include "lib/data/json.h"
+
+static char *key_of(int64_t txn)
+{
+	return xasprintf("%lld", (long long)txn);
+}
+
+json_t *meta_state_txn(const struct meta_state *s, int64_t txn)
+{
+	autofree char *key = key_of(txn);
+	return json_object_get(s->transactions, key);
+}
+
+json_t *meta_state_txn_by_label(const struct meta_state *s, const char *db, const char *label)
+{
+	META_EACH_TXN(t, s)
+	{
+		if (data_is(t, "label", label) && data_is(t, "db", db))
+			return t;
+	}
+	return NULL;
+}
+
+bool meta_state_close_txn(struct meta_state *s, int64_t txn)
+{
+	autofree char *key = key_of(txn);
+	return json_object_del(s->transactions, key) == 0;
+}
+
+/* A label contains no slash. */
+static char *label_key(const char *db, const char *label)
+{
+	return xasprintf("%s/%s", db, label);
+}
+
+bool meta_state_label_finished(struct meta_state *s, const char *db, const char *label)
+{
+	autofree char *key = label_key(db, label);
+	const struct meta_load *l = meta_state_load(s, db, label);
+	return (l && strcmp(l->state, "FINISHED") == 0) || json_object_get(s->old_labels, key);
+}
+
+void meta_state_retain_label(struct meta_state *s, const struct meta_load *l)
+{
+	/* No client retries under a label that the FE generated. */
+	if (strcmp(l->state, "FINISHED") != 0 || l->generated)
+		return;
+	autofree char *key = label_key(l->db, l->label);
+	json_object_set_new(s->old_labels, key, json_integer(l->ts));
+}
+
+static void expire_labels(struct meta_state *s, const json_t *p)
+{
+	int64_t since = data_get_int(p, "labels_since", 0);
+	int64_t most = data_get_int(p, "labels_max", INT64_MAX);
+	for (void *oldest; (oldest = json_object_iter(s->old_labels));) {
+		if (json_integer_value(json_object_iter_value(oldest)) >= since &&
+		    (int64_t)json_object_size(s->old_labels) <= most)
+			return;
+		json_object_del(s->old_labels, json_object_iter_key(oldest));
+	}
+}
+
+static void open_txn(struct meta_state *s, const json_t *wanted, json_t *result)
+{
+	const char *db = data_text(wanted, "db"), *label = data_text(wanted, "label");
+	json_t *t = meta_state_txn_by_label(s, db, label);
+	bool finished = meta_state_label_finished(s, db, label);
+	bool repeated = data_is(t, "request", data_text(wanted, "request"));
+	/* A client that retries after a failover takes the label over: the abort may have been lost. */
+	bool held = !repeated && (json_object_get(t, "prepared") ||
+	                          data_is(t, "leader", data_text(wanted, "leader")));
+	if (finished || held) {
+		json_object_set_new(result, "existing",
+		                    json_string(finished ? "FINISHED" : "RUNNING"));
+		return;
+	}
+	if (!repeated) {
+		autofree char *key = key_of(s->next_txn);
+		(void)meta_state_close_txn(s, data_get_int(t, "txn", 0));
+		t = json_deep_copy(wanted);
+		json_object_set_new(t, "txn", json_integer(s->next_txn));
+		json_object_set_new(s->transactions, key, t);
+	}
+	json_object_set_new(result, "open", json_deep_copy(t));
+}
+
+void meta_state_reserve_txn(struct meta_state *s, const json_t *p, json_t *result)
+{
+	const json_t *wanted = json_object_get(p, "open");
+	json_t *t = meta_state_txn(s, data_get_int(p, "prepare.txn", 0));
+	expire_labels(s, p);
+	if (json_is_object(wanted)) {
+		open_txn(s, wanted, result);
+	} else if (t) {
+		json_object_set_new(t, "prepared", json_deep_copy(json_object_get(p, "prepare")));
+		json_object_set_new(t, "until", json_integer(data_get_int(p, "until", 0)));
+		json_object_set_new(result, "prepared", json_true());
+	}
+}
+
+bool meta_txns_need_12(const struct meta_state *s)
+{
+	META_EACH_TXN(t, s)
+	{
+		if (json_object_get(t, "prepared"))
+			return true;
+	}
+	return json_object_size(s->old_labels) > 0;
+}
+
+void meta_txns_encode(const struct meta_state *s, json_t *line)
+{
+	if (json_object_size(s->transactions))
+		json_object_set_new(line, "transactions", json_deep_copy(s->transactions));
+	if (!json_object_size(s->old_labels))
+		return;
+	/* Name, time, name, time…: an object would lose the order. */
+	json_t *labels = json_array(), *ts;
+	const char *key;
+	json_object_foreach(s->old_labels, key, ts)
+	{
+		json_array_append_new(labels, json_string(key));
+		json_array_append_new(labels, json_copy(ts));
+	}
+	json_object_set_new(line, "labels", labels);
+}
+
+void meta_txns_decode(struct meta_state *s, const json_t *line)
+{
+	const json_t *labels = json_object_get(line, "labels");
+	(void)json_object_update(s->transactions, json_object_get(line, "transactions"));
+	for (size_t i = 0; i + 1 < json_array_size(labels); i += 2)
+		json_object_set(s->old_labels, data_str(json_array_get(labels, i)).p,
+		                json_array_get(labels, i + 1));
+}

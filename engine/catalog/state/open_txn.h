@@ -1,0 +1,38 @@
+/* Open transactions and retained labels in the catalog state. Thread: the state's lock.
+ *
+ * An open transaction is {txn, table, schema, db, label, generated (its label is), user, request, ts, until (ms since 1970), leader, worker, fe, started,
+ * prepared?}. Its coordinator is `worker` or else `fe`, in the process that began at `started`. `prepared` is the load/commit
+ * message (rpc.h), which is sent back for the commit.
+ *
+ * Both travel in fields of reserve_txns that older programs skip, so that these keep following during a rolling upgrade. Therefore
+ * the outcome of no other command may depend on them. */
+#ifndef ROOST_ENGINE_META_OPEN_TXN_H
+#define ROOST_ENGINE_META_OPEN_TXN_H
+
+#include "engine/catalog/state/state.h"
+
+/* Borrowed, or NULL. */
+json_t *meta_state_txn(const struct meta_state *s, int64_t txn);
+json_t *meta_state_txn_by_label(const struct meta_state *s, const char *db, const char *label);
+bool meta_state_close_txn(struct meta_state *s, int64_t txn); /* whether it was open */
+bool meta_state_label_finished(struct meta_state *s, const char *db, const char *label);
+/* Keeps the label of a load that leaves the load history. */
+void meta_state_retain_label(struct meta_state *s, const struct meta_load *l);
+
+/* Applies `open` or `prepare` of reserve_txns; adds `open`, `existing` or `prepared` to result. */
+void meta_state_reserve_txn(struct meta_state *s, const json_t *p, json_t *result);
+
+bool meta_txns_need_12(const struct meta_state *s);
+/* As fields of a snapshot's first line. */
+void meta_txns_encode(const struct meta_state *s, json_t *line);
+void meta_txns_decode(struct meta_state *s, const json_t *line);
+
+/* A loop over the open transactions; declares `item`. */
+// NOLINTBEGIN(bugprone-macro-parentheses): item is declared
+#define META_EACH_TXN(item, s)                                               \
+	for (json_t *item##_at = json_object_iter((s)->transactions), *item; \
+	     (item = json_object_iter_value(item##_at));                     \
+	     item##_at = json_object_iter_next((s)->transactions, item##_at))
+// NOLINTEND(bugprone-macro-parentheses)
+
+#endif
