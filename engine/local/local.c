@@ -18,8 +18,7 @@ struct engine {
 	size_t n;
 };
 
-/* One at a time; the lock goes with the descriptor. */
-static int lock(const char *dir, int *ret, struct err *err)
+int local_lock(const char *dir, int *ret, struct err *err)
 {
 	autofree char *path = xasprintf("%s/run/lock", dir);
 	_cleanup_(fd_closep) int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -129,7 +128,7 @@ int local_start(const struct local_ask *ask, struct local_up *ret, struct err *e
 	_cleanup_(fd_closep) int held = -1;
 	int rc = local_open_dir(ask->dir, true, &e.dir, err);
 	if (rc == 0)
-		rc = lock(e.dir, &held, err);
+		rc = local_lock(e.dir, &held, err);
 	if (rc == 0)
 		rc = read_parts(&e, ask, err);
 	bool again = rc == 0;
@@ -141,6 +140,8 @@ int local_start(const struct local_ask *ask, struct local_up *ret, struct err *e
 	}
 	if (rc == 0)
 		rc = remove_leaving(&e, err);
+	if (rc == 0)
+		rc = local_supervisor_start(e.dir, e.parts, e.n, err);
 	if (rc < 0) {
 		end_new(&e);
 		free(e.dir);
@@ -163,9 +164,10 @@ int local_stop(const char *dir, size_t *ret_ended, struct err *err)
 	if (rc == 0 && !fd_exists(run))
 		rc = err_set(err, -ENOENT, "%s: holds no engine", path);
 	if (rc == 0)
-		rc = lock(path, &held, err);
+		rc = local_lock(path, &held, err);
 	if (rc < 0)
 		return rc;
+	local_supervisor_stop(path);
 	*ret_ended = 0;
 	for (int i = LOCAL_CN_MAX + 1; i >= 0; i--) {
 		char cn[8];

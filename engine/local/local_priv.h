@@ -41,12 +41,21 @@ int local_port_of(const struct local_part *p, const char *key);
 /* ---- process.c -------------------------------------------------------------------------------- */
 /* Its pid, or 0: a number that another process has got since does not count. */
 pid_t local_running(const char *dir, const char *name);
+char *local_pid_file(const char *dir, const char *name);
+int local_write_pid(const char *dir, const char *name, pid_t pid, struct err *err);
 /* -EADDRINUSE names port and part. */
 int local_ports_free(const struct local_part *p, struct err *err);
 int local_spawn(const char *dir, struct local_part *p, struct err *err);
 /* -ECHILD with the last line of its log when it has ended. */
 int local_still_runs(const char *dir, const struct local_part *p, struct err *err);
 void local_end(const char *dir, const char *name, struct deadline by);
+
+/* local.c. One start, stop or restart at a time; the lock goes with the descriptor. */
+int local_lock(const char *dir, int *ret, struct err *err);
+/* supervisor.c; both with that lock. */
+int local_supervisor_start(const char *dir, const struct local_part *parts, size_t n,
+                           struct err *err);
+void local_supervisor_stop(const char *dir);
 
 /* ---- members.c: what the front end knows ------------------------------------------------------ */
 /* Adds the parts that it lacks, drops those that leave, and waits until all others are alive. */

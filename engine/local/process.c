@@ -35,7 +35,7 @@ static int64_t started(pid_t pid)
 	return str_to_i64(field, &ticks) == 0 ? ticks : 0;
 }
 
-static char *pid_file(const char *dir, const char *name)
+char *local_pid_file(const char *dir, const char *name)
 {
 	return xasprintf("%s/run/%s.pid", dir, name);
 }
@@ -43,7 +43,7 @@ static char *pid_file(const char *dir, const char *name)
 pid_t local_running(const char *dir, const char *name)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(128);
-	autofree char *path = pid_file(dir, name);
+	autofree char *path = local_pid_file(dir, name);
 	struct str rest, pid;
 	int64_t number = 0, ticks = 0;
 	if (fd_read_file(path, &text, NULL) < 0)
@@ -121,11 +121,16 @@ int local_spawn(const char *dir, struct local_part *p, struct err *err)
 	if (rc < 0)
 		return rc;
 	p->is_new = true;
-	autofree char *file = pid_file(dir, p->name);
-	autofree char *text = xasprintf("%d %lld\n", (int)p->pid, (long long)started(p->pid));
-	rc = fd_write_file(file, text, strlen(text), 0600, err);
+	return local_write_pid(dir, p->name, p->pid, err);
+}
+
+int local_write_pid(const char *dir, const char *name, pid_t pid, struct err *err)
+{
+	autofree char *file = local_pid_file(dir, name);
+	autofree char *text = xasprintf("%d %lld\n", (int)pid, (long long)started(pid));
+	int rc = fd_write_file(file, text, strlen(text), 0600, err);
 	if (rc < 0) /* nobody would find it again */
-		(void)kill(p->pid, SIGKILL);
+		(void)kill(pid, SIGKILL);
 	return rc;
 }
 
@@ -156,7 +161,7 @@ int local_still_runs(const char *dir, const struct local_part *p, struct err *er
 void local_end(const char *dir, const char *name, struct deadline by)
 {
 	pid_t pid = local_running(dir, name);
-	autofree char *file = pid_file(dir, name);
+	autofree char *file = local_pid_file(dir, name);
 	int64_t since = started(pid);
 	if (pid)
 		(void)kill(pid, SIGINT);

@@ -88,6 +88,18 @@ def test_the_main_job_and_a_restart(local):
     assert local.stop() == 0
 
 
+def test_a_crashed_process_is_restarted(local):
+    local.start("--nodes", 0)
+    before = local.pids()
+    os.kill(before["be"], signal.SIGKILL)
+    end = time.monotonic() + PATIENCE
+    while local.pids() == before and time.monotonic() < end:
+        time.sleep(0.1)
+    assert "0 processes started" in local.start()
+    assert local.pids()["fe"] == before["fe"]
+    assert local.stop() == 2
+
+
 def test_compute_nodes_come_and_go(local):
     for n, started in ((0, 2), (2, 2), (1, 0)):
         assert f"{n} compute node{'' if n == 1 else 's'}; {started} processes started" in local.start("--nodes", n)
