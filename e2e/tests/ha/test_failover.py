@@ -1,5 +1,8 @@
 """Transactions across the loss of FEs and BEs."""
 
+import signal
+import time
+
 import pytest
 
 from ha_fixture import Replicated
@@ -60,3 +63,14 @@ def test_the_label_of_a_dead_worker_is_freed(e):
     e.restart("be0", "be1", "be2")
     e.wait("the abort", lambda: e.label_state("orphan") == "ABORTED")
     assert any(row["Label"] == "orphan" and "worker stopped" in str(row) for row in e.rows("SHOW LOAD FROM d"))
+
+
+def test_a_stall_of_two_seconds_causes_no_election():
+    with Replicated(be=0, fe_conf="roost_election_timeout_ms = 10000") as e:
+        leader = e.wait_together()
+        stalled = e.processes[e.name(leader)].popen
+        stalled.send_signal(signal.SIGSTOP)
+        time.sleep(2)
+        stalled.send_signal(signal.SIGCONT)
+        e.sql("CREATE DATABASE d")
+        assert e.wait_together() == leader

@@ -8,7 +8,7 @@
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
 
-enum { AGAIN_MS = 10, COMMITTED_MS = 1000, OTHERS_MS = 1000 };
+enum { AGAIN_MS = 10, COMMITTED_MS = 1000, OTHERS_MS = 1000, PROBE_MS = 200 };
 
 static struct meta_quorum *quorum_of(struct meta *m)
 {
@@ -72,6 +72,19 @@ static int ask_committed(struct meta_quorum *q, struct deadline by, int64_t *ret
 	if (rc == META_PEER_ELSEWHERE)
 		return err_set(err, -EAGAIN, "front end %s does not lead any more", address);
 	return rc == META_PEER_OLD ? META_CATCH_ELSEWHERE : rc;
+}
+
+/* A closed port tells a leader that has ended from one that stalls. */
+void meta_probe_leader(struct meta_quorum *q)
+{
+	struct meta_quorum_view v;
+	struct err err = ERR_INIT;
+	int64_t committed = 0;
+	meta_quorum_look(q, &v);
+	if (v.leader && v.leader_heard_ms > PROBE_MS &&
+	    ask_committed(q, deadline_in(PROBE_MS), &committed, &err) == -ECONNREFUSED)
+		meta_quorum_push(
+			q, (struct quorum_item){ .task = QUORUM_LEADER_GONE, .leader = v.leader });
 }
 
 /* With the lock. */

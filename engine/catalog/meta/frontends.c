@@ -4,7 +4,6 @@
 
 #include "engine/catalog/meta/ask.h"
 #include "engine/catalog/meta/quorum_priv.h"
-#include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
@@ -145,6 +144,9 @@ static int64_t unled_ms(struct meta *m, bool noticed)
 	struct meta_quorum_view v = { .leader = 1 };
 	if (q)
 		meta_quorum_look(q, &v);
+	/* A stalled leader is not missed before it could have been replaced. */
+	if (v.leader && noticed)
+		return v.unled_ms - m->config.election_timeout_ms;
 	/* An elected one that can store nothing, or whose followers cannot, never leads. */
 	return v.leader ? v.unled_ms : (noticed ? v.leader_missed_ms : v.leader_heard_ms) + 1;
 }
@@ -447,14 +449,13 @@ static int promote(void *arg, struct meta_frontend *f,
 	return SAME;
 }
 
-/* Of two, the one that was there first leads whenever no load suffers: the other is the one that leaves when one shall be enough, and
+/* Of two, the one that was there first leads: the other is the one that leaves when one shall be enough, and
  * a leader cannot be dropped. */
 static void let_the_first_lead(struct meta_quorum *q)
 {
 	struct meta_frontend *f = xcalloc(META_FRONTENDS_MAX, sizeof(*f));
 	size_t n = meta_frontends(q->meta, f);
-	if (n == 2 && f[0].voter && f[0].alive && f[1].self && f[1].voter &&
-	    meta_txn_running(q->meta) == 0)
+	if (n == 2 && f[0].voter && f[0].alive && f[1].self && f[1].voter)
 		meta_quorum_hand_over(q);
 	free(f);
 }
@@ -507,6 +508,7 @@ void *meta_frontends_main(void *arg)
 		pthread_mutex_unlock(&q->lock);
 		struct err err = ERR_INIT;
 		struct meta_quorum_view v;
+		meta_probe_leader(q);
 		meta_quorum_look(q, &v);
 		if (v.leads) {
 			(void)change(q->meta, promote, &v, &err);

@@ -269,6 +269,9 @@ static void work(struct meta_quorum *q, struct quorum_item *item)
 	case QUORUM_HAND_OVER:
 		(void)raft_transfer(q->raft, item->heir, clock_mono_ms());
 		break;
+	case QUORUM_LEADER_GONE:
+		raft_leader_gone(q->raft, item->leader);
+		break;
 	case QUORUM_INSTALL:
 		install(q, item);
 		break;
@@ -324,7 +327,7 @@ static void show(struct meta_quorum *q, int64_t now_ms)
 	q->lease_ms = lease;
 	q->lead_from_seen = q->lead_from;
 	if (v.leader)
-		q->leader_heard_ms = now_ms;
+		q->leader_heard_ms = now_ms - raft_silent_ms(q->raft, now_ms);
 	pthread_mutex_unlock(&q->lock);
 }
 
@@ -449,6 +452,7 @@ static void start_raft(struct meta_quorum *q, const struct meta_quorum_config *c
 		.id = c->promise.id,
 		.election_ms = META_QUORUM_ELECTION_MS,
 		.heartbeat_ms = META_QUORUM_HEARTBEAT_MS,
+		.patience_ms = c->meta->config.election_timeout_ms,
 		.seed = meta_promise_new_id(),
 		.io = { on_save, on_store, on_send, on_commit, on_members, on_opening, on_fetch,
 		        q },

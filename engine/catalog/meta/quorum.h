@@ -12,7 +12,8 @@
 #include "engine/catalog/state/meta_priv.h"
 
 enum {
-	META_QUORUM_ELECTION_MS = 400, /* silence of a leader; twice as long by chance */
+	META_QUORUM_ELECTION_MS =
+		400, /* the lease, and the wait for a leader that has ended; the same on all FEs */
 	META_QUORUM_HEARTBEAT_MS = 80,
 	META_QUORUM_COMMIT_MS = 10 * 1000,
 	META_QUORUM_ALIVE_MS = 3000,

@@ -20,6 +20,7 @@ enum quorum_task {
 	QUORUM_MESSAGES,
 	QUORUM_PROPOSE,
 	QUORUM_HAND_OVER,
+	QUORUM_LEADER_GONE,
 	QUORUM_INSTALL,
 	QUORUM_PAST,
 	QUORUM_COMPACT
@@ -32,6 +33,7 @@ struct quorum_item {
 	struct meta_state *state;
 	uint64_t index;
 	uint64_t heir; /* 0: any */
+	uint64_t leader;
 };
 
 struct quorum_record { /* committed; or a snapshot's state */
@@ -115,6 +117,7 @@ int meta_frontends_tell(struct meta *m, const json_t *p, json_t **ret_r, struct 
 void meta_clocks_compare(struct meta_quorum *q);
 int meta_clocks_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
 /* ask.c */
+void meta_probe_leader(struct meta_quorum *q);
 int meta_ask_answer(void *arg, const json_t *question, json_t **ret);
 int64_t meta_ask_committed(void *arg); /* -1: it does not lead */
 

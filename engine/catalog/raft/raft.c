@@ -208,6 +208,7 @@ struct raft *raft_new(const struct raft_config *c, int64_t now_ms)
 	r->id = c->id;
 	r->election_ms = c->election_ms;
 	r->heartbeat_ms = c->heartbeat_ms;
+	r->patience_ms = c->patience_ms;
 	r->random = c->seed * 0x9e3779b97f4a7c15ULL + c->id + 1;
 	r->io = c->io;
 	r->term = c->term;
@@ -252,7 +253,8 @@ void raft_tick(struct raft *r, int64_t now_ms)
 		if (late && !r->heir_told)
 			r->heir = 0;
 		/* An heir that was told may still call an election, so this one cannot promise any more that it leads. */
-		if (now_ms - raft_quorum_ms(r, now_ms) > 2 * r->election_ms || (late && r->heir))
+		int64_t unheard = now_ms - raft_quorum_ms(r, now_ms);
+		if ((unheard > 2 * r->election_ms && unheard > r->patience_ms) || (late && r->heir))
 			raft_follow(r, 0, now_ms);
 		else if (now_ms >= r->due_ms)
 			raft_heartbeat(r, now_ms);
@@ -260,10 +262,23 @@ void raft_tick(struct raft *r, int64_t now_ms)
 	}
 	if (now_ms < r->due_ms)
 		return;
-	r->leader = 0;
 	raft_set_timeout(r, now_ms);
+	if (r->leader && now_ms - r->heard_ms < r->patience_ms)
+		return;
+	r->leader = 0;
 	if (may_lead(r))
 		raft_campaign(r, RAFT_PRECANDIDATE, false, now_ms);
+}
+
+void raft_leader_gone(struct raft *r, uint64_t leader)
+{
+	if (r->role == RAFT_FOLLOWER && r->leader == leader)
+		r->leader = 0;
+}
+
+int64_t raft_silent_ms(const struct raft *r, int64_t now_ms)
+{
+	return r->role == RAFT_FOLLOWER && r->leader ? now_ms - r->heard_ms : 0;
 }
 
 int64_t raft_due_ms(const struct raft *r)
@@ -278,6 +293,8 @@ void raft_step(struct raft *r, const struct raft_message *m, int64_t now_ms)
 	switch (m->kind) {
 	case RAFT_PREVOTE:
 	case RAFT_VOTE:
+		if (r->patience_ms) /* a leader that campaigns has restarted or resigned */
+			raft_leader_gone(r, m->from);
 		raft_on_vote(r, m, now_ms);
 		return;
 	case RAFT_PREVOTE_ANSWER:

@@ -82,6 +82,9 @@ struct raft_config {
 	uint64_t id;
 	int64_t election_ms; /* silence of a leader that one waits for: this, and by chance up to twice as long */
 	int64_t heartbeat_ms; /* a small part of it */
+	/* A known leader may stall for this long before an election. Leases and votes depend on election_ms alone, so members may
+	 * differ in this. */
+	int64_t patience_ms;
 	uint64_t seed;
 	struct raft_io io;
 	/* What was kept. */
@@ -98,6 +101,9 @@ void raft_free(struct raft *r);
 
 /* To be called when raft_due_ms() has come, or earlier. */
 void raft_tick(struct raft *r, int64_t now_ms);
+/* The process of that leader has ended: patience_ms does not apply. */
+void raft_leader_gone(struct raft *r, uint64_t leader);
+int64_t raft_silent_ms(const struct raft *r, int64_t now_ms); /* of a follower's leader; else 0 */
 int64_t raft_due_ms(const struct raft *r);
 void raft_step(struct raft *r, const struct raft_message *m, int64_t now_ms);
 

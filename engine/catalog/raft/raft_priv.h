@@ -19,7 +19,7 @@ struct raft_bundle {
 
 struct raft {
 	uint64_t id;
-	int64_t election_ms, heartbeat_ms;
+	int64_t election_ms, heartbeat_ms, patience_ms;
 	uint64_t random;
 	struct raft_io io;
 

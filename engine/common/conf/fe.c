@@ -37,6 +37,7 @@ static int read_numbers(struct conf_fe *c, struct err *err)
 		{ "meta_delay_toleration_second", -1, 0, INT32_MAX, &c->stale_s },
 		{ "query_cache_capacity", 512 << 20, 0, INT64_MAX, &c->query_cache_bytes },
 		{ "catalog_trash_expire_second", 86400, 0, INT32_MAX, &c->trash_s },
+		{ "roost_election_timeout_ms", 3000, 400, 10000, &c->election_timeout_ms },
 		{ "label_keep_max_second", 259200, 1, INT32_MAX, &c->label_keep_s },
 		{ "roost_label_keep_max_num", 1000000, 1, 4000000, &c->labels_max },
 		{ "prepared_transaction_default_timeout_second", 86400, 1, INT32_MAX,

@@ -55,7 +55,7 @@ struct conf_fe {
 	int64_t stale_s;                      /* -1: not given */
 	int64_t copy_s;                       /* 0: no copies */
 	int64_t lost_s, balance_s, garbage_s; /* 0: never */
-	int64_t label_keep_s, labels_max, prepared_timeout_s;
+	int64_t label_keep_s, labels_max, prepared_timeout_s, election_timeout_ms;
 	int64_t trash_s, sweep_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
 	bool load_needs_token, validate_password, password_reuse, fe_tls_required, tls_forced;
