@@ -127,8 +127,10 @@ def test_a_view_does_not_round(shop):
     for text in ("CREATE TABLE n AS SELECT '' k, 1 v, CAST('100000000000000000000' AS LARGEINT) l, [1, 2] a",
                  "CREATE MATERIALIZED VIEW items AS SELECT u.* FROM n, unnest(a) u",
                  "CREATE MATERIALIZED VIEW m REFRESH MANUAL AS SELECT sum(v) v, sum(l) l FROM n", "ALTER TABLE n MODIFY COLUMN v DOUBLE",
-                 "INSERT INTO n (v) VALUES (0.25)", "REFRESH MATERIALIZED VIEW m"):
+                 "INSERT INTO n (v) VALUES (0.25)"):
         shop.sql(text)
+    with pytest.raises(Exception, match="inactive: column 'v' is bigint"):
+        shop.sql("REFRESH MATERIALIZED VIEW m")
     assert shop.sql("SELECT sum(v) FROM n") == ((1.25,),) and int(shop.sql("SELECT l FROM m")[0][0]) == 10**20
     assert len(shop.sql("SELECT * FROM items [_SYNC_MV_]")) == 2
 

@@ -44,7 +44,7 @@ static void tokens(void **state)
 		{ " \t\r\n;", "op:;" },
 		{ "select `a``b` from T1", "word:select quoted:`a``b` word:from word:T1" },
 		{ "a.5b .5", "word:a op:. word:5b number:.5" },
-		{ "1 1. 1.5 .5 1e5 1.5E-7 0x1F 1e", "error 1064" },
+		{ "1e 30d_total", "word:1e word:30d_total" },
 		{ "1 1. 1.5 .5 1e5 1.5E-7 0x1F",
 		  "number:1 number:1. number:1.5 number:.5 number:1e5 number:1.5E-7 number:0x1F" },
 		{ "1.5abc", "error 1064" },

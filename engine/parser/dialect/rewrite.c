@@ -26,13 +26,15 @@ static json_t *concat(const json_t *call)
 	return all;
 }
 
-/* Of texts, or of arrays: bind/typed_overload.c */
-static json_t *concat_any(const json_t *call)
+/* Of texts, or of arrays: bind/typed_overload.c. Many arguments become a balanced tree. */
+static json_t *concat_any(const json_t *call, size_t from, size_t n)
 {
-	json_t *all = ast_new_call1("roost_joined", ast_arg(call, 0));
-	for (size_t i = 1; i < ast_arg_count(call); i++)
-		all = ast_new_operator("||", all, ast_new_call1("roost_joined", ast_arg(call, i)));
-	return all;
+	enum { CHAIN_MAX = 16 };
+	if (n == 1)
+		return ast_new_call1("roost_joined", ast_arg(call, from));
+	size_t left = n > CHAIN_MAX ? n / 2 : n - 1;
+	return ast_new_operator("||", concat_any(call, from, left),
+	                        concat_any(call, from + left, n - left));
 }
 
 /* d + INTERVAL…, where d may be text and a plain number counts days. */
@@ -324,7 +326,7 @@ static json_t *rewrite_plain(const struct plan_function *f, json_t *call)
 		return ast_new_operator("-", ast_new_call1("isodow", ast_arg(call, 0)),
 		                        ast_new_int(1));
 	case PLAN_RW_CONCAT:
-		return concat_any(call);
+		return concat_any(call, 0, ast_arg_count(call));
 	case PLAN_RW_GREATEST:
 		return extreme(call, "DESC");
 	case PLAN_RW_LEAST:

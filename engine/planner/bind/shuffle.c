@@ -15,21 +15,9 @@ struct shuffle {
 	const char *name;            /* its own, outside */
 };
 
-static int is_volatile(void *arg, json_t *node, struct err *err)
-{
-	const struct plan_function *f =
-		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
-					 : NULL;
-	(void)err;
-	*(bool *)arg |= f && f->flags & PLAN_FN_VOLATILE;
-	return 0;
-}
-
 static bool has_chance(const json_t *e)
 {
-	bool found = false;
-	(void)ast_walk((json_t *)(uintptr_t)e, is_volatile, &found, NULL);
-	return found;
+	return plan_tree_is_volatile((json_t *)(uintptr_t)e);
 }
 
 static int find_window(void *arg, json_t *node, struct err *err)

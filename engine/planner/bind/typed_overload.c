@@ -4,6 +4,7 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/dialect/form.h"
 
 static bool is_array(const struct typed_call *c, size_t i)
 {
@@ -146,10 +147,47 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 	return true;
 }
 
+/* DuckDB needs constant places for a DECIMAL. With others the scale stays, and the remainder by 10^-places is removed. */
+static bool varying_places(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->n != 2 || c->types[0].kind != TYPES_DECIMAL || ast_is(c->args[1], "CONSTANT"))
+		return false;
+	int scale = c->types[0].scale;
+	autofree char *type = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, scale);
+	plan_convert(c->args[1], c->types[1], types_of(TYPES_BIGINT));
+	json_t *unit = sql_form_of("strict(concat('1e',-(greatest(least($1,$2),-($2,37)))))",
+	                           json_pack("[O,o]", c->args[1], ast_new_int(scale)));
+	const char *form = strcmp(ast_str(c->e, "function_name"), "round") == 0
+	                           ? "each(let(%($1,$2),\\r:+(-($1,@r),if(>=(*(abs(@r),2),$2),*("
+	                             "sign($1),$2),0))))"
+	                           : "each(-($1,%($1,$2)))";
+	plan_become(c->e, ast_new_cast(sql_form_of(form, json_pack("[O,o]", c->args[0],
+	                                                           ast_new_cast(unit, type))),
+	                               type));
+	*ret = types_parse(type);
+	return true;
+}
+
+/* A constant seed starts a sequence; any other determines its row's value. */
+static bool seeded(const struct typed_call *c, struct types_type *ret)
+{
+	bool sequence = ast_is(c->args[0], "CONSTANT") && c->types[0].kind != TYPES_NULL;
+	plan_convert(c->args[0], c->types[0], types_of(TYPES_BIGINT));
+	plan_become(
+		c->e,
+		sql_form_of(sequence ? "random()"
+	                             : "strict(/(>>(hash(cast($1,BIGINT)),11),9007199254740992))",
+	                    json_pack("[O]", c->args[0])));
+	*ret = types_of(TYPES_DOUBLE);
+	return true;
+}
+
 /* ceil(), floor() and round() of a floating number are a BIGINT; of a DECIMAL, one without a fraction. */
 static bool whole(const struct typed_call *c, struct types_type *ret)
 {
 	enum types_kind kind = c->types[0].kind;
+	if (varying_places(c, ret))
+		return true;
 	if (c->n == 1 && kind == TYPES_DECIMAL && c->types[0].scale > 0) {
 		autofree char *name =
 			xasprintf("DECIMAL(%d,0)", c->types[0].precision - c->types[0].scale + 1);
@@ -236,6 +274,8 @@ bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct 
 		    { "ceiling", whole },
 		    { "floor", whole },
 		    { "round", whole },
+		    { "trunc", varying_places },
+		    { "random", seeded },
 		    { "roost_empty", is_empty } };
 	for (size_t i = 0; c->n && i < ARRAY_LEN(all); i++)
 		if (strcmp(all[i].name, name) == 0)

@@ -7,17 +7,6 @@
 #include "engine/planner/distribute/spread.h"
 #include "lib/data/json.h"
 
-static int look_volatile(void *arg, json_t *node, struct err *err)
-{
-	bool *found = arg;
-	(void)err;
-	const struct plan_function *f =
-		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
-					 : NULL;
-	*found |= f && (f->flags & PLAN_FN_VOLATILE);
-	return 0;
-}
-
 static int not(char *why, size_t why_size, const char *what)
 {
 	snprintf(why, why_size, "%s", what);
@@ -30,9 +19,7 @@ static int read_plan(struct planner *p, struct rel_query **ret, char *why, size_
 	_cleanup_json_ json_t *ast = ast_new_statement(json_incref(p->q->node));
 	_cleanup_json_ json_t *plan = NULL;
 	struct err err = ERR_INIT;
-	bool is_volatile = false;
-	(void)ast_walk(p->q->node, look_volatile, &is_volatile, NULL);
-	if (is_volatile)
+	if (plan_tree_is_volatile(p->q->node))
 		return not(why, why_size, "a function gives another value at each call");
 	for (size_t i = 0; i < p->q->n_scans; i++)
 		json_array_append_new(ddl, json_pack("{s:s, s:o}", "table", p->q->scans[i].name,

@@ -3,33 +3,18 @@
 #include <string.h>
 
 #include "engine/planner/distribute/spread.h"
+#include "engine/parser/functions/aggregates.h"
 
 #define FEW_GROUPS 20000
 #define FEW_PARTIAL_ROWS 200000
 /* A key with so many values for each node spreads rows evenly; more keys only cost. */
 #define MANY_VALUES 50
 
-/* How the final step combines what the first made of an aggregate. */
-static const struct split {
-	const char *function, *partial, *before, *after;
-} splits[] = {
-	{ "sum", "sum(", "sum(", ")" },
-	{ "count", "count(", "coalesce(sum(", "), 0)" },
-	{ "min", "min(", "min(", ")" },
-	{ "max", "max(", "max(", ")" },
-	{ "first", "first(", "first(", ")" },
-	{ "any_value", "any_value(", "any_value(", ")" },
-	{ "bool_and", "bool_and(", "bool_and(", ")" },
-	{ "bool_or", "bool_or(", "bool_or(", ")" },
-};
-
-static const struct split *split_of(const char *function)
+/* Of an aggregate with a single partial result; else NULL. */
+static const struct plan_aggregate *split_of(const char *function)
 {
-	for (size_t i = 0; i < ARRAY_LEN(splits); i++) {
-		if (strcmp(function, splits[i].function) == 0)
-			return &splits[i];
-	}
-	return NULL;
+	const struct plan_aggregate *a = plan_aggregate(function, 1);
+	return a && a->how != PLAN_MERGE_MEAN ? a : NULL;
 }
 
 static bool is_average(const struct spreader *s, const struct rel_agg *a)
@@ -56,6 +41,7 @@ static uint32_t partial(struct spreader *s, struct rel *first, const char *call,
 	struct rel_agg *p = &first->aggs[first->n_aggs++];
 	*p = (struct rel_agg){ .col = rel_column_new(s->q, type), .function = a->function };
 	rel_text_add(&t, call);
+	rel_text_add(&t, "(");
 	if (a->arg)
 		rel_text_expr(&t, a->arg);
 	else
@@ -75,18 +61,20 @@ static uint32_t partial(struct spreader *s, struct rel *first, const char *call,
 static void combine(struct spreader *s, struct rel *first, struct rel_agg *a)
 {
 	const char *type = s->q->columns[a->col].type;
-	const struct split *split = split_of(a->function);
+	const struct plan_aggregate *split = split_of(a->function);
 	struct rel_text t = REL_TEXT_INIT;
 	rel_text_add(&t, type ? "CAST(" : "");
 	if (split) {
-		bool counts = strcmp(a->function, "count") == 0;
-		uint32_t col = partial(s, first, split->partial, counts ? "BIGINT" : type, a);
-		rel_text_add(&t, split->before);
+		bool counts = split->how == PLAN_MERGE_COUNT;
+		uint32_t col = partial(s, first, split->name, counts ? "BIGINT" : type, a);
+		rel_text_add(&t, counts ? "coalesce(" : "");
+		rel_text_add(&t, split->merge);
+		rel_text_add(&t, "(");
 		rel_text_col(&t, col);
-		rel_text_add(&t, split->after);
+		rel_text_add(&t, counts ? "), 0)" : ")");
 	} else { /* an average */
-		uint32_t sum = partial(s, first, "sum(", "DOUBLE", a);
-		uint32_t count = partial(s, first, "count(", "BIGINT", a);
+		uint32_t sum = partial(s, first, "sum", "DOUBLE", a);
+		uint32_t count = partial(s, first, "count", "BIGINT", a);
 		rel_text_add(&t, "CAST(sum(");
 		rel_text_col(&t, sum);
 		rel_text_add(&t, ") AS DOUBLE) / sum(");

@@ -9,12 +9,27 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
+/* Other casts may round the value or change how it is written. */
+static bool keeps_text(const char *type, const json_t *operand)
+{
+	const struct types_type to = types_parse(type);
+	const char *text = plan_constant(operand, "STRING");
+	if (to.kind == TYPES_VARCHAR)
+		return text != NULL;
+	if (types_is_exact(to))
+		return text ? !strpbrk(text, ".eE")
+		            : plan_constant(operand, "INTEGER") ||
+		                       types_is_whole(types_parse(
+					       data_text(operand, "type_expr.type_name")));
+	return types_is_time(to);
+}
+
 const char *plan_constant_text(const json_t *node)
 {
 	bool dated = false;
 	for (; ast_is(node, "CAST"); node = json_object_get(node, "child")) {
 		const char *type = ast_str(json_object_get(node, "type_expr"), "type_name");
-		if (strcasecmp(type, "BOOLEAN") == 0) /* 5 is 1 as a truth value */
+		if (!keeps_text(type, json_object_get(node, "child")))
 			return NULL;
 		dated |= strcasecmp(type, "DATE") == 0;
 	}

@@ -1,5 +1,6 @@
 /* A SELECT in the terms of a view (Goldstein and Larson, "Optimizing Queries Using Materialized Views", 2001). */
 #include "engine/planner/rewrite/block.h"
+#include "engine/parser/functions/aggregates.h"
 
 #define OTHER_TABLES "it joins other tables, or in another way"
 
@@ -158,32 +159,22 @@ static void list_offers(struct matcher *t, const struct rewrite_block *view)
 /* The call e, under that name, from the view's values of it; or NULL. */
 static json_t *rolled_up(const struct matcher *t, json_t *e, const char *name)
 {
-	static const char *const by[][2] = {
-		{ "sum", "sum" },         { "count", "sum" },
-		{ "count_star", "sum" },  { "min", "min" },
-		{ "max", "max" },         { "bool_and", "bool_and" },
-		{ "bool_or", "bool_or" }, { "any_value", "any_value" }
-	};
+	const struct plan_aggregate *a = plan_aggregate(name, ast_arg_count(e));
+	if (!a || data_get_bool(e, "distinct", false) || data_get(e, "order_bys.orders.0"))
+		return NULL;
 	_cleanup_json_ json_t *call = json_copy(e);
 	json_object_set_new(call, "function_name", json_string(name));
-	for (size_t i = 0; i < ARRAY_LEN(by) && !data_get_bool(e, "distinct", false) &&
-	                   !data_get(e, "order_bys.orders.0");
-	     i++) {
-		json_t *column = strcmp(name, by[i][0]) == 0 ? offered(t, call) : NULL;
-		if (!column)
-			continue;
-		json_t *all = ast_new_call1(by[i][1], column);
-		return strstr(name, "count")
-		               ? ast_new_cast(ast_new_coalesce(all, ast_new_int(0)), "BIGINT")
-		               : all;
-	}
-	return NULL;
+	json_t *column = offered(t, call), *all = column ? ast_new_call1(a->merge, column) : NULL;
+	return all && a->how == PLAN_MERGE_COUNT
+	               ? ast_new_cast(ast_new_coalesce(all, ast_new_int(0)), "BIGINT")
+	               : all;
 }
 
 static json_t *aggregated(struct matcher *t, json_t *e)
 {
 	const char *name = ast_str(e, "function_name");
-	if (strcmp(name, "avg") != 0)
+	const struct plan_aggregate *a = plan_aggregate(name, ast_arg_count(e));
+	if (!a || a->how != PLAN_MERGE_MEAN)
 		return rolled_up(t, e, name);
 	_cleanup_json_ json_t *sum = rolled_up(t, e, "sum"), *n = rolled_up(t, e, "count");
 	return sum && n ? ast_new_operator("/", ast_new_cast(TAKE_PTR(sum), "DOUBLE"),
@@ -208,9 +199,9 @@ static json_t *over_view(void *arg, json_t *e)
 		else
 			json_decref(TAKE_PTR(made));
 	}
-	/* To these it does not matter how often a row is there. */
-	bool of_set = data_get_bool(e, "distinct", false) || data_is(e, "function_name", "min") ||
-	              data_is(e, "function_name", "max");
+	const struct plan_aggregate *a =
+		plan_aggregate(ast_str(e, "function_name"), ast_arg_count(e));
+	bool of_set = data_get_bool(e, "distinct", false) || (a && a->idempotent);
 	if (call && !made && (!of_set || t->scalar))
 		t->why = "an aggregate cannot be made of its own";
 	return made ? ast_alias(made, ast_str(e, "alias")) : NULL;

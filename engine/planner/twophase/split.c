@@ -4,6 +4,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/parser/functions/aggregates.h"
 #include "lib/data/json.h"
 
 struct phases {
@@ -90,19 +91,11 @@ static bool is_aggregate(const json_t *e)
 
 static bool splits(const struct phases *f, const json_t *e)
 {
-	static const char *const names[] = { "sum", "count", "count_star", "min", "max", "avg" };
-	const char *name = ast_str(e, "function_name");
-	const json_t *arg = json_array_get(json_object_get(e, "arguments"), 0);
-	bool known = false;
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		known |= strcmp(name, names[i]) == 0;
-	bool unordered =
-		!json_array_size(json_object_get(json_object_get(e, "order_bys"), "orders"));
-	bool many = json_is_true(json_object_get(e, "distinct")) && strcmp(name, "min") != 0 &&
-	            strcmp(name, "max") != 0;
-	if (strcmp(name, "avg") == 0 && !is_number(f->p->q, json_object_get(arg, "expression")))
-		known = false;
-	return known && unordered && !many;
+	const struct plan_aggregate *a =
+		plan_aggregate(ast_str(e, "function_name"), ast_arg_count(e));
+	return a && !data_get(e, "order_bys.orders.0") &&
+	       (a->idempotent || !data_get_bool(e, "distinct", false)) &&
+	       (a->how != PLAN_MERGE_MEAN || is_number(f->p->q, ast_argument(e, 0)));
 }
 
 static bool is_of_distinct(const json_t *e)
@@ -245,15 +238,13 @@ static json_t *partial_column(const char *prefix, size_t i)
 static json_t *combine(const struct phases *f, size_t i)
 {
 	const char *name = ast_str(json_array_get(f->calls, i), "function_name");
-	json_t *a = partial_column("a", i);
-	if (strcmp(name, "min") == 0 || strcmp(name, "max") == 0)
-		return call_over(name, a);
-	json_t *sum = call_over("sum", a);
-	if (strncmp(name, "count", 5) == 0)
+	const struct plan_aggregate *a = plan_aggregate(name, 1);
+	json_t *sum = call_over(a->merge, partial_column("a", i));
+	if (a->how == PLAN_MERGE_COUNT)
 		/* With more groups than the query has there may be no partial row. */
 		return ast_new_cast(f->to_keep ? ast_new_coalesce(sum, ast_new_int(0)) : sum,
 		                    "BIGINT");
-	if (strcmp(name, "avg") != 0)
+	if (a->how == PLAN_MERGE_PLAIN)
 		return sum;
 	return ast_new_operator("/", ast_new_cast(sum, "DOUBLE"),
 	                        ast_new_cast(call_over("sum", partial_column("n", i)), "DOUBLE"));

@@ -10,10 +10,11 @@
 #include "engine/sql/ddl/indexes.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/session/run.h"
+#include "engine/parser/dialect/zone.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
-enum { TRIES = 10 };
+enum { TRIES = 10, SCALAR_TEXT_MAX = 41 };
 
 struct alter {
 	struct sql_session *s;
@@ -56,19 +57,41 @@ static int check_value(struct alter *a, const char *column, const char *type, co
 	return err_set(a->err, SQL_ERR(1067), "Invalid default value for '%.200s'", column);
 }
 
+static int local_now(struct alter *a, char out[CLOCK_RFC3339_MAX])
+{
+	autofree char *zone = sql_session_text(a->s, "time_zone"), *text = NULL;
+	_cleanup_json_ json_t *none = json_array();
+	int offset = 0;
+	if (sql_zone_offset(zone, &offset)) {
+		clock_sql(clock_real_ms() + offset * 1000LL, out);
+		return 0;
+	}
+	autofree char *sql = xasprintf("SELECT CAST(timezone('%s', now()) AS VARCHAR)", zone);
+	int rc = exec_count(a->s->server->parser, none, sql, &text, a->err);
+	(void)snprintf(out, CLOCK_RFC3339_MAX, "%.19s", text ? text : "");
+	return rc;
+}
+
 static int complete_add(struct alter *a, json_t *step)
 {
 	const json_t *column = json_object_get(step, "column");
 	const char *name = data_get_str(column, "name"), *type = data_get_str(column, "type");
 	const char *fill = data_get_str(column, "default");
 	char now[CLOCK_RFC3339_MAX];
+	/* Each stored row of a key would contribute it. */
+	if (fill && data_is(column, "aggregate", "SUM") && fill[strspn(fill, "0.")])
+		return err_set(
+			a->err, SQL_ERR(1064),
+			"The default value of '%.200s' with SUM aggregation function must be zero",
+			name);
 	if (meta_is_auto(type, fill))
 		return err_set(
 			a->err, SQL_ERR(1064),
 			"Can not add a AUTO_INCREMENT column '%.200s' to a table that is there",
 			name);
 	if (fill && strcmp(fill, "CURRENT_TIMESTAMP") == 0) {
-		clock_sql(clock_real_ms(), now);
+		if (local_now(a, now) < 0)
+			return a->err->code;
 		fill = now;
 	}
 	if (!fill && !data_get_bool(column, "nullable", true)) {
@@ -145,6 +168,17 @@ static int change_type(struct alter *a, const struct meta_column *old, const jso
 	const char *type = data_get_str(column, "type"), *shown = data_get_str(column, "declared");
 	if (xchg_type_parse(old->type, &from, a->err) < 0 || xchg_type_parse(type, &to, a->err) < 0)
 		return a->err->code = SQL_ERR(1064);
+	_cleanup_buf_ struct buf quoted = BUF_INIT(SQL_TEXT_MAX);
+	buf_add_quoted(&quoted, old->name, '`');
+	const char *name = buf_cstr(&quoted);
+	if (old->aggregate && !strstr(old->aggregate, "REPLACE") &&
+	    (from.type == XCHG_VARCHAR || to.type == XCHG_VARCHAR))
+		return err_set(a->err, SQL_ERR(1064), "Can not change %s to %s in a %s column",
+		               old->declared, shown, old->aggregate);
+	if (to.type == XCHG_VARCHAR && xchg_text_max(shown) &&
+	    (from.type == XCHG_NESTED || xchg_text_max(shown) < SCALAR_TEXT_MAX))
+		(void)buf_addf(&a->look, "%slength(CAST(%s AS STRING)) > %lld",
+		               a->look.len ? " OR " : "", name, (long long)xchg_text_max(shown));
 	if (holds(&from, old->type, &to, type))
 		return 0;
 	const char *pattern = from.type == XCHG_VARCHAR ? pattern_of(&to, type) : NULL;
@@ -152,10 +186,9 @@ static int change_type(struct alter *a, const struct meta_column *old, const jso
 		return err_set(a->err, SQL_ERR(1064), "Can not change %s to %s", old->declared,
 		               shown);
 	(void)buf_adds(&a->look, a->look.len ? " OR " : "");
-	(void)buf_addf(&a->look, "(`%s` IS NOT NULL AND (NOT `%s` REGEXP '%s'", old->name,
-	               old->name, pattern);
+	(void)buf_addf(&a->look, "(%s IS NOT NULL AND (NOT %s REGEXP '%s'", name, name, pattern);
 	if (to.type == XCHG_DATE || to.type == XCHG_TIMESTAMP)
-		(void)buf_addf(&a->look, " OR CAST(`%s` AS %s) IS NULL", old->name, shown);
+		(void)buf_addf(&a->look, " OR CAST(%s AS %s) IS NULL", name, shown);
 	(void)buf_adds(&a->look, "))");
 	return 0;
 }
@@ -172,6 +205,10 @@ static int complete_modify(struct alter *a, const struct meta_table *t, json_t *
 	json_object_set_new(column, "key", json_boolean(old->key));
 	if (old->comment && !json_object_get(column, "comment"))
 		json_object_set_new(column, "comment", json_string(old->comment));
+	if (old->aggregate && data_get_str(column, "aggregate") &&
+	    !data_is(column, "aggregate", old->aggregate))
+		return err_set(a->err, SQL_ERR(1064),
+		               "Can not change aggregation type of column '%.200s'", name);
 	if (old->generated)
 		return 0;
 	if (old->nullable && !data_get_bool(column, "nullable", true))
@@ -229,8 +266,11 @@ static int look_at_rows(struct alter *a)
 {
 	int64_t n = 0;
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	(void)buf_addf(&text, "SELECT count(*) FROM default_catalog.`%s`.`%s` WHERE %s", a->db,
-	               a->name, buf_cstr(&a->look));
+	(void)buf_adds(&text, "SELECT count(*) FROM default_catalog.");
+	buf_add_quoted(&text, a->db, '`');
+	(void)buf_addc(&text, '.');
+	buf_add_quoted(&text, a->name, '`');
+	(void)buf_addf(&text, " WHERE %s", buf_cstr(&a->look));
 	int rc =
 		sql_run_count(a->s, (struct str){ buf_cstr(&text), text.len }, a->sink, &n, a->err);
 	if (rc == 0 && n)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/sql/session/run.h"
+#include "engine/sql/query/stars.h"
 #include "lib/data/json.h"
 
 /* The user's names and comments over what the query gives. */
@@ -87,7 +88,7 @@ int sql_run_create_view(struct sql_session *s, const struct sql_statement *st,
 		rc = name_columns(st, columns, err);
 	if (rc < 0)
 		return rc;
-	autofree char *query = str_dup(st->query);
+	autofree char *query = sql_stars_expand(&cx, st->query);
 	rc = sql_session_submit(
 		s, META_CREATE_VIEW,
 		json_pack("{s:s, s:s, s:b, s:b, s:O, s:s*, s:{s:s, s:s, s:I, s:b, s:b}}", "db", db,

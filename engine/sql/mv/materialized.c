@@ -10,6 +10,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/jobs/task_runs.h"
+#include "engine/sql/query/stars.h"
 #include "lib/data/json.h"
 
 static const struct meta_table *table_called(struct meta *m, struct str name)
@@ -32,6 +33,18 @@ static void add_read(struct meta *m, const json_t *properties, json_t *all)
 	}
 }
 
+uint64_t sql_mv_schemas(struct meta *m, const struct meta_table *view)
+{
+	uint64_t digest = 1;
+	for (struct str rest = str_of(ast_str(view->properties, SQL_MV_READS)), name;
+	     rest.len && str_split(&rest, '\n', &name);) {
+		const struct meta_table *t = table_called(m, name);
+		const int64_t schema[] = { t ? t->id : 0, t ? t->schema : 0 };
+		digest = str_hash((struct str){ (const char *)schema, sizeof(schema) }, digest);
+	}
+	return digest;
+}
+
 static bool reads_itself(struct meta *m, const char *db, const char *name, const json_t *properties)
 {
 	_cleanup_json_ json_t *all = json_object();
@@ -51,6 +64,8 @@ const char *sql_mv_inactive(struct meta *m, const struct meta_table *view, struc
 			(void)buf_addf(state, "%lld:%lld ", (long long)t->id,
 			               (long long)t->version);
 	}
+	if (*ast_str(view->properties, SQL_MV_MISMATCH))
+		return ast_str(view->properties, SQL_MV_MISMATCH);
 	return *ast_str(view->properties, SQL_MV_INACTIVE) ? "it was set INACTIVE"
 	       : reads_itself(m, view->db, view->name, view->properties)
 	               ? "it reads itself through other views"
@@ -61,20 +76,17 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
                               const char *db, const json_t *reads, struct err *err)
 {
 	const struct sql_create_table *c = st->create;
-	_cleanup_buf_ struct buf names = BUF_INIT(SQL_TEXT_MAX);
+	autofree char *query = sql_stars_expand(cx, c->query), *names = sql_mv_reads(reads);
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
 	int rc = sql_query_normalise(&q, c->query);
 	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
 		return rc;
 	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.bound));
 	sql_mv_set_definer(cx->session, c->properties);
-	DATA_EACH(name, reads)
-		(void)buf_addf(&names, "%s%s", name_at ? "\n" : "", json_string_value(name));
 	if (json_object_update_new(c->properties,
-	                           json_pack("{s:s%, s:s, s:s, s:s, s:s, s:o}", META_MATERIALIZED,
-	                                     c->query.p, c->query.len, SQL_MV_REFRESH, c->refresh,
-	                                     SQL_MV_READS, buf_cstr(&names), SQL_MV_DB, cx->db,
-	                                     SQL_MV_ZONE, cx->zone, SQL_MV_MODE,
+	                           json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", META_MATERIALIZED,
+	                                     query, SQL_MV_REFRESH, c->refresh, SQL_MV_READS, names,
+	                                     SQL_MV_DB, cx->db, SQL_MV_ZONE, cx->zone, SQL_MV_MODE,
 	                                     json_sprintf("%u", cx->modes))) < 0)
 		return err_set(err, SQL_ERR(1064), "The query is not UTF-8");
 	_cleanup_meta_rdunlock_ struct meta *m = cx->server->meta;
@@ -247,7 +259,9 @@ int sql_materialized_refresh(struct sql_session *s, const struct sql_statement *
 		return err_set(err, SQL_ERR(1064), "Can not find materialized view '%s.%s'", db,
 		               st->name);
 	if (st->alter != SQL_ALTER_CANCEL)
-		return sql_mv_refresh(&r, err);
+		return sql_mv_follow(s->server, r.view, err) == SQL_ERR(1356)
+		               ? err->code
+		               : sql_mv_refresh(&r, err);
 	sql_task_runs_cancel(s->server->task_runs, r.view);
 	return 0;
 }

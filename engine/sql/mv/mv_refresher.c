@@ -17,6 +17,8 @@ enum {
 
 struct last {           /* refresh of a view */
 	uint64_t state; /* of its tables */
+	uint64_t
+		definitions; /* of its tables and of all views, when it was last compared with them */
 	int64_t at_ms;
 	int looks; /* that an event still asks for */
 	bool failed;
@@ -65,6 +67,38 @@ static bool is_due(struct meta *m, const struct meta_table *t, struct last *l)
 	return l->looks || l->failed || every || polled || l->state != before;
 }
 
+static void follow_definitions(struct sql_refresher *r)
+{
+	struct meta *m = r->server->meta;
+	VEC(int64_t) changed = { 0 };
+	uint64_t views = 0;
+	size_t at = 0;
+	meta_rdlock(m);
+	pthread_mutex_lock(&r->lock);
+	for (const struct meta_table *t; (t = meta_next_table(m, NULL, &at));)
+		views += t->view ? str_hash(str_of(t->view->query),
+		                            str_hash(str_of(t->name), (uint64_t)t->id))
+		                 : 0;
+	at = 0;
+	for (const struct meta_table *t; (t = meta_next_table(m, NULL, &at));) {
+		struct last *l = sql_is_materialized(t) ? last_of(r, t->id) : NULL;
+		uint64_t now = l ? views + sql_mv_schemas(m, t) : 0;
+		if (!l || l->definitions == now)
+			continue;
+		l->definitions = now;
+		l->state = 0;
+		vec_push(&changed, t->id);
+	}
+	pthread_mutex_unlock(&r->lock);
+	meta_rdunlock(m);
+	for (size_t i = 0; i < changed.n && !r->stop; i++) {
+		struct err ignored =
+			ERR_INIT; /* it is recorded in the view, or the refresh reports it */
+		(void)sql_mv_follow(r->server, changed.v[i], &ignored);
+	}
+	vec_free(&changed);
+}
+
 /* The leader's business, but for events, which any FE gets. */
 static void look(struct sql_refresher *r)
 {
@@ -75,6 +109,8 @@ static void look(struct sql_refresher *r)
 	};
 	VEC(struct due) due = { 0 };
 	bool leads = meta_leads(m);
+	if (leads)
+		follow_definitions(r);
 	size_t at = 0;
 	meta_rdlock(m);
 	pthread_mutex_lock(&r->lock);

@@ -17,6 +17,14 @@
 #define SQL_MV_WHOLE "roost.mv_whole"   /* ms: when all of it was fresh last */
 #define SQL_MV_PLACES "roost.mv_places" /* "bucket/folder" of external tables, one a line */
 
+#define SQL_MV_MISMATCH \
+	"roost.mv_mismatch" /* why its query no longer fits its columns; "": it does */
+
+/* Compares the view with the current definitions of what it reads, and records its tables or SQL_MV_MISMATCH (1356). */
+int sql_mv_follow(struct sql_server *server, int64_t id, struct err *err);
+char *sql_mv_reads(const json_t *tables); /* as SQL_MV_READS; malloc'd */
+/* Under meta's lock: changes with the schemas of its tables. */
+uint64_t sql_mv_schemas(struct meta *m, const struct meta_table *view);
 json_t *sql_mv_types(const struct plan_query *def);
 int64_t sql_mv_number(const json_t *properties, const char *name); /* 0: none */
 /* Under meta's lock. Why it is not refreshed, or NULL; state, which may be NULL, gets a text that changes with its tables. */

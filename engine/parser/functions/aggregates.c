@@ -1,0 +1,29 @@
+#include "engine/parser/functions/aggregates.h"
+
+#include <string.h>
+
+#include "lib/base/mem.h"
+
+static const struct plan_aggregate aggregates[] = {
+	{ "sum", "sum", PLAN_MERGE_PLAIN, false },
+	{ "count", "sum", PLAN_MERGE_COUNT, false },
+	{ "count_star", "sum", PLAN_MERGE_COUNT, false },
+	{ "avg", "sum", PLAN_MERGE_MEAN, false },
+	{ "bit_xor", "bit_xor", PLAN_MERGE_PLAIN, false },
+	{ "min", "min", PLAN_MERGE_PLAIN, true },
+	{ "max", "max", PLAN_MERGE_PLAIN, true },
+	{ "first", "first", PLAN_MERGE_PLAIN, true },
+	{ "any_value", "any_value", PLAN_MERGE_PLAIN, true },
+	{ "bool_and", "bool_and", PLAN_MERGE_PLAIN, true },
+	{ "bool_or", "bool_or", PLAN_MERGE_PLAIN, true },
+	{ "bit_and", "bit_and", PLAN_MERGE_PLAIN, true },
+	{ "bit_or", "bit_or", PLAN_MERGE_PLAIN, true },
+};
+
+const struct plan_aggregate *plan_aggregate(const char *name, size_t arguments)
+{
+	for (size_t i = 0; arguments <= 1 && i < ARRAY_LEN(aggregates); i++)
+		if (strcmp(aggregates[i].name, name) == 0)
+			return &aggregates[i];
+	return NULL;
+}
