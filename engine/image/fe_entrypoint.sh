@@ -1,6 +1,6 @@
 #!/bin/bash
 # Starts a front end in a pod. Argument: the FE service's name, as the operator passes it.
-# Pod 0 founds the cluster unless there is one; the others, and whoever has lost its disk, join it.
+# Pod 0 founds the cluster unless there has been one; the others, and whoever has lost its disk, join it.
 set -u
 part=fe
 # shellcheck source=common.sh
@@ -72,21 +72,45 @@ elif compgen -G "$meta/log-*" >/dev/null; then
   start
 fi
 
+# An FE answers SQL, be it with an error, only if it has a catalog.
+has_catalog() { sql "$1" "$port" 'SHOW FRONTENDS' | grep -qE $'\t(LEADER|FOLLOWER)\t|^ERROR \\(?[13][0-9]{3}'; }
+
+# Prints why this pod must not found a cluster, or nothing.
+earlier_cluster() {
+  local i
+  if [ -n "$fe" ] && has_catalog "$fe"; then echo "$fe has a catalog" && return; fi
+  for i in 1 2 3 4; do
+    if has_peer "$i" && has_catalog "${pod%-*}-$i.${self#*.}"; then echo "${pod%-*}-$i has a catalog" && return; fi
+  done
+  if [ "${ROOST_CLUSTER_FOUNDED:-}" = true ] &&
+    [ "$(conf_value "$src" roost_catalog_restore "${RESTORE_CLUSTER_SNAPSHOT:-false}")" = false ]; then
+    echo "this cluster has had a catalog (ConfigMap ${pod%-*}-founded)"
+  fi
+}
+
 # A new disk. Others that are there may be about to start with the catalog that this one has lost.
 wait=0
-list=
+# A lone first pod has nobody to ask: a Service without endpoints may take seconds to refuse.
+if [ "$ordinal" = 0 ] && [ "${HOST_TYPE:-FQDN}" = FQDN ] && [ -z "${ROOST_CLUSTER_FOUNDED:-}" ] && ! has_peer 1; then fe=; fi
 if [ "$ordinal" -gt 0 ]; then
   wait=$((give_up - SECONDS))
 elif has_peer 1; then
   wait=${FOUND_AFTER:-30}
 fi
 until=$((SECONDS + wait))
-if [ "$wait" -gt 0 ] || [ "${HOST_TYPE:-FQDN}" = IP ]; then list=$(ask_all); fi
-while [ -z "$list" ] && [ $SECONDS -lt $until ]; do
-  nap 1
+why=
+while :; do
   list=$(ask_all)
+  [ -z "$list" ] || join "$list"
+  if [ $SECONDS -ge $until ]; then
+    [ "$ordinal" = 0 ] || fail "no leader answers at ${fe:-the other front ends}:$port"
+    [ -z "$why" ] || fail "cannot found a second cluster: the volume is empty, no leader answers, and $why. See docs/high-availability.md"
+    why=$(earlier_cluster)
+    [ -n "$why" ] || break
+    note "the volume is empty, but $why: waiting for a leader"
+    until=$give_up
+  fi
+  nap 1
 done
-[ -z "$list" ] || join "$list"
-[ "$ordinal" = 0 ] || fail "no leader answers at ${fe:-the other front ends}:$port"
 note "$pod founds the cluster as $self"
 start

@@ -24,9 +24,9 @@ class Pod:
             conf.write(f"roost_bind_address = {self.address}\nroost_token_file = {folder}/token\nmin_graceful_exit_time_second = 1\n")
         self.process = None
 
-    def start(self, service):
+    def start(self, service, **more):
         env = {**os.environ, "PATH": f"{self.top.parent}:{os.environ['PATH']}", "STARROCKS_ROOT": str(self.top), "HOST_TYPE": "IP",
-               "POD_IP": self.address, "POD_NAME": self.top.name}
+               "POD_IP": self.address, "POD_NAME": self.top.name, **more}
         self.process = subprocess.Popen([self.top / "fe_entrypoint.sh", service], env=env, stdin=subprocess.DEVNULL)
 
     def stop(self, how=signal.SIGTERM):
@@ -79,6 +79,15 @@ def test_found_join_restart_and_lose_a_disk(tmp_path):
         gone.stop()
         gone.start(leader)
         wait_until("three again", lambda: all(pod.sees(*addresses) for pod in pods))
+        # Two disks are lost, so nobody leads. The first pod founds nothing, whether the survivor answers or not.
+        for pod in pods[:2]:
+            pod.stop(signal.SIGKILL)
+            shutil.rmtree(pod.top / "fe/meta")
+        wait_until("no leader", lambda: all(row[6] != "LEADER" for row in pods[2].sql("SHOW FRONTENDS")))
+        for service, founded in ((addresses[2], ""), (addresses[1], "true")):
+            pods[0].start(service, REGISTER_TIMEOUT="0", ROOST_CLUSTER_FOUNDED=founded)
+            assert pods[0].process.wait(60) == 1
+            assert not list(pods[0].top.glob("fe/meta/log-*"))
 
     try:
         in_own_network(play)
