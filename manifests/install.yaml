@@ -167,6 +167,10 @@ rules:
 - apiGroups: [""]
   resources: [events]
   verbs: [list, create, patch]
+# The zones of the backends.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [get]
 ---
 # Source: roost/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -71,6 +71,7 @@ class User:
 class Node:
     def __init__(self, host, port, **more):
         self.host, self.port, self.alive, self.decommissioned, self.tablets, self.running = host, port, True, False, 0, 0
+        self.location = ""
         self.role, self.join, self.drained_from, self.warehouse = "FOLLOWER", True, None, DEFAULT
         self.id, self.started, self.stale, self.stale_until = next(IDS), time.time(), None, 0
         self.recycled, self.lagging = 0, False  # tablets of dropped tables; whether its replicas miss the last load
@@ -372,6 +373,12 @@ class FeDouble:
             if m:
                 self.log.append(words)
                 return self.cancel((m[1], int(m[2])))
+            m = re.fullmatch(r'ALTER SYSTEM MODIFY BACKEND "([^":]+):(\d+)" SET \("labels.location" = "([a-z_0-9]+:[a-z_0-9]+)"\)', words)
+            if m and (m[1], int(m[2])) in self.backends:
+                self.log.append(words)
+                self.commit()
+                self.backends[m[1], int(m[2])].location = m[3]
+                return None
             if words in self.lie:
                 return self.lie[words]
             return self.show(words)
@@ -444,7 +451,7 @@ class FeDouble:
 
     def backend(self, b):
         return self.head(b) + [str(b.tablets), "0.000 B", "1.000 GB", "1.000 GB", "0.00 %", "0.00 %", "", "double", "{}", "1.000 GB", "0.00 %",
-                               "4", "1.000GB", str(b.running), "0.00 %", "0.0 %", "Status: Disabled", "", "OK"]
+                               "4", "1.000GB", str(b.running), "0.00 %", "0.0 %", "Status: Disabled", b.location, "OK"]
 
     def node(self, n):
         return (self.head(n) + ["", "double", "4", "1.000GB", str(n.running), "0.00 %", "0.0 %",

@@ -35,6 +35,9 @@ static json_t *row_json(const struct mysqlc_result *r, size_t i, bool backend)
 	if (!row)
 		return NULL;
 	if (backend) {
+		const char *location = mysqlc_cell(r, i, "Location");
+		if (location)
+			json_object_set_new(row, "location", json_string(location));
 		set_known(row, "id", mysqlc_int(r, i, "BackendId", -1));
 		set_known(row, "started_ms", mysqlc_time_ms(r, i, "LastStartTime", -1));
 		json_object_set_new(row, "decommissioned",
@@ -121,14 +124,21 @@ static void take_clock(json_t *answer)
 static int ask_health(struct ask *a, struct mysqlc *sql, struct err *err)
 {
 	_cleanup_mysqlc_result_ struct mysqlc_result all = { 0 }, repair = { 0 };
-	int64_t bad = 0, unrepairable = 0;
+	int64_t under = -1, cloning = 0, unrepairable = 0;
 	int rc = mysqlc_query(sql, "SHOW PROC '/statistic'", a->by, &all, err);
 	for (size_t i = 0; rc == 0 && i < all.n_rows; i++) {
 		const char *id = mysqlc_cell(&all, i, "DbId");
-		if (id && str_caseeqs(str_of(id), "total"))
-			bad += mysqlc_int(&all, i, "UnhealthyTabletNum", 0) +
-			       mysqlc_int(&all, i, "CloningTabletNum", 0);
+		if (!id || !str_caseeqs(str_of(id), "total"))
+			continue;
+		under = mysqlc_int(&all, i, "UnhealthyTabletNum", -1);
+		cloning = mysqlc_int(&all, i, "CloningTabletNum", 0);
 	}
+	if (rc == 0 && under < 0) {
+		(void)err_set(err, -EPROTO,
+		              "SHOW PROC '/statistic' has no total of UnhealthyTabletNum");
+		rc = MYSQLC_REFUSED;
+	}
+	int64_t bad = under + cloning;
 	if (bad > 0 && data_get_bool(a->target, "want.below", false))
 		rc = observe_unrepairable(a, sql, &unrepairable, err);
 	if (rc == MYSQLC_REFUSED)
@@ -149,6 +159,8 @@ static int ask_health(struct ask *a, struct mysqlc *sql, struct err *err)
 	if (rc != 0 && rc != MYSQLC_REFUSED)
 		return rc;
 	json_object_set_new(a->answer, "unhealthy", json_integer(bad));
+	json_object_set_new(a->answer, "under_replicated", json_integer(under));
+	json_object_set_new(a->answer, "cloning", json_integer(cloning));
 	return 0;
 }
 
@@ -188,6 +200,8 @@ static int ask_sql(struct ask *a, const json_t *intents, struct err *err)
 	int64_t draining = data_get_int(a->target, "want.tables_on", 0);
 	if (rc == 0 && draining > 0)
 		json_object_set_new(a->answer, "remaining", observe_tables_on(a, draining));
+	if (rc == 0)
+		observe_label_zones(a, sql);
 	return rc;
 }
 

@@ -34,6 +34,9 @@ void observe_user_doubt(struct ask *a);
 /* Of a cluster that is gone; a warehouse's going only makes it asked anew. */
 void observe_user_forget(const char *uid);
 
+/* Labels the backends of the answer with the zones of the Nodes in target.want.zones (zones.c). */
+void observe_label_zones(struct ask *a, struct mysqlc *sql);
+
 /* A row of SHOW BACKENDS, COMPUTE NODES, FRONTENDS as observe/fe.h says it; NULL when it cannot be read. */
 typedef json_t *(*observe_row_fn)(const struct mysqlc_result *r, size_t i);
 json_t *observe_backend(const struct mysqlc_result *r, size_t i);

@@ -21,6 +21,7 @@ int observe_statement(const json_t *intent, struct buf *out)
 		{ "decommission", "ALTER SYSTEM DECOMMISSION BACKEND \"%s:%lld\"" },
 		{ "cancel_decommission", "CANCEL DECOMMISSION BACKEND \"%s:%lld\"" },
 		{ "drop_backend", "ALTER SYSTEM DROP BACKEND \"%s:%lld\"" },
+		{ "modify_backend", "ALTER SYSTEM MODIFY BACKEND \"%s:%lld\"" },
 		{ "drop_follower", "ALTER SYSTEM DROP FOLLOWER \"%s:%lld\"" },
 		{ "drop_observer", "ALTER SYSTEM DROP OBSERVER \"%s:%lld\"" },
 		{ "add_observer", "ALTER SYSTEM ADD OBSERVER \"%s:%lld\"" },

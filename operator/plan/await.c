@@ -67,9 +67,9 @@ bool step_unusable(struct step *s, enum model_role role, const char *const *read
 	const json_t *rows = json_object_get(fe, role == MODEL_BE ? "backends" : "nodes");
 	/* A pod that changes in any other way is as good as it was. */
 	bool was = step_condition_is(step_condition(s->m->cr, "Ready"), "True");
-	if (role == MODEL_FE || s->everyday.hibernating || !data_get_bool(fe, "ok", false) || !rows)
+	if (role == MODEL_FE || s->everyday.hibernating)
 		return false;
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; rows && data_get_bool(fe, "ok", false) && i < n; i++) {
 		const json_t *pod = step_pod_named(s, ready[i]);
 		const json_t *row = step_row_of(s, rows, ready[i]);
 		bool asked = was || data_get_int(fe, "at_ms", 0) >= data_get_int(pod, "seen_ms", 0);
@@ -88,7 +88,7 @@ bool step_unusable(struct step *s, enum model_role role, const char *const *read
 		          MODEL_ROLE_NAME[role], ready[i]);
 		return true;
 	}
-	return false;
+	return role == MODEL_BE && step_await_replicas(s);
 }
 
 /* ---- all of it ---- */

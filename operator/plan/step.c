@@ -294,5 +294,8 @@ int step_plan(const json_t *world, const struct render_options *options, json_t 
 	step_tls_begin(&s, m);
 	run_passes(&s, m);
 	*ret_plan = plan_of(&s, status_of(&s));
+	json_t *machines = step_backend_machines(&s);
+	if (machines)
+		(void)data_set(*ret_plan, "want.zones", machines);
 	return 0;
 }

@@ -132,6 +132,8 @@ bool render_wanted(const struct model_cluster *m, enum render_object what)
 {
 	if (what == RENDER_TOKEN)
 		return m->engine;
+	if (what == RENDER_FE_FOUNDED) /* by what was observed, not by the spec */
+		return false;
 	if (what == RENDER_CN_HPA && !m->hpa)
 		return false;
 	if (what >= RENDER_OBSERVER_SEARCH)
@@ -182,6 +184,11 @@ int render_object(const struct model_cluster *m, enum render_object what,
 			json_object_set_new(ctx, "pod", part);
 	} else if (what == RENDER_TOKEN) {
 		json_object_set_new(ctx, "token", json_string(values->token));
+	} else if (what == RENDER_FE_FOUNDED) {
+		json_object_set_new(ctx, "persistent",
+		                    json_string(values->persistent ? "true" : "false"));
+	} else if (values->no_disruption) {
+		json_object_set_new(ctx, "maxUnavailable", json_integer(0));
 	} else if (what >= RENDER_OBSERVER_SEARCH) {
 		rc = render_observer(m, what, values, options, ctx, err);
 	} else if (what > RENDER_CN_KEDA) {

@@ -116,6 +116,12 @@ static json_t *pod_env(const struct model_cluster *m, enum model_role role,
 		env_value(&e, "KUBE_STARROCKS_MULTI_WAREHOUSE", m->warehouse);
 	if (m->engine)
 		env_value(&e, "ROOST_TOKEN_FILE", "/etc/roost/token/token");
+	if (m->engine && role == MODEL_FE) {
+		autofree char *founded = render_object_name(m->name, RENDER_FE_FOUNDED);
+		env_add(&e, json_pack("{s:s, s:{s:{s:s, s:s, s:b}}}", "name",
+		                      "ROOST_CLUSTER_FOUNDED", "valueFrom", "configMapKeyRef",
+		                      "name", founded, "key", "persistent", "optional", true));
+	}
 	return e.list;
 }
 

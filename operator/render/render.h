@@ -31,6 +31,7 @@ enum render_object {
 	RENDER_PROXY_SERVICE,
 	RENDER_PROXY_SET,
 	RENDER_INGRESS,
+	RENDER_FE_FOUNDED,
 	RENDER_FE_PDB,
 	RENDER_BE_PDB,
 	RENDER_CN_PDB,
@@ -57,6 +58,8 @@ struct render_values {
 	const char *token; /* of RENDER_TOKEN */
 	/* of KEDA's objects: min, max, fallback, poll, cooldown, url, secret, authMode, authRef, annotations */
 	const json_t *scale;
+	bool persistent;    /* of RENDER_FE_FOUNDED: the FEs have PersistentVolumeClaims */
+	bool no_disruption; /* of a PodDisruptionBudget: maxUnavailable is 0 for now */
 };
 
 /* Parses the templates; once, before threads start. */

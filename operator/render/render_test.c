@@ -71,9 +71,10 @@ static void template_rules(void **state)
 static int check_path(void *arg, const char *path)
 {
 	/* What render_object() puts into the context; the name of anything else would drop its key. */
-	static const char *const roots[] = { "name",    "namespace", "owner",   "spec",
-		                             "pod",     "proxy",     "service", "scale",
-		                             "ingress", "replicas",  "token",   "maxUnavailable" };
+	static const char *const roots[] = { "name",      "namespace", "owner",   "spec",
+		                             "pod",       "proxy",     "service", "scale",
+		                             "ingress",   "replicas",  "token",   "maxUnavailable",
+		                             "persistent" };
 	const json_t *at = arg;
 	struct str rest = str_of(path), part = rest;
 	bool known = false;

@@ -28,6 +28,7 @@ TEMPLATE(proxy_config, "proxy_config.yaml");
 TEMPLATE(proxy_service, "proxy_service.yaml");
 TEMPLATE(proxy_set, "proxy_deployment.yaml");
 TEMPLATE(ingress, "ingress.yaml");
+TEMPLATE(fe_founded, "fe_founded.yaml");
 TEMPLATE(fe_pdb, "fe_pdb.yaml");
 TEMPLATE(be_pdb, "be_pdb.yaml");
 TEMPLATE(cn_pdb, "cn_pdb.yaml");
@@ -61,6 +62,7 @@ static const struct {
 	[RENDER_PROXY_SERVICE] = ROW(proxy_service, "-fe-proxy-service", KUBE_SERVICE, MODEL_ROLES),
 	[RENDER_PROXY_SET] = ROW(proxy_set, "-fe-proxy", KUBE_DEPLOYMENT, MODEL_ROLES),
 	[RENDER_INGRESS] = ROW(ingress, "-fe", KUBE_INGRESS, MODEL_ROLES),
+	[RENDER_FE_FOUNDED] = ROW(fe_founded, "-fe-founded", KUBE_CONFIG_MAP, MODEL_ROLES),
 	[RENDER_FE_PDB] = ROW(fe_pdb, "-fe", KUBE_PDB, MODEL_ROLES),
 	[RENDER_BE_PDB] = ROW(be_pdb, "-be", KUBE_PDB, MODEL_ROLES),
 	[RENDER_CN_PDB] = ROW(cn_pdb, "-cn", KUBE_PDB, MODEL_ROLES),

@@ -42,6 +42,12 @@ metadata:
   labels: {{- include "roost.labels" (dict "root" $ "name" $p.name) | nindent 4 }}
 rules:
 {{ include $p.rules $ }}
+{{- if eq $p.name "roost-operator" }}
+# The zones of the backends.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [get]
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -155,3 +155,9 @@
   - list
   - create
   - patch
+- apiGroups:
+  - ''
+  resources:
+  - nodes
+  verbs:
+  - get

@@ -45,6 +45,23 @@ def test_backends_leave_empty_and_one_by_one(w):
     assert w.replicas("be") == 2 and not any(b.decommissioned for b in w.double.backends.values())
 
 
+def test_backends_are_labelled_with_their_zones(w):
+    w.create(fe=(1, {}), be=(2, {}))
+    w.settle()
+    backends = [b for _, b in sorted(w.double.backends.items())]
+    backends[0].location = "rack:own"
+    node = f"{w.namespace}-node"
+    w.plane.apply([{"apiVersion": "v1", "kind": "Node", "metadata": {"name": node, "labels": {"topology.kubernetes.io/zone": "eu-1a"}}}])
+    try:
+        for pod in ("c-be-0", "c-be-1"):
+            w.plane.client.call(f"/api/v1/namespaces/{w.namespace}/pods/{pod}/binding", method="POST",
+                                body={"apiVersion": "v1", "kind": "Binding", "metadata": {"name": pod}, "target": {"name": node}})
+        wait_until("the label", lambda: backends[1].location, 60)
+        assert [b.location for b in backends] == ["rack:own", "zone:eu_1a"]
+    finally:
+        w.plane.kubectl("delete", "node", node)
+
+
 def test_starrocks_may_drop_a_drained_backend_itself_and_a_hung_fe_drops_nothing(w):
     w.create(fe=(1, {}), be=(3, {"decommission": {"timeoutSeconds": 1}}))
     w.settle()

@@ -274,7 +274,7 @@ static bool backends_are_well(struct step *s)
 			return false;
 		}
 	}
-	if (bad == 0 || (s->m->engine && error))
+	if (bad == 0 || step_predates_health(s))
 		return true;
 	if (error)
 		step_trouble(s, "UpgradeHalted",

@@ -67,4 +67,13 @@ enum step_recovery step_recovery(struct step *s);
 /* Adds what the two have to say; what they said is spent. */
 void step_extras_status(struct step *s, json_t *status);
 
+/* replicas.c */
+void step_founded(struct step *s);
+/* Whether the engine is too old to report replica health. Its writes reach every replica. */
+bool step_predates_health(const struct step *s);
+/* True also while that is unknown; the second says what is waited for. */
+bool step_replicas_incomplete(struct step *s);
+bool step_await_replicas(struct step *s);
+json_t *step_backend_machines(const struct step *s); /* {host: its Node's name}, or NULL */
+
 #endif

@@ -169,11 +169,15 @@ void step_extras(struct step *s)
 	static const enum render_object objects[] = { RENDER_INGRESS, RENDER_FE_PDB, RENDER_BE_PDB,
 		                                      RENDER_CN_PDB, RENDER_PROXY_PDB };
 	for (size_t i = 0; i < ARRAY_LEN(objects); i++) {
+		const struct render_values values = {
+			.no_disruption = objects[i] == RENDER_BE_PDB && step_replicas_incomplete(s)
+		};
 		if (render_wanted(s->m, objects[i]))
-			step_want(s, objects[i], 0);
+			step_want_as(s, objects[i], &values);
 		else if (!outlives_wish(s, objects[i]))
 			step_unwanted(s, objects[i]);
 	}
+	step_founded(s);
 	plan_proxy(s);
 }
 

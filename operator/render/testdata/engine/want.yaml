@@ -77,6 +77,9 @@ spec:
         - {name: FE_SERVICE_NAME, value: roost-fe-service.data}
         - {name: CONFIGMAP_MOUNT_PATH, value: /etc/starrocks/fe/conf}
         - {name: ROOST_TOKEN_FILE, value: /etc/roost/token/token}
+        - name: ROOST_CLUSTER_FOUNDED
+          valueFrom:
+            configMapKeyRef: {key: persistent, name: roost-fe-founded, optional: true}
         image: roost/engine:1.0.0
         imagePullPolicy: Always
         lifecycle:
