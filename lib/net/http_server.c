@@ -15,6 +15,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
 #include "lib/net/http_server_priv.h"
@@ -51,8 +52,7 @@ static int bind_one(const struct addrinfo *a, int *ret_fd)
 	if (fd < 0)
 		return -errno;
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on,
-	                 sizeof(on)); /* accepted ones inherit it */
+	fd_keepalive(fd);
 	if (a->ai_family == AF_INET6)
 		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
 	if (bind(fd, a->ai_addr, a->ai_addrlen) < 0 || listen(fd, SOMAXCONN) < 0)

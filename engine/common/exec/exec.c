@@ -88,7 +88,7 @@ static int check_dirs(const char *const *dirs, struct err *err)
 	return 0;
 }
 
-static int start(struct exec *e, const struct exec_config *c, struct err *err)
+static int prepare(struct exec *e, const struct exec_config *c, struct err *err)
 {
 	if (access(e->program, X_OK) < 0)
 		return err_errno(err, "executor program %s", e->program);
@@ -101,13 +101,18 @@ static int start(struct exec *e, const struct exec_config *c, struct err *err)
 		return err->code;
 	e->open_message = open_message(e, c);
 	e->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (e->wake_fd < 0)
-		return err_errno(err, "eventfd");
-	rc = pthread_create(&e->thread, NULL, exec_supervise, e);
-	return rc ? err_set(err, -rc, "cannot start a thread") : 0;
+	return e->wake_fd < 0 ? err_errno(err, "eventfd") : 0;
 }
 
-int exec_open(const struct exec_config *config, struct exec **ret, struct err *err)
+/* Starts the thread that starts the child, unless it runs. The lock is held. */
+static bool supervise(struct exec *e)
+{
+	if (!e->supervised && !e->closing)
+		e->supervised = pthread_create(&e->thread, NULL, exec_supervise, e) == 0;
+	return e->supervised;
+}
+
+static int exec_new(const struct exec_config *config, struct exec **ret, struct err *err)
 {
 	bool parser = config->mode == EXEC_PARSER;
 	struct exec *e = xcalloc(1, sizeof(*e));
@@ -123,12 +128,32 @@ int exec_open(const struct exec_config *config, struct exec **ret, struct err *e
 	e->rss_limit = or_default(config->rss_limit, e->memory_limit * 3 / 2 + (256LL << 20));
 	e->concurrency = parser ? 1 : (int)or_default(config->concurrency, 8);
 	e->told_memory = e->stats.memory_limit = e->memory_limit;
-	int rc = start(e, config, err);
+	int rc = prepare(e, config, err);
 	if (rc < 0)
 		release(e);
 	else
 		*ret = e;
 	return rc;
+}
+
+int exec_open(const struct exec_config *config, struct exec **ret, struct err *err)
+{
+	_cleanup_(exec_closep) struct exec *first = NULL;
+	int children = config->mode == EXEC_PARSER ? config->concurrency : 1;
+	struct exec **next = &first;
+	do {
+		int rc = exec_new(config, next, err);
+		if (rc < 0)
+			return rc;
+		next = &(*next)->overflow;
+	} while (--children > 0);
+	(void)pthread_mutex_lock(&first->lock);
+	bool started = supervise(first);
+	(void)pthread_mutex_unlock(&first->lock);
+	if (!started)
+		return err_set(err, -EAGAIN, "cannot start a thread");
+	*ret = TAKE_PTR(first);
+	return 0;
 }
 
 void exec_close(struct exec *e)
@@ -140,7 +165,9 @@ void exec_close(struct exec *e)
 	(void)pthread_cond_broadcast(&e->turn);
 	(void)pthread_mutex_unlock(&e->lock);
 	exec_wake(e);
-	(void)pthread_join(e->thread, NULL);
+	exec_close(e->overflow);
+	if (e->supervised)
+		(void)pthread_join(e->thread, NULL);
 	(void)pthread_mutex_lock(&e->lock);
 	while (e->users > 0)
 		(void)pthread_cond_wait(&e->gone, &e->lock);
@@ -352,13 +379,34 @@ static json_t *run(struct exec *e, json_t *request, const struct patience *p, st
 	return NULL;
 }
 
+/* Counts the caller in with the first child that has the fewest callers. */
+static struct exec *enter(struct exec *first)
+{
+	struct exec *best = first;
+	(void)pthread_mutex_lock(&first->lock);
+	for (struct exec *e = first->overflow; !first->closing && e && best->users > 0;
+	     e = e->overflow) {
+		(void)pthread_mutex_lock(&e->lock);
+		struct exec *loser = e;
+		if (e->users < best->users && supervise(e)) {
+			loser = best;
+			best = e;
+		}
+		if (loser != first)
+			(void)pthread_mutex_unlock(&loser->lock);
+	}
+	best->users++;
+	if (best != first)
+		(void)pthread_mutex_unlock(&best->lock);
+	(void)pthread_mutex_unlock(&first->lock);
+	return best;
+}
+
 int exec_run(struct exec *e, json_t *request, struct deadline by, bool (*should_stop)(void *),
              void *arg, json_t **ret_reply, struct err *err)
 {
 	struct patience p = { by, should_stop, arg };
-	(void)pthread_mutex_lock(&e->lock);
-	e->users++;
-	(void)pthread_mutex_unlock(&e->lock);
+	e = enter(e);
 	json_t *reply = run(e, request, &p, err);
 	json_decref(request);
 	(void)pthread_mutex_lock(&e->lock);

@@ -31,9 +31,9 @@ struct exec_config {
 	int64_t memory_limit; /* bytes for DuckDB; 0 is 256 MB */
 	int64_t rss_limit;    /* bytes resident that kill it; 0 is 1.5 memory_limit + 256 MB */
 	int threads;          /* of DuckDB; 0 is one per processor */
-	int concurrency;      /* requests at once; 0 is 8 (1 for a parser) */
-	const char *temp_dir; /* spill folder, made if missing; NULL: no spilling */
-	int64_t temp_limit;   /* bytes of spill; 0 is 10 GB */
+	int concurrency; /* requests at once; 0 is 8. Parsers: a child each, started on demand; 0 is 1 */
+	const char *temp_dir;         /* spill folder, made if missing; NULL: no spilling */
+	int64_t temp_limit;           /* bytes of spill; 0 is 10 GB */
 	const char *const *read_dirs; /* NULL-terminated: folders that inputs lie in */
 	const char *const
 		*write_dirs; /* NULL-terminated: folders that outputs go to (and inputs lie in) */

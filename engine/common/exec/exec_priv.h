@@ -34,13 +34,14 @@ struct exec {
 	int concurrency;
 	int wake_fd; /* eventfd */
 	pthread_t thread;
+	struct exec *overflow; /* the next parser, which takes calls while this one is busy */
 
 	pthread_mutex_t write_lock; /* around writes to fd; taken before lock, never after */
 	int64_t told_memory;        /* under write_lock */
 
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t turn, gone;
-	bool closing, ready;
+	bool supervised, closing, ready;
 	int fd; /* -1 while there is no child; closed by the supervisor under both locks */
 	pid_t pid;
 	struct exec_call *calls;

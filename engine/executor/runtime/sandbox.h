@@ -19,6 +19,8 @@ struct duck_sandbox {
 	bool read_only;                       /* no file is ever opened for writing */
 };
 
+enum { DUCK_STACK_BYTES = 8 * 1024 * 1024 };
+
 /* Dies with the parent, no core files, no new privileges, 8 MB stacks for threads; first thing in main(). */
 void duck_sandbox_begin(void);
 /* No network, no programs, no files but those named. *ret_landlock: the kernel's version, 0 without. */

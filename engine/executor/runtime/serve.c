@@ -15,7 +15,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { QUEUE_MAX = 4096, CONCURRENCY_MAX = 256, INTERRUPT_MS = 20, PARSE_CPU_S = 20 };
+enum { QUEUE_MAX = 4096, INTERRUPT_MS = 20, PARSE_CPU_S = 20 };
 
 struct job {
 	int64_t id;
@@ -33,6 +33,8 @@ struct server {
 	struct job *jobs; /* waiting and running, oldest first */
 	size_t n_jobs;
 	bool closing;
+	pthread_t *threads; /* started on demand by the reading thread */
+	size_t n_threads, concurrency;
 	int64_t memory_limit; /* that is still to be set; 0: none. The reading thread's */
 };
 
@@ -86,15 +88,17 @@ static int open_duck(const json_t *open, bool parser, bool sandbox, struct duck 
 		.temp_dir = temp,
 		.dirs = dirs,
 	};
+	/* RLIMIT_DATA counts whole stacks, though little of them is ever resident. */
+	int64_t stacks = (config.threads + data_get_int(open, "concurrency", 1)) * DUCK_STACK_BYTES;
 	struct duck_sandbox box = { json_object_get(open, "read_dirs"), write_dirs,
-		                    data_get_int(open, "rss_limit", 0) + slack, parser };
+		                    data_get_int(open, "rss_limit", 0) + stacks + slack, parser };
 	/* Threads inherit the walls, so these come before DuckDB starts its own. */
 	int rc = sandbox ? duck_sandbox_enter(&box, ret_landlock, err) : 0;
 	return rc < 0 ? rc : duck_open(&config, ret, err);
 }
 
-/* The first message configures; *ret_concurrency from it. */
-static int begin(struct server *s, bool parser, bool sandbox, int *ret_concurrency, struct err *err)
+/* The first message configures. */
+static int begin(struct server *s, bool parser, bool sandbox, struct err *err)
 {
 	_cleanup_json_ json_t *open = NULL;
 	int rc = exec_frame_read(s->fd, &open, err);
@@ -104,9 +108,9 @@ static int begin(struct server *s, bool parser, bool sandbox, int *ret_concurren
 	if (!op || strcmp(op, "open") != 0)
 		return err_set(err, -EBADMSG, "the first message must be open");
 	int64_t concurrency = data_get_int(open, "concurrency", 1);
-	if (concurrency < 1 || concurrency > CONCURRENCY_MAX)
-		return err_set(err, -EINVAL, "concurrency: 1 to %d", CONCURRENCY_MAX);
-	*ret_concurrency = (int)concurrency;
+	if (concurrency < 1 || concurrency > QUEUE_MAX)
+		return err_set(err, -EINVAL, "concurrency: 1 to %d", QUEUE_MAX);
+	s->concurrency = (size_t)concurrency;
 	int abi = 0;
 	rc = open_duck(open, parser, sandbox, &s->duck, &abi, err);
 	if (rc < 0)
@@ -119,8 +123,7 @@ int duck_serve_parser(int fd, bool sandbox, struct err *err)
 {
 	struct server s = { .fd = fd };
 	(void)pthread_mutex_init(&s.write_lock, NULL);
-	int ignored = 0;
-	int rc = begin(&s, true, sandbox, &ignored, err);
+	int rc = begin(&s, true, sandbox, err);
 	while (rc == 0) {
 		_cleanup_json_ json_t *request = NULL;
 		rc = exec_frame_read(fd, &request, err);
@@ -222,6 +225,14 @@ static void cancel(struct server *s, int64_t id)
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
+static bool add_thread(struct server *s)
+{
+	bool added = s->n_threads < s->concurrency &&
+	             pthread_create(&s->threads[s->n_threads], NULL, worker, s) == 0;
+	s->n_threads += added;
+	return added;
+}
+
 static int enqueue(struct server *s, int64_t id, json_t *request /* stolen */, struct err *err)
 {
 	struct job *job = xcalloc(1, sizeof(*job));
@@ -235,6 +246,8 @@ static int enqueue(struct server *s, int64_t id, json_t *request /* stolen */, s
 	if (!full) {
 		*at = job;
 		s->n_jobs++;
+		if (s->n_jobs > s->n_threads)
+			(void)add_thread(s); /* or it waits for a running one */
 		(void)pthread_cond_signal(&s->work);
 	}
 	(void)pthread_mutex_unlock(&s->lock);
@@ -296,16 +309,12 @@ int duck_serve_executor(int fd, bool sandbox, struct err *err)
 	(void)pthread_mutex_init(&s.lock, NULL);
 	(void)pthread_mutex_init(&s.write_lock, NULL);
 	(void)pthread_cond_init(&s.work, NULL);
-	int concurrency = 0, started = 0;
-	int rc = begin(&s, false, sandbox, &concurrency, err);
+	int rc = begin(&s, false, sandbox, err);
 	if (rc == 0)
 		rc = duck_meter_start(s.duck, &s.duck->meter, err);
-	pthread_t threads[CONCURRENCY_MAX];
-	for (; rc == 0 && started < concurrency; started++)
-		if (pthread_create(&threads[started], NULL, worker, &s) != 0) {
-			rc = err_set(err, -EAGAIN, "cannot start threads");
-			break;
-		}
+	s.threads = xcalloc(s.concurrency + 1, sizeof(*s.threads));
+	if (rc == 0 && !add_thread(&s))
+		rc = err_set(err, -EAGAIN, "cannot start threads");
 	if (rc == 0)
 		rc = read_requests(&s, err);
 	(void)pthread_mutex_lock(&s.lock);
@@ -315,8 +324,9 @@ int duck_serve_executor(int fd, bool sandbox, struct err *err)
 	cancel(&s, -1);
 	while (interrupt_cancelled(&s))
 		clock_sleep_ms(INTERRUPT_MS);
-	for (int i = 0; i < started; i++)
-		(void)pthread_join(threads[i], NULL);
+	for (size_t i = 0; i < s.n_threads; i++)
+		(void)pthread_join(s.threads[i], NULL);
+	free(s.threads);
 	duck_meter_stop(s.duck ? s.duck->meter : NULL);
 	duck_close(s.duck);
 	return rc == EXEC_FRAME_END ? 0 : rc;

@@ -11,6 +11,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/server/mysql/handshake.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
 
 enum {
@@ -33,7 +34,7 @@ static int connect_one(const struct addrinfo *ai, struct deadline by)
 	if (fd < 0)
 		return -errno;
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+	fd_keepalive(fd);
 	if (connect(fd, ai->ai_addr, ai->ai_addrlen) < 0 && errno != EINPROGRESS)
 		return -errno;
 	struct pollfd p = { .fd = fd, .events = POLLOUT };

@@ -9,7 +9,6 @@
 #include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,6 +19,7 @@
 #include "engine/server/mysql/tls.h"
 #include "engine/server/mysql/handshake.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 
@@ -197,7 +197,7 @@ static struct wire_conn *new_connection(struct wire *w, int fd)
 {
 	int on = 1;
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+	fd_keepalive(fd);
 	struct wire_conn *c = xcalloc(1, sizeof(*c));
 	wire_io_init(&c->io, fd);
 	c->wire = w;
@@ -382,9 +382,7 @@ int wire_start(const struct wire_config *config, struct wire **ret, struct err *
 	_cleanup_(fd_closep) int parked = epoll_create1(EPOLL_CLOEXEC);
 	if (wake < 0 || parked < 0)
 		return err_errno(err, "query_port");
-	struct rlimit files;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
-		(void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){ files.rlim_max, files.rlim_max });
+	fd_raise_limit();
 	struct wire *w = xcalloc(1, sizeof(*w));
 	w->server = config->server;
 	w->version = config->version;
