@@ -41,6 +41,7 @@
 #include "engine/server/mysql/follow.h"
 #include "engine/server/mysql/http_sql.h"
 #include "engine/server/mysql/wire.h"
+#include "engine/cluster/backup/reclaim.h"
 #include "lib/base/clock.h"
 #include "lib/base/crash.h"
 #include "lib/base/fd.h"
@@ -74,6 +75,7 @@ struct fe {
 	struct wire *wire;
 	struct wire_follow *follow;
 	struct backup *backup;
+	struct backup_reclaim *reclaim;
 };
 
 /* Called by cluster's threads, the first time perhaps before cluster_start()
@@ -112,6 +114,9 @@ static void get_stats(void *arg, struct front_stats *ret)
 		                     .queries = s.queries,
 		                     .query_errors = s.query_errors,
 		                     .query_seconds = s.query_seconds };
+	const struct sql_compaction_stats c = sql_upkeep_stats(fe->upkeep);
+	ret->compaction = (struct front_compaction){ c.backlog_files, c.backlog_bytes, c.running,
+		                                     c.succeeded,     c.failed,        c.bytes };
 	if (fe->sql.results)
 		sql_results_count(fe->sql.results, &ret->kept_results, &ret->kept_bytes);
 }
@@ -322,6 +327,9 @@ static int start_sql(struct fe *fe, struct err *err)
 	if (rc < 0)
 		return rc;
 	fe->upkeep = sql_upkeep_start(&fe->sql);
+	bool retains = !fe->conf.garbage_s || fe->conf.garbage_s > BACKUP_GARBAGE_S;
+	fe->reclaim = backup_reclaim_start(fe->meta, fe->cluster, fe->backup,
+	                                   retains ? (struct backup_place){ 0 } : place_of(fe));
 	fe->refresher = sql_refresher_start(&fe->sql);
 	fe->tasks = sql_tasks_start(&fe->sql);
 	return start_wire(fe, err);
@@ -424,12 +432,13 @@ static void stop(struct fe *fe, int64_t grace_ms)
 	if (killed)
 		log_warn("%zu statements were killed", killed);
 	sql_tasks_stop(fe->tasks);
-	sql_upkeep_stop(fe->upkeep);
 	front_stop(fe->front, STOP_MS);
+	sql_upkeep_stop(fe->upkeep);
 	sql_refresher_stop(fe->refresher); /* events come through the front */
 	wire_follow_free(fe->follow);
 	coord_free(fe->coord);
 	stats_stop(fe->stats);
+	backup_reclaim_stop(fe->reclaim);
 	cluster_stop(fe->cluster);
 	backup_stop(fe->backup);
 	exec_close(fe->parser);

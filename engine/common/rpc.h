@@ -88,6 +88,7 @@
  * POST /rpc/v1/tablets/clone   {v, tablet, rowsets:[{id,rows,bytes,crc}…], from:"host:brpc_port"} -> {v, copied:int}
  * POST /rpc/v1/tablets/keep    {v, tablets:[{id, rowsets:[id…]}…], grace_ms}  deletes what is not named and is
  *   older than the grace -> {v, deleted:int}; the leader FE sends it now and then (garbage collection)
+ * POST /rpc/v1/tablets/delete  {v, rowsets:[{tablet, id}…]} -> {v, deleted:int}; those that a task has pinned stay
  * POST /rpc/v1/tablets/lacking {v, tablets: as of keep} -> {v, tablets:[id…]} of which a rowset is not here, or damaged
  * POST /rpc/v1/copy            {v, from:PLACE, to:PLACE} -> {v, etag, crc}   for BACKUP and RESTORE
  *   PLACE: {s3:S3, key, bytes, etag?, crc?}; one of the two may be a ROWSET on this node

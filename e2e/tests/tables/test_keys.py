@@ -134,7 +134,7 @@ def test_rowsets_are_put_together(engine):
     for i in range(1, 16):
         engine.sql(f"INSERT INTO d.many VALUES ({i}, {i}), (1, {i})")
         engine.sql(f"DELETE FROM d.many WHERE k = {100 + i}")
-    engine.wait("few are left", lambda: "put together" in (engine.folder / "fe.log").read_text(), 60)
+    engine.wait("few are left", lambda: "table=d.many pieces" in (engine.folder / "fe.log").read_text(), 60)
     assert engine.sql("SELECT count(*), sum(v) FROM d.many") == ((20000 - 15, 15 + sum(range(2, 16))),)
     engine.sql("DROP TABLE d.many")
 
@@ -142,7 +142,7 @@ def test_rowsets_are_put_together(engine):
 def test_a_large_table_in_the_bucket_comes_to_rest(engine):
     """Its objects are full: only the small ones behind them are put together."""
     def written():
-        return re.findall(r"table=d.large .* rows=(\d+) .*put together", (engine.folder / "fe.log").read_text())
+        return re.findall(r"table=d.large .* rows=(\d+) .*compacted", (engine.folder / "fe.log").read_text())
     engine.sql(f"CREATE TABLE d.large (k TINYINT) {KINDS['bucket']}")
     for _ in range(10):
         engine.sql("INSERT INTO d.large SELECT 1 FROM range(600000)")

@@ -5,6 +5,7 @@
 #include "engine/catalog/meta/quorum_priv.h"
 #include "engine/catalog/meta/txn_ask.h"
 #include "engine/common/rpc.h"
+#include "engine/catalog/meta/readers.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
 
@@ -274,6 +275,7 @@ static const struct {
 	{ "load_abort", meta_txn_do_abort },
 	{ "take_ids", meta_txn_do_ids },
 	{ "clock", meta_clocks_tell },
+	{ "readers", meta_readers_tell },
 };
 
 /* *ret_own: of this room, so that it may have changed the catalog. */

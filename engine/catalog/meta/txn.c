@@ -25,6 +25,7 @@ void meta_txns_free(struct meta_txns *t)
 	pthread_mutex_destroy(&t->lock);
 	pthread_mutex_destroy(&t->ids_lock);
 	vec_free(&t->ids);
+	json_decref(t->write_sets);
 }
 
 void meta_txn_begun_free(struct meta_txn_begun *b)

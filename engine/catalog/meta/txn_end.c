@@ -5,6 +5,7 @@
 #include "engine/catalog/meta/txn_ask.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
+#include "engine/catalog/meta/write_set.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -124,12 +125,17 @@ static int commit_locked(struct meta *m, const struct meta_txn_part *parts, size
 			return committed_before(m, parts[i].txn, ret_version, err);
 		json_array_append_new(loads, payload_of(m, t, &parts[i]));
 	}
+	_cleanup_json_ json_t *write_sets = json_array();
+	DATA_EACH(load, loads)
+		meta_write_set_check(m, load, write_sets);
 	if (rc == 0 && n == 1)
 		rc = meta_submit_in(m, term, parts->gone ? META_REPLACE_ROWS : META_COMMIT_LOAD,
 		                    json_incref(json_array_get(loads, 0)), &result, err);
 	else if (rc == 0)
 		rc = meta_submit_in(m, term, META_COMMIT_ALL, json_pack("{s:O}", "loads", loads),
 		                    NULL, err);
+	if (rc == 0)
+		meta_write_sets_add(m, write_sets);
 	if (rc == 0)
 		*ret_version = data_get_int(result, "version", 0);
 	return rc;

@@ -167,7 +167,7 @@ static int decode_gone(const json_t *p, const struct meta_table *t, struct map *
 }
 
 /* Gives the version of the newest that left; 1: none did. */
-static int64_t drop_pieces(struct meta_table *t, const struct map *gone)
+static int64_t drop_pieces(struct meta_state *s, struct meta_table *t, const struct map *gone)
 {
 	size_t kept = 0;
 	int64_t newest = 1;
@@ -175,9 +175,12 @@ static int64_t drop_pieces(struct meta_table *t, const struct map *gone)
 		struct meta_tablet *tablet = &t->tablets[i];
 		kept = 0;
 		for (size_t k = 0; k < tablet->n_rowsets; k++) {
-			if (!map_get(gone, tablet->rowsets[k].id))
+			if (!map_get(gone, tablet->rowsets[k].id)) {
 				tablet->rowsets[kept++] = tablet->rowsets[k];
-			else if (tablet->rowsets[k].version > newest)
+				continue;
+			}
+			meta_retire(s, t, tablet, tablet->rowsets[k].id);
+			if (tablet->rowsets[k].version > newest)
 				newest = tablet->rowsets[k].version;
 		}
 		tablet->n_rowsets = kept;
@@ -190,6 +193,7 @@ static int64_t drop_pieces(struct meta_table *t, const struct map *gone)
 		}
 		if (t->objects[i].version > newest)
 			newest = t->objects[i].version;
+		meta_retire(s, t, NULL, t->objects[i].key);
 		free(t->objects[i].key);
 		free(t->objects[i].etag);
 	}
@@ -325,7 +329,7 @@ static void finish(struct meta_state *s, struct ready *r)
 	t->rows += l->rows;
 	t->bytes += l->bytes;
 	/* Where a key counts once, rows that were loaded meanwhile are newer than those that take others' place. */
-	int64_t newest = r->gone ? drop_pieces(t, r->gone) : l->version;
+	int64_t newest = r->gone ? drop_pieces(s, t, r->gone) : l->version;
 	bool once = strcmp(t->keys_type, "DUPLICATE") != 0;
 	for (size_t i = 0; i < r->pieces.n; i++) {
 		const json_t *said = json_array_get(r->pieces.said, i);

@@ -50,7 +50,7 @@ static bool goes(const json_t *ids, int64_t id)
 	return json_object_get(ids, key) != NULL;
 }
 
-static void drop_rows(struct meta_table *t, const json_t *ids)
+static void drop_rows(struct meta_state *s, struct meta_table *t, const json_t *ids)
 {
 	size_t kept = 0;
 	t->rows = t->bytes = 0;
@@ -58,8 +58,10 @@ static void drop_rows(struct meta_table *t, const json_t *ids)
 		struct meta_tablet *tablet = &t->tablets[i];
 		kept = 0;
 		for (size_t k = 0; k < tablet->n_rowsets; k++) {
-			if (goes(ids, tablet->rowsets[k].partition))
+			if (goes(ids, tablet->rowsets[k].partition)) {
+				meta_retire(s, t, tablet, tablet->rowsets[k].id);
 				continue;
+			}
 			t->rows += tablet->rowsets[k].rows;
 			t->bytes += tablet->rowsets[k].bytes;
 			tablet->rowsets[kept++] = tablet->rowsets[k];
@@ -69,6 +71,7 @@ static void drop_rows(struct meta_table *t, const json_t *ids)
 	kept = 0;
 	for (size_t i = 0; i < t->n_objects; i++) {
 		if (goes(ids, t->objects[i].partition)) {
+			meta_retire(s, t, NULL, t->objects[i].key);
 			free(t->objects[i].key);
 			free(t->objects[i].etag);
 			continue;
@@ -107,7 +110,7 @@ int meta_apply_drop_partitions(struct meta_state *s, const json_t *p, json_t **r
 		(void)snprintf(key, sizeof(key), "%lld", (long long)all->v[at].id);
 		json_object_set_new(ids, key, json_true());
 	}
-	drop_rows(t, ids);
+	drop_rows(s, t, ids);
 	size_t kept = 0;
 	for (i = 0; i < all->n; i++) {
 		if (goes(ids, all->v[i].id))

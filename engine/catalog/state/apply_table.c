@@ -127,6 +127,7 @@ int meta_apply_truncate_table(struct meta_state *s, const json_t *p, json_t **re
 	int rc = meta_find_table(s, p, &t, err);
 	if (rc < 0)
 		return rc;
+	meta_retire_all(s, t);
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		free(t->tablets[i].rowsets);
 		t->tablets[i].rowsets = NULL;

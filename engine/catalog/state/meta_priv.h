@@ -31,6 +31,8 @@ struct meta_txns {
 	pthread_mutex_t lock;
 	pthread_mutex_t ids_lock;
 	VEC(struct meta_ids) ids;
+	json_t *write_sets; /* write_set.c */
+	size_t write_set_keys;
 };
 void meta_txns_init(struct meta_txns *t);
 void meta_txns_free(struct meta_txns *t);
@@ -53,6 +55,9 @@ struct meta {
 	struct meta_log *log;
 	uint64_t snapshot_after; /* bytes of log before the next snapshot, if above the default */
 	struct meta_txns txns;
+	pthread_mutex_t readers_lock;
+	struct meta_reader *readers; /* meta/readers.h */
+	atomic_bool upgraded;        /* the same */
 
 	struct meta_config config; /* its texts are owned */
 	_Atomic(struct meta_quorum *)

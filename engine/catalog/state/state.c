@@ -85,6 +85,8 @@ void meta_state_free(struct meta_state *s)
 		free(s->users.v[i]);
 	for (size_t i = 0; i < s->groups.n; i++)
 		json_decref(s->groups.v[i].classifiers);
+	meta_retired_clear(&s->retired[META_LOCAL]);
+	meta_retired_clear(&s->retired[META_BUCKET]);
 	vec_free(&s->groups);
 	vec_free(&s->warehouses);
 	vec_free(&s->dbs);
@@ -202,6 +204,7 @@ void meta_state_drop_table(struct meta_state *s, struct meta_table *t)
 	memmove(&s->tables.v[at], &s->tables.v[at + 1],
 	        (s->tables.n - at) * sizeof(struct meta_table *));
 	meta_grants_forget_table(s, t->id);
+	meta_retire_all(s, t);
 	meta_table_free(t);
 }
 

@@ -6,6 +6,7 @@
 #define ROOST_ENGINE_META_STATE_H
 
 #include "engine/catalog/state/meta.h"
+#include "engine/catalog/state/retired.h"
 #include "engine/catalog/state/workload.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
@@ -50,6 +51,7 @@ struct meta_state {
 	json_t *definitions;                   /* by kind, by name (external.h) */
 	json_t *transactions;                  /* open ones, by id (open_txn.h) */
 	json_t *old_labels;                    /* "db/label" -> commit time; oldest first */
+	meta_retired_list retired[2];          /* by enum meta_storage */
 	json_t *quorum; /* the last command of that name; NULL: one FE, always */
 };
 

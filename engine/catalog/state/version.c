@@ -22,9 +22,21 @@ static bool has_expression(const struct meta_table *t)
 	return t->columns[t->n_columns - 1].generated != NULL;
 }
 
+static bool has_tombstones(const struct meta_table *t)
+{
+	bool any = false;
+	for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++)
+			any |= t->tablets[i].rowsets[k].deletes;
+	for (size_t i = 0; i < t->n_objects; i++)
+		any |= t->objects[i].deletes;
+	return any;
+}
+
 static bool table_needs_12(const struct meta_table *t)
 {
 	bool needs = false;
+	needs |= !t->view && strcmp(t->keys_type, "UNIQUE") == 0 && has_tombstones(t);
 	needs |= json_object_get(t->properties, "roost.mv_definer") != NULL;
 	return needs;
 }

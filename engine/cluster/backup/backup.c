@@ -10,13 +10,15 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { STEP_MS = 100, SHARE = 100 };
+enum { STEP_MS = 100, SHARE = 100, EARLY_MS = 3000 };
 
 struct backup {
 	struct meta *meta;
 	struct backup_bucket bucket;
 	struct backup_garbage garbage;
-	int64_t copy_ms, garbage_ms, copied; /* copied: the index of the last copy */
+	int64_t copy_ms, garbage_ms;
+	int64_t early_at;               /* from when a copy may be written ahead of time */
+	_Atomic int64_t copied, wanted; /* indexes: of the last copy; that deletions wait for */
 	pthread_t thread;
 	atomic_bool stop;
 	bool failed;
@@ -59,6 +61,7 @@ static int64_t copy_catalog(struct backup *b)
 	b->failed = rc < 0;
 	b->copied = rc < 0 ? b->copied : index;
 	int64_t now = clock_mono_ms(), rest = SHARE * (now - began);
+	b->early_at = b->failed ? INT64_MAX : now + (rest > EARLY_MS ? rest : EARLY_MS);
 	return now + (rest > b->copy_ms ? rest : b->copy_ms);
 }
 
@@ -72,6 +75,8 @@ static void *run(void *arg)
 		clock_sleep_ms(STEP_MS);
 		if (!meta_leads(b->meta))
 			continue;
+		if (b->wanted > b->copied && b->early_at < copy_at)
+			copy_at = b->early_at;
 		if (b->copy_ms && clock_mono_ms() >= copy_at &&
 		    meta_last_applied(b->meta) != b->copied)
 			copy_at = copy_catalog(b);
@@ -102,6 +107,15 @@ int backup_start(struct meta *m, const struct backup_place *place, int64_t copy_
 	backup_bucket_close(&b->bucket);
 	free(b);
 	return rc;
+}
+
+int64_t backup_copied(struct backup *b, int64_t wanted)
+{
+	if (!b || !b->copy_ms)
+		return INT64_MAX;
+	if (wanted > b->wanted)
+		b->wanted = wanted;
+	return b->copied;
 }
 
 void backup_stop(struct backup *b)

@@ -20,6 +20,8 @@ struct backup_place {                  /* borrowed */
 int backup_start(struct meta *m, const struct backup_place *place, int64_t copy_ms,
                  int64_t garbage_ms, struct backup **ret, struct err *err);
 void backup_stop(struct backup *b);
+/* The index of the newest copy, whose files must stay; INT64_MAX if none are made. Below `wanted`, the next copy is made early. */
+int64_t backup_copied(struct backup *b, int64_t wanted);
 
 /* Puts the newest copy where meta_open_as() will find a catalog. which: "true", or the id of one of several clusters. Nothing happens
  * when there is a catalog already. */

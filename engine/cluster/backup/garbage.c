@@ -3,6 +3,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/meta/txn.h"
+#include "engine/catalog/meta/readers.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -23,6 +24,8 @@ static json_t *unnamed_of(struct meta *m, const json_t *keys)
 int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_garbage *g,
                    struct err *err)
 {
+	if (meta_readers_before(m, g->index))
+		return 0;
 	_cleanup_json_ json_t *keys = NULL;
 	autofree char *own = meta_objects_folder(m, b->prefix);
 	uint64_t term = meta_term(m);

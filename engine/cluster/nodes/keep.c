@@ -3,6 +3,7 @@
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
+#include "engine/catalog/meta/readers.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -85,6 +86,10 @@ json_t *cluster_keep_round(struct cluster *c, struct http_client *http, json_t *
 	if (meta_pieces_held(c->meta))
 		return previous;
 	json_t *now = wanted(c->meta, 0);
+	json_object_set_new(now, "index", json_integer(meta_last_applied(c->meta)));
+	if (previous && meta_readers_before(c->meta, data_get_int(previous, "index", 0)))
+		json_object_clear(
+			previous); /* a query that is older than both rounds: skip this one */
 	size_t n = 0;
 	autofree struct cluster_node *nodes = cluster_list(c, 1U << META_BE, &n);
 	for (size_t i = 0; previous && i < n; i++) {

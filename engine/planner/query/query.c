@@ -133,40 +133,6 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 	return c;
 }
 
-/* Whether the rowset is the oldest of its partition, and large beside the others. */
-static bool is_base(const json_t *rowsets, size_t at)
-{
-	int64_t partition = data_get_int(json_array_get(rowsets, at), "partition", 0), newer = 0;
-	for (size_t i = 0; i < json_array_size(rowsets); i++) {
-		const json_t *r = json_array_get(rowsets, i);
-		if (i == at || data_get_int(r, "partition", 0) != partition)
-			continue;
-		if (i < at)
-			return false;
-		newer += data_get_int(r, "bytes", 0);
-	}
-	return data_get_int(json_array_get(rowsets, at), "bytes", 0) > PLAN_NEWER_SHARE * newer;
-}
-
-void plan_table_newer(struct plan_table *t, bool takes)
-{
-	for (size_t i = 0; i < t->n_tablets; i++) {
-		json_t *all = t->tablets[i].rowsets, *newer = json_array();
-		for (size_t k = 0; k < json_array_size(all); k++) {
-			if (!is_base(all, k))
-				json_array_append(newer, json_array_get(all, k));
-		}
-		json_decref(all);
-		t->tablets[i].rowsets = newer;
-	}
-	if (!takes || !t->merge)
-		return;
-	json_object_set_new(t->merge, "keep", json_true());
-	/* There is room for it: plan_table_copy(). */
-	t->columns[t->n_columns++] =
-		(struct plan_column){ .name = xstrdup("__op"), .type = xstrdup("TINYINT") };
-}
-
 const char *plan_column_type(const struct plan_table *t, const char *column)
 {
 	for (size_t i = 0; i < t->n_columns; i++) {

@@ -69,10 +69,6 @@ struct plan_table { /* a table as it was when the query was bound */
 	json_t *lake; /* of an external table: its input's, with all fields and what EXPLAIN is `told` */
 };
 struct plan_table *plan_table_copy(const struct meta_table *t);
-/* Leaves out the oldest rowset of each tablet and partition that is so many times as large as what is newer. takes: keys that
- * are gone are rows as well, with 1 in one more column, __op. */
-enum { PLAN_NEWER_SHARE = 4 };
-void plan_table_newer(struct plan_table *t, bool takes);
 /* "": no such column. */
 const char *plan_column_type(const struct plan_table *t, const char *column);
 json_t *plan_piece_names(const struct plan_table *t); /* [id of a rowset or key of an object…] */

@@ -28,6 +28,9 @@ struct front_stats {
 	uint64_t connections;           /* open now */
 	uint64_t queries, query_errors; /* since the start */
 	double query_seconds;           /* the sum of their latencies */
+	struct front_compaction {
+		uint64_t backlog_files, backlog_bytes, running, succeeded, failed, bytes;
+	} compaction;
 };
 
 struct front_sql { /* a statement that came over HTTP */

@@ -60,6 +60,23 @@ static void of_cache(struct buf *out, struct cache_stats s)
 	    "Entries that differed when they were computed again", (double)s.differed);
 }
 
+static void of_compaction(struct buf *out, const struct front_compaction *c)
+{
+	one(out, "roost_fe_compaction_backlog_files", "gauge",
+	    "Rowsets and objects that are due for compaction, or being compacted",
+	    (double)c->backlog_files);
+	one(out, "roost_fe_compaction_backlog_bytes", "gauge", "Size of the compaction backlog",
+	    (double)c->backlog_bytes);
+	one(out, "roost_fe_compaction_running", "gauge", "Running compaction jobs",
+	    (double)c->running);
+	one(out, "roost_fe_compaction_success_total", "counter", "Committed compaction jobs",
+	    (double)c->succeeded);
+	one(out, "roost_fe_compaction_failed_total", "counter", "Failed compaction jobs",
+	    (double)c->failed);
+	one(out, "roost_fe_compaction_bytes_total", "counter",
+	    "Bytes read by committed compaction jobs", (double)c->bytes);
+}
+
 static void of_queue(struct buf *out, struct front *f, const struct admit_load *l)
 {
 	one(out, "starrocks_fe_query_queue_pending", "gauge", "Queries that wait for slots",
@@ -112,6 +129,7 @@ void front_metrics(void *arg, struct http_req *r)
 	admit_get_load(f->config.admit, &load);
 	of_queries(&out, &stats, &load);
 	of_plans(&out, f);
+	of_compaction(&out, &stats.compaction);
 	of_cache(&out, cache_stats(f->config.cache));
 	of_queue(&out, f, &load);
 	of_nodes(&out, f);

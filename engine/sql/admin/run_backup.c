@@ -9,6 +9,7 @@
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/admin/repository.h"
+#include "engine/catalog/meta/readers.h"
 #include "lib/data/json.h"
 
 enum { LEASE_MS = 60 * 1000, TIMEOUT_S = 86400 };
@@ -225,6 +226,8 @@ int sql_run_backup(struct sql_session *s, const struct sql_statement *st, struct
 		rc = err_set(err, SQL_ERR(1064), "Repository %s is read only", st->other);
 	if (rc == 0)
 		rc = sql_session_resolve(s, st->db, &j.db, err);
+	_cleanup_(meta_reader_end) struct meta_reader reader = { 0 }; /* its lease comes later */
+	meta_reader_begin(s->server->meta, &reader);
 	if (rc == 0)
 		rc = take_tables(&j, tables, err);
 	if (rc == 0)

@@ -1,5 +1,5 @@
-/* UPDATE and DELETE: what stays and what changes is written anew, in place of the rows that were read. Where a key counts once
- * the new rows are enough: they hide the old ones, and so does a key that is gone. */
+/* UPDATE and DELETE. Primary Key and Unique Key tables get the new rows, or tombstones, which hide the old ones. In other tables
+ * the files that may have a matching row are rewritten. */
 #include <string.h>
 
 #include "engine/sql/dml/defaults.h"
@@ -7,9 +7,18 @@
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/session/run.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/catalog/meta/readers.h"
+#include "engine/sql/query/conflict.h"
+#include "engine/sql/query/probe.h"
 #include "lib/data/json.h"
 
-enum { TRIES = 10 };
+enum { TRIES = 100 };
+
+struct target {
+	int64_t id;
+	bool duplicate, unique; /* its type */
+	bool by_key;
+};
 
 static void add_name(struct buf *b, const char *name)
 {
@@ -143,9 +152,29 @@ static int check_changes(const struct sql_statement *st, const struct meta_table
 	return 0;
 }
 
+static int find_target(struct sql_session *s, const struct sql_statement *st, const char *db,
+                       struct target *ret, struct err *err)
+{
+	struct meta *m = s->server->meta;
+	bool moves = false;
+	meta_rdlock(m);
+	const struct meta_table *t = sql_show_find(s, db, st->name, err);
+	if (t && !t->view)
+		*ret = (struct target){ t->id, strcmp(t->keys_type, "DUPLICATE") == 0,
+			                strcmp(t->keys_type, "UNIQUE") == 0,
+			                strcmp(t->keys_type, "PRIMARY") == 0 };
+	for (size_t i = 0; t && i < t->n_columns; i++)
+		moves |= t->columns[i].key && find_change(st, t->columns[i].name);
+	meta_rdunlock(m);
+	/* An older FE would drop the tombstones of a Unique Key table when it compacts. */
+	ret->by_key =
+		!st->compact && (ret->by_key || (ret->unique && !moves && meta_all_upgraded(m)));
+	return t ? 0 : err->code;
+}
+
 /* The query whose rows take the place of the table's; by key, of those that are meant. */
 static int write_query(struct sql_session *s, const struct sql_statement *st, const char *db,
-                       struct buf *out, bool *ret_by_key, struct err *err)
+                       const struct target *target, struct buf *out, struct err *err)
 {
 	bool takes = st->kind == SQL_STATEMENT_DELETE;
 	bool strict = sql_session_bool(s, "enable_insert_strict");
@@ -157,7 +186,10 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 	if (t->view)
 		return err_set(err, SQL_ERR(1288), "The target table %s of the %s is not updatable",
 		               st->name, takes ? "DELETE" : "UPDATE");
-	bool by_key = *ret_by_key = strcmp(t->keys_type, "PRIMARY") == 0 && !st->compact;
+	if (t->id != target->id)
+		return err_set(err, SQL_ERR(1213), "Table %s.%s was replaced meanwhile", db,
+		               st->name);
+	bool by_key = target->by_key;
 	if (st->query.p && !by_key)
 		return err_set(
 			err, SQL_ERR(1235),
@@ -199,14 +231,6 @@ static void add_count(struct buf *b, const struct sql_statement *st, const char 
 	add_where(b, st);
 }
 
-static int count_rows(struct sql_session *s, const struct sql_statement *st, const char *db,
-                      struct sql_sink *client, int64_t *ret, struct err *err)
-{
-	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	add_count(&text, st, db);
-	return sql_run_count(s, buf_str(&text), client, ret, err);
-}
-
 int sql_partitions_meant(struct sql_session *s, const struct sql_statement *st, const char *db,
                          enum meta_rows rows, json_t **ret, struct err *err)
 {
@@ -234,13 +258,79 @@ static int narrow(struct sql_session *s, const char *db, struct sql_statement *s
 	return where->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
 }
 
+struct attempt {
+	struct target target;
+	int64_t rows;               /* that match */
+	json_t *spared, *unmatched; /* partitions and files that a rewrite leaves alone */
+};
+
+static void attempt_clear(struct attempt *a)
+{
+	json_decref(a->spared);
+	json_decref(a->unmatched);
+}
+
+static int locate_rows(struct sql_session *s, const struct sql_statement *st, const char *db,
+                       struct sql_sink *client, struct attempt *a, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	add_count(&text, st, db);
+	int rc = sql_run_count(s, buf_str(&text), client, &a->rows, err);
+	if (rc < 0 || !a->rows)
+		return rc;
+	const struct sql_query_context cx = sql_session_context(s);
+	if (a->target.duplicate)
+		rc = sql_probe_unmatched(&cx, buf_str(&text), a->target.id, a->rows, a->unmatched,
+		                         err);
+	return rc < 0 ? rc
+	              : sql_partitions_where(&cx, buf_str(&text), META_NO_ROW, &a->spared, err);
+}
+
+static int try_change(struct sql_session *s, const struct sql_statement *st, const char *db,
+                      bool again, struct sql_sink *sink, struct err *err)
+{
+	_cleanup_(attempt_clear) struct attempt a = { .unmatched = json_object() };
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+	uint64_t written = 0;
+	int rc = find_target(s, st, db, &a.target, err);
+	bool by_key = a.target.by_key, deletes = st->kind == SQL_STATEMENT_DELETE;
+	if (rc == 0)
+		rc = write_query(s, st, db, &a.target, &query, err);
+	if (rc == 0 && !by_key)
+		rc = locate_rows(s, st, db, sink, &a, err);
+	if (rc < 0 || (!by_key && !a.rows))
+		return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+	const struct sql_query_context cx = sql_session_write_context(s);
+	/* Nobody waits for an explicit transaction, which may stay open for long. */
+	autofree char *label =
+		xasprintf("%s_%s%s%s", deletes ? "delete" : "update", cx.query_id,
+	                  s->txn.open ? ""
+	                  : again     ? SQL_EXCLUSIVE_LABEL
+	                              : SQL_SHARED_LABEL,
+	                  !by_key && (again || s->txn.open) ? SQL_REWRITE_LABEL : "");
+	const struct sql_subset subset = { a.target.id, a.unmatched, SQL_SUBSET_EXCEPT, false };
+	const struct sql_insert insert = { .db = db,
+		                           .label = label,
+		                           .table = st->name,
+		                           .query = buf_str(&query),
+		                           .replace = !by_key,
+		                           .whole = true,
+		                           .spared = a.spared,
+		                           .subset = json_object_size(a.unmatched) ? &subset : NULL,
+		                           .changes = by_key || (a.target.unique && !st->compact),
+		                           .takes = by_key && deletes,
+		                           .queues = true,
+		                           .within = s->txn.open ? &s->txn : NULL };
+	rc = sql_query_insert(&cx, &insert, &written, err);
+	return rc < 0 ? rc : sink->ok(sink, by_key ? written : (uint64_t)a.rows, NULL, err);
+}
+
 static int change(struct sql_session *s, const struct sql_statement *said, struct sql_sink *sink,
                   struct err *err)
 {
 	struct sql_statement own = *said, *st = &own;
 	const char *db = NULL;
-	int64_t n = 0;
-	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX), where = BUF_INIT(SQL_TEXT_MAX);
+	_cleanup_buf_ struct buf where = BUF_INIT(SQL_TEXT_MAX);
 	int rc = sql_session_resolve(s, st->db, &db, err);
 	if (rc == 0)
 		rc = sql_refuse_system(db, err);
@@ -248,39 +338,13 @@ static int change(struct sql_session *s, const struct sql_statement *said, struc
 		rc = sql_check_materialized(s->server, db, st->name, false, err);
 	if (rc == 0 && st->partitions)
 		rc = narrow(s, db, st, &where, err);
-	for (int i = 0; rc == 0; i++) {
-		_cleanup_json_ json_t *spared = NULL;
-		bool by_key = false;
-		uint64_t written = 0;
-		rc = write_query(s, st, db, &query, &by_key, err);
-		if (rc == 0 && !by_key)
-			rc = count_rows(s, st, db, sink, &n, err);
-		if (rc == 0 && !by_key && n)
-			rc = sql_partitions_meant(s, st, db, META_NO_ROW, &spared, err);
-		if (rc < 0 || (!by_key && n == 0))
-			break;
-		struct sql_query_context cx = sql_session_write_context(s);
-		autofree char *label =
-			xasprintf("%s_%s", st->kind == SQL_STATEMENT_DELETE ? "delete" : "update",
-		                  cx.query_id);
-		const struct sql_insert insert = { .db = db,
-			                           .label = label,
-			                           .table = st->name,
-			                           .query = { buf_cstr(&query), query.len },
-			                           .replace = !by_key,
-			                           .whole = true,
-			                           .spared = spared,
-			                           .changes = by_key,
-			                           .takes = by_key &&
-			                                    st->kind == SQL_STATEMENT_DELETE,
-			                           .within = s->txn.open ? &s->txn : NULL };
-		rc = sql_query_insert(&cx, &insert, &written, err);
-		n = by_key ? (int64_t)written : n;
-		if (rc != SQL_ERR(1213) || i == TRIES)
-			break;
-		rc = 0;
-	}
-	return rc < 0 ? rc : sink->ok(sink, (uint64_t)n, NULL, err);
+	if (rc < 0)
+		return rc;
+	const struct deadline by = deadline_in(sql_session_write_context(s).query_timeout_ms);
+	rc = try_change(s, st, db, false, sink, err);
+	for (int i = 1; rc == SQL_ERR(1213) && i < TRIES && !deadline_passed(by); i++)
+		rc = try_change(s, st, db, true, sink, err);
+	return rc;
 }
 
 int sql_run_update(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -6,7 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
-#include "engine/planner/query/small.h"
+#include "engine/sql/query/subset.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/load_update.h"
 #include "engine/sql/query/materialized.h"
@@ -45,19 +45,6 @@ static int loaded_table(void *arg, const char *db, const char *name, struct plan
 	return 0;
 }
 
-static int newer_table(void *arg, const char *db, const char *name, struct plan_table **ret,
-                       struct err *err)
-{
-	const struct sql_query *q = arg;
-	struct bind_catalog all = bind_meta(q->cx->server->meta);
-	int rc = all.table(all.arg, db, name, ret, err);
-	if (rc == 0 && q->newer->small)
-		plan_table_small(*ret);
-	else if (rc == 0)
-		plan_table_newer(*ret, q->newer->takes);
-	return rc;
-}
-
 static int named_table(void *meta, const char *db, const char *name, struct plan_table **ret,
                        struct err *err)
 {
@@ -70,12 +57,25 @@ static int named_table(void *meta, const char *db, const char *name, struct plan
 	return rc;
 }
 
+static int subset_table(void *arg, const char *db, const char *name, struct plan_table **ret,
+                        struct err *err)
+{
+	const struct sql_query *q = arg;
+	struct meta *m = q->cx->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, db, name);
+	bool narrowed = t && (t->id == q->subset->table || q->subset->mode == SQL_SUBSET_EXACTLY);
+	int rc = narrowed ? sql_subset_table(t, q->subset, ret, err) : 0;
+	meta_rdunlock(m);
+	return narrowed ? rc : named_table(m, db, name, ret, err);
+}
+
 struct bind_catalog sql_query_catalog(struct sql_query *q)
 {
 	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
 	catalog.table = named_table;
-	if (q->newer) {
-		catalog.table = q->newer->loaded ? loaded_table : newer_table;
+	if (q->newer || q->subset) {
+		catalog.table = q->subset ? subset_table : loaded_table;
 		catalog.arg = q;
 	}
 	catalog.view = open_view;

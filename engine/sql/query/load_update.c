@@ -34,6 +34,7 @@ static void set_columns(struct plan_table *t, const struct sql_loaded *l)
 	for (size_t i = 0; i < t->n_columns; i++) {
 		free(t->columns[i].name);
 		free(t->columns[i].type);
+		free(t->columns[i].own);
 		json_decref(t->columns[i].past);
 	}
 	free(t->columns);

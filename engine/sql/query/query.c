@@ -36,6 +36,7 @@ enum { REPLANS_MAX = 8 };
 void sql_query_free(struct sql_query *q)
 {
 	bool large = q->text.len > LARGE_TEXT;
+	meta_reader_end(&q->reader);
 	buf_free(&q->text);
 	buf_free(&q->redacted);
 	json_decref(q->ast);
@@ -198,6 +199,8 @@ static int plan(struct sql_query *q)
 
 int sql_query_plan(struct sql_query *q)
 {
+	if (q->reader.meta)
+		meta_reader_begin(q->reader.meta, &q->reader);
 	q->width = 0;
 	int rc = plan(q);
 	if (sql_lake_was_stale(q, rc))
@@ -247,6 +250,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		q->cancelled = sink_cancelled;
 		q->cancelled_arg = q->cx->session->client;
 	}
+	meta_reader_begin(q->cx->server->meta, &q->reader);
 	int rc = sql_query_first_plan(q);
 	if (rc == 0)
 		rc = sql_query_admit(q, sql);
@@ -268,6 +272,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 	for (int i = 0;; i++) {
 		job.ticket = q->ticket; /* perhaps another than the last time */
 		sql_query_limit_job(q, &job);
+		sql_query_narrow_reader(q);
 		if (q->dag->n_stages > 1 || q->dag->slots_cn)
 			job.terms = *sql_query_exchange(q);
 		job.outgrown =
@@ -300,6 +305,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		if (rc < 0)
 			return rc;
 	}
+	meta_reader_end(&q->reader);
 	admit_leave(TAKE_PTR(q->ticket));
 	return rc;
 }

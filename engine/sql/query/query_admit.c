@@ -243,10 +243,21 @@ static bool is_current(struct sql_query *q)
 	return true;
 }
 
+void sql_query_narrow_reader(struct sql_query *q)
+{
+	bool kept = q->kept == SQL_KEPT_YES && !q->planned;
+	size_t n = kept ? q->plan->n_versions : q->dag->n_versions;
+	int64_t tables[META_READER_TABLES] = { 0 };
+	for (size_t i = 0; i < n && i < ARRAY_LEN(tables); i++)
+		tables[i] = kept ? q->plan->versions[i].table : q->dag->versions[i].table;
+	meta_reader_narrow(&q->reader, tables, n);
+}
+
 int sql_query_admit(struct sql_query *q, struct str sql)
 {
 	struct deadline by = deadline_in(q->cx->pending_timeout_ms);
 	for (;;) {
+		sql_query_narrow_reader(q);
 		int64_t before = begin_wait(q);
 		bool waits = q->dag->needs_cn;
 		int rc = enter(q, sql, by);

@@ -10,6 +10,8 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/transaction.h"
 #include "engine/parser/ast/assign.h"
+#include "engine/sql/query/subset.h"
+#include "engine/sql/query/conflict.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -99,6 +101,8 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 			(struct plan_target){ .name = "__op", .type = "TINYINT", .from = (int)n };
 	if (json_array_size(in->rq->spared) && q->n_scans == 1)
 		sql_partitions_spare(q->scans->table, in->rq->spared);
+	if (in->rq->subset && q->n_scans == 1)
+		sql_subset_skip_empty(q->scans->table);
 	plan_cast_columns(q, targets, n + in->rq->takes, in->rq->lenient);
 	return 0;
 }
@@ -198,10 +202,13 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
                   uint64_t *ret_rows)
 {
 	struct meta *m = q->cx->server->meta;
-	struct plan_table *seen = before ? get_seen(q, txn->table, before) : NULL;
-	const json_t *pieces = json_object_get(answer, "rowsets");
+	struct plan_table *seen = before || in->subset ? get_seen(q, txn->table, before) : NULL;
+	json_t *pieces = json_object_get(answer, "rowsets");
 	if (!pieces)
 		pieces = json_object_get(answer, "objects");
+	if (in->subset && !seen)
+		return err_set(q->err, SQL_ERR(1213), "Table %s.%s was replaced meanwhile", in->db,
+		               in->table);
 	if (seen && (in->partitions || in->dynamic) &&
 	    sql_partitions_written(in, pieces, seen, q->err) < 0)
 		return q->err->code;
@@ -220,8 +227,10 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 	*ret_rows = part.rows;
 	if (in->step)
 		return sql_mv_step_commit(q, txn->table, part);
-	if (in->changes && part.rows == 0 && !in->txn)
+	if (in->changes && !in->replace && part.rows == 0 && !in->txn)
 		return meta_txn_abort(m, txn->txn, "no row was meant", q->err);
+	if (in->changes && !in->replace)
+		sql_conflict_add_keys(q, in, txn->table, pieces, part.rows);
 	return in->within ? sql_txn_add(in->within, txn->table, in->partial, &part, q->err)
 	                  : meta_txn_commit_part(m, &part, &version, q->err);
 }
@@ -290,7 +299,8 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
 	_cleanup_meta_txn_ struct meta_txn_begun txn = { 0 };
 	_cleanup_(plan_table_freep) struct plan_table *before = NULL;
-	q.newer = insert->newer || insert->loaded ? insert : NULL;
+	q.newer = insert->loaded ? insert : NULL;
+	q.subset = insert->subset;
 	q.step = insert->step;
 	q.momentary = insert->loaded != NULL;
 	q.cancelled = insert->cancelled;
@@ -306,9 +316,12 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 		return rc;
 	if (insert->replace || insert->changes)
 		rc = sql_txn_may_change(insert->within, txn.table, insert->partial, err);
+	if (rc == 0 && insert->queues)
+		rc = sql_conflict_wait(&q, &txn);
 	if (insert->takes)
 		add_op(txn.output);
-	if (insert->replace || insert->partitions)
+
+	if ((insert->replace && !insert->subset) || insert->partitions)
 		before = get_table(cx->server->meta, txn.table);
 	struct insert in = { insert, txn.columns };
 	mark_values(q.ast, &in);

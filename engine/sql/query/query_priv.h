@@ -3,6 +3,7 @@
 #define ROOST_ENGINE_SQL_QUERY_PRIV_H
 
 #include "engine/planner/bind/bind.h"
+#include "engine/catalog/meta/readers.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/planner/placement/plan.h"
 #include "engine/planner/placement/price.h"
@@ -49,7 +50,8 @@ struct sql_query {
 	bool stored;      /* a definition, which cannot use variables */
 	bool momentary;   /* depends on the clock or the session */
 	bool *zoned;      /* allow.h */
-	const struct sql_insert *newer; /* of upkeep or a Stream Load, or NULL */
+	const struct sql_insert *newer;  /* of a Stream Load, or NULL */
+	const struct sql_subset *subset; /* or NULL */
 	const struct plan_query
 		*like;      /* the tablets that this one read are read, whatever the keys */
 	bool whole;         /* no statement of the planner's own: one was refused */
@@ -65,6 +67,7 @@ struct sql_query {
 	size_t n_outgrown;
 	size_t width; /* compute nodes at most; 0: all */
 	struct admit_ticket *ticket;
+	struct meta_reader reader;       /* keeps the files of its plan */
 	const struct cache_key *claimed; /* of dag */
 	struct profile_run watch;        /* what others may see of it */
 	json_t *took;                    /* by stage, as coord_run() tells it */
@@ -121,6 +124,7 @@ void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w);
 int sql_query_first_plan(struct sql_query *q);
 /* Waits for its turn, and plans again if nodes or tables have changed meanwhile. */
 int sql_query_admit(struct sql_query *q, struct str sql);
+void sql_query_narrow_reader(struct sql_query *q); /* to the tables of its plan */
 enum { SQL_REPLAN_PAUSE_MS = 250 };
 
 /* query_cached.c: once it is admitted, which it may be anew; and after its run. */

@@ -94,14 +94,12 @@ struct sql_insert {
 	bool whole;           /* the query has places for generated columns, too */
 	bool lenient;         /* rows that do not fit are left out */
 	bool by_name;         /* the query's columns are called as the table's */
-	/* Of a PRIMARY KEY table: the query read the rows that it changes (1213 when others were faster); and with takes, its
+	/* Of a Primary Key or Unique Key table: the query read the rows that it changes (1213 when others were faster); and with takes, its
 	 * last column says 1 where a row goes. */
 	bool changes, takes;
-	/* Of a table where a key counts once: the query reads only what is new beside its old large rowsets, with takes also which
-	 * keys are gone. */
-	bool newer;
-	bool small; /* with newer, of any table: only the pieces that planner/query/small.h marks */
-	bool (*cancelled)(void *arg); /* asked while it runs; NULL: never */
+	bool queues;                     /* it waits as its label says: query/conflict.h */
+	const struct sql_subset *subset; /* of the table that the query reads; NULL: all files */
+	bool (*cancelled)(void *arg);    /* asked while it runs; NULL: never */
 	void *cancelled_arg;
 	/* Of a Stream Load: its transaction, which goes on when this fails, and the rows that the query reads as SQL_LOADED. */
 	int64_t txn;

@@ -1,0 +1,88 @@
+"""UPDATE and DELETE write little, and conflict only over the same keys."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+from faults_fixture import KINDS, Faulty, rng
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1, cn=1) as e:
+        e.sql("CREATE DATABASE d")
+        yield e
+
+
+@pytest.fixture(params=[(keys, kind) for keys in ("PRIMARY", "UNIQUE") for kind in KINDS], ids="-".join)
+def keyed(engine, request):
+    keys, kind = request.param
+    engine.sql("DROP TABLE IF EXISTS d.t")
+    engine.sql(f"CREATE TABLE d.t (k INT, name VARCHAR(9), v INT) {keys} KEY(k, name) {KINDS[kind]}")
+    engine.sql("INSERT INTO d.t SELECT r.range, 'a', 0 FROM range(1000) r")
+
+
+def written(engine, statement):
+    """The rows that it reports, and those that it stores."""
+    with engine.connect(autocommit=True) as c, c.cursor() as cursor:
+        affected = cursor.execute(statement)
+    loads = [row for row in engine.rows("SELECT * FROM information_schema.loads") if row["LABEL"].startswith(("update", "delete"))]
+    return affected, int(max(loads, key=lambda row: int(row["ID"]))["SINK_ROWS"])
+
+
+def commits(engine, first, *meanwhile):
+    with engine.connect() as c, c.cursor() as cursor:
+        cursor.execute("BEGIN")
+        cursor.execute(first)
+        for statement in meanwhile:
+            engine.sql(statement)
+        try:
+            cursor.execute("COMMIT")
+        except pymysql.MySQLError as error:
+            if error.args[0] != 1213:
+                raise
+            return False
+    return True
+
+
+@pytest.mark.usefixtures("keyed")
+def test_transactions_conflict_by_key(engine):
+    add = "UPDATE d.t SET v = v + 1 WHERE "
+    assert commits(engine, add + "k < 10", add + "k BETWEEN 10 AND 19", "DELETE FROM d.t WHERE k = 20")
+    assert not commits(engine, add + "k < 10", add + "k = 9", add + "k = 30")
+    assert not commits(engine, add + "k = 40", "DELETE FROM d.t WHERE k = 40")
+    assert not commits(engine, "UPDATE d.t SET v = (SELECT sum(v) FROM d.t) WHERE k = 50", add + "k = 51")
+    assert engine.sql("SELECT count(*), sum(v) FROM d.t") == ((998, 23),)
+    assert written(engine, add + "k = 7") == written(engine, "DELETE FROM d.t WHERE k = 8") == (1, 1)
+
+
+@pytest.mark.usefixtures("keyed")
+def test_no_increment_is_lost(engine):
+    conditions = ["k = 0", "k = 0", "k = 1", "k = 2", "k < 3", "TRUE"] * 4
+    with ThreadPoolExecutor(12) as pool:
+        list(pool.map(lambda where: engine.sql(f"UPDATE d.t SET v = v + 1 WHERE {where}"), conditions))
+    assert engine.sql("SELECT v FROM d.t WHERE k < 4 ORDER BY k") == ((16,), (12,), (12,), (4,))
+
+
+def test_unique_keys_may_be_null_and_may_be_updated(engine):
+    engine.sql("CREATE TABLE d.u (k INT, v INT) UNIQUE KEY(k)")
+    engine.sql("INSERT INTO d.u VALUES (NULL, 0), (1, 1), (2, 2)")
+    engine.sql("DELETE FROM d.u WHERE k IS NULL")
+    assert not commits(engine, "UPDATE d.u SET v = 5 WHERE k = 1", "UPDATE d.u SET k = 3 WHERE k = 1")
+    assert engine.sql("SELECT * FROM d.u ORDER BY k") == ((2, 2), (3, 1))
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_files_without_a_match_stay(engine, kind):
+    name, random = f"d.dup_{kind}", rng("unmatched")
+    engine.sql(f"CREATE TABLE {name} (k INT, p INT NOT NULL, v INT) PARTITION BY (p) {KINDS[kind].replace('2', '1')}")
+    engine.sql(f"INSERT INTO {name} SELECT r.range, r.range % 20, r.range FROM range(2000) r")
+    assert written(engine, f"DELETE FROM {name} WHERE v = 77") == (1, 99)
+    assert written(engine, f"UPDATE {name} SET p = 30 WHERE v IN (1, 18)") == (2, 200)
+    left = set(range(1999)) - {77}
+    engine.sql(f"DELETE FROM {name} WHERE v = (SELECT max(v) FROM {name})")
+    for n in (2, 5, 40):
+        some = random.sample(sorted(left), n)
+        engine.sql(f"DELETE FROM {name} WHERE v IN {tuple(some)}")
+        left -= set(some)
+    assert sorted(v for v, in engine.sql(f"SELECT v FROM {name}")) == sorted(left)

@@ -1,0 +1,160 @@
+#include "engine/cluster/backup/reclaim.h"
+
+#include "engine/catalog/meta/readers.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/retired.h"
+#include "engine/catalog/state/stored.h"
+#include "engine/cluster/backup/bucket.h"
+#include "engine/cluster/nodes/cluster_priv.h"
+#include "engine/common/rpc.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+#include "lib/net/node_tls.h"
+
+enum {
+	STEP_MS = 50,
+	ROUND_MS = 1000,
+	CALL_MS = 30 * 1000,
+	ROUND_FILES = 20000,
+	FOLLOWER_FILES = 10000
+};
+
+struct reclaimer {
+	struct backup_reclaim *owner;
+	enum meta_storage storage;
+	meta_retired_list waiting; /* oldest first */
+	pthread_t thread;
+};
+
+struct backup_reclaim {
+	struct meta *meta;
+	struct cluster *cluster;
+	struct backup *copies;
+	struct backup_place place;
+	struct http_client *http;
+	struct reclaimer each[2];
+	atomic_bool stop;
+};
+
+static json_t *rowsets_on(const meta_retired_list *files, int64_t node)
+{
+	json_t *list = json_array();
+	for (const struct meta_retired *f = files->v; f < files->v + files->n; f++)
+		for (size_t i = 0; i < META_REPLICAS_MAX; i++)
+			if (f->replicas[i] == node)
+				json_array_append_new(list, json_pack("{s:I, s:s}", "tablet",
+				                                      (json_int_t)f->tablet, "id",
+				                                      f->name));
+	return list;
+}
+
+static void delete_rowsets(struct backup_reclaim *r, const meta_retired_list *files)
+{
+	size_t n = 0;
+	autofree struct cluster_node *nodes = cluster_list(r->cluster, 1U << META_BE, &n);
+	for (size_t i = 0; i < n && !r->stop; i++) {
+		struct err err = ERR_INIT;
+		_cleanup_json_ json_t *body = json_pack("{s:i, s:o}", "v", RPC_VERSION, "rowsets",
+		                                        rowsets_on(files, nodes[i].id));
+		if (!nodes[i].alive || !data_get(body, "rowsets.0"))
+			continue;
+		if ((!r->http && http_client_new(http_node_tls(), &r->http, &err) < 0) ||
+		    cluster_post(r->cluster, r->http, nodes[i].rpc, "/rpc/v1/tablets/delete", body,
+		                 deadline_in(CALL_MS), NULL, &err) < 0)
+			log_debug("backend=%lld could not delete replaced rowsets: %s",
+			          (long long)nodes[i].id, err.msg);
+	}
+}
+
+static void delete_objects(struct backup_reclaim *r, const meta_retired_list *files)
+{
+	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
+	struct err err = ERR_INIT;
+	if (!r->place.s3_json || backup_bucket_open(&r->place, &b, &err) < 0)
+		return;
+	autofree char *own = meta_objects_folder(r->meta, b.prefix);
+	b.stop = &r->stop;
+	for (size_t i = 0; i < files->n && !r->stop;) {
+		const struct s3_wait wait = backup_bucket_wait(&b);
+		char *keys[S3_DELETES];
+		size_t n = 0;
+		for (; i < files->n && n < S3_DELETES; i++)
+			if (str_starts(str_of(files->v[i].name),
+			               own)) /* another cluster may name the others */
+				keys[n++] = files->v[i].name;
+		s3_delete_some(b.client, &b.target, keys, n, &wait);
+	}
+}
+
+static void take_unneeded(struct backup_reclaim *r, meta_retired_list *waiting,
+                          meta_retired_list *to)
+{
+	int64_t copied = backup_copied(r->copies, waiting->v[waiting->n - 1].index);
+	_cleanup_json_ json_t *horizon = meta_readers_horizon(r->meta);
+	size_t kept = 0;
+	/* In this order: a backup is a reader until it has its lease. */
+	if (!horizon || meta_pieces_held(r->meta) || !meta_leads(r->meta))
+		return;
+	for (size_t i = 0; i < waiting->n; i++) {
+		const struct meta_retired f = waiting->v[i];
+		if (to->n < ROUND_FILES && f.index <= copied &&
+		    f.index <= meta_horizon_of(horizon, f.table))
+			vec_push(to, f);
+		else
+			waiting->v[kept++] = f;
+	}
+	waiting->n = kept;
+}
+
+static void reclaim(struct reclaimer *self)
+{
+	struct backup_reclaim *r = self->owner;
+	_cleanup_(meta_retired_clear) meta_retired_list unneeded = { 0 };
+	bool leads = meta_leads(r->meta);
+	if (!leads &&
+	    self->waiting.n > FOLLOWER_FILES) /* only recent ones matter after a failover */
+		meta_retired_clear(&self->waiting);
+	meta_retired_take(r->meta, self->storage, &self->waiting);
+	if (leads && self->waiting.n)
+		take_unneeded(r, &self->waiting, &unneeded);
+	if (unneeded.n)
+		(self->storage == META_LOCAL ? delete_rowsets : delete_objects)(r, &unneeded);
+}
+
+static void *run(void *arg)
+{
+	struct reclaimer *self = arg;
+	for (int64_t next = clock_mono_ms() + ROUND_MS; !self->owner->stop;
+	     clock_sleep_ms(STEP_MS)) {
+		if (clock_mono_ms() < next)
+			continue;
+		next = clock_mono_ms() + ROUND_MS;
+		reclaim(self);
+	}
+	meta_retired_clear(&self->waiting);
+	return NULL;
+}
+
+struct backup_reclaim *backup_reclaim_start(struct meta *m, struct cluster *cluster,
+                                            struct backup *copies, struct backup_place place)
+{
+	struct backup_reclaim *r = xmalloc(sizeof(*r));
+	*r = (struct backup_reclaim){ m, cluster, copies, place,
+		                      .each = { { r, .storage = META_LOCAL },
+		                                { r, .storage = META_BUCKET } } };
+	for (size_t i = 0; i < ARRAY_LEN(r->each); i++)
+		if (pthread_create(&r->each[i].thread, NULL, run, &r->each[i]) != 0)
+			abort();
+	return r;
+}
+
+void backup_reclaim_stop(struct backup_reclaim *r)
+{
+	if (!r)
+		return;
+	r->stop = true;
+	for (size_t i = 0; i < ARRAY_LEN(r->each); i++)
+		(void)pthread_join(r->each[i].thread, NULL);
+	http_client_free(r->http);
+	free(r);
+}

@@ -1,0 +1,21 @@
+/* Runs compaction jobs (compaction_policy.h) on the leader. Each is an INSERT that replaces the files it has read.
+ *
+ * Thread: one calls tick and free; each job has a thread of its own; stats may be read by any. */
+#ifndef ROOST_ENGINE_SQL_COMPACTION_H
+#define ROOST_ENGINE_SQL_COMPACTION_H
+
+#include "engine/sql/session/session.h"
+
+struct sql_compaction;
+struct sql_compaction *sql_compaction_new(struct sql_server *server);
+void sql_compaction_free(struct sql_compaction *c); /* cancels the jobs and waits for them */
+/* Collects finished jobs and starts others, without waiting. Returns whether any runs. */
+bool sql_compaction_tick(struct sql_compaction *c);
+
+struct sql_compaction_stats {
+	uint64_t backlog_files, backlog_bytes, running;
+	uint64_t succeeded, failed, bytes; /* since the start */
+};
+struct sql_compaction_stats sql_compaction_stats(struct sql_compaction *c);
+
+#endif

@@ -1,0 +1,198 @@
+#include "engine/sql/jobs/compaction_policy.h"
+
+#include <string.h>
+
+enum { OBJECT_COST = 4 };
+
+struct file {
+	const char *name;
+	int64_t partition, version;
+	uint64_t bytes;
+	bool deletes;
+};
+
+/* Files that are taken together or not at all. */
+struct unit {
+	const struct file *first, *end;
+	uint64_t bytes;
+	size_t count, cost; /* count: toward SQL_COMPACTION_FILES */
+	bool busy, deletes;
+};
+
+struct chooser {
+	const struct sql_compaction_terms *terms;
+	sql_compaction_jobs *out;
+	bool local, keyed;
+	VEC(struct file) files; /* of one tablet */
+	VEC(struct unit) units; /* of one partition: newest first if keyed, else smallest first */
+	size_t batch[2];        /* by `tombstones`: 1 + the job that further partitions may join */
+};
+
+void sql_compaction_jobs_clear(sql_compaction_jobs *jobs)
+{
+	for (size_t i = 0; i < jobs->n; i++)
+		json_decref(jobs->v[i].files);
+	vec_free(jobs);
+}
+
+static int newest_first(const void *left, const void *right)
+{
+	const struct file *a = left, *b = right;
+	if (a->partition != b->partition)
+		return a->partition < b->partition ? -1 : 1;
+	return (a->version < b->version) - (a->version > b->version);
+}
+
+static int smallest_first(const void *left, const void *right)
+{
+	const struct unit *a = left, *b = right;
+	return (a->bytes > b->bytes) - (a->bytes < b->bytes);
+}
+
+/* A result is ordered after all files of its version, so a key table's job takes whole versions. The objects of one write count
+ * once: another write would leave as many. */
+static void make_units(struct chooser *c, const struct file *first, const struct file *end)
+{
+	struct unit *u = NULL;
+	c->units.n = 0;
+	for (const struct file *f = first; f < end; f++) {
+		if (!u || f->version != f[-1].version || (c->local && !c->keyed)) {
+			u = vec_more(&c->units);
+			*u = (struct unit){ .first = f };
+		}
+		u->end = f + 1;
+		u->bytes += f->bytes;
+		u->count = c->local ? u->count + 1 : 1;
+		u->cost += c->local ? 1 : OBJECT_COST;
+		u->busy |= json_object_get(c->terms->busy, f->name) != NULL;
+		u->deletes |= f->deletes;
+	}
+	if (!c->keyed && c->units.n > 1)
+		qsort(c->units.v, c->units.n, sizeof(*u), smallest_first);
+}
+
+/* The end of the longest run from `from` that is due and within the limits; 0: none is. */
+static size_t due_run(const struct chooser *c, size_t from, size_t least, uint64_t bytes_max,
+                      size_t cost_max)
+{
+	size_t end = 0, count = 0, cost = 0;
+	uint64_t bytes = 0;
+	for (size_t i = from; i < c->units.n; i++) {
+		const struct unit *u = &c->units.v[i];
+		count += u->count;
+		cost += u->cost;
+		if (u->busy || cost > cost_max || bytes + u->bytes > bytes_max)
+			break;
+		if (count >= least && (i == from || u->bytes <= SQL_COMPACTION_SHARE * bytes))
+			end = i + 1;
+		bytes += u->bytes;
+	}
+	return end;
+}
+
+static void add_job(struct chooser *c, size_t from, size_t end)
+{
+	struct sql_compaction_job run = { 0 };
+	for (size_t i = from; i < end; i++) {
+		run.bytes += c->units.v[i].bytes;
+		run.cost += c->units.v[i].cost;
+		run.tombstones |= c->units.v[i].deletes && end < c->units.n;
+	}
+	/* All results of a job get its newest version, which must not pass a file that stays. */
+	size_t alone = 0, *batch = !c->keyed || from == 0 ? &c->batch[run.tombstones] : &alone;
+	struct sql_compaction_job *job = *batch ? &c->out->v[*batch - 1] : NULL;
+	if (!job || job->bytes + run.bytes > SQL_COMPACTION_SMALL_BYTES ||
+	    job->cost + run.cost > SQL_COMPACTION_FILES_MAX) {
+		job = vec_more(c->out);
+		*job = (struct sql_compaction_job){ json_object(), .tombstones = run.tombstones };
+		*batch = c->out->n;
+	}
+	job->bytes += run.bytes;
+	job->cost += run.cost;
+	for (size_t i = from; i < end; i++) {
+		c->units.v[i].busy = true;
+		for (const struct file *f = c->units.v[i].first; f < c->units.v[i].end; f++)
+			json_object_set_new(job->files, f->name, json_true());
+	}
+}
+
+/* Overwritten rows should not stay for ever. Shared-data tables are left alone, since a job would start a CN. */
+static size_t least_files(const struct chooser *c, int64_t newest)
+{
+	return c->local && c->keyed && newest <= c->terms->cold_version ? 2 : SQL_COMPACTION_FILES;
+}
+
+static void choose_in_partition(struct chooser *c, const struct file *first, const struct file *end)
+{
+	static const uint64_t limits[] = { SQL_COMPACTION_SMALL_BYTES, SQL_COMPACTION_BYTES };
+	size_t least = least_files(c, first->version);
+	make_units(c, first, end);
+	for (size_t k = 0; k < ARRAY_LEN(limits); k++) {
+		for (size_t i = 0; i < c->units.n; i++) {
+			size_t to = due_run(c, i, least, limits[k], SQL_COMPACTION_FILES_MAX);
+			if (to)
+				add_job(c, i, to);
+		}
+	}
+	/* Base compaction: only this drops the overwritten rows of a file that is larger than a job. */
+	size_t from = c->units.n;
+	while (c->keyed && from && !c->units.v[from - 1].busy)
+		from--;
+	if (from + 1 < c->units.n && due_run(c, from, least, UINT64_MAX, SIZE_MAX) == c->units.n)
+		add_job(c, from, c->units.n);
+}
+
+/* Spares the sort most partitions with few files. A collision only lets more through. */
+static void drop_settled(struct chooser *c)
+{
+	size_t slots = 2 * c->files.n + 1, kept = 0;
+	autofree uint32_t *weights = xcalloc(slots, sizeof(*weights));
+	for (size_t i = 0; i < c->files.n; i++) {
+		const struct file *f = &c->files.v[i];
+		weights[(uint64_t)f->partition % slots] +=
+			(uint32_t)(SQL_COMPACTION_FILES / least_files(c, f->version));
+	}
+	for (size_t i = 0; i < c->files.n; i++)
+		if (weights[(uint64_t)c->files.v[i].partition % slots] >= SQL_COMPACTION_FILES)
+			c->files.v[kept++] = c->files.v[i];
+	c->files.n = kept;
+}
+
+static void choose_in_tablet(struct chooser *c)
+{
+	drop_settled(c);
+	struct file *v = c->files.v;
+	if (c->files.n)
+		qsort(v, c->files.n, sizeof(*v), newest_first);
+	for (size_t i = 0, end = 0; i < c->files.n; i = end) {
+		while (end < c->files.n && v[end].partition == v[i].partition)
+			end++;
+		choose_in_partition(c, v + i, v + end);
+	}
+	c->files.n = c->batch[0] = c->batch[1] = 0;
+}
+
+void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_terms *terms,
+                           sql_compaction_jobs *out)
+{
+	struct chooser c = { terms, out, .local = t->storage == META_LOCAL,
+		             .keyed = strcmp(t->keys_type, "DUPLICATE") != 0 };
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
+			vec_push(&c.files, (struct file){ r->id, r->partition, r->version, r->bytes,
+			                                  r->deletes });
+		}
+		choose_in_tablet(&c);
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		const struct meta_object *o = &t->objects[i];
+		if (c.keyed ||
+		    o->rows < META_OBJECT_ROWS / 2) /* a full one would be cut as it was */
+			vec_push(&c.files, (struct file){ o->key, o->partition, o->version,
+			                                  o->bytes, o->deletes });
+	}
+	choose_in_tablet(&c);
+	vec_free(&c.files);
+	vec_free(&c.units);
+}

@@ -1,0 +1,74 @@
+#include "engine/sql/query/subset.h"
+
+static bool includes(const struct sql_subset *s, const char *name)
+{
+	return !json_object_get(s->files, name) == (s->mode == SQL_SUBSET_EXCEPT);
+}
+
+/* Gives t arrays of its own; returns the number of files. */
+static size_t narrow(struct meta_table *t, const struct sql_subset *s)
+{
+	const struct meta_table all = *t;
+	size_t n = 0;
+	t->tablets = xcalloc(all.n_tablets + 1, sizeof(*t->tablets));
+	t->objects = xreallocarray(NULL, all.n_objects + 1, sizeof(*t->objects));
+	t->rows = t->bytes = t->n_objects = 0;
+	for (size_t i = 0; i < all.n_tablets; i++) {
+		struct meta_tablet *to = &t->tablets[i];
+		*to = all.tablets[i];
+		to->rowsets = xreallocarray(NULL, to->n_rowsets + 1, sizeof(*to->rowsets));
+		to->n_rowsets = 0;
+		for (size_t k = 0; k < all.tablets[i].n_rowsets; k++) {
+			const struct meta_rowset *r = &all.tablets[i].rowsets[k];
+			if (!includes(s, r->id))
+				continue;
+			to->rowsets[to->n_rowsets++] = *r;
+			t->rows += r->rows;
+			t->bytes += r->bytes;
+		}
+		n += to->n_rowsets;
+	}
+	for (size_t i = 0; i < all.n_objects; i++) {
+		if (!includes(s, all.objects[i].key))
+			continue;
+		t->objects[t->n_objects++] = all.objects[i];
+		t->rows += all.objects[i].rows;
+		t->bytes += all.objects[i].bytes;
+	}
+	return n + t->n_objects;
+}
+
+int sql_subset_table(const struct meta_table *t, const struct sql_subset *s,
+                     struct plan_table **ret, struct err *err)
+{
+	struct meta_table some = *t;
+	size_t n = narrow(&some, s);
+	_cleanup_(plan_table_freep) struct plan_table *p = plan_table_copy(&some);
+	for (size_t i = 0; i < some.n_tablets; i++)
+		free(some.tablets[i].rowsets);
+	free(some.tablets);
+	free(some.objects);
+	if (s->mode == SQL_SUBSET_EXACTLY && (t->id != s->table || n != json_object_size(s->files)))
+		return err_set(err, SQL_ERR(1213),
+		               "Table %s.%s was changed by another statement meanwhile", t->db,
+		               t->name);
+	if (s->tombstones) {
+		p->merge = p->merge ? p->merge : meta_table_merge(t);
+		json_object_set_new(p->merge, "keep", json_true());
+		p->columns = xreallocarray(p->columns, p->n_columns + 1, sizeof(*p->columns));
+		p->columns[p->n_columns++] =
+			(struct plan_column){ .name = xstrdup("__op"), .type = xstrdup("TINYINT") };
+	}
+	*ret = TAKE_PTR(p);
+	return 0;
+}
+
+void sql_subset_skip_empty(struct plan_table *t)
+{
+	for (size_t i = 0; i < t->n_tablets && t->n_skipped + 1 < t->n_tablets; i++) {
+		if (t->tablets[i].skipped || t->tablets[i].bytes)
+			continue;
+		t->tablets[i].skipped = true;
+		t->n_skipped++;
+	}
+}

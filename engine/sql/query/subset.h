@@ -1,0 +1,28 @@
+/* Statements of Roost's own that read some of a table's files (rowsets or objects). Thread: any. */
+#ifndef ROOST_ENGINE_SQL_SUBSET_H
+#define ROOST_ENGINE_SQL_SUBSET_H
+
+#include "engine/planner/query/query.h"
+#include "engine/sql/session/query.h"
+
+/* Ends the label of a transaction that rewrites files and should not lose to compaction; its table is not compacted meanwhile. */
+#define SQL_REWRITE_LABEL ":rewrite"
+
+struct sql_subset {
+	int64_t table;
+	const json_t *files; /* {rowset id or object key: true} */
+	enum {
+		SQL_SUBSET_EXACTLY, /* error 1213 if one has been replaced */
+		SQL_SUBSET_AMONG,
+		SQL_SUBSET_EXCEPT,
+	} mode;
+	bool tombstones; /* deleted keys are rows too, with 1 in a further column, __op */
+};
+
+/* plan_table_copy() of those files. Under the catalog's read lock. */
+int sql_subset_table(const struct meta_table *t, const struct sql_subset *s,
+                     struct plan_table **ret, struct err *err);
+/* After binding: a tablet without files needs no node. */
+void sql_subset_skip_empty(struct plan_table *t);
+
+#endif
