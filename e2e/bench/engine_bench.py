@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """TPC-H, TPC-DS, the Star Schema Benchmark and small queries through Roost and its peers: interleaved, checked, medians.
 
-ROOST_BENCH_SCALE is the scale factor (1). Data and tables are kept (tpc_data.py, tpc_engine.py); tpc.py runs one
+ROOST_BENCH_SCALE is the scale factor (1); ROOST_BENCH_WORK is a pattern for the titles to run.
+Data and tables are kept (tpc_data.py, tpc_engine.py); tpc.py runs one
 query of one suite. Ratios are to DuckDB on its own file with 2 threads, in the same run.
 """
 import argparse
@@ -12,6 +13,7 @@ import json
 import math
 import os
 import pathlib
+import re
 import statistics
 import subprocess
 import sys
@@ -24,6 +26,7 @@ import ssb_oracle
 import tpc_answers
 import tpc_data
 import tpc_engine
+import tpc_literals
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
 SCALE = os.environ.get("ROOST_BENCH_SCALE", "1")
@@ -43,16 +46,29 @@ class Work:
     cn: int = 0
     peers: bool = False
     scale: str = SCALE
+    shape: str = "plain"
+    only: tuple[str, ...] = ()
+    memory: str | None = None  # of each worker, and of DuckDB
 
 
+EIGHT = ("q01", "q03", "q04", "q05", "q06", "q10", "q12", "q14")
 WORKS = [
-    Work("TPC-H, one backend", "tpch", peers=True),
-    Work("TPC-H, three backends", "tpch", be=3),
-    Work("TPC-H, facts in the bucket, one backend, two compute nodes, caches warm", "tpch", cn=2),
-    Work("SSB, star, fact table in the bucket, one backend, two compute nodes", "ssb", cn=2),
-    Work("SSB, flat, one backend", "ssbflat"),
-    Work("TPC-DS, three backends", "tpcds", be=3),
+    Work("TPC-H, one BE", "tpch", peers=True),
+    Work("Eight queries, monthly partitions", "tpch", shape="monthly", only=EIGHT),
+    Work("Eight queries, daily partitions", "tpch", shape="daily", only=EIGHT),
+    Work("Eight queries, Primary Key after upserts", "tpch", shape="upserted", only=EIGHT),
+    Work("Eight queries, Primary Key after upserts, shared-data, two CNs", "tpch", cn=2, shape="upserted", only=EIGHT),
+    Work("Eight queries, monthly partitions, shared-data, two CNs", "tpch", cn=2, shape="monthly", only=EIGHT),
+    Work("SSB star, one BE", "ssb"),
+    Work("Web log, one BE", "weblog"),
+    Work("TPC-H scale 10, monthly partitions, 2 GB of memory", "tpch", scale="10", shape="monthly", memory="2G"),
+    Work("TPC-H, three BEs", "tpch", be=3),
+    Work("TPC-H, shared-data, two CNs", "tpch", cn=2),
+    Work("SSB star, shared-data, two CNs", "ssb", cn=2),
+    Work("SSB flat, one BE", "ssbflat"),
+    Work("TPC-DS, three BEs", "tpcds", be=3),
 ]
+WORKS = [work for work in WORKS if re.search(os.environ.get("ROOST_BENCH_WORK", ""), work.title)]
 
 
 def cpu(engine: Any) -> dict[str, float]:
@@ -71,9 +87,9 @@ def cpu(engine: Any) -> dict[str, float]:
 
 def wait_until_idle(engine: Any) -> None:
     before = -1.0
-    while (now := sum(cpu(engine).values())) - before > 0.5:
+    while (now := sum(cpu(engine).values())) - before > 0.1:
         before = now
-        time.sleep(12)  # longer than compaction rests when the backends were not up yet
+        time.sleep(2)
 
 
 def peak_gb(processes: str, name: str) -> float:
@@ -125,6 +141,9 @@ class Run:
     def __init__(self, work: Work, engine: Any, suite: tpc_data.Suite) -> None:
         self.work, self.engine, self.suite = work, engine, suite
         self.con = tpc_data.oracle(suite)
+        if work.memory:
+            self.con.execute(f"SET memory_limit = '{work.memory}iB'")
+        self.queries = {name: sql for name, sql in suite.queries().items() if name in work.only or not work.only}
         self.spent = dict.fromkeys(PARTS, 0.0)
         self.native = 0.0  # DuckDB's processor seconds
         self.times: dict[str, dict[str, list[float]]] = {}
@@ -168,9 +187,9 @@ class Run:
         for number in range(WARM + ROUNDS):
             if number in (0, WARM):  # rowsets are put together after the load, columns after their use
                 wait_until_idle(self.engine)
-            for name, sql in self.suite.queries().items():
+            for name, sql in self.queries.items():
                 try:
-                    self.query(cursor, name, sql, others if number >= WARM else {}, number >= WARM)
+                    self.query(cursor, name, tpc_literals.vary(sql, number), others if number >= WARM else {}, number >= WARM)
                 except tpc_engine.c_client().MySQLError as error:
                     self.wrong[name] = str(error)[:200]
                     cursor = self.connect()
@@ -188,7 +207,7 @@ def line(run: Run) -> str:
     worst = ", ".join(f"{n.upper()} {r:.1f}" for n, r in sorted(ratios.items(), key=lambda x: -x[1])[:3])
     all_cpu = sum(run.spent.values()) or 1
     shares = ", ".join(f"{part} {100 * run.spent[part] / all_cpu:.0f}%" for part in PARTS)
-    n = len(run.suite.queries())
+    n = len(run.queries)
     return (f"| {run.work.title} | {mean(ratios):.2f} ({worst}) | {mean(run.first):.2f} | {n - len(run.wrong)} of {n} | "
             f"{all_cpu / ROUNDS:.1f} s, {all_cpu / run.native:.2f} | {shares} | "
             f"{peak_gb('[0-9]*', 'roost'):.1f}, {peak_gb('self', ''):.1f} |")
@@ -211,7 +230,7 @@ def measure(work: Work, out: dict[str, list[str]]) -> None:
         started = [Peer(name, suite, python) for name in ("chdb", "datafusion")]
         asks |= {"chDB": started[0].ask, "DataFusion": started[1].ask}
     try:
-        with tpc_engine.loaded(suite, work.be, work.cn) as engine:
+        with tpc_engine.loaded(suite, work.be, work.cn, memory=work.memory or "4G", shape=work.shape) as engine:
             run = Run(work, engine, suite)
             run.all(asks)
             out["works"].append(line(run))
@@ -220,10 +239,29 @@ def measure(work: Work, out: dict[str, list[str]]) -> None:
             out["wrong"] += [f"- {work.title}, {name}: {why}" for name, why in sorted(run.wrong.items())]
             out["each"].append(each(run))
             if work.peers:
+                out["storage"] = storage(engine, suite, run.con)
                 out["small"] = small(engine, suite.name)
     finally:
         for peer in started:
             peer.end()
+
+
+def storage(engine: Any, suite: tpc_data.Suite, con: Any) -> list[str]:
+    """Disk space after all queries, and Stream Load beside DuckDB's COPY into a file."""
+    disk = sum(p.stat().st_blocks * 512 for p in (engine.folder / "be0").rglob("*"))
+    csv, target, ratios = engine.export(con, "lineitem", "true"), engine.folder / "copy.duckdb", []
+    columns = ", ".join(map(" ".join, engine.columns(con, "lineitem")))
+    for n in range(3):
+        engine.sql(f"CREATE TABLE loaded{n} LIKE lineitem", database=suite.name)
+        ours = timed(functools.partial(engine.stream_load, f"loaded{n}", csv))[0]
+        with duckdb.connect(target, config={"threads": 2}) as own:
+            own.execute(f"CREATE TABLE t ({columns})")
+            ratios.append(timed(functools.partial(own.execute, f"COPY t FROM '{csv}' (DELIMITER '|', HEADER false); CHECKPOINT"))[0] / ours)
+        target.unlink()
+    lines = [f"| Stream Load of `lineitem`: throughput relative to COPY | {statistics.median(ratios):.2f} |",
+             f"| Disk space for TPC-H, caches included, relative to DuckDB's file | {disk / suite.native.stat().st_size:.2f} |"]
+    print(*lines, sep="\n", flush=True)
+    return lines
 
 
 def each(run: Run) -> str:
@@ -300,9 +338,13 @@ def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
         "# TPC-H, TPC-DS, SSB and small queries through Roost and its peers", "",
         f"`ROOST_BENCH_SCALE={SCALE} make bench PART=engine`, {time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores. A row is one run, "
         f"interleaved, median of {ROUNDS} after {WARM} that are not counted; every answer compared with DuckDB's. 1.00 is DuckDB "
-        f"{duckdb.__version__} on its own file with 2 threads. All of Roost's processes share the machine.", "",
+        f"{duckdb.__version__} on its own file with 2 threads. All of Roost's processes share the machine. "
+        "Each round has new literals or, failing that, a new LIMIT; the query and result caches are off. The first round follows a "
+        "restart of both engines, with the files in the page cache. The eight queries are TPC-H 1, 3, 4, 5, 6, 10, 12 and 14, with "
+        "`lineitem` and `orders` in the shape named; DuckDB's tables are never partitioned.", "",
         "| work | time, geometric mean (worst) | first round | equal answers | processor time of a round, to DuckDB's | where it went | "
         "GB at most: all processes, DuckDB's |", "|---|---|---|---|---|---|---|", *out["works"], "",
+        "| loading and storage | ratio |", "|---|---|", *out["storage"], "",
         "TPC-H through others, over Parquet files, with 2 threads:", "",
         "| engine | time, geometric mean | queries with equal answers |", "|---|---|---|", *out["peers"], "",
         "Small queries on one backend:", "", "| query | Roost | DuckDB, in this process |", "|---|---|---|", *out["small"], "",
@@ -325,7 +367,7 @@ def main() -> int:
         subprocess.run("gcc -O2 -std=gnu17 -D_GNU_SOURCE -Wall -o build/sqlload e2e/bench/sqlload.c "
                        "$(mariadb_config --cflags --libs) -lpthread", shell=True, cwd=REPO, check=True)
     tpc_engine.enter_namespace()
-    out: dict[str, list[str]] = {name: [] for name in ("works", "peers", "small", "planning", "wrong", "each")}
+    out: dict[str, list[str]] = {name: [] for name in ("works", "storage", "peers", "small", "planning", "wrong", "each")}
     out["planning"] = planning()
     for work in WORKS:
         measure(work, out)

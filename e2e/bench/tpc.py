@@ -30,11 +30,12 @@ REPO = pathlib.Path(__file__).resolve().parents[2]
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("suite", choices=("tpch", "tpcds", "ssb", "ssbflat"))
+    parser.add_argument("suite", choices=("tpch", "tpcds", "ssb", "ssbflat", "weblog"))
     parser.add_argument("queries", nargs="*", help="q01 q02 … (default: all)")
     parser.add_argument("--scale", default="1", help="scale factor (default 1)")
     parser.add_argument("--be", type=int, default=1, help="backends (default 1)")
     parser.add_argument("--cn", type=int, default=0, help="compute nodes; with any, fact tables lie in the bucket")
+    parser.add_argument("--shape", default="plain", choices=("plain", "monthly", "daily", "upserted"), help="of lineitem and orders")
     parser.add_argument("--runs", type=int, default=3, help="measured rounds after one that is not (default 3)")
     parser.add_argument("--memory", default="4G", help="mem_limit of each worker (default 4G)")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="session variable")
@@ -51,20 +52,27 @@ def timed(call: Callable[[], list[tuple]]) -> tuple[float, list[tuple]]:
     return 1000 * (time.perf_counter() - began), rows
 
 
-def one(cursor: Any, con: Any, sql: str, runs: int) -> tuple[float, float, str | None]:
+def one(cursor: Any, con: Any, query: str, runs: int) -> tuple[float, float, str | None]:
     """Medians of Roost and of DuckDB, and how the answers differ."""
     import tpc_answers
+    import tpc_literals
+
+    sql = query
 
     def ours() -> list[tuple]:
         cursor.execute(sql)
         return list(cursor.fetchall())
 
+    def theirs() -> list[tuple]:
+        return list(con.execute(sql).fetchall())
+
     times: tuple[list[float], list[float]] = ([], [])
     complaint = None
     for i in range(runs + 1):
+        sql = tpc_literals.vary(query, i)
         took, got = timed(ours)
         names = [d[0] for d in cursor.description]
-        native, want = timed(lambda: con.execute(sql).fetchall())
+        native, want = timed(theirs)
         complaint = complaint or tpc_answers.difference(con, sql, got, want, names)
         if i > 0 or runs == 0:
             times[0].append(took)
@@ -124,7 +132,7 @@ def main() -> int:
         if args.cn:
             subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], check=True, stdout=subprocess.DEVNULL)
     tpc_engine.enter_namespace()
-    with tpc_engine.loaded(suite, args.be, args.cn, memory=args.memory, again=args.reload) as engine:
+    with tpc_engine.loaded(suite, args.be, args.cn, memory=args.memory, shape=args.shape, again=args.reload) as engine:
         if args.exec:
             env = dict(os.environ, PORT=str(engine.query_port), HTTP=str(engine.http_port))
             return subprocess.run(args.exec, shell=True, env=env, check=False).returncode

@@ -13,6 +13,7 @@ import venv
 
 import duckdb
 import ssb_oracle
+import weblog
 
 HERE = pathlib.Path(__file__).resolve().parent
 STORE = pathlib.Path(os.environ.get("ROOST_BENCH_DATA", pathlib.Path.home() / ".cache/roost/bench"))
@@ -21,7 +22,7 @@ PEERS = ["chdb==4.5.1", "datafusion==55.0.0"]
 # Tables that lie in several buckets, and by what; the others are small and lie in one.
 SPREAD = {
     "lineitem": "l_orderkey", "orders": "o_orderkey", "customer": "c_custkey", "part": "p_partkey", "partsupp": "ps_partkey",
-    "supplier": "s_suppkey", "lineorder": "lo_orderkey", "lineorder_flat": "lo_orderkey",
+    "supplier": "s_suppkey", "lineorder": "lo_orderkey", "lineorder_flat": "lo_orderkey", "hits": "hit_id",
 }
 SPREAD_DS = {
     "store_sales": "ss_ticket_number", "store_returns": "sr_ticket_number", "catalog_sales": "cs_order_number",
@@ -62,6 +63,8 @@ class Suite:
             shutil.rmtree(self.folder, ignore_errors=True)
             if self.name.startswith("ssb"):
                 self._star_schema()
+            elif self.name == "weblog":
+                weblog.generate(self.scale, self.folder)
             else:
                 python = environment("gen", GENERATORS)
                 subprocess.run([python, HERE / "tpc_generate.py", self.name, self.scale, self.folder], check=True)

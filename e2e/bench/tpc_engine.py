@@ -29,6 +29,9 @@ import engine_fixture
 from tpc_data import FACTS, STORE, Suite
 
 BUCKETS = 6
+# Shapes of lineitem and orders: monthly (4 buckets), daily (1 bucket), upserted (Primary Key, 4 buckets, five upserts of 1% each).
+DATES = {"lineitem": "l_shipdate", "orders": "o_orderdate"}
+KEYS = {"lineitem": ["l_orderkey", "l_linenumber"], "orders": ["o_orderkey"]}
 LOAD_BYTES = 1 << 30
 LINK_BYTES = 1 << 16
 RUN = os.environ.get("ROOST_BENCH_RUN", "")  # set inside the namespace: its process outside
@@ -71,6 +74,7 @@ class Loaded(engine_fixture.Engine):
     """be backends and cn compute nodes; with compute nodes the fact tables lie in the bucket."""
 
     everywhere_rows = 1000000
+    shape = "plain"
 
     def __init__(self, suite: Suite, folder: pathlib.Path, be: int, cn: int, memory: str = "1G",
                  copies: int = 1) -> None:
@@ -112,30 +116,48 @@ class Loaded(engine_fixture.Engine):
                 rows = con.execute(f"SELECT count(*) FROM {table}").fetchall()[0][0]
                 parts = max(1, -(-(self.suite.folder / f"parquet/{table}.parquet").stat().st_size * 4 // LOAD_BYTES))
                 for part in range(parts):
-                    self.put(con, table, f"{table}_{part}", rows * part // parts, rows * (part + 1) // parts)
+                    self.put(con, table, f"rowid >= {rows * part // parts} AND rowid < {rows * (part + 1) // parts}")
+                for n in range(5 if self.shape == "upserted" and table in KEYS else 0):
+                    self.put(con, table, f"hash(rowid) % 100 = {n}")
                 got = self.sql(f"SELECT count(*) FROM {table}", database=self.suite.name)[0][0]
                 assert got == rows, f"{table}: {got} rows, not {rows}"
                 print(f"  {table}: {rows} rows in {time.monotonic() - began:.1f} s", flush=True)
 
+    def columns(self, con: duckdb.DuckDBPyConnection, table: str) -> list[tuple[str, str]]:
+        keys = KEYS.get(table, []) if self.shape == "upserted" else []
+        return sorted(((r[0], r[1]) for r in con.execute(f"DESCRIBE {table}").fetchall()), key=lambda c: c[0] not in keys)
+
     def create(self, con: duckdb.DuckDBPyConnection, table: str) -> None:
         key, columns = self.suite.spread(table), []
-        names = [(r[0], r[1]) for r in con.execute(f"DESCRIBE {table}").fetchall()]
+        names = self.columns(con, table)
         full = con.execute(f"SELECT {', '.join(f'count(*) = count({n})' for n, _ in names)} FROM {table}").fetchall()[0]
         for (name, kind), always in zip(names, full, strict=True):
-            kind = {"VARCHAR": "VARCHAR(255)", "INTEGER": "INT"}.get(kind, kind)
+            kind = {"VARCHAR": "VARCHAR(255)", "INTEGER": "INT", "TIMESTAMP": "DATETIME"}.get(kind, kind)
             columns.append(f"`{name}` {kind}{' NOT NULL' if always else ''}")
         place = f"'replication_num' = '{self.copies}'"
         if self.want["cn"] and table in FACTS:
             place = "'storage_volume' = 'builtin_storage_volume'"
-        self.sql(f"CREATE TABLE {table} ({', '.join(columns)}) DISTRIBUTED BY HASH({key or names[0][0]}) "
-                 f"BUCKETS {BUCKETS if key else 1} PROPERTIES ({place})", database=self.suite.name)
+        form, buckets = "", BUCKETS if key else 1
+        if self.shape != "plain" and table in KEYS:
+            form, buckets = {"monthly": (f"PARTITION BY date_trunc('month', {DATES[table]})", 4),
+                             "daily": (f"PARTITION BY date_trunc('day', {DATES[table]})", 1),
+                             "upserted": (f"PRIMARY KEY({', '.join(KEYS[table])})", 4)}[self.shape]
+        self.sql(f"CREATE TABLE {table} ({', '.join(columns)}) {form} DISTRIBUTED BY HASH({key or names[0][0]}) "
+                 f"BUCKETS {buckets} PROPERTIES ({place})", database=self.suite.name)
 
-    def put(self, con: duckdb.DuckDBPyConnection, table: str, label: str, start: int, end: int) -> None:
-        """One Stream Load of the rows from start to end."""
+    def put(self, con: duckdb.DuckDBPyConnection, table: str, where: str) -> None:
+        path = self.export(con, table, where)
+        self.stream_load(table, path)
+        path.unlink()
+
+    def export(self, con: duckdb.DuckDBPyConnection, table: str, where: str) -> pathlib.Path:
         path = self.folder / "load.csv"
-        con.execute(f"COPY (FROM {table} WHERE rowid >= {start} AND rowid < {end}) TO '{path}' "
+        con.execute(f"COPY (SELECT {', '.join(n for n, _ in self.columns(con, table))} FROM {table} WHERE {where}) TO '{path}' "
                     "(FORMAT csv, HEADER false, DELIMITER '|', NULLSTR '\\N', QUOTE '', ESCAPE '')")
-        headers = {"Authorization": "Basic cm9vdDo=", "column_separator": "|", "label": label, "timeout": "3600"}
+        return path
+
+    def stream_load(self, table: str, path: pathlib.Path) -> None:
+        headers = {"Authorization": "Basic cm9vdDo=", "column_separator": "|", "timeout": "3600"}
         fe = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=60)
         fe.request("PUT", f"/api/{self.suite.name}/{table}/_stream_load", headers=headers)
         target = urllib.parse.urlsplit(fe.getresponse().headers["Location"])
@@ -143,7 +165,6 @@ class Loaded(engine_fixture.Engine):
         with open(path, "rb") as body:
             worker.request("PUT", target.path, body=body, headers=headers | {"Content-Length": str(path.stat().st_size)})
             answer = json.loads(worker.getresponse().read())
-        path.unlink()
         assert answer["Status"] == "Success", answer
 
 
@@ -157,11 +178,12 @@ def copy(kept: pathlib.Path, to: pathlib.Path) -> None:
     shutil.copytree(kept, to, copy_function=one)
 
 
-def keep(suite: Suite, be: int, cn: int, memory: str, kept: pathlib.Path) -> None:
+def keep(suite: Suite, be: int, cn: int, memory: str, shape: str, kept: pathlib.Path) -> None:
     """Loads the tables into a new engine, ends it and leaves its folder as kept."""
     print(f"loading {suite.name} at scale {suite.scale} into {be} backends, {cn} compute nodes (once)", flush=True)
     engine_fixture.PORTS = itertools.cycle(range(14000, 30000))
     engine = Loaded(suite, STORE / "run" / RUN / "load", be, cn, memory)
+    engine.shape = shape
     try:
         engine.__enter__().load()
     finally:
@@ -171,16 +193,16 @@ def keep(suite: Suite, be: int, cn: int, memory: str, kept: pathlib.Path) -> Non
 
 
 @contextlib.contextmanager
-def loaded(suite: Suite, be: int, cn: int, *, memory: str = "4G", again: bool = False) -> Iterator[Loaded]:
+def loaded(suite: Suite, be: int, cn: int, *, memory: str = "4G", shape: str = "plain", again: bool = False) -> Iterator[Loaded]:
     """The engine, up, with the suite's tables in the database of its name."""
-    kept = STORE / "loaded" / f"{suite.folder.name}-be{be}-cn{cn}"
+    kept = STORE / "loaded" / f"{suite.folder.name}-{shape}-be{be}-cn{cn}"
     kept.parent.mkdir(exist_ok=True)
     with open(kept.with_suffix(".lock"), "w", encoding="utf-8") as lock:  # who comes meanwhile waits and loads nothing
         fcntl.flock(lock, fcntl.LOCK_EX)
         if again:
             shutil.rmtree(kept, ignore_errors=True)
         if not kept.exists():
-            keep(suite, be, cn, memory, kept)
+            keep(suite, be, cn, memory, shape, kept)
     run = STORE / "run" / RUN / "copy"
     copy(kept, run)
     engine_fixture.PORTS = itertools.cycle(range(14000, 30000))
