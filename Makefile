@@ -103,6 +103,9 @@ $(O)/%.o: %.c
 	@echo "  CC    $<"
 	@$(CCACHE) $(CC) $(CFLAGS_ALL) $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include) -c -o $@ $<
 
+# The loops over pages must be vectorized.
+$(O)/engine/common/segment/%.o $(O)/engine/executor/scan/%.o $(O)/engine/executor/memtable/%.o: private CFLAGS_ALL += $(if $(SAN),,-O3)
+
 # Templates are embedded with .incbin, which -MMD does not see.
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)
 $(O)/engine/server/http/ui.o: $(wildcard engine/server/http/web/*)

@@ -35,8 +35,8 @@ ARROWS = {
 }
 # Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
 GROUPS = {
-    "common": ("", "conf types formats exchange tally s3 exec"),
-    "executor": ("common", "types functions runtime"),
+    "common": ("", "conf types formats exchange segment tally s3 exec"),
+    "executor": ("common", "types functions scan memtable runtime"),
     "worker": ("common", "store node load server"),
     "catalog": ("common", "raft log state meta metastore lake"),
     "cluster": ("catalog", "nodes stats backup"),
@@ -53,6 +53,7 @@ NARROW = {
     "engine/common/types": LIB[:2],
     "engine/common/formats": LIB[:2] + ["engine/common/types"],
     "engine/common/exchange": ["lib/base"],
+    "engine/common/segment": ["lib/base"],
     "engine/common/tally": LIB[:2] + ["engine/common/exchange"],
     "engine/common/s3": LIB[:3],
     "engine/catalog/raft": ["lib/base"],
@@ -87,6 +88,8 @@ PREFIXES = {
     "engine/common/exchange": "xchg_",
     "engine/common/formats": "avro_ bytes_ csv_ datum_ field_ literal_ orc_ parquet_ records_ thrift_",
     "engine/executor": "duck_",
+    "engine/executor/scan": "scan_",
+    "engine/executor/memtable": "memtable_",
     "engine/worker/load": "node_",
     "engine/worker/server": "node_",
     "engine/catalog/log": "meta_",

@@ -80,7 +80,7 @@ def test_what_is_damaged_or_gone_fails_so_that_another_may_try(engine):
     assert engine.number("cn0", tablets, "count(*)") == want
     # The executor has read the old files; a new one meets the damage.
     engine.kill("cn0")
-    for path in (engine.folder / "cn0/datacache").glob("*.duckdb"):
+    for path in (engine.folder / "cn0/datacache").glob("*.rowset"):
         with open(path, "r+b") as file:
             for at in range(0, path.stat().st_size, 4096):
                 file.seek(at)
@@ -91,7 +91,7 @@ def test_what_is_damaged_or_gone_fails_so_that_another_may_try(engine):
     assert failed["retryable"] is True and failed["code"] != "sql", failed
     assert engine.number("cn0", tablets, "count(*)") == want
     # A peer that is gone.
-    for path in (engine.folder / "cn0/datacache").glob("*.duckdb"):
+    for path in (engine.folder / "cn0/datacache").glob("*.rowset"):
         path.unlink()
     engine.kill("cn0")
     engine.back("cn0")

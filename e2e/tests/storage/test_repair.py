@@ -22,7 +22,7 @@ def make(e, replicas, buckets=2, table="t", more=""):
 
 
 def files(e, name):
-    return sorted((e.folder / name / "data").rglob("*.duckdb"))
+    return sorted((e.folder / name / "data").rglob("*.segment"))
 
 
 def contents(e, name):

@@ -5,6 +5,7 @@
 
 #include "engine/cluster/backup/bucket.h"
 #include "engine/catalog/state/stored.h"
+#include "engine/common/rowset.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
@@ -213,6 +214,8 @@ int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *t
 				char id[RPC_ID_LEN +
 				        1]; /* caches know a rowset by it, and its old table may be there */
 				fd_random_hex(id, RPC_ID_LEN / 2);
+				if (rpc_is_segment(data_text(rowset, "id")))
+					rpc_mark_segment(id);
 				json_object_set_new(rowset, "id", json_string(id));
 				DATA_EACH(node, json_object_get(tablet, "replicas"))
 					add(&c, rowset, tablet, json_pack("[o]", json_copy(node)),

@@ -34,6 +34,7 @@ struct cluster_node {
 	int64_t damaged;      /* rowsets that it found so since its start */
 	int64_t cached_bytes; /* of objects in buckets */
 	size_t tablets;       /* of the catalog */
+	bool legacy;          /* at its last heartbeat it could not read segments */
 };
 
 struct cluster_config {
@@ -81,5 +82,8 @@ int64_t cluster_silent_ms(struct cluster *c, int64_t node);
 int cluster_can_decommission(struct cluster *c, int64_t node, struct err *err);
 /* The sum of the slots of the alive, not draining nodes of each kind. */
 void cluster_slots(struct cluster *c, int *ret_be, int *ret_cn);
+
+/* Whether new rowsets are segments: no worker is known to be too old to read them. */
+bool cluster_writes_segments(struct cluster *c);
 
 #endif

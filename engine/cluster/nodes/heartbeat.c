@@ -15,7 +15,7 @@ struct answer {
 	char *role, *version;
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged;
-	bool draining, spot;
+	bool draining, segments, spot;
 	json_t *groups;
 };
 
@@ -32,7 +32,7 @@ static int decode(const json_t *j, struct answer *a, struct err *err)
 		NEED(data_used, DATA_INT, false),  NEED(running, DATA_INT, false),
 		NEED(slots, DATA_INT, true),       NEED(spot, DATA_BOOL, false),
 		NEED(draining, DATA_BOOL, false),  NEED(cached_bytes, DATA_INT, false),
-		NEED(damaged, DATA_INT, false),
+		NEED(damaged, DATA_INT, false),    NEED(segments, DATA_BOOL, false),
 	};
 #undef NEED
 	int rc = data_decode(j, fields, ARRAY_LEN(fields), a, err);
@@ -62,6 +62,7 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->start_ts = a->start_ts;
 	n->cpu_cores = (int)a->cpu_cores;
 	n->spot = a->spot;
+	n->legacy = !a->segments;
 	n->slots = (int)a->slots;
 	n->running = (int)a->running;
 	n->mem_limit = a->mem_limit;
@@ -232,6 +233,16 @@ static void sync_members(struct cluster *c, struct http_batch *batch)
 	pthread_mutex_unlock(&c->lock);
 }
 
+bool cluster_writes_segments(struct cluster *c)
+{
+	bool all = true;
+	pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; i < c->live.n; i++)
+		all &= c->live.v[i]->gone || !c->live.v[i]->node.legacy;
+	pthread_mutex_unlock(&c->lock);
+	return all;
+}
+
 static void send_beat(struct cluster *c, struct http_batch *batch, struct cluster_live *l,
                       const char *token)
 {
@@ -250,6 +261,7 @@ static void send_beat(struct cluster *c, struct http_batch *batch, struct cluste
 	                  (json_int_t)cluster_id, "node_id", (json_int_t)l->node.id, "fe",
 	                  c->fe_rpc, "ts", (json_int_t)clock_real_ms());
 	pthread_mutex_unlock(&c->lock);
+	json_object_set_new(j, "segments", json_boolean(cluster_writes_segments(c)));
 	if (generation)
 		json_object_set_new(j, "generation", json_integer(generation));
 	b->body = data_json_text(j);

@@ -18,7 +18,7 @@
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
-/* As shipped: build/roost-duck, five folders above this test. */
+/* As shipped: build/roost-duck, six folders above this test. */
 static char *program(void)
 {
 	char self[PATH_MAX];
@@ -26,7 +26,7 @@ static char *program(void)
 	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
 	assert_true(n > 0);
 	self[n] = '\0';
-	for (int i = 0; i < 6; i++)
+	for (int i = 0; i < 7; i++)
 		*strrchr(self, '/') = '\0';
 	return named ? xstrdup(named) : xasprintf("%s/roost-duck", self);
 }

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "engine/executor/runtime/ready.h"
 #include "engine/executor/types/types.h"
 #include "lib/base/map.h"
 
@@ -13,10 +12,6 @@ enum { LOOK_EVERY = 16 }; /* so many attached: whose file is gone is detached */
 struct duck_attached {
 	char *path, *key, *name;
 	unsigned users;
-	uint64_t uses;
-	struct duck_columns columns; /* of its table, once somebody asked */
-	int64_t rows;
-	enum { COLUMNS_UNKNOWN, COLUMNS_KNOWN, COLUMNS_ODD } looked;
 	struct duck_attached *prev, *next; /* in the list of the unused, oldest first */
 };
 
@@ -34,7 +29,6 @@ static void attached_free(void *p)
 	free(d->path);
 	free(d->key);
 	free(d->name);
-	duck_columns_clear(&d->columns);
 	free(d);
 }
 
@@ -92,7 +86,6 @@ static int attach(struct duck_session *s, const char *path, struct duck_attached
 static void detach(struct duck_session *s, struct duck_attach *a, struct duck_attached *d)
 {
 	unlink_idle(a, d);
-	duck_ready_forget(s->duck->ready, d->name);
 	autofree char *sql = xasprintf("DETACH %s", d->name);
 	duckdb_result result = { 0 };
 	struct err ignored = ERR_INIT;
@@ -144,7 +137,6 @@ int duck_attach_use(struct duck_session *s, const char *path, struct duck_attach
 	}
 	if (rc == 0) {
 		d->users++;
-		d->uses++;
 		*ret = d;
 	}
 	(void)pthread_mutex_unlock(&a->lock);
@@ -154,51 +146,6 @@ int duck_attach_use(struct duck_session *s, const char *path, struct duck_attach
 const char *duck_attached_name(const struct duck_attached *d)
 {
 	return d->name;
-}
-
-static void look(struct duck_session *s, struct duck_attached *d)
-{
-	struct err err = ERR_INIT;
-	autofree char *sql = xasprintf("SELECT * FROM %s.main.t", d->name);
-	duckdb_prepared_statement statement = NULL;
-	d->looked = COLUMNS_ODD;
-	autofree char *count = xasprintf("SELECT count(*) FROM %s.main.t", d->name);
-	if (duck_prepare(s, sql, &statement, &err) == 0 &&
-	    duck_columns_of(statement, &d->columns) && duck_number(s, count, &d->rows, &err) == 0)
-		d->looked = COLUMNS_KNOWN;
-	duckdb_destroy_prepare(&statement);
-}
-
-bool duck_attached_has(struct duck_session *s, struct duck_attached *d,
-                       const struct duck_columns *wanted)
-{
-	struct duck_attach *a = s->duck->attach;
-	(void)pthread_mutex_lock(&a->lock);
-	if (d->looked == COLUMNS_UNKNOWN && d->uses > 1)
-		look(s, d);
-	bool has = d->looked == COLUMNS_KNOWN;
-	(void)pthread_mutex_unlock(&a->lock);
-	for (size_t i = 0; has && i < wanted->n; i++) {
-		const struct xchg_column *w = &wanted->v[i];
-		size_t at = duck_columns_find(&d->columns, w->name);
-		const struct xchg_column *c = &d->columns.v[at < d->columns.n ? at : 0];
-		has = at < d->columns.n && c->type == w->type && c->precision == w->precision &&
-		      c->scale == w->scale;
-	}
-	return has;
-}
-
-bool duck_attached_begins(const struct duck_attached *d, const struct duck_columns *wanted)
-{
-	bool same = wanted->n <= d->columns.n;
-	for (size_t i = 0; same && i < wanted->n; i++)
-		same = duck_columns_find(&d->columns, wanted->v[i].name) == i;
-	return same;
-}
-
-int64_t duck_attached_rows(const struct duck_attached *d)
-{
-	return d->rows;
 }
 
 void duck_attach_drop(struct duck_session *s, struct duck_attached *d)

@@ -1,4 +1,4 @@
-/* Rowset files, attached read-only and kept so between tasks.
+/* Rowsets of formats 1 to 11, which are DuckDB files: attached read-only and kept so between tasks.
  *
  * Thread: any. A file is known by path, inode, size and time, so a path that is used again is another file.
  * Limits: DUCK_ATTACH_IDLE databases stay attached without a user; the one that was used longest ago goes first. One
@@ -19,13 +19,6 @@ void duck_attach_free(struct duck_attach *a);
 /* -ENOENT when the file is not there. */
 int duck_attach_use(struct duck_session *s, const char *path, struct duck_attached **ret,
                     struct err *err);
-/* Whether its table t has these columns as they are wanted. Asked for the first use alone it says no, for a look costs as much
- * as casts do. */
-bool duck_attached_has(struct duck_session *s, struct duck_attached *d,
-                       const struct duck_columns *wanted);
-/* After duck_attached_has() said yes: whether they are its table's first ones, in the same order, and how many rows it has. */
-bool duck_attached_begins(const struct duck_attached *d, const struct duck_columns *wanted);
-int64_t duck_attached_rows(const struct duck_attached *d);
 const char *duck_attached_name(const struct duck_attached *d);
 void duck_attach_drop(struct duck_session *s, struct duck_attached *d);
 size_t duck_attach_count(struct duck_attach *a);

@@ -8,9 +8,11 @@
 #include "engine/executor/runtime/emit.h"
 #include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/load.h"
+#include "engine/executor/runtime/memory.h"
 #include "engine/executor/runtime/ready.h"
 #include "engine/executor/runtime/scan.h"
 #include "engine/executor/runtime/stats.h"
+#include "engine/executor/scan/function.h"
 #include "engine/executor/types/types.h"
 #include "engine/executor/functions/values.h"
 #include "engine/common/rpc.h"
@@ -187,9 +189,11 @@ static int prepare_instance(struct duck *d, const struct duck_config *config, st
 	if (duckdb_vector_size() < XCHG_BLOCK_ROWS)
 		return err_set(err, -EINVAL, "vectors of %d rows are needed", XCHG_BLOCK_ROWS);
 	duckdb_connection con = NULL;
-	if (duckdb_connect(d->db, &con) == DuckDBError)
-		return err_set(err, -EIO, "cannot connect to DuckDB");
+	if (duck_connect(d, &con, err) < 0)
+		return -EIO;
 	int rc = duck_scan_register(con, err);
+	if (rc == 0)
+		rc = scan_register((duckdb_v2_connection_handle)con, err);
 	if (rc == 0)
 		rc = duck_emit_register(con, err);
 	if (rc == 0)
@@ -200,8 +204,45 @@ static int prepare_instance(struct duck *d, const struct duck_config *config, st
 		rc = set_memory(con, config->memory_limit, err);
 	if (rc == 0)
 		rc = lock_down(con, config, err);
-	duckdb_disconnect(&con);
+	duck_disconnect(&con);
 	return rc;
+}
+
+static int open_instance(struct duck *d, struct err *err)
+{
+	duckdb_v2_environment_handle environment = NULL;
+	duckdb_v2_instance_handle instance = NULL;
+	duckdb_v2_error_info_handle error = NULL;
+	duckdb_v2_str why = { "", 0 };
+	autofree char *threads = xasprintf("%d", d->threads);
+	bool failed = duckdb_v2_environment_create(&environment, &error) ||
+	              duckdb_v2_instance_create_with_options(environment, SCAN_V2_STR("threads"),
+	                                                     SCAN_V2_STR(threads), 1, &instance,
+	                                                     &error) ||
+	              duckdb_v2_instance_attach(instance, SCAN_V2_STR("memory"),
+	                                        SCAN_V2_STR(":memory:"), NULL, true, &error);
+	d->environment = environment;
+	d->instance = instance;
+	if (error)
+		(void)duckdb_v2_error_info_get_text(error, &why);
+	int rc = failed ? err_set(err, -EIO, "cannot open DuckDB: %.*s", (int)why.len, why.ptr) : 0;
+	(void)duckdb_v2_error_info_destroy(&error);
+	return rc;
+}
+
+int duck_connect(struct duck *d, duckdb_connection *ret, struct err *err)
+{
+	duckdb_v2_connection_handle con = NULL;
+	if (duckdb_v2_connection_create(d->instance, &con, NULL))
+		return err_set(err, -EIO, "cannot connect to DuckDB");
+	*ret = (duckdb_connection)con;
+	return 0;
+}
+
+void duck_disconnect(duckdb_connection *con)
+{
+	duckdb_v2_connection_handle handle = (duckdb_v2_connection_handle)TAKE_PTR(*con);
+	(void)duckdb_v2_connection_destroy(&handle);
 }
 
 int duck_open(const struct duck_config *config, struct duck **ret, struct err *err)
@@ -214,15 +255,8 @@ int duck_open(const struct duck_config *config, struct duck **ret, struct err *e
 	atomic_store(&d->memory_limit, config->memory_limit);
 	d->attach = duck_attach_new();
 	d->ready = duck_ready_new();
-	duckdb_config options = NULL;
-	(void)duckdb_create_config(&options);
-	autofree char *threads = xasprintf("%d", config->threads);
-	(void)duckdb_set_config(options, "threads", threads);
-	char *why = NULL;
-	duckdb_state state = duckdb_open_ext(NULL, &d->db, options, &why);
-	duckdb_destroy_config(&options);
-	int rc = state == DuckDBError ? err_set(err, -EIO, "cannot open DuckDB: %s", why) : 0;
-	duckdb_free(why);
+	duck_memory_balance(config->memory_limit);
+	int rc = open_instance(d, err);
 	if (rc == 0)
 		rc = prepare_instance(d, config, err);
 	if (rc == 0)
@@ -236,7 +270,8 @@ void duck_close(struct duck *d)
 		return;
 	duck_ready_free(d->ready);
 	duck_attach_free(d->attach);
-	duckdb_close(&d->db);
+	(void)duckdb_v2_instance_destroy(&(duckdb_v2_instance_handle){ d->instance });
+	(void)duckdb_v2_environment_destroy(&(duckdb_v2_environment_handle){ d->environment });
 	(void)pthread_mutex_destroy(&d->plan_lock);
 	free(d->group);
 	free(d->optimizers);
@@ -246,12 +281,13 @@ void duck_close(struct duck *d)
 int duck_set_memory(struct duck *d, int64_t bytes, struct err *err)
 {
 	duckdb_connection con = NULL;
-	if (duckdb_connect(d->db, &con) == DuckDBError)
-		return err_set(err, -EIO, "cannot connect to DuckDB");
+	if (duck_connect(d, &con, err) < 0)
+		return -EIO;
 	int rc = set_memory(con, bytes, err);
-	duckdb_disconnect(&con);
+	duck_disconnect(&con);
 	if (rc == 0)
 		atomic_store(&d->memory_limit, bytes);
+	duck_memory_balance(bytes);
 	return rc;
 }
 
@@ -266,16 +302,15 @@ int duck_session_connect(struct duck_session *s, struct err *err)
 {
 	if (s->con)
 		return 0;
-	if (duckdb_connect(s->duck->db, &s->con) == DuckDBError)
-		return err_set(err, -EIO, "cannot connect to DuckDB");
+	if (duck_connect(s->duck, &s->con, err) < 0)
+		return -EIO;
 	atomic_store(&s->open, true);
 	return 0;
 }
 
 void duck_session_close(struct duck_session *s)
 {
-	if (s->con)
-		duckdb_disconnect(&s->con);
+	duck_disconnect(&s->con);
 }
 
 /* DuckDB 2.0.0 with the first answers with no row, as soon as no row of r passes the filter:

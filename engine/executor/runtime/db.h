@@ -24,7 +24,7 @@ struct duck_config {
 };
 
 struct duck {
-	duckdb_database db;
+	void *environment, *instance; /* handles of DuckDB's second C API (scan/api.h) */
 	char *group;
 	int threads;
 	_Atomic int64_t memory_limit;
@@ -40,6 +40,8 @@ struct duck {
 int duck_open(const struct duck_config *config, struct duck **ret, struct err *err);
 void duck_close(struct duck *d);
 int duck_set_memory(struct duck *d, int64_t bytes, struct err *err);
+int duck_connect(struct duck *d, duckdb_connection *ret, struct err *err);
+void duck_disconnect(duckdb_connection *con); /* not duckdb_disconnect() */
 
 /* A connection with what its statements need. */
 struct duck_session {

@@ -90,7 +90,7 @@ static void emit_bind(duckdb_bind_info info)
 	}
 	duckdb_scalar_function_set_bind_data(info, r, NULL);
 	duckdb_scalar_function_set_bind_data_copy(info, same);
-	if (r->opened)
+	if (r->opened || r->to->take_vector)
 		return;
 	duckdb_expression rows = duckdb_scalar_function_bind_get_argument(info, 1);
 	duckdb_logical_type type = duckdb_expression_return_type(rows);
@@ -114,7 +114,9 @@ static void state_free(void *p)
 static void emit_init(duckdb_init_info info)
 {
 	const struct run *r = duckdb_scalar_function_init_get_bind_data(info);
-	duckdb_scalar_function_init_set_state(info, duck_converter_new(r->to->columns), state_free);
+	if (!r->to->take_vector)
+		duckdb_scalar_function_init_set_state(info, duck_converter_new(r->to->columns),
+		                                      state_free);
 }
 
 static void emit_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out)
@@ -125,8 +127,10 @@ static void emit_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_
 	int64_t *ones = duckdb_vector_get_data(out);
 	struct err err = ERR_INIT;
 	struct xchg_block b;
-	int rc = duck_convert_structs(c, duckdb_data_chunk_get_vector(args, 1), rows, &b, &err);
-	if (rc == 0)
+	duckdb_vector structs = duckdb_data_chunk_get_vector(args, 1);
+	int rc = c ? duck_convert_structs(c, structs, rows, &b, &err)
+	           : r->to->take_vector(r->to->arg, structs, rows, &err);
+	if (rc == 0 && c)
 		rc = r->to->take(r->to->arg, &b, &err);
 	if (rc < 0) {
 		fail(r, rc, &err);

@@ -20,6 +20,8 @@ struct duck_emit {
 	void *arg;
 	struct duck_columns *columns; /* filled; the caller's to clear */
 	bool in_order;                /* rows come as the SELECT sorted them, on one thread */
+	/* In place of open, take and columns: the rows as a flat vector of structs. */
+	int (*take_vector)(void *arg, duckdb_vector rows, size_t n, struct err *err);
 };
 
 /* DUCK_EMIT_ODD: no row was taken, nothing was opened; its columns are to be converted or have names that a subquery cannot give. */

@@ -238,7 +238,7 @@ enum { AT_ONCE_INPUT = 1024 * 1024, AT_ONCE_ROWS = XCHG_BLOCK_ROWS, MANY = 1 };
 
 static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 {
-	if (!t->is_select || t->input_bytes > AT_ONCE_INPUT)
+	if (!t->is_select || t->input_bytes + t->input_rows * sizeof(int64_t) > AT_ONCE_INPUT)
 		return MANY;
 	duckdb_result result = { 0 };
 	bool was_ready = duck_ready_select(t, AT_ONCE_ROWS + 1, &result);
@@ -261,7 +261,9 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 
 static int run_emitted(struct duck_task *t, struct sink *s, struct err *err)
 {
-	struct duck_emit e = { open_sink, take_block, s, &s->columns, t->order == DUCK_SORTED };
+	struct duck_emit e = {
+		open_sink, take_block, s, &s->columns, t->order == DUCK_SORTED, NULL
+	};
 	int rc = t->is_query && t->order != DUCK_PERHAPS_SORTED
 	                 ? duck_emit(&t->session, t->fragment, &e, err)
 	                 : DUCK_EMIT_ODD;

@@ -79,18 +79,6 @@ static bool ends_table(const struct token *after)
 	return after->len == 0 || (!is_word(*after->p) && *after->p != '"' && *after->p != '.');
 }
 
-/* Whether an alias with names for the columns follows: AS x (a, b). */
-static bool renames_columns(const char *at)
-{
-	struct token t;
-	bool more = next_token(&at, &t);
-	if (more && is(&t, "AS"))
-		more = next_token(&at, &t);
-	else if (more && ends_table(&t))
-		return false;
-	return more && next_token(&at, &t) && *t.p == '(';
-}
-
 /* Appends the fragment to sql with tables in the place of inputs; false when some part of it leaves a doubt. */
 static bool name_tables(struct duck_task *t, const char *fragment, struct buf *sql)
 {
@@ -106,8 +94,6 @@ static bool name_tables(struct duck_task *t, const char *fragment, struct buf *s
 		if (all)
 			return false; /* a table may have more columns than the input */
 		if (input && input->table && next_token(&next, &after) && !ends_table(&after))
-			return false;
-		if (input && input->table && !input->in_order && renames_columns(at))
 			return false;
 		if (input && input->table) {
 			(void)buf_add(sql, copied, (size_t)(now.p - copied));
@@ -198,7 +184,7 @@ int duck_fragment(struct duck_task *t, struct err *err)
 	t->is_query =
 		t->is_select || (begins(t->fragment, "WITH", &rest) && !strchr(t->fragment, ';'));
 	t->order = order_of(t->fragment);
-	bool direct = t->is_select && name_tables(t, t->fragment, &named_);
+	bool direct = t->names_tables = t->is_select && name_tables(t, t->fragment, &named_);
 	with_inputs(t, direct ? buf_cstr(&named_) : t->fragment, direct, &sql);
 	if (sql.overflow || named_.overflow)
 		return err_set(err, -E2BIG, "the statement is too large");

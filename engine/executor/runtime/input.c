@@ -7,6 +7,7 @@
 #include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/merge.h"
 #include "engine/executor/runtime/scan.h"
+#include "engine/executor/runtime/segments.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -147,7 +148,7 @@ static int file_needed(const json_t *files, size_t at, struct duck_task *t, cons
 	return 0;
 }
 
-/* SELECT … FROM the table of a native file, which stays attached as long as the task. */
+/* SELECT … FROM the table of a rowset of an older format, a DuckDB file, which stays attached as long as the task. */
 static int select_native(struct duck_task *t, const json_t *input, size_t at,
                          const struct duck_columns *columns, struct buf *sql, struct err *err)
 {
@@ -176,7 +177,8 @@ static int tablets(struct duck_task *t, const json_t *input, const struct duck_c
 	const json_t *files = data_get(input, "files");
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++)
-		rc = select_native(t, input, i, columns, sql, err);
+		if (!duck_is_segment(json_array_get(files, i)))
+			rc = select_native(t, input, i, columns, sql, err);
 	return rc;
 }
 
@@ -204,7 +206,7 @@ static int same_objects(struct duck_task *t, const json_t *input, const json_t *
 	int rc = 0;
 	for (size_t i = 0, n = json_array_size(files); rc == 0 && i < n; i++) {
 		const json_t *file = json_array_get(files, i);
-		if (!data_get_bool(file, "native", false) && duck_file_forms(input, file) == forms)
+		if (!duck_is_segment(file) && duck_file_forms(input, file) == forms)
 			rc = select_parquet(t, files, i, &list, err);
 		if (list.len == 0 || (!separate && i + 1 < n))
 			continue;
@@ -215,20 +217,13 @@ static int same_objects(struct duck_task *t, const json_t *input, const json_t *
 	return rc;
 }
 
-/* Those of which the columns are kept decoded are native files, the others Parquet. */
+/* Those that are not cached as segments. */
 static int objects(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
                    struct buf *sql, struct err *err)
 {
-	const json_t *files = data_get(input, "files");
 	const char *key;
 	json_t *forms;
-	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++) {
-		if (data_get_bool(json_array_get(files, i), "native", false))
-			rc = select_native(t, input, i, columns, sql, err);
-	}
-	if (rc == 0)
-		rc = same_objects(t, input, NULL, columns, sql, err);
+	int rc = same_objects(t, input, NULL, columns, sql, err);
 	json_object_foreach(json_object_get(input, "forms"), key, forms)
 	{
 		if (rc == 0)
@@ -251,14 +246,19 @@ static int open_piece(struct duck_task *t, const json_t *input, size_t at, struc
                       struct err *err)
 {
 	const json_t *files = json_object_get(input, "files"), *file = json_array_get(files, at);
-	bool parquet = strcmp(data_get_str(input, "kind"), "objects") == 0 &&
-	               !data_get_bool(file, "native", false);
+	bool parquet = strcmp(data_get_str(input, "kind"), "objects") == 0;
 	const char *path = NULL;
 	*p = (struct duck_piece){ .forms = duck_file_forms(input, file),
 		                  .deletes = data_get_bool(file, "deletes", false) };
 	int rc = file_needed(files, at, t, &path, err);
 	if (rc < 0)
 		return rc;
+	if (duck_is_segment(file)) {
+		struct scan_source *source = NULL;
+		rc = duck_segment_open(t, path, &source, err);
+		p->from = rc < 0 ? NULL : duck_source_table(source);
+		return rc;
+	}
 	if (parquet) {
 		_cleanup_buf_ struct buf from = BUF_INIT(DUCK_SQL_MAX);
 		(void)buf_adds(&from, "read_parquet(");
@@ -283,11 +283,8 @@ static int merged(struct duck_task *t, const json_t *input, const struct duck_co
 	const json_t *files = json_object_get(input, "files");
 	const json_t *merge = json_object_get(input, "merge");
 	size_t n = json_array_size(files);
-	int64_t seen = data_get_int(merge, "seen", 0);
 	pieces all = { 0 };
 	int rc = 0;
-	if (seen < 1 || (size_t)seen > columns->n || !json_is_array(json_object_get(merge, "keys")))
-		return err_set(err, -EINVAL, "inputs.merge: seen and keys are needed");
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		int64_t group = data_get_int(json_array_get(files, i), "group", 0);
 		rc = open_piece(t, input, i, vec_more(&all), err);
@@ -322,37 +319,36 @@ static int exchange(struct duck_task *t, const json_t *input, const struct duck_
 	return 0;
 }
 
-/* The table that is the input as it is: one rowset, or an exchange, whose columns have the wanted types anyway. */
-static char *table_of(struct duck_task *t, const json_t *input, const char *kind,
-                      const struct duck_columns *columns)
+/* The table that is the input as it is; NULL: none. */
+static char *table_of(const struct duck_input *in, const struct duck_columns *columns)
 {
-	size_t n = json_array_size(data_get(input, "files"));
+	if (in->source)
+		return duck_source_table(in->source);
 	for (size_t i = 0; i < columns->n; i++) {
-		if (columns->v[i].type == XCHG_NESTED && strcmp(kind, "exchange") == 0)
+		if (columns->v[i].type == XCHG_NESTED)
 			return NULL; /* text that is still to be read */
 	}
-	if (n > 0 && strcmp(kind, "exchange") == 0)
-		return xasprintf("roost_exchange('%s')", t->tokens.v[t->tokens.n - 1]);
-	if (n != 1 || strcmp(kind, "tablets") != 0 || json_object_get(input, "merge") ||
-	    json_object_get(input, "needles") ||
-	    duck_file_forms(input, json_array_get(data_get(input, "files"), 0)))
-		return NULL;
-	struct duck_attached *file = t->attached.v[t->attached.n - 1];
-	return duck_attached_has(&t->session, file, columns)
-	               ? xasprintf("%s.main.t", duck_attached_name(file))
-	               : NULL;
+	return in->token ? xasprintf("roost_exchange('%s')", in->token) : NULL;
+}
+
+/* Rowsets or objects of a table. */
+static int stored(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                  struct buf *sql, struct scan_source **ret_whole, struct err *err)
+{
+	const json_t *merge = json_object_get(input, "merge");
+	int64_t seen = data_get_int(merge, "seen", 0);
+	if (merge && (seen < 1 || (size_t)seen > columns->n || !data_get_str(merge, "keys.0")))
+		return err_set(err, -EINVAL, "inputs.merge: seen and keys are needed");
+	if (merge && !duck_segments_can_merge(input, columns))
+		return merged(t, input, columns, sql, err);
+	int rc = duck_segments_select(t, input, columns, sql, ret_whole, err);
+	if (rc < 0 || merge || *ret_whole)
+		return rc;
+	return (data_is(input, "kind", "tablets") ? tablets : objects)(t, input, columns, sql, err);
 }
 
 int duck_input(struct duck_task *t, const json_t *input, struct err *err)
 {
-	static const struct {
-		const char *kind;
-		int (*view)(struct duck_task *t, const json_t *input,
-		            const struct duck_columns *columns, struct buf *sql, struct err *err);
-	} kinds[] = { { "tablets", tablets },
-		      { "objects", objects },
-		      { "exchange", exchange },
-		      { "lake", duck_lake_input } };
 	const char *name = data_get_str(input, "name"), *kind = data_get_str(input, "kind");
 	if (!name || !kind)
 		return err_set(err, -EINVAL, "inputs: name and kind are needed");
@@ -362,25 +358,30 @@ int duck_input(struct duck_task *t, const json_t *input, struct err *err)
 		return err_wrap(err, "input %s", name);
 	if (strcmp(kind, "file") == 0)
 		return duck_input_file(t, input, &columns, err);
-	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
-		if (strcmp(kind, kinds[i].kind) != 0)
-			continue;
-		_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-		rc = json_object_get(input, "merge") ? merged(t, input, &columns, &sql, err)
-		                                     : kinds[i].view(t, input, &columns, &sql, err);
-		if (rc == 0 && sql.len == 0)
-			select_nothing(&sql, &columns);
-		if (rc < 0)
-			return rc;
-		if (sql.overflow)
-			return err_set(err, -E2BIG, "input %s is too large", name);
-		duck_task_input(t, name, buf_cstr(&sql), table_of(t, input, kind, &columns));
-		struct duck_input *in = &t->inputs.v[t->inputs.n - 1];
-		in->in_order = in->table &&
-		               (strcmp(kind, "exchange") == 0 ||
-		                duck_attached_begins(t->attached.v[t->attached.n - 1], &columns));
-		return 0;
-	}
-	return err_set(err, -EINVAL, "input %s: kind %s is not tablets, objects, exchange or file",
-	               name, kind);
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	struct scan_source *whole = NULL;
+	if (strcmp(kind, "tablets") == 0 || strcmp(kind, "objects") == 0)
+		rc = stored(t, input, &columns, &sql, &whole, err);
+	else if (strcmp(kind, "exchange") == 0)
+		rc = exchange(t, input, &columns, &sql, err);
+	else if (strcmp(kind, "lake") == 0)
+		rc = duck_lake_input(t, input, &columns, &sql, err);
+	else
+		rc = err_set(err, -EINVAL,
+		             "input %s: kind %s is not tablets, objects, exchange or file", name,
+		             kind);
+	if (rc < 0)
+		return rc;
+	const char *token =
+		sql.len && strcmp(kind, "exchange") == 0 ? t->tokens.v[t->tokens.n - 1] : NULL;
+	if (sql.len == 0)
+		select_nothing(&sql, &columns);
+	if (sql.overflow)
+		return err_set(err, -E2BIG, "input %s is too large", name);
+	duck_task_input(t, name, buf_cstr(&sql), NULL);
+	struct duck_input *in = &t->inputs.v[t->inputs.n - 1];
+	in->source = whole;
+	in->token = token;
+	in->table = table_of(in, &columns);
+	return 0;
 }

@@ -52,15 +52,15 @@ static void rowsets_are_written_and_read(void **state)
 	               to_exchange("lost", 1, NULL), RPC_E_INPUT_LOST, "/nonexistent/rowset");
 }
 
-/* A rowset of n numbers; the caller frees its path. */
+/* A rowset of the older format with n numbers; the caller frees its path. */
 static char *rowset_of(const char *prefix, int n)
 {
 	autofree char *sql = xasprintf("SELECT range AS k, 'v' || range AS v FROM range(%d)", n);
 	_cleanup_json_ json_t *reply =
 		run_ok(sql, NULL,
-	               json_pack("{s:s, s:s, s:s, s:o, s:[s], s:i}", "kind", "tablets", "dir", dir,
-	                         "prefix", prefix, "columns", columns_kv(), "distribution", "k",
-	                         "buckets", 1));
+	               json_pack("{s:s, s:s, s:s, s:o, s:[s], s:i, s:b}", "kind", "tablets", "dir",
+	                         dir, "prefix", prefix, "columns", columns_kv(), "distribution",
+	                         "k", "buckets", 1, "legacy", 1));
 	return xstrdup(data_get_str(reply, "rowsets.0.path"));
 }
 
@@ -147,7 +147,8 @@ static void objects_are_read_decoded(void **state)
 		run_ok(NULL,
 	               json_pack("[o]", input("t", "objects", columns_kv(),
 	                                      json_pack("[O]", json_array_get(files, 1)))),
-	               json_pack("{s:s, s:s}", "kind", "native", "path", path));
+	               json_pack("{s:s, s:s, s:o}", "kind", "native", "path", path, "columns",
+	                         columns_kv()));
 	struct stat st;
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(data_get_int(native, "bytes", 0), st.st_size);
@@ -164,7 +165,9 @@ static void objects_are_read_decoded(void **state)
 	       rows);
 	json_decref(files);
 	expect_failure("SELECT 1 AS a; SELECT 2", NULL,
-	               json_pack("{s:s, s:s}", "kind", "native", "path", path), RPC_E_SQL, "");
+	               json_pack("{s:s, s:s, s:o}", "kind", "native", "path", path, "columns",
+	                         columns_kv()),
+	               RPC_E_SQL, "");
 }
 
 /* The first rows of two large rowsets; whether the key was looked for first. */
@@ -194,9 +197,9 @@ static void first_rows_are_found_by_their_key(void **state)
 		"VARCHAR)) AS v FROM range(401000)";
 	_cleanup_json_ json_t *reply =
 		run_ok(sql, NULL,
-	               json_pack("{s:s, s:s, s:s, s:o, s:[s], s:i}", "kind", "tablets", "dir", dir,
-	                         "prefix", "large", "columns", columns_kv(), "distribution", "v",
-	                         "buckets", 2));
+	               json_pack("{s:s, s:s, s:s, s:o, s:[s], s:i, s:b}", "kind", "tablets", "dir",
+	                         dir, "prefix", "large", "columns", columns_kv(), "distribution",
+	                         "v", "buckets", 2, "legacy", 1));
 	_cleanup_json_ json_t *files = json_pack("[s, s]", data_get_str(reply, "rowsets.0.path"),
 	                                         data_get_str(reply, "rowsets.1.path"));
 	assert_true(top("SELECT c1 AS o0, c1 AS o1 FROM i0 AS t1(c1, c2) ORDER BY c1 DESC NULLS "

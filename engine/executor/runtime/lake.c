@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "engine/common/formats/field.h"
+#include "engine/executor/runtime/segments.h"
 #include "lib/data/json.h"
 
 struct scan {
@@ -101,13 +102,12 @@ static int add_source(const struct scan *s, struct err *err)
 	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
 	bool csv = data_is(s->format, "kind", "csv");
 	if (data_get_bool(s->first, "native", false)) {
-		struct duck_attached *file = NULL;
-		int rc =
-			duck_attach_use(&s->task->session, data_text(s->first, "path"), &file, err);
+		struct scan_source *source = NULL;
+		int rc = duck_segment_open(s->task, data_text(s->first, "path"), &source, err);
 		if (rc < 0)
 			return rc;
-		vec_push(&s->task->attached, file);
-		(void)buf_addf(s->sql, "%s.main.t", duck_attached_name(file));
+		autofree char *table = duck_source_table(source);
+		(void)buf_adds(s->sql, table);
 	} else if (json_object_get(s->first, "rows")) {
 		s->sql->overflow |= data_json_dump(json_object_get(s->first, "rows"), &text) < 0;
 		(void)buf_adds(s->sql, "(SELECT unnest(json_extract(");

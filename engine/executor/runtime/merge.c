@@ -55,7 +55,9 @@ static void add_piece(struct merge *m, size_t at, bool only_keys)
 		add_name(m->sql, " AS ", name);
 		any = true;
 	}
-	if (!only_keys)
+	if (p->versioned)
+		(void)buf_adds(m->sql, ", \"__at\"");
+	else if (!only_keys)
 		(void)buf_addf(m->sql, ", %s AS " DUCK_OP ", %zu AS \"__at\"",
 		               p->deletes ? DUCK_OP : "0", at);
 	(void)buf_addf(m->sql, " FROM %s", p->from);
@@ -177,7 +179,7 @@ void duck_merge_read(struct buf *sql, const struct duck_columns *columns, const 
 	struct merge m = merge_of(sql, columns, merge);
 	m.pieces = pieces;
 	m.n = n;
-	if (m.how && n > 1) {
+	if (m.how && (n > 1 || pieces->versioned)) {
 		add_values(&m, m.seen, "\"__at\"");
 		add_pieces(&m, 0, false);
 		(void)buf_adds(sql, " GROUP BY ");

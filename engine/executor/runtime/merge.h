@@ -1,5 +1,5 @@
-/* Inside engine/executor: rows of tables where a key counts once. Rowsets stay as they were written, so the newest row of a key is
- * found when they are read: a rowset gives the rows whose keys no later one has.
+/* Duplicate keys resolved in SQL: within one write, in Aggregate tables, and in files that have no delete vectors (Parquet objects,
+ * rowsets of older formats, and those written before a key column changed).
  *
  * Thread: the task's. The messages call it "merge" (engine/common/exec/request.h). */
 #ifndef ROOST_ENGINE_DUCK_MERGE_H
@@ -13,6 +13,7 @@ struct duck_piece {          /* a rowset or object */
 	char *from;          /* it as a table */
 	const json_t *forms; /* of its columns, or NULL */
 	bool deletes;        /* it has DUCK_OP */
+	bool versioned;      /* it is several rowsets, ordered by its column __at */
 };
 
 /* Appends one SELECT of the first columns that the merge says are seen; pieces: of the same keys, oldest first, at least one. */

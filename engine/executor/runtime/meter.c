@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/executor/runtime/memory.h"
 #include "lib/base/clock.h"
 
 /* Without what is only kept, and goes when room is needed. */
@@ -59,9 +60,14 @@ static void *watch(void *arg)
 	pthread_mutex_lock(&m->lock);
 	while (!m->stop) {
 		int64_t from = clock_mono_ms();
-		struct timespec at = clock_timespec(from + DUCK_METER_MS);
 		bool old = false;
-		(void)pthread_cond_clockwait(&m->wake, &m->lock, CLOCK_MONOTONIC, &at);
+		do {
+			struct timespec at = clock_timespec(clock_mono_ms() + DUCK_MEMORY_MS);
+			(void)pthread_cond_clockwait(&m->wake, &m->lock, CLOCK_MONOTONIC, &at);
+			pthread_mutex_unlock(&m->lock);
+			duck_memory_balance(m->session.duck->memory_limit);
+			pthread_mutex_lock(&m->lock);
+		} while (!m->stop && clock_mono_ms() < from + DUCK_METER_MS);
 		for (const struct duck_usage *u = m->running; u; u = u->next)
 			old |= u->began_ms <= from;
 		if (old)

@@ -2,14 +2,14 @@
 
 #include <string.h>
 
-#include "engine/executor/runtime/attach.h"
+#include "engine/executor/runtime/segments.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
 struct duck_statement {
-	char *sql;
-	uint64_t hash;
-	const char *attached; /* the name of the database that it reads */
+	char *sql;                  /* as the request has it */
+	uint64_t hash;              /* of that and of the source */
+	struct scan_source *source; /* of the task that prepared it */
 	duckdb_connection con;
 	duckdb_prepared_statement prepared; /* NULL: it cannot be, and is not tried again */
 	duckdb_type types[DUCK_READY_VALUES];
@@ -27,8 +27,8 @@ struct duck_ready {
 static void statement_free(struct duck_statement *s)
 {
 	duckdb_destroy_prepare(&s->prepared);
-	if (s->con)
-		duckdb_disconnect(&s->con);
+	duck_disconnect(&s->con);
+	scan_source_release(s->source);
 	free(s->sql);
 	free(s);
 }
@@ -58,15 +58,6 @@ static struct duck_statement *take_out(struct duck_ready *r, size_t at)
 	return s;
 }
 
-void duck_ready_forget(struct duck_ready *r, const char *attached)
-{
-	(void)pthread_mutex_lock(&r->lock);
-	for (size_t i = r->all.n; i-- > 0;)
-		if (strcmp(r->all.v[i]->attached, attached) == 0)
-			statement_free(take_out(r, i));
-	(void)pthread_mutex_unlock(&r->lock);
-}
-
 size_t duck_ready_count(struct duck_ready *r)
 {
 	(void)pthread_mutex_lock(&r->lock);
@@ -85,10 +76,10 @@ static bool without_optimizer(duckdb_connection con)
 	return good;
 }
 
-static void prepare(struct duck *d, struct duck_statement *s)
+static void prepare(struct duck *d, struct duck_statement *s, const char *sql)
 {
-	bool good = duckdb_connect(d->db, &s->con) == DuckDBSuccess && without_optimizer(s->con) &&
-	            duckdb_prepare(s->con, s->sql, &s->prepared) == DuckDBSuccess;
+	bool good = sql && duck_connect(d, &s->con, NULL) == 0 && without_optimizer(s->con) &&
+	            duckdb_prepare(s->con, sql, &s->prepared) == DuckDBSuccess;
 	s->n = good ? duckdb_nparams(s->prepared) : 0;
 	good = good && s->n <= DUCK_READY_VALUES &&
 	       duckdb_prepared_statement_type(s->prepared) == DUCKDB_STATEMENT_TYPE_SELECT;
@@ -97,8 +88,7 @@ static void prepare(struct duck *d, struct duck_statement *s)
 	if (good)
 		return;
 	duckdb_destroy_prepare(&s->prepared);
-	if (s->con)
-		duckdb_disconnect(&s->con);
+	duck_disconnect(&s->con);
 }
 
 /* == turns =================================================================================================== */
@@ -133,27 +123,49 @@ static bool make_room(struct duck_ready *r)
 	return true;
 }
 
-/* A statement for this task alone, planned if need be. */
-static struct duck_statement *take(struct duck *d, const char *sql, const char *attached)
+/* Equal for sources that give the same rows and columns. */
+static uint64_t source_hash(const struct scan_source *s)
 {
-	struct duck_ready *r = d->ready;
-	uint64_t hash = str_hash(str_of(sql), 0);
+	uint64_t hash = s->filters.n;
+	for (size_t i = 0; i < s->parts.n; i++)
+		hash = segment_hash_int((int64_t)hash) + s->parts.v[i].file->id +
+		       (s->parts.v[i].deletes != NULL);
+	for (size_t i = 0; i < s->columns.n; i++)
+		hash = segment_hash_int((int64_t)hash) +
+		       segment_hash_bytes(str_of(s->columns.v[i].name));
+	return hash;
+}
+
+/* A statement for this task alone, planned if need be. */
+static struct duck_statement *take(struct duck_task *t, const char *sql, int rows)
+{
+	struct duck_ready *r = t->session.duck->ready;
+	struct scan_source *source = t->inputs.v[0].source;
+	uint64_t hash = str_hash(str_of(sql), 0) ^ source_hash(source);
 	bool odd = false, made = false;
 	(void)pthread_mutex_lock(&r->lock);
 	struct duck_statement *s = find(r, sql, hash, &odd);
 	if (!s && make_room(r)) {
 		s = xcalloc(1, sizeof(*s));
-		*s = (struct duck_statement){
-			.sql = xstrdup(sql), .hash = hash, .attached = attached, .used = ++r->clock
-		};
+		*s = (struct duck_statement){ .sql = xstrdup(sql),
+			                      .hash = hash,
+			                      .source = scan_source_find(source->token),
+			                      .used = ++r->clock };
 		vec_push(&r->all, s);
 		made = true;
 	}
 	if (s && !odd)
 		s->busy = true;
 	(void)pthread_mutex_unlock(&r->lock);
-	if (made)
-		prepare(d, s);
+	if (made) {
+		/* A limit costs, and a plain SELECT gives no more rows than it reads. */
+		autofree char *fragment =
+			duck_fragment_kept(t, sql, source->rows < (uint64_t)rows ? 0 : rows);
+		/* The source outlives the task, whose own plan must add no filter to it. */
+		source->cancelled = NULL;
+		source->readers++;
+		prepare(t->session.duck, s, fragment);
+	}
 	return odd ? NULL : s;
 }
 
@@ -206,15 +218,10 @@ static bool bind_all(const struct duck_statement *s, const json_t *values)
 bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret)
 {
 	const char *sql = data_get_str(t->kept, "sql");
-	if (!sql || t->attached.n != 1 || t->inputs.n != 1 || !t->inputs.v[0].table ||
-	    duck_attached_rows(t->attached.v[0]) > DUCK_READY_ROWS)
+	const struct scan_source *source = t->inputs.n == 1 ? t->inputs.v[0].source : NULL;
+	if (!sql || !source || source->rows > DUCK_READY_ROWS || source->parts.n > DUCK_READY_FILES)
 		return false;
-	/* A limit costs, and a plain SELECT gives no more rows than it reads. */
-	bool few = duck_attached_rows(t->attached.v[0]) < rows;
-	autofree char *fragment = duck_fragment_kept(t, sql, few ? 0 : rows);
-	struct duck_statement *s =
-		fragment ? take(t->session.duck, fragment, duck_attached_name(t->attached.v[0]))
-			 : NULL;
+	struct duck_statement *s = take(t, sql, rows);
 	if (!s)
 		return false;
 	t->statement = s;

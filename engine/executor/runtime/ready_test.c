@@ -78,7 +78,6 @@ static void values_of_the_same_kind_run_without_a_plan(void **state)
 		{ "k = ? AND CAST(v AS INT) = 3", "[7]", "plain\n" }, /* its error is not told */
 	};
 	(void)state;
-	expect_rows(plain, "SELECT 'first' FROM t", json_array(), "plain\n"); /* costs a look */
 	for (int round = 0; round < 2; round++)
 		for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 			autofree char *kept =
@@ -87,19 +86,6 @@ static void values_of_the_same_kind_run_without_a_plan(void **state)
 			            cases[i].rows);
 		}
 	assert_int_equal(duck_ready_count(duck->ready), 9); /* one a condition */
-}
-
-static void a_detached_rowset_takes_its_statements_along(void **state)
-{
-	(void)state;
-	expect_rows("SELECT 1 FROM t", "SELECT max(k) FROM t", json_array(), "299\n");
-	size_t before = duck_ready_count(duck->ready);
-	assert_true(before > 0);
-	duck_ready_forget(duck->ready, "rs9999");
-	assert_int_equal(duck_ready_count(duck->ready), before);
-	duck_ready_forget(duck->ready, "rs1");
-	assert_int_equal(duck_ready_count(duck->ready), 0);
-	expect_rows("SELECT 1 FROM t", "SELECT max(k) FROM t", json_array(), "299\n");
 }
 
 static void the_oldest_make_room(void **state)
@@ -193,7 +179,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(values_of_the_same_kind_run_without_a_plan),
-		cmocka_unit_test(a_detached_rowset_takes_its_statements_along),
 		cmocka_unit_test(the_oldest_make_room),
 		cmocka_unit_test(tasks_at_once_have_statements_of_their_own),
 		cmocka_unit_test(a_cancel_reaches_what_was_planned),

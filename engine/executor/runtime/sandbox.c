@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "engine/executor/runtime/memory.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
@@ -121,6 +122,7 @@ static int landlock(const struct duck_sandbox *s, int *ret_abi, struct err *err)
 	uint64_t all = governed.fs & ~(uint64_t)(LL_EXECUTE | LL_IOCTL);
 	/* DuckDB looks at its limits whenever it starts threads, and dies when it sees the files but may not read. */
 	ll_allow_one(ruleset, "/proc/self/cgroup", LL_READ_FILE);
+	ll_allow_one(ruleset, DUCK_MEMORY_FILE, LL_READ_FILE);
 	ll_allow_one(ruleset, "/sys/fs/cgroup", LL_READ_FILE | LL_READ_DIR);
 	int rc = ll_allow(ruleset, s->read_dirs, LL_READ_FILE | LL_READ_DIR, err);
 	if (rc == 0)

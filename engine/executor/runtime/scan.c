@@ -158,6 +158,25 @@ void duck_scan_drop(const char *token)
 	(void)pthread_mutex_unlock(&registry.lock);
 }
 
+int duck_scan_column(const char *token, const char *name, duck_scan_visit visit, void *arg,
+                     struct err *err)
+{
+	(void)pthread_mutex_lock(&registry.lock);
+	const struct input *in = map_get(registry.inputs, token);
+	(void)pthread_mutex_unlock(&registry.lock);
+	size_t at = duck_columns_find(
+		&(struct duck_columns){ .v = in->columns, .n = in->n_columns }, name);
+	int rc = at < in->n_columns ? 0 : err_set(err, -EINVAL, "inputs.hints: no column %s", name);
+	for (size_t i = 0; rc >= 0 && i < in->n_parts; i++) {
+		_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
+		struct xchg_block b;
+		rc = open_part(&in->parts[i], &r, err);
+		while (rc == 0 && (rc = xchg_reader_next(r, &b, err)) == 0)
+			visit(arg, &in->columns[at], &b.columns[at], b.rows);
+	}
+	return rc < 0 ? rc : 0;
+}
+
 static void scan_bind(duckdb_bind_info info)
 {
 	duckdb_value value = duckdb_bind_get_parameter(info, 0);

@@ -23,4 +23,10 @@ int duck_scan_add(const json_t *files, const struct duck_columns *columns,
                   uint64_t *ret_bytes, struct err *err);
 void duck_scan_drop(const char *token);
 
+/* Hands every block of one column to visit(). */
+typedef void (*duck_scan_visit)(void *arg, const struct xchg_column *column,
+                                const struct xchg_vector *v, uint32_t rows);
+int duck_scan_column(const char *token, const char *name, duck_scan_visit visit, void *arg,
+                     struct err *err);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/output.h"
+#include "engine/executor/runtime/segments.h"
 #include "engine/executor/runtime/stage.h"
 #include "engine/executor/types/parquet.h"
 #include "lib/base/fd.h"
@@ -57,9 +58,9 @@ int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply
 		                                                .output = output,
 		                                                .columns = &columns };
 	json_t *list = NULL;
-	if (rc == 0)
-		rc = duck_stage_open(&stage, buckets, err);
-	if (rc == 0)
+	if (rc == 0 && !data_get_bool(output, "legacy", false))
+		rc = duck_segments_write(&stage, buckets, &list, err);
+	else if (rc == 0 && (rc = duck_stage_open(&stage, buckets, err)) == 0)
 		rc = duck_stage_rowsets(&stage, &list, err);
 	if (rc == 0)
 		total(reply, "rowsets", list);

@@ -96,35 +96,47 @@ static int name_list(const struct duck_columns *columns, const json_t *names, bo
 }
 
 /* RPC_BUCKET_HASH over the distribution columns (all, for a random distribution), then sorted by bucket and key. */
-static int fill(const struct duck_stage *s, int64_t buckets, struct err *err)
+int duck_stage_select(const struct duck_stage *s, int64_t buckets, bool sorted, struct buf *sql,
+                      struct err *err)
 {
 	const json_t *output = s->output;
 	const struct duck_columns *columns = s->columns;
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX), keys = BUF_INIT(DUCK_SQL_MAX);
+	_cleanup_buf_ struct buf keys = BUF_INIT(DUCK_SQL_MAX);
 	int rc = name_list(columns, data_get(output, "distribution"), true, "CAST(", " AS VARCHAR)",
 	                   &keys, err);
 	if (rc < 0)
 		return rc;
-	(void)buf_addf(&sql,
-	               "CREATE TABLE %s.main.t AS SELECT *, "
+	(void)buf_addf(sql,
+	               "SELECT *, "
 	               "CAST(hash(%s) %% %" PRId64 " AS UINTEGER) AS \"__roost_bucket\", ",
-	               s->db, buf_cstr(&keys), buckets);
+	               buckets > 1 ? buf_cstr(&keys) : "0", buckets);
 	const json_t *partitions = data_get(output, "partitions");
 	if (partitions)
-		rc = duck_part(&sql, columns, partitions, err);
+		rc = duck_part(sql, columns, partitions, err);
 	else if (data_get(output, "lake"))
-		duck_lake_part(&sql, data_get(output, "lake"));
+		duck_lake_part(sql, data_get(output, "lake"));
 	else
-		(void)buf_adds(&sql, "CAST(NULL AS VARCHAR)");
+		(void)buf_adds(sql, "CAST(NULL AS VARCHAR)");
 	if (rc < 0)
 		return rc;
-	(void)buf_adds(&sql, " AS " PART " FROM (");
-	duck_stage_rows(s, &sql);
-	(void)buf_adds(&sql, ") ORDER BY \"__roost_bucket\", " PART);
+	(void)buf_adds(sql, " AS " PART " FROM (");
+	duck_stage_rows(s, sql);
+	(void)buf_addc(sql, ')');
+	if (!sorted)
+		return 0;
+	(void)buf_adds(sql, " ORDER BY \"__roost_bucket\", " PART);
 	buf_reset(&keys);
 	rc = name_list(columns, data_get(output, "sort"), false, "", "", &keys, err);
 	if (rc == 0 && keys.len)
-		(void)buf_addf(&sql, ", %s", buf_cstr(&keys));
+		(void)buf_addf(sql, ", %s", buf_cstr(&keys));
+	return rc;
+}
+
+static int fill(const struct duck_stage *s, int64_t buckets, struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_addf(&sql, "CREATE TABLE %s.main.t AS ", s->db);
+	int rc = duck_stage_select(s, buckets, true, &sql, err);
 	return rc < 0 ? rc : duck_run(&s->t->session, buf_cstr(&sql), err);
 }
 

@@ -16,6 +16,9 @@ struct duck_stage {
 
 /* SELECT the target's rows as they come. It needs no open stage. */
 void duck_stage_rows(const struct duck_stage *s, struct buf *sql);
+/* The same, with two more columns: the bucket and the partition. */
+int duck_stage_select(const struct duck_stage *s, int64_t buckets, bool sorted, struct buf *sql,
+                      struct err *err);
 
 /* s has t, output and columns. It is to be closed after a failure, too. */
 int duck_stage_open(struct duck_stage *s, int64_t buckets, struct err *err);
@@ -25,7 +28,7 @@ void duck_stage_piece(const struct duck_stage *s, const json_t *piece, struct bu
 /* What an answer says of a piece beside its size. */
 void duck_stage_describe(const json_t *piece, json_t *answer);
 
-/* rowsets.c: a file of each piece, as the answer lists them; after a failure none is left. */
+/* rowsets.c, while some node cannot read segments: a DuckDB file of each piece, as the answer lists them; after a failure none is left. */
 int duck_stage_rowsets(const struct duck_stage *s, json_t **ret_list, struct err *err);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "engine/executor/runtime/input.h"
 #include "engine/executor/runtime/output.h"
+#include "engine/executor/runtime/segments.h"
 #include "engine/executor/runtime/stats.h"
 #include "engine/common/tally/tally.h"
 #include "lib/data/json.h"
@@ -81,8 +82,10 @@ struct look {
 	const struct duck_columns *columns;
 	const json_t *forms; /* of an older file's columns, or NULL */
 	struct buf from;     /* the file as a table */
+	const char *segment; /* its path, if it is one */
 	const char *row;     /* the number of a row in it */
 	int64_t rows, seen;  /* of the file */
+	int64_t picked;      /* rows, by pick_groups() */
 	bool samples;        /* the file's reader can leave out blocks by chance */
 	json_t *made;        /* [{name, type, nulls, min?, max?, ndv}…] */
 };
@@ -93,12 +96,32 @@ static void look_clear(struct look *l)
 	json_decref(l->made);
 }
 
+/* A segment has no row numbers to filter by: it is opened again with some of its row groups, or all if rows is 0. */
+static int pick_groups(struct look *l, uint64_t rows, int half, struct err *err)
+{
+	struct scan_source *s = NULL;
+	int rc = l->segment ? duck_segment_open(l->task, l->segment, &s, err) : 0;
+	if (rc < 0 || !s)
+		return rc;
+	if (rows)
+		scan_source_sample(s, rows, (unsigned)half);
+	autofree char *table = duck_source_table(s);
+	buf_reset(&l->from);
+	(void)buf_adds(&l->from, table);
+	l->rows = (int64_t)s->rows;
+	l->picked = (int64_t)s->estimate;
+	return 0;
+}
+
 static int open_file(struct look *l, const json_t *input, struct err *err)
 {
 	if (json_array_size(data_get(input, "files")) != 1)
 		return err_set(err, -EINVAL, "statistics are made of one file");
 	const json_t *file = json_array_get(data_get(input, "files"), 0);
 	l->forms = duck_file_forms(input, file);
+	l->segment = duck_is_segment(file) ? duck_file_path(file) : NULL;
+	if (l->segment)
+		return 0;
 	l->samples = l->task->attached.n > 0; /* a native file; the other kind is Parquet */
 	if (l->samples) {
 		(void)buf_addf(&l->from, "%s.main.t", duck_attached_name(l->task->attached.v[0]));
@@ -134,8 +157,8 @@ static void where_half(const struct look *l, int half, struct buf *out)
 {
 	int64_t groups = (l->rows + GROUP_ROWS - 1) / GROUP_ROWS;
 	int64_t looked = groups < LOOK_GROUPS ? groups : LOOK_GROUPS;
-	(void)buf_adds(out, " WHERE (false");
-	for (int64_t i = half; i < looked; i += 2) {
+	(void)buf_adds(out, l->segment ? " WHERE (true" : " WHERE (false");
+	for (int64_t i = half; !l->segment && i < looked; i += 2) {
 		int64_t first = i * groups / looked * GROUP_ROWS;
 		(void)buf_addf(out, " OR %s BETWEEN %" PRId64 " AND %" PRId64, l->row, first,
 		               first + GROUP_ROWS - 1);
@@ -255,7 +278,8 @@ static int sample(struct look *l, const json_t *output, struct err *err)
 		_cleanup_json_ json_t *ignored = json_object();
 		struct stat st;
 		bool some = l->samples && l->rows > SAMPLE_FROM_ROWS;
-		double from = some ? (double)SAMPLE_FROM_ROWS : (double)l->seen;
+		double from = some ? (double)SAMPLE_FROM_ROWS
+		                   : (double)(l->segment ? l->picked : l->seen);
 		if (some)
 			(void)buf_addf(&where, " TABLESAMPLE SYSTEM(%.6f%%)",
 			               100 * from / (double)l->rows);
@@ -294,10 +318,17 @@ int duck_output_stats(struct duck_task *t, const json_t *request, json_t *reply,
 		(void)json_array_append_new(l.made, c);
 	}
 	rc = open_file(&l, input, err);
-	for (int half = 0; rc == 0 && half < 2; half++)
-		rc = look_half(&l, half, err);
+	const uint64_t looked = (uint64_t)LOOK_GROUPS * GROUP_ROWS;
+	for (int half = 0; rc == 0 && half < 2; half++) {
+		rc = pick_groups(&l, looked / 2, half, err);
+		rc = rc < 0 ? rc : look_half(&l, half, err);
+	}
+	if (rc == 0)
+		rc = pick_groups(&l, 0, 0, err);
 	if (rc == 0)
 		rc = look_ends(&l, false, err);
+	if (rc == 0 && l.seen < l.rows)
+		rc = pick_groups(&l, looked, 0, err);
 	if (rc == 0)
 		rc = look_ends(&l, true, err);
 	if (rc == 0 && l.rows)

@@ -12,6 +12,7 @@
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/ready.h"
 #include "engine/executor/runtime/scan.h"
+#include "engine/executor/runtime/segments.h"
 #include "engine/executor/runtime/stats.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
@@ -27,7 +28,9 @@ json_t *duck_refusal(const struct err *err)
 
 void duck_task_input(struct duck_task *t, const char *name, const char *select, char *table)
 {
-	vec_push(&t->inputs, (struct duck_input){ xstrdup(name), xstrdup(select), table, false });
+	vec_push(&t->inputs, (struct duck_input){ .name = xstrdup(name),
+	                                          .select = xstrdup(select),
+	                                          .table = table });
 }
 
 int duck_task_sql(struct duck_task *t, const json_t *ast, char **ret, struct err *err)
@@ -169,6 +172,8 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 	if (rc == 0)
 		rc = duck_fragment(t, &err);
 	if (rc == 0)
+		rc = duck_segments_plan(t, json_object_get(request, "inputs"), &err);
+	if (rc == 0)
 		rc = output(t, request, reply, &err);
 	rc = duck_load_finish(t, rc, &err);
 	duck_meter_end(d->meter, &used);
@@ -186,13 +191,13 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		json_decref(reply);
 		reply = duck_refusal(&err);
 	}
-	(void)json_object_set_new(reply, "stats",
-	                          json_pack("{s:I, s:I, s:I, s:I, s:I}", "wall_ms",
-	                                    (json_int_t)(clock_mono_ms() - began), "cpu_ms",
-	                                    (json_int_t)((used.cpu_us + 500) / 1000), "mem",
-	                                    (json_int_t)used.bytes, "peak_mem",
-	                                    (json_int_t)peak_memory(), "input_bytes",
-	                                    (json_int_t)t->input_bytes));
+	(void)json_object_set_new(
+		reply, "stats",
+		json_pack("{s:I, s:I, s:I, s:I, s:I, s:o*}", "wall_ms",
+	                  (json_int_t)(clock_mono_ms() - began), "cpu_ms",
+	                  (json_int_t)((used.cpu_us + 500) / 1000), "mem", (json_int_t)used.bytes,
+	                  "peak_mem", (json_int_t)peak_memory(), "input_bytes",
+	                  (json_int_t)t->input_bytes, "scan", duck_segments_stats(t)));
 	if (t->load)
 		(void)json_object_set(reply, "load", t->load);
 	return TAKE_PTR(reply);
@@ -216,6 +221,9 @@ void duck_task_close(struct duck_task *t)
 	vec_free(&t->attached);
 	duck_session_close(&t->session);
 	duck_load_close(t);
+	for (size_t i = 0; i < t->sources.n; i++)
+		scan_source_release(t->sources.v[i]);
+	vec_free(&t->sources);
 	for (size_t i = 0; i < t->tokens.n; i++) {
 		duck_scan_drop(t->tokens.v[i]);
 		free(t->tokens.v[i]);

@@ -12,8 +12,9 @@
 
 struct duck_input {
 	char *name, *select; /* the SELECT that it stands for */
-	char *table; /* or a table that has its columns as they are, and perhaps more; NULL: none */
-	bool in_order; /* the table begins with them, so that they may be renamed by their places */
+	char *table;         /* or a table that begins with its columns as they are; NULL: none */
+	struct scan_source *source; /* that the table is, or NULL */
+	const char *token;          /* of an exchange with files, or NULL */
 };
 
 struct duck_task {
@@ -21,9 +22,11 @@ struct duck_task {
 	struct duck_statement *statement; /* of duck_ready_select() */
 	VEC(struct duck_attached *) attached;
 	VEC(char *) tokens; /* of duck_scan_add() */
+	VEC(struct scan_source *) sources;
 	VEC(struct duck_input) inputs;
-	bool is_select; /* the fragment is one SELECT for certain, without a look at its plan */
-	bool is_query;  /* the same, or behind a WITH of its own */
+	bool names_tables; /* the fragment names those of its inputs directly */
+	bool is_select;    /* the fragment is one SELECT for certain, without a look at its plan */
+	bool is_query;     /* the same, or behind a WITH of its own */
 	enum duck_order {
 		DUCK_UNSORTED,
 		DUCK_SORTED,
@@ -33,7 +36,7 @@ struct duck_task {
 	char *fragment;          /* SQL of one SELECT: duck_task_prepare() refuses anything else */
 	struct duck_load *loads; /* load.h */
 	json_t *load;            /* counts of a load, for the answer */
-	uint64_t input_bytes;
+	uint64_t input_bytes, input_rows; /* rows: of segments */
 };
 
 /* t must be zeroed; the answer is {"ok":…} without an id, always one. */

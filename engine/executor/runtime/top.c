@@ -82,8 +82,8 @@ int duck_top(struct duck_task *t, struct err *err)
 	regmatch_t m[GROUPS];
 	struct str g[GROUPS];
 	autofree char *key = NULL;
-	/* One file DuckDB does well by itself; exchange files have no index that a filter could use. */
-	if (t->attached.n == 1 || t->tokens.n || t->input_bytes < SMALL_BYTES ||
+	/* One file DuckDB does well by itself, and so does the scan of segments; exchange files have no index that a filter could use. */
+	if (t->attached.n == 1 || t->tokens.n || t->sources.n || t->input_bytes < SMALL_BYTES ||
 	    strlen(t->fragment) > SQL_MAX)
 		return 0;
 	(void)pthread_once(&form_once, form_init);

@@ -7,6 +7,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/placement/price.h"
 #include "engine/planner/distribute/spread.h"
+#include "engine/planner/query/hints.h"
 #include "lib/base/str.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -31,6 +32,7 @@ struct body { /* one stage while it is made */
 	const struct rel *top;
 	VEC(struct leaf) leaves;
 	size_t exchanged; /* of the leaves */
+	json_t *hints;
 };
 
 static int make_stage(struct cutter *c, const struct rel *top, const struct rel_cols *cols,
@@ -207,6 +209,7 @@ static int64_t add_scan(struct body *b, const struct leaf *leaf, struct coord_ta
 	json_t *input = plan_scan_input(s->p, &s->p->q->scans[number], place, task->node);
 	json_object_set_new(input, "name", json_string(leaf->name));
 	plan_input_columns(input, s->p->q->scans[number].table, (json_t *)(uintptr_t)columns);
+	plan_hints_attach(b->hints, &s->p->q->scans[number], input);
 	json_array_append_new(task->inputs, input);
 	int64_t bytes = 0;
 	const struct plan_table *t = s->p->q->scans[number].table;
@@ -317,6 +320,9 @@ static int write_sql(struct body *b, const struct rel_cols *cols, struct coord_s
 	struct rel_writer w = {
 		.out = &out, .names = names, .q = b->c->s->q, .input = input_name, .arg = b
 	};
+	autofree bool *coded = xcalloc(b->c->s->q->n_columns + 1, sizeof(*coded));
+	w.coded = coded;
+	b->hints = plan_stage_hints(b->c->s, b->top, &w);
 	rel_sql(&w, b->top, cols);
 	if (out.overflow) {
 		buf_free(&out);
@@ -450,6 +456,7 @@ static int make_stage(struct cutter *c, const struct rel *top, const struct rel_
 	if (rc == 0)
 		rc = fill_stage(&b, cols, move, ret);
 	vec_free(&b.leaves);
+	json_decref(b.hints);
 	return rc;
 }
 
@@ -478,5 +485,6 @@ int plan_cut(struct spreader *s, struct rel *root, char *why, size_t why_size)
 		snprintf(stage->name, sizeof(stage->name), "final");
 	}
 	vec_free(&b.leaves);
+	json_decref(b.hints);
 	return rc;
 }

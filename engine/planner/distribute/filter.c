@@ -25,7 +25,7 @@ static uint32_t other_key(const struct filter *f, size_t eq)
 }
 
 /* Whether rows of a side that match nothing make no difference. For NOT IN they do: a NULL among them decides. */
-static bool needs_match(enum rel_join join, bool left)
+bool plan_needs_match(enum rel_join join, bool left)
 {
 	switch (join) {
 	case REL_INNER:
@@ -136,7 +136,7 @@ void plan_filter_moves(struct spreader *s, const struct rel *join)
 			            .small = keys_from(join, 1 - i),
 			            .left = i == 0 };
 		if (f.large->op == REL_MOVE && f.small && join->n_eq &&
-		    needs_match(join->join, f.left) && pays(&f)) {
+		    plan_needs_match(join->join, f.left) && pays(&f)) {
 			put(&f);
 			return;
 		}

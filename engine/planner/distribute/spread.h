@@ -100,6 +100,11 @@ size_t plan_dice(struct spreader *s, size_t n);
 /* ---- filter.c ---- */
 /* A join whose sides both move: perhaps the keys of one go to the other first. */
 void plan_filter_moves(struct spreader *s, const struct rel *join);
+bool plan_needs_match(enum rel_join join, bool left);
+
+/* ---- stage_hints.c ---- */
+/* By input, as w names them; sets w->coded. */
+json_t *plan_stage_hints(const struct spreader *s, const struct rel *top, struct rel_writer *w);
 
 /* ---- cut.c ---- */
 enum { PLAN_CANNOT = 1 };

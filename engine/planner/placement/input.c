@@ -72,6 +72,10 @@ static void add_object(struct buf *text, const struct plan_object *o)
 		(void)buf_adds(text, ",\"schema\":");
 		data_json_add_int(text, o->schema);
 	}
+	if (o->partition) {
+		(void)buf_adds(text, ",\"partition\":");
+		data_json_add_int(text, o->partition);
+	}
 	if (o->deletes)
 		(void)buf_adds(text, ",\"deletes\":true");
 	if (o->lake) {

@@ -86,6 +86,28 @@ static json_t *number(const json_t *o, const char *key)
 	return json_string(text);
 }
 
+/* The stage's reason, and what its scans skipped. */
+static json_t *with_scan(const char *reason, const json_t *took)
+{
+	static const char *const causes[][2] = { { "zone_map", "zone maps" },
+		                                 { "index", "indexes" },
+		                                 { "delete_vector", "delete vectors" },
+		                                 { "predicate", "predicates" },
+		                                 { "runtime_filter", "runtime filters" },
+		                                 { "top_n", "top-N" } };
+	const json_t *scan = json_object_get(took, "scan");
+	_cleanup_buf_ struct buf skipped = BUF_INIT(1024);
+	for (size_t i = 0; i < ARRAY_LEN(causes); i++)
+		if (json_object_get(scan, causes[i][0]))
+			(void)buf_addf(&skipped, "%s%lld by %s", skipped.len ? ", " : "",
+			               (long long)data_get_int(scan, causes[i][0], 0),
+			               causes[i][1]);
+	if (!skipped.len)
+		return json_string(reason);
+	return json_sprintf("%s%sof %lld rows the scan skipped %s", reason, *reason ? "; " : "",
+	                    (long long)data_get_int(scan, "rows", 0), skipped.p);
+}
+
 json_t *plan_analyze(const struct coord_dag *d, const json_t *profile)
 {
 	_cleanup_json_ json_t *plan = plan_explain(d);
@@ -94,14 +116,15 @@ json_t *plan_analyze(const struct coord_dag *d, const json_t *profile)
 	json_array_foreach(plan, i, line)
 	{
 		const json_t *took = json_array_get(profile, i);
-		json_array_append_new(
-			lines, json_pack("[O,O,O,O,o,O,O,o,o,o,o,o,O]", json_array_get(line, 0),
-		                         json_array_get(line, 1), json_array_get(line, 2),
-		                         json_array_get(line, 3), number(took, "retries"),
-		                         json_array_get(line, 4), json_array_get(line, 5),
-		                         number(took, "rows"), number(took, "input_bytes"),
-		                         number(took, "bytes"), number(took, "wall_ms"),
-		                         number(took, "cpu_ms"), json_array_get(line, 7)));
+		json_array_append_new(lines,
+		                      json_pack("[O,O,O,O,o,O,O,o,o,o,o,o,o]",
+		                                json_array_get(line, 0), json_array_get(line, 1),
+		                                json_array_get(line, 2), json_array_get(line, 3),
+		                                number(took, "retries"), json_array_get(line, 4),
+		                                json_array_get(line, 5), number(took, "rows"),
+		                                number(took, "input_bytes"), number(took, "bytes"),
+		                                number(took, "wall_ms"), number(took, "cpu_ms"),
+		                                with_scan(data_text(line, "7"), took)));
 	}
 	return lines;
 }
@@ -126,11 +149,12 @@ json_t *plan_profile(const struct coord_dag *d, const json_t *profile)
 	for (size_t i = 0; i < d->n_stages; i++) {
 		const struct coord_stage *s = &d->stages[i];
 		autofree char *reason = explain_reason(d, i);
-		json_t *stage = json_pack("{s:s, s:s, s:I, s:o, s:o, s:I, s:s}", "name", s->name,
-		                          "on", s->place == META_CN ? "CN" : "BE", "tasks",
-		                          (json_int_t)s->n_tasks, "inputs", explain_inputs(s),
-		                          "links", links_json(s), "est_bytes",
-		                          (json_int_t)s->est_bytes, "reason", reason);
+		json_t *stage =
+			json_pack("{s:s, s:s, s:I, s:o, s:o, s:I, s:o}", "name", s->name, "on",
+		                  s->place == META_CN ? "CN" : "BE", "tasks",
+		                  (json_int_t)s->n_tasks, "inputs", explain_inputs(s), "links",
+		                  links_json(s), "est_bytes", (json_int_t)s->est_bytes, "reason",
+		                  with_scan(reason, json_array_get(profile, i)));
 		if (s->est_rows)
 			json_object_set_new(stage, "est_rows", json_integer(s->est_rows));
 		if (json_array_get(profile, i))

@@ -7,6 +7,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/placement/final_priv.h"
+#include "engine/planner/query/hints.h"
 #include "engine/planner/twophase/split.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
@@ -58,18 +59,21 @@ static int gather(struct planner *p, size_t node, const char *why)
 		snprintf(f->reason, sizeof(f->reason), "%s",
 		         p->q->n_scans ? "router: one node has all that is read"
 		                       : "constant: no table is read");
+	_cleanup_json_ json_t *hints = plan_hints(p->q);
 	f->ast = ast_new_statement(json_incref(p->q->node));
 	f->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
 	struct coord_task *task = coord_stage_task(f, node);
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_scan *s = &p->q->scans[i];
 		f->est_bytes += plan_scan_bytes(s);
-		if (direct[i])
-			plan_scan_reads(f, s);
-		if (direct[i])
-			json_array_append_new(task->inputs, plan_scan_input(p, s, NULL, node));
-		else
+		if (!direct[i]) {
 			coord_stage_link(f, from[i], s->name, COORD_WHOLE);
+			continue;
+		}
+		json_t *input = plan_scan_input(p, s, NULL, node);
+		plan_scan_reads(f, s);
+		plan_hints_attach(hints, s, input);
+		json_array_append_new(task->inputs, input);
 	}
 	task->est_bytes = f->est_bytes;
 	task->others = xcalloc(p->in->n_nodes + 1, sizeof(*task->others));

@@ -189,6 +189,7 @@ struct rel_writer {
 	struct buf *out;
 	uint32_t *names; /* by column: its name in this text, 0: none yet; n_columns of the query */
 	uint32_t n_names, n_tables;
+	bool *coded; /* by column, or NULL: its scan may return it as an ENUM, which only GROUP BY is to see */
 	const struct rel_query *q;
 	/* The name of the table that stands for a SCAN, a MOVE, a CTE that is elsewhere and a REF to it; NULL: the operator is in
 	 * this text, or a SCAN is called __s<number>. */

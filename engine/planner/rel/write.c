@@ -24,13 +24,19 @@ static void column(struct rel_writer *w, uint32_t col)
 	(void)buf_addf(w->out, "c%u", w->names[col]);
 }
 
+static void value(struct rel_writer *w, uint32_t col)
+{
+	column(w, col);
+	add(w, w->coded && w->coded[col] ? "::VARCHAR" : "");
+}
+
 static void expression(struct rel_writer *w, const struct rel_expr *e)
 {
 	uint32_t at = 0;
 	for (uint32_t i = 0; i < e->n_holes; i++) {
 		(void)buf_add(w->out, e->text + at, e->holes[i].at - at);
 		at = e->holes[i].at;
-		column(w, e->holes[i].col);
+		value(w, e->holes[i].col);
 	}
 	(void)buf_add(w->out, e->text + at, e->len - at);
 }
@@ -139,9 +145,10 @@ static bool definition(struct rel_writer *w, const struct rel *n, uint32_t col)
 		return true;
 	}
 	for (size_t i = 0; i < n->n_groups; i++) {
-		if (n->groups[i].col != col || n->groups[i].from == col)
+		if (n->groups[i].col != col ||
+		    (n->groups[i].from == col && !(w->coded && w->coded[col])))
 			continue;
-		column(w, n->groups[i].from);
+		value(w, n->groups[i].from);
 		return true;
 	}
 	if (n->op != REL_JOIN || n->join != REL_MARK || n->mark != col)

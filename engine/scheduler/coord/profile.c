@@ -3,6 +3,25 @@
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"
 
+/* The sums of the tasks' scan counters; NULL if none scanned segments. */
+static json_t *scan_counters(const struct run *r, size_t stage)
+{
+	json_t *sums = NULL, *rows;
+	const char *key;
+	for (size_t i = 0; i < r->d->stages[stage].n_tasks; i++) {
+		json_t *counters = data_get(r->tasks[r->first[stage] + i].answer, "stats.scan");
+		json_object_foreach(counters, key, rows)
+		{
+			sums = sums ? sums : json_object();
+			json_object_set_new(
+				sums, key,
+				json_integer(json_integer_value(json_object_get(sums, key)) +
+			                     json_integer_value(rows)));
+		}
+	}
+	return sums;
+}
+
 json_t *coord_profile(const struct run *r)
 {
 	json_t *stages = json_array();
@@ -28,13 +47,14 @@ json_t *coord_profile(const struct run *r)
 		}
 		json_array_append_new(
 			stages,
-			json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+			json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o*}",
 		                  "stored", (json_int_t)stored, "done", (json_int_t)done,
 		                  "task_rows", (json_int_t)most, "retries", (json_int_t)retries,
 		                  "rows", (json_int_t)rows, "bytes", (json_int_t)bytes,
 		                  "input_bytes", (json_int_t)input, "wall_ms", (json_int_t)wall,
 		                  "cpu_ms", (json_int_t)cpu, "mem_bytes", (json_int_t)memory,
-		                  "out_of_memory", (json_int_t)out_of_memory));
+		                  "out_of_memory", (json_int_t)out_of_memory, "scan",
+		                  scan_counters(r, s)));
 	}
 	return stages;
 }

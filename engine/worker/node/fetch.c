@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "engine/worker/node/node_priv.h"
+#include "engine/common/rowset.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
@@ -23,7 +24,6 @@ enum file_kind {
 	FILE_OBJECT,
 	FILE_LAKE,
 	FILE_PART,
-	FILE_MADE /* of several rowsets */
 };
 
 struct file {
@@ -38,7 +38,7 @@ struct file {
 	char *path;
 	int64_t part_from, part_to; /* of the file at path */
 	size_t number;
-	const json_t *input; /* of FILE_LAKE */
+	const json_t *input; /* of FILE_LAKE and FILE_OBJECT */
 	struct node_lake_file lake;
 };
 
@@ -85,8 +85,14 @@ static int fetch_rowset(struct node_ctx *c, struct file *f)
 /* == an object =============================================================================================== */
 static int fetch_object(struct node_ctx *c, struct file *f)
 {
-	if (node_object_get(c, f->s3, f->from, f->columns, &f->cached, &f->native) < 0)
-		return -1;
+	struct err err = ERR_INIT;
+	const struct node_object o = { .s3 = f->s3,
+		                       .object = f->from,
+		                       .columns = f->columns,
+		                       .keyed = json_object_get(f->input, "merge") &&
+		                                !data_get(f->input, "merge.how") };
+	if (node_object_fetch(c, &o, &f->cached, &f->native, &err) < 0)
+		return node_ctx_fail_err(c, &err);
 	f->path = xstrdup(store_cached_path(f->cached));
 	return 0;
 }
@@ -266,8 +272,6 @@ static void fetch_one(void *arg, size_t i)
 	case FILE_PART:
 		(void)fetch_part(x->ctx, f);
 		break;
-	case FILE_MADE:
-		break;
 	}
 }
 
@@ -278,36 +282,8 @@ static struct file *add_file(struct node_inputs *all, enum file_kind kind, const
 	return f;
 }
 
-/* One file in the place of rowsets that are often read together, when it has been made. What a filter left out, or older than
- * the table's columns are, is read piece by piece. */
-static void read_together(struct node_ctx *c, struct node_inputs *all, const json_t *input,
-                          size_t first)
+static void list_tablets(struct node_inputs *all, const json_t *input)
 {
-	size_t n = all->files.n - first, kept = first;
-	if (n < 2 || json_object_get(input, "merge") || json_object_get(input, "forms") ||
-	    json_object_get(input, "partitions") || json_object_get(input, "needles"))
-		return;
-	autofree const struct store_rowset **rowsets = xcalloc(n, sizeof(*rowsets));
-	autofree bool *covered = xcalloc(n, sizeof(*covered));
-	for (size_t i = 0; i < n; i++)
-		rowsets[i] = &all->files.v[first + i].rowset;
-	struct store_cached *made = node_rowsets_get(c->node->columns, rowsets, n,
-	                                             json_object_get(input, "columns"), covered);
-	if (!made)
-		return;
-	for (size_t i = 0; i < n; i++) {
-		if (!covered[i])
-			all->files.v[kept++] = all->files.v[first + i];
-	}
-	all->files.n = kept;
-	struct file *f = add_file(all, FILE_MADE, NULL);
-	f->cached = made;
-	f->path = xstrdup(store_cached_path(made));
-}
-
-static void list_tablets(struct node_ctx *c, struct node_inputs *all, const json_t *input)
-{
-	size_t first = all->files.n;
 	size_t i, k;
 	json_t *tablet, *rowset;
 	json_array_foreach(json_object_get(input, "tablets"), i, tablet)
@@ -320,7 +296,6 @@ static void list_tablets(struct node_ctx *c, struct node_inputs *all, const json
 			f->peers = json_object_get(tablet, "from");
 		}
 	}
-	read_together(c, all, input, first);
 }
 
 /* rpc.h's name of the form that a rowset or object has; NULL: it has the input's columns. */
@@ -376,13 +351,14 @@ static void list_objects(struct node_inputs *all, struct input *in)
 	json_t *item;
 	json_array_foreach(json_object_get(in->json, "objects"), i, item)
 	{
-		add_file(all, FILE_OBJECT, item)->columns = stored_columns(
-			in, form_of(in->json, item), data_get_bool(item, "deletes", false));
+		struct file *f = add_file(all, FILE_OBJECT, item);
+		f->input = in->json;
+		f->columns = stored_columns(in, form_of(in->json, item),
+		                            data_get_bool(item, "deletes", false));
 	}
 }
 
-static int list_input(struct node_ctx *c, struct node_inputs *all, const json_t *json,
-                      struct err *err)
+static int list_input(struct node_inputs *all, const json_t *json, struct err *err)
 {
 	struct input *in = vec_more(&all->inputs);
 	const char *kind = data_get_str(json, "kind");
@@ -391,7 +367,7 @@ static int list_input(struct node_ctx *c, struct node_inputs *all, const json_t 
 	*in = (struct input){ .json = json, .first = all->files.n };
 	int rc = 0;
 	if (strcmp(kind, "tablets") == 0) {
-		list_tablets(c, all, json);
+		list_tablets(all, json);
 	} else if (strcmp(kind, "objects") == 0) {
 		rc = s3_target_decode(json_object_get(json, "s3"), &in->s3, err);
 		list_objects(all, in);
@@ -414,16 +390,19 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 		const char *form =
 			f->from && f->kind != FILE_PART ? form_of(in->json, f->from) : NULL;
 		json_t *item = f->lake.item ? json_incref(f->lake.item) : json_string(f->path);
+		/* The executor knows a replica's format by its file name, but not that of a copy. */
+		bool segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
 		if (f->kind == FILE_PART)
 			item = json_pack("{s:o, s:I, s:I}", "path", item, "from",
 			                 (json_int_t)f->part_from, "to", (json_int_t)f->part_to);
 		else if (json_object_get(in->json, "merge"))
-			item = json_pack("{s:o, s:b, s:s*, s:I, s:b}", "path", item, "native",
-			                 f->native, "form", form, "group",
+			item = json_pack("{s:o, s:b, s:s*, s:I, s:b, s:O*}", "path", item, "native",
+			                 segment, "form", form, "group",
 			                 (json_int_t)f->rowset.tablet, "deletes",
-			                 data_get_bool(f->from, "deletes", false));
-		else if (f->native || form)
-			item = json_pack("{s:o, s:b, s:s*}", "path", item, "native", f->native,
+			                 data_get_bool(f->from, "deletes", false), "partition",
+			                 json_object_get(f->from, "partition"));
+		else if (segment || form)
+			item = json_pack("{s:o, s:b, s:s*}", "path", item, "native", segment,
 			                 "form", form);
 		(void)json_array_append_new(files, item);
 	}
@@ -444,6 +423,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 		                  json_object_get(in->json, "merge"), "needles",
 		                  json_object_get(in->json, "needles"), "rows",
 		                  json_object_get(in->json, "rows"), "files", exec_files(all, in));
+		(void)json_object_set(item, "hints", json_object_get(in->json, "hints"));
 		(void)json_object_set(item, "lake", json_object_get(in->json, "lake"));
 		(void)json_array_append_new(list, item);
 	}
@@ -475,7 +455,7 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 	*ret = all;
 	json_array_foreach(inputs, i, input)
 	{
-		if (list_input(c, all, input, &err) < 0)
+		if (list_input(all, input, &err) < 0)
 			return node_ctx_fail_err(c, &err);
 	}
 	for (i = 0; i < all->inputs.n; i++) /* the list of inputs has its final address now */
@@ -504,7 +484,7 @@ static bool failed_strangely(struct node_ctx *c)
 /* What was made here is made anew, whether it is to blame or not. */
 static bool damaged(struct store *store, const struct file *f)
 {
-	if (f->native || f->kind == FILE_MADE)
+	if (f->native)
 		return true;
 	return f->kind == FILE_ROWSET && f->path &&
 	       !(f->cached ? store_file_is(f->path, &f->rowset) : store_verify(store, &f->rowset));

@@ -40,7 +40,7 @@ struct node_counters {
 
 struct map;
 struct node_tasks;
-struct node_columns;
+struct node_transcoder;
 struct node_txns;
 struct node_merged;
 struct routes;
@@ -57,10 +57,11 @@ struct node {
 		*exec_writes[3]; /* borrowed by executors */
 	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *backup_pool, *stats_pool;
 	struct node_tasks *tasks;
-	struct node_columns *columns;
+	struct node_transcoder *transcoder;
 	struct node_txns *txns;
 	struct node_merged *merged;
 	struct routes *routes;
+	atomic_bool writes_segments; /* the FE reports that every worker reads them */
 	struct http_server *heartbeat_server, *brpc_server, *web_server;
 	pthread_t keeper; /* ages, expires */
 	bool keeper_runs;
@@ -168,32 +169,15 @@ int node_foreign_get(struct node_ctx *c, const struct store_rowset *rowset, cons
 /* As the cache knows such a copy. */
 char *node_foreign_name(const struct store_rowset *rowset);
 
-/* == columns.c: what is read again and again, as one file ===================================================== */
-struct node_columns *node_columns_new(struct node *n);
-/* Waits for what it makes, which ends early once the node drains or stops. */
-void node_columns_free(struct node_columns *c);
-/* A native file with these columns of the object, pinned; NULL: read the object. */
-struct store_cached *node_columns_get(struct node_columns *c, const char *name, int64_t bytes,
-                                      const json_t *columns);
-/* The object's columns are in the cache, and read from there; when that happens again they are decoded. */
-void node_columns_count(struct node_columns *c, const char *name, int64_t bytes,
-                        const json_t *columns);
-/* A native file, pinned, with these columns of those rowsets that `covered` (n of them) marks afterwards; NULL: read them all.
- * What is not there after some calls is made. rowsets: those of a tablet behind each other. */
-struct store_cached *node_rowsets_get(struct node_columns *c,
-                                      const struct store_rowset *const *rowsets, size_t n,
-                                      const json_t *columns, bool *covered);
-
 /* == objects.c: the bucket ================================================================================== */
 /* The columns of an OBJECT, pinned: a Parquet file in which the others may be missing, or a native one. columns NULL: the
  * Parquet file's footer. */
-int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t *object,
-                    const json_t *columns, struct store_cached **ret, bool *ret_native);
 struct node_object {
 	const struct s3_target *s3;
 	const json_t *object, *columns; /* NULL: its footer */
 	const char *owner;              /* nobody else gets this copy; may be NULL */
 	bool whole, packed /* never decoded */;
+	bool keyed; /* of a table with delete vectors: it is decoded at once */
 };
 int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,
                       bool *ret_native, struct err *err);

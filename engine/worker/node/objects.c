@@ -8,6 +8,7 @@
 
 #include "engine/worker/node/node_priv.h"
 #include "engine/common/formats/parquet.h"
+#include "engine/worker/node/transcode.h"
 #include "lib/base/fd.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -119,7 +120,10 @@ static int load(void *arg, int fd, struct err *err)
 int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,
                       bool *ret_native, struct err *err)
 {
-	const json_t *columns = o->packed ? NULL : o->columns;
+	/* Each segment of an external table is a scan of its own, which a small file is not worth. */
+	bool packed = o->packed || !json_array_size(o->columns) ||
+	              (o->owner && data_get_int(o->object, "bytes", 0) < SMALL);
+	const json_t *columns = packed ? NULL : o->columns;
 	struct load l = { .ctx = c,
 		          .s3 = o->s3,
 		          .key = data_text(o->object, "key"),
@@ -130,7 +134,7 @@ int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct st
 	data_get_copy(o->object, "etag", l.known.etag, sizeof(l.known.etag));
 	autofree char *name = xasprintf("%s%s\n%s\n%s\n%s", o->owner ? o->owner : "",
 	                                o->s3->endpoint, o->s3->bucket, l.key, l.known.etag);
-	*ret = columns ? node_columns_get(c->node->columns, name, l.known.bytes, columns) : NULL;
+	*ret = columns ? node_transcoded(c->node->transcoder, name, columns) : NULL;
 	*ret_native = *ret != NULL;
 	if (*ret)
 		return 0;
@@ -142,15 +146,16 @@ int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct st
 		                             .arg = &l,
 		                             .by = c->by };
 	int rc = store_cache_get(c->node->cache, &ask, ret, err);
-	if (rc == 0)
-		node_columns_count(c->node->columns, name, l.known.bytes, columns);
-	return rc;
-}
-
-int node_object_get(struct node_ctx *c, const struct s3_target *s3, const json_t *object,
-                    const json_t *columns, struct store_cached **ret, bool *ret_native)
-{
-	struct err err = ERR_INIT;
-	const struct node_object o = { .s3 = s3, .object = object, .columns = columns };
-	return node_object_fetch(c, &o, ret, ret_native, &err) < 0 ? node_ctx_fail_err(c, &err) : 0;
+	if (rc < 0 || !columns)
+		return rc;
+	struct store_cached *segment =
+		o->keyed ? node_transcode_now(c, name, l.known.bytes, columns) : NULL;
+	if (!o->keyed)
+		node_transcode_later(c->node->transcoder, name, l.known.bytes, columns);
+	if (segment) {
+		store_cache_release(c->node->cache, *ret);
+		*ret = segment;
+		*ret_native = true;
+	}
+	return 0;
 }

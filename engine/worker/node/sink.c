@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "engine/worker/node/node_priv.h"
+#include "engine/common/rowset.h"
+#include "engine/common/segment/segment.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
 #include "lib/base/vec.h"
@@ -58,6 +60,7 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 	}
 	(void)json_object_set_new(request, "dir", json_string(c->scratch));
 	(void)json_object_set_new(request, "prefix", json_string("out-"));
+	(void)json_object_set_new(request, "legacy", json_boolean(!c->node->writes_segments));
 	if (is_kind(output, "tablets"))
 		(void)json_object_set_new(request, "buckets",
 		                          json_integer((json_int_t)json_array_size(
@@ -184,6 +187,8 @@ static int list_rowsets(struct rowsets *all, const json_t *output, const json_t 
 			return node_ctx_fail(c, RPC_E_INTERNAL, false,
 			                     "the executor made a rowset of an unknown bucket");
 		fd_random_hex(out->rowset.id, RPC_ID_LEN / 2);
+		if (str_ends(str_of(out->path), SEGMENT_SUFFIX))
+			rpc_mark_segment(out->rowset.id);
 	}
 	for (i = 0; i < all->made.n; i++)
 		json_array_foreach(all->made.v[i].replicas, k,

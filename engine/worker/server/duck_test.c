@@ -3,6 +3,7 @@
 #include <limits.h>
 
 #include "engine/worker/server/fixture.h"
+#include "engine/common/exec/program_test.h"
 #include "engine/common/tally/tally.h"
 
 static struct exec *parser;
@@ -219,23 +220,6 @@ static void statistics_of_what_is_not_here_are_refused(void **state)
 	assert_int_equal(sidecars(p), 0);
 }
 
-/* The program as shipped: build/roost-duck, five folders above this test. */
-static void name_program(void)
-{
-	char self[PATH_MAX];
-	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
-	if (n <= 0)
-		return;
-	self[n] = '\0';
-	for (int i = 0; i < 6; i++) {
-		char *slash = strrchr(self, '/');
-		if (slash)
-			*slash = '\0';
-	}
-	autofree char *path = xasprintf("%s/roost-duck", self);
-	(void)setenv("ROOST_DUCK", path, 0);
-}
-
 static int open_parser(void **state)
 {
 	(void)state;
@@ -263,6 +247,6 @@ int main(void)
 		cmocka_unit_test_setup_teardown(statistics_of_what_is_not_here_are_refused, setup,
 		                                teardown),
 	};
-	name_program();
+	exec_name_program();
 	return cmocka_run_group_tests(tests, open_parser, close_parser);
 }

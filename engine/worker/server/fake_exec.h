@@ -13,6 +13,7 @@
 #include "engine/common/exchange/format.h"
 #include "engine/common/exec/exec.h"
 #include "engine/common/rpc.h"
+#include "engine/common/segment/segment.h"
 #include "lib/base/buf.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
@@ -173,9 +174,19 @@ static json_t *fake_objects(const json_t *output)
 
 static json_t *fake_native(const json_t *output)
 {
-	if (fd_write_file(data_get_str(output, "path"), "native", 6, 0600, NULL) < 0)
+	const json_t *wanted = json_object_get(output, "columns");
+	autofree struct segment_column *columns =
+		xcalloc(json_array_size(wanted), sizeof(*columns));
+	uint64_t bytes;
+	uint32_t crc;
+	DATA_EACH(c, wanted)
+		columns[c_at] = (struct segment_column){ .name = data_text(c, "name"),
+			                                 .type = data_text(c, "type") };
+	_cleanup_(segment_writer_freep) struct segment_writer *w =
+		segment_writer_new(data_text(output, "path"), columns, json_array_size(wanted));
+	if (segment_writer_finish(w, &bytes, &crc, &(struct err)ERR_INIT) < 0)
 		abort();
-	return json_pack("{s:b, s:i}", "ok", 1, "bytes", 6);
+	return json_pack("{s:b, s:I}", "ok", 1, "bytes", (json_int_t)bytes);
 }
 
 static json_t *fake_reply(const json_t *request)

@@ -91,6 +91,7 @@ static int accept_heartbeat(struct node *n, struct http_req *req, const json_t *
 	rc = join(n, &hello, err);
 	if (rc == 0) {
 		n->node_id = hello.node;
+		n->writes_segments = data_get_bool(message, "segments", false);
 		n->last_heartbeat_ms = clock_mono_ms();
 		(void)snprintf(n->fe, sizeof(n->fe), "%s", hello.fe);
 		learn_self(n, http_req_header(req, "Host"));
@@ -136,6 +137,7 @@ static json_t *report(struct node *n)
 	};
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
 		(void)json_object_set_new(j, numbers[i].key, json_integer(numbers[i].value));
+	(void)json_object_set_new(j, "segments", json_true());
 	(void)json_object_set_new(j, "groups", node_executors_usage(n->executors));
 	(void)json_object_set_new(j, "draining", json_boolean(state >= NODE_DRAINING));
 	return j;

@@ -11,6 +11,7 @@
 #include "engine/worker/load/load.h"
 #include "engine/worker/node/machine.h"
 #include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/transcode.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -266,7 +267,7 @@ static struct node *node_new(const struct node_config *config)
 	n->backup_pool = node_pool_new(COPY_THREADS);
 	n->stats_pool = node_pool_new(STATS_THREADS);
 	n->tasks = node_tasks_new(n);
-	n->columns = node_columns_new(n);
+	n->transcoder = node_transcoder_new(n);
 	n->txns = node_txns_new(n);
 	n->merged = node_merged_new(n);
 	n->routes = routes_new(n);
@@ -379,7 +380,7 @@ static void stop_threads(struct node *n)
 	node_pool_free(n->backup_pool);
 	node_pool_free(n->stats_pool);
 	node_txns_free(n->txns);
-	node_columns_free(n->columns);
+	node_transcoder_free(n->transcoder);
 }
 
 void node_stop(struct node *n)

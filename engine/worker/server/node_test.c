@@ -354,7 +354,7 @@ static void damaged_copies_are_replaced(void **state)
 	_answer_ first = run(p, 0, 1, 0, in, EXCHANGE_OUT);
 	assert_int_equal(first.status, 200);
 	glob_t found = { 0 };
-	autofree char *pattern = xasprintf("%s/node0/datacache/*.duckdb", p->root);
+	autofree char *pattern = xasprintf("%s/node0/datacache/*.rowset", p->root);
 	assert_int_equal(glob(pattern, 0, NULL, &found), 0);
 	assert_int_equal(found.gl_pathc, 1);
 	int fd = open(found.gl_pathv[0], O_WRONLY | O_CLOEXEC);

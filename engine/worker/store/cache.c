@@ -19,6 +19,8 @@
 #include "lib/base/str.h"
 
 enum { DIGEST_HEX = 64, WAIT_MS = 200, NAME_BYTES = DIGEST_HEX + 40 };
+/* Of a segment's digest so many digits name its object. The others are random, because executors cache segments by path. */
+enum { OBJECT_HEX = 48 };
 
 /* A file that is being added to looks different, so that a start knows one that was left in the middle: pieces of it may
  * be there in part. */
@@ -37,8 +39,8 @@ struct store_cached {
 
 static const char *const endings[STORE_CACHE_KINDS] = {
 	[STORE_CACHE_OBJECT] = ".parquet",
-	[STORE_CACHE_ROWSET] = ".duckdb",
-	[STORE_CACHE_COLUMNS] = ".columns",
+	[STORE_CACHE_ROWSET] = ".rowset",
+	[STORE_CACHE_COLUMNS] = ".segment",
 };
 
 struct store_cache {
@@ -47,6 +49,7 @@ struct store_cache {
 	pthread_mutex_t lock;
 	pthread_cond_t changed; /* a download ended */
 	struct map *objects;    /* name -> struct store_cached */
+	struct map *segments;   /* by object: its current one, of `objects` */
 	int64_t uses;
 	uint64_t next_tmp;
 	struct store_cache_stats stats; /* all but the counts of files */
@@ -66,8 +69,8 @@ static void name_of(enum store_cache_kind kind, const char *text, int64_t bytes,
 	unsigned len = 0;
 	if (EVP_Digest(text, strlen(text), digest, &len, EVP_sha256(), NULL) != 1)
 		abort();
-	for (unsigned i = 0; i < len; i++)
-		(void)snprintf(out + (size_t)2 * i, 3, "%02x", digest[i]);
+	for (unsigned i = 0; i < 2 * len; i++)
+		out[i] = "0123456789abcdef"[digest[i / 2] >> (i % 2 ? 0 : 4) & 15];
 	(void)snprintf(out + DIGEST_HEX, NAME_BYTES - DIGEST_HEX, "-%" PRId64 "%s", bytes,
 	               endings[kind]);
 }
@@ -87,6 +90,20 @@ static void used_now(struct store_cache *c, struct store_cached *o)
 	o->used_ms = clock_mono_ms();
 }
 
+static void unpin(struct store_cache *c, struct store_cached *o);
+
+static void replace_segment(struct store_cache *c, struct store_cached *o)
+{
+	autofree char *object = xstrndup(o->name, OBJECT_HEX);
+	struct store_cached *old = map_get(c->segments, object);
+	map_put(c->segments, object, o);
+	if (!old)
+		return;
+	old->condemned = true;
+	old->pins++;
+	unpin(c, old);
+}
+
 static struct store_cached *object_add(struct store_cache *c, const char *name, int64_t bytes)
 {
 	struct store_cached *o = xcalloc(1, sizeof(*o));
@@ -97,6 +114,8 @@ static struct store_cached *object_add(struct store_cache *c, const char *name, 
 	used_now(c, o);
 	c->stats.used += bytes;
 	map_put(c->objects, name, o);
+	if (o->kind == STORE_CACHE_COLUMNS)
+		replace_segment(c, o);
 	return o;
 }
 
@@ -105,6 +124,9 @@ static void object_drop(struct store_cache *c, struct store_cached *o)
 	char name[NAME_BYTES];
 	memcpy(name, o->name, sizeof(name));
 	c->stats.used -= o->bytes;
+	o->name[OBJECT_HEX] = '\0';
+	if (map_get(c->segments, o->name) == o)
+		(void)map_del(c->segments, o->name);
 	(void)map_del(c->objects, name);
 }
 
@@ -143,9 +165,8 @@ static int64_t room_of(const struct stat *st)
 static bool lasts(const char *name, const char *path, struct stat *ret)
 {
 	int64_t bytes = bytes_of(name);
-	return bytes >= 0 && kind_of(name) != STORE_CACHE_COLUMNS && lstat(path, ret) == 0 &&
-	       S_ISREG(ret->st_mode) && ret->st_size == bytes &&
-	       (ret->st_mode & 0777) != MODE_GROWING;
+	return bytes >= 0 && lstat(path, ret) == 0 && S_ISREG(ret->st_mode) &&
+	       ret->st_size == bytes && (ret->st_mode & 0777) != MODE_GROWING;
 }
 
 /* Takes over whole files, oldest use first; everything else of ours is removed. */
@@ -267,6 +288,7 @@ int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret
 	(void)pthread_cond_init(&c->changed, &attr);
 	(void)pthread_condattr_destroy(&attr);
 	c->objects = map_new(cached_free);
+	c->segments = map_new(NULL);
 	c->dir = xstrdup(dir);
 	c->making = xasprintf("%s/.making", dir);
 	c->stats.capacity = capacity;
@@ -288,6 +310,7 @@ void store_cache_close(struct store_cache *c)
 	if (!c)
 		return;
 	map_free(c->objects);
+	map_free(c->segments);
 	(void)pthread_cond_destroy(&c->changed);
 	(void)pthread_mutex_destroy(&c->lock);
 	free(c->making);
@@ -471,13 +494,10 @@ int store_cache_get(struct store_cache *c, const struct store_cache_ask *ask,
 	return rc;
 }
 
-struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_kind kind,
-                                      const char *name, int64_t bytes)
+static struct store_cached *find_in(struct store_cache *c, const struct map *index, const char *key)
 {
-	char file[NAME_BYTES];
-	name_of(kind, name, bytes, file);
 	(void)pthread_mutex_lock(&c->lock);
-	struct store_cached *o = map_get(c->objects, file);
+	struct store_cached *o = map_get(index, key);
 	if (o && (o->loading || o->condemned))
 		o = NULL;
 	if (o) {
@@ -486,6 +506,22 @@ struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_ki
 	}
 	(void)pthread_mutex_unlock(&c->lock);
 	return o;
+}
+
+struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_kind kind,
+                                      const char *name, int64_t bytes)
+{
+	char file[NAME_BYTES];
+	name_of(kind, name, bytes, file);
+	return find_in(c, c->objects, file);
+}
+
+struct store_cached *store_cache_segment(struct store_cache *c, const char *name)
+{
+	char file[NAME_BYTES];
+	name_of(STORE_CACHE_COLUMNS, name, 0, file);
+	file[OBJECT_HEX] = '\0';
+	return find_in(c, c->segments, file);
 }
 
 const char *store_cache_making(const struct store_cache *c)
@@ -507,17 +543,19 @@ static bool room_left(struct store_cache *c, int64_t bytes)
 	return true;
 }
 
-int store_cache_add(struct store_cache *c, enum store_cache_kind kind, const char *name,
-                    const char *path, int64_t bytes, struct err *err)
+int store_cache_add_segment(struct store_cache *c, const char *name, const char *path,
+                            int64_t bytes, struct err *err)
 {
 	char file[NAME_BYTES];
-	name_of(kind, name, bytes, file);
+	name_of(STORE_CACHE_COLUMNS, name, bytes, file);
+	fd_random_hex(file + OBJECT_HEX, (DIGEST_HEX - OBJECT_HEX) / 2);
+	file[DIGEST_HEX] = '-';
 	autofree char *to = xasprintf("%s/%s", c->dir, file);
 	(void)pthread_mutex_lock(&c->lock);
 	int rc = room_left(c, bytes) ? 0 : STORE_CACHE_FULL;
 	if (rc == 0 && rename(path, to) < 0)
 		rc = err_errno(err, "%s", to);
-	if (rc == 0 && !map_get(c->objects, file))
+	if (rc == 0)
 		(void)object_add(c, file, bytes);
 	(void)pthread_mutex_unlock(&c->lock);
 	return rc;

@@ -1,6 +1,6 @@
 /* Files that others keep, as local copies: objects of a bucket, and rowsets of which this node has no replica. Fetched
- * once, kept while they are used, least recently used goes first. What this node made of them (columns, decoded) has the
- * room that is left: it goes before anything that would have to be fetched again, and with the process.
+ * once, kept while they are used, least recently used goes first. What this node made of them (segments with their hot columns) has the
+ * room that is left: it goes before anything that would have to be fetched again.
  *
  * Thread: safe. Ownership: a struct store_cached pins its file until store_cache_release().
  * A file is found by what names its bytes (of an object: endpoint, bucket, key and etag), so that it never goes stale.
@@ -58,13 +58,15 @@ bool store_cache_has(int fd, int64_t at, int64_t end);
 /* What is there already, pinned; NULL: it is not. Counts as a use, but neither as a hit nor as a miss. */
 struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_kind kind,
                                       const char *name, int64_t bytes);
+/* The same for the segment that holds columns of the object of that name. */
+struct store_cached *store_cache_segment(struct store_cache *c, const char *name);
 /* A folder of the cache's file system for files that are to be added; empty after a start. */
 const char *store_cache_making(const struct store_cache *c);
-/* Takes over the file at path (renames it), without a pin. STORE_CACHE_FULL: there is no room without removing what was
+/* Takes over the file at path (renames it) in place of the object's previous segment. STORE_CACHE_FULL: there is no room without removing what was
  * fetched, or columns that were used in the last STORE_CACHE_FRESH_MS. */
 enum { STORE_CACHE_FULL = 1, STORE_CACHE_FRESH_MS = 10 * 60 * 1000 };
-int store_cache_add(struct store_cache *c, enum store_cache_kind kind, const char *name,
-                    const char *path, int64_t bytes, struct err *err);
+int store_cache_add_segment(struct store_cache *c, const char *name, const char *path,
+                            int64_t bytes, struct err *err);
 const char *store_cached_path(const struct store_cached *o);
 void store_cache_release(struct store_cache *c, struct store_cached *o);
 /* The file turned out to be damaged: it is deleted when the last one who has it pinned releases it, and fetched anew

@@ -180,13 +180,13 @@ static void rowsets_are_told_from_objects(void **state)
 	assert_memory_equal(&before.st_mtim, &after.st_mtim, sizeof(before.st_mtim));
 }
 
-/* 0, or what store_cache_add() says of columns of so many bytes. */
+/* 0, or what store_cache_add_segment() says of columns of so many bytes. */
 static int add_columns(struct place *p, const char *name, int64_t bytes)
 {
 	autofree char *path = xasprintf("%s/x", store_cache_making(p->cache));
 	char data[128] = { 0 };
 	assert_int_equal(fd_write_file(path, data, (size_t)bytes, 0600, NULL), 0);
-	return store_cache_add(p->cache, STORE_CACHE_COLUMNS, name, path, bytes, NULL);
+	return store_cache_add_segment(p->cache, name, path, bytes, NULL);
 }
 
 static void columns_go_first_and_take_nobodys_place(void **state)
@@ -196,12 +196,12 @@ static void columns_go_first_and_take_nobodys_place(void **state)
 	touch(p, "a", 40);
 	assert_int_equal(add_columns(p, "ca", 50), 0);
 	assert_int_equal(add_columns(p, "cb", 20), STORE_CACHE_FULL);
-	struct store_cached *o = store_cache_find(p->cache, STORE_CACHE_COLUMNS, "ca", 50);
+	struct store_cached *o = store_cache_segment(p->cache, "ca");
 	assert_non_null(o);
 	assert_null(store_cache_find(p->cache, STORE_CACHE_OBJECT, "ca", 50));
 	store_cache_release(p->cache, o);
 	touch(p, "b", 40); /* ca goes, though a is older */
-	assert_null(store_cache_find(p->cache, STORE_CACHE_COLUMNS, "ca", 50));
+	assert_null(store_cache_segment(p->cache, "ca"));
 	store_cache_stats(p->cache, &stats);
 	assert_int_equal(stats.objects, 2);
 	assert_int_equal(add_columns(p, "cc", 20), 0);
@@ -209,8 +209,8 @@ static void columns_go_first_and_take_nobodys_place(void **state)
 	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
 	store_cache_stats(p->cache, &stats);
 	assert_int_equal(stats.objects, 2);
-	assert_int_equal(stats.columns, 0);
-	assert_int_equal(stats.used, 80);
+	assert_int_equal(stats.columns, 1);
+	assert_int_equal(stats.used, 100);
 }
 
 struct pieces { /* what a load adds: the piece `next`, 64 KB in; or half of it, and fails */

@@ -46,12 +46,13 @@ static void scan_file(struct store *s, struct store_volume *v, int64_t tablet, c
 	autofree char *path = xasprintf("%s/%s", dir, name);
 	if (n.len == RPC_ID_LEN + sizeof("." STORE_SUM) - 1 && str_ends(n, "." STORE_SUM)) {
 		(void)snprintf(rowset.id, sizeof(rowset.id), "%.*s", RPC_ID_LEN, name);
-		autofree char *data = store_file(v, tablet, rowset.id, STORE_DATA);
+		autofree char *data = store_file(v, tablet, rowset.id, STORE_DATA(rowset.id));
 		if (!fd_exists(data)) /* left behind by a crash before or after its file */
 			(void)unlink(path);
 		return;
 	}
-	if (n.len != RPC_ID_LEN + sizeof("." STORE_DATA) - 1 || !str_ends(n, "." STORE_DATA)) {
+	if (n.len <= RPC_ID_LEN || name[RPC_ID_LEN] != '.' ||
+	    strcmp(name + RPC_ID_LEN + 1, STORE_DATA(name)) != 0) {
 		quarantine(s, v, path, name, "is no rowset");
 		return;
 	}

@@ -133,7 +133,7 @@ int store_pin(struct store *s, const struct store_rowset *rowset, char **ret_pat
 	(void)pthread_mutex_unlock(&s->lock);
 	if (!found)
 		return STORE_ABSENT;
-	*ret_path = store_file(e->volume, rowset->tablet, rowset->id, STORE_DATA);
+	*ret_path = store_file(e->volume, rowset->tablet, rowset->id, STORE_DATA(rowset->id));
 	return 0;
 }
 
@@ -173,7 +173,7 @@ int store_read(struct store *s, int64_t tablet, const char *rowset, int *ret_fd,
 	const struct store_entry *e = find(s, tablet, rowset);
 	int fd = -1, rc = STORE_ABSENT;
 	if (e) {
-		autofree char *path = store_file(e->volume, tablet, rowset, STORE_DATA);
+		autofree char *path = store_file(e->volume, tablet, rowset, STORE_DATA(rowset));
 		fd = open(path, O_RDONLY | O_CLOEXEC);
 		rc = fd < 0 ? err_errno(err, "%s", path) : 0;
 		*ret = e->rowset;
@@ -187,7 +187,7 @@ int store_read(struct store *s, int64_t tablet, const char *rowset, int *ret_fd,
 /* The file goes first: a sum without a file is swept at start, a file without a sum is taken for torn. */
 bool store_remove_files(const struct store_volume *v, const struct store_rowset *rowset)
 {
-	autofree char *data = store_file(v, rowset->tablet, rowset->id, STORE_DATA);
+	autofree char *data = store_file(v, rowset->tablet, rowset->id, STORE_DATA(rowset->id));
 	autofree char *sum = store_file(v, rowset->tablet, rowset->id, STORE_SUM);
 	if (unlink(data) < 0 && errno != ENOENT) {
 		log_warn("file=%s cannot be deleted: %s", data, strerror(errno));

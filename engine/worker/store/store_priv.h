@@ -7,10 +7,11 @@
 #include <pthread.h>
 
 #include "engine/worker/store/store.h"
+#include "engine/common/rowset.h"
 #include "lib/base/map.h"
 #include "lib/base/str.h"
 
-#define STORE_DATA "duckdb"
+#define STORE_DATA(rowset_id) (rpc_is_segment(rowset_id) ? "segment" : "duckdb")
 #define STORE_SUM "sum"
 
 struct store_volume {

@@ -36,7 +36,7 @@ bool store_file_is(const char *path, const struct store_rowset *rowset)
 bool store_verify(struct store *s, const struct store_rowset *rowset)
 {
 	autofree char *path = store_file(store_volume_for(s, rowset->tablet, rowset->id),
-	                                 rowset->tablet, rowset->id, STORE_DATA),
+	                                 rowset->tablet, rowset->id, STORE_DATA(rowset->id)),
 		      *key = store_key(rowset->tablet, rowset->id);
 	bool whole = store_file_is(path, rowset);
 	(void)pthread_mutex_lock(&s->lock);

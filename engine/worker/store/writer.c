@@ -96,7 +96,7 @@ static int place(struct store *s, struct store_volume *v, const char *path,
 {
 	autofree char *dir = xasprintf("%s/data/%" PRId64, v->root, r->tablet);
 	autofree char *data_dir = xasprintf("%s/data", v->root);
-	autofree char *data = store_file(v, r->tablet, r->id, STORE_DATA);
+	autofree char *data = store_file(v, r->tablet, r->id, STORE_DATA(r->id));
 	autofree char *sum = store_file(v, r->tablet, r->id, STORE_SUM);
 	char line[64], crc[STORE_CRC_MAX];
 	store_crc_text(r->crc, crc);

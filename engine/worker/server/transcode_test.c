@@ -1,6 +1,6 @@
 #include "engine/worker/server/fixture.h"
 
-#include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/transcode.h"
 
 enum { OBJECT_BYTES = 1024 * 1024 };
 
@@ -31,7 +31,7 @@ static struct store_cached *get(struct node *n, const char *name, const char *co
 {
 	_cleanup_json_ json_t *list = NULL;
 	assert_int_equal(data_json_parse(str_of(columns), &list, NULL), 0);
-	return node_columns_get(n->columns, name, OBJECT_BYTES, list);
+	return node_transcoded(n->transcoder, name, list);
 }
 
 /* Whether a read finds decoded columns; path: where. */
@@ -41,7 +41,7 @@ static bool reads(struct node *n, const char *name, const char *columns, char **
 	_cleanup_json_ json_t *list = NULL;
 	assert_int_equal(data_json_parse(str_of(columns), &list, NULL), 0);
 	if (!o)
-		node_columns_count(n->columns, name, OBJECT_BYTES, list);
+		node_transcode_later(n->transcoder, name, OBJECT_BYTES, list);
 	if (o && ret_path)
 		*ret_path = xstrdup(store_cached_path(o));
 	if (o)
@@ -79,7 +79,7 @@ static void what_is_read_again_is_decoded(void **state)
 	assert_true(reads(n, "o", KV, &first));
 	assert_true(reads(n, "o", K, NULL));
 	assert_false(reads(n, "other", K, NULL));
-	assert_false(reads(n, "o", K_WIDER, NULL));
+	assert_null(get(n, "o", K_WIDER));
 	assert_int_equal(atomic_load(&fake.runs), 1);
 	/* Another column: one file with all of them takes the place of the first. */
 	assert_false(reads(n, "o", G, NULL));
@@ -110,7 +110,7 @@ static void what_cannot_be_decoded_is_left_alone(void **state)
 	for (int i = 0; i < 5; i++) {
 		assert_false(reads(n, "gone", K, NULL));
 		_cleanup_json_ json_t *none = json_array();
-		node_columns_count(n->columns, "small", 1000, none);
+		node_transcode_later(n->transcoder, "small", 1000, none);
 	}
 	wait_runs(1);
 }

@@ -1,0 +1,173 @@
+/* Reads a segment's footer and pages, and verifies their checksums. */
+#include <errno.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/common/segment/segment_priv.h"
+#include "lib/base/crc.h"
+
+static int read_at(int fd, uint64_t offset, void *to, size_t len, struct err *err)
+{
+	for (size_t done = 0; done < len;) {
+		ssize_t n = pread(fd, (char *)to + done, len - done, (off_t)(offset + done));
+		if (n == 0)
+			return err_set(err, -EBADMSG, "the file is truncated");
+		if (n < 0 && errno != EINTR)
+			return err_errno(err, "read");
+		done += n > 0 ? (size_t)n : 0;
+	}
+	return 0;
+}
+
+/* A length of two bytes, then bytes that end with a NUL unless there are none. */
+static bool take_text(struct str *in, struct str *ret)
+{
+	uint16_t len;
+	if (in->len < sizeof(len))
+		return false;
+	memcpy(&len, in->p, sizeof(len));
+	*ret = (struct str){ in->p + sizeof(len), len };
+	if (in->len - sizeof(len) < len || (len && ret->p[len - 1]))
+		return false;
+	*in = (struct str){ ret->p + len, in->len - sizeof(len) - len };
+	return true;
+}
+
+static bool parse_columns(struct segment *s, struct str in)
+{
+	for (size_t i = 0; i < s->n_columns; i++) {
+		struct str name, type, values;
+		if (in.len < 2)
+			return false;
+		unsigned kind = (uint8_t)in.p[0], flags = (uint8_t)in.p[1];
+		in = (struct str){ in.p + 2, in.len - 2 };
+		if (kind > SEGMENT_BYTES || !take_text(&in, &name) || !take_text(&in, &type) ||
+		    !take_text(&in, &values) || !name.len || !type.len)
+			return false;
+		s->columns[i] = (struct segment_column){ .name = name.p,
+			                                 .type = type.p,
+			                                 .kind = kind,
+			                                 .indexed = flags & SEGMENT_FLAG_INDEXED };
+		if (flags & SEGMENT_FLAG_VALUES)
+			s->columns[i].values = values;
+		s->schema = segment_hash_int((int64_t)(s->schema + kind)) ^
+		            segment_hash_bytes(
+				    (struct str){ name.p, (size_t)(type.p + type.len - name.p) });
+	}
+	return in.len == 0;
+}
+
+static bool page_is_valid(const struct segment_page_info *p, enum segment_kind kind, uint32_t rows,
+                          uint64_t end)
+{
+	bool strings = p->encoding >= SEGMENT_PLAIN;
+	return p->encoding <= SEGMENT_DICTIONARY && p->codec <= SEGMENT_ZSTD &&
+	       kind != (strings ? SEGMENT_INT : SEGMENT_BYTES) &&
+	       (strings ? p->entries >= 1 && p->entries <= rows
+	                : !p->entries && p->min <= p->max) &&
+	       p->nulls <= rows && p->bloom_words <= rows && p->raw_bytes <= SEGMENT_PAGE_MAX &&
+	       p->stored_bytes <= p->raw_bytes &&
+	       (p->codec != SEGMENT_RAW || p->stored_bytes == p->raw_bytes) && p->offset <= end &&
+	       p->stored_bytes <= end - p->offset;
+}
+
+static bool parse_footer(struct segment *s, size_t len, uint64_t end)
+{
+	size_t pages = (size_t)s->n_columns * s->n_groups;
+	size_t directory = pages * sizeof(*s->pages) + s->n_groups * sizeof(*s->group_rows);
+	if (s->n_columns < 1 || s->n_columns > SEGMENT_COLUMNS_MAX || directory > len)
+		return false;
+	s->pages = (const void *)s->footer;
+	s->group_rows = (const void *)(s->pages + pages);
+	s->columns = xcalloc(s->n_columns, sizeof(*s->columns));
+	s->memory = sizeof(*s) + len + s->n_columns * sizeof(*s->columns);
+	bool valid = parse_columns(s, (struct str){ s->footer + directory, len - directory });
+	for (size_t g = 0; valid && g < s->n_groups; g++) {
+		uint32_t rows = s->group_rows[g];
+		valid = rows >= 1 && rows <= SEGMENT_GROUP_ROWS;
+		for (size_t c = 0; valid && c < s->n_columns; c++)
+			valid = page_is_valid(&s->pages[c * s->n_groups + g], s->columns[c].kind,
+			                      rows, end);
+		s->rows += rows;
+	}
+	return valid;
+}
+
+int segment_open(int fd, struct segment **ret, struct err *err)
+{
+	struct segment_trailer t;
+	struct stat st;
+	if (fstat(fd, &st) < 0)
+		return err_errno(err, "stat");
+	uint64_t end = (uint64_t)st.st_size > sizeof(t) ? (uint64_t)st.st_size - sizeof(t) : 0;
+	int rc = read_at(fd, end, &t, sizeof(t), err);
+	if (rc < 0)
+		return rc;
+	if (memcmp(t.magic, SEGMENT_MAGIC, sizeof(t.magic)) != 0 || t.footer_bytes > end ||
+	    t.footer_bytes > SEGMENT_FOOTER_MAX)
+		return err_set(err, -EBADMSG, "the file is truncated or is not a segment");
+	_cleanup_(segment_freep) struct segment *s = xcalloc(1, sizeof(*s));
+	s->n_columns = t.n_columns;
+	s->bytes = (uint64_t)st.st_size;
+	s->n_groups = t.n_groups;
+	s->footer = xmalloc(t.footer_bytes + 1);
+	end -= t.footer_bytes;
+	rc = read_at(fd, end, s->footer, t.footer_bytes, err);
+	if (rc < 0)
+		return rc;
+	uint32_t crc = crc32c(crc32c(0, s->footer, t.footer_bytes), &t,
+	                      offsetof(struct segment_trailer, crc));
+	if (crc != t.crc || !parse_footer(s, t.footer_bytes, end))
+		return err_set(err, -EBADMSG, "the footer is damaged");
+	*ret = TAKE_PTR(s);
+	return 0;
+}
+
+void segment_free(struct segment *s)
+{
+	free(s->columns);
+	free(s->footer);
+	free(s);
+}
+
+int segment_find(const struct segment *s, const char *column)
+{
+	for (uint32_t i = 0; i < s->n_columns; i++)
+		if (strcasecmp(s->columns[i].name, column) == 0)
+			return (int)i;
+	return -1;
+}
+
+int segment_read_page(const struct segment *s, int fd, uint32_t column, uint32_t group,
+                      struct segment_page **ret, struct err *err)
+{
+	const struct segment_page_info *info = &s->pages[(size_t)column * s->n_groups + group];
+	autofree char *stored = xmalloc(info->stored_bytes + SEGMENT_PADDING);
+	memset(stored + info->stored_bytes, 0, SEGMENT_PADDING);
+	int rc = read_at(fd, info->offset, stored, info->stored_bytes, err);
+	if (rc < 0)
+		return rc;
+	struct segment_page *p = crc32c(0, stored, info->stored_bytes) == info->crc
+	                                 ? segment_decode(info, s->group_rows[group], stored)
+	                                 : NULL;
+	if (!p)
+		return err_set(err, -EBADMSG, "column '%s' of row group %u is damaged",
+		               s->columns[column].name, group);
+	*ret = p;
+	return 0;
+}
+
+int segment_read_bloom(const struct segment_page_info *info, int fd, uint64_t **ret,
+                       struct err *err)
+{
+	size_t bytes = info->bloom_words * sizeof(uint64_t);
+	autofree uint64_t *bloom = xmalloc(bytes + sizeof(*bloom));
+	int rc = read_at(fd, info->offset + info->stored_bytes, bloom, bytes + sizeof(*bloom), err);
+	if (rc < 0)
+		return rc;
+	if (crc32c(0, bloom, bytes) != bloom[info->bloom_words])
+		return err_set(err, -EBADMSG, "a Bloom filter is damaged");
+	*ret = TAKE_PTR(bloom);
+	return 0;
+}

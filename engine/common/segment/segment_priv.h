@@ -1,0 +1,43 @@
+/* What the reader and the writer of segments share. Thread: an encoder belongs to one. */
+#ifndef ROOST_ENGINE_SEGMENT_SEGMENT_PRIV_H
+#define ROOST_ENGINE_SEGMENT_SEGMENT_PRIV_H
+
+#include "engine/common/segment/value.h"
+
+#define SEGMENT_MAGIC "ROOSTSG1"
+
+enum segment_encoding { SEGMENT_PACKED, SEGMENT_DELTA, SEGMENT_PLAIN, SEGMENT_DICTIONARY };
+enum segment_codec { SEGMENT_RAW, SEGMENT_LZ4, SEGMENT_ZSTD };
+enum { SEGMENT_FLAG_INDEXED = 1, SEGMENT_FLAG_VALUES = 2 };
+enum {
+	SEGMENT_FOOTER_MAX = 1 << 30,
+	SEGMENT_PACKED_BITS =
+		56, /* wider values take 64, so that one unaligned load holds any value */
+};
+
+struct segment_trailer {
+	uint32_t n_columns, n_groups, footer_bytes;
+	uint32_t crc; /* of the footer and the three fields above */
+	char magic[8];
+};
+
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
+_Static_assert(sizeof(struct segment_page_info) == 48 && sizeof(struct segment_trailer) == 24,
+               "stored layout");
+
+struct segment_encoder;
+struct segment_encoder *segment_encoder_new(uint32_t rows);
+void segment_encoder_free(struct segment_encoder *e);
+DEFINE_CLEANUP(struct segment_encoder, segment_encoder_free)
+/* Appends the page and its Bloom filter; ret->offset is relative to out. */
+int segment_encode(struct segment_encoder *e, const struct segment_column *column,
+                   struct segment_values values, struct buf *out, struct segment_page_info *ret,
+                   struct err *err);
+/* The distinct strings of the last page; NULL if there were too many to collect. */
+const struct str *segment_encoder_distinct(const struct segment_encoder *e, size_t *ret_n);
+
+/* stored is followed by SEGMENT_PADDING readable bytes. NULL: it is no valid page. */
+struct segment_page *segment_decode(const struct segment_page_info *info, uint32_t rows,
+                                    const char *stored);
+
+#endif

@@ -1,0 +1,159 @@
+#include "engine/executor/memtable/batch.h"
+
+#include <errno.h>
+
+#include "engine/executor/scan/nested.h"
+
+enum { GROUP_BYTES = 16 << 20 };
+
+void memtable_batch_free(struct memtable_batch *b, size_t n_columns)
+{
+	for (size_t i = 0; i < n_columns; i++) {
+		free(b->columns[i].data);
+		free(b->columns[i].offsets);
+		free(b->columns[i].valid);
+	}
+	free(b);
+}
+
+static bool copy_strings(struct memtable_values *to, const duckdb_string_t *from, size_t n)
+{
+	enum { INLINE = sizeof(from->value.inlined.inlined) };
+	size_t bytes = 0;
+	for (size_t i = 0; i < n; i++) {
+		bytes += !to->valid || segment_bit(to->valid, i) ? from[i].value.inlined.length : 0;
+		to->offsets[i + 1] = (uint32_t)bytes;
+	}
+	if (bytes > UINT32_MAX)
+		return false;
+	char *data = to->data = xmalloc(bytes + INLINE);
+	for (size_t i = 0; i < n; i++) {
+		size_t len = to->offsets[i + 1] - to->offsets[i];
+		if (len <= INLINE)
+			memcpy(data, from[i].value.inlined.inlined, INLINE);
+		else
+			memcpy(data, from[i].value.pointer.ptr, len);
+		data += len;
+	}
+	return true;
+}
+
+static bool copy_nested(struct memtable_values *to, duckdb_vector v, size_t n)
+{
+	_cleanup_(scan_shape_freep) struct scan_shape *shape = scan_shape_new(v);
+	struct buf bytes = BUF_INIT(UINT32_MAX);
+	for (size_t i = 0; shape && i < n; i++) {
+		if (!to->valid || segment_bit(to->valid, i))
+			scan_nested_write(shape, v, i, &bytes);
+		to->offsets[i + 1] = (uint32_t)bytes.len;
+	}
+	to->data = xrealloc(bytes.p, bytes.len + 1);
+	return shape && !bytes.overflow;
+}
+
+static bool copy_column(struct memtable_batch *b, struct memtable_values *to,
+                        const struct scan_type *type, duckdb_vector v, size_t n)
+{
+	const uint64_t *valid = duckdb_vector_get_validity(v);
+	uint64_t nulls = 0;
+	uint32_t longest = type->width;
+	for (size_t w = 0; valid && w < segment_words(n); w++)
+		nulls |= ~valid[w];
+	if (nulls)
+		to->valid = memcpy(xmalloc(8 * segment_words(n)), valid, 8 * segment_words(n));
+	if (type->width) {
+		to->data = memcpy(xmalloc(n * type->width), duckdb_vector_get_data(v),
+		                  n * type->width);
+	} else {
+		to->offsets = xcalloc(n + 1, sizeof(*to->offsets));
+		if (!(type->id == XCHG_NESTED ? copy_nested(to, v, n)
+		                              : copy_strings(to, duckdb_vector_get_data(v), n)))
+			return false;
+		for (size_t i = 0; i < n; i++)
+			longest = to->offsets[i + 1] - to->offsets[i] > longest
+			                  ? to->offsets[i + 1] - to->offsets[i]
+			                  : longest;
+	}
+	b->bytes += sizeof(*to) +
+	            (type->width ? n * type->width : n * sizeof(*to->offsets) + to->offsets[n]);
+	b->widest_row += longest;
+	return true;
+}
+
+int memtable_batch_new(const struct memtable_config *config, duckdb_vector rows, size_t n,
+                       struct memtable_batch **ret, struct err *err)
+{
+	struct memtable_batch *b = xcalloc(1, sizeof(*b) + config->n_columns * sizeof(*b->columns));
+	for (size_t i = 0; i < config->n_columns; i++) {
+		if (copy_column(b, &b->columns[i], &config->types[i],
+		                duckdb_struct_vector_get_child(rows, i), n))
+			continue;
+		memtable_batch_free(b, config->n_columns);
+		return err_set(err, -EINVAL,
+		               "Cannot store column '%s': its type is not supported, or %zu of its "
+		               "values exceed 4 GiB",
+		               config->columns[i].name, n);
+	}
+	*ret = b;
+	return 0;
+}
+
+SEGMENT_INLINE bool gather_ints(unsigned width, bool is_float, const struct memtable_rows *rows,
+                                size_t column, const uint32_t *refs, size_t n,
+                                int64_t *restrict out)
+{
+	bool nulls = false;
+	for (size_t i = 0; i < n; i++) {
+		const struct memtable_values *v =
+			&rows->batches[refs[i] / XCHG_BLOCK_ROWS]->columns[column];
+		out[i] = scan_stored_int(width, is_float, v->data, refs[i] % XCHG_BLOCK_ROWS);
+		nulls |= v->valid != NULL;
+	}
+	return nulls;
+}
+
+SEGMENT_INLINE struct str bytes_of(const struct memtable_values *v, unsigned width, size_t row)
+{
+	return width ? (struct str){ v->data + row * width, width }
+	             : (struct str){ v->data + v->offsets[row],
+		                     v->offsets[row + 1] - v->offsets[row] };
+}
+
+struct segment_values memtable_gather(const struct memtable_rows *rows, size_t column,
+                                      const uint32_t *refs, size_t n, void *scratch)
+{
+	const struct scan_type *type = &rows->config->types[column];
+	struct str *strings = type->kind == SEGMENT_INT ? NULL : scratch;
+	bool *nulls = (bool *)scratch + n * sizeof(*strings);
+	bool any = !strings && SEGMENT_BY_WIDTH(type->width, gather_ints, scan_is_float(type), rows,
+	                                        column, refs, n, scratch);
+	for (size_t i = 0; strings && i < n; i++) {
+		const struct memtable_values *v =
+			&rows->batches[refs[i] / XCHG_BLOCK_ROWS]->columns[column];
+		strings[i] = bytes_of(v, type->width, refs[i] % XCHG_BLOCK_ROWS);
+		__builtin_prefetch(strings[i].p);
+		any |= v->valid != NULL;
+	}
+	for (size_t i = 0; any && i < n; i++) {
+		const uint64_t *valid =
+			rows->batches[refs[i] / XCHG_BLOCK_ROWS]->columns[column].valid;
+		nulls[i] = valid && !segment_bit(valid, refs[i] % XCHG_BLOCK_ROWS);
+	}
+	return (struct segment_values){ any ? nulls : NULL, strings ? NULL : scratch, strings };
+}
+
+size_t memtable_group_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n)
+{
+	size_t count = 0;
+	for (size_t bytes = 0; count < n && count < SEGMENT_GROUP_ROWS && bytes < GROUP_BYTES;
+	     count++) {
+		const struct memtable_batch *b = rows->batches[refs[count] / XCHG_BLOCK_ROWS];
+		bool narrow = b->widest_row <= GROUP_BYTES / SEGMENT_GROUP_ROWS;
+		bytes += narrow ? b->widest_row : 0;
+		for (size_t i = 0; !narrow && i < rows->config->n_columns; i++)
+			bytes += bytes_of(&b->columns[i], rows->config->types[i].width,
+			                  refs[count] % XCHG_BLOCK_ROWS)
+			                 .len;
+	}
+	return count;
+}

@@ -1,0 +1,37 @@
+/* The rows of a memtable, stored by column in the chunks that they arrived in. A row reference is batch * XCHG_BLOCK_ROWS + row.
+ *
+ * Thread: a batch is read-only once built. */
+#ifndef ROOST_ENGINE_MEMTABLE_BATCH_H
+#define ROOST_ENGINE_MEMTABLE_BATCH_H
+
+#include "engine/executor/memtable/memtable.h"
+
+struct memtable_batch {
+	size_t bytes;
+	size_t widest_row; /* an upper bound, in bytes */
+	struct memtable_values {
+		char *data;
+		uint32_t *offsets; /* of strings */
+		uint64_t *valid;   /* NULL: no NULLs */
+	} columns[];
+};
+
+struct memtable_rows {
+	const struct memtable_config *config;
+	struct memtable_batch **batches;
+};
+
+int memtable_batch_new(const struct memtable_config *config, duckdb_vector rows, size_t n,
+                       struct memtable_batch **ret, struct err *err);
+void memtable_batch_free(struct memtable_batch *b, size_t n_columns);
+
+/* Copies one column of some rows; scratch has MEMTABLE_GATHER_BYTES for each row. */
+enum { MEMTABLE_GATHER_BYTES = sizeof(struct str) + sizeof(bool) };
+struct segment_values memtable_gather(const struct memtable_rows *rows, size_t column,
+                                      const uint32_t *refs, size_t n, void *scratch);
+/* How many of these rows, at least one, make a row group of a reasonable size. */
+size_t memtable_group_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n);
+/* Stable, by the sort key. It serves zone maps only: long strings are ordered by their beginning. */
+void memtable_sort(const struct memtable_rows *rows, uint32_t *refs, size_t n);
+
+#endif

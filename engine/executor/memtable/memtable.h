@@ -1,0 +1,45 @@
+/* Collects the rows of a write in memory, and flushes them, sorted, into one segment for each bucket and partition.
+ *
+ * Each flush appends a sorted run, so a segment is sorted as a whole if its rows fit into memory or arrive in order.
+ * Thread: several may add rows at once. Limits: all memtables of the process together hold about `budget` bytes. */
+#ifndef ROOST_ENGINE_MEMTABLE_MEMTABLE_H
+#define ROOST_ENGINE_MEMTABLE_MEMTABLE_H
+
+#include <stdatomic.h>
+
+#include "engine/executor/scan/api.h"
+#include "engine/executor/scan/column.h"
+
+struct memtable_config { /* borrowed */
+	const struct segment_column *columns;
+	const struct scan_type *types;
+	size_t n_columns;
+	const size_t *sort;
+	size_t n_sort;
+	const char *path_prefix;
+	size_t budget;
+	unsigned threads;
+	const atomic_bool *cancelled;
+};
+
+struct memtable_file {
+	uint32_t bucket;
+	char *partition; /* "" without partitions */
+	char *path;
+	uint64_t rows, bytes;
+	uint32_t crc;
+};
+
+struct memtable;
+struct memtable *memtable_new(const struct memtable_config *config);
+/* Removes the files, unless memtable_finish() succeeded. */
+void memtable_free(struct memtable *m);
+DEFINE_CLEANUP(struct memtable, memtable_free)
+
+/* rows: a flat vector of structs with the columns, the bucket (UINTEGER) and the partition (VARCHAR). */
+int memtable_add(struct memtable *m, duckdb_vector rows, size_t n, struct err *err);
+int memtable_finish(struct memtable *m, struct err *err);
+/* Ordered by bucket and partition; NULL after the last. */
+const struct memtable_file *memtable_file(const struct memtable *m, size_t i);
+
+#endif

@@ -1,0 +1,106 @@
+/* Sorts row references by radix, 64 bits of the key at a time; only rows that tie are looked at further. */
+#include "engine/executor/memtable/batch.h"
+
+enum { INSERTION_ROWS = 48, STRING_BYTES = 64, KEY_BATCH = 1024 };
+
+struct item {
+	uint64_t key;
+	uint32_t ref;
+} __attribute__((packed, aligned(4)));
+
+struct sorter {
+	const struct memtable_rows *rows;
+	uint32_t *refs;
+	struct item *items, *spare;
+	void *scratch;
+};
+
+/* Returns whether a string goes on beyond these eight bytes. */
+static bool load_keys(const struct sorter *s, size_t first, size_t end, size_t column,
+                      size_t offset)
+{
+	enum segment_kind kind = s->rows->config->types[column].kind;
+	bool longer = false;
+	for (size_t at = first; at < end; at += KEY_BATCH) {
+		size_t n = end - at < KEY_BATCH ? end - at : KEY_BATCH;
+		struct segment_values v =
+			memtable_gather(s->rows, column, s->refs + at, n, s->scratch);
+		for (size_t i = 0; i < n; i++) {
+			struct str rest = !v.ints && v.strings[i].len > offset
+			                          ? (struct str){ v.strings[i].p + offset,
+				                                  v.strings[i].len - offset }
+			                          : STR_LIT("");
+			int64_t key = v.nulls && v.nulls[i] ? INT64_MAX
+			              : v.ints              ? v.ints[i]
+			                                    : segment_string_key(kind, rest);
+			s->items[at + i] =
+				(struct item){ (uint64_t)key ^ 1ULL << 63, s->refs[at + i] };
+			longer |= rest.len > sizeof(key);
+		}
+	}
+	return longer && kind == SEGMENT_BYTES && offset < STRING_BYTES;
+}
+
+static void radix_sort(struct item *items, struct item *spare, size_t n, uint64_t varying)
+{
+	struct item *from = items, *to = spare;
+	for (unsigned shift = 0; shift < 64; shift += 8) {
+		uint32_t starts[UINT8_MAX + 2] = { 0 };
+		if (!(varying >> shift & UINT8_MAX))
+			continue;
+		for (size_t i = 0; i < n; i++)
+			starts[(from[i].key >> shift & UINT8_MAX) + 1]++;
+		for (size_t i = 0; i < UINT8_MAX; i++)
+			starts[i + 1] += starts[i];
+		for (size_t i = 0; i < n; i++)
+			to[starts[from[i].key >> shift & UINT8_MAX]++] = from[i];
+		from = to;
+		to = from == items ? spare : items;
+	}
+	if (from != items)
+		memcpy(items, from, n * sizeof(*items));
+}
+
+static void sort_items(struct item *items, struct item *spare, size_t n)
+{
+	uint64_t varying = 0;
+	bool sorted = true;
+	for (size_t i = 1; i < n; i++) {
+		varying |= items[i].key ^ items[0].key;
+		sorted &= items[i - 1].key <= items[i].key;
+	}
+	if (!sorted && n > INSERTION_ROWS)
+		radix_sort(items, spare, n, varying);
+	for (size_t i = 1; !sorted && n <= INSERTION_ROWS && i < n; i++) {
+		struct item item = items[i];
+		size_t at = i;
+		for (; at > 0 && items[at - 1].key > item.key; at--)
+			items[at] = items[at - 1];
+		items[at] = item;
+	}
+}
+
+static void sort_range(const struct sorter *s, size_t first, size_t end, size_t key, size_t offset)
+{
+	bool longer = load_keys(s, first, end, s->rows->config->sort[key], offset);
+	sort_items(s->items + first, s->spare + first, end - first);
+	for (size_t i = first; i < end; i++)
+		s->refs[i] = s->items[i].ref;
+	key += !longer;
+	for (size_t i = first, next; key < s->rows->config->n_sort && i < end; i = next) {
+		for (next = i + 1; next < end && s->items[next].key == s->items[i].key;)
+			next++;
+		if (next - i > 1)
+			sort_range(s, i, next, key, longer ? offset + sizeof(uint64_t) : 0);
+	}
+}
+
+void memtable_sort(const struct memtable_rows *rows, uint32_t *refs,
+                   size_t n) // NOLINT(readability-non-const-parameter): written through the sorter
+{
+	if (n < 2 || !rows->config->n_sort)
+		return;
+	autofree struct item *items = xmalloc(2 * n * sizeof(*items));
+	autofree void *scratch = xmalloc((size_t)KEY_BATCH * MEMTABLE_GATHER_BYTES);
+	sort_range(&(struct sorter){ rows, refs, items, items + n, scratch }, 0, n, 0, 0);
+}

@@ -1,0 +1,50 @@
+#include "engine/executor/runtime/memory.h"
+
+#include <unistd.h>
+
+#include "engine/executor/scan/cache.h"
+#include "lib/base/fd.h"
+
+enum { MOST_PERCENT = 70, LEAST_PERCENT = 4, STEP_PERCENT = 5 };
+
+/* jemalloc's; absent under the sanitizers. */
+int mallctl(const char *name, void *old, size_t *old_len, void *fresh, size_t fresh_len)
+	__attribute__((weak));
+
+/* Without mapped files, such as DuckDB's code. 0: unknown. */
+static int64_t resident_bytes(void)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(256);
+	int64_t pages[3] = { 0 }; /* mapped, resident, of files */
+	(void)fd_read_file(DUCK_MEMORY_FILE, &text, NULL);
+	struct str rest = buf_str(&text), field;
+	for (size_t i = 0; i < ARRAY_LEN(pages) && str_split(&rest, ' ', &field); i++)
+		(void)str_to_i64(field, &pages[i]);
+	return (pages[1] - pages[2]) * sysconf(_SC_PAGESIZE);
+}
+
+static void purge(void)
+{
+	if (mallctl)
+		(void)mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096: all arenas */
+}
+
+void duck_memory_balance(int64_t memory_limit)
+{
+	int64_t percent = memory_limit / 100, used = (int64_t)scan_cache_used();
+	int64_t capacity = used + memory_limit - resident_bytes();
+	bool shrinks =
+		used > (LEAST_PERCENT + 1) * percent && capacity < used - STEP_PERCENT * percent;
+	if (shrinks) { /* freed memory that the allocator still holds goes first */
+		purge();
+		capacity = used + memory_limit - resident_bytes();
+	} else if (capacity < used) {
+		capacity = used;
+	}
+	capacity = capacity < LEAST_PERCENT * percent  ? LEAST_PERCENT * percent
+	           : capacity > MOST_PERCENT * percent ? MOST_PERCENT * percent
+	                                               : capacity;
+	scan_cache_set_capacity((size_t)capacity);
+	if (capacity < used - percent)
+		purge();
+}

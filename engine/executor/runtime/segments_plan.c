@@ -1,0 +1,151 @@
+/* Applies the planner's hints to a task's scans: group by codes, top-N and runtime filters. Ignoring a hint never changes a result. */
+#include "engine/executor/runtime/ready.h"
+#include "engine/executor/runtime/scan.h"
+#include "engine/executor/runtime/segments.h"
+#include "engine/executor/scan/top.h"
+#include "engine/executor/scan/transfer.h"
+#include "lib/data/json.h"
+
+enum {
+	TRANSFER_ROWS = 30000, /* fewer are joined faster than the statement is planned twice */
+	EXCHANGE_KEYS_MAX = 1 << 21,
+};
+
+static void apply_own_hints(const struct duck_task *t, struct scan_source *s, const json_t *hints)
+{
+	if (!s || s->rows <= DUCK_READY_ROWS)
+		return;
+	DATA_EACH(name, json_object_get(hints, "codes"))
+		if (scan_source_column(s, data_str(name).p) < s->columns.n)
+			scan_source_use_codes(s, scan_source_column(s, data_str(name).p));
+	size_t column = scan_source_column(s, data_text(hints, "top.column"));
+	int64_t rows = data_get_int(hints, "top.rows", 0);
+	/* Through a WITH, DuckDB may keep a filter from the scan without offering it. */
+	if (t->names_tables && column < s->columns.n &&
+	    s->columns.v[column].type.id != XCHG_NESTED && rows > 0 && rows <= SCAN_TOP_ROWS_MAX)
+		s->top = (struct scan_top){ column, (size_t)rows,
+			                    data_get_bool(hints, "top.descending", false),
+			                    data_get_bool(hints, "top.nulls_first", false) };
+}
+
+struct exchange_keys {
+	const struct scan_type *wanted;
+	bool mismatch;
+	VEC(int64_t) numbers;
+	struct scan_keys *strings;
+};
+
+static void add_block(void *arg, const struct xchg_column *column, const struct xchg_vector *v,
+                      uint32_t rows)
+{
+	struct exchange_keys *x = arg;
+	struct scan_type type;
+	x->mismatch |= !scan_type_of(column, &type) || type.kind == SEGMENT_WIDE ||
+	               !scan_types_match(&type, x->wanted);
+	if (!x->mismatch && x->strings)
+		scan_keys_add(x->strings,
+		              &(struct segment_page){ .rows = rows,
+		                                      .offsets = v->offsets,
+		                                      .bytes = (const char *)v->data },
+		              NULL);
+	for (size_t i = 0; !x->mismatch && !x->strings && i < rows; i++)
+		if (!v->validity || v->validity[i / 8] >> (i % 8) & 1)
+			vec_push(&x->numbers,
+			         SEGMENT_BY_WIDTH(type.width, scan_stored_int, false, v->data, i));
+}
+
+/* The other side of the join came from other nodes. */
+static int filter_by_exchange(struct scan_source *s, size_t column, const char *token,
+                              const char *key, uint64_t rows, struct err *err)
+{
+	struct exchange_keys x = { .wanted = &s->columns.v[column].type };
+	if (rows > EXCHANGE_KEYS_MAX || rows > s->estimate / 2)
+		return 0;
+	if (x.wanted->kind == SEGMENT_BYTES)
+		x.strings = scan_keys_new(SEGMENT_BYTES, 0, 0, rows);
+	int rc = duck_scan_column(token, key, add_block, &x, err);
+	struct scan_keys *keys =
+		x.strings ? x.strings : scan_keys_of_ints(x.numbers.v, x.numbers.n);
+	vec_free(&x.numbers);
+	if (rc == 0 && !x.mismatch)
+		return scan_offer_keys(s, column, keys, err);
+	scan_keys_free(keys);
+	return rc;
+}
+
+typedef VEC(struct scan_link) links;
+
+static double share_of(const json_t *input)
+{
+	double share = data_get_num(input, "hints.share", 1);
+	return share > 0 && share < 1 ? share : 1;
+}
+
+static int add_link(struct duck_task *t, const json_t *inputs, size_t to, const json_t *hint,
+                    links *all, struct err *err)
+{
+	struct scan_link l = { .to = t->inputs.v[to].source,
+		               .to_share = share_of(json_array_get(inputs, to)) };
+	size_t from = 0;
+	while (from < t->inputs.n && !data_is(hint, "from", t->inputs.v[from].name))
+		from++;
+	l.column = scan_source_column(l.to, data_text(hint, "column"));
+	if (from == t->inputs.n || from == to || l.column == l.to->columns.n)
+		return 0;
+	const json_t *input = json_array_get(inputs, from);
+	if (t->inputs.v[from].token)
+		return filter_by_exchange(l.to, l.column, t->inputs.v[from].token,
+		                          data_text(hint, "key"),
+		                          (uint64_t)data_get_int(input, "rows", INT64_MAX), err);
+	l.from = t->inputs.v[from].source;
+	l.from_share = share_of(input);
+	l.key = l.from ? scan_source_column(l.from, data_text(hint, "key")) : 0;
+	if (l.from && l.key < l.from->columns.n &&
+	    scan_types_match(&l.from->columns.v[l.key].type, &l.to->columns.v[l.column].type))
+		vec_push(all, l);
+	return 0;
+}
+
+int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *err)
+{
+	bool joins = false;
+	for (size_t i = 0; i < t->inputs.n; i++) {
+		const json_t *hints = json_object_get(json_array_get(inputs, i), "hints");
+		apply_own_hints(t, t->inputs.v[i].source, hints);
+		joins |= json_object_get(hints, "joins") != NULL;
+	}
+	if (!joins || t->input_rows < TRANSFER_ROWS)
+		return 0;
+	/* A first planning hands the filters to the scans; the second then knows what they leave. */
+	duckdb_prepared_statement statement = NULL;
+	links all = { 0 };
+	int rc = duck_task_prepare(t, &statement, err);
+	duckdb_destroy_prepare(&statement);
+	for (size_t i = 0; rc == 0 && i < t->sources.n; i++)
+		rc = scan_estimate(t->sources.v[i], err);
+	for (size_t i = 0; i < t->inputs.n; i++)
+		DATA_EACH(hint, t->inputs.v[i].source
+		                        ? data_get(json_array_get(inputs, i), "hints.joins")
+		                        : NULL)
+			rc = rc < 0 ? rc : add_link(t, inputs, i, hint, &all, err);
+	if (rc == 0)
+		rc = scan_transfer(all.v, all.n, (unsigned)t->session.duck->threads, err);
+	vec_free(&all);
+	return rc;
+}
+
+json_t *duck_segments_stats(const struct duck_task *t)
+{
+#define X(name, key) key,
+	static const char *const keys[] = { SCAN_COUNTERS(X) };
+#undef X
+	json_t *stats = t->sources.n ? json_object() : NULL;
+	for (size_t k = 0; stats && k < SCAN_N_COUNTERS; k++) {
+		uint64_t rows = 0;
+		for (size_t i = 0; i < t->sources.n; i++)
+			rows += t->sources.v[i]->counters[k];
+		if (rows)
+			json_object_set_new(stats, keys[k], json_integer((json_int_t)rows));
+	}
+	return stats;
+}

@@ -1,0 +1,194 @@
+#include "engine/executor/scan/cache.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+
+#include "lib/base/fd.h"
+#include "lib/base/map.h"
+
+/* A full cache admits one new block in so many, so that a scan larger than the cache does not evict all that is hot. */
+enum { ADMIT_ONE_IN = 5 };
+
+static struct {
+	pthread_mutex_t lock;
+	struct map *files;
+	struct scan_block idle; /* ring of unpinned blocks: idle.newer is the oldest */
+	size_t capacity, used, misses;
+} cache = { .lock = PTHREAD_MUTEX_INITIALIZER,
+	    .idle = { .newer = &cache.idle, .older = &cache.idle } };
+
+static void unlink_idle(struct scan_block *b)
+{
+	b->newer->older = b->older;
+	b->older->newer = b->newer;
+}
+
+static void destroy(struct scan_block *b);
+
+/* A block that is still pinned is destroyed by its last release. */
+static void empty_slot(struct scan_block **slot)
+{
+	struct scan_block *b = TAKE_PTR(*slot);
+	if (!b)
+		return;
+	b->slot = NULL;
+	if (b->pins)
+		return;
+	unlink_idle(b);
+	destroy(b);
+}
+
+static void destroy(struct scan_block *b)
+{
+	cache.used -= b->bytes;
+	if (b->is_file) {
+		struct scan_file *f = (struct scan_file *)b;
+		size_t n = (size_t)f->segment->n_columns * f->segment->n_groups;
+		for (size_t i = 0; i < (f->blooms ? 2 * n : n); i++)
+			empty_slot(&f->pages[i]);
+		empty_slot(&f->deletes);
+		segment_free(f->segment);
+		free(f->pages);
+		free(f->path);
+	}
+	free(b->data);
+	free(b);
+}
+
+static void forget(const char *path)
+{
+	autofree struct scan_block **slot = cache.files ? map_take(cache.files, path) : NULL;
+	if (slot)
+		empty_slot(slot);
+}
+
+static void evict(void)
+{
+	while (cache.used > cache.capacity && cache.idle.newer != &cache.idle) {
+		struct scan_block *b = cache.idle.newer;
+		if (b->is_file)
+			forget(((struct scan_file *)b)->path);
+		else
+			empty_slot(b->slot);
+	}
+}
+
+static struct scan_block *pin(struct scan_block *b)
+{
+	if (b && b->pins++ == 0) {
+		unlink_idle(b);
+		b->transient = false;
+	}
+	return b;
+}
+
+static void insert(struct scan_block **slot, struct scan_block *b)
+{
+	empty_slot(slot);
+	*slot = b;
+	b->slot = slot;
+	b->pins = 1;
+	cache.used += b->bytes;
+	evict();
+}
+
+void scan_cache_set_capacity(size_t bytes)
+{
+	pthread_mutex_lock(&cache.lock);
+	cache.capacity = bytes;
+	evict();
+	pthread_mutex_unlock(&cache.lock);
+}
+
+size_t scan_cache_used(void)
+{
+	pthread_mutex_lock(&cache.lock);
+	size_t used = cache.used;
+	pthread_mutex_unlock(&cache.lock);
+	return used;
+}
+
+void scan_cache_forget(const char *path)
+{
+	pthread_mutex_lock(&cache.lock);
+	forget(path);
+	pthread_mutex_unlock(&cache.lock);
+}
+
+struct scan_block *scan_cache_get(struct scan_block **slot)
+{
+	pthread_mutex_lock(&cache.lock);
+	struct scan_block *b = pin(*slot);
+	pthread_mutex_unlock(&cache.lock);
+	return b;
+}
+
+struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t bytes)
+{
+	struct scan_block *b = xmalloc(sizeof(*b));
+	/* The allocator's size classes add an eighth on average. */
+	*b = (struct scan_block){ .data = data, .bytes = sizeof(*b) + bytes + bytes / 8 };
+	pthread_mutex_lock(&cache.lock);
+	bool full = cache.used + b->bytes > cache.capacity - cache.capacity / 64;
+	b->transient = full && segment_hash_int((int64_t)cache.misses++) % ADMIT_ONE_IN;
+	insert(slot, b);
+	pthread_mutex_unlock(&cache.lock);
+	return b;
+}
+
+void scan_cache_release(struct scan_block *b)
+{
+	if (!b)
+		return;
+	pthread_mutex_lock(&cache.lock);
+	if (--b->pins == 0 && !b->slot) {
+		destroy(b);
+	} else if (b->pins == 0) {
+		b->older = b->transient ? &cache.idle : cache.idle.older;
+		b->newer = b->older->newer;
+		b->older->newer = b->newer->older = b;
+		evict();
+	}
+	pthread_mutex_unlock(&cache.lock);
+}
+
+static struct scan_file *file_new(const char *path, struct segment *s)
+{
+	size_t n = (size_t)s->n_columns * s->n_groups, slots = n;
+	for (size_t i = 0; i < s->n_columns; i++)
+		slots = s->columns[i].indexed ? 2 * n : slots;
+	struct scan_file *f = xmalloc(sizeof(*f));
+	*f = (struct scan_file){ .segment = s,
+		                 .path = xstrdup(path),
+		                 .id = segment_hash_bytes(str_of(path)),
+		                 .pages = xcalloc(slots + 1, sizeof(void *)) };
+	f->blooms = slots > n ? f->pages + n : NULL;
+	f->block.is_file = true;
+	f->block.bytes = sizeof(*f) + s->memory + slots * sizeof(void *) + 2 * strlen(path);
+	return f;
+}
+
+int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
+{
+	pthread_mutex_lock(&cache.lock);
+	cache.files = cache.files ? cache.files : map_new(free);
+	struct scan_block **slot = map_get(cache.files, path);
+	if (slot)
+		*ret = (struct scan_file *)pin(*slot);
+	pthread_mutex_unlock(&cache.lock);
+	if (slot)
+		return 0;
+
+	struct segment *s = NULL;
+	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	if ((fd < 0 ? err_errno(err, "open") : segment_open(fd, &s, err)) < 0)
+		return err_wrap(err, "segment %s", path);
+	*ret = file_new(path, s);
+	slot = xcalloc(1, sizeof(void *));
+	pthread_mutex_lock(&cache.lock);
+	forget(path);
+	map_put(cache.files, path, slot);
+	insert(slot, &(*ret)->block);
+	pthread_mutex_unlock(&cache.lock);
+	return 0;
+}

@@ -1,0 +1,43 @@
+/* The block cache of an executor: footers, decoded pages, Bloom filters and delete vectors of segments.
+ *
+ * A path identifies a segment's bytes, so a hit needs no system call. No descriptor stays open: a deleted file frees its disk space.
+ * Thread: safe. Limits: unpinned blocks are evicted beyond the capacity; pinned ones count toward it. */
+#ifndef ROOST_ENGINE_SCAN_CACHE_H
+#define ROOST_ENGINE_SCAN_CACHE_H
+
+#include "engine/common/segment/value.h"
+
+struct scan_block {
+	void *data;
+	/* The cache's own. */
+	size_t bytes;
+	unsigned pins;
+	bool transient, is_file;
+	struct scan_block **slot, *newer, *older;
+};
+
+struct scan_file {
+	struct scan_block block;
+	struct segment *segment;
+	char *path;
+	uint64_t id; /* hash of the path */
+	struct scan_block **pages,
+		**blooms; /* slots, as segment->pages; blooms is NULL without an indexed column */
+	struct scan_block *deletes; /* slot */
+};
+
+void scan_cache_set_capacity(size_t bytes);
+size_t scan_cache_used(void);
+
+/* Pinned until scan_cache_release(&file->block). Errors name the file. */
+int scan_cache_open(const char *path, struct scan_file **ret, struct err *err);
+/* The next open reads the file again. */
+void scan_cache_forget(const char *path);
+
+/* Slots belong to a file that the caller has pinned. Results are pinned; get returns NULL for an empty slot. */
+struct scan_block *scan_cache_get(struct scan_block **slot);
+/* Takes over data, a single allocation, and replaces what the slot holds. */
+struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t bytes);
+void scan_cache_release(struct scan_block *b); /* NULL is allowed */
+
+#endif

@@ -1,0 +1,219 @@
+#include "engine/executor/scan/cursor.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "engine/executor/scan/deletes.h"
+#include "lib/base/fd.h"
+
+void scan_reader_close(struct scan_reader *r)
+{
+	if (TAKE_PTR(r->file))
+		fd_closep(&r->fd);
+}
+
+static int reader_open(struct scan_reader *r, const struct scan_file *file)
+{
+	if (r->file == file)
+		return 0;
+	scan_reader_close(r);
+	r->fd = open(file->path, O_RDONLY | O_CLOEXEC);
+	r->file = file;
+	return r->fd < 0 ? err_errno(&r->err, "open") : 0;
+}
+
+/* The worker may replace the file, so its footer is read again. */
+static struct scan_block *reader_fail(struct scan_reader *r)
+{
+	scan_cache_forget(r->file->path);
+	(void)err_set(&r->err, -EIO, "segment %s: %s", r->file->path, r->err.msg);
+	return NULL;
+}
+
+struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *file, uint32_t column,
+                                    uint32_t group)
+{
+	struct scan_block **slot = &file->pages[(size_t)column * file->segment->n_groups + group];
+	struct scan_block *cached = scan_cache_get(slot);
+	struct segment_page *page = NULL;
+	if (cached || r->err.code)
+		return cached;
+	if (reader_open(r, file) < 0 ||
+	    segment_read_page(file->segment, r->fd, column, group, &page, &r->err) < 0)
+		return reader_fail(r);
+	return scan_cache_put(slot, page, page->memory);
+}
+
+struct scan_block *scan_cursor_bloom(struct scan_cursor *c, size_t column)
+{
+	struct scan_file *file = c->part->file;
+	struct scan_reader *r = &c->reader;
+	size_t at = (size_t)c->part->columns[column] * file->segment->n_groups + c->unit->group;
+	struct scan_block *cached = file->blooms ? scan_cache_get(&file->blooms[at]) : NULL;
+	uint64_t *bloom = NULL;
+	if (cached || !file->blooms || r->err.code)
+		return cached;
+	if (reader_open(r, file) < 0 ||
+	    segment_read_bloom(&file->segment->pages[at], r->fd, &bloom, &r->err) < 0)
+		return reader_fail(r);
+	return scan_cache_put(&file->blooms[at], bloom,
+	                      file->segment->pages[at].bloom_words * sizeof(*bloom));
+}
+
+static bool is_version(const struct scan_cursor *c, size_t column)
+{
+	return strcmp(c->source->columns.v[column].name, SCAN_VERSION) == 0;
+}
+
+struct segment_page_info scan_cursor_zone(const struct scan_cursor *c, size_t column)
+{
+	const struct segment *s = c->part->file->segment;
+	int stored = c->part->columns[column];
+	if (stored >= 0)
+		return s->pages[(size_t)stored * s->n_groups + c->unit->group];
+	int64_t value = is_version(c, column) ? c->part->version : 0;
+	return (struct segment_page_info){ .min = value, .max = value };
+}
+
+const struct segment_page *scan_cursor_page(struct scan_cursor *c, size_t column)
+{
+	static const uint8_t zeros[SEGMENT_GROUP_ROWS];
+	int stored = c->part->columns[column];
+	if (stored < 0) {
+		struct segment_page *p = &c->constants[is_version(c, column)];
+		*p = (struct segment_page){ .rows = c->rows,
+			                    .width = 1,
+			                    .base = scan_cursor_zone(c, column).min,
+			                    .codes = zeros };
+		return p;
+	}
+	if (!c->pages[column])
+		c->pages[column] = scan_reader_page(&c->reader, c->part->file, (uint32_t)stored,
+		                                    c->unit->group);
+	return c->pages[column] ? c->pages[column]->data : NULL;
+}
+
+/* The cost of a filter for each row that it drops. */
+static double rank(const struct scan_step *s)
+{
+	return (double)s->cost * (double)s->in / (double)(s->in - s->out);
+}
+
+static void sort_steps(struct scan_cursor *c)
+{
+	for (size_t i = 1; i < c->steps.n; i++) {
+		struct scan_step step = c->steps.v[i];
+		size_t at = i;
+		for (; at > 0 && rank(&c->steps.v[at - 1]) > rank(&step); at--)
+			c->steps.v[at] = c->steps.v[at - 1];
+		c->steps.v[at] = step;
+	}
+}
+
+struct scan_cursor *scan_cursor_new(struct scan_source *s)
+{
+	struct scan_cursor *c = xcalloc(1, sizeof(*c));
+	c->source = s;
+	c->pages = xcalloc(s->columns.n, sizeof(void *));
+	for (size_t i = s->applied; i < s->filters.n; i++)
+		vec_push(&c->steps,
+		         (struct scan_step){ s->filters.v[i], scan_predicate_cost(s->filters.v[i]),
+		                             2, 1 });
+	return c;
+}
+
+static void release_pages(struct scan_cursor *c)
+{
+	for (size_t i = 0; i < c->source->columns.n; i++)
+		if (c->pages[i])
+			scan_cache_release(TAKE_PTR(c->pages[i]));
+}
+
+void scan_cursor_free(struct scan_cursor *c)
+{
+	release_pages(c);
+	scan_reader_close(&c->reader);
+	vec_free(&c->steps);
+	free(c->pages);
+	free(c);
+}
+
+void scan_cursor_report(struct scan_cursor *c)
+{
+	for (size_t i = 0; i < SCAN_N_COUNTERS; i++)
+		if (c->counters[i])
+			c->source->counters[i] += c->counters[i];
+	memset(c->counters, 0, sizeof(c->counters));
+}
+
+void scan_cursor_move(struct scan_cursor *c, const struct scan_unit *unit)
+{
+	release_pages(c);
+	c->unit = unit;
+	c->part = &c->source->parts.v[unit->part];
+	c->rows = c->part->file->segment->group_rows[unit->group];
+	if (c->source->cancelled && *c->source->cancelled && !c->reader.err.code)
+		(void)err_set(&c->reader.err, -ECANCELED, "cancelled");
+}
+
+bool scan_cursor_prunes(struct scan_cursor *c, size_t first)
+{
+	for (size_t i = first; i < c->source->filters.n; i++) {
+		const struct scan_predicate *p = c->source->filters.v[i];
+		if (scan_predicate_judge(p, c) != SCAN_NO_ROW)
+			continue;
+		c->counters[p->op == SCAN_RUNTIME ? SCAN_ROWS_RUNTIME : SCAN_ROWS_ZONE_MAP] +=
+			c->unit->rows;
+		return true;
+	}
+	return false;
+}
+
+void scan_mask_fill(uint64_t *mask, size_t rows)
+{
+	memset(mask, 0xff, rows / 64 * sizeof(*mask));
+	if (rows % 64)
+		mask[rows / 64] = (1ULL << (rows % 64)) - 1;
+}
+
+static size_t start_mask(struct scan_cursor *c)
+{
+	size_t words = segment_words(c->rows);
+	if (c->unit->mask) {
+		memcpy(c->mask, c->unit->mask, words * sizeof(*c->mask));
+		return c->unit->rows;
+	}
+	scan_mask_fill(c->mask, c->rows);
+	const struct scan_deletes *d = c->part->deletes ? c->part->deletes->data : NULL;
+	if (!d || !d->rows)
+		return c->rows;
+	for (size_t w = 0; w < words; w++)
+		c->mask[w] &= ~d->bits[(size_t)c->unit->group * SEGMENT_GROUP_WORDS + w];
+	size_t n = scan_kernels()->count(c->mask, words);
+	c->counters[SCAN_ROWS_DELETED] += c->rows - n;
+	return n;
+}
+
+size_t scan_cursor_filter(struct scan_cursor *c)
+{
+	if (scan_cursor_prunes(c, c->source->judged))
+		return 0;
+	for (size_t i = 0; c->part->file->blooms && i < c->steps.n; i++) {
+		if (scan_predicate_may_match(c->steps.v[i].filter, c))
+			continue;
+		c->counters[SCAN_ROWS_INDEX] += c->unit->rows;
+		return 0;
+	}
+	size_t n = start_mask(c);
+	sort_steps(c);
+	for (size_t i = 0; n && i < c->steps.n; i++) {
+		struct scan_step *step = &c->steps.v[i];
+		scan_predicate_apply(step->filter, c, c->mask);
+		size_t left = scan_kernels()->count(c->mask, segment_words(c->rows));
+		c->counters[step->filter->op == SCAN_RUNTIME ? SCAN_ROWS_RUNTIME
+		                                             : SCAN_ROWS_PREDICATE] += n - left;
+		step->in += n;
+		step->out += n = left;
+	}
+	return c->reader.err.code ? 0 : n;
+}

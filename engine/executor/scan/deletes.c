@@ -1,0 +1,302 @@
+#include "engine/executor/scan/deletes.h"
+
+#include <errno.h>
+
+#include "engine/executor/scan/cursor.h"
+#include "lib/base/thread.h"
+
+enum { BATCH_PAGES = 4096, PARALLEL_ROWS = 256 };
+
+struct key {
+	uint32_t column; /* in the older segment */
+	enum segment_kind kind;
+	int64_t min, max;
+	bool nulls;
+};
+
+/* Marks rows of one segment. */
+struct marker {
+	const struct scan_delete_job *job;
+	struct scan_file *file;
+	struct scan_reader reader;
+	struct key *keys;
+	size_t lead; /* the key column with the widest range, which filters before any hashing */
+	struct scan_deletes *result;
+	/* A batch of newer row groups. */
+	VEC(struct scan_block *) pages; /* n_keys for each */
+	size_t rows;
+	int64_t min, max; /* of the leading column */
+	uint32_t *slots;  /* hash table: a row group of the batch and a row in it, plus one */
+	size_t n_slots;
+};
+
+static uint64_t hash_row(const struct marker *m, struct scan_block *const *pages, size_t row)
+{
+	uint64_t hash = 0;
+	for (size_t k = 0; k < m->job->n_keys; k++) {
+		const struct segment_page *p = pages[k]->data;
+		hash = hash * 31 +
+		       (segment_is_null(p, row) ? 1 : segment_hash(m->keys[k].kind, p, row));
+	}
+	return hash;
+}
+
+static bool same_key(const struct marker *m, struct scan_block *const *pages, size_t row,
+                     uint32_t slot)
+{
+	size_t group = (slot - 1) / SEGMENT_GROUP_ROWS, other = (slot - 1) % SEGMENT_GROUP_ROWS;
+	for (size_t k = 0; k < m->job->n_keys; k++) {
+		const struct segment_page *a = pages[k]->data,
+					  *b = m->pages.v[group * m->job->n_keys + k]->data;
+		bool null = segment_is_null(a, row);
+		if (null != segment_is_null(b, other))
+			return false;
+		if (!null && (m->keys[k].kind == SEGMENT_BYTES
+		                      ? !str_eq(segment_string(a, row), segment_string(b, other))
+		                      : segment_wide(a, row) != segment_wide(b, other)))
+			return false;
+	}
+	return true;
+}
+
+/* The slot with that key, or the empty one where it belongs. */
+static uint32_t *find_slot(const struct marker *m, struct scan_block *const *pages, size_t row)
+{
+	size_t at = hash_row(m, pages, row) & (m->n_slots - 1);
+	while (m->slots[at] && !same_key(m, pages, row, m->slots[at]))
+		at = (at + 1) & (m->n_slots - 1);
+	return &m->slots[at];
+}
+
+static void mark_row(struct marker *m, uint32_t group, size_t row)
+{
+	if (!m->result->rows) {
+		const struct segment *s = m->file->segment;
+		size_t words = (size_t)(s->n_groups - 1) * SEGMENT_GROUP_WORDS +
+		               segment_words(s->group_rows[s->n_groups - 1]);
+		m->result->bytes = sizeof(*m->result) + 8 * words;
+		m->result = xrealloc(m->result, m->result->bytes);
+		memset(m->result->bits, 0, 8 * words);
+	}
+	m->result->rows += !segment_bit(m->result->bits, (size_t)group * SEGMENT_GROUP_ROWS + row);
+	segment_set_bit(m->result->bits, (size_t)group * SEGMENT_GROUP_ROWS + row);
+}
+
+static void mark_group(struct marker *m, const struct scan_keys *lead, uint32_t group)
+{
+	const struct segment *s = m->file->segment;
+	const struct segment_page_info *z =
+		&s->pages[(size_t)m->keys[m->lead].column * s->n_groups + group];
+	if (!z->nulls && !scan_keys_overlap(lead, z->min, z->max))
+		return;
+	autofree struct scan_block **pages = xcalloc(m->job->n_keys, sizeof(void *));
+	uint64_t mask[SEGMENT_GROUP_WORDS];
+	for (size_t k = 0; k < m->job->n_keys; k++)
+		pages[k] = scan_reader_page(&m->reader, m->file, m->keys[k].column, group);
+	if (!m->reader.err.code) {
+		scan_mask_fill(mask, s->group_rows[group]);
+		if (!z->nulls)
+			scan_keys_filter(lead, pages[m->lead]->data, mask);
+		SCAN_EACH(row, mask, segment_words(s->group_rows[group]))
+			if (*find_slot(m, pages, row))
+				mark_row(m, group, row);
+	}
+	for (size_t k = 0; k < m->job->n_keys; k++)
+		scan_cache_release(pages[k]);
+}
+
+static void mark_batch(struct marker *m)
+{
+	struct scan_keys *lead = scan_keys_new(m->keys[m->lead].kind, m->min, m->max, m->rows);
+	for (m->n_slots = 4; m->n_slots < 3 * m->rows;)
+		m->n_slots *= 2;
+	m->slots = xcalloc(m->n_slots, sizeof(*m->slots));
+	for (size_t g = 0; g < m->pages.n / m->job->n_keys; g++) {
+		struct scan_block **pages = &m->pages.v[g * m->job->n_keys];
+		const struct segment_page *p = pages[m->lead]->data;
+		scan_keys_add(lead, p, NULL);
+		for (size_t row = 0; row < p->rows; row++)
+			*find_slot(m, pages, row) = (uint32_t)(g * SEGMENT_GROUP_ROWS + row + 1);
+	}
+	scan_keys_finish(lead);
+	for (uint32_t g = 0; g < m->file->segment->n_groups && !m->reader.err.code; g++)
+		mark_group(m, lead, g);
+	free(m->slots);
+	scan_keys_free(lead);
+}
+
+static void end_batch(struct marker *m)
+{
+	if (*m->job->cancelled)
+		(void)err_set(&m->reader.err, -ECANCELED, "cancelled");
+	if (m->rows && !m->reader.err.code)
+		mark_batch(m);
+	for (size_t i = 0; i < m->pages.n; i++)
+		scan_cache_release(m->pages.v[i]);
+	m->pages.n = m->rows = 0;
+}
+
+static bool find_keys(struct marker *m, const struct scan_file *file, struct key *keys)
+{
+	for (size_t k = 0; k < m->job->n_keys; k++) {
+		int at = segment_find(file->segment, m->job->keys[k]);
+		if (at >= 0)
+			keys[k] = (struct key){ (uint32_t)at, file->segment->columns[at].kind,
+				                INT64_MAX, INT64_MIN, false };
+		if (at < 0 || keys[k].kind != m->keys[k].kind) {
+			(void)err_set(&m->reader.err, -EIO, "segment %s lacks key column '%s'",
+			              file->path, m->job->keys[k]);
+			return false;
+		}
+	}
+	return true;
+}
+
+static void add_newer(struct marker *m, struct scan_file *file)
+{
+	const struct segment *s = file->segment;
+	autofree struct key *keys = xcalloc(m->job->n_keys, sizeof(*keys));
+	(void)find_keys(m, file, keys);
+	for (uint32_t g = 0; g < s->n_groups && !m->reader.err.code; g++) {
+		bool overlaps = true;
+		for (size_t k = 0; k < m->job->n_keys; k++) {
+			const struct segment_page_info *z =
+				&s->pages[(size_t)keys[k].column * s->n_groups + g];
+			overlaps &= (z->nulls && m->keys[k].nulls) ||
+			            (z->min <= m->keys[k].max && z->max >= m->keys[k].min);
+		}
+		if (!overlaps)
+			continue;
+		const struct segment_page_info *z =
+			&s->pages[(size_t)keys[m->lead].column * s->n_groups + g];
+		m->min = !m->rows || z->min < m->min ? z->min : m->min;
+		m->max = !m->rows || z->max > m->max ? z->max : m->max;
+		m->rows += s->group_rows[g];
+		for (size_t k = 0; k < m->job->n_keys; k++)
+			vec_push(&m->pages, scan_reader_page(&m->reader, file, keys[k].column, g));
+		if (m->rows >= SCAN_DELETE_BATCH || m->pages.n >= BATCH_PAGES)
+			end_batch(m);
+	}
+}
+
+static void measure_keys(struct marker *m)
+{
+	const struct segment *s = m->file->segment;
+	uint64_t widest = 0;
+	for (size_t k = 0; k < m->job->n_keys; k++) {
+		struct key *key = &m->keys[k];
+		uint64_t entries = 0;
+		for (size_t g = 0; g < s->n_groups; g++) {
+			const struct segment_page_info *z =
+				&s->pages[(size_t)key->column * s->n_groups + g];
+			key->min = z->min < key->min ? z->min : key->min;
+			key->max = z->max > key->max ? z->max : key->max;
+			key->nulls |= z->nulls > 0;
+			entries += z->entries;
+		}
+		uint64_t values = entries ? entries : (uint64_t)key->max - (uint64_t)key->min;
+		values =
+			values < s->rows / 16
+				? values
+				: s->rows /
+					  16; /* among selective ones the first, by which rows are sorted */
+		if (values > widest) {
+			widest = values;
+			m->lead = k;
+		}
+	}
+}
+
+struct stale {
+	size_t part, end;
+};
+
+struct update { /* of the parts whose cached delete vector is missing or behind */
+	const struct scan_delete_job *job;
+	struct scan_part *parts;
+	uint64_t *ids; /* prefix sums of the parts' ids */
+	VEC(struct stale) stale;
+	atomic_bool failed;
+	struct err *err;
+};
+
+static void update_part(void *arg, size_t i)
+{
+	struct update *u = arg;
+	size_t first = u->stale.v[i].part + 1, end = u->stale.v[i].end;
+	struct scan_part *part = &u->parts[first - 1];
+	const struct scan_deletes *old = part->deletes
+	                                         ? part->deletes->data
+	                                         : &(struct scan_deletes){ .bytes = sizeof(*old) };
+	autofree struct key *keys = xcalloc(u->job->n_keys, sizeof(*keys));
+	struct marker m = { .job = u->job,
+		            .file = part->file,
+		            .keys = keys,
+		            .result = memcpy(xmalloc(old->bytes), old, old->bytes) };
+	if (find_keys(&m, m.file, keys))
+		measure_keys(&m);
+	for (size_t k = first + old->newer; k < end && !m.reader.err.code; k++)
+		add_newer(&m, u->parts[k].file);
+	end_batch(&m);
+	vec_free(&m.pages);
+	scan_reader_close(&m.reader);
+	scan_cache_release(TAKE_PTR(part->deletes));
+	if (m.reader.err.code) {
+		if (!atomic_exchange(&u->failed, true))
+			*u->err = m.reader.err;
+		free(m.result);
+		return;
+	}
+	m.result->newer = end - first;
+	m.result->newer_ids = u->ids[end] - u->ids[first];
+	part->deletes = scan_cache_put(&part->file->deletes, m.result, m.result->bytes);
+}
+
+bool scan_parts_share_keys(const struct scan_part *a, const struct scan_part *b)
+{
+	return a->tablet == b->tablet && a->partition == b->partition;
+}
+
+static int by_version(const void *left, const void *right)
+{
+	const struct scan_part *a = left, *b = right;
+	if (a->tablet != b->tablet)
+		return a->tablet < b->tablet ? -1 : 1;
+	if (a->partition != b->partition)
+		return a->partition < b->partition ? -1 : 1;
+	return (a->version > b->version) - (a->version < b->version);
+}
+
+void scan_parts_sort(struct scan_part *parts, size_t n)
+{
+	if (n > 1)
+		qsort(parts, n, sizeof(*parts), by_version);
+}
+
+int scan_deletes_attach(const struct scan_delete_job *job, struct scan_part *parts, size_t n,
+                        struct err *err)
+{
+	autofree uint64_t *ids = xcalloc(n + 1, sizeof(*ids));
+	struct update u = { .job = job, .parts = parts, .ids = ids, .err = err };
+	uint64_t new_rows = 0;
+	for (size_t i = 0; i < n; i++)
+		ids[i + 1] = ids[i] + parts[i].file->id;
+	for (size_t i = 0, end = 0; i < n; i++) {
+		while (end < n && scan_parts_share_keys(&parts[i], &parts[end]))
+			end++;
+		size_t newer = end - i - 1;
+		parts[i].deletes = newer ? scan_cache_get(&parts[i].file->deletes) : NULL;
+		const struct scan_deletes *d = parts[i].deletes ? parts[i].deletes->data : NULL;
+		bool usable = d && d->newer <= newer &&
+		              d->newer_ids == ids[i + 1 + d->newer] - ids[i + 1];
+		if (!newer || (usable && d->newer == newer))
+			continue;
+		new_rows += parts[i + 1 + (usable ? d->newer : 0)].file->segment->rows;
+		if (!usable)
+			scan_cache_release(TAKE_PTR(parts[i].deletes));
+		vec_push(&u.stale, (struct stale){ i, end });
+	}
+	thread_each(u.stale.n, new_rows > PARALLEL_ROWS ? job->threads : 1, update_part, &u);
+	vec_free(&u.stale);
+	return u.failed ? err->code : 0;
+}

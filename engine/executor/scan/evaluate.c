@@ -1,0 +1,221 @@
+/* Evaluates predicates on the pages of one row group. */
+#include "engine/executor/scan/cursor.h"
+
+static bool like(const struct scan_predicate *p, struct str s)
+{
+	struct str head = p->strings.v[0], tail = p->strings.v[p->strings.n - 1];
+	if (s.len < head.len + tail.len || (head.len && memcmp(s.p, head.p, head.len) != 0) ||
+	    (tail.len && memcmp(s.p + s.len - tail.len, tail.p, tail.len) != 0))
+		return false;
+	const char *at = s.p + head.len, *end = s.p + s.len - tail.len;
+	for (size_t i = 1; i + 1 < p->strings.n; i++) {
+		at = scan_kernels()->find((struct str){ at, (size_t)(end - at) }, p->strings.v[i]);
+		if (!at)
+			return false;
+		at += p->strings.v[i].len;
+	}
+	return true;
+}
+
+static bool has_string(const struct scan_predicate *p, struct str s)
+{
+	if (p->strings.n == 1)
+		return s.len == p->strings.v[0].len && memcmp(s.p, p->strings.v[0].p, s.len) == 0;
+	for (size_t low = 0, high = p->strings.n; low < high;) {
+		size_t middle = (low + high) / 2;
+		int order = segment_compare(p->strings.v[middle], s);
+		if (order == 0)
+			return true;
+		if (order < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return false;
+}
+
+static bool has_number(const struct scan_predicate *p, __int128 number)
+{
+	size_t at = scan_predicate_seek(p, segment_clamp(number));
+	return at < p->numbers.n && p->numbers.v[at] == number;
+}
+
+static bool string_passes(const struct scan_predicate *p, struct str s)
+{
+	switch (p->op) {
+	case SCAN_RANGE:
+		return segment_wide_of(s) >= p->low && segment_wide_of(s) <= p->high;
+	case SCAN_IN:
+		return has_number(p, segment_wide_of(s));
+	case SCAN_STRING_IN:
+		return has_string(p, s);
+	case SCAN_LIKE:
+		return like(p, s);
+	default: {
+		int order = segment_compare(s, p->strings.v[0]);
+		return p->orders >> ((order >= 0) + (order > 0)) & 1;
+	}
+	}
+}
+
+/* One search through all of the page's text leaves the entries that contain the pattern's longest inner part. */
+static void search_page(const struct scan_predicate *p, const struct segment_page *page,
+                        uint64_t *mask)
+{
+	uint64_t found[SEGMENT_GROUP_WORDS] = { 0 };
+	struct str needle = p->strings.v[1];
+	for (size_t i = 2; i + 1 < p->strings.n; i++)
+		needle = p->strings.v[i].len > needle.len ? p->strings.v[i] : needle;
+	const uint32_t *offsets = page->offsets;
+	for (size_t entry = 0; entry < page->entries; entry++) {
+		const struct str rest = { page->bytes + offsets[entry],
+			                  offsets[page->entries] - offsets[entry] };
+		const char *hit = scan_kernels()->find(rest, needle);
+		if (!hit)
+			break;
+		while (page->bytes + offsets[entry + 1] <= hit)
+			entry++;
+		segment_set_bit(found, entry);
+	}
+	for (size_t w = 0; w < segment_words(page->entries); w++)
+		mask[w] &= found[w];
+}
+
+static void test_strings(const struct scan_predicate *p, const struct segment_page *page,
+                         size_t selected, uint64_t *mask)
+{
+	if (p->op == SCAN_RUNTIME) {
+		scan_keys_filter(p->keys, page, mask);
+		return;
+	}
+	if (p->op == SCAN_LIKE && p->strings.n > 2 && !page->codes && selected > page->rows / 4)
+		search_page(p, page, mask);
+	SCAN_EACH(row, mask, segment_words(page->rows))
+		mask[row / 64] ^= (uint64_t)!string_passes(p, segment_string(page, row))
+		                  << (row % 64);
+}
+
+/* Each dictionary entry is tested once, and the rows by their codes. */
+static void apply_strings(const struct scan_predicate *p, const struct segment_page *page,
+                          uint64_t *mask)
+{
+	const struct scan_kernels *k = scan_kernels();
+	size_t selected = k->count(mask, segment_words(page->rows)),
+	       words = segment_words(page->entries);
+	if (!page->codes || selected < page->entries) {
+		test_strings(p, page, selected, mask);
+		return;
+	}
+	const struct segment_page dictionary = { .rows = page->entries,
+		                                 .entries = page->entries,
+		                                 .offsets = page->offsets,
+		                                 .bytes = page->bytes };
+	uint64_t passing[SEGMENT_GROUP_WORDS + 1] = { 0 };
+	scan_mask_fill(passing, page->entries);
+	test_strings(p, &dictionary, page->entries, passing);
+	size_t n = k->count(passing, words);
+	if (n == 0) {
+		memset(mask, 0, 8 * segment_words(page->rows));
+	} else if (n == 1) {
+		SCAN_EACH(code, passing, words)
+			k->range(page, code, code, mask);
+	} else if (n < page->entries) {
+		k->probe(page, &(struct scan_bitmap){ passing, 0, page->entries }, mask);
+	}
+}
+
+static void apply_range(const struct scan_predicate *p, const struct segment_page *page,
+                        uint64_t *mask)
+{
+	__int128 first = page->base, last = first + (UINT64_MAX >> (64 - 8 * page->width));
+	__int128 low = p->low > first ? p->low : first, high = p->high < last ? p->high : last;
+	if (low > high)
+		memset(mask, 0, 8 * segment_words(page->rows));
+	else
+		scan_kernels()->range(page, (uint64_t)(low - first), (uint64_t)(high - first),
+		                      mask);
+}
+
+static void drop_nulls(const struct segment_page *page, uint64_t *mask)
+{
+	for (size_t w = 0; page->valid && w < segment_words(page->rows); w++)
+		mask[w] &= page->valid[w];
+}
+
+static void apply_values(const struct scan_predicate *p, const struct segment_page *page,
+                         uint64_t *mask)
+{
+	if (page->offsets) {
+		apply_strings(p, page, mask);
+	} else if (p->op == SCAN_RANGE) {
+		apply_range(p, page, mask);
+	} else {
+		scan_keys_filter(p->keys, page, mask);
+		bool confirm = p->op == SCAN_IN && !p->keys->bitmap.bits;
+		SCAN_EACH(row, mask, confirm ? segment_words(page->rows) : 0)
+			if (!has_number(p, segment_int(page, row)))
+				segment_clear_bit(mask, row);
+	}
+}
+
+/* Keeps the rows that the opposite test would drop. */
+static void apply_inverted(const struct scan_predicate *p, const struct segment_page *page,
+                           uint64_t *mask)
+{
+	uint64_t opposite[SEGMENT_GROUP_WORDS];
+	memcpy(opposite, mask, 8 * segment_words(page->rows));
+	if (p->op == SCAN_IS_NULL)
+		drop_nulls(page, opposite);
+	else
+		apply_values(p, page, opposite);
+	for (size_t w = 0; w < segment_words(page->rows); w++)
+		mask[w] &= ~opposite[w];
+}
+
+static void apply_leaf(const struct scan_predicate *p, struct scan_cursor *c, uint64_t *mask)
+{
+	const struct segment_page *page = scan_cursor_page(c, p->column), *other = NULL;
+	if (!page || (p->op == SCAN_COLUMNS && !(other = scan_cursor_page(c, p->other))))
+		return;
+	if (p->op == SCAN_IS_NULL && !p->negate) {
+		apply_inverted(p, page, mask);
+		return;
+	}
+	drop_nulls(page, mask);
+	if (other) {
+		drop_nulls(other, mask);
+		scan_kernels()->compare(page, other, p->orders, mask);
+	} else if (p->op != SCAN_IS_NULL) {
+		(p->negate ? apply_inverted : apply_values)(p, page, mask);
+	}
+}
+
+static void apply_or(const struct scan_predicate *p, struct scan_cursor *c, uint64_t *mask)
+{
+	uint64_t rest[SEGMENT_GROUP_WORDS], passed[SEGMENT_GROUP_WORDS];
+	size_t words = segment_words(c->rows);
+	memcpy(rest, mask, 8 * words);
+	for (size_t i = 0; i < p->children.n; i++) {
+		memcpy(passed, rest, 8 * words);
+		scan_predicate_apply(p->children.v[i], c, passed);
+		for (size_t w = 0; w < words; w++)
+			rest[w] &= ~passed[w];
+	}
+	for (size_t w = 0; w < words; w++)
+		mask[w] &= ~rest[w];
+}
+
+void scan_predicate_apply(const struct scan_predicate *p, struct scan_cursor *c, uint64_t *mask)
+{
+	enum scan_verdict verdict = scan_predicate_judge(p, c);
+	if (verdict == SCAN_NO_ROW)
+		memset(mask, 0, 8 * segment_words(c->rows));
+	if (verdict != SCAN_SOME_ROWS)
+		return;
+	if (p->op == SCAN_OR)
+		apply_or(p, c, mask);
+	else if (p->op != SCAN_AND)
+		apply_leaf(p, c, mask);
+	for (size_t i = 0; p->op == SCAN_AND && i < p->children.n; i++)
+		scan_predicate_apply(p->children.v[i], c, mask);
+}

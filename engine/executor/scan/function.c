@@ -1,0 +1,277 @@
+#include "engine/executor/scan/function.h"
+
+#include <errno.h>
+#include <pthread.h>
+
+#include "engine/executor/scan/output.h"
+#include "engine/executor/scan/pushdown.h"
+#include "engine/executor/scan/top.h"
+#include "lib/base/map.h"
+
+enum {
+	TYPES_MAX = 4096,
+	/* A chunk is returned unfilled after so many row groups or bytes, so that a LIMIT ends the scan early. */
+	CHUNK_UNITS = 32,
+	CHUNK_BYTES = 8 << 20,
+	ORDERED_ROWS =
+		1 << 20, /* a larger scan keeps no order, which would hold it to one thread */
+	DUCKDB_FILTER_FACTOR = 5, /* DuckDB assumes that a filter keeps a fifth */
+};
+
+struct global {
+	struct scan_source *source;
+	struct scan_ranking *ranking;
+	atomic_size_t next;
+};
+
+struct local {
+	struct scan_cursor *cursor;
+	VEC(struct scan_output) outputs;
+	size_t selected, done;
+	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
+};
+
+static void fail(duckdb_v2_error_info_handle *error, const char *message)
+{
+	(void)duckdb_v2_error_info_set_code(*error, DUCKDB_V2_ERROR_IO_GENERAL);
+	(void)duckdb_v2_error_info_set_text(*error, SCAN_V2_STR(message));
+}
+
+static void type_free(void *type)
+{
+	(void)duckdb_v2_logical_type_destroy(&(duckdb_v2_logical_type_handle){ type });
+}
+
+/* Parsing a type's name costs more than a small scan, so types are cached. */
+static bool add_column(duckdb_v2_table_function_bind_info_handle result,
+                       duckdb_v2_factory_handle factory, const struct scan_column *c,
+                       duckdb_v2_error_info_handle *error)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static struct map *types;
+	_cleanup_buf_ struct buf text = BUF_INIT(SEGMENT_PAGE_MAX);
+	for (size_t i = 0; i < c->dictionary.n; i++) {
+		(void)buf_adds(&text, i ? ", " : "ENUM(");
+		buf_add_quoted(&text, c->dictionary.v[i].p, '\'');
+	}
+	(void)buf_adds(&text, c->dictionary.n ? ")" : c->type_name);
+	pthread_mutex_lock(&lock);
+	if (!types || map_count(types) > TYPES_MAX) {
+		map_freep(&types);
+		types = map_new(type_free);
+	}
+	duckdb_v2_logical_type_handle type = map_get(types, text.p);
+	if (!type &&
+	    !duckdb_v2_factory_create_type_from_text(factory, SCAN_V2_STR(text.p), &type, error))
+		map_put(types, text.p, type);
+	bool added = type && !duckdb_v2_table_function_bind_add_result_column(
+				     result, SCAN_V2_STR(c->name), type, error);
+	pthread_mutex_unlock(&lock);
+	return added;
+}
+
+static void unbind(void *data)
+{
+	struct scan_source *s = data;
+	s->readers--;
+	scan_source_release(s);
+}
+
+static void on_bind(duckdb_v2_function_bind_info_handle info,
+                    duckdb_v2_table_function_bind_info_handle result,
+                    duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
+{
+	duckdb_v2_value_handle argument = NULL;
+	duckdb_v2_factory_handle factory = NULL;
+	duckdb_v2_str text = { "", 0 };
+	(void)duckdb_v2_function_bind_get_arg_value(info, 0, &argument, NULL);
+	(void)duckdb_v2_value_get_varchar(argument, &text, NULL);
+	autofree char *token = xstrndup(text.len ? text.ptr : "", text.len);
+	(void)duckdb_v2_value_destroy(&argument);
+	struct scan_source *s = scan_source_find(token);
+	if (!s) {
+		fail(error, "no such input");
+		return;
+	}
+	s->readers++;
+	(void)duckdb_v2_function_bind_set_bind_data(
+		info, &(duckdb_v2_opaque){ .ptr = s, .destroy = unbind }, NULL);
+	(void)duckdb_v2_context_get_factory(context, &factory, NULL);
+	for (size_t i = 0; i < s->columns.n; i++)
+		if (!add_column(result, factory, &s->columns.v[i], error))
+			return;
+	uint64_t rows =
+		(s->estimate + 1) * (s->repeated && !s->residual ? DUCKDB_FILTER_FACTOR : 1);
+	(void)duckdb_v2_table_function_bind_set_cardinality(result, rows, false, NULL);
+	if (s->rows > ORDERED_ROWS)
+		(void)duckdb_v2_table_function_bind_set_order_preservation(
+			result, DUCKDB_V2_ORDER_PRESERVATION_NO_ORDER, NULL);
+}
+
+static void on_filters(duckdb_v2_table_function_filter_pushdown_info_handle info,
+                       duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
+{
+	void *source = NULL;
+	(void)context;
+	if (!duckdb_v2_table_function_filter_pushdown_get_bind_data(info, &source, error))
+		scan_pushdown(source, info);
+}
+
+static void global_free(void *data)
+{
+	struct global *g = data;
+	scan_ranking_free(g->ranking);
+	free(g);
+}
+
+static void on_start(duckdb_v2_table_function_init_global_info_handle info,
+                     duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
+{
+	void *data = NULL;
+	uint64_t rows = 0;
+	(void)context;
+	if (duckdb_v2_table_function_init_global_get_bind_data(info, &data, error))
+		return;
+	struct global *g = xcalloc(1, sizeof(*g));
+	struct scan_source *s = g->source = data;
+	g->ranking = s->top.rows ? scan_ranking_new(s) : NULL;
+	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
+	/* Waking more threads costs a point lookup more than its scan. */
+	for (size_t i = 0; rows < SCAN_ROWS_PER_THREAD && i < s->units.n; i++) {
+		scan_cursor_move(c, &s->units.v[i]);
+		rows += scan_cursor_prunes(c, s->judged) ? 0 : c->rows;
+	}
+	(void)duckdb_v2_table_function_init_global_set_max_threads(
+		info, rows < SCAN_ROWS_PER_THREAD ? 1 : 1 + s->units.n / 4, NULL);
+	(void)duckdb_v2_table_function_init_global_set_global_state(
+		info, &(duckdb_v2_opaque){ .ptr = g, .destroy = global_free }, NULL);
+}
+
+static void local_free(void *data)
+{
+	struct local *l = data;
+	struct scan_source *s = l->cursor->source;
+	for (size_t i = 0; i < l->outputs.n; i++)
+		scan_shape_freep(&l->outputs.v[i].shape);
+	vec_free(&l->outputs);
+	scan_cursor_free(l->cursor);
+	scan_source_release(s);
+	free(l);
+}
+
+static void on_thread(duckdb_v2_table_function_init_local_info_handle info,
+                      duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
+{
+	void *data = NULL;
+	idx_t n = 0, column = 0;
+	(void)context;
+	if (duckdb_v2_table_function_init_local_get_bind_data(info, &data, error))
+		return;
+	struct scan_source *s = scan_source_find(((struct scan_source *)data)->token);
+	struct local *l = memset(xmalloc(sizeof(*l)), 0, offsetof(struct local, rows));
+	l->cursor = scan_cursor_new(s);
+	(void)duckdb_v2_table_function_init_local_get_column_count(info, &n, NULL);
+	for (idx_t i = 0; i < n; i++) {
+		(void)duckdb_v2_table_function_init_local_get_column_index(info, i, &column, NULL);
+		vec_push(&l->outputs,
+		         (struct scan_output){
+				 .column = column < s->columns.n ? &s->columns.v[column] : NULL });
+	}
+	(void)duckdb_v2_table_function_init_local_set_local_state(
+		info, &(duckdb_v2_opaque){ .ptr = l, .destroy = local_free }, NULL);
+}
+
+static bool next_unit(struct global *g, struct local *l)
+{
+	struct scan_cursor *c = l->cursor;
+	size_t i = g->next++;
+	if (i >= g->source->units.n)
+		return false;
+	if (!g->ranking)
+		scan_cursor_move(c, &g->source->units.v[i]);
+	l->selected = g->ranking ? scan_ranking_filter(g->ranking, c, i) : scan_cursor_filter(c);
+	l->done = 0;
+	if (l->selected)
+		(void)scan_kernels()->select(c->mask, segment_words(c->rows), l->rows);
+	return true;
+}
+
+/* Returns about the bytes that the rows take. */
+static size_t materialize(struct local *l, size_t n, duckdb_data_chunk chunk, size_t at)
+{
+	struct scan_cursor *c = l->cursor;
+	size_t bytes = 0;
+	for (size_t i = 0; i < l->outputs.n; i++) {
+		struct scan_output *o = &l->outputs.v[i];
+		const struct segment_page *p =
+			o->column ? scan_cursor_page(c, (size_t)(o->column - c->source->columns.v))
+				  : NULL;
+		o->mapped &= l->done > 0;
+		if (p && !scan_output_rows(o, p, l->rows + l->done, n,
+		                           duckdb_data_chunk_get_vector(chunk, i), at))
+			(void)err_set(&c->reader.err, -EIO,
+			              "segment %s: could not decode column '%s'",
+			              c->part->file->path, o->column->name);
+		bytes += p && p->entries ? p->offsets[p->entries] * n / p->entries : 0;
+	}
+	l->done += n;
+	return bytes;
+}
+
+static void on_chunk(duckdb_v2_table_function_exec_info_handle info,
+                     duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
+{
+	void *global = NULL, *local = NULL;
+	duckdb_v2_data_chunk_handle chunk = NULL;
+	(void)context;
+	(void)duckdb_v2_table_function_exec_get_global_state(info, &global, NULL);
+	(void)duckdb_v2_table_function_exec_get_local_state(info, &local, NULL);
+	(void)duckdb_v2_table_function_exec_get_output_chunk(info, &chunk, NULL);
+	struct local *l = local;
+	struct scan_cursor *c = l->cursor;
+	size_t filled = 0, units = 0, bytes = 0;
+	while (filled < XCHG_BLOCK_ROWS && bytes < CHUNK_BYTES && !c->reader.err.code) {
+		size_t left = l->selected - l->done,
+		       n = left < XCHG_BLOCK_ROWS - filled ? left : XCHG_BLOCK_ROWS - filled;
+		if (n)
+			bytes += materialize(l, n, (duckdb_data_chunk)chunk, filled);
+		else if ((filled && ++units > CHUNK_UNITS) || !next_unit(global, l))
+			break;
+		filled += n;
+	}
+	c->counters[SCAN_ROWS_RETURNED] += filled;
+	scan_cursor_report(c);
+	if (!filled)
+		scan_reader_close(&c->reader);
+	if (c->reader.err.code)
+		fail(error, c->reader.err.msg);
+	else
+		duckdb_data_chunk_set_size((duckdb_data_chunk)chunk, filled);
+}
+
+int scan_register(duckdb_v2_connection_handle con, struct err *err)
+{
+	duckdb_v2_factory_handle factory = NULL;
+	duckdb_v2_table_function_handle f = NULL;
+	duckdb_v2_function_signature_handle signature = NULL;
+	duckdb_v2_logical_type_handle text = NULL;
+	bool failed = duckdb_v2_connection_get_factory(con, &factory, NULL) ||
+	              duckdb_v2_table_function_create(factory, &f, NULL) ||
+	              duckdb_v2_table_function_set_name(f, SCAN_V2_STR(SCAN_FUNCTION), NULL) ||
+	              duckdb_v2_table_function_get_signature(f, &signature, NULL) ||
+	              duckdb_v2_factory_create_type_from_text(factory, SCAN_V2_STR("VARCHAR"),
+	                                                      &text, NULL) ||
+	              duckdb_v2_function_signature_add_parameter(
+			      signature, SCAN_V2_STR("token"), text, NULL,
+			      DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY, NULL) ||
+	              duckdb_v2_table_function_set_projection_pushdown(f, true, NULL) ||
+	              duckdb_v2_table_function_set_bind_callback(f, on_bind, NULL) ||
+	              duckdb_v2_table_function_set_filter_pushdown_callback(f, on_filters, NULL) ||
+	              duckdb_v2_table_function_set_init_global_callback(f, on_start, NULL) ||
+	              duckdb_v2_table_function_set_init_local_callback(f, on_thread, NULL) ||
+	              duckdb_v2_table_function_set_exec_callback(f, on_chunk, NULL) ||
+	              duckdb_v2_connection_register_table_function(con, f, NULL);
+	(void)duckdb_v2_logical_type_destroy(&text);
+	(void)duckdb_v2_table_function_destroy(&f);
+	return failed ? err_set(err, -EIO, "cannot register " SCAN_FUNCTION) : 0;
+}

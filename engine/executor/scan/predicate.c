@@ -1,0 +1,179 @@
+/* Builds predicates, and judges row groups by their zone maps and indexes. */
+#include "engine/executor/scan/cursor.h"
+
+enum { INDEX_PROBES_MAX = 256 };
+
+struct scan_predicate *scan_predicate_new(enum scan_op op, size_t column)
+{
+	struct scan_predicate *p = xcalloc(1, sizeof(*p));
+	p->op = op;
+	p->column = column;
+	return p;
+}
+
+void scan_predicate_free(struct scan_predicate *p)
+{
+	for (size_t i = 0; i < p->children.n; i++)
+		scan_predicate_free(p->children.v[i]);
+	for (size_t i = 0; i < p->strings.n; i++)
+		free((void *)p->strings.v[i].p);
+	scan_keys_free(p->keys);
+	vec_free(&p->children);
+	vec_free(&p->strings);
+	vec_free(&p->numbers);
+	free(p);
+}
+
+void scan_predicate_add_string(struct scan_predicate *p, struct str s)
+{
+	vec_push(&p->strings,
+	         (struct str){ memcpy(xmalloc(s.len + 1), s.len ? s.p : "", s.len), s.len });
+}
+
+static int by_number(const void *a, const void *b)
+{
+	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+	return (x > y) - (x < y);
+}
+
+static int by_string(const void *a, const void *b)
+{
+	return segment_compare(*(const struct str *)a, *(const struct str *)b);
+}
+
+/* Of strings, numbers become their order keys. */
+void scan_predicate_finish_list(struct scan_predicate *p)
+{
+	if (p->op == SCAN_STRING_IN) {
+		qsort(p->strings.v, p->strings.n, sizeof(*p->strings.v), by_string);
+		for (size_t i = 0; i < p->strings.n; i++)
+			vec_push(&p->numbers, segment_prefix(p->strings.v[i]));
+		return;
+	}
+	size_t n = p->numbers.n;
+	qsort(p->numbers.v, n, sizeof(*p->numbers.v), by_number);
+	p->keys = scan_keys_of_ints(p->numbers.v, n);
+}
+
+bool scan_predicate_equal(const struct scan_predicate *a, const struct scan_predicate *b)
+{
+	bool equal = a->op == b->op && a->op != SCAN_RUNTIME && a->negate == b->negate &&
+	             a->column == b->column && a->other == b->other && a->orders == b->orders &&
+	             a->low == b->low && a->high == b->high && a->numbers.n == b->numbers.n &&
+	             a->strings.n == b->strings.n && a->children.n == b->children.n;
+	for (size_t i = 0; equal && i < a->numbers.n; i++)
+		equal = a->numbers.v[i] == b->numbers.v[i];
+	for (size_t i = 0; equal && i < a->strings.n; i++)
+		equal = str_eq(a->strings.v[i], b->strings.v[i]);
+	for (size_t i = 0; equal && i < a->children.n; i++)
+		equal = scan_predicate_equal(a->children.v[i], b->children.v[i]);
+	return equal;
+}
+
+unsigned scan_predicate_cost(const struct scan_predicate *p)
+{
+	static const unsigned costs[] = {
+		[SCAN_IS_NULL] = 1, [SCAN_RANGE] = 1,  [SCAN_COLUMNS] = 3,   [SCAN_IN] = 6,
+		[SCAN_RUNTIME] = 8, [SCAN_STRING] = 4, [SCAN_STRING_IN] = 4, [SCAN_LIKE] = 40
+	};
+	unsigned cost = costs[p->op] * (p->keys && !p->keys->bitmap.bits ? 4 : 1);
+	for (size_t i = 0; i < p->children.n; i++)
+		cost += scan_predicate_cost(p->children.v[i]);
+	return cost;
+}
+
+size_t scan_predicate_seek(const struct scan_predicate *p, int64_t number)
+{
+	size_t low = 0, high = p->numbers.n;
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		if (p->numbers.v[middle] < number)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static enum scan_verdict judge_prefix(struct str prefix, const struct segment_page_info *z)
+{
+	int64_t low = segment_prefix(prefix);
+	int64_t high =
+		prefix.len >= 8 ? low : (int64_t)((uint64_t)low + (UINT64_MAX >> (8 * prefix.len)));
+	return high < z->min || low > z->max ? SCAN_NO_ROW : SCAN_SOME_ROWS;
+}
+
+/* Of the rows that are not NULL, before negation. */
+static enum scan_verdict judge_values(const struct scan_predicate *p,
+                                      const struct segment_page_info *z)
+{
+	switch (p->op) {
+	case SCAN_RANGE:
+		if (p->low > p->high)
+			return SCAN_NO_ROW;
+		if (z->entries) /* 128-bit values, whose zone map is clamped */
+			return segment_clamp(p->high) < z->min || segment_clamp(p->low) > z->max
+			               ? SCAN_NO_ROW
+			               : SCAN_SOME_ROWS;
+		if (p->high < z->min || p->low > z->max)
+			return SCAN_NO_ROW;
+		return p->low <= z->min && p->high >= z->max ? SCAN_ALL_ROWS : SCAN_SOME_ROWS;
+	case SCAN_IN:
+	case SCAN_STRING_IN: {
+		size_t at = scan_predicate_seek(p, z->min);
+		return at < p->numbers.n && p->numbers.v[at] <= z->max ? SCAN_SOME_ROWS
+		                                                       : SCAN_NO_ROW;
+	}
+	case SCAN_RUNTIME:
+		return scan_keys_overlap(p->keys, z->min, z->max) ? SCAN_SOME_ROWS : SCAN_NO_ROW;
+	case SCAN_STRING: {
+		int64_t key = segment_prefix(p->strings.v[0]);
+		if (key >= z->min && key <= z->max)
+			return SCAN_SOME_ROWS;
+		return p->orders & (key < z->min ? SCAN_GREATER : SCAN_LESS) ? SCAN_ALL_ROWS
+		                                                             : SCAN_NO_ROW;
+	}
+	case SCAN_LIKE:
+		return judge_prefix(p->strings.v[0], z);
+	default:
+		return SCAN_SOME_ROWS;
+	}
+}
+
+enum scan_verdict scan_predicate_judge(const struct scan_predicate *p, const struct scan_cursor *c)
+{
+	enum scan_verdict v = p->op == SCAN_AND ? SCAN_ALL_ROWS : SCAN_NO_ROW;
+	for (size_t i = 0; i < p->children.n; i++) {
+		enum scan_verdict child = scan_predicate_judge(p->children.v[i], c);
+		v = (p->op == SCAN_AND ? child < v : child > v) ? child : v;
+	}
+	if (p->op == SCAN_AND || p->op == SCAN_OR)
+		return v;
+	const struct segment_page_info z = scan_cursor_zone(c, p->column);
+	if (p->op == SCAN_IS_NULL) {
+		v = !z.nulls ? SCAN_NO_ROW : z.nulls == c->rows ? SCAN_ALL_ROWS : SCAN_SOME_ROWS;
+		return p->negate ? SCAN_ALL_ROWS - v : v;
+	}
+	if (z.nulls == c->rows)
+		return SCAN_NO_ROW;
+	v = p->negate ? SCAN_ALL_ROWS - judge_values(p, &z) : judge_values(p, &z);
+	return v == SCAN_ALL_ROWS && z.nulls ? SCAN_SOME_ROWS : v;
+}
+
+bool scan_predicate_may_match(const struct scan_predicate *p, struct scan_cursor *c)
+{
+	bool list = p->op == SCAN_IN || p->op == SCAN_STRING_IN;
+	size_t n = list ? p->numbers.n : p->op == SCAN_RANGE && p->low == p->high;
+	size_t words = p->negate || !n || n > INDEX_PROBES_MAX
+	                       ? 0
+	                       : scan_cursor_zone(c, p->column).bloom_words;
+	struct scan_block *bloom = words ? scan_cursor_bloom(c, p->column) : NULL;
+	bool found = !bloom;
+	for (size_t i = 0; !found && i < n; i++) {
+		uint64_t hash = p->strings.n ? segment_hash_bytes(p->strings.v[i])
+		                             : segment_hash_wide(list ? p->numbers.v[i] : p->low);
+		found = segment_bloom_has(bloom->data, words, hash);
+	}
+	scan_cache_release(bloom);
+	return found;
+}

@@ -1,0 +1,55 @@
+/* Predicates that a scan evaluates on zone maps and encoded pages.
+ *
+ * Negation is only in the leaves, so a row for which a leaf is NULL simply does not pass it.
+ * Thread: read-only once built. Ownership: a predicate owns its children, strings and keys. */
+#ifndef ROOST_ENGINE_SCAN_PREDICATE_H
+#define ROOST_ENGINE_SCAN_PREDICATE_H
+
+#include "engine/executor/scan/keys.h"
+#include "lib/base/vec.h"
+
+enum scan_op {
+	SCAN_AND,
+	SCAN_OR,
+	SCAN_IS_NULL,
+	SCAN_RANGE,   /* low <= column <= high */
+	SCAN_COLUMNS, /* column against `other`, by orders */
+	SCAN_IN,      /* numbers */
+	SCAN_RUNTIME, /* keys; may pass rows that have no match */
+	SCAN_STRING,  /* column against strings[0], by orders */
+	SCAN_STRING_IN,
+	SCAN_LIKE, /* strings: the parts before, between and after the % signs; at least two */
+};
+
+struct scan_predicate {
+	enum scan_op op;
+	bool negate;
+	size_t column, other;
+	unsigned orders;
+	__int128 low, high;
+	VEC(int64_t) numbers;
+	VEC(struct str) strings;
+	struct scan_keys *keys;
+	VEC(struct scan_predicate *) children;
+};
+
+struct scan_predicate *scan_predicate_new(enum scan_op op, size_t column);
+void scan_predicate_free(struct scan_predicate *p);
+DEFINE_CLEANUP(struct scan_predicate, scan_predicate_free)
+void scan_predicate_add_string(struct scan_predicate *p, struct str s); /* copied */
+void scan_predicate_finish_list(struct scan_predicate *p); /* of SCAN_IN and SCAN_STRING_IN */
+size_t scan_predicate_seek(const struct scan_predicate *p,
+                           int64_t number); /* in such a list: the first that is not less */
+bool scan_predicate_equal(const struct scan_predicate *a, const struct scan_predicate *b);
+unsigned scan_predicate_cost(const struct scan_predicate *p); /* per row, relative */
+
+/* For the cursor's row group. */
+struct scan_cursor;
+enum scan_verdict { SCAN_NO_ROW, SCAN_SOME_ROWS, SCAN_ALL_ROWS };
+enum scan_verdict scan_predicate_judge(const struct scan_predicate *p, const struct scan_cursor *c);
+/* False if a Bloom filter index rules out every row. */
+bool scan_predicate_may_match(const struct scan_predicate *p, struct scan_cursor *c);
+/* Clears the rows that do not pass. A page that cannot be read fails the cursor. */
+void scan_predicate_apply(const struct scan_predicate *p, struct scan_cursor *c, uint64_t *mask);
+
+#endif

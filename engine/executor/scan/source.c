@@ -1,0 +1,189 @@
+#include "engine/executor/scan/source.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <strings.h>
+
+#include "lib/base/fd.h"
+#include "lib/base/map.h"
+
+static struct {
+	pthread_mutex_t lock;
+	struct map *sources;
+} registry = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+struct scan_source *scan_source_new(void)
+{
+	struct scan_source *s = xcalloc(1, sizeof(*s));
+	s->refs = 1;
+	fd_random_hex(s->token, SCAN_TOKEN_LEN / 2);
+	pthread_mutex_lock(&registry.lock);
+	registry.sources = registry.sources ? registry.sources : map_new(NULL);
+	map_put(registry.sources, s->token, s);
+	pthread_mutex_unlock(&registry.lock);
+	return s;
+}
+
+struct scan_source *scan_source_find(const char *token)
+{
+	pthread_mutex_lock(&registry.lock);
+	struct scan_source *s = registry.sources ? map_get(registry.sources, token) : NULL;
+	if (s)
+		s->refs++;
+	pthread_mutex_unlock(&registry.lock);
+	return s;
+}
+
+void scan_part_release(struct scan_part *part)
+{
+	scan_cache_release(TAKE_PTR(part->deletes));
+	if (part->file)
+		scan_cache_release(&TAKE_PTR(part->file)->block);
+}
+
+void scan_source_release(struct scan_source *s)
+{
+	pthread_mutex_lock(&registry.lock);
+	bool last = --s->refs == 0 && map_del(registry.sources, s->token);
+	pthread_mutex_unlock(&registry.lock);
+	if (!last)
+		return;
+	for (size_t i = 0; i < s->columns.n; i++) {
+		free(s->columns.v[i].name);
+		free(s->columns.v[i].type_name);
+		vec_free(&s->columns.v[i].dictionary);
+	}
+	for (size_t i = 0; i < s->parts.n; i++)
+		scan_part_release(&s->parts.v[i]);
+	for (size_t i = 0; i < s->schemas.n; i++)
+		free(s->schemas.v[i].columns);
+	for (size_t i = 0; i < s->units.n; i++)
+		free(s->units.v[i].mask);
+	for (size_t i = 0; i < s->filters.n; i++)
+		scan_predicate_free(s->filters.v[i]);
+	for (size_t i = 0; i < s->certain.n; i++)
+		scan_predicate_free(s->certain.v[i]);
+	vec_free(&s->certain);
+	vec_free(&s->columns);
+	vec_free(&s->parts);
+	vec_free(&s->schemas);
+	vec_free(&s->units);
+	vec_free(&s->filters);
+	free(s);
+}
+
+int scan_source_add_column(struct scan_source *s, const char *name, const char *type,
+                           struct err *err)
+{
+	struct scan_column c = { 0 };
+	if (!scan_type_parse(type, &c.type))
+		return err_set(err, -EIO, "Cannot scan column '%s' of type %s", name, type);
+	c.name = xstrdup(name);
+	c.type_name = xstrdup(type);
+	vec_push(&s->columns, c);
+	return 0;
+}
+
+size_t scan_source_column(const struct scan_source *s, const char *name)
+{
+	size_t i = 0;
+	while (i < s->columns.n && strcasecmp(s->columns.v[i].name, name) != 0)
+		i++;
+	return i;
+}
+
+static int map_columns(struct scan_source *s, struct scan_part *part, struct err *err)
+{
+	const struct segment *segment = part->file->segment;
+	for (size_t i = 0; i < s->schemas.n; i++) {
+		part->columns = s->schemas.v[i].columns;
+		if (s->schemas.v[i].hash == segment->schema)
+			return 0;
+	}
+	autofree int *columns = xcalloc(s->columns.n, sizeof(*columns));
+	for (size_t i = 0; i < s->columns.n; i++) {
+		const struct scan_column *c = &s->columns.v[i];
+		int at = columns[i] = segment_find(segment, c->name);
+		bool valid =
+			at < 0 ? c->type.kind == SEGMENT_INT && (strcmp(c->name, SCAN_OP) == 0 ||
+		                                                 strcmp(c->name, SCAN_VERSION) == 0)
+			       : segment->columns[at].kind == c->type.kind &&
+					 strcmp(segment->columns[at].type, c->type_name) == 0;
+		if (!valid)
+			return err_set(err, -EIO, "segment %s has no column '%s' of type %s",
+			               part->file->path, c->name, c->type_name);
+	}
+	part->columns = columns;
+	vec_push(&s->schemas, (struct scan_schema){ segment->schema, TAKE_PTR(columns) });
+	return 0;
+}
+
+int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct err *err)
+{
+	const struct segment *segment = part->file->segment;
+	uint32_t number = (uint32_t)s->parts.n;
+	vec_push(&s->parts, *part);
+	part->file = NULL;
+	part->deletes = NULL;
+	int rc = map_columns(s, &s->parts.v[number], err);
+	if (rc < 0)
+		return rc;
+	for (uint32_t g = 0; g < segment->n_groups; g++)
+		vec_push(&s->units, (struct scan_unit){ number, g, segment->group_rows[g], NULL });
+	s->estimate = s->rows += segment->rows;
+	atomic_store_explicit(&s->counters[SCAN_ROWS_TOTAL], s->rows, memory_order_relaxed);
+	return 0;
+}
+
+size_t scan_column_seek(const struct scan_column *c, struct str value)
+{
+	size_t low = 0, high = c->dictionary.n;
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		if (segment_compare(c->dictionary.v[middle], value) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+void scan_source_use_codes(struct scan_source *s, size_t column)
+{
+	struct scan_column *c = &s->columns.v[column];
+	for (size_t i = 0; c->type.id == XCHG_VARCHAR && i < s->parts.n; i++) {
+		const struct scan_part *part = &s->parts.v[i];
+		struct str values = part->file->segment->columns[part->columns[column]].values;
+		for (size_t offset = 0; offset < values.len;) {
+			struct str value = str_of(values.p + offset);
+			size_t at = scan_column_seek(c, value), after = c->dictionary.n - at;
+			offset += value.len + 1;
+			if (after && str_eq(c->dictionary.v[at], value))
+				continue;
+			(void)vec_more(&c->dictionary);
+			memmove(&c->dictionary.v[at + 1], &c->dictionary.v[at],
+			        after * sizeof(value));
+			c->dictionary.v[at] = value;
+		}
+		if (!values.p || c->dictionary.n > SEGMENT_VALUES_MAX) {
+			vec_free(&c->dictionary);
+			return;
+		}
+	}
+}
+
+void scan_source_sample(struct scan_source *s, uint64_t rows, unsigned phase)
+{
+	size_t n = s->units.n, kept = 0, wanted = s->rows ? n * rows / s->rows : 0;
+	if (wanted > n / 2) /* the two phases share no row group */
+		wanted = n / 2;
+	if (!wanted)
+		return;
+	s->estimate = 0;
+	while (kept < wanted) {
+		size_t i = (2 * kept + phase) * n / (2 * wanted);
+		s->estimate += s->units.v[i].rows;
+		s->units.v[kept++] = s->units.v[i];
+	}
+	s->units.n = kept;
+}

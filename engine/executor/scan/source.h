@@ -1,0 +1,102 @@
+/* A source: any number of segments read as one table, with the filters that one statement applies to it.
+ *
+ * Thread: built and given filters by one; then any number of cursors read it. Ownership: counted references. */
+#ifndef ROOST_ENGINE_SCAN_SOURCE_H
+#define ROOST_ENGINE_SCAN_SOURCE_H
+
+#include <stdatomic.h>
+
+#include "engine/executor/scan/cache.h"
+#include "engine/executor/scan/column.h"
+#include "engine/executor/scan/predicate.h"
+
+#define SCAN_OP "__op"      /* 1 where a row deletes its key; reads as 0 in segments without it */
+#define SCAN_VERSION "__at" /* reads as the part's version */
+
+enum { SCAN_TOKEN_LEN = 32, SCAN_ROWS_PER_THREAD = 65536 };
+
+struct scan_column {
+	char *name, *type_name;
+	struct scan_type type;
+	VEC(struct str)
+	dictionary; /* sorted; if there is one, the column is returned as codes into it */
+};
+
+struct scan_part {
+	struct scan_file *file;     /* pinned */
+	int64_t tablet, partition;  /* only parts that agree in both can share a key */
+	int64_t version;            /* newer parts have greater ones */
+	struct scan_block *deletes; /* a pinned scan_deletes, or NULL */
+	const int *columns;         /* by source column: the segment's, or -1 */
+};
+
+struct scan_unit { /* a row group that may have rows */
+	uint32_t part, group;
+	uint32_t rows;  /* at most so many pass */
+	uint64_t *mask; /* the rows that passed the applied filters; NULL: not evaluated */
+};
+
+/* clang-format off */
+#define SCAN_COUNTERS(X) \
+	X(TOTAL, "rows") X(ZONE_MAP, "zone_map") X(INDEX, "index") X(DELETED, "delete_vector") \
+	X(PREDICATE, "predicate") X(RUNTIME, "runtime_filter") X(TOP, "top_n") X(RETURNED, "returned")
+enum scan_counter { /* rows: in all, skipped by each mechanism, and returned */
+#define X(name, key) SCAN_ROWS_##name,
+	SCAN_COUNTERS(X)
+#undef X
+	SCAN_N_COUNTERS
+};
+/* clang-format on */
+
+struct scan_top { /* only the first `rows` rows by this column, and those that tie with them, are needed */
+	size_t column, rows;
+	bool descending, nulls_first;
+};
+
+struct scan_schema {
+	uint64_t hash;
+	int *columns;
+};
+
+struct scan_source {
+	char token[SCAN_TOKEN_LEN +
+	           1]; /* random: a statement reaches only the sources that its task names */
+	unsigned refs;
+	VEC(struct scan_column) columns;
+	VEC(struct scan_part) parts;
+	VEC(struct scan_schema) schemas;
+	VEC(struct scan_unit) units;
+	VEC(struct scan_predicate *) filters;
+	size_t judged,
+		applied; /* filters that have pruned the units, and that their masks include */
+	uint64_t rows, estimate; /* before and after the filters */
+	struct scan_top top;
+	VEC(struct scan_predicate *)
+	certain; /* for top: rows that pass these also pass the filters above the scan */
+	atomic_uint readers; /* plans that refer to it; see pushdown.h */
+	bool residual,
+		repeated; /* DuckDB evaluates a filter above the scan: one that the scan lacks; one that it has */
+	const atomic_bool *cancelled; /* may be NULL */
+	_Atomic uint64_t counters[SCAN_N_COUNTERS];
+};
+
+struct scan_source *scan_source_new(void);
+struct scan_source *scan_source_find(const char *token); /* a new reference, or NULL */
+void scan_source_release(struct scan_source *s);
+DEFINE_CLEANUP(struct scan_source, scan_source_release)
+
+/* All columns come before the first part. */
+int scan_source_add_column(struct scan_source *s, const char *name, const char *type,
+                           struct err *err);
+size_t scan_source_column(const struct scan_source *s, const char *name); /* columns.n: none */
+/* Takes over the part's pins, also on failure. */
+int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct err *err);
+void scan_part_release(struct scan_part *part);
+/* Gives the column a dictionary, if the footers list few enough values for it. */
+void scan_source_use_codes(struct scan_source *s, size_t column);
+size_t scan_column_seek(const struct scan_column *c,
+                        struct str value); /* the first entry that is not less */
+/* Keeps about so many rows, in evenly spread row groups. Phases 0 and 1 have none in common. */
+void scan_source_sample(struct scan_source *s, uint64_t rows, unsigned phase);
+
+#endif
