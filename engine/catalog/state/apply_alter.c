@@ -221,12 +221,14 @@ static int modify_column(struct alter *a, const json_t *step)
 static void rename_in_order(struct alter *a, const char *from, const char *to)
 {
 	const char *order = json_string_value(json_object_get(a->properties, "roost.order_by"));
-	autofree char *old = xasprintf("`%s`", from);
-	const char *at = order ? strstr(order, old) : NULL;
+	_cleanup_buf_ struct buf old = BUF_INIT(JSON_TEXT_MAX), new = BUF_INIT(JSON_TEXT_MAX);
+	buf_add_quoted(&old, from, '`');
+	buf_add_quoted(&new, to, '`');
+	const char *at = order ? strstr(order, buf_cstr(&old)) : NULL;
 	if (!at)
 		return;
 	autofree char *text =
-		xasprintf("%.*s`%s`%s", (int)(at - order), order, to, at + strlen(old));
+		xasprintf("%.*s%s%s", (int)(at - order), order, buf_cstr(&new), at + old.len);
 	json_object_set_new(a->properties, "roost.order_by", json_string(text));
 }
 

@@ -117,6 +117,9 @@
 	X(DROP_WAREHOUSE, drop_warehouse)     \
 	X(DEFINE, define)                     \
 	X(REDEFINE, redefine)                 \
+	X(RENAME_DATABASE, rename_database)   \
+	X(RENAME_PARTITION, rename_partition) \
+	X(REPLACE_TABLE, replace_table)       \
 	X(RESERVE_IDS, reserve_ids)           \
 	X(RESTORE_TABLES, restore_tables)
 

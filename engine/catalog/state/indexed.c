@@ -63,8 +63,12 @@ json_t *meta_table_order(const struct meta_table *t)
 	json_t *names = json_array();
 	struct str rest = data_str(json_object_get(t->properties, "roost.order_by")), before, part;
 	while (str_split(&rest, '`', &before) && str_split(&rest, '`', &part)) {
-		autofree char *name = str_dup(part);
-		const struct meta_column *c = meta_table_column(t, name);
+		_cleanup_buf_ struct buf name = BUF_INIT(META_NAME_MAX);
+		(void)buf_add(&name, part.p, part.len);
+		while (str_starts(rest, "`") && str_split(&rest, '`', &before) &&
+		       str_split(&rest, '`', &part)) /* a doubled backtick */
+			(void)buf_addf(&name, "`%.*s", STR_ARG(part));
+		const struct meta_column *c = meta_table_column(t, buf_cstr(&name));
 		if (c)
 			json_array_append_new(names, json_string(c->name));
 	}

@@ -1,6 +1,7 @@
 /* The format version that a snapshot needs; docs/design/storage.md lists the versions. */
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -37,6 +38,8 @@ static bool table_needs_12(const struct meta_table *t)
 {
 	bool needs = false;
 	needs |= !t->view && strcmp(t->keys_type, "UNIQUE") == 0 && has_tombstones(t);
+	needs |= meta_is_hidden(t->name);
+	needs |= json_object_get(t->properties, "partition_retention_condition") != NULL;
 	needs |= json_object_get(t->properties, "roost.mv_definer") != NULL;
 	return needs;
 }

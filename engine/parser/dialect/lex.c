@@ -355,6 +355,34 @@ char *sql_token_value(const struct sql_token *t)
 	return buf_take(&b);
 }
 
+bool sql_open_comments(struct str sql, struct buf *out)
+{
+	enum { VERSION = 80033 };
+	struct sql_lexer lx;
+	bool any = false;
+	for (sql_lex_init(&lx, sql); lx.at < sql.len; lx.at++) {
+		const struct str rest = { sql.p + lx.at, sql.len - lx.at };
+		if (str_starts(rest, "--"))
+			skip_line(&lx);
+		if (str_starts(rest, "--") || is_space(*rest.p))
+			continue;
+		const char *end = str_starts(rest, "/*!") || str_starts(rest, "/*M!")
+		                          ? memmem(rest.p, rest.len, "*/", 2)
+		                          : NULL;
+		if (!end)
+			return false;
+		int64_t version = 0;
+		size_t digits = strspn(rest.p + 3, "0123456789");
+		(void)str_to_i64((struct str){ rest.p + 3, digits }, &version);
+		if (out && rest.p[2] == '!' && version <= VERSION)
+			(void)buf_addf(out, "%.*s ", (int)(end - rest.p - 3 - (ptrdiff_t)digits),
+			               rest.p + 3 + digits);
+		lx.at = (size_t)(end - sql.p) + 1;
+		any = true;
+	}
+	return any;
+}
+
 int sql_split(struct str *rest, struct str *ret, struct err *err)
 {
 	struct sql_lexer lx;
@@ -363,10 +391,17 @@ int sql_split(struct str *rest, struct str *ret, struct err *err)
 	size_t from = 0, end = 0;
 	bool any = false;
 	for (;;) {
+		size_t before = lx.at;
 		int rc = sql_lex_next(&lx, &t, err);
 		if (rc < 0)
 			return rc;
 		bool cut = t.kind == SQL_TOK_OP && str_eqs(t.text, ";");
+		if (!any && (cut || t.kind == SQL_TOK_END) &&
+		    sql_open_comments((struct str){ rest->p + before, t.at - before }, NULL)) {
+			from = before;
+			end = t.at;
+			break;
+		}
 		if (any && (cut || t.kind == SQL_TOK_END))
 			break;
 		if (t.kind == SQL_TOK_END) {

@@ -3,7 +3,7 @@
  * Thread: plain values over borrowed text. Limits: SQL_TEXT_MAX bytes, SQL_DEPTH_MAX nested parentheses or CASEs (a
  * deeper statement is refused here, since deep expressions exhaust the parser's stack), SQL_ITEMS_MAX items between
  * two parentheses or operators in an item (the parser takes kilobytes for each, and all sessions share it), SQL_TOKENS_MAX tokens.
- * Comments (--, #, slash-star, and MySQL's slash-star-bang, whose content is not executed) are skipped. */
+ * Comments (--, #, slash-star, and MySQL's slash-star-bang within a statement) are skipped. */
 #ifndef ROOST_ENGINE_DIALECT_LEX_H
 #define ROOST_ENGINE_DIALECT_LEX_H
 
@@ -49,6 +49,8 @@ int sql_lex_next(struct sql_lexer *lx, struct sql_token *ret, struct err *err);
 int sql_token_bytes(const struct sql_token *t, struct buf *out);
 /* The same as a C string (it ends at a NUL byte); malloc'd. */
 char *sql_token_value(const struct sql_token *t);
+/* A statement that consists only of MySQL's versioned comments, as in a dump: appends what MySQL 8.0 would execute of it. */
+bool sql_open_comments(struct str sql, struct buf *out);
 /* Cuts the first statement off *rest at its ';' (outside strings and comments): 1 with *ret, trimmed; 0 when nothing
  * but white space, comments and ';' is left; negative: what is left has no tokens that far. */
 int sql_split(struct str *rest, struct str *ret, struct err *err);

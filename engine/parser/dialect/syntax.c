@@ -77,6 +77,12 @@ int sql_unexpected(struct sql_parser *p, const char *wanted)
 	return p->rc;
 }
 
+void sql_add_name(struct buf *b, const char *before, const char *name)
+{
+	(void)buf_adds(b, before);
+	buf_add_quoted(b, name, '`');
+}
+
 int sql_not_built(struct sql_parser *p, const char *what)
 {
 	if (p->rc < 0)

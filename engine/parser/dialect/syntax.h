@@ -18,7 +18,8 @@ struct sql_parser {
 	size_t last_end;    /* where the token before ended */
 	struct err *err;
 	int rc;
-	const char *db; /* the session's, whose catalog names are in; may be NULL */
+	const char *ignored; /* names a clause that was accepted without effect; else NULL */
+	const char *db;      /* the session's, whose catalog names are in; may be NULL */
 };
 
 void sql_parser_init(struct sql_parser *p, struct str sql, struct err *err);
@@ -50,6 +51,8 @@ int sql_expect_integer(struct sql_parser *p, const char *what, int64_t min, int6
 int sql_expect_query(struct sql_parser *p, struct str *ret);
 /* Its text: up to one of `ends` ("a|b c", or NULL) outside of brackets, a bracket that it did not open, or the end. */
 int sql_expect_expression(struct sql_parser *p, const char *ends, struct str *ret);
+/* Appends `before`, then the name in backticks. */
+void sql_add_name(struct buf *b, const char *before, const char *name);
 /* The error at the current token; wanted: what is allowed there. */
 int sql_unexpected(struct sql_parser *p, const char *wanted);
 /* The error 1235 for something known that is not built; at the current token. */

@@ -333,8 +333,7 @@ static const struct plan_function table[] = {
 	{ "range", NULL, 1, 3, PLAN_FN_TABLE, PLAN_RW_NONE, NULL },
 };
 
-/* Row i of both files; NULL behind the last. */
-static const struct plan_function *row(size_t i)
+const struct plan_function *plan_function_at(size_t i)
 {
 	if (i < ARRAY_LEN(table))
 		return &table[i];
@@ -359,13 +358,13 @@ static void make_indexes(void)
 	const struct plan_function *f;
 	by_name = map_new(NULL);
 	by_call = map_new(NULL);
-	for (size_t i = 0; (f = row(i)) != NULL; i++) {
+	for (size_t i = 0; (f = plan_function_at(i)) != NULL; i++) {
 		if (!(f->flags & PLAN_FN_MADE))
 			index_as(by_name, f->name, f);
 		if (f->rewrite != PLAN_RW_FORM && f->duck)
 			index_as(by_call, f->duck, f);
 	}
-	for (size_t i = 0; (f = row(i)) != NULL; i++)
+	for (size_t i = 0; (f = plan_function_at(i)) != NULL; i++)
 		if (f->rewrite != PLAN_RW_FORM)
 			index_as(by_call, f->name, f);
 	for (f = plan_functions_trino; f < plan_functions_trino + plan_functions_trino_n; f++)

@@ -99,6 +99,8 @@ struct plan_function {
 	const char *types;
 };
 
+/* Row i of the table; NULL after the last. */
+const struct plan_function *plan_function_at(size_t i);
 /* By name without regard to case; NULL: not allowed. */
 const struct plan_function *plan_function(const char *name);
 /* The same for a name in a tree that dialect/allow.c has been through, where DuckDB's names stand. */

@@ -218,8 +218,7 @@ static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
 		if (d->generated.p && c->external)
 			return sql_not_built(p, "a generated column of an external table");
 		if (d->key)
-			return sql_not_built(
-				p, "KEY at a column (say DUPLICATE KEY(...) after the columns)");
+			p->ignored = "KEY at a column (the KEY clause of the table decides)";
 	} while (sql_accept(p, ","));
 	return sql_expect(p, ")");
 }

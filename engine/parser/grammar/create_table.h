@@ -40,6 +40,9 @@ void sql_column_def_clear(struct sql_column_def *d);
 json_t *sql_column_json(const struct sql_column_def *d, bool key);
 typedef VEC(char *) sql_names;
 
+#define SQL_AUTO_BUCKETS \
+	"roost.auto_buckets" /* property of a table that was created without BUCKETS */
+
 struct sql_create_table {
 	VEC(struct sql_column_def) columns;
 	const char *keys_type; /* as meta_table's */

@@ -24,6 +24,8 @@ static int parse_body(struct sql_parser *p, const char *name, json_t *properties
 			using = sql_accept(p, kinds[i]) ? kinds[i] : NULL;
 		if (!using)
 			return sql_unexpected(p, "BITMAP, NGRAMBF, GIN or VECTOR");
+		if (using != kinds[0])
+			p->ignored = "An NGRAMBF, GIN or VECTOR index";
 	}
 	if (sql_at(p, "("))
 		(void)sql_parse_properties(p, options);

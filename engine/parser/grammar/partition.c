@@ -210,6 +210,8 @@ static int parse_values(struct sql_parser *p, json_t *values)
 /* All partitions lie in the tablets of their table: properties and buckets of their own mean nothing. */
 static int skip_options(struct sql_parser *p)
 {
+	if (sql_at(p, "(") || sql_at(p, "DISTRIBUTED") || sql_at(p, "PROPERTIES"))
+		p->ignored = "A partition's own distribution or property";
 	struct str ignored;
 	return sql_at(p, "(") || sql_at(p, "DISTRIBUTED") || sql_at(p, "PROPERTIES")
 	               ? sql_expect_expression(p, ",", &ignored)
@@ -243,8 +245,6 @@ int sql_parse_partition(struct sql_parser *p, json_t *list)
 
 int sql_parse_partitions_meant(struct sql_parser *p, json_t **ret)
 {
-	if (sql_at(p, "TEMPORARY"))
-		return sql_not_built(p, "a temporary partition");
 	if (!sql_accept(p, "PARTITION") && !sql_accept(p, "PARTITIONS"))
 		return p->rc;
 	bool brackets = sql_accept(p, "(");
@@ -372,8 +372,11 @@ static void add_element(struct buf *b, const json_t *c, bool truncated)
 		   *text = data_get_str(c, "expression.text");
 	if (unit)
 		(void)buf_addf(b, "date_trunc('%s', ", unit);
-	(void)buf_addf(b, text ? "%s%s" : "`%s`%s", text ? text : data_text(c, "name"),
-	               unit ? ")" : "");
+	if (text)
+		(void)buf_adds(b, text);
+	else
+		sql_add_name(b, "", data_text(c, "name"));
+	(void)buf_adds(b, unit ? ")" : "");
 }
 
 static void add_comparison(struct buf *b, const struct meta_partitions *p, size_t column,
@@ -428,8 +431,15 @@ void sql_partitions_ddl(struct buf *b, const struct meta_table *t)
 	}
 	(void)buf_adds(b, one ? "" : ")");
 	for (size_t i = 0; !loads_make && i < p->n; i++) {
-		(void)buf_addf(b, "%sPARTITION %s VALUES %s", i ? ",\n" : "\n(", p->v[i].name,
-		               list ? "IN " : "");
+		const char *name = p->v[i].name;
+		struct sql_parser word;
+		sql_parser_init(&word, str_of(name), NULL);
+		(void)buf_addf(b, "%sPARTITION ", i ? ",\n" : "\n(");
+		if (word.t.kind == SQL_TOK_WORD && str_eqs(word.t.text, name))
+			(void)buf_adds(b, name);
+		else
+			sql_add_name(b, "", name);
+		(void)buf_addf(b, " VALUES %s", list ? "IN " : "");
 		_cleanup_json_ json_t *values = meta_partition_values(&p->v[i]);
 		sql_partition_values(b, values);
 	}

@@ -24,6 +24,8 @@ enum {
 	X(databases, "SCHEMAS", SQL_SHOW_CATALOG)                  \
 	X(table_status, "TABLE STATUS", SQL_SHOW_DB)               \
 	X(tables, "TABLES", SQL_SHOW_DB)                           \
+	X(temporary_tables, "TEMPORARY TABLES", SQL_SHOW_DB)       \
+	X(partitions, "TEMPORARY PARTITIONS", SQL_SHOW_TABLE)      \
 	X(columns, "COLUMNS", SQL_SHOW_TABLE)                      \
 	X(columns, "FIELDS", SQL_SHOW_TABLE)                       \
 	X(indexes, "INDEX", SQL_SHOW_TABLE)                        \
@@ -44,7 +46,12 @@ enum {
 	X(variables, "VARIABLES", SQL_SHOW_PLAIN)                  \
 	X(status, "STATUS", SQL_SHOW_PLAIN)                        \
 	X(warnings, "WARNINGS", SQL_SHOW_PLAIN)                    \
-	X(warnings, "ERRORS", SQL_SHOW_PLAIN)                      \
+	X(errors, "ERRORS", SQL_SHOW_PLAIN)                        \
+	X(functions, "BUILTIN FUNCTIONS", SQL_SHOW_DB)             \
+	X(functions, "FUNCTIONS", SQL_SHOW_DB)                     \
+	X(jobs, "ALTER TABLE OPTIMIZE", SQL_SHOW_DB)               \
+	X(jobs, "ALTER TABLE ROLLUP", SQL_SHOW_DB)                 \
+	X(jobs, "ALTER MATERIALIZED VIEW", SQL_SHOW_DB)            \
 	X(engines, "STORAGE ENGINES", SQL_SHOW_PLAIN)              \
 	X(engines, "ENGINES", SQL_SHOW_PLAIN)                      \
 	X(collation, "COLLATION", SQL_SHOW_PLAIN)                  \

@@ -34,7 +34,7 @@ void sql_show_free(struct sql_show *q)
 static int parse_object(struct sql_parser *p, int follows, struct sql_show *q)
 {
 	if (follows & SQL_SHOW_NAME) {
-		(void)sql_accept(p, "IF NOT EXISTS");
+		q->all |= sql_accept(p, "IF NOT EXISTS");
 		return sql_expect_qualified(p, "a name", &q->db, &q->name);
 	}
 	if (follows & SQL_SHOW_ALL && sql_accept(p, "ALL"))

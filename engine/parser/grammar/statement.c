@@ -2,6 +2,8 @@
 
 #include "engine/parser/grammar/files.h"
 #include "engine/parser/grammar/partition.h"
+#include "engine/parser/grammar/unsupported.h"
+#include "engine/parser/grammar/reorganize.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -156,6 +158,7 @@ int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 		return p->rc;
 	}
 	int rc = sql_expect_qualified(p, "a table", &st->db, &st->name);
+	st->temporary = sql_accept_temporary(p);
 	(void)sql_parse_partitions_meant(p, &st->partitions);
 	parse_insert_options(p, st);
 	/* "(" begins either the columns or a query. */
@@ -171,6 +174,10 @@ int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_expect(p, ")");
 	}
 	parse_insert_options(p, st);
+	if (p->rc == 0 && st->by_name && st->names.n)
+		return p->rc = err_set(
+			       p->err, SQL_ERR(1064),
+			       "Cannot use COLUMN LIST and BY NAME clause together in insert");
 	if (p->rc == 0 && !at_query(p))
 		return sql_unexpected(p, "VALUES or a query");
 	st->query = rest_of(p);
@@ -203,11 +210,12 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 		return sql_parse_create_materialized(p, st);
 	if (sql_at(p, "INDEX"))
 		return sql_parse_create_index(p, st);
+	st->temporary = sql_accept(p, "TEMPORARY");
 	if (!sql_accept(p, "TABLE")) {
 		static const char *const words[] = {
-			"EXTERNAL", "TEMPORARY", "INDEX",      "FUNCTION", "GLOBAL",
-			"RESOURCE", "CATALOG",   "STORAGE",    "ROUTINE",  "PIPE",
-			"ANALYZE",  "OR",        "DICTIONARY", "FILE",     "SECURITY",
+			"EXTERNAL", "INDEX",      "FUNCTION", "GLOBAL",   "RESOURCE",
+			"CATALOG",  "STORAGE",    "ROUTINE",  "PIPE",     "ANALYZE",
+			"OR",       "DICTIONARY", "FILE",     "SECURITY",
 		};
 		for (size_t i = 0; i < ARRAY_LEN(words); i++) {
 			if (sql_at(p, words[i])) {
@@ -235,12 +243,12 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 	sql_advance(p);
 	if (sql_at(p, "INDEX"))
 		return sql_parse_drop_index(p, st);
+	st->temporary = sql_at_all(p, "TEMPORARY TABLE") && sql_accept(p, "TEMPORARY");
 	bool database = sql_accept(p, "DATABASE") || sql_accept(p, "SCHEMA");
 	bool view = !database && sql_accept(p, "VIEW");
 	st->materialized = !database && !view && sql_accept(p, "MATERIALIZED VIEW");
 	if (!database && !view && !st->materialized && !sql_accept(p, "TABLE")) {
-		static const char *const words[] = { "RESOURCE", "FUNCTION", "STORAGE", "TEMPORARY",
-			                             "STATS" };
+		static const char *const words[] = { "RESOURCE", "FUNCTION", "STORAGE", "STATS" };
 		for (size_t i = 0; i < ARRAY_LEN(words); i++) {
 			if (sql_at(p, words[i])) {
 				autofree char *what = xasprintf("DROP %s", words[i]);
@@ -319,11 +327,31 @@ static int parse_transaction(struct sql_parser *p, struct sql_statement *st)
 	sql_advance(p);
 	if (start)
 		(void)sql_expect(p, "TRANSACTION");
-	if (sql_accept(p, "WITH CONSISTENT SNAPSHOT") || sql_accept(p, "READ ONLY") ||
-	    sql_accept(p, "READ WRITE") || sql_accept(p, "WORK") || sql_accept(p, "AND NO CHAIN") ||
-	    sql_accept(p, "TRANSACTION"))
-		return sql_expect_end(p);
+	if (sql_accept(p, "WITH CONSISTENT SNAPSHOT") || sql_accept(p, "READ ONLY"))
+		p->ignored = "A transaction's characteristic";
+	else
+		(void)(sql_accept(p, "READ WRITE") || sql_accept(p, "WORK") ||
+		       sql_accept(p, "AND NO CHAIN") || sql_accept(p, "TRANSACTION"));
 	return sql_expect_end(p);
+}
+
+/* What mysqldump and other clients of MySQL send, and Roost does not need. */
+static bool parse_no_effect(struct sql_parser *p, struct sql_statement *st)
+{
+	static const char *const statements[][2] = {
+		{ "LOCK TABLES", "LOCK TABLES" },
+		{ "LOCK TABLE", "LOCK TABLES" },
+		{ "UNLOCK TABLES", NULL },
+		{ "SYNC", NULL },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(statements); i++) {
+		if (!sql_accept(p, statements[i][0]))
+			continue;
+		st->kind = SQL_STATEMENT_NOTHING;
+		p->ignored = statements[i][1];
+		return true;
+	}
+	return false;
 }
 
 static int parse_one(struct sql_parser *p, const char *db, struct sql_statement *st)
@@ -351,8 +379,9 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		"INSTALL",   "SYNC",    "CLEAN",   "CALL",    "LOCK",      "UNLOCK",    "FLUSH",
 		"SAVEPOINT", "RELEASE", "REPLACE", "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
-	if (sql_parse_workload(p, st) || sql_parse_catalog(p, st) || sql_parse_task(p, st) ||
-	    sql_parse_backup(p, st) || sql_parse_files(p, st) || sql_parse_prepared(p, st))
+	if (parse_no_effect(p, st) || sql_parse_reorganize(p, st) || sql_parse_workload(p, st) ||
+	    sql_parse_catalog(p, st) || sql_parse_task(p, st) || sql_parse_backup(p, st) ||
+	    sql_parse_files(p, st) || sql_parse_prepared(p, st))
 		return p->rc;
 	if (sql_at_all(p, "CANCEL REFRESH MATERIALIZED")) {
 		sql_advance(p);
@@ -389,7 +418,8 @@ int sql_statement_parse(struct str sql, const char *db, struct sql_statement **r
 		return err_set(err, SQL_ERR(1065), "Query was empty");
 	int rc = p.rc < 0 ? p.rc : parse_one(&p, db, st);
 	if (rc < 0)
-		return rc;
+		return sql_unsupported(sql, err) < 0 ? SQL_ERR(1235) : rc;
+	st->ignored = p.ignored;
 	*ret = TAKE_PTR(st);
 	return 0;
 }

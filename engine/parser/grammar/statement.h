@@ -28,6 +28,8 @@
 	X(CREATE_VIEW, create_view)         \
 	X(DROP_VIEW, drop_view)             \
 	X(ALTER_TABLE, alter_table)         \
+	X(REORGANIZE, reorganize)           \
+	X(RENAME_DATABASE, rename_database) \
 	X(TRUNCATE_TABLE, truncate_table)   \
 	X(REFRESH, refresh)                 \
 	X(USE, use)                         \
@@ -111,10 +113,12 @@ enum sql_alter {
 
 struct sql_statement {
 	enum sql_statement_kind kind;
-	bool invoker;      /* of a view: SECURITY INVOKER */
-	bool if_exists;    /* IF EXISTS, IF NOT EXISTS */
-	bool force, async; /* async: ANALYZE … WITH ASYNC MODE */
-	bool materialized; /* DROP and ALTER TABLE: it is a materialized view */
+	const char *ignored; /* as in sql_parser */
+	bool temporary;      /* the table is, or the partitions that it names are */
+	bool invoker;        /* of a view: SECURITY INVOKER */
+	bool if_exists;      /* IF EXISTS, IF NOT EXISTS */
+	bool force, async;   /* async: ANALYZE … WITH ASYNC MODE */
+	bool materialized;   /* DROP and ALTER TABLE: it is a materialized view */
 	char *db, *name,
 		*label; /* name: of ANALYZE PROFILE, the query's id; db: of RECOVER DATABASE */
 	bool overwrite, by_name; /* INSERT */

@@ -342,7 +342,7 @@ int sql_parse_set(struct sql_parser *p, struct sql_statement *st)
 		return sql_not_built(p, "SET PROPERTY");
 	if (sql_accept(p, "TRANSACTION") || sql_accept(p, "SESSION TRANSACTION") ||
 	    sql_accept(p, "GLOBAL TRANSACTION")) {
-		/* Isolation levels and READ ONLY: each statement is its own transaction. */
+		p->ignored = "SET TRANSACTION";
 		st->kind = SQL_STATEMENT_NOTHING;
 		while (p->t.kind == SQL_TOK_WORD || sql_at(p, ","))
 			sql_advance(p);

@@ -1,6 +1,7 @@
 /* ALTER TABLE: each change becomes a step of the catalog's alter_table. */
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/grammar/statement.h"
+#include "engine/parser/grammar/reorganize.h"
 #include "lib/data/json.h"
 
 /* step NULL: of texts that no JSON holds. */
@@ -92,6 +93,14 @@ int sql_parse_drop_index(struct sql_parser *p, struct sql_statement *st)
 	return sql_expect_end(p);
 }
 
+static void parse_temporary(struct sql_parser *p, struct sql_statement *st)
+{
+	bool temporary = sql_accept_temporary(p);
+	if ((st->partitions || st->names.n) && temporary != st->temporary)
+		(void)sql_not_built(p, "Changing temporary and formal partitions in one statement");
+	st->temporary = temporary;
+}
+
 static int parse_add(struct sql_parser *p, struct sql_statement *st)
 {
 	if (sql_accept(p, "INDEX")) {
@@ -99,14 +108,13 @@ static int parse_add(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_parse_index(p, properties);
 		return add_index(p, st, properties);
 	}
+	parse_temporary(p, st);
 	if (sql_at(p, "PARTITION") || sql_accept(p, "PARTITIONS")) {
 		st->partitions = st->partitions ? st->partitions : json_array();
 		return sql_parse_partition(p, st->partitions);
 	}
 	if (sql_at(p, "ROLLUP"))
 		return sql_not_built(p, "a rollup (a materialized view does its work)");
-	if (sql_at(p, "TEMPORARY"))
-		return sql_not_built(p, "a temporary partition");
 	(void)sql_accept(p, "COLUMN");
 	if (!sql_accept(p, "("))
 		return parse_definition(p, "add", st);
@@ -120,6 +128,7 @@ static int parse_add(struct sql_parser *p, struct sql_statement *st)
 static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 {
 	autofree char *name = NULL;
+	parse_temporary(p, st);
 	if (sql_at(p, "PARTITION") || sql_at(p, "PARTITIONS"))
 		return parse_partition_names(p, st);
 	if (sql_accept(p, "INDEX")) {
@@ -174,6 +183,7 @@ static int parse_field(struct sql_parser *p, struct sql_statement *st)
 static int skip_partition_properties(struct sql_parser *p)
 {
 	struct str which;
+	p->ignored = "MODIFY PARTITION";
 	_cleanup_json_ json_t *properties = json_object();
 	(void)sql_expect_expression(p, "SET", &which);
 	(void)sql_expect(p, "SET");
@@ -206,7 +216,7 @@ static int parse_rename(struct sql_parser *p, struct sql_statement *st)
 {
 	autofree char *from = NULL, *to = NULL;
 	if (sql_at(p, "PARTITION") || sql_at(p, "ROLLUP"))
-		return sql_not_built(p, "a new name for a partition or a rollup");
+		return sql_not_built(p, "RENAME together with other changes");
 	if (!sql_accept(p, "COLUMN")) {
 		(void)sql_accept(p, "TO");
 		return sql_expect_name(p, "a table of the same database", &st->other);
@@ -235,7 +245,7 @@ static int parse_order(struct sql_parser *p, struct sql_statement *st)
 		if (sql_expect_name(p, "a column", &name) < 0)
 			break;
 		json_array_append_new(names, json_string(name));
-		(void)buf_addf(&text, "%s`%s`", text.len ? ", " : "", name);
+		sql_add_name(&text, text.len ? ", " : "", name);
 	} while (sql_accept(p, ","));
 	(void)sql_expect(p, ")");
 	return add_step(p, st,
@@ -268,7 +278,8 @@ static int parse_step(struct sql_parser *p, struct sql_statement *st)
 		return parse_order(p, st);
 	if (sql_at(p, "COMPACT") || sql_at(p, "DISTRIBUTED") || sql_at(p, "PARTITION") ||
 	    sql_at(p, "REPLACE"))
-		return sql_not_built(p, "ALTER TABLE ... of this kind");
+		return sql_not_built(
+			p, "COMPACT, DISTRIBUTED BY or REPLACE together with other changes");
 	return sql_unexpected(p, "ADD, DROP, MODIFY, RENAME, SWAP WITH, SET or COMMENT");
 }
 
@@ -284,6 +295,11 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_expect_expression(p, NULL, &partitions);
 	if (st->compact)
 		return sql_expect_end(p);
+	if (sql_accept(p, "DISABLE KEYS") || sql_accept(p, "ENABLE KEYS")) {
+		st->kind = SQL_STATEMENT_NOTHING;
+		p->ignored = "ALTER TABLE ... KEYS";
+		return sql_expect_end(p);
+	}
 	st->swap = sql_accept(p, "SWAP WITH");
 	if (st->swap) {
 		(void)sql_expect_name(p, "a table of the same database", &st->other);
@@ -295,6 +311,8 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)
 		_cleanup_json_ json_t *of_job = json_object(); /* there is none that runs on */
 		if (sql_accept(p, "PROPERTIES"))
 			(void)sql_parse_properties(p, of_job);
+		if (json_object_size(of_job))
+			p->ignored = "PROPERTIES of a schema change";
 		bool parts = st->names.n || st->partitions || st->where.p;
 		if ((st->other || parts) &&
 		    (st->steps || st->comment || (sql_at(p, ",") && !parts)))

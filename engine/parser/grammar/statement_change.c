@@ -1,10 +1,12 @@
 /* UPDATE and DELETE: expressions stay the text that they are. */
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/grammar/statement.h"
+#include "engine/parser/grammar/reorganize.h"
 
 static int parse_table(struct sql_parser *p, const char *next, struct sql_statement *st)
 {
 	(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
+	st->temporary = sql_accept_temporary(p);
 	(void)sql_parse_partitions_meant(p, &st->partitions);
 	bool alias = sql_accept(p, "AS") || (p->t.kind == SQL_TOK_WORD && !sql_at(p, next) &&
 	                                     !sql_at(p, "WHERE") && !sql_at(p, "USING"));

@@ -156,7 +156,8 @@ static void queries_and_inserts(void **state)
 		{ "-- nothing", "error 1065" },
 		{ "frobnicate",
 		  "error 1064 Getting syntax error at line 1, column 0, near 'frobnicate'" },
-		{ "merge into t", "error 1235 MERGE is not supported by this version of Roost" },
+		{ "merge into t", "error 1235 MERGE INTO is not supported by this version of "
+		                  "Roost; INSERT into a Primary Key table" },
 		{ "update d.t x set a=(select max(b), 2 from u where 1), x.b = 'where' where a in "
 		  "(1, 2) "
 		  "-- c",

@@ -55,11 +55,14 @@ static json_t *table_function(struct qp *p)
 static void add_qualifiers(struct qp *p, struct buf *name)
 {
 	const struct sql_token *first = p->t;
+	bool temporary = qp_is(qp_peek(p, 1), "PARTITION PARTITIONS") && qp_accept(p, "TEMPORARY");
 	if (qp_at(p, "PARTITION PARTITIONS") &&
 	    (qp_is(qp_peek(p, 1), "(") || qp_is_name(qp_peek(p, 1)))) {
 		(void)qp_next(p);
 		_cleanup_json_ json_t *names =
 			qp_at(p, "(") ? qp_names(p) : json_pack("[o]", qp_name(p));
+		if (temporary) /* marked by an empty first name */
+			json_array_insert_new(names, 0, json_string(""));
 		DATA_EACH(one, names)
 			(void)buf_addf(name, META_IN "%s%s", one_at ? "" : "P",
 			               json_string_value(one));

@@ -37,7 +37,9 @@ struct bind_catalog { /* where tables come from */
 	void *view_arg;
 	/* Whether the query may name db.name itself; what a view reads is not asked about. NULL: it may. */
 	int (*may)(void *arg, const char *db, const char *name, struct err *err);
-	void *may_arg;
+	/* The catalog name of a temporary table that hides db.name, malloc'd, or NULL. May be NULL. */
+	char *(*temporary)(void *arg, const char *db, const char *name);
+	void *may_arg; /* of these two */
 	/* The table that FILES() is: text has its options as JSON. Owned by the caller. NULL: there is none. */
 	int (*files)(void *arg, const char *text, struct plan_table **ret, struct err *err);
 	/* As table, of an external catalog, without its objects; name may say AS OF (parser/query/from.c). NULL: there is none. */

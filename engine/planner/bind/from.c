@@ -180,6 +180,15 @@ static int from_table(struct from *f, json_t *ref)
 		return err_set(f->b->err, SQL_ERR(1116), "Too many tables: at most %d in a query",
 		               BIND_TABLES_MAX);
 	struct plan_table *t;
+	const struct bind_catalog *c = f->b->catalog;
+	autofree char *hidden = c->temporary && !f->b->deep
+	                                ? c->temporary(c->may_arg, *db ? in : f->b->db, called)
+	                                : NULL;
+	autofree char *qualified = hidden ? xasprintf("%s%s", hidden, name + strlen(called)) : NULL;
+	name = qualified ? qualified : name;
+	if (hidden && !*alias && strlen(name) > strlen(hidden))
+		set_str(ref, "alias", called);
+	alias = ast_str(ref, "alias");
 	bool owner = f->b->owner;
 	f->b->owner |= json_object_del(ref, BIND_TRUSTED) == 0;
 	int rc = find_table(f, *db ? in : f->b->db, name, &t);

@@ -125,24 +125,23 @@ void wire_put_auth_switch(struct buf *out, const char *method,
 	(void)buf_add(out, scramble, WIRE_SCRAMBLE_LEN + 1);
 }
 
-void wire_put_ok(struct buf *out, uint8_t header, uint64_t affected, uint16_t status,
+void wire_put_ok(struct buf *out, uint8_t header, uint64_t affected, uint32_t status,
                  const char *info)
 {
 	(void)buf_addle(out, header, 1);
 	wire_put_lenenc(out, affected);
 	wire_put_lenenc(out, 0); /* no AUTO_INCREMENT, so no last id */
-	(void)buf_addle(out, status, 2);
-	(void)buf_addle(out, 0, 2);
+	(void)buf_addle(out, status, 4);
 	/* With its length, whatever the manual says: that is what clients read. */
 	if (info)
 		wire_put_lenstr(out, info, strlen(info));
 }
 
-void wire_put_eof(struct buf *out, uint16_t status)
+void wire_put_eof(struct buf *out, uint32_t status)
 {
 	(void)buf_addle(out, 0xfe, 1);
-	(void)buf_addle(out, 0, 2);
-	(void)buf_addle(out, status, 2);
+	(void)buf_addle(out, status >> 16, 2);
+	(void)buf_addle(out, status & UINT16_MAX, 2);
 }
 
 static const char *sqlstate(int mysql_errno)

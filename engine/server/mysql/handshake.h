@@ -61,9 +61,10 @@ void wire_put_auth_switch(struct buf *out, const char *method,
                           const char scramble[WIRE_SCRAMBLE_LEN + 1]);
 
 /* OK (with the header that ends a result, 0xfe, or 0), EOF and ERR packets. */
-void wire_put_ok(struct buf *out, uint8_t header, uint64_t affected, uint16_t status,
+/* status: the flags, and the number of warnings in its upper 16 bits. */
+void wire_put_ok(struct buf *out, uint8_t header, uint64_t affected, uint32_t status,
                  const char *info);
-void wire_put_eof(struct buf *out, uint16_t status);
+void wire_put_eof(struct buf *out, uint32_t status);
 /* Bytes of the character that s begins with; 0: it begins with none. s is not empty. */
 size_t wire_utf8_len(struct str s);
 void wire_put_err(struct buf *out, int mysql_errno, const char *message);

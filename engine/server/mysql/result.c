@@ -6,6 +6,11 @@
 #include "engine/server/mysql/handshake.h"
 #include "lib/base/mem.h"
 
+static uint32_t status_of(const struct wire_result *r)
+{
+	return r->status | wire_status(r->session) | (uint32_t)r->sink.warnings << 16;
+}
+
 enum { PEEK_MS = 100, CHANGES_MAX = 1024 * 1024 };
 
 static int end_packet(struct wire_result *r, struct err *err)
@@ -35,7 +40,7 @@ static int on_columns(struct sql_sink *sink, const struct sql_column *columns, s
 	if (rc < 0 || r->caps & WIRE_CAP_DEPRECATE_EOF)
 		return rc;
 	wire_begin(r->io);
-	wire_put_eof(&r->io->out, r->status | wire_status(r->session));
+	wire_put_eof(&r->io->out, status_of(r));
 	return end_packet(r, err);
 }
 
@@ -88,9 +93,9 @@ static int on_done(struct sql_sink *sink, struct err *err)
 	struct wire_result *r = (struct wire_result *)sink;
 	wire_begin(r->io);
 	if (r->caps & WIRE_CAP_DEPRECATE_EOF)
-		wire_put_ok(&r->io->out, 0xfe, 0, r->status | wire_status(r->session), NULL);
+		wire_put_ok(&r->io->out, 0xfe, 0, status_of(r), NULL);
 	else
-		wire_put_eof(&r->io->out, r->status | wire_status(r->session));
+		wire_put_eof(&r->io->out, status_of(r));
 	r->finished = true;
 	return end_packet(r, err);
 }
@@ -113,10 +118,9 @@ static int on_ok(struct sql_sink *sink, uint64_t affected_rows, const char *info
 	_cleanup_buf_ struct buf changes = BUF_INIT(CHANGES_MAX);
 	bool changed = r->caps & WIRE_CAP_SESSION_TRACK &&
 	               sql_session_changes(r->session, put_change, &changes) && !changes.overflow;
-	unsigned status =
-		r->status | wire_status(r->session) | (changed ? WIRE_STATUS_SESSION_CHANGED : 0);
+	unsigned status = status_of(r) | (changed ? WIRE_STATUS_SESSION_CHANGED : 0);
 	wire_begin(r->io);
-	wire_put_ok(&r->io->out, 0, affected_rows, (uint16_t)status, changed && !info ? "" : info);
+	wire_put_ok(&r->io->out, 0, affected_rows, status, changed && !info ? "" : info);
 	if (changed)
 		wire_put_lenstr(&r->io->out, changes.p, changes.len);
 	r->finished = true;

@@ -10,6 +10,7 @@
 #include "engine/sql/session/may.h"
 #include "engine/sql/admin/repository.h"
 #include "engine/catalog/meta/readers.h"
+#include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
 
 enum { LEASE_MS = 60 * 1000, TIMEOUT_S = 86400 };
@@ -200,7 +201,7 @@ static int take_tables(struct job *j, json_t *chosen, struct err *err)
 	size_t at = 0;
 	meta_rdlock(m);
 	for (const struct meta_table *t; (t = meta_next_table(m, j->db, &at));)
-		if (!sql_is_materialized(t))
+		if (!sql_is_materialized(t) && !meta_is_hidden(t->name))
 			json_array_append_new(all, meta_stored_encode(t));
 	int rc = meta_has_db(m, j->db)
 	                 ? choose(j, all, chosen, err)

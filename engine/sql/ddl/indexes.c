@@ -71,9 +71,10 @@ void sql_indexes_ddl(struct buf *b, const struct meta_table *t)
 	json_t *index = NULL, *column;
 	size_t i;
 	while (next_index(t, &at, &name, &index)) {
-		(void)buf_addf(b, ",\n  INDEX `%s` (", name);
-		json_array_foreach(json_object_get(index, "columns"), i, column)(void)
-			buf_addf(b, "%s`%s`", i ? ", " : "", json_string_value(column));
+		sql_add_name(b, ",\n  INDEX ", name);
+		(void)buf_adds(b, " (");
+		json_array_foreach(json_object_get(index, "columns"), i, column)
+			sql_add_name(b, i ? ", " : "", json_string_value(column));
 		(void)buf_addf(b, ") USING %s", data_get_str(index, "using"));
 		if (data_get_str(index, "comment")) {
 			(void)buf_adds(b, " COMMENT ");

@@ -11,6 +11,8 @@
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/session/run.h"
 #include "engine/parser/dialect/zone.h"
+#include "engine/catalog/state/hidden.h"
+#include "engine/sql/jobs/retention.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -300,6 +302,8 @@ static int compile_steps(struct alter *a)
 	meta_rdlock(a->s->server->meta);
 	const struct meta_table *t = sql_show_find(a->s, a->db, a->name, a->err);
 	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
+	const struct meta_table *staging = t ? meta_staging(a->s->server->meta, t) : NULL;
+	bool staged = staging && staging->partitions->n;
 	meta_rdunlock(a->s->server->meta);
 	json_t *columns = json_object_get(definition, "columns");
 	int rc = t ? 0 : a->err->code;
@@ -307,6 +311,14 @@ static int compile_steps(struct alter *a)
 		json_t *column = json_object_get(step, "column");
 		const char *name = json_is_string(column) ? json_string_value(column)
 		                                          : data_text(column, "name");
+		if (staged && column)
+			return err_set(a->err, SQL_ERR(1064),
+			               "Cannot change the columns of table '%s' while it has "
+			               "temporary partitions",
+			               a->name);
+		if (rc == 0)
+			rc = sql_retention_check(a->s->server, definition,
+			                         json_object_get(step, "properties"), a->err);
 		if (rc == 0)
 			rc = sql_expression_compile(a->s, columns, data_text(column, "declared"),
 			                            json_object_get(column, "generated"), a->err);

@@ -6,6 +6,9 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/query/variables.h"
+#include "engine/catalog/state/hidden.h"
+#include "engine/sql/ddl/reorganize.h"
+#include "engine/sql/jobs/retention.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -62,7 +65,7 @@ static int change_table(struct sql_session *s, const struct sql_statement *st,
 int sql_run_drop_table(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                        struct err *err)
 {
-	bool keep = s->server->trash_ms && !st->force;
+	bool keep = s->server->trash_ms && !st->force && !meta_is_hidden(st->name);
 	return change_table(s, st, keep ? META_DISCARD_TABLE : META_DROP_TABLE, sink, err);
 }
 
@@ -153,10 +156,12 @@ static json_t *table_properties(const struct sql_create_table *c)
 	json_t *properties = json_copy(c->properties);
 	_cleanup_buf_ struct buf order = BUF_INIT(64 * 1024);
 	for (size_t i = 0; i < c->order_by.n; i++)
-		(void)buf_addf(&order, "%s`%s`", i ? ", " : "", c->order_by.v[i]);
+		sql_add_name(&order, i ? ", " : "", c->order_by.v[i]);
 	if (order.len)
 		json_object_set_new(properties, "roost.order_by", json_string(order.p));
 	json_object_update(properties, c->indexes);
+	if (!c->buckets && !json_object_get(properties, "colocate_with"))
+		json_object_set_new(properties, SQL_AUTO_BUCKETS, json_string("true"));
 	return properties;
 }
 
@@ -182,7 +187,7 @@ static int place(struct sql_session *s, json_t *p, struct err *err)
 	return 0;
 }
 
-static int place_and_create(struct sql_session *s, json_t *p, struct err *err)
+int sql_create_placed(struct sql_session *s, json_t *p, struct err *err)
 {
 	int rc = place(s, p, err);
 	return rc < 0 ? rc : sql_session_submit(s, META_CREATE_TABLE, json_incref(p), err);
@@ -236,7 +241,9 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		return err_set(err, SQL_ERR(1064), "a name or a text is not UTF-8");
 	rc = sql_expressions_compile(s, payload, err);
 	if (rc == 0)
-		rc = place_and_create(s, payload, err);
+		rc = sql_retention_check(s->server, payload, c->properties, err);
+	if (rc == 0)
+		rc = sql_create_placed(s, payload, err);
 	if (rc == 0 && json_object_get(c->properties, "dynamic_partition.time_unit"))
 		sql_partition_upkeep(s->server); /* the first load wants them */
 	return rc;
@@ -307,7 +314,7 @@ static int create_like(struct sql_session *s, const struct sql_statement *st, co
 	json_object_set_new(p, "db", json_string(db));
 	json_object_set_new(p, "name", json_string(st->name));
 	json_object_set_new(p, "if_not_exists", json_boolean(st->if_exists));
-	return place_and_create(s, p, err);
+	return sql_create_placed(s, p, err);
 }
 
 static bool is_there(struct sql_session *s, const char *db, const char *name)

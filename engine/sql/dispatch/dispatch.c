@@ -9,6 +9,9 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/scope_priv.h"
 #include "engine/sql/query/variables.h"
+#include "engine/sql/session/warnings.h"
+#include "engine/sql/session/temporary.h"
+#include "engine/sql/ddl/reorganize.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -76,12 +79,13 @@ static int run(struct sql_session *s, const struct sql_statement *st, struct sql
 static bool ends_transaction(const struct sql_statement *st)
 {
 	static const enum sql_statement_kind kinds[] = {
-		SQL_STATEMENT_BEGIN,          SQL_STATEMENT_CREATE_DATABASE,
-		SQL_STATEMENT_DROP_DATABASE,  SQL_STATEMENT_CREATE_TABLE,
-		SQL_STATEMENT_DROP_TABLE,     SQL_STATEMENT_CREATE_VIEW,
-		SQL_STATEMENT_DROP_VIEW,      SQL_STATEMENT_ALTER_TABLE,
-		SQL_STATEMENT_TRUNCATE_TABLE, SQL_STATEMENT_RECOVER,
-		SQL_STATEMENT_RESTORE,
+		SQL_STATEMENT_BEGIN,           SQL_STATEMENT_CREATE_DATABASE,
+		SQL_STATEMENT_DROP_DATABASE,   SQL_STATEMENT_CREATE_TABLE,
+		SQL_STATEMENT_DROP_TABLE,      SQL_STATEMENT_CREATE_VIEW,
+		SQL_STATEMENT_DROP_VIEW,       SQL_STATEMENT_ALTER_TABLE,
+		SQL_STATEMENT_TRUNCATE_TABLE,  SQL_STATEMENT_RECOVER,
+		SQL_STATEMENT_RESTORE,         SQL_STATEMENT_REORGANIZE,
+		SQL_STATEMENT_RENAME_DATABASE,
 	};
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
 		if (st->kind == kinds[i])
@@ -90,8 +94,29 @@ static bool ends_transaction(const struct sql_statement *st)
 	return false;
 }
 
-static void begins(struct sql_session *s, struct str sql)
+/* Starts the statement's list of warnings. st is NULL for a query with a cached plan. */
+static void warn(struct sql_session *s, const struct sql_statement *st, struct str sql)
 {
+	struct sql_parser p;
+	if (st && st->kind == SQL_STATEMENT_SHOW && st->show.kind == sql_show_kind("WARNINGS"))
+		return;
+	json_array_clear(s->warnings);
+	for (sql_parser_init(&p, memchr(sql.p, '[', sql.len) ? sql : STR_LIT(""), NULL);
+	     p.t.kind != SQL_TOK_END; sql_advance(&p))
+		if (sql_at(&p, "JOIN") && sql_at_all(&p, "JOIN ["))
+			sql_warn_ignored(s, "A join hint", NULL);
+	if (!st)
+		return;
+	if (st->ignored)
+		sql_warn_ignored(s, st->ignored, NULL);
+	sql_warn_properties(s, st->create ? st->create->properties : NULL);
+	DATA_EACH(step, st->steps)
+		sql_warn_properties(s, json_object_get(step, "properties"));
+}
+
+static void begins(struct sql_session *s, const struct sql_statement *st, struct str sql)
+{
+	warn(s, st, sql);
 	if (s->server->connections)
 		sql_connections_doing(s->server->connections, s->id, sql, meta_db_name(s->db));
 }
@@ -104,7 +129,7 @@ static int run_known(struct sql_session *s, struct str sql, struct sql_sink *sin
 	    !sql_query_known(s->server, scope(s), modes(s), sql, &known))
 		return SQL_NOT_MINE;
 	struct sql_query_context cx = sql_session_context(s);
-	begins(s, sql);
+	begins(s, NULL, sql);
 	if (!cx.plan_seed)
 		return sql_query_run_known(&cx, sql, &known, sink, err);
 	sql_known_clear(&known);
@@ -134,9 +159,13 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 	rc = sql_statement_parse(sql, s->db[0] ? s->db : NULL, &st, err);
 	if (rc < 0)
 		return rc;
-	begins(s, sql);
+	begins(s, st, sql);
 	bool trino = s->trino;
-	rc = sql_may_run(s, st, err);
+	rc = sql_temporary_resolve(s, st, err);
+	if (rc == 0)
+		rc = sql_may_run(s, st, err);
+	if (rc == 0)
+		rc = sql_staging_resolve(s, st, err);
 	if (rc == 0 && s->txn.open && ends_transaction(st))
 		rc = sql_txn_commit(&s->txn, s->server->meta, err);
 	if (rc == 0)
@@ -144,6 +173,8 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 	if (rc == 0)
 		rc = run(s, st, sink, err);
 	sql_hints_end(s, &hints);
+	s->autocommitted |= rc == 0 && !s->txn.open && st->kind >= SQL_STATEMENT_INSERT &&
+	                    st->kind <= SQL_STATEMENT_DELETE;
 	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
 		s->trino = trino;
 	s->changes_db = s->changes_table = NULL;
@@ -162,6 +193,8 @@ static int run_audited(struct sql_session *s, struct str sql, typeof(run_text) *
 	s->system_tables = sql_infoschema_rewrite;
 	int rc = s->server->audit ? sql_audit_run(s, sql, sink, how, err) : how(s, sql, sink, err);
 	s->client = outer;
+	for (char *at; rc < 0 && *s->temporary && (at = strstr(err->msg, s->temporary));)
+		memmove(at, at + strlen(s->temporary), strlen(at) - strlen(s->temporary) + 1);
 	if (rc < 0)
 		(void)meta_shown(err->msg);
 	return rc;
@@ -175,7 +208,10 @@ int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink
 static int run_said(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	struct str ours = sql;
+	_cleanup_buf_ struct buf opened = BUF_INIT(SQL_TEXT_MAX);
+	struct str ours = sql_open_comments(sql, &opened) ? str_trim(buf_str(&opened)) : sql;
+	if (sql.len && !ours.len)
+		return sink->ok(sink, 0, NULL, err);
 	int rc = sql_session_translate(s, &ours, &text, err);
 	return rc == 0 ? run_text(s, ours, sink, err) : rc;
 }

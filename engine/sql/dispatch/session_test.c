@@ -177,7 +177,7 @@ static void tables(void **state)
 	check(f, "create table t (a int)", "error 1050");
 	check(f, "create table if not exists t (a int)", "OK 0 ");
 	check(f, "create table u (a int)", "OK 0 ");
-	check_has(f, "show create table u", "BUCKETS 2");
+	check_has(f, "show partitions from u", "ALL KEY,2,");
 	check_has(f, "show create table u", "\"replication_num\" = \"2\"");
 	check(f, "create table w (a int) properties('replication_num'='3')", "error 1064");
 	check(f, "create table w (a int) properties('nope'='3')", "error 1064 Unknown properties");

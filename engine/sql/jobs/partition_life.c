@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "engine/catalog/state/frontends.h"
+#include "engine/sql/jobs/retention.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
@@ -352,4 +353,5 @@ void sql_partition_upkeep(struct sql_server *server)
 		free(c->name);
 	}
 	vec_free(&changes);
+	sql_retention_upkeep(server);
 }

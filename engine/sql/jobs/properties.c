@@ -38,6 +38,7 @@ int sql_check_properties(const json_t *properties, struct err *err)
 		"compaction_strategy",
 		"base_compaction_forbidden_time_ranges",
 		"partition_ttl",
+		"partition_retention_condition",
 		"partition_live_number",
 		"dynamic_partition.enable",
 		"dynamic_partition.time_unit",

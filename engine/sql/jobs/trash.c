@@ -5,6 +5,7 @@
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
+#include "engine/sql/session/temporary.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -95,6 +96,7 @@ bool sql_trash_upkeep(struct sql_server *server, bool hurry)
 	struct err err = ERR_INIT;
 	int64_t before = clock_real_ms() - server->trash_ms, first = oldest(m);
 	size_t at = 0, n = 0;
+	sql_temporary_sweep(server);
 	if (!first || !meta_leads(m))
 		return false;
 	hurry = hurry && first > before && disk_is_short(server);

@@ -77,7 +77,9 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 {
 	const struct sql_create_table *c = st->create;
 	autofree char *query = sql_stars_expand(cx, c->query), *names = sql_mv_reads(reads);
-	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
+	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx,
+		                                                        .stored = true,
+		                                                        .err = err };
 	int rc = sql_query_normalise(&q, c->query);
 	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
 		return rc;
@@ -116,6 +118,10 @@ int sql_materialized_properties(const json_t *properties, struct err *err)
 		                             "session.insert_timeout",
 		                             "session.enable_spill" };
 	static const char *const ways[] = { "", "checked", "loose", "force_mv", "disable" };
+	if (json_object_get(properties, "partition_retention_condition"))
+		return err_set(err, SQL_ERR(1235),
+		               "partition_retention_condition is not supported for materialized "
+		               "views; put the condition in the query");
 	_cleanup_json_ json_t *rest = json_deep_copy(properties);
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
 		if (json_object_del(rest, numbers[i]) == 0 &&
@@ -156,7 +162,7 @@ static void add_asynchronous(struct buf *b, const struct meta_table *t)
 	if (t->n_distribution)
 		(void)buf_adds(b, "\nDISTRIBUTED BY HASH(");
 	for (size_t i = 0; i < t->n_distribution; i++)
-		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->distribution[i]);
+		sql_add_name(b, i ? ", " : "", t->distribution[i]);
 	(void)buf_addf(b, "%s BUCKETS %d", t->n_distribution ? ")" : "\nDISTRIBUTED BY RANDOM",
 	               t->buckets);
 	if (strncmp(when, "EVERY ", 6) == 0)
@@ -170,13 +176,14 @@ void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
 	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
 	(void)sql_redact(str_of(ast_str(t->properties, META_MATERIALIZED)), &query);
 	if (sql_is_synchronous(t)) {
-		(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s`\nAS %s;", t->name,
-		               buf_cstr(&query));
+		sql_add_name(b, "CREATE MATERIALIZED VIEW ", t->name);
+		(void)buf_addf(b, "\nAS %s;", buf_cstr(&query));
 		return;
 	}
-	(void)buf_addf(b, "CREATE MATERIALIZED VIEW `%s` (", t->name);
+	sql_add_name(b, "CREATE MATERIALIZED VIEW ", t->name);
+	(void)buf_adds(b, " (");
 	for (size_t i = 0; i < t->n_columns; i++)
-		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->columns[i].name);
+		sql_add_name(b, i ? ", " : "", t->columns[i].name);
 	(void)buf_adds(b, ")");
 	if (t->comment && *t->comment) {
 		(void)buf_adds(b, "\nCOMMENT ");
@@ -210,6 +217,41 @@ void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows)
 			continue;
 		sql_rows_add(rows, add_view(s->server->meta, t, rows));
 		sql_rows_addf(rows, "mv-%lld", (long long)t->id);
+		sql_rows_add(rows, !t->partitions ? "UNPARTITIONED"
+		                   : data_get_bool(t->partitions->by, "list", false) ? "LIST"
+		                                                                     : "RANGE");
+		sql_rows_addf(rows, "%lld", (long long)t->id);
+		sql_rows_add_time(rows, sql_mv_number(t->properties, SQL_MV_WHOLE));
+		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
+		_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
+		sql_materialized_ddl(&ddl, t);
+		sql_rows_add(rows, buf_cstr(&ddl));
+	}
+	meta_rdunlock(s->server->meta);
+}
+
+static void add_object(struct sql_rows *rows, const struct meta_table *t)
+{
+	sql_rows_addf(rows, "%lld", (long long)t->id);
+	sql_rows_add(rows, t->name);
+	sql_rows_add(rows, t->db);
+	sql_rows_add(rows, META_DEFAULT_CATALOG);
+	sql_rows_add(rows, sql_is_materialized(t) ? "MATERIALIZED_VIEW" : "OLAP");
+}
+
+void sql_infoschema_dependencies(struct sql_session *s, struct sql_rows *rows)
+{
+	size_t at = 0;
+	meta_rdlock(s->server->meta);
+	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));) {
+		for (struct str rest = str_of(ast_str(t->properties, SQL_MV_READS)), name;
+		     rest.len && str_split(&rest, '\n', &name);) {
+			const struct meta_table *read = table_called(s->server->meta, name);
+			if (!read || !sql_sees_table(s, read))
+				continue;
+			add_object(rows, t);
+			add_object(rows, read);
+		}
 	}
 	meta_rdunlock(s->server->meta);
 }

@@ -14,6 +14,7 @@
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
+#include "engine/sql/session/temporary.h"
 #include "lib/data/json.h"
 
 static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
@@ -86,6 +87,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.files_arg = q;
 	if (q->cx->session) {
 		catalog.may = sql_may_read;
+		catalog.temporary = q->stored ? NULL : sql_temporary_find;
 		catalog.may_arg = q->cx->session;
 	}
 	return catalog;

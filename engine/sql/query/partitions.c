@@ -4,6 +4,7 @@
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/rewrite/block.h"
+#include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
 
 enum { FOLDS_MAX = 16 }; /* each is two calls of the parser */
@@ -237,13 +238,17 @@ int sql_partitions_view(void *query, const char *db, const char *name, struct pl
 	const struct meta_table *t = meta_table(locked, db, table);
 	if (!t || t->view)
 		return err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", db, table);
+	bool temporary = data_is(names, "0", "") && json_array_remove(names, 0) == 0;
+	const struct meta_table *source = temporary ? meta_staging(locked, t) : t;
+	if (!source)
+		return err_set(err, SQL_ERR(1735), "Table '%s' has no temporary partitions", table);
 	(void)buf_adds(&text, "SELECT * FROM ");
-	buf_add_quoted(&text, table, '`');
+	buf_add_quoted(&text, source->name, '`');
 	(void)buf_adds(&text, " WHERE ");
-	if (sql_partitions_condition(t, names, q->cx->zone, &text, err) < 0)
+	if (sql_partitions_condition(source, names, q->cx->zone, &text, err) < 0)
 		return err->code;
 	*ret = plan_table_copy(t);
 	(*ret)->view = xcalloc(1, sizeof(struct meta_view));
-	*(*ret)->view = (struct meta_view){ buf_take(&text), xstrdup(db), .invoker = true };
+	*(*ret)->view = (struct meta_view){ buf_take(&text), xstrdup(db), .invoker = !temporary };
 	return 0;
 }

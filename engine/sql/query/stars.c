@@ -7,7 +7,7 @@
 static bool binds(const struct sql_query_context *cx, const char *text, json_t *stars)
 {
 	struct err err = ERR_INIT;
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .err = &err };
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .stored = true, .err = &err };
 	struct bind_catalog catalog = sql_query_catalog(&q);
 	json_t *node = NULL;
 	catalog.stars = stars;

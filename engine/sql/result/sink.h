@@ -52,6 +52,7 @@ struct sql_sink {
 	int (*ok)(struct sql_sink *sink, uint64_t affected_rows, const char *info, struct err *err);
 	/* Whether the client is gone or has asked for KILL: asked now and then by long work. */
 	bool (*cancelled)(struct sql_sink *sink);
+	uint16_t warnings; /* of the statement so far */
 };
 
 #endif

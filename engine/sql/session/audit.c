@@ -204,7 +204,9 @@ static bool on_cancelled(struct sql_sink *sink)
 int sql_audit_run(struct sql_session *s, struct str sql, struct sql_sink *sink, sql_run_fn run,
                   struct err *err)
 {
-	struct counter c = { { on_columns, on_row, on_done, on_ok, on_cancelled }, sink, 0, false };
+	struct counter c = {
+		{ on_columns, on_row, on_done, on_ok, on_cancelled, 0 }, sink, 0, false
+	};
 	int64_t from = clock_mono_ms();
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_AUDIT_TEXT);
 	char before[sizeof(s->query_id)];

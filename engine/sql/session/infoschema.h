@@ -30,6 +30,13 @@ void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows);        
 void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows);        /* show_admin.c */
 void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows);    /* task_runs.c */
 void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows); /* materialized.c */
+void sql_infoschema_partitions(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_tasks(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_stream_loads(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_user_grants(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_role_grants(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_role_edges(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_dependencies(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_roles(struct sql_session *s, struct sql_rows *rows);

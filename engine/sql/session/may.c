@@ -1,6 +1,7 @@
 #include "engine/sql/session/may.h"
 
 #include "engine/sql/session/session_priv.h"
+#include "engine/sql/session/temporary.h"
 #include "lib/base/buf.h"
 
 enum { GRANT_TEXT = 16384 };
@@ -81,7 +82,9 @@ int sql_may(struct sql_session *s, enum meta_on on, const char *db, const char *
             uint64_t any_of, struct err *err)
 {
 	const struct meta_who me = who(s);
-	if (is_root(s) || meta_may(s->server->meta, &me, on, db, name, any_of))
+	if (is_root(s) || (meta_is_hidden(name) && on == META_ON_ANY
+	                           ? sql_temporary_is_own(s, name)
+	                           : meta_may(s->server->meta, &me, on, db, name, any_of)))
 		return 0;
 	return refuse(s, on, db, name, any_of, err);
 }
@@ -117,7 +120,10 @@ bool sql_is_operator(const struct sql_session *s)
 bool sql_sees_table(struct sql_session *s, const struct meta_table *t)
 {
 	const struct meta_who me = who(s);
-	return is_root(s) || meta_sees_table(s->server->meta, &me, t);
+	const struct meta_table *owner = meta_staging_owner(s->server->meta, t);
+	t = owner ? owner : t;
+	return is_root(s) || (meta_is_hidden(t->name) ? sql_temporary_is_own(s, t->name)
+	                                              : meta_sees_table(s->server->meta, &me, t));
 }
 
 bool sql_sees_load(struct sql_session *s, const struct meta_load *l)
@@ -143,7 +149,7 @@ const char *sql_next_db(struct sql_session *s, size_t *at)
 const struct meta_table *sql_next_table(struct sql_session *s, const char *db, size_t *at)
 {
 	const struct meta_table *t = meta_next_table(s->server->meta, db, at);
-	while (t && !sql_sees_table(s, t))
+	while (t && (meta_is_hidden(t->name) || !sql_sees_table(s, t)))
 		t = meta_next_table(s->server->meta, db, at);
 	return t;
 }
@@ -198,6 +204,7 @@ static uint64_t right_on_table(const struct sql_statement *st)
 	case SQL_STATEMENT_TRUNCATE_TABLE:
 		return META_MAY(DELETE);
 	case SQL_STATEMENT_ALTER_TABLE:
+	case SQL_STATEMENT_REORGANIZE:
 		return META_MAY(ALTER);
 	case SQL_STATEMENT_DROP_TABLE:
 	case SQL_STATEMENT_DROP_VIEW:
@@ -257,6 +264,8 @@ int sql_may_run(struct sql_session *s, const struct sql_statement *st, struct er
 		               ? sql_may(s, META_ON_DATABASE, db, NULL, META_MAY(CREATE_TABLE), err)
 		               : sql_may(s, META_ON_CATALOG, NULL, NULL, META_MAY(CREATE_DATABASE),
 		                         err);
+	case SQL_STATEMENT_RENAME_DATABASE:
+		return sql_may(s, META_ON_DATABASE, st->name, NULL, META_MAY(ALTER), err);
 	case SQL_STATEMENT_DROP_DATABASE:
 		return sql_may(s, META_ON_DATABASE, st->name, NULL, META_MAY(DROP), err);
 	case SQL_STATEMENT_ALTER_SYSTEM:

@@ -20,12 +20,13 @@ static inline const char *scope(struct sql_session *s)
 {
 	bool cached = sql_session_bool(s, "enable_query_cache"); /* which plans otherwise */
 	bool plain = !sql_session_rewrites(s);
-	if (!cached && !plain && strcmp(s->user, "root") == 0)
+	if (!cached && !plain && !*s->temporary && strcmp(s->user, "root") == 0)
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
-	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
-	               (unsigned long long)(roles ? str_hash(str_of(roles), 0) : 0),
-	               cached + 2 * plain, s->changes_table ? "\001" : "");
+	(void)snprintf(
+		s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
+		(unsigned long long)str_hash(str_of(roles), str_hash(str_of(s->temporary), 0)),
+		cached + 2 * plain, s->changes_table ? "\001" : "");
 	return s->scope;
 }
 

@@ -7,6 +7,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/scope_priv.h"
 #include "engine/parser/trino/trino.h"
+#include "engine/sql/session/temporary.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -64,11 +65,13 @@ void sql_session_free(struct sql_session *s)
 	if (s->server->connections)
 		sql_connections_del(s->server->connections, s->id, s);
 	sql_txn_drop(&s->txn, s->server->meta, "the connection ended");
+	sql_temporary_drop_all(s);
 	map_free(s->variables);
 	map_free(s->user_variables);
 	map_free(s->prepared);
 	map_free(s->changed);
 	json_decref(s->roles);
+	json_decref(s->warnings);
 	pthread_mutex_destroy(&s->lock);
 	free(s);
 }
@@ -76,6 +79,7 @@ void sql_session_free(struct sql_session *s)
 void sql_session_reset(struct sql_session *s)
 {
 	sql_txn_drop(&s->txn, s->server->meta, "the connection was reset");
+	sql_temporary_drop_all(s);
 	map_free(s->variables);
 	map_free(s->user_variables);
 	map_free(s->prepared);

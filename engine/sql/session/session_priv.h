@@ -38,6 +38,10 @@ struct sql_session {
 	/* sql_infoschema_rewrite(), set by the dispatcher: those tables are built in a higher module than queries. */
 	int (*system_tables)(struct sql_session *s, const char *db, json_t *query, struct err *err);
 	struct sql_txn txn;
+	json_t *warnings; /* [{code, message}…] of the last statement, or NULL */
+	bool autocommitted; /* rows were changed outside a transaction since the last COMMIT or ROLLBACK */
+	char temporary
+		[48]; /* begins the catalog names of its temporary tables; "": it has had none */
 	atomic_bool killed, killed_connection;
 	pthread_mutex_t lock; /* guards on_kill, and changes of query_id */
 	void (*on_kill)(void *arg);

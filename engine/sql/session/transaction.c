@@ -1,6 +1,7 @@
 #include "engine/sql/session/transaction.h"
 
 #include "engine/sql/session/run.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
 
 int sql_txn_may_change(const struct sql_txn *t, int64_t table, uint64_t partial, struct err *err)
@@ -61,6 +62,7 @@ int sql_run_begin(struct sql_session *s, const struct sql_statement *st, struct 
                   struct err *err)
 {
 	(void)st;
+	s->autocommitted = false;
 	s->txn.open = true; /* what was open before is committed: session.c */
 	return sink->ok(sink, 0, NULL, err);
 }
@@ -69,6 +71,7 @@ int sql_run_commit(struct sql_session *s, const struct sql_statement *st, struct
                    struct err *err)
 {
 	(void)st;
+	s->autocommitted = false;
 	int rc = sql_txn_commit(&s->txn, s->server->meta, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
@@ -77,6 +80,11 @@ int sql_run_rollback(struct sql_session *s, const struct sql_statement *st, stru
                      struct err *err)
 {
 	(void)st;
+	if (s->autocommitted && !sql_session_bool(s, "autocommit"))
+		sql_warn(s, 1196,
+		         "Some non-transactional changed tables couldn't be rolled back: a "
+		         "transaction starts only with BEGIN");
+	s->autocommitted = false;
 	sql_txn_drop(&s->txn, s->server->meta, "ROLLBACK");
 	return sink->ok(sink, 0, NULL, err);
 }

@@ -7,10 +7,11 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/sql/session/connections.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
 
 /* What values a variable takes, and what becomes of them. Without OBEYED it is a hint, or what clients set without meaning it:
- * taken, and nothing follows. One whose effect would be missed is FIXED: only its default is taken. */
+ * accepted with a warning. One whose effect would be missed is FIXED: only its default is taken. */
 enum {
 	READ_ONLY = 1,
 	OBEYED = 2,
@@ -44,6 +45,7 @@ static const struct var {
 	{ "character_set_client", SQL_VAR_STRING, "utf8mb4", CHARSET },
 	{ "character_set_connection", SQL_VAR_STRING, "utf8mb4", CHARSET },
 	{ "character_set_database", SQL_VAR_STRING, "utf8mb4", 0 },
+	{ "character_set_filesystem", SQL_VAR_STRING, "binary", READ_ONLY },
 	{ "character_set_results", SQL_VAR_STRING, "utf8mb4", CHARSET },
 	{ "character_set_server", SQL_VAR_STRING, "utf8mb4", 0 },
 	{ "character_set_system", SQL_VAR_STRING, "utf8mb4", READ_ONLY },
@@ -51,13 +53,14 @@ static const struct var {
 	{ "collation_database", SQL_VAR_STRING, "utf8mb4_general_ci", 0 },
 	{ "collation_server", SQL_VAR_STRING, "utf8mb4_general_ci", 0 },
 	{ "default_storage_engine", SQL_VAR_STRING, "OLAP", 0 },
+	{ "default_tmp_storage_engine", SQL_VAR_STRING, "OLAP", 0 },
 	{ "disable_function_fold_constants", SQL_VAR_BOOL, "false", 0 },
 	{ "div_precision_increment", SQL_VAR_INT, "4", FIXED },
 	{ "enable_exchange_pass_through", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_group_level_query_queue", SQL_VAR_BOOL, "true", FIXED },
-	{ "dynamic_overwrite", SQL_VAR_BOOL, "false", 0 },
+	{ "dynamic_overwrite", SQL_VAR_BOOL, "false", OBEYED },
 	{ "enable_insert_strict", SQL_VAR_BOOL, "true", OBEYED },
-	{ "enable_materialized_view_rewrite", SQL_VAR_BOOL, "true", 0 },
+	{ "enable_materialized_view_rewrite", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_multi_cast_limit_push_down", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_optimize_skew_join_by_broadcast_skew_values", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_optimize_skew_join_by_query_rewrite", SQL_VAR_BOOL, "true", 0 },
@@ -83,9 +86,11 @@ static const struct var {
 	{ "foreign_key_checks", SQL_VAR_BOOL, "false", 0 },
 	{ "forward_to_leader", SQL_VAR_BOOL, "false", 0 },
 	{ "group_concat_max_len", SQL_VAR_INT, "1024", COUNT },
+	{ "gtid_mode", SQL_VAR_STRING, "OFF", READ_ONLY },
 	{ "have_query_cache", SQL_VAR_STRING, "NO", READ_ONLY },
 	{ "have_ssl", SQL_VAR_STRING, "DISABLED", READ_ONLY },
 	{ "hostname", SQL_VAR_STRING, "", READ_ONLY },
+	{ "information_schema_stats_expiry", SQL_VAR_INT, "0", 0 },
 	{ "init_connect", SQL_VAR_STRING, "", 0 },
 	{ "innodb_read_only", SQL_VAR_BOOL, "false", 0 },
 	{ "insert_timeout", SQL_VAR_INT, "14400", OBEYED | SECONDS },
@@ -94,6 +99,8 @@ static const struct var {
 	{ "language", SQL_VAR_STRING, "en", READ_ONLY },
 	{ "license", SQL_VAR_STRING, "Apache-2.0", READ_ONLY },
 	{ "load_mem_limit", SQL_VAR_INT, "0", COUNT },
+	{ "lock_wait_timeout", SQL_VAR_INT, "31536000", 0 },
+	{ "log_bin", SQL_VAR_BOOL, "false", READ_ONLY },
 	{ "lower_case_file_system", SQL_VAR_BOOL, "false", READ_ONLY },
 	{ "lower_case_table_names", SQL_VAR_INT, "0", READ_ONLY },
 	{ "lower_upper_support_utf8", SQL_VAR_BOOL, "true", 0 },
@@ -101,6 +108,7 @@ static const struct var {
 	{ "max_allowed_packet", SQL_VAR_INT, "16777216", READ_ONLY },
 	{ "max_connections", SQL_VAR_INT, "4096", READ_ONLY },
 	{ "max_execution_time", SQL_VAR_INT, "0", COUNT },
+	{ "max_statement_time", SQL_VAR_STRING, "0", 0 },
 	{ "net_buffer_length", SQL_VAR_INT, "16384", COUNT },
 	{ "net_read_timeout", SQL_VAR_INT, "60", SECONDS },
 	{ "net_write_timeout", SQL_VAR_INT, "60", SECONDS },
@@ -143,12 +151,15 @@ static const struct var {
 	{ "roost_query_cache_rows", SQL_VAR_INT, TEXT_OF(SQL_CACHE_LEAST_ROWS), OBEYED | COUNT },
 	{ "roost_query_cache_verify", SQL_VAR_INT, "0", OBEYED | COUNT },
 	{ "run_mode", SQL_VAR_STRING, "shared_nothing", READ_ONLY },
+	{ "server_id", SQL_VAR_INT, "0", READ_ONLY },
 	{ "session_track_schema", SQL_VAR_BOOL, "true", OBEYED },
 	{ "session_track_system_variables", SQL_VAR_STRING,
 	  "autocommit,time_zone,transaction_isolation", OBEYED },
+	{ "socket", SQL_VAR_STRING, "", READ_ONLY },
 	{ "spill_mode", SQL_VAR_STRING, "auto", 0 },
 	{ "sql_auto_is_null", SQL_VAR_BOOL, "false", FIXED },
-	{ "sql_dialect", SQL_VAR_STRING, "StarRocks", 0 },
+	{ "sql_dialect", SQL_VAR_STRING, "StarRocks", OBEYED },
+	{ "sql_log_bin", SQL_VAR_BOOL, "false", 0 },
 	{ "sql_mode", SQL_VAR_STRING, "ONLY_FULL_GROUP_BY", OBEYED },
 	{ "sql_notes", SQL_VAR_BOOL, "true", 0 },
 	{ "sql_quote_show_create", SQL_VAR_BOOL, "true", 0 },
@@ -476,12 +487,19 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
                 struct err *err)
 {
 	const struct var *v = find(name);
-	if (!v)
-		return is_tuning(name) ? 0 : unknown(name, err);
+	if (!v && !is_tuning(name))
+		return unknown(name, err);
+	if (!v) {
+		sql_warn_ignored(s, "Variable", name);
+		return 0;
+	}
 	autofree char *text = NULL;
 	int rc = checked(s, v, value ? value : v->value, &text, err);
 	if (rc < 0)
 		return rc;
+	if (v->flags & CHARSET ? strcasecmp(text, "latin1") == 0
+	                       : !(v->flags & OBEYED) && strcasecmp(text, v->value) != 0)
+		sql_warn_ignored(s, "Variable", v->name);
 	if (scope == SQL_SCOPE_GLOBAL)
 		return sql_session_submit(s, META_SET_VARIABLE,
 		                          json_pack("{s:s, s:s}", "name", v->name, "value", text),

@@ -42,7 +42,9 @@ static void add_table(struct sql_rows *rows, const char *db, const char *name,
 	sql_rows_add(rows, db);
 	sql_rows_add(rows, name);
 	bool view = t && t->view;
-	sql_rows_add(rows, view ? "VIEW" : t ? "BASE TABLE" : "SYSTEM VIEW");
+	sql_rows_add(rows, view || (t && json_object_get(t->properties, META_MATERIALIZED)) ? "VIEW"
+	                   : t ? "BASE TABLE"
+	                       : "SYSTEM VIEW");
 	sql_rows_add(rows, view ? NULL : t ? "StarRocks" : "MEMORY");
 	sql_rows_addn(rows, 2, NULL);
 	sql_rows_addf(rows, "%llu", (unsigned long long)(t ? t->rows : 0));
@@ -272,7 +274,8 @@ static const struct infotable {
 	  sql_infoschema_loads },
 	{ "materialized_views",
 	  "MATERIALIZED_VIEW_ID:l,TABLE_SCHEMA,TABLE_NAME,REFRESH_TYPE,IS_ACTIVE,INACTIVE_REASON,"
-	  "TASK_NAME",
+	  "TASK_NAME,PARTITION_TYPE,TASK_ID:l,LAST_REFRESH_START_TIME,TABLE_ROWS:l,"
+	  "MATERIALIZED_VIEW_DEFINITION",
 	  sql_infoschema_materialized },
 	{ "parameters",
 	  "SPECIFIC_CATALOG,SPECIFIC_SCHEMA,SPECIFIC_NAME,ORDINAL_POSITION:l,PARAMETER_MODE,"
@@ -288,6 +291,11 @@ static const struct infotable {
 	  "DATA_FREE:l,CREATE_TIME,UPDATE_TIME,CHECK_TIME,CHECKSUM:l,PARTITION_COMMENT,NODEGROUP,"
 	  "TABLESPACE_NAME",
 	  fill_nothing },
+	{ "partitions_meta",
+	  "DB_NAME,TABLE_NAME,PARTITION_NAME,PARTITION_ID:l,VISIBLE_VERSION:l,"
+	  "VISIBLE_VERSION_TIME,PARTITION_KEY,PARTITION_VALUE,DISTRIBUTION_KEY,BUCKETS:l,"
+	  "REPLICATION_NUM:l,STORAGE_MEDIUM,DATA_SIZE,ROW_COUNT:l,IS_TEMP:l",
+	  sql_infoschema_partitions },
 	{ "recyclebin_catalogs", "TYPE,NAME,DB_ID:l,TABLE_ID:l,PARTITION_ID:l,DROP_TIME",
 	  sql_infoschema_trash },
 	{ "referential_constraints",
@@ -313,6 +321,9 @@ static const struct infotable {
 	  "SEQ_IN_INDEX:l,COLUMN_NAME,COLLATION,CARDINALITY:l,SUB_PART:l,PACKED,NULLABLE,"
 	  "INDEX_TYPE,COMMENT,INDEX_COMMENT",
 	  fill_nothing },
+	{ "stream_loads",
+	  "LABEL,ID:l,TXN_ID:l,DB_NAME,TABLE_NAME,STATE,ERROR_MSG,NUM_ROWS_NORMAL:l,END_TIME_MS",
+	  sql_infoschema_stream_loads },
 	{ "table_constraints",
 	  "CONSTRAINT_CATALOG,CONSTRAINT_SCHEMA,CONSTRAINT_NAME,TABLE_SCHEMA,TABLE_NAME,"
 	  "CONSTRAINT_TYPE",
@@ -335,6 +346,8 @@ static const struct infotable {
 	  "QUERY_ID,TASK_NAME,CREATE_TIME,FINISH_TIME,STATE,CATALOG,DATABASE,DEFINITION,EXPIRE_"
 	  "TIME,ERROR_CODE:l,ERROR_MESSAGE,PROGRESS,EXTRA_MESSAGE,PROPERTIES",
 	  sql_infoschema_task_runs },
+	{ "tasks", "TASK_NAME,CREATE_TIME,SCHEDULE,CATALOG,DATABASE,DEFINITION,EXPIRE_TIME,CREATOR",
+	  sql_infoschema_tasks },
 	{ "triggers",
 	  "TRIGGER_CATALOG,TRIGGER_SCHEMA,TRIGGER_NAME,EVENT_MANIPULATION,EVENT_OBJECT_CATALOG,"
 	  "EVENT_OBJECT_SCHEMA,EVENT_OBJECT_TABLE,ACTION_ORDER:l,ACTION_CONDITION,ACTION_STATEMENT,"
@@ -352,19 +365,39 @@ static const struct infotable {
 
 /* Not in information_schema, where MySQL has another table of this name. */
 #define COLUMN_STATISTICS "_statistics_.column_statistics"
-static const struct infotable column_statistics = {
-	COLUMN_STATISTICS,
-	"table_id:l,partition_id:l,column_name,db_id,table_name,partition_name,row_count:l,"
-	"data_size:l,ndv:l,null_count:l,max,min,update_time",
-	sql_stats_columns
+#define GRANT_COLUMNS                                                                       \
+	"GRANTEE,OBJECT_CATALOG,OBJECT_DATABASE,OBJECT_NAME,OBJECT_TYPE,PRIVILEGE_TYPE,IS_" \
+	"GRANTABLE"
+
+/* Tables of other system databases. */
+static const struct infotable qualified[] = {
+	{ COLUMN_STATISTICS,
+	  "table_id:l,partition_id:l,column_name,db_id,table_name,partition_name,row_count:l,"
+	  "data_size:l,ndv:l,null_count:l,max,min,update_time",
+	  sql_stats_columns },
+	{ "sys.grants_to_roles", GRANT_COLUMNS, sql_infoschema_role_grants },
+	{ "sys.grants_to_users", GRANT_COLUMNS, sql_infoschema_user_grants },
+	{ "sys.object_dependencies",
+	  "OBJECT_ID:l,OBJECT_NAME,OBJECT_DATABASE,OBJECT_CATALOG,OBJECT_TYPE,REF_OBJECT_ID:l,"
+	  "REF_OBJECT_NAME,REF_OBJECT_DATABASE,REF_OBJECT_CATALOG,REF_OBJECT_TYPE",
+	  sql_infoschema_dependencies },
+	{ "sys.role_edges", "FROM_ROLE,TO_ROLE,TO_USER", sql_infoschema_role_edges },
 };
+
+static const struct infotable *find_qualified(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(qualified); i++)
+		if (str_caseeqs(str_of(name), qualified[i].name))
+			return &qualified[i];
+	return NULL;
+}
 
 bool sql_infoschema_is(const char *db, char **table)
 {
 	if (str_caseeqs(str_of(db), "information_schema"))
 		return true;
 	autofree char *name = xasprintf("%s.%s", db, *table);
-	if (!str_caseeqs(str_of(name), COLUMN_STATISTICS))
+	if (!find_qualified(name))
 		return false;
 	free(*table);
 	*table = TAKE_PTR(name);
@@ -382,8 +415,8 @@ static const struct infotable *find(const char *name, struct err *err)
 		if (str_caseeqs(str_of(name), tables[i].name))
 			return &tables[i];
 	}
-	if (str_caseeqs(str_of(name), COLUMN_STATISTICS))
-		return &column_statistics;
+	if (find_qualified(name))
+		return find_qualified(name);
 	(void)err_set(err, SQL_ERR(1109), "Unknown table '%s' in information_schema", name);
 	return NULL;
 }

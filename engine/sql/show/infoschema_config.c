@@ -3,6 +3,7 @@
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/vars.h"
+#include "engine/parser/dialect/syntax.h"
 #include "lib/data/json.h"
 
 /* `a`, `b` */
@@ -10,7 +11,7 @@ static void add_names(struct sql_rows *rows, char *const *names, size_t n)
 {
 	_cleanup_buf_ struct buf all = BUF_INIT(SQL_TEXT_MAX);
 	for (size_t i = 0; i < n; i++)
-		(void)buf_addf(&all, "%s`%s`", i ? ", " : "", names[i]);
+		sql_add_name(&all, i ? ", " : "", names[i]);
 	sql_rows_add(rows, buf_cstr(&all));
 }
 
@@ -18,8 +19,8 @@ static void add_config(struct sql_rows *rows, const struct meta_table *t)
 {
 	/* The words of CREATE TABLE and those of this table. */
 	static const char *const models[][2] = { { "DUPLICATE", "DUP_KEYS" },
-		                                 { "PRIMARY", "PRI_KEYS" },
-		                                 { "UNIQUE", "UNQ_KEYS" },
+		                                 { "PRIMARY", "PRIMARY_KEYS" },
+		                                 { "UNIQUE", "UNIQUE_KEYS" },
 		                                 { "AGGREGATE", "AGG_KEYS" } };
 	const char *model = t->keys_type;
 	for (size_t i = 0; i < ARRAY_LEN(models); i++) {
@@ -32,14 +33,17 @@ static void add_config(struct sql_rows *rows, const struct meta_table *t)
 		if (t->columns[i].key)
 			keys[n++] = t->columns[i].name;
 	}
-	bool unique = strcmp(model, "PRI_KEYS") == 0 || strcmp(model, "UNQ_KEYS") == 0;
+	bool unique = strcmp(model, "PRIMARY_KEYS") == 0 || strcmp(model, "UNIQUE_KEYS") == 0;
 	const char *order = data_get_str(t->properties, "roost\\.order_by");
 	sql_rows_add(rows, t->db);
 	sql_rows_add(rows, t->name);
 	sql_rows_add(rows, "OLAP");
 	sql_rows_add(rows, model);
 	add_names(rows, keys, unique ? n : 0);
-	sql_rows_add(rows, ""); /* PARTITION_KEY */
+	_cleanup_buf_ struct buf partition_key = BUF_INIT(SQL_TEXT_MAX);
+	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
+		sql_add_name(&partition_key, c_at ? ", " : "", data_text(c, "name"));
+	sql_rows_add(rows, buf_cstr(&partition_key));
 	add_names(rows, t->distribution, t->n_distribution);
 	sql_rows_add(rows, t->n_distribution ? "HASH" : "RANDOM");
 	sql_rows_addf(rows, "%d", t->buckets);

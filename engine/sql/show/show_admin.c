@@ -45,7 +45,8 @@ int sql_show_status(struct sql_session *s, const struct sql_show *q, struct sql_
 		sql_rows_init(rows, columns);                                \
 		return 0;                                                    \
 	}
-EMPTY(warnings, "Level,Code:l,Message")
+EMPTY(errors, "Level,Code:l,Message")
+EMPTY(jobs, "JobId,TableName,CreateTime,FinishTime,State,Msg,Progress,Timeout")
 EMPTY(plugins, "Name,Status,Type,Library,License")
 EMPTY(routines, "Db,Name,Type,Definer,Modified,Created,Security_type,Comment,"
                 "character_set_client,collation_connection,Database Collation")

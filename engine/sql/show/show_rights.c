@@ -1,6 +1,8 @@
 /* SHOW GRANTS, USERS, ROLES, AUTHENTICATION. */
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
+#include "engine/sql/session/infoschema.h"
+#include "lib/data/json.h"
 
 enum { GRANT_TEXT = 16384 };
 
@@ -159,6 +161,71 @@ int sql_show_grants(struct sql_session *s, const struct sql_show *q, struct sql_
 		return 0;
 	return err_set(err, SQL_ERR(1141), "There is no such grant defined for %s '%s'",
 	               q->role ? "role" : "user", name);
+}
+
+static void add_sys_grant(struct meta *m, struct sql_rows *rows, const char *to,
+                          const struct meta_grant *g, bool option)
+{
+	const struct meta_table *t = meta_table_by_id(m, g->id);
+	const char *catalog = meta_catalog_called(m, g->db);
+	_cleanup_buf_ struct buf words = BUF_INIT(GRANT_TEXT);
+	add_words(&words, option ? g->option : g->may & ~g->option);
+	if (!words.len || (g->id && !t))
+		return;
+	autofree char *name = g->name ? meta_shown(xstrdup(g->name)) : NULL;
+	const char *const cells[] = { to,
+		                      catalog || !g->db ? catalog : META_DEFAULT_CATALOG,
+		                      t                   ? t->db
+		                      : g->db && !catalog ? db_called(m, g->db)
+		                                          : NULL,
+		                      t ? t->name : name,
+		                      meta_on_words(g->on),
+		                      buf_cstr(&words),
+		                      option ? "YES" : "NO" };
+	for (size_t i = 0; i < ARRAY_LEN(cells); i++)
+		sql_rows_add(rows, cells[i]);
+}
+
+enum listing { USER_GRANTS, ROLE_GRANTS, ROLE_EDGES };
+
+/* Without the GRANT privilege, users see only their own. */
+static void list_accounts(struct sql_session *s, enum listing what, struct sql_rows *rows)
+{
+	struct meta *m = s->server->meta;
+	bool all = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), NULL) == 0;
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_account *a; (a = meta_next_account(m, &at));) {
+		if (!all && (a->is_role || strcmp(a->name, s->user) != 0))
+			continue;
+		autofree char *to = a->is_role ? xstrdup(a->name) : identity(a->name, false);
+		for (size_t i = 0;
+		     what == (a->is_role ? ROLE_GRANTS : USER_GRANTS) && i < a->grants.n; i++) {
+			add_sys_grant(m, rows, to, &a->grants.v[i], false);
+			add_sys_grant(m, rows, to, &a->grants.v[i], true);
+		}
+		DATA_EACH(role, what == ROLE_EDGES ? a->roles : NULL) {
+			sql_rows_add(rows, json_string_value(role));
+			sql_rows_add(rows, a->is_role ? to : NULL);
+			sql_rows_add(rows, a->is_role ? NULL : to);
+		}
+	}
+	meta_rdunlock(m);
+}
+
+void sql_infoschema_user_grants(struct sql_session *s, struct sql_rows *rows)
+{
+	list_accounts(s, USER_GRANTS, rows);
+}
+
+void sql_infoschema_role_grants(struct sql_session *s, struct sql_rows *rows)
+{
+	list_accounts(s, ROLE_GRANTS, rows);
+}
+
+void sql_infoschema_role_edges(struct sql_session *s, struct sql_rows *rows)
+{
+	list_accounts(s, ROLE_EDGES, rows);
 }
 
 int sql_show_users(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,

@@ -7,6 +7,7 @@
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/show.h"
+#include "engine/sql/session/temporary.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -102,7 +103,7 @@ int sql_show_table_status(struct sql_session *s, const struct sql_show *q, struc
 		sql_rows_addn(rows, 7, NULL);
 		sql_rows_add(rows, "utf8_general_ci");
 		sql_rows_addn(rows, 2, NULL);
-		sql_rows_add(rows, t->comment ? t->comment : "");
+		sql_rows_add(rows, t->comment && *t->comment ? t->comment : t->view ? "VIEW" : "");
 	}
 	meta_rdunlock(m);
 	return 0;
@@ -154,9 +155,9 @@ int sql_show_data(struct sql_session *s, const struct sql_show *q, struct sql_ro
 }
 
 /* What DESC calls Extra: how the rows of a key become one. */
-static const char *extra_of(const struct meta_table *t, const struct meta_column *c)
+static const char *extra_of(const struct meta_table *t, const struct meta_column *c, bool full)
 {
-	bool replaces = strcmp(t->keys_type, "UNIQUE") == 0 && !c->key;
+	bool replaces = !full && strcmp(t->keys_type, "UNIQUE") == 0 && !c->key;
 	if (c->generated)
 		return "STORED GENERATED";
 	if (meta_column_is_auto(c))
@@ -177,7 +178,7 @@ static void add_column(struct sql_rows *rows, const struct meta_table *t,
 	else
 		sql_rows_add(rows, c->key ? "true" : "false");
 	sql_rows_add(rows, meta_column_is_auto(c) ? NULL : c->default_text);
-	sql_rows_add(rows, extra_of(t, c));
+	sql_rows_add(rows, extra_of(t, c, full));
 	if (full) {
 		sql_rows_add(rows, "");
 		sql_rows_add(rows, c->comment ? c->comment : "");
@@ -214,14 +215,14 @@ int sql_show_columns(struct sql_session *s, const struct sql_show *q, struct sql
 static void add_names(struct buf *b, char *const *names, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
-		(void)buf_addf(b, "%s`%s`", i ? ", " : "", names[i]);
+		sql_add_name(b, i ? ", " : "", names[i]);
 }
 
 static void add_column_ddl(struct buf *b, const struct meta_column *c)
 {
-	(void)buf_addf(b, "  `%s` %s %s%s%s", c->name, c->declared,
-	               c->aggregate ? c->aggregate : "", c->aggregate ? " " : "",
-	               c->nullable ? "NULL" : "NOT NULL");
+	sql_add_name(b, "  ", c->name);
+	(void)buf_addf(b, " %s %s%s%s", c->declared, c->aggregate ? c->aggregate : "",
+	               c->aggregate ? " " : "", c->nullable ? "NULL" : "NOT NULL");
 	if (c->generated) {
 		(void)buf_addf(b, " AS %s", data_text(c->generated, "text"));
 	} else if (meta_column_is_auto(c)) {
@@ -245,7 +246,9 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 		sql_materialized_ddl(b, t);
 		return;
 	}
-	(void)buf_addf(b, "CREATE TABLE `%s` (\n", t->name);
+	sql_add_name(b, meta_is_hidden(t->name) ? "CREATE TEMPORARY TABLE " : "CREATE TABLE ",
+	             sql_temporary_shown(t->name));
+	(void)buf_adds(b, " (\n");
 	for (size_t i = 0; i < t->n_columns; i++) {
 		add_column_ddl(b, &t->columns[i]);
 		(void)buf_adds(b, i + 1 < t->n_columns ? ",\n" : "");
@@ -256,7 +259,7 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 	if (keys)
 		(void)buf_addf(b, "\n%s KEY(", t->keys_type);
 	for (size_t i = 0; i < keys; i++)
-		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->columns[i].name);
+		sql_add_name(b, i ? ", " : "", t->columns[i].name);
 	if (keys)
 		(void)buf_addc(b, ')');
 	if (t->comment && t->comment[0]) {
@@ -267,10 +270,12 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 	if (t->n_distribution) {
 		(void)buf_adds(b, "\nDISTRIBUTED BY HASH(");
 		add_names(b, t->distribution, t->n_distribution);
-		(void)buf_addf(b, ") BUCKETS %d", t->buckets);
+		(void)buf_addc(b, ')');
 	} else {
-		(void)buf_addf(b, "\nDISTRIBUTED BY RANDOM BUCKETS %d", t->buckets);
+		(void)buf_adds(b, "\nDISTRIBUTED BY RANDOM");
 	}
+	if (!json_object_get(t->properties, SQL_AUTO_BUCKETS))
+		(void)buf_addf(b, " BUCKETS %d", t->buckets);
 	const char *order = data_get_str(t->properties, "roost\\.order_by");
 	if (order)
 		(void)buf_addf(b, "\nORDER BY(%s)", order);
@@ -280,9 +285,10 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 
 static void add_view_ddl(struct buf *b, const struct meta_table *t)
 {
-	(void)buf_addf(b, "CREATE VIEW `%s` (", t->name);
+	sql_add_name(b, "CREATE VIEW ", t->name);
+	(void)buf_adds(b, " (");
 	for (size_t i = 0; i < t->n_columns; i++) {
-		(void)buf_addf(b, "%s`%s`", i ? ", " : "", t->columns[i].name);
+		sql_add_name(b, i ? ", " : "", t->columns[i].name);
 		if (t->columns[i].comment && t->columns[i].comment[0]) {
 			(void)buf_adds(b, " COMMENT ");
 			sql_add_quoted(b, t->columns[i].comment);
@@ -318,8 +324,11 @@ static int show_ddl(struct sql_session *s, const struct sql_show *q, bool only_v
 		return err_set(err, SQL_ERR(1347), "'%s' is not VIEW", q->name);
 	sql_rows_init(rows, view ? "View,Create View,character_set_client,collation_connection"
 	                         : "Table,Create Table");
-	sql_rows_add(rows, q->name);
-	sql_rows_add(rows, buf_cstr(&b));
+	sql_rows_add(rows, sql_temporary_shown(q->name));
+	/* mysqldump, which sets this variable, puts a view in a comment that a semicolon would cut. */
+	sql_rows_addf(rows, "%.*s",
+	              (int)b.len - (map_get(s->variables, "sql_quote_show_create") != NULL),
+	              buf_cstr(&b));
 	if (view) {
 		sql_rows_add(rows, "utf8");
 		sql_rows_add(rows, "utf8_general_ci");
@@ -349,7 +358,9 @@ int sql_show_create_database(struct sql_session *s, const struct sql_show *q, st
 		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", q->name);
 	sql_rows_init(rows, "Database,Create Database");
 	sql_rows_add(rows, q->name);
-	sql_rows_addf(rows, "CREATE DATABASE `%s`", q->name);
+	_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
+	sql_add_name(&ddl, q->all ? "CREATE DATABASE IF NOT EXISTS " : "CREATE DATABASE ", q->name);
+	sql_rows_add(rows, buf_cstr(&ddl));
 	return 0;
 }
 
@@ -410,6 +421,34 @@ static void add_partition(struct sql_rows *rows, const struct meta_table *t,
 	sql_rows_addf(rows, "%llu", (unsigned long long)m.rows);
 }
 
+static void add_partitions_meta(struct sql_rows *rows, const struct meta_table *t,
+                                const struct meta_table *holder)
+{
+	static const size_t shown[] = {
+		1, 0, 2, 3, 6, 7, 8, 9, 10, 11, 14, 17
+	}; /* of add_partition()'s columns */
+	for (size_t i = 0; holder && i < (holder->partitions ? holder->partitions->n : 1); i++) {
+		_cleanup_sql_rows_ struct sql_rows one = { 0 };
+		add_partition(&one, holder, holder->partitions ? &holder->partitions->v[i] : NULL);
+		sql_rows_add(rows, t->db);
+		sql_rows_add(rows, t->name);
+		for (size_t k = 0; k < ARRAY_LEN(shown); k++)
+			sql_rows_add(rows, one.cells.v[shown[k]]);
+		sql_rows_add(rows, holder == t ? "0" : "1");
+	}
+}
+
+void sql_infoschema_partitions(struct sql_session *s, struct sql_rows *rows)
+{
+	size_t at = 0;
+	meta_rdlock(s->server->meta);
+	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));) {
+		add_partitions_meta(rows, t, t->view ? NULL : t);
+		add_partitions_meta(rows, t, meta_staging(s->server->meta, t));
+	}
+	meta_rdunlock(s->server->meta);
+}
+
 int sql_show_partitions(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                         struct err *err)
 {
@@ -420,12 +459,15 @@ int sql_show_partitions(struct sql_session *s, const struct sql_show *q, struct 
 	                    "DataSize,StorageSize,IsInMemory,RowCount");
 	meta_rdlock(m);
 	const struct meta_table *t = sql_show_find(s, q->db, q->name, err);
+	int rc = t ? 0 : err->code;
+	if (t && q->kind == sql_show_kind("TEMPORARY PARTITIONS"))
+		t = meta_staging(m, t);
 	if (t && !t->partitions)
 		add_partition(rows, t, NULL);
 	for (size_t i = 0; t && t->partitions && i < t->partitions->n; i++)
 		add_partition(rows, t, &t->partitions->v[i]);
 	meta_rdunlock(m);
-	return t ? 0 : err->code;
+	return rc;
 }
 
 /* A change of columns is done when it is told; so each was one moment long. */

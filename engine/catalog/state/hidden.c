@@ -1,0 +1,30 @@
+#include "engine/catalog/state/hidden.h"
+
+#include "engine/catalog/state/meta_priv.h"
+#include "lib/data/json.h"
+
+const struct meta_table *meta_staging(struct meta *m, const struct meta_table *t)
+{
+	autofree char *name = meta_staging_name(t->id);
+	return meta_table(m, t->db, name);
+}
+
+const struct meta_table *meta_staging_owner(struct meta *m, const struct meta_table *staging)
+{
+	int64_t id = 0;
+	if (str_starts(str_of(staging->name), META_HIDDEN_PARTITIONS))
+		(void)str_to_i64(str_of(staging->name + strlen(META_HIDDEN_PARTITIONS)), &id);
+	return meta_table_by_id(m, id);
+}
+
+bool meta_is_being_loaded(struct meta *m, int64_t table)
+{
+	const char *id;
+	json_t *txn;
+	json_object_foreach(m->state.transactions, id, txn)
+	{
+		if (data_get_int(txn, "table", 0) == table)
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,116 @@
+#include "engine/parser/grammar/unsupported.h"
+
+#include "engine/parser/dialect/syntax.h"
+#include "lib/base/mem.h"
+
+/* How a statement begins, and the alternative. A|B is either word, ?A is optional, !A is any other, and * skips tokens. */
+static const char *const statements[][2] = {
+	{ "ADD|DELETE|SHOW SQLBLACKLIST", "limit queries with a resource group" },
+	{ "ADD|DELETE|SHOW BACKEND BLACKLIST", "unresponsive nodes are avoided automatically" },
+	{ "ADD|DELETE|SHOW COMPUTE NODE BLACKLIST",
+	  "unresponsive nodes are avoided automatically" },
+	{ "ADMIN SHOW REPLICA STATUS|DISTRIBUTION", "use SHOW TABLET FROM the table" },
+	{ "ADMIN REPAIR TABLE", "replicas are repaired automatically" },
+	{ "ADMIN CANCEL REPAIR TABLE", "replicas are repaired automatically" },
+	{ "ADMIN CHECK TABLET", "replicas are verified automatically" },
+	{ "ADMIN SET REPLICA STATUS", "damaged replicas are detected automatically" },
+	{ "ADMIN SET TABLE * VERSION", "use RESTORE" },
+	{ "ADMIN SET AUTOMATED CLUSTER SNAPSHOT", "use BACKUP" },
+	{ "ADMIN EXECUTE ON", "use the HTTP API" },
+	{ "ALTER DATABASE * DATA|REPLICA QUOTA", "monitor sizes with SHOW DATA" },
+	{ "ALTER SYSTEM CREATE IMAGE", "metadata snapshots are written automatically" },
+	{ "ALTER SYSTEM * BROKER", "FILES() and LOAD need no broker" },
+	{ "SHOW BROKER", "FILES() and LOAD need no broker" },
+	{ "ALTER SYSTEM MODIFY BACKEND|FRONTEND HOST",
+	  "add the node under its new address and remove the old one" },
+	{ "ALTER TABLE * ADD|DROP|RENAME ROLLUP", "use a materialized view" },
+	{ "ALTER TABLE * DROP PERSISTENT INDEX", "there is no such index to drop" },
+	{ "ALTER TABLE * PARTITION BY", "use CREATE TABLE AS SELECT and ALTER TABLE SWAP WITH" },
+	{ "ALTER TABLE * PARTITION|PARTITIONS ( * DISTRIBUTED BY",
+	  "change the distribution of the whole table" },
+	{ "ALTER USER * SET PROPERTIES", "use resource groups and session variables" },
+	{ "SET|SHOW PROPERTY", "use resource groups and session variables" },
+	{ "ALTER CATALOG", "drop and create the catalog" },
+	{ "ALTER LOAD", "cancel the job and submit it again" },
+	{ "ANALYZE * UPDATE|DROP HISTOGRAM", "use ANALYZE TABLE" },
+	{ "CREATE|DROP|KILL ANALYZE",
+	  "statistics are collected automatically, and by ANALYZE TABLE" },
+	{ "SHOW ANALYZE JOB", "use SHOW ANALYZE STATUS" },
+	{ "DROP STATS", "ANALYZE TABLE replaces statistics" },
+	{ "DROP MULTIPLE COLUMNS STATS", "ANALYZE TABLE replaces statistics" },
+	{ "CANCEL ALTER TABLE", "ALTER TABLE is synchronous, so use KILL QUERY" },
+	{ "CANCEL ALTER MATERIALIZED VIEW", "use DROP MATERIALIZED VIEW" },
+	{ "CANCEL BACKUP|RESTORE", "use KILL QUERY on its connection" },
+	{ "CANCEL COMPACTION", "compaction is scheduled automatically" },
+	{ "CACHE SELECT", "run the SELECT to warm the cache" },
+	{ "CREATE|DROP|SHOW|CLEAR DATACACHE RULE|RULES", "the data cache admits all tables" },
+	{ "CREATE|DROP|REFRESH|SHOW DICTIONARY", "join the table" },
+	{ "CANCEL REFRESH DICTIONARY", "join the table" },
+	{ "CREATE EXTERNAL TABLE", "use an external catalog or FILES()" },
+	{ "CREATE|DROP|SHOW FILE", "mount the file on the nodes" },
+	{ "CREATE|DROP ?OR ?REPLACE ?GLOBAL ?AGGREGATE|TABLE FUNCTION",
+	  "use built-in functions in a view" },
+	{ "CREATE|ALTER|DROP ?EXTERNAL RESOURCE !GROUP", "use an external catalog" },
+	{ "SHOW RESOURCES", "use SHOW CATALOGS" },
+	{ "CREATE|ALTER|DROP|SHOW ?CREATE SECURITY INTEGRATION|INTEGRATIONS",
+	  "authenticate with passwords or certificates" },
+	{ "CREATE|DROP|SHOW ?CREATE GROUP PROVIDER|PROVIDERS", "use roles" },
+	{ "CREATE|DROP|SHOW ?GLOBAL BASELINE", "inspect plans with EXPLAIN" },
+	{ "ALTER|SHOW|TRUNCATE PLAN ADVISOR", "inspect plans with EXPLAIN ANALYZE" },
+	{ "INSTALL|UNINSTALL PLUGIN", "the audit log is built in" },
+	{ "INSERT INTO BLACKHOLE (", "use EXPLAIN ANALYZE" },
+	{ "RECOVER PARTITION", "use RESTORE, or load the partition again" },
+	{ "SHOW DELETE", "DELETE is synchronous, and SHOW LOAD lists it" },
+	{ "SHOW DYNAMIC PARTITION TABLES", "query information_schema.tables_config" },
+	{ "SHOW TRANSACTION", "query information_schema.loads" },
+	{ "SHOW ?ALL STREAM LOAD", "query information_schema.stream_loads" },
+	{ "SHOW TABLET !FROM|IN", "use SHOW TABLET FROM the table" },
+	{ "SHOW DATA DISTRIBUTION", "use SHOW TABLET FROM the table" },
+	{ "SUBMIT TASK * SCHEDULE", "use a materialized view with REFRESH ASYNC EVERY" },
+	{ "TRANSLATE TRINO", "SET sql_dialect = 'trino'" },
+	{ "TRACE TIMES|VALUES|LOGS|REASON|ALL", "use EXPLAIN ANALYZE" },
+	{ "EXPLAIN SCHEDULER", "use EXPLAIN" },
+	{ "MERGE|REPLACE INTO", "INSERT into a Primary Key table" },
+	{ "CLEAN TEMPORARY TABLE", "KILL the session" },
+	{ "HELP", "see the manual" },
+};
+
+/* Appends the matched words to name. */
+static bool matches(struct sql_parser p, struct str pattern, struct buf *name)
+{
+	for (struct str words, word; str_split(&pattern, ' ', &words);) {
+		char mark = *words.p;
+		for (size_t len = name->len; mark == '*'; sql_advance(&p)) {
+			name->len = len;
+			(void)buf_adds(name, " ...");
+			if (p.t.kind == SQL_TOK_END || matches(p, pattern, name))
+				return p.t.kind != SQL_TOK_END;
+		}
+		if (mark == '?' || mark == '!')
+			words = (struct str){ words.p + 1, words.len - 1 };
+		bool found = false;
+		while (!found && str_split(&words, '|', &word))
+			found = str_caseeq(p.t.text, word);
+		if (mark != '?' && found == (mark == '!'))
+			return false;
+		if (found && p.t.kind == SQL_TOK_WORD)
+			(void)buf_addf(name, " %.*s", STR_ARG(word));
+		if (found)
+			sql_advance(&p);
+	}
+	return true;
+}
+
+int sql_unsupported(struct str sql, struct err *err)
+{
+	struct sql_parser p;
+	sql_parser_init(&p, sql, NULL);
+	for (size_t i = 0; i < ARRAY_LEN(statements); i++) {
+		_cleanup_buf_ struct buf name = BUF_INIT(ERR_MSG_MAX);
+		if (matches(p, str_of(statements[i][0]), &name))
+			return err_set(err, SQL_ERR(1235),
+			               "%s is not supported by this version of Roost; %s",
+			               buf_cstr(&name) + 1, statements[i][1]);
+	}
+	return 0;
+}

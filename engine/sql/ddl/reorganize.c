@@ -1,0 +1,341 @@
+#include "engine/sql/ddl/reorganize.h"
+
+#include "engine/catalog/meta/txn.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/session/temporary.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+
+struct table { /* as it was at one moment */
+	struct sql_session *s;
+	const char *db, *name;
+	json_t *definition, *staged; /* staged: that of its temporary partitions, or NULL */
+	json_int_t id, version, schema;
+	bool numbered; /* it has an AUTO_INCREMENT column */
+	struct err *err;
+};
+
+static void table_clear(struct table *t)
+{
+	json_decref(t->definition);
+	json_decref(t->staged);
+}
+
+static int table_read(struct table *t, const struct sql_statement *st)
+{
+	t->name = st->name;
+	if (sql_session_resolve(t->s, st->db, &t->db, t->err) < 0 ||
+	    sql_check_materialized(t->s->server, t->db, t->name, false, t->err) < 0)
+		return t->err->code;
+	_cleanup_meta_rdunlock_ struct meta *m = t->s->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *now = sql_show_find(t->s, t->db, t->name, t->err);
+	if (!now)
+		return t->err->code;
+	if (now->view)
+		return err_set(t->err, SQL_ERR(1347), "'%s.%s' is not BASE TABLE", t->db, t->name);
+	const struct meta_table *staging = meta_staging(m, now);
+	t->definition = meta_table_definition(now);
+	t->staged = staging ? meta_table_definition(staging) : NULL;
+	t->id = now->id;
+	t->version = now->version;
+	t->schema = now->schema;
+	t->numbered = meta_auto_column(now) != NULL;
+	return 0;
+}
+
+static int drop(const struct table *t, const char *name, struct err *err)
+{
+	return sql_session_submit(
+		t->s, META_DROP_TABLE,
+		json_pack("{s:s, s:s, s:b}", "db", t->db, "name", name, "if_exists", 1), err);
+}
+
+/* Creates t->definition under a hidden name, without the properties that add or drop partitions. */
+static int create_hidden(const struct table *t, const char *name)
+{
+	json_t *properties = json_copy(json_object_get(t->definition, "properties"));
+	_cleanup_json_ json_t *keys = data_keys(properties);
+	DATA_EACH(key, keys)
+		if (str_starts(data_str(key), "partition_") ||
+		    str_starts(data_str(key), "dynamic_partition."))
+			(void)json_object_del(properties, json_string_value(key));
+	DATA_EACH(column, json_object_get(t->definition, "columns"))
+		(void)json_object_del(column, "past");
+	json_object_update_new(t->definition,
+	                       json_pack("{s:s, s:b, s:o}", "name", name, "if_not_exists", 1,
+	                                 "properties", properties));
+	return sql_create_placed(t->s, t->definition, t->err);
+}
+
+static bool same_columns(const struct table *t)
+{
+	DATA_EACH(column, json_object_get(t->definition, "columns"))
+		(void)json_object_del(column, "past");
+	return json_equal(json_object_get(t->definition, "columns"),
+	                  json_object_get(t->staged, "columns"));
+}
+
+int sql_staging_resolve(struct sql_session *s, struct sql_statement *st, struct err *err)
+{
+	if (!st->temporary || st->kind == SQL_STATEMENT_CREATE_TABLE ||
+	    st->kind == SQL_STATEMENT_DROP_TABLE || st->kind == SQL_STATEMENT_EXPLAIN)
+		return 0;
+	_cleanup_(table_clear) struct table t = { .s = s, .err = err };
+	if (table_read(&t, st) < 0)
+		return err->code;
+	if (json_array_clear(data_get(t.definition, "partitions.list")) < 0)
+		return err_set(err, SQL_ERR(1747), "Table %s.%s is not partitioned", t.db, t.name);
+	if (t.numbered)
+		return err_set(err, SQL_ERR(1235),
+		               "Temporary partitions are not supported with AUTO_INCREMENT; use "
+		               "INSERT OVERWRITE");
+	autofree char *name = meta_staging_name(t.id);
+	if (!data_get(t.staged, "partitions.list.0") && !same_columns(&t) &&
+	    ((t.staged && drop(&t, name, err) < 0) || create_hidden(&t, name) < 0))
+		return err->code;
+	st->alias = st->alias ? st->alias : xstrdup(st->name);
+	free(st->name);
+	st->name = TAKE_PTR(name);
+	s->changes_table = s->changes_table ? st->name : NULL;
+	return 0;
+}
+
+/* Copies these partitions (NULL: all rows) of a table. The ALTER privilege covers reading it. */
+static int copy(const struct table *t, const char *from, const json_t *partitions,
+                struct sql_insert in)
+{
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+	uint64_t rows = 0;
+	if (partitions && !json_array_size(partitions))
+		return 0;
+	sql_add_name(&query, "SELECT * FROM default_catalog.", t->db);
+	sql_add_name(&query, ".", from);
+	DATA_EACH(name, partitions)
+		sql_add_name(&query, name_at ? ", " : " PARTITION (", json_string_value(name));
+	(void)buf_adds(&query, partitions ? ")" : "");
+	t->s->changes_db = in.db = t->db;
+	t->s->changes_table = from;
+	in.query = buf_str(&query);
+	in.whole = true;
+	const struct sql_query_context cx = sql_session_write_context(t->s);
+	int rc = sql_query_insert(&cx, &in, &rows, t->err);
+	t->s->changes_table = NULL;
+	return rc;
+}
+
+/* Builds t->definition from the table's partitions `own` and the temporary ones `staged`, then switches to it atomically. */
+static int rewrite(const struct table *t, const json_t *own, const json_t *staged)
+{
+	struct meta *m = t->s->server->meta;
+	autofree char *name = sql_temporary_name(t->s, sql_session_context(t->s).query_id);
+	const struct sql_insert in = { .table = name };
+	int rc = create_hidden(t, name);
+	if (rc == 0)
+		rc = copy(t, t->name, own, in);
+	if (rc == 0 && staged)
+		rc = copy(t, data_text(t->staged, "name"), staged, in);
+	meta_rdlock(m);
+	if (rc == 0 && meta_is_being_loaded(m, t->id))
+		rc = err_set(t->err, SQL_ERR(1213),
+		             "Table %s.%s has an open transaction; pause its loads and try again",
+		             t->db, t->name);
+	meta_rdunlock(m);
+	if (rc == 0)
+		rc = sql_session_submit(t->s, META_REPLACE_TABLE,
+		                        json_pack("{s:s, s:s, s:s, s:I, s:I, s:I}", "db", t->db,
+		                                  "name", t->name, "by", name, "id", t->id,
+		                                  "version", t->version, "schema", t->schema),
+		                        t->err);
+	if (rc < 0)
+		(void)drop(t, name, &(struct err)ERR_INIT);
+	return rc;
+}
+
+static json_t *named(const json_t *list, const json_t *name)
+{
+	DATA_EACH(item, list)
+		if (str_caseeqs(data_str(name), data_text(item, "name")))
+			return item;
+	return NULL;
+}
+
+static int redistribute(const struct table *t, json_t *change)
+{
+	json_t *names = json_object_get(change, "distribution");
+	bool keyed = !data_is(t->definition, "keys_type", "DUPLICATE");
+	if (*data_text(t->definition, "properties.colocate_with"))
+		return err_set(t->err, SQL_ERR(1064),
+		               "Cannot change the distribution of colocated table '%s'", t->name);
+	if (keyed && !json_array_size(names))
+		return err_set(t->err, SQL_ERR(1064),
+		               "Only a Duplicate Key table can be distributed randomly");
+	DATA_EACH(name, names) {
+		const json_t *column = named(json_object_get(t->definition, "columns"), name);
+		if (!column || (keyed && !data_get_bool(column, "key", false)))
+			return err_set(t->err, SQL_ERR(1064), "Distribution column '%.200s' %s",
+			               json_string_value(name),
+			               column ? "is not a key column" : "does not exist");
+		json_array_set(names, name_at, json_object_get(column, "name"));
+	}
+	json_object_update(t->definition, change);
+	return rewrite(t, NULL, NULL);
+}
+
+static int rename_partition(const struct table *t, json_t *from, json_t *to)
+{
+	return sql_session_submit(t->s, META_RENAME_PARTITION,
+	                          json_pack("{s:s, s:s, s:O, s:O}", "db", t->db, "name", t->name,
+	                                    "partition", from, "to", to),
+	                          t->err);
+}
+
+/* == REPLACE PARTITION ======================================================================================= */
+static int choose(const struct table *t, const json_t *definition, const json_t *names,
+                  json_t *chosen)
+{
+	DATA_EACH(name, names)
+		if (named(chosen, name) ||
+		    json_array_append(chosen,
+		                      named(data_get(definition, "partitions.list"), name)) < 0)
+			return err_set(t->err, SQL_ERR(1735),
+			               "Unknown or repeated partition '%.200s' in table '%s'",
+			               json_string_value(name), t->name);
+	return 0;
+}
+
+static void toggle(json_t *set, const json_t *value, const char *absent)
+{
+	autofree char *key = value ? data_json_text(value) : xstrdup(absent);
+	if (json_object_del(set, key) < 0)
+		json_object_set_new(set, key, json_true());
+}
+
+/* Disjoint partitions cover the same values if their list values, or the bounds that no neighbor shares, are the same. */
+static json_t *coverage(const json_t *partitions)
+{
+	json_t *set = json_object();
+	DATA_EACH(p, partitions) {
+		DATA_EACH(tuple, data_get(p, "values.in"))
+			toggle(set, tuple, "");
+		if (data_get(p, "values.in"))
+			continue;
+		toggle(set, data_get(p, "values.from"), "min");
+		toggle(set, data_get(p, "values.to"), "max");
+	}
+	return set;
+}
+
+static int replace_bounds(const struct table *t, const json_t *old, const json_t *new,
+                          const json_t *with, bool renames)
+{
+	_cleanup_json_ json_t *own = json_array();
+	json_t *list = json_array();
+	DATA_EACH(p, data_get(t->definition, "partitions.list")) {
+		if (named(old, json_object_get(p, "name")))
+			continue;
+		json_array_append(list, p);
+		json_array_append(own, json_object_get(p, "name"));
+	}
+	DATA_EACH(p, new) {
+		if (!renames)
+			json_object_set(p, "name",
+			                json_object_get(json_array_get(old, p_at), "name"));
+		json_array_append(list, p);
+	}
+	(void)data_set(t->definition, "partitions.list", list);
+	return rewrite(t, own, with);
+}
+
+static int flag(const struct table *t, json_t *properties, const char *name, bool *value)
+{
+	const struct str text = str_of(data_get_str(properties, name));
+	if (text.len && !str_caseeqs(text, "true") && !str_caseeqs(text, "false"))
+		return err_set(t->err, SQL_ERR(1064), "Property '%s' must be true or false", name);
+	*value = text.len ? str_caseeqs(text, "true") : *value;
+	(void)json_object_del(properties, name);
+	return 0;
+}
+
+static int replace_partitions(const struct table *t, const json_t *change)
+{
+	const json_t *names = json_object_get(change, "replace"),
+		     *with = json_object_get(change, "with");
+	_cleanup_json_ json_t *old = json_array(), *new = json_array(),
+			      *properties = json_deep_copy(json_object_get(change, "properties"));
+	bool strict = true, renames = false, same = json_array_size(names) == json_array_size(with);
+	if (choose(t, t->definition, names, old) < 0 || choose(t, t->staged, with, new) < 0 ||
+	    flag(t, properties, "strict_range", &strict) < 0 ||
+	    flag(t, properties, "use_temp_partition_name", &renames) < 0)
+		return t->err->code;
+	if (json_object_size(properties))
+		return err_set(t->err, SQL_ERR(1064),
+		               "REPLACE PARTITION takes only the properties strict_range and "
+		               "use_temp_partition_name");
+	_cleanup_json_ json_t *before = coverage(old), *after = coverage(new);
+	if (strict && !json_equal(before, after))
+		return err_set(t->err, SQL_ERR(1064),
+		               "The temporary partitions do not cover the same values; set "
+		               "'strict_range' = 'false' to allow that");
+	renames |= !same;
+	DATA_EACH(p, new)
+		same = same &&
+		       json_equal(json_object_get(p, "values"),
+		                  json_object_get(json_array_get(old, p_at), "values")) &&
+		       !(renames && named(data_get(t->definition, "partitions.list"),
+		                          json_object_get(p, "name")));
+	if (!same)
+		return replace_bounds(t, old, new, with, renames);
+	int rc = copy(t, data_text(t->staged, "name"), with,
+	              (struct sql_insert){ .table = t->name,
+	                                   .replace = true,
+	                                   .overwrite = true,
+	                                   .partitions = names });
+	DATA_EACH(name, renames ? names : NULL)
+		rc = rc < 0 ? rc : rename_partition(t, name, json_array_get(with, name_at));
+	return rc;
+}
+
+static int reorganize(struct sql_session *s, const struct sql_statement *st, struct err *err)
+{
+	_cleanup_(table_clear) struct table t = { .s = s, .err = err }, after = t;
+	json_t *change = st->payload;
+	if (table_read(&t, st) < 0)
+		return err->code;
+	if (json_object_get(change, "distribution"))
+		return redistribute(&t, change);
+	if (json_object_get(change, "to"))
+		return rename_partition(&t, json_object_get(change, "partition"),
+		                        json_object_get(change, "to"));
+	if (replace_partitions(&t, change) < 0 || table_read(&after, st) < 0)
+		return err->code;
+	return sql_session_submit(s, META_DROP_PARTITIONS,
+	                          json_pack("{s:s, s:s, s:b, s:O}", "db", t.db, "name",
+	                                    data_text(after.staged, "name"), "if_exists", 1,
+	                                    "names", json_object_get(change, "with")),
+	                          err);
+}
+
+int sql_run_reorganize(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                       struct err *err)
+{
+	enum { TRIES = 4, PAUSE_MS = 500 }; /* a compaction also counts as a change */
+	int rc = reorganize(s, st, err);
+	for (int i = 1; rc == SQL_ERR(1213) && i < TRIES; i++) {
+		clock_sleep_ms(PAUSE_MS);
+		rc = reorganize(s, st, err);
+	}
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}
+
+int sql_run_rename_database(struct sql_session *s, const struct sql_statement *st,
+                            struct sql_sink *sink, struct err *err)
+{
+	if (sql_refuse_system(st->name, err) < 0 || sql_refuse_system(st->other, err) < 0 ||
+	    sql_session_submit(s, META_RENAME_DATABASE,
+	                       json_pack("{s:s, s:s}", "name", st->name, "to", st->other), err) < 0)
+		return err->code;
+	if (strcmp(s->db, st->name) == 0)
+		(void)snprintf(s->db, sizeof(s->db), "%s", st->other);
+	return sink->ok(sink, 0, NULL, err);
+}

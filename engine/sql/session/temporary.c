@@ -1,0 +1,162 @@
+#include "engine/sql/session/temporary.h"
+
+#include "engine/catalog/state/frontends.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static json_t *live; /* the prefixes of this process's sessions */
+
+static char *prefix_of(const struct meta_frontend *fe)
+{
+	return xasprintf(
+		META_HIDDEN_TEMPORARY "%016llx.",
+		(unsigned long long)str_hash(str_of(fe->host), (uint64_t)fe->edit_log_port));
+}
+
+static void set_live(const char *prefix, bool is)
+{
+	pthread_mutex_lock(&lock);
+	live = live ? live : json_object();
+	(void)(is ? json_object_set_new(live, prefix, json_true()) : json_object_del(live, prefix));
+	pthread_mutex_unlock(&lock);
+}
+
+char *sql_temporary_name(struct sql_session *s, const char *name)
+{
+	if (!*s->temporary) {
+		autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
+		size_t n = meta_frontends(s->server->meta, all), self = 0;
+		while (self + 1 < n && !all[self].self)
+			self++;
+		autofree char *fe = prefix_of(&all[self]);
+		char session[17];
+		fd_random_hex(session, sizeof(session) / 2);
+		(void)snprintf(s->temporary, sizeof(s->temporary), "%.25s%s#", fe, session);
+		set_live(s->temporary, true);
+	}
+	return xasprintf("%s%s", s->temporary, name);
+}
+
+char *sql_temporary_find(void *session, const char *db, const char *name)
+{
+	struct sql_session *s = session;
+	if (!*s->temporary || !name)
+		return NULL;
+	autofree char *hidden = sql_temporary_name(s, name);
+	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	return meta_table(m, db ? db : s->db, hidden) ? TAKE_PTR(hidden) : NULL;
+}
+
+bool sql_temporary_is_own(const struct sql_session *s, const char *name)
+{
+	return *s->temporary && str_starts(str_of(name), s->temporary);
+}
+
+const char *sql_temporary_shown(const char *name)
+{
+	const char *end = meta_is_hidden(name) ? strchr(name + strlen(META_HIDDEN), '#') : NULL;
+	return end ? end + 1 : name;
+}
+
+static bool replace(char **name, char *by)
+{
+	if (by) {
+		free(*name);
+		*name = by;
+	}
+	return by != NULL;
+}
+
+int sql_temporary_resolve(struct sql_session *s, struct sql_statement *st, struct err *err)
+{
+	if (meta_is_hidden(st->name) || meta_is_hidden(st->other))
+		return err_set(err, SQL_ERR(1103),
+		               "Names that begin with " META_HIDDEN " are reserved");
+	bool creates = st->kind == SQL_STATEMENT_CREATE_TABLE;
+	if (creates)
+		(void)replace(&st->other, sql_temporary_find(s, st->other_db, st->other));
+	if (st->temporary && (creates || st->kind == SQL_STATEMENT_DROP_TABLE)) {
+		(void)replace(&st->name, sql_temporary_name(s, st->name));
+		return meta_is_external(st->db ? st->db : s->db)
+		               ? err_set(err, SQL_ERR(1235),
+		                         "Temporary tables are not supported in external catalogs; "
+		                         "use default_catalog")
+		               : 0;
+	}
+	switch (st->kind) {
+	case SQL_STATEMENT_SHOW:
+		if (st->show.kind != sql_show_kind("CREATE DATABASE"))
+			(void)replace(&st->show.name,
+			              sql_temporary_find(s, st->show.db, st->show.name));
+		return 0;
+	case SQL_STATEMENT_INSERT:
+	case SQL_STATEMENT_UPDATE:
+	case SQL_STATEMENT_DELETE:
+	case SQL_STATEMENT_DROP_TABLE:
+	case SQL_STATEMENT_ALTER_TABLE:
+	case SQL_STATEMENT_TRUNCATE_TABLE:
+	case SQL_STATEMENT_ANALYZE:
+	case SQL_STATEMENT_REORGANIZE:
+		if (st->materialized ||
+		    !replace(&st->name, sql_temporary_find(s, st->db, st->name)))
+			return 0;
+		st->alias = st->alias ? st->alias : xstrdup(sql_temporary_shown(st->name));
+		if (st->other)
+			(void)replace(&st->other, sql_temporary_name(s, st->other));
+		return 0;
+	default:
+		return 0;
+	}
+}
+
+static bool is_orphan(struct meta *m, const struct meta_table *t, const struct meta_frontend *all,
+                      size_t n)
+{
+	if (!str_starts(str_of(t->name), META_HIDDEN_TEMPORARY))
+		return str_starts(str_of(t->name), META_HIDDEN_PARTITIONS) &&
+		       !meta_staging_owner(m, t);
+	for (size_t i = 0; i < n; i++) {
+		autofree char *fe = prefix_of(&all[i]);
+		if (!str_starts(str_of(t->name), fe))
+			continue;
+		pthread_mutex_lock(&lock);
+		bool alive = json_object_getn(live, t->name,
+		                              (size_t)(sql_temporary_shown(t->name) - t->name));
+		pthread_mutex_unlock(&lock);
+		return all[i].self && !alive;
+	}
+	return n > 0;
+}
+
+void sql_temporary_sweep(struct sql_server *server)
+{
+	struct meta *m = server->meta;
+	_cleanup_json_ json_t *orphans = json_array();
+	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
+	size_t n = meta_frontends(m, all), at = 0;
+	meta_rdlock(m);
+	for (const struct meta_table *t; (t = meta_next_table(m, NULL, &at));)
+		if (is_orphan(m, t, all, n))
+			json_array_append_new(orphans, json_pack("{s:s, s:s, s:b}", "db", t->db,
+			                                         "name", t->name, "if_exists", 1));
+	meta_rdunlock(m);
+	DATA_EACH(orphan, orphans) {
+		struct err err = ERR_INIT;
+		if (meta_submit(m, META_DROP_TABLE, json_incref(orphan), NULL, &err) == 0)
+			continue;
+		log_warn("could not drop a temporary table, will retry: %s", err.msg);
+		return;
+	}
+}
+
+void sql_temporary_drop_all(struct sql_session *s)
+{
+	if (*s->temporary)
+		set_live(
+			s->temporary,
+			false); /* the next sweep drops them, so that closing does not wait for the leader */
+	*s->temporary = '\0';
+}

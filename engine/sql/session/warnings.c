@@ -1,0 +1,77 @@
+#include "engine/sql/session/warnings.h"
+
+#include <stdarg.h>
+
+#include "engine/sql/session/session_priv.h"
+#include "lib/data/json.h"
+
+void sql_warn(struct sql_session *s, int code, const char *format, ...)
+{
+	char text[ERR_MSG_MAX];
+	va_list ap;
+	va_start(ap, format);
+	(void)vsnprintf(text, sizeof(text), format, ap);
+	va_end(ap);
+	s->warnings = s->warnings ? s->warnings : json_array();
+	if (json_array_size(s->warnings) < SQL_WARNINGS_MAX)
+		json_array_append_new(s->warnings, json_pack("{s:i, s:o}", "code", code, "message",
+		                                             data_json_string(text, "?")));
+	if (s->client && s->client->warnings < UINT16_MAX)
+		s->client->warnings++;
+}
+
+void sql_warn_ignored(struct sql_session *s, const char *what, const char *name)
+{
+	sql_warn(s, 1618, "%s%s%.100s%s is accepted and ignored", what, name ? " '" : "",
+	         name ? name : "", name ? "'" : "");
+}
+
+void sql_warn_properties(struct sql_session *s, const json_t *properties)
+{
+	static const char *const ignored[] = {
+		"storage_format",
+		"storage_medium",
+		"storage_cooldown_time",
+		"storage_cooldown_ttl",
+		"compression",
+		"in_memory",
+		"replicated_storage",
+		"bucket_size",
+		"datacache.enable",
+		"datacache.partition_duration",
+		"enable_async_write_back",
+		"fast_schema_evolution",
+		"light_schema_change",
+		"mutable_bucket_num",
+		"enable_persistent_index",
+		"persistent_index_type",
+		"primary_index_cache_expire_sec",
+		"storage_type",
+		"file_bundling",
+		"unique_constraints",
+		"foreign_key_constraints",
+		"flat_json.enable",
+		"compaction_strategy",
+		"base_compaction_forbidden_time_ranges",
+		"dynamic_partition.buckets",
+		"dynamic_partition.replication_num",
+		"dynamic_partition.time_zone",
+		"dynamic_partition.start_day_of_week",
+		"dynamic_partition.start_day_of_month",
+		"dynamic_partition.history_partition_num",
+		"partition_refresh_number",
+		"auto_refresh_partitions_limit",
+		"partition_ttl_number",
+		"partition_refresh_strategy",
+		"excluded_trigger_tables",
+		"resource_group",
+		"force_external_table_query_rewrite",
+		"mv_sort_keys",
+		"session.query_timeout",
+		"session.insert_timeout",
+		"session.enable_spill",
+	};
+	for (size_t i = 0; i < ARRAY_LEN(ignored); i++)
+		if (json_object_get(properties, ignored[i]))
+			sql_warn_ignored(s, "Property", ignored[i]);
+}

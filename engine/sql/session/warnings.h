@@ -1,0 +1,17 @@
+/* The warnings of a session's last statement, for SHOW WARNINGS. Thread: the session's. */
+#ifndef ROOST_ENGINE_SQL_SESSION_WARNINGS_H
+#define ROOST_ENGINE_SQL_SESSION_WARNINGS_H
+
+#include <jansson.h>
+
+struct sql_session;
+enum { SQL_WARNINGS_MAX = 64 }; /* further ones are only counted */
+
+void sql_warn(struct sql_session *s, int code, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+/* Warning 1618 for something that is accepted without effect; name may be NULL. */
+void sql_warn_ignored(struct sql_session *s, const char *what, const char *name);
+/* The same for each such property of a table or materialized view. */
+void sql_warn_properties(struct sql_session *s, const json_t *properties);
+
+#endif
