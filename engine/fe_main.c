@@ -271,7 +271,9 @@ static struct cache *open_cache(const struct fe *fe)
 static int start_sql(struct fe *fe, struct err *err)
 {
 	const char *const reads[] = { fe->stats_dir, NULL }; /* samples, for the planner */
-	struct exec_config parser = { .mode = EXEC_PARSER, .read_dirs = reads };
+	struct exec_config parser = { .mode = EXEC_PARSER,
+		                      .concurrency = (int)conf_fe_sizes(&fe->conf).parsers,
+		                      .read_dirs = reads };
 	fe->spool_dir = xasprintf("%s/spool", fe->conf.meta_dir);
 	int rc = fd_rm_rf(fe->spool_dir, err); /* of a process before this one */
 	if (rc == 0)
@@ -291,36 +293,37 @@ static int start_sql(struct fe *fe, struct err *err)
 		rc = coord_new(&coord, &fe->coord, err);
 	if (rc < 0)
 		return rc;
-	fe->sql = (struct sql_server){ .meta = fe->meta,
-		                       .cluster = fe->cluster,
-		                       .admit = fe->admit,
-		                       .parser = fe->parser,
-		                       .coord = fe->coord,
-		                       .stats = fe->stats,
-		                       .fe_host = fe->conf.fe_host,
-		                       .http_port = (int)fe->conf.http_port,
-		                       .rpc_port = (int)fe->conf.rpc_port,
-		                       .query_port = (int)fe->conf.query_port,
-		                       .edit_log_port = (int)fe->conf.edit_log_port,
-		                       .start_ts = clock_real_ms(),
-		                       .version = SERVER_VERSION,
-		                       .s3_json = fe->conf.s3_json,
-		                       .s3_path = fe->conf.s3_path,
-		                       .bucket_folder = fe->conf.bucket_folder,
-		                       .meta_dir = fe->conf.meta_dir,
-		                       .everywhere_rows = fe->conf.everywhere_rows,
-		                       .validate_password = fe->conf.validate_password,
-		                       .no_password_reuse = !fe->conf.password_reuse,
-		                       .trash_ms = fe->conf.trash_s * 1000,
-		                       .history = admit_history_new(),
-		                       .planning = admit_gate_new(),
-		                       .cache = open_cache(fe),
-		                       .kept = sql_kept_new(),
-		                       .task_runs = sql_task_runs_new(),
-		                       .lake = lake_new(),
-		                       .plans = sql_plans_new(),
-		                       .results = sql_results_new(),
-		                       .profiles = fe->profiles };
+	fe->sql =
+		(struct sql_server){ .meta = fe->meta,
+		                     .cluster = fe->cluster,
+		                     .admit = fe->admit,
+		                     .parser = fe->parser,
+		                     .coord = fe->coord,
+		                     .stats = fe->stats,
+		                     .fe_host = fe->conf.fe_host,
+		                     .http_port = (int)fe->conf.http_port,
+		                     .rpc_port = (int)fe->conf.rpc_port,
+		                     .query_port = (int)fe->conf.query_port,
+		                     .edit_log_port = (int)fe->conf.edit_log_port,
+		                     .start_ts = clock_real_ms(),
+		                     .version = SERVER_VERSION,
+		                     .s3_json = fe->conf.s3_json,
+		                     .s3_path = fe->conf.s3_path,
+		                     .bucket_folder = fe->conf.bucket_folder,
+		                     .meta_dir = fe->conf.meta_dir,
+		                     .everywhere_rows = fe->conf.everywhere_rows,
+		                     .validate_password = fe->conf.validate_password,
+		                     .no_password_reuse = !fe->conf.password_reuse,
+		                     .trash_ms = fe->conf.trash_s * 1000,
+		                     .history = admit_history_new(),
+		                     .planning = admit_gate_new(conf_fe_sizes(&fe->conf).planners),
+		                     .cache = open_cache(fe),
+		                     .kept = sql_kept_new(),
+		                     .task_runs = sql_task_runs_new(),
+		                     .lake = lake_new(),
+		                     .plans = sql_plans_new(),
+		                     .results = sql_results_new(),
+		                     .profiles = fe->profiles };
 	if (fe->conf.audit_dir)
 		rc = sql_audit_open(fe->conf.audit_dir, 0, (int)fe->conf.audit_kept, &fe->sql.audit,
 		                    err);
@@ -375,6 +378,7 @@ static void take_event(void *arg, const char *path, json_t *views)
 static int start_front(struct fe *fe, struct err *err)
 {
 	struct front_config front = { .meta = fe->meta,
+		                      .threads = conf_fe_sizes(&fe->conf).http_threads,
 		                      .cluster = fe->cluster,
 		                      .admit = fe->admit,
 		                      .profiles = fe->profiles,

@@ -4,10 +4,16 @@
 #include <unistd.h>
 
 #include "engine/common/conf/tls.h"
+#include "engine/common/conf/machine.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 enum { HOST_NAME_MAX_LEN = 256 };
+
+struct conf_sizes conf_fe_sizes(const struct conf_fe *c)
+{
+	return conf_sizes_for(c->cores ? c->cores : conf_machine_cores(), conf_machine_memory());
+}
 
 void conf_fe_free(struct conf_fe *c)
 {
@@ -29,6 +35,7 @@ static int read_numbers(struct conf_fe *c, struct err *err)
 		{ "rpc_port", 9020, 0, 65535, &c->rpc_port },
 		{ "query_port", 9030, 0, 65535, &c->query_port },
 		{ "edit_log_port", 9010, 0, 65535, &c->edit_log_port },
+		{ "num_cores", 0, 0, CONF_CORES_MAX, &c->cores },
 		{ "qe_max_connection", 4096, 1, 100000, &c->max_connections },
 		{ "query_timeout", 0, 1, 259200, &c->query_timeout_s },
 		{ "query_queue_pending_timeout_second", 0, 1, 259200, &c->pending_timeout_s },

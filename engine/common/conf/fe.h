@@ -33,6 +33,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "engine/common/conf/sizes.h"
 #include "engine/common/conf/conf.h"
 #include "lib/base/tls_mode.h"
 
@@ -49,6 +50,7 @@ struct conf_fe {
 		*tls_authorities; /* NULL: no TLS on the query_port */
 	struct tls_node tls;
 	int64_t https_port; /* 0: none */
+	int64_t cores;      /* num_cores; 0: the cgroup's limit */
 	int64_t max_connections;
 	int64_t query_timeout_s, pending_timeout_s; /* 0: not given */
 	int64_t min_grace_s, max_grace_s;
@@ -68,6 +70,7 @@ int conf_fe_load(const char *path, const char *host_type, struct conf_fe *ret, s
 int conf_fe_parse(struct str text, const char *name, const char *host_type, struct conf_fe *ret,
                   struct err *err);
 void conf_fe_free(struct conf_fe *c); /* also for the cleanup attribute */
+struct conf_sizes conf_fe_sizes(const struct conf_fe *c);
 #define _cleanup_conf_fe_ __attribute__((cleanup(conf_fe_free)))
 
 /* The token between the nodes: the configured file, or, on loopback only, one that is made beside the catalog. *ret_file is the

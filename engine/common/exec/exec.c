@@ -38,7 +38,7 @@ static int64_t or_default(int64_t value, int64_t absent)
 
 static json_t *open_message(const struct exec *e, const struct exec_config *c)
 {
-	int64_t threads = or_default(c->threads, or_default(sysconf(_SC_NPROCESSORS_ONLN), 1));
+	int64_t threads = or_default(c->threads, 1);
 	json_t *j =
 		json_pack("{s:s, s:i, s:s, s:I, s:I, s:I, s:I, s:i, s:o, s:o}", "op", "open", "id",
 	                  0, "group", e->group, "memory_limit", (json_int_t)e->memory_limit,

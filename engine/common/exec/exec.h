@@ -30,7 +30,7 @@ struct exec_config {
 	const char *program; /* NULL: $ROOST_DUCK, else roost-duck beside this program's own file */
 	int64_t memory_limit; /* bytes for DuckDB; 0 is 256 MB */
 	int64_t rss_limit;    /* bytes resident that kill it; 0 is 1.5 memory_limit + 256 MB */
-	int threads;          /* of DuckDB; 0 is one per processor */
+	int threads;          /* of DuckDB; 0 is 1 */
 	int concurrency; /* requests at once; 0 is 8. Parsers: a child each, started on demand; 0 is 1 */
 	const char *temp_dir;         /* spill folder, made if missing; NULL: no spilling */
 	int64_t temp_limit;           /* bytes of spill; 0 is 10 GB */

@@ -39,6 +39,11 @@ const char *duck_rpc_code(int code)
 /* StarRocks' words, which clients and dashboards look for. */
 static int out_of_memory(const struct duck *d, const char *message, int len, struct err *err)
 {
+	if (strstr(message, "max_temp_directory_size"))
+		return err_set(err, -ENOMEM,
+		               "Memory of %s exceed limit, and its spill space is full; "
+		               "raise mem_limit or roost_spill_limit",
+		               d->group);
 	return err_set(err, -ENOMEM,
 	               "Memory of %s exceed limit. Limit: %" PRId64
 	               ". Mem usage has exceed the limit "
@@ -215,10 +220,15 @@ static int open_instance(struct duck *d, struct err *err)
 	duckdb_v2_error_info_handle error = NULL;
 	duckdb_v2_str why = { "", 0 };
 	autofree char *threads = xasprintf("%d", d->threads);
+	autofree char *io_threads = xasprintf("%d", duck_io_threads(d->threads));
+	/* The defaults follow the host. Above 64 CPUs DuckDB would pin threads, although executors and pods share the CPUs. */
+	const duckdb_v2_str names[] = { *SCAN_V2_STR("threads"), *SCAN_V2_STR("async_threads"),
+		                        *SCAN_V2_STR("pin_threads") };
+	const duckdb_v2_str values[] = { *SCAN_V2_STR(threads), *SCAN_V2_STR(io_threads),
+		                         *SCAN_V2_STR("off") };
 	bool failed = duckdb_v2_environment_create(&environment, &error) ||
-	              duckdb_v2_instance_create_with_options(environment, SCAN_V2_STR("threads"),
-	                                                     SCAN_V2_STR(threads), 1, &instance,
-	                                                     &error) ||
+	              duckdb_v2_instance_create_with_options(environment, names, values,
+	                                                     ARRAY_LEN(names), &instance, &error) ||
 	              duckdb_v2_instance_attach(instance, SCAN_V2_STR("memory"),
 	                                        SCAN_V2_STR(":memory:"), NULL, true, &error);
 	d->environment = environment;
@@ -243,6 +253,11 @@ void duck_disconnect(duckdb_connection *con)
 {
 	duckdb_v2_connection_handle handle = (duckdb_v2_connection_handle)TAKE_PTR(*con);
 	(void)duckdb_v2_connection_destroy(&handle);
+}
+
+int duck_io_threads(int threads)
+{
+	return threads < 16 ? 4 * threads : 64;
 }
 
 int duck_open(const struct duck_config *config, struct duck **ret, struct err *err)

@@ -39,6 +39,8 @@ struct duck {
 
 int duck_open(const struct duck_config *config, struct duck **ret, struct err *err);
 void duck_close(struct duck *d);
+/* How many I/O threads DuckDB starts beside config.threads. */
+int duck_io_threads(int threads);
 int duck_set_memory(struct duck *d, int64_t bytes, struct err *err);
 int duck_connect(struct duck *d, duckdb_connection *ret, struct err *err);
 void duck_disconnect(duckdb_connection *con); /* not duckdb_disconnect() */

@@ -14,6 +14,7 @@
 
 #include "engine/executor/runtime/memory.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -25,16 +26,12 @@ void duck_sandbox_begin(void)
 	(void)prctl(PR_SET_DUMPABLE, 0);
 	struct rlimit none = { 0, 0 };
 	(void)setrlimit(RLIMIT_CORE, &none);
-	struct rlimit files;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
-		files.rlim_cur = files.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &files);
-	}
+	fd_raise_limit();
 	(void)signal(SIGPIPE, SIG_IGN);
 	/* Deep expressions overflow the stacks of 2 MB that threads have elsewhere. */
 	pthread_attr_t attr;
 	if (pthread_attr_init(&attr) == 0) {
-		(void)pthread_attr_setstacksize(&attr, 8 * 1024 * 1024);
+		(void)pthread_attr_setstacksize(&attr, DUCK_STACK_BYTES);
 		(void)pthread_setattr_default_np(&attr);
 		(void)pthread_attr_destroy(&attr);
 	}

@@ -17,15 +17,17 @@ struct admit_gate {
 	pthread_mutex_t lock;
 	TAILQ_HEAD(, waiter) line;
 	uint64_t last_pass;
+	unsigned width;
 	struct {
 		uint64_t pass;
 		int64_t until_ms;
-	} inside[ADMIT_GATE_WIDTH];
+	} inside[];
 };
 
-struct admit_gate *admit_gate_new(void)
+struct admit_gate *admit_gate_new(unsigned width)
 {
-	struct admit_gate *g = xcalloc(1, sizeof(*g));
+	struct admit_gate *g = xcalloc(1, sizeof(*g) + width * sizeof(g->inside[0]));
+	g->width = width;
 	pthread_mutex_init(&g->lock, NULL);
 	TAILQ_INIT(&g->line);
 	return g;
@@ -41,7 +43,7 @@ void admit_gate_free(struct admit_gate *g)
 static uint64_t take_place(struct admit_gate *g)
 {
 	int64_t now = clock_mono_ms();
-	for (size_t i = 0; i < ADMIT_GATE_WIDTH; i++) {
+	for (size_t i = 0; i < g->width; i++) {
 		if (g->inside[i].until_ms > now)
 			continue;
 		g->inside[i].until_ms = now + ADMIT_GATE_MS;
@@ -83,7 +85,7 @@ uint64_t admit_gate_enter(struct admit_gate *g, bool (*cancelled)(void *arg), vo
 void admit_gate_leave(struct admit_gate *g, uint64_t pass)
 {
 	pthread_mutex_lock(&g->lock);
-	for (size_t i = 0; i < ADMIT_GATE_WIDTH; i++)
+	for (size_t i = 0; i < g->width; i++)
 		if (g->inside[i].pass == pass)
 			g->inside[i].until_ms = 0;
 	wake_first(g);

@@ -8,10 +8,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { ADMIT_GATE_WIDTH = 3, ADMIT_GATE_MS = 1000 };
+enum { ADMIT_GATE_MS = 1000 };
 
 struct admit_gate;
-struct admit_gate *admit_gate_new(void);
+struct admit_gate *admit_gate_new(unsigned width);
 void admit_gate_free(struct admit_gate *g);
 /* The pass to leave with; 0: cancelled (may be NULL) said so. */
 uint64_t admit_gate_enter(struct admit_gate *g, bool (*cancelled)(void *arg), void *arg);

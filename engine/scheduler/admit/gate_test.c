@@ -12,9 +12,9 @@
 static void who_stays_holds_the_next_up_for_a_time_only(void **state)
 {
 	(void)state;
-	struct admit_gate *g = admit_gate_new();
+	struct admit_gate *g = admit_gate_new(3);
 	int64_t from = clock_mono_ms();
-	for (int i = 0; i <= ADMIT_GATE_WIDTH; i++)
+	for (int i = 0; i <= 3; i++)
 		assert_true(admit_gate_enter(g, NULL, NULL) > 0);
 	assert_true(clock_mono_ms() - from >= ADMIT_GATE_MS);
 	admit_gate_free(g);
@@ -32,7 +32,7 @@ static void *pass(void *g)
 static void everybody_gets_through(void **state)
 {
 	(void)state;
-	struct admit_gate *g = admit_gate_new();
+	struct admit_gate *g = admit_gate_new(3);
 	pthread_t threads[THREADS];
 	for (int i = 0; i < THREADS; i++)
 		assert_int_equal(pthread_create(&threads[i], NULL, pass, g), 0);

@@ -113,7 +113,7 @@ static int start_server(struct front *f, int port, const struct http_route *rout
 		.listen = listen,
 		.routes = routes,
 		.n_routes = n,
-		.limits = { .threads = 2,
+		.limits = { .threads = f->config.threads ? f->config.threads : 2,
 		            .connections = 4096,
 		            .body_bytes = routes == f->rpc_routes ? RPC_BODY_MAX : 0 },
 		.token_file = f->config.token_file,

@@ -41,6 +41,7 @@ struct front_sql { /* a statement that came over HTTP */
 };
 
 struct front_config {
+	unsigned threads; /* per port; 0: 2 */
 	struct meta *meta;
 	struct cluster *cluster;
 	struct admit *admit;

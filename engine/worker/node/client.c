@@ -23,7 +23,7 @@ static struct http_client *client_take(struct node *n, struct err *err)
 static void client_give(struct node *n, struct http_client *c)
 {
 	(void)pthread_mutex_lock(&n->lock);
-	if (c && n->n_clients < NODE_CLIENTS_KEPT) {
+	if (c && n->n_clients < n->sizes.idle_clients) {
 		n->clients[n->n_clients++] = c;
 		c = NULL;
 	}
@@ -46,7 +46,7 @@ struct s3_client *node_s3_take(struct node *n, struct err *err)
 void node_s3_give(struct node *n, struct s3_client *c)
 {
 	(void)pthread_mutex_lock(&n->lock);
-	if (c && n->n_s3_clients < NODE_CLIENTS_KEPT) {
+	if (c && n->n_s3_clients < n->sizes.idle_clients) {
 		n->s3_clients[n->n_s3_clients++] = c;
 		c = NULL;
 	}

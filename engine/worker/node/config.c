@@ -6,7 +6,8 @@
 
 #include "engine/common/conf/conf.h"
 #include "engine/common/conf/tls.h"
-#include "engine/worker/node/machine.h"
+#include "engine/common/conf/machine.h"
+#include "engine/common/conf/sizes.h"
 #include "engine/worker/node/node.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
@@ -108,7 +109,7 @@ static int memory(const struct conf *c, struct node_config *to, struct err *err)
 {
 	enum { LEAST_MB = 256 };
 	uint64_t bytes;
-	int rc = conf_bytes(c, "mem_limit", "90%", (uint64_t)node_machine_memory(), &bytes, err);
+	int rc = conf_bytes(c, "mem_limit", "90%", (uint64_t)conf_machine_memory(), &bytes, err);
 	if (rc < 0)
 		return rc;
 	if (bytes < (uint64_t)LEAST_MB * MB || bytes > INT64_MAX)
@@ -145,11 +146,8 @@ static int token(const struct conf *c, struct node_config *to, struct err *err)
 
 static int numbers(const struct conf *c, struct node_config *to, struct err *err)
 {
-	int64_t slots, megabytes, seconds;
-	int rc = conf_int(c, "roost_slots", node_machine_cores(), 1, 1024, &slots, err);
-	if (rc == 0)
-		rc = conf_int(c, "streaming_load_max_mb", LOAD_MAX_MB, 1, 1024 * 1024, &megabytes,
-		              err);
+	int64_t megabytes, seconds;
+	int rc = conf_int(c, "streaming_load_max_mb", LOAD_MAX_MB, 1, 1024 * 1024, &megabytes, err);
 	if (rc == 0)
 		rc = conf_int(c, "roost_drain_timeout_s", DRAIN_S, 0, 86400, &seconds, err);
 	if (rc == 0)
@@ -159,11 +157,35 @@ static int numbers(const struct conf *c, struct node_config *to, struct err *err
 		rc = conf_bool(c, "roost_spot", false, &to->spot, err);
 	if (rc < 0)
 		return rc;
-	to->slots = (int)slots;
 	to->load_max_bytes = megabytes * MB;
 	to->drain_timeout_ms = seconds * 1000;
 	to->bind_address = xstrdup(conf_str(c, "roost_bind_address", "::"));
 	return 0;
+}
+
+/* After memory() and storage(). */
+static int sizes(const struct conf *c, struct node_config *to, struct err *err)
+{
+	struct statvfs fs;
+	int64_t cores = 0, slots = 0;
+	uint64_t spill = 0;
+	if (statvfs(to->storage_path, &fs) < 0)
+		return err_errno(err, "storage_root_path: %s", to->storage_path);
+	uint64_t volume = (uint64_t)fs.f_blocks * fs.f_frsize;
+	autofree char *derived =
+		xasprintf("%" PRId64, conf_spill_for(to->mem_limit, (int64_t)volume));
+	int rc = conf_int(c, "num_cores", 0, 0, CONF_CORES_MAX, &cores, err);
+	to->cores = cores ? (int)cores : conf_machine_cores();
+	if (rc == 0)
+		rc = conf_int(c, "roost_slots", conf_sizes_for(to->cores, to->mem_limit).threads, 1,
+		              1024, &slots, err);
+	if (rc == 0)
+		rc = conf_bytes(c, "roost_spill_limit", derived, volume, &spill, err);
+	if (rc == 0 && (spill < MB || spill > INT64_MAX))
+		rc = err_set(err, -EINVAL, "roost_spill_limit: must be a size of at least 1M");
+	to->slots = (int)slots;
+	to->spill_bytes = (int64_t)spill;
+	return rc;
 }
 
 int node_config_load(const char *path, enum node_role role, struct node_config *ret,
@@ -184,6 +206,8 @@ int node_config_load(const char *path, enum node_role role, struct node_config *
 		rc = memory(c, &to, err);
 	if (rc == 0)
 		rc = storage(c, &to, err);
+	if (rc == 0)
+		rc = sizes(c, &to, err);
 	if (rc == 0)
 		rc = cache(c, &to, err);
 	if (rc == 0)

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "engine/worker/node/machine.h"
+#include "engine/common/conf/machine.h"
 #include "engine/worker/node/node.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
@@ -130,35 +130,35 @@ static void memory_is_the_lowest_limit(void **state)
 {
 	struct place *p = *state;
 	put(p, "proc/meminfo", "MemTotal:       1000 kB\nMemFree: 1 kB\n");
-	assert_int_equal(node_machine_memory_at(p->root), 1000 * 1024);
+	assert_int_equal(conf_machine_memory_at(p->root), 1000 * 1024);
 	put(p, "proc/self/cgroup", "0::/a/b\n");
 	put(p, "sys/fs/cgroup/memory.max", "max\n");
 	put(p, "sys/fs/cgroup/a/memory.max", "500000\n");
 	put(p, "sys/fs/cgroup/a/b/memory.max", "max\n");
-	assert_int_equal(node_machine_memory_at(p->root), 500000);
+	assert_int_equal(conf_machine_memory_at(p->root), 500000);
 	put(p, "sys/fs/cgroup/a/b/memory.max", "400000\n");
-	assert_int_equal(node_machine_memory_at(p->root), 400000);
+	assert_int_equal(conf_machine_memory_at(p->root), 400000);
 	put(p, "proc/self/cgroup", "4:cpu,cpuacct:/k\n3:memory:/k/pod\n");
 	put(p, "sys/fs/cgroup/memory/k/memory.limit_in_bytes", "300000\n");
 	put(p, "sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
-	assert_int_equal(node_machine_memory_at(p->root), 300000);
-	assert_true(node_machine_memory() > 0);
-	assert_true(node_machine_rss() > 0);
+	assert_int_equal(conf_machine_memory_at(p->root), 300000);
+	assert_true(conf_machine_memory() > 0);
+	assert_true(conf_machine_rss() > 0);
 }
 
 static void quotas_round_up(void **state)
 {
 	struct place *p = *state;
-	assert_int_equal(node_machine_quota_at(p->root), 0);
+	assert_int_equal(conf_machine_quota_at(p->root), 0);
 	put(p, "proc/self/cgroup", "0::/a\n");
 	put(p, "sys/fs/cgroup/a/cpu.max", "max 100000\n");
-	assert_int_equal(node_machine_quota_at(p->root), 0);
+	assert_int_equal(conf_machine_quota_at(p->root), 0);
 	put(p, "sys/fs/cgroup/a/cpu.max", "150000 100000\n");
-	assert_int_equal(node_machine_quota_at(p->root), 2);
+	assert_int_equal(conf_machine_quota_at(p->root), 2);
 	put(p, "sys/fs/cgroup/cpu/cpu.cfs_quota_us", "50000\n");
 	put(p, "sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
-	assert_int_equal(node_machine_quota_at(p->root), 1);
-	assert_true(node_machine_cores() >= 1);
+	assert_int_equal(conf_machine_quota_at(p->root), 1);
+	assert_true(conf_machine_cores() >= 1);
 }
 
 int main(void)

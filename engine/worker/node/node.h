@@ -23,7 +23,9 @@ struct node_config {
 	char *storage_paths; /* it and the other volumes for data, separated by ";"; NULL: only it */
 	char *cache_path;    /* NULL: storage_path/datacache */
 	int64_t cache_bytes;
-	int64_t mem_limit; /* of the whole worker; executors get 70% of it */
+	int64_t mem_limit;   /* of the whole worker; executors get 70% of it */
+	int64_t spill_bytes; /* of one executor */
+	int cores;           /* 0: the cgroup's limit */
 	int slots;
 	bool spot;         /* its machine may be taken away at any time */
 	char *bucket_path; /* the buckets that are local folders (engine/common/s3); NULL: none */
@@ -41,7 +43,9 @@ struct node_config {
  *   datacache_disk_path (storage_root_path/datacache), datacache_disk_size 80% of what is free
  *   roost_bucket_path              the same folder as in fe.conf, when the buckets are one
  *   streaming_load_max_mb 102400   1..1048576
- *   roost_slots                    1..1024, else the processors
+ *   roost_slots                    1..1024, else as common/conf/sizes.h derives it
+ *   num_cores                      0..1024; 0: the cgroup's limit
+ *   roost_spill_limit              bytes, or a percentage of the first volume
  *   roost_bind_address ::, roost_token_file (else ROOST_TOKEN_FILE): required, not empty
  *   roost_drain_timeout_s 110 (0..86400), roost_drain_accept_ms 2000 (0..60000): how long tasks are still accepted
  *                                  after the FE has heard of the drain */

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "engine/common/conf/sizes.h"
 #include "engine/worker/node/executors.h"
 #include "engine/worker/node/fail.h"
 #include "engine/worker/node/node.h"
@@ -23,7 +24,6 @@
 enum node_state { NODE_STARTING, NODE_RUNNING, NODE_DRAINING, NODE_REFUSING, NODE_STOPPING };
 
 enum {
-	NODE_CLIENTS_KEPT = 32,
 	NODE_SMALL_ANSWER = 1024 * 1024,
 	NODE_FE_CALL_MS = 5000,
 };
@@ -48,6 +48,7 @@ struct routes;
 struct node {
 	struct node_config config;
 	int cores;
+	struct conf_sizes sizes;
 	int64_t start_ms;
 	struct store *store;
 	struct store_spill *spill;
@@ -77,9 +78,9 @@ struct node {
 	int64_t last_heartbeat_ms;   /* monotonic; 0: none yet */
 	char fe[NODE_ADDR_MAX];      /* "" until the first heartbeat */
 	char self[NODE_ADDR_MAX];    /* "host:brpc_port", as the FE reaches this node */
-	struct http_client *clients[NODE_CLIENTS_KEPT];
+	struct http_client **clients;
 	size_t n_clients;
-	struct s3_client *s3_clients[NODE_CLIENTS_KEPT];
+	struct s3_client **s3_clients;
 	size_t n_s3_clients;
 };
 

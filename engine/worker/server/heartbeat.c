@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/worker/node/machine.h"
+#include "engine/common/conf/machine.h"
 #include "engine/worker/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -125,7 +125,7 @@ static json_t *report(struct node *n)
 		{ "cluster_id", cluster },
 		{ "node_id", id },
 		{ "mem_limit", c->mem_limit },
-		{ "mem_used", node_machine_rss() + exec.rss },
+		{ "mem_used", conf_machine_rss() + exec.rss },
 		{ "disk_total", usage.disk_total },
 		{ "disk_avail", usage.disk_avail },
 		{ "data_used", usage.bytes },

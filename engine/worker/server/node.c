@@ -9,20 +9,16 @@
 #include <unistd.h>
 
 #include "engine/worker/load/load.h"
-#include "engine/worker/node/machine.h"
+#include "engine/common/conf/machine.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/transcode.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/node_tls.h"
 
 enum {
-	COPY_THREADS = 4,
-	BEGIN_THREADS =
-		4, /* of Stream Loads; not the loads' own, which may all be busy for minutes */
-	LOAD_THREADS = 8,
-	STATS_THREADS = 1, /* so that statistics never take a node from its queries */
 	KEEPER_MS = 10 * 1000,
 	SCRUB_BYTES = 40 * 1000 * 1000, /* in that time */
 	ERROR_LOG_AGE_S = 24 * 3600,
@@ -53,12 +49,13 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
                  size_t count, unsigned threads, struct http_server **ret, struct err *err)
 {
 	_cleanup_buf_ struct buf listen = BUF_INIT(256);
-	struct http_server_config config = {
-		.routes = routes,
-		.n_routes = count,
-		.limits = { .body_bytes = RPC_BODY_MAX, .idle_s = IDLE_S, .threads = threads },
-		.token_file = n->config.token_file
-	};
+	struct http_server_config config = { .routes = routes,
+		                             .n_routes = count,
+		                             .limits = { .body_bytes = RPC_BODY_MAX,
+		                                         .idle_s = IDLE_S,
+		                                         .threads = threads,
+		                                         .connections = n->sizes.connections },
+		                             .token_file = n->config.token_file };
 	const char *host = n->config.bind_address;
 	(void)buf_addf(&listen, strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, port);
 	config.listen = buf_cstr(&listen);
@@ -145,10 +142,10 @@ static int start_servers(struct node *n, struct err *err)
 	const struct node_config *c = &n->config;
 	struct routes *r = n->routes;
 	int rc = serve(n, c->role == NODE_BE ? "be_http_port" : "webserver_port", c->http_port,
-	               r->web, ARRAY_LEN(r->web), 2, &n->web_server, err);
+	               r->web, ARRAY_LEN(r->web), n->sizes.http_threads, &n->web_server, err);
 	if (rc == 0)
-		rc = serve(n, "brpc_port", c->brpc_port, r->brpc, ARRAY_LEN(r->brpc), 2,
-		           &n->brpc_server, err);
+		rc = serve(n, "brpc_port", c->brpc_port, r->brpc, ARRAY_LEN(r->brpc),
+		           n->sizes.http_threads, &n->brpc_server, err);
 	if (rc == 0)
 		rc = serve(n, "heartbeat_service_port", c->heartbeat_port, r->heartbeat,
 		           ARRAY_LEN(r->heartbeat), 1, &n->heartbeat_server, err);
@@ -170,6 +167,8 @@ static int start_executor(struct node *n, struct err *err)
 		.program = n->config.duck,
 		.memory_limit = rpc_query_memory(n->config.mem_limit),
 		.rss_limit = n->config.mem_limit,
+		.threads = (int)n->sizes.threads,
+		.temp_limit = n->config.spill_bytes,
 		.concurrency = 2 * n->config.slots + 2,
 		.temp_dir = n->exec_temp,
 		.read_dirs = (const char *const *)n->exec_reads,
@@ -258,14 +257,18 @@ static struct node *node_new(const struct node_config *config)
 	(void)pthread_cond_init(&n->wake, &attr);
 	(void)pthread_condattr_destroy(&attr);
 	n->start_ms = clock_real_ms();
-	n->cores = node_machine_cores();
+	n->cores = config->cores ? config->cores : conf_machine_cores();
+	n->sizes = conf_sizes_for(n->cores, config->mem_limit);
+	n->clients = xcalloc(n->sizes.idle_clients, sizeof(*n->clients));
+	n->s3_clients = xcalloc(n->sizes.idle_clients, sizeof(*n->s3_clients));
 	/* The FE decides how much runs here; threads beyond the slots serve retries and duplicates. */
 	n->task_pool = node_pool_new((unsigned)config->slots * 4 + 8);
-	n->begin_pool = node_pool_new(BEGIN_THREADS);
-	n->load_pool = node_pool_new(LOAD_THREADS);
-	n->copy_pool = node_pool_new(COPY_THREADS);
-	n->backup_pool = node_pool_new(COPY_THREADS);
-	n->stats_pool = node_pool_new(STATS_THREADS);
+	/* Not the loads' own threads, which may all be busy for minutes. */
+	n->begin_pool = node_pool_new(n->sizes.loads / 2);
+	n->load_pool = node_pool_new(n->sizes.loads);
+	n->copy_pool = node_pool_new(n->sizes.copy_threads);
+	n->backup_pool = node_pool_new(n->sizes.copy_threads);
+	n->stats_pool = node_pool_new(n->sizes.stats_threads);
 	n->tasks = node_tasks_new(n);
 	n->transcoder = node_transcoder_new(n);
 	n->txns = node_txns_new(n);
@@ -277,6 +280,9 @@ static struct node *node_new(const struct node_config *config)
 int node_start(const struct node_config *config, struct node **ret, struct err *err)
 {
 	_cleanup_(node_stopp) struct node *n = node_new(config);
+	fd_raise_limit();
+	log_info("sizes: cores=%d threads=%u slots=%d loads=%u spill_bytes=%" PRId64, n->cores,
+	         n->sizes.threads, config->slots, n->sizes.loads, config->spill_bytes);
 	int rc = open_disk(n, err);
 	if (rc == 0)
 		rc = start_executor(n, err);
@@ -350,6 +356,8 @@ static void free_clients(struct node *n)
 		http_client_free(n->clients[i]);
 	for (size_t i = 0; i < n->n_s3_clients; i++)
 		s3_client_free(n->s3_clients[i]);
+	free(n->clients);
+	free(n->s3_clients);
 }
 
 /* Requests that are held are answered before their servers end, and jobs end before what they use. */

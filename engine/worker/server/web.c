@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "engine/worker/node/machine.h"
+#include "engine/common/conf/machine.h"
 #include "engine/worker/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -76,7 +76,7 @@ static void add_process(struct node *n, struct buf *out)
 	(void)getrusage(RUSAGE_SELF, &self);
 	(void)getrusage(RUSAGE_CHILDREN, &children);
 	one(out, "starrocks_be_process_mem_bytes", "gauge", "Resident bytes, executors included.",
-	    (double)(node_machine_rss() + exec.rss));
+	    (double)(conf_machine_rss() + exec.rss));
 	one(out, "starrocks_be_query_mem_bytes", "gauge", "Resident bytes of the executors.",
 	    (double)exec.rss);
 	one(out, "starrocks_be_mem_limit_bytes", "gauge", "mem_limit.",

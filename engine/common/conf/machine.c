@@ -1,4 +1,4 @@
-#include "engine/worker/node/machine.h"
+#include "engine/common/conf/machine.h"
 
 #include <limits.h>
 #include <sched.h>
@@ -94,7 +94,7 @@ static int64_t host_memory(const char *root)
 	return kib * 1024;
 }
 
-int64_t node_machine_memory_at(const char *root)
+int64_t conf_machine_memory_at(const char *root)
 {
 	struct lowest v2 = { "memory.max", host_memory(root) };
 	autofree char *mount2 = xasprintf("%s/sys/fs/cgroup", root);
@@ -137,7 +137,7 @@ static void quota_v1(const char *folder, void *arg)
 		*cores = n;
 }
 
-int node_machine_quota_at(const char *root)
+int conf_machine_quota_at(const char *root)
 {
 	int64_t cores = 0;
 	autofree char *mount2 = xasprintf("%s/sys/fs/cgroup", root);
@@ -149,22 +149,22 @@ int node_machine_quota_at(const char *root)
 	return cores > INT_MAX ? INT_MAX : (int)cores;
 }
 
-int64_t node_machine_memory(void)
+int64_t conf_machine_memory(void)
 {
-	return node_machine_memory_at("");
+	return conf_machine_memory_at("");
 }
 
-int node_machine_cores(void)
+int conf_machine_cores(void)
 {
 	cpu_set_t set;
 	int n = sched_getaffinity(0, sizeof(set), &set) == 0 ? CPU_COUNT(&set) : 0;
-	int quota = node_machine_quota_at("");
+	int quota = conf_machine_quota_at("");
 	if (n < 1)
 		n = 1;
 	return quota > 0 && quota < n ? quota : n;
 }
 
-int64_t node_machine_rss(void)
+int64_t conf_machine_rss(void)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(256);
 	struct str rest, size, resident;
