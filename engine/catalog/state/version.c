@@ -2,6 +2,7 @@
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/hidden.h"
+#include "engine/common/rowset.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -34,9 +35,18 @@ static bool has_tombstones(const struct meta_table *t)
 	return any;
 }
 
+static bool has_segments(const struct meta_table *t)
+{
+	for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++)
+			if (rpc_is_segment(t->tablets[i].rowsets[k].id))
+				return true;
+	return false;
+}
+
 static bool table_needs_12(const struct meta_table *t)
 {
-	bool needs = false;
+	bool needs = has_segments(t);
 	needs |= !t->view && strcmp(t->keys_type, "UNIQUE") == 0 && has_tombstones(t);
 	needs |= meta_is_hidden(t->name);
 	needs |= json_object_get(t->properties, "partition_retention_condition") != NULL;
