@@ -1,0 +1,45 @@
+/* Checksums are corrected or skipped, so that mutations reach the footer's parser and the decoders. */
+#include <sys/mman.h>
+
+#include "engine/common/segment/segment_priv.h"
+#include "lib/base/crc.h"
+#include "lib/base/fd.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void seal(char *file, size_t size)
+{
+	struct segment_trailer t;
+	if (size < sizeof(t))
+		return;
+	char *end = file + size - sizeof(t);
+	memcpy(&t, end, sizeof(t));
+	if (t.footer_bytes <= size - sizeof(t))
+		t.crc = crc32c(0, end - t.footer_bytes,
+		               t.footer_bytes + offsetof(struct segment_trailer, crc));
+	memcpy(end, &t, sizeof(t));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static volatile uint64_t sink;
+	autofree char *file = xcalloc(size + SEGMENT_PADDING, 1);
+	_cleanup_(fd_closep) int fd = memfd_create("segment", MFD_CLOEXEC);
+	_cleanup_(segment_freep) struct segment *s = NULL;
+	if (size)
+		seal(memcpy(file, data, size), size);
+	if (fd_write_all(fd, file, size, NULL) < 0 || segment_open(fd, &s, NULL) < 0)
+		return 0;
+	for (size_t i = 0; i < (size_t)s->n_columns * s->n_groups; i++) {
+		const struct segment_page_info *info = &s->pages[i];
+		autofree struct segment_page *p =
+			info->raw_bytes < 1 << 20
+				? segment_decode(info, s->group_rows[i % s->n_groups],
+		                                 file + info->offset)
+				: NULL;
+		for (size_t row = 0; p && row < p->rows; row++)
+			sink = sink + segment_is_null(p, row) +
+			       segment_hash(s->columns[i / s->n_groups].kind, p, row);
+	}
+	return 0;
+}
