@@ -35,7 +35,7 @@ ARROWS = {
 }
 # Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
 GROUPS = {
-    "common": ("", "conf types formats exchange segment tally s3 exec"),
+    "common": ("", "conf types formats exchange rowset segment tally s3 exec"),
     "executor": ("common", "types functions scan memtable runtime"),
     "worker": ("common", "store node load server"),
     "catalog": ("common", "raft log state meta metastore lake"),
@@ -53,6 +53,7 @@ NARROW = {
     "engine/common/types": LIB[:2],
     "engine/common/formats": LIB[:2] + ["engine/common/types"],
     "engine/common/exchange": ["lib/base"],
+    "engine/common/rowset": LIB[:2] + ["engine/common"],
     "engine/common/segment": ["lib/base"],
     "engine/common/tally": LIB[:2] + ["engine/common/exchange"],
     "engine/common/s3": LIB[:3],

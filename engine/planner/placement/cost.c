@@ -25,12 +25,9 @@ static int64_t rows_read(const struct plan_scan *s)
 	if (!s->n_pruned && t->read_bytes == t->bytes)
 		return t->rows;
 	for (size_t i = 0; i < t->n_tablets; i++) {
-		for (size_t k = 0;
-		     !t->tablets[i].skipped && k < json_array_size(t->tablets[i].rowsets); k++) {
-			const json_t *r = json_array_get(t->tablets[i].rowsets, k);
-			rows += plan_is_pruned(s, data_get_int(r, "partition", 0))
-			                ? 0
-			                : data_get_int(r, "rows", 0);
+		for (size_t k = 0; !t->tablets[i].skipped && k < t->tablets[i].rowsets.n; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
+			rows += plan_is_pruned(s, r->partition) ? 0 : (int64_t)r->rows;
 		}
 	}
 	return rows;

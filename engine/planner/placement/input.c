@@ -1,5 +1,6 @@
 /* What a task is told of the pieces that it reads: rpc.h's INPUT of a scan. */
 #include "engine/planner/placement/place.h"
+#include "engine/common/rowset/list.h"
 #include "lib/data/json.h"
 
 /* Where a node gets the rowsets that it lacks or has damaged. The task's own is among them, since another may run it. NULL: there
@@ -19,16 +20,30 @@ static json_t *peers(const struct planner *p, const struct plan_tablet *t, size_
 	return from;
 }
 
-/* Of a tablet those that the filters leave. */
-static json_t *read_rowsets(const struct plan_scan *s, json_t *all)
+/* Of a tablet those that the filters leave. Only a node that knows segments knows the packed list. */
+static json_t *read_rowsets(const struct plan_scan *s, const struct plan_tablet *t)
 {
-	if (!s->n_pruned)
-		return json_incref(all);
-	json_t *kept = json_array();
-	DATA_EACH(rowset, all)
-		if (!plan_is_pruned(s, json_integer_value(json_object_get(rowset, "partition"))))
-			json_array_append(kept, rowset);
-	return kept;
+	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
+	bool packed = t->rowsets.n > 0;
+	for (size_t i = 0; i < t->rowsets.n; i++)
+		packed &= rpc_is_segment(t->rowsets.v[i].id);
+	json_t *list = packed ? NULL : json_array();
+	for (size_t i = 0; i < t->rowsets.n; i++) {
+		const struct meta_rowset *r = &t->rowsets.v[i];
+		if (plan_is_pruned(s, r->partition))
+			continue;
+		struct rowset_ref ref = { .crc = r->crc,
+			                  .bytes = (int64_t)r->bytes,
+			                  .partition = r->partition,
+			                  .schema = r->schema,
+			                  .deletes = r->deletes };
+		memcpy(ref.id, r->id, sizeof(ref.id));
+		if (packed)
+			rowset_pack(&ref, &text);
+		else
+			json_array_append_new(list, rowset_json(&ref));
+	}
+	return packed ? json_stringn_nocheck(buf_cstr(&text), text.len) : list;
 }
 
 struct share {               /* of a table's pieces */
@@ -47,7 +62,7 @@ static json_t *tablets_of(const struct planner *p, const struct plan_scan *s, st
 			continue;
 		json_t *tablet = json_object(), *from = peers(p, t, node, addresses);
 		json_object_set_new_nocheck(tablet, "id", json_integer(t->id));
-		json_object_set_new_nocheck(tablet, "rowsets", read_rowsets(s, t->rowsets));
+		json_object_set_new_nocheck(tablet, "rowsets", read_rowsets(s, t));
 		if (from)
 			json_object_set_new_nocheck(tablet, "from", from);
 		json_array_append_new(list, tablet);

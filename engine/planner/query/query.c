@@ -20,28 +20,14 @@ static void add_schema(struct plan_table *t, int64_t schema)
 	t->schemas[t->n_schemas++] = schema;
 }
 
-static json_t *copy_rowsets(const struct meta_tablet *t, struct plan_table *table,
-                            struct plan_tablet *to)
+static void copy_rowsets(const struct meta_tablet *t, struct plan_table *table,
+                         struct plan_tablet *to)
 {
-	json_t *rowsets = json_array();
 	for (size_t i = 0; i < t->n_rowsets; i++) {
-		const struct meta_rowset *r = &t->rowsets[i];
-		char crc[9];
-		snprintf(crc, sizeof(crc), "%08x", r->crc);
-		json_t *j =
-			json_pack("{s:s, s:I, s:I, s:s}", "id", r->id, "rows", (json_int_t)r->rows,
-		                  "bytes", (json_int_t)r->bytes, "crc", crc);
-		if (r->schema)
-			json_object_set_new(j, "schema", json_integer(r->schema));
-		if (r->deletes)
-			json_object_set_new(j, "deletes", json_true());
-		if (r->partition)
-			json_object_set_new(j, "partition", json_integer(r->partition));
-		json_array_append_new(rowsets, j);
-		add_schema(table, r->schema);
-		to->bytes += (int64_t)r->bytes;
+		vec_push(&to->rowsets, t->rowsets[i]);
+		add_schema(table, t->rowsets[i].schema);
+		to->bytes += (int64_t)t->rowsets[i].bytes;
 	}
-	return rowsets;
 }
 
 /* Pieces of one load have no key in common, nor have those of two partitions; of very many it is not looked for. */
@@ -117,7 +103,7 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 		to->id = t->tablets[i].id;
 		to->n_replicas = t->tablets[i].n_replicas;
 		memcpy(to->replicas, t->tablets[i].replicas, sizeof(to->replicas));
-		to->rowsets = copy_rowsets(&t->tablets[i], c, to);
+		copy_rowsets(&t->tablets[i], c, to);
 	}
 	c->n_objects = local ? 0 : t->n_objects;
 	c->objects = xcalloc(c->n_objects + 1, sizeof(*c->objects));
@@ -157,7 +143,7 @@ void plan_table_free(struct plan_table *t)
 	json_decref(t->merge);
 	json_decref(t->indexed);
 	for (size_t i = 0; i < t->n_tablets; i++)
-		json_decref(t->tablets[i].rowsets);
+		vec_free(&t->tablets[i].rowsets);
 	for (size_t i = 0; i < t->n_objects; i++) {
 		free(t->objects[i].key);
 		free(t->objects[i].etag);

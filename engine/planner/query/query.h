@@ -17,6 +17,7 @@
 #include "engine/common/types/types.h"
 #include "lib/base/map.h"
 #include "lib/base/str.h"
+#include "lib/base/vec.h"
 
 struct plan_column {
 	char *name, *type;
@@ -32,7 +33,7 @@ struct plan_tablet {
 	int64_t id;
 	int64_t replicas[META_REPLICAS_MAX];
 	size_t n_replicas;
-	json_t *rowsets; /* as a task's input names them (rpc.h) */
+	VEC(struct meta_rowset) rowsets;
 	int64_t bytes;
 	bool skipped; /* no scan needs a row of it */
 };

@@ -21,10 +21,10 @@ static void add(pieces *all, size_t from, struct plan_cached_piece one, const ch
 }
 
 /* A load may give its rowsets in several tablets one id. */
-static void rowset_name(const struct plan_tablet *t, const json_t *rowset, char *ret, size_t size)
+static void rowset_name(const struct plan_tablet *t, const struct meta_rowset *rowset, char *ret,
+                        size_t size)
 {
-	(void)snprintf(ret, size, "%lld/%s", (long long)t->id,
-	               json_string_value(json_object_get(rowset, "id")));
+	(void)snprintf(ret, size, "%lld/%s", (long long)t->id, rowset->id);
 }
 
 /* An external file's rows also depend on its bytes, its partition and its deletes. */
@@ -41,12 +41,10 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 	char name[64];
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		size_t from = all.n;
-		for (size_t k = 0;
-		     !t->tablets[i].skipped && k < json_array_size(t->tablets[i].rowsets); k++) {
-			const json_t *r = json_array_get(t->tablets[i].rowsets, k);
-			struct plan_cached_piece one = { .partition =
-				                                 data_get_int(r, "partition", 0),
-				                         .rows = data_get_int(r, "rows", 0),
+		for (size_t k = 0; !t->tablets[i].skipped && k < t->tablets[i].rowsets.n; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
+			struct plan_cached_piece one = { .partition = r->partition,
+				                         .rows = (int64_t)r->rows,
 				                         .at = i,
 				                         .rowset = t->merge ? SIZE_MAX : k };
 			if (plan_is_pruned(s, one.partition))
@@ -74,8 +72,8 @@ uint64_t plan_table_rows_id(const struct plan_table *t)
 	uint64_t id = 0;
 	char name[64];
 	for (size_t i = 0; i < t->n_tablets; i++) {
-		for (size_t k = 0; k < json_array_size(t->tablets[i].rowsets); k++) {
-			rowset_name(&t->tablets[i], json_array_get(t->tablets[i].rowsets, k), name,
+		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++) {
+			rowset_name(&t->tablets[i], &t->tablets[i].rowsets.v[k], name,
 			            sizeof(name));
 			id = cache_piece(id, name);
 		}
@@ -92,14 +90,11 @@ static void take_rowsets(const struct plan_tablet *from, const struct plan_cache
 {
 	bool all = piece->rowset == SIZE_MAX;
 	to->skipped = false;
-	if (!to->rowsets)
-		to->rowsets = json_array();
 	if (!all)
-		json_array_append(to->rowsets, json_array_get(from->rowsets, piece->rowset));
-	for (size_t k = 0; all && k < json_array_size(from->rowsets); k++)
-		if (data_get_int(json_array_get(from->rowsets, k), "partition", 0) ==
-		    piece->partition)
-			json_array_append(to->rowsets, json_array_get(from->rowsets, k));
+		vec_push(&to->rowsets, from->rowsets.v[piece->rowset]);
+	for (size_t k = 0; all && k < from->rowsets.n; k++)
+		if (from->rowsets.v[k].partition == piece->partition)
+			vec_push(&to->rowsets, from->rowsets.v[k]);
 }
 
 static void take_objects(const struct plan_table *from, const struct plan_cached_piece *piece,
@@ -122,7 +117,7 @@ json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
 	t.n_objects = 0;
 	for (size_t i = 0; i < t.n_tablets; i++) {
 		t.tablets[i] = s->table->tablets[i];
-		t.tablets[i].rowsets = NULL;
+		memset(&t.tablets[i].rowsets, 0, sizeof(t.tablets[i].rowsets));
 		t.tablets[i].skipped = true;
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -135,7 +130,7 @@ json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
 	json_t *input = plan_scan_input(p, &scan, NULL, some->node);
 	(void)json_object_del(input, "tabletRatio");
 	for (size_t i = 0; i < t.n_tablets; i++)
-		json_decref(t.tablets[i].rowsets);
+		vec_free(&t.tablets[i].rowsets);
 	free(t.tablets);
 	free(t.objects);
 	return input;
@@ -144,12 +139,9 @@ json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
 json_t *plan_piece_names(const struct plan_table *t)
 {
 	json_t *names = json_array();
-	for (size_t i = 0; i < t->n_tablets; i++) {
-		size_t k;
-		json_t *rowset;
-		json_array_foreach(t->tablets[i].rowsets, k, rowset)
-			json_array_append(names, json_object_get(rowset, "id"));
-	}
+	for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++)
+			json_array_append_new(names, json_string(t->tablets[i].rowsets.v[k].id));
 	for (size_t i = 0; i < t->n_objects; i++)
 		json_array_append_new(names, json_string(t->objects[i].key));
 	return names;
@@ -161,9 +153,10 @@ static void count_again(struct plan_table *t)
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		struct plan_tablet *tablet = &t->tablets[i];
 		tablet->bytes = 0;
-		DATA_EACH(r, tablet->rowsets) {
-			t->rows += data_get_int(r, "rows", 0);
-			tablet->bytes += data_get_int(r, "bytes", 0);
+		for (size_t k = 0; k < tablet->rowsets.n; k++) {
+			const struct meta_rowset *r = &tablet->rowsets.v[k];
+			t->rows += (int64_t)r->rows;
+			tablet->bytes += (int64_t)r->bytes;
 		}
 		t->bytes += tablet->bytes;
 	}
@@ -193,10 +186,12 @@ void plan_keep_named(struct plan_table *t, const json_t *names)
 {
 	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
 	for (size_t i = 0; i < t->n_tablets; i++) {
-		json_t *all = t->tablets[i].rowsets;
-		for (size_t k = json_array_size(all); k-- > 0;)
-			if (!json_object_get(names, data_text(json_array_get(all, k), "id")))
-				json_array_remove(all, k);
+		struct plan_tablet *tablet = &t->tablets[i];
+		size_t n = 0;
+		for (size_t k = 0; k < tablet->rowsets.n; k++)
+			if (json_object_get(names, tablet->rowsets.v[k].id))
+				tablet->rowsets.v[n++] = tablet->rowsets.v[k];
+		tablet->rowsets.n = n;
 	}
 	for (size_t i = 0; i < t->n_objects; i++)
 		wanted[i] = json_object_get(names, t->objects[i].key);
@@ -215,8 +210,8 @@ void plan_keep_pieces(struct plan_table *t, const struct plan_cached_piece *some
 			wanted[k] |= t->objects[k].partition == some[i].partition;
 	}
 	for (size_t i = 0; i < t->n_tablets; i++) {
-		json_decref(t->tablets[i].rowsets);
-		t->tablets[i].rowsets = kept[i].rowsets ? kept[i].rowsets : json_array();
+		vec_free(&t->tablets[i].rowsets);
+		t->tablets[i].rowsets = kept[i].rowsets;
 	}
 	keep_objects(t, wanted);
 	count_again(t);

@@ -48,10 +48,13 @@ static void add_rowset(struct plan_table *t, const json_t *piece)
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		if (t->tablets[i].id != id)
 			continue;
-		json_t *rowset = json_copy((json_t *)(uintptr_t)piece);
-		(void)json_object_del(rowset, "partition");
-		(void)json_object_del(rowset, "tablet");
-		json_array_append_new(t->tablets[i].rowsets, rowset);
+		struct meta_rowset r = { .rows = (uint64_t)data_get_int(piece, "rows", 0),
+			                 .bytes = (uint64_t)data_get_int(piece, "bytes", 0),
+			                 .crc = (uint32_t)strtoul(data_text(piece, "crc"), NULL,
+			                                          16),
+			                 .deletes = data_get_bool(piece, "deletes", false) };
+		data_get_copy(piece, "id", r.id, sizeof(r.id));
+		vec_push(&t->tablets[i].rowsets, r);
 		t->tablets[i].bytes += data_get_int(piece, "bytes", 0);
 	}
 }
@@ -97,7 +100,6 @@ struct plan_table *sql_loaded_table(const struct meta_table *t, const struct sql
 		to->id = from->id;
 		to->n_replicas = from->n_replicas;
 		memcpy(to->replicas, from->replicas, sizeof(to->replicas));
-		to->rowsets = json_array();
 	}
 	json_array_foreach((json_t *)(uintptr_t)l->pieces, i, piece)
 	{

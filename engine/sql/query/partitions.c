@@ -108,10 +108,11 @@ static void keep_chosen(struct plan_table *t, const bool *chosen)
 {
 	_cleanup_json_ json_t *names = json_object();
 	for (size_t i = 0; i < t->n_tablets; i++)
-		DATA_EACH(r, t->tablets[i].rowsets)
-			if (chosen[meta_partition_at(t->partitions,
-			                             data_get_int(r, "partition", 0))])
-				json_object_set_new(names, data_text(r, "id"), json_true());
+		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
+			if (chosen[meta_partition_at(t->partitions, r->partition)])
+				json_object_set_new(names, r->id, json_true());
+		}
 	for (size_t i = 0; i < t->n_objects; i++)
 		if (chosen[meta_partition_at(t->partitions, t->objects[i].partition)])
 			json_object_set_new(names, t->objects[i].key, json_true());

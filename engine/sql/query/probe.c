@@ -155,11 +155,12 @@ static void list_files(struct search *s, const struct plan_scan *scan)
 	const struct plan_table *t = scan->table;
 	int64_t cost = 0;
 	for (size_t i = 0; i < t->n_tablets; i++)
-		DATA_EACH(r, t->tablets[i].rowsets)
+		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
 			add_file(s, scan, t->tablets[i].skipped,
-			         (struct candidate){
-					 data_text(r, "id"), data_get_int(r, "partition", 0),
-					 data_get_int(r, "rows", 0), data_get_int(r, "bytes", 0) });
+			         (struct candidate){ r->id, r->partition, (int64_t)r->rows,
+			                             (int64_t)r->bytes });
+		}
 	for (const struct plan_object *o = t->objects; o < t->objects + t->n_objects; o++)
 		add_file(s, scan, false,
 		         (struct candidate){ o->key, o->partition, o->rows, o->bytes });

@@ -45,7 +45,6 @@ static int find_table(void *arg, const char *db, const char *name, struct plan_t
 		};
 	} else {
 		p->tablets[0] = (struct plan_tablet){ .id = 5, .replicas = { 1 }, .n_replicas = 1 };
-		p->tablets[0].rowsets = json_array();
 	}
 	*ret = p;
 	return 0;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/cluster/nodes/cluster.h"
+#include "engine/common/rowset/list.h"
 #include "engine/scheduler/coord/dag.h"
 #include "engine/common/exec/exec.h"
 #include "engine/catalog/lake/lake.h"
@@ -152,7 +153,7 @@ static bool reads_all(const struct sql_query *q)
 				continue;
 			const json_t *rowsets =
 				json_object_get(json_array_get(tablets, at++), "rowsets");
-			if (json_array_size(rowsets) != json_array_size(t->tablets[k].rowsets))
+			if (rowset_count(rowsets) != t->tablets[k].rowsets.n)
 				return false;
 		}
 	}

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/common/exec/exec.h"
+#include "engine/common/rowset/list.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/base/str.h"
 
@@ -88,7 +89,7 @@ static size_t pieces(const struct coord_dag *d)
 				n += json_string_length(json_object_get(input, "objects")) /
 				     OBJECT_TEXT;
 				json_array_foreach(json_object_get(input, "tablets"), at, tablet)
-					n += json_array_size(json_object_get(tablet, "rowsets"));
+					n += rowset_count(json_object_get(tablet, "rowsets"));
 			}
 		}
 	return n;

@@ -66,8 +66,7 @@ static struct plan_table *table_from(const json_t *t)
 		struct plan_tablet *to = &p->tablets[i];
 		to->id = data_get_int(e, "0", 0);
 		to->bytes = p->bytes / (int64_t)p->n_tablets;
-		to->rowsets = json_pack("[{s:s, s:i, s:i, s:s}]", "id", "r", "rows", 1, "bytes", 1,
-		                        "crc", "0");
+		vec_push(&to->rowsets, (struct meta_rowset){ .id = "r", .rows = 1, .bytes = 1 });
 		json_array_foreach(json_array_get(e, 1), k, r) to->replicas[to->n_replicas++] =
 			json_integer_value(r);
 	}

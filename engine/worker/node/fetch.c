@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "engine/worker/node/node_priv.h"
-#include "engine/common/rowset.h"
+#include "engine/common/rowset/list.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
@@ -28,7 +28,10 @@ enum file_kind {
 
 struct file {
 	enum file_kind kind;
-	const json_t *from;          /* the ROWSET, OBJECT or part */
+	const json_t *from; /* the OBJECT or part */
+	const char *form;
+	int64_t partition;
+	bool deletes;
 	const struct s3_target *s3;  /* of an object */
 	struct store_rowset rowset;  /* a replica is pinned when path is set and cached is not */
 	const json_t *peers;         /* that have the rowset; may be NULL */
@@ -282,32 +285,36 @@ static struct file *add_file(struct node_inputs *all, enum file_kind kind, const
 	return f;
 }
 
-static void list_tablets(struct node_inputs *all, const json_t *input)
-{
-	size_t i, k;
-	json_t *tablet, *rowset;
-	json_array_foreach(json_object_get(input, "tablets"), i, tablet)
-	{
-		int64_t id = data_get_int(tablet, "id", 0);
-		json_array_foreach(json_object_get(tablet, "rowsets"), k, rowset)
-		{
-			struct file *f = add_file(all, FILE_ROWSET, rowset);
-			(void)node_rowset_decode(rowset, id, &f->rowset, NULL);
-			f->peers = json_object_get(tablet, "from");
-		}
-	}
-}
-
 /* rpc.h's name of the form that a rowset or object has; NULL: it has the input's columns. */
-static const char *form_of(const json_t *input, const json_t *piece)
+static const char *form_of(json_t *forms, int64_t schema)
 {
 	char key[24];
-	const char *found = NULL;
-	json_t *form = json_object_get(input, "forms");
-	(void)snprintf(key, sizeof(key), "%" PRId64, data_get_int(piece, "schema", 0));
-	if (json_object_get(form, key))
-		found = json_object_iter_key(json_object_iter_at(form, key));
-	return found;
+	if (!forms)
+		return NULL;
+	(void)snprintf(key, sizeof(key), "%" PRId64, schema);
+	return json_object_iter_key(json_object_iter_at(forms, key));
+}
+
+static void list_tablets(struct node_inputs *all, const json_t *input)
+{
+	json_t *forms = json_object_get(input, "forms");
+	DATA_EACH(tablet, json_object_get(input, "tablets")) {
+		const json_t *list = json_object_get(tablet, "rowsets"),
+			     *peers = json_object_get(tablet, "from");
+		int64_t id = data_get_int(tablet, "id", 0);
+		struct rowset_ref r;
+		for (size_t at = 0; rowset_next(list, &at, &r);) {
+			struct file *f = add_file(all, FILE_ROWSET, NULL);
+			f->rowset = (struct store_rowset){ .tablet = id,
+				                           .bytes = r.bytes,
+				                           .crc = r.crc };
+			memcpy(f->rowset.id, r.id, sizeof(r.id));
+			f->peers = peers;
+			f->form = form_of(forms, r.schema);
+			f->partition = r.partition;
+			f->deletes = r.deletes;
+		}
+	}
 }
 
 static void add_stored(json_t *columns, const json_t *forms)
@@ -353,8 +360,11 @@ static void list_objects(struct node_inputs *all, struct input *in)
 	{
 		struct file *f = add_file(all, FILE_OBJECT, item);
 		f->input = in->json;
-		f->columns = stored_columns(in, form_of(in->json, item),
-		                            data_get_bool(item, "deletes", false));
+		f->form = form_of(json_object_get(in->json, "forms"),
+		                  data_get_int(item, "schema", 0));
+		f->partition = data_get_int(item, "partition", 0);
+		f->deletes = data_get_bool(item, "deletes", false);
+		f->columns = stored_columns(in, f->form, f->deletes);
 	}
 }
 
@@ -385,25 +395,21 @@ static int list_input(struct node_inputs *all, const json_t *json, struct err *e
 static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 {
 	json_t *files = json_array();
+	bool merge = json_object_get(in->json, "merge");
 	for (size_t i = in->first; i < in->end; i++) {
 		const struct file *f = &all->files.v[i];
-		const char *form =
-			f->from && f->kind != FILE_PART ? form_of(in->json, f->from) : NULL;
 		json_t *item = f->lake.item ? json_incref(f->lake.item) : json_string(f->path);
 		/* The executor knows a replica's format by its file name, but not that of a copy. */
 		bool segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
 		if (f->kind == FILE_PART)
 			item = json_pack("{s:o, s:I, s:I}", "path", item, "from",
 			                 (json_int_t)f->part_from, "to", (json_int_t)f->part_to);
-		else if (json_object_get(in->json, "merge"))
-			item = json_pack("{s:o, s:b, s:s*, s:I, s:b, s:O*}", "path", item, "native",
-			                 segment, "form", form, "group",
-			                 (json_int_t)f->rowset.tablet, "deletes",
-			                 data_get_bool(f->from, "deletes", false), "partition",
-			                 json_object_get(f->from, "partition"));
-		else if (segment || form)
-			item = json_pack("{s:o, s:b, s:s*}", "path", item, "native", segment,
-			                 "form", form);
+		else if (merge || segment || f->form)
+			item = json_pack("{s:o, s:o*, s:s*, s:o*, s:o*, s:o*}", "path", item,
+			                 "native", segment ? json_true() : NULL, "form", f->form,
+			                 "group", merge ? json_integer(f->rowset.tablet) : NULL,
+			                 "deletes", merge && f->deletes ? json_true() : NULL,
+			                 "partition", merge ? json_integer(f->partition) : NULL);
 		(void)json_array_append_new(files, item);
 	}
 	return files;

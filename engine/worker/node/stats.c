@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "engine/worker/node/node_priv.h"
+#include "engine/common/rowset/list.h"
 #include "engine/common/tally/tally.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -136,13 +137,14 @@ static void add_piece(pieces *all, const json_t *input, const char *key, json_t 
 
 static void list_pieces(const json_t *input, pieces *all)
 {
-	size_t i, k;
-	json_t *tablet, *rowset, *object;
+	size_t i;
+	json_t *tablet, *object;
+	struct rowset_ref ref;
 	json_array_foreach(json_object_get(input, "tablets"), i, tablet)
 	{
 		int64_t id = data_get_int(tablet, "id", 0);
-		json_array_foreach(json_object_get(tablet, "rowsets"), k, rowset)
-		{
+		for (size_t at = 0; rowset_next(json_object_get(tablet, "rowsets"), &at, &ref);) {
+			_cleanup_json_ json_t *rowset = rowset_json(&ref);
 			add_piece(
 				all, input, "tablets",
 				json_pack("{s:I, s:[O]}", "id", (json_int_t)id, "rowsets", rowset));

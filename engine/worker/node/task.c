@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/common/exchange/format.h"
+#include "engine/common/rowset/list.h"
 #include "engine/common/s3/s3.h"
 #include "engine/common/tally/tally.h"
 #include "lib/data/json.h"
@@ -141,6 +142,18 @@ static int check_peer(const json_t *item, void *arg, struct err *err)
 	return 0;
 }
 
+static int check_packed(const json_t *list, struct err *err)
+{
+	struct rowset_ref ignored;
+	size_t at = 0, n = 0;
+	while (n < NODE_FILES_MAX && rowset_next(list, &at, &ignored))
+		n++;
+	return at == json_string_length(list)
+	               ? 0
+	               : err_set(err, -EINVAL, "rowsets[%zu]: malformed, or more than %d", n,
+	                         NODE_FILES_MAX);
+}
+
 static int check_tablet(const json_t *item, void *arg, struct err *err)
 {
 	int64_t id;
@@ -148,6 +161,8 @@ static int check_tablet(const json_t *item, void *arg, struct err *err)
 	int rc = want_int(item, "id", 1, INT64_MAX, &id, err);
 	if (rc == 0 && json_object_get(item, "from"))
 		rc = want_each(item, "from", NODE_PEERS_MAX, check_peer, NULL, err);
+	if (rc == 0 && data_get_str(item, "rowsets"))
+		return check_packed(json_object_get(item, "rowsets"), err);
 	return rc < 0 ? rc : want_each(item, "rowsets", NODE_FILES_MAX, check_rowset, &id, err);
 }
 

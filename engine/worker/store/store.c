@@ -37,13 +37,24 @@ int store_crc_parse(const char *text, uint32_t *ret)
 
 char *store_key(int64_t tablet, const char *rowset)
 {
-	return xasprintf("%" PRId64 "/%s", tablet, rowset);
+	char digits[24] = "", *p = digits + sizeof(digits) - 1,
+	     *key = xmalloc(sizeof(digits) + strlen(rowset));
+	uint64_t rest = (uint64_t)tablet;
+	*--p = '/';
+	do /* without printf: a scan pins thousands of rowsets */
+		*--p = (char)('0' + rest % 10);
+	while (rest /= 10);
+	(void)stpcpy(stpcpy(key, p), rowset);
+	return key;
 }
 
 char *store_file(const struct store_volume *v, int64_t tablet, const char *rowset,
                  const char *ending)
 {
-	return xasprintf("%s/data/%" PRId64 "/%s.%s", v->root, tablet, rowset, ending);
+	autofree char *key = store_key(tablet, rowset);
+	char *path = xmalloc(strlen(v->root) + sizeof("/data/.") + strlen(key) + strlen(ending));
+	(void)stpcpy(stpcpy(stpcpy(stpcpy(stpcpy(path, v->root), "/data/"), key), "."), ending);
+	return path;
 }
 
 /* Under the lock. */
