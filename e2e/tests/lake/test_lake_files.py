@@ -1,4 +1,5 @@
 """Hive's formats, rights and sessions in external catalogs, and lakes that are not well. Backends read: there is no compute node."""
+import bz2
 import datetime
 import decimal
 import gzip
@@ -15,7 +16,8 @@ import requests
 from lake_fixture import Lake, parquet, properties
 from store_proxy import StoreProxy
 
-SERDES = {"parquet": "ParquetHiveSerDe", "orc": "OrcSerde", "text": "LazySimpleSerDe", "csv": "OpenCSVSerde", "json": "JsonSerDe"}
+SERDES = {"parquet": "ParquetHiveSerDe", "orc": "OrcSerde", "text": "LazySimpleSerDe", "csv": "OpenCSVSerde", "json": "JsonSerDe",
+          "openx": "org.openx.data.jsonserde.JsonSerDe"}
 NAMES = (f"t{i}" for i in itertools.count())
 NESTED = "id:int l:array<string> m:map<string,int> s:struct<a:int,b:array<int>>"
 
@@ -94,7 +96,7 @@ def test_parquet_of_older_writers(lake, many):
      {"field.delim": "\t", "skip.header.line.count": "1"}, [(1, "x"), (2, "ü")]),
     ("text", NESTED, {"0": b"1\x01x\x02\\N\x01k\x031\x02l\x032\x017\x028\x039\n2\x01\x01\\N\x01\\N\n"}, {},
      [(1, '["x",null]', '{"k":1,"l":2}', '{"a":7,"b":[8,9]}'), (2, "[]", None, None)]),
-    ("csv", "a:int b:string", {"0": b'1,"x, ""y""\nz"\n2,\n'}, {}, [(1, 'x, "y"\nz'), (2, "")]),
+    ("csv", "a:int b:string", {"0": b'1,"x, ""y"""\n2,\n3,"open\n4,"7\\" \\\\"\n'}, {}, [(1, 'x, "y"'), (2, ""), (3, None), (4, '7" \\')]),
     ("json", NESTED, {"0": b'{"ID":1,"l":["x",null,2],"m":{"K":1},"s":{"A":"7","b":[8]},"z":0}\n\n{"id":2,"l":null,"m":null,"s":null}'}, {},
      [(1, '["x",null,"2"]', '{"K":1}', '{"a":7,"b":[8]}'), (2, None, None, None)]),
     ("orc", "a:bigint b:string", {"0": orc({"_col0": [1], "_col1": ["x"]}), "1": orc({"z": [0], "A": [2]})}, {}, [(1, "x"), (2, None)]),
@@ -108,9 +110,107 @@ def test_files_as_people_have_them(lake, kind, columns, files, options, want):
                                             ("text", lambda i: b"%d" % i), ("json", lambda i: b'{"id":%d}' % i)])
 def test_partitions(lake, kind, body):
     files = {f"dt=2024-01-0{i}/f": body(i) for i in range(1, 8)}
-    for more in {}, {"Parameters": {"projection.enabled": "true"}}:
+    for more in {}, {"Parameters": projected(dt="type=date;format=yyyy-MM-dd;range=2024-01-01,2024-01-31")}:
         query = f"SELECT * FROM {hive(lake, kind, 'id:int', files, 'dt:string', **more)} WHERE dt >= '2024-01-02' AND day(dt) < 6"
         assert sorted(lake.sql(query)) == [(i, f"2024-01-0{i}") for i in range(2, 6)] and "files=4," in lake.explain(query)
+
+
+def projected(**columns):
+    settings = ((column, *one.split("=")) for column, text in columns.items() for one in text.split(";"))
+    return {"projection.enabled": "true"} | {f"projection.{column}.{name}": value for column, name, value in settings}
+
+
+def shown(lake, query, **options):
+    return ["|".join(map(str, row)) for row in lake.sql(query, **options)]
+
+
+def hadoop_blocks(codec, *blocks):
+    return b"".join(len(b).to_bytes(4) + len(z := pa.compress(b, codec, asbytes=True)).to_bytes(4) + z for b in blocks)
+
+
+def spark(rows, metadata, **options):
+    return parquet(pa.table(rows, metadata={f"org.apache.spark.{k}": v for k, v in metadata.items()}), **options)
+
+
+OLD_DAYS = pa.array([-719164, -141428, -141427], pa.date32())
+SUMMER = datetime.datetime(2021, 7, 1, 20)
+
+
+@pytest.mark.parametrize(("kind", "columns", "body", "options", "want"), [
+    ("text", "a:tinyint b:boolean c:varchar(2) d:binary", b"-1.9,TRUE,abc,eA==\r300,1,\xff,!\n\n", {"field.delim": ","},
+     ["-1|1|ab|b'x'", "None|None|\ufffd|b'!'", "None|None|None|None"]),
+    ("text", "a:string b:string", b"head\n\x80\xe9\xfeb\xfec\nfoot\n", {
+        "field.delim": "-2", "serialization.encoding": "cp1252", "serialization.last.column.takes.rest": "true",
+        "skip.header.line.count": "1", "skip.footer.line.count": "1"}, ["€é|bþc"]),
+    ("text", "m:map<int,string> s:string", b"1:a:b,1:c,x:d,2:-,3:e\\,f\0g\\\0h;", {
+        "field.delim": "\0", "collection.delim": ",", "mapkey.delim": ":", "escape.delim": "\\", "serialization.null.format": "-",
+        "line.delim": ";"}, ['{1:"a:b",2:null,3:"e,f"}|g\0h']),
+    ("text", "t:timestamp", b"7 Feb 21 12:05 AM\n1500\n2021-02-07 01:02:03.9999999\n07/02/21\n",
+     {"timestamp.formats": "d MMM yy hh:mm a,millis"},
+     ["2021-02-07 00:05:00", "1970-01-01 00:00:01.500000", "2021-02-07 01:02:03.999999", "None"]),
+    ("MultiDelimitSerDe", "a:string b:int", b"x~y~~2", {"field.delim": "~~"}, ["x~y|2"]),
+    ("csv", "d:date t:timestamp s:string", "31¦'86400500'¦'a¦''b'".encode(), {"separatorChar": "¦", "quoteChar": "'"},
+     ["1970-02-01|1970-01-02 00:00:00.500000|a¦'b"]),
+    ("openx", "t:timestamp", b'{"t":60.5}\n{"t":1000000000000},\n{"t":"2021-01-01T00:00:00-01:30"}\n{"t\n',
+     {"ignore.malformed.json": "true"}, ["1970-01-01 00:01:00.500000", "2001-09-09 01:46:40", "2021-01-01 01:30:00", "None"]),
+    ("openx", "x_y:int ts:int l:array<int> k:int", b'{"x.y":1.9e1,"Time":2,"time":3,"l":4,"k":5,"k":6,"K":7}',
+     {"dots.in.keys": "true", "case.insensitive": "false", "mapping.ts": "Time"}, ["19|2|[4]|6"]),
+    ("parquet", "b:int a:char(4)", parquet({"a": [1], "b": ["x   "]}), {"parquet.column.index.access": "true"}, ["1|x"]),
+    ("orc", "a:int renamed:int", orc({"a": [1], "b": [2]}), {}, ["1|2"]),
+    ("orc", "a:int renamed:int", orc({"a": [1], "b": [2]}), {"orc.column.index.access": "false"}, ["1|None"]),
+    ("orc", "t:timestamp", orc({"t": [SUMMER]}).replace(b"GMT", b"EET"), {}, ["2021-07-01 21:00:00"]),
+    ("parquet", "d:date", spark({"d": OLD_DAYS}, {"legacyDateTime": ""}), {}, ["0001-01-01", "1582-10-04", "1582-10-15"]),
+    ("parquet", "d:date", spark({"d": OLD_DAYS[1:]}, {"version": "3.5.0"}), {}, ["1582-10-14", "1582-10-15"]),
+    ("parquet", "a:timestamp b:array<timestamp>", parquet({"a": [SUMMER], "b": [[SUMMER.replace(tzinfo=datetime.UTC)]]}), {},
+     ['2021-07-01 20:00:00|["2021-07-02 05:00:00"]']),
+    ("parquet", "a:timestamp b:timestamp",
+     parquet({"a": pa.array([-1], pa.timestamp("ns")), "b": pa.array([999], pa.timestamp("ns", "UTC"))}),
+     {}, ["1969-12-31 23:59:59.999999|1970-01-01 09:00:00"]),
+], ids=lambda value: value if isinstance(value, str) else "")
+def test_serde_and_writer_settings(lake, kind, columns, body, options, want):
+    table = hive(lake, kind, columns, {"0": body}, Parameters=options)
+    assert sorted(shown(lake, f"SELECT * FROM {table}", init_command="SET time_zone = 'Asia/Tokyo'")) == sorted(want)
+
+
+def test_long_lines_and_compressed_text(lake):
+    text = b"".join(b"%d\x01x\r\n" % i for i in range(70000)) + b"n/a\x01" + b"y" * 3000000
+    files = {"a": text, "b.bz2": bz2.compress(text), "c.gz": gzip.compress(text[:9]) + gzip.compress(text[9:]),
+             "d.snappy": hadoop_blocks("snappy", text[:4], text[4:]), "e.lz4": hadoop_blocks("lz4_raw", text)}
+    assert lake.sql(f"SELECT count(*), sum(a), sum(length(b)) FROM {hive(lake, 'text', 'a:int b:string', files)}") == (
+        (5 * 70001, 5 * sum(range(70000)), 5 * 3070000),)
+
+
+def test_wide_binary_and_unsupported_columns(lake):
+    wide = {f"a_rather_long_name_{i}": i for i in range(400)}
+    columns = f"u:uniontype<int,string> w:struct<{','.join(name + ':int' for name in wide)}> s:struct<b:binary>"
+    table = hive(lake, "parquet", columns, {str(i): parquet({"w": [wide], "s": [{"b": b'x"\\\xff'}]}) for i in range(4)})
+    assert lake.sql(f"SELECT count(*) FROM {table}") == ((4,),)
+    (w, n, s, b), = lake.sql(f"SELECT w, w.a_rather_long_name_399, s, hex(s.b) FROM (SELECT DISTINCT w, s FROM {table}) x")
+    assert (json.loads(w), n, json.loads(s), b) == (wide, 399, {"b": r"x\x22\x5C\xFF"}, "78225CFF")
+    lake.refused(f"SELECT * FROM {table}", table, "column u has the type uniontype")
+
+
+def test_partition_projection(lake):
+    how = projected(d="type=date;format=yyyy/MM/dd;range=2023/12/31, NOW - 1 DAY", h="type=integer;range=0,23;digits=2;interval=6",
+                    r="type=enum;values=eu, us", who="type=injected")
+    how["storage.location.template"] = "s3://lake/logs/${who}/${d}/${r}-${h}"
+    for i, path in enumerate(("a/2024/01/01/eu-06", "b/2023/12/31/us-18", "a/2023/12/30/eu-06", "a/2024/01/01/eu-07", "a/2024/01/01/ap-06",
+                              "c/2024/01/01/eu-06", "a/2024/01/01/eu-06-copy")):
+        lake.put(f"logs/{path}/f", b"%d" % i)
+
+    def query(changes):
+        return f"SELECT * FROM {hive(lake, 'text', 'id:int', {}, 'd:date h:int r:string who:string', Parameters=how | changes)} WHERE "
+    assert shown(lake, query({}) + "who IN ('a', 'b') AND d < '2024-01-02' ORDER BY 1") == ["0|2024-01-01|6|eu|a", "1|2023-12-31|18|us|b"]
+    assert "partitions=2," in lake.explain(query({"projection.h.range": f"0,{2**31}"}) + "who = 'a' AND d = '2024-01-01' AND h = 6")
+    lake.refused(query({}) + "who = 'a' OR h = 6", "injected partition column who")
+    for name in "projection.d.range", "projection.d.format", "projection.h.digits", "projection.r.type", "storage.location.template":
+        lake.refused(query({name: "wrong"}) + "who = 'a'", name)
+
+
+def test_a_crawled_delta_table_is_rejected(lake):
+    table = hive(lake, "parquet", "id:int", {"k=1/f": parquet({"id": [1]})}, "k:int")
+    lake.put(table.split(".")[-1] + "/_delta_log/0.json", b"{}")
+    lake.refused(f"SELECT * FROM {table}", "Delta Lake")
 
 
 def test_a_folder_of_parquet_files_joined_with_a_local_table(lake):
@@ -223,8 +323,13 @@ def test_rights_and_secrets(lake):
 
 @pytest.mark.parametrize(("kind", "files", "more", "words"), [
     ("parquet", {"f": parquet({"id": [1]})[:-9]}, {}, "/f: it is no Parquet file, or cut"),
-    ("orc", {"f": orc({"id": [1]})[:-9]}, {}, "/f: it is no ORC file"), ("json", {"f": b'{"id": 1}\n{"id'}, {}, "/f"),
-    ("text", {"f.bz2": b"BZ"}, {}, "only .gz and .zst"), ("AvroSerDe", {"f": b"x"}, {}, "AvroSerDe is not supported"),
+    ("orc", {"f": orc({"id": [1]})[:-9]}, {}, "/f: it is no ORC file"), ("json", {"f": b'{"id": 1}\n\n{"id'}, {}, "/f: line 3"),
+    ("text", {"f.gz": gzip.compress(b"1\n")[:-5]}, {}, "/f.gz: line 1"), ("text", {"f": "1\n".encode("utf-16")}, {}, "/f: UTF-16"),
+    *(("text", {"f": b"1"}, {"Parameters": {name: "Big5"}}, name)
+      for name in ("serialization.encoding", "timestamp.formats", "skip.footer.line.count")),
+    ("parquet", {"_delta_log/0.json": b"{}"}, {}, "Delta"), ("parquet", {".hoodie/hoodie.properties": b"x"}, {}, "Hudi"),
+    ("parquet", {}, {"Parameters": {"spark.sql.sources.provider": "hudi"}}, "Hudi"),
+    ("text", {"f.lzo": b"x"}, {}, ".lzo compression"), ("AvroSerDe", {"f": b"x"}, {}, "AvroSerDe is not supported"),
     ("orc", {}, {"Parameters": {"transactional": "true"}}, "ACID"), ("parquet", {}, {"Parameters": {"table_type": "DELTA"}}, "Delta"),
     ("parquet", {}, {"TableType": "VIRTUAL_VIEW"}, "a view"),
     ("parquet", {}, {"Parameters": {"table_type": "ICEBERG", "metadata_location": "hdfs://nn/m.json"}}, "points to 'hdfs://nn/m.json'"),
@@ -237,7 +342,7 @@ def test_what_cannot_be_read_is_named(lake, kind, files, more, words):
 @pytest.mark.parametrize(("end", "change", "words"), [
     (".parquet", None, "NoSuchKey"), (".parquet", lambda b: b[:-20], "is smaller"), (".avro", None, "NoSuchKey"),
     (".avro", lambda b: b[:-20], "cut"), ("v2.metadata.json", lambda b: b[:-20], "line 1"),
-    ("v2.metadata.json", lambda b: b.replace(b'"format-version":2', b'"format-version":3'), "deletion vectors")])
+    ("v2.metadata.json", lambda b: b.replace(b'"format-version":2', b'"format-version":4'), "version 4")])
 def test_an_iceberg_table_with_a_bad_file(lake, end, change, words):
     name = next(NAMES)
     lake.sql(f"CREATE TABLE folder.bad.{name} AS SELECT 1 k")
@@ -246,7 +351,7 @@ def test_an_iceberg_table_with_a_bad_file(lake, end, change, words):
     lake.s3.delete_object(Bucket="lake", Key=key)
     if change:
         lake.put(key, change(whole))
-    lake.refused(f"SELECT * FROM folder.bad.{name}", f"folder.bad.{name}: ", words, "" if "vectors" in words else key)
+    lake.refused(f"SELECT * FROM folder.bad.{name}", f"folder.bad.{name}: ", words, "" if "version" in words else key)
     lake.put(key, whole)
     assert lake.sql(f"SELECT * FROM folder.bad.{name}") == ((1,),)
 

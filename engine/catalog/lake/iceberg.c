@@ -28,10 +28,9 @@ int lake_iceberg_load(struct metastore *m, json_t *table)
 	if (version < 1)
 		return err_set(m->err, -EBADMSG, "%s is no metadata of an Iceberg table",
 		               data_text(table, "metadata_location"));
-	if (version > 2)
+	if (version > 3)
 		return err_set(m->err, -ENOTSUP,
-		               "Iceberg's format version %lld (deletion vectors, default values, "
-		               "row lineage) is not supported: 1 and 2 are",
+		               "Iceberg format version %lld is not supported; versions 1 to 3 are",
 		               (long long)version);
 	if (!json_object_get(metadata, "partition-specs")) /* the first writers knew one */
 		json_object_set_new(metadata, "partition-specs",
@@ -69,9 +68,9 @@ static json_t *members(const json_t *type)
 	return all;
 }
 
-static json_t *fields_of(const json_t *type, const json_t *mapping, int depth, struct err *err);
+static json_t *fields_of(const json_t *type, const json_t *mapping, int depth);
 
-static json_t *field_of(const json_t *member, const json_t *mapping, int depth, struct err *err)
+static json_t *field_of(const json_t *member, const json_t *mapping, int depth)
 {
 	const json_t *type = json_object_get(member, "type");
 	int64_t id = data_get_int(member, "id", -1);
@@ -79,13 +78,13 @@ static json_t *field_of(const json_t *member, const json_t *mapping, int depth, 
 	struct str name = str_of(data_text(member, "name"));
 	json_t *f = NULL;
 	if (json_is_string(type))
-		(void)field_parse(name, data_str(type).p, &f, err);
+		f = field_declared(name, data_str(type).p);
 	else if (depth < FIELD_DEPTH_MAX)
 		f = field_new_nested(name,
 		                     data_is(type, "type", "list") || data_is(type, "type", "map")
 		                             ? data_text(type, "type")
 		                             : "struct",
-		                     fields_of(type, field_kids(mapped), depth + 1, err));
+		                     fields_of(type, field_kids(mapped), depth + 1));
 	json_object_update_new(f,
 	                       json_pack("{s:I, s:b, s:s*, s:o*, s:o*}", "id", (json_int_t)id,
 	                                 "required", data_get_bool(member, "required", false),
@@ -95,15 +94,17 @@ static json_t *field_of(const json_t *member, const json_t *mapping, int depth, 
 	                                           : NULL,
 	                                 "unwritable",
 	                                 str_starts(data_str(type), "fixed") ? json_true() : NULL));
+	json_object_set_new(f, "default",
+	                    json_deep_copy(json_object_get(member, "initial-default")));
 	return f;
 }
 
-static json_t *fields_of(const json_t *type, const json_t *mapping, int depth, struct err *err)
+static json_t *fields_of(const json_t *type, const json_t *mapping, int depth)
 {
 	_cleanup_json_ json_t *all = members(type), *fields = json_array();
 	DATA_EACH(member, all)
 		if (field_by_name(fields, data_text(member, "name")) ||
-		    json_array_append_new(fields, field_of(member, mapping, depth, err)) < 0)
+		    json_array_append_new(fields, field_of(member, mapping, depth)) < 0)
 			return NULL;
 	return TAKE_PTR(fields);
 }
@@ -116,7 +117,7 @@ json_t *lake_any_field(const struct lake_table *t, int64_t id)
 	DATA_EACH(schema, json_object_get(t->metadata, "schemas"))
 		last = field_by_id(field_kids(schema), id) ? field_by_id(field_kids(schema), id)
 		                                           : last;
-	return last ? field_of(last, NULL, 0, NULL) : NULL;
+	return last ? field_of(last, NULL, 0) : NULL;
 }
 
 /* == snapshots =============================================================================================== */
@@ -155,24 +156,27 @@ int lake_iceberg_open(struct lake_table *t, const struct lake_name *name)
 	schema = schema ? schema
 	                : lake_current(t->metadata, "schemas", "schema-id", "current-schema-id");
 	_cleanup_json_ json_t *mapping = NULL;
-	struct err why = {
-		.code = -ENOTSUP,
-		.msg = "its schema is empty, too deep, or has names that differ only in case"
-	};
+
 	(void)data_json_parse(
 		str_of(data_text(t->metadata, "properties.schema\\.name-mapping\\.default")),
 		&mapping, NULL);
-	t->fields = fields_of(schema ? schema : json_object_get(t->metadata, "schema"), mapping, 0,
-	                      &why);
-	return json_array_size(t->fields) ? 0 : err_set(t->m->err, -ENOTSUP, "%s", why.msg);
+	t->fields = fields_of(schema ? schema : json_object_get(t->metadata, "schema"), mapping, 0);
+	return json_array_size(t->fields) ? 0
+	                                  : err_set(t->m->err, -ENOTSUP,
+	                                            "its schema is empty, too deep, or has names "
+	                                            "that differ only in case");
 }
 
 /* == partitions ============================================================================================== */
 struct datum_transform lake_transform(const struct lake_table *t, const json_t *of_spec)
 {
-	return datum_transform_of(
-		str_of(data_text(of_spec, "transform")),
-		lake_type(field_by_id(t->fields, data_get_int(of_spec, "source-id", -1))));
+	const json_t *source = field_by_id(t->fields, data_get_int(of_spec, "source-id", -1));
+	struct datum_transform how =
+		datum_transform_of(str_of(data_text(of_spec, "transform")), lake_type(source));
+	if (how.kind == DATUM_IDENTITY &&
+	    json_object_get(source, "nanos")) /* a datum has microseconds */
+		how.kind = DATUM_UNKNOWN;
+	return how;
 }
 
 struct datum lake_datum(struct types_type type, struct avro_value v)

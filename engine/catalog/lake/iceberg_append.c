@@ -12,7 +12,8 @@ enum {
 
 static bool is_unwritable(const json_t *field)
 {
-	bool any = json_object_get(field, "unwritable");
+	bool any = json_object_get(field, "unwritable") || json_object_get(field, "unsupported") ||
+	           json_object_get(field, "nanos");
 	DATA_EACH(kid, field_kids(field))
 		any |= is_unwritable(kid);
 	return any;
@@ -28,7 +29,7 @@ static int check_writable(const struct lake_table *t)
 	DATA_EACH(f, t->fields)
 		if (is_unwritable(f))
 			return err_set(t->m->err, -ENOTSUP,
-			               "writing the type fixed, of %s, is not supported",
+			               "writing the type of column %s is not supported",
 			               data_text(f, "name"));
 	DATA_EACH(f, spec)
 		if (lake_transform(t, f).kind == DATUM_UNKNOWN)

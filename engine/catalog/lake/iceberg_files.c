@@ -6,6 +6,7 @@ enum { FILE_PATH_ID = 2147483546, BOUNDS_OF_FILES = 1000, GONE_MAX = 1000 * 1000
 struct column {
 	int64_t id;
 	struct types_type type;
+	bool nanos;
 	struct datum least, most; /* of the files that are read */
 };
 
@@ -37,7 +38,9 @@ static void scan_clear(struct scan *s)
 /* == pruning ================================================================================================= */
 static struct datum bound(struct avro_value bounds, const struct column *c)
 {
-	return datum_decode(c->type, avro_text(lake_of_column(bounds, c->id)));
+	struct datum d = datum_decode(c->type, avro_text(lake_of_column(bounds, c->id)));
+	d.number = c->nanos ? d.number / 1000 - (d.number % 1000 < 0) : d.number;
+	return d;
 }
 
 static bool may_hold(const struct lake_test *leaf, void *arg)
@@ -143,6 +146,10 @@ static int add_delete(struct scan *s, const struct lake_entry *e, const json_t *
 		return rc;
 	struct str first = avro_text(lake_of_column(e->lower, FILE_PATH_ID)),
 		   last = avro_text(lake_of_column(e->upper, FILE_PATH_ID));
+	if (e->referenced.len)
+		first = last = e->referenced;
+	if (str_caseeqs(e->format, "puffin"))
+		json_object_set_new(more, "offset", json_integer(e->offset));
 	autofree char *scope = positions && first.len && str_eq(first, last)
 	                               ? str_dup(first)
 	                               : scope_of(s, partition);
@@ -192,6 +199,37 @@ static void widen_bounds(struct scan *s, const struct lake_entry *e)
 	}
 }
 
+/* An identity partition's value as text, for the types that datum.h does not know. */
+static json_t *unordered_value(const json_t *field, struct avro_value v)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(AVRO_BYTES_MAX);
+	struct types_type type = lake_type(field);
+	struct str bytes = avro_text(v);
+	union {
+		float single;
+		double twice;
+	} real = { 0 };
+	if (!v.type)
+		return json_null();
+	if ((type.kind == TYPES_FLOAT || type.kind == TYPES_DOUBLE) &&
+	    v.bytes.len <= sizeof(real)) {
+		memcpy(&real, v.bytes.p, v.bytes.len);
+		return json_sprintf("%.17g", v.bytes.len == sizeof(float) ? (double)real.single
+		                                                          : real.twice);
+	}
+	if (data_is(field, "stored", "UUID") && bytes.len != 16)
+		return json_stringn(bytes.p, bytes.len);
+	for (size_t i = 0; i < bytes.len; i++)
+		(void)buf_addf(&text, "%02x", (uint8_t)bytes.p[i]);
+	if (!bytes.p) /* a time of day, or nanoseconds */
+		datum_print(
+			types_of(TYPES_DATETIME),
+			(struct datum){ .number = avro_int(v, 0) /
+		                                  (json_object_get(field, "nanos") ? 1000 : 1) },
+			&text);
+	return json_string(buf_cstr(&text));
+}
+
 static int add_data(struct scan *s, const struct lake_entry *e, const json_t *partition)
 {
 	_cleanup_json_ json_t *values = json_object();
@@ -199,14 +237,21 @@ static int add_data(struct scan *s, const struct lake_entry *e, const json_t *pa
 	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", s->to->objects, &more);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < s->parts.n;
-	     i++) /* files that were taken over from Hive lack these columns */
-		if (s->parts.v[i].transform.kind == DATUM_IDENTITY)
-			json_object_set(
-				values,
-				data_text(field_by_id(s->t->fields, s->parts.v[i].source), "name"),
-				json_object_get(partition,
-			                        data_text(json_array_get(s->spec, i), "name")));
+	/* Files that were imported from Hive lack these columns. */
+	struct avro_items all = avro_items(e->partition);
+	struct avro_value v;
+	for (size_t i = 0; i < s->parts.n && avro_next(&all, &v); i++) {
+		const json_t *part = json_array_get(s->spec, i),
+			     *field = field_by_id(s->t->fields, s->parts.v[i].source);
+		if (field && data_is(part, "transform", "identity"))
+			json_object_set_new(values, data_text(field, "name"),
+			                    s->parts.v[i].transform.kind == DATUM_IDENTITY
+			                            ? json_incref(json_object_get(
+							      partition, data_text(part, "name")))
+			                            : unordered_value(field, v));
+	}
+	if (str_caseeqs(e->format, "orc"))
+		json_object_set_new(more, "format", json_pack("{s:s}", "kind", "orc"));
 	if (json_object_size(values))
 		json_object_set(more, "values", values);
 	if (json_array_size(s->to->objects) <= BOUNDS_OF_FILES)
@@ -221,13 +266,16 @@ static int add_manifest(struct scan *s, const struct lake_item *manifest)
 		const struct lake_entry *e = &manifest->entries.v[i];
 		if (!enter_file(s, e))
 			continue;
-		if (!str_caseeqs(e->format, "parquet"))
-			return err_set(
-				s->t->m->err, -ENOTSUP,
-				"%.*s: Iceberg's files in %.*s are not supported, only in Parquet",
-				STR_ARG(e->path), STR_ARG(e->format));
+		bool data = e->content == LAKE_DATA;
+		if (!str_caseeqs(e->format, "parquet") &&
+		    !str_caseeqs(e->format, data ? "orc" : "puffin"))
+			return err_set(s->t->m->err, -ENOTSUP,
+			               "%.*s: Iceberg %s files in %.*s are not supported; rewrite "
+			               "them as Parquet",
+			               STR_ARG(e->path), data ? "data" : "delete",
+			               STR_ARG(e->format));
 		_cleanup_json_ json_t *partition = lake_partition(s->t, s->spec, e->partition);
-		rc = (e->content == LAKE_DATA ? add_data : add_delete)(s, e, partition);
+		rc = (data ? add_data : add_delete)(s, e, partition);
 	}
 	return rc;
 }
@@ -242,7 +290,8 @@ int lake_iceberg_files(struct lake_table *t, const struct lake_test *test, struc
 	s.columns = xcalloc(json_array_size(t->fields), sizeof(*s.columns));
 	DATA_EACH(field, t->fields)
 		s.columns[field_at] = (struct column){ .id = data_get_int(field, "id", -1),
-			                               .type = lake_type(field) };
+			                               .type = lake_type(field),
+			                               .nanos = json_object_get(field, "nanos") };
 	int rc = lake_manifest_list(t, t->snapshot, &list);
 	DATA_EACH(listed, list) {
 		bool data = data_get_int(listed, LIST_CONTENT, LAKE_DATA) == LAKE_DATA;

@@ -126,13 +126,16 @@ void lake_close(struct lake_table *t)
 	lake_item_drop(t->item);
 	json_decref(t->fields);
 	json_decref(t->rows);
+	json_decref(t->names);
 	free(t);
 }
 
 struct types_type lake_type(const json_t *field)
 {
 	bool alike = !json_object_get(field, "stored") || data_is(field, "stored", "TIMESTAMPTZ");
-	return alike ? types_parse(data_text(field, "type")) : types_of(TYPES_UNKNOWN);
+	return alike && !json_object_get(field, "unsupported") && !json_object_get(field, "padded")
+	               ? types_parse(data_text(field, "type"))
+	               : types_of(TYPES_UNKNOWN);
 }
 
 int lake_add_object(const struct lake_table *t, struct str path, int64_t bytes, int64_t rows,

@@ -39,6 +39,7 @@ struct lake_table {
 	const char *location;
 	json_t *fields; /* formats/field.h's */
 	json_t *rows;   /* of a metadata table, or NULL */
+	json_t *names; /* of all columns, if a renamed ORC column is found by its position; or NULL */
 	struct lake_item *item;
 };
 /* m outlives it, and gets the keys that the catalog lends. */

@@ -16,6 +16,9 @@ struct lake_entry { /* of a manifest: a file that is part of the table */
 	int64_t content, sequence /* -1: the manifest's */, rows, bytes;
 	struct str path, format;
 	struct avro_value partition, nulls, lower, upper, equality;
+	struct str referenced; /* the one data file that these deletes apply to, or empty */
+	int64_t offset;        /* of a deletion vector in its file */
+	struct avro_value whole;
 };
 
 /* == kept.c: read only once it is put ======================================================================== */
@@ -57,6 +60,18 @@ bool lake_may_pass(const struct lake_test *t, bool (*leaf)(const struct lake_tes
 bool lake_overlaps(const struct lake_test *leaf, const struct datum_transform *through,
                    struct lake_range r);
 
+/* == Hive ==================================================================================================== */
+/* A SerDe property of the storage, or else the table's; p is NULL if neither has it. */
+struct str lake_hive_option(const struct lake_table *t, const json_t *storage, const char *name);
+/* rpc.h's FORMAT; *ret stays NULL for Parquet. */
+int lake_hive_format(const struct lake_table *t, const json_t *storage, json_t **ret);
+/* Whether a partition may pass. values: by partition column; false or absent: any. */
+bool lake_hive_may_pass(const struct lake_table *t, const struct lake_test *test,
+                        const json_t *values);
+/* Conditions for a metastore, each weaker than the one before; the last is "". */
+json_t *lake_hive_filters(const struct lake_table *t, const struct lake_test *test);
+/* Appends the PARTITIONs of Athena's partition projection that may pass. */
+int lake_hive_project(const struct lake_table *t, const struct lake_test *test, json_t *list);
 int lake_hive_open(struct lake_table *t);
 int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret);
 

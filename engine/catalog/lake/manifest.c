@@ -15,10 +15,13 @@ int lake_manifest_read(struct str file, struct lake_item *to, struct err *err)
 		LOWER,
 		UPPER,
 		EQUALITY,
+		REFERENCED,
+		OFFSET,
 		OF_FILE
 	};
 	static const int entry_ids[OF_ENTRY] = { 0, 3, 2 },
-			 file_ids[OF_FILE] = { 134, 100, 101, 102, 103, 104, 110, 125, 128, 135 };
+			 file_ids[OF_FILE] = { 134, 100, 101, 102, 103, 104,
+		                               110, 125, 128, 135, 143, 144 };
 	struct avro_value row, e[OF_ENTRY], f[OF_FILE];
 	int rc = avro_open(file, &to->avro, err);
 	if (rc < 0)
@@ -37,7 +40,8 @@ int lake_manifest_read(struct str file, struct lake_item *to, struct err *err)
 					 avro_int(f[CONTENT], LAKE_DATA), avro_int(e[SEQUENCE], -1),
 					 avro_int(f[ROWS], 0), avro_int(f[BYTES], 0),
 					 avro_text(f[PATH]), avro_text(f[FORMAT]), f[PARTITION],
-					 f[NULLS], f[LOWER], f[UPPER], f[EQUALITY] });
+					 f[NULLS], f[LOWER], f[UPPER], f[EQUALITY],
+					 avro_text(f[REFERENCED]), avro_int(f[OFFSET], -1), row });
 	}
 	return 0;
 }
@@ -82,9 +86,26 @@ static json_t *job_of(const struct lake_table *t, const char *path, int64_t byte
 	                 json_string_nocheck(path), "bytes", (json_int_t)bytes);
 }
 
+/* Format version 1 could name manifests in the snapshot, without their partition specs. */
+static json_t *embedded_list(const json_t *snapshot)
+{
+	json_t *list = json_array();
+	DATA_EACH(path, json_object_get(snapshot, "manifests"))
+		json_array_append_new(list, json_pack("{s:O}", LIST_PATH, path));
+	return list;
+}
+
 int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_t **ret)
 {
 	_cleanup_lake_items_ lake_items items = { 0 };
+	if (!json_object_get(snapshot, "manifest-list") && json_object_get(snapshot, "manifests")) {
+		if (data_get(t->metadata, "partition-specs.1"))
+			return err_set(t->m->err, -ENOTSUP,
+			               "a snapshot without a manifest list is not supported after "
+			               "partition evolution");
+		*ret = embedded_list(snapshot);
+		return 0;
+	}
 	_cleanup_json_ json_t *jobs =
 		snapshot ? json_pack("[o]", job_of(t, data_text(snapshot, "manifest-list"), -1))
 			 : NULL;

@@ -50,7 +50,7 @@ static long version_of(struct str name)
 static int parquet_table(struct metastore *m, const char *folder, json_t *t)
 {
 	_cleanup_json_ json_t *files = json_array(), *fields = NULL;
-	int rc = metastore_files(m, folder, 1, files);
+	int rc = metastore_files(m, folder, S3_KEY_MAX, 1, files);
 	const json_t *first = json_array_get(files, 0);
 	if (rc == 0)
 		rc = first ? metastore_parquet_fields(m, first, &fields)

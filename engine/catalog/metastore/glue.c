@@ -13,6 +13,7 @@ static int refused(struct metastore *m, const char *action, int status, const js
 	                           strstr(type, "VersionMismatch")
 	                   ? -EEXIST
 	           : strstr(type, "AccessDenied") || status == 403 ? -EACCES
+	           : status == 400 && !strstr(type, "Timeout")     ? -EINVAL
 	                                                           : -EIO;
 	return err_set(m->err, code, "Glue's %s: %s %s%s (HTTP %d)", action, type,
 	               data_text(answer, "Message"), data_text(answer, "message"), status);
@@ -193,7 +194,7 @@ const struct metastore_kind metastore_glue = {
 	.tables = tables,
 	.table = table,
 	.partitions = partitions,
-	.filters = true,
+
 	.location = location,
 	.create_database = create_database,
 	.drop_database = drop_database,

@@ -5,7 +5,7 @@
 #include "engine/catalog/metastore/metastore_priv.h"
 #include "lib/base/fd.h"
 
-enum { CONNECT_MS = 5000, NAMES_AT_ONCE = 300, LOCK_STEP_MS = 50 };
+enum { CONNECT_MS = 5000, NAMES_AT_ONCE = 300, FILTERED_MAX = 3000, LOCK_STEP_MS = 50 };
 
 static const char *const column_keys[] = { "1s", "2s", "3s" };
 
@@ -133,10 +133,28 @@ static json_t *about(const json_t *t, const char *key, json_t *value /* stolen *
 	                 key, value);
 }
 
+static void add_partitions(const json_t *found, json_t *list)
+{
+	DATA_EACH(p, found)
+		json_array_append_new(list,
+		                      metastore_partition(json_object_get(p, "1Ls"),
+		                                          storage_of(json_object_get(p, "6r"))));
+}
+
 static int partitions(struct metastore *m, const json_t *t, const char *filter, json_t *list)
 {
 	_cleanup_json_ json_t *names = json_array();
-	(void)filter;
+	if (*filter) { /* the call has no pages, so a large result is fetched by names */
+		_cleanup_json_ json_t *found = NULL;
+		json_t *arguments = about(t, "3s", json_string(filter));
+		json_object_set_new(arguments, "4h", json_integer(FILTERED_MAX));
+		int rc = call(m, (struct method){ "get_partitions_by_filter", "1r", -EINVAL },
+		              arguments, &found);
+		if (json_array_size(found) < FILTERED_MAX) {
+			add_partitions(found, list);
+			return rc;
+		}
+	}
 	int rc = names_of(m, "get_partition_names", about(t, "3h", json_integer(-1)), names);
 	DATA_EACH(name, names) {
 		autofree char *folder = metastore_join(data_str(name).p, "");
@@ -157,10 +175,7 @@ static int locate(struct metastore *m, const json_t *t, const json_t *wanted, js
 			                  json_object_get(json_array_get(wanted, i), "name"));
 		rc = call(m, (struct method){ .name = "get_partitions_by_names" },
 		          about(t, "3Ls", names), &found);
-		DATA_EACH(p, found)
-			json_array_append_new(
-				list, metastore_partition(json_object_get(p, "1Ls"),
-			                                  storage_of(json_object_get(p, "6r"))));
+		add_partitions(found, list);
 	}
 	return rc;
 }

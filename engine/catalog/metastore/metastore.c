@@ -63,7 +63,13 @@ int metastore_call(struct metastore *m, const struct s3_service *service, struct
 	if (rc == 0)
 		rc = s3_service_call(m->http, service, call, &reply, m->err);
 	json_decref(TAKE_PTR(*ret));
-	(void)data_json_parse(buf_str(&reply.body), ret, NULL);
+	json_error_t why;
+	*ret = json_loadb(buf_cstr(&reply.body), reply.body.len, JSON_ALLOW_NUL,
+	                  &why); /* NUL is a common delimiter */
+	if (rc == 0 && reply.status == 200 && !*ret && !service->once)
+		return err_set(m->err, -EBADMSG,
+		               "the response is not valid JSON (line %d, column %d)", why.line,
+		               why.column);
 	return rc < 0 ? rc : reply.status;
 }
 

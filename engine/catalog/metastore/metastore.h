@@ -30,12 +30,12 @@ struct metastore_kind {
 	int (*databases)(struct metastore *m, json_t *names);
 	int (*tables)(struct metastore *m, const char *db, json_t *names);
 	int (*table)(struct metastore *m, const char *db, const char *name, json_t **ret);
-	/* filter: a condition in Glue's syntax, or ""; more may come. locate (may be NULL) gives them their storage. */
+	/* filter: a condition in Glue's syntax, or ""; more may come. -EINVAL: it was rejected. locate gives those with a name their storage. */
 	int (*partitions)(struct metastore *m, const json_t *table, const char *filter,
 	                  json_t *list);
 	int (*locate)(struct metastore *m, const json_t *table, const json_t *partitions,
 	              json_t *list);
-	bool filters;
+
 	/* Where its new tables go; "": it does not say. NULL: the service places them. */
 	int (*location)(struct metastore *m, const char *db, char **ret);
 	int (*create_database)(struct metastore *m, const char *db, const char *location);
@@ -57,8 +57,12 @@ int metastore_split(struct metastore *m, struct str path, struct str *ret_bucket
                     struct str *ret_key);
 int metastore_get(struct metastore *m, const char *path, struct buf *out);
 int metastore_put(struct metastore *m, const char *path, struct str bytes); /* -EEXIST */
-/* Appends {path, at (where its part below the folder begins), etag, bytes} of all files below; none that is hidden or empty. */
-int metastore_files(struct metastore *m, const char *folder, size_t most, json_t *list);
+/* Appends {path, at (where its part below the folder begins), etag, bytes} of all files below; none that is hidden, empty or archived.
+ * levels: of partition directories. -ENOTSUP: it holds a Delta Lake or Hudi table. */
+int metastore_files(struct metastore *m, const char *folder, size_t levels, size_t most,
+                    json_t *list);
+/* The same check without listing the data files. */
+int metastore_check_plain(struct metastore *m, const char *folder);
 /* A PARTITION's values, by the folders name=value in a file's path. */
 json_t *metastore_values_in(const json_t *table, struct str path);
 char *metastore_join(const char *folder, const char *name);

@@ -89,7 +89,42 @@ struct listing {
 	json_t *list;
 	size_t most;
 	bool deep;
+	size_t levels;
+	struct err *err;
 };
+
+static const char *const logs[][2] = { { "_delta_log/", "Delta Lake" },
+	                               { ".hoodie/", "Hudi" },
+	                               { ".hoodie_partition_metadata", "Hudi" } };
+
+static int check_name(const struct listing *l, const char *name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(logs); i++) {
+		const char *at = strstr(name, logs[i][0]);
+		if (at && (at == name || at[-1] == '/'))
+			return err_set(l->err, -ENOTSUP,
+			               "a %s table is not supported (found %s in %s)", logs[i][1],
+			               logs[i][0], l->folder);
+	}
+	return 0;
+}
+
+static int on_log(void *arg, const struct s3_xml_entry *e)
+{
+	return check_name(arg, e->key);
+}
+
+/* Hudi also marks each partition. The credentials need not cover the table's root. */
+int metastore_check_plain(struct metastore *m, const char *folder)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	autofree char *log = metastore_join(folder, logs[0][0]);
+	struct listing l = { .folder = folder, .err = m->err };
+	int rc = target_of(m, log, &t, &l.prefix);
+	if (rc == 0)
+		rc = s3_list(m->objects, &t, l.prefix, &m->wait, on_log, &l, m->err);
+	return rc == -EACCES || rc == -ENOENT || rc == -EINVAL ? 0 : rc;
+}
 
 /* _SUCCESS, .hive-staging/…, and the marks that EMR makes for folders; a partition column may begin with _. */
 static bool is_hidden(struct str path)
@@ -107,7 +142,12 @@ static int on_entry(void *arg, const struct s3_xml_entry *e)
 {
 	struct listing *l = arg;
 	const char *name = str_starts(str_of(e->key), l->prefix) ? e->key + strlen(l->prefix) : "";
-	if (!*name || is_hidden(str_of(name)) || (l->deep && !e->bytes))
+	size_t levels = 0;
+	for (const char *c = name; *c; c++)
+		levels += *c == '/';
+	if (l->deep && check_name(l, name) < 0)
+		return -ENOTSUP;
+	if (!*name || is_hidden(str_of(name)) || (l->deep && (!e->bytes || levels > l->levels)))
 		return 0;
 	char etag[S3_ETAG_MAX];
 	s3_request_etag(e->etag, etag);
@@ -131,9 +171,17 @@ static int list_folder(struct metastore *m, const char *path, struct listing l)
 	return rc < 0 ? rc : metastore_bound(m, l.list);
 }
 
-int metastore_files(struct metastore *m, const char *folder, size_t most, json_t *list)
+int metastore_files(struct metastore *m, const char *folder, size_t levels, size_t most,
+                    json_t *list)
 {
-	return list_folder(m, folder, (struct listing){ .list = list, .most = most, .deep = true });
+	bool recursive =
+		strcasecmp(metastore_property(m, "enable_recursive_listing"), "false") != 0;
+	return list_folder(m, folder,
+	                   (struct listing){ .list = list,
+	                                     .most = most,
+	                                     .deep = true,
+	                                     .levels = recursive ? SIZE_MAX : levels,
+	                                     .err = m->err });
 }
 
 int metastore_entries(struct metastore *m, const char *folder, json_t *names)

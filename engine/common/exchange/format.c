@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "engine/common/exchange/wide_type.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 
@@ -37,7 +38,7 @@ int xchg_type_name(const struct xchg_column *c, struct buf *out)
 	if (c->type == XCHG_DECIMAL)
 		return buf_addf(out, "DECIMAL(%u,%u)", c->precision, c->scale);
 	if (c->type == XCHG_NESTED)
-		return buf_adds(out, c->inside);
+		return buf_adds(out, xchg_inside(c));
 	for (size_t i = 0; i < ARRAY_LEN(types); i++)
 		if (types[i].type == c->type)
 			return buf_adds(out, types[i].name);
@@ -100,14 +101,14 @@ bool xchg_plain_parse(struct str s, struct xchg_column *ret)
 int xchg_type_parse(const char *name, struct xchg_column *ret, struct err *err)
 {
 	struct str s = str_trim(str_of(name));
-	_cleanup_buf_ struct buf inside = BUF_INIT(XCHG_INSIDE_MAX - 1);
+	_cleanup_buf_ struct buf inside = BUF_INIT(XCHG_TYPE_MAX);
 	if (xchg_plain_parse(s, ret))
 		return 0;
-	if (!xchg_nested_parse(&s, &inside) || s.len > 0)
+	if (!xchg_nested_parse(&s, &inside) || s.len > 0 ||
+	    !xchg_inside_set(ret, buf_cstr(&inside)))
 		return err_set(err, -EINVAL, "type %.64s is not one that tasks exchange", name);
 	ret->type = XCHG_NESTED;
 	ret->precision = ret->scale = 0;
-	memcpy(ret->inside, buf_cstr(&inside), inside.len + 1);
 	return 0;
 }
 

@@ -101,7 +101,8 @@ struct datum datum_decode(struct types_type type, struct str bytes)
 	bool decimal = type.kind == TYPES_DECIMAL;
 	if (type.kind == TYPES_VARCHAR)
 		return (struct datum){ .text = bytes, .known = bytes.p };
-	if (!is_ordered(type) || !bytes.len || bytes.len > (decimal ? 16 : 8))
+	if (!is_ordered(type) || !bytes.len || bytes.len > (decimal ? 16 : 8) ||
+	    (type.kind == TYPES_DATETIME && bytes.len < 8 /* it was a date */))
 		return (struct datum){ .known = false };
 	return (struct datum){ .number = bytes_signed(bytes, decimal), .known = true };
 }

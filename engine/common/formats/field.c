@@ -81,30 +81,67 @@ static struct str word(const char **at)
 	return w;
 }
 
+/* Hive does not quote a member's name, even if it has spaces. */
+static struct str member_name(const char **at)
+{
+	struct str name = { *at, strcspn(*at, ":<>,`") };
+	if (name.p[name.len] != ':')
+		return word(at);
+	*at += name.len;
+	return str_trim(name);
+}
+
+void field_mark(json_t *field, const char *flag, bool set)
+{
+	if (set)
+		json_object_set(field, flag, json_true());
+}
+
 static json_t *parse_plain(const char **at, struct str name, struct str type)
 {
 	static const char *const types[][2] = {
-		{ "boolean", "BOOLEAN" },    { "tinyint", "TINYINT" },
-		{ "smallint", "SMALLINT" },  { "int", "INTEGER" },
-		{ "integer", "INTEGER" },    { "bigint", "BIGINT" },
-		{ "long", "BIGINT" },        { "float", "FLOAT" },
-		{ "double", "DOUBLE" },      { "date", "DATE" },
-		{ "time", "TIME" },          { "timestamp", "TIMESTAMP" },
-		{ "datetime", "TIMESTAMP" }, { "timestamptz", "TIMESTAMPTZ" },
-		{ "string", "VARCHAR" },     { "varchar", "VARCHAR" },
-		{ "char", "VARCHAR" },       { "uuid", "UUID" },
-		{ "binary", "BLOB" },        { "varbinary", "BLOB" },
+		{ "boolean", "BOOLEAN" },
+		{ "tinyint", "TINYINT" },
+		{ "smallint", "SMALLINT" },
+		{ "int", "INTEGER" },
+		{ "integer", "INTEGER" },
+		{ "bigint", "BIGINT" },
+		{ "long", "BIGINT" },
+		{ "float", "FLOAT" },
+		{ "double", "DOUBLE" },
+		{ "date", "DATE" },
+		{ "time", "TIME" },
+		{ "timestamp", "TIMESTAMP" },
+		{ "datetime", "TIMESTAMP" },
+		{ "timestamptz", "TIMESTAMPTZ" },
+		{ "string", "VARCHAR" },
+		{ "varchar", "VARCHAR" },
+		{ "char", "VARCHAR" },
+		{ "uuid", "UUID" },
+		{ "binary", "BLOB" },
+		{ "varbinary", "BLOB" },
 		{ "fixed", "BLOB" },
+		{ "unknown", "VARCHAR" },
+		{ "void", "VARCHAR" },
+		{ "timestamp_ns", "TIMESTAMP" },
+		{ "timestamptz_ns", "TIMESTAMPTZ" },
 	};
 	uint64_t size = 10, scale = 0;
-	if ((take(at, '(') || take(at, '[')) &&
-	    (str_to_u64(word(at), &size) < 0 ||
-	     (take(at, ',') && str_to_u64(word(at), &scale) < 0) ||
-	     !(take(at, ')') || take(at, ']'))))
+	bool sized = take(at, '(') || take(at, '[');
+	if (sized && (str_to_u64(word(at), &size) < 0 ||
+	              (take(at, ',') && str_to_u64(word(at), &scale) < 0) ||
+	              !(take(at, ')') || take(at, ']'))))
 		return NULL;
-	for (size_t i = 0; i < ARRAY_LEN(types); i++)
-		if (str_caseeqs(type, types[i][0]))
-			return field_new(name, types[i][1]);
+	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+		if (!str_caseeqs(type, types[i][0]))
+			continue;
+		json_t *field = field_new(name, types[i][1]);
+		field_mark(field, "padded", str_caseeqs(type, "char"));
+		field_mark(field, "nanos", str_ends(type, "_ns"));
+		if (sized && strstr(types[i][0], "char") && size <= INT32_MAX)
+			json_object_set_new(field, "length", json_integer((json_int_t)size));
+		return field;
+	}
 	autofree char *decimal = xasprintf("DECIMAL(%d,%d)", (int)size, (int)scale);
 	return str_caseeqs(type, "decimal") && size && size <= 38 && scale <= size
 	               ? field_new(name, decimal)
@@ -124,7 +161,7 @@ static json_t *parse(const char **at, struct str name, int depth)
 	if (depth == FIELD_DEPTH_MAX || !take(at, '<'))
 		return NULL;
 	do {
-		struct str kid = *kind == 's' ? word(at)
+		struct str kid = *kind == 's' ? member_name(at)
 		                              : str_of(*kind == 'l'              ? "element"
 		                                       : json_array_size(fields) ? "value"
 		                                                                 : "key");
@@ -145,6 +182,16 @@ int field_parse(struct str name, const char *type, json_t **ret, struct err *err
 		               STR_ARG(name), type);
 	*ret = TAKE_PTR(field);
 	return 0;
+}
+
+json_t *field_declared(struct str name, const char *type)
+{
+	json_t *field = NULL;
+	if (field_parse(name, type, &field, NULL) < 0) {
+		field = field_new(name, "VARCHAR");
+		json_object_set_new(field, "unsupported", data_json_string(type, "?"));
+	}
+	return field;
 }
 
 json_t *field_by_id(const json_t *fields, int64_t id)
@@ -169,8 +216,8 @@ json_t *field_match(const json_t *of_file, const json_t *wanted)
 	DATA_EACH(name, names)
 		if (field_by_name(of_file, json_string_value(name)))
 			return field_by_name(of_file, json_string_value(name));
-	if (data_is(first, "name", "_col0") &&
-	    json_object_get(wanted, "at")) /* Hive 1 wrote no names */
+	bool unnamed = data_is(first, "name", "_col0"); /* as Hive 1 wrote them */
+	if (json_object_get(wanted, "at") && (unnamed || json_object_get(wanted, "positional")))
 		return json_array_get(of_file, (size_t)data_get_int(wanted, "at", 0));
 	return names ? NULL : field_by_name(of_file, data_text(wanted, "name"));
 }

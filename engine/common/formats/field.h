@@ -3,6 +3,9 @@
  * FIELD: {name, type (DuckDB's, as queries see it), id? (Iceberg's), kind:"struct"|"list"|"map"?, fields:[FIELD…]? (a list has one,
  *   a map two), stored? (the type in files, where it is another: TIMESTAMPTZ, UUID, TIME), names:[…]? (in files without ids),
  *   at? (its place in a Hive table), partition:true? (Hive's: in no file), required?, doc?, unwritable?}
+ *   of a table also: positional? (matched by `at`), length? and padded? (VARCHAR(n), CHAR(n)), nanos?, default? (Iceberg's
+ *   initial-default), unsupported? (its declared type; reading it fails)
+ *   of a file also: instant? (in UTC), zone? (of ORC's writer), julian?, nanos?, unordered? (its statistics cannot be trusted)
  * Thread: plain values. Limits: FIELD_DEPTH_MAX levels. */
 #ifndef ROOST_ENGINE_FORMATS_FIELD_H
 #define ROOST_ENGINE_FORMATS_FIELD_H
@@ -22,6 +25,10 @@ json_t *field_new(struct str name, const char *stored_type);
 json_t *field_new_nested(struct str name, const char *kind, json_t *fields);
 /* Of "int", "timestamptz", "array<struct<a:decimal(9, 2)>>": Hive's, Iceberg's and StarRocks' words. -EINVAL names what is unknown. */
 int field_parse(struct str name, const char *type, json_t **ret, struct err *err);
+
+/* The same for a column that another program declared: an unknown type gives an `unsupported` field. */
+json_t *field_declared(struct str name, const char *type);
+void field_mark(json_t *field, const char *flag, bool set);
 
 const json_t *field_kids(const json_t *field);
 const char *field_stored(const json_t *field);

@@ -1,8 +1,8 @@
 /* ORC files (orc.apache.org/specification/ORCv1), value by value.
  *
  * Thread: one owner. Ownership: the file's bytes are borrowed; a text lives until the next stripe.
- * Limits: ORC_STREAM_MAX bytes of one column's stream in a stripe. Refused by name: LZO, unions, encryption, timestamps that were
- * written in another zone than UTC. Errors: -EBADMSG. */
+ * Limits: ORC_STREAM_MAX bytes of one column's stream in a stripe. Refused by name: LZO, encryption, the unreleased
+ * version 2, and the values of a union. Timestamps of a field with a `zone` count from that zone's start of 2015, as if it were UTC's. Errors: -EBADMSG. */
 #ifndef ROOST_ENGINE_FORMATS_ORC_H
 #define ROOST_ENGINE_FORMATS_ORC_H
 

@@ -19,13 +19,13 @@ static int begin(const struct orc *o, const struct orc_column *c, struct err *er
 {
 	struct orc_reader *r = c->reader;
 	struct orc_stream *s = r->streams = xcalloc(ORC_STREAMS, sizeof(*s));
-	struct str zone = str_of(o->zone);
-	if (c->kind == ORC_TIMESTAMP && zone.len && !str_ends(zone, "UTC") &&
-	    !str_ends(zone, "GMT"))
-		return err_set(err, -EBADMSG,
-		               "ORC timestamps that were written in %s are not supported, only "
-		               "those of UTC",
-		               o->zone);
+	if (c->kind == ORC_UNION)
+		return err_set(err, -EBADMSG, "column %s is a union, which is not supported",
+		               c->name);
+	if (c->kind == ORC_TIMESTAMP && strcmp(o->zone, o->first_zone) != 0)
+		return err_set(
+			err, -EBADMSG,
+			"stripes that were written in different time zones are not supported");
 	for (size_t i = 0; i < ORC_STREAMS; i++) {
 		s[i].unpacked.max = ORC_STREAM_MAX;
 		int rc = orc_unpack(o, r->packed[i], &s[i].unpacked, err);
@@ -72,18 +72,20 @@ static __int128 decimal(struct orc_stream *s, int wanted)
 	return n;
 }
 
-static __int128 timestamp(struct orc_stream *s)
+static __int128 timestamp(struct orc_stream *s, bool utc)
 {
 	__int128 seconds = (__int128)(int64_t)orc_stream_number(&s[ORC_DATA]) + YEAR_2015;
 	int64_t packed = (int64_t)orc_stream_number(&s[ORC_SECONDARY]);
 	__int128 nanos = packed >> 3;
 	for (int64_t zeros = packed & 7 ? (packed & 7) + 1 : 0; zeros; zeros--)
 		nanos *= 10;
-	seconds -= seconds < 0 && nanos > 999999; /* writers round milliseconds towards zero */
+	seconds -=
+		utc && seconds < 0 && nanos > 999999; /* writers round milliseconds towards zero */
 	return seconds * 1000000 + nanos / 1000;
 }
 
-static void read_value(const struct orc_column *c, struct orc_stream *s, struct orc_value *v)
+static void read_value(const struct orc *o, const struct orc_column *c, struct orc_stream *s,
+                       struct orc_value *v)
 {
 	switch (c->kind) {
 	case ORC_BOOLEAN:
@@ -106,7 +108,7 @@ static void read_value(const struct orc_column *c, struct orc_stream *s, struct 
 		break;
 	case ORC_TIMESTAMP:
 	case ORC_INSTANT:
-		v->number = timestamp(s);
+		v->number = timestamp(s, c->kind == ORC_INSTANT || !*o->zone);
 		break;
 	case ORC_DECIMAL:
 		v->number = decimal(s, c->scale);
@@ -132,7 +134,7 @@ int orc_next(struct orc *o, const struct orc_column *c, struct orc_value *ret, s
 	*ret = (struct orc_value){ .null = s[ORC_PRESENT].unpacked.len &&
 		                           !orc_stream_bit(&s[ORC_PRESENT]) };
 	if (!ret->null)
-		read_value(c, s, ret);
+		read_value(o, c, s, ret);
 	bool bad = s[ORC_PRESENT].in.bad || s[ORC_DATA].in.bad || s[ORC_LENGTH].in.bad ||
 	           s[ORC_SECONDARY].in.bad;
 	return bad ? orc_damaged(err) : 0;

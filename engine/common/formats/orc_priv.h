@@ -6,7 +6,7 @@
 #include "lib/base/vec.h"
 
 enum { ORC_PRESENT, ORC_DATA, ORC_LENGTH, ORC_DICTIONARY, ORC_SECONDARY = 5, ORC_STREAMS };
-enum { ORC_RUN_MAX = 512 };
+enum { ORC_RUN_MAX = 512, ORC_ZONE_MAX = 64 };
 
 struct orc_stream {
 	struct buf unpacked;
@@ -37,7 +37,9 @@ struct orc {
 	struct bytes stripes; /* what is left of the footer */
 	VEC(struct orc_column *) columns;
 	json_t *fields;
-	char zone[64]; /* of the stripe's writer */
+	char zone[ORC_ZONE_MAX],
+		first_zone[ORC_ZONE_MAX]; /* of this stripe's writer, and the first's; "": UTC */
+	bool julian;
 };
 int orc_unpack(const struct orc *o, struct str packed, struct buf *out, struct err *err);
 int orc_damaged(struct err *err);

@@ -326,13 +326,72 @@ enum {
 	CONVERTED_LIST,
 	CONVERTED_DECIMAL = 5,
 	LOGICAL_MAP = 2,
-	LOGICAL_LIST
+	LOGICAL_LIST,
+	LOGICAL_TIMESTAMP = 8,
+	PHYSICAL_INT96 = 3,
+	PHYSICAL_BYTES = 6,
+	CONVERTED_UINT_8 = 11,
+	CONVERTED_UINT_64 = 14
+};
+
+struct writer { /* what the rest of the footer implies for all columns */
+	bool julian, julian_int96, signed_order;
 };
 
 struct element {
 	struct str name;
 	int64_t of[MEMBERS]; /* -1: absent */
+	bool local, nanos;   /* of a timestamp */
 };
+
+static void read_logical(struct bytes in, struct element *e)
+{
+	enum { ADJUSTED = 1, UNIT, NANOS };
+	int type;
+	e->of[LOGICAL] = 0;
+	if (!field(&in, &e->of[LOGICAL], &type) || e->of[LOGICAL] != LOGICAL_TIMESTAMP)
+		return;
+	for (int64_t id = 0; field(&in, &id, &type); skip(&in, type, false, 0)) {
+		e->local |= id == ADJUSTED && type == T_FALSE;
+		e->nanos |= id == UNIT && bytes_left(&in) && *in.p >> 4 == NANOS;
+	}
+}
+
+static void read_property(struct bytes *in, struct writer *w)
+{
+	struct str pair[2] = { { "", 0 }, { "", 0 } };
+	int type;
+	for (int64_t id = 0; field(in, &id, &type);) {
+		if (type == T_BINARY)
+			pair[id != 1] = text(in);
+		else
+			skip(in, type, false, 0);
+	}
+	bool spark = str_eqs(pair[0], "org.apache.spark.version");
+	bool both = (spark && str_starts(pair[1], "2.")) ||
+	            (str_eqs(pair[0], "writer.date.proleptic") && str_eqs(pair[1], "false"));
+	w->julian |= both || str_eqs(pair[0], "org.apache.spark.legacyDateTime");
+	w->julian_int96 |= (spark && (both || str_starts(pair[1], "3.0."))) ||
+	                   str_eqs(pair[0], "org.apache.spark.legacyINT96");
+}
+
+static struct writer writer_of(struct bytes in)
+{
+	enum { PROPERTIES = 5, CREATED_BY, COLUMN_ORDERS };
+	struct writer w = { .signed_order = true };
+	int type;
+	for (int64_t id = 0; field(&in, &id, &type);) {
+		w.signed_order &= id != COLUMN_ORDERS;
+		if (id == PROPERTIES && type == T_LIST)
+			for (uint64_t n = list(&in, &type); n && !in.bad; n--)
+				read_property(&in, &w);
+		else if (id == CREATED_BY && type == T_BINARY)
+			w.signed_order &= !str_starts(text(&in), "DuckDB");
+		else
+			skip(&in, type, false, 0);
+	}
+	return w;
+}
 
 static struct element read_element(struct bytes *in)
 {
@@ -340,8 +399,8 @@ static struct element read_element(struct bytes *in)
 	int type;
 	memset(e.of, -1, sizeof(e.of));
 	for (int64_t id = 0; field(in, &id, &type);) {
-		if (id == LOGICAL && bytes_left(in))
-			e.of[LOGICAL] = *in->p >> 4; /* which of the union */
+		if (id == LOGICAL)
+			read_logical(*in, &e);
 		if (id == NAME && type == T_BINARY)
 			e.name = text(in);
 		else if (id > 0 && id < LOGICAL && type == T_I32)
@@ -354,7 +413,7 @@ static struct element read_element(struct bytes *in)
 
 #define NAME_OF(names, i) ((uint64_t)(i) < ARRAY_LEN(names) ? (names)[i] : NULL)
 
-static json_t *leaf(const struct element *e)
+static json_t *leaf(const struct element *e, struct writer w)
 {
 	static const char *const physical[] = { "BOOLEAN", "INTEGER", "BIGINT", "TIMESTAMP",
 		                                "FLOAT",   "DOUBLE",  "BLOB",   "BLOB" };
@@ -373,7 +432,20 @@ static json_t *leaf(const struct element *e)
 	                           : NAME_OF(converted, e->of[CONVERTED]);
 	type = type ? type : NAME_OF(logical, e->of[LOGICAL]);
 	type = type ? type : NAME_OF(physical, e->of[PHYSICAL]);
-	return type ? field_new(e->name, type) : NULL;
+	json_t *f = type ? field_new(e->name, type) : NULL;
+	bool time = data_is(f, "type", "TIMESTAMP");
+	bool is_unsigned =
+		e->of[PHYSICAL] >= PHYSICAL_BYTES ||
+		(e->of[CONVERTED] >= CONVERTED_UINT_8 && e->of[CONVERTED] <= CONVERTED_UINT_64);
+	field_mark(f, "instant", time && !e->local);
+	field_mark(f, "nanos", e->nanos);
+	field_mark(f, "julian",
+	           e->of[PHYSICAL] == PHYSICAL_INT96
+	                   ? w.julian_int96
+	                   : w.julian && (time || data_is(f, "type", "DATE")));
+	field_mark(f, "unordered",
+	           e->of[PHYSICAL] == PHYSICAL_INT96 || (w.signed_order && is_unsigned));
+	return f;
 }
 
 /* "Lists" and "Maps" of LogicalTypes.md, with the forms of older writers. A repeated kid has come as a list. */
@@ -393,7 +465,7 @@ static json_t *group(const struct element *e, json_t *kids)
 	                        three_levels ? json_incref(inside) : json_pack("[O]", item));
 }
 
-static json_t *read_fields(struct bytes *in, int64_t n, int depth)
+static json_t *read_fields(struct bytes *in, struct writer w, int64_t n, int depth)
 {
 	json_t *fields = json_array();
 	if (depth == DEPTH_MAX)
@@ -401,8 +473,8 @@ static json_t *read_fields(struct bytes *in, int64_t n, int depth)
 	for (; n > 0 && !in->bad; n--) {
 		struct element e = read_element(in);
 		_cleanup_json_ json_t *kids =
-			e.of[CHILDREN] > 0 ? read_fields(in, e.of[CHILDREN], depth + 1) : NULL;
-		json_t *f = kids ? group(&e, kids) : leaf(&e);
+			e.of[CHILDREN] > 0 ? read_fields(in, w, e.of[CHILDREN], depth + 1) : NULL;
+		json_t *f = kids ? group(&e, kids) : leaf(&e, w);
 		if (e.of[REPETITION] == REPEATED)
 			f = field_new_nested(e.name, "list", json_pack("[o]", f));
 		if (e.of[FIELD_ID] >= 0)
@@ -421,7 +493,8 @@ int parquet_fields(struct str footer, json_t **ret, struct err *err)
 	while (field(&in, &id, &type) && id != 2)
 		skip(&in, type, false, 0);
 	(void)list(&in, &type);
-	_cleanup_json_ json_t *fields = read_fields(&in, read_element(&in).of[CHILDREN], 0);
+	_cleanup_json_ json_t *fields =
+		read_fields(&in, writer_of(bytes_of(footer)), read_element(&in).of[CHILDREN], 0);
 	if (in.bad || id != 2 || !json_array_size(fields))
 		return err_set(err, -EBADMSG, "the footer of a Parquet file is broken");
 	*ret = TAKE_PTR(fields);

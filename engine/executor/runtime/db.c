@@ -174,9 +174,9 @@ static int register_functions(duckdb_connection con, struct err *err)
 {
 	duckdb_state state = duck_values_register(con);
 	duckdb_state (*const others[])(duckdb_connection) = {
-		duck_calls_register,    duck_json_register,     duck_words_register,
-		duck_weighted_register, duck_sessions_register, duck_lake_register,
-		duck_orc_register,      duck_load_register
+		duck_calls_register,        duck_json_register,     duck_words_register,
+		duck_weighted_register,     duck_sessions_register, duck_lake_register,
+		duck_lake_readers_register, duck_load_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
 		state = others[i](con);

@@ -78,8 +78,8 @@ int duck_files_input(struct duck_task *t, const json_t *input, struct err *err)
 
 int duck_output_schema(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
 {
-	json_t *fields = NULL;
+	_cleanup_json_ json_t *file = json_deep_copy(output);
 	(void)t;
-	int rc = duck_orc_fields(data_text(output, "path"), &fields, err);
-	return rc < 0 ? rc : json_object_set_new(reply, "fields", fields);
+	int rc = duck_orc_describe(file, err);
+	return rc < 0 ? rc : json_object_set(reply, "fields", json_object_get(file, "fields"));
 }

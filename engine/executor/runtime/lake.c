@@ -5,6 +5,8 @@
 
 #include "engine/common/formats/field.h"
 #include "engine/executor/runtime/segments.h"
+#include "engine/common/rpc.h"
+#include "engine/executor/runtime/lake_reader.h"
 #include "lib/data/json.h"
 
 struct scan {
@@ -12,18 +14,6 @@ struct scan {
 	const json_t *lake, *files, *first, *format;
 	struct buf *sql;
 };
-
-static const char *compression(const json_t *file)
-{
-	static const char *const ends[][2] = { { ".gz", "gzip" },   { ".zst", "zstd" },
-		                               { ".bz2", NULL },    { ".snappy", NULL },
-		                               { ".lz4", NULL },    { ".lzo", NULL },
-		                               { ".deflate", NULL } };
-	for (size_t i = 0; i < ARRAY_LEN(ends); i++)
-		if (str_ends(str_of(data_text(file, "shown")), ends[i][0]))
-			return ends[i][1];
-	return "uncompressed";
-}
 
 /* ['a', NULL…]: of each file its member, or with `inside` that one's. */
 static void add_list(struct buf *sql, const json_t *files, const char *member, const char *inside)
@@ -40,67 +30,129 @@ static void add_list(struct buf *sql, const json_t *files, const char *member, c
 	(void)buf_addc(sql, ']');
 }
 
-static const char *this_file(const struct scan *s)
+static const char *file_index(const struct scan *s)
 {
-	return json_array_size(s->files) > 1 ? "[CAST(f.file_index AS BIGINT) + 1]" : "[1]";
+	return json_array_size(s->files) == 1 ? "0"
+	       : s->format                    ? "f." DUCK_LAKE_FILE
+	                                      : "CAST(f.file_index AS BIGINT)";
+}
+
+static const char *row_index(const struct scan *s)
+{
+	return s->format ? "f." DUCK_LAKE_ROW : "f.file_row_number";
+}
+
+static const char *unsupported_type(const json_t *field)
+{
+	const char *type = data_get_str(field, "unsupported");
+	DATA_EACH(kid, field_kids(field))
+		type = type ? type : unsupported_type(kid);
+	return type;
+}
+
+/* An ORC column that the table does not name, at the position of one that the file lacks, was renamed. */
+static const json_t *stored_field(const struct scan *s, const json_t *field)
+{
+	const json_t *named = field_match(field_kids(s->first), field),
+		     *names = json_object_get(s->lake, "names");
+	if (named || !names || !s->format)
+		return named;
+	const json_t *there =
+		json_array_get(field_kids(s->first), (size_t)data_get_int(field, "at", -1));
+	DATA_EACH(name, names)
+		if (str_caseeqs(data_str(name), data_text(there, "name")))
+			return NULL;
+	return there;
 }
 
 static char *value_of(const struct scan *s, const json_t *field)
 {
-	struct duck_lake_source source = { .zone = json_object_get(s->lake, "zone"),
-		                           .stored = field_match(field_kids(s->first), field) };
+	struct duck_lake_source source = { .zone = json_object_get(s->lake, "zone") };
 	_cleanup_buf_ struct buf from = BUF_INIT(DUCK_SQL_MAX);
 	const char *name = data_text(field, "name");
-	if (data_get_bool(field, "partition", false) || (field_kids(s->first) && !source.stored)) {
+	const json_t *stored = stored_field(s, field);
+	if (unsupported_type(field)) {
+		autofree char *why =
+			xasprintf(RPC_LAKE_TABLE "%s: column %s has the type %s, which is not "
+		                                 "supported; select the other columns by name",
+		                  data_text(s->lake, "table"), name, unsupported_type(field));
+		duck_literal(&from, why);
+		return xasprintf("error(%s)", buf_cstr(&from));
+	}
+	if (data_get_bool(field, "partition", false) || (field_kids(s->first) && !stored)) {
 		if (!json_object_get(json_object_get(s->first, "values"), name))
-			return duck_lake_cast("CAST", "NULL", field);
-		autofree char *one = duck_lake_value(
-			field, "__text",
-			(struct duck_lake_source){ .zone = source.zone, .delimiters = "" });
+			return duck_lake_absent(field, source);
+		autofree char *one = duck_lake_value(field, "__text", source);
 		add_list(&from, s->files, "values", name);
-		return xasprintf("list_transform(CAST(%s AS VARCHAR[]), lambda __text: %s)%s",
-		                 buf_cstr(&from), one, this_file(s));
+		return xasprintf("list_transform(CAST(%s AS VARCHAR[]), lambda __text: %s)[%s + 1]",
+		                 buf_cstr(&from), one, file_index(s));
 	}
-	if (source.stored) {
-		(void)buf_adds(&from, "f.");
-		duck_ident(&from, data_text(source.stored, "name"));
-	} else if (*data_text(s->format, "delimiters")) {
-		(void)buf_addf(&from, "f.c%d", (int)data_get_int(field, "at", 0));
-		source.delimiters = data_text(s->format, "delimiters") + 1;
-	} else {
-		autofree char *member = duck_lake_member("f.json", name);
-		(void)buf_adds(&from, member);
+	source.stored = stored;
+	source.format = stored ? NULL : s->format;
+	source.json = !stored && !data_is(s->format, "kind", "csv");
+	if (source.json) {
+		autofree char *member = duck_lake_member("f.json", name, s->format);
+		return duck_lake_value(field, member, source);
 	}
+	(void)buf_adds(&from, "f.");
+	duck_ident(&from, stored ? data_text(stored, "name") : name);
 	return duck_lake_value(field, buf_cstr(&from), source);
 }
 
-/* As Hive reads: fields by their place, those that are missing NULL, those too many left out. */
-static void csv_options(const struct scan *s)
+/* A call of one of lake_reader.h; fields is stolen. */
+static void add_reader(const struct scan *s, const struct duck_lake_reader *reader,
+                       const json_t *files, json_t *fields)
 {
-	int64_t last = 0;
-	DATA_EACH(field, field_kids(s->lake))
-		last = data_get_int(field, "at", 0) > last ? data_get_int(field, "at", 0) : last;
-	(void)buf_adds(s->sql, ", columns = {");
-	for (int64_t i = 0; i <= last && !s->sql->overflow; i++)
-		(void)buf_addf(s->sql, "c%d: 'VARCHAR', ", (int)i);
-	autofree char *quote = duck_quoted(data_text(s->format, "quote"), '\''),
-		      *escape = duck_quoted(data_text(s->format, "escape"), '\'');
-	autofree char *null = duck_quoted(
-		data_get_str(s->format, "null") ? data_text(s->format, "null") : "\n", '\'');
-	/* With one column alone an empty line would be a row. */
-	(void)buf_addf(s->sql,
-	               "rest: 'VARCHAR'}, auto_detect = false, header = false, null_padding = "
-	               "true, strict_mode = false, parallel = %s, "
-	               "delim = chr(%d), skip = %d, quote = %s, escape = %s, nullstr = %s",
-	               *data_text(s->format, "quote") ? "false" : "true",
-	               *data_text(s->format, "delimiters"), (int)data_get_int(s->format, "skip", 0),
-	               quote, escape, null);
+	static const char *const needed[] = { "path", "shown", "estimate", "offset", "of" };
+	_cleanup_json_ json_t *argument =
+		json_pack("{s:[], s:o, s:O*}", "files", "fields", fields, "format", s->format);
+	DATA_EACH(file, files) {
+		json_t *one = json_object();
+		for (size_t i = 0; i < ARRAY_LEN(needed); i++)
+			json_object_set(one, needed[i], json_object_get(file, needed[i]));
+		json_array_append_new(json_object_get(argument, "files"), one);
+	}
+	autofree char *text = data_json_text(argument);
+	(void)buf_addf(s->sql, "%s(", reader->name);
+	duck_literal(s->sql, text);
+	(void)buf_addc(s->sql, ')');
+}
+
+static void add_csv(const struct scan *s)
+{
+	json_t *fields = json_array();
+	DATA_EACH(f, field_kids(s->lake))
+		json_array_append_new(
+			fields, json_pack("{s:s, s:s, s:O*, s:O*}", "name", data_text(f, "name"),
+		                          "type", "VARCHAR", "at", json_object_get(f, "at"), "of",
+		                          field_kids(f) || data_is(f, "type", "BLOB") ? f : NULL));
+	add_reader(s, &duck_text_reader, s->files, fields);
+}
+
+static void add_json(const struct scan *s)
+{
+	(void)buf_adds(s->sql,
+	               "(SELECT " DUCK_LAKE_FILE
+	               ", CASE WHEN starts_with(line, '{') AND json_valid(line) THEN line ");
+	if (!data_get_bool(s->format, "lenient", false)) {
+		(void)buf_adds(s->sql, "WHEN line IS NOT NULL THEN error(");
+		add_list(s->sql, s->files, "path", NULL);
+		(void)buf_adds(s->sql,
+		               "[" DUCK_LAKE_FILE
+		               " + 1] || ': line ' || number || ' is not a valid JSON object; the "
+		               "SerDe property ignore.malformed.json reads such lines as NULL') ");
+	}
+	(void)buf_adds(s->sql, "END AS json FROM ");
+	add_reader(s, &duck_text_reader, s->files,
+	           json_pack("[{s:s, s:s, s:i}, o]", "name", "line", "type", "VARCHAR", "at", 0,
+	                     field_new(STR_LIT("number"), "VARCHAR")));
+	(void)buf_addc(s->sql, ')');
 }
 
 static int add_source(const struct scan *s, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
-	bool csv = data_is(s->format, "kind", "csv");
+
 	if (data_get_bool(s->first, "native", false)) {
 		struct scan_source *source = NULL;
 		int rc = duck_segment_open(s->task, data_text(s->first, "path"), &source, err);
@@ -114,22 +166,12 @@ static int add_source(const struct scan *s, struct err *err)
 		duck_literal(s->sql, buf_cstr(&text));
 		(void)buf_adds(s->sql, ", '$[*]')) AS json)");
 	} else if (data_is(s->format, "kind", "orc")) {
-		(void)buf_adds(s->sql, "roost_orc(");
-		add_list(s->sql, s->files, "path", NULL);
-		(void)buf_addc(s->sql, ')');
-	} else if (s->format && !compression(s->first)) {
-		return err_set(err, -EINVAL,
-		               "%s: of packed text files only .gz and .zst are supported",
-		               data_text(s->first, "path"));
+		add_reader(s, &duck_orc_reader, s->files, json_deep_copy(field_kids(s->first)));
+	} else if (s->format) {
+		(data_is(s->format, "kind", "csv") ? add_csv : add_json)(s);
 	} else {
-		(void)buf_adds(s->sql, csv         ? "read_csv("
-		                       : s->format ? "read_ndjson_objects("
-		                                   : "read_parquet(");
+		(void)buf_adds(s->sql, "read_parquet(");
 		add_list(s->sql, s->files, "path", NULL);
-		if (csv)
-			csv_options(s);
-		if (s->format)
-			(void)buf_addf(s->sql, ", compression = '%s'", compression(s->first));
 		(void)buf_adds(s->sql, ", hive_partitioning = false)");
 	}
 	return 0;
@@ -165,12 +207,25 @@ static void without_equal(const struct scan *s, const json_t *fields)
 	}
 }
 
+static void without_vectors(const struct scan *s, const json_t *vectors)
+{
+	(void)buf_adds(s->sql, " ANTI JOIN ");
+	add_reader(s, &duck_deletion_reader, vectors,
+	           json_pack("[o, o]", field_new(STR_LIT("pos"), "BIGINT"),
+	                     field_new(STR_LIT("file"), "BIGINT")));
+	(void)buf_addf(s->sql, " d ON d.pos = %s AND d.file = %s", row_index(s), file_index(s));
+}
+
 static void without_deleted(const struct scan *s)
 {
-	_cleanup_json_ json_t *groups = json_object(), *seen = json_object();
+	_cleanup_json_ json_t *groups = json_object(), *seen = json_object(),
+			      *vectors = json_array();
 	DATA_EACH(file, s->files) {
 		DATA_EACH(gone, json_object_get(file, "gone")) {
-			if (!json_object_get(seen, data_text(gone, "path")))
+			json_object_set_new(gone, "of", json_integer((json_int_t)file_at));
+			if (json_object_get(gone, "offset"))
+				json_array_append(vectors, gone);
+			else if (!json_object_get(seen, data_text(gone, "path")))
 				add_to_group(groups, json_pack("[O?]", field_kids(gone)), gone);
 			json_object_set(seen, data_text(gone, "path"), gone);
 		}
@@ -183,12 +238,12 @@ static void without_deleted(const struct scan *s)
 			without_equal(s, data_get(files, "0.fields"));
 			continue;
 		}
-		(void)buf_adds(s->sql, ") d ON d.pos = f.file_row_number AND list_position(");
+		(void)buf_addf(s->sql, ") d ON d.pos = %s AND list_position(", row_index(s));
 		add_list(s->sql, s->files, "uri", NULL);
-		(void)buf_addf(s->sql, ", d.file_path) - 1 = %s",
-		               json_array_size(s->files) > 1 ? "CAST(f.file_index AS BIGINT)"
-		                                             : "0");
+		(void)buf_addf(s->sql, ", d.file_path) - 1 = %s", file_index(s));
 	}
+	if (json_array_size(vectors))
+		without_vectors(s, vectors);
 }
 
 /* == all files =============================================================================================== */
@@ -197,8 +252,7 @@ static json_t *likeness(const json_t *file, size_t number)
 {
 	bool alone = data_get_bool(file, "native", false) || data_get_bool(file, "alone", false);
 	json_t *values = json_object_get(file, "values");
-	json_t *key = json_pack("[O?, O?, s?, i, b]", field_kids(file),
-	                        json_object_get(file, "format"), compression(file),
+	json_t *key = json_pack("[O?, O?, i, b]", field_kids(file), json_object_get(file, "format"),
 	                        alone ? (int)number : -1, json_object_get(file, "gone") != NULL);
 	DATA_EACH(gone, json_object_get(file, "gone"))
 		if (field_kids(gone))
@@ -233,15 +287,8 @@ int duck_lake_input(struct duck_task *t, const json_t *input, const struct duck_
 	_cleanup_json_ json_t *groups = json_object();
 	int rc = 0;
 	DATA_EACH(file, json_object_get(input, "files")) {
-		json_t *fields = NULL;
-		if (data_is(file, "format.kind", "orc") &&
-		    duck_orc_fields(data_text(file, "path"), &fields, err) < 0)
+		if (data_is(file, "format.kind", "orc") && duck_orc_describe(file, err) < 0)
 			return err->code;
-		if (fields)
-			json_object_update_new(
-				file, json_pack("{s:b, s:o}", "alone",
-			                        field_by_name(fields, "file_index") != NULL,
-			                        "fields", fields));
 		add_to_group(groups, likeness(file, file_at), file);
 	}
 	for (void *at = json_object_iter(groups); rc == 0 && at;
@@ -252,4 +299,25 @@ int duck_lake_input(struct duck_task *t, const json_t *input, const struct duck_
 		                              .sql = sql },
 		              columns, err);
 	return rc;
+}
+
+int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, struct err *err)
+{
+	_cleanup_json_ json_t *files = json_pack("[{s:s}]", "path", path),
+			      *lake = json_pack("{s:O*}", "zone", zone);
+	struct scan s = {
+		.lake = lake, .files = files, .first = json_array_get(files, 0), .sql = sql
+	};
+	if (duck_orc_describe(json_array_get(files, 0), err) < 0)
+		return err->code;
+	(void)buf_adds(sql, "(SELECT " DUCK_LAKE_ROW);
+	DATA_EACH(field, field_kids(s.first)) {
+		autofree char *value = value_of(&s, field);
+		(void)buf_addf(sql, ", %s AS ", value);
+		duck_ident(sql, data_text(field, "name"));
+	}
+	(void)buf_adds(sql, " FROM ");
+	add_reader(&s, &duck_orc_reader, files, json_deep_copy(field_kids(s.first)));
+	(void)buf_adds(sql, " f)");
+	return 0;
 }

@@ -10,15 +10,21 @@
 int duck_lake_input(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
                     struct buf *sql, struct err *err);
 
+/* A subquery with all columns of one ORC file, their times converted as a table's are. */
+int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, struct err *err);
+
 /* lake_value.c: the table's `field` made of the expression `from`; malloc'd. */
 struct duck_lake_source {
-	const json_t *zone;     /* the session's: a name, or seconds east of UTC */
-	const json_t *stored;   /* the FIELD in the file; NULL: from is text, or JSON */
-	const char *delimiters; /* of a text's items, by level; NULL: it is JSON */
+	const json_t *zone;   /* the session's: a name, or seconds east of UTC */
+	const json_t *stored; /* the FIELD in the file; NULL: from is text, or JSON */
+	const json_t *format; /* serde.h's; NULL: the text is from the table's metadata */
+	bool json;
 	int depth;
 };
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);
-char *duck_lake_member(const char *object, const char *name); /* of JSON, in any case */
+/* Where a file lacks the field: its default, or NULL. */
+char *duck_lake_absent(const json_t *field, struct duck_lake_source source);
+char *duck_lake_member(const char *object, const char *name, const json_t *format); /* of JSON */
 char *duck_lake_cast(const char *how, const char *from, const json_t *field);
 char *duck_lake_zoned(const char *from, const json_t *zone, bool to_utc);
 char *duck_quoted(const char *text, char quote);
@@ -31,8 +37,10 @@ void duck_lake_ids(struct buf *sql, const json_t *fields);
 int duck_lake_bounds(struct duck_task *t, json_t *object, struct err *err);
 duckdb_state duck_lake_register(duckdb_connection con);
 
-/* orc.c: roost_orc([path…]), of files with the same columns, and file_index. */
-duckdb_state duck_orc_register(duckdb_connection con);
-int duck_orc_fields(const char *path, json_t **ret, struct err *err);
+/* lake_reader.c, lake_functions.c */
+duckdb_state duck_lake_readers_register(duckdb_connection con);
+duckdb_state duck_lake_functions_register(duckdb_connection con);
+/* orc.c: gives {path} its "fields" and an "estimate" of its rows. */
+int duck_orc_describe(json_t *file, struct err *err);
 
 #endif

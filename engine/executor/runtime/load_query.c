@@ -32,7 +32,7 @@ int duck_load_expression(const struct duck_load *l, const json_t *tree, struct b
 	return rc;
 }
 
-static void add_file(const struct duck_load *l, size_t at, struct buf *sql)
+static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struct err *err)
 {
 	const json_t *values =
 		json_object_get(json_array_get(data_get(l->options, "files"), at), "values");
@@ -51,9 +51,13 @@ static void add_file(const struct duck_load *l, size_t at, struct buf *sql)
 		               "decode(%1$s::VARCHAR::BLOB) ELSE %1$s::VARCHAR END AS %3$s",
 		               value, i, name);
 	}
-	(void)buf_adds(sql, orc ? " FROM roost_orc([" : " FROM read_parquet([");
-	duck_literal(sql, l->paths.v[at]);
-	(void)buf_adds(sql, orc ? "]) f" : "], hive_partitioning = false) f");
+	(void)buf_adds(sql, orc ? " FROM " : " FROM read_parquet([");
+	if (!orc)
+		duck_literal(sql, l->paths.v[at]);
+	else if (duck_lake_orc_file(l->paths.v[at], data_get(l->options, "zone"), sql, err) < 0)
+		return err->code;
+	(void)buf_adds(sql, orc ? " f" : "], hive_partitioning = false) f");
+	return 0;
 }
 
 static const json_t *expression_of(const struct duck_load *l, const char *column)
@@ -87,7 +91,8 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 	(void)buf_adds(sql, DUCK_LOAD_ROW " FROM ");
 	for (size_t i = 0; l->columnar && i < l->paths.n; i++) {
 		(void)buf_adds(sql, i ? " UNION ALL " : "(");
-		add_file(l, i, sql);
+		if (add_file(l, i, sql, err) < 0)
+			return err->code;
 	}
 	if (l->columnar)
 		(void)buf_addc(sql, ')');

@@ -67,9 +67,8 @@ static struct duck_nested *tree_of(duckdb_logical_type type, int level)
 		good = good && add_kid(n, duckdb_map_type_key_type(type), level) &&
 		       add_kid(n, duckdb_map_type_value_type(type), level);
 		break;
-	default: /* bytes have no text that is read back as they are */
-		good = good && level > 0 && duck_type_of(type, &n->leaf) &&
-		       n->leaf.type != XCHG_BLOB;
+	default:
+		good = good && level > 0 && duck_type_of(type, &n->leaf);
 		n->json = is_json(type);
 	}
 	return good ? TAKE_PTR(n) : NULL;
@@ -124,10 +123,26 @@ static void quoted(const char *p, size_t len, char quote, struct buf *out)
 	(void)buf_addc(out, quote);
 }
 
+/* With the escapes that DuckDB's cast from VARCHAR reads back. */
+static void bytes_text(duckdb_string_t *s, struct buf *out)
+{
+	const uint8_t *p = (const uint8_t *)duckdb_string_t_data(s),
+		      *end = p + duckdb_string_t_length(*s);
+	(void)buf_addc(out, '"');
+	for (; p < end; p++)
+		(void)buf_addf(
+			out, *p < ' ' || *p > '~' || strchr("\\\"'", *p) ? "\\\\x%02X" : "%c", *p);
+	(void)buf_addc(out, '"');
+}
+
 static void leaf_text(const struct duck_nested *n, duckdb_vector v, idx_t row, struct buf *out)
 {
 	const struct xchg_column *c = &n->leaf;
 	bool time = c->type == XCHG_DATE || c->type == XCHG_TIMESTAMP;
+	if (c->type == XCHG_BLOB) {
+		bytes_text((duckdb_string_t *)duckdb_vector_get_data(v) + row, out);
+		return;
+	}
 	if (c->type == XCHG_VARCHAR) {
 		duckdb_string_t *s = (duckdb_string_t *)duckdb_vector_get_data(v) + row;
 		quoted(duckdb_string_t_data(s), duckdb_string_t_length(*s), n->json ? '\'' : '"',

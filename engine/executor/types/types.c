@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/executor/types/nested.h"
+#include "engine/common/exchange/wide_type.h"
 #include "lib/data/json.h"
 
 void duck_ident(struct buf *sql, const char *name)
@@ -110,7 +111,7 @@ size_t duck_columns_find(const struct duck_columns *c, const char *name)
 
 json_t *duck_column_json(const struct xchg_column *c)
 {
-	_cleanup_buf_ struct buf type = BUF_INIT(XCHG_INSIDE_MAX);
+	_cleanup_buf_ struct buf type = BUF_INIT(XCHG_TYPE_MAX);
 	(void)xchg_type_name(c, &type);
 	return json_pack("{s:s, s:s}", "name", c->name, "type", buf_cstr(&type));
 }
@@ -137,13 +138,14 @@ static void columns_init(struct duck_columns *c, size_t n)
 static bool is_nested(duckdb_logical_type type, struct xchg_column *ret, struct duck_nested **tree)
 {
 	_cleanup_(duck_nested_freep) struct duck_nested *n = duck_nested_new(type);
-	_cleanup_buf_ struct buf name = BUF_INIT(XCHG_INSIDE_MAX - 1);
+	_cleanup_buf_ struct buf name = BUF_INIT(XCHG_TYPE_MAX);
 	if (n)
 		duck_nested_name(n, &name);
 	if (!n || name.overflow)
 		return false;
 	ret->type = XCHG_NESTED;
-	memcpy(ret->inside, buf_cstr(&name), name.len + 1);
+	if (!xchg_inside_set(ret, buf_cstr(&name)))
+		return false;
 	*tree = TAKE_PTR(n);
 	return true;
 }

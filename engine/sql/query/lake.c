@@ -155,6 +155,7 @@ static struct plan_table *table_of(const struct sql_query *q, const struct sql_e
 	t->lake = json_pack("{s:s, s:o, s:o, s:O}", "table", shown, "owner",
 	                    json_sprintf("%lld ", (long long)data_get_int(x->definition, "id", 0)),
 	                    "zone", sql_external_zone(q->cx), "fields", from->fields);
+	json_object_set(t->lake, "names", from->names);
 	autofree char *how = data_json_text(t->lake);
 	t->schema = (int64_t)(str_hash(str_of(how), 0) >> 1);
 	DATA_EACH(field, from->fields)

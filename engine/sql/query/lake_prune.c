@@ -192,7 +192,8 @@ static json_t *passing(const struct prune *p, const struct plan_scan *s, const j
 	DATA_EACH(f, p->x->table->fields) {
 		if (!data_get_bool(f, "partition", false))
 			continue;
-		(void)buf_addf(&with, ", TRY_CAST(__v[%d] AS %s) AS ",
+		(void)buf_addf(&with, ", TRY_CAST(%s(__v[%d]) AS %s) AS ",
+		               json_object_get(f, "padded") ? "rtrim" : "",
 		               (int)data_get_int(f, "at", 0) + 1, data_text(f, "type"));
 		buf_add_quoted(&with, data_text(f, "name"), '"');
 	}

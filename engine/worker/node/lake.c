@@ -99,8 +99,11 @@ int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
 	int rc = 0;
 	if (json_object_get(item, "rows"))
 		return 0;
+	json_object_set_new(item, "estimate", json_integer(data_get_int(object, "rows", 1)));
 	DATA_EACH(gone, json_object_get(item, "gone")) {
-		json_t *here = json_pack("{s:O*}", "fields", data_get(gone, "lake.fields"));
+		json_t *here = json_pack(
+			"{s:O*, s:O*, s:O*}", "fields", data_get(gone, "lake.fields"), "offset",
+			data_get(gone, "lake.offset"), "estimate", data_get(gone, "rows"));
 		rc = rc < 0 ? rc
 		            : pin(&g, (struct node_object){ .object = gone, .whole = true }, here);
 		json_array_set_new(gone_all, gone_at, here);

@@ -9,6 +9,7 @@
 #include "engine/common/rowset/list.h"
 #include "engine/common/s3/s3.h"
 #include "engine/common/tally/tally.h"
+#include "engine/common/exchange/wide_type.h"
 #include "lib/data/json.h"
 
 static int want_int(const json_t *from, const char *key, int64_t min, int64_t max, int64_t *ret,
@@ -26,9 +27,9 @@ static int want_text(const json_t *from, const char *key, const char **ret, stru
 {
 	const json_t *j = json_object_get(from, key);
 	const char *text = json_string_value(j);
-	if (!text || !*text || json_string_length(j) > NODE_NAME_MAX)
-		return err_set(err, -EINVAL, "%s: must be text of 1 to %d bytes", key,
-		               NODE_NAME_MAX);
+	int most = strcmp(key, "type") == 0 ? XCHG_TYPE_MAX : NODE_NAME_MAX;
+	if (!text || !*text || json_string_length(j) > (size_t)most)
+		return err_set(err, -EINVAL, "%s: must be text of 1 to %d bytes", key, most);
 	*ret = text;
 	return 0;
 }
