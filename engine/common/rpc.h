@@ -49,7 +49,8 @@
  *       seconds east), fields:[FIELD…] (formats/field.h)}, objects:[OBJECT with lake:LAKE…]}   of an external table
  *       LAKE: {bucket, format:FORMAT? (absent: Parquet), values:{column:text or null}? (where the file has none), uri and
  *        gone:[OBJECT with lake:{bucket, fields? (compared; absent: positions)}…]? (Iceberg's deletes)} or {rows:[{column:value}…]}
- *       FORMAT: {kind:"orc"|"json"|"csv", delimiters (of fields, then of items by level), quote, escape, null?, skip}
+ *       A deletion vector has lake.offset. periods:{column:"2026-01" or null}?: Iceberg's time partitions, for the planner.
+ *       FORMAT: {kind:"orc"}, or that of formats/serde.h
  *    {name, kind:"exchange", columns:[…], rows:int,
  *       parts:[{addr:"host:brpc_port", stage:int, task:int, attempt:int, from:int, to:int}…]}
  *       partitions [from, to) of those attempts' outputs of the same query; or a part is {data: one partition in base64};
@@ -166,14 +167,13 @@ enum rpc_cause {
 	RPC_CAUSE_OVERFLOW = 1, /* integer arithmetic: run again with wrap-around */
 	RPC_CAUSE_LIMIT = 2,    /* memory, CPU or scanned rows: a single node would do no better */
 	RPC_CAUSE_LAKE = 3,     /* an external table is unreadable, whatever the plan */
-	RPC_CAUSE_LAKE_STALE = 4, /* its cached metadata or credentials may be out of date */
+	RPC_CAUSE_LAKE_STALE = 4, /* its cached metadata may be out of date */
 };
 
 /* From the code of a failed read of an external table. */
 static inline enum rpc_cause rpc_lake_cause(int code)
 {
-	return code == -ENOENT || code == -ESTALE || code == -EACCES ? RPC_CAUSE_LAKE_STALE
-	                                                             : RPC_CAUSE_LAKE;
+	return code == -ENOENT || code == -ESTALE ? RPC_CAUSE_LAKE_STALE : RPC_CAUSE_LAKE;
 }
 
 #define RPC_LAKE_TABLE "External table " /* begins the message when one of its files is to blame */

@@ -53,6 +53,9 @@ struct http_call {          /* everything borrowed for the time of the call */
 	size_t chunk; /* bytes read at once; 0 = 16 KiB, which hundreds of calls side by side add up */
 	bool fresh;            /* a new connection: the kept one may lead to the wrong peer */
 	bool follow_redirects; /* at most 3, same method and body, credentials kept (Stream Load) */
+	/* To a service outside the cluster: through the proxy of https_proxy, http_proxy and no_proxy, with the path as it is,
+ * and an interrupted TLS handshake is -ECONNRESET. */
+	bool external;
 	/* Instead of keeping the body: called for each piece; non-zero ends the call with -ECANCELED. */
 	int (*on_body)(void *arg, int status, const char *data, size_t len);
 	/* Asked about once a second while the call is under way; true ends it with -ECANCELED. */
@@ -66,6 +69,7 @@ struct http_reply {
 	char content_type[128];
 	char etag[128];
 	char location[1024];
+	char region[64];        /* X-Amz-Bucket-Region */
 	int64_t retry_after_ms; /* -1 when absent or absurd; capped at 60 s */
 	int64_t content_length; /* -1 when absent */
 	int64_t sent_ms; /* when the whole body had left, monotonic; 0: not yet. Set while the call is under way */

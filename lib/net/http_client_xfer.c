@@ -136,6 +136,8 @@ static void take_header(struct http_reply *r, struct str name, struct str value)
 		keep(r->etag, sizeof(r->etag), value);
 	else if (str_caseeqs(name, "location"))
 		keep(r->location, sizeof(r->location), value);
+	else if (str_caseeqs(name, "x-amz-bucket-region"))
+		keep(r->region, sizeof(r->region), value);
 	else if (str_caseeqs(name, "x-roost-crc"))
 		keep(r->crc, sizeof(r->crc), value);
 	else if (str_caseeqs(name, "retry-after"))
@@ -146,7 +148,7 @@ static void take_header(struct http_reply *r, struct str name, struct str value)
 
 static void forget_headers(struct http_reply *r)
 {
-	r->content_type[0] = r->etag[0] = r->location[0] = r->crc[0] = '\0';
+	r->content_type[0] = r->etag[0] = r->location[0] = r->crc[0] = r->region[0] = '\0';
 	r->retry_after_ms = r->content_length = -1;
 }
 
@@ -328,7 +330,8 @@ static void set_common(struct http_xfer *x, bool https)
 	curl_easy_setopt(e, CURLOPT_PRIVATE, x);
 	curl_easy_setopt(e, CURLOPT_USERAGENT, "roost");
 	curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(e, CURLOPT_PROXY, "");
+	curl_easy_setopt(e, CURLOPT_PROXY, x->call.external ? NULL : "");
+	curl_easy_setopt(e, CURLOPT_PATH_AS_IS, (long)x->call.external);
 	curl_easy_setopt(e, CURLOPT_NETRC, (long)CURL_NETRC_IGNORED);
 	curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
@@ -436,6 +439,7 @@ static int map_code(const struct http_xfer *x, CURLcode code)
 	case CURLE_OPERATION_TIMEDOUT:
 		return -ETIMEDOUT;
 	case CURLE_COULDNT_RESOLVE_HOST:
+	case CURLE_COULDNT_RESOLVE_PROXY:
 		return -EHOSTUNREACH;
 	case CURLE_COULDNT_CONNECT:
 		return connect_error(x->easy);
@@ -444,6 +448,8 @@ static int map_code(const struct http_xfer *x, CURLcode code)
 	case CURLE_GOT_NOTHING:
 	case CURLE_PARTIAL_FILE:
 		return -ECONNRESET;
+	case CURLE_SSL_CONNECT_ERROR:
+		return x->call.external ? -ECONNRESET : -EPROTO;
 	case CURLE_URL_MALFORMAT:
 		return -EINVAL;
 	case CURLE_OUT_OF_MEMORY:

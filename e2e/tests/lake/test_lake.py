@@ -64,14 +64,38 @@ def test_generated_tables_are_written(lake, n):
     check(lake, name, made, new)
 
 
+@pytest.mark.parametrize("catalog", CATALOGS)
+def test_overwrite_and_manifest_merging(lake, catalog):
+    name = f"{catalog}.d.merged"
+    lake.sql(f"CREATE TABLE {name} (id INT, p DECIMAL(9, 1), s STRING) PARTITION BY p, s "
+             "PROPERTIES ('commit.manifest.min-count-to-merge' = '3')")
+    for i, p in enumerate(("-1.5", "2", "NULL", "-1.5", "3", "2")):
+        lake.sql(f"INSERT INTO {name} VALUES ({i}, {p}, 'é')")
+    table = lake.judges[catalog].load_table("d.merged")
+    before = table.current_snapshot()
+    assert len(before.manifests(table.io)) == 2
+    assert sorted(e.sequence_number for m in before.manifests(table.io) for e in m.fetch_manifest_entry(table.io)) == [1, 2, 3, 4, 5, 6]
+    lake.sql(f"INSERT OVERWRITE {name} SELECT id + 10, p, s FROM {name} WHERE id IN (0, 2)")
+    rows = table.refresh().scan().to_arrow()
+    assert sorted(rows["id"].to_pylist()) == [1, 4, 5, 10, 12] and table.current_snapshot().summary["total-records"] == "5"
+    assert len(table.scan("p = 2.0").to_arrow()) == 2
+    lake.same(name, rows)
+    assert lake.scalar(f"SELECT count(*) FROM {name} FOR VERSION AS OF {before.snapshot_id}") == 6
+    table.update_spec().remove_field("s").commit()
+    lake.refused(f"INSERT OVERWRITE {name} VALUES (0, 2, '')", "earlier partition spec")
+
+
 def test_position_and_equality_deletes(lake):
     lake.sql("CREATE TABLE rest.d.ours PARTITION BY bucket(k, 2), s AS SELECT range id, CAST(range % 3 AS INT) k, 'ä' s FROM range(9)")
+    lake.sql("INSERT OVERWRITE rest.d.ours SELECT * FROM rest.d.ours WHERE id = 0")
     names = ["ours", *(f"deletes{i}" for i in range(40 if SOAK else 2))]
     told = subprocess.check_output(lake.java("Deletes", SEED, *names), text=True)
     for name, line in zip(names, (line for line in told.splitlines() if line.startswith("rows ")), strict=True):
         want = sorted(map(tuple, json.loads(line[5:])))
         assert list(lake.sql(f"SELECT * FROM rest.d.{name} ORDER BY 1")) == want and 0 < len(want) < 84
         assert lake.sql(f"SELECT count(*) FROM rest.d.{name} WHERE k = 1") == ((sum(row[1] == 1 for row in want),),)
+        with lake.judges["rest"].load_table(f"d.{name}").transaction() as change:  # deletes must still apply after a merge
+            change.set_properties({"commit.manifest.min-count-to-merge": "2"})
         lake.sql(f"INSERT INTO rest.d.{name} SELECT * FROM rest.d.{name}")
         assert lake.sql(f"SELECT count(*) FROM rest.d.{name}") == ((2 * len(want),),)
 
@@ -152,6 +176,7 @@ def test_partitions_of_the_hive_metastore(lake):
             hive.add_partition(ttypes.Partition(values, "d", "parts", sd=storage(f"elsewhere{i}"), parameters={}))
             lake.put(f"elsewhere{i}/0", parquet({"ID": [i]}))
     assert lake.sql("SELECT * FROM hive.d.parts ORDER BY 1") == ((0, "a/b: ü", 1), (1, "c", 10), (2, None, None))
-    for where, found in (("s = 'a/b: ü'", 0), ("n > 9", 1), ("n IS NULL", 2), ("concat(upper(s), n) LIKE 'C1%'", 1)):
+    for where, found in (("s = 'a/b: ü'", 0), ("n > 9", 1), ("n = 1", 0), ("s IN ('c', 'x') AND n BETWEEN -1 AND 10", 1),
+                         ("s = 'x' OR n = 10", 1), ("n IS NULL", 2), ("concat(upper(s), n) LIKE 'C1%'", 1)):
         assert lake.sql(f"SELECT id FROM hive.d.parts WHERE {where}") == ((found,),)
         assert "partitions=1," in lake.explain(f"SELECT id FROM hive.d.parts WHERE {where}")

@@ -7,9 +7,12 @@ import io
 import itertools
 import json
 import random
+import struct
+import zlib
 
 import pyarrow as pa
 import pyarrow.orc
+import pyroaring
 import pytest
 import requests
 
@@ -250,6 +253,93 @@ def test_views_follow_an_external_table(lake):
     lake.sql("DROP MATERIALIZED VIEW d.kept")
 
 
+@pytest.mark.parametrize(("spec", "group", "units"), [("day(ts)", "date(ts)", 4), ("hour(ts)", "date_trunc('month', ts)", 2),
+                                                      ("month(ts)", "date_trunc('day', ts)", 2), ("k", "k", 4), ("day(ts)", "k", 1)])
+def test_views_refresh_by_iceberg_partition(lake, spec, group, units):
+    name = next(NAMES)
+    query = f"SELECT {group} g, count(DISTINCT v) n FROM glue.d.{name} GROUP BY 1"
+    lake.sql(f"CREATE TABLE glue.d.{name} (ts DATETIME, k INT, v INT) PARTITION BY {spec}")
+    lake.sql(f"CREATE MATERIALIZED VIEW d.{name} PARTITION BY g REFRESH DEFERRED MANUAL AS {query}")
+    lake.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
+    for change, steps in (("INTO {} SELECT days_add('2024-01-30', range % 4), range % 4, range FROM range(12)", units),
+                          ("OVERWRITE {} VALUES ('2024-02-01', 2, 3)", 1)):
+        lake.sql("INSERT " + change.format(f"glue.d.{name}"))
+        runs = "SELECT query_id, extra_message FROM information_schema.task_runs"
+        before = set(lake.sql(runs))
+        lake.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
+        assert [json.loads(told)["done"] for _, told in set(lake.sql(runs)) - before] == [steps]
+        direct = lake.sql(query, init_command="SET enable_materialized_view_rewrite = false")
+        assert sorted(lake.sql(f"SELECT * FROM d.{name}")) == sorted(direct)
+    lake.sql(f"DROP MATERIALIZED VIEW d.{name}")
+
+
+def avro(*rows):
+    """A container file of records given as {field id: value}."""
+    def schema(v, name):
+        if isinstance(v, dict):
+            return {"type": "record", "name": name,
+                    "fields": [{"name": f"f{i}", "field-id": i, "type": schema(x, f"r{i}")} for i, x in v.items()]}
+        return {int: "long", str: "string", float: "double", bytes: "bytes"}[type(v)]
+
+    def encode(v):
+        if isinstance(v, int):
+            groups = [2 * v >> shift & 127 for shift in range(0, v.bit_length() + 1, 7)]
+            return bytes([g | 128 for g in groups[:-1]] + groups[-1:])
+        if isinstance(v, dict):
+            return b"".join(map(encode, v.values()))
+        return struct.pack("<d", v) if isinstance(v, float) else encode(len(v)) + (v.encode() if isinstance(v, str) else v)
+    head = b"".join(map(encode, (1, "avro.schema", json.dumps(schema(rows[0], "row")), 0)))
+    return b"Obj\1" + head + bytes(16) + encode(len(rows)) + encode(b"".join(map(encode, rows))) + bytes(16)
+
+
+def test_iceberg_version_3(lake):
+    def put(name, body):
+        lake.put(f"folder/d/v3/{name}", body)
+        return f"s3://lake/folder/d/v3/{name}"
+
+    def entry(name, body, content, more):
+        return {0: 1, 2: {134: content, 100: put(name, body), 101: name, 102: {1000: 0.1, 1001: b"\0\xff"}, 103: n, 104: len(body)} | more}
+    n, puffin, offsets = 300000, b"PFA1", []
+    deleted = [pyroaring.BitMap64([0, 9, *range(70000, 130000, 3), *range(140000, 280000)]), pyroaring.BitMap64([1, n - 1])]
+    for positions in deleted:
+        positions.run_optimize()
+        blob = bytes.fromhex("d1d33964") + positions.serialize()
+        offsets.append(len(puffin))
+        puffin += len(blob).to_bytes(4) + blob + zlib.crc32(blob).to_bytes(4)
+    rows = {"id": range(n), "t": pa.array([1999] * n, pa.timestamp("ns"))}
+    bodies = {"parquet": parquet(rows), "orc": orc(rows)}
+    data = [entry(name, body, 0, {}) for name, body in bodies.items()]
+    vectors = [entry("puffin", puffin, 1, {143: of[2][100], 144: at}) for of, at in zip(data, offsets, strict=True)]
+    listed = avro(*({500: put(f"m{i}", avro(*entries)), 515: 1, 517: i} for i, entries in enumerate((data, vectors))))
+    columns = [("id", "long", None), ("t", "timestamp_ns", None), ("p", "double", None), ("b", "binary", None), ("v", "variant", None),
+               ("z", "timestamptz", "2020-01-01T00:00:00+00:00"), ("l", {"type": "list", "element-id": 9, "element": "int"}, [1, 2])]
+    put("metadata/v1.metadata.json", json.dumps({
+        "format-version": 3, "current-schema-id": 0, "current-snapshot-id": 1,
+        "schemas": [{"schema-id": 0, "fields": [{"id": i, "name": name, "type": kind, "initial-default": default}
+                                                for i, (name, kind, default) in enumerate(columns, 1)]}],
+        "partition-specs": [{"spec-id": 0, "fields": [{"source-id": i, "name": f"p{i}", "transform": "identity"} for i in (3, 4)]}],
+        "snapshots": [{"snapshot-id": 1, "manifest-list": put("list", listed)}]}).encode())
+    left = [i for positions in deleted for i in range(n) if i not in positions]
+    assert shown(lake, "SELECT t, p, hex(b), z, l, count(*), sum(id) FROM folder.d.v3 GROUP BY 1, 2, 3, 4, 5",
+                 init_command="SET time_zone = '+01:00'") == [
+        f"1970-01-01 00:00:00.000001|0.1|00FF|2020-01-01 01:00:00|[1,2]|{len(left)}|{sum(left)}"]
+    lake.refused("SELECT v FROM folder.d.v3", "variant")
+
+
+def test_iceberg_write_properties(lake):
+    how = {"write.metadata.path": "s3://lake/apart", "write.metadata.metrics.default": "none",
+           "write.metadata.metrics.column.b": "truncate(2)", "write.metadata.previous-versions-max": 1,
+           "write.metadata.delete-after-commit.enabled": "true"}
+    lake.sql(f"CREATE TABLE glue.d.tuned (a STRING, b STRING) PROPERTIES ({properties(how)})")
+    for _ in range(3):
+        lake.sql("INSERT OVERWRITE glue.d.tuned VALUES ('private', 'xyz')")
+    task, = lake.judges["glue"].load_table("d.tuned").scan().plan_files()
+    assert (dict(task.file.lower_bounds), dict(task.file.upper_bounds)) == ({2: b"xy"}, {})
+    assert sum(o["Key"].endswith(".json") for o in lake.s3.list_objects(Bucket="lake", Prefix="apart/")["Contents"]) == 2
+    lake.sql("INSERT OVERWRITE glue.d.tuned SELECT * FROM glue.d.tuned WHERE a = ''")
+    assert lake.sql("SELECT * FROM glue.d.tuned") == () and not lake.judges["glue"].load_table("d.tuned").scan().plan_files()
+
+
 def test_events_start_the_views_of_their_prefix(lake):
     def post(event, user="root"):
         return requests.post(f"http://127.0.0.1:{lake.http_port}/api/mv/event", json=event, auth=(user, ""), timeout=60)
@@ -282,7 +372,7 @@ def test_a_session_in_a_catalog_leaves_tables_of_the_same_name_alone(lake):
                                 ("USE default_catalog.d", []), ("SELECT * FROM twin, far", [(1, 11, 5)])):
             c.execute(statement)
             assert list(c.fetchall()) == want, statement
-    for statement in "DELETE FROM twin WHERE k = 1", "TRUNCATE TABLE d.twin", "INSERT OVERWRITE twin VALUES (1, 1)", "DROP TABLE twin":
+    for statement in "DELETE FROM twin WHERE k = 1", "TRUNCATE TABLE d.twin", "DROP TABLE twin":
         lake.refused(statement, 1235, database="folder.d")
     answer = requests.post(f"http://127.0.0.1:{lake.http_port}/api/v1/catalogs/folder/databases/d/sql", auth=("root", ""),
                            json={"query": "SELECT max(v) FROM twin"}, timeout=120)
@@ -394,3 +484,19 @@ def test_a_commit_whose_answer_is_lost_counts_once(lake, proxy):
     proxy.reset(rule)
     lake.sql("CREATE TABLE far.d.once AS SELECT 7 k")
     assert lake.sql("SELECT * FROM far.d.once") == ((7,),)
+
+
+def test_an_overwrite_conflicts_only_with_changes_of_its_partitions(lake, proxy):
+    def meanwhile(k):
+        def rule(request):
+            if request.method == "PUT" and "metadata.json" in request.path:
+                proxy.reset()
+                lake.sql(f"INSERT INTO far.d.raced VALUES ({k}, 0)")
+        proxy.reset(rule)
+    proxy.reset()
+    lake.sql("CREATE TABLE far.d.raced PARTITION BY k AS SELECT 1 k, 1 v")
+    meanwhile(2)
+    lake.sql("INSERT OVERWRITE far.d.raced VALUES (1, 2)")
+    meanwhile(1)
+    lake.refused("INSERT OVERWRITE far.d.raced VALUES (1, 3)", "another commit")
+    assert sorted(lake.sql("SELECT * FROM far.d.raced")) == [(1, 0), (1, 2), (2, 0)]

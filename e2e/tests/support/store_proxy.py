@@ -3,6 +3,7 @@ import contextlib
 import dataclasses
 import http.client
 import http.server
+import ssl
 import threading
 import time
 from collections.abc import Callable
@@ -14,7 +15,9 @@ class Request:
     method: str
     path: str
     if_match: str | None
+    headers: Any = None
     # What a rule may set:
+    reply: Callable[[bytes], tuple[int, dict[str, str], bytes]] | None = None  # from the request's body, in the store's place
     answer: tuple[int, str] | None = None  # status and S3's code, in the store's place; a body is thrown away
     body: Callable[[bytes], bytes] = bytes  # what the store's answer becomes
     hold: Callable[[], Any] = lambda: None  # runs when the request is whole, before the store sees it
@@ -43,7 +46,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         return b"".join(pieces)
 
     def serve(self) -> None:
-        request = Request(self.command, self.path, self.headers["If-Match"])
+        request = Request(self.command, self.path, self.headers["If-Match"], self.headers)
         self.server.seen.append(request)
         self.server.rule(request)
         sent = self.take(request)
@@ -52,6 +55,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status, code = request.answer
             body = f"<Error><Code>{code}</Code></Error>".encode() if code and self.command != "HEAD" else b""
             headers = [("Content-Length", str(len(body))), ("ETag", '"0"')]
+        elif request.reply:
+            status, named, body = request.reply(sent)
+            headers = [("Content-Length", str(len(body))), *named.items()]
         else:
             self.store.request(self.command, self.path, sent or None, {k: v for k, v in self.headers.items() if k != "Expect"})
             reply = self.store.getresponse()
@@ -59,21 +65,31 @@ class Handler(http.server.BaseHTTPRequestHandler):
         time.sleep(len(body) / request.bytes_a_second)
         self.send_response_only(status)
         for name, value in headers:
-            self.send_header(name, value)
+            if name.lower() != "connection":
+                self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_PUT = do_HEAD = do_DELETE = serve
+    do_GET = do_PUT = do_HEAD = do_DELETE = do_POST = serve
 
 
 class StoreProxy(http.server.ThreadingHTTPServer):
     request_queue_size = 1024
 
-    def __init__(self, store_port: int) -> None:
+    def __init__(self, store_port: int, tls: ssl.SSLContext | None = None) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
-        self.store_port = store_port
+        self.store_port, self.tls, self.connections, self.handshakes_to_break = store_port, tls, 0, 0
+        self.url = f"http{'s' if tls else ''}://127.0.0.1:{self.server_port}"
         self.reset()
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request: Any, client_address: Any) -> None:
+        self.connections += 1
+        if self.handshakes_to_break > 0:
+            self.handshakes_to_break -= 1
+            return
+        with contextlib.suppress(OSError), self.tls.wrap_socket(request, server_side=True) if self.tls else request as link:
+            super().finish_request(link, client_address)
 
     def reset(self, rule: Callable[[Request], Any] = lambda _: None) -> None:
         self.rule = rule

@@ -181,6 +181,9 @@ static int add_files(const struct lake_table *t, const json_t *partition, const 
 		const json_t *file = json_array_get(files, i);
 		int64_t bytes = data_get_int(file, "bytes", 0);
 		json_t *more = NULL;
+		if (json_object_get(file, "archived") &&
+		    !is_set(t, "read_restored_glacier_objects")) /* as in Athena */
+			continue;
 		rc = lake_add_object(t, str_of(data_text(file, "path")), bytes,
 		                     bytes / ROW_BYTES + 1, data_text(file, "etag"), objects,
 		                     &more);

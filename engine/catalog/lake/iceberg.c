@@ -45,6 +45,22 @@ json_t *lake_current(const json_t *metadata, const char *list, const char *key, 
 	                     data_get_int(metadata, current, -1));
 }
 
+const char *lake_property(const struct lake_table *t, const char *name)
+{
+	return s3_property(json_object_get(t->metadata, "properties"), "", name);
+}
+
+int64_t lake_number(const struct lake_table *t, const char *name, int64_t absent)
+{
+	int64_t n = 0;
+	return str_to_i64(str_of(lake_property(t, name)), &n) == 0 && n > 0 ? n : absent;
+}
+
+const json_t *lake_default_spec(const struct lake_table *t)
+{
+	return lake_spec(t, data_get_int(t->metadata, "default-spec-id", 0));
+}
+
 const json_t *lake_spec(const struct lake_table *t, int64_t id)
 {
 	return json_object_get(
@@ -211,7 +227,7 @@ json_t *lake_partition(const struct lake_table *t, const json_t *spec, struct av
 json_t *lake_partitioning(const struct lake_table *t)
 {
 	json_t *list = json_array();
-	DATA_EACH(f, lake_spec(t, data_get_int(t->metadata, "default-spec-id", 0)))
+	DATA_EACH(f, lake_default_spec(t))
 		json_array_append_new(
 			list, json_pack("{s:s, s:s}", "column",
 		                        data_text(field_by_id(t->fields,

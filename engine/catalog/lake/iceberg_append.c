@@ -4,6 +4,8 @@
 
 enum {
 	ROWS_PER_FILE = 5 * 1000 * 1000,
+	ROWS_PER_FILE_MIN = 1000,
+	ROW_BYTES = 100,
 	TRIES = 20,
 	PAUSE_MS = 50,
 	PAUSE_MAX_MS = 2000,
@@ -21,7 +23,7 @@ static bool is_unwritable(const json_t *field)
 
 static int check_writable(const struct lake_table *t)
 {
-	const json_t *spec = lake_spec(t, data_get_int(t->metadata, "default-spec-id", 0));
+	const json_t *spec = lake_default_spec(t);
 	if (t->rows || data_get_int(t->metadata, "format-version", 0) != 2 || !spec ||
 	    !lake_current(t->metadata, "schemas", "schema-id", "current-schema-id"))
 		return err_set(t->m->err, -ENOTSUP,
@@ -39,10 +41,32 @@ static int check_writable(const struct lake_table *t)
 	return 0;
 }
 
+/* Workers cut files by rows, so a target size is converted with the table's average row. */
+static int rows_per_file(const struct lake_table *t)
+{
+	int64_t target = lake_number(t, "write.target-file-size-bytes", 0), rows = 0, bytes = 0;
+	(void)str_to_i64(str_of(data_text(t->snapshot, "summary.total-records")), &rows);
+	(void)str_to_i64(str_of(data_text(t->snapshot, "summary.total-files-size")), &bytes);
+	rows = target / (rows >= ROWS_PER_FILE_MIN && bytes >= rows ? bytes / rows : ROW_BYTES);
+	return !target || rows > ROWS_PER_FILE ? ROWS_PER_FILE
+	       : rows < ROWS_PER_FILE_MIN      ? ROWS_PER_FILE_MIN
+	                                       : (int)rows;
+}
+
+static char *data_folder(const struct lake_table *t)
+{
+	const char *own = lake_property(t, "write.data.path");
+	autofree char *folder = metastore_join(*own ? own : t->location, *own ? "" : "data/");
+	char spread[9];
+	fd_random_hex(spread, 4);
+	return strcasecmp(lake_property(t, "write.object-storage.enabled"), "true") == 0
+	               ? xasprintf("%s%s/", folder, spread)
+	               : TAKE_PTR(folder);
+}
+
 int lake_output(struct lake_table *t, json_t **ret)
 {
-	const char *own = data_get_str(t->metadata, "properties.write\\.data\\.path");
-	autofree char *folder = metastore_join(own ? own : t->location, own ? "" : "data/");
+	autofree char *folder = data_folder(t);
 	struct str bucket, prefix;
 	int rc = check_writable(t);
 	if (rc == 0)
@@ -58,7 +82,7 @@ int lake_output(struct lake_table *t, json_t **ret)
 		                                !data_get_bool(f, "required", false)));
 	*ret = json_pack("{s:s, s:i, s:o, s:[], s:o, s:s, s:i, s:{s:O, s:o}}", "kind", "objects",
 	                 "table", 0, "columns", columns, "distribution", "s3", s3, "prefix",
-	                 prefix.p, "rows_per_object", ROWS_PER_FILE, "lake", "fields", t->fields,
+	                 prefix.p, "rows_per_object", rows_per_file(t), "lake", "fields", t->fields,
 	                 "partitions", lake_partitioning(t));
 	return 0;
 }
@@ -66,11 +90,13 @@ int lake_output(struct lake_table *t, json_t **ret)
 struct append {
 	const struct lake_table *t;
 	json_int_t id;
-	json_t *listed;
+	json_t *listed; /* the manifest of the new files, or NULL */
+	const json_t *replacing;
 	int64_t bytes;
 };
 
-static json_t *summary_of(const struct append *a, const json_t *parent)
+static json_t *summary_of(const struct append *a, const struct lake_rewrite *r,
+                          const json_t *parent)
 {
 	static const char *const names[] = {
 		"data-files",   "records",          "files-size",
@@ -79,11 +105,19 @@ static json_t *summary_of(const struct append *a, const json_t *parent)
 	const int64_t more[ARRAY_LEN(names)] = { data_get_int(a->listed, LIST_ADDED, 0),
 		                                 data_get_int(a->listed, LIST_ADDED_ROWS, 0),
 		                                 a->bytes };
-	json_t *summary = json_pack("{s:s}", "operation", "append");
+	const int64_t less[ARRAY_LEN(names)] = { r->files, r->rows, r->bytes };
+	json_t *summary =
+		json_pack("{s:s, s:s*}", "operation", a->replacing ? "overwrite" : "append",
+	                  "replace-partitions", a->replacing ? "true" : NULL);
 	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
 		autofree char *added = xasprintf("added-%s", names[i]),
 			      *total = xasprintf("total-%s", names[i]);
+		autofree char *removed = xasprintf(
+			"%s-%s", strstr(names[i], "size") ? "removed" : "deleted", names[i]);
 		uint64_t before = 0;
+		if (less[i])
+			json_object_set_new(summary, removed,
+			                    json_sprintf("%lld", (long long)less[i]));
 		if (more[i])
 			json_object_set_new(summary, added,
 			                    json_sprintf("%lld", (long long)more[i]));
@@ -92,7 +126,8 @@ static json_t *summary_of(const struct append *a, const json_t *parent)
 		               &before) == 0)
 			json_object_set_new(summary, total,
 			                    json_sprintf("%llu", (unsigned long long)before +
-			                                                 (uint64_t)more[i]));
+			                                                 (uint64_t)more[i] -
+			                                                 (uint64_t)less[i]));
 	}
 	return summary;
 }
@@ -105,10 +140,31 @@ static json_t *add_to(json_t *metadata, const char *list, json_t *item /* stolen
 	return json_object_get(metadata, list);
 }
 
+/* A REST catalog expires metadata files itself. Without a metastore their names are the lock, so they must stay. */
+static int publish(const struct lake_table *t, const json_t *table, json_t *next)
+{
+	_cleanup_json_ json_t *expired = json_array();
+	json_t *log = json_object_get(next, "metadata-log");
+	autofree char *folder = metastore_metadata_path(next, "");
+	while ((int64_t)json_array_size(log) >
+	       lake_number(t, "write.metadata.previous-versions-max", LOG_KEPT)) {
+		json_array_append(expired, data_get(log, "0.metadata-file"));
+		json_array_remove(log, 0);
+	}
+	int rc = t->m->kind->commit(t->m, table, next);
+	if (rc < 0 || !json_object_get(table, "raw") ||
+	    strcasecmp(lake_property(t, "write.metadata.delete-after-commit.enabled"), "true") != 0)
+		return rc;
+	DATA_EACH(path, expired)
+		if (str_starts(data_str(path), folder))
+			(void)metastore_delete(t->m, data_str(path).p);
+	return 0;
+}
+
 static int try_commit(const struct append *a, const json_t *table)
 {
 	_cleanup_json_ json_t *next = json_deep_copy(json_object_get(table, "metadata")),
-			      *list = NULL, *written = NULL;
+			      *list = json_array(), *written = NULL;
 	const json_t *parent =
 		lake_current(next, "snapshots", "snapshot-id", "current-snapshot-id");
 	json_int_t sequence = data_get_int(next, "last-sequence-number", 0) + 1,
@@ -116,7 +172,8 @@ static int try_commit(const struct append *a, const json_t *table)
 	json_int_t now = clock_real_ms() > before
 	                         ? clock_real_ms()
 	                         : before + 1; /* the logs are in order, whosever clock is off */
-	int rc = lake_manifest_list(a->t, parent, &list);
+	struct lake_rewrite rewrite = { a->t, a->id, sequence, .replacing = a->replacing };
+	int rc = lake_rewrite(&rewrite, parent, list);
 	json_object_update_new(a->listed, json_pack("{s:I, s:I}", LIST_SEQUENCE, sequence,
 	                                            LIST_LEAST_SEQUENCE, sequence));
 	json_array_insert(list, 0, a->listed);
@@ -128,22 +185,19 @@ static int try_commit(const struct append *a, const json_t *table)
 	       json_pack("{s:I, s:O*, s:I, s:I, s:s, s:o, s:O*}", "snapshot-id", a->id,
 	                 "parent-snapshot-id", json_object_get(parent, "snapshot-id"),
 	                 "sequence-number", sequence, "timestamp-ms", now, "manifest-list",
-	                 data_text(written, LIST_PATH), "summary", summary_of(a, parent),
+	                 data_text(written, LIST_PATH), "summary", summary_of(a, &rewrite, parent),
 	                 "schema-id", json_object_get(next, "current-schema-id")));
 	add_to(next, "snapshot-log",
 	       json_pack("{s:I, s:I}", "snapshot-id", a->id, "timestamp-ms", now));
-	json_t *log =
-		add_to(next, "metadata-log",
-	               json_pack("{s:s, s:I}", "metadata-file",
-	                         data_text(table, "metadata_location"), "timestamp-ms", before));
-	if (json_array_size(log) > LOG_KEPT)
-		json_array_remove(log, 0);
+	add_to(next, "metadata-log",
+	       json_pack("{s:s, s:I}", "metadata-file", data_text(table, "metadata_location"),
+	                 "timestamp-ms", before));
 	_cleanup_json_ json_t *head =
 		json_pack("{s:I, s:I, s:I, s:{s:{s:I, s:s}}}", "current-snapshot-id", a->id,
 	                  "last-sequence-number", sequence, "last-updated-ms", now, "refs", "main",
 	                  "snapshot-id", a->id, "type", "branch");
 	json_object_update_recursive(next, head);
-	return a->t->m->kind->commit(a->t->m, table, next);
+	return publish(a->t, table, next);
 }
 
 /* After any failure the table tells whether the commit has happened; and of two tries on the same state one wins at most. */
@@ -169,7 +223,8 @@ static int commit(const struct append *a)
 			                          (long long)a->id)
 			               : rc;
 		rc = try_commit(a, table);
-		if (rc == 0 || rc == -EACCES || rc == -ENOTSUP)
+		if (rc == 0 || (!unknown &&
+		                (rc == -EACCES || rc == -ENOTSUP || rc == -EINVAL || rc == -EBUSY)))
 			return rc;
 		last = *m->err;
 		unknown += rc != -EEXIST;
@@ -177,22 +232,27 @@ static int commit(const struct append *a)
 	}
 }
 
-int lake_append(struct lake_table *t, const json_t *output, const json_t *objects)
+int lake_append(struct lake_table *t, const json_t *output, const json_t *objects, bool overwrite)
 {
+	_cleanup_json_ json_t *entries = json_array();
 	char hex[17];
 	fd_random_hex(hex, 8);
-	struct append a = { .t = t, .id = (json_int_t)(strtoull(hex, NULL, 16) >> 1) };
+	struct append a = { .t = t,
+		            .id = (json_int_t)(strtoull(hex, NULL, 16) >> 1),
+		            .replacing = overwrite ? objects : NULL };
 	DATA_EACH(o, objects) {
 		if (!json_object_get(o, "bounds"))
 			return err_set(t->m->err, -EAGAIN,
 			               "a worker of an older version wrote its files: try again "
 			               "after the upgrade");
 		a.bytes += data_get_int(o, "bytes", 0);
+		json_array_append_new(entries,
+		                      lake_entry_new(t, a.id, data_text(output, "s3.bucket"), o));
 	}
-	if (!a.bytes)
+	if (!a.bytes && !overwrite)
 		return 0;
 	t->m->wait.by = deadline_in(LAKE_ASK_MS);
-	int rc = lake_manifest_write(t, a.id, data_text(output, "s3.bucket"), objects, &a.listed);
+	int rc = a.bytes ? lake_manifest_write(t, a.id, entries, &a.listed) : 0;
 	if (rc == 0)
 		rc = commit(&a);
 	json_decref(a.listed);

@@ -230,9 +230,28 @@ static json_t *unordered_value(const json_t *field, struct avro_value v)
 	return json_string(buf_cstr(&text));
 }
 
+/* "2026", "2026-01" or "2026-01-31": what the times in a file have in common. NULL: the transform is not by time. */
+static json_t *period_of(const struct part *p)
+{
+	_cleanup_buf_ struct buf day = BUF_INIT(64);
+	int64_t n = (int32_t)p->range.low.number, months = n + (int64_t)1970 * 12;
+	if (p->transform.kind < DATUM_YEAR || p->transform.kind > DATUM_HOUR ||
+	    n < 0) /* old writers rounded those up */
+		return NULL;
+	if (!p->range.values)
+		return json_null();
+	if (p->transform.kind == DATUM_YEAR)
+		return json_sprintf("%04lld", (long long)n + 1970);
+	if (p->transform.kind == DATUM_MONTH)
+		return json_sprintf("%04d-%02d", (int)(months / 12), (int)(months % 12) + 1);
+	datum_print(types_of(TYPES_DATE),
+	            (struct datum){ .number = p->transform.kind == DATUM_HOUR ? n / 24 : n }, &day);
+	return json_string(buf_cstr(&day));
+}
+
 static int add_data(struct scan *s, const struct lake_entry *e, const json_t *partition)
 {
-	_cleanup_json_ json_t *values = json_object();
+	_cleanup_json_ json_t *values = json_object(), *periods = json_object();
 	json_t *more = NULL;
 	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", s->to->objects, &more);
 	if (rc < 0)
@@ -243,6 +262,7 @@ static int add_data(struct scan *s, const struct lake_entry *e, const json_t *pa
 	for (size_t i = 0; i < s->parts.n && avro_next(&all, &v); i++) {
 		const json_t *part = json_array_get(s->spec, i),
 			     *field = field_by_id(s->t->fields, s->parts.v[i].source);
+		json_object_set_new(periods, data_text(field, "name"), period_of(&s->parts.v[i]));
 		if (field && data_is(part, "transform", "identity"))
 			json_object_set_new(values, data_text(field, "name"),
 			                    s->parts.v[i].transform.kind == DATUM_IDENTITY
@@ -252,6 +272,8 @@ static int add_data(struct scan *s, const struct lake_entry *e, const json_t *pa
 	}
 	if (str_caseeqs(e->format, "orc"))
 		json_object_set_new(more, "format", json_pack("{s:s}", "kind", "orc"));
+	if (json_object_size(periods))
+		json_object_set(more, "periods", periods);
 	if (json_object_size(values))
 		json_object_set(more, "values", values);
 	if (json_array_size(s->to->objects) <= BOUNDS_OF_FILES)

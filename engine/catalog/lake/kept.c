@@ -4,11 +4,12 @@
 #include "engine/catalog/lake/lake_priv.h"
 #include "lib/base/map.h"
 
-enum { UNUSED_MS = 3600 * 1000, SWEEP_MS = 60 * 1000, VALUE_BYTES = 100 };
+enum { UNUSED_MS = 3600 * 1000, SWEEP_MS = 60 * 1000, VALUE_BYTES = 100, WAIT_STEP_MS = 250 };
 
 struct lake {
 	pthread_mutex_t lock;
-	struct map *items;
+	pthread_cond_t released;
+	struct map *items, *claims;
 	size_t bytes;
 	struct deadline sweep;
 	_Atomic int64_t removals;
@@ -43,14 +44,18 @@ struct lake *lake_new(void)
 {
 	struct lake *l = xcalloc(1, sizeof(*l));
 	pthread_mutex_init(&l->lock, NULL);
+	pthread_cond_init(&l->released, NULL);
+	l->claims = map_new(NULL);
 	l->items = map_new(drop);
 	return l;
 }
 
 void lake_free(struct lake *l)
 {
-	if (l)
-		map_free(l->items);
+	if (!l)
+		return;
+	map_free(l->items);
+	map_free(l->claims);
 	free(l);
 }
 
@@ -120,4 +125,32 @@ void lake_keep(struct lake *l, const char *key, struct lake_item *i)
 int64_t lake_removals(struct lake *l)
 {
 	return l->removals;
+}
+
+int lake_claim(struct lake *l, const char *key, struct metastore *m)
+{
+	for (;;) {
+		const struct timespec until = clock_timespec(clock_real_ms() + WAIT_STEP_MS);
+		pthread_mutex_lock(&l->lock);
+		while (map_get(l->claims, key) &&
+		       pthread_cond_timedwait(&l->released, &l->lock, &until) == 0)
+			;
+		bool mine = !map_get(l->claims, key);
+		map_put(l->claims, key, l);
+		pthread_mutex_unlock(&l->lock);
+		if (mine)
+			return 0;
+		if (m->wait.should_stop && m->wait.should_stop(m->wait.arg))
+			return err_set(m->err, -ECANCELED, "cancelled");
+		if (deadline_passed(m->wait.by))
+			return err_set(m->err, -ETIMEDOUT, "timed out waiting for its metadata");
+	}
+}
+
+void lake_release(struct lake *l, const char *key)
+{
+	pthread_mutex_lock(&l->lock);
+	(void)map_del(l->claims, key);
+	pthread_cond_broadcast(&l->released);
+	pthread_mutex_unlock(&l->lock);
 }

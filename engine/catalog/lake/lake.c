@@ -62,9 +62,8 @@ int lake_load(struct metastore *m, const char *db, const char *name, json_t **re
 	return rc;
 }
 
-static int get_table(struct lake_table *t, const struct lake_name *name)
+static int find_or_load(struct lake_table *t, const struct lake_name *name, const char *key)
 {
-	autofree char *key = key_of(lake_id(name));
 	_cleanup_(lake_item_dropp) struct lake_item *old = lake_kept(t->lake, key);
 	if (old && clock_mono_ms() < old->until_ms &&
 	    data_get_int(old->json, "catalog", 0) == name->catalog &&
@@ -88,6 +87,19 @@ static int get_table(struct lake_table *t, const struct lake_name *name)
 	return 0;
 }
 
+static int get_table(struct lake_table *t, const struct lake_name *name)
+{
+	autofree char *key = key_of(lake_id(name));
+	if (!fresh_s(t->m))
+		return find_or_load(t, name, key);
+	int rc = lake_claim(t->lake, key, t->m);
+	if (rc < 0)
+		return rc;
+	rc = find_or_load(t, name, key);
+	lake_release(t->lake, key);
+	return rc;
+}
+
 int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
               struct lake_table **ret)
 {
@@ -106,8 +118,10 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 	t->age_ms = clock_mono_ms() - t->item->made_ms;
 	t->metadata = json_object_get(t->is, "metadata");
 	t->location = data_text(t->is, t->metadata ? "metadata.location" : "storage.location");
-	if (!m->s3)
+	if (json_object_get(t->is, "s3")) {
+		json_decref(m->s3);
 		m->s3 = json_deep_copy(json_object_get(t->is, "s3"));
+	}
 	if (!t->metadata && (inspected || name->version || name->at_ts))
 		return err_set(m->err, -ENOTSUP,
 		               "only Iceberg tables have versions and metadata tables");
@@ -193,6 +207,20 @@ struct all {
 	pthread_t asker;
 };
 
+static int find_or_make(const struct all *a, struct metastore *m, const json_t *job,
+                        struct lake_item **ret)
+{
+	const char *key = data_text(job, "key");
+	int rc = lake_claim(a->t->lake, key, m);
+	if (rc < 0)
+		return rc;
+	*ret = lake_kept(a->t->lake, key);
+	if (!*ret && (rc = a->make(m, job, *ret = lake_item_new(NULL))) == 0)
+		lake_keep(a->t->lake, key, *ret);
+	lake_release(a->t->lake, key);
+	return rc;
+}
+
 static void work(void *arg, size_t thread)
 {
 	struct all *a = arg;
@@ -208,12 +236,8 @@ static void work(void *arg, size_t thread)
 		m.wait.should_stop = NULL; /* the client's connection is its thread's */
 	for (size_t i; !a->failed && (i = a->next++) < json_array_size(a->jobs);) {
 		const json_t *job = json_array_get(a->jobs, i);
-		if (a->items[i])
-			continue;
-		a->items[i] = lake_item_new(NULL);
-		if (a->make(&m, job, a->items[i]) == 0)
-			lake_keep(a->t->lake, data_text(job, "key"), a->items[i]);
-		else if (!atomic_exchange(&a->failed, true))
+		if (!a->items[i] && find_or_make(a, &m, job, &a->items[i]) < 0 &&
+		    !atomic_exchange(&a->failed, true))
 			*of->err = err;
 	}
 }

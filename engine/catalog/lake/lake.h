@@ -85,6 +85,7 @@ int lake_create(struct metastore *m, const struct lake_name *name, const json_t 
 json_t *lake_partitioning(const struct lake_table *t);
 /* rpc.h's OUTPUT for new rows, and the commit of the objects that it gave; tried again while others are faster. */
 int lake_output(struct lake_table *t, json_t **ret);
-int lake_append(struct lake_table *t, const json_t *output, const json_t *objects);
+/* overwrite: they replace the partitions that they are in, or all of an unpartitioned table. -EBUSY: another commit changed those. */
+int lake_append(struct lake_table *t, const json_t *output, const json_t *objects, bool overwrite);
 
 #endif

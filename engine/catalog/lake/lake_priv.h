@@ -35,6 +35,9 @@ void lake_item_drop(struct lake_item *i);
 DEFINE_CLEANUP(struct lake_item, lake_item_drop)
 struct lake_item *lake_kept(struct lake *l, const char *key);
 void lake_keep(struct lake *l, const char *key, struct lake_item *i /* NULL: none */);
+/* Waits until no other thread is fetching the key, so that concurrent misses share one fetch. Look into the cache again after it. */
+int lake_claim(struct lake *l, const char *key, struct metastore *m);
+void lake_release(struct lake *l, const char *key);
 int64_t lake_removals(struct lake *l);
 
 /* == lake.c ================================================================================================== */
@@ -105,8 +108,27 @@ json_t *lake_any_field(const struct lake_table *t,
 int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_t **ret);
 int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret);
 int lake_manifest_read(struct str file, struct lake_item *to, struct err *err);
-int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const char *bucket,
-                        const json_t *objects, json_t **ret_listed);
+/* Entries of a manifest, as avro_write() takes them, in the table's current partition spec. */
+enum lake_status { LAKE_EXISTING, LAKE_ADDED, LAKE_DELETED };
+json_t *lake_entry_new(const struct lake_table *t, int64_t snapshot, const char *bucket,
+                       const json_t *object);
+json_t *lake_entry_copy(const struct lake_table *t, const json_t *listed,
+                        const struct lake_entry *e, int64_t deleted_by /* a snapshot, or 0 */);
+int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json_t *entries,
+                        json_t **ret_listed);
+
+/* iceberg_rewrite.c: the manifests that a new snapshot takes over from its parent. */
+struct lake_rewrite {
+	const struct lake_table *t;
+	int64_t snapshot, sequence;
+	const json_t *replacing;    /* the new objects of an overwrite, or NULL */
+	int64_t files, rows, bytes; /* set: of the removed data files */
+};
+int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list /* appended to */);
+const char *lake_property(const struct lake_table *t, const char *name); /* "": absent */
+int64_t lake_number(const struct lake_table *t, const char *name,
+                    int64_t absent /* also if it is not positive */);
+const json_t *lake_default_spec(const struct lake_table *t);
 int lake_manifest_list_write(const struct lake_table *t, const json_t *list,
                              json_t **ret); /* *ret has LIST_PATH */
 struct avro_value lake_of_column(struct avro_value map, int64_t id);

@@ -1,4 +1,4 @@
-/* A manifest of new files, and a manifest list. Numbers are the specification's field ids. */
+/* Writes manifests and manifest lists. Numbers are the specification's field ids. */
 #include "engine/catalog/lake/lake_priv.h"
 #include "lib/base/fd.h"
 
@@ -89,14 +89,21 @@ static json_t *manifest_schema(const struct lake_table *t, const json_t *spec)
 		                                      legal ? own : numbered, type));
 	}
 	json_t *file = record("r2", "134:content:int 100:file_path:string 101:file_format:string",
-	                      json_pack("[o, o, o, o, o, o, o]",
+	                      json_pack("[o, o, o, o, o, o, o, o, o, o, o, o]",
 	                                field(102, "partition", record("r102", "", parts)),
 	                                field(103, "record_count", json_string("long")),
 	                                field(104, "file_size_in_bytes", json_string("long")),
+	                                by_column(108, "column_sizes", 117, "long"),
 	                                by_column(109, "value_counts", 119, "long"),
 	                                by_column(110, "null_value_counts", 121, "long"),
+	                                by_column(137, "nan_value_counts", 138, "long"),
 	                                by_column(125, "lower_bounds", 126, "bytes"),
-	                                by_column(128, "upper_bounds", 129, "bytes")));
+	                                by_column(128, "upper_bounds", 129, "bytes"),
+	                                optional(131, "key_metadata", json_string("bytes")),
+	                                optional(132, "split_offsets",
+	                                         json_pack("{s:s, s:i, s:s}", "type", "array",
+	                                                   "element-id", 133, "items", "long")),
+	                                optional(140, "sort_order_id", json_string("int"))));
 	return record("manifest_entry",
 	              "0:status:int 1:snapshot_id:?long 3:sequence_number:?long "
 	              "4:file_sequence_number:?long",
@@ -112,7 +119,7 @@ static json_t *encoded(struct types_type type, struct datum d)
 }
 
 /* The least (sign -1) or greatest of texts as a bound; NULL when one is not known. */
-static json_t *extreme(struct types_type type, const json_t *texts, int sign)
+static json_t *extreme(struct types_type type, const json_t *texts, int sign, int64_t width)
 {
 	struct datum best = { .known = false };
 	DATA_EACH(text, texts) {
@@ -121,7 +128,21 @@ static json_t *extreme(struct types_type type, const json_t *texts, int sign)
 			return NULL;
 		best = !best.known || datum_compare(d, best) * sign > 0 ? d : best;
 	}
+	if (width > 0 && type.kind == TYPES_VARCHAR) {
+		struct datum cut = datum_transformed(
+			&(struct datum_transform){ DATUM_TRUNCATE, width, type, type }, best);
+		if (sign > 0 && cut.text.len < best.text.len) /* a prefix is no upper bound */
+			return NULL;
+		best = cut;
+	}
 	return best.known ? encoded(type, best) : NULL;
+}
+
+/* none, counts, truncate(n), full, or "". */
+static const char *metrics_mode(const struct lake_table *t, const json_t *f)
+{
+	autofree char *own = xasprintf("write.metadata.metrics.column.%s", data_text(f, "name"));
+	return lake_property(t, *lake_property(t, own) ? own : "write.metadata.metrics.default");
 }
 
 static void add_bounds(const struct lake_table *t, const json_t *object, json_t *file)
@@ -130,7 +151,9 @@ static void add_bounds(const struct lake_table *t, const json_t *object, json_t 
 		const json_t *of = json_object_get(json_object_get(object, "bounds"),
 		                                   data_text(f, "name")),
 			     *id = json_object_get(f, "id");
-		if (!of || field_kids(f))
+		const char *mode = metrics_mode(t, f);
+		int64_t width = strchr(mode, '(') ? strtol(strchr(mode, '(') + 1, NULL, 10) : 0;
+		if (!of || field_kids(f) || strcasecmp(mode, "none") == 0)
 			continue;
 		json_array_append_new(
 			json_object_get(file, "109"),
@@ -139,53 +162,115 @@ static void add_bounds(const struct lake_table *t, const json_t *object, json_t 
 			json_array_append_new(json_object_get(file, "110"),
 			                      json_pack("{s:O, s:O}", "121", id, "122",
 			                                json_object_get(of, "nulls")));
+		if (strcasecmp(mode, "counts") == 0)
+			continue;
 		json_array_append_new(
 			json_object_get(file, "125"),
 			json_pack("{s:O, s:o}", "126", id, "127",
-		                  extreme(lake_type(f), json_object_get(of, "min"), -1)));
+		                  extreme(lake_type(f), json_object_get(of, "min"), -1, width)));
 		json_array_append_new(
 			json_object_get(file, "128"),
 			json_pack("{s:O, s:o}", "129", id, "130",
-		                  extreme(lake_type(f), json_object_get(of, "max"), 1)));
+		                  extreme(lake_type(f), json_object_get(of, "max"), 1, width)));
 	}
 }
 
-static json_t *partition_of(const struct lake_table *t, const json_t *spec, const json_t *object)
+static void set_partition(json_t *values, const json_t *of_spec, struct types_type type,
+                          struct datum d)
+{
+	_cleanup_buf_ struct buf fixed = BUF_INIT(16);
+	autofree char *id = xasprintf("%d", (int)data_get_int(of_spec, "field-id", 0));
+	bytes_add_big_endian(&fixed, d.number, decimal_bytes(type.precision));
+	struct str bytes = type.kind == TYPES_DECIMAL ? buf_str(&fixed) : d.text;
+	json_object_set_new(values, id,
+	                    bytes.p ? json_stringn_nocheck(bytes.p, bytes.len)
+	                            : json_integer((json_int_t)d.number));
+}
+
+json_t *lake_entry_new(const struct lake_table *t, int64_t snapshot, const char *bucket,
+                       const json_t *object)
 {
 	json_t *values = json_object();
-	DATA_EACH(f, spec) {
-		_cleanup_buf_ struct buf fixed = BUF_INIT(16);
-		autofree char *id = xasprintf("%d", (int)data_get_int(f, "field-id", 0));
-		json_t *text = json_array_get(json_object_get(object, "partition"), f_at);
+	DATA_EACH(f, lake_default_spec(t)) {
+		const json_t *text = json_array_get(json_object_get(object, "partition"), f_at);
 		struct types_type type = lake_transform(t, f).to;
-		struct datum d = datum_parse(type, data_str(text));
-		bytes_add_big_endian(&fixed, d.number, decimal_bytes(type.precision));
-		json_object_set_new(
-			values, id,
-			!json_is_string(text) || type.kind == TYPES_VARCHAR ? json_incref(text)
-			: type.kind == TYPES_DECIMAL ? json_stringn_nocheck(fixed.p, fixed.len)
-						     : json_integer((json_int_t)d.number));
+		if (json_is_string(text))
+			set_partition(values, f, type, datum_parse(type, data_str(text)));
 	}
-	return values;
+	json_t *file = json_pack(
+		"{s:o, s:s, s:o, s:O, s:O, s:[], s:[], s:[], s:[], s:[]}", "100",
+		json_sprintf("%.*s://%s/%s", (int)strcspn(t->location, ":"), t->location, bucket,
+	                     data_text(object, "key")),
+		"101", "PARQUET", "102", values, "103", json_object_get(object, "rows"), "104",
+		json_object_get(object, "bytes"), "108", "109", "110", "125", "128");
+	add_bounds(t, object, file);
+	return json_pack("{s:i, s:I, s:o}", "0", LAKE_ADDED, "1", (json_int_t)snapshot, "2", file);
 }
 
-static json_t *summaries(const struct lake_table *t, const json_t *spec, const json_t *objects)
+/* What the entry inherited from its manifest becomes explicit, and partition values get their columns' current types. */
+json_t *lake_entry_copy(const struct lake_table *t, const json_t *listed,
+                        const struct lake_entry *e, int64_t deleted_by)
 {
-	json_t *all = json_array();
-	DATA_EACH(f, spec) {
-		_cleanup_json_ json_t *texts = json_array();
+	json_t *entry = avro_json(e->whole), *values = json_object();
+	struct avro_items all = avro_items(e->partition);
+	struct avro_value v;
+	int64_t sequence = data_get_int(listed, LIST_SEQUENCE, 0),
+		added_by = data_get_int(entry, "1", data_get_int(listed, LIST_SNAPSHOT, 0));
+	DATA_EACH(f, lake_default_spec(t)) {
 		struct types_type type = lake_transform(t, f).to;
-		DATA_EACH(o, objects)
-			json_array_append_new(texts,
-			                      json_string(json_string_value(json_array_get(
-						      json_object_get(o, "partition"), f_at))));
-		json_array_append_new(all,
-		                      json_pack("{s:i, s:o*, s:o*}", LIST_HAS_NULL,
-		                                json_array_size(texts) < json_array_size(objects),
-		                                LIST_LOWER, extreme(type, texts, -1), LIST_UPPER,
-		                                extreme(type, texts, 1)));
+		if (avro_next(&all, &v) && v.type)
+			set_partition(values, f, type, lake_datum(type, v));
 	}
-	return all;
+	json_object_set_new(json_object_get(entry, "2"), "102", values);
+	json_object_update_new(entry,
+	                       json_pack("{s:i, s:I, s:I, s:I}", "0",
+	                                 deleted_by ? LAKE_DELETED : LAKE_EXISTING, "1",
+	                                 (json_int_t)(deleted_by ? deleted_by : added_by), "3",
+	                                 (json_int_t)data_get_int(entry, "3", sequence), "4",
+	                                 (json_int_t)data_get_int(entry, "4", sequence)));
+	return entry;
+}
+
+static json_t *summary_of(const struct lake_table *t, const json_t *of_spec, const json_t *entries)
+{
+	autofree char *path = xasprintf("2.102.%d", (int)data_get_int(of_spec, "field-id", 0));
+	struct types_type type = lake_transform(t, of_spec).to;
+	struct datum low = { .known = false }, high = low;
+	bool nulls = false;
+	DATA_EACH(entry, entries) {
+		const json_t *value = data_get(entry, path);
+		struct datum d = json_is_string(value)
+		                         ? datum_decode(type, data_str(value))
+		                         : (struct datum){ .number = json_integer_value(value),
+			                                   .known = true };
+		nulls |= !value;
+		low = value && (!low.known || datum_compare(d, low) < 0) ? d : low;
+		high = value && (!high.known || datum_compare(d, high) > 0) ? d : high;
+	}
+	return json_pack("{s:i, s:o*, s:o*}", LIST_HAS_NULL, nulls, LIST_LOWER,
+	                 low.known ? encoded(type, low) : NULL, LIST_UPPER,
+	                 high.known ? encoded(type, high) : NULL);
+}
+
+static void add_counts(const json_t *entries, json_t *listed)
+{
+	static const char *const ids[][2] = { [LAKE_EXISTING] = { LIST_EXISTING, "513" },
+		                              [LAKE_ADDED] = { LIST_ADDED, LIST_ADDED_ROWS },
+		                              [LAKE_DELETED] = { "506", "514" } };
+	uint64_t files[ARRAY_LEN(ids)] = { 0 }, rows[ARRAY_LEN(ids)] = { 0 };
+	DATA_EACH(entry, entries) {
+		int64_t status = data_get_int(entry, "0", 0);
+		files[status]++;
+		rows[status] += (uint64_t)data_get_int(entry, "2.103", 0);
+		if (status == LAKE_EXISTING &&
+		    data_get_int(entry, "3", 0) <
+		            data_get_int(listed, LIST_LEAST_SEQUENCE, INT64_MAX))
+			json_object_set(listed, LIST_LEAST_SEQUENCE, json_object_get(entry, "3"));
+	}
+	for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+		json_object_update_new(listed,
+		                       json_pack("{s:I, s:I}", ids[i][0], (json_int_t)files[i],
+		                                 ids[i][1], (json_int_t)rows[i]));
 }
 
 /* == files =================================================================================================== */
@@ -196,8 +281,8 @@ static int put(const struct lake_table *t, const char *prefix, json_t *schema, j
 	_cleanup_buf_ struct buf file = BUF_INIT(METASTORE_BYTES_MAX);
 	char uuid[FD_UUID];
 	fd_random_uuid(uuid);
-	autofree char *name = xasprintf("metadata/%s%s.avro", prefix, uuid),
-		      *path = metastore_join(t->location, name);
+	autofree char *name = xasprintf("%s%s.avro", prefix, uuid),
+		      *path = metastore_metadata_path(t->metadata, name);
 	json_object_set_new(meta, "format-version", json_string("2"));
 	int rc = avro_write(schema, meta, rows, &file, t->m->err);
 	json_decref(schema);
@@ -209,27 +294,11 @@ static int put(const struct lake_table *t, const char *prefix, json_t *schema, j
 	return rc;
 }
 
-int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const char *bucket,
-                        const json_t *objects, json_t **ret_listed)
+int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json_t *entries,
+                        json_t **ret_listed)
 {
-	enum { ADDED = 1 };
 	int spec_id = (int)data_get_int(t->metadata, "default-spec-id", 0);
 	const json_t *spec = lake_spec(t, spec_id);
-	_cleanup_json_ json_t *entries = json_array();
-	json_int_t rows = 0;
-	DATA_EACH(o, objects) {
-		json_t *file =
-			json_pack("{s:o, s:s, s:o, s:O, s:O, s:[], s:[], s:[], s:[]}", "100",
-		                  json_sprintf("%.*s://%s/%s", (int)strcspn(t->location, ":"),
-		                               t->location, bucket, data_text(o, "key")),
-		                  "101", "PARQUET", "102", partition_of(t, spec, o), "103",
-		                  json_object_get(o, "rows"), "104", json_object_get(o, "bytes"),
-		                  "109", "110", "125", "128");
-		add_bounds(t, o, file);
-		rows += data_get_int(o, "rows", 0);
-		json_array_append_new(entries, json_pack("{s:i, s:I, s:o}", "0", ADDED, "1",
-		                                         (json_int_t)snapshot, "2", file));
-	}
 	autofree char *schema = data_json_text(lake_current(t->metadata, "schemas", "schema-id",
 	                                                    "current-schema-id")),
 		      *fields = data_json_text(spec);
@@ -240,13 +309,15 @@ int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const char
 	                                    (int)data_get_int(t->metadata, "current-schema-id", 0)),
 	                       "partition-spec-id", json_sprintf("%d", spec_id), "content", "data"),
 	             entries, ret_listed);
-	return rc < 0 ? rc
-	              : json_object_update_new(
-				*ret_listed,
-				json_pack("{s:i, s:I, s:i, s:I, s:o}", LIST_SPEC, spec_id,
-	                                  LIST_SNAPSHOT, (json_int_t)snapshot, LIST_ADDED,
-	                                  (int)json_array_size(objects), LIST_ADDED_ROWS, rows,
-	                                  LIST_PARTITIONS, summaries(t, spec, objects)));
+	if (rc < 0)
+		return rc;
+	json_t *summaries = json_array();
+	DATA_EACH(f, spec)
+		json_array_append_new(summaries, summary_of(t, f, entries));
+	add_counts(entries, *ret_listed);
+	return json_object_update_new(*ret_listed, json_pack("{s:i, s:I, s:o}", LIST_SPEC, spec_id,
+	                                                     LIST_SNAPSHOT, (json_int_t)snapshot,
+	                                                     LIST_PARTITIONS, summaries));
 }
 
 int lake_manifest_list_write(const struct lake_table *t, const json_t *list, json_t **ret)

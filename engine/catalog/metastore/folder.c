@@ -113,9 +113,9 @@ static int drop_database(struct metastore *m, const char *db)
 	               "in a catalog of folders nothing is dropped: delete the files");
 }
 
-static int drop_table(struct metastore *m, const char *db, const char *name)
+static int drop_table(struct metastore *m, const char *db, const char *name, bool purge)
 {
-	(void)name;
+	(void)name, (void)purge;
 	return drop_database(m, db);
 }
 

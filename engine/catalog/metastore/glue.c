@@ -13,7 +13,7 @@ static int refused(struct metastore *m, const char *action, int status, const js
 	                           strstr(type, "VersionMismatch")
 	                   ? -EEXIST
 	           : strstr(type, "AccessDenied") || status == 403 ? -EACCES
-	           : status == 400 && !strstr(type, "Timeout")     ? -EINVAL
+	           : status == 400                                 ? -EINVAL
 	                                                           : -EIO;
 	return err_set(m->err, code, "Glue's %s: %s %s%s (HTTP %d)", action, type,
 	               data_text(answer, "Message"), data_text(answer, "message"), status);
@@ -25,7 +25,6 @@ static int call(struct metastore *m, const char *action, json_t *request /* stol
 	_cleanup_json_ json_t *body = request, *identity = s3_identity_of(m->properties, PREFIX),
 			      *answer = NULL;
 	const char *id = metastore_property(m, PREFIX "catalog_id");
-	autofree struct s3_keys *keys = xmalloc(sizeof(*keys));
 	id = *id ? id : metastore_property(m, "hive.metastore.glue.catalogid");
 	if (!identity)
 		return err_set(m->err, -EACCES,
@@ -33,22 +32,21 @@ static int call(struct metastore *m, const char *action, json_t *request /* stol
 		               "\"aws.glue.access_key\" and "
 		               "\"aws.glue.secret_key\", or "
 		               "\"aws.glue.use_aws_sdk_default_behavior\" = \"true\"");
-	int rc = body ? s3_keys_get(identity, keys, m->err)
-	              : err_set(m->err, -EINVAL, "a name is not UTF-8");
-	if (rc < 0)
-		return rc;
+	if (!body)
+		return err_set(m->err, -EINVAL, "a name is not UTF-8");
 	if (*id)
 		json_object_set_new(body, "CatalogId", json_string(id));
 	autofree char *url = s3_endpoint_of(m->properties, PREFIX, "glue"),
 		      *target = xasprintf("AWSGlue.%s", action), *text = data_json_text(body);
-	rc = metastore_call(m,
-	                    &(struct s3_service){ keys, "glue", s3_region_of(m->properties, PREFIX),
-	                                          target, !ret },
-	                    (struct http_call){ .method = "POST",
-	                                        .url = url,
-	                                        .body = str_of(text),
-	                                        .content_type = "application/x-amz-json-1.1" },
-	                    &answer);
+	int rc = metastore_call(m,
+	                        &(struct s3_service){ identity, "glue",
+	                                              s3_region_of(m->properties, PREFIX), target,
+	                                              .once = !ret },
+	                        (struct http_call){ .method = "POST",
+	                                            .url = url,
+	                                            .body = str_of(text),
+	                                            .content_type = "application/x-amz-json-1.1" },
+	                        &answer);
 	if (rc != 200 || (ret && !answer))
 		return rc < 0 ? err_wrap(m->err, "Glue") : refused(m, action, rc, answer);
 	if (ret)
@@ -80,13 +78,18 @@ static json_t *name_of(const json_t *item)
 
 static int databases(struct metastore *m, json_t *names)
 {
-	return pages(m, "GetDatabases", json_object(), "DatabaseList", name_of, names);
+	const char *shared = metastore_property(m, PREFIX "resource_share_type");
+	return pages(m, "GetDatabases",
+	             json_pack("{s:s*}", "ResourceShareType", *shared ? shared : NULL),
+	             "DatabaseList", name_of, names);
 }
 
 static int tables(struct metastore *m, const char *db, json_t *names)
 {
-	return pages(m, "GetTables", json_pack("{s:s}", "DatabaseName", db), "TableList", name_of,
-	             names);
+	return pages(m, "GetTables",
+	             json_pack("{s:s, s:[s, s]}", "DatabaseName", db, "AttributesToGet", "NAME",
+	                       "TABLE_TYPE"),
+	             "TableList", name_of, names);
 }
 
 static json_t *storage_of(const json_t *item)
@@ -157,8 +160,9 @@ static int drop_database(struct metastore *m, const char *db)
 	return call(m, "DeleteDatabase", json_pack("{s:s}", "Name", db), NULL);
 }
 
-static int drop_table(struct metastore *m, const char *db, const char *name)
+static int drop_table(struct metastore *m, const char *db, const char *name, bool purge)
 {
+	(void)purge;
 	return call(m, "DeleteTable", json_pack("{s:s, s:s}", "DatabaseName", db, "Name", name),
 	            NULL);
 }

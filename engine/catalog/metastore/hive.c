@@ -1,51 +1,16 @@
 /* The Hive metastore, 2.3 and later, without Kerberos. The numbers of fields are those of hive_metastore.thrift. */
-#include <sys/socket.h>
-
 #include "engine/common/formats/thrift.h"
 #include "engine/catalog/metastore/metastore_priv.h"
-#include "lib/base/fd.h"
 
-enum { CONNECT_MS = 5000, NAMES_AT_ONCE = 300, FILTERED_MAX = 3000, LOCK_STEP_MS = 50 };
-
-static const char *const column_keys[] = { "1s", "2s", "3s" };
-
-struct connection {
-	int fd;
-	struct deadline by;
-	size_t at, n;
-	char bytes[16384];
+enum {
+	UNLOCK_MS = 5000,
+	LOCK_STEP_MAX_MS = 2000,
+	NAMES_AT_ONCE = 300,
+	FILTERED_MAX = 3000,
+	LOCK_STEP_MS = 50
 };
 
-static int receive(void *arg, void *to, size_t n, struct err *err)
-{
-	struct connection *c = arg;
-	if (c->at == c->n) {
-		ssize_t got = recv(c->fd, c->bytes, sizeof(c->bytes), MSG_DONTWAIT);
-		c->at = 0;
-		c->n = got > 0 ? (size_t)got : 0;
-	}
-	size_t here = n < c->n - c->at ? n : c->n - c->at;
-	memcpy(to, c->bytes + c->at, here);
-	c->at += here;
-	return here == n ? 0 : fd_read_by(c->fd, (char *)to + here, n - here, c->by, err);
-}
-
-/* The first of them that answers. */
-static int connect_one(struct metastore *m, int *ret)
-{
-	static const char scheme[] = "thrift://";
-	struct str rest = str_of(metastore_property(m, "hive.metastore.uris")), uri;
-	int rc = -EINVAL;
-	while (rc < 0 && str_split(&rest, ',', &uri)) {
-		uri = str_trim(uri);
-		if (!str_starts(uri, scheme))
-			return err_set(m->err, -EINVAL,
-			               "\"hive.metastore.uris\" is thrift://host:port");
-		rc = http_connect((struct str){ uri.p + strlen(scheme), uri.len - strlen(scheme) },
-		                  deadline_min(m->wait.by, deadline_in(CONNECT_MS)), ret, m->err);
-	}
-	return rc;
-}
+static const char *const column_keys[] = { "1s", "2s", "3s" };
 
 struct method {
 	const char *name;
@@ -58,15 +23,8 @@ static int call(struct metastore *m, struct method method, json_t *arguments /* 
                 json_t **ret)
 {
 	_cleanup_json_ json_t *sent = arguments, *result = NULL;
-	_cleanup_buf_ struct buf message = BUF_INIT(THRIFT_BYTES_MAX);
-	_cleanup_(fd_closep) int fd = -1;
-	thrift_call(method.name, sent, &message);
-	int rc = sent ? connect_one(m, &fd) : err_set(m->err, -EINVAL, "a name is not UTF-8");
-	if (rc == 0)
-		rc = fd_write_by(fd, message.p, message.len, m->wait.by, m->err);
-	if (rc == 0)
-		rc = thrift_reply(receive, &(struct connection){ .fd = fd, .by = m->wait.by },
-		                  &result, m->err);
+	int rc = sent ? metastore_thrift(m, method.name, sent, &result)
+	              : err_set(m->err, -EINVAL, "a name is not UTF-8");
 	const char *key = json_object_iter_key(json_object_iter(result));
 	json_t *value = key ? json_object_get(result, key) : NULL;
 	if (rc == THRIFT_EXCEPTION)
@@ -202,8 +160,9 @@ static int drop_database(struct metastore *m, const char *db)
 	            json_pack("{s:s, s:i, s:i}", "1s", db, "2b", 0, "3b", 0), NULL);
 }
 
-static int drop_table(struct metastore *m, const char *db, const char *name)
+static int drop_table(struct metastore *m, const char *db, const char *name, bool purge)
 {
+	(void)purge;
 	return call(m, (struct method){ "drop_table", "1r", -ENOENT },
 	            json_pack("{s:s, s:s, s:i}", "1s", db, "2s", name, "3b", 0), NULL);
 }
@@ -254,8 +213,10 @@ static int alter_locked(struct metastore *m, const json_t *t, json_t *parameters
 	if (rc < 0)
 		return rc;
 	json_t *id = json_pack("{s:{s:I}}", "1r", "1l", (json_int_t)data_get_int(lock, "1l", 0));
-	while (rc == 0 && data_get_int(lock, "2i", 0) == WAITING && !deadline_passed(m->wait.by)) {
-		clock_sleep_ms(LOCK_STEP_MS);
+	for (unsigned n = 0;
+	     rc == 0 && data_get_int(lock, "2i", 0) == WAITING && !deadline_passed(m->wait.by);
+	     n++) {
+		clock_sleep_ms(http_backoff_ms(n, LOCK_STEP_MS, LOCK_STEP_MAX_MS));
 		json_decref(TAKE_PTR(lock));
 		rc = call(m, (struct method){ .name = "check_lock" }, json_incref(id), &lock);
 	}
@@ -264,7 +225,7 @@ static int alter_locked(struct metastore *m, const json_t *t, json_t *parameters
 		             ? alter(m, t, parameters)
 		             : err_set(m->err, -EEXIST, "another writer holds its lock");
 	struct metastore last = { .properties = m->properties,
-		                  .wait.by = deadline_in(CONNECT_MS),
+		                  .wait.by = deadline_in(UNLOCK_MS),
 		                  .err = &(struct err)ERR_INIT };
 	(void)call(&last, (struct method){ .name = "unlock" }, id, NULL);
 	return rc;

@@ -48,7 +48,6 @@ void metastore_close(struct metastore *m)
 {
 	json_decref(m->s3);
 	s3_client_free(m->objects);
-	http_client_free(m->http);
 }
 
 int metastore_call(struct metastore *m, const struct s3_service *service, struct http_call call,
@@ -59,9 +58,7 @@ int metastore_call(struct metastore *m, const struct s3_service *service, struct
 	call.should_stop = m->wait.should_stop;
 	call.arg = m->wait.arg;
 	call.body_max = METASTORE_BYTES_MAX;
-	int rc = m->http ? 0 : http_client_new(NULL, &m->http, m->err);
-	if (rc == 0)
-		rc = s3_service_call(m->http, service, call, &reply, m->err);
+	int rc = s3_service_call(service, call, &reply, m->err);
 	json_decref(TAKE_PTR(*ret));
 	json_error_t why;
 	*ret = json_loadb(buf_cstr(&reply.body), reply.body.len, JSON_ALLOW_NUL,
@@ -88,9 +85,9 @@ int metastore_next_parameters(struct metastore *m, const json_t *table, const js
 		   *name = before ? strrchr(before, '/') : NULL;
 	char nonce[FD_UUID];
 	fd_random_uuid(nonce);
-	autofree char *file = xasprintf("metadata/%05lu-%s.metadata.json",
+	autofree char *file = xasprintf("%05lu-%s.metadata.json",
 	                                name ? strtoul(name + 1, NULL, 10) + 1 : 0, nonce);
-	autofree char *path = metastore_join(data_text(metadata, "location"), file),
+	autofree char *path = metastore_metadata_path(metadata, file),
 		      *text = data_json_text(metadata);
 	int rc = metastore_put(m, path, str_of(text));
 	if (rc < 0)

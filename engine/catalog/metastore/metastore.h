@@ -22,7 +22,6 @@ struct metastore {
 	struct s3_wait wait;
 	struct err *err;
 	struct s3_client *objects;
-	struct http_client *http;
 };
 
 /* Lists are appended to. */
@@ -40,7 +39,8 @@ struct metastore_kind {
 	int (*location)(struct metastore *m, const char *db, char **ret);
 	int (*create_database)(struct metastore *m, const char *db, const char *location);
 	int (*drop_database)(struct metastore *m, const char *db);
-	int (*drop_table)(struct metastore *m, const char *db, const char *name);
+	/* purge: a REST catalog is asked to delete the files too; the others never do. */
+	int (*drop_table)(struct metastore *m, const char *db, const char *name, bool purge);
 	/* Iceberg: metadata is the table's from now on, if that is still as it was read; a table without metadata_location is new, and
 	 * has columns. After other errors than -EEXIST nobody knows whether it is. */
 	int (*commit)(struct metastore *m, const json_t *table, const json_t *metadata);
@@ -57,7 +57,7 @@ int metastore_split(struct metastore *m, struct str path, struct str *ret_bucket
                     struct str *ret_key);
 int metastore_get(struct metastore *m, const char *path, struct buf *out);
 int metastore_put(struct metastore *m, const char *path, struct str bytes); /* -EEXIST */
-/* Appends {path, at (where its part below the folder begins), etag, bytes} of all files below; none that is hidden, empty or archived.
+/* Appends {path, at (where its part below the folder begins), etag, bytes, archived?} of all files below; none that is hidden or empty.
  * levels: of partition directories. -ENOTSUP: it holds a Delta Lake or Hudi table. */
 int metastore_files(struct metastore *m, const char *folder, size_t levels, size_t most,
                     json_t *list);
@@ -65,6 +65,9 @@ int metastore_files(struct metastore *m, const char *folder, size_t levels, size
 int metastore_check_plain(struct metastore *m, const char *folder);
 /* A PARTITION's values, by the folders name=value in a file's path. */
 json_t *metastore_values_in(const json_t *table, struct str path);
+int metastore_delete(struct metastore *m, const char *path);
+/* Where a new metadata file of an Iceberg table goes. */
+char *metastore_metadata_path(const json_t *metadata, const char *name);
 char *metastore_join(const char *folder, const char *name);
 
 #endif

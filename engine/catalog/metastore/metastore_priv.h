@@ -14,6 +14,8 @@ extern const struct metastore_kind metastore_rest, metastore_glue, metastore_hiv
 /* Of a JSON service: the status, or an error. *ret is NULL for what is no JSON. */
 int metastore_call(struct metastore *m, const struct s3_service *service, struct http_call call,
                    json_t **ret);
+/* Of the Hive metastore; results as thrift_reply(). */
+int metastore_thrift(struct metastore *m, const char *method, json_t *arguments, json_t **ret);
 int metastore_bound(struct metastore *m, const json_t *list);
 /* What lies right in the folder; folders end with "/". */
 int metastore_entries(struct metastore *m, const char *folder, json_t *names);

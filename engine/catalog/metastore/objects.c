@@ -10,6 +10,13 @@ char *metastore_join(const char *folder, const char *name)
 	return xasprintf("%s%s%s", folder, str_ends(str_of(folder), "/") ? "" : "/", name);
 }
 
+char *metastore_metadata_path(const json_t *metadata, const char *name)
+{
+	const char *own = data_text(metadata, "properties.write\\.metadata\\.path");
+	autofree char *usual = metastore_join(data_text(metadata, "location"), "metadata");
+	return metastore_join(*own ? own : usual, name);
+}
+
 int metastore_split(struct metastore *m, struct str path, struct str *ret_bucket,
                     struct str *ret_key)
 {
@@ -44,6 +51,14 @@ int metastore_get(struct metastore *m, const char *path, struct buf *out)
 	const char *key = NULL;
 	int rc = target_of(m, path, &t, &key);
 	return rc < 0 ? rc : s3_get(m->objects, &t, key, &m->wait, out, m->err);
+}
+
+int metastore_delete(struct metastore *m, const char *path)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	const char *key = NULL;
+	int rc = target_of(m, path, &t, &key);
+	return rc < 0 ? rc : s3_delete(m->objects, &t, key, &m->wait, m->err);
 }
 
 int metastore_put(struct metastore *m, const char *path, struct str bytes)
@@ -152,9 +167,10 @@ static int on_entry(void *arg, const struct s3_xml_entry *e)
 	char etag[S3_ETAG_MAX];
 	s3_request_etag(e->etag, etag);
 	json_array_append_new(l->list,
-	                      l->deep ? json_pack("{s:s+, s:I, s:s, s:I}", "path", l->folder, name,
-	                                          "at", (json_int_t)strlen(l->folder), "etag", etag,
-	                                          "bytes", (json_int_t)e->bytes)
+	                      l->deep ? json_pack("{s:s+, s:I, s:s, s:I, s:o*}", "path", l->folder,
+	                                          name, "at", (json_int_t)strlen(l->folder), "etag",
+	                                          etag, "bytes", (json_int_t)e->bytes, "archived",
+	                                          e->archived ? json_true() : NULL)
 	                              : json_string(name));
 	return json_array_size(l->list) >= l->most;
 }

@@ -6,39 +6,73 @@
 enum { URL_MAX = 16 * 1024, LOGINS_MAX = 1000 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static json_t *logins; /* by a catalog's properties: {base, token?}, until the token is refused */
+static json_t *
+	logins; /* by a catalog's properties: {base, token?, oauth?, defaults?, overrides?}, until the token is refused */
 
+static bool is_on(const struct metastore *m, const char *name, bool absent)
+{
+	return *metastore_property(m, name) ? strcasecmp(metastore_property(m, name), "true") == 0
+	                                    : absent;
+}
+
+static bool is_signed(const struct metastore *m)
+{
+	return is_on(m, "rest.sigv4-enabled",
+	             strcasecmp(metastore_property(m, "rest.auth.type"), "sigv4") == 0);
+}
+
+/* {signer:IDENTITY?, service, region} */
+static json_t *signing(const struct metastore *m)
+{
+	const char *name = metastore_property(m, "rest.signing-name"),
+		   *region = metastore_property(m, "rest.signing-region"),
+		   *access = metastore_property(m, "rest.access-key-id");
+	region = *region ? region : s3_region_of(m->properties, "aws.s3.");
+	_cleanup_json_ json_t *signer =
+		*access ? json_pack("{s:s, s:s, s:s}", "access_key", access, "secret_key",
+	                            metastore_property(m, "rest.secret-access-key"),
+	                            "session_token", metastore_property(m, "rest.session-token"))
+			: s3_identity_of(m->properties, "aws.s3.");
+	return json_pack("{s:O*, s:s, s:s}", "signer", is_signed(m) ? signer : NULL, "service",
+	                 *name ? name : "execute-api", "region", region);
+}
+
+static bool wants_vended(const struct metastore *m)
+{
+	_cleanup_json_ json_t *own = s3_identity_of(m->properties, "aws.s3.");
+	return is_on(m, "vended-credentials-enabled", !own || is_signed(m));
+}
+
+/* login NULL: it is the request for a token, which can be repeated. */
 static int send_one(struct metastore *m, const json_t *login, struct http_call call, json_t **ret)
 {
-	autofree struct s3_keys *keys = xmalloc(sizeof(*keys));
-	const char *name = metastore_property(m, "rest.signing-name"),
-		   *region = metastore_property(m, "rest.signing-region");
-	struct s3_service service = { .name = *name ? name : "execute-api",
-		                      .region = *region ? region
-		                                        : s3_region_of(m->properties, "aws.s3."),
-		                      .once = strcmp(call.method, "GET") != 0 };
-	_cleanup_json_ json_t *identity = s3_identity_of(m->properties, "aws.s3.");
-	if (identity && strcasecmp(metastore_property(m, "rest.sigv4-enabled"), "true") == 0) {
-		service.keys = keys;
-		if (s3_keys_get(identity, keys, m->err) < 0)
-			return m->err->code;
-	}
-	static const char *const lend[] = { "X-Iceberg-Access-Delegation: vended-credentials",
-		                            NULL };
-	call.headers = identity ? NULL : lend;
+	static const char *const vended[] = { S3_VENDED_HEADER, NULL };
+	_cleanup_json_ json_t *how = signing(m);
+	struct s3_service service = { .identity = json_object_get(how, "signer"),
+		                      .name = data_text(how, "service"),
+		                      .region = data_text(how, "region"),
+		                      .once = login && strcmp(call.method, "GET") != 0 };
+	if (is_signed(m) && !service.identity)
+		return err_set(m->err, -EACCES,
+		               "SigV4 needs \"iceberg.catalog.rest.access-key-id\" and "
+		               "\"iceberg.catalog.rest.secret-access-key\", or "
+		               "\"aws.s3.use_aws_sdk_default_behavior\" = \"true\"");
+	call.headers = wants_vended(m) ? vended : NULL;
 	call.bearer = *data_text(login, "token") ? data_text(login, "token") : NULL;
 	int status = metastore_call(m, &service, call, ret);
 	if (status < 0)
 		return err_wrap(m->err, "the REST catalog");
 	if (status == 204 || (status == 200 && (*ret || service.once)))
 		return 0;
-	int code = status == 404                    ? -ENOENT
-	           : status == 409                  ? -EEXIST
-	           : status == 401 || status == 419 ? -EKEYEXPIRED
-	           : status == 403                  ? -EACCES
-	                                            : -EIO;
-	return err_set(m->err, code, "the REST catalog refused: %s%s (HTTP %d)",
-	               data_text(*ret, "error.message"), data_text(*ret, "error"), status);
+	int code = status == 404                        ? -ENOENT
+	           : status == 409                      ? -EEXIST
+	           : status == 401 || status == 419     ? -EKEYEXPIRED
+	           : status == 403                      ? -EACCES
+	           : status / 100 == 4 && status != 408 ? -EINVAL
+	                                                : -EIO;
+	return err_set(m->err, code, "the REST catalog refused: %s%s%s (HTTP %d)",
+	               data_text(*ret, "error.message"), data_text(*ret, "error"),
+	               data_text(*ret, "message"), status);
 }
 
 static int get_token(struct metastore *m, json_t *login)
@@ -63,6 +97,9 @@ static int get_token(struct metastore *m, json_t *login)
 	                                      .body = buf_str(&body),
 	                                      .content_type = HTTP_FORM },
 	                  &answer);
+	json_object_set_new(
+		login, "oauth",
+		json_pack("{s:s, s:s}", "url", *server ? server : own, "form", buf_cstr(&body)));
 	json_object_set(login, "token", json_object_get(answer, "access_token"));
 	return rc;
 }
@@ -87,7 +124,16 @@ static int log_in(struct metastore *m, json_t **ret)
 	const char *prefix =
 		data_text(config, data_get_str(config, "overrides.prefix") ? "overrides.prefix"
 	                                                                   : "defaults.prefix");
-	json_object_set_new(login, "base", json_sprintf("%s%s", base, prefix));
+	autofree char *moved = *data_text(config, "overrides.uri")
+	                               ? metastore_join(data_text(config, "overrides.uri"), "v1/")
+	                               : NULL;
+	if (moved && str_starts(str_of(base), "https:") && !str_starts(str_of(moved), "https:"))
+		free(TAKE_PTR(
+			moved)); /* a server behind a TLS proxy: the token must not travel in clear text */
+	json_object_update_new(login, json_pack("{s:s+, s:O*, s:O*}", "base", moved ? moved : base,
+	                                        *prefix ? prefix : metastore_property(m, "prefix"),
+	                                        "defaults", json_object_get(config, "defaults"),
+	                                        "overrides", json_object_get(config, "overrides")));
 	*ret = TAKE_PTR(login);
 	return 0;
 }
@@ -151,15 +197,23 @@ static char *path_of(const char *db, const char *name)
 	return buf_take(&path);
 }
 
-static int pages(struct metastore *m, const char *path, const char *member, const char *name,
-                 json_t *names)
+/* With a parent, the names are of its child namespaces. A server that ignores the parameter returns none that is deep enough. */
+static int pages(struct metastore *m, const char *path, const char *parent, const char *member,
+                 const char *name, json_t *names)
 {
 	_cleanup_buf_ struct buf query = BUF_INIT(URL_MAX);
+	autofree char *of_parent = path_of(parent, NULL);
 	for (;;) {
 		_cleanup_json_ json_t *page = NULL;
+		if (*parent)
+			(void)buf_addf(&query, "%cparent=%s", query.len ? '&' : '?',
+			               strchr(of_parent, '/') + 1);
 		int rc = call(m, "GET", xasprintf("%s%s", path, buf_cstr(&query)), NULL, &page);
 		DATA_EACH(item, json_object_get(page, member))
-			json_array_append_new(names, json_string(data_text(item, name)));
+			if (data_get_str(item, name))
+				json_array_append_new(names, json_sprintf("%s%s%s", parent,
+				                                          *parent ? "." : "",
+				                                          data_text(item, name)));
 		if (rc == 0)
 			rc = metastore_bound(m, names);
 		if (rc < 0 || !*data_text(page, "next-page-token"))
@@ -172,46 +226,100 @@ static int pages(struct metastore *m, const char *path, const char *member, cons
 
 static int databases(struct metastore *m, json_t *names)
 {
-	return pages(m, "namespaces", "namespaces", "0", names);
+	size_t next = json_array_size(names);
+	int rc = pages(m, "namespaces", "", "namespaces", "0", names);
+	while (rc == 0 && next < json_array_size(names) &&
+	       is_on(m, "rest.nested-namespace-enabled", false)) {
+		const char *parent = data_str(json_array_get(names, next++)).p;
+		int depth = 1;
+		for (const char *c = parent; *c; c++)
+			depth += *c == '.';
+		autofree char *level = xasprintf("%d", depth);
+		rc = pages(m, "namespaces", parent, "namespaces", level, names);
+	}
+	return rc;
 }
 
 static int tables(struct metastore *m, const char *db, json_t *names)
 {
 	autofree char *path = path_of(db, "");
-	return pages(m, path, "identifiers", "name", names);
+	return pages(m, path, "", "identifiers", "name", names);
 }
 
-/* The catalog's own properties win. */
-static json_t *lent(const struct metastore *m, const json_t *answer)
+/* The vended IDENTITY, with all that a worker needs to renew it; or NULL. */
+static json_t *vended_identity(const struct metastore *m, const json_t *login, const char *path,
+                               const json_t *answer, const char *location)
 {
-	static const char *const keys[][2] = { { "s3.access-key-id", "aws.s3.access_key" },
-		                               { "s3.secret-access-key", "aws.s3.secret_key" },
-		                               { "s3.session-token", "aws.s3.session_token" },
-		                               { "s3.endpoint", "aws.s3.endpoint" },
-		                               { "client.region", "aws.s3.region" } };
-	_cleanup_json_ json_t *properties = json_object(), *own = s3_of_properties(m->properties);
-	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-		json_object_set(properties, keys[i][1],
-		                json_object_get(json_object_get(answer, "config"), keys[i][0]));
-		json_object_set(properties, keys[i][1],
-		                json_object_get(data_get(answer, "storage-credentials.0.config"),
-		                                keys[i][0]));
+	const json_t *config = json_object_get(answer, "config"),
+		     *list = json_object_get(answer, "storage-credentials");
+	const char *own = s3_property(config, "", "token"),
+		   *token = *own ? own : data_text(login, "token");
+	bool route = *s3_property(config, "client.", "refresh-credentials-endpoint");
+	autofree char *url = metastore_join(data_text(login, "base"), path);
+	_cleanup_json_ json_t *renew = signing(m), *others = json_array();
+	json_object_update_new(renew, json_pack("{s:s+, s:s*, s:O*}", "url", url,
+	                                        route ? "/credentials" : "", "token",
+	                                        *token ? token : NULL, "oauth",
+	                                        json_object_get(login, "oauth")));
+	DATA_EACH(item, list) {
+		json_t *one = s3_vended_identity(answer, data_text(item, "prefix"));
+		json_object_set(one, "renew", renew);
+		json_array_append_new(others, one);
 	}
+	json_t *identity = s3_vended_identity(answer, location);
+	identity = identity ? identity : json_copy(json_array_get(others, 0));
+	json_object_set(identity, "renew", renew);
+	json_object_set(identity, "others", others);
+	return identity;
+}
+
+/* rpc.h's S3 with vended credentials; *ret stays NULL without any. The catalog's own endpoint and options win. */
+static int vended_storage(struct metastore *m, const char *path, const json_t *answer, json_t **ret)
+{
+	static const char *const keys[][2] = {
+		{ "s3.endpoint", "aws.s3.endpoint" },
+		{ "s3.region", "aws.s3.region" },
+		{ "client.region", "aws.s3.region" },
+		{ "s3.path-style-access", "aws.s3.enable_path_style_access" },
+		{ "s3.sse.type", "aws.s3.sse.type" },
+		{ "s3.sse.key", "aws.s3.sse.key" }
+	};
+	autofree char *location = metastore_join(data_text(answer, "metadata.location"), "");
+	_cleanup_json_ json_t *login = NULL, *config = s3_vended_config(answer, location),
+			      *properties = json_object();
+	int rc = login_of(m, false, &login);
+	json_object_update_missing(config, json_object_get(login, "overrides"));
+	json_object_update_missing(config, json_object_get(login, "defaults"));
+	json_t *identity = rc == 0 ? vended_identity(m, login, path, answer, location) : NULL;
+	if (!identity && !m->s3 &&
+	    strcmp(s3_property(config, "s3.", "remote-signing-enabled"), "true") == 0)
+		return err_set(m->err, -ENOTSUP,
+		               "s3.remote-signing-enabled is not supported; enable vended "
+		               "credentials or give the catalog \"aws.s3.\" credentials");
+	if (!identity)
+		return rc;
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+		json_object_set(properties, keys[i][1], json_object_get(config, keys[i][0]));
 	json_object_update_new(properties, json_deep_copy(m->properties));
-	return own ? NULL : s3_of_properties(properties);
+	*ret = s3_with_identity(properties, identity);
+	return 0;
 }
 
 static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *answer = NULL;
-	int rc = call(m, "GET", path_of(db, name), NULL, &answer);
+	autofree char *path = path_of(db, name);
+	json_t *s3 = NULL;
+	int rc = call(m, "GET", xstrdup(path), NULL, &answer);
+	if (rc == 0 && wants_vended(m))
+		rc = vended_storage(m, path, answer, &s3);
 	return rc < 0 ? rc
 	              : metastore_finish(m,
 	                                 json_pack("{s:s, s:s, s:s, s:O, s:o*}", "db", db, "name",
 	                                           name, "metadata_location",
 	                                           data_text(answer, "metadata-location"),
 	                                           "metadata", json_object_get(answer, "metadata"),
-	                                           "s3", lent(m, answer)),
+	                                           "s3", s3),
 	                                 ret);
 }
 
@@ -232,9 +340,12 @@ static int drop_database(struct metastore *m, const char *db)
 	return call(m, "DELETE", path_of(db, NULL), NULL, NULL);
 }
 
-static int drop_table(struct metastore *m, const char *db, const char *name)
+/* Servers disagree about the default. */
+static int drop_table(struct metastore *m, const char *db, const char *name, bool purge)
 {
-	return call(m, "DELETE", path_of(db, name), NULL, NULL);
+	autofree char *path = path_of(db, name);
+	return call(m, "DELETE", xasprintf("%s?purgeRequested=%s", path, purge ? "true" : "false"),
+	            NULL, NULL);
 }
 
 /* The service writes the metadata itself: it is told the difference, which is a new table or one snapshot. */
@@ -245,9 +356,9 @@ static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 	const json_t *added = json_array_get(snapshots, json_array_size(snapshots) - 1);
 	if (!added)
 		return call(m, "POST", path_of(db, ""),
-		            json_pack("{s:s, s:s*, s:O, s:O, s:O}", "name", name, "location",
-		                      data_get_str(metadata, "location"), "schema",
-		                      data_get(metadata, "schemas.0"), "partition-spec",
+		            json_pack("{s:b, s:s, s:s*, s:O, s:O, s:O}", "stage-create", 0, "name",
+		                      name, "location", data_get_str(metadata, "location"),
+		                      "schema", data_get(metadata, "schemas.0"), "partition-spec",
 		                      data_get(metadata, "partition-specs.0"), "properties",
 		                      json_object_get(metadata, "properties")),
 		            NULL);

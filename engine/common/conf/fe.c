@@ -5,6 +5,7 @@
 
 #include "engine/common/conf/tls.h"
 #include "engine/common/conf/machine.h"
+#include "engine/common/conf/aws.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -199,6 +200,8 @@ static int read_folder(struct conf_fe *c, struct err *err)
 	_cleanup_json_ json_t *j =
 		json_pack("{s:s, s:s, s:s, s:s, s:s}", "endpoint", "file:", "region", "", "bucket",
 	                  bucket, "access_key", "", "secret_key", "");
+	json_object_set_new(j, "sse_type", json_string(conf_str(c->raw, "aws_s3_sse_type", NULL)));
+	json_object_set_new(j, "sse_key", json_string(conf_str(c->raw, "aws_s3_sse_key", NULL)));
 	c->s3_json = j ? data_json_text(j) : NULL;
 	return j ? 0 : err_set(err, -EINVAL, "aws_s3_path: is not UTF-8");
 }
@@ -235,7 +238,7 @@ static int read_identity(struct conf_fe *c, const char *access, const char *secr
 static int read_s3(struct conf_fe *c, struct err *err)
 {
 	const char *path = conf_str(c->raw, "aws_s3_path", NULL);
-	const char *region = conf_str(c->raw, "aws_s3_region", "us-east-1");
+	const char *region = conf_str(c->raw, "aws_s3_region", conf_aws_region());
 	const char *endpoint = conf_str(c->raw, "aws_s3_endpoint", NULL);
 	bool path_style = false;
 	json_t *identity = NULL;
@@ -252,7 +255,7 @@ static int read_s3(struct conf_fe *c, struct err *err)
 	if (rc == 0)
 		rc = read_identity(c, access, secret, region, &identity, err);
 	if (rc == 0) {
-		autofree char *url = !endpoint ? xasprintf("https://s3.%s.amazonaws.com", region)
+		autofree char *url = !endpoint                 ? conf_aws_endpoint("s3", region)
 		                     : strstr(endpoint, "://") ? xstrdup(endpoint)
 		                                               : xasprintf("https://%s", endpoint);
 		_cleanup_json_ json_t *j =

@@ -4,16 +4,15 @@
 
 #include "engine/common/s3/folder.h"
 #include "engine/common/s3/request.h"
+#include "lib/data/base64.h"
 
-enum { ANSWER_MAX = 8 * 1024 * 1024, IDLE_MS = 20000 };
+enum { ANSWER_MAX = 8 * 1024 * 1024, READ_IDLE_MS = 5000, WRITE_IDLE_MS = 20000 };
 
 int s3_client_new(const char *folder, struct s3_client **ret, struct err *err)
 {
 	_cleanup_(s3_client_freep) struct s3_client *c = xcalloc(1, sizeof(*c));
 	c->folder = folder ? xstrdup(folder) : NULL;
-	int rc = http_client_new(NULL, &c->http, err);
-	if (rc < 0)
-		return rc;
+	(void)err;
 	*ret = TAKE_PTR(c);
 	return 0;
 }
@@ -22,8 +21,7 @@ void s3_client_free(struct s3_client *c)
 {
 	if (!c)
 		return;
-	http_batch_free(c->batch);
-	http_client_free(c->http);
+	s3_pool_return(c);
 	free(c->folder);
 	free(c);
 }
@@ -33,43 +31,61 @@ static bool stopped(const struct s3_wait *wait)
 	return wait->should_stop && wait->should_stop(wait->arg);
 }
 
-static int pause_for(int64_t ms, const struct s3_wait *wait, struct err *err)
+int s3_pause(int64_t ms, const struct s3_wait *wait, struct err *err)
 {
 	for (; ms > 0 && !stopped(wait); ms -= 250)
 		clock_sleep_ms(ms < 250 ? ms : 250);
 	return stopped(wait) ? err_set(err, -ECANCELED, "cancelled") : 0;
 }
 
-/* One call with retries. The reply is the last one's. */
-static int call(struct s3_client *c, const struct s3_target *t, const struct s3_spec *spec,
-                const struct s3_wait *wait, struct http_reply *reply, struct err *err)
+/* A POST can fail after its status was sent. */
+static int status_of(const struct s3_spec *spec, const struct http_reply *reply)
 {
-	for (unsigned attempt = 0;; attempt++) {
-		struct s3_request request;
-		int rc = s3_request_build(t, spec, &request, err);
-		if (rc < 0)
-			return rc;
-		const struct http_call http = { .method = spec->method,
-			                        .url = request.url,
-			                        .headers = request.list,
+	struct s3_xml_error e = { .code = "" };
+	if (reply->status == 200 && strcmp(spec->method, "POST") == 0)
+		s3_xml_error(buf_str(&reply->body), &e);
+	return !*e.code ? reply->status : strcmp(e.code, "PreconditionFailed") == 0 ? 412 : 500;
+}
 
-			                        .by = wait->by,
-			                        .idle_timeout_ms = IDLE_MS,
-			                        .body_max = spec->body_max ? spec->body_max
-			                                                   : ANSWER_MAX,
-			                        .should_stop = wait->should_stop,
-			                        .arg = wait->arg };
-		http_reply_free(reply);
-		*reply = (struct http_reply)HTTP_REPLY_INIT;
-		rc = http_call(c->http, &http, reply, err);
-		s3_request_free(&request);
-		s3_count(wait, S3_GETS, 1);
-		int64_t ms = s3_request_pause(attempt, rc, reply, wait->by);
-		if (ms < 0)
-			return rc < 0 ? s3_request_fail(t, spec->key, rc, 0, str_of(""), err) : 0;
-		rc = pause_for(ms, wait, err);
+int s3_call(const struct s3_target *t, struct s3_spec spec, const struct s3_wait *wait,
+            struct http_reply *reply, struct err *err)
+{
+	char sha[S3_HASH_HEX];
+	unsigned char digest[S3_MD5_BYTES];
+	bool writes = *spec.method == 'P';
+	s3_sign_hash(spec.body, sha);
+	s3_sign_md5(spec.body, digest);
+	autofree char *md5 =
+		data_base64_encode((struct str){ (const char *)digest, sizeof(digest) });
+	spec.payload_hash = sha;
+	spec.md5 = spec.body.len ? md5 : NULL;
+	for (unsigned attempt = 0;; attempt++) {
+		_cleanup_(s3_request_free) struct s3_request request = { .url = NULL };
+		int rc = s3_request_build(t, &spec, &request, err);
 		if (rc < 0)
 			return rc;
+		const struct http_call http = {
+			.method = spec.method,
+			.url = request.url,
+			.headers = request.list,
+			.body = spec.body,
+			.external = true,
+			.by = wait->by,
+			.idle_timeout_ms =
+				s3_idle_ms(writes ? WRITE_IDLE_MS : READ_IDLE_MS, attempt),
+			.body_max = spec.body_max ? spec.body_max : ANSWER_MAX,
+			.should_stop = wait->should_stop,
+			.arg = wait->arg
+		};
+		rc = s3_pool_call(&http, reply, err);
+		reply->status = status_of(&spec, reply);
+		s3_count(wait, writes ? S3_PUTS : S3_GETS, 1);
+		s3_count(wait, S3_BYTES_WRITTEN, (int64_t)spec.body.len);
+		int64_t ms = s3_request_retry(t, spec.key, attempt, rc, reply, wait->by);
+		if (ms < 0)
+			return rc < 0 ? s3_request_fail(t, spec.key, rc, 0, str_of(""), err) : 0;
+		if (s3_pause(ms, wait, err) < 0)
+			return -ECANCELED;
 	}
 }
 
@@ -84,10 +100,10 @@ int s3_head(struct s3_client *c, const struct s3_target *t, const char *key,
             const struct s3_wait *wait, struct s3_object *ret, struct err *err)
 {
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	const struct s3_spec spec = { .method = "HEAD", .key = key, .payload_hash = S3_HASH_EMPTY };
+	const struct s3_spec spec = { .method = "HEAD", .key = key };
 	if (s3_in_folder(t))
 		return s3_folder_head(c->folder, t, key, wait, ret, err);
-	int rc = call(c, t, &spec, wait, &reply, err);
+	int rc = s3_call(t, spec, wait, &reply, err);
 	if (rc < 0)
 		return rc;
 	if (reply.status == 404)
@@ -105,9 +121,9 @@ int s3_get(struct s3_client *c, const struct s3_target *t, const char *key,
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	const struct s3_spec spec = { .method = "GET",
 		                      .key = key,
-		                      .payload_hash = S3_HASH_EMPTY,
 		                      .body_max = out->max - out->len };
-	int rc = call(c, t, &spec, wait, &reply, err);
+	(void)c;
+	int rc = s3_call(t, spec, wait, &reply, err);
 	if (rc < 0 || reply.status != 200)
 		return rc < 0 ? rc : refused(t, key, &reply, err);
 	return buf_add(out, buf_cstr(&reply.body), reply.body.len);
@@ -141,9 +157,8 @@ static int list(struct s3_client *c, const struct s3_target *t, const char *pref
 			return rc;
 		const struct s3_spec spec = { .method = "GET",
 			                      .key = "",
-			                      .query = buf_cstr(&query),
-			                      .payload_hash = S3_HASH_EMPTY };
-		rc = call(c, t, &spec, wait, &reply, err);
+			                      .query = buf_cstr(&query) };
+		rc = s3_call(t, spec, wait, &reply, err);
 		if (rc < 0)
 			return rc;
 		if (reply.status != 200)
@@ -173,12 +188,10 @@ int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,
               const struct s3_wait *wait, struct err *err)
 {
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	const struct s3_spec spec = { .method = "DELETE",
-		                      .key = key,
-		                      .payload_hash = S3_HASH_EMPTY };
+	const struct s3_spec spec = { .method = "DELETE", .key = key };
 	if (s3_in_folder(t))
 		return s3_folder_delete(c->folder, t, key, err);
-	int rc = call(c, t, &spec, wait, &reply, err);
+	int rc = s3_call(t, spec, wait, &reply, err);
 	if (rc < 0)
 		return rc;
 	if (reply.status != 204 && reply.status != 200 && reply.status != 404)
@@ -186,38 +199,40 @@ int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,
 	return 0;
 }
 
-void s3_delete_some(struct s3_client *c, const struct s3_target *t, char *const *keys, size_t n,
-                    const struct s3_wait *wait)
+/* *ret_done stays false if the store lacks DeleteObjects or reports an error for any key. */
+static int delete_batch(const struct s3_target *t, char *const *keys, size_t n,
+                        const struct s3_wait *wait, bool *ret_done, struct err *err)
 {
-	struct err err = ERR_INIT;
-	struct http_done done;
-	struct s3_request requests[S3_DELETES];
-	for (size_t i = 0; s3_in_folder(t) && i < n; i++)
-		(void)s3_folder_delete(c->folder, t, keys[i], &err);
-	if (s3_in_folder(t) || (!c->batch && http_batch_new(NULL, &c->batch, &err) < 0))
-		return;
-	autofree struct http_reply *replies = xcalloc(S3_DELETES, sizeof(*replies));
+	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
+	_cleanup_buf_ struct buf body = BUF_INIT(ANSWER_MAX);
+	(void)buf_adds(&body, "<Delete><Quiet>true</Quiet>");
 	for (size_t i = 0; i < n; i++) {
-		const struct s3_spec spec = { .method = "DELETE",
-			                      .key = keys[i],
-			                      .payload_hash = S3_HASH_EMPTY };
-		if (s3_request_build(t, &spec, &requests[i], &err) < 0)
-			continue;
-		const struct http_call http = { .method = "DELETE",
-			                        .url = requests[i].url,
-			                        .headers = requests[i].list,
-			                        .by = wait->by,
-			                        .should_stop = wait->should_stop,
-			                        .arg = wait->arg };
-		(void)http_batch_add(c->batch, &http, &replies[i], NULL, &err);
+		(void)buf_adds(&body, "<Object>");
+		s3_xml_add(&body, "Key", keys[i]);
+		(void)buf_adds(&body, "</Object>");
 	}
+	(void)buf_adds(&body, "</Delete>");
+	int rc = s3_call(
+		t,
+		(struct s3_spec){
+			.method = "POST", .key = "", .query = "delete=", .body = buf_str(&body) },
+		wait, &reply, err);
+	autofree char *code = s3_xml_text(buf_str(&reply.body), "Code");
+	*ret_done = reply.status == 200 && !*code;
+	return rc;
+}
+
+int s3_delete_many(struct s3_client *c, const struct s3_target *t, char *const *keys, size_t n,
+                   const struct s3_wait *wait, struct err *err)
+{
 	int rc = 0;
-	while (rc == 0)
-		rc = http_batch_next(c->batch, wait->by, &done, &err);
-	if (rc != HTTP_BATCH_IDLE)
-		http_batch_free(TAKE_PTR(c->batch));
-	for (size_t i = 0; i < n; i++) {
-		s3_request_free(&requests[i]);
-		http_reply_free(&replies[i]);
+	for (size_t at = 0; rc == 0 && at < n; at += S3_DELETES) {
+		size_t some = n - at < S3_DELETES ? n - at : S3_DELETES;
+		bool done = false;
+		if (some > 1 && !s3_in_folder(t))
+			rc = delete_batch(t, keys + at, some, wait, &done, err);
+		for (size_t i = 0; rc == 0 && !done && i < some; i++)
+			rc = s3_delete(c, t, keys[at + i], wait, err);
 	}
+	return rc;
 }

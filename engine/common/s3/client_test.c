@@ -13,6 +13,7 @@
 #include <cmocka.h>
 #include <openssl/evp.h>
 
+#include "engine/common/s3/identity.h"
 #include "engine/common/s3/request.h"
 #include "engine/common/s3/s3.h"
 #include "engine/common/s3/sign.h"
@@ -368,10 +369,12 @@ static void a_server_that_starts_is_asked_again_soon(void **state)
 		unsigned attempt;
 		int64_t asked, left, least, most;
 	} cases[] = {
-		{ 0, -1, 60000, 0, 100 },           { 0, 60000, 600000, 5000, 5000 },
-		{ 0, 700, 60000, 700, 700 },        { S3_TRIES - 2, 1, 600000, 0, 5000 },
+		{ 0, -1, 60000, 0, 100 },
+		{ 0, 60000, 600000, 5000, 5000 },
+		{ 0, 700, 60000, 700, 700 },
+		{ S3_THROTTLED_TRIES - 2, 1, 600000, 0, 5000 },
 		{ 0, 60000, 3000, -1, -1 }, /* no time for it */
-		{ S3_TRIES - 1, 1, 60000, -1, -1 },
+		{ S3_THROTTLED_TRIES - 1, 1, 60000, -1, -1 },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		reply.retry_after_ms = cases[i].asked;
@@ -495,6 +498,38 @@ static void deletes_are_idempotent(void **state)
 	assert_int_equal(s3_delete(b->client, &b->target, "k", &wait, NULL), 0);
 }
 
+/* Builds requests only; none is sent. */
+static void urls_follow_region_and_bucket(void **state)
+{
+	(void)state;
+	static const char *const cases[][4] = {
+		{ "cn-north-1", "plain", "", "https://plain.s3.cn-north-1.amazonaws.com.cn/a/./b" },
+		{ "eu-west-1", "with.dot", "",
+		  "https://s3.eu-west-1.amazonaws.com/with.dot/a/./b" },
+		{ "eu-west-1", "moved", "us-west-2",
+		  "https://moved.s3.us-west-2.amazonaws.com/a/./b" },
+		{ "eu-west-1", "stays", "x.example/",
+		  "https://stays.s3.eu-west-1.amazonaws.com/a/./b" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *properties = json_pack("{s:s, s:s, s:s}", "aws.s3.region",
+		                                              cases[i][0], "aws.s3.access_key",
+		                                              ACCESS, "aws.s3.secret_key", SECRET),
+				      *s3 = s3_of_properties(properties);
+		_cleanup_s3_target_ struct s3_target t = { 0 };
+		_cleanup_(s3_request_free) struct s3_request request = { 0 };
+		struct http_reply redirect = { .status = 301 };
+		const struct s3_spec spec = { .method = "GET",
+			                      .key = "a/./b",
+			                      .payload_hash = S3_HASH_EMPTY };
+		memcpy(redirect.region, cases[i][2], strlen(cases[i][2]) + 1);
+		assert_int_equal(s3_target_in(s3, str_of(cases[i][1]), &t, NULL), 0);
+		(void)s3_region_learn(&t, &redirect);
+		assert_int_equal(s3_request_build(&t, &spec, &request, NULL), 0);
+		assert_string_equal(request.url, cases[i][3]);
+	}
+}
+
 static void targets_are_checked(void **state)
 {
 	(void)state;
@@ -535,6 +570,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(deletes_are_idempotent, setup, teardown),
 		cmocka_unit_test(a_server_that_starts_is_asked_again_soon),
 		cmocka_unit_test(targets_are_checked),
+		cmocka_unit_test(urls_follow_region_and_bucket),
 		cmocka_unit_test_setup_teardown(replacement_is_conditional, setup, teardown),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

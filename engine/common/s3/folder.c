@@ -194,7 +194,7 @@ static int list_file(const struct list *l, const char *path)
 	char etag[S3_ETAG_MAX];
 	if (s3_folder_state(-1, path, &st, etag, NULL) < 0)
 		return 0; /* gone meanwhile */
-	const struct s3_xml_entry entry = { path + l->bucket_len + 1, etag, st.st_size };
+	const struct s3_xml_entry entry = { path + l->bucket_len + 1, etag, st.st_size, false };
 	return l->fn(l->arg, &entry);
 }
 

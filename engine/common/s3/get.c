@@ -100,6 +100,7 @@ static int part_send(struct part *p, struct err *err)
 		                        .headers = p->request.list,
 		                        .by = g->wait->by,
 		                        .idle_timeout_ms = IDLE_MS,
+		                        .external = true,
 		                        .on_body = on_body,
 		                        .should_stop = should_stop,
 		                        .arg = p };
@@ -179,7 +180,7 @@ static int part_done(struct part *p, const struct http_done *done, struct err *e
 		*err = done->err;
 	struct http_reply whole = *done->reply;
 	whole.body = p->refusal;
-	int64_t pause = s3_request_pause(p->attempt, rc, &whole, g->wait->by);
+	int64_t pause = s3_request_retry(g->target, g->key, p->attempt, rc, &whole, g->wait->by);
 	if (pause < 0)
 		return s3_request_fail(g->target, g->key, rc, status,
 		                       (struct str){ buf_cstr(&p->refusal), p->refusal.len }, err);
@@ -256,7 +257,7 @@ int s3_get_ranges(struct s3_client *c, const struct s3_target *t, const char *ke
 		         .next = n ? ranges[0].at : 0 };
 	if (s3_in_folder(t))
 		return s3_folder_get(c->folder, t, key, known, ranges, n, fd, wait, err);
-	int rc = c->batch ? 0 : http_batch_new(NULL, &c->batch, err);
+	int rc = s3_pool_take(c, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < ARRAY_LEN(g.parts); i++) {

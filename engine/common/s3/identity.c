@@ -3,12 +3,16 @@
 #include <errno.h>
 #include <pthread.h>
 
+#include "engine/common/conf/aws.h"
+#include "engine/common/s3/request.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
 enum {
-	ASK_MS = 10 * 1000,
+	LOCAL_MS = 10 * 1000,
+	STS_MS = 40 * 1000,
+	IDLE_MS = 3000,
 	EARLY_MS = 5 * 60 * 1000,
 	AGAIN_MS = 5000,
 	TEXT_MAX = 64 * 1024,
@@ -17,17 +21,11 @@ enum {
 
 struct ask {
 	const json_t *identity;
-	struct http_client *http;
+	bool renewing;
 	struct http_reply reply;
 	struct s3_keys *keys;
 	struct err *err;
 };
-
-static const char *env(const char *name, const char *absent)
-{
-	const char *value = getenv(name);
-	return value && *value ? value : absent;
-}
 
 /* They go into headers. */
 static bool copy(const char *from, char *to, size_t size)
@@ -52,8 +50,9 @@ static int set_keys(struct ask *a, const char *access, const char *secret, const
 static int get(struct ask *a, const char *who, const struct s3_service *service,
                struct http_call call)
 {
-	call.by = deadline_in(ASK_MS);
-	if (s3_service_call(a->http, service, call, &a->reply, a->err) < 0)
+	call.by = deadline_in(service->local ? LOCAL_MS : STS_MS);
+	call.idle_timeout_ms = IDLE_MS;
+	if (s3_service_call(service, call, &a->reply, a->err) < 0)
 		return err_wrap(a->err, "no credentials from %s", who);
 	if (a->reply.status == 200)
 		return 0;
@@ -63,23 +62,27 @@ static int get(struct ask *a, const char *who, const struct s3_service *service,
 }
 
 static int from_sts(struct ask *a, const char *action, const char *role, const char *name,
-                    struct str value, const struct s3_keys *as)
+                    struct str value, const json_t *as)
 {
 	_cleanup_buf_ struct buf body = BUF_INIT(TEXT_MAX);
 	const char *region = data_text(a->identity, "region"),
 		   *url = data_text(a->identity, "sts_endpoint");
-	autofree char *amazon = xasprintf("https://sts.%s.amazonaws.com", region),
+	autofree char *amazon = conf_aws_endpoint("sts", region),
+		      *own = xasprintf("%s%s", strstr(url, "://") ? "" : "https://", url),
 		      *who = xasprintf("STS for %s", role);
-	(void)buf_addf(&body, "Action=%s&Version=2011-06-15&RoleSessionName=roost", action);
+	(void)buf_addf(&body, "Action=%s&Version=2011-06-15", action);
+	http_form_add(&body, "RoleSessionName",
+	              str_of(conf_aws_env("AWS_ROLE_SESSION_NAME", "roost")));
 	http_form_add(&body, "RoleArn", str_of(role));
 	http_form_add(&body, name, value);
 	/* The pod's token goes where the pod says, not where a statement does. */
-	int rc = get(
-		a, who, &(struct s3_service){ .keys = as, .name = "sts", .region = region },
-		(struct http_call){ .method = "POST",
-	                            .url = as && *url ? url : env("AWS_ENDPOINT_URL_STS", amazon),
-	                            .body = buf_str(&body),
-	                            .content_type = HTTP_FORM });
+	int rc =
+		get(a, who, &(struct s3_service){ .identity = as, .name = "sts", .region = region },
+	            (struct http_call){
+			    .method = "POST",
+			    .url = as && *url ? own : conf_aws_env("AWS_ENDPOINT_URL_STS", amazon),
+			    .body = buf_str(&body),
+			    .content_type = HTTP_FORM });
 	struct str xml = buf_str(&a->reply.body);
 	autofree char *access = s3_xml_text(xml, "AccessKeyId"),
 		      *secret = s3_xml_text(xml, "SecretAccessKey");
@@ -91,16 +94,16 @@ static int from_sts(struct ask *a, const char *action, const char *role, const c
 static int from_web_identity(struct ask *a)
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(TEXT_MAX);
-	if (fd_read_file(env("AWS_WEB_IDENTITY_TOKEN_FILE", ""), &token, a->err) < 0)
+	if (fd_read_file(conf_aws_env("AWS_WEB_IDENTITY_TOKEN_FILE", ""), &token, a->err) < 0)
 		return err_set(a->err, -EACCES, "AWS_WEB_IDENTITY_TOKEN_FILE: %s", a->err->msg);
-	return from_sts(a, "AssumeRoleWithWebIdentity", env("AWS_ROLE_ARN", ""), "WebIdentityToken",
-	                str_trim(buf_str(&token)), NULL);
+	return from_sts(a, "AssumeRoleWithWebIdentity", conf_aws_env("AWS_ROLE_ARN", ""),
+	                "WebIdentityToken", str_trim(buf_str(&token)), NULL);
 }
 
 static int get_plain(struct ask *a, const char *who, const char *method, const char *url,
                      const char *header)
 {
-	return get(a, who, &(struct s3_service){ 0 },
+	return get(a, who, &(struct s3_service){ .local = true },
 	           (struct http_call){ .method = method,
 	                               .url = url,
 	                               .headers = (const char *[]){ header, NULL } });
@@ -117,9 +120,9 @@ static int keys_of_reply(struct ask *a)
 static int from_container(struct ask *a, const char *url)
 {
 	_cleanup_buf_ struct buf header = BUF_INIT(TEXT_MAX);
-	const char *file = env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", NULL);
+	const char *file = conf_aws_env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", NULL);
 	(void)buf_addf(&header, "Authorization: %s",
-	               file ? "" : env("AWS_CONTAINER_AUTHORIZATION_TOKEN", ""));
+	               file ? "" : conf_aws_env("AWS_CONTAINER_AUTHORIZATION_TOKEN", ""));
 	int rc = file ? fd_read_file(file, &header, a->err) : 0;
 	autofree char *line = str_dup(str_trim(buf_str(&header)));
 	if (rc == 0)
@@ -131,9 +134,9 @@ static int from_instance(struct ask *a)
 {
 	static const char who[] = "the instance's metadata service";
 	struct str base =
-		str_of(env("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://169.254.169.254"));
+		str_of(conf_aws_env("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://169.254.169.254"));
 	base.len -= str_ends(base, "/");
-	if (strcasecmp(env("AWS_EC2_METADATA_DISABLED", ""), "true") == 0)
+	if (strcasecmp(conf_aws_env("AWS_EC2_METADATA_DISABLED", ""), "true") == 0)
 		return err_set(a->err, -EACCES, "no credentials: AWS_EC2_METADATA_DISABLED is set");
 	autofree char *login = xasprintf("%.*s/latest/api/token", STR_ARG(base));
 	autofree char *roles =
@@ -149,84 +152,130 @@ static int from_instance(struct ask *a)
 	return rc < 0 ? rc : keys_of_reply(a);
 }
 
+static int from_keys(struct ask *a)
+{
+	_cleanup_json_ json_t *renewed = NULL;
+	bool due = a->renewing || data_get_int(a->identity, "ends", INT64_MAX) <= clock_real_ms();
+	if (due && json_object_get(a->identity, "renew") &&
+	    s3_vended_renew(a->identity, &renewed, a->err) < 0)
+		return a->err->code;
+	const json_t *is = renewed ? renewed : a->identity;
+	int rc = set_keys(a, data_text(is, "access_key"), data_text(is, "secret_key"),
+	                  data_text(is, "session_token"), NULL);
+	a->keys->ends_ts = data_get_int(is, "ends", INT64_MAX);
+	return rc;
+}
+
 static int from_source(struct ask *a)
 {
 	const json_t *is = a->identity;
 	bool chain = data_is(is, "source", "default");
-	const char *relative = env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", NULL);
+	const char *relative = conf_aws_env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", NULL);
 	autofree char *ecs = relative ? xasprintf("http://169.254.170.2%s", relative) : NULL;
-	const char *container = env("AWS_CONTAINER_CREDENTIALS_FULL_URI", ecs);
+	const char *container = conf_aws_env("AWS_CONTAINER_CREDENTIALS_FULL_URI", ecs);
 	if (!data_get_str(is, "source"))
-		return set_keys(a, data_text(is, "access_key"), data_text(is, "secret_key"),
-		                data_text(is, "session_token"), NULL);
-	if (chain && env("AWS_ACCESS_KEY_ID", NULL))
-		return set_keys(a, env("AWS_ACCESS_KEY_ID", ""), env("AWS_SECRET_ACCESS_KEY", ""),
-		                env("AWS_SESSION_TOKEN", ""), NULL);
+		return from_keys(a);
+	if (chain && conf_aws_env("AWS_ACCESS_KEY_ID", NULL))
+		return set_keys(a, conf_aws_env("AWS_ACCESS_KEY_ID", ""),
+		                conf_aws_env("AWS_SECRET_ACCESS_KEY", ""),
+		                conf_aws_env("AWS_SESSION_TOKEN", ""), NULL);
 	if (data_is(is, "source", "web_identity") ||
-	    (chain && env("AWS_WEB_IDENTITY_TOKEN_FILE", NULL)))
+	    (chain && conf_aws_env("AWS_WEB_IDENTITY_TOKEN_FILE", NULL)))
 		return from_web_identity(a);
 	return chain && container ? from_container(a, container) : from_instance(a);
 }
 
-static int fetch(const json_t *identity, struct s3_keys *ret, struct err *err)
+static int fetch(const json_t *identity, bool renewing, struct s3_keys *ret, struct err *err)
 {
-	struct ask a = { .identity = identity, .reply = HTTP_REPLY_INIT, .keys = ret, .err = err };
-	const char *role = data_text(identity, "role_arn"), *region = data_text(identity, "region");
-	if (region[strspn(
-		    region,
-		    "abcdefghijklmnopqrstuvwxyz0123456789-")]) /* it becomes part of a host's name */
+	struct ask a = { identity, renewing, HTTP_REPLY_INIT, ret, err };
+	const char *role = data_text(identity, "role_arn");
+	if (!s3_is_region(data_text(identity, "region"))) /* it becomes part of a host's name */
 		return err_set(err, -EACCES,
 		               "a region is made of small letters, digits and dashes");
-	int rc = http_client_new(NULL, &a.http, err);
-	if (rc == 0)
-		rc = from_source(&a);
-	if (rc == 0 && *role)
-		rc = from_sts(&a, "AssumeRole", role, "ExternalId",
-		              str_of(data_text(identity, "external_id")), ret);
+	_cleanup_json_ json_t *caller = json_deep_copy(identity);
+	json_object_del(caller, "role_arn");
+	int rc = *role ? from_sts(&a, "AssumeRole", role, "ExternalId",
+	                          str_of(data_text(identity, "external_id")), caller)
+	               : from_source(&a);
 	http_reply_free(&a.reply);
-	http_client_free(a.http);
 	return rc;
 }
 
-struct kept {
+struct cached {
 	struct s3_keys keys;
-	struct deadline again; /* until then the others go on with these */
+	struct deadline again; /* no early refresh before */
+	struct err failure;    /* of the last fetch */
+	bool fetching;
+	unsigned users;
 };
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t fetched = PTHREAD_COND_INITIALIZER;
 static struct map *all;
 
-static void keep(const char *name, const struct s3_keys *keys)
+static struct cached *entry_of(const char *name)
 {
-	struct kept *k = xmalloc(sizeof(*k));
-	*k = (struct kept){ *keys, deadline_in(AGAIN_MS) };
-	pthread_mutex_lock(&lock);
-	if (!all || map_count(all) >= KEPT_MAX) {
-		map_free(all);
-		all = map_new(free);
+	const char *key;
+	void *value;
+	all = all ? all : map_new(free);
+	struct cached *k = map_get(all, name);
+	for (size_t at = 0; !k && map_count(all) >= KEPT_MAX && map_next(all, &at, &key, &value);) {
+		autofree char *unused = ((struct cached *)value)->users ? NULL : xstrdup(key);
+		if (unused && map_del(all, unused))
+			break;
 	}
-	map_put(all, name, k);
+	if (!k)
+		map_put(all, name, k = xcalloc(1, sizeof(*k)));
+	return k;
+}
+
+/* Releases the lock while it fetches. */
+static void refresh(const json_t *identity, struct cached *k)
+{
+	autofree struct s3_keys *fresh = xcalloc(1, sizeof(*fresh));
+	struct err err = ERR_INIT;
+	bool renewing = *k->keys.access;
+	k->fetching = true;
 	pthread_mutex_unlock(&lock);
+	int rc = fetch(identity, renewing, fresh, &err);
+	pthread_mutex_lock(&lock);
+	if (rc == 0)
+		k->keys = *fresh;
+	k->failure = err;
+	k->failure.code = rc;
+	k->again = deadline_in(AGAIN_MS);
+	k->fetching = false;
+	pthread_cond_broadcast(&fetched);
 }
 
 int s3_keys_get(const json_t *identity, struct s3_keys *ret, struct err *err)
 {
 	autofree char *name = data_json_text(identity);
+	int64_t now = clock_real_ms();
 	pthread_mutex_lock(&lock);
-	struct kept *k = all ? map_get(all, name) : NULL;
-	int64_t left = k ? k->keys.ends_ts - clock_real_ms() : 0;
-	bool due = left <= 0 || (left < EARLY_MS && deadline_passed(k->again));
-	if (k)
-		*ret = k->keys;
-	if (k && due)
-		k->again = deadline_in(AGAIN_MS);
+	struct cached *k = entry_of(name);
+	bool expired = k->keys.ends_ts <= now;
+	k->users++;
+	if (!k->fetching &&
+	    (expired || (k->keys.ends_ts - now < EARLY_MS && deadline_passed(k->again))))
+		refresh(identity, k);
+	while (expired && k->fetching)
+		pthread_cond_wait(&fetched, &lock);
+	int rc = expired && k->failure.code ? err_set(err, k->failure.code, "%s", k->failure.msg)
+	                                    : 0;
+	*ret = k->keys;
+	k->users--;
 	pthread_mutex_unlock(&lock);
-	if (!due)
-		return 0;
-	autofree struct s3_keys *fresh = xcalloc(1, sizeof(*fresh));
-	int rc = fetch(identity, fresh, err);
-	if (rc < 0)
-		return left > 0 ? 0 : rc;
-	keep(name, fresh);
-	*ret = *fresh;
-	return 0;
+	return rc;
+}
+
+bool s3_keys_expire(const json_t *identity)
+{
+	if (!data_get(identity, "source") && !data_get(identity, "role_arn") &&
+	    !data_get(identity, "renew"))
+		return false;
+	autofree char *name = data_json_text(identity);
+	pthread_mutex_lock(&lock);
+	entry_of(name)->keys.ends_ts = 0;
+	pthread_mutex_unlock(&lock);
+	return true;
 }

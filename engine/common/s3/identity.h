@@ -4,7 +4,9 @@
  * that role is assumed; region, sts_endpoint? say where. "default" is the SDKs' chain: keys in the environment, web identity, the
  * container's endpoint (EKS Pod Identity, ECS), IMDSv2; their variables are the SDKs'. Each process asks for itself, so temporary
  * keys never travel, and a long query gets new ones.
- * Thread: safe; keys are kept for the whole process until five minutes before they end. Errors: -EACCES, or the network's. */
+ * Vended keys add ends (ms since 1970), prefix, others:[IDENTITY…]? for other prefixes, and renew:{url, token?, oauth:{url, form}?,
+ * signer:IDENTITY?, service, region}.
+ * Thread: safe; one thread fetches for all, and keys are cached until five minutes before they expire. Errors: -EACCES, or the network's. */
 #ifndef ROOST_ENGINE_S3_IDENTITY_H
 #define ROOST_ENGINE_S3_IDENTITY_H
 
@@ -16,6 +18,16 @@ struct s3_keys {
 	int64_t ends_ts;
 };
 int s3_keys_get(const json_t *identity, struct s3_keys *ret, struct err *err);
+/* After a service has rejected them as expired. False: they cannot be renewed. */
+bool s3_keys_expire(const json_t *identity);
+
+#define S3_VENDED_HEADER "X-Iceberg-Access-Delegation: vended-credentials"
+/* The item whose "prefix" matches most of an s3:// path; borrowed, or NULL. */
+const json_t *s3_longest_prefix(const json_t *list, const char *path);
+/* From a REST catalog's response, for a path: Iceberg's properties, and the IDENTITY in them or NULL. Both are new. */
+json_t *s3_vended_config(const json_t *answer, const char *path);
+json_t *s3_vended_identity(const json_t *answer, const char *path);
+int s3_vended_renew(const json_t *identity, json_t **ret, struct err *err);
 
 /* Of StarRocks' properties that begin with prefix ("aws.s3."). "": it is not there. */
 const char *s3_property(const json_t *properties, const char *prefix, const char *name);
@@ -24,17 +36,19 @@ char *s3_endpoint_of(const json_t *properties, const char *prefix, const char *s
 json_t *s3_identity_of(const json_t *properties, const char *prefix); /* NULL: they name none */
 /* rpc.h's S3 without its bucket, of "aws.s3.…"; NULL: they name no identity. */
 json_t *s3_of_properties(const json_t *properties);
+json_t *s3_with_identity(const json_t *properties, json_t *identity /* stolen */);
 /* "s3://bucket/key", also s3a and s3n. */
 bool s3_split_path(struct str path, struct str *ret_bucket, struct str *ret_key);
 
 struct s3_service {
-	const struct s3_keys *keys; /* NULL: the call is not signed */
+	const json_t *identity; /* NULL: the call is not signed */
 	const char *name, *region;
 	const char *target; /* X-Amz-Target, or NULL */
-	bool once;          /* it changes something: tried again only when it was throttled */
+	bool once;  /* it changes something: tried again only when it was throttled or never sent */
+	bool local; /* on this machine: never through a proxy */
 };
-/* With retries; any status is an answer. A signed URL's query is sorted. call: one header at most. */
-int s3_service_call(struct http_client *c, const struct s3_service *service, struct http_call call,
-                    struct http_reply *ret, struct err *err);
+/* With retries; any status is an answer. A signed URL's query is sorted. call: one header at most; its idle timeout is the first try's. */
+int s3_service_call(const struct s3_service *service, struct http_call call, struct http_reply *ret,
+                    struct err *err);
 
 #endif

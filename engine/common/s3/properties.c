@@ -1,5 +1,6 @@
 /* StarRocks' properties aws.s3.… and aws.glue.…. */
 #include "engine/common/s3/identity.h"
+#include "engine/common/conf/aws.h"
 #include "lib/data/json.h"
 
 const char *s3_property(const json_t *properties, const char *prefix, const char *name)
@@ -17,15 +18,14 @@ static bool is_on(const json_t *properties, const char *prefix, const char *name
 const char *s3_region_of(const json_t *properties, const char *prefix)
 {
 	const char *region = s3_property(properties, prefix, "region");
-	return *region ? region : "us-east-1";
+	return *region ? region : conf_aws_region();
 }
 
 char *s3_endpoint_of(const json_t *properties, const char *prefix, const char *service)
 {
 	const char *endpoint = s3_property(properties, prefix, "endpoint");
 	if (!*endpoint)
-		return xasprintf("https://%s.%s.amazonaws.com", service,
-		                 s3_region_of(properties, prefix));
+		return conf_aws_endpoint(service, s3_region_of(properties, prefix));
 	return xasprintf("%s%s",
 	                 strstr(endpoint, "://")                         ? ""
 	                 : is_on(properties, prefix, "enable_ssl", true) ? "https://"
@@ -63,10 +63,33 @@ json_t *s3_identity_of(const json_t *properties, const char *prefix)
 	return NULL;
 }
 
+static void add_options(const json_t *properties, const char *prefix, json_t *s3)
+{
+	static const char *const texts[][2] = { { "sse.type", "sse_type" },
+		                                { "sse.key", "sse_key" } };
+	struct str part = str_of(s3_property(properties, prefix, "multipart.part_size"));
+	int64_t bytes = 0;
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		if (*s3_property(properties, prefix, texts[i][0]))
+			json_object_set_new(
+				s3, texts[i][1],
+				json_string(s3_property(properties, prefix, texts[i][0])));
+	if (is_on(properties, prefix, "requester_pays", false))
+		json_object_set(s3, "requester_pays", json_true());
+	if (part.len)
+		json_object_set_new(s3, "part_bytes",
+		                    json_integer(str_to_i64(part, &bytes) < 0 ? 0 : bytes));
+}
+
 json_t *s3_of_properties(const json_t *properties)
 {
+	return s3_with_identity(properties, s3_identity_of(properties, "aws.s3."));
+}
+
+json_t *s3_with_identity(const json_t *properties, json_t *identity)
+{
 	static const char prefix[] = "aws.s3.";
-	_cleanup_json_ json_t *is = s3_identity_of(properties, prefix);
+	_cleanup_json_ json_t *is = identity;
 	autofree char *endpoint = s3_endpoint_of(properties, prefix, "s3");
 	bool plain = !json_object_get(is, "source") && !json_object_get(is, "role_arn") &&
 	             !json_object_get(is, "session_token");
@@ -74,10 +97,13 @@ json_t *s3_of_properties(const json_t *properties)
 	                     *s3_property(properties, prefix, "endpoint"));
 	if (!is)
 		return NULL;
-	return json_pack("{s:s, s:s, s:b, s:s, s:s, s:O*}", "endpoint", endpoint, "region",
-	                 s3_region_of(properties, prefix), "path_style", by_path, "access_key",
-	                 plain ? data_text(is, "access_key") : "", "secret_key",
-	                 plain ? data_text(is, "secret_key") : "", "identity", plain ? NULL : is);
+	json_t *s3 =
+		json_pack("{s:s, s:s, s:b, s:s, s:s, s:O*}", "endpoint", endpoint, "region",
+	                  s3_region_of(properties, prefix), "path_style", by_path, "access_key",
+	                  plain ? data_text(is, "access_key") : "", "secret_key",
+	                  plain ? data_text(is, "secret_key") : "", "identity", plain ? NULL : is);
+	add_options(properties, prefix, s3);
+	return s3;
 }
 
 bool s3_split_path(struct str path, struct str *ret_bucket, struct str *ret_key)

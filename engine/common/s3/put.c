@@ -12,6 +12,7 @@
 #include "engine/common/s3/folder.h"
 #include "engine/common/s3/request.h"
 #include "lib/base/fd.h"
+#include "lib/data/base64.h"
 
 enum { IDLE_MS = 20000, AT_ONCE = 3, TICK_MS = 20, GO_ON = 100 };
 
@@ -30,7 +31,8 @@ struct put {
 	const char *path;
 	const struct s3_wait *wait;
 	struct s3_object object;
-	struct copy copies[S3_TRIES];
+	struct copy *copies; /* one for each try */
+	char *md5;
 	unsigned sent, under_way;
 	int64_t not_before_ms;
 };
@@ -115,6 +117,7 @@ static int send_copy(struct put *p, struct err *err)
 		                        .headers = c->request.list,
 		                        .body_file = p->path,
 		                        .by = p->wait->by,
+		                        .external = true,
 		                        .idle_timeout_ms = IDLE_MS };
 	if (rc == 0)
 		rc = http_batch_add(p->client->batch, &call, &c->reply, c, err);
@@ -142,6 +145,17 @@ static bool is_due(struct put *p)
 	return last->late[clock];
 }
 
+/* Only buckets with Object Lock require it, so others are spared the second hash. */
+static int add_md5(struct put *p, struct err *err)
+{
+	unsigned char digest[S3_MD5_BYTES] = { 0 };
+	int rc = own_etag(p, err);
+	(void)OPENSSL_hexstr2buf_ex(digest, sizeof(digest), NULL, p->object.etag, '\0');
+	p->spec.md5 = p->md5 =
+		data_base64_encode((struct str){ (const char *)digest, sizeof(digest) });
+	return rc < 0 ? rc : GO_ON;
+}
+
 static int copy_done(struct put *p, struct copy *c, const struct http_done *done, struct err *err)
 {
 	int status = done->rc < 0 ? 0 : c->reply.status;
@@ -158,7 +172,10 @@ static int copy_done(struct put *p, struct copy *c, const struct http_done *done
 		int rc = p->sent > 1 ? taken(p, err) : S3_EXISTS;
 		return rc != 0 && p->under_way ? GO_ON : rc;
 	}
-	int64_t pause = s3_request_pause(p->sent - 1, done->rc, &c->reply, p->wait->by);
+	if (status == 400 && !p->md5 && strcasestr(buf_cstr(&c->reply.body), "MD5"))
+		return add_md5(p, err);
+	int64_t pause = s3_request_retry(p->target, p->spec.key, p->sent - 1, done->rc, &c->reply,
+	                                 p->wait->by);
 	p->not_before_ms = clock_mono_ms() + pause;
 	if (pause >= 0 || p->under_way)
 		return GO_ON;
@@ -185,7 +202,9 @@ static int step(struct put *p, struct err *err)
 
 static int put(struct put *p, struct err *err)
 {
+	autofree struct copy *copies = xmalloc((S3_THROTTLED_TRIES + 1) * sizeof(*copies));
 	int rc = GO_ON;
+	p->copies = copies;
 	while (rc == GO_ON)
 		rc = step(p, err);
 	if (p->under_way)
@@ -196,6 +215,7 @@ static int put(struct put *p, struct err *err)
 		s3_request_free(&c->request);
 		http_reply_free(&c->reply);
 	}
+	free(p->md5);
 	return rc;
 }
 
@@ -204,16 +224,17 @@ static int put_object(struct s3_client *c, const struct s3_target *t, struct s3_
                       struct err *err)
 {
 	char sha[S3_HASH_HEX];
+	struct stat st;
+	/* Only a single PUT can be hedged. */
+	if (stat(path, &st) == 0 && st.st_size > (wait->link ? S3_PUT_MAX : 2 * t->part_bytes))
+		return s3_multipart_put(t, spec, path, (size_t)st.st_size, wait, ret, err);
+	spec.creates = true;
 	spec.method = "PUT";
 	spec.payload_hash = sha;
 	struct put p = { .client = c, .target = t, .path = path, .wait = wait, .spec = spec };
 	int rc = file_hash(path, EVP_sha256(), sha, &p.object.bytes, err);
-	if (rc == 0 && p.object.bytes > S3_PUT_MAX)
-		return err_set(err, -EFBIG, "s3://%s/%s: %lld bytes; an object has at most %lld",
-		               t->bucket, spec.key, (long long)p.object.bytes,
-		               (long long)S3_PUT_MAX);
-	if (rc == 0 && !c->batch)
-		rc = http_batch_new(NULL, &c->batch, err);
+	if (rc == 0)
+		rc = s3_pool_take(c, err);
 	if (rc == 0)
 		rc = put(&p, err);
 	if (rc == 0)

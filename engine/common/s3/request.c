@@ -9,6 +9,7 @@
 #include "lib/data/json.h"
 
 enum { URL_MAX = 16 * 1024, BACKOFF_MS = 100, BACKOFF_CAP_MS = 5000 };
+enum { UPLOAD_PART_MIN = 5 * 1024 * 1024, UPLOAD_PART_BYTES = 64 * 1024 * 1024, CORRECTIONS = 4 };
 
 void s3_target_free(struct s3_target *t)
 {
@@ -16,6 +17,8 @@ void s3_target_free(struct s3_target *t)
 	free(t->region);
 	free(t->bucket);
 	free(t->access_key);
+	free(t->sse_type);
+	free(t->sse_key);
 	mem_free_secret(t->secret_key);
 	json_decref(t->identity);
 	*t = (struct s3_target){ .endpoint = NULL };
@@ -39,6 +42,22 @@ static const char *after_scheme(const char *endpoint)
 	return strncmp(endpoint, "https://", 8) == 0 ? endpoint + 8 : NULL;
 }
 
+/* The header's value; "": none; NULL: the type is unknown. */
+static const char *encryption(const struct s3_target *t)
+{
+	static const char *const types[][2] = { { "none", "" },
+		                                { "s3", "AES256" },
+		                                { "kms", "aws:kms" },
+		                                { "dsse-kms", "aws:kms:dsse" } };
+	for (size_t i = 0; i < ARRAY_LEN(types); i++)
+		if (strcasecmp(t->sse_type  ? t->sse_type
+		               : t->sse_key ? "kms"
+		                            : "none",
+		               types[i][0]) == 0)
+			return types[i][1];
+	return NULL;
+}
+
 static int target_check(const struct s3_target *t, struct err *err)
 {
 	const char *host = after_scheme(t->endpoint);
@@ -54,6 +73,16 @@ static int target_check(const struct s3_target *t, struct err *err)
 		return 0;
 	if (!*t->region || strlen(t->region) > 64 || !only_of(t->region, "-_"))
 		return err_set(err, -EINVAL, "s3.region: must be letters, digits and dashes");
+	if (!encryption(t))
+		return err_set(err, -EINVAL, "s3.sse.type: must be none, s3, kms or dsse-kms");
+	if (t->sse_key && (!strstr(encryption(t), "kms") || !only_of(t->sse_key, "-_:/")))
+		return err_set(err, -EINVAL,
+		               "s3.sse.key: must be a KMS key's ID, ARN or alias, with the type "
+		               "kms or dsse-kms");
+	if (t->part_bytes < UPLOAD_PART_MIN || t->part_bytes > S3_PUT_MAX / 2)
+		return err_set(err, -EINVAL,
+		               "s3.multipart.part_size: must be from %d to %lld bytes",
+		               UPLOAD_PART_MIN, (long long)S3_PUT_MAX / 2);
 	if (t->identity)
 		return 0;
 	if (!*t->access_key || strlen(t->access_key) > 256 || !only_of(t->access_key, "-_.+=@"))
@@ -72,8 +101,12 @@ int s3_target_decode(const json_t *from, struct s3_target *ret, struct err *err)
 		{ "path_style", DATA_BOOL, offsetof(struct s3_target, path_style), false },
 		{ "access_key", DATA_STR, offsetof(struct s3_target, access_key), true },
 		{ "secret_key", DATA_STR, offsetof(struct s3_target, secret_key), true },
+		{ "sse_type", DATA_STR, offsetof(struct s3_target, sse_type), false },
+		{ "sse_key", DATA_STR, offsetof(struct s3_target, sse_key), false },
+		{ "requester_pays", DATA_BOOL, offsetof(struct s3_target, requester_pays), false },
+		{ "part_bytes", DATA_INT, offsetof(struct s3_target, part_bytes), false },
 	};
-	_cleanup_s3_target_ struct s3_target t = { .endpoint = NULL };
+	_cleanup_s3_target_ struct s3_target t = { .part_bytes = UPLOAD_PART_BYTES };
 	int rc = data_decode(from, table, ARRAY_LEN(table), &t, err);
 	if (rc < 0)
 		return err_wrap(err, "s3");
@@ -81,6 +114,8 @@ int s3_target_decode(const json_t *from, struct s3_target *ret, struct err *err)
 	if (len && t.endpoint[len - 1] == '/')
 		t.endpoint[len - 1] = '\0';
 	t.identity = json_deep_copy(json_object_get(from, "identity"));
+	/* A wildcard certificate covers one label only. */
+	t.path_style |= strchr(t.bucket, '.') && str_starts(str_of(t.endpoint), "https:");
 	rc = target_check(&t, err);
 	if (rc < 0)
 		return rc;
@@ -130,8 +165,16 @@ static int url_parts(const struct s3_target *t, const struct s3_spec *spec, stru
 	return path->overflow || url->overflow ? err_set(err, -EINVAL, "S3 URL is too long") : 0;
 }
 
-int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, struct s3_request *ret,
-                     struct err *err)
+static const json_t *identity_for(const struct s3_target *t, const char *key)
+{
+	const json_t *others = json_object_get(t->identity, "others");
+	autofree char *path = others ? xasprintf("s3://%s/%s", t->bucket, key) : NULL;
+	const json_t *best = others ? s3_longest_prefix(others, path) : NULL;
+	return best ? best : t->identity;
+}
+
+static int build(const struct s3_target *t, const struct s3_spec *spec, struct s3_request *ret,
+                 struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_INIT(URL_MAX);
 	_cleanup_buf_ struct buf url = BUF_INIT(URL_MAX);
@@ -143,25 +186,30 @@ int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, stru
 	*ret = (struct s3_request){ .url = NULL };
 	int rc = url_parts(t, spec, &path, &url, err);
 	if (rc == 0 && keys)
-		rc = s3_keys_get(t->identity, keys, err);
+		rc = s3_keys_get(identity_for(t, spec->key), keys, err);
 	if (rc < 0)
 		return rc;
 	host_header(t, &host);
 	s3_sign_date(clock_real_ms(), date);
 	/* In the order that the signature asks for: by name. */
-	headers[n++] = (struct s3_sign_header){ "host", buf_cstr(&host) };
-	if (spec->if_match && *spec->if_match) {
-		(void)snprintf(match, sizeof(match), "\"%s\"", spec->if_match);
-		headers[n++] = (struct s3_sign_header){ "if-match", match };
-	}
-	if (spec->only_new)
-		headers[n++] = (struct s3_sign_header){ "if-none-match", "*" };
-	if (spec->range)
-		headers[n++] = (struct s3_sign_header){ "range", spec->range };
-	headers[n++] = (struct s3_sign_header){ "x-amz-content-sha256", spec->payload_hash };
-	headers[n++] = (struct s3_sign_header){ "x-amz-date", date };
-	if (keys && *keys->token)
-		headers[n++] = (struct s3_sign_header){ "x-amz-security-token", keys->token };
+	(void)snprintf(match, sizeof(match), "\"%s\"", str_of(spec->if_match).p);
+	const struct s3_sign_header possible[] = {
+		{ "content-md5", spec->md5 },
+		{ "host", buf_cstr(&host) },
+		{ "if-match", str_of(spec->if_match).len ? match : NULL },
+		{ "if-none-match", spec->only_new ? "*" : NULL },
+		{ "range", spec->range },
+		{ "x-amz-content-sha256", spec->payload_hash },
+		{ "x-amz-date", date },
+		{ "x-amz-request-payer", t->requester_pays ? "requester" : NULL },
+		{ "x-amz-security-token", keys ? keys->token : NULL },
+		{ "x-amz-server-side-encryption", spec->creates ? encryption(t) : NULL },
+		{ "x-amz-server-side-encryption-aws-kms-key-id",
+		  spec->creates ? t->sse_key : NULL },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(possible); i++)
+		if (possible[i].value && *possible[i].value)
+			headers[n++] = possible[i];
 	const struct s3_sign sign = { spec->method,
 		                      buf_cstr(&path),
 		                      spec->query ? spec->query : "",
@@ -175,6 +223,17 @@ int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, stru
 		                      keys ? keys->secret : t->secret_key };
 	rc = s3_request_sign(&sign, ret, err);
 	ret->url = rc == 0 ? buf_take(&url) : NULL;
+	return rc;
+}
+
+int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, struct s3_request *ret,
+                     struct err *err)
+{
+	struct s3_target there = *t;
+	s3_region_find(t, &there.region, &there.endpoint);
+	int rc = build(&there, spec, ret, err);
+	free(there.region);
+	free(there.endpoint);
 	return rc;
 }
 
@@ -268,13 +327,41 @@ int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *repl
 		reply->status == 409 ||
 		(reply->status == 400 && strstr(buf_cstr(&reply->body), "<Code>RequestTimeout<"));
 	enum http_retry class = rc == 0 && again ? HTTP_RETRY_YES : http_retry_class(rc, reply);
-	if (class == HTTP_RETRY_NO || attempt + 1 >= S3_TRIES)
+	/* Tries come in rounds, and only a round that ends throttled is followed by another. */
+	bool throttled = rc == 0 && (reply->status == 429 || reply->status == 503);
+	if (class == HTTP_RETRY_NO || attempt + 1 >= S3_THROTTLED_TRIES ||
+	    (!throttled && (attempt + 1) % S3_TRIES == 0))
 		return -1;
 	int64_t pause = http_backoff_ms(attempt, BACKOFF_MS, BACKOFF_CAP_MS);
 	int64_t asked = class == HTTP_RETRY_AFTER ? reply->retry_after_ms : 0;
 	if (asked > pause)
 		pause = asked < BACKOFF_CAP_MS ? asked : BACKOFF_CAP_MS;
 	return pause < deadline_left_ms(by) ? pause : -1;
+}
+
+static bool has_expired(const struct http_reply *reply)
+{
+	struct s3_xml_error e;
+	if (reply->status != 400 && reply->status != 403)
+		return false;
+	s3_xml_error(buf_str(&reply->body), &e);
+	return strstr(e.code, "Token") || strcmp(e.code, "InvalidAccessKeyId") == 0 ||
+	       (reply->status == 400 && !reply->body.len /* of a HEAD */);
+}
+
+int64_t s3_request_retry(const struct s3_target *t, const char *key, unsigned attempt, int rc,
+                         const struct http_reply *reply, struct deadline by)
+{
+	bool moved = rc == 0 && s3_region_learn(t, reply),
+	     renewed = rc == 0 && has_expired(reply) && s3_keys_expire(identity_for(t, key));
+	return (moved || renewed) && attempt < CORRECTIONS
+	               ? 0
+	               : s3_request_pause(attempt, rc, reply, by);
+}
+
+int64_t s3_idle_ms(int64_t first_ms, unsigned attempt)
+{
+	return first_ms * (attempt < 5 ? attempt + 1 : 6);
 }
 
 void s3_request_etag(const char *from, char out[S3_ETAG_MAX])

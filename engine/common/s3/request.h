@@ -8,11 +8,10 @@
 #include "engine/common/s3/sign.h"
 #include "lib/net/http_client.h"
 
-enum { S3_REQUEST_HEADERS = 8 };
+enum { S3_REQUEST_HEADERS = 12 };
 
 struct s3_client {
-	char *folder; /* may be NULL */
-	struct http_client *http;
+	char *folder;             /* may be NULL */
 	struct http_batch *batch; /* made on first use; dropped when calls were broken off */
 };
 
@@ -21,7 +20,9 @@ struct s3_spec { /* what to ask; all borrowed */
 	const char *query; /* encoded and sorted; NULL = none */
 	const char *payload_hash;
 	const char *range, *if_match /* etag without quotes */;
-	bool only_new;
+	const char *md5; /* Content-MD5, or NULL */
+	struct str body; /* of s3_call(), which sets both checksums */
+	bool only_new, creates /* an object, so it names the encryption */;
 	size_t body_max; /* of the answer; 0: of a list's */
 };
 
@@ -44,6 +45,28 @@ int s3_request_fail(const struct s3_target *t, const char *key, int rc, int stat
  * asks for a minute and is ready in a second); negative: no further try. */
 int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *reply,
                          struct deadline by);
+/* The same for S3, which also follows a redirect and renews expired credentials. */
+int64_t s3_request_retry(const struct s3_target *t, const char *key, unsigned attempt, int rc,
+                         const struct http_reply *reply, struct deadline by);
+/* How long a try may be silent. It grows, so that a slow service is heard in the end. */
+int64_t s3_idle_ms(int64_t first_ms, unsigned attempt);
+int s3_pause(int64_t ms, const struct s3_wait *wait, struct err *err); /* -ECANCELED */
 void s3_count(const struct s3_wait *wait, enum s3_count what, int64_t n);
+
+/* One request with retries. The reply is the last one's, of any status. */
+int s3_call(const struct s3_target *t, struct s3_spec spec, const struct s3_wait *wait,
+            struct http_reply *reply, struct err *err);
+int s3_multipart_put(const struct s3_target *t, struct s3_spec spec, const char *path, size_t bytes,
+                     const struct s3_wait *wait, struct s3_object *ret, struct err *err);
+
+/* pool.c: http_call() on a pooled connection; a client's batch. */
+int s3_pool_call(const struct http_call *call, struct http_reply *reply, struct err *err);
+int s3_pool_take(struct s3_client *c, struct err *err);
+void s3_pool_return(struct s3_client *c);
+
+/* region.c. s3_region_learn(): whether the reply redirects to another region. The results of s3_region_find() are malloc'd. */
+bool s3_is_region(const char *name);
+bool s3_region_learn(const struct s3_target *t, const struct http_reply *reply);
+void s3_region_find(const struct s3_target *t, char **ret_region, char **ret_endpoint);
 
 #endif

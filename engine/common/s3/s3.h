@@ -2,10 +2,11 @@
  * folder in its place (folder.h), for whoever has no object store.
  *
  * Thread: a struct s3_client is one thread's (it keeps connections); a struct s3_target is plain data.
- * Limits: keys S3_KEY_MAX bytes, objects S3_PUT_MAX bytes (larger would need a multipart upload: refused by
- * name), S3_PART_BYTES a range, S3_PARALLEL ranges at once.
+ * Limits: keys S3_KEY_MAX bytes, objects S3_OBJECT_MAX bytes (multipart above twice the target's
+ * part size), S3_PART_BYTES a range, S3_PARALLEL ranges at once.
  * Retries: throttling (SlowDown, 503), 5xx and broken connections are tried again with backoff until the
- * deadline, at most S3_TRIES times and at most 5 s apart; everything else fails at once.
+ * deadline, at most S3_TRIES times (S3_THROTTLED_TRIES while throttled) and at most 5 s apart. Expired
+ * credentials are renewed and a bucket is followed to its region; everything else fails at once.
  * Errors: the message names object, S3's own code and HTTP status. -EACCES (AccessDenied, a bad key or
  * signature), -ENOENT (NoSuchKey, NoSuchBucket), -ESTALE (the object changed since its etag was noted),
  * -EAGAIN (still throttled at the end), -ETIMEDOUT, -ECANCELED, others -EIO. No message holds a secret. */
@@ -28,7 +29,13 @@
  * are not looked at. */
 #define S3_FOLDER_ENDPOINT "file:"
 
-enum { S3_KEY_MAX = 1024, S3_ETAG_MAX = 128, S3_TRIES = 8, S3_PARALLEL = 8 };
+enum {
+	S3_KEY_MAX = 1024,
+	S3_ETAG_MAX = 128,
+	S3_TRIES = 8,
+	S3_THROTTLED_TRIES = 32,
+	S3_PARALLEL = 8
+};
 #define S3_PART_BYTES ((int64_t)8 * 1024 * 1024)
 #define S3_OBJECT_MAX ((int64_t)5 << 40)
 #define S3_PUT_MAX ((int64_t)5 * 1024 * 1024 * 1024)
@@ -39,6 +46,10 @@ struct s3_target { /* where, and as whom */
 	char *access_key, *secret_key;
 	bool path_style;  /* http://host/bucket/key, not http://bucket.host/key */
 	json_t *identity; /* in the place of the keys (identity.h), or NULL */
+	char *sse_type,
+		*sse_key; /* server-side encryption: none, s3, kms or dsse-kms; both may be NULL */
+	bool requester_pays;
+	int64_t part_bytes; /* of a multipart upload */
 };
 /* From the S3 object of engine/common/rpc.h; the message names the wrong field. */
 int s3_target_decode(const json_t *from, struct s3_target *ret, struct err *err);
@@ -96,7 +107,7 @@ struct s3_range {
 int s3_get_ranges(struct s3_client *c, const struct s3_target *t, const char *key,
                   const struct s3_object *known, const struct s3_range *ranges, size_t n, int fd,
                   const struct s3_wait *wait, struct err *err);
-/* One PUT of a file. only_new: S3_EXISTS when the key is taken by other bytes; a repeat of our own PUT whose
+/* Uploads a file. only_new: S3_EXISTS when the key is taken by other bytes; a repeat of our own PUT whose
  * answer was lost counts as success. */
 int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key, const char *path,
                 bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err);
@@ -117,9 +128,9 @@ int s3_get(struct s3_client *c, const struct s3_target *t, const char *key,
 int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,
               const struct s3_wait *wait, struct err *err);
 
-/* Up to S3_DELETES at once, each asked for once: what stays is not told. */
-enum { S3_DELETES = 32 };
-void s3_delete_some(struct s3_client *c, const struct s3_target *t, char *const *keys, size_t n,
-                    const struct s3_wait *wait);
+/* Any number of keys, S3_DELETES in each request. */
+enum { S3_DELETES = 1000 };
+int s3_delete_many(struct s3_client *c, const struct s3_target *t, char *const *keys, size_t n,
+                   const struct s3_wait *wait, struct err *err);
 
 #endif

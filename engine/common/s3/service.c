@@ -3,14 +3,18 @@
 
 #include "engine/common/s3/identity.h"
 #include "engine/common/s3/request.h"
+#include "lib/data/json.h"
 
-enum { URL_MAX = 16 * 1024, TRIES_UNREACHED = 3 };
+enum { URL_MAX = 16 * 1024, TRIES_UNREACHED = 3, IDLE_MS = 10 * 1000, ONCE_IDLE_MS = 60 * 1000 };
 
 static int sign(const struct s3_service *s, const struct http_call *call, struct s3_request *ret,
                 struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_INIT(URL_MAX);
 	const char *at = strstr(call->url, "://"), *query = strchr(call->url, '?');
+	autofree struct s3_keys *keys = xmalloc(sizeof(*keys));
+	if (s3_keys_get(s->identity, keys, err) < 0)
+		return err->code;
 	if (!at)
 		return err_set(err, -EINVAL, "%.200s is no address of http:// or https://",
 		               call->url);
@@ -26,37 +30,81 @@ static int sign(const struct s3_service *s, const struct http_call *call, struct
 		                             { "x-amz-content-sha256", hash },
 		                             { "x-amz-date", date } };
 	size_t n = 3;
-	if (*s->keys->token)
-		headers[n++] = (struct s3_sign_header){ "x-amz-security-token", s->keys->token };
+	if (*keys->token)
+		headers[n++] = (struct s3_sign_header){ "x-amz-security-token", keys->token };
 	if (s->target)
 		headers[n++] = (struct s3_sign_header){ "x-amz-target", s->target };
-	int rc = s3_request_sign(&(struct s3_sign){ call->method, buf_cstr(&path),
-	                                            query ? query + 1 : "", headers, n, hash, date,
-	                                            s->region, s->name, s->keys->access,
-	                                            s->keys->secret },
-	                         ret, err);
+	int rc = s3_request_sign(
+		&(struct s3_sign){ call->method, buf_cstr(&path), query ? query + 1 : "", headers,
+	                           n, hash, date, s->region, s->name, keys->access, keys->secret },
+		ret, err);
 	ret->list[n + 1] = call->headers ? call->headers[0] : NULL;
 	return rc;
 }
 
-int s3_service_call(struct http_client *c, const struct s3_service *service, struct http_call call,
-                    struct http_reply *ret, struct err *err)
+/* AWS reports many transient errors with status 400. Returns the status that they stand for (botocore's retry rules). */
+static int status_of(const struct http_reply *reply)
 {
-	__attribute__((cleanup(s3_request_free))) struct s3_request request = { .url = NULL };
-	int rc = service->keys ? sign(service, &call, &request, err) : 0;
-	if (rc < 0)
-		return rc;
-	call.headers = service->keys ? request.list : call.headers;
+	static const struct {
+		const char *code;
+		int status;
+	} known[] = { { "Throttl", 429 },
+		      { "TooManyRequests", 429 },
+		      { "ThroughputExceeded", 429 },
+		      { "RequestLimitExceeded", 429 },
+		      { "BandwidthLimitExceeded", 429 },
+		      { "SlowDown", 429 },
+		      { "PriorRequestNotComplete", 429 },
+		      { "TransactionInProgress", 429 },
+		      { "Timeout", 504 },
+		      { "IDPCommunicationError", 502 },
+		      { "InternalService", 500 },
+		      { "Retryable", 500 },
+		      { "ExpiredToken", 401 } };
+	_cleanup_json_ json_t *json = NULL;
+	if (reply->status != 400 && reply->status != 403)
+		return reply->status;
+	autofree char *code = data_json_parse(buf_str(&reply->body), &json, NULL) == 0
+	                              ? xasprintf("%s%s", data_text(json, "__type"),
+	                                          data_text(json, "error.type"))
+	                              : s3_xml_text(buf_str(&reply->body), "Code");
+	for (size_t i = 0; i < ARRAY_LEN(known); i++)
+		if (strstr(code, known[i].code))
+			return known[i].status;
+	return strcmp(code, "LimitExceededException") == 0 ? 429 : reply->status;
+}
+
+int s3_service_call(const struct s3_service *service, struct http_call call, struct http_reply *ret,
+                    struct err *err)
+{
+	const struct s3_wait wait = { .by = call.by,
+		                      .should_stop = call.should_stop,
+		                      .arg = call.arg };
 	for (unsigned attempt = 0;; attempt++) {
-		http_reply_free(ret);
-		*ret = (struct http_reply)HTTP_REPLY_INIT;
-		rc = http_call(c, &call, ret, err);
-		if (ret->status == 400 && strstr(buf_cstr(&ret->body), "Throttling"))
-			ret->status = 429;
-		int64_t ms = s3_request_pause(attempt, rc, ret, call.by);
-		if (ms < 0 || ret->status == 409 || (service->once && ret->status != 429) ||
-		    (rc < 0 && attempt + 1 >= TRIES_UNREACHED))
+		_cleanup_(s3_request_free) struct s3_request request = { .url = NULL };
+		struct http_call one = call;
+		int rc = service->identity ? sign(service, &call, &request, err) : 0;
+		if (rc < 0)
 			return rc;
-		clock_sleep_ms(ms);
+		one.headers = service->identity ? request.list : call.headers;
+		one.bearer = service->identity ? NULL : call.bearer;
+		one.external = !service->local;
+		one.idle_timeout_ms =
+			service->once
+				? ONCE_IDLE_MS
+				: s3_idle_ms(call.idle_timeout_ms ? call.idle_timeout_ms : IDLE_MS,
+		                             attempt);
+		rc = s3_pool_call(&one, ret, err);
+		ret->status = status_of(ret);
+		if (ret->status == 401 && !attempt && s3_keys_expire(service->identity))
+			continue;
+		bool unreached = rc == -ECONNREFUSED || rc == -EHOSTUNREACH;
+		int64_t ms = s3_request_pause(attempt, rc, ret, call.by);
+		if (ms < 0 || ret->status == 409 ||
+		    (unreached ? attempt + 1 >= TRIES_UNREACHED
+		               : service->once && ret->status != 429))
+			return rc;
+		if (s3_pause(ms, &wait, err) < 0)
+			return -ECANCELED;
 	}
 }

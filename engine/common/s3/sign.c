@@ -42,6 +42,12 @@ void s3_sign_hash(struct str data, char out[S3_HASH_HEX])
 	hex(digest, sizeof(digest), out);
 }
 
+void s3_sign_md5(struct str data, unsigned char out[S3_MD5_BYTES])
+{
+	if (EVP_Digest(data.p, data.len, out, NULL, EVP_md5(), NULL) != 1)
+		abort();
+}
+
 static void hmac(const unsigned char *key, size_t key_len, const char *text,
                  unsigned char out[SHA256_BYTES])
 {

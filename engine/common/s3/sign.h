@@ -12,7 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/str.h"
 
-enum { S3_HASH_HEX = 65, S3_DATE_MAX = 17 };
+enum { S3_HASH_HEX = 65, S3_DATE_MAX = 17, S3_MD5_BYTES = 16 };
 
 /* SHA-256 of nothing: the payload hash of a request without a body. */
 #define S3_HASH_EMPTY "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -37,6 +37,7 @@ struct s3_sign {
 void s3_sign_date(int64_t real_ms, char out[S3_DATE_MAX]);
 /* Hexadecimal SHA-256. */
 void s3_sign_hash(struct str data, char out[S3_HASH_HEX]);
+void s3_sign_md5(struct str data, unsigned char out[S3_MD5_BYTES]);
 /* Appends the value of the Authorization header. */
 int s3_sign(const struct s3_sign *request, struct buf *out, struct err *err);
 

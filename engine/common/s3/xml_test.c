@@ -54,6 +54,7 @@ static void bad_documents_are_refused(void **state)
 	static const char *const cases[] = {
 		"",
 		"no markup",
+		"<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
 		"<Error><Code>NoSuchKey</Code></Error>",
 		"<ListBucketResult>",
 		"<ListBucketResult></Other>",
@@ -113,11 +114,9 @@ static void utf8(void **state)
 {
 	(void)state;
 	_cleanup_buf_ struct buf out = BUF_INIT(64);
-	assert_int_equal(s3_xml_unescape(STR_LIT("&#36;&#xa2;&#x20ac;&#x10348;"), &out, NULL), 0);
-	assert_string_equal(buf_cstr(&out), "$\xc2\xa2\xe2\x82\xac\xf0\x90\x8d\x88");
-	assert_int_equal(s3_xml_unescape(STR_LIT("&#x110000;"), &out, NULL), -EBADMSG);
-	assert_int_equal(s3_xml_unescape(STR_LIT("&#0;"), &out, NULL), -EBADMSG);
-	assert_int_equal(s3_xml_unescape(STR_LIT("&amp"), &out, NULL), -EBADMSG);
+	s3_xml_add(&out, "Key", "<€&\r\n>");
+	autofree char *back = s3_xml_text(buf_str(&out), "Key");
+	assert_string_equal(back, "<€&\r\n>");
 }
 
 int main(void)

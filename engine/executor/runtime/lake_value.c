@@ -82,7 +82,10 @@ static char *of_text(const json_t *field, const char *from, const json_t *format
 	if (type.kind == TYPES_DATE || types_is_whole(type))
 		return xasprintf("roost_serde_%s(%s, %d)",
 		                 type.kind == TYPES_DATE ? "date" : "integer", from, kind);
-	return xstrdup(from);
+	return xasprintf(type.kind == TYPES_VARCHAR
+	                         ? "%s"
+	                         : "replace(%s, '_', '?')" /* DuckDB reads 1_0 as 10 */,
+	                 from);
 }
 
 /* The writer's wall clock. Java knows no transitions before 1900. */

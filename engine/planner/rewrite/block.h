@@ -33,4 +33,7 @@ json_t *rewrite_relations(json_t *tree); /* {name: true} of those that it reads 
 json_t *rewrite_renamed(const json_t *tree,
                         json_t *names); /* a copy; names: {relation: its new name} */
 
+/* lake_units.c: the unit's key for each object of the view's fact table; NULL: it is not divided by Iceberg partitions. */
+json_t *rewrite_lake_units(const struct rewrite_view *v);
+
 #endif

@@ -108,7 +108,7 @@ static void deal_pieces(struct rewrite_view *v, const struct plan_cached_piece *
 {
 	const struct meta_partitions *p = v->fact->table->partitions;
 	const int letters = key_letters(v);
-	_cleanup_json_ json_t *keys = json_object();
+	_cleanup_json_ json_t *keys = json_object(), *of_files = rewrite_lake_units(v);
 	for (size_t i = 0; letters && i < p->n; i++) {
 		_cleanup_json_ json_t *values = meta_partition_values(&p->v[i]);
 		struct word id = word_of((uint64_t)p->v[i].id);
@@ -118,8 +118,9 @@ static void deal_pieces(struct rewrite_view *v, const struct plan_cached_piece *
 		                     letters == BY_ID ? id.text : data_text(values, "from")));
 	}
 	for (size_t i = 0; i < n; i++) {
-		size_t at =
-			unit_called(v, ast_str(keys, word_of((uint64_t)pieces[i].partition).text));
+		size_t at = unit_called(
+			v, of_files ? data_str(json_array_get(of_files, pieces[i].at)).p
+				    : ast_str(keys, word_of((uint64_t)pieces[i].partition).text));
 		json_object_set_new(v->units.v[at].pieces, word_of(pieces[i].id).text,
 		                    json_false());
 		v->units.v[at].all += pieces[i].id;

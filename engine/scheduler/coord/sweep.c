@@ -91,7 +91,7 @@ static size_t delete_some(struct coord_sweep *s)
 		some[n++] = s->keys.v[--s->keys.n];
 	pthread_mutex_unlock(&s->lock);
 	if (n)
-		s3_delete_some(s->client, &s->target, some, n, &wait);
+		(void)s3_delete_many(s->client, &s->target, some, n, &wait, &(struct err)ERR_INIT);
 	for (size_t i = 0; i < n; i++)
 		free(some[i]);
 	return n;

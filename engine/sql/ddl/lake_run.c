@@ -91,8 +91,10 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 		ret_rows, err);
 	struct err why = *err;
 	x->m.wait.by = deadline_in(LAKE_ASK_MS);
-	if (rc < 0) /* a table that could not be filled is none */
-		(void)x->m.kind->drop_table(&x->m, name.db, name.table);
+	/* A table that could not be filled is dropped. S3 Tables accepts only a purge, which is safe where the catalog chose the location. */
+	if (rc < 0 && x->m.kind->drop_table(&x->m, name.db, name.table, false) == -EINVAL &&
+	    !json_object_get(c->properties, "location"))
+		(void)x->m.kind->drop_table(&x->m, name.db, name.table, true);
 	*err = why;
 	return rc;
 }
@@ -109,10 +111,10 @@ static int change(const struct sql_statement *st, struct metastore *m, const str
 		return m->kind->table(m, name->db, name->table, &table);
 	default:
 		if (st->kind == SQL_STATEMENT_DROP_TABLE && !st->materialized)
-			return m->kind->drop_table(m, name->db, name->table);
+			return m->kind->drop_table(m, name->db, name->table, st->force);
 		return err_set(m->err, -ENOTSUP,
 		               "this statement is not supported in an external catalog: SELECT, "
-		               "INSERT INTO, CREATE and DROP TABLE are");
+		               "INSERT, CREATE and DROP TABLE are");
 	}
 }
 

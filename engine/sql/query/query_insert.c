@@ -265,9 +265,10 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 {
 	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
 	_cleanup_json_ json_t *output = NULL, *answer = NULL;
-	if (insert->replace || insert->within || insert->partitions)
+	if (insert->replace != insert->overwrite || insert->within || insert->partitions)
 		return err_set(q->err, SQL_ERR(1235),
-		               "An external table takes INSERT INTO, outside of transactions");
+		               "An external table supports INSERT INTO and INSERT OVERWRITE "
+		               "without a PARTITION clause, outside of transactions");
 	int rc = sql_external_visit(q->cx->server, insert->db, insert->table, &x, q->err);
 	if (rc < 0)
 		return rc;
@@ -287,8 +288,9 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	rc = sql_query_execute(q, insert->query, q->cx->query_id, &answer, NULL);
 	q->shape_arg = NULL;
 	if (rc == 0)
-		rc = sql_external_result(
-			x, lake_append(x->table, output, json_object_get(answer, "objects")));
+		rc = sql_external_result(x, lake_append(x->table, output,
+		                                        json_object_get(answer, "objects"),
+		                                        insert->overwrite));
 	*ret_rows = (uint64_t)data_get_int(answer, "rows", 0);
 	return sql_query_watched(q, rc);
 }

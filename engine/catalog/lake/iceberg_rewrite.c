@@ -1,0 +1,169 @@
+/* The manifests that a new snapshot takes over: small ones are merged, and an overwrite removes files from them.
+ * Delete files stay: their sequence numbers keep them from applying to newer data. */
+#include "engine/catalog/lake/lake_priv.h"
+
+/* Entries are rewritten as JSON trees, which take about 50 times their encoded size. */
+enum { MERGE_FROM = 100, MANIFEST_BYTES = 1024 * 1024, MERGED_BYTES_MAX = 8 * MANIFEST_BYTES };
+
+struct rewriter {
+	struct lake_rewrite *r;
+	json_t *partitions; /* the replaced ones, by their text; NULL: none */
+	bool everything;
+	json_t *list, *entries;
+	int64_t bytes, target; /* of entries, and of a full manifest */
+};
+
+static bool is_data(const json_t *listed)
+{
+	return data_get_int(listed, LIST_CONTENT, LAKE_DATA) == LAKE_DATA;
+}
+
+static bool has_default_spec(const struct lake_table *t, const json_t *listed)
+{
+	return data_get_int(listed, LIST_SPEC, 0) ==
+	       data_get_int(t->metadata, "default-spec-id", 0);
+}
+
+/* As lake_partition() has it. */
+static char *partition_of(const struct lake_table *t, const json_t *object)
+{
+	_cleanup_json_ json_t *values = json_object();
+	DATA_EACH(f, lake_default_spec(t)) {
+		json_t *value = json_array_get(json_object_get(object, "partition"), f_at);
+		if (!data_is(f, "transform", "void"))
+			json_object_set(values, data_text(f, "name"), value ? value : json_null());
+	}
+	return data_json_text(values);
+}
+
+/* A file of another spec may have rows of any partition. */
+static bool is_replaced(const struct rewriter *w, const json_t *listed, const struct lake_entry *e)
+{
+	if (!w->partitions || w->everything || !has_default_spec(w->r->t, listed))
+		return w->partitions;
+	_cleanup_json_ json_t *values =
+		lake_partition(w->r->t, lake_default_spec(w->r->t), e->partition);
+	autofree char *text = data_json_text(values);
+	return json_object_get(w->partitions, text);
+}
+
+/* Identifies the data and delete files that a snapshot has in the replaced partitions. */
+static int fingerprint(const struct rewriter *w, const json_t *snapshot, uint64_t *ret)
+{
+	_cleanup_json_ json_t *list = NULL;
+	_cleanup_lake_items_ lake_items read = { 0 };
+	int rc = lake_manifest_list(w->r->t, snapshot, &list);
+	if (rc == 0)
+		rc = lake_manifests(w->r->t, list, &read);
+	for (size_t i = 0; rc == 0 && i < read.n; i++)
+		for (size_t k = 0; k < read.v[i]->entries.n; k++)
+			if (is_replaced(w, json_array_get(list, i), &read.v[i]->entries.v[k]))
+				*ret += str_hash(read.v[i]->entries.v[k].path, 0);
+	return rc;
+}
+
+static int begin_overwrite(struct rewriter *w, const json_t *parent)
+{
+	const struct lake_table *t = w->r->t;
+	autofree char *empty = partition_of(t, NULL);
+	uint64_t then = 0, now = 0;
+	w->everything = strcmp(empty, "{}") == 0;
+	DATA_EACH(o, w->r->replacing) {
+		autofree char *text = partition_of(t, o);
+		json_object_set(w->partitions, text, json_true());
+	}
+	if (json_equal(parent, t->snapshot))
+		return 0;
+	if (fingerprint(w, t->snapshot, &then) < 0 || fingerprint(w, parent, &now) < 0)
+		return t->m->err->code;
+	return then == now ? 0
+	                   : err_set(t->m->err, -EBUSY,
+	                             "another commit changed the partitions that INSERT OVERWRITE "
+	                             "replaces; nothing was changed, run the statement again");
+}
+
+static int flush(struct rewriter *w)
+{
+	json_t *listed = NULL;
+	int rc = w->bytes ? lake_manifest_write(w->r->t, w->r->snapshot, w->entries, &listed) : 0;
+	json_object_update_missing_new(
+		listed, json_pack("{s:I, s:I}", LIST_SEQUENCE, (json_int_t)w->r->sequence,
+	                          LIST_LEAST_SEQUENCE, (json_int_t)w->r->sequence));
+	json_array_append_new(w->list, listed);
+	json_array_clear(w->entries);
+	w->bytes = 0;
+	return rc;
+}
+
+static bool is_small(const struct rewriter *w, const json_t *listed)
+{
+	return is_data(listed) && has_default_spec(w->r->t, listed) &&
+	       data_get_int(listed, LIST_BYTES, 0) < w->target / 2;
+}
+
+static int take_over(struct rewriter *w, json_t *listed, const struct lake_item *manifest,
+                     bool merge)
+{
+	struct lake_rewrite *r = w->r;
+	bool rewrite = merge;
+	int rc = 0;
+	for (size_t i = 0; !rewrite && i < manifest->entries.n; i++)
+		rewrite = is_replaced(w, listed, &manifest->entries.v[i]);
+	if (!rewrite)
+		return json_array_append(w->list, listed);
+	if (!has_default_spec(r->t, listed) && !w->everything)
+		return err_set(r->t->m->err, -ENOTSUP,
+		               "INSERT OVERWRITE is not supported while the table has data files "
+		               "of an earlier partition spec; rewrite them first");
+	for (size_t i = 0; rc == 0 && i < manifest->entries.n; i++) {
+		const struct lake_entry *e = &manifest->entries.v[i];
+		bool replaced = is_replaced(w, listed, e);
+		if (replaced && (__builtin_add_overflow(r->rows, e->rows, &r->rows) ||
+		                 __builtin_add_overflow(r->bytes, e->bytes, &r->bytes)))
+			return err_set(r->t->m->err, -EBADMSG, "%.*s has an impossible size",
+			               STR_ARG(e->path));
+		r->files += replaced;
+		if (!has_default_spec(r->t, listed)) /* the whole manifest is dropped */
+			continue;
+		json_array_append_new(w->entries,
+		                      lake_entry_copy(r->t, listed, e, replaced ? r->snapshot : 0));
+		w->bytes += (int64_t)e->whole.bytes.len;
+		rc = w->bytes < w->target ? 0 : flush(w);
+	}
+	return rc;
+}
+
+int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list)
+{
+	_cleanup_json_ json_t *old = NULL, *merged = json_array(), *searched = json_array(),
+			      *entries = json_array(),
+			      *partitions = r->replacing ? json_object() : NULL;
+	_cleanup_lake_items_ lake_items read = { 0 };
+	int64_t target = lake_number(r->t, "commit.manifest.target-size-bytes", MANIFEST_BYTES),
+		small = 1, budget = MERGED_BYTES_MAX;
+	struct rewriter w = { r, partitions, .list = list, .entries = entries,
+		              .target = target < MANIFEST_BYTES ? target : MANIFEST_BYTES };
+	int rc = r->replacing ? begin_overwrite(&w, parent) : 0;
+	if (rc < 0 || (rc = lake_manifest_list(r->t, parent, &old)) < 0)
+		return rc;
+	DATA_EACH(listed, old)
+		small += is_small(&w, listed);
+	bool merge = small >= lake_number(r->t, "commit.manifest.min-count-to-merge", MERGE_FROM) &&
+	             strcasecmp(lake_property(r->t, "commit.manifest-merge.enabled"), "false") != 0;
+	DATA_EACH(listed, old) {
+		if (!data_get_int(listed, LIST_ADDED, 1) && !data_get_int(listed, LIST_EXISTING, 1))
+			continue;
+		bool joins = merge && is_small(&w, listed) &&
+		             (budget -= (uint32_t)data_get_int(listed, LIST_BYTES, 0)) > 0;
+		json_array_append(joins                             ? merged
+		                  : r->replacing && is_data(listed) ? searched
+		                                                    : list,
+		                  listed);
+	}
+	size_t first_merged = json_array_size(searched);
+	json_array_extend(searched, merged);
+	rc = lake_manifests(r->t, searched, &read);
+	for (size_t i = 0; rc == 0 && i < read.n; i++)
+		rc = take_over(&w, json_array_get(searched, i), read.v[i], i >= first_merged);
+	return rc < 0 ? rc : flush(&w);
+}
