@@ -135,6 +135,20 @@ def spark(rows, metadata, **options):
     return parquet(pa.table(rows, metadata={f"org.apache.spark.{k}": v for k, v in metadata.items()}), **options)
 
 
+def without_column_orders(body, old, new):
+    """Changes a Parquet file's statistics, and removes the footer's last field, which vouches for them."""
+    at = len(body) - 8 - int.from_bytes(body[-8:-4], "little")
+    assert old in body[at:]
+    footer = body[at:-14].replace(old, new) + b"\0"
+    return body[:at] + footer + len(footer).to_bytes(4, "little") + b"PAR1"
+
+
+def test_statistics_of_old_parquet_writers_are_not_trusted(lake):
+    body = parquet({"s": pa.array([0x5570, 0x5590], pa.decimal128(6))}, store_schema=False)
+    table = hive(lake, "parquet", "s:decimal(6,0)", {"0": without_column_orders(body, b"\x55\x70", b"\x55\x90")})
+    assert lake.scalar(f"SELECT count(*) FROM {table} WHERE s = {0x5570}") == 1
+
+
 OLD_DAYS = pa.array([-719164, -141428, -141427], pa.date32())
 SUMMER = datetime.datetime(2021, 7, 1, 20)
 
@@ -162,6 +176,10 @@ SUMMER = datetime.datetime(2021, 7, 1, 20)
     ("orc", "a:int renamed:int", orc({"a": [1], "b": [2]}), {}, ["1|2"]),
     ("orc", "a:int renamed:int", orc({"a": [1], "b": [2]}), {"orc.column.index.access": "false"}, ["1|None"]),
     ("orc", "t:timestamp", orc({"t": [SUMMER]}).replace(b"GMT", b"EET"), {}, ["2021-07-01 21:00:00"]),
+    ("orc", "d:date", orc({"d": OLD_DAYS[:1]}).replace(b"\x48\x01", b"\x48\x00").replace(b"\x58\x02", b"\x58\x01"), {},  # as Java's writer
+     ["0001-01-01"]),
+    ("parquet", "t:timestamp", parquet({"t": pa.array([0, 10**12], pa.timestamp("s"))}, use_deprecated_int96_timestamps=True), {},
+     ["1970-01-01 09:00:00", "None"]),
     ("parquet", "d:date", spark({"d": OLD_DAYS}, {"legacyDateTime": ""}), {}, ["0001-01-01", "1582-10-04", "1582-10-15"]),
     ("parquet", "d:date", spark({"d": OLD_DAYS[1:]}, {"version": "3.5.0"}), {}, ["1582-10-14", "1582-10-15"]),
     ("parquet", "a:timestamp b:array<timestamp>", parquet({"a": [SUMMER], "b": [[SUMMER.replace(tzinfo=datetime.UTC)]]}), {},
@@ -419,6 +437,8 @@ def test_rights_and_secrets(lake):
       for name in ("serialization.encoding", "timestamp.formats", "skip.footer.line.count")),
     ("parquet", {"_delta_log/0.json": b"{}"}, {}, "Delta"), ("parquet", {".hoodie/hoodie.properties": b"x"}, {}, "Hudi"),
     ("parquet", {}, {"Parameters": {"spark.sql.sources.provider": "hudi"}}, "Hudi"),
+    ("parquet", {"e": parquet({"id": [1]}), "f": parquet({"id": [1, 2, 2**40]}, row_group_size=2)}, {}, "/f: row group 2: "),
+    ("parquet", {"f": b"PAR1" + b"\xff" * 8 + parquet({"id": [1, 2]})[12:]}, {}, "/f: row group 1: "),
     ("text", {"f.lzo": b"x"}, {}, ".lzo compression"), ("AvroSerDe", {"f": b"x"}, {}, "AvroSerDe is not supported"),
     ("orc", {}, {"Parameters": {"transactional": "true"}}, "ACID"), ("parquet", {}, {"Parameters": {"table_type": "DELTA"}}, "Delta"),
     ("parquet", {}, {"TableType": "VIRTUAL_VIEW"}, "a view"),

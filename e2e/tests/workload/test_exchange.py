@@ -222,6 +222,13 @@ def test_a_bad_value_is_refused(engine, variable):
         engine.sql("SET " + variable)
 
 
+def test_exchange_objects_are_deleted_in_batches(engine):
+    before = set(engine.objects())
+    engine.run(SHUFFLE)
+    engine.wait("they are gone", lambda: set(engine.objects()) <= before)
+    assert len(engine.proxy.exchanged("DELETE")) < len(engine.proxy.exchanged("PUT"))
+
+
 def test_what_a_dead_coordinator_left_is_swept(engine, gate):
     engine.sql("INSERT INTO FILES('path' = 's3://roost/_exchange/mine-1-', 'format' = 'parquet') SELECT 1 AS k")
     mine = set((engine.folder / "s3/roost/_exchange").glob("mine*/**/xl.meta"))

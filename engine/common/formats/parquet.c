@@ -456,7 +456,9 @@ static json_t *group(const struct element *e, json_t *kids)
 	struct str name = str_of(data_text(item, "name"));
 	if (wraps && (e->of[CONVERTED] == CONVERTED_MAP || e->of[CONVERTED] == CONVERTED_PAIR ||
 	              e->of[LOGICAL] == LOGICAL_MAP))
-		return field_new_nested(e->name, "map", json_incref(inside));
+		return field_new_nested(
+			e->name, json_array_size(inside) == 1 ? "list" /* keys alone */ : "map",
+			json_incref(inside));
 	if (!wraps || (e->of[CONVERTED] != CONVERTED_LIST && e->of[LOGICAL] != LOGICAL_LIST))
 		return field_new_nested(e->name, "struct", json_incref(kids));
 	bool three_levels = data_is(item, "kind", "struct") && json_array_size(inside) == 1 &&

@@ -13,6 +13,9 @@ int duck_lake_input(struct duck_task *t, const json_t *input, const struct duck_
 /* A subquery with all columns of one ORC file, their times converted as a table's are. */
 int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, struct err *err);
 
+/* lake_blame.c: after a task has failed, adds the file and row group that caused it to err, if one did. */
+void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err);
+
 /* lake_value.c: the table's `field` made of the expression `from`; malloc'd. */
 struct duck_lake_source {
 	const json_t *zone;   /* the session's: a name, or seconds east of UTC */

@@ -104,8 +104,12 @@ static char *of_stored(const json_t *field, const char *from, struct duck_lake_s
 	char *sql = xstrdup(from);
 	bool hive = !json_object_get(field,
 	                             "id"); /* Iceberg's schema alone decides what a time means */
-	if (json_object_get(s.stored, "unordered")) /* keeps filters away from the statistics */
-		become(&sql, xasprintf("list_transform([%s], lambda __v: __v)[1]", sql));
+	/* The lambda keeps filters away from the statistics. An INT96 beyond DATETIME's range may have wrapped around. */
+	if (json_object_get(s.stored, "unordered"))
+		become(&sql, xasprintf("list_transform([%s], lambda __v: %s)[1]", sql,
+		                       data_is(s.stored, "type", "TIMESTAMP")
+		                               ? "if(year(__v) BETWEEN 0 AND 9999, __v, NULL)"
+		                               : "__v"));
 	if (json_object_get(s.stored, "nanos"))
 		become(&sql, xasprintf("roost_from_nanos(epoch_ns(%s))", sql));
 	if (json_object_get(s.stored, "zone"))

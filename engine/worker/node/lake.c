@@ -57,7 +57,7 @@ static bool add_read(const json_t *all, const json_t *wanted, json_t *read)
 			data_get_bool(field, "partition", false) ? NULL : field_match(all, field);
 		if (found && !field_by_name(read, data_text(found, "name")))
 			json_array_append(read, found);
-		plain = plain && !field_kids(found);
+		plain = plain && !field_kids(found) && !json_object_get(found, "nanos");
 	}
 	return plain;
 }
