@@ -193,6 +193,12 @@ def test_serde_and_writer_settings(lake, kind, columns, body, options, want):
     assert sorted(shown(lake, f"SELECT * FROM {table}", init_command="SET time_zone = 'Asia/Tokyo'")) == sorted(want)
 
 
+def test_some_columns_by_position(lake):
+    for names, options in ("xyz", {"parquet.column.index.access": "true"}), (("_col0", "_col1", "_col2"), {}):
+        table = hive(lake, "parquet", "a:int b:int c:int", {"0": parquet({n: [i] for i, n in enumerate(names)})}, Parameters=options)
+        assert lake.sql(f"SELECT c, b FROM {table}") == ((2, 1),)
+
+
 def test_long_lines_and_compressed_text(lake):
     text = b"".join(b"%d\x01x\r\n" % i for i in range(70000)) + b"n/a\x01" + b"y" * 3000000
     files = {"a": text, "b.bz2": bz2.compress(text), "c.gz": gzip.compress(text[:9]) + gzip.compress(text[9:]),

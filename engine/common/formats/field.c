@@ -211,6 +211,8 @@ json_t *field_match(const json_t *of_file, const json_t *wanted)
 {
 	const json_t *first = json_array_get(of_file, 0), *id = json_object_get(wanted, "id");
 	const json_t *names = json_object_get(wanted, "names");
+	if (json_object_get(first, "read_as"))
+		return data_find_int(of_file, "read_as", data_get_int(wanted, "at", -1));
 	if (id && json_object_get(first, "id"))
 		return field_by_id(of_file, json_integer_value(id));
 	DATA_EACH(name, names)

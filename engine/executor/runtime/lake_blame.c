@@ -3,6 +3,7 @@
 
 #include "engine/common/formats/field.h"
 #include "engine/executor/runtime/lake.h"
+#include "lib/base/clock.h"
 #include "lib/data/json.h"
 
 enum { SEARCH_MS = 5000 };

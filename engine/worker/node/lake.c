@@ -55,8 +55,11 @@ static bool add_read(const json_t *all, const json_t *wanted, json_t *read)
 	DATA_EACH(field, wanted) {
 		json_t *found =
 			data_get_bool(field, "partition", false) ? NULL : field_match(all, field);
-		if (found && !field_by_name(read, data_text(found, "name")))
-			json_array_append(read, found);
+		if (found && !field_by_name(read, data_text(found, "name"))) {
+			json_t *copy = json_copy(found);
+			json_object_set(copy, "read_as", json_object_get(field, "at"));
+			json_array_append_new(read, copy);
+		}
 		plain = plain && !field_kids(found) && !json_object_get(found, "nanos");
 	}
 	return plain;
