@@ -64,6 +64,5 @@ spec:
     roostAutoscaling:
       minReplicas: 0
       maxReplicas: 40
-      slotsPerNode: 16
       waitTargetSeconds: 10
       scaleInWindowSeconds: 300

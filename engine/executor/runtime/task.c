@@ -7,6 +7,7 @@
 #include "engine/common/rpc.h"
 #include "engine/executor/runtime/files.h"
 #include "engine/executor/runtime/input.h"
+#include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/load.h"
 #include "engine/executor/runtime/meter.h"
 #include "engine/executor/runtime/output.h"
@@ -189,6 +190,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		(void)err_set(&err, -ECANCELED, "cancelled");
 	if (rc < 0) {
 		json_decref(reply);
+		duck_lake_blame(t, json_object_get(request, "inputs"), &err);
 		reply = duck_refusal(&err);
 	}
 	(void)json_object_set_new(
