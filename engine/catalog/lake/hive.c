@@ -39,7 +39,6 @@ static const char *unreadable(const struct lake_table *t)
 static int add_columns(struct lake_table *t, const char *list, bool partition)
 {
 	DATA_EACH(column, json_object_get(t->is, list)) {
-
 		if (field_by_name(t->fields, data_text(column, "name")))
 			return err_set(t->m->err, -EBADMSG, "it has the column %s twice",
 			               data_text(column, "name"));

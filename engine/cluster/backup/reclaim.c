@@ -82,7 +82,7 @@ static void delete_objects(struct backup_reclaim *r, const meta_retired_list *fi
 			if (str_starts(str_of(files->v[i].name),
 			               own)) /* another cluster may name the others */
 				keys[n++] = files->v[i].name;
-		s3_delete_some(b.client, &b.target, keys, n, &wait);
+		(void)s3_delete_many(b.client, &b.target, keys, n, &wait, &err);
 	}
 }
 

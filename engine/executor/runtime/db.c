@@ -101,7 +101,8 @@ int duck_fail(struct duck_session *s, duckdb_error_type type, const char *messag
 	case DUCKDB_ERROR_PERMISSION:
 		return err_set(err, -EIO, "%.*s", len, text);
 	default:
-		return err_cause(err, cause_of(text), err_set(err, -EINVAL, "%.*s", len, text));
+		return err_cause(err, (int)cause_of(text),
+		                 err_set(err, -EINVAL, "%.*s", len, text));
 	}
 }
 

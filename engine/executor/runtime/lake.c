@@ -152,7 +152,6 @@ static void add_json(const struct scan *s)
 static int add_source(const struct scan *s, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
-
 	if (data_get_bool(s->first, "native", false)) {
 		struct scan_source *source = NULL;
 		int rc = duck_segment_open(s->task, data_text(s->first, "path"), &source, err);
