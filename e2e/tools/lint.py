@@ -56,7 +56,7 @@ NARROW = {
     "engine/common/rowset": LIB[:2] + ["engine/common"],
     "engine/common/segment": ["lib/base"],
     "engine/common/tally": LIB[:2] + ["engine/common/exchange"],
-    "engine/common/s3": LIB[:3],
+    "engine/common/s3": LIB[:3] + ["engine/common/conf"],
     "engine/catalog/raft": ["lib/base"],
     "engine/scheduler/admit": LIB[:3] + ["engine/common", "engine/common/conf"],
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
