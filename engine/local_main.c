@@ -1,8 +1,10 @@
-/* roost: what people start by hand. `roost local DIR` runs the whole engine in a folder. */
+/* roost: the command-line tool. `roost local` runs the engine in a directory; `roost load` and `roost sql` are clients. */
 #include <getopt.h>
+#include <locale.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/local/client.h"
 #include "engine/local/local.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
@@ -10,21 +12,23 @@
 
 #define ROOST_VERSION "0.1.0"
 
-enum { EXIT_USAGE = 2 };
-
 static int usage(FILE *to)
 {
 	(void)fprintf(to,
-	              "usage: roost local [--nodes N] [--port N] DIR   the engine as processes, "
-	              "its data in DIR\n"
-	              "       roost local --stop DIR                   ends them; the data stays\n"
-	              "       roost --version\n"
-	              "--nodes: compute nodes, 0 to %d (at first 1). --port: of SQL, %d to %d (at "
-	              "first %d); the others lie as\n"
-	              "far from their defaults. root's password, once there is one, comes from "
-	              "MYSQL_PWD.\n",
+	              "usage: roost local [--nodes N] [--port N] [--stop] DIR\n"
+	              "  or:  roost load [OPTION]... FILE... DB.TABLE\n"
+	              "  or:  roost sql [OPTION]... [FILE]...\n\n"
+	              "'roost local' runs the engine on this machine, with its data in DIR. It\n"
+	              "reads the root password from MYSQL_PWD. 'roost load' loads files and\n"
+	              "'roost sql' runs statements; each has its own --help.\n\n"
+	              "Options:\n"
+	              "  --nodes N  the number of compute nodes, 0 to %d (initially 1)\n"
+	              "  --port N   the MySQL port, %d to %d (initially %d); the other\n"
+	              "             ports move by the same offset\n"
+	              "  --stop     stop the engine and keep its data\n"
+	              "  --version  print the version\n",
 	              LOCAL_CN_MAX, LOCAL_PORT_LEAST, LOCAL_PORT_MOST, LOCAL_PORT);
-	return to == stdout ? 0 : EXIT_USAGE;
+	return to == stdout ? 0 : LOCAL_EXIT_USAGE;
 }
 
 static int fail(const char *text)
@@ -52,11 +56,14 @@ static int start(const struct local_ask *ask)
 		return fail(err.msg);
 	(void)printf(
 		"ready after %.1f s: front end, backend, %d compute node%s; %zu processes started\n"
+		"  roost load --port %d FILE DB.TABLE\n"
+		"  roost sql --port %d\n"
 		"  mysql -h 127.0.0.1 -P %d -u root\n"
 		"  http://127.0.0.1:%d/\n"
-		"logs: %s/log; its end: roost local --stop DIR\n",
+		"logs: %s/log; to stop: roost local --stop DIR\n",
 		(double)(clock_mono_ms() - began) / 1000, up.compute_nodes,
-		up.compute_nodes == 1 ? "" : "s", up.started, up.sql_port, up.http_port, up.dir);
+		up.compute_nodes == 1 ? "" : "s", up.started, up.sql_port, up.sql_port, up.sql_port,
+		up.http_port, up.dir);
 	free(up.dir);
 	return 0;
 }
@@ -72,7 +79,7 @@ static int number(const char *option, const char *text, int least, int most)
 	return -1;
 }
 
-int main(int argc, char **argv)
+static int run_local(int argc, char **argv)
 {
 	static const struct option options[] = {
 		{ "nodes", required_argument, NULL, 'n' }, { "port", required_argument, NULL, 'p' },
@@ -94,10 +101,20 @@ int main(int argc, char **argv)
 		if (o == 'p')
 			ask.port = number("port", optarg, LOCAL_PORT_LEAST, LOCAL_PORT_MOST);
 		if ((o == 'n' && ask.compute_nodes < 0) || ask.port < 0)
-			return EXIT_USAGE;
+			return LOCAL_EXIT_USAGE;
 	}
 	if (argc - optind != 2 || strcmp(argv[optind], "local") != 0 || !*argv[optind + 1])
 		return usage(stderr);
 	ask.dir = argv[optind + 1];
 	return stops ? stop(ask.dir) : start(&ask);
+}
+
+int main(int argc, char **argv)
+{
+	(void)setlocale(LC_CTYPE, "C.UTF-8"); /* statements and results are always UTF-8 */
+	if (argc > 1 && strcmp(argv[1], "load") == 0)
+		return local_load_main(argc - 1, argv + 1);
+	if (argc > 1 && strcmp(argv[1], "sql") == 0)
+		return local_sql_main(argc - 1, argv + 1);
+	return run_local(argc, argv);
 }

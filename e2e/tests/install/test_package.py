@@ -25,6 +25,10 @@ sql -N -e "SELECT concat('sales: ', count(*), ' ', sum(price)) FROM shop.sales"
 sql -e "CREATE TABLE shop.lake (day DATE, price DECIMAL(10,2)) PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
 sql -e "INSERT INTO shop.lake SELECT day, price FROM shop.sales"
 sql -N -e "SELECT concat('lake: ', max(day), ' ', sum(price)) FROM shop.lake"
+printf 'Export\r\ncity;amount\r\nK\366ln;1.204,50\r\nK\366ln;0,25\r\n' >export.csv
+roost load export.csv shop.export
+roost sql --format csv -e "SELECT city, sum(amount) FROM shop.export GROUP BY city"
+dpkg -L roost | grep man1/
 roost local --stop "my data"
 apt-get purge -q -y roost >apt.log 2>&1 || { tail apt.log; exit 1; }
 ls /usr/lib/roost /usr/bin/roost* 2>&1 || true
@@ -52,7 +56,7 @@ def test_a_clean_debian(deb, tmp_path):
     told = done.stdout
     assert done.returncode == 0, told + done.stderr
     for line in ("ready after ", '"NumberLoadedRows":2', "sales: 2 6.50\n", "\nlake: 2026-01-02 6.50\n", "\n3 processes ended\n",
-                 "cannot access '/usr/lib/roost'", "\nbuckets\n"):
+                 "cannot access '/usr/lib/roost'", "\nbuckets\n", "\nKöln,1204.75\n", "/roost-load.1.gz", "/roost-sql.1.gz"):
         assert line in told, f"{line!r} is not in\n{told}\n{done.stderr}"
 
 

@@ -69,6 +69,7 @@ enum {
 	X(backends, "BACKENDS", SQL_SHOW_PLAIN)                    \
 	X(compute_nodes, "COMPUTE NODES", SQL_SHOW_PLAIN)          \
 	X(running_queries, "RUNNING QUERIES", SQL_SHOW_PLAIN)      \
+	X(query_progress, "QUERY PROGRESS", SQL_SHOW_PLAIN)        \
 	X(profile_list, "PROFILELIST", SQL_SHOW_PLAIN)             \
 	X(repositories, "REPOSITORIES", SQL_SHOW_PLAIN)            \
 	X(snapshots, "SNAPSHOT ON", SQL_SHOW_NAME)                 \

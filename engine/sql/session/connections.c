@@ -145,7 +145,11 @@ size_t sql_connections_list(struct sql_connections *c, struct sql_connection *ou
 	size_t n = c->entries.n < max ? c->entries.n : max;
 	for (size_t i = 0; i < n; i++) {
 		out[i] = c->entries.v[i]->shown;
-		out[i].pending = c->entries.v[i]->session->pending;
+		struct sql_session *s = c->entries.v[i]->session;
+		out[i].pending = s->pending;
+		pthread_mutex_lock(&s->lock);
+		memcpy(out[i].query_id, s->query_id, sizeof(out[i].query_id));
+		pthread_mutex_unlock(&s->lock);
 	}
 	pthread_mutex_unlock(&c->lock);
 	if (n)

@@ -38,6 +38,7 @@ struct sql_connection { /* a row of SHOW PROCESSLIST */
 	int64_t connected_ts;       /* ms since 1970 */
 	int64_t since_ms;           /* monotonic: of the statement, or of its end */
 	bool running, pending;
+	char query_id[33];
 	char warehouse[64]; /* "": the session has set none */
 };
 size_t sql_connections_list(struct sql_connections *c, struct sql_connection *out, size_t max);

@@ -1,0 +1,222 @@
+/* Each value rules out readings of its column. The reading that remains determines the type. */
+#include <sys/param.h>
+
+#include "engine/common/import/import_priv.h"
+
+enum {
+	NARROW_DIGITS = 18,
+	WIDE_DIGITS = 38,
+	DOUBLE_DIGITS = 17,
+	AMOUNT_SCALE_MAX = 10,
+	EXAMPLE_MAX = 40,
+	SURELY_TEXT = 100, /* values; after so many, the column is no longer parsed */
+};
+
+static void remember(char **example, struct str text, const struct import_place *at)
+{
+	size_t n = MIN(text.len, EXAMPLE_MAX);
+	while (n && n < text.len && (text.p[n] & 0xc0) == 0x80)
+		n--;
+	if (!*example)
+		*example = xasprintf("'%.*s' (%s, %s %lld)", (int)n, text.p, at->file, at->unit,
+		                     (long long)at->number);
+}
+
+static void widen(struct import_shape *to, const struct import_shape *by)
+{
+	to->digits = MAX(to->digits, by->digits);
+	to->scale = MAX(to->scale, by->scale);
+	to->significant = MAX(to->significant, by->significant);
+	to->currencies |= by->currencies;
+	to->exponent |= by->exponent;
+	to->time |= by->time;
+}
+
+static bool several(unsigned bits)
+{
+	return bits & (bits - 1);
+}
+
+void import_column_observe(struct import_column *c, struct import_cell cell,
+                           const struct import_place *at)
+{
+	c->longest = MAX(c->longest, cell.text.len);
+	if (!cell.text.p || c->untyped > SURELY_TEXT)
+		return;
+	struct str text = import_trim(cell.text);
+	if (import_is_missing(text)) {
+		c->missing++;
+		return;
+	}
+	struct import_value first = { .len = 0 }, v;
+	unsigned fits = cell.readings & READ_JSON;
+	unsigned tried = cell.readings & (c->readings ? c->readings : READ_SCALAR);
+	for (unsigned reading = 1; reading & READ_SCALAR; reading <<= 1) {
+		if (!(tried & reading) || !import_parse(text, reading, &v))
+			continue;
+		widen(reading == READ_COMMA ? &c->comma_shape : &c->shape, &v.shape);
+		if (!fits)
+			first = v;
+		else if (v.len != first.len || memcmp(v.text, first.text, v.len) != 0)
+			remember(&c->ambiguous, text, at);
+		fits |= reading;
+	}
+	if (several(c->shape.currencies | c->comma_shape.currencies) && c->readings)
+		fits = 0;
+	if (c->readings && !(c->readings &= fits))
+		remember(&c->outlier, text, at);
+	++*(fits ? &c->typed : &c->untyped);
+}
+
+static char *number_type(struct import_column *c)
+{
+	struct import_shape *s = &c->shape;
+	if (s->exponent || (s->significant <= DOUBLE_DIGITS && s->scale > AMOUNT_SCALE_MAX)) {
+		c->type = IMPORT_DOUBLE;
+		return xstrdup("DOUBLE");
+	}
+	if (s->digits + s->scale > WIDE_DIGITS)
+		return NULL; /* only a string keeps all digits */
+	int precision = s->digits + s->scale <= NARROW_DIGITS ? NARROW_DIGITS : WIDE_DIGITS;
+	s->digits = precision - s->scale;
+	c->type = IMPORT_EXACT;
+	return s->scale || s->currencies || precision == WIDE_DIGITS
+	               ? xasprintf("DECIMAL(%d, %d)", precision, s->scale)
+	               : xstrdup("BIGINT");
+}
+
+int import_column_decide(struct import_column *c, unsigned preferred, struct err *err)
+{
+	c->type =
+		c->typed || c->untyped || c->missing || !c->readings ? IMPORT_STRING : IMPORT_EMPTY;
+	if (c->readings & preferred)
+		c->readings &= preferred;
+	if (several(c->readings) && c->ambiguous)
+		return err_set(err, -EINVAL, "column '%s': %s is ambiguous; specify %s", c->name,
+		               c->ambiguous,
+		               c->readings & READ_NUMBER ? "--decimal point or --decimal comma"
+		                                         : "--date-order dmy, mdy or ymd");
+	unsigned reading = c->typed ? c->readings & -c->readings : 0;
+	c->readings = reading ? c->readings : 0;
+	if (reading == READ_COMMA)
+		c->shape = c->comma_shape;
+	if (reading & READ_NUMBER) {
+		c->sql_type = number_type(c);
+	} else if (reading & READ_DATE) {
+		c->type = IMPORT_DATE;
+		c->sql_type = xstrdup(c->shape.time ? "DATETIME" : "DATE");
+	} else if (reading) {
+		c->type = reading == READ_JSON ? IMPORT_JSON : IMPORT_BOOLEAN;
+		c->sql_type = xstrdup(reading == READ_JSON ? "JSON" : "BOOLEAN");
+	}
+	if (!c->sql_type)
+		c->sql_type =
+			xstrdup(c->longest > IMPORT_STRING_MAX ? "VARCHAR(1048576)" : "STRING");
+	c->omitted = c->unnamed && c->type == IMPORT_EMPTY;
+	return 0;
+}
+
+static char *write_string(struct str s, char *out)
+{
+	static const bool special[256] = { [IMPORT_SEPARATOR] = true,
+		                           [IMPORT_ESCAPE] = true,
+		                           ['"'] = true,
+		                           ['\\'] = true,
+		                           ['\n'] = true,
+		                           ['\r'] = true };
+	size_t plain = 0;
+	while (plain < s.len && !special[(uint8_t)s.p[plain]])
+		plain++;
+	if (plain && plain == s.len)
+		return mempcpy(out, s.p, s.len);
+	*out++ = '"';
+	for (size_t i = 0; i < s.len; *out++ = s.p[i++])
+		if (special[(uint8_t)s.p[i]])
+			*out++ = IMPORT_ESCAPE;
+	*out++ = '"';
+	return out;
+}
+
+/* Fast paths: most values of a large file are canonical already. */
+static char *write_plain_number(const struct import_column *c, struct str s, char *out)
+{
+	size_t start = *s.p == '-', point = s.len;
+	*out = '-';
+	for (size_t i = start; i < s.len; i++) {
+		if ((unsigned)((out[i] = s.p[i]) - '0') < 10)
+			continue;
+		if (point < i || s.p[i] != (c->readings == READ_COMMA ? ',' : '.') ||
+		    i + 1 == s.len)
+			return NULL;
+		out[point = i] = '.';
+	}
+	size_t digits = point - start;
+	return digits && digits <= (size_t)c->shape.digits &&
+	                       s.len - point <= (size_t)c->shape.scale + 1 &&
+	                       (digits == 1 || s.p[start] != '0')
+	               ? out + s.len
+	               : NULL;
+}
+
+static char *write_plain_date(const struct import_column *c, struct str s, char *out)
+{
+	static const char low[] = "1000-00-00 00:00:00", high[] = "9999-19-39 29:59:59";
+	static const uint8_t days[20] = { 0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31 };
+	if (s.len != (c->shape.time ? sizeof(low) - 1 : 10))
+		return NULL;
+	for (size_t i = 0; i < s.len; i++)
+		if ((uint8_t)((out[i] = s.p[i]) - low[i]) > high[i] - low[i])
+			return NULL;
+	int month = (s.p[5] - '0') * 10 + s.p[6] - '0', day = (s.p[8] - '0') * 10 + s.p[9] - '0';
+	return day && day <= days[month] && (!c->shape.time || memcmp(s.p + 11, "24", 2) < 0)
+	               ? out + s.len
+	               : NULL;
+}
+
+static bool fits(const struct import_column *c, const struct import_shape *s)
+{
+	if (s->currencies & ~c->shape.currencies || s->time > c->shape.time)
+		return false;
+	return c->type == IMPORT_DOUBLE
+	               ? c->shape.exponent || s->significant <= DOUBLE_DIGITS
+	               : !s->exponent && s->digits <= c->shape.digits && s->scale <= c->shape.scale;
+}
+
+/* The sample may have left several readings open. They must agree on every later value. */
+__attribute__((noinline)) static char *write_parsed(const struct import_column *c,
+                                                    const struct import_cell *cell, char *out)
+{
+	struct str text = import_trim(cell->text);
+	struct import_value v;
+	char *end = NULL;
+	if (import_is_missing(text))
+		return mempcpy(out, "\\N", 2);
+	if (c->readings & ~cell->readings)
+		return NULL;
+	if (c->type == IMPORT_JSON)
+		return write_string(text, out);
+	for (unsigned left = c->readings; left; left &= left - 1) {
+		if (!import_parse(text, left & -left, &v) || !fits(c, &v.shape) ||
+		    (end && (end != out + v.len || memcmp(out, v.text, v.len) != 0)))
+			return NULL;
+		end = mempcpy(out, v.text, v.len);
+	}
+	return end;
+}
+
+char *import_column_write(const struct import_column *c, const struct import_cell *cell, char *out)
+{
+	struct str s = cell->text;
+	char *end = NULL;
+	if (!s.p)
+		return mempcpy(out, "\\N", 2);
+	if (c->type == IMPORT_STRING)
+		return s.len > IMPORT_STRING_MAX && c->longest <= IMPORT_STRING_MAX
+		               ? NULL
+		               : write_string(s, out);
+	if (c->type == IMPORT_EXACT && s.len && cell->readings & READ_NUMBER)
+		end = write_plain_number(c, s, out);
+	else if (c->type == IMPORT_DATE)
+		end = write_plain_date(c, s, out);
+	return end || c->type == IMPORT_EMPTY ? end : write_parsed(c, cell, out);
+}

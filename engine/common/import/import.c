@@ -1,0 +1,135 @@
+#include "engine/common/import/import_priv.h"
+
+#include "lib/base/fd.h"
+
+enum { TEXT_MAX = 8 << 20 };
+
+struct destination {
+	const struct import_job *job;
+	struct buf db, table; /* quoted; the table with its database */
+	bool created_db, created_table;
+	int64_t rows;
+};
+
+static int run(const struct destination *d, const char *verb, const struct buf *object,
+               const char *tail, json_t **ret, struct err *err)
+{
+	autofree char *statement = xasprintf("%s%s%s", verb, buf_cstr(object), tail);
+	_cleanup_json_ json_t *ignored = NULL;
+	return d->job->sql(d->job->arg, statement, ret ? ret : &ignored, err);
+}
+
+static void add_definition(const struct import *im, const struct destination *d, struct buf *out)
+{
+	(void)buf_addf(out, "CREATE TABLE %s (", buf_cstr(&d->table));
+	for (size_t i = 0, n = 0; i < im->columns.n; i++) {
+		if (im->columns.v[i].omitted)
+			continue;
+		(void)buf_adds(out, n++ ? ",\n  " : "\n  ");
+		buf_add_quoted(out, im->columns.v[i].name, '`');
+		(void)buf_addf(out, " %s", im->columns.v[i].sql_type);
+	}
+	(void)buf_adds(out, "\n);\n");
+}
+
+static int create(struct destination *d, const struct buf *definition, struct err *err)
+{
+	if (run(d, "SHOW TABLES FROM ", &d->db, "", NULL, err) < 0) {
+		if (run(d, "CREATE DATABASE ", &d->db, "", NULL, err) < 0)
+			return err_wrap(err, "could not create database %s", d->job->db);
+		d->created_db = true;
+	}
+	if (run(d, "", definition, "", NULL, err) < 0)
+		return err_wrap(err, "could not create table %s.%s", d->job->db, d->job->table);
+	d->created_table = true;
+	return 0;
+}
+
+/* Keeps anything that another session has started to use. */
+static void undo(struct destination *d)
+{
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *foreign = NULL, *tables = NULL;
+	autofree char *beyond_ours = xasprintf(" LIMIT %lld, 1", (long long)d->rows);
+	if (d->created_table) {
+		(void)run(d,
+		          "SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5) */ 1 FROM ",
+		          &d->table, beyond_ours, &foreign, &err);
+		int rc = json_array_size(foreign)
+		                 ? err_set(&err, -EBUSY, "it contains rows")
+		                 : run(d, "DROP TABLE ", &d->table, " FORCE", NULL, &err);
+		if (rc < 0) {
+			autofree char *text =
+				xasprintf("Warning: could not drop the new table: %s\n", err.msg);
+			d->job->report(d->job->arg, text);
+		}
+	}
+	if (d->created_db && run(d, "SHOW TABLES FROM ", &d->db, "", &tables, &err) == 0 &&
+	    !json_array_size(tables))
+		(void)run(d, "DROP DATABASE ", &d->db, " FORCE", NULL, &err);
+	d->created_db = d->created_table = false;
+}
+
+static int attempt(struct import *im, struct destination *d, bool sample, struct err *err)
+{
+	const struct import_job *job = im->job;
+	_cleanup_buf_ struct buf definition = BUF_INIT(TEXT_MAX);
+	if (import_infer(im, sample, err) < 0)
+		return err->code;
+	add_definition(im, d, &definition);
+	job->report(job->arg, buf_cstr(&im->notes));
+	job->report(job->arg,
+	            im->target ? "Appending to the existing table\n" : buf_cstr(&definition));
+	if (job->dry_run)
+		return 0;
+	int rc = im->target ? 0 : create(d, &definition, err);
+	if (rc == 0)
+		rc = import_upload(im, &d->rows, err);
+	if (rc != 0)
+		undo(d);
+	return rc;
+}
+
+static int load(struct import *im, struct destination *d, struct err *err)
+{
+	const struct import_job *job = im->job;
+	if (!job->dry_run)
+		(void)run(d, "SHOW COLUMNS FROM ", &d->table, "", &im->target, err);
+	if (im->target && im->inputs->parquet && job->n_files > 1)
+		return err_set(
+			err, -EINVAL,
+			"cannot append several Parquet files atomically; load them one at a time");
+	int rc = attempt(im, d, !job->dry_run, err);
+	if (rc == IMPORT_MISFIT && im->sampled) {
+		job->report(job->arg, "A later row does not fit these types; restarting with types "
+		                      "inferred from all rows\n");
+		rc = attempt(im, d, false, err);
+	}
+	return rc > 0 ? err_set(err, -EIO, "a file changed during the load") : rc;
+}
+
+int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err)
+{
+	autofree struct import_input *inputs = xcalloc(job->n_files, sizeof(*inputs));
+	struct import im = { .job = job, .inputs = inputs, .notes = BUF_INIT(TEXT_MAX) };
+	struct destination d = { .job = job,
+		                 .db = BUF_INIT(TEXT_MAX),
+		                 .table = BUF_INIT(TEXT_MAX) };
+	size_t opened = 0;
+	int rc = 0;
+	buf_add_quoted(&d.db, job->db, '`');
+	(void)buf_addf(&d.table, "%s.", buf_cstr(&d.db));
+	buf_add_quoted(&d.table, job->table, '`');
+	for (; rc == 0 && opened < job->n_files; im.bytes += inputs[opened++].size)
+		if (import_input_open(job, &job->files[opened], &inputs[opened], err) < 0)
+			rc = err_wrap(err, "%s", job->files[opened].name);
+	if (rc == 0 && (rc = load(&im, &d, err)) == 0)
+		*ret_rows = d.rows;
+	while (opened)
+		fd_closep(&inputs[--opened].fd);
+	import_schema_free(&im);
+	json_decref(im.target);
+	buf_free(&d.db);
+	buf_free(&d.table);
+	return rc;
+}

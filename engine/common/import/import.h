@@ -1,0 +1,50 @@
+/* Loads CSV, JSON and Parquet files into a table, which it creates with inferred types if necessary.
+ *
+ * Thread: each call is independent. Memory does not grow with the input; pipes and compressed files are copied to a temporary file. */
+#ifndef ROOST_ENGINE_IMPORT_IMPORT_H
+#define ROOST_ENGINE_IMPORT_IMPORT_H
+
+#include "lib/data/json.h"
+
+struct import_options { /* zero: detect */
+	const char *encoding, *strings;
+	char separator;
+	unsigned excluded; /* readings that --decimal and --date-order rule out */
+	bool has_skip, has_header, unquoted;
+	size_t skip, header;
+	enum { IMPORT_TOTALS_ASK, IMPORT_TOTALS_SKIP, IMPORT_TOTALS_KEEP } totals;
+};
+enum { IMPORT_OPTIONS = 9 };
+extern const char *const import_option_names[IMPORT_OPTIONS];
+/* Borrows value. */
+int import_option_set(struct import_options *o, const char *name, const char *value,
+                      struct err *err);
+
+struct import_file {
+	const char *name;
+	int fd; /* borrowed */
+};
+
+struct import_job {
+	const struct import_file *files;
+	size_t n_files;
+	struct import_options options;
+	const char *db, *table;
+	const char *temp_dir;
+	int64_t temp_max; /* bytes of one temporary file */
+	bool dry_run;     /* only reports the schema; needs neither sql nor url */
+
+	const char *url; /* of an FE or a worker, without a path */
+	const char *user, *password, *ca_file;
+	/* *ret_rows: an array of arrays. */
+	int (*sql)(void *arg, const char *statement, json_t **ret_rows, struct err *err);
+	void (*report)(void *arg, const char *text); /* detected formats, the schema and warnings */
+	/* total is 0 if unknown. Returning false cancels the job with -ECANCELED. */
+	bool (*progress)(void *arg, const char *phase, int64_t bytes, int64_t total);
+	void *arg;
+};
+
+/* On failure, drops the table and database if it created them. */
+int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err);
+
+#endif

@@ -1,0 +1,160 @@
+/* Internals of the import module. */
+#ifndef ROOST_ENGINE_IMPORT_PRIV_H
+#define ROOST_ENGINE_IMPORT_PRIV_H
+
+#include <errno.h>
+#include <iconv.h>
+
+#include "engine/common/formats/csv.h"
+#include "engine/common/import/import.h"
+#include "lib/base/mem.h"
+#include "lib/base/vec.h"
+
+enum {
+	IMPORT_COLUMNS_MAX = 4096,
+	IMPORT_ROW_MAX = 64 << 20,
+	IMPORT_CHUNK = 256 << 10,
+	IMPORT_VALUE_MAX = 80, /* of a number or date in canonical form */
+	IMPORT_STRING_MAX = 65533,
+};
+/* Outcomes. MISFIT: the data contradicts the inferred schema. */
+enum { IMPORT_END = 1, IMPORT_MISFIT };
+
+/* The ways in which a value can be read, besides as a string. */
+enum {
+	READ_POINT = 1,
+	READ_COMMA = 2,
+	READ_DMY = 4,
+	READ_MDY = 8,
+	READ_YMD = 16,
+	READ_BOOL = 32,
+	READ_JSON = 64,
+	READ_NUMBER = READ_POINT | READ_COMMA,
+	READ_DATE = READ_DMY | READ_MDY | READ_YMD,
+	READ_SCALAR = READ_NUMBER | READ_DATE | READ_BOOL,
+};
+
+/* value.c */
+struct import_shape {
+	int digits, scale, significant; /* digits: before the decimal mark */
+	unsigned currencies;
+	bool exponent, time;
+};
+struct import_value {
+	char text[IMPORT_VALUE_MAX];
+	size_t len;
+	struct import_shape shape;
+};
+bool import_parse(struct str trimmed, unsigned reading, struct import_value *ret);
+struct str import_trim(struct str text); /* also no-break spaces */
+bool import_is_missing(struct str trimmed);
+bool import_is_one_of(struct str text, const char *const *words);
+
+/* input.c */
+struct import_input {
+	const char *name;
+	int fd;
+	int64_t size, offset;
+	bool parquet;
+	const char *encoding; /* NULL while everything read is ASCII */
+	bool transcoding;
+	iconv_t decoder;
+	struct buf window;
+	struct str rest; /* the unread part of the window */
+};
+int import_input_open(const struct import_job *job, const struct import_file *file,
+                      struct import_input *in, struct err *err);
+int import_input_rewind(struct import_input *in, const char *encoding, struct err *err);
+/* Extends rest, which invalidates other views of the window; or returns IMPORT_END. */
+int import_input_more(struct import_input *in, struct err *err);
+void import_input_release(struct import_input *in); /* frees memory until the next rewind */
+
+/* layout.c */
+struct import_layout {
+	struct csv_dialect csv;
+	size_t skip, header, width; /* records before the header, in the header; fields */
+};
+int import_detect_layout(struct str head, bool complete, const struct import_options *o,
+                         struct import_layout *ret, struct err *err);
+
+/* Cuts off the record that csv_scan() found, or the unterminated last one, and returns it without its line end. */
+struct str import_cut_record(struct str *rest, size_t scanned);
+
+/* column.c */
+struct import_cell {
+	struct str text;   /* p == NULL: NULL */
+	unsigned readings; /* those that the file's syntax allows; 0 if the row lacks the cell */
+};
+struct import_place {
+	const char *file, *unit;
+	int64_t number;
+};
+enum import_type {
+	IMPORT_EMPTY,
+	IMPORT_STRING,
+	IMPORT_BOOLEAN,
+	IMPORT_EXACT,
+	IMPORT_DOUBLE,
+	IMPORT_DATE,
+	IMPORT_JSON
+};
+struct import_column {
+	enum import_type type;
+	unsigned readings; /* that fit all values so far */
+	struct import_shape shape, comma_shape;
+	size_t longest;
+	int64_t typed, untyped, missing;
+	char *name, *sql_type;
+	char *ambiguous, *outlier; /* examples with their place, for messages */
+	bool unnamed, omitted;
+};
+void import_column_observe(struct import_column *c, struct import_cell cell,
+                           const struct import_place *at);
+/* preferred: the readings that other columns suggest. Fails if the column remains ambiguous. */
+int import_column_decide(struct import_column *c, unsigned preferred, struct err *err);
+#define IMPORT_SEPARATOR '\x01'
+#define IMPORT_ESCAPE '^' /* with a backslash, every \N would leave the server's fast path */
+/* Writes a Stream Load field of at most 2 * len + IMPORT_VALUE_MAX bytes and returns its end, or NULL if the value does not fit. */
+char *import_column_write(const struct import_column *c, const struct import_cell *cell, char *out);
+
+/* schema.c */
+struct import {
+	const struct import_job *job;
+	struct import_input *inputs;
+	int64_t bytes;
+	json_t *target; /* SHOW COLUMNS of the table, if it existed */
+	VEC(struct import_column) columns;
+	bool decided, sampled;
+	struct buf notes;
+};
+/* The index of the column, which is added if necessary. */
+int import_column_named(struct import *im, struct str name, size_t *ret, struct err *err);
+int import_infer(struct import *im, bool sample, struct err *err);
+void import_schema_free(struct import *im);
+int import_progress(const struct import *im, const char *phase, const struct import_input *in,
+                    struct err *err);
+
+/* rows.c */
+struct import_rows {
+	struct import *im;
+	struct import_input *in;
+	struct import_place place;
+	size_t bytes; /* of the current record */
+	bool json, in_array;
+	struct import_layout layout;
+	int64_t lines;
+	struct buf scratch, text;
+	struct str fields[IMPORT_COLUMNS_MAX];
+	size_t column_of[IMPORT_COLUMNS_MAX];
+	struct import_cell cells[IMPORT_COLUMNS_MAX]; /* the current row, by column */
+};
+int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
+                     struct err *err);
+int import_rows_next(struct import_rows *r, struct err *err);
+void import_rows_close(struct import_rows *r);
+DEFINE_CLEANUP(struct import_rows, import_rows_close)
+
+/* upload.c: adds the committed rows to *rows. */
+int import_upload(struct import *im, int64_t *rows, struct err *err);
+
+#endif

@@ -1,0 +1,240 @@
+/* Presents a file as a sliding window of UTF-8 text that can be rewound. */
+#include <fcntl.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/common/import/import_priv.h"
+#include "lib/base/fd.h"
+#include "lib/data/unpack.h"
+
+enum { MAGIC_BYTES = 64, EXPANSION = 4, FOREIGN_RUN = 4 };
+
+static struct str read_magic(const struct import_input *in, char bytes[MAGIC_BYTES])
+{
+	ssize_t n = pread(in->fd, bytes, MAGIC_BYTES, 0);
+	return (struct str){ bytes, n > 0 ? (size_t)n : 0 };
+}
+
+static int append(void *arg, const char *data, size_t len, struct err *err)
+{
+	struct import_input *in = arg;
+	in->size += (int64_t)len;
+	return fd_write_all(in->fd, data, len, err) < 0
+	               ? err_wrap(err, "could not write a temporary file")
+	               : 0;
+}
+
+/* Replaces in->fd with an unlinked copy, decompressed if there is an unpacker. */
+static int spool(const struct import_job *job, struct import_input *in,
+                 struct data_unpacker *unpacker, struct err *err)
+{
+	_cleanup_(fd_closep) int from = in->fd;
+	autofree char *path = xasprintf("%s/roost-import-XXXXXX", job->temp_dir),
+		      *chunk = xmalloc(IMPORT_CHUNK);
+	in->size = 0;
+	in->fd = mkostemp(path, O_CLOEXEC);
+	if (in->fd < 0 || unlink(path) < 0)
+		return err_errno(err, "could not create a temporary file in %s", job->temp_dir);
+	if (unpacker)
+		(void)lseek(from, 0, SEEK_SET);
+	while (job->progress(job->arg, unpacker ? "Decompressing" : "Reading", in->size, 0)) {
+		ssize_t n = read(from, chunk, IMPORT_CHUNK);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return err_errno(err, "could not read the file");
+		if (n == 0)
+			return unpacker ? data_unpack_end(unpacker, err) : 0;
+		if ((unpacker ? data_unpack_add(unpacker, chunk, (size_t)n, err)
+		              : append(in, chunk, (size_t)n, err)) < 0)
+			return err->code;
+	}
+	return err_set(err, -ECANCELED, "cancelled");
+}
+
+static int decompress(const struct import_job *job, struct import_input *in, struct err *err)
+{
+	static const char *const magics[] = { [DATA_GZIP] = "\x1f\x8b",
+		                              [DATA_DEFLATE] = "\x78\x9c",
+		                              [DATA_ZSTD] = "\x28\xb5\x2f\xfd",
+		                              [DATA_LZ4] = "\x04\x22\x4d\x18",
+		                              [DATA_BZIP2] = "BZh" };
+	char bytes[MAGIC_BYTES];
+	struct str magic = read_magic(in, bytes);
+	for (unsigned kind = 0; kind < ARRAY_LEN(magics); kind++) {
+		if (!str_starts(magic, magics[kind]))
+			continue;
+		_cleanup_(data_unpack_freep) struct data_unpacker *u =
+			data_unpack_new(kind, job->temp_max, append, in);
+		return spool(job, in, u, err) < 0 ? err_wrap(err, "could not decompress the file")
+		                                  : 0;
+	}
+	return 0;
+}
+
+int import_input_open(const struct import_job *job, const struct import_file *file,
+                      struct import_input *in, struct err *err)
+{
+	static const char *const unsupported[][2] = {
+		{ "PK\x03\x04", "Excel workbooks and ZIP archives are not supported; save the "
+		                "sheet as CSV, or extract the archive" },
+		{ "\xd0\xcf\x11\xe0", "Excel workbooks are not supported; save the sheet as CSV" },
+		{ "\3757zXZ", "xz compression is not supported; pipe the file through xzcat" },
+		{ "%PDF-", "PDF is not supported; export the data as CSV" },
+		{ "<?xml", "XML is not supported; export the data as CSV or JSON" },
+		{ "<!DOCTYPE", "the file is an HTML page; check the download" },
+	};
+	struct stat st;
+	char bytes[MAGIC_BYTES];
+	*in = (struct import_input){ .name = file->name,
+		                     .fd = fcntl(file->fd, F_DUPFD_CLOEXEC, 0) };
+	if (in->fd < 0 || fstat(in->fd, &st) < 0)
+		return err_errno(err, "could not open the file");
+	in->size = st.st_size;
+	bool rewindable = S_ISREG(st.st_mode) && lseek(in->fd, 0, SEEK_CUR) == 0;
+	if ((!rewindable && spool(job, in, NULL, err) < 0) || decompress(job, in, err) < 0)
+		return err->code;
+	struct str magic = read_magic(in, bytes);
+	for (size_t i = 0; i < ARRAY_LEN(unsupported); i++)
+		if (str_starts(magic, unsupported[i][0]))
+			return err_set(err, -EINVAL, "%s", unsupported[i][1]);
+	in->parquet = str_starts(magic, "PAR1\x15");
+	return in->size ? 0 : err_set(err, -EINVAL, "the file is empty");
+}
+
+static int set_encoding(struct import_input *in, const char *name, struct err *err)
+{
+	if (in->transcoding)
+		(void)iconv_close(in->decoder);
+	in->encoding = name;
+	in->decoder = iconv_open("UTF-8", name);
+	in->transcoding = (intptr_t)in->decoder != -1;
+	return in->transcoding ? 0
+	                       : err_set(err, -EINVAL,
+	                                 "unknown encoding '%s'; 'iconv -l' lists the names", name);
+}
+
+static bool is_ascii(struct str s)
+{
+	uint64_t all = 0, word;
+	size_t i = 0;
+	for (; i + sizeof(word) <= s.len; i += sizeof(word)) {
+		memcpy(&word, s.p + i, sizeof(word));
+		all |= word;
+	}
+	for (; i < s.len; i++)
+		all |= (uint8_t)s.p[i];
+	return !(all & 0x8080808080808080);
+}
+
+/* Western text has isolated accents. Runs of high bytes indicate another script, and UTF-8 accents a mix of encodings. */
+static bool looks_western(struct str s)
+{
+	size_t run = 0;
+	for (size_t i = 0; i < s.len && run < FOREIGN_RUN; i++) {
+		if (run && (uint8_t)s.p[i - 1] == 0xc3 && (s.p[i] & 0xc0) == 0x80)
+			return false;
+		run = s.p[i] & 0x80 ? run + 1 : 0;
+	}
+	return run < FOREIGN_RUN;
+}
+
+/* A character that the chunk cuts off is left for the next read. */
+static int decode(struct import_input *in, char *raw, size_t n, struct err *err)
+{
+	size_t left = n, room = n * EXPANSION;
+	char *out = buf_reserve(&in->window, room);
+	if (iconv(in->decoder, &raw, &left, &out, &room) == (size_t)-1 &&
+	    (errno == EILSEQ || left == n || in->offset + (int64_t)n == in->size))
+		return err_set(err, -EILSEQ,
+		               "byte %lld is not valid %s; specify --encoding, such as "
+		               "windows-1251 or shift_jis",
+		               (long long)in->offset + (long long)(n - left) + 1, in->encoding);
+	in->window.len = (size_t)(out - in->window.p);
+	in->offset += (int64_t)(n - left);
+	return 0;
+}
+
+static int read_chunk(struct import_input *in, size_t wanted, struct err *err)
+{
+	char *to = buf_reserve(&in->window, wanted);
+	ssize_t n = pread(in->fd, to, wanted, in->offset);
+	if (n <= 0)
+		return n ? err_errno(err, "could not read the file")
+		         : err_set(err, -EIO, "the file was truncated during the load");
+	struct str chunk = { to, (size_t)n };
+	bool guessing = !in->encoding;
+	if ((guessing || strcmp(in->encoding, "UTF-8") == 0) && is_ascii(chunk)) {
+		in->window.len += chunk.len;
+		in->offset += n;
+		return 0;
+	}
+	autofree char *raw = memcpy(xmalloc(chunk.len), to, chunk.len);
+	if (guessing && set_encoding(in, "UTF-8", err) < 0)
+		return err->code;
+	int rc = decode(in, raw, chunk.len, err);
+	if (rc == 0 || !guessing || !looks_western((struct str){ raw, chunk.len }))
+		return rc;
+	return set_encoding(in, "Windows-1252", err) < 0 ? err->code
+	                                                 : decode(in, raw, chunk.len, err);
+}
+
+int import_input_more(struct import_input *in, struct err *err)
+{
+	if (in->offset >= in->size)
+		return IMPORT_END;
+	if (in->rest.len >= IMPORT_ROW_MAX)
+		return err_set(err, -E2BIG,
+		               "a row exceeds %d MiB; check for an unclosed quote or bracket",
+		               IMPORT_ROW_MAX >> 20);
+	if (in->rest.len)
+		memmove(in->window.p, in->rest.p, in->rest.len);
+	in->window.len = in->rest.len;
+	/* Doubling keeps the rescanning of a long row linear. */
+	size_t wanted = MAX(IMPORT_CHUNK, in->rest.len);
+	int rc = read_chunk(in, MIN(wanted, (size_t)(in->size - in->offset)), err);
+	in->window.p[in->window.len] = 0;
+	in->rest = buf_str(&in->window);
+	return rc;
+}
+
+static const char *wide_encoding(struct str magic)
+{
+	size_t zeros[2] = { 0 };
+	if (magic.len >= 4 &&
+	    (memcmp(magic.p, "\xff\xfe\0\0", 4) == 0 || memcmp(magic.p, "\0\0\xfe\xff", 4) == 0))
+		return "UTF-32";
+	if (str_starts(magic, "\xff\xfe") || str_starts(magic, "\xfe\xff"))
+		return "UTF-16";
+	for (size_t i = 0; i < magic.len; i++)
+		zeros[i % 2] += !magic.p[i];
+	if (zeros[0] + zeros[1] <= magic.len / 4 || (zeros[0] && zeros[1]))
+		return NULL;
+	return zeros[0] ? "UTF-16BE" : "UTF-16LE";
+}
+
+int import_input_rewind(struct import_input *in, const char *encoding, struct err *err)
+{
+	char bytes[MAGIC_BYTES];
+	in->window = (struct buf)BUF_INIT((size_t)IMPORT_ROW_MAX * (EXPANSION + 2));
+	in->rest = STR_LIT("");
+	in->offset = 0;
+	in->encoding = encoding ? encoding : wide_encoding(read_magic(in, bytes));
+	if ((in->encoding && set_encoding(in, in->encoding, err) < 0) ||
+	    import_input_more(in, err) < 0)
+		return err->code;
+	while (str_starts(in->rest, "\ufeff"))
+		in->rest = (struct str){ in->rest.p + 3, in->rest.len - 3 };
+	if (strcspn(in->rest.p, "\r\n") < in->rest.len && !in->rest.p[strcspn(in->rest.p, "\r\n")])
+		return err_set(err, -EINVAL, "the file is binary, but not Parquet");
+	return 0;
+}
+
+void import_input_release(struct import_input *in)
+{
+	if (in->transcoding)
+		(void)iconv_close(in->decoder);
+	in->transcoding = false;
+	buf_free(&in->window);
+}

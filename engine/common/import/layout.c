@@ -1,0 +1,181 @@
+/* Detects the separator, title rows and header of a CSV file from its first records. */
+#include <sys/param.h>
+
+#include "engine/common/import/import_priv.h"
+
+enum { RECORDS = 200, MASK_COLUMNS = 64 };
+
+struct record {
+	size_t index, fields, extent; /* extent: up to the last field that is not empty */
+	uint64_t typed, text, years;  /* by column */
+	bool comment, padded;
+};
+
+struct survey { /* of the records that are not blank */
+	struct record records[RECORDS];
+	size_t n, width, matching;
+};
+
+static void classify(struct str field, size_t column, struct record *r)
+{
+	struct str text = import_trim(field);
+	struct import_value v;
+	uint64_t bit = column < MASK_COLUMNS ? 1ULL << column : 0, year = 0;
+	if (text.len)
+		r->extent = column + 1;
+	r->padded |= column && text.len && *field.p == ' ';
+	if (!bit || import_is_missing(text))
+		return;
+	bool typed = str_to_u64(text, &year) == 0;
+	for (unsigned reading = 1; !typed && reading & READ_SCALAR; reading <<= 1)
+		typed = import_parse(text, reading, &v);
+	*(typed ? &r->typed : &r->text) |= bit;
+	r->years |= year >= 1900 && year <= 2100 ? bit : 0;
+}
+
+static void survey(struct str head, bool complete, const struct import_layout *l, struct survey *s)
+{
+	autofree char *scratch = xmalloc(head.len + 1);
+	autofree struct str *fields = xcalloc(IMPORT_COLUMNS_MAX, sizeof(*fields));
+	*s = (struct survey){ .width = 1 };
+	for (size_t index = 0; head.len && s->n < RECORDS; index++) {
+		size_t n = csv_scan(&l->csv, &(struct csv_scan){ 0 }, head);
+		if (!n && !complete && s->n)
+			break;
+		struct str line = import_cut_record(&head, n);
+		struct record r = { .index = index, .comment = str_starts(line, "#") };
+		r.fields = csv_split(&l->csv, line, scratch, fields, IMPORT_COLUMNS_MAX);
+		if (r.fields == CSV_MALFORMED) {
+			r.fields = 1;
+			fields[0] = line;
+		}
+		for (size_t i = 0; i < MIN(r.fields, IMPORT_COLUMNS_MAX); i++)
+			classify(fields[i].p ? fields[i] : STR_LIT("null"), i, &r);
+		if (r.extent && index >= l->skip)
+			s->records[s->n++] = r;
+	}
+	for (size_t i = 0; i < s->n; i++) {
+		size_t width = s->records[i].fields, matching = 0;
+		for (size_t k = i; k < s->n; k++)
+			matching += s->records[k].fields == width;
+		/* A separator that occurs in a few rows only is part of the text. */
+		bool credible = i == 0 || (matching > 1 && 2 * matching > s->n - i);
+		if (width > 1 && credible && matching > s->matching) {
+			s->width = width;
+			s->matching = matching;
+		}
+	}
+}
+
+static void set_separator(struct import_layout *l, char separator)
+{
+	csv_mark_init(&l->csv.separator, (char[]){ separator, 0 });
+}
+
+/* The comma comes last and loses ties, because it also occurs in numbers and text. */
+static char best_separator(struct str head, bool complete, struct import_layout *l,
+                           struct survey *s)
+{
+	char best = ',';
+	size_t most = 0;
+	for (const char *c = "\t;|,"; *c; c++) {
+		set_separator(l, *c);
+		survey(head, complete, l, s);
+		size_t score = 2 * s->matching + (s->n && s->records[0].fields > 1 ? 3 : 0);
+		if (s->matching && score > most) {
+			best = *c;
+			most = score;
+		}
+	}
+	return best;
+}
+
+static size_t count_titles(const struct survey *s)
+{
+	size_t extent = 0, n = 0;
+	for (size_t i = 0; i < s->n; i++)
+		if (s->records[i].fields == s->width)
+			extent = MAX(extent, s->records[i].extent);
+	for (; n + 1 < s->n; n++) {
+		const struct record *r = &s->records[n];
+		bool odd = r->fields != s->width;
+		if (!(r->comment && odd) && !(r->extent < extent && (r->extent <= 2 || odd)))
+			break;
+	}
+	return n;
+}
+
+/* Whether the record has text in a column that holds only numbers or dates below it. */
+static bool labels_columns(const struct survey *s, size_t at)
+{
+	uint64_t typed = 0, text = 0;
+	for (size_t i = at + 1; i < s->n; i++) {
+		typed |= s->records[i].typed;
+		text |= s->records[i].text;
+	}
+	return at < s->n && s->records[at].text & typed & ~text;
+}
+
+static int detect_header(const struct survey *s, size_t first, struct import_layout *l,
+                         struct err *err)
+{
+	const struct record *r = &s->records[first];
+	l->header = !r->typed;
+	if (r->typed && first)
+		return err_set(err, -EINVAL,
+		               "row %zu has more fields than the rows before it, but is not a "
+		               "header; specify --skip and --header, or --separator",
+		               r->index + 1);
+	if (r->typed &&
+	    (labels_columns(s, first) || (r->typed == r->years && r->years & (r->years - 1))))
+		return err_set(
+			err, -EINVAL,
+			"row %zu could be a header or data; specify --header 1 or --header 0",
+			r->index + 1);
+	if (!r->typed && first + 3 < s->n && !r[1].typed && labels_columns(s, first + 1))
+		return err_set(err, -EINVAL,
+		               "row %zu could be a second header row or data; specify --header 2 "
+		               "or --header 1, or --skip",
+		               r[1].index + 1);
+	return 0;
+}
+
+int import_detect_layout(struct str head, bool complete, const struct import_options *o,
+                         struct import_layout *ret, struct err *err)
+{
+	struct survey s;
+	char separator = o->separator;
+	*ret = (struct import_layout){ .skip = o->skip, .header = o->header };
+	csv_dialect_init(&ret->csv, NULL);
+	ret->csv.enclose = o->unquoted ? CSV_NONE : '"';
+	size_t eol = strcspn(head.p, "\r\n");
+	if (head.p[eol] == '\r' && head.p[eol + strspn(head.p + eol, "\r")] != '\n')
+		csv_mark_init(&ret->csv.delimiter, "\r");
+	if (eol == 5 && str_starts(head, "sep=")) { /* Excel's hint */
+		separator = separator ? separator : head.p[4];
+		ret->skip = MAX(ret->skip, 1);
+	}
+	set_separator(ret, separator ? separator : best_separator(head, complete, ret, &s));
+	survey(head, complete, ret, &s);
+	if (!s.n)
+		return err_set(err, -EINVAL, "the file has no rows");
+	size_t first = o->has_skip || (o->has_header && !o->header) ? 0 : count_titles(&s);
+	ret->skip = s.records[first].index;
+	ret->width = s.records[first].fields;
+	if (ret->width > IMPORT_COLUMNS_MAX)
+		return err_set(err, -E2BIG, "the file has %zu columns; the limit is %d", ret->width,
+		               IMPORT_COLUMNS_MAX);
+	int rc = o->has_header ? 0 : detect_header(&s, first, ret, err);
+	ret->csv.trim = ret->header && s.records[first].padded;
+	return rc;
+}
+
+struct str import_cut_record(struct str *rest, size_t scanned)
+{
+	struct str record = { rest->p, scanned ? scanned - 1 : rest->len };
+	size_t used = scanned ? scanned : rest->len;
+	*rest = (struct str){ rest->p + used, rest->len - used };
+	while (record.len && record.p[record.len - 1] == '\r')
+		record.len--;
+	return record;
+}

@@ -1,0 +1,321 @@
+/* Reads the rows of one CSV or JSON file and maps their fields to columns. */
+#include "engine/common/formats/literal.h"
+#include "engine/common/import/import_priv.h"
+
+enum { NAME_MAX_BYTES = 240, TOKEN_MAX = 16 };
+
+static int invalid(const struct import_rows *r, const char *problem, struct err *err)
+{
+	return err_set(err, -EINVAL, "%s %lld: %s", r->place.unit, (long long)r->place.number,
+	               problem);
+}
+
+static int next_record(struct import_rows *r, struct str *ret, struct err *err)
+{
+	size_t n;
+	int rc = 0;
+	while (!(n = csv_scan(&r->layout.csv, &(struct csv_scan){ 0 }, r->in->rest)) && rc == 0)
+		rc = import_input_more(r->in, err);
+	if (rc < 0 || !r->in->rest.len)
+		return rc;
+	*ret = import_cut_record(&r->in->rest, n);
+	r->bytes = ret->len;
+	r->place.number = ++r->lines;
+	for (const char *p = ret->p; (p = memchr(p, '\n', (size_t)(ret->p + ret->len - p))); p++)
+		r->lines++;
+	return 0;
+}
+
+static struct str first_filled(const struct import_rows *r, size_t from, size_t n)
+{
+	struct str text = { "", 0 };
+	for (size_t i = from; !text.len && i < n; i++)
+		text = r->fields[i].p ? str_trim(r->fields[i]) : STR_LIT("\\N");
+	return text;
+}
+
+static bool only_remains(const struct import_input *in, const char *characters)
+{
+	return in->offset == in->size && strspn(in->rest.p, characters) >= in->rest.len;
+}
+
+static bool is_totals_row(const struct import_rows *r, struct str label)
+{
+	static const char *const words[] = { "total",  "totals", "total:", "grand total",
+		                             "sum",    "summe",  "gesamt", "totale",
+		                             "totaal", "合计",   NULL };
+	return r->layout.width > 1 && only_remains(r->in, " \t\r\n,;|\"") &&
+	       import_is_one_of(label, words);
+}
+
+/* Skips blank rows, and tolerates empty fields after the last column. */
+static int next_fields(struct import_rows *r, struct err *err)
+{
+	struct str record = { "", 0 }, label = { "", 0 };
+	size_t n = 0, width = r->layout.width;
+	while (!label.len) {
+		int rc = next_record(r, &record, err);
+		if (rc != 0)
+			return rc;
+		n = csv_split(&r->layout.csv, record, buf_reserve(&r->scratch, record.len + 1),
+		              r->fields, IMPORT_COLUMNS_MAX);
+		if (n > IMPORT_COLUMNS_MAX)
+			return invalid(r,
+			               n == CSV_MALFORMED
+			                       ? "a quote is misplaced or not closed; if quotes "
+			                         "are ordinary text, specify --quote none"
+			                       : "too many fields",
+			               err);
+		label = first_filled(r, 0, n);
+	}
+	if (r->im->job->options.totals != IMPORT_TOTALS_KEEP && is_totals_row(r, label))
+		return r->im->job->options.totals == IMPORT_TOTALS_SKIP
+		               ? IMPORT_END
+		               : invalid(r,
+		                         "the last row looks like a totals row; specify --totals "
+		                         "skip or --totals keep",
+		                         err);
+	if (n < width || first_filled(r, width, n).len)
+		return err_set(err, -EINVAL,
+		               "line %lld: expected %zu fields but found %zu; check its quoting, "
+		               "or specify --separator or --skip",
+		               (long long)r->place.number, width, n);
+	return 0;
+}
+
+static int next_csv(struct import_rows *r, struct err *err)
+{
+	int rc = next_fields(r, err);
+	unsigned readings = READ_SCALAR & ~r->im->job->options.excluded;
+	for (size_t i = 0; rc == 0 && i < r->layout.width; i++) {
+		struct str f = r->fields[i];
+		r->cells[r->column_of[i]] =
+			(struct import_cell){ f.p && f.len ? f : (struct str){ 0 }, readings };
+	}
+	return rc;
+}
+
+/* Appends to a column name, without control characters and within the length limit. */
+static void add_name(struct buf *name, struct str part)
+{
+	part = import_trim(part.p ? part : STR_LIT(""));
+	bool space = true;
+	for (size_t i = 0;
+	     i < part.len && (name->len < NAME_MAX_BYTES || (part.p[i] & 0xc0) == 0x80); i++) {
+		bool control = (uint8_t)part.p[i] < ' ';
+		if (!control && space && name->len)
+			(void)buf_addc(name, ' ');
+		if (!control)
+			(void)buf_addc(name, part.p[i]);
+		space = control;
+	}
+}
+
+static int map_field(struct import_rows *r, size_t field, struct buf *name, struct err *err)
+{
+	bool unnamed = !name->len;
+	size_t *column = &r->column_of[field];
+	if (!r->layout.header)
+		(void)buf_adds(name, data_text(json_array_get(r->im->target, field), "0"));
+	if (!name->len)
+		(void)buf_addf(name, "column_%zu", field + 1);
+	int rc = import_column_named(r->im, buf_str(name), column, err);
+	for (size_t len = name->len, suffix = field + 1; rc == 0 && r->cells[*column].readings;
+	     suffix++) {
+		name->len = len;
+		(void)buf_addf(name, "_%zu", suffix);
+		rc = import_column_named(r->im, buf_str(name), column, err);
+	}
+	if (rc == 0) {
+		r->cells[*column].readings = READ_SCALAR;
+		r->im->columns.v[*column].unnamed =
+			unnamed && (r->layout.header || (field + 1 == r->layout.width &&
+		                                         field >= json_array_size(r->im->target)));
+	}
+	return rc;
+}
+
+static int open_csv(struct import_rows *r, struct err *err)
+{
+	struct import_layout *l = &r->layout;
+	struct str skipped;
+	size_t before = r->im->columns.n;
+	int rc = import_detect_layout(r->in->rest, r->in->offset == r->in->size,
+	                              &r->im->job->options, l, err);
+	if (rc < 0)
+		return rc;
+	autofree struct buf *names = xcalloc(l->width, sizeof(*names));
+	for (size_t i = 0; i < l->width; i++)
+		names[i].max = IMPORT_CHUNK;
+	for (size_t i = 0; rc == 0 && i < l->skip; i++)
+		rc = next_record(r, &skipped, err);
+	for (size_t row = 0; rc == 0 && row < l->header; row++) {
+		rc = next_fields(r, err);
+		for (size_t i = 0; rc == 0 && i < l->width; i++)
+			add_name(&names[i], r->fields[i]);
+	}
+	for (size_t i = 0; i < l->width; buf_free(&names[i++]))
+		rc = rc ? rc : map_field(r, i, &names[i], err);
+	for (size_t i = 0; rc == 0 && before && !r->im->decided && i < r->im->columns.n; i++)
+		if ((i >= before || !r->cells[i].readings) && !r->im->columns.v[i].unnamed)
+			return err_set(err, -EINVAL,
+			               "column '%s' is not in all files; load them separately",
+			               r->im->columns.v[i].name);
+	return rc == IMPORT_END ? err_set(err, -EINVAL, "the file has no rows") : rc;
+}
+
+/* Moves past the punctuation between objects. */
+static int seek_object(struct import_rows *r, struct err *err)
+{
+	struct str *rest = &r->in->rest;
+	for (;;) {
+		if (literal_accept(rest, r->in_array ? ']' : '[')) {
+			r->in_array = !r->in_array;
+		} else if (!literal_accept(rest, ',')) {
+			if (rest->len)
+				return *rest->p == '{' ? 0
+				                       : invalid(r, "expected a JSON object", err);
+			int rc = import_input_more(r->in, err);
+			if (rc != 0)
+				return rc > 0 && r->in_array
+				               ? invalid(r,
+				                         "the JSON array is not closed; the file "
+				                         "may be truncated",
+				                         err)
+				               : rc;
+		}
+	}
+}
+
+static int next_object(struct import_rows *r, struct str *ret, struct err *err)
+{
+	int rc = seek_object(r, err);
+	while (rc == 0) {
+		struct str rest = r->in->rest, object;
+		if (literal_json(&rest, &object) && literal_open(object, "{}", ret)) {
+			r->in->rest = rest;
+			return 0;
+		}
+		/* No token spans lines, so an error before a line end is not caused by the window's end. */
+		bool incomplete = !memchr(rest.p, '\n', rest.len) || rest.len < TOKEN_MAX;
+		if (!incomplete || (rc = import_input_more(r->in, err)) == IMPORT_END)
+			return invalid(r, "invalid or incomplete JSON", err);
+	}
+	return rc;
+}
+
+/* API responses wrap their rows: {"count": 2, "items": [{…}, {…}]}. */
+static bool unwrap(struct import_rows *r, struct str members)
+{
+	struct str key, value, name = { "", 0 }, array = { "", 0 };
+	size_t arrays = 0;
+	if (r->place.number > 1 || r->in_array || !only_remains(r->in, " \t\r\n"))
+		return false;
+	while (literal_next(&members, &key, &value)) {
+		struct str inside = value;
+		if (literal_accept(&inside, '[') && literal_accept(&inside, '{')) {
+			arrays++;
+			name = key;
+			array = value;
+		}
+	}
+	if (arrays != 1)
+		return false;
+	(void)buf_addf(&r->im->notes,
+	               "%s: reading only the array %.*s; to load the object as one row, enclose it "
+	               "in [ ]\n",
+	               r->in->name, STR_ARG(name));
+	r->in->rest = array;
+	return true;
+}
+
+static int read_member(struct import_rows *r, size_t position, struct str key, struct str value,
+                       struct err *err)
+{
+	size_t *column = &r->column_of[position % IMPORT_COLUMNS_MAX];
+	key = literal_text(key, &r->scratch);
+	if (*column >= r->im->columns.n || !str_eqs(key, r->im->columns.v[*column].name)) {
+		_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK);
+		add_name(&name, key);
+		int rc = import_column_named(r->im, name.len ? buf_str(&name) : STR_LIT("column"),
+		                             column, err);
+		if (rc != 0)
+			return rc;
+	}
+	struct import_cell *cell = &r->cells[*column];
+	if (cell->readings)
+		return err_set(
+			err, -EINVAL,
+			"object %lld: duplicate key '%.*s' (column names are case-insensitive)",
+			(long long)r->place.number, STR_ARG(key));
+	cell->readings = literal_is_quoted(value) ? READ_DATE & ~r->im->job->options.excluded
+	                 : *value.p == '{' || *value.p == '[' ? READ_JSON
+	                                                      : READ_POINT | READ_BOOL;
+	struct str text = literal_text(value, &r->scratch);
+	if (text.p) {
+		cell->text = (struct str){ r->text.p + r->text.len, text.len };
+		(void)buf_add(&r->text, text.p, text.len);
+	}
+	return 0;
+}
+
+static int next_json(struct import_rows *r, struct err *err)
+{
+	struct str members = { "", 0 }, key, value;
+	r->place.number++;
+	int rc = next_object(r, &members, err);
+	if (rc == 0 && unwrap(r, members))
+		rc = next_object(r, &members, err);
+	memset(r->cells, 0, r->im->columns.n * sizeof(*r->cells));
+	r->bytes = members.len;
+	buf_reset(&r->text);
+	(void)buf_reserve(&r->text, members.len + 1); /* cells point into it, so it must not move */
+	for (size_t i = 0; rc == 0 && literal_next(&members, &key, &value); i++)
+		rc = read_member(r, i, key, value, err);
+	return rc;
+}
+
+static bool is_json(const struct import_input *in)
+{
+	static const char *const extensions[] = { ".json", ".jsonl", ".ndjson", NULL };
+	struct str head = in->rest;
+	(void)literal_accept(&head, '[');
+	return import_is_one_of(str_of(strrchr(in->name, '.')), extensions) ||
+	       (literal_accept(&head, '{') &&
+	        (literal_accept(&head, '"') || literal_accept(&head, '}')));
+}
+
+int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
+                     struct err *err)
+{
+	_cleanup_(import_rows_closep) struct import_rows *r = xcalloc(1, sizeof(*r));
+	const struct import_options *o = &im->job->options;
+	r->im = im;
+	r->in = in;
+	if (import_input_rewind(in, o->encoding, err) < 0)
+		return err_wrap(err, "%s", in->name);
+	r->scratch.max = r->text.max = in->window.max + 1;
+	r->json = !o->separator && is_json(in);
+	r->place = (struct import_place){ in->name, r->json ? "object" : "line", 0 };
+	if (r->json &&
+	    (o->has_skip || o->has_header || o->unquoted || o->totals || o->excluded & READ_NUMBER))
+		(void)buf_addf(&im->notes, "Warning: CSV options are ignored for %s\n", in->name);
+	int rc = r->json ? 0 : open_csv(r, err);
+	if (rc == 0)
+		*ret = TAKE_PTR(r);
+	return rc < 0 ? err_wrap(err, "%s", in->name) : rc;
+}
+
+int import_rows_next(struct import_rows *r, struct err *err)
+{
+	int rc = r->json ? next_json(r, err) : next_csv(r, err);
+	return rc < 0 ? err_wrap(err, "%s", r->in->name) : rc;
+}
+
+void import_rows_close(struct import_rows *r)
+{
+	import_input_release(r->in);
+	buf_free(&r->scratch);
+	buf_free(&r->text);
+	free(r);
+}

@@ -1,0 +1,238 @@
+/* Infers one schema for all files of a job. */
+#include "engine/common/formats/field.h"
+#include "engine/common/formats/parquet.h"
+#include "engine/common/import/import_priv.h"
+
+enum { SAMPLE_BYTES = 2 << 20, PROGRESS_ROWS = 4096 };
+
+int import_progress(const struct import *im, const char *phase, const struct import_input *in,
+                    struct err *err)
+{
+	int64_t done = in->offset;
+	for (const struct import_input *before = im->inputs; before < in; before++)
+		done += before->size;
+	return im->job->progress(im->job->arg, phase, done, im->bytes)
+	               ? 0
+	               : err_set(err, -ECANCELED, "cancelled");
+}
+
+static const char *target_type(const struct import *im, struct str name)
+{
+	DATA_EACH(column, im->target)
+		if (str_caseeqs(name, data_text(column, "0")))
+			return data_text(column, "1");
+	return NULL;
+}
+
+static bool stays_string(const struct import *im, struct str name)
+{
+	struct str type = str_of(target_type(im, name)), rest = str_of(im->job->options.strings),
+		   listed;
+	while (str_split(&rest, ',', &listed))
+		if (str_caseeq(str_trim(listed), name))
+			return true;
+	return str_starts(type, "varchar") || str_starts(type, "char") ||
+	       str_starts(type, "string");
+}
+
+int import_column_named(struct import *im, struct str name, size_t *ret, struct err *err)
+{
+	for (*ret = 0; *ret < im->columns.n; ++*ret)
+		if (str_caseeqs(name, im->columns.v[*ret].name))
+			return 0;
+	if (im->decided)
+		return IMPORT_MISFIT;
+	if (im->columns.n == IMPORT_COLUMNS_MAX)
+		return err_set(err, -E2BIG, "more than %d columns", IMPORT_COLUMNS_MAX);
+	vec_push(&im->columns,
+	         (struct import_column){
+			 .name = str_dup(name),
+			 .readings = stays_string(im, name) ? 0 : READ_SCALAR | READ_JSON });
+	return 0;
+}
+
+static void describe_file(const struct import_rows *r, struct buf *out)
+{
+	const struct import_layout *l = &r->layout;
+	char separator = *l->csv.separator.text;
+	(void)buf_addf(out, "%s: %s, %s", r->in->name,
+	               r->json             ? "JSON"
+	               : separator == '\t' ? "TSV"
+	                                   : "CSV",
+	               r->in->encoding ? r->in->encoding : "UTF-8");
+	if (!r->json && separator != '\t')
+		(void)buf_addf(out, ", separator '%c'", separator);
+	if (l->skip)
+		(void)buf_addf(out, ", %zu title row%s skipped", l->skip, l->skip == 1 ? "" : "s");
+	(void)buf_adds(out, r->json ? "\n" : l->header ? ", with header\n" : ", no header\n");
+}
+
+static int scan(struct import *im, struct import_input *in, bool sample, bool *commas,
+                struct err *err)
+{
+	_cleanup_(import_rows_closep) struct import_rows *r = NULL;
+	int rc = import_rows_open(im, in, &r, err);
+	for (int64_t n = 0; rc == 0 && (rc = import_rows_next(r, err)) == 0; n++) {
+		for (size_t i = 0; i < im->columns.n; i++)
+			import_column_observe(&im->columns.v[i], r->cells[i], &r->place);
+		if (sample && in->offset > SAMPLE_BYTES) {
+			im->sampled = true;
+			break;
+		}
+		if (n % PROGRESS_ROWS == 0)
+			rc = import_progress(im, "Analyzing", in, err);
+	}
+	if (rc < 0)
+		return rc;
+	describe_file(r, &im->notes);
+	*commas &= *r->layout.csv.separator.text == ',';
+	return 0;
+}
+
+/* The last resort: 03.04.2025 has the day first, and a comma-separated file has decimal points. */
+static unsigned conventional(const struct import_column *c, bool commas)
+{
+	if (!c->ambiguous)
+		return 0;
+	bool date = c->readings & READ_DATE;
+	char mark = c->ambiguous[strcspn(c->ambiguous, date ? "./-" : ".,")];
+	return mark != '.' ? 0 : date ? READ_DMY : commas ? READ_POINT : 0;
+}
+
+static int decide(struct import *im, bool commas, struct err *err)
+{
+	unsigned certain = 0;
+	size_t values = 0;
+	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n;
+	     c++) {
+		certain |= c->readings & (c->readings - 1) ? 0 : c->readings;
+		values += (size_t)(c->typed + c->untyped + c->missing);
+	}
+	if (!values && !im->target)
+		return err_set(err, -EINVAL, "%s: the file has no data rows to infer types from",
+		               im->inputs->name);
+	for (size_t i = 0; i < im->columns.n; i++) {
+		struct import_column *c = &im->columns.v[i];
+		unsigned preferred = certain & c->readings ? certain : conventional(c, commas);
+		if (import_column_decide(c, preferred, err) < 0)
+			return err->code;
+		if (c->outlier && c->typed >= c->untyped && !im->target)
+			(void)buf_addf(&im->notes, "Note: column '%s' is a string because of %s\n",
+			               c->name, c->outlier);
+		if (c->missing && c->type != IMPORT_STRING)
+			(void)buf_addf(
+				&im->notes,
+				"Note: placeholders such as N/A in column '%s' become NULL\n",
+				c->name);
+	}
+	return 0;
+}
+
+static void add_parquet_type(const json_t *field, struct buf *out)
+{
+	static const char *const renamed[][2] = { { "VARCHAR", "VARCHAR(1048576)" },
+		                                  { "BLOB", "VARBINARY" },
+		                                  { "HUGEINT", "LARGEINT" },
+		                                  { "TIMESTAMP", "DATETIME" },
+		                                  { "INTEGER", "INT" } };
+	const char *type = data_text(field, "type");
+	bool is_struct = data_is(field, "kind", "struct");
+	if (!data_get(field, "kind")) {
+		for (size_t i = 0; i < ARRAY_LEN(renamed); i++)
+			type = strcmp(type, renamed[i][0]) == 0 ? renamed[i][1] : type;
+		(void)buf_adds(out, type);
+		return;
+	}
+	(void)buf_adds(out, is_struct                       ? "STRUCT<"
+	                    : data_is(field, "kind", "map") ? "MAP<"
+	                                                    : "ARRAY<");
+	DATA_EACH(child, field_kids(field)) {
+		(void)buf_adds(out, child_at ? ", " : "");
+		if (is_struct) {
+			buf_add_quoted(out, data_text(child, "name"), '`');
+			(void)buf_addc(out, ' ');
+		}
+		add_parquet_type(child, out);
+	}
+	(void)buf_addc(out, '>');
+}
+
+static int scan_parquet(struct import *im, const struct import_input *in, struct err *err)
+{
+	_cleanup_buf_ struct buf footer = BUF_INIT(0), type = BUF_INIT(FIELD_TYPE_MAX);
+	_cleanup_json_ json_t *fields = NULL;
+	const struct import_options *o = &im->job->options;
+	if (o->encoding || o->strings || o->separator || o->excluded || o->has_skip ||
+	    o->has_header || o->unquoted || o->totals)
+		return err_set(err, -EINVAL, "%s: format options do not apply to Parquet",
+		               in->name);
+	if (parquet_footer_read(in->fd, in->size, &footer, err) < 0 ||
+	    parquet_fields(buf_str(&footer), &fields, err) < 0)
+		return err_wrap(err, "%s", in->name);
+	DATA_EACH(field, fields) {
+		size_t at = 0;
+		if (import_column_named(im, str_of(data_text(field, "name")), &at, err) < 0)
+			return err->code;
+		struct import_column *c = &im->columns.v[at];
+		buf_reset(&type);
+		add_parquet_type(field, &type);
+		if (in == im->inputs && !c->sql_type)
+			c->sql_type = buf_take(&type);
+		else if (!str_eq(buf_str(&type), str_of(c->sql_type)) ||
+		         json_array_size(fields) != im->columns.n)
+			return err_set(
+				err, -EINVAL,
+				"%s: the columns differ from those of %s, or a name occurs twice",
+				in->name, im->inputs->name);
+	}
+	(void)buf_addf(&im->notes, "%s: Parquet\n", in->name);
+	return 0;
+}
+
+static int check_names(struct import *im, struct err *err)
+{
+	struct str rest = str_of(im->job->options.strings), name;
+	size_t at;
+	while (rest.len && str_split(&rest, ',', &name))
+		if (import_column_named(im, str_trim(name), &at, err) != 0)
+			return err_set(err, -EINVAL, "--strings: the file has no column '%.*s'",
+			               STR_ARG(name));
+	for (size_t i = 0; im->target && i < im->columns.n; i++)
+		if (!im->columns.v[i].omitted && !target_type(im, str_of(im->columns.v[i].name)))
+			return err_set(err, -EINVAL,
+			               "table %s.%s has no column '%s'; add it with ALTER TABLE, "
+			               "or load into a new table",
+			               im->job->db, im->job->table, im->columns.v[i].name);
+	return 0;
+}
+
+int import_infer(struct import *im, bool sample, struct err *err)
+{
+	bool commas = true, parquet = im->inputs->parquet;
+	import_schema_free(im);
+	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
+		if (in->parquet != parquet)
+			return err_set(err, -EINVAL, "cannot load Parquet and text files together");
+		if ((parquet ? scan_parquet(im, in, err) : scan(im, in, sample, &commas, err)) < 0)
+			return err->code;
+	}
+	if (!im->columns.n)
+		return err_set(err, -EINVAL, "%s: the file has no columns", im->inputs->name);
+	im->decided = true;
+	if (!parquet && decide(im, commas, err) < 0) /* later rows may resolve an ambiguity */
+		return im->sampled ? import_infer(im, false, err) : err->code;
+	return check_names(im, err);
+}
+
+void import_schema_free(struct import *im)
+{
+	for (size_t i = 0; i < im->columns.n; i++) {
+		free(im->columns.v[i].name);
+		free(im->columns.v[i].sql_type);
+		free(im->columns.v[i].ambiguous);
+		free(im->columns.v[i].outlier);
+	}
+	vec_free(&im->columns);
+	buf_free(&im->notes);
+	im->decided = im->sampled = false;
+}

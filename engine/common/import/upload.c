@@ -1,0 +1,274 @@
+/* Sends the files by Stream Load: all text files as one converted CSV body, Parquet files unchanged and one by one. */
+#include <sys/param.h>
+#include <unistd.h>
+
+#include <curl/curl.h>
+
+#include "engine/common/import/import_priv.h"
+#include "lib/base/fd.h"
+#include "lib/net/http_client.h"
+
+enum {
+	TIMEOUT_S = 4 * 3600,
+	CONNECT_S = 10,
+	REDIRECTS_MAX = 3,
+	RESPONSE_MAX = 4 << 20,
+	LABEL_BYTES = 12,
+	REJECTED_SHOWN = 5
+};
+
+DEFINE_CLEANUP(CURL, curl_easy_cleanup)
+DEFINE_CLEANUP(struct curl_slist, curl_slist_free_all)
+
+struct upload {
+	struct import *im;
+	struct import_input *in, *last;
+	struct import_rows *rows;
+	struct buf pending, response;
+	size_t sent; /* of pending */
+	bool started, complete;
+	int rc; /* of reading the files */
+	struct err *err;
+	char label[2 * LABEL_BYTES + 1];
+};
+
+static int write_row(struct upload *u)
+{
+	size_t n = u->im->columns.n;
+	char *start = buf_reserve(&u->pending, 2 * u->rows->bytes + (n + 1) * IMPORT_VALUE_MAX),
+	     *out = start;
+	if (!out)
+		return err_set(u->err, -E2BIG, "%s: a row exceeds %d MiB", u->in->name,
+		               IMPORT_ROW_MAX >> 20);
+	for (size_t i = 0; i < n; i++) {
+		const struct import_column *c = &u->im->columns.v[i];
+		char *end = import_column_write(c, &u->rows->cells[i], out);
+		if (!end)
+			return IMPORT_MISFIT;
+		*end = IMPORT_SEPARATOR;
+		out = c->omitted ? out : end + 1;
+	}
+	if (out > start)
+		out[-1] = '\n';
+	u->pending.len += (size_t)(out - start);
+	return 0;
+}
+
+static int fill_text(struct upload *u)
+{
+	int rc = 0;
+	while (rc == 0 && u->pending.len < IMPORT_CHUNK) {
+		if (!u->rows && (rc = import_rows_open(u->im, u->in, &u->rows, u->err)) != 0)
+			break;
+		rc = import_rows_next(u->rows, u->err);
+		if (rc == 0) {
+			rc = write_row(u);
+		} else if (rc == IMPORT_END && u->in < u->last) {
+			import_rows_close(TAKE_PTR(u->rows));
+			u->in++;
+			rc = 0;
+		}
+	}
+	return rc == IMPORT_END ? 0 : rc;
+}
+
+static int fill_parquet(struct upload *u)
+{
+	ssize_t n = pread(u->in->fd, buf_reserve(&u->pending, IMPORT_CHUNK), IMPORT_CHUNK,
+	                  u->in->offset);
+	if (n < 0)
+		return err_errno(u->err, "could not read %s", u->in->name);
+	u->in->offset += n;
+	u->pending.len = (size_t)n;
+	return 0;
+}
+
+/* The body is chunked, so the server rolls back an aborted one. */
+static size_t on_read(char *to, size_t size, size_t count, void *arg)
+{
+	struct upload *u = arg;
+	u->started = true;
+	if (u->sent == u->pending.len) {
+		u->sent = u->pending.len = 0;
+		if ((u->rc = u->in->parquet ? fill_parquet(u) : fill_text(u)) != 0)
+			return CURL_READFUNC_ABORT;
+	}
+	size_t n = MIN(size * count, u->pending.len - u->sent);
+	memcpy(to, buf_cstr(&u->pending) + u->sent, n);
+	u->sent += n;
+	u->complete = !n;
+	return n;
+}
+
+static int on_seek(void *arg, curl_off_t offset, int origin)
+{
+	(void)offset, (void)origin;
+	return ((struct upload *)arg)->started ? CURL_SEEKFUNC_FAIL : CURL_SEEKFUNC_OK;
+}
+
+static size_t on_write(char *data, size_t size, size_t count, void *arg)
+{
+	return buf_add(arg, data, size * count) == 0 ? size * count : 0;
+}
+
+/* Once the body is complete the load may commit, so cancelling would only hide the outcome. */
+static int on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+	struct upload *u = arg;
+	(void)a, (void)b, (void)c, (void)d;
+	if (u->complete)
+		(void)import_progress(u->im, "Committing", u->in, NULL);
+	else if (u->rc == 0)
+		u->rc = import_progress(u->im, "Loading", u->in, u->err);
+	return u->rc != 0;
+}
+
+static struct curl_slist *make_headers(const struct upload *u)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(RESPONSE_MAX);
+	struct curl_slist *list = NULL;
+	(void)buf_addf(&text,
+	               "Expect: 100-continue\nstrict_mode: true\ntimeout: %d\nlabel: import_%s\n",
+	               TIMEOUT_S, u->label);
+	if (u->in->parquet)
+		(void)buf_adds(&text, "format: parquet");
+	else
+		(void)buf_addf(&text, "column_separator: \\x%02x\nenclose: \"\nescape: %c",
+		               IMPORT_SEPARATOR, IMPORT_ESCAPE);
+	for (size_t i = 0, n = 0; u->im->target && i < u->im->columns.n; i++) {
+		if (u->im->columns.v[i].omitted)
+			continue;
+		(void)buf_adds(&text, n++ ? "," : "\ncolumns: ");
+		buf_add_quoted(&text, u->im->columns.v[i].name, '`');
+	}
+	for (char *rest = text.p; rest;)
+		list = curl_slist_append(list, strsep(&rest, "\n"));
+	return list;
+}
+
+static CURL *new_request(const struct import_job *job, const char *url, long timeout_s,
+                         struct buf *response)
+{
+	CURL *curl = curl_easy_init();
+	curl_easy_setopt(curl, CURLOPT_URL, url);
+	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, job->ca_file ? "https" : "http,https");
+	curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
+	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+	curl_easy_setopt(curl, CURLOPT_TIMEOUT, timeout_s);
+	curl_easy_setopt(curl, CURLOPT_USERNAME, job->user);
+	curl_easy_setopt(curl, CURLOPT_PASSWORD, job->password);
+	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_write);
+	curl_easy_setopt(curl, CURLOPT_WRITEDATA, response);
+	if (job->ca_file)
+		curl_easy_setopt(curl, CURLOPT_CAINFO, job->ca_file);
+	return curl;
+}
+
+static void report_rejected_rows(const struct import_job *job, const char *url)
+{
+	_cleanup_buf_ struct buf rows = BUF_INIT(RESPONSE_MAX);
+	_cleanup_(curl_easy_cleanupp) CURL *curl = new_request(job, url, CONNECT_S, &rows);
+	if (curl_easy_perform(curl) != CURLE_OK)
+		return;
+	for (size_t i = 0, lines = 0; i < rows.len; i++) {
+		if (rows.p[i] == IMPORT_SEPARATOR)
+			rows.p[i] = '|';
+		if (rows.p[i] == '\n' && ++lines == REJECTED_SHOWN)
+			rows.p[i + 1] = 0;
+	}
+	job->report(job->arg, buf_cstr(&rows));
+}
+
+static int unknown_outcome(const struct upload *u, const char *reason)
+{
+	return err_set(u->err, -EIO,
+	               "the outcome of the load is unknown (%s); check SHOW LOAD for the label "
+	               "import_%s before retrying",
+	               reason, u->label);
+}
+
+static int read_response(const struct upload *u, const json_t *response, int64_t *rows)
+{
+	const struct import_job *job = u->im->job;
+	if (data_is(response, "Status", "Publish Timeout"))
+		return unknown_outcome(u, "the commit timed out");
+	if (!data_is(response, "Status", "Success")) {
+		if (data_get_str(response, "ErrorURL"))
+			report_rejected_rows(job, data_text(response, "ErrorURL"));
+		return err_set(u->err, -EIO, "could not load into %s.%s: %s", job->db, job->table,
+		               data_text(response, "Message"));
+	}
+	if (data_get(response, "TruncatedValues")) {
+		autofree char *values = data_json_text(data_get(response, "TruncatedValues"));
+		autofree char *warning = xasprintf(
+			"Warning: values were rounded or truncated to fit their columns: %s\n",
+			values);
+		job->report(job->arg, warning);
+	}
+	*rows += data_get_int(response, "NumberLoadedRows", 0);
+	return 0;
+}
+
+static int send_body(struct upload *u, const char *url, int64_t *rows)
+{
+	char reason[CURL_ERROR_SIZE] = "";
+	_cleanup_(curl_slist_free_allp) struct curl_slist *headers = make_headers(u);
+	_cleanup_(curl_easy_cleanupp) CURL *curl =
+		new_request(u->im->job, url, TIMEOUT_S, &u->response);
+	_cleanup_json_ json_t *response = NULL;
+	curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, reason);
+	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+	curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
+	curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, (long)IMPORT_CHUNK * 2);
+	curl_easy_setopt(curl, CURLOPT_EXPECT_100_TIMEOUT_MS, TIMEOUT_S * 1000L);
+	curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
+	curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
+	curl_easy_setopt(curl, CURLOPT_UNRESTRICTED_AUTH, 1L); /* the FE redirects to a worker */
+	curl_easy_setopt(curl, CURLOPT_READFUNCTION, on_read);
+	curl_easy_setopt(curl, CURLOPT_READDATA, u);
+	curl_easy_setopt(curl, CURLOPT_SEEKFUNCTION, on_seek);
+	curl_easy_setopt(curl, CURLOPT_SEEKDATA, u);
+	curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+	curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+	curl_easy_setopt(curl, CURLOPT_XFERINFODATA, u);
+	if (curl_easy_perform(curl) == CURLE_OK)
+		(void)snprintf(reason, sizeof(reason), "unexpected response: %.200s",
+		               buf_cstr(&u->response));
+	if (u->rc != 0)
+		return u->rc;
+	if (data_json_parse(buf_str(&u->response), &response, NULL) == 0 &&
+	    data_get(response, "Status"))
+		return read_response(u, response, rows);
+	return u->complete ? unknown_outcome(u, reason)
+	                   : err_set(u->err, -EIO, "could not send the data through %s: %s",
+	                             u->im->job->url, reason);
+}
+
+int import_upload(struct import *im, int64_t *rows, struct err *err)
+{
+	_cleanup_buf_ struct buf url = BUF_INIT(RESPONSE_MAX);
+	struct import_input *last = &im->inputs[im->job->n_files - 1];
+	int rc = 0;
+	(void)buf_addf(&url, "%s/api/", im->job->url);
+	(void)http_url_encode(str_of(im->job->db), false, &url);
+	(void)buf_addc(&url, '/');
+	(void)http_url_encode(str_of(im->job->table), false, &url);
+	(void)buf_adds(&url, "/_stream_load");
+	for (struct import_input *in = im->inputs; rc == 0 && in <= last; in++) {
+		struct upload u = { .im = im,
+			            .in = in,
+			            .last = in->parquet ? in : last,
+			            .pending = BUF_INIT((size_t)3 * IMPORT_ROW_MAX),
+			            .response = BUF_INIT(RESPONSE_MAX),
+			            .err = err };
+		in->offset = 0;
+		fd_random_hex(u.label, LABEL_BYTES);
+		rc = send_body(&u, buf_cstr(&url), rows);
+		in = u.last;
+		import_rows_closep(&u.rows);
+		buf_free(&u.pending);
+		buf_free(&u.response);
+	}
+	return rc;
+}

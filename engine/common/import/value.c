@@ -1,0 +1,240 @@
+/* Parses numbers, dates and booleans as spreadsheets write them, into the form that Stream Load expects. */
+#include <ctype.h>
+
+#include "engine/common/import/import_priv.h"
+#include "engine/common/types/fit.h"
+
+#define NBSP "\u00a0"
+enum { TEXT_MAX = 60, PHONE_DIGITS = 7, CENTURY_PIVOT = 70, EXPONENT_MAX = 240 };
+
+static void advance(struct str *s, size_t n)
+{
+	s->p += n;
+	s->len -= n;
+}
+
+static bool take(struct str *s, const char *prefix)
+{
+	bool found = s->len && *s->p == *prefix && str_starts(*s, prefix);
+	advance(s, found ? strlen(prefix) : 0);
+	return found;
+}
+
+static bool take_last(struct str *s, const char *suffix)
+{
+	bool found = str_ends(*s, suffix);
+	s->len -= found ? strlen(suffix) : 0;
+	return found;
+}
+
+static struct str take_digits(struct str *s)
+{
+	struct str digits = { s->p, 0 };
+	while (digits.len < s->len && (unsigned)(s->p[digits.len] - '0') < 10)
+		digits.len++;
+	advance(s, digits.len);
+	return digits;
+}
+
+static void put(struct import_value *v, struct str s)
+{
+	memcpy(v->text + v->len, s.p, s.len);
+	v->len += s.len;
+}
+
+struct str import_trim(struct str text)
+{
+	do
+		text = str_trim(text);
+	while (take(&text, NBSP) || take_last(&text, NBSP));
+	return text;
+}
+
+bool import_is_one_of(struct str text, const char *const *words)
+{
+	for (; text.len && *words; words++)
+		if ((*text.p | ' ') == (**words | ' ') && str_caseeqs(text, *words))
+			return true;
+	return false;
+}
+
+bool import_is_missing(struct str trimmed)
+{
+	static const char *const words[] = {
+		"null", "na", "n/a", "#n/a", "nan", "none", "-", NULL
+	};
+	return !trimmed.len || import_is_one_of(trimmed, words);
+}
+
+static void take_currency(struct str *s, struct import_value *v)
+{
+	static const char *const symbols[] = { "$", "€", "£", "¥", "₹" };
+	for (size_t i = 0; !v->shape.currencies && i < ARRAY_LEN(symbols); i++)
+		if (take(s, symbols[i]) || take_last(s, symbols[i]))
+			v->shape.currencies = 1U << i;
+	*s = import_trim(*s);
+}
+
+static void take_affixes(struct str *s, struct import_value *v)
+{
+	take_currency(s, v);
+	if (take(s, "-") || take(s, "\u2212") || take_last(s, "-") ||
+	    (str_ends(*s, ")") && take(s, "(") && take_last(s, ")")))
+		put(v, STR_LIT("-"));
+	else
+		(void)take(s, "+");
+	take_currency(s, v);
+}
+
+static bool take_integer(struct str *s, const char *thousands, struct import_value *v)
+{
+	const char *const marks[] = { thousands, " ", NBSP, "\u202f", "'", "’" };
+	struct str first = take_digits(s);
+	bool zero = first.len && *first.p == '0';
+	put(v, first.len ? first : STR_LIT("0"));
+	v->shape.digits = (int)first.len;
+	for (size_t i = 0; i < ARRAY_LEN(marks) && v->shape.digits == (int)first.len; i++) {
+		while (take(s, marks[i])) {
+			struct str group = take_digits(s);
+			if (group.len != 3 || !first.len || first.len > 3 || zero)
+				return false;
+			put(v, group);
+			v->shape.digits += 3;
+		}
+	}
+	return !zero || first.len == 1; /* 007 is a code */
+}
+
+static bool parse_exponent(struct str s, struct import_value *v)
+{
+	uint64_t n = 0;
+	put(v, s);
+	v->shape.exponent = true;
+	if (*s.p != 'e' && *s.p != 'E')
+		return false;
+	bool lower = *s.p == 'e';
+	advance(&s, 1);
+	bool has_sign = take(&s, "-") || take(&s, "+");
+	return (has_sign || v->shape.scale || (lower && v->shape.digits == 1)) /* 12E3 is a code */
+	       && str_to_u64(s, &n) == 0 && n <= EXPONENT_MAX;
+}
+
+static bool parse_number(struct str s, bool comma, struct import_value *v)
+{
+	bool plus = *s.p == '+';
+	if (!isdigit((uint8_t)*s.p) || !isdigit((uint8_t)s.p[s.len - 1]))
+		take_affixes(&s, v);
+	if (!take_integer(&s, comma ? "." : ",", v))
+		return false;
+	if (take(&s, comma ? "," : ".")) {
+		struct str fraction = take_digits(&s);
+		if (!fraction.len)
+			return false;
+		put(v, STR_LIT("."));
+		put(v, fraction);
+		v->shape.scale = (int)fraction.len;
+	} else if (!v->shape.digits || (plus && v->shape.digits >= PHONE_DIGITS)) {
+		return false;
+	}
+	for (size_t i = 0; i < v->len; i++)
+		v->shape.significant +=
+			v->text[i] > '0' || (v->text[i] == '0' && v->shape.significant);
+	return !s.len || parse_exponent(s, v);
+}
+
+struct date_part {
+	unsigned value;
+	size_t digits; /* 0: a month name */
+};
+
+static bool take_date_part(struct str *s, struct date_part *ret)
+{
+	static const char *const months[] = { "january",   "february", "march",    "april",
+		                              "may",       "june",     "july",     "august",
+		                              "september", "october",  "november", "december" };
+	struct str digits = take_digits(s);
+	*ret = (struct date_part){ .digits = digits.len };
+	for (size_t i = 0; i < digits.len; i++)
+		ret->value = ret->value * 10 + (unsigned)(digits.p[i] - '0');
+	if (digits.len)
+		return digits.len <= 2 || digits.len == 4;
+	size_t n = 0;
+	while (n < s->len && isalpha((uint8_t)s->p[n]))
+		n++;
+	for (unsigned i = 0; n >= 3 && i < ARRAY_LEN(months); i++)
+		if (strncasecmp(s->p, months[i], n) == 0)
+			ret->value = i + 1;
+	advance(s, n);
+	return ret->value;
+}
+
+static char take_date_mark(struct str *s)
+{
+	if (!s->len || !*s->p || !strchr("-/., ", *s->p))
+		return 0;
+	char mark = *s->p;
+	advance(s, 1);
+	(void)take(s, " ");
+	return mark;
+}
+
+/* order applies only where the text itself leaves it open. */
+static bool take_date(struct str *s, unsigned order, struct import_value *v)
+{
+	struct date_part p[3];
+	char marks[2];
+	for (size_t i = 0; i < 3; i++)
+		if (!take_date_part(s, &p[i]) || (i < 2 && !(marks[i] = take_date_mark(s))))
+			return false;
+	if (p[0].digits && p[1].digits && (marks[0] != marks[1] || !strchr("-/.", marks[0])))
+		return false;
+	if (p[0].digits == 4)
+		order = READ_YMD;
+	else if (!p[0].digits || !p[1].digits)
+		order = p[0].digits ? READ_DMY : READ_MDY;
+	else if (marks[0] != '/' && p[0].digits + p[1].digits + p[2].digits < 6)
+		return false; /* 1.2.10 is a version */
+	struct date_part year = p[order == READ_YMD ? 0 : 2], month = p[order == READ_MDY ? 0 : 1];
+	struct date_part day = p[order == READ_DMY ? 0 : order == READ_MDY ? 1 : 2];
+	if (year.digits < 2 || !day.digits || day.digits > 2 || month.digits > 2)
+		return false;
+	if (year.digits == 2)
+		year.value += year.value < CENTURY_PIVOT ? 2000 : 1900;
+	v->len = (size_t)snprintf(v->text, sizeof(v->text), "%04u-%02u-%02u", year.value,
+	                          month.value, day.value);
+	return true;
+}
+
+static bool parse_date(struct str s, unsigned order, struct import_value *v)
+{
+	struct types_timestamp parsed;
+	if (!take_date(&s, order, v))
+		return false;
+	if (s.len) {
+		if (!take(&s, "T") && !take(&s, ", ") && !take(&s, " "))
+			return false;
+		struct str hour = take_digits(&s);
+		if (!hour.len || hour.len > 2 || !str_starts(s, ":"))
+			return false;
+		put(v, str_of(hour.len == 1 ? " 0" : " "));
+		put(v, hour);
+		put(v, s);
+		v->shape.time = true;
+	}
+	return types_fit_timestamp((struct str){ v->text, v->len }, &parsed) == TYPES_EXACT;
+}
+
+bool import_parse(struct str trimmed, unsigned reading, struct import_value *ret)
+{
+	ret->len = 0;
+	ret->shape = (struct import_shape){ 0 };
+	if (!trimmed.len || trimmed.len > TEXT_MAX)
+		return false;
+	if (reading & READ_NUMBER)
+		return parse_number(trimmed, reading == READ_COMMA, ret);
+	if (reading & READ_DATE)
+		return parse_date(trimmed, reading, ret);
+	bool yes = str_caseeqs(trimmed, "true");
+	put(ret, str_of(yes ? "1" : "0"));
+	return yes || str_caseeqs(trimmed, "false");
+}
