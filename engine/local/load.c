@@ -9,9 +9,8 @@
 #include "engine/local/output.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
-#include "lib/net/http_client.h"
 
-enum { REFRESH_MS = 200, HTTP_PORT_DISTANCE = 1000, URL_MAX = 1024, HELP = 1 };
+enum { REFRESH_MS = 200, HTTP_PORT_DISTANCE = 1000, HELP = 1 };
 
 static const char help[] =
 	"Usage: roost load [OPTION]... FILE... DB.TABLE\n"
@@ -36,7 +35,6 @@ static const char help[] =
 struct command {
 	struct local_server server;
 	struct import_job job;
-	int http_port;
 	MYSQL *mysql;
 	int64_t shown_ms;
 };
@@ -105,7 +103,7 @@ static int parse_arguments(struct command *c, int argc, char **argv, struct err 
 		else if (o == 'n')
 			c->job.dry_run = true;
 		else if (o == 'w')
-			rc = local_parse_port(optarg, &c->http_port, err);
+			rc = local_parse_port(optarg, &c->job.port, err);
 		else
 			rc = local_client_option(&c->server, o, optarg, err);
 		if (rc < 0)
@@ -128,17 +126,14 @@ static int load(struct command *c)
 {
 	struct err err = ERR_INIT;
 	_cleanup_(mysql_closep) MYSQL *mysql = NULL;
-	_cleanup_buf_ struct buf url = BUF_INIT(URL_MAX);
 	int64_t rows = 0, began = clock_mono_ms();
 	if (!c->job.dry_run) {
 		if (local_connect(&c->server, NULL, LOCAL_REQUEST_S, &mysql, &err) < 0)
 			return local_fail("load", &err, LOCAL_EXIT_CONNECTION);
 		c->mysql = mysql;
-		(void)buf_adds(&url, c->server.ca_file ? "https://" : "http://");
-		(void)http_host_port(c->server.host,
-		                     c->http_port ? c->http_port : find_http_port(c), &url);
+		c->job.port = c->job.port ? c->job.port : find_http_port(c);
 	}
-	c->job.url = buf_cstr(&url);
+	c->job.host = c->server.host;
 	c->job.user = c->server.user;
 	c->job.password = c->server.password;
 	c->job.ca_file = c->server.ca_file;

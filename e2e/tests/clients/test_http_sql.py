@@ -81,9 +81,9 @@ def test_a_statement_is_killed(engine):
 def test_the_editor(engine):
     with Browser(credentials=("root", "")) as browser:
         browser.open(f"http://127.0.0.1:{engine.http_port}/")
-        browser.wait("typeof runQuery === 'function'")
+        browser.wait("typeof route === 'function'")
         browser.run("document.getElementById('db').value = 'd'")
-        browser.run("document.getElementById('sql').value = 'SELECT k, v, day, f FROM t ORDER BY k'")
+        browser.run("editor.setValue('SELECT k, v, day, f FROM t ORDER BY k')")
         browser.run("document.getElementById('run').click()")
         browser.wait("document.querySelectorAll('#rows tr').length === 2")
         assert browser.run("[...document.querySelectorAll('#columns th')].map((th) => th.textContent).join()") == "k,v,day,f"
@@ -91,11 +91,11 @@ def test_the_editor(engine):
         assert browser.run("csv()") == "k,v,day,f\r\n1,\"a \"\"b\"\"\",2024-02-29,\r\n2,'=1+1,2024-03-01,0.5\r\n"
         browser.wait("document.querySelectorAll('#dbs option').length === 2")
         # Text stays text.
-        browser.run("document.getElementById('sql').value = \"SELECT '<img src=x onerror=alert(1)>' AS `<b>x</b>`\"")
-        browser.run("document.getElementById('sql').dispatchEvent(new KeyboardEvent('keydown', {key: 'Enter', ctrlKey: true}))")
+        browser.run("editor.setValue(\"SELECT '<img src=x onerror=alert(1)>' AS `<b>x</b>`\")")
+        browser.run("editor.getInputField().dispatchEvent(new KeyboardEvent('keydown', {keyCode: 13, ctrlKey: true}))")
         browser.wait("document.getElementById('rows').textContent === '<img src=x onerror=alert(1)>'")
         assert browser.run("document.querySelectorAll('#work img, #work b').length") == 0
-        browser.run("document.getElementById('sql').value = 'SELECT nothing'")
+        browser.run("editor.setValue('SELECT nothing')")
         browser.run("document.getElementById('run').click()")
         browser.wait("document.getElementById('told').textContent.includes('nothing')")
         if "ROOST_PICTURES" in os.environ:

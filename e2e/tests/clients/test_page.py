@@ -1,4 +1,4 @@
-"""The page in Chromium, as a person with few rights uses it. ROOST_PICTURES names a folder for pictures."""
+"""The web UI in Chromium, as a user with few privileges sees it."""
 import concurrent.futures
 import contextlib
 import csv
@@ -9,9 +9,9 @@ import duckdb
 import pymysql
 import pytest
 
-from browser_fixture import Browser
 from engine_fixture import BUILD, free_ports
 from faults_fixture import Faulty
+from workbench_fixture import Page
 
 ODD = "ö <b>'\"% #?\\" + "ß" * 52
 ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 8"
@@ -31,67 +31,55 @@ def engine():
         yield e
 
 
-class Page(Browser):
-    def text(self, name):
-        return self.run(f"$('{name}').textContent")
-
-    def shows(self, name, words):
-        self.until(f"{words} in #{name}", lambda: words in self.text(name))
-
-    def choose(self, name, value):
-        self.run(f"$('{name}').value = {json.dumps(value)}; $('{name}').dispatchEvent(new Event('change'))")
-
-    def press(self, key, modifiers=0):
-        self.call("Input.dispatchKeyEvent", type="rawKeyDown", key=key, modifiers=modifiers)
-
-    def ask(self, sql, words):
-        self.choose("sql", sql)
-        self.run("$('run').click()")
-        self.shows("told", words)
-
-
 @pytest.fixture(scope="module")
 def page(engine):
     with Page(credentials=("ann", "plum")) as p:
-        p.open(f"http://127.0.0.1:{engine.http_port}/")
-        p.wait("document.readyState === 'complete' && document.querySelector('#login:not([hidden])') !== null")
-        p.run("$('login').click()")
-        p.shows("about", "ann")
+        p.sign_in(engine)
         yield p
         assert [problem for problem in p.problems if "500" not in str(problem)] == []
 
 
 def test_from_the_catalog_by_keyboard_to_a_chart(page):
     page.choose("db", "shop")
+    page.go("loads")
     page.shows("views", "daily")
-    page.shows("tasks", "SUCCESS")
-    assert "salaries" not in page.run("document.body.textContent + names")
-    page.run("[...document.querySelectorAll('#tables button')].find((b) => b.textContent === 'sales').click(); $('sql').focus()")
-    page.shows("table-partitions", "p2025")
+    page.shows("tasks", "success")
+    page.go("query")
+    page.click("#tree summary", "sales")
+    page.click("#tree button", "Partitions")
+    page.shows("rows", "p2025")
+    assert "salaries" not in page.run("document.body.textContent")
+    page.run("editor.focus()")
     for typed in ("sel", " day, pr", ", un", " FROM sa", " ord"):
         page.call("Input.insertText", text=typed)
+        page.wait("!!document.querySelector('.CodeMirror-hint')")
         page.press("Tab")
     page.call("Input.insertText", text=" 1")
-    assert page.run("$('sql').value") == "SELECT day, price, `unit count` FROM sales ORDER BY 1"
+    page.wait("editor.getValue() === 'SELECT day, price, `unit count` FROM sales ORDER BY 1'")
+    assert page.texts(".cm-keyword")[0] == "SELECT"
     page.press("Enter", modifiers=2)
     page.shows("told", "12 rows")
-    page.shows("ended", "unit count")
-    for width, scheme, view, mark in ((1280, "light", "bars", "rect"), (390, "dark", "lines", "circle")):
-        page.call("Emulation.setDeviceMetricsOverride", width=width, height=800, deviceScaleFactor=1, mobile=False)
-        page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+    for view, mark in (("bars", "rect"), ("lines", "circle")):
         page.choose("view", view)
-        assert page.run(f"document.querySelectorAll('#chart {mark}').length") == 24
-        assert page.run("document.documentElement.scrollWidth") <= width
-        if "ROOST_PICTURES" in os.environ:
-            page.picture(f"{os.environ['ROOST_PICTURES']}/page-{width}.png")
+        assert len(page.texts(f"#chart {mark}")) == 24
     page.choose("view", "table")
+
+
+def test_privileges_apply_to_statements_and_history(engine, page):
+    page.ask("DROP TABLE shop.sales", "denied")
+    engine.sql("SELECT /*+ SET_VAR(enable_profile = true) */ count(*) FROM shop.salaries")
+    page.ask("SELECT max(price) FROM shop.sales", "1 row")
+    page.go("queries")
+    page.shows("ended", "max(price)")
+    assert "salaries" not in page.text("ended") and "salaries" in str(engine.sql("SHOW PROFILELIST"))
+    page.go("query")
 
 
 def test_odd_names_and_large_cells_stay_text(page):
     page.choose("db", ODD)
-    page.shows("tables", "<i>x")
+    page.shows("tree", "<i>x")
     page.ask("SELECT repeat('1234567890', 1000000), count(*) FROM `<i>x`", "1 row")
-    assert "(10,000,000 characters)" in page.text("rows") and not page.run("document.querySelector('main b, #tables i')")
+    assert "(10,000,000 characters)" in page.text("rows") and not page.run("document.querySelector('main b, #tree i')")
 
 
 def test_a_large_result_is_paged_and_downloaded_whole(engine, page, tmp_path):

@@ -183,7 +183,7 @@ def test_the_page_draws_a_profile(engine, cursor):
     rows, query = ran(cursor, JOIN.replace("SELECT", f"SELECT /* {trap} */", 1))
     assert len(rows) == 3
     with Browser(credentials=("root", "")) as browser:
-        browser.open(f"http://127.0.0.1:{engine.http_port}/")
+        browser.open(f"http://127.0.0.1:{engine.http_port}/#/queries")
         browser.wait("document.querySelectorAll('#ended a').length > 0")
         assert browser.run("document.getElementById('ended').textContent.includes('SELECT')") is False, "nobody has signed in"
         browser.run("document.getElementById('login').click()")

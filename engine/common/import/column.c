@@ -71,6 +71,8 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 static char *number_type(struct import_column *c)
 {
 	struct import_shape *s = &c->shape;
+	if (c->json_strings && !s->scale)
+		return NULL; /* "12.50" is an amount, but "1250" is usually an identifier */
 	if (s->exponent || (s->significant <= DOUBLE_DIGITS && s->scale > AMOUNT_SCALE_MAX)) {
 		c->type = IMPORT_DOUBLE;
 		return xstrdup("DOUBLE");
@@ -214,7 +216,7 @@ char *import_column_write(const struct import_column *c, const struct import_cel
 		return s.len > IMPORT_STRING_MAX && c->longest <= IMPORT_STRING_MAX
 		               ? NULL
 		               : write_string(s, out);
-	if (c->type == IMPORT_EXACT && s.len && cell->readings & READ_NUMBER)
+	if (c->type == IMPORT_EXACT && s.len && !(c->readings & ~cell->readings))
 		end = write_plain_number(c, s, out);
 	else if (c->type == IMPORT_DATE)
 		end = write_plain_date(c, s, out);

@@ -32,10 +32,13 @@ struct import_job {
 	const char *db, *table;
 	const char *temp_dir;
 	int64_t temp_max; /* bytes of one temporary file */
-	bool dry_run;     /* only reports the schema; needs neither sql nor url */
+	size_t row_max;   /* bytes; 0: 64 MiB */
+	bool dry_run;     /* only reports the schema; needs neither sql nor host */
 
-	const char *url; /* of an FE or a worker, without a path */
-	const char *user, *password, *ca_file;
+	const char *host, *user, *password; /* for Stream Load at an FE or a worker */
+	int port;
+	const char *ca_file,
+		*server_name; /* optional: TLS, and a name to verify in place of host */
 	/* *ret_rows: an array of arrays. */
 	int (*sql)(void *arg, const char *statement, json_t **ret_rows, struct err *err);
 	void (*report)(void *arg, const char *text); /* detected formats, the schema and warnings */
@@ -43,6 +46,9 @@ struct import_job {
 	bool (*progress)(void *arg, const char *phase, int64_t bytes, int64_t total);
 	void *arg;
 };
+
+/* The descriptor of a new, unlinked file, or a negative error. */
+int import_temp_file(const char *dir, struct err *err);
 
 /* On failure, drops the table and database if it created them. */
 int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err);

@@ -55,6 +55,7 @@ struct import_input {
 	const char *name;
 	int fd;
 	int64_t size, offset;
+	size_t row_max;
 	bool parquet;
 	const char *encoding; /* NULL while everything read is ASCII */
 	bool transcoding;
@@ -106,7 +107,7 @@ struct import_column {
 	int64_t typed, untyped, missing;
 	char *name, *sql_type;
 	char *ambiguous, *outlier; /* examples with their place, for messages */
-	bool unnamed, omitted;
+	bool unnamed, omitted, json_strings;
 };
 void import_column_observe(struct import_column *c, struct import_cell cell,
                            const struct import_place *at);

@@ -25,17 +25,26 @@ static int append(void *arg, const char *data, size_t len, struct err *err)
 	               : 0;
 }
 
+int import_temp_file(const char *dir, struct err *err)
+{
+	autofree char *path = xasprintf("%s/roost-import-XXXXXX", dir);
+	int fd = mkostemp(path, O_CLOEXEC);
+	if (fd < 0)
+		return err_errno(err, "could not create a temporary file in %s", dir);
+	(void)unlink(path);
+	return fd;
+}
+
 /* Replaces in->fd with an unlinked copy, decompressed if there is an unpacker. */
 static int spool(const struct import_job *job, struct import_input *in,
                  struct data_unpacker *unpacker, struct err *err)
 {
 	_cleanup_(fd_closep) int from = in->fd;
-	autofree char *path = xasprintf("%s/roost-import-XXXXXX", job->temp_dir),
-		      *chunk = xmalloc(IMPORT_CHUNK);
+	autofree char *chunk = xmalloc(IMPORT_CHUNK);
 	in->size = 0;
-	in->fd = mkostemp(path, O_CLOEXEC);
-	if (in->fd < 0 || unlink(path) < 0)
-		return err_errno(err, "could not create a temporary file in %s", job->temp_dir);
+	in->fd = import_temp_file(job->temp_dir, err);
+	if (in->fd < 0)
+		return err->code;
 	if (unpacker)
 		(void)lseek(from, 0, SEEK_SET);
 	while (job->progress(job->arg, unpacker ? "Decompressing" : "Reading", in->size, 0)) {
@@ -92,6 +101,7 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 	if (in->fd < 0 || fstat(in->fd, &st) < 0)
 		return err_errno(err, "could not open the file");
 	in->size = st.st_size;
+	in->row_max = job->row_max ? job->row_max : IMPORT_ROW_MAX;
 	bool rewindable = S_ISREG(st.st_mode) && lseek(in->fd, 0, SEEK_CUR) == 0;
 	if ((!rewindable && spool(job, in, NULL, err) < 0) || decompress(job, in, err) < 0)
 		return err->code;
@@ -184,10 +194,10 @@ int import_input_more(struct import_input *in, struct err *err)
 {
 	if (in->offset >= in->size)
 		return IMPORT_END;
-	if (in->rest.len >= IMPORT_ROW_MAX)
+	if (in->rest.len >= in->row_max)
 		return err_set(err, -E2BIG,
-		               "a row exceeds %d MiB; check for an unclosed quote or bracket",
-		               IMPORT_ROW_MAX >> 20);
+		               "a row exceeds %zu MiB; check for an unclosed quote or bracket",
+		               in->row_max >> 20);
 	if (in->rest.len)
 		memmove(in->window.p, in->rest.p, in->rest.len);
 	in->window.len = in->rest.len;

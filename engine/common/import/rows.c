@@ -1,4 +1,6 @@
 /* Reads the rows of one CSV or JSON file and maps their fields to columns. */
+#include <ctype.h>
+
 #include "engine/common/formats/literal.h"
 #include "engine/common/import/import_priv.h"
 
@@ -248,9 +250,12 @@ static int read_member(struct import_rows *r, size_t position, struct str key, s
 			err, -EINVAL,
 			"object %lld: duplicate key '%.*s' (column names are case-insensitive)",
 			(long long)r->place.number, STR_ARG(key));
-	cell->readings = literal_is_quoted(value) ? READ_DATE & ~r->im->job->options.excluded
+	cell->readings = literal_is_quoted(value)
+	                         ? (READ_DATE | READ_NUMBER) & ~r->im->job->options.excluded
 	                 : *value.p == '{' || *value.p == '[' ? READ_JSON
 	                                                      : READ_POINT | READ_BOOL;
+	r->im->columns.v[*column].json_strings |=
+		literal_is_quoted(value) && isdigit((uint8_t)value.p[1]);
 	struct str text = literal_text(value, &r->scratch);
 	if (text.p) {
 		cell->text = (struct str){ r->text.p + r->text.len, text.len };
@@ -297,8 +302,7 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 	r->scratch.max = r->text.max = in->window.max + 1;
 	r->json = !o->separator && is_json(in);
 	r->place = (struct import_place){ in->name, r->json ? "object" : "line", 0 };
-	if (r->json &&
-	    (o->has_skip || o->has_header || o->unquoted || o->totals || o->excluded & READ_NUMBER))
+	if (r->json && (o->has_skip || o->has_header || o->unquoted || o->totals))
 		(void)buf_addf(&im->notes, "Warning: CSV options are ignored for %s\n", in->name);
 	int rc = r->json ? 0 : open_csv(r, err);
 	if (rc == 0)

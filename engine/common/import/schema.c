@@ -85,11 +85,11 @@ static int scan(struct import *im, struct import_input *in, bool sample, bool *c
 	if (rc < 0)
 		return rc;
 	describe_file(r, &im->notes);
-	*commas &= *r->layout.csv.separator.text == ',';
+	*commas &= r->json || *r->layout.csv.separator.text == ',';
 	return 0;
 }
 
-/* The last resort: 03.04.2025 has the day first, and a comma-separated file has decimal points. */
+/* The last resort: 03.04.2025 has the day first, and JSON and comma-separated files have decimal points. */
 static unsigned conventional(const struct import_column *c, bool commas)
 {
 	if (!c->ambiguous)

@@ -24,6 +24,7 @@ struct upload {
 	struct import *im;
 	struct import_input *in, *last;
 	struct import_rows *rows;
+	struct curl_slist *connect_to;
 	struct buf pending, response;
 	size_t sent; /* of pending */
 	bool started, complete;
@@ -146,10 +147,12 @@ static struct curl_slist *make_headers(const struct upload *u)
 	return list;
 }
 
-static CURL *new_request(const struct import_job *job, const char *url, long timeout_s,
+static CURL *new_request(const struct upload *u, const char *url, long timeout_s,
                          struct buf *response)
 {
+	const struct import_job *job = u->im->job;
 	CURL *curl = curl_easy_init();
+	curl_easy_setopt(curl, CURLOPT_CONNECT_TO, u->connect_to);
 	curl_easy_setopt(curl, CURLOPT_URL, url);
 	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, job->ca_file ? "https" : "http,https");
 	curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
@@ -165,10 +168,11 @@ static CURL *new_request(const struct import_job *job, const char *url, long tim
 	return curl;
 }
 
-static void report_rejected_rows(const struct import_job *job, const char *url)
+static void report_rejected_rows(const struct upload *u, const char *url)
 {
+	const struct import_job *job = u->im->job;
 	_cleanup_buf_ struct buf rows = BUF_INIT(RESPONSE_MAX);
-	_cleanup_(curl_easy_cleanupp) CURL *curl = new_request(job, url, CONNECT_S, &rows);
+	_cleanup_(curl_easy_cleanupp) CURL *curl = new_request(u, url, CONNECT_S, &rows);
 	if (curl_easy_perform(curl) != CURLE_OK)
 		return;
 	for (size_t i = 0, lines = 0; i < rows.len; i++) {
@@ -195,7 +199,7 @@ static int read_response(const struct upload *u, const json_t *response, int64_t
 		return unknown_outcome(u, "the commit timed out");
 	if (!data_is(response, "Status", "Success")) {
 		if (data_get_str(response, "ErrorURL"))
-			report_rejected_rows(job, data_text(response, "ErrorURL"));
+			report_rejected_rows(u, data_text(response, "ErrorURL"));
 		return err_set(u->err, -EIO, "could not load into %s.%s: %s", job->db, job->table,
 		               data_text(response, "Message"));
 	}
@@ -214,8 +218,7 @@ static int send_body(struct upload *u, const char *url, int64_t *rows)
 {
 	char reason[CURL_ERROR_SIZE] = "";
 	_cleanup_(curl_slist_free_allp) struct curl_slist *headers = make_headers(u);
-	_cleanup_(curl_easy_cleanupp) CURL *curl =
-		new_request(u->im->job, url, TIMEOUT_S, &u->response);
+	_cleanup_(curl_easy_cleanupp) CURL *curl = new_request(u, url, TIMEOUT_S, &u->response);
 	_cleanup_json_ json_t *response = NULL;
 	curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, reason);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
@@ -241,8 +244,8 @@ static int send_body(struct upload *u, const char *url, int64_t *rows)
 	    data_get(response, "Status"))
 		return read_response(u, response, rows);
 	return u->complete ? unknown_outcome(u, reason)
-	                   : err_set(u->err, -EIO, "could not send the data through %s: %s",
-	                             u->im->job->url, reason);
+	                   : err_set(u->err, -EIO, "could not send the data through %s:%d: %s",
+	                             u->im->job->host, u->im->job->port, reason);
 }
 
 int import_upload(struct import *im, int64_t *rows, struct err *err)
@@ -250,7 +253,17 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 	_cleanup_buf_ struct buf url = BUF_INIT(RESPONSE_MAX);
 	struct import_input *last = &im->inputs[im->job->n_files - 1];
 	int rc = 0;
-	(void)buf_addf(&url, "%s/api/", im->job->url);
+	_cleanup_(curl_slist_free_allp) struct curl_slist *connect_to = NULL;
+	if (im->job->server_name) {
+		(void)buf_adds(&url, "::");
+		(void)http_host_port(im->job->host, im->job->port, &url);
+		connect_to = curl_slist_append(NULL, buf_cstr(&url));
+		buf_reset(&url);
+	}
+	(void)buf_adds(&url, im->job->ca_file ? "https://" : "http://");
+	(void)http_host_port(connect_to ? im->job->server_name : im->job->host, im->job->port,
+	                     &url);
+	(void)buf_adds(&url, "/api/");
 	(void)http_url_encode(str_of(im->job->db), false, &url);
 	(void)buf_addc(&url, '/');
 	(void)http_url_encode(str_of(im->job->table), false, &url);
@@ -261,6 +274,7 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 			            .last = in->parquet ? in : last,
 			            .pending = BUF_INIT((size_t)3 * IMPORT_ROW_MAX),
 			            .response = BUF_INIT(RESPONSE_MAX),
+			            .connect_to = connect_to,
 			            .err = err };
 		in->offset = 0;
 		fd_random_hex(u.label, LABEL_BYTES);

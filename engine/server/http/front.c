@@ -1,6 +1,6 @@
 #include "engine/server/http/front.h"
 
-#include "engine/server/http/front_priv.h"
+#include "engine/server/http/workbench.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
@@ -11,9 +11,10 @@
 static bool is_shared(const struct http_route *r)
 {
 	static const http_handler all[] = {
-		front_load_document, front_drain,       front_ui,           front_profile,
-		front_sql,           front_load_begin,  front_load_commit,  front_load_abort,
-		front_node_draining, front_label_state, front_load_prepare, front_load_resume
+		front_load_document, front_drain,      front_ui,          front_profile,
+		front_sql,           front_load_begin, front_load_commit, front_load_abort,
+		front_node_draining, front_ui_history, front_label_state, front_load_prepare,
+		front_load_resume
 	};
 	for (size_t i = 0; i < ARRAY_LEN(all); i++)
 		if (r->handler == all[i])
@@ -57,6 +58,11 @@ static void set_routes(struct front *f)
 		{ .method = "GET", .path = "/api/roost/ui", .handler = front_ui },
 		{ .method = "GET", .path = "/api/roost/profile", .handler = front_profile },
 		{ .method = "GET", .path = "/api/roost/live", .handler = front_live },
+		{ .method = "GET", .path = "/api/roost/history", .handler = front_ui_history },
+		{ .method = "PUT",
+		  .path = "/api/roost/import",
+		  .body = HTTP_BODY_STREAM,
+		  .stream = &front_import },
 		{ .method = "POST", .path = "/api/v1/catalogs/*", .handler = front_sql },
 		{ .method = "GET", .path = "/", .handler = front_page },
 		{ .method = "GET", .path = "/web/*", .handler = front_page },
@@ -133,6 +139,8 @@ int front_start(const struct front_config *config, struct front **ret, struct er
 	f->start_ts = clock_real_ms();
 	set_routes(f);
 	int rc = front_live_start(f, err);
+	if (rc == 0)
+		rc = front_history_start(f, err);
 	if (rc == 0) {
 		rc = start_server(f, config->http_port, f->http_routes, &f->http, err);
 		if (rc < 0)
@@ -169,6 +177,7 @@ void front_stop(struct front *f, int64_t grace_ms)
 	if (f->rpc)
 		http_server_stop(f->rpc, grace_ms);
 	http_push_free(f->push);
+	front_history_stop(f->history);
 	pthread_mutex_destroy(&f->keys.lock);
 	json_decref(f->decisions);
 	free(f);

@@ -53,6 +53,7 @@ struct front_config {
 	int http_port, rpc_port;                 /* 0: any free one */
 	int query_port;                          /* told by /api/bootstrap */
 	const char *token_file;
+	const char *spool_dir;         /* for uploaded files */
 	bool load_needs_token;         /* GET /api/roost/load asks for the token, too */
 	const char *version;           /* "8.0.33-roost-0.1.0" */
 	const char *name;              /* of the cluster or FE, on the page */

@@ -15,7 +15,7 @@
 #include "lib/net/http_push.h"
 #include "lib/net/http_server.h"
 
-enum { FRONT_ROUTES_MAX = 24, FRONT_QUERIES_SHOWN = 200, FRONT_ENDED_SHOWN = 50 };
+enum { FRONT_ROUTES_MAX = 32, FRONT_QUERIES_SHOWN = 200, FRONT_ENDED_SHOWN = 50 };
 enum { FRONT_RESULT_MAX = 64 * 1024 * 1024 };
 
 /* Who asks for the page's data: all, or a user who signed in and sees statements. Also the kinds of http_push. */
@@ -50,7 +50,9 @@ struct front {
 	atomic_bool draining;
 	atomic_uint next_worker; /* round robin of the redirects */
 	atomic_int statements;   /* that run over HTTP */
+	atomic_int imports;
 	atomic_bool stopping;
+	struct front_history *history;
 };
 
 /* http_port */

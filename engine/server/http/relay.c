@@ -2,7 +2,7 @@
  * nobody leads, it answers by itself as far as it can. */
 #include <errno.h>
 
-#include "engine/server/http/front_priv.h"
+#include "engine/server/http/workbench.h"
 #include "engine/catalog/state/frontends.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -99,6 +99,9 @@ void front_at_leader(void *arg, struct http_req *r)
 	const struct front_shared *s = arg;
 	struct front *f = s->front;
 	struct meta_frontend leader;
+	if (s->handler == front_sql &&
+	    front_rejects_site(f, r)) /* the leader gets no such headers */
+		return;
 	if (meta_leads(f->config.meta) || !meta_leader(f->config.meta, &leader) || leader.self) {
 		s->handler(f, r);
 		return;

@@ -1,41 +1,47 @@
 /* The web page: embedded files and the document that they show. */
-#include "engine/server/http/front_priv.h"
+#include "engine/server/http/workbench.h"
 #include "engine/catalog/state/login.h"
 #include "engine/catalog/state/rights.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/data/json.h"
 
-#define EMBED(name, file)                                                               \
-	__asm__(".section .rodata\n"                                                    \
-	        "front_" #name "_start:\n.incbin \"engine/server/http/web/" file "\"\n" \
-	        "front_" #name "_end:\n.byte 0\n.previous\n");                          \
-	extern const char front_##name##_start[], front_##name##_end[]
+#define OWN(file) ".incbin \"engine/server/http/web/" file "\"\n"
+/* From Debian's libjs-codemirror, at build time. */
+#define CODEMIRROR(file) ".incbin \"/usr/share/javascript/codemirror/" file "\"\n.byte 10\n"
+#define SCRIPT(X, name) X(name, "/web/" #name ".js", "javascript", OWN(#name ".js"))
 
-EMBED(index, "index.html");
-EMBED(script, "app.js");
-EMBED(profile, "profile.js");
-EMBED(query, "query.js");
-EMBED(catalog, "catalog.js");
-EMBED(chart, "chart.js");
-EMBED(download, "download.js");
-EMBED(style, "style.css");
+/* X(name, path, type, content) */
+#define FILES(X)                                                                                  \
+	X(index, "/", "html", OWN("index.html"))                                                  \
+	X(style, "/web/style.css", "css", OWN("style.css"))                                       \
+	X(codemirror_style, "/web/codemirror.css", "css",                                         \
+	  CODEMIRROR("lib/codemirror.css") CODEMIRROR("addon/hint/show-hint.css"))                \
+	X(codemirror, "/web/codemirror.js", "javascript",                                         \
+	  CODEMIRROR("lib/codemirror.js") CODEMIRROR("mode/sql/sql.js")                           \
+	          CODEMIRROR("addon/hint/show-hint.js") CODEMIRROR("addon/edit/matchbrackets.js") \
+	                  CODEMIRROR("addon/display/placeholder.js"))                             \
+	SCRIPT(X, app)                                                                            \
+	SCRIPT(X, catalog)                                                                        \
+	SCRIPT(X, chart)                                                                          \
+	SCRIPT(X, download)                                                                       \
+	SCRIPT(X, editor)                                                                         \
+	SCRIPT(X, import)                                                                         \
+	SCRIPT(X, profile)                                                                        \
+	SCRIPT(X, query)                                                                          \
+	SCRIPT(X, views)
 
+#define EMBED(name, path, type, content)                                            \
+	__asm__(".section .rodata\nfront_" #name "_start:\n" content "front_" #name \
+	        "_end:\n.byte 0\n.previous\n");                                     \
+	extern const char front_##name##_start[], front_##name##_end[];
+FILES(EMBED)
+
+#define ENTRY(name, path, type, content) \
+	{ path, "text/" type "; charset=utf-8", front_##name##_start, front_##name##_end },
 static const struct {
 	const char *path, *type;
 	const char *start, *end;
-} files[] = {
-	{ "/", "text/html; charset=utf-8", front_index_start, front_index_end },
-	{ "/web/app.js", "text/javascript; charset=utf-8", front_script_start, front_script_end },
-	{ "/web/profile.js", "text/javascript; charset=utf-8", front_profile_start,
-	  front_profile_end },
-	{ "/web/query.js", "text/javascript; charset=utf-8", front_query_start, front_query_end },
-	{ "/web/catalog.js", "text/javascript; charset=utf-8", front_catalog_start,
-	  front_catalog_end },
-	{ "/web/chart.js", "text/javascript; charset=utf-8", front_chart_start, front_chart_end },
-	{ "/web/download.js", "text/javascript; charset=utf-8", front_download_start,
-	  front_download_end },
-	{ "/web/style.css", "text/css; charset=utf-8", front_style_start, front_style_end },
-};
+} files[] = { FILES(ENTRY) };
 
 void front_page(void *arg, struct http_req *r)
 {
@@ -130,12 +136,12 @@ static json_t *queries_json(struct front *f, bool sql, const char *only)
 }
 
 /* Those that have a profile. */
-static json_t *ended_json(struct front *f, bool sql, const char *only)
+static json_t *ended_json(struct front *f, bool sql, const char *only, size_t max)
 {
 	autofree struct profile_row *rows = xcalloc(PROFILE_KEPT_MAX, sizeof(*rows));
 	size_t n = profile_list(f->config.profiles, PROFILE_ENDED, rows, PROFILE_KEPT_MAX);
 	json_t *list = json_array();
-	for (size_t i = 0; i < n && json_array_size(list) < FRONT_ENDED_SHOWN; i++) {
+	for (size_t i = 0; i < n && json_array_size(list) < max; i++) {
 		if (only && strcmp(only, rows[i].user) != 0)
 			continue;
 		json_t *j = json_pack("{s:s, s:s, s:I, s:I}", "id", rows[i].query_id, "state",
@@ -179,7 +185,7 @@ json_t *front_document(struct front *f, enum front_who who, const char *only)
 	json_object_set_new(j, "nodes", only ? json_array() : nodes_json(f));
 	json_object_set_new(j, "decisions", only ? json_array() : front_decisions(f));
 	json_object_set_new(j, "queries", queries_json(f, sql, only));
-	json_object_set_new(j, "ended", ended_json(f, sql, only));
+	json_object_set_new(j, "ended", ended_json(f, sql, only, FRONT_ENDED_SHOWN));
 	return j;
 }
 
@@ -250,4 +256,19 @@ void front_profile(void *arg, struct http_req *r)
 		http_answer_json(r, 200, text);
 	else
 		http_answer_error(r, 404, "no profile of query %.40s is kept", id);
+}
+
+void front_ui_history(void *arg, struct http_req *r)
+{
+	struct front *f = arg;
+	autofree char *user = NULL;
+	enum front_who who = front_asks(f, r, http_req_query(r, "login") != NULL, &user);
+	if (who == FRONT_REFUSED)
+		return;
+	json_t *ended =
+		ended_json(f, user != NULL, who == FRONT_ANYBODY ? user : NULL, PROFILE_KEPT_MAX);
+	http_answer_header(r, "Cache-Control", "no-store");
+	front_answer(r, 200,
+	             json_pack("{s:o, s:o}", "samples", front_history_samples(f->history), "ended",
+	                       ended));
 }

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/catalog/state/external.h"
 #include "engine/parser/grammar/statement.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
@@ -16,7 +17,7 @@ struct json_sink {
 	struct buf *out;
 	enum sql_type *types;
 	size_t n;
-	uint64_t rows;
+	uint64_t rows, affected;
 	bool explain; /* its lines are one text */
 };
 
@@ -78,6 +79,7 @@ static int on_columns(struct sql_sink *sink, const struct sql_column *columns, s
 {
 	struct json_sink *s = (struct json_sink *)sink;
 	s->n = n;
+	free(s->types);
 	s->types = xcalloc(n + 1, sizeof(*s->types));
 	(void)buf_adds(s->out, s->explain ? "{\"explain\":\"" : "{\"meta\":[");
 	for (size_t i = 0; i < n; i++) {
@@ -147,7 +149,7 @@ static int on_done(struct sql_sink *sink, struct err *err)
 static int on_ok(struct sql_sink *sink, uint64_t affected_rows, const char *info, struct err *err)
 {
 	struct json_sink *s = (struct json_sink *)sink;
-	(void)affected_rows;
+	s->affected = affected_rows;
 	(void)info;
 	s->explain = false;
 	return on_done(sink, err);
@@ -204,6 +206,54 @@ static int read_statement(const struct wire_http_sql *q, struct sql_session *ses
 	return 0;
 }
 
+/* The state that a client can pass to its next request. */
+static void put_session(const struct sql_session *session, struct buf *out)
+{
+	const char *name = meta_db_name(session->db);
+	struct str catalog = meta_catalog_name(session->db);
+	autofree char *db = !meta_is_external(session->db) ? xstrdup(name)
+	                    : *name ? xasprintf("%.*s.%s", STR_ARG(catalog), name)
+	                            : xasprintf("catalog %.*s", STR_ARG(catalog));
+	void *value;
+	(void)buf_adds(out, "{\"session\":{\"database\":");
+	put_text(out, db, strlen(db));
+	(void)buf_adds(out, ",\"variables\":{");
+	for (size_t at = 0, n = 0; map_next(session->variables, &at, &name, &value); n++) {
+		(void)buf_addf(out, "%s\"%s\":", n ? "," : "", name);
+		put_text(out, value, strlen(value));
+	}
+	(void)buf_adds(out, "}}}\n");
+}
+
+static int run_script(struct json_sink *s, struct err *err)
+{
+	struct str rest = str_of(data_text(s->q->request, "query")), sql;
+	const char *db = data_text(s->q->request, "database"), *id = s->session->query_id;
+	size_t done = 0;
+	int rc = *db ? sql_session_use(s->session, db, err) : 0;
+	while (rc >= 0 && (rc = sql_session_split(s->session, &rest, &sql, err)) > 0) {
+		autofree char *previous = xstrdup(id);
+		s->rows = s->affected = 0;
+		rc = on_cancelled(&s->sink)
+		             ? err_set(err, SQL_ERR(1317), "Query execution was interrupted")
+		             : sql_session_run_said(s->session, sql, &s->sink, err);
+		done += rc >= 0;
+		(void)buf_addf(
+			s->out, "{\"statement\":{\"affectedRows\":%llu,\"queryId\":\"%s\"}}\n",
+			(unsigned long long)s->affected, strcmp(previous, id) != 0 ? id : "");
+	}
+	if (rc < 0)
+		return done ? err_wrap(err, "Statement %zu failed (the earlier ones have run)",
+		                       done + 1)
+		            : rc;
+	if (s->session->txn.open)
+		return err_set(err, SQL_ERR(1105),
+		               "The transaction was rolled back because the script has no COMMIT; "
+		               "run BEGIN and COMMIT together");
+	put_session(s->session, s->out);
+	return check_size(s, err);
+}
+
 int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out,
                   char ret_query_id[33], struct err *err)
 {
@@ -218,13 +268,14 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 		rc = sql_session_use(session, q->db, err);
 	if (rc == 0)
 		rc = set_variables(session, json_object_get(q->request, "sessionVariables"), err);
-	if (rc == 0)
+	bool script = data_get_bool(q->request, "script", false);
+	if (rc == 0 && !script)
 		rc = read_statement(q, session, &sql, &s.explain, err);
 	if (rc < 0)
 		return rc;
 	s.session = session;
 	(void)buf_addf(out, "{\"connectionId\":%u}\n", id);
-	rc = sql_session_run_said(session, sql, &s.sink, err);
+	rc = script ? run_script(&s, err) : sql_session_run_said(session, sql, &s.sink, err);
 	(void)snprintf(ret_query_id, 33, "%s", session->query_id);
 	free(s.types);
 	return rc;

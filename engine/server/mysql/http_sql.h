@@ -1,7 +1,7 @@
 /* One statement as StarRocks' HTTP SQL API has it: JSON in, lines of JSON out. engine/server/http brings the request here.
  *
- * Thread: any; the caller waits for as long as the statement runs. Only SELECT, SHOW, EXPLAIN and KILL: what changes something takes
- * the MySQL protocol. Limits: WIRE_JSON_MAX bytes of a result. */
+ * Thread: any; the caller waits for as long as the statement runs. Only SELECT, SHOW, EXPLAIN and KILL, unless the request has
+ * "script": true (docs/clients.md). Limits: WIRE_JSON_MAX bytes of a result. */
 #ifndef ROOST_ENGINE_WIRE_HTTP_SQL_H
 #define ROOST_ENGINE_WIRE_HTTP_SQL_H
 

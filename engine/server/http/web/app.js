@@ -2,9 +2,7 @@
 // Shows what the server pushes over /api/roost/live; without a WebSocket it asks /api/roost/ui now and then. Text only goes in as
 // text, never as markup.
 const $ = (id) => document.getElementById(id);
-const KEEP = 180;
-const history = [];
-let login = false, watched = location.hash.slice(1); // the query whose profile is shown
+let login = false, watched = ""; // the query whose profile is shown
 let me = "", latest = { queries: [] };
 
 const put = (id, text) => { $(id).textContent = text; };
@@ -30,6 +28,11 @@ function element(tag, text = "", className = "") {
 }
 
 const cell = (row, text, kind) => row.appendChild(element("td", text, kind));
+
+const action = (text, onclick) => Object.assign(element("button", text, "link"), { type: "button", onclick });
+const report = (id, text, failed) => Object.assign($(id), { textContent: text, className: failed ? "why" : "" });
+const messageOf = (body) => body?.msg ?? body?.error?.message;
+const failure = async (answer) => new Error(messageOf(await answer.json().catch(() => null)) ?? `HTTP ${answer.status}`);
 
 function pill(row, text, kind) {
   const mark = document.createElement("span");
@@ -76,7 +79,7 @@ function nodeRow(n) {
 
 function idCell(row, id) {
   const link = document.createElement("a");
-  link.href = `#${id}`;
+  link.href = `#/queries/${id}`;
   link.title = id;
   link.textContent = id.slice(0, 13);
   cell(row, "", "mono").append(link);
@@ -102,7 +105,7 @@ function queryRow(q, shown) {
   cell(row, shown ? q.user : "–");
   cell(row, shown ? q.sql : "–", "mono sql").title = shown ? q.sql : "";
   const kill = Object.assign(element("button", "Kill"), { title: `Kill ${q.id}`, hidden: !shown });
-  kill.addEventListener("click", () => sql(`KILL QUERY ${literal(q.id)}`, "").catch((problem) => put("told", problem.message)));
+  kill.addEventListener("click", () => sql(`KILL QUERY ${literal(q.id)}`).then(() => "", (problem) => problem.message).then((text) => put("kill-error", text)));
   cell(row, "").append(kill);
   return row;
 }
@@ -133,17 +136,6 @@ function endedRow(q, shown) {
   return row;
 }
 
-function draw() {
-  const peak = Math.max(4, ...history.map((h) => Math.max(h.run, h.wait)));
-  const x = (i) => 900 - (history.length - 1 - i) * 900 / (KEEP - 1);
-  const y = (v) => 106 - v * 100 / peak;
-  const line = history.map((h, i) => `${i ? "L" : "M"}${x(i)} ${y(h.run)}`).join("");
-  const top = history.map((h, i) => `L${x(i)} ${y(h.wait)}`).join("");
-  $("run-line").setAttribute("d", line);
-  $("wait-area").setAttribute("d", `M${x(0)} 106${top}L900 106Z`);
-  put("peak", `scale: ${peak}`);
-}
-
 function show(d) {
   const q = d.queue, t = d.totals;
   put("name", d.name);
@@ -158,7 +150,7 @@ function show(d) {
   put("slots", `${q.running_slots_cn} / ${q.slots_cn}`);
   $("slots-bar").style.width = `${q.slots_cn ? Math.min(100, 100 * q.running_slots_cn / q.slots_cn) : 0}%`;
   put("p50", t.p50_s ? span(t.p50_s) : "–");
-  put("p95", t.p95_s ? `95 %: ${span(t.p95_s)}` : "half of the queries take less");
+  put("p95", t.p95_s ? `p95: ${span(t.p95_s)}` : "");
   put("queries", t.queries);
   put("errors", many(t.errors, "failed", "failed"));
   put("connections", t.connections);
@@ -169,17 +161,13 @@ function show(d) {
   fill("nodes", d.nodes.map(nodeRow), 9, "No backend or compute node has been added yet.");
   fill("groups", d.groups.map(groupRow), 6, "");
   fill("running-queries", d.queries.map((one) => queryRow(one, d.sql)), 9, "Nothing is running.");
-  fill("decisions", d.decisions.map(decisionRow), 2, "None was told since this front end started.");
-  fill("ended", d.ended.map((one) => endedRow(one, d.sql)), 6, "None was kept: of queries of 100 ms and more, or all with enable_profile.");
+  fill("decisions", d.decisions.map(decisionRow), 2, "None since this FE started.");
   $("login").hidden = d.sql;
-  history.push({ run: q.running, wait: q.pending });
-  if (history.length > KEEP) history.shift();
-  draw();
 }
 
 async function ask(path) {
   const answer = await fetch(path, { cache: "no-store" });
-  if (!answer.ok) throw new Error(`HTTP ${answer.status}`);
+  if (!answer.ok) throw await failure(answer);
   return answer.json();
 }
 
@@ -215,9 +203,13 @@ async function connect() {
   try {
     const first = await ask(login || me ?  "/api/roost/ui?login=1" : "/api/roost/ui");
     login = false;
-    if (first.user && !me) showCatalog();
-    me = first.user || "";
-    $("cluster").hidden = !first.key;
+    document.body.classList.toggle("restricted", !first.key);
+    if (first.user && first.user !== me) {
+      me = first.user;
+      stored("signed-in", true);
+      showCatalog();
+      refreshView();
+    }
     show(first);
     if (!first.key) return setTimeout(connect, wait); // one's own queries alone are not pushed
     socket = new WebSocket(`${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/api/roost/live?key=${first.key}`);
@@ -230,19 +222,9 @@ async function connect() {
   setTimeout(connect, wait);
 }
 
-function choose() {
-  watched = location.hash.slice(1);
-  chosen = null;
-  $("profile").hidden = !watched;
-  showProfile();
-}
-
 function signIn() {
   login = true;
   if (socket) socket.close();
 }
 
 $("login").addEventListener("click", signIn);
-$("profile-close").addEventListener("click", () => { location.hash = ""; });
-window.addEventListener("hashchange", choose);
-window.addEventListener("DOMContentLoaded", () => { connect(); showProfile(); });

@@ -1,56 +1,90 @@
 "use strict";
-// Tables, views and tasks of the chosen database, as far as the user may see them; and their names, for the editor.
-let names = [];
-const quoted = (name) => `\`${name.replaceAll("`", "``")}\``;
-const literal = (text) => `'${text.replace(/['\\]/g, "$&$&")}'`;
-const rowsOf = async (query) => (await sql(query, "")).lines.map(rowOf);
+// The schema tree, and names for completion. A path is [catalog, database, table]; each level is fetched when first needed.
+const INTERNAL = "default_catalog", TABLES_COMPLETED = 10;
+const listings = new Map(), expanded = new Set([quoted(INTERNAL)]);
+const qualified = (path) => path.map(quoted).join(".");
 
-async function showAnswer(id, title, query) {
-  const table = element("table");
-  try {
-    const found = await sql(query, "");
-    drawTable(table.createTHead(), table.createTBody(), found);
-    const more = found.lines.length > PAGE ? `: the first ${PAGE} of ${count(found.lines.length)}` : "";
-    $(id).replaceChildren(element("h3", title + more), found.lines.length ? table : element("p", "None.", "none"));
-  } catch (problem) {
-    $(id).replaceChildren(element("h3", title), element("p", problem.message, "why"));
-  }
+function childrenOf(path) {
+  const statement = `SHOW ${["CATALOGS", "DATABASES FROM", "TABLES FROM", "COLUMNS FROM"][path.length]} ${qualified(path)}`;
+  if (!listings.has(statement)) listings.set(statement, rowsOf(statement));
+  return listings.get(statement);
 }
 
-function tableRow(db, [name, kind, rows, size, comment]) {
-  const row = element("tr"), open = element("button", name, "link"), table = `${quoted(db)}.${quoted(name)}`;
-  open.addEventListener("click", () => {
-    showAnswer("table-columns", `Columns of ${name}`, `SHOW COLUMNS FROM ${table}`);
-    $("table-partitions").replaceChildren();
-    if (kind !== "VIEW") showAnswer("table-partitions", `Partitions of ${name}`, `SHOW PARTITIONS FROM ${table}`);
+const namesIn = (path) => childrenOf(path).then((rows) => rows.map(([name]) => name), () => []);
+
+// After "x.", the children of x. Otherwise tables and databases, and the columns of the tables that the text mentions.
+async function namesFor(qualifier, text) {
+  if (!me) return [];
+  const db = $("db").value.trim(), [prefix, ...rest] = db.split("."), catalogs = await namesIn([]);
+  const here = rest.length && catalogs.includes(prefix) ? [prefix, rest.join(".")] : [INTERNAL, db];
+  const databases = await namesIn([here[0]]), tables = databases.includes(here[1]) ? await namesIn(here) : [];
+  if (tables.includes(qualifier)) return namesIn([...here, qualifier]);
+  if (databases.includes(qualifier)) return namesIn([here[0], qualifier]);
+  if (catalogs.includes(qualifier)) return namesIn([qualifier]);
+  const paths = [];
+  for (const name of databases.filter((one) => one === here[1] || text.includes(one)))
+    paths.push(...(await namesIn([here[0], name])).map((table) => [here[0], name, table]));
+  const mentioned = paths.filter((path) => text.includes(path[2]));
+  const columns = (await Promise.all((mentioned.length ? mentioned : paths).slice(0, TABLES_COMPLETED).map(namesIn))).flat();
+  return qualifier ? columns : [...columns, ...tables, ...databases, ...catalogs];
+}
+
+function useDatabase(name) {
+  $("db").value = name;
+  stored("db", name);
+}
+
+function inspect(statement) {
+  $("view").value = "table";
+  runQuery(statement, { ...variables, sql_dialect: "StarRocks" });
+}
+
+function actionsOf(path) {
+  const bar = element("div", "", "actions"), name = qualified(path), internal = path[0] === INTERNAL;
+  if (path.length === 2) bar.append(action("Use", () => useDatabase(internal ? path[1] : path.join("."))));
+  if (path.length === 2 && internal) bar.append(action("Sizes", () => inspect("SELECT table_name, table_type, table_rows, data_length, table_comment " +
+    `FROM information_schema.tables WHERE table_schema = ${literal(path[1])}`)));
+  if (path.length === 3) bar.append(action("Preview", () => inspect(`SELECT * FROM ${name} LIMIT 100`)), action("DDL", () => inspect(`SHOW CREATE TABLE ${name}`)));
+  if (path.length === 3 && internal) bar.append(action("Partitions", () => inspect(`SHOW PARTITIONS FROM ${name}`)));
+  return bar;
+}
+
+function columnNode([name, type]) {
+  const node = element("div", "", "column");
+  node.append(action(name, () => { editor.replaceSelection(identifier(name)); editor.focus(); }), element("span", type, "none"));
+  return node;
+}
+
+function branchNode(path) {
+  const node = element("details"), body = element("div");
+  node.append(element("summary", path.at(-1)), body);
+  node.addEventListener("toggle", () => {
+    expanded[node.open ? "add" : "delete"](qualified(path));
+    if (node.open) fillBranch(body, path);
   });
-  cell(row, "").append(open);
-  cell(row, kind.toLowerCase());
-  cell(row, rows === null ? "–" : count(Number(rows)), "num");
-  cell(row, size === null ? "–" : bytes(Number(size)), "num");
-  cell(row, comment);
-  return row;
+  node.open = expanded.has(qualified(path));
+  return node;
+}
+
+async function fillBranch(body, path) {
+  if (!body.firstChild) body.append(element("p", "Loading…", "none"));
+  try {
+    const children = await childrenOf(path);
+    body.replaceChildren(actionsOf(path));
+    for (const child of children) body.append(path.length === 3 ? columnNode(child) : branchNode([...path, child[0]]));
+    if (!children.length) body.append(element("p", "Empty", "none"));
+  } catch (problem) {
+    body.replaceChildren(element("p", problem.message, "why"));
+  }
 }
 
 async function showCatalog() {
-  const db = $("db").value.trim(), here = `WHERE table_schema = ${literal(db)}`;
-  try {
-    const [databases, tables, columns] = await Promise.all(["SHOW DATABASES",
-      `SELECT table_name, table_type, table_rows, data_length, table_comment FROM information_schema.tables ${here}`,
-      `SELECT column_name FROM information_schema.columns ${here}`].map(rowsOf));
-    if (db !== $("db").value.trim()) return;
-    names = [...new Set([...tables, ...columns, ...databases].map(([name]) => name))];
-    $("dbs").replaceChildren(...databases.map(([name]) => new Option(name, name)));
-    fill("tables", tables.map((one) => tableRow(db, one)), 5, db ? "There is none that you may see." : "Choose a database above.");
-    for (const id of ["table-columns", "table-partitions", "views", "tasks"]) $(id).replaceChildren();
-    if (!tables.length) return;
-    showAnswer("views", "Materialized views", `SHOW MATERIALIZED VIEWS FROM ${quoted(db)}`);
-    showAnswer("tasks", "Tasks", "SELECT task_name, state, progress, create_time, finish_time, error_message, extra_message " +
-      `FROM information_schema.task_runs WHERE \`database\` = ${literal(db)}`);
-  } catch (problem) {
-    fill("tables", [], 5, problem.message);
-  }
+  listings.clear();
+  expanded.add(qualified([INTERNAL, $("db").value.trim()]));
+  fillBranch($("tree"), []);
+  $("dbs").replaceChildren(...(await namesIn([INTERNAL])).map((name) => new Option(name, name)));
 }
 
-$("db").addEventListener("change", showCatalog);
+$("db").value = stored("db");
+$("db").addEventListener("change", () => { useDatabase($("db").value); showCatalog(); });
 $("reload").addEventListener("click", showCatalog);

@@ -24,7 +24,7 @@ function place(stages) {
   });
 }
 
-const comes = { whole: "all to each", split: "by hash", own: "stays there" };
+const comes = { whole: "broadcast", split: "shuffle", own: "local" };
 
 function arrow(from, to, stage, flow) {
   const x1 = from.x + BOX.width, y1 = from.y + BOX.height / 2, x2 = to.x, y2 = to.y + BOX.height / 2, half = (x1 + x2) / 2;
@@ -66,9 +66,9 @@ function tell(stage) {
   const facts = {
     Stage: stage.name, Why: stage.reason || "–", Reads: stage.inputs || "–",
     "Bytes in and out": stage.bytes === undefined ? "–" : `${bytes(stage.input_bytes)}, ${bytes(stage.bytes)}`,
-    "Longest task, CPU of all": `${span((stage.wall_ms || 0) / 1000)}, ${span((stage.cpu_ms || 0) / 1000)}`,
+    "Longest task, total CPU time": `${span((stage.wall_ms || 0) / 1000)}, ${span((stage.cpu_ms || 0) / 1000)}`,
     "Rows of the largest task": count(stage.task_rows),
-    "Repeated tasks": stage.retries || 0,
+    "Retried tasks": stage.retries || 0,
   };
   $("stage").replaceChildren(...Object.entries(facts).flatMap(([name, value]) => {
     const term = document.createElement("dt"), told = document.createElement("dd");
@@ -93,9 +93,9 @@ function drawProfile(p) {
   const phases = [["planning", p.plan_ms], ["waiting", p.queue_ms], ["running", p.run_ms], ["sending", p.send_ms]];
   put("profile-about", [`${p.state} after ${span(p.total_ms / 1000)}: ${phases.map(([name, ms]) => `${name} ${span(ms / 1000)}`).join(", ")}`,
     p.cost && `$${p.cost.money.total.toFixed(7)} for ${p.cost.node_seconds.toFixed(2)} node seconds and ${p.cost.gets + p.cost.puts} requests`,
-    p.error, p.fallback && `Not spread over the nodes: ${p.fallback}`].filter(Boolean).join(" · "));
+    p.error, p.fallback && `Fallback planner: ${p.fallback}`].filter(Boolean).join(" · "));
   const arrows = stages.flatMap((stage, i) => stage.links.map((link) =>
-    arrow(places[link.stage], places[i], stages[link.stage], link.flow)));
+    arrow(places[link.stage], places[i], stages[link.stage], link.flow === "whole" && stage.tasks === 1 ? "gather" : link.flow)));
   picture.replaceChildren(...arrows, ...stages.map((stage, i) => box(places[i], stage, slowest, () => {
     chosen = i;
     tell(stage);

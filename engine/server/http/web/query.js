@@ -1,10 +1,10 @@
 "use strict";
-// One statement of a person's, over the HTTP SQL API, as the user whom the browser asks for.
-const PAGE = 200, CELL = 2000; // rows in the page, characters of a cell; downloads have all
+// Runs statements over the HTTP SQL API, as the user who signed in, and shows their results.
+const PAGE = 200, CELL = 2000; // rows per page, characters per cell; charts and downloads have everything
 const NOTHING = { columns: [], types: [], lines: [] };
-let result = NOTHING, running = null, first = 0;
+let results = [], result = NOTHING, running = null, first = 0, variables = {};
 
-// Rows stay lines of text until they are looked at. Whole numbers that a double cannot hold become BigInt.
+// Rows stay lines of text until they are needed. Integers that a double cannot hold become BigInt.
 function rowOf(line) {
   if (!/\d{16}/.test(line)) return JSON.parse(line).data;
   const kept = line.replace(/"(?:[^"\\]+|\\.)*"|[-\d][\d.eE+-]*/g, (token) => /^-?\d{16,}$/.test(token) ? `{"whole":"${token}"}` : token);
@@ -12,33 +12,63 @@ function rowOf(line) {
 }
 
 const isNumber = (type) => /int|float|double|decimal/.test(type);
+const quoted = (name) => `\`${name.replaceAll("`", "``")}\``;
+const literal = (text) => `'${text.replace(/['\\]/g, "$&$&")}'`;
 
-async function sql(query, db, signal, sessionVariables = { big_query_profile_threshold: "0" }) {
-  const path = `/api/v1/catalogs/default_catalog${db ? `/databases/${encodeURIComponent(db)}` : ""}/sql`;
-  const body = JSON.stringify({ query, sessionVariables });
-  const answer = await fetch(path, { method: "POST", signal, headers: { "Content-Type": "application/json" }, body });
-  const text = await answer.text();
-  if (!answer.ok) {
-    let why = `HTTP ${answer.status}`;
-    try { why = JSON.parse(text).msg || why; } catch { /* no answer of ours */ }
-    throw new Error(why);
+// Returns one result per statement, and the session's state after the last.
+async function runScript(query, database, sessionVariables, signal) {
+  const body = JSON.stringify({ query, database, sessionVariables, script: true });
+  const answer = await fetch("/api/v1/catalogs/default_catalog/sql", { method: "POST", signal, headers: { "Content-Type": "application/json" }, body });
+  if (!answer.ok) throw await failure(answer);
+  const script = { results: [] };
+  let current = NOTHING;
+  for (const line of (await answer.text()).trimEnd().split("\n")) {
+    if (line.startsWith('{"data"')) {
+      current.lines.push(line);
+      continue;
+    }
+    const { meta, statement, session } = JSON.parse(line);
+    if (meta) current = { columns: meta.map((one) => one.name), types: meta.map((one) => one.type), lines: [] };
+    if (statement) script.results.push({ ...current, ...statement });
+    if (statement) current = NOTHING;
+    if (session) script.session = session;
   }
-  const lines = text.split("\n"), { meta = [], explain } = JSON.parse(lines[1]);
-  if (explain !== undefined)
-    return { columns: ["Explain"], types: ["varchar"], lines: explain.trimEnd().split("\n").map((line) => JSON.stringify({ data: [line] })) };
-  return { columns: meta.map((one) => one.name), types: meta.map((one) => one.type), lines: lines.filter((line) => line.startsWith('{"data"')) };
+  return script;
 }
 
-function drawTable(head, body, found, from = 0) {
-  const names = element("tr");
-  names.append(...found.columns.map((name, i) => element("th", name, isNumber(found.types[i]) ? "num" : "")));
-  head.replaceChildren(names);
-  body.replaceChildren(...found.lines.slice(from, from + PAGE).map((line) => {
+// For the UI's own statements, which stay out of the history.
+const sql = async (query) => (await runScript(query, "", { big_query_profile_threshold: "0", enable_profile: false, sql_dialect: "StarRocks" })).results[0];
+const rowsOf = async (query) => (await sql(query)).lines.map(rowOf);
+
+const compare = (a, b) => a < b ? -1 : a > b ? 1 : 0;
+
+function sortBy(column) {
+  const sign = result.sort?.column === column ? -result.sort.sign : 1, numeric = isNumber(result.types[column]);
+  const order = numeric ? compare : new Intl.Collator().compare;
+  const keyed = result.lines.map((line) => {
+    const value = rowOf(line)[column]; // decimals are strings with a fixed scale
+    return [numeric && typeof value === "string" ? BigInt(value.replace(".", "")) : value, line];
+  });
+  keyed.sort(([a], [b]) => a === null || b === null ? (a === null) - (b === null) : sign * order(a, b));
+  Object.assign(result, { lines: keyed.map(([, line]) => line), sort: { column, sign } });
+  showResult();
+  $("columns").querySelectorAll("button")[column].focus();
+}
+
+function drawTable() {
+  const head = element("tr");
+  result.columns.forEach((name, i) => {
+    const th = head.appendChild(element("th", "", isNumber(result.types[i]) ? "num" : ""));
+    th.append(Object.assign(action(name, () => sortBy(i)), { title: result.types[i] }));
+    if (result.sort?.column === i) th.setAttribute("aria-sort", result.sort.sign > 0 ? "ascending" : "descending");
+  });
+  $("columns").replaceChildren(head);
+  $("rows").replaceChildren(...result.lines.slice(first, first + PAGE).map((line) => {
     const row = element("tr");
     rowOf(line).forEach((value, i) => {
       const text = String(value ?? "NULL");
       cell(row, text.length > CELL ? `${text.slice(0, CELL)}… (${count(text.length)} characters)` : text,
-        `${isNumber(found.types[i]) ? "num" : "value"}${value === null ? " none" : ""}`);
+        `${isNumber(result.types[i]) ? "num" : "value"}${value === null ? " none" : ""}`);
     });
     return row;
   }));
@@ -47,86 +77,74 @@ function drawTable(head, body, found, from = 0) {
 function showResult(from = 0) {
   const all = result.lines.length, kind = all ? $("view").value : "table";
   first = from;
-  drawTable($("columns"), $("rows"), result, first);
-  $("result-tools").hidden = !all;
-  $("pages").hidden = all <= PAGE;
+  drawTable();
+  $("result-tools").hidden = !results.length;
+  $("save").disabled = $("save-parquet").disabled = !all;
+  Object.assign($("result-profile"), { hidden: !result.queryId, href: `#/queries/${result.queryId}` });
+  $("pages").hidden = all <= PAGE || kind !== "table";
   $("before").disabled = first === 0;
   $("next").disabled = first + PAGE >= all;
   put("page", `${count(first + 1)} to ${count(Math.min(all, first + PAGE))}`);
   $("table").hidden = kind !== "table" || !result.columns.length;
-  $("chart").hidden = kind === "table";
-  if (kind !== "table") drawChart(kind, result, result.lines.slice(first, first + PAGE).map(rowOf));
+  $("chart").hidden = $("axes").hidden = kind === "table";
+  if (kind !== "table") chartResult(kind);
 }
 
-function tellProgress(text, from) {
-  const mine = latest.queries.filter((q) => q.sql && q.user === me && text.startsWith(q.sql)).sort((a, b) => a.age_ms - b.age_ms)[0];
-  put("told", `${mine && mine.pending ? "waiting" : "running"} for ${span((performance.now() - from) / 1000)}` +
-    (mine && mine.tasks ? `, ${mine.done} of ${mine.tasks} tasks done` : ""));
+function setResults(list) {
+  results = list.filter((one) => one.columns.length);
+  result = results.at(-1) ?? NOTHING;
+  $("results").replaceChildren(...results.map((one, i) => new Option(`Result ${i + 1}`, i, false, one === result)));
+  $("results").hidden = results.length < 2;
+  showResult();
 }
 
-async function runQuery() {
-  const editor = $("sql"), text = (editor.value.slice(editor.selectionStart, editor.selectionEnd) || editor.value).trim();
-  if (running || !text) return;
-  const from = performance.now(), ticker = setInterval(tellProgress, 500, text, from);
+function setVariables({ enable_profile: _, ...others }) {
+  variables = others;
+  put("variables", Object.entries(variables).map(([name, value]) => `${name} = ${value}`).join(", "));
+  $("session").hidden = !Object.keys(variables).length;
+}
+
+function showProgress(text, from) {
+  const mine = latest.queries.filter((q) => q.sql && q.user === me && text.includes(q.sql)).sort((a, b) => a.age_ms - b.age_ms)[0];
+  put("told", `${mine?.pending ? "Waiting" : "Running"} for ${span((performance.now() - from) / 1000)}` +
+    (mine?.tasks ? `, ${mine.done} of ${mine.tasks} tasks done` : ""));
+}
+
+function summary(list) {
+  const last = list.at(-1) ?? NOTHING;
+  const outcome = last.columns.length ? many(last.lines.length, "row", "rows") : `OK, ${many(last.affectedRows ?? 0, "row", "rows")} affected`;
+  return list.length > 1 ? `${list.length} statements; ${outcome}` : outcome;
+}
+
+async function runQuery(text = editor.getSelection() || editor.getValue(), settings = variables) {
+  if (running || !text.trim()) return;
+  const from = performance.now(), ticker = setInterval(showProgress, 500, text, from);
   running = new AbortController();
-  result = NOTHING;
   $("stop").hidden = false;
-  $("told").className = "";
-  put("told", "running");
+  report("told", "Running");
   try {
-    result = await sql(text, $("db").value.trim(), running.signal, { enable_profile: true });
-    put("told", `${many(result.lines.length, "row", "rows")} in ${span((performance.now() - from) / 1000)}`);
-    if (!me) signIn(); // they have, for this
+    const script = await runScript(text, $("db").value.trim(), { enable_profile: true, ...settings }, running.signal);
+    setResults(script.results);
+    if (settings === variables) setVariables(script.session.variables);
+    report("told", `${summary(script.results)} in ${span((performance.now() - from) / 1000)}`);
+    if (!me) signIn(); // the browser now has credentials
+    if (script.results.length > results.length) {
+      useDatabase(script.session.database);
+      showCatalog();
+    }
   } catch (problem) {
-    put("told", problem.name === "AbortError" ? "stopped" : problem.message);
-    $("told").className = "why";
+    setResults([]);
+    report("told", problem.name === "AbortError" ? "Cancelled" : problem.message, true);
   }
   clearInterval(ticker);
-  showResult();
   running = null;
   $("stop").hidden = true;
 }
 
-// Completion: names of the catalog that begin like the word before the caret.
-const WORDS = ["SELECT", "DISTINCT", "FROM", "WHERE", "GROUP BY", "HAVING", "ORDER BY", "LIMIT", "JOIN", "SHOW", "EXPLAIN"];
-let offered = [], marked = 0;
-const begun = () => /[\p{L}\p{N}_]*$/u.exec($("sql").value.slice(0, $("sql").selectionStart).slice(-256))[0];
-
-function offer(list, at = 0) {
-  [offered, marked] = [list, at];
-  $("offers").replaceChildren(...list.map((name, i) => {
-    const item = element("li", name);
-    Object.assign(item, { id: `offer-${i}`, role: "option", ariaSelected: String(i === at) });
-    item.addEventListener("mousedown", (event) => { event.preventDefault(); complete(name); });
-    return item;
-  }));
-  $("sql").setAttribute("aria-activedescendant", list.length ? `offer-${at}` : "");
-}
-
-function complete(name) {
-  const end = $("sql").selectionStart;
-  $("sql").setRangeText(WORDS.includes(name) || /^[a-z_]\w*$/i.test(name) ? name : quoted(name), end - begun().length, end, "end");
-  offer([]);
-}
-
-function onKey(event) {
-  const step = { ArrowDown: 1, ArrowUp: offered.length - 1 }[event.key];
-  if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) runQuery();
-  else if (event.key === "Escape" && !offered.length && running) running.abort();
-  else if (event.key === "Tab" && !event.shiftKey && offered.length) complete(offered[marked]);
-  else if (step !== undefined && offered.length) offer(offered, (marked + step) % offered.length);
-  else return offer([]);
-  event.preventDefault();
-}
-
-$("run").addEventListener("click", runQuery);
-$("stop").addEventListener("click", () => running && running.abort());
+$("run").addEventListener("click", () => runQuery());
+$("stop").addEventListener("click", () => running?.abort());
+$("reset").addEventListener("click", () => setVariables({}));
 $("view").addEventListener("change", () => showResult(first));
+$("results").addEventListener("change", () => { result = results[$("results").value]; showResult(); });
 $("before").addEventListener("click", () => showResult(first - PAGE));
 $("next").addEventListener("click", () => showResult(first + PAGE));
-$("sql").addEventListener("keydown", onKey);
-$("sql").addEventListener("blur", () => offer([]));
-$("sql").addEventListener("input", () => {
-  const word = begun().toLowerCase();
-  offer([...names, ...WORDS].filter((name) => word && name.length > word.length && name.toLowerCase().startsWith(word)).slice(0, 8));
-});

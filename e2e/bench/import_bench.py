@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""`roost load` against a plain Stream Load of the same CSV file into the same schema."""
+import argparse
+import datetime
+import os
+import pathlib
+import random
+import resource
+import statistics
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
+
+from cli_fixture import command  # noqa: E402 (the path is set above)
+from engine_fixture import Engine  # noqa: E402
+
+BLOCK_ROWS = 200000
+
+
+def write_file(path: pathlib.Path, megabytes: int) -> int:
+    rng = random.Random(1)
+    block = "".join(f"{n},{rng.randrange(10**6)},{datetime.date.fromordinal(738000 + n % 999)},{rng.randrange(10**5):05},"
+                    f"city {rng.randrange(500)},{rng.randrange(50)},{rng.uniform(1, 9999):.2f},order {rng.randbytes(20).hex()}\n"
+                    for n in range(BLOCK_ROWS))
+    blocks = -(-megabytes * 10**6 // len(block))
+    with path.open("w") as file:
+        file.writelines(["id,customer,day,zip,city,quantity,amount,note\n", *[block] * blocks])
+    return blocks * BLOCK_ROWS
+
+
+def tree_cpu(pid: int) -> float:
+    proc = pathlib.Path(f"/proc/{pid}")
+    ticks = sum(map(int, (proc / "stat").read_text().rsplit(")", 1)[1].split()[11:15]))
+    children = [int(child) for path in proc.glob("task/*/children") for child in path.read_text().split()]
+    return ticks / os.sysconf("SC_CLK_TCK") + sum(map(tree_cpu, children))
+
+
+def measure(engine: Engine, argv: list[str]) -> list[float]:
+    """Elapsed seconds, CPU seconds of the client and of the BE, and the client's peak MiB."""
+    def clocks() -> tuple[float, float, float]:
+        return time.monotonic(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]), tree_cpu(engine.processes["be0"].popen.pid)
+
+    before, peak = clocks(), 0.0
+    with subprocess.Popen(argv, stdout=subprocess.DEVNULL) as client:
+        while client.poll() is None:
+            status = pathlib.Path(f"/proc/{client.pid}/status").read_text().partition("VmHWM:")[2]
+            peak = int(status.split()[0]) / 1024 if status else peak
+            time.sleep(0.05)
+    return [after - start for after, start in zip(clocks(), before, strict=True)] + [peak]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--out", type=pathlib.Path, required=True)
+    parser.add_argument("--megabytes", type=int, default=1000)
+    parser.add_argument("--runs", type=int, default=5)
+    args = parser.parse_args()
+    runs: dict[str, list[list[float]]] = {}
+    with Engine(worker_conf="mem_limit = 1G") as engine:
+        path = engine.folder / "orders.csv"
+        rows = write_file(path, args.megabytes)
+        for n in range(args.runs):
+            curl = ["curl", "-sS", "--location-trusted", "-u", "root:", "-T", str(path), "-H", "column_separator:,", "-H", "skip_header:1",
+                    f"http://127.0.0.1:{engine.http_port}/api/d/t{n}/_stream_load"]
+            for name, argv in (("roost load", command(engine, "load", path, f"d.t{n}")), ("curl", curl)):
+                runs.setdefault(name, []).append(measure(engine, argv))
+                assert engine.sql(f"SELECT count(*) FROM d.t{n}") == ((rows,),)
+                engine.sql(f"TRUNCATE TABLE d.t{n}")
+    medians = {name: [statistics.median(column) for column in zip(*results, strict=True)] for name, results in runs.items()}
+    lines = ["# roost load and plain Stream Load", "",
+             f"`make bench PART=import`: {args.megabytes} MB of CSV, one BE, {os.cpu_count()} cores in total, median of {args.runs}.", "",
+             "| Client | Seconds | Client CPU seconds | BE CPU seconds | Client peak MiB |", "|---|---|---|---|---|",
+             *(f"| {name} | " + " | ".join(f"{value:.1f}" for value in values) + " |" for name, values in medians.items()), "",
+             f"`roost load` has {medians['curl'][0] / medians['roost load'][0]:.2f} of curl's throughput."]
+    args.out.write_text("\n".join(lines) + "\n")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,194 @@
+"""The web UI's views, as an administrator uses them. With ROOST_PICTURES=docs/images this also renews the manual's screenshots."""
+import base64
+import http.client
+import json
+import os
+from datetime import date
+from decimal import Decimal
+
+import pytest
+
+from engine_fixture import PATIENCE
+from faults_fixture import S3_PASSWORD, S3_USER, Faulty
+from workbench_fixture import Page
+
+BY_CITY = "SELECT date_format(day, '%Y-%m') AS month, city, sum(amount) AS revenue\nFROM sales\nGROUP BY month, city\nORDER BY month, city;"
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=2, cn=1) as e:
+        endpoint = e.fe_conf.split("aws_s3_endpoint = ")[1].split()[0]
+        for statement in (
+                "INSERT INTO FILES('path' = 's3://roost/l/web/clicks/', 'format' = 'parquet') SELECT '/home' AS url",
+                "CREATE EXTERNAL CATALOG lake PROPERTIES ('type' = 'hive', 'hive.metastore.type' = 'folder', 'warehouse' = 's3://roost/l', "
+                f"'aws.s3.endpoint' = '{endpoint}', 'aws.s3.access_key' = '{S3_USER}', 'aws.s3.secret_key' = '{S3_PASSWORD}')",
+                "CREATE DATABASE shop", "CREATE TABLE shop.sales (day DATE, city STRING, amount DECIMAL(9, 2))",
+                "INSERT INTO shop.sales SELECT days_add('2025-01-01', range DIV 3), ['Lisbon', 'Oslo', 'Vienna'][range % 3 + 1], "
+                "round(600 + range / 3 + 250 * sin(range / 170 + range % 3 * 2), 2) FROM range(1095)"):
+            e.sql(statement)
+        yield e
+
+
+@pytest.fixture(scope="module")
+def browser(engine):
+    with Page(credentials=("root", "")) as p:
+        p.call("Emulation.setScrollbarsHidden", hidden=True)
+        p.sign_in(engine)
+        yield p
+        assert [problem for problem in p.problems if "responded with a status" not in str(problem)] == []
+
+
+@pytest.fixture
+def page(browser):
+    browser.go("query")
+    browser.choose("db", "shop")
+    browser.choose("view", "table")
+    return browser
+
+
+def fits_both_widths(page, name):
+    for width, scheme in ((390, "dark"), (1280, "light")):
+        page.call("Emulation.setDeviceMetricsOverride", width=width, height=720, deviceScaleFactor=1, mobile=False)
+        page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+        assert page.run("document.documentElement.scrollWidth") <= width
+        if "ROOST_PICTURES" in os.environ:
+            page.call("Runtime.evaluate", expression="showResult(); editor.refresh(); refreshView()", awaitPromise=True)
+            page.picture(f"{os.environ['ROOST_PICTURES']}/{name}-{width}.png")
+    assert page.run("document.documentElement.scrollHeight") < 1200
+
+
+def test_charts_cover_the_whole_result_with_one_series_per_category(page):
+    page.click("#tree summary", "sales")
+    page.choose("view", "lines")
+    page.ask("SELECT day, sum(amount) FROM sales GROUP BY day ORDER BY 2", "365 rows")
+    labels = page.texts("#chart .label")
+    assert (labels[0], labels[-1], len(page.texts("#chart circle"))) == ("2025-01-01", "2025-12-31", 365)
+    page.ask("SELECT range, if(range = 45678, 900, 1) FROM range(50000)", "50000 rows")
+    assert page.run("document.querySelector('#chart .series path').getBBox().height") > 200, "the single peak is drawn"
+    for query in ("SELECT city, month(day), sum(amount) FROM sales GROUP BY 1, 2 ORDER BY 1", BY_CITY):
+        page.ask(query, "36 rows")
+        assert page.texts("#chart .legend span") == ["Lisbon", "Oslo", "Vienna"]
+        assert page.run("[...document.querySelectorAll('#chart .series')].map((g) => g.querySelectorAll('circle').length)") == [12] * 3
+    fits_both_widths(page, "query")
+    page.choose("chart-by", "-1")
+    assert len(page.texts("#chart circle")) == 12 and "summed" in page.text("chart")
+
+
+def test_scripts_and_session_state(engine, page):
+    page.ask("CREATE DATABASE work; USE work; CREATE TABLE notes (k INT); INSERT INTO notes VALUES (1), (2)", "2 rows affected")
+    page.shows("tree", "notes")
+    page.ask("SET time_zone = 'Asia/Tokyo'", "OK")
+    page.ask("SELECT count(*) FROM notes; SELECT @@time_zone", "2 statements")
+    assert page.text("rows") == "Asia/Tokyo"
+    page.choose("results", "0")
+    assert page.text("rows") == "2"
+    page.click("button", "Reset")
+    page.ask("BEGIN; INSERT INTO notes VALUES (3)", "rolled back")
+    page.ask("DELETE FROM notes WHERE k = 1; SELECT missing; DROP TABLE notes", "Statement 2 failed")
+    assert engine.sql("SELECT k FROM work.notes") == ((2,),)
+
+
+def test_sorting_covers_all_pages_and_text_survives_a_reload(page):
+    query = "SELECT CAST(nullif(range, 0) - 11.5 AS DECIMAL(9, 1)) AS d FROM range(1000)"
+    page.ask(query, "1000 rows")
+    for expected in (["-10.5", "-9.5"], ["987.5", "986.5"]):
+        page.click("#columns button", "d")
+        assert page.texts("#rows td")[:2] == expected
+    page.run("window.stale = true")
+    page.call("Page.reload")
+    page.wait("!window.stale")
+    page.shows("tree", "sales")
+    assert page.run("[editor.getValue(), $('db').value]") == [query, "shop"]
+
+
+def test_external_catalogs(page):
+    for name in ("lake", "web", "clicks"):
+        page.click("#tree summary", name)
+    page.shows("tree", "url")
+    page.ask("SET CATALOG lake", "OK")
+    page.ask("USE web", "OK")
+    page.ask("SELECT url FROM clicks", "1 row")
+    assert page.run("$('db').value") == "lake.web" and page.text("rows") == "/home"
+
+
+def test_import(engine, page, tmp_path):
+    def select(content):
+        (tmp_path / "Returns 2025.csv").write_bytes(content.encode("cp1252"))
+        field = page.call("Runtime.evaluate", expression="$('import-file')")["result"]["objectId"]
+        page.call("DOM.setFileInputFiles", files=[str(tmp_path / "Returns 2025.csv")], objectId=field)
+        page.click("button", "Import")
+
+    page.click("button", "Import file")
+    select("day;city;amount\n03/04/2025;Köln;1.204,50\n")
+    page.shows("import-status", "is ambiguous")
+    page.run("document.activeElement.value = 'dmy'")
+    page.click("button", "Preview schema")
+    page.shows("import-report", "`amount` DECIMAL(18, 2)")
+    assert engine.sql("SHOW TABLES FROM shop") == (("sales",),)
+    fits_both_widths(page, "import")
+    page.click("button", "Import")
+    page.shows("rows", "Köln")
+    select("day;amount\n<b>soon</b>;1\n")
+    page.shows("import-report", "<b>soon</b>")
+    assert engine.sql("SELECT * FROM shop.returns_2025") == ((date(2025, 4, 3), "Köln", Decimal("1204.50")),)
+    page.click("dialog button", "Close")
+    engine.sql("SUBMIT TASK totals AS CREATE TABLE shop.totals AS SELECT city, sum(amount) total FROM shop.sales GROUP BY city")
+    with engine.connect() as open_transaction:
+        open_transaction.begin()
+        open_transaction.query("INSERT INTO shop.sales (city) VALUES ('Rome')")
+        page.go("loads")
+        page.shows("load-list", "loading")
+    page.shows("load-list", "cancelled")
+    page.shows("tasks", "success")
+    assert any(page.texts("#load-list td.why")) and page.texts("#loads-view p.why") == []
+    fits_both_widths(page, "loads")
+
+
+def test_history_filters_and_the_profile(page):
+    page.ask("SELECT s.city, count(c.url) AS visits FROM sales s, lake.web.clicks c GROUP BY 1", "3 rows")
+    page.click("a", "Profile")
+    page.shows("profile-sql", "visits")
+    page.shows("ended", "visits")
+    assert page.texts("#plan .stage")
+    page.choose("filter-text", "VISITS")
+    assert len(page.texts("#ended a")) == 1
+    fits_both_widths(page, "queries")
+    page.choose("filter-state", "Error")
+    assert page.text("ended") == "No query matches."
+
+
+def request(engine, method, path, body=None, user="root", **headers):
+    connection = http.client.HTTPConnection("127.0.0.1", engine.http_port, timeout=PATIENCE)
+    login = "Basic " + base64.b64encode(f"{user}:".encode()).decode()
+    connection.request(method, path, body, {"Authorization": login, "Content-Type": "application/json"} | headers)
+    response = connection.getresponse()
+    return response.status, response.read().decode(), response.headers
+
+
+def test_other_sites_and_unprivileged_users_change_nothing(engine):
+    script = ("POST", "/api/v1/catalogs/default_catalog/sql", json.dumps({"query": "CREATE DATABASE guarded", "script": True}))
+    upload = ("PUT", "/api/roost/import?db=guarded&table=t", "a\n1\n")
+    engine.sql("CREATE USER guest")
+    for call in (script, upload):
+        assert request(engine, *call, **{"Sec-Fetch-Site": "cross-site"})[0] == 403
+        assert request(engine, *call, Origin="http://other.example", Host="other.example")[0] == 403
+        assert "Access-Control-Allow-Origin" not in request(engine, "OPTIONS", call[1], Origin="http://other.example")[2]
+        assert request(engine, *call, user="unknown")[0] == 401
+        assert "denied" in request(engine, *call, user="guest")[1]
+    assert request(engine, *script, **{"Content-Type": "text/plain"})[0] == 415
+    assert ("guarded",) not in engine.sql("SHOW DATABASES")
+    assert [request(engine, *call)[0] for call in (script, upload)] == [200, 200]
+
+
+def test_cluster(engine, page):
+    page.go("cluster")
+    page.shows("frontends", "LEADER")
+    page.shows("replicas", "shop")
+    page.until("two samples", lambda: len(page.texts("#cn-chart circle")) > 1)
+    assert page.texts("#cn-chart circle")[-1].endswith(": 1") and page.texts("#replicas .why") == []
+    fits_both_widths(page, "cluster")
+    for name in ("cn0", "be1"):
+        engine.processes[name].stop()
+    page.until("the CN count falls", lambda: page.texts("#cn-chart circle")[-1].endswith(": 0"))
+    page.until("unhealthy tablets", lambda: page.texts("#replicas td.why"))

@@ -1,0 +1,49 @@
+"use strict";
+// The SQL editor, on CodeMirror. Drafts are stored per browser tab, because they may contain credentials.
+const DIALECT = CodeMirror.resolveMode("text/x-mysql");
+const COMMON_WORDS = ["SELECT", "FROM", "WHERE", "GROUP BY", "ORDER BY", "LIMIT", "JOIN", "HAVING", "DISTINCT", "SHOW", "EXPLAIN", "CREATE"];
+const WORDS = [...COMMON_WORDS, ...Object.keys({ ...DIALECT.keywords, ...DIALECT.builtin }).map((word) => word.toUpperCase())];
+
+// Storage can be full or disabled; the editor works without it.
+function stored(key, value) {
+  try {
+    if (value !== undefined) sessionStorage.setItem(key, value);
+    return sessionStorage.getItem(key) ?? "";
+  } catch {
+    return "";
+  }
+}
+
+const identifier = (name) => /^[a-z_]\w*$/i.test(name) && !Object.hasOwn(DIALECT.keywords, name.toLowerCase()) ? name : quoted(name);
+
+async function completions() {
+  const to = editor.getCursor(), before = editor.getLine(to.line).slice(Math.max(0, to.ch - 256), to.ch);
+  const [, qualifier, tick, word] = /(?:([\p{L}\p{N}_]+)`?\.)?(`?)([\p{L}\p{N}_]*)$/u.exec(before);
+  const matching = (list) => [...new Set(list)].filter((name) => name.toLowerCase().startsWith(word.toLowerCase()));
+  const names = matching(await namesFor(qualifier, editor.getValue())).map(tick ? quoted : identifier);
+  return { list: [...names, ...qualifier || tick ? [] : matching(WORDS)].slice(0, 50), from: { line: to.line, ch: to.ch - (tick + word).length }, to };
+}
+
+const editor = CodeMirror($("editor"), {
+  value: stored("sql"), mode: "text/x-mysql", theme: "roost", lineNumbers: true, lineWrapping: true, matchBrackets: true,
+  screenReaderLabel: "SQL", placeholder: "Ctrl+Enter runs the selection or all statements. Tab accepts a completion.",
+  extraKeys: { "Ctrl-Enter": () => runQuery(), "Cmd-Enter": () => runQuery(), "Ctrl-Space": "autocomplete", Esc: () => running?.abort(), Tab: false, "Shift-Tab": false },
+  hintOptions: { // Enter always starts a new line
+    hint: completions, completeSingle: false,
+    customKeys: { Up: "Up", Down: "Down", Tab: "Tab", Esc: "Esc" },
+  },
+});
+
+// Appends and selects a statement, so that Run executes only that one.
+function addStatement(text) {
+  const draft = editor.getValue().trim();
+  editor.setCursor(editor.lineCount(), 0);
+  if (draft) editor.replaceSelection(draft.endsWith(";") ? "\n" : "\n;\n");
+  editor.replaceSelection(`${text};`, "around");
+}
+
+editor.on("changes", () => stored("sql", editor.getValue()));
+editor.on("inputRead", (_, change) => {
+  const inText = /string|comment|number/.test(editor.getTokenTypeAt(editor.getCursor()));
+  if (change.origin !== "paste" && !inText && /[\p{L}_.]$/u.test(change.text.at(-1))) editor.showHint();
+});

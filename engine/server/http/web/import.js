@@ -1,0 +1,49 @@
+"use strict";
+// The import dialog. The FE detects the format, as `roost load` does.
+const IMPORT_MAX = 100 << 20, importFields = $("import-form").elements;
+let upload = null;
+
+function finishImport(parameters, { status, response }) {
+  upload = null;
+  put("import-close", "Close");
+  put("import-report", response?.report ?? "");
+  if (status !== 200) {
+    const message = messageOf(response) ?? "The import was interrupted. Check Loads and tasks before you repeat it.";
+    const field = importFields[/ --([a-z-]+)/.exec(message)?.[1]];
+    if (field) $("import-options").open = true;
+    field?.focus();
+    return report("import-status", message, true);
+  }
+  if (parameters.get("dry-run") === "true") return report("import-status", "Nothing has been loaded yet.");
+  report("import-status", `Loaded ${many(response.rows, "row", "rows")}.`);
+  $("import-file").value = "";
+  useDatabase(parameters.get("db"));
+  showCatalog();
+  inspect(`SELECT * FROM ${quoted(parameters.get("table"))} LIMIT 100`);
+}
+
+$("import-form").addEventListener("submit", (event) => {
+  const [file] = $("import-file").files, parameters = new URLSearchParams(new FormData(event.target));
+  event.preventDefault();
+  if (upload) return;
+  if (file.size > IMPORT_MAX) return report("import-status", `The file exceeds ${bytes(IMPORT_MAX)}. Load it with roost load.`, true);
+  parameters.set("name", file.name);
+  parameters.set("dry-run", event.submitter === $("import-preview"));
+  upload = Object.assign(new XMLHttpRequest(), { responseType: "json" }); // fetch() reports no upload progress
+  upload.upload.onprogress = ({ loaded, total }) => report("import-status", loaded < total ? `Uploading: ${bytes(loaded)} of ${bytes(total)}` : "Processing");
+  upload.onloadend = () => finishImport(parameters, upload);
+  upload.open("PUT", `/api/roost/import?${String(parameters).replaceAll("+", "%20")}`);
+  upload.send(file);
+  report("import-status", "Uploading");
+  put("import-close", "Cancel");
+});
+
+$("import-file").addEventListener("change", ({ target }) => {
+  importFields.table.value = target.files[0]?.name.split(".")[0].replace(/[^\p{L}\p{N}]+/gu, "_").toLowerCase() ?? "";
+});
+$("import-open").addEventListener("click", () => {
+  if (!me) signIn();
+  importFields.db.value = $("db").value;
+  $("import").showModal();
+});
+$("import-close").addEventListener("click", () => upload ? upload.abort() : $("import").close());

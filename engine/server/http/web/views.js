@@ -1,0 +1,104 @@
+"use strict";
+// Routing, and the data that only the visible view needs.
+const REFRESH_MS = 3000, STATES = { good: /^(finished|success|alive|active)$/i, bad: /^(cancelled|failed|dead|inactive)$/i, run: /^(running|loading)$/i };
+let view = "", ended = [], refreshing = 0;
+
+function statusCell(row, title, value) {
+  if (title === "State") return pill(row, value.toLowerCase(), Object.keys(STATES).find((kind) => STATES[kind].test(value)) ?? "wait");
+  const td = cell(row, typeof value === "number" ? count(value) : value ?? "", title === "Error" || (title === "Unhealthy" && value > 0) ? "why" : "");
+  const percent = title === "Progress" && /(\d+)%$/.exec(value);
+  if (percent) td.prepend(Object.assign(element("progress"), { max: 100, value: percent[1] }), " ");
+}
+
+// fields maps each heading to a column name in lower case, or to a function of the row.
+async function showList(id, query, fields) {
+  if (!me) return $(id).replaceChildren(element("p", "Sign in to see this list.", "none"));
+  try {
+    const found = await sql(query), table = element("table"), body = table.createTBody();
+    table.createTHead().insertRow().append(...Object.keys(fields).map((title) => element("th", title)));
+    for (const line of found.lines) {
+      const record = Object.fromEntries(rowOf(line).map((value, i) => [found.columns[i].toLowerCase(), value])), row = body.insertRow();
+      for (const [title, field] of Object.entries(fields)) statusCell(row, title, typeof field === "string" ? record[field] : field(record));
+    }
+    // An unchanged list keeps the user's text selection.
+    if ($(id).textContent !== table.textContent) $(id).replaceChildren(found.lines.length ? table : element("p", "None.", "none"));
+  } catch (problem) {
+    $(id).replaceChildren(element("p", problem.message, "why"));
+  }
+}
+
+function showHistory() {
+  const text = $("filter-text").value.toLowerCase();
+  const shown = ended.filter((q) => [q.sql, q.user, q.id].some((field) => field?.toLowerCase().includes(text)) &&
+    q.state.startsWith($("filter-state").value) && q.total_ms >= Number($("filter-time").value));
+  put("ended-count", `${shown.length} of ${ended.length}`);
+  fill("ended", shown.map((q) => endedRow(q, "sql" in q)), 6,
+    ended.length ? "No query matches." : "Queries from this editor, and others that take at least 100 ms, appear here.");
+}
+
+const askHistory = () => ask(`/api/roost/history${me ? "?login=1" : ""}`);
+
+async function showSamples() {
+  const { samples } = await askHistory(), time = (at) => new Date(at).toTimeString().slice(0, 8);
+  const series = (name, i) => ({ name, points: samples.map((sample) => [sample[0], sample[i]]) });
+  plot($("queue-chart"), "steps", [series("running", 1), series("waiting", 2)], time, 140);
+  plot($("cn-chart"), "steps", [series("alive", 3)], time, 140);
+}
+
+const VIEWS = {
+  query: () => [],
+  queries: () => [askHistory().then((answer) => { ended = answer.ended; showHistory(); })],
+  loads: () => [
+    showList("load-list", `SELECT * FROM information_schema.loads ORDER BY create_time DESC LIMIT ${PAGE}`, {
+      Table: (r) => [r.db_name, r.table_name].filter(Boolean).join("."), State: "state", Progress: "progress", Rows: "sink_rows", Type: "type",
+      Time: "create_time", Label: "label", Error: "error_msg" }),
+    showList("routine-loads", "SELECT * FROM information_schema.routine_load_jobs", {
+      Job: "name", State: "state", Table: (r) => `${r.db_name}.${r.table_name}`, Offsets: "progress", Error: "reasons_of_state_changed" }),
+    showList("tasks", `SELECT * FROM information_schema.task_runs ORDER BY create_time DESC LIMIT ${PAGE}`, {
+      Task: "task_name", State: "state", Progress: "progress", Database: "database", Started: "create_time", Details: "extra_message", Error: "error_message" }),
+    showList("views", "SELECT * FROM information_schema.materialized_views", {
+      View: (r) => `${r.table_schema}.${r.table_name}`, State: (r) => r.is_active === "true" ? "active" : "inactive", Refresh: "refresh_type", Error: "inactive_reason" }),
+  ],
+  cluster: () => [showSamples(), ...document.body.classList.contains("restricted") ? [] : [
+    showList("frontends", "SHOW FRONTENDS", {
+      Address: (r) => `${r.ip}:${r.queryport}`, Role: "role", State: (r) => r.alive === "true" ? "alive" : "dead", "Log position": "replayedjournalid", Error: "errmsg" }),
+    showList("replicas", "SHOW PROC '/statistic'", {
+      Database: (r) => r.dbid === "Total" ? "Total" : r.dbname, Tablets: "tabletnum", Replicas: "replicanum", Unhealthy: "unhealthytabletnum" }),
+  ]],
+};
+
+async function refreshView() {
+  refreshing++;
+  await Promise.all(VIEWS[view]()).catch(trouble);
+  refreshing--;
+}
+
+// #/VIEW, #/queries/QUERY_ID, or the short form #QUERY_ID.
+function route() {
+  const [short, name, id] = location.hash.slice(1).split("/");
+  view = short ? "queries" : Object.hasOwn(VIEWS, name) ? name : "query";
+  for (const link of document.querySelectorAll("nav a")) {
+    const current = link.hash === `#/${view}`;
+    link.setAttribute("aria-current", current && "page");
+    $(`${link.hash.slice(2)}-view`).hidden = !current;
+    if (current) document.title = `${link.textContent} · Roost`;
+  }
+  watched = short || id;
+  chosen = null;
+  $("profile").hidden = true;
+  window.scrollTo(0, 0);
+  editor.refresh();
+  showResult(first);
+  showProfile();
+  refreshView();
+}
+
+$("filters").addEventListener("input", showHistory);
+$("profile-close").addEventListener("click", () => { location.hash = "/queries"; });
+$("profile-edit").addEventListener("click", () => { addStatement($("profile-sql").textContent); location.hash = "/query"; });
+window.addEventListener("hashchange", route);
+window.addEventListener("resize", () => $("chart").clientWidth && showResult(first));
+setInterval(() => refreshing || document.hidden || refreshView(), REFRESH_MS);
+login = stored("signed-in") === "true";
+route();
+connect();

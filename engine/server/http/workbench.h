@@ -1,0 +1,18 @@
+/* The web UI's history, file import and cross-site protection. Thread-safe. */
+#ifndef ROOST_ENGINE_FRONT_WORKBENCH_H
+#define ROOST_ENGINE_FRONT_WORKBENCH_H
+
+#include "engine/server/http/front_priv.h"
+
+int front_history_start(struct front *f, struct err *err);
+void front_history_stop(struct front_history *h);
+/* The last hour, as [ms since 1970, running queries, waiting queries, live CNs]. */
+json_t *front_history_samples(struct front_history *h);
+void front_ui_history(void *arg, struct http_req *r);
+
+extern const struct http_stream front_import;
+
+/* Answers 403 and returns true if a browser sent the request for another site. */
+bool front_rejects_site(const struct front *f, struct http_req *r);
+
+#endif
