@@ -123,8 +123,19 @@ def test_a_failure_names_its_cause_and_leaves_nothing(engine, cause, content):
     ("03/04/2025", "03/14/2025", date(2025, 3, 14)), ("01/01/2025", "01/02/2025\n2,,01/13/2025", date(2025, 1, 2)),
 ])
 def test_values_beyond_the_sample_decide_the_type(engine, early, late, expected):
-    table, _ = load(engine, ("k,pad,v\n" + f"0,{'x' * 1000},{early}\n" * PAST_SAMPLE + f"1,,{late}\n").encode("cp1252"))
-    assert engine.sql(f"SELECT count(*), max(if(k = 1, v, NULL)) FROM {table} WHERE k < 2") == ((PAST_SAMPLE + 1, expected),)
+    row = f"0,{'x' * 1000},{early}\n"
+    table, _ = load(engine, f"k,pad,v\n{row * PAST_SAMPLE}1,x,{late}\n{row * 300}".encode("cp1252"))
+    assert engine.sql(f"SELECT count(*), max(if(k = 1, v, NULL)) FROM {table} WHERE k < 2") == ((PAST_SAMPLE + 301, expected),)
+
+
+def test_canonical_and_converted_rows_mix(engine):
+    rng = random.Random(48)
+    amounts = {"-12,5": Decimal("-12.5"), "7": 7, "1.000": 1000, "": None}
+    days = {"2024-01-31": date(2024, 1, 31), "2024-02-29": date(2024, 2, 29), "13.1.2024": date(2024, 1, 13), "": None}
+    notes = {"a, b ": "a, b ", "^": "^", '"x;y"': "x;y", "": None}
+    picked = [(n, *(rng.choices(list(texts), [20, 1, 1, 1])[0] for texts in (amounts, days, notes))) for n in range(15000)]
+    table, _ = load(engine, "k;amount;day;note\r\n" + "".join(";".join(map(str, row)) + "\r\n" for row in picked))
+    assert rows(engine, table) == [(n, amounts[amount], days[day], notes[note]) for n, amount, day, note in picked]
 
 
 def test_random_strings_arrive_unchanged(engine):

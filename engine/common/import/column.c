@@ -139,40 +139,65 @@ static char *write_string(struct str s, char *out)
 	return out;
 }
 
-/* Fast paths: most values of a large file are canonical already. */
-static char *write_plain_number(const struct import_column *c, struct str s, char *out)
+/* Fast paths for values that are canonical already. Each checks terminated text in place, and returns the value's end or NULL. */
+static inline char *skip_digits(char *p)
 {
-	size_t start = *s.p == '-', point = s.len;
-	*out = '-';
-	for (size_t i = start; i < s.len; i++) {
-		if ((unsigned)((out[i] = s.p[i]) - '0') < 10)
-			continue;
-		if (point < i || s.p[i] != (c->readings == READ_COMMA ? ',' : '.') ||
-		    i + 1 == s.len)
-			return NULL;
-		out[point = i] = '.';
-	}
-	size_t digits = point - start;
-	return digits && digits <= (size_t)c->shape.digits &&
-	                       s.len - point <= (size_t)c->shape.scale + 1 &&
-	                       (digits == 1 || s.p[start] != '0')
-	               ? out + s.len
-	               : NULL;
+	while ((unsigned)(*p - '0') < 10)
+		p++;
+	return p;
 }
 
-static char *write_plain_date(const struct import_column *c, struct str s, char *out)
+static inline char *plain_number(const struct import_column *c, char *p, char separator)
+{
+	char *start = p + (*p == '-'), *point = skip_digits(start);
+	if (point == start || point - start > c->shape.digits ||
+	    (*start == '0' && point > start + 1))
+		return NULL;
+	if (*point == separator || *point != (c->readings == READ_COMMA ? ',' : '.'))
+		return point;
+	*point++ = '.';
+	p = skip_digits(point);
+	return p > point && p - point <= c->shape.scale ? p : NULL;
+}
+
+static inline char *plain_date(const struct import_column *c, char *p)
 {
 	static const char low[] = "1000-00-00 00:00:00", high[] = "9999-19-39 29:59:59";
 	static const uint8_t days[20] = { 0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31 };
-	if (s.len != (c->shape.time ? sizeof(low) - 1 : 10))
-		return NULL;
-	for (size_t i = 0; i < s.len; i++)
-		if ((uint8_t)((out[i] = s.p[i]) - low[i]) > high[i] - low[i])
+	size_t len = c->shape.time ? sizeof(low) - 1 : 10;
+	for (size_t i = 0; i < len; i++)
+		if (p[i] < low[i] || p[i] > high[i])
 			return NULL;
-	int month = (s.p[5] - '0') * 10 + s.p[6] - '0', day = (s.p[8] - '0') * 10 + s.p[9] - '0';
-	return day && day <= days[month] && (!c->shape.time || memcmp(s.p + 11, "24", 2) < 0)
-	               ? out + s.len
+	int month = (p[5] - '0') * 10 + p[6] - '0', day = (p[8] - '0') * 10 + p[9] - '0';
+	return day && day <= days[month] && (!c->shape.time || memcmp(p + 11, "24", 2) < 0)
+	               ? p + len
 	               : NULL;
+}
+
+static inline char *plain_value(const struct import_column *c, char *p, char separator)
+{
+	return c->type == IMPORT_EXACT  ? plain_number(c, p, separator)
+	       : c->type == IMPORT_DATE ? plain_date(c, p)
+	                                : NULL;
+}
+
+bool import_columns_copy(const struct import_column *c, size_t n, char separator, struct str record,
+                         char *out)
+{
+	const char stops[] = { separator, IMPORT_SEPARATOR, IMPORT_ESCAPE, '"', '\\', '\r', 0 };
+	char *last = mempcpy(out, record.p, record.len);
+	*last = separator;
+	last[1] = 0;
+	for (; n; n--, c++) {
+		char *end = c->type == IMPORT_STRING ? out + strcspn(out, stops)
+		                                     : plain_value(c, out, separator);
+		if (!end || end == out || *end != separator)
+			return false;
+		*end = IMPORT_SEPARATOR;
+		out = end + 1;
+	}
+	*last = '\n';
+	return out == last + 1;
 }
 
 static bool fits(const struct import_column *c, const struct import_shape *s)
@@ -185,8 +210,7 @@ static bool fits(const struct import_column *c, const struct import_shape *s)
 }
 
 /* The sample may have left several readings open. They must agree on every later value. */
-__attribute__((noinline)) static char *write_parsed(const struct import_column *c,
-                                                    const struct import_cell *cell, char *out)
+static char *write_parsed(const struct import_column *c, const struct import_cell *cell, char *out)
 {
 	struct str text = import_trim(cell->text);
 	struct import_value v;
@@ -209,16 +233,17 @@ __attribute__((noinline)) static char *write_parsed(const struct import_column *
 char *import_column_write(const struct import_column *c, const struct import_cell *cell, char *out)
 {
 	struct str s = cell->text;
-	char *end = NULL;
 	if (!s.p)
 		return mempcpy(out, "\\N", 2);
 	if (c->type == IMPORT_STRING)
 		return s.len > IMPORT_STRING_MAX && c->longest <= IMPORT_STRING_MAX
 		               ? NULL
 		               : write_string(s, out);
-	if (c->type == IMPORT_EXACT && s.len && !(c->readings & ~cell->readings))
-		end = write_plain_number(c, s, out);
-	else if (c->type == IMPORT_DATE)
-		end = write_plain_date(c, s, out);
-	return end || c->type == IMPORT_EMPTY ? end : write_parsed(c, cell, out);
+	if (c->type == IMPORT_EMPTY)
+		return NULL;
+	char *end = mempcpy(out, s.p, s.len);
+	*end = 0;
+	return !(c->readings & ~cell->readings) && plain_value(c, out, 0) == end
+	               ? end
+	               : write_parsed(c, cell, out);
 }

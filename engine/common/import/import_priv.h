@@ -118,6 +118,10 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 /* Writes a Stream Load field of at most 2 * len + IMPORT_VALUE_MAX bytes and returns its end, or NULL if the value does not fit. */
 char *import_column_write(const struct import_column *c, const struct import_cell *cell, char *out);
 
+/* Converts a whole CSV record in len + 2 bytes, if no field is quoted or empty and all are canonical. */
+bool import_columns_copy(const struct import_column *c, size_t n, char separator, struct str record,
+                         char *out);
+
 /* schema.c */
 struct import {
 	const struct import_job *job;
@@ -141,7 +145,8 @@ struct import_rows {
 	struct import_input *in;
 	struct import_place place;
 	size_t bytes; /* of the current record */
-	bool json, in_array;
+	bool json, in_array, copyable;
+	unsigned copy_pause; /* rows until import_rows_copy() tries again */
 	struct import_layout layout;
 	int64_t lines;
 	struct buf scratch, text;
@@ -152,6 +157,8 @@ struct import_rows {
 int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
                      struct err *err);
 int import_rows_next(struct import_rows *r, struct err *err);
+/* Appends the following rows to a Stream Load body, for as long as they need no conversion. */
+void import_rows_copy(struct import_rows *r, struct buf *out);
 void import_rows_close(struct import_rows *r);
 DEFINE_CLEANUP(struct import_rows, import_rows_close)
 

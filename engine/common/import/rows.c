@@ -4,7 +4,7 @@
 #include "engine/common/formats/literal.h"
 #include "engine/common/import/import_priv.h"
 
-enum { NAME_MAX_BYTES = 240, TOKEN_MAX = 16 };
+enum { NAME_MAX_BYTES = 240, TOKEN_MAX = 16, COPY_PAUSE = 16 };
 
 static int invalid(const struct import_rows *r, const char *problem, struct err *err)
 {
@@ -163,6 +163,10 @@ static int open_csv(struct import_rows *r, struct err *err)
 			return err_set(err, -EINVAL,
 			               "column '%s' is not in all files; load them separately",
 			               r->im->columns.v[i].name);
+	r->copyable = l->width == r->im->columns.n && !l->csv.trim &&
+	              *l->csv.delimiter.text == '\n' && strchr(",;|\t", *l->csv.separator.text);
+	for (size_t i = 0; i < l->width; i++)
+		r->copyable &= r->column_of[i] == i;
 	return rc == IMPORT_END ? err_set(err, -EINVAL, "the file has no rows") : rc;
 }
 
@@ -314,6 +318,30 @@ int import_rows_next(struct import_rows *r, struct err *err)
 {
 	int rc = r->json ? next_json(r, err) : next_csv(r, err);
 	return rc < 0 ? err_wrap(err, "%s", r->in->name) : rc;
+}
+
+void import_rows_copy(struct import_rows *r, struct buf *out)
+{
+	struct str *rest = &r->in->rest;
+	/* The last window may hold a totals row. */
+	if (!r->copyable || r->in->offset == r->in->size || (r->copy_pause && r->copy_pause--))
+		return;
+	r->copy_pause = COPY_PAUSE;
+	if (!buf_reserve(out, rest->len + 1))
+		return;
+	for (const char *end;
+	     (uint8_t)*rest->p > ' ' && (end = memchr(rest->p, '\n', rest->len));) {
+		struct str after = *rest,
+			   record = import_cut_record(&after, (size_t)(end - rest->p) + 1);
+		if (record.len > IMPORT_STRING_MAX ||
+		    !import_columns_copy(r->im->columns.v, r->layout.width,
+		                         *r->layout.csv.separator.text, record, out->p + out->len))
+			return;
+		out->len += record.len + 1;
+		*rest = after;
+		r->lines++;
+		r->copy_pause = 0;
+	}
 }
 
 void import_rows_close(struct import_rows *r)

@@ -61,6 +61,7 @@ static int fill_text(struct upload *u)
 	while (rc == 0 && u->pending.len < IMPORT_CHUNK) {
 		if (!u->rows && (rc = import_rows_open(u->im, u->in, &u->rows, u->err)) != 0)
 			break;
+		import_rows_copy(u->rows, &u->pending);
 		rc = import_rows_next(u->rows, u->err);
 		if (rc == 0) {
 			rc = write_row(u);
