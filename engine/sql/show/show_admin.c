@@ -1,3 +1,4 @@
+#include "engine/catalog/meta/txn.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/infoschema.h"
@@ -260,8 +261,42 @@ int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_ro
 	return 0;
 }
 
+static void add_open_loads(struct sql_session *s, struct sql_rows *rows)
+{
+	_cleanup_json_ json_t *open = meta_txn_list(s->server->meta);
+	meta_rdlock(s->server->meta);
+	DATA_EACH(txn, open) {
+		const struct meta_table *t =
+			meta_table_by_id(s->server->meta, data_get_int(txn, "table", 0));
+		if (!t || !sql_sees_table(s, t))
+			continue;
+		const char *const texts[] = { data_text(txn, "label"),
+			                      NULL,
+			                      t->db,
+			                      t->name,
+			                      data_text(txn, "user"),
+			                      NULL,
+			                      data_get_bool(txn, "prepared", false) ? "PREPARED"
+			                                                            : "LOADING",
+			                      NULL,
+			                      *data_text(txn, "worker") ? "STREAM_LOAD" : "INSERT",
+			                      "NORMAL" };
+		long long id = data_get_int(txn, "txn", 0);
+		sql_rows_addf(rows, "%lld", id);
+		for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+			sql_rows_add(rows, texts[i]);
+		sql_rows_addn(rows, 6, NULL); /* the counts come with the commit */
+		for (int i = 0; i < 2; i++)
+			sql_rows_add_time(rows, data_get_int(txn, "ts", 0));
+		sql_rows_addn(rows, 6, NULL);
+		sql_rows_addf(rows, "%lld", id);
+	}
+	meta_rdunlock(s->server->meta);
+}
+
 void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows)
 {
+	add_open_loads(s, rows);
 	struct meta *m = s->server->meta;
 	size_t at = 0;
 	meta_rdlock(m);
