@@ -11,6 +11,7 @@ import subprocess
 import pymysql
 import pytest
 
+from cli_fixture import roost
 from engine_fixture import free_ports
 from faults_fixture import Faulty
 from query_tls import certificate, run
@@ -60,6 +61,15 @@ def engine(tmp_path_factory):
                 assert e.scalar(JOIN) == rows
                 rows += 1
         yield e
+
+
+def test_the_command_line_and_the_import(engine, tmp_path):
+    ca = engine.tls / "ca.crt"
+    roost(engine, "load", "--ssl-ca", ca, "-", "d.imported", stdin=b"k\n1\n")
+    url = f"https://127.0.0.1:{engine.http_port}/api/roost/import?db=d&table=imported"
+    subprocess.run(["curl", "-sS", "--fail-with-body", "--cacert", ca, "-u", "root:", "-T", "-", url], input=b"k\n2\n", check=True)
+    assert roost(engine, "sql", "--ssl-ca", ca, "--format", "csv", "-e", "SELECT sum(k) s FROM d.imported") == "s\n3\n"
+    assert "TLS" in roost(engine, "sql", "--ssl-ca", certificate(tmp_path) / "ca.crt", status=3)
 
 
 def test_clear_text_is_rejected(engine):
