@@ -13,8 +13,8 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
-from cli_fixture import command  # noqa: E402 (the path is set above)
-from engine_fixture import Engine  # noqa: E402
+from cli_fixture import command
+from engine_fixture import Engine
 
 BLOCK_ROWS = 200000
 

@@ -35,7 +35,7 @@ ARROWS = {
 }
 # Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
 GROUPS = {
-    "common": ("", "conf types formats exchange rowset segment tally s3 exec"),
+    "common": ("", "conf types formats exchange rowset segment tally s3 exec import"),
     "executor": ("common", "types functions scan memtable runtime"),
     "worker": ("common", "store node load server"),
     "catalog": ("common", "raft log state meta metastore lake"),
@@ -62,7 +62,7 @@ NARROW = {
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
     "engine/scheduler/profile": LIB[:2],
     "engine/planner/rel": LIB[:2] + ["engine/common/exchange"],
-    "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf"],
+    "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/common/import"],
 }
 
 

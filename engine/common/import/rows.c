@@ -323,8 +323,9 @@ int import_rows_next(struct import_rows *r, struct err *err)
 void import_rows_copy(struct import_rows *r, struct buf *out)
 {
 	struct str *rest = &r->in->rest;
+	r->copy_pause -= r->copy_pause > 0;
 	/* The last window may hold a totals row. */
-	if (!r->copyable || r->in->offset == r->in->size || (r->copy_pause && r->copy_pause--))
+	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause)
 		return;
 	r->copy_pause = COPY_PAUSE;
 	if (!buf_reserve(out, rest->len + 1))
