@@ -104,6 +104,7 @@ def test_sorting_covers_all_pages_and_text_survives_a_reload(page):
 
 def test_external_catalogs(page):
     for name in ("lake", "web", "clicks"):
+        page.shows("tree", name)
         page.click("#tree summary", name)
     page.shows("tree", "url")
     page.ask("SET CATALOG lake", "OK")

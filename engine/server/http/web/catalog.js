@@ -58,10 +58,9 @@ function columnNode([name, type]) {
 function branchNode(path) {
   const node = element("details"), body = element("div");
   node.append(element("summary", path.at(-1)), body);
-  node.addEventListener("toggle", () => {
-    expanded[node.open ? "add" : "delete"](qualified(path));
-    if (node.open) fillBranch(body, path);
-  });
+  // The toggle event is deferred, and a reload of the tree could overtake it.
+  node.firstChild.addEventListener("click", () => expanded[node.open ? "delete" : "add"](qualified(path)));
+  node.addEventListener("toggle", () => node.open && fillBranch(body, path));
   node.open = expanded.has(qualified(path));
   return node;
 }
