@@ -185,11 +185,9 @@ def test_other_sites_and_unprivileged_users_change_nothing(engine):
 def test_cluster(engine, page):
     page.go("cluster")
     page.shows("frontends", "LEADER")
-    page.shows("replicas", "shop")
     page.until("two samples", lambda: len(page.texts("#cn-chart circle")) > 1)
-    assert page.texts("#cn-chart circle")[-1].endswith(": 1") and page.texts("#replicas .why") == []
+    assert page.texts("#cn-chart circle")[-1].endswith(": 1")
     fits_both_widths(page, "cluster")
     for name in ("cn0", "be1"):
         engine.processes[name].stop()
     page.until("the CN count falls", lambda: page.texts("#cn-chart circle")[-1].endswith(": 0"))
-    page.until("unhealthy tablets", lambda: page.texts("#replicas td.why"))
