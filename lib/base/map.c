@@ -11,6 +11,7 @@
 struct entry {
 	char *key; /* NULL: never used; tombstone otherwise marked by value == NULL */
 	void *value;
+	uint64_t hash;
 };
 
 struct map {
@@ -59,11 +60,24 @@ void map_free(struct map *m)
 	free(m);
 }
 
+/* A word at a time: a scan looks up thousands of long paths. */
+static uint64_t hash_of(const char *key)
+{
+	uint64_t hash = seed, word;
+	size_t len = strlen(key);
+	for (; len >= sizeof(word); key += sizeof(word), len -= sizeof(word)) {
+		memcpy(&word, key, sizeof(word));
+		unsigned __int128 product = (unsigned __int128)(hash ^ word) * 0x9e3779b97f4a7c15u;
+		hash = (uint64_t)(product ^ product >> 64);
+	}
+	return str_hash((struct str){ key, len }, hash);
+}
+
 /* The slot that holds key, or else the first free one on its path. */
-static struct entry *find(const struct map *m, const char *key)
+static struct entry *find(const struct map *m, const char *key, uint64_t hash)
 {
 	size_t mask = m->cap - 1;
-	size_t i = (size_t)str_hash(str_of(key), seed) & mask;
+	size_t i = (size_t)hash & mask;
 	struct entry *reuse = NULL;
 	for (;; i = (i + 1) & mask) {
 		struct entry *e = &m->slots[i];
@@ -74,7 +88,7 @@ static struct entry *find(const struct map *m, const char *key)
 				reuse = e;
 			continue;
 		}
-		if (strcmp(e->key, key) == 0)
+		if (e->hash == hash && strcmp(e->key, key) == 0)
 			return e;
 	}
 }
@@ -89,7 +103,7 @@ static void grow(struct map *m)
 	m->used = m->count;
 	for (size_t i = 0; i < old_cap; i++) {
 		if (old[i].value)
-			*find(m, old[i].key) = old[i];
+			*find(m, old[i].key, old[i].hash) = old[i];
 		else
 			free(old[i].key);
 	}
@@ -98,15 +112,15 @@ static void grow(struct map *m)
 
 void *map_get(const struct map *m, const char *key)
 {
-	const struct entry *e = find(m, key);
-	return e->key && e->value && strcmp(e->key, key) == 0 ? e->value : NULL;
+	return find(m, key, hash_of(key))->value;
 }
 
 void map_put(struct map *m, const char *key, void *value)
 {
 	if ((m->used + 1) * 4 > m->cap * 3)
 		grow(m);
-	struct entry *e = find(m, key);
+	uint64_t hash = hash_of(key);
+	struct entry *e = find(m, key, hash);
 	if (e->key && e->value) {
 		drop_value(m, e->value);
 		e->value = value;
@@ -117,13 +131,14 @@ void map_put(struct map *m, const char *key, void *value)
 	else
 		m->used++;
 	e->key = xstrdup(key);
+	e->hash = hash;
 	e->value = value;
 	m->count++;
 }
 
 void *map_take(struct map *m, const char *key)
 {
-	struct entry *e = find(m, key);
+	struct entry *e = find(m, key, hash_of(key));
 	if (!e->key || !e->value)
 		return NULL;
 	void *value = e->value;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/mem.h"
+#include "lib/data/fast.h"
 
 enum { PATH_PART_MAX = 512 };
 
@@ -46,12 +47,17 @@ int data_json_parse(struct str text, json_t **ret, struct err *err)
 	if (text.len > JSON_TEXT_MAX)
 		return err_set(err, -EINVAL, "JSON text of %zu bytes; at most %d are read",
 		               text.len, JSON_TEXT_MAX);
+	json_t *j = data_fast_parse(text);
+	if (j) {
+		*ret = j;
+		return 0;
+	}
 	int rc = check_depth(text, err);
 	if (rc < 0)
 		return rc;
 	json_error_t e;
-	json_t *j = json_loadb(text.len ? text.p : "", text.len,
-	                       JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &e);
+	j = json_loadb(text.len ? text.p : "", text.len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY,
+	               &e);
 	if (!j) {
 		/* What follows is a piece of the text, which may be a secret. */
 		char *near = strstr(e.text, " near '");
@@ -64,21 +70,15 @@ int data_json_parse(struct str text, json_t **ret, struct err *err)
 	return 0;
 }
 
-static int dump_piece(const char *data, size_t len, void *arg)
-{
-	return buf_add(arg, data, len) < 0 ? -1 : 0;
-}
-
 int data_json_dump(const json_t *j, struct buf *out)
 {
 	size_t before = out->len;
-	int rc = json_dump_callback(j, dump_piece, out,
-	                            JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY);
+	int rc = data_fast_dump(j, true, out) ? 0 : -E2BIG;
 	if (rc < 0 && out->p) { /* half a value is worth nothing */
 		out->len = before;
 		out->p[before] = '\0';
 	}
-	return rc < 0 ? -E2BIG : 0;
+	return rc;
 }
 
 char *data_json_text(const json_t *j)

@@ -266,6 +266,8 @@ enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t part
 		return judge_span(&s, c, value);
 	}
 	bool any = false, all = true;
+	if (unit && strcmp(unit, "day") == 0 && strcmp(c->type, "DATE") == 0)
+		unit = NULL; /* a single value, which needs no calendar arithmetic */
 	for (size_t i = 0; at < end; i = (i + 1) % columns) {
 		const char *one = meta_partition_next(&at);
 		if (i != c->column)

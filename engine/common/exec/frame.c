@@ -4,6 +4,7 @@
 
 #include "engine/common/exec/exec.h"
 #include "lib/base/fd.h"
+#include "lib/data/fast.h"
 
 enum { HEAD = 4 };
 
@@ -19,10 +20,10 @@ int exec_frame_add_text(struct buf *out, const char *text, size_t len, struct er
 
 int exec_frame_add(struct buf *out, const json_t *j, struct err *err)
 {
-	autofree char *text = json_dumps(j, JSON_COMPACT);
-	if (!text)
+	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
+	if (!data_fast_dump(j, false, &text))
 		return err_set(err, -EINVAL, "message is not JSON");
-	return exec_frame_add_text(out, text, strlen(text), err);
+	return exec_frame_add_text(out, text.p, text.len, err);
 }
 
 static size_t head_len(const char *p)
@@ -34,7 +35,9 @@ static size_t head_len(const char *p)
 static int parse(const char *text, size_t len, json_t **ret, struct err *err)
 {
 	json_error_t why;
-	json_t *j = json_loadb(text, len, JSON_ALLOW_NUL, &why);
+	json_t *j = data_fast_parse((struct str){ text, len });
+	if (!j)
+		j = json_loadb(text, len, JSON_ALLOW_NUL, &why);
 	if (!j)
 		return err_set(err, -EBADMSG, "malformed message: %s", why.text);
 	if (!json_is_object(j)) {

@@ -34,7 +34,7 @@ size_t rowset_count(const json_t *list)
 }
 
 /* -1 unless c is a lowercase hexadecimal digit. A table, since ids are random and branches would be mispredicted. */
-static int digit(char c)
+static inline int digit(char c)
 {
 	static const int8_t values[256] = { ['0'] = 1, 2,  3,          4,  5,  6,  7,  8,
 		                            9,         10, ['a'] = 11, 12, 13, 14, 15, 16 };

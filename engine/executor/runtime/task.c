@@ -16,6 +16,7 @@
 #include "engine/executor/runtime/segments.h"
 #include "engine/executor/runtime/stats.h"
 #include "lib/base/clock.h"
+#include "lib/data/fast.h"
 #include "lib/data/json.h"
 
 json_t *duck_refusal(const struct err *err)
@@ -38,11 +39,11 @@ int duck_task_sql(struct duck_task *t, const json_t *ast, char **ret, struct err
 {
 	if (json_array_size(data_get(ast, "statements")) != 1)
 		return err_set(err, -EINVAL, "ast: exactly one statement is wanted");
-	autofree char *text = json_dumps(ast, JSON_COMPACT);
-	if (!text)
+	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
+	if (!data_fast_dump(ast, false, &text))
 		return err_set(err, -EINVAL, "ast: not JSON");
-	int rc = duck_call(&t->session, "SELECT json_deserialize_sql(CAST($1 AS JSON))", text, ret,
-	                   err);
+	int rc = duck_call(&t->session, "SELECT json_deserialize_sql(CAST($1 AS JSON))", text.p,
+	                   ret, err);
 	if (rc == 0 && !*ret)
 		rc = err_set(err, -EINVAL, "ast: no statement");
 	return rc < 0 ? err_wrap(err, "ast") : 0;

@@ -64,25 +64,24 @@ struct fetch {
 };
 
 /* == a rowset ================================================================================================ */
+/* Sets the path if this node has a replica, unless that is damaged and a peer has another. */
+static void pin_replica(struct store *store, struct file *f)
+{
+	if (f->kind == FILE_ROWSET && (!json_array_size(f->peers) || store_has(store, &f->rowset)))
+		(void)store_pin(store, &f->rowset, &f->path, NULL);
+}
+
 static int fetch_rowset(struct node_ctx *c, struct file *f)
 {
-	struct err err = ERR_INIT;
-	bool better = json_array_size(f->peers) &&
-	              !store_has(c->node->store, &f->rowset); /* than a damaged one */
-	int rc = better ? STORE_ABSENT : store_pin(c->node->store, &f->rowset, &f->path, &err);
-	if (rc < 0)
-		return node_ctx_fail_err(c, &err);
-	if (rc == STORE_ABSENT && json_array_size(f->peers)) {
+	if (json_array_size(f->peers)) {
 		if (node_foreign_get(c, &f->rowset, f->peers, &f->cached) < 0)
 			return -1;
 		f->path = xstrdup(store_cached_path(f->cached));
 		return 0;
 	}
-	if (rc == STORE_ABSENT)
-		return node_ctx_fail(c, RPC_E_INTERNAL, true,
-		                     "rowset %s of tablet %" PRId64 " is not on this node",
-		                     f->rowset.id, f->rowset.tablet);
-	return 0;
+	return node_ctx_fail(c, RPC_E_INTERNAL, true,
+	                     "rowset %s of tablet %" PRId64 " is not on this node", f->rowset.id,
+	                     f->rowset.tablet);
 }
 
 /* == an object =============================================================================================== */
@@ -256,7 +255,7 @@ static void fetch_one(void *arg, size_t i)
 {
 	struct fetch *x = arg;
 	struct file *f = &x->inputs->files.v[i];
-	if (node_ctx_failed(x->ctx))
+	if (f->path || node_ctx_failed(x->ctx))
 		return;
 	if (x->ctx->should_stop(x->ctx->arg)) {
 		(void)node_ctx_fail(x->ctx, RPC_E_CANCELLED, false, "cancelled");
@@ -442,7 +441,7 @@ static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
 	unsigned far = 0, most = FETCH_THREADS;
 	for (size_t i = 0; i < all->files.n; i++) {
 		const struct file *f = &all->files.v[i];
-		far += f->kind == FILE_OBJECT || f->kind == FILE_LAKE || f->peers ||
+		far += f->kind == FILE_OBJECT || f->kind == FILE_LAKE || (f->peers && !f->path) ||
 		       json_object_get(f->from, "addr");
 		most = f->kind == FILE_LAKE || json_object_get(f->from, "stored") ? BUCKET_THREADS
 		                                                                  : most;
@@ -467,6 +466,8 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 	for (i = 0; i < all->inputs.n; i++) /* the list of inputs has its final address now */
 		for (size_t k = all->inputs.v[i].first; k < all->inputs.v[i].end; k++)
 			all->files.v[k].s3 = &all->inputs.v[i].s3;
+	for (i = 0; i < all->files.n; i++)
+		pin_replica(c->node->store, &all->files.v[i]);
 	thread_each(all->files.n, threads_for(c, all), fetch_one, &fetch);
 	if (node_ctx_failed(c))
 		return -1;
