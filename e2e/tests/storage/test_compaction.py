@@ -34,7 +34,7 @@ def insert_at_once(engine, table, rows):
         cursor.execute("COMMIT")
 
 
-@pytest.mark.parametrize("kind", ["bucket"])
+@pytest.mark.parametrize("kind", KINDS)
 def test_only_the_newer_files_of_a_due_partition_are_rewritten(engine, kind):
     name = f"due_{kind}"
     engine.sql(f"CREATE TABLE d.{name} (k INT, p INT, s STRING) PRIMARY KEY(k, p) PARTITION BY (p) {KINDS[kind].replace('2', '1')}")

@@ -6,6 +6,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/meta/write_set.h"
+#include "engine/catalog/meta/write_order.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -126,6 +127,10 @@ static int commit_locked(struct meta *m, const struct meta_txn_part *parts, size
 		json_array_append_new(loads, payload_of(m, t, &parts[i]));
 	}
 	_cleanup_json_ json_t *write_sets = json_array();
+	meta_rdlock(m);
+	DATA_EACH(load, loads)
+		rc = rc < 0 ? rc : meta_write_order_check(m, load, err);
+	meta_rdunlock(m);
 	DATA_EACH(load, loads)
 		meta_write_set_check(m, load, write_sets);
 	if (rc == 0 && n == 1)

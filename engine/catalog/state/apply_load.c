@@ -69,23 +69,24 @@ static int decode_pieces(const json_t *p, struct meta_table *t, struct pieces *o
 }
 
 /* By version, which is not the newest where pieces take the place of others. */
-static void insert_rowset(struct meta_tablet *tablet, const struct meta_rowset *r)
+static void insert_rowset(struct meta_tablet *tablet, const struct meta_rowset *r, int64_t after)
 {
 	tablet->rowsets =
 		xreallocarray(tablet->rowsets, tablet->n_rowsets + 1, sizeof(*tablet->rowsets));
 	size_t at = tablet->n_rowsets++;
-	for (; at > 0 && tablet->rowsets[at - 1].version > r->version; at--)
+	for (; at > 0 && tablet->rowsets[at - 1].version > after; at--)
 		tablet->rowsets[at] = tablet->rowsets[at - 1];
 	tablet->rowsets[at] = *r;
 }
 
-/* Cannot fail: takes over what the pieces own. */
-static void add_pieces(struct meta_table *t, struct pieces *p, int64_t version, int64_t schema)
+/* Cannot fail: takes over what the pieces own. They follow all up to version `after`. */
+static void add_pieces(struct meta_table *t, struct pieces *p, int64_t version, int64_t after,
+                       int64_t schema)
 {
 	for (size_t i = 0; t->storage == META_LOCAL && i < p->n; i++) {
 		p->rowsets[i].version = version;
 		p->rowsets[i].schema = schema;
-		insert_rowset(p->tablets[i], &p->rowsets[i]);
+		insert_rowset(p->tablets[i], &p->rowsets[i], after);
 	}
 	if (t->storage == META_LOCAL || p->n == 0)
 		return;
@@ -94,7 +95,7 @@ static void add_pieces(struct meta_table *t, struct pieces *p, int64_t version, 
 		p->objects[i].version = version;
 		p->objects[i].schema = schema;
 		size_t at = t->n_objects++;
-		for (; at > 0 && t->objects[at - 1].version > version; at--)
+		for (; at > 0 && t->objects[at - 1].version > after; at--)
 			t->objects[at] = t->objects[at - 1];
 		t->objects[at] = p->objects[i];
 	}
@@ -238,7 +239,8 @@ struct ready {
 	struct map *gone;   /* NULL: it only adds */
 	json_t *properties; /* borrowed, or NULL */
 	int64_t schema, version;
-	bool changes; /* it is an UPDATE or DELETE by keys */
+	int64_t before; /* not 0: it joins that version, ahead of its files (meta/write_order.h) */
+	bool changes;   /* it is an UPDATE or DELETE by keys */
 };
 
 static void ready_clear(struct ready *r)
@@ -292,6 +294,8 @@ static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, str
 		rc = meta_int(p, "read", 1, INT64_MAX, &read, err);
 	if (rc == 0 && read && read < t->changed)
 		rc = changed_meanwhile(t, err);
+	if (rc == 0 && json_object_get(p, "before"))
+		rc = meta_int(p, "before", 2, t->version, &ret->before, err);
 	if (rc == 0)
 		rc = decode_pieces(p, t, &ret->pieces, err);
 	if (rc == 0 && json_object_get(p, "gone"))
@@ -337,7 +341,10 @@ static void finish(struct meta_state *s, struct ready *r)
 		meta_partition_widen(t, partition, json_object_get(said, "bounds"));
 		r->pieces.rowsets[i].partition = r->pieces.objects[i].partition = partition;
 	}
-	add_pieces(t, &r->pieces, once ? newest : l->version, r->schema);
+	int64_t version = r->before ? r->before : once ? newest : l->version;
+	add_pieces(t, &r->pieces, version, version - (r->before > 0), r->schema);
+	if (r->gone && newest > t->replaced)
+		t->replaced = newest;
 	if (r->gone)
 		count_again(t);
 	if (r->properties)

@@ -38,6 +38,7 @@
  * commit_load        {txn, db, table (id), label, user, ts, rows, bytes, schema?, rowsets:[ROWSET…] or objects:[OBJECT…]}
  *                    -> {version}   schema: the table's when they were written
  *                    read?: of an UPDATE or DELETE by keys, the version that it read; 1213 when another is newer
+ *                    before?: the version that its pieces join, ahead of those that have it
  *                    properties?: of the table, set with the rows; null removes one
  * commit_all         {loads:[{commit_load's or replace_rows'}…]}   all of them at once, or none
  * replace_rows       commit_load's and gone:[rowset id or object key…], which leave at the same moment -> {version}

@@ -1,5 +1,6 @@
 #include <openssl/evp.h>
 
+#include "engine/catalog/state/stored.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/login.h"
 #include "lib/data/json.h"
@@ -103,6 +104,9 @@ const struct meta_node *meta_next_node(struct meta *m, size_t *at)
 
 const struct meta_load *meta_next_load(struct meta *m, size_t *at)
 {
+	while (*at < m->state.loads.n &&
+	       strcmp(m->state.loads.v[*at]->user, META_COMPACTION_USER) == 0)
+		++*at;
 	return *at < m->state.loads.n ? m->state.loads.v[(*at)++] : NULL;
 }
 

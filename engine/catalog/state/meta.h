@@ -103,8 +103,9 @@ struct meta_table {
 	size_t n_distribution;
 	int buckets, replication_num;
 	enum meta_storage storage;
-	int64_t version;      /* raised by each load; starts at 1 */
-	int64_t changed;      /* the version of the last UPDATE or DELETE by keys; 0: none */
+	int64_t version; /* raised by each load; starts at 1 */
+	int64_t changed; /* the version of the last UPDATE or DELETE by keys; 0: none */
+	int64_t replaced; /* no newer file has been replaced; not stored, so no command depends on it */
 	int64_t schema;       /* raised by each change of its columns; starts at 0 */
 	int64_t schema_least; /* what was written under an older one cannot be added any more */
 	json_t *alters;       /* the last of them, for SHOW ALTER TABLE: [{id, ts}…]; NULL: none */

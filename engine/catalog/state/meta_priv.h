@@ -58,6 +58,7 @@ struct meta {
 	pthread_mutex_t readers_lock;
 	struct meta_reader *readers; /* meta/readers.h */
 	atomic_bool upgraded;        /* the same */
+	_Atomic int64_t upgraded_ask_ms;
 
 	struct meta_config config; /* its texts are owned */
 	_Atomic(struct meta_quorum *)

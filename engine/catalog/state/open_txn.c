@@ -82,6 +82,9 @@ static void open_txn(struct meta_state *s, const json_t *wanted, json_t *result)
 		(void)meta_state_close_txn(s, data_get_int(t, "txn", 0));
 		t = json_deep_copy(wanted);
 		json_object_set_new(t, "txn", json_integer(s->next_txn));
+		const struct meta_table *table =
+			meta_state_table_by_id(s, data_get_int(t, "table", 0));
+		json_object_set_new(t, "version", json_integer(table ? table->version : 0));
 		json_object_set_new(s->transactions, key, t);
 	}
 	json_object_set_new(result, "open", json_deep_copy(t));

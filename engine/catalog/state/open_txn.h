@@ -1,7 +1,7 @@
 /* Open transactions and retained labels in the catalog state. Thread: the state's lock.
  *
  * An open transaction is {txn, table, schema, db, label, generated (its label is), user, request, ts, until (ms since 1970), leader, worker, fe, started,
- * prepared?}. Its coordinator is `worker` or else `fe`, in the process that began at `started`. `prepared` is the load/commit
+ * version (the table's then), prepared?}. Its coordinator is `worker` or else `fe`, in the process that began at `started`. `prepared` is the load/commit
  * message (rpc.h), which is sent back for the commit.
  *
  * Both travel in fields of reserve_txns that older programs skip, so that these keep following during a rolling upgrade. Therefore

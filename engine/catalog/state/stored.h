@@ -19,4 +19,6 @@ char *meta_objects_folder(struct meta *m, const char *path);
 bool meta_job_runs(const json_t *definition);
 bool meta_pieces_held(struct meta *m);
 
+#define META_COMPACTION_USER "\tcompaction" /* of its transactions, which meta_next_load() skips */
+
 #endif

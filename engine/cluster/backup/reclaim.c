@@ -7,7 +7,6 @@
 #include "engine/cluster/backup/bucket.h"
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/common/rpc.h"
-#include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/node_tls.h"
 
@@ -48,6 +47,17 @@ static json_t *rowsets_on(const meta_retired_list *files, int64_t node)
 	return list;
 }
 
+/* Bounded, so that a dead BE does not crowd out the others. */
+static void retry_later(meta_retired_list *waiting, const json_t *rowsets, int64_t node)
+{
+	DATA_EACH(one, rowsets)
+		if (waiting->n < ROUND_FILES / 2)
+			vec_push(waiting,
+			         (struct meta_retired){ xstrdup(data_text(one, "id")),
+			                                .tablet = data_get_int(one, "tablet", 0),
+			                                .replicas = { node } });
+}
+
 static void delete_rowsets(struct backup_reclaim *r, const meta_retired_list *files)
 {
 	size_t n = 0;
@@ -56,13 +66,14 @@ static void delete_rowsets(struct backup_reclaim *r, const meta_retired_list *fi
 		struct err err = ERR_INIT;
 		_cleanup_json_ json_t *body = json_pack("{s:i, s:o}", "v", RPC_VERSION, "rowsets",
 		                                        rowsets_on(files, nodes[i].id));
-		if (!nodes[i].alive || !data_get(body, "rowsets.0"))
+		if (!data_get(body, "rowsets.0"))
 			continue;
-		if ((!r->http && http_client_new(http_node_tls(), &r->http, &err) < 0) ||
+		if (!nodes[i].alive ||
+		    (!r->http && http_client_new(http_node_tls(), &r->http, &err) < 0) ||
 		    cluster_post(r->cluster, r->http, nodes[i].rpc, "/rpc/v1/tablets/delete", body,
 		                 deadline_in(CALL_MS), NULL, &err) < 0)
-			log_debug("backend=%lld could not delete replaced rowsets: %s",
-			          (long long)nodes[i].id, err.msg);
+			retry_later(&r->each[META_LOCAL].waiting, json_object_get(body, "rowsets"),
+			            nodes[i].id);
 	}
 }
 

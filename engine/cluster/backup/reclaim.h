@@ -1,6 +1,6 @@
 /* Deletes replaced and dropped files as soon as no reader, backup or catalog copy needs them.
  *
- * Each deletion is tried once; the sweeps (nodes/keep.c, garbage.c) find the rest.
+ * The sweeps (nodes/keep.c, garbage.c) find what it misses.
  * Thread: one for rowsets and one for objects, so that slow object storage fills no disk. */
 #ifndef ROOST_ENGINE_BACKUP_RECLAIM_H
 #define ROOST_ENGINE_BACKUP_RECLAIM_H

@@ -219,6 +219,46 @@ void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only)
 	plan_keep_named(v->stored, right);
 }
 
+static json_t *bookmark_with(json_t *properties, const char *file, const char **ret_name)
+{
+	const char *name;
+	json_t *text;
+	json_object_foreach(properties, name, text)
+	{
+		json_t *mark = NULL;
+		*ret_name = name;
+		if (str_starts(str_of(name), REWRITE_BOOKMARK) && strstr(data_str(text).p, file) &&
+		    data_json_parse(data_str(text), &mark, NULL) == 0)
+			return mark;
+	}
+	return NULL;
+}
+
+json_t *rewrite_unit_files(json_t *properties, const char *file)
+{
+	const char *name = NULL;
+	_cleanup_json_ json_t *mark = bookmark_with(properties, file, &name);
+	json_t *files = json_pack("{s:b}", file, true);
+	DATA_EACH(row, json_object_get(mark, "rows"))
+		json_object_set_new(files, json_string_value(row), json_true());
+	return files;
+}
+
+json_t *rewrite_files_replaced(json_t *properties, const json_t *gone, json_t *made)
+{
+	const char *name = NULL;
+	_cleanup_json_ json_t *mark = bookmark_with(properties, data_text(gone, "0"), &name);
+	if (!mark)
+		return NULL;
+	json_t *rows = json_copy(made);
+	DATA_EACH(row, json_object_get(mark, "rows"))
+		if (!data_has(gone, data_str(row).p))
+			json_array_append(rows, row);
+	json_object_set_new(mark, "rows", rows);
+	autofree char *text = data_json_text(mark);
+	return json_pack("{s:s}", name, text);
+}
+
 json_t *rewrite_bookmark(const struct rewrite_view *v, const struct rewrite_unit *u, json_t *rows)
 {
 	json_t *set = json_object();

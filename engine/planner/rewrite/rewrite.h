@@ -41,6 +41,11 @@ void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only);
 /* The properties to set once the unit is these pieces (an array, stolen); null: it goes. */
 json_t *rewrite_bookmark(const struct rewrite_view *v, const struct rewrite_unit *u, json_t *rows);
 
+/* {name: true} of a view's files that are in the same unit as this one. */
+json_t *rewrite_unit_files(json_t *properties, const char *file);
+/* The properties to set when the files `made` take the rows of `gone`, which are of one unit; both are arrays of names. Or NULL. */
+json_t *rewrite_files_replaced(json_t *properties, const json_t *gone, json_t *made);
+
 struct rewrite_match {
 	json_t *select; /* of the query */
 	json_t *made, *others,

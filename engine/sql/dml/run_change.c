@@ -10,6 +10,7 @@
 #include "engine/catalog/meta/readers.h"
 #include "engine/sql/query/conflict.h"
 #include "engine/sql/query/probe.h"
+#include "engine/catalog/meta/write_order.h"
 #include "lib/data/json.h"
 
 enum { TRIES = 100 };
@@ -303,7 +304,7 @@ static int try_change(struct sql_session *s, const struct sql_statement *st, con
 	const struct sql_query_context cx = sql_session_write_context(s);
 	/* Nobody waits for an explicit transaction, which may stay open for long. */
 	autofree char *label =
-		xasprintf("%s_%s%s%s", deletes ? "delete" : "update", cx.query_id,
+		xasprintf("%s%s%s%s", deletes ? META_DELETE_LABEL : META_UPDATE_LABEL, cx.query_id,
 	                  s->txn.open ? ""
 	                  : again     ? SQL_EXCLUSIVE_LABEL
 	                              : SQL_SHARED_LABEL,

@@ -7,8 +7,8 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/sql/jobs/compaction_policy.h"
-#include "engine/sql/query/materialized.h"
 #include "engine/sql/query/subset.h"
+#include "engine/catalog/meta/write_order.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -36,7 +36,7 @@ struct table {
 	int64_t id;
 	int64_t version; /* that the queues were chosen for; 0: choose again */
 	int64_t cold_version, cooling_version;
-	bool shared, paused;
+	bool shared, materialized, paused;
 	struct lane lanes[LANES];
 };
 
@@ -56,6 +56,7 @@ struct sql_compaction {
 	size_t turn;
 	struct task tasks[JOBS_MAX];
 	unsigned workers, compute_nodes; /* alive */
+	bool converts;
 	int64_t survey_ms, cool_ms;
 	atomic_bool stop;
 	struct sql_compaction_stats stats;
@@ -169,6 +170,8 @@ static bool may_start(const struct sql_compaction *c, const struct table *table,
 	const struct lane *lane = &table->lanes[which];
 	if (!lane->queue.n || table->paused || clock_mono_ms() < lane->retry_ms)
 		return false;
+	if (table->materialized && table->lanes[SMALL].running + table->lanes[LARGE].running)
+		return false; /* each job changes its refresh state */
 	unsigned limit = 2 * c->workers, large = 0, shared = 0, failing = 0;
 	limit = limit < JOBS_MIN ? JOBS_MIN : limit > JOBS_MAX ? JOBS_MAX : limit;
 	for (const struct task *t = c->tasks; t < c->tasks + JOBS_MAX; t++) {
@@ -226,7 +229,8 @@ static void clear_queues(struct table *table)
 	table->version = 0;
 }
 
-static void fill_queues(struct sql_compaction *c, struct table *table, const struct meta_table *t)
+static void fill_queues(struct sql_compaction *c, struct table *table, const struct meta_table *t,
+                        int64_t barrier)
 {
 	_cleanup_json_ json_t *busy = json_object();
 	sql_compaction_jobs jobs = { 0 };
@@ -234,10 +238,12 @@ static void fill_queues(struct sql_compaction *c, struct table *table, const str
 		if (task->table == table)
 			json_object_update(busy, task->job.files);
 	clear_queues(table);
-	table->version = t->version;
-	if (!t->view && !sql_is_materialized(t)) /* its refresh state names its files */
-		sql_compaction_choose(
-			t, &(struct sql_compaction_terms){ busy, table->cold_version }, &jobs);
+	table->version = barrier;
+
+	sql_compaction_choose(
+		t,
+		&(struct sql_compaction_terms){ busy, barrier, table->cold_version, c->converts },
+		&jobs);
 	if (jobs.n)
 		qsort(jobs.v, jobs.n, sizeof(*jobs.v), by_cost);
 	/* After a failure the order rotates, so that a damaged tablet does not block the others. */
@@ -266,8 +272,9 @@ static bool survey_table(struct sql_compaction *c, struct table *table, bool lea
 	}
 	if (cools)
 		table->cooling_version = t->version;
-	if (table->version != t->version)
-		fill_queues(c, table, t);
+	int64_t barrier = meta_write_barrier(locked, t);
+	if (table->version != barrier)
+		fill_queues(c, table, t, barrier);
 	return true;
 }
 
@@ -282,7 +289,10 @@ static void add_new_tables(struct sql_compaction *c)
 	size_t at = 0, known = c->tables.n;
 	meta_rdlock(c->server->meta);
 	for (const struct meta_table *t; (t = meta_next_table(c->server->meta, NULL, &at));) {
-		const struct table entry = { .id = t->id, .shared = t->storage == META_BUCKET },
+		const struct table entry = { .id = t->id,
+			                     .shared = t->storage == META_BUCKET,
+			                     .materialized = json_object_get(t->properties,
+			                                                     META_MATERIALIZED) },
 				   *key = &entry;
 		if (!known || !bsearch(&key, c->tables.v, known, sizeof(void *), by_id))
 			vec_push(&c->tables, memcpy(xmalloc(sizeof(entry)), key, sizeof(entry)));
@@ -311,6 +321,10 @@ static void survey(struct sql_compaction *c)
 	bool leads = meta_leads(c->server->meta), cools = began >= c->cool_ms;
 	size_t kept = 0;
 	count_workers(c);
+	bool converts = c->workers && cluster_writes_segments(c->server->cluster);
+	for (size_t i = 0; converts != c->converts && i < c->tables.n; i++)
+		c->tables.v[i]->version = 0;
+	c->converts = converts;
 	if (leads)
 		add_new_tables(c);
 	for (size_t i = 0; i < c->tables.n; i++) {

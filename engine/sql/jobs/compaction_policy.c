@@ -2,13 +2,17 @@
 
 #include <string.h>
 
-enum { OBJECT_COST = 4 };
+#include "engine/common/rowset.h"
+#include "engine/planner/rewrite/rewrite.h"
+#include "lib/data/json.h"
+
+enum { OBJECT_COST = 4, OLD_FORMAT_COST = 16 };
 
 struct file {
 	const char *name;
 	int64_t partition, version;
 	uint64_t bytes;
-	bool deletes;
+	bool deletes, old_format;
 };
 
 /* Files that are taken together or not at all. */
@@ -16,7 +20,7 @@ struct unit {
 	const struct file *first, *end;
 	uint64_t bytes;
 	size_t count, cost; /* count: toward SQL_COMPACTION_FILES */
-	bool busy, deletes;
+	bool busy, deletes, old_format;
 };
 
 struct chooser {
@@ -63,7 +67,8 @@ static void make_units(struct chooser *c, const struct file *first, const struct
 		u->end = f + 1;
 		u->bytes += f->bytes;
 		u->count = c->local ? u->count + 1 : 1;
-		u->cost += c->local ? 1 : OBJECT_COST;
+		u->cost += f->old_format ? OLD_FORMAT_COST : c->local ? 1 : OBJECT_COST;
+		u->old_format |= f->old_format;
 		u->busy |= json_object_get(c->terms->busy, f->name) != NULL;
 		u->deletes |= f->deletes;
 	}
@@ -122,6 +127,24 @@ static size_t least_files(const struct chooser *c, int64_t newest)
 	return c->local && c->keyed && newest <= c->terms->cold_version ? 2 : SQL_COMPACTION_FILES;
 }
 
+static void choose_conversions(struct chooser *c)
+{
+	const struct unit *v = c->units.v;
+	for (size_t from = 0; from < c->units.n; from++) {
+		size_t end = from, cost = 0;
+		for (uint64_t bytes = 0; end < c->units.n && v[end].old_format && !v[end].busy;
+		     end++) {
+			bytes += v[end].bytes;
+			cost += v[end].cost;
+			if (end > from &&
+			    (bytes > SQL_COMPACTION_SMALL_BYTES || cost > SQL_COMPACTION_FILES_MAX))
+				break;
+		}
+		if (end > from)
+			add_job(c, from, end);
+	}
+}
+
 static void choose_in_partition(struct chooser *c, const struct file *first, const struct file *end)
 {
 	static const uint64_t limits[] = { SQL_COMPACTION_SMALL_BYTES, SQL_COMPACTION_BYTES };
@@ -140,6 +163,8 @@ static void choose_in_partition(struct chooser *c, const struct file *first, con
 		from--;
 	if (from + 1 < c->units.n && due_run(c, from, least, UINT64_MAX, SIZE_MAX) == c->units.n)
 		add_job(c, from, c->units.n);
+	if (c->terms->converts)
+		choose_conversions(c);
 }
 
 /* Spares the sort most partitions with few files. A collision only lets more through. */
@@ -149,11 +174,12 @@ static void drop_settled(struct chooser *c)
 	autofree uint32_t *weights = xcalloc(slots, sizeof(*weights));
 	for (size_t i = 0; i < c->files.n; i++) {
 		const struct file *f = &c->files.v[i];
-		weights[(uint64_t)f->partition % slots] +=
-			(uint32_t)(SQL_COMPACTION_FILES / least_files(c, f->version));
+		size_t least = f->old_format && c->terms->converts ? 1 : least_files(c, f->version);
+		weights[(uint64_t)f->partition % slots] += (uint32_t)(SQL_COMPACTION_FILES / least);
 	}
 	for (size_t i = 0; i < c->files.n; i++)
-		if (weights[(uint64_t)c->files.v[i].partition % slots] >= SQL_COMPACTION_FILES)
+		if (c->files.v[i].version <= c->terms->barrier &&
+		    weights[(uint64_t)c->files.v[i].partition % slots] >= SQL_COMPACTION_FILES)
 			c->files.v[kept++] = c->files.v[i];
 	c->files.n = kept;
 }
@@ -172,16 +198,35 @@ static void choose_in_tablet(struct chooser *c)
 	c->files.n = c->batch[0] = c->batch[1] = 0;
 }
 
+/* A refresh replaces the files of one unit of a materialized view, so units are converted one by one and never merged. */
+static json_t *unit_to_convert(const struct meta_table *t)
+{
+	for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++)
+			if (!rpc_is_segment(t->tablets[i].rowsets[k].id))
+				return rewrite_unit_files(t->properties,
+				                          t->tablets[i].rowsets[k].id);
+	return NULL;
+}
+
 void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_terms *terms,
                            sql_compaction_jobs *out)
 {
+	bool view = json_object_get(t->properties, META_MATERIALIZED);
+	_cleanup_json_ json_t *only = view && terms->converts && !json_object_size(terms->busy)
+	                                      ? unit_to_convert(t)
+	                                      : NULL;
+	if (t->view || (view && !only))
+		return;
 	struct chooser c = { terms, out, .local = t->storage == META_LOCAL,
 		             .keyed = strcmp(t->keys_type, "DUPLICATE") != 0 };
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
-			vec_push(&c.files, (struct file){ r->id, r->partition, r->version, r->bytes,
-			                                  r->deletes });
+			if (!only || json_object_get(only, r->id))
+				vec_push(&c.files,
+				         (struct file){ r->id, r->partition, r->version, r->bytes,
+				                        r->deletes, !rpc_is_segment(r->id) });
 		}
 		choose_in_tablet(&c);
 	}
@@ -190,7 +235,7 @@ void sql_compaction_choose(const struct meta_table *t, const struct sql_compacti
 		if (c.keyed ||
 		    o->rows < META_OBJECT_ROWS / 2) /* a full one would be cut as it was */
 			vec_push(&c.files, (struct file){ o->key, o->partition, o->version,
-			                                  o->bytes, o->deletes });
+			                                  o->bytes, o->deletes, false });
 	}
 	choose_in_tablet(&c);
 	vec_free(&c.files);

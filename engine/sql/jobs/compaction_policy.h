@@ -27,7 +27,9 @@ void sql_compaction_jobs_clear(sql_compaction_jobs *jobs);
 
 struct sql_compaction_terms {
 	const json_t *busy;   /* files of running jobs, or NULL */
+	int64_t barrier;      /* newer files are left alone */
 	int64_t cold_version; /* partitions without a newer file have not been written for a while */
+	bool converts;        /* rowsets of older formats are due */
 };
 
 /* Appends jobs that can run concurrently and commit in any order. */

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "engine/common/rowset.h"
 #include "engine/sql/jobs/compaction_policy.h"
 
 #define MB ((uint64_t)1 << 20)
@@ -36,7 +37,7 @@ static void add(size_t n, int64_t partition, uint64_t bytes)
 			                   .partition = partition,
 			                   .rows = bytes / 100,
 			                   .bytes = bytes };
-		(void)snprintf(r->id, sizeof(r->id), "%x", (unsigned)++next_id);
+		(void)snprintf(r->id, sizeof(r->id), RPC_SEGMENT_ID "%x", (unsigned)++next_id);
 	}
 }
 
@@ -58,6 +59,7 @@ static size_t choose(const char *keys, enum meta_storage storage)
 			                           .rows = files[i].rows,
 			                           .bytes = files[i].bytes };
 	sql_compaction_jobs_clear(&jobs);
+	terms.barrier = INT64_MAX;
 	sql_compaction_choose(&t, &terms, &jobs);
 	for (size_t i = 0; i < jobs.n; i++)
 		n += json_object_size(jobs.v[i].files);
@@ -123,6 +125,21 @@ static void cold_key_partitions_are_merged(void **state)
 	terms.cold_version = version - 1;
 	assert_int_equal(choose("PRIMARY", META_LOCAL), 2);
 	assert_int_equal(choose("DUPLICATE", META_LOCAL), 0);
+}
+
+static void old_rowsets_are_converted_in_batches(void **state)
+{
+	(void)state;
+	for (int64_t partition = 1; partition <= 200; partition++) {
+		add(1, partition, 300000);
+		*files[n_files - 1].id = 'a';
+	}
+	add(1, 1, 300);
+	assert_int_equal(choose("PRIMARY", META_LOCAL), 0);
+	terms.converts = true;
+	assert_int_equal(choose("PRIMARY", META_LOCAL), 200);
+	assert_int_equal(jobs.n, 5);
+	assert_int_equal(json_object_size(jobs.v[0].files), 1); /* it must stay below the segment */
 }
 
 enum { PARTITIONS = 3 };
@@ -209,6 +226,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(only_small_files_of_due_partitions_are_chosen, reset),
 		cmocka_unit_test_teardown(full_objects_and_those_of_one_write_stay, reset),
+		cmocka_unit_test_teardown(old_rowsets_are_converted_in_batches, reset),
 		cmocka_unit_test_teardown(jobs_are_bounded, reset),
 		cmocka_unit_test_teardown(tombstones_stay_until_the_base_is_merged, reset),
 		cmocka_unit_test_teardown(cold_key_partitions_are_merged, reset),

@@ -10,7 +10,7 @@
 
 /* Waits for the table's older transactions with a mark, unless both are shared. Errors: 1205, 1317. */
 int sql_conflict_wait(struct sql_query *q, const struct meta_txn_begun *txn);
-/* Adds the write set (write_set.h) to the files that q has written, if it can. */
+/* Adds the write set (write_set.h) and the order (write_order.h) to the files that q has written, if it can. */
 void sql_conflict_add_keys(struct sql_query *q, const struct sql_insert *in, int64_t table,
                            json_t *files, uint64_t rows);
 

@@ -12,6 +12,7 @@
 #include "engine/parser/ast/assign.h"
 #include "engine/sql/query/subset.h"
 #include "engine/sql/query/conflict.h"
+#include "engine/catalog/state/stored.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -149,7 +150,8 @@ static int begin(struct sql_query *q, const struct sql_insert *in, struct meta_t
 	struct meta_txn_request rq = { .db = in->db,
 		                       .table = in->table,
 		                       .label = in->label,
-		                       .user = q->cx->user,
+		                       .user = in->subset && !q->cx->session ? META_COMPACTION_USER
+		                                                             : q->cx->user,
 		                       .worker = "",
 		                       .timeout_ms = q->cx->pending_timeout_ms +
 		                                     q->cx->query_timeout_ms + 10000 +
@@ -231,6 +233,8 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 		return meta_txn_abort(m, txn->txn, "no row was meant", q->err);
 	if (in->changes && !in->replace)
 		sql_conflict_add_keys(q, in, txn->table, pieces, part.rows);
+	if (in->subset && !in->within)
+		return sql_subset_commit(m, seen, &part, q->err);
 	return in->within ? sql_txn_add(in->within, txn->table, in->partial, &part, q->err)
 	                  : meta_txn_commit_part(m, &part, &version, q->err);
 }

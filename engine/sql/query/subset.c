@@ -1,5 +1,9 @@
 #include "engine/sql/query/subset.h"
 
+#include "engine/catalog/meta/txn.h"
+#include "engine/planner/rewrite/rewrite.h"
+#include "lib/data/json.h"
+
 static bool includes(const struct sql_subset *s, const char *name)
 {
 	return !json_object_get(s->files, name) == (s->mode == SQL_SUBSET_EXCEPT);
@@ -61,6 +65,24 @@ int sql_subset_table(const struct meta_table *t, const struct sql_subset *s,
 	}
 	*ret = TAKE_PTR(p);
 	return 0;
+}
+
+int sql_subset_commit(struct meta *m, const struct plan_table *seen,
+                      const struct meta_txn_part *part, struct err *err)
+{
+	struct meta_txn_part own = *part;
+	_cleanup_json_ json_t *made = json_array(), *set = NULL;
+	int64_t version = 0;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table_by_id(m, seen->id);
+	if (t && json_object_get(t->properties, META_MATERIALIZED)) {
+		DATA_EACH(rowset, part->pieces)
+			json_array_append(made, json_object_get(rowset, "id"));
+		own.properties = set = rewrite_files_replaced(t->properties, part->gone, made);
+		own.read = t->version;
+	}
+	meta_rdunlock(m);
+	return meta_txn_commit_part(m, &own, &version, err);
 }
 
 void sql_subset_skip_empty(struct plan_table *t)

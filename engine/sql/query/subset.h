@@ -25,4 +25,9 @@ int sql_subset_table(const struct meta_table *t, const struct sql_subset *s,
 /* After binding: a tablet without files needs no node. */
 void sql_subset_skip_empty(struct plan_table *t);
 
+/* Commits what has replaced the files of `seen`. A materialized view's refresh state gets the new names. */
+struct meta_txn_part;
+int sql_subset_commit(struct meta *m, const struct plan_table *seen,
+                      const struct meta_txn_part *part, struct err *err);
+
 #endif

@@ -225,6 +225,7 @@ void node_rpc_clone(void *arg, struct http_req *req);
 void node_rpc_copy(void *arg, struct http_req *req);
 void node_rpc_lacking(void *arg, struct http_req *req);
 void node_rpc_keep(void *arg, struct http_req *req);
+void node_rpc_delete(void *arg, struct http_req *req);
 void node_rpc_drain(void *arg, struct http_req *req);
 void node_rpc_stats(void *arg, struct http_req *req);
 void node_rpc_files(void *arg, struct http_req *req);

@@ -66,7 +66,7 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
 
 /* Routes are borrowed by their server, so they live as long as the node. */
 struct routes {
-	struct http_route heartbeat[1], brpc[13], web[6];
+	struct http_route heartbeat[1], brpc[14], web[6];
 };
 
 static struct routes *routes_new(struct node *n)
@@ -91,6 +91,9 @@ static struct routes *routes_new(struct node *n)
 		          { .method = "POST",
 		            .path = "/rpc/v1/tablets/keep",
 		            .handler = node_rpc_keep },
+		          { .method = "POST",
+		            .path = "/rpc/v1/tablets/delete",
+		            .handler = node_rpc_delete },
 		          { .method = "POST",
 		            .path = "/rpc/v1/tablets/lacking",
 		            .handler = node_rpc_lacking },

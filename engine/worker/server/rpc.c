@@ -439,6 +439,26 @@ void node_rpc_keep(void *arg, struct http_req *req)
 	answer_json(req, json_pack("{s:i, s:I}", "v", RPC_VERSION, "deleted", (json_int_t)deleted));
 }
 
+void node_rpc_delete(void *arg, struct http_req *req)
+{
+	struct node *n = arg;
+	_cleanup_json_ json_t *message = node_message(req);
+	json_int_t deleted = 0;
+	if (!message)
+		return;
+	if (!heard_lately(n)) {
+		answer_fail(req, RPC_E_CLUSTER, true,
+		            "delete: no heartbeat of this node's cluster in the last minute");
+		return;
+	}
+	DATA_EACH(one, json_object_get(message, "rowsets")) {
+		struct store_rowset rowset = { .tablet = data_get_int(one, "tablet", 0) };
+		data_get_copy(one, "id", rowset.id, sizeof(rowset.id));
+		deleted += store_id_valid(data_text(one, "id")) && store_remove(n->store, &rowset);
+	}
+	answer_json(req, json_pack("{s:i, s:I}", "v", RPC_VERSION, "deleted", deleted));
+}
+
 void node_rpc_lacking(void *arg, struct http_req *req)
 {
 	struct node *n = arg;

@@ -209,7 +209,7 @@ bool store_remove_files(const struct store_volume *v, const struct store_rowset 
 }
 
 /* Under the lock for one at a time: heartbeats and queries must not wait for thousands. */
-static bool remove_unused(struct store *s, const struct store_rowset *rowset)
+bool store_remove(struct store *s, const struct store_rowset *rowset)
 {
 	(void)pthread_mutex_lock(&s->lock);
 	const struct store_entry *e = find(s, rowset->tablet, rowset->id);
@@ -235,7 +235,7 @@ size_t store_keep(struct store *s, store_keep_fn keep, void *arg, int64_t grace_
 	}
 	(void)pthread_mutex_unlock(&s->lock);
 	for (size_t i = 0; i < n; i++)
-		deleted += remove_unused(s, &go[i]);
+		deleted += store_remove(s, &go[i]);
 	return deleted;
 }
 
