@@ -36,12 +36,12 @@ static int make_rest(const char *dir, struct err *err)
 
 static int check_path(const char *path, struct err *err)
 {
-	return strpbrk(path, ",;\n") ? err_set(err, -EINVAL,
-	                                       "%s: a path with a comma, a semicolon or a line's "
-	                                       "end cannot hold an "
-	                                       "engine (storage_root_path); take another folder",
-	                                       path)
-	                             : 0;
+	return strpbrk(path, ",;\n")
+	               ? err_set(err, -EINVAL,
+	                         "Cannot use %s: storage_root_path does not allow a comma, a "
+	                         "semicolon or a newline; choose another directory",
+	                         path)
+	               : 0;
 }
 
 int local_open_dir(const char *dir, bool make, char **ret, struct err *err)

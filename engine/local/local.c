@@ -51,11 +51,10 @@ static int read_parts(struct engine *e, const struct local_ask *ask, struct err 
 	}
 	int port = rc == 0 ? local_port_of(&e->parts[0], "query_port") : 0;
 	if (rc == 0 && ask->port && ask->port != port)
-		return err_set(
-			err, -EINVAL,
-			"%s was made with port %d, under which its nodes know each other: it "
-			"stays, or take another folder",
-			e->dir, port);
+		return err_set(err, -EINVAL,
+		               "%s was created with port %d, which cannot be changed; omit --port "
+		               "or choose another directory",
+		               e->dir, port);
 	return rc;
 }
 
@@ -66,8 +65,10 @@ static int start_parts(struct engine *e, size_t *ret_started, struct err *err)
 		if (!e->parts[i].pid && !e->parts[i].leaves)
 			rc = local_ports_free(&e->parts[i], err);
 	if (rc == -EADDRINUSE)
-		return err_set(err, rc, "%s; is it another engine? A new folder takes --port %d",
-		               err->msg, LOCAL_PORT + 100);
+		return err_set(
+			err, rc,
+			"%s; is another engine running? Start a new directory with --port %d",
+			err->msg, LOCAL_PORT + 100);
 	/* What a crash left of objects that were being written. */
 	autofree char *aside = xasprintf("%s/buckets/.aside", e->dir);
 	bool none = true;

@@ -25,7 +25,8 @@ static int all_run(const struct join *j, struct err *err)
 			return rc;
 	}
 	return deadline_passed(j->by)
-	               ? err_set(err, -ETIMEDOUT, "not ready in time; look into %s/log", j->dir)
+	               ? err_set(err, -ETIMEDOUT,
+	                         "the engine was not ready in time; see the logs in %s/log", j->dir)
 	               : 0;
 }
 
@@ -44,7 +45,7 @@ static int log_in(struct join *j, struct err *err)
 		if (rc == -EACCES)
 			return err_set(
 				err, rc,
-				"root has a password: set the environment's MYSQL_PWD to it");
+				"root has a password; set the environment variable MYSQL_PWD");
 		rc = all_run(j, err);
 		if (rc < 0)
 			return rc == -ETIMEDOUT ? err_set(err, rc, "%s", why.msg) : rc;

@@ -155,7 +155,7 @@ int local_still_runs(const char *dir, const struct local_part *p, struct err *er
 		return 0;
 	autofree char *log = xasprintf("%s/log/%s.log", dir, p->name);
 	last_line(log, line, sizeof(line));
-	return err_set(err, -ECHILD, "%s ended: %s (all of it: %s)", p->name, line, log);
+	return err_set(err, -ECHILD, "%s ended: %s (full log: %s)", p->name, line, log);
 }
 
 void local_end(const char *dir, const char *name, struct deadline by)

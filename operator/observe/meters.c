@@ -12,10 +12,10 @@ enum { COUNTERS_MAX = 256, LABEL_MAX = 48, BUCKETS = 12 };
 static const struct {
 	const char *name, *help, *a, *b;
 } families[OBSERVE_FAMILIES] = {
-	[OBSERVE_WRITES] = { "roost_operator_api_writes_total", "Writes that the API server took",
-	                     "verb", "kind" },
+	[OBSERVE_WRITES] = { "roost_operator_api_writes_total",
+	                     "Writes that the API server accepted", "verb", "kind" },
 	[OBSERVE_REFUSED] = { "roost_operator_api_writes_refused_total",
-	                      "Writes that it did not take", "verb", "kind" },
+	                      "Writes that the API server rejected", "verb", "kind" },
 	[OBSERVE_SQL] = { "roost_operator_sql_total", "Statements sent to FEs", "statement",
 	                  "outcome" },
 	[OBSERVE_WATCH] = { "roost_operator_watch_restarts_total", "Watches that had to start over",
@@ -97,7 +97,7 @@ static const struct {
 } timers[OBSERVE_TIMERS] = {
 	[OBSERVE_RECONCILE_TIME] = { "roost_operator_reconcile_seconds",
 	                             "Time of a cluster's reconcile, writes included" },
-	[OBSERVE_ASK_TIME] = { "roost_operator_ask_seconds", "Time of asking one FE" },
+	[OBSERVE_ASK_TIME] = { "roost_operator_ask_seconds", "Duration of polling one FE" },
 };
 static const double bounds[BUCKETS] = { 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05,
 	                                0.1,   0.25,   0.5,   1,    2.5,   10 };

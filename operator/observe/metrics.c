@@ -38,10 +38,10 @@ void observe_metrics_text(struct buf *out)
 		       { "create", OBSERVE_WRITES_CREATE }, { "delete", OBSERVE_WRITES_DELETE },
 		       { "cost", OBSERVE_WRITES_COST },     { "status", OBSERVE_WRITES_STATUS },
 		       { "scale", OBSERVE_WRITES_SCALE } };
-	one(out, "roost_operator_reconcile_errors_total", "counter",
-	    "Steps that will be tried again", OBSERVE_RECONCILE_ERRORS);
+	one(out, "roost_operator_reconcile_errors_total", "counter", "Failed reconciliations",
+	    OBSERVE_RECONCILE_ERRORS);
 	one(out, "roost_operator_reconciles_skipped_total", "counter",
-	    "Clusters of which nothing had changed that a reconcile reads", OBSERVE_SKIPS);
+	    "Reconciliations skipped because nothing changed", OBSERVE_SKIPS);
 	one(out, "roost_operator_queue_depth", "gauge", "Clusters that wait for a worker",
 	    OBSERVE_QUEUE_DEPTH);
 	prom_family(out, "roost_operator_writes_total", "counter", "Writes to the API server");
@@ -58,10 +58,10 @@ void observe_metrics_text(struct buf *out)
 	    "Membership statements sent to FEs", OBSERVE_SQL_STATEMENTS);
 	one(out, "roost_operator_watch_troubles_total", "counter", "Watches that had to start over",
 	    OBSERVE_WATCH_TROUBLES);
-	one(out, "roost_operator_scaler_asks_total", "counter", "Questions to the scaler",
+	one(out, "roost_operator_scaler_asks_total", "counter", "Requests to the scaler",
 	    OBSERVE_SCALER_ASKS);
 	one(out, "roost_operator_scaler_unknown_total", "counter",
-	    "Questions that the scaler could not answer", OBSERVE_SCALER_UNKNOWN);
+	    "Scaler requests without a known queue", OBSERVE_SCALER_UNKNOWN);
 	one(out, "roost_operator_leader", "gauge", "1 while this process holds the lease",
 	    OBSERVE_LEADER);
 	observe_meters_text(out);

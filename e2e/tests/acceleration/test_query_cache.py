@@ -99,7 +99,7 @@ def test_equal_misses_compute_once(e):
 
 
 def test_what_is_not_cached_says_why(e):
-    for sql, why in (("SELECT sum(v) FROM months WHERE rand() < 2", "another value at each call"), ("SELECT k FROM months", "no aggregate"),
+    for sql, why in (("SELECT sum(v) FROM months WHERE rand() < 2", "non-deterministic function"), ("SELECT k FROM months", "no aggregate"),
                      ("SELECT stddev(v) FROM months", "two steps"), ("SELECT (SELECT max(id) FROM dim), sum(v) FROM months", "one FROM")):
         assert re.search(f"not cached: .*{why}", told(e, sql)), sql
     large, tight = "SELECT k + 1, sum(v) FROM months GROUP BY 1", f"{ON}, query_cache_entry_max_rows = 3"

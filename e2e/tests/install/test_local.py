@@ -126,7 +126,7 @@ def test_what_cannot_start_says_why(local, tmp_path):
     assert done.returncode == 1 and f"port {local.port} (query_port in fe.conf): Address already in use" in done.stderr
     assert not list((other / "run").glob("*.pid"))
     done = roost("local", "--port", local.port + 1, local.folder)
-    assert done.returncode == 1 and f"was made with port {local.port}" in done.stderr
+    assert done.returncode == 1 and f"was created with port {local.port}" in done.stderr
     local.stop()
     conf = local.folder / "be.conf"
     conf.write_text(conf.read_text() + "mem_limit = 1M\n")
@@ -142,7 +142,7 @@ def test_what_cannot_start_says_why(local, tmp_path):
     (["locla", "x"], "usage: roost local"),
     (["local", "--nodes", "10", "x"], "--nodes 10: a number from 0 to 9 is wanted"),
     (["local", "--port", "80", "x"], "--port 80: a number from 2000 to 54000 is wanted"),
-    (["local", "a,b"], "a,b: a path with a comma"),
+    (["local", "a,b"], "a,b: storage_root_path does not allow a comma"),
     (["local", "--stop", "x"], "x: No such file or directory"),
     (["local", "--stop", "."], "holds no engine"),
     (["local", "file/x"], "file"),

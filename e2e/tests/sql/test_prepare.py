@@ -31,7 +31,7 @@ def test_values_stay_values(sql):
     assert sql("EXECUTE two USING @sly") == ((0,),)
     sql("DEALLOCATE PREPARE two")
     for statement, words in (("EXECUTE two USING @s", "Unknown prepared"), ("EXECUTE one USING @s", "3 are wanted, 1 given"),
-                             ("EXECUTE one USING 1", "a variable"), ("PREPARE x FROM 'DROP TABLE t'", "takes a SELECT")):
+                             ("EXECUTE one USING 1", "a variable"), ("PREPARE x FROM 'DROP TABLE t'", "supports only SELECT")):
         with pytest.raises(pymysql.MySQLError, match=words):
             sql(statement)
 

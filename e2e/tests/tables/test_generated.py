@@ -47,7 +47,7 @@ def test_however_rows_come(engine, kind, keys):
     ("INSERT INTO r VALUES (1, 2, 3)", "2 columns, 3 values"), ("INSERT INTO r (k, g) VALUES (1, 2)", "can not be specified"),
     ("UPDATE r SET g = 1 WHERE k = 1", "cannot be updated"), ("ALTER TABLE r DROP COLUMN a", "is used by"),
     ("ALTER TABLE r RENAME COLUMN a TO b", "is used by"), ("ALTER TABLE r MODIFY COLUMN a BIGINT", "is used by"),
-    ("ALTER TABLE r MODIFY COLUMN g INT", "stays generated"), ("ALTER TABLE r ADD COLUMN h INT AS g + 1", "that is not generated"),
+    ("ALTER TABLE r MODIFY COLUMN g INT", "Cannot convert"), ("ALTER TABLE r ADD COLUMN h INT AS g + 1", "that is not generated"),
     ("ALTER TABLE r ADD COLUMN h INT AS none", "none"), ("CREATE TABLE x (k INT, g INT AS k, a INT)", "after all others"),
     *[(f"ALTER TABLE r ADD COLUMN h STRING AS {e}", "its row alone") for e in ("now()", "rand()", "sum(a)", "(SELECT max(k) FROM r)")]])
 def test_what_is_wrong_is_named(engine, statement, words):

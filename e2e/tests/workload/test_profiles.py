@@ -123,7 +123,7 @@ def test_the_older_way_is_counted_with_its_reason(engine, cursor):
 
     before = counted()
     cursor.execute("EXPLAIN " + RECURSIVE)
-    assert "planned the older way: the operator RECURSIVE_CTE" in cursor.fetchall()[-1][-1]
+    assert "fallback planner: the operator RECURSIVE_CTE" in cursor.fetchall()[-1][-1]
     rows, query = ran(cursor, RECURSIVE)
     assert rows == ((5 * ROWS,),)
     assert counted() == before + 1, "EXPLAIN runs nothing"

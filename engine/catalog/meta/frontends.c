@@ -256,7 +256,8 @@ static int add(void *arg, struct meta_frontend *f, size_t *n, struct err *err)
 		return err_set(err, SQL_ERR(1064), "frontend already exists [%s:%d]", a->host,
 		               a->port);
 	if (*n == META_FRONTENDS_MAX)
-		return err_set(err, SQL_ERR(1064), "a cluster has at most %d frontends",
+		return err_set(err, SQL_ERR(1064),
+		               "Cannot add the FE: a cluster has at most %d frontends",
 		               META_FRONTENDS_MAX);
 	f[*n] = (struct meta_frontend){ .edit_log_port = a->port,
 		                        .observer = a->observer,
@@ -284,7 +285,9 @@ static int found(struct meta *m, struct err *err)
 {
 	struct meta_frontend f = meta_frontend_of(&m->config);
 	if (!m->config.host || !m->config.token_file || m->config.edit_log_port == 0)
-		return err_set(err, SQL_ERR(1105), "this front end was started to be alone");
+		return err_set(
+			err, SQL_ERR(1105),
+			"Cannot change FE membership: this FE was started in single-node mode");
 	f.id = (int64_t)meta_promise_new_id();
 	int rc = meta_submit(m, META_QUORUM, meta_frontends_encode(0, &f, 1), NULL, err);
 	if (rc < 0)

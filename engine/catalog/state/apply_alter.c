@@ -72,8 +72,8 @@ static int add_past(struct alter *a, json_t *column, json_t *entry /* stolen */)
 		return 0;
 	if (n >= PAST_MAX)
 		return err_set(a->err, SQL_ERR(1064),
-		               "A column is changed %d times at most; INSERT OVERWRITE the table "
-		               "into a new one",
+		               "A column can be changed at most %d times; copy the rows to a new "
+		               "table with INSERT OVERWRITE",
 		               PAST_MAX);
 	if (!past)
 		json_object_set_new(column, "past", past = json_array());
@@ -128,10 +128,14 @@ static int regenerate(struct alter *a, const json_t *old, json_t *column)
 	const char *name = data_text(old, "name");
 	if (!json_object_get(old, "generated") || !json_object_get(column, "generated"))
 		return err_set(a->err, SQL_ERR(1064),
-		               "Column '%.200s' stays generated, or stays not: drop it and add it",
+		               "Cannot convert column '%.200s' to or from a generated column; drop "
+		               "it and add it again",
 		               name);
 	if (find_part(a, name) || data_has(a->distribution, name))
-		return err_set(a->err, SQL_ERR(1064), "Column '%.200s' says where rows lie", name);
+		return err_set(a->err, SQL_ERR(1064),
+		               "Cannot change column '%.200s': it determines the table's "
+		               "partitioning or distribution",
+		               name);
 	(void)json_object_del(column, "past");
 	return add_past(a, column, as_it_begins(a, column, NULL));
 }
@@ -195,7 +199,8 @@ static int modify_column(struct alter *a, const json_t *step)
 	_cleanup_json_ json_t *old = json_incref(json_array_get(a->columns, at));
 	const char *was = data_get_str(step, "was"), *type = data_get_str(old, "type");
 	if (was && strcmp(was, type) != 0)
-		return err_set(a->err, SQL_ERR(1213), "Column '%.200s' was changed meanwhile",
+		return err_set(a->err, SQL_ERR(1213),
+		               "Column '%.200s' was changed by another statement; retry",
 		               data_get_str(old, "name"));
 	json_object_set(column, "name", json_object_get(old, "name"));
 	(void)json_object_del(column, "past");
@@ -375,7 +380,8 @@ int meta_apply_alter_table(struct meta_state *s, const json_t *p, json_t **ret_r
 	if (json_object_get(p, "seen") && (rc = meta_int(p, "seen", 1, INT64_MAX, &seen, err)) < 0)
 		return rc;
 	if (seen && seen != t->version)
-		return err_set(err, SQL_ERR(1213), "Table %s.%s was changed meanwhile", t->db,
+		return err_set(err, SQL_ERR(1213),
+		               "Table %s.%s was changed by another statement; retry", t->db,
 		               t->name);
 	_cleanup_json_ json_t *definition = meta_table_encode(t);
 	_cleanup_(meta_table_freep) struct meta_table *next = NULL;

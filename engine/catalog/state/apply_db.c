@@ -78,7 +78,9 @@ int meta_apply_set_variable(struct meta_state *s, const json_t *p, json_t **ret_
 		return err_set(err, SQL_ERR(1231), "Variable '%s' wants a text of at most %d bytes",
 		               name, VALUE_MAX);
 	if (!map_get(s->variables, name) && map_count(s->variables) >= VARIABLES_MAX)
-		return err_set(err, SQL_ERR(1231), "at most %d global variables", VARIABLES_MAX);
+		return err_set(err, SQL_ERR(1231),
+		               "Cannot set the variable: at most %d global variables can be stored",
+		               VARIABLES_MAX);
 	map_put(s->variables, name, xstrdup(value));
 	*ret_result = json_object();
 	return 0;

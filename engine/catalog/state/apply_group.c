@@ -56,7 +56,7 @@ static int set_property(struct meta_group *g, const char *name, struct str text,
 		if (str_to_i64(text, count) == 0 && *count >= 0 && *count <= p->max)
 			return 0;
 		return err_set(err, SQL_ERR(1064),
-		               "%s is '%.*s'; it should be a whole number from 0 to %lld", p->name,
+		               "%s is '%.*s'; it should be an integer from 0 to %lld", p->name,
 		               STR_ARG(text), (long long)p->max);
 	}
 	return err_set(err, SQL_ERR(1064),
@@ -230,7 +230,9 @@ int meta_apply_create_group(struct meta_state *s, const json_t *p, json_t **ret_
 	if (old && (is_built_in(&old->is) || !data_get_bool(p, "or_replace", false)))
 		return err_set(err, SQL_ERR(1064), "RESOURCE_GROUP(%s) already exists", g.name);
 	if (!old && s->groups.n >= META_GROUPS_MAX)
-		return err_set(err, SQL_ERR(1064), "There are at most %d resource groups",
+		return err_set(err, SQL_ERR(1064),
+		               "Cannot create the resource group: a cluster has at most %d "
+		               "resource groups",
 		               META_GROUPS_MAX);
 	g.id = old ? old->is.id : g.id;
 	return change(s, &g, NULL, p, err);

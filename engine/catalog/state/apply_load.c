@@ -225,7 +225,7 @@ static int decode_schema(const json_t *p, const struct meta_table *t, int64_t *r
 	if (*ret >= t->schema_least)
 		return 0;
 	return err_set(err, SQL_ERR(1213),
-	               "A column of table %s.%s got another type meanwhile; try restarting this "
+	               "A column of table %s.%s changed type during the write; try restarting this "
 	               "statement or load",
 	               t->db, t->name);
 }
@@ -393,11 +393,13 @@ static int check_together(const struct ready *r, size_t n, struct err *err)
 				continue;
 			if (r[i].gone && r[k].gone && r[i].table == r[k].table)
 				return err_set(err, SQL_ERR(1235),
-				               "%s.%s is changed twice in one transaction",
+				               "Cannot change table %s.%s twice in one "
+				               "transaction; commit between the statements",
 				               r[i].table->db, r[i].table->name);
 			if (strcmp(r[i].load->label, r[k].load->label) == 0 &&
 			    strcmp(r[i].load->db, r[k].load->db) == 0)
-				return err_set(err, SQL_ERR(1105), "Label [%s] is there twice",
+				return err_set(err, SQL_ERR(1105),
+				               "Label [%s] is used twice in one transaction",
 				               r[i].load->label);
 		}
 	}

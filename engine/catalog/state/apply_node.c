@@ -103,8 +103,8 @@ int meta_apply_drop_node(struct meta_state *s, const json_t *p, json_t **ret_res
 	size_t tablets = tablets_of(s, n->id, false);
 	if (tablets && !data_get_bool(p, "force", false))
 		return err_set(err, SQL_ERR(1064),
-		               "%s [%s:%d] holds %zu tablets: ALTER SYSTEM DECOMMISSION BACKEND "
-		               "moves them away first; DROP ... FORCE gives them up",
+		               "%s [%s:%d] holds %zu tablets: move them with ALTER SYSTEM "
+		               "DECOMMISSION BACKEND, or discard them with DROP ... FORCE",
 		               role_word(role), host, port, tablets);
 	*ret_result = json_pack("{s:I}", "id", (json_int_t)n->id);
 	(void)tablets_of(s, n->id, true);

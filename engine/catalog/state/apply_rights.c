@@ -155,7 +155,10 @@ static int check_new(const struct meta_state *s, const char *name, bool is_role,
 		               "User name '%.70s' is too long: at most %d bytes, with its hosts",
 		               name, USER_MAX);
 	if (map_count(s->accounts) >= ACCOUNTS_MAX)
-		return err_set(err, SQL_ERR(1064), "at most %d users and roles", ACCOUNTS_MAX);
+		return err_set(
+			err, SQL_ERR(1064),
+			"Cannot create the user or role: a cluster has at most %d users and roles",
+			ACCOUNTS_MAX);
 	return 0;
 }
 
@@ -200,7 +203,8 @@ int meta_apply_create_role(struct meta_state *s, const json_t *p, json_t **ret_r
 		return err_set(err, SQL_ERR(1396), "Role %s already exists!", name);
 	int rc = there ? 0 : check_new(s, name, true, err);
 	if (rc == 0 && comment && strlen(comment) > COMMENT_MAX)
-		rc = err_set(err, SQL_ERR(1064), "a comment of at most %d bytes", COMMENT_MAX);
+		rc = err_set(err, SQL_ERR(1064), "The comment is too long; the limit is %d bytes",
+		             COMMENT_MAX);
 	if (rc < 0)
 		return rc;
 	*ret_result = json_object();
@@ -309,12 +313,13 @@ static int read_place(struct meta_state *s, const json_t *p, struct meta_grant *
 	const struct meta_table *t = d && name ? meta_state_table(s, db, name) : NULL;
 	g->on = words ? meta_on_called(words) : t ? meta_on_of(t) : META_ON_TABLE;
 	if (g->on == META_ON_COUNT)
-		return err_set(err, SQL_ERR(1064), "nothing is granted on %.60s", words);
+		return err_set(err, SQL_ERR(1064),
+		               "Privileges cannot be granted on objects of type %.60s", words);
 	if (meta_is_external(db) && meta_state_catalog(s, db) > 0) {
 		if (name && (!*meta_db_name(db) || !*name || strpbrk(name, "$" META_IN)))
 			return err_set(err, SQL_ERR(1064),
-			               "Rights are on a table in a database, and hold for its "
-			               "metadata tables");
+			               "Grant the privilege on a table in a database; it also "
+			               "covers that table's metadata tables");
 		g->db = meta_state_catalog(s, db);
 		g->name = meta_external_grant_name(db, name);
 		return 0;
@@ -405,7 +410,7 @@ static int find_grantee(struct meta_state *s, const json_t *p, struct meta_accou
 		return 0;
 	}
 	if (is_role ? meta_role_is_built_in(name) : strcmp(name, "root") == 0)
-		return err_set(err, SQL_ERR(1064), "The rights of %s cannot be changed", name);
+		return err_set(err, SQL_ERR(1064), "The privileges of %s cannot be changed", name);
 	return unknown(is_role, name, err);
 }
 
@@ -417,7 +422,10 @@ int meta_apply_grant(struct meta_state *s, const json_t *p, json_t **ret_result,
 	if (rc == 0)
 		rc = read_grants(s, json_object_get(p, "rights"), &grants, err);
 	if (rc == 0 && a && a->grants.n + grants.n > GRANTS_MAX)
-		rc = err_set(err, SQL_ERR(1064), "at most %d grants to one", GRANTS_MAX);
+		rc = err_set(err, SQL_ERR(1064),
+		             "Cannot grant the privilege: a user or role has at most %d grants; "
+		             "grant on all tables of a database instead",
+		             GRANTS_MAX);
 	if (rc == 0 && !a)
 		a = add_account(s, "public", true);
 	for (size_t i = 0; i < grants.n; i++) {
@@ -442,7 +450,7 @@ int meta_apply_grant_roles(struct meta_state *s, const json_t *p, json_t **ret_r
 	json_t *role;
 	int rc = find_grantee(s, p, &a, err);
 	if (rc == 0 && !a)
-		rc = err_set(err, SQL_ERR(1064), "public has no other roles");
+		rc = err_set(err, SQL_ERR(1064), "Cannot grant a role to the role 'public'");
 	if (rc == 0)
 		rc = check_roles(s, roles, err);
 	json_array_foreach((json_t *)(uintptr_t)roles, i, role)
@@ -450,7 +458,9 @@ int meta_apply_grant_roles(struct meta_state *s, const json_t *p, json_t **ret_r
 		const struct meta_account *r =
 			rc == 0 ? meta_state_account(s, json_string_value(role), true) : NULL;
 		if (a && a->is_role && r && (r == a || meta_state_has_role(s, r, a->name)))
-			rc = err_set(err, SQL_ERR(1064), "role %s has role %s already: a circle",
+			rc = err_set(err, SQL_ERR(1064),
+			             "Cannot grant the role: role %s already has role %s, which "
+			             "would create a cycle",
 			             r->name, a->name);
 	}
 	if (rc == 0 && json_array_size(a->roles) + json_array_size(roles) > (size_t)2 * ROLES_MAX)

@@ -39,7 +39,8 @@ static int add(struct meta_state *s, const json_t *p, int64_t id, struct err *er
 		               : err_set(err, SQL_ERR(1064), "Warehouse %s already exists.",
 		                         w.name);
 	if (s->warehouses.n >= META_WAREHOUSES_MAX)
-		return err_set(err, SQL_ERR(1064), "There are at most %d warehouses",
+		return err_set(err, SQL_ERR(1064),
+		               "Cannot create the warehouse: a cluster has at most %d warehouses",
 		               META_WAREHOUSES_MAX);
 	vec_push(&s->warehouses, w);
 	s->next_id += id == s->next_id;

@@ -108,7 +108,8 @@ static int add(struct meta_state *s, const json_t *p, int64_t id, struct err *er
 		               : err_set(err, SQL_ERR(1064), "The %s '%s' already exists", kind,
 		                         name);
 	if (json_object_size(json_object_get(s->definitions, kind)) >= META_DEFINITIONS_MAX)
-		return err_set(err, SQL_ERR(1064), "There are at most %d of the kind %s",
+		return err_set(err, SQL_ERR(1064),
+		               "The limit of %d objects of type %s is reached; drop unused ones",
 		               META_DEFINITIONS_MAX, kind);
 	if (!json_object_get(s->definitions, kind))
 		json_object_set_new(s->definitions, kind, json_object());

@@ -70,7 +70,8 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 		const char *name = data_get_str(c, "name"), *unit = data_get_str(c, "unit");
 		const struct meta_column *column = name ? meta_table_column(t, name) : NULL;
 		if (!column)
-			return err_set(err, SQL_ERR(1064), "Partition column '%.200s' is not there",
+			return err_set(err, SQL_ERR(1064),
+			               "Partition column '%.200s' does not exist in the table",
 			               name ? name : "");
 		const json_t *expression = json_object_get(c, "expression");
 		if (expression && meta_expression_check(t, expression, err) < 0)
@@ -81,14 +82,15 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 		             strcmp(type, "VARCHAR") != 0;
 		if (!dated &&
 		    (unit || (!meta_value_is_whole(type) && strcmp(type, "VARCHAR") != 0)))
-			return err_set(
-				err, SQL_ERR(1064),
-				"Partition column '%s' has the type %s: whole numbers, texts "
-				"and dates are possible, date_trunc() of dates only",
-				expression ? data_text(expression, "text") : column->name,
-				expression ? type : column->declared);
+			return err_set(err, SQL_ERR(1064),
+			               "Partition column '%s' has the type %s; use an integer, "
+			               "string or date column (date_trunc() requires a date)",
+			               expression ? data_text(expression, "text") : column->name,
+			               expression ? type : column->declared);
 		if (unit && !meta_partition_unit(unit))
-			return err_set(err, SQL_ERR(1064), "date_trunc('%.32s') is no partition",
+			return err_set(err, SQL_ERR(1064),
+			               "Cannot partition by date_trunc('%.32s'): the unit is not "
+			               "supported",
 			               unit);
 		DATA_EACH(source, json_object_get(expression, "of"))
 			column = column->key ? meta_table_column(t, json_string_value(source))
@@ -172,8 +174,10 @@ static int read_range(const struct meta_table *t, const struct meta_partitions *
 		follow(t, p, values);
 	const char *low = data_get_str(values, "from"), *high = data_get_str(values, "to");
 	return low && high && meta_value_compare(type_of(t, p, 0), low, high) >= 0
-	               ? err_set(err, SQL_ERR(1064), "A partition from '%s' to '%s' is empty", low,
-	                         high)
+	               ? err_set(err, SQL_ERR(1064),
+	                         "The partition range from '%s' to '%s' is empty; the lower bound "
+	                         "must be less than the upper bound",
+	                         low, high)
 	               : 0;
 }
 
@@ -271,7 +275,9 @@ int meta_partition_add(const struct meta_table *t, struct meta_partitions *p, co
 	if (is_taken(p, name))
 		return err_set(err, SQL_ERR(1517), "Duplicate partition name %s", name);
 	if (p->n >= META_PARTITIONS_MAX)
-		return err_set(err, SQL_ERR(1064), "A table has %d partitions at most",
+		return err_set(err, SQL_ERR(1064),
+		               "A table can have at most %d partitions; use a coarser partition "
+		               "unit or drop old partitions",
 		               META_PARTITIONS_MAX);
 	_cleanup_json_ json_t *values = json_object();
 	json_t *list = in ? json_array() : NULL;
@@ -359,12 +365,15 @@ int meta_partition_check(const struct meta_table *t, const json_t *value, struct
 	if (json_is_array(value) && data_get_bool(p->by, "auto", false)) {
 		_cleanup_json_ json_t *in = json_array(), *list = json_pack("[O]", value);
 		if (find_value(p, value) == p->n && p->n >= META_PARTITIONS_MAX)
-			return err_set(err, SQL_ERR(1064), "Table %s.%s has %d partitions at most",
+			return err_set(err, SQL_ERR(1064),
+			               "Table %s.%s can have at most %d partitions; use a coarser "
+			               "partition unit or drop old partitions",
 			               t->db, t->name, META_PARTITIONS_MAX);
 		return read_in(t, p, list, in, err);
 	}
-	return err_set(err, SQL_ERR(1064), "A partition of table %s.%s was dropped meanwhile",
-	               t->db, t->name);
+	return err_set(err, SQL_ERR(1064),
+	               "A partition of table %s.%s was dropped during the write; retry", t->db,
+	               t->name);
 }
 
 /* p20240105 of 2024-01-05, pberlin of berlin: as StarRocks calls them, of ASCII letters and digits. */

@@ -53,7 +53,8 @@ static int check_restored(struct meta_state *s, const struct meta_table *t, int6
 	for (size_t i = 0; i < t->n_tablets; i++)
 		for (size_t r = 0; r < t->tablets[i].n_replicas; r++)
 			if (!meta_state_node(s, t->tablets[i].replicas[r]))
-				return err_set(err, SQL_ERR(1105), "a backend has left meanwhile");
+				return err_set(err, SQL_ERR(1105),
+				               "A BE was dropped during the restore; retry");
 	for (size_t i = 0; t->partitions && i < t->partitions->n; i++)
 		if (t->partitions->v[i].id >= *next_id && t->partitions->v[i].id < INT64_MAX / 4)
 			*next_id = t->partitions->v[i].id + 1;

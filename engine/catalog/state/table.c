@@ -18,7 +18,7 @@ static const char *text_of(const json_t *p, const char *field, size_t min, size_
 	if (plain)
 		return text;
 	(void)err_set(err, SQL_ERR(1064),
-	              "%s: text of %zu to %zu bytes without control characters is wanted", field,
+	              "%s: must be a string of %zu to %zu bytes without control characters", field,
 	              min, max);
 	return NULL;
 }
@@ -33,7 +33,7 @@ int meta_int(const json_t *p, const char *field, int64_t min, int64_t max, int64
 {
 	const json_t *j = json_object_get(p, field);
 	if (!json_is_integer(j) || json_integer_value(j) < min || json_integer_value(j) > max)
-		return err_set(err, SQL_ERR(1064), "%s: a whole number from %lld to %lld is wanted",
+		return err_set(err, SQL_ERR(1064), "%s: must be an integer from %lld to %lld",
 		               field, (long long)min, (long long)max);
 	*ret = json_integer_value(j);
 	return 0;
@@ -184,7 +184,8 @@ static int decode_columns(const json_t *p, struct meta_table *t, struct err *err
 	const json_t *list = json_object_get(p, "columns");
 	size_t n = json_array_size(list);
 	if (n < 1 || n > META_COLUMNS_MAX)
-		return err_set(err, SQL_ERR(1113), "A table has 1 to %d columns", META_COLUMNS_MAX);
+		return err_set(err, SQL_ERR(1113), "A table must have 1 to %d columns",
+		               META_COLUMNS_MAX);
 	_cleanup_(map_freep) struct map *seen = map_new(NULL);
 	t->columns = xcalloc(n, sizeof(*t->columns));
 	for (size_t i = 0; i < n; i++) {
@@ -268,7 +269,7 @@ static int decode_view(const json_t *p, struct meta_table *t, struct err *err)
 	int64_t mode = 0;
 	const char *query = data_get_str(p, "query"), *db = data_get_str(p, "db");
 	if (!query || !*query || strlen(query) > META_VIEW_MAX || !db)
-		return err_set(err, SQL_ERR(1064), "A view's query has 1 to %d bytes",
+		return err_set(err, SQL_ERR(1064), "A view's query must have 1 to %d bytes",
 		               META_VIEW_MAX);
 	int rc = meta_int(p, "mode", 0, UINT32_MAX, &mode, err);
 	if (rc < 0)
@@ -294,7 +295,8 @@ static int check_keys(const struct meta_table *t, struct err *err)
 			               "column[%s]",
 			               c->name);
 		if (i == 0 && !c->key)
-			return err_set(err, SQL_ERR(1064), "%s KEY: the first column is none",
+			return err_set(err, SQL_ERR(1064),
+			               "%s KEY: the first column must be a key column",
 			               t->keys_type);
 	}
 	for (size_t i = 0; i < t->n_columns; i++) {
@@ -310,11 +312,11 @@ static int check_keys(const struct meta_table *t, struct err *err)
 			               "Distribution column[%s] is not key column",
 			               t->distribution[i]);
 	}
-	return once && !t->n_distribution
-	               ? err_set(err, SQL_ERR(1064),
-	                         "A table of type %s KEY is distributed by the hash of key columns",
-	                         t->keys_type)
-	               : 0;
+	return once && !t->n_distribution ? err_set(err, SQL_ERR(1064),
+	                                            "A table of type %s KEY must be distributed by "
+	                                            "the hash of key columns",
+	                                            t->keys_type)
+	                                  : 0;
 }
 
 int meta_expression_check(const struct meta_table *t, const json_t *expression, struct err *err)

@@ -38,7 +38,8 @@ static int parse_body(struct sql_parser *p, const char *name, json_t *properties
 	autofree char *text = index ? data_json_text(index) : NULL;
 	autofree char *property = xasprintf(META_INDEX "%s", name);
 	if (!text || json_object_set_new(properties, property, json_string(text)) < 0)
-		return p->rc = err_set(p->err, SQL_ERR(1064), "a name or a text is not UTF-8");
+		return p->rc = err_set(p->err, SQL_ERR(1064),
+		                       "An index name or comment is not valid UTF-8");
 	return 0;
 }
 

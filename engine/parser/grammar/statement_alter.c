@@ -8,7 +8,8 @@
 static int add_step(struct sql_parser *p, struct sql_statement *st, json_t *step)
 {
 	if (!step && p->rc == 0)
-		return p->rc = err_set(p->err, SQL_ERR(1064), "a name or a text is not UTF-8");
+		return p->rc = err_set(p->err, SQL_ERR(1064),
+		                       "An index name or comment is not valid UTF-8");
 	if (!st->steps)
 		st->steps = json_array();
 	if (step)

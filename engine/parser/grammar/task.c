@@ -13,7 +13,8 @@ static void parse_life(struct sql_parser *p, struct sql_statement *st)
 	    str_to_i64(str_of(data_text(properties, "ttl_second")), &st->number) < 0 ||
 	    st->number < 1 || st->number > INT32_MAX)
 		p->rc = err_set(p->err, SQL_ERR(1064),
-		                "The one property here is \"ttl_second\", a number from 1 on");
+		                "Only the property \"ttl_second\" is supported, and it must be a "
+		                "positive integer");
 }
 
 static bool at_next_step(const struct sql_parser *p)
@@ -26,7 +27,8 @@ static int parse_submit(struct sql_parser *p, struct sql_statement *st)
 {
 	if (p->sql.len > TASK_BYTES_MAX)
 		return p->rc = err_set(p->err, SQL_ERR(1064),
-		                       "A task has at most %d bytes: load its values into a table",
+		                       "A task can have at most %d bytes; load its values into a "
+		                       "table first",
 		                       TASK_BYTES_MAX);
 	if (!sql_at(p, "AS") && !sql_at(p, "PROPERTIES") && !sql_at(p, "SCHEDULE"))
 		(void)sql_expect_name(p, "a task", &st->name);

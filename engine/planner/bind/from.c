@@ -79,7 +79,8 @@ static int find_partitions(struct bind *b, const char *db, const char *name,
 	autofree char *table = xstrndup(name, strcspn(name, META_IN));
 	if (!c->partitions || meta_is_external(db))
 		return err_set(b->err, SQL_ERR(1235),
-		               "PARTITION cannot stand here: say it in WHERE");
+		               "The PARTITION clause is not supported for this table or view; use "
+		               "a WHERE condition");
 	if (c->may && !b->owner && c->may(c->may_arg, db, table, b->err) < 0)
 		return b->err->code;
 	return c->partitions(c->files_arg, db, name, ret, b->err);
@@ -100,7 +101,8 @@ static int find_table(struct from *f, const char *db, const char *name, struct p
 		return find_partitions(f->b, db, name, ret);
 	if (!external && strstr(name, META_IN))
 		return err_set(f->b->err, SQL_ERR(1235),
-		               "Only Iceberg tables are read AS OF a version or a time");
+		               "FOR VERSION AS OF and FOR TIMESTAMP AS OF are supported only for "
+		               "Iceberg tables");
 	if (catalog->may && !f->b->owner && catalog->may(catalog->may_arg, db, name, f->b->err) < 0)
 		return f->b->err->code;
 	for (size_t i = 0; i < q->n_tables; i++) {
@@ -229,7 +231,9 @@ static int from_files(struct from *f, json_t *ref, const json_t *call)
 		ast_str(json_object_get(json_object_get(first, "expression"), "literal"), "text");
 	autofree char *alias = xstrdup(*ast_str(ref, "alias") ? ast_str(ref, "alias") : "files");
 	if (!catalog->files)
-		return err_set(f->b->err, SQL_ERR(1235), "FILES() cannot stand here");
+		return err_set(f->b->err, SQL_ERR(1235),
+		               "FILES() is not allowed in this statement; load the files into a "
+		               "table first");
 	int rc = catalog->files(catalog->files_arg, text, &t, f->b->err);
 	if (rc < 0)
 		return rc;
@@ -508,7 +512,8 @@ static int from_join(struct from *f, json_t *ref)
 {
 	size_t relations = f->s->relations.n, left = f->s->columns.n;
 	if (*ast_str(ref, "alias"))
-		return err_set(f->b->err, SQL_ERR(1064), "A join has no alias: '%.200s'",
+		return err_set(f->b->err, SQL_ERR(1064),
+		               "Cannot give a join the alias '%.200s'; use a subquery",
 		               ast_str(ref, "alias"));
 	int rc = check_lateral(f, ref);
 	if (rc == 0)
@@ -555,7 +560,8 @@ static int from_ref(struct from *f, json_t *ref)
 	}
 	if (strcmp(ast_type(ref), "EMPTY") == 0)
 		return 0;
-	return err_set(f->b->err, SQL_ERR(1064), "FROM cannot hold a %.100s", ast_type(ref));
+	return err_set(f->b->err, SQL_ERR(1064), "%.100s is not supported in the FROM clause",
+	               ast_type(ref));
 }
 
 int bind_from(struct bind *b, const struct bind_cte *ctes, struct bind_scope *s, json_t *ref)

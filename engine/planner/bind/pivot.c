@@ -150,8 +150,9 @@ static int add_columns(struct pivot *p, const json_t *ref)
 		bool row = strcmp(ast_str(value, "function_name"), "row") == 0;
 		size_t parts = row ? json_array_size(json_object_get(value, "arguments")) : 1;
 		if ((!row && !ast_is(value, "CONSTANT")) || parts != json_array_size(p->keys))
-			return err_set(p->b->err, SQL_ERR(1064),
-			               "PIVOT … IN takes a constant for each column behind FOR");
+			return err_set(
+				p->b->err, SQL_ERR(1064),
+				"PIVOT … IN requires one constant for each column after FOR");
 		json_array_foreach(p->aggregates, k, call)
 			add_item(p, aggregate(p, call, value), column_name(entry, call));
 		if (p->names.n > META_COLUMNS_MAX)

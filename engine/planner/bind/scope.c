@@ -118,7 +118,8 @@ int bind_copy_item(struct bind_context *cx, size_t item, json_t **ret)
 	(void)ast_walk(e, count_node, &cx->b->copied, NULL);
 	if (cx->b->copied > BIND_NODES_MAX)
 		return err_set(cx->b->err, SQL_ERR(1064),
-		               "The statement repeats too long an expression too often");
+		               "The statement is too large after expanding its aliases; compute "
+		               "repeated expressions in a subquery");
 	*ret = json_deep_copy(e);
 	return 0;
 }
@@ -145,7 +146,7 @@ static int resolve(struct bind_context *cx, const json_t *column_ref, json_t **r
 	autofree char *in = catalog && db ? xasprintf("%s" META_IN "%s", catalog, db) : NULL;
 	if (!name || n > 4 || (n > 3 && !in) || (n > 1 && !table) || (n > 2 && !db))
 		return err_set(cx->b->err, SQL_ERR(1064),
-		               "A column is [[[catalog.]db.]table.]column");
+		               "Invalid column reference; expected [[[catalog.]db.]table.]column");
 	int alias = table ? -1 : bind_alias(cx, name);
 	if (alias >= 0 && cx->aliases == BIND_ALIASES_FIRST && !is_grouped(cx, name))
 		return bind_copy_item(cx, (size_t)alias, ret);
@@ -275,7 +276,7 @@ static int bind_object(struct bind_context *cx, json_t *e, json_t **ret_new)
 		return bind_lambda(cx, e);
 	if (ast_is(e, "STAR"))
 		return err_set(cx->b->err, SQL_ERR(1064),
-		               "* stands only in a select list or in COUNT(*)");
+		               "* is allowed only in a select list or in COUNT(*)");
 	bool aggregate = false;
 	if (ast_is(e, "FUNCTION")) {
 		const struct plan_function *f = plan_function_called(ast_str(e, "function_name"));

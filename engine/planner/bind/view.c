@@ -10,8 +10,9 @@
 static int check(struct bind *b, const struct plan_table *view)
 {
 	if (!b->catalog->view)
-		return err_set(b->err, SQL_ERR(1235), "'%s.%s' is a view, which cannot stand here",
-		               view->db, view->name);
+		return err_set(b->err, SQL_ERR(1235),
+		               "'%s.%s' is a view, but this statement requires a table", view->db,
+		               view->name);
 	if (b->deep >= BIND_VIEWS_DEEP)
 		return err_set(b->err, SQL_ERR(1462),
 		               "`%s`.`%s` contains view recursion, or views more than %d deep",
@@ -26,11 +27,10 @@ static int check(struct bind *b, const struct plan_table *view)
 static int name_columns(struct bind *b, const struct plan_table *view, struct bind_names *names)
 {
 	if (names->n != view->n_columns)
-		return err_set(
-			b->err, SQL_ERR(1356),
-			"View '%s.%s' has %zu columns and its query gives %zu now: create it "
-			"again",
-			view->db, view->name, view->n_columns, names->n);
+		return err_set(b->err, SQL_ERR(1356),
+		               "View '%s.%s' has %zu columns, but its query now returns %zu; "
+		               "recreate the view",
+		               view->db, view->name, view->n_columns, names->n);
 	for (size_t i = 0; i < names->n; i++) {
 		free(names->v[i]);
 		names->v[i] = xstrdup(view->columns[i].name);
@@ -56,8 +56,8 @@ static int choose_columns(struct bind *b, const struct plan_table *view, json_t 
 		if (at == names->n) {
 			json_decref(list);
 			return err_set(b->err, SQL_ERR(1356),
-			               "View '%s.%s' has a column '%.200s' that its query does not "
-			               "give any more: create it again",
+			               "View '%s.%s' has a column '%.200s' that its query no "
+			               "longer returns; recreate the view",
 			               view->db, view->name, view->columns[i].name);
 		}
 		(void)snprintf(from, sizeof(from), "c%zu", at);
@@ -107,7 +107,7 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	if (is_missing(rc)) {
 		autofree char *why = xstrdup(b->err->msg);
 		rc = err_set(b->err, SQL_ERR(1356),
-		             "View '%s.%s' references what is not there: %.300s", view->db,
+		             "View '%s.%s' references a missing table or column: %.300s", view->db,
 		             view->name, why);
 	}
 	if (rc == 0 && view->view->own_names)

@@ -39,7 +39,7 @@ static char *explain_reason(const struct coord_dag *d, size_t stage)
 	if (d->choice[0])
 		(void)buf_addf(&text, "%s%s", text.len ? "; " : "", d->choice);
 	if (d->fallback[0])
-		(void)buf_addf(&text, "; planned the older way: %s", d->fallback);
+		(void)buf_addf(&text, "; fallback planner: %s", d->fallback);
 	if (d->outgrown)
 		(void)buf_addf(&text, "%splanned again: a side for every node had %lld rows",
 		               text.len ? "; " : "", (long long)d->outgrown);

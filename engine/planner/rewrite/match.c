@@ -245,7 +245,7 @@ static const char *match(struct matcher *t)
 	return t->why                         ? t->why
 	       : t->grouped && !t->aggregates ? "the query wants single rows"
 	       : rewrite_holds(parts) & REWRITE_VOLATILE
-	               ? "a function gives another value at each call"
+	               ? "the query calls a non-deterministic function"
 	       : is_read_elsewhere(t) ? "the query reads it or its tables once more"
 	                              : NULL;
 }

@@ -74,7 +74,7 @@ static int look_partial(void *arg, json_t *node, struct err *err)
 					 : NULL;
 	(void)err;
 	if (f && f->flags & PLAN_FN_VOLATILE)
-		c->why = "a function gives another value at each call";
+		c->why = "the query calls a non-deterministic function";
 	if (ast_column(node, &relation, &column) && !plan_query_find(c->p->q, relation))
 		c->why = "it depends on an outer query";
 	return 0;

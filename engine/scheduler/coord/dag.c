@@ -184,8 +184,8 @@ int coord_dag_finish(struct coord_dag *d, struct err *err)
 {
 	if (d->n_stages > RPC_STAGES_MAX)
 		return err_set(err, SQL_ERR(1064),
-		               "A query of %zu stages: at most %d are allowed; it reads too many "
-		               "tables",
+		               "The query needs %zu stages, but at most %d are allowed; split it "
+		               "into queries that read fewer tables",
 		               d->n_stages, RPC_STAGES_MAX);
 	for (size_t i = 0; i < d->n_stages; i++) {
 		struct coord_stage *s = &d->stages[i];

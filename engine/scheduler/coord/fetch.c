@@ -98,7 +98,10 @@ static int run_get(struct run *r, const struct run_task *t, struct spool *s, con
 			http_batch_cancel(r->batch, r);
 	} while (rc == HTTP_BATCH_WAIT || (rc == 0 && done.tag != r));
 	if (rc != 0)
-		return rc < 0 ? rc : err_set(r->err, -EIO, "the result's call was lost");
+		return rc < 0 ? rc
+		              : err_set(r->err, -EIO,
+		                        "Could not fetch the result: the request to the worker was "
+		                        "lost; retry the query");
 	if (stop == CANCELLED)
 		return err_set(r->err, SQL_ERR(1317), "Query execution was interrupted");
 	if (done.rc == 0 && done.reply->status == 200)
@@ -107,8 +110,10 @@ static int run_get(struct run *r, const struct run_task *t, struct spool *s, con
 		return r->err->code;
 	*ret_again = true;
 	if (done.rc < 0)
-		return err_set(r->err, done.rc, "fetching the result: %s", done.err.msg);
-	return err_set(r->err, -EIO, "fetching the result: status %d", done.reply->status);
+		return err_set(r->err, done.rc, "Could not fetch the result: %s", done.err.msg);
+	return err_set(r->err, -EIO,
+	               "Could not fetch the result: the worker returned HTTP status %d",
+	               done.reply->status);
 }
 
 /* The rows that came in the answer. */
@@ -117,7 +122,7 @@ static int from_answer(struct run *r, const char *data, struct xchg_reader **ret
 	_cleanup_buf_ struct buf bytes = BUF_INIT(RPC_INLINE_MAX);
 	int rc = data_base64_decode(str_of(data), &bytes);
 	if (rc < 0)
-		return err_set(r->err, rc, "the result in the answer is damaged");
+		return err_set(r->err, rc, "The worker returned a corrupt result; retry the query");
 	size_t len = bytes.len;
 	return xchg_reader_open_taken(buf_take(&bytes), len, ret, r->err);
 }

@@ -371,7 +371,8 @@ static int task_ended(struct run *r, struct run_task *t, const struct http_done 
 	admit_task_end(r->job->ticket, r->d->nodes[t->node].id);
 	if (t->recalled) {
 		t->recalled = false;
-		err_set(&t->last, SQL_ERR(1105), "%s, or where its input lies, is silent",
+		err_set(&t->last, SQL_ERR(1105),
+		        "%s or a node that holds its input is not responding",
 		        r->d->nodes[t->node].rpc);
 		return 0;
 	}

@@ -23,8 +23,8 @@ static void of_queries(struct buf *out, const struct front_stats *s, const struc
 	one(out, "starrocks_fe_unfinished_query", "gauge", "Queries that run or wait",
 	    (double)(l->running + l->pending));
 	one(out, "roost_fe_result_cache_hits_total", "counter",
-	    "Queries answered by a result that was kept", (double)s->kept_results);
-	one(out, "roost_fe_result_cache_bytes", "gauge", "Results that are kept",
+	    "Queries answered from the result cache", (double)s->kept_results);
+	one(out, "roost_fe_result_cache_bytes", "gauge", "Size of the result cache",
 	    (double)s->kept_bytes);
 	prom_family(out, "starrocks_fe_query_latency_ms", "summary", "Latency of queries");
 	prom_series(out, "starrocks_fe_query_latency_ms", l->service_p50_s * 1000, "quantile",
@@ -40,8 +40,7 @@ static void of_plans(struct buf *out, struct front *f)
 	static const char name[] = "roost_fe_query_fallback_total";
 	autofree struct profile_fallback *all = xcalloc(PROFILE_FALLBACKS_MAX, sizeof(*all));
 	size_t n = profile_fallbacks(f->config.profiles, all);
-	prom_family(out, name, "counter",
-	            "Queries whose plan could not be spread over the nodes, by reason");
+	prom_family(out, name, "counter", "Queries that used the fallback planner, by reason");
 	for (size_t i = 0; i < n; i++)
 		prom_series(out, name, (double)all[i].queries, "reason", all[i].reason, NULL);
 }
@@ -50,12 +49,11 @@ static void of_cache(struct buf *out, struct cache_stats s)
 {
 	one(out, "roost_fe_query_cache_capacity_bytes", "gauge", "query_cache_capacity",
 	    (double)s.capacity);
-	one(out, "roost_fe_query_cache_bytes", "gauge", "Partial aggregates that are kept",
-	    (double)s.usage);
+	one(out, "roost_fe_query_cache_bytes", "gauge", "Size of the query cache", (double)s.usage);
 	one(out, "roost_fe_query_cache_lookups_total", "counter",
-	    "Pieces of tables that were looked up", (double)s.lookups);
+	    "Data files looked up in the query cache", (double)s.lookups);
 	one(out, "roost_fe_query_cache_hits_total", "counter",
-	    "Pieces that did not have to be read", (double)s.hits);
+	    "Data files answered from the query cache", (double)s.hits);
 	one(out, "roost_fe_query_cache_differed_total", "counter",
 	    "Entries that differed when they were computed again", (double)s.differed);
 }

@@ -92,14 +92,14 @@ void front_sql(void *arg, struct http_req *r)
 	_cleanup_json_ json_t *request = NULL;
 	if (!db || !f->config.sql) {
 		refuse(r, 404,
-		       "POST /api/v1/catalogs/{catalog}/databases/{db}/sql is what there is");
+		       "Unknown path; use POST /api/v1/catalogs/{catalog}/databases/{db}/sql");
 		return;
 	}
 	int denied = front_login(f, r, &user, &err);
 	if (denied) {
 		refuse(r, denied, err.msg);
 	} else if (!is_json(r)) {
-		refuse(r, 415, "Content-Type: application/json is wanted");
+		refuse(r, 415, "Content-Type: application/json is required");
 	} else if (data_json_parse(http_req_body(r), &request, &err) < 0 ||
 	           !json_is_object(request)) {
 		refuse(r, 400, err.msg[0] ? err.msg : "a JSON object is wanted");
@@ -107,13 +107,15 @@ void front_sql(void *arg, struct http_req *r)
 	           atomic_load(&f->stopping)) {
 		atomic_fetch_sub(&f->statements, 1);
 		http_answer_header(r, "Retry-After", "5");
-		refuse(r, 503, "too many statements run over HTTP");
+		refuse(r, 503,
+		       "Too many statements are running over HTTP; retry later or use the MySQL "
+		       "protocol");
 	} else {
 		struct statement *s = xcalloc(1, sizeof(*s));
 		*s = (struct statement){ f, r, TAKE_PTR(user), TAKE_PTR(db), TAKE_PTR(request) };
 		http_hold(r);
 		if (thread_detached(run, s, STACK_BYTES) < 0) {
-			refuse(r, 503, "no thread for this statement");
+			refuse(r, 503, "Could not start a thread for the statement; retry later");
 			atomic_fetch_sub(&f->statements, 1);
 			drop(s);
 		}

@@ -88,7 +88,9 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	bool prepared = json_object_get(txn, "prepared") != NULL;
 	bool anywhere = prepared || str_eqs(http_req_tail(r), "begin");
 	if (prepared && str_eqs(http_req_tail(r), "load"))
-		say(r, 200, "FAILED", "the transaction is prepared: it takes no more rows");
+		say(r, 200, "FAILED",
+		    "the transaction is prepared and accepts no more rows; commit it or roll it "
+		    "back");
 	else if (anywhere ? front_choose_worker(f, 0, &to)
 	                  : *data_text(txn, "worker") &&
 	                            find_worker(f, data_text(txn, "worker"), &to))

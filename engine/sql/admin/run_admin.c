@@ -141,7 +141,7 @@ static int check(struct sql_session *s, const struct sql_statement *st, const st
 	if (rc < 0)
 		return rc;
 	if (st->warehouse && warehouse != ret->warehouse)
-		return err_set(err, SQL_ERR(1064), "%s [%s:%d] is not of warehouse %s",
+		return err_set(err, SQL_ERR(1064), "%s [%s:%d] does not belong to warehouse %s",
 		               words(st->role), a->host, a->port, st->warehouse);
 	if (st->alter == SQL_ALTER_DROP && st->role == META_BE && !st->force)
 		return check_not_last(s, ret->id, a, err);

@@ -101,7 +101,8 @@ static int open_job(struct job *j, struct err *err)
 	int64_t seconds = TIMEOUT_S;
 	if (timeout &&
 	    (str_to_i64(str_of(timeout), &seconds) < 0 || seconds < 1 || seconds > INT32_MAX))
-		return err_set(err, SQL_ERR(1064), "timeout: seconds are wanted");
+		return err_set(err, SQL_ERR(1064),
+		               "Property 'timeout' must be a number of seconds");
 	for (size_t i = 0; i < ARRAY_LEN(known); i++)
 		(void)json_object_del(others, known[i]);
 	if (json_object_size(others))
@@ -109,7 +110,7 @@ static int open_job(struct job *j, struct err *err)
 		               json_object_iter_key(json_object_iter(others)));
 	if (strpbrk(j->st->name, "/@") || *j->st->name == '.')
 		return err_set(err, SQL_ERR(1064),
-		               "A snapshot's name has no / or @, and begins with no dot");
+		               "A snapshot name cannot contain / or @, or begin with a dot");
 	int rc = sql_repository_open(j->s, j->st->other, &j->repository, err);
 	j->by = deadline_in(1000 * seconds);
 	j->work = (struct backup_job){ server->meta,
@@ -291,7 +292,7 @@ int sql_run_restore(struct sql_session *s, const struct sql_statement *st, struc
 		                 err);
 	j.db = st->db ? st->db : data_text(snapshot, "db");
 	if (rc == 0 && st->other_db && !data_is(snapshot, "db", st->other_db))
-		rc = err_set(err, SQL_ERR(1049), "The snapshot is of the database '%.200s'",
+		rc = err_set(err, SQL_ERR(1049), "The snapshot belongs to the database '%.200s'",
 		             data_text(snapshot, "db"));
 	if (rc == 0)
 		rc = choose(&j, json_object_get(snapshot, "tables"), tables, err);

@@ -61,7 +61,8 @@ static int check_logins(struct sql_session *s, const struct sql_rights *r, struc
 		    (strstr(user, META_AT) ||
 		     (r->hashed && strcmp(r->password, META_BY_CERTIFICATE) == 0)))
 			rc = err_set(err, SQL_ERR(1396),
-			             "root is a user of all hosts, with a password");
+			             "User root cannot be restricted to a host, and must use "
+			             "password authentication");
 		else if (!r->hashed)
 			rc = sql_password_check(s->server, made ? "" : user,
 			                        r->password ? r->password : "", err);

@@ -31,7 +31,7 @@ static int check_step(struct sql_session *s, const char *sql, struct err *err)
 	if (st->kind != SQL_STATEMENT_INSERT &&
 	    (!st->create || !st->create->query.p || st->create->refresh))
 		return err_set(err, SQL_ERR(1064),
-		               "A step of a task is INSERT or CREATE TABLE ... AS");
+		               "Each step of a task must be INSERT or CREATE TABLE ... AS");
 	return sql_may_run(s, st, err);
 }
 

@@ -34,7 +34,9 @@ static int drop_field(struct types_parts *p, const char *name, struct err *err)
 	if (at == p->of.n)
 		return missing(name, err);
 	if (p->of.n == 1)
-		return err_set(err, SQL_ERR(1064), "Field %.200s is the last of its struct", name);
+		return err_set(err, SQL_ERR(1064),
+		               "Cannot drop field %.200s: it is the last field of its struct",
+		               name);
 	types_part_clear(&p->of.v[at]);
 	memmove(p->of.v + at, p->of.v + at + 1, (--p->of.n - at) * sizeof(*p->of.v));
 	return 0;
@@ -74,7 +76,8 @@ int sql_field_step(const struct meta_table *t, json_t *step, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (strlen(type.type) >= SQL_TYPE_MAX || strlen(type.declared) >= SQL_TYPE_MAX)
-		return err_set(err, SQL_ERR(1235), "A type has %d characters at most",
+		return err_set(err, SQL_ERR(1235),
+		               "The column type is too long; the limit is %d characters",
 		               SQL_TYPE_MAX);
 	_cleanup_json_ json_t *definition = meta_table_definition(t);
 	json_t *column =

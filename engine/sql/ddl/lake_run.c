@@ -18,8 +18,8 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 	if (strlen(st->name) > NAME_LONGEST || strchr(st->name, '.') ||
 	    strcasecmp(st->name, META_DEFAULT_CATALOG) == 0)
 		return err_set(err, SQL_ERR(1064),
-		               "An external catalog's name has at most %d bytes and no dot, and is "
-		               "not default_catalog",
+		               "An external catalog's name must have at most %d bytes and no dot, "
+		               "and cannot be default_catalog",
 		               NAME_LONGEST);
 	(void)json_object_update_missing(properties, data_get(old, "is.properties"));
 	return (old || st->command == META_DEFINE) && metastore_open(&m) < 0
@@ -64,8 +64,8 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	if (!c || c->refresh || strcmp(c->keys_type, "DUPLICATE") != 0 ||
 	    strcasecmp(data_text(x->m.properties, "type"), "hive") == 0)
 		return err_set(err, SQL_ERR(1235),
-		               "Only plain tables of Iceberg catalogs are made: no LIKE, keys, "
-		               "materialized views or Hive tables");
+		               "Only plain Iceberg tables can be created in an external catalog; "
+		               "LIKE, keys, materialized views and Hive tables are not supported");
 	if (x->m.kind->table(&x->m, name.db, name.table, &there) == 0)
 		return st->if_exists ? 0
 		                     : err_set(err, SQL_ERR(1050), "Table '%s' already exists",
@@ -77,7 +77,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	for (size_t i = 0; i < c->columns.n; i++) {
 		if (c->columns.v[i].default_text)
 			return err_set(err, SQL_ERR(1235),
-			               "Columns of Iceberg tables have no DEFAULT: %s",
+			               "DEFAULT is not supported in Iceberg tables (column %s)",
 			               c->columns.v[i].name);
 		json_array_append_new(columns, sql_column_json(&c->columns.v[i], false));
 	}

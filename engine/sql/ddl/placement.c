@@ -94,7 +94,8 @@ int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct clus
 	meta_rdunlock(m);
 	if (rc == 0 && !*ret && (uint64_t)p->replicas > n)
 		return err_set(err, SQL_ERR(1064),
-		               "replication_num is %lld, and %zu backends are alive",
+		               "replication_num is %lld, but only %zu backends are alive; lower it "
+		               "or add BEs",
 		               (long long)p->replicas, n);
 	if (rc == 0 && !*ret)
 		*ret = n && p->buckets >= (int64_t)n

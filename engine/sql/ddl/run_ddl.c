@@ -238,7 +238,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		"properties", table_properties(c), "comment", c->comment, "partitions",
 		c->partitions ? json_deep_copy(c->partitions) : NULL);
 	if (!payload)
-		return err_set(err, SQL_ERR(1064), "a name or a text is not UTF-8");
+		return err_set(err, SQL_ERR(1064), "An index name or comment is not valid UTF-8");
 	rc = sql_expressions_compile(s, payload, err);
 	if (rc == 0)
 		rc = sql_retention_check(s->server, payload, c->properties, err);

@@ -14,11 +14,12 @@ int sql_run_prepare(struct sql_session *s, const struct sql_statement *st, struc
 	if (rc < 0)
 		return rc;
 	if (inner->kind != SQL_STATEMENT_QUERY)
-		return err_set(err, SQL_ERR(1295), "PREPARE takes a SELECT");
+		return err_set(err, SQL_ERR(1295), "PREPARE supports only SELECT statements");
 	if (strlen(st->other) > PREPARED_BYTES ||
 	    (!map_get(s->prepared, st->name) && map_count(s->prepared) >= PREPARED_MAX))
 		return err_set(err, SQL_ERR(1461),
-		               "A session has at most %d prepared statements of %d bytes",
+		               "A session has at most %d prepared statements of %d bytes; release "
+		               "some with DEALLOCATE PREPARE",
 		               PREPARED_MAX, PREPARED_BYTES);
 	map_put(s->prepared, st->name, xstrdup(st->other));
 	return sink->ok(sink, 0, NULL, err);

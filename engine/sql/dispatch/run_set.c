@@ -75,7 +75,9 @@ static int set_user_variable(struct sql_session *s, const struct sql_assignment 
 		return err_set(err, SQL_ERR(1231), "@%s: at most %d bytes", a->name, VALUE_MAX);
 	if (!map_get(s->user_variables, a->name) &&
 	    map_count(s->user_variables) >= USER_VARIABLES_MAX)
-		return err_set(err, SQL_ERR(1231), "at most %d user variables", USER_VARIABLES_MAX);
+		return err_set(err, SQL_ERR(1231),
+		               "Cannot set the variable: a session has at most %d user variables",
+		               USER_VARIABLES_MAX);
 	map_put(s->user_variables, a->name, literal ? TAKE_PTR(literal) : xstrdup("NULL"));
 	return 0;
 }

@@ -68,9 +68,10 @@ static int try_step(struct run *r, struct sql_session *s, struct str sql, struct
 	const char *db = st->db ? st->db : s->db;
 	if (st->files || st->label || meta_is_external(db)) {
 		if (data_get_bool(r->is, "unsafe", false))
-			return err_set(err, SQL_ERR(1317),
-			               "A step was interrupted that cannot be repeated: look at "
-			               "what it wrote");
+			return err_set(
+				err, SQL_ERR(1317),
+				"The task was interrupted in a step that cannot be repeated "
+				"safely; check the target for partial output before resubmitting");
 		rc = redefine(r->all, r->task, json_pack("{s:b}", "unsafe", 1), err);
 		json_object_set_new(r->is, "unsafe", json_boolean(rc == 0));
 		return rc < 0 ? rc : sql_session_run(s, sql, &r->sink, err);

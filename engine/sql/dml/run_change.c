@@ -192,9 +192,9 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 		               st->name);
 	bool by_key = target->by_key;
 	if (st->query.p && !by_key)
-		return err_set(
-			err, SQL_ERR(1235),
-			"UPDATE ... FROM and DELETE ... USING need a PRIMARY KEY: say a subquery");
+		return err_set(err, SQL_ERR(1235),
+		               "UPDATE ... FROM and DELETE ... USING require a PRIMARY KEY table; "
+		               "use a subquery instead");
 	int rc = s->txn.open ? sql_txn_may_change(&s->txn, t->id, 0, err) : 0;
 	if (rc == 0)
 		rc = check_changes(st, t, err);

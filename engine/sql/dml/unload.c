@@ -147,7 +147,8 @@ int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql
 	if (rc == 0)
 		rc = sql_files_target(&cx, st->files, &s3, &key, err);
 	if (rc == 0 && strpbrk(key, "*?["))
-		rc = err_set(err, SQL_ERR(1064), "INSERT INTO FILES() takes a folder: %.200s", key);
+		rc = err_set(err, SQL_ERR(1064),
+		             "The path of INSERT INTO FILES() must be a directory: %.200s", key);
 	if (rc == 0)
 		rc = sql_query_describe(&cx, st->query, NULL, NULL, &columns, NULL, err);
 	if (rc < 0 || (rc = write_options(st->files, columns, &unload, err)) < 0)

@@ -249,8 +249,9 @@ static int check_number(const json_t *properties, const char *name, int64_t leas
 	const char *text = property(properties, name);
 	int64_t n = 0;
 	if (text && (str_to_i64(str_of(text), &n) < 0 || n < least || n > most))
-		return err_set(err, SQL_ERR(1064), "%s: '%.100s' is no number from %lld to %lld",
-		               name, text, (long long)least, (long long)most);
+		return err_set(err, SQL_ERR(1064),
+		               "%s: '%.100s' must be an integer from %lld to %lld", name, text,
+		               (long long)least, (long long)most);
 	return 0;
 }
 
@@ -262,8 +263,8 @@ int sql_partition_check(const json_t *properties, struct err *err)
 	int64_t n;
 	if (ttl && !ttl_of(ttl, &n, &unit))
 		return err_set(err, SQL_ERR(1064),
-		               "partition_ttl: '%.100s' is no time like '7 DAY'; HOUR, DAY, WEEK, "
-		               "MONTH and YEAR are known",
+		               "partition_ttl: '%.100s' must be an interval such as '7 DAY'; the "
+		               "units are HOUR, DAY, WEEK, MONTH and YEAR",
 		               ttl);
 	if (step && !unit_of(str_of(step), &unit))
 		return err_set(err, SQL_ERR(1064),
@@ -283,8 +284,9 @@ int sql_partition_check_table(const json_t *properties, const json_t *partitions
 	bool made = partitions && !data_get_bool(partitions, "by.auto", false);
 	if (!partitions && (property(properties, "partition_ttl") ||
 	                    property(properties, "partition_live_number")))
-		return err_set(err, SQL_ERR(1064),
-		               "partition_ttl, partition_live_number: the table has no partitions");
+		return err_set(
+			err, SQL_ERR(1064),
+			"partition_ttl and partition_live_number require a partitioned table");
 	if (dynamic && !made)
 		return err_set(
 			err, SQL_ERR(1064),

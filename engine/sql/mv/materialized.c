@@ -134,8 +134,9 @@ int sql_materialized_properties(const json_t *properties, struct err *err)
 		if (str_caseeqs(str_of(data_text(properties, "query_rewrite_consistency")),
 		                ways[i]))
 			return sql_check_properties(rest, err);
-	return err_set(err, SQL_ERR(1064),
-	               "query_rewrite_consistency is checked, loose, force_mv or disable");
+	return err_set(
+		err, SQL_ERR(1064),
+		"Property query_rewrite_consistency must be checked, loose, force_mv or disable");
 }
 
 int sql_check_materialized(struct sql_server *server, const char *db, const char *name, bool wanted,

@@ -139,7 +139,8 @@ static int add_column(const struct plan_query *bound, size_t i, const char *type
 	struct sql_type_name name, marked;
 	if (!sql_type_of(type, &name))
 		return err_set(err, SQL_ERR(1064),
-		               "Column '%.200s' has the type %.100s, which no table holds: CAST it",
+		               "Column '%.200s' has the type %.100s, which cannot be stored in a "
+		               "table; CAST it to another type",
 		               bound->names[i], type);
 	bool json = bound->types && bound->types[i].json;
 	const char *nested = bound->types ? bound->types[i].nested : NULL;

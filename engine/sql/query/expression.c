@@ -50,11 +50,12 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	unsigned holds = rewrite_holds(json_object_get(q->ast, "select_list"));
 	if (holds & (REWRITE_AGGREGATE | REWRITE_NESTED))
 		return err_set(q->err, SQL_ERR(1064),
-		               "it must depend on its row alone: aggregates, subqueries and "
-		               "windows cannot stand here");
+		               "the expression must depend on its row alone; aggregates, "
+		               "subqueries and window functions are not allowed");
 	if (lasting && (q->momentary || holds & REWRITE_VOLATILE))
 		return err_set(q->err, SQL_ERR(1064),
-		               "it must depend on its row alone, not on clock, session or chance");
+		               "the expression must depend on its row alone; time, session and "
+		               "random functions are not allowed");
 	return bind_query(&catalog, db, text, json_incref(q->ast), &q->bound, q->err);
 }
 

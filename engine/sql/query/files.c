@@ -71,9 +71,10 @@ int sql_files_target(const struct sql_query_context *cx, const json_t *options, 
 {
 	struct str bucket, key;
 	if (!s3_split_path(str_of(option(options, "path")), &bucket, &key))
-		return err_set(err, SQL_ERR(1064),
-		               "FILES(): \"path\" is s3://bucket/folder/file, not %.200s",
-		               data_text(options, "path"));
+		return err_set(
+			err, SQL_ERR(1064),
+			"FILES(): \"path\" must have the form s3://bucket/folder/file, not %.200s",
+			data_text(options, "path"));
 	*ret_key = key.p;
 	return target(cx, options, bucket, ret_s3, err);
 }

@@ -103,7 +103,7 @@ static int no_table(void *arg, const char *db, const char *name, struct plan_tab
                     struct err *err)
 {
 	(void)arg, (void)db, (void)name, (void)ret;
-	return err_set(err, SQL_ERR(1064), "AS OF takes a constant");
+	return err_set(err, SQL_ERR(1064), "AS OF requires a constant");
 }
 
 /* said: as parser/query/from.c writes it. *ret: a version's text, or a time's ms. */

@@ -84,8 +84,9 @@ int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part 
 {
 	struct sql_mv_step *s = q->step;
 	if (table != s->r->view)
-		return err_set(q->err, SQL_ERR(1064),
-		               "The materialized view got another name meanwhile");
+		return err_set(
+			q->err, SQL_ERR(1064),
+			"The materialized view was renamed during the refresh; refresh it again");
 	json_t *rows = json_array();
 	int64_t version;
 	DATA_EACH(piece, part.pieces)

@@ -149,10 +149,11 @@ static int choose_by_values(const struct plan_table *t, const json_t *values, bo
 		    json_object_get(column, "expression") ||
 		    json_array_size(values) != json_array_size(by) ||
 		    !data_get_bool(p->by, "auto", false))
-			return err_set(err, SQL_ERR(1064),
-			               "PARTITION(column = value) takes a value of each column by "
-			               "which loads make partitions, such as %s; else name them",
-			               name);
+			return err_set(
+				err, SQL_ERR(1064),
+				"PARTITION(column = value) requires a value for each automatic "
+				"partition column, such as %s; otherwise name the partitions",
+				name);
 		for (size_t i = 0; i < p->n; i++)
 			chosen[i] &= meta_partition_judge(p, i, &c) != META_NO_ROW;
 	}
@@ -190,10 +191,10 @@ int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, st
 	DATA_EACH(piece, pieces) {
 		size_t at = meta_partition_holding(p, json_object_get(piece, "partition"));
 		if (in->partitions && !chosen[at])
-			return err_set(
-				err, SQL_ERR(1748),
-				"A row lies in partition %s, which the statement does not name",
-				at < p->n ? p->v[at].name : "?");
+			return err_set(err, SQL_ERR(1748),
+			               "A row belongs to partition %s, which is not in the "
+			               "PARTITION clause",
+			               at < p->n ? p->v[at].name : "?");
 		chosen[at] = true;
 	}
 	keep_chosen(t, chosen);
@@ -209,8 +210,8 @@ int sql_partitions_condition(const struct meta_table *t, const json_t *names, co
 	DATA_EACH(c, p ? json_object_get(p->by, "columns") : NULL)
 		if (data_get(c, "expression.zone") && !data_is(c, "expression.zone", zone))
 			return err_set(err, SQL_ERR(1064),
-			               "To name partitions of %s, SET time_zone = '%s', in which "
-			               "they are made",
+			               "To name partitions of %s, first run SET time_zone = '%s', "
+			               "the time zone of its partition expression",
 			               t->name, data_text(c, "expression.zone"));
 	DATA_EACH(name, names) {
 		size_t at = p ? meta_partition_called(p, data_str(name)) : 0;

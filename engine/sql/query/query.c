@@ -287,8 +287,8 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		if (rc <= 0 && !sql_lake_was_stale(q, rc) && !is_refused(q, rc))
 			break;
 		if (i == REPLANS_MAX)
-			return err_set(q->err, SQL_ERR(1105), "no worker could run it: %.400s",
-			               q->err->msg);
+			return err_set(q->err, SQL_ERR(1105),
+			               "no worker could run the query: %.400s", q->err->msg);
 		if (rc == COORD_REPLAN) {
 			log_info("query=%s event=replan reason=\"%s\"", id, q->err->msg);
 			clock_sleep_ms(SQL_REPLAN_PAUSE_MS * (i + 1));

@@ -106,7 +106,10 @@ static int send_row(const struct xchg_column *columns, size_t n, const struct xc
 		cells[i] = (struct sql_cell){ valid ? "" : NULL, text->len - from };
 	}
 	if (text->overflow)
-		return err_set(err, SQL_ERR(1105), "A row of more than %d bytes", ROW_BYTES_MAX);
+		return err_set(err, SQL_ERR(1105),
+		               "A result row exceeds the limit of %d bytes; select fewer or "
+		               "shorter columns",
+		               ROW_BYTES_MAX);
 	size_t at = 0;
 	for (size_t i = 0; i < n; i++) {
 		if (cells[i].p && text->p)

@@ -43,7 +43,7 @@ int sql_refuse_system(const char *db, struct err *err)
 {
 	if (!str_caseeqs(str_of(db), "information_schema"))
 		return 0;
-	return err_set(err, SQL_ERR(1044), "Access denied: database '%s' is the system's", db);
+	return err_set(err, SQL_ERR(1044), "Access denied: system database '%s' is read-only", db);
 }
 
 bool sql_infoschema_reads(const char *db, struct str sql)

@@ -134,7 +134,7 @@ int sql_session_submit(struct sql_session *s, enum meta_command command, json_t 
                        struct err *err)
 {
 	if (!payload)
-		return err_set(err, SQL_ERR(1064), "a name or a text is not UTF-8");
+		return err_set(err, SQL_ERR(1064), "An index name or comment is not valid UTF-8");
 	return meta_submit(s->server->meta, command, payload, NULL, err);
 }
 

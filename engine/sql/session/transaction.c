@@ -21,7 +21,9 @@ int sql_txn_add(struct sql_txn *t, int64_t table, uint64_t partial,
                 const struct meta_txn_part *part, struct err *err)
 {
 	if (t->parts.n >= META_TXN_PARTS_MAX)
-		return err_set(err, SQL_ERR(1105), "At most %d statements write in one transaction",
+		return err_set(err, SQL_ERR(1105),
+		               "At most %d statements can write in one transaction; commit earlier "
+		               "or combine them",
 		               META_TXN_PARTS_MAX);
 	struct meta_txn_part copy = *part;
 	copy.pieces = json_deep_copy(part->pieces);

@@ -148,7 +148,9 @@ int sql_run_profile(struct sql_session *s, const struct sql_statement *st, struc
 			? sql_profile_text(s->server, st->name)
 			: NULL;
 	if (!text)
-		return err_set(err, SQL_ERR(1064), "There is no profile of query '%.40s'",
+		return err_set(err, SQL_ERR(1064),
+		               "There is no profile of query '%.40s' on this FE; see SHOW "
+		               "PROFILELIST, or SET enable_profile = true and rerun the query",
 		               st->name);
 	sql_rows_init(&rows, "Explain String");
 	struct str rest = str_trim(str_of(text)), line;

@@ -148,7 +148,7 @@ static int add_expression(struct node_load_spec *s, struct str name, struct str 
 	json_decref(n);
 	json_decref(e);
 	if (!both || json_array_size(s->expressions) >= COLUMNS_MAX)
-		return err_set(err, -EINVAL, "columns: a name, = and an expression are wanted");
+		return err_set(err, -EINVAL, "columns: expected a name, = and an expression");
 	return json_array_append_new(s->expressions, both);
 }
 
@@ -245,9 +245,9 @@ static int jsonpaths(const struct from *f, struct node_load_spec *s, struct err 
 	if (!text)
 		return 0;
 	if (data_json_parse(str_of(text), &paths, NULL) < 0 || !json_is_array(paths))
-		return err_set(err, -EINVAL,
-		               "jsonpaths: must be a JSON list of texts, as in "
-		               "[\"$.a\",\"$.b\"]");
+		return err_set(
+			err, -EINVAL,
+			"jsonpaths: must be a JSON array of strings, as in [\"$.a\",\"$.b\"]");
 	json_array_foreach(paths, i, item) if (!json_is_string(item)) return err_set(
 		err, -EINVAL, "jsonpaths[%zu]: must be text", i);
 	size_t n = json_array_size(s->columns);
@@ -271,7 +271,7 @@ static int partitions(const struct from *f, struct node_load_spec *s, struct err
 		json_t *one = name.len ? json_stringn(name.p, name.len) : NULL;
 		if (!one)
 			return err_set(err, -EINVAL,
-			               "partitions: must be names with commas between");
+			               "partitions: must be a comma-separated list of names");
 		json_array_append_new(s->partitions, one);
 	}
 	return 0;

@@ -182,7 +182,8 @@ static struct txn *new_txn(struct node *n, struct http_req *req, enum op op)
 	struct node_load *l = t->load = node_load_new(n, req);
 	t->busy = true;
 	if (node_refuses(n))
-		(void)err_set(&err, -EAGAIN, "this node is leaving: send it to the front end");
+		(void)err_set(&err, -EAGAIN,
+		              "this node is shutting down; send the request to the FE");
 	else if (!db || !label || !*db || !*label || (op == BEGIN && (!table || !*table)))
 		(void)err_set(&err, -EINVAL, "the headers db, table and label are needed");
 	else if (!node_load_credentials(l, req))
@@ -252,7 +253,7 @@ static int same_spec(struct node_load *l, struct http_req *req, struct err *err)
 	node_load_spec_free(&spec);
 	return same ? 0
 	            : err_set(err, -EINVAL,
-	                      "the headers must say the same as for the transaction's first load");
+	                      "the headers must match those of the transaction's first load");
 }
 
 static int open_body(struct call *c, struct err *err)
@@ -260,7 +261,9 @@ static int open_body(struct call *c, struct err *err)
 	struct node_load *l = c->txn->load;
 	size_t n = json_array_size(l->bodies);
 	if (c->txn->message)
-		return err_set(err, -EINVAL, "the transaction is prepared: it takes no more rows");
+		return err_set(err, -EINVAL,
+		               "the transaction is prepared and accepts no more rows; commit it or "
+		               "roll it back");
 	if (n >= BODIES_MAX)
 		return err_set(err, -E2BIG, "a transaction has at most %d loads", BODIES_MAX);
 	int rc = same_spec(l, c->req, err);
@@ -417,7 +420,9 @@ static int on_piece(void *arg, struct http_req *req, void *state, const char *da
 		return 0; /* such a body says nothing */
 	c->bytes += (int64_t)len;
 	if (c->txn->load->bytes + c->bytes > c->node->config.load_max_bytes)
-		(void)err_set(&err, -E2BIG, "the transaction passes streaming_load_max_mb");
+		(void)err_set(&err, -E2BIG,
+		              "the transaction exceeds streaming_load_max_mb; commit more often or "
+		              "raise that limit");
 	else if (fd_write_all(c->fd, data, len, &err) == 0)
 		return 0;
 	say(req, 200, "FAILED", err.msg);

@@ -50,7 +50,7 @@ const VIEWS = {
   queries: () => [askHistory().then((answer) => { ended = answer.ended; showHistory(); })],
   loads: () => [
     showList("load-list", `SELECT * FROM information_schema.loads ORDER BY create_time DESC LIMIT ${PAGE}`, {
-      Table: (r) => [r.db_name, r.table_name].filter(Boolean).join("."), State: "state", Progress: "progress", Rows: "sink_rows", Type: "type",
+      Table: (r) => [r.db_name, r.table_name].filter(Boolean).join("."), State: "state", Progress: "progress", Rows: "sink_rows",
       Time: "create_time", Label: "label", Error: "error_msg" }),
     showList("tasks", `SELECT * FROM information_schema.task_runs ORDER BY create_time DESC LIMIT ${PAGE}`, {
       Task: "task_name", State: "state", Progress: "progress", Database: "database", Started: "create_time", Details: "extra_message", Error: "error_message" }),
