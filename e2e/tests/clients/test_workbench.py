@@ -182,6 +182,15 @@ def test_other_sites_and_unprivileged_users_change_nothing(engine):
     assert [request(engine, *call)[0] for call in (script, upload)] == [200, 200]
 
 
+def test_users_see_only_their_own_failed_loads(engine):
+    for user in ("ann", "bob"):
+        engine.sql(f"CREATE USER {user}")
+        engine.sql(f"GRANT INSERT ON shop.sales TO {user}")
+        assert request(engine, "PUT", "/api/roost/import?db=shop&table=sales", f"day\n{user}'s day\n", user=user)[0] == 400
+    [(error,)] = engine.sql("SELECT error_msg FROM information_schema.loads WHERE state = 'CANCELLED'", user="ann")
+    assert "ann's day" in error
+
+
 def test_cluster(engine, page):
     page.go("cluster")
     page.shows("frontends", "LEADER")

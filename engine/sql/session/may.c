@@ -129,7 +129,8 @@ bool sql_sees_table(struct sql_session *s, const struct meta_table *t)
 bool sql_sees_load(struct sql_session *s, const struct meta_load *l)
 {
 	const struct meta_table *t = meta_table_by_id(s->server->meta, l->table);
-	return is_root(s) || (t && sql_sees_table(s, t));
+	bool own_failure = !l->table && strcmp(l->user, s->user) == 0; /* it records no table */
+	return is_root(s) || own_failure || (t && sql_sees_table(s, t));
 }
 
 bool sql_sees_db(struct sql_session *s, const char *db)
