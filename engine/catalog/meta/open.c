@@ -12,7 +12,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-#define ALONE "go-on-alone" /* a file beside the log: see docs/operating.md */
+#define ALONE "go-on-alone" /* a file beside the log: see docs/high-availability.md */
 enum { LOOK_MS = 20, SAY_MS = 10 * 1000, ALONE_MS = 10 * 1000 };
 
 struct opening {

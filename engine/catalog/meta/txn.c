@@ -41,10 +41,9 @@ static int check_label(const char *label, struct err *err)
 				      "0123456789-_:.";
 	size_t len = strlen(label);
 	if (len > META_TXN_LABEL_MAX || strspn(label, allowed) != len)
-		return err_set(
-			err, SQL_ERR(1064),
-			"Label format error: use 1 to %d letters, digits or the characters -_:.",
-			META_TXN_LABEL_MAX);
+		return err_set(err, SQL_ERR(1064),
+		               "Label format error: 1 to %d letters, digits and -_:. are wanted",
+		               META_TXN_LABEL_MAX);
 	return 0;
 }
 
@@ -144,9 +143,7 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 		               "view",
 		               rq->table);
 	if (rq->worker && *rq->worker && json_object_get(t->properties, META_MATERIALIZED))
-		return err_set(err, SQL_ERR(1471),
-		               "Cannot write to '%s.%s': it is a materialized view; use REFRESH "
-		               "MATERIALIZED VIEW",
+		return err_set(err, SQL_ERR(1471), "'%s.%s' is a materialized view, no table",
 		               rq->db, rq->table);
 	json_t *definition = meta_table_encode(t);
 	b->table = t->id;
@@ -213,10 +210,8 @@ int meta_txn_resolve(const struct meta_txn_request *rq, json_t *output, struct e
 	{
 		json_t *replicas = json_object_get(tablet, "replicas");
 		if (json_array_size(replicas) == 0)
-			return err_set(
-				err, SQL_ERR(1105),
-				"tablet %lld has no replica left; restore its table from a backup",
-				(long long)data_get_int(tablet, "id", 0));
+			return err_set(err, SQL_ERR(1105), "tablet %lld has no replica left",
+			               (long long)data_get_int(tablet, "id", 0));
 		for (size_t r = 0; r < json_array_size(replicas); r++) {
 			char address[ADDRESS_MAX] = "";
 			int64_t node = json_integer_value(json_array_get(replicas, r));
@@ -262,9 +257,7 @@ static int begin_here(struct meta *m, const struct meta_txn_request *rq, struct 
 		(void)snprintf(b->label, sizeof(b->label), "%s_%.32s",
 		               *rq->worker ? "load" : "insert", rq->request);
 	if (meta_txn_running(m) >= META_TXN_RUNNING_MAX)
-		return err_set(err, SQL_ERR(1105),
-		               "Could not start the load: %d loads are running, which is the "
-		               "limit; try again later",
+		return err_set(err, SQL_ERR(1105), "%d loads are running: try again later",
 		               META_TXN_RUNNING_MAX);
 	int rc = meta_txn_term(m, &term, err);
 	if (rc == 0)
@@ -331,8 +324,7 @@ int meta_txn_again(struct meta *m, int64_t txn, const struct meta_txn_request *r
 	own.db = db;
 	own.table = name;
 	int rc = table ? describe(m, &own, ret, err)
-	               : err_set(err, SQL_ERR(1105),
-	                         "Transaction %lld is not running; it has ended or timed out",
+	               : err_set(err, SQL_ERR(1105), "transaction %lld does not run",
 	                         (long long)txn);
 	if (rc == 0)
 		rc = add_targets(m, &own, ret, err);

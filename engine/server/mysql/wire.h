@@ -1,6 +1,6 @@
 /* The MySQL 8 protocol on the FE's query_port: any MySQL client talks to sql/ through here.
  *
- * Thread: one thread accepts, one thread a connection, so that a query may wait for slots, workers or a slow client in
+ * Thread: one thread accepts, one thread per active connection, so that a query may wait for slots, workers or a slow client in
  * straight code; wire_start() and wire_stop() from the program's main thread, the others from any. Ownership: config is
  * copied, its pointers are borrowed until wire_stop() returned. Limits: max_connections (error 1040 beyond),
  * WIRE_PACKET_MAX bytes a packet, 10 s for a handshake, wait_timeout (8 h) for an idle connection.

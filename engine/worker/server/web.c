@@ -48,14 +48,14 @@ static void add_groups(struct node *n, struct buf *out)
 	static const struct {
 		const char *name, *type, *help, *key;
 	} families[] = {
-		{ "starrocks_be_resource_group_running_queries", "gauge",
-		  "Running tasks of the resource group.", "running" },
+		{ "starrocks_be_resource_group_running_queries", "gauge", "Tasks in its executors.",
+		  "running" },
 		{ "starrocks_be_resource_group_mem_inuse_bytes", "gauge",
-		  "Resident memory of the resource group.", "mem_bytes" },
+		  "Resident bytes of its executors.", "mem_bytes" },
 		{ "starrocks_be_resource_group_inuse_cpu_cores", "gauge",
 		  "Processors used in the last second.", "cores" },
 		{ "roost_resource_group_cpu_milliseconds_total", "counter",
-		  "CPU time of the resource group.", "cpu_ms" },
+		  "Processor time of its executors.", "cpu_ms" },
 	};
 	_cleanup_json_ json_t *groups = node_executors_usage(n->executors);
 	for (size_t f = 0; f < ARRAY_LEN(families); f++) {
@@ -89,7 +89,7 @@ static void add_process(struct node *n, struct buf *out)
 	            "device", "cpu", "mode", "system", NULL);
 	one(out, "roost_executor_starts_total", "counter", "Executor processes started.",
 	    (double)exec.started);
-	one(out, "roost_executor_crashes_total", "counter", "Executor crashes.",
+	one(out, "roost_executor_crashes_total", "counter", "Executors that died by themselves.",
 	    (double)exec.crashes);
 	one(out, "roost_executor_kills_total", "counter", "Executors killed for their memory.",
 	    (double)exec.kills);
@@ -100,7 +100,8 @@ static void add_tasks(struct node *n, struct buf *out)
 	struct node_counters *c = &n->count;
 	one(out, "roost_tasks_running", "gauge", "Task attempts that run now.",
 	    (double)node_tasks_running(n->tasks));
-	one(out, "roost_tasks_running_max", "gauge", "Peak number of concurrent task attempts.",
+	one(out, "roost_tasks_running_max", "gauge",
+	    "Task attempts that ran at once at most, since the start.",
 	    (double)node_tasks_most(n->tasks));
 	one(out, "roost_task_slots", "gauge", "roost_slots.", (double)n->config.slots);
 	prom_family(out, "roost_tasks_total", "counter", "Task attempts that ended, by outcome.");
@@ -125,7 +126,7 @@ static void add_tasks(struct node *n, struct buf *out)
 	    (double)atomic_load(&c->exchange_bytes_fetched));
 	for (size_t i = 0; i < S3_COUNTS; i++) {
 		autofree char *name = xasprintf("roost_bucket_%s_total", s3_count_names[i]);
-		one(out, name, "counter", "Object storage usage of tasks.",
+		one(out, name, "counter", "What tasks asked of the bucket.",
 		    (double)c->bucket.of[i]);
 	}
 	one(out, "roost_replicas_received_total", "counter", "Rowset replicas that peers sent.",
@@ -165,7 +166,7 @@ static void add_disk(struct node *n, struct buf *out)
 	store_cache_stats(n->cache, &s);
 	one(out, "starrocks_be_tablets", "gauge", "Tablets with a rowset here.", (double)u.tablets);
 	one(out, "roost_rowsets", "gauge", "Rowsets here.", (double)u.rowsets);
-	one(out, "roost_rowsets_quarantined", "gauge", "Incomplete rowsets quarantined at startup.",
+	one(out, "roost_rowsets_quarantined", "gauge", "Torn files that the start moved away.",
 	    (double)u.quarantined);
 	add_volumes(n, out);
 	one(out, "roost_datacache_capacity_bytes", "gauge", "datacache_disk_size.",
@@ -175,16 +176,17 @@ static void add_disk(struct node *n, struct buf *out)
 	one(out, "roost_datacache_rowsets", "gauge", "Cached rowsets of other nodes.",
 	    (double)s.rowsets);
 	one(out, "roost_datacache_columns", "gauge",
-	    "Objects and tables cached as one native file.", (double)s.columns);
+	    "Objects and tables that are kept as one native file.", (double)s.columns);
 	one(out, "roost_datacache_columns_reads_total", "counter",
-	    "Reads from cached native files.", (double)atomic_load(&n->count.columns_read));
+	    "Objects and tables that tasks read from such a file.",
+	    (double)atomic_load(&n->count.columns_read));
 	one(out, "roost_datacache_hits_total", "counter", "Files found in the cache.",
 	    (double)s.hits);
 	one(out, "roost_datacache_misses_total", "counter", "Files fetched.", (double)s.misses);
-	one(out, "roost_datacache_evictions_total", "counter", "Files evicted from the data cache.",
+	one(out, "roost_datacache_evictions_total", "counter", "Files removed for room.",
 	    (double)s.evictions);
 	one(out, "roost_datacache_fetched_bytes_total", "counter",
-	    "Bytes fetched from object storage and peers.", (double)s.bytes_fetched);
+	    "Bytes read from buckets and peers.", (double)s.bytes_fetched);
 }
 
 void node_web_metrics(void *arg, struct http_req *req)
