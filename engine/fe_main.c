@@ -391,6 +391,7 @@ static int start_front(struct fe *fe, struct err *err)
 		                      .tls_location = fe->conf.tls_location,
 		                      .tls_password = fe->conf.tls_password,
 		                      .spool_dir = fe->spool_dir,
+		                      .backup = fe->backup,
 		                      .load_needs_token = fe->conf.load_needs_token,
 		                      .version = SERVER_VERSION,
 		                      .name = fe->conf.cluster_name ? fe->conf.cluster_name

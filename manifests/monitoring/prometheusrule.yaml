@@ -78,6 +78,44 @@ spec:
       annotations:
         summary: "{{ $labels.instance }}: torn files were moved away at start"
         description: Other replicas serve the tablet; compare SHOW TABLET and let it be copied anew.
+  - name: roost-availability
+    rules:
+    - alert: RoostTabletsUnderReplicated
+      expr: roost_fe_tablets_under_replicated > 0
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: {{ $value }} tablets are under-replicated; see SHOW BACKENDS"
+    - alert: RoostTabletsUnwritable
+      expr: roost_fe_tablets_unwritable > 0
+      for: 1m
+      labels: {severity: critical}
+      annotations:
+        summary: "{{ $labels.instance }}: {{ $value }} tablets have no write quorum; see SHOW BACKENDS"
+    - alert: RoostTransactionStuck
+      expr: roost_fe_transaction_oldest_seconds > 3600
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: a transaction has been open for over an hour; see SHOW PROC '/transactions'"
+    - alert: RoostCatalogCopyOld
+      expr: roost_fe_catalog_copy_age_seconds > 900
+      for: 5m
+      labels: {severity: critical}
+      annotations:
+        summary: "{{ $labels.instance }}: the catalog's copy in object storage is over 15 minutes old"
+    - alert: RoostStorageOwnershipInDoubt
+      expr: roost_fe_storage_in_doubt > 0
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: garbage collection in object storage is suspended; see the FE's log"
+    - alert: RoostStorageForked
+      expr: roost_fe_storage_fork_time_seconds > 0 and time() - roost_fe_storage_fork_time_seconds < 86400
+      for: 1m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: the cluster is a clone or a restored copy, or its clone took over its lineage"
   - name: roost-control
     rules:
     - alert: RoostNoLeader

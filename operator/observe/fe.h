@@ -6,19 +6,21 @@
  *
  * Target: {ns, name, uid, host, query_port, http_port, engine, env [the FE's], cn_selector,
  * want {replication, health: what costs the FE something to say; queue: whether its query queue is on; queue_on: then it is
- * switched on; below: allowBelowReplication applies; tables_on: the id of a BE whose tables are listed}}.
+ * switched on; below: allowBelowReplication applies; tables_on: the id of a BE whose tables are listed;
+ * zones {host: Node}: BEs to label with their Node's zone}}.
  * root_secret {name, key} in the target: root's password is that, and is changed when the FE has the one before.
  * sql_user {name, secret} in the target: the operator's own user, whose password the Secret holds; root only makes it.
  * sql_user in the answer: used|refused (with sql_user_error: root goes on)|no_secret (nobody is asked).
  * tls {ca: a Secret with ca.crt, name} in the target: over TLS to that name, or not at all; tls_refused in the answer.
  * denied in the answer: the FE takes no password that is known; rotated: it was just changed.
- * Answer: {at_ms, since_ms, ok, error, backends [{id, host, port, alive, decommissioned, tablets}],
+ * Answer: {at_ms, since_ms, ok, error, backends [{id, host, port, alive, decommissioned, tablets, location}],
  * nodes [{host, port, alive, warehouse, running, cached_bytes}], frontends [{host, port, role, join, alive}],
  * load {…} (Roost's own FE), refused, replication (the most replicas a partition has) or replication_error,
  * least_replicated {replicas, name} or {error} (with want.below), remaining {tables, tablets, recycled} or {error} (with
  * want.tables_on), clock_ms and the started_ms of BEs and FEs (the FE's local time, read as UTC), queue_unlimited,
  * queue (whether it is on, where the version has one), queue_refused (why it stays off),
- * unhealthy (tablets short of a replica or in repair) or health_error}: real time; at_ms is when the question was
+ * unhealthy (tablets short of a replica or in repair; also apart, as under_replicated and cloning) or
+ * health_error}: real time; at_ms is when the question was
  * put, since_ms when the present state (answering or not) began; refused is why the last statement was not carried out, leader_stays why
  * the last transfer_leader was not.
  * Intent: {do: drain, nodes [addresses], seconds, fes [addresses]}: POST /api/roost/drain of each of those FEs; or

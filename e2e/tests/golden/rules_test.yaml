@@ -335,3 +335,24 @@ tests:
   - eval_time: 15m
     alertname: RoostClustersDegraded
     exp_alerts: []
+- interval: 1m
+  input_series:
+  - {series: 'roost_fe_tablets_under_replicated{instance="bad"}', values: 3x20}
+  - {series: 'roost_fe_tablets_under_replicated{instance="good"}', values: "0x20"}
+  - {series: 'roost_fe_tablets_unwritable{instance="bad"}', values: 3x20}
+  - {series: 'roost_fe_tablets_unwritable{instance="good"}', values: "0x20"}
+  - {series: 'roost_fe_transaction_oldest_seconds{instance="bad"}', values: 4000x20}
+  - {series: 'roost_fe_transaction_oldest_seconds{instance="good"}', values: "600x20"}
+  - {series: 'roost_fe_catalog_copy_age_seconds{instance="bad"}', values: 1000x20}
+  - {series: 'roost_fe_catalog_copy_age_seconds{instance="good"}', values: "60x20"}
+  - {series: 'roost_fe_storage_in_doubt{instance="bad"}', values: 1x20}
+  - {series: 'roost_fe_storage_in_doubt{instance="good"}', values: "0x20"}
+  - {series: 'roost_fe_storage_fork_time_seconds{instance="bad"}', values: 60x20}
+  - {series: 'roost_fe_storage_fork_time_seconds{instance="good"}', values: "0x20"}
+  alert_rule_test:
+  - {eval_time: 15m, alertname: RoostTabletsUnderReplicated, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
+  - {eval_time: 15m, alertname: RoostTabletsUnwritable, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
+  - {eval_time: 15m, alertname: RoostTransactionStuck, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
+  - {eval_time: 15m, alertname: RoostCatalogCopyOld, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
+  - {eval_time: 15m, alertname: RoostStorageOwnershipInDoubt, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
+  - {eval_time: 15m, alertname: RoostStorageForked, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}

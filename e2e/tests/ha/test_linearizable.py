@@ -115,7 +115,7 @@ def check(history, what):
 
 def test_who_slept_long_asks_first():
     """That it has heard no leader while it did not run is no sign that there is none: the others may have gone on."""
-    with Quorum(be=0) as q:
+    with Quorum(be=0, fe_conf="roost_election_timeout_ms = 400") as q:
         leader, woken = q.wait_together(), threading.Event()
 
         def tell(fes, number):
@@ -140,7 +140,7 @@ def test_who_slept_long_asks_first():
 
 def test_as_if_there_were_one():
     # Else one that a slow machine leaves without a leader for seconds answers from what it has, as it is meant to.
-    with Quorum(be=0, fe_conf="meta_delay_toleration_second = 0") as q:
+    with Quorum(be=0, fe_conf="roost_election_timeout_ms = 400\nmeta_delay_toleration_second = 0") as q:
         history = history_of(q, FAULTS, kill_or_pause, 0)
     check(history, f"{FAULTS} leaders killed or paused")
     # And it does see what is wrong.
@@ -152,6 +152,6 @@ def test_cut_off():
     """Whoever is cut off may refuse, but says nothing that is old."""
     seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(10**6)))
     print(f"ROOST_SEED={seed}")
-    with CutQuorum(fe_conf="meta_delay_toleration_second = 0") as q:
+    with CutQuorum(fe_conf="roost_election_timeout_ms = 400\nmeta_delay_toleration_second = 0") as q:
         history = history_of(q, CUTS, cut_off, seed)
     check(history, f"{CUTS} partitions")

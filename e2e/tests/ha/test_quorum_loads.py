@@ -75,7 +75,7 @@ class Streamer(Loader):
 
 
 def test_each_load_is_there_once():
-    with Quorum(be=1) as q:
+    with Quorum(be=1, fe_conf="roost_election_timeout_ms = 400") as q:
         q.sql("CREATE DATABASE d")
         q.sql("CREATE TABLE d.t (k BIGINT NOT NULL) DISTRIBUTED BY HASH(k) BUCKETS 1")
         loaders = [kind(q, fe) for kind in (Inserter, Streamer) for fe in range(3)]

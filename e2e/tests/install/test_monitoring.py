@@ -20,7 +20,7 @@ from operator_fixture import operators
 MONITORING = REPO / "manifests/monitoring"
 RULES_TEST = pathlib.Path(__file__).parents[1] / "golden/rules_test.yaml"
 # Of Prometheus' language, and labels; everything else in an expression is a series.
-WORDS = set("max min sum avg rate increase absent by and or without on for unless humanizeDuration label_values".split())
+WORDS = set("max min sum avg rate increase time absent by and or without on for unless humanizeDuration label_values".split())
 
 
 def expressions_of_rules():

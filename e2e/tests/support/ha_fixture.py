@@ -57,3 +57,11 @@ class Replicated(Faulty, Quorum):
 
     def label_state(self, label: str) -> str:
         return str(self.http("GET", f"/api/d/get_load_state?label={label}")["state"])
+
+    def statistic(self, fe: int | None = None) -> dict[str, int]:
+        total = self.sql("SHOW PROC '/statistic'", fe=fe, cursorclass=pymysql.cursors.DictCursor)[-1]
+        return {name: int(value) for name, value in total.items() if name.endswith("Num")}
+
+    def wait_healthy(self) -> None:
+        self.wait_alive()
+        self.wait("complete replicas", lambda: (s := self.statistic())["UnhealthyTabletNum"] + s["CloningTabletNum"] == 0)

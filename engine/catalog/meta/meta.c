@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "engine/catalog/meta/ask.h"
+#include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/meta/quorum.h"
@@ -25,7 +26,7 @@ static bool shapes_nothing(const json_t *command)
 	for (size_t i = 0; name && i < ARRAY_LEN(rows); i++)
 		if (strcmp(name, meta_command_name(rows[i])) == 0)
 			return true;
-	return false;
+	return data_is(command, "p.kind", META_OWNER);
 }
 
 int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t **ret_result,
@@ -202,10 +203,24 @@ int64_t meta_last_shaped(struct meta *m)
 	return shaped;
 }
 
+json_t *meta_storage_owner(struct meta *m)
+{
+	_cleanup_json_ json_t *definition = meta_definition(m, META_OWNER, STR_LIT(META_OWNER));
+	return json_incref(json_object_get(definition, "is"));
+}
+
+char *meta_lineage(struct meta *m)
+{
+	_cleanup_json_ json_t *owner = meta_storage_owner(m);
+	const char *branch = data_text(owner, "branch");
+	return xasprintf("%lld%s%s", (long long)meta_cluster_id(m), *branch ? "-" : "", branch);
+}
+
 char *meta_objects_folder(struct meta *m, const char *path)
 {
+	autofree char *lineage = meta_lineage(m);
 	path = path ? path : "";
-	return xasprintf("%s%stables/%lld-%llu/", path,
-	                 *path && !str_ends(str_of(path), "/") ? "/" : "",
-	                 (long long)meta_cluster_id(m), (unsigned long long)meta_generation(m));
+	return xasprintf("%s%stables/%s-%llu/", path,
+	                 *path && !str_ends(str_of(path), "/") ? "/" : "", lineage,
+	                 (unsigned long long)meta_generation(m));
 }

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
@@ -17,12 +18,16 @@ enum { ADDRESS_MAX = META_NAME_MAX + 16 };
 void meta_txns_init(struct meta_txns *t)
 {
 	pthread_mutex_init(&t->lock, NULL);
+	pthread_mutex_init(&t->lag_lock, NULL);
+	t->lagging = map_new(free);
 	pthread_mutex_init(&t->ids_lock, NULL);
 }
 
 void meta_txns_free(struct meta_txns *t)
 {
 	pthread_mutex_destroy(&t->lock);
+	pthread_mutex_destroy(&t->lag_lock);
+	map_free(t->lagging);
 	pthread_mutex_destroy(&t->ids_lock);
 	vec_free(&t->ids);
 	json_decref(t->write_sets);
@@ -102,9 +107,11 @@ static json_t *tablet_outputs(const struct meta_table *t)
 		json_t *nodes = json_array();
 		for (size_t r = 0; r < t->tablets[i].n_replicas; r++)
 			json_array_append_new(nodes, json_integer(t->tablets[i].replicas[r]));
-		json_array_append_new(tablets, json_pack("{s:I, s:i, s:o}", "id",
-		                                         (json_int_t)t->tablets[i].id, "bucket",
-		                                         t->tablets[i].bucket, "replicas", nodes));
+		json_array_append_new(tablets,
+		                      json_pack("{s:I, s:i, s:o, s:i}", "id",
+		                                (json_int_t)t->tablets[i].id, "bucket",
+		                                t->tablets[i].bucket, "replicas", nodes, "quorum",
+		                                (int)meta_write_quorum(t, &t->tablets[i])));
 	}
 	return tablets;
 }
@@ -201,30 +208,43 @@ static int add_targets(struct meta *m, const struct meta_txn_request *rq, struct
 	return rq->ids ? 0 : meta_txn_resolve(rq, b->output, err);
 }
 
-/* Every replica gets its rows before a load is acknowledged, so every one must be there. */
+static int resolve_tablet(const struct meta_txn_request *rq, json_t *tablet, struct err *err)
+{
+	_cleanup_json_ json_t *ids = json_incref(json_object_get(tablet, "replicas")),
+			      *down_ids = json_array();
+	_cleanup_buf_ struct buf dead = BUF_INIT(ERR_MSG_MAX);
+	long long id = data_get_int(tablet, "id", 0), n = (long long)json_array_size(ids);
+	long long quorum = data_get_int(tablet, "quorum", n); /* absent from an older leader */
+	if (n == 0)
+		return err_set(err, SQL_ERR(1105), "tablet %lld has no replica left", id);
+	json_t *up = json_array(), *down = json_array(), *nodes = json_array();
+	DATA_EACH(node, ids) {
+		char address[ADDRESS_MAX] = "";
+		bool alive = !rq->resolve || rq->resolve(rq->resolve_arg, json_integer_value(node),
+		                                         address, sizeof(address));
+		json_array_append_new(alive ? up : down, json_string(address));
+		json_array_append(alive ? nodes : down_ids, node);
+		if (!alive)
+			(void)buf_addf(&dead, "; backend %lld%s%s is not alive",
+			               (long long)json_integer_value(node), *address ? " at " : "",
+			               address);
+	}
+	json_array_extend(nodes, down_ids);
+	json_object_set_new(tablet, "replicas", up);
+	json_object_set_new(tablet, "down", down);
+	json_object_set_new(tablet, "nodes", nodes);
+	if ((long long)json_array_size(up) >= quorum)
+		return 0;
+	return err_set(err, SQL_ERR(1105),
+	               "tablet %lld has few replicas: a write needs %lld of %lld%s", id, quorum, n,
+	               buf_cstr(&dead));
+}
+
 int meta_txn_resolve(const struct meta_txn_request *rq, json_t *output, struct err *err)
 {
-	size_t i = 0;
-	json_t *tablet = NULL;
-	json_array_foreach(json_object_get(output, "tablets"), i, tablet)
-	{
-		json_t *replicas = json_object_get(tablet, "replicas");
-		if (json_array_size(replicas) == 0)
-			return err_set(err, SQL_ERR(1105), "tablet %lld has no replica left",
-			               (long long)data_get_int(tablet, "id", 0));
-		for (size_t r = 0; r < json_array_size(replicas); r++) {
-			char address[ADDRESS_MAX] = "";
-			int64_t node = json_integer_value(json_array_get(replicas, r));
-			if (rq->resolve &&
-			    !rq->resolve(rq->resolve_arg, node, address, sizeof(address)))
-				return err_set(err, SQL_ERR(1105),
-				               "tablet %lld has few replicas: backend %lld is not "
-				               "alive",
-				               (long long)data_get_int(tablet, "id", 0),
-				               (long long)node);
-			json_array_set_new(replicas, r, json_string(address));
-		}
-	}
+	DATA_EACH(tablet, json_object_get(output, "tablets"))
+		if (resolve_tablet(rq, tablet, err) < 0)
+			return err->code;
 	return 0;
 }
 
@@ -347,43 +367,9 @@ int64_t meta_txn_oldest_ms(struct meta *m)
 	meta_rdlock(m);
 	META_EACH_TXN(t, &m->state)
 	{
-		if (data_get_int(t, "ts", now) < oldest)
+		if (!json_object_get(t, "prepared") && data_get_int(t, "ts", now) < oldest)
 			oldest = data_get_int(t, "ts", now);
 	}
 	meta_rdunlock(m);
 	return now - oldest;
-}
-
-/* 0, META_TXN_BUSY or META_TXN_MOVED; with txns.lock, so that no load begins meanwhile. */
-static int may_move(struct meta *m, int64_t tablet, int64_t version, struct err *err)
-{
-	_cleanup_meta_rdunlock_ struct meta *locked = m;
-	meta_rdlock(m);
-	struct meta_table *t = NULL;
-	if (!meta_state_tablet(&m->state, tablet, &t))
-		return err_set(err, SQL_ERR(1105), "there is no tablet %lld", (long long)tablet);
-	META_EACH_TXN(open, &m->state)
-	{
-		if (data_get_int(open, "table", 0) == t->id)
-			return META_TXN_BUSY;
-	}
-	return t->version == version ? 0 : META_TXN_MOVED;
-}
-
-int meta_txn_set_replicas(struct meta *m, int64_t tablet, const int64_t *replicas, size_t n,
-                          int64_t version, struct err *err)
-{
-	json_t *nodes = json_array();
-	for (size_t i = 0; i < n; i++)
-		json_array_append_new(nodes, json_integer(replicas[i]));
-	_cleanup_json_ json_t *p =
-		json_pack("{s:I, s:o}", "tablet", (json_int_t)tablet, "replicas", nodes);
-	pthread_mutex_lock(&m->txns.lock);
-	uint64_t term = meta_term(m);
-	int rc = term ? may_move(m, tablet, version, err)
-	              : err_set(err, -EAGAIN, "this front end does not lead");
-	if (rc == 0)
-		rc = meta_submit_in(m, term, META_SET_REPLICAS, TAKE_PTR(p), NULL, err);
-	pthread_mutex_unlock(&m->txns.lock);
-	return rc;
 }

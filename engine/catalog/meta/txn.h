@@ -17,11 +17,9 @@ enum {
 /* Positive outcomes. */
 enum {
 	META_TXN_LABEL_EXISTS = 1, /* begin: label and existing are filled, nothing was begun */
-	META_TXN_BUSY = 2,         /* set_replicas: a load into the table is running */
-	META_TXN_MOVED = 3,        /* set_replicas: the tablet has changed since it was looked at */
 };
 
-/* Where a replica is written: fills "host:brpc_port" and returns true, or false when the node is not alive. Called
+/* Where a replica is written: fills "host:brpc_port" if it is known, and returns whether the node is alive. Called
  * without meta's read lock, but between a begin's steps: it must not call meta_txn_*. */
 typedef bool (*meta_txn_resolve_fn)(void *arg, int64_t node, char *out, size_t size);
 
@@ -52,8 +50,8 @@ struct meta_txn_begun {
 void meta_txn_begun_free(struct meta_txn_begun *b); /* also for the cleanup attribute */
 #define _cleanup_meta_txn_ __attribute__((cleanup(meta_txn_begun_free)))
 
-/* 0, META_TXN_LABEL_EXISTS, or SQL_ERR codes: 1049 (database), 1146 (table), 1064 (label's form), 1105 (a replica's
- * node is not alive: try again later). *ret is zeroed first, whatever comes of it. */
+/* 0, META_TXN_LABEL_EXISTS, or SQL_ERR codes: 1049 (database), 1146 (table), 1064 (label's form), 1105 (no write
+ * quorum is alive: try again later). *ret is zeroed first, whatever comes of it. */
 int meta_txn_begin(struct meta *m, const struct meta_txn_request *rq, struct meta_txn_begun *ret,
                    struct err *err);
 /* What begin gave of a running transaction, but for its label; db and table of rq are not looked at. 1105: it does not run. */
@@ -97,13 +95,7 @@ int meta_txn_abandon(struct meta *m, int64_t txn, const char *reason, struct err
 /* Aborts transactions that timed out or whose FE is gone; the leader calls it about once a second. */
 void meta_txn_sweep(struct meta *m);
 size_t meta_txn_running(struct meta *m);
-int64_t meta_txn_oldest_ms(struct meta *m); /* age of the oldest that runs; 0 when none does */
-
-/* Changes where a tablet lives, at a moment when no load into its table is running, so that none can write to the
- * old set and commit to the new one. version: the table's when the copy was made; META_TXN_MOVED when it is another
- * now (copy what is missing and try again). */
-int meta_txn_set_replicas(struct meta *m, int64_t tablet, const int64_t *replicas, size_t n,
-                          int64_t version, struct err *err);
+int64_t meta_txn_oldest_ms(struct meta *m); /* age of the oldest that is not prepared, or 0 */
 
 /* The default of an AUTO_INCREMENT column, which is a BIGINT; NULL: the table has none. */
 #define META_AUTO "AUTO_INCREMENT"

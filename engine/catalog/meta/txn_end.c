@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/meta/txn_ask.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
@@ -117,14 +118,17 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 static int commit_locked(struct meta *m, const struct meta_txn_part *parts, size_t n,
                          int64_t *ret_version, struct err *err)
 {
-	_cleanup_json_ json_t *loads = json_array(), *result = NULL;
+	_cleanup_json_ json_t *loads = json_array(), *missed = json_array(), *result = NULL;
 	uint64_t term = 0;
 	int rc = meta_txn_term(m, &term, err);
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		_cleanup_json_ json_t *t = meta_txn_by_id(m, parts[i].txn);
 		if (!t) /* all of them end together */
 			return committed_before(m, parts[i].txn, ret_version, err);
-		json_array_append_new(loads, payload_of(m, t, &parts[i]));
+		json_t *p = payload_of(m, t, &parts[i]);
+		json_array_append_new(loads, p);
+		rc = meta_replicas_missed(m, data_get_int(t, "table", 0),
+		                          json_object_get(p, "rowsets"), missed, err);
 	}
 	_cleanup_json_ json_t *write_sets = json_array();
 	meta_rdlock(m);
@@ -139,6 +143,7 @@ static int commit_locked(struct meta *m, const struct meta_txn_part *parts, size
 	else if (rc == 0)
 		rc = meta_submit_in(m, term, META_COMMIT_ALL, json_pack("{s:O}", "loads", loads),
 		                    NULL, err);
+	meta_lag_set_all(m, missed);
 	if (rc == 0)
 		meta_write_sets_add(m, write_sets);
 	if (rc == 0)
@@ -204,17 +209,23 @@ int meta_txn_commit_all(struct meta *m, const struct meta_txn_part *parts, size_
 
 int meta_txn_prepare(struct meta *m, const json_t *message, int64_t timeout_ms, struct err *err)
 {
-	_cleanup_json_ json_t *result = NULL, *copy = json_deep_copy(message);
+	_cleanup_json_ json_t *result = NULL, *copy = json_deep_copy(message),
+			      *missed = json_array();
 	int64_t version = 0, ms = timeout_ms > 0 ? timeout_ms : m->config.prepared_timeout_ms;
 	json_int_t until = ms ? clock_real_ms() + ms : INT64_MAX;
 	uint64_t term = 0;
 	pthread_mutex_lock(&m->txns.lock);
 	int rc = meta_txn_term(m, &term, err);
+	_cleanup_json_ json_t *t = meta_txn_by_id(m, data_get_int(message, "txn", 0));
+	if (rc == 0)
+		rc = meta_replicas_missed(m, data_get_int(t, "table", 0),
+		                          json_object_get(copy, "rowsets"), missed, err);
 	if (rc == 0)
 		rc = meta_submit_in(
 			m, term, META_RESERVE_TXNS,
 			json_pack("{s:i, s:O, s:I}", "n", 1, "prepare", copy, "until", until),
 			&result, err);
+	meta_lag_set_all(m, missed);
 	pthread_mutex_unlock(&m->txns.lock);
 	if (rc == 0 && !json_object_get(result, "prepared"))
 		return committed_before(m, data_get_int(message, "txn", 0), &version, err);

@@ -10,6 +10,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/login.h"
+#include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
@@ -306,8 +307,7 @@ static void bad_loads_are_refused(void **state)
 	                 SQL_ERR(1105));
 	assert_int_equal(meta_txn_running(f->m), 0);
 	/* A replica's node is gone. */
-	int64_t to = f->be[1];
-	assert_int_equal(meta_txn_set_replicas(f->m, f->tablet, &to, 1, 1, &err), 0);
+	assert_int_equal(meta_replica_add(f->m, 1, f->tablet, f->be[1], &err), 0);
 	meta_txn_begun_free(&b);
 	assert_int_equal(begin(f, "t", "m", &b), SQL_ERR(1105));
 	assert_int_equal(meta_txn_running(f->m), 0);
@@ -355,25 +355,33 @@ static void timeouts_end_a_load(void **state)
 	meta_rdunlock(f->m);
 }
 
-static void tablets_move_between_loads_only(void **state)
+static void a_move_loses_no_concurrent_write(void **state)
 {
 	struct fixture *f = *state;
 	struct err err = ERR_INIT;
-	int64_t version = 0, to = f->be[1];
-	_cleanup_meta_txn_ struct meta_txn_begun b;
-	assert_int_equal(begin(f, "t", "l", &b), 0);
-	assert_int_equal(meta_txn_set_replicas(f->m, f->tablet, &to, 1, 1, &err), META_TXN_BUSY);
-	_cleanup_json_ json_t *pieces = rowset(f, b.query);
-	assert_int_equal(meta_txn_commit(f->m, b.txn, 1, 10, pieces, &version, &err), 0);
-	assert_int_equal(meta_txn_set_replicas(f->m, f->tablet, &to, 1, 1, &err), META_TXN_MOVED);
-	assert_int_equal(meta_txn_set_replicas(f->m, f->tablet, &to, 1, version, &err), 0);
-	meta_rdlock(f->m);
-	assert_int_equal(meta_tablets_on(f->m, f->be[0]), 0);
-	assert_int_equal(meta_tablets_on(f->m, f->be[1]), 1);
-	meta_rdunlock(f->m);
-	to = 12345;
-	assert_true(meta_txn_set_replicas(f->m, f->tablet, &to, 1, version, &err) < 0);
-	assert_true(meta_txn_set_replicas(f->m, 1, &to, 1, version, &err) < 0);
+	int64_t version = 0, from = f->be[0], to = f->be[1];
+	_cleanup_meta_txn_ struct meta_txn_begun early, late;
+	assert_int_equal(begin(f, "t", NULL, &early), 0);
+	assert_int_equal(begin(f, "t", NULL, &late), 0);
+	assert_int_equal(meta_replica_add(f->m, 1, f->tablet, to, &err), 0);
+	assert_int_equal(meta_barrier_blocker(f->m, meta_barrier(f->m), early.table), early.txn);
+	/* A commit comes between the copy and the removal. */
+	int64_t mark = meta_lag_mark(f->m, to, f->tablet);
+	_cleanup_json_ json_t *pieces = rowset(f, early.query);
+	(void)data_set(pieces, "0.stored_on", json_pack("[I]", (json_int_t)from));
+	assert_int_equal(meta_txn_commit(f->m, early.txn, 1, 10, pieces, &version, &err), 0);
+	meta_lag_clear(f->m, to, f->tablet, mark);
+	assert_int_equal(meta_replica_remove(f->m, 1, f->tablet, from, &to, 1, &err),
+	                 META_REPLICA_LAGS);
+	meta_lag_clear(f->m, to, f->tablet, meta_lag_mark(f->m, to, f->tablet));
+	assert_int_equal(meta_replica_remove(f->m, 1, f->tablet, from, &to, 1, &err), 0);
+	assert_int_equal(meta_tablets_on(f->m, from), 0);
+	/* One after the removal would name a file that no replica has. */
+	assert_int_equal(meta_txn_commit(f->m, late.txn, 1, 10, pieces, &version, &err),
+	                 SQL_ERR(1213));
+	assert_int_equal(meta_barrier_blocker(f->m, meta_barrier(f->m), 0), 0);
+	assert_true(meta_replica_add(f->m, 1, f->tablet, 12345, &err) < 0);
+	assert_true(meta_replica_add(f->m, 1, 1, to, &err) < 0);
 }
 
 static void open_transactions_survive_a_restart(void **state)
@@ -503,7 +511,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(bad_loads_are_refused, setup, teardown),
 		cmocka_unit_test_setup_teardown(objects_go_under_a_prefix, setup, teardown),
 		cmocka_unit_test_setup_teardown(timeouts_end_a_load, setup, teardown),
-		cmocka_unit_test_setup_teardown(tablets_move_between_loads_only, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_move_loses_no_concurrent_write, setup, teardown),
 		cmocka_unit_test_setup_teardown(open_transactions_survive_a_restart, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(labels_outlive_the_load_history, setup, teardown),

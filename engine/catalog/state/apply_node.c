@@ -124,6 +124,10 @@ int meta_apply_set_node(struct meta_state *s, const json_t *p, json_t **ret_resu
 	struct meta_node *n = meta_state_node(s, id);
 	if (!n)
 		return err_set(err, SQL_ERR(1064), "there is no node %lld", (long long)id);
+	if (json_object_get(p, "location")) {
+		data_get_copy(p, "location", n->location, sizeof(n->location));
+		return 0;
+	}
 	const json_t *flag = json_object_get(p, "decommissioned");
 	if (!json_is_boolean(flag))
 		return err_set(err, SQL_ERR(1064), "decommissioned: true or false is wanted");

@@ -29,6 +29,9 @@ struct meta_ids { /* ids.c: what an AUTO_INCREMENT column gives next, and how fa
 
 struct meta_txns {
 	pthread_mutex_t lock;
+	pthread_mutex_t lag_lock; /* a leaf, for the next two (meta/replicas.c) */
+	struct map *lagging;
+	int64_t lag_mark;
 	pthread_mutex_t ids_lock;
 	VEC(struct meta_ids) ids;
 	json_t *write_sets; /* write_set.c */

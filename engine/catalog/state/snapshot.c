@@ -116,12 +116,13 @@ void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 		                        (json_int_t)s->dbs.v[i].id, "name", s->dbs.v[i].name));
 	for (size_t i = 0; i < s->nodes.n; i++) {
 		const struct meta_node *n = &s->nodes.v[i];
-		add_line(out,
-		         json_pack("{s:s, s:I, s:s, s:s, s:i, s:b, s:I, s:o*}", "k", "node", "id",
-		                   (json_int_t)n->id, "role", n->role == META_BE ? "be" : "cn",
-		                   "host", n->host, "port", n->heartbeat_port, "decommissioned",
-		                   n->decommissioned, "added_ts", (json_int_t)n->added_ts,
-		                   "warehouse", n->warehouse ? json_integer(n->warehouse) : NULL));
+		add_line(out, json_pack("{s:s, s:I, s:s, s:s, s:i, s:b, s:I, s:o*, s:s*}", "k",
+		                        "node", "id", (json_int_t)n->id, "role",
+		                        n->role == META_BE ? "be" : "cn", "host", n->host, "port",
+		                        n->heartbeat_port, "decommissioned", n->decommissioned,
+		                        "added_ts", (json_int_t)n->added_ts, "warehouse",
+		                        n->warehouse ? json_integer(n->warehouse) : NULL,
+		                        "location", *n->location ? n->location : NULL));
 	}
 	for (size_t i = 0; i < s->tables.n; i++)
 		add_table(out, s->tables.v[i]);
@@ -197,6 +198,7 @@ static int decode_node(struct meta_state *s, const json_t *j, struct err *err)
 	                             .decommissioned = data_get_bool(j, "decommissioned", false),
 	                             .warehouse = data_get_int(j, "warehouse", 0),
 	                             .added_ts = ts });
+	data_get_copy(j, "location", s->nodes.v[s->nodes.n - 1].location, META_LOCATION_MAX);
 	return 0;
 }
 

@@ -8,7 +8,13 @@
 json_t *meta_stored_encode(const struct meta_table *t);
 int meta_stored_check(const json_t *table, struct err *err);
 
-/* Where this cluster, in this generation, puts objects of tables: "PATH/tables/CLUSTER-GENERATION/", malloc'd. path may be NULL. */
+/* The definition (external.h) of this kind and name is this catalog's ownership record (cluster/backup/owner.h):
+ * {sequence, token}; of a fork also {branch, parent, parent_sequence, generation, forked_ts}. */
+#define META_OWNER "storage_owner"
+json_t *meta_storage_owner(struct meta *m); /* a copy; NULL: none yet */
+char *meta_lineage(struct meta *m);         /* "CLUSTER" or "CLUSTER-BRANCH", malloc'd */
+
+/* Where this cluster, in this generation, puts objects of tables: "PATH/tables/LINEAGE-GENERATION/", malloc'd. path may be NULL. */
 char *meta_objects_folder(struct meta *m, const char *path);
 
 /* Definitions (external.h) of the last BACKUP and RESTORE of each database. While the `until` of one (ms) lies ahead, no rowset or

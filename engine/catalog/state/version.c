@@ -3,6 +3,7 @@
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/common/rowset.h"
+#include "engine/catalog/state/stored.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -59,6 +60,7 @@ static bool needs_12(const struct meta_state *s)
 {
 	bool needs = false;
 	needs |= meta_txns_need_12(s);
+	needs |= data_get(s->definitions, META_OWNER "." META_OWNER ".is.branch") != NULL;
 	for (size_t i = 0; i < s->tables.n; i++)
 		needs |= table_needs_12(s->tables.v[i]);
 	return needs;

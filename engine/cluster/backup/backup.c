@@ -3,14 +3,15 @@
 #include <errno.h>
 #include <pthread.h>
 
-#include "engine/cluster/backup/bucket.h"
+#include "engine/cluster/backup/owner.h"
 #include "engine/catalog/meta/copy.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/stored.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { STEP_MS = 100, SHARE = 100, EARLY_MS = 3000 };
+enum { STEP_MS = 100, SHARE = 100, EARLY_MS = 3000, RENEW_MS = 30 * 1000 };
 
 struct backup {
 	struct meta *meta;
@@ -19,28 +20,44 @@ struct backup {
 	int64_t copy_ms, garbage_ms;
 	int64_t early_at;               /* from when a copy may be written ahead of time */
 	_Atomic int64_t copied, wanted; /* indexes: of the last copy; that deletions wait for */
+	_Atomic int64_t owned;          /* the index before the last proof of ownership */
 	pthread_t thread;
 	atomic_bool stop;
 	bool failed;
+	struct backup_owner owner;
+	int64_t copy_at, collect_at; /* monotonic */
+	_Atomic int64_t current_ms;
+	atomic_bool unowned, uncollected;
 };
 
 /* ---- the leader ---- */
+
+int backup_list_copies(const struct backup_bucket *b, const char *lineage, json_t **ret,
+                       struct err *err)
+{
+	autofree char *folder = xasprintf("%scatalog/%s/", b->prefix, lineage);
+	return backup_bucket_list(b, folder, ret, err);
+}
 
 static int write_copy(struct backup *b, int64_t *ret_index, struct err *err)
 {
 	_cleanup_buf_ struct buf copy = BUF_INIT(META_COPY_MAX);
 	_cleanup_json_ json_t *old = NULL;
 	uint64_t generation = 0;
+	int64_t began = clock_mono_ms();
 	int rc = meta_copy(b->meta, &copy, ret_index, &generation, err);
+	/* Only this part delays writers; slow object storage must not postpone the next copy. */
+	int64_t rest = SHARE * (clock_mono_ms() - began);
+	b->copy_at = began + (rest > b->copy_ms ? rest : b->copy_ms);
+	b->early_at = began + rest;
 	if (rc < 0)
 		return rc;
-	autofree char *folder =
-		xasprintf("%scatalog/%lld/", b->bucket.prefix, (long long)meta_cluster_id(b->meta));
-	autofree char *key = xasprintf("%s%010llu-%020lld", folder, (unsigned long long)generation,
-	                               (long long)*ret_index);
+	autofree char *lineage = meta_lineage(b->meta);
+	autofree char *key = xasprintf("%scatalog/%s/%010llu-%020lld", b->bucket.prefix, lineage,
+	                               (unsigned long long)generation, (long long)*ret_index);
 	rc = backup_bucket_put(&b->bucket, key, buf_str(&copy), err);
 	if (rc == 0)
-		rc = backup_bucket_list(&b->bucket, folder, &old, err);
+		rc = backup_list_copies(&b->bucket, lineage, &old, err);
 	const struct s3_wait wait = backup_bucket_wait(&b->bucket);
 	for (size_t i = 0; rc == 0 && i + BACKUP_KEPT < json_array_size(old); i++)
 		rc = s3_delete(b->bucket.client, &b->bucket.target,
@@ -48,8 +65,7 @@ static int write_copy(struct backup *b, int64_t *ret_index, struct err *err)
 	return rc;
 }
 
-/* Returns when the next is due. */
-static int64_t copy_catalog(struct backup *b)
+static void copy_catalog(struct backup *b)
 {
 	struct err err = ERR_INIT;
 	int64_t began = clock_mono_ms(), index = 0;
@@ -60,42 +76,100 @@ static int64_t copy_catalog(struct backup *b)
 		log_info("the catalog is copied to the bucket again");
 	b->failed = rc < 0;
 	b->copied = rc < 0 ? b->copied : index;
-	int64_t now = clock_mono_ms(), rest = SHARE * (now - began);
-	b->early_at = b->failed ? INT64_MAX : now + (rest > EARLY_MS ? rest : EARLY_MS);
-	return now + (rest > b->copy_ms ? rest : b->copy_ms);
+	if (rc == 0)
+		atomic_store(&b->current_ms, began);
+}
+
+static bool check_owner(struct backup *b, bool renew)
+{
+	struct err err = ERR_INIT;
+	int64_t before = meta_last_applied(b->meta);
+	uint64_t published = b->owner.published;
+	bool failed = backup_owner_check(&b->bucket, b->meta, renew, &b->owner, &err) < 0;
+	if (!atomic_exchange(&b->unowned, failed) && failed && !atomic_load(&b->stop))
+		log_warn("could not confirm the ownership of object storage, so the catalog is not "
+		         "copied and nothing is deleted: %s",
+		         err.msg);
+	/* The record alone is no reason for another copy. */
+	if (!failed && renew && published == b->owner.published && b->copied == before &&
+	    meta_last_applied(b->meta) == before + 1)
+		b->copied++;
+	if (!failed && renew)
+		b->owned = before;
+	return !failed && renew;
+}
+
+static void act_as_owner(struct backup *b)
+{
+	struct err err = ERR_INIT;
+	if (meta_last_applied(b->meta) == b->copied)
+		atomic_store(&b->current_ms, clock_mono_ms());
+	else if (b->copy_ms && clock_mono_ms() >= b->copy_at)
+		copy_catalog(b);
+	/* What the newest copy names must stay. */
+	if (!b->garbage_ms || clock_mono_ms() < b->collect_at ||
+	    (b->copy_ms && b->copied < b->garbage.index))
+		return;
+	int rc = backup_collect(&b->bucket, b->meta, &b->garbage, &err);
+	if (rc < 0)
+		log_warn("garbage stays in the bucket: %s", err.msg);
+	atomic_store(&b->uncollected, rc < 0);
+	b->collect_at = clock_mono_ms() + b->garbage_ms;
+}
+
+static bool deletions_wait(const struct backup *b)
+{
+	return b->wanted > (b->copy_ms && b->copied < b->owned ? b->copied : b->owned) &&
+	       !b->failed && !b->unowned;
 }
 
 static void *run(void *arg)
 {
 	struct backup *b = arg;
-	int64_t copy_at = clock_mono_ms() + b->copy_ms,
-		collect_at = clock_mono_ms() + b->garbage_ms;
-	while (!atomic_load(&b->stop)) {
-		struct err err = ERR_INIT;
-		clock_sleep_ms(STEP_MS);
-		if (!meta_leads(b->meta))
+	int64_t start = clock_mono_ms(),
+		every = b->copy_ms && b->copy_ms < RENEW_MS ? b->copy_ms : RENEW_MS;
+	/* A fork publishes its objects well within one round of its parent's garbage collection. */
+	if (b->garbage_ms && b->garbage_ms / 4 < every)
+		every = b->garbage_ms / 4;
+	bool founded = meta_last_applied(b->meta) == 1;
+	int64_t check_at = founded ? start + every : start;
+	/* This may be a clone: a running original renews first. */
+	int64_t renew_at = founded ? start : start + 2 * every;
+	b->copy_at = start + b->copy_ms;
+	b->collect_at = start + b->garbage_ms;
+	for (; !atomic_load(&b->stop); clock_sleep_ms(STEP_MS)) {
+		struct meta_frontend leader;
+		if (meta_leader(b->meta, &leader) && !leader.self)
+			atomic_store(&b->current_ms, clock_mono_ms());
+		int64_t now = clock_mono_ms();
+		if (deletions_wait(b) && now >= b->early_at && now >= renew_at)
+			check_at = b->copy_at = now;
+		if (now < check_at || !meta_leads(b->meta))
 			continue;
-		if (b->wanted > b->copied && b->early_at < copy_at)
-			copy_at = b->early_at;
-		if (b->copy_ms && clock_mono_ms() >= copy_at &&
-		    meta_last_applied(b->meta) != b->copied)
-			copy_at = copy_catalog(b);
-		/* What the newest copy names must stay. */
-		if (!b->garbage_ms || clock_mono_ms() < collect_at ||
-		    (b->copy_ms && b->copied < b->garbage.index))
-			continue;
-		if (backup_collect(&b->bucket, b->meta, &b->garbage, &err) < 0)
-			log_warn("garbage stays in the bucket: %s", err.msg);
-		collect_at = clock_mono_ms() + b->garbage_ms;
+		if (check_owner(b, now >= renew_at))
+			act_as_owner(b);
+		check_at = clock_mono_ms() + every;
+		if (b->early_at < now + EARLY_MS)
+			b->early_at = now + EARLY_MS;
 	}
 	return NULL;
+}
+
+struct backup_status backup_status(struct backup *b)
+{
+	return (struct backup_status){ b->copy_ms ? clock_mono_ms() - atomic_load(&b->current_ms)
+		                                  : 0,
+		                       atomic_load(&b->unowned) || atomic_load(&b->uncollected) };
 }
 
 int backup_start(struct meta *m, const struct backup_place *place, int64_t copy_ms,
                  int64_t garbage_ms, struct backup **ret, struct err *err)
 {
 	struct backup *b = xcalloc(1, sizeof(*b));
-	*b = (struct backup){ .meta = m, .copy_ms = copy_ms, .garbage_ms = garbage_ms };
+	*b = (struct backup){ .meta = m,
+		              .copy_ms = copy_ms,
+		              .garbage_ms = garbage_ms,
+		              .current_ms = clock_mono_ms() };
 	int rc = backup_bucket_open(place, &b->bucket, err);
 	b->bucket.stop = &b->stop;
 	if (rc == 0 && pthread_create(&b->thread, NULL, run, b) != 0)
@@ -109,13 +183,14 @@ int backup_start(struct meta *m, const struct backup_place *place, int64_t copy_
 	return rc;
 }
 
-int64_t backup_copied(struct backup *b, int64_t wanted)
+int64_t backup_deletable(struct backup *b, enum meta_storage storage, int64_t wanted)
 {
-	if (!b || !b->copy_ms)
-		return INT64_MAX;
-	if (wanted > b->wanted)
+	int64_t copied = b && b->copy_ms ? b->copied : INT64_MAX;
+	int64_t owned = b && storage == META_BUCKET ? b->owned : INT64_MAX;
+	int64_t index = copied < owned ? copied : owned;
+	if (b && wanted > index && wanted > b->wanted)
 		b->wanted = wanted;
-	return b->copied;
+	return index;
 }
 
 void backup_stop(struct backup *b)
@@ -131,34 +206,47 @@ void backup_stop(struct backup *b)
 
 /* ---- a new one ---- */
 
+static int only_cluster(const struct backup_bucket *b, char **ret, struct err *err)
+{
+	_cleanup_json_ json_t *all = NULL;
+	autofree char *folder = xasprintf("%scatalog/", b->prefix), *found = NULL;
+	int rc = backup_bucket_list(b, folder, &all, err);
+	DATA_EACH(one, all) {
+		const char *name = json_string_value(one) + strlen(folder);
+		struct str id = { name, strcspn(name, "-/") };
+		if (found && !str_eqs(id, found))
+			return err_set(
+				err, -EEXIST,
+				"%s holds the catalogs of several clusters: say which with "
+				"roost_catalog_restore = CLUSTER_ID, the folder's name there",
+				folder);
+		found = found ? found : str_dup(id);
+	}
+	if (rc == 0 && !found)
+		return err_set(err, -ENOENT, "%s of the bucket holds no catalog", folder);
+	*ret = TAKE_PTR(found);
+	return rc;
+}
+
 /* The newest key of that cluster, or of the only one. */
 static int choose(const struct backup_bucket *b, const char *which, char **ret, struct err *err)
 {
-	_cleanup_json_ json_t *all = NULL;
-	autofree char *folder = xasprintf("%scatalog/", b->prefix);
-	const char *found = NULL;
-	bool several = false, any = strcmp(which, "true") == 0;
-	int rc = backup_bucket_list(b, folder, &all, err);
-	size_t at = strlen(folder);
-	DATA_EACH(one, all) {
-		const char *key = json_string_value(one);
-		size_t id = strcspn(key + at, "/");
-		if (!any && (strlen(which) != id || strncmp(key + at, which, id) != 0))
-			continue;
-		several = several || (found && strncmp(found + at, key + at, id + 1) != 0);
-		found = key;
-	}
-	if (rc == 0 && several)
-		rc = err_set(err, -EEXIST,
-		             "%s holds the catalogs of several clusters: say which with "
-		             "roost_catalog_restore = CLUSTER_ID, the folder's name there",
-		             folder);
-	else if (rc == 0 && !found)
-		rc = err_set(err, -ENOENT, "%s of the bucket holds no catalog%s%s", folder,
-		             any ? "" : " of cluster ", any ? "" : which);
-	else if (rc == 0)
-		*ret = xstrdup(found);
-	return rc;
+	_cleanup_json_ json_t *copies = NULL;
+	bool any = strcmp(which, "true") == 0;
+	autofree char *lineage = any ? NULL : xstrndup(which, strcspn(which, "/"));
+	int rc = any ? only_cluster(b, &lineage, err) : 0;
+	if (rc == 0 && !strchr(which, '/'))
+		rc = backup_find_successor(b, &lineage, err);
+	if (rc == 0)
+		rc = backup_list_copies(b, lineage, &copies, err);
+	if (rc < 0)
+		return rc;
+	if (!json_array_size(copies))
+		return err_set(err, -ENOENT,
+		               "%scatalog/ of the bucket holds no catalog of cluster %s", b->prefix,
+		               lineage);
+	*ret = str_dup(data_str(json_array_get(copies, json_array_size(copies) - 1)));
+	return 0;
 }
 
 int backup_restore(const struct backup_place *place, const struct meta_config *meta,

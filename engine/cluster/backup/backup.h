@@ -1,4 +1,4 @@
-/* The catalog in the bucket: PREFIX/catalog/CLUSTER_ID/GENERATION-INDEX, whole copies, the newest few.
+/* The catalog in the bucket: PREFIX/catalog/LINEAGE/GENERATION-INDEX, whole copies, the newest few.
  *
  * The leader writes one each copy_ms when something has changed, but takes no more than a hundredth of the time for it. An FE
  * whose disk is empty begins with the newest (docs/operating.md says what that gives up). */
@@ -20,10 +20,17 @@ struct backup_place {                  /* borrowed */
 int backup_start(struct meta *m, const struct backup_place *place, int64_t copy_ms,
                  int64_t garbage_ms, struct backup **ret, struct err *err);
 void backup_stop(struct backup *b);
-/* The index of the newest copy, whose files must stay; INT64_MAX if none are made. Below `wanted`, the next copy is made early. */
-int64_t backup_copied(struct backup *b, int64_t wanted);
+/* Files that left the catalog up to this index may be deleted: the newest copy does not name them and, for objects, ownership was
+ * proven afterwards. Below `wanted`, both are renewed early. */
+int64_t backup_deletable(struct backup *b, enum meta_storage storage, int64_t wanted);
 
-/* Puts the newest copy where meta_open_as() will find a catalog. which: "true", or the id of one of several clusters. Nothing happens
+struct backup_status {       /* of the leader */
+	int64_t copy_age_ms; /* since the newest copy was last current; 0: copies are disabled */
+	bool in_doubt; /* ownership or shared objects could not be checked, so nothing is deleted */
+};
+struct backup_status backup_status(struct backup *b);
+
+/* Puts the newest copy where meta_open_as() will find a catalog. which: "true", the id of one of several clusters, a lineage (owner.h), or "LINEAGE/" for that one and no successor. Nothing happens
  * when there is a catalog already. */
 int backup_restore(const struct backup_place *place, const struct meta_config *meta,
                    const char *which, struct err *err);

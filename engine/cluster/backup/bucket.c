@@ -86,8 +86,8 @@ static int open_scratch(const struct backup_bucket *b, char **ret_path, struct e
 	return fd;
 }
 
-int backup_bucket_put(const struct backup_bucket *b, const char *key, struct str bytes,
-                      struct err *err)
+static int put(const struct backup_bucket *b, const char *key, struct str bytes, bool only_new,
+               struct err *err)
 {
 	const struct s3_wait wait = backup_bucket_wait(b);
 	struct s3_object written;
@@ -95,7 +95,20 @@ int backup_bucket_put(const struct backup_bucket *b, const char *key, struct str
 	_cleanup_(fd_closep) int fd = open_scratch(b, &path, err);
 	int rc = fd < 0 ? fd : fd_write_all(fd, bytes.p, bytes.len, err);
 	return rc < 0 ? rc
-	              : s3_put_file(b->client, &b->target, key, path, false, &wait, &written, err);
+	              : s3_put_file(b->client, &b->target, key, path, only_new, &wait, &written,
+	                            err);
+}
+
+int backup_bucket_put(const struct backup_bucket *b, const char *key, struct str bytes,
+                      struct err *err)
+{
+	return put(b, key, bytes, false, err);
+}
+
+int backup_bucket_create(const struct backup_bucket *b, const char *key, struct str bytes,
+                         struct err *err)
+{
+	return put(b, key, bytes, true, err);
 }
 
 int backup_bucket_get(const struct backup_bucket *b, const char *key, struct buf *out,

@@ -25,13 +25,24 @@ int backup_bucket_list(const struct backup_bucket *b, const char *prefix, json_t
                        struct err *err);
 int backup_bucket_put(const struct backup_bucket *b, const char *key, struct str bytes,
                       struct err *err);
+/* S3_EXISTS if the key is taken. */
+int backup_bucket_create(const struct backup_bucket *b, const char *key, struct str bytes,
+                         struct err *err);
 int backup_bucket_get(const struct backup_bucket *b, const char *key, struct buf *out,
                       struct err *err);
 
-/* garbage.c. Deletes the objects of tables that the catalog named neither now nor in the round before, which gave *unnamed. */
+/* backup.c. The keys of a lineage's catalog copies, oldest first. */
+int backup_list_copies(const struct backup_bucket *b, const char *lineage, json_t **ret,
+                       struct err *err);
+
+/* garbage.c. The keys that tables and prepared transactions name. */
+json_t *backup_used_objects(struct meta *m);
+/* 1 if this lineage has an object of a transaction that this catalog never began. */
+int backup_find_foreign_write(const struct backup_bucket *b, struct meta *m, struct err *err);
+/* Deletes the objects of tables that the catalog named neither now nor in the round before, which gave *unnamed. */
 struct backup_garbage {
 	json_t *unnamed;
-	int64_t at_ms, index; /* of the catalog then */
+	int64_t barrier, index; /* of the catalog then */
 	uint64_t term;
 };
 int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_garbage *g,

@@ -1,24 +1,49 @@
-/* Only the folder of this cluster and generation is looked at: others may share the bucket. */
-#include "engine/cluster/backup/bucket.h"
+/* Only the folder of this lineage and generation is looked at: others may share the bucket. */
+#include "engine/cluster/backup/owner.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/stored.h"
-#include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/readers.h"
+#include "engine/catalog/meta/replicas.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-static json_t *unnamed_of(struct meta *m, const json_t *keys)
+json_t *backup_used_objects(struct meta *m)
 {
-	json_t *unnamed = json_object();
+	json_t *keys = json_array();
 	size_t at = 0;
-	DATA_EACH(key, keys)
-		json_object_set_new(unnamed, json_string_value(key), json_true());
 	meta_rdlock(m);
 	for (const struct meta_table *t; (t = meta_next_stored(m, &at));)
 		for (size_t i = 0; i < t->n_objects; i++)
-			(void)json_object_del(unnamed, t->objects[i].key);
+			json_array_append_new(keys, json_string(t->objects[i].key));
+	_cleanup_json_ json_t *prepared = meta_prepared_pieces(m, 0, "objects");
 	meta_rdunlock(m);
+	DATA_EACH(object, prepared)
+		json_array_append(keys, json_object_get(object, "key"));
+	return keys;
+}
+
+static json_t *unnamed_of(struct meta *m, const json_t *keys)
+{
+	_cleanup_json_ json_t *used = backup_used_objects(m);
+	json_t *unnamed = json_object();
+	DATA_EACH(key, keys)
+		json_object_set_new(unnamed, json_string_value(key), json_true());
+	DATA_EACH(key, used)
+		(void)json_object_del(unnamed, json_string_value(key));
 	return unnamed;
+}
+
+int backup_find_foreign_write(const struct backup_bucket *b, struct meta *m, struct err *err)
+{
+	_cleanup_json_ json_t *keys = NULL;
+	autofree char *own = meta_objects_folder(m, b->prefix);
+	int rc = backup_bucket_list(b, own, &keys, err);
+	DATA_EACH(key, keys) {
+		const char *txn = strchr(json_string_value(key) + strlen(own), '/');
+		if (txn && strtoll(txn + 1, NULL, 10) >= meta_barrier(m))
+			return 1;
+	}
+	return rc;
 }
 
 int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_garbage *g,
@@ -30,14 +55,14 @@ int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_
 	autofree char *own = meta_objects_folder(m, b->prefix);
 	uint64_t term = meta_term(m);
 	/* Asked before the catalog is read: whoever wrote what was seen a round ago has ended. */
-	if (!term || meta_pieces_held(m) ||
-	    (g->unnamed && meta_txn_oldest_ms(m) >= clock_mono_ms() - g->at_ms))
+	if (!term || meta_pieces_held(m) || meta_barrier_blocker(m, g->barrier, 0))
 		return 0;
 	int rc = backup_bucket_list(b, own, &keys, err);
 	if (rc < 0)
 		return rc;
 	_cleanup_json_ json_t *before = g->unnamed;
 	g->unnamed = unnamed_of(m, keys);
+	rc = backup_spare_shared(b, m, g->unnamed, err);
 	size_t deleted = 0;
 	DATA_EACH(key, keys) {
 		const char *name = json_string_value(key);
@@ -48,7 +73,7 @@ int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_
 		rc = s3_delete(b->client, &b->target, name, &wait, err);
 		deleted += rc == 0;
 	}
-	*g = (struct backup_garbage){ g->unnamed, clock_mono_ms(), meta_last_applied(m), term };
+	*g = (struct backup_garbage){ g->unnamed, meta_barrier(m), meta_last_applied(m), term };
 	if (deleted)
 		log_info("objects_deleted=%zu named by no table any more", deleted);
 	return rc;

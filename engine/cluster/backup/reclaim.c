@@ -4,7 +4,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/retired.h"
 #include "engine/catalog/state/stored.h"
-#include "engine/cluster/backup/bucket.h"
+#include "engine/cluster/backup/owner.h"
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"
@@ -84,23 +84,30 @@ static void delete_objects(struct backup_reclaim *r, const meta_retired_list *fi
 	if (!r->place.s3_json || backup_bucket_open(&r->place, &b, &err) < 0)
 		return;
 	autofree char *own = meta_objects_folder(r->meta, b.prefix);
+	_cleanup_json_ json_t *unshared = json_object();
 	b.stop = &r->stop;
+	for (size_t i = 0; i < files->n; i++)
+		if (str_starts(str_of(files->v[i].name), own))
+			json_object_set_new(unshared, files->v[i].name, json_true());
+	if (backup_spare_shared(&b, r->meta, unshared, &err) < 0)
+		return;
 	for (size_t i = 0; i < files->n && !r->stop;) {
 		const struct s3_wait wait = backup_bucket_wait(&b);
 		char *keys[S3_DELETES];
 		size_t n = 0;
 		for (; i < files->n && n < S3_DELETES; i++)
-			if (str_starts(str_of(files->v[i].name),
-			               own)) /* another cluster may name the others */
+			if (json_object_get(unshared, files->v[i].name))
 				keys[n++] = files->v[i].name;
 		(void)s3_delete_many(b.client, &b.target, keys, n, &wait, &err);
 	}
 }
 
-static void take_unneeded(struct backup_reclaim *r, meta_retired_list *waiting,
-                          meta_retired_list *to)
+static void take_unneeded(struct reclaimer *self, meta_retired_list *to)
 {
-	int64_t copied = backup_copied(r->copies, waiting->v[waiting->n - 1].index);
+	struct backup_reclaim *r = self->owner;
+	meta_retired_list *waiting = &self->waiting;
+	int64_t deletable =
+		backup_deletable(r->copies, self->storage, waiting->v[waiting->n - 1].index);
 	_cleanup_json_ json_t *horizon = meta_readers_horizon(r->meta);
 	size_t kept = 0;
 	/* In this order: a backup is a reader until it has its lease. */
@@ -108,7 +115,7 @@ static void take_unneeded(struct backup_reclaim *r, meta_retired_list *waiting,
 		return;
 	for (size_t i = 0; i < waiting->n; i++) {
 		const struct meta_retired f = waiting->v[i];
-		if (to->n < ROUND_FILES && f.index <= copied &&
+		if (to->n < ROUND_FILES && f.index <= deletable &&
 		    f.index <= meta_horizon_of(horizon, f.table))
 			vec_push(to, f);
 		else
@@ -127,7 +134,7 @@ static void reclaim(struct reclaimer *self)
 		meta_retired_clear(&self->waiting);
 	meta_retired_take(r->meta, self->storage, &self->waiting);
 	if (leads && self->waiting.n)
-		take_unneeded(r, &self->waiting, &unneeded);
+		take_unneeded(self, &unneeded);
 	if (unneeded.n)
 		(self->storage == META_LOCAL ? delete_rowsets : delete_objects)(r, &unneeded);
 }

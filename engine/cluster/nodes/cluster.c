@@ -39,6 +39,7 @@ int cluster_start(const struct cluster_config *config, struct cluster **ret, str
 	pthread_condattr_init(&attr);
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_cond_init(&c->wake, &attr);
+	pthread_cond_init(&c->work, &attr);
 	pthread_condattr_destroy(&attr);
 	*ret = c; /* before the threads run: on_change may look at it */
 	c->beats_run = pthread_create(&c->beats, NULL, cluster_beats_main, c) == 0;
@@ -67,6 +68,7 @@ void cluster_stop(struct cluster *c)
 		cluster_live_free(c->live.v[i]);
 	vec_free(&c->live);
 	pthread_cond_destroy(&c->wake);
+	pthread_cond_destroy(&c->work);
 	pthread_mutex_destroy(&c->lock);
 	free(c->token_file);
 	free(c->fe_rpc);
@@ -210,19 +212,24 @@ static size_t copy_catalog(struct meta *m, unsigned roles, struct cluster_node *
 	return n;
 }
 
+/* With the lock. The catalog's part is newer than the last heartbeat round. */
+static void add_heard(struct cluster *c, struct cluster_node *node)
+{
+	const struct cluster_live *l = cluster_find(c, node->id);
+	if (!l)
+		return;
+	struct cluster_node catalog = *node;
+	*node = l->node;
+	node->decommissioned = catalog.decommissioned;
+	node->tablets = catalog.tablets;
+}
+
 size_t cluster_nodes(struct cluster *c, unsigned roles, struct cluster_node *out, size_t max)
 {
 	size_t n = copy_catalog(c->meta, roles, out, max);
 	pthread_mutex_lock(&c->lock);
-	for (size_t i = 0; i < n; i++) {
-		const struct cluster_live *l = cluster_find(c, out[i].id);
-		if (!l)
-			continue;
-		struct cluster_node catalog = out[i];
-		out[i] = l->node;
-		out[i].decommissioned = catalog.decommissioned;
-		out[i].tablets = catalog.tablets;
-	}
+	for (size_t i = 0; i < n; i++)
+		add_heard(c, &out[i]);
 	pthread_mutex_unlock(&c->lock);
 	return n;
 }
@@ -252,22 +259,26 @@ bool cluster_node(struct cluster *c, int64_t id, struct cluster_node *out)
 	meta_rdunlock(m);
 	if (!node)
 		return false;
-	struct cluster_node catalog = *out;
 	pthread_mutex_lock(&c->lock);
-	const struct cluster_live *l = cluster_find(c, id);
-	if (l) {
-		*out = l->node;
-		out->decommissioned = catalog.decommissioned;
-		out->tablets = catalog.tablets;
-	}
+	add_heard(c, out);
 	pthread_mutex_unlock(&c->lock);
 	return true;
+}
+
+bool cluster_resolve(void *cluster, int64_t node, char *out, size_t size)
+{
+	struct cluster *c = cluster;
+	pthread_mutex_lock(&c->lock);
+	const struct cluster_live *l = cluster_find(c, node);
+	bool alive = l && l->node.alive;
+	(void)snprintf(out, size, "%s", l ? l->node.rpc : "");
+	pthread_mutex_unlock(&c->lock);
+	return alive;
 }
 
 void cluster_live_free(struct cluster_live *l)
 {
 	json_decref(l->groups);
-	json_decref(l->bad);
 	free(l);
 }
 

@@ -1,7 +1,7 @@
 /* Who is alive: heartbeats to every BE and CN of the catalog, and what each said last.
  *
- * Thread: safe; two threads of its own: one sends the heartbeats (all at once, each with a deadline), the other moves and
- * repairs replicas (moves.h) and collects garbage on the BEs, where this FE leads.
+ * Thread: safe; threads of its own: one sends the heartbeats (all at once, each with a deadline), others move and
+ * repair replicas (jobs.h) and collect garbage on the BEs, where this FE leads.
  * Ownership: results are copies.
  * A node is alive while its last good answer is younger than CLUSTER_ALIVE_MS and its port does not refuse. */
 #ifndef ROOST_ENGINE_CLUSTER_CLUSTER_H

@@ -8,7 +8,8 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "engine/cluster/nodes/moves.h"
+#include "engine/cluster/nodes/jobs.h"
+#include "engine/cluster/nodes/resolve.h"
 #include "lib/base/vec.h"
 #include "lib/net/http_client.h"
 
@@ -30,7 +31,11 @@ struct cluster_live {
 	int64_t due_ms;  /* monotonic; of the next heartbeat */
 	int64_t told_ms; /* monotonic; when the worker itself said something about draining */
 	bool says_draining;
-	json_t *bad;              /* [{id}…]: tablets that could not be repaired there */
+	struct { /* the last check of its rowsets against the catalog */
+		uint64_t term;
+		int64_t start_ts, damaged, at_ms;
+	} checked;
+	int64_t drained_barrier;  /* taken when its decommission had moved the last tablet; or 0 */
 	json_t *groups;           /* of its last heartbeat */
 	int64_t drain_until_ms;   /* monotonic; what was asked for */
 	struct cluster_beat beat; /* the heartbeat thread's alone */
@@ -51,6 +56,9 @@ struct cluster {
 	bool kicked, stop;
 	atomic_bool stopping;            /* the same, for calls under way */
 	VEC(struct cluster_live *) live; /* sorted by id */
+	VEC(struct cluster_job *) jobs;
+	pthread_cond_t work;    /* a job may be due */
+	VEC(pthread_t) runners; /* the mover's alone */
 	pthread_t beats, mover;
 	bool beats_run, mover_run;
 };
@@ -62,7 +70,7 @@ void *cluster_mover_main(void *cluster);
 void cluster_settle_drain(struct cluster_live *l);
 /* With `lock`. */
 struct cluster_live *cluster_find(struct cluster *c, int64_t id);
-/* One POST to a worker with the token; 0 only for status 200. *ret_reply may be NULL. */
+/* One POST to a worker with the token; 0 only for status 200. Ends when the worker dies. *ret_reply may be NULL. */
 int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, const char *path,
                  const json_t *body, struct deadline by, json_t **ret_reply, struct err *err);
 /* Waits for a kick, the stop or the time; true: stop. */
@@ -70,9 +78,8 @@ bool cluster_wait(struct cluster *c, int64_t ms);
 
 void cluster_abort_orphans(struct cluster *c);
 
-/* replica.c. Whether it has moved; whether the backend has all that it should, now. */
-bool cluster_move(struct cluster *c, struct http_client *http, const struct cluster_move *mv);
-bool cluster_mend(struct cluster *c, struct http_client *http, const struct cluster_node *node);
+/* With `lock`: whether the leader of that term knows which rowsets this live backend lacks. */
+bool cluster_is_checked(const struct cluster_live *l, uint64_t term);
 json_t *cluster_wanted_on(struct meta *m, int64_t node); /* as rpc.h's tablets/lacking */
 /* Garbage collection: what each BE keeps. previous: of the last round, by node; taken over, the new one is returned. */
 json_t *cluster_keep_round(struct cluster *c, struct http_client *http, json_t *previous);

@@ -25,7 +25,7 @@ struct worker {
 	atomic_int slots, status, clones, keeps;
 	atomic_bool draining;
 	pthread_mutex_t lock;
-	char *clone, *keep; /* the last bodies */
+	char *clone, *keep; /* the first and the last body */
 	int64_t id;
 };
 
@@ -67,8 +67,8 @@ static void keep_body(struct worker *w, struct http_req *r, char **slot)
 static void on_clone(void *arg, struct http_req *r)
 {
 	struct worker *w = arg;
-	keep_body(w, r, &w->clone);
-	atomic_fetch_add(&w->clones, 1);
+	if (atomic_fetch_add(&w->clones, 1) == 0)
+		keep_body(w, r, &w->clone);
 	http_answer_json(r, 200, "{\"v\":1,\"copied\":1}");
 }
 
@@ -357,10 +357,13 @@ static void a_decommissioned_backend_is_emptied_and_leaves(void **state)
 	assert_false(cluster_node(f->c, from, &n));
 	assert_true(cluster_node(f->c, to, &n));
 	assert_int_equal(n.tablets, 1);
-	assert_int_equal(atomic_load(&f->w[1].clones), 1);
+	assert_true(atomic_load(&f->w[1].clones) >= 2); /* before and after it became a replica */
 	assert_int_equal(atomic_load(&f->w[0].clones), 0);
 	_cleanup_json_ json_t *told = NULL;
-	assert_int_equal(data_json_parse(str_of(f->w[1].clone), &told, &err), 0);
+	pthread_mutex_lock(&f->w[1].lock);
+	int rc = data_json_parse(str_of(f->w[1].clone), &told, &err);
+	pthread_mutex_unlock(&f->w[1].lock);
+	assert_int_equal(rc, 0);
 	assert_int_equal(data_get_int(told, "tablet", 0), tablet);
 	assert_string_equal(data_get_str(told, "rowsets.0.crc"), "00000003");
 	autofree char *source = xasprintf("127.0.0.1:%d", f->w[0].port);

@@ -170,15 +170,21 @@ static uint64_t signature(struct cluster *c)
 }
 
 /* Liveness and asked drains by age; those that left the catalog and have no call under way are freed. */
-static void review(struct cluster *c)
+static void review(struct cluster *c, int64_t *last_ms)
 {
 	int64_t now = clock_mono_ms();
+	/* While this process did not run, silence says nothing about the workers. */
+	bool paused = now - *last_ms > BEAT_TIMEOUT_MS;
+	*last_ms = now;
 	pthread_mutex_lock(&c->lock);
 	size_t kept = 0;
 	for (size_t i = 0; i < c->live.n; i++) {
 		struct cluster_live *l = c->live.v[i];
+		if (paused && l->node.alive && l->good_ms)
+			l->good_ms = now;
 		if (l->node.alive && (l->good_ms == 0 || now - l->good_ms > CLUSTER_ALIVE_MS)) {
 			l->node.alive = false;
+			l->checked.term = 0;
 			log_warn("node=%lld address=%s:%d is not alive: %s", (long long)l->node.id,
 			         l->node.host, l->node.heartbeat_port, l->node.error);
 		}
@@ -343,11 +349,12 @@ void *cluster_beats_main(void *arg)
 		return NULL;
 	}
 	uint64_t before = 0;
+	int64_t reviewed_ms = clock_mono_ms();
 	for (bool stop = false; !stop;) {
 		sync_members(c, batch);
 		int64_t next = send_due(c, batch);
 		stop = take_until(c, batch, next);
-		review(c);
+		review(c, &reviewed_ms);
 		uint64_t now = signature(c);
 		if (now != before && c->on_change && !stop)
 			c->on_change(c->arg);

@@ -1,6 +1,7 @@
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/stored.h"
+#include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
 #include "engine/catalog/meta/readers.h"
@@ -51,6 +52,15 @@ static json_t *wanted(struct meta *m, int64_t only)
 					                    json_true());
 			}
 		}
+	}
+	_cleanup_json_ json_t *prepared = meta_prepared_pieces(m, 0, "rowsets");
+	DATA_EACH(rowset, prepared) {
+		const struct meta_table *table = NULL;
+		const struct meta_tablet *t =
+			meta_tablet_by_id(m, data_get_int(rowset, "tablet", 0), &table);
+		for (size_t r = 0; t && r < t->n_replicas; r++)
+			json_object_set_new(child(child(all, t->replicas[r]), t->id),
+			                    data_text(rowset, "id"), json_true());
 	}
 	return all;
 }

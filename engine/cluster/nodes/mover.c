@@ -2,17 +2,30 @@
 
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/catalog/meta/replicas.h"
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/node_tls.h"
 
-enum { STEP_MS = 1000, REST_MS = 30 * 1000, KEEP_EVERY_MS = 5 * 60 * 1000 };
+enum { STEP_MS = 1000, CHECK_EVERY_MS = 10 * 60 * 1000, KEEP_EVERY_MS = 5 * 60 * 1000 };
+enum { CATCH_UPS_MAX = 1024 }; /* queued at once, besides those that have failed */
+
+struct callee {
+	struct cluster *c;
+	const char *rpc;
+};
 
 static bool should_stop(void *arg)
 {
-	struct cluster *c = arg;
-	return atomic_load(&c->stopping);
+	const struct callee *to = arg;
+	struct cluster *c = to->c;
+	bool alive = false;
+	pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; !alive && i < c->live.n; i++)
+		alive = c->live.v[i]->node.alive && strcmp(c->live.v[i]->node.rpc, to->rpc) == 0;
+	pthread_mutex_unlock(&c->lock);
+	return !alive || atomic_load(&c->stopping);
 }
 
 int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, const char *path,
@@ -31,7 +44,7 @@ int cluster_post(struct cluster *c, struct http_client *http, const char *rpc, c
 		                  .by = by,
 		                  .body_max = RPC_BODY_MAX,
 		                  .should_stop = should_stop,
-		                  .arg = c };
+		                  .arg = &(struct callee){ c, rpc } };
 	int rc = http_call(http, &call, &reply, err);
 	explicit_bzero(token, sizeof(token));
 	if (rc < 0)
@@ -56,7 +69,8 @@ static bool is_decommissioned(struct cluster *c, int64_t node)
 static void drop_drained(struct cluster *c, const struct cluster_node *n)
 {
 	struct err err = ERR_INIT;
-	if (!is_decommissioned(c, n->id)) /* cancelled meanwhile */
+	if (!is_decommissioned(c, n->id) /* cancelled meanwhile */ ||
+	    (n->alive && meta_coordinates(c->meta, n->id)))
 		return;
 	json_t *p = json_pack("{s:s, s:s, s:i, s:b}", "role", "be", "host", n->host,
 	                      "heartbeat_port", n->heartbeat_port, "force", 0);
@@ -70,14 +84,12 @@ static void drop_drained(struct cluster *c, const struct cluster_node *n)
 
 struct mover {
 	struct cluster *c;
-	struct http_client *http;
+	uint64_t term;
 	int64_t led_ms, calm_ms; /* since when this FE leads, and the same backends are all well */
-	int64_t rest_ms;         /* after a failure only decommissions go on until then */
 	int64_t members;         /* the sum of their ids */
-	json_t *mended; /* by backend: {start_ts, damaged} when it was asked what it lacks, and when it is asked `again` */
 };
 
-static bool is_calm(struct mover *m, const struct cluster_node *nodes, size_t n)
+static bool all_well(struct mover *m, const struct cluster_node *nodes, size_t n)
 {
 	int64_t members = 0;
 	bool well = true;
@@ -88,10 +100,10 @@ static bool is_calm(struct mover *m, const struct cluster_node *nodes, size_t n)
 	if (!well || members != m->members)
 		m->calm_ms = clock_mono_ms();
 	m->members = members;
-	return m->c->balance_ms && clock_mono_ms() - m->calm_ms >= m->c->balance_ms;
+	return well;
 }
 
-static bool next_move(struct mover *m, bool rested, int64_t after, struct cluster_move *ret)
+static void queue_moves(struct mover *m, const struct cluster_job *jobs, size_t n_jobs)
 {
 	struct cluster *c = m->c;
 	size_t n = 0, at = 0;
@@ -99,82 +111,124 @@ static bool next_move(struct mover *m, bool rested, int64_t after, struct cluste
 	autofree bool *lost = xcalloc(n + 1, sizeof(*lost));
 	for (size_t i = 0; c->lost_ms && clock_mono_ms() - m->led_ms > c->lost_ms && i < n; i++)
 		lost[i] = cluster_silent_ms(c, nodes[i].id) > c->lost_ms;
-	const struct cluster_scene scene = { nodes, lost, n, rested,
-		                             is_calm(m, nodes, n) && rested };
-	_cleanup_meta_rdunlock_ struct meta *locked = c->meta;
+	autofree struct cluster_label *labels = cluster_labels(c->meta, nodes, n);
+	struct cluster_scene s = { .nodes = nodes,
+		                   .lost = lost,
+		                   .labels = labels,
+		                   .n = n,
+		                   .relocate = all_well(m, nodes, n) };
+	s.balance = c->balance_ms && clock_mono_ms() - m->calm_ms >= c->balance_ms;
+	for (size_t i = 0; i < n_jobs; i++)
+		if (jobs[i].kind == CLUSTER_MOVE)
+			s.moves[s.n_moves++] = jobs[i].move;
+	size_t queued = s.n_moves;
+	VEC(const struct meta_table *) tables = { 0 };
 	meta_rdlock(c->meta);
 	for (const struct meta_table *t; (t = meta_next_stored(c->meta, &at));)
-		if (cluster_next_move(&scene, t, after, ret))
-			return true;
-	return false;
+		vec_push(&tables, t);
+	cluster_plan_moves(&s, tables.v, tables.n);
+	meta_rdunlock(c->meta);
+	vec_free(&tables);
+	for (; queued < s.n_moves; queued++)
+		cluster_jobs_add(c, m->term, CLUSTER_MOVE, s.moves[queued]);
 }
 
-/* A tablet that cannot move now does not hold up those behind it. */
-static void move_tablets(struct mover *m)
+/* Adds a replica to the set; false if it was there. */
+static bool is_new(json_t *set, int64_t node, int64_t tablet)
 {
-	bool rested = clock_mono_ms() >= m->rest_ms;
-	for (struct cluster_move mv = { 0 }; !atomic_load(&m->c->stopping) &&
-	                                     meta_leads(m->c->meta) &&
-	                                     next_move(m, rested, mv.tablet, &mv);)
-		if (!cluster_move(m->c, m->http, &mv) && rested)
-			m->rest_ms = clock_mono_ms() + REST_MS;
+	autofree char *key = xasprintf("%lld/%lld", (long long)node, (long long)tablet);
+	return !json_object_get(set, key) && json_object_set_new(set, key, json_true()) == 0;
 }
 
-/* After each start of a backend, which may be on a new disk, and when it has found damage. */
-static void mend(struct mover *m, const struct cluster_node *node)
+static void queue_catch_ups(struct mover *m, json_t *queued, size_t n_queued)
 {
-	autofree char *key = xasprintf("%lld", (long long)node->id);
-	const json_t *last = json_object_get(m->mended, key);
-	if (data_get_int(last, "start_ts", 0) == node->start_ts &&
-	    data_get_int(last, "damaged", 0) == node->damaged &&
-	    clock_mono_ms() < data_get_int(last, "again", 0))
-		return;
-	json_int_t again =
-		cluster_mend(m->c, m->http, node) ? INT64_MAX : clock_mono_ms() + REST_MS;
-	json_object_set_new(m->mended, key,
-	                    json_pack("{s:I, s:I, s:I}", "start_ts", (json_int_t)node->start_ts,
-	                              "damaged", (json_int_t)node->damaged, "again", again));
+	struct meta *meta = m->c->meta;
+	_cleanup_json_ json_t *lagging = meta_lag_list(meta);
+	DATA_EACH(one, lagging) {
+		const struct cluster_move mv = { .tablet = data_get_int(one, "tablet", 0),
+			                         .to = data_get_int(one, "node", 0),
+			                         .why = "repair" };
+		meta_rdlock(meta);
+		if (!meta_node_by_id(meta, mv.to))
+			meta_lag_clear(meta, mv.to, mv.tablet,
+			               meta_lag_mark(meta, mv.to, mv.tablet));
+		meta_rdunlock(meta);
+		if (n_queued < CATCH_UPS_MAX && cluster_resolve(m->c, mv.to, NULL, 0) &&
+		    is_new(queued, mv.to, mv.tablet)) {
+			cluster_jobs_add(m->c, m->term, CLUSTER_CATCH_UP, mv);
+			n_queued++;
+		}
+	}
+}
+
+static void look_after(struct mover *m, const struct cluster_node *node, json_t *queued)
+{
+	struct cluster *c = m->c;
+	bool drained = node->decommissioned && !node->tablets;
+	int64_t barrier = drained ? meta_barrier(c->meta) : 0;
+	pthread_mutex_lock(&c->lock);
+	struct cluster_live *l = cluster_find(c, node->id);
+	if (l && (!drained || !l->drained_barrier))
+		l->drained_barrier = barrier;
+	barrier = l ? l->drained_barrier : barrier;
+	bool checked = l && cluster_is_checked(l, m->term) &&
+	               clock_mono_ms() - l->checked.at_ms < CHECK_EVERY_MS;
+	pthread_mutex_unlock(&c->lock);
+	/* Writes that began before its last tablet left still count on it. */
+	if (drained && !meta_barrier_blocker(c->meta, barrier, 0))
+		drop_drained(c, node);
+	else if (node->alive && !checked && is_new(queued, node->id, 0))
+		cluster_jobs_add(c, m->term, CLUSTER_CHECK,
+		                 (struct cluster_move){ .to = node->id, .why = "check" });
 }
 
 static void step(struct mover *m)
 {
-	size_t n = 0;
+	size_t n = 0, n_jobs = 0, catch_ups = 0;
 	cluster_abort_orphans(m->c);
-	move_tablets(m);
+	cluster_jobs_prune(m->c, m->term);
+	/* Before the catalog is read, so that a move which ends meanwhile is not planned again. */
+	autofree struct cluster_job *jobs = cluster_jobs(m->c, &n_jobs);
+	_cleanup_json_ json_t *queued = json_object();
+	for (size_t i = 0; i < n_jobs; i++)
+		if (jobs[i].kind != CLUSTER_MOVE &&
+		    is_new(queued, jobs[i].move.to, jobs[i].move.tablet))
+			catch_ups += !jobs[i].failures;
+	queue_moves(m, jobs, n_jobs);
+	queue_catch_ups(m, queued, catch_ups);
 	autofree struct cluster_node *nodes = cluster_list(m->c, 1U << META_BE, &n);
-	for (size_t i = 0; i < n && !atomic_load(&m->c->stopping); i++) {
-		if (nodes[i].decommissioned && !nodes[i].tablets)
-			drop_drained(m->c, &nodes[i]);
-		else if (nodes[i].alive)
-			mend(m, &nodes[i]);
-	}
+	for (size_t i = 0; i < n; i++)
+		look_after(m, &nodes[i], queued);
+	cluster_jobs_wake(m->c);
 }
 
 void *cluster_mover_main(void *arg)
 {
 	struct cluster *c = arg;
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
-	_cleanup_json_ json_t *kept = NULL, *mended = json_object();
+	_cleanup_json_ json_t *kept = NULL;
 	struct err err = ERR_INIT;
 	if (http_client_new(http_node_tls(), &http, &err) < 0) {
 		log_error("tablet moves: %s", err.msg);
 		return NULL;
 	}
 	int64_t keep_at = clock_mono_ms();
-	struct mover m = { .c = c, .http = http, .led_ms = keep_at, .mended = mended };
-	for (bool stop = false; !stop;) {
-		bool leads = meta_leads(c->meta);
-		if (leads)
-			step(&m);
-		if (!leads) { /* what was wanted a round ago is another's to say */
-			json_decref(kept);
-			kept = NULL;
+	struct mover m = { .c = c };
+	for (bool stop = false; !stop; stop = cluster_wait(c, STEP_MS)) {
+		uint64_t term = meta_leads(c->meta) ? meta_term(c->meta) : 0;
+		if (!term)
+			continue;
+		if (term != m.term) { /* what was wanted a round ago is another's to say */
+			json_decref(TAKE_PTR(kept));
+			m.term = term;
 			m.led_ms = m.calm_ms = clock_mono_ms();
-		} else if (clock_mono_ms() >= keep_at && !atomic_load(&c->stopping)) {
+		}
+		step(&m);
+		if (clock_mono_ms() >= keep_at && !atomic_load(&c->stopping)) {
 			kept = cluster_keep_round(c, http, TAKE_PTR(kept));
 			keep_at = clock_mono_ms() + KEEP_EVERY_MS;
 		}
-		stop = cluster_wait(c, STEP_MS);
 	}
+	cluster_jobs_stop(c);
 	return NULL;
 }

@@ -1,17 +1,11 @@
-/* Which replica goes where next: away from backends that leave or are lost, up or down to replication_num, then for balance.
+/* Which replica goes where next: away from backends that leave or are lost, up or down to replication_num, to better locations,
+ * then for balance.
  *
  * Pure. Tables that lie alike move alike, so that equal buckets go on meeting. */
 #ifndef ROOST_ENGINE_CLUSTER_MOVES_H
 #define ROOST_ENGINE_CLUSTER_MOVES_H
 
-#include "engine/cluster/nodes/cluster.h"
-
-struct cluster_scene {
-	const struct cluster_node *nodes; /* the backends, by id */
-	const bool *lost;                 /* of each: dead for so long that nobody waits for it */
-	size_t n;
-	bool repair, balance; /* without both, only decommissions go on */
-};
+#include "engine/cluster/nodes/location.h"
 
 struct cluster_move {
 	int64_t tablet;
@@ -19,8 +13,21 @@ struct cluster_move {
 	const char *why;
 };
 
-/* Of the table's first tablet above `after` that should move and can. */
-bool cluster_next_move(const struct cluster_scene *s, const struct meta_table *t, int64_t after,
-                       struct cluster_move *ret);
+enum { CLUSTER_MOVES_MAX = 256 };
+
+struct cluster_scene {
+	struct cluster_node *nodes; /* the backends, by id; their tablets are recounted */
+	const bool *lost;           /* of each: dead for so long that nobody waits for it */
+	const struct cluster_label *labels;
+	size_t n;
+	bool relocate, balance;
+	struct cluster_move moves[CLUSTER_MOVES_MAX]; /* at most one for a tablet */
+	size_t n_moves;
+};
+
+/* Appends moves, and plans as if those that are there had ended. */
+void cluster_plan_moves(struct cluster_scene *s, const struct meta_table *const *tables, size_t n);
+/* Where a backend is in nodes; n: it is not. */
+size_t cluster_place_of(const struct cluster_node *nodes, size_t n, int64_t id);
 
 #endif

@@ -2,17 +2,16 @@
 #include <errno.h>
 
 #include "engine/cluster/nodes/cluster_priv.h"
-#include "engine/catalog/meta/txn.h"
+#include "engine/catalog/meta/replicas.h"
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { CLONE_TIMEOUT_MS = 30 * 60 * 1000, ASK_MS = 30 * 1000, TRIES = 3, PATIENCE_MS = 100 };
+enum { CLONE_TIMEOUT_MS = 30 * 60 * 1000, ASK_MS = 30 * 1000, RPC_MAX = META_NAME_MAX + 16 };
 
-struct seen {                /* a tablet at one moment */
-	int64_t id, version; /* of its table */
-	int64_t replicas[META_REPLICAS_MAX];
-	size_t n_replicas;
+struct seen { /* a tablet at one moment */
+	int64_t table;
+	struct meta_tablet tablet; /* without its rowsets */
 	json_t *rowsets;
 };
 
@@ -29,11 +28,12 @@ static bool look(struct meta *m, int64_t id, struct seen *ret)
 	const struct meta_tablet *t = meta_tablet_by_id(m, id, &table);
 	if (!t)
 		return false;
-	*ret = (struct seen){ .id = id,
-		              .version = table->version,
-		              .n_replicas = t->n_replicas,
-		              .rowsets = json_array() };
-	memcpy(ret->replicas, t->replicas, sizeof(ret->replicas));
+	*ret = (struct seen){ table->id, *t, json_array() };
+	ret->tablet.rowsets = NULL;
+	_cleanup_json_ json_t *prepared = meta_prepared_pieces(m, table->id, "rowsets");
+	DATA_EACH(rowset, prepared)
+		if (data_get_int(rowset, "tablet", 0) == id)
+			json_array_append(ret->rowsets, rowset);
 	for (size_t i = 0; i < t->n_rowsets; i++) {
 		const struct meta_rowset *r = &t->rowsets[i];
 		json_array_append_new(ret->rowsets,
@@ -44,116 +44,141 @@ static bool look(struct meta *m, int64_t id, struct seen *ret)
 	return true;
 }
 
-/* After 0 the backend has all of it. Each replica is asked for what the ones before could not give; the leaving one last, since it
- * may go at any time. */
+/* After 0 the backend has all of it; it copies only what it lacks. Each replica is asked for what the ones before could not give. */
 static int fill(struct cluster *c, struct http_client *http, const struct seen *t, int64_t node,
-                int64_t leaving, struct err *err)
+                struct err *err)
 {
-	struct cluster_node to, from;
+	char to[RPC_MAX], from[RPC_MAX];
+	size_t n = t->tablet.n_replicas, asked = 0;
 	if (!json_array_size(t->rowsets))
 		return 0;
-	if (!cluster_node(c, node, &to) || !to.alive)
+	if (!cluster_resolve(c, node, to, sizeof(to)))
 		return err_set(err, -EHOSTDOWN, "backend %lld is not alive", (long long)node);
-	int rc = err_set(err, -ENOENT, "no other replica is alive");
-	for (size_t i = 0; rc < 0 && i <= t->n_replicas; i++) {
-		int64_t source = i < t->n_replicas ? t->replicas[i] : leaving;
-		if (source == node || (source == leaving && i < t->n_replicas) ||
-		    !cluster_node(c, source, &from) || !from.alive)
+	/* Without a live source the backend itself is named, which succeeds if it lacks nothing. */
+	for (size_t i = 0; i < n || (i == n && !asked); i++) {
+		int64_t source = i < n ? t->tablet.replicas[i] : node;
+		if ((i < n && source == node) || !cluster_resolve(c, source, from, sizeof(from)))
 			continue;
 		_cleanup_json_ json_t *body =
 			json_pack("{s:i, s:I, s:O, s:s}", "v", RPC_VERSION, "tablet",
-		                  (json_int_t)t->id, "rowsets", t->rowsets, "from", from.rpc);
-		rc = cluster_post(c, http, to.rpc, "/rpc/v1/tablets/clone", body,
-		                  deadline_in(CLONE_TIMEOUT_MS), NULL, err);
+		                  (json_int_t)t->tablet.id, "rowsets", t->rowsets, "from", from);
+		if (cluster_post(c, http, to, "/rpc/v1/tablets/clone", body,
+		                 deadline_in(CLONE_TIMEOUT_MS), NULL, err) == 0)
+			return 0;
+		asked += i < n;
 	}
-	return rc;
+	return asked ? err->code
+	             : err_set(err, -ENOENT,
+	                       "rowsets are missing or damaged, and no other replica is alive");
 }
 
-/* 0, META_TXN_BUSY, META_TXN_MOVED, or a failure. The copy comes directly before the switch, each time: it also brings back what
- * garbage collection took from an earlier try. */
-static int try_move(struct cluster *c, struct http_client *http, const struct cluster_move *mv,
+static int catch_up(struct cluster *c, struct http_client *http, int64_t tablet, int64_t node,
                     struct err *err)
 {
 	_cleanup_(seen_clear) struct seen t = { 0 };
-	int64_t replicas[META_REPLICAS_MAX + 1];
-	size_t n = 0;
-	int rc = 0;
-	if (!look(c->meta, mv->tablet, &t))
-		return META_TXN_MOVED;
-	for (size_t i = 0; i < t.n_replicas; i++)
-		if (t.replicas[i] != mv->from || mv->to)
-			replicas[n++] = t.replicas[i] == mv->from ? mv->to : t.replicas[i];
-	if (!mv->from)
-		replicas[n++] = mv->to;
-	/* One that goes without a successor may be the only whole one. */
-	for (size_t i = 0; rc == 0 && i < n; i++)
-		if (!mv->to || replicas[i] == mv->to)
-			rc = fill(c, http, &t, replicas[i], mv->from, err);
-	return rc < 0 ? rc : meta_txn_set_replicas(c->meta, t.id, replicas, n, t.version, err);
+	int64_t mark = meta_lag_mark(c->meta, node, tablet);
+	int rc = look(c->meta, tablet, &t) && meta_is_replica(&t.tablet, node)
+	                 ? fill(c, http, &t, node, err)
+	                 : 0;
+	if (rc == 0)
+		meta_lag_clear(c->meta, node, tablet, mark);
+	return rc;
 }
 
-bool cluster_move(struct cluster *c, struct http_client *http, const struct cluster_move *mv)
+/* The replica that leaves may be the only complete one. */
+static int remove_source(struct cluster *c, struct http_client *http, const struct cluster_job *job,
+                         struct err *err)
 {
-	struct err err = ERR_INIT;
-	int rc = META_TXN_MOVED;
-	for (int i = 0; rc > 0 && i < TRIES && !atomic_load(&c->stopping); i++) {
-		if (rc == META_TXN_BUSY)
-			clock_sleep_ms(PATIENCE_MS);
-		rc = try_move(c, http, mv, &err);
+	const struct cluster_move *mv = &job->move;
+	_cleanup_(seen_clear) struct seen t = { 0 };
+	int64_t stay[META_REPLICAS_MAX] = { 0 };
+	size_t n = 0;
+	if (!look(c->meta, mv->tablet, &t))
+		return 0;
+	for (size_t i = 0; i < t.tablet.n_replicas; i++) {
+		int64_t node = t.tablet.replicas[i];
+		if (mv->to ? node == mv->to : node != mv->from && cluster_resolve(c, node, NULL, 0))
+			stay[n++] = node;
 	}
+	int rc = n ? 0 : err_set(err, -EHOSTDOWN, "no other replica is alive");
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = catch_up(c, http, mv->tablet, stay[i], err);
+	if (rc == 0)
+		rc = meta_replica_remove(c->meta, job->term, mv->tablet, mv->from, stay, n, err);
+	if (rc != META_REPLICA_LAGS)
+		return rc;
+	(void)err_set(err, -EAGAIN, "waiting for a replica to catch up");
+	return CLUSTER_JOB_WAITS;
+}
+
+/* Copy, add the target so that new writes reach it, wait for the older writes, copy those, remove the source. */
+static int move(struct cluster *c, struct http_client *http, struct cluster_job *job,
+                struct err *err)
+{
+	const struct cluster_move *mv = &job->move;
+	_cleanup_(seen_clear) struct seen t = { 0 };
+	if (!look(c->meta, mv->tablet, &t))
+		return 0;
+	if (!job->barrier) {
+		if (mv->to && (fill(c, http, &t, mv->to, err) < 0 ||
+		               meta_replica_add(c->meta, job->term, mv->tablet, mv->to, err) < 0))
+			return err->code;
+		job->barrier = meta_barrier(c->meta);
+	}
+	int64_t txn = mv->from ? meta_barrier_blocker(c->meta, job->barrier, t.table) : 0;
+	if (txn) {
+		(void)err_set(err, -EAGAIN, "waiting for transaction %lld", (long long)txn);
+		return CLUSTER_JOB_WAITS;
+	}
+	int rc = mv->from ? remove_source(c, http, job, err)
+	                  : catch_up(c, http, mv->tablet, mv->to, err);
 	if (rc == 0)
 		log_info("tablet=%lld moved from backend=%lld to backend=%lld reason=%s",
 		         (long long)mv->tablet, (long long)mv->from, (long long)mv->to, mv->why);
-	else if (rc < 0)
-		log_warn("tablet=%lld move to backend=%lld failed: %s", (long long)mv->tablet,
-		         (long long)mv->to, err.msg);
-	return rc == 0;
+	return rc;
 }
 
-static bool mend_tablet(struct cluster *c, struct http_client *http, int64_t id, int64_t node)
+bool cluster_is_checked(const struct cluster_live *l, uint64_t term)
 {
-	_cleanup_(seen_clear) struct seen t = { 0 };
-	struct err err = ERR_INIT;
-	if (look(c->meta, id, &t) && fill(c, http, &t, node, 0, &err) < 0) {
-		log_error("tablet=%lld backend=%lld lacks rowsets or has them damaged: %s",
-		          (long long)id, (long long)node, err.msg);
-		return false;
-	}
-	log_info("tablet=%lld backend=%lld is repaired", (long long)id, (long long)node);
-	return true;
+	return l && l->node.alive && l->checked.term == term &&
+	       l->checked.start_ts == l->node.start_ts && l->checked.damaged == l->node.damaged;
 }
 
-bool cluster_mend(struct cluster *c, struct http_client *http, const struct cluster_node *node)
+static int check(struct cluster *c, struct http_client *http, const struct cluster_job *job,
+                 struct err *err)
 {
-	_cleanup_json_ json_t *body = cluster_wanted_on(c->meta, node->id), *answer = NULL;
-	struct err err = ERR_INIT;
+	struct cluster_node node;
+	if (!cluster_node(c, job->move.to, &node))
+		return 0;
+	_cleanup_json_ json_t *body = cluster_wanted_on(c->meta, node.id), *answer = NULL;
 	if (json_array_size(json_object_get(body, "tablets")) &&
-	    cluster_post(c, http, node->rpc, "/rpc/v1/tablets/lacking", body, deadline_in(ASK_MS),
-	                 &answer, &err) < 0) {
-		log_debug("backend=%lld %s", (long long)node->id, err.msg);
-		return false;
-	}
-	_cleanup_json_ json_t *bad = json_array();
+	    cluster_post(c, http, node.rpc, "/rpc/v1/tablets/lacking", body, deadline_in(ASK_MS),
+	                 &answer, err) < 0)
+		return err->code;
 	DATA_EACH(id, json_object_get(answer, "tablets"))
-		if (!atomic_load(&c->stopping) &&
-		    !mend_tablet(c, http, json_integer_value(id), node->id))
-			json_array_append_new(bad,
-			                      json_pack("{s:I}", "id", json_integer_value(id)));
+		meta_lag_set(c->meta, node.id, json_integer_value(id));
+	size_t lacking = json_array_size(json_object_get(answer, "tablets"));
+	if (lacking)
+		log_info("backend=%lld incomplete_tablets=%zu are being repaired",
+		         (long long)node.id, lacking);
 	pthread_mutex_lock(&c->lock);
-	struct cluster_live *l = cluster_find(c, node->id);
+	struct cluster_live *l = cluster_find(c, node.id);
 	if (l) {
-		json_decref(l->bad);
-		l->bad = json_deep_copy(bad);
+		l->checked.term = job->term;
+		l->checked.start_ts = node.start_ts;
+		l->checked.damaged = node.damaged;
+		l->checked.at_ms = clock_mono_ms();
 	}
 	pthread_mutex_unlock(&c->lock);
-	return json_array_size(bad) == 0;
+	return 0;
 }
 
-bool cluster_replica_is_bad(struct cluster *c, int64_t node, int64_t tablet)
+int cluster_job_run(struct cluster *c, struct http_client *http, struct cluster_job *job,
+                    struct err *err)
 {
-	pthread_mutex_lock(&c->lock);
-	const struct cluster_live *l = cluster_find(c, node);
-	bool bad = l && data_find_int(l->bad, "id", tablet);
-	pthread_mutex_unlock(&c->lock);
-	return bad;
+	if (job->kind == CLUSTER_CHECK)
+		return check(c, http, job, err);
+	if (job->kind == CLUSTER_CATCH_UP)
+		return catch_up(c, http, job->move.tablet, job->move.to, err);
+	return move(c, http, job, err);
 }

@@ -108,6 +108,7 @@ enum sql_alter {
 	SQL_ALTER_DROP,
 	SQL_ALTER_DECOMMISSION,
 	SQL_ALTER_CANCEL,
+	SQL_ALTER_MODIFY, /* payload: the properties */
 	SQL_ALTER_TRANSFER
 };
 

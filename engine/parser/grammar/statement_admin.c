@@ -90,10 +90,20 @@ int sql_parse_alter(struct sql_parser *p, struct sql_statement *st)
 	}
 	if (sql_accept(p, "TRANSFER LEADER TO"))
 		return parse_transfer(p, st);
+	if (sql_accept(p, "MODIFY BACKEND")) {
+		st->alter = SQL_ALTER_MODIFY;
+		if (sql_at(p, "HOST"))
+			return sql_not_built(p, "MODIFY BACKEND HOST");
+		(void)parse_addresses(p, st);
+		(void)sql_expect(p, "SET");
+		(void)sql_parse_properties(p, st->payload = json_object());
+		return sql_expect_end(p);
+	}
 	bool decommission = sql_accept(p, "DECOMMISSION");
 	bool drop = !decommission && sql_accept(p, "DROP");
 	if (!decommission && !drop && !sql_at(p, "ADD"))
-		return sql_unexpected(p, "ADD, DROP, DECOMMISSION or TRANSFER LEADER TO");
+		return sql_unexpected(
+			p, "ADD, DROP, DECOMMISSION, MODIFY BACKEND or TRANSFER LEADER TO");
 	if (!decommission && !drop)
 		sql_advance(p);
 	st->alter = decommission ? SQL_ALTER_DECOMMISSION : drop ? SQL_ALTER_DROP : SQL_ALTER_ADD;

@@ -44,6 +44,7 @@ struct front_config {
 	unsigned threads; /* per port; 0: 2 */
 	struct meta *meta;
 	struct cluster *cluster;
+	struct backup *backup; /* NULL: no object storage */
 	struct admit *admit;
 	struct cache *cache;                     /* may be NULL */
 	struct profiles *profiles;               /* may be NULL */

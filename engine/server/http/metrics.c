@@ -131,6 +131,7 @@ void front_metrics(void *arg, struct http_req *r)
 	of_cache(&out, cache_stats(f->config.cache));
 	of_queue(&out, f, &load);
 	of_nodes(&out, f);
+	front_availability_metrics(f, &out);
 	one(&out, "starrocks_fe_max_journal_id", "gauge", "Index of the last catalog change",
 	    (double)meta_last_applied(f->config.meta));
 	http_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8",

@@ -6,6 +6,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
+#include "engine/cluster/nodes/resolve.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
@@ -69,16 +70,6 @@ static void refuse_err(struct http_req *r, const struct err *err)
 	}
 }
 
-static bool resolve(void *arg, int64_t node, char *out, size_t size)
-{
-	struct front *f = arg;
-	struct cluster_node n;
-	if (!cluster_node(f->config.cluster, node, &n) || !n.alive)
-		return false;
-	(void)snprintf(out, size, "%s", n.rpc);
-	return true;
-}
-
 /* An AUTO_INCREMENT column says from which number on its rows count; a row is a byte at least. */
 static int give_ids(struct front *f, struct meta_txn_begun *b, int64_t bytes, struct err *err)
 {
@@ -138,8 +129,8 @@ void front_load_begin(void *arg, struct http_req *r)
 		                       .started = data_get_int(j, "start_ts", 0),
 		                       .request = data_get_str(j, "request"),
 		                       .timeout_ms = data_get_int(j, "timeout_ms", 0),
-		                       .resolve = resolve,
-		                       .resolve_arg = f,
+		                       .resolve = cluster_resolve,
+		                       .resolve_arg = f->config.cluster,
 		                       .s3_json = f->config.s3_json,
 		                       .s3_path = f->config.s3_path };
 	_cleanup_json_ json_t *answer = json_object();

@@ -38,7 +38,7 @@ bool front_choose_worker(struct front *f, uint64_t together, struct cluster_node
 		best = 0;
 		for (size_t i = 0; i < n; i++)
 			if (nodes[i].alive && !nodes[i].draining && (int)nodes[i].role == role &&
-			    !nodes[i].warehouse)
+			    !nodes[i].warehouse && !nodes[i].decommissioned)
 				nodes[best++] = nodes[i];
 		if (best) {
 			uint64_t turn = together ? together : atomic_fetch_add(&f->next_worker, 1);

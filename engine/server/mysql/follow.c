@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 
 #include "engine/scheduler/admit/admit.h"
-#include "engine/cluster/nodes/cluster.h"
+#include "engine/cluster/nodes/health.h"
 #include "engine/catalog/meta/ask.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/sql/session/connections.h"
@@ -117,6 +117,8 @@ static bool kill_elsewhere(void *arg, uint32_t id, bool connection, const char *
 static int answer(void *arg, const char *what, const json_t *p, json_t **ret_r, struct err *err)
 {
 	const struct wire_follow *f = arg;
+	if (strcmp(what, CLUSTER_HEALTH) == 0)
+		return cluster_health_here(f->config.cluster, ret_r, err);
 	if (strcmp(what, "admit") == 0)
 		return admit_answer(f->config.admit, p, ret_r, err);
 	return strcmp(what, "kill") == 0 ? kill(f, p, ret_r) : -ENOENT;

@@ -1,6 +1,8 @@
-#include "engine/cluster/nodes/cluster.h"
+#include "engine/cluster/nodes/health.h"
+#include "engine/cluster/nodes/location.h"
 #include "engine/sql/session/run.h"
 #include "lib/base/clock.h"
+#include "lib/data/json.h"
 
 struct found {
 	bool there;
@@ -46,64 +48,40 @@ static int check_there(struct sql_session *s, enum meta_role role, const struct 
 	return 0;
 }
 
-static bool has_other_live_replica(struct cluster *c, const struct meta_tablet *t, int64_t node)
-{
-	for (size_t i = 0; i < t->n_replicas; i++) {
-		struct cluster_node n;
-		if (t->replicas[i] != node && cluster_node(c, t->replicas[i], &n) && n.alive)
-			return true;
-	}
-	return false;
-}
-
-struct tablet_copy {
-	struct meta_tablet tablet;
-	char db[META_NAME_MAX], table[META_NAME_MAX];
-};
-
-/* Copies of the tablets that node holds, so that nobody is asked about liveness under the catalog's lock. */
-static size_t tablets_on(struct sql_session *s, int64_t node, struct tablet_copy **ret)
-{
-	VEC(struct tablet_copy) found = { 0 };
-	struct meta *m = s->server->meta;
-	meta_rdlock(m);
-	size_t at = 0;
-	for (const struct meta_table *t = meta_next_table(m, NULL, &at); t;
-	     t = meta_next_table(m, NULL, &at)) {
-		for (size_t i = 0; i < t->n_tablets; i++) {
-			for (size_t r = 0; r < t->tablets[i].n_replicas; r++) {
-				if (t->tablets[i].replicas[r] != node)
-					continue;
-				struct tablet_copy *c = vec_more(&found);
-				c->tablet = t->tablets[i];
-				c->tablet.rowsets = NULL;
-				(void)snprintf(c->db, sizeof(c->db), "%s", t->db);
-				(void)snprintf(c->table, sizeof(c->table), "%s", t->name);
-			}
-		}
-	}
-	meta_rdunlock(m);
-	*ret = found.v;
-	return found.n;
-}
-
 static int check_not_last(struct sql_session *s, int64_t node, const struct sql_address *a,
                           struct err *err)
 {
-	autofree struct tablet_copy *tablets = NULL;
-	size_t n = tablets_on(s, node, &tablets);
-	for (size_t i = 0; i < n; i++) {
-		const struct tablet_copy *t = &tablets[i];
-		if (!has_other_live_replica(s->server->cluster, &t->tablet, node))
-			return err_set(
-				err, SQL_ERR(1064),
-				"Tables such as [%s.%s] on the backend[%s:%d] have only one "
-				"replica. To avoid data loss, please change the replication_num "
-				"of [%s.%s] to three. ALTER SYSTEM DROP BACKEND <backends> FORCE "
-				"can be used to forcibly drop the backend.",
-				t->db, t->table, a->host, a->port, t->db, t->table);
-	}
-	return 0;
+	_cleanup_json_ json_t *health = NULL;
+	int rc = cluster_health(s->server->cluster, &health, err);
+	const char *table =
+		data_get_str(data_find_int(json_object_get(health, "sole"), "node", node), "table");
+	if (!table)
+		return rc;
+	return err_set(err, SQL_ERR(1064),
+	               "Tables such as [%s] on the backend[%s:%d] have only one "
+	               "replica. To avoid data loss, please change the replication_num "
+	               "of [%s] to three. ALTER SYSTEM DROP BACKEND <backends> FORCE "
+	               "can be used to forcibly drop the backend.",
+	               table, a->host, a->port, table);
+}
+
+static int modify(struct sql_session *s, const json_t *properties, int64_t node, struct err *err)
+{
+	const char *location = cluster_location_of(properties);
+	char label[META_LOCATION_MAX] = "";
+	if (!location || json_object_size(properties) != 1)
+		return err_set(err, SQL_ERR(1064),
+		               "MODIFY BACKEND supports only the property '" CLUSTER_LOCATION "'");
+	if (!cluster_location_valid(location))
+		return err_set(err, SQL_ERR(1064),
+		               "Invalid location format: '%.200s'; use 'key:value', or '' for none",
+		               location);
+	for (size_t n = 0; *location; location++)
+		if (*location > ' ')
+			label[n++] = *location;
+	return sql_session_submit(
+		s, META_SET_NODE,
+		json_pack("{s:I, s:s}", "id", (json_int_t)node, "location", label), err);
 }
 
 static int add(struct sql_session *s, const struct sql_statement *st, const struct sql_address *a,
@@ -156,6 +134,8 @@ static int change(struct sql_session *s, const struct sql_statement *st,
 	switch (st->alter) {
 	case SQL_ALTER_ADD:
 		return add(s, st, a, err);
+	case SQL_ALTER_MODIFY:
+		return modify(s, st->payload, f->id, err);
 	case SQL_ALTER_DROP:
 		return drop(s, st->role, a, err);
 	default:

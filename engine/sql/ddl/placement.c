@@ -2,25 +2,33 @@
 
 #include <string.h>
 
+#include "engine/cluster/nodes/location.h"
 #include "engine/common/sqlerr.h"
 #include "lib/data/json.h"
 
-/* For each bucket the least loaded backends, each at most once. */
-static json_t *least_loaded(struct cluster_node *nodes, size_t n, int64_t buckets, int64_t replicas)
+/* For each bucket the least loaded backends of the best locations, each at most once. */
+static json_t *least_loaded(struct cluster_node *nodes, const struct cluster_label *labels,
+                            size_t n, const struct sql_placement *p)
 {
 	json_t *places = json_array();
 	autofree bool *used = xcalloc(n + 1, sizeof(*used));
-	for (int64_t b = 0; b < buckets; b++) {
+	for (int64_t b = 0; b < p->buckets; b++) {
 		json_t *list = json_array();
+		const char *taken[META_REPLICAS_MAX] = { 0 };
 		memset(used, 0, n * sizeof(*used));
-		for (int64_t r = 0; r < replicas; r++) {
-			size_t best = n;
+		for (size_t r = 0; r < (size_t)p->replicas; r++) {
+			size_t best = 0, least = SIZE_MAX;
 			for (size_t i = 0; i < n; i++) {
-				if (!used[i] &&
-				    (best == n || nodes[i].tablets < nodes[best].tablets))
-					best = i;
+				size_t cost = cluster_location_cost(p->location, labels[i].text,
+				                                    taken, r);
+				if (used[i] || cost > least ||
+				    (cost == least && nodes[i].tablets >= nodes[best].tablets))
+					continue;
+				best = i;
+				least = cost;
 			}
 			used[best] = true;
+			taken[r] = labels[best].text;
 			nodes[best].tablets++;
 			json_array_append_new(list, json_integer(nodes[best].id));
 		}
@@ -97,9 +105,15 @@ int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct clus
 		               "replication_num is %lld, but only %zu backends are alive; lower it "
 		               "or add BEs",
 		               (long long)p->replicas, n);
-	if (rc == 0 && !*ret)
-		*ret = n && p->buckets >= (int64_t)n
-		               ? in_turn(nodes, n, p->buckets, p->replicas)
-		               : least_loaded(nodes, n, p->buckets, p->replicas);
-	return rc;
+	if (rc < 0 || *ret)
+		return rc;
+	autofree struct cluster_label *labels = cluster_labels(m, nodes, n);
+	bool everywhere = n && p->buckets >= (int64_t)n, labelled = false;
+	for (size_t i = 0; everywhere && i < n; i++) {
+		labelled |= *labels[i].text != '\0';
+		nodes[i].tablets = 0; /* tables with as many buckets are placed alike */
+	}
+	*ret = everywhere && !labelled ? in_turn(nodes, n, p->buckets, p->replicas)
+	                               : least_loaded(nodes, labels, n, p);
+	return 0;
 }

@@ -14,6 +14,7 @@
 
 struct sql_placement {
 	const char *db, *group; /* colocate_with, or NULL */
+	const char *location;   /* labels.location, or NULL */
 	int64_t buckets, replicas;
 	size_t n_distribution;
 };

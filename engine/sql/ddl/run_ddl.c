@@ -173,6 +173,7 @@ static int place(struct sql_session *s, json_t *p, struct err *err)
 	const struct sql_placement placement = {
 		.db = data_get_str(p, "db"),
 		.group = data_get_str(p, "properties.colocate_with"),
+		.location = data_get_str(p, "properties.labels\\.location"),
 		.buckets = data_get_int(p, "buckets", 1),
 		.replicas = data_get_int(p, "replication_num", 1),
 		.n_distribution = json_array_size(json_object_get(p, "distribution")),

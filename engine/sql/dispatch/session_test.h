@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "engine/scheduler/admit/admit.h"
-#include "engine/cluster/nodes/cluster.h"
+#include "engine/cluster/nodes/health.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/run.h"
@@ -70,6 +70,16 @@ bool cluster_replica_is_bad(struct cluster *c, int64_t node, int64_t tablet)
 	(void)node;
 	(void)tablet;
 	return false;
+}
+
+/* The first node has the only replicas of d.t. */
+int cluster_health(struct cluster *c, json_t **ret, struct err *err)
+{
+	(void)c;
+	(void)err;
+	*ret = json_pack("{s:[{s:I, s:s}]}", "sole", "node", (json_int_t)nodes[0].id, "table",
+	                 "d.t");
+	return 0;
 }
 
 void cluster_kick(struct cluster *c)

@@ -1,7 +1,24 @@
 /* Validates table properties. */
+#include "engine/catalog/meta/replicas.h"
+#include "engine/cluster/nodes/location.h"
 #include "engine/sql/jobs/partition_life.h"
 #include "engine/sql/session/run.h"
 #include "lib/data/json.h"
+
+static int check_replication(const json_t *properties, struct err *err)
+{
+	const char *quorum = data_get_str(properties, "write_quorum");
+	const char *location = cluster_location_of(properties);
+	if (quorum && !meta_quorum_of(quorum, 1))
+		return err_set(err, SQL_ERR(1064),
+		               "Invalid write_quorum '%.64s': use MAJORITY, ONE or ALL", quorum);
+	if (location && !cluster_selector_valid(location))
+		return err_set(err, SQL_ERR(1064),
+		               "Invalid location format: '%.200s'; use a list of '*', 'key:*' or "
+		               "'key:value'",
+		               location);
+	return 0;
+}
 
 /* The properties of StarRocks that are accepted; most have no meaning here and only travel along. */
 int sql_check_properties(const json_t *properties, struct err *err)
@@ -68,5 +85,6 @@ int sql_check_properties(const json_t *properties, struct err *err)
 		return err_set(err, SQL_ERR(1064),
 		               "Unknown storage volume \"%s\" (there is builtin_storage_volume)",
 		               volume);
-	return sql_partition_check(properties, err);
+	return check_replication(properties, err) < 0 ? err->code
+	                                              : sql_partition_check(properties, err);
 }

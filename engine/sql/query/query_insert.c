@@ -5,6 +5,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/catalog/meta/txn.h"
+#include "engine/cluster/nodes/resolve.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
@@ -131,19 +132,6 @@ static void mark_values(json_t *node, const struct insert *in)
 	json_object_set_new(from, PLAN_VALUES_TARGETS, targets);
 }
 
-/* Where replicas are written, from the nodes as they were a moment ago: meta's lock is held. */
-static bool resolve(void *arg, int64_t node, char *out, size_t size)
-{
-	const struct sql_query *q = arg;
-	for (size_t i = 0; i < q->n_nodes; i++) {
-		if (q->nodes[i].id == node) {
-			snprintf(out, size, "%s", q->nodes[i].rpc);
-			return true;
-		}
-	}
-	return false;
-}
-
 static int begin(struct sql_query *q, const struct sql_insert *in, struct meta_txn_begun *ret)
 {
 	struct sql_server *server = q->cx->server;
@@ -156,8 +144,8 @@ static int begin(struct sql_query *q, const struct sql_insert *in, struct meta_t
 		                       .timeout_ms = q->cx->pending_timeout_ms +
 		                                     q->cx->query_timeout_ms + 10000 +
 		                                     (in->within ? SQL_TXN_TIMEOUT_MS : 0),
-		                       .resolve = resolve,
-		                       .resolve_arg = q,
+		                       .resolve = cluster_resolve,
+		                       .resolve_arg = server->cluster,
 		                       .s3_json = server->s3_json,
 		                       .s3_path = server->s3_path };
 	sql_query_look_at_nodes(q);

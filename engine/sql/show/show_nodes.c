@@ -1,7 +1,8 @@
 /* SHOW BACKENDS, COMPUTE NODES: columns and order are StarRocks' (scripts read them by number, the
  * operator by name), and no cell is NULL (that panics the operator). */
-#include "engine/cluster/nodes/cluster.h"
+#include "engine/cluster/nodes/location.h"
 #include "engine/sql/session/show.h"
+#include "engine/sql/show/show_health.h"
 #include "lib/base/clock.h"
 
 static const char *yes(bool b)
@@ -34,7 +35,7 @@ static void add_error(struct sql_rows *rows, const struct cluster_node *n)
 		sql_rows_add(rows, n->alive ? "" : n->error);
 }
 
-static void add_backend(struct sql_rows *rows, const struct cluster_node *n)
+static void add_backend(struct meta *m, struct sql_rows *rows, const struct cluster_node *n)
 {
 	int64_t used = n->data_used, total = n->disk_total, avail = n->disk_avail;
 	add_head(rows, n);
@@ -58,7 +59,8 @@ static void add_backend(struct sql_rows *rows, const struct cluster_node *n)
 	sql_rows_add_percent(rows, n->mem_used, n->mem_limit);
 	sql_rows_add(rows, "0.0 %"); /* CpuUsedPct: a worker does not tell */
 	sql_rows_add(rows, "N/A");
-	sql_rows_add(rows, "");
+	autofree struct cluster_label *label = cluster_labels(m, n, 1);
+	sql_rows_add(rows, label->text);
 }
 
 static void add_compute_node(struct meta *m, struct sql_rows *rows, const struct cluster_node *n)
@@ -87,7 +89,7 @@ static void add_nodes(struct sql_session *s, enum meta_role role, struct sql_row
 	size_t n = cluster_nodes(s->server->cluster, 1u << role, nodes, CLUSTER_NODES_MAX);
 	for (size_t i = 0; i < n; i++) {
 		if (role == META_BE)
-			add_backend(rows, &nodes[i]);
+			add_backend(s->server->meta, rows, &nodes[i]);
 		else
 			add_compute_node(s->server->meta, rows, &nodes[i]);
 	}
@@ -132,6 +134,11 @@ int sql_show_proc(struct sql_session *s, const struct sql_show *q, struct sql_ro
 		{ "/frontends", sql_show_frontends },
 		{ "/backends", sql_show_backends },
 		{ "/compute_nodes", sql_show_compute_nodes },
+		{ "/statistic", sql_show_statistic },
+		{ "/cluster_balance", sql_show_balance },
+		{ "/cluster_balance/pending_tablets", sql_show_tablet_jobs },
+		{ "/cluster_balance/running_tablets", sql_show_tablet_jobs },
+		{ "/transactions", sql_show_open_transactions },
 		{ "/dbs", sql_show_databases },
 		{ "/current_queries", sql_show_running_queries },
 	};

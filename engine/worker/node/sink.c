@@ -1,12 +1,11 @@
-/* Outputs: exchange files stay here, rowsets go to every replica, objects to their bucket; all of it before the
+/* Outputs: exchange files stay here, rowsets go to their replicas, objects to their bucket; all of it before the
  * answer is given. */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/replicate.h"
 #include "engine/common/rowset.h"
 #include "engine/common/segment/segment.h"
 #include "lib/base/fd.h"
@@ -14,9 +13,7 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-/* A replica that takes nothing for SINK_IDLE_MS is asked once more, then the load fails: its client is told within a
- * minute, and by then the FE knows that the node is gone. Other failures are quick, and tried more often. */
-enum { SINK_THREADS = 4, SINK_TRIES = 4, SINK_SILENT_TRIES = 2, SINK_IDLE_MS = 15000 };
+enum { SINK_THREADS = 4 };
 
 static bool is_kind(const json_t *output, const char *kind)
 {
@@ -80,82 +77,6 @@ static const char *made_path(struct node_ctx *c, const json_t *made)
 }
 
 /* == rowsets ================================================================================================= */
-struct copy { /* one rowset to one peer */
-	const struct store_rowset *rowset;
-	const char *path, *to;
-};
-
-struct rowset_out {
-	struct store_rowset rowset;
-	int64_t rows;
-	const char *path;
-	const json_t *replicas, *partition, *bounds;
-};
-
-struct rowsets {
-	struct node_ctx *ctx;
-	VEC(struct rowset_out) made;
-	VEC(struct copy) copies;
-};
-
-static bool sink_stop(void *arg)
-{
-	struct node_ctx *c = arg;
-	return node_ctx_failed(c) || c->should_stop(c->arg);
-}
-
-static int copy_try(struct node_ctx *c, const struct copy *copy, struct http_reply *reply,
-                    struct err *err)
-{
-	char crc[STORE_CRC_MAX], header[64];
-	store_crc_text(copy->rowset->crc, crc);
-	(void)snprintf(header, sizeof(header), "X-Roost-Crc: %s", crc);
-	const char *const headers[] = { header, NULL };
-	autofree char *url = xasprintf("http://%s/rpc/v1/tablets/%" PRId64 "/%s", copy->to,
-	                               copy->rowset->tablet, copy->rowset->id);
-	const struct http_call call = { .method = "PUT",
-		                        .url = url,
-		                        .headers = headers,
-		                        .body_file = copy->path,
-		                        .by = c->by,
-		                        .idle_timeout_ms = SINK_IDLE_MS,
-		                        .should_stop = sink_stop,
-		                        .arg = c };
-	return node_call(c->node, &call, reply, err);
-}
-
-/* The PUT is idempotent: the same bytes twice are success. */
-static void copy_one(void *arg, size_t i)
-{
-	struct rowsets *all = arg;
-	struct node_ctx *c = all->ctx;
-	const struct copy *copy = &all->copies.v[i];
-	struct err err = ERR_INIT;
-	int silent = 0;
-	for (unsigned attempt = 0; attempt < SINK_TRIES && silent < SINK_SILENT_TRIES; attempt++) {
-		_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-		if (sink_stop(c)) {
-			(void)node_ctx_fail(c, RPC_E_CANCELLED, false, "cancelled");
-			return;
-		}
-		if (attempt)
-			clock_sleep_ms(http_backoff_ms(attempt, 100, 2000));
-		int rc = copy_try(c, copy, &reply, &err);
-		if (rc == 0 && reply.status == 200) {
-			atomic_fetch_add(&c->node->count.replicas_sent, 1);
-			return;
-		}
-		silent += rc == -ETIMEDOUT;
-		if (rc == 0)
-			(void)err_set(&err, -EIO, "HTTP %d: %.200s", reply.status,
-			              buf_cstr(&reply.body));
-		if (http_retry_class(rc, &reply) == HTTP_RETRY_NO)
-			break;
-	}
-	(void)node_ctx_fail(c, RPC_E_INTERNAL, true, "replica of tablet %" PRId64 " at %s: %s",
-	                    copy->rowset->tablet, copy->to, err.msg);
-}
-
 static const json_t *target_of(const json_t *output, int64_t bucket)
 {
 	size_t i;
@@ -165,82 +86,41 @@ static const json_t *target_of(const json_t *output, int64_t bucket)
 	return NULL;
 }
 
-static int list_rowsets(struct rowsets *all, const json_t *output, const json_t *reply)
+static int name_rowset(struct node_ctx *c, const json_t *output, const json_t *made,
+                       struct node_new_rowset *out)
 {
-	struct node_ctx *c = all->ctx;
-	size_t i, k;
-	json_t *made, *replica;
-	json_array_foreach(json_object_get(reply, "rowsets"), i, made)
-	{
-		const json_t *target = target_of(output, data_get_int(made, "bucket", -1));
-		struct rowset_out *out = vec_more(&all->made);
-		*out = (struct rowset_out){ .rows = data_get_int(made, "rows", 0),
-			                    .path = made_path(c, made),
-			                    .replicas = json_object_get(target, "replicas"),
-			                    .bounds = json_object_get(made, "bounds"),
-			                    .partition = json_object_get(made, "partition") };
-		if (!out->path)
-			return -1;
-		out->rowset.bytes = data_get_int(made, "bytes", -1);
-		out->rowset.tablet = target ? data_get_int(target, "id", 0) : 0;
-		if (!target || store_crc_parse(data_get_str(made, "crc"), &out->rowset.crc) < 0)
-			return node_ctx_fail(c, RPC_E_INTERNAL, false,
-			                     "the executor made a rowset of an unknown bucket");
-		fd_random_hex(out->rowset.id, RPC_ID_LEN / 2);
-		if (str_ends(str_of(out->path), SEGMENT_SUFFIX))
-			rpc_mark_segment(out->rowset.id);
-	}
-	for (i = 0; i < all->made.n; i++)
-		json_array_foreach(all->made.v[i].replicas, k,
-		                   replica) if (!node_is_self(c->node, json_string_value(replica)))
-			vec_push(&all->copies,
-		                 (struct copy){ &all->made.v[i].rowset, all->made.v[i].path,
-		                                json_string_value(replica) });
-	return 0;
-}
-
-static bool wants_one_here(const struct rowset_out *out, struct node *n)
-{
-	size_t k;
-	json_t *replica;
-	json_array_foreach(out->replicas, k,
-	                   replica) if (node_is_self(n, json_string_value(replica))) return true;
-	return false;
-}
-
-static int install_own(struct rowsets *all, json_t *list)
-{
-	struct node_ctx *c = all->ctx;
-	struct err err = ERR_INIT;
-	for (size_t i = 0; i < all->made.n; i++) {
-		const struct rowset_out *out = &all->made.v[i];
-		char crc[STORE_CRC_MAX];
-		if (wants_one_here(out, c->node) &&
-		    store_install(c->node->store, out->path, &out->rowset, &err) < 0)
-			return node_ctx_fail_err(c, &err);
-		store_crc_text(out->rowset.crc, crc);
-		(void)json_array_append_new(
-			list, json_pack("{s:O*, s:I, s:s, s:I, s:I, s:s, s:O*}", "bounds",
-		                        out->bounds, "tablet", (json_int_t)out->rowset.tablet, "id",
-		                        out->rowset.id, "rows", (json_int_t)out->rows, "bytes",
-		                        (json_int_t)out->rowset.bytes, "crc", crc, "partition",
-		                        out->partition));
-	}
+	out->target = target_of(output, data_get_int(made, "bucket", -1));
+	out->path = made_path(c, made);
+	if (!out->path)
+		return -1;
+	if (!out->target || store_crc_parse(data_get_str(made, "crc"), &out->rowset.crc) < 0)
+		return node_ctx_fail(c, RPC_E_INTERNAL, false,
+		                     "the executor made a rowset of an unknown bucket");
+	out->rowset.bytes = data_get_int(made, "bytes", -1);
+	out->rowset.tablet = data_get_int(out->target, "id", 0);
+	fd_random_hex(out->rowset.id, RPC_ID_LEN / 2);
+	if (str_ends(str_of(out->path), SEGMENT_SUFFIX))
+		rpc_mark_segment(out->rowset.id);
+	out->answer = json_pack(
+		"{s:O*, s:I, s:s, s:I, s:I, s:s, s:O*}", "bounds", json_object_get(made, "bounds"),
+		"tablet", (json_int_t)out->rowset.tablet, "id", out->rowset.id, "rows",
+		(json_int_t)data_get_int(made, "rows", 0), "bytes", (json_int_t)out->rowset.bytes,
+		"crc", data_get_str(made, "crc"), "partition", json_object_get(made, "partition"));
 	return 0;
 }
 
 static int finish_rowsets(struct node_ctx *c, const json_t *output, const json_t *reply,
                           json_t *list)
 {
-	struct rowsets all = { .ctx = c };
-	int rc = list_rowsets(&all, output, reply);
-	if (rc == 0) {
-		thread_each(all.copies.n, SINK_THREADS, copy_one, &all);
-		rc = node_ctx_failed(c) ? -1 : install_own(&all, list);
+	const json_t *all = json_object_get(reply, "rowsets");
+	autofree struct node_new_rowset *rowsets =
+		xcalloc(json_array_size(all) + 1, sizeof(*rowsets));
+	DATA_EACH(made, all) {
+		if (name_rowset(c, output, made, &rowsets[made_at]) < 0)
+			return -1;
+		(void)json_array_append_new(list, rowsets[made_at].answer);
 	}
-	vec_free(&all.made);
-	vec_free(&all.copies);
-	return rc;
+	return node_replicate(c, rowsets, json_array_size(all));
 }
 
 /* == objects ================================================================================================= */
@@ -257,6 +137,12 @@ struct objects {
 	struct s3_target s3;
 	VEC(struct object_out) made;
 };
+
+static bool sink_stop(void *arg)
+{
+	struct node_ctx *c = arg;
+	return node_ctx_failed(c) || c->should_stop(c->arg);
+}
 
 static void put_one(void *arg, size_t i)
 {
