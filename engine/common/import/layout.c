@@ -3,7 +3,7 @@
 
 #include "engine/common/import/import_priv.h"
 
-enum { RECORDS = 200, MASK_COLUMNS = 64 };
+enum { RECORDS = 200, PREAMBLE_MAX = 20, MASK_COLUMNS = 64 };
 
 struct record {
 	size_t index, fields, extent; /* extent: up to the last field that is not empty */
@@ -116,16 +116,35 @@ static bool labels_columns(const struct survey *s, size_t at)
 	return at < s->n && s->records[at].text & typed & ~text;
 }
 
+/* Without such evidence, the narrow row before it could be the header, and this one data. */
+static bool follows_title(const struct survey *s, size_t at)
+{
+	const struct record *r = &s->records[at], *title = r - 1;
+	return title->comment || r->index > title->index + 1 ||
+	       (title->extent == 1 && r->extent > 2) || (at + 1 < s->n && r->text & r[1].typed) ||
+	       labels_columns(s, at);
+}
+
 static int detect_header(const struct survey *s, size_t first, struct import_layout *l,
                          struct err *err)
 {
 	const struct record *r = &s->records[first];
 	l->header = !r->typed;
-	if (r->typed && first)
-		return err_set(err, -EINVAL,
-		               "row %zu has more fields than the rows before it, but is not a "
-		               "header; specify --skip and --header, or --separator",
-		               r->index + 1);
+	for (size_t i = first + 1; i < s->n && i < first + PREAMBLE_MAX;
+	     i++) { /* a preamble as wide as the table */
+		const struct record *next = &s->records[i];
+		if (next->index > next[-1].index + 1 && !next->typed && labels_columns(s, i))
+			return err_set(err, -EINVAL,
+			               "row %zu or row %zu could be the header; specify --skip %zu "
+			               "or --header 1",
+			               next->index + 1, r->index + 1, next->index);
+	}
+	if (first && (r->typed || !follows_title(s, first)))
+		return err_set(
+			err, -EINVAL,
+			"row %zu has more fields than the rows before it, but may not be the "
+			"header; specify --skip and --header, or --separator",
+			r->index + 1);
 	if (r->typed &&
 	    (labels_columns(s, first) || (r->typed == r->years && r->years & (r->years - 1))))
 		return err_set(
