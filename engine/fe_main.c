@@ -26,6 +26,7 @@
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/plancache/kept.h"
+#include "engine/sql/load/scan.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/load_update.h"
 #include "engine/sql/query/materialized.h"
@@ -161,7 +162,7 @@ static int open_catalog(struct fe *fe, struct err *err)
 	                 : 0;
 	if (rc == 0)
 		rc = meta_open_as(&meta, &fe->meta, err);
-	if (rc == 0 && place.s3_json)
+	if (rc == 0)
 		rc = backup_start(fe->meta, &place, 1000 * fe->conf.copy_s,
 		                  1000 * fe->conf.garbage_s, &fe->backup, err);
 	return rc == 0 && meta_leads(fe->meta) ? sql_startup_apply(fe->meta, &fe->conf, err) : rc;
@@ -312,6 +313,7 @@ static int start_sql(struct fe *fe, struct err *err)
 		                     .bucket_folder = fe->conf.bucket_folder,
 		                     .meta_dir = fe->conf.meta_dir,
 		                     .everywhere_rows = fe->conf.everywhere_rows,
+		                     .shared_data = fe->conf.shared_data,
 		                     .validate_password = fe->conf.validate_password,
 		                     .no_password_reuse = !fe->conf.password_reuse,
 		                     .trash_ms = fe->conf.trash_s * 1000,
@@ -341,33 +343,34 @@ static int start_sql(struct fe *fe, struct err *err)
 static void take_mysql(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),
                        void *gone_arg)
 {
-	const struct fe *fe = arg;
-	wire_adopt(fe->wire, fd, peer, gone, gone_arg);
+	wire_adopt(((struct fe *)arg)->wire, fd, peer, gone, gone_arg);
 }
 
 static int plan_load(void *arg, const json_t *request, json_t *answer, struct err *err)
 {
-	struct fe *fe = arg;
-	return sql_load_plan(&fe->sql, request, answer, err);
+	return sql_load_plan(&((struct fe *)arg)->sql, request, answer, err);
+}
+
+static int plan_scan(void *arg, const json_t *request, json_t *answer, struct err *err)
+{
+	return sql_scan_plan(&((struct fe *)arg)->sql, request, answer, err);
 }
 
 static int update_rows(void *arg, const json_t *message, int64_t *ret_version, struct err *err)
 {
-	struct fe *fe = arg;
-	return sql_load_update(&fe->sql, message, ret_version, err);
+	return sql_load_update(&((struct fe *)arg)->sql, message, ret_version, err);
 }
 
 static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out,
                         char ret_query_id[33], struct err *err)
 {
-	const struct fe *fe = arg;
 	const struct wire_http_sql q = { .user = from->user,
 		                         .peer = from->peer,
 		                         .db = from->db,
 		                         .request = from->request,
 		                         .gone = from->gone,
 		                         .arg = from->gone_arg };
-	return wire_http_sql(fe->wire, &q, out, ret_query_id, err);
+	return wire_http_sql(((struct fe *)arg)->wire, &q, out, ret_query_id, err);
 }
 
 static void take_event(void *arg, const char *path, json_t *views)
@@ -401,6 +404,7 @@ static int start_front(struct fe *fe, struct err *err)
 		                      .cache = fe->sql.cache,
 		                      .stats = get_stats,
 		                      .plan_load = plan_load,
+		                      .plan_scan = plan_scan,
 		                      .update = update_rows,
 		                      .sql = run_http_sql,
 		                      .event = take_event,

@@ -93,6 +93,7 @@
  * POST /rpc/v1/tablets/lacking {v, tablets: as of keep} -> {v, tablets:[id…]} of which a rowset is not here, or damaged
  * POST /rpc/v1/copy            {v, from:PLACE, to:PLACE} -> {v, etag, crc}   for BACKUP and RESTORE
  *   PLACE: {s3:S3, key, bytes, etag?, crc?}; one of the two may be a ROWSET on this node
+ * POST /rpc/v1/pull            tasks of Broker Load and Routine Load: engine/worker/load/pull.h
  * POST /rpc/v1/stats           what is known of the rows of an input's rowsets or objects; made at the first request, then kept
  *   {v, timeout_ms, sample:int (rows, at most 1000), part:bool (the table has more than these pieces),
  *    input: INPUT of kind "tablets" or "objects", with the table's columns}

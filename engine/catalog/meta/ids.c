@@ -95,3 +95,20 @@ const struct meta_column *meta_auto_column(const struct meta_table *t)
 			return &t->columns[i];
 	return NULL;
 }
+
+int meta_give_ids(struct meta *m, int64_t table, json_t *columns, int64_t bytes, struct err *err)
+{
+	int64_t first = 0;
+	DATA_EACH(column, columns) {
+		if (!meta_is_auto(data_text(column, "type"), data_text(column, "default")))
+			continue;
+		int rc = meta_take_ids(m, table,
+		                       bytes > 0 && bytes < META_IDS_MAX ? bytes : META_IDS_MAX,
+		                       &first, err);
+		if (rc < 0)
+			return rc;
+		json_object_del(column, "default");
+		json_object_set_new(column, "auto", json_integer(first));
+	}
+	return 0;
+}

@@ -9,6 +9,7 @@
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/meta/txn_ask.h"
+#include "engine/catalog/state/volume.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -116,18 +117,21 @@ static json_t *tablet_outputs(const struct meta_table *t)
 	return tablets;
 }
 
-static int object_output(const struct meta_table *t, const struct meta_txn_request *rq,
-                         json_t *output, struct err *err)
+static int object_output(struct meta *m, const struct meta_table *t,
+                         const struct meta_txn_request *rq, json_t *output, struct err *err)
 {
 	json_t *s3 = NULL;
-	if (!rq->s3_json)
+	struct meta_volume volume =
+		meta_volume_of(m, t->properties, (struct meta_volume){ rq->s3_json, rq->s3_path });
+	if (!volume.s3_json)
 		return err_set(err, SQL_ERR(1105),
 		               "table %s.%s lives in a bucket, and no bucket is configured: set "
 		               "aws_s3_path and aws_s3_endpoint in fe.conf",
 		               t->db, t->name);
-	if (data_json_parse(str_of(rq->s3_json), &s3, err) < 0)
+	if (data_json_parse(str_of(volume.s3_json), &s3, err) < 0)
 		return err->code = SQL_ERR(1105);
 	json_object_set_new(output, "s3", s3);
+	json_object_set_new(output, "prefix", json_string(volume.prefix));
 	json_object_set_new(output, "rows_per_object", json_integer(META_OBJECT_ROWS));
 	return 0;
 }
@@ -167,6 +171,7 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 			continue;
 		clock_sql(clock_real_ms(), now);
 		json_object_set_new(column, "default", json_string(now));
+		json_object_set_new(column, "default_in_utc", json_true());
 	}
 	b->output = json_pack("{s:s, s:I, s:O, s:O}", "kind",
 	                      t->storage == META_LOCAL ? "tablets" : "objects", "table",
@@ -183,7 +188,7 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 	if (t->partitions)
 		json_object_set_new(b->output, "partitions", meta_partitions_encode(t->partitions));
 	json_object_set_new(b->output, "index", meta_table_indexed(t));
-	return t->storage == META_BUCKET ? object_output(t, rq, b->output, err) : 0;
+	return t->storage == META_BUCKET ? object_output(m, t, rq, b->output, err) : 0;
 }
 
 /* Replicas are read once the transaction is open, so that a tablet move sees the one or is seen by it. */
@@ -191,7 +196,7 @@ static int add_targets(struct meta *m, const struct meta_txn_request *rq, struct
                        struct err *err)
 {
 	if (data_is(b->output, "kind", "objects")) {
-		autofree char *folder = meta_objects_folder(m, rq->s3_path);
+		autofree char *folder = meta_objects_folder(m, data_text(b->output, "prefix"));
 		json_object_set_new(b->output, "prefix",
 		                    json_sprintf("%s%lld/%lld/", folder, (long long)b->table,
 		                                 (long long)b->txn));

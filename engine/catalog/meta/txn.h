@@ -104,6 +104,8 @@ bool meta_column_is_auto(const struct meta_column *c);
 const struct meta_column *meta_auto_column(const struct meta_table *t);
 /* n numbers that nobody else gets, from *ret_first on. 1467: there are no more. */
 enum { META_IDS_MAX = INT32_MAX };
+/* Gives the AUTO_INCREMENT column among a load's its first value, as "auto". bytes: an upper bound of the rows, or 0. */
+int meta_give_ids(struct meta *m, int64_t table, json_t *columns, int64_t bytes, struct err *err);
 int meta_take_ids(struct meta *m, int64_t table, int64_t n, int64_t *ret_first, struct err *err);
 
 #endif

@@ -1,6 +1,7 @@
 #include "engine/catalog/state/state.h"
 
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/load_job.h"
 #include "lib/data/json.h"
 
 enum { REASON_MAX = 1024 };
@@ -302,7 +303,7 @@ static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, str
 		rc = decode_gone(p, t, &ret->gone, err);
 	ret->changes = read > 0;
 	ret->properties = json_object_get(p, "properties");
-	return rc;
+	return rc < 0 ? rc : meta_progress_check(s, t, ret->properties, err);
 }
 
 /* In a copy: others may hold the old ones. */

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/common/sqlerr.h"
+#include "engine/catalog/state/volume.h"
 #include "lib/data/json.h"
 
 bool meta_is_external(const char *db)
@@ -144,6 +145,14 @@ int meta_apply_redefine(struct meta_state *s, const json_t *p, json_t **ret_resu
 		return data_get_bool(p, "if_exists", false)
 		               ? 0
 		               : err_set(err, SQL_ERR(1064), "Unknown %s '%.200s'", kind, name);
+	json_t *expected = json_object_get(p, "if");
+	for (void *at = json_object_iter(expected); at; at = json_object_iter_next(expected, at))
+		if (!json_equal(
+			    json_object_iter_value(at),
+			    json_object_get(json_object_get(d, "is"), json_object_iter_key(at))))
+			return err_set(err, SQL_ERR(1213), "The %s was changed concurrently", kind);
+	if (!more && strcmp(kind, META_VOLUME) == 0 && meta_volume_release(s, name, err) < 0)
+		return err->code;
 	if (more) {
 		(void)json_object_update_recursive(json_object_get(d, "is"), more);
 		return 0;

@@ -4,6 +4,8 @@
 #include "engine/catalog/state/hidden.h"
 #include "engine/common/rowset.h"
 #include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/load_job.h"
+#include "engine/catalog/state/volume.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -61,6 +63,9 @@ static bool needs_12(const struct meta_state *s)
 	bool needs = false;
 	needs |= meta_txns_need_12(s);
 	needs |= data_get(s->definitions, META_OWNER "." META_OWNER ".is.branch") != NULL;
+	needs |= json_object_get(s->definitions, META_VOLUME) ||
+	         json_object_get(s->definitions, META_DB_VOLUME) ||
+	         json_object_get(s->definitions, META_LOAD_JOB);
 	for (size_t i = 0; i < s->tables.n; i++)
 		needs |= table_needs_12(s->tables.v[i]);
 	return needs;

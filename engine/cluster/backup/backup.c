@@ -7,15 +7,24 @@
 #include "engine/catalog/meta/copy.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/volume.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/vec.h"
 #include "lib/data/json.h"
 
 enum { STEP_MS = 100, SHARE = 100, EARLY_MS = 3000, RENEW_MS = 30 * 1000 };
 
+struct volume {
+	int64_t id;
+	struct backup_garbage garbage;
+};
+
 struct backup {
 	struct meta *meta;
 	struct backup_bucket bucket;
+	struct backup_place builtin;
+	VEC(struct volume) volumes; /* the others */
 	struct backup_garbage garbage;
 	int64_t copy_ms, garbage_ms;
 	int64_t early_at;               /* from when a copy may be written ahead of time */
@@ -99,6 +108,60 @@ static bool check_owner(struct backup *b, bool renew)
 	return !failed && renew;
 }
 
+static int open_volume(struct backup *b, const json_t *definition, struct backup_bucket *ret,
+                       struct err *err)
+{
+	const struct backup_place place = { data_text(definition, "is.s3"),
+		                            data_text(definition, "is.prefix"), b->builtin.folder,
+		                            b->builtin.dir };
+	int rc = backup_bucket_open(&place, ret, err);
+	ret->stop = &b->stop;
+	return rc;
+}
+
+/* Without a built-in volume, the oldest one holds the ownership records. It is reopened because its credentials can change. */
+static bool has_home(struct backup *b)
+{
+	if (b->builtin.s3_json)
+		return true;
+	_cleanup_json_ json_t *all = meta_definitions(b->meta, META_VOLUME);
+	const json_t *oldest = NULL;
+	DATA_EACH(d, all)
+		if (data_get_int(d, "id", 0) < data_get_int(oldest, "id", INT64_MAX))
+			oldest = d;
+	if (!oldest)
+		return false;
+	backup_bucket_close(&b->bucket);
+	return open_volume(b, oldest, &b->bucket, &(struct err)ERR_INIT) == 0;
+}
+
+static struct backup_garbage *garbage_of(struct backup *b, int64_t id)
+{
+	for (size_t i = 0; i < b->volumes.n; i++)
+		if (b->volumes.v[i].id == id)
+			return &b->volumes.v[i].garbage;
+	vec_push(&b->volumes, (struct volume){ .id = id });
+	return &b->volumes.v[b->volumes.n - 1].garbage;
+}
+
+static int collect(struct backup *b, struct err *err)
+{
+	_cleanup_json_ json_t *all = meta_definitions(b->meta, META_VOLUME);
+	int rc = b->builtin.s3_json
+	                 ? backup_collect(&b->bucket, &b->bucket, b->meta, &b->garbage, err)
+	                 : 0;
+	DATA_EACH(d, all) {
+		_cleanup_(backup_bucket_close) struct backup_bucket volume = { 0 };
+		struct backup_garbage *g = garbage_of(b, data_get_int(d, "id", 0));
+		if (b->copy_ms && b->copied < g->index)
+			continue;
+		if (open_volume(b, d, &volume, err) < 0 ||
+		    backup_collect(&b->bucket, &volume, b->meta, g, err) < 0)
+			rc = err_wrap(err, "storage volume %s", data_text(d, "name"));
+	}
+	return rc;
+}
+
 static void act_as_owner(struct backup *b)
 {
 	struct err err = ERR_INIT;
@@ -110,7 +173,7 @@ static void act_as_owner(struct backup *b)
 	if (!b->garbage_ms || clock_mono_ms() < b->collect_at ||
 	    (b->copy_ms && b->copied < b->garbage.index))
 		return;
-	int rc = backup_collect(&b->bucket, b->meta, &b->garbage, &err);
+	int rc = collect(b, &err);
 	if (rc < 0)
 		log_warn("garbage stays in the bucket: %s", err.msg);
 	atomic_store(&b->uncollected, rc < 0);
@@ -146,7 +209,7 @@ static void *run(void *arg)
 			check_at = b->copy_at = now;
 		if (now < check_at || !meta_leads(b->meta))
 			continue;
-		if (check_owner(b, now >= renew_at))
+		if (has_home(b) && check_owner(b, now >= renew_at))
 			act_as_owner(b);
 		check_at = clock_mono_ms() + every;
 		if (b->early_at < now + EARLY_MS)
@@ -167,10 +230,11 @@ int backup_start(struct meta *m, const struct backup_place *place, int64_t copy_
 {
 	struct backup *b = xcalloc(1, sizeof(*b));
 	*b = (struct backup){ .meta = m,
-		              .copy_ms = copy_ms,
+		              .builtin = *place,
+		              .copy_ms = place->s3_json ? copy_ms : 0,
 		              .garbage_ms = garbage_ms,
 		              .current_ms = clock_mono_ms() };
-	int rc = backup_bucket_open(place, &b->bucket, err);
+	int rc = place->s3_json ? backup_bucket_open(place, &b->bucket, err) : 0;
 	b->bucket.stop = &b->stop;
 	if (rc == 0 && pthread_create(&b->thread, NULL, run, b) != 0)
 		rc = err_set(err, -EAGAIN, "no thread to copy the catalog");
@@ -201,6 +265,9 @@ void backup_stop(struct backup *b)
 	(void)pthread_join(b->thread, NULL);
 	backup_bucket_close(&b->bucket);
 	json_decref(b->garbage.unnamed);
+	for (size_t i = 0; i < b->volumes.n; i++)
+		json_decref(b->volumes.v[i].garbage.unnamed);
+	vec_free(&b->volumes);
 	free(b);
 }
 

@@ -45,7 +45,8 @@ struct backup_garbage {
 	int64_t barrier, index; /* of the catalog then */
 	uint64_t term;
 };
-int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_garbage *g,
-                   struct err *err);
+/* b holds the ownership records. */
+int backup_collect(const struct backup_bucket *b, const struct backup_bucket *volume,
+                   struct meta *m, struct backup_garbage *g, struct err *err);
 
 #endif

@@ -46,18 +46,18 @@ int backup_find_foreign_write(const struct backup_bucket *b, struct meta *m, str
 	return rc;
 }
 
-int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_garbage *g,
-                   struct err *err)
+int backup_collect(const struct backup_bucket *b, const struct backup_bucket *volume,
+                   struct meta *m, struct backup_garbage *g, struct err *err)
 {
 	if (meta_readers_before(m, g->index))
 		return 0;
 	_cleanup_json_ json_t *keys = NULL;
-	autofree char *own = meta_objects_folder(m, b->prefix);
+	autofree char *own = meta_objects_folder(m, volume->prefix);
 	uint64_t term = meta_term(m);
 	/* Asked before the catalog is read: whoever wrote what was seen a round ago has ended. */
 	if (!term || meta_pieces_held(m) || meta_barrier_blocker(m, g->barrier, 0))
 		return 0;
-	int rc = backup_bucket_list(b, own, &keys, err);
+	int rc = backup_bucket_list(volume, own, &keys, err);
 	if (rc < 0)
 		return rc;
 	_cleanup_json_ json_t *before = g->unnamed;
@@ -70,7 +70,7 @@ int backup_collect(const struct backup_bucket *b, struct meta *m, struct backup_
 		if (rc < 0 || !json_object_get(before, name) ||
 		    !json_object_get(g->unnamed, name) || meta_term(m) != g->term)
 			continue;
-		rc = s3_delete(b->client, &b->target, name, &wait, err);
+		rc = s3_delete(volume->client, &volume->target, name, &wait, err);
 		deleted += rc == 0;
 	}
 	*g = (struct backup_garbage){ g->unnamed, meta_barrier(m), meta_last_applied(m), term };

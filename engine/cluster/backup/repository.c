@@ -6,6 +6,7 @@
 #include "engine/cluster/backup/bucket.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/common/rowset.h"
+#include "engine/catalog/state/volume.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
@@ -23,6 +24,7 @@ struct copy {
 struct copies {
 	const struct backup_job *job;
 	json_t *repository, *volume; /* rpc.h's S3 */
+	const char *missing;         /* the name of a volume */
 	char *folder;
 	VEC(struct copy) all;
 	atomic_bool failed;
@@ -49,9 +51,22 @@ static struct copies copies_of(const struct backup_job *job, const char *id, str
 		            .folder = xasprintf("%s%sdata/%s/%s/", path, *path ? "/" : "",
 		                                job->name, id) };
 	(void)data_json_parse(str_of(job->repository.s3_json), &c.repository, NULL);
-	if (job->volume.s3_json)
-		(void)data_json_parse(str_of(job->volume.s3_json), &c.volume, NULL);
 	return c;
+}
+
+/* Selects the table's storage volume for the next copies, and returns its prefix, malloc'd. */
+static char *use_volume(struct copies *c, const json_t *table)
+{
+	_cleanup_meta_rdunlock_ struct meta *m = c->job->meta;
+	meta_rdlock(m);
+	struct meta_volume v = meta_volume_of(
+		m, data_get(table, "def.properties"),
+		(struct meta_volume){ c->job->volume.s3_json, c->job->volume.s3_path });
+	json_decref(c->volume);
+	c->volume = json_loads(v.s3_json, 0, NULL);
+	if (!c->volume && !c->missing)
+		c->missing = data_get_str(table, "def.properties.storage_volume");
+	return str_dup(str_of(v.prefix));
 }
 
 /* tablet NULL: the piece is an object. nodes: stolen. */
@@ -91,10 +106,11 @@ static void copy_one(void *arg, size_t i)
 
 static int run(struct copies *c)
 {
-	for (size_t i = 0; i < c->all.n; i++)
-		if (c->all.v[i].piece && !c->volume)
-			return err_set(c->err, -EINVAL,
-			               "a table lies in a bucket, and fe.conf has no aws_s3_path");
+	if (c->missing)
+		return err_set(c->err, -EINVAL,
+		               "Storage volume '%s' does not exist: create it, or set aws_s3_path "
+		               "in fe.conf for the built-in one",
+		               c->missing);
 	thread_each(c->all.n, AT_ONCE, copy_one, c);
 	return atomic_load(&c->failed) ? c->err->code : 0;
 }
@@ -156,6 +172,7 @@ int backup_write(const struct backup_job *job, const char *db, json_t *tables, s
 	fd_random_hex(id, RPC_ID_LEN / 2);
 	_cleanup_(copies_clear) struct copies c = copies_of(job, id, err);
 	DATA_EACH(table, tables) {
+		free(use_volume(&c, table));
 		DATA_EACH(tablet, json_object_get(table, "tablets")) {
 			DATA_EACH(rowset, json_object_get(tablet, "rowsets")) {
 				json_object_set_new(rowset, "file",
@@ -207,8 +224,9 @@ int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *t
                  struct err *err)
 {
 	_cleanup_(copies_clear) struct copies c = copies_of(job, data_text(snapshot, "data"), err);
-	autofree char *folder = meta_objects_folder(job->meta, job->volume.s3_path);
 	DATA_EACH(table, tables) {
+		autofree char *prefix = use_volume(&c, table),
+			      *folder = meta_objects_folder(job->meta, prefix);
 		DATA_EACH(tablet, json_object_get(table, "tablets")) {
 			DATA_EACH(rowset, json_object_get(tablet, "rowsets")) {
 				char id[RPC_ID_LEN +

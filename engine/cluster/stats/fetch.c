@@ -11,6 +11,7 @@
 #include "engine/catalog/state/meta.h"
 #include "engine/common/rpc.h"
 #include "engine/cluster/stats/stats_priv.h"
+#include "engine/catalog/state/volume.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
@@ -43,7 +44,7 @@ struct job {
 	int64_t table, version, schema;
 	uint64_t rows;
 	bool local, part; /* part: some pieces are not asked for */
-	json_t *columns, *forms;
+	json_t *columns, *forms, *s3;
 	VEC(struct piece) pieces;
 	VEC(struct want) wants;
 };
@@ -59,6 +60,7 @@ static void job_clear(struct job *j)
 	}
 	vec_free(&j->wants);
 	vec_free(&j->pieces);
+	json_decref(j->s3);
 	json_decref(j->columns);
 	json_decref(j->forms);
 }
@@ -190,6 +192,11 @@ static void list(struct job *j, const struct meta_table *t)
 	j->schema = t->schema;
 	j->rows = t->rows;
 	j->local = t->storage == META_LOCAL;
+	if (!j->local)
+		j->s3 = json_loads(meta_volume_of(j->f->meta, t->properties,
+		                                  (struct meta_volume){ .s3_json = j->f->s3_json })
+		                           .s3_json,
+		                   0, NULL);
 	j->columns = json_array();
 	for (size_t i = 0; i < t->n_columns; i++)
 		(void)json_array_append_new(j->columns,
@@ -253,11 +260,7 @@ static json_t *message_of(const struct job *j, const struct want *w, int64_t row
 	                          j->local ? "tablets" : "objects", w->items);
 	if (j->forms)
 		(void)json_object_set(input, "forms", j->forms);
-	if (!j->local && j->f->s3_json) {
-		json_t *s3 = NULL;
-		(void)data_json_parse(str_of(j->f->s3_json), &s3, NULL);
-		(void)json_object_set_new(input, "s3", s3 ? s3 : json_null());
-	}
+	(void)json_object_set(input, "s3", j->s3);
 	int64_t sample = rows ? w->rows * TALLY_SAMPLE_ROWS / rows + 1 : 0;
 	return json_pack("{s:i, s:I, s:I, s:b, s:o}", "v", RPC_VERSION, "timeout_ms",
 	                 (json_int_t)STATS_FETCH_MS, "sample",

@@ -275,6 +275,7 @@ static int read_s3(struct conf_fe *c, struct err *err)
 static int read_all(struct conf_fe *c, const char *host_type, struct err *err)
 {
 	const char *mode = conf_str(c->raw, "run_mode", "shared_nothing");
+	c->shared_data = strcmp(mode, "shared_data") == 0;
 	c->meta_dir = conf_str(c->raw, "meta_dir", NULL);
 	c->cluster_name = conf_str(c->raw, "roost_cluster_name", NULL);
 	if (!c->meta_dir)

@@ -11,7 +11,7 @@
  *   catalog_trash_expire_second 86400  for so long RECOVER brings back what was dropped; 0: it is gone at once
  *   query_cache_capacity 536870912  bytes under meta_dir/query_cache; 0: none
  *   roost_everywhere_rows 1000000 (1..1000000000)  tables of up to so many rows are kept by every node that reads them
- *   run_mode                     shared_nothing, shared_data: both accepted, a table's storage decides
+ *   run_mode                     shared_nothing, shared_data: where new tables are stored by default
  *   aws_s3_path "bucket[/prefix]", aws_s3_endpoint, aws_s3_region us-east-1, aws_s3_access_key[_file],
  *   aws_s3_secret_key[_file], aws_s3_path_style (true when an endpoint is given)
  *   roost_bucket_path            a local folder whose folders are the buckets; then no endpoint and no keys
@@ -60,6 +60,7 @@ struct conf_fe {
 	int64_t label_keep_s, labels_max, prepared_timeout_s, election_timeout_ms;
 	int64_t trash_s, sweep_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
+	bool shared_data;
 	bool load_needs_token, validate_password, password_reuse, fe_tls_required, tls_forced;
 	int64_t everywhere_rows;
 	char *s3_json; /* rpc.h's S3 object (holds a secret), NULL: no bucket */

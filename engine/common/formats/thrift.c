@@ -8,7 +8,7 @@
 
 #define VERSION 0x80010000U
 enum { CALL = 1, REPLY, EXCEPTION };
-enum { DEPTH_MAX = 32, VALUES_MAX = 8 * 1000 * 1000 };
+enum { DEPTH_MAX = 32, VALUES_MAX = 8 * 1000 * 1000, REQUEST_VALUES_MAX = 100 * 1000 };
 
 static const char letters[] = "..byd.h.i.lsrMSL"; /* by the protocol's number */
 
@@ -83,19 +83,31 @@ static void put(struct buf *out, const char *type, json_t *v)
 	}
 }
 
+static void put_message(struct buf *out, unsigned kind, const char *method, int64_t sequence,
+                        json_t *body)
+{
+	bytes_add_big_endian(out, VERSION | kind, 4);
+	put_text(out, str_of(method));
+	bytes_add_big_endian(out, sequence, 4);
+	put(out, "r", body);
+}
+
 void thrift_call(const char *method, json_t *arguments, struct buf *out)
 {
-	bytes_add_big_endian(out, VERSION | CALL, 4);
-	put_text(out, str_of(method));
-	bytes_add_big_endian(out, 1, 4);
-	put(out, "r", arguments);
+	put_message(out, CALL, method, 1, arguments);
+}
+
+void thrift_respond(const json_t *call, json_t *result, struct buf *out)
+{
+	_cleanup_json_ json_t *body = json_pack("{s:o}", "0r", result);
+	put_message(out, REPLY, data_text(call, "method"), data_get_int(call, "sequence", 0), body);
 }
 
 /* == reading ================================================================================================= */
 struct reader {
 	thrift_source source;
 	void *arg;
-	size_t bytes, values;
+	size_t bytes, values, max_bytes, max_values;
 	int rc;
 	struct err *err;
 };
@@ -128,7 +140,7 @@ static json_t *get_text(struct reader *r)
 {
 	size_t n = (uint32_t)get_number(r, 4);
 	r->bytes += n;
-	if (!holds(r, r->bytes <= THRIFT_BYTES_MAX))
+	if (!holds(r, r->bytes <= r->max_bytes))
 		return NULL;
 	autofree char *text = xmalloc(n + 1);
 	r->rc = r->source(r->arg, text, n, r->err);
@@ -166,7 +178,7 @@ static json_t *get_container(struct reader *r, char type[4], int depth)
 /* Completes the type of a container. */
 static json_t *get(struct reader *r, char type[4], int depth)
 {
-	if (!holds(r, depth < DEPTH_MAX && ++r->values < VALUES_MAX))
+	if (!holds(r, depth < DEPTH_MAX && ++r->values < r->max_values))
 		return NULL;
 	if (is_container(*type))
 		return get_container(r, type, depth + 1);
@@ -185,7 +197,11 @@ static json_t *get(struct reader *r, char type[4], int depth)
 
 int thrift_reply(thrift_source source, void *arg, json_t **ret, struct err *err)
 {
-	struct reader r = { .source = source, .arg = arg, .err = err };
+	struct reader r = { .source = source,
+		            .arg = arg,
+		            .max_bytes = THRIFT_BYTES_MAX,
+		            .max_values = VALUES_MAX,
+		            .err = err };
 	uint32_t kind = (uint32_t)get_number(&r, 4) ^ VERSION;
 	(void)holds(&r, kind == REPLY || kind == EXCEPTION);
 	json_decref(get_text(&r)); /* the method, and the call's number */
@@ -195,4 +211,22 @@ int thrift_reply(thrift_source source, void *arg, json_t **ret, struct err *err)
 		return r.rc;
 	*ret = TAKE_PTR(result);
 	return kind == EXCEPTION ? THRIFT_EXCEPTION : 0;
+}
+
+int thrift_request(thrift_source source, void *arg, size_t max_bytes, json_t **ret_call,
+                   struct err *err)
+{
+	struct reader r = { .source = source,
+		            .arg = arg,
+		            .max_bytes = max_bytes,
+		            .max_values = REQUEST_VALUES_MAX,
+		            .err = err };
+	_cleanup_json_ json_t *call = json_object();
+	(void)holds(&r, (uint32_t)get_number(&r, 4) == (VERSION | CALL));
+	json_object_set_new(call, "method", get_text(&r));
+	json_object_set_new(call, "sequence", json_integer(get_number(&r, 4)));
+	json_object_set_new(call, "arguments", get_item(&r, 'r', 0));
+	if (r.rc == 0)
+		*ret_call = TAKE_PTR(call);
+	return r.rc;
 }

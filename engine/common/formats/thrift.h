@@ -21,4 +21,9 @@ typedef int (*thrift_source)(void *arg, void *to, size_t n, struct err *err);
 /* The result's struct; with THRIFT_EXCEPTION {"1s":message, "2i":kind}. -EBADMSG, or the source's error. */
 int thrift_reply(thrift_source source, void *arg, json_t **ret, struct err *err);
 
+/* The server's side. The call is {method, sequence, arguments}; its strings may take max_bytes in all. */
+int thrift_request(thrift_source source, void *arg, size_t max_bytes, json_t **ret_call,
+                   struct err *err);
+void thrift_respond(const json_t *call, json_t *result /* stolen */, struct buf *out);
+
 #endif

@@ -47,6 +47,14 @@ int64_t sql_parse_size(const char *text)
 	return 0;
 }
 
+void sql_parse_text(struct sql_parser *p, json_t *to, const char *name)
+{
+	autofree char *text = NULL;
+	if (sql_expect_string(p, "a string", &text) == 0 &&
+	    json_object_set_new(to, name, json_string(text)) < 0)
+		(void)sql_unexpected(p, "UTF-8");
+}
+
 void sql_parse_file_prefix(struct sql_parser *p, json_t *options)
 {
 	autofree char *path = NULL;

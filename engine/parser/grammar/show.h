@@ -84,6 +84,12 @@ enum {
 	X(group_usage, "USAGE RESOURCE GROUPS", SQL_SHOW_PLAIN)    \
 	X(group_usage, "USAGE RESOURCE GROUP", SQL_SHOW_NAME)      \
 	X(storage_volumes, "STORAGE VOLUMES", SQL_SHOW_PLAIN)      \
+	X(storage_volume, "STORAGE VOLUME", SQL_SHOW_NAME)         \
+	X(routine_load_tasks, "ROUTINE LOAD TASK", SQL_SHOW_DB)    \
+	X(routine_loads, "ROUTINE LOAD FOR", SQL_SHOW_NAME)        \
+	X(routine_loads, "ROUTINE LOAD", SQL_SHOW_DB)              \
+	X(exports, "EXPORT", SQL_SHOW_DB)                          \
+	X(pipes, "PIPES", SQL_SHOW_DB)                             \
 	X(warehouses, "WAREHOUSES", SQL_SHOW_PLAIN)                \
 	X(catalogs, "CATALOGS", SQL_SHOW_PLAIN)                    \
 	X(create_catalog, "CREATE CATALOG", SQL_SHOW_NAME)         \

@@ -193,9 +193,6 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_expect_database(p, &st->name);
 		if (sql_accept(p, "PROPERTIES"))
 			(void)sql_parse_properties(p, st->payload = json_object());
-		if (json_object_get(st->payload, "storage_volume"))
-			return sql_not_built(
-				p, "a storage_volume of a database (say it of its tables)");
 		/* Clients for MySQL say which character set; there is only one. */
 		while (sql_accept(p, "DEFAULT") || sql_accept(p, "CHARACTER") ||
 		       sql_accept(p, "SET") || sql_accept(p, "CHARSET") ||
@@ -381,7 +378,8 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 	};
 	if (parse_no_effect(p, st) || sql_parse_reorganize(p, st) || sql_parse_workload(p, st) ||
 	    sql_parse_catalog(p, st) || sql_parse_task(p, st) || sql_parse_backup(p, st) ||
-	    sql_parse_files(p, st) || sql_parse_prepared(p, st))
+	    sql_parse_files(p, st) || sql_parse_prepared(p, st) || sql_parse_volume(p, st) ||
+	    sql_parse_load_job(p, st))
 		return p->rc;
 	if (sql_at_all(p, "CANCEL REFRESH MATERIALIZED")) {
 		sql_advance(p);

@@ -46,6 +46,9 @@
 	X(BACKUP, backup)                   \
 	X(RESTORE, restore)                 \
 	X(DESCRIBE_FILES, describe_files)   \
+	X(VOLUME, volume)                   \
+	X(SET_CONFIG, set_config)           \
+	X(LOAD_JOB, load_job)               \
 	X(SUBMIT, submit)                   \
 	X(DROP_TASK, drop_task)             \
 	X(TEMPORARY, temporary)             \

@@ -70,6 +70,7 @@ static void set_routes(struct front *f)
 		{ .path = "/api/transaction/*",
 		  .body = HTTP_BODY_STREAM,
 		  .stream = &front_transaction },
+		{ .method = "POST", .path = "/api/*", .handler = front_query_plan },
 		{ .method = "PUT",
 		  .path = "/api/*",
 		  .body = HTTP_BODY_STREAM,

@@ -79,6 +79,7 @@ void front_live_key(struct front *f, enum front_who who, char out[2 * FRONT_KEY_
 /* only: a user who sees his own queries and no nodes; or NULL. */
 json_t *front_document(struct front *f, enum front_who who, const char *only);
 void front_page(void *front, struct http_req *r);
+void front_query_plan(void *arg, struct http_req *r);
 void front_sql(void *arg, struct http_req *r);
 extern const struct http_stream front_stream_load;
 extern const struct http_stream front_transaction;

@@ -1,6 +1,7 @@
 #include "engine/scheduler/cache/cache.h"
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/sql/load/metrics.h"
 #include "lib/net/prom.h"
 
 enum { METRICS_MAX = 1024 * 1024 };
@@ -132,6 +133,7 @@ void front_metrics(void *arg, struct http_req *r)
 	of_queue(&out, f, &load);
 	of_nodes(&out, f);
 	front_availability_metrics(f, &out);
+	sql_routine_metrics(&out);
 	one(&out, "starrocks_fe_max_journal_id", "gauge", "Index of the last catalog change",
 	    (double)meta_last_applied(f->config.meta));
 	http_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8",

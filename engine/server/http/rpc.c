@@ -70,27 +70,6 @@ static void refuse_err(struct http_req *r, const struct err *err)
 	}
 }
 
-/* An AUTO_INCREMENT column says from which number on its rows count; a row is a byte at least. */
-static int give_ids(struct front *f, struct meta_txn_begun *b, int64_t bytes, struct err *err)
-{
-	size_t i;
-	json_t *column;
-	int64_t first = 0;
-	json_array_foreach(b->columns, i, column)
-	{
-		if (!meta_is_auto(text(column, "type"), text(column, "default")))
-			continue;
-		int rc = meta_take_ids(f->config.meta, b->table,
-		                       bytes > 0 && bytes < META_IDS_MAX ? bytes : META_IDS_MAX,
-		                       &first, err);
-		if (rc < 0)
-			return rc;
-		json_object_del(column, "default");
-		json_object_set_new(column, "auto", json_integer(first));
-	}
-	return 0;
-}
-
 /* False: answered. */
 static bool authenticate(struct front *f, struct http_req *r, const json_t *j,
                          char user[META_USER_MAX])
@@ -145,7 +124,8 @@ void front_load_begin(void *arg, struct http_req *r)
 	}
 	_cleanup_meta_txn_ struct meta_txn_begun b;
 	int rc = meta_txn_begin(f->config.meta, &rq, &b, &err);
-	if (rc == 0 && (rc = give_ids(f, &b, data_get_int(j, "bytes", 0), &err)) < 0) {
+	if (rc == 0 && (rc = meta_give_ids(f->config.meta, b.table, b.columns,
+	                                   data_get_int(j, "bytes", 0), &err)) < 0) {
 		struct err ignored = ERR_INIT;
 		(void)meta_txn_abort(f->config.meta, b.txn, err.msg, &ignored);
 	}

@@ -22,14 +22,9 @@
 #include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
+#include "lib/net/listen.h"
 
-enum {
-	STACK_BYTES = 1024 * 1024,
-	BACKLOG = 1024,
-	LAST_WAIT_MS = 5000,
-	SHORT_OF_FDS_MS = 100,
-	SWEEP_MS = 500
-};
+enum { STACK_BYTES = 1024 * 1024, LAST_WAIT_MS = 5000, SHORT_OF_FDS_MS = 100, SWEEP_MS = 500 };
 
 struct wire {
 	struct sql_server *server;
@@ -317,46 +312,6 @@ static void *accept_main(void *arg)
 	}
 }
 
-static int try_listen(const char *address, int port, int *ret_fd, struct err *err)
-{
-	char service[8];
-	struct addrinfo hints = { .ai_socktype = SOCK_STREAM,
-		                  .ai_flags = AI_PASSIVE | AI_NUMERICHOST | AI_NUMERICSERV };
-	struct addrinfo *ai = NULL;
-	(void)snprintf(service, sizeof(service), "%d", port);
-	if (getaddrinfo(address, service, &hints, &ai) != 0)
-		return err_set(err, -EINVAL, "query_port: '%s' is not an IP address", address);
-	_cleanup_(fd_closep) int fd =
-		socket(ai->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	int on = 1, off = 0, rc = -1;
-	if (fd >= 0) {
-		(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-		if (ai->ai_family == AF_INET6)
-			(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-		rc = bind(fd, ai->ai_addr, ai->ai_addrlen);
-	}
-	if (rc == 0)
-		rc = listen(fd, BACKLOG);
-	int saved = errno;
-	freeaddrinfo(ai);
-	errno = saved;
-	if (rc < 0)
-		return err_errno(err, "query_port %d on %s", port, address);
-	*ret_fd = TAKE_FD(fd);
-	return 0;
-}
-
-static int listen_on(const char *address, int port, int *ret_fd, struct err *err)
-{
-	if (address && *address && strcmp(address, "::") != 0)
-		return try_listen(address, port, ret_fd, err);
-	int rc = try_listen("::", port, ret_fd, err);
-	/* A kernel without IPv6. */
-	if (rc == -EAFNOSUPPORT || rc == -EADDRNOTAVAIL)
-		rc = try_listen("0.0.0.0", port, ret_fd, err);
-	return rc;
-}
-
 static int port_of(int fd)
 {
 	struct sockaddr_storage sa;
@@ -375,7 +330,7 @@ int wire_start(const struct wire_config *config, struct wire **ret, struct err *
 	                                              config->tls_authorities, &tls, err)
 	                              : 0;
 	if (rc == 0)
-		rc = listen_on(config->listen_address, config->port, &fd, err);
+		rc = http_listen("query_port", config->listen_address, config->port, &fd, err);
 	if (rc < 0)
 		return rc;
 	_cleanup_(fd_closep) int wake = eventfd(0, EFD_CLOEXEC);

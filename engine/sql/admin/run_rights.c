@@ -1,6 +1,7 @@
 /* Users, roles, GRANT and REVOKE. */
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
+#include "engine/catalog/state/volume.h"
 #include "lib/data/json.h"
 
 static const char *hash_of(const struct sql_rights *r, char out[SQL_PASSWORD_HASH_MAX])
@@ -77,9 +78,10 @@ static int check_named(struct sql_session *s, const json_t *right, struct err *e
 	struct meta_group group;
 	if (!name || !(META_ON_NAMED & 1U << on))
 		return 0;
+	_cleanup_json_ json_t *volume = meta_definition(s->server->meta, META_VOLUME, str_of(name));
 	meta_rdlock(s->server->meta);
 	bool there = on == META_ON_GROUP ? meta_group(s->server->meta, name, &group)
-	                                 : strcmp(name, "builtin_storage_volume") == 0;
+	                                 : volume || strcmp(name, META_BUILTIN_VOLUME) == 0;
 	meta_rdunlock(s->server->meta);
 	return there ? 0
 	             : err_set(err, SQL_ERR(1064), "cannot find %s %.200s", meta_on_words(on),

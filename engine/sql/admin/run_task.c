@@ -10,17 +10,6 @@ static json_int_t expiry(const struct sql_statement *st)
 	return clock_real_ms() + 1000 * (st->number ? st->number : SQL_TASK_TTL_S);
 }
 
-static json_t *saved(const struct map *variables)
-{
-	_cleanup_json_ json_t *all = json_object();
-	const char *name;
-	void *text;
-	for (size_t at = 0; map_next(variables, &at, &name, &text);)
-		if (json_object_set_new(all, name, json_string(text)) < 0)
-			return NULL;
-	return TAKE_PTR(all);
-}
-
 /* Rights are asked for again when it runs. */
 static int check_step(struct sql_session *s, const char *sql, struct err *err)
 {
@@ -44,11 +33,10 @@ int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct
 	DATA_EACH(step, st->steps)
 		if (check_step(s, json_string_value(step), err) < 0)
 			return err->code;
-	json_t *is = json_pack("{s:s, s:I, s:O*, s:s, s:o, s:o, s:O, s:s, s:I, s:I}", "user",
-	                       s->user, "made", (json_int_t)s->made, "roles", s->roles, "db", s->db,
-	                       "variables", saved(s->variables), "user_variables",
-	                       saved(s->user_variables), "steps", st->steps, "state", "PENDING",
-	                       "created", (json_int_t)clock_real_ms(), "expires", expiry(st));
+	json_t *is = sql_owner_of(s);
+	json_object_update_new(is, json_pack("{s:O, s:s, s:I, s:I}", "steps", st->steps, "state",
+	                                     "PENDING", "created", (json_int_t)clock_real_ms(),
+	                                     "expires", expiry(st)));
 	int rc = sql_session_submit(
 		s, META_DEFINE,
 		json_pack("{s:s, s:s, s:o}", "kind", SQL_TASK, "name", name, "is", is), err);

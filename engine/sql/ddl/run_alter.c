@@ -284,6 +284,15 @@ static int look_at_rows(struct alter *a)
 
 static int complete_set(struct alter *a, json_t *properties)
 {
+	meta_rdlock(a->s->server->meta);
+	const struct meta_table *t = meta_table(a->s->server->meta, a->db, a->name);
+	const char *volume = data_get_str(properties, "storage_volume");
+	bool moves = t && volume && !data_is(t->properties, "storage_volume", volume);
+	meta_rdunlock(a->s->server->meta);
+	if (moves)
+		return err_set(a->err, SQL_ERR(1235),
+		               "Cannot change the storage_volume of a table; copy it with CREATE "
+		               "TABLE AS");
 	json_t *replicas = json_object_get(properties, "default.replication_num");
 	if (replicas)
 		json_object_set(properties, "replication_num", replicas);

@@ -9,20 +9,30 @@
 #include "engine/catalog/state/hidden.h"
 #include "engine/sql/ddl/reorganize.h"
 #include "engine/sql/jobs/retention.h"
+#include "engine/sql/ddl/volumes.h"
+#include "engine/sql/session/settings.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
-enum { REPLICATION_DEFAULT = 3, BUCKETS_DEFAULT_MAX = 16 };
+enum { BUCKETS_DEFAULT_MAX = 16 };
 
 int sql_run_create_database(struct sql_session *s, const struct sql_statement *st,
                             struct sql_sink *sink, struct err *err)
 {
+	const char *volume = data_get_str(st->payload, "storage_volume");
+	meta_rdlock(s->server->meta);
+	bool is_new = !meta_has_db(s->server->meta, st->name);
+	meta_rdunlock(s->server->meta);
 	int rc = sql_refuse_system(st->name, err);
+	if (rc == 0 && volume)
+		rc = sql_volume_check(s, volume, err);
 	if (rc == 0)
 		rc = sql_session_submit(
 			s, META_CREATE_DATABASE,
 			json_pack("{s:s, s:b}", "name", st->name, "if_not_exists", st->if_exists),
 			err);
+	if (rc == 0 && volume && is_new)
+		rc = sql_volume_set_db(s, st->name, volume, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 
@@ -30,7 +40,7 @@ int sql_run_drop_database(struct sql_session *s, const struct sql_statement *st,
                           struct sql_sink *sink, struct err *err)
 {
 	int rc = sql_refuse_system(st->name, err);
-	bool keep = s->server->trash_ms && !st->force;
+	bool keep = sql_setting(s->server, SQL_TRASH_SECONDS) && !st->force;
 	if (rc == 0)
 		rc = sql_session_submit(s, keep ? META_DISCARD_DATABASE : META_DROP_DATABASE,
 		                        json_pack("{s:s, s:b, s:I}", "name", st->name, "if_exists",
@@ -65,7 +75,8 @@ static int change_table(struct sql_session *s, const struct sql_statement *st,
 int sql_run_drop_table(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                        struct err *err)
 {
-	bool keep = s->server->trash_ms && !st->force && !meta_is_hidden(st->name);
+	bool keep = sql_setting(s->server, SQL_TRASH_SECONDS) && !st->force &&
+	            !meta_is_hidden(st->name);
 	return change_table(s, st, keep ? META_DISCARD_TABLE : META_DROP_TABLE, sink, err);
 }
 
@@ -123,13 +134,15 @@ static size_t usable_backends(struct sql_session *s, struct cluster_node **ret)
 	return kept;
 }
 
-static int choose_replication(const json_t *properties, const char *table,
+static int choose_replication(struct sql_session *s, const json_t *properties, const char *table,
                               const struct cluster_node *nodes, size_t n, int64_t *ret,
                               struct err *err)
 {
 	const char *text = data_get_str(properties, "replication_num");
 	/* StarRocks' default is 3 and fails below three backends; here a first table works on one. */
-	int64_t want = n < REPLICATION_DEFAULT ? (int64_t)n : REPLICATION_DEFAULT;
+	int64_t want = sql_setting(s->server, SQL_DEFAULT_REPLICAS);
+	if (want > (int64_t)n)
+		want = (int64_t)n;
 	if (want < 1)
 		want = 1;
 	if (text && (str_to_i64(str_of(text), &want) < 0 || want < 1 || want > META_REPLICAS_MAX))
@@ -201,8 +214,8 @@ int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *
 	size_t n = usable_backends(s, &nodes);
 	int64_t replicas = data_get_int(definition, "replication_num", 1);
 	int rc = json_object_get(properties, "replication_num") || (uint64_t)replicas > n
-	                 ? choose_replication(properties, data_text(definition, "name"), nodes, n,
-	                                      &replicas, err)
+	                 ? choose_replication(s, properties, data_text(definition, "name"), nodes,
+	                                      n, &replicas, err)
 	                 : 0;
 	json_object_set_new(definition, "replication_num", json_integer(replicas));
 	return rc < 0 ? rc : place(s, definition, err);
@@ -212,18 +225,15 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
                         struct err *err)
 {
 	const struct sql_create_table *c = st->create;
+	if (sql_volume_choose(s, db, c->properties, err) < 0)
+		return err->code;
 	bool bucket = data_get_str(c->properties, "storage_volume") != NULL;
-	if (bucket && !s->server->s3_json)
-		return err_set(
-			err, SQL_ERR(1064),
-			"storage_volume: builtin_storage_volume has no bucket: set aws_s3_path, "
-			"aws_s3_endpoint and the keys in fe.conf");
 	autofree struct cluster_node *nodes = NULL;
 	size_t n = usable_backends(s, &nodes);
 	int64_t replication = 1, buckets = c->buckets;
 	int rc = sql_partition_check_table(c->properties, c->partitions, err);
 	if (rc == 0 && !bucket)
-		rc = choose_replication(c->properties, st->name, nodes, n, &replication, err);
+		rc = choose_replication(s, c->properties, st->name, nodes, n, &replication, err);
 	if (rc < 0)
 		return rc;
 	if (!buckets)
@@ -315,6 +325,9 @@ static int create_like(struct sql_session *s, const struct sql_statement *st, co
 	json_object_set_new(p, "db", json_string(db));
 	json_object_set_new(p, "name", json_string(st->name));
 	json_object_set_new(p, "if_not_exists", json_boolean(st->if_exists));
+	if (data_is(p, "storage", "bucket") &&
+	    sql_volume_choose(s, db, json_object_get(p, "properties"), err) < 0)
+		return err->code;
 	return sql_create_placed(s, p, err);
 }
 

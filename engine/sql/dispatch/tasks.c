@@ -3,6 +3,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/session/run.h"
+#include "engine/sql/load/job.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
@@ -18,6 +19,7 @@ struct run {
 
 struct sql_tasks {
 	struct sql_server server; /* without connections: a task has none */
+	struct sql_jobs *loads;
 	pthread_t thread;
 	atomic_bool stop;
 	struct run runs[SQL_TASK_THREADS];
@@ -48,13 +50,6 @@ static int count_rows(struct sql_sink *sink, uint64_t rows, const char *info, st
 	(void)err;
 	((struct run *)sink)->rows += (int64_t)rows;
 	return 0;
-}
-
-static void restore(json_t *from, struct map *to)
-{
-	for (void *at = json_object_iter(from); at; at = json_object_iter_next(from, at))
-		map_put(to, json_object_iter_key(at),
-		        str_dup(str_of(json_string_value(json_object_iter_value(at)))));
 }
 
 /* Into a table of ours a step counts once, by its label. */
@@ -117,14 +112,8 @@ static int run_step(struct run *r, struct sql_session *s, size_t step, struct er
 static void *run_task(void *arg)
 {
 	struct run *r = arg;
-	struct sql_session *s = NULL;
+	struct sql_session *s = sql_owner_session(&r->all->server, r->is);
 	struct err err = ERR_INIT;
-	(void)sql_session_new(&r->all->server, 0, data_text(r->is, "user"), "task", &s, &err);
-	s->made = data_get_int(r->is, "made", 0);
-	s->roles = json_incref(data_get(r->is, "roles"));
-	(void)snprintf(s->db, sizeof(s->db), "%s", data_text(r->is, "db"));
-	restore(data_get(r->is, "variables"), s->variables);
-	restore(data_get(r->is, "user_variables"), s->user_variables);
 	int rc = redefine(r->all, r->task, json_pack("{s:s}", "state", "RUNNING"), &err);
 	for (size_t i = (size_t)data_get_int(r->is, "done", 0);
 	     rc == 0 && i < json_array_size(data_get(r->is, "steps")); i++)
@@ -238,6 +227,7 @@ struct sql_tasks *sql_tasks_start(struct sql_server *server)
 	struct sql_tasks *t = xcalloc(1, sizeof(*t));
 	t->server = *server;
 	t->server.connections = NULL;
+	t->loads = sql_jobs_start(&t->server, sql_session_run);
 	if (pthread_create(&t->thread, NULL, dispatch, t) != 0)
 		abort();
 	return t;
@@ -248,6 +238,7 @@ void sql_tasks_stop(struct sql_tasks *t)
 	if (!t)
 		return;
 	t->stop = true;
+	sql_jobs_stop(t->loads);
 	(void)pthread_join(t->thread, NULL);
 	free(t);
 }

@@ -10,7 +10,7 @@
 
 enum { FILE_BYTES = 1 << 30, CLEANUP_MS = 5000 };
 
-static int shape(struct plan_query *q, void *arg, struct err *err)
+int sql_query_cast(struct plan_query *q, void *arg, struct err *err)
 {
 	const json_t *columns = arg;
 	size_t n = json_array_size(columns);
@@ -79,7 +79,7 @@ static int run(const struct sql_query_context *cx, struct str query, json_t *col
 {
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
 	_cleanup_json_ json_t *answer = NULL;
-	q.shape = shape;
+	q.shape = sql_query_cast;
 	q.shape_arg = columns;
 	q.output = output;
 	q.whole =

@@ -80,11 +80,6 @@ int sql_check_properties(const json_t *properties, struct err *err)
 			return err_set(err, SQL_ERR(1064), "Unknown properties: {%s=%s}", name,
 			               json_string_value(value));
 	}
-	const char *volume = data_get_str(properties, "storage_volume");
-	if (volume && strcmp(volume, "builtin_storage_volume") != 0)
-		return err_set(err, SQL_ERR(1064),
-		               "Unknown storage volume \"%s\" (there is builtin_storage_volume)",
-		               volume);
 	return check_replication(properties, err) < 0 ? err->code
 	                                              : sql_partition_check(properties, err);
 }

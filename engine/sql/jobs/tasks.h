@@ -16,6 +16,9 @@
 enum { SQL_TASK_THREADS = 8, SQL_TASK_TTL_S = 86400 };
 
 bool sql_task_is_own(void *session, const json_t *definition);
+/* owner.c: the fields from user to user_variables, and a new session with them. */
+json_t *sql_owner_of(const struct sql_session *s);
+struct sql_session *sql_owner_session(struct sql_server *server, const json_t *owner);
 
 struct sql_tasks;
 struct sql_tasks *sql_tasks_start(struct sql_server *server);

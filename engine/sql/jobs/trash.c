@@ -6,6 +6,7 @@
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/temporary.h"
+#include "engine/sql/session/settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -94,7 +95,8 @@ bool sql_trash_upkeep(struct sql_server *server, bool hurry)
 {
 	struct meta *m = server->meta;
 	struct err err = ERR_INIT;
-	int64_t before = clock_real_ms() - server->trash_ms, first = oldest(m);
+	int64_t before = clock_real_ms() - 1000 * sql_setting(server, SQL_TRASH_SECONDS),
+		first = oldest(m);
 	size_t at = 0, n = 0;
 	sql_temporary_sweep(server);
 	if (!first || !meta_leads(m))

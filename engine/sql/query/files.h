@@ -11,7 +11,8 @@ const char *sql_files_format(const json_t *options);
 bool sql_files_flag(const json_t *options, const char *name, bool absent);
 int64_t sql_files_number(const json_t *options, const char *name, int64_t absent);
 json_t *sql_files_names(const json_t *options, const char *name); /* a new array, from "a, b" */
-json_t *sql_files_csv(const json_t *options); /* new options for formats/records.h */
+json_t *sql_files_csv(const json_t *options);   /* new options for formats/records.h */
+json_t *sql_files_redacted(json_t *properties); /* a copy to show */
 
 /* Lists the files that options.path matches: {s3, objects:[{key, etag, bytes, values}…]}, possibly none.
  * values: of columns_from_path. */

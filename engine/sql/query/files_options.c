@@ -1,5 +1,6 @@
 #include "engine/common/formats/csv.h"
 #include "engine/sql/query/files.h"
+#include "engine/parser/dialect/redact.h"
 #include "lib/data/json.h"
 
 enum { READ = 1, WRITE = 2, BOTH = 3 };
@@ -150,4 +151,14 @@ json_t *sql_files_csv(const json_t *options)
 				csv, o->name + strlen("csv."),
 				mark_of(o, data_str(json_object_get(options, o->name)).p));
 	return csv;
+}
+
+json_t *sql_files_redacted(json_t *properties)
+{
+	json_t *shown = json_copy(properties);
+	for (void *at = json_object_iter(shown); at; at = json_object_iter_next(shown, at))
+		if (sql_is_secret_property(str_of(json_object_iter_key(at)),
+		                           data_str(json_object_iter_value(at))))
+			json_object_iter_set_new(shown, at, json_string(SQL_REDACTED));
+	return shown;
 }

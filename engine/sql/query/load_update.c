@@ -72,7 +72,7 @@ static void add_object(struct plan_table *t, const json_t *piece)
 
 struct plan_table *sql_loaded_table(const struct meta_table *t, const struct sql_loaded *l)
 {
-	const struct meta_table empty = { .id = t->id | 1LL << 61,
+	const struct meta_table empty = { .id = t->id | SQL_LOADED_ID,
 		                          .db = t->db,
 		                          .name = (char *)(uintptr_t)SQL_LOADED,
 		                          .columns = t->columns,
@@ -249,6 +249,7 @@ int sql_load_update(struct sql_server *server, const json_t *message, int64_t *r
 	const struct sql_loaded loaded = {
 		.columns = data_get(message, "update.columns"),
 		.pieces = pieces ? pieces : json_object_get(message, "objects"),
+		.properties = json_object_get(message, "properties"),
 		.op = data_get_bool(message, "update.op", false),
 	};
 	int64_t txn = data_get_int(message, "txn", 0);

@@ -26,6 +26,8 @@
 #include "engine/sql/result/result.h"
 #include "engine/sql/query/variables.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/catalog/state/volume.h"
+#include "engine/sql/query/load_update.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -147,6 +149,25 @@ int sql_query_bind(struct sql_query *q)
 	return rc < 0 ? rc : sql_lake_files(q);
 }
 
+void sql_query_add_volumes(struct sql_query *q)
+{
+	struct meta *m = q->cx->server->meta;
+	meta_rdlock(m);
+	for (size_t i = 0; i < q->bound->n_tables; i++) {
+		struct plan_table *t = q->bound->tables[i];
+		const struct meta_table *stored =
+			t->s3 || t->storage != META_BUCKET
+				? NULL
+				: meta_table_by_id(m, t->id & ~SQL_LOADED_ID);
+		if (stored)
+			t->s3 = json_loads(
+				meta_volume_of(m, stored->properties, (struct meta_volume){ 0 })
+					.s3_json,
+				0, NULL);
+	}
+	meta_rdunlock(m);
+}
+
 static int plan(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -171,6 +192,7 @@ static int plan(struct sql_query *q)
 	if (cx->rewrites && !q->whole)
 		sql_query_rewrite(q);
 	sql_query_prune(q);
+	sql_query_add_volumes(q);
 	sql_query_look_at_nodes(q);
 	struct plan_input in = { .nodes = q->nodes,
 		                 .n_nodes = q->n_nodes,

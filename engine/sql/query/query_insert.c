@@ -14,6 +14,7 @@
 #include "engine/sql/query/subset.h"
 #include "engine/sql/query/conflict.h"
 #include "engine/catalog/state/stored.h"
+#include "engine/sql/query/load_update.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -210,6 +211,8 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 		                            .bytes = (uint64_t)data_get_int(answer, "bytes", 0),
 		                            .pieces = pieces ? pieces : none,
 		                            .gone = gone,
+		                            .properties =
+		                                    in->loaded ? in->loaded->properties : NULL,
 		                            .read = in->overwrite && seen ? seen->version
 		                                    : in->changes         ? get_read(q, txn->table)
 		                                                          : 0,

@@ -139,6 +139,11 @@ bool sql_query_is_current(const struct sql_query *q, const struct coord_version 
 bool sql_query_from_kept(struct sql_query *q);
 void sql_query_keep(struct sql_query *q);
 
+/* Gives the tables outside the built-in volume their own location and credentials. */
+void sql_query_add_volumes(struct sql_query *q);
+/* A shape that casts the result to the columns arg, [{name, type}]. */
+int sql_query_cast(struct plan_query *q, void *arg, struct err *err);
+
 /* query_plans.c: the same for plans of several stages, by the whole text. */
 bool sql_query_from_plans(struct sql_query *q);
 void sql_query_keep_plan(struct sql_query *q);

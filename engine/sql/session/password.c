@@ -4,6 +4,7 @@
 
 #include "engine/sql/session/session.h"
 #include "engine/common/sqlerr.h"
+#include "engine/sql/session/settings.h"
 
 void sql_password_hash(const char *password, char out[SQL_PASSWORD_HASH_MAX])
 {
@@ -22,16 +23,16 @@ int sql_password_check(struct sql_server *server, const char *user, const char *
                        struct err *err)
 {
 	char before[SQL_PASSWORD_HASH_MAX], now[SQL_PASSWORD_HASH_MAX];
-	if (server->validate_password && strlen(password) < 8)
+	if (sql_setting(server, SQL_VALIDATE_PASSWORD) && strlen(password) < 8)
 		return err_set(err, SQL_ERR(1819), "password is too short! It needs 8 characters");
-	if (server->validate_password &&
+	if (sql_setting(server, SQL_VALIDATE_PASSWORD) &&
 	    !(strpbrk(password, "0123456789") && strpbrk(password, "abcdefghijklmnopqrstuvwxyz") &&
 	      strpbrk(password, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")))
 		return err_set(err, SQL_ERR(1819),
 		               "password should contain at least one digit, one lowercase letter "
 		               "and one uppercase letter!");
 	sql_password_hash(password, now);
-	if (server->no_password_reuse && sql_server_password(server, user, before) &&
+	if (!sql_setting(server, SQL_PASSWORD_REUSE) && sql_server_password(server, user, before) &&
 	    strcasecmp(before, now) == 0)
 		return err_set(err, SQL_ERR(1819),
 		               "password should not be the same as the previous one!");

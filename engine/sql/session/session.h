@@ -25,7 +25,7 @@ struct profiles;
 /* What the FE is made of; made once by fe_main, borrowed by all sessions. */
 struct sql_server {
 	struct sql_task_runs *task_runs;
-	bool validate_password, no_password_reuse; /* of fe.conf */
+	bool validate_password, no_password_reuse, shared_data; /* of fe.conf */
 
 	struct meta *meta;
 	struct cluster *cluster;

@@ -247,6 +247,8 @@ static char *own_value(const struct sql_session *s, const struct var *v)
 		return xstrdup(s->server->version);
 	if (strcmp(v->name, "hostname") == 0)
 		return xstrdup(s->server->fe_host);
+	if (strcmp(v->name, "run_mode") == 0 && s->server->shared_data)
+		return xstrdup("shared_data");
 	if (strcmp(v->name, "port") == 0)
 		return xasprintf("%d", s->server->query_port);
 	return NULL;

@@ -5,6 +5,8 @@
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/vars.h"
+#include "engine/sql/load/job.h"
+#include "engine/sql/session/settings.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -151,10 +153,13 @@ int sql_show_frontend_config(struct sql_session *s, const struct sql_show *q, st
 		sql_rows_add(rows, "false");
 		sql_rows_add(rows, "");
 	}
-	static const char *const mode[] = { "run_mode", "[]",    "shared_nothing",
-		                            "String",   "false", "" };
+	const char *const mode[] = {
+		"run_mode", "[]",    s->server->shared_data ? "shared_data" : "shared_nothing",
+		"String",   "false", ""
+	};
 	for (size_t i = 0; i < ARRAY_LEN(mode); i++)
 		sql_rows_add(rows, mode[i]);
+	sql_settings_show(s->server, rows);
 	return 0;
 }
 
@@ -223,6 +228,11 @@ static const char *type_of(const struct meta_load *l)
 	return strncmp(l->label, "insert_", 7) == 0 ? "INSERT" : "STREAM_LOAD";
 }
 
+static bool has_job(const json_t *jobs, const struct meta_load *l)
+{
+	return json_object_get(json_object_get(jobs, l->db), l->label);
+}
+
 int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                   struct err *err)
 {
@@ -236,10 +246,11 @@ int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_ro
 	                    "UnselectedRows:l,SinkRows:l,EtlInfo,TaskInfo,ErrorMsg,CreateTime,"
 	                    "EtlStartTime,EtlFinishTime,LoadStartTime,LoadFinishTime,TrackingSQL,"
 	                    "JobDetails");
+	_cleanup_json_ json_t *jobs = sql_broker_load_rows(s, db, rows);
 	meta_rdlock(m);
 	for (const struct meta_load *l = meta_next_load(m, &at); l; l = meta_next_load(m, &at)) {
 		bool finished = strcmp(l->state, "FINISHED") == 0;
-		if (strcmp(l->db, db) != 0 || !sql_sees_load(s, l))
+		if (strcmp(l->db, db) != 0 || !sql_sees_load(s, l) || has_job(jobs, l))
 			continue;
 		sql_rows_addf(rows, "%lld", (long long)l->txn);
 		sql_rows_add(rows, l->label);
@@ -299,6 +310,7 @@ void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows)
 	add_open_loads(s, rows);
 	struct meta *m = s->server->meta;
 	size_t at = 0;
+	_cleanup_json_ json_t *jobs = sql_broker_load_rows(s, NULL, rows);
 	meta_rdlock(m);
 	for (const struct meta_load *l; (l = meta_next_load(m, &at));) {
 		const struct meta_table *t = meta_table_by_id(m, l->table);
@@ -308,7 +320,7 @@ void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows)
 			                      l->user,    NULL,
 			                      l->state,   finished ? "100%" : "0%",
 			                      type_of(l), "NORMAL" };
-		if (!sql_sees_load(s, l))
+		if (!sql_sees_load(s, l) || has_job(jobs, l))
 			continue;
 		sql_rows_addf(rows, "%lld", (long long)l->txn);
 		for (size_t i = 0; i < ARRAY_LEN(texts); i++)
@@ -322,17 +334,7 @@ void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows)
 		sql_rows_add(rows, finished ? NULL : l->reason);
 		sql_rows_addn(rows, 2, NULL);
 		sql_rows_addf(rows, "%lld", (long long)l->txn);
+		sql_rows_add(rows, l->db);
 	}
 	meta_rdunlock(m);
-}
-
-int sql_show_storage_volumes(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
-                             struct err *err)
-{
-	(void)q;
-	(void)err;
-	sql_rows_init(rows, "Storage Volume");
-	if (s->server->s3_json)
-		sql_rows_add(rows, "builtin_storage_volume");
-	return 0;
 }

@@ -8,6 +8,7 @@
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/temporary.h"
+#include "engine/sql/ddl/volumes.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -358,8 +359,14 @@ int sql_show_create_database(struct sql_session *s, const struct sql_show *q, st
 		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", q->name);
 	sql_rows_init(rows, "Database,Create Database");
 	sql_rows_add(rows, q->name);
+	autofree char *volume = sql_volume_of_db(s, q->name);
 	_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
 	sql_add_name(&ddl, q->all ? "CREATE DATABASE IF NOT EXISTS " : "CREATE DATABASE ", q->name);
+	if (volume) {
+		(void)buf_adds(&ddl, "\nPROPERTIES (\"storage_volume\" = ");
+		sql_add_quoted(&ddl, volume);
+		(void)buf_addc(&ddl, ')');
+	}
 	sql_rows_add(rows, buf_cstr(&ddl));
 	return 0;
 }

@@ -70,9 +70,7 @@ static json_t *begin_message(const struct node_load *l)
 	node_self(l->node, self);
 	json_t *m = json_pack("{s:i, s:s, s:s, s:s, s:I, s:O, s:I, s:s}", "v", RPC_VERSION, "db",
 	                      l->db, "table", l->table, "label", l->spec.label, "bytes",
-	                      (json_int_t)(l->spec.packed || strcmp(l->spec.format, "parquet") == 0
-	                                           ? 0
-	                                           : l->announced),
+	                      (json_int_t)(l->spec.packed || l->spec.columnar ? 0 : l->announced),
 	                      "columns", l->spec.columns, "timeout_ms",
 	                      (json_int_t)l->spec.timeout_ms, "worker", self);
 	if (json_array_size(l->spec.expressions))

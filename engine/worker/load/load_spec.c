@@ -350,8 +350,11 @@ static int label_and_format(const struct from *f, struct node_load_spec *s, stru
 		s->format = "json";
 	else if (format && strcasecmp(format, "parquet") == 0)
 		s->format = "parquet";
+	else if (format && strcasecmp(format, "orc") == 0)
+		s->format = "orc";
 	else if (format && strcasecmp(format, "csv") != 0)
-		return err_set(err, -EINVAL, "format: must be csv, json or parquet");
+		return err_set(err, -EINVAL, "format: must be csv, json, parquet or orc");
+	s->columnar = strcmp(s->format, "csv") != 0 && strcmp(s->format, "json") != 0;
 	return 0;
 }
 

@@ -23,7 +23,8 @@ enum node_load_op {
 struct node_load_spec {
 	enum node_load_op op;
 	char label[NODE_LABEL_MAX + 1]; /* "": the FE makes one */
-	const char *format;             /* "csv" or "json" */
+	const char *format;
+	bool columnar; /* Parquet or ORC, rather than CSV or JSON */
 	int64_t timeout_ms;
 	json_t *columns;     /* names of the "columns" header; empty when there is none */
 	json_t *expressions; /* [{name, sql}…]: columns that are no field */

@@ -16,7 +16,7 @@ enum { ERROR_TEXT_MAX = 64 * 1024, PIECE = 256 * 1024, MEMORY_TRIES = 4, ERRORS_
 void node_load_cut(const struct node_load *l, struct node_cut *ret)
 {
 	node_cut_init(ret, strcmp(l->spec.format, "json") == 0, l->spec.options);
-	if (strcmp(l->spec.format, "parquet") == 0)
+	if (l->spec.columnar)
 		ret->kind = NODE_CUT_NEVER;
 }
 
@@ -263,7 +263,7 @@ static int judge(struct node_load *l)
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "too many filtered rows: %" PRId64 " of %" PRId64 "; %s",
 		                     l->filtered, all, l->first_error ? l->first_error : "");
-	if (l->loaded == 0)
+	if (l->loaded == 0 && !data_get_bool(l->spec.options, "may_be_empty", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "no partitions have data available for loading: the input "
 		                     "holds no row that is loaded");

@@ -18,7 +18,7 @@ enum node_role { NODE_BE, NODE_CN };
 struct node_config {
 	enum node_role role;
 	char *bind_address; /* "0.0.0.0", "::", "127.0.0.1" */
-	int heartbeat_port, be_port /* reported, not served */, http_port, brpc_port;
+	int heartbeat_port, be_port, http_port, brpc_port;
 	char *storage_path; /* data, spill and, unless cache_path says otherwise, the object cache */
 	char *storage_paths; /* it and the other volumes for data, separated by ";"; NULL: only it */
 	char *cache_path;    /* NULL: storage_path/datacache */

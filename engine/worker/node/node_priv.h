@@ -60,6 +60,9 @@ struct node {
 	struct node_tasks *tasks;
 	struct node_transcoder *transcoder;
 	struct node_txns *txns;
+	struct node_scan_server *scan_server;
+	struct node_kafka *kafka;
+	struct node_pool *pull_pool; /* its threads mostly wait for Kafka */
 	struct node_merged *merged;
 	struct routes *routes;
 	atomic_bool writes_segments; /* the FE reports that every worker reads them */

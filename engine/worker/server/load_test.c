@@ -315,7 +315,7 @@ static void bad_requests_begin_nothing(void **state)
 		{ "columns: a,=a+1", "columns" },
 		{ "columns: __op='no'", "__op must be" },
 		{ "columns: k,v,K", "K is named twice" },
-		{ "format: orc", "format" },
+		{ "format: avro", "format" },
 		{ "partial_update: yes", "partial_update" },
 		{ "partial_update_mode: fast", "partial_update_mode" },
 		{ "merge_commit_interval_ms: 0", "merge_commit_interval_ms" },

@@ -12,6 +12,8 @@
 #include "engine/common/conf/machine.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/transcode.h"
+#include "engine/worker/server/scanner.h"
+#include "engine/worker/load/pull.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
@@ -66,7 +68,7 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
 
 /* Routes are borrowed by their server, so they live as long as the node. */
 struct routes {
-	struct http_route heartbeat[1], brpc[14], web[6];
+	struct http_route heartbeat[1], brpc[15], web[6];
 };
 
 static struct routes *routes_new(struct node *n)
@@ -107,6 +109,7 @@ static struct routes *routes_new(struct node *n)
 		            .stream = &node_rpc_tablet_put },
 		          { .method = "POST", .path = "/rpc/v1/drain", .handler = node_rpc_drain },
 		          { .method = "POST", .path = "/rpc/v1/stats", .handler = node_rpc_stats },
+		          { .method = "POST", .path = "/rpc/v1/pull", .handler = node_rpc_pull },
 		          { .method = "POST",
 		            .path = "/rpc/v1/files",
 		            .handler = node_rpc_files } },
@@ -225,6 +228,7 @@ static void *keeper(void *arg)
 			log_info("queries=%zu their exchange files were left behind", old);
 		node_tasks_expire(n->tasks, SPILL_AGE_MS);
 		node_txns_expire(n->txns);
+		node_kafka_expire(n->kafka);
 		expire_error_logs(n);
 		credit = (credit < 0 ? credit : 0) + SCRUB_BYTES;
 		if (!node_refuses(n))
@@ -275,6 +279,8 @@ static struct node *node_new(const struct node_config *config)
 	n->tasks = node_tasks_new(n);
 	n->transcoder = node_transcoder_new(n);
 	n->txns = node_txns_new(n);
+	n->kafka = node_kafka_new();
+	n->pull_pool = node_pool_new(NODE_PULL_THREADS);
 	n->merged = node_merged_new(n);
 	n->routes = routes_new(n);
 	return n;
@@ -293,6 +299,7 @@ int node_start(const struct node_config *config, struct node **ret, struct err *
 		rc = start_servers(n, err);
 	if (rc < 0)
 		return rc;
+	n->scan_server = node_scan_start(n);
 	n->keeper_runs = pthread_create(&n->keeper, NULL, keeper, n) == 0;
 	node_set_state(n, NODE_RUNNING);
 	*ret = TAKE_PTR(n);
@@ -368,6 +375,7 @@ static void stop_threads(struct node *n)
 {
 	struct deadline by = deadline_in(STOP_MS);
 	node_set_state(n, NODE_STOPPING);
+	node_scan_stop(n->scan_server);
 	node_tasks_cancel_all(n->tasks);
 	while (!idle(n) && !deadline_passed(by))
 		clock_sleep_ms(10);
@@ -390,6 +398,8 @@ static void stop_threads(struct node *n)
 	node_pool_free(n->copy_pool);
 	node_pool_free(n->backup_pool);
 	node_pool_free(n->stats_pool);
+	node_pool_free(n->pull_pool);
+	node_kafka_free(n->kafka);
 	node_txns_free(n->txns);
 	node_transcoder_free(n->transcoder);
 }

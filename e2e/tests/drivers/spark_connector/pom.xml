@@ -1,0 +1,17 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>roost</groupId>
+  <artifactId>spark-connector</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.spark</groupId><artifactId>spark-sql_2.12</artifactId><version>3.5.6</version>
+    </dependency>
+    <dependency>
+      <groupId>com.starrocks</groupId><artifactId>starrocks-spark-connector-3.4_2.12</artifactId><version>1.1.2</version>
+    </dependency>
+    <dependency>
+      <groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><version>8.0.33</version>
+    </dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,59 @@
+"""A real Kafka broker on loopback, with a plain listener and one for SASL over TLS."""
+import pathlib
+import subprocess
+import uuid
+
+from engine_fixture import PATIENCE, REPO, free_ports
+
+PASSWORD = "broker-pass"
+SETTINGS = """process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@{2}
+listeners=PLAINTEXT://{0},SASL_SSL://{1},CONTROLLER://{2}
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
+controller.listener.names=CONTROLLER
+log.dirs={folder}/data
+log.cleaner.dedupe.buffer.size=4194304
+broker.heartbeat.interval.ms=300
+broker.session.timeout.ms=3000
+auto.create.topics.enable=false
+ssl.keystore.type=PEM
+ssl.keystore.location={folder}/both.pem
+sasl.enabled.mechanisms=PLAIN
+listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_app="{password}";
+"""
+
+
+class Kafka:
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+        self.jars = subprocess.check_output([REPO / "e2e/tools/drivers", "kafka"], text=True).strip() + "/kafka"
+        self.plain, self.secure, controller = (f"127.0.0.1:{port}" for port in free_ports(3))
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=127.0.0.1", "-addext",
+                        "subjectAltName=IP:127.0.0.1", "-keyout", "key.pem", "-out", "ca.pem"], cwd=folder, check=True, capture_output=True)
+        self.certificate = (folder / "ca.pem").read_text()
+        (folder / "both.pem").write_text((folder / "key.pem").read_text() + self.certificate)
+        (folder / "broker.properties").write_text(SETTINGS.format(self.plain, self.secure, controller, folder=folder, password=PASSWORD))
+        self.start()
+
+    def start(self) -> None:
+        self.process = subprocess.Popen(
+            ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{self.jars}/*:{self.jars}/classes", "Broker",
+             "broker.properties", "data", self.plain], cwd=self.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.communicate()
+
+    def admin(self, verb: str, topic: str, n: int) -> None:
+        print(verb, topic, n, file=self.process.stdin, flush=True)
+        assert "done\n" in (self.process.stdout or ()), "the broker has ended"
+
+    def topic(self, partitions: int = 1) -> str:
+        name = f"t{uuid.uuid4().hex[:8]}"
+        self.admin("create", name, partitions)
+        return name
+
+    def produce(self, topic: str, lines: list[str], partition: int = 0) -> None:
+        subprocess.run(["kcat", "-P", "-b", self.plain, "-t", topic, "-p", str(partition), "-X", "enable.idempotence=true"],
+                       input="\n".join(lines) + "\n", text=True, check=True, timeout=PATIENCE)

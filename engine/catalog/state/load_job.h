@@ -1,0 +1,17 @@
+/* Load jobs in the catalog: definitions that engine/sql/load/job.h describes. Thread: the state's lock. */
+#ifndef ROOST_ENGINE_META_LOAD_JOB_H
+#define ROOST_ENGINE_META_LOAD_JOB_H
+
+#include "engine/catalog/state/external.h"
+
+#define META_LOAD_JOB "load job"
+/* With the job's id, the table property that holds a Routine Load's progress: {job, epoch, batch, offsets…} as text.
+ * It changes in the commit of the rows. */
+#define META_PROGRESS "roost.routine_load."
+
+struct meta_state;
+/* Admits only the next batch of a job that nobody has changed since, so a former leader cannot load one twice. */
+int meta_progress_check(const struct meta_state *s, const struct meta_table *t, json_t *properties,
+                        struct err *err);
+
+#endif

@@ -1,0 +1,42 @@
+/* The session in which a task or a load job runs. */
+#include "engine/sql/jobs/tasks.h"
+#include "engine/sql/session/session_priv.h"
+#include "lib/data/json.h"
+
+static json_t *saved(const struct map *variables)
+{
+	_cleanup_json_ json_t *all = json_object();
+	const char *name;
+	void *text;
+	for (size_t at = 0; map_next(variables, &at, &name, &text);)
+		if (json_object_set_new(all, name, json_string(text)) < 0)
+			return NULL;
+	return TAKE_PTR(all);
+}
+
+static void restore(json_t *from, struct map *to)
+{
+	for (void *at = json_object_iter(from); at; at = json_object_iter_next(from, at))
+		map_put(to, json_object_iter_key(at),
+		        str_dup(str_of(json_string_value(json_object_iter_value(at)))));
+}
+
+json_t *sql_owner_of(const struct sql_session *s)
+{
+	return json_pack("{s:s, s:I, s:O*, s:s, s:o, s:o}", "user", s->user, "made",
+	                 (json_int_t)s->made, "roles", s->roles, "db", s->db, "variables",
+	                 saved(s->variables), "user_variables", saved(s->user_variables));
+}
+
+struct sql_session *sql_owner_session(struct sql_server *server, const json_t *owner)
+{
+	struct sql_session *s = NULL;
+	struct err err = ERR_INIT;
+	(void)sql_session_new(server, 0, data_text(owner, "user"), "task", &s, &err);
+	s->made = data_get_int(owner, "made", 0);
+	s->roles = json_incref(data_get(owner, "roles"));
+	(void)snprintf(s->db, sizeof(s->db), "%s", data_text(owner, "db"));
+	restore(data_get(owner, "variables"), s->variables);
+	restore(data_get(owner, "user_variables"), s->user_variables);
+	return s;
+}

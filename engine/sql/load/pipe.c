@@ -1,0 +1,204 @@
+/* Pipes: an INSERT … SELECT FROM FILES() that runs for batches of new files.
+ *
+ * is: {seen:{key: {etag, bytes, state, tries, error, ts}}, batch:[OBJECT…] or null, step, rows, bucket}. A batch is recorded before it runs
+ * under a label made of `step`, so its outcome can be looked up after a failover. */
+#include "engine/parser/grammar/files.h"
+#include "engine/sql/load/job.h"
+#include "engine/sql/query/files.h"
+#include "lib/data/json.h"
+
+enum {
+	POLL_S = 300,
+	BATCH_FILES = 256,
+	BATCH_BYTES = 1 << 30,
+	TRIES = 3,
+	RETRY_MS = 1000,
+	SEEN_MAX = 100000
+};
+
+static int64_t batch_bytes(const struct sql_job *j)
+{
+	const char *size = data_get_str(j->is, "properties.batch_size");
+	return size ? sql_parse_size(size) : BATCH_BYTES;
+}
+
+static int retry(struct sql_job *j, const json_t *which, struct err *err)
+{
+	json_t *seen = json_object_get(j->is, "seen");
+	bool any = json_is_true(which);
+	for (void *at = json_object_iter(seen); at; at = json_object_iter_next(seen, at)) {
+		autofree char *path = xasprintf("s3://%s/%s", data_text(j->is, "bucket"),
+		                                json_object_iter_key(at));
+		if (!data_is(json_object_iter_value(at), "state", "ERROR") ||
+		    !(json_is_true(which) || str_eqs(data_str(which), path)))
+			continue;
+		json_object_update_new(json_object_iter_value(at),
+		                       json_pack("{s:s, s:i}", "state", "UNLOADED", "tries", 1));
+		any = true;
+	}
+	if (data_is(j->is, "state", "FINISHED"))
+		json_object_set_new(j->is, "state", json_string("RUNNING"));
+	return any ? 0
+	           : err_set(err, SQL_ERR(1064), "The pipe has no failed file '%.300s'",
+	                     data_str(which).p);
+}
+
+static int check(struct sql_job *j, const json_t *changes, struct err *err)
+{
+	const struct sql_query_context cx = sql_session_context(j->session);
+	const json_t *files = json_object_get(changes, "files");
+	struct str ingest = str_of(data_text(j->is, "properties.auto_ingest"));
+	_cleanup_json_ json_t *s3 = NULL;
+	const char *key;
+	if (sql_job_check_properties(j, "poll_interval batch_files", "auto_ingest batch_size", "",
+	                             err) < 0 ||
+	    (files && (sql_files_check(files, false, err) < 0 ||
+	               sql_files_target(&cx, files, &s3, &key, err) < 0)))
+		return err->code;
+	if (!batch_bytes(j))
+		return err_set(err, SQL_ERR(1064), "BATCH_SIZE must be a size, such as 256MB");
+	if (ingest.len && !str_caseeqs(ingest, "true") && !str_caseeqs(ingest, "false"))
+		return err_set(err, SQL_ERR(1064), "AUTO_INGEST must be TRUE or FALSE");
+	json_object_update_missing_new(j->is, json_pack("{s:O*, s:i}", "bucket",
+	                                                json_object_get(s3, "bucket"), "step", 0));
+	return data_get(changes, "retry") ? retry(j, data_get(changes, "retry"), err) : 0;
+}
+
+static int advance(struct sql_job *j, json_t *fields, struct err *err)
+{
+	json_int_t step = data_get_int(j->is, "step", 0);
+	json_object_set_new(fields, "step", json_integer(step + 1));
+	return sql_job_update(j, json_pack("{s:I}", "step", step), fields, err);
+}
+
+static const char *set_label(struct sql_job *j)
+{
+	(void)snprintf(j->session->label, sizeof(j->session->label), "pipe_%lld_%lld",
+	               (long long)j->id, (long long)data_get_int(j->is, "step", 0));
+	return j->session->label;
+}
+
+/* NULL for a file that is new or was overwritten. */
+static const json_t *state_of(const struct sql_job *j, const json_t *object)
+{
+	const json_t *state =
+		json_object_get(json_object_get(j->is, "seen"), data_text(object, "key"));
+	return data_is(state, "etag", data_text(object, "etag")) ? state : NULL;
+}
+
+/* Runs the recorded batch unless it has committed, and records the outcome. Fails if the files are not to blame. */
+static int finish_batch(struct sql_job *j, struct err *err)
+{
+	_cleanup_json_ json_t *open = meta_txn_by_label(j->meta, j->db, set_label(j));
+	char state[META_TXN_STATE_MAX];
+	if (open &&
+	    meta_txn_abort(j->meta, data_get_int(open, "txn", 0), "its pipe restarted", err) < 0)
+		return err->code;
+	meta_txn_state(j->meta, j->db, j->session->label, state);
+	j->rows = 0;
+	j->session->files = json_object_get(j->is, "batch");
+	int rc =
+		strcmp(state, "FINISHED") == 0
+			? 0
+			: j->execute(j->session, str_of(data_text(j->is, "insert")), &j->sink, err);
+	j->session->files = NULL;
+	meta_txn_state(j->meta, j->db, j->session->label, state);
+	if (rc < 0 &&
+	    (j->stop || sql_err_no(rc) == 1105 || rc == SQL_ERR(5905) || rc == SQL_ERR(5203) ||
+	     rc == SQL_ERR(1146) || sql_job_word_in(state, "RUNNING FINISHED")))
+		return rc;
+	json_t *seen = json_object();
+	DATA_EACH(object, json_object_get(j->is, "batch")) {
+		int tries = (int)data_get_int(state_of(j, object), "tries", 0) + 1;
+		json_object_set_new(seen, data_text(object, "key"),
+		                    json_pack("{s:O, s:O, s:s, s:i, s:o, s:I}", "etag",
+		                              data_get(object, "etag"), "bytes",
+		                              data_get(object, "bytes"), "state",
+		                              rc == 0         ? "FINISHED"
+		                              : tries < TRIES ? "UNLOADED"
+		                                              : "ERROR",
+		                              "tries", tries, "error",
+		                              data_json_string(rc < 0 ? err->msg : "", "failed"),
+		                              "ts", (json_int_t)clock_real_ms()));
+	}
+	return advance(j,
+	               json_pack("{s:o, s:n, s:I}", "seen", seen, "batch", "rows",
+	                         data_get_int(j->is, "rows", 0) + (json_int_t)j->rows),
+	               err);
+}
+
+/* The files of a failed batch are retried one by one, so that a damaged one does not block the others. */
+static json_t *next_batch(const struct sql_job *j, const json_t *objects)
+{
+	json_t *batch = json_array();
+	int64_t bytes = batch_bytes(j), files = sql_job_number(j, "batch_files", BATCH_FILES);
+	DATA_EACH(object, objects) {
+		const json_t *state = state_of(j, object);
+		if (state && (!data_is(state, "state", "UNLOADED") || json_array_size(batch)))
+			continue;
+		json_array_append(batch, object);
+		bytes -= data_get_int(object, "bytes", 0);
+		if (state || bytes <= 0 || (int64_t)json_array_size(batch) >= files)
+			break;
+	}
+	return batch;
+}
+
+static int load_new_files(struct sql_job *j, struct err *err)
+{
+	const struct sql_query_context cx = sql_session_context(j->session);
+	_cleanup_json_ json_t *found = NULL;
+	if (sql_files_list(&cx, json_object_get(j->is, "files"), &found, err) < 0)
+		return err->code;
+	while (!j->stop) {
+		if (data_get(j->is, "batch.0") && finish_batch(j, err) < 0)
+			return err->code;
+		_cleanup_json_ json_t *batch = next_batch(j, json_object_get(found, "objects"));
+		if (!json_array_size(batch))
+			break;
+		if (json_object_size(json_object_get(j->is, "seen")) >= SEEN_MAX)
+			return err_set(
+				err, SQL_ERR(1114),
+				"A pipe tracks at most %d files; create another for a new path",
+				SEEN_MAX);
+		if (advance(j, json_pack("{s:O}", "batch", batch), err) < 0)
+			return err->code;
+	}
+	return 0;
+}
+
+static int run(struct sql_job *j, struct err *err)
+{
+	for (int64_t wait = 0; sql_job_sleep(j, wait);) {
+		int rc = sql_job_authorize(j, META_MAY(INSERT), err);
+		bool running = data_is(j->is, "state", "RUNNING");
+		wait = RETRY_MS;
+		if (rc < 0 && (running || !*j->table))
+			return rc;
+		if (!running) {
+			/* A batch that committed during SUSPEND is recorded before its label expires. */
+			char state[META_TXN_STATE_MAX];
+			meta_txn_state(j->meta, j->db, set_label(j), state);
+			if (strcmp(state, "FINISHED") == 0)
+				(void)finish_batch(j, err);
+			continue;
+		}
+		rc = load_new_files(j, err);
+		if (rc == SQL_ERR(5203) || rc == SQL_ERR(1146) || rc == SQL_ERR(1114))
+			return rc;
+		sql_job_note(j, rc < 0 ? err->msg : "");
+		if (rc == 0 && !j->stop &&
+		    !sql_files_flag(json_object_get(j->is, "properties"), "auto_ingest", true))
+			return sql_job_update(j, NULL, json_pack("{s:s}", "state", "FINISHED"),
+			                      err);
+		wait = rc < 0 ? 5LL * RETRY_MS : 1000 * sql_job_number(j, "poll_interval", POLL_S);
+	}
+	return 0;
+}
+
+const struct sql_job_type sql_pipe = { .name = "pipe",
+	                               .first = "RUNNING",
+	                               .paused = "SUSPEND",
+	                               .privilege = META_MAY(INSERT),
+	                               .check = check,
+	                               .run = run };

@@ -1,0 +1,14 @@
+/* The parts of Routine Load. is: {kafka: the statement's properties, partitions?:[id…], seeks:{partition: [epoch, offset]}}. */
+#ifndef ROOST_ENGINE_SQL_LOAD_ROUTINE_H
+#define ROOST_ENGINE_SQL_LOAD_ROUTINE_H
+
+#include "engine/sql/load/pull.h"
+
+enum { SQL_OFFSET_END = -1, SQL_OFFSET_BEGINNING = -2, SQL_OFFSET_INVALID = -3 };
+
+/* routine_options.c */
+int sql_routine_check(struct sql_job *j, const json_t *changes, struct err *err);
+json_t *sql_routine_client_config(const json_t *is); /* librdkafka's properties */
+int64_t sql_routine_default_offset(const json_t *is);
+
+#endif

@@ -1,0 +1,87 @@
+#include "engine/sql/session/settings.h"
+
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/warnings.h"
+#include "lib/data/json.h"
+
+#define VARIABLE "roost.config.%s"
+
+static const struct setting {
+	const char *key;
+	int64_t min, max; /* max 1: a boolean */
+} settings[SQL_SETTINGS] = {
+	[SQL_DEFAULT_REPLICAS] = { "default_replication_num", 1, META_REPLICAS_MAX },
+	[SQL_TRASH_SECONDS] = { "catalog_trash_expire_second", 0, INT32_MAX },
+	[SQL_VALIDATE_PASSWORD] = { "enable_validate_password", 0, 1 },
+	[SQL_PASSWORD_REUSE] = { "enable_password_reuse", 0, 1 },
+};
+
+static bool parse(const struct setting *s, struct str text, int64_t *ret)
+{
+	*ret = str_caseeqs(text, "true");
+	return s->max == 1 ? *ret || str_caseeqs(text, "false")
+	                   : str_to_i64(text, ret) == 0 && *ret >= s->min && *ret <= s->max;
+}
+
+int64_t sql_setting(const struct sql_server *server, enum sql_setting which)
+{
+	const int64_t configured[SQL_SETTINGS] = { 3, server->trash_ms / 1000,
+		                                   server->validate_password,
+		                                   !server->no_password_reuse };
+	autofree char *name = xasprintf(VARIABLE, settings[which].key);
+	int64_t value;
+	meta_rdlock(server->meta);
+	bool set = parse(&settings[which], str_of(meta_variable(server->meta, name)), &value);
+	meta_rdunlock(server->meta);
+	return set ? value : configured[which];
+}
+
+void sql_settings_show(const struct sql_server *server, struct sql_rows *rows)
+{
+	for (enum sql_setting i = 0; i < SQL_SETTINGS; i++) {
+		long long value = sql_setting(server, i);
+		sql_rows_add(rows, settings[i].key);
+		sql_rows_add(rows, "[]");
+		if (settings[i].max == 1)
+			sql_rows_add(rows, value ? "true" : "false");
+		else
+			sql_rows_addf(rows, "%lld", value);
+		sql_rows_add(rows, settings[i].max == 1 ? "boolean" : "int");
+		sql_rows_add(rows, "true");
+		sql_rows_add(rows, "");
+	}
+}
+
+static int set(struct sql_session *s, const char *key, struct str value, struct err *err)
+{
+	for (const struct setting *it = settings; it < settings + SQL_SETTINGS; it++) {
+		if (strcmp(it->key, key) != 0)
+			continue;
+		if (!value.len || parse(it, value, &(int64_t){ 0 }))
+			return sql_session_submit(s, META_SET_VARIABLE,
+			                          json_pack("{s:o, s:s}", "name",
+			                                    json_sprintf(VARIABLE, key), "value",
+			                                    value.p),
+			                          err);
+		return it->max == 1 ? err_set(err, SQL_ERR(1231), "%s must be true or false", key)
+		                    : err_set(err, SQL_ERR(1231),
+		                              "%s must be an integer from %lld to %lld", key,
+		                              (long long)it->min, (long long)it->max);
+	}
+	sql_warn(s, 1618,
+	         "The configuration key '%.100s' is ignored: it does not exist or can be changed "
+	         "only in fe.conf",
+	         key);
+	return 0;
+}
+
+int sql_run_set_config(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                       struct err *err)
+{
+	int rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(OPERATE), err);
+	for (void *at = json_object_iter(st->payload); rc == 0 && at;
+	     at = json_object_iter_next(st->payload, at))
+		rc = set(s, json_object_iter_key(at), data_str(json_object_iter_value(at)), err);
+	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+}

@@ -1,0 +1,27 @@
+/* POST /rpc/v1/pull: the tasks of loads whose transaction the FE owns (Broker Load and Routine Load). By `op`:
+ *
+ *   check      {headers, columns?, output?} -> {columns, expressions, where?, timezone?, warnings}: the SQL for the FE to compile
+ *   write      the same with txn, plan (sql_load_plan()'s answer), and s3, objects:[{key, etag, bytes, values?}…] or consumer, batch
+ *              -> {commit: as load/commit's message, report: as Stream Load's response, first_error?}
+ *   watermarks {consumer, config (librdkafka's), topic} -> {low, high: {partition: offset}}
+ *   consume    the same with offsets, rows, consume_ms -> {batch, offsets, high, timestamps, messages, bytes, full}. The messages stay here.
+ *
+ * All have timeout_ms. A failure that a retry cannot cure is answered with {fatal: message}. Thread: safe. */
+#ifndef ROOST_ENGINE_NODE_PULL_H
+#define ROOST_ENGINE_NODE_PULL_H
+
+#include "engine/worker/node/node_priv.h"
+
+enum { NODE_PULL_THREADS = 64 };
+
+void node_rpc_pull(void *arg, struct http_req *req);
+
+/* kafka.c: consumers by name, kept between tasks so that they prefetch. -EINVAL is fatal. */
+struct node_kafka *node_kafka_new(void);
+void node_kafka_free(struct node_kafka *k);
+void node_kafka_expire(struct node_kafka *k);
+int node_kafka_read(struct node_ctx *c, const json_t *request, json_t *answer, struct err *err);
+/* Moves the file of the consumer's last batch to path. */
+int node_kafka_take(struct node_kafka *k, const json_t *request, const char *path, struct err *err);
+
+#endif

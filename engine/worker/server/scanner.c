@@ -1,0 +1,203 @@
+#include "engine/worker/server/scanner.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+
+#include "engine/common/exec/ticket.h"
+#include "engine/worker/server/arrow.h"
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+enum {
+	BATCH_ROWS = 4096,
+	BATCH_BYTES = 8 * 1024 * 1024,
+	TIMEOUT_S = 3600,
+	WAIT_MS = 10,
+	INTERNAL_ERROR = 6
+};
+
+/* Fields of TScanOpenParams. */
+#define SPLITS "4Ll"
+#define PLAN "5s"
+#define BATCH_SIZE "6i"
+#define LIMIT "8l"
+#define USER "9s"
+#define PASSWORD "10s"
+#define TIMEOUT "12i"
+
+void node_scanner_close(struct node_scanner *s)
+{
+	if (s->plan)
+		atomic_fetch_sub(&s->node->loads, 1);
+	json_decref(s->params);
+	json_decref(s->plan);
+	xchg_reader_freep(&s->reader);
+	node_arrow_free(s->arrow);
+	*s = (struct node_scanner){ .node = s->node, .slots = s->slots, .fd = s->fd };
+}
+
+/* TPrimitiveType; nested types have none. */
+static int primitive_type(const char *type)
+{
+	static const int numbers[XCHG_NESTED + 1] = {
+		[XCHG_BOOLEAN] = 2,    [XCHG_TINYINT] = 3, [XCHG_SMALLINT] = 4, [XCHG_INTEGER] = 5,
+		[XCHG_BIGINT] = 6,     [XCHG_FLOAT] = 7,   [XCHG_DOUBLE] = 8,   [XCHG_DATE] = 9,
+		[XCHG_TIMESTAMP] = 10, [XCHG_BLOB] = 11,   [XCHG_HUGEINT] = 14, [XCHG_VARCHAR] = 15,
+		[XCHG_DECIMAL] = 23
+	};
+	struct xchg_column c = { 0 };
+	return xchg_type_parse(type, &c, NULL) < 0 ? 0 : numbers[c.type];
+}
+
+static int open_scanner(struct node_scanner *s, json_t *params, json_t *result, struct err *err)
+{
+	if (node_refuses(s->node))
+		return err_set(err, -EAGAIN, "This worker is shutting down");
+	char *token = node_token(s->node);
+	const struct exec_ticket_key key = { token, data_text(params, USER),
+		                             data_text(params, PASSWORD) };
+	node_scanner_close(s);
+	s->plan = exec_ticket_open(&key, data_str(json_object_get(params, PLAN)));
+	mem_free_secret(token);
+	if (!s->plan)
+		return err_set(
+			err, -EACCES,
+			"Access denied; this query plan was not issued for this user and password");
+	atomic_fetch_add(&s->node->loads, 1); /* a draining worker waits for it */
+	if (data_get_int(s->plan, "expires", 0) < clock_real_ms())
+		return err_set(err, -EACCES, "The query plan has expired");
+	json_t *columns = json_array();
+	s->params = json_incref(params);
+	s->arrow = node_arrow_new(json_object_get(s->plan, "columns"));
+	fd_random_hex(s->id, RPC_ID_LEN / 2);
+	DATA_EACH(c, json_object_get(s->plan, "columns"))
+		json_array_append_new(columns,
+		                      json_pack("{s:s, s:i}", "1s", data_text(c, "name"), "2i",
+		                                primitive_type(data_text(c, "type"))));
+	return json_object_update_new(result, json_pack("{s:s, s:o}", "2s", s->id, "3Lr", columns));
+}
+
+static bool should_stop(void *arg)
+{
+	const struct node_scanner *s = arg;
+	return deadline_passed(s->by) || atomic_load(&s->node->state) == NODE_STOPPING ||
+	       poll(&(struct pollfd){ .fd = s->fd, .events = POLLRDHUP }, 1, 0) > 0;
+}
+
+static int run_task(struct node_scanner *s, const struct node_task *task, struct err *err)
+{
+	struct node_fail fail = { .code = NULL };
+	pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	struct node_ctx c = { .node = s->node,
+		              .id = task->id,
+		              .by = s->by,
+		              .should_stop = should_stop,
+		              .arg = s,
+		              .fail_lock = &lock,
+		              .fail = &fail };
+	autofree char *answer = NULL, *path = NULL;
+	int rc = store_spill_scratch(s->node->spill, &c.id, &c.scratch, err);
+	if (rc == 0 && node_run_task(&c, task, &answer, &(bool){ false }) < 0)
+		rc = err_set(err, -EIO, "%s", fail.message);
+	if (rc == 0) {
+		int fd = store_spill_find(s->node->spill, &c.id, &path) == 0
+		                 ? open(path, O_RDONLY | O_CLOEXEC)
+		                 : -1;
+		rc = fd < 0 ? err_errno(err, "Could not read the scan's result")
+		            : xchg_reader_open_fd(fd, &s->reader, err);
+	}
+	store_spill_scratch_free(c.scratch);
+	store_spill_drop(s->node->spill, c.id.query);
+	return rc;
+}
+
+/* The rows of a split are staged in an unlinked file, so a slow client holds no executor. */
+static int read_split(struct node_scanner *s, json_int_t id, struct err *err)
+{
+	autofree char *name = xasprintf("%lld", id);
+	_cleanup_json_ json_t *input = json_copy(json_object_get(s->plan, "input"));
+	if (json_object_update(input, json_object_get(json_object_get(s->plan, "splits"), name)) <
+	    0)
+		return err_set(err, -EINVAL, "Tablet %s is not part of the query plan", name);
+	_cleanup_json_ json_t *body = json_pack(
+		"{s:O, s:[O], s:{s:s, s:i, s:s}}", "ast", json_object_get(s->plan, "ast"), "inputs",
+		input, "output", "kind", "exchange", "partitions", 1, "codec", "lz4");
+	struct node_task task = { .body = body,
+		                  .inputs = json_object_get(body, "inputs"),
+		                  .output = json_object_get(body, "output") };
+	fd_random_hex(task.id.query, RPC_ID_LEN / 2);
+	s->by = deadline_in(1000 * data_get_int(s->params, TIMEOUT, TIMEOUT_S));
+	for (; sem_trywait(s->slots) < 0; clock_sleep_ms(WAIT_MS))
+		if (should_stop(s))
+			return err_set(err, -ETIMEDOUT, "The scan timed out waiting for a slot");
+	int rc = run_task(s, &task, err);
+	(void)sem_post(s->slots);
+	return rc;
+}
+
+/* XCHG_END after the last split. */
+static int next_block(struct node_scanner *s, struct err *err)
+{
+	for (s->row = s->block.rows = 0;; s->splits++) {
+		int rc = s->reader ? xchg_reader_next(s->reader, &s->block, err) : XCHG_END;
+		const json_t *split = json_array_get(json_object_get(s->params, SPLITS), s->splits);
+		if (rc != XCHG_END || !split)
+			return rc;
+		if (s->reader)
+			xchg_reader_free(TAKE_PTR(s->reader));
+		if (read_split(s, json_integer_value(split), err) < 0)
+			return err->code;
+	}
+}
+
+static int get_next(struct node_scanner *s, const json_t *params, json_t *result, struct err *err)
+{
+	_cleanup_buf_ struct buf stream = BUF_INIT(INT32_MAX / 2);
+	int64_t first = s->offset, size = data_get_int(s->params, BATCH_SIZE, 0),
+		limit = data_get_int(s->params, LIMIT, 0),
+		end = first + (size > 0 ? size : BATCH_ROWS);
+	int rc = 0;
+	if (!s->plan || !data_is(params, "1s", s->id))
+		return err_set(err, -EINVAL, "The scanner is not open on this connection");
+	if (data_get_int(params, "2l", first) != first)
+		return err_set(err, -EINVAL, "The scanner is at offset %lld", (long long)first);
+	end = limit > 0 && limit < end ? limit : end;
+	for (size_t bytes = 0; s->offset < end && bytes < BATCH_BYTES &&
+	                       (s->row < s->block.rows || (rc = next_block(s, err)) == 0);) {
+		uint32_t n = s->block.rows - s->row < end - s->offset ? s->block.rows - s->row
+		                                                      : (uint32_t)(end - s->offset);
+		bytes = node_arrow_add(s->arrow, &s->block, s->row, s->row + n);
+		s->row += n;
+		s->offset += n;
+	}
+	json_object_set_new(result, "2b", json_integer(rc >= 0 && s->offset == first));
+	if (rc < 0 || s->offset == first)
+		return rc < 0 ? rc : 0;
+	node_arrow_flush(s->arrow, &stream);
+	return stream.overflow ? err_set(err, -E2BIG, "A batch exceeds 1 GB")
+	                       : json_object_set_new(result, "3s",
+	                                             json_stringn_nocheck(stream.p, stream.len));
+}
+
+json_t *node_scanner_call(struct node_scanner *s, const char *method, json_t *params)
+{
+	json_t *result = json_pack("{s:{s:i}}", "1r", "1i", 0);
+	struct err err = ERR_INIT;
+	bool closes = strcmp(method, "close_scanner") == 0;
+	int rc = closes                                ? 0
+	         : strcmp(method, "open_scanner") == 0 ? open_scanner(s, params, result, &err)
+	         : strcmp(method, "get_next") == 0     ? get_next(s, params, result, &err)
+	                                               : err_set(&err, -EINVAL, "Unknown method");
+	if (rc < 0 && s->failure.code && strcmp(method, "get_next") == 0)
+		err = s->failure; /* clients retry, and report the last error */
+	if (rc < 0 || closes)
+		node_scanner_close(s);
+	if (rc < 0) {
+		s->failure = err;
+		json_object_set_new(result, "1r",
+		                    json_pack("{s:i, s:[o]}", "1i", INTERNAL_ERROR, "2Ls",
+		                              node_json_text(err.msg)));
+	}
+	return result;
+}

@@ -1,0 +1,35 @@
+/* StarRocks' external scan service on be_port, through which the Spark and Flink connectors read tables: open_scanner, get_next and
+ * close_scanner in Thrift's binary protocol. The plan comes from the FE (engine/sql/load/scan.h). Thread: one for each connection. */
+#ifndef ROOST_ENGINE_NODE_SCANNER_H
+#define ROOST_ENGINE_NODE_SCANNER_H
+
+#include <semaphore.h>
+
+#include "engine/common/exchange/format.h"
+#include "engine/worker/node/node_priv.h"
+
+/* scan_server.c. NULL, with a warning in the log, if the port is not served. */
+struct node_scan_server *node_scan_start(struct node *n);
+void node_scan_stop(struct node_scan_server *s); /* once the node is NODE_STOPPING */
+
+/* scanner.c: a connection has one scanner at a time. */
+struct node_scanner {
+	struct node *node;
+	sem_t *slots; /* for running a task */
+	int fd;
+	json_t *params, *plan; /* plan NULL: not open */
+	char id[RPC_ID_LEN + 1];
+	size_t splits; /* begun */
+	int64_t offset;
+	struct deadline by;
+	struct xchg_reader *reader;
+	struct xchg_block block;
+	uint32_t row;
+	struct node_arrow *arrow;
+	struct err failure; /* that closed it */
+};
+/* Returns the method's result, as formats/thrift.h has structs. */
+json_t *node_scanner_call(struct node_scanner *s, const char *method, json_t *params);
+void node_scanner_close(struct node_scanner *s);
+
+#endif
