@@ -15,7 +15,7 @@ LOCAL, SHARED = "'replication_num' = '1'", "'storage_volume' = 'builtin_storage_
 TABLES = {
     "plain": ("DUPLICATE KEY(k)", 1, LOCAL + ", 'bloom_filter_columns' = 'i4,i16,many,uniq'"),
     "monthly": ("DUPLICATE KEY(k) PARTITION BY date_trunc('month', d)", 2, LOCAL),
-    "upserted": ("PRIMARY KEY(k)", 2, LOCAL),
+    "upserted": ("PRIMARY KEY(k)", 2, LOCAL + ", 'bloom_filter_columns' = 'i2,few'"),
     "uniques": ("UNIQUE KEY(k)", 1, LOCAL),
     "shared": ("PRIMARY KEY(k)", 1, SHARED),
 }

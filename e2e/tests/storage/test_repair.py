@@ -30,7 +30,7 @@ def contents(e, name):
 
 
 def flip(path):
-    """A bit in each block of DuckDB's."""
+    """A bit in each large page."""
     data = bytearray(path.read_bytes())
     for at in range(20000, len(data), 262144):
         data[at] ^= 1
@@ -60,6 +60,16 @@ def test_a_new_disk_is_filled_and_damage_is_found_without_a_query():
             e.back(f"be{i}")
         e.wait("both are whole", lambda: contents(e, "be0") == contents(e, "be1") == whole)
         assert e.sql(ALL) == RIGHT
+
+
+def test_a_truncated_segment_is_repaired():
+    with Faulty(be=2, s3=False) as e:
+        make(e, 2)
+        whole = contents(e, "be0")
+        for i in range(2):
+            os.truncate(files(e, f"be{i}")[i], 30000)
+        assert [e.sql(ALL) for _ in range(4)] == [RIGHT] * 4
+        e.wait("a replica is repaired", lambda: whole in (contents(e, "be0"), contents(e, "be1")))
 
 
 @pytest.mark.parametrize("replicas", [1, 2])

@@ -43,8 +43,7 @@ json_t *meta_table_indexed(const struct meta_table *t)
 {
 	json_t *columns = json_array(), *value;
 	const char *name;
-	/* A key that counts once is read through all of its pieces. */
-	if (t->view || strcmp(t->keys_type, "DUPLICATE") != 0)
+	if (t->view)
 		return columns;
 	json_object_foreach(t->properties, name, value)
 	{
