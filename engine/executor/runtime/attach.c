@@ -5,9 +5,10 @@
 #include <sys/stat.h>
 
 #include "engine/executor/types/types.h"
+#include "lib/base/clock.h"
 #include "lib/base/map.h"
 
-enum { LOOK_EVERY = 16 }; /* so many attached: whose file is gone is detached */
+enum { SWEEP_MS = 1000, SWEEP_ATTACHES = 16 };
 
 struct duck_attached {
 	char *path, *key, *name;
@@ -21,6 +22,7 @@ struct duck_attach {
 	struct duck_attached idle; /* head of the ring */
 	size_t n_idle;
 	uint64_t counter;
+	int64_t swept_ms;
 };
 
 static void attached_free(void *p)
@@ -108,6 +110,17 @@ static void detach_deleted(struct duck_session *s, struct duck_attach *a)
 	}
 }
 
+void duck_attach_sweep(struct duck_session *s)
+{
+	struct duck_attach *a = s->duck->attach;
+	(void)pthread_mutex_lock(&a->lock);
+	if (a->n_idle && clock_mono_ms() - a->swept_ms >= SWEEP_MS) {
+		detach_deleted(s, a);
+		a->swept_ms = clock_mono_ms();
+	}
+	(void)pthread_mutex_unlock(&a->lock);
+}
+
 int duck_attach_use(struct duck_session *s, const char *path, struct duck_attached **ret,
                     struct err *err)
 {
@@ -125,8 +138,8 @@ int duck_attach_use(struct duck_session *s, const char *path, struct duck_attach
 		d = xcalloc(1, sizeof(*d));
 		d->path = xstrdup(path);
 		d->name = xasprintf("rs%lu", (unsigned long)++a->counter);
-		if (a->counter % LOOK_EVERY == 0)
-			detach_deleted(s, a);
+		if (a->counter % SWEEP_ATTACHES == 0)
+			a->swept_ms = 0;
 		rc = attach(s, path, d, err);
 		if (rc == 0) {
 			d->key = TAKE_PTR(key);

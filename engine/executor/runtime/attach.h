@@ -21,6 +21,8 @@ int duck_attach_use(struct duck_session *s, const char *path, struct duck_attach
                     struct err *err);
 const char *duck_attached_name(const struct duck_attached *d);
 void duck_attach_drop(struct duck_session *s, struct duck_attached *d);
+/* Now and then detaches files that were deleted, which frees their disk space. */
+void duck_attach_sweep(struct duck_session *s);
 size_t duck_attach_count(struct duck_attach *a);
 
 #endif

@@ -222,6 +222,8 @@ void duck_task_close(struct duck_task *t)
 	for (size_t i = 0; i < t->attached.n; i++)
 		duck_attach_drop(&t->session, t->attached.v[i]);
 	vec_free(&t->attached);
+	if (t->session.duck)
+		duck_attach_sweep(&t->session);
 	duck_session_close(&t->session);
 	duck_load_close(t);
 	for (size_t i = 0; i < t->sources.n; i++)
