@@ -140,6 +140,23 @@ def check_queries(session, data):
         raise Failed(f"{wrong} of 13 answers differ from DuckDB's")
 
 
+def check_scan(session: Session, data: pathlib.Path) -> None:
+    columns = "lo_orderkey, lo_orderdate, lo_suppkey, lo_commitdate, lo_revenue"
+    rows = f"SELECT {columns} FROM lineorder WHERE lo_orderdate >= 19970901"
+    session.rows(f"CREATE TABLE IF NOT EXISTS sales ({columns.replace(',', ' BIGINT NOT NULL,')} BIGINT) PARTITION BY (lo_orderdate) "
+                 "DISTRIBUTED BY HASH(lo_orderkey) BUCKETS 1")
+    session.rows(f"INSERT OVERWRITE sales {rows}")
+    say(f"  sales: {len(session.rows('SHOW PARTITIONS FROM sales'))} partitions")
+    sql = ("SELECT s_nation, sum(lo_revenue) FROM sales JOIN supplier ON lo_suppkey = s_suppkey "
+           "WHERE s_region = 'ASIA' AND lo_commitdate >= 19980701 GROUP BY s_nation")
+    complaint = ssb_oracle.difference(session.rows(sql), ssb_oracle.oracle(data).execute(f"WITH sales AS ({rows}) {sql}").fetchall())
+    if complaint:
+        raise Failed(f"the query on sales gave {complaint}")
+    for stage in session.rows("EXPLAIN ANALYZE " + sql):
+        if "the scan skipped" in stage[-1]:
+            say("  profile: " + stage[-1].rpartition("; ")[2])
+
+
 def alive_cns(session):
     return sum(1 for n in session.dicts("SHOW COMPUTE NODES") if str(n["Alive"]).lower() == "true")
 
@@ -208,6 +225,8 @@ def run(args):
     load(fe, kube, session, args.data)
     say("the benchmark's 13 queries, each answer compared with DuckDB's")
     check_queries(session, args.data)
+    say("a fact table with daily partitions, on the BE")
+    check_scan(session, args.data)
     if not args.no_scale:
         scale(fe, session, kube)
     say("done. How to connect:")

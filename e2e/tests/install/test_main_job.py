@@ -32,6 +32,11 @@ def test_all_thirteen_answers_are_duckdbs(printed):
     assert len(re.findall(r"q\d\.\d: +\d+ rows in +\d+ ms, equal to DuckDB's", printed)) == 13
 
 
+def test_the_profile_of_the_daily_table_shows_skipped_rows(printed):
+    assert re.search(r"sales: \d{3} partitions", printed)
+    assert re.search(r"profile: .*\d+ by zone maps.* \d+ by runtime filters", printed)
+
+
 def test_a_compute_node_came_and_left_and_no_query_failed(printed):
     assert re.search(r"a compute node joined after [\d.]+ s of load", printed)
     assert re.search(r"load ended: \d+ queries done, 0 failed", printed)
