@@ -235,8 +235,8 @@ static bool answer_frontends(void *arg, int fd, const char *sql)
 static void a_leader_is_not_followed_anywhere(void **state)
 {
 	(void)state;
-	static const char *const bad[] = { "169.254.169.254", "0.0.0.0",          "::1",
-		                           "fe80::1",         "::ffff:127.0.0.1", "localhost" };
+	static const char *const bad[] = { "169.254.0.1", "0.0.0.0",          "::1",
+		                           "fe80::1",     "::ffff:127.0.0.1", "localhost" };
 	struct mysqlc_fake fake = { .on_statement = answer_frontends };
 	fake.arg = &fake;
 	assert_int_equal(mysqlc_fake_start(&fake), 0);
