@@ -15,6 +15,7 @@
  *       cpu_cores:int, mem_limit:int, mem_used:int, disk_total:int, disk_avail:int, data_used:int,
  *       running:int (tasks), slots:int, draining:bool, spot:bool?, tablets:int, cached_bytes:int, damaged:int? (rowsets found so),
  *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
+ *   Both have segments:bool?: the worker reads them; from the FE, all do, so the worker may write them.
  *   A worker keeps the first cluster_id that it hears and refuses another (409, RPC_E_CLUSTER). It keeps the highest generation as
  *   well (engine/catalog/meta/quorum.h; absent: 0) and refuses lower ones (409, RPC_E_PAST): their FE was given up.
  *
@@ -37,10 +38,10 @@
  *    combine:{from, to}? (in the place of sql: these partitions of its one input become the same of its output),
  *    inputs:[INPUT…], output: OUTPUT}
  *   -> 200 {v, rows:int, bytes:int, partitions:[{rows,bytes}…], columns:[{name,type}…],
- *       data: the output in base64? (inline), stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes}, rowsets:[ROWSET…] or objects:[OBJECT…] (sinks),
+ *       data: the output in base64? (inline), stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes,scan?}, rowsets:[ROWSET…] or objects:[OBJECT…] (sinks),
  *       stored:[{key, etag, bytes}…]? (empty: the bucket did not take it), gets?, puts?, hedged?, bytes_read?, bytes_written?}
  *   INPUT is one of
- *    {name, kind:"tablets", columns:[{name,type}…], tablets:[{id:int, rowsets:[{id,rows,bytes,crc}…],
+ *    {name, kind:"tablets", columns:[{name,type}…], tablets:[{id:int, rowsets:[ROWSET…] or packed (rowset/list.h),
  *       from:["host:brpc_port"…]?}…]}
  *       a worker (BE or CN) without a whole replica takes the rowset from another of `from` and keeps a copy in its cache; the
  *       task fails, retryable, when none of them gives it, or when `from` is missing
@@ -63,13 +64,15 @@
  *     or {sql, of:[FORM with as:name…], types}, made of others
  *    merge:{seen, keys, how?}? (engine/common/exec/request.h), of tables where a key counts once: pieces are in order, oldest first
  *    needles:{column, texts:[…]}?   of "tablets": only rows with one of these values there are needed; others may come
+ *    hints:{joins:[{column, from:input, key}…]?, codes:[column…]?, top:{column, rows, descending, nulls_first}?,
+ *     share (of the partitions that is read)?}?   for the scan: docs/design/segments.md
  *   OUTPUT is one of
  *    {kind:"exchange", partitions:n, keys:[column…] (hash; none: round robin when n > 1), codec:"raw"|"lz4"|"zstd"}
  *    {kind:"tablets", table:int, columns:[{name,type,nullable}…], distribution:[column…],
  *       tablets:[{id:int, bucket:int, replicas:["host:brpc_port"…], down:[the same, or ""…]?, nodes:[id of each of both…]?, quorum:int?}…]}
  *       rows are split by RPC_BUCKET_HASH, one rowset a tablet, stored by `quorum` replicas (absent: all) before the answer;
  *       `down` are tried only for want of a quorum. With `nodes`, each ROWSET has stored_on:[id…]
- *       index:[column…]?   whose values are to be found without reading all (executor/runtime/index.h)
+ *       index:[column…]?   that get Bloom filters
  *    {kind:"objects", table:int, columns:[…], s3:S3, prefix:"…/", rows_per_object:int}
  *       lake:{fields, zone, partitions:[{column, transform}…]}?   for Iceberg: each OBJECT has partition:[text or null…] and
  *       bounds:{column:{nulls, min:[text…], max:[…]}}, by row group

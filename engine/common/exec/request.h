@@ -12,19 +12,19 @@
  *   kept: {"sql","values":[integer or text…]}: the same as sql with ? for these, when more of its kind are to be expected
  *   settings: {"disabled_optimizers":"join_order"}
  *   -> {"id":n,"ok":true, rows, bytes, partitions:[{rows,bytes}…], columns:[{name,type}…],
- *       stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes},
+ *       stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes,scan:{counter of executor/scan/source.h: rows}?},
  *       rowsets:[{bucket,path,rows,bytes,crc:"8 hex"}…]   output "tablets": one a bucket that has rows
  *       objects:[{path,rows,bytes}…]                      output "objects"
  *       load:{total,loaded,filtered,unselected,first_error, errors:[text…]?, unread:[{Column,Count,FirstValue,FirstRow}…]?,
  *             truncated (like unread), empty:[column that is NULL in all rows of JSON…]?}}   with an input "file"
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_…,"message"}, load?}
  *   INPUT is one of (columns: [{name,type}…], in the order and with the types that the fragment sees)
- *    {name, kind:"tablets", columns, files:[path…]}      rowsets: DuckDB files with a table t; none: no rows
- *      needles:{column, texts}?  as rpc.h's
- *    {name, kind:"objects", columns, files:[path or {path, native:true}…]}   Parquet; native: as of "tablets"
+ *    {name, kind:"tablets", columns, files:[path…]}      segments (*.segment), or DuckDB files with a table t; none: no rows
+ *      needles?, hints?  as rpc.h's
+ *    {name, kind:"objects", columns, files:[path or {path, native:true}…]}   Parquet; native: a segment, also of "tablets"
  *     of both, a file may be {path, form:"n"}: it has its columns as the input's forms.n says (rpc.h's FORM)
  *     merge:{seen:n, keys:[name…], how:{column:function}?, keep:bool?}: each key counts once. The fragment sees the first n columns; files are
- *      {path, group:n, deletes?}, those of a group together and oldest first; deletes: with a column __op that is 1 where a key
+ *      {path, group:n, partition?, deletes?}, those of a group together and oldest first; deletes: with a column __op that is 1 where a key
  *      goes. how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
  *      keep: rows with __op 1 are given, too, and __op may be among the columns
  *    {name, kind:"lake", columns, lake, files:[rpc.h's LAKE with path, native, shown, fields (the file's), alone; gone:[{path, fields?}…]…]}
@@ -42,12 +42,11 @@
  *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?}
  *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file
  *    {kind:"tablets", dir, prefix, columns:[{name,type,nullable}…], distribution:[column…], sort:[column…],
- *     index:[column…]?, buckets:n}   files dir/prefix<bucket>.duckdb; rows are matched to columns by position
+ *     index:[column…]?, buckets:n, legacy:bool? (DuckDB files)}   files dir/prefix<n>.segment; rows are matched to columns by position
  *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, list} (meta's): a rowset or object has rows of
  *      one, and says in "partition" which: an id, or the values of one that may not be there yet
  *    {kind:"objects", dir, prefix, columns, rows_per_object}   files dir/prefix<n>.parquet
- *    {kind:"native", path, plain_bytes?}   one new file as "tablets" read it, with the fragment's columns; their numbers are not
- *       packed when they take at most plain_bytes -> bytes
+ *    {kind:"native", path, columns}   one segment, with the rows in order -> bytes
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/common/tally) instead of rows, and a
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as tally_from_json()
  * stats: cpu_ms and mem are the task's (executor/runtime/meter.h), peak_mem is the whole process'.

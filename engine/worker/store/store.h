@@ -1,7 +1,7 @@
 /* Rowsets of tablets on the local disk: immutable files that are whole, or not there.
  *
  * Thread: safe. Ownership: paths that are handed out are malloc'd; a pinned rowset is not deleted.
- * Layout under the root: data/TABLET/ROWSET.duckdb with ROWSET.sum beside it (bytes and CRC-32C), tmp/ for what
+ * Layout under the root: data/TABLET/ROWSET.segment (.duckdb before format 12) with ROWSET.sum beside it (bytes and CRC-32C), tmp/ for what
  * is being written (emptied at start), quarantine/ for files that the start found torn.
  * A rowset appears by rename after its bytes are synced, and its folder is synced before success is reported:
  * after a crash it is there as it was installed, or not at all. One process owns a root (lock file). */
