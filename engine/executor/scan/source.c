@@ -174,14 +174,12 @@ void scan_source_use_codes(struct scan_source *s, size_t column)
 
 void scan_source_sample(struct scan_source *s, uint64_t rows, unsigned phase)
 {
-	size_t n = s->units.n, kept = 0, wanted = s->rows ? n * rows / s->rows : 0;
-	if (wanted > n / 2) /* the two phases share no row group */
-		wanted = n / 2;
-	if (!wanted)
-		return;
+	size_t n = s->units.n, kept = 0, slots = 2 * (s->rows ? n * rows / s->rows : 0);
+	slots = slots < 2 ? 2 : slots;
+	slots = slots > n || s->rows <= 2 * rows ? n : slots;
 	s->estimate = 0;
-	while (kept < wanted) {
-		size_t i = (2 * kept + phase) * n / (2 * wanted);
+	for (size_t slot = phase; slot < slots; slot += 2) {
+		size_t i = slot * n / slots;
 		s->estimate += s->units.v[i].rows;
 		s->units.v[kept++] = s->units.v[i];
 	}
