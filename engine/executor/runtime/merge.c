@@ -205,10 +205,11 @@ void duck_merge_write(struct buf *sql, const struct duck_columns *columns, const
 		add_keys(&m, "");
 		return;
 	}
-	(void)buf_addf(
-		sql,
-		"SELECT * EXCLUDE (\"__row\") FROM %s QUALIFY row_number() OVER (PARTITION BY ",
-		buf_cstr(&numbered));
+	/* Not row_number() = 1, which DuckDB turns into a far slower arg_max() of whole rows. */
+	(void)buf_addf(sql,
+	               "WITH __rows AS MATERIALIZED %s SELECT * EXCLUDE (__row) FROM __rows "
+	               "WHERE __row IN (SELECT max(__row) FROM __rows GROUP BY ",
+	               buf_cstr(&numbered));
 	add_keys(&m, "");
-	(void)buf_adds(sql, " ORDER BY \"__row\" DESC) = 1");
+	(void)buf_addc(sql, ')');
 }
