@@ -191,7 +191,7 @@ def test_changes_of_some(engine, kind, keys):
 
 
 def test_a_change_writes_only_its_partitions(engine):
-    engine.sql("CREATE TABLE d.t (k INT, p INT) PARTITION BY (p)")
+    engine.sql("CREATE TABLE d.t (k INT, p INT) PARTITION BY (p) DISTRIBUTED BY HASH(k) BUCKETS 1")
     engine.sql("INSERT INTO d.t VALUES (1, 1), (2, 1), (3, 2), (4, 2)")
     engine.sql("DELETE FROM d.t WHERE p = 1 AND k = 2")
     assert engine.sql("SELECT sink_rows FROM information_schema.loads WHERE table_name = 't' ORDER BY id") == ((4,), (1,))
