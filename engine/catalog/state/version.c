@@ -6,6 +6,7 @@
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/state/load_job.h"
 #include "engine/catalog/state/volume.h"
+#include "engine/common/types/defaults.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -52,6 +53,8 @@ static bool table_needs_12(const struct meta_table *t)
 	bool needs = has_segments(t);
 	needs |= !t->view && strcmp(t->keys_type, "UNIQUE") == 0 && has_tombstones(t);
 	needs |= meta_is_hidden(t->name);
+	for (size_t i = 0; i < t->n_columns; i++)
+		needs |= types_default_is_uuid(t->columns[i].default_text);
 	needs |= json_object_get(t->properties, "partition_retention_condition") != NULL;
 	needs |= json_object_get(t->properties, "roost.mv_definer") != NULL;
 	return needs;

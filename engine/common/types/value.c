@@ -28,7 +28,7 @@ bool types_whole_of(struct str text, __int128 *ret)
 		if (!is_digit(s.p[i]))
 			return false;
 		int digit = s.p[i] - '0';
-		if (v < (-max + digit) / 10)
+		if (v < (-max - minus + digit) / 10)
 			return false;
 		v = v * 10 - digit; /* downwards: the least value has no positive one */
 	}

@@ -75,7 +75,7 @@ static duckdb_error_type type_of_text(const char *text)
 /* DuckDB has no error type for overflow. The prefix is anchored, because other messages quote users' values. */
 static enum rpc_cause cause_of(const char *text)
 {
-	static const char overflow[] = "Out of Range Error: Overflow in ";
+	static const char overflow[] = "Out of Range Error: Overflow ";
 	return strncmp(text, overflow, strlen(overflow)) == 0 ? RPC_CAUSE_OVERFLOW : RPC_CAUSE_NONE;
 }
 

@@ -4,6 +4,7 @@
 
 #include "engine/common/formats/literal.h"
 #include "engine/executor/runtime/load_priv.h"
+#include "engine/common/types/defaults.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -58,9 +59,26 @@ struct scanner { /* one for each thread */
 	VEC(struct loss) losses; /* reported only if the row is loaded */
 };
 
+/* Valid until the next call. */
+static struct str default_of(const struct duck_load_column *c)
+{
+	static _Thread_local char text[40];
+	char hex[33];
+	if (!c->fallback.len || *c->fallback.p != '(' || !types_default_is_uuid(c->fallback.p))
+		return c->fallback;
+	fd_random_hex(hex, sizeof(hex) / 2);
+	if (str_eqs(c->fallback, TYPES_DEFAULT_UUID))
+		(void)snprintf(text, sizeof(text), "%.8s-%.4s-4%.3s-a%.3s-%.12s", hex, hex + 8,
+		               hex + 13, hex + 17, hex + 20);
+	else
+		(void)snprintf(text, sizeof(text), "%u%020llu", (unsigned)str_hash(str_of(hex), 0),
+		               strtoull(hex + 16, NULL, 16));
+	return str_of(text);
+}
+
 static inline struct str value_of(const struct scanner *s, const struct duck_load_column *c)
 {
-	return c->field == DUCK_NO_FIELD ? c->fallback : s->batch.values[c->field];
+	return c->field == DUCK_NO_FIELD ? default_of(c) : s->batch.values[c->field];
 }
 
 static struct str text_of(struct scanner *s, const struct duck_load_column *c)

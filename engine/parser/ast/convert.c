@@ -71,6 +71,9 @@ static json_t *constant(const json_t *e, struct types_type to)
 		return constant_of_text(text, to);
 	if (!number)
 		number = plan_constant(e, "NUMERIC");
+	if (number && to.kind == TYPES_DECIMAL &&
+	    strlen(number) > TYPES_DECIMAL_MAX) /* not through DOUBLE */
+		return cast_to(ast_new_string(number), to, true);
 	return number && to.kind == TYPES_VARCHAR && !strpbrk(number, "eE") ? ast_new_string(number)
 	                                                                    : NULL;
 }
@@ -91,6 +94,13 @@ static json_t *text_of(json_t *e, struct types_type from)
 	return ast_new_call1(names[from.kind], e);
 }
 
+/* DuckDB writes a DECIMAL without integer digits as .5 */
+static bool lacks_zero(struct types_type from, struct types_type to)
+{
+	return to.kind == TYPES_VARCHAR && from.kind == TYPES_DECIMAL &&
+	       from.precision == from.scale && from.scale < TYPES_DECIMAL_MAX;
+}
+
 static json_t *converted(json_t *e, struct types_type from, struct types_type to)
 {
 	const struct types_type whole = types_of(TYPES_BIGINT);
@@ -99,7 +109,10 @@ static json_t *converted(json_t *e, struct types_type from, struct types_type to
 	if (from.kind == TYPES_VARCHAR && to.kind == TYPES_VARBINARY)
 		return ast_new_call1("encode", e);
 	if (from.kind == TYPES_VARBINARY && to.kind == TYPES_VARCHAR)
-		return ast_new_call2("decode", e, ast_new_string("replace"));
+		return ast_new_call1("roost_bytes_text", e);
+	if (lacks_zero(from, to))
+		return cast_to(cast_to(e, types_decimal(from.precision + 1, from.scale), false), to,
+		               false);
 	switch (types_cast(from, to)) {
 	case TYPES_WIDER:
 		return cast_to(e, to, false);
@@ -191,7 +204,8 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 		return;
 	}
 	if (way == TYPES_AS_IT_IS || way == TYPES_NEVER ||
-	    (way == TYPES_WIDER && !(from.kind == TYPES_VARCHAR && to.kind == TYPES_VARBINARY)))
+	    (way == TYPES_WIDER && !lacks_zero(from, to) &&
+	     !(from.kind == TYPES_VARCHAR && to.kind == TYPES_VARBINARY)))
 		return;
 	json_t *fresh = constant(child, to);
 	/* The type that was asked for, whatever the constant would be taken for. */

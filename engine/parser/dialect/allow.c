@@ -462,12 +462,6 @@ static int allow_plain(struct allow *a, json_t *v, const char *keys)
 
 static int allow_table(struct allow *a, json_t *t)
 {
-	size_t rows = json_array_size(json_object_get(t, "values"));
-	if (rows > SQL_ITEMS_MAX)
-		return err_set(a->err, SQL_ERR(1064),
-		               "Getting syntax error. Detail message: The inserted rows are %zu "
-		               "exceeded the maximum limit %d (a Stream Load has none).",
-		               rows, SQL_ITEMS_MAX);
 	a->joins += strcmp(ast_type(t), "JOIN") == 0;
 	if (a->joins > JOINS_MAX)
 		return err_set(a->err, SQL_ERR(1116),

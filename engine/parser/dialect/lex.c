@@ -191,15 +191,18 @@ static int count_op(struct sql_lexer *lx, char c, struct err *err)
 		if (++lx->depth > SQL_DEPTH_MAX)
 			return too_many(lx, err, "nested parentheses", SQL_DEPTH_MAX);
 		lx->commas[lx->depth] = lx->operators[lx->depth] = 0;
+		lx->in_list[lx->depth] = lx->in_token && lx->in_token + 1 == lx->tokens;
 	} else if (strchr(")]}", c)) {
 		lx->depth -= lx->depth > 0;
 	} else if (c == ',' || c == ';') {
 		lx->operators[lx->depth] = 0;
-		/* Outside parentheses: rows of VALUES, which have their own limit. */
-		if (c == ',' && lx->depth > 0 && ++lx->commas[lx->depth] >= SQL_ITEMS_MAX)
+		unsigned most = lx->in_list[lx->depth] ? SQL_IN_MAX : SQL_ITEMS_MAX;
+		/* The parser counts the rows of VALUES. */
+		bool row = lx->depth == 0 || lx->sql.p[lx->at - 1] == ')';
+		if (c == ',' && !row && ++lx->commas[lx->depth] >= most)
 			return sql_syntax_error(lx->sql, lx->at, err,
-			                        "Expression child number exceeded the maximum %d",
-			                        SQL_ITEMS_MAX);
+			                        "Expression child number exceeded the maximum %u",
+			                        most);
 	} else if (c != '.' && ++lx->operators[lx->depth] > SQL_ITEMS_MAX) {
 		return too_many(lx, err, "operators", SQL_ITEMS_MAX);
 	}
@@ -232,6 +235,8 @@ static int count_cases(struct sql_lexer *lx, struct str word, struct err *err)
 {
 	if (str_caseeqs(word, "case") && ++lx->cases > SQL_DEPTH_MAX)
 		return too_many(lx, err, "nested CASEs", SQL_DEPTH_MAX);
+	if (str_caseeqs(word, "in"))
+		lx->in_token = lx->tokens;
 	if (lx->cases > 0 && str_caseeqs(word, "end"))
 		lx->cases--;
 	return 0;

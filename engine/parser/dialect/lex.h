@@ -13,6 +13,7 @@
 
 enum { SQL_TEXT_MAX = 16 * 1024 * 1024, SQL_DEPTH_MAX = 200, SQL_TOKENS_MAX = 4 * 1024 * 1024 };
 enum { SQL_ITEMS_MAX = 10000 }; /* StarRocks' expr_children_limit */
+enum { SQL_IN_MAX = 1000000 };  /* of an IN list of integers or of strings */
 
 enum sql_token_kind {
 	SQL_TOK_END,
@@ -36,6 +37,8 @@ struct sql_lexer {
 	struct str sql;
 	size_t at;
 	int depth, cases;
+	size_t in_token; /* the number of the last token IN */
+	bool in_list[SQL_DEPTH_MAX + 1];
 	size_t tokens;
 	/* Inside the parenthesis of that depth; operators since the last comma. */
 	unsigned commas[SQL_DEPTH_MAX + 1], operators[SQL_DEPTH_MAX + 1];

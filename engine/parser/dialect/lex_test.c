@@ -136,7 +136,7 @@ static void depth_and_length_are_bounded(void **state)
 /* n times `item`, between `head` and `tail`. */
 static char *repeated(const char *head, const char *item, int n, const char *tail)
 {
-	struct buf b = BUF_INIT(1 << 20);
+	struct buf b = BUF_INIT(4 << 20);
 	(void)buf_adds(&b, head);
 	for (int i = 0; i < n; i++)
 		(void)buf_adds(&b, item);
@@ -152,8 +152,8 @@ static void lists_and_cases_are_bounded(void **state)
 		int n;
 		const char *says; /* NULL: let through */
 	} cases[] = {
-		{ "k in (0", ",1", ")", SQL_ITEMS_MAX - 1, NULL },
-		{ "k in (0", ",1", ")", SQL_ITEMS_MAX, "child number" },
+		{ "k in (0", ",1", ")", SQL_ITEMS_MAX, NULL },
+		{ "k in (0", ",1", ")", SQL_IN_MAX, "child number" },
 		{ "[0", ",1", "]", SQL_ITEMS_MAX, "child number" },
 		{ "f((1),(0", ",1", "))", SQL_ITEMS_MAX, "child number" },
 		{ "values (0)", ",(1,2)", "", SQL_ITEMS_MAX, NULL },

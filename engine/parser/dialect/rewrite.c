@@ -279,7 +279,7 @@ static int bytes(const struct plan_function *f, const json_t *call, json_t **ret
 		const char *form, *to, *from;
 	} forms[] = { { "hex", "roost_unhex", "hex" },
 		      { "encode64", "roost_bytes64", "to_base64" },
-		      { "utf8", "encode", "decode" } };
+		      { "utf8", "encode", "roost_bytes_text" } };
 	_cleanup_json_ json_t *said =
 		ast_arg_count(call) > 1 ? ast_arg(call, 1) : ast_new_string("hex");
 	const char *form = ast_str(json_object_get(said, "literal"), "text");
@@ -314,7 +314,8 @@ static json_t *rewrite_plain(const struct plan_function *f, json_t *call)
 	case PLAN_RW_TOGETHER:
 		return together(f, call);
 	case PLAN_RW_REGEXP:
-		return ast_new_call2("regexp_matches", ast_arg(call, 0), ast_arg(call, 1));
+		return sql_form_of("regexp_matches($1,$2,'s')",
+		                   json_pack("[o,o]", ast_arg(call, 0), ast_arg(call, 1)));
 	case PLAN_RW_DATE:
 		return ast_new_cast(ast_arg(call, 0), "DATE");
 	case PLAN_RW_COALESCE:

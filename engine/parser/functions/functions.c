@@ -161,19 +161,19 @@ static const struct plan_function table[] = {
 	FN_IS("locate", 2, 3, "instr($2,$1)|roost_locate($1,$2,$3)"),
 	FN_IS("lpad", 2, 3, "roost_lpad($1,$2,' ')|roost_lpad($1,$2,$3)"),
 	{ "md5sum", "md5", 1, MANY, 0, PLAN_RW_TOGETHER, "s>s" },
-	FN_IS("regexp_replace", 3, 4, "regexp_replace($1,$2,$3,'g')|regexp_replace($1,$2,$3,$4)"),
+	FN_IS("regexp_replace", 3, 4, "regexp_replace($1,$2,$3,'gs')|regexp_replace($1,$2,$3,$4)"),
 	FN_IS("rpad", 2, 3, "roost_rpad($1,$2,' ')|roost_rpad($1,$2,$3)"),
 	FN("separator", 1, 1, "s>s"), /* of GROUP_CONCAT; nothing elsewhere */
 	FN_RW("from_binary", 1, 2, BYTES, NULL),
 	FN_RW("murmur_hash3_32", 1, MANY, MURMUR, NULL),
 	FN_IS("ngram_search", 3, 3, "roost_ngrams($1,$2,$3,0)"),
 	FN_IS("ngram_search_case_insensitive", 3, 3, "roost_ngrams($1,$2,$3,1)"),
-	FN_IS("space", 1, 1, "repeat(' ',$1)"),
+	FN_IS("space", 1, 1, "each(when(>=($1,0),repeat(' ',$1)))"),
 	FN_IS("split_part", 3, 3, "roost_split_part($1,$2,$3)"),
 	FN_IS("strcmp", 2, 2, "roost_compare($1,$2)"),
 	{ "strleft", "left", 2, 2, 0, PLAN_RW_LEFT, "s8>s" },
 	{ "strright", "right", 2, 2, 0, PLAN_RW_LEFT, "s8>s" },
-	FN_IS("substring_index", 3, 3, "roost_substring_index($1,$2,$3)"),
+	FN_IS("substring_index", 3, 3, "roost_substring_index($1,$2,nullif($3,0))"),
 	FN_RW("to_binary", 1, 2, BYTES, NULL),
 	FN_IS("url_extract_parameter", 2, 2, "roost_url_parameter($1,$2)"),
 	FN("url_decode", 1, 1, "s>s"),
@@ -181,7 +181,7 @@ static const struct plan_function table[] = {
 	FN_IS("url_extract_host", 1, 1,
 	      "nullif(regexp_extract($1,'^[a-zA-Z][a-zA-Z0-9+.-]*://(?:[^/@?#]*@)?([^/"
 	      ":?#]+)',1),'')"),
-	FN("ascii", 1, 1, "s>4"),
+	FN_AS("ascii", "roost_first_byte", 1, 1, "s>4"),
 	FN_AS("char_length", "length", 1, 1, "s>8"),
 	FN_AS("character_length", "length", 1, 1, "s>8"),
 	FN("chr", 1, 1, "4>s"),
@@ -242,7 +242,8 @@ static const struct plan_function table[] = {
 	FN_IS("dayofweek_iso", 1, 1, "isodow(cast($1,DATE))"),
 	FN_IS("days_diff", 2, 2, "roost_units('days',$2,$1)"),
 	FN_IS("from_days", 1, 1,
-	      "cast(+(cast('1970-01-01',DATE),to_days(cast(-($1,719528),INTEGER))),DATE)"),
+	      "each(when(<(abs(cast($1,DOUBLE)),4000000),"
+	      "cast(+(cast('1970-01-01',DATE),to_days(cast(-($1,719528),INTEGER))),DATE)))"),
 	FN_RW("from_unixtime", 1, 3, FROM_UNIXTIME, NULL),
 	FN_IS("makedate", 2, 3, "cast(roost_make_day($1,$2),DATE)|make_date($1,$2,$3)"),
 	FN_IS("next_day", 2, 2, "cast(roost_next_day($1,$2),DATE)"),
@@ -293,9 +294,10 @@ static const struct plan_function table[] = {
 	FN("epoch", 1, 1, "T>r"),
 	FN_RW("hour", 1, 1, OF_DATE, "T>8"),
 	FN_IS("last_day", 1, 2,
-	      "last_day($1)|cast(-(+(date_trunc($2,cast($1,TIMESTAMP)),to_months(if(=($2,'year'),"
+	      "last_day($1)|cast(-(+(date_trunc($2,cast($1,TIMESTAMP)),to_months(if(=(lower($2),'"
+	      "year'),"
 	      "12,"
-	      "if(=($2,'quarter'),3,1)))),to_days(1)),DATE)"),
+	      "if(=(lower($2),'quarter'),3,1)))),to_days(1)),DATE)"),
 	FN_RW("localtime", 0, 1, NOW, NULL),
 	FN_RW("localtimestamp", 0, 1, NOW, NULL),
 	FN("make_date", 3, 3, "8*>d"),

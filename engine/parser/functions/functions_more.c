@@ -8,9 +8,11 @@
 	"replace(replace(replace(replace(replace(replace(replace(regexp_replace($2,'[ap]m','%p')," \
 	"'hh24','%H'),'hh','%h'),'mi','%i'),'ss','%s'),"                                           \
 	"'yyyy','%Y'),'mm','%m'),'dd','%d')"
-#define TO_MAP(a, b)                                                                             \
-	"strict(map_from_entries(list_transform(string_split($1," a "),\\e:row(split_part(@e," b \
-	",1),when(contains(@e," b "),substring(@e,+(instr(@e," b "),length(" b "))))))))"
+#define TO_MAP(a, b)                                                                         \
+	"strict(let(list_transform(string_split($1," a "),\\e:row(split_part(@e," b          \
+	",1),when(contains(@e," b "),substring(@e,+(instr(@e," b "),length(" b ")))))),"     \
+	"\\p:let(list_transform(@p,\\e:struct_extract(@e,1)),\\k:map_from_entries(" LAST_OF( \
+		"@k", "@p") "))))"
 /* Of equal keys the last counts. */
 #define LAST_OF(k, a) \
 	"list_filter(" a ",\\x;i:not(list_contains(list_slice(" k ",+(@i,1),-1),item(" k ",@i))))"
@@ -26,6 +28,11 @@
 const struct plan_function plan_functions_more[] = {
 	/* what others become */
 	{ "histogram", NULL, 0, MANY, PLAN_FN_MADE | AGG, PLAN_RW_NONE, "a>?" },
+	FN_MADE("roost_bytes_text", "x>s"),
+	FN_MADE("roost_like_pattern", "s>s"),
+	FN_MADE("roost_thousands", "a>s"),
+	FN_MADE("roost_json_key", "j>s"),
+	FN_MADE("regexp_extract_all", "ss4>?"),
 	FN_MADE("roost_point", "r*>s"),
 	FN_MADE("roost_sphere", "r*>r"),
 	FN_MADE("roost_xx3", "s>8"),
@@ -140,7 +147,7 @@ const struct plan_function plan_functions_more[] = {
 	FN_MADE("try_strptime", "ss>t"),
 	/* JSON */
 	FN_IS("get_json_bool", 2, 2, "cast(roost_json_string($1,$2),BOOLEAN)"),
-	FN_IS("get_json_double", 2, 2, "cast(roost_json_string($1,$2),DOUBLE)"),
+	FN_IS("get_json_double", 2, 2, "cast(roost_json_query($1,$2),DOUBLE)"),
 	FN_IS("get_json_int", 2, 2, "cast(roost_json_query($1,$2),BIGINT)"),
 	FN_IS("get_json_object", 2, 2, "roost_json_string($1,$2)"),
 	FN_IS("get_json_string", 2, 2, "roost_json_string($1,$2)"),
@@ -264,21 +271,21 @@ const struct plan_function plan_functions_more[] = {
 	FN_IS("aes_decrypt", 2, 2, "roost_aes_decrypt($1,$2)"),
 	FN_IS("aes_encrypt", 2, 2, "roost_aes_encrypt($1,$2)"),
 	FN_IS("base64_decode_binary", 1, 1, "roost_unbase64($1)"),
-	FN_IS("base64_decode_string", 1, 1, "decode(roost_unbase64($1))"),
+	FN_IS("base64_decode_string", 1, 1, "roost_bytes_text(roost_unbase64($1))"),
 	FN_IS("format_bytes", 1, 1, "roost_format_bytes(roost_natural($1))"),
 	FN_IS("hex_decode_binary", 1, 1, "roost_unhex($1)"),
-	FN_IS("hex_decode_string", 1, 1, "decode(roost_unhex($1))"),
+	FN_IS("hex_decode_string", 1, 1, "roost_bytes_text(roost_unhex($1))"),
 	FN_IS("inet_aton", 1, 1, "roost_inet_aton($1)"),
 	FN_IS("initcap", 1, 1, "roost_initcap($1)"),
 	FN_IS("lower_utf8", 1, 1, LOWER),
 	{ "md5sum_numeric", "roost_md5_number", 1, MANY, 0, PLAN_RW_TOGETHER, "s>h" },
-	FN_IS("money_format", 1, 1, "format('{:,.2f}',cast($1,DOUBLE))"),
+	FN_IS("money_format", 1, 1, "roost_thousands($1)"),
 	FN_IS("null_or_empty", 1, 1, "roost_empty($1)"),
 	FN_IS("parse_url", 2, 3,
 	      "roost_url_part($1,$2)|if(=(upper($2),'QUERY'),roost_url_parameter($1,$3),cast('',"
 	      "VARCHAR))"),
 	FN_IS("regexp_split", 2, 3,
-	      "regexp_split_to_array($1,$2)|strict(let(regexp_split_to_array($1,$2),"
+	      "strict(regexp_split_to_array($1,$2))|strict(let(regexp_split_to_array($1,$2),"
 	      "\\l:if(and(<(0,$3),<($3,len(@l))),list_append(list_slice(@l,1,-($3,1)),"
 	      "substring($1,+(1,len(array_to_string(list_concat(list_slice(@l,1,-($3,"
 	      "1)),list_slice(regexp_extract_all($1,$2,0),1,-($3,1))),''))))),@l)))"),
@@ -292,11 +299,11 @@ const struct plan_function plan_functions_more[] = {
 	FN_IS("to_moment", 1, 1, "cast($1,TIMESTAMP)"),
 	FN_IS("time_to_sec", 1, 1, "roost_time_seconds($1)"),
 	FN_IS("cos_similarity", 2, 2,
-	      "list_cosine_similarity(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
+	      "roost_finite(list_cosine_similarity(cast($1,DOUBLE[]),cast($2,DOUBLE[])))"),
 	FN_IS("cos_similarity_norm", 2, 2,
 	      "list_inner_product(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
 	FN_IS("cosine_similarity", 2, 2,
-	      "list_cosine_similarity(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
+	      "roost_finite(list_cosine_similarity(cast($1,DOUBLE[]),cast($2,DOUBLE[])))"),
 	FN_IS("cosine_similarity_norm", 2, 2,
 	      "list_inner_product(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),
 	FN_IS("inner_product", 2, 2, "list_inner_product(cast($1,DOUBLE[]),cast($2,DOUBLE[]))"),

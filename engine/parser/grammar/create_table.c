@@ -2,6 +2,7 @@
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/parser/grammar/partition.h"
+#include "engine/common/types/defaults.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -76,8 +77,15 @@ static int parse_default(struct sql_parser *p, char **ret)
 		return p->rc;
 	} else if (sql_at(p, "TRUE") || sql_at(p, "FALSE")) {
 		*ret = xstrdup(sql_at(p, "TRUE") ? "1" : "0");
+	} else if (sql_accept(p, "( uuid ( ) )")) {
+		*ret = xstrdup(TYPES_DEFAULT_UUID);
+		return p->rc;
+	} else if (sql_accept(p, "( uuid_numeric ( ) )")) {
+		*ret = xstrdup(TYPES_DEFAULT_UUID_NUMERIC);
+		return p->rc;
 	} else if (sql_at(p, "(")) {
-		return sql_not_built(p, "an expression as DEFAULT");
+		return sql_not_built(
+			p, "an expression as DEFAULT, other than uuid() and uuid_numeric(),");
 	} else if (!sql_at(p, "NULL")) {
 		return sql_unexpected(p, "a literal, NULL or CURRENT_TIMESTAMP");
 	}

@@ -68,6 +68,8 @@ static json_t *convert(struct qp *p)
 
 static json_t *extract(struct qp *p)
 {
+	if (qp_accept(p, "DAYOFWEEK FROM"))
+		return ast_new_call1("dayofweek", qp_expression(p));
 	const struct unit *u = accept_unit(p);
 	_cleanup_json_ json_t *field =
 		u ? json_stringn(u->words, strcspn(u->words, " ")) : qp_name(p);

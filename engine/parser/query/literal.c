@@ -1,4 +1,5 @@
 #include "engine/parser/query/parse_priv.h"
+#include "engine/common/types/types.h"
 
 json_t *qp_constant(const char *kind, struct str text)
 {
@@ -51,7 +52,15 @@ static json_t *number(struct str text)
 	bool integer = true;
 	for (size_t i = 0; i < text.len; i++)
 		integer &= text.p[i] >= '0' && text.p[i] <= '9';
-	return qp_constant(integer ? "INTEGER" : "NUMERIC", text);
+	while (text.len > 1 && text.p[0] == '0' && text.p[1] >= '0' && text.p[1] <= '9')
+		text = (struct str){ text.p + 1, text.len - 1 };
+	/* DuckDB counts the zero before the point, and reads more than 38 digits as a DOUBLE. */
+	if (text.len == TYPES_DECIMAL_MAX + 2 && str_starts(text, "0."))
+		text = (struct str){ text.p + 1, text.len - 1 };
+	autofree char *padded = *text.p == '.' && text.len <= TYPES_DECIMAL_MAX
+	                                ? xasprintf("0%.*s", STR_ARG(text))
+	                                : NULL;
+	return qp_constant(integer ? "INTEGER" : "NUMERIC", padded ? str_of(padded) : text);
 }
 
 /* x'4a', _binary 'a', N'a', DATE '2024-01-31' */

@@ -85,6 +85,45 @@ json_t *qp_comparison(struct qp *p, json_t *left, json_t *(*operand)(struct qp *
 	return not_null || qp_accept(p, "IS") ? is_test(p, left) : NULL;
 }
 
+/* The rest of a long list of integers or of strings, as a query on one constant; NULL, with p unchanged, for other lists. */
+static json_t *packed_list(struct qp *p)
+{
+	enum { DIGITS_MAX = 38, BIGINT_DIGITS = 18 };
+	static const char separator[] = "\037";
+	_cleanup_buf_ struct buf all = BUF_INIT(SQL_TEXT_MAX);
+	const struct sql_token *t = p->t;
+	bool strings = t->kind == SQL_TOK_STRING, large = false;
+	size_t n = 0;
+	do {
+		if (!strings && qp_is(t, "-"))
+			(void)buf_addc(&all, *t++->text.p);
+		size_t from = all.len;
+		if (t->kind != (strings ? SQL_TOK_STRING : SQL_TOK_NUMBER) ||
+		    sql_token_bytes(t, &all) < 0)
+			return NULL;
+		t++;
+		const char *value = buf_cstr(&all) + from;
+		size_t len = all.len - from;
+		if (strings ? strcspn(value, separator) < len
+		            : len > DIGITS_MAX || strspn(value, "0123456789") < len)
+			return NULL;
+		large |= !strings && len > BIGINT_DIGITS;
+		(void)buf_adds(&all, qp_is(t, ",") ? separator : "");
+		n++;
+	} while (qp_is(t++, ","));
+	json_t *text = n > SQL_ITEMS_MAX && qp_is(t - 1, ")") ? qp_constant("STRING", buf_str(&all))
+	                                                      : NULL;
+	if (!text)
+		return NULL;
+	p->t = t;
+	json_t *values =
+		ast_new_call1("unnest", ast_new_call2("split", text, ast_new_string(separator)));
+	json_t *item = ast_new_cast(ast_new_parameter("unnest"), strings ? "VARCHAR"
+	                                                         : large ? "LARGEINT"
+	                                                                 : "BIGINT");
+	return ast_new_select(json_pack("[o]", item), ast_new_table_function(values), NULL);
+}
+
 static json_t *in_list(struct qp *p, json_t *left)
 {
 	if (qp_at_subquery(p))
@@ -92,6 +131,9 @@ static json_t *in_list(struct qp *p, json_t *left)
 	qp_expect(p, "(");
 	if (qp_at(p, ")"))
 		(void)qp_unexpected(p, "an expression");
+	json_t *packed = packed_list(p);
+	if (packed)
+		return ast_new_subquery_value("ANY", packed, left, EQUAL);
 	json_t *items = qp_list(p, ")");
 	if (!json_object_get(left, QP_TUPLE)) {
 		json_array_insert_new(items, 0, left);
@@ -123,10 +165,10 @@ static int find_backslash(void *arg, json_t *node, struct err *err)
 {
 	(void)arg;
 	(void)err;
-	return strchr(ast_str(node, "text"), '\\') ? -1 : 0;
+	return strchr(ast_str(node, "text"), '\\') || ast_is(node, "COLUMN_REF") ? -1 : 0;
 }
 
-/* The backslash is named as the escape character only where it occurs, because the plain form is much faster. */
+/* The backslash is named as the escape character only where it can occur, because the plain form is much faster. */
 static json_t *like(struct qp *p, json_t *left, bool negated)
 {
 	bool exact = qp_is(qp_next(p), "LIKE");
@@ -158,7 +200,7 @@ json_t *qp_predicate(struct qp *p, json_t *left)
 	else if (qp_accept(p, "BETWEEN"))
 		e = between(p, left);
 	else if (qp_accept(p, "REGEXP") || qp_accept(p, "RLIKE") || qp_accept(p, "~"))
-		e = ast_new_call2("regexp_matches", left, qp_value(p));
+		e = ast_new_call2("regexp", left, qp_value(p));
 	else if (qp_accept(p, "SIMILAR TO"))
 		e = ast_new_call2("regexp_full_match", left, qp_value(p));
 	else

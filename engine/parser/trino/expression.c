@@ -109,7 +109,9 @@ static const char *predicate(struct trino *p)
 	if (*(op = trino_option(
 		      p, "LIKE|NOT LIKE"))) { /* in parentheses a backslash escapes nothing */
 		const char *pattern = trino_value(p);
-		e = trino_text(p, strchr(pattern, '\\') ? "%s%s (%s)" : "%s%s %s", e, op, pattern);
+		e = trino_text(p,
+		               strchr(pattern, '\\') || *pattern != '\'' ? "%s%s (%s)" : "%s%s %s",
+		               e, op, pattern);
 		return trino_accept(p, "ESCAPE") ? trino_text(p, "%s ESCAPE %s", e, trino_value(p))
 		                                 : e;
 	}

@@ -171,10 +171,10 @@ static const struct row {
 	{ "regexp_like", 2, "regexp_matches" },
 	{ "regexp_position", 2,
 	  "if(regexp_matches($1, $2), char_length(regexp_split($1, $2)[1]) + 1, -1)" },
-	{ "regexp_replace", 2, "regexp_replace($1, $2, '')" },
+	{ "regexp_replace", 2, "regexp_replace($1, $2, '', 'g')" },
 	{ "regexp_replace", 3,
 	  "regexp_replace($1, $2, duck_regexp_replace(duck_regexp_replace($3, '[$]([0-9])', "
-	  "'\\\\\\\\\\\\1', 'g'), '\\\\\\\\([^0-9\\\\\\\\])', '\\\\1', 'g'))" },
+	  "'\\\\\\\\\\\\1', 'g'), '\\\\\\\\([^0-9\\\\\\\\])', '\\\\1', 'g'), 'g')" },
 	{ "url_extract_protocol", 1, URL("1") },
 	{ "url_extract_host", 1, URL("2") },
 	{ "url_extract_port", 1, "CAST(" URL("3") " AS BIGINT)" },

@@ -86,6 +86,8 @@ struct typed_call { /* whose arguments have their types */
 int bind_typed_check(const struct typed_call *c, const char *name);
 /* What plan_function's types say of argument i. */
 char bind_typed_letter(const char *types, size_t i);
+/* typed_edges.c: like the next, for arguments at the edge of a function's domain. */
+bool bind_typed_edges(const struct typed_call *c, const char *name, struct types_type *ret);
 /* typed_overload.c: what is one function to StarRocks and several to DuckDB. False: the table of functions says the rest. */
 bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct types_type *ret);
 

@@ -51,6 +51,8 @@ static struct types_type shift(const struct typed_call *c)
 		plan_cast(c->args[time], "TIMESTAMP");
 	else if (!types_is_time(c->types[time]))
 		plan_convert(c->args[time], c->types[time], types_of(TYPES_DATETIME));
+	/* NULL outside the years 0 to 9999 */
+	plan_become(c->e, ast_new_call1("roost_moment", ast_alias(json_copy(c->e), "")));
 	return types_of(TYPES_DATETIME);
 }
 
@@ -168,6 +170,8 @@ static void take(const struct typed_call *c, size_t i, char letter, struct types
 		to = common;
 	else if (letter == 'j')
 		to = from.json ? from : types_of(TYPES_VARCHAR);
+	if (letter == 'T' && from.kind == TYPES_NULL)
+		plan_cast(c->args[i], "TIMESTAMP");
 	bool numbers = types_is_numeric(from) && types_is_numeric(to);
 	/* DuckDB widens by itself. */
 	if (numbers && types_cast(from, to) == TYPES_WIDER)
@@ -337,7 +341,8 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		plan_become(e, ast_new_cast(ast_new_call1("cardinality", json_incref(args[0])),
 		                            "BIGINT"));
 	nest_json(&c, name);
-	if (median_time(&c, name, ret) || bind_typed_overloaded(&c, name, ret))
+	if (median_time(&c, name, ret) || bind_typed_edges(&c, name, ret) ||
+	    bind_typed_overloaded(&c, name, ret))
 		return 0;
 	if (is_of_no_percentile(&c, name)) {
 		*ret = types_of(TYPES_DOUBLE);

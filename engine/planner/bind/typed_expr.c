@@ -90,6 +90,11 @@ static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 		rc = bind_typed_expr(t, b, &y);
 	if (rc < 0)
 		return rc;
+	if (x.json && y.json) {
+		plan_become(a, ast_new_call1("roost_json_key", json_copy(a)));
+		plan_become(b, ast_new_call1("roost_json_key", json_copy(b)));
+		return 0;
+	}
 	take_type(a, &x, y);
 	take_type(b, &y, x);
 	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
@@ -252,6 +257,9 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	int rc = bind_typed_expr(t, json_object_get(e, "child"), &from);
 	if (rc < 0)
 		return rc;
+	if (from.kind == TYPES_LARGEINT && data_is(e, "child.function_name", "trunc") &&
+	    data_is(e, "child.arguments.0.expression.function_name", "//")) /* DIV */
+		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = written_type(t, e);
 	if (from.nested && ret->kind != TYPES_UNKNOWN && ret->kind != TYPES_VARCHAR) {
 		autofree char *left = bind_typed_shown(from), *right = bind_typed_shown(*ret);

@@ -13,6 +13,7 @@
 #include "engine/parser/dialect/zone.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/sql/jobs/retention.h"
+#include "engine/common/types/defaults.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -86,6 +87,11 @@ static int complete_add(struct alter *a, json_t *step)
 			a->err, SQL_ERR(1064),
 			"The default value of '%.200s' with SUM aggregation function must be zero",
 			name);
+	if (types_default_is_uuid(fill))
+		return err_set(a->err, SQL_ERR(1235),
+		               "Adding a column with DEFAULT %s is not supported; add it without, "
+		               "then use UPDATE and MODIFY COLUMN",
+		               fill);
 	if (meta_is_auto(type, fill))
 		return err_set(
 			a->err, SQL_ERR(1064),

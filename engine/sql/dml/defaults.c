@@ -3,6 +3,7 @@
 #include "engine/parser/dialect/syntax.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/sql/session/show.h"
+#include "engine/common/types/defaults.h"
 #include "lib/base/vec.h"
 
 int sql_default_add(const struct meta_column *c, struct buf *out, struct err *err)
@@ -15,7 +16,10 @@ int sql_default_add(const struct meta_column *c, struct buf *out, struct err *er
 		return 0;
 	}
 	(void)buf_adds(out, "CAST(");
-	sql_add_quoted(out, c->default_text);
+	if (types_default_is_uuid(c->default_text))
+		(void)buf_adds(out, c->default_text);
+	else
+		sql_add_quoted(out, c->default_text);
 	(void)buf_addf(out, " AS %s)", c->declared);
 	return 0;
 }

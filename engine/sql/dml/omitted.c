@@ -5,6 +5,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/sql/dml/defaults.h"
+#include "engine/common/types/defaults.h"
 #include "lib/data/json.h"
 
 /* As many rows as the query gives at most: a list of values tells, others may have any number. */
@@ -43,7 +44,8 @@ static bool is_omitted(const struct sql_insert *in, const struct meta_column *c)
 
 static bool is_computed(const struct meta_column *c)
 {
-	return meta_column_is_auto(c) || str_eqs(str_of(c->default_text), "CURRENT_TIMESTAMP");
+	return meta_column_is_auto(c) || types_default_is_uuid(c->default_text) ||
+	       str_eqs(str_of(c->default_text), "CURRENT_TIMESTAMP");
 }
 
 /* See sql_insert. A computed key is taken for a new one. */

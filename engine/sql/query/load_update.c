@@ -6,6 +6,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/show.h"
+#include "engine/common/types/defaults.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -140,6 +141,8 @@ static void add_default(struct buf *b, const json_t *column, int64_t first_id)
 	const char *text = data_get_str(column, "default"), *type = data_text(column, "type");
 	if (text && meta_is_auto(type, text))
 		(void)buf_addf(b, "ROW_NUMBER() OVER () + %lld", (long long)first_id - 1);
+	else if (types_default_is_uuid(text))
+		(void)buf_adds(b, text);
 	else if (text)
 		sql_add_quoted(b, text);
 	else if (str_ends(str_of(type), "[]") && !data_get_bool(column, "nullable", true))

@@ -9,6 +9,7 @@
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/ddl/volumes.h"
+#include "engine/common/types/defaults.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -230,6 +231,8 @@ static void add_column_ddl(struct buf *b, const struct meta_column *c)
 		(void)buf_adds(b, " AUTO_INCREMENT");
 	} else if (c->default_text && strcmp(c->default_text, "CURRENT_TIMESTAMP") == 0) {
 		(void)buf_adds(b, " DEFAULT CURRENT_TIMESTAMP");
+	} else if (types_default_is_uuid(c->default_text)) {
+		(void)buf_addf(b, " DEFAULT %s", c->default_text);
 	} else if (c->default_text) {
 		(void)buf_adds(b, " DEFAULT ");
 		sql_add_quoted(b, c->default_text);

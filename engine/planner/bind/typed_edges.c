@@ -1,0 +1,148 @@
+/* Arguments for which DuckDB's function differs from StarRocks'. Each rule adjusts the call, and returns true if that gave it
+ * its final form and type. */
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/dialect/form.h"
+#include "engine/planner/bind/typed.h"
+#include "lib/data/json.h"
+
+static void convert(const struct typed_call *c, size_t i, enum types_kind to)
+{
+	plan_convert(c->args[i], c->types[i], types_of(to));
+	c->types[i] = types_of(to);
+}
+
+static bool become(const struct typed_call *c, const char *form, struct types_type type,
+                   struct types_type *ret)
+{
+	json_t *args = json_array();
+	for (size_t i = 0; i < c->n; i++)
+		json_array_append(args, c->args[i]);
+	plan_become(c->e, sql_form_of(form, args));
+	*ret = type;
+	return true;
+}
+
+static void append(const struct typed_call *c, json_t *argument)
+{
+	json_array_append_new(json_object_get(c->e, "arguments"),
+	                      json_pack("{s:s, s:o}", "name", "", "expression", argument));
+}
+
+/* The dot matches a line end, and a group that does not exist is empty. DuckDB needs a constant group. */
+static bool regexp_extract(const struct typed_call *c, struct types_type *ret)
+{
+	enum { GROUP_MAX = 9 };
+	int64_t group = 0;
+	convert(c, 0, TYPES_VARCHAR);
+	convert(c, 1, TYPES_VARCHAR);
+	if (c->n == 2)
+		return become(c, "regexp_extract($1,$2,0,'s')", c->types[0], ret);
+	convert(c, 2, TYPES_BIGINT);
+	if (ast_int(c->args[2], &group) && group >= 0 && group <= GROUP_MAX)
+		return become(c, "regexp_extract($1,$2,$3,'s')", c->types[0], ret);
+	_cleanup_buf_ struct buf form = BUF_INIT(1024);
+	(void)buf_adds(&form, "strict(coalesce(");
+	for (int i = 0; i <= GROUP_MAX; i++)
+		(void)buf_addf(&form, "when(=($3,%d),regexp_extract($1,$2,%d,'s')),", i, i);
+	(void)buf_adds(&form, "''))");
+	return become(c, buf_cstr(&form), c->types[0], ret);
+}
+
+static bool split(const struct typed_call *c, struct types_type *ret)
+{
+	convert(c, 0, TYPES_VARCHAR);
+	convert(c, 1, TYPES_VARCHAR);
+	return !plan_constant(c->args[1], "STRING") &&
+	       become(c, "strict(string_split($1,$2))", bind_typed_array(c->t, c->types[0]), ret);
+}
+
+static bool split_part(const struct typed_call *c, struct types_type *ret)
+{
+	const char *delimiter = plan_constant(c->args[1], "STRING");
+	if (!delimiter || *delimiter)
+		return false;
+	convert(c, 0, TYPES_VARCHAR);
+	convert(c, 2, TYPES_BIGINT);
+	return become(c, "nullif(roost_substring($1,$3,1),'')", c->types[0], ret);
+}
+
+static bool of_bytes(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->types[0].kind != TYPES_VARBINARY)
+		return false;
+	if (data_is(c->e, "function_name", "strlen"))
+		return become(c, "octet_length($1)", types_of(TYPES_BIGINT), ret);
+	*ret = types_of(TYPES_VARCHAR);
+	return true;
+}
+
+static bool money(const struct typed_call *c, struct types_type *ret)
+{
+	plan_become(c->args[0], ast_new_try_cast(json_copy(c->args[0]), "DECIMAL(38,2)"));
+	return become(c, "roost_thousands(cast($1,VARCHAR))", types_of(TYPES_VARCHAR), ret);
+}
+
+/* Only the statement's second run, after an overflow, pays for 128 bits. */
+static bool absolute(const struct typed_call *c, struct types_type *ret)
+{
+	return c->t->wraps && c->types[0].kind == TYPES_BIGINT &&
+	       become(c, "abs(cast($1,HUGEINT))", types_of(TYPES_LARGEINT), ret);
+}
+
+static bool checked_already(const struct typed_call *c, struct types_type *ret)
+{
+	return data_is(c->args[0], "function_name", "roost_moment") &&
+	       become(c, "$1", c->types[0], ret);
+}
+
+static void adjust_argument(const struct typed_call *c, const char *name, size_t i)
+{
+	const struct types_type type = c->types[i];
+	bool fraction = types_is_numeric(type) && !types_is_whole(type);
+	if (fraction && bind_is_one_of(name, "& | xor >>"))
+		convert(c, i, TYPES_BIGINT);
+	if (i == 0 && c->n == 2 && types_is_whole(type) && type.kind < TYPES_BIGINT &&
+	    strcmp(name, "round") == 0)
+		convert(c, i, TYPES_BIGINT);
+	if (((fraction || types_is_time(type)) && strcmp(name, "hex") == 0) ||
+	    (type.kind != TYPES_VARBINARY && strcmp(name, "to_base64") == 0) ||
+	    (i % 2 == 0 && !type.json && strcmp(name, "json_object") == 0))
+		convert(c, i, TYPES_VARCHAR);
+}
+
+static void adjust(const struct typed_call *c, const char *name)
+{
+	for (size_t i = 0; i < c->n; i++)
+		adjust_argument(c, name, i);
+	if (c->n == 1 && bind_is_one_of(name, "trim ltrim rtrim")) /* not Unicode's other spaces */
+		append(c, ast_new_string(" "));
+	if (c->n == 2 && strcmp(name, "*") == 0 &&
+	    c->types[0].scale + c->types[1].scale > TYPES_DECIMAL_MAX) {
+		plan_cast(c->args[0], "DOUBLE");
+		c->types[0] = types_of(TYPES_DOUBLE);
+	}
+	if (bind_is_one_of(name, "like_escape ilike_escape") &&
+	    data_is(c->args[2], "literal.text", "\\")) {
+		convert(c, 1, TYPES_VARCHAR);
+		plan_become(c->args[1], ast_new_call1("roost_like_pattern", json_copy(c->args[1])));
+	}
+}
+
+bool bind_typed_edges(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	static const struct {
+		const char *names;
+		bool (*rule)(const struct typed_call *c, struct types_type *ret);
+	} rules[] = {
+		{ "regexp_extract", regexp_extract }, { "string_split", split },
+		{ "roost_split_part", split_part },   { "strlen md5 sha256", of_bytes },
+		{ "roost_thousands", money },         { "abs", absolute },
+		{ "roost_moment", checked_already },
+	};
+	adjust(c, name);
+	for (size_t i = 0; i < ARRAY_LEN(rules); i++)
+		if (bind_is_one_of(name, rules[i].names))
+			return rules[i].rule(c, ret);
+	return false;
+}
