@@ -194,9 +194,11 @@ def test_users_see_only_their_own_failed_loads(engine):
 def test_cluster(engine, page):
     page.go("cluster")
     page.shows("frontends", "LEADER")
+    page.shows("replicas", "shop")
     page.until("two samples", lambda: len(page.texts("#cn-chart circle")) > 1)
-    assert page.texts("#cn-chart circle")[-1].endswith(": 1")
+    assert page.texts("#cn-chart circle")[-1].endswith(": 1") and page.texts("#replicas .why") == []
     fits_both_widths(page, "cluster")
     for name in ("cn0", "be1"):
         engine.processes[name].stop()
     page.until("the CN count falls", lambda: page.texts("#cn-chart circle")[-1].endswith(": 0"))
+    page.until("unhealthy tablets", lambda: page.texts("#replicas td.why"))

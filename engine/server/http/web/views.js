@@ -52,6 +52,8 @@ const VIEWS = {
     showList("load-list", `SELECT * FROM information_schema.loads ORDER BY create_time DESC LIMIT ${PAGE}`, {
       Table: (r) => [r.db_name, r.table_name].filter(Boolean).join("."), State: "state", Progress: "progress", Rows: "sink_rows",
       Time: "create_time", Label: "label", Error: "error_msg" }),
+    showList("routine-loads", "SELECT * FROM information_schema.routine_load_jobs", {
+      Job: "name", State: "state", Table: (r) => `${r.db_name}.${r.table_name}`, Offsets: "progress", Error: "reasons_of_state_changed" }),
     showList("tasks", `SELECT * FROM information_schema.task_runs ORDER BY create_time DESC LIMIT ${PAGE}`, {
       Task: "task_name", State: "state", Progress: "progress", Database: "database", Started: "create_time", Details: "extra_message", Error: "error_message" }),
     showList("views", "SELECT * FROM information_schema.materialized_views", {
@@ -60,6 +62,8 @@ const VIEWS = {
   cluster: () => [showSamples(), ...document.body.classList.contains("restricted") ? [] : [
     showList("frontends", "SHOW FRONTENDS", {
       Address: (r) => `${r.ip}:${r.queryport}`, Role: "role", State: (r) => r.alive === "true" ? "alive" : "dead", "Log position": "replayedjournalid", Error: "errmsg" }),
+    showList("replicas", "SHOW PROC '/statistic'", {
+      Database: (r) => r.dbid === "Total" ? "Total" : r.dbname, Tablets: "tabletnum", Replicas: "replicanum", Unhealthy: "unhealthytabletnum" }),
   ]],
 };
 
