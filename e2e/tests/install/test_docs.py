@@ -39,6 +39,11 @@ def test_the_index_lists_every_page():
     assert [name for name in PAGES if name.startswith("docs/") and ROOT / name not in listed] == ["docs/README.md"]
 
 
+def test_the_references_are_current():
+    done = subprocess.run([ROOT / "e2e/tools/reference", "--check"], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
 def exists(path):
     """A path may omit leading directories, and may contain * and {a,b}."""
     if braces := re.fullmatch(r"(.*?)\{(.*?)\}(.*)", path):

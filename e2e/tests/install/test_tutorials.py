@@ -40,6 +40,14 @@ def test_sql_examples(shell, page):
     shell("roost local data && roost sql", stdin=f"CREATE DATABASE `{page}`; USE `{page}`;\n" + "".join(blocks(f"docs/{page}.md", "sql")))
 
 
+def test_the_references_cover_the_running_engine(shell):
+    metrics = shell("roost local data && curl -sSf 127.0.0.1:8030/metrics 127.0.0.1:$((8030 + 10))/metrics").stdout
+    variables = shell("roost sql --format csv -e 'SHOW VARIABLES'").stdout
+    for page, names in (("metrics", re.findall(r"# TYPE (\w+)", metrics)), ("variables", re.findall(r"\n(\w+),", variables))):
+        text = (REPO / f"docs/reference/{page}.md").read_text()
+        assert names and [name for name in names if f"`{name}`" not in text] == []
+
+
 SAMPLE_DATA = f"""
 "{REPO}/build/ssbgen" 0.01 ssb && roost sql "{REPO}/e2e/bench/ssb/schema.sql"
 for table in dates lineorder; do roost load ssb/$table.csv ssb.$table; done"""
