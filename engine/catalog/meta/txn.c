@@ -47,9 +47,10 @@ static int check_label(const char *label, struct err *err)
 				      "0123456789-_:.";
 	size_t len = strlen(label);
 	if (len > META_TXN_LABEL_MAX || strspn(label, allowed) != len)
-		return err_set(err, SQL_ERR(1064),
-		               "Label format error: 1 to %d letters, digits and -_:. are wanted",
-		               META_TXN_LABEL_MAX);
+		return err_set(
+			err, SQL_ERR(1064),
+			"Label format error: use 1 to %d letters, digits or the characters -_:.",
+			META_TXN_LABEL_MAX);
 	return 0;
 }
 
@@ -154,7 +155,9 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 		               "view",
 		               rq->table);
 	if (rq->worker && *rq->worker && json_object_get(t->properties, META_MATERIALIZED))
-		return err_set(err, SQL_ERR(1471), "'%s.%s' is a materialized view, no table",
+		return err_set(err, SQL_ERR(1471),
+		               "Cannot write to '%s.%s': it is a materialized view; use REFRESH "
+		               "MATERIALIZED VIEW",
 		               rq->db, rq->table);
 	json_t *definition = meta_table_encode(t);
 	b->table = t->id;
@@ -221,7 +224,9 @@ static int resolve_tablet(const struct meta_txn_request *rq, json_t *tablet, str
 	long long id = data_get_int(tablet, "id", 0), n = (long long)json_array_size(ids);
 	long long quorum = data_get_int(tablet, "quorum", n); /* absent from an older leader */
 	if (n == 0)
-		return err_set(err, SQL_ERR(1105), "tablet %lld has no replica left", id);
+		return err_set(err, SQL_ERR(1105),
+		               "tablet %lld has no replica left; restore its table from a backup",
+		               id);
 	json_t *up = json_array(), *down = json_array(), *nodes = json_array();
 	DATA_EACH(node, ids) {
 		char address[ADDRESS_MAX] = "";
@@ -282,7 +287,9 @@ static int begin_here(struct meta *m, const struct meta_txn_request *rq, struct 
 		(void)snprintf(b->label, sizeof(b->label), "%s_%.32s",
 		               *rq->worker ? "load" : "insert", rq->request);
 	if (meta_txn_running(m) >= META_TXN_RUNNING_MAX)
-		return err_set(err, SQL_ERR(1105), "%d loads are running: try again later",
+		return err_set(err, SQL_ERR(1105),
+		               "Could not start the load: %d loads are running, which is the "
+		               "limit; try again later",
 		               META_TXN_RUNNING_MAX);
 	int rc = meta_txn_term(m, &term, err);
 	if (rc == 0)
@@ -349,7 +356,8 @@ int meta_txn_again(struct meta *m, int64_t txn, const struct meta_txn_request *r
 	own.db = db;
 	own.table = name;
 	int rc = table ? describe(m, &own, ret, err)
-	               : err_set(err, SQL_ERR(1105), "transaction %lld does not run",
+	               : err_set(err, SQL_ERR(1105),
+	                         "Transaction %lld is not running; it has ended or timed out",
 	                         (long long)txn);
 	if (rc == 0)
 		rc = add_targets(m, &own, ret, err);

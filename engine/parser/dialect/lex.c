@@ -277,8 +277,9 @@ int sql_lex_next(struct sql_lexer *lx, struct sql_token *ret, struct err *err)
 {
 	if (lx->sql.len > SQL_TEXT_MAX)
 		return err_set(err, SQL_ERR(1064),
-		               "A statement of %zu bytes: the maximum is %d bytes", lx->sql.len,
-		               SQL_TEXT_MAX);
+		               "The statement has %zu bytes, but the maximum is %d bytes; use "
+		               "Stream Load for bulk data",
+		               lx->sql.len, SQL_TEXT_MAX);
 	int rc = skip_blank(lx, err);
 	if (rc < 0)
 		return rc;

@@ -84,7 +84,8 @@ static int replace_number(json_t *call, size_t i, const char *compare, int64_t i
 	(void)ast_walk(e, count_object, &nodes, NULL);
 	if (nodes > REPEAT_MAX)
 		return err_set(err, SQL_ERR(1064),
-		               "Too long an expression as a position or length in %s",
+		               "The position or length argument of %s is too complex; compute it "
+		               "in a subquery",
 		               ast_str(call, "function_name"));
 	json_t *test = ast_new_compare(compare, json_deep_copy(e), ast_new_int(0));
 	json_object_set_new(slot, "expression",

@@ -491,8 +491,8 @@ static int parse(struct sql_parser *p, bool materialized, bool external,
 		return sql_unexpected(p, "columns with their types, or AS and a query");
 	if (!as && c->query.p)
 		return p->rc = err_set(p->err, SQL_ERR(1064),
-		                       "CREATE TABLE ... AS takes its columns' types from the "
-		                       "query: say their names only, or CAST in the query");
+		                       "CREATE TABLE ... AS takes column types from the query; "
+		                       "list the column names only, and use CAST in the query");
 	if (!as && (p->rc = check(c, p->err)) < 0)
 		return p->rc;
 	if (!as && !c->keys.n)

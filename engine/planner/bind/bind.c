@@ -307,7 +307,8 @@ static int bind_set_modifier(struct bind *b, const struct bind_cte *ctes, json_t
 			               "Unknown column '%.200s' in 'order clause'", name);
 		if (!n)
 			return err_set(b->err, SQL_ERR(1064),
-			               "ORDER BY of a UNION takes names or numbers of its columns");
+			               "ORDER BY of a UNION accepts only the names or positions of "
+			               "its output columns");
 		json_object_set_new(order, "expression", ast_new_int(n));
 	}
 	if (json_array_size(json_object_get(m, "distinct_on_targets")) > 0)
@@ -404,7 +405,8 @@ static int bind_recursive(struct bind *b, struct bind_cte *self, const struct bi
 	bind_names_free(&right);
 	if (rc == 0 && json_array_size(json_object_get(node, "modifiers")) > 0)
 		rc = err_set(b->err, SQL_ERR(1064),
-		             "ORDER BY and LIMIT do not stand in WITH RECURSIVE itself");
+		             "ORDER BY and LIMIT are not allowed in WITH RECURSIVE; move them to "
+		             "the outer query");
 	json_object_set_new(node, "cte_name", json_string(self->unique));
 	json_object_set_new(node, "aliases", numbered_names(self->names.n));
 	return rc;
@@ -424,7 +426,7 @@ static int bind_cte(struct bind *b, struct bind_cte *c, const struct bind_scope 
 		return rc;
 	if (json_array_size(aliases) > c->names.n)
 		return err_set(b->err, SQL_ERR(1353),
-		               "'%.200s' has %zu columns, not %zu as its column list says", c->name,
+		               "'%.200s' has %zu columns, but its column list has %zu", c->name,
 		               c->names.n, json_array_size(aliases));
 	apply_aliases(aliases, &c->names);
 	json_object_set_new(entry, "key", json_string(c->unique));
@@ -439,7 +441,8 @@ static int bind_body(struct bind *b, const struct bind_cte *ctes, const struct b
 		return bind_select(b, ctes, parent, node, ret);
 	if (strcmp(ast_type(node), "SET_OPERATION_NODE") == 0)
 		return bind_set(b, ctes, parent, node, ret);
-	return err_set(b->err, SQL_ERR(1064), "A %.100s does not stand here", ast_type(node));
+	return err_set(b->err, SQL_ERR(1064), "A query of type %.100s is not allowed here",
+	               ast_type(node));
 }
 
 /* WITH entries one after the other, each in sight of the next, then what they are for. */

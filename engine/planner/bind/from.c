@@ -26,7 +26,7 @@ static int rename_columns(struct from *f, json_t *ref, struct bind_names *names)
 	json_t *wanted = json_object_get(ref, "column_name_alias");
 	if (json_array_size(wanted) > names->n)
 		return err_set(f->b->err, SQL_ERR(1353),
-		               "'%.200s' has %zu columns, not %zu as its column list says",
+		               "'%.200s' has %zu columns, but its column list has %zu",
 		               ast_str(ref, "alias"), names->n, json_array_size(wanted));
 	size_t i;
 	json_t *name;

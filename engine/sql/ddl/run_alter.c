@@ -93,10 +93,9 @@ static int complete_add(struct alter *a, json_t *step)
 		               "then use UPDATE and MODIFY COLUMN",
 		               fill);
 	if (meta_is_auto(type, fill))
-		return err_set(
-			a->err, SQL_ERR(1064),
-			"Can not add a AUTO_INCREMENT column '%.200s' to a table that is there",
-			name);
+		return err_set(a->err, SQL_ERR(1064),
+		               "Cannot add the AUTO_INCREMENT column '%.200s' to an existing table",
+		               name);
 	if (fill && strcmp(fill, "CURRENT_TIMESTAMP") == 0) {
 		if (local_now(a, now) < 0)
 			return a->err->code;
@@ -283,7 +282,8 @@ static int look_at_rows(struct alter *a)
 		sql_run_count(a->s, (struct str){ buf_cstr(&text), text.len }, a->sink, &n, a->err);
 	if (rc == 0 && n)
 		return err_set(a->err, SQL_ERR(1292),
-		               "%lld rows hold a text that is no value of the new type",
+		               "Cannot change the column's type: %lld rows hold a string that is "
+		               "invalid for the new type; update or delete them first",
 		               (long long)n);
 	return rc;
 }

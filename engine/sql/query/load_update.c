@@ -237,7 +237,8 @@ static int write_all(struct sql_server *server, int64_t txn, const struct sql_lo
 		return err_set(err, SQL_ERR(1146), "The table doesn't exist any more");
 	if (condition && (!meta_table_column(t, condition) || !has(l->columns, condition)))
 		return err_set(err, SQL_ERR(1064),
-		               "merge_condition: %.100s is no column that is loaded", condition);
+		               "merge_condition: %.100s is not one of the loaded columns",
+		               condition);
 	*ret_db = xstrdup(t->db);
 	*ret_table = xstrdup(t->name);
 	write_query(t, l, b.columns, condition, first_id, out);
