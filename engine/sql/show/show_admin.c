@@ -272,16 +272,18 @@ int sql_show_load(struct sql_session *s, const struct sql_show *q, struct sql_ro
 	return 0;
 }
 
-static void add_open_loads(struct sql_session *s, struct sql_rows *rows)
+static void add_open_loads(struct sql_session *s, const json_t *jobs, struct sql_rows *rows)
 {
 	_cleanup_json_ json_t *open = meta_txn_list(s->server->meta);
 	meta_rdlock(s->server->meta);
 	DATA_EACH(txn, open) {
 		const struct meta_table *t =
 			meta_table_by_id(s->server->meta, data_get_int(txn, "table", 0));
-		if (!t || !sql_sees_table(s, t))
+		autofree char *label = xstrdup(data_text(txn, "label"));
+		if (!t || !sql_sees_table(s, t) ||
+		    has_job(jobs, &(struct meta_load){ .db = t->db, .label = label }))
 			continue;
-		const char *const texts[] = { data_text(txn, "label"),
+		const char *const texts[] = { label,
 			                      NULL,
 			                      t->db,
 			                      t->name,
@@ -301,16 +303,17 @@ static void add_open_loads(struct sql_session *s, struct sql_rows *rows)
 			sql_rows_add_time(rows, data_get_int(txn, "ts", 0));
 		sql_rows_addn(rows, 6, NULL);
 		sql_rows_addf(rows, "%lld", id);
+		sql_rows_add(rows, t->db);
 	}
 	meta_rdunlock(s->server->meta);
 }
 
 void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows)
 {
-	add_open_loads(s, rows);
 	struct meta *m = s->server->meta;
 	size_t at = 0;
 	_cleanup_json_ json_t *jobs = sql_broker_load_rows(s, NULL, rows);
+	add_open_loads(s, jobs, rows);
 	meta_rdlock(m);
 	for (const struct meta_load *l; (l = meta_next_load(m, &at));) {
 		const struct meta_table *t = meta_table_by_id(m, l->table);
