@@ -31,7 +31,7 @@ def test_samples_are_converted_under_kill(folder):
     then, random = json.loads((folder / "engine.json").read_text())["log"], rng(f"conversion {folder.name}")
 
     def convert():
-        with Kept(folder / "engine.tar.xz", "log") as e:
+        with Kept(folder / "engine.tar.xz", "log", fe_conf="roost_catalog_copy_second = 0") as e:
             log, tables = e.folder / "fe.log", list(then["rows"])
             catalog = b"".join(path.read_bytes() for path in e.folder.glob("meta/*") if path.name.startswith(("log", "snapshot")))
             orphans = {path for path in old_rowsets(e, tables) if path.stem.encode() not in catalog}  # left to the sweep

@@ -4,6 +4,7 @@
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/common/rpc.h"
+#include "engine/catalog/meta/readers.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -13,22 +14,28 @@ struct seen { /* a tablet at one moment */
 	int64_t table;
 	struct meta_tablet tablet; /* without its rowsets */
 	json_t *rowsets;
+	struct meta_reader reader;
 };
 
 static void seen_clear(struct seen *t)
 {
 	json_decref(t->rowsets);
+	meta_reader_end(&t->reader);
 }
 
 static bool look(struct meta *m, int64_t id, struct seen *ret)
 {
 	const struct meta_table *table = NULL;
+	meta_reader_begin(m, &ret->reader);
 	_cleanup_meta_rdunlock_ struct meta *locked = m;
 	meta_rdlock(m);
 	const struct meta_tablet *t = meta_tablet_by_id(m, id, &table);
 	if (!t)
 		return false;
-	*ret = (struct seen){ table->id, *t, json_array() };
+	meta_reader_narrow(&ret->reader, &table->id, 1);
+	ret->table = table->id;
+	ret->tablet = *t;
+	ret->rowsets = json_array();
 	ret->tablet.rowsets = NULL;
 	_cleanup_json_ json_t *prepared = meta_prepared_pieces(m, table->id, "rowsets");
 	DATA_EACH(rowset, prepared)
