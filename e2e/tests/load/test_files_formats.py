@@ -45,7 +45,7 @@ def test_csv_types_keep_digits(store):
     files = store.files("*/*", columns_from_path="p", **options)
     assert store.sql(f"SELECT * FROM {files} ORDER BY 1") == ((1, 0.5, "007", "12345678901234567.89", 1, "a,b", "1"),
                                                                (2, 3, "8", "1", None, None, "2"))
-    assert store.sql(f"WITH f AS (SELECT `$1` AS k FROM {files}) SELECT count(*) FROM f a, f b WHERE a.k <= b.k") == ((3,),)
+    assert store.sql(f"WITH f AS (SELECT $1 AS k FROM {files}) SELECT count(*) FROM f a, f b WHERE a.k <= b.k") == ((3,),)
     store.put({"late": b"h\n1\n2.5\n"})
     with pytest.raises(pymysql.MySQLError, match=r"late: column \$1.* 2.5 \(row 2\)"):
         store.sql(f"SELECT * FROM {store.files('late', auto_detect_sample_rows=1, **options)}")
@@ -69,6 +69,8 @@ def test_unloading(store):
     assert list(csv.reader(io.StringIO(gzip.decompress(body).decode()))) == [["k", "p", "v"], *([str(x) for x in row] for row in want)]
     store.sql(f"SELECT k, nullif(p, 1), [1.50] FROM t WHERE k = 1 INTO OUTFILE '{store.url}out/x_' PROPERTIES ('column_separator' = '|')")
     assert list(store.read("out/x_").values()) == [b"1|\\N|[1.5]\n"]
+    store.sql("SELECT k FROM t INTO OUTFILE 's3://roost/top_'")
+    assert store.s3.list_objects_v2(Bucket="roost", Prefix="top_")["KeyCount"]
     with pytest.raises(pymysql.MySQLError, match="column v contains"):
         store.sql(f"INSERT INTO {store.files('bad/', format='csv')} SELECT * FROM t")
     assert not store.read("bad/")

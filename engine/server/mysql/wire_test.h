@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "engine/sql/session/settings.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/session.h"
@@ -92,6 +93,12 @@ bool sql_session_changes(struct sql_session *s, sql_change_fn told, void *arg)
 	told(arg, "autocommit", "OFF");
 	s->changed = false;
 	return true;
+}
+
+int64_t sql_setting(const struct sql_server *server, enum sql_setting which)
+{
+	(void)server;
+	return which == SQL_PASSWORD_REUSE;
 }
 
 int64_t sql_session_int(struct sql_session *s, const char *variable, int64_t absent)

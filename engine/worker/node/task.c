@@ -345,7 +345,7 @@ static int check_tablets_output(const json_t *o, struct err *err)
 
 int node_output_check(const json_t *o, struct err *err)
 {
-	const char *kind, *prefix;
+	const char *kind, *prefix = "";
 	int64_t rows;
 	int rc = want_text(o, "kind", &kind, err);
 	if (rc < 0)
@@ -359,7 +359,7 @@ int node_output_check(const json_t *o, struct err *err)
 	rc = check_s3(o, err);
 	if (rc == 0)
 		rc = want_each(o, "columns", XCHG_COLUMNS_MAX, check_column, NULL, err);
-	if (rc == 0)
+	if (rc == 0 && !data_is(o, "prefix", "")) /* an unload may go to the root */
 		rc = want_text(o, "prefix", &prefix, err);
 	if (rc == 0 && strlen(prefix) > S3_KEY_MAX / 2)
 		rc = err_set(err, -EINVAL, "prefix: at most %d bytes", S3_KEY_MAX / 2);

@@ -13,5 +13,8 @@
     <dependency>
       <groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><version>8.0.33</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.httpcomponents</groupId><artifactId>httpclient</artifactId><version>4.5.13</version>
+    </dependency>
   </dependencies>
 </project>
