@@ -207,7 +207,8 @@ static json_t *ordinary(struct qp *p)
 		json_object_set_new(call, "filter", qp_expression(p));
 		qp_expect(p, ")");
 	}
-	null_treatment(p, &nulls);
+	if (qp_is(qp_peek(p, 2), "OVER")) /* otherwise it belongs to an enclosing call */
+		null_treatment(p, &nulls);
 	if (nulls || (qp_at(p, "OVER") && (qp_is(qp_peek(p, 1), "(") || qp_is_name(qp_peek(p, 1)))))
 		return qp_over(p, call, nulls);
 	if (star)
