@@ -1,6 +1,7 @@
 #include "engine/sql/admin/repository.h"
 
 #include "engine/catalog/state/stored.h"
+#include "engine/common/s3/identity.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/query/files.h"
 #include "lib/base/clock.h"
@@ -17,6 +18,20 @@ void sql_repository_clear(struct sql_repository *r)
 	free(r->path);
 }
 
+/* Before format 12, a repository without keys or a role was in the cluster's object storage, whatever endpoint it named.
+ * Its snapshots are still there. */
+static json_t *properties_of(const struct sql_server *server, const json_t *definition)
+{
+	json_t *given = data_get(definition, "is.properties");
+	_cleanup_json_ json_t *s3 = s3_of_properties(given), *own = NULL;
+	if (data_get_bool(definition, "is.exact", false) ||
+	    data_json_parse(str_of(server->s3_json), &own, NULL) < 0 ||
+	    (s3 && (!data_get(s3, "identity.source") || data_get(s3, "identity.role_arn") ||
+	            data_get(own, "identity"))))
+		return json_incref(given);
+	return json_pack("{s:s}", "path", data_text(given, "path"));
+}
+
 /* Whether the cluster's own keys may be used is asked of who makes it. */
 static int locate(struct sql_session *s, const json_t *definition, bool makes,
                   struct sql_repository *ret, struct err *err)
@@ -24,10 +39,10 @@ static int locate(struct sql_session *s, const json_t *definition, bool makes,
 	const struct sql_query_context cx = { .server = s->server,
 		                              .session = makes ? s : NULL,
 		                              .user = s->user };
-	_cleanup_json_ json_t *s3 = NULL;
+	_cleanup_json_ json_t *s3 = NULL, *properties = properties_of(s->server, definition);
 	const char *key = NULL;
-	if (sql_files_check(data_get(definition, "is.properties"), true, err) < 0 ||
-	    sql_files_target(&cx, data_get(definition, "is.properties"), &s3, &key, err) < 0)
+	if ((makes && sql_files_check(properties, true, err) < 0) ||
+	    sql_files_target(&cx, properties, &s3, &key, err) < 0)
 		return err_wrap(err, "A repository is named as files are");
 	ret->s3_json = data_json_text(s3);
 	ret->path = xstrndup(key, strlen(key) - str_ends(str_of(key), "/"));
@@ -54,6 +69,8 @@ int sql_run_repository(struct sql_session *s, const struct sql_statement *st, st
 	_cleanup_(sql_repository_clear) struct sql_repository r = { 0 };
 	_cleanup_json_ json_t *snapshots = NULL;
 	int rc = may(s, err);
+	if (st->command == META_DEFINE)
+		(void)data_set(st->payload, "is.exact", json_true());
 	if (rc == 0 && st->command == META_DEFINE &&
 	    (rc = locate(s, st->payload, true, &r, err)) == 0) {
 		(void)data_set(st->payload, "is.ts", json_integer(clock_real_ms()));

@@ -10,7 +10,13 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum { THREADS = 32, INSTALL_THREADS = 8, LANES = 2 /* connections to a peer */, PASSES = 4, IDLE_MS = 15000 };
+enum {
+	THREADS = 32,
+	INSTALL_THREADS = 8,
+	LANES = 2 /* connections to a peer */,
+	PASSES = 4,
+	IDLE_MS = 15000
+};
 /* Once there is a quorum, slower replicas get this long, plus as long as the quorum took. */
 enum { STRAGGLER_MS = 1000 };
 
@@ -169,7 +175,8 @@ static void install_copy(void *arg, size_t i)
 	struct copy *copy = &r->copies.v[i];
 	const struct node_new_rowset *made = &r->rowsets[copy->rowset];
 	struct err err = ERR_INIT;
-	if (!r->peers.v[copy->peer].self || node_ctx_failed(r->ctx) || store_install(r->ctx->node->store, made->path, &made->rowset, &err) >= 0)
+	if (!r->peers.v[copy->peer].self || node_ctx_failed(r->ctx) ||
+	    store_install(r->ctx->node->store, made->path, &made->rowset, &err) >= 0)
 		return;
 	pthread_mutex_lock(&r->lock);
 	copy->stored = false;
@@ -183,7 +190,8 @@ static void install_copy(void *arg, size_t i)
 static int install_own(struct replication *r)
 {
 	size_t n = r->peers.n ? r->copies.n / r->peers.n : 0;
-	thread_each(r->copies.n, n < INSTALL_THREADS ? (unsigned)n : INSTALL_THREADS, install_copy, r);
+	thread_each(r->copies.n, n < INSTALL_THREADS ? (unsigned)n : INSTALL_THREADS, install_copy,
+	            r);
 	return node_ctx_failed(r->ctx) ? -1 : 0;
 }
 
