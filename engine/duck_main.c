@@ -4,12 +4,20 @@
 
 #include "engine/executor/runtime/sandbox.h"
 #include "engine/executor/runtime/serve.h"
+#include "engine/executor/runtime/stream.h"
 #include "engine/common/exec/request.h"
 #include "lib/base/log.h"
 
 /* Read by jemalloc. What is free goes back to the system, since the address space in use is what is limited. */
 extern const char *malloc_conf;
 const char *malloc_conf = "retain:false,dirty_decay_ms:1000,muzzy_decay_ms:0";
+
+/* Replaces pread() for libduckdb. The label avoids a clash with the inline definition of _FORTIFY_SOURCE. */
+ssize_t duck_pread(int fd, void *to, size_t len, off_t at) __asm__("pread");
+ssize_t duck_pread(int fd, void *to, size_t len, off_t at)
+{
+	return duck_stream_pread(fd, to, len, at);
+}
 
 int main(int argc, char **argv)
 {

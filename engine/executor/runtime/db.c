@@ -151,6 +151,8 @@ static int lock_down(duckdb_connection con, const struct duck_config *config, st
 		{ "allow_community_extensions", "false" },
 		{ "allow_persistent_secrets", "false" },
 		{ "enable_external_access", "false" },
+		/* The adaptive default would download the columns between those that are read. */
+		{ "GLOBAL parquet_prefetch_column_gap", "65536" },
 		{ "max_expression_depth", "1000" },
 		{ "allowed_configs", "['memory_limit','disabled_optimizers','enable_optimizer']" },
 		{ "lock_configuration", "true" },

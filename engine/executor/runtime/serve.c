@@ -7,6 +7,7 @@
 #include "engine/executor/runtime/meter.h"
 #include "engine/executor/runtime/parse.h"
 #include "engine/executor/runtime/sandbox.h"
+#include "engine/executor/runtime/stream.h"
 #include "engine/executor/runtime/task.h"
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/frame.h"
@@ -164,11 +165,13 @@ static void remove_job(struct server *s, struct job *job)
 
 static void run_job(struct server *s, struct job *job)
 {
+	struct duck_stream *stream = duck_stream_open(job->request, &job->task.session.cancelled);
 	json_t *j = duck_task_run(s->duck, &job->task, job->request);
 	(void)pthread_mutex_lock(&s->lock);
 	remove_job(s, job); /* nobody cancels it from here on */
 	(void)pthread_mutex_unlock(&s->lock);
 	duck_task_close(&job->task);
+	duck_stream_close(stream);
 	struct err err = ERR_INIT;
 	/* Another statement broke it: without an answer this one runs again in the next executor. */
 	bool innocent = atomic_load(&s->duck->broken) &&

@@ -93,9 +93,12 @@ static int fetch_object(struct node_ctx *c, struct file *f)
 		                       .columns = f->columns,
 		                       .keyed = json_object_get(f->input, "merge") &&
 		                                !data_get(f->input, "merge.how") };
-	if (node_object_fetch(c, &o, &f->cached, &f->native, &err) < 0)
+	struct node_object_file file;
+	if (node_object_fetch(c, &o, &file, &err) < 0)
 		return node_ctx_fail_err(c, &err);
-	f->path = xstrdup(store_cached_path(f->cached));
+	f->path = file.path;
+	f->cached = file.cached;
+	f->native = file.native;
 	return 0;
 }
 
@@ -524,7 +527,7 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 {
 	if (!all)
 		return;
-	if (all->given && failed_strangely(c))
+	if (all->given && !c->stream_failed && failed_strangely(c))
 		find_damage(c, all);
 	for (size_t i = 0; i < all->files.n; i++) {
 		struct file *f = &all->files.v[i];

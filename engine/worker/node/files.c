@@ -145,15 +145,15 @@ static void sample(void *arg, size_t i)
 		                       .object = sampled(f, i),
 		                       .owner = data_get_str(f->request, "owner"),
 		                       .whole = data_is(f->request, "format", "orc") };
-	struct store_cached *file = NULL;
+	struct node_object_file file = { 0 };
 	int rc = data_is(f->request, "format", "csv")
 	                 ? sample_csv(f, o.object, s)
-	                 : node_object_fetch(f->ctx, &o, &file, &(bool){ false }, &s->err);
-	if (file) {
-		rc = o.whole ? sample_orc(f->ctx, store_cached_path(file), s)
-		             : sample_parquet(store_cached_path(file),
-		                              data_get_int(o.object, "bytes", 0), s);
-		store_cache_release(f->ctx->node->cache, file);
+	                 : node_object_fetch(f->ctx, &o, &file, &s->err);
+	if (file.cached) {
+		rc = o.whole ? sample_orc(f->ctx, file.path, s)
+		             : sample_parquet(file.path, data_get_int(o.object, "bytes", 0), s);
+		store_cache_release(f->ctx->node->cache, file.cached);
+		free(file.path);
 	}
 	s->err.code = rc;
 }

@@ -15,23 +15,28 @@ struct get {
 	struct err err;
 };
 
+int node_lake_target(const struct node_object *o, struct s3_target *ret, struct err *err)
+{
+	return s3_target_in(json_object_get(o->lake, "s3"),
+	                    str_of(data_text(o->object, "lake.bucket")), ret, err);
+}
+
 static int pin(struct get *g, struct node_object o, json_t *item)
 {
 	_cleanup_s3_target_ struct s3_target s3 = { 0 };
-	struct store_cached *cached = NULL;
-	bool native = false;
-	o.s3 = &s3;
+	struct node_object_file file = { 0 };
+	o.lake = g->input;
 	o.owner = data_text(g->input, "lake.owner");
-	int rc = s3_target_in(json_object_get(g->input, "s3"),
-	                      str_of(data_text(o.object, "lake.bucket")), &s3, &g->err);
+	int rc = node_lake_target(&o, &s3, &g->err);
 	if (rc == 0)
-		rc = node_object_fetch(g->ctx, &o, &cached, &native, &g->err);
+		rc = node_object_fetch(g->ctx, &o, &file, &g->err);
 	if (rc < 0)
 		return rc;
-	vec_push(&g->file->pinned, cached);
+	autofree char *path = file.path;
+	if (file.cached)
+		vec_push(&g->file->pinned, file.cached);
 	return json_object_update_new(
-		item, json_pack("{s:s, s:b, s:o}", "path", store_cached_path(cached), "native",
-	                        native, "shown",
+		item, json_pack("{s:s, s:b, s:o}", "path", path, "native", file.native, "shown",
 	                        json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
 }
 
@@ -86,12 +91,13 @@ static int pin_parquet(struct get *g, const json_t *object)
 		               "supported");
 	json_object_update_new(item, json_pack("{s:O, s:b}", "fields", read, "alone",
 	                                       field_by_name(all, "file_index") != NULL));
-	return json_array_size(read) ? pin(g,
-	                                   (struct node_object){ .object = object,
-	                                                         .columns = read,
-	                                                         .packed = !plain || positions },
-	                                   item)
-	                             : 0;
+	struct store_cached *footer = g->file->pinned.v[--g->file->pinned.n];
+	rc = pin(g,
+	         (struct node_object){
+			 .object = object, .columns = read, .packed = !plain || positions },
+	         item);
+	store_cache_release(g->ctx->node->cache, footer);
+	return rc;
 }
 
 int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
@@ -116,14 +122,18 @@ int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
 		             ? pin(&g, (struct node_object){ .object = object, .whole = true },
 		                   item)
 		             : pin_parquet(&g, object);
-	if (rc == 0)
-		return 0;
-	(void)err_wrap(&g.err, RPC_LAKE_TABLE "%s", data_text(input, "lake.table"));
+	return rc == 0 ? 0 : node_lake_fail(c, input, &g.err);
+}
+
+int node_lake_fail(struct node_ctx *c, const json_t *input, struct err *err)
+{
+	int rc = err->code;
+	(void)err_wrap(err, RPC_LAKE_TABLE "%s", data_text(input, "lake.table"));
 	bool anywhere =
 		rc == -ENOENT || rc == -ESTALE || rc == -EBADMSG || rc == -EACCES || rc == -EINVAL;
 	if (anywhere)
-		g.err.cause = (int)rpc_lake_cause(rc);
-	return node_ctx_fail_err(c, &g.err);
+		err->cause = (int)rpc_lake_cause(rc);
+	return node_ctx_fail_err(c, err);
 }
 
 /* An executor knows its copy's path alone. */

@@ -131,6 +131,8 @@ struct node_ctx {
 	const json_t *bucket;   /* of a task (rpc.h); may be NULL */
 	int64_t began_ms;       /* of a task; monotonic */
 	struct s3_usage usage;
+	struct node_stream *stream; /* NULL: objects are downloaded before they are read */
+	bool stream_failed;
 };
 /* The steps fail with -1 and ctx->fail filled. */
 int node_ctx_fail(struct node_ctx *c, const char *code, bool retryable, const char *fmt, ...)
@@ -174,17 +176,31 @@ int node_foreign_get(struct node_ctx *c, const struct store_rowset *rowset, cons
 char *node_foreign_name(const struct store_rowset *rowset);
 
 /* == objects.c: the bucket ================================================================================== */
-/* The columns of an OBJECT, pinned: a Parquet file in which the others may be missing, or a native one. columns NULL: the
- * Parquet file's footer. */
 struct node_object {
 	const struct s3_target *s3;
+	const json_t *lake;             /* in place of s3: the input of an external table */
 	const json_t *object, *columns; /* NULL: its footer */
 	const char *owner;              /* nobody else gets this copy; may be NULL */
 	bool whole, packed /* never decoded */;
 	bool keyed; /* of a table with delete vectors: it is decoded at once */
 };
-int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,
-                      bool *ret_native, struct err *err);
+/* A Parquet file in which other columns may be missing, a segment (native), or a stub (stream.h). */
+struct node_object_file {
+	char *path;                  /* malloc'd */
+	struct store_cached *cached; /* pinned; NULL for a stub */
+	bool native;
+};
+int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct node_object_file *ret,
+                      struct err *err);
+struct node_read {
+	struct s3_range range;
+	bool first; /* of this object in its task */
+	/* Called for the parts of the range in order, each with a file that has it. */
+	int (*send)(void *arg, int fd, struct s3_range part, struct err *err);
+	void *arg;
+};
+int node_object_read(struct node_ctx *c, const struct node_object *o, const struct node_read *r,
+                     struct err *err);
 /* Whether the cached object at path, `size` bytes long, has all that is read of these columns. */
 bool node_object_has(const char *path, int64_t size, const json_t *columns);
 
@@ -196,6 +212,9 @@ struct node_lake_file {
 /* *ret is to be released after a failure too. */
 int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
                   struct node_lake_file *ret);
+int node_lake_target(const struct node_object *o, struct s3_target *ret, struct err *err);
+/* node_ctx_fail_err() with the table's name. */
+int node_lake_fail(struct node_ctx *c, const json_t *input, struct err *err);
 void node_lake_release(struct node_ctx *c, const json_t *input, struct node_lake_file *f);
 
 /* == bucket.c: exchange through the bucket ================================================================== */

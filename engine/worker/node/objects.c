@@ -1,32 +1,72 @@
-/* Objects of a bucket, through the cache: of a large one only the columns that are read, all their pieces at once. */
+/* Objects in object storage, read through the data cache. Ranges are downloaded to a temporary file first, so a download that
+ * stalls or fails does not affect other readers of the cached file. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/stat.h>
+#include <sys/param.h>
 #include <unistd.h>
 
-#include "engine/worker/node/node_priv.h"
 #include "engine/common/formats/parquet.h"
+#include "engine/worker/node/stream.h"
 #include "engine/worker/node/transcode.h"
 #include "lib/base/fd.h"
-#include "lib/base/vec.h"
 #include "lib/data/json.h"
 
 enum {
-	SMALL = 1024 * 1024,   /* bytes of an object that is fetched whole, in one request */
-	END_BYTES = 64 * 1024, /* of an object's end, asked for first: most footers are shorter */
+	SMALL = 1024 * 1024, /* bytes of an object that is fetched whole, in one request */
+	/* The tail that is fetched first. It covers most footers, and what DuckDB reads while it plans. */
+	TAIL_MIN = 64 * 1024,
+	TAIL_MAX = 256 * 1024,
+	TAIL_SHARE = 128,
+	CLAIM_MS = 5,
 };
 
 struct load {
 	struct node_ctx *ctx;
+	struct store_cache *cache;
+	const struct node_object *object;
 	const struct s3_target *s3;
+	struct s3_target lake_s3;
 	const char *key;
+	char *name; /* in the cache */
 	struct s3_object known;
-	const json_t *columns;
-	struct s3_wait wait;
-	bool whole;
+	const json_t *hot_columns; /* those to be cached as a segment; may be NULL */
+	struct store_cached *cached;
+	int fd, staged;           /* the cached file, and the download of its holes */
+	struct store_holes holes; /* within what is needed */
 };
+
+static int load_init(struct load *l, struct node_ctx *c, const struct node_object *o,
+                     struct err *err)
+{
+	*l = (struct load){ .ctx = c,
+		            .cache = c->node->cache,
+		            .object = o,
+		            .s3 = o->lake ? &l->lake_s3 : o->s3,
+		            .key = data_text(o->object, "key"),
+		            .known = { .bytes = data_get_int(o->object, "bytes", 0) },
+		            .fd = -1,
+		            .staged = -1 };
+	data_get_copy(o->object, "etag", l->known.etag, sizeof(l->known.etag));
+	/* Each segment of an external table is a scan of its own, which a small file is not worth. */
+	if (!o->packed && json_array_size(o->columns) && !(o->owner && l->known.bytes < SMALL))
+		l->hot_columns = o->columns;
+	int rc = o->lake ? node_lake_target(o, &l->lake_s3, err) : 0;
+	if (rc == 0)
+		l->name = xasprintf("%s%s\n%s\n%s\n%s", o->owner ? o->owner : "", l->s3->endpoint,
+		                    l->s3->bucket, l->key, l->known.etag);
+	return rc;
+}
+
+static void load_release(struct load *l)
+{
+	fd_closep(&l->fd);
+	fd_closep(&l->staged);
+	if (l->cached)
+		store_cache_release(l->cache, l->cached);
+	store_holes_release(&l->holes);
+	s3_target_free(&l->lake_s3);
+	free(l->name);
+}
 
 static bool load_stop(void *arg)
 {
@@ -34,128 +74,242 @@ static bool load_stop(void *arg)
 	return node_ctx_failed(l->ctx) || l->ctx->should_stop(l->ctx->arg);
 }
 
-/* Fetches what is not in the file yet. */
-static int fetch_missing(struct load *l, const struct parquet_range *all, size_t n, int fd,
-                         struct err *err)
+static int download(const struct load *l, const struct s3_range *ranges, size_t n, int fd,
+                    struct err *err)
 {
-	VEC(struct s3_range) missing = { 0 };
-	for (size_t i = 0; i < n; i++)
-		if (!store_cache_has(fd, all[i].at, all[i].end))
-			vec_push(&missing, ((struct s3_range){ all[i].at, all[i].end }));
-	struct s3_client *client = missing.n ? node_s3_take(l->ctx->node, err) : NULL;
-	int rc = missing.n && !client ? -EIO : 0;
-	if (client) {
-		rc = s3_get_ranges(client, l->s3, l->key, &l->known, missing.v, missing.n, fd,
-		                   &l->wait, err);
-		node_s3_give(l->ctx->node, client);
-	}
-	vec_free(&missing);
+	const struct s3_wait wait = node_s3_wait(l->ctx);
+	struct s3_client *client = node_s3_take(l->ctx->node, err);
+	if (!client)
+		return -EIO;
+	int rc = s3_get_ranges(client, l->s3, l->key, &l->known, ranges, n, fd, &wait, err);
+	node_s3_give(l->ctx->node, client);
 	return rc;
 }
 
-/* The last `bytes` of the file, at least. */
-static int fetch_end(struct load *l, int64_t bytes, int fd, struct err *err)
+static int load_whole(void *arg, int fd, struct err *err)
 {
-	int64_t at = l->known.bytes > bytes ? l->known.bytes - bytes : 0;
-	const struct parquet_range end = { at / PARQUET_ALIGN * PARQUET_ALIGN, l->known.bytes };
-	return fetch_missing(l, &end, 1, fd, err);
+	const struct load *l = arg;
+	return l->known.bytes ? download(l, &(struct s3_range){ 0, l->known.bytes }, 1, fd, err)
+	                      : 0;
 }
 
-/* What the columns need, by the footer in the file; all when there is none that can be read: whoever reads the file says so. */
-static int needed(int fd, int64_t size, const json_t *columns, struct parquet_range **ret,
-                  size_t *ret_n)
+/* Also gives up the claims of the previous descriptor. */
+static int reopen(struct load *l, struct err *err)
 {
-	size_t n = json_array_size(columns);
+	fd_closep(&l->fd);
+	l->fd = open(store_cached_path(l->cached), O_RDWR | O_CLOEXEC);
+	if (l->fd < 0 && errno == ENOENT)
+		store_cache_condemn(l->cache, l->cached);
+	return l->fd < 0 ? err_set(err, -EIO, "could not open %s: %s", store_cached_path(l->cached),
+	                           strerror(errno))
+	                 : 0;
+}
+
+/* An object that is not cached is downloaded if `whole`, and otherwise starts as one hole. */
+static int pin(struct load *l, bool whole, struct err *err)
+{
+	const struct store_cache_ask ask = { .name = l->name,
+		                             .bytes = l->known.bytes,
+		                             .load = whole ? load_whole : NULL,
+		                             .should_stop = load_stop,
+		                             .arg = l,
+		                             .by = l->ctx->by };
+	int rc = l->cached ? 0 : store_cache_get(l->cache, &ask, &l->cached, err);
+	return rc < 0 ? rc : reopen(l, err);
+}
+
+static struct s3_range aligned(int64_t at, int64_t end, int64_t size)
+{
+	return (struct s3_range){ MAX(at, 0) / STORE_SPARSE_PIECE * STORE_SPARSE_PIECE,
+		                  MIN(roundup(end, STORE_SPARSE_PIECE), size) };
+}
+
+/* Downloads l->holes to l->staged. Tasks that miss the same range share a download, which may leave fewer holes. */
+static int stage(struct load *l, struct err *err)
+{
+	while (l->holes.bytes && !store_sparse_claim(l->fd, l->holes.ranges.v[0].at)) {
+		if (load_stop(l))
+			return err_set(err, -ECANCELED, "cancelled");
+		clock_sleep_ms(CLAIM_MS);
+	}
+	_cleanup_(store_holes_release) struct store_holes before = l->holes;
+	l->holes = (struct store_holes){ 0 };
+	for (size_t i = 0; i < before.ranges.n; i++)
+		store_sparse_holes(l->fd, before.ranges.v[i], &l->holes);
+	if (!l->holes.bytes)
+		return 0;
+	autofree char *path = xasprintf("%s/XXXXXX", store_cache_making(l->cache));
+	l->staged = mkostemp(path, O_CLOEXEC);
+	if (l->staged < 0 || unlink(path) < 0)
+		return err_errno(err, "%s", path);
+	return download(l, l->holes.ranges.v, l->holes.ranges.n, l->staged, err);
+}
+
+static int fill_holes(struct load *l, struct err *err)
+{
+	if (!l->holes.bytes)
+		return 0;
+	int rc = stage(l, err);
+	if (rc == 0)
+		rc = store_cache_fill(l->cache, l->cached, l->staged, &l->holes, true, err);
+	fd_closep(&l->staged);
+	store_holes_release(&l->holes);
+	return rc < 0 ? rc : reopen(l, err);
+}
+
+static int fetch_tail(struct load *l, int64_t bytes, struct err *err)
+{
+	int64_t size = l->known.bytes;
+	store_sparse_holes(l->fd, aligned(size - bytes, size, size), &l->holes);
+	return fill_holes(l, err);
+}
+
+static int fetch_footer(struct load *l, struct err *err)
+{
+	int64_t bytes = MAX(l->known.bytes / TAIL_SHARE, TAIL_MIN);
+	int rc = fetch_tail(l, MIN(bytes, TAIL_MAX), err);
+	if (rc == 0 && parquet_footer_bytes(l->fd, l->known.bytes, &bytes, NULL) == 0)
+		rc = fetch_tail(l, bytes, err);
+	return rc;
+}
+
+static bool read_footer(int fd, int64_t size, struct buf *out)
+{
+	int64_t bytes = PARQUET_TAIL;
+	return store_sparse_has(fd, size - bytes, size) &&
+	       parquet_footer_bytes(fd, size, &bytes, NULL) == 0 &&
+	       store_sparse_has(fd, size - bytes, size) &&
+	       parquet_footer_read(fd, size, out, NULL) == 0;
+}
+
+/* Appends the holes in these columns and returns the columns' size. Without a usable footer the whole file counts. */
+static int64_t find_missing(int fd, int64_t size, const json_t *columns, struct store_holes *out)
+{
+	size_t n = json_array_size(columns), n_ranges = 0;
 	_cleanup_buf_ struct buf footer = { 0 };
 	autofree const char **names = xcalloc(n + 1, sizeof(*names));
+	autofree struct parquet_range *ranges = NULL;
+	int64_t bytes = 0;
+	if (!n || store_sparse_has(fd, 0, size))
+		return size;
 	for (size_t i = 0; i < n; i++)
 		names[i] = data_get_str(json_array_get(columns, i), "name");
-	int rc = parquet_footer_read(fd, size, &footer, NULL);
-	if (rc == 0)
-		rc = parquet_ranges(buf_str(&footer), size, names, n, ret, ret_n, NULL);
-	return rc < 0 ? PARQUET_ALL : rc;
-}
-
-static int load_columns(struct load *l, int fd, struct err *err)
-{
-	autofree struct parquet_range *ranges = NULL;
-	size_t n = 0;
-	int64_t footer = 0;
-	int rc = fetch_end(l, END_BYTES, fd, err);
-	if (rc == 0 && parquet_footer_bytes(fd, l->known.bytes, &footer, NULL) == 0)
-		rc = fetch_end(l, footer, fd, err);
-	if (rc == 0 && l->columns)
-		rc = needed(fd, l->known.bytes, l->columns, &ranges, &n);
-	return rc == 0 ? fetch_missing(l, ranges, n, fd, err) : rc;
+	if (!read_footer(fd, size, &footer) ||
+	    parquet_ranges(buf_str(&footer), size, names, n, &ranges, &n_ranges, NULL) != 0) {
+		store_sparse_holes(fd, (struct s3_range){ 0, size }, out);
+		return size;
+	}
+	for (size_t i = 0; i < n_ranges; i++) {
+		store_sparse_holes(fd, (struct s3_range){ ranges[i].at, ranges[i].end }, out);
+		bytes += ranges[i].end - ranges[i].at;
+	}
+	return bytes;
 }
 
 bool node_object_has(const char *path, int64_t size, const json_t *columns)
 {
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-	autofree struct parquet_range *ranges = NULL;
-	size_t n = 0;
-	if (fd < 0 || store_cache_has(fd, 0, size))
-		return fd >= 0;
-	if (needed(fd, size, columns, &ranges, &n) != 0)
-		return false;
-	for (size_t i = 0; i < n; i++)
-		if (!store_cache_has(fd, ranges[i].at, ranges[i].end))
-			return false;
+	_cleanup_(store_holes_release) struct store_holes holes = { 0 };
+	if (fd >= 0)
+		(void)find_missing(fd, size, columns, &holes);
+	return fd >= 0 && !holes.bytes;
+}
+
+/* Complete columns are read without the worker's help, and can become a segment. */
+static bool worth_completing(const struct load *l, int64_t column_bytes)
+{
+	if (l->object->keyed || l->holes.bytes <= column_bytes / 4)
+		return true;
+	bool hot = l->hot_columns &&
+	           node_transcode_count(l->ctx->node->transcoder, l->name, l->hot_columns, 0);
+	return node_stream_may_prefetch(l->ctx->stream, l->holes.bytes, hot);
+}
+
+static bool fits_whole(const struct load *l)
+{
+	struct store_cached *found =
+		store_cache_find(l->cache, STORE_CACHE_OBJECT, l->name, l->known.bytes);
+	if (!found)
+		return store_cache_make_room(l->cache, l->known.bytes);
+	store_cache_release(l->cache, found);
 	return true;
 }
 
-static int load(void *arg, int fd, struct err *err)
+/* Makes the columns complete in l->cached, unless it sets *ret_stub. */
+static int fetch_columns(struct load *l, char **ret_stub, struct err *err)
 {
-	struct load *l = arg;
-	struct stat st;
-	const struct parquet_range whole = { 0, l->known.bytes };
-	int rc = PARQUET_ALL;
-	if (fstat(fd, &st) < 0 || (st.st_size == 0 && ftruncate(fd, l->known.bytes) < 0))
-		return err_errno(err, "a cached object");
-	if (!l->whole && l->known.bytes > SMALL && store_cache_sparse(l->ctx->node->cache))
-		rc = load_columns(l, fd, err);
-	return rc == PARQUET_ALL ? fetch_missing(l, &whole, 1, fd, err) : rc;
+	const struct node_object *o = l->object;
+	struct node_stream *stream = o->columns ? l->ctx->stream : NULL;
+	if (!store_cache_sparse(l->cache))
+		return pin(l, true, err);
+	bool whole = o->whole || (l->known.bytes <= SMALL && fits_whole(l));
+	int rc = pin(l, whole, err);
+	if (rc == 0)
+		rc = o->whole ? fetch_tail(l, l->known.bytes, err) : fetch_footer(l, err);
+	if (rc < 0)
+		return rc;
+	int64_t bytes = find_missing(l->fd, l->known.bytes, o->columns, &l->holes);
+	if (stream &&
+	    !(worth_completing(l, bytes) && store_cache_make_room(l->cache, l->holes.bytes)))
+		*ret_stub = node_stream_add(stream, o);
+	return *ret_stub ? 0 : fill_holes(l, err);
 }
 
-int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,
-                      bool *ret_native, struct err *err)
+int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct node_object_file *ret,
+                      struct err *err)
 {
-	/* Each segment of an external table is a scan of its own, which a small file is not worth. */
-	bool packed = o->packed || !json_array_size(o->columns) ||
-	              (o->owner && data_get_int(o->object, "bytes", 0) < SMALL);
-	const json_t *columns = packed ? NULL : o->columns;
-	struct load l = { .ctx = c,
-		          .s3 = o->s3,
-		          .key = data_text(o->object, "key"),
-		          .known = { .bytes = data_get_int(o->object, "bytes", 0) },
-		          .columns = o->columns,
-		          .wait = node_s3_wait(c),
-		          .whole = o->whole };
-	data_get_copy(o->object, "etag", l.known.etag, sizeof(l.known.etag));
-	autofree char *name = xasprintf("%s%s\n%s\n%s\n%s", o->owner ? o->owner : "",
-	                                o->s3->endpoint, o->s3->bucket, l.key, l.known.etag);
-	*ret = columns ? node_transcoded(c->node->transcoder, name, columns) : NULL;
-	*ret_native = *ret != NULL;
-	if (*ret)
-		return 0;
-	const struct store_cache_ask ask = { .name = name,
-		                             .bytes = l.known.bytes,
-		                             .load = load,
-		                             .parts = store_cache_sparse(c->node->cache),
-		                             .should_stop = load_stop,
-		                             .arg = &l,
-		                             .by = c->by };
-	int rc = store_cache_get(c->node->cache, &ask, ret, err);
-	if (rc < 0 || !columns)
+	_cleanup_(load_release) struct load l;
+	struct store_cached *segment = NULL;
+	int rc = load_init(&l, c, o, err);
+	*ret = (struct node_object_file){ 0 };
+	if (rc == 0 && l.hot_columns)
+		segment = node_transcoded(c->node->transcoder, l.name, l.hot_columns);
+	if (rc == 0 && !segment)
+		rc = fetch_columns(&l, &ret->path, err);
+	if (rc < 0 || ret->path)
 		return rc;
-	struct store_cached *segment =
-		o->keyed ? node_transcode_now(c, name, l.known.bytes, columns) : NULL;
-	if (!o->keyed)
-		node_transcode_later(c->node->transcoder, name, l.known.bytes, columns);
-	if (segment) {
-		store_cache_release(c->node->cache, *ret);
-		*ret = segment;
-		*ret_native = true;
-	}
+	if (!segment && l.hot_columns && o->keyed)
+		segment = node_transcode_now(c, l.name, l.known.bytes, l.hot_columns);
+	else if (!segment && l.hot_columns)
+		node_transcode_later(c->node->transcoder, l.name, l.known.bytes, l.hot_columns);
+	ret->native = segment != NULL;
+	ret->cached = segment ? segment : TAKE_PTR(l.cached);
+	ret->path = xstrdup(store_cached_path(ret->cached));
 	return 0;
+}
+
+/* Sends the bytes from *at up to `end`, as far as they were requested. */
+static int send_until(const struct node_read *r, int fd, int64_t *at, int64_t end, struct err *err)
+{
+	const struct s3_range part = { *at, MIN(end, r->range.end) };
+	*at = MAX(*at, part.end);
+	return part.at < part.end ? r->send(r->arg, fd, part, err) : 0;
+}
+
+int node_object_read(struct node_ctx *c, const struct node_object *o, const struct node_read *r,
+                     struct err *err)
+{
+	_cleanup_(load_release) struct load l;
+	int64_t at = r->range.at;
+	int rc = load_init(&l, c, o, err);
+	if (rc < 0)
+		return rc;
+	if (r->first && l.hot_columns)
+		(void)node_transcode_count(c->node->transcoder, l.name, l.hot_columns, 1);
+	l.cached = store_cache_find(l.cache, STORE_CACHE_OBJECT, l.name, l.known.bytes);
+	rc = pin(&l, false, err);
+	if (rc < 0)
+		return rc;
+	store_sparse_holes(l.fd, aligned(at, r->range.end, l.known.bytes), &l.holes);
+	rc = stage(&l, err);
+	for (size_t i = 0; rc == 0 && i < l.holes.ranges.n; i++) {
+		rc = send_until(r, l.fd, &at, l.holes.ranges.v[i].at, err);
+		if (rc == 0)
+			rc = send_until(r, l.staged, &at, l.holes.ranges.v[i].end, err);
+	}
+	if (rc == 0)
+		rc = send_until(r, l.fd, &at, r->range.end, err);
+	if (rc == 0) /* the scan has its bytes, whether or not they can be cached */
+		(void)store_cache_fill(l.cache, l.cached, l.staged, &l.holes, false, NULL);
+	return rc;
 }

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/stream.h"
 #include "lib/data/json.h"
 
 int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
@@ -74,8 +74,11 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 		json_object_get(task->body, "settings"), "inputs", inputs, "output",
 		output_of(c, task), "alone", (int)data_get_bool(task->body, "alone", false), "cpu",
 		json_object_get(task->body, "cpu"));
+	(void)json_object_set_new(request, "stream", node_stream_start(c->stream));
 	if ((combine ? node_combine(c, combine, request, &reply)
 	             : node_run_exec(c, TAKE_PTR(request), &reply)) < 0)
+		return -1;
+	if (node_ctx_failed(c)) /* by a streamed read */
 		return -1;
 	*ret_answer = answer_of(reply);
 	return node_sink_finish(c, task->output, reply, *ret_answer);
@@ -87,9 +90,11 @@ int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_t
 	struct node_inputs *held = NULL;
 	_cleanup_json_ json_t *inputs = NULL;
 	_cleanup_json_ json_t *answer = task->ahead ? answer_of(NULL) : NULL;
+	c->stream = node_stream_new(c, task->ahead);
 	int rc = node_fetch(c, task->inputs, &inputs, &held);
 	if (rc == 0 && !task->ahead)
 		rc = run_with_inputs(c, task, inputs, &answer);
+	node_stream_free(TAKE_PTR(c->stream));
 	node_bucket_account(c, answer);
 	if (rc == 0) {
 		*ret_text = data_json_text(answer);

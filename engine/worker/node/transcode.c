@@ -235,13 +235,23 @@ static void run_job(void *arg)
 	free(j->name);
 }
 
+bool node_transcode_count(struct node_transcoder *t, const char *name, const json_t *columns,
+                          int reads)
+{
+	struct object *o = lock_object(t, name);
+	bool hot = true;
+	DATA_EACH(c, columns)
+		hot &= count_reads(o, data_text(c, "name"), data_text(c, "type"), reads);
+	pthread_mutex_unlock(&t->lock);
+	return hot;
+}
+
 void node_transcode_later(struct node_transcoder *t, const char *name, int64_t bytes,
                           const json_t *columns)
 {
+	bool hot = node_transcode_count(t, name, columns, 1);
 	struct object *o = lock_object(t, name);
-	bool due = !o->queued && !is_draining(t->node);
-	DATA_EACH(c, columns)
-		due &= count_reads(o, data_text(c, "name"), data_text(c, "type"), 1);
+	bool due = hot && !o->queued && !is_draining(t->node);
 	o->queued |= due;
 	pthread_mutex_unlock(&t->lock);
 	if (!due)
@@ -261,11 +271,7 @@ struct store_cached *node_transcode_now(struct node_ctx *c, const char *name, in
 {
 	struct node_transcoder *t = c->node->transcoder;
 	autofree char *own = xstrdup(name);
-	struct object *o = lock_object(t, name);
-	DATA_EACH(column, columns)
-		(void)count_reads(o, data_text(column, "name"), data_text(column, "type"),
-		                  HOT_READS);
-	pthread_mutex_unlock(&t->lock);
+	(void)node_transcode_count(t, name, columns, HOT_READS);
 	transcode(&(struct job){ t, own, bytes, .by = c->by, .should_stop = c->should_stop,
 	                         .arg = c->arg });
 	return node_transcoded(t, name, columns);

@@ -13,6 +13,9 @@ void node_transcoder_free(struct node_transcoder *t);
 /* name and bytes identify the object in the data cache; columns: [{name, type}…]. */
 struct store_cached *node_transcoded(struct node_transcoder *t, const char *name,
                                      const json_t *columns);
+/* Adds so many reads to the columns' counts; returns whether all of them are hot. */
+bool node_transcode_count(struct node_transcoder *t, const char *name, const json_t *columns,
+                          int reads);
 /* The columns have been fetched and are read from Parquet. When that happens again they are transcoded in the background. */
 void node_transcode_later(struct node_transcoder *t, const char *name, int64_t bytes,
                           const json_t *columns);

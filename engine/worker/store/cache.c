@@ -22,10 +22,6 @@ enum { DIGEST_HEX = 64, WAIT_MS = 200, NAME_BYTES = DIGEST_HEX + 40 };
 /* Of a segment's digest so many digits name its object. The others are random, because executors cache segments by path. */
 enum { OBJECT_HEX = 48 };
 
-/* A file that is being added to looks different, so that a start knows one that was left in the middle: pieces of it may
- * be there in part. */
-enum { MODE = 0600, MODE_GROWING = 0700 };
-
 struct store_cached {
 	char name[NAME_BYTES]; /* DIGEST-BYTES.ENDING */
 	enum store_cache_kind kind;
@@ -158,7 +154,7 @@ static int by_use(const void *a, const void *b)
 static int64_t room_of(const struct stat *st)
 {
 	int64_t blocks = (int64_t)st->st_blocks * 512;
-	return blocks && blocks < st->st_size ? blocks : st->st_size;
+	return st->st_size > STORE_SPARSE_PIECE && blocks < st->st_size ? blocks : st->st_size;
 }
 
 /* Whether what a process left behind can be used by the next. */
@@ -166,7 +162,7 @@ static bool lasts(const char *name, const char *path, struct stat *ret)
 {
 	int64_t bytes = bytes_of(name);
 	return bytes >= 0 && lstat(path, ret) == 0 && S_ISREG(ret->st_mode) &&
-	       ret->st_size == bytes && (ret->st_mode & 0777) != MODE_GROWING;
+	       ret->st_size == bytes && !store_sparse_torn(ret);
 }
 
 /* Takes over whole files, oldest use first; everything else of ours is removed. */
@@ -255,22 +251,20 @@ static void shrink(struct store_cache *c, int64_t more)
 	}
 }
 
-bool store_cache_has(int fd, int64_t at, int64_t end)
+/* Under the lock. */
+static bool make_room(struct store_cache *c, int64_t bytes)
 {
-	return at >= end || lseek(fd, at, SEEK_HOLE) >= end;
+	if (bytes <= c->stats.capacity)
+		shrink(c, bytes);
+	return c->stats.used + bytes <= c->stats.capacity;
 }
 
-/* File systems that know no holes say that all is data. */
-static bool knows_holes(const struct store_cache *c)
+bool store_cache_make_room(struct store_cache *c, int64_t bytes)
 {
-	enum { AT = 64 * STORE_CACHE_PIECE };
-	autofree char *path = xasprintf("%s/holes", c->making);
-	_cleanup_(fd_closep) int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	bool known = fd >= 0 && ftruncate(fd, 2 * (off_t)AT) == 0 && pwrite(fd, "x", 1, AT) == 1 &&
-	             lseek(fd, 0, SEEK_DATA) == AT &&
-	             lseek(fd, AT, SEEK_HOLE) == AT + STORE_CACHE_PIECE;
-	(void)unlink(path);
-	return known;
+	(void)pthread_mutex_lock(&c->lock);
+	bool fits = make_room(c, bytes);
+	(void)pthread_mutex_unlock(&c->lock);
+	return fits;
 }
 
 bool store_cache_sparse(const struct store_cache *c)
@@ -299,7 +293,7 @@ int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret
 		rc = scan(c, err);
 	if (rc < 0)
 		return rc;
-	c->sparse = knows_holes(c);
+	c->sparse = store_sparse_works(c->making);
 	shrink(c, 0);
 	*ret = TAKE_PTR(c);
 	return 0;
@@ -338,20 +332,22 @@ static int load_to(struct store_cache *c, const struct store_cache_ask *ask, con
                    const char *path, int64_t *ret_room, struct err *err)
 {
 	struct stat st = { 0 };
-	_cleanup_(fd_closep) int fd = open(tmp, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, MODE);
+	_cleanup_(fd_closep) int fd = open(tmp, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return err_errno(err, "%s", tmp);
-	int rc = ask->load(ask->arg, fd, err);
+	int rc = ask->load ? ask->load(ask->arg, fd, err) : 0;
+	if (!ask->load && ftruncate(fd, ask->bytes) < 0)
+		rc = err_errno(err, "%s", tmp);
 	if (rc == 0 && fstat(fd, &st) < 0)
 		rc = err_errno(err, "%s", tmp);
 	if (rc == 0 && st.st_size != ask->bytes)
 		rc = err_set(err, -EIO, "object cache: %" PRId64 " bytes came, not %" PRId64,
 		             (int64_t)st.st_size, ask->bytes);
-	if (rc == 0 && fdatasync(fd) < 0)
+	if (rc == 0 && ask->load && fdatasync(fd) < 0)
 		rc = err_errno(err, "%s", tmp);
 	if (rc == 0 && rename(tmp, path) < 0)
 		rc = err_errno(err, "%s", path);
-	if (rc == 0)
+	if (rc == 0 && ask->load)
 		rc = fd_sync_dir(c->dir, err);
 	if (rc < 0)
 		(void)unlink(tmp);
@@ -366,40 +362,32 @@ static void object_takes(struct store_cache *c, struct store_cached *o, int64_t 
 	o->bytes = room;
 }
 
-static int add_missing(const struct store_cache_ask *ask, const char *path, int64_t *ret_room,
-                       struct err *err)
+int store_cache_fill(struct store_cache *c, struct store_cached *o, int from,
+                     const struct store_holes *holes, bool required, struct err *err)
 {
 	struct stat st;
-	_cleanup_(fd_closep) int fd = open(path, O_RDWR | O_CLOEXEC);
-	if (fd < 0 || fchmod(fd, MODE_GROWING) < 0)
-		return err_errno(err, "%s", path);
-	int rc = ask->load(ask->arg, fd, err);
-	if (rc < 0)
-		return rc;
-	if (fdatasync(fd) < 0 || fchmod(fd, MODE) < 0 || fstat(fd, &st) < 0)
-		return err_errno(err, "%s", path);
-	*ret_room = room_of(&st);
-	return 0;
-}
-
-/* Called with the lock held and o there already; gives it up while what is missing comes. */
-static int complete(struct store_cache *c, struct store_cached *o,
-                    const struct store_cache_ask *ask, struct err *err)
-{
-	int64_t room = o->bytes;
-	o->loading = true;
-	o->pins++;
-	(void)pthread_mutex_unlock(&c->lock);
-	int rc = add_missing(ask, o->path, &room, err);
+	if (!holes->bytes)
+		return 0;
+	_cleanup_(fd_closep) int fd = open(o->path, O_RDWR | O_CLOEXEC);
+	if (fd < 0)
+		return err_errno(err, "%s", o->path);
 	(void)pthread_mutex_lock(&c->lock);
-	o->loading = false;
-	c->stats.bytes_fetched += (uint64_t)(room > o->bytes ? room - o->bytes : 0);
-	object_takes(c, o, room);
-	if (rc < 0) { /* a piece may be there in part */
-		o->condemned = true;
-		unpin(c, o);
+	c->stats.bytes_fetched += (uint64_t)holes->bytes;
+	int rc = required                     ? room_for(c, holes->bytes, err)
+	         : make_room(c, holes->bytes) ? 0
+	                                      : STORE_CACHE_FULL;
+	c->stats.used += rc == 0 ? holes->bytes : 0;
+	(void)pthread_mutex_unlock(&c->lock);
+	if (rc != 0)
+		return rc;
+	rc = store_sparse_fill(fd, from, holes, err);
+	(void)pthread_mutex_lock(&c->lock);
+	c->stats.used -= holes->bytes;
+	if (fstat(fd, &st) == 0) {
+		object_takes(c, o, room_of(&st));
+		o->condemned |= rc < 0 && store_sparse_torn(&st);
 	}
-	(void)pthread_cond_broadcast(&c->changed);
+	(void)pthread_mutex_unlock(&c->lock);
 	return rc;
 }
 
@@ -451,20 +439,17 @@ static int get(struct store_cache *c, const struct store_cache_ask *ask, const c
 	for (;;) {
 		struct store_cached *o = map_get(c->objects, name);
 		if (o && !o->loading && !o->condemned) {
-			rc = ask->parts ? complete(c, o, ask, err) : 0;
-			if (rc < 0)
-				return rc;
-			o->pins += !ask->parts;
+			o->pins++;
 			used_now(c, o);
 			c->stats.hits++;
 			*ret = o;
 			return 0;
 		}
 		if (!o) {
-			rc = room_for(c, ask->parts ? 0 : ask->bytes, err);
+			rc = room_for(c, ask->load ? ask->bytes : 0, err);
 			if (rc < 0)
 				return rc;
-			o = object_add(c, name, ask->parts ? 0 : ask->bytes);
+			o = object_add(c, name, ask->load ? ask->bytes : 0);
 			rc = download(c, o, ask, err);
 			if (rc == 0)
 				*ret = o;

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "engine/worker/store/sparse.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/mem.h"
@@ -38,11 +39,9 @@ struct store_cache_ask {
 	enum store_cache_kind kind;
 	const char *name; /* names the bytes for ever: endpoint, bucket, key, etag */
 	int64_t bytes;
-	/* Writes the file, `bytes` long, to fd from offset 0; called without locks, by one caller at a time. */
+	/* Writes the file, `bytes` long, to fd from offset 0; called without locks, by one caller at a time.
+	 * NULL, only where store_cache_sparse(): a new file is one hole, for store_cache_fill(). */
 	int (*load)(void *arg, int fd, struct err *err);
-	/* Only some of its bytes are needed. load() is called for a file that is there, too: to add what is missing at its
-	 * place. What was never written takes no room: store_cache_has() tells. Only where store_cache_sparse(). */
-	bool parts;
 	bool (*should_stop)(
 		void *arg); /* may be NULL; asked while another caller's download is awaited */
 	void *arg;
@@ -50,11 +49,12 @@ struct store_cache_ask {
 };
 int store_cache_get(struct store_cache *c, const struct store_cache_ask *ask,
                     struct store_cached **ret, struct err *err);
-/* Whether the file system keeps holes and tells where they are, in pieces of STORE_CACHE_PIECE bytes. */
-enum { STORE_CACHE_PIECE = 4096 };
-bool store_cache_sparse(const struct store_cache *c);
-/* Whether all bytes of [at, end) were written to the file: both on a piece's border, or at the file's end. */
-bool store_cache_has(int fd, int64_t at, int64_t end);
+bool store_cache_sparse(const struct store_cache *c); /* store_sparse_works() */
+/* Evicts files until so many bytes more fit the capacity; false if they cannot. */
+bool store_cache_make_room(struct store_cache *c, int64_t bytes);
+/* store_sparse_fill() of a pinned file. Unless `required`, bytes beyond the capacity are dropped: STORE_CACHE_FULL. */
+int store_cache_fill(struct store_cache *c, struct store_cached *o, int from,
+                     const struct store_holes *holes, bool required, struct err *err);
 /* What is there already, pinned; NULL: it is not. Counts as a use, but neither as a hit nor as a miss. */
 struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_kind kind,
                                       const char *name, int64_t bytes);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -220,32 +221,25 @@ struct pieces { /* what a load adds: the piece `next`, 64 KB in; or half of it, 
 
 enum { PIECES_BYTES = 1024 * 1024, PIECE_BYTES = 64 * 1024 };
 
-static int load_piece(void *arg, int fd, struct err *err)
-{
-	struct pieces *p = arg;
-	autofree char *bytes = xcalloc(1, PIECE_BYTES);
-	if (ftruncate(fd, PIECES_BYTES) < 0 ||
-	    pwrite(fd, bytes, p->torn ? 100 : PIECE_BYTES, (off_t)p->next * PIECE_BYTES) < 0)
-		return err_errno(err, "piece");
-	return p->torn ? err_set(err, -EIO, "the bucket is gone") : 0;
-}
-
 static int get_piece(struct store_cache *c, struct pieces *p, struct store_cached **ret)
 {
 	const struct store_cache_ask ask = { .name = "large",
 		                             .bytes = PIECES_BYTES,
-		                             .load = load_piece,
-		                             .parts = true,
-		                             .arg = p,
 		                             .by = deadline_in(10000) };
-	return store_cache_get(c, &ask, ret, NULL);
+	int64_t at = (int64_t)p->next * PIECE_BYTES, half = at + PIECE_BYTES / 2;
+	struct s3_range ranges[] = { { at, half }, { half, at + PIECE_BYTES } };
+	const struct store_holes holes = { { ranges, 2, 2 }, PIECE_BYTES };
+	_cleanup_(fd_closep) int from = memfd_create("piece", MFD_CLOEXEC);
+	assert_int_equal(ftruncate(from, p->torn ? half : PIECES_BYTES), 0);
+	assert_int_equal(store_cache_get(c, &ask, ret, NULL), 0);
+	return store_cache_fill(c, *ret, from, &holes, false, NULL);
 }
 
 static bool has_piece(const struct store_cached *o, int piece)
 {
 	int fd = open(store_cached_path(o), O_RDONLY | O_CLOEXEC);
-	bool has = store_cache_has(fd, (int64_t)piece * PIECE_BYTES,
-	                           (int64_t)(piece + 1) * PIECE_BYTES);
+	bool has = store_sparse_has(fd, (int64_t)piece * PIECE_BYTES,
+	                            (int64_t)(piece + 1) * PIECE_BYTES);
 	fd_closep(&fd);
 	return has;
 }
@@ -255,7 +249,7 @@ static void parts_of_a_file_come_as_they_are_needed(void **state)
 	struct place *p = *state;
 	struct store_cache_stats stats;
 	struct pieces pieces = { .next = 3 };
-	struct store_cached *o = NULL, *none = NULL;
+	struct store_cached *o = NULL;
 	store_cache_close(p->cache);
 	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
 	if (!store_cache_sparse(p->cache))
@@ -270,14 +264,16 @@ static void parts_of_a_file_come_as_they_are_needed(void **state)
 	store_cache_stats(p->cache, &stats);
 	assert_int_equal(stats.used, 2 * PIECE_BYTES); /* holes take no room */
 	assert_int_equal(stats.bytes_fetched, 2 * PIECE_BYTES);
-	/* A piece that came in part makes the file worthless: it goes with its last reader. */
-	pieces = (struct pieces){ .next = 5, .torn = true };
-	assert_int_equal(get_piece(p->cache, &pieces, &none), -EIO);
-	autofree char *path = xstrdup(store_cached_path(o));
-	assert_true(fd_exists(path));
+	/* A failed fill leaves the file as it was. */
 	store_cache_release(p->cache, o);
-	assert_false(fd_exists(path));
-	/* So does one that a process left in the middle. */
+	pieces = (struct pieces){ .next = 5, .torn = true };
+	assert_true(get_piece(p->cache, &pieces, &o) < 0);
+	assert_true(has_piece(o, 4) && !has_piece(o, 5));
+	autofree char *path = xstrdup(store_cached_path(o));
+	store_cache_release(p->cache, o);
+	store_cache_stats(p->cache, &stats);
+	assert_int_equal(stats.used, 2 * PIECE_BYTES);
+	/* A file that a process left in the middle of a fill is deleted. */
 	pieces = (struct pieces){ .next = 1 };
 	assert_int_equal(get_piece(p->cache, &pieces, &o), 0);
 	store_cache_release(p->cache, o);

@@ -1,0 +1,142 @@
+#include "engine/worker/store/sparse.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "lib/base/fd.h"
+
+enum { MODE = 0600, MODE_TORN = 0700, COPY_BYTES = 256 * 1024 };
+enum { LOCK_CONTENT, LOCK_CLAIMS }; /* the bytes that are locked */
+
+static bool lock_byte(int fd, int command, short type, int64_t at)
+{
+	struct flock byte = { .l_type = type, .l_whence = SEEK_SET, .l_start = at, .l_len = 1 };
+	return TEMP_FAILURE_RETRY(fcntl(fd, command, &byte)) == 0;
+}
+
+static bool lock_content(int fd, short type)
+{
+	return lock_byte(fd, F_OFD_SETLKW, type, LOCK_CONTENT);
+}
+
+bool store_sparse_claim(int fd, int64_t at)
+{
+	return lock_byte(fd, F_OFD_SETLK, F_WRLCK, LOCK_CLAIMS + at) || errno != EAGAIN;
+}
+
+bool store_sparse_torn(const struct stat *st)
+{
+	return (st->st_mode & 0777) == MODE_TORN;
+}
+
+static bool is_sound(int fd)
+{
+	struct stat st;
+	return fstat(fd, &st) == 0 && !store_sparse_torn(&st);
+}
+
+bool store_sparse_works(const char *dir)
+{
+	enum { AT = 64 * STORE_SPARSE_PIECE };
+	autofree char *path = xasprintf("%s/holes", dir);
+	_cleanup_(fd_closep) int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, MODE);
+	bool works = fd >= 0 && ftruncate(fd, 2 * (off_t)AT) == 0 && pwrite(fd, "x", 1, AT) == 1 &&
+	             lseek(fd, 0, SEEK_DATA) == AT &&
+	             lseek(fd, AT, SEEK_HOLE) == AT + STORE_SPARSE_PIECE &&
+	             lock_content(fd, F_WRLCK);
+	(void)unlink(path);
+	return works;
+}
+
+void store_holes_release(struct store_holes *h)
+{
+	vec_free(&h->ranges);
+	h->bytes = 0;
+}
+
+static void add_hole(struct store_holes *h, struct s3_range hole)
+{
+	if (hole.at >= hole.end)
+		return;
+	vec_push(&h->ranges, hole);
+	h->bytes += hole.end - hole.at;
+}
+
+static void find_holes(int fd, struct s3_range r, struct store_holes *out)
+{
+	while (r.at < r.end) {
+		off_t hole = lseek(fd, r.at, SEEK_HOLE);
+		if (hole >= r.end)
+			return;
+		off_t data = hole < 0 ? -1 : lseek(fd, hole, SEEK_DATA);
+		int64_t end = data <= hole ? r.end : MIN(data, r.end);
+		add_hole(out, (struct s3_range){ MAX(hole, r.at), end });
+		r.at = end;
+	}
+}
+
+void store_sparse_holes(int fd, struct s3_range range, struct store_holes *out)
+{
+	if (lock_content(fd, F_RDLCK) && is_sound(fd))
+		find_holes(fd, range, out);
+	else
+		add_hole(out, range);
+	(void)lock_content(fd, F_UNLCK);
+}
+
+bool store_sparse_has(int fd, int64_t at, int64_t end)
+{
+	struct store_holes holes = { 0 };
+	store_sparse_holes(fd, (struct s3_range){ at, end }, &holes);
+	bool has = !holes.bytes;
+	store_holes_release(&holes);
+	return has;
+}
+
+static bool copy(int fd, int from, const struct store_holes *holes)
+{
+	char *bytes = xmalloc(COPY_BYTES);
+	bool ok = true;
+	for (size_t i = 0; i < holes->ranges.n; i++) {
+		for (struct s3_range r = holes->ranges.v[i]; ok && r.at < r.end;
+		     r.at += COPY_BYTES) {
+			ssize_t n = MIN(r.end - r.at, COPY_BYTES);
+			errno = ENOSPC; /* a short write sets none */
+			ok = pread(from, bytes, (size_t)n, r.at) == n &&
+			     pwrite(fd, bytes, (size_t)n, r.at) == n;
+		}
+	}
+	free(bytes);
+	return ok;
+}
+
+static bool punch(int fd, const struct store_holes *holes)
+{
+	for (size_t i = 0; i < holes->ranges.n; i++) {
+		struct s3_range r = holes->ranges.v[i];
+		if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, r.at,
+		              roundup(r.end, STORE_SPARSE_PIECE) - r.at) < 0)
+			return false;
+	}
+	return true;
+}
+
+int store_sparse_fill(int fd, int from, const struct store_holes *holes, struct err *err)
+{
+	static const char failed[] = "could not write to the data cache";
+	struct store_holes left = { 0 }; /* what others have filled meanwhile may be in use */
+	if (!lock_content(fd, F_WRLCK) || !is_sound(fd) || fchmod(fd, MODE_TORN) < 0) {
+		(void)lock_content(fd, F_UNLCK);
+		return err_set(err, -EIO, "%s", failed);
+	}
+	for (size_t i = 0; i < holes->ranges.n; i++)
+		find_holes(fd, holes->ranges.v[i], &left);
+	int rc = copy(fd, from, &left) ? 0 : err_errno(err, "%s", failed);
+	if ((rc < 0 && !punch(fd, &left)) || fdatasync(fd) < 0 || fchmod(fd, MODE) < 0)
+		rc = err_errno(err, "%s", failed);
+	(void)lock_content(fd, F_UNLCK);
+	store_holes_release(&left);
+	return rc;
+}

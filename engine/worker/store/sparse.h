@@ -1,0 +1,34 @@
+/* Sparse files in the data cache: a hole is a range that has not been downloaded.
+ *
+ * Thread: safe with one descriptor for each thread; they synchronize by byte-range locks.
+ * Ranges begin and end at multiples of STORE_SPARSE_PIECE, or at the end of the file. */
+#ifndef ROOST_ENGINE_STORE_SPARSE_H
+#define ROOST_ENGINE_STORE_SPARSE_H
+
+#include <stdbool.h>
+#include <sys/stat.h>
+
+#include "engine/common/s3/s3.h"
+#include "lib/base/vec.h"
+
+enum { STORE_SPARSE_PIECE = 4096 };
+
+struct store_holes {
+	VEC(struct s3_range) ranges;
+	int64_t bytes;
+};
+void store_holes_release(struct store_holes *h);
+
+/* Whether the file system of dir keeps and reports holes of one piece. */
+bool store_sparse_works(const char *dir);
+/* Appends the holes within the range. In case of doubt all of it is a hole. */
+void store_sparse_holes(int fd, struct s3_range range, struct store_holes *out);
+bool store_sparse_has(int fd, int64_t at, int64_t end);
+/* Copies these ranges from the same offsets of `from`, durably. After a failure they are still holes, or the file is torn. */
+int store_sparse_fill(int fd, int from, const struct store_holes *holes, struct err *err);
+/* A fill is under way or was interrupted, so pieces may be incomplete. */
+bool store_sparse_torn(const struct stat *st);
+/* Claims the download that starts at this offset until fd is closed. False: another descriptor has the claim. */
+bool store_sparse_claim(int fd, int64_t at);
+
+#endif
