@@ -39,7 +39,7 @@ def engine():
 
 
 NUMBERS = "SELECT g, count(*), sum(k) FROM d.o GROUP BY g ORDER BY g"
-TEXTS = "SELECT count(*), count(DISTINCT v), max(length(w)) FROM d.o WHERE k < 1000"
+TEXTS = "SELECT count(*), count(DISTINCT v), max(length(w)) FROM d.o WHERE k % 300 = 0"
 WANT = [(g, len(range(g, ROWS, 17)), sum(range(g, ROWS, 17))) for g in range(17)]
 
 

@@ -9,6 +9,7 @@
 
 #include "engine/common/exec/stream.h"
 #include "lib/base/fd.h"
+#include "lib/base/mem.h"
 #include "lib/data/json.h"
 
 struct duck_stream {

@@ -1,0 +1,141 @@
+"""Parquet scans download what they read and stay within the data cache. MinIO is behind a proxy that counts."""
+import contextlib
+import re
+import threading
+
+import boto3
+import duckdb
+import pymysql
+import pytest
+
+from engine_fixture import PATIENCE
+from faults_fixture import S3_PASSWORD, S3_USER, Faulty, call
+from store_proxy import StoreProxy
+
+CACHE, GROUP, GROUPS = 3 << 20, 8192, 128
+ROWS = "SELECT range k, md5(concat('v', range)) v, range * 7919 % 1000003 n FROM range({}, {})"
+TOTALS = "SELECT count(*), sum(k * ascii(v)), max(v), sum(n) FROM {}"
+
+
+class Counted(Faulty):
+    def start_s3(self):
+        super().start_s3()
+        port = re.search(r"endpoint = http://127.0.0.1:(\d+)", self.fe_conf)[1]
+        self.proxy = StoreProxy(int(port))
+        self.fe_conf = self.fe_conf.replace(f":{port}", f":{self.proxy.server_port}")
+        self.s3 = boto3.client("s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="us-east-1",
+                               aws_access_key_id=S3_USER, aws_secret_access_key=S3_PASSWORD)
+
+    def cached(self):
+        text = call(int(self.conf("cn0")["be_http_port"]), "GET", "/metrics")[2]
+        return float(re.search(r"^roost_datacache_used_bytes (.*)", text, re.MULTILINE)[1])
+
+    def watch(self):
+        """Records the size of each download, and the cache's size at that time."""
+        self.sizes, self.levels = [], []
+
+        def count(body):
+            self.sizes.append(len(body))
+            self.levels.append(self.cached())
+            return body
+
+        def rule(request):
+            if request.method == "GET" and request.if_match:
+                request.body = count
+        self.proxy.reset(rule)
+
+    def check(self, sql, table):
+        assert list(self.sql(sql.format(table))) == self.oracle.execute(sql.format("t")).fetchall()
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Counted(be=0, cn=1, worker_conf=f"datacache_disk_size = {CACHE}\nnum_cores = 2\n") as e:
+        path = e.folder / "t.parquet"
+        e.oracle = duckdb.connect()
+        e.oracle.execute("CREATE TABLE t AS " + ROWS.format(0, GROUP * GROUPS))
+        e.oracle.execute(f"COPY t TO '{path}' (ROW_GROUP_SIZE {GROUP})")
+        e.data = path.read_bytes()
+        e.s3.create_bucket(Bucket="lake")
+        e.sql("CREATE DATABASE d")
+        yield e
+
+
+@pytest.fixture
+def lake(engine, request):
+    """A file that is not cached yet."""
+    key = request.node.originalname
+    engine.s3.put_object(Bucket="lake", Key=key, Body=engine.data)
+    engine.watch()
+    return (f"FILES('path' = 's3://lake/{key}', 'format' = 'parquet', 'aws.s3.endpoint' = '{engine.proxy.url}', "
+            f"'aws.s3.access_key' = '{S3_USER}', 'aws.s3.secret_key' = '{S3_PASSWORD}', 'aws.s3.enable_path_style_access' = 'true')")
+
+
+def test_pruned_row_groups_are_not_downloaded(engine, lake):
+    engine.check("SELECT max(v) FROM {} WHERE k BETWEEN 500000 AND 500100", lake)
+    assert 0 < sum(engine.sizes) < len(engine.data) / 40
+    assert len(engine.sizes) <= 4
+    engine.watch()
+    engine.check("SELECT min(v) FROM {} WHERE k BETWEEN 500000 AND 500200", lake)
+    assert not engine.sizes
+
+
+def test_limit_ends_the_download(engine, lake):
+    assert len(engine.sql(f"SELECT * FROM {lake} LIMIT 1")) == 1
+    assert 0 < sum(engine.sizes) < len(engine.data) / 4
+
+
+def test_file_of_ten_times_the_cache(engine, lake):
+    engine.check(TOTALS, lake)
+    assert 10 * CACHE < sum(engine.sizes) < len(engine.data) * 1.1
+    assert len(engine.sizes) < 2 * GROUPS
+    assert max(engine.levels) < CACHE * 1.1
+
+
+def test_failed_download_names_the_object(engine, lake):
+    engine.check("SELECT count(*) FROM {}", lake)
+    engine.proxy.reset(lambda r: r.if_match and vars(r).update(answer=(403, "AccessDenied")))
+    with pytest.raises(pymysql.Error, match="s3://lake/test_failed_download"):
+        engine.sql(TOTALS.format(lake))
+    engine.proxy.reset()
+    engine.check(TOTALS + " WHERE k < 20000", lake)
+
+
+def test_stalled_and_cancelled_download_blocks_nobody(engine, lake):
+    stalled, over = threading.Event(), threading.Event()
+    engine.check("SELECT count(*) FROM {}", lake)
+
+    def rule(request):
+        if request.headers.get("Range", "").startswith("bytes=0-"):
+            stalled.set()
+            over.wait(PATIENCE)
+
+    def victim():
+        with contextlib.suppress(pymysql.Error):
+            connection.query(TOTALS.format(lake) + " WHERE k < 100")
+    engine.proxy.reset(rule)
+    with contextlib.closing(engine.connect()) as connection:
+        thread = threading.Thread(target=victim)
+        thread.start()
+        assert stalled.wait(PATIENCE)
+        engine.check(TOTALS + " WHERE k BETWEEN 500000 AND 500100", lake)
+        assert thread.is_alive()
+        engine.sql(f"KILL QUERY {connection.thread_id()}")
+        thread.join()
+    over.set()
+    engine.check(TOTALS + " WHERE k < 100", lake)
+
+
+@pytest.mark.parametrize("model", ["DUPLICATE", "PRIMARY"])
+def test_shared_data_table_larger_than_the_cache(engine, lake, model):
+    table = f"d.t_{model}"
+    engine.sql(f"CREATE TABLE {table} (k BIGINT NOT NULL, v VARCHAR(40), n BIGINT) {model} KEY (k) DISTRIBUTED BY HASH(k) "
+               "PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
+    if model == "PRIMARY":
+        engine.sql(f"INSERT INTO {table} VALUES (7, 'replaced', 0)")
+    engine.sql(f"INSERT INTO {table} SELECT * FROM {lake}")
+    engine.sql(f"ANALYZE TABLE {table}")
+    engine.watch()
+    engine.check(TOTALS, table)
+    assert sum(engine.sizes) > 4 * CACHE
+    assert max(engine.levels) < CACHE * 1.1
