@@ -52,7 +52,7 @@ def test_columns_that_nobody_reads_are_not_fetched(engine):
     assert list(engine.sql(NUMBERS)) == WANT
     part = engine.cache("fetched_bytes_total")
     assert 0 < part < whole / 4, (part, whole)
-    assert engine.cache("used_bytes") == part
+    assert engine.cache("used_bytes") == part + -part % 4096  # whole blocks
     assert engine.sql(TEXTS) == ((1000, 1000, 25),)  # the same file has the rest now
     assert engine.cache("objects") == 1
     assert whole * 0.9 < engine.cache("fetched_bytes_total") <= whole

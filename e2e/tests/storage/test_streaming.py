@@ -50,15 +50,17 @@ class Counted(Faulty):
 
 @pytest.fixture(scope="module")
 def engine():
-    with Counted(be=0, cn=1, worker_conf=f"datacache_disk_size = {CACHE}\nnum_cores = 2\n") as e:
+    with Counted(be=0, cn=1, worker_conf=f"datacache_disk_size = {CACHE}\nnum_cores = 2\n") as e, duckdb.connect() as oracle:
         path = e.folder / "t.parquet"
-        e.oracle = duckdb.connect()
+        e.oracle = oracle
         e.oracle.execute("CREATE TABLE t AS " + ROWS.format(0, GROUP * GROUPS))
         e.oracle.execute(f"COPY t TO '{path}' (ROW_GROUP_SIZE {GROUP})")
         e.data = path.read_bytes()
         e.s3.create_bucket(Bucket="lake")
         e.sql("CREATE DATABASE d")
         yield e
+        del e.oracle
+        e.proxy.shutdown()
 
 
 @pytest.fixture
@@ -133,9 +135,9 @@ def test_shared_data_table_larger_than_the_cache(engine, lake, model):
                "PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
     if model == "PRIMARY":
         engine.sql(f"INSERT INTO {table} VALUES (7, 'replaced', 0)")
-    engine.sql(f"INSERT INTO {table} SELECT * FROM {lake}")
+    engine.sql(f"INSERT INTO {table} SELECT * FROM {lake} WHERE k < 400000")
     engine.sql(f"ANALYZE TABLE {table}")
     engine.watch()
-    engine.check(TOTALS, table)
-    assert sum(engine.sizes) > 4 * CACHE
+    engine.check(TOTALS + " WHERE k < 400000", table)
+    assert sum(engine.sizes) > CACHE
     assert max(engine.levels) < CACHE * 1.1

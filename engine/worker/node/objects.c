@@ -17,6 +17,7 @@ enum {
 	TAIL_MIN = 64 * 1024,
 	TAIL_MAX = 256 * 1024,
 	TAIL_SHARE = 128,
+	REQUEST_MIN = 32 * 1024, /* Bloom filters and page headers are read in tiny steps */
 	CLAIM_MS = 5,
 };
 
@@ -300,7 +301,10 @@ int node_object_read(struct node_ctx *c, const struct node_object *o, const stru
 	rc = pin(&l, false, err);
 	if (rc < 0)
 		return rc;
-	store_sparse_holes(l.fd, aligned(at, r->range.end, l.known.bytes), &l.holes);
+	if (!store_sparse_has(l.fd, at, r->range.end))
+		store_sparse_holes(l.fd,
+		                   aligned(at, MAX(r->range.end, at + REQUEST_MIN), l.known.bytes),
+		                   &l.holes);
 	rc = stage(&l, err);
 	for (size_t i = 0; rc == 0 && i < l.holes.ranges.n; i++) {
 		rc = send_until(r, l.fd, &at, l.holes.ranges.v[i].at, err);
