@@ -58,6 +58,7 @@ def engine():
         e.data = path.read_bytes()
         e.s3.create_bucket(Bucket="lake")
         e.sql("CREATE DATABASE d")
+        e.sql("SET GLOBAL roost_bucket_hedging = false")  # it repeats slow requests
         yield e
         del e.oracle
         e.proxy.shutdown()
