@@ -167,6 +167,15 @@ rules:
 - apiGroups: [""]
   resources: [events]
   verbs: [list, create, patch]
+- apiGroups: [roost.io]
+  resources: [roostbackups]
+  verbs: [list, create, delete]
+- apiGroups: [roost.io]
+  resources: [roostscheduledbackups, roostrestores]
+  verbs: [list]
+- apiGroups: [roost.io]
+  resources: [roostbackups/status, roostscheduledbackups/status, roostrestores/status]
+  verbs: [patch]
 # The zones of the backends.
 - apiGroups: [""]
   resources: [nodes]
@@ -398,6 +407,7 @@ spec:
         - --dns-domain-suffix=svc.cluster.local
         - --volume-name-with-hash=true
         - --leader-elect
+        - --backups
         - --scaler-url=http://roost-scaler.roost-system.svc:9091
         - --scaler-token-file=/etc/roost/scaler/token
         env:
@@ -474,7 +484,7 @@ spec:
         imagePullPolicy: IfNotPresent
         command: [/usr/bin/roost-scaler]
         args:
-        - --listen=0.0.0.0:9091
+        - --listen=[::]:9091
         - --token-file=/etc/roost/scaler/token
         - --lease=$(POD_NAMESPACE)/roost-scaler
         - --decision-log=/var/log/roost/decisions.jsonl

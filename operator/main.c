@@ -14,6 +14,7 @@
 #include "lib/data/pool.h"
 #include "lib/kube/lease.h"
 #include "lib/net/http_server.h"
+#include "operator/act/backups.h"
 #include "operator/act/flags.h"
 #include "operator/observe/metrics.h"
 #include "operator/observe/scale.h"
@@ -42,6 +43,7 @@ struct program {
 	struct observe_nodes *nodes;
 	struct observe_scale *scale;
 	struct act *act;
+	struct act_backups *backups;
 	atomic_bool ready, writing; /* writing: act is set and stays */
 	_Atomic int64_t beat_ms;    /* the main loop's last round */
 };
@@ -93,11 +95,13 @@ static void touched(void *arg, const char *key, bool soon)
 /* ---- health and metrics ---- */
 static void on_metrics(void *arg, struct http_req *req)
 {
-	_cleanup_buf_ struct buf text = BUF_INIT(256 * 1024);
+	_cleanup_buf_ struct buf text = BUF_INIT(4 * 1024 * 1024);
 	const struct program *p = arg;
 	if (atomic_load(&p->ready))
 		observe_metric_set(OBSERVE_QUEUE_DEPTH, (int64_t)observe_queue_depth(p->queue));
 	observe_metrics_text(&text);
+	if (atomic_load(&p->writing) && p->backups)
+		act_backups_metrics(p->backups, &text);
 	http_answer(req, 200, "text/plain; version=0.0.4", (struct str){ text.p, text.len });
 }
 
@@ -232,6 +236,9 @@ static int start_writing(struct program *p, struct err *err)
 	int rc = act_start(&config, &p->act, err);
 	if (rc == 0 && scale.url && *scale.url)
 		rc = observe_scale_start(&scale, &p->scale, err);
+	if (rc == 0 && p->flags.backups)
+		rc = act_backups_start(&config, p->flags.namespaces.v, p->flags.namespaces.n,
+		                       &p->backups, err);
 	observe_metric_set(OBSERVE_LEADER, 1);
 	atomic_store(&p->writing, rc == 0);
 	return rc;
@@ -242,6 +249,7 @@ static void stop_all(struct program *p)
 	if (p->queue)
 		observe_queue_close(p->queue);
 	observe_scale_free(p->scale);
+	act_backups_free(p->backups);
 	act_free(p->act);
 	observe_watches_free(p->watches);
 	observe_nodes_free(p->nodes);

@@ -17,6 +17,8 @@ operator:
   dnsDomainSuffix: svc.cluster.local
   volumeNameWithHash: true
   denyList: ""
+  backups: true                    # reconcile RoostBackup, RoostScheduledBackup and RoostRestore
+  feSslMode: ""                    # DISABLED, PREFERRED or REQUIRED: unverified TLS to clusters without spec.tls
   # More of its environment: KUBE_STARROCKS_UNSUPPORTED_ENVS "A,B" keeps these out of the pods, as upstream's does.
   env: []
   # Label selector of machines to watch ("karpenter.sh/nodepool"): compute nodes drain at a spot notice, startup taints go
@@ -36,6 +38,7 @@ scaler:
   # StarRocks images <cluster>-roost-sql (sqlUser) or the Secret with root's password, and the one with the CA (tls: caSecretName,
   # else secretName). Empty: any, by name, in the namespaces that are served.
   secretNames: []
+  tls: {enabled: false, secretName: "", issuerRef: {}}   # as cluster.tls, for the name roost-scaler.<namespace>.svc
   resources:
     requests: {cpu: 50m, memory: 16Mi}
     limits: {memory: 64Mi}
@@ -47,13 +50,31 @@ podAnnotations: {}                 # of the operator's and the scaler's pods
 networkPolicy:
   enabled: true
 
-# A cluster beside the operator; the CR's spec is what cluster.spec says, the root password is generated once.
+# Monitors and alerts for prometheus-operator, and a dashboard for Grafana's sidecar. labels: those that your Prometheus selects.
+monitoring: {enabled: false, labels: {}}
+
+# A NodePool and an EC2NodeClass for each pool; values-eks.yaml has an example.
+karpenter: {clusterName: "", nodeRole: "", amiAlias: "", zones: [], pools: {}}
+
+extraObjects: []                   # more manifests, installed as they are
+
+# A cluster in the release's namespace.
 cluster:
   enabled: false
   name: roost
   rootPassword: ""                 # any text; empty: made once in the cluster. It lies in Secret <name>-root-password
+  rootPasswordSecret: ""           # or your own Secret with the key "password". Changing the password rotates it
   users: []                        # {name, secret, key: password, hosts: "%", grants: [db_admin, "SELECT ON shop.*"]}; made when missing
-  fe: {replicas: 1, storage: 10Gi, conf: ""}
-  be: {replicas: 1, storage: 20Gi, conf: ""}
-  cn: {minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, conf: ""}
+  fe: {replicas: 1, storage: 10Gi, conf: "", resources: {}}
+  be: {enabled: true, replicas: 1, storage: 20Gi, conf: "", resources: {}}
+  cn: {enabled: true, minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, conf: "", resources: {}}
   storageClassName: ""
+  serviceAccount: {create: false, name: "", annotations: {}}   # of all three roles; a created one is named after the cluster by default
+  # path: bucket/prefix. credentialsSecret has access_key and secret_key; without it, pods use their IAM role.
+  objectStorage: {path: "", region: "", endpoint: "", credentialsSecret: ""}
+  # TLS on every port. Without secretName, cert-manager issues the certificate: from issuerRef, or else from a new CA.
+  tls: {enabled: false, secretName: "", issuerRef: {}, dnsNames: []}
+  # repository: as in a RoostBackup. restoreFrom: the snapshot that fills a new cluster.
+  backup: {repository: {}, schedule: "", keep: 7, restoreFrom: ""}
+  annotations: {}
+  spec: {}                         # merged over the generated StarRocksCluster spec; lists are replaced, and null removes a field

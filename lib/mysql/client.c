@@ -223,6 +223,12 @@ int mysqlc_open(const struct mysqlc_address *a, struct deadline by, struct mysql
 	return rc;
 }
 
+void mysqlc_stop_when(struct mysqlc *c, bool (*should_stop)(void *arg), void *arg)
+{
+	c->should_stop = should_stop;
+	c->arg = arg;
+}
+
 void mysqlc_close(struct mysqlc *c)
 {
 	if (!c)

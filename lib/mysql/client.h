@@ -34,6 +34,8 @@ int mysqlc_open(const struct mysqlc_address *a, struct deadline by, struct mysql
 /* Unverified TLS for this process's connections without tls_ca: DISABLED, PREFERRED or REQUIRED; false for another name.
  * Unless it is called, they use TLS only if the server rejects clear text. Before any thread starts. */
 bool mysqlc_set_ssl_mode(const char *name);
+/* Replaces the address's should_stop. */
+void mysqlc_stop_when(struct mysqlc *c, bool (*should_stop)(void *arg), void *arg);
 void mysqlc_close(struct mysqlc *c);
 
 struct mysqlc_result {

@@ -25,6 +25,7 @@ static void usage(FILE *to)
 	      "  --scaler-url URL                (http://roost-scaler.<own namespace>.svc:9091; "
 	      "empty: none)\n"
 	      "  --scaler-token-file FILE        bearer token for the scaler\n"
+	      "  --backups                       reconcile the backup resources of roost.io\n"
 	      "  --scaler-ca-file FILE           CA of an https scaler URL\n"
 	      "  --fe-ssl-mode MODE              DISABLED, PREFERRED or REQUIRED, without "
 	      "spec.tls\n"
@@ -138,6 +139,8 @@ static int take_flag(struct flags *f, int which, const char *name)
 		        "--%s must be DISABLED, PREFERRED or REQUIRED; to verify, use spec.tls\n",
 		        name);
 		return -EINVAL;
+	case 'b':
+		return take_bool(optarg, name, &f->backups);
 	case 'z':
 		return 0;
 	default:
@@ -161,6 +164,7 @@ int act_parse_flags(int argc, char **argv, struct flags *f)
 		{ "scaler-token-file", required_argument, NULL, 't' },
 		{ "scaler-ca-file", required_argument, NULL, 'c' },
 		{ "fe-ssl-mode", required_argument, NULL, 'f' },
+		{ "backups", optional_argument, NULL, 'b' },
 		{ "watch-idle-seconds", required_argument, NULL, 'i' },
 		{ "watch-nodes", required_argument, NULL, 'w' },
 		/* Upstream's manifest and chart give them: its Deployment runs ours with another image. */

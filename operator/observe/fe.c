@@ -239,6 +239,15 @@ void observe_fe_forget(struct observe_fe *o, const char *key)
 }
 
 /* Its times are told by the wall clock as it is now: a clock that jumped makes no answer older or newer. */
+json_t *observe_fe_target(struct observe_fe *o, const char *key)
+{
+	pthread_mutex_lock(&o->lock);
+	const struct task *t = map_get(o->tasks, key);
+	json_t *target = t ? json_deep_copy(t->target) : NULL;
+	pthread_mutex_unlock(&o->lock);
+	return target;
+}
+
 json_t *observe_fe_answer(struct observe_fe *o, const char *key)
 {
 	static const char *const times[] = { "at_ms", "since_ms" };

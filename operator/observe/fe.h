@@ -53,6 +53,7 @@ void observe_fe_free(struct observe_fe *o); /* waits for its threads */
 void observe_fe_set(struct observe_fe *o, const char *key, const json_t *target,
                     const json_t *intents, int64_t ask_ms);
 void observe_fe_forget(struct observe_fe *o, const char *key);
+json_t *observe_fe_target(struct observe_fe *o, const char *key); /* a copy, or NULL */
 json_t *observe_fe_answer(struct observe_fe *o, const char *key); /* NULL: never asked */
 
 /* ---- inside the room (ask.c, statements.c) ---- */

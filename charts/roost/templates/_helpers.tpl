@@ -50,6 +50,11 @@ metadata:
 type: Opaque
 data:
   {{ .key }}: {{ .value | b64enc }}
+  {{- /* The operator needs the old password to set the new one, and may restart in the same upgrade. */}}
+  {{- $current := dig "data" .key "" $old }}
+  {{- with eq $current (b64enc .value) | ternary (dig "data" "previous" "" $old) $current }}
+  previous: {{ . }}
+  {{- end }}
     {{- else if and $old (not $made) }}
 type: Opaque
 data:
@@ -58,6 +63,29 @@ data:
     roost.io/value: made-once
 type: Opaque
     {{- end }}
+{{- end -}}
+
+{{/* Called with a list of the root and the object's name. */}}
+{{- define "roost.metadata" -}}
+metadata:
+  name: {{ last . | quote }}
+  namespace: {{ (first .).Release.Namespace | quote }}
+  labels: {{- include "roost.labels" (dict "root" (first .) "name" "roost-cluster") | nindent 4 }}
+{{- end -}}
+
+{{- define "roost.rootSecret" -}}
+{{ .Values.cluster.rootPasswordSecret | default (print .Values.cluster.name "-root-password") | quote }}
+{{- end -}}
+
+{{/* Applies the second map of a list to the first as a JSON merge patch: null removes a key, and lists are replaced. */}}
+{{- define "roost.merge" -}}
+{{- $into := first . }}
+{{- range $key, $value := last . }}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $into $key }}
+{{- else if and (kindIs "map" $value) (kindIs "map" (get $into $key)) }}{{ include "roost.merge" (list (get $into $key) $value) }}
+{{- else }}{{ $_ := set $into $key $value }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{- define "roost.selector" -}}
@@ -131,6 +159,15 @@ capabilities: {drop: [ALL]}
 - apiGroups: [""]
   resources: [events]
   verbs: [list, create, patch]
+- apiGroups: [roost.io]
+  resources: [roostbackups]
+  verbs: [list, create, delete]
+- apiGroups: [roost.io]
+  resources: [roostscheduledbackups, roostrestores]
+  verbs: [list]
+- apiGroups: [roost.io]
+  resources: [roostbackups/status, roostscheduledbackups/status, roostrestores/status]
+  verbs: [patch]
 {{- end -}}
 
 {{- define "roost.scalerRules" -}}

@@ -1,99 +1,100 @@
 {{- if .Values.cluster.enabled }}
 {{- $c := .Values.cluster }}
-{{- $secret := printf "%s-root-password" $c.name }}
-{{- range $component := list "fe" "be" "cn" }}
+{{- range $role := list "fe" "be" "cn" }}
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ $c.name }}-{{ $component }}-conf
-  namespace: {{ $.Release.Namespace | quote }}
-  labels: {{- include "roost.labels" (dict "root" $ "name" "roost-cluster") | nindent 4 }}
+{{ include "roost.metadata" (list $ (printf "%s-%s-conf" $c.name $role)) }}
 data:
-  {{ $component }}.conf: |
-    {{- (index $c $component).conf | nindent 4 }}
+  {{ $role }}.conf: |
+    {{- if and (eq $role "fe") ($c.objectStorage).path }}
+    {{- include "roost.objectStorageConf" $ | trim | nindent 4 }}
+    {{- end }}
+    {{- (index $c $role).conf | nindent 4 }}
 {{- end }}
+{{- if ($c.serviceAccount).create }}
+---
+apiVersion: v1
+kind: ServiceAccount
+{{ include "roost.metadata" (list . ($c.serviceAccount.name | default $c.name)) }}
+  annotations: {{- include "roost.texts" $c.serviceAccount.annotations | nindent 4 }}
+{{- end }}
+{{- $spec := include "roost.clusterSpec" . | fromYaml }}
+{{- if $spec.Error }}{{ fail $spec.Error }}{{ end }}
+{{- include "roost.merge" (list $spec $c.spec) }}
 ---
 apiVersion: starrocks.com/v1
 kind: StarRocksCluster
-metadata:
-  name: {{ $c.name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "roost.labels" (dict "root" . "name" "roost-cluster") | nindent 4 }}
-  annotations: {roost.io/engine: "true"}
-spec:
-  starRocksFeSpec:
-    image: {{ .Values.image.engine }}
-    imagePullPolicy: {{ .Values.image.pullPolicy }}
-    replicas: {{ $c.fe.replicas }}
-    configMapInfo: {configMapName: {{ $c.name }}-fe-conf, resolveKey: fe.conf}
-    runAsNonRoot: true
-    readOnlyRootFilesystem: true
-    feEnvVars: &password
-    - name: MYSQL_PWD
-      valueFrom: {secretKeyRef: {name: {{ $secret }}, key: password}}
-    storageVolumes:
-    - {name: fe-meta, mountPath: /opt/starrocks/fe/meta, storageSize: {{ $c.fe.storage }}{{ with $c.storageClassName }}, storageClassName: {{ . }}{{ end }}}
-  starRocksBeSpec:
-    image: {{ .Values.image.engine }}
-    imagePullPolicy: {{ .Values.image.pullPolicy }}
-    replicas: {{ $c.be.replicas }}
-    configMapInfo: {configMapName: {{ $c.name }}-be-conf, resolveKey: be.conf}
-    runAsNonRoot: true
-    readOnlyRootFilesystem: true
-    beEnvVars: *password
-    storageVolumes:
-    - {name: be-data, mountPath: /opt/starrocks/be/storage, storageSize: {{ $c.be.storage }}{{ with $c.storageClassName }}, storageClassName: {{ . }}{{ end }}}
-  starRocksCnSpec:
-    image: {{ .Values.image.engine }}
-    imagePullPolicy: {{ .Values.image.pullPolicy }}
-    configMapInfo: {configMapName: {{ $c.name }}-cn-conf, resolveKey: cn.conf}
-    runAsNonRoot: true
-    readOnlyRootFilesystem: true
-    cnEnvVars: *password
-    roostAutoscaling:
-      minReplicas: {{ $c.cn.minReplicas }}
-      maxReplicas: {{ $c.cn.maxReplicas }}
-      scaleInWindowSeconds: {{ $c.cn.scaleInWindowSeconds }}
----
-{{- include "roost.job" (dict "root" . "name" $c.name "end" "initpwd" "part" "roost-cluster"
-      "spec" (include "roost.initpwdJob" (dict "root" .))) }}
+{{ include "roost.metadata" (list . $c.name) }}
+  annotations: {{- include "roost.texts" (mergeOverwrite (dict "roost.io/engine" "true") ($c.annotations | default dict)) | nindent 4 }}
+spec: {{- toYaml $spec | nindent 2 }}
 {{- end }}
-{{- /* A Job that speaks SQL as root, up to its env. */}}
-{{- define "roost.sqlJob" }}
-backoffLimit: 20
-template:
-  metadata:
-    labels: {{- include "roost.selector" (dict "root" .root "name" (print "roost-" .name)) | nindent 6 }}
-  spec:
-    restartPolicy: OnFailure
-    automountServiceAccountToken: false
-    securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, seccompProfile: {type: RuntimeDefault}}
-    {{- with .root.Values.image.pullSecrets }}
-    imagePullSecrets: {{- toYaml . | nindent 4 }}
+
+{{- define "roost.objectStorageConf" }}
+{{- $s := .Values.cluster.objectStorage }}
+aws_s3_path = {{ $s.path }}
+{{- with $s.region }}
+aws_s3_region = {{ . }}
+{{- end }}
+{{- with $s.endpoint }}
+aws_s3_endpoint = {{ . }}
+{{- end }}
+{{- if $s.credentialsSecret }}
+aws_s3_access_key_file = /etc/roost/s3/access_key
+aws_s3_secret_key_file = /etc/roost/s3/secret_key
+{{- else }}
+aws_s3_use_aws_sdk_default_behavior = true
+{{- end }}
+{{- end }}
+
+{{- define "roost.clusterSpec" }}
+{{- $c := .Values.cluster }}
+rootPasswordSecret: {name: {{ include "roost.rootSecret" . }}}
+{{- if ($c.tls).enabled }}
+tls: {allPorts: true, secretName: {{ $c.tls.secretName | default (print $c.name "-tls") | quote }}}
+{{- end }}
+{{- range $role := list "fe" "be" "cn" }}
+{{- $r := index $c $role }}
+{{- if dig "enabled" true $r }}
+starRocks{{ title $role }}Spec:
+  image: {{ $.Values.image.engine }}
+  {{- with $.Values.image.pullPolicy }}
+  imagePullPolicy: {{ . }}
+  {{- end }}
+  {{- with $.Values.image.pullSecrets }}
+  imagePullSecrets: {{ toJson . }}
+  {{- end }}
+  {{- if or ($c.serviceAccount).create ($c.serviceAccount).name }}
+  serviceAccount: {{ $c.serviceAccount.name | default $c.name | quote }}
+  {{- end }}
+  {{- range $kind, $amounts := $r.resources }}
+  {{ $kind }}: {{- include "roost.texts" $amounts | nindent 4 }}
+  {{- end }}
+  configMapInfo: {configMapName: {{ $c.name }}-{{ $role }}-conf, resolveKey: {{ $role }}.conf}
+  runAsNonRoot: true
+  readOnlyRootFilesystem: true
+  # rootPasswordSecret would add it in another position, which would restart the pods of existing releases.
+  {{ $role }}EnvVars:
+  - name: MYSQL_PWD
+    valueFrom: {secretKeyRef: {name: {{ include "roost.rootSecret" $ }}, key: password}}
+  {{- if and (eq $role "fe") ($c.objectStorage).credentialsSecret }}
+  secrets: [{name: {{ quote $c.objectStorage.credentialsSecret }}, mountPath: /etc/roost/s3}]
+  {{- end }}
+  {{- if eq $role "cn" }}
+  roostAutoscaling:
+    minReplicas: {{ $r.minReplicas }}
+    maxReplicas: {{ $r.maxReplicas }}
+    scaleInWindowSeconds: {{ $r.scaleInWindowSeconds }}
+  {{- else }}
+  replicas: {{ $r.replicas }}
+  storageVolumes:
+  - name: {{ eq $role "fe" | ternary "fe-meta" "be-data" }}
+    mountPath: /opt/starrocks/{{ eq $role "fe" | ternary "fe/meta" "be/storage" }}
+    storageSize: {{ $r.storage }}
+    {{- with $c.storageClassName }}
+    storageClassName: {{ . }}
     {{- end }}
-    containers:
-    - name: {{ .name }}
-      image: {{ .root.Values.image.engine }}
-      imagePullPolicy: {{ .root.Values.image.pullPolicy }}
-      securityContext: {{- include "roost.containerSecurity" .root | nindent 8 }}
-      env:
-      - name: ROOT_PASSWORD
-        valueFrom: {secretKeyRef: {name: {{ .root.Values.cluster.name }}-root-password, key: password}}
+  {{- end }}
 {{- end }}
-{{- define "roost.initpwdJob" }}
-{{- include "roost.sqlJob" (dict "root" .root "name" "initpwd") }}
-      command:
-      - /bin/bash
-      - -c
-      # Sets root's password once; a second run finds it set and says so. The statement goes in by standard input, so that no
-      # process list shows the password, which is quoted as any text has to be.
-      - |
-        host={{ .root.Values.cluster.name }}-fe-service port=9030
-        if MYSQL_PWD="$ROOT_PASSWORD" mysql -h "$host" -P "$port" -u root -e 'SELECT 1' >/dev/null 2>&1; then
-          echo "root's password is set already"; exit 0
-        fi
-        quoted=${ROOT_PASSWORD//\\/\\\\}
-        quoted=${quoted//\'/\'\'}
-        printf "SET PASSWORD = PASSWORD('%s');\n" "$quoted" | mysql -h "$host" -P "$port" -u root
+{{- end }}
 {{- end }}

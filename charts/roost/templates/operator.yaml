@@ -43,6 +43,12 @@ spec:
         {{- if .Values.operator.leaderElect }}
         - --leader-elect
         {{- end }}
+        {{- if .Values.operator.backups }}
+        - --backups
+        {{- end }}
+        {{- with .Values.operator.feSslMode }}
+        - --fe-ssl-mode={{ . }}
+        {{- end }}
         {{- with .Values.operator.denyList }}
         - --deny-list={{ . }}
         {{- end }}
@@ -50,7 +56,10 @@ spec:
         - --namespace={{ join "," . }}
         {{- end }}
         {{- if .Values.scaler.enabled }}
-        - --scaler-url=http://roost-scaler.{{ .Release.Namespace }}.svc:9091
+        {{- if (.Values.scaler.tls).enabled }}
+        - --scaler-ca-file=/etc/roost/scaler-tls/ca.crt
+        {{- end }}
+        - --scaler-url=http{{ if (.Values.scaler.tls).enabled }}s{{ end }}://roost-scaler.{{ .Release.Namespace }}.svc:9091
         - --scaler-token-file=/etc/roost/scaler/token
         {{- else }}
         - --scaler-url=
@@ -79,7 +88,14 @@ spec:
         securityContext: {{- include "roost.containerSecurity" . | nindent 10 }}
         volumeMounts:
         - {name: scaler-token, mountPath: /etc/roost/scaler, readOnly: true}
+        {{- if (.Values.scaler.tls).enabled }}
+        - {name: scaler-tls, mountPath: /etc/roost/scaler-tls, readOnly: true}
+        {{- end }}
       volumes:
+      {{- if (.Values.scaler.tls).enabled }}
+      - name: scaler-tls
+        secret: {secretName: {{ .Values.scaler.tls.secretName | default "roost-scaler-tls" | quote }}, items: [{key: ca.crt, path: ca.crt}]}
+      {{- end }}
       - name: scaler-token
         secret:
           secretName: roost-scaler-token

@@ -34,7 +34,13 @@ spec:
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         command: [/usr/bin/roost-scaler]
         args:
-        - --listen=0.0.0.0:9091
+        - --listen=[::]:9091
+        {{- if (.Values.scaler.tls).enabled }}
+        - --tls-cert=/etc/roost/scaler-tls/tls.crt
+        - --tls-key=/etc/roost/scaler-tls/tls.key
+        - --tls-ca=/etc/roost/scaler-tls/ca.crt
+        - --tls-server-name=roost-scaler.{{ .Release.Namespace }}.svc
+        {{- end }}
         - --token-file=/etc/roost/scaler/token
         - --lease=$(POD_NAMESPACE)/roost-scaler
         - --decision-log=/var/log/roost/decisions.jsonl
@@ -50,17 +56,24 @@ spec:
         ports:
         - {name: http, containerPort: 9091}
         livenessProbe:
-          httpGet: {path: /healthz, port: http}
+          httpGet: {path: /healthz, port: http{{ if (.Values.scaler.tls).enabled }}, scheme: HTTPS{{ end }}}
           periodSeconds: 10
         readinessProbe:
-          httpGet: {path: /readyz, port: http}
+          httpGet: {path: /readyz, port: http{{ if (.Values.scaler.tls).enabled }}, scheme: HTTPS{{ end }}}
           periodSeconds: 5
         resources: {{- toYaml .Values.scaler.resources | nindent 10 }}
         securityContext: {{- include "roost.containerSecurity" . | nindent 10 }}
         volumeMounts:
         - {name: scaler-token, mountPath: /etc/roost/scaler, readOnly: true}
         - {name: log, mountPath: /var/log/roost}
+        {{- if (.Values.scaler.tls).enabled }}
+        - {name: scaler-tls, mountPath: /etc/roost/scaler-tls, readOnly: true}
+        {{- end }}
       volumes:
+      {{- if (.Values.scaler.tls).enabled }}
+      - name: scaler-tls
+        secret: {secretName: {{ .Values.scaler.tls.secretName | default "roost-scaler-tls" | quote }}}
+      {{- end }}
       - name: scaler-token
         secret: {secretName: roost-scaler-token, items: [{key: token, path: token}]}
       - name: log

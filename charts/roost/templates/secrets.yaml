@@ -1,8 +1,11 @@
 {{- /* The token between operator and scaler, and root's password of the cluster, unless the user gives one. */}}
 {{- $secrets := list (dict "name" "roost-scaler-token" "key" "token" "part" "roost-scaler") }}
-{{- if .Values.cluster.enabled }}
+{{- if and .Values.cluster.enabled (not .Values.cluster.rootPasswordSecret) }}
 {{- $secrets = append $secrets (dict "name" (printf "%s-root-password" .Values.cluster.name) "key" "password" "part" "roost-cluster"
       "value" .Values.cluster.rootPassword "keep" true) }}
+{{- end }}
+{{- if and .Values.cluster.rootPassword .Values.cluster.rootPasswordSecret }}
+{{- fail "set cluster.rootPassword or cluster.rootPasswordSecret, not both" }}
 {{- end }}
 {{- $names := list }}
 {{- $args := list }}

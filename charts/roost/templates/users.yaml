@@ -29,3 +29,25 @@
         done
         exit $failed
 {{- end }}
+{{- /* A Job that speaks SQL as root, up to its env. */}}
+{{- define "roost.sqlJob" }}
+backoffLimit: 20
+template:
+  metadata:
+    labels: {{- include "roost.selector" (dict "root" .root "name" (print "roost-" .name)) | nindent 6 }}
+  spec:
+    restartPolicy: OnFailure
+    automountServiceAccountToken: false
+    securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, seccompProfile: {type: RuntimeDefault}}
+    {{- with .root.Values.image.pullSecrets }}
+    imagePullSecrets: {{- toYaml . | nindent 4 }}
+    {{- end }}
+    containers:
+    - name: {{ .name }}
+      image: {{ .root.Values.image.engine }}
+      imagePullPolicy: {{ .root.Values.image.pullPolicy }}
+      securityContext: {{- include "roost.containerSecurity" .root | nindent 8 }}
+      env:
+      - name: ROOT_PASSWORD
+        valueFrom: {secretKeyRef: {name: {{ include "roost.rootSecret" .root }}, key: password}}
+{{- end }}

@@ -161,3 +161,26 @@
   - nodes
   verbs:
   - get
+- apiGroups:
+  - roost.io
+  resources:
+  - roostbackups
+  verbs:
+  - list
+  - create
+  - delete
+- apiGroups:
+  - roost.io
+  resources:
+  - roostscheduledbackups
+  - roostrestores
+  verbs:
+  - list
+- apiGroups:
+  - roost.io
+  resources:
+  - roostbackups/status
+  - roostscheduledbackups/status
+  - roostrestores/status
+  verbs:
+  - patch

@@ -1,6 +1,7 @@
 """The chart's values: what is refused and by which name, what becomes text, and that rendering twice gives the same."""
 
 import base64
+import functools
 import json
 import os
 import pathlib
@@ -81,7 +82,8 @@ def test_rendering_twice_gives_the_same():
 def test_a_job_that_says_something_else_has_another_name():
     """A Job cannot be changed: an upgrade that tried would fail, and each later one."""
     def jobs(*args):
-        return {d["metadata"]["name"]: d["spec"] for d in rendered("--set", "cluster.enabled=true", *args) if d["kind"] == "Job"}
+        cluster = "cluster.enabled=true,cluster.users[0].name=ann,cluster.users[0].secret=a"
+        return {d["metadata"]["name"]: d["spec"] for d in rendered("--set", cluster, *args) if d["kind"] == "Job"}
 
     seen = jobs()
     assert len(seen) == 2
@@ -99,19 +101,29 @@ def engine():
 
 @pytest.mark.parametrize("password", [
     "it's\\7 \"a\" $PATH #2;%d", "'", "\\", "\\'", "a\\\\'' -- ", "`id` $(id)", "0815", "%s%n", "zwei\nZeilen", "Paßwort ☃", "x" * 200])
-def test_any_text_is_a_password(engine, tmp_path, password):
-    """The Job's own script, with the engine in the place of the Service."""
+def test_any_text_is_a_password(monkeypatch, password):
     values = json.dumps({"cluster": {"enabled": True, "rootPassword": password}})
     docs = rendered("-f", "-", stdin=values)
     assert base64.b64decode(one(docs, "Secret", "-root-password")["data"]["password"]).decode() == password
-    script = one(docs, "Job", "-initpwd")["spec"]["template"]["spec"]["containers"][0]["command"][-1]
-    assert "host=roost-fe-service port=9030\n" in script
-    script = script.replace("host=roost-fe-service port=9030", f"host=127.0.0.1 port={engine.query_port}")
-    env = {**os.environ, "ROOT_PASSWORD": password}
-    for says in "", "root's password is set already\n":
-        done = subprocess.run(["bash", "-c", script], env=env, text=True, capture_output=True, timeout=60, cwd=tmp_path)
-        assert (done.returncode, done.stdout, done.stderr) == (0, says, "")
-    engine.sql("SET PASSWORD = PASSWORD('')", password=password.encode())
+    assert one(docs, "StarRocksCluster", "roost")["spec"]["rootPasswordSecret"] == {"name": "roost-root-password"}
+    monkeypatch.setenv("ROOST_INITIAL_ROOT_PASSWORD", password)
+    fe = Engine(be=0)
+    fe.connect = functools.partial(fe.connect, password=password.encode())
+    with fe:
+        assert fe.sql("SELECT 1") == ((1,),)
+
+
+def test_values_reach_the_whole_spec():
+    values = {"image": {"pullSecrets": [{"name": "mine"}]}, "cluster": {
+        "enabled": True, "rootPasswordSecret": "own", "serviceAccount": {"name": "s3"}, "be": {"enabled": False},
+        "fe": {"resources": {"requests": {"cpu": 0.5}}},
+        "spec": {"hibernate": True, "starRocksCnSpec": {"roostAutoscaling": None, "replicas": 0, "runAsNonRoot": False}}}}
+    docs = rendered("-f", "-", stdin=json.dumps(values))
+    spec = one(docs, "StarRocksCluster", "roost")["spec"]
+    fe, cn = spec.pop("starRocksFeSpec"), spec.pop("starRocksCnSpec")
+    assert spec == {"hibernate": True, "rootPasswordSecret": {"name": "own"}} and "roost-root-password" not in str(docs)
+    assert all((role["imagePullSecrets"], role["serviceAccount"]) == ([{"name": "mine"}], "s3") for role in (fe, cn))
+    assert fe["requests"] == {"cpu": "0.5"} and (cn["replicas"], cn["runAsNonRoot"]) == (0, False) and "roostAutoscaling" not in cn
 
 
 def test_users_are_made_from_secrets(engine):

@@ -200,7 +200,7 @@ POINTERS = {"StarRocksCluster": ["/spec/starRocksCnSpec/replicas"], "StarRocksWa
 
 
 def test_the_pointers_are_where_scale_writes():
-    for path in (REPO / "crds").glob("*.yaml"):
+    for path in (REPO / "crds").glob("starrocks.com_*.yaml"):
         crd = yaml.safe_load(path.read_text())
         for version in crd["spec"]["versions"]:
             assert POINTERS[crd["spec"]["names"]["kind"]] == [version["subresources"]["scale"]["specReplicasPath"].replace(".", "/")]

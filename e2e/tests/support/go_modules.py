@@ -21,6 +21,7 @@ PROMETHEUS_OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.85.
 HELM_RELEASE = REPO / "e2e/cluster/go-flux"
 FLUX_KUSTOMIZE = "github.com/fluxcd/kustomize-controller@v1.7.3"
 FLUX_SOURCE = "github.com/fluxcd/source-controller@v1.8.5"
+CERT_MANAGER = "github.com/cert-manager/cert-manager@v1.19.1"
 ARGO_CD = "github.com/argoproj/argo-cd/v3@v3.1.8"
 # The Lua that Argo CD runs its health checks in.
 LUA = "github.com/yuin/gopher-lua@v1.1.1"
@@ -57,6 +58,10 @@ def karpenter_crds():
 
 def aws_crds():
     return crds(module(KARPENTER_AWS) / "pkg/apis/crds/karpenter.k8s.aws_ec2nodeclasses.yaml")
+
+
+def cert_manager_crds():
+    return crds(*(module(CERT_MANAGER) / f"deploy/crds/cert-manager.io_{kind}.yaml" for kind in ("certificates", "issuers")))
 
 
 def argo_crds():
@@ -101,7 +106,7 @@ def install(plane, docs):
 
 
 if __name__ == "__main__":
-    for one in (KEDA, OLDEST_KEDA, KARPENTER, KARPENTER_AWS, PROMETHEUS_OPERATOR, FLUX_KUSTOMIZE, FLUX_SOURCE, ARGO_CD):
+    for one in (KEDA, OLDEST_KEDA, KARPENTER, KARPENTER_AWS, PROMETHEUS_OPERATOR, FLUX_KUSTOMIZE, FLUX_SOURCE, ARGO_CD, CERT_MANAGER):
         print(module(one))
     print(lua())
     print(f"{len(helm_release_crds())} definition of Flux' HelmRelease")

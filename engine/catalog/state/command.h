@@ -66,6 +66,7 @@
  * redefine           {kind, name, if_exists, id?, is?}   is: merged into what it is; absent: it is dropped
  * reserve_ids        {n} -> {from}   of tables and tablets, whose files are written before they are there
  * restore_tables     {ts, tables:[as stored.h has them…]}   all or none; what has their names is discarded
+ * restore_cluster    {name, catalog, tables}   (transfer.h) only in a cluster without data
  * set_variable       {name, value} (SET GLOBAL)
  * found              {cluster_id, ts}  the first command of all; meta_open() submits it
  * reserve_txns       {n} -> {from}  transaction ids, unique for ever. Beside n (open_txn.h):
@@ -121,6 +122,7 @@
 	X(RENAME_DATABASE, rename_database)   \
 	X(RENAME_PARTITION, rename_partition) \
 	X(REPLACE_TABLE, replace_table)       \
+	X(RESTORE_CLUSTER, restore_cluster)   \
 	X(RESERVE_IDS, reserve_ids)           \
 	X(RESTORE_TABLES, restore_tables)
 

@@ -7,6 +7,7 @@
 #include "engine/catalog/state/load_job.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/common/types/defaults.h"
+#include "engine/catalog/state/transfer.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -64,6 +65,7 @@ static bool table_needs_12(const struct meta_table *t)
 static bool needs_12(const struct meta_state *s)
 {
 	bool needs = false;
+	needs |= json_object_get(s->definitions, META_ORIGIN) != NULL;
 	needs |= meta_txns_need_12(s);
 	needs |= data_get(s->definitions, META_OWNER "." META_OWNER ".is.branch") != NULL;
 	needs |= json_object_get(s->definitions, META_VOLUME) ||

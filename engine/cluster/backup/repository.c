@@ -13,7 +13,7 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum { VERSION = 11, AT_ONCE = 8 };
+enum { VERSION = 11, NEWEST_VERSION = 12, AT_ONCE = 8 };
 
 struct copy {
 	json_t *message; /* its own: values are one thread's */
@@ -43,13 +43,18 @@ static void copies_clear(struct copies *c)
 	free(c->folder);
 }
 
-static struct copies copies_of(const struct backup_job *job, const char *id, struct err *err)
+char *backup_folder(const struct backup_job *job, const json_t *snapshot)
 {
-	const char *path = job->repository.s3_path;
-	struct copies c = { .job = job,
-		            .err = err,
-		            .folder = xasprintf("%s%sdata/%s/%s/", path, *path ? "/" : "",
-		                                job->name, id) };
+	const char *path = job->repository.s3_path, *id = data_text(snapshot, "data");
+	return data_get(snapshot, "catalog")
+	               ? xasprintf("%s%sfiles/%s/", path, *path ? "/" : "", id)
+	               : xasprintf("%s%sdata/%s/%s/", path, *path ? "/" : "", job->name, id);
+}
+
+static struct copies copies_of(const struct backup_job *job, const json_t *snapshot,
+                               struct err *err)
+{
+	struct copies c = { .job = job, .err = err, .folder = backup_folder(job, snapshot) };
 	(void)data_json_parse(str_of(job->repository.s3_json), &c.repository, NULL);
 	return c;
 }
@@ -76,9 +81,11 @@ static void add(struct copies *c, json_t *piece, const json_t *tablet, json_t *n
 	json_object_set_new(here, tablet ? "tablet" : "s3",
 	                    json_deep_copy(tablet ? json_object_get(tablet, "id") : c->volume));
 	json_object_set_new(there, "s3", json_deep_copy(c->repository));
-	json_object_set_new(
-		there, "key",
-		json_sprintf("%s%lld", c->folder, (long long)data_get_int(piece, "file", 0)));
+	json_object_set_new(there, "key",
+	                    data_get_str(piece, "file")
+	                            ? json_sprintf("%s%s", c->folder, data_text(piece, "file"))
+	                            : json_sprintf("%s%lld", c->folder,
+	                                           (long long)data_get_int(piece, "file", 0)));
 	(void)json_object_del(there, "etag"); /* a repository may have been copied */
 	json_t *message = json_pack("{s:i, s:o, s:o}", "v", RPC_VERSION, outward ? "from" : "to",
 	                            here, outward ? "to" : "from", there);
@@ -141,8 +148,8 @@ int backup_snapshots(const struct backup_place *repository, const char *name, js
 	return 0;
 }
 
-static int put_snapshot(const struct backup_job *job, const json_t *snapshot, int64_t ts,
-                        struct err *err)
+int backup_publish(const struct backup_job *job, const json_t *snapshot, int64_t ts,
+                   struct err *err)
 {
 	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
 	autofree char *text = data_json_text(snapshot);
@@ -158,38 +165,59 @@ static int put_snapshot(const struct backup_job *job, const json_t *snapshot, in
 	return rc < 0 ? rc : backup_bucket_put(&b, key, str_of(text), err);
 }
 
+json_t *backup_pieces(const json_t *tables)
+{
+	json_t *all = json_array();
+	DATA_EACH(table, tables) {
+		DATA_EACH(tablet, json_object_get(table, "tablets"))
+			json_array_extend(all, json_object_get(tablet, "rowsets"));
+		json_array_extend(all, json_object_get(table, "objects"));
+	}
+	return all;
+}
+
+int backup_check_name_free(const struct backup_job *job, struct err *err)
+{
+	_cleanup_json_ json_t *same = NULL;
+	int rc = backup_snapshots(&job->repository, job->name, &same, err);
+	return json_array_size(same)
+	               ? err_set(err, -EEXIST,
+	                         "Snapshot with name '%s' already exist in repository", job->name)
+	               : rc;
+}
+
+int backup_upload(const struct backup_job *job, const json_t *snapshot, const json_t *present,
+                  struct err *err)
+{
+	_cleanup_(copies_clear) struct copies c = copies_of(job, snapshot, err);
+	DATA_EACH(table, json_object_get(snapshot, "tables")) {
+		free(use_volume(&c, table));
+		DATA_EACH(tablet, json_object_get(table, "tablets"))
+			DATA_EACH(rowset, json_object_get(tablet, "rowsets"))
+				if (!json_object_get(present, data_text(rowset, "file")))
+					add(&c, rowset, tablet,
+					    json_deep_copy(json_object_get(tablet, "replicas")),
+					    true);
+		DATA_EACH(object, json_object_get(table, "objects"))
+			if (!json_object_get(present, data_text(object, "file")))
+				add(&c, object, NULL, any_worker(), true);
+	}
+	return run(&c);
+}
+
 int backup_write(const struct backup_job *job, const char *db, json_t *tables, struct err *err)
 {
 	char id[RPC_ID_LEN + 1];
 	int64_t ts = clock_real_ms();
-	_cleanup_json_ json_t *same = NULL;
-	int rc = backup_snapshots(&job->repository, job->name, &same, err);
-	if (rc < 0 || json_array_size(same))
-		return rc < 0 ? rc
-		              : err_set(err, -EEXIST,
-		                        "Snapshot with name '%s' already exist in repository",
-		                        job->name);
 	fd_random_hex(id, RPC_ID_LEN / 2);
-	_cleanup_(copies_clear) struct copies c = copies_of(job, id, err);
-	DATA_EACH(table, tables) {
-		free(use_volume(&c, table));
-		DATA_EACH(tablet, json_object_get(table, "tablets")) {
-			DATA_EACH(rowset, json_object_get(tablet, "rowsets")) {
-				json_object_set_new(rowset, "file",
-				                    json_integer((json_int_t)c.all.n));
-				add(&c, rowset, tablet,
-				    json_deep_copy(json_object_get(tablet, "replicas")), true);
-			}
-		}
-		DATA_EACH(object, json_object_get(table, "objects")) {
-			json_object_set_new(object, "file", json_integer((json_int_t)c.all.n));
-			add(&c, object, NULL, any_worker(), true);
-		}
-	}
-	rc = run(&c);
+	_cleanup_json_ json_t *pieces = backup_pieces(tables);
 	_cleanup_json_ json_t *snapshot = json_pack("{s:i, s:s, s:s, s:O}", "v", VERSION, "db", db,
 	                                            "data", id, "tables", tables);
-	return rc < 0 ? rc : put_snapshot(job, snapshot, ts, err);
+	DATA_EACH(piece, pieces)
+		json_object_set_new(piece, "file", json_integer((json_int_t)piece_at));
+	if (backup_check_name_free(job, err) < 0 || backup_upload(job, snapshot, NULL, err) < 0)
+		return err->code;
+	return backup_publish(job, snapshot, ts, err);
 }
 
 int backup_read(const struct backup_job *job, const char *time, json_t **ret_snapshot,
@@ -210,7 +238,7 @@ int backup_read(const struct backup_job *job, const char *time, json_t **ret_sna
 	if (rc < 0 || (rc = backup_bucket_get(&b, key, &text, err)) < 0)
 		return rc;
 	rc = data_json_parse(buf_str(&text), &snapshot, err);
-	if (rc == 0 && data_get_int(snapshot, "v", VERSION + 1) > VERSION)
+	if (rc == 0 && data_get_int(snapshot, "v", INT32_MAX) > NEWEST_VERSION)
 		rc = err_set(err, -EBADMSG, "a later version of Roost made it");
 	DATA_EACH(table, json_object_get(snapshot, "tables"))
 		rc = rc < 0 ? rc : meta_stored_check(table, err);
@@ -223,7 +251,7 @@ int backup_read(const struct backup_job *job, const char *time, json_t **ret_sna
 int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *tables,
                  struct err *err)
 {
-	_cleanup_(copies_clear) struct copies c = copies_of(job, data_text(snapshot, "data"), err);
+	_cleanup_(copies_clear) struct copies c = copies_of(job, snapshot, err);
 	DATA_EACH(table, tables) {
 		autofree char *prefix = use_volume(&c, table),
 			      *folder = meta_objects_folder(job->meta, prefix);
@@ -234,7 +262,8 @@ int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *t
 				fd_random_hex(id, RPC_ID_LEN / 2);
 				if (rpc_is_segment(data_text(rowset, "id")))
 					rpc_mark_segment(id);
-				json_object_set_new(rowset, "id", json_string(id));
+				if (tables != json_object_get(snapshot, "tables"))
+					json_object_set_new(rowset, "id", json_string(id));
 				DATA_EACH(node, json_object_get(tablet, "replicas"))
 					add(&c, rowset, tablet, json_pack("[o]", json_copy(node)),
 					    false);

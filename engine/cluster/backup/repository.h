@@ -1,5 +1,7 @@
 /* Snapshots of tables in a repository: data/NAME/ID/N are rowsets and objects as they lie, and snapshots/NAME@TIME, which is written
  * last, is {v, db, data:ID, tables:[as catalog/state/stored.h has them; each piece with its `file` N and its crc]}.
+ * A cluster snapshot has catalog/state/transfer.h's `catalog` in place of db, and data:CLUSTER_ID. Its files are shared with the other
+ * snapshots of that cluster: files/CLUSTER_ID/FILE, where FILE identifies the content.
  *
  * Thread: one owner; copy is called by several at once. Limits: JSON_TEXT_MAX bytes of a snapshot's description. */
 #ifndef ROOST_ENGINE_BACKUP_REPOSITORY_H
@@ -14,6 +16,8 @@ struct backup_job {
 	/* rpc.h's copy, by that backend; 0: by any worker. */
 	int (*copy)(void *arg, int64_t node, const json_t *message, json_t **ret, struct err *err);
 	void *arg;
+	int (*go_on)(void *arg,
+	             struct err *err); /* renews the lease; fails once the job is cancelled */
 };
 
 /* *ret: [{name, time, key}…], the oldest of a name first; name NULL: all. */
@@ -23,8 +27,28 @@ int backup_write(const struct backup_job *job, const char *db, json_t *tables, s
 /* time NULL: the newest. */
 int backup_read(const struct backup_job *job, const char *time, json_t **ret_snapshot,
                 struct err *err);
-/* The pieces of tables of that snapshot to where their ids and replicas say; objects get their new keys. */
+/* The pieces of tables of that snapshot to where their ids and replicas say; objects get their new keys.
+ * Rowsets get new ids, unless tables is the snapshot's own array, as when a whole cluster is restored. */
 int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *tables,
                  struct err *err);
+
+/* The files of a snapshot's tables: a new array that shares its elements. */
+json_t *backup_pieces(const json_t *tables);
+/* The prefix of the keys of a snapshot's files, malloc'd. */
+char *backup_folder(const struct backup_job *job, const json_t *snapshot);
+int backup_check_name_free(const struct backup_job *job, struct err *err);
+/* Uploads the pieces whose `file` is not a key of `present`, which may be NULL. */
+int backup_upload(const struct backup_job *job, const json_t *snapshot, const json_t *present,
+                  struct err *err);
+int backup_publish(const struct backup_job *job, const json_t *snapshot, int64_t ts,
+                   struct err *err);
+
+/* incremental.c. The caller keeps these two from running at the same time. */
+struct backup_sizes {
+	int64_t bytes, uploaded_bytes;
+};
+int backup_write_cluster(const struct backup_job *job, struct backup_sizes *ret, struct err *err);
+/* Deletes the snapshot, if it exists, and the files that no other snapshot needs. */
+int backup_drop(const struct backup_job *job, struct err *err);
 
 #endif

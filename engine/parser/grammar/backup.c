@@ -1,5 +1,5 @@
 /* Repositories, BACKUP and RESTORE. Of the last two, name is the snapshot, other the repository, payload the properties, and steps
- * are [{name, as?} or {all:"TABLES"|"VIEWS"}…]. */
+ * are [{name, as?} or {all:"TABLES"|"VIEWS"}…]. BACKUP CLUSTER, RESTORE CLUSTER and DROP SNAPSHOT have steps {cluster:true} or {drop:true}. */
 #include "engine/parser/grammar/statement.h"
 #include "engine/catalog/state/stored.h"
 #include "lib/data/json.h"
@@ -46,11 +46,34 @@ static json_t *parse_object(struct sql_parser *p, bool restore)
 	return json_pack("{s:o, s:s*}", "name", data_json_string(name ? name : "", "?"), "as", as);
 }
 
+static void parse_whole(struct sql_parser *p, struct sql_statement *st, const char *what,
+                        const char *preposition)
+{
+	st->steps = json_pack("{s:b}", what, true);
+	(void)sql_expect_name(p, "a snapshot", &st->name);
+	(void)sql_expect(p, preposition);
+	(void)sql_expect_name(p, "a repository", &st->other);
+	if (sql_accept(p, "PROPERTIES"))
+		(void)sql_parse_properties(p, st->payload);
+}
+
+static void parse_drop(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = SQL_STATEMENT_BACKUP;
+	st->payload = json_object();
+	st->if_exists = sql_accept(p, "IF EXISTS");
+	parse_whole(p, st, "drop", "ON");
+}
+
 static void parse_job(struct sql_parser *p, struct sql_statement *st, bool restore)
 {
 	autofree char *db = NULL;
 	st->kind = restore ? SQL_STATEMENT_RESTORE : SQL_STATEMENT_BACKUP;
 	st->payload = json_object();
+	if (sql_accept(p, "CLUSTER SNAPSHOT")) {
+		parse_whole(p, st, "cluster", restore ? "FROM" : "TO");
+		return;
+	}
 	if (!restore && sql_accept(p, "DATABASE"))
 		(void)sql_expect_name(p, "a database", &db);
 	(void)sql_expect(p, "SNAPSHOT");
@@ -84,6 +107,8 @@ bool sql_parse_backup(struct sql_parser *p, struct sql_statement *st)
 		parse_repository(p, st, create, read_only);
 	else if (sql_accept(p, restore ? "RESTORE" : "BACKUP"))
 		parse_job(p, st, restore);
+	else if (sql_accept(p, "DROP SNAPSHOT"))
+		parse_drop(p, st);
 	else
 		return false;
 	(void)sql_expect_end(p);

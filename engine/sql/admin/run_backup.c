@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "engine/cluster/nodes/cluster.h"
+#include "engine/catalog/state/transfer.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/sql/query/materialized.h"
@@ -14,6 +15,7 @@
 #include "lib/data/json.h"
 
 enum { LEASE_MS = 60 * 1000, TIMEOUT_S = 86400 };
+#define WHOLE_CLUSTER "*" /* in place of a database */
 
 struct job {
 	struct sql_session *s;
@@ -62,7 +64,7 @@ static bool should_stop(void *arg)
 	return stopped;
 }
 
-static int go_on(struct job *j, struct err *err)
+static int go_on(void *j, struct err *err)
 {
 	return should_stop(j) ? err_set(err, SQL_ERR(1317), "Query execution was interrupted") : 0;
 }
@@ -118,7 +120,8 @@ static int open_job(struct job *j, struct err *err)
 		                       { .s3_json = server->s3_json, .s3_path = server->s3_path },
 		                       j->st->name,
 		                       copy,
-		                       j };
+		                       j,
+		                       go_on };
 	return rc;
 }
 
@@ -131,7 +134,7 @@ static int begin(struct job *j, const char *state, struct err *err)
 {
 	_cleanup_json_ json_t *last = meta_definition(j->work.meta, j->kind, str_of(j->db));
 	if (meta_job_runs(last))
-		return err_set(err, SQL_ERR(1064),
+		return err_set(err, SQL_ERR(strcmp(j->db, WHOLE_CLUSTER) == 0 ? 1205 : 1064),
 		               "Can only run one %s job of a database at same time", j->kind);
 	(void)json_object_del(last, "is");
 	int rc = last ? meta_submit(j->work.meta, META_REDEFINE, json_incref(last), NULL, err) : 0;
@@ -145,7 +148,7 @@ static int begin(struct job *j, const char *state, struct err *err)
 	                     err);
 }
 
-static int end(struct job *j, const json_t *tables, int rc, struct err *err)
+static int finish(struct job *j, const json_t *tables, int rc, struct err *err)
 {
 	struct err ignored = ERR_INIT;
 	_cleanup_buf_ struct buf names = BUF_INIT(4096);
@@ -160,7 +163,14 @@ static int end(struct job *j, const json_t *tables, int rc, struct err *err)
 	                     j->st->kind == SQL_STATEMENT_BACKUP ? "BackupObjs" : "RestoreObjs",
 	                     data_json_string(buf_cstr(&names), "?")),
 	           &ignored);
-	return rc < 0 ? rc : j->sink->ok(j->sink, json_array_size(tables), NULL, err);
+	return rc;
+}
+
+static int end(struct job *j, const json_t *tables, int rc, struct err *err)
+{
+	return finish(j, tables, rc, err) < 0
+	               ? rc
+	               : j->sink->ok(j->sink, json_array_size(tables), NULL, err);
 }
 
 /* Copies of those that ON names, under the names that it gives. */
@@ -217,6 +227,46 @@ static int take_tables(struct job *j, json_t *chosen, struct err *err)
 	return rc;
 }
 
+/* A cluster snapshot has all data, password hashes and the keys of catalogs. */
+static int check_root(const struct job *j, struct err *err)
+{
+	const struct meta_who who = { j->s->user, j->s->roles };
+	meta_rdlock(j->work.meta);
+	bool root = meta_role_is_active(j->work.meta, &who, "root");
+	meta_rdunlock(j->work.meta);
+	return root ? 0
+	            : err_set(err, SQL_ERR(5203),
+	                      "Access denied; cluster snapshots and DROP SNAPSHOT require the role "
+	                      "root");
+}
+
+static int back_up_cluster(struct job *j, struct err *err)
+{
+	struct backup_sizes sizes = { 0 };
+	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
+	j->db = WHOLE_CLUSTER;
+	if (check_root(j, err) < 0 || begin(j, "UPLOADING", err) < 0 ||
+	    finish(j, NULL, backup_write_cluster(&j->work, &sizes, err), err) < 0)
+		return err->code;
+	sql_rows_init(&rows, "Snapshot,Bytes:l,UploadedBytes:l");
+	sql_rows_add(&rows, j->st->name);
+	sql_rows_addf(&rows, "%lld", (long long)sizes.bytes);
+	sql_rows_addf(&rows, "%lld", (long long)sizes.uploaded_bytes);
+	return sql_rows_send(&rows, j->sink, err);
+}
+
+static int drop_snapshot(struct job *j, struct err *err)
+{
+	j->db = WHOLE_CLUSTER;
+	if (check_root(j, err) < 0)
+		return err->code;
+	if (!j->st->if_exists && backup_check_name_free(&j->work, err) == 0)
+		return err_set(err, SQL_ERR(1064), "Snapshot '%s' does not exist in repository %s",
+		               j->st->name, j->st->other);
+	return begin(j, "DELETING", err) < 0 ? err->code
+	                                     : end(j, NULL, backup_drop(&j->work, err), err);
+}
+
 int sql_run_backup(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                    struct err *err)
 {
@@ -226,10 +276,13 @@ int sql_run_backup(struct sql_session *s, const struct sql_statement *st, struct
 	int rc = open_job(&j, err);
 	if (rc == 0 && j.repository.read_only)
 		rc = err_set(err, SQL_ERR(1064), "Repository %s is read only", st->other);
-	if (rc == 0)
-		rc = sql_session_resolve(s, st->db, &j.db, err);
 	_cleanup_(meta_reader_end) struct meta_reader reader = { 0 }; /* its lease comes later */
 	meta_reader_begin(s->server->meta, &reader);
+	if (rc == 0 && json_is_object(st->steps))
+		return data_get(st->steps, "drop") ? drop_snapshot(&j, err)
+		                                   : back_up_cluster(&j, err);
+	if (rc == 0)
+		rc = sql_session_resolve(s, st->db, &j.db, err);
 	if (rc == 0)
 		rc = take_tables(&j, tables, err);
 	if (rc == 0)
@@ -257,6 +310,59 @@ static int may_restore(struct job *j, const json_t *tables, struct err *err)
 	return rc;
 }
 
+static int place(struct job *j, json_t *t, struct err *err)
+{
+	json_t *def = json_object_get(t, "def"), *tablets = json_object_get(t, "tablets");
+	int rc = json_array_size(tablets) ? sql_place_restored(j->s, def, j->st->payload, err) : 0;
+	DATA_EACH(tablet, tablets)
+		json_object_set(tablet, "replicas",
+		                json_array_get(json_object_get(def, "replicas"), tablet_at));
+	return rc;
+}
+
+/* Repeating it succeeds without effect, for clients that lost their connection. */
+static int restore_cluster(struct job *j, json_t *snapshot, struct err *err)
+{
+	json_t *tables = json_object_get(snapshot, "tables");
+	_cleanup_json_ json_t *done =
+		meta_definition(j->work.meta, META_ORIGIN, str_of(j->st->name));
+	j->db = WHOLE_CLUSTER;
+	if (!data_get(snapshot, "catalog"))
+		return err_set(err, SQL_ERR(1064),
+		               "Snapshot '%s' holds one database; use RESTORE SNAPSHOT",
+		               j->st->name);
+	if (done)
+		return j->sink->ok(j->sink, 0,
+		                   "The cluster was already restored from this snapshot", err);
+	int rc = meta_check_unused(j->work.meta, err);
+	DATA_EACH(t, tables)
+		rc = rc < 0 ? rc : place(j, t, err);
+	if (rc < 0 || (rc = begin(j, "DOWNLOADING", err)) < 0)
+		return rc;
+	json_object_set_new(snapshot, "name", json_string(j->st->name));
+	if ((rc = backup_bring(&j->work, snapshot, tables, err)) == 0 && (rc = go_on(j, err)) == 0)
+		rc = sql_session_submit(j->s, META_RESTORE_CLUSTER, json_incref(snapshot), err);
+	return end(j, tables, rc, err);
+}
+
+/* Makes a cluster snapshot look like a snapshot of the database that the statement names. */
+static int narrow(const struct job *j, json_t *snapshot, struct err *err)
+{
+	const char *db = j->st->other_db ? j->st->other_db : j->st->db;
+	if (!db)
+		return err_set(err, SQL_ERR(1046),
+		               "Snapshot '%s' holds a cluster; name a DATABASE, or use RESTORE "
+		               "CLUSTER SNAPSHOT",
+		               j->st->name);
+	json_t *tables = json_array();
+	DATA_EACH(t, json_object_get(snapshot, "tables"))
+		if (data_is(t, "def.db", db) &&
+		    !json_object_get(data_get(t, "def.properties"), META_MATERIALIZED))
+			json_array_append(tables, t);
+	json_object_update_new(snapshot, json_pack("{s:s, s:o}", "db", db, "tables", tables));
+	return 0;
+}
+
 /* Its database, ids and backends in this cluster. */
 static int settle(struct job *j, json_t *t, struct err *err)
 {
@@ -265,18 +371,15 @@ static int settle(struct job *j, json_t *t, struct err *err)
 	if (data_is(def, "view.db", data_text(def, "db")))
 		(void)data_set(def, "view.db", json_string(j->db));
 	json_object_set_new(def, "db", json_string(j->db));
-	int rc = json_array_size(tablets) ? sql_place_restored(j->s, def, j->st->payload, err) : 0;
+	int rc = place(j, t, err);
 	if (rc == 0)
 		rc = meta_submit(j->work.meta, META_RESERVE_IDS,
 		                 json_pack("{s:i}", "n", 1 + (int)json_array_size(tablets)), &ids,
 		                 err);
 	int64_t id = data_get_int(ids, "from", 0);
 	json_object_set_new(t, "id", json_integer(id));
-	DATA_EACH(tablet, tablets) {
+	DATA_EACH(tablet, tablets)
 		json_object_set_new(tablet, "id", json_integer(++id));
-		json_object_set(tablet, "replicas",
-		                json_array_get(json_object_get(def, "replicas"), tablet_at));
-	}
 	return rc;
 }
 
@@ -290,6 +393,12 @@ int sql_run_restore(struct sql_session *s, const struct sql_statement *st, struc
 	if (rc == 0)
 		rc = backup_read(&j.work, data_get_str(st->payload, "backup_timestamp"), &snapshot,
 		                 err);
+	if (rc == 0 && data_get(snapshot, "catalog"))
+		rc = check_root(&j, err);
+	if (rc == 0 && json_is_object(st->steps))
+		return restore_cluster(&j, snapshot, err);
+	if (rc == 0 && data_get(snapshot, "catalog"))
+		rc = narrow(&j, snapshot, err);
 	j.db = st->db ? st->db : data_text(snapshot, "db");
 	if (rc == 0 && st->other_db && !data_is(snapshot, "db", st->other_db))
 		rc = err_set(err, SQL_ERR(1049), "The snapshot belongs to the database '%.200s'",

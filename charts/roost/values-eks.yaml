@@ -1,0 +1,110 @@
+# The reference architecture on Amazon EKS: three zones, a NodePool for each role, and CNs on spot instances that scale from zero.
+# Edit the lines marked CHANGE. docs/eks.md lists the prerequisites. This file has not been run on AWS.
+image:
+  operator: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/operator:0.1.0   # CHANGE
+  engine: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/engine:0.1.0       # CHANGE
+
+crds: {install: false}             # applied beforehand: Helm cannot create a CRD and its resources in one step
+operator: {replicas: 2, watchNodes: karpenter.sh/nodepool}
+scaler: {replicas: 2, tls: {enabled: true}}
+monitoring: {enabled: true}
+
+karpenter:
+  clusterName: my-cluster                          # CHANGE
+  zones: [us-east-1a, us-east-1b, us-east-1c]      # CHANGE
+  amiAlias: al2023@v20250920                       # CHANGE; with @latest, each new AMI replaces all nodes
+  pools:
+    fe: {role: fe, instanceTypes: [m6i.2xlarge, m7i.2xlarge], limits: {cpu: 48}}
+    be: {role: be, instanceTypes: [r6i.4xlarge, r7i.4xlarge], limits: {cpu: 192}}
+    cn:
+      role: cn
+      capacityTypes: [spot, on-demand]             # Karpenter prefers spot
+      instanceTypes: [r5.4xlarge, r5n.4xlarge, r6a.4xlarge, r6i.4xlarge, r6in.4xlarge, r7i.4xlarge]
+      limits: {cpu: 400}
+      disk: {volumeSize: 500Gi, iops: 4000, throughput: 1000}    # the data cache
+
+cluster:
+  enabled: true
+  name: analytics
+  serviceAccount:
+    create: true
+    annotations: {}                # none for Pod Identity; for IRSA, eks.amazonaws.com/role-arn
+  objectStorage: {path: my-bucket/roost, region: us-east-1}      # CHANGE
+  backup:
+    repository: {location: "s3://my-backups/roost"}              # CHANGE
+    schedule: "0 2 * * *"
+    keep: 14
+  tls:
+    enabled: true
+    dnsNames: [analytics.example.internal]                       # CHANGE: the name that you give the NLB
+  storageClassName: roost-gp3-500
+  fe:
+    replicas: 3
+    storage: 100Gi
+    resources: {requests: {cpu: 6, memory: 24Gi}, limits: {memory: 24Gi}}
+    conf: |
+      audit_log_dir = ${STARROCKS_HOME}/meta/audit
+  be:
+    replicas: 3
+    storage: 1000Gi
+    resources: {requests: {cpu: 14, memory: 108Gi}, limits: {memory: 108Gi}}
+  cn:
+    minReplicas: 0
+    maxReplicas: 20
+    resources: {requests: {cpu: 14, memory: 108Gi}, limits: {memory: 108Gi}}
+    conf: |
+      roost_spot = true
+  spec:
+    sqlUser: {enabled: true}
+    starRocksFeSpec:
+      nodeSelector: {roost.io/role: fe}
+      tolerations: [{key: roost.io/role, value: fe, effect: NoSchedule}]
+      configRestartPolicy: OnChange
+      topologySpreadConstraints:
+      - topologyKey: topology.kubernetes.io/zone
+        maxSkew: 1
+        minDomains: 3
+        whenUnsatisfiable: DoNotSchedule
+        labelSelector: {matchLabels: {app.kubernetes.io/component: fe}}
+      service:
+        type: LoadBalancer
+        loadBalancerClass: service.k8s.aws/nlb
+        annotations:
+          service.beta.kubernetes.io/aws-load-balancer-scheme: internal
+          service.beta.kubernetes.io/aws-load-balancer-nlb-target-type: ip
+          service.beta.kubernetes.io/aws-load-balancer-attributes: load_balancing.cross_zone.enabled=true
+          service.beta.kubernetes.io/aws-load-balancer-healthcheck-protocol: http
+          service.beta.kubernetes.io/aws-load-balancer-healthcheck-port: "8030"
+          service.beta.kubernetes.io/aws-load-balancer-healthcheck-path: /api/health
+    starRocksBeSpec:
+      nodeSelector: {roost.io/role: be}
+      tolerations: [{key: roost.io/role, value: be, effect: NoSchedule}]
+      configRestartPolicy: OnChange
+      topologySpreadConstraints:
+      - topologyKey: topology.kubernetes.io/zone
+        maxSkew: 1
+        minDomains: 3
+        whenUnsatisfiable: DoNotSchedule
+        labelSelector: {matchLabels: {app.kubernetes.io/component: be}}
+    starRocksCnSpec:
+      nodeSelector: {roost.io/role: cn}
+      tolerations: [{key: roost.io/role, value: cn, effect: NoSchedule}, {key: roost.io/starting, operator: Exists, effect: NoSchedule}]
+      configRestartPolicy: OnChange
+      topologySpreadConstraints:
+      - topologyKey: topology.kubernetes.io/zone
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector: {matchLabels: {app.kubernetes.io/component: cn}}
+      terminationGracePeriodSeconds: 110           # within the two minutes of a spot notice
+      roostAutoscaling:
+        keda: {enabled: false}                     # the operator scales; enable it once KEDA trusts the scaler's CA
+
+extraObjects:
+- apiVersion: storage.k8s.io/v1
+  kind: StorageClass
+  metadata: {name: roost-gp3-500}
+  provisioner: ebs.csi.aws.com
+  parameters: {type: gp3, iops: "4000", throughput: "500", encrypted: "true", csi.storage.k8s.io/fstype: xfs}
+  volumeBindingMode: WaitForFirstConsumer
+  reclaimPolicy: Retain
+  allowVolumeExpansion: true

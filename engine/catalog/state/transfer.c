@@ -1,0 +1,147 @@
+#include "engine/catalog/state/transfer.h"
+
+#include <errno.h>
+
+#include "engine/catalog/state/external.h"
+#include "engine/catalog/state/meta_priv.h"
+#include "engine/catalog/state/volume.h"
+#include "lib/data/json.h"
+
+#define SWAP(a, b)                       \
+	do {                             \
+		typeof(a) swapped = (a); \
+		(a) = (b);               \
+		(b) = swapped;           \
+	} while (0)
+
+static bool is_exported(const json_t *entry)
+{
+	static const char *const kinds[] = { "state",   "db",    "load",    "user",
+		                             "account", "group", "variable" };
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (data_is(entry, "k", kinds[i]))
+			return true;
+	return data_is(entry, "k", "definition") &&
+	       (data_is(entry, "kind", META_CATALOG) || data_is(entry, "kind", META_DB_VOLUME));
+}
+
+int meta_export(struct meta *m, json_t **ret, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
+	_cleanup_json_ json_t *all = json_pack("{s:[], s:[]}", "catalog", "tables");
+	meta_rdlock(m);
+	meta_snapshot_encode(&m->state, &text);
+	meta_rdunlock(m);
+	for (struct str rest = str_trim(buf_str(&text)), line; str_split(&rest, '\n', &line);) {
+		_cleanup_json_ json_t *entry = NULL;
+		if (data_json_parse(line, &entry, err) < 0)
+			return err_wrap(err, "Cannot export the catalog");
+		if (data_is(entry, "k", "table") && !data_get(entry, "discarded"))
+			json_array_append(data_get(all, "tables"), entry);
+		else if (is_exported(entry))
+			json_array_append(data_get(all, "catalog"), entry);
+	}
+	*ret = TAKE_PTR(all);
+	return 0;
+}
+
+/* Earlier loads count as well: caches know their tables by ids that are about to mean other tables. */
+static int check_unused(const struct meta_state *s, struct err *err)
+{
+	if (s->dbs.n || s->tables.n || s->loads.n || json_object_get(s->definitions, META_CATALOG))
+		return err_set(err, SQL_ERR(1064),
+		               "Cannot restore a cluster snapshot into a cluster that has, or had, "
+		               "databases or catalogs; use a new cluster");
+	return 0;
+}
+
+int meta_check_unused(struct meta *m, struct err *err)
+{
+	meta_rdlock(m);
+	int rc = check_unused(&m->state, err);
+	meta_rdunlock(m);
+	return rc;
+}
+
+static int decode(const json_t *p, struct meta_state *ret, struct err *err)
+{
+	static const char *const lists[] = { "catalog", "tables" };
+	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
+	for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+		DATA_EACH(entry, data_get(p, lists[i])) {
+			(void)data_json_dump(entry, &text);
+			(void)buf_addc(&text, '\n');
+		}
+	}
+	return meta_snapshot_decode(buf_str(&text), ret, err);
+}
+
+static int check_replicas(struct meta_state *s, const json_t *tables, struct err *err)
+{
+	DATA_EACH(table, tables)
+		DATA_EACH(tablet, data_get(table, "tablets"))
+			DATA_EACH(node, data_get(tablet, "replicas"))
+				if (!meta_state_node(s, json_integer_value(node)))
+					return err_set(err, -ENOENT,
+					               "A BE was dropped during the restore");
+	return 0;
+}
+
+/* They get new ids, because dropping a definition revokes the grants on its id. */
+static int keep_definitions(const struct meta_state *s, const char *origin, struct meta_state *into,
+                            struct err *err)
+{
+	_cleanup_json_ json_t *all = meta_state_definitions(s, NULL);
+	json_array_append_new(
+		all, json_pack("{s:s, s:s, s:{}}", "kind", META_ORIGIN, "name", origin, "is"));
+	DATA_EACH(d, all)
+		if (meta_apply_define(into, d, NULL, err) < 0)
+			return err->code;
+	return 0;
+}
+
+/* Existing users keep their passwords, so that the operator and the nodes can still log in. */
+static void keep_accounts(struct meta_state *s, struct meta_state *into)
+{
+	_cleanup_json_ json_t *keys = json_array();
+	const char *key;
+	void *account;
+	for (size_t i = 0; i < s->users.n; i += 2)
+		if (*s->users.v[i + 1] || strcmp(s->users.v[i], "root") == 0 ||
+		    !meta_state_account(into, s->users.v[i], false))
+			meta_state_set_user(into, s->users.v[i], s->users.v[i + 1]);
+	for (size_t at = 0; map_next(s->accounts, &at, &key, &account);)
+		if (!map_get(into->accounts, key))
+			json_array_append_new(keys, json_string(key));
+	DATA_EACH(one, keys)
+		map_put(into->accounts, json_string_value(one),
+		        map_take(s->accounts, json_string_value(one)));
+}
+
+int meta_apply_restore_cluster(struct meta_state *s, const json_t *p, json_t **ret_result,
+                               struct err *err)
+{
+	_cleanup_(meta_state_free) struct meta_state from;
+	meta_state_init(&from);
+	(void)ret_result;
+	if (check_unused(s, err) < 0 || decode(p, &from, err) < 0 ||
+	    check_replicas(s, data_get(p, "tables"), err) < 0)
+		return err->code = SQL_ERR(1064);
+	from.next_id = from.next_id > s->next_id ? from.next_id : s->next_id;
+	if (keep_definitions(s, data_text(p, "name"), &from, err) < 0)
+		return err->code;
+	keep_accounts(s, &from);
+	s->next_id = from.next_id;
+	s->next_txn = from.next_txn > s->next_txn ? from.next_txn : s->next_txn;
+	SWAP(s->dbs, from.dbs);
+	SWAP(s->tables, from.tables);
+	SWAP(s->table_names, from.table_names);
+	SWAP(s->loads, from.loads);
+	SWAP(s->labels, from.labels);
+	SWAP(s->users, from.users);
+	SWAP(s->accounts, from.accounts);
+	SWAP(s->variables, from.variables);
+	SWAP(s->groups, from.groups);
+	SWAP(s->definitions, from.definitions);
+	return 0;
+}

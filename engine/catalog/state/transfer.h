@@ -1,0 +1,17 @@
+/* The part of a catalog that a cluster snapshot carries to another cluster. Ids are preserved, so grants and the refresh state of
+ * materialized views stay valid. Nodes, warehouses, repositories, tasks, open transactions and the recycle bin are left out.
+ * Thread: safe. */
+#ifndef ROOST_ENGINE_META_TRANSFER_H
+#define ROOST_ENGINE_META_TRANSFER_H
+
+#include "engine/catalog/state/meta.h"
+
+/* The kind of the definition that is named after the snapshot from which this cluster was restored. */
+#define META_ORIGIN "origin"
+
+/* {catalog:[entries of a catalog snapshot], tables:[as stored.h has them]}, all of one moment. */
+int meta_export(struct meta *m, json_t **ret, struct err *err);
+/* Whether restore_cluster would accept this cluster. */
+int meta_check_unused(struct meta *m, struct err *err);
+
+#endif

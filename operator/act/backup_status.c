@@ -1,0 +1,68 @@
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+#include "operator/act/backups_priv.h"
+
+const struct kube_kind act_backup_kind = { "roost.io/v1", "RoostBackup", "roostbackups" };
+const struct kube_kind act_restore_kind = { "roost.io/v1", "RoostRestore", "roostrestores" };
+const struct kube_kind act_schedule_kind = { "roost.io/v1", "RoostScheduledBackup",
+	                                     "roostscheduledbackups" };
+
+struct kube_ref act_backup_ref(const json_t *object)
+{
+	const struct kube_kind *kind =
+		data_is(object, "kind", act_backup_kind.kind)    ? &act_backup_kind
+		: data_is(object, "kind", act_restore_kind.kind) ? &act_restore_kind
+								 : &act_schedule_kind;
+	return (struct kube_ref){ kind, data_text(object, "metadata.namespace"),
+		                  data_text(object, "metadata.name"), NULL };
+}
+
+json_t *act_backup_time(int64_t ms)
+{
+	char text[CLOCK_RFC3339_MAX];
+	clock_rfc3339(ms, text);
+	return json_sprintf("%.19sZ", text);
+}
+
+int64_t act_backup_ms(const json_t *object, const char *path)
+{
+	int64_t ms = 0;
+	return clock_from_rfc3339(data_text(object, path), &ms) < 0 ? 0 : ms;
+}
+
+/* A failed one runs again when its spec is corrected. */
+bool act_backup_is_finished(const json_t *object)
+{
+	return data_is(object, "status.phase", "Completed") ||
+	       (data_is(object, "status.phase", "Failed") &&
+	        json_equal(data_get(object, "status.observedGeneration"),
+	                   data_get(object, "metadata.generation")));
+}
+
+void act_backup_report(struct kube_client *kube, const json_t *object, json_t *fields, bool ready,
+                       const char *reason, const char *message)
+{
+	const json_t *before = data_get(object, "status.conditions.0");
+	const char *value = ready ? "True" : "False";
+	json_t *since = data_is(before, "status", value)
+	                        ? json_incref(data_get(before, "lastTransitionTime"))
+	                        : act_backup_time(clock_real_ms());
+	json_object_set(fields, "observedGeneration", data_get(object, "metadata.generation"));
+	json_object_set_new(fields, "conditions",
+	                    json_pack("[{s:s, s:s, s:s, s:o, s:o*}]", "type", "Ready", "status",
+	                              value, "reason", reason, "message",
+	                              data_json_string(message, "?"), "lastTransitionTime", since));
+	/* The uid keeps the result of a long job from an object that was recreated meanwhile. */
+	_cleanup_json_ json_t *patch =
+		json_pack("{s:{s:s}, s:o}", "metadata", "uid", data_text(object, "metadata.uid"),
+	                  "status", fields);
+	_cleanup_json_ json_t *merged = json_copy(data_get(object, "status"));
+	json_object_update(merged, fields);
+	struct kube_ref ref = act_backup_ref(object);
+	struct err err = ERR_INIT;
+	ref.sub = "status";
+	if (!json_equal(merged, data_get(object, "status")) &&
+	    kube_merge_patch(kube, &ref, patch, NULL, &err) != 0)
+		log_warn("%s=%s/%s could not write the status: %s", ref.kind->kind, ref.ns,
+		         ref.name, err.msg);
+}

@@ -1,0 +1,24 @@
+/* The statements behind RoostBackup and RoostRestore, sent as root. Each operation can be repeated after an interruption.
+ * Thread: blocks its caller; one at a time for a cluster. */
+#ifndef ROOST_OPERATOR_OBSERVE_SNAPSHOTS_H
+#define ROOST_OPERATOR_OBSERVE_SNAPSHOTS_H
+
+#include "operator/observe/fe.h"
+
+enum observe_snapshot_verb { OBSERVE_BACK_UP, OBSERVE_RESTORE, OBSERVE_EXPIRE };
+
+struct observe_snapshot {
+	enum observe_snapshot_verb verb;
+	const char *name;
+	const json_t *target, *repository; /* fe.h's target; spec.repository */
+	bool (*should_stop)(void *arg);
+	void *arg;
+	/* Results: */
+	const char *reason;            /* of a failure, for a condition */
+	bool final;                    /* repeating it would not help */
+	int64_t bytes, uploaded_bytes; /* unchanged unless this call wrote a snapshot */
+};
+
+int observe_snapshot_run(struct kube_client *kube, struct observe_snapshot *s, struct err *err);
+
+#endif
