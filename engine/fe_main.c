@@ -112,6 +112,7 @@ static void get_stats(void *arg, struct front_stats *ret)
 	if (fe->sql.connections)
 		sql_connections_stats(fe->sql.connections, &s);
 	*ret = (struct front_stats){ .connections = s.connections,
+		                     .statements = s.statements,
 		                     .queries = s.queries,
 		                     .query_errors = s.query_errors,
 		                     .query_seconds = s.query_seconds };

@@ -207,3 +207,10 @@ int prom_parse(struct str text, prom_fn fn, void *arg, struct err *err)
 	}
 	return 0;
 }
+
+void prom_single(struct buf *out, const char *name, const char *type, const char *help,
+                 double value)
+{
+	prom_family(out, name, type, help);
+	prom_series(out, name, value, NULL);
+}

@@ -17,6 +17,9 @@ enum { PROM_SERIES_MAX = 100000, PROM_LABELS_MAX = 16 };
 void prom_family(struct buf *out, const char *name, const char *type, const char *help);
 /* One series. labels: name, value pairs ended by NULL; values are escaped. */
 void prom_series(struct buf *out, const char *name, double value, ...) __attribute__((sentinel));
+/* A family with one series and no labels. */
+void prom_single(struct buf *out, const char *name, const char *type, const char *help,
+                 double value);
 
 struct prom_label {
 	struct str name, value;

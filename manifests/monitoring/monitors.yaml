@@ -12,8 +12,19 @@ spec:
     - {key: app.kubernetes.io/component, operator: In, values: [fe, be, cn]}
   jobLabel: app.kubernetes.io/component
   podMetricsEndpoints:
-  - {port: http-port, path: /metrics, interval: 15s}
-  - {port: webserver-port, path: /metrics, interval: 15s}
+  # The relabelings add the labels by which StarRocks' Kubernetes dashboard selects.
+  - port: http-port
+    path: /metrics
+    interval: 15s
+    relabelings:
+    - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], targetLabel: service, replacement: "${1}-search"}
+    - {sourceLabels: [service], regex: "(.*)-..-search", targetLabel: app_starrocks_ownerreference_name}
+  - port: webserver-port
+    path: /metrics
+    interval: 15s
+    relabelings:
+    - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], targetLabel: service, replacement: "${1}-service"}
+    - {sourceLabels: [service], regex: "(.*)-..-service", targetLabel: app_starrocks_ownerreference_name}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -140,3 +140,9 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: The API server refuses what the operator writes (RBAC, quota, admission)
+    - alert: RoostBackupsFail
+      expr: roost_backup_schedules_failing > 0
+      for: 30m
+      labels: {severity: critical}
+      annotations:
+        summary: Scheduled backups are failing; see kubectl get roostscheduledbackups -A

@@ -356,3 +356,9 @@ tests:
   - {eval_time: 15m, alertname: RoostCatalogCopyOld, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
   - {eval_time: 15m, alertname: RoostStorageOwnershipInDoubt, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
   - {eval_time: 15m, alertname: RoostStorageForked, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
+- interval: 1m
+  input_series:
+  - {series: roost_backup_schedules_failing, values: 0 1x40}
+  alert_rule_test:
+  - {eval_time: 20m, alertname: RoostBackupsFail, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostBackupsFail, exp_alerts: [{exp_labels: {severity: critical}}]}

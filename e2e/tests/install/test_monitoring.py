@@ -2,6 +2,7 @@
 scrapes them and fires the rules.
 """
 
+import collections
 import json
 import pathlib
 import re
@@ -10,9 +11,11 @@ import subprocess
 import urllib.parse
 import urllib.request
 
+import pymysql
 import pytest
 import yaml
 
+import go_modules
 from conftest import REPO, debian, wait_until
 from engine_fixture import BUILD, Engine, free_ports
 from operator_fixture import operators
@@ -67,17 +70,19 @@ class Roost:
 @pytest.fixture
 def roost(plane, plane_namespace, tmp_path):
     scaler_port, operator_port = free_ports(2)
+    go_modules.install(plane, go_modules.crds(*(REPO / "crds").glob("roost.io_*.yaml")))
     with Engine(be=1, cn=1) as engine, operators(plane, plane_namespace, tmp_path) as start:
         token = engine.folder / "meta/token"
         (tmp_path / "scaler.yaml").write_text(yaml.safe_dump({"clusters": [{
             "namespace": "t", "name": "c", "pool": "cn", "fe": f"127.0.0.1:{engine.http_port}", "slotsPerNode": 2,
             "minReplicas": 0, "maxReplicas": 4, "waitTarget": 1, **({"tokenFile": str(token)} if token.exists() else {})}]}))
         engine.start("scaler", BUILD / "roost-scaler", "--config", tmp_path / "scaler.yaml", "--listen", f"127.0.0.1:{scaler_port}")
-        start(f"--metrics-bind-address=127.0.0.1:{operator_port}")
+        start("--backups", f"--metrics-bind-address=127.0.0.1:{operator_port}")
         found = Roost(engine, f"127.0.0.1:{scaler_port}", f"127.0.0.1:{operator_port}")
         found.stop_operator = start.operators[0].stop
         engine.wait("the scaler knows the load", lambda: "roost_pool_desired{" in get(f"http://{found.scaler}/metrics"))
         wait_until("the operator leads", lambda: "roost_operator_leader 1" in get(f"http://{found.operator}/metrics"), 60)
+        wait_until("it has listed the backups", lambda: "roost_backup_" in get(f"http://{found.operator}/metrics"), 60)
         yield found
 
 
@@ -92,6 +97,26 @@ def test_names_of_rules_and_panels_are_exported(roost):
     for expression in expressions_of_rules() + expressions_of_dashboard():
         unknown = series_in(expression) - exported
         assert not unknown, f"{expression}: nobody exports {sorted(unknown)}"
+
+
+def test_starrocks_metrics_follow_the_work(roost):
+    engine = roost.engine
+    for statement in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT NOT NULL) DISTRIBUTED BY HASH(k) BUCKETS 2",
+                      "INSERT INTO d.t WITH LABEL a SELECT * FROM TABLE(generate_series(1, 1000))", "SELECT sum(k % 7) FROM d.t"):
+        engine.sql(statement)
+    for statement in "INSERT INTO d.t WITH LABEL a VALUES (1)", "INSERT INTO d.t SELECT nullif(k, 5) FROM d.t":
+        with pytest.raises(pymysql.MySQLError):
+            engine.sql(statement)
+    totals = collections.Counter()
+    for address in roost.targets()["roost-engine"]:
+        for name, value in re.findall(r"^starrocks_(\w+).* (\S+)$", get(f"http://{address}/metrics"), re.M):
+            totals[name] += float(value)
+    exact = {"fe_txn_begin": 2, "fe_txn_success": 1, "fe_txn_failed": 1, "fe_txn_reject": 1, "fe_tablet_num": 2,
+             "fe_tablet_max_compaction_score": 1, "be_push_request_write_rows": 1000}
+    assert {name: totals[name] for name in exact} == exact
+    positive = """fe_request_total fe_edit_log_write be_query_scan_rows be_query_scan_bytes be_push_request_write_bytes
+        be_process_thread_num be_process_fd_num_used be_process_fd_num_limit_soft be_network_send_bytes be_network_receive_bytes"""
+    assert not [name for name in positive.split() if totals[name] <= 0]
 
 
 def test_both_forms_of_the_rules_are_the_same():
@@ -142,7 +167,7 @@ def test_prometheus_scrapes_all_and_its_rules_fire(roost, prometheus_bin, tmp_pa
     (tmp_path / "prometheus.yaml").write_text(yaml.safe_dump({
         "global": {"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": ["rules.yaml"],
         "scrape_configs": [{"job_name": job, "honor_labels": ours[job].get("honor_labels", False),
-                            "static_configs": [{"targets": where}]} for job, where in targets.items()]}))
+                            "static_configs": [{"targets": where, "labels": {"namespace": "t"}}]} for job, where in targets.items()]}))
     roost.engine.start("prometheus", prometheus_bin / "prometheus", f"--config.file={tmp_path}/prometheus.yaml",
                        f"--storage.tsdb.path={tmp_path}/data", f"--web.listen-address=127.0.0.1:{port}")
 
@@ -155,6 +180,9 @@ def test_prometheus_scrapes_all_and_its_rules_fire(roost, prometheus_bin, tmp_pa
 
     wait_until("every target is up", lambda: len(value("up == 1")) == 5, 60)
     wait_until("a load is known", lambda: value('max(roost_pool_desired{namespace="t",cluster="c",pool="cn"})'), 60)
+    panels = [e.replace("$namespace", "t").replace("$cluster", "c") for e in expressions_of_dashboard() if "label_values" not in e]
+    for query in panels:
+        wait_until(f"{query} has data", lambda query=query: value(query), 60)
     wait_until("nothing fires", lambda: not firing(), 60)
     roost.engine.processes.pop("be0").stop()
     wait_until("a lost BE raises its alert", lambda: "RoostBackendDown" in firing(), 90)

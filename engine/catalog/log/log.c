@@ -10,7 +10,9 @@
 #include <unistd.h>
 
 #include "engine/catalog/log/log_format.h"
+#include "engine/catalog/log/stats.h"
 #include "lib/base/buf.h"
+#include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
@@ -272,6 +274,7 @@ static int write_records(struct meta_log *l, const struct buf *encoded, struct e
 	if (l->broken)
 		return err_set(err, -EIO, "%s: an earlier write failed; restart to recover",
 		               l->segment);
+	int64_t began = clock_mono_ms();
 	if (lseek(l->fd, (off_t)l->size, SEEK_SET) < 0)
 		return err_errno(err, "%s", l->segment);
 	if (fd_write_all(l->fd, encoded->p, encoded->len, err) < 0) {
@@ -284,6 +287,7 @@ static int write_records(struct meta_log *l, const struct buf *encoded, struct e
 		return err_errno(err, "%s", l->segment);
 	}
 	l->size += encoded->len;
+	meta_stat_write(clock_mono_ms() - began);
 	return 0;
 }
 
@@ -400,6 +404,7 @@ int meta_log_snapshot_at(struct meta_log *l, uint64_t index, struct str bytes, s
 	rc = open_segment(l, l->last + 1, l->version, err);
 	if (rc == 0) {
 		l->bytes = 0;
+		meta_stat_add(META_STAT_SNAPSHOTS_WRITTEN, 1);
 		delete_segments(l, index);
 		delete_below(l->dir, META_LOG_SNAPSHOT, index);
 	}
@@ -425,6 +430,7 @@ int meta_log_open_snapshot(struct meta_log *l, int *ret_fd, uint64_t *ret_len, s
 		return rc < 0 ? rc : err_errno(err, "%s", path);
 	*ret_fd = TAKE_FD(fd);
 	*ret_len = (uint64_t)st.st_size;
+	meta_stat_add(META_STAT_SNAPSHOTS_SENT, 1);
 	return 0;
 }
 

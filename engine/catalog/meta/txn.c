@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/catalog/log/stats.h"
 #include "engine/catalog/meta/ask.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/state/frontends.h"
@@ -335,6 +336,8 @@ int meta_txn_begin(struct meta *m, const struct meta_txn_request *rq, struct met
 		if (rc != 0)
 			meta_txn_begun_free(ret);
 	} while (meta_txn_retry(m, rc, by));
+	if (!meta_follows(m))
+		meta_stat_add(ret->txn ? META_STAT_TXN_BEGUN : META_STAT_TXN_REJECTED, 1);
 	if (rc < 0 && ret->txn)
 		(void)meta_txn_abort(m, ret->txn, err->msg, &ignored);
 	return rc;

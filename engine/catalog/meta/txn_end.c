@@ -3,6 +3,7 @@
 
 #include "engine/catalog/meta/ask.h"
 #include "engine/catalog/meta/replicas.h"
+#include "engine/catalog/log/stats.h"
 #include "engine/catalog/meta/txn_ask.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
@@ -67,7 +68,9 @@ static int abort_locked(struct meta *m, int64_t txn, const char *reason, bool ev
 		return rc;
 	json_t *p = load_of(t);
 	json_object_set_new(p, "reason", data_json_string(reason ? reason : "", ""));
-	return meta_submit_in(m, term, META_ABORT_LOAD, p, NULL, err);
+	rc = meta_submit_in(m, term, META_ABORT_LOAD, p, NULL, err);
+	meta_stat_add(META_STAT_TXN_ABORTED, rc == 0);
+	return rc;
 }
 
 static int abort_here(struct meta *m, int64_t txn, const char *reason, bool even_prepared,
@@ -146,8 +149,10 @@ static int commit_locked(struct meta *m, const struct meta_txn_part *parts, size
 	meta_lag_set_all(m, missed);
 	if (rc == 0)
 		meta_write_sets_add(m, write_sets);
-	if (rc == 0)
+	if (rc == 0) {
 		*ret_version = data_get_int(result, "version", 0);
+		meta_stat_add(META_STAT_TXN_COMMITTED, n);
+	}
 	return rc;
 }
 

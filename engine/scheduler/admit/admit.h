@@ -115,9 +115,9 @@ struct admit_load {
 		double oldest_wait_s;
 	} be;
 	double oldest_wait_s; /* of a pending query that waits for CN slots; 0 when none waits */
-	double service_p50_s, service_p95_s; /* of the last 256 finished queries */
-	uint64_t total, timeouts, rejected;  /* of this FE's clients */
-	uint64_t arrivals;                   /* of all, as far as this FE has led */
+	double service_p50_s, service_p95_s, service_p99_s; /* of the last 256 finished queries */
+	uint64_t total, timeouts, rejected;                 /* of this FE's clients */
+	uint64_t arrivals;                                  /* of all, as far as this FE has led */
 };
 void admit_get_load(struct admit *a, struct admit_load *ret);
 /* Of one warehouse (ADMIT_ANY: all) and group (NULL: all). */

@@ -118,9 +118,10 @@ void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
 	if (n) {
 		qsort(s.services.v, s.services.n, sizeof(*s.services.v), newest_first);
 		qsort(s.services.v, n, sizeof(*s.services.v), shortest_first);
-		size_t p50 = (n - 1) / 2, p95 = (n - 1) * 95 / 100;
+		size_t p50 = (n - 1) / 2, p95 = (n - 1) * 95 / 100, p99 = (n - 1) * 99 / 100;
 		s.load.service_p50_s = (double)s.services.v[p50].took_us / 1e6;
 		s.load.service_p95_s = (double)s.services.v[p95].took_us / 1e6;
+		s.load.service_p99_s = (double)s.services.v[p99].took_us / 1e6;
 	}
 	vec_free(&s.services);
 	*ret = s.load;

@@ -23,11 +23,11 @@ struct profiles;
 struct front;
 
 struct front_stats {
-	uint64_t kept_results;          /* queries answered by what was kept of one before */
-	size_t kept_bytes;              /* what sql/ counts; fe_main brings it */
-	uint64_t connections;           /* open now */
-	uint64_t queries, query_errors; /* since the start */
-	double query_seconds;           /* the sum of their latencies */
+	uint64_t kept_results; /* queries answered by what was kept of one before */
+	size_t kept_bytes;     /* what sql/ counts; fe_main brings it */
+	uint64_t connections;  /* open now */
+	uint64_t statements, queries, query_errors; /* since the start */
+	double query_seconds;                       /* the sum of their latencies */
 	struct front_compaction {
 		uint64_t backlog_files, backlog_bytes, running, succeeded, failed, bytes;
 	} compaction;

@@ -67,6 +67,7 @@ void front_features(void *front, struct http_req *r);
 json_t *front_groups(struct front *f); /* the load of each resource group */
 void front_workload_metrics(struct front *f, struct buf *out);
 void front_availability_metrics(struct front *f, struct buf *out);
+void front_catalog_metrics(struct front *f, struct buf *out);
 void front_metrics(void *front, struct http_req *r);
 void front_load_document(void *front, struct http_req *r);
 void front_drain(void *front, struct http_req *r);

@@ -16,6 +16,8 @@ static void of_queries(struct buf *out, const struct front_stats *s, const struc
 {
 	one(out, "starrocks_fe_connection_total", "gauge", "Open MySQL connections",
 	    (double)s->connections);
+	prom_single(out, "starrocks_fe_request_total", "counter", "Statements of all kinds",
+	            (double)s->statements);
 	one(out, "starrocks_fe_query_total", "counter", "Queries", (double)s->queries);
 	one(out, "starrocks_fe_query_err", "counter", "Queries that failed",
 	    (double)s->query_errors);
@@ -32,6 +34,8 @@ static void of_queries(struct buf *out, const struct front_stats *s, const struc
 	            "0.50", NULL);
 	prom_series(out, "starrocks_fe_query_latency_ms", l->service_p95_s * 1000, "quantile",
 	            "0.95", NULL);
+	prom_series(out, "starrocks_fe_query_latency_ms", l->service_p99_s * 1000, "quantile",
+	            "0.99", NULL);
 	prom_series(out, "starrocks_fe_query_latency_ms_sum", s->query_seconds * 1000, NULL);
 	prom_series(out, "starrocks_fe_query_latency_ms_count", (double)s->queries, NULL);
 }
@@ -134,6 +138,7 @@ void front_metrics(void *arg, struct http_req *r)
 	of_nodes(&out, f);
 	front_availability_metrics(f, &out);
 	sql_routine_metrics(&out);
+	front_catalog_metrics(f, &out);
 	one(&out, "starrocks_fe_max_journal_id", "gauge", "Index of the last catalog change",
 	    (double)meta_last_applied(f->config.meta));
 	http_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8",

@@ -32,6 +32,7 @@ struct node_counters {
 	atomic_uint_fast64_t tasks_ok, tasks_failed, tasks_cancelled;
 	atomic_uint_fast64_t loads_ok, loads_failed, load_bytes, load_rows;
 	atomic_uint_fast64_t exchange_bytes_sent, exchange_bytes_fetched;
+	atomic_uint_fast64_t scan_rows, scan_bytes, written_rows, written_bytes;
 	atomic_uint_fast64_t replicas_received, replicas_sent;
 	atomic_uint_fast64_t foreign_asked, foreign_bytes;
 	atomic_uint_fast64_t columns_made, columns_read; /* native files of objects */

@@ -84,6 +84,16 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 	return node_sink_finish(c, task->output, reply, *ret_answer);
 }
 
+static void count_work(struct node_counters *count, const json_t *answer)
+{
+	count->scan_rows += (uint64_t)data_get_int(answer, "stats.scan.rows", 0);
+	count->scan_bytes += (uint64_t)data_get_int(answer, "stats.input_bytes", 0);
+	if (data_get(answer, "rowsets") || data_get(answer, "objects")) {
+		count->written_rows += (uint64_t)data_get_int(answer, "rows", 0);
+		count->written_bytes += (uint64_t)data_get_int(answer, "bytes", 0);
+	}
+}
+
 int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_text,
                   bool *ret_inline)
 {
@@ -97,6 +107,7 @@ int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_t
 	node_stream_free(TAKE_PTR(c->stream));
 	node_bucket_account(c, answer);
 	if (rc == 0) {
+		count_work(&c->node->count, answer);
 		*ret_text = data_json_text(answer);
 		*ret_inline = task->ahead || json_object_get(answer, "data");
 	}

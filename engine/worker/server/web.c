@@ -7,6 +7,7 @@
 
 #include "engine/common/conf/machine.h"
 #include "engine/worker/node/node_priv.h"
+#include "engine/worker/server/host_metrics.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 #include "lib/net/prom.h"
@@ -30,12 +31,6 @@ void node_web_health(void *arg, struct http_req *req)
 		http_answer_json(req, 500,
 		                 state == NODE_STARTING ? "{\"status\":\"STARTING\"}"
 		                                        : "{\"status\":\"SHUTDOWN\"}");
-}
-
-static void one(struct buf *out, const char *name, const char *type, const char *help, double value)
-{
-	prom_family(out, name, type, help);
-	prom_series(out, name, value, NULL);
 }
 
 static double seconds(struct timeval t)
@@ -75,35 +70,35 @@ static void add_process(struct node *n, struct buf *out)
 	node_executors_stats(n->executors, &exec);
 	(void)getrusage(RUSAGE_SELF, &self);
 	(void)getrusage(RUSAGE_CHILDREN, &children);
-	one(out, "starrocks_be_process_mem_bytes", "gauge", "Resident bytes, executors included.",
-	    (double)(conf_machine_rss() + exec.rss));
-	one(out, "starrocks_be_query_mem_bytes", "gauge", "Resident bytes of the executors.",
-	    (double)exec.rss);
-	one(out, "starrocks_be_mem_limit_bytes", "gauge", "mem_limit.",
-	    (double)n->config.mem_limit);
+	prom_single(out, "starrocks_be_process_mem_bytes", "gauge",
+	            "Resident bytes, executors included.", (double)(conf_machine_rss() + exec.rss));
+	prom_single(out, "starrocks_be_query_mem_bytes", "gauge",
+	            "Resident bytes of the executors.", (double)exec.rss);
+	prom_single(out, "starrocks_be_mem_limit_bytes", "gauge", "mem_limit.",
+	            (double)n->config.mem_limit);
 	prom_family(out, "starrocks_be_cpu", "counter",
 	            "Processor seconds of this process and of ended executors.");
 	prom_series(out, "starrocks_be_cpu", seconds(self.ru_utime) + seconds(children.ru_utime),
 	            "device", "cpu", "mode", "user", NULL);
 	prom_series(out, "starrocks_be_cpu", seconds(self.ru_stime) + seconds(children.ru_stime),
 	            "device", "cpu", "mode", "system", NULL);
-	one(out, "roost_executor_starts_total", "counter", "Executor processes started.",
-	    (double)exec.started);
-	one(out, "roost_executor_crashes_total", "counter", "Executors that died by themselves.",
-	    (double)exec.crashes);
-	one(out, "roost_executor_kills_total", "counter", "Executors killed for their memory.",
-	    (double)exec.kills);
+	prom_single(out, "roost_executor_starts_total", "counter", "Executor processes started.",
+	            (double)exec.started);
+	prom_single(out, "roost_executor_crashes_total", "counter",
+	            "Executors that died by themselves.", (double)exec.crashes);
+	prom_single(out, "roost_executor_kills_total", "counter",
+	            "Executors killed for their memory.", (double)exec.kills);
 }
 
 static void add_tasks(struct node *n, struct buf *out)
 {
 	struct node_counters *c = &n->count;
-	one(out, "roost_tasks_running", "gauge", "Task attempts that run now.",
-	    (double)node_tasks_running(n->tasks));
-	one(out, "roost_tasks_running_max", "gauge",
-	    "Task attempts that ran at once at most, since the start.",
-	    (double)node_tasks_most(n->tasks));
-	one(out, "roost_task_slots", "gauge", "roost_slots.", (double)n->config.slots);
+	prom_single(out, "roost_tasks_running", "gauge", "Task attempts that run now.",
+	            (double)node_tasks_running(n->tasks));
+	prom_single(out, "roost_tasks_running_max", "gauge",
+	            "Task attempts that ran at once at most, since the start.",
+	            (double)node_tasks_most(n->tasks));
+	prom_single(out, "roost_task_slots", "gauge", "roost_slots.", (double)n->config.slots);
 	prom_family(out, "roost_tasks_total", "counter", "Task attempts that ended, by outcome.");
 	prom_series(out, "roost_tasks_total", (double)atomic_load(&c->tasks_ok), "outcome", "ok",
 	            NULL);
@@ -120,22 +115,36 @@ static void add_tasks(struct node *n, struct buf *out)
 	            "receive_bytes", NULL);
 	prom_series(out, "starrocks_be_stream_load", (double)atomic_load(&c->load_rows), "type",
 	            "load_rows", NULL);
-	one(out, "roost_exchange_sent_bytes_total", "counter", "Exchange bytes served to peers.",
-	    (double)atomic_load(&c->exchange_bytes_sent));
-	one(out, "roost_exchange_fetched_bytes_total", "counter", "Exchange bytes read from peers.",
-	    (double)atomic_load(&c->exchange_bytes_fetched));
+	prom_single(out, "roost_exchange_sent_bytes_total", "counter",
+	            "Exchange bytes served to peers.",
+	            (double)atomic_load(&c->exchange_bytes_sent));
+	prom_single(out, "roost_exchange_fetched_bytes_total", "counter",
+	            "Exchange bytes read from peers.",
+	            (double)atomic_load(&c->exchange_bytes_fetched));
 	for (size_t i = 0; i < S3_COUNTS; i++) {
 		autofree char *name = xasprintf("roost_bucket_%s_total", s3_count_names[i]);
-		one(out, name, "counter", "What tasks asked of the bucket.",
-		    (double)c->bucket.of[i]);
+		prom_single(out, name, "counter", "What tasks asked of the bucket.",
+		            (double)c->bucket.of[i]);
 	}
-	one(out, "roost_replicas_received_total", "counter", "Rowset replicas that peers sent.",
-	    (double)atomic_load(&c->replicas_received));
-	one(out, "roost_foreign_rowset_bytes_total", "counter",
-	    "Bytes of rowsets taken from peers that hold their replicas.",
-	    (double)atomic_load(&c->foreign_bytes));
-	one(out, "roost_replicas_sent_total", "counter", "Rowset replicas sent to peers.",
-	    (double)atomic_load(&c->replicas_sent));
+	prom_single(out, "roost_replicas_received_total", "counter",
+	            "Rowset replicas that peers sent.", (double)atomic_load(&c->replicas_received));
+	prom_single(out, "roost_foreign_rowset_bytes_total", "counter",
+	            "Bytes of rowsets taken from peers that hold their replicas.",
+	            (double)atomic_load(&c->foreign_bytes));
+	prom_single(out, "roost_replicas_sent_total", "counter", "Rowset replicas sent to peers.",
+	            (double)atomic_load(&c->replicas_sent));
+}
+
+static void add_throughput(const struct node_counters *c, struct buf *out)
+{
+	prom_single(out, "starrocks_be_query_scan_rows", "counter",
+	            "Rows of scanned segments, before pruning.", (double)c->scan_rows);
+	prom_single(out, "starrocks_be_query_scan_bytes", "counter",
+	            "Size of the tasks' inputs, before pruning.", (double)c->scan_bytes);
+	prom_single(out, "starrocks_be_push_request_write_rows", "counter",
+	            "Rows written by SQL statements and compaction.", (double)c->written_rows);
+	prom_single(out, "starrocks_be_push_request_write_bytes", "counter",
+	            "Bytes written by SQL statements and compaction.", (double)c->written_bytes);
 }
 
 static void add_volumes(struct node *n, struct buf *out)
@@ -164,29 +173,32 @@ static void add_disk(struct node *n, struct buf *out)
 	struct store_cache_stats s;
 	store_usage(n->store, &u);
 	store_cache_stats(n->cache, &s);
-	one(out, "starrocks_be_tablets", "gauge", "Tablets with a rowset here.", (double)u.tablets);
-	one(out, "roost_rowsets", "gauge", "Rowsets here.", (double)u.rowsets);
-	one(out, "roost_rowsets_quarantined", "gauge", "Torn files that the start moved away.",
-	    (double)u.quarantined);
+	prom_single(out, "starrocks_be_tablets", "gauge", "Tablets with a rowset here.",
+	            (double)u.tablets);
+	prom_single(out, "roost_rowsets", "gauge", "Rowsets here.", (double)u.rowsets);
+	prom_single(out, "roost_rowsets_quarantined", "gauge",
+	            "Torn files that the start moved away.", (double)u.quarantined);
 	add_volumes(n, out);
-	one(out, "roost_datacache_capacity_bytes", "gauge", "datacache_disk_size.",
-	    (double)s.capacity);
-	one(out, "roost_datacache_used_bytes", "gauge", "Bytes of cached files.", (double)s.used);
-	one(out, "roost_datacache_objects", "gauge", "Cached objects.", (double)s.objects);
-	one(out, "roost_datacache_rowsets", "gauge", "Cached rowsets of other nodes.",
-	    (double)s.rowsets);
-	one(out, "roost_datacache_columns", "gauge",
-	    "Objects and tables that are kept as one native file.", (double)s.columns);
-	one(out, "roost_datacache_columns_reads_total", "counter",
-	    "Objects and tables that tasks read from such a file.",
-	    (double)atomic_load(&n->count.columns_read));
-	one(out, "roost_datacache_hits_total", "counter", "Files found in the cache.",
-	    (double)s.hits);
-	one(out, "roost_datacache_misses_total", "counter", "Files fetched.", (double)s.misses);
-	one(out, "roost_datacache_evictions_total", "counter", "Files removed for room.",
-	    (double)s.evictions);
-	one(out, "roost_datacache_fetched_bytes_total", "counter",
-	    "Bytes read from buckets and peers.", (double)s.bytes_fetched);
+	prom_single(out, "roost_datacache_capacity_bytes", "gauge", "datacache_disk_size.",
+	            (double)s.capacity);
+	prom_single(out, "roost_datacache_used_bytes", "gauge", "Bytes of cached files.",
+	            (double)s.used);
+	prom_single(out, "roost_datacache_objects", "gauge", "Cached objects.", (double)s.objects);
+	prom_single(out, "roost_datacache_rowsets", "gauge", "Cached rowsets of other nodes.",
+	            (double)s.rowsets);
+	prom_single(out, "roost_datacache_columns", "gauge",
+	            "Objects and tables that are kept as one native file.", (double)s.columns);
+	prom_single(out, "roost_datacache_columns_reads_total", "counter",
+	            "Objects and tables that tasks read from such a file.",
+	            (double)atomic_load(&n->count.columns_read));
+	prom_single(out, "roost_datacache_hits_total", "counter", "Files found in the cache.",
+	            (double)s.hits);
+	prom_single(out, "roost_datacache_misses_total", "counter", "Files fetched.",
+	            (double)s.misses);
+	prom_single(out, "roost_datacache_evictions_total", "counter", "Files removed for room.",
+	            (double)s.evictions);
+	prom_single(out, "roost_datacache_fetched_bytes_total", "counter",
+	            "Bytes read from buckets and peers.", (double)s.bytes_fetched);
 }
 
 void node_web_metrics(void *arg, struct http_req *req)
@@ -197,6 +209,8 @@ void node_web_metrics(void *arg, struct http_req *req)
 	add_groups(n, &out);
 	add_tasks(n, &out);
 	add_disk(n, &out);
+	add_throughput(&n->count, &out);
+	node_host_metrics(&out);
 	http_answer(req, 200, "text/plain; version=0.0.4", (struct str){ out.p, out.len });
 }
 
