@@ -6,6 +6,7 @@
 
 #include "engine/local/client.h"
 #include "engine/local/local.h"
+#include "engine/local/plugin.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
@@ -112,6 +113,8 @@ static int run_local(int argc, char **argv)
 int main(int argc, char **argv)
 {
 	(void)setlocale(LC_CTYPE, "C.UTF-8"); /* statements and results are always UTF-8 */
+	if (str_ends(str_of(argv[0]), "kubectl-roost"))
+		return local_plugin_main(argc, argv);
 	if (argc > 1 && strcmp(argv[1], "load") == 0)
 		return local_load_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "sql") == 0)

@@ -41,7 +41,8 @@ def engine(tmp_path_factory):
                 "CREATE USER ann IDENTIFIED BY 'plum'", "GRANT SELECT ON d.keyed TO ROLE readers", "GRANT readers TO ann",
                 "GRANT CREATE MATERIALIZED VIEW ON DATABASE d TO ann", "GRANT REPOSITORY ON SYSTEM TO ann",
                 "CREATE RESOURCE GROUP g TO (user = 'bob') WITH ('cpu_weight' = '1', 'mem_limit' = '50%')",
-                "CREATE EXTERNAL CATALOG l PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', 'warehouse' = 's3://roost/l')"):
+                "CREATE EXTERNAL CATALOG l PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
+                "'warehouse' = 's3://roost/l')"):
             e.sql(statement)
         e.sql("CREATE MATERIALIZED VIEW d.m REFRESH MANUAL AS SELECT sum(n) n FROM d.keyed", user="ann", password="plum")
         load(e, 1, 300000)
