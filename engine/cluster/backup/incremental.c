@@ -4,6 +4,7 @@
 #include <openssl/sha.h>
 
 #include "engine/catalog/state/transfer.h"
+#include "engine/catalog/state/stored.h"
 #include "engine/cluster/backup/bucket.h"
 #include "engine/cluster/backup/repository.h"
 #include "lib/data/json.h"
@@ -26,8 +27,8 @@ static json_t *file_name(const json_t *piece)
 
 static void set_cluster(const struct backup_job *job, json_t *snapshot)
 {
-	json_object_set_new(snapshot, "data",
-	                    json_sprintf("%lld", (long long)meta_cluster_id(job->meta)));
+	autofree char *lineage = meta_lineage(job->meta);
+	json_object_set_new(snapshot, "data", json_string(lineage));
 }
 
 /* Adds {file: true} for what the repository has in the snapshot's directory. */

@@ -9,8 +9,7 @@
 
 static void gauge(struct buf *out, const char *name, const char *help, int64_t value)
 {
-	prom_family(out, name, "gauge", help);
-	prom_series(out, name, (double)value, NULL);
+	prom_single(out, name, "gauge", help, (double)value);
 }
 
 void front_availability_metrics(struct front *f, struct buf *out)
@@ -25,6 +24,8 @@ void front_availability_metrics(struct front *f, struct buf *out)
 	      "Tablets with fewer live replicas than their write quorum",
 	      data_get_int(health, "total.unwritable", 0));
 	gauge(out, "roost_fe_tablets_cloning", "Tablets that are being moved or repaired",
+	      data_get_int(health, "total.cloning", 0));
+	gauge(out, "starrocks_fe_scheduled_tablet_num", "Alias of roost_fe_tablets_cloning",
 	      data_get_int(health, "total.cloning", 0));
 
 	_cleanup_json_ json_t *open = leads ? meta_txn_list(f->config.meta) : NULL;

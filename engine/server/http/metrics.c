@@ -6,29 +6,23 @@
 
 enum { METRICS_MAX = 1024 * 1024 };
 
-static void one(struct buf *out, const char *name, const char *type, const char *help, double value)
-{
-	prom_family(out, name, type, help);
-	prom_series(out, name, value, NULL);
-}
-
 static void of_queries(struct buf *out, const struct front_stats *s, const struct admit_load *l)
 {
-	one(out, "starrocks_fe_connection_total", "gauge", "Open MySQL connections",
-	    (double)s->connections);
+	prom_single(out, "starrocks_fe_connection_total", "gauge", "Open MySQL connections",
+	            (double)s->connections);
 	prom_single(out, "starrocks_fe_request_total", "counter", "Statements of all kinds",
 	            (double)s->statements);
-	one(out, "starrocks_fe_query_total", "counter", "Queries", (double)s->queries);
-	one(out, "starrocks_fe_query_err", "counter", "Queries that failed",
-	    (double)s->query_errors);
-	one(out, "starrocks_fe_query_success", "counter", "Queries that succeeded",
-	    (double)(s->queries - s->query_errors));
-	one(out, "starrocks_fe_unfinished_query", "gauge", "Queries that run or wait",
-	    (double)(l->running + l->pending));
-	one(out, "roost_fe_result_cache_hits_total", "counter",
-	    "Queries answered from the result cache", (double)s->kept_results);
-	one(out, "roost_fe_result_cache_bytes", "gauge", "Size of the result cache",
-	    (double)s->kept_bytes);
+	prom_single(out, "starrocks_fe_query_total", "counter", "Queries", (double)s->queries);
+	prom_single(out, "starrocks_fe_query_err", "counter", "Queries that failed",
+	            (double)s->query_errors);
+	prom_single(out, "starrocks_fe_query_success", "counter", "Queries that succeeded",
+	            (double)(s->queries - s->query_errors));
+	prom_single(out, "starrocks_fe_unfinished_query", "gauge", "Queries that run or wait",
+	            (double)(l->running + l->pending));
+	prom_single(out, "roost_fe_result_cache_hits_total", "counter",
+	            "Queries answered from the result cache", (double)s->kept_results);
+	prom_single(out, "roost_fe_result_cache_bytes", "gauge", "Size of the result cache",
+	            (double)s->kept_bytes);
 	prom_family(out, "starrocks_fe_query_latency_ms", "summary", "Latency of queries");
 	prom_series(out, "starrocks_fe_query_latency_ms", l->service_p50_s * 1000, "quantile",
 	            "0.50", NULL);
@@ -52,44 +46,45 @@ static void of_plans(struct buf *out, struct front *f)
 
 static void of_cache(struct buf *out, struct cache_stats s)
 {
-	one(out, "roost_fe_query_cache_capacity_bytes", "gauge", "query_cache_capacity",
-	    (double)s.capacity);
-	one(out, "roost_fe_query_cache_bytes", "gauge", "Size of the query cache", (double)s.usage);
-	one(out, "roost_fe_query_cache_lookups_total", "counter",
-	    "Data files looked up in the query cache", (double)s.lookups);
-	one(out, "roost_fe_query_cache_hits_total", "counter",
-	    "Data files answered from the query cache", (double)s.hits);
-	one(out, "roost_fe_query_cache_differed_total", "counter",
-	    "Entries that differed when they were computed again", (double)s.differed);
+	prom_single(out, "roost_fe_query_cache_capacity_bytes", "gauge", "query_cache_capacity",
+	            (double)s.capacity);
+	prom_single(out, "roost_fe_query_cache_bytes", "gauge", "Size of the query cache",
+	            (double)s.usage);
+	prom_single(out, "roost_fe_query_cache_lookups_total", "counter",
+	            "Data files looked up in the query cache", (double)s.lookups);
+	prom_single(out, "roost_fe_query_cache_hits_total", "counter",
+	            "Data files answered from the query cache", (double)s.hits);
+	prom_single(out, "roost_fe_query_cache_differed_total", "counter",
+	            "Entries that differed when they were computed again", (double)s.differed);
 }
 
 static void of_compaction(struct buf *out, const struct front_compaction *c)
 {
-	one(out, "roost_fe_compaction_backlog_files", "gauge",
-	    "Rowsets and objects that are due for compaction, or being compacted",
-	    (double)c->backlog_files);
-	one(out, "roost_fe_compaction_backlog_bytes", "gauge", "Size of the compaction backlog",
-	    (double)c->backlog_bytes);
-	one(out, "roost_fe_compaction_running", "gauge", "Running compaction jobs",
-	    (double)c->running);
-	one(out, "roost_fe_compaction_success_total", "counter", "Committed compaction jobs",
-	    (double)c->succeeded);
-	one(out, "roost_fe_compaction_failed_total", "counter", "Failed compaction jobs",
-	    (double)c->failed);
-	one(out, "roost_fe_compaction_bytes_total", "counter",
-	    "Bytes read by committed compaction jobs", (double)c->bytes);
+	prom_single(out, "roost_fe_compaction_backlog_files", "gauge",
+	            "Rowsets and objects that are due for compaction, or being compacted",
+	            (double)c->backlog_files);
+	prom_single(out, "roost_fe_compaction_backlog_bytes", "gauge",
+	            "Size of the compaction backlog", (double)c->backlog_bytes);
+	prom_single(out, "roost_fe_compaction_running", "gauge", "Running compaction jobs",
+	            (double)c->running);
+	prom_single(out, "roost_fe_compaction_success_total", "counter",
+	            "Committed compaction jobs", (double)c->succeeded);
+	prom_single(out, "roost_fe_compaction_failed_total", "counter", "Failed compaction jobs",
+	            (double)c->failed);
+	prom_single(out, "roost_fe_compaction_bytes_total", "counter",
+	            "Bytes read by committed compaction jobs", (double)c->bytes);
 }
 
 static void of_queue(struct buf *out, struct front *f, const struct admit_load *l)
 {
-	one(out, "starrocks_fe_query_queue_pending", "gauge", "Queries that wait for slots",
-	    (double)l->pending);
-	one(out, "starrocks_fe_query_queue_total", "counter", "Queries that entered the queue",
-	    (double)l->total);
-	one(out, "starrocks_fe_query_queue_timeout", "counter",
-	    "Queries whose pending timeout passed", (double)l->timeouts);
-	one(out, "starrocks_fe_query_queue_rejected", "counter",
-	    "Queries refused because the queue was full", (double)l->rejected);
+	prom_single(out, "starrocks_fe_query_queue_pending", "gauge", "Queries that wait for slots",
+	            (double)l->pending);
+	prom_single(out, "starrocks_fe_query_queue_total", "counter",
+	            "Queries that entered the queue", (double)l->total);
+	prom_single(out, "starrocks_fe_query_queue_timeout", "counter",
+	            "Queries whose pending timeout passed", (double)l->timeouts);
+	prom_single(out, "starrocks_fe_query_queue_rejected", "counter",
+	            "Queries refused because the queue was full", (double)l->rejected);
 	front_workload_metrics(f, out);
 }
 
@@ -139,8 +134,8 @@ void front_metrics(void *arg, struct http_req *r)
 	front_availability_metrics(f, &out);
 	sql_routine_metrics(&out);
 	front_catalog_metrics(f, &out);
-	one(&out, "starrocks_fe_max_journal_id", "gauge", "Index of the last catalog change",
-	    (double)meta_last_applied(f->config.meta));
+	prom_single(&out, "starrocks_fe_max_journal_id", "gauge",
+	            "Index of the last catalog change", (double)meta_last_applied(f->config.meta));
 	http_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8",
 	            (struct str){ buf_cstr(&out), out.len });
 }
