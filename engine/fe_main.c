@@ -1,6 +1,5 @@
-/* roost-fe: the front end. Reads fe.conf, opens the catalog, and runs what
- * serves SQL, HTTP and the workers until a signal ends it: SIGTERM and SIGINT
- * stop at once but in order, SIGUSR1 lets running statements finish. */
+/* roost-fe: the front end. Reads fe.conf, opens the catalog, and runs what serves SQL, HTTP and the workers until a signal
+ * ends it: SIGTERM and SIGINT stop at once but in order, SIGUSR1 lets running statements finish. */
 #include <errno.h>
 #include <getopt.h>
 #include <signal.h>

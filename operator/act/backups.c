@@ -10,8 +10,8 @@
 #include "operator/model/cluster.h"
 #include "operator/observe/snapshots.h"
 
-#define LAST_SUCCESS "roost_backup_last_success_timestamp_seconds"
-#define FAILING "roost_backup_schedules_failing"
+static const char LAST_SUCCESS[] = "roost_backup_last_success_timestamp_seconds";
+static const char FAILING[] = "roost_backup_schedules_failing";
 
 enum {
 	JOBS_MAX = 8,
