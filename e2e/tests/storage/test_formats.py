@@ -41,6 +41,11 @@ def test_engine_data(folder, catalog):
                 e.sql("RESTORE SNAPSHOT again.kept FROM saved")
                 e.sql("INSERT INTO again.derived VALUES (3, '20240301')")
                 assert e.sql("SELECT k, m, twice FROM again.derived ORDER BY k") == ((1, 1, 2), (3, 3, 6))
+            if int(folder.name) >= 12:
+                assert e.sql("SELECT k FROM second.encoded WHERE s = 'row number 7' AND k = 63") == ((63,),)
+                assert e.sql("SELECT u FROM second.staged TEMPORARY PARTITION (tp)") == (("staged",),)
+                assert ("other",) in e.sql("SHOW STORAGE VOLUMES")
+                assert "feed" in str(e.sql("SHOW PIPES FROM request"))
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")

@@ -114,7 +114,8 @@ class Kept(Faulty):
             "rows": {table: sorted(self.sql(f"SELECT * FROM {table}"), key=repr) for table in tables},
             "views": {name: [self.sql(f"SHOW CREATE VIEW {name}")[0][1], self.sql(f"SELECT * FROM {name}")] for name in views},
             "loads": {db: [pick(load, "JobId", "Label", "State", "SinkRows", "ErrorMsg", "CreateTime", "JobDetails")
-                           for load in self.rows(f"SHOW LOAD FROM {db}")] for db in databases},
+                           for load in self.rows(f"SHOW LOAD FROM {db}") if load["Label"] != "prepared"]  # aborted once the sample is old
+                      for db in databases},
             "grants": sorted(self.sql("SHOW ALL GRANTS"), key=repr) + sorted(self.sql("SHOW ROLES")),
             "variables": self.rows("SHOW GLOBAL VARIABLES LIKE 'query_timeout'"),
             "backends": [pick(node, "BackendId", "IP", "HeartbeatPort", "TabletNum") for node in self.nodes("be")],
