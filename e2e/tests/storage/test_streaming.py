@@ -1,4 +1,5 @@
 """Parquet scans download what they read and stay within the data cache. MinIO is behind a proxy that counts."""
+import concurrent.futures
 import contextlib
 import re
 import threading
@@ -9,7 +10,7 @@ import pymysql
 import pytest
 
 from engine_fixture import PATIENCE
-from faults_fixture import S3_PASSWORD, S3_USER, Faulty, call
+from faults_fixture import S3_PASSWORD, S3_USER, Faulty
 from store_proxy import StoreProxy
 
 CACHE, GROUP, GROUPS = 3 << 20, 8192, 128
@@ -26,17 +27,25 @@ class Counted(Faulty):
         self.s3 = boto3.client("s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="us-east-1",
                                aws_access_key_id=S3_USER, aws_secret_access_key=S3_PASSWORD)
 
-    def cached(self):
-        text = call(int(self.conf("cn0")["be_http_port"]), "GET", "/metrics")[2]
-        return float(re.search(r"^roost_datacache_used_bytes (.*)", text, re.MULTILINE)[1])
+    def peak(self, sql, table):
+        """The most disk space that the cache's files take during the query."""
+        most = 0
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            query = pool.submit(self.check, sql, table)
+            while concurrent.futures.wait([query], 0.005).not_done:
+                with contextlib.suppress(FileNotFoundError):
+                    files = list((self.folder / "cn0/datacache").iterdir())
+                    # Twice, so that a file evicted meanwhile is not counted together with what replaced it.
+                    most = max(most, min(sum(f.stat().st_blocks * 512 for f in files) for _ in range(2)))
+            query.result()
+        return most
 
     def watch(self):
-        """Records the size of each download, and the cache's size at that time."""
-        self.sizes, self.levels = [], []
+        """Records the size of each download."""
+        self.sizes = []
 
         def count(body):
             self.sizes.append(len(body))
-            self.levels.append(self.cached())
             return body
 
         def rule(request):
@@ -89,10 +98,9 @@ def test_limit_ends_the_download(engine, lake):
 
 
 def test_file_of_ten_times_the_cache(engine, lake):
-    engine.check(TOTALS, lake)
+    assert engine.peak(TOTALS, lake) < CACHE * 1.1
     assert 10 * CACHE < sum(engine.sizes) < len(engine.data) * 1.1
     assert len(engine.sizes) < 2 * GROUPS
-    assert max(engine.levels) < CACHE * 1.1
 
 
 def test_failed_download_names_the_object(engine, lake):
@@ -139,6 +147,5 @@ def test_shared_data_table_larger_than_the_cache(engine, lake, model):
     engine.sql(f"INSERT INTO {table} SELECT * FROM {lake} WHERE k < 400000")
     engine.sql(f"ANALYZE TABLE {table}")
     engine.watch()
-    engine.check(TOTALS + " WHERE k < 400000", table)
+    assert engine.peak(TOTALS + " WHERE k < 400000", table) < CACHE * 1.1
     assert sum(engine.sizes) > CACHE
-    assert max(engine.levels) < CACHE * 1.1
