@@ -166,8 +166,8 @@ int meta_submit_command(struct meta *m, uint64_t term, const json_t *whole, json
 int meta_submit_in(struct meta *m, uint64_t term, enum meta_command command, json_t *payload,
                    json_t **ret_result, struct err *err)
 {
-	_cleanup_json_ json_t *whole =
-		json_pack("{s:s, s:o}", "c", meta_command_name(command), "p", payload);
+	_cleanup_json_ json_t *whole = json_pack("{s:s, s:o, s:i}", "c", meta_command_name(command),
+	                                         "p", payload, "v", META_STATE_VERSION);
 	if (!whole || !json_is_object(json_object_get(whole, "p")))
 		return err_set(err, SQL_ERR(1105),
 		               "%s: not a valid request (text that is not "

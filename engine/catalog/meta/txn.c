@@ -11,6 +11,7 @@
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/meta/txn_ask.h"
 #include "engine/catalog/state/volume.h"
+#include "engine/catalog/state/partition_index.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -160,7 +161,9 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 		               "Cannot write to '%s.%s': it is a materialized view; use REFRESH "
 		               "MATERIALIZED VIEW",
 		               rq->db, rq->table);
-	json_t *definition = meta_table_encode(t);
+	struct meta_table unpartitioned = *t;
+	unpartitioned.partitions = NULL;
+	json_t *definition = meta_table_encode(&unpartitioned);
 	b->table = t->id;
 	b->schema = t->schema;
 	b->columns = json_incref(json_object_get(definition, "columns"));
@@ -190,7 +193,7 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 	if (!merge)
 		json_object_set_new(b->output, "sort", meta_table_order(t));
 	if (t->partitions)
-		json_object_set_new(b->output, "partitions", meta_partitions_encode(t->partitions));
+		json_object_set_new(b->output, "partitions", meta_partitions_output(t->partitions));
 	json_object_set_new(b->output, "index", meta_table_indexed(t));
 	return t->storage == META_BUCKET ? object_output(m, t, rq, b->output, err) : 0;
 }

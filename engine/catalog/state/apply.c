@@ -28,6 +28,7 @@ int meta_apply(struct meta_state *s, const json_t *command, json_t **ret_result,
 		json_t *result = NULL;
 		if (strcmp(commands[i].name, name) != 0)
 			continue;
+		s->command_version = data_get_int(command, "v", 0);
 		int rc = commands[i].apply(s, p, &result, err);
 		if (rc == 0)
 			*ret_result = result ? result : json_object();

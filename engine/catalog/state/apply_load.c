@@ -41,7 +41,8 @@ static int decode_rowset(const json_t *j, struct meta_table *t, struct pieces *o
 	return 0;
 }
 
-static int decode_pieces(const json_t *p, struct meta_table *t, struct pieces *out, struct err *err)
+static int decode_pieces(const struct meta_state *s, const json_t *p, struct meta_table *t,
+                         struct pieces *out, struct err *err)
 {
 	const char *field = t->storage == META_LOCAL ? "rowsets" : "objects";
 	const json_t *list = json_object_get(p, field);
@@ -53,12 +54,9 @@ static int decode_pieces(const json_t *p, struct meta_table *t, struct pieces *o
 	out->tablets = xcalloc(n + 1, sizeof(struct meta_tablet *));
 	out->objects = xcalloc(n + 1, sizeof(*out->objects));
 	out->said = list;
-	int rc = 0;
+	int rc = meta_partitions_check(s, t, list, err);
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		const json_t *j = json_array_get(list, i);
-		rc = meta_partition_check(t, json_object_get(j, "partition"), err);
-		if (rc < 0)
-			return rc;
 		if (t->storage == META_LOCAL) {
 			rc = decode_rowset(j, t, out, err);
 		} else {
@@ -298,7 +296,7 @@ static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, str
 	if (rc == 0 && json_object_get(p, "before"))
 		rc = meta_int(p, "before", 2, t->version, &ret->before, err);
 	if (rc == 0)
-		rc = decode_pieces(p, t, &ret->pieces, err);
+		rc = decode_pieces(s, p, t, &ret->pieces, err);
 	if (rc == 0 && json_object_get(p, "gone"))
 		rc = decode_gone(p, t, &ret->gone, err);
 	ret->changes = read > 0;

@@ -1,4 +1,5 @@
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/partition_index.h"
 #include "lib/data/json.h"
 
 static int find_partitioned(struct meta_state *s, const json_t *p, struct meta_table **ret,
@@ -22,7 +23,7 @@ int meta_apply_add_partitions(struct meta_state *s, const json_t *p, json_t **re
 	int rc = find_partitioned(s, p, &t, err);
 	if (rc < 0)
 		return rc;
-	struct meta_partitions *next = meta_partitions_copy(t->partitions);
+	struct meta_partitions *next = meta_partitions_share(t->partitions);
 	int64_t id = s->next_id;
 	json_array_foreach((json_t *)(uintptr_t)list, i, one)
 	{
@@ -30,8 +31,10 @@ int meta_apply_add_partitions(struct meta_state *s, const json_t *p, json_t **re
 		bool there = name &&
 		             meta_partition_called(t->partitions, str_of(name)) < t->partitions->n;
 		if (rc == 0 && !(there && optional))
-			rc = meta_partition_add(t, next, one, id++, err);
+			rc = meta_partition_add(t, meta_partitions_own(&next), one, id++, err);
 	}
+	if (rc == 0 && next != t->partitions)
+		rc = meta_partitions_fit(s, t, next->n, err);
 	if (rc == 0) {
 		s->next_id = id;
 		struct meta_partitions *old = t->partitions;
@@ -96,7 +99,7 @@ int meta_apply_drop_partitions(struct meta_state *s, const json_t *p, json_t **r
 	int rc = find_partitioned(s, p, &t, err);
 	if (rc < 0)
 		return rc;
-	struct meta_partitions *all = t->partitions;
+	struct meta_partitions *all = meta_partitions_own(&t->partitions);
 	json_array_foreach((json_t *)(uintptr_t)names, i, one)
 	{
 		const char *name = json_string_value(one);
@@ -122,6 +125,7 @@ int meta_apply_drop_partitions(struct meta_state *s, const json_t *p, json_t **r
 		free(all->v[i].name);
 	}
 	all->n = kept;
+	meta_partitions_reindex(all);
 	*ret_result = json_object();
 	return 0;
 }

@@ -3,6 +3,7 @@
  * still as the other three describe it. */
 #include "engine/catalog/state/hidden.h"
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/partition_index.h"
 #include "lib/data/json.h"
 
 static void rename_text(char **text, const char *from, const char *to)
@@ -65,7 +66,7 @@ int meta_apply_rename_partition(struct meta_state *s, const json_t *p, json_t **
 	const char *to = meta_name(p, "to", err), *from = data_text(p, "partition");
 	if (!to || meta_find_table(s, p, &t, err) < 0)
 		return err->code;
-	struct meta_partitions *all = t->partitions;
+	struct meta_partitions *all = meta_partitions_own(&t->partitions);
 	size_t at = all ? meta_partition_called(all, str_of(from)) : 0;
 	if (!all || at == all->n)
 		return err_set(err, SQL_ERR(1735), "Unknown partition '%.200s' in table '%s'", from,
@@ -75,6 +76,7 @@ int meta_apply_rename_partition(struct meta_state *s, const json_t *p, json_t **
 	_cleanup_json_ json_t *values = meta_partition_values(&all->v[at]);
 	free(all->v[at].name);
 	all->v[at] = meta_partition_make(all->v[at].id, to, values);
+	meta_partitions_reindex(all);
 	*ret_result = json_object();
 	return 0;
 }

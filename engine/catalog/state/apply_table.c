@@ -45,6 +45,8 @@ int meta_apply_create_table(struct meta_state *s, const json_t *p, json_t **ret_
 	int rc = meta_table_decode(p, &t, err);
 	if (rc == 0 && t->view)
 		rc = err_set(err, SQL_ERR(1064), "create_table makes no view");
+	if (rc == 0 && t->partitions)
+		rc = meta_partitions_fit(s, t, t->partitions->n, err);
 	if (rc < 0)
 		return rc;
 	if (!meta_state_db(s, t->db))

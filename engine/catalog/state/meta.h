@@ -26,7 +26,7 @@ enum {
 	META_COLUMNS_MAX = 4096,
 	META_VIEW_MAX = 1024 * 1024, /* bytes of its query */
 	META_TXN_PARTS_MAX = 1000,   /* inserts of one transaction */
-	META_PARTITIONS_MAX = 4096
+	META_PARTITIONS_MAX = 100000
 };
 
 struct meta;
@@ -87,7 +87,7 @@ struct meta_partitions {
 	json_t *by; /* {columns:[name…], unit?, auto:bool, list:bool}: see command.h */
 	struct meta_partition *v;
 	size_t n;
-	size_t ordered; /* n: each is a range that begins where the one before ends, or later */
+	struct meta_partition_index *index;
 };
 
 #define META_MATERIALIZED \
@@ -228,7 +228,9 @@ json_t *meta_partition_values(const struct meta_partition *p);
 bool meta_partition_unit(const char *unit); /* one that date_trunc() of a partition knows */
 json_t *
 meta_partitions_encode(const struct meta_partitions *p); /* {by, list:[{id, name, values}…]} */
-struct meta_partitions *meta_partitions_copy(const struct meta_partitions *p); /* NULL: NULL */
+/* Copy-on-write: share() adds a reference; own() must precede any change, and returns the new *p. Both pass NULL through. */
+struct meta_partitions *meta_partitions_share(struct meta_partitions *p);
+struct meta_partitions *meta_partitions_own(struct meta_partitions **p);
 void meta_partitions_free(struct meta_partitions *p);
 /* create_table's payload but for the replicas. */
 json_t *meta_table_definition(const struct meta_table *t);

@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/partition_index.h"
 #include "lib/data/json.h"
 
 enum {
@@ -11,29 +12,6 @@ enum {
 	PACKED_MAX = COLUMNS_MAX * META_VALUE_MAX,
 	NAME_PART = 24,
 };
-
-void meta_partitions_free(struct meta_partitions *p)
-{
-	if (!p)
-		return;
-	for (size_t i = 0; i < p->n; i++)
-		free(p->v[i].name);
-	free(p->v);
-	json_decref(p->by);
-	free(p);
-}
-
-struct meta_partitions *meta_partitions_copy(const struct meta_partitions *p)
-{
-	struct meta_partitions *copy = p ? xcalloc(1, sizeof(*copy)) : NULL;
-	if (!p)
-		return NULL;
-	copy->by = json_deep_copy(p->by);
-	copy->v = xcalloc(p->n + 1, sizeof(*copy->v));
-	for (; copy->n < p->n; copy->n++)
-		copy->v[copy->n] = meta_partition_copy(&p->v[copy->n]);
-	return copy;
-}
 
 json_t *meta_partition_encode(const struct meta_partition *p)
 {
@@ -121,42 +99,6 @@ static int read_value(const struct meta_table *t, const struct meta_partitions *
 	return 0;
 }
 
-struct range {
-	const char *from, *to; /* NULL: open */
-};
-
-static bool is_range(const struct meta_partition *one)
-{
-	size_t columns = 0;
-	const char *end = NULL;
-	(void)meta_partition_packed(one, &columns, &end);
-	return columns == 0;
-}
-
-/* Of one that is a range. */
-static struct range range_of(const struct meta_partition *one)
-{
-	size_t columns = 0;
-	const char *end = NULL, *at = meta_partition_packed(one, &columns, &end);
-	struct range r = { .from = meta_partition_next(&at) };
-	r.to = meta_partition_next(&at);
-	return r;
-}
-
-/* LESS THAN: from where the partition before it ends. */
-static void follow(const struct meta_table *t, const struct meta_partitions *p, json_t *values)
-{
-	const char *type = type_of(t, p, 0), *to = data_get_str(values, "to"), *from = NULL;
-	for (size_t i = 0; i < p->n; i++) {
-		const char *end = range_of(&p->v[i]).to;
-		if (end && (!to || meta_value_compare(type, end, to) < 0) &&
-		    (!from || meta_value_compare(type, end, from) > 0))
-			from = end;
-	}
-	if (from)
-		json_object_set_new(values, "from", json_string(from));
-}
-
 static int read_range(const struct meta_table *t, const struct meta_partitions *p,
                       const json_t *from, json_t *values, struct err *err)
 {
@@ -170,8 +112,12 @@ static int read_range(const struct meta_table *t, const struct meta_partitions *
 		else
 			json_object_set_new(values, ends[i], end);
 	}
-	if (data_get_bool(from, "less", false))
-		follow(t, p, values);
+	/* LESS THAN begins where the partition before it ends. */
+	const char *previous = data_get_bool(from, "less", false)
+	                               ? meta_partition_end_below(p, data_get_str(values, "to"))
+	                               : NULL;
+	if (previous)
+		json_object_set_new(values, "from", json_string(previous));
 	const char *low = data_get_str(values, "from"), *high = data_get_str(values, "to");
 	return low && high && meta_value_compare(type_of(t, p, 0), low, high) >= 0
 	               ? err_set(err, SQL_ERR(1064),
@@ -203,65 +149,32 @@ static int read_in(const struct meta_table *t, const struct meta_partitions *p, 
 	return 0;
 }
 
-/* Whether two of the same kind have a value in common. */
-static bool overlap(const char *type, const struct meta_partition *a,
-                    const struct meta_partition *b)
-{
-	size_t columns = 0, others = 0;
-	const char *end = NULL, *ends = NULL, *at = meta_partition_packed(a, &columns, &end);
-	if (columns == 0) {
-		struct range x = range_of(a), y = range_of(b);
-		return !(x.to && y.from && meta_value_compare(type, x.to, y.from) <= 0) &&
-		       !(y.to && x.from && meta_value_compare(type, y.to, x.from) <= 0);
-	}
-	while (at < end) {
-		const char *tuple = at, *other = meta_partition_packed(b, &others, &ends);
-		for (size_t i = 0; i < columns; i++)
-			(void)meta_partition_next(&at);
-		while (other < ends) {
-			const char *from = other;
-			for (size_t i = 0; i < others; i++)
-				(void)meta_partition_next(&other);
-			if (other - from == at - tuple &&
-			    memcmp(from, tuple, (size_t)(at - tuple)) == 0)
-				return true;
-		}
-	}
-	return false;
-}
-
 static bool is_taken(const struct meta_partitions *p, const char *name)
 {
-	uint32_t hash = meta_partition_hash(name);
-	for (size_t i = 0; i < p->n; i++) {
-		if (p->v[i].hash == hash && str_caseeq(str_of(p->v[i].name), str_of(name)))
-			return true;
-	}
-	return false;
-}
-
-/* After ranges in order one more of them, as nearly all are written: it need not be compared with each. */
-static bool comes_last(const char *type, const struct meta_partitions *p,
-                       const struct meta_partition *made)
-{
-	if (p->n == 0)
-		return true;
-	const char *end = range_of(&p->v[p->n - 1]).to, *from = range_of(made).from;
-	return end && from && meta_value_compare(type, end, from) <= 0;
+	return meta_partition_called(p, str_of(name)) < p->n;
 }
 
 /* Takes it over; else names the one that has values in common with it. */
-static const char *put(const char *type, struct meta_partitions *p, struct meta_partition made)
+static const char *put(struct meta_partitions *p, struct meta_partition made)
 {
-	bool ranges = is_range(&made);
-	bool last = ranges && p->ordered == p->n && comes_last(type, p, &made);
-	for (size_t i = 0; !last && i < p->n; i++)
-		if (is_range(&p->v[i]) != ranges || overlap(type, &p->v[i], &made))
-			return p->v[i].name;
-	p->v = xreallocarray(p->v, p->n + 1, sizeof(*p->v));
-	p->v[p->n++] = made;
-	p->ordered = last ? p->n : 0;
+	size_t other = meta_partition_conflict(p, &made);
+	if (other < p->n)
+		return p->v[other].name;
+	meta_partitions_append(p, made);
 	return NULL;
+}
+
+/* The log also holds refused commands, and a replay must refuse them again. */
+int meta_partitions_fit(const struct meta_state *s, const struct meta_table *t, size_t n,
+                        struct err *err)
+{
+	size_t max = s->command_version < 12 ? META_PARTITIONS_MAX_11 : META_PARTITIONS_MAX;
+	if (n <= max)
+		return 0;
+	return err_set(err, SQL_ERR(1064),
+	               "Table %s.%s can have at most %zu partitions; use a coarser partition unit "
+	               "or drop old partitions",
+	               t->db, t->name, max);
 }
 
 int meta_partition_add(const struct meta_table *t, struct meta_partitions *p, const json_t *from,
@@ -274,11 +187,6 @@ int meta_partition_add(const struct meta_table *t, struct meta_partitions *p, co
 		return err->code;
 	if (is_taken(p, name))
 		return err_set(err, SQL_ERR(1517), "Duplicate partition name %s", name);
-	if (p->n >= META_PARTITIONS_MAX)
-		return err_set(err, SQL_ERR(1064),
-		               "A table can have at most %d partitions; use a coarser partition "
-		               "unit or drop old partitions",
-		               META_PARTITIONS_MAX);
 	_cleanup_json_ json_t *values = json_object();
 	json_t *list = in ? json_array() : NULL;
 	if (list)
@@ -287,7 +195,7 @@ int meta_partition_add(const struct meta_table *t, struct meta_partitions *p, co
 	if (rc < 0)
 		return rc;
 	struct meta_partition made = meta_partition_make(id, name, values);
-	const char *other = put(type_of(t, p, 0), p, made);
+	const char *other = put(p, made);
 	if (!other)
 		return 0;
 	free(made.name);
@@ -315,10 +223,9 @@ bool meta_partition_put(const char *const *types, struct meta_partitions *p,
 		             strcmp(text, value) != 0))
 			return false;
 	}
-	struct range r = columns ? (struct range){ 0 } : range_of(&made);
+	struct meta_range r = columns ? (struct meta_range){ 0 } : meta_partition_range(&made);
 	bool empty = r.from && r.to && meta_value_compare(types[0], r.from, r.to) >= 0;
-	return !empty && p->n < META_PARTITIONS_MAX && !is_taken(p, made.name) &&
-	       !put(types[0], p, made);
+	return !empty && !is_taken(p, made.name) && !put(p, made);
 }
 
 int meta_partitions_decode(const json_t *from, struct meta_table *t, struct err *err)
@@ -328,8 +235,8 @@ int meta_partitions_decode(const json_t *from, struct meta_table *t, struct err 
 	const json_t *by = json_object_get(from, "by");
 	if (check_by(t, by, err) < 0)
 		return err->code;
-	t->partitions = xcalloc(1, sizeof(*t->partitions));
-	t->partitions->by = json_deep_copy(by);
+	const struct meta_partitions bare = { .by = json_deep_copy(by) };
+	t->partitions = meta_partitions_new(bare.by, meta_value_is_whole(type_of(t, &bare, 0)));
 	json_array_foreach(json_object_get(from, "list"), i, one)
 	{
 		if (meta_partition_add(t, t->partitions, one, data_get_int(one, "id", 0), err) < 0)
@@ -343,37 +250,36 @@ static size_t find_value(const struct meta_partitions *p, const json_t *value)
 {
 	_cleanup_buf_ struct buf packed = BUF_INIT(PACKED_MAX);
 	meta_partition_pack_tuple(value, &packed);
-	for (size_t i = 0; i < p->n; i++) {
-		size_t columns = 0;
-		const char *end = NULL, *at = meta_partition_packed(&p->v[i], &columns, &end);
-		if (columns && (size_t)(end - at) >= packed.len &&
-		    memcmp(at, packed.p, packed.len) == 0)
-			return i;
-	}
-	return p->n;
+	return meta_partition_with(p, buf_str(&packed));
 }
 
-int meta_partition_check(const struct meta_table *t, const json_t *value, struct err *err)
+int meta_partitions_check(const struct meta_state *s, const struct meta_table *t,
+                          const json_t *pieces, struct err *err)
 {
 	const struct meta_partitions *p = t->partitions;
 	if (!p)
 		return 0;
-	for (size_t i = 0; json_is_integer(value) && i < p->n; i++) {
-		if (p->v[i].id == json_integer_value(value))
-			return 0;
-	}
-	if (json_is_array(value) && data_get_bool(p->by, "auto", false)) {
+	_cleanup_json_ json_t *added = json_object();
+	DATA_EACH(piece, pieces) {
+		const json_t *value = json_object_get(piece, "partition");
+		if (json_is_integer(value) &&
+		    meta_partition_at(p, json_integer_value(value)) < p->n)
+			continue;
+		if (!json_is_array(value) || !data_get_bool(p->by, "auto", false))
+			return err_set(
+				err, SQL_ERR(1064),
+				"A partition of table %s.%s was dropped during the write; retry",
+				t->db, t->name);
 		_cleanup_json_ json_t *in = json_array(), *list = json_pack("[O]", value);
-		if (find_value(p, value) == p->n && p->n >= META_PARTITIONS_MAX)
-			return err_set(err, SQL_ERR(1064),
-			               "Table %s.%s can have at most %d partitions; use a coarser "
-			               "partition unit or drop old partitions",
-			               t->db, t->name, META_PARTITIONS_MAX);
-		return read_in(t, p, list, in, err);
+		if (read_in(t, p, list, in, err) < 0)
+			return err->code;
+		autofree char *key = find_value(p, value) == p->n ? data_json_text(value) : NULL;
+		if (key)
+			json_object_set_new(added, key, json_true());
 	}
-	return err_set(err, SQL_ERR(1064),
-	               "A partition of table %s.%s was dropped during the write; retry", t->db,
-	               t->name);
+	size_t n = json_object_size(added);
+	/* Before format 12, room for one new partition admitted the whole load. */
+	return n ? meta_partitions_fit(s, t, p->n + (s->command_version < 12 ? 1 : n), err) : 0;
 }
 
 /* p20240105 of 2024-01-05, pberlin of berlin: as StarRocks calls them, of ASCII letters and digits. */
@@ -416,9 +322,8 @@ static void append(struct meta_partitions *p, const json_t *value, int64_t id)
 	autofree char *plain = name_value(p, value);
 	autofree char *name =
 		is_taken(p, plain) ? xasprintf("%s_%lld", plain, (long long)id) : xstrdup(plain);
-	p->v = xreallocarray(p->v, p->n + 1, sizeof(*p->v));
 	_cleanup_json_ json_t *values = json_pack("{s:[o]}", "in", json_deep_copy(value));
-	p->v[p->n++] = meta_partition_make(id, name, values);
+	meta_partitions_append(p, meta_partition_make(id, name, values));
 }
 
 int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json_t *value)
@@ -430,8 +335,8 @@ int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json
 		return json_integer_value(value);
 	size_t at = find_value(p, value);
 	if (at == p->n)
-		append(p, value, s->next_id++);
-	return p->v[at].id;
+		append(meta_partitions_own(&t->partitions), value, s->next_id++);
+	return t->partitions->v[at].id;
 }
 
 size_t meta_partition_holding(struct meta_partitions *p, const json_t *value)
@@ -442,20 +347,4 @@ size_t meta_partition_holding(struct meta_partitions *p, const json_t *value)
 	if (at == p->n)
 		append(p, value, 0);
 	return at;
-}
-
-size_t meta_partition_at(const struct meta_partitions *p, int64_t id)
-{
-	size_t i = 0;
-	while (i < p->n && p->v[i].id != id)
-		i++;
-	return i;
-}
-
-size_t meta_partition_called(const struct meta_partitions *p, struct str name)
-{
-	size_t i = 0;
-	while (i < p->n && !str_caseeq(str_of(p->v[i].name), name))
-		i++;
-	return i;
 }

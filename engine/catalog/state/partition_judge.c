@@ -182,10 +182,12 @@ void meta_partition_widen(struct meta_table *t, int64_t id, const json_t *bounds
 		                                   json_array_get(old, c_at),
 		                                   json_array_get(bounds, c_at)));
 	}
-	if (any && !json_object_get(by, "bounds"))
+	if (!any || json_equal(old, now))
+		return;
+	by = meta_partitions_own(&t->partitions)->by;
+	if (!json_object_get(by, "bounds"))
 		json_object_set_new(by, "bounds", json_object());
-	if (any)
-		json_object_set(json_object_get(by, "bounds"), key, now);
+	json_object_set(json_object_get(by, "bounds"), key, now);
 }
 
 void meta_partition_emptied(struct meta_partitions *p, int64_t id)

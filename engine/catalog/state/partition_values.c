@@ -51,10 +51,10 @@ static void pack(const json_t *values, struct buf *out)
 	}
 }
 
-uint32_t meta_partition_hash(const char *name)
+uint32_t meta_partition_hash(struct str name)
 {
 	uint32_t hash = 2166136261U;
-	for (const char *c = name; *c; c++)
+	for (const char *c = name.p; name.len > 0; c++, name.len--)
 		hash = (hash ^ (unsigned char)(*c >= 'A' && *c <= 'Z' ? *c + 32 : *c)) * 16777619U;
 	return hash;
 }
@@ -65,7 +65,7 @@ struct meta_partition meta_partition_pack(int64_t id, struct str name, struct st
 	memcpy(all, name.p, name.len);
 	all[name.len] = '\0';
 	memcpy(all + name.len + 1, packed.p, packed.len);
-	return (struct meta_partition){ id, all, meta_partition_hash(all), (uint32_t)packed.len };
+	return (struct meta_partition){ id, all, meta_partition_hash(name), (uint32_t)packed.len };
 }
 
 struct meta_partition meta_partition_make(int64_t id, const char *name, const json_t *values)

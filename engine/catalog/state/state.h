@@ -19,6 +19,7 @@ enum {
 	META_LOADS_MAX = 20000,  /* the load history; older labels are in old_labels */
 	META_FIRST_ID = 10001,   /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 100000,
+	META_PARTITIONS_MAX_11 = 4096, /* up to format 11 */
 	META_PARTITION_COLUMNS_MAX = 8,
 };
 
@@ -34,8 +35,9 @@ struct meta_stored_group {
 };
 
 struct meta_state {
-	int64_t cluster_id; /* 0: not founded */
-	int64_t applied;    /* index of the last command */
+	int64_t command_version; /* "v" of the command being applied; not stored */
+	int64_t cluster_id;      /* 0: not founded */
+	int64_t applied;         /* index of the last command */
 	int64_t next_id, next_txn;
 	VEC(struct meta_db) dbs;         /* sorted by name */
 	VEC(struct meta_table *) tables; /* sorted by id */
@@ -137,8 +139,11 @@ int meta_partitions_decode(const json_t *from, struct meta_table *t, struct err 
 /* One more, {name, values}: 1517 for a name that is there, 1064 for values that another has. */
 int meta_partition_add(const struct meta_table *t, struct meta_partitions *p, const json_t *from,
                        int64_t id, struct err *err);
-/* What a piece says of its partition, an id or the values of a new one: whether it can be taken, and its id then. */
-int meta_partition_check(const struct meta_table *t, const json_t *value, struct err *err);
+int meta_partitions_fit(const struct meta_state *s, const struct meta_table *t, size_t n,
+                        struct err *err);
+/* A piece names its partition by id, or by the values of a new one: whether all can be accepted, and the id for one. */
+int meta_partitions_check(const struct meta_state *s, const struct meta_table *t,
+                          const json_t *pieces, struct err *err);
 int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json_t *value);
 /* Widens its bounds by those of a piece; forgets them, when its rows are gone. */
 void meta_partition_widen(struct meta_table *t, int64_t id, const json_t *bounds);
@@ -166,7 +171,7 @@ struct meta_partition meta_partition_make(int64_t id, const char *name, const js
 struct meta_partition meta_partition_pack(int64_t id, struct str name, struct str packed);
 void meta_partition_pack_text(struct str text /* p NULL: absent */, struct buf *out);
 struct meta_partition meta_partition_copy(const struct meta_partition *p);
-uint32_t meta_partition_hash(const char *name); /* letters of either case are the same */
+uint32_t meta_partition_hash(struct str name); /* letters of either case are the same */
 /* Where its values begin and end, each read by meta_partition_next(): tuples of so many columns, 0: the two ends of a range. */
 const char *meta_partition_packed(const struct meta_partition *p, size_t *ret_columns,
                                   const char **ret_end);

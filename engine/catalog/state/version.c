@@ -53,6 +53,7 @@ static bool table_needs_12(const struct meta_table *t)
 {
 	bool needs = has_segments(t);
 	needs |= !t->view && strcmp(t->keys_type, "UNIQUE") == 0 && has_tombstones(t);
+	needs |= t->partitions && t->partitions->n > META_PARTITIONS_MAX_11;
 	needs |= meta_is_hidden(t->name);
 	for (size_t i = 0; i < t->n_columns; i++)
 		needs |= types_default_is_uuid(t->columns[i].default_text);

@@ -43,7 +43,7 @@
  *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file
  *    {kind:"tablets", dir, prefix, columns:[{name,type,nullable}…], distribution:[column…], sort:[column…],
  *     index:[column…]?, buckets:n, legacy:bool? (DuckDB files)}   files dir/prefix<n>.segment; rows are matched to columns by position
- *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, list} (meta's): a rowset or object has rows of
+ *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, routes} (rowset/routes.h): a rowset or object has rows of
  *      one, and says in "partition" which: an id, or the values of one that may not be there yet
  *    {kind:"objects", dir, prefix, columns, rows_per_object}   files dir/prefix<n>.parquet
  *    {kind:"native", path, columns}   one segment, with the rows in order -> bytes

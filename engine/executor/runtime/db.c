@@ -6,6 +6,7 @@
 
 #include "engine/executor/runtime/attach.h"
 #include "engine/executor/runtime/emit.h"
+#include "engine/executor/runtime/part.h"
 #include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/load.h"
 #include "engine/executor/runtime/memory.h"
@@ -204,6 +205,8 @@ static int prepare_instance(struct duck *d, const struct duck_config *config, st
 		rc = scan_register((duckdb_v2_connection_handle)con, err);
 	if (rc == 0)
 		rc = duck_emit_register(con, err);
+	if (rc == 0)
+		rc = duck_part_register(con, err);
 	if (rc == 0)
 		rc = duck_stats_register(con, err);
 	if (rc == 0)

@@ -38,22 +38,28 @@ static void fail(struct run *r, int rc, const struct err *err)
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
-static struct run *run_of(duckdb_bind_info info)
+char *duck_first_argument(duckdb_bind_info info)
 {
 	duckdb_client_context context = NULL;
 	duckdb_scalar_function_get_client_context(info, &context);
 	duckdb_expression first = duckdb_scalar_function_bind_get_argument(info, 0);
 	duckdb_value value = NULL;
 	duckdb_error_data error = duckdb_expression_fold(context, first, &value);
-	char *token = value ? duckdb_get_varchar(value) : NULL;
-	(void)pthread_mutex_lock(&registry.lock);
-	struct run *r = token && registry.runs ? map_get(registry.runs, token) : NULL;
-	(void)pthread_mutex_unlock(&registry.lock);
-	duckdb_free(token);
+	char *text = value ? duckdb_get_varchar(value) : NULL;
 	duckdb_destroy_value(&value);
 	duckdb_destroy_error_data(&error);
 	duckdb_destroy_expression(&first);
 	duckdb_destroy_client_context(&context);
+	return text;
+}
+
+static struct run *run_of(duckdb_bind_info info)
+{
+	char *token = duck_first_argument(info);
+	(void)pthread_mutex_lock(&registry.lock);
+	struct run *r = token && registry.runs ? map_get(registry.runs, token) : NULL;
+	(void)pthread_mutex_unlock(&registry.lock);
+	duckdb_free(token);
 	return r;
 }
 

@@ -28,4 +28,7 @@ struct duck_emit {
 enum { DUCK_EMIT_ODD = 1 };
 int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, struct err *err);
 
+/* The constant first argument of a scalar function that is being bound, for duckdb_free(); or NULL. */
+char *duck_first_argument(duckdb_bind_info info);
+
 #endif

@@ -1,8 +1,8 @@
 #include "engine/executor/runtime/part.h"
 
 #include <errno.h>
-#include <inttypes.h>
 
+#include "engine/common/rowset/routes.h"
 #include "lib/data/json.h"
 
 struct part {
@@ -18,14 +18,12 @@ static const struct xchg_column *column_of(const struct part *p, size_t i)
 	return at < p->columns->n ? &p->columns->v[at] : NULL;
 }
 
-static void add_cast(struct part *p, size_t i, const char *value)
+static struct xchg_column type_of(const struct part *p, size_t i)
 {
 	const char *type = data_get_str(json_array_get(p->by, i), "expression.type");
 	struct xchg_column own = { 0 };
 	struct err ignored = ERR_INIT;
-	duck_cast(p->sql,
-	          type && xchg_type_parse(type, &own, &ignored) == 0 ? &own : column_of(p, i),
-	          value);
+	return type && xchg_type_parse(type, &own, &ignored) == 0 ? own : *column_of(p, i);
 }
 
 static void add_element(const struct part *p, size_t i, struct buf *to)
@@ -35,16 +33,6 @@ static void add_element(const struct part *p, size_t i, struct buf *to)
 		(void)buf_addf(to, "(%s)", sql);
 	else
 		duck_ident(to, column_of(p, i)->name);
-}
-
-static void add_literal(struct part *p, size_t i, const json_t *value)
-{
-	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
-	if (json_is_string(value))
-		duck_literal(&text, json_string_value(value));
-	else
-		(void)buf_adds(&text, "NULL");
-	add_cast(p, i, buf_cstr(&text));
 }
 
 /* ["2024-01-01","berlin"] */
@@ -62,60 +50,45 @@ static void add_values(struct part *p)
 		add_element(p, i, &value);
 		(void)buf_adds(&value, unit ? ")" : "");
 		(void)buf_adds(p->sql, i ? ", CAST(" : "CAST(");
-		add_cast(p, i, buf_cstr(&value));
+		const struct xchg_column type = type_of(p, i);
+		duck_cast(p->sql, &type, buf_cstr(&value));
 		(void)buf_adds(p->sql, " AS VARCHAR)");
 	}
 	(void)buf_adds(p->sql, "]) AS VARCHAR)");
 }
 
-/* What is NULL lies in the first range, which has no beginning, or in none. */
-static void add_range(struct part *p, const json_t *values)
+/* The value as the catalog spells it. DuckDB would print the year 0000 as 0001 (BC). */
+static char *key_of(const struct part *p, size_t i, const char *integers_as)
 {
-	const json_t *from = json_object_get(values, "from"), *to = json_object_get(values, "to");
-
-	(void)buf_adds(p->sql, "(");
-	if (from) {
-		add_element(p, 0, p->sql);
-		(void)buf_adds(p->sql, " >= ");
-		add_literal(p, 0, from);
-	} else {
-		add_element(p, 0, p->sql);
-		(void)buf_adds(p->sql, " IS NULL OR ");
-	}
-	(void)buf_adds(p->sql, from && to ? " AND " : "");
-	if (to) {
-		add_element(p, 0, p->sql);
-		(void)buf_adds(p->sql, " < ");
-		add_literal(p, 0, to);
-	}
-	(void)buf_adds(p->sql, !from && !to ? "true)" : ")");
+	const struct xchg_column type = type_of(p, i);
+	_cleanup_buf_ struct buf element = BUF_INIT(DUCK_SQL_MAX), value = BUF_INIT(DUCK_SQL_MAX);
+	add_element(p, i, &element);
+	duck_cast(&value, &type, buf_cstr(&element));
+	if (type.type == XCHG_DATE || type.type == XCHG_TIMESTAMP)
+		return xasprintf("strftime(%s, '%s')", buf_cstr(&value),
+		                 type.type == XCHG_DATE ? "%Y-%m-%d" : "%Y-%m-%d %H:%M:%S.%f");
+	return xasprintf("CAST(%s AS %s)", buf_cstr(&value),
+	                 type.type == XCHG_VARCHAR ? "VARCHAR" : integers_as);
 }
 
-static void add_in(struct part *p, const json_t *in)
+/* As in engine/common/rowset/routes.h. */
+static void add_tuple(struct part *p)
 {
-	size_t i;
-	json_t *tuple;
-	(void)buf_adds(p->sql, "(false");
-	json_array_foreach((json_t *)(uintptr_t)in, i, tuple)
-	{
-		for (size_t k = 0; k < json_array_size(p->by); k++) {
-			(void)buf_adds(p->sql, k ? " AND " : " OR (");
-			add_element(p, k, p->sql);
-			(void)buf_adds(p->sql, " IS NOT DISTINCT FROM ");
-			add_literal(p, k, json_array_get(tuple, k));
-		}
-		(void)buf_addc(p->sql, ')');
+	for (size_t i = 0; i < json_array_size(p->by); i++) {
+		autofree char *key = key_of(p, i, "VARCHAR");
+		autofree char *text = type_of(p, i).type == XCHG_TIMESTAMP
+		                              ? xasprintf("replace(%s, '.000000', '')", key)
+		                              : xstrdup(key);
+		(void)buf_addf(p->sql, "%scoalesce(CAST(strlen(%s) AS VARCHAR) || ':' || %s, '-')",
+		               i ? " || " : "", text, text);
 	}
-	(void)buf_addc(p->sql, ')');
 }
 
 int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
               struct err *err)
 {
 	struct part p = { sql, columns, data_get(partitions, "by.columns") };
-	size_t i;
-	json_t *one;
-	for (i = 0; i < json_array_size(p.by); i++) {
+	for (size_t i = 0; i == 0 || i < json_array_size(p.by); i++) {
 		if (!column_of(&p, i))
 			return err_set(err, -EINVAL, "output.partitions: no such column");
 	}
@@ -123,21 +96,15 @@ int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t 
 		add_values(&p);
 		return 0;
 	}
-	(void)buf_adds(sql, "CASE WHEN false THEN NULL");
-	json_array_foreach(data_get(partitions, "list"), i, one)
-	{
-		const json_t *values = json_object_get(one, "values");
-		const json_t *in = json_object_get(values, "in");
-		(void)buf_adds(sql, " WHEN ");
-		if (in)
-			add_in(&p, in);
-		else
-			add_range(&p, values);
-		(void)buf_addf(sql, " THEN '%" PRId64 "'", data_get_int(one, "id", 0));
-	}
-	(void)buf_adds(sql,
-	               " ELSE CAST(error('The row is out of partition ranges. Please add a new "
-	               "partition.') AS VARCHAR) END");
+	autofree char *routes = rowset_routes_of(partitions), *key = key_of(&p, 0, "BIGINT");
+	(void)buf_adds(sql, "roost_partition(");
+	duck_literal(sql, routes);
+	(void)buf_adds(sql, ", ");
+	if (*routes == 'l')
+		add_tuple(&p);
+	else
+		(void)buf_adds(sql, key);
+	(void)buf_addc(sql, ')');
 	return 0;
 }
 

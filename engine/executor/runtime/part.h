@@ -15,4 +15,6 @@ int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t 
 void duck_part_bounds(struct buf *sql, const struct duck_columns *columns,
                       const json_t *partitions);
 
+int duck_part_register(duckdb_connection con, struct err *err);
+
 #endif

@@ -236,13 +236,11 @@ void plan_prune_by(struct plan_scan *s, const json_t *condition)
 bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition)
 {
 	const struct meta_partitions *p = s->table->partitions;
-	bool holds = false;
 	if (!p)
 		return false;
 	struct test t = test_of(s, condition);
-	for (size_t i = 0; t.parts.n && i < p->n; i++)
-		if (p->v[i].id == partition)
-			holds = judge(&t, p, i) == META_ALL_ROWS;
+	size_t at = meta_partition_at(p, partition);
+	bool holds = at < p->n && judge(&t, p, at) == META_ALL_ROWS;
 	vec_free(&t.parts);
 	return holds;
 }

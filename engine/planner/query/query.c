@@ -93,7 +93,7 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 			                    t->view->mode, t->view->own_names, t->view->invoker };
 	}
 	c->merge = !t->view && may_overlap(t) ? meta_table_merge(t) : NULL;
-	c->partitions = meta_partitions_copy(t->partitions);
+	c->partitions = meta_partitions_share(t->partitions);
 	c->indexed = meta_table_indexed(t);
 	bool local = t->storage == META_LOCAL;
 	c->n_tablets = local ? t->n_tablets : 0;

@@ -5,17 +5,20 @@
 
 typedef VEC(struct plan_cached_piece) pieces;
 
-/* from: where those begin that it may be one piece with. */
-static void add(pieces *all, size_t from, struct plan_cached_piece one, const char *name)
+/* merged: by partition, the position of the piece that all its files form. */
+static void add(pieces *all, json_t *merged, struct plan_cached_piece one, const char *name)
 {
-	for (size_t i = all->n; one.rowset == SIZE_MAX && i > from; i--) {
-		struct plan_cached_piece *older = &all->v[i - 1];
-		if (older->partition != one.partition)
-			continue;
+	const char *key = (const char *)&one.partition;
+	const json_t *at = json_object_getn(merged, key, sizeof(one.partition));
+	if (at) {
+		struct plan_cached_piece *older = &all->v[json_integer_value(at)];
 		older->id = cache_piece(older->id, name);
 		older->rows += one.rows;
 		return;
 	}
+	if (one.rowset == SIZE_MAX)
+		json_object_setn_new_nocheck(merged, key, sizeof(one.partition),
+		                             json_integer((json_int_t)all->n));
 	one.id = cache_piece(0, name);
 	vec_push(all, one);
 }
@@ -38,9 +41,10 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 {
 	const struct plan_table *t = s->table;
 	pieces all = { 0 };
+	_cleanup_json_ json_t *merged = json_object();
 	char name[64];
 	for (size_t i = 0; i < t->n_tablets; i++) {
-		size_t from = all.n;
+		json_object_clear(merged);
 		for (size_t k = 0; !t->tablets[i].skipped && k < t->tablets[i].rowsets.n; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
 			struct plan_cached_piece one = { .partition = r->partition,
@@ -50,7 +54,7 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 			if (plan_is_pruned(s, one.partition))
 				continue;
 			rowset_name(&t->tablets[i], r, name, sizeof(name));
-			add(&all, from, one, name);
+			add(&all, merged, one, name);
 		}
 	}
 	for (size_t i = 0; i < t->n_objects; i++) {
@@ -61,7 +65,7 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 			                         .rowset = t->merge ? SIZE_MAX : 0 };
 		autofree char *called = object_name(o);
 		if (!plan_is_pruned(s, o->partition))
-			add(&all, 0, one, called);
+			add(&all, merged, one, called);
 	}
 	*ret_n = all.n;
 	return all.v;

@@ -199,7 +199,7 @@ static json_t *bound_of(time_t at, bool timed)
 /* Whether a partition has rows of that time. */
 static bool is_there(const struct meta_partitions *all, time_t from, time_t to)
 {
-	for (size_t i = 0; i < all->n; i++) {
+	for (size_t i = all->n; i-- > 0;) { /* the newest are the likeliest */
 		_cleanup_json_ json_t *values = meta_partition_values(&all->v[i]);
 		const char *end = data_get_str(values, "to"), *start = data_get_str(values, "from");
 		time_t first = 0, last = 0;

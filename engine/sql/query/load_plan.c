@@ -9,7 +9,9 @@ static json_t *columns_of(struct meta *m, const json_t *request)
 	meta_rdlock(m);
 	const struct meta_table *t =
 		meta_table(m, data_text(request, "db"), data_text(request, "table"));
-	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
+	struct meta_table unpartitioned = t ? *t : (struct meta_table){ 0 };
+	unpartitioned.partitions = NULL;
+	_cleanup_json_ json_t *definition = t ? meta_table_definition(&unpartitioned) : NULL;
 	meta_rdunlock(m);
 	json_t *columns = json_incref(json_object_get(definition, "columns"));
 	json_array_append_new(columns, json_pack("{s:s, s:s}", "name", "__op", "type", "TINYINT"));

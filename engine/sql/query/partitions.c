@@ -124,8 +124,9 @@ void sql_partitions_spare(struct plan_table *t, const json_t *names)
 	if (!t->partitions)
 		return;
 	autofree bool *chosen = xcalloc(t->partitions->n + 1, sizeof(*chosen));
-	for (size_t i = 0; i < t->partitions->n; i++)
-		chosen[i] = !data_has(names, t->partitions->v[i].name);
+	memset(chosen, true, t->partitions->n);
+	DATA_EACH(name, names)
+		chosen[meta_partition_called(t->partitions, data_str(name))] = false;
 	keep_chosen(t, chosen);
 }
 
@@ -177,7 +178,7 @@ static int choose(const struct plan_table *t, const json_t *said, bool *chosen, 
 int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, struct plan_table *t,
                            struct err *err)
 {
-	struct meta_partitions *p = t->partitions;
+	struct meta_partitions *p = meta_partitions_own(&t->partitions);
 	if (!p) /* it is one, of its own name */
 		return !in->partitions || data_is(in->partitions, "0", t->name)
 		               ? 0

@@ -378,31 +378,38 @@ struct measured { /* rows of one partition */
 	uint64_t rows, bytes;
 };
 
-static struct measured measure(const struct meta_table *t, int64_t partition)
+static void count_file(const struct meta_table *t, struct measured *all, int64_t partition,
+                       struct measured file)
 {
-	struct measured m = { 0 };
+	struct measured *m = &all[t->partitions ? meta_partition_at(t->partitions, partition) : 0];
+	m->rows += file.rows;
+	m->bytes += file.bytes;
+}
+
+/* By position of the partition. */
+static struct measured *measure(const struct meta_table *t)
+{
+	struct measured *all = xcalloc(t->partitions ? t->partitions->n + 1 : 1, sizeof(*all));
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
-			m.rows += r->partition == partition ? r->rows : 0;
-			m.bytes += r->partition == partition ? r->bytes : 0;
+			count_file(t, all, r->partition, (struct measured){ r->rows, r->bytes });
 		}
 	}
 	for (size_t i = 0; i < t->n_objects; i++) {
-		m.rows += t->objects[i].partition == partition ? t->objects[i].rows : 0;
-		m.bytes += t->objects[i].partition == partition ? t->objects[i].bytes : 0;
+		const struct meta_object *o = &t->objects[i];
+		count_file(t, all, o->partition, (struct measured){ o->rows, o->bytes });
 	}
-	return m;
+	return all;
 }
 
 /* p NULL: of a table without any, which is one. */
 static void add_partition(struct sql_rows *rows, const struct meta_table *t,
-                          const struct meta_partition *p)
+                          const struct meta_partition *p, struct measured m)
 {
 	_cleanup_buf_ struct buf key = BUF_INIT(64 * 1024), values = BUF_INIT(1024 * 1024),
 				 hash = BUF_INIT(64 * 1024);
 	const json_t *columns = p ? json_object_get(t->partitions->by, "columns") : NULL;
-	struct measured m = measure(t, p ? p->id : 0);
 	for (size_t i = 0; i < json_array_size(columns); i++)
 		(void)buf_addf(&key, "%s%s", i ? ", " : "",
 		               data_get_str(json_array_get(columns, i), "name"));
@@ -437,9 +444,11 @@ static void add_partitions_meta(struct sql_rows *rows, const struct meta_table *
 	static const size_t shown[] = {
 		1, 0, 2, 3, 6, 7, 8, 9, 10, 11, 14, 17
 	}; /* of add_partition()'s columns */
+	autofree struct measured *sizes = holder ? measure(holder) : NULL;
 	for (size_t i = 0; holder && i < (holder->partitions ? holder->partitions->n : 1); i++) {
 		_cleanup_sql_rows_ struct sql_rows one = { 0 };
-		add_partition(&one, holder, holder->partitions ? &holder->partitions->v[i] : NULL);
+		add_partition(&one, holder, holder->partitions ? &holder->partitions->v[i] : NULL,
+		              sizes[i]);
 		sql_rows_add(rows, t->db);
 		sql_rows_add(rows, t->name);
 		for (size_t k = 0; k < ARRAY_LEN(shown); k++)
@@ -472,10 +481,11 @@ int sql_show_partitions(struct sql_session *s, const struct sql_show *q, struct 
 	int rc = t ? 0 : err->code;
 	if (t && q->kind == sql_show_kind("TEMPORARY PARTITIONS"))
 		t = meta_staging(m, t);
+	autofree struct measured *sizes = t ? measure(t) : NULL;
 	if (t && !t->partitions)
-		add_partition(rows, t, NULL);
+		add_partition(rows, t, NULL, sizes[0]);
 	for (size_t i = 0; t && t->partitions && i < t->partitions->n; i++)
-		add_partition(rows, t, &t->partitions->v[i]);
+		add_partition(rows, t, &t->partitions->v[i], sizes[i]);
 	meta_rdunlock(m);
 	return rc;
 }

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "engine/worker/load/load.h"
+#include "engine/common/rowset/routes.h"
 #include "lib/data/json.h"
 
 /* Rows of a PRIMARY KEY table have one more column, which says what becomes of them. */
@@ -124,30 +125,25 @@ static int shape_update(struct node_load *l)
 /* Only the named partitions take rows. */
 static int choose_partitions(struct node_load *l)
 {
-	json_t *there = data_get(l->output, "partitions.list"), *some = json_array();
-	size_t i, k;
-	json_t *name, *one;
-	if (!there || data_get_bool(l->output, "partitions.by.auto", false)) {
-		json_decref(some);
+	json_t *partitions = json_object_get(l->output, "partitions");
+	if (!partitions || data_get_bool(partitions, "by.auto", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "partitions: the table has none that are made by hand");
+	autofree char *all = rowset_routes_of(partitions);
+	_cleanup_buf_ struct buf some = BUF_INIT(RPC_BODY_MAX);
+	DATA_EACH(name, l->spec.partitions) {
+		size_t before = some.len;
+		struct str rest = str_of(all);
+		struct rowset_route route;
+		for (const char *at = all; rowset_route_next(&rest, &route); at = rest.p)
+			if (str_caseeq(route.name, data_str(name)))
+				(void)buf_add(&some, at, (size_t)(rest.p - at));
+		if (some.len == before)
+			return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
+			                     "partitions: the table has no partition %.100s",
+			                     json_string_value(name));
 	}
-	json_array_foreach(l->spec.partitions, i, name)
-	{
-		size_t before = json_array_size(some);
-		json_array_foreach(there, k, one)
-		{
-			if (strcasecmp(data_get_str(one, "name"), json_string_value(name)) == 0)
-				json_array_append(some, one);
-		}
-		if (json_array_size(some) > before)
-			continue;
-		json_decref(some);
-		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
-		                     "partitions: the table has no partition %.100s",
-		                     json_string_value(name));
-	}
-	json_object_set_new(json_object_get(l->output, "partitions"), "list", some);
+	json_object_set_new(partitions, "routes", json_string(buf_cstr(&some)));
 	return 0;
 }
 
