@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "engine/scheduler/coord/coord_priv.h"
@@ -16,7 +17,7 @@
 struct spool {
 	struct run *r;
 	int fd;
-	int64_t size;
+	int64_t size, checked /* the size when free space was last checked */;
 	bool on_disk;
 	bool broken; /* could not be written: our own fault, not the worker's */
 };
@@ -48,6 +49,20 @@ static int move_to_disk(struct spool *s)
 	return 0;
 }
 
+/* All results share the catalog's volume, and a catalog that cannot write stops the cluster. */
+static int check_space(struct spool *s)
+{
+	enum { RESERVE_SHARE = 10, RESERVE_MAX = 2000 * 1000 * 1000 };
+	struct statvfs volume;
+	s->checked = s->size;
+	if (fstatvfs(s->fd, &volume) < 0 || volume.f_bavail >= volume.f_blocks / RESERVE_SHARE ||
+	    volume.f_bavail * volume.f_frsize >= RESERVE_MAX)
+		return 0;
+	return err_set(s->r->err, SQL_ERR(1105),
+	               "The FE's meta volume has no space for this result; retry later, add a "
+	               "LIMIT, or use INSERT INTO FILES()");
+}
+
 static int on_body(void *arg, int status, const char *data, size_t len)
 {
 	struct spool *s = arg;
@@ -61,6 +76,8 @@ static int on_body(void *arg, int status, const char *data, size_t len)
 		             (long long)COORD_RESULT_MAX);
 	else if (!s->on_disk && s->size > COORD_RESULT_MEMORY)
 		rc = move_to_disk(s);
+	if (rc == 0 && s->size - s->checked > COORD_RESULT_MEMORY)
+		rc = check_space(s);
 	if (rc == 0)
 		rc = fd_write_all(s->fd, data, len, s->r->err);
 	s->broken = rc < 0;
