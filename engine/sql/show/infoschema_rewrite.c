@@ -1,8 +1,10 @@
-/* The tables of information_schema as lists of values, which the planner reads like any other. */
+/* The tables of information_schema as subqueries over constants. Each column that the query names is one string, split by the executor:
+ * an expression for each value would take seconds to plan. */
 #include "engine/sql/session/infoschema.h"
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/syntax.h"
+#include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 char *sql_infoschema_named(const char *db, const json_t *ref)
@@ -16,49 +18,98 @@ char *sql_infoschema_named(const char *db, const json_t *ref)
 	return sql_infoschema_is(in, &table) ? TAKE_PTR(table) : NULL;
 }
 
-static json_t *value_of(const struct sql_column *c, const char *text, bool typed)
-{
-	int64_t number = 0;
-	bool integer = c->type == SQL_TYPE_BIGINT;
-	json_t *e = !text                                               ? NULL
-	            : integer && str_to_i64(str_of(text), &number) == 0 ? ast_new_int(number)
-	                                                                : ast_new_string(text);
-	e = e ? e : ast_new_null();
-	return typed ? ast_new_cast(e, integer ? "BIGINT" : "VARCHAR") : e;
-}
-
-/* The first row gives the types; without rows it is filtered out. */
-static json_t *relation_of(const struct sql_rows *rows, const char *alias)
-{
-	size_t n = sql_rows_count(rows);
-	json_t *all = json_array();
-	for (size_t r = 0; r < (n ? n : 1); r++) {
-		json_t *row = json_array();
-		for (size_t i = 0; i < rows->n_columns; i++)
-			json_array_append_new(
-				row, value_of(&rows->columns[i],
-			                      n ? rows->cells.v[r * rows->n_columns + i] : NULL,
-			                      r == 0));
-		json_array_append_new(all, row);
-	}
-	json_t *node = ast_new_values(all), *ref = ast_new_subquery(node, alias);
-	if (!n)
-		json_object_set_new(node, "where_clause", ast_new_int(0));
-	for (size_t i = 0; i < rows->n_columns; i++)
-		json_array_append_new(json_object_get(ref, "column_name_alias"),
-		                      json_string(rows->columns[i].name));
-	return ref;
-}
+enum { BYTES_MAX = 16 * 1024 * 1024 };
 
 struct rewriting {
 	struct sql_session *s;
 	const char *db;
-	size_t cells;
+	json_t *named; /* every part of a column reference in the query */
+	bool all;      /* it has a * or a natural join */
+	size_t bytes;
 };
+
+static int note_names(void *arg, json_t *node, struct err *err)
+{
+	struct rewriting *r = arg;
+	(void)err;
+	r->all |= ast_is(node, "STAR") || data_is(node, "ref_type", "NATURAL");
+	(void)json_array_extend(r->named, json_object_get(node, "column_names"));
+	(void)json_array_extend(r->named, json_object_get(node, "using_columns"));
+	return 0;
+}
+
+static bool is_named(const struct rewriting *r, const char *column)
+{
+	DATA_EACH(name, r->named)
+		if (str_caseeq(data_str(name), str_of(column)))
+			return true;
+	return r->all;
+}
+
+/* A text that no cell contains. Its first character occurs only once, so no match can begin inside a cell. */
+static char *unused_mark(const struct sql_rows *rows)
+{
+	char *mark = xstrdup("^");
+	for (size_t i = 0; i < rows->cells.n; i++) {
+		for (const char *cell = rows->cells.v[i]; cell && strstr(cell, mark);) {
+			autofree char *shorter = mark;
+			char more[3];
+			fd_random_hex(more, 1);
+			mark = xasprintf("%s%s", shorter, more);
+		}
+	}
+	return mark;
+}
+
+static json_t *list_of(struct rewriting *r, const struct sql_rows *rows, size_t column,
+                       const char *separator, const char *null)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(BYTES_MAX);
+	for (size_t i = column; i < rows->cells.n; i += rows->n_columns) {
+		_cleanup_json_ json_t *utf8 = json_string(rows->cells.v[i]);
+		(void)buf_adds(&text, i > column ? separator : "");
+		(void)buf_adds(&text, utf8 ? rows->cells.v[i] : null);
+	}
+	r->bytes += text.overflow ? BYTES_MAX : text.len + rows->n_columns;
+	return ast_new_call2("string_split",
+	                     ast_new_string(text.overflow   ? ""
+	                                    : rows->cells.n ? buf_cstr(&text)
+	                                                    : null),
+	                     ast_new_string(separator));
+}
+
+static json_t *value_of(const struct sql_column *c, const char *null)
+{
+	json_t *text = ast_new_cast(ast_new_column("cells", c->name), "VARCHAR");
+	json_t *is_null =
+		ast_new_compare("COMPARE_EQUAL", json_deep_copy(text), ast_new_string(null));
+	json_t *value = ast_new_case(is_null, ast_new_null(), text);
+	return ast_alias(ast_new_cast(value, c->type == SQL_TYPE_BIGINT ? "BIGINT" : "VARCHAR"),
+	                 c->name);
+}
+
+/* An empty table is one row of NULLs, which is filtered out. */
+static json_t *relation_of(struct rewriting *r, const struct sql_rows *rows, const char *alias)
+{
+	autofree char *mark = unused_mark(rows);
+	autofree char *separator = xasprintf("%s,", mark), *null = xasprintf("%sN", mark);
+	json_t *lists = json_array(), *names = json_array(), *values = json_array();
+	for (size_t i = 0; i < rows->n_columns; i++) {
+		if (i > 0 && !is_named(r, rows->columns[i].name))
+			continue;
+		json_array_append_new(lists, list_of(r, rows, i, separator, null));
+		json_array_append_new(names, json_string(rows->columns[i].name));
+		json_array_append_new(values, value_of(&rows->columns[i], null));
+	}
+	json_t *from =
+		ast_alias(ast_new_table_function(ast_new_function("unnest", lists)), "cells");
+	json_object_set_new(from, "column_name_alias", names);
+	return ast_new_subquery(ast_new_select(values, from, rows->cells.n ? NULL : ast_new_int(0)),
+	                        alias);
+}
 
 static int replace_table(void *arg, json_t *node, struct err *err)
 {
-	enum { CELLS_MAX = 500000 };
 	struct rewriting *r = arg;
 	json_t *names = json_object_get(node, "column_names");
 	if (json_array_size(names) == 3 &&
@@ -69,20 +120,23 @@ static int replace_table(void *arg, json_t *node, struct err *err)
 	int rc = table ? sql_infoschema_rows(r->s, table, &rows, err) : 0;
 	if (rc < 0 || !table)
 		return rc;
-	r->cells += rows.cells.n + rows.n_columns;
-	if (r->cells > CELLS_MAX)
-		return err_set(err, SQL_ERR(1235),
-		               "Joins, functions and grouping can read at most %d values of "
-		               "information_schema; select plain columns of one table",
-		               CELLS_MAX);
-	json_t *ref =
-		relation_of(&rows, ast_str(node, *ast_str(node, "alias") ? "alias" : "table_name"));
+	json_t *ref = relation_of(r, &rows,
+	                          ast_str(node, *ast_str(node, "alias") ? "alias" : "table_name"));
 	json_object_clear(node);
 	json_object_update_new(node, ref);
+	if (r->bytes >= BYTES_MAX)
+		return err_set(err, SQL_ERR(1235),
+		               "Joins, functions and grouping can read at most %d MiB of "
+		               "information_schema; name fewer columns, or select plain columns of "
+		               "one table",
+		               BYTES_MAX >> 20);
 	return AST_SKIP;
 }
 
 int sql_infoschema_rewrite(struct sql_session *s, const char *db, json_t *query, struct err *err)
 {
-	return ast_walk(query, replace_table, &(struct rewriting){ s, db, 0 }, err);
+	_cleanup_json_ json_t *named = json_array();
+	struct rewriting r = { s, db, .named = named };
+	(void)ast_walk(query, note_names, &r, err);
+	return ast_walk(query, replace_table, &r, err);
 }
