@@ -250,12 +250,83 @@ static void snapshots_are_checked(void **state)
 	}
 }
 
+static int apply(struct meta_state *s, int version, const char *name, json_t *payload)
+{
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *result = NULL;
+	_cleanup_json_ json_t *command =
+		json_pack("{s:s, s:o, s:i}", "c", name, "p", payload, "v", version);
+	return meta_apply(s, command, &result, &err);
+}
+
+static int load_values(struct meta_state *s, int version, int from, int to)
+{
+	json_t *load = json_of("{'db':'d','table':2,'ts':1,'rows':1,'bytes':1,'objects':[]}");
+	json_object_set_new(load, "txn", json_integer(to));
+	json_object_set_new(load, "label", json_sprintf("l%d", to));
+	for (int i = from; i < to; i++)
+		json_array_append_new(json_object_get(load, "objects"),
+		                      json_pack("{s:o, s:s, s:i, s:i, s:[o]}", "key",
+		                                json_sprintf("o%d", i), "etag", "e", "rows", 1,
+		                                "bytes", 1, "partition", json_sprintf("%d", i)));
+	return apply(s, version, "commit_load", load);
+}
+
+static void the_limit_follows_the_command(void **state)
+{
+	(void)state;
+	enum { OLD = META_PARTITIONS_MAX_11, MAX = META_PARTITIONS_MAX };
+	struct meta_state s;
+	struct meta_table *t = NULL;
+	assert_int_equal(make("BIGINT", "{'by':{'columns':[{'name':'c'}],'auto':true}}", &t), 0);
+	meta_state_init(&s);
+	meta_state_add_db(&s, 1, "d");
+	t->id = 2;
+	s.next_id = 3;
+	meta_state_add_table(&s, t);
+	assert_int_equal(load_values(&s, 0, 0, OLD), 0);
+	assert_int_equal(load_values(&s, 0, OLD, OLD + 1), SQL_ERR(1064));
+	assert_int_equal(meta_state_version(&s), 3);
+	struct meta_partitions *planned = meta_partitions_share(t->partitions);
+	assert_int_equal(load_values(&s, 12, OLD, MAX - 1), 0);
+	assert_int_equal(planned->n, OLD);
+	meta_partitions_free(planned);
+	assert_int_equal(load_values(&s, 12, MAX - 1, MAX + 1), SQL_ERR(1064));
+	assert_int_equal(load_values(&s, 12, MAX - 5, MAX), 0);
+	assert_int_equal(t->partitions->n, MAX);
+	assert_int_equal(meta_state_version(&s), 12);
+	meta_state_free(&s);
+}
+
+static void ranges_in_any_order(void **state)
+{
+	(void)state;
+	enum { VALUES = 500 };
+	_cleanup_(meta_table_freep) struct meta_table *t = NULL;
+	char covered[VALUES + 4] = { 0 };
+	assert_int_equal(make("BIGINT", "{'by':{'columns':[{'name':'c'}]}}", &t), 0);
+	for (int i = 1; i <= VALUES; i++) {
+		struct err err = ERR_INIT;
+		int from = i * 137 % VALUES, n = 1 + i % 4;
+		autofree char *text = xasprintf("{'name':'p%d','values':{'from':'%d','to':'%d'}}",
+		                                i, from - 99, from + n - 99);
+		_cleanup_json_ json_t *one = json_of(text);
+		bool fits = !memchr(covered + from, 1, (size_t)n);
+		assert_int_equal(meta_partition_add(t, t->partitions, one, i, &err) == 0, fits);
+		assert_int_equal(meta_partition_at(t->partitions, i), t->partitions->n - fits);
+		if (fits)
+			memset(covered + from, 1, (size_t)n);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_may_match),
 		cmocka_unit_test(units_of_time),
 		cmocka_unit_test(refusals),
+		cmocka_unit_test(the_limit_follows_the_command),
+		cmocka_unit_test(ranges_in_any_order),
 		cmocka_unit_test(snapshots_have_them),
 		cmocka_unit_test(snapshots_are_checked),
 	};

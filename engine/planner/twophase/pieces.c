@@ -89,25 +89,45 @@ uint64_t plan_table_rows_id(const struct plan_table *t)
 	return id;
 }
 
-static void take_rowsets(const struct plan_tablet *from, const struct plan_cached_piece *piece,
-                         struct plan_tablet *to)
+/* What the files of one piece have in common. */
+struct piece_key {
+	int64_t tablet, part;
+};
+
+static struct piece_key key_of(const struct plan_table *t, size_t tablet, size_t file,
+                               int64_t partition)
 {
-	bool all = piece->rowset == SIZE_MAX;
-	to->skipped = false;
-	if (!all)
-		vec_push(&to->rowsets, from->rowsets.v[piece->rowset]);
-	for (size_t k = 0; all && k < from->rowsets.n; k++)
-		if (from->rowsets.v[k].partition == piece->partition)
-			vec_push(&to->rowsets, from->rowsets.v[k]);
+	return (struct piece_key){ (int64_t)tablet, t->merge ? partition : (int64_t)file };
 }
 
-static void take_objects(const struct plan_table *from, const struct plan_cached_piece *piece,
-                         struct plan_table *to)
+static json_t *set_of(const struct plan_table *t, const struct plan_cached_piece *some, size_t n)
 {
-	size_t end = piece->rowset == SIZE_MAX ? from->n_objects : piece->at + 1;
-	for (size_t i = piece->at; i < end; i++)
-		if (from->objects[i].partition == piece->partition)
-			to->objects[to->n_objects++] = from->objects[i];
+	json_t *set = json_object();
+	for (size_t i = 0; i < n; i++) {
+		struct piece_key key =
+			t->storage == META_LOCAL
+				? key_of(t, some[i].at, some[i].rowset, some[i].partition)
+				: key_of(t, 0, some[i].at, some[i].partition);
+		json_object_setn_new_nocheck(set, (const char *)&key, sizeof(key), json_true());
+	}
+	return set;
+}
+
+static bool is_in(const json_t *set, struct piece_key key)
+{
+	return json_object_getn(set, (const char *)&key, sizeof(key));
+}
+
+/* A copy of the tablet with a new list of only those rowsets. */
+static struct plan_tablet take_rowsets(const struct plan_table *t, size_t tablet, const json_t *set)
+{
+	const struct plan_tablet *from = &t->tablets[tablet];
+	struct plan_tablet to = *from;
+	memset(&to.rowsets, 0, sizeof(to.rowsets));
+	for (size_t k = 0; k < from->rowsets.n; k++)
+		if (is_in(set, key_of(t, tablet, k, from->rowsets.v[k].partition)))
+			vec_push(&to.rowsets, from->rowsets.v[k]);
+	return to;
 }
 
 json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
@@ -119,18 +139,14 @@ json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
 	t.tablets = xcalloc(t.n_tablets + 1, sizeof(*t.tablets));
 	t.objects = xcalloc((t.merge ? t.n_objects : n) + 1, sizeof(*t.objects));
 	t.n_objects = 0;
+	_cleanup_json_ json_t *set = set_of(&t, some, n);
 	for (size_t i = 0; i < t.n_tablets; i++) {
-		t.tablets[i] = s->table->tablets[i];
-		memset(&t.tablets[i].rowsets, 0, sizeof(t.tablets[i].rowsets));
-		t.tablets[i].skipped = true;
+		t.tablets[i] = take_rowsets(s->table, i, set);
+		t.tablets[i].skipped = !t.tablets[i].rowsets.n;
 	}
-	for (size_t i = 0; i < n; i++) {
-		if (t.storage == META_LOCAL)
-			take_rowsets(&s->table->tablets[some[i].at], &some[i],
-			             &t.tablets[some[i].at]);
-		else
-			take_objects(s->table, &some[i], &t);
-	}
+	for (size_t i = 0; i < s->table->n_objects; i++)
+		if (is_in(set, key_of(&t, 0, i, s->table->objects[i].partition)))
+			t.objects[t.n_objects++] = s->table->objects[i];
 	json_t *input = plan_scan_input(p, &scan, NULL, some->node);
 	(void)json_object_del(input, "tabletRatio");
 	for (size_t i = 0; i < t.n_tablets; i++)
@@ -206,16 +222,13 @@ void plan_keep_named(struct plan_table *t, const json_t *names)
 void plan_keep_pieces(struct plan_table *t, const struct plan_cached_piece *some, size_t n)
 {
 	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
-	autofree struct plan_tablet *kept = xcalloc(t->n_tablets + 1, sizeof(*kept));
-	for (size_t i = 0; i < n; i++) {
-		if (t->storage == META_LOCAL)
-			take_rowsets(&t->tablets[some[i].at], &some[i], &kept[some[i].at]);
-		for (size_t k = some[i].at; k < t->n_objects && (k == some[i].at || t->merge); k++)
-			wanted[k] |= t->objects[k].partition == some[i].partition;
-	}
+	_cleanup_json_ json_t *set = set_of(t, some, n);
+	for (size_t i = 0; i < t->n_objects; i++)
+		wanted[i] = is_in(set, key_of(t, 0, i, t->objects[i].partition));
 	for (size_t i = 0; i < t->n_tablets; i++) {
+		struct plan_tablet kept = take_rowsets(t, i, set);
 		vec_free(&t->tablets[i].rowsets);
-		t->tablets[i].rowsets = kept[i].rowsets;
+		t->tablets[i] = kept;
 	}
 	keep_objects(t, wanted);
 	count_again(t);
