@@ -1,4 +1,6 @@
 """Where rows lie decides what moves: tables that are distributed alike are joined in place, and groups can say so."""
+import statistics
+
 import pymysql
 import pytest
 
@@ -33,6 +35,27 @@ def test_tables_that_lie_alike_are_joined_in_place(engine):
     assert stages[0]["Tasks"] == "3"
     count, total = engine.sql(sql, database="d")[0]
     assert (count, int(total)) == (2 * ROWS, 100 * ROWS)
+
+
+def test_explain_names_the_tables(engine):
+    inputs = explain(engine, "select count(*) from orders join lines using (ok)")[0]["Inputs"]
+    assert "tablets of orders" in inputs and "tablets of lines" in inputs
+
+
+def test_variances_are_merged_from_partial_results(engine):
+    def calls(x):
+        return f"var_pop({x}), var_samp({x}), stddev({x}), stddev_samp({x})"
+
+    sql = f"select {calls('ck + 1e9')} from orders where ok < 1000"
+    assert [s["Name"] for s in explain(engine, sql)] == ["aggregate", "final"]
+    want = [f(list(range(100)) * 10) for f in (statistics.pvariance, statistics.variance, statistics.pstdev, statistics.stdev)]
+    assert engine.sql(sql, database="d")[0] == pytest.approx(want, rel=1e-7)
+    equal_one_none = calls("if(ck = 0 or ok = 1, 1e-1, null)")
+    assert engine.sql(f"select {equal_one_none} from d.orders where ck < 3 group by ck order by ck") == (
+        (0, 0, 0, 0), (0, None, 0, None), (None,) * 4)
+    assert engine.sql(f"select {calls('ck')} from d.orders where ck % 2 = 5") == ((None,) * 4,)
+    assert engine.sql("select var_pop(ck) from d.orders where ck < 2 group by rollup(ck) order by 1") == (
+        (0,), (0,), (pytest.approx(0.25),))
 
 
 def test_rows_are_numbered_over_all_nodes(engine):

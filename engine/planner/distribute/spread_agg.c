@@ -9,6 +9,7 @@
 #define FEW_PARTIAL_ROWS 200000
 /* A key with so many values for each node spreads rows evenly; more keys only cost. */
 #define MANY_VALUES 50
+#define PARTIALS_MAX 4 /* of one aggregate */
 
 /* Of an aggregate with a single partial result; else NULL. */
 static const struct plan_aggregate *split_of(const char *function)
@@ -23,11 +24,34 @@ static bool is_average(const struct spreader *s, const struct rel_agg *a)
 	return strcmp(a->function, "avg") == 0 && type && strcmp(type, "DOUBLE") == 0;
 }
 
-static bool can_split(const struct spreader *s, const struct rel *n)
+/* The sum of squared deviations, from each node's count ($0), variance ($1), mean ($2) and minimum ($3). A plain sum of squares
+ * would cancel for values far from 0. Equal values give exactly 0, however their means were rounded. */
+#define SQUARES                                                                               \
+	"(sum($0 * $1) + CASE WHEN max($1) = 0 AND min($3) = max($3) THEN 0 ELSE "            \
+	"list_sum(list_transform(list([$0, $2]), lambda p: p[1] * pow(p[2] - sum($0 * $2) / " \
+	"sum($0), 2))) END)"
+
+static const char *variance_merge(const char *function)
+{
+	static const char *const merges[][2] = {
+		{ "var_pop", SQUARES " / sum($0)" },
+		{ "var_samp", SQUARES " / nullif(sum($0) - 1, 0)" },
+		{ "stddev_pop", "sqrt(" SQUARES " / sum($0))" },
+		{ "stddev_samp", "sqrt(" SQUARES " / nullif(sum($0) - 1, 0))" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(merges); i++)
+		if (strcmp(function, merges[i][0]) == 0)
+			return merges[i][1];
+	return NULL;
+}
+
+/* Merging variances keeps a list for each group, so many groups are shuffled instead. */
+static bool can_split(const struct spreader *s, const struct rel *n, bool few_groups)
 {
 	for (size_t i = 0; i < n->n_aggs; i++) {
 		const struct rel_agg *a = &n->aggs[i];
-		if (!a->plain || !(split_of(a->function) || is_average(s, a)))
+		if (!a->plain || !(split_of(a->function) || is_average(s, a) ||
+		                   (few_groups && variance_merge(a->function))))
 			return false;
 	}
 	return true;
@@ -58,6 +82,21 @@ static uint32_t partial(struct spreader *s, struct rel *first, const char *call,
 	return p->col;
 }
 
+static void combine_variance(struct spreader *s, struct rel *first, const struct rel_agg *a,
+                             struct rel_text *t)
+{
+	static const char *const calls[PARTIALS_MAX] = { "count", "var_pop", "favg", "min" };
+	uint32_t cols[PARTIALS_MAX];
+	for (size_t i = 0; i < PARTIALS_MAX; i++)
+		cols[i] = partial(s, first, calls[i], i ? "DOUBLE" : "BIGINT", a);
+	for (const char *c = variance_merge(a->function); *c; c++) {
+		if (*c == '$')
+			rel_text_col(t, cols[*++c - '0']);
+		else
+			rel_text_add(t, (char[]){ *c, 0 });
+	}
+}
+
 static void combine(struct spreader *s, struct rel *first, struct rel_agg *a)
 {
 	const char *type = s->q->columns[a->col].type;
@@ -72,6 +111,8 @@ static void combine(struct spreader *s, struct rel *first, struct rel_agg *a)
 		rel_text_add(&t, "(");
 		rel_text_col(&t, col);
 		rel_text_add(&t, counts ? "), 0)" : ")");
+	} else if (variance_merge(a->function)) {
+		combine_variance(s, first, a, &t);
 	} else { /* an average */
 		uint32_t sum = partial(s, first, "sum", "DOUBLE", a);
 		uint32_t count = partial(s, first, "count", "BIGINT", a);
@@ -116,7 +157,7 @@ static struct rel *in_two_steps(struct spreader *s, struct rel *n, bool gather)
 {
 	struct rel *kid = n->kids[0], *first = rel_new(s->q, REL_AGG, 1);
 	first->kids[0] = kid;
-	first->cols = rel_cols_new(s->q, NULL, 0, n->n_groups + 2 * n->n_aggs);
+	first->cols = rel_cols_new(s->q, NULL, 0, n->n_groups + PARTIALS_MAX * n->n_aggs);
 	first->groups = rel_alloc(s->q, (n->n_groups + 1) * sizeof(*first->groups));
 	for (size_t i = 0; i < n->n_groups; i++) {
 		uint32_t from = n->groups[i].from;
@@ -124,7 +165,7 @@ static struct rel *in_two_steps(struct spreader *s, struct rel *n, bool gather)
 		if (!rel_cols_has(&first->cols, from))
 			rel_cols_push(&first->cols, from);
 	}
-	first->aggs = rel_alloc(s->q, (2 * n->n_aggs + 1) * sizeof(*first->aggs));
+	first->aggs = rel_alloc(s->q, (PARTIALS_MAX * n->n_aggs + 1) * sizeof(*first->aggs));
 	for (size_t i = 0; i < n->n_aggs; i++)
 		combine(s, first, &n->aggs[i]);
 	first->spread = kid->spread;
@@ -220,7 +261,7 @@ struct rel *plan_spread_agg(struct spreader *s, struct rel *n)
 	bool gather = n->n_sets || !n->n_groups || few;
 	/* Whatever the estimate: rows that lie together are often of one group, and a row costs several times more to move than to group. */
 	bool shrinks = !s->random || plan_dice(s, 3) > 0;
-	if (can_split(s, n) && (shrinks || !n->n_groups))
+	if (can_split(s, n, few || !n->n_groups) && (shrinks || !n->n_groups))
 		return in_two_steps(s, n, gather);
 	if (gather && n->n_groups && !n->n_sets && kid->rows > FEW_GROUPS && !s->random)
 		gather = false;

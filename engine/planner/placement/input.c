@@ -141,6 +141,7 @@ json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
 	plan_input_columns(input, t, columns);
 	autofree char *parts = plan_pruned_text(s);
 	autofree char *tablets = plan_skipped_text(t);
+	json_object_set_new(input, "tableName", json_string(t->name));
 	if (parts)
 		json_object_set_new(input, "partitions", json_string(parts));
 	if (tablets)

@@ -14,14 +14,15 @@ static json_t *explain_inputs(const struct coord_stage *s)
 	json_t *input;
 	json_array_foreach(s->n_tasks ? s->tasks[0].inputs : NULL, i, input)
 	{
+		const char *table = ast_str(input, "tableName");
 		const char *parts = ast_str(input, "partitions");
 		const char *tablets = ast_str(input, "tabletRatio");
 		const char *index = ast_str(json_object_get(input, "needles"), "column");
-		(void)buf_addf(&b, "%s%s (%s%s%s%s%s%s%s%s)", b.len ? ", " : "",
-		               ast_str(input, "name"), ast_str(input, "kind"),
-		               data_text(input, "lake.told"), *parts ? ", partitions=" : "", parts,
-		               *tablets ? ", tabletRatio=" : "", tablets, *index ? ", index=" : "",
-		               index);
+		(void)buf_addf(&b, "%s%s (%s%s%s%s%s%s%s%s%s%s)", b.len ? ", " : "",
+		               ast_str(input, "name"), ast_str(input, "kind"), *table ? " of " : "",
+		               table, data_text(input, "lake.told"), *parts ? ", partitions=" : "",
+		               parts, *tablets ? ", tabletRatio=" : "", tablets,
+		               *index ? ", index=" : "", index);
 	}
 	for (i = 0; i < s->n_links; i++)
 		(void)buf_addf(&b, "%s%s (stage %zu)", b.len ? ", " : "", s->links[i].name,
