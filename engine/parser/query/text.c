@@ -1,6 +1,7 @@
 #include "engine/parser/query/parse.h"
 
 #include "lib/base/mem.h"
+#include "lib/data/json.h"
 
 static int respell(struct str sql, bool shown, struct buf *out, struct err *err)
 {
@@ -35,5 +36,10 @@ char *qp_column_name(struct str expression)
 {
 	struct buf name = BUF_INIT(SQL_TEXT_MAX);
 	(void)respell(expression, true, &name, NULL);
+	/* Clients decode names as UTF-8, which a binary literal need not be. */
+	_cleanup_json_ json_t *valid = json_string(buf_cstr(&name));
+	for (size_t i = 0; !valid && i < name.len; i++)
+		if (name.p[i] & 0x80)
+			name.p[i] = '?';
 	return buf_take(&name);
 }
