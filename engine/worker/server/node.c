@@ -290,8 +290,6 @@ int node_start(const struct node_config *config, struct node **ret, struct err *
 {
 	_cleanup_(node_stopp) struct node *n = node_new(config);
 	fd_raise_limit();
-	log_info("sizes: cores=%d threads=%u slots=%d loads=%u spill_bytes=%" PRId64, n->cores,
-	         n->sizes.threads, config->slots, n->sizes.loads, config->spill_bytes);
 	int rc = open_disk(n, err);
 	if (rc == 0)
 		rc = start_executor(n, err);
@@ -299,6 +297,8 @@ int node_start(const struct node_config *config, struct node **ret, struct err *
 		rc = start_servers(n, err);
 	if (rc < 0)
 		return rc;
+	log_info("sizes: cores=%d threads=%u slots=%d loads=%u spill_bytes=%" PRId64, n->cores,
+	         n->sizes.threads, config->slots, n->sizes.loads, config->spill_bytes);
 	n->scan_server = node_scan_start(n);
 	n->keeper_runs = pthread_create(&n->keeper, NULL, keeper, n) == 0;
 	node_set_state(n, NODE_RUNNING);
