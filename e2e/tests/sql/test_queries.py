@@ -119,7 +119,9 @@ def oracle():
 @pytest.fixture(scope="module")
 def engine(oracle):
     rng = random.Random(SEED)
-    with Faulty(be=3, cn=2) as e:
+    e = Faulty(be=3, cn=2)
+    e.everywhere_rows = 2000  # so that `fact` counts as large
+    with e:
         e.sql("create database q")
         for t in CATALOG["tables"]:
             columns = ", ".join(f"`{n}` {k.replace('TIMESTAMP', 'DATETIME')}" for n, k in t["columns"])
