@@ -98,9 +98,11 @@ static void add_pieces(struct plan_table *p, const struct cluster *c, size_t n)
 		for (; t->n_replicas < REPLICAS; t->n_replicas++)
 			t->replicas[t->n_replicas] =
 				1 + (int64_t)((p->n_tablets + t->n_replicas) % c->nodes);
-		t->rowsets = json_pack("[{s:s, s:i, s:I, s:s}]", "id",
-		                       "0123456789abcdef0123456789abcdef", "rows", 1, "bytes",
-		                       (json_int_t)each, "crc", "01234567");
+		vec_push(&t->rowsets,
+		         (struct meta_rowset){ .id = "5e65e65e65e612ef0123456789abcdef",
+		                               .rows = 1,
+		                               .bytes = (uint64_t)each,
+		                               .crc = 0x01234567 });
 	}
 }
 

@@ -195,8 +195,8 @@ static void add_disk(struct node *n, struct buf *out)
 	            (double)s.hits);
 	prom_single(out, "roost_datacache_misses_total", "counter", "Files fetched.",
 	            (double)s.misses);
-	prom_single(out, "roost_datacache_evictions_total", "counter", "Files evicted to free space.",
-	            (double)s.evictions);
+	prom_single(out, "roost_datacache_evictions_total", "counter",
+	            "Files evicted to free space.", (double)s.evictions);
 	prom_single(out, "roost_datacache_fetched_bytes_total", "counter",
 	            "Bytes read from buckets and peers.", (double)s.bytes_fetched);
 }
