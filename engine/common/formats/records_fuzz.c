@@ -30,8 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const char *const dialects[] = {
 		"{}",
-		"{\"enclose\":\"'\",\"escape\":\"\\\\\",\"column_separator\":\"||\",\"row_"
-		"delimiter\":\"|~\",\"trim_space\":true}",
+		("{\"enclose\":\"'\",\"escape\":\"\\\\\",\"column_separator\":\"||\",\"row_"
+		 "delimiter\":\"|~\",\"trim_space\":true}"),
 		"{\"strip_outer_array\":true}",
 		"{\"strip_outer_array\":true,\"json_root\":\"$.a\"}",
 	};

@@ -159,9 +159,9 @@ static bool pays(const struct scan_link *l, double selected)
 	/* A row of the smaller table stays if any of its rows in the larger one does. */
 	double fanout = (double)from->rows / l->from_share / ((double)to->rows / l->to_share);
 	double keeps = selected >= 1 ? 1 : 1 - pow(1 - selected, fanout > 1 ? fanout : 1);
-	double cost = (double)from->estimate + (double)from->units.n * SEGMENT_GROUP_WORDS;
+	double cost = (double)(from->estimate + from->units.n * SEGMENT_GROUP_WORDS);
 	return keeps < KEEPS_MOST &&
-	       (from->rows < to->rows || cost < JOIN_COST * (1 - keeps) * (double)to->estimate);
+	       (from->rows < to->rows || cost < (1 - keeps) * (double)(JOIN_COST * to->estimate));
 }
 
 int scan_transfer(struct scan_link *links, size_t n, unsigned threads, struct err *err)
