@@ -286,7 +286,8 @@ int meta_stored_decode(const json_t *j, int64_t last_id, struct meta_table **ret
 		rc = decode_number(j, "schema_least", &t->schema_least, err);
 	if (rc == 0)
 		rc = decode_number(j, "changed", &t->changed, err);
-	t->replaced = t->version;
+	if (rc == 0)
+		t->replaced = t->version;
 	const json_t *discarded = json_object_get(j, "discarded");
 	if (rc == 0 && discarded)
 		rc = meta_int(discarded, "ts", 1, INT64_MAX, &t->discarded_ts, err);
