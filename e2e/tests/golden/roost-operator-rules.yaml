@@ -156,12 +156,6 @@
   - create
   - patch
 - apiGroups:
-  - ''
-  resources:
-  - nodes
-  verbs:
-  - get
-- apiGroups:
   - roost.io
   resources:
   - roostbackups
@@ -184,3 +178,9 @@
   - roostrestores/status
   verbs:
   - patch
+- apiGroups:
+  - ''
+  resources:
+  - nodes
+  verbs:
+  - get
