@@ -169,7 +169,8 @@ def test_wrong_host_type(root):
 def test_the_console_shows_why_a_program_ends(root, part, key):
     (root / f"lib/roost-{part}").unlink()
     (root / f"lib/roost-{part}").symlink_to(BUILD / f"roost-{part}")
-    (root / f"{part}/conf/{part}.conf").write_text(f"{key} = many\n")
+    (root / "token").write_text("t" * 32)
+    (root / f"{part}/conf/{part}.conf").write_text(f"roost_token_file = {root}/token\n{key} = many\n")
     done = call(root, f"{part}/bin/start_{part}.sh", "--self", "h", LOG_CONSOLE="0")
     assert done.returncode and key in done.stderr.splitlines()[-1]
     assert part != "fe" or key in (root / "fe/log/fe.log").read_text()

@@ -73,7 +73,7 @@ def test_in_the_place_of_what_is_there(engine):
 @pytest.mark.parametrize(("statement", "words"), [
     ("BACKUP SNAPSHOT d.first TO r", "already exist"), ("BACKUP SNAPSHOT d.x TO q", "does not exist"),
     ("BACKUP DATABASE d SNAPSHOT x TO r ON (TABLE none)", "Unknown table"), ("BACKUP SNAPSHOT none.x TO r", "Unknown database"),
-    ("BACKUP SNAPSHOT d.`a/b` TO r", "has no /"), ("RESTORE SNAPSHOT d.none FROM r", "has no snapshot"),
+    ("BACKUP SNAPSHOT d.`a/b` TO r", "cannot contain /"), ("RESTORE SNAPSHOT d.none FROM r", "has no snapshot"),
     ("RESTORE SNAPSHOT d.first FROM r ON (local AS v)", "of another kind"), ("RESTORE SNAPSHOT d.first FROM r ON (v, v)", "Not unique"),
     ("RESTORE SNAPSHOT d.first FROM r PROPERTIES ('replication_num' = '3')", "replication num")])
 def test_what_is_wrong_is_named(engine, statement, words):
