@@ -2,7 +2,7 @@
 import re
 
 import pytest
-from faults_fixture import Faulty
+from faults_fixture import SOAK, Faulty
 
 SPREAD = "DISTRIBUTED BY HASH(k) BUCKETS 1"
 
@@ -48,6 +48,7 @@ def test_strings_of_a_megabyte(sql):
     assert sql("SELECT k, s FROM texts WHERE s LIKE '%100333'") == ((333, "x" * 1048570 + "100333"),)
 
 
+@pytest.mark.skipif(not SOAK, reason="writes 2.9 GB: ROOST_SOAK=1")
 def test_a_table_of_ten_times_the_block_cache(sql):
     rows = 700000  # of 4 KB
     sql(f"CREATE TABLE large (k INT, s STRING) {SPREAD}")
