@@ -67,10 +67,9 @@ static bool is_version(const struct scan_cursor *c, size_t column)
 
 struct segment_page_info scan_cursor_zone(const struct scan_cursor *c, size_t column)
 {
-	const struct segment *s = c->part->file->segment;
 	int stored = c->part->columns[column];
 	if (stored >= 0)
-		return s->pages[(size_t)stored * s->n_groups + c->unit->group];
+		return c->part->zones[(size_t)stored * c->part->n_groups + c->unit->group];
 	int64_t value = is_version(c, column) ? c->part->version : 0;
 	return (struct segment_page_info){ .min = value, .max = value };
 }
@@ -151,7 +150,7 @@ void scan_cursor_move(struct scan_cursor *c, const struct scan_unit *unit)
 	release_pages(c);
 	c->unit = unit;
 	c->part = &c->source->parts.v[unit->part];
-	c->rows = c->part->file->segment->group_rows[unit->group];
+	c->rows = unit->size;
 	if (c->source->cancelled && *c->source->cancelled && !c->reader.err.code)
 		(void)err_set(&c->reader.err, -ECANCELED, "cancelled");
 }

@@ -122,6 +122,8 @@ int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct e
 {
 	const struct segment *segment = part->file->segment;
 	uint32_t number = (uint32_t)s->parts.n;
+	part->zones = segment->pages;
+	part->n_groups = segment->n_groups;
 	vec_push(&s->parts, *part);
 	part->file = NULL;
 	part->deletes = NULL;
@@ -129,7 +131,8 @@ int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct e
 	if (rc < 0)
 		return rc;
 	for (uint32_t g = 0; g < segment->n_groups; g++)
-		vec_push(&s->units, (struct scan_unit){ number, g, segment->group_rows[g], NULL });
+		vec_push(&s->units, (struct scan_unit){ number, g, segment->group_rows[g],
+		                                        segment->group_rows[g], NULL });
 	s->estimate = s->rows += segment->rows;
 	atomic_store_explicit(&s->counters[SCAN_ROWS_TOTAL], s->rows, memory_order_relaxed);
 	return 0;

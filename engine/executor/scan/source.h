@@ -28,12 +28,15 @@ struct scan_part {
 	int64_t version;            /* newer parts have greater ones */
 	struct scan_block *deletes; /* a pinned scan_deletes, or NULL */
 	const int *columns;         /* by source column: the segment's, or -1 */
+	/* Copies from the footer, which save cache misses in each pass over thousands of small segments. */
+	const struct segment_page_info *zones;
+	uint32_t n_groups;
 };
 
 struct scan_unit { /* a row group that may have rows */
 	uint32_t part, group;
-	uint32_t rows;  /* at most so many pass */
-	uint64_t *mask; /* the rows that passed the applied filters; NULL: not evaluated */
+	uint32_t size, rows; /* at most `rows` of its `size` rows pass */
+	uint64_t *mask;      /* the rows that passed the applied filters; NULL: not evaluated */
 };
 
 /* clang-format off */

@@ -247,8 +247,11 @@ bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t 
 
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition)
 {
-	return s->n_pruned &&
-	       bsearch(&partition, s->pruned, s->n_pruned, sizeof(*s->pruned), by_id);
+	const int64_t *at =
+		s->pruned; /* a binary search without branches: it runs for every rowset */
+	for (size_t n = s->n_pruned; n > 1; n -= n / 2)
+		at += at[n / 2] <= partition ? n / 2 : 0;
+	return s->n_pruned && *at == partition;
 }
 
 char *plan_pruned_text(const struct plan_scan *s)

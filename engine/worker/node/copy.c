@@ -43,15 +43,14 @@ static int from_tablet(struct copy *c, const json_t *from, const json_t *to)
 	struct store_rowset r;
 	autofree char *path = NULL;
 	int rc = node_rowset_decode(from, data_get_int(from, "tablet", 0), &r, &c->err);
-	if (rc == 0)
-		rc = store_pin(c->node->store, &r, &path, &c->err);
-	if (rc != 0)
+	struct store_entry *pin = rc == 0 ? store_pin(c->node->store, &r, &path) : NULL;
+	if (!pin)
 		return rc < 0 ? rc
 		              : err_set(&c->err, -ENOENT, "rowset %s is not on this node", r.id);
 	rc = store_verify(c->node->store, &r)
 	             ? put(c, path, to)
 	             : err_set(&c->err, -EBADMSG, "rowset %s is damaged", r.id);
-	store_unpin(c->node->store, r.tablet, r.id);
+	store_unpin(c->node->store, pin);
 	return rc;
 }
 

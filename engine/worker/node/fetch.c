@@ -32,8 +32,9 @@ struct file {
 	const char *form;
 	int64_t partition;
 	bool deletes;
-	const struct s3_target *s3;  /* of an object */
-	struct store_rowset rowset;  /* a replica is pinned when path is set and cached is not */
+	const struct s3_target *s3; /* of an object */
+	struct store_rowset rowset;
+	struct store_entry *replica; /* pinned unless NULL */
 	const json_t *peers;         /* that have the rowset; may be NULL */
 	const json_t *columns;       /* of an object, that are read */
 	bool native;                 /* not the object, but its columns, decoded */
@@ -68,7 +69,7 @@ struct fetch {
 static void pin_replica(struct store *store, struct file *f)
 {
 	if (f->kind == FILE_ROWSET && (!json_array_size(f->peers) || store_has(store, &f->rowset)))
-		(void)store_pin(store, &f->rowset, &f->path, NULL);
+		f->replica = store_pin(store, &f->rowset, &f->path);
 }
 
 static int fetch_rowset(struct node_ctx *c, struct file *f)
@@ -400,7 +401,8 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 	bool merge = json_object_get(in->json, "merge");
 	for (size_t i = in->first; i < in->end; i++) {
 		const struct file *f = &all->files.v[i];
-		json_t *item = f->lake.item ? json_incref(f->lake.item) : json_string(f->path);
+		json_t *item =
+			f->lake.item ? json_incref(f->lake.item) : json_string_nocheck(f->path);
 		/* The executor knows a replica's format by its file name, but not that of a copy. */
 		bool segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
 		if (f->kind == FILE_PART)
@@ -531,8 +533,8 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 		find_damage(c, all);
 	for (size_t i = 0; i < all->files.n; i++) {
 		struct file *f = &all->files.v[i];
-		if (f->kind == FILE_ROWSET && f->path && !f->cached)
-			store_unpin(c->node->store, f->rowset.tablet, f->rowset.id);
+		if (f->replica)
+			store_unpin(c->node->store, f->replica);
 		if (f->cached)
 			store_cache_release(c->node->cache, f->cached);
 		if (f->lake.item)

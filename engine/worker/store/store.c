@@ -131,11 +131,8 @@ static bool same(const struct store_entry *e, const struct store_rowset *rowset)
 	return e && e->rowset.bytes == rowset->bytes && e->rowset.crc == rowset->crc;
 }
 
-int store_pin(struct store *s, const struct store_rowset *rowset, char **ret_path, struct err *err)
+struct store_entry *store_pin(struct store *s, const struct store_rowset *rowset, char **ret_path)
 {
-	if (!store_id_valid(rowset->id))
-		return err_set(err, -EINVAL, "rowset id: must be %d hexadecimal digits",
-		               RPC_ID_LEN);
 	(void)pthread_mutex_lock(&s->lock);
 	struct store_entry *e = find(s, rowset->tablet, rowset->id);
 	bool found = same(e, rowset);
@@ -143,17 +140,15 @@ int store_pin(struct store *s, const struct store_rowset *rowset, char **ret_pat
 		e->pins++;
 	(void)pthread_mutex_unlock(&s->lock);
 	if (!found)
-		return STORE_ABSENT;
+		return NULL;
 	*ret_path = store_file(e->volume, rowset->tablet, rowset->id, STORE_DATA(rowset->id));
-	return 0;
+	return e;
 }
 
-void store_unpin(struct store *s, int64_t tablet, const char *rowset)
+void store_unpin(struct store *s, struct store_entry *e)
 {
 	(void)pthread_mutex_lock(&s->lock);
-	struct store_entry *e = find(s, tablet, rowset);
-	if (e && e->pins > 0)
-		e->pins--;
+	e->pins--;
 	(void)pthread_mutex_unlock(&s->lock);
 }
 

@@ -57,10 +57,10 @@ DEFINE_CLEANUP(struct store_writer, store_writer_free)
 int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
                   struct err *err);
 
-/* The path of a rowset for reading, pinned until store_unpin(). STORE_ABSENT: not here, or not with these
+/* The path of a rowset for reading, pinned until store_unpin(). NULL: not here, or not with these
  * bytes and this checksum. */
-int store_pin(struct store *s, const struct store_rowset *rowset, char **ret_path, struct err *err);
-void store_unpin(struct store *s, int64_t tablet, const char *rowset);
+struct store_entry *store_pin(struct store *s, const struct store_rowset *rowset, char **ret_path);
+void store_unpin(struct store *s, struct store_entry *e);
 /* Its file for sending. STORE_ABSENT. */
 int store_read(struct store *s, int64_t tablet, const char *rowset, int *ret_fd,
                struct store_rowset *ret, struct err *err);

@@ -85,9 +85,10 @@ static void rowsets_survive_a_restart(void **state)
 		assert_int_equal(fd_read_exact(fd, bytes, 4, NULL), 0);
 		assert_memory_equal(bytes, "rows", 4);
 		assert_int_equal(got.crc, want.crc);
-		assert_int_equal(store_pin(p->store, &want, &path, NULL), 0);
+		struct store_entry *pin = store_pin(p->store, &want, &path);
+		assert_non_null(pin);
 		assert_true(fd_exists(path));
-		store_unpin(p->store, 7, R1);
+		store_unpin(p->store, pin);
 		store_usage(p->store, &usage);
 		assert_int_equal(usage.bytes, 4);
 		assert_int_equal(usage.tablets, 1);
@@ -106,7 +107,7 @@ static void wrong_bytes_are_not_installed(void **state)
 	assert_false(store_has(p->store, &want));
 	assert_int_equal(put(p, 7, R1, "rows", want.crc), 0);
 	assert_int_equal(put(p, 7, R1, "ROWS", other.crc), -EEXIST);
-	assert_int_equal(store_pin(p->store, &other, &path, NULL), STORE_ABSENT);
+	assert_null(store_pin(p->store, &other, &path));
 	reopen(p); /* and nothing is left in tmp/ or quarantine/ */
 	store_usage(p->store, &usage);
 	assert_int_equal(usage.rowsets, 1);
@@ -178,9 +179,10 @@ static void keep_deletes_what_is_not_named(void **state)
 	assert_int_equal(put(p, 7, R2, "two", other.crc), 0);
 	assert_int_equal(put(p, 9, R1, "one", kept.crc), 0);
 	assert_int_equal(store_keep(p->store, keep_r1, NULL, 60000), 0);
-	assert_int_equal(store_pin(p->store, &other, &path, NULL), 0);
+	struct store_entry *pin = store_pin(p->store, &other, &path);
+	assert_non_null(pin);
 	assert_int_equal(store_keep(p->store, keep_r1, NULL, 0), 1);
-	store_unpin(p->store, 7, R2);
+	store_unpin(p->store, pin);
 	assert_int_equal(store_keep(p->store, keep_r1, NULL, 0), 1);
 	assert_true(store_has(p->store, &kept));
 	assert_false(fd_exists(path));
