@@ -344,6 +344,7 @@ def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
         "`lineitem` and `orders` in the shape named; DuckDB's tables are never partitioned.", "",
         "| work | time, geometric mean (worst) | first round | equal answers | processor time of a round, to DuckDB's | where it went | "
         "GB at most: all processes, DuckDB's |", "|---|---|---|---|---|---|---|", *out["works"], "",
+        "On a shared machine, the ratios of the same programs differ by up to 0.2 between runs.", "",
         "| loading and storage | ratio |", "|---|---|", *out["storage"], "",
         "TPC-H through others, over Parquet files, with 2 threads:", "",
         "| engine | time, geometric mean | queries with equal answers |", "|---|---|---|", *out["peers"], "",
