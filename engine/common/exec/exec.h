@@ -60,9 +60,6 @@ int exec_run(struct exec *e, json_t *request, struct deadline by, bool (*should_
 enum { EXEC_PARSE_CPU_MS = 5000, EXEC_PARSE_MS = 60000 };
 /* *ret_ast: json_serialize_sql()'s object {"error":false,"statements":[…]}. */
 int exec_parse(struct exec *e, const char *sql, json_t **ret_ast, struct err *err);
-/* The same; with -EINVAL *ret_at is the byte where sql is wrong, or -1. */
-int exec_parse_at(struct exec *e, const char *sql, json_t **ret_ast, int64_t *ret_at,
-                  struct err *err);
 /* The way back: ast (borrowed) is such an object, or one statement of it. */
 int exec_deparse(struct exec *e, const json_t *ast, char **ret_sql, struct err *err);
 /* json_serialize_plan()'s object for ast (borrowed), optimised, over empty tables: ddl (borrowed) as below. Integers beyond

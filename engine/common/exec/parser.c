@@ -23,9 +23,9 @@ static int fail(const json_t *reply, struct err *err)
 	return err_set(err, -EIO, "%s", message);
 }
 
-/* One member of the reply, a new reference; where it fails *ret_at, unless NULL, says what the reply says of that. */
-static int ask_at(struct exec *e, json_t *request /* stolen */, const char *member, json_t **ret,
-                  int64_t *ret_at, struct err *err)
+/* One member of the reply, a new reference. */
+static int ask(struct exec *e, json_t *request /* stolen */, const char *member, json_t **ret,
+               struct err *err)
 {
 	if (!request)
 		return err_set(err, -EINVAL, "statement is not UTF-8");
@@ -44,8 +44,6 @@ static int ask_at(struct exec *e, json_t *request /* stolen */, const char *memb
 	if (rc < 0)
 		return rc;
 	json_t *value = json_object_get(reply, member);
-	if (rc == EXEC_FAILED && ret_at)
-		*ret_at = data_get_int(reply, "error.position", -1);
 	if (rc == EXEC_FAILED)
 		return fail(reply, err);
 	if (!value)
@@ -54,23 +52,9 @@ static int ask_at(struct exec *e, json_t *request /* stolen */, const char *memb
 	return 0;
 }
 
-static int ask(struct exec *e, json_t *request, const char *member, json_t **ret, struct err *err)
-{
-	return ask_at(e, request, member, ret, NULL, err);
-}
-
-int exec_parse_at(struct exec *e, const char *sql, json_t **ret_ast, int64_t *ret_at,
-                  struct err *err)
-{
-	*ret_at = -1;
-	return ask_at(e, json_pack("{s:s, s:s}", "op", "serialize", "sql", sql), "ast", ret_ast,
-	              ret_at, err);
-}
-
 int exec_parse(struct exec *e, const char *sql, json_t **ret_ast, struct err *err)
 {
-	int64_t at;
-	return exec_parse_at(e, sql, ret_ast, &at, err);
+	return ask(e, json_pack("{s:s, s:s}", "op", "serialize", "sql", sql), "ast", ret_ast, err);
 }
 
 int exec_deparse(struct exec *e, const json_t *ast, char **ret_sql, struct err *err)
