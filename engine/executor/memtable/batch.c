@@ -4,7 +4,8 @@
 
 #include "engine/executor/scan/nested.h"
 
-enum { GROUP_BYTES = 16 << 20 };
+/* Each thread of a scan or a flush holds several copies of a page. A wide table spreads a row group over many pages. */
+enum { GROUP_BYTES = 4 << 20, WIDE_GROUP_BYTES = 16 << 20, WIDE_COLUMNS = 32 };
 
 void memtable_batch_free(struct memtable_batch *b, size_t n_columns)
 {
@@ -144,11 +145,11 @@ struct segment_values memtable_gather(const struct memtable_rows *rows, size_t c
 
 size_t memtable_group_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n)
 {
-	size_t count = 0;
-	for (size_t bytes = 0; count < n && count < SEGMENT_GROUP_ROWS && bytes < GROUP_BYTES;
-	     count++) {
+	size_t count = 0,
+	       limit = rows->config->n_columns < WIDE_COLUMNS ? GROUP_BYTES : WIDE_GROUP_BYTES;
+	for (size_t bytes = 0; count < n && count < SEGMENT_GROUP_ROWS && bytes < limit; count++) {
 		const struct memtable_batch *b = rows->batches[refs[count] / XCHG_BLOCK_ROWS];
-		bool narrow = b->widest_row <= GROUP_BYTES / SEGMENT_GROUP_ROWS;
+		bool narrow = b->widest_row <= limit / SEGMENT_GROUP_ROWS;
 		bytes += narrow ? b->widest_row : 0;
 		for (size_t i = 0; !narrow && i < rows->config->n_columns; i++)
 			bytes += bytes_of(&b->columns[i], rows->config->types[i].width,

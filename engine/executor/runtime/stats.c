@@ -15,6 +15,8 @@
 #include "lib/data/json.h"
 
 enum { GROUP_ROWS = 122880, LOOK_GROUPS = 4, SAMPLE_FROM_ROWS = 100000, SAMPLE_TRIES = 4 };
+/* The sample is sorted in memory, where whole strings of a megabyte would starve the queries. */
+enum { SAMPLE_STRING_MAX = 1024 };
 
 /* == roost_ndv(hash): a sketch as text ======================================================================== */
 static idx_t ndv_size(duckdb_function_info info)
@@ -142,7 +144,12 @@ static void add_rows(const struct look *l, bool named, const char *where, struct
 	(void)buf_adds(sql, "(SELECT ");
 	for (size_t i = 0; i < l->columns->n; i++) {
 		(void)buf_adds(sql, i ? ", " : "");
+		enum xchg_type type = l->columns->v[i].type;
+		bool cut = named && (type == XCHG_VARCHAR || type == XCHG_BLOB);
+		(void)buf_adds(sql, !cut ? "" : type == XCHG_BLOB ? "array_slice(" : "substring(");
 		duck_file_value(sql, l->columns, i, l->forms);
+		if (cut)
+			(void)buf_addf(sql, ", 1, %d)", SAMPLE_STRING_MAX);
 		(void)buf_adds(sql, " AS ");
 		if (named)
 			duck_ident(sql, l->columns->v[i].name);

@@ -190,6 +190,16 @@ static void wide_rows_give_a_smaller_sample(void **state)
 	assert_true(strlen(t->columns[0].max) <= TALLY_TEXT_MAX);
 }
 
+static void long_strings_are_cut_in_the_sample(void **state)
+{
+	(void)state;
+	_cleanup_(tally_freep) struct tally *t =
+		tally_of("SELECT repeat('x', 1000000) || i AS a FROM range(60) r(i)", true,
+	                 "[{\"name\":\"a\",\"type\":\"VARCHAR\"}]");
+	assert_int_equal(sample_rows(t), 60);
+	assert_true(t->sample.len < 10000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -197,6 +207,7 @@ int main(void)
 		cmocka_unit_test(some_rows_of_a_large_file),
 		cmocka_unit_test(no_rows_and_nothing_but_null),
 		cmocka_unit_test(wide_rows_give_a_smaller_sample),
+		cmocka_unit_test(long_strings_are_cut_in_the_sample),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);
 }

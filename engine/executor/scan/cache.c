@@ -8,6 +8,8 @@
 
 /* A full cache admits one new block in so many, so that a scan larger than the cache does not evict all that is hot. */
 enum { ADMIT_ONE_IN = 5 };
+/* A small cache keeps no large block: queries of such values need memory faster than the cache can give it back. */
+enum { LARGE_BYTES = 4 << 20, LARGE_BLOCKS_MIN = 128 };
 
 static struct {
 	pthread_mutex_t lock;
@@ -132,6 +134,8 @@ struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t b
 	bool full = cache.used + b->bytes > cache.capacity - cache.capacity / 64;
 	b->transient = full && segment_hash_int((int64_t)cache.misses++) % ADMIT_ONE_IN;
 	insert(slot, b);
+	if (b->bytes > LARGE_BYTES && b->bytes > cache.capacity / LARGE_BLOCKS_MIN)
+		empty_slot(slot);
 	pthread_mutex_unlock(&cache.lock);
 	return b;
 }

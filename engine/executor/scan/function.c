@@ -12,7 +12,7 @@ enum {
 	TYPES_MAX = 4096,
 	/* A chunk is returned unfilled after so many row groups or bytes, so that a LIMIT ends the scan early. */
 	CHUNK_UNITS = 32,
-	CHUNK_BYTES = 8 << 20,
+	CHUNK_BYTES = 2 << 20,
 	ORDERED_ROWS =
 		1 << 20, /* a larger scan keeps no order, which would hold it to one thread */
 	DUCKDB_FILTER_FACTOR = 5, /* DuckDB assumes that a filter keeps a fifth */
@@ -31,9 +31,11 @@ struct local {
 	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
 };
 
-static void fail(duckdb_v2_error_info_handle *error, const char *message)
+static void fail(duckdb_v2_error_info_handle *error, int code, const char *message)
 {
-	(void)duckdb_v2_error_info_set_code(*error, DUCKDB_V2_ERROR_IO_GENERAL);
+	(void)duckdb_v2_error_info_set_code(*error, code == -ENOMEM
+	                                                    ? DUCKDB_V2_ERROR_RESOURCE_OUT_OF_MEMORY
+	                                                    : DUCKDB_V2_ERROR_IO_GENERAL);
 	(void)duckdb_v2_error_info_set_text(*error, SCAN_V2_STR(message));
 }
 
@@ -90,7 +92,7 @@ static void on_bind(duckdb_v2_function_bind_info_handle info,
 	(void)duckdb_v2_value_destroy(&argument);
 	struct scan_source *s = scan_source_find(token);
 	if (!s) {
-		fail(error, "no such input");
+		fail(error, -EIO, "no such input");
 		return;
 	}
 	s->readers++;
@@ -207,11 +209,14 @@ static size_t materialize(struct local *l, size_t n, duckdb_data_chunk chunk, si
 			o->column ? scan_cursor_page(c, (size_t)(o->column - c->source->columns.v))
 				  : NULL;
 		o->mapped &= l->done > 0;
-		if (p && !scan_output_rows(o, p, l->rows + l->done, n,
-		                           duckdb_data_chunk_get_vector(chunk, i), at))
-			(void)err_set(&c->reader.err, -EIO,
-			              "segment %s: could not decode column '%s'",
-			              c->part->file->path, o->column->name);
+		int rc = p ? scan_output_rows(o, p, l->rows + l->done, n,
+		                              duckdb_data_chunk_get_vector(chunk, i), at)
+		           : 0;
+		if (rc < 0)
+			(void)err_set(&c->reader.err, rc, "segment %s: %s column '%s'",
+			              c->part->file->path,
+			              rc == -ENOMEM ? "no memory for" : "could not decode",
+			              o->column->name);
 		bytes += p && p->entries ? p->offsets[p->entries] * n / p->entries : 0;
 	}
 	l->done += n;
@@ -244,7 +249,7 @@ static void on_chunk(duckdb_v2_table_function_exec_info_handle info,
 	if (!filled)
 		scan_reader_close(&c->reader);
 	if (c->reader.err.code)
-		fail(error, c->reader.err.msg);
+		fail(error, c->reader.err.code, c->reader.err.msg);
 	else
 		duckdb_data_chunk_set_size((duckdb_data_chunk)chunk, filled);
 }

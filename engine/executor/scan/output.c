@@ -1,5 +1,7 @@
 #include "engine/executor/scan/output.h"
 
+#include <errno.h>
+
 enum { INLINE_BYTES = 12, COPY_BYTES = 32 };
 
 /* Reads 12 bytes whatever the length, which the page's padding allows. copy: where a longer string has been put. */
@@ -155,12 +157,12 @@ static void output_nulls(const uint64_t *from, const uint16_t *rows, size_t n, d
 	}
 }
 
-bool scan_output_rows(struct scan_output *o, const struct segment_page *p, const uint16_t *rows,
-                      size_t n, duckdb_vector v, size_t at)
+int scan_output_rows(struct scan_output *o, const struct segment_page *p, const uint16_t *rows,
+                     size_t n, duckdb_vector v, size_t at)
 {
 	const struct scan_type *type = &o->column->type;
 	if (type->id == XCHG_NESTED)
-		return output_nested(o, p, rows, n, v, at);
+		return output_nested(o, p, rows, n, v, at) ? 0 : -EIO;
 	if (p->valid)
 		output_nulls(p->valid, rows, n, v, at);
 	void *data = duckdb_vector_get_data(v);
@@ -168,7 +170,7 @@ bool scan_output_rows(struct scan_output *o, const struct segment_page *p, const
 		output_codes(o, p, rows, n, (uint8_t *)data + at);
 	else if (type->width)
 		output_numbers(type, p, rows, n, (char *)data + at * type->width);
-	else
-		return output_strings(p, rows, n, v, (duckdb_string_t *)data + at);
-	return true;
+	else if (!output_strings(p, rows, n, v, (duckdb_string_t *)data + at))
+		return -ENOMEM;
+	return 0;
 }

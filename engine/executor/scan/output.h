@@ -14,8 +14,8 @@ struct scan_output { /* one result column of one cursor */
 	uint8_t codes[SEGMENT_VALUES_MAX + 1]; /* by the page's dictionary entry */
 };
 
-/* Writes n >= 1 ascending rows from position `at` on. False: the page is damaged, or there is no memory. */
-bool scan_output_rows(struct scan_output *o, const struct segment_page *p, const uint16_t *rows,
-                      size_t n, duckdb_vector v, size_t at);
+/* Writes n >= 1 ascending rows from position `at` on. Errors: -EIO (the page is damaged), -ENOMEM. */
+int scan_output_rows(struct scan_output *o, const struct segment_page *p, const uint16_t *rows,
+                     size_t n, duckdb_vector v, size_t at);
 
 #endif
