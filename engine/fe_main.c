@@ -3,473 +3,18 @@
 #include <errno.h>
 #include <getopt.h>
 #include <signal.h>
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "engine/scheduler/admit/admit.h"
-#include "engine/scheduler/admit/gate.h"
-#include "engine/scheduler/admit/history.h"
-#include "engine/cluster/backup/backup.h"
-#include "engine/cluster/nodes/cluster.h"
-#include "engine/common/conf/fe.h"
-#include "engine/scheduler/coord/coord.h"
-#include "engine/common/exec/exec.h"
-#include "engine/server/http/front.h"
-#include "engine/catalog/lake/lake.h"
-#include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta.h"
-#include "engine/scheduler/profile/profile.h"
-#include "engine/common/rpc.h"
-#include "engine/sql/admin/startup.h"
-#include "engine/sql/session/audit.h"
-#include "engine/sql/session/connections.h"
-#include "engine/sql/plancache/kept.h"
-#include "engine/sql/load/scan.h"
-#include "engine/sql/query/expression.h"
-#include "engine/sql/query/load_update.h"
-#include "engine/sql/query/materialized.h"
-#include "engine/sql/plancache/plans.h"
-#include "engine/sql/plancache/results.h"
-#include "engine/sql/session/query.h"
-#include "engine/sql/session/session.h"
-#include "engine/sql/jobs/task_runs.h"
-#include "engine/sql/jobs/tasks.h"
-#include "engine/sql/jobs/upkeep.h"
-#include "engine/cluster/stats/stats.h"
 #include "engine/parser/trino/trino.h"
-#include "engine/server/mysql/follow.h"
-#include "engine/server/mysql/http_sql.h"
+#include "engine/server/fe/fe.h"
+#include "engine/server/http/front.h"
 #include "engine/server/mysql/wire.h"
-#include "engine/cluster/backup/reclaim.h"
 #include "lib/base/clock.h"
 #include "lib/base/crash.h"
-#include "lib/base/fd.h"
 #include "lib/base/log.h"
-#include "lib/net/http_client.h"
 #include "lib/net/node_tls.h"
 
-#define ROOST_VERSION "0.1.0"
-#define SERVER_VERSION "8.0.33-roost-" ROOST_VERSION
-
-enum { STOP_MS = 2000 };
-enum { FOLLOW_MS = 50, HAND_OVER_MS = 1000 };
 enum { HOOK_MS = 3000 }; /* between the signal of a hook and that of the kubelet */
-
-struct fe {
-	struct conf_fe conf;
-	const char *helper; /* "host:edit_log_port" of another FE; NULL: none was named */
-	char *token_file, *fe_rpc, *spool_dir, *stats_dir;
-	struct meta *meta;
-	struct admit *admit;
-	struct cluster *cluster;
-	struct front *front;
-	struct stats *stats;
-	struct exec *parser;
-	struct coord *coord;
-	struct profiles *profiles;
-	struct sql_server sql;
-	struct sql_upkeep *upkeep;
-	struct sql_refresher *refresher;
-	struct sql_tasks *tasks;
-	struct wire *wire;
-	struct wire_follow *follow;
-	struct backup *backup;
-	struct backup_reclaim *reclaim;
-};
-
-/* Called by cluster's threads, the first time perhaps before cluster_start()
- * has returned. */
-static void on_change(void *arg)
-{
-	struct fe *fe = arg;
-	size_t n = 0, n_slots = 0;
-	int sum[2] = { 0, 0 };
-	autofree struct cluster_node *all =
-		cluster_list(fe->cluster, 1u << META_BE | 1u << META_CN, &n);
-	autofree struct admit_node *nodes = xcalloc(n + 1, sizeof(*nodes));
-	for (size_t i = 0; i < n; i++) {
-		if (!all[i].alive || all[i].draining)
-			continue;
-		bool cn = all[i].role == META_CN;
-		nodes[n_slots++] = (struct admit_node){ all[i].id,
-			                                cn,
-			                                all[i].slots,
-			                                all[i].cpu_cores,
-			                                rpc_query_memory(all[i].mem_limit),
-			                                all[i].warehouse };
-		sum[cn] += all[i].slots;
-	}
-	log_info("slots be=%d cn=%d", sum[0], sum[1]);
-	admit_set_nodes(fe->admit, nodes, n_slots);
-}
-
-static void get_stats(void *arg, struct front_stats *ret)
-{
-	struct fe *fe = arg;
-	struct sql_stats s = { 0 };
-	if (fe->sql.connections)
-		sql_connections_stats(fe->sql.connections, &s);
-	*ret = (struct front_stats){ .connections = s.connections,
-		                     .statements = s.statements,
-		                     .queries = s.queries,
-		                     .query_errors = s.query_errors,
-		                     .query_seconds = s.query_seconds };
-	const struct sql_compaction_stats c = sql_upkeep_stats(fe->upkeep);
-	ret->compaction = (struct front_compaction){ c.backlog_files, c.backlog_bytes, c.running,
-		                                     c.succeeded,     c.failed,        c.bytes };
-	if (fe->sql.results)
-		sql_results_count(fe->sql.results, &ret->kept_results, &ret->kept_bytes);
-}
-
-/* Signals are blocked; one that came while the cluster has not taken this FE yet ends the start. */
-static bool is_told_to_stop(void *arg)
-{
-	sigset_t waiting;
-	(void)arg;
-	return sigpending(&waiting) == 0 &&
-	       (sigismember(&waiting, SIGTERM) == 1 || sigismember(&waiting, SIGINT) == 1);
-}
-
-static struct backup_place place_of(const struct fe *fe)
-{
-	return (struct backup_place){ fe->conf.s3_json, fe->conf.s3_path, fe->conf.bucket_folder,
-		                      fe->conf.meta_dir };
-}
-
-static int open_catalog(struct fe *fe, struct err *err)
-{
-	const struct meta_config meta = { .dir = fe->conf.meta_dir,
-		                          .host = fe->conf.fe_host,
-		                          .listen_address = fe->conf.bind_address,
-		                          .token_file = fe->token_file,
-		                          .version = SERVER_VERSION,
-		                          .edit_log_port = (int)fe->conf.edit_log_port,
-		                          .http_port = (int)fe->conf.http_port,
-		                          .query_port = (int)fe->conf.query_port,
-		                          .rpc_port = (int)fe->conf.rpc_port,
-		                          .start_ts = clock_real_ms(),
-		                          .tls_required = fe->conf.fe_tls_required,
-		                          .label_keep_ms = 1000 * fe->conf.label_keep_s,
-		                          .election_timeout_ms = fe->conf.election_timeout_ms,
-		                          .labels_max = fe->conf.labels_max,
-		                          .prepared_timeout_ms = 1000 * fe->conf.prepared_timeout_s,
-		                          .helper = fe->helper,
-		                          .stop = is_told_to_stop };
-	const struct backup_place place = place_of(fe);
-	int rc = fe->conf.restore && !fe->helper
-	                 ? backup_restore(&place, &meta, fe->conf.restore, err)
-	                 : 0;
-	if (rc == 0)
-		rc = meta_open_as(&meta, &fe->meta, err);
-	if (rc == 0)
-		rc = backup_start(fe->meta, &place, 1000 * fe->conf.copy_s,
-		                  1000 * fe->conf.garbage_s, &fe->backup, err);
-	return rc == 0 && meta_leads(fe->meta) ? sql_startup_apply(fe->meta, &fe->conf, err) : rc;
-}
-
-static int start_ground(struct fe *fe, struct err *err)
-{
-	int rc = conf_fe_token(&fe->conf, &fe->token_file, err);
-	if (rc == 0)
-		rc = open_catalog(fe, err);
-	fe->profiles = profile_open();
-	if (rc == 0)
-		rc = admit_new(&fe->admit, err);
-	if (rc < 0)
-		return rc;
-	struct buf rpc = BUF_INIT(1024);
-	(void)http_host_port(fe->conf.fe_host, (int)fe->conf.rpc_port, &rpc);
-	fe->fe_rpc = buf_take(&rpc);
-	struct cluster_config cluster = { .meta = fe->meta,
-		                          .token_file = fe->token_file,
-		                          .fe_rpc = fe->fe_rpc,
-		                          .lost_ms = 1000 * fe->conf.lost_s,
-		                          .balance_ms = 1000 * fe->conf.balance_s,
-		                          .on_change = on_change,
-		                          .arg = fe };
-	return cluster_start(&cluster, &fe->cluster, err);
-}
-
-static int start_stats(struct fe *fe, struct err *err)
-{
-	fe->stats_dir = xasprintf("%s/stats", fe->conf.meta_dir);
-	const struct stats_config config = { .meta = fe->meta,
-		                             .cluster = fe->cluster,
-		                             .s3_json = fe->conf.s3_json,
-		                             .dir = fe->stats_dir };
-	return stats_start(&config, &fe->stats, err);
-}
-
-static void leads(void *arg)
-{
-	struct err err = ERR_INIT;
-	struct fe *fe = arg;
-	if (sql_startup_apply(fe->meta, &fe->conf, &err) < 0)
-		log_warn("could not apply the startup settings: %s", err.msg);
-}
-
-/* Several front ends number their connections far from each other, for KILL finds them by number alone. */
-static uint32_t first_connection(struct fe *fe)
-{
-	char block[5];
-	struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
-	/* One that joins has no list yet, or only the beginning of the log, in which it is not. */
-	bool alone = meta_frontends(fe->meta, all) == 1 && all[0].self;
-	free(all);
-	fd_random_hex(block, 2);
-	return alone ? 0 : (uint32_t)strtoul(block, NULL, 16) << 15;
-}
-
-static int start_wire(struct fe *fe, struct err *err)
-{
-	const struct wire_follow_config follow = { .meta = fe->meta,
-		                                   .cluster = fe->cluster,
-		                                   .admit = fe->admit,
-		                                   .server = &fe->sql,
-		                                   .token_file = fe->token_file,
-		                                   .fe_rpc = fe->fe_rpc,
-		                                   .stale_s = fe->conf.stale_s,
-		                                   .leads = leads,
-		                                   .arg = fe };
-	int rc = wire_follow_start(&follow, &fe->follow, err);
-	if (rc < 0)
-		return rc;
-	struct wire_config wire = { .listen_address = fe->conf.bind_address,
-		                    .port = (int)fe->conf.query_port,
-		                    .max_connections = (unsigned)fe->conf.max_connections,
-		                    .server = &fe->sql,
-		                    .version = SERVER_VERSION,
-		                    .tls_location = fe->conf.tls_location,
-		                    .tls_password = fe->conf.tls_password,
-		                    .tls_authorities = fe->conf.tls_authorities,
-		                    .tls_forced = fe->conf.tls_forced,
-		                    .elsewhere = wire_follow_elsewhere(fe->follow),
-		                    .first_id = first_connection(fe) };
-	rc = wire_start(&wire, &fe->wire, err);
-	if (rc < 0)
-		return err_wrap(err, "query_port");
-	wire_follow_serve(fe->follow, fe->wire);
-	return 0;
-}
-
-/* Another build may compute something else from the same statement. Without a cache queries are only slower. */
-static struct cache *open_cache(const struct fe *fe)
-{
-	struct cache *cache = NULL;
-	struct err err = ERR_INIT;
-	struct stat program = { 0 };
-	(void)stat("/proc/self/exe", &program);
-	autofree char *dir = xasprintf("%s/query_cache", fe->conf.meta_dir);
-	autofree char *salt = xasprintf("%s %lld %lld", ROOST_VERSION, (long long)program.st_size,
-	                                (long long)program.st_mtime);
-	int64_t capacity = fe->conf.query_cache_bytes;
-	if ((capacity ? cache_open(dir, capacity, salt, &cache, &err) : fd_rm_rf(dir, &err)) < 0)
-		log_warn("query cache: %s", err.msg);
-	return cache;
-}
-
-static int start_sql(struct fe *fe, struct err *err)
-{
-	const char *const reads[] = { fe->stats_dir, NULL }; /* samples, for the planner */
-	struct exec_config parser = { .mode = EXEC_PARSER,
-		                      .concurrency = (int)conf_fe_sizes(&fe->conf).parsers,
-		                      .read_dirs = reads };
-	fe->spool_dir = xasprintf("%s/spool", fe->conf.meta_dir);
-	int rc = fd_rm_rf(fe->spool_dir, err); /* of a process before this one */
-	if (rc == 0)
-		rc = fd_mkdir_p(fe->spool_dir, 0700, err);
-	if (rc == 0)
-		rc = exec_open(&parser, &fe->parser, err);
-	struct coord_config coord = { .meta = fe->meta,
-		                      .cluster = fe->cluster,
-		                      .admit = fe->admit,
-		                      .token_file = fe->token_file,
-		                      .self = fe->fe_rpc,
-		                      .spool_dir = fe->spool_dir,
-		                      .bucket = { fe->conf.s3_json, fe->conf.s3_path,
-		                                  fe->conf.bucket_folder,
-		                                  1000 * fe->conf.sweep_s } };
-	if (rc == 0)
-		rc = coord_new(&coord, &fe->coord, err);
-	if (rc < 0)
-		return rc;
-	fe->sql =
-		(struct sql_server){ .meta = fe->meta,
-		                     .cluster = fe->cluster,
-		                     .admit = fe->admit,
-		                     .parser = fe->parser,
-		                     .coord = fe->coord,
-		                     .stats = fe->stats,
-		                     .fe_host = fe->conf.fe_host,
-		                     .http_port = (int)fe->conf.http_port,
-		                     .rpc_port = (int)fe->conf.rpc_port,
-		                     .query_port = (int)fe->conf.query_port,
-		                     .edit_log_port = (int)fe->conf.edit_log_port,
-		                     .start_ts = clock_real_ms(),
-		                     .version = SERVER_VERSION,
-		                     .s3_json = fe->conf.s3_json,
-		                     .s3_path = fe->conf.s3_path,
-		                     .bucket_folder = fe->conf.bucket_folder,
-		                     .meta_dir = fe->conf.meta_dir,
-		                     .everywhere_rows = fe->conf.everywhere_rows,
-		                     .shared_data = fe->conf.shared_data,
-		                     .validate_password = fe->conf.validate_password,
-		                     .no_password_reuse = !fe->conf.password_reuse,
-		                     .trash_ms = fe->conf.trash_s * 1000,
-		                     .history = admit_history_new(),
-		                     .planning = admit_gate_new(conf_fe_sizes(&fe->conf).planners),
-		                     .cache = open_cache(fe),
-		                     .kept = sql_kept_new(),
-		                     .task_runs = sql_task_runs_new(),
-		                     .lake = lake_new(),
-		                     .plans = sql_plans_new(),
-		                     .results = sql_results_new(),
-		                     .profiles = fe->profiles };
-	if (fe->conf.audit_dir)
-		rc = sql_audit_open(fe->conf.audit_dir, 0, (int)fe->conf.audit_kept, &fe->sql.audit,
-		                    err);
-	if (rc < 0)
-		return rc;
-	fe->upkeep = sql_upkeep_start(&fe->sql);
-	bool retains = !fe->conf.garbage_s || fe->conf.garbage_s > BACKUP_GARBAGE_S;
-	fe->reclaim = backup_reclaim_start(fe->meta, fe->cluster, fe->backup,
-	                                   retains ? (struct backup_place){ 0 } : place_of(fe));
-	fe->refresher = sql_refresher_start(&fe->sql);
-	fe->tasks = sql_tasks_start(&fe->sql);
-	return start_wire(fe, err);
-}
-
-static void take_mysql(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),
-                       void *gone_arg)
-{
-	wire_adopt(((struct fe *)arg)->wire, fd, peer, gone, gone_arg);
-}
-
-static int plan_load(void *arg, const json_t *request, json_t *answer, struct err *err)
-{
-	return sql_load_plan(&((struct fe *)arg)->sql, request, answer, err);
-}
-
-static int plan_scan(void *arg, const json_t *request, json_t *answer, struct err *err)
-{
-	return sql_scan_plan(&((struct fe *)arg)->sql, request, answer, err);
-}
-
-static int update_rows(void *arg, const json_t *message, int64_t *ret_version, struct err *err)
-{
-	return sql_load_update(&((struct fe *)arg)->sql, message, ret_version, err);
-}
-
-static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out,
-                        char ret_query_id[33], struct err *err)
-{
-	const struct wire_http_sql q = { .user = from->user,
-		                         .peer = from->peer,
-		                         .db = from->db,
-		                         .request = from->request,
-		                         .gone = from->gone,
-		                         .arg = from->gone_arg };
-	return wire_http_sql(((struct fe *)arg)->wire, &q, out, ret_query_id, err);
-}
-
-static void take_event(void *arg, const char *path, json_t *views)
-{
-	sql_refresher_event(((struct fe *)arg)->refresher, path, views);
-}
-
-static int start_front(struct fe *fe, struct err *err)
-{
-	struct front_config front = { .meta = fe->meta,
-		                      .threads = conf_fe_sizes(&fe->conf).http_threads,
-		                      .cluster = fe->cluster,
-		                      .admit = fe->admit,
-		                      .profiles = fe->profiles,
-		                      .listen_address = fe->conf.bind_address,
-		                      .http_port = (int)fe->conf.http_port,
-		                      .rpc_port = (int)fe->conf.rpc_port,
-		                      .query_port = (int)fe->conf.query_port,
-		                      .token_file = fe->token_file,
-		                      .https_port = (int)fe->conf.https_port,
-		                      .tls_location = fe->conf.tls_location,
-		                      .tls_password = fe->conf.tls_password,
-		                      .spool_dir = fe->spool_dir,
-		                      .backup = fe->backup,
-		                      .load_needs_token = fe->conf.load_needs_token,
-		                      .version = SERVER_VERSION,
-		                      .name = fe->conf.cluster_name ? fe->conf.cluster_name
-		                                                    : fe->conf.fe_host,
-		                      .s3_json = fe->conf.s3_json,
-		                      .s3_path = fe->conf.s3_path,
-		                      .cache = fe->sql.cache,
-		                      .stats = get_stats,
-		                      .plan_load = plan_load,
-		                      .plan_scan = plan_scan,
-		                      .update = update_rows,
-		                      .sql = run_http_sql,
-		                      .event = take_event,
-		                      .mysql = take_mysql,
-		                      .arg = fe };
-	return front_start(&front, &fe->front, err);
-}
-
-/* Another leads at once instead of after the silence that an end would be. */
-static void hand_over(struct fe *fe)
-{
-	struct deadline by = deadline_in(HAND_OVER_MS);
-	struct meta_frontend all[META_FRONTENDS_MAX];
-	size_t n = fe->meta && meta_leads(fe->meta) ? meta_frontends(fe->meta, all) : 0;
-	bool other = false;
-	for (size_t i = 0; i < n; i++)
-		other = other || (all[i].voter && all[i].alive && !all[i].self);
-	if (!other)
-		return;
-	meta_hand_over(fe->meta);
-	while ((!meta_leader(fe->meta, all) || all->self) && !deadline_passed(by))
-		clock_sleep_ms(FOLLOW_MS / 10);
-	clock_sleep_ms((int64_t)2 * FOLLOW_MS); /* the query queue and the workers follow */
-}
-
-/* Statements that still run get grace_ms; everything is ended in the order in
- * which it leans on the next. */
-static void stop(struct fe *fe, int64_t grace_ms)
-{
-	hand_over(fe);
-	wire_follow_end(fe->follow);
-	if (fe->front) /* its statements use the wire's */
-		front_end_statements(fe->front, grace_ms < STOP_MS ? grace_ms : STOP_MS);
-	size_t killed = fe->wire ? wire_stop(fe->wire, grace_ms) : 0;
-	if (killed)
-		log_warn("%zu statements were killed", killed);
-	sql_tasks_stop(fe->tasks);
-	front_stop(fe->front, STOP_MS);
-	sql_upkeep_stop(fe->upkeep);
-	sql_refresher_stop(fe->refresher); /* events come through the front */
-	wire_follow_free(fe->follow);
-	coord_free(fe->coord);
-	stats_stop(fe->stats);
-	backup_reclaim_stop(fe->reclaim);
-	cluster_stop(fe->cluster);
-	backup_stop(fe->backup);
-	exec_close(fe->parser);
-	admit_free(fe->admit);
-	sql_kept_free(fe->sql.kept);
-	sql_task_runs_free(fe->sql.task_runs);
-	lake_free(fe->sql.lake);
-	sql_plans_free(fe->sql.plans);
-	sql_results_free(fe->sql.results);
-	admit_history_free(fe->sql.history);
-	cache_close(fe->sql.cache);
-	admit_gate_free(fe->sql.planning);
-	sql_audit_close(fe->sql.audit);
-	profile_close(fe->profiles);
-	meta_close(fe->meta);
-	free(fe->token_file);
-	free(fe->fe_rpc);
-	free(fe->spool_dir);
-	free(fe->stats_dir);
-	conf_fe_free(&fe->conf);
-}
 
 /* True when SIGTERM or SIGINT came within the time. */
 static bool told_to_stop(const sigset_t *signals, int64_t ms)
@@ -494,7 +39,7 @@ static int64_t wait_for_end(struct fe *fe, const sigset_t *signals)
 	} while (got < 0 && errno == EINTR);
 	if (got != SIGUSR1) {
 		log_info("signal=%d stopping", got);
-		return STOP_MS;
+		return FE_STOP_MS;
 	}
 	int64_t started = clock_mono_ms();
 	log_info("signal=SIGUSR1 leaving: health is 500, connections are taken for "
@@ -502,10 +47,10 @@ static int64_t wait_for_end(struct fe *fe, const sigset_t *signals)
 	         (long long)fe->conf.min_grace_s);
 	front_set_draining(fe->front);
 	for (struct deadline by = deadline_in(fe->conf.min_grace_s * 1000); !deadline_passed(by);) {
-		hand_over(fe);
+		fe_hand_over(fe);
 		/* Right after a preStop hook the kubelet says SIGTERM as well, and means the same. */
-		if (told_to_stop(signals, FOLLOW_MS) && clock_mono_ms() - started > HOOK_MS)
-			return STOP_MS;
+		if (told_to_stop(signals, FE_FOLLOW_MS) && clock_mono_ms() - started > HOOK_MS)
+			return FE_STOP_MS;
 	}
 	int64_t left = fe->conf.max_grace_s * 1000 - (clock_mono_ms() - started);
 	return left > 0 ? left : 0;
@@ -514,22 +59,15 @@ static int64_t wait_for_end(struct fe *fe, const sigset_t *signals)
 static int run(struct fe *fe, const sigset_t *signals)
 {
 	struct err err = ERR_INIT;
-	int rc = start_ground(fe, &err);
-	if (rc == 0)
-		rc = start_stats(fe, &err);
-	if (rc == 0)
-		rc = start_sql(fe, &err);
-	if (rc == 0)
-		rc = start_front(fe, &err);
-	if (rc < 0) {
+	if (fe_start(fe, &err) < 0) {
 		log_error("%s", err.msg);
-		stop(fe, 0);
+		fe_stop(fe, 0);
 		return 1;
 	}
 	log_info("version=%s cluster_id=%lld http_port=%d rpc_port=%d query_port=%d ready",
 	         ROOST_VERSION, (long long)meta_cluster_id(fe->meta), front_http_port(fe->front),
 	         front_rpc_port(fe->front), wire_port(fe->wire));
-	stop(fe, wait_for_end(fe, signals));
+	fe_stop(fe, wait_for_end(fe, signals));
 	log_info("stopped");
 	return 0;
 }

@@ -44,7 +44,7 @@ GROUPS = {
     "parser": ("catalog", "ast functions dialect query grammar trino"),
     "planner": ("parser scheduler", "query bind rel placement twophase distribute rewrite plan"),
     "sql": ("planner", "result plancache session query jobs mv dml ddl admin load show dispatch"),
-    "server": ("sql", "http mysql"),
+    "server": ("sql", "http mysql fe"),
 }
 # Modules that use less than their place allows, so that they can be tested without a network or a catalog.
 NARROW = {

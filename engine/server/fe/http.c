@@ -1,0 +1,103 @@
+/* Connects the HTTP servers to the SQL layer. */
+#include "engine/server/fe/fe.h"
+#include "engine/server/http/front.h"
+#include "engine/server/mysql/http_sql.h"
+#include "engine/server/mysql/wire.h"
+#include "engine/sql/jobs/upkeep.h"
+#include "engine/sql/load/scan.h"
+#include "engine/sql/plancache/results.h"
+#include "engine/sql/query/expression.h"
+#include "engine/sql/query/load_update.h"
+#include "engine/sql/query/materialized.h"
+#include "engine/sql/session/connections.h"
+
+static void get_stats(void *arg, struct front_stats *ret)
+{
+	struct fe *fe = arg;
+	struct sql_stats s = { 0 };
+	if (fe->sql.connections)
+		sql_connections_stats(fe->sql.connections, &s);
+	*ret = (struct front_stats){ .connections = s.connections,
+		                     .statements = s.statements,
+		                     .queries = s.queries,
+		                     .query_errors = s.query_errors,
+		                     .query_seconds = s.query_seconds };
+	const struct sql_compaction_stats c = sql_upkeep_stats(fe->upkeep);
+	ret->compaction = (struct front_compaction){ c.backlog_files, c.backlog_bytes, c.running,
+		                                     c.succeeded,     c.failed,        c.bytes };
+	if (fe->sql.results)
+		sql_results_count(fe->sql.results, &ret->kept_results, &ret->kept_bytes);
+}
+
+static void take_mysql(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),
+                       void *gone_arg)
+{
+	wire_adopt(((struct fe *)arg)->wire, fd, peer, gone, gone_arg);
+}
+
+static int plan_load(void *arg, const json_t *request, json_t *answer, struct err *err)
+{
+	return sql_load_plan(&((struct fe *)arg)->sql, request, answer, err);
+}
+
+static int plan_scan(void *arg, const json_t *request, json_t *answer, struct err *err)
+{
+	return sql_scan_plan(&((struct fe *)arg)->sql, request, answer, err);
+}
+
+static int update_rows(void *arg, const json_t *message, int64_t *ret_version, struct err *err)
+{
+	return sql_load_update(&((struct fe *)arg)->sql, message, ret_version, err);
+}
+
+static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out,
+                        char ret_query_id[33], struct err *err)
+{
+	const struct wire_http_sql q = { .user = from->user,
+		                         .peer = from->peer,
+		                         .db = from->db,
+		                         .request = from->request,
+		                         .gone = from->gone,
+		                         .arg = from->gone_arg };
+	return wire_http_sql(((struct fe *)arg)->wire, &q, out, ret_query_id, err);
+}
+
+static void take_event(void *arg, const char *path, json_t *views)
+{
+	sql_refresher_event(((struct fe *)arg)->refresher, path, views);
+}
+
+int fe_start_http(struct fe *fe, struct err *err)
+{
+	struct front_config front = { .meta = fe->meta,
+		                      .threads = conf_fe_sizes(&fe->conf).http_threads,
+		                      .cluster = fe->cluster,
+		                      .admit = fe->admit,
+		                      .profiles = fe->profiles,
+		                      .listen_address = fe->conf.bind_address,
+		                      .http_port = (int)fe->conf.http_port,
+		                      .rpc_port = (int)fe->conf.rpc_port,
+		                      .query_port = (int)fe->conf.query_port,
+		                      .token_file = fe->token_file,
+		                      .https_port = (int)fe->conf.https_port,
+		                      .tls_location = fe->conf.tls_location,
+		                      .tls_password = fe->conf.tls_password,
+		                      .spool_dir = fe->spool_dir,
+		                      .backup = fe->backup,
+		                      .load_needs_token = fe->conf.load_needs_token,
+		                      .version = SERVER_VERSION,
+		                      .name = fe->conf.cluster_name ? fe->conf.cluster_name
+		                                                    : fe->conf.fe_host,
+		                      .s3_json = fe->conf.s3_json,
+		                      .s3_path = fe->conf.s3_path,
+		                      .cache = fe->sql.cache,
+		                      .stats = get_stats,
+		                      .plan_load = plan_load,
+		                      .plan_scan = plan_scan,
+		                      .update = update_rows,
+		                      .sql = run_http_sql,
+		                      .event = take_event,
+		                      .mysql = take_mysql,
+		                      .arg = fe };
+	return front_start(&front, &fe->front, err);
+}
