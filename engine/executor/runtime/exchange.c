@@ -6,6 +6,7 @@
 #include "engine/executor/runtime/emit.h"
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/ready.h"
+#include "engine/common/exchange/block.h"
 #include "engine/common/exchange/shuffle.h"
 #include "lib/base/fd.h"
 #include "lib/base/str.h"
@@ -45,6 +46,7 @@ struct sink {
 	pthread_mutex_t lock; /* of what follows */
 	size_t *keys;
 	size_t n_keys;
+	bool routed; /* the last column takes the place of the hash */
 	uint32_t partitions, turn;
 	const char *path;
 	int fd;                       /* of path; -1: not made */
@@ -57,7 +59,9 @@ static int take_block(void *arg, const struct xchg_block *b, struct err *err)
 	struct sink *s = arg;
 	uint64_t hash[XCHG_BLOCK_ROWS] = { 0 };
 	uint32_t partition[XCHG_BLOCK_ROWS];
-	for (size_t k = 0; s->shuffle && k < s->n_keys; k++)
+	for (size_t i = 0; s->routed && i < b->rows; i++)
+		hash[i] = xchg_get_le(b->columns[s->columns.n - 1].data + 2 * i, 2);
+	for (size_t k = 0; s->shuffle && !s->routed && k < s->n_keys; k++)
 		xchg_hash(&s->columns.v[s->keys[k]], &b->columns[s->keys[k]], b->rows, hash);
 	(void)pthread_mutex_lock(&s->lock);
 	for (uint32_t i = 0; s->shuffle && i < b->rows; i++)
@@ -297,7 +301,11 @@ int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *repl
 		                                               .output = output,
 		                                               .lock = PTHREAD_MUTEX_INITIALIZER,
 		                                               .fd = -1 };
-	int rc = run_at_once(t, &s, err);
+	const json_t *route = json_object_get(output, "route");
+	s.routed = route != NULL;
+	if (route && duck_route(t, route, partitions, err) < 0)
+		return err->code;
+	int rc = route ? MANY : run_at_once(t, &s, err);
 	if (rc == MANY)
 		rc = run_emitted(t, &s, err);
 	if (rc == MANY)

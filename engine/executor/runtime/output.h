@@ -11,6 +11,13 @@ int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 
+/* Verifies that the fragment is one whole SELECT, before it becomes a subquery. */
+int duck_check_fragment(struct duck_task *t, struct err *err);
+/* Replaces the fragment with one whose last column is the exchange partition of a distributed write.
+ * route: {columns, distribution?, partitions?, lake? (as in the writers' OUTPUT), ordered (adds the column "ordinal"),
+ * and writers:[the partition of each bucket] or slices (partitions for each partition of the table)}. */
+int duck_route(struct duck_task *t, const json_t *route, int64_t partitions, struct err *err);
+
 /* {path}: fields (formats/field.h) of an ORC file, instead of any rows. */
 int duck_output_schema(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 

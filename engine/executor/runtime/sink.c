@@ -34,8 +34,7 @@ static int needs_dir(const json_t *output, struct err *err)
 	return 0;
 }
 
-/* The fragment stands inside our statement from here on: that it is one whole SELECT is made sure before. */
-static int check_fragment(struct duck_task *t, struct err *err)
+int duck_check_fragment(struct duck_task *t, struct err *err)
 {
 	duckdb_prepared_statement statement = NULL;
 	int rc = duck_task_prepare(t, &statement, err);
@@ -53,7 +52,7 @@ int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply
 	if (rc == 0)
 		rc = duck_columns_parse(data_get(output, "columns"), &columns, err);
 	if (rc == 0)
-		rc = check_fragment(t, err);
+		rc = duck_check_fragment(t, err);
 	_cleanup_(duck_stage_close) struct duck_stage stage = { .t = t,
 		                                                .output = output,
 		                                                .columns = &columns };
@@ -158,7 +157,7 @@ int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply
 	if (rc == 0)
 		rc = duck_columns_parse(data_get(output, "columns"), &columns, err);
 	if (rc == 0)
-		rc = check_fragment(t, err);
+		rc = duck_check_fragment(t, err);
 	if (rc < 0)
 		return rc;
 	autofree char *folder = xasprintf("%s/%s.writing", data_get_str(output, "dir"),

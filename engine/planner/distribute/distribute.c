@@ -4,7 +4,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/writers.h"
 #include "lib/data/json.h"
 
 static int not(char *why, size_t why_size, const char *what)
@@ -106,7 +106,10 @@ static int spread(struct spreader *s, char *why, size_t why_size)
 	q->root = plan_reorder(s, q->root);
 	rel_prune(q);
 	plan_share_joins(s);
-	q->root = plan_spread_tree(s, plan_sink_entries(q->root));
+	q->root = plan_sink_entries(q->root);
+	if (plan_write_is_large(s))
+		return plan_write(s, why, why_size) == 0 ? 0 : PLAN_NOT;
+	q->root = plan_spread_tree(s, q->root);
 	return plan_cut(s, q->root, why, why_size) == 0 ? 0 : PLAN_NOT;
 }
 

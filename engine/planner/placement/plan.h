@@ -15,6 +15,9 @@
 
 #define PLAN_BROADCAST_BYTES ((int64_t)256 * 1024 * 1024) /* of one table that is sent to all */
 #define PLAN_ROUTER_BYTES ((int64_t)64 * 1024 * 1024)     /* more is worth several nodes */
+#define PLAN_TOO_MANY_IDS                                                                         \
+	"Cannot generate so many AUTO_INCREMENT values in one statement; insert fewer rows at a " \
+	"time"
 
 struct plan_input {
 	const struct coord_node *nodes; /* alive and not draining */
@@ -23,6 +26,8 @@ struct plan_input {
 	uint64_t spread;     /* which of equally good nodes: the query's number */
 	/* Where the final stage writes (rpc.h's OUTPUT, borrowed); NULL: an exchange, for the client. */
 	json_t *output;
+	bool one_writer;     /* however many rows there are */
+	bool auto_increment; /* the query's outermost window generates such values */
 	int64_t router_bytes, broadcast_bytes; /* 0: as above; tests set them */
 	int64_t everywhere_rows; /* of a table that every node may keep; 0: 1,000,000 */
 	/* DuckDB's optimised plan (json_serialize_plan) of a statement over empty tables: ddl is [{table, columns}…]. NULL: queries

@@ -135,6 +135,7 @@ static json_t *links_json(const struct coord_stage *s)
 	static const char *const flows[] = { [COORD_WHOLE] = "whole",
 		                             [COORD_SPLIT] = "split",
 		                             [COORD_OWN] = "own",
+		                             [COORD_BALANCED] = "split",
 		                             [COORD_COMBINED] = "combined" };
 	json_t *links = json_array();
 	for (size_t i = 0; i < s->n_links; i++)

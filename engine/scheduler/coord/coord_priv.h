@@ -88,6 +88,11 @@ json_t *coord_bucket_terms(const struct run *r, const struct run_task *t); /* rp
 void coord_name_stored(const struct run_task *t, int from, int to, json_t *part);
 bool coord_is_mostly_ready(const struct run *r, size_t stage); /* and some input is in the bucket */
 
+/* writers.c: the partitions of a done stage that `to` reads by COORD_BALANCED; the answer of the whole last stage, owned. */
+void coord_balance(const struct run *r, const struct run_task *to, size_t stage, int *ret_from,
+                   int *ret_to);
+json_t *coord_answer(const struct run *r);
+
 /* profile.c: a call to its node has begun; it has ended, with its answer if any. */
 void coord_count_begin(struct run *r, const struct run_task *t);
 void coord_count_end(struct run *r, const struct run_task *t);

@@ -18,6 +18,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/err.h"
 
+#define COORD_TASK_TABLE "__task" /* one row: this is task i (from 0) of the stage's n */
 enum { COORD_DIGEST_LEN = 64 };
 enum {
 	COORD_INLINE_BYTES = 8 * 1024
@@ -51,6 +52,7 @@ enum coord_flow {
 	COORD_SPLIT,    /* partition i of every output, to the task whose part is i */
 	COORD_OWN,      /* outputs of the stage's tasks on the same node */
 	COORD_COMBINED, /* what the task `combines`; its stage has no statement */
+	COORD_BALANCED, /* a range of partitions of every output, with an equal share of the rows */
 };
 
 struct coord_link { /* outputs of an earlier stage under a name */
@@ -75,6 +77,7 @@ struct coord_stage {
 	char *fixed;   /* of a stage that runs again and again: coord_stage_fixed(), or NULL */
 	json_t *reads; /* base tables: [name in the statement, id, version, columns…] each */
 	bool keep_join_order; /* the planner has ordered the joins itself */
+	bool numbered;        /* sql reads COORD_TASK_TABLE */
 	json_t *output;       /* OUTPUT (rpc.h) */
 	struct coord_link *links;
 	size_t n_links;

@@ -46,12 +46,15 @@ static json_t *exchange_input(const struct run *r, const struct run_task *to,
 	json_t *parts = json_array();
 	json_int_t rows = 0;
 	json_t *columns = NULL;
+	int first = 0, end = 0;
+	if (link->flow == COORD_BALANCED)
+		coord_balance(r, to, link->stage, &first, &end);
 	for (size_t i = 0; i < from->n_tasks; i++) {
 		const struct run_task *t = &r->tasks[r->first[link->stage] + i];
 		if (to->ahead && !coord_is_stored(t))
 			continue;
-		int first, end;
-		range(r, to, link, t, &first, &end);
+		if (link->flow != COORD_BALANCED)
+			range(r, to, link, t, &first, &end);
 		columns = json_object_get(t->answer, "columns");
 		if (first == end)
 			continue;
@@ -193,6 +196,12 @@ char *coord_request(const struct run *r, const struct run_task *t)
 		add_limits(r, t, all);
 	if (r->prefix || s->place == META_CN)
 		json_object_set_new(all, "bucket", coord_bucket_terms(r, t));
+	if (s->numbered)
+		json_object_set_new(
+			all, "sql",
+			json_sprintf("WITH " COORD_TASK_TABLE
+		                     " AS (SELECT %zu AS i, %zu AS n) SELECT * FROM (%s\n)",
+		                     t->task, s->n_tasks, s->sql));
 	if (s->fixed) {
 		autofree char *text = data_json_text(all);
 		return xasprintf("%.*s,%s}", (int)strlen(text) - 1, text, s->fixed);

@@ -109,7 +109,7 @@ static bool is_held(const struct run *r, const struct run_task *t)
 	bool unread = t->stage + 1 < r->d->n_stages && json_object_get(t->answer, "partitions") &&
 	              data_get_int(t->answer, "rows", -1) == 0;
 	return t->state == TASK_DONE && !unread && !coord_is_stored(t) &&
-	       !json_object_get(t->answer, "data");
+	       !json_object_get(t->answer, "data") && !json_object_get(t->answer, "objects");
 }
 
 /* What it held is lost: its tasks that somebody still needs run again, later stages first. */
@@ -241,6 +241,18 @@ static int send_task(struct run *r, struct run_task *t)
 	return http_batch_add(r->batch, &t->call, &t->reply, t, r->err);
 }
 
+/* A repeated producer may route its rows differently, so writers must not mix its attempts. */
+static void restart_writers(struct run *r)
+{
+	size_t last = r->d->n_stages - 1, n = r->d->stages[last].n_tasks;
+	for (size_t i = 0; n > 1 && i < n; i++) {
+		struct run_task *t = &r->tasks[r->first[last] + i];
+		recall(r, t);
+		if (t->state == TASK_DONE)
+			wait_again(t);
+	}
+}
+
 static int launch(struct run *r, struct run_task *t)
 {
 	if (t->attempts >= RPC_ATTEMPTS_MAX)
@@ -255,6 +267,8 @@ static int launch(struct run *r, struct run_task *t)
 		*r->err = t->last;
 		return COORD_REPLAN;
 	}
+	if (t->attempts && t->stage + 1 < r->d->n_stages)
+		restart_writers(r);
 	return send_task(r, t);
 }
 
@@ -490,7 +504,7 @@ static int run_result(struct run *r, json_t **ret_answer, struct xchg_reader **r
 		wait_again(t);
 	}
 	if (ret_answer)
-		*ret_answer = json_incref(t->answer);
+		*ret_answer = coord_answer(r);
 	return 0;
 }
 

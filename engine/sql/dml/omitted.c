@@ -181,9 +181,9 @@ int sql_omitted_add(const struct sql_query_context *cx, struct sql_insert *in,
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table(m, in->db, in->table);
 	int64_t table = t && !t->view ? t->id : 0, first_id = 0;
-	bool numbered = table && meta_auto_column(t) && is_omitted(in, meta_auto_column(t));
+	in->auto_increment = table && meta_auto_column(t) && is_omitted(in, meta_auto_column(t));
 	meta_rdunlock(m);
-	if (numbered && meta_take_ids(m, table, most_rows(in->query), &first_id, err) < 0)
+	if (in->auto_increment && meta_take_ids(m, table, most_rows(in->query), &first_id, err) < 0)
 		return err->code;
 	meta_rdlock(m);
 	t = meta_table_by_id(m, table);

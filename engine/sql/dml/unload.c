@@ -82,8 +82,6 @@ static int run(const struct sql_query_context *cx, struct str query, json_t *col
 	q.shape = sql_query_cast;
 	q.shape_arg = columns;
 	q.output = output;
-	q.whole =
-		!data_get_int(output, "unload.file_bytes", 0); /* one task writes the single file */
 	q.cancelled = is_cancelled;
 	q.cancelled_arg = cx->session->client;
 	int rc = sql_query_normalise(&q, query);

@@ -199,6 +199,8 @@ static int plan(struct sql_query *q)
 		                 .s3_json = cx->server->s3_json,
 		                 .spread = str_hash(str_of(cx->query_id), 0),
 		                 .output = q->output,
+		                 .one_writer = q->output && sql_query_has_one_writer(q),
+		                 .auto_increment = q->auto_increment,
 		                 .optimise = q->whole ? NULL : optimise,
 		                 .optimise_arg = cx->server->parser,
 		                 .count = count,

@@ -5,6 +5,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/catalog/meta/txn.h"
+#include "engine/cluster/nodes/cluster.h"
 #include "engine/cluster/nodes/resolve.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/partitions.h"
@@ -218,6 +219,8 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 		                                                          : 0,
 		                            .again = in->txn != 0 || in->overwrite };
 	*ret_rows = part.rows;
+	if (in->auto_increment && part.rows > META_IDS_MAX)
+		return err_set(q->err, SQL_ERR(1064), PLAN_TOO_MANY_IDS);
 	if (in->step)
 		return sql_mv_step_commit(q, txn->table, part);
 	if (in->changes && !in->replace && part.rows == 0 && !in->txn)
@@ -243,6 +246,14 @@ static int commit_overwrite(struct sql_query *q, const struct sql_insert *in,
 		rc = now ? commit(q, in, txn, answer, now, ret_rows) : rc;
 	}
 	return rc;
+}
+
+/* Compaction must produce the files that its policy expects, and workers without segments cannot route rows. */
+bool sql_query_has_one_writer(const struct sql_query *q)
+{
+	struct cluster *cluster = q->cx->server->cluster;
+	return (q->subset && !q->cx->session) || !data_get_int(q->output, "unload.file_bytes", 1) ||
+	       (cluster && !cluster_writes_segments(cluster));
 }
 
 /* Beside the table's columns, whether a row goes. */
@@ -299,6 +310,7 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 	q.newer = insert->loaded ? insert : NULL;
 	q.subset = insert->subset;
 	q.step = insert->step;
+	q.auto_increment = insert->auto_increment && !insert->partial;
 	q.momentary = insert->loaded != NULL;
 	q.cancelled = insert->cancelled;
 	q.cancelled_arg = insert->cancelled_arg;

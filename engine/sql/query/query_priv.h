@@ -72,6 +72,7 @@ struct sql_query {
 	struct profile_run watch;        /* what others may see of it */
 	json_t *took;                    /* by stage, as coord_run() tells it */
 	json_t *output;                  /* of an INSERT */
+	bool auto_increment;             /* as sql_insert's */
 	/* What an INSERT does to the bound query. */
 	int (*shape)(struct plan_query *q, void *arg, struct err *err);
 	void *shape_arg;
@@ -113,6 +114,8 @@ int sql_query_terms(struct sql_query *q, struct admit_terms *ret);
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
 /* After a run that ended with rc: tells the queue, the history and the audit log what it took. */
 void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms);
+
+bool sql_query_has_one_writer(const struct sql_query *q); /* query_insert.c */
 
 /* query_goal.c */
 const struct coord_terms *sql_query_exchange(struct sql_query *q);

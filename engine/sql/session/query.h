@@ -93,6 +93,7 @@ struct sql_insert {
 	const json_t *spared; /* names of partitions that would be written as they are; or NULL */
 	bool whole;           /* the query has places for generated columns, too */
 	bool lenient;         /* rows that do not fit are left out */
+	bool auto_increment;  /* its outermost ROW_NUMBER() generates such values */
 	bool by_name;         /* the query's columns are called as the table's */
 	/* Of a Primary Key or Unique Key table: the query read the rows that it changes (1213 when others were faster); and with takes, its
 	 * last column says 1 where a row goes. */

@@ -1,0 +1,193 @@
+#include "engine/planner/distribute/writers.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/catalog/meta/txn.h"
+#include "engine/common/rpc.h"
+#include "lib/data/json.h"
+
+enum {
+	LARGE_ROWS = META_OBJECT_ROWS,
+	SLICES_MAX = 64,      /* writers that can share one partition of a shared-data table */
+	SLOTS_PER_WRITER = 4, /* so that about a quarter of the partitions are split */
+};
+
+/* As stored, in the widest table that the query reads. */
+static double row_bytes(const struct plan_query *q)
+{
+	double widest = 0;
+	for (size_t i = 0; i < q->n_tables; i++)
+		if (q->tables[i]->rows > 0 && q->tables[i]->bytes > PLAN_ROUTER_BYTES)
+			widest = fmax(widest,
+			              (double)q->tables[i]->bytes / (double)q->tables[i]->rows);
+	return widest;
+}
+
+bool plan_write_is_large(struct spreader *s)
+{
+	if (!s->p->in->output || s->p->in->one_writer)
+		return false;
+	plan_estimate(s, s->q->root);
+	double rows = s->q->root->rows;
+	return s->random || rows > LARGE_ROWS || rows * row_bytes(s->p->q) > PLAN_ROUTER_BYTES;
+}
+
+/* AUTO_INCREMENT's row_number() would gather all rows. Instead, task i of n takes every nth number from i on. */
+static bool number_in_tasks(struct spreader *s)
+{
+	struct rel *n = s->q->root;
+	while (n->op == REL_PROJECT || n->op == REL_FILTER || n->op == REL_CTE)
+		n = n->kids[n->n_kids - 1];
+	if (n->op != REL_WINDOW || n->n_made != 1)
+		return false;
+	struct rel_text text = REL_TEXT_INIT;
+	autofree char *sql = xasprintf(
+		"CASE WHEN row_number() OVER () * (SELECT n FROM %1$s) > %2$d THEN error('%3$s') "
+		"ELSE row_number() OVER () * (SELECT n FROM %1$s) - (SELECT i FROM %1$s) END",
+		COORD_TASK_TABLE, META_IDS_MAX, PLAN_TOO_MANY_IDS);
+	rel_text_add(&text, sql);
+	n->made->expr = rel_text_take(&text, s->q);
+	n->op = REL_PROJECT;
+	rel_text_free(&text);
+	return true;
+}
+
+/* Whether each task already has whole tablets of the target, as in an UPDATE. */
+static bool is_colocated(const struct spreader *s, const json_t *output)
+{
+	const struct plan_spread *d = s->q->root->spread;
+	const json_t *keys = json_object_get(output, "distribution");
+	if (d->lie != PLAN_PART || d->layout == PLAN_HASHED || !d->n_keys ||
+	    d->n_keys != json_array_size(keys) ||
+	    s->p->q->scans[d->layout - PLAN_HASHED - 1].table->n_tablets !=
+	            json_array_size(json_object_get(output, "tablets")))
+		return false;
+	size_t matches = 0;
+	DATA_EACH(key, keys)
+		DATA_EACH(column, json_object_get(output, "columns"))
+			matches += json_equal(json_object_get(column, "name"), key) &&
+			           rel_cols_has(&d->keys[key_at], s->q->result.v[column_at]);
+	return matches == d->n_keys;
+}
+
+static bool is_partitioned(const json_t *output)
+{
+	return data_get(output, "partitions") || data_get(output, "lake.partitions.0");
+}
+
+static void add_writer(const struct plan_input *in, struct coord_stage *stage, size_t node)
+{
+	struct coord_task *task = coord_stage_task(stage, node);
+	task->part = (int)stage->n_tasks - 1;
+	task->others = xcalloc(in->n_nodes, sizeof(*task->others));
+	for (size_t i = 1; i < in->n_nodes; i++)
+		if (in->nodes[(node + i) % in->n_nodes].role == stage->place)
+			task->others[task->n_others++] = (node + i) % in->n_nodes;
+}
+
+/* The replica with the fewest tablets so far; any BE if none takes tasks. */
+static size_t choose_replica(const struct planner *p, const json_t *tablet, const size_t *load)
+{
+	size_t best = SIZE_MAX;
+	for (size_t i = 0; i < p->n_backends; i++) {
+		size_t node = p->backends[i].node;
+		if (data_has(json_object_get(tablet, "replicas"), p->in->nodes[node].rpc) &&
+		    (best == SIZE_MAX || load[node] < load[best]))
+			best = node;
+	}
+	return best == SIZE_MAX ? p->backends[0].node : best;
+}
+
+/* Both add the stage's tasks, complete the route and return the number of exchange partitions. */
+static size_t route_tablets(const struct planner *p, struct coord_stage *stage, json_t *route)
+{
+	autofree size_t *load = xcalloc(p->in->n_nodes, sizeof(*load));
+	autofree size_t *task = xcalloc(p->in->n_nodes, sizeof(*task));
+	json_t *writers = json_array();
+	DATA_EACH(tablet, json_object_get(stage->output, "tablets")) {
+		size_t node = choose_replica(p, tablet, load);
+		if (!load[node]++) {
+			task[node] = stage->n_tasks;
+			add_writer(p->in, stage, node);
+		}
+		json_array_append_new(writers, json_integer((json_int_t)task[node]));
+	}
+	json_object_set_new(route, "writers", writers);
+	json_object_set(route, "distribution", json_object_get(stage->output, "distribution"));
+	return stage->n_tasks;
+}
+
+static size_t route_objects(const struct planner *p, struct coord_stage *stage, json_t *route)
+{
+	for (size_t node = 0; node < p->in->n_nodes; node++)
+		if (p->in->nodes[node].role == stage->place)
+			add_writer(p->in, stage, node);
+	size_t slices = stage->n_tasks < SLICES_MAX ? stage->n_tasks : SLICES_MAX;
+	size_t slots = is_partitioned(stage->output) ? SLOTS_PER_WRITER * stage->n_tasks : 1;
+	json_object_update_new(route,
+	                       json_pack("{s:I, s:O*, s:O*, s:O*}", "slices", (json_int_t)slices,
+	                                 "distribution", data_get(stage->output, "merge.keys"),
+	                                 "partitions", data_get(stage->output, "partitions"),
+	                                 "lake", data_get(stage->output, "lake")));
+	return slices * (slots * slices > RPC_PARTITIONS_MAX ? RPC_PARTITIONS_MAX / slices : slots);
+}
+
+static char *writer_sql(size_t n_columns, bool ordered)
+{
+	struct buf sql = BUF_INIT(REL_TEXT_MAX);
+	for (size_t i = 0; i < n_columns; i++)
+		(void)buf_addf(&sql, "%s o%zu", i ? "," : "SELECT", i);
+	(void)buf_addf(&sql, " FROM i0%s", ordered ? " ORDER BY ordinal" : "");
+	return buf_take(&sql);
+}
+
+/* Makes the last stage shuffle its rows to a new stage, which writes them. */
+static void add_write_stage(struct spreader *s, bool tablets)
+{
+	struct coord_dag *d = s->p->dag;
+	struct coord_stage *to =
+		coord_dag_stage(d, tablets ? META_BE : d->stages[d->n_stages - 1].place);
+	struct coord_stage *from = to - 1;
+	to->output = json_incref(from->output);
+	/* The last row of a key wins, and only rows from a single task have an order. */
+	bool ordered = data_get(to->output, "merge") && s->q->root->spread->lie != PLAN_PART;
+	_cleanup_json_ json_t *route = json_pack(
+		"{s:O, s:b}", "columns", data_get(to->output, "columns"), "ordered", ordered);
+	size_t partitions = (tablets ? route_tablets : route_objects)(s->p, to, route);
+	if (to->n_tasks == 1 && from->n_tasks == 1 && to->place == from->place) {
+		coord_dag_drop_last(d);
+		return;
+	}
+	json_decref(from->output);
+	from->output = plan_exchange_output();
+	json_object_update_new(from->output,
+	                       json_pack("{s:I, s:[s], s:O}", "partitions", (json_int_t)partitions,
+	                                 "keys", "route", "route", route));
+	to->sql = writer_sql(s->q->result.n, ordered);
+	to->est_rows = from->est_rows;
+	coord_stage_link(to, d->n_stages - 2, "i0", tablets ? COORD_SPLIT : COORD_BALANCED);
+	(void)snprintf(from->name, sizeof(from->name), "route");
+	(void)snprintf(to->name, sizeof(to->name), "final");
+	(void)snprintf(to->reason, sizeof(to->reason), "writes rows shuffled by %s",
+	               tablets                      ? "tablet"
+	               : is_partitioned(to->output) ? "partition"
+	                                            : "key");
+}
+
+int plan_write(struct spreader *s, char *why, size_t why_size)
+{
+	const json_t *output = s->p->in->output;
+	bool numbered = s->p->in->auto_increment && number_in_tasks(s);
+	s->q->root = plan_spread_node(s, s->q->root);
+	int rc = plan_cut(s, s->q->root, why, why_size);
+	if (rc != 0)
+		return rc;
+	s->p->dag->stages[s->p->dag->n_stages - 1].numbered = numbered;
+	bool tablets = data_is(output, "kind", "tablets");
+	if (tablets ? !is_colocated(s, output)
+	            : data_get(output, "merge") || is_partitioned(output))
+		add_write_stage(s, tablets);
+	return 0;
+}

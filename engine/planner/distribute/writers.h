@@ -1,0 +1,14 @@
+/* Distributed writes: which nodes write the rows of a large INSERT, and how the rows reach them (docs/design/engine.md).
+ *
+ * Thread: that of the planner. */
+#ifndef ROOST_ENGINE_PLAN_WRITERS_H
+#define ROOST_ENGINE_PLAN_WRITERS_H
+
+#include "engine/planner/distribute/spread.h"
+
+/* Whether the statement writes enough rows to be worth several writers. */
+bool plan_write_is_large(struct spreader *s);
+/* For such a statement, in place of plan_spread_tree() and plan_cut(); outcomes as the latter's. */
+int plan_write(struct spreader *s, char *why, size_t why_size);
+
+#endif
