@@ -4,6 +4,7 @@
 
 #include "engine/executor/types/convert.h"
 #include "engine/executor/runtime/emit.h"
+#include "engine/executor/runtime/lookup.h"
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/ready.h"
 #include "engine/common/exchange/block.h"
@@ -242,6 +243,12 @@ enum { AT_ONCE_INPUT = 1024 * 1024, AT_ONCE_ROWS = XCHG_BLOCK_ROWS, MANY = 1 };
 
 static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 {
+	const json_t *lookups = json_object_get(t->kept, "lookups");
+	if (lookups)
+		return duck_lookups(
+			t, lookups,
+			&(struct duck_emit){ open_sink, take_block, s, &s->columns, false, NULL },
+			err);
 	if (!t->is_select || t->input_bytes + t->input_rows * sizeof(int64_t) > AT_ONCE_INPUT)
 		return MANY;
 	duckdb_result result = { 0 };

@@ -111,8 +111,8 @@ static void output_codes(struct scan_output *o, const struct segment_page *p, co
 		out[i] = o->codes[codes[rows[i]]];
 }
 
-static void output_numbers(const struct scan_type *type, const struct segment_page *p,
-                           const uint16_t *rows, size_t n, void *out)
+void scan_output_numbers(const struct scan_type *type, const struct segment_page *p,
+                         const uint16_t *rows, size_t n, void *out)
 {
 	if (type->kind == SEGMENT_WIDE) {
 		for (size_t i = 0; i < n; i++)
@@ -169,7 +169,7 @@ int scan_output_rows(struct scan_output *o, const struct segment_page *p, const 
 	if (o->column->dictionary.n)
 		output_codes(o, p, rows, n, (uint8_t *)data + at);
 	else if (type->width)
-		output_numbers(type, p, rows, n, (char *)data + at * type->width);
+		scan_output_numbers(type, p, rows, n, (char *)data + at * type->width);
 	else if (!output_strings(p, rows, n, v, (duckdb_string_t *)data + at))
 		return -ENOMEM;
 	return 0;

@@ -17,5 +17,8 @@ struct scan_output { /* one result column of one cursor */
 /* Writes n >= 1 ascending rows from position `at` on. Errors: -EIO (the page is damaged), -ENOMEM. */
 int scan_output_rows(struct scan_output *o, const struct segment_page *p, const uint16_t *rows,
                      size_t n, duckdb_vector v, size_t at);
+/* The same into an array, for a type of fixed width. */
+void scan_output_numbers(const struct scan_type *type, const struct segment_page *p,
+                         const uint16_t *rows, size_t n, void *out);
 
 #endif

@@ -10,12 +10,13 @@
 #include "engine/common/types/value.h"
 #include "lib/base/map.h"
 
-/* What stands for literal n: nine digits, so that it is an INTEGER as the literals are, or a text. One that is a day or a
+/* What stands for literal n: a number that is an INTEGER or a BIGINT as the literal is, or a text. One that is a day or a
  * moment gets another such, since it is planned as one. */
 #define MARK_NUMBER "9876540"
+#define MARK_BIG "000" /* follows the mark of a BIGINT */
 #define MARK_TEXT "roost:mark:"
 #define MARK_TIME "7654-"
-enum { MARK_MAX = 64, NUMBER_DIGITS = 9, DAYS = 28, DAY_TEXT = 10, MOMENT_TEXT = 19 };
+enum { MARK_MAX = 64, DAYS = 28, DAY_TEXT = 10, MOMENT_TEXT = 19 };
 
 /* '2024-01-31' and '2024-01-31 10:00:00', as they are written by every program. */
 static bool is_time(const struct sql_literal *l)
@@ -32,11 +33,17 @@ static bool is_time(const struct sql_literal *l)
 	       types_time_of((struct str){ l->text.p + 1, n - 2 }, &there);
 }
 
+static bool is_big(const struct sql_literal *l)
+{
+	uint64_t value = 0;
+	return str_to_u64(l->text, &value) == 0 && value > INT32_MAX;
+}
+
 /* What stands for it in a key: literals of one kind are planned alike. */
 static char kind_of(const struct sql_literal *l)
 {
 	if (l->text.p[0] != '\'')
-		return '\1';
+		return is_big(l) ? '\5' : '\1';
 	if (!is_time(l))
 		return '\2';
 	return l->text.len == DAY_TEXT + 2 ? '\3' : '\4';
@@ -45,7 +52,7 @@ static char kind_of(const struct sql_literal *l)
 static void mark(const struct sql_literal *l, size_t n, char out[MARK_MAX])
 {
 	if (l->text.p[0] != '\'')
-		(void)snprintf(out, MARK_MAX, MARK_NUMBER "%02zu", n);
+		(void)snprintf(out, MARK_MAX, MARK_NUMBER "%02zu%s", n, is_big(l) ? MARK_BIG : "");
 	else if (is_time(l))
 		(void)snprintf(out, MARK_MAX, MARK_TIME "%02zu-%02zu%s", n / DAYS + 1, n % DAYS + 1,
 		               l->text.len > DAY_TEXT + 2 ? " 11:22:33" : "");
@@ -83,12 +90,10 @@ static const char *token_end(const char *p)
 
 static bool is_literal(const char *from, const char *to)
 {
-	if (*from == '\'')
-		return true;
-	for (const char *p = from; p < to; p++)
-		if (!isdigit((unsigned char)*p))
-			return false;
-	return to - from <= NUMBER_DIGITS;
+	uint64_t value = 0;
+	return *from == '\'' ||
+	       (str_to_u64((struct str){ from, (size_t)(to - from) }, &value) == 0 &&
+	        value <= INT64_MAX);
 }
 
 bool sql_shape_of(const char *db, unsigned modes, const char *text, struct sql_shape *ret)
@@ -96,7 +101,7 @@ bool sql_shape_of(const char *db, unsigned modes, const char *text, struct sql_s
 	*ret = (struct sql_shape){ .key = BUF_INIT((size_t)2 * SQL_KEPT_TEXT) };
 	bool good = strlen(text) <= SQL_KEPT_TEXT && strncasecmp(text, "SELECT", 6) == 0 &&
 	            !strstr(text, MARK_NUMBER) && !strstr(text, MARK_TEXT) &&
-	            !strstr(text, MARK_TIME) && !strpbrk(text, "\1\2\3\4\\");
+	            !strstr(text, MARK_TIME) && !strpbrk(text, "\1\2\3\4\5\\");
 	(void)buf_addf(&ret->key, "%s\n%u\n", db, modes);
 	char before = '\0';
 	for (const char *p = text, *to; good && *p; p = to) {
@@ -235,6 +240,7 @@ void sql_kept_plan_drop(struct sql_kept_plan *p)
 	json_decref(p->cost.dbs);
 	json_decref(p->output);
 	json_decref(p->reads);
+	json_decref(p->lookup);
 	free(p->fixed);
 	for (size_t i = 0; i < p->n_names; i++)
 		free(p->names[i]);
@@ -276,6 +282,28 @@ static json_t *value_json(const struct sql_literal *l)
 	                            : json_integer(strtol(buf_cstr(&value), NULL, 10));
 }
 
+json_t *sql_shape_values(const struct sql_shape *s)
+{
+	json_t *values = json_array();
+	for (size_t i = 0; i < s->n; i++)
+		json_array_append_new(values, value_json(&s->literals[i]));
+	return values;
+}
+
+struct coord_dag *sql_kept_dag(const struct sql_kept_plan *p, const struct coord_node *node)
+{
+	struct coord_dag *d = coord_dag_new();
+	d->cost = p->cost;
+	json_incref(d->cost.dbs);
+	d->nodes = xcalloc(1, sizeof(*d->nodes));
+	d->nodes[d->n_nodes++] = *node;
+	struct coord_stage *s = coord_dag_stage(d, META_BE);
+	(void)snprintf(s->name, sizeof(s->name), "final");
+	s->output = json_incref(p->output);
+	(void)coord_stage_task(s, 0);
+	return d;
+}
+
 static size_t two_digits(const char *p)
 {
 	return (size_t)(p[0] - '0') * 10 + (size_t)(p[1] - '0');
@@ -296,7 +324,7 @@ static size_t mark_at(const char *p, size_t *ret_n)
 	if (strncmp(p, MARK_NUMBER, sizeof(MARK_NUMBER) - 1) != 0)
 		return 0;
 	*ret_n = two_digits(p + sizeof(MARK_NUMBER) - 1);
-	return sizeof(MARK_NUMBER) + 1;
+	return strspn(p, "0123456789");
 }
 
 /* The fragment with the literals of s where the marks are; with values, it has ? there and they go into that array. */

@@ -41,6 +41,7 @@ void sql_shape_clear(struct sql_shape *s);
 
 /* The value of a literal, without quotes, appended to out. */
 void sql_literal_value(const struct sql_literal *l, struct buf *out);
+json_t *sql_shape_values(const struct sql_shape *s); /* of all, as integers and strings */
 
 /* Puts a value of its own in the place of each literal that a comparison of the WHERE clause has; false when one is not
  * found there. ast: the statement's tree as the parser gave it. */
@@ -63,12 +64,16 @@ struct sql_kept_plan {
 	json_t *inputs, *output, *reads;
 	struct coord_cost cost;
 	char *fixed;
+	json_t *lookup;      /* of point.h, or NULL */
+	atomic_int declines; /* consecutive lookups that the executor left to an ordinary query */
 	char **names;
 	bool *large;
 	size_t n_names;
 };
 struct sql_kept_plan *sql_kept_plan_new(void); /* with one user */
 void sql_kept_plan_drop(struct sql_kept_plan *p);
+/* Its one task on that node, still without a statement and inputs. */
+struct coord_dag *sql_kept_dag(const struct sql_kept_plan *p, const struct coord_node *node);
 /* Its statement with the values of s; as an object with ? in their places ("kept" of rpc.h), NULL when it is not plain. */
 char *sql_kept_text(const struct sql_kept_plan *p, const struct sql_shape *s);
 json_t *sql_kept_holes(const struct sql_kept_plan *p, const struct sql_shape *s);

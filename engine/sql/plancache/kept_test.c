@@ -44,8 +44,9 @@ static void literals_behind_comparisons_are_cut(void **state)
 	expect_shape("SELECT 1 FROM t WHERE d = '2024-02-29 10:00:00' AND d < '24-2-29'",
 	             "SELECT 1 FROM t WHERE d = & AND d < $|'2024-02-29 10:00:00'|'24-2-29'");
 	/* Other types than INTEGER, and names that look like values, stay what they are. */
-	expect_shape("SELECT a FROM t WHERE k = 1.5 OR k = 12345678901 OR k = -4 OR k = \"5\"",
-	             "SELECT a FROM t WHERE k = 1.5 OR k = 12345678901 OR k = -4 OR k = \"5\"");
+	expect_shape(
+		"SELECT a FROM t WHERE k = 1.5 OR k = 9223372036854775808 OR k = -4 OR k = \"5\"",
+		"SELECT a FROM t WHERE k = 1.5 OR k = 9223372036854775808 OR k = -4 OR k = \"5\"");
 	expect_shape("SELECT a FROM t WHERE t.k = 7e2 AND '= 3' < x",
 	             "SELECT a FROM t WHERE t.k = 7e2 AND '= 3' < x");
 }

@@ -3,6 +3,7 @@
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/query/partitions.h"
+#include "engine/sql/query/point_batch.h"
 #include "engine/sql/query/query_priv.h"
 
 #include <errno.h>
@@ -341,7 +342,9 @@ static int run_select(struct sql_query *q, struct str sql)
 	int rc = sql_query_from_results(q, &found);
 	if (rc < 0 || found)
 		return rc;
-	rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
+	rc = sql_point_run(q, sql, &rows);
+	if (rc == 0 && !rows)
+		rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
 	if (rc < 0)
 		return rc;
 	if (q->kept == SQL_KEPT_YES)

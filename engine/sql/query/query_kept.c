@@ -9,6 +9,7 @@
 #include "engine/catalog/lake/lake.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/sql/plancache/point.h"
 #include "engine/sql/plancache/route.h"
 #include "lib/data/json.h"
 
@@ -87,20 +88,14 @@ bool sql_query_from_kept(struct sql_query *q)
 	    !sql_query_is_current(q, q->plan->versions, q->plan->n_versions))
 		return false;
 	coord_dag_free(q->dag);
-	q->dag = coord_dag_new();
-	q->dag->cost = q->plan->cost;
-	json_incref(q->dag->cost.dbs);
-	q->dag->nodes = xcalloc(1, sizeof(*q->dag->nodes));
-	q->dag->nodes[q->dag->n_nodes++] = *node;
-	struct coord_stage *s = coord_dag_stage(q->dag, META_BE);
-	snprintf(s->name, sizeof(s->name), "final");
+	q->dag = sql_kept_dag(q->plan, node);
+	struct coord_stage *s = &q->dag->stages[0];
 	s->sql = sql_kept_text(q->plan, &q->shape_kept);
 	s->kept = sql_kept_holes(q->plan, &q->shape_kept);
 	s->fixed = q->plan->fixed ? xstrdup(q->plan->fixed) : NULL;
-	s->output = json_incref(q->plan->output);
 	json_decref(s->reads);
 	s->reads = s->fixed ? json_incref(q->plan->reads) : filled(&q->shape_kept, q->plan->reads);
-	struct coord_task *task = coord_stage_task(s, 0);
+	struct coord_task *task = &s->tasks[0];
 	json_decref(task->inputs);
 	task->inputs =
 		s->fixed ? json_incref(q->plan->inputs) : filled(&q->shape_kept, q->plan->inputs);
@@ -237,6 +232,9 @@ static bool make(struct sql_query *q, struct sql_kept_plan *ret, struct sql_rout
 	            exec_deparse(q->cx->server->parser, m.dag->stages[0].ast, &ret->sql, &err) == 0;
 	ret->plain = good && m.bound->n_scans == 1 &&
 	             strcmp(ast_type(json_object_get(tree, "from_table")), "BASE_TABLE") == 0;
+	if (ret->plain)
+		ret->lookup = sql_point_lookup(&q->shape_kept, m.bound->scans[0].table,
+		                               data_get(m.dag->stages[0].ast, "statements.0.node"));
 	if (good)
 		take(q, m.dag, ret);
 	plan_query_free(m.bound);
