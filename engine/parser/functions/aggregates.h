@@ -21,5 +21,7 @@ struct plan_aggregate {
 
 /* NULL: it needs all rows at once, as does max(x, n). */
 const struct plan_aggregate *plan_aggregate(const char *name, size_t arguments);
+/* For an aggregate whose partial result is DuckDB's own state: about how many input rows cost as much to exchange. Else 0. */
+unsigned plan_aggregate_state(const char *name);
 
 #endif

@@ -33,6 +33,7 @@ struct body { /* one stage while it is made */
 	VEC(struct leaf) leaves;
 	size_t exchanged; /* of the leaves */
 	json_t *hints;
+	bool is_volatile;
 };
 
 static int make_stage(struct cutter *c, const struct rel *top, const struct rel_cols *cols,
@@ -98,6 +99,7 @@ static int add_leaf(struct body *b, const struct rel *n, size_t stage)
 static int collect(struct body *b, const struct rel *n)
 {
 	struct cutter *c = b->c;
+	b->is_volatile |= rel_is_volatile(n);
 	if (n->op == REL_SCAN)
 		return add_leaf(b, n, 0);
 	if (n->op == REL_MOVE) {
@@ -339,7 +341,8 @@ static bool can_travel(const struct cutter *c, const struct rel_cols *cols)
 		struct xchg_column column = { 0 };
 		struct err ignored = ERR_INIT;
 		const char *type = c->s->q->columns[cols->v[i]].type;
-		if (!type || xchg_type_parse(type, &column, &ignored) < 0)
+		/* JSON inside a nested value would arrive as a string. */
+		if (!type || strstr(type, "JSON") || xchg_type_parse(type, &column, &ignored) < 0)
 			return false;
 	}
 	return true;
@@ -441,7 +444,8 @@ static int fill_stage(struct body *b, const struct rel_cols *cols, const struct 
 	describe(b, move, stage);
 	if (move)
 		stage->most = move->most;
-	*ret = find_equal(d, d->n_stages - 1);
+	stage->is_volatile = b->is_volatile;
+	*ret = b->is_volatile ? d->n_stages - 1 : find_equal(d, d->n_stages - 1);
 	if (*ret != d->n_stages - 1)
 		coord_dag_drop_last(d);
 	return 0;

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
-#include "engine/parser/functions/functions.h"
 #include "engine/planner/distribute/writers.h"
 #include "lib/data/json.h"
 
@@ -19,8 +18,6 @@ static int read_plan(struct planner *p, struct rel_query **ret, char *why, size_
 	_cleanup_json_ json_t *ast = ast_new_statement(json_incref(p->q->node));
 	_cleanup_json_ json_t *plan = NULL;
 	struct err err = ERR_INIT;
-	if (plan_tree_is_volatile(p->q->node))
-		return not(why, why_size, "the query calls a non-deterministic function");
 	for (size_t i = 0; i < p->q->n_scans; i++)
 		json_array_append_new(ddl, json_pack("{s:s, s:o}", "table", p->q->scans[i].name,
 		                                     "columns", plan_columns(&p->q->scans[i])));

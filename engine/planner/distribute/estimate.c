@@ -10,6 +10,8 @@
 #define KEEPS 0.3
 /* Of a semi join whose further conditions are not understood. */
 #define SEMI_KEEPS 0.7
+/* Rows of a recursive CTE for each row of its anchor. */
+#define RECURSION_GROWS 100
 #define LEAST 1e-3
 
 static double least(double a, double b)
@@ -229,6 +231,16 @@ static void computed(struct spreader *s, struct rel *n)
 	}
 }
 
+static void reference(struct spreader *s, struct rel *n)
+{
+	const struct rel *cte = s->q->ctes[n->number];
+	struct rel *def = cte->recursive ? cte->kids[0]->kids[0] : cte->kids[0];
+	plan_estimate(s, def);
+	renamed(s, n, def, &n->maps[0]);
+	for (size_t i = 0; cte->recursive && i < n->cols.n; i++)
+		n->rows = n->distinct[i] = most(def->rows, 1) * RECURSION_GROWS;
+}
+
 void plan_estimate(struct spreader *s, struct rel *n)
 {
 	if (n->rows >= 0)
@@ -241,7 +253,7 @@ void plan_estimate(struct spreader *s, struct rel *n)
 		scan(s, n);
 		break;
 	case REL_VALUES:
-		n->rows = n->cols.n ? (double)n->where.n : 1;
+		n->rows = n->series ? (double)n->limit : n->cols.n ? (double)n->where.n : 1;
 		know(s->q, n, &n->cols);
 		for (size_t i = 0; i < n->cols.n; i++)
 			n->distinct[i] = n->rows;
@@ -274,8 +286,7 @@ void plan_estimate(struct spreader *s, struct rel *n)
 		renamed(s, n, n->kids[1], &n->cols);
 		break;
 	case REL_REF:
-		plan_estimate(s, s->q->ctes[n->number]->kids[0]);
-		renamed(s, n, s->q->ctes[n->number]->kids[0], &n->maps[0]);
+		reference(s, n);
 		break;
 	case REL_MOVE:
 		renamed(s, n, kid, &n->cols);

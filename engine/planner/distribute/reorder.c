@@ -43,9 +43,9 @@ struct step { /* one way to go on */
 
 static bool joins_freely(const struct rel *n)
 {
-	while (n->op == REL_FILTER)
+	while (n->op == REL_FILTER && !rel_is_volatile(n))
 		n = n->kids[0];
-	return n->op == REL_JOIN &&
+	return n->op == REL_JOIN && !rel_is_volatile(n) &&
 	       (n->join == REL_INNER || ((n->join == REL_SEMI || n->join == REL_ANTI) && n->n_eq));
 }
 

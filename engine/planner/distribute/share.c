@@ -41,7 +41,7 @@ static uint32_t ours(const struct match *m, uint32_t theirs)
 
 static bool same_expr(const struct match *m, const struct rel_expr *a, const struct rel_expr *b)
 {
-	bool same = a->len == b->len && a->n_holes == b->n_holes &&
+	bool same = !a->is_volatile && a->len == b->len && a->n_holes == b->n_holes &&
 	            memcmp(a->text, b->text, a->len) == 0;
 	for (uint32_t i = 0; same && i < a->n_holes; i++)
 		same = a->holes[i].at == b->holes[i].at &&

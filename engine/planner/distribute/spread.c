@@ -299,11 +299,8 @@ static struct rel *ref(struct spreader *s, struct rel *n)
 	return n;
 }
 
-struct rel *plan_spread_node(struct spreader *s, struct rel *n)
+static struct rel *spread_operator(struct spreader *s, struct rel *n)
 {
-	if (n->spread)
-		return n;
-	plan_estimate(s, n);
 	switch (n->op) {
 	case REL_SCAN:
 		n->spread = s->everywhere[n->number] ? &everywhere : plan_scan_parts(s, n);
@@ -327,12 +324,25 @@ struct rel *plan_spread_node(struct spreader *s, struct rel *n)
 	case REL_SORT:
 		return sort(s, n);
 	case REL_CTE:
-		return cte(s, n);
+		return n->recursive ? plan_spread_recursive(s, n) : cte(s, n);
 	case REL_REF:
 		return ref(s, n);
 	case REL_MOVE:
 		break;
 	}
+	return n;
+}
+
+struct rel *plan_spread_node(struct spreader *s, struct rel *n)
+{
+	if (n->spread)
+		return n;
+	plan_estimate(s, n);
+	n = spread_operator(s, n);
+	/* Each node would get other values, or other rows among those that tie at the limit. */
+	if (n->spread->lie == PLAN_ALL &&
+	    (rel_is_volatile(n) || (n->op == REL_SORT && n->limit >= 0)))
+		n->spread = &one;
 	return n;
 }
 

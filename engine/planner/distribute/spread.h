@@ -76,6 +76,7 @@ struct rel *plan_spread_tree(struct spreader *s, struct rel *n);
 struct rel *plan_spread_node(struct spreader *s, struct rel *n);
 struct rel *plan_spread_join(struct spreader *s, struct rel *n);
 struct rel *plan_spread_agg(struct spreader *s, struct rel *n);
+struct rel *plan_spread_recursive(struct spreader *s, struct rel *n);
 struct rel *plan_spread_setop(struct spreader *s, struct rel *n);
 /* n, or a MOVE over it when its rows do not lie so. */
 struct rel *plan_move_to(struct spreader *s, struct rel *n, enum plan_lie to,

@@ -9,7 +9,7 @@
 #define FEW_PARTIAL_ROWS 200000
 /* A key with so many values for each node spreads rows evenly; more keys only cost. */
 #define MANY_VALUES 50
-#define PARTIALS_MAX 4 /* of one aggregate */
+#define PARTIALS_MAX 2 /* of one aggregate */
 
 /* Of an aggregate with a single partial result; else NULL. */
 static const struct plan_aggregate *split_of(const char *function)
@@ -21,37 +21,34 @@ static const struct plan_aggregate *split_of(const char *function)
 static bool is_average(const struct spreader *s, const struct rel_agg *a)
 {
 	const char *type = s->q->columns[a->col].type;
-	return strcmp(a->function, "avg") == 0 && type && strcmp(type, "DOUBLE") == 0;
+	return strcmp(a->function, "avg") == 0 && type && strcmp(type, "DOUBLE") == 0 &&
+	       !a->call->is_volatile;
 }
 
-/* The sum of squared deviations, from each node's count ($0), variance ($1), mean ($2) and minimum ($3). A plain sum of squares
- * would cancel for values far from 0. Equal values give exactly 0, however their means were rounded. */
-#define SQUARES                                                                               \
-	"(sum($0 * $1) + CASE WHEN max($1) = 0 AND min($3) = max($3) THEN 0 ELSE "            \
-	"list_sum(list_transform(list([$0, $2]), lambda p: p[1] * pow(p[2] - sum($0 * $2) / " \
-	"sum($0), 2))) END)"
-
-static const char *variance_merge(const char *function)
+/* Its values become further groups of the first step. */
+static bool is_of_values(const struct rel_agg *a)
 {
-	static const char *const merges[][2] = {
-		{ "var_pop", SQUARES " / sum($0)" },
-		{ "var_samp", SQUARES " / nullif(sum($0) - 1, 0)" },
-		{ "stddev_pop", "sqrt(" SQUARES " / sum($0))" },
-		{ "stddev_samp", "sqrt(" SQUARES " / nullif(sum($0) - 1, 0))" },
-	};
-	for (size_t i = 0; i < ARRAY_LEN(merges); i++)
-		if (strcmp(function, merges[i][0]) == 0)
-			return merges[i][1];
-	return NULL;
+	return a->distinct && !a->filter;
 }
 
-/* Merging variances keeps a list for each group, so many groups are shuffled instead. */
-static bool can_split(const struct spreader *s, const struct rel *n, bool few_groups)
+static bool has_values(const struct rel *n)
 {
+	bool any = false;
+	for (size_t i = 0; i < n->n_aggs; i++)
+		any |= is_of_values(&n->aggs[i]);
+	return any;
+}
+
+static bool can_split(const struct spreader *s, const struct rel *n)
+{
+	double rows_per_state = s->random       ? HUGE_VAL
+	                        : has_values(n) ? 1
+	                                        : n->kids[0]->rows / n->rows / (double)s->n_workers;
 	for (size_t i = 0; i < n->n_aggs; i++) {
 		const struct rel_agg *a = &n->aggs[i];
-		if (!a->plain || !(split_of(a->function) || is_average(s, a) ||
-		                   (few_groups && variance_merge(a->function))))
+		if (!is_of_values(a) &&
+		    !(a->plain && (split_of(a->function) || is_average(s, a))) &&
+		    !(a->signature && rows_per_state >= plan_aggregate_state(a->function)))
 			return false;
 	}
 	return true;
@@ -66,8 +63,8 @@ static uint32_t partial(struct spreader *s, struct rel *first, const char *call,
 	*p = (struct rel_agg){ .col = rel_column_new(s->q, type), .function = a->function };
 	rel_text_add(&t, call);
 	rel_text_add(&t, "(");
-	if (a->arg)
-		rel_text_expr(&t, a->arg);
+	if (a->signature || a->arg)
+		rel_text_expr(&t, a->signature ? a->arguments : a->arg);
 	else
 		rel_text_add(&t, "*");
 	rel_text_add(&t, ")");
@@ -76,25 +73,33 @@ static uint32_t partial(struct spreader *s, struct rel *first, const char *call,
 		rel_text_expr(&t, a->filter);
 		rel_text_add(&t, ")");
 	}
+	rel_text_add(&t, a->signature ? " EXPORT_STATE" : "");
 	p->call = rel_text_take(&t, s->q);
 	rel_text_free(&t);
 	rel_cols_push(&first->cols, p->col);
 	return p->col;
 }
 
-static void combine_variance(struct spreader *s, struct rel *first, const struct rel_agg *a,
-                             struct rel_text *t)
+static uint32_t add_group(struct spreader *s, struct rel *first, const struct rel_agg *a)
 {
-	static const char *const calls[PARTIALS_MAX] = { "count", "var_pop", "favg", "min" };
-	uint32_t cols[PARTIALS_MAX];
-	for (size_t i = 0; i < PARTIALS_MAX; i++)
-		cols[i] = partial(s, first, calls[i], i ? "DOUBLE" : "BIGINT", a);
-	for (const char *c = variance_merge(a->function); *c; c++) {
-		if (*c == '$')
-			rel_text_col(t, cols[*++c - '0']);
-		else
-			rel_text_add(t, (char[]){ *c, 0 });
+	uint32_t col;
+	if (!rel_expr_column(a->arg, &col)) {
+		struct rel *kid = first->kids[0],
+			   *p = first->kids[0] = rel_new(s->q, REL_PROJECT, 1);
+		col = rel_column_new(s->q, a->arg_type);
+		p->kids[0] = kid;
+		p->spread = kid->spread;
+		p->made = rel_alloc(s->q, sizeof(*p->made));
+		p->made[p->n_made++] = (struct rel_made){ col, a->arg };
+		p->cols = rel_cols_new(s->q, kid->cols.v, kid->cols.n, 1);
+		rel_cols_push(&p->cols, col);
+		plan_estimate(s, p);
 	}
+	if (!rel_cols_has(&first->cols, col)) {
+		first->groups[first->n_groups++] = (struct rel_group){ col, col };
+		rel_cols_push(&first->cols, col);
+	}
+	return col;
 }
 
 static void combine(struct spreader *s, struct rel *first, struct rel_agg *a)
@@ -103,7 +108,11 @@ static void combine(struct spreader *s, struct rel *first, struct rel_agg *a)
 	const struct plan_aggregate *split = split_of(a->function);
 	struct rel_text t = REL_TEXT_INIT;
 	rel_text_add(&t, type ? "CAST(" : "");
-	if (split) {
+	if (is_of_values(a)) {
+		(void)buf_addf(&t.sql, "%s(DISTINCT ", a->function);
+		rel_text_col(&t, add_group(s, first, a));
+		rel_text_add(&t, ")");
+	} else if (split) {
 		bool counts = split->how == PLAN_MERGE_COUNT;
 		uint32_t col = partial(s, first, split->name, counts ? "BIGINT" : type, a);
 		rel_text_add(&t, counts ? "coalesce(" : "");
@@ -111,8 +120,13 @@ static void combine(struct spreader *s, struct rel *first, struct rel_agg *a)
 		rel_text_add(&t, "(");
 		rel_text_col(&t, col);
 		rel_text_add(&t, counts ? "), 0)" : ")");
-	} else if (variance_merge(a->function)) {
-		combine_variance(s, first, a, &t);
+	} else if (a->signature) {
+		rel_text_add(&t, "finalize(combine_aggr(to_aggregate_state(");
+		rel_text_col(&t,
+		             partial(s, first, a->function, "VARCHAR", a)); /* it travels as text */
+		(void)buf_addf(&t.sql, ", '%s', ", a->function);
+		rel_text_expr(&t, a->signature);
+		rel_text_add(&t, ")))");
 	} else { /* an average */
 		uint32_t sum = partial(s, first, "sum", "DOUBLE", a);
 		uint32_t count = partial(s, first, "count", "BIGINT", a);
@@ -158,7 +172,7 @@ static struct rel *in_two_steps(struct spreader *s, struct rel *n, bool gather)
 	struct rel *kid = n->kids[0], *first = rel_new(s->q, REL_AGG, 1);
 	first->kids[0] = kid;
 	first->cols = rel_cols_new(s->q, NULL, 0, n->n_groups + PARTIALS_MAX * n->n_aggs);
-	first->groups = rel_alloc(s->q, (n->n_groups + 1) * sizeof(*first->groups));
+	first->groups = rel_alloc(s->q, (n->n_groups + n->n_aggs + 1) * sizeof(*first->groups));
 	for (size_t i = 0; i < n->n_groups; i++) {
 		uint32_t from = n->groups[i].from;
 		first->groups[first->n_groups++] = (struct rel_group){ from, from };
@@ -193,8 +207,8 @@ static bool by_values(struct spreader *s, struct rel *n)
 	uint32_t col = 0, other;
 	for (size_t i = 0; i < n->n_aggs; i++) {
 		const struct rel_agg *a = &n->aggs[i];
-		if (!a->distinct || a->filter || !split_of(a->function) ||
-		    !rel_expr_column(a->arg, i ? &other : &col) || (i && other != col))
+		if (!is_of_values(a) || !rel_expr_column(a->arg, i ? &other : &col) ||
+		    (i && other != col))
 			return false;
 	}
 	if (!n->n_aggs || n->n_sets || n->n_groupings)
@@ -261,10 +275,12 @@ struct rel *plan_spread_agg(struct spreader *s, struct rel *n)
 	bool gather = n->n_sets || !n->n_groups || few;
 	/* Whatever the estimate: rows that lie together are often of one group, and a row costs several times more to move than to group. */
 	bool shrinks = !s->random || plan_dice(s, 3) > 0;
-	if (can_split(s, n, few || !n->n_groups) && (shrinks || !n->n_groups))
-		return in_two_steps(s, n, gather);
-	if (gather && n->n_groups && !n->n_sets && kid->rows > FEW_GROUPS && !s->random)
+	bool splits = can_split(s, n) && (shrinks || !n->n_groups);
+	if ((!splits || has_values(n)) && n->n_groups && !n->n_sets && kid->rows > FEW_GROUPS &&
+	    !s->random)
 		gather = false;
+	if (splits)
+		return in_two_steps(s, n, gather);
 	struct rel_cols keys = gather ? (struct rel_cols){ 0 } : moving_keys(s, n, kid);
 	n->kids[0] = plan_move_to(s, kid, gather ? PLAN_ONE : PLAN_PART, gather ? NULL : &keys);
 	n->spread = n->kids[0]->spread;

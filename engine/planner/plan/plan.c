@@ -115,8 +115,6 @@ static int plan(struct planner *p)
 		return gather(p, (size_t)node, "");
 	rc = p->in->optimise ? plan_distribute(p, why, sizeof(why)) : PLAN_NOT;
 	snprintf(p->dag->fallback, sizeof(p->dag->fallback), "%s", rc == PLAN_NOT ? why : "");
-	if (rc == PLAN_NOT)
-		rc = plan_two_phase(p, why, sizeof(why));
 	return rc == PLAN_NOT ? gather(p, (size_t)node, why) : rc;
 }
 

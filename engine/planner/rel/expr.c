@@ -1,6 +1,7 @@
 /* Bound expressions of a plan as SQL. */
 #include <ctype.h>
 
+#include "engine/parser/functions/functions.h"
 #include "engine/planner/rel/rel_priv.h"
 
 const char *rel_function_name(const json_t *o)
@@ -95,9 +96,15 @@ static int reference(struct rel_reader *r, const json_t *e, const struct rel_col
                      struct rel_text *out)
 {
 	const json_t *index = rel_key(e, "index");
-	if (!json_is_integer(index) || (size_t)json_integer_value(index) >= cols->n)
+	if (!json_is_integer(index) ||
+	    (size_t)json_integer_value(index) >= (r->lambda.n ? r->lambda.n : cols->n))
 		return rel_unknown(r, "a reference", "out of range");
-	rel_text_col(out, cols->v[json_integer_value(index)]);
+	if (r->lambda.n)
+		rel_text_expr(out, r->lambda.v[json_integer_value(index)]);
+	else
+		rel_text_col(out, cols->v[json_integer_value(index)]);
+	if (out->sql.len && rel_is_json(rel_key(e, "return_type")))
+		rel_text_add(out, "::JSON"); /* an exchange may have made it VARCHAR */
 	return 0;
 }
 
@@ -184,7 +191,7 @@ static int cast(struct rel_reader *r, const json_t *e, const struct rel_cols *co
 	rel_text_add(out, try ? "TRY_CAST(" : "CAST(");
 	int rc = joined(r, rel_key(e, "children"), 0, "", cols, out);
 	rel_text_add(out, " AS ");
-	rel_text_add(out, type);
+	rel_text_add(out, rel_is_json(rel_key(e, "return_type")) ? "JSON" : type);
 	rel_text_add(out, ")");
 	return rc;
 }
@@ -210,6 +217,8 @@ static int between(struct rel_reader *r, const json_t *e, const struct rel_cols 
 		rel_text_add(out, before[i]);
 		rc = rel_expression(r, json_array_get(kids, order[i]), cols, out);
 	}
+	if (order == apart && out->is_volatile)
+		return rel_unknown(r, "a range of", "a non-deterministic value");
 	rel_text_add(out, ")");
 	return rc;
 }
@@ -258,9 +267,11 @@ static int function(struct rel_reader *r, const json_t *e, const struct rel_cols
 		return rel_unknown(r, "the function", type);
 	if (!isalnum((unsigned char)*name) && *name != '_')
 		return infix(r, kids, name, cols, out);
+	const struct plan_function *known = plan_function_called(name);
+	out->is_volatile |= known && known->flags & PLAN_FN_VOLATILE;
 	add_name(out, name);
 	rel_text_add(out, "(");
-	int rc = rel_expressions(r, kids, cols, out);
+	int rc = rel_arguments(r, e, cols, out);
 	rel_text_add(out, ")");
 	return rc;
 }

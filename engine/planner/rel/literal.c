@@ -1,4 +1,4 @@
-/* Types and constants of a plan as SQL. */
+/* Constants of a plan as SQL. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,33 +11,6 @@ int rel_unknown(struct rel_reader *r, const char *what, const char *name)
 {
 	(void)snprintf(r->why, r->why_size, "%s %s", what, name);
 	return REL_UNKNOWN;
-}
-
-const char *rel_type_name(struct rel_reader *r, const json_t *type)
-{
-	static const char *const plain[] = {
-		"BOOLEAN",  "TINYINT",   "SMALLINT",
-		"INTEGER",  "BIGINT",    "HUGEINT",
-		"UTINYINT", "USMALLINT", "UINTEGER",
-		"UBIGINT",  "FLOAT",     "DOUBLE",
-		"DATE",     "TIMESTAMP", "VARCHAR",
-		"INTERVAL", "TIME",      "TIMESTAMP WITH TIME ZONE",
-	};
-	const char *id = rel_key_text(type, "id");
-	const json_t *info = rel_key(type, "type_info");
-	for (size_t i = 0; i < ARRAY_LEN(plain); i++) {
-		if (strcmp(id, plain[i]) == 0)
-			return plain[i];
-	}
-	if (strcmp(id, "SQLNULL") == 0 || strcmp(id, "NULL") == 0)
-		return "INTEGER";
-	if (strcmp(id, "DECIMAL") != 0)
-		return NULL;
-	char name[40];
-	int n = snprintf(name, sizeof(name), "DECIMAL(%d,%d)",
-	                 (int)json_integer_value(rel_key(info, "width")),
-	                 (int)json_integer_value(rel_key(info, "scale")));
-	return rel_strndup(r->q, name, (size_t)n);
 }
 
 /* A half of a 128-bit value: text where it does not fit int64. */
@@ -102,20 +75,50 @@ static int exchanged(struct rel_reader *r, const json_t *value, const char *type
 	return 0;
 }
 
-int rel_literal(struct rel_reader *r, const json_t *value, struct rel_text *out)
+static int typed(struct rel_reader *r, const json_t *value, const json_t *of, struct rel_text *out);
+
+/* A map is a list of entries. */
+static int nested(struct rel_reader *r, const json_t *items, const json_t *of, struct rel_text *out)
 {
-	const char *type = rel_type_name(r, rel_key(value, "type"));
+	bool fields = rel_is(of, "id", "STRUCT"), entries = rel_is(of, "id", "MAP");
+	const char *name;
+	int rc = 0;
+	rel_text_add(out, fields ? "{" : entries ? "map_from_entries([" : "[");
+	for (size_t i = 0; rc == 0 && i < json_array_size(items); i++) {
+		const json_t *type = rel_item_type(of, i, &name);
+		rel_text_add(out, i ? ", " : "");
+		if (fields) {
+			rel_text_quote(out, name, strlen(name));
+			rel_text_add(out, ": ");
+		}
+		rc = typed(r, json_array_get(items, i), type, out);
+	}
+	if (entries) {
+		rel_text_add(out, "]::");
+		rel_text_add(out, rel_type_name(r, rel_item_type(of, 0, &name)));
+	}
+	rel_text_add(out, fields ? "}::" : entries ? "[])::" : "]::");
+	rel_text_add(out, rel_type_name(r, of));
+	return rc;
+}
+
+static int typed(struct rel_reader *r, const json_t *value, const json_t *of, struct rel_text *out)
+{
+	const char *type = rel_is_json(of) ? "JSON" : rel_type_name(r, of);
 	const json_t *v = rel_key(value, "value");
 	if (!type)
-		return rel_unknown(r, "a constant of type",
-		                   rel_key_text(rel_key(value, "type"), "id"));
+		return rel_unknown(r, "a constant of type", rel_key_text(of, "id"));
 	if (json_is_true(rel_key(value, "is_null"))) {
 		rel_text_add(out, "NULL::");
 		rel_text_add(out, type);
 		return 0;
 	}
-	if (strcmp(type, "VARCHAR") == 0 && json_is_string(v)) {
+	if (rel_is(of, "id", "LIST") || rel_is(of, "id", "MAP") || rel_is(of, "id", "STRUCT"))
+		return nested(r, rel_key(v, "children"), of, out);
+	if ((rel_is(of, "id", "VARCHAR") || rel_is(of, "id", "BLOB")) && json_is_string(v)) {
 		rel_text_quote(out, json_string_value(v), json_string_length(v));
+		if (strcmp(type, "VARCHAR") != 0)
+			(void)buf_addf(&out->sql, "::%s", type);
 		return 0;
 	}
 	if (strcmp(type, "BOOLEAN") == 0) {
@@ -127,4 +130,9 @@ int rel_literal(struct rel_reader *r, const json_t *value, struct rel_text *out)
 		return 0;
 	}
 	return exchanged(r, v, type, out);
+}
+
+int rel_literal(struct rel_reader *r, const json_t *value, struct rel_text *out)
+{
+	return typed(r, value, rel_key(value, "type"), out);
 }

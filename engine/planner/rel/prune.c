@@ -144,6 +144,8 @@ static void setop(struct pruner *p, struct rel *n, const bool *want)
 static struct rel *cte(struct pruner *p, struct rel *n, const bool *want)
 {
 	p->cte[n->number] = none(p);
+	if (n->recursive)
+		need_cols(p->cte[n->number], &n->maps[0]);
 	n->kids[1] = prune(p, n->kids[1], want);
 	keep_cols(p, &n->maps[0], p->cte[n->number]);
 	n->kids[0] = prune(p, n->kids[0], p->cte[n->number]);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/parser/functions/aggregates.h"
 #include "engine/planner/rel/rel_priv.h"
 #include "lib/base/str.h"
 
@@ -102,8 +103,9 @@ static int get(struct rel_reader *r, const json_t *o, struct rel_view *ret)
 	const json_t *names = rel_key(o, "names"), *indexes = rel_key(o, "column_indexes"), *c;
 	const json_t *types = rel_key(o, "returned_types");
 	uint64_t number;
-	if (strcmp(rel_function_name(o), "seq_scan") != 0 || strncmp(table, "__s", 3) != 0 ||
-	    str_to_u64(str_of(table + 3), &number) < 0)
+	if (strcmp(rel_function_name(o), "seq_scan") != 0)
+		return rel_read_series(r, o, ret);
+	if (strncmp(table, "__s", 3) != 0 || str_to_u64(str_of(table + 3), &number) < 0)
 		return rel_unknown(r, "a scan of", rel_function_name(o));
 	struct rel *n = rel_new(r->q, REL_SCAN, 0);
 	n->number = (uint32_t)number;
@@ -123,6 +125,8 @@ static int get(struct rel_reader *r, const json_t *o, struct rel_view *ret)
 		rel_cols_push(&all, col);
 	}
 	int rc = scan_filters(r, o, &all, n);
+	if (rel_is_volatile(n))
+		return rel_unknown(r, "a scan with", "a non-deterministic filter");
 	n->cols = all;
 	ret->node = n;
 	return rc == 0 ? rel_read_map(r, rel_key(o, "projection_ids"), &all, &ret->cols) : rc;
@@ -193,6 +197,34 @@ static int projection(struct rel_reader *r, const json_t *o, struct rel_view *re
 	return 0;
 }
 
+/* Leaves the signature NULL if an argument has no plain type. */
+static int read_signature(struct rel_reader *r, const json_t *args, const struct rel_cols *cols,
+                          struct rel_agg *a)
+{
+	_cleanup_(rel_text_free) struct rel_text t = REL_TEXT_INIT;
+	int rc = rel_expressions(r, args, cols, &t);
+	a->arguments = rel_text_take(&t, r->q);
+	for (size_t i = 0; i < json_array_size(args); i++) {
+		const json_t *arg = json_array_get(args, i);
+		const char *type = rel_type_of(r, arg, cols);
+		if (!type || rel_is_json(rel_key(arg, "return_type")))
+			return rc;
+		rel_text_add(&t, i ? ", " : "[");
+		rel_text_quote(&t, type, strlen(type));
+	}
+	for (size_t i = 0; rc == 0 && i < json_array_size(args); i++) {
+		rel_text_add(&t, i ? ", " : "], [");
+		if (i && rel_is(json_array_get(args, i), "expression_class", "BOUND_CONSTANT"))
+			rc = rel_expression(r, json_array_get(args, i), cols, &t);
+		else
+			rel_text_add(&t, "NULL");
+		rel_text_add(&t, "::VARIANT");
+	}
+	rel_text_add(&t, "]");
+	a->signature = a->arguments ? rel_text_take(&t, r->q) : NULL;
+	return rc;
+}
+
 static int aggregate(struct rel_reader *r, const json_t *e, const struct rel_cols *cols,
                      struct rel_agg *ret)
 {
@@ -211,8 +243,12 @@ static int aggregate(struct rel_reader *r, const json_t *e, const struct rel_col
 		.plain = !distinct && !json_array_size(orders) && json_array_size(args) <= 1,
 		.distinct = distinct && !json_array_size(orders) && json_array_size(args) == 1
 	};
-	if (json_array_size(args) == 1)
+	if (json_array_size(args) == 1) {
+		ret->arg_type = rel_type_of(r, json_array_get(args, 0), cols);
 		rc = rel_over(r, json_array_get(args, 0), cols, &ret->arg);
+	}
+	if (rc == 0 && !distinct && !json_array_size(orders) && plan_aggregate_state(name))
+		rc = read_signature(r, args, cols, ret);
 	if (rc == 0 && json_is_object(filters))
 		rc = rel_over(r, filters, cols, &ret->filter);
 	rel_text_add(&t, type ? "CAST(" : "");
@@ -437,6 +473,7 @@ static int read_node(struct rel_reader *r, const json_t *o, struct rel_view *ret
 		{ "DUMMY_SCAN", rel_read_values },
 		{ "EMPTY_RESULT", rel_read_values },
 		{ "MATERIALIZED_CTE", rel_read_cte },
+		{ "RECURSIVE_CTE", rel_read_recursive },
 		{ "CTE_REF", rel_read_ref },
 	};
 	const char *type = rel_key_text(o, "type");

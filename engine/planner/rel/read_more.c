@@ -1,4 +1,6 @@
 /* Joins, set operations, orders, constants and WITH of a plan as the tree. */
+#include <math.h>
+
 #include "engine/planner/rel/rel_priv.h"
 
 static bool join_type(const json_t *o, enum rel_join *ret)
@@ -258,6 +260,78 @@ int rel_read_cte(struct rel_reader *r, const json_t *o, struct rel_view *ret)
 	return 0;
 }
 
+static struct rel *refer(struct rel_query *q, const struct rel *cte)
+{
+	struct rel *n = rel_new(q, REL_REF, 0);
+	n->number = cte->number;
+	n->maps = rel_alloc(q, sizeof(*n->maps));
+	n->maps[0] = cte->maps[0];
+	n->cols = renamed(q, &n->maps[0]);
+	return n;
+}
+
+int rel_read_recursive(struct rel_reader *r, const json_t *o, struct rel_view *ret)
+{
+	struct rel *n = rel_new(r->q, REL_CTE, 2), *all = rel_new(r->q, REL_SETOP, 2);
+	struct rel_view anchor, step;
+	if (r->recursing || json_array_size(rel_key(o, "key_targets")))
+		return rel_unknown(r, "a recursive CTE", "that is nested or has keys");
+	int rc = rel_read_kid(r, o, 0, &anchor);
+	if (rc != 0)
+		return rc;
+	all->setop = json_is_true(rel_key(o, "union_all")) ? "UNION ALL" : "UNION";
+	all->cols = renamed(r->q, &anchor.cols);
+	n->recursive = r->recursing = true;
+	n->number = (uint32_t)r->ctes.n;
+	n->maps = rel_alloc(r->q, sizeof(*n->maps));
+	n->maps[0] = all->cols;
+	vec_push(&r->ctes,
+	         (struct rel_cte){ json_integer_value(rel_key(o, "table_index")), n, all->cols });
+	rc = rel_read_kid(r, o, 1, &step);
+	r->recursing = false;
+	if (rc != 0)
+		return rc;
+	all->maps = rel_alloc(r->q, 2 * sizeof(*all->maps));
+	all->kids[0] = anchor.node;
+	all->maps[0] = anchor.cols;
+	all->kids[1] = step.node;
+	all->maps[1] = step.cols;
+	n->kids[0] = all;
+	n->kids[1] = refer(r->q, n);
+	n->cols = n->kids[1]->cols;
+	*ret = (struct rel_view){ n, n->cols };
+	return 0;
+}
+
+int rel_read_series(struct rel_reader *r, const json_t *o, struct rel_view *ret)
+{
+	const char *name = rel_function_name(o);
+	const json_t *given = rel_key(o, "parameters");
+	size_t count = json_array_size(given);
+	long long range[] = { 0, 0, 1 };
+	bool known = (strcmp(name, "range") == 0 || strcmp(name, "generate_series") == 0) &&
+	             count > 0 && count <= ARRAY_LEN(range) &&
+	             !json_array_size(rel_key(o, "children")) &&
+	             json_array_size(rel_key(o, "names")) == 1 &&
+	             json_array_size(rel_key(o, "column_indexes")) == 1;
+	for (size_t i = 0; known && i < count; i++) {
+		const json_t *p = json_array_get(given, i);
+		known = rel_is(rel_key(p, "type"), "id", "BIGINT") &&
+		        json_is_integer(rel_key(p, "value"));
+		range[count == 1 ? 1 : i] = json_integer_value(rel_key(p, "value"));
+	}
+	if (!known || !range[2])
+		return rel_unknown(r, "a scan of", name);
+	autofree char *call = xasprintf("%s(%lld, %lld, %lld)", name, range[0], range[1], range[2]);
+	struct rel *n = rel_new(r->q, REL_VALUES, 0);
+	n->series = rel_strndup(r->q, call, strlen(call));
+	n->limit = (int64_t)fmin(fmax(((double)range[1] - (double)range[0]) / (double)range[2], 1),
+	                         1e18);
+	n->cols = rel_cols_new(r->q, &(uint32_t){ rel_column_new(r->q, "BIGINT") }, 1, 0);
+	*ret = (struct rel_view){ n, n->cols };
+	return 0;
+}
+
 int rel_read_ref(struct rel_reader *r, const json_t *o, struct rel_view *ret)
 {
 	int64_t index = json_integer_value(rel_key(o, "cte_index"));
@@ -265,11 +339,7 @@ int rel_read_ref(struct rel_reader *r, const json_t *o, struct rel_view *ret)
 		const struct rel_cte *c = &r->ctes.v[i];
 		if (c->index != index || json_is_true(rel_key(o, "is_recurring")))
 			continue;
-		struct rel *n = rel_new(r->q, REL_REF, 0);
-		n->number = c->node->number;
-		n->maps = rel_alloc(r->q, sizeof(*n->maps));
-		n->maps[0] = c->node->maps[0];
-		n->cols = renamed(r->q, &n->maps[0]);
+		struct rel *n = refer(r->q, c->node);
 		ret->node = n;
 		ret->cols = rel_cols_new(r->q, NULL, 0, c->cols.n);
 		for (size_t k = 0; k < c->cols.n; k++)

@@ -72,6 +72,18 @@ struct rel *rel_new(struct rel_query *q, enum rel_op op, size_t n_kids)
 	return n;
 }
 
+bool rel_is_volatile(const struct rel *n)
+{
+	bool any = n->order && n->order->is_volatile;
+	for (size_t i = 0; i < n->where.n; i++)
+		any |= n->where.v[i]->is_volatile;
+	for (size_t i = 0; i < n->n_made; i++)
+		any |= n->made[i].expr->is_volatile;
+	for (size_t i = 0; i < n->n_aggs; i++)
+		any |= n->aggs[i].call->is_volatile;
+	return any;
+}
+
 struct rel_cols rel_cols_new(struct rel_query *q, const uint32_t *v, size_t n, size_t more)
 {
 	struct rel_cols c = { rel_alloc(q, (n + more + 1) * sizeof(uint32_t)), n };
@@ -123,6 +135,7 @@ void rel_text_col(struct rel_text *t, uint32_t col)
 void rel_text_expr(struct rel_text *t, const struct rel_expr *e)
 {
 	uint32_t at = 0;
+	t->is_volatile |= e->is_volatile;
 	for (uint32_t i = 0; i < e->n_holes; i++) {
 		(void)buf_add(&t->sql, e->text + at, e->holes[i].at - at);
 		at = e->holes[i].at;
@@ -157,10 +170,12 @@ const struct rel_expr *rel_text_take(struct rel_text *t, struct rel_query *q)
 		*e = (struct rel_expr){ .text = rel_strndup(q, buf_cstr(&t->sql), t->sql.len),
 			                .len = (uint32_t)t->sql.len,
 			                .n_holes = (uint32_t)t->n,
-			                .holes = holes };
+			                .holes = holes,
+			                .is_volatile = t->is_volatile };
 	}
 	buf_reset(&t->sql);
 	t->n = 0;
+	t->is_volatile = false;
 	return e;
 }
 

@@ -27,6 +27,7 @@ struct rel_expr {
 	const struct rel_hole {
 		uint32_t at, col;
 	} *holes;
+	bool is_volatile; /* it must be evaluated once for each row, where it stands */
 };
 
 struct rel_exprs {
@@ -69,7 +70,10 @@ struct rel_agg {
 	uint32_t col;
 	const char *function;       /* DuckDB's name */
 	const struct rel_expr *arg; /* NULL: count(*) */
+	const char *arg_type;
 	const struct rel_expr *filter;
+	/* Without DISTINCT and ORDER BY: all arguments, and their types and constants as to_aggregate_state() takes them. */
+	const struct rel_expr *arguments, *signature;
 	const struct rel_expr *call; /* all of it, also DISTINCT, ORDER BY and FILTER */
 	bool plain;                  /* at most one argument, no DISTINCT, no ORDER BY */
 	bool distinct;               /* DISTINCT of one argument, without ORDER BY */
@@ -108,7 +112,9 @@ struct rel {
 	} *eq;
 	size_t n_eq;
 	uint32_t mark;
-	const char *setop; /* "UNION ALL", "EXCEPT"… */
+	bool recursive; /* CTE: its first kid is a union that refers to it, and its second a REF */
+	const char *series; /* VALUES: a table function of `limit` rows instead of constants */
+	const char *setop;  /* "UNION ALL", "EXCEPT"… */
 	struct rel_cols *
 		maps; /* SETOP: by kid; CTE: what it keeps of its first kid; REF: what its columns are there */
 	const struct rel_expr *order; /* NULL: none */
@@ -146,6 +152,7 @@ void *rel_alloc(struct rel_query *q, size_t size); /* zeroed */
 char *rel_strndup(struct rel_query *q, const char *s, size_t n);
 uint32_t rel_column_new(struct rel_query *q, const char *type);
 struct rel *rel_new(struct rel_query *q, enum rel_op op, size_t n_kids);
+bool rel_is_volatile(const struct rel *n); /* the operator itself */
 
 /* ---- columns ---- */
 struct rel_cols rel_cols_new(struct rel_query *q, const uint32_t *v, size_t n, size_t more);
@@ -159,6 +166,7 @@ struct rel_text { /* one being written */
 	struct buf sql;
 	struct rel_hole *holes;
 	size_t n, cap;
+	bool is_volatile;
 };
 #define REL_TEXT_INIT { .sql = BUF_INIT(REL_TEXT_MAX) }
 void rel_text_free(struct rel_text *t);

@@ -22,6 +22,9 @@ struct rel_reader {
 	char *why;
 	size_t why_size;
 	VEC(struct rel_cte) ctes;
+	struct rel_exprs lambda; /* inside one: what its references count */
+	size_t n_parameters;
+	bool recursing;
 };
 
 struct rel_view { /* an operator with what its parent's references count */
@@ -49,8 +52,11 @@ static inline bool rel_is(const json_t *o, const char *key, const char *value)
 
 /* The last part of an object's qname; "" when there is none. */
 const char *rel_function_name(const json_t *o);
-/* DuckDB's name of a type, in the query's memory; NULL: one that no text names (lists, structs). */
+/* DuckDB's name of a type, in the query's memory; NULL: one that no text names. JSON is exchanged as VARCHAR, and named so. */
 const char *rel_type_name(struct rel_reader *r, const json_t *type);
+bool rel_is_json(const json_t *type);
+/* Of a list or map, or of field i of a struct. */
+const json_t *rel_item_type(const json_t *type, size_t i, const char **ret_name);
 /* The type of an expression over cols; NULL as above. */
 const char *rel_type_of(struct rel_reader *r, const json_t *e, const struct rel_cols *cols);
 int rel_literal(struct rel_reader *r, const json_t *value, struct rel_text *out);
@@ -60,6 +66,8 @@ int rel_expression(struct rel_reader *r, const json_t *e, const struct rel_cols 
 /* a, b, c */
 int rel_expressions(struct rel_reader *r, const json_t *list, const struct rel_cols *cols,
                     struct rel_text *out);
+int rel_arguments(struct rel_reader *r, const json_t *call, const struct rel_cols *cols,
+                  struct rel_text *out);
 int rel_orders(struct rel_reader *r, const json_t *orders, const struct rel_cols *cols,
                struct rel_text *out);
 int rel_window(struct rel_reader *r, const json_t *e, const struct rel_cols *cols,
@@ -86,6 +94,8 @@ int rel_read_setop(struct rel_reader *r, const json_t *o, struct rel_view *ret);
 int rel_read_sort(struct rel_reader *r, const json_t *o, struct rel_view *ret);
 int rel_read_values(struct rel_reader *r, const json_t *o, struct rel_view *ret);
 int rel_read_cte(struct rel_reader *r, const json_t *o, struct rel_view *ret);
+int rel_read_recursive(struct rel_reader *r, const json_t *o, struct rel_view *ret);
+int rel_read_series(struct rel_reader *r, const json_t *o, struct rel_view *ret);
 int rel_read_ref(struct rel_reader *r, const json_t *o, struct rel_view *ret);
 
 #endif

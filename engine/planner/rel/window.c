@@ -78,6 +78,8 @@ static int over(struct rel_reader *r, const json_t *e, const struct rel_cols *co
 	if (is_set(e, "partitions")) {
 		rel_text_add(out, "PARTITION BY ");
 		rc = rel_expressions(r, rel_key(e, "partitions"), cols, out);
+		if (out->is_volatile) /* the shuffle would draw other values */
+			return rel_unknown(r, "a window with", "non-deterministic partitions");
 	}
 	if (rc == 0 && ordered) {
 		rel_text_add(out, " ORDER BY ");

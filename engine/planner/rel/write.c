@@ -211,7 +211,7 @@ static void order_by(struct rel_writer *w, const struct rel *n)
 static const struct rel *with(struct rel_writer *w, const struct rel *n)
 {
 	bool any = false;
-	for (; n->op == REL_CTE; n = n->kids[1]) {
+	for (; n->op == REL_CTE && !n->recursive; n = n->kids[1]) {
 		const struct items def = { .cols = &n->maps[0], .result = true };
 		if (w->input && w->input(w->arg, n))
 			continue;
@@ -361,6 +361,15 @@ static void ref(struct rel_writer *w, const struct rel *n)
 	add(w, all->n ? ")" : "");
 }
 
+static void recursive(struct rel_writer *w, const struct rel *n)
+{
+	(void)buf_addf(w->out, "(WITH RECURSIVE w%u AS ", n->number);
+	setop(w, n->kids[0]);
+	add(w, " ");
+	select_from(w, n->kids[1], &(struct items){ .cols = &n->cols });
+	add(w, ")");
+}
+
 static void from_item(struct rel_writer *w, const struct rel *n)
 {
 	const struct items all = { .cols = &n->cols };
@@ -372,6 +381,10 @@ static void from_item(struct rel_writer *w, const struct rel *n)
 		add(w, ")");
 	} else if (n->op == REL_SETOP) {
 		setop(w, n);
+	} else if (n->recursive) {
+		recursive(w, n);
+	} else if (n->series) {
+		named(w, n->series, &n->cols);
 	} else if (n->op == REL_VALUES) {
 		values(w, n);
 	} else if (n->op == REL_REF) {

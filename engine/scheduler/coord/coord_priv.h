@@ -78,6 +78,9 @@ struct run {
 	struct http_reply fetched;
 };
 
+/* assign.c. False: readers of a volatile stage would see the rows of different attempts. */
+bool coord_may_run(const struct run *r, const struct run_task *t);
+
 /* bucket.c */
 void coord_bucket_begin(struct run *r);
 void coord_bucket_end(struct run *r);

@@ -78,6 +78,7 @@ struct coord_stage {
 	json_t *reads; /* base tables: [name in the statement, id, version, columns…] each */
 	bool keep_join_order; /* the planner has ordered the joins itself */
 	bool numbered;        /* sql reads COORD_TASK_TABLE */
+	bool is_volatile;     /* a task that runs again gives other rows */
 	json_t *output;       /* OUTPUT (rpc.h) */
 	struct coord_link *links;
 	size_t n_links;

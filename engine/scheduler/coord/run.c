@@ -258,7 +258,7 @@ static int launch(struct run *r, struct run_task *t)
 	if (t->attempts >= RPC_ATTEMPTS_MAX)
 		return err_set(r->err, SQL_ERR(1105), "task %zu.%zu failed %d times: %.400s",
 		               t->stage, t->task, t->attempts, t->last.msg);
-	enum choice choice = choose_node(r, t, &t->node);
+	enum choice choice = coord_may_run(r, t) ? choose_node(r, t, &t->node) : NOBODY;
 	if (choice == NO_SLOT) {
 		r->waits = true;
 		return 0;
