@@ -42,7 +42,7 @@ GROUPS = {
     "cluster": ("catalog", "nodes stats backup"),
     "scheduler": ("cluster", "admit cache profile coord"),
     "parser": ("catalog", "ast functions dialect query grammar trino"),
-    "planner": ("parser scheduler", "query bind rel placement twophase distribute rewrite plan"),
+    "planner": ("parser scheduler", "query bind rel placement querycache distribute rewrite plan"),
     "sql": ("planner", "result plancache session query jobs mv dml ddl admin load show dispatch"),
     "server": ("sql", "http mysql fe"),
 }
@@ -61,7 +61,7 @@ NARROW = {
     "engine/scheduler/admit": LIB[:3] + ["engine/common", "engine/common/conf"],
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
     "engine/scheduler/profile": LIB[:2],
-    "engine/planner/rel": LIB[:2] + ["engine/common/exchange"],
+    "engine/planner/rel": LIB[:2] + ["engine/common/exchange", "engine/parser/functions"],
     "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/common/import"],
 }
 

@@ -91,6 +91,44 @@ def test_a_change_costs_what_it_touches(e, table):
     assert pieces(e, sql)[0] == 0
 
 
+@pytest.mark.parametrize("form", [f"{keys} DISTRIBUTED BY HASH(k) BUCKETS 1 {place}"
+                                  for keys in ("", "PRIMARY KEY(k)") for place in ("", KINDS["bucket"])])
+def test_entries_survive_compaction(e, form):
+    def compactions():
+        return len(re.findall(r"table=c.merged .* compacted$", e.processes["fe"].log.read_text(), re.MULTILINE))
+
+    before, queries = compactions(), ("SELECT sum(k) FROM merged", "SELECT count(*) FROM months JOIN merged USING (k)")
+    e.sql(f"CREATE TABLE c.merged (k BIGINT NOT NULL) {form}")
+    with e.connect(database="c") as connection, connection.cursor() as cursor:
+        cursor.execute("BEGIN")
+        cursor.execute("INSERT INTO merged WITH LABEL `x:rewrite` VALUES (99)")  # pauses compaction
+        for i in range(10):
+            e.sql(f"INSERT INTO c.merged VALUES ({i}), ({i + 1})")
+            for sql in queries:
+                pieces(e, sql)
+        assert compactions() == before
+    e.wait("the table is compacted", lambda: compactions() > before)
+    for sql in queries:
+        hits, of = pieces(e, sql)
+        assert hits == of > 0, told(e, sql)
+    e.sql("DELETE FROM c.merged WHERE k = 3")
+    assert [pieces(e, sql)[0] for sql in queries] == [0, 0]
+    e.sql("DROP TABLE c.merged FORCE")
+
+
+def test_by_default_a_first_run_has_one_task_and_later_ranges_share(e):
+    e.sql("CREATE TABLE c.days (p INT NOT NULL, v TINYINT) PARTITION BY RANGE(p) (START ('0') END ('8') EVERY (1)) "
+          "DISTRIBUTED BY HASH(p) BUCKETS 1")
+    e.sql("INSERT INTO c.days SELECT range >> 22, 1 FROM range(7 << 22)")
+
+    def run(first):
+        sql = f"SELECT sum(v) FROM c.days WHERE p >= {first}"
+        tasks = [int(stage[3]) for stage in e.sql(f"EXPLAIN {sql}")]
+        assert e.scalar(sql) == 7 - first << 22
+        return tasks
+    assert [run(first) for first in (0, 0, 1, 2)] == [[1, 1], [1], [6, 1], [1]]
+
+
 def test_equal_misses_compute_once(e):
     before = stat(e)
     with ThreadPoolExecutor(8) as pool:

@@ -15,8 +15,7 @@ from engine_fixture import Engine
 
 ROWS = 600  # of n; big has their square: too many for each node to have them all
 JOIN = "SELECT a.g, count(*), sum(b.k) FROM p.big a JOIN p.big b ON a.g = b.k GROUP BY a.g ORDER BY 1 LIMIT 3"
-RECURSIVE = ("WITH RECURSIVE t(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM t WHERE i < 5) "
-             "SELECT count(*) FROM t, p.big WHERE big.g = t.i")
+LATERAL = "SELECT count(*) FROM p.big, unnest([g, g]) AS u(i) WHERE g BETWEEN 1 AND 5"
 
 
 @pytest.fixture(scope="module")
@@ -115,19 +114,19 @@ def test_a_profile_is_for_those_who_sign_in(engine, cursor):
     assert fetch(engine, "/api/roost/profile?query_id=none")[0] == 404
 
 
-def test_the_older_way_is_counted_with_its_reason(engine, cursor):
+def test_a_query_on_one_node_is_counted_with_its_reason(engine, cursor):
     def counted():
         series = [line for line in fetch(engine, "/metrics")[1].splitlines()
-                  if line.startswith("roost_fe_query_fallback_total{") and "RECURSIVE" in line]
+                  if line.startswith("roost_fe_query_fallback_total{") and "unnest" in line]
         return sum(int(line.split()[-1]) for line in series)
 
     before = counted()
-    cursor.execute("EXPLAIN " + RECURSIVE)
-    assert "fallback planner: the operator RECURSIVE_CTE" in cursor.fetchall()[-1][-1]
-    rows, query = ran(cursor, RECURSIVE)
-    assert rows == ((5 * ROWS,),)
+    cursor.execute("EXPLAIN " + LATERAL)
+    assert "gather: a scan of unnest" in cursor.fetchall()[-1][-1]
+    rows, query = ran(cursor, LATERAL)
+    assert rows == ((10 * ROWS,),)
     assert counted() == before + 1, "EXPLAIN runs nothing"
-    assert "RECURSIVE" in json.loads(fetch(engine, f"/api/roost/profile?query_id={query}")[1])["fallback"]
+    assert "unnest" in json.loads(fetch(engine, f"/api/roost/profile?query_id={query}")[1])["fallback"]
 
 
 class Endless(threading.Thread):

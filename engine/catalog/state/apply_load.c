@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/load_job.h"
+#include "engine/catalog/state/origin.h"
 #include "lib/data/json.h"
 
 enum { REASON_MAX = 1024 };
@@ -167,7 +168,8 @@ static int decode_gone(const json_t *p, const struct meta_table *t, struct map *
 }
 
 /* Gives the version of the newest that left; 1: none did. */
-static int64_t drop_pieces(struct meta_state *s, struct meta_table *t, const struct map *gone)
+static int64_t drop_pieces(struct meta_state *s, struct meta_table *t, const struct map *gone,
+                           json_t *origins)
 {
 	size_t kept = 0;
 	int64_t newest = 1;
@@ -179,6 +181,9 @@ static int64_t drop_pieces(struct meta_state *s, struct meta_table *t, const str
 				tablet->rowsets[kept++] = tablet->rowsets[k];
 				continue;
 			}
+			meta_origin_add_input(origins, tablet->rowsets[k].partition,
+			                      meta_origin(tablet->rowsets[k].origin, tablet->id,
+			                                  tablet->rowsets[k].id));
 			meta_retire(s, t, tablet, tablet->rowsets[k].id);
 			if (tablet->rowsets[k].version > newest)
 				newest = tablet->rowsets[k].version;
@@ -193,6 +198,8 @@ static int64_t drop_pieces(struct meta_state *s, struct meta_table *t, const str
 		}
 		if (t->objects[i].version > newest)
 			newest = t->objects[i].version;
+		meta_origin_add_input(origins, t->objects[i].partition,
+		                      meta_origin(t->objects[i].origin, 0, t->objects[i].key));
 		meta_retire(s, t, NULL, t->objects[i].key);
 		free(t->objects[i].key);
 		free(t->objects[i].etag);
@@ -331,15 +338,21 @@ static void finish(struct meta_state *s, struct ready *r)
 	l->reason = xstrdup("");
 	t->rows += l->rows;
 	t->bytes += l->bytes;
+	_cleanup_json_ json_t *origins = json_object();
 	/* Where a key counts once, rows that were loaded meanwhile are newer than those that take others' place. */
-	int64_t newest = r->gone ? drop_pieces(s, t, r->gone) : l->version;
+	int64_t newest = r->gone ? drop_pieces(s, t, r->gone, origins) : l->version;
 	bool once = strcmp(t->keys_type, "DUPLICATE") != 0;
 	for (size_t i = 0; i < r->pieces.n; i++) {
 		const json_t *said = json_array_get(r->pieces.said, i);
 		int64_t partition = meta_partition_of(s, t, json_object_get(said, "partition"));
 		meta_partition_widen(t, partition, json_object_get(said, "bounds"));
 		r->pieces.rowsets[i].partition = r->pieces.objects[i].partition = partition;
+		meta_origin_count_output(origins, partition);
 	}
+	for (size_t i = 0; data_get_bool(json_array_get(r->pieces.said, i), "compacted", false);
+	     i++)
+		r->pieces.rowsets[i].origin = r->pieces.objects[i].origin =
+			meta_origin_of_output(origins, r->pieces.rowsets[i].partition, !once);
 	int64_t version = r->before ? r->before : once ? newest : l->version;
 	add_pieces(t, &r->pieces, version, version - (r->before > 0), r->schema);
 	if (r->gone && newest > t->replaced)

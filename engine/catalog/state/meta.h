@@ -50,6 +50,7 @@ struct meta_rowset {
 	int64_t schema;    /* the table's when it was written */
 	int64_t partition; /* 0: the table has none */
 	uint64_t rows, bytes;
+	uint64_t origin; /* origin.h */
 	uint32_t crc;
 	bool deletes; /* some of its keys are gone, not there */
 };
@@ -68,7 +69,7 @@ enum { META_OBJECT_ROWS = 1000000 }; /* after about so many a writer begins the 
 struct meta_object {
 	char *key, *etag;
 	int64_t version, schema, partition;
-	uint64_t rows, bytes;
+	uint64_t rows, bytes, origin;
 	bool deletes;
 };
 

@@ -35,6 +35,8 @@ static json_t *encode_tablet(const struct meta_tablet *t)
 		add_schema(j, r->schema);
 		if (r->deletes)
 			json_object_set_new(j, "deletes", json_true());
+		if (r->origin)
+			json_object_set_new(j, "origin", json_integer((json_int_t)r->origin));
 		if (r->partition)
 			json_object_set_new(j, "partition", json_integer(r->partition));
 		json_array_append_new(rowsets, j);
@@ -56,6 +58,8 @@ json_t *meta_stored_encode(const struct meta_table *t)
 		add_schema(j, o->schema);
 		if (o->deletes)
 			json_object_set_new(j, "deletes", json_true());
+		if (o->origin)
+			json_object_set_new(j, "origin", json_integer((json_int_t)o->origin));
 		if (o->partition)
 			json_object_set_new(j, "partition", json_integer(o->partition));
 		json_array_append_new(objects, j);

@@ -82,6 +82,7 @@ int meta_rowset_decode(const json_t *p, struct meta_rowset *ret, struct err *err
 	if (rc < 0)
 		return rc;
 	r.deletes = data_get_bool(p, "deletes", false);
+	r.origin = (uint64_t)data_get_int(p, "origin", 0);
 	memcpy(r.id, id, 33);
 	r.crc = (uint32_t)strtoul(crc, NULL, 16);
 	r.rows = (uint64_t)rows;
@@ -104,6 +105,7 @@ int meta_object_decode(const json_t *p, struct meta_object *ret, struct err *err
 		*ret = (struct meta_object){ .key = xstrdup(key),
 			                     .etag = xstrdup(etag),
 			                     .deletes = data_get_bool(p, "deletes", false),
+			                     .origin = (uint64_t)data_get_int(p, "origin", 0),
 			                     .rows = (uint64_t)rows,
 			                     .bytes = (uint64_t)bytes };
 	return rc;

@@ -15,7 +15,8 @@
 struct leaf { /* what a stage reads: a scan, or rows of an earlier stage */
 	const struct rel *n;
 	char name[16];
-	size_t stage; /* of a MOVE or REF */
+	size_t stage;            /* of a MOVE or REF */
+	struct plan_place split; /* of a scan, while a task is added that reads only this */
 };
 
 struct cutter {
@@ -34,6 +35,7 @@ struct body { /* one stage while it is made */
 	size_t exchanged; /* of the leaves */
 	json_t *hints;
 	bool is_volatile;
+	bool may_split;
 };
 
 static int make_stage(struct cutter *c, const struct rel *top, const struct rel_cols *cols,
@@ -155,9 +157,11 @@ static json_t *scan_columns(const struct body *b, const struct rel *n)
 }
 
 /* Which node reads which pieces of a scan; NULL: each reads all. */
-static const struct plan_place *place_of(const struct spreader *s, const struct rel *scan)
+static const struct plan_place *place_of(const struct spreader *s, const struct leaf *scan)
 {
-	return scan->spread->lie == PLAN_ALL ? NULL : &s->places[scan->number];
+	if (scan->split.order)
+		return &scan->split;
+	return scan->n->spread->lie == PLAN_ALL ? NULL : &s->places[scan->n->number];
 }
 
 /* Whether the node has rows of the leaf; what is everywhere does not make a task. */
@@ -207,7 +211,9 @@ static int64_t add_scan(struct body *b, const struct leaf *leaf, struct coord_ta
 {
 	struct spreader *s = b->c->s;
 	uint32_t number = leaf->n->number;
-	const struct plan_place *place = place_of(s, leaf->n);
+	const struct plan_place *place = place_of(s, leaf);
+	if (s->p->pin && s->p->pin->scan == number)
+		s->p->pin->input = json_array_size(task->inputs);
 	json_t *input = plan_scan_input(s->p, &s->p->q->scans[number], place, task->node);
 	json_object_set_new(input, "name", json_string(leaf->name));
 	plan_input_columns(input, s->p->q->scans[number].table, (json_t *)(uintptr_t)columns);
@@ -232,7 +238,7 @@ static bool stands_in(const struct body *b, const struct coord_task *task, size_
 		const struct rel *n = b->leaves.v[i].n;
 		if (n->op != REL_SCAN)
 			continue;
-		const struct plan_place *place = place_of(s, n);
+		const struct plan_place *place = place_of(s, &b->leaves.v[i]);
 		const struct plan_table *t = p->q->scans[n->number].table;
 		bool fetched = plan_is_fetched(p, t);
 		if (!fetched && !plan_reads_of(p, t, place, task->node, node))
@@ -257,6 +263,47 @@ static void add_task(struct body *b, struct coord_stage *stage, size_t node, jso
 	}
 }
 
+/* A stage whose distributed inputs are all scans can run as if there were more nodes. */
+static size_t count_splits(const struct body *b, size_t node)
+{
+	const struct spreader *s = b->c->s;
+	size_t most = 1;
+	double repeated = 0;
+	for (size_t i = 0; i < b->leaves.n; i++) {
+		const struct rel *n = b->leaves.v[i].n;
+		if (!b->may_split || (n->spread->lie == PLAN_PART && n->op != REL_SCAN))
+			return 1;
+		repeated += n->spread->lie == PLAN_PART ? 0 : n->rows;
+	}
+	for (size_t i = 0; i < b->leaves.n; i++) {
+		const struct rel *n = b->leaves.v[i].n;
+		size_t count = n->spread->lie != PLAN_PART ? 1
+		               : s->random
+		                       ? 1 + s->p->in->random % 2
+		                       : plan_split_count(s->p, &s->p->q->scans[n->number],
+		                                          &s->places[n->number], node, repeated);
+		most = count > most ? count : most;
+	}
+	return most;
+}
+
+static void add_splits(struct body *b, struct coord_stage *stage, size_t node,
+                       json_t *const *columns)
+{
+	const struct spreader *s = b->c->s;
+	size_t n = count_splits(b, node);
+	stage->splits |= n > 1;
+	for (size_t k = 0; k < n; k++) {
+		for (struct leaf *l = b->leaves.v; n > 1 && l < b->leaves.v + b->leaves.n; l++)
+			if (l->n->spread->lie == PLAN_PART)
+				l->split = plan_split_place(s->p->q->scans[l->n->number].table,
+				                            place_of(s, l), node, k, n);
+		add_task(b, stage, node, columns);
+		for (size_t i = 0; i < b->leaves.n; i++)
+			plan_place_free(&b->leaves.v[i].split);
+	}
+}
+
 static void add_tasks(struct body *b, struct coord_stage *stage, size_t one)
 {
 	const struct planner *p = b->c->s->p;
@@ -275,7 +322,7 @@ static void add_tasks(struct body *b, struct coord_stage *stage, size_t one)
 		for (size_t i = 0; i < b->leaves.n && !any; i++)
 			any = makes_task(b, &b->leaves.v[i], node);
 		if (any)
-			add_task(b, stage, node, columns);
+			add_splits(b, stage, node, columns);
 	}
 	if (!stage->n_tasks) /* one node has all, or nobody has any */
 		add_task(b, stage, one, columns);
@@ -454,7 +501,8 @@ static int fill_stage(struct body *b, const struct rel_cols *cols, const struct 
 static int make_stage(struct cutter *c, const struct rel *top, const struct rel_cols *cols,
                       const struct plan_move *move, size_t *ret)
 {
-	struct body b = { .c = c, .top = top };
+	/* A LIMIT ends a node's scan early, but not its other splits. */
+	struct body b = { .c = c, .top = top, .may_split = top->op != REL_SORT || top->order };
 	int rc = can_travel(c, cols) ? collect(&b, top)
 	                             : cannot(c, "a column of a type that does not travel");
 	if (rc == 0)

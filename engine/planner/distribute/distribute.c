@@ -79,6 +79,7 @@ static void find_everywhere(struct spreader *s)
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
 		s->everywhere[i] = s->random ? plan_dice(s, 2) == 0 : plan_is_small(p, t);
+		s->everywhere[i] &= !p->pin || p->pin->scan != i;
 		for (size_t k = 0; !s->everywhere[i] && k < s->places[i].n; k++)
 			involved[s->places[i].of[k]] = true;
 	}
@@ -88,6 +89,15 @@ static void find_everywhere(struct spreader *s)
 		for (size_t node = 0; node < p->in->n_nodes; node++)
 			s->everywhere[i] &= !involved[node] || fetched || plan_reads(p, t, node);
 	}
+}
+
+static int spread_pinned(struct spreader *s, char *why, size_t why_size)
+{
+	struct rel *root = plan_spread_node(s, s->q->root);
+	if (!plan_is_pinned(s, root) || plan_cut(s, root, why, why_size) != 0)
+		return PLAN_NOT;
+	s->p->pin->nodes = TAKE_PTR(s->places[s->p->pin->scan].of);
+	return 0;
 }
 
 static int spread(struct spreader *s, char *why, size_t why_size)
@@ -102,6 +112,8 @@ static int spread(struct spreader *s, char *why, size_t why_size)
 	plan_look_at_tables(s);
 	q->root = plan_reorder(s, q->root);
 	rel_prune(q);
+	if (s->p->pin)
+		return spread_pinned(s, why, why_size);
 	plan_share_joins(s);
 	q->root = plan_sink_entries(q->root);
 	if (plan_write_is_large(s))

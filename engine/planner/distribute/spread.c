@@ -172,6 +172,16 @@ double plan_table_rows(const struct spreader *s, const struct rel *n)
 	return rows;
 }
 
+bool plan_is_pinned(const struct spreader *s, const struct rel *n)
+{
+	if (!s->p->pin || n->op == REL_MOVE || n->op == REL_CTE)
+		return false;
+	bool pinned = n->op == REL_SCAN && n->number == s->p->pin->scan;
+	for (size_t i = 0; i < n->n_kids; i++)
+		pinned |= plan_is_pinned(s, n->kids[i]);
+	return pinned;
+}
+
 /* What each node could make whole, each makes of its own pieces of the largest table. */
 static bool in_parts(struct spreader *s, struct rel *n)
 {

@@ -95,6 +95,8 @@ double plan_bytes(const struct rel *n);
 double plan_row_bytes(const struct rel *n);
 /* Of the tables that n's own stage reads. */
 double plan_table_rows(const struct spreader *s, const struct rel *n);
+/* Whether n's own stage reads the pinned scan. */
+bool plan_is_pinned(const struct spreader *s, const struct rel *n);
 /* A number below n of the test's random choice. */
 size_t plan_dice(struct spreader *s, size_t n);
 

@@ -45,6 +45,11 @@ static double far(const struct spreader *s, const struct rel *n, enum plan_lie t
 
 static void add(struct joined *j, struct way way)
 {
+	bool moves_pinned =
+		way.how != HOW_STAY && ((way.how != HOW_RIGHT && plan_is_pinned(j->s, j->l)) ||
+	                                (way.how != HOW_LEFT && plan_is_pinned(j->s, j->r)));
+	if (moves_pinned) /* the query is then planned again, without the cache */
+		way.cost = 2 * way.cost + AGAIN_BYTES;
 	j->ways[j->n_ways++] = way;
 }
 

@@ -244,7 +244,10 @@ static int place_objects(struct planner *p, const struct plan_table *t, struct p
 	int64_t share = t->merge ? total : total / (int64_t)n + largest / 2 + 1;
 	for (size_t i = 0; i < t->n_objects; i++) {
 		int64_t bytes = t->objects[i].bytes;
-		size_t slot = cluster_affinity_slot(t->merge ? t->name : t->objects[i].key);
+		size_t slot = t->merge ? (cluster_affinity_slot(t->name) +
+		                          (size_t)t->objects[i].partition) %
+		                                 AFFINITY_SLOTS
+		                       : cluster_affinity_slot(t->objects[i].key);
 		size_t first = cluster_affinity_first(nodes, slot),
 		       node = last[slot] ? last[slot] - 1 : first;
 		while (node < n && load[node] + bytes > share)
@@ -430,8 +433,8 @@ static void stand_ins(struct planner *p, struct coord_task *task, const struct p
 	}
 }
 
-void plan_scan_tasks(struct planner *p, struct coord_stage *stage, const struct plan_scan *s,
-                     const struct plan_place *place)
+static void scan_tasks(struct planner *p, struct coord_stage *stage, const struct plan_scan *s,
+                       const struct plan_place *place)
 {
 	const struct plan_table *t = s->table;
 	plan_scan_reads(stage, s);
@@ -476,7 +479,7 @@ int plan_scan_stage(struct planner *p, const struct plan_scan *s, const char *re
 	stage->output = plan_exchange_output();
 	stage->est_bytes = plan_scan_bytes(s);
 	stage->est_rows = plan_scan_rows(s) > 1 ? (int64_t)plan_scan_rows(s) : 1;
-	plan_scan_tasks(p, stage, s, &place);
+	scan_tasks(p, stage, s, &place);
 	*ret = p->dag->n_stages - 1;
 	return 0;
 }

@@ -6,7 +6,15 @@
 
 #include "engine/planner/placement/plan.h"
 
+/* A scan whose rows must not move: each task of the last stage answers the whole query for its share of them. */
+struct plan_pin {
+	size_t scan;
+	size_t input;  /* the planner's answers: its position among a task's inputs, */
+	size_t *nodes; /* and the node of each tablet or object; malloc'd. NULL: there is one task */
+};
+
 struct planner {
+	struct plan_pin *pin; /* or NULL */
 	struct plan_query *q;
 	const struct plan_input *in;
 	struct coord_dag *dag;
@@ -70,28 +78,28 @@ json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
 void plan_scan_reads(struct coord_stage *stage, const struct plan_scan *s);
 void plan_note_reads(struct coord_stage *stage, const char *name, const struct plan_scan *s,
                      const json_t *columns);
-/* One task for each node that a placement names, with its pieces as input `s` and the nodes that could stand in. */
-void plan_scan_tasks(struct planner *p, struct coord_stage *stage, const struct plan_scan *s,
-                     const struct plan_place *place);
 /* A stage that reads one table for others: *ret is its number. */
 int plan_scan_stage(struct planner *p, const struct plan_scan *s, const char *reason, size_t *ret);
 
 json_t *plan_exchange_output(void);
+
+/* splits.c. How many tasks a node's share of the scan is worth, when each also processes `repeated` rows of other inputs. */
+size_t plan_split_count(const struct planner *p, const struct plan_scan *s,
+                        const struct plan_place *place, size_t node, double repeated);
+/* Split k of n of a node's share. Tables that are placed alike are split alike. */
+struct plan_place plan_split_place(const struct plan_table *t, const struct plan_place *place,
+                                   size_t node, size_t k, size_t n);
+/* Whether a lone CN is to read the query's only large table in splits, so that CNs that join can help. */
+bool plan_awaits_nodes(const struct planner *p);
 
 /* cost.c: before the query is taken apart, and once its stages are there. */
 void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret);
 void plan_cost_stages(struct coord_dag *d);
 
 enum { PLAN_NOT = 1 };
-/* Two-phase over a broadcast join; PLAN_NOT with the reason in `why`. */
-int plan_two_phase(struct planner *p, char *why, size_t why_size);
-/* Any query over any number of nodes, from DuckDB's own plan; PLAN_NOT as above, with p->dag as it was. */
+/* Any query over any number of nodes, from DuckDB's own plan; PLAN_NOT with the reason in `why`, and p->dag as it was. */
 int plan_distribute(struct planner *p, char *why, size_t why_size);
 /* A node for a last task, of the role that its output needs; -1: none. */
 int plan_final_node(const struct planner *p);
-
-/* The tables of a FROM without outer joins, fact first and dimensions by how much they filter, as a left-deep tree;
- * WHERE keeps what no join took. false: left as it was. */
-bool plan_order_joins(const struct plan_query *q, json_t *select, const struct plan_scan *fact);
 
 #endif

@@ -1,8 +1,8 @@
 /* From a bound query to stages and tasks, with the reason of each choice kept for EXPLAIN.
  *
  * Router: one node holds all that is read, or may fetch it, so the whole query is one task there. Distributed: DuckDB's
- * optimised plan with moves of rows where an operator needs them elsewhere. For what that does not know: broadcast (one
- * large table is scanned where it lies, small ones travel to it), and gather, which is always correct.
+ * optimised plan with moves of rows where an operator needs them elsewhere. Gather, the last resort: filtered scans are
+ * sent to one node.
  * Placement: tablets on BEs with a live replica, objects on CNs only (rendezvous hashing, so that caches stay warm).
  * Thread: any; pure. Errors: SQL_ERR 5905 (no worker for it), 1105 (a tablet without a live replica), 1064. */
 #ifndef ROOST_ENGINE_PLAN_PLAN_H
@@ -26,9 +26,9 @@ struct plan_input {
 	uint64_t spread;     /* which of equally good nodes: the query's number */
 	/* Where the final stage writes (rpc.h's OUTPUT, borrowed); NULL: an exchange, for the client. */
 	json_t *output;
-	bool one_writer;     /* however many rows there are */
-	bool auto_increment; /* the query's outermost window generates such values */
-	int64_t router_bytes, broadcast_bytes; /* 0: as above; tests set them */
+	bool one_writer;         /* however many rows there are */
+	bool auto_increment;     /* the query's outermost window generates such values */
+	int64_t router_bytes;    /* 0: as above; tests set it */
 	int64_t everywhere_rows; /* of a table that every node may keep; 0: 1,000,000 */
 	/* DuckDB's optimised plan (json_serialize_plan) of a statement over empty tables: ddl is [{table, columns}…]. NULL: queries
 	 * that need it are gathered on one node. */

@@ -30,7 +30,7 @@ static json_t *explain_inputs(const struct coord_stage *s)
 	return json_string(buf_cstr(&b));
 }
 
-/* Of the last stage also why the query was planned the older way, and what the query cache did. */
+/* Of the last stage also why the query runs on one node, and what the query cache did. */
 static char *explain_reason(const struct coord_dag *d, size_t stage)
 {
 	struct buf text = BUF_INIT(32768);
@@ -39,8 +39,8 @@ static char *explain_reason(const struct coord_dag *d, size_t stage)
 		return buf_take(&text);
 	if (d->choice[0])
 		(void)buf_addf(&text, "%s%s", text.len ? "; " : "", d->choice);
-	if (d->fallback[0])
-		(void)buf_addf(&text, "; fallback planner: %s", d->fallback);
+	if (d->fallback[0] && d->n_stages == 1)
+		(void)buf_addf(&text, "; not distributed: %s", d->fallback);
 	if (d->outgrown)
 		(void)buf_addf(&text, "%splanned again: a side for every node had %lld rows",
 		               text.len ? "; " : "", (long long)d->outgrown);

@@ -8,7 +8,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/placement/final_priv.h"
 #include "engine/planner/query/hints.h"
-#include "engine/planner/twophase/split.h"
+#include "engine/planner/querycache/split.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/assign.h"
@@ -84,15 +84,32 @@ static int gather(struct planner *p, size_t node, const char *why)
 	return 0;
 }
 
-static int plan(struct planner *p)
+/* PLAN_NOT only for a pinned scan. */
+static int stages(struct planner *p)
 {
 	char why[120] = "";
-	int64_t bytes = 0;
+	size_t node = (size_t)plan_final_node(p);
+	int64_t bytes = 0, small = p->in->router_bytes ? p->in->router_bytes : PLAN_ROUTER_BYTES;
+	for (size_t i = 0; i < p->q->n_scans; i++)
+		bytes += plan_scan_bytes(&p->q->scans[i]);
+	bool all_there = direct_at(p, node, 0).scans == p->q->n_scans;
+	size_t peers = plan_count(p, p->in->nodes[node].role);
+	if (all_there && (bytes <= small || peers == 1) && !p->in->random &&
+	    (p->pin || !plan_awaits_nodes(p)))
+		return gather(p, node, "");
+	int rc = p->in->optimise ? plan_distribute(p, why, sizeof(why)) : PLAN_NOT;
+	if (rc != PLAN_NOT || p->pin)
+		return rc;
+	snprintf(p->dag->fallback, sizeof(p->dag->fallback), "%s", why);
+	return gather(p, node, why);
+}
+
+static int plan(struct planner *p)
+{
 	bool bucket = false, local = wanted_role(p) == META_BE;
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
 		coord_dag_version(p->dag, t->id, t->version);
-		bytes += plan_scan_bytes(&p->q->scans[i]);
 		bucket |= t->storage == META_BUCKET;
 		local |= t->storage != META_BUCKET;
 	}
@@ -102,20 +119,10 @@ static int plan(struct planner *p)
 		p->dag->slots_cn = 1;
 		return 0;
 	}
-	int node = plan_final_node(p);
-	if (node < 0)
+	if (plan_final_node(p) < 0)
 		return no_node(p);
-	int rc = p->in->cache ? plan_cached(p) : PLAN_NOT;
-	if (rc != PLAN_NOT)
-		return rc;
-	int64_t small = p->in->router_bytes ? p->in->router_bytes : PLAN_ROUTER_BYTES;
-	bool all_there = direct_at(p, (size_t)node, 0).scans == p->q->n_scans;
-	size_t peers = plan_count(p, p->in->nodes[node].role);
-	if (all_there && (bytes <= small || peers == 1) && !p->in->random)
-		return gather(p, (size_t)node, "");
-	rc = p->in->optimise ? plan_distribute(p, why, sizeof(why)) : PLAN_NOT;
-	snprintf(p->dag->fallback, sizeof(p->dag->fallback), "%s", rc == PLAN_NOT ? why : "");
-	return rc == PLAN_NOT ? gather(p, (size_t)node, why) : rc;
+	int rc = p->in->cache ? plan_cached(p, stages) : PLAN_NOT;
+	return rc == PLAN_NOT ? stages(p) : rc;
 }
 
 int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_dag **ret,

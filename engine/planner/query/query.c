@@ -112,7 +112,8 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 			xstrdup(t->objects[i].key),   xstrdup(t->objects[i].etag),
 			(int64_t)t->objects[i].bytes, (int64_t)t->objects[i].rows,
 			t->objects[i].schema,         t->objects[i].partition,
-			t->objects[i].deletes,        NULL
+			t->objects[i].deletes,        NULL,
+			t->objects[i].origin
 		};
 		add_schema(c, t->objects[i].schema);
 	}

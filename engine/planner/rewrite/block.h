@@ -4,7 +4,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/planner/twophase/split.h"
+#include "engine/planner/querycache/split.h"
 #include "engine/planner/rewrite/rewrite.h"
 #include "lib/data/json.h"
 

@@ -40,7 +40,7 @@ struct cache {
 	struct map *by_name,
 		*by_digest; /* the second: struct items, oldest first, so that a query finds what it found before */
 	struct map *claims;
-	uint64_t refused[REFUSED_MAX];
+	uint64_t refused[REFUSED_MAX], seen[REFUSED_MAX];
 	struct cache_stats stats;
 };
 
@@ -262,7 +262,7 @@ void cache_clear(struct cache *c)
 
 /* ---- finding and keeping ---- */
 
-static int ascending(const void *a, const void *b)
+int cache_piece_order(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;
 	return *x < *y ? -1 : *x > *y;
@@ -275,7 +275,7 @@ static bool take(const struct cache_key *wanted, const struct cache_key *has, in
 	for (int marks = 0; marks < 2; marks++) {
 		for (size_t i = 0; i < has->n; i++) {
 			const uint64_t *at = bsearch(&has->pieces[i], wanted->pieces, wanted->n,
-			                             sizeof(*at), ascending);
+			                             sizeof(*at), cache_piece_order);
 			if (!at || owners[at - wanted->pieces])
 				return false;
 			owners[at - wanted->pieces] = marks ? owner : 0;
@@ -306,8 +306,8 @@ void cache_find(struct cache *c, const struct cache_key *wanted, bool *covered,
 	pthread_mutex_unlock(&c->lock);
 	autofree bool *added = xcalloc(found.n + 1, sizeof(*added));
 	for (size_t i = 0; i < found.n; i++) {
-		if (read_file(c, found.v[i].name, &bytes, &e)) {
-			added[i + 1] = cache_rows_add(rows, &e);
+		if (!rows || read_file(c, found.v[i].name, &bytes, &e)) {
+			added[i + 1] = !rows || cache_rows_add(rows, &e);
 			continue;
 		}
 		pthread_mutex_lock(&c->lock);
@@ -341,21 +341,51 @@ void cache_put(struct cache *c, const struct cache_key *key, struct str columns,
 	pthread_mutex_unlock(&c->lock);
 }
 
-void cache_refuse(struct cache *c, const char *digest)
+uint64_t *cache_pieces(struct cache *c, const char *digest, size_t *ret_n)
+{
+	VEC(uint64_t) all = { 0 };
+	lock_loaded(c);
+	struct items *family = map_get(c->by_digest, digest);
+	for (struct item *item = family ? TAILQ_FIRST(family) : NULL; item;
+	     item = TAILQ_NEXT(item, of_digest))
+		for (size_t i = 0; i < item->key.n; i++)
+			vec_push(&all, item->key.pieces[i]);
+	pthread_mutex_unlock(&c->lock);
+	if (all.n)
+		qsort(all.v, all.n, sizeof(*all.v), cache_piece_order);
+	*ret_n = all.n;
+	return all.v;
+}
+
+static bool is_marked(struct cache *c, uint64_t *marks, const char *digest, bool set)
 {
 	uint64_t h = str_hash(str_of(digest), 0);
 	pthread_mutex_lock(&c->lock);
-	c->refused[h % REFUSED_MAX] = h;
+	if (set)
+		marks[h % REFUSED_MAX] = h;
+	bool marked = marks[h % REFUSED_MAX] == h;
 	pthread_mutex_unlock(&c->lock);
+	return marked;
+}
+
+void cache_refuse(struct cache *c, const char *digest)
+{
+	(void)is_marked(c, c->refused, digest, true);
 }
 
 bool cache_is_refused(struct cache *c, const char *digest)
 {
-	uint64_t h = str_hash(str_of(digest), 0);
-	pthread_mutex_lock(&c->lock);
-	bool refused = c->refused[h % REFUSED_MAX] == h;
-	pthread_mutex_unlock(&c->lock);
-	return refused;
+	return is_marked(c, c->refused, digest, false);
+}
+
+void cache_see(struct cache *c, const char *digest)
+{
+	(void)is_marked(c, c->seen, digest, true);
+}
+
+bool cache_has_seen(struct cache *c, const char *digest)
+{
+	return is_marked(c, c->seen, digest, false);
 }
 
 enum cache_claim cache_claim(struct cache *c, const struct cache_key *key)

@@ -27,15 +27,22 @@ void cache_digest(const struct cache *c, const char *what, char ret[CACHE_DIGEST
 /* The number of a piece by its name. before: 0, or the number of those that it is one piece with. */
 uint64_t cache_piece(uint64_t before, const char *name);
 
-/* Adds to rows the entries whose pieces are all wanted, no piece twice, and marks these in covered (wanted->n of them). */
+/* Adds to rows the entries whose pieces are all wanted, no piece twice, and marks these in covered (wanted->n of them).
+ * rows NULL: only marks. */
 void cache_find(struct cache *c, const struct cache_key *wanted, bool *covered,
                 struct cache_rows *rows);
+/* The pieces of all entries of a digest, ascending; malloc'd. */
+uint64_t *cache_pieces(struct cache *c, const char *digest, size_t *ret_n);
+int cache_piece_order(const void *a, const void *b); /* for qsort() */
 /* When one of that key is there and differs, that is counted and logged, and the new one stays. What cannot be written is not kept. */
 void cache_put(struct cache *c, const struct cache_key *key, struct str columns, struct str rows);
 
 /* Of a digest whose entries would be too large; some thousand are remembered. */
 void cache_refuse(struct cache *c, const char *digest);
 bool cache_is_refused(struct cache *c, const char *digest);
+/* Likewise of a query that has run. */
+void cache_see(struct cache *c, const char *digest);
+bool cache_has_seen(struct cache *c, const char *digest);
 
 /* So that equal misses compute once. MINE: compute it, then release it. BUSY: another does. */
 enum cache_claim { CACHE_MINE, CACHE_BUSY, CACHE_THERE };

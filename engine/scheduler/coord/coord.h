@@ -62,6 +62,9 @@ struct coord_job {
 	/* Told about ten times a second, not at once: how many tasks of each stage are done. May be NULL. */
 	void (*progress)(void *arg, const size_t *done, size_t n_stages);
 	void *progress_arg;
+	/* The CNs that may take splits now; malloc'd. NULL: only those of the plan. */
+	struct coord_node *(*compute_nodes)(const void *arg, size_t *ret_n);
+	const void *nodes_arg;
 	bool (*cancelled)(void *arg); /* client gone or KILL; may be NULL */
 	void *arg;
 };

@@ -50,6 +50,8 @@ struct run_task {
 struct run {
 	struct coord *c;
 	const struct coord_dag *d;
+	struct coord_dag grown; /* d once CNs have joined: a shallow copy that owns its nodes */
+	size_t joined;
 	const struct coord_job *job;
 	struct err *err;
 	struct http_batch *batch;
@@ -78,8 +80,14 @@ struct run {
 	struct http_reply fetched;
 };
 
-/* assign.c. False: readers of a volatile stage would see the rows of different attempts. */
-bool coord_may_run(const struct run *r, const struct run_task *t);
+/* assign.c */
+enum coord_choice { COORD_CHOSEN, COORD_NO_SLOT, COORD_NOBODY };
+bool coord_is_usable(const struct run *r, size_t node);
+enum coord_choice coord_choose_node(struct run *r,
+                                    struct run_task *t); /* sets t->node and takes a slot there */
+struct run_task *coord_steal(struct run *r, size_t stage,
+                             size_t node); /* likewise, a split for an idle node; or NULL */
+void coord_add_nodes(struct run *r);       /* CNs that have joined */
 
 /* bucket.c */
 void coord_bucket_begin(struct run *r);

@@ -78,6 +78,7 @@ struct coord_stage {
 	json_t *reads; /* base tables: [name in the statement, id, version, columns…] each */
 	bool keep_join_order; /* the planner has ordered the joins itself */
 	bool numbered;        /* sql reads COORD_TASK_TABLE */
+	bool splits;          /* its tasks are handed to nodes as these become idle */
 	bool is_volatile;     /* a task that runs again gives other rows */
 	json_t *output;       /* OUTPUT (rpc.h) */
 	struct coord_link *links;
@@ -105,6 +106,8 @@ struct coord_cache {                     /* how a session uses the query cache *
 	struct cache *store;             /* NULL: it has no capacity */
 	int64_t least_rows;              /* that are worth an entry */
 	int64_t entry_rows, entry_bytes; /* at most */
+	int64_t scan_rows;               /* a query that reads fewer bypasses the cache */
+	bool adaptive;                   /* a first run makes coarse entries */
 	bool verify;                     /* all is computed, and compared with what is kept */
 };
 
@@ -124,6 +127,7 @@ struct coord_dag {
 		size_t pieces, hits; /* 0 pieces: the query cache is not used */
 		const char *why;     /* not, although it is on; static */
 		json_t *input;       /* of the last stage: the rows of the hits, or NULL */
+		char family[CACHE_DIGEST_LEN + 1]; /* the digest without ranges of partitions */
 	} cached;
 	char choice[160]; /* of medium and tasks, for EXPLAIN; "": direct and fast */
 	char *views;      /* what EXPLAIN adds of materialized views, or NULL */

@@ -22,13 +22,14 @@ void coord_keep(struct run *r)
 	struct err *of_query = r->err, ignored = ERR_INIT;
 	int64_t all = 0;
 	r->err = &ignored;
+	cache_see(with->store, r->d->cached.family);
 	for (size_t i = 0; i < s->n_tasks; i++) {
 		const struct run_task *t = &r->tasks[r->first[r->d->n_stages - 2] + i];
 		int64_t bytes = data_get_int(t->answer, "bytes", 0);
 		all += bytes;
 		if (bytes > with->entry_bytes ||
 		    data_get_int(t->answer, "rows", 0) > with->entry_rows || all > CACHE_ROWS_BYTES)
-			cache_refuse(with->store, s->tasks[i].entry.digest);
+			cache_refuse(with->store, r->d->cached.family);
 		else if (t->state == TASK_DONE && !r->gone[t->node] &&
 		         json_object_get(t->answer, "columns"))
 			keep(r, t, &s->tasks[i].entry);

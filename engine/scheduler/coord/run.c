@@ -59,6 +59,7 @@ static void run_free(struct run *r)
 	free(r->gone);
 	free(r->closed);
 	free(r->used);
+	free(r->grown.nodes);
 	http_reply_free(&r->fetched);
 	buf_free(&r->token);
 }
@@ -170,47 +171,12 @@ static void look_at_nodes(struct run *r)
 	if (now < r->look_ms)
 		return;
 	r->look_ms = now + COORD_LOOK_MS;
+	if (r->waits)
+		coord_add_nodes(r);
 	for (size_t i = 0; i < r->d->n_nodes; i++) {
 		if (r->used[i] && !r->gone[i] && coord_is_silent(r->c, &r->d->nodes[i]))
 			lose_silent(r, i);
 	}
-}
-
-static bool usable(const struct run *r, size_t node)
-{
-	return !r->gone[node] && !r->closed[node];
-}
-
-enum choice { CHOSEN, NO_SLOT, NOBODY };
-
-/* Asks for a slot of the node; one that left the cluster, or drains, gets nothing new. */
-static enum choice try_node(struct run *r, size_t node, size_t *ret)
-{
-	enum admit_task a = admit_task_begin(r->job->ticket, r->d->nodes[node].id);
-	if (a == ADMIT_TASK_GONE)
-		r->closed[node] = true;
-	if (a != ADMIT_TASK_GO)
-		return a == ADMIT_TASK_WAIT ? NO_SLOT : NOBODY;
-	*ret = node;
-	return CHOSEN;
-}
-
-/* Where the next attempt runs: where it was planned, else a stand-in, rather one with a free slot; after a failure rather
- * on another. */
-static enum choice choose_node(struct run *r, const struct run_task *t, size_t *ret)
-{
-	const struct coord_task *plan = &r->d->stages[t->stage].tasks[t->task];
-	enum choice best = NOBODY;
-	for (size_t i = 0; i < plan->n_others + 1; i++) {
-		size_t node = i == 0 ? plan->node : plan->others[i - 1];
-		if (!usable(r, node) || (t->avoid && node == t->node))
-			continue;
-		enum choice now = try_node(r, node, ret);
-		if (now == CHOSEN || (now == NO_SLOT && i == 0))
-			return now;
-		best = now == NO_SLOT ? now : best;
-	}
-	return best == NOBODY && usable(r, t->node) ? try_node(r, t->node, ret) : best;
 }
 
 static int send_task(struct run *r, struct run_task *t)
@@ -258,12 +224,12 @@ static int launch(struct run *r, struct run_task *t)
 	if (t->attempts >= RPC_ATTEMPTS_MAX)
 		return err_set(r->err, SQL_ERR(1105), "task %zu.%zu failed %d times: %.400s",
 		               t->stage, t->task, t->attempts, t->last.msg);
-	enum choice choice = coord_may_run(r, t) ? choose_node(r, t, &t->node) : NOBODY;
-	if (choice == NO_SLOT) {
+	enum coord_choice choice = coord_choose_node(r, t);
+	if (choice == COORD_NO_SLOT) {
 		r->waits = true;
 		return 0;
 	}
-	if (choice == NOBODY) {
+	if (choice == COORD_NOBODY) {
 		*r->err = t->last;
 		return COORD_REPLAN;
 	}
@@ -290,7 +256,7 @@ static int read_ahead(struct run *r, size_t stage)
 	for (size_t i = 0, at = r->first[stage]; rc == 0 && i < r->d->stages[stage].n_tasks;
 	     i++, at++) {
 		if (r->aheads[at].attempts || r->tasks[at].attempts ||
-		    !usable(r, r->tasks[at].node))
+		    !coord_is_usable(r, r->tasks[at].node))
 			continue;
 		r->aheads[at] = (struct run_task){
 			.stage = stage, .task = i, .node = r->tasks[at].node, .ahead = true
@@ -313,6 +279,10 @@ static int launch_ready(struct run *r)
 		for (size_t i = 0; rc == 0 && i < r->d->stages[s].n_tasks; i++) {
 			struct run_task *t = &r->tasks[r->first[s] + i];
 			rc = t->state == TASK_WAITING ? launch(r, t) : 0;
+		}
+		for (size_t i = 0; rc == 0 && r->waits && i < r->d->n_nodes; i++) {
+			struct run_task *t = coord_steal(r, s, i);
+			rc = t ? send_task(r, t) : 0;
 		}
 	}
 	return rc;
@@ -568,7 +538,7 @@ int coord_run(struct coord *c, const struct coord_dag *d, const struct coord_job
 	else
 		http_batch_free(r.batch);
 	if (rc != 0 || !left_nothing(&r))
-		coord_forget(c, job->query_id, d, r.used);
+		coord_forget(c, job->query_id, r.d, r.used);
 	run_free(&r);
 	return rc;
 }

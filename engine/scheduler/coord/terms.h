@@ -7,6 +7,8 @@
 
 #include "engine/common/s3/s3.h"
 
+#define COORD_SPLIT_BYTES 1073741824
+
 enum coord_medium { COORD_DIRECT, COORD_BUCKET, COORD_AUTO };
 enum coord_goal { COORD_FAST, COORD_CHEAP, COORD_SECONDS, COORD_MONEY };
 
@@ -21,6 +23,7 @@ struct coord_terms {
 	enum coord_goal goal;
 	double limit; /* of seconds or money */
 	struct coord_prices prices;
+	int64_t split_bytes; /* of stored data for one task; 0: COORD_SPLIT_BYTES */
 };
 
 struct coord_usage {

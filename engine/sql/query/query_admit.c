@@ -72,6 +72,26 @@ static int find_warehouse(struct sql_query *q, struct err *err)
 	                         &q->warehouse, err);
 }
 
+static struct coord_node node_of(const struct cluster_node *from)
+{
+	struct coord_node node = { .id = from->id, .role = from->role, .spot = from->spot };
+	(void)snprintf(node.rpc, sizeof(node.rpc), "%s", from->rpc);
+	return node;
+}
+
+struct coord_node *sql_query_compute_nodes(const void *query, size_t *ret_n)
+{
+	const struct sql_query *q = query;
+	size_t n = 0;
+	autofree struct cluster_node *all = cluster_list(q->cx->server->cluster, 1U << META_CN, &n);
+	struct coord_node *nodes = xcalloc(n + 1, sizeof(*nodes));
+	*ret_n = 0;
+	for (size_t i = 0; q->terms.goal == COORD_FAST && i < n; i++)
+		if (all[i].alive && !all[i].draining && all[i].warehouse == q->warehouse)
+			nodes[(*ret_n)++] = node_of(&all[i]);
+	return nodes;
+}
+
 void sql_query_look_at_nodes(struct sql_query *q)
 {
 	size_t n = 0;
@@ -90,12 +110,8 @@ void sql_query_look_at_nodes(struct sql_query *q)
 			continue;
 		if (rpc_query_memory(all[i].mem_limit) > q->node_memory)
 			q->node_memory = rpc_query_memory(all[i].mem_limit);
-		struct coord_node *node = &q->nodes[q->n_nodes++];
-		*node = (struct coord_node){ .id = all[i].id,
-			                     .role = all[i].role,
-			                     .spot = all[i].spot };
+		q->nodes[q->n_nodes++] = node_of(&all[i]);
 		q->node_cores = all[i].cpu_cores > q->node_cores ? all[i].cpu_cores : q->node_cores;
-		snprintf(node->rpc, sizeof(node->rpc), "%s", all[i].rpc);
 	}
 	free(all);
 	use_backends(q);

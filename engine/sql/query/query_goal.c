@@ -28,6 +28,7 @@ const struct coord_terms *sql_query_exchange(struct sql_query *q)
 	(void)sql_var_goal(goal, &t->goal, &t->limit);
 	t->after_ms = sql_session_ms(s, "exchange_bucket_threshold");
 	t->pipelining = t->goal != COORD_CHEAP && sql_session_bool(s, "exchange_pipelining");
+	t->split_bytes = sql_session_int(s, "roost_split_bytes", 0);
 	t->double_write = sql_session_bool(s, "exchange_double_write");
 	t->hedge = sql_session_bool(s, "roost_bucket_hedging");
 	t->serial = !sql_session_bool(s, "roost_bucket_parallel_reads");

@@ -204,6 +204,8 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 	if (seen && (in->partitions || in->dynamic) &&
 	    sql_partitions_written(in, pieces, seen, q->err) < 0)
 		return q->err->code;
+	DATA_EACH(piece, in->subset && in->subset->mode == SQL_SUBSET_EXACTLY ? pieces : NULL)
+		json_object_set_new(piece, "compacted", json_true());
 	_cleanup_json_ json_t *none = json_array(),
 			      *gone = seen && in->replace ? plan_piece_names(seen) : NULL;
 	int64_t version;

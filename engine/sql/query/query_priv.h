@@ -85,6 +85,7 @@ void sql_query_free(struct sql_query *q); /* what it owns */
 int sql_query_normalise(struct sql_query *q, struct str sql);
 /* The workers that may be given tasks, as they are now. */
 void sql_query_look_at_nodes(struct sql_query *q);
+struct coord_node *sql_query_compute_nodes(const void *query, size_t *ret_n); /* for coord_job */
 /* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
 int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
                       struct xchg_reader **ret_rows);

@@ -97,6 +97,8 @@ int sql_query_terms(struct sql_query *q, struct admit_terms *ret)
 
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job)
 {
+	job->compute_nodes = sql_query_compute_nodes;
+	job->nodes_arg = q;
 	job->group = &q->group;
 	job->mem_limit = memory_limit(q);
 	job->big_query = job->mem_limit && job->mem_limit != q->cx->mem_limit;

@@ -18,7 +18,11 @@ static inline unsigned modes(struct sql_session *s)
 /* root's plans are of the database alone; another's are his own, and those that an UPDATE was allowed are no SELECT's. */
 static inline const char *scope(struct sql_session *s)
 {
-	bool cached = sql_session_bool(s, "enable_query_cache"); /* which plans otherwise */
+	/* 0: the defaults of the query cache, with which it plans otherwise */
+	int cached = sql_session_is_set(s, "enable_query_cache") ||
+	                             sql_session_is_set(s, "roost_query_cache_rows")
+	                     ? 1 + sql_session_bool(s, "enable_query_cache")
+	                     : 0;
 	bool plain = !sql_session_rewrites(s);
 	if (!cached && !plain && !*s->temporary && strcmp(s->user, "root") == 0)
 		return s->db;
@@ -26,7 +30,7 @@ static inline const char *scope(struct sql_session *s)
 	(void)snprintf(
 		s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
 		(unsigned long long)str_hash(str_of(roles), str_hash(str_of(s->temporary), 0)),
-		cached + 2 * plain, s->changes_table ? "\001" : "");
+		cached + 3 * plain, s->changes_table ? "\001" : "");
 	return s->scope;
 }
 

@@ -158,18 +158,27 @@ bool sql_session_rewrites(struct sql_session *s)
 	       !(mode && strcasecmp(mode, "disable") == 0);
 }
 
+/* A first run that reads fewer rows would notice the cache's extra stage. */
+enum { CACHE_SCAN_ROWS = 20000000 };
+
 static void use_caches(struct sql_session *s, struct sql_query_context *cx)
 {
 	uint64_t one_in = (uint64_t)sql_session_int(s, "roost_query_cache_verify", 0);
+	bool asked = sql_session_is_set(s, "enable_query_cache"),
+	     sized = sql_session_is_set(s, "roost_query_cache_rows");
 	cx->cached = true;
 	cx->cache = (struct coord_cache){
 		.store = s->server->cache,
 		.least_rows = sql_session_int(s, "roost_query_cache_rows", 0),
 		.entry_rows = sql_session_int(s, "query_cache_entry_max_rows", 0),
 		.entry_bytes = sql_session_int(s, "query_cache_entry_max_bytes", 0),
+		.scan_rows = asked || sized ? 0 : CACHE_SCAN_ROWS,
+		.adaptive = !sized,
 		.verify = one_in && str_hash(str_of(s->query_id), 0) % one_in == 0
 	};
-	cx->keep_results = !cx->cache.verify && sql_session_bool(s, "roost_enable_result_cache");
+	cx->keep_results = !cx->cache.verify &&
+	                   (asked || sql_session_is_set(s, "roost_enable_result_cache")) &&
+	                   sql_session_bool(s, "roost_enable_result_cache");
 }
 
 static void copy_variable(struct sql_session *s, const char *name, char *to, size_t size)

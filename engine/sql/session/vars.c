@@ -67,7 +67,7 @@ static const struct var {
 	{ "enable_pipeline_engine", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_plan_analyzer", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_profile", SQL_VAR_BOOL, "false", OBEYED },
-	{ "enable_query_cache", SQL_VAR_BOOL, "false", OBEYED },
+	{ "enable_query_cache", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_load", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_select", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_statistic", SQL_VAR_BOOL, "false", 0 },
@@ -150,6 +150,7 @@ static const struct var {
 	{ "roost_price_node_hour", SQL_VAR_STRING, "0.2", OBEYED | PRICE },
 	{ "roost_query_cache_rows", SQL_VAR_INT, TEXT_OF(SQL_CACHE_LEAST_ROWS), OBEYED | COUNT },
 	{ "roost_query_cache_verify", SQL_VAR_INT, "0", OBEYED | COUNT },
+	{ "roost_split_bytes", SQL_VAR_INT, TEXT_OF(COORD_SPLIT_BYTES), OBEYED | COUNT },
 	{ "run_mode", SQL_VAR_STRING, "shared_nothing", READ_ONLY },
 	{ "server_id", SQL_VAR_INT, "0", READ_ONLY },
 	{ "session_track_schema", SQL_VAR_BOOL, "true", OBEYED },
@@ -305,6 +306,16 @@ bool sql_session_bool(struct sql_session *s, const char *variable)
 	autofree char *text = NULL;
 	return sql_var_get(s, variable, SQL_SCOPE_SESSION, &text, NULL, NULL) == 0 &&
 	       strcmp(text, "true") == 0;
+}
+
+bool sql_session_is_set(struct sql_session *s, const char *variable)
+{
+	if (map_get(s->variables, variable) || !s->server->meta)
+		return map_get(s->variables, variable);
+	meta_rdlock(s->server->meta);
+	bool set = meta_variable(s->server->meta, variable);
+	meta_rdunlock(s->server->meta);
+	return set;
 }
 
 /* -1: no duration, or one of more than 30 days. */

@@ -1,4 +1,4 @@
-#include "engine/planner/twophase/split.h"
+#include "engine/planner/querycache/split.h"
 
 #include <string.h>
 
@@ -14,7 +14,6 @@ struct phases {
 	json_t *groups;  /* group expressions */
 	json_t *calls;   /* distinct aggregate calls */
 	json_t *partial; /* select list of the fact stage */
-	bool to_keep;
 	const char *why; /* why not */
 };
 
@@ -126,14 +125,9 @@ static int look(void *arg, json_t *e, struct err *err)
 		return AST_SKIP;
 	if (ast_is(e, "SUBQUERY") || strcmp(ast_type(e), "SUBQUERY") == 0)
 		return no(f, "it holds a subquery");
-	if (!f->to_keep && ast_is(e, "WINDOW"))
-		return no(f, "it holds a window function");
-	if (!f->to_keep && strcmp(ast_type(e), "GROUPING_FUNCTION") == 0)
-		return no(f, "it has grouping sets");
 	if (!is_aggregate(e))
 		return 0;
-	if (f->to_keep &&
-	    is_of_distinct(e)) { /* the values become groups, and the call stays as it is */
+	if (is_of_distinct(e)) { /* the values become groups, and the call stays as it is */
 		json_array_append_new(f->groups,
 		                      json_deep_copy(data_get(e, "arguments.0.expression")));
 		return 0;
@@ -164,30 +158,22 @@ static bool look_from(struct phases *f, const json_t *ref, bool may, bool *distr
 	       look_from(f, json_object_get(ref, "right"), may && !left, distributable);
 }
 
-static int64_t size_of(const struct phases *f, size_t scan)
-{
-	const struct plan_table *t = f->p->q->scans[scan].table;
-	return f->to_keep ? t->rows : t->bytes;
-}
-
 static int choose_fact(struct phases *f)
 {
 	const struct plan_query *q = f->p->q;
-	int64_t limit =
-		f->p->in->broadcast_bytes ? f->p->in->broadcast_bytes : PLAN_BROADCAST_BYTES;
 	autofree bool *distributable = xcalloc(q->n_scans + 1, sizeof(bool));
 	if (!look_from(f, json_object_get(f->select, "from_table"), true, distributable))
 		return no(f, "FROM is not a join of tables");
 	f->fact = SIZE_MAX;
 	for (size_t i = 0; i < q->n_scans; i++) {
-		if (distributable[i] &&
-		    (f->fact == SIZE_MAX || size_of(f, i) > size_of(f, f->fact)))
+		if (distributable[i] && (f->fact == SIZE_MAX ||
+		                         q->scans[i].table->rows > q->scans[f->fact].table->rows))
 			f->fact = i;
 	}
 	if (f->fact == SIZE_MAX)
 		return no(f, "FROM is not a join of tables");
 	for (size_t i = 0; i < q->n_scans; i++) {
-		if (i != f->fact && plan_scan_bytes(&q->scans[i]) > limit)
+		if (i != f->fact && plan_scan_bytes(&q->scans[i]) > PLAN_BROADCAST_BYTES)
 			return no(f, "two large tables are joined");
 	}
 	return 0;
@@ -214,8 +200,6 @@ static void check(struct phases *f)
 		(void)no(f, "it has a WITH");
 	else if (json_is_object(json_object_get(node, "qualify")) || !modifiers_fit(f))
 		(void)no(f, "it has QUALIFY or DISTINCT ON");
-	else if (!f->to_keep && json_array_size(json_object_get(node, "group_sets")) > 1)
-		(void)no(f, "it has grouping sets");
 	if (!f->why)
 		(void)ast_walk(f->select, look, f, NULL);
 	if (!f->why)
@@ -227,27 +211,29 @@ static json_t *call_over(const char *name, json_t *e)
 	return ast_new_function(name, json_pack("[o]", e));
 }
 
-static json_t *partial_column(const char *prefix, size_t i)
+static json_t *partial_column(size_t i)
 {
 	char name[24];
-	snprintf(name, sizeof(name), "%s%zu", prefix, i);
+	snprintf(name, sizeof(name), "o%zu", i);
 	return ast_new_column(PLAN_PARTIAL, name);
 }
 
-/* How the partial results of call i (columns a<i>, and n<i> for an average) become its value. */
+/* How the partial results of call i (for an average a sum, then a count) become its value. */
 static json_t *combine(const struct phases *f, size_t i)
 {
 	const char *name = ast_str(json_array_get(f->calls, i), "function_name");
 	const struct plan_aggregate *a = plan_aggregate(name, 1);
-	json_t *sum = call_over(a->merge, partial_column("a", i));
+	size_t at = json_array_size(f->groups) + i;
+	for (size_t k = 0; k < i; k++)
+		at += data_is(json_array_get(f->calls, k), "function_name", "avg");
+	json_t *sum = call_over(a->merge, partial_column(at));
 	if (a->how == PLAN_MERGE_COUNT)
 		/* With more groups than the query has there may be no partial row. */
-		return ast_new_cast(f->to_keep ? ast_new_coalesce(sum, ast_new_int(0)) : sum,
-		                    "BIGINT");
+		return ast_new_cast(ast_new_coalesce(sum, ast_new_int(0)), "BIGINT");
 	if (a->how == PLAN_MERGE_PLAIN)
 		return sum;
 	return ast_new_operator("/", ast_new_cast(sum, "DOUBLE"),
-	                        ast_new_cast(call_over("sum", partial_column("n", i)), "DOUBLE"));
+	                        ast_new_cast(call_over("sum", partial_column(at + 1)), "DOUBLE"));
 }
 
 /* An expression of the query as one over the partial rows: groups and calls become their columns. */
@@ -262,7 +248,7 @@ static json_t *to_final(void *arg, json_t *e)
 	json_array_foreach(f->groups, i, item)
 	{
 		if (json_equal(item, bare))
-			return ast_alias(partial_column("g", i), alias);
+			return ast_alias(partial_column(i), alias);
 	}
 	json_array_foreach(f->calls, i, item)
 	{
@@ -283,10 +269,10 @@ static int look_leftover(void *arg, json_t *e, struct err *err)
 	return 0;
 }
 
-static void add_partial(struct phases *f, json_t *e, const char *prefix, size_t i)
+static void add_partial(struct phases *f, json_t *e)
 {
 	char name[24];
-	snprintf(name, sizeof(name), "%s%zu", prefix, i);
+	snprintf(name, sizeof(name), "o%zu", json_array_size(f->partial));
 	json_array_append_new(f->partial, ast_alias(e, name));
 }
 
@@ -294,17 +280,17 @@ static void aggregate_partials(struct phases *f)
 {
 	size_t i;
 	json_t *e;
-	json_array_foreach(f->groups, i, e) add_partial(f, json_deep_copy(e), "g", i);
+	json_array_foreach(f->groups, i, e) add_partial(f, json_deep_copy(e));
 	json_array_foreach(f->calls, i, e)
 	{
 		json_t *first = json_deep_copy(e);
+		add_partial(f, first);
 		if (strcmp(ast_str(e, "function_name"), "avg") == 0) {
 			json_t *count = json_deep_copy(e);
 			json_object_set_new(first, "function_name", json_string("sum"));
 			json_object_set_new(count, "function_name", json_string("count"));
-			add_partial(f, count, "n", i);
+			add_partial(f, count);
 		}
-		add_partial(f, first, "a", i);
 	}
 }
 
@@ -332,78 +318,6 @@ static json_t *aggregate_fact(struct phases *f)
 	json_object_set_new(fact, "group_sets", json_array_size(all) ? json_pack("[o]", all) : all);
 	return fact;
 }
-
-/* Plain rows: the fact stage gives the select list, and what ORDER BY needs besides; the last stage sorts and cuts. */
-static json_t *rows_final(struct phases *f)
-{
-	json_t *list = json_array();
-	size_t i, k = 0, n;
-	json_t *e, *m;
-	json_array_foreach(json_object_get(f->select, "select_list"), i, e)
-	{
-		json_array_append_new(f->partial,
-		                      ast_alias(json_deep_copy(e), ast_str(e, "alias")));
-		json_array_append_new(list, ast_alias(partial_column("c", i), ast_str(e, "alias")));
-	}
-	json_t *last = ast_new_select(list, ast_new_table(PLAN_PARTIAL), NULL);
-	json_t *modifiers = json_deep_copy(json_object_get(f->select, "modifiers"));
-	bool distinct = false;
-	json_array_foreach(modifiers, i, m)
-	{
-		distinct |= strcmp(ast_type(m), "DISTINCT_MODIFIER") == 0;
-		json_array_foreach(json_object_get(m, "orders"), n, e)
-		{
-			json_t *by = json_object_get(e, "expression");
-			int64_t position;
-			if (ast_int(by, &position))
-				continue;
-			add_partial(f, json_incref(by), "o", k);
-			json_object_set_new(e, "expression", partial_column("o", k++));
-		}
-	}
-	json_object_set_new(last, "modifiers", modifiers ? modifiers : json_array());
-	/* A task's distinct rows, cut to the limit, may hold one value many times. */
-	if (distinct && k > 0)
-		(void)no(f, "DISTINCT is ordered by what is not selected");
-	return last;
-}
-
-/* With a constant LIMIT each task sends that many rows at most; DISTINCT is done early as well. */
-static json_t *rows_modifiers(const struct phases *f)
-{
-	json_t *early = json_array();
-	int64_t limit = -1, offset = 0;
-	size_t i;
-	json_t *m, *order = NULL;
-	json_array_foreach(json_object_get(f->select, "modifiers"), i, m)
-	{
-		const json_t *off = json_object_get(m, "offset");
-		if (strcmp(ast_type(m), "DISTINCT_MODIFIER") == 0)
-			json_array_append_new(early, json_deep_copy(m));
-		else if (strcmp(ast_type(m), "ORDER_MODIFIER") == 0)
-			order = m;
-		else if (!ast_int(json_object_get(m, "limit"), &limit) ||
-		         (json_is_object(off) && !ast_int(off, &offset)))
-			limit = -1;
-	}
-	if (limit < 0 || offset < 0 || limit > INT32_MAX || offset > INT32_MAX)
-		return early;
-	if (order)
-		json_array_append_new(early, json_deep_copy(order));
-	json_array_append_new(early, ast_new_limit(ast_new_int(limit + offset), NULL));
-	return early;
-}
-
-static json_t *rows_fact(struct phases *f)
-{
-	json_t *fact = ast_new_select(json_incref(f->partial),
-	                              json_deep_copy(json_object_get(f->select, "from_table")),
-	                              json_deep_copy(json_object_get(f->select, "where_clause")));
-	json_object_set_new(fact, "modifiers", rows_modifiers(f));
-	return fact;
-}
-
-/* ---- to be kept ---- */
 
 struct sorted {
 	char *text;
@@ -457,28 +371,23 @@ static void order_to_keep(struct phases *f)
 	plan_sort_trees(f->calls);
 }
 
-const char *plan_split(struct planner *p, json_t *select, bool to_keep, struct plan_split *ret)
+const char *plan_split(struct planner *p, json_t *select, struct plan_split *ret)
 {
 	_cleanup_json_ json_t *calls = json_array();
 	_cleanup_json_ json_t *partial = json_array();
 	_cleanup_json_ json_t *groups =
 		json_deep_copy(json_object_get(select, "group_expressions"));
-	struct phases f = { .p = p,
-		            .select = select,
-		            .groups = groups,
-		            .calls = calls,
-		            .partial = partial,
-		            .to_keep = to_keep };
+	struct phases f = {
+		.p = p, .select = select, .groups = groups, .calls = calls, .partial = partial
+	};
 	check(&f);
-	if (!f.why && to_keep)
+	if (!f.why)
 		order_to_keep(&f);
 	if (f.why)
 		return f.why;
 	ret->fact = f.fact;
-	ret->aggregates = json_array_size(calls) || json_array_size(groups) ||
-	                  json_is_object(json_object_get(select, "having"));
-	ret->last = ret->aggregates ? aggregate_final(&f) : rows_final(&f);
-	ret->partial = ret->aggregates ? aggregate_fact(&f) : rows_fact(&f);
+	ret->last = aggregate_final(&f);
+	ret->partial = aggregate_fact(&f);
 	return f.why;
 }
 

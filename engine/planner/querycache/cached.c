@@ -1,12 +1,15 @@
 /* An aggregate through the query cache: what is kept goes to the last stage with its task, and a task computes each new entry.
  *
  * The digest is of the partial statement, the rows of the other tables, and those conjuncts of its WHERE that do not hold for all
- * of the partition: so ranges of dates share the partitions that they cover. Tasks always run the whole statement. */
+ * of the partition: so ranges of dates share the partitions that they cover. Tasks always run the whole statement.
+ *
+ * An entry for each partition costs a task for each. A query's first run therefore makes coarse entries, which serve only the same
+ * conjuncts; finer ones follow when it returns with another range or after a change. */
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/planner/twophase/split.h"
+#include "engine/planner/querycache/split.h"
 #include "engine/cluster/stats/stats.h"
 #include "lib/base/vec.h"
 #include "lib/data/base64.h"
@@ -17,6 +20,9 @@ enum {
 	TIER_RATIO = 8,
 	TIERS = 4,
 	HIT_MS = 5,
+	COARSE_ROWS = 256 << 20,
+	SPLIT_ROWS = 16 << 20,
+	PARTIAL_ROWS_MAX = 16 << 20, /* that one node merges */
 };
 
 struct variant {
@@ -34,6 +40,8 @@ struct cached {
 	size_t n;
 	VEC(struct variant) variants;
 	struct cache_rows rows;
+	struct plan_pin pin;
+	bool coarse;
 };
 
 static void cached_free(struct cached *c)
@@ -41,6 +49,7 @@ static void cached_free(struct cached *c)
 	json_decref(c->conjuncts);
 	plan_split_free(&c->split);
 	free(c->pieces);
+	free(c->pin.nodes);
 	vec_free(&c->variants);
 	cache_rows_free(&c->rows);
 }
@@ -118,8 +127,10 @@ static const char *split(struct cached *c)
 	}
 	if (largest <= with->least_rows)
 		return "its tables are small (roost_query_cache_rows)";
+	if (c->p->in->n_outgrown)
+		return "it is larger than estimated";
 	(void)ast_walk(q->node, find_select, c, NULL);
-	c->why = c->select ? plan_split(c->p, c->select, true, &c->split)
+	c->why = c->select ? plan_split(c->p, c->select, &c->split)
 	                   : "its tables are not all in one FROM";
 	if (!c->why)
 		(void)ast_walk(c->split.partial, look_partial, c, NULL);
@@ -169,22 +180,29 @@ static void digest_statement(const struct cached *c, char *ret)
 	                         (json_int_t)c->split.fact);
 	for (size_t i = 0; i < c->p->q->n_scans; i++) {
 		const struct plan_table *t = c->p->q->scans[i].table;
-		uint64_t rows = i == c->split.fact ? 0 : plan_table_rows_id(t);
+		uint64_t rows = i == c->split.fact ? 0 : plan_scan_origin(&c->p->q->scans[i]);
 		json_array_append_new(what, json_pack("[I,I,I]", (json_int_t)t->id,
 		                                      (json_int_t)t->schema, (json_int_t)rows));
 	}
 	digest_of(c, what, ret);
 }
 
-static size_t variant_of(struct cached *c, const char *statement, int64_t partition)
+enum { BITS = 64 };
+
+static uint64_t holding_for(const struct cached *c, int64_t partition)
 {
-	enum { BITS = 64 };
-	struct variant v = { 0 };
+	uint64_t holding = 0;
+	for (size_t i = 0; partition && i < json_array_size(c->conjuncts) && i < BITS; i++)
+		holding |= (uint64_t)plan_holds_for(c->fact, json_array_get(c->conjuncts, i),
+		                                    partition)
+		           << i;
+	return holding;
+}
+
+static size_t variant_of(struct cached *c, const char *statement, uint64_t holding)
+{
+	struct variant v = { .holding = holding };
 	size_t n = json_array_size(c->conjuncts);
-	for (size_t i = 0; partition && i < n && i < BITS; i++)
-		v.holding |= (uint64_t)plan_holds_for(c->fact, json_array_get(c->conjuncts, i),
-		                                      partition)
-		             << i;
 	for (size_t i = 0; i < c->variants.n; i++)
 		if (c->variants.v[i].holding == v.holding)
 			return i;
@@ -206,8 +224,7 @@ static size_t variant_of(struct cached *c, const char *statement, int64_t partit
 static int by_id(const void *a, const void *b)
 {
 	const struct plan_cached_piece *x = a, *y = b;
-	ORDER_BY(variant);
-	ORDER_BY(id);
+	ORDER_BY(origin);
 	return 0;
 }
 
@@ -224,14 +241,15 @@ static int by_task(const void *a, const void *b)
 	return 0;
 }
 
-/* Of pieces of one variant, which it sorts. */
-static struct cache_key key_of(const struct cached *c, struct plan_cached_piece *some, size_t n)
+/* Sorts the pieces. */
+static struct cache_key key_of(const struct cached *c, size_t variant,
+                               struct plan_cached_piece *some, size_t n)
 {
 	struct cache_key key = { .pieces = xcalloc(n, sizeof(uint64_t)), .n = n };
 	qsort(some, n, sizeof(*some), by_id);
-	memcpy(key.digest, c->variants.v[some->variant].digest, sizeof(key.digest));
+	memcpy(key.digest, c->variants.v[variant].digest, sizeof(key.digest));
 	for (size_t i = 0; i < n; i++)
-		key.pieces[i] = some[i].id;
+		key.pieces[i] = some[i].origin;
 	return key;
 }
 
@@ -243,49 +261,66 @@ static const char *list_pieces(struct cached *c)
 		return c->n ? "an index finds its rows" : "it reads no rows";
 	list_conjuncts(c);
 	digest_statement(c, statement);
+	(void)variant_of(c, statement, 0); /* that of coarse entries is the first */
 	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
 	for (struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++)
 		at->variant = at > c->pieces && at[-1].partition == at->partition
 		                      ? at[-1].variant
-		                      : variant_of(c, statement, at->partition);
+		                      : variant_of(c, statement, holding_for(c, at->partition));
+	uint64_t any = 0;
+	for (size_t i = 0; i < c->variants.n; i++)
+		any |= c->variants.v[i].holding;
+	size_t family = variant_of(c, statement, any);
+	memcpy(c->p->dag->cached.family, c->variants.v[family].digest, CACHE_DIGEST_LEN + 1);
+	c->coarse = c->p->in->cache->adaptive &&
+	            !cache_has_seen(c->p->in->cache->store, c->p->dag->cached.family);
 	for (size_t i = 0; i < c->variants.n; i++)
 		if (cache_is_refused(c->p->in->cache->store, c->variants.v[i].digest))
 			return "its partial results were over query_cache_entry_max_rows or _bytes";
 	return NULL;
 }
 
+static size_t find(struct cached *c, size_t variant, struct plan_cached_piece *some, size_t n)
+{
+	autofree bool *covered = xcalloc(n, sizeof(*covered));
+	struct cache_key key = key_of(c, variant, some, n);
+	size_t hits = 0;
+	plan_cache_find(c->p->in->cache->store, &key, covered, &c->rows);
+	free(key.pieces);
+	for (size_t i = 0; i < n; i++)
+		hits += some[i].kept = covered[i];
+	return hits;
+}
+
 /* Returns how many are kept. */
 static size_t look_up(struct cached *c)
 {
-	autofree bool *covered = xcalloc(c->n, sizeof(*covered));
-	size_t hits = 0;
-	qsort(c->pieces, c->n, sizeof(*c->pieces), by_id);
-	for (size_t from = 0, to = 0; from < c->n; from = to) {
-		while (to < c->n && c->pieces[to].variant == c->pieces[from].variant)
+	size_t hits = find(c, 0, c->pieces, c->n), missing = c->n - hits;
+	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
+	for (size_t from = 0, to = 0; from < missing; from = to) {
+		while (to < missing && c->pieces[to].variant == c->pieces[from].variant)
 			to++;
-		struct cache_key key = key_of(c, c->pieces + from, to - from);
-		cache_find(c->p->in->cache->store, &key, covered + from, &c->rows);
-		free(key.pieces);
+		if (c->pieces[from].variant)
+			hits += find(c, c->pieces[from].variant, c->pieces + from, to - from);
 	}
 	struct str rows = cache_rows_finish(&c->rows);
 	json_t *columns = NULL;
-	if (!rows.p || data_json_parse(str_of(c->rows.columns), &columns, NULL) < 0)
+	if (!rows.p || data_json_parse(str_of(c->rows.columns), &columns, NULL) < 0) {
+		for (size_t i = 0; i < c->n; i++)
+			c->pieces[i].kept = false;
 		return 0;
+	}
 	autofree char *data = data_base64_encode(rows);
 	c->p->dag->cached.input = json_pack("{s:s, s:s, s:o, s:I, s:[{s:s}]}", "name", PLAN_PARTIAL,
 	                                    "kind", "exchange", "columns", columns, "rows",
 	                                    (json_int_t)c->rows.rows, "parts", "data", data);
-	for (size_t i = 0; i < c->n; i++) {
-		c->pieces[i].kept = covered[i];
-		hits += covered[i];
-	}
 	return hits;
 }
 
 /* ---- what is not ---- */
 
-/* Small pieces are soon compacted, which ends their entry: they share none with large ones. Returns the rows that are to be read. */
-static int64_t order_missing(struct cached *c, const struct plan_place *place)
+/* Small pieces are soon compacted with new rows, which ends their entry: they share none with large ones. Returns the rows that are to be read. */
+static int64_t order_missing(struct cached *c, size_t only_node)
 {
 	int64_t largest = 0, rows = 0;
 	for (const struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++) {
@@ -293,10 +328,14 @@ static int64_t order_missing(struct cached *c, const struct plan_place *place)
 		rows += at->kept ? 0 : at->rows;
 	}
 	for (struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++) {
-		at->node = place->of[at->at];
+		at->node = c->pin.nodes ? c->pin.nodes[at->at] : only_node;
 		for (int64_t size = largest / TIER_RATIO; size > at->rows && at->tier + 1 < TIERS;
 		     size /= TIER_RATIO)
 			at->tier++;
+		if (c->coarse) {
+			at->variant = 0;
+			at->tier /= TIERS / 2;
+		}
 	}
 	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
 	return rows;
@@ -321,28 +360,48 @@ static void add_task(struct cached *c, struct coord_stage *stage, const struct c
 		like++;
 	struct coord_task *t = coord_stage_task(stage, like->node);
 	json_array_extend(t->inputs, like->inputs);
-	json_array_set_new(t->inputs, 0, plan_pieces_input(c->p, c->fact, some, n));
+	_cleanup_json_ json_t *own = plan_pieces_input(c->p, c->fact, some, n);
+	json_t *input = json_copy(json_array_get(like->inputs, c->pin.input));
+	const char *files = c->fact->table->storage == META_LOCAL ? "tablets" : "objects";
+	json_object_set(input, files, json_object_get(own, files));
+	json_array_set_new(t->inputs, c->pin.input, input);
 	t->others = xcalloc(like->n_others + 1, sizeof(*t->others));
 	for (; t->n_others < like->n_others; t->n_others++)
 		t->others[t->n_others] = like->others[t->n_others];
-	t->entry = key_of(c, some, n);
+	t->entry = key_of(c, some->variant, some, n);
+}
+
+static int plan_partial(struct cached *c, int (*stages)(struct planner *p))
+{
+	struct planner p = *c->p;
+	struct plan_query q = *p.q;
+	struct plan_input in = *p.in;
+	q.node = c->split.partial;
+	in.output = NULL;
+	c->pin.scan = c->pin.input = c->split.fact;
+	p.pin = &c->pin;
+	p.q = &q;
+	p.in = &in;
+	int rc = stages(&p);
+	if (rc == PLAN_NOT) {
+		p.dag->cached.why = "it cannot be aggregated where its largest table is read";
+		json_decref(TAKE_PTR(p.dag->cached.input));
+	}
+	return rc;
 }
 
 /* The task of each node becomes one for each entry. */
-static int add_missing(struct cached *c, size_t missing)
+static void add_missing(struct cached *c, size_t missing)
 {
 	struct coord_dag *d = c->p->dag;
-	__attribute__((cleanup(plan_place_free))) struct plan_place place = { 0 };
-	int rc = plan_place(c->p, c->fact->table, &place);
-	if (rc == 0)
-		rc = plan_partial_stage(c->p, &c->split, &place);
-	if (rc < 0)
-		return rc;
 	struct coord_stage *stage = &d->stages[d->n_stages - 1];
 	struct coord_task *by_node = TAKE_PTR(stage->tasks);
 	size_t nodes = stage->n_tasks;
-	int64_t rows = order_missing(c, &place) / ENTRIES_WANTED,
-		least = c->p->in->cache->least_rows;
+	int64_t rows = order_missing(c, by_node->node) / ENTRIES_WANTED,
+		least = c->coarse ? COARSE_ROWS : c->p->in->cache->least_rows;
+	(void)snprintf(stage->name, sizeof(stage->name), "partial %.20s", c->fact->table->name);
+	stage->splits = rows >= SPLIT_ROWS;
+	stage->most = (struct coord_side){ SIZE_MAX, PARTIAL_ROWS_MAX };
 	stage->n_tasks = 0;
 	for (size_t at = 0, n = 0; at < missing; at += n) {
 		n = entry_length(c->pieces + at, c->pieces + missing, rows > least ? rows : least);
@@ -356,31 +415,47 @@ static int add_missing(struct cached *c, size_t missing)
 	}
 	stage->est_bytes = (int64_t)((double)stage->est_bytes * (double)missing / (double)c->n);
 	coord_tasks_free(by_node, nodes);
-	return 0;
 }
 
-int plan_cached(struct planner *p)
+static struct coord_stage *merging_stage(struct planner *p)
+{
+	size_t node = (size_t)plan_final_node(p);
+	struct coord_stage *stage = coord_dag_stage(p->dag, p->in->nodes[node].role);
+	(void)snprintf(stage->name, sizeof(stage->name), "final");
+	(void)snprintf(stage->reason, sizeof(stage->reason), "combines partial aggregates");
+	stage->ast = ast_new_statement(json_incref(p->q->node));
+	stage->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
+	struct coord_task *t = coord_stage_task(stage, node);
+	t->others = xcalloc(p->in->n_nodes, sizeof(*t->others));
+	for (size_t i = 0; i < p->in->n_nodes; i++)
+		if (i != node && p->in->nodes[i].role == stage->place)
+			t->others[t->n_others++] = i;
+	return stage;
+}
+
+int plan_cached(struct planner *p, int (*stages)(struct planner *p))
 {
 	__attribute__((cleanup(cached_free))) struct cached c = { .p = p };
 	struct coord_dag *d = p->dag;
+	if (d->cost.scan_rows < p->in->cache->scan_rows)
+		return PLAN_NOT;
 	d->cached.why = split(&c);
 	if (!d->cached.why)
 		d->cached.why = list_pieces(&c);
 	if (d->cached.why)
 		return PLAN_NOT;
 	size_t hits = p->in->cache->verify ? 0 : look_up(&c);
-	int rc = hits < c.n ? add_missing(&c, c.n - hits) : 0;
-	if (rc < 0)
+	int rc = hits < c.n ? plan_partial(&c, stages) : 0;
+	if (rc != 0)
 		return rc;
+	if (hits < c.n)
+		add_missing(&c, c.n - hits);
 	d->cached.pieces = c.n;
 	d->cached.hits = hits;
 	d->cost.work_ms =
 		HIT_MS + (int64_t)((double)d->cost.work_ms * (double)(c.n - hits) / (double)c.n);
 	json_object_update(c.select, c.split.last);
-	size_t node =
-		hits < c.n ? d->stages[d->n_stages - 1].tasks[0].node : (size_t)plan_final_node(p);
-	struct coord_stage *last =
-		plan_last_stage(p, json_incref(p->q->node), node, "combines partial aggregates");
+	struct coord_stage *last = merging_stage(p);
 	json_array_append(last->reads,
 	                  c.split.partial); /* for its digest: what the kept rows are */
 	for (size_t i = 0; i < p->q->n_scans; i++)

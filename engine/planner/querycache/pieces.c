@@ -1,5 +1,6 @@
 /* A table as pieces whose rows never change and do not depend on each other. */
-#include "engine/planner/twophase/split.h"
+#include "engine/catalog/state/origin.h"
+#include "engine/planner/querycache/split.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
@@ -13,6 +14,7 @@ static void add(pieces *all, json_t *merged, struct plan_cached_piece one, const
 	if (at) {
 		struct plan_cached_piece *older = &all->v[json_integer_value(at)];
 		older->id = cache_piece(older->id, name);
+		older->origin += one.origin;
 		older->rows += one.rows;
 		return;
 	}
@@ -54,6 +56,7 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 			if (plan_is_pruned(s, one.partition))
 				continue;
 			rowset_name(&t->tablets[i], r, name, sizeof(name));
+			one.origin = meta_origin(r->origin, t->tablets[i].id, r->id);
 			add(&all, merged, one, name);
 		}
 	}
@@ -64,6 +67,7 @@ struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n)
 			                         .at = i,
 			                         .rowset = t->merge ? SIZE_MAX : 0 };
 		autofree char *called = object_name(o);
+		one.origin = meta_origin(o->origin, 0, called);
 		if (!plan_is_pruned(s, o->partition))
 			add(&all, merged, one, called);
 	}
@@ -87,6 +91,16 @@ uint64_t plan_table_rows_id(const struct plan_table *t)
 		id = cache_piece(id, called);
 	}
 	return id;
+}
+
+uint64_t plan_scan_origin(const struct plan_scan *s)
+{
+	size_t n = 0;
+	uint64_t sum = 0;
+	autofree struct plan_cached_piece *all = plan_pieces(s, &n);
+	for (size_t i = 0; i < n; i++)
+		sum += all[i].origin;
+	return sum;
 }
 
 /* What the files of one piece have in common. */

@@ -1,0 +1,39 @@
+"""Large scans are handed out in splits."""
+import json
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+from faults_fixture import KINDS, Faulty, call
+
+SPLITS, ROWS = 12, 360000
+SETTINGS = "SET roost_split_bytes = 1, enable_profile = true"
+
+
+def splits_done(engine):
+    """Of the running query."""
+    for query in engine.rows("SHOW RUNNING QUERIES"):
+        status, _, body = call(engine.http_port, "GET", f"/api/roost/profile?query_id={query['QueryId']}",
+                               headers={"Authorization": "Basic cm9vdDo="})
+        if status == 200 and json.loads(body).get("stages"):
+            return json.loads(body)["stages"][0].get("done")
+    return None
+
+
+def test_a_new_node_takes_the_splits_of_a_slow_one():
+    with Faulty(be=0, cn=1) as engine, ThreadPoolExecutor(1) as pool:
+        engine.sql("CREATE DATABASE d")
+        engine.sql(f"CREATE TABLE d.t (p INT NOT NULL, k BIGINT) PARTITION BY (p) {KINDS['bucket']}")
+        engine.sql(f"INSERT INTO d.t SELECT range % {SPLITS}, range FROM range({ROWS})")
+        sql = "SELECT count(*), sum(k) FROM d.t"
+        assert engine.sql("EXPLAIN " + sql, init_command=SETTINGS)[0][3] == str(SPLITS)
+        slow = engine.executor("cn0")
+        os.kill(slow, signal.SIGSTOP)
+        try:
+            answer = pool.submit(engine.sql, sql, init_command=SETTINGS)
+            engine.wait("the query runs", lambda: splits_done(engine) == 0)
+            engine.start_worker("cn", "cn1")
+            engine.wait("only the slow node's running splits are left", lambda: (splits_done(engine) or 0) >= SPLITS - 2)
+        finally:
+            os.kill(slow, signal.SIGCONT)
+        assert answer.result() == ((ROWS, ROWS * (ROWS - 1) // 2),)

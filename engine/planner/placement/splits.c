@@ -1,0 +1,85 @@
+/* A large scan is several tasks for each node, which the coordinator hands out as nodes become idle. */
+#include <math.h>
+
+#include "engine/common/rpc.h"
+#include "engine/planner/placement/place.h"
+
+enum {
+	SPLITS_MAX = 64, /* of a node */
+	SPLIT_FILES_MAX = 20000,
+	REPEATED_RATIO = 50, /* scanned rows for each row that every split builds a hash table of */
+};
+
+static double split_bytes(const struct planner *p)
+{
+	return p->in->terms && p->in->terms->split_bytes ? (double)p->in->terms->split_bytes
+	                                                 : COORD_SPLIT_BYTES;
+}
+
+struct size {
+	double bytes, rows, files;
+};
+
+static void add_size(const struct plan_scan *s, size_t at, struct size *sum)
+{
+	const struct plan_table *t = s->table;
+	if (t->storage != META_LOCAL && !plan_is_pruned(s, t->objects[at].partition)) {
+		sum->bytes += (double)t->objects[at].bytes;
+		sum->rows += (double)t->objects[at].rows;
+		sum->files++;
+	}
+	for (size_t i = 0;
+	     t->storage == META_LOCAL && !t->tablets[at].skipped && i < t->tablets[at].rowsets.n;
+	     i++) {
+		const struct meta_rowset *r = &t->tablets[at].rowsets.v[i];
+		if (plan_is_pruned(s, r->partition))
+			continue;
+		sum->bytes += (double)r->bytes;
+		sum->rows += (double)r->rows;
+		sum->files++;
+	}
+}
+
+size_t plan_split_count(const struct planner *p, const struct plan_scan *s,
+                        const struct plan_place *place, size_t node, double repeated)
+{
+	struct size sum = { 0 };
+	for (size_t i = place->first[node]; i < place->first[node + 1]; i++)
+		add_size(s, place->order[i], &sum);
+	double n = sum.bytes / split_bytes(p);
+	if (sum.rows > 0) /* some lake files have no count */
+		n = fmin(n, sum.rows / (REPEATED_RATIO * repeated + 1));
+	n = fmax(n, ceil(sum.files / SPLIT_FILES_MAX));
+	n = fmin(n, fmin(SPLITS_MAX, RPC_TASKS_MAX / (double)p->in->n_nodes));
+	return (size_t)fmax(1, fmin(n, (double)(place->first[node + 1] - place->first[node])));
+}
+
+struct plan_place plan_split_place(const struct plan_table *t, const struct plan_place *place,
+                                   size_t node, size_t k, size_t n)
+{
+	const size_t *order = place->order + place->first[node],
+		     count = place->first[node + 1] - place->first[node];
+	struct plan_place split = { .order = xcalloc(count + 1, sizeof(size_t)),
+		                    .first = xcalloc(node + 2, sizeof(size_t)) };
+	for (size_t i = 0; i < count; i++) {
+		/* Objects that may share keys stay together. */
+		size_t unit = t->storage != META_LOCAL && t->merge
+		                      ? (size_t)t->objects[order[i]].partition
+		                      : i;
+		if (unit % n == k)
+			split.order[split.first[node + 1]++] = order[i];
+	}
+	return split;
+}
+
+bool plan_awaits_nodes(const struct planner *p)
+{
+	struct size sum = { 0 };
+	size_t large = 0;
+	for (const struct plan_scan *s = p->q->scans; s < p->q->scans + p->q->n_scans; s++) {
+		large += !plan_is_small(p, s->table);
+		for (size_t i = 0; i < s->table->n_objects; i++)
+			add_size(s, i, &sum);
+	}
+	return sum.files > SPLIT_FILES_MAX || (large == 1 && sum.bytes >= 4 * split_bytes(p));
+}
