@@ -57,12 +57,10 @@ static bool has_own_login(char **argv)
 static int run_client(struct local_plugin *p, int argc, char **argv, struct err *err)
 {
 	bool load = strcmp(argv[1], "load") == 0;
-	/* The FE would redirect a load to a name inside the cluster, so it goes straight to a worker. */
-	const char *worker = data_get(p->cluster, "spec.starRocksBeSpec") ? "be" : "cn";
 	int port = 0, http_port = 0;
 	if ((!has_own_login(argv) && local_plugin_password(p, err) < 0) ||
 	    local_kubectl_forward(p, "fe", "query", &port, err) < 0 ||
-	    (load && local_kubectl_forward(p, worker, "webserver", &http_port, err) < 0))
+	    (load && local_kubectl_forward(p, "fe", "http", &http_port, err) < 0))
 		return local_fail(argv[1], err, LOCAL_EXIT_CONNECTION);
 	autofree char *sql = xasprintf("--port=%d", port),
 		      *http = xasprintf("--http-port=%d", http_port);

@@ -56,6 +56,9 @@ struct http_call {          /* everything borrowed for the time of the call */
 	/* To a service outside the cluster: through the proxy of https_proxy, http_proxy and no_proxy, with the path as it is,
  * and an interrupted TLS handshake is -ECONNRESET. */
 	bool external;
+	/* Instead of body: returns the number of bytes read, 0 at the end, or -1 to abort. read_bytes: the total; -1 if unknown. */
+	int64_t (*read_body)(void *arg, char *to, size_t max);
+	int64_t read_bytes;
 	/* Instead of keeping the body: called for each piece; non-zero ends the call with -ECANCELED. */
 	int (*on_body)(void *arg, int status, const char *data, size_t len);
 	/* Asked about once a second while the call is under way; true ends it with -ECANCELED. */

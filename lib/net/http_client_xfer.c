@@ -250,14 +250,34 @@ static int set_body_file(struct http_xfer *x, struct err *err)
 	return 0;
 }
 
+static size_t on_read_stream(char *to, size_t size, size_t n, void *arg)
+{
+	struct http_xfer *x = arg;
+	int64_t got = x->call.read_body(x->call.arg, to, size * n);
+	if (got < 0)
+		x->why = -ECANCELED;
+	return got < 0 ? CURL_READFUNC_ABORT : (size_t)got;
+}
+
+static int set_body_stream(struct http_xfer *x)
+{
+	curl_easy_setopt(x->easy, CURLOPT_UPLOAD, 1L);
+	curl_easy_setopt(x->easy, CURLOPT_READFUNCTION, on_read_stream);
+	curl_easy_setopt(x->easy, CURLOPT_READDATA, x);
+	curl_easy_setopt(x->easy, CURLOPT_INFILESIZE_LARGE, (curl_off_t)x->call.read_bytes);
+	curl_easy_setopt(x->easy, CURLOPT_EXPECT_100_TIMEOUT_MS,
+	                 (long)deadline_left_ms(x->call.by));
+	return 0;
+}
+
 static int set_method_and_body(struct http_xfer *x, struct err *err)
 {
 	const char *method = x->call.method ? x->call.method : "GET";
 	if (!*method || strspn(method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != strlen(method))
 		return err_set(err, -EINVAL, "HTTP method must be capital letters");
-	if (x->call.body_file) {
+	if (x->call.body_file || x->call.read_body) {
 		curl_easy_setopt(x->easy, CURLOPT_CUSTOMREQUEST, method);
-		return set_body_file(x, err);
+		return x->call.body_file ? set_body_file(x, err) : set_body_stream(x);
 	}
 	if (strcmp(method, "HEAD") == 0) {
 		curl_easy_setopt(x->easy, CURLOPT_NOBODY, 1L);
@@ -313,9 +333,10 @@ static int set_headers(struct http_xfer *x, struct err *err)
 		                  x->call.content_type ? x->call.content_type : "");
 		rc = add_header(x, line, err);
 	}
+	bool streamed = x->call.body_file || x->call.read_body;
 	/* A file waits for "100 Continue", so that a refusal or a redirect costs no upload. */
 	if (rc == 0 && !has_header(&x->call, "Expect"))
-		rc = add_header(x, x->call.body_file ? "Expect: 100-continue" : "Expect:", err);
+		rc = add_header(x, streamed ? "Expect: 100-continue" : "Expect:", err);
 	if (rc == 0)
 		curl_easy_setopt(x->easy, CURLOPT_HTTPHEADER, x->headers);
 	return rc;

@@ -47,6 +47,7 @@ struct http_conn {
 	struct http_req *req; /* under http_server.lock; NULL between requests */
 	int fd;
 	bool refused;              /* a body was refused: the peer may still be sending it */
+	_Atomic bool streaming;    /* a streamed body is arriving */
 	_Atomic int64_t cut_at_ms; /* 0: no deadline in this phase */
 	char peer[HTTP_PEER_MAX];
 };

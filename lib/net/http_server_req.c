@@ -12,6 +12,7 @@
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
 #include "lib/net/address.h"
+#include "lib/net/http_proxy.h"
 #include "lib/net/http_server_priv.h"
 
 struct http_req *http_req_new(struct http_server *s, struct http_conn *conn,
@@ -208,12 +209,22 @@ static enum MHD_Result await_body(struct http_req *r)
 	return give_answer(r);
 }
 
+static void take_relayed_peer(struct http_req *r)
+{
+	const char *told = http_req_header(r, HTTP_PEER);
+	if (!told || !r->server->tokens)
+		return;
+	bool trusted = http_tokens_match(r->server->tokens, http_req_header(r, HTTP_RELAY));
+	(void)snprintf(r->peer, sizeof(r->peer), "%s", trusted ? told : "unknown");
+}
+
 static enum MHD_Result on_head(struct http_req *r, const char *method)
 {
 	uint64_t body_len = 0;
 	struct http_conn *conn = r->conn;
 	r->has_body = body_announced(r, &body_len);
 	check_head(r, method, body_len);
+	take_relayed_peer(r);
 	bool timed = r->route && r->route->body == HTTP_BODY_BUFFER && r->has_body;
 	atomic_store(&conn->cut_at_ms,
 	             timed ? clock_mono_ms() + 1000 * (int64_t)r->server->limits.body_s : 0);
@@ -221,6 +232,7 @@ static enum MHD_Result on_head(struct http_req *r, const char *method)
 		r->stream = *r->route->stream;
 		r->stream_arg = r->route->arg;
 		r->stream_begun = true;
+		conn->streaming = r->has_body;
 		r->stream.on_head(r->stream_arg, r, &r->stream_state);
 		if (r->stage == HTTP_STAGE_WAIT)
 			return await_body(r);
@@ -284,6 +296,7 @@ static enum MHD_Result on_end(struct http_req *r)
 {
 	if (!r->answered && r->stage == HTTP_STAGE_BODY) {
 		r->stage = HTTP_STAGE_WORK;
+		r->conn->streaming = false;
 		atomic_store(&r->conn->cut_at_ms, 0);
 		if (r->stream_begun)
 			r->stream.on_end(r->stream_arg, r, r->stream_state);

@@ -31,6 +31,14 @@ struct http_sweeper {
 	size_t n;
 };
 
+/* libmicrohttpd's edge-triggered epoll misses a disconnect that arrives with the last bytes, which would leave a load open until the idle
+ * timeout. shutdown() raises a new event and keeps unread data. */
+static void repeat_disconnect(int fd)
+{
+	if (poll(&(struct pollfd){ .fd = fd, .events = POLLRDHUP }, 1, 0) > 0)
+		(void)shutdown(fd, SHUT_RD);
+}
+
 /* Cuts late connections; milliseconds to the next look, -1: none is open. */
 static int cut_late(struct http_server *s)
 {
@@ -39,6 +47,8 @@ static int cut_late(struct http_server *s)
 	(void)pthread_mutex_lock(&s->lock);
 	for (struct http_conn *c = s->conns; c && cut < CUT_ROUND; c = c->next) {
 		int64_t at = atomic_load(&c->cut_at_ms);
+		if (c->streaming)
+			repeat_disconnect(c->fd);
 		/* 0: cut once; its own thread then closes it. */
 		if (at && now >= at && atomic_compare_exchange_strong(&c->cut_at_ms, &at, 0)) {
 			(void)shutdown(c->fd, SHUT_RDWR);

@@ -19,7 +19,6 @@ KUBECTL = """#!/bin/bash
 case "$*" in
   *port-forward*service/c-fe-service\\ :query) port={query} ;;
   *port-forward*service/c-fe-service\\ :http) port={http} ;;
-  *port-forward*service/c-be-service\\ :webserver) port={web} ;;
   *\\ logs\\ *) exec echo 'a log line with plum-root and plum-conf' ;;
   *) exec {real} "$@" ;;
 esac
@@ -64,13 +63,13 @@ def test_load_sql_status_and_report(plane, plane_namespace, plugin, tmp_path):
     plane.apply([cr(plane_namespace, rootPasswordSecret={"name": "root"}, starRocksFeSpec=fe, starRocksBeSpec=part()),
                  *({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **rest} for kind, name, rest in objects)],
                 plane_namespace)
-    with Faulty(s3=False) as e:
+    with Faulty(s3=False, fe_conf="roost_stream_load_relay = external") as e:
         e.sql("SET PASSWORD = PASSWORD('plum-root')")
         e.connect = functools.partial(e.connect, password="plum-root")
         pool = {"namespace": "n", "name": "c", "fe": f"127.0.0.1:{e.http_port}", "minReplicas": 2, "maxReplicas": 2,
                 "tokenFile": str(e.folder / "meta/token")}
         e.processes["scaler"] = Scaler(tmp_path, {"clusters": [pool]}).process
-        ports = {"query": e.query_port, "http": e.http_port, "web": e.conf("be0")["be_http_port"]}
+        ports = {"query": e.query_port, "http": e.http_port}
         (tmp_path / "kubectl").write_text(KUBECTL.format(real=BIN / "kubectl", **ports))
         (tmp_path / "kubectl").chmod(0o755)
         (tmp_path / "rows.csv").write_text("k,s\n1,a\n2,b\n")

@@ -129,6 +129,19 @@ static int read_trust(struct conf_fe *c, struct err *err)
 	return conf_bool(c->raw, "roost_load_needs_token", false, &c->load_needs_token, err);
 }
 
+static int read_relay(struct conf_fe *c, struct err *err)
+{
+	bool in_pod = getenv("KUBERNETES_SERVICE_HOST") && !is_loopback(c->bind_address);
+	const char *fallback = in_pod ? "external" : "never";
+	const char *mode = conf_str(c->raw, "roost_stream_load_relay", fallback);
+	c->relay_internal = strcmp(mode, "always") == 0;
+	c->relay_external = c->relay_internal || strcmp(mode, "external") == 0;
+	if (!c->relay_external && strcmp(mode, "never") != 0)
+		return err_set(err, -EINVAL,
+		               "roost_stream_load_relay = %.32s: external, always or never", mode);
+	return 0;
+}
+
 static void read_texts(struct conf_fe *c)
 {
 	const char *restore =
@@ -200,8 +213,6 @@ static int read_folder(struct conf_fe *c, struct err *err)
 	_cleanup_json_ json_t *j =
 		json_pack("{s:s, s:s, s:s, s:s, s:s}", "endpoint", "file:", "region", "", "bucket",
 	                  bucket, "access_key", "", "secret_key", "");
-	json_object_set_new(j, "sse_type", json_string(conf_str(c->raw, "aws_s3_sse_type", NULL)));
-	json_object_set_new(j, "sse_key", json_string(conf_str(c->raw, "aws_s3_sse_key", NULL)));
 	c->s3_json = j ? data_json_text(j) : NULL;
 	return j ? 0 : err_set(err, -EINVAL, "aws_s3_path: is not UTF-8");
 }
@@ -263,6 +274,10 @@ static int read_s3(struct conf_fe *c, struct err *err)
 		                  region, "bucket", bucket, "path_style", path_style, "access_key",
 		                  identity ? "" : access, "secret_key", identity ? "" : secret,
 		                  "identity", identity);
+		json_object_set_new(j, "sse_type",
+		                    json_string(conf_str(c->raw, "aws_s3_sse_type", NULL)));
+		json_object_set_new(j, "sse_key",
+		                    json_string(conf_str(c->raw, "aws_s3_sse_key", NULL)));
 		c->s3_json = j ? data_json_text(j) : NULL;
 		if (!j)
 			rc = err_set(err, -EINVAL, "aws_s3_*: a value is not UTF-8");
@@ -289,6 +304,8 @@ static int read_all(struct conf_fe *c, const char *host_type, struct err *err)
 	int rc = read_numbers(c, err);
 	if (rc == 0)
 		rc = read_trust(c, err);
+	if (rc == 0)
+		rc = read_relay(c, err);
 	if (rc == 0)
 		rc = read_host(c, host_type, err);
 	if (rc == 0)

@@ -51,6 +51,7 @@ static void bad_values_are_one_line_each(void **state)
 		{ LOCAL "qe_max_connection = 0\n", "qe_max_connection = 0: a whole number from 1" },
 		{ LOCAL "run_mode = x\n", "shared_nothing or shared_data" },
 		{ LOCAL "max_graceful_exit_time_second = 3\n", "min_graceful_exit_time_second" },
+		{ LOCAL "roost_stream_load_relay = true\n", "external, always or never" },
 		{ LOCAL "roost_load_needs_token = 1\n", "true or false" },
 		{ "meta_dir = /m\n", "no node-to-node token" },
 		{ LOCAL "aws_s3_path = ab\n", "aws_s3_path = ab" },
@@ -81,9 +82,10 @@ static void the_bucket_becomes_an_s3_object(void **state)
 	_cleanup_conf_fe_ struct conf_fe plain = { 0 };
 	_cleanup_json_ json_t *j = NULL;
 	_cleanup_json_ json_t *aws = NULL;
-	assert_int_equal(parse(LOCAL "aws_s3_path = s3://bucket/some/where/\n"
-	                             "aws_s3_endpoint = http://[::1]:9000\naws_s3_access_key = a\n"
-	                             "aws_s3_secret_key = s\n",
+	assert_int_equal(parse(LOCAL
+	                       "aws_s3_path = s3://bucket/some/where/\n"
+	                       "aws_s3_endpoint = http://[::1]:9000\naws_s3_access_key = a\n"
+	                       "aws_s3_secret_key = s\naws_s3_sse_type = kms\naws_s3_sse_key = k\n",
 	                       &c, &err),
 	                 0);
 	assert_string_equal(c.s3_path, "some/where");
@@ -91,6 +93,7 @@ static void the_bucket_becomes_an_s3_object(void **state)
 	assert_string_equal(data_get_str(j, "bucket"), "bucket");
 	assert_string_equal(data_get_str(j, "endpoint"), "http://[::1]:9000");
 	assert_string_equal(data_get_str(j, "secret_key"), "s");
+	assert_true(data_is(j, "sse_type", "kms") && data_is(j, "sse_key", "k"));
 	assert_true(data_get_bool(j, "path_style", false));
 	assert_int_equal(parse(LOCAL "aws_s3_path = bucket\naws_s3_region = eu-west-1\n"
 	                             "aws_s3_access_key = a\naws_s3_secret_key = s\n",

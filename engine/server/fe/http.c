@@ -84,6 +84,8 @@ int fe_start_http(struct fe *fe, struct err *err)
 		                      .tls_password = fe->conf.tls_password,
 		                      .spool_dir = fe->spool_dir,
 		                      .backup = fe->backup,
+		                      .relay_external = fe->conf.relay_external,
+		                      .relay_internal = fe->conf.relay_internal,
 		                      .load_needs_token = fe->conf.load_needs_token,
 		                      .version = SERVER_VERSION,
 		                      .name = fe->conf.cluster_name ? fe->conf.cluster_name

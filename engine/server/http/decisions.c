@@ -6,7 +6,7 @@ enum { KEPT = 20, TEXT_MAX = 400 };
 void front_hear_decisions(struct front *f, const struct http_req *r)
 {
 	struct str rest = str_of(http_req_header(r, FRONT_DECIDED)), one;
-	if (!rest.len || !front_has_token(f, r, "Authorization"))
+	if (!rest.len || !front_has_token(f, r))
 		return;
 	pthread_mutex_lock(&f->decisions_lock);
 	while (str_split(&rest, '|', &one)) {

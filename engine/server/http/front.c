@@ -66,6 +66,10 @@ static void set_routes(struct front *f)
 		{ .method = "POST", .path = "/api/v1/catalogs/*", .handler = front_sql },
 		{ .method = "GET", .path = "/", .handler = front_page },
 		{ .method = "GET", .path = "/web/*", .handler = front_page },
+		{ .method = "GET",
+		  .path = "/api/_load_error_log",
+		  .body = HTTP_BODY_STREAM,
+		  .stream = &front_error_log },
 		{ .method = "GET", .path = "/api/*", .handler = front_label_state },
 		{ .path = "/api/transaction/*",
 		  .body = HTTP_BODY_STREAM,
@@ -177,6 +181,7 @@ void front_stop(struct front *f, int64_t grace_ms)
 	http_server_stop(f->https, grace_ms);
 	if (f->rpc)
 		http_server_stop(f->rpc, grace_ms);
+	http_proxy_join(deadline_in(grace_ms));
 	http_push_free(f->push);
 	front_history_stop(f->history);
 	pthread_mutex_destroy(&f->keys.lock);

@@ -54,11 +54,12 @@ struct front_config {
 	int http_port, rpc_port;                 /* 0: any free one */
 	int query_port;                          /* told by /api/bootstrap */
 	const char *token_file;
-	const char *spool_dir;         /* for uploaded files */
-	bool load_needs_token;         /* GET /api/roost/load asks for the token, too */
-	const char *version;           /* "8.0.33-roost-0.1.0" */
-	const char *name;              /* of the cluster or FE, on the page */
-	const char *s3_json, *s3_path; /* meta/txn.h */
+	const char *spool_dir;               /* for uploaded files */
+	bool relay_external, relay_internal; /* the clients whose loads are not redirected */
+	bool load_needs_token;               /* GET /api/roost/load asks for the token, too */
+	const char *version;                 /* "8.0.33-roost-0.1.0" */
+	const char *name;                    /* of the cluster or FE, on the page */
+	const char *s3_json, *s3_path;       /* meta/txn.h */
 	void (*stats)(void *arg, struct front_stats *ret); /* may be NULL */
 	/* Compiles the SQL of load/begin into its answer; may be NULL. */
 	int (*plan_load)(void *arg, const json_t *request, json_t *answer, struct err *err);

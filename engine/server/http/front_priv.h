@@ -12,6 +12,7 @@
 #include "engine/server/http/front.h"
 #include "engine/catalog/state/meta.h"
 #include "engine/scheduler/profile/profile.h"
+#include "lib/net/http_proxy.h"
 #include "lib/net/http_push.h"
 #include "lib/net/http_server.h"
 
@@ -85,12 +86,10 @@ void front_sql(void *arg, struct http_req *r);
 extern const struct http_stream front_stream_load;
 extern const struct http_stream front_transaction;
 void front_label_state(void *front, struct http_req *r);
-/* What follows a head that is answered: they are never called. */
-int front_no_piece(void *front, struct http_req *r, void *state, const char *data, size_t len);
-void front_no_end(void *front, struct http_req *r, void *state);
-void front_no_free(void *front, void *state);
-/* 307 to the same path there. */
-void front_go_to(struct http_req *r, const char *host, int port);
+extern const struct http_stream front_error_log;
+/* In on_head: redirects or relays the request to the same path on another node. worker: its id; 0 for an FE. */
+void front_route_load(struct front *f, struct http_req *r, const char *host, int port,
+                      int64_t worker, void **state);
 /* An alive worker that takes loads: BEs in turn, a CN where there is no BE; the same one for the same number but 0. */
 bool front_choose_worker(struct front *f, uint64_t together, struct cluster_node *ret);
 /* relay.c */
@@ -109,12 +108,8 @@ struct front_stats front_get_stats(struct front *f);
  * nobody. */
 /* login.c. 0: *ret_user is the caller's; else the status to answer with, and err says why. */
 int front_login(struct front *f, struct http_req *r, char **ret_user, struct err *err);
-#define FRONT_PEER \
-	"X-Roost-Peer" /* whom a follower passes on; counts with the token in FRONT_RELAY */
-#define FRONT_RELAY "X-Roost-Relay"
-const char *front_peer(const struct front *f, const struct http_req *r);
 char *front_token(const struct front *f); /* "": unreadable; mem_free_secret() */
-bool front_has_token(const struct front *f, const struct http_req *r, const char *header);
+bool front_has_token(const struct front *f, const struct http_req *r);
 /* decisions.c */
 #define FRONT_DECIDED "X-Roost-Decided" /* texts between | */
 void front_hear_decisions(struct front *f, const struct http_req *r);

@@ -50,10 +50,9 @@ static int run_sql(void *arg, const char *statement, json_t **ret_rows, struct e
 	_cleanup_json_ json_t *request =
 				      json_pack("{s:s, s:b}", "query", statement, "script", true),
 			      *rows = json_array();
-	const struct front_sql q = { .user = u->account,
-		                     .peer = front_peer(u->front, u->req),
-		                     .db = "",
-		                     .request = request };
+	const struct front_sql q = {
+		.user = u->account, .peer = http_req_peer(u->req), .db = "", .request = request
+	};
 	char query_id[33];
 	if (u->front->config.sql(u->front->config.arg, &q, &out, query_id, err) < 0)
 		return err->code;

@@ -12,22 +12,14 @@ char *front_token(const struct front *f)
 	return str_dup(str_trim((struct str){ buf_cstr(&text), strcspn(buf_cstr(&text), "\n") }));
 }
 
-bool front_has_token(const struct front *f, const struct http_req *r, const char *header)
+bool front_has_token(const struct front *f, const struct http_req *r)
 {
-	const char *given = http_req_header(r, header);
+	const char *given = http_req_header(r, "Authorization");
 	char *token = front_token(f);
 	bool has = *token && str_starts(str_of(given), "Bearer ") &&
 	           str_eq_secret(str_of(given + 7), str_of(token));
 	mem_free_secret(token);
 	return has;
-}
-
-const char *front_peer(const struct front *f, const struct http_req *r)
-{
-	const char *told = http_req_header(r, FRONT_PEER);
-	if (!told)
-		return http_req_peer(r);
-	return front_has_token(f, r, FRONT_RELAY) ? told : "unknown";
 }
 
 int front_login(struct front *f, struct http_req *r, char **ret_user, struct err *err)
@@ -36,7 +28,7 @@ int front_login(struct front *f, struct http_req *r, char **ret_user, struct err
 	autofree char *name = NULL;
 	int rc =
 		http_req_basic(r, &name, &password)
-			? meta_login(f->config.meta, name, password, front_peer(f, r), user, err)
+			? meta_login(f->config.meta, name, password, http_req_peer(r), user, err)
 			: err_set(err, -EACCES, "Access denied: HTTP Basic credentials are needed");
 	mem_free_secret(password);
 	if (rc == 0) {

@@ -59,8 +59,8 @@ static void *relay_main(void *arg)
 	autofree char *method = str_dup(http_req_method(x->req));
 	const char *authorization = http_req_header(x->req, "Authorization");
 	autofree char *login = xasprintf("Authorization: %s", authorization ? authorization : "");
-	autofree char *token = front_token(f), *proof = xasprintf(FRONT_RELAY ": Bearer %s", token);
-	autofree char *peer = xasprintf(FRONT_PEER ": %s", front_peer(f, x->req));
+	autofree char *token = front_token(f), *proof = xasprintf(HTTP_RELAY ": Bearer %s", token);
+	autofree char *peer = xasprintf(HTTP_PEER ": %s", http_req_peer(x->req));
 	autofree char *decided = xasprintf(FRONT_DECIDED ": %.*s",
 	                                   STR_ARG(str_of(http_req_header(x->req, FRONT_DECIDED))));
 	const char *const headers[] = { proof, peer, decided, authorization ? login : NULL, NULL };
@@ -133,7 +133,7 @@ void front_mysql(void *arg, struct http_req *r)
 	static const char go_on[] =
 		"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: mysql\r\n\r\n";
 	struct front *f = arg;
-	const char *peer = http_req_header(r, FRONT_PEER);
+	const char *peer = http_req_header(r, HTTP_PEER);
 	atomic_fetch_add(&f->statements, 1); /* until the connection is the wire's */
 	if (!f->config.mysql || atomic_load(&f->stopping) || !meta_leads(f->config.meta)) {
 		http_answer_error(r, 421, "this front end does not lead");

@@ -45,7 +45,7 @@ static void *run(void *arg)
 	_cleanup_buf_ struct buf out = BUF_INIT(FRONT_RESULT_MAX);
 	char query_id[33] = "";
 	const struct front_sql q = { .user = s->user,
-		                     .peer = front_peer(f, s->req),
+		                     .peer = http_req_peer(s->req),
 		                     .db = s->db,
 		                     .request = s->request,
 		                     .gone = is_gone,

@@ -1,4 +1,3 @@
-#include <errno.h>
 #include <strings.h>
 
 #include "engine/server/http/front_priv.h"
@@ -6,10 +5,8 @@
 #include "engine/catalog/meta/txn.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
-#include "lib/net/http_client.h"
-#include "lib/net/node_tls.h"
 
-enum { LOCATION_MAX = 4096 };
+enum { NAMES_MAX = 1280 };
 
 /* StarRocks' Stream Load answer, as clients parse it. */
 static void refuse(struct http_req *r, int status, const char *message)
@@ -49,26 +46,12 @@ bool front_choose_worker(struct front *f, uint64_t together, struct cluster_node
 	return false;
 }
 
-static int location(const struct http_req *r, const struct cluster_node *to, struct str db,
-                    struct str table, struct buf *out)
-{
-	(void)buf_adds(out, http_node_scheme(r));
-	(void)http_host_port(to->host, to->http_port, out);
-	(void)buf_adds(out, "/api/");
-	(void)http_url_encode(db, false, out);
-	(void)buf_addc(out, '/');
-	(void)http_url_encode(table, false, out);
-	(void)buf_adds(out, "/_stream_load");
-	return out->overflow ? -E2BIG : 0;
-}
-
 /* No byte of the body is read here: a client that sent Expect: 100-continue has not sent any. */
 static void on_head(void *arg, struct http_req *r, void **state)
 {
 	struct front *f = arg;
 	struct str db, table;
 	autofree char *user = NULL;
-	(void)state;
 	if (!parse_path(http_req_tail(r), &db, &table)) {
 		http_answer_error(r, 404, "PUT /api/{db}/{table}/_stream_load is what there is");
 		return;
@@ -81,44 +64,27 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	}
 	struct cluster_node to;
 	struct meta_frontend leader;
-	_cleanup_buf_ struct buf out = BUF_INIT(LOCATION_MAX);
 	const char *merge = http_req_header(r, "enable_merge_commit");
 	bool merges = merge && strcasecmp(merge, "true") == 0;
 	uint64_t together = merges ? str_hash(table, str_hash(db, 0)) | 1 : 0;
 	bool found = front_choose_worker(f, together, &to);
 	if (!found && !meta_leads(f->config.meta) && meta_leader(f->config.meta, &leader) &&
 	    !leader.self) {
-		front_go_to(r, leader.host, leader.http_port); /* who may know of some */
+		/* The leader may know of a worker. */
+		front_route_load(f, r, leader.host, leader.http_port, 0, state);
 	} else if (!found) {
 		http_answer_header(r, "Retry-After", "5");
 		refuse(r, 503, "No alive backend or compute node in warehouse default_warehouse.");
-	} else if (location(r, &to, db, table, &out) < 0) {
+	} else if (db.len + table.len > NAMES_MAX) {
 		refuse(r, 400, "the names of database and table are too long");
 	} else {
-		http_answer_header(r, "Location", buf_cstr(&out));
-		http_answer(r, 307, "text/plain", (struct str){ "", 0 });
+		front_route_load(f, r, to.host, to.http_port, to.id, state);
 	}
-}
-
-int front_no_piece(void *arg, struct http_req *r, void *state, const char *data, size_t len)
-{
-	(void)arg, (void)r, (void)state, (void)data, (void)len;
-	return -1;
-}
-
-void front_no_end(void *arg, struct http_req *r, void *state)
-{
-	(void)arg, (void)r, (void)state;
-}
-
-void front_no_free(void *arg, void *state)
-{
-	(void)arg, (void)state;
 }
 
 const struct http_stream front_stream_load = {
 	.on_head = on_head,
-	.on_piece = front_no_piece,
-	.on_end = front_no_end,
-	.on_free = front_no_free,
+	.on_piece = http_proxy_piece,
+	.on_end = http_proxy_end,
+	.on_free = http_proxy_free,
 };

@@ -5,24 +5,12 @@
 #include "engine/catalog/meta/ask.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/data/json.h"
-#include "lib/net/http_client.h"
-#include "lib/net/node_tls.h"
 
-enum { LOCATION_MAX = 4096, CATCH_UP_MS = 200 };
+enum { CATCH_UP_MS = 200 };
 
 static void say(struct http_req *r, int status, const char *word, const char *message)
 {
 	front_answer(r, status, json_pack("{s:s, s:s}", "Status", word, "Message", message));
-}
-
-void front_go_to(struct http_req *r, const char *host, int port)
-{
-	_cleanup_buf_ struct buf out = BUF_INIT(LOCATION_MAX);
-	(void)buf_adds(&out, http_node_scheme(r));
-	(void)http_host_port(host, port, &out);
-	(void)http_url_encode(http_req_path(r), true, &out);
-	http_answer_header(r, "Location", buf_cstr(&out));
-	http_answer(r, 307, "text/plain", (struct str){ "", 0 });
 }
 
 /* The worker that this is the "host:brpc_port" of. */
@@ -52,7 +40,7 @@ static void label_state(struct front *f, const char *user, const char *db, const
 		meta_txn_state(f->config.meta, db, label, out);
 }
 
-static void answer_not_open(struct front *f, struct http_req *r, const char *user)
+static void answer_not_open(struct front *f, struct http_req *r, const char *user, void **stream)
 {
 	struct meta_frontend leader;
 	char state[META_TXN_STATE_MAX];
@@ -63,7 +51,7 @@ static void answer_not_open(struct front *f, struct http_req *r, const char *use
 	else if (leads)
 		say(r, 200, "TXN_NOT_EXISTS", "no transaction of this db and label is open");
 	else if (meta_leader(f->config.meta, &leader) && !leader.self)
-		front_go_to(r, leader.host, leader.http_port);
+		front_route_load(f, r, leader.host, leader.http_port, 0, stream);
 	else
 		say(r, 503, "FAILED", "no front end leads; try again");
 }
@@ -75,7 +63,6 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	struct cluster_node to;
 	const char *db = http_req_header(r, "db"), *label = http_req_header(r, "label");
 	autofree char *user = NULL;
-	(void)state;
 	struct err err = ERR_INIT;
 	int denied = front_login(f, r, &user, &err);
 	if (denied || !db || !label) {
@@ -94,19 +81,19 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	else if (anywhere ? front_choose_worker(f, 0, &to)
 	                  : *data_text(txn, "worker") &&
 	                            find_worker(f, data_text(txn, "worker"), &to))
-		front_go_to(r, to.host, to.http_port);
+		front_route_load(f, r, to.host, to.http_port, to.id, state);
 	else if (anywhere)
 		say(r, 503, "FAILED",
 		    "No alive backend or compute node in warehouse default_warehouse.");
 	else
-		answer_not_open(f, r, user);
+		answer_not_open(f, r, user, state);
 }
 
 const struct http_stream front_transaction = {
 	.on_head = on_head,
-	.on_piece = front_no_piece,
-	.on_end = front_no_end,
-	.on_free = front_no_free,
+	.on_piece = http_proxy_piece,
+	.on_end = http_proxy_end,
+	.on_free = http_proxy_free,
 };
 
 void front_label_state(void *front, struct http_req *r)
