@@ -67,7 +67,8 @@
  *    hints:{joins:[{column, from:input, key}…]?, codes:[column…]?, top:{column, rows, descending, nulls_first}?,
  *     share (of the partitions that is read)?}?   for the scan: docs/design/segments.md
  *   OUTPUT is one of
- *    {kind:"exchange", partitions:n, keys:[column…] (hash; none: round robin when n > 1), codec:"raw"|"lz4"|"zstd"}
+ *    {kind:"exchange", partitions:n, keys:[column…] (hash; none: round robin when n > 1), codec:"raw"|"lz4"|"zstd",
+ *       route? (in place of the hash: executor/runtime/output.h)}
  *    {kind:"tablets", table:int, columns:[{name,type,nullable}…], distribution:[column…],
  *       tablets:[{id:int, bucket:int, replicas:["host:brpc_port"…], down:[the same, or ""…]?, nodes:[id of each of both…]?, quorum:int?}…]}
  *       rows are split by RPC_BUCKET_HASH, one rowset a tablet, stored by `quorum` replicas (absent: all) before the answer;
@@ -87,6 +88,7 @@
  * DELETE /rpc/v1/queries/{query}                          cancels its tasks, drops its exchange files
  * GET  /rpc/v1/exchange/{query}/{stage}/{task}/{attempt}?from=P&to=Q
  *   -> 200, engine/common/exchange format: header for that run of partitions, then their blocks. 404: RPC_E_INPUT_LOST
+ *   With &offset=N: up to RPC_PAGE_BYTES of the whole output from that byte on. Older workers ignore it
  * GET  /rpc/v1/tablets/{tablet}/{rowset}   -> the rowset's file (X-Roost-Crc: crc32c of the bytes)
  * PUT  /rpc/v1/tablets/{tablet}/{rowset}   X-Roost-Crc; stores a replica (atomic, checked) -> {v, bytes}
  * POST /rpc/v1/tablets/clone   {v, tablet, rowsets:[{id,rows,bytes,crc}…], from:"host:brpc_port"} -> {v, copied:int}
@@ -141,6 +143,7 @@ enum {
 	RPC_ATTEMPTS_MAX = 4,
 	RPC_KEYS_MAX = 2,
 	RPC_INLINE_MAX = 64 * 1024,
+	RPC_PAGE_BYTES = 1024 * 1024,
 	RPC_HEARTBEAT_MS = 1000,
 };
 
@@ -171,7 +174,9 @@ enum rpc_cause {
 	RPC_CAUSE_OVERFLOW = 1, /* integer arithmetic: run again with wrap-around */
 	RPC_CAUSE_LIMIT = 2,    /* memory, CPU or scanned rows: a single node would do no better */
 	RPC_CAUSE_LAKE = 3,     /* an external table is unreadable, whatever the plan */
-	RPC_CAUSE_LAKE_STALE = 4, /* its cached metadata may be out of date */
+	RPC_CAUSE_LAKE_STALE = 4,  /* its cached metadata may be out of date */
+	RPC_CAUSE_CROWDED = 5,     /* an isolated task ran out of memory while others held some */
+	RPC_CAUSE_RESULT_LOST = 6, /* before its first row was sent: run again */
 };
 
 /* From the code of a failed read of an external table. */

@@ -124,8 +124,8 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 		used.work_ms = ran_ms;
 	used.work_ms += used.work_ms == 0;
 	admit_used(q->ticket, used.work_ms);
-	if (rc != 0 && short_of_memory)
-		used.bytes = q->node_memory;
+	if (rc != 0 && short_of_memory) /* with all of it, each repeat would empty its nodes */
+		used.bytes = q->node_memory / 2;
 	if (!q->dag->cached.hits &&
 	    (rc == 0 || short_of_memory || used.work_ms > q->dag->cost.work_ms))
 		admit_history_put(q->cx->server->history, q->statement, used);

@@ -7,7 +7,7 @@
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
-enum { STEER_MS = 20, REST_MS = 1000, EXECUTORS_MAX = 64 };
+enum { STEER_MS = 20, REST_MS = 1000, EXECUTORS_MAX = 64, ISOLATED_MAX = 8 };
 
 int node_terms_decode(const json_t *message, struct node_terms *ret, struct err *err)
 {
@@ -175,6 +175,7 @@ void node_executors_close(struct node_executors *x)
 	while (x->all.n)
 		end(x, x->all.n - 1);
 	vec_free(&x->all);
+	vec_free(&x->calls);
 	vec_free(&x->groups);
 	pthread_cond_destroy(&x->turn);
 	pthread_cond_destroy(&x->wake);
@@ -191,29 +192,62 @@ struct call {
 	bool (*should_stop)(void *);
 	void *arg;
 	struct executor *executor;
+	uint64_t number;          /* while it waits: of the last call before it */
+	struct deadline patience; /* with those calls */
+	bool crowded;             /* others ran beside it */
 };
+
+static bool may_isolate(const struct node_executors *x, const struct call *c, int64_t executors)
+{
+	if (x->isolated >= ISOLATED_MAX || x->isolated >= executors / 2)
+		return false;
+	if (!c->terms.last_attempt)
+		return true;
+	for (size_t i = 0; i < x->calls.n; i++)
+		if (x->calls.v[i] <= c->number && !deadline_passed(c->patience))
+			return false;
+	return !x->favoured;
+}
+
+static bool suits(const struct executor *e, const struct call *c)
+{
+	bool exclusive = c->alone || c->terms.mem_limit || e->isolated;
+	return strcmp(e->group->terms.group, c->terms.group) == 0 &&
+	       !e->mem_limit == !c->terms.mem_limit && !(exclusive && e->running);
+}
 
 /* Leaves c->executor NULL when it has to wait. The processes themselves may take a quarter of the memory. */
 static int find_executor(struct node_executors *x, struct call *c, struct err *err)
 {
-	if (x->alone || (c->alone ? x->running : x->waiting_alone))
+	int64_t most = 2 + x->config.memory_limit / 4 / EXECUTOR_OWN_BYTES;
+	if (c->alone && !may_isolate(x, c, most))
 		return 0;
-	for (size_t i = 0; i < x->all.n && !c->executor; i++) {
-		struct executor *e = x->all.v[i];
-		if (strcmp(e->group->terms.group, c->terms.group) == 0 &&
-		    (c->terms.mem_limit ? e->mem_limit && !e->running : !e->mem_limit))
-			c->executor = e;
-	}
-	bool room = x->all.n < EXECUTORS_MAX &&
-	            ((int64_t)x->all.n - 1) * EXECUTOR_OWN_BYTES <= x->config.memory_limit / 4;
+	for (size_t i = 0; i < x->all.n && !c->executor; i++)
+		if (suits(x->all.v[i], c))
+			c->executor = x->all.v[i];
+	bool room = x->all.n < EXECUTORS_MAX && (int64_t)x->all.n < most;
 	return !c->executor && (room || end_idle(x, 0)) ? add(x, &c->terms, &c->executor, err) : 0;
+}
+
+static void isolate(struct node_executors *x, const struct call *c)
+{
+	c->executor->isolated = true;
+	x->isolated++;
+	if (c->terms.last_attempt)
+		x->favoured = c->executor;
+	if (c->crowded)
+		return;
+	x->idle_ms = clock_mono_ms();
+	while (end_idle(x, 0))
+		;
 }
 
 /* With the lock. Leaves c->executor NULL when its caller waits no longer. */
 static int begin(struct node_executors *x, struct call *c, struct err *err)
 {
 	x->waiting++;
-	x->waiting_alone += c->alone;
+	c->number = x->begun;
+	c->patience = deadline_in(deadline_left_ms(c->by) / 2);
 	int rc = find_executor(x, c, err);
 	while (rc == 0 && !c->executor && !deadline_passed(c->by) &&
 	       !(c->should_stop && c->should_stop(c->arg))) {
@@ -221,7 +255,6 @@ static int begin(struct node_executors *x, struct call *c, struct err *err)
 		rc = find_executor(x, c, err);
 	}
 	x->waiting--;
-	x->waiting_alone -= c->alone;
 	struct executor *e = c->executor;
 	if (!e)
 		return rc;
@@ -229,23 +262,33 @@ static int begin(struct node_executors *x, struct call *c, struct err *err)
 	e->mem_limit = c->terms.mem_limit;
 	e->running++;
 	e->group->running++;
-	x->running++;
-	x->alone = c->alone;
-	while (c->alone && end_idle(x, 0))
-		;
+	c->crowded = x->running++ > 0;
+	c->number = ++x->begun;
+	vec_push(&x->calls, c->number);
+	if (c->alone)
+		isolate(x, c);
 	node_share_memory(x);
 	if (x->rests && x->all.n > 1)
 		pthread_cond_signal(&x->wake);
 	return 0;
 }
 
-static void finish(struct node_executors *x, struct executor *e)
+static void finish(struct node_executors *x, struct call *c)
 {
+	struct executor *e = c->executor;
+	size_t at = 0;
 	pthread_mutex_lock(&x->lock);
+	while (x->calls.v[at] != c->number)
+		at++;
+	x->calls.v[at] = x->calls.v[--x->calls.n];
+	c->crowded |= x->begun != c->number;
 	e->running--;
 	e->group->running--;
 	x->running--;
-	x->alone = false;
+	x->isolated -= e->isolated;
+	e->isolated = false;
+	if (x->favoured == e)
+		x->favoured = NULL;
 	e->used_ms = e->group->used_ms = clock_mono_ms();
 	pthread_cond_broadcast(&x->turn);
 	pthread_mutex_unlock(&x->lock);
@@ -317,7 +360,11 @@ int node_executors_run(struct node_executors *x, const struct node_terms *terms,
 		json_decref(*ret_reply);
 		rc = over_limit(&c.terms, limit, ret_reply);
 	}
-	finish(x, c.executor);
+	finish(x, &c);
+	if (rc == EXEC_FAILED && c.alone && c.crowded && !c.terms.last_attempt &&
+	    data_is(*ret_reply, "error.code", RPC_E_OOM))
+		(void)json_object_set_new(json_object_get(*ret_reply, "error"), "cause",
+		                          json_integer(RPC_CAUSE_CROWDED));
 	return rc;
 }
 

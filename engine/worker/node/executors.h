@@ -3,6 +3,9 @@
  * DuckDB has one limit of memory and one pool of threads for all its statements, so what is to have limits of its own is a
  * process of its own. default_wg's is always there; the others end after NODE_EXECUTOR_IDLE_MS without work, or when their memory
  * is needed. A task with a limit of its own has an executor to itself.
+ *
+ * So has a task that is retried after a crash or for lack of memory ("alone"): it is isolated, with a fair share of the memory, and
+ * no other task waits for it. If that share is too small, its last attempt waits for the tasks then running, and gets most of the memory.
  * Thread: safe; one thread of its own steers them while there are several. */
 #ifndef ROOST_ENGINE_NODE_EXECUTORS_H
 #define ROOST_ENGINE_NODE_EXECUTORS_H
@@ -16,6 +19,7 @@ struct node_terms { /* a task's group and limits: rpc.h */
 	int64_t weight, cores, mem_limit;
 	double memory, spill; /* parts of 1 */
 	bool big_query;       /* mem_limit is the group's, not the session's */
+	bool last_attempt;    /* after RPC_CAUSE_CROWDED */
 };
 /* message NULL: of work that has no group. */
 int node_terms_decode(const json_t *message, struct node_terms *ret, struct err *err);
@@ -26,7 +30,7 @@ int node_executors_open(const struct exec_config *config, int cores, struct node
                         struct err *err);
 void node_executors_close(struct node_executors *x); /* once nothing runs; NULL is fine */
 
-/* As exec_run(); a request with "alone" is so among all executors. terms NULL: default_wg's as they were last. */
+/* As exec_run(). terms NULL: default_wg's as they were last. */
 int node_executors_run(struct node_executors *x, const struct node_terms *terms, json_t *request,
                        struct deadline by, bool (*should_stop)(void *), void *arg,
                        json_t **ret_reply, struct err *err);

@@ -32,6 +32,7 @@ struct executor {
 	char *temp_dir;
 	int64_t mem_limit; /* of its one task; 0: it is shared by the group's */
 	int running;
+	bool isolated; /* until its one task ends */
 	int64_t used_ms;
 	struct exec_stats seen;
 	pid_t pinned; /* the child that has cpus */
@@ -45,8 +46,12 @@ struct node_executors {
 	pthread_t thread;
 	pthread_mutex_t lock;
 	pthread_cond_t turn, wake;
-	bool started, stop, rests, alone;
-	int running, waiting, waiting_alone;
+	bool started, stop, rests;
+	int running, waiting, isolated;
+	const struct executor *favoured; /* runs a last attempt; or NULL */
+	int64_t idle_ms;                 /* when an isolated task last found nothing else running */
+	uint64_t begun;                  /* calls so far */
+	VEC(uint64_t) calls;             /* the numbers of those running */
 	unsigned made;
 	VEC(struct group *) groups; /* the first of both is default_wg's */
 	VEC(struct executor *) all;

@@ -40,20 +40,24 @@ int64_t node_share_look(struct node_executors *x)
 /* ---- memory ---- */
 
 /* The second attempt of a task may use what its group keeps free by spilling early. */
-static double group_bytes(const struct node_executors *x, const struct group *g)
+static double group_bytes(const struct node_executors *x, const struct executor *e)
 {
-	return (double)x->config.memory_limit * g->terms.memory * (x->alone ? 1 : g->terms.spill);
+	const struct node_terms *terms = &e->group->terms;
+	return (double)x->config.memory_limit * terms->memory * (e->isolated ? 1 : terms->spill);
 }
 
 /* What an idle one has only keeps blocks of tables. */
 static double wanted(const struct node_executors *x, const struct executor *e, int64_t now)
 {
-	bool busy =
-		e->running || (!x->alone && !e->mem_limit && now - e->used_ms < EXECUTOR_BUSY_MS);
-	double most = group_bytes(x, e->group);
+	bool busy = e->running || (e->used_ms > x->idle_ms && !e->mem_limit &&
+	                           now - e->used_ms < EXECUTOR_BUSY_MS);
+	double most = group_bytes(x, e);
+	if (x->favoured && e != x->favoured)
+		most = fmin(most, (double)x->config.memory_limit / 3 / (double)(x->all.n - 1));
 	if (!busy && x->running)
-		most = fmin(most,
-		            x->alone ? 0 : (double)x->config.memory_limit / 8 / (double)x->all.n);
+		most = fmin(most, x->isolated == x->running
+		                          ? 0
+		                          : (double)x->config.memory_limit / 8 / (double)x->all.n);
 	return e->mem_limit ? fmin(most, (double)e->mem_limit) : most;
 }
 
@@ -63,7 +67,7 @@ static double allowed(const struct node_executors *x, const struct executor *e, 
 	double all = 1;
 	for (size_t i = 0; i < x->all.n; i++)
 		all += x->all.v[i]->group == e->group ? wanted(x, x->all.v[i], now) : 0;
-	return wanted(x, e, now) * fmin(1, (group_bytes(x, e->group) + 1) / all);
+	return wanted(x, e, now) * fmin(1, (group_bytes(x, e) + 1) / all);
 }
 
 /* Max-min fairness: the most that any gets. */
@@ -81,6 +85,14 @@ static double water_level(const double *wants, size_t n, double pool)
 	return level;
 }
 
+/* Killing an isolated executor costs one task, so it comes first, unless that is a last attempt within its limit. */
+static int64_t excess(const struct node_executors *x, const struct executor *e)
+{
+	int64_t bytes = e->seen.rss - e->seen.memory_limit;
+	return bytes +
+	       (e->isolated && (e != x->favoured || bytes > 0) ? 2 * x->config.rss_limit : 0);
+}
+
 void node_share_memory(struct node_executors *x)
 {
 	int64_t now = clock_mono_ms(), rss = 0;
@@ -90,8 +102,7 @@ void node_share_memory(struct node_executors *x)
 		const struct executor *e = x->all.v[i];
 		wants[i] = allowed(x, e, now);
 		rss += e->seen.rss;
-		if (e->seen.rss - e->seen.memory_limit >
-		    largest->seen.rss - largest->seen.memory_limit)
+		if (excess(x, e) > excess(x, largest))
 			largest = e;
 	}
 	double level = water_level(

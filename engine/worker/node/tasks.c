@@ -136,11 +136,9 @@ static void count_end(struct node *n, const struct node_fail *fail, bool ok)
 		atomic_fetch_add(&n->count.tasks_failed, 1);
 }
 
-static void run_job(void *arg)
+static int attempt(struct node_run *r, char **ret_text, struct node_fail *fail)
 {
-	struct node_run *r = arg;
 	struct node *n = r->owner->node;
-	struct node_fail fail = { .code = NULL };
 	struct err err = ERR_INIT;
 	pthread_mutex_t fail_lock = PTHREAD_MUTEX_INITIALIZER;
 	struct node_ctx c = { .node = n,
@@ -152,18 +150,33 @@ static void run_job(void *arg)
 		              .should_stop = run_should_stop,
 		              .arg = r,
 		              .fail_lock = &fail_lock,
-		              .fail = &fail };
-	char *text = NULL;
+		              .fail = fail };
+	*fail = (struct node_fail){ .code = NULL };
 	int rc = -1;
 	log_debug("task=%s begins", r->key);
 	if (run_should_stop(r))
-		(void)node_fail(&fail, RPC_E_CANCELLED, false, "cancelled before it began");
+		(void)node_fail(fail, RPC_E_CANCELLED, false, "cancelled before it began");
 	else if (!node_task_is_light(&r->task) &&
 	         store_spill_scratch(n->spill, &c.id, &c.scratch, &err) < 0)
-		(void)node_fail_err(&fail, &err);
+		(void)node_fail_err(fail, &err);
 	else
-		rc = node_run_task(&c, &r->task, &text, &r->once);
+		rc = node_run_task(&c, &r->task, ret_text, &r->once);
 	store_spill_scratch_free(c.scratch);
+	return rc;
+}
+
+static void run_job(void *arg)
+{
+	struct node_run *r = arg;
+	struct node *n = r->owner->node;
+	struct node_fail fail;
+	char *text = NULL;
+	int rc = attempt(r, &text, &fail);
+	if (rc < 0 && fail.cause == RPC_CAUSE_CROWDED) {
+		log_info("task=%s event=waits_for_memory", r->key);
+		r->task.terms.last_attempt = true;
+		rc = attempt(r, &text, &fail);
+	}
 	if (rc < 0 && atomic_load(&r->late)) {
 		fail = (struct node_fail){ .code = NULL };
 		(void)node_fail(&fail, RPC_E_TIMEOUT, false,
