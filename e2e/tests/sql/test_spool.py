@@ -1,4 +1,4 @@
-"""Results that wait on the FE's disk leave space for the catalog."""
+"""Results that wait on a worker's disk leave space for loads and the catalog."""
 
 import subprocess
 
@@ -7,14 +7,13 @@ import pytest
 from engine_fixture import Engine
 
 
-def test_a_result_cannot_fill_the_volume():
+def test_a_result_cannot_fill_the_volume(tmp_path):
     rows = "SELECT md5(i) FROM TABLE(generate_series(1, {})) g(i)"
-    with Engine() as e:
-        spool = e.folder / "meta/spool"
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6m", "none", spool], check=True)
-        try:
-            with pytest.raises(pymysql.MySQLError, match="meta volume has no space"):
-                e.sql(rows.format(300_000))
-            assert len(e.sql(rows.format(20_000))) == 20_000
-        finally:
-            subprocess.run(["umount", "--lazy", spool], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24m", "none", tmp_path], check=True)
+    try:
+        with Engine(under=tmp_path) as e:
+            with pytest.raises(pymysql.MySQLError, match="volume has no space"):
+                e.sql(rows.format(2_000_000))
+            assert len(e.sql(rows.format(40_000))) == 40_000
+    finally:
+        subprocess.run(["umount", "--lazy", tmp_path], check=True)

@@ -121,7 +121,9 @@ struct xchg_source {
 	void *arg;
 	uint64_t size;
 };
-int xchg_reader_new(const struct xchg_source *source, struct xchg_reader **ret, struct err *err);
+/* release gets source->arg when the reader is freed, but not when this fails. */
+int xchg_reader_new(const struct xchg_source *source, void (*release)(void *arg),
+                    struct xchg_reader **ret, struct err *err);
 int xchg_reader_open_fd(int fd /* taken over */, struct xchg_reader **ret, struct err *err);
 int xchg_reader_open_mem(const void *data, size_t len /* borrowed */, struct xchg_reader **ret,
                          struct err *err);

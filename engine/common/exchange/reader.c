@@ -14,6 +14,7 @@ struct xchg_scratch {
 
 struct xchg_reader {
 	struct xchg_source source;
+	void (*release)(void *arg);
 	int fd;          /* -1 unless open_fd */
 	const void *mem; /* open_mem */
 	void *taken;     /* open_taken */
@@ -52,6 +53,8 @@ void xchg_reader_free(struct xchg_reader *r)
 {
 	if (!r)
 		return;
+	if (r->release)
+		r->release(r->source.arg);
 	fd_closep(&r->fd);
 	xchg_header_clear(&r->header);
 	xchg_scratch_free(r->scratch);
@@ -68,15 +71,18 @@ static int open_source(struct xchg_reader *r, struct err *err)
 	return xchg_reader_seek(r, 0, r->header.n_partitions, err);
 }
 
-int xchg_reader_new(const struct xchg_source *source, struct xchg_reader **ret, struct err *err)
+int xchg_reader_new(const struct xchg_source *source, void (*release)(void *arg),
+                    struct xchg_reader **ret, struct err *err)
 {
 	_cleanup_(xchg_reader_freep) struct xchg_reader *r = xcalloc(1, sizeof(*r));
 	r->fd = -1;
 	r->source = *source;
 	int rc = open_source(r, err);
-	if (rc == 0)
-		*ret = TAKE_PTR(r);
-	return rc;
+	if (rc < 0)
+		return rc;
+	r->release = release;
+	*ret = TAKE_PTR(r);
+	return 0;
 }
 
 static int read_fd(void *arg, uint64_t offset, void *to, size_t len, struct err *err)

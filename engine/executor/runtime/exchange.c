@@ -1,5 +1,6 @@
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "engine/executor/types/convert.h"
@@ -9,6 +10,7 @@
 #include "engine/executor/runtime/ready.h"
 #include "engine/common/exchange/block.h"
 #include "engine/common/exchange/shuffle.h"
+#include "engine/common/rpc.h"
 #include "lib/base/fd.h"
 #include "lib/base/str.h"
 #include "lib/data/base64.h"
@@ -41,6 +43,8 @@ static int plan(struct duck_task *t, duckdb_prepared_statement *ret, struct duck
 	return rc;
 }
 
+enum { SPACE_CHECK_BLOCKS = 8 };
+
 struct sink {
 	struct duck_columns columns;
 	const json_t *output;
@@ -48,12 +52,27 @@ struct sink {
 	size_t *keys;
 	size_t n_keys;
 	bool routed; /* the last column takes the place of the hash */
-	uint32_t partitions, turn;
+	uint32_t partitions, turn, blocks;
 	const char *path;
 	int fd;                       /* of path; -1: not made */
 	struct xchg_writer *writer;   /* for one partition */
 	struct xchg_shuffle *shuffle; /* for several */
 };
+
+/* A result waits here for its client, and must leave space for loads and, on a single machine, for the catalog. */
+static int check_space(int fd, struct err *err)
+{
+	enum { RESERVE_SHARE = 10, RESERVE_MAX = 2000 * 1000 * 1000 };
+	struct statfs volume;
+	if (fd < 0 || fstatfs(fd, &volume) < 0 ||
+	    volume.f_bavail >= volume.f_blocks / RESERVE_SHARE ||
+	    volume.f_bavail * (uint64_t)volume.f_frsize >= RESERVE_MAX)
+		return 0;
+	return err_cause(err, RPC_CAUSE_LIMIT,
+	                 err_set(err, -EINVAL,
+	                         "The worker's volume has no space for this result; retry later, "
+	                         "add a LIMIT, or use INSERT INTO FILES()"));
+}
 
 static int take_block(void *arg, const struct xchg_block *b, struct err *err)
 {
@@ -70,8 +89,9 @@ static int take_block(void *arg, const struct xchg_block *b, struct err *err)
 			(uint32_t)(s->n_keys ? hash[i] % s->partitions : s->turn++ % s->partitions);
 	int rc = s->writer ? xchg_writer_block(s->writer, 0, b, err)
 	                   : xchg_shuffle_add(s->shuffle, b, partition, err);
+	int fd = s->writer && ++s->blocks % SPACE_CHECK_BLOCKS == 0 ? s->fd : -1;
 	(void)pthread_mutex_unlock(&s->lock);
-	return rc;
+	return rc < 0 ? rc : check_space(fd, err);
 }
 
 /* All that is left of the result. */

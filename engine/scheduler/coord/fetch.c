@@ -1,136 +1,127 @@
-/* The result of a query, from the worker that holds it to a reader here: whole before its first row is used. */
+/* A task's output, from the worker that holds it to a reader here. The reader fetches a page when it needs one, so a slow client
+ * costs the FE one page, and the worker a file but no slot, thread or connection. */
 #include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
-#include <sys/mman.h>
-#include <sys/statvfs.h>
-#include <unistd.h>
+#include <inttypes.h>
 
 #include "engine/scheduler/coord/coord_priv.h"
-#include "engine/common/exchange/format.h"
+#include "engine/common/exchange/block.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
-#include "lib/base/fd.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
-struct spool {
-	struct run *r;
-	int fd;
-	int64_t size, checked /* the size when free space was last checked */;
-	bool on_disk;
-	bool broken; /* could not be written: our own fault, not the worker's */
+enum { PAGE_MS = 60000, PAGE_TRIES = 3, PAGE_PAUSE_MS = 200, TOKEN_MAX = 4096 };
+
+struct stream { /* outlives its run */
+	struct coord *c;
+	struct coord_node node;
+	char *query_id, *url;
+	bool (*cancelled)(void *arg);
+	void *arg;
+	bool owns_files; /* the query's files on the node are dropped with it */
+	uint64_t offset; /* of the page */
+	struct http_reply page;
 };
 
-/* From memory to an unlinked file. */
-static int move_to_disk(struct spool *s)
+static void stream_free(void *arg)
 {
-	autofree char *path = xasprintf("%s/roost-result-XXXXXX", coord_spool_dir(s->r->c));
-	_cleanup_(fd_closep) int fd = mkostemp(path, O_CLOEXEC);
-	if (fd < 0)
-		return err_errno(s->r->err, "spool file %s", path);
-	(void)unlink(path);
-	char block[16 * 1024];
-	if (lseek(s->fd, 0, SEEK_SET) < 0)
-		return err_errno(s->r->err, "spool");
-	for (;;) {
-		ssize_t n = read(s->fd, block, sizeof(block));
-		if (n < 0)
-			return err_errno(s->r->err, "spool");
-		if (n == 0)
-			break;
-		int rc = fd_write_all(fd, block, (size_t)n, s->r->err);
+	struct stream *s = arg;
+	if (s->owns_files)
+		coord_forget(s->c, s->query_id,
+		             &(struct coord_dag){ .nodes = &s->node, .n_nodes = 1 },
+		             &s->owns_files);
+	http_reply_free(&s->page);
+	free(s->query_id);
+	free(s->url);
+	free(s);
+}
+DEFINE_CLEANUP(struct stream, stream_free)
+
+static int await_page(struct stream *s, struct http_batch *batch, struct err *err)
+{
+	struct http_done done = { 0 };
+	int rc = 0;
+	while ((rc = http_batch_next(batch, deadline_in(COORD_TICK_MS), &done, err)) ==
+	       HTTP_BATCH_WAIT) {
+		if (s->cancelled && s->cancelled(s->arg))
+			return err_set(err, SQL_ERR(1317), "Query execution was interrupted");
+		if (coord_is_silent(s->c, &s->node))
+			return err_set(err, -ETIMEDOUT, "it is not responding");
+	}
+	if (rc < 0)
+		return rc;
+	if (done.rc < 0)
+		return err_set(err, done.rc, "%s", done.err.msg);
+	return s->page.status == 200 && s->page.body.len
+	               ? 0
+	               : err_set(err, -EIO, "it returned HTTP status %d", s->page.status);
+}
+
+static int fetch_page(struct stream *s, uint64_t offset, struct err *err)
+{
+	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX);
+	autofree char *url = xasprintf("%s?from=0&to=1&offset=%" PRIu64, s->url, offset);
+	int rc = coord_token(s->c, &token, err);
+	const struct http_call call = { .url = url,
+		                        .bearer = token.len ? buf_cstr(&token) : NULL,
+		                        .by = deadline_in(PAGE_MS),
+		                        .body_max = offset ? RPC_PAGE_BYTES : RPC_BODY_MAX };
+	_cleanup_(http_batch_freep) struct http_batch *batch = NULL;
+	http_reply_free(&s->page);
+	s->page = (struct http_reply)HTTP_REPLY_INIT;
+	s->offset = offset;
+	if (rc == 0)
+		rc = coord_take_batch(s->c, &batch, err);
+	if (rc == 0)
+		rc = http_batch_add(batch, &call, &s->page, s, err);
+	if (rc == 0)
+		rc = await_page(s, batch, err);
+	if (rc == 0)
+		coord_give_batch(s->c, TAKE_PTR(batch));
+	else
+		buf_reset(&s->page.body);
+	return rc == 0 || rc == SQL_ERR(1317)
+	               ? rc
+	               : err_wrap(err, "Could not fetch the result from node %s", s->node.rpc);
+}
+
+/* The task cannot be repeated any more, but a broken connection can be replaced. */
+static int turn_page(struct stream *s, uint64_t offset, struct err *err)
+{
+	struct err why = ERR_INIT;
+	int rc = fetch_page(s, offset, &why);
+	for (int i = 1; rc < 0 && rc != SQL_ERR(1317) && i < PAGE_TRIES; i++) {
+		clock_sleep_ms(PAGE_PAUSE_MS);
+		rc = fetch_page(s, offset, &why);
+	}
+	return rc == 0 ? 0 : err_set(err, rc == SQL_ERR(1317) ? rc : SQL_ERR(1105), "%s", why.msg);
+}
+
+static int stream_read(void *arg, uint64_t offset, void *to, size_t len, struct err *err)
+{
+	struct stream *s = arg;
+	for (size_t done = 0; done < len;) {
+		uint64_t at = offset + done;
+		int rc = at < s->offset || at - s->offset >= s->page.body.len
+		                 ? turn_page(s, at, err)
+		                 : 0;
 		if (rc < 0)
 			return rc;
+		size_t n = s->page.body.len - (at - s->offset);
+		n = n < len - done ? n : len - done;
+		memcpy((char *)to + done, s->page.body.p + (at - s->offset), n);
+		done += n;
 	}
-	fd_closep(&s->fd);
-	s->fd = TAKE_FD(fd);
-	s->on_disk = true;
 	return 0;
 }
 
-/* All results share the catalog's volume, and a catalog that cannot write stops the cluster. */
-static int check_space(struct spool *s)
+/* From its first page. One of another size is the whole output. */
+static uint64_t output_size(const struct buf *page, const json_t *answer)
 {
-	enum { RESERVE_SHARE = 10, RESERVE_MAX = 2000 * 1000 * 1000 };
-	struct statvfs volume;
-	s->checked = s->size;
-	if (fstatvfs(s->fd, &volume) < 0 || volume.f_bavail >= volume.f_blocks / RESERVE_SHARE ||
-	    volume.f_bavail * volume.f_frsize >= RESERVE_MAX)
-		return 0;
-	return err_set(s->r->err, SQL_ERR(1105),
-	               "The FE's meta volume has no space for this result; retry later, add a "
-	               "LIMIT, or use INSERT INTO FILES()");
-}
-
-static int on_body(void *arg, int status, const char *data, size_t len)
-{
-	struct spool *s = arg;
-	if (status != 200)
-		return 0;
-	s->size += (int64_t)len;
-	int rc = 0;
-	if (s->size > COORD_RESULT_MAX)
-		rc = err_set(s->r->err, SQL_ERR(1105),
-		             "The result is larger than %lld bytes: write it to a table instead",
-		             (long long)COORD_RESULT_MAX);
-	else if (!s->on_disk && s->size > COORD_RESULT_MEMORY)
-		rc = move_to_disk(s);
-	if (rc == 0 && s->size - s->checked > COORD_RESULT_MEMORY)
-		rc = check_space(s);
-	if (rc == 0)
-		rc = fd_write_all(s->fd, data, len, s->r->err);
-	s->broken = rc < 0;
-	return rc;
-}
-
-/* Why the call for the result goes on no longer. */
-enum stop { GO_ON, CANCELLED, SILENT };
-
-static enum stop should_stop(const struct run *r, const struct run_task *t)
-{
-	if (r->job->cancelled && r->job->cancelled(r->job->arg))
-		return CANCELLED;
-	return coord_is_silent(r->c, &r->d->nodes[t->node]) ? SILENT : GO_ON;
-}
-
-static int run_get(struct run *r, const struct run_task *t, struct spool *s, const char *url,
-                   bool *ret_again)
-{
-	http_reply_free(&r->fetched);
-	r->fetched = (struct http_reply)HTTP_REPLY_INIT;
-	r->fetch = (struct http_call){ .url = url,
-		                       .bearer = r->token.len ? buf_cstr(&r->token) : NULL,
-		                       .by = r->job->by,
-		                       .on_body = on_body,
-		                       .arg = s };
-	int rc = http_batch_add(r->batch, &r->fetch, &r->fetched, r, r->err);
-	if (rc < 0)
-		return rc;
-	struct http_done done = { 0 };
-	enum stop stop = GO_ON;
-	do {
-		rc = http_batch_next(r->batch, deadline_in(COORD_TICK_MS), &done, r->err);
-		if (rc == HTTP_BATCH_WAIT && stop == GO_ON && (stop = should_stop(r, t)) != GO_ON)
-			http_batch_cancel(r->batch, r);
-	} while (rc == HTTP_BATCH_WAIT || (rc == 0 && done.tag != r));
-	if (rc != 0)
-		return rc < 0 ? rc
-		              : err_set(r->err, -EIO,
-		                        "Could not fetch the result: the request to the worker was "
-		                        "lost; retry the query");
-	if (stop == CANCELLED)
-		return err_set(r->err, SQL_ERR(1317), "Query execution was interrupted");
-	if (done.rc == 0 && done.reply->status == 200)
-		return 0;
-	if (s->broken)
-		return r->err->code;
-	*ret_again = true;
-	if (done.rc < 0)
-		return err_set(r->err, done.rc, "Could not fetch the result: %s", done.err.msg);
-	return err_set(r->err, -EIO,
-	               "Could not fetch the result: the worker returned HTTP status %d",
-	               done.reply->status);
+	if (page->len != RPC_PAGE_BYTES)
+		return page->len;
+	return XCHG_FILE_HEAD + xchg_get_le((const uint8_t *)page->p + XCHG_FILE_HEAD - 4, 4) +
+	       (uint64_t)data_get_int(answer, "bytes", 0);
 }
 
 /* The rows that came in the answer. */
@@ -153,23 +144,24 @@ int coord_fetch(struct run *r, const struct run_task *t, struct xchg_reader **re
 		*ret_again = bad < 0;
 		return bad < 0 ? -EBADMSG : 0;
 	}
-	_cleanup_(fd_closep) int fd = -1;
-	autofree char *url = xasprintf("http://%s/rpc/v1/exchange/%s/%zu/%zu/%d?from=0&to=1",
-	                               r->d->nodes[t->node].rpc, r->job->query_id, t->stage,
-	                               t->task, t->attempts - 1);
-	struct spool s = { .r = r, .fd = memfd_create("roost-result", MFD_CLOEXEC) };
-	if (s.fd < 0)
-		return err_errno(r->err, "memfd_create");
-	int rc = run_get(r, t, &s, url, ret_again);
-	fd = s.fd;
+	_cleanup_(stream_freep) struct stream *s = xmalloc(sizeof(*s));
+	*s = (struct stream){ .c = r->c,
+		              .node = r->d->nodes[t->node],
+		              .query_id = xstrdup(r->job->query_id),
+		              .cancelled = r->job->cancelled,
+		              .arg = r->job->arg,
+		              .page = HTTP_REPLY_INIT };
+	s->url = xasprintf("http://%s/rpc/v1/exchange/%s/%zu/%zu/%d", s->node.rpc, s->query_id,
+	                   t->stage, t->task, t->attempts - 1);
+	int rc = fetch_page(s, 0, r->err);
+	const struct xchg_source source = { stream_read, s, output_size(&s->page.body, t->answer) };
+	if (rc == 0)
+		rc = xchg_reader_new(&source, stream_free, ret, r->err);
+	*ret_again = rc < 0 && rc != SQL_ERR(1317) && rc != -E2BIG;
 	if (rc < 0)
 		return rc;
-	struct xchg_reader *reader = NULL;
-	rc = xchg_reader_open_fd(TAKE_FD(fd), &reader, r->err);
-	if (rc < 0) { /* cut or damaged on the way */
-		*ret_again = true;
-		return err_wrap(r->err, "the result of task %zu.%zu", t->stage, t->task);
-	}
-	*ret = reader;
+	s->owns_files = t->stage + 1 == r->d->n_stages && source.size > s->page.body.len;
+	r->used[t->node] &= !s->owns_files;
+	(void)TAKE_PTR(s);
 	return 0;
 }

@@ -439,13 +439,23 @@ struct sql_query_context sql_query_wrapping(const struct sql_query_context *cx,
 	return wraps;
 }
 
+static bool result_was_lost(int rc, const struct err *err)
+{
+	return rc < 0 && err->cause == RPC_CAUSE_RESULT_LOST;
+}
+
 int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
                   struct sql_sink *sink, struct err *err)
 {
+	char id[SQL_QUERY_ID];
 	int rc = run_kind(cx, sql, kind, sink, err);
+	if (result_was_lost(rc, err)) {
+		struct sql_query_context again = sql_query_wrapping(cx, id);
+		again.modes = cx->modes;
+		rc = run_kind(&again, sql, kind, sink, err);
+	}
 	if (!sql_query_overflows(cx, rc, err))
 		return rc;
-	char id[SQL_QUERY_ID];
 	const struct sql_query_context wraps = sql_query_wrapping(cx, id);
 	return run_kind(&wraps, sql, kind, sink, err);
 }
@@ -454,7 +464,7 @@ int sql_query_run_known(const struct sql_query_context *cx, struct str sql, stru
                         struct sql_sink *sink, struct err *err)
 {
 	int rc = run_known(cx, sql, known, sink, err);
-	return sql_query_overflows(cx, rc, err)
+	return sql_query_overflows(cx, rc, err) || result_was_lost(rc, err)
 	               ? sql_query_run(cx, sql, SQL_QUERY_SELECT, sink, err)
 	               : rc;
 }

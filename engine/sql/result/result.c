@@ -7,6 +7,7 @@
 #include "engine/common/exchange/block.h"
 #include "engine/common/exchange/format.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/mem.h"
 
@@ -130,20 +131,22 @@ int sql_result_send(struct xchg_reader *rows, const char *const *names, const bo
 	autofree struct sql_cell *cells = xcalloc(n + 1, sizeof(*cells));
 	autofree bool *narrow = xcalloc(n + 1, sizeof(*narrow));
 	int rc = find_narrow(rows, large, narrow, err);
+	struct xchg_block b = { 0 };
+	if (rc == 0)
+		rc = xchg_reader_next(rows, &b, err);
+	if (rc < 0)
+		return rc == SQL_ERR(1317) ? rc : err_cause(err, RPC_CAUSE_RESULT_LOST, rc);
 	for (size_t i = 0; i < n; i++)
 		shown[i] = column_of(names[i], &columns[i], narrow[i]);
-	if (rc == 0)
-		rc = sink->columns(sink, shown, n, err);
+	rc = sink->columns(sink, shown, n, err);
 	_cleanup_buf_ struct buf text = BUF_INIT(ROW_BYTES_MAX);
 	while (rc == 0) {
-		struct xchg_block b;
-		rc = xchg_reader_next(rows, &b, err);
-		if (rc == XCHG_END)
-			return sink->done(sink, err);
-		if (rc == 0 && sink->cancelled && sink->cancelled(sink))
+		if (b.rows && sink->cancelled && sink->cancelled(sink))
 			return err_set(err, SQL_ERR(1317), "Query execution was interrupted");
 		for (uint32_t i = 0; rc == 0 && i < b.rows; i++)
 			rc = send_row(columns, n, &b, i, &text, cells, sink, err);
+		if (rc == 0 && (rc = xchg_reader_next(rows, &b, err)) == XCHG_END)
+			return sink->done(sink, err);
 	}
 	return rc;
 }

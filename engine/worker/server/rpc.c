@@ -90,6 +90,17 @@ static int partition_of(const struct http_req *req, const char *name, int64_t ab
 	return 0;
 }
 
+static int page_range(int fd, const char *offset, struct http_range *ret, struct err *err)
+{
+	off_t size = lseek(fd, 0, SEEK_END);
+	if (size < 0 || str_to_u64(str_of(offset), &ret->offset) < 0 ||
+	    ret->offset >= (uint64_t)size)
+		return err_set(err, -EINVAL, "offset: must be within the output");
+	uint64_t rest = (uint64_t)size - ret->offset;
+	ret->len = rest < RPC_PAGE_BYTES ? rest : RPC_PAGE_BYTES;
+	return 0;
+}
+
 static void answer_slice(struct node *n, struct http_req *req, const char *path, uint32_t from,
                          uint32_t to)
 {
@@ -97,8 +108,10 @@ static void answer_slice(struct node *n, struct http_req *req, const char *path,
 	_cleanup_buf_ struct buf head = BUF_INIT(16 * 1024 * 1024);
 	struct http_range range = { 0 };
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	int rc = fd < 0 ? err_errno(&err, "%s", path)
-	                : xchg_slice(fd, from, to, &head, &range.offset, &range.len, &err);
+	const char *offset = http_req_query(req, "offset");
+	int rc = fd < 0   ? err_errno(&err, "%s", path)
+	         : offset ? page_range(fd, offset, &range, &err)
+	                  : xchg_slice(fd, from, to, &head, &range.offset, &range.len, &err);
 	if (rc < 0) {
 		fd_closep(&fd);
 		answer_fail(req, RPC_E_INPUT_LOST, true, err.msg);

@@ -1,0 +1,77 @@
+"""Neither a query that exhausts memory nor a client that stops reading holds up other queries."""
+import re
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+from faults_fixture import Faulty, call
+
+OTHER = "SELECT sum(range) FROM range(1000)"
+SENT = "roost_exchange_sent_bytes_total"
+ROWS = 150_000  # far more than socket buffers hold
+
+
+@pytest.fixture(scope="module")
+def e():
+    with Faulty(be=1, s3=False, worker_conf="roost_slots = 4") as engine:
+        engine.sql("SET GLOBAL query_timeout = 3600")
+        yield engine
+
+
+def metric(e, name):
+    return sum(map(float, re.findall(rf"^{name}\S* (\S+)", call(int(e.conf("be0")["be_http_port"]), "GET", "/metrics")[2], re.M)))
+
+
+def test_a_retry_for_memory_blocks_nobody(e):
+    """The endless query has a process of its own, which the greedy one must not cost it."""
+    with ThreadPoolExecutor() as pool, e.connect(init_command="SET query_mem_limit = 50000000") as link:
+        endless = pool.submit(link.cursor().execute, "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 9")
+        try:
+            e.wait("it runs", lambda: metric(e, "starrocks_be_resource_group_running_queries"))
+            greedy = pool.submit(e.sql, "SELECT array_length(array_agg(repeat(md5(range), 100))) FROM range(10000000)")
+            e.wait("its last attempt waits", lambda: e.scalar(OTHER) and "waits_for_memory" in e.processes["be0"].tail())
+            assert e.scalar(OTHER) == 499500
+            assert not greedy.done()
+        finally:
+            e.sql(f"KILL QUERY {link.thread_id()}")
+        assert endless.exception().args[0] == 1317
+        assert "exceed limit" in str(greedy.exception())
+    assert e.scalar(OTHER) == 499500
+
+
+def stalled(e):
+    """A cursor that has read nothing of a result of six pages."""
+    cursor = e.connect().cursor(pymysql.cursors.SSCursor)
+    cursor.execute(f"SELECT range, concat(md5(range), repeat('x', 300)) FROM range({ROWS}) ORDER BY 1")
+    return cursor
+
+
+def results(e):
+    return list((e.folder / "be0/spill/exchange").iterdir())
+
+
+def test_a_client_that_stops_reading_holds_only_a_file(e):
+    before = metric(e, SENT)
+    cursor = stalled(e)
+    e.sql("SET GLOBAL query_queue_concurrency_limit = 1")
+    assert e.scalar(OTHER) == 499500
+    e.sql("SET GLOBAL query_queue_concurrency_limit = 0")
+    fetched = metric(e, SENT) - before
+    assert [row[0] for row in cursor] == list(range(ROWS))
+    assert fetched < (metric(e, SENT) - before) / 2
+    e.wait("the result is deleted", lambda: not results(e))
+
+
+def test_a_result_that_is_lost_midway_is_an_error(e):
+    cursor = stalled(e)
+    shutil.rmtree(*results(e))
+    with pytest.raises(pymysql.MySQLError, match="Could not fetch the result"):
+        cursor.fetchall()
+    cursor.execute(OTHER)
+    assert list(cursor) == [(499500,)]
+
+
+def test_sums_are_typed_by_all_pages(e):
+    rows = e.sql("SELECT md5(range), sum(range) FROM range(50000) GROUP BY 1 ORDER BY 2")
+    assert [row[1] for row in rows] == list(range(50000)) and isinstance(rows[0][1], int)
