@@ -29,7 +29,7 @@ struct forget {
 
 struct coord {
 	struct coord_config config;
-	char *token_file, *spool_dir;
+	char *token_file;
 	struct coord_sweep *sweep;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
@@ -80,11 +80,6 @@ int coord_token(struct coord *c, struct buf *out, struct err *err)
 		rc = buf_add(out, c->token.p, c->token.len);
 	pthread_mutex_unlock(&c->lock);
 	return rc;
-}
-
-const char *coord_spool_dir(const struct coord *c)
-{
-	return c->spool_dir;
 }
 
 struct coord_sweep *coord_sweep(const struct coord *c)
@@ -205,7 +200,6 @@ int coord_new(const struct coord_config *config, struct coord **ret, struct err 
 	c->config = *config;
 	c->token = (struct buf)BUF_INIT(TOKEN_MAX);
 	c->token_file = config->token_file ? xstrdup(config->token_file) : NULL;
-	c->spool_dir = xstrdup(config->spool_dir ? config->spool_dir : "/tmp");
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->wake, NULL);
 	int rc = pthread_create(&c->thread, NULL, forget_main, c);
@@ -240,6 +234,5 @@ void coord_free(struct coord *c)
 		explicit_bzero(c->token.p, c->token.len);
 	buf_free(&c->token);
 	free(c->token_file);
-	free(c->spool_dir);
 	free(c);
 }

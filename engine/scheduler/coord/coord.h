@@ -3,8 +3,7 @@
  * Thread: a struct coord is shared by all sessions and safe; coord_run() is the session's thread and returns when
  * the query has ended. One thread of its own drops the exchange files of ended queries.
  * What fails is tried again: a task elsewhere, a lost input's producer first, RPC_ATTEMPTS_MAX times a task. A result
- * is fetched whole (to memory, beyond COORD_RESULT_MEMORY to an unlinked file) before its first row leaves, so no
- * client ever sees rows of an attempt that did not complete. Limit: COORD_RESULT_MAX bytes of result. */
+ * is read from its worker on demand, after the last task has ended; its reader must not outlive the job's `arg` or the coord. */
 #ifndef ROOST_ENGINE_COORD_COORD_H
 #define ROOST_ENGINE_COORD_COORD_H
 
@@ -26,16 +25,12 @@ struct admit_ticket;
 struct coord;
 struct xchg_reader;
 
-#define COORD_RESULT_MAX ((int64_t)8 * 1024 * 1024 * 1024)
-enum { COORD_RESULT_MEMORY = 256 * 1024 };
-
 struct coord_config {
 	struct meta *meta;
 	struct cluster *cluster; /* NULL: nobody is told of suspects (tests) */
 	struct admit *admit;
 	const char *token_file; /* NULL: no token is sent (tests) */
 	const char *self;       /* "host:rpc_port" of this FE, for logs */
-	const char *spool_dir;  /* where large results wait; NULL: /tmp */
 	struct coord_bucket bucket;
 };
 int coord_new(const struct coord_config *config, struct coord **ret, struct err *err);

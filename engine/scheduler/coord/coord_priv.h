@@ -25,7 +25,6 @@ void coord_forget(struct coord *c, const char *query_id, const struct coord_dag 
 void coord_suspect(struct coord *c, const struct coord_node *n);
 /* Its machine or network seems gone without a word, so that no connection breaks. */
 bool coord_is_silent(struct coord *c, const struct coord_node *n);
-const char *coord_spool_dir(const struct coord *c);
 
 struct coord_sweep *coord_sweep(const struct coord *c); /* NULL: there is no bucket */
 
@@ -72,12 +71,10 @@ struct run {
 	bool *gone;    /* by node: a connection broke; what it held is lost */
 	bool *closed;  /* by node: draining; takes no task, but serves what it has */
 	bool *used;
-	bool wants_rows;        /* of the last stage */
-	bool waits;             /* a task that could run has no slot */
-	int64_t look_ms;        /* when nodes are looked at next; monotonic */
-	int64_t tell_ms;        /* when progress is told next */
-	struct http_call fetch; /* of the result */
-	struct http_reply fetched;
+	bool wants_rows; /* of the last stage */
+	bool waits;      /* a task that could run has no slot */
+	int64_t look_ms; /* when nodes are looked at next; monotonic */
+	int64_t tell_ms; /* when progress is told next */
 };
 
 /* assign.c */

@@ -303,7 +303,7 @@ static struct coord *make_coord(void)
 {
 	struct coord *c = NULL;
 	struct err err = ERR_INIT;
-	assert_int_equal(coord_new(&(struct coord_config){ .spool_dir = "/tmp" }, &c, &err), 0);
+	assert_int_equal(coord_new(&(struct coord_config){ 0 }, &c, &err), 0);
 	return c;
 }
 

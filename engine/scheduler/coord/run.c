@@ -60,7 +60,6 @@ static void run_free(struct run *r)
 	free(r->closed);
 	free(r->used);
 	free(r->grown.nodes);
-	http_reply_free(&r->fetched);
 	buf_free(&r->token);
 }
 

@@ -227,7 +227,6 @@ static int start_sql(struct fe *fe, struct err *err)
 		                      .admit = fe->admit,
 		                      .token_file = fe->token_file,
 		                      .self = fe->fe_rpc,
-		                      .spool_dir = fe->spool_dir,
 		                      .bucket = { fe->conf.s3_json, fe->conf.s3_path,
 		                                  fe->conf.bucket_folder,
 		                                  1000 * fe->conf.sweep_s } };
