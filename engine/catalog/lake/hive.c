@@ -97,11 +97,13 @@ static int list_files(struct metastore *m, const json_t *job, struct lake_item *
 /* Each folder with files is a partition, which has them. */
 static int discover(struct metastore *m, const json_t *table, json_t *list)
 {
-	_cleanup_json_ json_t *files = json_array();
+	_cleanup_json_ json_t *files = json_deep_copy(json_object_get(table, "files"));
 	json_t *last = NULL;
-	int rc = metastore_files(m, data_text(table, "storage.location"),
-	                         json_array_size(json_object_get(table, "partition_columns")),
-	                         METASTORE_NAMES_MAX + 1, files);
+	int rc = files ? 0
+	               : metastore_files(
+				 m, data_text(table, "storage.location"),
+				 json_array_size(json_object_get(table, "partition_columns")),
+				 METASTORE_NAMES_MAX + 1, files = json_array());
 	DATA_EACH(file, files) {
 		_cleanup_json_ json_t *values = metastore_values_in(
 			table, str_of(data_text(file, "path") + data_get_int(file, "at", 0)));

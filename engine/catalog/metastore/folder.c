@@ -49,8 +49,9 @@ static long version_of(struct str name)
 
 static int parquet_table(struct metastore *m, const char *folder, json_t *t)
 {
+	enum { PAGE_FILES = 1000 }; /* of one request */
 	_cleanup_json_ json_t *files = json_array(), *fields = NULL;
-	int rc = metastore_files(m, folder, S3_KEY_MAX, 1, files);
+	int rc = metastore_files(m, folder, S3_KEY_MAX, PAGE_FILES, files);
 	const json_t *first = json_array_get(files, 0);
 	if (rc == 0)
 		rc = first ? metastore_parquet_fields(m, first, &fields)
@@ -67,6 +68,9 @@ static int parquet_table(struct metastore *m, const char *folder, json_t *t)
 			json_array_append_new(
 				columns, json_pack("{s:s, s:s}", "name", name, "type", "string"));
 	}
+	if (json_array_size(files) < PAGE_FILES &&
+	    !*metastore_property(m, "enable_recursive_listing"))
+		json_object_set(t, "files", files);
 	return json_object_update_new(t,
 	                              json_pack("{s:O, s:o, s:b, s:{s:s, s:s}}", "fields", fields,
 	                                        "partition_columns", columns, "discover", 1,

@@ -83,9 +83,12 @@ int metastore_parquet_fields(struct metastore *m, const json_t *file, json_t **r
 	_cleanup_buf_ struct buf footer = { 0 };
 	const struct s3_object o = { .bytes = data_get_int(file, "bytes", 0) };
 	const char *key = NULL;
-	int64_t n = o.bytes < PARQUET_TAIL ? o.bytes : PARQUET_TAIL;
+	enum { USUAL_FOOTER = 16 * 1024 };
+	int64_t n = o.bytes < USUAL_FOOTER ? o.bytes : USUAL_FOOTER, have = -1;
 	int rc = target_of(m, data_text(file, "path"), &t, &key);
-	for (int step = 0; rc == 0 && step < 2; step++) { /* the tail, then all that it tells of */
+	for (int step = 0; rc == 0 && step < 2 && n > have;
+	     step++) { /* the tail, then all that it tells of */
+		have = n;
 		rc = s3_get_ranges(m->objects, &t, key, &o,
 		                   &(struct s3_range){ o.bytes - n, o.bytes }, 1, fd, &m->wait,
 		                   m->err);

@@ -117,7 +117,7 @@ void sql_task_run_end(struct sql_task_runs *t, uint64_t run, const struct err *f
 /* Of a query that runs, from 0 to 1. */
 static double part_done(const struct sql_server *server, const char *query_id)
 {
-	autofree struct profile_row *live = xcalloc(PROFILE_KEPT_MAX, sizeof(*live));
+	autofree struct profile_row *live = xreallocarray(NULL, PROFILE_KEPT_MAX, sizeof(*live));
 	for (size_t i = profile_list(server->profiles, PROFILE_LIVE, live, PROFILE_KEPT_MAX);
 	     i-- > 0;)
 		if (live[i].tasks && strcmp(live[i].query_id, query_id) == 0)

@@ -49,9 +49,11 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 		return err->code;
 	_cleanup_json_ json_t *types = sql_mv_types(q.bound);
 	const json_t *before = json_object_get(properties, SQL_MV_TYPES);
-	autofree char *expanded = sql_stars_expand(&cx, query), *reads = sql_mv_reads(tables);
-	if (before && !json_equal(types, before) &&
-	    !str_eqs(query, expanded)) /* stored by an earlier version */
+	autofree char *expanded = before && !json_equal(types, before)
+	                                  ? sql_stars_expand(&cx, query)
+	                                  : NULL,
+		      *reads = sql_mv_reads(tables);
+	if (expanded && !str_eqs(query, expanded)) /* stored by an earlier version */
 		return err_set(err, SQL_ERR(1356),
 		               "the columns that its * stands for have changed");
 	return json_object_update_new(

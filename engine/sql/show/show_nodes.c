@@ -85,8 +85,8 @@ static void add_compute_node(struct meta *m, struct sql_rows *rows, const struct
 
 static void add_nodes(struct sql_session *s, enum meta_role role, struct sql_rows *rows)
 {
-	autofree struct cluster_node *nodes = xcalloc(CLUSTER_NODES_MAX, sizeof(*nodes));
-	size_t n = cluster_nodes(s->server->cluster, 1u << role, nodes, CLUSTER_NODES_MAX);
+	size_t n = 0;
+	autofree struct cluster_node *nodes = cluster_list(s->server->cluster, 1u << role, &n);
 	for (size_t i = 0; i < n; i++) {
 		if (role == META_BE)
 			add_backend(s->server->meta, rows, &nodes[i]);
