@@ -26,4 +26,5 @@ def vary(sql: str, run: int) -> str:
     sql = re.sub(r"(p_size = |\(l_quantity\) > |lo_quantity < |lo_quantity BETWEEN \d+ AND )(\d+)", lambda m: f"{m[1]}{int(m[2]) + run}",
                  re.sub(r"'[^']*'", literal, sql))
     # A query without a literal to vary still gets a text of its own.
-    return sql if re.search(r"\blimit \d+\W*$", sql, re.I) or not run else f"{sql.rstrip('; ')} LIMIT {10**9 + run}"
+    sql, limited = re.subn(r"\b(limit )(\d+)(?=\W*$)", lambda m: f"{m[1]}{int(m[2]) + run}", sql, flags=re.I)
+    return sql if limited or not run else f"{sql.rstrip('; ')} LIMIT {10**9 + run}"

@@ -30,6 +30,7 @@ static void apply_own_hints(const struct duck_task *t, struct scan_source *s, co
 
 struct exchange_keys {
 	const struct scan_type *wanted;
+	bool nulls; /* NULL equals NULL, so keys with a NULL make no filter */
 	bool mismatch;
 	VEC(int64_t) numbers;
 	struct scan_keys *strings;
@@ -42,6 +43,8 @@ static void add_block(void *arg, const struct xchg_column *column, const struct 
 	struct scan_type type;
 	x->mismatch |= !scan_type_of(column, &type) || type.kind == SEGMENT_WIDE ||
 	               !scan_types_match(&type, x->wanted);
+	for (size_t i = 0; x->nulls && v->validity && i < rows; i++)
+		x->mismatch |= !(v->validity[i / 8] >> (i % 8) & 1);
 	if (!x->mismatch && x->strings)
 		scan_keys_add(x->strings,
 		              &(struct segment_page){ .rows = rows,
@@ -56,14 +59,15 @@ static void add_block(void *arg, const struct xchg_column *column, const struct 
 
 /* The other side of the join came from other nodes. */
 static int filter_by_exchange(struct scan_source *s, size_t column, const char *token,
-                              const char *key, uint64_t rows, struct err *err)
+                              const json_t *hint, uint64_t rows, struct err *err)
 {
-	struct exchange_keys x = { .wanted = &s->columns.v[column].type };
+	struct exchange_keys x = { .wanted = &s->columns.v[column].type,
+		                   .nulls = data_get_bool(hint, "nulls", false) };
 	if (rows > EXCHANGE_KEYS_MAX || rows > s->estimate / 2)
 		return 0;
 	if (x.wanted->kind == SEGMENT_BYTES)
 		x.strings = scan_keys_new(SEGMENT_BYTES, 0, 0, rows);
-	int rc = duck_scan_column(token, key, add_block, &x, err);
+	int rc = duck_scan_column(token, data_text(hint, "key"), add_block, &x, err);
 	struct scan_keys *keys =
 		x.strings ? x.strings : scan_keys_of_ints(x.numbers.v, x.numbers.n);
 	vec_free(&x.numbers);
@@ -94,8 +98,7 @@ static int add_link(struct duck_task *t, const json_t *inputs, size_t to, const 
 		return 0;
 	const json_t *input = json_array_get(inputs, from);
 	if (t->inputs.v[from].token)
-		return filter_by_exchange(l.to, l.column, t->inputs.v[from].token,
-		                          data_text(hint, "key"),
+		return filter_by_exchange(l.to, l.column, t->inputs.v[from].token, hint,
 		                          (uint64_t)data_get_int(input, "rows", INT64_MAX), err);
 	l.from = t->inputs.v[from].source;
 	l.from_share = share_of(input);
@@ -104,6 +107,26 @@ static int add_link(struct duck_task *t, const json_t *inputs, size_t to, const 
 	    scan_types_match(&l.from->columns.v[l.key].type, &l.to->columns.v[l.column].type))
 		vec_push(all, l);
 	return 0;
+}
+
+/* Only planning hands filters to the scans. Where the hints name them, a much shorter statement does that. */
+static int offer_filters(struct duck_task *t, const json_t *inputs, struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	duckdb_prepared_statement statement = NULL;
+	bool named = false;
+	DATA_EACH(input, inputs) {
+		const char *filter = data_get_str(input, "hints.filter");
+		named |= filter != NULL;
+		if (filter && *filter && input_at < t->inputs.n && t->inputs.v[input_at].source)
+			(void)buf_addf(&sql, "%sSELECT 1 FROM %s%s", sql.len ? " UNION ALL " : "",
+			               t->inputs.v[input_at].table, filter);
+	}
+	int rc = !named || sql.overflow ? duck_task_prepare(t, &statement, err)
+	         : sql.len              ? duck_prepare(&t->session, sql.p, &statement, err)
+	                                : 0;
+	duckdb_destroy_prepare(&statement);
+	return rc;
 }
 
 int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *err)
@@ -116,11 +139,8 @@ int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *er
 	}
 	if (!joins || t->input_rows < TRANSFER_ROWS)
 		return 0;
-	/* A first planning hands the filters to the scans; the second then knows what they leave. */
-	duckdb_prepared_statement statement = NULL;
 	links all = { 0 };
-	int rc = duck_task_prepare(t, &statement, err);
-	duckdb_destroy_prepare(&statement);
+	int rc = offer_filters(t, inputs, err);
 	for (size_t i = 0; rc == 0 && i < t->sources.n; i++)
 		rc = scan_estimate(t->sources.v[i], err);
 	for (size_t i = 0; i < t->inputs.n; i++)

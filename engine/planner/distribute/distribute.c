@@ -111,6 +111,7 @@ static int spread(struct spreader *s, char *why, size_t why_size)
 	find_everywhere(s);
 	plan_look_at_tables(s);
 	q->root = plan_reorder(s, q->root);
+	plan_aggregate_early(s, q->root);
 	rel_prune(q);
 	if (s->p->pin)
 		return spread_pinned(s, why, why_size);

@@ -101,6 +101,15 @@ static double left(double values, double all, double rows)
 	return most(values * (1 - pow(1 - part, all / values)), 1);
 }
 
+/* The part of a column's values that the scan's filters keep, if they are all about that column. */
+static double values_kept(const struct rel *n, uint32_t col, double part)
+{
+	bool all = n->where.n > 0;
+	for (size_t i = 0; i < n->where.n; i++)
+		all &= rel_expr_within(n->where.v[i], &(struct rel_cols){ &col, 1 });
+	return all ? part : 1;
+}
+
 static void scan(struct spreader *s, struct rel *n)
 {
 	const struct plan_table *t = s->p->q->scans[n->number].table;
@@ -115,8 +124,9 @@ static void scan(struct spreader *s, struct rel *n)
 	know(s->q, n, &cols);
 	for (size_t i = 0; i < n->n_sources; i++) {
 		struct rel_column *c = &s->q->columns[n->sources[i].col];
-		n->distinct[i] =
-			left(distinct(s, n->number, n->sources[i].name), (double)t->rows, rows);
+		double values = distinct(s, n->number, n->sources[i].name);
+		n->distinct[i] = least(left(values, (double)t->rows, rows),
+		                       most(values * values_kept(n, n->sources[i].col, part), 1));
 		c->home = n;
 		c->home_rows = most(rows, 1);
 	}
@@ -161,8 +171,15 @@ static void aggregate(struct spreader *s, struct rel *n)
 		n->distinct[i] = least(plan_distinct(kid, n->groups[i].from), most(n->rows, 1));
 }
 
-double plan_join_rows(enum rel_join join, const struct rel_eq *eq, size_t n_eq, size_t n_other,
-                      const struct rel *l, const struct rel *r)
+/* Of the table that the column comes from, before any filter. */
+static double table_rows(const struct spreader *s, const struct rel *n, uint32_t col)
+{
+	const struct rel *home = s->q->columns[col].home;
+	return home ? (double)s->p->q->scans[home->number].table->rows : n->rows;
+}
+
+double plan_join_rows(const struct spreader *s, enum rel_join join, const struct rel_eq *eq,
+                      size_t n_eq, size_t n_other, const struct rel *l, const struct rel *r)
 {
 	double by = 1, matches = 1;
 	bool first = true;
@@ -170,7 +187,10 @@ double plan_join_rows(enum rel_join join, const struct rel_eq *eq, size_t n_eq, 
 		double a = plan_distinct(l, eq[i].left), b = plan_distinct(r, eq[i].right);
 		matches = least(matches, b / most(a, 1));
 		/* Keys of several columns: not more combinations than rows. */
-		by = first ? most(a, b) : most(by, least(by * most(a, b), least(l->rows, r->rows)));
+		double combinations =
+			most(least(l->rows, r->rows),
+		             least(table_rows(s, l, eq[i].left), table_rows(s, r, eq[i].right)));
+		by = first ? most(a, b) : most(by, least(by * most(a, b), combinations));
 		first = false;
 	}
 	double rows =
@@ -272,7 +292,7 @@ void plan_estimate(struct spreader *s, struct rel *n)
 		aggregate(s, n);
 		break;
 	case REL_JOIN:
-		n->rows = plan_join_rows(n->join, n->eq, n->n_eq, n->where.n, kid, n->kids[1]);
+		n->rows = plan_join_rows(s, n->join, n->eq, n->n_eq, n->where.n, kid, n->kids[1]);
 		inherit(s->q, n);
 		break;
 	case REL_SETOP:

@@ -230,8 +230,8 @@ static struct step choose(struct group *g, struct rel_eq *eq)
 			size_t n = between(g, l, r, eq);
 			double small = l->n->rows < r->n->rows ? l->n->rows : r->n->rows;
 			/* A step costs its result, and a table of the smaller side. */
-			struct step one = { .cost = small +
-				                    plan_join_rows(REL_INNER, eq, n, 0, l->n, r->n),
+			struct step one = { .cost = small + plan_join_rows(g->s, REL_INNER, eq, n,
+				                                           0, l->n, r->n),
 				            .connected = n > 0,
 				            .left = i,
 				            .right = k };
@@ -244,8 +244,9 @@ static struct step choose(struct group *g, struct rel_eq *eq)
 				continue;
 			const struct rel *right = s->n->kids[1];
 			struct step one = { .cost = right->rows +
-				                    plan_join_rows(s->n->join, s->n->eq, s->n->n_eq,
-				                                   s->n->where.n, l->n, right),
+				                    plan_join_rows(g->s, s->n->join, s->n->eq,
+				                                   s->n->n_eq, s->n->where.n, l->n,
+				                                   right),
 				            .connected = true,
 				            .left = i,
 				            .semi = k + 1 };

@@ -58,11 +58,15 @@ void plan_forget_tables(struct spreader *s);
 void plan_estimate(struct spreader *s, struct rel *n); /* once; and what lies below */
 double plan_distinct(const struct rel *n, uint32_t col);
 /* Rows of a join of estimated inputs; *distinct of its columns when not NULL. */
-double plan_join_rows(enum rel_join join, const struct rel_eq *eq, size_t n_eq, size_t n_other,
-                      const struct rel *l, const struct rel *r);
+double plan_join_rows(const struct spreader *s, enum rel_join join, const struct rel_eq *eq,
+                      size_t n_eq, size_t n_other, const struct rel *l, const struct rel *r);
 
 /* ---- reorder.c ---- */
 struct rel *plan_reorder(struct spreader *s, struct rel *n);
+
+/* ---- eager.c ---- */
+/* Puts partial aggregates below joins, where they leave far fewer rows to join. */
+void plan_aggregate_early(struct spreader *s, struct rel *n);
 
 /* ---- share.c ---- */
 /* Equal joins become one WITH entry, where that pays. */
@@ -106,6 +110,8 @@ void plan_filter_moves(struct spreader *s, const struct rel *join);
 bool plan_needs_match(enum rel_join join, bool left);
 
 /* ---- stage_hints.c ---- */
+bool plan_is_filter_key(const struct rel *n,
+                        uint32_t col); /* whether a runtime filter can be made of it */
 /* By input, as w names them; sets w->coded. */
 json_t *plan_stage_hints(const struct spreader *s, const struct rel *top, struct rel_writer *w);
 

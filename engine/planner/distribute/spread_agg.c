@@ -257,7 +257,7 @@ struct rel *plan_spread_agg(struct spreader *s, struct rel *n)
 		rel_cols_push(&groups, n->groups[i].from);
 	n->kids[0] = plan_spread_node(s, n->kids[0]);
 	const struct plan_spread *d = n->kids[0]->spread;
-	if (d->lie != PLAN_PART || plan_is_pinned(s, n) ||
+	if (d->lie != PLAN_PART || n->partial || plan_is_pinned(s, n) ||
 	    (!n->n_sets && plan_is_together(d, &groups))) {
 		n->spread = d;
 		return n;

@@ -7,6 +7,8 @@
 /* What a row costs that each node handles instead of one of them, in the bytes of plan_bytes(). */
 #define REPEATED_ROW 30
 #define MANY_VALUES 50
+#define FEW_KEYS 1000
+#define FILTERED_ROWS 50000
 /* What it costs to begin again, beside the side's own rows: once, and for each row that is read to make them. */
 #define AGAIN_BYTES (8 * PLAN_MOVE_BYTES)
 #define AGAIN_ROW_READ 2
@@ -331,12 +333,26 @@ static void move_distinct(struct spreader *s, const struct rel *join)
 		move->kids[0] = values;
 }
 
+/* A few computed keys, as of a scalar subquery, can filter the other side's scans only if an earlier stage makes them. */
+static struct rel *keys_first(struct spreader *s, const struct rel *join)
+{
+	struct rel *side = join->kids[1];
+	if (side->spread->lie != PLAN_ALL || !join->n_eq || side->rows > FEW_KEYS ||
+	    !plan_needs_match(join->join, true) ||
+	    plan_table_rows(s, join->kids[0]) < FILTERED_ROWS ||
+	    plan_is_filter_key(side, join->eq->right))
+		return side;
+	plan_set_spread(s, side, &(struct plan_spread){ .lie = PLAN_ONE });
+	return plan_move_to(s, side, PLAN_ALL, NULL);
+}
+
 struct rel *plan_spread_join(struct spreader *s, struct rel *n)
 {
 	struct joined j = { .s = s, .n = n, .sides = s->sides };
 	s->sides += 2;
 	j.l = n->kids[0] = spread_side(s, n->kids[0], j.sides);
 	j.r = n->kids[1] = spread_side(s, n->kids[1], j.sides + 1);
+	j.r = n->kids[1] = keys_first(s, n);
 	/* Who asks NOT IN must see all rows, for the NULLs among them. */
 	if (n->join != REL_MARK && (!s->random || plan_dice(s, 2))) {
 		(void)read_parts(&j, j.l, j.r->spread, true);

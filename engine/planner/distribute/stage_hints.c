@@ -1,4 +1,6 @@
 /* The hints (query/hints.h) for the scans of one stage. */
+#include <string.h>
+
 #include "engine/planner/distribute/spread.h"
 #include "engine/planner/query/hints.h"
 
@@ -16,18 +18,51 @@ static bool groups_by(const struct rel *n, uint32_t col)
 	return false;
 }
 
-/* The scan or exchange that the column comes from, through operators that a filter on it may pass. */
-static const struct rel *leaf_of(const struct rel *n, uint32_t col)
+enum { ORIGINS_MAX = 4 };
+
+struct origins {
+	struct origin {
+		const struct rel *leaf;
+		uint32_t col;
+	} v[ORIGINS_MAX];
+	size_t n;
+	bool filtered; /* they receive a filter, so each may have only some of the rows */
+};
+
+/* The inputs that the column, or one that a join made equal, comes from, through operators that a filter on it may pass. */
+static void find_origins(const struct rel *n, uint32_t col, struct origins *out)
 {
-	if (!rel_cols_has(&n->cols, col))
-		return NULL;
-	if (n->op == REL_SCAN || n->op == REL_MOVE)
-		return n;
-	if (n->op == REL_JOIN)
-		return leaf_of(n->kids[!rel_cols_has(&n->kids[0]->cols, col)], col);
-	return n->op == REL_FILTER || n->op == REL_PROJECT || groups_by(n, col)
-	               ? leaf_of(n->kids[0], col)
-	               : NULL;
+	if (n->op == REL_SCAN || n->op == REL_MOVE || n->op == REL_REF) {
+		if (rel_cols_has(&n->cols, col) && out->n < ORIGINS_MAX)
+			out->v[out->n++] = (struct origin){ n, col };
+	} else if (n->op == REL_JOIN) {
+		bool right = !rel_cols_has(&n->kids[0]->cols, col);
+		find_origins(n->kids[right], col, out);
+		for (const struct rel_eq *e = n->eq;
+		     n->join == REL_INNER && e && e < n->eq + n->n_eq && out->n < ORIGINS_MAX; e++)
+			if (!e->nulls && (right ? e->right : e->left) == col)
+				find_origins(n->kids[!right], right ? e->left : e->right, out);
+	} else if (n->op == REL_SETOP && out->filtered && rel_cols_has(&n->cols, col)) {
+		for (size_t i = 0; strcmp(n->setop, "UNION ALL") == 0 && i < n->n_kids; i++)
+			find_origins(n->kids[i], n->maps[i].v[rel_cols_find(&n->cols, col)], out);
+	} else if (n->op == REL_CTE && !n->recursive && rel_cols_has(&n->cols, col)) {
+		const struct rel *body = n->kids[1];
+		if (body->op == REL_REF && body->number == n->number &&
+		    rel_cols_has(&body->cols, col))
+			find_origins(n->kids[0], body->maps[0].v[rel_cols_find(&body->cols, col)],
+			             out);
+		else
+			find_origins(body, col, out);
+	} else if (n->op == REL_FILTER || n->op == REL_PROJECT || groups_by(n, col)) {
+		find_origins(n->kids[0], col, out);
+	}
+}
+
+bool plan_is_filter_key(const struct rel *n, uint32_t col)
+{
+	struct origins found = { 0 };
+	find_origins(n, col, &found);
+	return found.n > 0;
 }
 
 static const char *stored_name(const struct rel *scan, uint32_t col)
@@ -38,16 +73,65 @@ static const char *stored_name(const struct rel *scan, uint32_t col)
 	return NULL;
 }
 
-static void hint_join(struct hinter *h, const struct rel *side, uint32_t col,
-                      const struct rel *other, uint32_t key)
+static bool adds_nulls(const struct rel *n)
 {
-	const struct rel *to = leaf_of(side, col), *from = leaf_of(other, key);
-	if (!stored_name(to, col) || !from)
+	bool adds = n->op == REL_JOIN && n->join != REL_INNER && n->join != REL_SEMI;
+	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
+		adds |= adds_nulls(n->kids[i]);
+	return adds;
+}
+
+static void hint_pair(struct hinter *h, struct origin to, struct origin from, bool nulls)
+{
+	const char *input = h->w->input(h->w->arg, from.leaf),
+		   *column = stored_name(to.leaf, to.col);
+	bool stored = from.leaf->op == REL_SCAN;
+	if (!column || !input || !h->w->input(h->w->arg, to.leaf) || (nulls && stored))
 		return;
-	autofree char *position = xasprintf("o%zu", rel_cols_find(&from->cols, key));
-	plan_hint_join(h->all, h->w->input(h->w->arg, to), stored_name(to, col),
-	               h->w->input(h->w->arg, from),
-	               from->op == REL_MOVE ? position : stored_name(from, key));
+	size_t at = rel_cols_find(&from.leaf->cols, from.col);
+	if (from.leaf->op == REL_REF)
+		at = rel_cols_find(&h->s->q->ctes[from.leaf->number]->maps[0],
+		                   from.leaf->maps[0].v[at]);
+	autofree char *position = xasprintf("o%zu", at);
+	json_t *hint = plan_hint_join(h->all, h->w->input(h->w->arg, to.leaf), column, input,
+	                              stored ? stored_name(from.leaf, from.col) : position);
+	if (nulls)
+		json_object_set_new(hint, "nulls", json_true());
+}
+
+static void hint_join(struct hinter *h, const struct rel *n, const struct rel_eq *e, bool left)
+{
+	struct origins to = { .filtered = true }, from = { 0 };
+	if (!plan_needs_match(n->join, left) || (e->nulls && adds_nulls(n->kids[left])))
+		return;
+	find_origins(n->kids[!left], left ? e->left : e->right, &to);
+	find_origins(n->kids[left], left ? e->right : e->left, &from);
+	for (size_t i = 0; i < to.n; i++)
+		for (size_t k = 0; k < from.n; k++)
+			hint_pair(h, to.v[i], from.v[k], e->nulls);
+}
+
+/* n: a scan, or a filter directly over one. */
+static void hint_filter(struct hinter *h, const struct rel *n)
+{
+	const struct rel *scan = n->op == REL_SCAN ? n : n->kids[0];
+	json_t *hints = json_object_get(h->all, h->w->input(h->w->arg, scan));
+	_cleanup_buf_ struct buf sql = BUF_INIT(REL_TEXT_MAX);
+	autofree uint32_t *names = xcalloc(h->s->q->n_columns + 1, sizeof(*names));
+	struct rel_writer w = { .out = &sql, .names = names, .coded = h->w->coded, .q = h->s->q };
+	if (hints && n->where.n)
+		rel_sql(&w, n, &(struct rel_cols){ 0 });
+	const char *alias = strstr(buf_cstr(&sql), " AS t1");
+	json_object_set_new(hints, "filter", json_string(alias && !sql.overflow ? alias : ""));
+}
+
+static void hint_filters(struct hinter *h, const struct rel *n)
+{
+	if (n->op == REL_SCAN || (n->op == REL_FILTER && n->kids[0]->op == REL_SCAN))
+		hint_filter(h, n);
+	else if (n->op != REL_MOVE)
+		for (size_t i = n->op == REL_CTE && h->w->input(h->w->arg, n); i < n->n_kids; i++)
+			hint_filters(h, n->kids[i]);
 }
 
 static bool is_large(const struct hinter *h, const struct rel *n)
@@ -95,10 +179,8 @@ static void visit(struct hinter *h, const struct rel *n)
 	if (n->op == REL_MOVE)
 		return;
 	for (size_t i = 0; n->op == REL_JOIN && i < n->n_eq; i++) {
-		if (!n->eq[i].nulls && plan_needs_match(n->join, true))
-			hint_join(h, n->kids[0], n->eq[i].left, n->kids[1], n->eq[i].right);
-		if (!n->eq[i].nulls && plan_needs_match(n->join, false))
-			hint_join(h, n->kids[1], n->eq[i].right, n->kids[0], n->eq[i].left);
+		hint_join(h, n, &n->eq[i], true);
+		hint_join(h, n, &n->eq[i], false);
 	}
 	if (n->op == REL_SORT)
 		hint_top(h, n);
@@ -112,5 +194,6 @@ json_t *plan_stage_hints(const struct spreader *s, const struct rel *top, struct
 {
 	struct hinter h = { s, w, json_object() };
 	visit(&h, top);
+	hint_filters(&h, top);
 	return h.all;
 }

@@ -17,14 +17,16 @@ static json_t *member(json_t *parent, const char *key, json_t *(*make)(void))
 	return json_object_get(parent, key);
 }
 
-void plan_hint_join(json_t *all, const char *input, const char *column, const char *from,
-                    const char *key)
+json_t *plan_hint_join(json_t *all, const char *input, const char *column, const char *from,
+                       const char *key)
 {
 	json_t *joins = member(member(all, input, json_object), "joins", json_array);
 	(void)member(all, from, json_object);
-	if (json_array_size(joins) < PLAN_HINT_JOINS_MAX)
+	size_t at = json_array_size(joins);
+	if (at < PLAN_HINT_JOINS_MAX)
 		json_array_append_new(joins, json_pack("{s:s, s:s, s:s}", "column", column, "from",
 		                                       from, "key", key));
+	return json_array_get(joins, at);
 }
 
 void plan_hint_codes(json_t *all, const char *input, const char *column)

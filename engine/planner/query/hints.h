@@ -14,9 +14,9 @@ enum {
 /* For a query that runs as one task: {scan name: hints}. Adds casts to the tree, where a column may be returned as codes. */
 json_t *plan_hints(struct plan_query *q);
 
-/* `all` is such an object. */
-void plan_hint_join(json_t *all, const char *input, const char *column, const char *from,
-                    const char *key);
+/* `all` is such an object. The join hint is borrowed; NULL: there are too many. */
+json_t *plan_hint_join(json_t *all, const char *input, const char *column, const char *from,
+                       const char *key);
 void plan_hint_codes(json_t *all, const char *input, const char *column);
 void plan_hint_top(json_t *all, const char *input, const char *column, int64_t rows,
                    bool descending, bool nulls_first);

@@ -105,7 +105,8 @@ static int get(struct rel_reader *r, const json_t *o, struct rel_view *ret)
 	uint64_t number;
 	if (strcmp(rel_function_name(o), "seq_scan") != 0)
 		return rel_read_series(r, o, ret);
-	if (strncmp(table, "__s", 3) != 0 || str_to_u64(str_of(table + 3), &number) < 0)
+	if (strncmp(table, "__s", 3) != 0 ||
+	    str_to_u64((struct str){ table + 3, strcspn(table + 3, "_") }, &number) < 0)
 		return rel_unknown(r, "a scan of", rel_function_name(o));
 	struct rel *n = rel_new(r->q, REL_SCAN, 0);
 	n->number = (uint32_t)number;

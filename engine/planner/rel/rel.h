@@ -112,6 +112,7 @@ struct rel {
 	} *eq;
 	size_t n_eq;
 	uint32_t mark;
+	bool partial;   /* AGG: a group may occur several times in its result */
 	bool recursive; /* CTE: its first kid is a union that refers to it, and its second a REF */
 	const char *series; /* VALUES: a table function of `limit` rows instead of constants */
 	const char *setop;  /* "UNION ALL", "EXCEPT"… */
