@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import engine_bench
 import ssb_oracle
 import tpc_data
 import tpc_engine
@@ -81,10 +82,12 @@ class Table:
 
     def gains(self) -> Iterator[list[float]]:
         def read_without_cache() -> None:
-            for query in self.queries.values():
-                self.change(self.texts(query, RANGES[1])[0])
+            for query in [*self.queries.values()] * 2:
+                self.change(self.texts(query, RANGES[2])[0])  # another text, so that no plan is cached
+            engine_bench.wait_until_idle(self.engine)
         read_without_cache()
         yield self.once()
+        yield [self.gain(query, RANGES[0]) for query in self.queries.values()]
         yield [statistics.median(self.gain(query, days, CLIENTS) for days in RANGES) for query in self.queries.values()]
         self.restart()
         read_without_cache()
@@ -107,8 +110,9 @@ def main() -> int:
              "Star Schema Benchmark's 13\nqueries over tables partitioned by quarter, result cache off, answers compared with DuckDB's. "
              f"Times faster than without the cache:\ngeometric mean (worst). Warm: {CLIENTS} clients, "
              "the median of five ranges of dates that "
-             "widen, narrow and slide. The others: one client, once.", "",
-             "| table | first run | warm | after a restart of all | first run after 1% was appended |", "|---|---|---|---|---|"]
+             "widen, narrow and slide. The others: one client, once. The second range stores entries by partition.", "",
+             "| table | first run | second range | warm | after a restart of all | first run after 1% was appended |",
+             "|---|---|---|---|---|---|"]
     with tpc_engine.loaded(suite, 1, 1) as engine:
         for title, flat, place in (("flat", True, LOCAL), ("star", False, LOCAL), ("star in the bucket", False, BUCKET)):
             table = Table(engine, suite, title.replace(" ", "_"), flat, place)

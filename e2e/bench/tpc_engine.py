@@ -207,4 +207,5 @@ def loaded(suite: Suite, be: int, cn: int, *, memory: str = "4G", shape: str = "
     copy(kept, run)
     engine_fixture.PORTS = itertools.cycle(range(14000, 30000))
     with Loaded(suite, run, be, cn, memory) as engine:
+        engine.sql("SET GLOBAL enable_query_cache = false")
         yield engine

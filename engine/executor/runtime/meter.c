@@ -136,3 +136,15 @@ void duck_meter_end(struct duck_meter *m, struct duck_usage *u)
 	m->n--;
 	pthread_mutex_unlock(&m->lock);
 }
+
+unsigned duck_meter_running(struct duck_meter *m)
+{
+	unsigned n = 0;
+	if (!m)
+		return 0;
+	pthread_mutex_lock(&m->lock);
+	for (const struct duck_usage *u = m->running; u; u = u->next)
+		n++;
+	pthread_mutex_unlock(&m->lock);
+	return n;
+}

@@ -27,5 +27,6 @@ int duck_meter_start(struct duck *d, struct duck_meter **ret, struct err *err);
 void duck_meter_stop(struct duck_meter *m); /* NULL is fine, here and below */
 void duck_meter_begin(struct duck_meter *m, struct duck_usage *u);
 void duck_meter_end(struct duck_meter *m, struct duck_usage *u);
+unsigned duck_meter_running(struct duck_meter *m);
 
 #endif

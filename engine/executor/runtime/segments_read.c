@@ -3,6 +3,7 @@
 
 #include "engine/executor/runtime/input.h"
 #include "engine/executor/runtime/merge.h"
+#include "engine/executor/runtime/meter.h"
 #include "engine/executor/runtime/segments.h"
 #include "engine/executor/scan/deletes.h"
 #include "engine/executor/scan/function.h"
@@ -85,6 +86,8 @@ static int open_part(struct duck_task *t, const char *path, struct scan_part *pa
 static struct scan_source *new_source(struct duck_task *t)
 {
 	struct scan_source *s = scan_source_new();
+	unsigned tasks = duck_meter_running(t->session.duck->meter);
+	s->threads = tasks > 1 ? ((unsigned)t->session.duck->threads + tasks - 1) / tasks : 0;
 	s->cancelled = &t->session.cancelled;
 	vec_push(&t->sources, s);
 	return s;

@@ -10,6 +10,7 @@
 
 enum {
 	TYPES_MAX = 4096,
+	LONG_SCAN_ROWS = 16 << 20,
 	/* A chunk is returned unfilled after so many row groups or bytes, so that a LIMIT ends the scan early. */
 	CHUNK_UNITS = 32,
 	CHUNK_BYTES = 2 << 20,
@@ -126,6 +127,13 @@ static void global_free(void *data)
 	free(g);
 }
 
+/* Each thread builds a hash table of its own, which is wasted on a busy node. A long scan may outlast the other tasks. */
+static size_t useful_threads(const struct scan_source *s)
+{
+	size_t all = 1 + s->units.n / 4, share = s->threads + s->rows / LONG_SCAN_ROWS;
+	return s->threads && share < all ? share : all;
+}
+
 static void on_start(duckdb_v2_table_function_init_global_info_handle info,
                      duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
 {
@@ -144,7 +152,7 @@ static void on_start(duckdb_v2_table_function_init_global_info_handle info,
 		rows += scan_cursor_prunes(c, s->judged) ? 0 : c->rows;
 	}
 	(void)duckdb_v2_table_function_init_global_set_max_threads(
-		info, rows < SCAN_ROWS_PER_THREAD ? 1 : 1 + s->units.n / 4, NULL);
+		info, rows < SCAN_ROWS_PER_THREAD ? 1 : useful_threads(s), NULL);
 	(void)duckdb_v2_table_function_init_global_set_global_state(
 		info, &(duckdb_v2_opaque){ .ptr = g, .destroy = global_free }, NULL);
 }

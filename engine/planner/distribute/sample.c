@@ -20,12 +20,39 @@ struct samples {
 	struct buf table; /* of the scan that is being written */
 };
 
+/* Most filters of a dashboard return unchanged. A slot has a filter's hash, with its count of matches in the low bits. */
+enum { COUNTS = 4096, COUNT_MASK = (1 << 20) - 1 };
+static _Atomic uint64_t counts[COUNTS];
+
+static uint64_t filter_hash(const struct spreader *s, const struct rel *scan)
+{
+	uint64_t h = str_hash(str_of(s->known[scan->number]->sample_path), 0);
+	for (size_t i = 0; i < scan->where.n; i++) {
+		const struct rel_expr *e = scan->where.v[i];
+		h = str_hash((struct str){ e->text, e->len }, h);
+		for (size_t k = 0; k < e->n_holes; k++)
+			h = str_hash(str_of(s->q->columns[e->holes[k].col].name), h);
+	}
+	return h;
+}
+
+static void set_kept(struct spreader *s, const struct rel *scan, uint64_t matches)
+{
+	s->kept[scan->number] =
+		(matches ? (double)matches : UNSEEN) / (double)s->known[scan->number]->sample_rows;
+}
+
 static void collect(struct samples *m, const struct rel *n)
 {
 	for (size_t i = 0; i < n->n_kids; i++)
 		collect(m, n->kids[i]);
 	const struct stats_table *st = n->op == REL_SCAN ? m->s->known[n->number] : NULL;
-	if (st && st->sample_path && st->sample_rows > 0 && n->where.n)
+	if (!st || !st->sample_path || st->sample_rows <= 0 || !n->where.n)
+		return;
+	uint64_t hash = filter_hash(m->s, n), slot = counts[hash % COUNTS];
+	if ((slot ^ hash) <= COUNT_MASK)
+		set_kept(m->s, n, slot & COUNT_MASK);
+	else
 		vec_push(&m->scans, n);
 }
 
@@ -85,11 +112,11 @@ static void take_counts(struct samples *m, const char *text)
 {
 	struct str rest = str_of(text), one;
 	for (size_t i = 0; i < m->scans.n && str_split(&rest, ',', &one); i++) {
-		uint32_t number = m->scans.v[i]->number;
-		double all = (double)m->s->known[number]->sample_rows;
-		int64_t kept;
-		if (str_to_i64(one, &kept) == 0)
-			m->s->kept[number] = (kept ? (double)kept : UNSEEN) / all;
+		uint64_t matches, hash = filter_hash(m->s, m->scans.v[i]);
+		if (str_to_u64(one, &matches) < 0 || matches > COUNT_MASK)
+			continue;
+		set_kept(m->s, m->scans.v[i], matches);
+		counts[hash % COUNTS] = (hash & ~(uint64_t)COUNT_MASK) | matches;
 	}
 }
 

@@ -1,6 +1,7 @@
 /* What a session says of exchange, goal and prices, and the compute nodes that its goal is worth. */
 #include <math.h>
 
+#include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/planner/placement/price.h"
 #include "engine/sql/query/query_priv.h"
@@ -52,12 +53,30 @@ struct plan_width sql_query_width(struct sql_query *q)
 	return plan_width(d, &work, sql_query_exchange(q));
 }
 
+/* Behind a long queue, more nodes only add work. One CN suffices if each can cache the whole tables. */
+static bool is_crowded(const struct sql_query *q)
+{
+	enum { TABLE_BYTES = 1 << 30 };
+	struct admit_load load;
+	int64_t bytes = 0;
+	for (size_t i = 0; q->bound && !q->ticket && i < q->bound->n_tables; i++) {
+		const struct plan_table *t = q->bound->tables[i];
+		bytes += t->lake ? TABLE_BYTES : t->storage == META_BUCKET ? t->bytes : 0;
+	}
+	if (!bytes || bytes >= TABLE_BYTES)
+		return false;
+	admit_get_load_of(q->cx->server->admit, q->warehouse, NULL, &load);
+	return load.pending - load.be.pending - load.held_back > load.slots_cn;
+}
+
 /* A statement gets the same ones each time, for their caches. */
 void sql_query_narrow(struct sql_query *q)
 {
 	size_t all = 0, kept = 0;
 	for (size_t i = 0; i < q->n_nodes; i++)
 		all += q->nodes[i].role == META_CN;
+	if (all > 1 && is_crowded(q))
+		q->width = 1;
 	if (!q->width || all <= q->width)
 		return;
 	for (size_t i = 0, turn = q->statement % all; i < q->n_nodes; i++)
