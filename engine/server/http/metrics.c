@@ -42,7 +42,7 @@ static void of_plans(struct buf *out, struct front *f)
 	static const char name[] = "roost_fe_query_fallback_total";
 	autofree struct profile_fallback *all = xcalloc(PROFILE_FALLBACKS_MAX, sizeof(*all));
 	size_t n = profile_fallbacks(f->config.profiles, all);
-	prom_family(out, name, "counter", "Queries that used the fallback planner, by reason");
+	prom_family(out, name, "counter", "Queries that could not be distributed, by reason");
 	for (size_t i = 0; i < n; i++)
 		prom_series(out, name, (double)all[i].queries, "reason", all[i].reason, NULL);
 }
