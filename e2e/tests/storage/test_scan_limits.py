@@ -46,6 +46,8 @@ def test_strings_of_a_megabyte(sql):
         sql(f"INSERT INTO texts SELECT g + {40 * n}, concat(repeat('x', 1048570), g + {100000 + 40 * n}) {series(40)}")
     assert sql("SELECT sum(length(s)), count(DISTINCT right(s, 6)) FROM texts") == ((480 << 20, 480),)
     assert sql("SELECT k, s FROM texts WHERE s LIKE '%100333'") == ((333, "x" * 1048570 + "100333"),)
+    assert sql("SELECT sum(length(s)) FROM texts WHERE k % 7 < 9") == ((480 << 20,),)
+    sql("ANALYZE TABLE texts")
 
 
 @pytest.mark.skipif(not SOAK, reason="writes 2.9 GB: ROOST_SOAK=1")

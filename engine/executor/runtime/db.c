@@ -155,7 +155,8 @@ static int lock_down(duckdb_connection con, const struct duck_config *config, st
 		/* The adaptive default would download the columns between those that are read. */
 		{ "GLOBAL parquet_prefetch_column_gap", "65536" },
 		{ "max_expression_depth", "1000" },
-		{ "allowed_configs", "['memory_limit','disabled_optimizers','enable_optimizer']" },
+		{ "allowed_configs", "['memory_limit','disabled_optimizers','enable_optimizer',"
+		                     "'debug_enable_caching_operators']" },
 		{ "lock_configuration", "true" },
 	};
 	int rc = set_literal(con, "TimeZone", "UTC", err);

@@ -5,7 +5,7 @@
 #include "engine/executor/scan/cache.h"
 #include "lib/base/fd.h"
 
-enum { MOST_PERCENT = 70, LEAST_PERCENT = 4, STEP_PERCENT = 5 };
+enum { MOST_PERCENT = 70, LEAST_PERCENT = 4, STEP_PERCENT = 5, OVER_PERCENT = 10 };
 
 /* jemalloc's; absent under the sanitizers. */
 int mallctl(const char *name, void *old, size_t *old_len, void *fresh, size_t fresh_len)
@@ -35,7 +35,10 @@ void duck_memory_balance(int64_t memory_limit)
 	int64_t capacity = used + memory_limit - resident_bytes();
 	bool shrinks =
 		used > (LEAST_PERCENT + 1) * percent && capacity < used - STEP_PERCENT * percent;
-	if (shrinks) { /* freed memory that the allocator still holds goes first */
+	if (shrinks ||
+	    capacity <
+	            used - OVER_PERCENT *
+	                            percent) { /* freed memory that the allocator still holds goes first */
 		purge();
 		capacity = used + memory_limit - resident_bytes();
 	} else if (capacity < used) {

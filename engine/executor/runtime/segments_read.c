@@ -80,7 +80,14 @@ static int open_part(struct duck_task *t, const char *path, struct scan_part *pa
 		                      : rc; /* -EBADMSG would report a lost exchange input */
 	t->input_bytes += part->file->segment->bytes;
 	t->input_rows += part->file->segment->rows;
-	return 0;
+	if (!part->file->long_values || t->long_values)
+		return 0;
+	/* Filters and joins would collect the scan's small chunks into full ones. */
+	t->long_values = true;
+	rc = duck_run(&t->session, "SET SESSION debug_enable_caching_operators = false", err);
+	if (rc < 0)
+		scan_part_release(part);
+	return rc;
 }
 
 static struct scan_source *new_source(struct duck_task *t)

@@ -37,6 +37,7 @@ struct duck_task {
 	struct duck_load *loads; /* load.h */
 	json_t *load;            /* counts of a load, for the answer */
 	uint64_t input_bytes, input_rows; /* rows: of segments */
+	bool long_values;                 /* in one of its segments */
 };
 
 /* t must be zeroed; the answer is {"ok":…} without an id, always one. */

@@ -10,6 +10,7 @@
 enum { ADMIT_ONE_IN = 5 };
 /* A small cache keeps no large block: queries of such values need memory faster than the cache can give it back. */
 enum { LARGE_BYTES = 4 << 20, LARGE_BLOCKS_MIN = 128 };
+enum { LONG_VALUE_BYTES = 16 << 10 };
 
 static struct {
 	pthread_mutex_t lock;
@@ -167,6 +168,9 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 		                 .id = segment_hash_bytes(str_of(path)),
 		                 .pages = xcalloc(slots + 1, sizeof(void *)) };
 	f->blooms = slots > n ? f->pages + n : NULL;
+	for (size_t i = 0; i < n; i++)
+		f->long_values |= s->pages[i].entries &&
+		                  s->pages[i].raw_bytes / s->pages[i].entries > LONG_VALUE_BYTES;
 	f->block.is_file = true;
 	f->block.bytes = sizeof(*f) + s->memory + slots * sizeof(void *) + 2 * strlen(path);
 	return f;

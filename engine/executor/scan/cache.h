@@ -19,6 +19,7 @@ struct scan_block {
 struct scan_file {
 	struct scan_block block;
 	struct segment *segment;
+	bool long_values; /* a full vector of them takes tens of megabytes or more */
 	char *path;
 	uint64_t id; /* hash of the path */
 	struct scan_block **pages,
