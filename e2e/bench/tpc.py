@@ -40,6 +40,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--memory", default="4G", help="mem_limit of each worker (default 4G)")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="session variable")
     parser.add_argument("--sql", action="append", default=[], help="a query of your own")
+    parser.add_argument("--tls", action="store_true", help="require TLS between nodes")
     parser.add_argument("--explain", action="store_true")
     parser.add_argument("--exec", metavar="COMMAND", help="a shell command instead of queries; $PORT: MySQL, $HTTP: the web page")
     parser.add_argument("--reload", action="store_true", help="load the tables again (after a change of what a load writes)")
@@ -132,7 +133,7 @@ def main() -> int:
         if args.cn:
             subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], check=True, stdout=subprocess.DEVNULL)
     tpc_engine.enter_namespace()
-    with tpc_engine.loaded(suite, args.be, args.cn, memory=args.memory, shape=args.shape, again=args.reload) as engine:
+    with tpc_engine.loaded(suite, args.be, args.cn, memory=args.memory, shape=args.shape, again=args.reload, tls=args.tls) as engine:
         if args.exec:
             env = dict(os.environ, PORT=str(engine.query_port), HTTP=str(engine.http_port))
             return subprocess.run(args.exec, shell=True, env=env, check=False).returncode

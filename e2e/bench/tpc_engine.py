@@ -26,6 +26,7 @@ import pymysql
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 import engine_fixture
+import query_tls
 from tpc_data import FACTS, STORE, Suite
 
 BUCKETS = 6
@@ -193,7 +194,8 @@ def keep(suite: Suite, be: int, cn: int, memory: str, shape: str, kept: pathlib.
 
 
 @contextlib.contextmanager
-def loaded(suite: Suite, be: int, cn: int, *, memory: str = "4G", shape: str = "plain", again: bool = False) -> Iterator[Loaded]:
+def loaded(suite: Suite, be: int, cn: int, *, memory: str = "4G", shape: str = "plain", again: bool = False,
+           tls: bool = False) -> Iterator[Loaded]:
     """The engine, up, with the suite's tables in the database of its name."""
     kept = STORE / "loaded" / f"{suite.folder.name}-{shape}-be{be}-cn{cn}"
     kept.parent.mkdir(exist_ok=True)
@@ -206,6 +208,11 @@ def loaded(suite: Suite, be: int, cn: int, *, memory: str = "4G", shape: str = "
     run = STORE / "run" / RUN / "copy"
     copy(kept, run)
     engine_fixture.PORTS = itertools.cycle(range(14000, 30000))
-    with Loaded(suite, run, be, cn, memory) as engine:
+    engine = Loaded(suite, run, be, cn, memory)
+    if tls:
+        conf = f"\nroost_tls_dir = {query_tls.certificate(run / 'tls')}\nroost_tls_server_name = 127.0.0.1\nroost_tls_mode = required\n"
+        engine.fe_conf += conf
+        engine.worker_conf += conf
+    with engine:
         engine.sql("SET GLOBAL enable_query_cache = false")
         yield engine

@@ -25,6 +25,7 @@ spec:
     relabelings:
     - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], targetLabel: service, replacement: "${1}-service"}
     - {sourceLabels: [service], regex: "(.*)-..-service", targetLabel: app_starrocks_ownerreference_name}
+    - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], targetLabel: app_kubernetes_io_component}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

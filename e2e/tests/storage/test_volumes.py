@@ -55,6 +55,25 @@ def test_backup_and_garbage_collection(engine, store):
     assert store.sql("SELECT * FROM t") == ((1,),)
 
 
+def test_a_cluster_snapshot_restores_its_volumes(engine, store):
+    moved = f"CREATE STORAGE VOLUME moved TYPE = S3 LOCATIONS = ('{store.url}%s') PROPERTIES ({store.keys})"
+    repository = f"CREATE REPOSITORY whole WITH BROKER ON LOCATION 's3://roost/whole' PROPERTIES ({store.keys})"
+    for statement in (moved % "old", repository, f"SET {store.db} AS DEFAULT STORAGE VOLUME", "CREATE TABLE a AS SELECT 1 k",
+                      "CREATE TABLE b PROPERTIES ('storage_volume' = 'moved') AS SELECT 2 k", "CREATE USER bob",
+                      "GRANT USAGE ON STORAGE VOLUME moved TO bob", "BACKUP CLUSTER SNAPSHOT s TO whole"):
+        store.sql(statement)
+    state = f"SELECT * FROM {store.db}.a, {store.db}.b", f"DESC STORAGE VOLUME {store.db}", "SHOW GRANTS FOR bob"
+    before = [engine.sql(statement) for statement in state]
+    with Faulty(be=0, cn=1, s3=False, fe_conf=engine.fe_conf) as new:
+        for statement in moved % "new", repository, "RESTORE CLUSTER SNAPSHOT s FROM whole":
+            new.sql(statement)
+        assert [new.sql(statement) for statement in state] == before
+        assert [len(store.keys_under(f"{prefix}tables/")) for prefix in ("", "old/", "new/")] == [2, 1, 1]
+        new.sql(f"DROP TABLE {store.db}.a FORCE")
+        new.wait("its own copy is deleted", lambda: len(store.keys_under("tables/")) == 1)
+    assert [engine.sql(statement) for statement in state] == before
+
+
 def test_grants_and_databases(store):
     create = f"CREATE TABLE t (k INT) PROPERTIES ('storage_volume' = '{store.db}')"
     store.sql("CREATE USER ann")

@@ -22,7 +22,8 @@ static bool is_exported(const json_t *entry)
 		if (data_is(entry, "k", kinds[i]))
 			return true;
 	return data_is(entry, "k", "definition") &&
-	       (data_is(entry, "kind", META_CATALOG) || data_is(entry, "kind", META_DB_VOLUME));
+	       (data_is(entry, "kind", META_CATALOG) || data_is(entry, "kind", META_DB_VOLUME) ||
+	        data_is(entry, "kind", META_VOLUME));
 }
 
 int meta_export(struct meta *m, json_t **ret, struct err *err)
@@ -94,9 +95,13 @@ static int keep_definitions(const struct meta_state *s, const char *origin, stru
 	_cleanup_json_ json_t *all = meta_state_definitions(s, NULL);
 	json_array_append_new(
 		all, json_pack("{s:s, s:s, s:{}}", "kind", META_ORIGIN, "name", origin, "is"));
-	DATA_EACH(d, all)
+	DATA_EACH(d, all) {
+		if (data_is(d, "kind", META_VOLUME)) /* the files were restored into this one */
+			(void)json_object_del(json_object_get(into->definitions, META_VOLUME),
+			                      data_text(d, "name"));
 		if (meta_apply_define(into, d, NULL, err) < 0)
 			return err->code;
+	}
 	return 0;
 }
 

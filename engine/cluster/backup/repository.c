@@ -25,6 +25,7 @@ struct copies {
 	const struct backup_job *job;
 	json_t *repository, *volume; /* rpc.h's S3 */
 	const char *missing;         /* the name of a volume */
+	const json_t *catalog;       /* of a cluster snapshot that is restored whole; or NULL */
 	char *folder;
 	VEC(struct copy) all;
 	atomic_bool failed;
@@ -67,6 +68,13 @@ static char *use_volume(struct copies *c, const json_t *table)
 	struct meta_volume v = meta_volume_of(
 		m, data_get(table, "def.properties"),
 		(struct meta_volume){ c->job->volume.s3_json, c->job->volume.s3_path });
+	const json_t *saved =
+		v.s3_json || !data_get(table, "def.properties.storage_volume") ? NULL : c->catalog;
+	DATA_EACH(d, saved)
+		if (data_is(d, "kind", META_VOLUME) &&
+		    data_is(d, "name", data_text(table, "def.properties.storage_volume")))
+			v = (struct meta_volume){ data_get_str(d, "is.s3"),
+				                  data_text(d, "is.prefix") };
 	json_decref(c->volume);
 	c->volume = json_loads(v.s3_json, 0, NULL);
 	if (!c->volume && !c->missing)
@@ -252,6 +260,8 @@ int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *t
                  struct err *err)
 {
 	_cleanup_(copies_clear) struct copies c = copies_of(job, snapshot, err);
+	bool whole = tables == json_object_get(snapshot, "tables");
+	c.catalog = whole ? data_get(snapshot, "catalog") : NULL;
 	DATA_EACH(table, tables) {
 		autofree char *prefix = use_volume(&c, table),
 			      *folder = meta_objects_folder(job->meta, prefix);
@@ -262,7 +272,7 @@ int backup_bring(const struct backup_job *job, const json_t *snapshot, json_t *t
 				fd_random_hex(id, RPC_ID_LEN / 2);
 				if (rpc_is_segment(data_text(rowset, "id")))
 					rpc_mark_segment(id);
-				if (tables != json_object_get(snapshot, "tables"))
+				if (!whole)
 					json_object_set_new(rowset, "id", json_string(id));
 				DATA_EACH(node, json_object_get(tablet, "replicas"))
 					add(&c, rowset, tablet, json_pack("[o]", json_copy(node)),

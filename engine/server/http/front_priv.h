@@ -69,6 +69,7 @@ json_t *front_groups(struct front *f); /* the load of each resource group */
 void front_workload_metrics(struct front *f, struct buf *out);
 void front_availability_metrics(struct front *f, struct buf *out);
 void front_catalog_metrics(struct front *f, struct buf *out);
+void front_job_metrics(struct front *f, struct buf *out);
 void front_metrics(void *front, struct http_req *r);
 void front_load_document(void *front, struct http_req *r);
 void front_drain(void *front, struct http_req *r);

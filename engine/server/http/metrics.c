@@ -135,6 +135,7 @@ void front_metrics(void *arg, struct http_req *r)
 	of_queue(&out, f, &load);
 	of_nodes(&out, f);
 	front_availability_metrics(f, &out);
+	front_job_metrics(f, &out);
 	sql_routine_metrics(&out);
 	front_catalog_metrics(f, &out);
 	prom_single(&out, "starrocks_fe_max_journal_id", "gauge",

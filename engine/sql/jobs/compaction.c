@@ -94,6 +94,7 @@ static void *run_task(void *arg)
 		                              .pending_timeout_ms = TIMEOUT_MS };
 	const struct sql_subset subset = { t->table->id, t->job.files, SQL_SUBSET_EXACTLY,
 		                           t->job.tombstones };
+	const char *kind = lane_of(&t->job) == LARGE ? "base" : "cumulative";
 	const struct sql_insert insert = { .db = t->db,
 		                           .table = t->name,
 		                           .query = buf_str(&text),
@@ -101,6 +102,7 @@ static void *run_task(void *arg)
 		                           .whole = true,
 		                           .takes = t->job.tombstones,
 		                           .subset = &subset,
+		                           .compaction = kind,
 		                           .cancelled = is_stopping,
 		                           .cancelled_arg = t->owner };
 	t->rc = sql_query_insert(&cx, &insert, &rows, &err);

@@ -154,6 +154,8 @@ static int begin(struct sql_query *q, const struct sql_insert *in, struct meta_t
 	if (in->txn)
 		return meta_txn_again(server->meta, in->txn, &rq, ret, q->err);
 	int rc = meta_txn_begin(server->meta, &rq, ret, q->err);
+	if (rc == 0 && in->compaction)
+		json_object_set_new(ret->output, "compaction", json_string(in->compaction));
 	if (rc != META_TXN_LABEL_EXISTS)
 		return rc;
 	return err_set(q->err, SQL_ERR(1064), "Label [%.128s] has already been used.", ret->label);

@@ -100,7 +100,8 @@ struct sql_insert {
 	bool changes, takes;
 	bool queues;                     /* it waits as its label says: query/conflict.h */
 	const struct sql_subset *subset; /* of the table that the query reads; NULL: all files */
-	bool (*cancelled)(void *arg);    /* asked while it runs; NULL: never */
+	const char *compaction; /* "base" or "cumulative", for the workers' metrics; or NULL */
+	bool (*cancelled)(void *arg); /* asked while it runs; NULL: never */
 	void *cancelled_arg;
 	/* Of a Stream Load: its transaction, which goes on when this fails, and the rows that the query reads as SQL_LOADED. */
 	int64_t txn;

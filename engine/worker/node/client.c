@@ -1,3 +1,4 @@
+#include "engine/worker/node/activity.h"
 #include "engine/worker/node/node_priv.h"
 
 #include <errno.h>
@@ -134,6 +135,7 @@ int node_fe_call(struct node *n, const char *path, const json_t *message, struct
 	if (rc < 0)
 		return rc;
 	autofree char *body = data_json_text(message);
+	node_activity_fe_call(path);
 	struct fe_call sent = { n, path, buf_cstr(&url) };
 	const struct http_call call = { .method = "POST",
 		                        .url = buf_cstr(&url),

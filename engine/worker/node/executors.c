@@ -378,6 +378,7 @@ void node_executors_stats(struct node_executors *x, struct exec_stats *ret)
 	ret->waiting = x->waiting;
 	for (size_t i = 0; i < x->all.n; i++) {
 		add_counts(ret, &x->all.v[i]->seen);
+		ret->cpu_ms += x->all.v[i]->seen.cpu_ms;
 		ret->running += x->all.v[i]->seen.running;
 		ret->waiting += x->all.v[i]->seen.waiting;
 	}

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "engine/worker/node/activity.h"
 #include "engine/worker/node/stream.h"
 #include "lib/data/json.h"
 
@@ -100,12 +101,15 @@ int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_t
 	struct node_inputs *held = NULL;
 	_cleanup_json_ json_t *inputs = NULL;
 	_cleanup_json_ json_t *answer = task->ahead ? answer_of(NULL) : NULL;
+	int64_t began = clock_mono_us();
 	c->stream = node_stream_new(c, task->ahead);
 	int rc = node_fetch(c, task->inputs, &inputs, &held);
 	if (rc == 0 && !task->ahead)
 		rc = run_with_inputs(c, task, inputs, &answer);
 	node_stream_free(TAKE_PTR(c->stream));
 	node_bucket_account(c, answer);
+	if (!task->ahead)
+		node_activity_task(task->output, rc == 0 ? answer : NULL, clock_mono_us() - began);
 	if (rc == 0) {
 		count_work(&c->node->count, answer);
 		*ret_text = data_json_text(answer);

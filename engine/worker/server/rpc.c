@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "engine/common/exchange/format.h"
+#include "engine/worker/node/activity.h"
 #include "engine/worker/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -350,6 +351,7 @@ static void clone_job(void *arg)
 		    rc != -ENODATA) /* else another replica may have this one, and lack the next */
 			break;
 	}
+	node_activity_clone(!lacks);
 	if (lacks)
 		answer_fail(c->req, RPC_E_INTERNAL, rc != -EINVAL, err.msg);
 	else

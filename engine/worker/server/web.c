@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "engine/common/conf/machine.h"
+#include "engine/worker/node/activity.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/server/host_metrics.h"
 #include "lib/base/fd.h"
@@ -63,13 +65,24 @@ static void add_groups(struct node *n, struct buf *out)
 	}
 }
 
+/* An exiting executor is briefly counted twice or not at all, and Prometheus would take a decrease for a restart. */
+static double executor_seconds(int64_t running_ms)
+{
+	static _Atomic double highest;
+	struct rusage ended;
+	(void)getrusage(RUSAGE_CHILDREN, &ended);
+	double now = seconds(ended.ru_utime) + seconds(ended.ru_stime) + (double)running_ms / 1000;
+	for (double seen = highest; now > seen;)
+		(void)atomic_compare_exchange_weak(&highest, &seen, now);
+	return highest;
+}
+
 static void add_process(struct node *n, struct buf *out)
 {
 	struct exec_stats exec;
-	struct rusage self, children;
+	struct rusage self;
 	node_executors_stats(n->executors, &exec);
 	(void)getrusage(RUSAGE_SELF, &self);
-	(void)getrusage(RUSAGE_CHILDREN, &children);
 	prom_single(out, "starrocks_be_process_mem_bytes", "gauge",
 	            "Resident bytes, executors included.", (double)(conf_machine_rss() + exec.rss));
 	prom_single(out, "starrocks_be_query_mem_bytes", "gauge",
@@ -77,11 +90,11 @@ static void add_process(struct node *n, struct buf *out)
 	prom_single(out, "starrocks_be_mem_limit_bytes", "gauge", "mem_limit.",
 	            (double)n->config.mem_limit);
 	prom_family(out, "starrocks_be_cpu", "counter",
-	            "Processor seconds of this process and of ended executors.");
-	prom_series(out, "starrocks_be_cpu", seconds(self.ru_utime) + seconds(children.ru_utime),
+	            "CPU seconds; those of executors count as user time.");
+	prom_series(out, "starrocks_be_cpu", seconds(self.ru_utime) + executor_seconds(exec.cpu_ms),
 	            "device", "cpu", "mode", "user", NULL);
-	prom_series(out, "starrocks_be_cpu", seconds(self.ru_stime) + seconds(children.ru_stime),
-	            "device", "cpu", "mode", "system", NULL);
+	prom_series(out, "starrocks_be_cpu", seconds(self.ru_stime), "device", "cpu", "mode",
+	            "system", NULL);
 	prom_single(out, "roost_executor_starts_total", "counter", "Executor processes started.",
 	            (double)exec.started);
 	prom_single(out, "roost_executor_crashes_total", "counter",
@@ -150,6 +163,7 @@ static void add_throughput(const struct node_counters *c, struct buf *out)
 static void add_volumes(struct node *n, struct buf *out)
 {
 	struct store_usage u;
+	int64_t writable = 0;
 	const struct {
 		const char *name, *help;
 		const int64_t *value;
@@ -157,13 +171,17 @@ static void add_volumes(struct node *n, struct buf *out)
 		{ "starrocks_be_disks_total_capacity", "Bytes of the file system.", &u.disk_total },
 		{ "starrocks_be_disks_avail_capacity", "Bytes that are free.", &u.disk_avail },
 		{ "starrocks_be_disks_data_used_capacity", "Bytes of rowsets.", &u.bytes },
+		{ "starrocks_be_disks_state", "1 if the volume is mounted and writable.",
+		  &writable },
 	};
 	for (size_t f = 0; f < ARRAY_LEN(families); f++) {
 		const char *path;
 		prom_family(out, families[f].name, "gauge", families[f].help);
-		for (size_t i = 0; (path = store_volume(n->store, i, &u)); i++)
+		for (size_t i = 0; (path = store_volume(n->store, i, &u)); i++) {
+			writable = access(path, W_OK) == 0;
 			prom_series(out, families[f].name, (double)*families[f].value, "path", path,
 			            NULL);
+		}
 	}
 }
 
@@ -210,6 +228,7 @@ void node_web_metrics(void *arg, struct http_req *req)
 	add_tasks(n, &out);
 	add_disk(n, &out);
 	add_throughput(&n->count, &out);
+	node_activity_metrics(&out);
 	node_host_metrics(&out);
 	http_answer(req, 200, "text/plain; version=0.0.4", (struct str){ out.p, out.len });
 }

@@ -1,0 +1,72 @@
+/* Load jobs by type and state. Only the leader counts them, so that sums over FEs are right. */
+#include "engine/catalog/meta/txn.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/load_job.h"
+#include "engine/catalog/state/stored.h"
+#include "engine/server/http/front_priv.h"
+#include "lib/data/json.h"
+#include "lib/net/prom.h"
+
+static const char *const load_states[] = { "PENDING", "LOADING", "FINISHED", "CANCELLED" };
+static const char *const routine_states[] = { "NEED_SCHEDULE", "RUNNING", "PAUSED", "STOPPED",
+	                                      "CANCELLED" };
+
+struct counts {
+	int broker[ARRAY_LEN(load_states)], insert[ARRAY_LEN(load_states)],
+		routine[ARRAY_LEN(routine_states)];
+};
+
+static void count_load(int *counts, const char *state)
+{
+	for (size_t i = 0; i < ARRAY_LEN(load_states); i++)
+		counts[i] += strcmp(state, load_states[i]) == 0;
+}
+
+/* Selects no job, which avoids copying them. */
+static bool count_job(void *arg, const json_t *job)
+{
+	struct counts *c = arg;
+	if (data_is(job, "is.type", "load"))
+		count_load(c->broker, data_text(job, "is.state"));
+	else if (data_is(job, "is.type", "routine load"))
+		for (size_t i = 0; i < ARRAY_LEN(routine_states); i++)
+			c->routine[i] += data_is(job, "is.state", routine_states[i]);
+	return false;
+}
+
+/* With the types that SHOW LOAD reports. */
+static void count_inserts(struct meta *m, int *counts)
+{
+	_cleanup_json_ json_t *open = meta_txn_list(m);
+	size_t at = 0;
+	DATA_EACH(txn, open)
+		if (!*data_text(txn, "worker") && !data_is(txn, "user", META_COMPACTION_USER))
+			count_load(counts, "LOADING");
+	meta_rdlock(m);
+	for (const struct meta_load *l; (l = meta_next_load(m, &at));)
+		if (str_starts(str_of(l->label), "insert_"))
+			count_load(counts, l->state);
+	meta_rdunlock(m);
+}
+
+void front_job_metrics(struct front *f, struct buf *out)
+{
+	static const char jobs[] = "starrocks_fe_job",
+			  routines[] = "starrocks_fe_routine_load_jobs";
+	struct counts c = { 0 };
+	if (meta_leads(f->config.meta)) {
+		json_decref(meta_definitions_where(f->config.meta, META_LOAD_JOB, SIZE_MAX,
+		                                   count_job, &c));
+		count_inserts(f->config.meta, c.insert);
+	}
+	prom_family(out, jobs, "gauge", "Broker Loads and INSERTs in the load history, by state");
+	for (size_t i = 0; i < ARRAY_LEN(load_states); i++) {
+		prom_series(out, jobs, c.broker[i], "job", "load", "type", "BROKER", "state",
+		            load_states[i], NULL);
+		prom_series(out, jobs, c.insert[i], "job", "load", "type", "INSERT", "state",
+		            load_states[i], NULL);
+	}
+	prom_family(out, routines, "gauge", "Routine Load jobs by state");
+	for (size_t i = 0; i < ARRAY_LEN(routine_states); i++)
+		prom_series(out, routines, c.routine[i], "state", routine_states[i], NULL);
+}
