@@ -9,7 +9,7 @@ spec:
   selector:
     matchExpressions:
     - {key: app.starrocks.ownerreference/name, operator: Exists}
-    - {key: app.kubernetes.io/component, operator: In, values: [fe, be, cn]}
+    - {key: app.kubernetes.io/component, operator: In, values: [fe, fe-observer, be, cn]}
   jobLabel: app.kubernetes.io/component
   podMetricsEndpoints:
   # The relabelings add the labels by which StarRocks' Kubernetes dashboard selects.
@@ -18,7 +18,7 @@ spec:
     interval: 15s
     relabelings:
     - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], targetLabel: service, replacement: "${1}-search"}
-    - {sourceLabels: [service], regex: "(.*)-..-search", targetLabel: app_starrocks_ownerreference_name}
+    - {sourceLabels: [service], regex: "(.*)-fe(-observer)?-search", targetLabel: app_starrocks_ownerreference_name}
   - port: webserver-port
     path: /metrics
     interval: 15s

@@ -5,7 +5,7 @@ scrape_configs:
 - job_name: roost-engine
   kubernetes_sd_configs: [{role: pod}]
   relabel_configs:
-  - {source_labels: [__meta_kubernetes_pod_label_app_kubernetes_io_component, __meta_kubernetes_pod_container_port_name], regex: "fe;http-port|(be|cn);webserver-port", action: keep}
+  - {source_labels: [__meta_kubernetes_pod_label_app_kubernetes_io_component, __meta_kubernetes_pod_container_port_name], regex: "fe(-observer)?;http-port|(be|cn);webserver-port", action: keep}
   - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
   - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
 - job_name: roost-operator

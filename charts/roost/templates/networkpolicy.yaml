@@ -26,10 +26,10 @@ spec:
   ingress:
   - ports: [{port: http}]
 {{- if .Values.cluster.enabled }}
-{{- range $component := list "fe" "be" "cn" }}
+{{- range $component := list "fe" "fe-observer" "be" "cn" }}
 ---
-# Clients reach the FE's MySQL and HTTP ports and the workers' web port (Stream Load is redirected there);
-# everything else is between the pods of this cluster.
+# Clients reach the FE's MySQL, HTTP and HTTPS ports, and the workers' ports for Stream Load and connector reads.
+# The other ports admit only this cluster's pods and CNs, because a warehouse's pods have no label of their cluster.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -43,12 +43,17 @@ spec:
       app.starrocks.ownerreference/name: {{ $.Values.cluster.name }}-{{ $component }}
   policyTypes: [Ingress]
   ingress:
-  - ports: {{ if eq $component "fe" }}[{port: 9030}, {port: 8030}]{{ else }}[{port: 8040}]{{ end }}
+  - ports: {{ if hasPrefix "fe" $component }}[{port: 9030}, {port: 8030}, {port: 8443}]{{ else }}[{port: 8040}, {port: 9060}]{{ end }}
   - from:
-    {{- range $peer := list "fe" "be" "cn" }}
+    {{- range $peer := list "fe" "fe-observer" "be" }}
     - podSelector:
         matchLabels:
           app.starrocks.ownerreference/name: {{ $.Values.cluster.name }}-{{ $peer }}
+    {{- end }}
+    - podSelector: {matchLabels: {app.kubernetes.io/component: cn}}
+    {{- range ($.Values.cluster.spec).warehouseNamespaces }}
+    - podSelector: {matchLabels: {app.kubernetes.io/component: cn}}
+      namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{ quote . }}}}
     {{- end }}
 {{- end }}
 {{- end }}

@@ -42,6 +42,20 @@ def test_the_real_crds_accept_it(eks):
     eks.kubectl("apply", "--server-side", "--dry-run=server", "--validate=strict", "-f", "-", stdin=yaml.safe_dump_all(docs))
 
 
+def test_network_policies_admit_observers_and_warehouses():
+    def admits(policy, namespace, component, owner):
+        labels = {"app.kubernetes.io/component": component, "app.starrocks.ownerreference/name": f"{owner}-{component}"}
+        return any(peer["podSelector"]["matchLabels"].items() <= labels.items()
+                   and peer.get("namespaceSelector", {}).get("matchLabels", {}).get("kubernetes.io/metadata.name", "own") == namespace
+                   for peer in policy["ingress"][1]["from"])
+
+    expected = {("own", "fe-observer", "analytics"): True, ("own", "cn", "etl-warehouse"): True, ("team", "cn", "bi-warehouse"): True,
+                ("other", "cn", "analytics"): False, ("own", "be", "other"): False}
+    policies = [doc["spec"] for doc in render("own", "cluster.spec.warehouseNamespaces={team}")
+                if doc["kind"] == "NetworkPolicy" and doc["metadata"]["name"].startswith("analytics")]
+    assert [{pod: admits(policy, *pod) for pod in expected} for policy in policies] == [expected] * 4
+
+
 class Site:
     """The release in a namespace. This class stands in for cert-manager, and starts operator and scaler under their own accounts."""
 

@@ -28,7 +28,10 @@ def test_a_new_version_replaces_no_pod(plane, plane_namespace, tmp_path, monkeyp
 
     with operators(plane, ns, tmp_path) as start:
         first = start()
-        plane.apply([cr(ns, starRocksFeSpec=part(), starRocksBeSpec=part(2), starRocksCnSpec=part(2))])
+        password = {"name": "MYSQL_PWD", "valueFrom": {"secretKeyRef": {"name": "root", "key": "password"}}}
+        plane.kubectl("-n", ns, "create", "secret", "generic", "root", "--from-literal=password=x")
+        plane.apply([cr(ns, starRocksFeSpec=part(feEnvVars=[password]), starRocksBeSpec=part(2, beEnvVars=[password]),
+                        starRocksCnSpec=part(2, cnEnvVars=[password]))])
         wait_cluster_ready(plane, ns, ROLES)
         before = uids()
         first.stop()
@@ -39,6 +42,8 @@ def test_a_new_version_replaces_no_pod(plane, plane_namespace, tmp_path, monkeyp
         wait_until("another cluster's set", lambda: plane.there("-n", ns, "sts", "d-fe"), 60)
         assert policy(plane, ns, "sts", "d-fe") == "Always"
         plane.kubectl("-n", ns, "delete", "src", "d")
+        # A newer chart also names the Secret that the pods already read.
+        plane.kubectl("-n", ns, "patch", "src", "c", "--type=merge", "-p", json.dumps({"spec": {"rootPasswordSecret": {"name": "root"}}}))
         plane.kubectl("-n", ns, "scale", "src", "c", "--replicas=3")
         wait_until("three compute nodes", lambda: plane.get("-n", ns, "deploy", "c-cn")["spec"]["replicas"] == 3, 60)
         wait_cluster_ready(plane, ns, ROLES)

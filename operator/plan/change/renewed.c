@@ -28,7 +28,7 @@ static json_t *without_numbers(const json_t *spec)
 }
 
 /* The cluster's own fields, as far as they may be in a template. */
-static json_t *without_switches(const json_t *spec)
+static json_t *without_switches(const json_t *spec, const char *also)
 {
 	static const char *const switches[] = { "starRocksFeSpec", "starRocksBeSpec",
 		                                "starRocksCnSpec", "starRocksFeProxySpec",
@@ -39,11 +39,13 @@ static json_t *without_switches(const json_t *spec)
 	json_t *copy = json_copy((json_t *)(uintptr_t)spec);
 	for (size_t i = 0; i < ARRAY_LEN(switches); i++)
 		json_object_del(copy, switches[i]);
+	json_object_del(copy, also);
 	return copy;
 }
 
 /* What a role's pods are made of besides its own spec. */
-static json_t *common(const struct model_cluster *m, const struct render_options *options)
+static json_t *common(const struct model_cluster *m, const struct render_options *options,
+                      const char *without)
 {
 	json_t *list = json_pack("[b, b, s, s, s, b, s]", m->engine, m->dr.running,
 	                         m->warehouse ? m->warehouse : "", m->fe_name ? m->fe_name : "",
@@ -55,7 +57,7 @@ static json_t *common(const struct model_cluster *m, const struct render_options
 		                                      p->query, p->thrift, p->web, p->heartbeat,
 		                                      p->brpc, p->arrow_flight));
 	}
-	json_array_append_new(list, without_switches(data_get(m->cr, "spec")));
+	json_array_append_new(list, without_switches(data_get(m->cr, "spec"), without));
 	if (data_get(m->cr, "status.tls"))
 		json_array_append(list, data_get(m->cr, "status.tls"));
 	return list;
@@ -70,17 +72,37 @@ static void digest(const json_t *value, char out[17])
 	free(text);
 }
 
+/* without: a field of the cluster's spec to leave out, or NULL. */
 static void digests(const struct step *s, enum model_role role, const json_t *desired,
-                    char made[34])
+                    const char *without, char made[34])
 {
 	char from[17], template[17];
 	_cleanup_json_ json_t *spec = without_numbers(s->m->part[role].spec);
-	_cleanup_json_ json_t *more = common(s->m, s->options);
+	_cleanup_json_ json_t *more = common(s->m, s->options, without);
 	_cleanup_json_ json_t *all =
 		json_pack("[O, O, s*]", spec, more, data_get_str(desired, CONFIG));
 	digest(all, from);
 	digest(data_get(desired, "spec.template"), template);
 	snprintf(made, 34, "%s.%s", from, template);
+}
+
+static const json_t *password_variable(const json_t *set)
+{
+	DATA_EACH(variable, data_get(set, "spec.template.spec.containers.0.env"))
+		if (data_is(variable, "name", "MYSQL_PWD"))
+			return variable;
+	return NULL;
+}
+
+/* Adding rootPasswordSecret is no change to pods that already read that Secret. A chart upgrade does this. */
+static bool only_names_password(const struct step *s, enum model_role role, const json_t *live,
+                                const json_t *desired)
+{
+	char made[34];
+	if (!json_equal(password_variable(live), password_variable(desired)))
+		return false;
+	digests(s, role, desired, "rootPasswordSecret", made);
+	return strncmp(data_text(live, MADE), made, DIGEST) == 0;
 }
 
 bool step_only_renewed(struct step *s, enum model_role role, const json_t *live, json_t *desired)
@@ -90,11 +112,12 @@ bool step_only_renewed(struct step *s, enum model_role role, const json_t *live,
 	const char *own = data_get_str(s->m->part[role].update_strategy, "type");
 	int64_t n = data_get_int(desired, "spec.replicas", 0);
 	char made[34];
-	digests(s, role, desired, made);
+	digests(s, role, desired, NULL, made);
 	/* Pods that are being replaced anyway get the newest. */
 	bool changing = type && strcmp(type, "OnDelete") == 0 && (!own || strcmp(own, type) != 0);
-	if (!was || strlen(was) != strlen(made) || changing || strncmp(was, made, DIGEST) != 0 ||
-	    strcmp(was, made) == 0) {
+	if (!was || strlen(was) != strlen(made) || changing ||
+	    strcmp(was + DIGEST, made + DIGEST) == 0 ||
+	    (strncmp(was, made, DIGEST) != 0 && !only_names_password(s, role, live, desired))) {
 		data_set(desired, MADE, json_string(made));
 		return false;
 	}
