@@ -53,12 +53,13 @@ def events(e: Any) -> Iterator[str]:
         seen.append([time.perf_counter() - began, *(seconds(f"REFRESH MATERIALIZED VIEW d.asked {how}") for how in ("", "FORCE"))])
     fresh, part, whole = map(statistics.median, zip(*seen, strict=True))
     yield f"event to fresh rows, 1% appended to {FILES * ROWS:,} rows in Parquet files | {fresh:.2f} s"
-    yield f"such a refresh against a full one | {part:.2f} s, {whole:.2f} s: {part / whole:.0%}"
+    yield f"such a refresh against a full one | {part:.3f} s, {whole:.3f} s: {part / whole:.0%}"
 
 
 def people(e: Any) -> Iterator[str]:
     rows = "SELECT range % 1000 AS shop, range % 7 AS kind, range AS price FROM range(20000000)"
     asked = "SELECT kind, sum(price * factor) s FROM d.large JOIN inputs USING (shop) GROUP BY 1"
+    e.sql("SET GLOBAL enable_query_cache = false")
     e.sql(f"CREATE MATERIALIZED VIEW d.large REFRESH MANUAL AS {rows}")
 
     def inputs(i: int) -> str:
@@ -79,8 +80,9 @@ def people(e: Any) -> Iterator[str]:
     began = time.perf_counter()
     for i, (_, answer) in enumerate(got):
         assert list(answer) == oracle.execute(f"DROP TABLE IF EXISTS inputs; {inputs(i)}; {asked} ORDER BY 1").fetchall()
+    theirs, p90 = time.perf_counter() - began, sorted(got)[PEOPLE * 9 // 10][0]
     yield (f"{PEOPLE} requests at once over a view of 20 million rows, from the upload to the answer (one run) | "
-           f"p90 {sorted(got)[PEOPLE * 9 // 10][0]:.1f} s; DuckDB in memory needs {time.perf_counter() - began:.1f} s for all")
+           f"p90 {p90:.1f} s, slowest {max(got)[0]:.1f} s; DuckDB in memory needs {theirs:.1f} s for all: p90 is {p90 / theirs:.2f} of it")
 
 
 def main() -> int:

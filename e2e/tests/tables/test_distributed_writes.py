@@ -104,6 +104,14 @@ def test_a_refresh_has_several_writers(engine):
     engine.sql("DROP MATERIALIZED VIEW d.doubled")
 
 
+def test_wide_rows_get_smaller_row_groups(engine):
+    """The usual 122,880 rows would take 500 MB."""
+    wide = "SELECT concat(range + 100000, repeat('x', 4000)) AS s FROM range(130000)"
+    engine.sql(f"CREATE TABLE d.wide {SHARED} AS {wide}", init_command="SET query_mem_limit = 400000000")
+    assert engine.scalar("SELECT count(*) FROM d.wide") == 130000
+    engine.sql("DROP TABLE d.wide FORCE")
+
+
 def test_one_failing_writer_fails_the_statement(engine):
     engine.sql(f"CREATE TABLE d.untouched {COLUMNS} {SHARED}")
     with pytest.raises(pymysql.MySQLError, match="Column 'k' cannot be null"):

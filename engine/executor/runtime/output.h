@@ -11,6 +11,8 @@ int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 
+/* The limit of a Parquet row group in memory, where each thread may hold one. */
+int64_t duck_row_group_bytes(const struct duck_task *t);
 /* Verifies that the fragment is one whole SELECT, before it becomes a subquery. */
 int duck_check_fragment(struct duck_task *t, struct err *err);
 /* Replaces the fragment with one whose last column is the exchange partition of a distributed write.

@@ -36,6 +36,12 @@ static int needs_dir(const json_t *output, struct err *err)
 
 int duck_check_fragment(struct duck_task *t, struct err *err)
 {
+	duckdb_extracted_statements parsed = NULL; /* enough for a query, and cheaper than a plan */
+	bool whole = t->is_query && t->session.con &&
+	             duckdb_extract_statements(t->session.con, t->fragment, &parsed) == 1;
+	duckdb_destroy_extracted(&parsed);
+	if (whole)
+		return 0;
 	duckdb_prepared_statement statement = NULL;
 	int rc = duck_task_prepare(t, &statement, err);
 	duckdb_destroy_prepare(&statement);
@@ -93,6 +99,13 @@ static int collect_objects(const json_t *output, const char *folder, duckdb_resu
 	return 0;
 }
 
+int64_t duck_row_group_bytes(const struct duck_task *t)
+{
+	enum { LEAST = 24 << 20, MOST = 256 << 20, MEMORY_SHARE = 8 };
+	int64_t bytes = t->session.duck->memory_limit / MEMORY_SHARE / t->session.duck->threads;
+	return bytes < LEAST ? LEAST : bytes > MOST ? MOST : bytes;
+}
+
 /* piece: of the staged rows; NULL: all of the fragment, which is not staged. */
 static int copy_objects(const struct duck_stage *s, const char *folder, const json_t *piece,
                         json_t *list, struct err *err)
@@ -119,8 +132,10 @@ static int copy_objects(const struct duck_stage *s, const char *folder, const js
 	duck_literal(&sql, folder);
 	(void)buf_addf(&sql,
 	               " (FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE %" PRId64
-	               ", ROW_GROUPS_PER_FILE %" PRId64 ", RETURN_STATS true%s",
-	               group, (rows + group - 1) / group, lake ? ", FIELD_IDS {" : "");
+	               ", ROW_GROUP_SIZE_BYTES %" PRId64 ", ROW_GROUPS_PER_FILE %" PRId64
+	               ", RETURN_STATS true%s",
+	               group, duck_row_group_bytes(t), (rows + group - 1) / group,
+	               lake ? ", FIELD_IDS {" : "");
 	duck_lake_ids(&sql, json_object_get(lake, "fields"));
 	(void)buf_adds(&sql, lake ? "})" : ")");
 	duckdb_prepared_statement statement = NULL;

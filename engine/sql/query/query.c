@@ -251,7 +251,12 @@ int sql_query_plan(struct sql_query *q)
  * its answer or its error. Memory that was short is not to be asked for on one node. */
 static bool is_refused(struct sql_query *q, int rc)
 {
+	enum {
+		ONE_NODE_VALUES = 1000 * 1000 * 1000
+	}; /* a larger write would be gathered only to fail again */
 	bool refused = rc == SQL_ERR(1064) && !q->whole && q->dag->n_stages &&
+	               (q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
+	                q->dag->cost.values < ONE_NODE_VALUES) &&
 	               (q->dag->stages[0].sql || q->dag->cached.pieces || q->views.used) &&
 	               (q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
 	if (refused)

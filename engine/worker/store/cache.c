@@ -328,8 +328,8 @@ static int room_for(struct store_cache *c, int64_t bytes, struct err *err)
 	               c->dir, bytes, c->stats.used, c->stats.capacity);
 }
 
-static int load_to(struct store_cache *c, const struct store_cache_ask *ask, const char *tmp,
-                   const char *path, int64_t *ret_room, struct err *err)
+static int load_to(const struct store_cache_ask *ask, const char *tmp, const char *path,
+                   int64_t *ret_room, struct err *err)
 {
 	struct stat st = { 0 };
 	_cleanup_(fd_closep) int fd = open(tmp, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -347,8 +347,6 @@ static int load_to(struct store_cache *c, const struct store_cache_ask *ask, con
 		rc = err_errno(err, "%s", tmp);
 	if (rc == 0 && rename(tmp, path) < 0)
 		rc = err_errno(err, "%s", path);
-	if (rc == 0 && ask->load)
-		rc = fd_sync_dir(c->dir, err);
 	if (rc < 0)
 		(void)unlink(tmp);
 	*ret_room = room_of(&st);
@@ -401,7 +399,7 @@ static int download(struct store_cache *c, struct store_cached *o,
 	c->stats.misses++;
 	(void)pthread_mutex_unlock(&c->lock);
 	int64_t room = 0;
-	int rc = load_to(c, ask, tmp, o->path, &room, err);
+	int rc = load_to(ask, tmp, o->path, &room, err);
 	(void)pthread_mutex_lock(&c->lock);
 	o->loading = false;
 	if (rc < 0)
