@@ -30,7 +30,7 @@ def test_a_retry_for_memory_blocks_nobody(e):
         try:
             e.wait("it runs", lambda: metric(e, "starrocks_be_resource_group_running_queries"))
             greedy = pool.submit(e.sql, "SELECT array_length(array_agg(repeat(md5(range), 100))) FROM range(10000000)")
-            e.wait("its last attempt waits", lambda: e.scalar(OTHER) and "waits_for_memory" in e.processes["be0"].tail())
+            e.wait("its last attempt waits", lambda: "waits_for_memory" in e.processes["be0"].tail())
             assert e.scalar(OTHER) == 499500
             assert not greedy.done()
         finally:

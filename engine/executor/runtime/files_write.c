@@ -4,6 +4,7 @@
 
 #include "engine/executor/runtime/files.h"
 #include "engine/executor/runtime/lake.h"
+#include "engine/executor/runtime/output.h"
 #include "lib/data/json.h"
 
 enum { GROUP_ROWS = 122880, ROW_BYTES = 256 };
@@ -165,6 +166,9 @@ int duck_files_output(struct duck_task *t, const json_t *output, json_t *reply, 
 	duck_literal(&sql, root);
 	(void)buf_adds(&sql, " (");
 	add_options(unload, &sql);
+	if (!data_get(unload, "csv"))
+		(void)buf_addf(&sql, ", ROW_GROUP_SIZE_BYTES %lld",
+		               (long long)duck_row_group_bytes(t));
 	(void)buf_addc(&sql, ')');
 	if (duck_prepare(&t->session, buf_cstr(&sql), &copy, err) < 0)
 		return err->code;

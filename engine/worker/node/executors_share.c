@@ -85,12 +85,11 @@ static double water_level(const double *wants, size_t n, double pool)
 	return level;
 }
 
-/* Killing an isolated executor costs one task, so it comes first, unless that is a last attempt within its limit. */
+/* Killing an isolated executor costs one task, so it comes first, unless it is small or a last attempt within its limit. */
 static int64_t excess(const struct node_executors *x, const struct executor *e)
 {
-	int64_t bytes = e->seen.rss - e->seen.memory_limit;
-	return bytes +
-	       (e->isolated && (e != x->favoured || bytes > 0) ? 2 * x->config.rss_limit : 0);
+	bool first = e->isolated && e->seen.rss > e->seen.memory_limit / (e == x->favoured ? 1 : 2);
+	return e->seen.rss - e->seen.memory_limit + (first ? 2 * x->config.rss_limit : 0);
 }
 
 void node_share_memory(struct node_executors *x)
