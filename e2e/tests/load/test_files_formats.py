@@ -54,6 +54,12 @@ def test_csv_types_keep_digits(store):
         (f"{store.url}late", 8, 0), (f"{store.url}p=1", 0, 1), (f"{store.url}p=2", 0, 1))
 
 
+def test_binary_and_json_survive_csv(store):
+    store.sql(f"""INSERT INTO {store.files('out/', format='csv')} SELECT x'6162' b, parse_json('"5"') j""")
+    assert list(store.read("out/").values()) == [b'6162\t"5"\n']
+    assert store.sql(f"SELECT * FROM {store.files('out/*', format='csv', schema='b VARBINARY, j STRING')}") == ((b"ab", '"5"'),)
+
+
 def test_unloading(store):
     store.sql("CREATE TABLE t DISTRIBUTED BY HASH(k) BUCKETS 4 AS SELECT generate_series AS k, generate_series % 2 AS p, "
               "concat('a,\"\n', md5(generate_series)) AS v FROM TABLE(generate_series(1, 20000))")

@@ -53,6 +53,16 @@ def test_deletes(engine, body, headers):
     assert rows(engine) == [(2, 20), (3, 30)]
 
 
+@pytest.mark.parametrize("columns", ["k, b", "n, b, k = n"])
+def test_binary_in_csv_is_hexadecimal(engine, columns):
+    create(engine, "b VARBINARY, given VARBINARY")
+    load(engine, "1\t00fFab\n2\t\n3\t\\N\n4\tabc\n5\tx\\x00\n", columns=columns)
+    assert rows(engine, "b") == [(b"\0\xff\xab",), (b"",), (None,), (b"abc",), (b"x\0",)]
+    load(engine, "6\tab\n", columns="k, b, given = to_binary(b, 'utf8')")
+    load(engine, '{"k": 7, "b": "ab"}', format="json")
+    assert rows(engine)[5:] == [(6, b"\xab", b"ab"), (7, b"ab", None)]
+
+
 def test_a_transaction_obeys_the_headers_of_its_body(engine):
     create(engine, "v INT", "PRIMARY KEY (k)")
     load(engine, "1\t10\n2\t20\n")

@@ -54,7 +54,10 @@ static void add_csv_row(const json_t *unload, const struct duck_columns *columns
 		autofree char *text =
 			header ? duck_quoted(columns->v[i].name, '\'')
 			       : xasprintf("%s(c%zu)::VARCHAR",
-		                           columns->v[i].type == XCHG_NESTED ? "to_json" : "", i);
+		                           columns->v[i].type == XCHG_NESTED ? "to_json"
+		                           : columns->v[i].type == XCHG_BLOB ? "hex"
+		                                                             : "",
+		                           i);
 		(void)buf_adds(sql, ", ");
 		add_csv_field(unload, text, columns->v[i].name, sql);
 	}

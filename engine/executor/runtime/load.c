@@ -40,7 +40,7 @@ static void open_view(struct duck_load *l, struct duck_load_view *v, size_t n)
 		.load = l, .columns = xcalloc(n + 1, sizeof(*v->columns)), .n = n, .op = n
 	};
 	for (size_t i = 0; i < n; i++)
-		v->columns[i].encoding = l->json ? DUCK_LITERAL : DUCK_TEXT;
+		v->columns[i].encoding = l->json ? DUCK_LITERAL : DUCK_CSV;
 	duck_load_publish(v);
 }
 

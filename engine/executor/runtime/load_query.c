@@ -86,6 +86,8 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 			duck_ident(sql, l->fields.v[c->field].name);
 		}
 		(void)buf_addf(sql, " AS __roost_value%zu, ", i);
+		if (tree || l->columnar)
+			c->encoding = DUCK_TEXT;
 		c->field = tree || c->field != DUCK_NO_FIELD ? i : DUCK_NO_FIELD;
 	}
 	(void)buf_adds(sql, DUCK_LOAD_ROW " FROM ");
@@ -116,9 +118,9 @@ static void add_cast(struct duck_load *l, size_t i, struct buf *sql)
 	            (from->type != XCHG_DECIMAL ||
 	             (from->scale == c->target.scale &&
 	              from->precision == duckdb_decimal_width(c->target.logical)));
-	c->encoding = same ? DUCK_NATIVE : from->type == XCHG_BLOB ? DUCK_BYTES : DUCK_TEXT;
-	if (c->encoding != DUCK_TEXT ||
-	    (from->type == XCHG_NESTED && c->target.type == XCHG_NESTED))
+	enum duck_encoding text = c->encoding == DUCK_CSV ? DUCK_CSV : DUCK_TEXT;
+	c->encoding = same ? DUCK_NATIVE : from->type == XCHG_BLOB ? DUCK_BYTES : text;
+	if (c->encoding != text || (from->type == XCHG_NESTED && c->target.type == XCHG_NESTED))
 		(void)buf_addf(sql, "__roost_value%zu, ", i);
 	else
 		(void)buf_addf(sql, "%s(__roost_value%zu)::VARCHAR, ", nested ? "to_json" : "", i);

@@ -162,16 +162,26 @@ static enum types_fit put_string(struct duck_conversion *c, const struct duck_ta
 	return TYPES_EXACT;
 }
 
-/* Decodes \xHH. */
-static struct str binary_of(struct str text, struct buf *out)
+static bool is_hex(struct str text)
 {
+	for (size_t i = 0; i < text.len; i++)
+		if (!isxdigit((uint8_t)text.p[i]))
+			return false;
+	return text.len % 2 == 0;
+}
+
+/* Decodes a hexadecimal CSV field, and \xHH in any other text. */
+static struct str binary_of(struct str text, bool csv, struct buf *out)
+{
+	bool hex = csv && is_hex(text);
 	buf_reset(out);
-	for (const char *p = text.p, *end = p + text.len; p < end; p++) {
-		bool code = end - p >= 4 && *p == '\\' && p[1] == 'x' && isxdigit((uint8_t)p[2]) &&
-		            isxdigit((uint8_t)p[3]);
-		(void)buf_addc(out,
-		               (char)(code ? strtol((char[]){ p[2], p[3], '\0' }, NULL, 16) : *p));
-		p += code ? 3 : 0;
+	for (const char *p = text.p, *end = p + text.len; p < end;) {
+		bool escape = end - p >= 4 && *p == '\\' && p[1] == 'x' &&
+		              is_hex((struct str){ p + 2, 2 });
+		p += escape ? 4 : hex ? 2 : 1;
+		(void)buf_addc(
+			out, (char)(escape || hex ? strtol((char[]){ p[-2], p[-1], '\0' }, NULL, 16)
+		                                  : p[-1]));
 	}
 	return buf_str(out);
 }
@@ -299,7 +309,9 @@ static enum types_fit put_other(struct duck_conversion *c, const struct duck_tar
 		return put_json(c, t, slot, value, text);
 	if (t->type == XCHG_BLOB)
 		return put_string(c, t, slot,
-		                  encoding == DUCK_BYTES ? text : binary_of(text, &c->json));
+		                  encoding == DUCK_BYTES
+		                          ? text
+		                          : binary_of(text, encoding == DUCK_CSV, &c->json));
 	if (t->type != XCHG_NESTED)
 		return TYPES_INVALID;
 	if (!literal_is_quoted(value))

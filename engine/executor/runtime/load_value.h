@@ -26,6 +26,7 @@ void duck_target_release(struct duck_target *t);
 
 enum duck_encoding {
 	DUCK_TEXT,
+	DUCK_CSV,     /* text in which binary data is hexadecimal */
 	DUCK_LITERAL, /* formats/literal.h */
 	DUCK_BYTES,   /* text without escapes for binary data */
 	DUCK_NATIVE,  /* a fixed-width value of the target's type */

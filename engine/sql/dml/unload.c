@@ -20,6 +20,7 @@ int sql_query_cast(struct plan_query *q, void *arg, struct err *err)
 		targets[i] = (struct plan_target){
 			.name = data_get_str(json_array_get(columns, i), "name"),
 			.type = data_get_str(json_array_get(columns, i), "type"),
+			.declared = data_get_str(json_array_get(columns, i), "declared"),
 			.from = (int)i,
 		};
 	plan_cast_columns(q, targets, n, false);
