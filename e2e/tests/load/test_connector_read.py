@@ -1,21 +1,18 @@
-"""Reads as the Spark and Flink connectors make them; with ROOST_SOAK, the connectors themselves."""
+"""Reads as the Spark and Flink connectors make them. test_connectors.py runs the connectors themselves."""
 import base64
 import decimal
 import http.client
 import json
-import os
 import socket
 import struct
-import subprocess
 
 import pyarrow
 import pytest
-from engine_fixture import PATIENCE, REPO
+from engine_fixture import PATIENCE
 from faults_fixture import Faulty
-from files_fixture import pairs
+from query_tls import certificate
 
 BOOL, I32, I64, TEXT, STRUCT, LIST = 2, 8, 10, 11, 12, 15
-soak = pytest.mark.skipif(not os.environ.get("ROOST_SOAK"), reason="downloads and starts Spark or Flink")
 
 
 @pytest.fixture(scope="module")
@@ -82,8 +79,9 @@ def test_types(engine):
     assert read(plan(engine, "typed", "select 1 from d.typed")) == [(1,)] * 3
     engine.sql("CREATE TABLE d.nested (k INT, a ARRAY<STRING>, m MAP<STRING, INT>, s STRUCT<x INT, y ARRAY<INT>>, j JSON)")
     engine.sql("INSERT INTO d.nested VALUES (1, ['a', NULL], map{'k': 2}, row(3, [4]), '[5]'), (2, NULL, NULL, NULL, NULL)")
+    engine.sql("""INSERT INTO d.nested (k, j) VALUES (3, parse_json('"5"'))""")
     assert read(plan(engine, "nested", "select * from d.nested")) == [
-        (1, ["a", None], [("k", 2)], {"x": 3, "y": [4]}, "[5]"), (2, *[None] * 4)]
+        (1, ["a", None], [("k", 2)], {"x": 3, "y": [4]}, "[5]"), (2, *[None] * 4), (3, None, None, None, '"5"')]
 
 
 @pytest.mark.parametrize("volume", ["local", "builtin_storage_volume"])
@@ -113,41 +111,34 @@ def test_refusals(engine):
         assert plan(engine, "typed", sql)["status"] == 400, sql
 
 
-def run(name, folder, *statements):
-    jars = subprocess.check_output([REPO / "e2e/tools/drivers", name], text=True).strip() + "/" + name
-    opens = [f"--add-opens=java.base/{p}=ALL-UNNAMED" for p in ("java.nio", "java.util", "java.lang", "sun.nio.ch", "sun.util.calendar")]
-    subprocess.run(["java", "-Xmx2g", *opens, "-cp", f"{jars}/*:{jars}/classes", "Run", *statements], cwd=folder, check=True, timeout=150,
-                   env={**os.environ, "SPARK_LOCAL_IP": "127.0.0.1"})
+@pytest.mark.parametrize("change", ["REVOKE SELECT ON d.typed FROM bob", "DROP USER bob", "ALTER USER bob IDENTIFIED BY 'new'"])
+def test_a_plan_ends_with_the_access_of_its_user(engine, change):
+    for statement in "DROP USER IF EXISTS bob", "CREATE USER bob IDENTIFIED BY 'pw'", "GRANT SELECT ON d.typed TO bob":
+        engine.sql(statement)
+    planned = plan(engine, "typed", "select k from d.typed", "bob:pw")
+    assert len(read(planned, "bob:pw")) == 3
+    engine.sql(change)
+    with pytest.raises(RuntimeError, match="Access denied"):
+        read(planned, "bob:pw")
 
 
-def addresses(engine):
-    return f"127.0.0.1:{engine.conf('fe')['http_port']}", f"jdbc:mysql://127.0.0.1:{engine.conf('fe')['query_port']}"
+def test_a_cluster_with_tls_needs_consent_for_clear_text(tmp_path):
+    folder = certificate(tmp_path)
+    with Faulty(s3=False) as e:
+        def restart(conf):
+            e.kill("fe")
+            e.fe_conf = conf
+            e.back("fe")
+            e.wait_alive()
 
-
-@soak
-def test_spark(engine, tmp_path):
-    """With -s, the last lines are the times of one read by the connector and by JDBC, in turn."""
-    web, jdbc = addresses(engine)
-    engine.sql("CREATE TABLE d.spark LIKE d.typed")
-    engine.sql("CREATE TABLE d.big DISTRIBUTED BY HASH (k) BUCKETS 4 AS "
-               "SELECT generate_series k, concat('row ', generate_series) s FROM TABLE(generate_series(1, 3000000))")
-    options = pairs({"starrocks.fe.http.url": web, "starrocks.fe.jdbc.url": jdbc, "starrocks.user": "root", "starrocks.password": ""})
-    run("spark_connector", tmp_path,
-        *(f"CREATE TABLE {t} USING starrocks OPTIONS ({options}, 'starrocks.table.identifier' = 'd.{t}')"
-          for t in ("typed", "spark", "big")),
-        "INSERT INTO spark SELECT * FROM typed WHERE k < 3",
-        f"CREATE TABLE plain USING jdbc OPTIONS (url '{jdbc}', dbtable 'd.big', user 'root')",
-        *(f"SELECT assert_true(sum(k) = 4500001500000), max(length(s)) FROM {t}" for t in ("big", "plain") * 3))
-    assert engine.sql("SELECT * FROM d.spark ORDER BY k") == engine.sql("SELECT * FROM d.typed WHERE k < 3 ORDER BY k")
-
-
-@soak
-def test_flink(engine, tmp_path):
-    web, jdbc = addresses(engine)
-    engine.sql("CREATE TABLE d.flink LIKE d.typed")
-    options = pairs({"connector": "starrocks", "jdbc-url": jdbc, "username": "root", "password": "", "database-name": "d"})
-    table = f"(k INT, b BOOLEAN, h STRING, f DOUBLE, n DECIMAL(9, 2), s STRING, d DATE, t TIMESTAMP) WITH ({options}, 'table-name' ="
-    run("flink_connector", tmp_path, f"CREATE TABLE a {table} 'typed', 'scan-url' = '{web}')",
-        f"CREATE TABLE z {table} 'flink', 'load-url' = '{web}', 'sink.semantic' = 'exactly-once', 'sink.label-prefix' = 'job')",
-        "INSERT INTO z SELECT * FROM a WHERE k < 3")
-    assert engine.sql("SELECT * FROM d.flink ORDER BY k") == engine.sql("SELECT * FROM d.typed WHERE k < 3 ORDER BY k")
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t AS SELECT 1 k")
+        earlier = plan(e, "t", "select k from d.t")
+        for conf in (f"roost_tls_dir = {folder}\nroost_tls_server_name = 127.0.0.1\nroost_tls_mode = allowed",
+                     f"ssl_keystore_location = {folder}\nssl_force_secure_transport = true"):
+            restart(conf)
+            assert "roost_clear_text_scans" in plan(e, "t", "select k from d.t")["exception"]
+            with pytest.raises(RuntimeError, match="roost_clear_text_scans"):
+                read(earlier)
+        restart(f"{e.fe_conf}\nroost_clear_text_scans = true")
+        assert read(plan(e, "t", "select k from d.t")) == [(1,)]

@@ -79,6 +79,8 @@ def test_clear_text_is_rejected(engine):
     for port in engine.rpc_port, int(be["brpc_port"]), int(be["heartbeat_service_port"]):
         with pytest.raises((OSError, http.client.HTTPException)):
             remote_status(port, "/api/health")
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection(("127.0.0.1", int(be["be_port"])))
     with pytest.raises(pymysql.MySQLError, match="5205"):
         engine.connect(bind_address="127.0.0.2", ssl_disabled=True)
     # The entrypoints rely on the client's default.

@@ -96,6 +96,16 @@ static int read_https(struct conf_fe *c, struct err *err)
 	                                 "ssl_keystore_location");
 }
 
+static int read_scans(struct conf_fe *c, struct err *err)
+{
+	bool allowed = false;
+	if (conf_bool(c->raw, "roost_clear_text_scans", false, &allowed, err) < 0)
+		return err->code;
+	c->scans_refused = c->tls.mode == TLS_REQUIRED ||
+	                   (!allowed && (c->tls.mode != TLS_OFF || c->tls_location));
+	return 0;
+}
+
 static int read_trust(struct conf_fe *c, struct err *err)
 {
 	c->bind_address = conf_str(c->raw, "roost_bind_address", "::");
@@ -124,7 +134,7 @@ static int read_trust(struct conf_fe *c, struct err *err)
 		return err_set(err, -EINVAL, "roost_fe_tls = %.32s: preferred or required", tls);
 	if (c->tls.mode == TLS_REQUIRED)
 		c->tls_forced = c->fe_tls_required = true;
-	if (read_https(c, err) < 0)
+	if (read_https(c, err) < 0 || read_scans(c, err) < 0)
 		return err->code;
 	return conf_bool(c->raw, "roost_load_needs_token", false, &c->load_needs_token, err);
 }

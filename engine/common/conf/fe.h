@@ -61,6 +61,7 @@ struct conf_fe {
 	int64_t trash_s, sweep_s, query_cache_bytes;
 	const char *restore, *bucket_folder; /* NULL: not given */
 	bool shared_data;
+	bool scans_refused; /* TLS is configured, and roost_clear_text_scans is not */
 	bool relay_external, relay_internal; /* roost_stream_load_relay */
 	bool load_needs_token, validate_password, password_reuse, fe_tls_required, tls_forced;
 	int64_t everywhere_rows;

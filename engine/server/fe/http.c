@@ -96,6 +96,7 @@ int fe_start_http(struct fe *fe, struct err *err)
 		                      .stats = get_stats,
 		                      .plan_load = plan_load,
 		                      .plan_scan = plan_scan,
+		                      .scans_refused = fe->conf.scans_refused,
 		                      .update = update_rows,
 		                      .sql = run_http_sql,
 		                      .event = take_event,

@@ -14,7 +14,7 @@ static bool is_shared(const struct http_route *r)
 		front_load_document, front_drain,      front_ui,          front_profile,
 		front_sql,           front_load_begin, front_load_commit, front_load_abort,
 		front_node_draining, front_ui_history, front_label_state, front_load_prepare,
-		front_load_resume
+		front_load_resume,   front_scan_check
 	};
 	for (size_t i = 0; i < ARRAY_LEN(all); i++)
 		if (r->handler == all[i])
@@ -86,6 +86,7 @@ static void set_routes(struct front *f)
 		{ .method = "POST", .path = "/rpc/v1/load/prepare", .handler = front_load_prepare },
 		{ .method = "POST", .path = "/rpc/v1/load/resume", .handler = front_load_resume },
 		{ .method = "POST", .path = "/rpc/v1/load/abort", .handler = front_load_abort },
+		{ .method = "POST", .path = "/rpc/v1/scan/check", .handler = front_scan_check },
 		{ .method = "POST",
 		  .path = "/rpc/v1/node/draining",
 		  .handler = front_node_draining },

@@ -56,6 +56,7 @@ struct front_config {
 	const char *token_file;
 	const char *spool_dir;               /* for uploaded files */
 	bool relay_external, relay_internal; /* the clients whose loads are not redirected */
+	bool scans_refused;                  /* connector reads, which have no TLS */
 	bool load_needs_token;               /* GET /api/roost/load asks for the token, too */
 	const char *version;                 /* "8.0.33-roost-0.1.0" */
 	const char *name;                    /* of the cluster or FE, on the page */

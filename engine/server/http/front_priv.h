@@ -16,6 +16,11 @@
 #include "lib/net/http_push.h"
 #include "lib/net/http_server.h"
 
+#define FRONT_SCANS_REFUSED                                                                       \
+	"Access denied: this cluster uses TLS, and connector reads are not encrypted. Read "      \
+	"through JDBC, or set roost_clear_text_scans = true in fe.conf (not with roost_tls_mode " \
+	"= required)"
+
 enum { FRONT_ROUTES_MAX = 32, FRONT_QUERIES_SHOWN = 200, FRONT_ENDED_SHOWN = 50 };
 enum { FRONT_RESULT_MAX = 64 * 1024 * 1024 };
 
@@ -100,6 +105,7 @@ void front_mysql(void *arg, struct http_req *r);
 void front_load_begin(void *front, struct http_req *r);
 void front_load_commit(void *front, struct http_req *r);
 void front_load_prepare(void *front, struct http_req *r);
+void front_scan_check(void *front, struct http_req *r);
 void front_load_resume(void *front, struct http_req *r);
 void front_load_abort(void *front, struct http_req *r);
 void front_node_draining(void *front, struct http_req *r);

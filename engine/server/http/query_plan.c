@@ -1,11 +1,12 @@
 /* POST /api/{db}/{table}/_query_plan: the first step of a read by the Spark or Flink connector. */
+#include "engine/catalog/meta/ask.h"
 #include "engine/common/exec/ticket.h"
 #include "engine/common/sqlerr.h"
 #include "engine/server/http/front_priv.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { STACK_BYTES = 8 * 1024 * 1024, STATEMENTS_MAX = 256 };
+enum { STACK_BYTES = 8 * 1024 * 1024, STATEMENTS_MAX = 256, CATCH_UP_MS = 15000 };
 
 struct call {
 	struct front *front;
@@ -38,7 +39,11 @@ static void *run(void *arg)
 	struct err err = ERR_INIT;
 	char token[CLUSTER_TOKEN_MAX];
 	cluster_token(config->cluster, token);
-	int rc = config->plan_scan(config->arg, c->request, answer, &err);
+	/* A follower must see the loads that were acknowledged before this request. */
+	int rc = meta_catch_up(config->meta, deadline_in(CATCH_UP_MS), &err) == 0
+	                 ? config->plan_scan(config->arg, c->request, answer, &err)
+	                 : err_set(&err, SQL_ERR(1105),
+	                           "This FE could not catch up with the leader; try another FE");
 	autofree char *ticket =
 		rc < 0 ? NULL
 		       : exec_ticket_seal(&(struct exec_ticket_key){ token, c->user, c->password },
@@ -77,11 +82,16 @@ void front_query_plan(void *arg, struct http_req *r)
 		refuse(r, denied ? denied : 400, err.msg);
 		return;
 	}
+	if (f->config.scans_refused) {
+		refuse(r, 403, FRONT_SCANS_REFUSED);
+		return;
+	}
 	struct call *c = xmalloc(sizeof(*c));
 	*c = (struct call){ .front = f,
 		            .req = r,
-		            .request = json_pack("{s:s, s:s%, s:s%, s:s}", "user", account, "db",
-		                                 db.p, db.len, "table", table.p, table.len, "sql",
+		            .request = json_pack("{s:s, s:s, s:s%, s:s%, s:s}", "user", account,
+		                                 "peer", http_req_peer(r), "db", db.p, db.len,
+		                                 "table", table.p, table.len, "sql",
 		                                 data_get_str(body, "sql")) };
 	bool busy =
 		atomic_fetch_add(&f->statements, 1) >= STATEMENTS_MAX || atomic_load(&f->stopping);

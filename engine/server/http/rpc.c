@@ -282,6 +282,35 @@ void front_load_abort(void *arg, struct http_req *r)
 	answer_done(r, rc, &err);
 }
 
+/* By id: grants follow a table through a rename. */
+static bool may_select(struct meta *m, const char *user, int64_t table)
+{
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table_by_id(m, table);
+	autofree char *db = t ? xstrdup(t->db) : NULL, *name = t ? xstrdup(t->name) : NULL;
+	meta_rdunlock(m);
+	return db && meta_may(m, &(struct meta_who){ .user = user }, META_ON_ANY, db, name,
+	                      META_MAY(SELECT));
+}
+
+void front_scan_check(void *front, struct http_req *r)
+{
+	struct front *f = front;
+	char user[META_USER_MAX];
+	_cleanup_json_ json_t *j = message(r);
+	if (!j || !authenticate(f, r, j, user))
+		return;
+	if (!meta_leads(f->config.meta))
+		refuse(r, 503, RPC_E_NO_LEADER, true, "no FE is the leader");
+	else if (f->config.scans_refused)
+		refuse(r, 403, RPC_E_AUTH, false, FRONT_SCANS_REFUSED);
+	else if (!may_select(f->config.meta, user, data_get_int(j, "table", 0)))
+		refuse(r, 403, RPC_E_AUTH, false,
+		       "Access denied; the SELECT privilege was revoked, or the table was dropped");
+	else
+		answer_done(r, 0, NULL);
+}
+
 void front_node_draining(void *arg, struct http_req *r)
 {
 	struct front *f = arg;

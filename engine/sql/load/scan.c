@@ -160,7 +160,12 @@ static int plan(struct sql_query *q, const json_t *request, json_t *answer)
 	sql_query_prune(q);
 	sql_query_add_volumes(q);
 	sql_query_look_at_nodes(q);
-	return split(q, columns, answer);
+	if (split(q, columns, answer) < 0)
+		return q->err->code;
+	return json_object_update_new(json_object_get(answer, "plan"),
+	                              json_pack("{s:I, s:s}", "table",
+	                                        (json_int_t)q->bound->scans->table->id, "peer",
+	                                        data_text(request, "peer")));
 }
 
 int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answer, struct err *err)

@@ -7,8 +7,8 @@
 
 #include "engine/sql/session/session.h"
 
-/* request: {user, db, table, sql}. Adds StarRocks' `partitions` to the answer, and
- * plan: {ast, columns, input, splits:{id: the input's tablets or objects}, expires}. */
+/* request: {user, peer, db, table, sql}. Adds StarRocks' `partitions` to the answer, and
+ * plan: {ast, columns, input, splits:{id: the input's tablets or objects}, expires, table, peer}. */
 int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answer,
                   struct err *err);
 /* The FE does not learn when a read ends, so it retains the files of a plan for a fixed time. */

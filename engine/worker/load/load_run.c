@@ -6,13 +6,13 @@
 #include <string.h>
 
 #include "engine/worker/load/load.h"
+#include "engine/worker/node/leader.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/node_tls.h"
 
 enum {
-	FAILOVER_MS = 15000,
 	COMMIT_CALL_MS = 10000,
 	COMMIT_LEAST_MS = 15000, /* for the commit, however little of the timeout is left */
 	ABORT_TRIES = 3,
@@ -24,36 +24,21 @@ static bool stopping(struct node *n)
 	return atomic_load(&n->state) == NODE_STOPPING;
 }
 
-/* An idempotent call, repeated through an FE failover. Returns the HTTP status, or -1; any but 200 sets l->fail. */
+/* Returns the HTTP status, or -1; any but 200 sets l->fail. */
 static int call_leader(struct node_load *l, const char *step, const json_t *message,
                        json_t **ret_reply)
 {
-	struct deadline by = deadline_min(l->ctx.by, deadline_in(FAILOVER_MS));
 	autofree char *path = xasprintf("/rpc/v1/%s", step);
-	for (unsigned attempt = 0;; attempt++) {
-		_cleanup_json_ json_t *reply = NULL;
-		struct err err = ERR_INIT;
-		int status = 0;
-		int rc = node_fe_call(l->node, path, message,
-		                      deadline_min(l->ctx.by, deadline_in(COMMIT_CALL_MS)), &status,
-		                      &reply, &err);
-		/* Without a code it is from a follower that could not reach the leader. */
-		const char *code = data_get_str(reply, "error.code");
-		bool failover =
-			rc < 0 ? rc != -EAGAIN
-			       : status == 503 && (!code || strcmp(code, RPC_E_NO_LEADER) == 0);
-		if (failover && !deadline_passed(by) && !stopping(l->node)) {
-			clock_sleep_ms(http_backoff_ms(attempt, 100, 1000));
-			continue;
-		}
-		if (rc < 0)
-			return node_ctx_fail_err(&l->ctx, &err);
-		if (status != 200)
-			(void)node_fail_json(&l->fail, reply, step);
-		else if (ret_reply)
-			*ret_reply = TAKE_PTR(reply);
-		return status;
-	}
+	_cleanup_json_ json_t *reply = NULL;
+	struct err err = ERR_INIT;
+	int status = node_leader_call(l->node, path, message, l->ctx.by, &reply, &err);
+	if (status < 0)
+		return node_ctx_fail_err(&l->ctx, &err);
+	if (status != 200)
+		(void)node_fail_json(&l->fail, reply, step);
+	else if (ret_reply)
+		*ret_reply = TAKE_PTR(reply);
+	return status;
 }
 
 static void add_credentials(const struct node_load *l, json_t *message)

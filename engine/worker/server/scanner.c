@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "engine/common/exec/ticket.h"
+#include "engine/worker/node/leader.h"
 #include "engine/worker/server/arrow.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -14,6 +15,7 @@ enum {
 	BATCH_BYTES = 8 * 1024 * 1024,
 	TIMEOUT_S = 3600,
 	WAIT_MS = 10,
+	AUTHORIZED_MS = 60000,
 	INTERNAL_ERROR = 6
 };
 
@@ -50,6 +52,29 @@ static int primitive_type(const char *type)
 	return xchg_type_parse(type, &c, NULL) < 0 ? 0 : numbers[c.type];
 }
 
+/* A plan outlives its request, so the leader confirms that the user still has access:
+ * POST /rpc/v1/scan/check {v, user, password, peer (that requested the plan), table} -> {v} */
+static int authorize(struct node_scanner *s, struct err *err)
+{
+	if (!deadline_passed(s->authorized))
+		return 0;
+	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *message =
+		json_pack("{s:i, s:o, s:o, s:O*, s:O*}", "v", RPC_VERSION, "user",
+	                  node_json_text(data_text(s->params, USER)), "password",
+	                  node_json_text(data_text(s->params, PASSWORD)), "peer",
+	                  data_get(s->plan, "peer"), "table", data_get(s->plan, "table"));
+	int status = node_leader_call(s->node, "/rpc/v1/scan/check", message,
+	                              deadline_in(NODE_FAILOVER_MS), &reply, err);
+	if (status < 0)
+		return err_wrap(err, "Could not authorize the scan");
+	if (status != 200)
+		return err_set(err, -EACCES, "Could not authorize the scan (HTTP %d): %s", status,
+		               data_text(reply, "error.message"));
+	s->authorized = deadline_in(AUTHORIZED_MS);
+	return 0;
+}
+
 static int open_scanner(struct node_scanner *s, json_t *params, json_t *result, struct err *err)
 {
 	if (node_refuses(s->node))
@@ -67,8 +92,10 @@ static int open_scanner(struct node_scanner *s, json_t *params, json_t *result, 
 	atomic_fetch_add(&s->node->loads, 1); /* a draining worker waits for it */
 	if (data_get_int(s->plan, "expires", 0) < clock_real_ms())
 		return err_set(err, -EACCES, "The query plan has expired");
-	json_t *columns = json_array();
 	s->params = json_incref(params);
+	if (authorize(s, err) < 0)
+		return err->code;
+	json_t *columns = json_array();
 	s->arrow = node_arrow_new(json_object_get(s->plan, "columns"));
 	fd_random_hex(s->id, RPC_ID_LEN / 2);
 	DATA_EACH(c, json_object_get(s->plan, "columns"))
@@ -162,6 +189,8 @@ static int get_next(struct node_scanner *s, const json_t *params, json_t *result
 		return err_set(err, -EINVAL, "The scanner is not open on this connection");
 	if (data_get_int(params, "2l", first) != first)
 		return err_set(err, -EINVAL, "The scanner is at offset %lld", (long long)first);
+	if (authorize(s, err) < 0)
+		return err->code;
 	end = limit > 0 && limit < end ? limit : end;
 	for (size_t bytes = 0; s->offset < end && bytes < BATCH_BYTES &&
 	                       (s->row < s->block.rows || (rc = next_block(s, err)) == 0);) {

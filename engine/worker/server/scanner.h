@@ -21,7 +21,7 @@ struct node_scanner {
 	char id[RPC_ID_LEN + 1];
 	size_t splits; /* begun */
 	int64_t offset;
-	struct deadline by;
+	struct deadline by, authorized;
 	struct xchg_reader *reader;
 	struct xchg_block block;
 	uint32_t row;
