@@ -16,6 +16,7 @@ log.dirs={folder}/data
 log.cleaner.dedupe.buffer.size=4194304
 broker.heartbeat.interval.ms=300
 broker.session.timeout.ms=3000
+initial.broker.registration.timeout.ms=600000
 auto.create.topics.enable=false
 ssl.keystore.type=PEM
 ssl.keystore.location={folder}/both.pem
@@ -54,6 +55,6 @@ class Kafka:
         self.admin("create", name, partitions)
         return name
 
-    def produce(self, topic: str, lines: list[str], partition: int = 0) -> None:
-        subprocess.run(["kcat", "-P", "-b", self.plain, "-t", topic, "-p", str(partition), "-X", "enable.idempotence=true"],
+    def produce(self, topic: str, lines: list[str], partition: int = 0, idempotent: bool = True) -> None:
+        subprocess.run(["kcat", "-P", "-b", self.plain, "-t", topic, "-p", str(partition), "-X", f"enable.idempotence={idempotent}"],
                        input="\n".join(lines) + "\n", text=True, check=True, timeout=PATIENCE)

@@ -11,7 +11,9 @@ public class Broker {
 		if (!new File(args[1], "meta.properties").exists())
 			kafka.tools.StorageTool.execute(new String[] {"format", "-t", "cm9vc3QtdGVzdC1rYWZrYQ", "-c", args[0]}, System.err);
 		new Thread(() -> kafka.Kafka.main(new String[] {args[0]})).start();
-		try (Admin admin = Admin.create(Map.of("bootstrap.servers", args[2])); Scanner in = new Scanner(System.in)) {
+		// The first call also waits for the broker to start, which can exceed the default minute on a busy machine.
+		Map<String, Object> settings = Map.of("bootstrap.servers", args[2], "default.api.timeout.ms", 600000);
+		try (Admin admin = Admin.create(settings); Scanner in = new Scanner(System.in)) {
 			while (in.hasNext()) {
 				String verb = in.next(), topic = in.next();
 				int n = in.nextInt();

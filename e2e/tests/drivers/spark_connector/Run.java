@@ -1,13 +1,14 @@
+import java.util.Scanner;
 import org.apache.spark.sql.SparkSession;
 
-/** Runs each argument as Spark SQL, and prints its rows and the milliseconds that it took. */
+/** Runs each line of input as Spark SQL, and prints its rows on one line. */
 public class Run {
-    public static void main(String[] statements) {
-        SparkSession spark = SparkSession.builder().master("local[2]").config("spark.ui.enabled", "false").getOrCreate();
+    public static void main(String[] arguments) {
+        SparkSession spark = SparkSession.builder().master("local[2,100]") // threads, attempts per task
+            .config("spark.ui.enabled", "false").config("spark.sql.shuffle.partitions", "2").getOrCreate();
         spark.sparkContext().setLogLevel("ERROR");
-        for (String statement : statements) {
-            long start = System.currentTimeMillis();
-            System.out.println(spark.sql(statement).collectAsList() + " " + (System.currentTimeMillis() - start));
+        for (Scanner input = new Scanner(System.in); input.hasNextLine();) {
+            System.out.println("result " + spark.sql(input.nextLine()).collectAsList().toString().replace('\n', ' '));
         }
         spark.stop();
     }

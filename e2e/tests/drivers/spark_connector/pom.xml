@@ -4,6 +4,9 @@
   <artifactId>spark-connector</artifactId>
   <version>1</version>
   <dependencies>
+    <dependency> <!-- Spark's version; the connector's does not run on Java 17 -->
+      <groupId>org.scala-lang</groupId><artifactId>scala-library</artifactId><version>2.12.18</version>
+    </dependency>
     <dependency>
       <groupId>org.apache.spark</groupId><artifactId>spark-sql_2.12</artifactId><version>3.5.6</version>
     </dependency>
