@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`roost load` against a plain Stream Load of the same CSV file into the same schema."""
 import argparse
+import contextlib
 import datetime
 import os
 import pathlib
@@ -10,6 +11,7 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
@@ -30,11 +32,17 @@ def write_file(path: pathlib.Path, megabytes: int) -> int:
     return blocks * BLOCK_ROWS
 
 
+def process_tree(pid: int) -> Iterator[pathlib.Path]:
+    yield (process := pathlib.Path(f"/proc/{pid}"))
+    for task in process.glob("task/*"):
+        with contextlib.suppress(OSError):  # the thread has ended
+            for child in (task / "children").read_text().split():
+                yield from process_tree(int(child))
+
+
 def tree_cpu(pid: int) -> float:
-    proc = pathlib.Path(f"/proc/{pid}")
-    ticks = sum(map(int, (proc / "stat").read_text().rsplit(")", 1)[1].split()[11:15]))
-    children = [int(child) for path in proc.glob("task/*/children") for child in path.read_text().split()]
-    return ticks / os.sysconf("SC_CLK_TCK") + sum(map(tree_cpu, children))
+    stats = ((process / "stat").read_text().rsplit(")", 1)[1].split() for process in process_tree(pid))
+    return sum(int(ticks) for stat in stats for ticks in stat[11:15]) / os.sysconf("SC_CLK_TCK")
 
 
 def measure(engine: Engine, argv: list[str]) -> list[float]:

@@ -1,0 +1,63 @@
+"""Spark or Flink with StarRocks' connector, in one JVM that runs SQL statements."""
+import os
+import subprocess
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any, Self
+
+from engine_fixture import PATIENCE, REPO, Engine
+from files_fixture import pairs
+
+OPENS = [f"--add-opens=java.base/{p}=ALL-UNNAMED" for p in ("java.nio", "java.util", "java.lang", "sun.nio.ch", "sun.util.calendar")]
+
+
+class Connector:
+    program = ""
+
+    def __init__(self, engine: Engine, *java_options: str) -> None:
+        ports = getattr(engine, "fe_ports", {0: (engine.http_port, 0, engine.query_port)}).values()
+        self.http = [f"127.0.0.1:{p[0]}" for p in ports]
+        self.jdbc = "jdbc:mysql://" + ",".join(f"127.0.0.1:{p[2]}" for p in ports)
+        jars = subprocess.check_output([REPO / "e2e/tools/drivers", self.program], text=True).strip() + "/" + self.program
+        self.process = subprocess.Popen(["java", "-Xmx3g", *java_options, *OPENS, "-cp", f"{jars}/*:{jars}/classes", "Run"],
+                                        cwd=engine.folder, env={**os.environ, "SPARK_LOCAL_IP": "127.0.0.1"},
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.reader = ThreadPoolExecutor(1)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.process.kill()
+        self.reader.shutdown()
+        self.process.communicate()
+
+    def result(self) -> str:
+        for line in self.process.stdout or ():
+            if line.startswith("result "):
+                return line.removeprefix("result ").strip()
+        raise AssertionError(f"{self.program} has ended")
+
+    def submit(self, statement: str) -> Future[str]:
+        print(statement, file=self.process.stdin, flush=True)
+        return self.reader.submit(self.result)
+
+    def sql(self, statement: str) -> str:
+        return self.submit(statement).result(PATIENCE)
+
+
+class Spark(Connector):
+    program = "spark_connector"
+
+    def attach(self, name: str, table: str, more: dict[str, Any] | None = None) -> None:
+        options = {"fe.http.url": ",".join(self.http), "fe.jdbc.url": self.jdbc, "user": "root", "password": "",
+                   "table.identifier": f"d.{table}", **(more or {})}
+        self.sql(f"CREATE TABLE {name} USING starrocks OPTIONS ({pairs({f'starrocks.{k}': v for k, v in options.items()})})")
+
+
+class Flink(Connector):
+    program = "flink_connector"
+
+    def attach(self, table: str, columns: str, more: dict[str, Any] | None = None) -> None:
+        options = {"connector": "starrocks", "jdbc-url": self.jdbc, "load-url": ";".join(self.http), "scan-url": ",".join(self.http),
+                   "username": "root", "password": "", "database-name": "d", "table-name": table, **(more or {})}
+        self.sql(f"CREATE TABLE {table} ({columns}) WITH ({pairs(options)})")
