@@ -104,6 +104,28 @@ def test_a_refresh_has_several_writers(engine):
     engine.sql("DROP MATERIALIZED VIEW d.doubled")
 
 
+@pytest.mark.parametrize("storage", [LOCAL, f"DISTRIBUTED BY HASH(k) {SHARED}"], ids=["local", "shared"])
+def test_every_kind_of_write_agrees_with_a_single_writer(engine, storage):
+    """A plan seed distributes even small writes."""
+    def contents(seed):
+        with engine.connect(database="d", autocommit=True, init_command=f"SET roost_plan_seed = {seed}") as link, link.cursor() as c:
+            for sql in ("DROP TABLE IF EXISTS kinds FORCE",
+                        "CREATE TABLE kinds (k BIGINT NOT NULL, route STRING, a ARRAY<STRING>, j JSON, n DECIMAL(30, 2), g BIGINT AS k + 1)"
+                        " PRIMARY KEY (k) PARTITION BY RANGE (k) (PARTITION a VALUES LESS THAN ('50'), "
+                        "PARTITION b VALUES LESS THAN ('999'))"
+                        f" {storage}",
+                        "INSERT INTO kinds SELECT k, concat(v, ';'), ['\"', NULL], json_object('p', p), v / 4 FROM source WHERE k < 200",
+                        "INSERT INTO kinds (k, n) VALUES (1, 1), (500, 2), (1, 3)",
+                        "INSERT INTO kinds (k, n) SELECT k, v FROM source WHERE k < 0",
+                        "UPDATE kinds SET route = s.p FROM source s WHERE s.k = kinds.k + 1 AND s.p = 2",
+                        "DELETE FROM kinds WHERE k % 7 = 0",
+                        "SELECT * FROM kinds ORDER BY k"):
+                c.execute(sql)
+            return c.fetchall()
+    assert contents(1) == contents(0) != ()
+    assert "event=whole" not in engine.processes["fe"].tail(1000)
+
+
 def test_wide_rows_get_smaller_row_groups(engine):
     """The usual 122,880 rows would take 500 MB."""
     wide = "SELECT concat(range + 100000, repeat('x', 4000)) AS s FROM range(130000)"
