@@ -203,6 +203,11 @@ static int send_task(struct run *r, struct run_task *t)
 		log_info("query=%s task=%zu.%zu attempt=%d node=%s event=retry reason=\"%s\"",
 		         r->job->query_id, t->stage, t->task, t->attempts - 1,
 		         r->d->nodes[t->node].rpc, t->last.msg);
+	if (t->call.body.len > RPC_BODY_MAX)
+		return err_set(r->err, SQL_ERR(1105),
+		               "A task's statement and list of files exceed %d MiB; read fewer "
+		               "partitions, compact the table or add nodes",
+		               RPC_BODY_MAX >> 20);
 	return http_batch_add(r->batch, &t->call, &t->reply, t, r->err);
 }
 

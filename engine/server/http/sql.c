@@ -9,7 +9,7 @@
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { STATEMENTS_MAX = 64, STACK_BYTES = 1024 * 1024, STOP_STEP_MS = 20 };
+enum { STATEMENTS_PER_THREAD = 32, STACK_BYTES = 1024 * 1024, STOP_STEP_MS = 20 };
 
 struct statement {
 	struct front *front;
@@ -17,6 +17,11 @@ struct statement {
 	char *user, *db;
 	json_t *request;
 };
+
+static int statements_max(const struct front *f)
+{
+	return STATEMENTS_PER_THREAD * (int)(f->config.threads > 2 ? f->config.threads : 2);
+}
 
 static void drop(struct statement *s)
 {
@@ -103,7 +108,7 @@ void front_sql(void *arg, struct http_req *r)
 	} else if (data_json_parse(http_req_body(r), &request, &err) < 0 ||
 	           !json_is_object(request)) {
 		refuse(r, 400, err.msg[0] ? err.msg : "a JSON object is wanted");
-	} else if (atomic_fetch_add(&f->statements, 1) >= STATEMENTS_MAX ||
+	} else if (atomic_fetch_add(&f->statements, 1) >= statements_max(f) ||
 	           atomic_load(&f->stopping)) {
 		atomic_fetch_sub(&f->statements, 1);
 		http_answer_header(r, "Retry-After", "5");

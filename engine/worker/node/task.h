@@ -14,7 +14,7 @@
 
 enum {
 	NODE_INPUTS_MAX = 256,
-	NODE_FILES_MAX = 100000, /* rowsets, objects or parts of one input */
+	NODE_FILES_MAX = 1000000, /* rowsets, objects or parts of one input */
 	NODE_NAME_MAX = 1024,
 	NODE_PEERS_MAX = 64, /* of one tablet */
 	NODE_TASK_MS_MAX = 24 * 3600 * 1000,

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -26,9 +27,9 @@ struct store_cached {
 	char name[NAME_BYTES]; /* DIGEST-BYTES.ENDING */
 	enum store_cache_kind kind;
 	char *path;
-	int64_t bytes;   /* on the disk */
-	int64_t used_at; /* counts up with each use; the smallest is the oldest */
-	int64_t used_ms; /* monotonic */
+	int64_t bytes;                  /* on the disk */
+	TAILQ_ENTRY(store_cached) link; /* while it has no pins */
+	int64_t used_ms;                /* monotonic */
 	unsigned pins;
 	bool loading, condemned;
 };
@@ -46,7 +47,8 @@ struct store_cache {
 	pthread_cond_t changed; /* a download ended */
 	struct map *objects;    /* name -> struct store_cached */
 	struct map *segments;   /* by object: its current one, of `objects` */
-	int64_t uses;
+	TAILQ_HEAD(unpinned, store_cached)
+	unpinned[2]; /* segments, then the rest; least recently used first */
 	uint64_t next_tmp;
 	struct store_cache_stats stats; /* all but the counts of files */
 };
@@ -80,9 +82,15 @@ static enum store_cache_kind kind_of(const char *name)
 	return (enum store_cache_kind)kind;
 }
 
-static void used_now(struct store_cache *c, struct store_cached *o)
+static struct unpinned *list_of(struct store_cache *c, const struct store_cached *o)
 {
-	o->used_at = ++c->uses;
+	return &c->unpinned[o->kind != STORE_CACHE_COLUMNS];
+}
+
+static void pin(struct store_cache *c, struct store_cached *o)
+{
+	if (o->pins++ == 0)
+		TAILQ_REMOVE(list_of(c, o), o, link);
 	o->used_ms = clock_mono_ms();
 }
 
@@ -96,7 +104,7 @@ static void replace_segment(struct store_cache *c, struct store_cached *o)
 	if (!old)
 		return;
 	old->condemned = true;
-	old->pins++;
+	pin(c, old);
 	unpin(c, old);
 }
 
@@ -107,7 +115,8 @@ static struct store_cached *object_add(struct store_cache *c, const char *name, 
 	o->kind = kind_of(name);
 	o->path = xasprintf("%s/%s", c->dir, name);
 	o->bytes = bytes;
-	used_now(c, o);
+	o->used_ms = clock_mono_ms();
+	TAILQ_INSERT_TAIL(list_of(c, o), o, link);
 	c->stats.used += bytes;
 	map_put(c->objects, name, o);
 	if (o->kind == STORE_CACHE_COLUMNS)
@@ -119,6 +128,8 @@ static void object_drop(struct store_cache *c, struct store_cached *o)
 {
 	char name[NAME_BYTES];
 	memcpy(name, o->name, sizeof(name));
+	if (!o->pins)
+		TAILQ_REMOVE(list_of(c, o), o, link);
 	c->stats.used -= o->bytes;
 	o->name[OBJECT_HEX] = '\0';
 	if (map_get(c->segments, o->name) == o)
@@ -201,26 +212,10 @@ static int scan(struct store_cache *c, struct err *err)
 	return 0;
 }
 
-/* Whether x goes before y: columns first, since they can be made again here. */
-static bool goes_before(const struct store_cached *x, const struct store_cached *y)
-{
-	bool columns = x->kind == STORE_CACHE_COLUMNS;
-	if (columns != (y->kind == STORE_CACHE_COLUMNS))
-		return columns;
-	return x->used_at < y->used_at;
-}
-
+/* Segments first, since they can be made again here. */
 static struct store_cached *next_to_go(struct store_cache *c)
 {
-	struct store_cached *best = NULL;
-	size_t at = 0;
-	void *value;
-	while (map_next(c->objects, &at, NULL, &value)) {
-		struct store_cached *o = value;
-		if (!o->pins && !o->loading && (!best || goes_before(o, best)))
-			best = o;
-	}
-	return best;
+	return TAILQ_FIRST(&c->unpinned[TAILQ_EMPTY(&c->unpinned[0])]);
 }
 
 static void object_delete(struct store_cache *c, struct store_cached *o)
@@ -233,7 +228,10 @@ static void object_delete(struct store_cache *c, struct store_cached *o)
 /* Under the lock. o may be gone afterwards. */
 static void unpin(struct store_cache *c, struct store_cached *o)
 {
-	if (--o->pins == 0 && o->condemned) {
+	if (--o->pins)
+		return;
+	TAILQ_INSERT_TAIL(list_of(c, o), o, link);
+	if (o->condemned) {
 		object_delete(c, o);
 		(void)pthread_cond_broadcast(&c->changed);
 	}
@@ -281,6 +279,8 @@ int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret
 	(void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	(void)pthread_cond_init(&c->changed, &attr);
 	(void)pthread_condattr_destroy(&attr);
+	TAILQ_INIT(&c->unpinned[0]);
+	TAILQ_INIT(&c->unpinned[1]);
 	c->objects = map_new(cached_free);
 	c->segments = map_new(NULL);
 	c->dir = xstrdup(dir);
@@ -395,7 +395,7 @@ static int download(struct store_cache *c, struct store_cached *o,
 {
 	autofree char *tmp = xasprintf("%s/tmp-%" PRIu64, c->dir, c->next_tmp++);
 	o->loading = true;
-	o->pins = 1;
+	pin(c, o);
 	c->stats.misses++;
 	(void)pthread_mutex_unlock(&c->lock);
 	int64_t room = 0;
@@ -437,8 +437,7 @@ static int get(struct store_cache *c, const struct store_cache_ask *ask, const c
 	for (;;) {
 		struct store_cached *o = map_get(c->objects, name);
 		if (o && !o->loading && !o->condemned) {
-			o->pins++;
-			used_now(c, o);
+			pin(c, o);
 			c->stats.hits++;
 			*ret = o;
 			return 0;
@@ -483,10 +482,8 @@ static struct store_cached *find_in(struct store_cache *c, const struct map *ind
 	struct store_cached *o = map_get(index, key);
 	if (o && (o->loading || o->condemned))
 		o = NULL;
-	if (o) {
-		o->pins++;
-		used_now(c, o);
-	}
+	if (o)
+		pin(c, o);
 	(void)pthread_mutex_unlock(&c->lock);
 	return o;
 }

@@ -69,10 +69,20 @@ static void touch(struct store_spill *s, const char *query)
 {
 	int64_t *at = map_get(s->queries, query);
 	if (!at) {
-		at = xmalloc(sizeof(*at));
+		at = xcalloc(1, sizeof(*at));
 		map_put(s->queries, query, at);
 	}
-	*at = clock_mono_ms();
+	if (*at < clock_mono_ms())
+		*at = clock_mono_ms();
+}
+
+void store_spill_hold(struct store_spill *s, const char *query, int64_t until_ms)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	int64_t *at = map_get(s->queries, query);
+	if (at && *at < until_ms)
+		*at = until_ms;
+	(void)pthread_mutex_unlock(&s->lock);
 }
 
 int store_spill_scratch(struct store_spill *s, const struct store_attempt *a, char **ret_path,
@@ -149,23 +159,18 @@ int store_spill_find(struct store_spill *s, const struct store_attempt *a, char 
 	return 0;
 }
 
-/* Under the lock. */
-static void drop(struct store_spill *s, const char *query)
-{
-	struct err err = ERR_INIT;
-	autofree char *dir = folder(s, query);
-	if (fd_rm_rf(dir, &err) < 0)
-		log_warn("folder=%s cannot be removed: %s", dir, err.msg);
-	(void)map_del(s->queries, query);
-}
-
+/* Only a rename happens under the lock: deleting gigabytes there would stop every exchange of the node. */
 void store_spill_drop(struct store_spill *s, const char *query)
 {
 	if (!store_id_valid(query))
 		return;
+	autofree char *dir = folder(s, query);
 	(void)pthread_mutex_lock(&s->lock);
-	drop(s, query);
+	autofree char *dropped = xasprintf("%s/work/dropped-%" PRIu64, s->root, s->next++);
+	bool moved = rename(dir, dropped) == 0;
+	(void)map_del(s->queries, query);
 	(void)pthread_mutex_unlock(&s->lock);
+	store_spill_scratch_free(moved ? TAKE_PTR(dropped) : TAKE_PTR(dir));
 }
 
 static char *oldest(struct store_spill *s, int64_t before)
@@ -186,11 +191,10 @@ size_t store_spill_expire(struct store_spill *s, int64_t age_ms)
 	for (;; n++) {
 		(void)pthread_mutex_lock(&s->lock);
 		autofree char *query = oldest(s, before);
-		if (query)
-			drop(s, query);
 		(void)pthread_mutex_unlock(&s->lock);
 		if (!query)
 			return n;
+		store_spill_drop(s, query);
 	}
 }
 

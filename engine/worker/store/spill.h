@@ -40,6 +40,8 @@ int store_spill_find(struct store_spill *s, const struct store_attempt *a, char 
 /* Where a copy of partitions [from, to) of another node's output belongs; its folder is made. */
 int store_spill_input(struct store_spill *s, const struct store_attempt *a, int from, int to,
                       char **ret_path, struct err *err);
+/* The query's files count as touched until then, on the monotonic clock. */
+void store_spill_hold(struct store_spill *s, const char *query, int64_t until_ms);
 void store_spill_drop(struct store_spill *s, const char *query);
 /* Drops queries that nobody touched for age_ms; returns how many. */
 size_t store_spill_expire(struct store_spill *s, int64_t age_ms);

@@ -234,6 +234,8 @@ static void spill_comes_and_goes(void **state)
 	assert_int_equal(store_spill_find(s, &a, &found), 0);
 	assert_int_equal(store_spill_queries(s), 1);
 	assert_int_equal(store_spill_expire(s, 60000), 0);
+	store_spill_hold(s, Q1, INT64_MAX);
+	assert_int_equal(store_spill_expire(s, 0), 0);
 	assert_true(fd_exists(found));
 	store_spill_drop(s, Q1);
 	assert_false(fd_exists(found));
