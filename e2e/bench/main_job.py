@@ -153,8 +153,8 @@ def check_scan(session: Session, data: pathlib.Path) -> None:
     if complaint:
         raise Failed(f"the query on sales gave {complaint}")
     for stage in session.rows("EXPLAIN ANALYZE " + sql):
-        if "the scan skipped" in stage[-1]:
-            say("  profile: " + stage[-1].rpartition("; ")[2])
+        if "the scan skipped" in stage[-2]:
+            say("  profile: " + stage[-2].rpartition("; ")[2])
 
 
 def alive_cns(session):

@@ -57,7 +57,7 @@ def pieces(e, sql, setting=ON):
 
 
 def told(e, sql, setting=ON):
-    return e.sql(f"EXPLAIN {sql}", database="c", init_command=setting)[-1][-1]
+    return e.sql(f"EXPLAIN {sql}", database="c", init_command=setting)[-1][-2]
 
 
 def test_equal_in_meaning_is_equal(e):

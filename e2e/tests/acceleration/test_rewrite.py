@@ -63,7 +63,7 @@ class Shop:
         def plain(rows):
             return sorted([str(v)[:10] if v is None or isinstance(v, str | datetime.date) else f"{float(v):.9g}" for v in r] for r in rows)
         assert plain(self.sql(query, **options)) == plain(self.oracle.execute(theirs or query).fetchall()), query
-        return self.sql("EXPLAIN " + query, **options)[-1][-1]
+        return self.sql("EXPLAIN " + query, **options)[-1][-2]
 
     def query(self):
         pick, some = self.rng.choice, lambda of, least: self.rng.sample(of, self.rng.randint(least, 2))
@@ -102,7 +102,7 @@ def test_explain_says_which_and_why_not(shop, query, words):
     shop.oracle.execute(f"CREATE OR REPLACE VIEW total {VIEWS['total']}")
     told = shop.check(query)
     assert words in told if words else "total" not in told
-    assert shop.sql("EXPLAIN ANALYZE " + query)[-1][-1].count("View:") == told.count("View:")  # no worker refused it
+    assert shop.sql("EXPLAIN ANALYZE " + query)[-1][-2].count("View:") == told.count("View:")  # no worker refused it
 
 
 def test_never_staler_than_allowed(engine):

@@ -152,6 +152,7 @@ def test_history_filters_and_the_profile(page):
     page.shows("profile-sql", "visits")
     page.shows("ended", "visits")
     assert page.texts("#plan .stage")
+    page.shows("operators", "OUTPUT")
     page.choose("filter-text", "VISITS")
     assert len(page.texts("#ended a")) == 1
     fits_both_widths(page, "queries")

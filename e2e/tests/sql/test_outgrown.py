@@ -31,7 +31,7 @@ def right(query):
 
 
 def reasons(engine, statement):
-    return "\n".join(row[-1] for row in engine.sql(statement, database="d"))
+    return "\n".join(row[-2] for row in engine.sql(statement, database="d"))
 
 
 def test_a_large_side_is_hashed(engine):

@@ -202,14 +202,14 @@ def test_auto_takes_the_bucket_for_long_queries_and_spot_machines(engine):
     with open(engine.folder / "cn2.conf", "a") as conf:
         conf.write("roost_spot = true\n")
     engine.back("cn2")
-    engine.wait("the spot machine", lambda: "(spot machines)" in engine.explain(SHUFFLE, "exchange_medium = 'auto'")[-1][-1])
+    engine.wait("the spot machine", lambda: "(spot machines)" in engine.explain(SHUFFLE, "exchange_medium = 'auto'")[-1][-2])
     assert (stored(long), stored("exchange_medium = 'direct'")) == (1, 0)
 
 
 def test_a_goal_chooses_the_tasks(engine):
     for goal, words in (("fast", "goal fast: 4 tasks a stage through the bucket"), ("cheap", "goal cheap: 1 task a stage"),
                         ("1h", "goal 1h: 1 task"), ("0.001s", "is out of reach"), ("$0", "$0 is out of reach: 1 task")):
-        assert words in engine.explain(SHUFFLE, f"query_goal = '{goal}'")[-1][-1]
+        assert words in engine.explain(SHUFFLE, f"query_goal = '{goal}'")[-1][-2]
     cheap, fast = (engine.run(SHUFFLE.replace("max", "min"), f"query_goal = '{goal}'") for goal in ("cheap", "fast"))
     assert [(p["stages"][0]["tasks"], p["cost"]["puts"]) for p in (cheap, fast)] == [(1, 0), (NODES, NODES)]
     assert any(f" {NODES} PUT" in line for line, in engine.sql(f"ANALYZE PROFILE FROM '{fast['query_id']}'"))

@@ -88,6 +88,27 @@ def test_a_profile_tells_what_each_stage_did(engine, cursor):
     assert text.count("\nStage ") == len(stages)
 
 
+def operators(engine, query):
+    stages = json.loads(fetch(engine, f"/api/roost/profile?query_id={query}")[1])["stages"]
+    return [one for stage in stages for one in stage.get("operators", [])]
+
+
+def test_operators_have_real_names_rows_and_time(engine, cursor):
+    query = ran(cursor, JOIN)[1]
+    joins = [one for one in operators(engine, query) if one["name"] == "HASH_JOIN"]
+    assert sum(one["rows"] for one in joins) == ROWS**2 and sum(one["time_us"] for one in joins) > 0
+    assert all("big.g" in one["detail"] and "big.k" in one["detail"] for one in joins)
+    cursor.execute(f"ANALYZE PROFILE FROM '{query}'")
+    assert "HASH_JOIN INNER ON big." in str(cursor.fetchall())
+    assert "BY big.g" in "".join(stage["Operators"] for stage in engine.rows("EXPLAIN " + JOIN))
+    small = "SELECT sum(k) FROM p.n WHERE k < 7"
+    (planned,), (analyzed,) = engine.rows("EXPLAIN " + small), engine.rows("EXPLAIN ANALYZE " + small)
+    assert planned["Inputs"].endswith("[k]") and "AGGREGATE sum(n.k)\n  SCAN n WHERE" in planned["Operators"]
+    assert "SCAN n [k] (rows=7, time=" in analyzed["Operators"]
+    cursor.execute("SET enable_profile = false, big_query_profile_threshold = '1ms'")
+    assert operators(engine, ran(cursor, JOIN)[1]) == []
+
+
 def test_what_is_kept(engine, cursor):
     cursor.execute("SET enable_profile = false, big_query_profile_threshold = '1h'")
     _, quick = ran(cursor, "SELECT count(*) FROM p.n")
@@ -122,7 +143,7 @@ def test_a_query_on_one_node_is_counted_with_its_reason(engine, cursor):
 
     before = counted()
     cursor.execute("EXPLAIN " + LATERAL)
-    assert "gather: a scan of unnest" in cursor.fetchall()[-1][-1]
+    assert "gather: a scan of unnest" in cursor.fetchall()[-1][-2]
     rows, query = ran(cursor, LATERAL)
     assert rows == ((10 * ROWS,),)
     assert counted() == before + 1, "EXPLAIN runs nothing"

@@ -28,8 +28,9 @@ struct meta_log {
 	uint64_t size;
 	_Atomic uint64_t last;  /* index of the last record */
 	_Atomic uint64_t bytes; /* of records since the last snapshot */
-	bool broken; /* a sync failed: what is on disk is unknown until it is read again */
-	bool other;  /* while loading: the records are not those that led to the snapshot */
+	bool broken;    /* a sync failed: what is on disk is unknown until it is read again */
+	uint64_t until; /* not 0: it only reads another's files, up to this index */
+	bool other;     /* while loading: the records are not those that led to the snapshot */
 };
 
 /* One of log-%020llu and snapshot-%020llu in the folder. */
@@ -155,12 +156,18 @@ static bool is_passed(struct meta_log *l, const struct meta_log_record *r,
 	return l->other || r->index <= l->last;
 }
 
+static bool has_read_enough(const struct meta_log *l)
+{
+	return l->until && l->last >= l->until;
+}
+
 static int load_records(struct meta_log *l, struct meta_log_reader *r, const char *path,
                         const struct meta_log_replay *replay, struct err *err)
 {
 	struct meta_log_record record;
 	int rc = 0;
-	while ((rc = meta_log_reader_next(r, &record, err)) == META_LOG_RECORD) {
+	while (!has_read_enough(l) &&
+	       (rc = meta_log_reader_next(r, &record, err)) == META_LOG_RECORD) {
 		if (is_passed(l, &record, replay))
 			continue;
 		if (record.index != l->last + 1)
@@ -191,7 +198,7 @@ static int load_segment(struct meta_log *l, uint64_t first, bool is_last,
 	rc = load_records(l, &r, path, replay, err);
 	if (rc < 0)
 		return rc;
-	if (r.at < file.len) {
+	if (r.at < file.len && !l->until) {
 		log_warn("file=%s cut off a record that a crash left unfinished, bytes=%zu", path,
 		         file.len - r.at);
 		if (truncate(path, (off_t)r.at) < 0)
@@ -204,11 +211,11 @@ static int load_segments(struct meta_log *l, const struct meta_log_replay *repla
 {
 	entries segments = { 0 };
 	int rc = list(l->dir, META_LOG_SEGMENT, &segments, err);
-	for (size_t i = 0; rc == 0 && i < segments.n; i++)
+	for (size_t i = 0; rc == 0 && i < segments.n && !has_read_enough(l); i++)
 		rc = load_segment(l, segments.v[i].index, i + 1 == segments.n, replay, err);
-	if (rc == 0 && l->other)
+	if (rc == 0 && l->other && !l->until)
 		rc = meta_log_rebase(l, l->last, false, err);
-	else if (rc == 0)
+	else if (rc == 0 && !l->until)
 		rc = open_segment(l, segments.n ? segments.v[segments.n - 1].index : l->last + 1,
 		                  META_LOG_ALONE, err);
 	vec_free(&segments);
@@ -228,13 +235,8 @@ static int lock_dir(struct meta_log *l, struct err *err)
 
 static int load(struct meta_log *l, const struct meta_log_replay *replay, struct err *err)
 {
-	int rc = fd_mkdir_p(l->dir, 0700, err);
-	if (rc == 0)
-		rc = lock_dir(l, err);
-	if (rc < 0)
-		return rc;
 	entries snapshots = { 0 };
-	rc = list(l->dir, META_LOG_SNAPSHOT, &snapshots, err);
+	int rc = list(l->dir, META_LOG_SNAPSHOT, &snapshots, err);
 	if (rc == 0 && snapshots.n)
 		rc = load_snapshot(l, snapshots.v[snapshots.n - 1].index, replay, err);
 	vec_free(&snapshots);
@@ -248,11 +250,26 @@ int meta_log_open(const char *dir, const struct meta_log_replay *replay, struct 
 	l->dir = xstrdup(dir);
 	l->lock_fd = l->fd = -1;
 	pthread_mutex_init(&l->lock, NULL);
-	int rc = load(l, replay, err);
+	int rc = fd_mkdir_p(l->dir, 0700, err);
+	if (rc == 0)
+		rc = lock_dir(l, err);
+	if (rc == 0)
+		rc = load(l, replay, err);
 	if (rc < 0)
 		meta_log_close(l);
 	else
 		*ret = l;
+	return rc;
+}
+
+int meta_log_read(const struct meta_log *l, uint64_t index, const struct meta_log_replay *replay,
+                  struct err *err)
+{
+	struct meta_log reader = { .dir = l->dir, .until = index };
+	int rc = index ? load(&reader, replay, err) : 0;
+	if (rc == 0 && reader.last < index)
+		rc = err_set(err, -EAGAIN, "%s: the log ends before record %llu", l->dir,
+		             (unsigned long long)index);
 	return rc;
 }
 
@@ -297,14 +314,16 @@ int meta_log_append(struct meta_log *l, struct str bytes, uint64_t *ret_index, s
 		return err_set(err, -E2BIG, "a change of %zu bytes; at most %d", bytes.len,
 		               META_LOG_RECORD_MAX);
 	_cleanup_buf_ struct buf encoded = BUF_INIT(META_LOG_RECORD_MAX + 64);
+	pthread_mutex_lock(&l->lock);
 	const struct meta_log_record r = { .index = l->last + 1, .bytes = bytes };
 	meta_log_encode(l->version, &r, &encoded);
 	int rc = write_records(l, &encoded, err);
-	if (rc < 0)
-		return rc;
-	l->bytes += bytes.len;
-	*ret_index = ++l->last;
-	return 0;
+	if (rc == 0) {
+		l->bytes += bytes.len;
+		*ret_index = ++l->last;
+	}
+	pthread_mutex_unlock(&l->lock);
+	return rc;
 }
 
 /* ---- where several FEs have the log ---- */
@@ -391,6 +410,16 @@ int meta_log_store(struct meta_log *l, const struct meta_log_record *records, si
 
 /* ---- snapshots ---- */
 
+int meta_log_rotate(struct meta_log *l, struct err *err)
+{
+	pthread_mutex_lock(&l->lock);
+	/* Only the last segment may end in a torn record. */
+	int rc = l->broken ? err_set(err, -EIO, "%s: an earlier write failed", l->segment)
+	                   : open_segment(l, l->last + 1, l->version, err);
+	pthread_mutex_unlock(&l->lock);
+	return rc;
+}
+
 int meta_log_snapshot_at(struct meta_log *l, uint64_t index, struct str bytes, struct err *err)
 {
 	autofree char *path = path_of(l->dir, META_LOG_SNAPSHOT, index);
@@ -398,18 +427,15 @@ int meta_log_snapshot_at(struct meta_log *l, uint64_t index, struct str bytes, s
 	int rc = meta_log_snapshot_encode(index, bytes, &file, err);
 	if (rc == 0)
 		rc = fd_write_file(path, file.p, file.len, 0600, err);
-	if (rc < 0)
+	if (rc < 0 || (rc = meta_log_rotate(l, err)) < 0)
 		return rc;
 	pthread_mutex_lock(&l->lock);
-	rc = open_segment(l, l->last + 1, l->version, err);
-	if (rc == 0) {
-		l->bytes = 0;
-		meta_stat_add(META_STAT_SNAPSHOTS_WRITTEN, 1);
-		delete_segments(l, index);
-		delete_below(l->dir, META_LOG_SNAPSHOT, index);
-	}
+	l->bytes = 0;
+	delete_segments(l, index);
 	pthread_mutex_unlock(&l->lock);
-	return rc;
+	delete_below(l->dir, META_LOG_SNAPSHOT, index);
+	meta_stat_add(META_STAT_SNAPSHOTS_WRITTEN, 1);
+	return 0;
 }
 
 int meta_log_snapshot(struct meta_log *l, struct str bytes, struct err *err)

@@ -31,6 +31,11 @@ struct meta_log_replay {
 int meta_log_open(const char *dir, const struct meta_log_replay *replay, struct meta_log **ret,
                   struct err *err);
 int meta_log_append(struct meta_log *l, struct str bytes, uint64_t *ret_index, struct err *err);
+/* Replays an open log up to a committed index, or to a newer snapshot. It may fail if a snapshot replaces the files meanwhile. */
+int meta_log_read(const struct meta_log *l, uint64_t index, const struct meta_log_replay *replay,
+                  struct err *err);
+/* Begins a new segment, so that a snapshot can delete the current one. */
+int meta_log_rotate(struct meta_log *l, struct err *err);
 /* Replaces everything up to the last index by this state. */
 int meta_log_snapshot(struct meta_log *l, struct str bytes, struct err *err);
 uint64_t meta_log_bytes(const struct meta_log *l); /* since the last snapshot: when to make one */

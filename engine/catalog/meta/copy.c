@@ -3,7 +3,7 @@
 #include <dirent.h>
 
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/meta_priv.h"
+#include "engine/catalog/meta/checkpoint.h"
 #include "engine/catalog/meta/quorum_priv.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -14,11 +14,12 @@ int meta_copy(struct meta *m, struct buf *out, int64_t *ret_index, uint64_t *ret
               struct err *err)
 {
 	_cleanup_buf_ struct buf bytes = BUF_INIT(META_COPY_MAX);
-	meta_rdlock(m);
-	meta_snapshot_encode(&m->state, &bytes);
-	*ret_index = m->state.applied;
-	*ret_generation = meta_generation_of((uint64_t)data_get_int(m->state.quorum, "term", 0));
-	meta_rdunlock(m);
+	struct meta_position at;
+	int rc = meta_checkpoint_encode(m, &bytes, &at, err);
+	if (rc < 0)
+		return rc;
+	*ret_index = (int64_t)at.index;
+	*ret_generation = meta_generation_of(at.term);
 	return meta_log_snapshot_encode((uint64_t)*ret_index, (struct str){ bytes.p, bytes.len },
 	                                out, err);
 }

@@ -7,12 +7,13 @@
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/log/log.h"
+#include "engine/catalog/meta/checkpoint.h"
 #include "engine/catalog/meta/quorum.h"
+#include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/stored.h"
-#include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { SNAPSHOT_EVERY = 8 * 1024 * 1024, COMMAND_MAX = META_LOG_RECORD_MAX };
+enum { COMMAND_MAX = META_LOG_RECORD_MAX };
 
 /* ---- from log to state ---- */
 
@@ -32,7 +33,9 @@ static bool shapes_nothing(const json_t *command)
 int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t **ret_result,
                   struct err *err)
 {
+	m->writer_waits = true;
 	pthread_rwlock_wrlock(&m->lock);
+	m->writer_waits = false;
 	int rc = meta_apply(&m->state, command, ret_result, err);
 	m->state.applied = (int64_t)index;
 	atomic_store(&m->cluster_id, m->state.cluster_id);
@@ -52,8 +55,7 @@ int meta_take_record(struct meta *m, uint64_t index, struct str bytes, struct me
 		own->rc = meta_apply_at(m, index, own->command, own->ret_result, own->err);
 	else if (rc == 0)
 		rc = meta_apply_at(m, index, command, &result, err);
-	if (meta_log_bytes(m->log) > SNAPSHOT_EVERY && meta_log_bytes(m->log) > m->snapshot_after)
-		meta_make_snapshot(m);
+	meta_checkpoint_poll(m);
 	/* A refusal was a refusal when it was submitted, too: the state has not changed. */
 	return rc == -EBADMSG || rc == -EINVAL ? rc : 0;
 }
@@ -70,39 +72,15 @@ void meta_take_state(struct meta *m, struct meta_state *state)
 	free(state);
 }
 
-/* A snapshot replaces the log, so it must be known to open. */
-static int check_readable(struct str bytes, struct err *err)
-{
-	struct meta_state copy;
-	meta_state_init(&copy);
-	int rc = meta_snapshot_decode(bytes, &copy, err);
-	meta_state_free(&copy);
-	return rc;
-}
-
-/* By the one thread that changes the state, so it stands still meanwhile; a failure costs disk space, no data. */
-void meta_make_snapshot(struct meta *m)
-{
-	_cleanup_buf_ struct buf bytes = BUF_INIT(SIZE_MAX / 4);
-	struct err err = ERR_INIT;
-	uint64_t index = (uint64_t)m->state.applied;
-	meta_snapshot_encode(&m->state, &bytes);
-	int rc = check_readable(buf_str(&bytes), &err);
-	if (rc == 0)
-		rc = meta_log_snapshot_at(m->log, index, buf_str(&bytes), &err);
-	/* The cost per command stays constant as the catalog grows. */
-	m->snapshot_after = meta_log_bytes(m->log) + bytes.len / 2;
-	if (rc < 0)
-		log_warn("the catalog's snapshot failed: %s", err.msg);
-	else if (m->quorum)
-		meta_quorum_snapshot_made(m->quorum, index);
-}
-
 void meta_close(struct meta *m)
 {
 	if (!m)
 		return;
 	meta_quorum_stop(m->quorum);
+	m->quorum = NULL;
+	meta_checkpoint_wait(m);
+	vec_free(&m->materialized.ids);
+	pthread_mutex_destroy(&m->materialized.lock);
 	meta_log_close(m->log);
 	meta_txns_free(&m->txns);
 	meta_state_free(&m->state);
@@ -173,7 +151,8 @@ int meta_submit_in(struct meta *m, uint64_t term, enum meta_command command, jso
 		               "%s: not a valid request (text that is not "
 		               "UTF-8?)",
 		               meta_command_name(command));
-	return meta_submit_command(m, term, whole, ret_result, err);
+	int rc = meta_upgrade_check(m, command, json_object_get(whole, "p"), err);
+	return rc < 0 ? rc : meta_submit_command(m, term, whole, ret_result, err);
 }
 
 int meta_submit(struct meta *m, enum meta_command command, json_t *payload, json_t **ret_result,

@@ -4,6 +4,7 @@
 #include "engine/catalog/meta/ask.h"
 #include "engine/catalog/meta/copy.h"
 #include "engine/catalog/meta/quorum_fixture.h"
+#include "engine/catalog/state/meta_priv.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/log.h"
 
@@ -410,9 +411,53 @@ static void leadership_is_handed_over(void **state)
 	assert_int_equal(create(f->m[0], "alone"), 0);
 }
 
+/* An object in each of the partitions [from, to). */
+static int load_partitions(struct meta *m, int from, int to, struct err *err)
+{
+	json_t *objects = json_array();
+	m->upgraded_ask_ms = 0; /* ask the others without a pause */
+	for (int i = from; i < to; i++)
+		json_array_append_new(objects,
+		                      json_pack("{s:o, s:s, s:i, s:i, s:[o]}", "key",
+		                                json_sprintf("%d/%d", from, i), "etag", "e", "rows",
+		                                1, "bytes", 1, "partition", json_sprintf("%d", i)));
+	meta_rdlock(m);
+	json_int_t table = meta_table(m, "before", "t")->id;
+	meta_rdunlock(m);
+	return meta_submit(m, META_COMMIT_LOAD,
+	                   json_pack("{s:s, s:o, s:i, s:i, s:I, s:i, s:i, s:o}", "db", "before",
+	                             "label", json_sprintf("l%d", from), "txn", from + 1, "ts", 1,
+	                             "table", table, "rows", 1, "bytes", 1, "objects", objects),
+	                   NULL, err);
+}
+
+/* An FE that is down may be of an older release. */
+static void many_partitions_need_every_fe_upgraded(void **state)
+{
+	struct fes *f = *state;
+	struct err err = ERR_INIT;
+	gather(f);
+	int at = keep_leader(f), other = (at + 1) % FES;
+	struct meta *m = f->m[at];
+	_cleanup_json_ json_t *table = json_pack(
+		"{s:s, s:s, s:[{s:s, s:s, s:s}], s:i, s:i, s:s, s:b, s:{s:{s:[{s:s}], s:b}, s:[]}}",
+		"db", "before", "name", "t", "columns", "name", "c", "type", "INTEGER", "declared",
+		"int", "buckets", 1, "replication_num", 1, "storage", "bucket", "if_not_exists", 1,
+		"partitions", "by", "columns", "name", "c", "auto", 1, "list");
+	WAIT_FOR(meta_submit(m, META_CREATE_TABLE, json_incref(table), NULL, &err) == 0);
+	close_fe(f, other);
+	WAIT_FOR(load_partitions(m, 0, 4090, &err) == 0);
+	WAIT_FOR(load_partitions(m, 4000, 4096, &err) == 0);
+	assert_int_equal(load_partitions(m, 4096, 4097, &err), SQL_ERR(1064));
+	assert_non_null(strstr(err.msg, "until every FE is upgraded"));
+	open_fe(f, other, NULL);
+	WAIT_FOR(load_partitions(m, 4096, 4097, &err) == 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(many_partitions_need_every_fe_upgraded, make, drop),
 		cmocka_unit_test_setup_teardown(all_have_what_one_said, make, drop),
 		cmocka_unit_test_setup_teardown(nobody_is_behind_what_another_has_shown, make,
 		                                drop),

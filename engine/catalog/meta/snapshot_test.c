@@ -1,3 +1,9 @@
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/catalog/log/log_format.h"
+#include "engine/catalog/meta/checkpoint.h"
 #include "engine/catalog/meta/fixture.h"
 
 static void a_table_may_exceed_the_json_limit(void **state)
@@ -44,9 +50,56 @@ static void an_unreadable_snapshot_does_not_replace_the_log(void **state)
 	meta_close(m);
 }
 
+static void commit_objects(struct meta *m, int txn, int n)
+{
+	json_t *objects = json_array();
+	for (int i = 0; i < n; i++)
+		json_array_append_new(objects, json_pack("{s:o, s:s, s:i, s:i}", "key",
+		                                         json_sprintf("%d/%0900d", txn, i), "etag",
+		                                         "e", "rows", 1, "bytes", 1));
+	json_t *load = json_pack("{s:s, s:o, s:i, s:i, s:I, s:i, s:i, s:o}", "db", "d", "label",
+	                         json_sprintf("l%d", txn), "txn", txn, "ts", 1, "table",
+	                         (json_int_t)meta_table(m, "d", "b")->id, "rows", n, "bytes", n,
+	                         "objects", objects);
+	assert_int_equal(meta_submit(m, META_COMMIT_LOAD, load, NULL, &(struct err)ERR_INIT), 0);
+}
+
+/* The previous snapshot becomes a pipe, on which the next one waits. */
+static void commits_continue_during_a_snapshot(void **state)
+{
+	int64_t be[2];
+	struct err err = ERR_INIT;
+	struct meta *m = open_meta(*state);
+	populate(m, be);
+	meta_make_snapshot(m);
+	autofree char *path = xasprintf("%s/" META_LOG_SNAPSHOT "%020lld", (char *)*state,
+	                                (long long)meta_last_applied(m));
+	_cleanup_buf_ struct buf previous = BUF_INIT(1 << 20);
+	assert_int_equal(fd_read_file(path, &previous, &err), 0);
+	assert_int_equal(unlink(path), 0);
+	assert_int_equal(mkfifo(path, 0600), 0);
+	commit_objects(m, 1, 9000);
+	assert_non_null(m->checkpoint);
+	int pipe = open(path, O_WRONLY | O_CLOEXEC);
+	commit_objects(m, 2, 3);
+	assert_int_equal(fd_write_all(pipe, previous.p, previous.len, &err), 0);
+	fd_closep(&pipe);
+	meta_checkpoint_wait(m);
+	assert_false(fd_exists(path));
+	autofree char *before = text_of(m);
+	meta_close(m);
+	m = open_meta(*state);
+	autofree char *after = text_of(m);
+	assert_true(strcmp(before, after) == 0);
+	assert_int_equal(meta_table(m, "d", "b")->n_objects, 9003);
+	meta_close(m);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(commits_continue_during_a_snapshot, make_dir,
+		                                drop_dir),
 		cmocka_unit_test_setup_teardown(a_table_may_exceed_the_json_limit, make_dir,
 		                                drop_dir),
 		cmocka_unit_test_setup_teardown(a_reason_may_be_truncated_inside_a_character,

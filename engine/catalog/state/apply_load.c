@@ -3,6 +3,7 @@
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/load_job.h"
 #include "engine/catalog/state/origin.h"
+#include "engine/catalog/state/file_index.h"
 #include "lib/data/json.h"
 
 enum { REASON_MAX = 1024 };
@@ -42,15 +43,29 @@ static int decode_rowset(const json_t *j, struct meta_table *t, struct pieces *o
 	return 0;
 }
 
+static int check_files(const struct meta_state *s, const json_t *p, const char *field,
+                       struct err *err)
+{
+	const json_t *list = json_object_get(p, field);
+	size_t max = s->command_version < 12 ? META_PIECES_MAX_11 : META_PIECES_MAX;
+	if (!json_is_array(list))
+		return err_set(err, SQL_ERR(1105), "%s: must be a list", field);
+	if (json_array_size(list) <= max)
+		return 0;
+	return err_set(err, SQL_ERR(1105),
+	               "One write cannot add or replace more than %zu files; write fewer "
+	               "partitions at a time",
+	               max);
+}
+
 static int decode_pieces(const struct meta_state *s, const json_t *p, struct meta_table *t,
                          struct pieces *out, struct err *err)
 {
 	const char *field = t->storage == META_LOCAL ? "rowsets" : "objects";
 	const json_t *list = json_object_get(p, field);
 	size_t n = json_array_size(list);
-	if (!json_is_array(list) || n > META_PIECES_MAX)
-		return err_set(err, SQL_ERR(1105), "%s: a list of at most %d is wanted", field,
-		               META_PIECES_MAX);
+	if (check_files(s, p, field, err) < 0)
+		return SQL_ERR(1105);
 	out->rowsets = xcalloc(n + 1, sizeof(*out->rowsets));
 	out->tablets = xcalloc(n + 1, sizeof(struct meta_tablet *));
 	out->objects = xcalloc(n + 1, sizeof(*out->objects));
@@ -150,9 +165,6 @@ static int decode_gone(const json_t *p, const struct meta_table *t, struct map *
 {
 	const json_t *list = json_object_get(p, "gone");
 	size_t n = json_array_size(list), there = 0, tablet = 0, i = 0;
-	if (!json_is_array(list) || n > META_PIECES_MAX)
-		return err_set(err, SQL_ERR(1105), "gone: a list of at most %d is wanted",
-		               META_PIECES_MAX);
 	struct map *gone = *ret = map_new(NULL);
 	for (size_t k = 0; k < n; k++) {
 		const char *name = json_string_value(json_array_get(list, k));
@@ -304,7 +316,7 @@ static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, str
 		rc = meta_int(p, "before", 2, t->version, &ret->before, err);
 	if (rc == 0)
 		rc = decode_pieces(s, p, t, &ret->pieces, err);
-	if (rc == 0 && json_object_get(p, "gone"))
+	if (rc == 0 && json_object_get(p, "gone") && (rc = check_files(s, p, "gone", err)) == 0)
 		rc = decode_gone(p, t, &ret->gone, err);
 	ret->changes = read > 0;
 	ret->properties = json_object_get(p, "properties");
@@ -355,6 +367,8 @@ static void finish(struct meta_state *s, struct ready *r)
 			meta_origin_of_output(origins, r->pieces.rowsets[i].partition, !once);
 	int64_t version = r->before ? r->before : once ? newest : l->version;
 	add_pieces(t, &r->pieces, version, version - (r->before > 0), r->schema);
+	if (!r->gone && !r->before)
+		meta_file_index_appended(t);
 	if (r->gone && newest > t->replaced)
 		t->replaced = newest;
 	if (r->gone)
@@ -390,9 +404,8 @@ int meta_apply_commit_load(struct meta_state *s, const json_t *p, json_t **ret_r
 int meta_apply_replace_rows(struct meta_state *s, const json_t *p, json_t **ret_result,
                             struct err *err)
 {
-	if (!json_object_get(p, "gone"))
-		return err_set(err, SQL_ERR(1105), "gone: a list of at most %d is wanted",
-		               META_PIECES_MAX);
+	if (check_files(s, p, "gone", err) < 0)
+		return SQL_ERR(1105);
 	return commit_load(s, p, ret_result, err);
 }
 

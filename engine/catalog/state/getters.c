@@ -92,6 +92,23 @@ const struct meta_table *meta_next_table(struct meta *m, const char *db, size_t 
 	return NULL;
 }
 
+/* Every query looks for them, which must not cost a walk over all tables. */
+const struct meta_table *meta_next_materialized(struct meta *m, size_t *at)
+{
+	pthread_mutex_lock(&m->materialized.lock);
+	if (m->materialized.shaped != m->shaped + 1) {
+		m->materialized.shaped = m->shaped + 1;
+		m->materialized.ids.n = 0;
+		const struct meta_table *t;
+		for (size_t i = 0; (t = meta_next_table(m, NULL, &i));)
+			if (json_object_get(t->properties, META_MATERIALIZED))
+				vec_push(&m->materialized.ids, t->id);
+	}
+	pthread_mutex_unlock(&m->materialized.lock);
+	return *at < m->materialized.ids.n ? meta_table_by_id(m, m->materialized.ids.v[(*at)++])
+	                                   : NULL;
+}
+
 const struct meta_table *meta_next_stored(struct meta *m, size_t *at)
 {
 	return *at < m->state.tables.n ? m->state.tables.v[(*at)++] : NULL;
@@ -153,12 +170,21 @@ bool meta_password_ok(struct meta *m, const char *user, const char *password)
 	return str_eq_secret(str_of(stored), str_of(given));
 }
 
+static _Thread_local unsigned read_locks;
+
+/* New readers yield to a waiting commit, which overlapping readers would starve. They do so for a limited time, because they may hold
+ * a lock that an earlier reader needs. */
 void meta_rdlock(struct meta *m)
 {
+	enum { YIELDS = 50, YIELD_NS = 100 * 1000 };
+	for (int i = 0; !read_locks && m->writer_waits && i < YIELDS; i++)
+		(void)nanosleep(&(struct timespec){ .tv_nsec = YIELD_NS }, NULL);
+	read_locks++;
 	pthread_rwlock_rdlock(&m->lock);
 }
 
 void meta_rdunlock(struct meta *m)
 {
+	read_locks--;
 	pthread_rwlock_unlock(&m->lock);
 }

@@ -254,6 +254,7 @@ json_t *meta_forms(const struct meta_form *columns, size_t n, const int64_t *sch
 const char *meta_next_db(struct meta *m, size_t *at);
 const struct meta_table *meta_next_table(struct meta *m, const char *db,
                                          size_t *at); /* db NULL: all */
+const struct meta_table *meta_next_materialized(struct meta *m, size_t *at);
 /* Discarded ones, too: for what cares for rows, not for tables. */
 const struct meta_table *meta_next_stored(struct meta *m, size_t *at);
 const struct meta_node *meta_next_node(struct meta *m, size_t *at);

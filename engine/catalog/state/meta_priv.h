@@ -52,11 +52,18 @@ struct meta {
 	struct map *logins; /* login.c: by address; by address and name, who got in */
 
 	pthread_rwlock_t lock;
+	atomic_bool writer_waits; /* for that lock */
 	struct meta_state state;
 	int64_t shaped; /* the last command since the start that changed more than rows */
 	_Atomic int64_t cluster_id; /* as in state */
 	struct meta_log *log;
 	uint64_t snapshot_after; /* bytes of log before the next snapshot, if above the default */
+	struct meta_checkpoint *checkpoint; /* the snapshot in progress, or NULL */
+	struct {
+		pthread_mutex_t lock;
+		int64_t shaped; /* 1 + that for which ids holds */
+		VEC(int64_t) ids;
+	} materialized;
 	struct meta_txns txns;
 	pthread_mutex_t readers_lock;
 	struct meta_reader *readers; /* meta/readers.h */

@@ -2,6 +2,7 @@
 
 #include <stdatomic.h>
 
+#include "engine/catalog/state/file_index.h"
 #include "engine/catalog/state/state.h"
 #include "engine/common/rowset/routes.h"
 #include "lib/data/json.h"
@@ -17,6 +18,8 @@ struct meta_partition_index {
 	size_t n_slots, used;
 	VEC(uint32_t) ranges; /* positions, in the order of their bounds */
 	bool numeric;
+	struct meta_file_index *files;
+	_Atomic(struct meta_partition_order *) orders[META_PARTITION_COLUMNS_MAX];
 };
 
 struct tuples {
@@ -169,6 +172,99 @@ size_t meta_partition_conflict(const struct meta_partitions *p, const struct met
 	return r.to && next && compare(p, r.to, next) <= 0 ? p->n : p->index->ranges.v[rank];
 }
 
+struct sort_key {
+	const char *text;
+	int64_t number;
+	uint32_t position;
+};
+
+static int by_key(const void *left, const void *right)
+{
+	const struct sort_key *a = left, *b = right;
+	if (a->number != b->number)
+		return a->number < b->number ? -1 : 1;
+	return strcmp(a->text, b->text);
+}
+
+/* A range's lower bound, or a list's only value; else NULL. */
+static const char *sort_value(const struct meta_partition *one, size_t column)
+{
+	struct tuples all = tuples_of(one);
+	const char *value = all.columns ? NULL : meta_partition_range(one).from;
+	for (size_t i = 0; i < all.columns; i++) {
+		const char *next = meta_partition_next(&all.at);
+		value = i == column ? next : value;
+	}
+	return all.columns && all.at < all.end ? NULL : value;
+}
+
+static struct meta_partition_order *make_order(const struct meta_partitions *p, size_t column,
+                                               bool numeric)
+{
+	struct meta_partition_order *order = xcalloc(1, sizeof(*order) + p->n * sizeof(uint32_t));
+	autofree struct sort_key *keys = xcalloc(p->n + 1, sizeof(*keys));
+	size_t end = p->n;
+	for (uint32_t i = 0; i < p->n; i++) {
+		struct sort_key key = { sort_value(&p->v[i], column), 0, i };
+		if (key.text && (!numeric || str_to_i64(str_of(key.text), &key.number) == 0))
+			keys[order->sorted++] = key;
+		else
+			order->positions[--end] = i;
+	}
+	qsort(keys, order->sorted, sizeof(*keys), by_key);
+	for (size_t i = 0; i < order->sorted; i++)
+		order->positions[i] = keys[i].position;
+	return order;
+}
+
+const struct meta_partition_order *meta_partitions_order(const struct meta_partitions *p,
+                                                         const struct meta_condition *c)
+{
+	struct meta_partition_order *there = p->index->orders[c->column];
+	if (there)
+		return there;
+	autofree struct meta_partition_order *made =
+		make_order(p, c->column, meta_value_is_whole(c->type));
+	return atomic_compare_exchange_strong(&p->index->orders[c->column], &there, made)
+	               ? TAKE_PTR(made)
+	               : there;
+}
+
+/* The first rank that reaches c's value (META_AT_LEAST), or that lies above it (META_AT_MOST). */
+static size_t boundary(const struct meta_partitions *p, struct meta_condition c,
+                       enum meta_compare op)
+{
+	const struct meta_partition_order *order = meta_partitions_order(p, &c);
+	size_t low = 0;
+	c.op = op;
+	for (size_t high = order->sorted; low < high;) {
+		size_t middle = (low + high) / 2;
+		bool none = meta_partition_judge(p, order->positions[middle], &c) == META_NO_ROW;
+		if (none == (op == META_AT_LEAST))
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+struct meta_ranks meta_partitions_seek(const struct meta_partitions *p,
+                                       const struct meta_condition *c)
+{
+	bool below = c->op == META_LESS || c->op == META_AT_MOST,
+	     above = c->op == META_MORE || c->op == META_AT_LEAST;
+	return (struct meta_ranks){ below ? 0 : boundary(p, *c, META_AT_LEAST),
+		                    above ? meta_partitions_order(p, c)->sorted
+		                          : boundary(p, *c, META_AT_MOST) };
+}
+
+static void forget_orders(struct meta_partition_index *x)
+{
+	for (size_t i = 0; i < META_PARTITION_COLUMNS_MAX; i++)
+		if (x->orders[i])
+			free(atomic_exchange(&x->orders[i], NULL));
+}
+
 static void index_one(struct meta_partitions *p, size_t at)
 {
 	struct meta_partition_index *x = p->index;
@@ -190,12 +286,14 @@ void meta_partitions_append(struct meta_partitions *p, struct meta_partition mad
 		p->index->capacity += p->n / 8 + 4;
 		p->v = xreallocarray(p->v, p->index->capacity, sizeof(*p->v));
 	}
+	forget_orders(p->index);
 	p->v[p->n] = made;
 	index_one(p, p->n++);
 }
 
 void meta_partitions_reindex(struct meta_partitions *p)
 {
+	forget_orders(p->index);
 	memset(p->index->slots, 0, p->index->n_slots * sizeof(struct slot));
 	p->index->used = p->index->ranges.n = 0;
 	for (size_t i = 0; i < p->n; i++)
@@ -209,6 +307,7 @@ struct meta_partitions *meta_partitions_new(json_t *by, bool numeric)
 	*p->index = (struct meta_partition_index){ .owners = 1,
 		                                   .slots = xcalloc(4, sizeof(struct slot)),
 		                                   .n_slots = 4,
+		                                   .files = meta_file_index_new(),
 		                                   .numeric = numeric };
 	return p;
 }
@@ -219,12 +318,19 @@ void meta_partitions_free(struct meta_partitions *p)
 		return;
 	for (size_t i = 0; i < p->n; i++)
 		free(p->v[i].name);
+	forget_orders(p->index);
+	meta_file_index_free(p->index->files);
 	vec_free(&p->index->ranges);
 	free(p->index->slots);
 	free(p->index);
 	free(p->v);
 	json_decref(p->by);
 	free(p);
+}
+
+struct meta_file_index *meta_partitions_files(const struct meta_partitions *p)
+{
+	return p->index->files;
 }
 
 struct meta_partitions *meta_partitions_share(struct meta_partitions *p)

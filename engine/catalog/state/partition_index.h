@@ -23,6 +23,22 @@ size_t meta_partition_conflict(const struct meta_partitions *p, const struct met
 /* The greatest upper bound that is less than `to`, or NULL. */
 const char *meta_partition_end_below(const struct meta_partitions *p, const char *to);
 
+/* The positions in the order of one column's values; built on first use. Those from `sorted` on have NULL or several values. */
+struct meta_partition_order {
+	size_t sorted;
+	uint32_t positions[];
+};
+const struct meta_partition_order *meta_partitions_order(const struct meta_partitions *p,
+                                                         const struct meta_condition *c);
+/* Sorted partitions outside [low, high) of that order have no row that passes c, which is not on a source column. */
+struct meta_ranks {
+	size_t low, high;
+};
+struct meta_ranks meta_partitions_seek(const struct meta_partitions *p,
+                                       const struct meta_condition *c);
+
+struct meta_file_index *meta_partitions_files(const struct meta_partitions *p); /* file_index.h */
+
 /* The "partitions" of a write's OUTPUT: {by, routes?}. */
 json_t *meta_partitions_output(const struct meta_partitions *p);
 

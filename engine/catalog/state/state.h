@@ -15,10 +15,11 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION = 12, /* of snapshots: docs/design/storage.md lists them */
-	META_LOADS_MAX = 20000,  /* the load history; older labels are in old_labels */
-	META_FIRST_ID = 10001,   /* as StarRocks: ids look like ids */
-	META_PIECES_MAX = 100000,
+	META_STATE_VERSION = 12,  /* of snapshots: docs/design/storage.md lists them */
+	META_LOADS_MAX = 20000,   /* the load history; older labels are in old_labels */
+	META_FIRST_ID = 10001,    /* as StarRocks: ids look like ids */
+	META_PIECES_MAX = 200000, /* that a commit adds, and as many that it removes */
+	META_PIECES_MAX_11 = 100000,
 	META_PARTITIONS_MAX_11 = 4096, /* up to format 11 */
 	META_PARTITION_COLUMNS_MAX = 8,
 };

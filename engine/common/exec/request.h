@@ -5,7 +5,8 @@
  *
  * {"id":n,"op":"open", …}  first of all, made from struct exec_config -> {"id":n,"ok":true,"landlock":abi}
  * {"id":n,"op":"run", sql? or ast?, kept?, settings?, inputs:[INPUT…], output:OUTPUT, alone?, cpu?}
- *   cpu: as rpc.h's
+ *   cpu: as rpc.h's; kept.lookups: lookup.h
+ *   profile: true, also in rpc.h's task, adds stats.operators:[{depth, name, detail, rows, time_us}…], parents first
  *   alone: true waits until nothing else runs and lets nothing in beside it (exec.c; the child does not look)
  *   sql: one SELECT naming the inputs as tables, run as it is; ast: the same as json_serialize_sql()'s object;
  *    neither: all of the only input

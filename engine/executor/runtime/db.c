@@ -156,7 +156,7 @@ static int lock_down(duckdb_connection con, const struct duck_config *config, st
 		{ "GLOBAL parquet_prefetch_column_gap", "65536" },
 		{ "max_expression_depth", "1000" },
 		{ "allowed_configs", "['memory_limit','disabled_optimizers','enable_optimizer',"
-		                     "'debug_enable_caching_operators']" },
+		                     "'debug_enable_caching_operators','enable_profiling']" },
 		{ "lock_configuration", "true" },
 	};
 	int rc = set_literal(con, "TimeZone", "UTC", err);

@@ -10,6 +10,7 @@
 #include "engine/executor/runtime/lake.h"
 #include "engine/executor/runtime/load.h"
 #include "engine/executor/runtime/meter.h"
+#include "engine/executor/runtime/operators.h"
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/ready.h"
 #include "engine/executor/runtime/scan.h"
@@ -136,6 +137,18 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 	               "output.kind: exchange, tablets, objects, native or stats is wanted");
 }
 
+static int profiled_output(struct duck_task *t, const json_t *request, json_t *reply,
+                           json_t **ret_operators, struct err *err)
+{
+	bool profiled = data_get_bool(request, "profile", false);
+	int rc = profiled ? duck_operators_enable(t, err) : 0;
+	if (rc == 0)
+		rc = output(t, request, reply, err);
+	if (rc == 0 && profiled)
+		*ret_operators = duck_operators(t, json_object_get(request, "inputs"), reply);
+	return rc;
+}
+
 static void cancel(void *task)
 {
 	duck_task_cancel(task);
@@ -158,6 +171,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		used.cpu_limit_us = limit > before ? 1000 * (limit - before) : 1;
 	duck_meter_begin(d->meter, &used);
 	_cleanup_json_ json_t *reply = json_pack("{s:b}", "ok", 1);
+	json_t *operators = NULL;
 	/* What is planned already has a connection. */
 	bool kept = json_object_get(request, "kept") != NULL;
 	t->session.duck = d;
@@ -176,7 +190,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 	if (rc == 0)
 		rc = duck_segments_plan(t, json_object_get(request, "inputs"), &err);
 	if (rc == 0)
-		rc = output(t, request, reply, &err);
+		rc = profiled_output(t, request, reply, &operators, &err);
 	rc = duck_load_finish(t, rc, &err);
 	duck_meter_end(d->meter, &used);
 	/* An interrupt may surface as another failure. */
@@ -194,13 +208,14 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		duck_lake_blame(t, json_object_get(request, "inputs"), &err);
 		reply = duck_refusal(&err);
 	}
-	(void)json_object_set_new(
-		reply, "stats",
-		json_pack("{s:I, s:I, s:I, s:I, s:I, s:o*}", "wall_ms",
-	                  (json_int_t)(clock_mono_ms() - began), "cpu_ms",
-	                  (json_int_t)((used.cpu_us + 500) / 1000), "mem", (json_int_t)used.bytes,
-	                  "peak_mem", (json_int_t)peak_memory(), "input_bytes",
-	                  (json_int_t)t->input_bytes, "scan", duck_segments_stats(t)));
+	(void)json_object_set_new(reply, "stats",
+	                          json_pack("{s:I, s:I, s:I, s:I, s:I, s:o*, s:o*}", "wall_ms",
+	                                    (json_int_t)(clock_mono_ms() - began), "cpu_ms",
+	                                    (json_int_t)((used.cpu_us + 500) / 1000), "mem",
+	                                    (json_int_t)used.bytes, "peak_mem",
+	                                    (json_int_t)peak_memory(), "input_bytes",
+	                                    (json_int_t)t->input_bytes, "scan",
+	                                    duck_segments_stats(t), "operators", operators));
 	if (t->load)
 		(void)json_object_set(reply, "load", t->load);
 	return TAKE_PTR(reply);

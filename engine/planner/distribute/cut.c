@@ -8,6 +8,7 @@
 #include "engine/planner/placement/price.h"
 #include "engine/planner/distribute/spread.h"
 #include "engine/planner/query/hints.h"
+#include "engine/planner/distribute/describe.h"
 #include "lib/base/str.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -378,6 +379,8 @@ static int write_sql(struct body *b, const struct rel_cols *cols, struct coord_s
 		return cannot(b->c, "the statement of a stage is too long");
 	}
 	stage->sql = buf_take(&out);
+	if (b->c->s->p->in->describes)
+		stage->described = plan_describe_tree(&w, b->top, cols, b->c->s->p->q);
 	return 0;
 }
 

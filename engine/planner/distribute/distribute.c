@@ -4,6 +4,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/distribute/writers.h"
+#include "engine/planner/distribute/describe.h"
 #include "lib/data/json.h"
 
 static int not(char *why, size_t why_size, const char *what)
@@ -25,6 +26,16 @@ static int read_plan(struct planner *p, struct rel_query **ret, char *why, size_
 	if (p->in->optimise(p->in->optimise_arg, ddl, ast, &plan, &err) < 0)
 		return not(why, why_size, "no plan for it");
 	return rel_read(plan, ret, why, why_size) == 0 ? 0 : PLAN_NOT;
+}
+
+json_t *plan_describe(struct planner *p)
+{
+	_cleanup_(rel_query_freep) struct rel_query *q = NULL;
+	char why[120];
+	if (!p->in->optimise || read_plan(p, &q, why, sizeof(why)) != 0)
+		return NULL;
+	rel_prune(q);
+	return plan_describe_tree(&(struct rel_writer){ .q = q }, q->root, &q->result, p->q);
 }
 
 /* The nodes that share what is hashed: of the kind that has most of the data. */

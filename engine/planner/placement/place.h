@@ -99,6 +99,7 @@ void plan_cost_stages(struct coord_dag *d);
 enum { PLAN_NOT = 1 };
 /* Any query over any number of nodes, from DuckDB's own plan; PLAN_NOT with the reason in `why`, and p->dag as it was. */
 int plan_distribute(struct planner *p, char *why, size_t why_size);
+json_t *plan_describe(struct planner *p); /* plan_describe_tree() of the whole query, or NULL */
 /* A node for a last task, of the role that its output needs; -1: none. */
 int plan_final_node(const struct planner *p);
 

@@ -26,6 +26,8 @@ struct plan_input {
 	uint64_t spread;     /* which of equally good nodes: the query's number */
 	/* Where the final stage writes (rpc.h's OUTPUT, borrowed); NULL: an exchange, for the client. */
 	json_t *output;
+	bool describes;          /* distributed stages get `described` */
+	bool explains;           /* so does a query on one node, which costs a call of optimise */
 	bool one_writer;         /* however many rows there are */
 	bool auto_increment;     /* the query's outermost window generates such values */
 	int64_t router_bytes;    /* 0: as above; tests set it */
@@ -62,11 +64,11 @@ void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, 
                        bool lenient);
 
 /* EXPLAIN's lines, each with PLAN_EXPLAIN_COLUMNS texts: an array of arrays of strings. */
-enum { PLAN_EXPLAIN_COLUMNS = 8 };
+enum { PLAN_EXPLAIN_COLUMNS = 9 };
 extern const char *const plan_explain_columns[PLAN_EXPLAIN_COLUMNS];
 json_t *plan_explain(const struct coord_dag *d);
 /* The same after it ran; profile: of coord.h. */
-enum { PLAN_ANALYZE_COLUMNS = 13 };
+enum { PLAN_ANALYZE_COLUMNS = 14 };
 extern const char *const plan_analyze_columns[PLAN_ANALYZE_COLUMNS];
 json_t *plan_analyze(const struct coord_dag *d, const json_t *profile);
 /* The stages of a profile (engine/scheduler/profile/profile.h); profile may be NULL. */

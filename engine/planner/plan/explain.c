@@ -1,15 +1,37 @@
 /* A plan as people read it, before and after it ran. */
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/placement/plan.h"
+#include "engine/planner/plan/operators.h"
 #include "lib/data/json.h"
 
+enum { TEXT_MAX = 1024 * 1024, COLUMNS_SHOWN = 32 };
+
 const char *const plan_explain_columns[PLAN_EXPLAIN_COLUMNS] = {
-	"Stage", "Name", "On", "Tasks", "Inputs", "EstRows", "EstBytes", "Reason",
+	"Stage", "Name", "On", "Tasks", "Inputs", "EstRows", "EstBytes", "Reason", "Operators",
 };
+
+static void add_columns(const json_t *columns, struct buf *out)
+{
+	size_t n = json_array_size(columns);
+	for (size_t i = 0; i < n && i <= COLUMNS_SHOWN; i++)
+		(void)buf_addf(out, "%s%s", i ? ", " : " [",
+		               i < COLUMNS_SHOWN ? ast_str(json_array_get(columns, i), "name")
+		                                 : "...");
+	(void)buf_adds(out, n ? "]" : "");
+}
+
+static json_t *explain_operators(const struct coord_dag *d, size_t stage, const json_t *took)
+{
+	_cleanup_json_ json_t *operators =
+		stage < d->n_stages ? plan_operators(&d->stages[stage], took) : NULL;
+	_cleanup_buf_ struct buf text = BUF_INIT(TEXT_MAX);
+	plan_operators_text(operators, 0, &text);
+	return json_stringn(buf_cstr(&text), text.len - (text.len && !text.overflow));
+}
 
 static json_t *explain_inputs(const struct coord_stage *s)
 {
-	_cleanup_buf_ struct buf b = BUF_INIT(4096);
+	_cleanup_buf_ struct buf b = BUF_INIT(TEXT_MAX);
 	size_t i;
 	json_t *input;
 	json_array_foreach(s->n_tasks ? s->tasks[0].inputs : NULL, i, input)
@@ -23,6 +45,7 @@ static json_t *explain_inputs(const struct coord_stage *s)
 		               table, data_text(input, "lake.told"), *parts ? ", partitions=" : "",
 		               parts, *tablets ? ", tabletRatio=" : "", tablets,
 		               *index ? ", index=" : "", index);
+		add_columns(json_object_get(input, "columns"), &b);
 	}
 	for (i = 0; i < s->n_links; i++)
 		(void)buf_addf(&b, "%s%s (stage %zu)", b.len ? ", " : "", s->links[i].name,
@@ -59,8 +82,9 @@ json_t *plan_explain(const struct coord_dag *d)
 {
 	json_t *lines = json_array();
 	if (d->needs_cn)
-		json_array_append_new(lines, json_pack("[s,s,s,s,s,s,s,s]", "0", "wait", "CN", "0",
-		                                       "", "", "0", "waits for a compute node"));
+		json_array_append_new(lines,
+		                      json_pack("[s,s,s,s,s,s,s,s,s]", "0", "wait", "CN", "0", "",
+		                                "", "0", "waits for a compute node", ""));
 	for (size_t i = 0; i < d->n_stages; i++) {
 		const struct coord_stage *s = &d->stages[i];
 		autofree char *number = xasprintf("%zu", i);
@@ -68,17 +92,18 @@ json_t *plan_explain(const struct coord_dag *d)
 		autofree char *rows = xasprintf("%lld", (long long)s->est_rows);
 		autofree char *bytes = xasprintf("%lld", (long long)s->est_bytes);
 		autofree char *reason = explain_reason(d, i);
-		json_array_append_new(lines, json_pack("[s,s,s,s,o,s,s,s]", number, s->name,
-		                                       s->place == META_CN ? "CN" : "BE", tasks,
-		                                       explain_inputs(s), s->est_rows ? rows : "",
-		                                       bytes, reason));
+		json_array_append_new(lines,
+		                      json_pack("[s,s,s,s,o,s,s,s,o]", number, s->name,
+		                                s->place == META_CN ? "CN" : "BE", tasks,
+		                                explain_inputs(s), s->est_rows ? rows : "", bytes,
+		                                reason, explain_operators(d, i, NULL)));
 	}
 	return lines;
 }
 
 const char *const plan_analyze_columns[PLAN_ANALYZE_COLUMNS] = {
 	"Stage", "Name",       "On",    "Tasks",  "Retries", "Inputs", "EstRows",
-	"Rows",  "InputBytes", "Bytes", "WallMs", "CpuMs",   "Reason",
+	"Rows",  "InputBytes", "Bytes", "WallMs", "CpuMs",   "Reason", "Operators",
 };
 
 static json_t *number(const json_t *o, const char *key)
@@ -118,14 +143,15 @@ json_t *plan_analyze(const struct coord_dag *d, const json_t *profile)
 	{
 		const json_t *took = json_array_get(profile, i);
 		json_array_append_new(lines,
-		                      json_pack("[O,O,O,O,o,O,O,o,o,o,o,o,o]",
+		                      json_pack("[O,O,O,O,o,O,O,o,o,o,o,o,o,o]",
 		                                json_array_get(line, 0), json_array_get(line, 1),
 		                                json_array_get(line, 2), json_array_get(line, 3),
 		                                number(took, "retries"), json_array_get(line, 4),
 		                                json_array_get(line, 5), number(took, "rows"),
 		                                number(took, "input_bytes"), number(took, "bytes"),
 		                                number(took, "wall_ms"), number(took, "cpu_ms"),
-		                                with_scan(data_text(line, "7"), took)));
+		                                with_scan(data_text(line, "7"), took),
+		                                explain_operators(d, i, took)));
 	}
 	return lines;
 }
@@ -161,6 +187,8 @@ json_t *plan_profile(const struct coord_dag *d, const json_t *profile)
 			json_object_set_new(stage, "est_rows", json_integer(s->est_rows));
 		if (json_array_get(profile, i))
 			json_object_update(stage, json_array_get(profile, i));
+		(void)json_object_set_new(stage, "operators",
+		                          plan_operators(s, json_array_get(profile, i)));
 		json_array_append_new(stages, stage);
 	}
 	return stages;

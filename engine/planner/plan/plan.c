@@ -60,6 +60,7 @@ static int gather(struct planner *p, size_t node, const char *why)
 		         p->q->n_scans ? "router: one node has all that is read"
 		                       : "constant: no table is read");
 	_cleanup_json_ json_t *hints = plan_hints(p->q);
+	f->described = p->in->explains ? plan_describe(p) : NULL;
 	f->ast = ast_new_statement(json_incref(p->q->node));
 	f->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
 	struct coord_task *task = coord_stage_task(f, node);

@@ -178,7 +178,9 @@ void plan_skip_tablets(struct plan_query *q)
 		for (size_t k = 0; k < t->n_tablets; k++) {
 			t->tablets[k].skipped = !all && !wanted[k];
 			t->n_skipped += t->tablets[k].skipped;
-			t->read_bytes -= t->tablets[k].skipped ? t->tablets[k].bytes : 0;
+			if (t->tablets[k].skipped)
+				t->read_bytes -= t->partial ? t->bytes / (int64_t)t->n_tablets
+				                            : t->tablets[k].bytes;
 		}
 	}
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/catalog/state/partition_index.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/query/query.h"
@@ -183,35 +184,99 @@ static enum meta_rows judge(const struct test *t, const struct meta_partitions *
 	return t->parts.n ? rows : META_SOME_ROWS;
 }
 
-enum meta_rows *plan_judge_partitions(const struct plan_scan *s, const json_t *condition)
+static const json_t *operands(const json_t *condition)
 {
-	const struct meta_partitions *p = s->table->partitions;
-	enum meta_rows *rows = xcalloc(p->n + 1, sizeof(*rows));
+	return ast_is(condition, "CONJUNCTION") ? json_object_get(condition, "children") : NULL;
+}
+
+/* positions NULL: the first n. */
+static enum meta_rows *judge_some(const struct plan_scan *s, const json_t *condition,
+                                  const uint32_t *positions, size_t n)
+{
+	enum meta_rows *rows = xcalloc(n + 1, sizeof(*rows));
 	bool any = strcmp(ast_type(condition), "CONJUNCTION_OR") == 0;
 	struct test t = test_of(s, condition);
-	for (size_t i = 0; i < p->n; i++)
-		rows[i] = judge(&t, p, i);
+	for (size_t i = 0; i < n; i++)
+		rows[i] = judge(&t, s->table->partitions, positions ? positions[i] : i);
 	vec_free(&t.parts);
-	DATA_EACH(child, ast_is(condition, "CONJUNCTION") ? json_object_get(condition, "children")
-	                                                  : NULL) {
-		autofree enum meta_rows *one = plan_judge_partitions(s, child);
-		for (size_t i = 0; i < p->n; i++)
+	DATA_EACH(child, operands(condition)) {
+		autofree enum meta_rows *one = judge_some(s, child, positions, n);
+		for (size_t i = 0; i < n; i++)
 			if (!child_at || (any ? one[i] > rows[i] : one[i] < rows[i]))
 				rows[i] = one[i];
 	}
 	return rows;
 }
 
-void plan_prune(struct plan_scan *s)
+enum meta_rows *plan_judge_partitions(const struct plan_scan *s, const json_t *condition)
 {
-	const struct meta_partitions *p = s->table->partitions;
-	if (!p || !p->n)
-		return;
-	free(s->pruned);
-	s->pruned = xcalloc(p->n, sizeof(*s->pruned));
-	s->n_pruned = 0;
-	DATA_EACH(filter, s->filters)
-		plan_prune_by(s, filter);
+	return judge_some(s, condition, NULL, s->table->partitions->n);
+}
+
+/* Binary searches in the order of one partition column leave the candidates that have to be judged. */
+struct search {
+	const struct plan_scan *scan;
+	size_t column, words;
+	const struct meta_partition_order *order; /* NULL: no comparison has used it */
+	bool compares; /* a partition column is compared with a constant */
+};
+
+static uint64_t *ranks_between(const struct search *s, struct meta_ranks r)
+{
+	uint64_t *bits = xcalloc(s->words, sizeof(*bits));
+	for (size_t i = r.low; i < r.high;) {
+		bool whole = i % 64 == 0 && i + 64 <= r.high;
+		bits[i / 64] |= whole ? UINT64_MAX : 1ULL << (i % 64);
+		i += whole ? 64 : 1;
+	}
+	return bits;
+}
+
+/* Takes over both; the first may be NULL. */
+static uint64_t *combine(const struct search *s, uint64_t *before, uint64_t *bits, bool any)
+{
+	for (size_t w = 0; before && w < s->words; w++)
+		bits[w] = any ? bits[w] | before[w] : bits[w] & before[w];
+	free(before);
+	return bits;
+}
+
+static uint64_t *possible_ranks(struct search *s, const json_t *condition)
+{
+	const struct meta_partitions *p = s->scan->table->partitions;
+	const struct meta_ranks all = { 0, p->n };
+	struct test t = test_of(s->scan, condition);
+	uint64_t *bits = NULL;
+	for (size_t i = 0; i < t.parts.n; i++) {
+		const struct meta_condition *c = &t.parts.v[i];
+		bool seeks = c->text && c->column == s->column && !c->source;
+		s->compares |= c->text != NULL;
+		s->order = seeks ? meta_partitions_order(p, c) : s->order;
+		bits = combine(s, bits, ranks_between(s, seeks ? meta_partitions_seek(p, c) : all),
+		               t.any);
+	}
+	vec_free(&t.parts);
+	DATA_EACH(child, operands(condition))
+		bits = combine(s, bits, possible_ranks(s, child),
+		               strcmp(ast_type(condition), "CONJUNCTION_OR") == 0);
+	return bits ? bits : ranks_between(s, all);
+}
+
+typedef VEC(uint32_t) positions;
+
+static positions candidates_by(struct search *s, const json_t *condition)
+{
+	positions found = { 0 };
+	size_t n = s->scan->table->partitions->n;
+	autofree uint64_t *bits = possible_ranks(s, condition);
+	if (!s->order)
+		return found;
+	bits = combine(s, bits, ranks_between(s, (struct meta_ranks){ s->order->sorted, n }), true);
+	for (size_t w = 0; w < s->words; w++)
+		for (uint64_t rest = bits[w]; rest; rest &= rest - 1)
+			vec_push(&found,
+			         s->order->positions[w * 64 + (size_t)__builtin_ctzll(rest)]);
+	return found;
 }
 
 static int by_id(const void *a, const void *b)
@@ -220,17 +285,48 @@ static int by_id(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+static void keep_matching(struct plan_scan *s, const json_t *condition, const uint32_t *candidates,
+                          size_t n)
+{
+	const struct meta_partitions *p = s->table->partitions;
+	autofree enum meta_rows *rows = judge_some(s, condition, candidates, n);
+	int64_t *ids = xcalloc(n + 1, sizeof(*ids));
+	size_t kept = 0;
+	for (size_t i = 0; i < n; i++) {
+		int64_t id = p->v[candidates ? candidates[i] : i].id;
+		if (rows[i] != META_NO_ROW && !plan_is_pruned(s, id))
+			ids[kept++] = id;
+	}
+	qsort(ids, kept, sizeof(*ids), by_id);
+	free(s->remaining);
+	s->remaining = ids;
+	s->n_pruned = p->n - kept;
+}
+
 void plan_prune_by(struct plan_scan *s, const json_t *condition)
 {
-	autofree enum meta_rows *rows = plan_judge_partitions(s, condition);
 	const struct meta_partitions *p = s->table->partitions;
-	size_t n = s->n_pruned;
-	for (size_t i = 0; i < p->n; i++)
-		if (rows[i] == META_NO_ROW && !plan_is_pruned(s, p->v[i].id))
-			s->pruned[n++] = p->v[i].id;
-	if (n > s->n_pruned)
-		qsort(s->pruned, n, sizeof(*s->pruned), by_id);
-	s->n_pruned = n;
+	positions fewest = { .n = p->n }; /* all */
+	struct search search = { s, .words = p->n / 64 + 1 };
+	for (; search.column < json_array_size(json_object_get(p->by, "columns"));
+	     search.column++) {
+		search.order = NULL;
+		positions found = candidates_by(&search, condition);
+		bool better = search.order && found.n < fewest.n;
+		free(better ? fewest.v : found.v);
+		fewest = better ? found : fewest;
+	}
+	if (search.compares)
+		keep_matching(s, condition, fewest.v, fewest.n);
+	vec_free(&fewest);
+}
+
+void plan_prune(struct plan_scan *s)
+{
+	_cleanup_json_ json_t *all = s->table->partitions ? ast_and(s->filters) : NULL;
+	s->n_pruned = 0;
+	if (all)
+		plan_prune_by(s, all);
 }
 
 bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t partition)
@@ -247,15 +343,18 @@ bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t 
 
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition)
 {
+	if (!s->n_pruned || !partition)
+		return false;
 	const int64_t *at =
-		s->pruned; /* a binary search without branches: it runs for every rowset */
-	for (size_t n = s->n_pruned; n > 1; n -= n / 2)
+		s->remaining; /* a binary search without branches: it runs for every rowset */
+	size_t left = s->table->partitions->n - s->n_pruned;
+	for (size_t n = left; n > 1; n -= n / 2)
 		at += at[n / 2] <= partition ? n / 2 : 0;
-	return s->n_pruned && *at == partition;
+	return !left || *at != partition;
 }
 
 char *plan_pruned_text(const struct plan_scan *s)
 {
-	size_t n = s->pruned ? s->table->partitions->n : 0;
+	size_t n = s->table->partitions ? s->table->partitions->n : 0;
 	return n ? xasprintf("%zu/%zu", n - s->n_pruned, n) : NULL;
 }

@@ -181,7 +181,7 @@ void plan_query_free(struct plan_query *q)
 		plan_table_free(q->tables[i]);
 	for (size_t i = 0; i < q->n_scans; i++) {
 		free(q->scans[i].used);
-		free(q->scans[i].pruned);
+		free(q->scans[i].remaining);
 		json_decref(q->scans[i].filters);
 		json_decref(q->scans[i].keys);
 		json_decref(q->scans[i].needles);

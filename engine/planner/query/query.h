@@ -66,8 +66,9 @@ struct plan_table { /* a table as it was when the query was bound */
 	size_t n_skipped;                   /* of the tablets */
 	int64_t read_bytes;                 /* without tablets that are skipped */
 	struct meta_partitions *partitions; /* or NULL */
-	struct meta_view *view;             /* or NULL */
-	json_t *s3; /* rpc.h's S3 of its objects; NULL: the FE's own bucket */
+	bool partial; /* it lacks the files of partitions that no scan reads; rows and bytes count them */
+	struct meta_view *view; /* or NULL */
+	json_t *s3;             /* rpc.h's S3 of its objects; NULL: the FE's own bucket */
 	json_t *lake; /* of an external table: its input's, with all fields and what EXPLAIN is `told` */
 };
 struct plan_table *plan_table_copy(const struct meta_table *t);
@@ -83,7 +84,7 @@ struct plan_scan { /* one reference to a base table */
 	bool *used;               /* by column: whether anything reads it */
 	json_t *filters;          /* conjuncts that need this scan alone and may run in it */
 	int64_t *
-		pruned; /* ids of the partitions of which the filters leave no row, sorted; NULL: the table has no partitions */
+		remaining; /* ids of the partitions that pruning leaves, sorted; only if n_pruned */
 	size_t n_pruned;
 	json_t *keys;    /* by distribution column: the texts that rows may have there; NULL: any */
 	json_t *needles; /* rpc.h's, of an indexed column; NULL: none */
@@ -106,7 +107,7 @@ void plan_query_free(struct plan_query *q);
 struct plan_scan *plan_query_scan(struct plan_query *q, struct plan_table *table);
 /* The scan of that name; NULL: another relation. */
 struct plan_scan *plan_query_find(const struct plan_query *q, const char *relation);
-/* partition.c: fills pruned from filters; whether a piece of that partition is left out; "2/12", malloc'd, NULL: no partitions. */
+/* partition.c: fills remaining from filters; whether a piece of that partition is left out; "2/12", malloc'd, NULL: no partitions. */
 void plan_prune(struct plan_scan *s);
 void plan_prune_by(struct plan_scan *s, const json_t *condition); /* one more */
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition);
@@ -131,7 +132,7 @@ void plan_skip_like(struct plan_query *q, const struct plan_query *other);
 char *plan_skipped_text(const struct plan_table *t);
 /* Whether it is the only text of its value in a column of that type, so that its hash is known. */
 bool plan_key_text(const char *type, struct str text);
-/* Fills used, filters, pruned and keys of all scans, and what is skipped, from the tree. */
+/* Fills used, filters, remaining and keys of all scans, and what is skipped, from the tree. */
 void plan_query_collect(struct plan_query *q);
 
 #include "lib/base/mem.h"

@@ -52,6 +52,7 @@ struct coord_job {
 	 * rows and bytes are what they made, task_rows one of them at most, wall_ms the longest one's. The caller
 	 * owns it. NULL: nobody asks. */
 	json_t **profile;
+	bool operators; /* its stages get the sums of rpc.h's stats.operators */
 	struct coord_side
 		*outgrown; /* filled with COORD_OUTGROWN; NULL: the plan runs whatever comes */
 	/* Told about ten times a second, not at once: how many tasks of each stage are done. May be NULL. */

@@ -71,11 +71,12 @@ struct coord_stage {
 	char reason[160]; /* why it is so, for EXPLAIN */
 	char digest[COORD_DIGEST_LEN + 1];
 	enum meta_role place;
-	json_t *ast;   /* the statement, in json_serialize_sql()'s form; NULL: sql */
-	char *sql;     /* the statement as text */
-	json_t *kept;  /* and with ? for its values (rpc.h), or NULL */
-	char *fixed;   /* of a stage that runs again and again: coord_stage_fixed(), or NULL */
-	json_t *reads; /* base tables: [name in the statement, id, version, columns…] each */
+	json_t *ast;       /* the statement, in json_serialize_sql()'s form; NULL: sql */
+	char *sql;         /* the statement as text */
+	json_t *kept;      /* and with ? for its values (rpc.h), or NULL */
+	char *fixed;       /* of a stage that runs again and again: coord_stage_fixed(), or NULL */
+	json_t *reads;     /* base tables: [name in the statement, id, version, columns…] each */
+	json_t *described; /* planner/distribute/describe.h, or NULL */
 	bool keep_join_order; /* the planner has ordered the joins itself */
 	bool numbered;        /* sql reads COORD_TASK_TABLE */
 	bool splits;          /* its tasks are handed to nodes as these become idle */

@@ -22,6 +22,44 @@ static json_t *scan_counters(const struct run *r, size_t stage)
 	return sums;
 }
 
+static bool is_same_plan(const json_t *a, const json_t *b)
+{
+	DATA_EACH(one, a)
+		if (!data_is(json_array_get(b, one_at), "name", data_text(one, "name")) ||
+		    !data_is(json_array_get(b, one_at), "detail", data_text(one, "detail")))
+			return false;
+	return json_array_size(a) == json_array_size(b);
+}
+
+static void add_plan(json_t *plans, const json_t *plan)
+{
+	static const char *const sums[] = { "rows", "time_us" };
+	DATA_EACH(known, plans) {
+		if (!is_same_plan(known, plan))
+			continue;
+		DATA_EACH(one, known)
+			for (size_t k = 0; k < ARRAY_LEN(sums); k++)
+				json_object_set_new(
+					one, sums[k],
+					json_integer(data_get_int(one, sums[k], 0) +
+				                     data_get_int(json_array_get(plan, one_at),
+				                                  sums[k], 0)));
+		return;
+	}
+	(void)json_array_append_new(plans, json_deep_copy(plan));
+}
+
+/* Each executor optimizes its own task, so a stage may have several trees. */
+static json_t *operators(const struct run *r, size_t stage)
+{
+	_cleanup_json_ json_t *plans = json_array(), *all = json_array();
+	for (size_t i = 0; i < r->d->stages[stage].n_tasks; i++)
+		add_plan(plans, data_get(r->tasks[r->first[stage] + i].answer, "stats.operators"));
+	DATA_EACH(plan, plans)
+		(void)json_array_extend(all, plan);
+	return json_array_size(all) ? TAKE_PTR(all) : NULL;
+}
+
 json_t *coord_profile(const struct run *r)
 {
 	json_t *stages = json_array();
@@ -55,6 +93,9 @@ json_t *coord_profile(const struct run *r)
 		                  "cpu_ms", (json_int_t)cpu, "mem_bytes", (json_int_t)memory,
 		                  "out_of_memory", (json_int_t)out_of_memory, "scan",
 		                  scan_counters(r, s)));
+		if (r->job->operators)
+			(void)json_object_set_new(json_array_get(stages, s), "operators",
+			                          operators(r, s));
 	}
 	return stages;
 }

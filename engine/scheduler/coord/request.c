@@ -202,6 +202,8 @@ char *coord_request(const struct run *r, const struct run_task *t)
 			json_sprintf("WITH " COORD_TASK_TABLE
 		                     " AS (SELECT %zu AS i, %zu AS n) SELECT * FROM (%s\n)",
 		                     t->task, s->n_tasks, s->sql));
+	if (r->job->operators)
+		json_object_set_new(all, "profile", json_true());
 	if (s->fixed) {
 		autofree char *text = data_json_text(all);
 		return xasprintf("%.*s,%s}", (int)strlen(text) - 1, text, s->fixed);

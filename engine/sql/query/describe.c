@@ -15,6 +15,7 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/session/temporary.h"
+#include "engine/sql/query/deferred.h"
 #include "lib/data/json.h"
 
 static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
@@ -56,6 +57,19 @@ static int named_table(void *meta, const char *db, const char *name, struct plan
 		(*ret)->view = sql_synchronous_view(t);
 	meta_rdunlock(meta);
 	return rc;
+}
+
+int sql_deferred_table(void *meta, const char *db, const char *name, struct plan_table **ret,
+                       struct err *err)
+{
+	meta_rdlock(meta);
+	const struct meta_table *t = meta_table(meta, db, name);
+	bool defers = t && t->partitions && t->partitions->n >= SQL_DEFERRED_PARTITIONS &&
+	              !sql_is_synchronous(t);
+	if (defers)
+		*ret = sql_table_outline(t);
+	meta_rdunlock(meta);
+	return defers ? 0 : named_table(meta, db, name, ret, err);
 }
 
 static int subset_table(void *arg, const char *db, const char *name, struct plan_table **ret,

@@ -85,8 +85,8 @@ static json_t *candidates(const struct sql_query *q)
 	size_t at = 0;
 	meta_rdlock(m);
 	for (const struct meta_table *t;
-	     json_array_size(all) < CANDIDATES_MAX && (t = meta_next_table(m, NULL, &at));)
-		if (sql_is_materialized(t) && reads_no_other(t, q->bound))
+	     json_array_size(all) < CANDIDATES_MAX && (t = meta_next_materialized(m, &at));)
+		if (reads_no_other(t, q->bound))
 			json_array_append_new(all,
 			                      json_pack("{s:I, s:s, s:s, s:b}", "id",
 			                                (json_int_t)t->id, "db", t->db, "name",

@@ -5,6 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/catalog/state/hidden.h"
+#include "engine/sql/query/deferred.h"
 #include "lib/data/json.h"
 
 enum { FOLDS_MAX = 16 }; /* each is two calls of the parser */
@@ -75,7 +76,7 @@ void sql_query_prune(struct sql_query *q)
 	for (size_t i = 0; i < q->bound->n_scans; i++) {
 		struct plan_scan *s = &q->bound->scans[i];
 		struct fold f = { q->cx->server->parser, s, 0 };
-		_cleanup_json_ json_t *all = s->pruned ? ast_and(s->filters) : NULL;
+		_cleanup_json_ json_t *all = s->table->partitions ? ast_and(s->filters) : NULL;
 		if (all)
 			(void)ast_walk(all, fold_compared, &f, NULL);
 		if (f.done)
@@ -250,7 +251,7 @@ int sql_partitions_view(void *query, const char *db, const char *name, struct pl
 	(void)buf_adds(&text, " WHERE ");
 	if (sql_partitions_condition(source, names, q->cx->zone, &text, err) < 0)
 		return err->code;
-	*ret = plan_table_copy(t);
+	*ret = sql_table_outline(t);
 	(*ret)->view = xcalloc(1, sizeof(struct meta_view));
 	*(*ret)->view = (struct meta_view){ buf_take(&text), xstrdup(db), .invoker = !temporary };
 	return 0;

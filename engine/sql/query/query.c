@@ -1,5 +1,6 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/infoschema.h"
+#include "engine/sql/query/deferred.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/query/partitions.h"
@@ -135,10 +136,11 @@ static int count(void *arg, const json_t *inputs, const char *sql, char **ret, s
 	return exec_count(arg, inputs, sql, ret, err);
 }
 
-int sql_query_bind(struct sql_query *q)
+static int bind_tables(struct sql_query *q, bool defers)
 {
 	const struct sql_query_context *cx = q->cx;
 	struct bind_catalog catalog = sql_query_catalog(q);
+	catalog.table = defers ? sql_deferred_table : catalog.table;
 	catalog.wraps = cx->modes & SQL_MODE_WRAPS;
 	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
 	sql_lake_clear(q);
@@ -148,6 +150,28 @@ int sql_query_bind(struct sql_query *q)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
 		                json_deep_copy(q->ast), &q->bound, q->err);
 	return rc < 0 ? rc : sql_lake_files(q);
+}
+
+int sql_query_bind(struct sql_query *q)
+{
+	return bind_tables(q, false);
+}
+
+static int bind_and_prune(struct sql_query *q, bool defers)
+{
+	int rc = bind_tables(q, defers);
+	if (rc == 0 && q->step)
+		rc = sql_mv_step_plan(q);
+	if (rc == 0 && q->like)
+		plan_skip_like(q->bound, q->like);
+	if (rc == 0 && q->shape)
+		rc = q->shape(q->bound, q->shape_arg, q->err);
+	if (rc < 0)
+		return rc;
+	sql_query_prune(q);
+	return !defers || sql_deferred_files(q->cx->server->meta, q->bound)
+	               ? 0
+	               : bind_and_prune(q, false);
 }
 
 void sql_query_add_volumes(struct sql_query *q)
@@ -179,20 +203,15 @@ static int plan(struct sql_query *q)
 	sql_plan_drop(TAKE_PTR(q->planned));
 	q->views.used = false;
 	q->views.versions.n = 0;
-	int rc = sql_query_bind(q);
-	if (rc == 0 && q->step)
-		rc = sql_mv_step_plan(q);
-	if (rc == 0 && q->like)
-		plan_skip_like(q->bound, q->like);
-	if (rc == 0 && q->shape)
-		rc = q->shape(q->bound, q->shape_arg, q->err);
+	int rc = bind_and_prune(q, q->sink && !q->step && !q->shape && !q->subset && !q->newer);
 	if (rc < 0)
 		return rc;
 	free(q->large);
 	q->large = sql_result_large(q->bound); /* planning takes the tree apart */
 	if (cx->rewrites && !q->whole)
 		sql_query_rewrite(q);
-	sql_query_prune(q);
+	if (q->views.used)
+		sql_query_prune(q);
 	sql_query_add_volumes(q);
 	sql_query_look_at_nodes(q);
 	struct plan_input in = { .nodes = q->nodes,
@@ -200,6 +219,8 @@ static int plan(struct sql_query *q)
 		                 .s3_json = cx->server->s3_json,
 		                 .spread = str_hash(str_of(cx->query_id), 0),
 		                 .output = q->output,
+		                 .describes = sql_query_is_profiled(q),
+		                 .explains = q->explains,
 		                 .one_writer = q->output && sql_query_has_one_writer(q),
 		                 .auto_increment = q->auto_increment,
 		                 .optimise = q->whole ? NULL : optimise,
@@ -294,6 +315,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		                 .by = deadline_in(q->cx->query_timeout_ms),
 		                 .cache = &q->cx->cache,
 		                 .profile = &q->took,
+		                 .operators = sql_query_is_profiled(q),
 		                 .usage = &q->usage,
 		                 .progress = sql_query_progress,
 		                 .progress_arg = q,
@@ -412,7 +434,9 @@ static int run_kind(const struct sql_query_context *cx, struct str sql, enum sql
 	int rc = sql_query_normalise(&q, sql);
 	if (rc < 0)
 		return rc;
-	if (kind != SQL_QUERY_EXPLAIN)
+	q.explains = kind == SQL_QUERY_EXPLAIN;
+	q.analyzes = kind == SQL_QUERY_ANALYZE;
+	if (!q.explains)
 		sql_query_watch(&q, sql, NULL);
 	if (kind == SQL_QUERY_SELECT) {
 		sql_query_look(&q);

@@ -141,7 +141,7 @@ static bool reads_all(const struct sql_query *q)
 		const struct plan_table *t = q->bound->scans[i].table;
 		const json_t *tablets = json_object_get(json_array_get(inputs, i), "tablets");
 		size_t at = 0;
-		if (t->storage != META_LOCAL)
+		if (t->storage != META_LOCAL || t->partial)
 			return false;
 		for (size_t k = 0; k < t->n_tablets; k++) {
 			if (t->tablets[k].skipped)
@@ -249,7 +249,8 @@ void sql_query_keep(struct sql_query *q)
 	struct sql_kept *kept = q->cx->server->kept;
 	_cleanup_(sql_kept_plan_dropp) struct sql_kept_plan *p = sql_kept_plan_new();
 	struct sql_route *route = NULL;
-	bool good = !q->momentary && !q->externals.n && is_small(q->dag) && make(q, p, &route);
+	bool good = !q->momentary && !q->externals.n && is_small(q->dag) && reads_all(q) &&
+	            make(q, p, &route);
 	p->raw = good && is_raw(q);
 	/* What was planned while the catalog changed is nobody's plan. */
 	if (meta_last_shaped(q->cx->server->meta) == q->kept_at)

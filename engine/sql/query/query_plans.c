@@ -21,10 +21,10 @@ static char *key_of(struct sql_query *q)
 	const struct coord_terms *t = sql_query_exchange(q);
 	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
 		return NULL;
-	return xasprintf("%d %d %g %g %g %g\n%s\n%s\n%s\n%u\n%u\n%s", (int)t->medium,
-	                 t->double_write, t->prices.get, t->prices.put, t->prices.byte,
-	                 t->prices.node_ms, sql_query_scope(cx), cx->warehouse, cx->zone, cx->modes,
-	                 q->variant, buf_cstr(&q->text));
+	return xasprintf("%d %d %d %g %g %g %g\n%s\n%s\n%s\n%u\n%u\n%s", sql_query_is_profiled(q),
+	                 (int)t->medium, t->double_write, t->prices.get, t->prices.put,
+	                 t->prices.byte, t->prices.node_ms, sql_query_scope(cx), cx->warehouse,
+	                 cx->zone, cx->modes, q->variant, buf_cstr(&q->text));
 }
 
 static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)

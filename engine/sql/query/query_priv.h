@@ -47,9 +47,10 @@ struct sql_query {
 	struct sql_plan *planned;    /* the whole plan was kept: no tree either */
 	unsigned variant;            /* of its text's plans */
 	bool is_volatile; /* it, or a view that it reads, calls a non-deterministic function */
-	bool stored;      /* a definition, which cannot use variables */
-	bool momentary;   /* depends on the clock or the session */
-	bool *zoned;      /* allow.h */
+	bool explains, analyzes;         /* EXPLAIN; EXPLAIN ANALYZE */
+	bool stored;                     /* a definition, which cannot use variables */
+	bool momentary;                  /* depends on the clock or the session */
+	bool *zoned;                     /* allow.h */
 	const struct sql_insert *newer;  /* of a Stream Load, or NULL */
 	const struct sql_subset *subset; /* or NULL */
 	const struct plan_query
@@ -80,6 +81,11 @@ struct sql_query {
 	void *cancelled_arg;
 	struct err *err;
 };
+
+static inline bool sql_query_is_profiled(const struct sql_query *q)
+{
+	return q->explains || q->analyzes || q->cx->keep_profile;
+}
 
 void sql_query_free(struct sql_query *q); /* what it owns */
 int sql_query_normalise(struct sql_query *q, struct str sql);

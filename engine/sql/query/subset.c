@@ -2,6 +2,7 @@
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/planner/rewrite/rewrite.h"
+#include "engine/catalog/state/file_index.h"
 #include "lib/data/json.h"
 
 static bool includes(const struct sql_subset *s, const char *name)
@@ -48,10 +49,7 @@ int sql_subset_table(const struct meta_table *t, const struct sql_subset *s,
 	struct meta_table some = *t;
 	size_t n = narrow(&some, s);
 	_cleanup_(plan_table_freep) struct plan_table *p = plan_table_copy(&some);
-	for (size_t i = 0; i < some.n_tablets; i++)
-		free(some.tablets[i].rowsets);
-	free(some.tablets);
-	free(some.objects);
+	meta_table_slice_clear(&some);
 	if (s->mode == SQL_SUBSET_EXACTLY && (t->id != s->table || n != json_object_size(s->files)))
 		return err_set(err, SQL_ERR(1213),
 		               "Table %s.%s was changed by another statement meanwhile", t->db,

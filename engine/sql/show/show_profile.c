@@ -4,6 +4,7 @@
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/session/may.h"
 #include "engine/sql/session/run.h"
+#include "engine/planner/plan/operators.h"
 #include "lib/data/json.h"
 
 enum { TEXT_MAX = 4 * 1024 * 1024 };
@@ -121,6 +122,8 @@ static void add_stage(struct buf *out, size_t number, const json_t *s)
 		(void)buf_addf(out, "    OutputsInTheBucket: %lld\n",
 		               (long long)data_get_int(s, "stored", 0));
 	add_text(out, s, "Reason", "reason");
+	(void)buf_adds(out, json_object_get(s, "operators") ? "    Operators:\n" : "");
+	plan_operators_text(json_object_get(s, "operators"), 8, out);
 }
 
 char *sql_profile_text(const struct sql_server *server, const char *query_id)

@@ -17,7 +17,7 @@
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
-enum { FETCH_THREADS = 4, BUCKET_THREADS = 16, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3 };
+enum { BUCKET_THREADS = 16, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3 };
 
 enum file_kind {
 	FILE_ROWSET,
@@ -443,7 +443,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 /* Threads for the files that may have to be waited for. */
 static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
 {
-	unsigned far = 0, most = FETCH_THREADS;
+	unsigned far = 0, most = c->node->sizes.copy_threads;
 	for (size_t i = 0; i < all->files.n; i++) {
 		const struct file *f = &all->files.v[i];
 		far += f->kind == FILE_OBJECT || f->kind == FILE_LAKE || (f->peers && !f->path) ||

@@ -235,6 +235,7 @@ int node_sink_finish(struct node_ctx *c, const json_t *output, const json_t *rep
 			return -1;
 		if (store_spill_commit(c->node->spill, &c->id, path, &err) < 0)
 			return node_ctx_fail_err(c, &err);
+		store_spill_hold(c->node->spill, c->id.query, c->by.at_ms);
 		return 0;
 	}
 	bool tablets = is_kind(output, "tablets");

@@ -62,7 +62,31 @@ function box(at, stage, slowest, choose) {
   return group;
 }
 
+const ROW = { height: 24, indent: 16, bar: 70, time: 150, rows: 280, tree: 300, character: 7 };
+
+// A row for each operator, below the one that reads it: its share of the time, its rows and what it does.
+function drawOperators(operators) {
+  const longest = Math.max(1, ...operators.map((o) => o.time_us || 0)), parents = [];
+  let width = 0;
+  $("operators").replaceChildren(...operators.map((o, i) => {
+    const x = ROW.tree + o.depth * ROW.indent, y = (i + 1) * ROW.height, text = `${o.name} ${o.detail}`;
+    const group = shape("g", { class: "operator" }), ran = o.rows !== undefined;
+    if (o.depth) group.append(shape("path", { class: "flow", d: `M${x - 12} ${parents[o.depth - 1] + 4}V${y - 4}h9` }));
+    parents[o.depth] = y;
+    width = Math.max(width, x + ROW.character * (text.length + 4));
+    group.append(
+      shape("rect", { class: "heat", y: y - 10, width: ROW.bar * (o.time_us || 0) / longest, height: 10, rx: 2 }),
+      shape("text", { x: ROW.time, y, "text-anchor": "end" }, ran ? `${(o.time_us / 1000).toFixed(1)} ms` : "estimated"),
+      shape("text", { x: ROW.rows, y, "text-anchor": "end" }, `${count(ran ? o.rows : o.est_rows)} rows`),
+      shape("text", { x, y }, text));
+    return group;
+  }));
+  $("operators").setAttribute("width", width);
+  $("operators").setAttribute("height", operators.length && (operators.length + 0.5) * ROW.height);
+}
+
 function tell(stage) {
+  drawOperators(stage.operators || []);
   const facts = {
     Stage: stage.name, Why: stage.reason || "–", Reads: stage.inputs || "–",
     "Bytes in and out": stage.bytes === undefined ? "–" : `${bytes(stage.input_bytes)}, ${bytes(stage.bytes)}`,
