@@ -6,6 +6,7 @@
 #include "engine/common/rpc.h"
 #include "engine/catalog/meta/readers.h"
 #include "lib/base/log.h"
+#include "lib/base/vec.h"
 #include "lib/data/json.h"
 
 enum { GRACE_MS = 10 * 60 * 1000, KEEP_TIMEOUT_MS = 30 * 1000 };
@@ -28,8 +29,23 @@ static json_t *child(json_t *parent, int64_t id)
 	return there;
 }
 
-/* What the catalog wants where: {node:{tablet:{rowset:true}}}; every BE has an entry, be it empty. only: a node, or 0. */
-static json_t *wanted(struct meta *m, int64_t only)
+struct replica { /* the ids that are still to be added to its object */
+	json_t *keep;
+	char (*ids)[RPC_ID_LEN + 1];
+	size_t n;
+};
+typedef VEC(struct replica) replicas;
+
+static struct replica replica_of(json_t *keep, const struct meta_tablet *t)
+{
+	struct replica r = { keep, xcalloc(t->n_rowsets + 1, sizeof(*r.ids)), t->n_rowsets };
+	for (size_t i = 0; i < r.n; i++)
+		memcpy(r.ids[i], t->rowsets[i].id, sizeof(*r.ids));
+	return r;
+}
+
+/* Commits wait meanwhile, so the ids are only copied. */
+static json_t *read_catalog(struct meta *m, int64_t only, replicas *out)
 {
 	json_t *all = json_object();
 	size_t at = 0;
@@ -47,9 +63,7 @@ static json_t *wanted(struct meta *m, int64_t only)
 				if (only && tablet->replicas[r] != only)
 					continue;
 				json_t *keep = child(child(all, tablet->replicas[r]), tablet->id);
-				for (size_t k = 0; k < tablet->n_rowsets; k++)
-					json_object_set_new(keep, tablet->rowsets[k].id,
-					                    json_true());
+				vec_push(out, replica_of(keep, tablet));
 			}
 		}
 	}
@@ -62,6 +76,20 @@ static json_t *wanted(struct meta *m, int64_t only)
 			json_object_set_new(child(child(all, t->replicas[r]), t->id),
 			                    data_text(rowset, "id"), json_true());
 	}
+	return all;
+}
+
+/* What the catalog wants where: {node:{tablet:{rowset:true}}}; every BE has an entry, be it empty. only: a node, or 0. */
+static json_t *wanted(struct meta *m, int64_t only)
+{
+	replicas copied = { 0 };
+	json_t *all = read_catalog(m, only, &copied);
+	for (size_t i = 0; i < copied.n; i++) {
+		for (size_t k = 0; k < copied.v[i].n; k++)
+			json_object_set_new(copied.v[i].keep, copied.v[i].ids[k], json_true());
+		free(copied.v[i].ids);
+	}
+	vec_free(&copied);
 	return all;
 }
 
