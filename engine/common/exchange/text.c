@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/common/exchange/block.h"
+#include "engine/common/types/decimal256.h"
 
 static int64_t signed_at(const uint8_t *p, size_t width)
 {
@@ -126,12 +127,27 @@ static void number_text(const struct xchg_column *c, const uint8_t *p, struct bu
 	}
 }
 
+static size_t decimal256_text(const uint8_t *p, size_t len, struct buf *out)
+{
+	struct types_big v;
+	char text[TYPES_BIG_TEXT];
+	size_t taken = types_big_unpack((struct str){ (const char *)p, len }, &v);
+	if (taken)
+		(void)buf_adds(out, types_big_text(&v, text).p);
+	return taken;
+}
+
 /* As StarRocks shows it: a map has colons, too. */
 static void nested_text(const uint8_t *p, size_t len, struct buf *out)
 {
 	char quoted = 0; /* by this */
 	for (size_t i = 0; i < len; i++) {
 		char c = (char)p[i];
+		size_t taken = !quoted && c == '{' ? decimal256_text(p + i, len - i, out) : 0;
+		if (taken) {
+			i += taken - 1;
+			continue;
+		}
 		if (quoted && c == '\\' && i + 1 < len) {
 			(void)buf_addc(out, c);
 			c = (char)p[++i];

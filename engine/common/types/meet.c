@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/common/types/types.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/base/mem.h"
 
 /* Rows and columns of the tables; `-`: StarRocks refuses the pair, `c`: a decimal for both (below). */
@@ -53,7 +54,9 @@ static struct types_type as_decimal(struct types_type t)
 		[TYPES_BOOLEAN] = 1, [TYPES_TINYINT] = 3, [TYPES_SMALLINT] = 5,
 		[TYPES_INT] = 10,    [TYPES_BIGINT] = 19, [TYPES_LARGEINT] = 38
 	};
-	return t.kind == TYPES_DECIMAL ? t : types_decimal(digits[t.kind], 0);
+	return t.kind == TYPES_DECIMAL || t.kind == TYPES_DECIMAL256
+	               ? t
+	               : types_decimal(digits[t.kind], 0);
 }
 
 static int larger(int a, int b)
@@ -89,6 +92,22 @@ static int row_of(struct types_type t)
 	return -1;
 }
 
+/* Exact numbers never meet as DOUBLE. Strings are compared at the largest scale of a column. */
+static bool meet_decimal256(enum types_use use, struct types_type wide, struct types_type other,
+                            struct types_type *ret)
+{
+	if (use != TYPES_ONE_COLUMN && (other.kind == TYPES_VARCHAR || other.kind == TYPES_UNKNOWN))
+		other = types_decimal256(TYPES_DECIMAL256_MAX, TYPES_DECIMAL256_MAX);
+	const struct types_type exact = as_decimal(other);
+	if (!exact.precision)
+		return other.kind != TYPES_UNKNOWN &&
+		       types_meet(use, types_decimal(TYPES_DECIMAL_MAX, 0), other, ret);
+	int scale = larger(wide.scale, exact.scale);
+	*ret = types_decimal256(
+		larger(wide.precision - wide.scale, exact.precision - exact.scale) + scale, scale);
+	return true;
+}
+
 bool types_meet(enum types_use use, struct types_type a, struct types_type b,
                 struct types_type *ret)
 {
@@ -103,6 +122,10 @@ bool types_meet(enum types_use use, struct types_type a, struct types_type b,
 		return true;
 	}
 	*ret = types_of(TYPES_UNKNOWN);
+	if (a.kind == TYPES_DECIMAL256)
+		return meet_decimal256(use, a, b, ret);
+	if (b.kind == TYPES_DECIMAL256)
+		return meet_decimal256(use, b, a, ret);
 	if (row < 0 || column < 0)
 		return true;
 	/* BinaryPredicate.getCmpType(): what is compared with JSON is read as JSON. */
@@ -126,6 +149,10 @@ bool types_meet_all(enum types_use use, const struct types_type *t, size_t n,
                     struct types_type *ret)
 {
 	struct types_type met = n ? t[0] : types_of(TYPES_UNKNOWN);
+	/* The widest decimal goes first: two narrower ones could meet as DOUBLE. */
+	for (size_t i = 1; i < n; i++)
+		if (t[i].kind == TYPES_DECIMAL256 && !types_meet(use, met, t[i], &met))
+			return false;
 	for (size_t i = 1; i < n; i++) {
 		if (!types_meet(use, met, t[i], &met))
 			return false;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/common/types/types.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 
@@ -59,7 +60,7 @@ static bool show(struct str *s, types_leaf leaf, struct buf *out)
 		(void)buf_adds(&own, "map<");
 		good = show(s, leaf, &own) && starts(s, ", ") && buf_addc(&own, ',') == 0 &&
 		       show(s, leaf, &own) && starts(s, ")") && buf_addc(&own, '>') == 0;
-	} else if (starts(s, "STRUCT(")) {
+	} else if (!types_decimal256_parse(*s, &(struct types_type){ 0 }) && starts(s, "STRUCT(")) {
 		(void)buf_adds(&own, "struct<");
 		good = show_fields(s, leaf, &own) && buf_addc(&own, '>') == 0;
 	} else {
@@ -77,7 +78,8 @@ static bool show(struct str *s, types_leaf leaf, struct buf *out)
 bool types_is_nested(const char *duck)
 {
 	return strchr(duck, '[') || strncmp(duck, "MAP(", 4) == 0 ||
-	       strncmp(duck, "STRUCT(", 7) == 0;
+	       (strncmp(duck, "STRUCT(", 7) == 0 &&
+	        !types_decimal256_parse(str_of(duck), &(struct types_type){ 0 }));
 }
 
 bool types_show_nested(const char *duck, types_leaf leaf, struct buf *out)

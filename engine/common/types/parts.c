@@ -36,10 +36,10 @@ struct types_parts types_split(const char *duck, const char *declared)
 {
 	struct types_parts p = { 0 };
 	const struct str text = str_of(duck);
-	p.shape = text.len > 2 && str_ends(text, "[]") ? TYPES_ARRAY
-	          : str_starts(text, "MAP(")           ? TYPES_MAP
-	          : str_starts(text, "STRUCT(\"")      ? TYPES_STRUCT
-	                                               : TYPES_LEAF;
+	p.shape = text.len > 2 && str_ends(text, "[]")                     ? TYPES_ARRAY
+	          : str_starts(text, "MAP(")                               ? TYPES_MAP
+	          : str_starts(text, "STRUCT(\"") && types_is_nested(duck) ? TYPES_STRUCT
+	                                                                   : TYPES_LEAF;
 	const char *said = declared ? strchr(declared, '<') : NULL;
 	said = said ? said + 1 : NULL;
 	if (p.shape == TYPES_ARRAY)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/common/types/types.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 
@@ -33,8 +34,11 @@ struct types_type types_decimal(int precision, int scale)
 struct types_type types_parse(const char *duck)
 {
 	int precision = 10, scale = 0;
+	struct types_type wide;
 	if (types_is_nested(duck))
 		return (struct types_type){ .kind = TYPES_UNKNOWN, .nested = duck };
+	if (types_decimal256_parse(str_of(duck), &wide))
+		return wide;
 	if (strcmp(duck, TYPES_JSON_LEAF) == 0)
 		return types_of_json();
 	if (strcmp(duck, TYPES_NULL_LEAF) == 0)
@@ -51,7 +55,7 @@ struct types_type types_parse(const char *duck)
 		}
 		return types_decimal(precision, scale);
 	}
-	for (size_t i = TYPES_NULL; i < ARRAY_LEN(kinds); i++) {
+	for (size_t i = TYPES_NULL; i < TYPES_DECIMAL256; i++) {
 		if (strcmp(kinds[i].duck, duck) == 0)
 			return types_of((enum types_kind)i);
 	}
@@ -62,14 +66,20 @@ void types_print(struct types_type t, char *out, size_t size)
 {
 	if (t.kind == TYPES_DECIMAL)
 		(void)snprintf(out, size, "DECIMAL(%d,%d)", t.precision, t.scale);
+	else if (t.kind == TYPES_DECIMAL256)
+		(void)snprintf(out, size, "STRUCT(\"" TYPES_DECIMAL256_FIELD "%d_%d\" VARCHAR)",
+		               t.precision, t.scale);
 	else
 		(void)snprintf(out, size, "%s", kinds[t.kind].duck);
 }
 
 void types_show(struct types_type t, char *out, size_t size)
 {
-	int bits = t.precision <= 9 ? 32 : t.precision <= 18 ? 64 : 128;
-	if (t.kind == TYPES_DECIMAL)
+	int bits = t.precision <= 9          ? 32
+	           : t.precision <= 18       ? 64
+	           : t.kind == TYPES_DECIMAL ? 128
+	                                     : 256;
+	if (t.kind == TYPES_DECIMAL || t.kind == TYPES_DECIMAL256)
 		(void)snprintf(out, size, "decimal%d(%d, %d)", bits, t.precision, t.scale);
 	else
 		(void)snprintf(out, size, "%s", t.json ? "json" : kinds[t.kind].name);
@@ -131,5 +141,6 @@ bool types_equal(struct types_type a, struct types_type b)
 	if (a.nested || b.nested)
 		return a.nested && b.nested && strcmp(a.nested, b.nested) == 0;
 	return a.kind == b.kind && a.json == b.json &&
-	       (a.kind != TYPES_DECIMAL || (a.precision == b.precision && a.scale == b.scale));
+	       ((a.kind != TYPES_DECIMAL && a.kind != TYPES_DECIMAL256) ||
+	        (a.precision == b.precision && a.scale == b.scale));
 }

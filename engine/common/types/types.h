@@ -29,7 +29,8 @@
 	X(DATETIME, 't', "TIMESTAMP", "datetime") \
 	X(VARCHAR, 's', "VARCHAR", "varchar")     \
 	X(VARBINARY, 'x', "BLOB", "varbinary")    \
-	X(INTERVAL, 'v', "INTERVAL", "interval")
+	X(INTERVAL, 'v', "INTERVAL", "interval")  \
+	X(DECIMAL256, 'C', "", "decimal") /* decimal256.h; not numeric to DuckDB */
 
 enum types_kind {
 #define X(kind, letter, duck, name) TYPES_##kind,

@@ -321,5 +321,7 @@ duckdb_state duck_values_register(duckdb_connection con)
 	duckdb_state state = duck_functions_add(con, functions, ARRAY_LEN(functions));
 	for (int scale = 6; scale <= SCALE_MAX && state == DuckDBSuccess; scale++)
 		state = add_divide(con, scale);
+	if (state == DuckDBSuccess)
+		state = duck_decimal256_register(con);
 	return state == DuckDBSuccess ? duck_bytes_register(con) : state;
 }

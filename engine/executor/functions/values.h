@@ -37,6 +37,8 @@ bool duck_put_text(const struct duck_vector *out, idx_t at, struct str text); /*
 duckdb_state duck_calls_register(duckdb_connection con);
 /* bytes.c */
 duckdb_state duck_bytes_register(duckdb_connection con);
+/* decimal256.c */
+duckdb_state duck_decimal256_register(duckdb_connection con);
 /* words.c */
 duckdb_state duck_words_register(duckdb_connection con);
 /* weighted.c */

@@ -5,6 +5,7 @@
 
 #include "engine/executor/types/nested.h"
 #include "engine/common/exchange/wide_type.h"
+#include "engine/common/types/types.h"
 #include "lib/data/json.h"
 
 void duck_ident(struct buf *sql, const char *name)
@@ -125,6 +126,15 @@ void duck_cast(struct buf *sql, const struct xchg_column *c, const char *source)
 	(void)buf_addf(sql, "CAST(%s AS ", source);
 	(void)xchg_type_name(c, sql);
 	(void)buf_addc(sql, ')');
+}
+
+char *duck_decimal256_text(const struct xchg_column *c, const char *source)
+{
+	const struct types_type type = types_parse(c->type == XCHG_NESTED ? xchg_inside(c) : "");
+	return type.kind == TYPES_DECIMAL256
+	               ? xasprintf("roost_decimal_unpack(struct_extract_at(%s, 1), %d)", source,
+	                           type.scale)
+	               : NULL;
 }
 
 static void columns_init(struct duck_columns *c, size_t n)

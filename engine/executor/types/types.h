@@ -40,6 +40,8 @@ size_t duck_columns_find(const struct duck_columns *c, const char *name);
 json_t *duck_column_json(const struct xchg_column *c);
 /* CAST(source AS the column's type), or source itself where no cast is possible. */
 void duck_cast(struct buf *sql, const struct xchg_column *c, const char *source);
+/* The SQL for the text of source, malloc'd; NULL unless the column is a DECIMAL above 38 digits. */
+char *duck_decimal256_text(const struct xchg_column *c, const char *source);
 
 #define _cleanup_columns_ __attribute__((cleanup(duck_columns_clear)))
 

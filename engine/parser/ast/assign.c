@@ -18,12 +18,17 @@ json_t *plan_assign_lost(const json_t *source, const json_t *converted, struct t
 {
 	const struct types_type want = types_parse(type);
 	enum types_way way = types_cast(have, want);
+	bool wide = want.kind == TYPES_DECIMAL256;
+	char shown[32];
 	if (have.json || way == TYPES_AS_IT_IS || way == TYPES_WIDER ||
-	    !(types_is_numeric(want) || types_is_time(want) || want.kind == TYPES_BOOLEAN))
+	    !(wide || types_is_numeric(want) || types_is_time(want) || want.kind == TYPES_BOOLEAN))
 		return NULL;
+	types_show(want, shown, sizeof(shown));
 	*ret_message =
 		xasprintf("%s value for column %s, which is %s",
-	                  types_is_numeric(have) ? "Out of range" : "Incorrect", column, type);
+	                  types_is_numeric(have) || have.kind == TYPES_DECIMAL256 ? "Out of range"
+	                                                                          : "Incorrect",
+	                  column, wide ? shown : type);
 	return ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(converted),
 	                       ast_new_not_null(source));
 }

@@ -5,6 +5,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/common/types/value.h"
+#include "engine/parser/ast/convert_decimal256.h"
 #include "lib/base/mem.h"
 
 enum { TYPE_NAME = 32 };
@@ -174,6 +175,8 @@ static void open_json(json_t *e, struct types_type from, struct types_type to)
 
 void plan_convert(json_t *e, struct types_type from, struct types_type to)
 {
+	if (plan_decimal256_convert(e, from, to, false))
+		return;
 	if (to.nested)
 		plan_convert_nested(e, from, to.nested);
 	open_json(e, from, to);
@@ -196,6 +199,10 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 {
 	json_t *child = json_object_get(cast, "child");
 	enum types_way way = types_cast(from, to);
+	if (plan_decimal256_convert(child, from, to, true)) {
+		plan_become(cast, json_incref(child));
+		return;
+	}
 	if (to.nested || (to.json && from.nested))
 		plan_convert(child, from, to);
 	open_json(child, from, to);

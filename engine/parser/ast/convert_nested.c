@@ -17,7 +17,8 @@ static bool needs_help(const char *from, const char *to)
 	if (!a.nested || !b.nested) {
 		enum types_way way = types_cast(a, b);
 		return a.json != b.json || a.kind == TYPES_VARCHAR || b.kind == TYPES_VARCHAR ||
-		       (way != TYPES_WIDER && way != TYPES_TRY) || a.kind == TYPES_BOOLEAN;
+		       (way != TYPES_WIDER && way != TYPES_TRY) || a.kind == TYPES_BOOLEAN ||
+		       a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256;
 	}
 	_cleanup_types_parts_ struct types_parts x = types_split(from, NULL),
 						 y = types_split(to, NULL);

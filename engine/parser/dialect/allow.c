@@ -115,18 +115,18 @@ static const char *const expression_types[] = {
 
 /* Types of a CAST: the user's word and DuckDB's. */
 static const char *const types[][2] = {
-	{ "BIGINT", "BIGINT" },     { "BINARY", "BLOB" },         { "BLOB", "BLOB" },
-	{ "BOOL", "BOOLEAN" },      { "BOOLEAN", "BOOLEAN" },     { "BYTEA", "BLOB" },
-	{ "CHAR", "VARCHAR" },      { "DATE", "DATE" },           { "DATETIME", "TIMESTAMP" },
-	{ "DECIMAL", "DECIMAL" },   { "DECIMAL32", "DECIMAL" },   { "DECIMAL64", "DECIMAL" },
-	{ "DECIMALV3", "DECIMAL" }, { "DECIMAL128", "DECIMAL" },  { "DOUBLE", "DOUBLE" },
-	{ "DECIMALV2", "DECIMAL" }, { "FLOAT", "FLOAT" },         { "HUGEINT", "HUGEINT" },
-	{ "INT", "INTEGER" },       { "INTEGER", "INTEGER" },     { "LARGEINT", "HUGEINT" },
-	{ "NUMERIC", "DECIMAL" },   { "JSON", "VARCHAR" },        { "REAL", "FLOAT" },
-	{ "SIGNED", "BIGINT" },     { "SMALLINT", "SMALLINT" },   { "STRING", "VARCHAR" },
-	{ "TEXT", "VARCHAR" },      { "TIMESTAMP", "TIMESTAMP" }, { "TINYINT", "TINYINT" },
-	{ "UNSIGNED", "UBIGINT" },  { "VARBINARY", "BLOB" },      { "VARCHAR", "VARCHAR" },
-	{ "TIME", "VARCHAR" },
+	{ "BIGINT", "BIGINT" },     { "BINARY", "BLOB" },        { "BLOB", "BLOB" },
+	{ "BOOL", "BOOLEAN" },      { "BOOLEAN", "BOOLEAN" },    { "BYTEA", "BLOB" },
+	{ "CHAR", "VARCHAR" },      { "DATE", "DATE" },          { "DATETIME", "TIMESTAMP" },
+	{ "DECIMAL", "DECIMAL" },   { "DECIMAL32", "DECIMAL" },  { "DECIMAL64", "DECIMAL" },
+	{ "DECIMALV3", "DECIMAL" }, { "DECIMAL128", "DECIMAL" }, { "DOUBLE", "DOUBLE" },
+	{ "DECIMALV2", "DECIMAL" }, { "DECIMAL256", "DECIMAL" }, { "FLOAT", "FLOAT" },
+	{ "HUGEINT", "HUGEINT" },   { "INT", "INTEGER" },        { "INTEGER", "INTEGER" },
+	{ "LARGEINT", "HUGEINT" },  { "NUMERIC", "DECIMAL" },    { "JSON", "VARCHAR" },
+	{ "REAL", "FLOAT" },        { "SIGNED", "BIGINT" },      { "SMALLINT", "SMALLINT" },
+	{ "STRING", "VARCHAR" },    { "TEXT", "VARCHAR" },       { "TIMESTAMP", "TIMESTAMP" },
+	{ "TINYINT", "TINYINT" },   { "UNSIGNED", "UBIGINT" },   { "VARBINARY", "BLOB" },
+	{ "VARCHAR", "VARCHAR" },   { "TIME", "VARCHAR" },
 };
 /* CAST(x AS TIME), which is text here: of '1:02:03', or of a moment. */
 #define TIME_OF                                                                               \

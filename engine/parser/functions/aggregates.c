@@ -9,6 +9,7 @@ static const struct plan_aggregate aggregates[] = {
 	{ "count", "sum", PLAN_MERGE_COUNT, false },
 	{ "count_star", "sum", PLAN_MERGE_COUNT, false },
 	{ "avg", "sum", PLAN_MERGE_MEAN, false },
+	{ "roost_decimal_sum", "roost_decimal_sum", PLAN_MERGE_PLAIN, false },
 	{ "bit_xor", "bit_xor", PLAN_MERGE_PLAIN, false },
 	{ "min", "min", PLAN_MERGE_PLAIN, true },
 	{ "max", "max", PLAN_MERGE_PLAIN, true },

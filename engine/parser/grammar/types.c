@@ -1,8 +1,9 @@
 #include "engine/parser/grammar/create_table.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/base/mem.h"
 
 enum args { NONE, WIDTH /* (n), of no meaning */, LENGTH, DECIMAL, DECIMAL_V2 };
-enum { LENGTH_MAX = 1048576, DECIMAL_MAX = 38, WIDE_DECIMAL_MAX = 76, KEY = 1, TEXT = 2 };
+enum { LENGTH_MAX = 1048576, KEY = 1, TEXT = 2 };
 
 /* Ours and StarRocks' other names for them; DuckDB's spelling beside. */
 static const struct {
@@ -25,6 +26,7 @@ static const struct {
 	{ "DECIMAL32", "DECIMAL", "decimal", DECIMAL, KEY },
 	{ "DECIMAL64", "DECIMAL", "decimal", DECIMAL, KEY },
 	{ "DECIMAL128", "DECIMAL", "decimal", DECIMAL, KEY },
+	{ "DECIMAL256", "DECIMAL", "decimal", DECIMAL, KEY },
 	{ "NUMERIC", "DECIMAL", "decimal", DECIMAL, KEY },
 	{ "DATE", "DATE", "date", NONE, KEY },
 	{ "DATETIME", "TIMESTAMP", "datetime", WIDTH, KEY },
@@ -39,12 +41,26 @@ static const struct {
 	{ "HLL", "BIGINT[]", "hll", NONE, 0 },
 	{ "JSON", "VARCHAR", "json", NONE, 0 }, /* text of one form: engine/common/types/json.h */
 };
-static const char *const not_built[] = { "PERCENTILE", "TIME", "DECIMAL256", "VARIANT" };
+static const char *const not_built[] = { "PERCENTILE", "TIME", "VARIANT" };
+
+static void name_decimal(int precision, int scale, struct sql_type_name *ret)
+{
+	bool wide = precision > TYPES_DECIMAL_MAX;
+	*ret = (struct sql_type_name){ .can_be_key = !wide };
+	types_print((wide ? types_decimal256 : types_decimal)(precision, scale), ret->type,
+	            sizeof(ret->type));
+	(void)snprintf(ret->declared, sizeof(ret->declared), "decimal(%d,%d)", precision, scale);
+}
 
 bool sql_type_of(const char *duck, struct sql_type_name *ret)
 {
 	static const char decimal[] = "DECIMAL";
 	size_t len = strcspn(duck, "(");
+	const struct types_type type = types_parse(duck);
+	if (types_has_decimal256(type)) {
+		name_decimal(type.precision, type.scale, ret);
+		return !type.nested && type.precision <= TYPES_DECIMAL256_MAX;
+	}
 	if (sql_nested_type_of(duck, ret))
 		return true;
 	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
@@ -85,23 +101,21 @@ static int parse_decimal(struct sql_parser *p, bool older, struct sql_type_name 
 	int64_t precision = older ? 27 : 10, scale = older ? 9 : 0;
 	if (sql_accept(p, "(")) {
 		scale = 0;
-		if (p->t.kind == SQL_TOK_NUMBER && str_to_i64(p->t.text, &precision) == 0 &&
-		    precision > DECIMAL_MAX && precision <= WIDE_DECIMAL_MAX)
-			return sql_not_built(p, "a DECIMAL of more than 38 digits");
-		(void)sql_expect_integer(p, "a precision", 1, DECIMAL_MAX, &precision);
+		(void)sql_expect_integer(p, "a precision", 1, TYPES_DECIMAL256_MAX, &precision);
 		if (sql_accept(p, ","))
 			(void)sql_expect_integer(p, "a scale", 0, precision, &scale);
 		(void)sql_expect(p, ")");
 	}
-	(void)snprintf(ret->type, sizeof(ret->type), "DECIMAL(%d,%d)", (int)precision, (int)scale);
-	(void)snprintf(ret->declared, sizeof(ret->declared), "decimal(%d,%d)", (int)precision,
-	               (int)scale);
+	name_decimal((int)precision, (int)scale, ret);
 	return p->rc;
 }
 
 int sql_parse_type(struct sql_parser *p, struct sql_type_name *ret)
 {
 	int nested = sql_parse_nested_type(p, 0, ret);
+	if (nested == 0 && types_has_decimal256(types_parse(ret->type)))
+		return sql_not_built(p,
+		                     "a DECIMAL of more than 38 digits in an ARRAY, MAP or STRUCT");
 	if (nested <= 0)
 		return nested;
 	for (size_t i = 0; i < ARRAY_LEN(not_built); i++) {

@@ -10,6 +10,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/assign.h"
 #include "engine/common/types/parts.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -51,6 +52,8 @@ static int table(struct typed *t, json_t *ref)
 	for (size_t i = 0; s && i < s->table->n_columns; i++) {
 		const struct plan_column *c = &s->table->columns[i];
 		bool json = c->own && strcmp(c->own, "json") == 0;
+		t->decimal256 |=
+			types_decimal256_parse(str_of(c->type), &(struct types_type){ 0 }) > 0;
 		know(t, s->name, c->name,
 		     json ? types_of_json()
 		          : types_parse(c->own && types_is_nested(c->own) ? c->own : c->type));

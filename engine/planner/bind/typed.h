@@ -25,6 +25,7 @@ struct typed {
 		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
 	struct map *ctes;   /* name to struct typed_row */
 	bool wraps, raises; /* of struct bind_catalog */
+	bool decimal256;    /* a column or a cast has that type, not only a literal */
 	size_t wrapped;     /* names given to queries that were put into others */
 	struct err *err;
 };
@@ -49,6 +50,8 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 bool bind_is_one_of(const char *name, const char *names /* with blanks between */);
 /* As StarRocks says it; malloc'd. */
 char *bind_typed_shown(struct types_type type);
+/* The type with DOUBLE in place of each DECIMAL above 38 digits. */
+struct types_type bind_typed_approximate(struct typed *t, struct types_type type);
 /* The array of such items, and of an array or a map its items; UNKNOWN where nobody knows. */
 struct types_type bind_typed_array(struct typed *t, struct types_type item);
 struct types_type bind_typed_item(struct typed *t, struct types_type array);
@@ -86,6 +89,12 @@ struct typed_call { /* whose arguments have their types */
 int bind_typed_check(const struct typed_call *c, const char *name);
 /* What plan_function's types say of argument i. */
 char bind_typed_letter(const char *types, size_t i);
+/* A copy of the call, of another function. */
+json_t *bind_typed_renamed(const json_t *e, const char *name);
+/* typed_decimal256.c: the type of a numeric literal, which is converted if DuckDB would round it. */
+struct types_type bind_typed_number(json_t *e);
+/* 1: the call has its final form and type. 0: the other rules apply. */
+int bind_typed_decimal256(const struct typed_call *c, const char *name, struct types_type *ret);
 /* typed_edges.c: like the next, for arguments at the edge of a function's domain. */
 bool bind_typed_edges(const struct typed_call *c, const char *name, struct types_type *ret);
 /* typed_overload.c: what is one function to StarRocks and several to DuckDB. False: the table of functions says the rest. */

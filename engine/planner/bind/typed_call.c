@@ -232,7 +232,7 @@ static struct types_type function(const struct typed_call *c, const char *types)
 	return result_of(c, result ? result[1] : '?', common);
 }
 
-static json_t *aggregate(const json_t *e, const char *name)
+json_t *bind_typed_renamed(const json_t *e, const char *name)
 {
 	json_t *fresh = ast_alias(json_deep_copy(e), "");
 	json_object_set_new(fresh, "function_name", json_string(name));
@@ -245,7 +245,8 @@ static void exact_mean(json_t *e, struct types_type result)
 	if (result.kind != TYPES_DECIMAL)
 		return;
 	autofree char *name = xasprintf("roost_divide_%d", result.scale);
-	plan_become(e, ast_new_call2(name, aggregate(e, "sum"), aggregate(e, "count")));
+	plan_become(e, ast_new_call2(name, bind_typed_renamed(e, "sum"),
+	                             bind_typed_renamed(e, "count")));
 }
 
 /* Decimals with more digits behind the point than a sum has. */
@@ -332,9 +333,11 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		*ret = types_of(TYPES_VARCHAR);
 		return 0;
 	}
-	rc = bind_typed_check(&c, name);
-	if (rc < 0)
-		return rc;
+	rc = bind_typed_decimal256(&c, name, ret);
+	if (rc == 0)
+		rc = bind_typed_check(&c, name);
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
 	if (c.n == 2)
 		bind_typed_meet_items(t, name, args, types);
 	if (strcmp(name, "len") == 0 && types[0].nested && strncmp(types[0].nested, "MAP(", 4) == 0)

@@ -5,9 +5,11 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/dialect/form.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
+#include "engine/parser/ast/convert_decimal256.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -129,8 +131,8 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	for (size_t i = 1; i < n; i++)
 		alike = alike &&
 		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||
-		         (!common.nested && types[i].kind == types[0].kind &&
-		          types[i].json == types[0].json));
+		         (!common.nested && common.kind != TYPES_DECIMAL256 &&
+		          types[i].kind == types[0].kind && types[i].json == types[0].json));
 	for (size_t i = 0; !alike && i < n; i++)
 		plan_convert(items[i], types[i], common);
 	return 0;
@@ -209,7 +211,9 @@ static struct types_type written_type(struct typed *typed, const json_t *cast)
 	if (t.kind == TYPES_DECIMAL) {
 		(void)ast_int(json_array_get(args, 0), &precision);
 		(void)ast_int(json_array_get(args, 1), &scale);
-		t = types_decimal((int)precision, (int)scale);
+		bool wide = precision > TYPES_DECIMAL_MAX && precision <= TYPES_DECIMAL256_MAX &&
+		            scale >= 0 && scale <= precision;
+		t = (wide ? types_decimal256 : types_decimal)((int)precision, (int)scale);
 	}
 	return t;
 }
@@ -251,6 +255,28 @@ static void take_members(json_t *e)
 	                                  ast_new_string(said ? said : "null")));
 }
 
+static bool is_wide_numeric_cast(struct types_type from, struct types_type to)
+{
+	if (from.kind == TYPES_DECIMAL256)
+		return to.kind == TYPES_DECIMAL || to.kind == TYPES_DECIMAL256;
+	return to.kind == TYPES_DECIMAL256 && types_is_numeric(from);
+}
+
+/* ERROR_IF_OVERFLOW, for a cast that is not DuckDB's own. */
+static void cast_or_fail(json_t *e, struct types_type from, struct types_type to)
+{
+	json_t *value = ast_new_parameter("__cast");
+	json_t *failure = ast_new_case(
+		ast_new_not_null(value),
+		ast_new_call1("error", ast_new_string("The type cast to decimal overflows")),
+		ast_new_null());
+	(void)plan_decimal256_convert(value, from, to, true);
+	plan_become(e, sql_form_of("list_extract(list_transform(list_pack($1),$2),1)",
+	                           json_pack("[O,o]", json_object_get(e, "child"),
+	                                     ast_new_lambda("__cast",
+	                                                    ast_new_coalesce(value, failure)))));
+}
+
 static int cast(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct types_type from;
@@ -261,6 +287,7 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	    data_is(e, "child.arguments.0.expression.function_name", "//")) /* DIV */
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = written_type(t, e);
+	t->decimal256 |= ret->kind == TYPES_DECIMAL256;
 	if (from.nested && ret->kind != TYPES_UNKNOWN && ret->kind != TYPES_VARCHAR) {
 		autofree char *left = bind_typed_shown(from), *right = bind_typed_shown(*ret);
 		return err_set(t->err, SQL_ERR(1064),
@@ -275,6 +302,10 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	if (ret->nested && strstr(ret->nested, TYPES_JSON_LEAF)) {
 		autofree char *plain = types_with_leaves(ret->nested, "VARCHAR", NULL);
 		json_object_set_new(e, "type_expr", ast_new_type(plain));
+	}
+	if (t->raises && is_wide_numeric_cast(from, *ret)) {
+		cast_or_fail(e, from, *ret);
+		return 0;
 	}
 	plan_convert_cast(e, from, *ret);
 	if (t->raises && ret->kind == TYPES_DECIMAL && types_is_numeric(from))
@@ -320,7 +351,7 @@ static struct types_type column(struct typed *t, const json_t *e)
 	return known ? *known : types_of(TYPES_UNKNOWN);
 }
 
-static struct types_type constant(const json_t *e)
+static struct types_type constant(json_t *e)
 {
 	static const struct {
 		const char *kind;
@@ -334,7 +365,7 @@ static struct types_type constant(const json_t *e)
 		if (strcmp(ast_str(literal, "kind"), kinds[i].kind) == 0)
 			return types_of(kinds[i].type);
 	}
-	return types_number(ast_str(literal, "text"));
+	return bind_typed_number(e);
 }
 
 int bind_typed_all(struct typed *t, json_t *v)
@@ -353,7 +384,8 @@ int bind_typed_condition(struct typed *t, json_t *e)
 {
 	struct types_type type = { 0 };
 	int rc = json_is_object(e) ? bind_typed_expr(t, e, &type) : 0;
-	if (rc == 0 && (type.kind == TYPES_VARCHAR || types_is_time(type)))
+	if (rc == 0 &&
+	    (type.kind == TYPES_VARCHAR || type.kind == TYPES_DECIMAL256 || types_is_time(type)))
 		plan_convert(e, type, types_of(TYPES_BOOLEAN));
 	return rc;
 }

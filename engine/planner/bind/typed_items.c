@@ -56,6 +56,17 @@ static struct types_type part_of(struct typed *t, struct types_type of, size_t a
 	return keep(t, at < p.of.n ? xstrdup(p.of.v[at].type) : NULL);
 }
 
+struct types_type bind_typed_approximate(struct typed *t, struct types_type type)
+{
+	if (!type.nested)
+		return type.kind == TYPES_DECIMAL256 ? types_of(TYPES_DOUBLE) : type;
+	_cleanup_types_parts_ struct types_parts p = parts_of(type);
+	for (size_t i = 0; i < p.of.n; i++)
+		types_part_set(&p.of.v[i],
+		               types_text(bind_typed_approximate(t, types_parse(p.of.v[i].type))));
+	return keep(t, types_join(&p));
+}
+
 struct types_type bind_typed_item(struct typed *t, struct types_type array)
 {
 	_cleanup_types_parts_ struct types_parts p = parts_of(array);

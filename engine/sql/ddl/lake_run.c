@@ -3,6 +3,7 @@
 
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/may.h"
+#include "engine/common/types/types.h"
 #include "lib/data/json.h"
 
 enum { NAME_LONGEST = 64 };
@@ -75,6 +76,11 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	     sql_create_table_columns(c, described, err) < 0))
 		return err->code;
 	for (size_t i = 0; i < c->columns.n; i++) {
+		if (types_parse(c->columns.v[i].type.type).kind == TYPES_DECIMAL256)
+			return err_set(err, SQL_ERR(1235),
+			               "A DECIMAL of more than 38 digits is not supported in "
+			               "Iceberg tables (column %s)",
+			               c->columns.v[i].name);
 		if (c->columns.v[i].default_text)
 			return err_set(err, SQL_ERR(1235),
 			               "DEFAULT is not supported in Iceberg tables (column %s)",

@@ -5,6 +5,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session.h"
 #include "engine/sql/session/infoschema.h"
+#include "engine/common/types/types.h"
 #include "lib/data/json.h"
 
 /* Ends a statement that needs no node once its columns are told. */
@@ -48,14 +49,15 @@ static int tell(const json_t *columns, struct sql_sink *to, struct err *err)
 	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
 	for (size_t i = 0; i < n; i++) {
 		const json_t *c = json_array_get(columns, i);
-		const char *type = data_get_str(c, "type"), *open = strchr(type, '(');
-		char *end = NULL;
+		const char *type = data_get_str(c, "type");
+		const struct types_type parsed = types_parse(type);
 		shown[i] = (struct sql_column){ .name = data_get_str(c, "name"),
-			                        .type = type_of(type) };
+			                        .type = parsed.precision ? SQL_TYPE_DECIMAL
+			                                                 : type_of(type) };
 		if (shown[i].type != SQL_TYPE_DECIMAL)
 			continue;
-		shown[i].precision = open ? (unsigned)strtoul(open + 1, &end, 10) : 38;
-		shown[i].scale = end && *end == ',' ? (unsigned)strtoul(end + 1, NULL, 10) : 0;
+		shown[i].precision = parsed.precision ? (unsigned)parsed.precision : 38;
+		shown[i].scale = (unsigned)parsed.scale;
 	}
 	return to->columns(to, shown, n, err);
 }

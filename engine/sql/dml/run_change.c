@@ -91,14 +91,15 @@ static int add_value(struct buf *b, struct str value, const struct meta_column *
 	if (str_caseeqs(value, "DEFAULT"))
 		return sql_default_add(c, b, err);
 	const struct types_type type = types_parse(c->type);
-	if (type.kind != TYPES_DECIMAL &&
+	if (type.kind != TYPES_DECIMAL && type.kind != TYPES_DECIMAL256 &&
 	    !(strict && (types_is_numeric(type) || types_is_time(type)))) {
 		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
 	} else if (by_key) { /* inserted as it is */
 		(void)buf_addf(b, "(%.*s)", STR_ARG(value));
 	} else {
-		autofree char *why = xasprintf("Out of range value for column %s, which is %s",
-		                               c->name, c->type);
+		autofree char *why =
+			xasprintf("Out of range value for column %s, which is %s", c->name,
+		                  type.kind == TYPES_DECIMAL256 ? c->declared : c->type);
 		(void)buf_addf(b,
 		               "coalesce(CAST((%.*s) AS %s), if(assert_true((%.*s) "
 		               "IS NULL, ",

@@ -7,6 +7,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/load/job.h"
+#include "engine/common/types/types.h"
 
 typedef void (*fill_fn)(struct sql_session *s, struct sql_rows *rows);
 
@@ -109,10 +110,10 @@ static void numeric_size(const char *type, int *precision, int *scale)
 			*scale = i < 5 ? 0 : -1; /* a FLOAT has none, as in MySQL */
 		}
 	}
-	if (strncmp(type, "DECIMAL(", 8) == 0) {
-		char *end = NULL;
-		*precision = (int)strtol(type + 8, &end, 10);
-		*scale = *end == ',' ? (int)strtol(end + 1, NULL, 10) : 0;
+	const struct types_type decimal = types_parse(type);
+	if (decimal.precision) {
+		*precision = decimal.precision;
+		*scale = decimal.scale;
 	}
 }
 
