@@ -175,7 +175,7 @@ def test_weighted_percentiles(engine):
     ("SELECT CAST(a AS ARRAY<INT) FROM here", ">"),
     ("CREATE TABLE bad (a ARRAY<INT>) DUPLICATE KEY(a) DISTRIBUTED BY HASH(a)", "key column"),
     ("SELECT * FROM here PIVOT (SUM(id) FOR id IN ('a', ('b', 1)))", "constant"), ("INSERT INTO here BY NAME SELECT 1 AS no", "no"),
-    ("CREATE TABLE bad (a DECIMAL(76, 2)) DISTRIBUTED BY HASH(a)", "38 digits"),
+    ("CREATE TABLE bad (k INT, a ARRAY<DECIMAL(76, 2)>)", "38 digits"),
 ])
 def test_refusals_name_the_cause(engine, sql, words):
     with pytest.raises(pymysql.MySQLError) as e:

@@ -344,7 +344,7 @@ static bool next_step(struct str *path, struct str *key, uint64_t *n, bool *is_k
 	return true;
 }
 
-bool types_json_find(struct str text, struct str path, struct str *ret)
+bool types_json_locate(struct str text, struct str path, struct str *ret)
 {
 	struct reader r = { text.p, text.p + text.len, 0 };
 	_cleanup_buf_ struct buf rooted = BUF_INIT(TEXT_MAX);
@@ -369,7 +369,12 @@ bool types_json_find(struct str text, struct str path, struct str *ret)
 	if (!skip(&r))
 		return false;
 	*ret = (struct str){ from, (size_t)(r.p - from) };
-	return !str_eqs(*ret, "null");
+	return true;
+}
+
+bool types_json_find(struct str text, struct str path, struct str *ret)
+{
+	return types_json_locate(text, path, ret) && !str_eqs(*ret, "null");
 }
 
 /* The first [*] or [from:to] of a path. p NULL: it has none. */

@@ -19,6 +19,8 @@ bool types_json_normal(struct str text, struct buf *out);
 bool types_json_parse(struct str text, struct buf *out);
 /* The value as it stands in text; false: none, or a null. */
 bool types_json_find(struct str text, struct str path, struct str *ret);
+/* Also finds a JSON null. */
+bool types_json_locate(struct str text, struct str path, struct str *ret);
 /* A path with [*]: an array of what the rest finds in each item. False: it has none, or no array is there. */
 bool types_json_find_each(struct str text, struct str path, struct buf *out);
 /* A string without its quotes, anything else as types_json_normal() writes it. */

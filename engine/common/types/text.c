@@ -201,7 +201,7 @@ bool types_time_seconds(struct str text, int64_t *ret)
 int64_t types_find_in_set(struct str text, struct str list)
 {
 	struct str item;
-	if (memchr(text.p, ',', text.len) || !list.len)
+	if (memchr(text.p, ',', text.len))
 		return 0;
 	for (int64_t i = 1; str_split(&list, ',', &item); i++) {
 		if (str_eq(item, text))

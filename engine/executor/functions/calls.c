@@ -105,7 +105,7 @@ static bool slice(vectors v, idx_t at, vectors out)
 static bool clock_text(int64_t seconds, vectors out, idx_t at)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(NUMBER_MAX);
-	int64_t s = seconds < 0 ? -seconds : seconds;
+	uint64_t s = seconds < 0 ? -(uint64_t)seconds : (uint64_t)seconds;
 	(void)buf_addf(&text, "%s%02lld:%02lld:%02lld", seconds < 0 ? "-" : "",
 	               (long long)(s / 3600), (long long)(s / 60 % 60), (long long)(s % 60));
 	return put_buf(out, at, &text);
@@ -132,7 +132,8 @@ static bool split_part(vectors v, idx_t at, vectors out)
 
 static bool substring_index(vectors v, idx_t at, vectors out)
 {
-	return duck_put_text(out, at,
+	return duck_text_at(&v[1], at).len &&
+	       duck_put_text(out, at,
 	                     types_substring_index(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
 	                                           number(v, 2, at)));
 }

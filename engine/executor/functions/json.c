@@ -129,7 +129,9 @@ static bool exists(vectors v, idx_t at, vectors out)
 {
 	_cleanup_buf_ struct buf made = BUF_INIT(VALUE_MAX);
 	struct str value;
-	((bool *)out->data)[at] = find(v, at, &made, &value);
+	const struct str text = duck_text_at(&v[0], at), path = duck_text_at(&v[1], at);
+	((bool *)out->data)[at] =
+		types_json_locate(text, path, &value) || types_json_find_each(text, path, &made);
 	return true;
 }
 

@@ -1,6 +1,7 @@
 #include "engine/executor/runtime/merge.h"
 
 #include "engine/executor/runtime/input.h"
+#include "engine/common/exchange/wide_type.h"
 #include "lib/data/json.h"
 
 /* So many rowsets after the largest are looked at one by one, more in one go. */
@@ -128,6 +129,7 @@ static void add_value(struct merge *m, size_t i, const char *order)
 		duck_ident(m->sql, name);
 		return;
 	}
+	const struct types_type wide = xchg_inside_type(&m->columns->v[i]);
 	if (strcmp(how, "REPLACE") == 0) {
 		add_name(&value, "last(", name);
 		(void)buf_addf(&value, " ORDER BY %s)", order);
@@ -139,6 +141,11 @@ static void add_value(struct merge *m, size_t i, const char *order)
 		unsigned long long half = 1ULL << (integer_bits(&m->columns->v[i]) - 1);
 		add_name(&value, "((sum(", name);
 		(void)buf_addf(&value, ") + %llu) & %llu) - %llu", half, half - 1 + half, half);
+	} else if (strcmp(how, "SUM") == 0 && wide.kind == TYPES_DECIMAL256) {
+		autofree char *quoted = duck_quoted(name, '"'),
+			      *text = duck_decimal256_text(&m->columns->v[i], quoted);
+		(void)buf_addf(&value, "roost_decimal_pack(roost_decimal_sum(%s), %d, %d, 0)", text,
+		               wide.precision, wide.scale);
 	} else if (strstr(how, "_UNION")) {
 		add_name(&value, "list_sort(list_distinct(flatten(list(", name);
 		(void)buf_adds(&value, "))))");

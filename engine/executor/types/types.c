@@ -5,7 +5,6 @@
 
 #include "engine/executor/types/nested.h"
 #include "engine/common/exchange/wide_type.h"
-#include "engine/common/types/types.h"
 #include "lib/data/json.h"
 
 void duck_ident(struct buf *sql, const char *name)
@@ -130,7 +129,7 @@ void duck_cast(struct buf *sql, const struct xchg_column *c, const char *source)
 
 char *duck_decimal256_text(const struct xchg_column *c, const char *source)
 {
-	const struct types_type type = types_parse(c->type == XCHG_NESTED ? xchg_inside(c) : "");
+	const struct types_type type = xchg_inside_type(c);
 	return type.kind == TYPES_DECIMAL256
 	               ? xasprintf("roost_decimal_unpack(struct_extract_at(%s, 1), %d)", source,
 	                           type.scale)

@@ -111,6 +111,11 @@ static json_t *converted(json_t *e, struct types_type from, struct types_type to
 		return ast_new_call1("encode", e);
 	if (from.kind == TYPES_VARBINARY && to.kind == TYPES_VARCHAR)
 		return ast_new_call1("roost_bytes_text", e);
+	/* DuckDB reads 1_0 as 10. */
+	const char *text = plan_constant(e, "STRING");
+	if (from.kind == TYPES_VARCHAR && to.kind == TYPES_DECIMAL && (!text || strchr(text, '_')))
+		e = ast_new_function("replace", json_pack("[o,o,o]", e, ast_new_string("_"),
+		                                          ast_new_string("?")));
 	if (lacks_zero(from, to))
 		return cast_to(cast_to(e, types_decimal(from.precision + 1, from.scale), false), to,
 		               false);

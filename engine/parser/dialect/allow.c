@@ -125,13 +125,9 @@ static const char *const types[][2] = {
 	{ "LARGEINT", "HUGEINT" },  { "NUMERIC", "DECIMAL" },    { "JSON", "VARCHAR" },
 	{ "REAL", "FLOAT" },        { "SIGNED", "BIGINT" },      { "SMALLINT", "SMALLINT" },
 	{ "STRING", "VARCHAR" },    { "TEXT", "VARCHAR" },       { "TIMESTAMP", "TIMESTAMP" },
-	{ "TINYINT", "TINYINT" },   { "UNSIGNED", "UBIGINT" },   { "VARBINARY", "BLOB" },
+	{ "TINYINT", "TINYINT" },   { "UNSIGNED", "HUGEINT" },   { "VARBINARY", "BLOB" },
 	{ "VARCHAR", "VARCHAR" },   { "TIME", "VARCHAR" },
 };
-/* CAST(x AS TIME), which is text here: of '1:02:03', or of a moment. */
-#define TIME_OF                                                                               \
-	"let(cast($1,VARCHAR),\\t:coalesce(roost_seconds_text(roost_time_seconds(@t)),roost_" \
-	"format(@t,'%H:%i:%s')))"
 
 static int refuse(struct allow *a, const char *what, const char *name)
 {
@@ -407,7 +403,7 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 	if (strcmp(class_, "COLUMN_REF") == 0)
 		rc = allow_column(a, e, ret_new);
 	if (clock)
-		*ret_new = sql_form_of(TIME_OF, json_pack("[O]", json_object_get(e, "child")));
+		*ret_new = ast_new_call1("roost_clock", json_incref(json_object_get(e, "child")));
 	if (json) /* JSON is text of one form */
 		*ret_new = ast_new_call1("roost_json", json_incref(json_object_get(e, "child")));
 	if (rc == 0 && *ret_new)

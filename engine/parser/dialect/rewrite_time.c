@@ -277,6 +277,8 @@ int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_funct
 		*ret_new = strstr(f->name, "to_datetime")
 		                   ? to_datetime(cx, !strstr(f->name, "_ntz"), call)
 		                   : from_unixtime(cx, strstr(f->name, "_ms") != NULL, call);
+		if (strcmp(f->name, "hour_from_unixtime") == 0)
+			*ret_new = ast_new_call1("hour", *ret_new);
 		return 0;
 	case PLAN_RW_CONVERT_TZ:
 		*ret_new = convert_tz(cx, call);

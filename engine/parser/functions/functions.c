@@ -270,6 +270,7 @@ static const struct plan_function table[] = {
 	FN_RW("curtime", 0, 0, CLOCK, NULL),
 	FN_RW("current_time", 0, 0, CLOCK, NULL),
 	FN_RW("current_timezone", 0, 0, ZONE, NULL),
+	FN_RW("hour_from_unixtime", 1, 1, FROM_UNIXTIME, NULL),
 	FN_RW("from_unixtime_ms", 1, 1, FROM_UNIXTIME, NULL),
 	FN_RW("to_datetime", 1, 2, FROM_UNIXTIME, NULL),
 	FN_RW("to_datetime_ntz", 1, 2, FROM_UNIXTIME, NULL),

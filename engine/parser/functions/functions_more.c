@@ -31,6 +31,7 @@ const struct plan_function plan_functions_more[] = {
 	FN_MADE("roost_bytes_text", "x>s"),
 	FN_MADE("roost_like_pattern", "s>s"),
 	FN_MADE("roost_thousands", "a>s"),
+	FN_MADE("roost_clock", "s>s"),
 	FN_MADE("roost_json_key", "j>s"),
 	FN_MADE("regexp_extract_all", "ss4>?"),
 	FN_MADE("roost_point", "r*>s"),
@@ -151,7 +152,9 @@ const struct plan_function plan_functions_more[] = {
 	FN_MADE("to_timestamp", "r>t"),
 	FN_MADE("try_strptime", "ss>t"),
 	/* JSON */
-	FN_IS("get_json_bool", 2, 2, "cast(roost_json_string($1,$2),BOOLEAN)"),
+	FN_IS("get_json_bool", 2, 2,
+	      "let(roost_json_string($1,$2),\\s:coalesce(cast(@s,BOOLEAN),cast(cast(@s,DOUBLE),"
+	      "BOOLEAN)))"),
 	FN_IS("get_json_double", 2, 2, "cast(roost_json_query($1,$2),DOUBLE)"),
 	FN_IS("get_json_int", 2, 2, "cast(roost_json_query($1,$2),BIGINT)"),
 	FN_IS("get_json_object", 2, 2, "roost_json_string($1,$2)"),

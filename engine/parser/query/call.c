@@ -74,6 +74,8 @@ static json_t *extract(struct qp *p)
 	_cleanup_json_ json_t *field =
 		u ? json_stringn(u->words, strcspn(u->words, " ")) : qp_name(p);
 	qp_expect(p, "FROM");
+	if (str_caseeqs(data_str(field), "WEEK")) /* not the ISO week */
+		return ast_new_call1("week", qp_expression(p));
 	return ast_new_call2("date_part", qp_constant("STRING", data_str(field)), qp_expression(p));
 }
 

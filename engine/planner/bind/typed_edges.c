@@ -90,6 +90,37 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 	       become(c, "abs(cast($1,HUGEINT))", types_of(TYPES_LARGEINT), ret);
 }
 
+/* CAST(x AS TIME), whose result is a string: of the number 10203, of '1:02:03', or of a DATETIME. */
+static bool time_of_day(const struct typed_call *c, struct types_type *ret)
+{
+	bool number = types_is_numeric(c->types[0]) || c->types[0].kind == TYPES_BOOLEAN;
+	if (c->types[0].kind <= TYPES_NULL)
+		plan_cast(c->args[0], "VARCHAR");
+	convert(c, 0, number ? TYPES_BIGINT : TYPES_VARCHAR);
+	return become(
+		c,
+		number ? "let(roost_natural($1),\\n:when(and(<(%(@n,100),60),<(%(@n,10000),6000)),"
+			 "roost_seconds_text(+(*(+(*(//(@n,10000),60),%(//"
+	                 "(@n,100),100)),60),%(@n,100)))))"
+		       : "let($1,\\t:coalesce(roost_seconds_text(roost_time_seconds(@t)),"
+			 "roost_format(roost_time(@t),'%H:%i:%s')))",
+		types_of(TYPES_VARCHAR), ret);
+}
+
+/* A DECIMAL gets as many places as were asked for, also more than it has. */
+static bool more_places(const struct typed_call *c, struct types_type *ret)
+{
+	const struct types_type type = c->types[0];
+	int64_t places;
+	int before = type.precision - type.scale;
+	if (c->n != 2 || type.kind != TYPES_DECIMAL || !ast_int(c->args[1], &places) ||
+	    places <= type.scale || places > TYPES_DECIMAL_MAX - before)
+		return false;
+	const struct types_type wider = types_decimal(before + (int)places, (int)places);
+	plan_convert(c->args[0], type, wider);
+	return become(c, "$1", wider, ret);
+}
+
 static bool checked_already(const struct typed_call *c, struct types_type *ret)
 {
 	return data_is(c->args[0], "function_name", "roost_moment") &&
@@ -100,6 +131,11 @@ static void adjust_argument(const struct typed_call *c, const char *name, size_t
 {
 	const struct types_type type = c->types[i];
 	bool fraction = types_is_numeric(type) && !types_is_whole(type);
+	/* DuckDB rejects positions and lengths beyond 32 bits. */
+	if (i > 0 && type.kind == TYPES_BIGINT &&
+	    bind_is_one_of(name, "substr substring left right"))
+		plan_become(c->args[i], sql_form_of("-(roost_at_least(-($1),-2147483647))",
+		                                    json_pack("[o]", json_copy(c->args[i]))));
 	if (fraction && bind_is_one_of(name, "& | xor >>"))
 		convert(c, i, TYPES_BIGINT);
 	if (i == 0 && c->n == 2 && types_is_whole(type) && type.kind < TYPES_BIGINT &&
@@ -138,7 +174,8 @@ bool bind_typed_edges(const struct typed_call *c, const char *name, struct types
 		{ "regexp_extract", regexp_extract }, { "string_split", split },
 		{ "roost_split_part", split_part },   { "strlen md5 sha256", of_bytes },
 		{ "roost_thousands", money },         { "abs", absolute },
-		{ "roost_moment", checked_already },
+		{ "roost_moment", checked_already },  { "roost_clock", time_of_day },
+		{ "round trunc", more_places },
 	};
 	adjust(c, name);
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++)

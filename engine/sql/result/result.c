@@ -10,7 +10,6 @@
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/exchange/wide_type.h"
-#include "engine/common/types/types.h"
 #include "lib/base/mem.h"
 
 enum { ROW_BYTES_MAX = 256 * 1024 * 1024 };
@@ -92,7 +91,7 @@ static struct sql_column column_of(const char *name, const struct xchg_column *c
 {
 	if (narrow)
 		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false };
-	const struct types_type inside = types_parse(c->type == XCHG_NESTED ? xchg_inside(c) : "");
+	const struct types_type inside = xchg_inside_type(c);
 	if (inside.kind == TYPES_DECIMAL256)
 		return (struct sql_column){ name, SQL_TYPE_DECIMAL, (unsigned)inside.precision,
 			                    (unsigned)inside.scale, false };
