@@ -8,6 +8,7 @@
 #include "engine/catalog/state/volume.h"
 #include "engine/common/types/defaults.h"
 #include "engine/catalog/state/transfer.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -56,7 +57,8 @@ static bool table_needs_12(const struct meta_table *t)
 	needs |= t->partitions && t->partitions->n > META_PARTITIONS_MAX_11;
 	needs |= meta_is_hidden(t->name);
 	for (size_t i = 0; i < t->n_columns; i++)
-		needs |= types_default_is_uuid(t->columns[i].default_text);
+		needs |= types_default_is_uuid(t->columns[i].default_text) ||
+		         types_has_decimal256(types_parse(t->columns[i].type));
 	needs |= json_object_get(t->properties, "partition_retention_condition") != NULL;
 	needs |= json_object_get(t->properties, "roost.mv_definer") != NULL;
 	return needs;

@@ -108,7 +108,6 @@ int xchg_type_parse(const char *name, struct xchg_column *ret, struct err *err)
 	    !xchg_inside_set(ret, buf_cstr(&inside)))
 		return err_set(err, -EINVAL, "type %.64s is not one that tasks exchange", name);
 	ret->type = XCHG_NESTED;
-	ret->precision = ret->scale = 0;
 	return 0;
 }
 

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "engine/common/types/types.h"
 #include "lib/base/vec.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -11,6 +12,9 @@ static size_t bytes;
 bool xchg_inside_set(struct xchg_column *c, const char *name)
 {
 	size_t len = strlen(name), i = 0;
+	const struct types_type type = types_parse(name);
+	c->precision = (uint8_t)type.precision;
+	c->scale = (uint8_t)type.scale;
 	if (len < sizeof(c->inside)) {
 		memcpy(c->inside, name, len + 1);
 		return true;

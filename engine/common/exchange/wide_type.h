@@ -13,10 +13,10 @@ enum { XCHG_TYPE_MAX = 256 * 1024, XCHG_WIDE_TYPES_MAX = 64 * 1024 * 1024 };
 bool xchg_inside_set(struct xchg_column *c, const char *name); /* false: past the limit */
 const char *xchg_inside(const struct xchg_column *c);
 
-/* A nested type or DECIMAL256, which is exchanged as a struct; unknown for other columns. */
-static inline struct types_type xchg_inside_type(const struct xchg_column *c)
+/* It is exchanged as a struct, for which xchg_inside_set() also sets the precision and scale. */
+static inline bool xchg_is_decimal256(const struct xchg_column *c)
 {
-	return c->type == XCHG_NESTED ? types_parse(xchg_inside(c)) : types_of(TYPES_UNKNOWN);
+	return c->type == XCHG_NESTED && c->precision;
 }
 
 #endif

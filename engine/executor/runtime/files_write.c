@@ -51,6 +51,8 @@ static void add_csv_row(const json_t *unload, const struct duck_columns *columns
 	autofree char *separator = quoted_option(unload, "csv.column_separator", "\t");
 	(void)buf_addf(sql, "concat_ws(%s", separator);
 	for (size_t i = 0; i < columns->n; i++) {
+		autofree char *name = xasprintf("c%zu", i),
+			      *decimal = duck_decimal256_text(&columns->v[i], name);
 		autofree char *text =
 			header ? duck_quoted(columns->v[i].name, '\'')
 			       : xasprintf("%s(c%zu)::VARCHAR",
@@ -59,7 +61,7 @@ static void add_csv_row(const json_t *unload, const struct duck_columns *columns
 		                                                             : "",
 		                           i);
 		(void)buf_adds(sql, ", ");
-		add_csv_field(unload, text, columns->v[i].name, sql);
+		add_csv_field(unload, decimal && !header ? decimal : text, columns->v[i].name, sql);
 	}
 	(void)buf_addc(sql, ')');
 }
@@ -93,7 +95,10 @@ static int add_select(struct duck_task *t, const json_t *unload, const struct du
 		if (csv && !data_has(data_get(unload, "partition_by"), columns->v[i].name))
 			continue;
 		(void)buf_adds(sql, csv || i ? ", " : "");
-		if (columns->v[i].type == XCHG_HUGEINT) /* DuckDB would write a DOUBLE */
+		autofree char *decimal = duck_decimal256_text(&columns->v[i], name);
+		if (decimal)
+			(void)buf_adds(sql, decimal);
+		else if (columns->v[i].type == XCHG_HUGEINT) /* DuckDB would write a DOUBLE */
 			(void)buf_addf(sql, "%s::DECIMAL(38, 0)", name);
 		else
 			duck_cast(sql, &columns->v[i], name);

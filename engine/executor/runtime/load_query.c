@@ -120,7 +120,12 @@ static void add_cast(struct duck_load *l, size_t i, struct buf *sql)
 	              from->precision == duckdb_decimal_width(c->target.logical)));
 	enum duck_encoding text = c->encoding == DUCK_CSV ? DUCK_CSV : DUCK_TEXT;
 	c->encoding = same ? DUCK_NATIVE : from->type == XCHG_BLOB ? DUCK_BYTES : text;
-	if (c->encoding != text || (from->type == XCHG_NESTED && c->target.type == XCHG_NESTED))
+	autofree char *name = xasprintf("__roost_value%zu", i),
+		      *decimal = duck_decimal256_text(from, name);
+	if (decimal)
+		(void)buf_addf(sql, "%s, ", decimal);
+	else if (c->encoding != text ||
+	         (from->type == XCHG_NESTED && c->target.type == XCHG_NESTED))
 		(void)buf_addf(sql, "__roost_value%zu, ", i);
 	else
 		(void)buf_addf(sql, "%s(__roost_value%zu)::VARCHAR, ", nested ? "to_json" : "", i);

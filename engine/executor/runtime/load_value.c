@@ -6,6 +6,7 @@
 #include "engine/common/formats/literal.h"
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/json.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/base/map.h"
 
 #define DAY_US 86400000000LL
@@ -39,6 +40,16 @@ int duck_target_init(struct duck_target *t, const char *type, const char *declar
 		                   .width = xchg_width(&c),
 		                   .json = str_eqs(str_of(declared), "json"),
 		                   .parts = types_split(type, declared) };
+	const struct types_type wide = types_parse(type);
+	if (wide.kind == TYPES_DECIMAL256) {
+		t->wide_precision = wide.precision;
+		t->scale = wide.scale;
+		t->parts.shape = TYPES_STRUCT;
+		vec_push(&t->parts.of,
+		         (struct types_part){ .name = xasprintf(TYPES_DECIMAL256_FIELD "%d_%d",
+		                                                wide.precision, wide.scale),
+		                              .type = xstrdup("VARCHAR") });
+	}
 	if (c.type == XCHG_NESTED)
 		return init_nested(t, err);
 	t->logical = duck_type_new(&c);
@@ -300,11 +311,24 @@ static enum types_fit put_nested(struct duck_conversion *c, const struct duck_ta
 	return list.length < given ? TYPES_TRUNCATED : TYPES_EXACT;
 }
 
+static enum types_fit put_decimal256(struct duck_conversion *c, const struct duck_target *t,
+                                     const struct duck_slot *slot, struct str text)
+{
+	struct types_big v;
+	char own[TYPES_BIG_TEXT];
+	enum types_fit fit = types_big_fit(text, t->wide_precision, t->scale, &v);
+	if (fit != TYPES_INVALID)
+		(void)put_nested(c, t, slot, types_big_pack(&v, t->wide_precision, own));
+	return fit;
+}
+
 /* == any value =============================================================================================== */
 static enum types_fit put_other(struct duck_conversion *c, const struct duck_target *t,
                                 const struct duck_slot *slot, struct str value, struct str text,
                                 enum duck_encoding encoding)
 {
+	if (t->wide_precision)
+		return put_decimal256(c, t, slot, text);
 	if (t->json)
 		return put_json(c, t, slot, value, text);
 	if (t->type == XCHG_BLOB)
@@ -345,9 +369,10 @@ void duck_load_put_zero(struct duck_conversion *c, const struct duck_target *t,
                         const struct duck_slot *slot)
 {
 	static const char zeros[16];
-	const char *empty = t->parts.shape == TYPES_ARRAY ? "[]"
-	                    : t->type == XCHG_NESTED      ? "{}"
-	                                                  : zeros;
+	const char *empty = t->wide_precision               ? "0"
+	                    : t->parts.shape == TYPES_ARRAY ? "[]"
+	                    : t->type == XCHG_NESTED        ? "{}"
+	                                                    : zeros;
 	duck_load_set_valid(t, slot->vector, slot->row, true);
 	(void)duck_load_put(c, t, slot, str_of(empty), t->width ? DUCK_NATIVE : DUCK_TEXT);
 }

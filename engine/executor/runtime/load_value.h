@@ -11,6 +11,7 @@
 struct duck_target {
 	enum xchg_type type;
 	int scale;
+	int wide_precision; /* of a DECIMAL above 38 digits; else 0 */
 	size_t width;
 	__int128 min, max;
 	bool json;

@@ -129,7 +129,6 @@ static void add_value(struct merge *m, size_t i, const char *order)
 		duck_ident(m->sql, name);
 		return;
 	}
-	const struct types_type wide = xchg_inside_type(&m->columns->v[i]);
 	if (strcmp(how, "REPLACE") == 0) {
 		add_name(&value, "last(", name);
 		(void)buf_addf(&value, " ORDER BY %s)", order);
@@ -142,8 +141,9 @@ static void add_value(struct merge *m, size_t i, const char *order)
 		add_name(&value, "((sum(", name);
 		(void)buf_addf(&value, ") + %llu) & %llu) - %llu", half, half - 1 + half, half);
 	} else if (strcmp(how, "SUM") == 0 && wide.kind == TYPES_DECIMAL256) {
-		autofree char *quoted = duck_quoted(name, '"'),
-			      *text = duck_decimal256_text(&m->columns->v[i], quoted);
+		duck_ident(&value, name);
+		autofree char *text = duck_decimal256_text(&m->columns->v[i], buf_cstr(&value));
+		buf_reset(&value);
 		(void)buf_addf(&value, "roost_decimal_pack(roost_decimal_sum(%s), %d, %d, 0)", text,
 		               wide.precision, wide.scale);
 	} else if (strstr(how, "_UNION")) {

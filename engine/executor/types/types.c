@@ -129,7 +129,6 @@ void duck_cast(struct buf *sql, const struct xchg_column *c, const char *source)
 
 char *duck_decimal256_text(const struct xchg_column *c, const char *source)
 {
-	const struct types_type type = xchg_inside_type(c);
 	return type.kind == TYPES_DECIMAL256
 	               ? xasprintf("roost_decimal_unpack(struct_extract_at(%s, 1), %d)", source,
 	                           type.scale)

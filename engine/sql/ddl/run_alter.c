@@ -14,6 +14,7 @@
 #include "engine/catalog/state/hidden.h"
 #include "engine/sql/jobs/retention.h"
 #include "engine/common/types/defaults.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -111,6 +112,12 @@ static int complete_add(struct alter *a, json_t *step)
 	}
 	if (!fill)
 		return 0;
+	const struct types_type wide = types_parse(type);
+	struct types_big v;
+	char packed[TYPES_BIG_TEXT];
+	if (wide.kind == TYPES_DECIMAL256 &&
+	    types_big_fit(str_of(fill), wide.precision, wide.scale, &v) != TYPES_INVALID)
+		fill = types_big_pack(&v, wide.precision, packed).p;
 	json_object_set_new(step, "fill", json_string(fill));
 	return strcmp(type, "VARCHAR") == 0 ? 0 : check_value(a, name, type, fill);
 }
@@ -136,7 +143,7 @@ static bool holds(const struct xchg_column *from, const char *from_name,
 {
 	int digits = whole_digits(from_name), room = whole_digits(to_name);
 	if (to->type == XCHG_VARCHAR)
-		return from->type != XCHG_BLOB;
+		return from->type != XCHG_BLOB && types_parse(from_name).kind != TYPES_DECIMAL256;
 	if (to->type == XCHG_DOUBLE)
 		return digits || from->type == XCHG_FLOAT || from->type == XCHG_DECIMAL;
 	if (to->type == XCHG_FLOAT)

@@ -91,7 +91,6 @@ static struct sql_column column_of(const char *name, const struct xchg_column *c
 {
 	if (narrow)
 		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false };
-	const struct types_type inside = xchg_inside_type(c);
 	if (inside.kind == TYPES_DECIMAL256)
 		return (struct sql_column){ name, SQL_TYPE_DECIMAL, (unsigned)inside.precision,
 			                    (unsigned)inside.scale, false };
