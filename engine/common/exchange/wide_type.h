@@ -6,7 +6,6 @@
 #define ROOST_ENGINE_EXCHANGE_WIDE_TYPE_H
 
 #include "engine/common/exchange/format.h"
-#include "engine/common/types/types.h"
 
 enum { XCHG_TYPE_MAX = 256 * 1024, XCHG_WIDE_TYPES_MAX = 64 * 1024 * 1024 };
 

@@ -7,6 +7,7 @@
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/json.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/common/exchange/wide_type.h"
 #include "lib/base/map.h"
 
 #define DAY_US 86400000000LL
@@ -40,14 +41,12 @@ int duck_target_init(struct duck_target *t, const char *type, const char *declar
 		                   .width = xchg_width(&c),
 		                   .json = str_eqs(str_of(declared), "json"),
 		                   .parts = types_split(type, declared) };
-	const struct types_type wide = types_parse(type);
-	if (wide.kind == TYPES_DECIMAL256) {
-		t->wide_precision = wide.precision;
-		t->scale = wide.scale;
+	if (xchg_is_decimal256(&c)) {
+		t->wide_precision = c.precision;
 		t->parts.shape = TYPES_STRUCT;
 		vec_push(&t->parts.of,
 		         (struct types_part){ .name = xasprintf(TYPES_DECIMAL256_FIELD "%d_%d",
-		                                                wide.precision, wide.scale),
+		                                                c.precision, c.scale),
 		                              .type = xstrdup("VARCHAR") });
 	}
 	if (c.type == XCHG_NESTED)

@@ -140,12 +140,12 @@ static void add_value(struct merge *m, size_t i, const char *order)
 		unsigned long long half = 1ULL << (integer_bits(&m->columns->v[i]) - 1);
 		add_name(&value, "((sum(", name);
 		(void)buf_addf(&value, ") + %llu) & %llu) - %llu", half, half - 1 + half, half);
-	} else if (strcmp(how, "SUM") == 0 && wide.kind == TYPES_DECIMAL256) {
+	} else if (strcmp(how, "SUM") == 0 && xchg_is_decimal256(&m->columns->v[i])) {
 		duck_ident(&value, name);
 		autofree char *text = duck_decimal256_text(&m->columns->v[i], buf_cstr(&value));
 		buf_reset(&value);
 		(void)buf_addf(&value, "roost_decimal_pack(roost_decimal_sum(%s), %d, %d, 0)", text,
-		               wide.precision, wide.scale);
+		               m->columns->v[i].precision, m->columns->v[i].scale);
 	} else if (strstr(how, "_UNION")) {
 		add_name(&value, "list_sort(list_distinct(flatten(list(", name);
 		(void)buf_adds(&value, "))))");

@@ -129,9 +129,9 @@ void duck_cast(struct buf *sql, const struct xchg_column *c, const char *source)
 
 char *duck_decimal256_text(const struct xchg_column *c, const char *source)
 {
-	return type.kind == TYPES_DECIMAL256
+	return xchg_is_decimal256(c)
 	               ? xasprintf("roost_decimal_unpack(struct_extract_at(%s, 1), %d)", source,
-	                           type.scale)
+	                           c->scale)
 	               : NULL;
 }
 

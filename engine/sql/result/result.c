@@ -91,9 +91,8 @@ static struct sql_column column_of(const char *name, const struct xchg_column *c
 {
 	if (narrow)
 		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false };
-	if (inside.kind == TYPES_DECIMAL256)
-		return (struct sql_column){ name, SQL_TYPE_DECIMAL, (unsigned)inside.precision,
-			                    (unsigned)inside.scale, false };
+	if (xchg_is_decimal256(c))
+		return (struct sql_column){ name, SQL_TYPE_DECIMAL, c->precision, c->scale, false };
 	bool wide = c->type == XCHG_HUGEINT || c->type == XCHG_UBIGINT;
 	return (struct sql_column){ name, type_of(c->type), wide ? 38 : c->precision,
 		                    wide ? 0 : c->scale, c->type == XCHG_NESTED };
