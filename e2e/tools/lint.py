@@ -52,7 +52,7 @@ NARROW = {
     "engine/common/conf": LIB[:2],
     "engine/common/types": LIB[:2],
     "engine/common/formats": LIB[:2] + ["engine/common/types"],
-    "engine/common/exchange": ["lib/base"],
+    "engine/common/exchange": ["lib/base", "engine/common/types"],
     "engine/common/rowset": LIB[:2] + ["engine/common"],
     "engine/common/segment": ["lib/base"],
     "engine/common/tally": LIB[:2] + ["engine/common/exchange"],

@@ -101,7 +101,7 @@ static bool time_of_day(const struct typed_call *c, struct types_type *ret)
 		c,
 		number ? "let(roost_natural($1),\\n:when(and(<(%(@n,100),60),<(%(@n,10000),6000)),"
 			 "roost_seconds_text(+(*(+(*(//(@n,10000),60),%(//"
-	                 "(@n,100),100)),60),%(@n,100)))))"
+			 "(@n,100),100)),60),%(@n,100)))))"
 		       : "let($1,\\t:coalesce(roost_seconds_text(roost_time_seconds(@t)),"
 			 "roost_format(roost_time(@t),'%H:%i:%s')))",
 		types_of(TYPES_VARCHAR), ret);
