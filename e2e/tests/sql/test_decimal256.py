@@ -46,7 +46,8 @@ def test_order(engine, table):
 
 def test_arithmetic(engine, table):
     name, rows = table
-    found = engine.sql(f"SELECT a + b, a - b, a * b, a / b, a % b, a < b, abs(a), round(a, 19), round(b, -2), floor(a), ceil(a) FROM {name} ORDER BY k")
+    found = engine.sql("SELECT a + b, a - b, a * b, a / b, a % b, a < b, abs(a), "
+                       f"round(a, 19), round(b, -2), floor(a), ceil(a) FROM {name} ORDER BY k")
     assert list(found) == [
         (a + b, a - b, a * b, rounded(a / b, 20) if b else None, a % b if b else None, a < b, abs(a), rounded(a, 19), rounded(b, -2),
          rounded(a, 0, decimal.ROUND_FLOOR), rounded(a, 0, decimal.ROUND_CEILING)) for _, a, b in rows]
