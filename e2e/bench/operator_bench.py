@@ -215,7 +215,7 @@ class Bench:
         print(f"{measure}: {value} (reach: {reach})", flush=True)
 
     def memory(self, program, label, reach):
-        settle(program)
+        settle(program, timeout=8 if self.args.many else 300)
         anon, rss = program.memory()
         self.row(f"memory, {label}", f"{anon:.1f} MiB anonymous, {rss:.1f} MiB resident", reach)
         return anon
