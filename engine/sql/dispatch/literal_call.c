@@ -22,7 +22,7 @@ static char *find_in_set(char *const *args, size_t n)
 {
 	struct str rest = str_of(args[1]), one;
 	(void)n;
-	for (size_t i = 1; rest.len && str_split(&rest, ',', &one); i++) {
+	for (size_t i = 1; str_split(&rest, ',', &one); i++) {
 		if (str_eqs(one, args[0]))
 			return number(i);
 	}
