@@ -193,7 +193,7 @@ static int allow_keys(struct allow *a, json_t *node, const struct kind *k)
 		struct str rule;
 		if (strcmp(key, "class") == 0 || strcmp(key, "type") == 0 ||
 		    strcmp(key, "alias") == 0 || strncmp(key, "query_location", 14) == 0 ||
-		    strcmp(key, "qualified_name") == 0)
+		    strcmp(key, "query_name") == 0 || strcmp(key, "qualified_name") == 0)
 			continue;
 		if (!find_rule(k->keys, key, &rule)) {
 			if (!is_empty(value))
@@ -358,6 +358,8 @@ static void take_place(json_t *old, json_t *fresh)
 {
 	ast_alias(fresh, ast_str(old, "alias"));
 	ast_alias(old, ""); /* it may live on inside the new one */
+	(void)json_object_set(fresh, "query_name", json_object_get(old, "query_name"));
+	(void)json_object_del(old, "query_name");
 	(void)json_object_set(fresh, "query_location", json_object_get(old, "query_location"));
 	(void)json_object_set(fresh, "query_location_length",
 	                      json_object_get(old, "query_location_length"));

@@ -242,6 +242,22 @@ static int count_cases(struct sql_lexer *lx, struct str word, struct err *err)
 	return 0;
 }
 
+/* The dot at the cursor follows a name, as in t.1st, and not a keyword, as in SELECT.5. */
+static bool follows_name(const struct sql_lexer *lx)
+{
+	static const char *const keywords[] = { "SELECT", "DISTINCT", "WHERE", "HAVING", "ON",
+		                                "BY",     "AND",      "OR",    "NOT",    "BETWEEN",
+		                                "CASE",   "WHEN",     "THEN",  "ELSE",   "DIV",
+		                                "MOD",    "INTERVAL" };
+	size_t from = lx->at;
+	while (from && is_word(lx->sql.p[from - 1]))
+		from--;
+	for (size_t i = 0; i < ARRAY_LEN(keywords); i++)
+		if (str_caseeqs((struct str){ lx->sql.p + from, lx->at - from }, keywords[i]))
+			return false;
+	return from < lx->at || (from && lx->sql.p[from - 1] == '`');
+}
+
 /* The token that starts at lx->at, which is not blank. */
 static int lex_one(struct sql_lexer *lx, struct sql_token *t, struct err *err)
 {
@@ -252,9 +268,7 @@ static int lex_one(struct sql_lexer *lx, struct sql_token *t, struct err *err)
 			lx->at++;
 		return count_cases(lx, (struct str){ lx->sql.p + t->at, lx->at - t->at }, err);
 	}
-	bool qualifies = c == '.' && lx->at &&
-	                 (is_word(lx->sql.p[lx->at - 1]) || lx->sql.p[lx->at - 1] == '`');
-	if (is_digit(c) || (c == '.' && !qualifies && is_digit(peek(lx, 1)))) {
+	if (is_digit(c) || (c == '.' && is_digit(peek(lx, 1)) && !follows_name(lx))) {
 		t->kind = SQL_TOK_NUMBER;
 		return skip_number(lx, t, err);
 	}

@@ -31,7 +31,9 @@ static const struct unit *accept_unit(struct qp *p)
 
 json_t *qp_interval(struct qp *p)
 {
+	const struct sql_token *first = p->t;
 	json_t *amount = ast_new_cast(qp_expression(p), "DOUBLE");
+	qp_spell_interval(p, first);
 	const struct unit *u = accept_unit(p);
 	if (u)
 		return ast_new_call1(u->function,
@@ -58,11 +60,13 @@ static json_t *try_cast(struct qp *p)
 
 static json_t *convert(struct qp *p)
 {
+	qp_spell(p, p->t - 2, p->t - 1, "CAST");
 	json_t *e = qp_expression(p);
-	if (qp_accept(p, ",") || qp_accept(p, "AS"))
+	if (qp_accept_as(p, ",", " AS ") || qp_accept(p, "AS"))
 		return qp_cast(e, qp_type(p));
 	qp_expect(p, "USING");
 	json_decref(qp_name(p)); /* there is one character set */
+	qp_spell(p, p->t - 2, p->t, "AS VARCHAR");
 	return ast_new_cast(e, "VARCHAR");
 }
 
@@ -122,7 +126,7 @@ static json_t *coalesce(struct qp *p)
 
 static json_t *grouping(struct qp *p)
 {
-	return qp_operator("GROUPING_FUNCTION", qp_expressions(p));
+	return qp_operator("GROUPING_FUNCTION", qp_at(p, ")") ? json_array() : qp_expressions(p));
 }
 
 /* == ordinary calls ========================================================================================== */
@@ -141,12 +145,15 @@ static bool at_lambda(const struct qp *p)
 
 json_t *qp_lambda(struct qp *p)
 {
+	const struct sql_token *first = p->t;
 	if (!at_lambda(p))
 		return NULL;
 	_cleanup_json_ json_t *names = qp_at(p, "(") ? qp_names(p) : json_pack("[o]", qp_name(p));
+	qp_expect(p, "->");
+	qp_spell_parameters(p, first, names);
 	DATA_EACH(name, names)
 		json_array_set_new(names, name_at, ast_new_parameter(json_string_value(name)));
-	qp_expect(p, "->");
+
 	json_t *lambda = ast_new_lambda("x", qp_expression(p));
 	json_object_set_new(lambda, "lhs",
 	                    json_array_size(names) > 1 ? ast_new_function("row", json_incref(names))
@@ -157,7 +164,7 @@ json_t *qp_lambda(struct qp *p)
 static void null_treatment(struct qp *p, const struct sql_token **nulls)
 {
 	const struct sql_token *t = p->t;
-	if (qp_accept(p, "IGNORE NULLS") || qp_accept(p, "RESPECT NULLS"))
+	if (qp_accept_as(p, "IGNORE NULLS", "") || qp_accept(p, "RESPECT NULLS"))
 		*nulls = t;
 }
 
@@ -168,7 +175,7 @@ static char *function_name(struct qp *p)
 		                                  { "TO_DAYS", "day_number" },
 		                                  { "TIMESTAMP", "to_moment" } };
 	for (size_t i = 0; i < ARRAY_LEN(renamed); i++)
-		if (qp_accept(p, renamed[i][0]))
+		if (qp_accept_as(p, renamed[i][0], renamed[i][1]))
 			return xstrdup(renamed[i][1]);
 	_cleanup_json_ json_t *written = qp_name(p);
 	char *name = xstrdup(json_string_value(written));
@@ -177,7 +184,7 @@ static char *function_name(struct qp *p)
 	return name;
 }
 
-static json_t *ordinary(struct qp *p)
+static json_t *ordinary(struct qp *p, json_t *args)
 {
 	autofree char *name = function_name(p);
 	const struct sql_token *nulls = NULL;
@@ -185,20 +192,23 @@ static json_t *ordinary(struct qp *p)
 	bool distinct = qp_accept(p, "DISTINCT");
 	if (!distinct)
 		(void)qp_accept(p, "ALL");
-	json_t *args = json_array();
 	for (bool more = distinct || !(qp_accept(p, "*") || qp_at(p, ") ORDER")); more;
 	     more = qp_comma(p)) {
 		json_array_append_new(args, qp_expression(p));
 		null_treatment(p, &nulls);
 	}
+	const struct sql_token *order = p->t;
 	json_t *orders = qp_orders(p);
 	null_treatment(p, &nulls);
 	if (strcmp(name, "group_concat") == 0 && qp_accept(p, "SEPARATOR")) {
+		const struct sql_token *keyword = p->t - 1;
 		json_t *by = qp_expression(p);
+		qp_spell_separator(p, keyword, order);
 		if (!ast_is(by, "CONSTANT"))
 			(void)qp_fail(p, "SEPARATOR takes a string constant");
 		json_array_append_new(args, ast_new_call1("separator", by));
 	}
+	const struct sql_token *close = p->t;
 	qp_expect(p, ")");
 	bool star = strcmp(name, "count") == 0 && json_array_size(args) == 0;
 	json_t *call = ast_new_function(name, args);
@@ -211,6 +221,11 @@ static json_t *ordinary(struct qp *p)
 	}
 	if (qp_is(qp_peek(p, 2), "OVER")) /* otherwise it belongs to an enclosing call */
 		null_treatment(p, &nulls);
+	if (nulls && qp_is(nulls, "IGNORE")) {
+		qp_spell_around(p, " IGNORE NULLS", close, "");
+		if (nulls == close + 1)
+			qp_spell_joined(p, close, nulls + 1);
+	}
 	if (nulls || (qp_at(p, "OVER") && (qp_is(qp_peek(p, 1), "(") || qp_is_name(qp_peek(p, 1)))))
 		return qp_over(p, call, nulls);
 	if (star)
@@ -237,5 +252,10 @@ json_t *qp_call(struct qp *p)
 		qp_expect(p, ")");
 		return e;
 	}
-	return ordinary(p);
+	return ordinary(p, json_array());
+}
+
+json_t *qp_method(struct qp *p, json_t *receiver)
+{
+	return ordinary(p, json_pack("[o]", receiver));
 }

@@ -4,7 +4,18 @@
 #include "engine/parser/dialect/mode.h"
 
 /* Binary operators on values, from the loosest to the tightest. */
-enum level { NONE, SHIFT_WORD, BIT_OR, BIT_AND, SHIFT, SUM, PRODUCT, BIT_XOR, CONCAT };
+enum level {
+	NONE,
+	WRAPPED /* OPERATOR(+) */,
+	SHIFT_WORD,
+	BIT_OR,
+	BIT_AND,
+	SHIFT,
+	SUM,
+	PRODUCT,
+	BIT_XOR,
+	CONCAT
+};
 
 static const struct binary {
 	const char *words, *function;
@@ -84,27 +95,41 @@ static json_t *unary(struct qp *p)
 {
 	if (qp_at(p, "NOT"))
 		return negation(p);
+	bool wrapped = qp_is(qp_peek(p, 3), ")") && qp_is(qp_peek(p, 2), "- + ~") &&
+	               qp_accept(p, "OPERATOR (");
 	if (!qp_at(p, "- + ~ !"))
 		return qp_primary(p);
-	char sign = *qp_next(p)->text.p;
+	const struct sql_token *first = qp_next(p);
+	char sign = *first->text.p;
+	p->t += wrapped;
 	int entered = qp_enter(p);
 	json_t *e = unary(p);
 	qp_leave(p, entered);
+	if (sign == '!')
+		qp_spell_not(p, first);
 	return sign == '!' ? qp_not(e) : signed_value(sign, e);
 }
 
-static const struct binary *peek_binary(struct qp *p)
+static struct binary accept_binary(struct qp *p)
 {
-	static const struct binary none = { .level = NONE };
-	const struct sql_token *t = p->t;
+	bool wrapped = qp_accept(p, "OPERATOR (");
 	for (const struct binary *b = binaries; b < binaries + ARRAY_LEN(binaries); b++) {
 		if (!qp_accept(p, b->words))
 			continue;
-		p->t = t;
-		return b->level != CONCAT || p->options->modes & SQL_MODE_PIPES_AS_CONCAT ? b
-		                                                                          : &none;
+		if ((wrapped && !qp_accept(p, ")")) ||
+		    (b->level == CONCAT && !(p->options->modes & SQL_MODE_PIPES_AS_CONCAT)))
+			break;
+		return (struct binary){ b->words, b->function, wrapped ? WRAPPED : b->level };
 	}
-	return &none;
+	return (struct binary){ .level = NONE };
+}
+
+static enum level peek_level(struct qp *p)
+{
+	const struct sql_token *t = p->t;
+	enum level level = accept_binary(p).level;
+	p->t = t;
+	return level;
 }
 
 static bool is_associative(const struct term *terms, size_t n)
@@ -135,9 +160,11 @@ static json_t *chain(struct qp *p, json_t *first, enum level level)
 	enum { BALANCED_HEIGHT = 14 };
 	VEC(struct term) terms = { 0 };
 	vec_push(&terms, (struct term){ "", first });
-	for (const struct binary *b = peek_binary(p); b->level == level; b = peek_binary(p)) {
-		qp_expect(p, b->words);
-		const struct term next = { b->function, binary(p, level) };
+	while (peek_level(p) == level) {
+		if (qp_at(p, "DIV MOD"))
+			qp_spell(p, p->t, p->t + 1, qp_at(p, "DIV") ? " // " : " % ");
+		const char *function = accept_binary(p).function;
+		const struct term next = { function, binary(p, level) };
 		vec_push(&terms, next);
 	}
 	bool balance = terms.n > CHAIN_MAX && is_associative(terms.v, terms.n);
@@ -157,7 +184,7 @@ static json_t *binary(struct qp *p, enum level above)
 {
 	int entered = qp_enter(p);
 	json_t *e = unary(p);
-	for (enum level level; (level = peek_binary(p)->level) > above;)
+	for (enum level level; (level = peek_level(p)) > above;)
 		e = chain(p, e, level);
 	qp_leave(p, entered);
 	return e;
@@ -191,7 +218,7 @@ static json_t *conjunction(struct qp *p)
 	json_t *all = json_array();
 	do
 		json_array_append_new(all, negation(p));
-	while (qp_accept(p, "AND") || qp_accept(p, "&&"));
+	while (qp_accept(p, "AND") || qp_accept_as(p, "&&", " AND "));
 	return qp_conjunction("CONJUNCTION_AND", all);
 }
 
@@ -200,7 +227,7 @@ json_t *qp_expression(struct qp *p)
 	json_t *any = json_array();
 	do
 		json_array_append_new(any, conjunction(p));
-	while (qp_accept(p, "OR") || qp_accept(p, "||"));
+	while (qp_accept(p, "OR") || qp_accept_as(p, "||", " OR "));
 	return qp_conjunction("CONJUNCTION_OR", any);
 }
 

@@ -7,17 +7,22 @@
 /* [broadcast], [skew|t.a(1, 2)], [_META_]: the planner makes these choices itself. */
 void qp_skip_hint(struct qp *p)
 {
+	const struct sql_token *first = p->t;
 	if (!qp_accept(p, "["))
 		return;
 	json_decref(qp_name(p));
 	while (p->t->kind != SQL_TOK_END && !qp_at(p, "]"))
 		(void)qp_next(p);
 	qp_expect(p, "]");
+	qp_spell(p, first, p->t, "");
 }
 
 static json_t *aliased(struct qp *p, json_t *ref)
 {
 	if (qp_accept(p, "AS") || (qp_at_alias(p) && !qp_at(p, JOIN_WORDS " PIVOT OUTER"))) {
+		if (data_is(ref, "type", "JOIN"))
+			ref = ast_new_subquery(
+				ast_new_select(json_pack("[o]", ast_new_star()), ref, NULL), "");
 		json_object_set_new(ref, "alias", qp_name(p));
 		if (qp_at(p, "("))
 			json_object_set_new(ref, "column_name_alias", qp_names(p));
@@ -102,13 +107,19 @@ static json_t *base_table(struct qp *p)
 	return ref;
 }
 
-static json_t *pivot(struct qp *p, json_t *source)
+static json_t *pivot_aggregates(struct qp *p)
 {
-	json_t *aggregates = json_array(), *entries = json_array();
+	json_t *aggregates = json_array();
 	do
 		json_array_append_new(aggregates, qp_aliased(p, qp_expression(p)));
 	while (qp_comma(p));
-	qp_expect(p, "FOR");
+	return aggregates;
+}
+
+/* k IN ('a', 'b') */
+static json_t *pivot_on(struct qp *p, json_t *source, json_t *aggregates)
+{
+	json_t *entries = json_array();
 	json_t *keys = qp_accept(p, "(") ? qp_list(p, ")") : json_pack("[o]", qp_value(p));
 	qp_expect(p, "IN (");
 	do {
@@ -116,11 +127,35 @@ static json_t *pivot(struct qp *p, json_t *source)
 		json_array_append_new(entries, json_pack("{s:o, s:s}", "star_expr", value, "alias",
 		                                         ast_str(value, "alias")));
 	} while (qp_comma(p));
-	qp_expect(p, ") )");
+	qp_expect(p, ")");
 	qp_grow(p, 1);
 	return json_pack("{s:s, s:s, s:o, s:o, s:[{s:o, s:o}], s:[]}", "type", "PIVOT", "alias", "",
 	                 "source", source, "aggregates", aggregates, "pivots", "pivot_expressions",
 	                 keys, "entries", entries, "column_name_alias");
+}
+
+static json_t *pivoted(struct qp *p, json_t *ref)
+{
+	while (qp_accept(p, "PIVOT (")) {
+		json_t *aggregates = pivot_aggregates(p);
+		qp_expect(p, "FOR");
+		ref = pivot_on(p, ref, aggregates);
+		qp_expect(p, ")");
+		ref = aliased(p, ref);
+	}
+	return ref;
+}
+
+/* PIVOT t ON k IN (…) [USING sum(v)] */
+json_t *qp_pivot_query(struct qp *p)
+{
+	json_t *source = qp_from(p);
+	qp_expect(p, "ON");
+	json_t *ref =
+		pivot_on(p, source, json_pack("[o]", ast_new_function("count_star", json_array())));
+	if (qp_accept(p, "USING"))
+		json_object_set_new(ref, "aggregates", pivot_aggregates(p));
+	return ast_new_select(json_pack("[o]", ast_new_star()), ref, NULL);
 }
 
 static json_t *relations(struct qp *p, bool outermost);
@@ -128,12 +163,13 @@ static json_t *relations(struct qp *p, bool outermost);
 static json_t *unaliased(struct qp *p)
 {
 	json_t *ref;
-	if (qp_accept(p, "LATERAL") && qp_at(p, "("))
+	if (qp_accept_as(p, "LATERAL", "") && qp_at(p, "("))
 		return qp_fail(p, "LATERAL (SELECT …) is not supported");
+	bool wrapped = qp_at(p, "TABLE");
 	bool subquery = qp_at_subquery(p), call = qp_is(qp_peek(p, 1), "(");
 	if (qp_accept(p, "("))
 		ref = subquery ? ast_new_subquery(qp_query(p), "") : relations(p, false);
-	else if (qp_accept(p, "TABLE ("))
+	else if (qp_accept_as(p, "TABLE (", ""))
 		ref = table_function(p);
 	else if (call && qp_accept(p, "VALUES"))
 		return ast_new_subquery(qp_values(p), "");
@@ -142,42 +178,52 @@ static json_t *unaliased(struct qp *p)
 	else
 		return qp_unexpected(p, "a table");
 	qp_expect(p, ")");
+	if (wrapped)
+		qp_spell(p, p->t - 1, p->t, "");
 	return ref;
 }
 
 static json_t *relation(struct qp *p)
 {
 	qp_count(p, 1);
-	json_t *ref = aliased(p, unaliased(p));
-	while (qp_accept(p, "PIVOT ("))
-		ref = aliased(p, pivot(p, ref));
-	return ref;
+	return pivoted(p, aliased(p, unaliased(p)));
 }
 
 /* == joins =================================================================================================== */
 struct step { /* a join's operator and right side */
+	const struct sql_token *first;
 	const char *type;
 	bool natural, cross, swapped, closed;
 	json_t *right, *on, *columns;
 };
 typedef VEC(struct step) steps;
 
+static void join_type(struct qp *p, struct step *s)
+{
+	s->type = qp_at(p, "LEFT")    ? "LEFT"
+	          : qp_at(p, "RIGHT") ? "RIGHT"
+	          : qp_at(p, "FULL")  ? "FULL"
+	                              : "INNER";
+	if (qp_accept(p, s->type))
+		(void)qp_accept(p, "OUTER");
+	if (!qp_at(p, "SEMI ANTI"))
+		return;
+	if (qp_is(p->t - 1, "LEFT")) {
+		qp_spell(p, p->t - 1, p->t, "");
+		qp_spell_joined(p, p->t, p->t + 1);
+	}
+	s->swapped = strcmp(s->type, "RIGHT") == 0;
+	s->type = qp_is(qp_next(p), "SEMI") ? "SEMI" : "ANTI";
+}
+
 static struct step join_step(struct qp *p)
 {
-	struct step s = { .natural = qp_accept(p, "NATURAL") };
-	s.closed = s.natural;
+	struct step s = { .first = p->t };
+	s.closed = s.natural = qp_accept(p, "NATURAL");
 	s.cross = qp_accept(p, "CROSS");
-	s.type = qp_at(p, "LEFT")    ? "LEFT"
-	         : qp_at(p, "RIGHT") ? "RIGHT"
-	         : qp_at(p, "FULL")  ? "FULL"
-	                             : "INNER";
-	if (qp_accept(p, s.type))
-		(void)qp_accept(p, "OUTER");
-	if (qp_at(p, "SEMI ANTI")) {
-		s.swapped = strcmp(s.type, "RIGHT") == 0;
-		s.type = qp_is(qp_next(p), "SEMI") ? "SEMI" : "ANTI";
-	}
-	qp_expect(p, "JOIN");
+	bool by = qp_accept(p, "JOIN BY ( TYPE");
+	join_type(p, &s);
+	qp_expect(p, by ? ")" : "JOIN");
 	qp_skip_hint(p);
 	s.right = relation(p);
 	qp_grow(p, 1);
@@ -196,6 +242,10 @@ static json_t *fold(struct qp *p, json_t *left, steps *all, size_t from)
 		const struct step *s = &all->v[i];
 		if (needs_condition(s))
 			(void)qp_unexpected(p, "ON or USING");
+		if (!s->closed && qp_is(s->first, "JOIN"))
+			qp_spell_around(p, "CROSS ", s->first, "");
+		else if (s->closed == s->cross)
+			qp_spell(p, s->first, s->first + 1, s->cross ? "INNER" : "CROSS");
 		left = s->swapped ? ast_new_join(s->right, left, s->on)
 		                  : ast_new_join(left, s->right, s->on);
 		json_object_update_new(left, json_pack("{s:s, s:s, s:o*}", "join_type", s->type,
@@ -237,6 +287,8 @@ static json_t *joined(struct qp *p)
 			else
 				s->columns = qp_names(p);
 		}
+		if (qp_at(p, "PIVOT"))
+			ref = pivoted(p, fold(p, ref, &all, 0));
 	}
 	ref = fold(p, ref, &all, 0);
 	vec_free(&all);
@@ -248,6 +300,8 @@ static json_t *relations(struct qp *p, bool outermost)
 	int entered = qp_enter(p);
 	json_t *ref = joined(p);
 	while (qp_comma(p)) {
+		if (!outermost)
+			qp_spell(p, p->t - 1, p->t, " CROSS JOIN ");
 		ref = ast_new_join(ref, joined(p), NULL);
 		json_object_set_new(ref, "is_implicit", json_boolean(outermost));
 		qp_grow(p, 1);

@@ -20,16 +20,18 @@ static json_t *binary_of(struct str bytes)
 static json_t *string(struct qp *p, bool binary)
 {
 	_cleanup_buf_ struct buf value = BUF_INIT(SQL_TEXT_MAX);
+	const struct sql_token *first = p->t - binary;
 	while (p->t->kind == SQL_TOK_STRING)
 		(void)sql_token_bytes(qp_next(p), &value);
 	const struct str text = { buf_cstr(&value), value.len };
 	json_t *e = binary ? NULL : qp_constant("STRING", text);
-	if (!e)
-		return binary_of(text);
-	if (strlen(text.p) == text.len)
-		return e;
-	json_decref(e); /* the tree's strings end at a zero byte */
-	return ast_new_cast(binary_of(text), "VARCHAR");
+	bool cut = e && strlen(text.p) < text.len; /* the tree's strings end at a zero byte */
+	if (!e || cut) {
+		json_decref(e);
+		e = binary_of(text);
+	}
+	qp_spell_constant(p, first, e);
+	return cut ? ast_new_cast(e, "VARCHAR") : e;
 }
 
 static json_t *hexadecimal(struct qp *p)
@@ -63,16 +65,69 @@ static json_t *number(struct str text)
 	return qp_constant(integer ? "INTEGER" : "NUMERIC", padded ? str_of(padded) : text);
 }
 
+/* E'a\\n' has a second level of escapes. */
+static json_t *escaped(struct qp *p)
+{
+	_cleanup_buf_ struct buf quoted = BUF_INIT(SQL_TEXT_MAX);
+	autofree char *once = sql_token_value(qp_next(p));
+	struct sql_lexer lx;
+	struct sql_token t;
+	buf_add_quoted(&quoted, once, '\'');
+	sql_lex_init(&lx, buf_str(&quoted));
+	autofree char *twice = sql_lex_next(&lx, &t, NULL) == 0 && lx.at == quoted.len
+	                               ? sql_token_value(&t)
+	                               : NULL;
+	json_t *e = twice ? qp_constant("STRING", str_of(twice)) : NULL;
+	return e ? e : qp_fail(p, "E'…' contains an invalid escape sequence");
+}
+
+/* $tag$text$tag$; NULL: the word is a name. */
+static json_t *dollar_quoted(struct qp *p)
+{
+	const char *from = p->t->text.p, *second = memchr(from + 1, '$', p->t->text.len - 1);
+	if (!second)
+		return NULL;
+	size_t tag = (size_t)(second + 1 - from);
+	while (p->t->kind != SQL_TOK_END) {
+		const struct sql_token *t = qp_next(p);
+		const struct str all = { from, (size_t)(t->text.p + t->text.len - from) };
+		if (all.len < 2 * tag || t->text.len < tag ||
+		    memcmp(from + all.len - tag, from, tag) != 0)
+			continue;
+		_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+		json_t *e = qp_canonical(all, &text, NULL) == 0 && strlen(text.p) == text.len
+		                    ? qp_constant("STRING",
+		                                  (struct str){ text.p + tag, text.len - 2 * tag })
+		                    : NULL;
+		return e ? e
+		         : qp_fail(p, "a string in dollar quotes must be UTF-8 without zero bytes");
+	}
+	return qp_unexpected(p, "the closing dollar quote");
+}
+
 /* x'4a', _binary 'a', N'a', DATE '2024-01-31' */
 static json_t *prefixed(struct qp *p)
 {
-	if (qp_at(p, "X N") && qp_peek(p, 1)->at == p->t->at + 1)
-		return qp_is(qp_next(p), "X") ? hexadecimal(p) : string(p, false);
+	const struct sql_token *text = p->t + 1;
+	while (qp_is(text, "PRECISION VARYING CHAR CHARACTER WITHOUT TIME ZONE") ||
+	       (qp_is(text, "[") && qp_is(text + 1, "]")))
+		text += 1 + qp_is(text, "[");
+	if (text->kind != SQL_TOK_STRING)
+		return NULL;
+	if (text->at == p->t->at + 1) {
+		if (qp_accept(p, "X"))
+			return hexadecimal(p);
+		if (qp_accept(p, "E"))
+			return escaped(p);
+		if (qp_accept(p, "N"))
+			return ast_new_cast(string(p, false), "VARCHAR");
+	}
 	if (qp_at(p, "_BINARY _UTF8 _UTF8MB3 _UTF8MB4"))
 		return string(p, qp_is(qp_next(p), "_BINARY"));
 	if (!qp_at(p, "DATE DATETIME TIMESTAMP TIME JSON DECIMAL NUMERIC DOUBLE FLOAT REAL BOOL "
 	              "BOOLEAN TINYINT SMALLINT INT INTEGER BIGINT LARGEINT CHAR VARCHAR STRING "
-	              "TEXT BINARY VARBINARY BLOB"))
+	              "TEXT BINARY VARBINARY BLOB BYTEA HUGEINT SIGNED UNSIGNED DEC DECIMALV2 "
+	              "DECIMALV3 DECIMAL32 DECIMAL64 DECIMAL128 CHARACTER NCHAR NATIONAL"))
 		return NULL;
 	json_t *type = qp_type(p);
 	return qp_cast(string(p, false), type);
@@ -90,7 +145,9 @@ json_t *qp_literal(struct qp *p)
 		e = ast_new_null();
 	else if (qp_at(p, "TRUE FALSE"))
 		e = qp_constant("BOOLEAN", str_of(qp_is(qp_next(p), "TRUE") ? "true" : "false"));
-	else if (qp_peek(p, 1)->kind == SQL_TOK_STRING)
-		e = prefixed(p);
+	else if (first->kind == SQL_TOK_WORD)
+		e = *first->text.p == '$' ? dollar_quoted(p) : prefixed(p);
+	if (p->items && first->kind == SQL_TOK_NUMBER && data_is(e, "literal.kind", "HEX"))
+		qp_spell_constant(p, first, e);
 	return e ? qp_locate(p, e, first) : NULL;
 }

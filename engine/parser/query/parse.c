@@ -69,7 +69,10 @@ void qp_expect(struct qp *p, const char *words)
 bool qp_comma(struct qp *p)
 {
 	return qp_accept(p, ",") && p->t->kind != SQL_TOK_END &&
-	       !qp_at(p, ") ] } ; FROM WHERE GROUP HAVING ORDER LIMIT UNION");
+	       !qp_at(p, ") ] } ; FROM WHERE GROUP HAVING ORDER LIMIT UNION EXCEPT INTERSECT "
+	                 "QUALIFY FETCH FOR") &&
+	       !(qp_at(p, "OFFSET") && qp_peek(p, 1)->kind == SQL_TOK_NUMBER) &&
+	       !(qp_at(p, "WINDOW") && qp_is(qp_peek(p, 2), "AS"));
 }
 
 static json_t *stop(struct qp *p, int rc)
@@ -125,7 +128,7 @@ json_t *qp_name(struct qp *p)
 	                       : NULL;
 	if (!name)
 		(void)qp_fail(p, "a name cannot be empty, and must be UTF-8 without zero bytes");
-	(void)qp_next(p);
+	qp_spell_name(p, qp_next(p));
 	return name ? name : json_string("");
 }
 
@@ -188,13 +191,14 @@ void qp_count(struct qp *p, size_t nodes)
 
 static int count_copied(void *arg, json_t *node, struct err *err)
 {
-	enum { NODE_BYTES = 256 };
+
 	struct qp *p = arg;
 	(void)err;
-	size_t bytes = json_string_length(json_object_get(node, "text"));
+	size_t bytes = json_string_length(json_object_get(node, "text")) +
+	               json_string_length(json_object_get(node, "query_name"));
 	DATA_EACH(name, json_object_get(node, "column_names"))
 		bytes += json_string_length(name);
-	qp_count(p, (*ast_class(node) != '\0') + bytes / NODE_BYTES);
+	qp_count(p, (*ast_class(node) != '\0') + bytes / QP_NODE_BYTES);
 	return p->rc;
 }
 
@@ -234,11 +238,20 @@ static int run(struct qp *p, json_t *(*rule)(struct qp *p), json_t **ret)
 		if (!qp_accept(p, ";"))
 			(void)qp_unexpected(p, "the end of the statement");
 	finish(p, node, 1);
+	qp_spellings_free(p);
 	vec_free(&p->tokens);
 	json_decref(p->assigned);
 	if (p->rc == 0)
 		*ret = TAKE_PTR(node);
 	return p->rc;
+}
+
+/* A variable's value, with its spelling. */
+static json_t *spelled_value(struct qp *p)
+{
+	json_t *e = qp_expression(p);
+	autofree char *text = qp_spelled(p, p->tokens.v, p->t);
+	return json_pack("[o,o?]", e, json_string(text));
 }
 
 json_t *qp_variable(struct qp *p)
@@ -263,11 +276,15 @@ json_t *qp_variable(struct qp *p)
 	struct qp inner = { .sql = str_of(literal),
 		            .options = &(struct qp_options){ 0 },
 		            .unlocated = true,
+		            .items = p->items,
 		            .err = p->err };
+	_cleanup_json_ json_t *pair = NULL;
 	if (rc == 0)
-		rc = run(&inner, qp_expression, &value);
+		rc = run(&inner, spelled_value, &pair);
 	if (rc < 0)
 		return stop(p, rc);
+	value = json_incref(json_array_get(pair, 0));
+	qp_spell(p, t, p->t, data_text(pair, "1"));
 	(void)ast_walk(value, count_copied, p, NULL);
 	return qp_locate(p, value, t);
 }

@@ -2,7 +2,8 @@
  *
  * Thread: any. Errors: SQL_ERR(1064) with line and column. Limits: those of dialect/lex.h, QP_NODES_MAX operands, and a tree
  * that fits in a message to a worker. Names and functions are not checked here (dialect/allow.h, planner/bind).
- * Constants, select items and WHERE conditions carry their position in the text. */
+ * Constants, select items and WHERE conditions carry their position in the text. A select item whose name differs from its text
+ * carries "query_name". */
 #ifndef ROOST_ENGINE_PARSER_QUERY_PARSE_H
 #define ROOST_ENGINE_PARSER_QUERY_PARSE_H
 
@@ -24,7 +25,7 @@ int qp_parse(struct str sql, const struct qp_options *options, json_t **ret, str
 
 /* Appends an equivalent statement without comments and with uniform spacing and quotes: the key of the caches. */
 int qp_canonical(struct str sql, struct buf *out, struct err *err);
-/* The name of a result column that has no alias, from its text; malloc'd. */
-char *qp_column_name(struct str expression);
+/* The name of the result column of a select item that was parsed from sql; malloc'd. */
+char *qp_column_name(const json_t *item, struct str sql);
 
 #endif

@@ -13,6 +13,8 @@
 
 #define QP_TUPLE "tuple" /* while parsing, marks (a, b) as opposed to row(a, b) */
 
+enum { QP_NODE_BYTES = 256 }; /* text of this length counts as a node */
+
 struct qp {
 	struct str sql;
 	const struct qp_options *options;
@@ -20,8 +22,9 @@ struct qp {
 	const struct sql_token *t;
 	int depth, height; /* of the current rule, and of the deepest node below it */
 	size_t nodes;
-	const struct sql_token *opened,
-		*closed;    /* the last parentheses around a single expression */
+	int items;                     /* the number of select items around the cursor */
+	struct qp_spelling *spellings; /* one for each token, or NULL */
+	const struct sql_token *not_first, *not_end; /* the last ! with its operand */
 	bool unlocated;     /* the text is a variable's value, not the statement */
 	bool named_windows; /* a call has referred to one */
 	json_t *assigned;   /* @name := …, to the select item that contains it */
@@ -72,12 +75,14 @@ json_t *qp_type(struct qp *p);
 json_t *qp_cast(json_t *e, json_t *type);
 /* call.c, window.c */
 json_t *qp_call(struct qp *p);
+json_t *qp_method(struct qp *p, json_t *receiver); /* x.f(y) is f(x, y) */
 json_t *qp_interval(struct qp *p);
 json_t *qp_lambda(struct qp *p); /* NULL: there is none */
 json_t *qp_over(struct qp *p, json_t *call, const struct sql_token *nulls);
 json_t *qp_window_clause(struct qp *p);
 void qp_resolve_windows(struct qp *p, json_t *node, const json_t *named); /* both borrowed */
 /* select.c, group.c, from.c */
+bool qp_begins_query(const struct sql_token *t);
 bool qp_at_subquery(const struct qp *p);
 json_t *qp_query(struct qp *p);
 json_t *qp_values(struct qp *p);
@@ -86,6 +91,29 @@ bool qp_at_alias(const struct qp *p); /* one without AS */
 json_t *qp_aliased(struct qp *p, json_t *e);
 void qp_group_by(struct qp *p, json_t *select);
 json_t *qp_from(struct qp *p);
+json_t *qp_pivot_query(struct qp *p);
 void qp_skip_hint(struct qp *p);
+
+/* name.c: how tokens appear in column names. Ranges exclude `end`; without one they end at the cursor. */
+void qp_spell(struct qp *p, const struct sql_token *first, const struct sql_token *end,
+              const char *text);
+void qp_spell_around(struct qp *p, const char *before, const struct sql_token *t,
+                     const char *after);
+void qp_spell_joined(struct qp *p, const struct sql_token *first, const struct sql_token *end);
+bool qp_accept_as(struct qp *p, const char *words, const char *spelling);
+void qp_spell_name(struct qp *p, const struct sql_token *t);
+void qp_spell_constant(struct qp *p, const struct sql_token *first, const json_t *constant);
+void qp_spell_not(struct qp *p, const struct sql_token *sign);
+void qp_spell_interval(struct qp *p, const struct sql_token *amount);
+void qp_spell_parameters(struct qp *p, const struct sql_token *first, const json_t *names);
+void qp_spell_separator(struct qp *p, const struct sql_token *keyword,
+                        const struct sql_token *order);
+void qp_spell_type(struct qp *p, const struct sql_token *first, const json_t *type);
+void qp_spell_typed(struct qp *p, const struct sql_token *type, const struct sql_token *bracket);
+void qp_spell_limit(struct qp *p, const struct sql_token *offset, const struct sql_token *comma);
+char *qp_spelled(struct qp *p, const struct sql_token *first,
+                 const struct sql_token *end); /* malloc'd */
+void qp_name_item(struct qp *p, json_t *item, const struct sql_token *first);
+void qp_spellings_free(struct qp *p);
 
 #endif

@@ -80,6 +80,22 @@ static void spellings_have_one_tree(void **state)
 		{ "d - interval n+1 day", "d - interval (n + 1) day" },
 		{ "10-@v, 1", "10 - (-3), 1" },
 		{ "'a' \"b\" as 'c'", "'ab' c" },
+		{ "(s).f(1).g()", "g(f(s, 1))" },
+		{ "s ~~ 'a', s not ~~* 'b'", "s like 'a', s not ilike 'b'" },
+		{ "a operator(*) b + operator(-) c", "a * (b + -c)" },
+		{ "(from t), (table t), (from t select k)",
+		  "(select * from t), (select * from t), (select k from t)" },
+		{ "$$a b$$, $x$c$x$, e'\\\\t'", "'a b', 'c', '\t'" },
+		{ "double precision '1', cast(a as national char array)",
+		  "cast('1' as DOUBLE), cast(a as char[])" },
+		{ "(t.*), * except k", "t.*, * exclude (k)" },
+		{ "j[['a']], a and.5", "j->'a', a and 0.5" },
+		{ "1, except select 2 order by k descending, offset 1",
+		  "1 except select 2 order by k desc offset 1" },
+		{ "1 from (a join by (type left) b on x) j",
+		  "1 from (select * from a left join b on x) j" },
+		{ "(pivot t on k in (1) using sum(v))",
+		  "(select * from t pivot (sum(v) for k in (1)))" },
 		{ "0xA", "x'0A'" },
 		{ "t.1st, end, at", "`t`.`1st`, `end`, `at`" },
 		{ "{fn f(a)}", "F(a)" },
@@ -105,11 +121,42 @@ static void spellings_have_one_tree(void **state)
 	}
 }
 
+static void column_names_are_stable(void **state)
+{
+	static const char *const cases[][2] = {
+		{ "((`k`/**/+  \"a\" 'b'))", "\"k\" + 'ab'" },
+		{ "(k) is null", "(k) is null" },
+		{ "((select 1 from dual limit 2,3))", "(select 1  limit 3 OFFSET 2)" },
+		{ "a&&b || c<=>7 div 2", "a AND b  OR  c IS NOT DISTINCT FROM 7  //  2" },
+		{ "!f(!k)", "NOT f((NOT k))" },
+		{ "s not rlike 0x4", "s !~  x'04'" },
+		{ "s like '\\_'", "s like '\\_' ESCAPE '\\'" },
+		{ "d+interval 1 day-interval k day", "d+INTERVAL  1 day-INTERVAL (k) day" },
+		{ "convert(to_days(end), signed int)", "CAST(day_number(\"end\") AS  signed )" },
+		{ "array<struct<a decimal(9, 2)>>[]", "CAST([] AS STRUCT(\"a\" decimal(9,2))[])" },
+		{ "f((x,y)->x,array[@v])", "f((x, y) ->x,[-3])" },
+		{ "group_concat(s order by k separator ';')",
+		  "group_concat(s , separator(';') order by k )" },
+		{ "lag(k) ignore nulls over ()", "lag(k IGNORE NULLS) over ()" },
+	};
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		autofree char *sql = xasprintf("select %s", cases[i][0]);
+		_cleanup_json_ json_t *tree = NULL;
+		assert_int_equal(qp_parse(str_of(sql), &(struct qp_options){ .variable = variable },
+		                          &tree, NULL),
+		                 0);
+		autofree char *name = qp_column_name(data_get(tree, "select_list.0"), str_of(sql));
+		assert_string_equal(name, cases[i][1]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(errors_name_their_cause),
 		cmocka_unit_test(nesting_is_limited),
+		cmocka_unit_test(column_names_are_stable),
 		cmocka_unit_test(spellings_have_one_tree),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -148,6 +148,8 @@ static json_t *in_list(struct qp *p, json_t *left)
 
 static json_t *between(struct qp *p, json_t *left)
 {
+	if (qp_is(qp_peek(p, 1), "("))
+		(void)qp_accept(p, "ASYMMETRIC");
 	json_t *lower = qp_value(p);
 	qp_expect(p, "AND");
 	json_t *upper = qp_value(p);
@@ -169,11 +171,11 @@ static int find_backslash(void *arg, json_t *node, struct err *err)
 }
 
 /* The backslash is named as the escape character only where it can occur, because the plain form is much faster. */
-static json_t *like(struct qp *p, json_t *left, bool negated)
+static json_t *like(struct qp *p, json_t *left, bool negated, bool exact)
 {
-	bool exact = qp_is(qp_next(p), "LIKE");
-	bool verbatim =
-		qp_at(p, "("); /* as Trino's patterns are translated, also in stored views */
+	const struct sql_token *first = p->t;
+	/* Trino's patterns are translated to LIKE (…), also in stored views. */
+	bool verbatim = qp_at(p, "(") || first[-1].kind == SQL_TOK_OP;
 	json_t *pattern = qp_value(p);
 	json_t *escape = qp_accept(p, "ESCAPE") ? qp_value(p)
 	                 : !verbatim && ast_walk(pattern, find_backslash, NULL, NULL) < 0
@@ -181,6 +183,8 @@ static json_t *like(struct qp *p, json_t *left, bool negated)
 	                         : NULL;
 	if (!escape)
 		return ast_new_operator(&(exact ? "!~~" : "!~~*")[!negated], left, pattern);
+	if (exact && p->t == first + 1 && ast_is(pattern, "CONSTANT"))
+		qp_spell_around(p, "", first, " ESCAPE '\\'");
 	json_t *call = ast_new_function(exact ? "like_escape" : "ilike_escape",
 	                                json_pack("[o,o,o]", left, pattern, escape));
 	json_object_set_new(call, "is_operator", json_true());
@@ -193,8 +197,14 @@ json_t *qp_predicate(struct qp *p, json_t *left)
 	bool negated = qp_accept(p, "NOT");
 	negated = negated || (qp_is(qp_peek(p, 1), "~") && qp_accept(p, "!"));
 	json_t *e = NULL;
-	if (qp_at(p, "LIKE ILIKE"))
-		return like(p, left, negated);
+	if (qp_accept(p, "ILIKE") || qp_accept(p, "~ ~ *"))
+		return like(p, left, negated, false);
+	if (qp_accept(p, "LIKE") || qp_accept(p, "~ ~"))
+		return like(p, left, negated, true);
+	if (qp_at(p, "RLIKE REGEXP")) {
+		qp_spell(p, first, p->t + 1, negated ? " !~ " : " ~ ");
+		qp_spell_joined(p, first, p->t);
+	}
 	if (qp_accept(p, "IN"))
 		e = in_list(p, left);
 	else if (qp_accept(p, "BETWEEN"))

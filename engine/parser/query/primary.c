@@ -44,15 +44,12 @@ static json_t *parenthesized(struct qp *p)
 {
 	if (qp_at_subquery(p))
 		return qp_subquery(p, "SCALAR", NULL, NULL);
-	const struct sql_token *open = qp_next(p);
+	(void)qp_next(p);
 	if (qp_at(p, ")"))
 		return qp_unexpected(p, "an expression");
 	_cleanup_json_ json_t *items = qp_list(p, ")");
-	if (json_array_size(items) == 1) {
-		p->opened = open;
-		p->closed = p->t - 1;
+	if (json_array_size(items) == 1 && !qp_is(p->t - 2, ","))
 		return json_incref(json_array_get(items, 0));
-	}
 	json_t *row = ast_new_function("row", TAKE_PTR(items));
 	json_object_set_new(row, QP_TUPLE, json_true());
 	return row;
@@ -112,12 +109,15 @@ static json_t *word(struct qp *p)
 	                       : next->kind != SQL_TOK_END;
 	if (operand && qp_accept(p, "INTERVAL"))
 		return qp_interval(p);
-	if ((qp_is(next, "[") && qp_accept(p, "ARRAY")) ||
+	if ((qp_is(next, "[") && qp_accept_as(p, "ARRAY", "")) ||
 	    (qp_is(next, "{") && qp_accept(p, "MAP")))
 		return collection(p);
 	if (qp_at(p, "ARRAY MAP") && qp_is(next, "<")) {
 		json_t *type = qp_type(p);
-		return qp_cast(collection(p), type);
+		const struct sql_token *bracket = p->t;
+		json_t *e = qp_cast(collection(p), type);
+		qp_spell_typed(p, next - 1, bracket);
+		return e;
 	}
 	if (!qp_is_name(p->t))
 		return qp_unexpected(p, "an expression");
@@ -146,9 +146,15 @@ static json_t *atom(struct qp *p)
 json_t *qp_primary(struct qp *p)
 {
 	for (json_t *e = atom(p);; qp_grow(p, 1)) {
-		if (qp_accept(p, "[")) {
+		if (qp_peek(p, 2)->kind == SQL_TOK_STRING && qp_is(qp_peek(p, 3), "]") &&
+		    qp_is(qp_peek(p, 4), "]") && qp_accept_as(p, "[ [", "->")) {
+			e = ast_new_call2("json_query", e, atom(p));
+			(void)qp_accept_as(p, "] ]", "");
+		} else if (qp_accept(p, "[")) {
 			e = qp_operator("ARRAY_EXTRACT", json_pack("[o,o]", e, qp_expression(p)));
 			qp_expect(p, "]");
+		} else if (qp_is(qp_peek(p, 2), "(") && qp_accept(p, ".")) {
+			e = qp_method(p, e);
 		} else if (qp_accept(p, ".")) {
 			_cleanup_json_ json_t *name = qp_name(p);
 			e = qp_operator(
@@ -157,6 +163,7 @@ json_t *qp_primary(struct qp *p)
 		} else if (qp_at(p, "-> ->>")) {
 			const char *function =
 				qp_is(qp_next(p), "->") ? "json_query" : "get_json_string";
+			qp_spell_joined(p, p->t, p->t + 1);
 			bool path = p->t->kind == SQL_TOK_STRING || p->t->kind == SQL_TOK_USERVAR;
 			e = ast_new_call2(function, e,
 			                  path ? atom(p) : qp_unexpected(p, "a path in quotes"));

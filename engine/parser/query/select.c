@@ -1,12 +1,23 @@
 #include "engine/parser/query/parse_priv.h"
 
+bool qp_begins_query(const struct sql_token *t)
+{
+	if (qp_is(t, "VALUES"))
+		return qp_is(t + 1, "(");
+	if (qp_is(t, "TABLE"))
+		return !qp_is(t + 1, "(");
+	if (qp_is(t, "PIVOT"))
+		return qp_is(t + 1, "(") || (qp_is_name(t + 1) && qp_is(t + 2, "ON ."));
+	return qp_is(t, "SELECT WITH FROM");
+}
+
 /* ((SELECT …) UNION …) is a query, and ((SELECT …) + 1) is not. */
 bool qp_at_subquery(const struct qp *p)
 {
 	const struct sql_token *t = p->t;
 	while (qp_is(t, "("))
 		t++;
-	if (t == p->t || !(qp_is(t, "SELECT WITH") || (qp_is(t, "VALUES") && qp_is(t + 1, "("))))
+	if (t == p->t || !qp_begins_query(t))
 		return false;
 	for (ptrdiff_t open = t - p->t, depth = open; open > 1 && t->kind != SQL_TOK_END; t++) {
 		depth += qp_is(t, "(") - qp_is(t, ")");
@@ -41,34 +52,33 @@ json_t *qp_aliased(struct qp *p, json_t *e)
 /* [[db.]table.]* [EXCLUDE (…)]; NULL: the item is an expression. */
 static json_t *star(struct qp *p)
 {
-	size_t i = 0;
+	size_t open = 0;
+	while (qp_is(qp_peek(p, open), "("))
+		open++;
+	size_t i = open;
 	while (qp_is(qp_peek(p, i + 1), ".") && qp_is_name(qp_peek(p, i)))
 		i += 2;
 	if (!qp_is(qp_peek(p, i), "*"))
 		return NULL;
 	json_t *e = ast_new_star();
-	for (; i; i -= 2) {
+	for (p->t += open; i > open; i -= 2) {
 		json_object_set_new(e, "relation_name", qp_name(p));
 		qp_expect(p, ".");
 	}
 	qp_expect(p, "*");
 	if (qp_accept(p, "EXCLUDE") ||
-	    (qp_is(qp_peek(p, 1), "(") && qp_is_name(qp_peek(p, 2)) && qp_accept(p, "EXCEPT")))
+	    (qp_is_name(qp_peek(p, 1 + qp_is(qp_peek(p, 1), "("))) && qp_accept(p, "EXCEPT")))
 		json_object_set_new(e, "exclude_list",
 		                    qp_at(p, "(") ? qp_names(p) : json_pack("[o]", qp_name(p)));
-	return e;
+	for (; open; open--)
+		qp_expect(p, ")");
+	return ast_alias(qp_aliased(p, e), "");
 }
 
 static json_t *located(struct qp *p)
 {
 	const struct sql_token *first = p->t;
-	json_t *e = qp_expression(p);
-	bool enclosed =
-		p->opened == first && p->closed + 1 == p->t; /* the column (a + 1) is named a + 1 */
-	p->t -= enclosed;
-	(void)qp_locate(p, e, first + enclosed);
-	p->t += enclosed;
-	return e;
+	return qp_locate(p, qp_expression(p), first);
 }
 
 static json_t *item(struct qp *p)
@@ -79,7 +89,11 @@ static json_t *item(struct qp *p)
 	qp_count(p, 1);
 	if (e)
 		return qp_locate(p, e, first);
+	p->items++;
 	e = located(p);
+	if (!qp_at(p, "AS") && !qp_at_alias(p))
+		qp_name_item(p, e, first);
+	p->items--;
 	json_object_foreach(p->assigned, name, value)
 	{
 		if (json_is_null(value))
@@ -93,9 +107,8 @@ static void add_modifier(json_t *node, json_t *modifier)
 	json_array_append_new(json_object_get(node, "modifiers"), modifier);
 }
 
-static json_t *select_block(struct qp *p, json_t *windows)
+static void select_clause(struct qp *p, json_t *node)
 {
-	json_t *items = json_array(), *node = ast_new_select(items, NULL, NULL);
 	qp_expect(p, "SELECT");
 	if (qp_accept(p, "DISTINCT"))
 		add_modifier(node,
@@ -105,10 +118,29 @@ static json_t *select_block(struct qp *p, json_t *windows)
 	else
 		(void)qp_accept(p, "ALL");
 	do
-		json_array_append_new(items, item(p));
+		json_array_append_new(json_object_get(node, "select_list"), item(p));
 	while (qp_comma(p));
-	if (!qp_accept(p, "FROM DUAL") && qp_accept(p, "FROM"))
+}
+
+static bool from_clause(struct qp *p, json_t *node)
+{
+	bool present = qp_at(p, "FROM");
+	if (!qp_accept_as(p, "FROM DUAL", "") && qp_accept(p, "FROM"))
 		json_object_set_new(node, "from_table", qp_from(p));
+	return present;
+}
+
+static json_t *select_block(struct qp *p, json_t *windows)
+{
+	json_t *items = json_array(), *node = ast_new_select(items, NULL, NULL);
+	if (!from_clause(p, node)) {
+		select_clause(p, node);
+		(void)from_clause(p, node);
+	} else if (qp_at(p, "SELECT")) {
+		select_clause(p, node);
+	} else {
+		json_array_append_new(items, ast_new_star());
+	}
 	if (qp_accept(p, "WHERE"))
 		json_object_set_new(node, "where_clause", located(p));
 	if (qp_accept(p, "GROUP BY"))
@@ -139,6 +171,8 @@ static json_t *query_primary(struct qp *p, json_t *windows)
 		return qp_values(p);
 	if (qp_accept(p, "TABLE"))
 		return ast_new_select(json_pack("[o]", ast_new_star()), qp_from(p), NULL);
+	if (qp_accept(p, "PIVOT"))
+		return qp_pivot_query(p);
 	if (!qp_accept(p, "("))
 		return select_block(p, windows);
 	json_t *node = qp_query(p);
@@ -181,9 +215,10 @@ json_t *qp_orders(struct qp *p)
 	json_t *orders = json_array();
 	for (bool more = qp_accept(p, "ORDER BY"); more; more = qp_comma(p)) {
 		json_t *e = qp_expression(p);
-		const char *way = qp_accept(p, "ASC")    ? "ASCENDING"
-		                  : qp_accept(p, "DESC") ? "DESCENDING"
-		                                         : "ORDER_DEFAULT";
+		const char *way = qp_accept(p, "ASC") || qp_accept(p, "ASCENDING") ? "ASCENDING"
+		                  : qp_accept(p, "DESC") || qp_accept(p, "DESCENDING")
+		                          ? "DESCENDING"
+		                          : "ORDER_DEFAULT";
 		const char *nulls = qp_accept(p, "NULLS FIRST")  ? "NULLS FIRST"
 		                    : qp_accept(p, "NULLS LAST") ? "NULLS LAST"
 		                                                 : "ORDER_DEFAULT";
@@ -204,13 +239,16 @@ static json_t *limit_clause(struct qp *p)
 	json_t *limit = NULL, *offset = NULL;
 	for (;;) {
 		if (!limit && qp_accept(p, "LIMIT")) {
-			limit = qp_accept(p, "ALL") ? ast_new_null() : qp_value(p);
-			if (!offset && qp_accept(p, ",")) {
+			const struct sql_token *first = p->t;
+			limit = qp_accept(p, "ALL") ? ast_new_null() : qp_expression(p);
+			if (!offset && qp_at(p, ",")) {
+				const struct sql_token *comma = qp_next(p);
 				offset = limit;
 				limit = qp_value(p);
+				qp_spell_limit(p, first, comma);
 			}
 		} else if (!offset && qp_accept(p, "OFFSET")) {
-			offset = qp_value(p);
+			offset = qp_expression(p);
 			(void)qp_accept(p, qp_at(p, "ROW") ? "ROW" : "ROWS");
 		} else if (!limit && (qp_accept(p, "FETCH FIRST") || qp_accept(p, "FETCH NEXT"))) {
 			limit = qp_at(p, "ROW ROWS") ? ast_new_int(1) : qp_value(p);
@@ -285,7 +323,7 @@ static json_t *with_clause(struct qp *p)
 			(void)qp_fail(p, "Duplicate CTE name '%.64s'", ast_str(table, "key"));
 		json_object_set_new(names, ast_str(table, "key"), json_true());
 		json_array_append_new(tables, table);
-	} while (qp_accept(p, ",") && !qp_at(p, "SELECT"));
+	} while (qp_accept(p, ",") && !qp_at(p, "(") && !qp_begins_query(p->t));
 	return tables;
 }
 
@@ -296,7 +334,9 @@ json_t *qp_query(struct qp *p)
 	json_t *with = qp_accept(p, "WITH") ? with_clause(p) : NULL;
 	json_t *node = intersection(p, windows);
 	while (qp_at(p, "UNION EXCEPT MINUS")) {
-		const char *op = qp_is(qp_next(p), "UNION") ? "UNION" : "EXCEPT";
+		const char *op = qp_at(p, "UNION") ? "UNION" : "EXCEPT";
+		if (!qp_accept_as(p, "MINUS", op))
+			(void)qp_next(p);
 		bool all = quantifier(p);
 		node = combine(p, op, all, node, intersection(p, windows));
 	}

@@ -27,7 +27,7 @@ static json_t *nested(struct qp *p, int level)
 		json_t *part = type(p, level + 1);
 		json_object_set_new(part, "alias", name);
 		json_array_append_new(parts, part);
-	} while (!array && qp_accept(p, ","));
+	} while (!array && qp_accept(p, ",") && !qp_at(p, ")"));
 	if (map && json_array_size(parts) != 2)
 		(void)qp_fail(p, "MAP takes a key type and a value type");
 	if (angle)
@@ -44,10 +44,15 @@ static json_t *scalar(struct qp *p)
 		{ "SIGNED INT", "SIGNED" },       { "UNSIGNED INTEGER", "UNSIGNED" },
 		{ "UNSIGNED INT", "UNSIGNED" },   { "CHARACTER VARYING", "VARCHAR" },
 		{ "CHAR VARYING", "VARCHAR" },    { "CHARACTER", "VARCHAR" },
+		{ "NCHAR VARYING", "VARCHAR" },   { "TIME WITHOUT TIME ZONE", "TIME" },
 		{ "NCHAR", "VARCHAR" },           { "DEC", "DECIMAL" },
 		{ "NUMBER", "DECIMAL" },          { "TIMESTAMP WITHOUT TIME ZONE", "TIMESTAMP" },
 	};
-	if (p->t->kind != SQL_TOK_WORD)
+	while (qp_is(qp_peek(p, 1), ".")) /* a schema */
+		p->t += 2;
+	(void)qp_accept(p, "SETOF");
+	(void)qp_accept(p, "NATIONAL");
+	if (!qp_is_name(p->t) && p->t->kind != SQL_TOK_STRING)
 		return qp_unexpected(p, "a type");
 	json_t *t = ast_new_type(""), *name = NULL;
 	for (size_t i = 0; !name && i < ARRAY_LEN(synonyms); i++)
@@ -66,7 +71,8 @@ static json_t *type(struct qp *p, int level)
 	                    ? nested(p, level)
 	                    : scalar(p);
 	/* INT[] is a type, but ARRAY<INT>[] is an empty array. */
-	while (p->rc == 0 && !qp_is(p->t - 1, ">") && level++ < LEVELS_MAX && qp_accept(p, "[ ]")) {
+	while (p->rc == 0 && !qp_is(p->t - 1, ">") && level++ < LEVELS_MAX &&
+	       (qp_accept(p, "[ ]") || qp_accept(p, "ARRAY"))) {
 		json_t *list = ast_new_type("list");
 		json_array_append_new(json_object_get(list, "children"), t);
 		t = list;
@@ -76,7 +82,10 @@ static json_t *type(struct qp *p, int level)
 
 json_t *qp_type(struct qp *p)
 {
-	return type(p, 0);
+	const struct sql_token *first = p->t;
+	json_t *t = type(p, 0);
+	qp_spell_type(p, first, t);
+	return t;
 }
 
 json_t *qp_cast(json_t *e, json_t *type)

@@ -130,7 +130,7 @@ json_t *qp_window_clause(struct qp *p)
 {
 	enum { WINDOWS_MAX = 256 };
 	json_t *named = json_array();
-	for (bool more = qp_accept(p, "WINDOW"); more; more = qp_accept(p, ",")) {
+	for (bool more = qp_accept(p, "WINDOW"); more; more = qp_comma(p)) {
 		json_t *name = qp_name(p);
 		qp_expect(p, "AS");
 		json_t *window = definition(p);

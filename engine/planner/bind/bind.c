@@ -106,6 +106,7 @@ static int bind_items(struct select *s)
 		}
 		autofree char *alias = xstrdup(ast_str(item, "alias"));
 		autofree char *name = bind_item_name(s->b, item);
+		(void)json_object_del(item, "query_name");
 		json_t *fresh = NULL;
 		int rc = bind_expression(&cx, item, &fresh);
 		if (rc < 0)

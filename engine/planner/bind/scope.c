@@ -316,15 +316,5 @@ int bind_expression(struct bind_context *cx, json_t *v, json_t **ret_new)
 
 char *bind_item_name(const struct bind *b, json_t *item)
 {
-	const json_t *names = json_object_get(item, "column_names");
-	const json_t *literal = json_object_get(item, "literal");
-	const struct str text = ast_source(item, (struct str){ b->text, b->text_len });
-	if (*ast_str(item, "alias"))
-		return xstrdup(ast_str(item, "alias"));
-	const char *last = json_string_value(json_array_get(names, json_array_size(names) - 1));
-	if (ast_is(item, "COLUMN_REF") && last)
-		return xstrdup(last);
-	if (strcmp(ast_str(literal, "kind"), "STRING") == 0)
-		return xstrdup(ast_str(literal, "text"));
-	return text.len ? qp_column_name(text) : xstrdup("expr");
+	return qp_column_name(item, (struct str){ b->text, b->text_len });
 }

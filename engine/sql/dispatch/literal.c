@@ -180,7 +180,7 @@ static int eval_call(struct sql_session *s, const json_t *e, struct item *it)
 {
 	char *args[SQL_LITERAL_ARGS] = { NULL };
 	const struct str name = str_of(ast_str(e, "function_name"));
-	size_t n = ast_arg_count(e);
+	size_t n = ast_arg_count(e), strings = 0, integers = 0;
 	bool integer = false;
 	if (n == 0 || n > SQL_LITERAL_ARGS || data_get_bool(e, "distinct", false))
 		return n ? SQL_NOT_MINE : eval_session(s, name.p, it);
@@ -189,9 +189,12 @@ static int eval_call(struct sql_session *s, const json_t *e, struct item *it)
 		struct item argument = { 0 };
 		rc = eval(s, ast_argument(e, i), &argument);
 		args[i] = argument.value;
-		if (i && str_eqs(name, "if") && argument.column.type != SQL_TYPE_VARCHAR)
-			rc = SQL_NOT_MINE; /* the binder knows the result's type */
+		strings += i && argument.column.type == SQL_TYPE_VARCHAR;
+		integers += i && argument.column.type == SQL_TYPE_INT;
 	}
+	bool choice = str_eqs(name, "if");
+	if (choice && !strings && integers < 2)
+		rc = SQL_NOT_MINE; /* the binder knows the result's type */
 	if (rc == 0 && n == 1 && str_eqs(name, "get_query_profile"))
 		it->value = args[0] && (profile_is_of(s->server->profiles, args[0], s->user) ||
 		                        sql_is_operator(s))
@@ -199,7 +202,9 @@ static int eval_call(struct sql_session *s, const json_t *e, struct item *it)
 		                    : NULL;
 	else if (rc == 0 && !sql_literal_call(name, args, n, &it->value, &integer))
 		rc = SQL_NOT_MINE;
-	it->column.type = integer ? SQL_TYPE_BIGINT : SQL_TYPE_VARCHAR;
+	it->column.type = integer              ? SQL_TYPE_BIGINT
+	                  : choice && !strings ? SQL_TYPE_INT
+	                                       : SQL_TYPE_VARCHAR;
 	for (size_t i = 0; i < n; i++)
 		free(args[i]);
 	return rc;
@@ -229,8 +234,32 @@ static int eval(struct sql_session *s, const json_t *e, struct item *it)
 	return 0;
 }
 
+/* A statement of only constants, variables and calls names its columns exactly as they are written. */
+static bool is_plain(struct str sql)
+{
+	struct sql_parser p;
+	bool operand = true, name = false, minus = false; /* describe the previous token */
+	for (sql_parser_init(&p, sql, NULL); p.t.kind != SQL_TOK_END; sql_advance(&p)) {
+		const struct str text = p.t.text;
+		bool number = p.t.kind == SQL_TOK_NUMBER,
+		     condition = sql_at(&p, ">") || sql_at(&p, "OR");
+		bool padded = *text.p == '.' ||
+		              (*text.p == '0' && text.len > 1 && !memchr(text.p, '.', text.len));
+		if ((number ? padded : minus) || (condition && !p.lx.depth) ||
+		    (sql_at(&p, "(") && !name) || (p.t.kind == SQL_TOK_STRING && !operand) ||
+		    sql_at(&p, "||") || sql_at(&p, "ALL") || *text.p == '$')
+			return false;
+		operand = condition || strchr(",(", *text.p) || sql_at(&p, "SELECT") ||
+		          sql_at(&p, "AS");
+		name = !operand && p.t.kind == SQL_TOK_WORD;
+		minus = sql_at(&p, "-");
+	}
+	return true;
+}
+
 static int eval_select(struct sql_session *s, struct str sql, const json_t *node, struct select *q)
 {
+	bool plain = is_plain(sql);
 	DATA_EACH(m, json_object_get(node, "modifiers"))
 		if (!ast_int(json_object_get(m, "limit"), &q->limit) || q->limit < 0 ||
 		    json_is_object(json_object_get(m, "offset")))
@@ -241,7 +270,7 @@ static int eval_select(struct sql_session *s, struct str sql, const json_t *node
 		*it = (struct item){ 0 };
 		if (q->items.n > META_COLUMNS_MAX || eval(s, e, it))
 			return SQL_NOT_MINE;
-		it->name = *ast_str(e, "alias") ? xstrdup(ast_str(e, "alias")) : str_dup(text);
+		it->name = plain && !*ast_str(e, "alias") ? str_dup(text) : qp_column_name(e, sql);
 		if (str_starts(text, "@@") && it->column.type == SQL_TYPE_INT)
 			it->column.type = SQL_TYPE_BIGINT;
 	}

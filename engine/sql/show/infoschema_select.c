@@ -3,6 +3,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/query/parse.h"
 #include "lib/data/json.h"
 
 enum item_kind { ITEM_COLUMN, ITEM_ALL, ITEM_LITERAL, ITEM_COUNT };
@@ -59,9 +60,10 @@ static bool read_item(const json_t *e, struct str sql, const char *db, struct it
 		it->kind = ITEM_ALL;
 		return !data_get(e, "exclude_list.0");
 	}
-	it->name = *ast_str(e, "alias") ? xstrdup(ast_str(e, "alias"))
-	           : it->column         ? xstrdup(it->column)
-	                                : str_dup(ast_source(e, sql));
+	const struct str text = ast_source(e, sql);
+	bool written = !*ast_str(e, "alias") && !it->column && !str_starts(text, "(") &&
+	               !str_starts(text, "@");
+	it->name = written ? str_dup(text) : qp_column_name(e, sql);
 	if (it->column)
 		it->kind = ITEM_COLUMN;
 	else if (str_eqs(function, "count_star") ||
