@@ -93,6 +93,7 @@
  * GET  /rpc/v1/tablets/{tablet}/{rowset}   -> the rowset's file (X-Roost-Crc: crc32c of the bytes)
  * PUT  /rpc/v1/tablets/{tablet}/{rowset}   X-Roost-Crc; stores a replica (atomic, checked) -> {v, bytes}
  * POST /rpc/v1/tablets/clone   {v, tablet, rowsets:[{id,rows,bytes,crc}…], from:"host:brpc_port"} -> {v, copied:int}
+ *   a rowset with source_tablet and source_id is a link to that one, or a copy of it
  * POST /rpc/v1/tablets/keep    {v, tablets:[{id, rowsets:[id…]}…], grace_ms}  deletes what is not named and is
  *   older than the grace -> {v, deleted:int}; the leader FE sends it now and then (garbage collection)
  * POST /rpc/v1/tablets/delete  {v, rowsets:[{tablet, id}…]} -> {v, deleted:int}; those that a task has pinned stay

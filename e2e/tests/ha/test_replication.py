@@ -146,3 +146,25 @@ def test_decommission_ends_although_a_transaction_is_always_open(e):
     assert e.scalar("SELECT sum(k) FROM d.t") == sum(range(30)) * (len(loads) + 1)
     e.back("be0")
     e.join("be", "be0")
+
+
+def test_create_table_and_replace_partition_with_a_backend_down(e):
+    def segments(name):
+        tablet = e.rows("SHOW TABLET FROM d.t")[0]["TabletId"]
+        return {path.stat().st_ino for path in e.folder.glob(f"{name}/data/{tablet}/*.segment")}
+
+    lose(e, "be0")
+    create(e, "explicit")
+    e.sql("CREATE TABLE d.t (k INT) PARTITION BY RANGE (k) (PARTITION a VALUES LESS THAN ('5'), PARTITION b VALUES LESS THAN ('9')) "
+          "DISTRIBUTED BY HASH(k) BUCKETS 1")
+    e.sql("ALTER TABLE d.t ADD TEMPORARY PARTITION ta VALUES LESS THAN ('5')")
+    e.sql("INSERT INTO d.t TEMPORARY PARTITION (ta) VALUES (1)")
+    written = {path.stat().st_ino for path in e.folder.glob("be1/data/*/*.segment")}
+    e.sql("ALTER TABLE d.t REPLACE PARTITION (a) WITH TEMPORARY PARTITION (ta)")
+    assert len(segments("be1") & written) == 1
+    e.sql("INSERT INTO d.t VALUES (6)")
+    e.sql("ALTER TABLE d.t DROP PARTITION b")
+    e.back("be0")
+    e.wait("the third replica has both partitions", lambda: len(segments("be0")) == 2)
+    e.sql("RECOVER PARTITION b FROM d.t")
+    assert e.sql("SELECT sum(k) FROM d.t") == ((7,),)

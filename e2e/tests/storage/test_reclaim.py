@@ -38,7 +38,7 @@ def engine():
 
 
 def test_statements_free_their_files_and_the_catalog_copy_stays_whole(engine):
-    statements = ["DROP TABLE {} FORCE", "TRUNCATE TABLE {}", "ALTER TABLE {} DROP PARTITION p1", "ALTER TABLE {} COMPACT"]
+    statements = ["DROP TABLE {} FORCE", "TRUNCATE TABLE {}", "ALTER TABLE {} DROP PARTITION p1 FORCE", "ALTER TABLE {} COMPACT"]
     replaced = set()
     for kind in KINDS:
         create(engine, f"recoverable_{kind}", kind)

@@ -4,6 +4,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/detached.h"
 #include "lib/data/json.h"
 
 enum { KEY_MAX = 48 };
@@ -137,7 +138,7 @@ int meta_replicas_missed(struct meta *m, int64_t table, json_t *rowsets, json_t 
 	return 0;
 }
 
-json_t *meta_prepared_pieces(struct meta *m, int64_t table, const char *kind)
+json_t *meta_invisible_files(struct meta *m, int64_t table, const char *kind)
 {
 	json_t *list = json_array();
 	META_EACH_TXN(t, &m->state)
@@ -147,6 +148,11 @@ json_t *meta_prepared_pieces(struct meta *m, int64_t table, const char *kind)
 		DATA_EACH(piece, json_object_get(json_object_get(t, "prepared"), kind))
 			json_array_append_new(list, json_deep_copy(piece));
 	}
+	void *at = NULL;
+	for (const json_t *p; (p = meta_next_dropped(m, &at));)
+		if (!table || data_get_int(p, "table", 0) == table)
+			DATA_EACH(file, json_object_get(p, kind))
+				json_array_append_new(list, json_deep_copy(file));
 	return list;
 }
 

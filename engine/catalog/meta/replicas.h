@@ -19,8 +19,9 @@ int64_t meta_lag_mark(struct meta *m, int64_t node, int64_t tablet);
 void meta_lag_clear(struct meta *m, int64_t node, int64_t tablet, int64_t mark);
 json_t *meta_lag_list(struct meta *m); /* [{node, tablet}…] */
 
-/* Under the read lock: copies of the "rowsets" or "objects" of prepared transactions. table 0: of all tables. */
-json_t *meta_prepared_pieces(struct meta *m, int64_t table, const char *kind);
+/* Under the read lock: copies of the "rowsets" or "objects" of prepared transactions and of partitions in the recycle bin.
+ * table 0: of all tables. */
+json_t *meta_invisible_files(struct meta *m, int64_t table, const char *kind);
 
 /* A barrier is passed once each transaction that was open at its creation has ended or is prepared. Returns the id of one that
  * has not, or 0. table 0: of any table. */

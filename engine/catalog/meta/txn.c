@@ -195,6 +195,8 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 	if (t->partitions)
 		json_object_set_new(b->output, "partitions", meta_partitions_output(t->partitions));
 	json_object_set_new(b->output, "index", meta_table_indexed(t));
+	json_object_set_new(b->output, "compression",
+	                    json_copy(json_object_get(t->properties, "compression")));
 	return t->storage == META_BUCKET ? object_output(m, t, rq, b->output, err) : 0;
 }
 

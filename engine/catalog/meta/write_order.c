@@ -12,6 +12,26 @@ static bool is_keyed(const struct meta_table *t)
 	return t && !t->view && strcmp(t->keys_type, "DUPLICATE") != 0;
 }
 
+int meta_write_order_begin(struct meta *m, int64_t txn, int64_t timeout_ms, struct err *err)
+{
+	json_int_t until = clock_real_ms() + (timeout_ms ? timeout_ms : BARRIER_MS);
+	return meta_submit(m, META_RESERVE_TXNS,
+	                   json_pack("{s:i, s:{s:I, s:I}}", "n", 1, "reads", "txn", (json_int_t)txn,
+	                             "until", until),
+	                   NULL, err);
+}
+
+static bool holds_barrier(const json_t *txn)
+{
+	const struct str label = str_of(data_text(txn, "label"));
+	bool autocommit = strchr(label.p, ':'); /* sql/query/conflict.h */
+	if (json_object_get(txn, "reads"))
+		return clock_real_ms() < data_get_int(txn, "reads", 0);
+	return !*data_text(txn, "worker") &&
+	       (str_starts(label, META_UPDATE_LABEL) || str_starts(label, META_DELETE_LABEL)) &&
+	       (autocommit || clock_real_ms() - data_get_int(txn, "ts", 0) < BARRIER_MS);
+}
+
 int64_t meta_write_barrier(struct meta *m, const struct meta_table *t)
 {
 	int64_t barrier = t->version;
@@ -19,13 +39,7 @@ int64_t meta_write_barrier(struct meta *m, const struct meta_table *t)
 		return barrier;
 	META_EACH_TXN(txn, &m->state)
 	{
-		if (data_get_int(txn, "table", 0) != t->id || *data_text(txn, "worker"))
-			continue;
-		const struct str label = str_of(data_text(txn, "label"));
-		bool autocommit = strchr(label.p, ':'); /* sql/query/conflict.h */
-		if ((str_starts(label, META_UPDATE_LABEL) ||
-		     str_starts(label, META_DELETE_LABEL)) &&
-		    (autocommit || clock_real_ms() - data_get_int(txn, "ts", 0) < BARRIER_MS) &&
+		if (data_get_int(txn, "table", 0) == t->id && holds_barrier(txn) &&
 		    data_get_int(txn, "version", barrier) < barrier)
 			barrier = data_get_int(txn, "version", barrier);
 	}

@@ -1,4 +1,4 @@
-/* An UPDATE or DELETE by key takes effect at the version that it read, so a row that is loaded meanwhile is not lost.
+/* A partial update, or an UPDATE or DELETE by key, takes effect at the version that it read, so a row that is loaded meanwhile is not lost.
  *
  * Its files are inserted before the newer ones. Compaction must not merge across that position: it stays below the barrier, and the
  * leader checks both kinds of commit. Thread: under the catalog's read lock; the check also under txns.lock. */
@@ -11,6 +11,9 @@
 #define META_UPDATE_LABEL "update_"
 #define META_DELETE_LABEL "delete_"
 
+/* Before a partial update reads its table, without a lock: no label identifies its transaction. It then holds the barrier for at
+ * most timeout_ms; 0: as long as an explicit transaction may. */
+int meta_write_order_begin(struct meta *m, int64_t txn, int64_t timeout_ms, struct err *err);
 /* The newest version of the table that may be compacted. */
 int64_t meta_write_barrier(struct meta *m, const struct meta_table *t);
 /* load: the payload of a commit, which may get `before`. Error 1213 if the order of a key's rows would change. */

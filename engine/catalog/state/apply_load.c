@@ -445,6 +445,10 @@ int meta_apply_commit_all(struct meta_state *s, const json_t *p, json_t **ret_re
 		rc = prepare(s, json_array_get(loads, i), &all[i], err);
 	if (rc == 0)
 		rc = check_together(all, n, err);
+	/* Each goes ahead of the files of its version, so these finish in reverse to keep their order. */
+	for (size_t i = n; rc == 0 && i-- > 0;)
+		if (all[i].before)
+			finish(s, &all[i]);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		finish(s, &all[i]);
 	if (rc == 0)

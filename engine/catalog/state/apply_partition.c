@@ -1,5 +1,6 @@
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition_index.h"
+#include "engine/catalog/state/detached.h"
 #include "lib/data/json.h"
 
 static int find_partitioned(struct meta_state *s, const json_t *p, struct meta_table **ret,
@@ -53,7 +54,8 @@ static bool goes(const json_t *ids, int64_t id)
 	return json_object_get(ids, key) != NULL;
 }
 
-static void drop_rows(struct meta_state *s, struct meta_table *t, const json_t *ids)
+void meta_partitions_drop_rows(struct meta_state *s, struct meta_table *t, const json_t *ids,
+                               bool retire)
 {
 	size_t kept = 0;
 	t->rows = t->bytes = 0;
@@ -62,7 +64,8 @@ static void drop_rows(struct meta_state *s, struct meta_table *t, const json_t *
 		kept = 0;
 		for (size_t k = 0; k < tablet->n_rowsets; k++) {
 			if (goes(ids, tablet->rowsets[k].partition)) {
-				meta_retire(s, t, tablet, tablet->rowsets[k].id);
+				if (retire)
+					meta_retire(s, t, tablet, tablet->rowsets[k].id);
 				continue;
 			}
 			t->rows += tablet->rowsets[k].rows;
@@ -74,7 +77,8 @@ static void drop_rows(struct meta_state *s, struct meta_table *t, const json_t *
 	kept = 0;
 	for (size_t i = 0; i < t->n_objects; i++) {
 		if (goes(ids, t->objects[i].partition)) {
-			meta_retire(s, t, NULL, t->objects[i].key);
+			if (retire)
+				meta_retire(s, t, NULL, t->objects[i].key);
 			free(t->objects[i].key);
 			free(t->objects[i].etag);
 			continue;
@@ -87,45 +91,45 @@ static void drop_rows(struct meta_state *s, struct meta_table *t, const json_t *
 	t->version++;
 }
 
-/* Their rows go, and unless only those shall, they as well. */
+void meta_partitions_remove(struct meta_partitions *all, const json_t *ids)
+{
+	size_t kept = 0;
+	for (size_t i = 0; i < all->n; i++) {
+		if (!goes(ids, all->v[i].id)) {
+			all->v[kept++] = all->v[i];
+			continue;
+		}
+		meta_partition_emptied(all, all->v[i].id);
+		free(all->v[i].name);
+	}
+	all->n = kept;
+	meta_partitions_reindex(all);
+}
+
 int meta_apply_drop_partitions(struct meta_state *s, const json_t *p, json_t **ret_result,
                                struct err *err)
 {
 	struct meta_table *t = NULL;
 	const json_t *names = json_object_get(p, "names");
-	_cleanup_json_ json_t *ids = json_object();
-	size_t i;
-	json_t *one;
 	int rc = find_partitioned(s, p, &t, err);
 	if (rc < 0)
 		return rc;
 	struct meta_partitions *all = meta_partitions_own(&t->partitions);
-	json_array_foreach((json_t *)(uintptr_t)names, i, one)
-	{
-		const char *name = json_string_value(one);
-		size_t at = meta_partition_called(all, data_str(one));
-		if (at == all->n && !data_get_bool(p, "if_exists", false))
+	DATA_EACH(name, data_get_bool(p, "if_exists", false) ? NULL : names)
+		if (meta_partition_called(all, data_str(name)) == all->n)
 			return err_set(err, SQL_ERR(1507), "Error in list of partitions: %.200s",
-			               name ? name : "");
-		if (at == all->n)
-			continue;
-		char key[24];
-		(void)snprintf(key, sizeof(key), "%lld", (long long)all->v[at].id);
-		json_object_set_new(ids, key, json_true());
+			               data_str(name).p);
+	_cleanup_json_ json_t *dropped = meta_partitions_detached(t, names);
+	int64_t ts = data_get_int(p, "ts", 0);
+	bool recoverable = ts > 0 && meta_dropped_add(s, dropped, ts);
+	meta_partitions_drop_rows(s, t, dropped, !recoverable);
+	if (data_get_bool(p, "only_rows", false)) {
+		for (size_t i = 0; i < all->n; i++)
+			if (goes(dropped, all->v[i].id))
+				meta_partition_emptied(all, all->v[i].id);
+	} else {
+		meta_partitions_remove(all, dropped);
 	}
-	drop_rows(s, t, ids);
-	size_t kept = 0;
-	for (i = 0; i < all->n; i++) {
-		if (goes(ids, all->v[i].id))
-			meta_partition_emptied(all, all->v[i].id);
-		if (data_get_bool(p, "only_rows", false) || !goes(ids, all->v[i].id)) {
-			all->v[kept++] = all->v[i];
-			continue;
-		}
-		free(all->v[i].name);
-	}
-	all->n = kept;
-	meta_partitions_reindex(all);
 	*ret_result = json_object();
 	return 0;
 }

@@ -1,5 +1,6 @@
 /* What DROP takes away stays for a while under its id, without a name: its rows are kept, and RECOVER gives the name back. */
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/detached.h"
 
 #include "lib/data/json.h"
 
@@ -119,6 +120,7 @@ int meta_apply_forget_discarded(struct meta_state *s, const json_t *p, json_t **
 	int rc = meta_int(p, "before", 0, INT64_MAX, &before, err);
 	if (rc < 0)
 		return rc;
+	meta_dropped_forget(s, 0, before);
 	for (size_t i = s->tables.n; i > 0; i--) {
 		struct meta_table *t = s->tables.v[i - 1];
 		int64_t db = t->discarded_db;

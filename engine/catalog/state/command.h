@@ -33,7 +33,7 @@
  *                         {do:"set", properties:{…}}
  *                    seen: 1213 unless the table has this version; and what was written under older columns stays out
  * add_partitions     {db, name, if_not_exists, partitions:[{name, values}…]}
- * drop_partitions    {db, name, if_exists, names:[…], only_rows:bool}
+ * drop_partitions    {db, name, if_exists, names:[…], only_rows:bool, ts?}   ts: they go to the recycle bin (detached.h)
  * truncate_table     {db, name}
  * commit_load        {txn, db, table (id), label, user, ts, rows, bytes, schema?, rowsets:[ROWSET…] or objects:[OBJECT…]}
  *                    -> {version}   schema: the table's when they were written
@@ -72,58 +72,61 @@
  * reserve_txns       {n} -> {from}  transaction ids, unique for ever. Beside n (open_txn.h):
  *                    open:{…}, labels_since (ms), labels_max   begins a transaction and expires labels
  *                    prepare:{txn, …}, until                   prepares one
+ *                    reads:{txn, until}                        marks a partial update (meta/write_order.h)
  * quorum             {term, frontends:[{id, host, edit_log_port, http_port, query_port, rpc_port, observer:bool, voter:bool,
  *                     added_ts, start_ts, version}…]}   who has this log, from the moment that it is in one (raft.h). The first
  *                    entry of each term is one; id: of the FE's disk, 0: it has not joined yet
  */
-#define META_COMMANDS(X)                      \
-	X(CREATE_DATABASE, create_database)   \
-	X(DROP_DATABASE, drop_database)       \
-	X(CREATE_TABLE, create_table)         \
-	X(DROP_TABLE, drop_table)             \
-	X(CREATE_VIEW, create_view)           \
-	X(DISCARD_DATABASE, discard_database) \
-	X(DISCARD_TABLE, discard_table)       \
-	X(RECOVER_DATABASE, recover_database) \
-	X(RECOVER_TABLE, recover_table)       \
-	X(FORGET_DISCARDED, forget_discarded) \
-	X(RENAME_TABLE, rename_table)         \
-	X(SWAP_TABLES, swap_tables)           \
-	X(ALTER_TABLE, alter_table)           \
-	X(ADD_PARTITIONS, add_partitions)     \
-	X(DROP_PARTITIONS, drop_partitions)   \
-	X(TRUNCATE_TABLE, truncate_table)     \
-	X(COMMIT_LOAD, commit_load)           \
-	X(REPLACE_ROWS, replace_rows)         \
-	X(COMMIT_ALL, commit_all)             \
-	X(ABORT_LOAD, abort_load)             \
-	X(ADD_NODE, add_node)                 \
-	X(DROP_NODE, drop_node)               \
-	X(SET_NODE, set_node)                 \
-	X(SET_REPLICAS, set_replicas)         \
-	X(SET_PASSWORD, set_password)         \
-	X(CREATE_USER, create_user)           \
-	X(CREATE_ROLE, create_role)           \
-	X(DROP_ACCOUNT, drop_account)         \
-	X(DEFAULT_ROLES, default_roles)       \
-	X(GRANT, grant)                       \
-	X(GRANT_ROLES, grant_roles)           \
-	X(SET_VARIABLE, set_variable)         \
-	X(FOUND, found)                       \
-	X(RESERVE_TXNS, reserve_txns)         \
-	X(QUORUM, quorum)                     \
-	X(CREATE_GROUP, create_group)         \
-	X(ALTER_GROUP, alter_group)           \
-	X(DROP_GROUP, drop_group)             \
-	X(CREATE_WAREHOUSE, create_warehouse) \
-	X(DROP_WAREHOUSE, drop_warehouse)     \
-	X(DEFINE, define)                     \
-	X(REDEFINE, redefine)                 \
-	X(RENAME_DATABASE, rename_database)   \
-	X(RENAME_PARTITION, rename_partition) \
-	X(REPLACE_TABLE, replace_table)       \
-	X(RESTORE_CLUSTER, restore_cluster)   \
-	X(RESERVE_IDS, reserve_ids)           \
+#define META_COMMANDS(X)                          \
+	X(CREATE_DATABASE, create_database)       \
+	X(DROP_DATABASE, drop_database)           \
+	X(CREATE_TABLE, create_table)             \
+	X(DROP_TABLE, drop_table)                 \
+	X(CREATE_VIEW, create_view)               \
+	X(DISCARD_DATABASE, discard_database)     \
+	X(DISCARD_TABLE, discard_table)           \
+	X(RECOVER_DATABASE, recover_database)     \
+	X(RECOVER_TABLE, recover_table)           \
+	X(FORGET_DISCARDED, forget_discarded)     \
+	X(RENAME_TABLE, rename_table)             \
+	X(SWAP_TABLES, swap_tables)               \
+	X(ALTER_TABLE, alter_table)               \
+	X(ADD_PARTITIONS, add_partitions)         \
+	X(DROP_PARTITIONS, drop_partitions)       \
+	X(TRUNCATE_TABLE, truncate_table)         \
+	X(COMMIT_LOAD, commit_load)               \
+	X(REPLACE_ROWS, replace_rows)             \
+	X(COMMIT_ALL, commit_all)                 \
+	X(ABORT_LOAD, abort_load)                 \
+	X(ADD_NODE, add_node)                     \
+	X(DROP_NODE, drop_node)                   \
+	X(SET_NODE, set_node)                     \
+	X(SET_REPLICAS, set_replicas)             \
+	X(SET_PASSWORD, set_password)             \
+	X(CREATE_USER, create_user)               \
+	X(CREATE_ROLE, create_role)               \
+	X(DROP_ACCOUNT, drop_account)             \
+	X(DEFAULT_ROLES, default_roles)           \
+	X(GRANT, grant)                           \
+	X(GRANT_ROLES, grant_roles)               \
+	X(SET_VARIABLE, set_variable)             \
+	X(FOUND, found)                           \
+	X(RESERVE_TXNS, reserve_txns)             \
+	X(QUORUM, quorum)                         \
+	X(CREATE_GROUP, create_group)             \
+	X(ALTER_GROUP, alter_group)               \
+	X(DROP_GROUP, drop_group)                 \
+	X(CREATE_WAREHOUSE, create_warehouse)     \
+	X(DROP_WAREHOUSE, drop_warehouse)         \
+	X(DEFINE, define)                         \
+	X(REDEFINE, redefine)                     \
+	X(RENAME_DATABASE, rename_database)       \
+	X(RENAME_PARTITION, rename_partition)     \
+	X(RECOVER_PARTITION, recover_partition)   \
+	X(REPLACE_PARTITIONS, replace_partitions) \
+	X(REPLACE_TABLE, replace_table)           \
+	X(RESTORE_CLUSTER, restore_cluster)       \
+	X(RESERVE_IDS, reserve_ids)               \
 	X(RESTORE_TABLES, restore_tables)
 
 enum meta_command {

@@ -17,6 +17,25 @@ const struct meta_table *meta_staging_owner(struct meta *m, const struct meta_ta
 	return meta_table_by_id(m, id);
 }
 
+static json_t *layout_of(const struct meta_table *t)
+{
+	struct meta_table bare = *t;
+	bare.partitions = NULL;
+	_cleanup_json_ json_t *d = meta_table_encode(&bare);
+	DATA_EACH(column, json_object_get(d, "columns"))
+		(void)json_object_del(column, "past");
+	return json_pack("[O,O,i,i]", json_object_get(d, "columns"),
+	                 json_object_get(d, "distribution"), t->buckets, (int)t->storage);
+}
+
+bool meta_staging_fits(const struct meta_table *t, const struct meta_table *staging)
+{
+	if (!staging || !staging->partitions || !t->partitions)
+		return false;
+	_cleanup_json_ json_t *own = layout_of(t), *other = layout_of(staging);
+	return json_equal(own, other);
+}
+
 bool meta_is_being_loaded(struct meta *m, int64_t table)
 {
 	const char *id;

@@ -63,6 +63,12 @@ static void expire_labels(struct meta_state *s, const json_t *p)
 	}
 }
 
+static void set_version(struct meta_state *s, json_t *txn)
+{
+	const struct meta_table *table = meta_state_table_by_id(s, data_get_int(txn, "table", 0));
+	json_object_set_new(txn, "version", json_integer(table ? table->version : 0));
+}
+
 static void open_txn(struct meta_state *s, const json_t *wanted, json_t *result)
 {
 	const char *db = data_text(wanted, "db"), *label = data_text(wanted, "label");
@@ -82,9 +88,7 @@ static void open_txn(struct meta_state *s, const json_t *wanted, json_t *result)
 		(void)meta_state_close_txn(s, data_get_int(t, "txn", 0));
 		t = json_deep_copy(wanted);
 		json_object_set_new(t, "txn", json_integer(s->next_txn));
-		const struct meta_table *table =
-			meta_state_table_by_id(s, data_get_int(t, "table", 0));
-		json_object_set_new(t, "version", json_integer(table ? table->version : 0));
+		set_version(s, t);
 		json_object_set_new(s->transactions, key, t);
 	}
 	json_object_set_new(result, "open", json_deep_copy(t));
@@ -97,6 +101,10 @@ void meta_state_reserve_txn(struct meta_state *s, const json_t *p, json_t *resul
 	expire_labels(s, p);
 	if (json_is_object(wanted)) {
 		open_txn(s, wanted, result);
+	} else if (json_object_get(p, "reads")) {
+		t = meta_state_txn(s, data_get_int(p, "reads.txn", 0));
+		set_version(s, t);
+		json_object_set_new(t, "reads", json_integer(data_get_int(p, "reads.until", 0)));
 	} else if (t) {
 		json_object_set_new(t, "prepared", json_deep_copy(json_object_get(p, "prepare")));
 		json_object_set_new(t, "until", json_integer(data_get_int(p, "until", 0)));

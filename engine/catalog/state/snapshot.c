@@ -20,27 +20,45 @@ static void add_schema(json_t *j, int64_t schema)
 		json_object_set_new(j, "schema", json_integer(schema));
 }
 
+json_t *meta_rowset_encode(const struct meta_rowset *r)
+{
+	char crc[9];
+	(void)snprintf(crc, sizeof(crc), "%08x", r->crc);
+	json_t *j = json_pack("{s:s, s:I, s:I, s:I, s:s}", "id", r->id, "version",
+	                      (json_int_t)r->version, "rows", (json_int_t)r->rows, "bytes",
+	                      (json_int_t)r->bytes, "crc", crc);
+	add_schema(j, r->schema);
+	if (r->deletes)
+		json_object_set_new(j, "deletes", json_true());
+	if (r->origin)
+		json_object_set_new(j, "origin", json_integer((json_int_t)r->origin));
+	if (r->partition)
+		json_object_set_new(j, "partition", json_integer(r->partition));
+	return j;
+}
+
+json_t *meta_object_encode(const struct meta_object *o)
+{
+	json_t *j = json_pack("{s:s, s:s, s:I, s:I, s:I}", "key", o->key, "etag", o->etag,
+	                      "version", (json_int_t)o->version, "rows", (json_int_t)o->rows,
+	                      "bytes", (json_int_t)o->bytes);
+	add_schema(j, o->schema);
+	if (o->deletes)
+		json_object_set_new(j, "deletes", json_true());
+	if (o->origin)
+		json_object_set_new(j, "origin", json_integer((json_int_t)o->origin));
+	if (o->partition)
+		json_object_set_new(j, "partition", json_integer(o->partition));
+	return j;
+}
+
 static json_t *encode_tablet(const struct meta_tablet *t)
 {
 	json_t *replicas = json_array(), *rowsets = json_array();
 	for (size_t i = 0; i < t->n_replicas; i++)
 		json_array_append_new(replicas, json_integer(t->replicas[i]));
-	for (size_t i = 0; i < t->n_rowsets; i++) {
-		const struct meta_rowset *r = &t->rowsets[i];
-		char crc[9];
-		(void)snprintf(crc, sizeof(crc), "%08x", r->crc);
-		json_t *j = json_pack("{s:s, s:I, s:I, s:I, s:s}", "id", r->id, "version",
-		                      (json_int_t)r->version, "rows", (json_int_t)r->rows, "bytes",
-		                      (json_int_t)r->bytes, "crc", crc);
-		add_schema(j, r->schema);
-		if (r->deletes)
-			json_object_set_new(j, "deletes", json_true());
-		if (r->origin)
-			json_object_set_new(j, "origin", json_integer((json_int_t)r->origin));
-		if (r->partition)
-			json_object_set_new(j, "partition", json_integer(r->partition));
-		json_array_append_new(rowsets, j);
-	}
+	for (size_t i = 0; i < t->n_rowsets; i++)
+		json_array_append_new(rowsets, meta_rowset_encode(&t->rowsets[i]));
 	return json_pack("{s:I, s:o, s:o}", "id", (json_int_t)t->id, "replicas", replicas,
 	                 "rowsets", rowsets);
 }
@@ -50,20 +68,8 @@ json_t *meta_stored_encode(const struct meta_table *t)
 	json_t *tablets = json_array(), *objects = json_array();
 	for (size_t i = 0; i < t->n_tablets; i++)
 		json_array_append_new(tablets, encode_tablet(&t->tablets[i]));
-	for (size_t i = 0; i < t->n_objects; i++) {
-		const struct meta_object *o = &t->objects[i];
-		json_t *j = json_pack("{s:s, s:s, s:I, s:I, s:I}", "key", o->key, "etag", o->etag,
-		                      "version", (json_int_t)o->version, "rows",
-		                      (json_int_t)o->rows, "bytes", (json_int_t)o->bytes);
-		add_schema(j, o->schema);
-		if (o->deletes)
-			json_object_set_new(j, "deletes", json_true());
-		if (o->origin)
-			json_object_set_new(j, "origin", json_integer((json_int_t)o->origin));
-		if (o->partition)
-			json_object_set_new(j, "partition", json_integer(o->partition));
-		json_array_append_new(objects, j);
-	}
+	for (size_t i = 0; i < t->n_objects; i++)
+		json_array_append_new(objects, meta_object_encode(&t->objects[i]));
 	json_t *j = json_pack("{s:s, s:o, s:I, s:I, s:I, s:I, s:o, s:o}", "k", "table", "def",
 	                      meta_table_encode(t), "id", (json_int_t)t->id, "version",
 	                      (json_int_t)t->version, "rows", (json_int_t)t->rows, "bytes",

@@ -1,6 +1,7 @@
 #include "engine/catalog/state/state.h"
 
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/detached.h"
 #include "lib/base/buf.h"
 
 void meta_state_init(struct meta_state *s)
@@ -197,6 +198,7 @@ void meta_state_drop_table(struct meta_state *s, struct meta_table *t)
 	autofree char *key = pair_key(t->db, t->name);
 	if (!t->discarded_ts)
 		(void)map_del(s->table_names, key);
+	meta_dropped_forget(s, t->id, INT64_MAX);
 	size_t at = 0;
 	while (s->tables.v[at] != t)
 		at++;

@@ -6,6 +6,8 @@
 
 /* Under the read lock: {def: as create_table's payload, id, tablets:[{id, replicas, rowsets}…], objects, …}, as in a snapshot. */
 json_t *meta_stored_encode(const struct meta_table *t);
+json_t *meta_rowset_encode(const struct meta_rowset *r);
+json_t *meta_object_encode(const struct meta_object *o);
 int meta_stored_check(const json_t *table, struct err *err);
 
 /* The definition (external.h) of this kind and name is this catalog's ownership record (cluster/backup/owner.h):

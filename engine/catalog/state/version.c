@@ -9,6 +9,7 @@
 #include "engine/common/types/defaults.h"
 #include "engine/catalog/state/transfer.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/catalog/state/detached.h"
 #include "lib/data/json.h"
 
 static bool has_nested(const struct meta_table *t)
@@ -70,6 +71,7 @@ static bool needs_12(const struct meta_state *s)
 	bool needs = false;
 	needs |= json_object_get(s->definitions, META_ORIGIN) != NULL;
 	needs |= meta_txns_need_12(s);
+	needs |= json_object_get(s->definitions, META_DROPPED_PARTITION) != NULL;
 	needs |= data_get(s->definitions, META_OWNER "." META_OWNER ".is.branch") != NULL;
 	needs |= json_object_get(s->definitions, META_VOLUME) ||
 	         json_object_get(s->definitions, META_DB_VOLUME) ||

@@ -42,3 +42,8 @@ int meta_volume_release(struct meta_state *s, const char *name, struct err *err)
 	meta_grants_forget_name(s, META_ON_VOLUME, name);
 	return 0;
 }
+
+bool meta_table_is_uncached(const struct meta_table *t)
+{
+	return str_caseeqs(data_str(json_object_get(t->properties, "datacache.enable")), "false");
+}

@@ -22,4 +22,6 @@ struct meta_state;
 /* Fails if the volume is in use, and otherwise revokes its grants. */
 int meta_volume_release(struct meta_state *s, const char *name, struct err *err);
 
+bool meta_table_is_uncached(const struct meta_table *t); /* datacache.enable is false */
+
 #endif

@@ -15,9 +15,9 @@ json_t *backup_used_objects(struct meta *m)
 	for (const struct meta_table *t; (t = meta_next_stored(m, &at));)
 		for (size_t i = 0; i < t->n_objects; i++)
 			json_array_append_new(keys, json_string(t->objects[i].key));
-	_cleanup_json_ json_t *prepared = meta_prepared_pieces(m, 0, "objects");
+	_cleanup_json_ json_t *invisible = meta_invisible_files(m, 0, "objects");
 	meta_rdunlock(m);
-	DATA_EACH(object, prepared)
+	DATA_EACH(object, invisible)
 		json_array_append(keys, json_object_get(object, "key"));
 	return keys;
 }

@@ -67,8 +67,8 @@ static json_t *read_catalog(struct meta *m, int64_t only, replicas *out)
 			}
 		}
 	}
-	_cleanup_json_ json_t *prepared = meta_prepared_pieces(m, 0, "rowsets");
-	DATA_EACH(rowset, prepared) {
+	_cleanup_json_ json_t *invisible = meta_invisible_files(m, 0, "rowsets");
+	DATA_EACH(rowset, invisible) {
 		const struct meta_table *table = NULL;
 		const struct meta_tablet *t =
 			meta_tablet_by_id(m, data_get_int(rowset, "tablet", 0), &table);

@@ -5,8 +5,11 @@
 #include "engine/catalog/meta/replicas.h"
 #include "engine/common/rpc.h"
 #include "engine/catalog/meta/readers.h"
+#include "engine/cluster/nodes/link.h"
+#include "engine/common/sqlerr.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "lib/net/node_tls.h"
 
 enum { CLONE_TIMEOUT_MS = 30 * 60 * 1000, ASK_MS = 30 * 1000, RPC_MAX = META_NAME_MAX + 16 };
 
@@ -37,8 +40,8 @@ static bool look(struct meta *m, int64_t id, struct seen *ret)
 	ret->tablet = *t;
 	ret->rowsets = json_array();
 	ret->tablet.rowsets = NULL;
-	_cleanup_json_ json_t *prepared = meta_prepared_pieces(m, table->id, "rowsets");
-	DATA_EACH(rowset, prepared)
+	_cleanup_json_ json_t *invisible = meta_invisible_files(m, table->id, "rowsets");
+	DATA_EACH(rowset, invisible)
 		if (data_get_int(rowset, "tablet", 0) == id)
 			json_array_append(ret->rowsets, rowset);
 	for (size_t i = 0; i < t->n_rowsets; i++) {
@@ -77,6 +80,32 @@ static int fill(struct cluster *c, struct http_client *http, const struct seen *
 	return asked ? err->code
 	             : err_set(err, -ENOENT,
 	                       "rowsets are missing or damaged, and no other replica is alive");
+}
+
+int cluster_link_rowsets(struct cluster *c, int64_t tablet, int64_t source, json_t *rowsets,
+                         struct err *err)
+{
+	_cleanup_(http_client_freep) struct http_client *http = NULL;
+	const struct meta_table *table = NULL;
+	meta_rdlock(c->meta);
+	const struct meta_tablet *from = meta_tablet_by_id(c->meta, source, &table);
+	const struct meta_tablet *to = from ? meta_tablet_by_id(c->meta, tablet, &table) : NULL;
+	const struct meta_tablet target = to ? *to : (struct meta_tablet){ 0 };
+	struct seen t = { .tablet = from ? *from : target, .rowsets = rowsets };
+	size_t quorum = to ? meta_write_quorum(table, to) : 1, stored = 0;
+	meta_rdunlock(c->meta);
+	if (http_client_new(http_node_tls(), &http, err) < 0)
+		return err->code;
+	t.tablet.id = tablet;
+	DATA_EACH(rowset, rowsets)
+		json_object_set_new(rowset, "source_tablet", json_integer(source));
+	struct err why = { .msg = "it was dropped" };
+	for (size_t i = 0; i < target.n_replicas; i++)
+		stored += fill(c, http, &t, target.replicas[i], &why) == 0;
+	return stored >= quorum
+	               ? 0
+	               : err_set(err, SQL_ERR(1213), "Could not add rowsets to tablet %lld: %.300s",
+	                         (long long)tablet, why.msg);
 }
 
 static int catch_up(struct cluster *c, struct http_client *http, int64_t tablet, int64_t node,

@@ -45,6 +45,7 @@ struct job {
 	uint64_t rows;
 	bool local, part; /* part: some pieces are not asked for */
 	json_t *columns, *forms, *s3;
+	bool uncached;
 	VEC(struct piece) pieces;
 	VEC(struct want) wants;
 };
@@ -197,6 +198,7 @@ static void list(struct job *j, const struct meta_table *t)
 	j->schema = t->schema;
 	j->rows = t->rows;
 	j->local = t->storage == META_LOCAL;
+	j->uncached = meta_table_is_uncached(t);
 	if (!j->local)
 		j->s3 = json_loads(meta_volume_of(j->f->meta, t->properties,
 		                                  (struct meta_volume){ .s3_json = j->f->s3_json })
@@ -266,6 +268,8 @@ static json_t *message_of(const struct job *j, const struct want *w, int64_t row
 	if (j->forms)
 		(void)json_object_set(input, "forms", j->forms);
 	(void)json_object_set(input, "s3", j->s3);
+	if (j->uncached)
+		(void)json_object_set_new(input, "uncached", json_true());
 	int64_t sample = rows ? w->rows * TALLY_SAMPLE_ROWS / rows + 1 : 0;
 	return json_pack("{s:i, s:I, s:I, s:b, s:o}", "v", RPC_VERSION, "timeout_ms",
 	                 (json_int_t)STATS_FETCH_MS, "sample",

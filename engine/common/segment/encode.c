@@ -200,20 +200,22 @@ static const int64_t *narrow(struct segment_encoder *e, struct segment_values v)
 }
 
 /* Only where it saves a quarter. Text gains much from zstd's entropy coding; packed numbers only have runs to lose. */
-static void compress(struct segment_encoder *e, char *to, struct segment_page_info *info)
+static void compress(struct segment_encoder *e, int level, char *to, struct segment_page_info *info)
 {
 	size_t len = e->raw.len, room = len - len / 4, got = 0;
-	bool text = info->entries && len > 2 * (size_t)e->rows;
-	if (len >= COMPRESS_FROM && text) {
+	bool zstd = level ? level > 0 : info->entries && len > 2 * (size_t)e->rows;
+	if (len >= COMPRESS_FROM && zstd) {
 		e->zstd = e->zstd ? e->zstd : ZSTD_createCCtx();
-		got = e->zstd ? ZSTD_compressCCtx(e->zstd, to, room, e->raw.p, len, 1) : 0;
+		got = e->zstd ? ZSTD_compressCCtx(e->zstd, to, room, e->raw.p, len,
+		                                  level ? level : 1)
+		              : 0;
 		got = ZSTD_isError(got) ? 0 : got;
 	} else if (len >= COMPRESS_FROM) {
 		got = (size_t)LZ4_compress_default(e->raw.p, to, (int)len, (int)room);
 	}
 	if (!got)
 		memcpy(to, e->raw.p, len);
-	info->codec = !got ? SEGMENT_RAW : text ? SEGMENT_ZSTD : SEGMENT_LZ4;
+	info->codec = !got ? SEGMENT_RAW : zstd ? SEGMENT_ZSTD : SEGMENT_LZ4;
 	info->raw_bytes = (uint32_t)len;
 	info->stored_bytes = (uint32_t)(got ? got : len);
 	info->crc = crc32c(0, to, info->stored_bytes);
@@ -256,7 +258,7 @@ int segment_encode(struct segment_encoder *e, const struct segment_column *colum
 	if (!to)
 		return err_set(err, -EINVAL, "Cannot store column '%s': a page exceeds %d bytes",
 		               column->name, SEGMENT_PAGE_MAX);
-	compress(e, to, ret);
+	compress(e, column->compression, to, ret);
 	out->len += ret->stored_bytes;
 	if (column->indexed)
 		add_bloom(e, column->kind, values, out, ret);

@@ -36,6 +36,7 @@ struct segment_column {
 	bool indexed; /* its pages have Bloom filters */
 	struct str
 		values; /* all distinct strings, each followed by a NUL; p is NULL if there are too many */
+	int compression; /* for writing; compression.h */
 };
 
 /* A directory entry, as it is stored. */

@@ -7,6 +7,7 @@
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/part.h"
 #include "engine/executor/runtime/segments.h"
+#include "engine/common/segment/compression.h"
 #include "lib/data/json.h"
 
 enum {
@@ -51,6 +52,8 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 			.name = c->name,
 			.type = type,
 			.kind = w->types[i].kind,
+			.compression =
+				segment_compression_of(data_get_str(s->output, "compression")),
 			.indexed = data_has(json_object_get(s->output, "index"), c->name)
 		};
 	}

@@ -8,6 +8,7 @@
 #include "engine/executor/runtime/segments.h"
 #include "engine/executor/runtime/stage.h"
 #include "engine/executor/types/parquet.h"
+#include "engine/common/segment/compression.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -130,10 +131,14 @@ static int copy_objects(const struct duck_stage *s, const char *folder, const js
 		duck_stage_rows(s, &sql);
 	(void)buf_adds(&sql, ")) TO ");
 	duck_literal(&sql, folder);
+	int level = segment_compression_of(data_get_str(output, "compression"));
+	(void)buf_addf(&sql, " (FORMAT parquet, COMPRESSION %s",
+	               level == SEGMENT_COMPRESSION_LZ4 ? "lz4_raw" : "zstd");
+	if (level > 0)
+		(void)buf_addf(&sql, ", COMPRESSION_LEVEL %d", level);
 	(void)buf_addf(&sql,
-	               " (FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE %" PRId64
-	               ", ROW_GROUP_SIZE_BYTES %" PRId64 ", ROW_GROUPS_PER_FILE %" PRId64
-	               ", RETURN_STATS true%s",
+	               ", ROW_GROUP_SIZE %" PRId64 ", ROW_GROUP_SIZE_BYTES %" PRId64
+	               ", ROW_GROUPS_PER_FILE %" PRId64 ", RETURN_STATS true%s",
 	               group, duck_row_group_bytes(t), (rows + group - 1) / group,
 	               lake ? ", FIELD_IDS {" : "");
 	duck_lake_ids(&sql, json_object_get(lake, "fields"));

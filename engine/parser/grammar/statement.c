@@ -268,19 +268,19 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 	return sql_expect_end(p);
 }
 
-/* db alone, or a table. */
+/* db alone, a table, or the partition `other` of a table. */
 static int parse_recover(struct sql_parser *p, struct sql_statement *st)
 {
 	st->kind = SQL_STATEMENT_RECOVER;
 	sql_advance(p);
-	if (sql_at(p, "PARTITION"))
-		return sql_not_built(p, "RECOVER PARTITION");
 	if (sql_accept(p, "DATABASE") || sql_accept(p, "SCHEMA"))
 		(void)sql_expect_name(p, "a database", &st->db);
-	else if (sql_accept(p, "TABLE"))
+	else if (sql_accept(p, "TABLE") ||
+	         (sql_accept(p, "PARTITION") &&
+	          sql_expect_name(p, "a partition", &st->other) == 0 && sql_expect(p, "FROM") == 0))
 		(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
 	else
-		return sql_unexpected(p, "DATABASE or TABLE");
+		return sql_unexpected(p, "DATABASE, TABLE or PARTITION");
 	return sql_expect_end(p);
 }
 

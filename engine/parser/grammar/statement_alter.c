@@ -48,7 +48,7 @@ static int parse_partition_names(struct sql_parser *p, struct sql_statement *st)
 	st->if_exists = sql_accept(p, "IF EXISTS");
 	if (sql_accept(p, "WHERE")) {
 		(void)sql_expect_expression(p, ",|FORCE", &st->where);
-		(void)sql_accept(p, "FORCE");
+		st->force = sql_accept(p, "FORCE");
 		return sql_expect_end(p);
 	}
 	bool brackets = sql_accept(p, "(");
@@ -60,7 +60,7 @@ static int parse_partition_names(struct sql_parser *p, struct sql_statement *st)
 	} while (brackets && sql_accept(p, ","));
 	if (brackets)
 		(void)sql_expect(p, ")");
-	(void)sql_accept(p, "FORCE");
+	st->force = sql_accept(p, "FORCE");
 	return p->rc;
 }
 

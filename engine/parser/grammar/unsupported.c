@@ -59,7 +59,6 @@ static const char *const statements[][2] = {
 	{ "ALTER|SHOW|TRUNCATE PLAN ADVISOR", "inspect plans with EXPLAIN ANALYZE" },
 	{ "INSTALL|UNINSTALL PLUGIN", "the audit log is built in" },
 	{ "INSERT INTO BLACKHOLE (", "use EXPLAIN ANALYZE" },
-	{ "RECOVER PARTITION", "use RESTORE, or load the partition again" },
 	{ "SHOW DELETE", "DELETE is synchronous, and SHOW LOAD lists it" },
 	{ "SHOW DYNAMIC PARTITION TABLES", "query information_schema.tables_config" },
 	{ "SHOW TRANSACTION", "query information_schema.loads" },

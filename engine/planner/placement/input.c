@@ -153,6 +153,8 @@ json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
 		return input;
 	}
 	json_object_set_new(input, "objects", objects_of(s, share));
+	if (t->uncached)
+		json_object_set_new(input, "uncached", json_true());
 	json_object_set(input, "s3", t->s3 ? t->s3 : (json_t *)(uintptr_t)p->s3);
 	return input;
 }

@@ -7,6 +7,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/common/types/parts.h"
+#include "engine/catalog/state/volume.h"
 #include "lib/data/json.h"
 #include "lib/base/str.h"
 
@@ -71,6 +72,7 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 		                  .db = xstrdup(t->db),
 		                  .name = xstrdup(t->name),
 		                  .storage = t->storage,
+		                  .uncached = meta_table_is_uncached(t),
 		                  .rows = (int64_t)t->rows,
 		                  .bytes = (int64_t)t->bytes,
 		                  .n_columns = t->n_columns };

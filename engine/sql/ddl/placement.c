@@ -51,7 +51,7 @@ static json_t *in_turn(const struct cluster_node *nodes, size_t n, int64_t bucke
 	return places;
 }
 
-static json_t *same_as(const struct meta_table *t)
+json_t *sql_places_of(const struct meta_table *t)
 {
 	json_t *places = json_array();
 	for (size_t i = 0; i < t->n_tablets; i++) {
@@ -97,7 +97,7 @@ int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct clus
 			continue;
 		rc = check_group(p, t, err);
 		if (rc == 0)
-			*ret = same_as(t);
+			*ret = sql_places_of(t);
 	}
 	meta_rdunlock(m);
 	if (rc == 0 && !*ret && (uint64_t)p->replicas > n)

@@ -23,4 +23,7 @@ struct sql_placement {
 int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct cluster_node *nodes,
                       size_t n, json_t **ret, struct err *err);
 
+/* Under the read lock: the same for an existing table. */
+json_t *sql_places_of(const struct meta_table *t);
+
 #endif

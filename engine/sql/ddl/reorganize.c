@@ -3,7 +3,13 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/session/temporary.h"
+#include "engine/catalog/state/detached.h"
+#include "engine/cluster/nodes/link.h"
+#include "engine/cluster/nodes/resolve.h"
+#include "engine/common/rowset.h"
+#include "engine/sql/ddl/placement.h"
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 struct table { /* as it was at one moment */
@@ -11,7 +17,9 @@ struct table { /* as it was at one moment */
 	const char *db, *name;
 	json_t *definition, *staged; /* staged: that of its temporary partitions, or NULL */
 	json_int_t id, version, schema;
-	bool numbered; /* it has an AUTO_INCREMENT column */
+	json_t *places; /* the replicas of its tablets */
+	bool fits;      /* meta_staging_fits() */
+	bool numbered;  /* it has an AUTO_INCREMENT column */
 	struct err *err;
 };
 
@@ -19,6 +27,7 @@ static void table_clear(struct table *t)
 {
 	json_decref(t->definition);
 	json_decref(t->staged);
+	json_decref(t->places);
 }
 
 static int table_read(struct table *t, const struct sql_statement *st)
@@ -37,6 +46,8 @@ static int table_read(struct table *t, const struct sql_statement *st)
 	const struct meta_table *staging = meta_staging(m, now);
 	t->definition = meta_table_definition(now);
 	t->staged = staging ? meta_table_definition(staging) : NULL;
+	t->fits = meta_staging_fits(now, staging);
+	t->places = sql_places_of(now);
 	t->id = now->id;
 	t->version = now->version;
 	t->schema = now->schema;
@@ -51,8 +62,9 @@ static int drop(const struct table *t, const char *name, struct err *err)
 		json_pack("{s:s, s:s, s:b}", "db", t->db, "name", name, "if_exists", 1), err);
 }
 
-/* Creates t->definition under a hidden name, without the properties that add or drop partitions. */
-static int create_hidden(const struct table *t, const char *name)
+/* Creates t->definition under a hidden name, without the properties that add or drop partitions.
+ * beside: on the table's own backends, unless it lacks replicas. */
+static int create_hidden(const struct table *t, const char *name, bool beside)
 {
 	json_t *properties = json_copy(json_object_get(t->definition, "properties"));
 	_cleanup_json_ json_t *keys = data_keys(properties);
@@ -65,15 +77,13 @@ static int create_hidden(const struct table *t, const char *name)
 	json_object_update_new(t->definition,
 	                       json_pack("{s:s, s:b, s:o}", "name", name, "if_not_exists", 1,
 	                                 "properties", properties));
-	return sql_create_placed(t->s, t->definition, t->err);
-}
-
-static bool same_columns(const struct table *t)
-{
-	DATA_EACH(column, json_object_get(t->definition, "columns"))
-		(void)json_object_del(column, "past");
-	return json_equal(json_object_get(t->definition, "columns"),
-	                  json_object_get(t->staged, "columns"));
+	DATA_EACH(replicas, t->places)
+		beside &= (int64_t)json_array_size(replicas) >=
+		          data_get_int(t->definition, "replication_num", 1);
+	json_object_set(t->definition, "replicas", t->places);
+	return beside ? sql_session_submit(t->s, META_CREATE_TABLE, json_incref(t->definition),
+	                                   t->err)
+	              : sql_create_placed(t->s, t->definition, t->err);
 }
 
 int sql_staging_resolve(struct sql_session *s, struct sql_statement *st, struct err *err)
@@ -91,8 +101,8 @@ int sql_staging_resolve(struct sql_session *s, struct sql_statement *st, struct 
 		               "Temporary partitions are not supported with AUTO_INCREMENT; use "
 		               "INSERT OVERWRITE");
 	autofree char *name = meta_staging_name(t.id);
-	if (!data_get(t.staged, "partitions.list.0") && !same_columns(&t) &&
-	    ((t.staged && drop(&t, name, err) < 0) || create_hidden(&t, name) < 0))
+	if (!data_get(t.staged, "partitions.list.0") && !t.fits &&
+	    ((t.staged && drop(&t, name, err) < 0) || create_hidden(&t, name, true) < 0))
 		return err->code;
 	st->alias = st->alias ? st->alias : xstrdup(st->name);
 	free(st->name);
@@ -101,40 +111,32 @@ int sql_staging_resolve(struct sql_session *s, struct sql_statement *st, struct 
 	return 0;
 }
 
-/* Copies these partitions (NULL: all rows) of a table. The ALTER privilege covers reading it. */
-static int copy(const struct table *t, const char *from, const json_t *partitions,
-                struct sql_insert in)
+/* The ALTER privilege covers reading the table. */
+static int copy(const struct table *t, const char *to)
 {
 	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
 	uint64_t rows = 0;
-	if (partitions && !json_array_size(partitions))
-		return 0;
 	sql_add_name(&query, "SELECT * FROM default_catalog.", t->db);
-	sql_add_name(&query, ".", from);
-	DATA_EACH(name, partitions)
-		sql_add_name(&query, name_at ? ", " : " PARTITION (", json_string_value(name));
-	(void)buf_adds(&query, partitions ? ")" : "");
-	t->s->changes_db = in.db = t->db;
-	t->s->changes_table = from;
-	in.query = buf_str(&query);
-	in.whole = true;
+	sql_add_name(&query, ".", t->name);
+	t->s->changes_db = t->db;
+	t->s->changes_table = t->name;
+	const struct sql_insert in = {
+		.db = t->db, .table = to, .query = buf_str(&query), .whole = true
+	};
 	const struct sql_query_context cx = sql_session_write_context(t->s);
 	int rc = sql_query_insert(&cx, &in, &rows, t->err);
 	t->s->changes_table = NULL;
 	return rc;
 }
 
-/* Builds t->definition from the table's partitions `own` and the temporary ones `staged`, then switches to it atomically. */
-static int rewrite(const struct table *t, const json_t *own, const json_t *staged)
+/* Builds t->definition from the table's rows, then switches to it atomically. */
+static int rewrite(const struct table *t)
 {
 	struct meta *m = t->s->server->meta;
 	autofree char *name = sql_temporary_name(t->s, sql_session_context(t->s).query_id);
-	const struct sql_insert in = { .table = name };
-	int rc = create_hidden(t, name);
+	int rc = create_hidden(t, name, false);
 	if (rc == 0)
-		rc = copy(t, t->name, own, in);
-	if (rc == 0 && staged)
-		rc = copy(t, data_text(t->staged, "name"), staged, in);
+		rc = copy(t, name);
 	meta_rdlock(m);
 	if (rc == 0 && meta_is_being_loaded(m, t->id))
 		rc = err_set(t->err, SQL_ERR(1213),
@@ -167,6 +169,11 @@ static int redistribute(const struct table *t, json_t *change)
 	if (*data_text(t->definition, "properties.colocate_with"))
 		return err_set(t->err, SQL_ERR(1064),
 		               "Cannot change the distribution of colocated table '%s'", t->name);
+	if (data_get(t->staged, "partitions.list.0"))
+		return err_set(t->err, SQL_ERR(1064),
+		               "Cannot change the distribution of table '%s' while it has "
+		               "temporary partitions",
+		               t->name);
 	if (keyed && !json_array_size(names))
 		return err_set(t->err, SQL_ERR(1064),
 		               "Only a Duplicate Key table can be distributed randomly");
@@ -179,7 +186,7 @@ static int redistribute(const struct table *t, json_t *change)
 		json_array_set(names, name_at, json_object_get(column, "name"));
 	}
 	json_object_update(t->definition, change);
-	return rewrite(t, NULL, NULL);
+	return rewrite(t);
 }
 
 static int rename_partition(const struct table *t, json_t *from, json_t *to)
@@ -226,25 +233,77 @@ static json_t *coverage(const json_t *partitions)
 	return set;
 }
 
-static int replace_bounds(const struct table *t, const json_t *old, const json_t *new,
-                          const json_t *with, bool renames)
+/* Gives the rowsets of the temporary partitions new ids, and adds those and the version to the command.
+ * Returns [{tablet, source, rowsets}…]. */
+static json_t *plan_links(const struct table *t, json_t *command)
 {
-	_cleanup_json_ json_t *own = json_array();
-	json_t *list = json_array();
-	DATA_EACH(p, data_get(t->definition, "partitions.list")) {
-		if (named(old, json_object_get(p, "name")))
-			continue;
-		json_array_append(list, p);
-		json_array_append(own, json_object_get(p, "name"));
+	_cleanup_meta_rdunlock_ struct meta *m = t->s->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *own = meta_table_by_id(m, t->id),
+				*staging = own ? meta_staging(m, own) : NULL;
+	if (!staging || !meta_staging_fits(own, staging))
+		return NULL;
+	_cleanup_json_ json_t *partitions =
+		meta_partitions_detached(staging, json_object_get(command, "with"));
+	json_t *tablets = json_array(), *links = json_object(), *partition;
+	const char *key;
+	for (size_t i = 0; i < own->n_tablets; i++)
+		json_array_append_new(tablets,
+		                      json_pack("{s:I, s:I, s:[]}", "tablet",
+		                                (json_int_t)own->tablets[i].id, "source",
+		                                (json_int_t)staging->tablets[i].id, "rowsets"));
+	json_object_foreach(partitions, key, partition)
+	{
+		DATA_EACH(rowset, json_object_get(partition, "rowsets")) {
+			char id[SQL_QUERY_ID];
+			fd_random_hex(id, sizeof(id) / 2);
+			if (rpc_is_segment(data_text(rowset, "id")))
+				rpc_mark_segment(id);
+			json_object_set_new(links, data_text(rowset, "id"), json_string(id));
+			json_object_set(rowset, "source_id", json_object_get(rowset, "id"));
+			json_object_set_new(rowset, "id", json_string(id));
+			size_t bucket =
+				(size_t)(data_get_int(rowset, "tablet", 0) - staging->tablets->id);
+			json_array_append(data_get(json_array_get(tablets, bucket), "rowsets"),
+			                  rowset);
+		}
 	}
-	DATA_EACH(p, new) {
-		if (!renames)
-			json_object_set(p, "name",
-			                json_object_get(json_array_get(old, p_at), "name"));
-		json_array_append(list, p);
-	}
-	(void)data_set(t->definition, "partitions.list", list);
-	return rewrite(t, own, with);
+	json_object_update_new(command, json_pack("{s:o, s:I}", "links", links, "version",
+	                                          (json_int_t)staging->version));
+	return tablets;
+}
+
+/* The transaction keeps the links from garbage collection, and delays tablet moves, until the command ends it. */
+static int link_and_replace(const struct table *t, json_t *command)
+{
+	struct sql_server *server = t->s->server;
+	_cleanup_meta_txn_ struct meta_txn_begun txn = { 0 };
+	const struct meta_txn_request rq = {
+		.db = t->db,
+		.table = t->name,
+		.user = t->s->user,
+		.timeout_ms = sql_session_write_context(t->s).query_timeout_ms,
+		.resolve = cluster_resolve,
+		.resolve_arg = server->cluster,
+		.s3_json = server->s3_json,
+		.s3_path = server->s3_path
+	};
+	int rc = meta_txn_begin(server->meta, &rq, &txn, t->err);
+	if (rc < 0)
+		return rc;
+	_cleanup_json_ json_t *tablets = plan_links(t, command);
+	DATA_EACH(one, tablets)
+		if (rc == 0 && data_get(one, "rowsets.0"))
+			rc = cluster_link_rowsets(server->cluster, data_get_int(one, "tablet", 0),
+			                          data_get_int(one, "source", 0),
+			                          json_object_get(one, "rowsets"), t->err);
+	json_object_set_new(command, "txn", json_integer(txn.txn));
+	if (rc == 0)
+		rc = sql_session_submit(t->s, META_REPLACE_PARTITIONS, json_incref(command),
+		                        t->err);
+	if (rc < 0)
+		(void)meta_txn_abort(server->meta, txn.txn, t->err->msg, &(struct err)ERR_INIT);
+	return rc;
 }
 
 static int flag(const struct table *t, json_t *properties, const char *name, bool *value)
@@ -277,28 +336,15 @@ static int replace_partitions(const struct table *t, const json_t *change)
 		return err_set(t->err, SQL_ERR(1064),
 		               "The temporary partitions do not cover the same values; set "
 		               "'strict_range' = 'false' to allow that");
-	renames |= !same;
-	DATA_EACH(p, new)
-		same = same &&
-		       json_equal(json_object_get(p, "values"),
-		                  json_object_get(json_array_get(old, p_at), "values")) &&
-		       !(renames && named(data_get(t->definition, "partitions.list"),
-		                          json_object_get(p, "name")));
-	if (!same)
-		return replace_bounds(t, old, new, with, renames);
-	int rc = copy(t, data_text(t->staged, "name"), with,
-	              (struct sql_insert){ .table = t->name,
-	                                   .replace = true,
-	                                   .overwrite = true,
-	                                   .partitions = names });
-	DATA_EACH(name, renames ? names : NULL)
-		rc = rc < 0 ? rc : rename_partition(t, name, json_array_get(with, name_at));
-	return rc;
+	_cleanup_json_ json_t *command =
+		json_pack("{s:s, s:s, s:O, s:O, s:b}", "db", t->db, "name", t->name, "replace",
+	                  names, "with", with, "rename", renames || !same);
+	return link_and_replace(t, command);
 }
 
 static int reorganize(struct sql_session *s, const struct sql_statement *st, struct err *err)
 {
-	_cleanup_(table_clear) struct table t = { .s = s, .err = err }, after = t;
+	_cleanup_(table_clear) struct table t = { .s = s, .err = err };
 	json_t *change = st->payload;
 	if (table_read(&t, st) < 0)
 		return err->code;
@@ -307,13 +353,7 @@ static int reorganize(struct sql_session *s, const struct sql_statement *st, str
 	if (json_object_get(change, "to"))
 		return rename_partition(&t, json_object_get(change, "partition"),
 		                        json_object_get(change, "to"));
-	if (replace_partitions(&t, change) < 0 || table_read(&after, st) < 0)
-		return err->code;
-	return sql_session_submit(s, META_DROP_PARTITIONS,
-	                          json_pack("{s:s, s:s, s:b, s:O}", "db", t.db, "name",
-	                                    data_text(after.staged, "name"), "if_exists", 1,
-	                                    "names", json_object_get(change, "with")),
-	                          err);
+	return replace_partitions(&t, change);
 }
 
 int sql_run_reorganize(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

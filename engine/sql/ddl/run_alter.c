@@ -15,6 +15,8 @@
 #include "engine/sql/jobs/retention.h"
 #include "engine/common/types/defaults.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/sql/session/settings.h"
+#include "engine/catalog/meta/readers.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -410,10 +412,13 @@ static int alter_partitions(struct sql_session *s, const struct sql_statement *s
 		return err->code;
 	for (size_t i = 0; i < st->names.n; i++)
 		json_array_append_new(names, json_string(st->names.v[i]));
+	bool keep = !st->force && !st->truncate && !meta_is_hidden(st->name) &&
+	            sql_setting(s->server, SQL_TRASH_SECONDS) && meta_all_upgraded(s->server->meta);
 	return sql_session_submit(s, META_DROP_PARTITIONS,
-	                          json_pack("{s:s, s:s, s:b, s:b, s:o}", "db", db, "name", st->name,
-	                                    "if_exists", st->if_exists, "only_rows", st->truncate,
-	                                    "names", names),
+	                          json_pack("{s:s, s:s, s:b, s:b, s:o, s:I}", "db", db, "name",
+	                                    st->name, "if_exists", st->if_exists, "only_rows",
+	                                    st->truncate, "names", names, "ts",
+	                                    (json_int_t)(keep ? clock_real_ms() : 0)),
 	                          err);
 }
 

@@ -11,6 +11,7 @@
 #include "engine/sql/jobs/retention.h"
 #include "engine/sql/ddl/volumes.h"
 #include "engine/sql/session/settings.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -120,38 +121,61 @@ static json_t *columns_json(const struct sql_create_table *c)
 	return columns;
 }
 
-/* Live backends that may take tablets. */
-static size_t usable_backends(struct sql_session *s, struct cluster_node **ret)
+struct backends { /* those that may take tablets */
+	struct cluster_node *v;
+	size_t live, n; /* the live ones come first */
+};
+
+static void backends_clear(struct backends *b)
+{
+	free(b->v);
+}
+
+static struct backends usable_backends(struct sql_session *s)
 {
 	size_t n = 0;
-	struct cluster_node *nodes = cluster_list(s->server->cluster, 1u << META_BE, &n);
-	size_t kept = 0;
-	for (size_t i = 0; i < n; i++) {
-		if (nodes[i].alive && !nodes[i].decommissioned && !nodes[i].draining)
-			nodes[kept++] = nodes[i];
-	}
-	*ret = nodes;
-	return kept;
+	autofree struct cluster_node *all = cluster_list(s->server->cluster, 1u << META_BE, &n);
+	struct backends b = { .v = xcalloc(n + 1, sizeof(*b.v)) };
+	for (size_t i = 0; i < n; i++)
+		if (!all[i].decommissioned && all[i].alive && !all[i].draining)
+			b.v[b.n++] = all[i];
+	b.live = b.n;
+	for (size_t i = 0; i < n; i++)
+		if (!all[i].decommissioned && (!all[i].alive || all[i].draining))
+			b.v[b.n++] = all[i];
+	return b;
+}
+
+/* A minority of the replicas may be on backends that are down; repair fills them later. */
+static int64_t most_replicas(const struct backends *b)
+{
+	return (int64_t)(b->n < 2 * b->live ? b->n : b->live ? 2 * b->live - 1 : 0);
 }
 
 static int choose_replication(struct sql_session *s, const json_t *properties, const char *table,
-                              const struct cluster_node *nodes, size_t n, int64_t *ret,
-                              struct err *err)
+                              const struct backends *nodes, int64_t *ret, struct err *err)
 {
 	const char *text = data_get_str(properties, "replication_num");
 	/* StarRocks' default is 3 and fails below three backends; here a first table works on one. */
 	int64_t want = sql_setting(s->server, SQL_DEFAULT_REPLICAS);
-	if (want > (int64_t)n)
-		want = (int64_t)n;
+	if (want > (int64_t)nodes->n)
+		want = (int64_t)nodes->n;
+	if (!text && nodes->live && want > most_replicas(nodes)) {
+		want = most_replicas(nodes);
+		sql_warn(s, 1105,
+		         "Table '%s' has replication_num %lld because only %zu of %zu backends are "
+		         "alive; raise it with ALTER TABLE",
+		         table, (long long)want, nodes->live, nodes->n);
+	}
 	if (want < 1)
 		want = 1;
 	if (text && (str_to_i64(str_of(text), &want) < 0 || want < 1 || want > META_REPLICAS_MAX))
 		return err_set(err, SQL_ERR(1064), "Invalid replication_num '%s': 1 to %d", text,
 		               META_REPLICAS_MAX);
-	if ((uint64_t)want > n) {
+	if (want > most_replicas(nodes)) {
 		_cleanup_buf_ struct buf alive = BUF_INIT(200);
-		for (size_t i = 0; i < n; i++)
-			(void)buf_addf(&alive, "%s%lld", i ? "," : "", (long long)nodes[i].id);
+		for (size_t i = 0; i < nodes->live; i++)
+			(void)buf_addf(&alive, "%s%lld", i ? "," : "", (long long)nodes->v[i].id);
 		return err_set(
 			err, SQL_ERR(1064),
 			"Table replication num should be less than or equal to the number of "
@@ -181,8 +205,7 @@ static json_t *table_properties(const struct sql_create_table *c)
 /* p: create_table's payload but for the replicas. */
 static int place(struct sql_session *s, json_t *p, struct err *err)
 {
-	autofree struct cluster_node *nodes = NULL;
-	size_t n = usable_backends(s, &nodes);
+	_cleanup_(backends_clear) struct backends nodes = usable_backends(s);
 	const struct sql_placement placement = {
 		.db = data_get_str(p, "db"),
 		.group = data_get_str(p, "properties.colocate_with"),
@@ -191,10 +214,14 @@ static int place(struct sql_session *s, json_t *p, struct err *err)
 		.replicas = data_get_int(p, "replication_num", 1),
 		.n_distribution = json_array_size(json_object_get(p, "distribution")),
 	};
+	size_t n = (size_t)placement.replicas > nodes.live &&
+	                           placement.replicas <= most_replicas(&nodes)
+	                   ? (size_t)placement.replicas
+	                   : nodes.live;
 	json_t *places = NULL;
 	int rc = 0;
 	if (strcmp(data_get_str(p, "storage"), "local") == 0)
-		rc = sql_place_tablets(s->server->meta, &placement, nodes, n, &places, err);
+		rc = sql_place_tablets(s->server->meta, &placement, nodes.v, n, &places, err);
 	if (rc < 0)
 		return rc;
 	json_object_set_new(p, "replicas", places ? places : json_array());
@@ -210,12 +237,11 @@ int sql_create_placed(struct sql_session *s, json_t *p, struct err *err)
 int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *properties,
                        struct err *err)
 {
-	autofree struct cluster_node *nodes = NULL;
-	size_t n = usable_backends(s, &nodes);
+	_cleanup_(backends_clear) struct backends nodes = usable_backends(s);
 	int64_t replicas = data_get_int(definition, "replication_num", 1);
-	int rc = json_object_get(properties, "replication_num") || (uint64_t)replicas > n
-	                 ? choose_replication(s, properties, data_text(definition, "name"), nodes,
-	                                      n, &replicas, err)
+	int rc = json_object_get(properties, "replication_num") || replicas > most_replicas(&nodes)
+	                 ? choose_replication(s, properties, data_text(definition, "name"), &nodes,
+	                                      &replicas, err)
 	                 : 0;
 	json_object_set_new(definition, "replication_num", json_integer(replicas));
 	return rc < 0 ? rc : place(s, definition, err);
@@ -228,18 +254,16 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 	if (sql_volume_choose(s, db, c->properties, err) < 0)
 		return err->code;
 	bool bucket = data_get_str(c->properties, "storage_volume") != NULL;
-	autofree struct cluster_node *nodes = NULL;
-	size_t n = usable_backends(s, &nodes);
+	_cleanup_(backends_clear) struct backends nodes = usable_backends(s);
 	int64_t replication = 1, buckets = c->buckets;
 	int rc = sql_partition_check_table(c->properties, c->partitions, err);
 	if (rc == 0 && !bucket)
-		rc = choose_replication(s, c->properties, st->name, nodes, n, &replication, err);
+		rc = choose_replication(s, c->properties, st->name, &nodes, &replication, err);
 	if (rc < 0)
 		return rc;
+	size_t n = nodes.live > (size_t)replication ? nodes.live : (size_t)replication;
 	if (!buckets)
-		buckets = bucket || n < 1           ? 1
-		          : n > BUCKETS_DEFAULT_MAX ? BUCKETS_DEFAULT_MAX
-		                                    : (int64_t)n;
+		buckets = bucket ? 1 : n > BUCKETS_DEFAULT_MAX ? BUCKETS_DEFAULT_MAX : (int64_t)n;
 	_cleanup_json_ json_t *payload = json_pack(
 		"{s:s, s:s, s:b, s:o, s:s, s:o, s:o, s:I, s:I, s:s, s:o, s:s*, s:o*}", "db", db,
 		"name", st->name, "if_not_exists", st->if_exists && !c->query.p, "columns",

@@ -7,6 +7,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/settings.h"
+#include "engine/catalog/state/detached.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -24,9 +25,14 @@ int sql_run_recover(struct sql_session *s, const struct sql_statement *st, struc
 		rc = sql_refuse_system(db, err);
 	if (rc < 0)
 		return rc;
-	json_t *p = st->name ? json_pack("{s:s, s:s}", "db", db, "name", st->name)
+	json_t *p = st->name ? json_pack("{s:s, s:s, s:s*}", "db", db, "name", st->name,
+	                                 "partition", st->other)
 	                     : json_pack("{s:s}", "name", db);
-	rc = sql_session_submit(s, st->name ? META_RECOVER_TABLE : META_RECOVER_DATABASE, p, err);
+	rc = sql_session_submit(s,
+	                        st->other  ? META_RECOVER_PARTITION
+	                        : st->name ? META_RECOVER_TABLE
+	                                   : META_RECOVER_DATABASE,
+	                        p, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 
@@ -38,6 +44,23 @@ static bool is_first(struct meta *m, const struct meta_table *t)
 	while (one->discarded_db != t->discarded_db)
 		one = meta_next_stored(m, &at);
 	return one == t;
+}
+
+static void add_partitions(struct sql_session *s, struct sql_rows *rows)
+{
+	struct meta *m = s->server->meta;
+	void *at = NULL;
+	for (const json_t *p; (p = meta_next_dropped(m, &at));) {
+		const struct meta_table *t = meta_table_by_id(m, data_get_int(p, "table", 0));
+		if (!t || !sql_sees_table(s, t))
+			continue;
+		sql_rows_add(rows, "Partition");
+		sql_rows_add(rows, data_text(p, "name"));
+		sql_rows_addf(rows, "%lld", (long long)meta_db_id(m, t->db));
+		sql_rows_addf(rows, "%lld", (long long)t->id);
+		sql_rows_addf(rows, "%lld", (long long)data_get_int(p, "id", 0));
+		sql_rows_add_time(rows, data_get_int(p, "ts", 0));
+	}
 }
 
 void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows)
@@ -65,6 +88,7 @@ void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows)
 		sql_rows_add(rows, NULL);
 		sql_rows_add_time(rows, t->discarded_ts);
 	}
+	add_partitions(s, rows);
 	meta_rdunlock(m);
 }
 
@@ -81,9 +105,9 @@ static bool disk_is_short(struct sql_server *server)
 /* When the one that has been there for the longest was dropped; 0: there is none. */
 static int64_t oldest(struct meta *m)
 {
-	int64_t ts = 0;
 	size_t at = 0;
 	meta_rdlock(m);
+	int64_t ts = data_get_int(meta_next_dropped(m, &(void *){ NULL }), "ts", 0);
 	for (const struct meta_table *t = meta_next_stored(m, &at); t; t = meta_next_stored(m, &at))
 		if (t->discarded_ts && (!ts || t->discarded_ts < ts))
 			ts = t->discarded_ts;
@@ -97,24 +121,21 @@ bool sql_trash_upkeep(struct sql_server *server, bool hurry)
 	struct err err = ERR_INIT;
 	int64_t before = clock_real_ms() - 1000 * sql_setting(server, SQL_TRASH_SECONDS),
 		first = oldest(m);
-	size_t at = 0, n = 0;
+
 	sql_temporary_sweep(server);
 	if (!first || !meta_leads(m))
 		return false;
 	hurry = hurry && first > before && disk_is_short(server);
 	if (hurry)
 		before = first;
-	meta_rdlock(m);
-	for (const struct meta_table *t = meta_next_stored(m, &at); t; t = meta_next_stored(m, &at))
-		n += t->discarded_ts && t->discarded_ts <= before;
-	meta_rdunlock(m);
-	if (!n)
+	if (first > before)
 		return false;
 	if (meta_submit(m, META_FORGET_DISCARDED, json_pack("{s:I}", "before", (json_int_t)before),
 	                NULL, &err) < 0)
 		log_warn("what was dropped is kept for longer: %s", err.msg);
 	else
-		log_info("%zu tables that were dropped %lld s ago or earlier are gone for good", n,
-		         (long long)((clock_real_ms() - before) / 1000));
+		log_info(
+			"deleted the tables and partitions that were dropped %lld s ago or earlier",
+			(long long)((clock_real_ms() - before) / 1000));
 	return hurry;
 }

@@ -19,4 +19,7 @@ int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, c
 int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answer,
                   struct err *err);
 
+/* Sets the time zone of a load. given NULL: the global one. */
+int sql_load_zone(struct sql_query_context *cx, const char *given, struct err *err);
+
 #endif

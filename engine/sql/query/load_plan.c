@@ -30,7 +30,7 @@ static json_t *fields_of(const json_t *names, const json_t *columns)
 	return fields;
 }
 
-static int set_zone(struct sql_query_context *cx, const char *given, struct err *err)
+int sql_load_zone(struct sql_query_context *cx, const char *given, struct err *err)
 {
 	autofree char *zone = NULL;
 	if (given && sql_zone_parse(cx->server->parser, given, &zone, err) < 0)
@@ -49,7 +49,7 @@ int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answ
 		                        .user = "root" };
 	const json_t *expressions = json_object_get(request, "expressions");
 	const char *where = data_get_str(request, "where");
-	if (set_zone(&cx, data_get_str(request, "timezone"), err) < 0)
+	if (sql_load_zone(&cx, data_get_str(request, "timezone"), err) < 0)
 		return err->code;
 	json_t *trees = json_object(), *tree = NULL;
 	json_object_set_new(answer, "expressions", trees);

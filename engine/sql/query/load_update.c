@@ -7,6 +7,7 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/show.h"
 #include "engine/common/types/defaults.h"
+#include "engine/sql/query/expression.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -141,6 +142,8 @@ static void add_default(struct buf *b, const json_t *column, int64_t first_id)
 	const char *text = data_get_str(column, "default"), *type = data_text(column, "type");
 	if (text && meta_is_auto(type, text))
 		(void)buf_addf(b, "ROW_NUMBER() OVER () + %lld", (long long)first_id - 1);
+	else if (data_get_bool(column, "default_in_utc", false))
+		(void)buf_adds(b, "now()");
 	else if (types_default_is_uuid(text))
 		(void)buf_adds(b, text);
 	else if (text)
@@ -266,12 +269,14 @@ int sql_load_update(struct sql_server *server, const json_t *message, int64_t *r
 	int rc = write_all(server, txn, &loaded, condition, &db, &table, &query, err);
 	for (int i = 0; rc == 0 && i < TRIES; i++) {
 		fd_random_hex(id, 16);
-		const struct sql_query_context cx = { .server = server,
-			                              .db = db,
-			                              .user = "root",
-			                              .query_id = id,
-			                              .query_timeout_ms = TIMEOUT_MS,
-			                              .pending_timeout_ms = TIMEOUT_MS };
+		struct sql_query_context cx = { .server = server,
+			                        .db = db,
+			                        .user = "root",
+			                        .query_id = id,
+			                        .query_timeout_ms = TIMEOUT_MS,
+			                        .pending_timeout_ms = TIMEOUT_MS };
+		if (sql_load_zone(&cx, data_get_str(message, "update.timezone"), err) < 0)
+			return err->code;
 		const struct sql_insert insert = { .db = db,
 			                           .table = table,
 			                           .query = { buf_cstr(&query), query.len },

@@ -5,6 +5,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/catalog/meta/txn.h"
+#include "engine/catalog/meta/write_order.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/cluster/nodes/resolve.h"
 #include "engine/sql/query/lake.h"
@@ -331,6 +332,9 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 		rc = sql_txn_may_change(insert->within, txn.table, insert->partial, err);
 	if (rc == 0 && insert->queues)
 		rc = sql_conflict_wait(&q, &txn);
+	else if (rc == 0 && (insert->partial || insert->loaded))
+		rc = meta_write_order_begin(cx->server->meta, txn.txn,
+		                            insert->within ? 0 : cx->query_timeout_ms, err);
 	if (insert->takes)
 		add_op(txn.output);
 

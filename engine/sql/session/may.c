@@ -261,6 +261,8 @@ int sql_may_run(struct sql_session *s, const struct sql_statement *st, struct er
 		return sql_may(s, META_ON_CATALOG, meta_is_external(st->name) ? st->name : NULL,
 		               NULL, META_MAY(CREATE_DATABASE), err);
 	case SQL_STATEMENT_RECOVER:
+		if (st->other)
+			return sql_may(s, META_ON_TABLE, db, st->name, META_MAY(ALTER), err);
 		return st->name
 		               ? sql_may(s, META_ON_DATABASE, db, NULL, META_MAY(CREATE_TABLE), err)
 		               : sql_may(s, META_ON_CATALOG, NULL, NULL, META_MAY(CREATE_DATABASE),

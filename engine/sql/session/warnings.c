@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "engine/sql/session/session_priv.h"
+#include "engine/common/segment/compression.h"
 #include "lib/data/json.h"
 
 void sql_warn(struct sql_session *s, int code, const char *format, ...)
@@ -33,11 +34,9 @@ void sql_warn_properties(struct sql_session *s, const json_t *properties)
 		"storage_medium",
 		"storage_cooldown_time",
 		"storage_cooldown_ttl",
-		"compression",
 		"in_memory",
 		"replicated_storage",
 		"bucket_size",
-		"datacache.enable",
 		"datacache.partition_duration",
 		"enable_async_write_back",
 		"fast_schema_evolution",
@@ -74,4 +73,7 @@ void sql_warn_properties(struct sql_session *s, const json_t *properties)
 	for (size_t i = 0; i < ARRAY_LEN(ignored); i++)
 		if (json_object_get(properties, ignored[i]))
 			sql_warn_ignored(s, "Property", ignored[i]);
+	const char *codec = data_get_str(properties, "compression");
+	if (codec && segment_compression_of(codec) == SEGMENT_COMPRESSION_AUTO)
+		sql_warn_ignored(s, "Compression", codec);
 }

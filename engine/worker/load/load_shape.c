@@ -92,6 +92,7 @@ static int shape_update(struct node_load *l)
 	json_t *names = json_array();
 	l->update = json_pack("{s:o, s:b}", "columns", names, "op",
 	                      data_get_bool(l->output, "op", false));
+	(void)json_object_set(l->update, "timezone", json_object_get(l->spec.headers, "timezone"));
 	if (!data_get_bool(l->output, "merge.deletes", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "%s: only tables with a PRIMARY KEY can have them", what);

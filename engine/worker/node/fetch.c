@@ -92,6 +92,7 @@ static int fetch_object(struct node_ctx *c, struct file *f)
 	const struct node_object o = { .s3 = f->s3,
 		                       .object = f->from,
 		                       .columns = f->columns,
+		                       .uncached = data_get_bool(f->input, "uncached", false),
 		                       .keyed = json_object_get(f->input, "merge") &&
 		                                !data_get(f->input, "merge.how") };
 	struct node_object_file file;

@@ -183,7 +183,8 @@ struct node_object {
 	const json_t *object, *columns; /* NULL: its footer */
 	const char *owner;              /* nobody else gets this copy; may be NULL */
 	bool whole, packed /* never decoded */;
-	bool keyed; /* of a table with delete vectors: it is decoded at once */
+	bool keyed;    /* of a table with delete vectors: it is decoded at once */
+	bool uncached; /* only its footer is added to the cache */
 };
 /* A Parquet file in which other columns may be missing, a segment (native), or a stub (stream.h). */
 struct node_object_file {

@@ -36,6 +36,12 @@ struct load {
 	struct store_holes holes; /* within what is needed */
 };
 
+/* A reader that cannot stream an uncached object gets a copy of its own, which is deleted after use. */
+static bool is_private(const struct node_ctx *c, const struct node_object *o)
+{
+	return o->uncached && !c->stream;
+}
+
 static int load_init(struct load *l, struct node_ctx *c, const struct node_object *o,
                      struct err *err)
 {
@@ -49,12 +55,16 @@ static int load_init(struct load *l, struct node_ctx *c, const struct node_objec
 		            .staged = -1 };
 	data_get_copy(o->object, "etag", l->known.etag, sizeof(l->known.etag));
 	/* Each segment of an external table is a scan of its own, which a small file is not worth. */
-	if (!o->packed && json_array_size(o->columns) && !(o->owner && l->known.bytes < SMALL))
+	if (!o->packed && !o->uncached && json_array_size(o->columns) &&
+	    !(o->owner && l->known.bytes < SMALL))
 		l->hot_columns = o->columns;
 	int rc = o->lake ? node_lake_target(o, &l->lake_s3, err) : 0;
 	if (rc == 0)
-		l->name = xasprintf("%s%s\n%s\n%s\n%s", o->owner ? o->owner : "", l->s3->endpoint,
-		                    l->s3->bucket, l->key, l->known.etag);
+		l->name = xasprintf("%s%s\n%s\n%s\n%s",
+		                    is_private(c, o) ? c->scratch
+		                    : o->owner       ? o->owner
+		                                     : "",
+		                    l->s3->endpoint, l->s3->bucket, l->key, l->known.etag);
 	return rc;
 }
 
@@ -219,6 +229,8 @@ bool node_object_has(const char *path, int64_t size, const json_t *columns)
 /* Complete columns are read without the worker's help, and can become a segment. */
 static bool worth_completing(const struct load *l, int64_t column_bytes)
 {
+	if (l->object->uncached)
+		return !l->holes.bytes;
 	if (l->object->keyed || l->holes.bytes <= column_bytes / 4)
 		return true;
 	bool hot = l->hot_columns &&
@@ -243,7 +255,7 @@ static int fetch_columns(struct load *l, char **ret_stub, struct err *err)
 	struct node_stream *stream = o->columns ? l->ctx->stream : NULL;
 	if (!store_cache_sparse(l->cache))
 		return pin(l, true, err);
-	bool whole = o->whole || (l->known.bytes <= SMALL && fits_whole(l));
+	bool whole = o->whole || (l->known.bytes <= SMALL && !o->uncached && fits_whole(l));
 	int rc = pin(l, whole, err);
 	if (rc == 0)
 		rc = o->whole ? fetch_tail(l, l->known.bytes, err) : fetch_footer(l, err);
@@ -267,6 +279,8 @@ int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct no
 		segment = node_transcoded(c->node->transcoder, l.name, l.hot_columns);
 	if (rc == 0 && !segment)
 		rc = fetch_columns(&l, &ret->path, err);
+	if (l.cached && is_private(c, o))
+		store_cache_condemn(l.cache, l.cached);
 	if (rc < 0 || ret->path)
 		return rc;
 	if (!segment && l.hot_columns && o->keyed)
@@ -313,7 +327,7 @@ int node_object_read(struct node_ctx *c, const struct node_object *o, const stru
 	}
 	if (rc == 0)
 		rc = send_until(r, l.fd, &at, r->range.end, err);
-	if (rc == 0) /* the scan has its bytes, whether or not they can be cached */
+	if (rc == 0 && !o->uncached) /* the scan has its bytes, whether or not they can be cached */
 		(void)store_cache_fill(l.cache, l.cached, l.staged, &l.holes, false, NULL);
 	return rc;
 }

@@ -42,7 +42,8 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 	static const char *const same[] = { "partitions",      "keys",  "codec",
 		                            "columns",         "sort",  "distribution",
 		                            "rows_per_object", "merge", "route",
-		                            "index",           "lake",  "unload" };
+		                            "compression",     "index", "lake",
+		                            "unload" };
 	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
 		json_t *value = json_object_get(output, same[i]);
 		if (value)

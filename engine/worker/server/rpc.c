@@ -296,18 +296,26 @@ static bool clone_stop(void *arg)
 	return http_req_gone(one->req) || atomic_load(&one->node->state) == NODE_STOPPING;
 }
 
-static int clone_rowset(struct node *n, struct http_req *req, const char *from,
+static int clone_rowset(struct node *n, struct http_req *req, const char *from, const json_t *item,
                         const struct store_rowset *rowset, struct err *err)
 {
 	_cleanup_(store_writer_freep) struct store_writer *writer = NULL;
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	struct store_rowset got;
-	int rc = store_writer_new(n->store, rowset->tablet, rowset->id, &writer, err);
+	struct store_rowset got, source = *rowset;
+	int rc = STORE_ABSENT;
+	if (store_id_valid(data_text(item, "source_id"))) {
+		source.tablet = data_get_int(item, "source_tablet", 0);
+		data_get_copy(item, "source_id", source.id, sizeof(source.id));
+		rc = store_link(n->store, &source, rowset, err);
+	}
+	if (rc != STORE_ABSENT)
+		return rc;
+	rc = store_writer_new(n->store, rowset->tablet, rowset->id, &writer, err);
 	if (rc < 0)
 		return rc;
 	struct clone_one one = { n, writer, ERR_INIT, req };
 	autofree char *url = xasprintf("http://%s/rpc/v1/tablets/%" PRId64 "/%s", from,
-	                               rowset->tablet, rowset->id);
+	                               source.tablet, source.id);
 	const struct http_call call = { .url = url,
 		                        .by = deadline_in(CLONE_MS),
 		                        .idle_timeout_ms = CLONE_IDLE_MS,
@@ -343,7 +351,7 @@ static void clone_job(void *arg)
 		struct store_rowset rowset;
 		rc = node_rowset_decode(item, tablet, &rowset, &err);
 		if (rc == 0 && !store_has(c->node->store, &rowset)) {
-			rc = clone_rowset(c->node, c->req, from, &rowset, &err);
+			rc = clone_rowset(c->node, c->req, from, item, &rowset, &err);
 			copied += rc == 0;
 		}
 		lacks |= rc < 0;

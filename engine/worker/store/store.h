@@ -57,6 +57,10 @@ DEFINE_CLEANUP(struct store_writer, store_writer_free)
 int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
                   struct err *err);
 
+/* Installs `rowset` as a hard link to `source`. STORE_ABSENT: the source is not here, or cannot be linked. */
+int store_link(struct store *s, const struct store_rowset *source,
+               const struct store_rowset *rowset, struct err *err);
+
 /* The path of a rowset for reading, pinned until store_unpin(). NULL: not here, or not with these
  * bytes and this checksum. */
 struct store_entry *store_pin(struct store *s, const struct store_rowset *rowset, char **ret_path);

@@ -149,6 +149,25 @@ int store_writer_commit(struct store_writer *w, uint32_t crc, struct store_rowse
 	return rc;
 }
 
+int store_link(struct store *s, const struct store_rowset *source,
+               const struct store_rowset *rowset, struct err *err)
+{
+	autofree char *path = NULL;
+	if (check_names(rowset->tablet, rowset->id, err) < 0)
+		return -EINVAL;
+	struct store_entry *e = store_has(s, source) ? store_pin(s, source, &path) : NULL;
+	if (!e)
+		return STORE_ABSENT;
+	autofree char *linked = xasprintf("%s/tmp/%s-link", e->volume->root, rowset->id);
+	/* After a restart, garbage collection takes a rowset's age from its modification time. */
+	int rc = link(path, linked) < 0 || utimensat(AT_FDCWD, linked, NULL, 0) < 0
+	                 ? STORE_ABSENT
+	                 : place(s, e->volume, linked, rowset, err);
+	(void)unlink(linked);
+	store_unpin(s, e);
+	return rc;
+}
+
 static int copy_in(struct store *s, int fd, const struct store_rowset *rowset, struct err *err)
 {
 	enum { CHUNK = 1 << 20 };
