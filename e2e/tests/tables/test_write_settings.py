@@ -1,4 +1,4 @@
-"""The order of partial updates, their time zone, and the table properties that affect files."""
+"""The order of partial updates, their time zone, the table properties that affect files, and what workers report."""
 
 import contextlib
 
@@ -71,3 +71,14 @@ def test_a_table_stays_out_of_the_data_cache(engine):
     engine.wait("only the footer is cached", lambda: cached_after_scan() < size / 2)
     engine.sql("ALTER TABLE d.cold SET ('datacache.enable' = 'true')")
     engine.wait("the object is cached", lambda: cached_after_scan() > size / 2)
+
+
+def test_workers_report_their_settings_and_rejected_rows(engine):
+    configs = "SELECT value FROM information_schema.be_configs WHERE name = 'roost_bucket_path'"
+    logs = "SELECT tracking_log FROM information_schema.load_tracking_logs WHERE label = 'dirty' AND database_name = 'd'"
+    engine.sql("CREATE TABLE d.strict (k INT NOT NULL)")
+    assert engine.stream_load("d", "strict", "1\noops\n", label="dirty")["Status"] == "Fail"
+    assert engine.sql(configs) == ((str(engine.buckets),),) * 2
+    assert "not nullable (row 2)" in engine.scalar(logs)
+    engine.sql("CREATE USER other")
+    assert engine.sql(configs, user="other") == engine.sql(logs, user="other") == ()

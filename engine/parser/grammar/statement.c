@@ -175,9 +175,7 @@ int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 	}
 	parse_insert_options(p, st);
 	if (p->rc == 0 && st->by_name && st->names.n)
-		return p->rc = err_set(
-			       p->err, SQL_ERR(1064),
-			       "Cannot use COLUMN LIST and BY NAME clause together in insert");
+		p->ignored = "A column list with BY NAME";
 	if (p->rc == 0 && !at_query(p))
 		return sql_unexpected(p, "VALUES or a query");
 	st->query = rest_of(p);
@@ -197,7 +195,8 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 		while (sql_accept(p, "DEFAULT") || sql_accept(p, "CHARACTER") ||
 		       sql_accept(p, "SET") || sql_accept(p, "CHARSET") ||
 		       sql_accept(p, "COLLATE") || sql_accept(p, "=") || sql_accept(p, "utf8mb4") ||
-		       sql_accept(p, "utf8") || sql_accept(p, "utf8mb4_general_ci"))
+		       sql_accept(p, "utf8") || sql_accept(p, "utf8_general_ci") ||
+		       sql_accept(p, "utf8mb4_general_ci"))
 			;
 		return sql_expect_end(p);
 	}
@@ -290,6 +289,7 @@ static int parse_truncate(struct sql_parser *p, struct sql_statement *st)
 	sql_advance(p);
 	(void)sql_accept(p, "TABLE");
 	(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
+	st->temporary = sql_accept_temporary(p);
 	if (sql_accept(p, "PARTITION") || sql_accept(p, "PARTITIONS")) {
 		(void)sql_expect(p, "(");
 		do {
@@ -329,6 +329,17 @@ static int parse_transaction(struct sql_parser *p, struct sql_statement *st)
 	else
 		(void)(sql_accept(p, "READ WRITE") || sql_accept(p, "WORK") ||
 		       sql_accept(p, "AND NO CHAIN") || sql_accept(p, "TRANSACTION"));
+	if (st->kind == SQL_STATEMENT_ROLLBACK &&
+	    (sql_accept(p, "TO SAVEPOINT") || sql_accept(p, "TO")))
+		(void)sql_expect_name(p, "a savepoint", &st->label);
+	return sql_expect_end(p);
+}
+
+static int parse_savepoint(struct sql_parser *p, struct sql_statement *st)
+{
+	st->kind = sql_accept(p, "RELEASE") ? SQL_STATEMENT_RELEASE : SQL_STATEMENT_SAVEPOINT;
+	(void)sql_expect(p, "SAVEPOINT");
+	(void)sql_expect_name(p, "a savepoint", &st->label);
 	return sql_expect_end(p);
 }
 
@@ -369,12 +380,13 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 		{ "ANALYZE", sql_parse_analyze },  { "BEGIN", parse_transaction },
 		{ "START", parse_transaction },    { "COMMIT", parse_transaction },
 		{ "ROLLBACK", parse_transaction }, { "REFRESH", sql_parse_refresh },
-		{ "RECOVER", parse_recover },
+		{ "RECOVER", parse_recover },      { "SAVEPOINT", parse_savepoint },
+		{ "RELEASE", parse_savepoint },
 	};
 	static const char *const not_built[] = {
-		"MERGE",     "ADMIN",   "EXPORT",  "LOAD",    "PAUSE",     "RESUME",    "STOP",
-		"INSTALL",   "SYNC",    "CLEAN",   "CALL",    "LOCK",      "UNLOCK",    "FLUSH",
-		"SAVEPOINT", "RELEASE", "REPLACE", "HANDLER", "UNINSTALL", "TRANSLATE",
+		"MERGE",  "ADMIN",   "EXPORT",  "LOAD",    "PAUSE",     "RESUME",
+		"STOP",   "INSTALL", "SYNC",    "CLEAN",   "CALL",      "LOCK",
+		"UNLOCK", "FLUSH",   "REPLACE", "HANDLER", "UNINSTALL", "TRANSLATE",
 	};
 	if (parse_no_effect(p, st) || sql_parse_reorganize(p, st) || sql_parse_workload(p, st) ||
 	    sql_parse_catalog(p, st) || sql_parse_task(p, st) || sql_parse_backup(p, st) ||

@@ -57,6 +57,8 @@
 	X(DEALLOCATE, deallocate)           \
 	X(BEGIN, begin)                     \
 	X(COMMIT, commit)                   \
+	X(SAVEPOINT, savepoint)             \
+	X(RELEASE, release)                 \
 	X(ROLLBACK, rollback)               \
 	X(NOTHING, nothing)
 

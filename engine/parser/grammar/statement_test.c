@@ -175,7 +175,7 @@ static void queries_and_inserts(void **state)
 		{ "begin", "begin" },
 		{ "START TRANSACTION WITH CONSISTENT SNAPSHOT", "begin" },
 		{ "commit work", "commit" },
-		{ "rollback to x", "error 1064" },
+		{ "rollback to x", "rollback label=x" },
 		{ "analyze table d.t", "analyze d.t" },
 		{ "analyze sample table t (a, b) with sync mode properties ('x' = '1', 'y' = '2')",
 		  "analyze t columns=a,b" },

@@ -103,6 +103,8 @@ static json_t *base_table(struct qp *p)
 	if (qp_peek(p, 2)->kind == SQL_TOK_NUMBER &&
 	    (qp_accept(p, "TABLET (") || qp_accept(p, "REPLICA (")))
 		qp_unsupported(p, "A TABLET or REPLICA clause", "use PARTITION or WHERE");
+	if (qp_is(qp_peek(p, 3), "=") && qp_accept(p, "SAMPLE ("))
+		qp_unsupported(p, "A SAMPLE clause", "filter with rand()");
 	qp_skip_hint(p);
 	return ref;
 }

@@ -92,8 +92,25 @@ json_t *qp_fail(struct qp *p, const char *format, ...)
 	return stop(p, p->rc ? p->rc : sql_syntax_error(p->sql, p->t->at, p->err, "%s", detail));
 }
 
+/* Where the grammar ends at one of these, the error names the feature. */
+static void name_unsupported(struct qp *p)
+{
+	static const char *const clauses[][3] = {
+		{ "MATCH", "MATCH", "use LIKE or REGEXP" },
+		{ "MATCH_ANY", "MATCH_ANY", "use LIKE or REGEXP" },
+		{ "MATCH_ALL", "MATCH_ALL", "use LIKE or REGEXP" },
+		{ "WITH ROLLUP", "WITH ROLLUP", "use GROUP BY ROLLUP (...)" },
+		{ "ON DUPLICATE KEY", "ON DUPLICATE KEY UPDATE",
+		  "INSERT into a Primary Key table" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(clauses); i++)
+		if (qp_accept(p, clauses[i][0]))
+			qp_unsupported(p, clauses[i][1], clauses[i][2]);
+}
+
 json_t *qp_unexpected(struct qp *p, const char *wanted)
 {
+	name_unsupported(p);
 	const struct str text = p->t->text;
 	if (p->t->kind == SQL_TOK_END)
 		return qp_fail(p, "Unexpected end of the statement, expected %s", wanted);

@@ -258,6 +258,13 @@ static void read_types(struct wire_stmt *s, struct wire_cursor *c)
 		s->params[i].type = (uint16_t)wire_get_int(c, 2);
 }
 
+/* A value never merges with an adjacent token, as in ?AND or x?. */
+static void separate(struct buf *out, char neighbor)
+{
+	if (neighbor && !strchr(" \t\r\n(),=<>+-*/", neighbor))
+		(void)buf_addc(out, ' ');
+}
+
 static int bind_params(struct wire_stmt *s, struct wire_cursor *c, struct buf *out, struct err *err)
 {
 	struct str nulls = wire_get_bytes(c, (s->n_params + 7) / 8);
@@ -268,6 +275,8 @@ static int bind_params(struct wire_stmt *s, struct wire_cursor *c, struct buf *o
 		struct wire_param *p = &s->params[i];
 		(void)buf_add(out, s->sql + from, p->at - from);
 		from = p->at + 1;
+		if (p->at)
+			separate(out, s->sql[p->at - 1]);
 		if (nulls.p[i / 8] >> (i % 8) & 1 || (p->type & 0xff) == 6) {
 			(void)buf_adds(out, " NULL ");
 		} else if (p->long_data) {
@@ -277,6 +286,7 @@ static int bind_params(struct wire_stmt *s, struct wire_cursor *c, struct buf *o
 			if (rc < 0)
 				return rc;
 		}
+		separate(out, s->sql[from]);
 	}
 	(void)buf_add(out, s->sql + from, s->sql_len - from);
 	return 0;

@@ -43,6 +43,8 @@ static void values_take_the_places(void **state)
 		  "select '?', `?`,  -1" },
 		{ "select ?", P("\0\x01\x08\x80\xff\xff\xff\xff\xff\xff\xff\xff"),
 		  "select  18446744073709551615" },
+		{ "k=?and", P("\0\x01\x01\0\x05"), "k= 5 and" },
+		{ "'%'?'%'", P("\0\x01\xfd\0\x01z"), "'%' 'z' '%'" },
 		{ "a-?", P("\0\x01\x01\0\xfb"), "a- -5" },
 		{ "?,?", P("\x01\x01\x03\0\xfd\0\x05it's\\"), " NULL ,'it\\'s\\\\'" },
 		{ "?", P("\0\x01\x06\0"), " NULL " },

@@ -59,7 +59,7 @@ static int set_names(struct sql_session *s, const struct sql_assignment *a, stru
 
 static int set_user_variable(struct sql_session *s, const struct sql_assignment *a, struct err *err)
 {
-	enum { USER_VARIABLES_MAX = 1000, VALUE_MAX = 64 * 1024 };
+	enum { USER_VARIABLES_MAX = 1000, BYTES_MAX = 64 * 1024 * 1024 };
 	autofree char *text = NULL, *literal = NULL;
 	int rc = 0;
 	if (a->value.kind == SQL_VALUE_EXPRESSION) {
@@ -71,8 +71,13 @@ static int set_user_variable(struct sql_session *s, const struct sql_assignment 
 	}
 	if (rc < 0)
 		return rc;
-	if (literal && strlen(literal) > VALUE_MAX)
-		return err_set(err, SQL_ERR(1231), "@%s: at most %d bytes", a->name, VALUE_MAX);
+	size_t bytes = str_of(literal).len, at = 0;
+	const char *name;
+	for (void *value; map_next(s->user_variables, &at, &name, &value);)
+		bytes += strcmp(name, a->name) != 0 ? str_of(value).len : 0;
+	if (bytes > BYTES_MAX || str_of(literal).len > SQL_TEXT_MAX / 4)
+		return err_set(err, SQL_ERR(1231), "@%s: at most %d bytes, and %d in all variables",
+		               a->name, SQL_TEXT_MAX / 4, BYTES_MAX);
 	if (!map_get(s->user_variables, a->name) &&
 	    map_count(s->user_variables) >= USER_VARIABLES_MAX)
 		return err_set(err, SQL_ERR(1231),

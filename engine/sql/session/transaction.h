@@ -21,6 +21,7 @@ struct sql_txn {
 	bool open;
 	VEC(struct meta_txn_part) parts;  /* their JSON is owned */
 	VEC(struct sql_txn_table) tables; /* of each part */
+	json_t *savepoints;               /* [{name, parts}…], oldest first; may be NULL */
 };
 
 /* Whether a statement may change rows of the table, not only add some: 1235 after another has written into it. */

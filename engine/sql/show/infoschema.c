@@ -4,6 +4,8 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/may.h"
+#include "engine/sql/show/dump.h"
+#include "engine/sql/show/infoschema_workers.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/load/job.h"
@@ -43,10 +45,8 @@ static void add_table(struct sql_rows *rows, const char *db, const char *name,
 	sql_rows_add(rows, "def");
 	sql_rows_add(rows, db);
 	sql_rows_add(rows, name);
-	bool view = t && t->view;
-	sql_rows_add(rows, view || (t && json_object_get(t->properties, META_MATERIALIZED)) ? "VIEW"
-	                   : t ? "BASE TABLE"
-	                       : "SYSTEM VIEW");
+	bool view = t && (t->view || json_object_get(t->properties, META_MATERIALIZED));
+	sql_rows_add(rows, view ? "VIEW" : t ? "BASE TABLE" : "SYSTEM VIEW");
 	sql_rows_add(rows, view ? NULL : t ? "StarRocks" : "MEMORY");
 	sql_rows_addn(rows, 2, NULL);
 	sql_rows_addf(rows, "%llu", (unsigned long long)(t ? t->rows : 0));
@@ -78,13 +78,19 @@ static void fill_views(struct sql_session *s, struct sql_rows *rows)
 	meta_rdlock(m);
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
 	     t = sql_next_table(s, NULL, &at)) {
-		if (!t->view)
+		if (!sql_shows_as_view(s, t))
 			continue;
 		sql_rows_add(rows, "def");
 		sql_rows_add(rows, t->db);
 		sql_rows_add(rows, t->name);
 		_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
-		sql_rows_add(rows, sql_redact(str_of(t->view->query), &query).p);
+		sql_rows_add(
+			rows,
+			sql_redact(str_of(t->view ? t->view->query
+		                                  : json_string_value(json_object_get(
+							    t->properties, META_MATERIALIZED))),
+		                   &query)
+				.p);
 		sql_rows_add(rows, "NONE");
 		sql_rows_add(rows, "NO");
 		sql_rows_add(rows, "");
@@ -238,6 +244,7 @@ static const struct infotable {
 	{ "applicable_roles",
 	  "USER,HOST,GRANTEE,GRANTEE_HOST,ROLE_NAME,ROLE_HOST,IS_GRANTABLE,IS_DEFAULT,IS_MANDATORY",
 	  sql_infoschema_roles },
+	{ "be_configs", "BE_ID:l,NAME,VALUE,TYPE,DEFAULT,MUTABLE:l", sql_infoschema_be_configs },
 	{ "be_tablets",
 	  "BE_ID:l,TABLE_ID:l,TABLET_ID:l,MAX_VERSION:l,NUM_ROWSET:l,NUM_ROW:l,DATA_SIZE:l",
 	  sql_infoschema_tablets },
@@ -268,6 +275,8 @@ static const struct infotable {
 	  "TABLE_NAME,COLUMN_NAME,ORDINAL_POSITION:l,POSITION_IN_UNIQUE_CONSTRAINT:l,"
 	  "REFERENCED_TABLE_SCHEMA,REFERENCED_TABLE_NAME,REFERENCED_COLUMN_NAME",
 	  fill_nothing },
+	{ "load_tracking_logs", "ID:l,JOB_ID:l,LABEL,DATABASE_NAME,TRACKING_LOG,TYPE",
+	  sql_infoschema_tracking_logs },
 	{ "loads",
 	  "ID:l,LABEL,PROFILE_ID,DB_NAME,TABLE_NAME,USER,WAREHOUSE,STATE,PROGRESS,TYPE,PRIORITY,"
 	  "SCAN_ROWS:l,SCAN_BYTES:l,FILTERED_ROWS:l,UNSELECTED_ROWS:l,SINK_ROWS:l,RUNTIME_DETAILS,"

@@ -10,6 +10,7 @@
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/ddl/volumes.h"
 #include "engine/common/types/defaults.h"
+#include "engine/sql/show/dump.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -97,7 +98,7 @@ int sql_show_table_status(struct sql_session *s, const struct sql_show *q, struc
 	for (const struct meta_table *t = sql_next_table(s, db, &at); t;
 	     t = sql_next_table(s, db, &at)) {
 		sql_rows_add(rows, t->name);
-		sql_rows_add(rows, t->view ? NULL : "StarRocks");
+		sql_rows_add(rows, sql_shows_as_view(s, t) ? NULL : "StarRocks");
 		sql_rows_addn(rows, 2, NULL);
 		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
 		sql_rows_addf(rows, "%llu", (unsigned long long)(t->rows ? t->bytes / t->rows : 0));
@@ -105,7 +106,9 @@ int sql_show_table_status(struct sql_session *s, const struct sql_show *q, struc
 		sql_rows_addn(rows, 7, NULL);
 		sql_rows_add(rows, "utf8_general_ci");
 		sql_rows_addn(rows, 2, NULL);
-		sql_rows_add(rows, t->comment && *t->comment ? t->comment : t->view ? "VIEW" : "");
+		sql_rows_add(rows, t->comment && *t->comment ? t->comment
+		                   : sql_shows_as_view(s, t) ? "VIEW"
+		                                             : "");
 	}
 	meta_rdunlock(m);
 	return 0;
@@ -316,10 +319,10 @@ static int show_ddl(struct sql_session *s, const struct sql_show *q, bool only_v
 	_cleanup_buf_ struct buf b = BUF_INIT(DDL_MAX);
 	meta_rdlock(m);
 	const struct meta_table *t = sql_show_find(s, q->db, q->name, err);
-	bool view = t && t->view;
-	if (view)
+	bool view = t && sql_shows_as_view(s, t);
+	if (view && t->view)
 		add_view_ddl(&b, t);
-	else if (t && !only_view)
+	else if (t)
 		add_table_ddl(&b, t);
 	meta_rdunlock(m);
 	if (!t)
@@ -329,10 +332,8 @@ static int show_ddl(struct sql_session *s, const struct sql_show *q, bool only_v
 	sql_rows_init(rows, view ? "View,Create View,character_set_client,collation_connection"
 	                         : "Table,Create Table");
 	sql_rows_add(rows, sql_temporary_shown(q->name));
-	/* mysqldump, which sets this variable, puts a view in a comment that a semicolon would cut. */
-	sql_rows_addf(rows, "%.*s",
-	              (int)b.len - (map_get(s->variables, "sql_quote_show_create") != NULL),
-	              buf_cstr(&b));
+	/* mysqldump puts a view in a comment that a semicolon would cut. */
+	sql_rows_addf(rows, "%.*s", (int)b.len - sql_is_dumping(s), buf_cstr(&b));
 	if (view) {
 		sql_rows_add(rows, "utf8");
 		sql_rows_add(rows, "utf8_general_ci");

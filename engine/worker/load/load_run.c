@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "engine/worker/load/load.h"
 #include "engine/worker/node/leader.h"
@@ -303,6 +304,9 @@ void node_load_keep_error(struct node_load *l)
 	if (fd_mkdir_p(dir, 0700, NULL) == 0 &&
 	    fd_write_file(path, text.p, text.len, 0600, NULL) == 0)
 		memcpy(l->error_file, name, sizeof(name));
+	autofree char *tracked = xasprintf("%s/%" PRId64 "-%s", dir, l->txn, name);
+	if (symlink(name, tracked) < 0)
+		log_debug("%s: not listed in load_tracking_logs", path);
 }
 
 static void add_error_url(const struct node_load *l, json_t *j)

@@ -14,6 +14,7 @@
 #include "engine/worker/node/transcode.h"
 #include "engine/worker/server/scanner.h"
 #include "engine/worker/load/pull.h"
+#include "engine/worker/server/inspect.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
@@ -68,7 +69,7 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
 
 /* Routes are borrowed by their server, so they live as long as the node. */
 struct routes {
-	struct http_route heartbeat[1], brpc[15], web[6];
+	struct http_route heartbeat[1], brpc[16], web[6];
 };
 
 static struct routes *routes_new(struct node *n)
@@ -109,6 +110,9 @@ static struct routes *routes_new(struct node *n)
 		            .stream = &node_rpc_tablet_put },
 		          { .method = "POST", .path = "/rpc/v1/drain", .handler = node_rpc_drain },
 		          { .method = "POST", .path = "/rpc/v1/stats", .handler = node_rpc_stats },
+		          { .method = "POST",
+		            .path = "/rpc/v1/inspect",
+		            .handler = node_rpc_inspect },
 		          { .method = "POST", .path = "/rpc/v1/pull", .handler = node_rpc_pull },
 		          { .method = "POST",
 		            .path = "/rpc/v1/files",

@@ -1,0 +1,63 @@
+#include "engine/sql/show/infoschema_workers.h"
+
+#include "engine/cluster/nodes/inspect.h"
+#include "engine/sql/session/may.h"
+#include "engine/sql/session/run.h"
+#include "engine/sql/session/warnings.h"
+#include "lib/data/json.h"
+
+static json_t *inspect(struct sql_session *s, const char *what)
+{
+	json_t *answers = cluster_inspect(s->server->cluster, what);
+	DATA_EACH(answer, answers)
+		if (json_object_get(answer, "error"))
+			sql_warn(s, 1105, "The rows of node %lld are missing: %s",
+			         (long long)data_get_int(answer, "node", 0),
+			         data_text(answer, "error"));
+	return answers;
+}
+
+void sql_infoschema_be_configs(struct sql_session *s, struct sql_rows *rows)
+{
+	_cleanup_json_ json_t *answers = sql_is_operator(s) ? inspect(s, "config") : NULL;
+	DATA_EACH(answer, answers) {
+		const char *name;
+		json_t *value;
+		json_object_foreach(json_object_get(answer, "config"), name, value)
+		{
+			autofree char *text = json_dumps(value, JSON_ENCODE_ANY);
+			sql_rows_addf(rows, "%lld", (long long)data_get_int(answer, "node", 0));
+			sql_rows_add(rows, name);
+			sql_rows_add(rows, json_is_string(value) ? json_string_value(value) : text);
+			sql_rows_add(rows, json_is_string(value)    ? "string"
+			                   : json_is_boolean(value) ? "bool"
+			                                            : "int64");
+			sql_rows_add(rows, NULL);
+			sql_rows_add(rows, "0");
+		}
+	}
+}
+
+/* A log quotes rejected rows, so only the load's user and operators see it. */
+void sql_infoschema_tracking_logs(struct sql_session *s, struct sql_rows *rows)
+{
+	_cleanup_json_ json_t *answers = inspect(s, "error_logs");
+	struct meta *m = s->server->meta;
+	bool all = sql_is_operator(s);
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_load *l; (l = meta_next_load(m, &at));) {
+		autofree char *txn = xasprintf("%lld", (long long)l->txn);
+		DATA_EACH(answer, all || strcmp(l->user, s->user) == 0 ? answers : NULL) {
+			DATA_EACH(text,
+			          json_object_get(json_object_get(answer, "error_logs"), txn)) {
+				sql_rows_addn(rows, 2, txn);
+				sql_rows_add(rows, l->label);
+				sql_rows_add(rows, l->db);
+				sql_rows_add(rows, json_string_value(text));
+				sql_rows_add(rows, NULL);
+			}
+		}
+	}
+	meta_rdunlock(m);
+}

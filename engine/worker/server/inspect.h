@@ -1,0 +1,10 @@
+/* POST /rpc/v1/inspect?what=config -> {v, config:{key: effective value}}
+ * POST /rpc/v1/inspect?what=error_logs -> {v, error_logs:{txn: [text…]}}, of the newest loads. Thread: safe. */
+#ifndef ROOST_ENGINE_WORKER_SERVER_INSPECT_H
+#define ROOST_ENGINE_WORKER_SERVER_INSPECT_H
+
+#include "engine/worker/node/node_priv.h"
+
+void node_rpc_inspect(void *arg, struct http_req *req);
+
+#endif
