@@ -127,6 +127,9 @@ def test_by_default_a_first_run_has_one_task_and_later_ranges_share(e):
         assert e.scalar(sql) == 7 - first << 22
         return tasks
     assert [run(first) for first in (0, 0, 1, 2)] == [[1, 1], [1], [6, 1], [1]]
+    assert run(2) == [1]  # from the plan cache
+    e.sql("INSERT INTO c.days VALUES (2, 1)")
+    assert e.scalar("SELECT sum(v) FROM c.days WHERE p >= 2") == (5 << 22) + 1
 
 
 def test_equal_misses_compute_once(e):

@@ -385,11 +385,12 @@ static int run_select(struct sql_query *q, struct str sql)
 		                     q->bound->n_names, q->sink, q->err);
 	if (rc == 0)
 		sql_query_keep_result(q, rows);
-	if (q->planned || q->dag->cached.pieces) /* the second: it is of what the cache has now */
+	if (q->planned)
 		return rc;
 	if (rc == 0)
 		sql_query_keep_plan(q);
-	if (rc == 0 && q->kept == SQL_KEPT_MAKE && !q->width && !q->views.used)
+	if (rc == 0 && q->kept == SQL_KEPT_MAKE && !q->width && !q->views.used &&
+	    !q->dag->cached.pieces)
 		sql_query_keep(q);
 	return rc;
 }

@@ -15,8 +15,8 @@ enum { VARIANTS = 4 };
 static char *key_of(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
-	if (!cx->server->plans || !q->sink || cx->plan_seed || q->output || q->shape ||
-	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
+	if (!cx->server->plans || !q->sink || cx->plan_seed || cx->cache.verify || q->output ||
+	    q->shape || q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
 	const struct coord_terms *t = sql_query_exchange(q);
 	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
@@ -95,13 +95,23 @@ static size_t pieces(const struct coord_dag *d)
 	return n;
 }
 
+/* A plan that computes cache entries is stale once it has run. One that only merges them carries their rows. */
+static bool outlasts_its_run(const struct sql_query *q)
+{
+	enum { ROWS_TEXT_MAX = 256 * 1024 };
+	const struct coord_dag *d = q->dag;
+	return !d->cached.pieces ||
+	       (q->cx->cache.adaptive && d->cached.hits == d->cached.pieces &&
+	        json_string_length(data_get(d->cached.input, "parts.0.data")) <= ROWS_TEXT_MAX);
+}
+
 void sql_query_keep_plan(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	bool small = d->n_stages < 2 && q->kept != SQL_KEPT_NEVER &&
+	bool small = d->n_stages < 2 && !d->cached.pieces && q->kept != SQL_KEPT_NEVER &&
 	             !q->views.used; /* kept.h's, perhaps */
 	if (q->momentary || q->whole || d->guessed || !d->n_stages || small ||
-	    pieces(d) > SQL_PLANS_PIECES)
+	    !outlasts_its_run(q) || pieces(d) > SQL_PLANS_PIECES)
 		return;
 	autofree char *key = key_of(q);
 	if (!key)
