@@ -92,25 +92,27 @@ def test_spark_writes_across_failovers(engine, spark):
 
 def test_flink_copies_each_type(engine, flink):
     engine.sql("CREATE TABLE d.flink_typed LIKE d.typed")
-    for table in "typed", "flink_typed":
-        flink.attach(table, "k INT, b BOOLEAN, h STRING, f DOUBLE, n DECIMAL(30, 2), s STRING, d DATE, t TIMESTAMP")
+    columns = "k INT, b BOOLEAN, h STRING, f DOUBLE, n DECIMAL(30, 2), s STRING, d DATE, t TIMESTAMP"
+    flink.source("typed", columns)
+    flink.sink("flink_typed", columns)
     flink.sql("INSERT INTO flink_typed SELECT * FROM typed")
     assert rows(engine, "flink_typed") == rows(engine, "typed")
 
 
 @pytest.mark.parametrize("kind", ["csv", "json"])
 def test_flink_upserts_and_deletes(engine, flink, kind):
-    """The third row of a group retracts it."""
+    """Counts groups by their size. No group stays at size 1, so Flink deletes that key."""
     table = f"flink_{kind}"
     engine.sql(f"CREATE TABLE d.{table} (k INT NOT NULL, n BIGINT) PRIMARY KEY (k)")
-    engine.sql(f"INSERT INTO d.{table} VALUES (2, 0), (3, 0), (4, 0)")
-    flink.attach(table, "k INT, n BIGINT, PRIMARY KEY (k) NOT ENFORCED", {"sink.properties.format": kind})
-    flink.sql(f"INSERT INTO {table} SELECT k, count(*) FROM (VALUES 1, 2, 2, 3, 3, 3) t (k) GROUP BY k HAVING count(*) < 3")
-    assert rows(engine, table) == ((1, 1), (2, 2), (4, 0))
+    engine.sql(f"INSERT INTO d.{table} VALUES (1, 0), (2, 0), (4, 0)")
+    flink.sink(table, "k INT, n BIGINT, PRIMARY KEY (k) NOT ENFORCED", {"sink.properties.format": kind})
+    flink.sql(f"INSERT INTO {table} SELECT k, count(*) FROM "
+              "(SELECT CAST(count(*) AS INT) k FROM (VALUES 7, 7, 8, 8, 8) t (g) GROUP BY g) GROUP BY k")
+    assert rows(engine, table) == ((2, 1), (3, 1), (4, 0))
 
 
 def test_flink_reads_in_parallel_with_pushdown(flink):
-    flink.attach("big", "k BIGINT, s STRING, unread STRING")
+    flink.source("big", "k BIGINT, s STRING, unread STRING")
     query = "SELECT s FROM big WHERE k <= 9000"
     assert sorted(map(int, re.findall(r"row (\d+)", flink.sql(query)))) == list(range(1, 9001))
     assert re.search(r"filter=\[<=\(k, 9000\S*\)\], project=\[s\]", flink.sql(f"EXPLAIN {query}"))
@@ -118,7 +120,7 @@ def test_flink_reads_in_parallel_with_pushdown(flink):
 
 def test_flink_writes_exactly_once_across_failovers(engine, flink):
     engine.sql("CREATE TABLE d.flink_once (k INT) DUPLICATE KEY (k)")
-    flink.attach("flink_once", "k INT", {"sink.semantic": "exactly-once", "sink.label-prefix": "once"})
+    flink.sink("flink_once", "k INT", {"sink.semantic": "exactly-once", "sink.label-prefix": "once"})
     flink.sql("CREATE TABLE numbers (k INT) WITH ('connector' = 'datagen', 'rows-per-second' = '1500', 'fields.k.kind' = 'sequence', "
               f"'fields.k.start' = '1', 'fields.k.end' = '{ROWS}')")
     write_across_failovers(engine, flink, "flink_once", "SELECT k FROM numbers")

@@ -57,7 +57,13 @@ class Spark(Connector):
 class Flink(Connector):
     program = "flink_connector"
 
-    def attach(self, table: str, columns: str, more: dict[str, Any] | None = None) -> None:
-        options = {"connector": "starrocks", "jdbc-url": self.jdbc, "load-url": ";".join(self.http), "scan-url": ",".join(self.http),
-                   "username": "root", "password": "", "database-name": "d", "table-name": table, **(more or {})}
+    def source(self, table: str, columns: str) -> None:
+        self.attach(table, columns, {"scan-url": ",".join(self.http)})
+
+    def sink(self, table: str, columns: str, more: dict[str, Any] | None = None) -> None:
+        self.attach(table, columns, {"load-url": ";".join(self.http), **(more or {})})
+
+    def attach(self, table: str, columns: str, more: dict[str, Any]) -> None:
+        options = {"connector": "starrocks", "jdbc-url": self.jdbc, "username": "root", "password": "", "database-name": "d",
+                   "table-name": table, **more}
         self.sql(f"CREATE TABLE {table} ({columns}) WITH ({pairs(options)})")

@@ -264,7 +264,8 @@ void front_load_resume(void *arg, struct http_req *r)
 		       "Access denied: another user began the transaction");
 	else
 		front_answer(r, 200,
-		             json_pack("{s:i, s:O*}", "v", RPC_VERSION, "prepared",
+		             json_pack("{s:i, s:O*, s:O*}", "v", RPC_VERSION, "txn",
+		                       json_object_get(txn, "txn"), "prepared",
 		                       json_object_get(txn, "prepared")));
 }
 

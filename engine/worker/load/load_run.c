@@ -172,7 +172,7 @@ int node_load_resume(struct node_load *l, json_t **ret_message)
 	int status = call_leader(l, "load/resume", ask, &reply);
 	const json_t *m = *ret_message = json_incref(json_object_get(reply, "prepared"));
 	(void)snprintf(l->label, sizeof(l->label), "%s", l->spec.label);
-	l->txn = data_get_int(m, "txn", 0);
+	l->txn = data_get_int(m ? m : reply, "txn", 0); /* without m: open, but not prepared */
 	l->loaded = data_get_int(m, "rows", 0);
 	l->total = data_get_int(m, "counts.total", 0);
 	l->filtered = data_get_int(m, "counts.filtered", 0);

@@ -312,8 +312,10 @@ static void finish(struct call *c, struct txn *t)
 	struct node_load *l = t->load;
 	enum node_load_status status = NODE_LOAD_SUCCESS;
 	l->req = c->req;
-	int rc = l->txn ? 0 : node_load_resume(l, &t->message);
-	if (rc == 0 && !l->txn) {
+	bool resumed = !l->txn;
+	int rc = resumed ? node_load_resume(l, &t->message) : 0;
+	/* An abort can be lost in a failover. The transaction then has no rows, but must accept a rollback. */
+	if (rc == 0 && resumed && !t->message && !(l->txn && c->op == ROLLBACK)) {
 		drop(c->node, t);
 		say(c->req, 200, "TXN_NOT_EXISTS",
 		    "no transaction of this db and label is open here");
