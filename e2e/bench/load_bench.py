@@ -151,7 +151,7 @@ def peak_mib(source: Source, load: Callable[[Source], None]) -> int:
         job = pool.submit(source.seconds, load)
         while not job.done():
             peak = max(peak, sum(resident_mib(engine.processes[name].popen.pid) for name in ("fe", "be0")))
-            time.sleep(0.05)
+            time.sleep(0.1)
         job.result(PATIENCE)
     return peak
 
@@ -160,10 +160,10 @@ def memory() -> str:
     methods = {"Stream Load, JSON": Source.stream_load, "Routine Load, JSON": Source.routine_load,
                "Broker Load, CSV": Source.broker_load, "INSERT from FILES(), CSV": Source.insert}
     lines = ["## Memory",
-             "Peak anonymous memory of the FE, the BE and its executors in MiB, sampled every 50 ms. The BE restarts for each load.",
+             "Peak anonymous memory of the FE, the BE and its executors in MiB, sampled every 0.1 s. The BE restarts for each load.",
              "", f"| Rows | {' | '.join(methods)} |", "|---" * (len(methods) + 1) + "|"]
     with cluster() as engine, broker() as kafka:
-        for blocks in 8, 80:
+        for blocks in 4, 40:
             source = Source(engine, kafka, blocks)
             lines.append(f"| {source.rows:,} | {' | '.join(str(peak_mib(source, load)) for load in methods.values())} |")
     return "\n".join(lines)

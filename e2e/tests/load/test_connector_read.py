@@ -93,9 +93,9 @@ def test_a_plan_reads_one_version(engine, volume):
     for last, v in (9000, 1), (10, 2):
         engine.sql(f"INSERT INTO d.{table} SELECT generate_series, {v} FROM TABLE(generate_series(1, {last}))")
     engine.sql(f"DELETE FROM d.{table} WHERE k = 11")
-    planned = plan(engine, table, f"select v, k from d.{table} where v = 1")
+    planned = plan(engine, table, f"select v, k, cast(k as string) s from d.{table} where v = 1")
     engine.sql(f"INSERT OVERWRITE d.{table} VALUES (0, 1)")
-    assert read(planned) == [(1, k) for k in range(12, 9001)]
+    assert read(planned) == [(1, k, str(k)) for k in range(12, 9001)]
 
 
 def test_refusals(engine):

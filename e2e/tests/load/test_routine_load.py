@@ -136,24 +136,24 @@ def test_sasl_over_tls_and_privileges(engine, kafka):
 def test_each_message_is_loaded_once_across_kills(engine, kafka):
     job, dice, sent = Job(engine, kafka, partitions=2), rng("routine load"), 0
     job.create(max_batch_rows=50)
-    for kill in range(rounds(3, 102)):
+    for kill in range(rounds(3, 100)):
         before = engine.sql(f"SELECT count(*) FROM {job.name}")
         for partition in 0, 1:
             job.send(*(f"{k}\tv\t0" for k in range(sent, sent + 400)), partition=partition)
             sent += 400
         engine.wait("rows arrive", lambda before=before: engine.sql(f"SELECT count(*) FROM {job.name}") > before, PATIENCE)
         time.sleep(dice.random() / 10)
-        if kill % 3 == 0:
-            engine.kill_fe(leader := engine.leader())
-            engine.run_fe(leader)
-            engine.wait_together()
-        elif kill % 3 == 1:
-            engine.processes.pop(name := f"be{dice.randrange(2)}").stop(signal.SIGKILL)
-            engine.start(name, BUILD / "roost-be", "--role", "be", "--conf", engine.folder / f"{name}.conf")
-        else:
+        if kill % 10 == 2:  # a broker is slow to start
             kafka.kill()
             kafka.start()
             kafka.topic()
+        elif kill % 2 == 0:
+            engine.kill_fe(leader := engine.leader())
+            engine.run_fe(leader)
+            engine.wait_together()
+        else:
+            engine.processes.pop(name := f"be{dice.randrange(2)}").stop(signal.SIGKILL)
+            engine.start(name, BUILD / "roost-be", "--role", "be", "--conf", engine.folder / f"{name}.conf")
         engine.wait_alive()
     job.wait(lambda: json.loads(job.show()["Progress"]) == dict.fromkeys("01", str(sent // 2 - 1)))
     assert engine.sql(f"SELECT count(*), count(DISTINCT k) FROM {job.name}") == ((sent, sent),)

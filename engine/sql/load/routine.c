@@ -9,6 +9,7 @@ enum {
 	INTERVAL_S = 10,
 	BATCH_ROWS = 200000,
 	CONCURRENCY = 3,
+	WORKER_TASKS = 2, /* much of a task is serial */
 	CONSUME_S = 15,
 	TIMEOUT_S = 60,
 	DISCOVER_MS = 5000,
@@ -108,7 +109,8 @@ static json_t *assign(const struct sql_pull *p, json_t *offsets)
 	int64_t seconds = sql_job_number(j, "task_consume_second", CONSUME_S),
 		interval = sql_job_number(j, "max_batch_interval", INTERVAL_S);
 	json_t *tasks = json_array();
-	n = n < json_array_size(workers) ? n : json_array_size(workers);
+	size_t most = WORKER_TASKS * json_array_size(workers);
+	n = n < most ? n : most;
 	n = !n || sql_pull_is_serial(p) ? 1 : n;
 	for (void *at = json_object_iter(offsets); at;
 	     at = json_object_iter_next(offsets, at), i++) {

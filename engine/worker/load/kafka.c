@@ -17,6 +17,8 @@ enum {
 	EMPTY_MS = 1000,
 	POLL_MS = 20,
 	POLL_MESSAGES = 4096,
+	WRITE_BYTES = 256 * 1024,
+	BACKLOG_BYTES = 1024 * 1024,
 	BATCH_BYTES = 128 * 1024 * 1024,
 };
 
@@ -103,7 +105,7 @@ static int consumer_open(struct consumer *c, struct node_ctx *ctx, const json_t 
 {
 	char why[ERR_MSG_MAX] = "";
 	bool valid = true;
-	/* librdkafka pauses for a second whenever its queue is full, so the queue holds more than a batch. */
+	/* The queue holds more than a batch, so the next one is fetched while this one is written. */
 	_cleanup_json_ json_t *config =
 		json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "client.id", "roost",
 	                  "enable.auto.commit", "false", "auto.commit.enable", "false",
@@ -247,6 +249,19 @@ static bool note_positions(struct consumer *c, json_t *answer)
 	return behind;
 }
 
+/* After its queue was full, librdkafka fetches again only at the next one-second tick, or when it has a request to send. */
+static void resume_fetching(struct consumer *c)
+{
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
+	for (size_t i = 0; i < c->partitions.n; i++)
+		if (c->partitions.v[i].started)
+			rd_kafka_topic_partition_list_add(list, rd_kafka_topic_name(c->topic),
+			                                  (int32_t)i)
+				->offset = RD_KAFKA_OFFSET_END;
+	(void)rd_kafka_offsets_for_times(c->client, list, ASK_MS);
+	rd_kafka_topic_partition_list_destroy(list);
+}
+
 static int consume(struct consumer *c, struct node_ctx *ctx, const json_t *request, json_t *answer,
                    struct err *err)
 {
@@ -257,6 +272,8 @@ static int consume(struct consumer *c, struct node_ctx *ctx, const json_t *reque
 	struct batch b = { .file = fopen(path, "we") };
 	if (!b.file)
 		return err_errno(err, "%s", path);
+	autofree char *buffer = xmalloc(WRITE_BYTES);
+	(void)setvbuf(b.file, buffer, _IOFBF, WRITE_BYTES);
 	int rc = c->offsets ? 0 : start(c, json_object_get(request, "offsets"), err);
 	for (bool more = true; rc == 0 && more;) {
 		rd_kafka_message_t *m;
@@ -274,13 +291,15 @@ static int consume(struct consumer *c, struct node_ctx *ctx, const json_t *reque
 	}
 	if (fclose(b.file) != 0 && rc == 0)
 		rc = err_errno(err, "could not store Kafka messages");
+	bool full = b.messages >= rows || b.bytes >= BATCH_BYTES;
+	if (rc == 0 && b.bytes >= BACKLOG_BYTES)
+		resume_fetching(c);
 	json_decref(c->offsets);
 	c->offsets = json_deep_copy(json_object_get(answer, "offsets"));
 	fd_random_hex(c->batch, RPC_ID_LEN / 2);
-	json_object_update_new(answer,
-	                       json_pack("{s:s, s:b, s:I, s:I}", "batch", c->batch, "full",
-	                                 b.messages >= rows || b.bytes >= BATCH_BYTES, "messages",
-	                                 (json_int_t)b.messages, "bytes", (json_int_t)b.bytes));
+	json_object_update_new(answer, json_pack("{s:s, s:b, s:I, s:I}", "batch", c->batch, "full",
+	                                         full, "messages", (json_int_t)b.messages, "bytes",
+	                                         (json_int_t)b.bytes));
 	return rc;
 }
 

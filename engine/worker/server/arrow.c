@@ -172,10 +172,39 @@ static __int128 number_at(const uint8_t *p, size_t width)
 	return n;
 }
 
+static void add_valid_rows(struct node_arrow *a, size_t n)
+{
+	size_t end = a->rows + n;
+	while (a->rows < end && a->rows % 8)
+		add_bit(&a->validity, a->rows++, true);
+	for (; a->rows + 8 <= end; a->rows += 8)
+		(void)buf_add(&a->validity, "\xff", 1);
+	while (a->rows < end)
+		add_bit(&a->validity, a->rows++, true);
+}
+
+/* Without NULLs, numbers and strings already have Arrow's layout. */
+static void copy_vector(struct node_arrow *a, const struct xchg_vector *v, uint32_t from,
+                        uint32_t to)
+{
+	size_t start = a->width ? from * a->width : v->offsets[from],
+	       end = a->width ? to * a->width : v->offsets[to];
+	for (uint32_t i = from; !a->width && i < to; i++)
+		(void)buf_add(&a->offsets,
+		              &(uint32_t){ (uint32_t)(a->data.len + v->offsets[i + 1] - start) },
+		              4);
+	(void)buf_add(&a->data, v->data + start, end - start);
+	add_valid_rows(a, to - from);
+}
+
 static void add_vector(struct node_arrow *a, const struct xchg_vector *v, uint32_t from,
                        uint32_t to)
 {
 	size_t width = xchg_width(&a->column);
+	if (!v->validity && (a->kind <= FLOAT || a->column.type == XCHG_VARCHAR)) {
+		copy_vector(a, v, from, to);
+		return;
+	}
 	if (a->kind <= FLOAT)
 		(void)buf_add(&a->data, v->data + from * width, (to - from) * width);
 	for (uint32_t i = from; i < to; i++) {
