@@ -99,6 +99,18 @@ def test_what_is_rolled_back_or_wrong_leaves_nothing(engine):
     assert state(engine, "never") == "UNKNOWN"
 
 
+def test_a_worker_that_does_not_hold_a_transaction_rolls_it_back(engine):
+    """After a failover, Flink does not restart until its open transactions are rolled back."""
+    def at(worker, step, user=b"root:"):
+        headers = {"Authorization": b"Basic " + base64.b64encode(user), "db": "d", "table": "t", "label": "lingering"}
+        return json.loads(call(int(engine.conf(worker)["be_http_port"]), "POST", f"/api/transaction/{step}", b"", headers)[2])["Status"]
+
+    assert [at("be0", "begin"), at("be1", "commit"), at("be1", "rollback", b"ann:plum")] == ["OK", "TXN_NOT_EXISTS", "FAILED"]
+    assert state(engine, "lingering") == "PREPARE"
+    assert (at("be1", "rollback"), state(engine, "lingering")) == ("OK", "ABORTED")
+    at("be0", "rollback")
+
+
 def test_only_who_began_goes_on(engine):
     txn(engine, "begin", "mine")
     engine.sql("GRANT INSERT ON TABLE d.t TO USER ann")
