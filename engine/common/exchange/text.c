@@ -74,7 +74,16 @@ static void date_text(int64_t days, struct buf *out)
 	int64_t day = doy - (153 * mp + 2) / 5 + 1;
 	int64_t month = mp < 10 ? mp + 3 : mp - 9;
 	int64_t year = yoe + era * 400 + (month <= 2);
-	(void)buf_addf(out, "%04" PRId64 "-%02" PRId64 "-%02" PRId64, year, month, day);
+	if (year < 0 || year > 9999) {
+		(void)buf_addf(out, "%04" PRId64 "-%02" PRId64 "-%02" PRId64, year, month, day);
+		return;
+	}
+	char text[10]; /* printf() is slow for millions of rows */
+	uint64_t digits = (uint64_t)((year * 1000 + month) * 1000 + day);
+	for (size_t i = sizeof(text); i--; digits /= 10)
+		text[i] = (char)('0' + digits % 10);
+	text[4] = text[7] = '-';
+	(void)buf_add(out, text, sizeof(text));
 }
 
 static void timestamp_text(int64_t us, struct buf *out)
