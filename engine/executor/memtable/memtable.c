@@ -207,6 +207,7 @@ int memtable_add(struct memtable *m, duckdb_vector rows, size_t n, struct err *e
 	vec_push(&m->batches, b);
 	m->bytes += bytes;
 	bool full = (process_bytes += bytes) > m->config.budget && m->bytes > FLUSH_BYTES_MIN;
+	full |= m->config.file_budget && m->bytes > m->config.file_budget * m->targets.n;
 	if (full || m->batches.n == BATCHES_MAX)
 		rc = flush(m, err);
 	pthread_mutex_unlock(&m->lock);

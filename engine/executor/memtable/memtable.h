@@ -20,6 +20,7 @@ struct memtable_config { /* borrowed */
 	size_t budget;
 	unsigned threads;
 	const atomic_bool *cancelled;
+	size_t file_budget; /* flushes earlier, at so many bytes for each file; 0: never */
 };
 
 struct memtable_file {

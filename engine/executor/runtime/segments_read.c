@@ -95,6 +95,7 @@ static struct scan_source *new_source(struct duck_task *t)
 	struct scan_source *s = scan_source_new();
 	unsigned tasks = duck_meter_running(t->session.duck->meter);
 	s->threads = tasks > 1 ? ((unsigned)t->session.duck->threads + tasks - 1) / tasks : 0;
+	s->once = t->reads_once;
 	s->cancelled = &t->session.cancelled;
 	vec_push(&t->sources, s);
 	return s;

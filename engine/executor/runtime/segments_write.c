@@ -12,7 +12,10 @@
 
 enum {
 	MEMORY_SHARE = 5, /* of the executor's memory, for all memtables */
-	EXPANSION = 6,    /* of stored bytes in a memtable, roughly */
+	IMPORT_BYTES =
+		64
+		<< 20, /* of a sorted run from FILES(), so that memory does not grow with the source */
+	EXPANSION = 6, /* of stored bytes in a memtable, roughly */
 };
 
 struct writing {
@@ -70,7 +73,8 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 		                              prefix,
 		                              (size_t)session->duck->memory_limit / MEMORY_SHARE,
 		                              (unsigned)session->duck->threads,
-		                              &session->cancelled };
+		                              &session->cancelled,
+		                              s->t->imports ? IMPORT_BYTES : 0 };
 	return 0;
 }
 

@@ -103,6 +103,9 @@ static int inputs(struct duck_task *t, const json_t *request, struct err *err)
 {
 	size_t i = 0;
 	json_t *input = NULL;
+	t->reads_once =
+		!data_get(request, "inputs.1") && !data_is(request, "output.kind", "exchange");
+	t->imports = data_get(request, "inputs.0.lake.files");
 	json_array_foreach(data_get(request, "inputs"), i, input)
 	{
 		int rc = (data_get(input, "lake.files") ? duck_files_input : duck_input)(t, input,

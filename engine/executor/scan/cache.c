@@ -87,8 +87,10 @@ static struct scan_block *pin(struct scan_block *b)
 
 static void insert(struct scan_block **slot, struct scan_block *b)
 {
-	empty_slot(slot);
-	*slot = b;
+	if (slot) {
+		empty_slot(slot);
+		*slot = b;
+	}
 	b->slot = slot;
 	b->pins = 1;
 	cache.used += b->bytes;
@@ -134,9 +136,8 @@ struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t b
 	pthread_mutex_lock(&cache.lock);
 	bool full = cache.used + b->bytes > cache.capacity - cache.capacity / 64;
 	b->transient = full && segment_hash_int((int64_t)cache.misses++) % ADMIT_ONE_IN;
-	insert(slot, b);
-	if (b->bytes > LARGE_BYTES && b->bytes > cache.capacity / LARGE_BLOCKS_MIN)
-		empty_slot(slot);
+	insert(b->bytes > LARGE_BYTES && b->bytes > cache.capacity / LARGE_BLOCKS_MIN ? NULL : slot,
+	       b);
 	pthread_mutex_unlock(&cache.lock);
 	return b;
 }

@@ -37,7 +37,7 @@ void scan_cache_forget(const char *path);
 
 /* Slots belong to a file that the caller has pinned. Results are pinned; get returns NULL for an empty slot. */
 struct scan_block *scan_cache_get(struct scan_block **slot);
-/* Takes over data, a single allocation, and replaces what the slot holds. */
+/* Takes over data, a single allocation, and replaces what the slot holds. slot NULL: its release frees it. */
 struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t bytes);
 void scan_cache_release(struct scan_block *b); /* NULL is allowed */
 

@@ -41,7 +41,7 @@ struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *fil
 	if (reader_open(r, file) < 0 ||
 	    segment_read_page(file->segment, r->fd, column, group, &page, &r->err) < 0)
 		return reader_fail(r);
-	return scan_cache_put(slot, page, page->memory);
+	return scan_cache_put(r->once ? NULL : slot, page, page->memory);
 }
 
 struct scan_block *scan_cursor_bloom(struct scan_cursor *c, size_t column)
@@ -113,6 +113,7 @@ struct scan_cursor *scan_cursor_new(struct scan_source *s)
 {
 	struct scan_cursor *c = xcalloc(1, sizeof(*c));
 	c->source = s;
+	c->reader.once = s->once;
 	c->pages = xcalloc(s->columns.n, sizeof(void *));
 	for (size_t i = s->applied; i < s->filters.n; i++)
 		vec_push(&c->steps,

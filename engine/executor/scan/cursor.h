@@ -10,6 +10,7 @@
 struct scan_reader {
 	const struct scan_file *file;
 	int fd;
+	bool once; /* as scan_source's */
 	struct err err;
 };
 struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *file, uint32_t column,

@@ -79,6 +79,7 @@ struct scan_source {
 	atomic_uint readers; /* plans that refer to it; see pushdown.h */
 	bool residual,
 		repeated; /* DuckDB evaluates a filter above the scan: one that the scan lacks; one that it has */
+	bool once;                    /* the pages that it reads do not enter the cache */
 	unsigned threads;             /* its task's share while others run; 0: all */
 	const atomic_bool *cancelled; /* may be NULL */
 	_Atomic uint64_t counters[SCAN_N_COUNTERS];
