@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "engine/catalog/log/log.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/login.h"
 #include "engine/catalog/meta/replicas.h"
@@ -433,7 +434,12 @@ static void labels_outlive_the_load_history(void **state)
 					      "rows", 0, "bytes", 0, "rowsets");
 		assert_int_equal(meta_apply_commit_load(&f->m->state, p, &result, &err), 0);
 	}
-	meta_make_snapshot(f->m);
+	/* These loads are not in the log, from which a large catalog's snapshot would be made. */
+	_cleanup_buf_ struct buf bytes = BUF_INIT(1 << 26);
+	meta_snapshot_encode(&f->m->state, &bytes);
+	assert_int_equal(meta_log_snapshot_at(f->m->log, (uint64_t)f->m->state.applied,
+	                                      buf_str(&bytes), &err),
+	                 0);
 	meta_close(f->m);
 	const struct meta_config config = { .dir = f->dir, .label_keep_ms = HOUR_MS };
 	assert_int_equal(meta_open_as(&config, &f->m, &err), 0);

@@ -31,7 +31,8 @@ bool plan_write_is_large(struct spreader *s)
 		return false;
 	plan_estimate(s, s->q->root);
 	double rows = s->q->root->rows;
-	return s->random || rows > LARGE_ROWS || rows * row_bytes(s->p->q) > PLAN_ROUTER_BYTES;
+	return s->random || rows > (double)LARGE_ROWS ||
+	       rows * row_bytes(s->p->q) > PLAN_ROUTER_BYTES;
 }
 
 /* AUTO_INCREMENT's row_number() would gather all rows. Instead, task i of n takes every nth number from i on. */

@@ -4,11 +4,9 @@
 #include "engine/common/rpc.h"
 #include "engine/planner/placement/place.h"
 
-enum {
-	SPLITS_MAX = 64, /* of a node */
-	SPLIT_FILES_MAX = 20000,
-	REPEATED_RATIO = 50, /* scanned rows for each row that every split builds a hash table of */
-};
+#define SPLITS_MAX 64 /* of a node */
+#define SPLIT_FILES_MAX 20000
+#define REPEATED_RATIO 50 /* scanned rows for each row that every split builds a hash table of */
 
 static double split_bytes(const struct planner *p)
 {
@@ -50,7 +48,7 @@ size_t plan_split_count(const struct planner *p, const struct plan_scan *s,
 	if (sum.rows > 0) /* some lake files have no count */
 		n = fmin(n, sum.rows / (REPEATED_RATIO * repeated + 1));
 	n = fmax(n, ceil(sum.files / SPLIT_FILES_MAX));
-	n = fmin(n, fmin(SPLITS_MAX, RPC_TASKS_MAX / (double)p->in->n_nodes));
+	n = fmin(n, fmin(SPLITS_MAX, (double)RPC_TASKS_MAX / (double)p->in->n_nodes));
 	return (size_t)fmax(1, fmin(n, (double)(place->first[node + 1] - place->first[node])));
 }
 
