@@ -74,7 +74,8 @@ bool plan_awaits_nodes(const struct planner *p)
 {
 	struct size sum = { 0 };
 	size_t large = 0;
-	for (const struct plan_scan *s = p->q->scans; s < p->q->scans + p->q->n_scans; s++) {
+	for (size_t k = 0; k < p->q->n_scans; k++) {
+		const struct plan_scan *s = &p->q->scans[k];
 		large += !plan_is_small(p, s->table);
 		for (size_t i = 0; i < s->table->n_objects; i++)
 			add_size(s, i, &sum);
