@@ -40,6 +40,41 @@ def test_a_retry_for_memory_blocks_nobody(e):
     assert e.scalar(OTHER) == 499500
 
 
+def retries(e):
+    return re.findall(r"event=retry reason=(.*)", e.processes["fe"].tail(100_000))
+
+
+def test_only_the_greedy_query_of_a_process_is_retried(e):
+    """One neighbour is older than it, and the others are younger. The group's limit is far below the one that kills the process."""
+    e.sql("CREATE RESOURCE GROUP shared WITH ('cpu_weight' = '1', 'mem_limit' = '60%')")
+    group = {"init_command": "SET resource_group = 'shared'"}
+    before = len(retries(e))
+    with ThreadPoolExecutor() as pool, e.connect(**group) as old, e.connect(**group) as link:
+        endless = pool.submit(old.cursor().execute, "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 8")
+        try:
+            e.wait("it runs", lambda: metric(e, "starrocks_be_resource_group_running_queries"))
+            greedy = pool.submit(link.cursor().execute, "SELECT array_length(array_agg(md5(md5(range)))) FROM range(100000000)")
+            rows = 50_000
+            while len(retries(e)) == before and not greedy.done():
+                rows += 1
+                assert e.scalar(f"SELECT count(DISTINCT range) FROM range({rows})", **group) == rows
+        finally:
+            for connection in (link, old):
+                e.sql(f"KILL QUERY {connection.thread_id()}")
+        assert endless.exception().args[0] == 1317
+        assert greedy.exception()
+    assert ["cannot be spilled" in reason for reason in retries(e)[before:]] == [True]
+
+
+def test_a_statement_that_exhausted_memory_starts_isolated(e):
+    greedy = "SELECT length(group_concat(repeat(md5(range), 1000))) FROM range({})"
+    before = len(retries(e))
+    for rows in (1_000_000, 2_000_000):
+        assert "exceed limit" in str(pytest.raises(pymysql.MySQLError, e.sql, greedy.format(rows)).value)
+        assert len(retries(e)) == before + 1
+    assert e.scalar(greedy.format(1)) > 0
+
+
 def stalled(e):
     """A cursor that has read nothing of a result of six pages."""
     cursor = e.connect().cursor(pymysql.cursors.SSCursor)
@@ -54,6 +89,7 @@ def results(e):
 def test_a_client_that_stops_reading_holds_only_a_file(e):
     before = metric(e, SENT)
     cursor = stalled(e)
+    assert metric(e, "starrocks_be_resource_group_running_queries") == 0
     e.sql("SET GLOBAL query_queue_concurrency_limit = 1")
     assert e.scalar(OTHER) == 499500
     e.sql("SET GLOBAL query_queue_concurrency_limit = 0")

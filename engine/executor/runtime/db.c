@@ -38,7 +38,7 @@ const char *duck_rpc_code(int code)
 }
 
 /* StarRocks' words, which clients and dashboards look for. */
-static int out_of_memory(const struct duck *d, const char *message, int len, struct err *err)
+int duck_out_of_memory(const struct duck *d, const char *message, int len, struct err *err)
 {
 	if (strstr(message, "max_temp_directory_size"))
 		return err_set(err, -ENOMEM,
@@ -90,7 +90,7 @@ int duck_fail(struct duck_session *s, duckdb_error_type type, const char *messag
 	int len = end ? (int)(end - text) : (int)strnlen(text, ERR_MSG_MAX);
 	switch (type == DUCKDB_ERROR_INVALID ? type_of_text(text) : type) {
 	case DUCKDB_ERROR_OUT_OF_MEMORY:
-		return out_of_memory(s->duck, text, len, err);
+		return duck_out_of_memory(s->duck, text, len, err);
 	case DUCKDB_ERROR_INTERRUPT:
 		return err_set(err, -ECANCELED, "cancelled");
 	case DUCKDB_ERROR_FATAL:
@@ -271,6 +271,7 @@ int duck_open(const struct duck_config *config, struct duck **ret, struct err *e
 {
 	_cleanup_(duck_closep) struct duck *d = xcalloc(1, sizeof(*d));
 	(void)pthread_mutex_init(&d->plan_lock, NULL);
+	(void)pthread_mutex_init(&d->memory_lock, NULL);
 	d->group = xstrdup(config->group ? config->group : "process");
 	d->threads = config->threads;
 	d->optimizers = xstrdup("");
@@ -295,21 +296,41 @@ void duck_close(struct duck *d)
 	(void)duckdb_v2_instance_destroy(&(duckdb_v2_instance_handle){ d->instance });
 	(void)duckdb_v2_environment_destroy(&(duckdb_v2_environment_handle){ d->environment });
 	(void)pthread_mutex_destroy(&d->plan_lock);
+	(void)pthread_mutex_destroy(&d->memory_lock);
 	free(d->group);
 	free(d->optimizers);
 	free(d);
 }
 
-int duck_set_memory(struct duck *d, int64_t bytes, struct err *err)
+static int change_memory(struct duck *d, int64_t bytes, bool headroom, struct err *err)
 {
+	enum { HEADROOM_SHARE = 6 }; /* less than half the way to a worker's rss_limit */
 	duckdb_connection con = NULL;
 	if (duck_connect(d, &con, err) < 0)
 		return -EIO;
-	int rc = set_memory(con, bytes, err);
+	int rc = set_memory(con, bytes + (headroom ? bytes / HEADROOM_SHARE : 0), err);
 	duck_disconnect(&con);
-	if (rc == 0)
-		atomic_store(&d->memory_limit, bytes);
+	if (rc == 0) {
+		d->memory_limit = bytes;
+		d->headroom = headroom;
+	}
+	return rc;
+}
+
+int duck_set_memory(struct duck *d, int64_t bytes, struct err *err)
+{
+	(void)pthread_mutex_lock(&d->memory_lock);
+	int rc = change_memory(d, bytes, d->headroom && bytes >= d->memory_limit, err);
+	(void)pthread_mutex_unlock(&d->memory_lock);
 	duck_memory_balance(bytes);
+	return rc;
+}
+
+int duck_set_headroom(struct duck *d, bool headroom, struct err *err)
+{
+	(void)pthread_mutex_lock(&d->memory_lock);
+	int rc = headroom == d->headroom ? 0 : change_memory(d, d->memory_limit, headroom, err);
+	(void)pthread_mutex_unlock(&d->memory_lock);
 	return rc;
 }
 

@@ -28,6 +28,9 @@ struct duck {
 	char *group;
 	int threads;
 	_Atomic int64_t memory_limit;
+	int64_t rss_limit; /* at which the worker kills the process; 0: none */
+	atomic_bool headroom;
+	pthread_mutex_t memory_lock; /* for changes of memory_limit and headroom */
 	pthread_mutex_t
 		plan_lock; /* disabled_optimizers is one for all connections: set and plan under it */
 	char *optimizers; /* what it is now */
@@ -42,6 +45,9 @@ void duck_close(struct duck *d);
 /* How many I/O threads DuckDB starts beside config.threads. */
 int duck_io_threads(int threads);
 int duck_set_memory(struct duck *d, int64_t bytes, struct err *err);
+/* With headroom DuckDB may exceed memory_limit a little. Removing it fails while that memory is in use. */
+int duck_set_headroom(struct duck *d, bool headroom, struct err *err);
+int duck_out_of_memory(const struct duck *d, const char *message, int len, struct err *err);
 int duck_connect(struct duck *d, duckdb_connection *ret, struct err *err);
 void duck_disconnect(duckdb_connection *con); /* not duckdb_disconnect() */
 

@@ -29,10 +29,10 @@ static void purge(void)
 		(void)mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096: all arenas */
 }
 
-void duck_memory_balance(int64_t memory_limit)
+int64_t duck_memory_balance(int64_t memory_limit)
 {
 	int64_t percent = memory_limit / 100, used = (int64_t)scan_cache_used();
-	int64_t capacity = used + memory_limit - resident_bytes();
+	int64_t uncached = resident_bytes() - used, capacity = memory_limit - uncached;
 	bool shrinks =
 		used > (LEAST_PERCENT + 1) * percent && capacity < used - STEP_PERCENT * percent;
 	if (shrinks ||
@@ -40,7 +40,8 @@ void duck_memory_balance(int64_t memory_limit)
 	            used - OVER_PERCENT *
 	                            percent) { /* freed memory that the allocator still holds goes first */
 		purge();
-		capacity = used + memory_limit - resident_bytes();
+		uncached = resident_bytes() - used;
+		capacity = memory_limit - uncached;
 	} else if (capacity < used) {
 		capacity = used;
 	}
@@ -50,4 +51,5 @@ void duck_memory_balance(int64_t memory_limit)
 	scan_cache_set_capacity((size_t)capacity);
 	if (capacity < used - percent)
 		purge();
+	return uncached;
 }

@@ -9,6 +9,7 @@
 #define DUCK_MEMORY_FILE "/proc/self/statm"
 enum { DUCK_MEMORY_MS = 10 }; /* between calls while tasks run */
 
-void duck_memory_balance(int64_t memory_limit);
+/* Returns the resident bytes outside the cache. */
+int64_t duck_memory_balance(int64_t memory_limit);
 
 #endif

@@ -2,7 +2,10 @@
  * time is split evenly among the tasks that ran at that moment, and a task's memory is how far that of all operators rose while it
  * ran. Both are exact for a task that runs alone.
  *
- * Thread: safe; one of its own looks each DUCK_METER_MS while a task has run that long. */
+ * At its limit DuckDB fails whichever statement allocates next, and the worker kills the whole process. The meter acts before both:
+ * it gives DuckDB headroom as unspillable memory nears the limit, and at the limit evicts the task that most likely holds it.
+ *
+ * Thread: safe; one of its own looks each DUCK_METER_MS while a task has run that long, and more often under memory pressure. */
 #ifndef ROOST_ENGINE_DUCK_METER_H
 #define ROOST_ENGINE_DUCK_METER_H
 
@@ -10,15 +13,23 @@
 
 enum { DUCK_METER_MS = 100 };
 
+enum duck_gauge {
+	DUCK_OPERATORS,   /* including what they have spilled */
+	DUCK_UNSPILLABLE, /* the part of that in aggregate states and hash table directories */
+	DUCK_RESIDENT,    /* outside the block cache, including what DuckDB does not count */
+	DUCK_GAUGES
+};
+
 struct duck_usage {
-	/* The caller's: over() is called from the meter's thread, again and again, once it has had so much. 0: no limit. */
+	/* The caller's: over() is called from the meter's thread, again and again, once it has had so much or is evicted. 0: no limit. */
 	int64_t cpu_limit_us;
 	void (*over)(void *arg);
 	void *arg;
 	/* To be read after duck_meter_end(). */
 	int64_t cpu_us, bytes;
+	bool evicted;
 	/* The meter's own. */
-	int64_t began_ms, least_bytes;
+	int64_t began_ms, least[DUCK_GAUGES];
 	struct duck_usage *next;
 };
 

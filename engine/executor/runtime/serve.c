@@ -118,6 +118,7 @@ static int begin(struct server *s, bool parser, bool sandbox, struct err *err)
 	rc = open_duck(open, parser, sandbox, &s->duck, &abi, err);
 	if (rc < 0)
 		return rc;
+	s->duck->rss_limit = data_get_int(open, "rss_limit", 0);
 	return reply(s, data_get_int(open, "id", 0),
 	             json_pack("{s:b, s:i}", "ok", 1, "landlock", abi), err);
 }

@@ -204,6 +204,8 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		                "exceed big query cpu limit: current is %lld000000ns but limit is "
 		                "%lld000000ns",
 		                (long long)before + used.cpu_us / 1000, (long long)limit));
+	else if (used.evicted)
+		rc = duck_out_of_memory(d, "the query's data cannot be spilled", ERR_MSG_MAX, &err);
 	else if (rc < 0 && atomic_load(&t->session.cancelled))
 		(void)err_set(&err, -ECANCELED, "cancelled");
 	if (rc < 0) {

@@ -174,9 +174,9 @@ static void statements_are_known_without_their_values(void **state)
 	assert_false(key ==
 	             admit_history_key("d", str_of("select a from t2 where k in (1) and s = ''")));
 	assert_false(admit_history_get(h, key, &cost));
-	admit_history_put(h, key, (struct admit_cost){ 100, 0 });
-	admit_history_put(h, key, (struct admit_cost){ 300, 400 });
-	admit_history_put(h, key, (struct admit_cost){ 200, 0 });
+	admit_history_put(h, key, (struct admit_cost){ .work_ms = 100 });
+	admit_history_put(h, key, (struct admit_cost){ .work_ms = 300, .bytes = 400 });
+	admit_history_put(h, key, (struct admit_cost){ .work_ms = 200 });
 	assert_true(admit_history_get(h, key, &cost));
 	assert_true(cost.work_ms == 200 && cost.bytes == 300);
 	admit_history_free(h);

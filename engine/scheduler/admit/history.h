@@ -14,6 +14,7 @@ enum { ADMIT_HISTORY_MAX = 16384 };
 struct admit_cost {
 	int64_t work_ms; /* of processors, on all nodes */
 	int64_t bytes;   /* of memory, on one */
+	bool exhausted;  /* its last run failed for lack of memory */
 };
 
 struct admit_history;

@@ -41,6 +41,7 @@ struct coord_job {
 	struct deadline by;
 	int64_t mem_limit;               /* of a task; 0: the group's */
 	bool big_query;                  /* that is the group's big_query_mem_limit */
+	bool isolated;                   /* even first attempts run in processes of their own */
 	const struct meta_group *group;  /* NULL: default_wg */
 	struct admit_ticket *ticket;     /* a task needs a slot of it; NULL: none (tests) */
 	const struct coord_cache *cache; /* that the plan was made with */

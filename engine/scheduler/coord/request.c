@@ -138,7 +138,8 @@ static json_t *head(const struct run *r, const struct run_task *t)
 		(json_int_t)deadline_left_ms(r->job->by), "mem_limit",
 		(json_int_t)r->job->mem_limit, "group",
 		r->job->group ? r->job->group->name : "default_wg", "ast", s->ast, "sql", s->sql,
-		"kept", s->kept, "alone", t->crashes > 0, "inline", inline_max(r, t->stage));
+		"kept", s->kept, "alone", t->crashes > 0 || r->job->isolated, "inline",
+		inline_max(r, t->stage));
 }
 
 static void add_limits(const struct run *r, const struct run_task *t, json_t *request)

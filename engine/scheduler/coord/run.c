@@ -339,9 +339,10 @@ static int task_refused(struct run *r, struct run_task *t)
 	t->out_of_memory += oom;
 	if (oom || strcmp(code, RPC_E_CRASHED) == 0)
 		/* Perhaps another task was to blame: once more, alone, and there, where the executor is new. */
-		return t->crashes++ ? err_cause(r->err, oom ? RPC_CAUSE_LIMIT : RPC_CAUSE_NONE,
-		                                fail(r, oom ? 1064 : 1105, message))
-		                    : 0;
+		return t->crashes++ || (oom && r->job->isolated)
+		               ? err_cause(r->err, oom ? RPC_CAUSE_LIMIT : RPC_CAUSE_NONE,
+		                           fail(r, oom ? 1064 : 1105, message))
+		               : 0;
 	t->avoid = strcmp(code, RPC_E_INPUT_LOST) != 0;
 	if (strcmp(code, RPC_E_DRAINING) == 0) {
 		r->closed[t->node] = true;

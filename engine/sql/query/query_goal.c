@@ -43,7 +43,7 @@ const struct coord_terms *sql_query_exchange(struct sql_query *q)
 struct plan_width sql_query_width(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	struct admit_cost known = { d->cost.work_ms, 0 };
+	struct admit_cost known = { .work_ms = d->cost.work_ms };
 	(void)admit_history_get(q->cx->server->history, q->statement, &known);
 	const struct plan_work work = { .cpu_ms = (double)known.work_ms,
 		                        .bytes = fmax((double)d->cost.bytes * d->slots_cn,

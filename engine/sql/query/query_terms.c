@@ -66,7 +66,7 @@ int sql_query_terms(struct sql_query *q, struct admit_terms *ret)
 	const struct coord_cost *cost = &q->dag->cost;
 	const struct meta_group *g = &q->group;
 	struct sql_session *s = q->cx->session;
-	struct admit_cost expected = { cost->work_ms, cost->bytes };
+	struct admit_cost expected = { .work_ms = cost->work_ms, .bytes = cost->bytes };
 	choose_group(q);
 	if (s) {
 		memcpy(s->last.group, g->name, sizeof(s->last.group));
@@ -97,6 +97,10 @@ int sql_query_terms(struct sql_query *q, struct admit_terms *ret)
 
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job)
 {
+	struct admit_cost before = { 0 };
+	job->isolated = !q->dag->cached.hits &&
+	                admit_history_get(q->cx->server->history, q->statement, &before) &&
+	                before.exhausted;
 	job->compute_nodes = sql_query_compute_nodes;
 	job->nodes_arg = q;
 	job->group = &q->group;
@@ -124,7 +128,8 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 		used.work_ms = ran_ms;
 	used.work_ms += used.work_ms == 0;
 	admit_used(q->ticket, used.work_ms);
-	if (rc != 0 && short_of_memory) /* with all of it, each repeat would empty its nodes */
+	used.exhausted = rc != 0 && short_of_memory;
+	if (used.exhausted) /* with all of it, each repeat would empty its nodes */
 		used.bytes = q->node_memory / 2;
 	if (!q->dag->cached.hits &&
 	    (rc == 0 || short_of_memory || used.work_ms > q->dag->cost.work_ms))
