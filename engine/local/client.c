@@ -52,6 +52,17 @@ int local_client_option(struct local_server *s, int option, const char *value, s
 	}
 }
 
+static const char *connect_problem(MYSQL *m)
+{
+	if (mysql_errno(m) == CR_CONNECTION_ERROR)
+		return "no server responds; start one with 'roost local DIR', or check --host and "
+		       "--port";
+	if (mysql_errno(m) == CR_SERVER_LOST)
+		return "the MySQL handshake did not complete; check that --port is the FE's "
+		       "query_port";
+	return mysql_error(m);
+}
+
 int local_connect(const struct local_server *s, const char *db, unsigned timeout_s, MYSQL **ret,
                   struct err *err)
 {
@@ -72,10 +83,7 @@ int local_connect(const struct local_server *s, const char *db, unsigned timeout
 		return 0;
 	}
 	return err_set(err, -ECONNREFUSED, "could not connect to %s:%d: %s", s->host, s->port,
-	               mysql_errno(m) == CR_CONNECTION_ERROR
-	                       ? "no server responds; start one with 'roost local DIR', or check "
-	                         "--host and --port"
-	                       : mysql_error(m));
+	               connect_problem(m));
 }
 
 int local_query(MYSQL *m, const char *sql, json_t **ret, struct err *err)

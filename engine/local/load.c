@@ -25,7 +25,7 @@ static const char help[] =
 	"      --quote STYLE     'double' (default), or 'none' if quotes are plain text\n"
 	"      --skip N          the number of title rows before the header\n"
 	"      --header N        the number of header rows; 0 if there is none\n"
-	"      --totals ACTION   'skip' or 'keep' a final totals row\n"
+	"      --totals ACTION   'skip' or 'keep' a final totals row or footer\n"
 	"      --decimal MARK    'point' (1,234.5) or 'comma' (1.234,5)\n"
 	"      --date-order ORD  'dmy', 'mdy' or 'ymd', for dates such as 03/04/2025\n"
 	"      --strings A,B     load these columns as strings\n"
@@ -177,7 +177,13 @@ int local_load_main(int argc, char **argv)
 		             ? standard_input
 		             : (struct import_file){ argv[i], open(argv[i], O_RDONLY) };
 		if (f->fd < 0) {
-			(void)err_errno(&err, "could not open %s", f->name);
+			if (strstr(f->name, "://"))
+				(void)err_set(&err, -EINVAL,
+				              "cannot open the URL %s; pipe its content to 'roost "
+				              "load -', or use FILES() in SQL for object storage",
+				              f->name);
+			else
+				(void)err_errno(&err, "could not open %s", f->name);
 			return local_fail("load", &err, EXIT_FAILURE);
 		}
 	}

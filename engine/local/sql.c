@@ -193,7 +193,12 @@ static int run_script(struct shell *sh, FILE *file, const char *name)
 		else
 			status = run_line(sh, (struct str){ line, (size_t)n });
 	}
-	if (!file || ferror(file))
+	if (!file && name && errno == ENOENT)
+		(void)err_set(&err, -ENOENT,
+		              "could not read %s: No such file; use -e for a statement, or "
+		              "-D for a database",
+		              name);
+	else if (!file || ferror(file))
 		(void)err_errno(&err, "could not read %s", name ? name : "the statements");
 	else if (status == 0 && sh->script.inside)
 		(void)err_set(&err, -EINVAL, "%s:%zu: a quote or comment is not closed",

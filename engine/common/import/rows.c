@@ -4,7 +4,7 @@
 #include "engine/common/formats/literal.h"
 #include "engine/common/import/import_priv.h"
 
-enum { NAME_MAX_BYTES = 240, TOKEN_MAX = 16, COPY_PAUSE = 16 };
+enum { NAME_MAX_BYTES = 240, TOKEN_MAX = 16, COPY_PAUSE = 16, FOOTER_BYTES_MAX = 4096 };
 
 static int invalid(const struct import_rows *r, const char *problem, struct err *err)
 {
@@ -41,21 +41,53 @@ static bool only_remains(const struct import_input *in, const char *characters)
 	return in->offset == in->size && strspn(in->rest.p, characters) >= in->rest.len;
 }
 
-static bool is_totals_row(const struct import_rows *r, struct str label)
+/* Whether no later row has text beyond its first field. */
+static bool only_notes_remain(const struct import_rows *r)
+{
+	const struct csv_dialect *csv = &r->layout.csv;
+	const char padding[] = { *csv->separator.text, ' ', '\t', 0 };
+	char scratch[FOOTER_BYTES_MAX];
+	struct str rest = r->in->rest, field;
+	for (size_t left = sizeof(scratch); rest.len;) {
+		struct str note =
+			import_cut_record(&rest, csv_scan(csv, &(struct csv_scan){ 0 }, rest));
+		while (note.len && strchr(padding, note.p[note.len - 1]))
+			note.len--;
+		if (note.len >= left || csv_split(csv, note, scratch, &field, 1) > 1)
+			return false;
+		left -= note.len;
+	}
+	return true;
+}
+
+/* A totals row or a note ends the table if only notes follow it. */
+static bool begins_footer(const struct import_rows *r, struct str label, bool note)
 {
 	static const char *const words[] = { "total",  "totals", "total:", "grand total",
 		                             "sum",    "summe",  "gesamt", "totale",
 		                             "totaal", "合计",   NULL };
-	return r->layout.width > 1 && only_remains(r->in, " \t\r\n,;|\"") &&
-	       import_is_one_of(label, words);
+	return r->layout.width > 1 && r->in->offset == r->in->size &&
+	       (note || import_is_one_of(label, words)) &&
+	       (only_remains(r->in, " \t\r\n,;|\"") || only_notes_remain(r));
+}
+
+static int skip_footer(struct import_rows *r, struct err *err)
+{
+	if (r->im->job->options.totals != IMPORT_TOTALS_SKIP)
+		return invalid(r,
+		               "this looks like a totals row or a footer; specify --totals skip or "
+		               "--totals keep",
+		               err);
+	r->in->rest = (struct str){ r->in->rest.p + r->in->rest.len, 0 };
+	return IMPORT_END;
 }
 
 /* Skips blank rows, and tolerates empty fields after the last column. */
 static int next_fields(struct import_rows *r, struct err *err)
 {
 	struct str record = { "", 0 }, label = { "", 0 };
-	size_t n = 0, width = r->layout.width;
-	while (!label.len) {
+	size_t n = 0, records = 0, width = r->layout.width;
+	for (; !label.len; records++) {
 		int rc = next_record(r, &record, err);
 		if (rc != 0)
 			return rc;
@@ -70,13 +102,9 @@ static int next_fields(struct import_rows *r, struct err *err)
 			               err);
 		label = first_filled(r, 0, n);
 	}
-	if (r->im->job->options.totals != IMPORT_TOTALS_KEEP && is_totals_row(r, label))
-		return r->im->job->options.totals == IMPORT_TOTALS_SKIP
-		               ? IMPORT_END
-		               : invalid(r,
-		                         "the last row looks like a totals row; specify --totals "
-		                         "skip or --totals keep",
-		                         err);
+	bool note = records > 1 && !first_filled(r, 1, n).len; /* a single cell after a blank row */
+	if (r->im->job->options.totals != IMPORT_TOTALS_KEEP && begins_footer(r, label, note))
+		return skip_footer(r, err);
 	if (n < width || first_filled(r, width, n).len)
 		return err_set(err, -EINVAL,
 		               "line %lld: expected %zu fields but found %zu; check its quoting, "

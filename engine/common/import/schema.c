@@ -189,6 +189,19 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 	return 0;
 }
 
+/* In double quotes such a name is a string constant, which gives a wrong result without an error. */
+static void note_quoting(struct import *im)
+{
+	for (size_t i = 0; !im->target && i < im->columns.n; i++) {
+		if (!strpbrk(im->columns.v[i].name, " -"))
+			continue;
+		(void)buf_adds(&im->notes, "Note: in SQL, quote names such as ");
+		buf_add_quoted(&im->notes, im->columns.v[i].name, '`');
+		(void)buf_adds(&im->notes, " with backticks, not double quotes\n");
+		return;
+	}
+}
+
 static int check_names(struct import *im, struct err *err)
 {
 	struct str rest = str_of(im->job->options.strings), name;
@@ -221,6 +234,7 @@ int import_infer(struct import *im, bool sample, struct err *err)
 	im->decided = true;
 	if (!parquet && decide(im, commas, err) < 0) /* later rows may resolve an ambiguity */
 		return im->sampled ? import_infer(im, false, err) : err->code;
+	note_quoting(im);
 	return check_names(im, err);
 }
 

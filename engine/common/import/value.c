@@ -66,9 +66,24 @@ bool import_is_missing(struct str trimmed)
 	return !trimmed.len || import_is_one_of(trimmed, words);
 }
 
+/* A space must separate it from the amount, because EUR12 may be an identifier. */
+static bool take_currency_code(struct str *s, const char *code)
+{
+	struct str rest = *s;
+	if ((!take(&rest, code) && !take_last(&rest, code)) || import_trim(rest).len == rest.len)
+		return false;
+	*s = rest;
+	return true;
+}
+
 static void take_currency(struct str *s, struct import_value *v)
 {
 	static const char *const symbols[] = { "$", "€", "£", "¥", "₹" };
+	static const char *const codes[] = { "USD", "EUR", "GBP", "CHF", "JPY", "CNY",
+		                             "INR", "CAD", "AUD", "R$",  "zł",  "kr" };
+	for (size_t i = 0; !v->shape.currencies && i < ARRAY_LEN(codes); i++)
+		if (take_currency_code(s, codes[i]))
+			v->shape.currencies = 1U << (ARRAY_LEN(symbols) + i);
 	for (size_t i = 0; !v->shape.currencies && i < ARRAY_LEN(symbols); i++)
 		if (take(s, symbols[i]) || take_last(s, symbols[i]))
 			v->shape.currencies = 1U << i;
@@ -78,8 +93,10 @@ static void take_currency(struct str *s, struct import_value *v)
 static void take_affixes(struct str *s, struct import_value *v)
 {
 	take_currency(s, v);
-	if (take(s, "-") || take(s, "\u2212") || take_last(s, "-") ||
-	    (str_ends(*s, ")") && take(s, "(") && take_last(s, ")")))
+	if (v->shape.currencies && str_eqs(*s, "-")) /* zero in Excel's accounting format */
+		*s = STR_LIT("0");
+	else if (take(s, "-") || take(s, "\u2212") || take_last(s, "-") ||
+	         (str_ends(*s, ")") && take(s, "(") && take_last(s, ")")))
 		put(v, STR_LIT("-"));
 	else
 		(void)take(s, "+");
@@ -96,10 +113,12 @@ static bool take_integer(struct str *s, const char *thousands, struct import_val
 	for (size_t i = 0; i < ARRAY_LEN(marks) && v->shape.digits == (int)first.len; i++) {
 		while (take(s, marks[i])) {
 			struct str group = take_digits(s);
-			if (group.len != 3 || !first.len || first.len > 3 || zero)
+			bool lakh = group.len == 2 && v->shape.currencies &&
+			            str_starts(*s, marks[i]); /* ₹1,23,456 */
+			if ((group.len != 3 && !lakh) || !first.len || first.len > 3 || zero)
 				return false;
 			put(v, group);
-			v->shape.digits += 3;
+			v->shape.digits += (int)group.len;
 		}
 	}
 	return !zero || first.len == 1; /* 007 is a code */
