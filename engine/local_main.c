@@ -55,16 +55,13 @@ static int start(const struct local_ask *ask)
 	int64_t began = clock_mono_ms();
 	if (local_start(ask, &up, &err) < 0)
 		return fail(err.msg);
-	(void)printf(
-		"ready after %.1f s: front end, backend, %d compute node%s; %zu processes started\n"
-		"  roost load --port %d FILE DB.TABLE\n"
-		"  roost sql --port %d\n"
-		"  mysql -h 127.0.0.1 -P %d -u root\n"
-		"  http://127.0.0.1:%d/\n"
-		"logs: %s/log; to stop: roost local --stop DIR\n",
-		(double)(clock_mono_ms() - began) / 1000, up.compute_nodes,
-		up.compute_nodes == 1 ? "" : "s", up.started, up.sql_port, up.sql_port, up.sql_port,
-		up.http_port, up.dir);
+	(void)printf("ready after %.1f s: frontend, backend, %d compute node%s; %zu processes "
+	             "started\n  roost load --port %d FILE DB.TABLE\n  roost sql --port %d\n  "
+	             "mysql -h 127.0.0.1 -P %d -u root\n  http://127.0.0.1:%d/\nlogs: %s/log; to "
+	             "stop: roost local --stop DIR\n",
+	             (double)(clock_mono_ms() - began) / 1000, up.compute_nodes,
+	             up.compute_nodes == 1 ? "" : "s", up.started, up.sql_port, up.sql_port,
+	             up.sql_port, up.http_port, up.dir);
 	free(up.dir);
 	return 0;
 }

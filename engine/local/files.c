@@ -12,9 +12,9 @@
 
 enum { TOKEN_BYTES = 32, CN_APART = 100, CN_FROM = 10000 };
 
-#define HEAD                                                                                    \
-	"# The %s of this folder's engine, in StarRocks' own words; written once, then yours: " \
-	"it holds from the next start on.\n"
+#define HEAD                              \
+	"# The configuration of the %s. " \
+	"Changes apply at the next start.\n"
 
 static int make_rest(const char *dir, struct err *err)
 {
@@ -91,13 +91,12 @@ static void write_worker(const char *name, int shift, int workers, struct buf *o
 
 static void write_fe(int shift, struct buf *out)
 {
-	(void)buf_addf(out, HEAD, "front end");
+	(void)buf_addf(out, HEAD, "frontend");
 	(void)buf_addf(out,
 	               "http_port = %d\nrpc_port = %d\nquery_port = %d\nedit_log_port = %d\n"
-	               "meta_dir = ${" LOCAL_ENV "}/fe\n"
-	               "roost_fe_host = 127.0.0.1\n"
-	               "# The bucket for tables: a folder of roost_bucket_path.\n"
-	               "aws_s3_path = roost\n",
+	               "meta_dir = ${" LOCAL_ENV
+	               "}/fe\nroost_fe_host = 127.0.0.1\n# Shared-data tables are stored in this "
+	               "subdirectory of roost_bucket_path.\naws_s3_path = roost\n",
 	               8030 + shift, 9020 + shift, LOCAL_PORT + shift, 9010 + shift);
 }
 

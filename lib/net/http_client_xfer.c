@@ -528,6 +528,9 @@ int http_xfer_end(struct http_xfer *x, CURLcode code, struct err *err)
 		const char *text = x->why            ? why_text(x->why)
 		                   : x->curl_says[0] ? x->curl_says
 		                                     : curl_easy_strerror(code);
+		if (code == CURLE_SSL_CONNECT_ERROR && strstr(text, "wrong version number"))
+			text = "the server does not use TLS on this port; check whether the URL "
+			       "should begin with http://";
 		struct str where = place(x->call.url);
 		rc = err_set(err, map_code(x, code), "%s %.*s: %s",
 		             x->call.method ? x->call.method : "GET",

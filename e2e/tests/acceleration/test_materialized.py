@@ -83,7 +83,7 @@ def test_nothing_else_changes_its_rows(engine):
                       "TRUNCATE TABLE d.fixed", "DROP TABLE d.fixed", "ALTER TABLE d.fixed ADD COLUMN z INT"):
         refused(engine, statement, 1064, "is a materialized view")
     assert "materialized view" in engine.stream_load("d", "fixed", "q,1\n", column_separator=",")["Message"]
-    refused(engine, "DROP MATERIALIZED VIEW d.t", 1064, "no materialized view")
+    refused(engine, "DROP MATERIALIZED VIEW d.t", 1064, "not a materialized view")
     refused(engine, "REFRESH MATERIALIZED VIEW d.t", 1064, "Can not find")
     engine.sql("REFRESH MATERIALIZED VIEW d.fixed")
     assert rows(engine, "fixed") == (("x", 2), ("y", 1))

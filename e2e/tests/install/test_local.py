@@ -66,7 +66,7 @@ def local(tmp_path):
 
 def test_the_main_job_and_a_restart(local):
     told = local.start()
-    assert re.match(r"ready after \d+\.\d s: front end, backend, 1 compute node; 3 processes started\n", told), told
+    assert re.match(r"ready after \d+\.\d s: frontend, backend, 1 compute node; 3 processes started\n", told), told
     assert f"mysql -h 127.0.0.1 -P {local.port} -u root" in told
     local.sql("CREATE DATABASE d")
     for name, where in (("here", ""), ("lake", "PROPERTIES ('storage_volume' = 'builtin_storage_volume')")):

@@ -427,7 +427,7 @@ def test_rights_and_secrets(lake):
         lake.refused(statement, 5203, **ann)
     lake.refused("DESC guarded.a.t2", 1146, **ann)
     lake.sql("GRANT SELECT ON ALL TABLES IN DATABASE a TO ann", init_command="SET CATALOG guarded")
-    lake.refused("SELECT * FROM guarded.a.`../ab/t`", "one folder", **ann)
+    lake.refused("SELECT * FROM guarded.a.`../ab/t`", "cannot contain /", **ann)
     assert lake.sql("SELECT * FROM guarded.a.t2", **ann) == ((2,),)
     assert lake.keys["aws.s3.secret_key"] not in str(lake.sql("SHOW CREATE CATALOG guarded"))
     lake.sql("DROP CATALOG guarded")
@@ -436,8 +436,8 @@ def test_rights_and_secrets(lake):
 
 
 @pytest.mark.parametrize(("kind", "files", "more", "words"), [
-    ("parquet", {"f": parquet({"id": [1]})[:-9]}, {}, "/f: it is no Parquet file, or cut"),
-    ("orc", {"f": orc({"id": [1]})[:-9]}, {}, "/f: it is no ORC file"), ("json", {"f": b'{"id": 1}\n\n{"id'}, {}, "/f: line 3"),
+    ("parquet", {"f": parquet({"id": [1]})[:-9]}, {}, "/f: it is not a Parquet file"),
+    ("orc", {"f": orc({"id": [1]})[:-9]}, {}, "/f: it is not an ORC file"), ("json", {"f": b'{"id": 1}\n\n{"id'}, {}, "/f: line 3"),
     ("text", {"f.gz": gzip.compress(b"1\n")[:-5]}, {}, "/f.gz: line 1"), ("text", {"f": "1\n".encode("utf-16")}, {}, "/f: UTF-16"),
     *(("text", {"f": b"1"}, {"Parameters": {name: "Big5"}}, name)
       for name in ("serialization.encoding", "timestamp.formats", "skip.footer.line.count")),

@@ -89,7 +89,7 @@ def test_keys(engine):
     own = "SELECT count(*) FROM FILES('path' = 's3://lake/sales/m=1/*.parquet')"
     assert engine.sql(own) == ((1000,),)
     engine.sql("CREATE USER ann")
-    refused(engine, own, "keys of one's own", user="ann")
+    refused(engine, own, "the cluster's credentials", user="ann")
     assert engine.sql(own.replace("')", f"', {engine.keys})"), user="ann") == ((1000,),)
     shown = " ".join(str(row) for row in engine.sql("SHOW PROFILELIST"))
     assert S3_PASSWORD not in shown
@@ -102,7 +102,7 @@ def test_keys(engine):
     ("'path' = '/tmp/x'", "s3://bucket/folder/file"), ("'format' = 'parquet'", "needs a \"path\""),
     ("'path' = 's3://lake/x', 'format' = 'avro'", "parquet, orc, csv"),
     ("'path' = 's3://lake/x', 'color' = 'red'", "\"color\" is not supported"),
-    ("'path' = 's3://nowhere/x'", "nowhere"), ("path = 'x'", "option of FILES()"),
+    ("'path' = 's3://nowhere/x'", "nowhere"), ("path = 'x'", "requires properties"),
 ])
 def test_what_is_wrong_is_named(engine, options, words):
     refused(engine, f"SELECT * FROM FILES({options})", words)

@@ -79,7 +79,7 @@ def test_parquet(engine, tmp_path):
     duckdb.execute(f"COPY (SELECT 'row ' || range AS V, 1 AS more, range AS k FROM range(5000)) TO '{tmp_path}/f.parquet'")
     assert engine.stream_load("d", "t", (tmp_path / "f.parquet").read_bytes(), format="parquet")["Message"] == "OK"
     assert list(engine.sql("SELECT * FROM d.t ORDER BY k")) == ROWS
-    assert "no Parquet file" in engine.stream_load("d", "t", CSV, format="parquet")["Message"]
+    assert "not a Parquet file" in engine.stream_load("d", "t", CSV, format="parquet")["Message"]
 
 
 def test_what_is_not_read_is_told(engine):

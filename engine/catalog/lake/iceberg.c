@@ -26,7 +26,7 @@ int lake_iceberg_load(struct metastore *m, json_t *table)
 	if (rc < 0)
 		return rc;
 	if (version < 1)
-		return err_set(m->err, -EBADMSG, "%s is no metadata of an Iceberg table",
+		return err_set(m->err, -EBADMSG, "%s is not Iceberg table metadata",
 		               data_text(table, "metadata_location"));
 	if (version > 3)
 		return err_set(m->err, -ENOTSUP,

@@ -213,7 +213,8 @@ static int commit(const struct append *a)
 			return 0;
 		if (rc == 0 &&
 		    !data_is(table, "metadata.table-uuid", data_text(a->t->metadata, "table-uuid")))
-			return err_set(m->err, -ESTALE, "it was dropped and made anew meanwhile");
+			return err_set(m->err, -ESTALE,
+			               "it was dropped and recreated during the statement");
 		if (rc == 0 && (attempt == TRIES || unknown > 1))
 			rc = err_set(m->err, -EIO, "%s", last.msg);
 		if (rc < 0)

@@ -101,9 +101,10 @@ static int add_spec(const json_t *fields, const json_t *partitions, json_t *spec
 		    (suffix && field_by_name(fields, name)))
 			return err_set(err, -EINVAL, "it cannot be partitioned by %s of %s: %s",
 			               how, data_text(p, "column"),
-			               !field                 ? "there is no such column"
-			               : t.kind >= DATUM_VOID ? "that is no transform for its type"
-			                                      : "the name is taken");
+			               !field ? "there is no such column"
+			               : t.kind >= DATUM_VOID
+			                       ? "the transform does not apply to the column's type"
+			                       : "the name is taken");
 		json_array_append_new(spec, json_pack("{s:O, s:i, s:s, s:s}", "source-id",
 		                                      json_object_get(field, "id"), "field-id",
 		                                      FIRST_PARTITION_ID + (int)p_at, "name", name,
@@ -139,7 +140,7 @@ int lake_create(struct metastore *m, const struct lake_name *name, const json_t 
 	int last_id = 0;
 	if (!table || strpbrk(name->table, "/$") || *name->table == '.')
 		return err_set(m->err, -EINVAL,
-		               "a table's name has no / and no $, and does not begin with a dot");
+		               "a table name cannot contain / or $, or begin with a dot");
 	if ((data_get(kept, "file_format") &&
 	     strcasecmp(data_text(kept, "file_format"), "parquet") != 0) ||
 	    (data_get(kept, "format-version") && !data_is(kept, "format-version", "2")))

@@ -32,7 +32,7 @@ int lake_manifest_read(struct str file, struct lake_item *to, struct err *err)
 		if (!avro_text(f[PATH]).p || !avro_text(f[FORMAT]).p ||
 		    to->entries.n == METASTORE_NAMES_MAX)
 			return err_set(err, -EBADMSG,
-			               "it is no manifest, or has more than %d files",
+			               "it is not a manifest, or has more than %d files",
 			               METASTORE_NAMES_MAX);
 		if (avro_int(e[STATUS], 0) != DELETED)
 			vec_push(&to->entries,
@@ -58,7 +58,7 @@ static int list_read(struct str file, struct lake_item *to, struct err *err)
 		json_t *listed = avro_json(row);
 		json_array_append_new(to->json, listed);
 		if (!data_get_str(listed, LIST_PATH) || rows.left > METASTORE_NAMES_MAX)
-			return err_set(err, -EBADMSG, "it is no manifest list, or too long");
+			return err_set(err, -EBADMSG, "it is not a manifest list, or is too long");
 	}
 	return 0;
 }

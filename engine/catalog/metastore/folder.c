@@ -6,8 +6,7 @@
 static int path_of(struct metastore *m, const char *db, const char *name, char **ret)
 {
 	if (strchr(db, '/') || strchr(name, '/') || *db == '.' || *name == '.')
-		return err_set(m->err, -EINVAL,
-		               "a name is one folder: it has no / and does not begin with a dot");
+		return err_set(m->err, -EINVAL, "a name cannot contain / or begin with a dot");
 	autofree char *inside = xasprintf("%s%s%s", db, *name ? "/" : "", name);
 	*ret = metastore_join(metastore_warehouse(m), inside);
 	return 0;
@@ -55,7 +54,7 @@ static int parquet_table(struct metastore *m, const char *folder, json_t *t)
 	const json_t *first = json_array_get(files, 0);
 	if (rc == 0)
 		rc = first ? metastore_parquet_fields(m, first, &fields)
-		           : err_set(m->err, -ENOENT, "no file lies in %s", folder);
+		           : err_set(m->err, -ENOENT, "no files found in %s", folder);
 	if (rc < 0)
 		return rc;
 	_cleanup_json_ json_t *values = metastore_partition_values(
@@ -105,7 +104,8 @@ static int create_database(struct metastore *m, const char *db, const char *else
 	autofree char *mark = NULL;
 	if (*elsewhere)
 		return err_set(m->err, -EINVAL,
-		               "the databases of a folder lie in it: leave \"location\" out");
+		               "a folder catalog stores databases under its warehouse path; omit "
+		               "\"location\"");
 	int rc = path_of(m, db, "_database", &mark);
 	return rc < 0 ? rc : metastore_put(m, mark, STR_LIT("\n"));
 }
@@ -114,7 +114,7 @@ static int drop_database(struct metastore *m, const char *db)
 {
 	(void)db;
 	return err_set(m->err, -ENOTSUP,
-	               "in a catalog of folders nothing is dropped: delete the files");
+	               "a folder catalog does not support DROP: delete the files");
 }
 
 static int drop_table(struct metastore *m, const char *db, const char *name, bool purge)

@@ -175,7 +175,7 @@ static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 	json_t *parameters = NULL;
 	if (raw && !data_get_str(raw, "VersionId"))
 		return err_set(m->err, -ENOTSUP,
-		               "Glue tells no VersionId, so another's commit could be lost");
+		               "Glue returned no VersionId, so a concurrent commit could be lost");
 	int rc = metastore_next_parameters(m, t, metadata, &parameters);
 	if (rc < 0)
 		return rc;

@@ -53,8 +53,9 @@ static int connect_one(struct metastore *m, int *ret)
 	while (rc < 0 && str_split(&rest, ',', &uri)) {
 		uri = str_trim(uri);
 		if (!str_starts(uri, scheme))
-			return err_set(m->err, -EINVAL,
-			               "\"hive.metastore.uris\" is thrift://host:port");
+			return err_set(
+				m->err, -EINVAL,
+				"\"hive.metastore.uris\" must have the form thrift://host:port");
 		rc = http_connect((struct str){ uri.p + strlen(scheme), uri.len - strlen(scheme) },
 		                  deadline_min(m->wait.by, deadline_in(CONNECT_MS)), ret, m->err);
 	}

@@ -30,15 +30,17 @@ int metastore_open(struct metastore *m)
 	       strcasecmp(data_text(m->properties, "type"), types[t][0]) != 0)
 		t++;
 	if (t == ARRAY_LEN(types))
-		return err_set(m->err, -EINVAL, "\"type\" is iceberg, hive or unified");
+		return err_set(m->err, -EINVAL, "\"type\" must be iceberg, hive or unified");
 	const char *name = metastore_property(m, types[t][1]);
 	while (*name && k < ARRAY_LEN(kinds) && strcasecmp(name, kinds[k].name) != 0)
 		k++;
 	if (k == ARRAY_LEN(kinds))
-		return err_set(m->err, -EINVAL, "\"%s\" is hive, glue, rest, hadoop or folder",
+		return err_set(m->err, -EINVAL, "\"%s\" must be hive, glue, rest, hadoop or folder",
 		               types[t][1]);
 	if (!*metastore_property(m, kinds[k].needs))
-		return err_set(m->err, -EINVAL, "\"%s\" is missing", kinds[k].needs);
+		return err_set(m->err, -EINVAL,
+		               "\"%s\" is missing; it is required when \"%s\" is %s",
+		               kinds[k].needs, types[t][1], kinds[k].name);
 	m->kind = kinds[k].kind;
 	m->s3 = s3_of_properties(m->properties);
 	return 0;
@@ -116,7 +118,8 @@ json_t *metastore_columns(const json_t *columns, const char *const *from, const 
 int metastore_finish(struct metastore *m, json_t *table, json_t **ret)
 {
 	if (!table)
-		return err_set(m->err, -EBADMSG, "the metastore's answer is no table");
+		return err_set(m->err, -EBADMSG,
+		               "the metastore's response does not describe a table");
 	if (strcasecmp(data_text(table, "parameters.table_type"), "iceberg") == 0)
 		json_object_set_new(table, "metadata_location",
 		                    json_string(data_text(table, "parameters.metadata_location")));

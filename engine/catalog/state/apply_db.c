@@ -75,8 +75,9 @@ int meta_apply_set_variable(struct meta_state *s, const json_t *p, json_t **ret_
 	if (!name)
 		return SQL_ERR(1064);
 	if (!value || strlen(value) > VALUE_MAX)
-		return err_set(err, SQL_ERR(1231), "Variable '%s' wants a text of at most %d bytes",
-		               name, VALUE_MAX);
+		return err_set(err, SQL_ERR(1231),
+		               "Variable '%s' requires a string of at most %d bytes", name,
+		               VALUE_MAX);
 	if (!map_get(s->variables, name) && map_count(s->variables) >= VARIABLES_MAX)
 		return err_set(err, SQL_ERR(1231),
 		               "Cannot set the variable: at most %d global variables can be stored",

@@ -244,7 +244,7 @@ int meta_apply_drop_account(struct meta_state *s, const json_t *p, json_t **ret_
 		return SQL_ERR(1064);
 	bool fixed = is_role ? meta_role_is_built_in(name) : strcmp(name, "root") == 0;
 	if (fixed)
-		return err_set(err, SQL_ERR(1396), "%s %s is always there",
+		return err_set(err, SQL_ERR(1396), "%s %s is built in and cannot be dropped",
 		               is_role ? "Role" : "User", name);
 	bool there = meta_state_account(s, name, is_role);
 	if (!there && !data_get_bool(p, "if_exists", false))
@@ -297,8 +297,11 @@ static int read_words(const json_t *words, enum meta_on on, uint64_t *ret, struc
 		const char *text = json_is_string(one) ? json_string_value(one) : "?";
 		enum meta_right r = meta_right_called(text);
 		if (r == META_RIGHT_COUNT || !(meta_rights_on(on) & 1ULL << r))
-			return err_set(err, SQL_ERR(1064), "%.60s cannot be granted on %s", text,
-			               meta_on_words(on));
+			return err_set(err, SQL_ERR(1064), "%.60s cannot be granted on %s; %s",
+			               text, meta_on_words(on),
+			               on == META_ON_DATABASE
+			                       ? "for its tables, use ON ALL TABLES IN DATABASE"
+			                       : "see SHOW PRIVILEGES");
 		*ret |= 1ULL << r;
 	}
 	return 0;

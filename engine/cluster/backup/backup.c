@@ -284,8 +284,8 @@ static int only_cluster(const struct backup_bucket *b, char **ret, struct err *e
 		if (found && !str_eqs(id, found))
 			return err_set(
 				err, -EEXIST,
-				"%s holds the catalogs of several clusters: say which with "
-				"roost_catalog_restore = CLUSTER_ID, the folder's name there",
+				"%s holds the catalogs of several clusters: choose one with "
+				"roost_catalog_restore = CLUSTER_ID, the name of its directory",
 				folder);
 		found = found ? found : str_dup(id);
 	}

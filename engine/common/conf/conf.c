@@ -117,8 +117,9 @@ int conf_int(const struct conf *c, const char *key, int64_t fallback, int64_t mi
 	const char *text = conf_str(c, key, NULL);
 	int64_t v = fallback;
 	if (text && (str_to_i64(str_of(text), &v) < 0 || v < min || v > max))
-		return err_set(err, -EINVAL, "%s: %s = %.64s: a whole number from %lld to %lld",
-		               c->name, key, text, (long long)min, (long long)max);
+		return err_set(err, -EINVAL,
+		               "%s: %s = %.64s: expected an integer from %lld to %lld", c->name,
+		               key, text, (long long)min, (long long)max);
 	*ret = v;
 	return 0;
 }

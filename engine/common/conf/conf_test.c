@@ -54,7 +54,8 @@ static void bad_values_name_key_and_range(void **state)
 	bool flag = false;
 	uint64_t bytes = 0;
 	assert_int_equal(conf_int(c, "http_port", 1, 1, 65535, &n, &err), -EINVAL);
-	assert_string_equal(err.msg, "fe.conf: http_port = 70000: a whole number from 1 to 65535");
+	assert_string_equal(err.msg,
+	                    "fe.conf: http_port = 70000: expected an integer from 1 to 65535");
 	assert_int_equal(conf_int(c, "slots", 1, 1, 9, &n, &err), -EINVAL);
 	assert_int_equal(n, 7);
 	assert_int_equal(conf_bool(c, "flag", false, &flag, &err), -EINVAL);

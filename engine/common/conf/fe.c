@@ -214,9 +214,8 @@ static int read_folder(struct conf_fe *c, struct err *err)
 	autofree char *bucket = NULL;
 	if (!path || conf_str(c->raw, "aws_s3_endpoint", NULL))
 		return err_set(err, -EINVAL,
-		               "roost_bucket_path: the buckets are folders there; it needs "
-		               "aws_s3_path, which names the one for tables, and no "
-		               "aws_s3_endpoint");
+		               "roost_bucket_path: requires aws_s3_path, the subdirectory for "
+		               "tables, and cannot be combined with aws_s3_endpoint");
 	int rc = split_path(path, &bucket, &c->s3_path, err);
 	if (rc < 0)
 		return rc;
@@ -304,7 +303,8 @@ static int read_all(struct conf_fe *c, const char *host_type, struct err *err)
 	c->meta_dir = conf_str(c->raw, "meta_dir", NULL);
 	c->cluster_name = conf_str(c->raw, "roost_cluster_name", NULL);
 	if (!c->meta_dir)
-		return err_set(err, -EINVAL, "meta_dir is not set: the folder of the catalog");
+		return err_set(err, -EINVAL,
+		               "meta_dir is not set: specify the catalog's directory");
 	if (strcmp(mode, "shared_nothing") != 0 && strcmp(mode, "shared_data") != 0)
 		return err_set(err, -EINVAL, "run_mode = %.32s: shared_nothing or shared_data",
 		               mode);

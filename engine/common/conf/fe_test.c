@@ -46,9 +46,10 @@ static void bad_values_are_one_line_each(void **state)
 		const char *text, *want;
 	} cases[] = {
 		{ "roost_bind_address = 127.0.0.1\n", "meta_dir" },
-		{ LOCAL "http_port = 70000\n", "http_port = 70000: a whole number from" },
+		{ LOCAL "http_port = 70000\n", "http_port = 70000: expected an integer from" },
 		{ LOCAL "http_port = 9030\n", "http_port and query_port are both 9030" },
-		{ LOCAL "qe_max_connection = 0\n", "qe_max_connection = 0: a whole number from 1" },
+		{ LOCAL "qe_max_connection = 0\n",
+		  "qe_max_connection = 0: expected an integer from 1" },
 		{ LOCAL "run_mode = x\n", "shared_nothing or shared_data" },
 		{ LOCAL "max_graceful_exit_time_second = 3\n", "min_graceful_exit_time_second" },
 		{ LOCAL "roost_stream_load_relay = true\n", "external, always or never" },
@@ -61,9 +62,9 @@ static void bad_values_are_one_line_each(void **state)
 		  "aws_s3_secret_key_file" },
 		{ LOCAL "aws_s3_path = bucket\naws_s3_use_instance_profile = perhaps\n",
 		  "aws_s3_use_instance_profile" },
-		{ LOCAL "roost_bucket_path = /b\n", "it needs aws_s3_path" },
+		{ LOCAL "roost_bucket_path = /b\n", "requires aws_s3_path" },
 		{ LOCAL "roost_bucket_path = /b\naws_s3_path = roost\naws_s3_endpoint = http://a\n",
-		  "no aws_s3_endpoint" },
+		  "combined with aws_s3_endpoint" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct err err = ERR_INIT;

@@ -253,7 +253,7 @@ static int read_head(struct bytes *in, struct avro *a, enum bytes_codec *ret, st
 	struct str schema = STR_LIT(""), codec = STR_LIT("null");
 	_cleanup_json_ json_t *tree = NULL, *named = json_object();
 	if (!str_eqs(bytes_take(in, 4), "Obj\001"))
-		return err_set(err, -EBADMSG, "it is no Avro file");
+		return err_set(err, -EBADMSG, "it is not an Avro file");
 	for (uint64_t n = block(in); n && !in->bad; n = n > 1 ? n - 1 : block(in)) {
 		struct str key = text(in), value = text(in);
 		schema = str_eqs(key, "avro.schema") ? value : schema;

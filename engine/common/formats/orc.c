@@ -54,7 +54,7 @@ static struct str text_of(struct str message, uint64_t id)
 
 int orc_damaged(struct err *err)
 {
-	return err_set(err, -EBADMSG, "it is no ORC file, or damaged or cut");
+	return err_set(err, -EBADMSG, "it is not an ORC file, or is damaged or truncated");
 }
 
 int orc_unpack(const struct orc *o, struct str packed, struct buf *out, struct err *err)

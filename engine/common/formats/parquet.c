@@ -280,7 +280,8 @@ int parquet_footer(const char tail[PARQUET_TAIL], int64_t file_bytes, int64_t *r
 	int64_t n = PARQUET_TAIL + (int64_t)(b[0] | (uint32_t)b[1] << 8 | (uint32_t)b[2] << 16 |
 	                                     (uint32_t)b[3] << 24);
 	if (memcmp(tail + 4, "PAR1", 4) != 0 || n > file_bytes || n > PARQUET_FOOTER_MAX)
-		return err_set(err, -EBADMSG, "it is no Parquet file, or cut, or encrypted");
+		return err_set(err, -EBADMSG,
+		               "it is not a Parquet file, or is truncated or encrypted");
 	*ret = n;
 	return 0;
 }

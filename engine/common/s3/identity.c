@@ -191,7 +191,7 @@ static int fetch(const json_t *identity, bool renewing, struct s3_keys *ret, str
 	const char *role = data_text(identity, "role_arn");
 	if (!s3_is_region(data_text(identity, "region"))) /* it becomes part of a host's name */
 		return err_set(err, -EACCES,
-		               "a region is made of small letters, digits and dashes");
+		               "a region must consist of lowercase letters, digits and dashes");
 	_cleanup_json_ json_t *caller = json_deep_copy(identity);
 	json_object_del(caller, "role_arn");
 	int rc = *role ? from_sts(&a, "AssumeRole", role, "ExternalId",

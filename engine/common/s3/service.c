@@ -16,8 +16,7 @@ static int sign(const struct s3_service *s, const struct http_call *call, struct
 	if (s3_keys_get(s->identity, keys, err) < 0)
 		return err->code;
 	if (!at)
-		return err_set(err, -EINVAL, "%.200s is no address of http:// or https://",
-		               call->url);
+		return err_set(err, -EINVAL, "%.200s is not an http:// or https:// URL", call->url);
 	autofree char *host = xstrndup(at + 3, strcspn(at + 3, "/?"));
 	at += 3 + strlen(host);
 	/* All services but S3 encode it a second time. */

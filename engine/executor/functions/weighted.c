@@ -92,7 +92,8 @@ static void update(duckdb_function_info info, duckdb_data_chunk input,
 		g->part = data[2][at];
 		if (!(g->part >= 0 && g->part <= 1)) {
 			duckdb_aggregate_function_set_error(
-				info, "percentile_approx_weighted takes a part between 0 and 1");
+				info,
+				"percentile_approx_weighted requires a percentile between 0 and 1");
 			return;
 		}
 		add(g, (struct point){ data[0][at], data[1][at] });

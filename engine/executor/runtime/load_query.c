@@ -151,7 +151,8 @@ static int name_file(const struct duck_load *l, struct err *err)
 		    (file_at < l->paths.n && strstr(err->msg, l->paths.v[file_at])))
 			named = file;
 	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
-		(void)err_set(err, -EINVAL, "the file is no Parquet file, or is cut off");
+		(void)err_set(err, -EINVAL,
+		              "the file is not a Parquet file, or is truncated; check the format");
 	return named ? err_wrap(err, "%s", data_text(named, "shown")) : err->code;
 }
 

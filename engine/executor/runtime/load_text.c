@@ -155,6 +155,14 @@ int duck_load_text_next(struct duck_load *l, struct duck_load_cursor *c, struct 
 	return rc < 0 ? rc : 0;
 }
 
+static const char *field_count_hint(const struct duck_load *l, struct str record, size_t found)
+{
+	if (found == 1)
+		return "; check the column separator and the format";
+	bool quoted = l->text->csv.enclose == CSV_NONE && memchr(record.p, '"', record.len);
+	return quoted ? "; set enclose if fields are quoted" : "";
+}
+
 static bool csv_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
 {
 	size_t n =
@@ -168,8 +176,8 @@ static bool csv_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
 	autofree char *why =
 		n == CSV_MALFORMED
 			? xstrdup("a closing quote is not followed by the column separator")
-			: xasprintf("Expected Number of Columns: %zu Found: %zu", l->stored_fields,
-	                            n);
+			: xasprintf("Expected Number of Columns: %zu Found: %zu%s",
+	                            l->stored_fields, n, field_count_hint(l, b->records[i], n));
 	duck_load_reject(l, b->rows[i],
 	                 xasprintf("line %" PRId64 ": %s. Row: %s",
 	                           b->lines[i] + data_get_int(l->options, "lines_before", 0), why,

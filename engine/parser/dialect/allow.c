@@ -297,6 +297,19 @@ static void mark_arguments(const struct plan_function *f, const json_t *call)
 		                    json_sprintf("argument %zu of %s", i + 1, f->name));
 }
 
+static int wrong_argument_count(struct allow *a, const struct plan_function *f, const char *name,
+                                size_t n)
+{
+	bool few = n < f->min_args;
+	int limit = few ? f->min_args : f->max_args;
+	const char *bound = few ? "at least " : "at most ";
+	return err_set(a->err, SQL_ERR(1064),
+	               "Getting analyzing error. Detail message: No matching function with "
+	               "signature: %s takes %s%d argument%s, not %zu.",
+	               name, f->min_args == f->max_args ? "" : bound, limit, limit == 1 ? "" : "s",
+	               n);
+}
+
 static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool window)
 {
 	const char *name = ast_str(e, "function_name");
@@ -304,14 +317,16 @@ static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool win
 	size_t n = json_array_size(json_object_get(e, "arguments"));
 	int wanted = PLAN_FN_WINDOW | (window ? 0 : PLAN_FN_TABLE);
 	bool set = f && f->rewrite == PLAN_RW_SET, form = f && f->rewrite == PLAN_RW_FORM;
+	bool needs_over = f && f->flags & PLAN_FN_WINDOW;
 	if (window ? f && !set && !form && !(f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_WINDOW))
 	           : f && (f->flags & wanted))
 		f = NULL;
 	if (!f)
 		return err_set(a->err, SQL_ERR(1064),
 		               "Getting analyzing error. Detail message: No matching function: "
-		               "%s.",
-		               name);
+		               "%s.%s",
+		               name,
+		               needs_over ? " A window function requires an OVER clause." : "");
 	if (window && n == 0 && strcmp(f->name, "count") == 0)
 		return 0;
 	if (!(f->flags & PLAN_FN_AGGREGATE) &&
@@ -319,10 +334,7 @@ static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool win
 	     json_array_size(json_object_get(json_object_get(e, "order_bys"), "orders")) > 0))
 		return refuse(a, "DISTINCT, FILTER or ORDER BY in function", name);
 	if (n < f->min_args || (n > f->max_args && f->max_args < PLAN_FN_MANY))
-		return err_set(a->err, SQL_ERR(1064),
-		               "Getting analyzing error. Detail message: No matching function with "
-		               "signature: %s takes %d to %d arguments, not %zu.",
-		               name, f->min_args, f->max_args, n);
+		return wrong_argument_count(a, f, name, n);
 	mark_arguments(f, e);
 	if (!window || set)
 		return sql_rewrite(a->cx, f, e, ret_new, a->err);

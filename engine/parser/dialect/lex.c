@@ -292,7 +292,7 @@ int sql_lex_next(struct sql_lexer *lx, struct sql_token *ret, struct err *err)
 	if (lx->sql.len > SQL_TEXT_MAX)
 		return err_set(err, SQL_ERR(1064),
 		               "The statement has %zu bytes, but the maximum is %d bytes; use "
-		               "Stream Load for bulk data",
+		               "Stream Load or the command roost load for bulk data",
 		               lx->sql.len, SQL_TEXT_MAX);
 	int rc = skip_blank(lx, err);
 	if (rc < 0)

@@ -179,8 +179,8 @@ static int group_concat(const struct sql_allow_context *cx, const struct plan_fu
 	bool said = strcmp(ast_str(last, "function_name"), "separator") == 0;
 	if (said && n == 1)
 		return err_set(err, SQL_ERR(1064),
-		               "Getting analyzing error. Detail message: group_concat takes a text "
-		               "before SEPARATOR.");
+		               "Getting analyzing error. Detail message: group_concat requires an "
+		               "expression before SEPARATOR.");
 	if (legacy && !said && n == 2) /* the second argument is what stands between */
 		return keep(f, call);
 	json_t *by = said ? ast_arg(last, 0) : ast_new_string(legacy ? ", " : ",");

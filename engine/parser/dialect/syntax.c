@@ -61,6 +61,23 @@ bool sql_accept(struct sql_parser *p, const char *words)
 	return sql_at_all(p, words) && match(p, words);
 }
 
+/* The remedy for a word from another SQL dialect. */
+static const char *dialect_hint(struct str word)
+{
+	static const char *const hints[][2] = {
+		{ "SERIAL", "; use BIGINT AUTO_INCREMENT" },
+		{ "BIGSERIAL", "; use BIGINT AUTO_INCREMENT" },
+		{ "ENUM", "; use STRING" },
+		{ "REFERENCES", "; foreign key constraints are not supported" },
+		{ "UNIQUE", "; for unique values, use a Primary Key table" },
+		{ "COPY", "; to load a file, use FILES() or the command roost load" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(hints); i++)
+		if (str_caseeqs(word, hints[i][0]))
+			return hints[i][1];
+	return "";
+}
+
 int sql_unexpected(struct sql_parser *p, const char *wanted)
 {
 	if (p->rc < 0)
@@ -70,9 +87,9 @@ int sql_unexpected(struct sql_parser *p, const char *wanted)
 		p->rc = sql_syntax_error(p->sql, p->t.at, p->err,
 		                         "Unexpected end of the statement, expected %s", wanted);
 	else
-		p->rc = sql_syntax_error(p->sql, p->t.at, p->err,
-		                         "Unexpected input '%.*s', expected %s",
-		                         t.len > 40 ? 40 : (int)t.len, t.p, wanted);
+		p->rc = sql_syntax_error(
+			p->sql, p->t.at, p->err, "Unexpected input '%.*s', expected %s%s",
+			t.len > 40 ? 40 : (int)t.len, t.p, wanted, dialect_hint(t));
 	p->t = (struct sql_token){ .kind = SQL_TOK_END, .text = { "", 0 }, .at = p->t.at };
 	return p->rc;
 }
@@ -87,8 +104,9 @@ int sql_not_built(struct sql_parser *p, const char *what)
 {
 	if (p->rc < 0)
 		return p->rc;
-	p->rc = err_set(p->err, SQL_ERR(1235), "%s is not supported by this version of Roost",
-	                what);
+	int name = (int)strcspn(what, ";"); /* an alternative may follow */
+	p->rc = err_set(p->err, SQL_ERR(1235), "%.*s is not supported by this version of Roost%s",
+	                name, what, what + name);
 	p->t = (struct sql_token){ .kind = SQL_TOK_END, .text = { "", 0 }, .at = p->t.at };
 	return p->rc;
 }

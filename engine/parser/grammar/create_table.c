@@ -145,8 +145,8 @@ static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
 		} else if (sql_accept(p, "KEY")) {
 			c->key = true;
 		} else if (sql_at_all(p, "PRIMARY KEY") || sql_at_all(p, "UNIQUE KEY")) {
-			return sql_not_built(
-				p, "KEY at a column (say PRIMARY KEY(...) after the columns)");
+			return sql_not_built(p, "A key in a column definition; write PRIMARY KEY "
+			                        "(column) after the column list");
 		} else {
 			break;
 		}
@@ -226,7 +226,7 @@ static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
 		if (d->generated.p && c->external)
 			return sql_not_built(p, "a generated column of an external table");
 		if (d->key)
-			p->ignored = "KEY at a column (the KEY clause of the table decides)";
+			p->ignored = "KEY in a column definition";
 	} while (sql_accept(p, ","));
 	return sql_expect(p, ")");
 }
@@ -264,7 +264,8 @@ static int parse_engine(struct sql_parser *p)
 	(void)sql_accept(p, "=");
 	if (sql_accept(p, "OLAP"))
 		return p->rc;
-	return sql_not_built(p, "ENGINE other than OLAP");
+	return sql_not_built(p,
+	                     "ENGINE other than OLAP; omit the clause, or use an external catalog");
 }
 
 /* They change no answer, and are not kept. */

@@ -76,7 +76,7 @@ static void parse_broker(struct sql_parser *p, json_t *job)
 {
 	json_t *files = member(job, "files");
 	if (sql_at_all(p, "WITH RESOURCE"))
-		(void)sql_not_built(p, "Spark Load (use WITH BROKER)");
+		(void)sql_not_built(p, "Spark Load; use WITH BROKER");
 	if (!sql_accept(p, "WITH BROKER"))
 		return;
 	if (p->t.kind != SQL_TOK_END && p->t.kind != SQL_TOK_OP && !sql_at(p, "PROPERTIES"))

@@ -97,7 +97,8 @@ static int parse_identified(struct sql_parser *p, struct sql_rights *r)
 		}
 		if (strcasecmp(method, "mysql_native_password") != 0 &&
 		    strcasecmp(method, "caching_sha2_password") != 0)
-			return sql_not_built(p, "any login but by password or certificate");
+			return sql_not_built(
+				p, "Authentication other than by password or certificate");
 		r->hashed = sql_accept(p, "AS");
 		if (!r->hashed && !sql_at(p, "BY")) {
 			r->password = xstrdup("");
@@ -247,7 +248,7 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 		if (!sql_accept(p, kinds[i].words))
 			continue;
 		if (META_ON_FUNCTIONS & 1U << kinds[i].on)
-			return sql_not_built(p, "a function of a user's own");
+			return sql_not_built(p, "A user-defined function");
 		if (!rows)
 			return parse_named(p, r, kinds[i].on);
 		on = kinds[i].words;
@@ -255,7 +256,7 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 	}
 	for (size_t i = 0; !on && i < ARRAY_LEN(not_built); i++)
 		if (sql_at(p, not_built[i]))
-			return sql_not_built(p, "GRANT on these");
+			return sql_not_built(p, "GRANT on this object type");
 	do {
 		if (parse_place(p, r, on) < 0)
 			return p->rc;
@@ -303,7 +304,9 @@ static int add_words(struct sql_parser *p, struct sql_rights *r, bool option)
 				r->roles.v[k][n - 5] = '\0';
 			if (meta_right_called(r->roles.v[k]) == META_RIGHT_COUNT) {
 				json_decref(may);
-				return sql_not_built(p, r->roles.v[k]);
+				autofree char *what = xasprintf(
+					"The privilege %s; see SHOW PRIVILEGES", r->roles.v[k]);
+				return sql_not_built(p, what);
 			}
 			json_array_append_new(may, json_string(r->roles.v[k]));
 		}

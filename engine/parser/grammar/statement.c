@@ -263,7 +263,7 @@ static int parse_drop(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
 	st->force = sql_accept(p, "FORCE");
 	if (sql_at(p, ","))
-		return sql_not_built(p, "DROP of several at once");
+		return sql_not_built(p, "DROP of several objects in one statement");
 	return sql_expect_end(p);
 }
 

@@ -115,7 +115,7 @@ static int parse_add(struct sql_parser *p, struct sql_statement *st)
 		return sql_parse_partition(p, st->partitions);
 	}
 	if (sql_at(p, "ROLLUP"))
-		return sql_not_built(p, "a rollup (a materialized view does its work)");
+		return sql_not_built(p, "A rollup; use a materialized view");
 	(void)sql_accept(p, "COLUMN");
 	if (!sql_accept(p, "("))
 		return parse_definition(p, "add", st);
@@ -190,7 +190,7 @@ static int skip_partition_properties(struct sql_parser *p)
 	(void)sql_expect(p, "SET");
 	if (sql_parse_properties(p, properties) == 0 &&
 	    json_object_get(properties, "replication_num"))
-		return sql_not_built(p, "replication_num of a partition (SET it for the table)");
+		return sql_not_built(p, "replication_num of a partition; set it for the table");
 	return p->rc;
 }
 

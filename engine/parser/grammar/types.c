@@ -135,7 +135,7 @@ int sql_parse_type(struct sql_parser *p, struct sql_type_name *ret)
 			return parse_decimal(p, types[i].args == DECIMAL_V2, ret);
 		int rc = types[i].args == NONE ? 0 : parse_length(p, types[i].args, ret);
 		if (rc == 0 && sql_at(p, "UNSIGNED"))
-			return sql_not_built(p, "UNSIGNED");
+			return sql_not_built(p, "UNSIGNED; use a wider signed type");
 		/* StarRocks' CHAR without a length is CHAR(1), VARCHAR the longest. */
 		if (rc == 0 && strcmp(ret->declared, "char") == 0)
 			(void)snprintf(ret->declared, sizeof(ret->declared), "char(1)");

@@ -85,7 +85,7 @@ int sql_parse_nested_type(struct sql_parser *p, int level, struct sql_type_name 
 	if (rc == 0)
 		rc = inside(p, level, words[i], &to);
 	if (rc == 0 && (to.type.overflow || to.declared.overflow || level >= LEVELS))
-		return sql_not_built(p, "so large a type");
+		return sql_not_built(p, "A type definition of this length");
 	*ret = (struct sql_type_name){ .can_be_key = false };
 	(void)snprintf(ret->type, sizeof(ret->type), "%s", buf_cstr(&to.type));
 	(void)snprintf(ret->declared, sizeof(ret->declared), "%s", buf_cstr(&to.declared));

@@ -38,7 +38,8 @@ static json_t *files(struct qp *p)
 	do {
 		if (p->t->kind != SQL_TOK_STRING || !qp_is(qp_peek(p, 1), "=") ||
 		    qp_peek(p, 2)->kind != SQL_TOK_STRING)
-			return qp_fail(p, "an option of FILES() is \"name\" = \"value\"");
+			return qp_fail(p, "FILES() requires properties, as in FILES(\"path\" = "
+			                  "\"s3://bucket/file\")");
 		autofree char *name = sql_token_value(p->t),
 			      *value = sql_token_value(qp_peek(p, 2));
 		if (json_object_set_new(options, name, json_string(value)) < 0)

@@ -108,14 +108,25 @@ static void name_unsupported(struct qp *p)
 			qp_unsupported(p, clauses[i][1], clauses[i][2]);
 }
 
+/* t is not the last token. */
+static const char *syntax_hint(const struct sql_token *t)
+{
+	if (str_eqs(t->text, "::"))
+		return "; use CAST(value AS type)";
+	if (qp_is(t, "ORDER GROUP") && !qp_is(t + 1, "BY"))
+		return "; if this is a name, quote it with backticks";
+	return "";
+}
+
 json_t *qp_unexpected(struct qp *p, const char *wanted)
 {
 	name_unsupported(p);
 	const struct str text = p->t->text;
 	if (p->t->kind == SQL_TOK_END)
 		return qp_fail(p, "Unexpected end of the statement, expected %s", wanted);
-	return qp_fail(p, "Unexpected input '%.*s', expected %s",
-	               text.len < SHOWN_MAX ? (int)text.len : SHOWN_MAX, text.p, wanted);
+	return qp_fail(p, "Unexpected input '%.*s', expected %s%s",
+	               text.len < SHOWN_MAX ? (int)text.len : SHOWN_MAX, text.p, wanted,
+	               syntax_hint(p->t));
 }
 
 void qp_unsupported(struct qp *p, const char *what, const char *instead)

@@ -24,7 +24,7 @@ bool front_admits_operator(struct front *f, struct http_req *r)
 {
 	enum front_who who = front_asks(f, r, true, NULL);
 	if (who == FRONT_ANYBODY)
-		http_answer_error(r, 403, "it takes the right OPERATE or NODE");
+		http_answer_error(r, 403, "Access denied; you need the OPERATE or NODE privilege");
 	return who == FRONT_SIGNED_IN;
 }
 

@@ -59,7 +59,7 @@ void front_drain(void *arg, struct http_req *r)
 		return;
 	}
 	if (seconds && (str_to_i64(str_of(seconds), &s) < 0 || s < 0 || s > DRAIN_MAX_S)) {
-		http_answer_error(r, 400, "seconds: must be 0 (take it back) to 86400");
+		http_answer_error(r, 400, "seconds: must be 0 (cancel the drain) to 86400");
 		return;
 	}
 	json_t *list = mark(arg, names, s);

@@ -53,7 +53,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	struct str db, table;
 	autofree char *user = NULL;
 	if (!parse_path(http_req_tail(r), &db, &table)) {
-		http_answer_error(r, 404, "PUT /api/{db}/{table}/_stream_load is what there is");
+		http_answer_error(r, 404, "unknown path; use PUT /api/{db}/{table}/_stream_load");
 		return;
 	}
 	struct err err = ERR_INIT;

@@ -110,7 +110,7 @@ void front_label_state(void *front, struct http_req *r)
 	const char *label = http_req_query(r, "label");
 	autofree char *user = NULL;
 	if (!str_split(&tail, '/', &db) || !str_eqs(tail, "get_load_state") || !label) {
-		http_answer_error(r, 404, "GET /api/{db}/get_load_state?label= is what there is");
+		http_answer_error(r, 404, "unknown path; use GET /api/{db}/get_load_state?label=");
 		return;
 	}
 	struct err err = ERR_INIT;

@@ -66,12 +66,11 @@ static void put_type(struct buf *out, const struct sql_column *c)
 
 static int check_size(const struct json_sink *s, struct err *err)
 {
-	return s->out->overflow
-	               ? err_set(err, -E2BIG,
-	                         "a result of more than %d MiB: add a LIMIT, or take the MySQL "
-	                         "protocol",
-	                         WIRE_JSON_MAX >> 20)
-	               : 0;
+	return s->out->overflow ? err_set(err, -E2BIG,
+	                                  "a result of more than %d MiB: add a LIMIT, or use the "
+	                                  "MySQL protocol",
+	                                  WIRE_JSON_MAX >> 20)
+	                        : 0;
 }
 
 static int on_columns(struct sql_sink *sink, const struct sql_column *columns, size_t n,
@@ -199,10 +198,9 @@ static int read_statement(const struct wire_http_sql *q, struct sql_session *ses
 	*ret_explain = st->kind == SQL_STATEMENT_EXPLAIN;
 	if (!*ret_explain && st->kind != SQL_STATEMENT_QUERY && st->kind != SQL_STATEMENT_SHOW &&
 	    st->kind != SQL_STATEMENT_KILL)
-		return err_set(
-			err, SQL_ERR(1064),
-			"only SELECT, SHOW, EXPLAIN and KILL: other statements take the MySQL "
-			"protocol");
+		return err_set(err, SQL_ERR(1064),
+		               "only SELECT, SHOW, EXPLAIN and KILL are allowed; for other "
+		               "statements, add \"script\": true");
 	return 0;
 }
 

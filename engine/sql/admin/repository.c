@@ -43,7 +43,7 @@ static int locate(struct sql_session *s, const json_t *definition, bool makes,
 	const char *key = NULL;
 	if ((makes && sql_files_check(properties, true, err) < 0) ||
 	    sql_files_target(&cx, properties, &s3, &key, err) < 0)
-		return err_wrap(err, "Invalid repository, which takes the properties of FILES()");
+		return err_wrap(err, "Invalid repository");
 	ret->s3_json = data_json_text(s3);
 	ret->path = xstrndup(key, strlen(key) - str_ends(str_of(key), "/"));
 	ret->place = (struct backup_place){ ret->s3_json, ret->path, s->server->bucket_folder,

@@ -23,7 +23,7 @@ static int check_root(struct sql_session *s, const struct sql_rights *r, struct 
 		root = root || strcmp(r->roles.v[i], "root") == 0;
 	if (!root || strcmp(s->user, "root") == 0)
 		return 0;
-	return err_set(err, SQL_ERR(5203), "Access denied; only root can do this to root");
+	return err_set(err, SQL_ERR(5203), "Access denied; only root can change the user root");
 }
 
 /* Who may grant in general may do all of this; others pass on what they got WITH GRANT OPTION, and change their own password. */

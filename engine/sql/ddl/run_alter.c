@@ -108,8 +108,8 @@ static int complete_add(struct alter *a, json_t *step)
 		fill = zero_of(type);
 		if (!fill)
 			return err_set(a->err, SQL_ERR(1364),
-			               "Field '%.200s' doesn't have a default value for the rows "
-			               "that are there",
+			               "Field '%.200s' doesn't have a default value for the "
+			               "existing rows; add a DEFAULT or allow NULL",
 			               name);
 	}
 	if (!fill)

@@ -151,7 +151,7 @@ int sql_check_materialized(struct sql_server *server, const char *db, const char
 		return 0;
 	return err_set(
 		err, SQL_ERR(1064),
-		wanted ? "'%s.%s' is no materialized view"
+		wanted ? "'%s.%s' is not a materialized view"
 		       : "'%s.%s' is a materialized view: REFRESH changes its rows, and DROP "
 			 "MATERIALIZED VIEW drops it",
 		db, name);

@@ -40,10 +40,10 @@ static int target(const struct sql_query_context *cx, const json_t *options, str
 		               "FILES() needs \"aws.s3.access_key\" and \"aws.s3.secret_key\"");
 	if (borrowed && cx->session && strcmp(cx->user, "root") != 0 &&
 	    !sql_is_operator(cx->session))
-		return err_set(
-			err, SQL_ERR(5203),
-			"Access denied; without keys of one's own FILES() takes those of the "
-			"cluster, and the OPERATE privilege on SYSTEM");
+		return err_set(err, SQL_ERR(5203),
+		               "Access denied; using the cluster's credentials requires the "
+		               "OPERATE privilege on SYSTEM. Specify \"aws.s3.access_key\" and "
+		               "\"aws.s3.secret_key\"");
 	json_object_set(own, "region", json_object_get(options, "aws.s3.region"));
 	*ret = json_incref(own ? own : s3);
 	json_object_set_new(*ret, "bucket", json_stringn(bucket.p, bucket.len));
@@ -71,10 +71,9 @@ int sql_files_target(const struct sql_query_context *cx, const json_t *options, 
 {
 	struct str bucket, key;
 	if (!s3_split_path(str_of(option(options, "path")), &bucket, &key))
-		return err_set(
-			err, SQL_ERR(1064),
-			"FILES(): \"path\" must have the form s3://bucket/folder/file, not %.200s",
-			data_text(options, "path"));
+		return err_set(err, SQL_ERR(1064),
+		               "The path must have the form s3://bucket/folder/file, not %.200s",
+		               data_text(options, "path"));
 	*ret_key = key.p;
 	return target(cx, options, bucket, ret_s3, err);
 }

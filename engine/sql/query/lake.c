@@ -133,8 +133,8 @@ static int as_of(struct sql_query *q, const char *said, json_t **ret)
 		ast_new_select(json_pack("[o]", ast_new_call1("json_array", e)), NULL, NULL));
 	return data_get_str(*ret, "0") || data_get_int(*ret, "0", 0)
 	               ? 0
-	               : err_set(q->err, SQL_ERR(1064), "AS OF %s is no %s", said + !!*said,
-	                         time ? "time" : "version");
+	               : err_set(q->err, SQL_ERR(1064), "AS OF %s is not a valid %s",
+	                         said + !!*said, time ? "time" : "version");
 }
 
 /* == tables ================================================================================================== */

@@ -228,7 +228,7 @@ static int may_set(struct sql_session *s, const struct sql_statement *st, struct
 			a->kind == SQL_SET_PASSWORD && a->name && strcmp(a->name, s->user) != 0;
 		if (other && strcmp(a->name, "root") == 0)
 			rc = err_set(err, SQL_ERR(5203),
-			             "Access denied; only root can do this to root");
+			             "Access denied; only root can change the user root");
 		else if (other)
 			rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err);
 		else if (a->kind == SQL_SET_VARIABLE && a->scope == SQL_SCOPE_GLOBAL)

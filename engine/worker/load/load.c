@@ -135,12 +135,14 @@ static int head_check(struct node_load *l, struct http_req *req)
 	struct err err = ERR_INIT;
 	const char *length = http_req_header(req, "Content-Length");
 	if (node_refuses(l->node))
-		return refuse(l, req, 503, "this node is leaving: send the load to the front end");
+		return refuse(l, req, 503, "this node is shutting down; send the load to the FE");
 	if (target(l, http_req_tail(req)) < 0)
 		return refuse(l, req, 404, "path: must be /api/DATABASE/TABLE/_stream_load");
 	if (!node_load_credentials(l, req)) {
 		http_answer_header(req, "WWW-Authenticate", "Basic realm=\"roost\"");
-		return refuse(l, req, 401, "no valid Basic authorization");
+		return refuse(l, req, 401,
+		              "no valid Basic authorization; with curl, use -u USER:PASSWORD and "
+		              "--location-trusted");
 	}
 	if (node_load_spec(header, req, &l->spec, &err) < 0)
 		return refuse(l, req, 200, err.msg);
@@ -148,7 +150,9 @@ static int head_check(struct node_load *l, struct http_req *req)
 	if (length && str_to_i64(str_of(length), &l->announced) < 0)
 		l->announced = 0;
 	if (l->announced > l->node->config.load_max_bytes)
-		return refuse(l, req, 200, "the body passes streaming_load_max_mb");
+		return refuse(l, req, 200,
+		              "the body exceeds streaming_load_max_mb; split the file or raise "
+		              "that limit");
 	return 0;
 }
 
@@ -204,7 +208,7 @@ static void load_head(void *arg, struct http_req *req, void **state)
 		l->member = node_merged_join(l->node->merged, l);
 		*state = l->member ? l : NULL;
 		if (!l->member) {
-			(void)refuse(l, req, 503, "too many loads run: try again later");
+			(void)refuse(l, req, 503, "too many loads are running; try again later");
 			node_load_free(l);
 		}
 		return;
@@ -221,9 +225,11 @@ static int load_piece(void *arg, struct http_req *req, void *state, const char *
 	(void)arg;
 	l->bytes += (int64_t)len;
 	if (l->bytes > l->node->config.load_max_bytes)
-		return refuse(l, req, 200, "the body passes streaming_load_max_mb");
+		return refuse(l, req, 200,
+		              "the body exceeds streaming_load_max_mb; split the file or raise "
+		              "that limit");
 	if (deadline_passed(l->ctx.by))
-		return refuse(l, req, 200, "timeout: the body did not come in time");
+		return refuse(l, req, 200, "timeout: the body did not arrive in time");
 	if (l->member)
 		return node_member_piece(l->member, l->node->merged, data, len, &err) < 0
 		               ? refuse(l, req, 200, err.msg)

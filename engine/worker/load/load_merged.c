@@ -14,7 +14,7 @@
 /* A body that is not whole COMING_MS after the time to join does not keep the others waiting. */
 enum { GROUPS_MAX = 64, MEMBERS_MAX = 10000, COMING_MS = 5000 };
 
-#define TOO_LATE "the body did not come in time to be merged with others: load it again"
+#define TOO_LATE "the body did not arrive in time to be merged with others: load it again"
 
 enum state { BEGINS, OPEN, CLOSED };
 

@@ -76,8 +76,8 @@ static int take_expressions(struct node_load *l, const json_t *reply)
 	if (json_object_size(trees) != json_array_size(l->spec.expressions) ||
 	    !where != !l->spec.where)
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
-		                     "columns, where: the front end reads no expressions, or one "
-		                     "column is there twice");
+		                     "columns, where: a column is assigned twice, or the FE is too "
+		                     "old to evaluate expressions");
 	if (json_object_get(reply, "zone"))
 		json_object_set(l->spec.options, "zone", json_object_get(reply, "zone"));
 	else if (json_object_get(l->spec.headers, "timezone"))

@@ -100,8 +100,9 @@ static int shape_update(struct node_load *l)
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "%s: the front end is too old for them", what);
 	if (l->spec.partial && !json_object_get(l->spec.headers, "columns"))
-		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
-		                     "partial_update: the header columns must name what is loaded");
+		return node_ctx_fail(
+			&l->ctx, RPC_E_SQL, false,
+			"partial_update: the header columns must list the loaded columns");
 	json_array_foreach(data_get(l->output, "merge.keys"), i, one)
 	{
 		if (!is_loaded(l, json_string_value(one)))
@@ -129,7 +130,7 @@ static int choose_partitions(struct node_load *l)
 	json_t *partitions = json_object_get(l->output, "partitions");
 	if (!partitions || data_get_bool(partitions, "by.auto", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
-		                     "partitions: the table has none that are made by hand");
+		                     "partitions: the table has no manually created partitions");
 	autofree char *all = rowset_routes_of(partitions);
 	_cleanup_buf_ struct buf some = BUF_INIT(RPC_BODY_MAX);
 	DATA_EACH(name, l->spec.partitions) {

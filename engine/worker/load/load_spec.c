@@ -264,7 +264,9 @@ static int partitions(const struct from *f, struct node_load_spec *s, struct err
 	const char *text = get(f, "partitions");
 	struct str rest = str_of(text), name;
 	if (get(f, "temporary_partitions"))
-		return err_set(err, -EINVAL, "temporary_partitions: there are none");
+		return err_set(err, -EINVAL,
+		               "temporary_partitions: not supported; use INSERT INTO ... TEMPORARY "
+		               "PARTITION");
 	s->partitions = text ? json_array() : NULL;
 	while (text && next_column(&rest, &name)) {
 		name = unquoted(name);

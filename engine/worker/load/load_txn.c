@@ -187,7 +187,9 @@ static struct txn *new_txn(struct node *n, struct http_req *req, enum op op)
 	else if (!db || !label || !*db || !*label || (op == BEGIN && (!table || !*table)))
 		(void)err_set(&err, -EINVAL, "the headers db, table and label are needed");
 	else if (!node_load_credentials(l, req))
-		(void)err_set(&err, -EACCES, "no valid Basic authorization");
+		(void)err_set(&err, -EACCES,
+		              "no valid Basic authorization; with curl, use -u USER:PASSWORD and "
+		              "--location-trusted");
 	else
 		(void)node_load_spec(header, req, &l->spec, &err);
 	if (err.code) {
@@ -383,8 +385,9 @@ static void on_head(void *arg, struct http_req *req, void **state)
 		op++;
 	if (op == OPS || !str_eqs(http_req_method(req), op == LOAD ? "PUT" : "POST")) {
 		http_answer_error(req, 404,
-		                  "POST /api/transaction/{begin,prepare,commit,rollback} and PUT "
-		                  "/api/transaction/load are what there is");
+		                  "unknown request; use POST "
+		                  "/api/transaction/{begin,prepare,commit,rollback} or PUT "
+		                  "/api/transaction/load");
 		return;
 	}
 	const char *timeout = http_req_header(req, "prepared_timeout");

@@ -184,11 +184,12 @@ static int add_plain(void *arg, const char *data, size_t len, struct err *err)
 static int fail(struct node_load *l, const struct err *err)
 {
 	bool large = err->code == -E2BIG;
-	return node_ctx_failed(&l->ctx) ? -1
-	                                : node_ctx_fail(&l->ctx, RPC_E_SQL, false, "%s",
-	                                                large ? "the unpacked body passes "
-	                                                        "streaming_load_max_mb"
-	                                                      : err->msg);
+	return node_ctx_failed(&l->ctx)
+	               ? -1
+	               : node_ctx_fail(&l->ctx, RPC_E_SQL, false, "%s",
+	                               large ? "the unpacked body exceeds streaming_load_max_mb; "
+	                                       "split the file or raise that limit"
+	                                     : err->msg);
 }
 
 int node_load_feed(struct node_load *l, const char *path)
@@ -265,8 +266,8 @@ static int judge(struct node_load *l)
 		                     l->filtered, all, l->first_error ? l->first_error : "");
 	if (l->loaded == 0 && !data_get_bool(l->spec.options, "may_be_empty", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
-		                     "no partitions have data available for loading: the input "
-		                     "holds no row that is loaded");
+		                     "no partitions have data available for loading: the input is "
+		                     "empty, or all its rows were filtered out");
 	return 0;
 }
 
