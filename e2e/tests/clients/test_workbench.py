@@ -135,6 +135,9 @@ def test_import(engine, page, tmp_path):
     assert engine.sql("SELECT * FROM shop.returns_2025") == ((date(2025, 4, 3), "Köln", Decimal("1204.50")),)
     page.click("dialog button", "Close")
     engine.sql("SUBMIT TASK totals AS CREATE TABLE shop.totals AS SELECT city, sum(amount) total FROM shop.sales GROUP BY city")
+    engine.sql("CREATE TABLE shop.clicks (url STRING)")
+    engine.sql("CREATE PIPE arrivals PROPERTIES ('AUTO_INGEST' = 'false') AS INSERT INTO clicks "
+               "SELECT * FROM FILES('path' = 's3://roost/l/web/clicks/*', 'format' = 'parquet')", database="shop")
     with engine.connect() as open_transaction:
         open_transaction.begin()
         open_transaction.query("INSERT INTO shop.sales (city) VALUES ('Rome')")
@@ -142,6 +145,8 @@ def test_import(engine, page, tmp_path):
         page.shows("load-list", "loading")
     page.shows("load-list", "cancelled")
     page.shows("tasks", "success")
+    page.shows("pipes", "finished")
+    assert page.texts("#pipes td")[3:6] == ["1", "1", "0"]
     assert any(page.texts("#load-list td.why")) and page.texts("#loads-view p.why") == []
     fits_both_widths(page, "loads")
 

@@ -1,6 +1,6 @@
 "use strict";
 // Routing, and the data that only the visible view needs.
-const REFRESH_MS = 3000, STATES = { good: /^(finished|success|alive|active)$/i, bad: /^(cancelled|failed|dead|inactive)$/i, run: /^(running|loading)$/i };
+const REFRESH_MS = 3000, STATES = { good: /^(finished|success|alive|active)$/i, bad: /^(cancelled|failed|error|dead|inactive)$/i, run: /^(running|loading)$/i };
 let view = "", ended = [], refreshing = 0;
 
 function statusCell(row, title, value) {
@@ -53,7 +53,11 @@ const VIEWS = {
       Table: (r) => [r.db_name, r.table_name].filter(Boolean).join("."), State: "state", Progress: "progress", Rows: "sink_rows",
       Time: "create_time", Label: "label", Error: "error_msg" }),
     showList("routine-loads", "SELECT * FROM information_schema.routine_load_jobs", {
-      Job: "name", State: "state", Table: (r) => `${r.db_name}.${r.table_name}`, Offsets: "progress", Error: "reasons_of_state_changed" }),
+      Job: "name", State: "state", Table: (r) => `${r.db_name}.${r.table_name}`, Rows: (r) => JSON.parse(r.statistics).loadedRows ?? 0,
+      "Rejected rows": (r) => JSON.parse(r.statistics).errorRows ?? 0, Offsets: "progress", Error: (r) => r.reasons_of_state_changed || r.other_msg }),
+    showList("pipes", "SELECT * FROM information_schema.pipes", {
+      Pipe: (r) => `${r.database_name}.${r.pipe_name}`, State: "state", Table: "table_name", Rows: (r) => JSON.parse(r.load_status).loadedRows ?? 0,
+      Files: (r) => JSON.parse(r.load_status).loadedFiles, "Failed files": (r) => JSON.parse(r.load_status).failedFiles, Error: "last_error" }),
     showList("tasks", `SELECT * FROM information_schema.task_runs ORDER BY create_time DESC LIMIT ${PAGE}`, {
       Task: "task_name", State: "state", Progress: "progress", Database: "database", Started: "create_time", Details: "extra_message", Error: "error_message" }),
     showList("views", "SELECT * FROM information_schema.materialized_views", {
