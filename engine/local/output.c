@@ -81,24 +81,41 @@ static void print_rule(const struct printer *p)
 	(void)puts("+");
 }
 
-static void print_table_row(const struct printer *p, const struct str *cells)
+/* Prints and consumes one line of each cell. A + marks a cell that continues; returns whether any does. */
+static bool print_table_line(const struct printer *p, struct str *cells)
 {
+	bool continues = false;
 	for (size_t i = 0; i < p->n; i++) {
-		size_t width = local_print_text(or_null(cells[i]), false, NULL);
+		struct str line = STR_LIT("");
+		(void)str_split(&cells[i], '\n', &line);
+		size_t width = local_print_text(line, false, NULL);
 		int padding = (int)(MAX(p->widths[i], width) - width),
 		    before = is_number(&p->fields[i]) ? padding : 0;
 		(void)printf("| %*s", before, "");
-		(void)local_print_text(or_null(cells[i]), false, stdout);
-		(void)printf("%*s ", padding - before, "");
+		(void)local_print_text(line, false, stdout);
+		(void)printf("%*s%c", padding - before, "", cells[i].p ? '+' : ' ');
+		continues |= cells[i].p != NULL;
 	}
 	(void)puts("|");
+	return continues;
+}
+
+static void print_table_row(const struct printer *p, const struct str *cells)
+{
+	autofree struct str *rest = xcalloc(p->n, sizeof(*rest));
+	for (size_t i = 0; i < p->n; i++)
+		rest[i] = or_null(cells[i]);
+	for (bool continues = true; continues;)
+		continues = print_table_line(p, rest);
 }
 
 static void measure(const struct printer *p, const struct str *cells)
 {
 	for (size_t i = 0; i < p->n; i++) {
-		size_t width = local_print_text(or_null(cells[i]), false, NULL);
-		p->widths[i] = MAX(p->widths[i], MIN(width, WIDTH_MAX));
+		for (struct str rest = or_null(cells[i]), line; str_split(&rest, '\n', &line);) {
+			size_t width = local_print_text(line, false, NULL);
+			p->widths[i] = MAX(p->widths[i], MIN(width, WIDTH_MAX));
+		}
 	}
 }
 

@@ -111,10 +111,14 @@ static unsigned char complete(EditLine *editor, int key)
 	bool plain = word_before(common.p, common.p + common.len).len == common.len,
 	     unique = json_array_size(matches) == 1;
 	if (unique || (plain && common.len > prefix.len)) {
-		if (plain || (prefix.p > line->buffer && prefix.p[-1] == '`'))
+		bool opened = prefix.p > line->buffer && prefix.p[-1] == '`',
+		     closed = line->cursor < line->lastchar && *line->cursor == '`';
+		if (plain || opened)
 			(void)buf_add(&text, common.p, common.len);
 		else
 			buf_add_quoted(&text, common.p, '`');
+		if (unique && opened && !closed)
+			(void)buf_addc(&text, '`');
 		replace_word(editor, prefix, buf_cstr(&text));
 		return CC_REFRESH;
 	}

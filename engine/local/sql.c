@@ -229,6 +229,15 @@ static bool run_command(struct shell *sh, struct str line, bool *quit)
 	return true;
 }
 
+/* As in mysql, USE needs no semicolon at the prompt. */
+static int run_typed_line(struct shell *sh, struct str line)
+{
+	int status = run_line(sh, line);
+	struct str rest = str_trim(buf_str(&sh->script.statement)), word;
+	bool use = str_split(&rest, ' ', &word) && str_caseeqs(word, "use") && rest.len;
+	return status == 0 && use && !sh->script.inside ? run_line(sh, STR_LIT(";")) : status;
+}
+
 static void reconnect(struct shell *sh)
 {
 	struct err err = ERR_INIT;
@@ -264,7 +273,7 @@ static int interact(struct shell *sh)
 			buf_reset(&sh->script.statement);
 			sh->script.inside = 0;
 		} else if (!run_command(sh, str_trim(str_of(line)), &quit) &&
-		           run_line(sh, str_of(line)) == LOCAL_EXIT_CONNECTION) {
+		           run_typed_line(sh, str_of(line)) == LOCAL_EXIT_CONNECTION) {
 			reconnect(sh);
 		}
 		if (!quit && !sh->script.statement.len && !sh->script.inside) {

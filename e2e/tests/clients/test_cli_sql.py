@@ -27,11 +27,12 @@ def engine():
 
 
 def test_formats(engine):
-    assert roost(engine, "sql", "-e", ALL).splitlines()[1:5] == [
-        "| id | name       |            unit price |",
-        "+----+------------+-----------------------+",
-        '|  1 | 茶,"\\n\\x1b | 123456789012345678.50 |',
-        "|  2 |            |                  NULL |"]
+    assert roost(engine, "sql", "-e", ALL).splitlines()[1:6] == [
+        "| id | name |            unit price |",
+        "+----+------+-----------------------+",
+        '|  1 | 茶,"+| 123456789012345678.50 |',
+        "|    | \\x1b |                       |",
+        "|  2 |      |                  NULL |"]
     assert roost(engine, "sql", "--format", "csv", "-e", ALL) == 'id,name,unit price\n1,"茶,""\n\x1b",123456789012345678.50\n2,"",\n'
     assert [json.loads(line, parse_float=Decimal) for line in roost(engine, "sql", "--format", "json", "-e", ALL).splitlines()] == [
         {"id": 1, "name": '茶,"\n\x1b', "unit price": Decimal("123456789012345678.50")}, {"id": 2, "name": "", "unit price": None}]
@@ -85,8 +86,8 @@ class Terminal:
 
 def test_completion_and_history(engine, tmp_path):
     with Terminal(engine, tmp_path) as t:
-        t.type("USE shop;\n", "shop> ")
-        t.type("sel\t max(unit\t)\n", "-> ")
+        t.type("USE shop\n", "shop> ")
+        t.type("sel\t max(unit\t), min(`unit\t)\n", "-> ")
         t.type("FROM shop.it\t;\n", r"678\.50.*1 row.*shop> ")
         t.type("CREATE USER bob IDENTIFIED BY 'plum';\n", "OK.*shop> ")
         t.type("\x04")
