@@ -11,6 +11,7 @@ function shape(kind, attributes, text) {
 
 const clip = (text) => text.length > 30 ? `${text.slice(0, 29)}…` : text;
 const count = (n) => n === undefined ? "?" : n.toLocaleString("en-US");
+const rowCount = (n) => n === 1 ? "1 row" : `${count(n)} rows`;
 
 // Each stage stands left of whoever reads it.
 function place(stages) {
@@ -50,7 +51,7 @@ function box(at, stage, slowest, choose) {
     shape("rect", { class: "heat", width: BOX.width, height: BOX.height, rx: 6, opacity: 0.35 * part }),
     shape("text", { class: "title", x: 10, y: 20 }, stage.name),
     shape("text", { class: "soft", x: BOX.width - 10, y: 20, "text-anchor": "end" }, span((stage.wall_ms || 0) / 1000)),
-    shape("text", { x: 10, y: 40 }, stage.rows === undefined ? "rows: not yet" : `${count(stage.rows)} rows`),
+    shape("text", { x: 10, y: 40 }, stage.rows === undefined ? "rows: not yet" : rowCount(stage.rows)),
     shape("text", { class: off >= 10 ? "off" : "soft", x: 10, y: 57 }, `estimated: ${count(stage.est_rows)}`),
     shape("title", {}, stage.reason),
     shape("text", { class: "soft", x: 10, y: 74 }, clip(stage.reason)),
@@ -62,7 +63,7 @@ function box(at, stage, slowest, choose) {
   return group;
 }
 
-const ROW = { height: 24, indent: 16, bar: 70, time: 150, rows: 280, tree: 300, character: 7 };
+const ROW = { height: 24, indent: 16, bar: 80, time: 76, rows: 190, tree: 204, character: 7 };
 
 // A row for each operator, below the one that reads it: its share of the time, its rows and what it does.
 function drawOperators(operators) {
@@ -75,9 +76,9 @@ function drawOperators(operators) {
     parents[o.depth] = y;
     width = Math.max(width, x + ROW.character * (text.length + 4));
     group.append(
-      shape("rect", { class: "heat", y: y - 10, width: ROW.bar * (o.time_us || 0) / longest, height: 10, rx: 2 }),
+      shape("rect", { class: "heat", y: y - 13, width: ROW.bar * (o.time_us || 0) / longest, height: 18, rx: 2, opacity: 0.35 }),
       shape("text", { x: ROW.time, y, "text-anchor": "end" }, ran ? `${(o.time_us / 1000).toFixed(1)} ms` : "estimated"),
-      shape("text", { x: ROW.rows, y, "text-anchor": "end" }, `${count(ran ? o.rows : o.est_rows)} rows`),
+      shape("text", { x: ROW.rows, y, "text-anchor": "end" }, rowCount(ran ? o.rows : o.est_rows)),
       shape("text", { x, y }, text));
     return group;
   }));

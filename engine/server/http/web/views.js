@@ -6,6 +6,7 @@ let view = "", ended = [], refreshing = 0;
 function statusCell(row, title, value) {
   if (title === "State") return pill(row, value.toLowerCase(), Object.keys(STATES).find((kind) => STATES[kind].test(value)) ?? "wait");
   const td = cell(row, typeof value === "number" ? count(value) : value ?? "", title === "Error" || (title === "Unhealthy" && value > 0) ? "why" : "");
+  td.classList.toggle("mono", title === "Label");
   const percent = title === "Progress" && /(\d+)%$/.exec(value);
   if (percent) td.prepend(Object.assign(element("progress"), { max: 100, value: percent[1] }), " ");
 }
