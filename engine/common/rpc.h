@@ -64,7 +64,8 @@
  *     or {sql, of:[FORM with as:name…], types}, made of others
  *    merge:{seen, keys, how?}? (engine/common/exec/request.h), of tables where a key counts once: pieces are in order, oldest first
  *    needles:{column, texts:[…]}?   of "tablets": only rows with one of these values there are needed; others may come
- *    hints:{joins:[{column, from:input, key, nulls (equal each other)?}…]?, filter:" AS t1(…) WHERE …"?,
+ *    hints:{joins:[{column, from:input, key, nulls (equal each other)?,
+ *      replaces:"INNER"|"SEMI" (the join, if the filter is exact)?}…]?,
  *     codes:[column…]?, top:{column, rows, descending, nulls_first}?,
  *     share (of the partitions that is read)?}?   for the scan: docs/design/segments.md
  *   OUTPUT is one of

@@ -24,7 +24,22 @@ QUERIES = [
     ("SELECT round(percentile_approx(k, 0.3), -4) FROM facts", "SELECT round(quantile_cont(k, 0.3), -4) FROM facts"),
     ("SELECT ndv(k), corr(k, g), max_by(k, g), percentile_approx(k, 0.5) FROM facts WHERE g % 2 = 5", "SELECT 0, NULL, NULL, NULL"),
     "SELECT count(DISTINCT unit), sum(DISTINCT g + 1), avg(k), count(*) FROM facts",
+    "SELECT parent, sum(CASE WHEN id % 2 = 0 THEN k END), sum(CASE WHEN id > g THEN k ELSE 0 END) FROM facts JOIN units ON unit = id "
+    "GROUP BY 1",
+    "SELECT g, sum(CASE WHEN id < 9 THEN k ELSE 1 END) FROM facts JOIN units ON unit = id GROUP BY 1",
+    "SELECT g, sum(CASE WHEN id < 9 THEN 1 WHEN id < 20 THEN k END) FROM facts JOIN units ON unit = id GROUP BY 1",
 ]
+# Whether DuckDB still has to join.
+FILTERING_JOINS = {
+    "facts JOIN units ON unit = id WHERE parent IN (3, 9)": False,
+    "facts JOIN units ON unit = id WHERE parent BETWEEN 3 AND 5": False,
+    "facts WHERE unit IN (SELECT parent FROM units WHERE id < 9)": False,
+    "facts JOIN units ON unit = parent WHERE id < 9": True,
+    "facts JOIN units ON unit = id WHERE parent < 9 AND parent % 2 = 0": True,
+    "facts JOIN units ON unit = id WHERE parent > 1": True,
+    "facts JOIN units ON unit = id AND g < parent WHERE parent < 9": True,
+    "facts WHERE unit NOT IN (SELECT id FROM units WHERE parent < 9)": True,
+}
 
 
 @pytest.fixture(name="both", scope="module")
@@ -57,6 +72,14 @@ def test_the_fact_table_is_not_gathered(both, query):
             cursor.execute(f"SET roost_plan_seed = {seed}")
             cursor.execute(ours)
             assert rounded(cursor.fetchall()) == rounded(oracle.sql(theirs).fetchall()), seed
+
+
+@pytest.mark.parametrize(("tables", "joins"), FILTERING_JOINS.items(), ids=range(len(FILTERING_JOINS)))
+def test_an_exact_runtime_filter_replaces_its_join(both, tables, joins):
+    engine, oracle = both
+    sql = f"SELECT count(*), avg(k) FROM {tables}"
+    assert rounded(engine.sql(sql, database="d")) == rounded(oracle.sql(sql).fetchall())
+    assert ("_JOIN" in str(engine.sql("EXPLAIN ANALYZE " + sql, database="d"))) == joins
 
 
 def test_no_generated_statement_was_rejected(both):

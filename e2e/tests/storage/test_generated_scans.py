@@ -52,7 +52,12 @@ class Both:
         return Queries(self.chance, {c.name: [v for v, in self.duck.execute(sample.format(c.name, table)).fetchall()] for c in SCALARS})
 
     def difference(self, sql):
+        """As one task, and through the distributed planner, whose conditions the scan reads itself."""
         want = self.duck.execute(sql).fetchall()
+        return self.differs(sql, want, 0) or self.differs(sql, want, len(sql))
+
+    def differs(self, sql, want, seed):
+        self.cursor.execute(f"SET roost_plan_seed = {seed}")
         try:
             self.cursor.execute(sql)
         except pymysql.MySQLError as error:
@@ -70,6 +75,7 @@ class Both:
     def compare(self, table):
         queries = self.queries(table)
         wrong = list(filter(None, (self.difference(queries.query(table)) for _ in range(QUERIES))))
+        self.cursor.execute("SET roost_plan_seed = 0")
         assert not wrong, "\n".join([f"seed {SEED}: {len(wrong)} differ", *sorted(wrong, key=len)[:10]])
 
 

@@ -36,8 +36,8 @@ static void child_env(char *out[], size_t n)
 	size_t at = 0;
 	out[at++] = xstrdup("LANG=C.UTF-8");
 	out[at++] = xstrdup("TZ=UTC");
-	/* DuckDB makes and frees thousands of small objects for each statement: with these, a thread keeps them for itself. */
-	out[at++] = xstrdup("GLIBC_TUNABLES=glibc.malloc.mxfast=0:glibc.malloc.tcache_count=100");
+	/* DuckDB's own allocator would return memory after a second, and the next query would fault it in again. */
+	out[at++] = xstrdup("DUCKDB_JE_MALLOC_CONF=dirty_decay_ms:10000");
 	for (size_t i = 0; i < ARRAY_LEN(kept) && at + 1 < n; i++) {
 		const char *value = getenv(kept[i]);
 		if (value)

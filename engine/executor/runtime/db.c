@@ -370,17 +370,28 @@ static int set_optimizers(struct duck_session *s, struct err *err)
 		xasprintf(NEVER_OPTIMIZER "%s%s", *s->optimizers ? "," : "", s->optimizers);
 	if (strcmp(d->optimizers, off) == 0)
 		return 0;
-	int rc = set_literal(s->con, "disabled_optimizers", off, err);
-	if (rc == 0) {
-		free(d->optimizers);
-		d->optimizers = TAKE_PTR(off);
-	}
-	return rc;
+	duckdb_v2_config_handle config = NULL;
+	if (duckdb_v2_connection_get_config((duckdb_v2_connection_handle)s->con, &config, NULL) ||
+	    duckdb_v2_config_set_option_text(config, SCAN_V2_STR("disabled_optimizers"),
+	                                     SCAN_V2_STR(off), DUCKDB_V2_SETTING_SCOPE_GLOBAL,
+	                                     NULL))
+		return err_set(err, -EINVAL, "cannot set disabled_optimizers to %s", off);
+	free(d->optimizers);
+	d->optimizers = TAKE_PTR(off);
+	return 0;
 }
 
 static int cancelled(const struct duck_session *s, struct err *err)
 {
 	return atomic_load(&s->cancelled) ? err_set(err, -ECANCELED, "cancelled") : 0;
+}
+
+int duck_session_ready(struct duck_session *s, struct err *err)
+{
+	(void)pthread_mutex_lock(&s->duck->plan_lock);
+	int rc = set_optimizers(s, err);
+	(void)pthread_mutex_unlock(&s->duck->plan_lock);
+	return rc < 0 ? rc : cancelled(s, err);
 }
 
 int duck_prepare(struct duck_session *s, const char *sql, duckdb_prepared_statement *ret,
@@ -423,25 +434,6 @@ void duck_detach(struct duck_session *s, const char *name)
 	}
 }
 
-/* With one text parameter, unless text is NULL. */
-static int execute(struct duck_session *s, const char *sql, const char *text, duckdb_result *ret,
-                   struct err *err)
-{
-	duckdb_prepared_statement statement = NULL;
-	int rc = duck_prepare(s, sql, &statement, err);
-	if (rc < 0)
-		return rc;
-	if (text && duckdb_bind_varchar(statement, 1, text) == DuckDBError)
-		rc = err_set(err, -EINVAL, "text is not UTF-8");
-	if (rc == 0 && duckdb_execute_prepared(statement, ret) == DuckDBError) {
-		rc = duck_fail(s, duckdb_result_error_type(ret), duckdb_result_error(ret), err);
-		log_debug("failed sql=%s", sql);
-		duckdb_destroy_result(ret);
-	}
-	duckdb_destroy_prepare(&statement);
-	return rc;
-}
-
 int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err)
 {
 	int rc = duck_session_connect(s, err);
@@ -465,64 +457,4 @@ bool duck_wait(duckdb_pending_result pending)
 		else if (state != DUCKDB_PENDING_RESULT_NOT_READY)
 			return state != DUCKDB_PENDING_ERROR;
 	}
-}
-
-int duck_select_long(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err)
-{
-	duckdb_prepared_statement statement = NULL;
-	duckdb_pending_result pending = NULL;
-	/* As a parameter it is planned when it runs, and not before as well. */
-	int rc = duck_prepare(s, "FROM query($1)", &statement, err);
-	if (rc == 0 && duckdb_bind_varchar(statement, 1, sql) == DuckDBError)
-		rc = err_set(err, -EINVAL, "text is not UTF-8");
-	if (rc == 0 && duckdb_pending_prepared(statement, &pending) == DuckDBError)
-		rc = duck_fail(s, DUCKDB_ERROR_INVALID, duckdb_pending_error(pending), err);
-	if (rc == 0 && !duck_wait(pending))
-		rc = duck_fail(s, DUCKDB_ERROR_INVALID, duckdb_pending_error(pending), err);
-	if (rc == 0 && duckdb_execute_pending(pending, ret) == DuckDBError) {
-		rc = duck_fail(s, duckdb_result_error_type(ret), duckdb_result_error(ret), err);
-		duckdb_destroy_result(ret);
-	}
-	duckdb_destroy_pending(&pending);
-	duckdb_destroy_prepare(&statement);
-	return rc;
-}
-
-int duck_run(struct duck_session *s, const char *sql, struct err *err)
-{
-	duckdb_result result;
-	int rc = execute(s, sql, NULL, &result, err);
-	if (rc == 0)
-		duckdb_destroy_result(&result);
-	return rc;
-}
-
-int duck_call(struct duck_session *s, const char *sql, const char *text, char **ret,
-              struct err *err)
-{
-	duckdb_result result;
-	int rc = execute(s, sql, text, &result, err);
-	if (rc < 0)
-		return rc;
-	char *value = NULL;
-	if (duckdb_row_count(&result) > 0)
-		value = duckdb_value_varchar(&result, 0, 0);
-	*ret = value ? xstrdup(value) : NULL;
-	duckdb_free(value);
-	duckdb_destroy_result(&result);
-	return 0;
-}
-
-int duck_value(struct duck_session *s, const char *sql, char **ret, struct err *err)
-{
-	return duck_call(s, sql, NULL, ret, err);
-}
-
-int duck_number(struct duck_session *s, const char *sql, int64_t *ret, struct err *err)
-{
-	autofree char *text = NULL;
-	int rc = duck_value(s, sql, &text, err);
-	if (rc == 0 && (!text || str_to_i64(str_of(text), ret) < 0))
-		rc = err_set(err, -EIO, "a number was wanted of: %.100s", sql);
-	return rc;
 }

@@ -62,6 +62,8 @@ struct duck_session {
 int duck_session_open(struct duck *d, struct duck_session *s, struct err *err);
 /* Statements connect a session by themselves that has a duck alone. */
 int duck_session_connect(struct duck_session *s, struct err *err);
+/* Before a statement is planned: selects the optimizers, or returns -ECANCELED. */
+int duck_session_ready(struct duck_session *s, struct err *err);
 void duck_session_close(struct duck_session *s);
 
 /* One statement, never more. */
@@ -73,8 +75,6 @@ void duck_detach(struct duck_session *s, const char *name);
 /* A SELECT over little, planned once, under whatever optimisers are on: a prepared one is planned again when it runs. All its
  * rows are in memory, outside of DuckDB's limit: the statement must bound them. */
 int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err);
-/* The same for one SELECT with much to do: with duck_wait(), for a little more planning. */
-int duck_select_long(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err);
 /* Until the first rows are there, or all; false: it failed. DuckDB's own wait asks for work without a pause while other threads do it. */
 bool duck_wait(duckdb_pending_result pending);
 /* The first column of the first row as text, or NULL (also when there is no row). */

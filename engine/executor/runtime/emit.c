@@ -188,10 +188,10 @@ static void leave(const char *token)
 }
 
 /* What the statement counted must be what was taken. */
-static int check(struct run *r, duckdb_result *result, struct err *err)
+static int check(struct run *r, const char *sum, struct err *err)
 {
-	int64_t counted = duckdb_value_int64(result, 0, 0);
-	duckdb_destroy_result(result);
+	int64_t counted = 0;
+	(void)str_to_i64(str_of(sum), &counted); /* NULL for no rows */
 	return counted == atomic_load(&r->rows)
 	               ? 0
 	               : err_set(err, -EIO, "%" PRId64 " rows were taken of %" PRId64,
@@ -202,7 +202,7 @@ int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, s
 {
 	struct run r = { .to = e, .lock = PTHREAD_MUTEX_INITIALIZER };
 	char token[TOKEN_LEN + 1];
-	duckdb_result result;
+	autofree char *sum = NULL;
 	fd_random_hex(token, TOKEN_LEN / 2);
 	/* DuckDB keeps the order of what a window with an empty OVER numbers, and runs what follows it on one thread. */
 	autofree char *sql =
@@ -213,10 +213,10 @@ int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, s
 			: xasprintf("SELECT sum(roost_emit('%s', " ROWS ")) FROM (%s\n) AS " ROWS,
 	                            token, select);
 	enter(&r, token);
-	int rc = duck_select_long(s, sql, &result, err);
+	int rc = duck_value(s, sql, &sum, err);
 	leave(token);
 	if (rc == 0)
-		return check(&r, &result, err);
+		return check(&r, sum, err);
 	if (r.odd)
 		return DUCK_EMIT_ODD;
 	if (r.rc < 0 && !atomic_load(&s->cancelled))

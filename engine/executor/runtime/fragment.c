@@ -85,7 +85,8 @@ static bool name_tables(struct duck_task *t, const char *fragment, struct buf *s
 	struct token before = { "", 0 }, now;
 	const char *at = fragment, *copied = at;
 	while (next_token(&at, &now)) {
-		bool table = is(&before, "FROM") || is(&before, "JOIN");
+		bool table = is(&before, "FROM") || is(&before, "JOIN") ||
+		             (t->is_planned && is(&before, "("));
 		bool all = *now.p == '*' && (is(&before, "SELECT") || is(&before, "DISTINCT") ||
 		                             is(&before, ",") || is(&before, "."));
 		struct duck_input *input = table ? named(t, &now) : NULL;
@@ -184,7 +185,8 @@ int duck_fragment(struct duck_task *t, struct err *err)
 	t->is_query =
 		t->is_select || (begins(t->fragment, "WITH", &rest) && !strchr(t->fragment, ';'));
 	t->order = order_of(t->fragment);
-	bool direct = t->names_tables = t->is_select && name_tables(t, t->fragment, &named_);
+	bool direct = t->names_tables = (t->is_planned ? t->is_query : t->is_select) &&
+	                                name_tables(t, t->fragment, &named_);
 	with_inputs(t, direct ? buf_cstr(&named_) : t->fragment, direct, &sql);
 	if (sql.overflow || named_.overflow)
 		return err_set(err, -E2BIG, "the statement is too large");

@@ -57,7 +57,7 @@ static void add_block(void *arg, const struct xchg_column *column, const struct 
 			         SEGMENT_BY_WIDTH(type.width, scan_stored_int, false, v->data, i));
 }
 
-/* The other side of the join came from other nodes. */
+/* The other side of the join came from other nodes. Returns a scan_match. */
 static int filter_by_exchange(struct scan_source *s, size_t column, const char *token,
                               const json_t *hint, uint64_t rows, struct err *err)
 {
@@ -70,14 +70,34 @@ static int filter_by_exchange(struct scan_source *s, size_t column, const char *
 	int rc = duck_scan_column(token, data_text(hint, "key"), add_block, &x, err);
 	struct scan_keys *keys =
 		x.strings ? x.strings : scan_keys_of_ints(x.numbers.v, x.numbers.n);
+	rows = x.numbers.n;
 	vec_free(&x.numbers);
 	if (rc == 0 && !x.mismatch)
-		return scan_offer_keys(s, column, keys, err);
+		return scan_offer_keys(s, column, keys, rows, err);
 	scan_keys_free(keys);
 	return rc;
 }
 
-typedef VEC(struct scan_link) links;
+struct links {
+	VEC(struct scan_link) scans;
+	VEC(const json_t *) hints; /* of each */
+};
+
+static size_t input_of(const struct duck_task *t, const json_t *hint)
+{
+	size_t at = 0;
+	while (at < t->inputs.n && !data_is(hint, "from", t->inputs.v[at].name))
+		at++;
+	return at;
+}
+
+/* A join that only filters has no work left after an exact runtime filter. */
+static void drop_join(struct duck_task *t, const json_t *hint, int match)
+{
+	const char *kind = data_get_str(hint, "replaces");
+	if (kind && match >= (strcmp(kind, "SEMI") == 0 ? SCAN_MATCHES : SCAN_MATCHES_ONCE))
+		duck_segments_drop_join(t, kind, &t->inputs.v[input_of(t, hint)]);
+}
 
 static double share_of(const json_t *input)
 {
@@ -86,45 +106,45 @@ static double share_of(const json_t *input)
 }
 
 static int add_link(struct duck_task *t, const json_t *inputs, size_t to, const json_t *hint,
-                    links *all, struct err *err)
+                    struct links *all, struct err *err)
 {
 	struct scan_link l = { .to = t->inputs.v[to].source,
 		               .to_share = share_of(json_array_get(inputs, to)) };
-	size_t from = 0;
-	while (from < t->inputs.n && !data_is(hint, "from", t->inputs.v[from].name))
-		from++;
+	size_t from = input_of(t, hint);
 	l.column = scan_source_column(l.to, data_text(hint, "column"));
 	if (from == t->inputs.n || from == to || l.column == l.to->columns.n)
 		return 0;
 	const json_t *input = json_array_get(inputs, from);
-	if (t->inputs.v[from].token)
-		return filter_by_exchange(l.to, l.column, t->inputs.v[from].token, hint,
-		                          (uint64_t)data_get_int(input, "rows", INT64_MAX), err);
+	if (t->inputs.v[from].token) {
+		int match =
+			filter_by_exchange(l.to, l.column, t->inputs.v[from].token, hint,
+		                           (uint64_t)data_get_int(input, "rows", INT64_MAX), err);
+		drop_join(t, hint, match);
+		return match < 0 ? match : 0;
+	}
 	l.from = t->inputs.v[from].source;
 	l.from_share = share_of(input);
 	l.key = l.from ? scan_source_column(l.from, data_text(hint, "key")) : 0;
 	if (l.from && l.key < l.from->columns.n &&
-	    scan_types_match(&l.from->columns.v[l.key].type, &l.to->columns.v[l.column].type))
-		vec_push(all, l);
+	    scan_types_match(&l.from->columns.v[l.key].type, &l.to->columns.v[l.column].type)) {
+		vec_push(&all->scans, l);
+		vec_push(&all->hints, hint);
+	}
 	return 0;
 }
 
-/* Only planning hands filters to the scans. Where the hints name them, a much shorter statement does that. */
-static int offer_filters(struct duck_task *t, const json_t *inputs, struct err *err)
+/* Only planning hands the other filters to the scans. Where they are known, a much shorter statement does that. */
+static int offer_filters(struct duck_task *t, struct err *err)
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	duckdb_prepared_statement statement = NULL;
-	bool named = false;
-	DATA_EACH(input, inputs) {
-		const char *filter = data_get_str(input, "hints.filter");
-		named |= filter != NULL;
-		if (filter && *filter && input_at < t->inputs.n && t->inputs.v[input_at].source)
-			(void)buf_addf(&sql, "%sSELECT 1 FROM %s%s", sql.len ? " UNION ALL " : "",
-			               t->inputs.v[input_at].table, filter);
-	}
-	int rc = !named || sql.overflow ? duck_task_prepare(t, &statement, err)
-	         : sql.len              ? duck_prepare(&t->session, sql.p, &statement, err)
-	                                : 0;
+	for (size_t i = 0; i < t->inputs.n; i++)
+		if (t->inputs.v[i].filtered)
+			(void)buf_addf(&sql, "%s%s", sql.len ? " UNION ALL " : "",
+			               t->inputs.v[i].filtered);
+	int rc = !t->is_planned || sql.overflow ? duck_task_prepare(t, &statement, err)
+	         : sql.len                      ? duck_prepare(&t->session, sql.p, &statement, err)
+	                                        : 0;
 	duckdb_destroy_prepare(&statement);
 	return rc;
 }
@@ -139,8 +159,8 @@ int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *er
 	}
 	if (!joins || t->input_rows < TRANSFER_ROWS)
 		return 0;
-	links all = { 0 };
-	int rc = offer_filters(t, inputs, err);
+	struct links all = { 0 };
+	int rc = offer_filters(t, err);
 	for (size_t i = 0; rc == 0 && i < t->sources.n; i++)
 		rc = scan_estimate(t->sources.v[i], err);
 	for (size_t i = 0; i < t->inputs.n; i++)
@@ -149,8 +169,12 @@ int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *er
 		                        : NULL)
 			rc = rc < 0 ? rc : add_link(t, inputs, i, hint, &all, err);
 	if (rc == 0)
-		rc = scan_transfer(all.v, all.n, (unsigned)t->session.duck->threads, err);
-	vec_free(&all);
+		rc = scan_transfer(all.scans.v, all.scans.n, (unsigned)t->session.duck->threads,
+		                   err);
+	for (size_t i = 0; i < all.hints.n; i++)
+		drop_join(t, all.hints.v[i], (int)all.scans.v[i].match);
+	vec_free(&all.scans);
+	vec_free(&all.hints);
 	return rc;
 }
 

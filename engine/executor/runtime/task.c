@@ -70,6 +70,8 @@ static int fragment(struct duck_task *t, const json_t *request, struct err *err)
 	t->kept = given ? json_object_get(request, "kept") : NULL;
 	if (given) {
 		t->fragment = xstrdup(given);
+		if (!t->kept)
+			duck_segments_filters(t);
 		return 0;
 	}
 	const json_t *ast = data_get(request, "ast"), *inputs = data_get(request, "inputs");
@@ -258,6 +260,7 @@ void duck_task_close(struct duck_task *t)
 		free(t->inputs.v[i].name);
 		free(t->inputs.v[i].select);
 		free(t->inputs.v[i].table);
+		free(t->inputs.v[i].filtered);
 	}
 	vec_free(&t->inputs);
 	free(t->fragment);

@@ -14,7 +14,8 @@ struct duck_input {
 	char *name, *select; /* the SELECT that it stands for */
 	char *table;         /* or a table that begins with its columns as they are; NULL: none */
 	struct scan_source *source; /* that the table is, or NULL */
-	const char *token;          /* of an exchange with files, or NULL */
+	char *filtered; /* a SELECT of the source with the conditions that it does not have yet, or NULL */
+	const char *token; /* of an exchange with files, or NULL */
 };
 
 struct duck_task {
@@ -24,6 +25,7 @@ struct duck_task {
 	VEC(char *) tokens; /* of duck_scan_add() */
 	VEC(struct scan_source *) sources;
 	VEC(struct duck_input) inputs;
+	bool is_planned;   /* planner/rel wrote the fragment */
 	bool names_tables; /* the fragment names those of its inputs directly */
 	bool is_select;    /* the fragment is one SELECT for certain, without a look at its plan */
 	bool is_query;     /* the same, or behind a WITH of its own */

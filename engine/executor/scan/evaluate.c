@@ -124,16 +124,25 @@ static void apply_strings(const struct scan_predicate *p, const struct segment_p
 	}
 }
 
-static void apply_range(const struct scan_predicate *p, const struct segment_page *page,
-                        uint64_t *mask)
+static void apply_range(__int128 from, __int128 to, const struct segment_page *page, uint64_t *mask)
 {
 	__int128 first = page->base, last = first + (UINT64_MAX >> (64 - 8 * page->width));
-	__int128 low = p->low > first ? p->low : first, high = p->high < last ? p->high : last;
+	__int128 low = from > first ? from : first, high = to < last ? to : last;
 	if (low > high)
 		memset(mask, 0, 8 * segment_words(page->rows));
 	else
 		scan_kernels()->range(page, (uint64_t)(low - first), (uint64_t)(high - first),
 		                      mask);
+}
+
+/* A range is tested several times faster than a bitmap, and the keys of a date dimension often form one. */
+static void apply_keys(const struct scan_keys *k, const struct segment_page *page, uint64_t *mask)
+{
+	uint64_t span = k->count ? (uint64_t)(k->max - k->min) + 1 : UINT64_MAX;
+	if (span == k->count || span < k->bitmap.size / 8)
+		apply_range(k->min, k->max, page, mask);
+	if (span != k->count)
+		scan_keys_filter(k, page, mask);
 }
 
 static void drop_nulls(const struct segment_page *page, uint64_t *mask)
@@ -148,9 +157,9 @@ static void apply_values(const struct scan_predicate *p, const struct segment_pa
 	if (page->offsets) {
 		apply_strings(p, page, mask);
 	} else if (p->op == SCAN_RANGE) {
-		apply_range(p, page, mask);
+		apply_range(p->low, p->high, page, mask);
 	} else {
-		scan_keys_filter(p->keys, page, mask);
+		apply_keys(p->keys, page, mask);
 		bool confirm = p->op == SCAN_IN && !p->keys->bitmap.bits;
 		SCAN_EACH(row, mask, confirm ? segment_words(page->rows) : 0)
 			if (!has_number(p, segment_int(page, row)))

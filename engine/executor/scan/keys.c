@@ -120,6 +120,7 @@ void scan_keys_finish(struct scan_keys *k)
 		end--;
 	if (first == end)
 		return;
+	k->count = scan_kernels()->count(k->words + first, end - first);
 	k->min = k->bitmap.min + ((int64_t)(64 * first) + __builtin_ctzll(k->words[first]));
 	k->max = k->bitmap.min + ((int64_t)(64 * end) - 1 - __builtin_clzll(k->words[end - 1]));
 }

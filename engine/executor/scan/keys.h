@@ -14,6 +14,7 @@ struct scan_keys {
 	uint64_t *words;
 	size_t n_words;
 	int64_t min, max; /* of the order keys added; min > max: empty */
+	uint64_t count;   /* of distinct keys in a bitmap */
 };
 
 /* For about `count` keys, whose order keys are all within [min, max]. */

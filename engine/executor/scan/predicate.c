@@ -1,6 +1,9 @@
 /* Builds predicates, and judges row groups by their zone maps and indexes. */
 #include "engine/executor/scan/cursor.h"
 
+#define WIDE_MAX ((__int128)(~(unsigned __int128)0 >> 1))
+#define WIDE_MIN (-WIDE_MAX - 1)
+
 enum { INDEX_PROBES_MAX = 256 };
 
 struct scan_predicate *scan_predicate_new(enum scan_op op, size_t column)
@@ -53,6 +56,35 @@ void scan_predicate_finish_list(struct scan_predicate *p)
 	size_t n = p->numbers.n;
 	qsort(p->numbers.v, n, sizeof(*p->numbers.v), by_number);
 	p->keys = scan_keys_of_ints(p->numbers.v, n);
+}
+
+void scan_predicate_finish_comparison(struct scan_predicate *p, unsigned orders)
+{
+	/* Without equality a comparison is the negation of one with it. */
+	p->negate = !(orders & SCAN_EQUAL);
+	p->orders = p->negate ? SCAN_ANY_ORDER ^ orders : orders;
+	if (p->strings.n) {
+		p->op = p->orders == SCAN_EQUAL ? SCAN_STRING_IN : SCAN_STRING;
+		if (p->op == SCAN_STRING_IN)
+			scan_predicate_finish_list(p);
+		return;
+	}
+	__int128 low = p->low, high = p->high;
+	bool below = orders == SCAN_LESS && low > WIDE_MIN,
+	     above = orders == SCAN_GREATER && high < WIDE_MAX;
+	p->negate &= !below && !above; /* so that two ends can become one range */
+	p->low = above ? high + 1 : below || p->orders & SCAN_LESS ? WIDE_MIN : low;
+	p->high = below ? low - 1 : above || p->orders & SCAN_GREATER ? WIDE_MAX : high;
+}
+
+bool scan_predicate_intersect(struct scan_predicate *p, const struct scan_predicate *with)
+{
+	if (p->op != SCAN_RANGE || with->op != SCAN_RANGE || p->column != with->column ||
+	    p->negate || with->negate)
+		return false;
+	p->low = p->low > with->low ? p->low : with->low;
+	p->high = p->high < with->high ? p->high : with->high;
+	return true;
 }
 
 bool scan_predicate_equal(const struct scan_predicate *a, const struct scan_predicate *b)

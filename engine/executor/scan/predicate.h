@@ -38,6 +38,11 @@ void scan_predicate_free(struct scan_predicate *p);
 DEFINE_CLEANUP(struct scan_predicate, scan_predicate_free)
 void scan_predicate_add_string(struct scan_predicate *p, struct str s); /* copied */
 void scan_predicate_finish_list(struct scan_predicate *p); /* of SCAN_IN and SCAN_STRING_IN */
+/* Makes a SCAN_RANGE that holds a constant, as its string or as the range of equal values, a comparison with that. */
+void scan_predicate_finish_comparison(struct scan_predicate *p, unsigned orders);
+bool scan_predicate_intersect(
+	struct scan_predicate *p,
+	const struct scan_predicate *with); /* false: they are not ranges of one column */
 size_t scan_predicate_seek(const struct scan_predicate *p,
                            int64_t number); /* in such a list: the first that is not less */
 bool scan_predicate_equal(const struct scan_predicate *a, const struct scan_predicate *b);

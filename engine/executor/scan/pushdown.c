@@ -1,8 +1,6 @@
 #include "engine/executor/scan/pushdown.h"
 
 #define TYPE(name) DUCKDB_V2_EXPRESSION_TYPE_##name
-#define WIDE_MAX ((__int128)(~(unsigned __int128)0 >> 1))
-#define WIDE_MIN (-WIDE_MAX - 1)
 
 /* DuckDB finds the i-th child by counting, so a longer list is better left to its hash join. */
 enum { CHILDREN_MAX = 2048, DEPTH_MAX = 32 };
@@ -161,21 +159,10 @@ static struct scan_predicate *compare_constant(const struct operand *o, unsigned
 {
 	_cleanup_(scan_predicate_freep) struct scan_predicate *p =
 		scan_predicate_new(SCAN_RANGE, o->column);
-	/* Without equality a comparison is the negation of one with it. */
-	p->negate = !(orders & SCAN_EQUAL);
-	p->orders = p->negate ? SCAN_ANY_ORDER ^ orders : orders;
-	if (o->type.kind == SEGMENT_BYTES) {
-		p->op = p->orders == SCAN_EQUAL ? SCAN_STRING_IN : SCAN_STRING;
-		if (!add_string(p, e, o))
-			return NULL;
-		if (p->op == SCAN_STRING_IN)
-			scan_predicate_finish_list(p);
-		return TAKE_PTR(p);
-	}
-	if (!equal_range(e, o, &p->low, &p->high))
+	if (!(o->type.kind == SEGMENT_BYTES ? add_string(p, e, o)
+	                                    : equal_range(e, o, &p->low, &p->high)))
 		return NULL;
-	p->low = p->orders & SCAN_LESS ? WIDE_MIN : p->low;
-	p->high = p->orders & SCAN_GREATER ? WIDE_MAX : p->high;
+	scan_predicate_finish_comparison(p, orders);
 	return TAKE_PTR(p);
 }
 
@@ -291,12 +278,8 @@ static struct scan_predicate *between(const struct context *x, expr e, unsigned 
 		compare(x, child(e, 0), SCAN_LESS | ends, child(e, 2), false);
 	if (!low || !high)
 		return NULL;
-	if (ends && low->op == SCAN_RANGE && high->op == SCAN_RANGE &&
-	    low->column == high->column) {
-		low->low = low->low > high->low ? low->low : high->low;
-		low->high = low->high < high->high ? low->high : high->high;
+	if (scan_predicate_intersect(low, high))
 		return TAKE_PTR(low);
-	}
 	struct scan_predicate *both = scan_predicate_new(SCAN_AND, 0);
 	vec_push(&both->children, TAKE_PTR(low));
 	vec_push(&both->children, TAKE_PTR(high));

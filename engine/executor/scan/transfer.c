@@ -57,7 +57,8 @@ int scan_estimate(struct scan_source *s, struct err *err)
 	return c->reader.err.code;
 }
 
-int scan_offer_keys(struct scan_source *s, size_t column, struct scan_keys *keys, struct err *err)
+int scan_offer_keys(struct scan_source *s, size_t column, struct scan_keys *keys, uint64_t rows,
+                    struct err *err)
 {
 	struct scan_predicate *p = scan_predicate_new(SCAN_RUNTIME, column);
 	uint64_t before = s->estimate;
@@ -69,6 +70,8 @@ int scan_offer_keys(struct scan_source *s, size_t column, struct scan_keys *keys
 		scan_predicate_free(p);
 		s->judged = --s->filters.n;
 		s->estimate = before;
+	} else if (rc == 0 && keys->bitmap.bits && s->columns.v[column].type.kind == SEGMENT_INT) {
+		return keys->count == rows ? SCAN_MATCHES_ONCE : SCAN_MATCHES;
 	}
 	return rc;
 }
@@ -178,8 +181,12 @@ int scan_transfer(struct scan_link *links, size_t n, unsigned threads, struct er
 			break;
 		double before = (double)best->to->estimate;
 		struct scan_keys *keys = collect_keys(best->from, best->key, threads, err);
-		if (!keys || scan_offer_keys(best->to, best->column, keys, err) < 0)
-			return err->code;
+		int match = keys ? scan_offer_keys(best->to, best->column, keys,
+		                                   best->from->estimate, err)
+		                 : err->code;
+		if (match < 0)
+			return match;
+		best->match = match ? (enum scan_match)match : best->match;
 		best->used_at = selectivity(links, n, best);
 		best->dropped = 1 - (1 - best->dropped) *
 		                            fmin(1, ((double)best->to->estimate + 0.01) / before);

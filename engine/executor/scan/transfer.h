@@ -8,6 +8,9 @@
 
 #include "engine/executor/scan/source.h"
 
+/* What a runtime filter guarantees for each row that passes it. */
+enum scan_match { SCAN_MAY_MATCH, SCAN_MATCHES, SCAN_MATCHES_ONCE };
+
 struct scan_link { /* a row of `to` matters only if its column equals the key of a row of `from` */
 	struct scan_source *from, *to;
 	size_t key, column;
@@ -15,12 +18,14 @@ struct scan_link { /* a row of `to` matters only if its column equals the key of
 	/* Zero at first. */
 	double used_at; /* the selectivity of `from` when its keys were last taken */
 	double dropped; /* the share of rows that they removed */
+	enum scan_match match;
 };
 
 /* Prunes by zone maps, and sets s->estimate from a sample of row groups. */
 int scan_estimate(struct scan_source *s, struct err *err);
-/* Takes over finished keys for an estimated source; they are dropped if they filter little. */
-int scan_offer_keys(struct scan_source *s, size_t column, struct scan_keys *keys, struct err *err);
+/* Takes over finished keys, of so many rows, for an estimated source; they are dropped if they filter little. Returns a scan_match. */
+int scan_offer_keys(struct scan_source *s, size_t column, struct scan_keys *keys, uint64_t rows,
+                    struct err *err);
 /* Between estimated sources. */
 int scan_transfer(struct scan_link *links, size_t n, unsigned threads, struct err *err);
 

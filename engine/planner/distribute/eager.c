@@ -18,12 +18,22 @@ static bool is_mergeable(const struct spreader *s, const struct rel *n)
 	return all;
 }
 
-static bool has_arguments(const struct rel *agg, const struct rel *side)
+/* Of sum(CASE WHEN … THEN column END), as pivots have it, the column: it can be summed before the condition is known. Else NULL. */
+static const struct rel_hole *pivoted(const struct rel_agg *a)
 {
-	bool all = true;
-	for (size_t i = 0; i < agg->n_aggs; i++)
-		all &= rel_expr_within(agg->aggs[i].call, &side->cols);
-	return all;
+	const struct rel_expr *e = a->arg;
+	if (!e || e->n_holes < 2 || a->filter || strcmp(a->function, "sum") != 0 ||
+	    !str_starts(str_of(e->text), "(CASE WHEN "))
+		return NULL;
+	const struct rel_hole *last = &e->holes[e->n_holes - 1];
+	const char *then = strstr(e->text, " THEN ");
+	if (!then || then + strlen(" THEN ") != e->text + last->at || strstr(e->text + 2, "CASE"))
+		return NULL;
+	struct str rest = str_of(e->text + last->at);
+	return str_starts(rest, " ELSE NULL::") || str_starts(rest, " ELSE '0'::") ||
+	                       str_starts(rest, " ELSE '0.00'::")
+	               ? last
+	               : NULL;
 }
 
 static void need(bool *needed, const struct rel_expr *e)
@@ -32,12 +42,26 @@ static void need(bool *needed, const struct rel_expr *e)
 		needed[e->holes[i].col] = true;
 }
 
+static bool has_arguments(const struct rel *agg, const struct rel *side, bool *needed)
+{
+	for (const struct rel_agg *a = agg->aggs; agg->n_aggs && a < agg->aggs + agg->n_aggs; a++) {
+		if (rel_expr_within(a->call, &side->cols))
+			continue;
+		const struct rel_hole *value = pivoted(a);
+		if (!value || !rel_cols_has(&side->cols, value->col))
+			return false;
+		for (const struct rel_hole *h = a->arg->holes; h < value; h++)
+			needed[h->col] = true;
+	}
+	return true;
+}
+
 /* Whether the aggregate may go down to n's first input. Adds the columns that the operator reads. */
 static bool pass(const struct rel *agg, const struct rel *n, bool *needed)
 {
 	bool join = n->op == REL_JOIN && (n->join == REL_INNER || n->join == REL_LEFT);
 	if ((!join && n->op != REL_PROJECT) || rel_is_volatile(n) ||
-	    !has_arguments(agg, n->kids[0]))
+	    !has_arguments(agg, n->kids[0], needed))
 		return false;
 	for (size_t i = 0; i < n->n_eq; i++)
 		needed[n->eq[i].left] = true;
@@ -71,24 +95,44 @@ static struct rel *grouped(struct spreader *s, const struct rel *agg, struct rel
 	return n->n_groups ? n : NULL;
 }
 
+static void set_call(struct rel_query *q, struct rel_agg *a, const char *function,
+                     struct rel_text *argument)
+{
+	*a = (struct rel_agg){ .col = a->col,
+		               .function = function,
+		               .arg = rel_text_take(argument, q),
+		               .plain = true };
+	(void)buf_addf(&argument->sql, "%s(", function);
+	rel_text_expr(argument, a->arg);
+	(void)buf_addf(&argument->sql, ")::%s", q->columns[a->col].type);
+	a->call = rel_text_take(argument, q);
+}
+
+static uint32_t add_partial(struct rel_query *q, struct rel *first, struct rel_agg call)
+{
+	for (size_t i = 0; i < first->n_aggs; i++)
+		if (rel_expr_same(first->aggs[i].call, call.call))
+			return first->aggs[i].col;
+	call.col = rel_column_new(q, q->columns[call.col].type);
+	first->aggs[first->n_aggs++] = call;
+	rel_cols_push(&first->cols, call.col);
+	return call.col;
+}
+
 /* Moves the call into `first`, and leaves what merges its results. */
 static void split_call(struct rel_query *q, struct rel_agg *a, struct rel *first)
 {
-	const struct plan_aggregate *how = plan_aggregate(a->function, 1);
-	const char *type = q->columns[a->col].type;
 	_cleanup_(rel_text_free) struct rel_text t = REL_TEXT_INIT;
-	struct rel_agg *partial = &first->aggs[first->n_aggs++];
-	*partial = *a;
-	partial->col = rel_column_new(q, type);
-	rel_cols_push(&first->cols, partial->col);
-	rel_text_col(&t, partial->col);
-	*a = (struct rel_agg){
-		.col = a->col, .function = how->merge, .arg = rel_text_take(&t, q), .plain = true
-	};
-	(void)buf_addf(&t.sql, "%s(", how->merge);
-	rel_text_expr(&t, a->arg);
-	(void)buf_addf(&t.sql, ")::%s", type);
-	a->call = rel_text_take(&t, q);
+	struct rel_agg partial = *a;
+	if (rel_expr_within(a->call, &first->kids[0]->cols)) {
+		rel_text_col(&t, add_partial(q, first, partial));
+	} else {
+		rel_text_col(&t, a->arg->holes[a->arg->n_holes - 1].col);
+		set_call(q, &partial, "sum", &t);
+		rel_text_expr(&t, a->arg);
+		t.holes[t.n - 1].col = add_partial(q, first, partial);
+	}
+	set_call(q, a, plan_aggregate(a->function, 1)->merge, &t);
 }
 
 static void insert(struct rel_query *q, struct rel *agg, struct rel *first)
@@ -126,15 +170,16 @@ void plan_aggregate_early(struct spreader *s, struct rel *n)
 	for (size_t i = 0; i < n->n_groups; i++)
 		needed[n->groups[i].from] = true;
 	struct rel *best = NULL;
+	bool pivots = n->n_aggs > 1 && pivoted(n->aggs);
 	double rows = n->kids[0]->rows;
 	for (struct rel *above = n->kids[0]; pass(n, above, needed); above = above->kids[0]) {
 		struct rel *first =
 			above->op == REL_JOIN ? grouped(s, n, above->kids[0], needed) : NULL;
-		if (first &&
-		    (s->random ? plan_dice(s, 2) > 0
-		               : rows > ROWS_MIN && rows > first->kids[0]->rows / 2 &&
-		                         first->rows * ROWS_PER_GROUP < rows &&
-		                         (!best || first->rows < ROWS_PER_GROUP * best->rows)))
+		if (first && (s->random ? plan_dice(s, 2) > 0
+		                        : rows > ROWS_MIN && rows > first->kids[0]->rows / 2 &&
+		                                  first->rows * ROWS_PER_GROUP < rows &&
+		                                  (!best || pivots ||
+		                                   first->rows < ROWS_PER_GROUP * best->rows)))
 			best = first;
 	}
 	if (best)

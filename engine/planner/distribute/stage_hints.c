@@ -81,13 +81,13 @@ static bool adds_nulls(const struct rel *n)
 	return adds;
 }
 
-static void hint_pair(struct hinter *h, struct origin to, struct origin from, bool nulls)
+static json_t *hint_pair(struct hinter *h, struct origin to, struct origin from, bool nulls)
 {
 	const char *input = h->w->input(h->w->arg, from.leaf),
 		   *column = stored_name(to.leaf, to.col);
 	bool stored = from.leaf->op == REL_SCAN;
 	if (!column || !input || !h->w->input(h->w->arg, to.leaf) || (nulls && stored))
-		return;
+		return NULL;
 	size_t at = rel_cols_find(&from.leaf->cols, from.col);
 	if (from.leaf->op == REL_REF)
 		at = rel_cols_find(&h->s->q->ctes[from.leaf->number]->maps[0],
@@ -97,6 +97,33 @@ static void hint_pair(struct hinter *h, struct origin to, struct origin from, bo
 	                              stored ? stored_name(from.leaf, from.col) : position);
 	if (nulls)
 		json_object_set_new(hint, "nulls", json_true());
+	return hint;
+}
+
+/* Whether the column has no values but those of that scan's rows. */
+static bool comes_only_from(const struct rel *n, uint32_t col, const struct rel *scan)
+{
+	if (n == scan || !rel_cols_has(&n->cols, col))
+		return n == scan;
+	if (n->op == REL_JOIN) {
+		bool right = !rel_cols_has(&n->kids[0]->cols, col);
+		return (right ? n->join == REL_INNER
+		              : n->join != REL_RIGHT && n->join != REL_FULL) &&
+		       comes_only_from(n->kids[right], col, scan);
+	}
+	return (n->op == REL_FILTER || n->op == REL_PROJECT || groups_by(n, col)) &&
+	       comes_only_from(n->kids[0], col, scan);
+}
+
+/* Whether an exact filter from the right input to that scan can replace the join. */
+static bool only_filters(const struct rel *n, struct origin to, struct origin from)
+{
+	bool only = (n->join == REL_INNER || n->join == REL_SEMI) && n->n_eq == 1 &&
+	            !n->eq->nulls && !n->where.n && from.leaf == n->kids[1] &&
+	            to.col == n->eq->left;
+	for (size_t i = 0; only && i < n->cols.n; i++)
+		only = rel_cols_has(&n->kids[0]->cols, n->cols.v[i]);
+	return only && comes_only_from(n->kids[0], to.col, to.leaf);
 }
 
 static void hint_join(struct hinter *h, const struct rel *n, const struct rel_eq *e, bool left)
@@ -106,32 +133,15 @@ static void hint_join(struct hinter *h, const struct rel *n, const struct rel_eq
 		return;
 	find_origins(n->kids[!left], left ? e->left : e->right, &to);
 	find_origins(n->kids[left], left ? e->right : e->left, &from);
-	for (size_t i = 0; i < to.n; i++)
-		for (size_t k = 0; k < from.n; k++)
-			hint_pair(h, to.v[i], from.v[k], e->nulls);
-}
-
-/* n: a scan, or a filter directly over one. */
-static void hint_filter(struct hinter *h, const struct rel *n)
-{
-	const struct rel *scan = n->op == REL_SCAN ? n : n->kids[0];
-	json_t *hints = json_object_get(h->all, h->w->input(h->w->arg, scan));
-	_cleanup_buf_ struct buf sql = BUF_INIT(REL_TEXT_MAX);
-	autofree uint32_t *names = xcalloc(h->s->q->n_columns + 1, sizeof(*names));
-	struct rel_writer w = { .out = &sql, .names = names, .coded = h->w->coded, .q = h->s->q };
-	if (hints && n->where.n)
-		rel_sql(&w, n, &(struct rel_cols){ 0 });
-	const char *alias = strstr(buf_cstr(&sql), " AS t1");
-	json_object_set_new(hints, "filter", json_string(alias && !sql.overflow ? alias : ""));
-}
-
-static void hint_filters(struct hinter *h, const struct rel *n)
-{
-	if (n->op == REL_SCAN || (n->op == REL_FILTER && n->kids[0]->op == REL_SCAN))
-		hint_filter(h, n);
-	else if (n->op != REL_MOVE)
-		for (size_t i = n->op == REL_CTE && h->w->input(h->w->arg, n); i < n->n_kids; i++)
-			hint_filters(h, n->kids[i]);
+	for (size_t i = 0; i < to.n; i++) {
+		for (size_t k = 0; k < from.n; k++) {
+			json_t *hint = hint_pair(h, to.v[i], from.v[k], e->nulls);
+			if (only_filters(n, to.v[i], from.v[k]))
+				json_object_set_new(
+					hint, "replaces",
+					json_string(n->join == REL_SEMI ? "SEMI" : "INNER"));
+		}
+	}
 }
 
 static bool is_large(const struct hinter *h, const struct rel *n)
@@ -194,6 +204,5 @@ json_t *plan_stage_hints(const struct spreader *s, const struct rel *top, struct
 {
 	struct hinter h = { s, w, json_object() };
 	visit(&h, top);
-	hint_filters(&h, top);
 	return h.all;
 }

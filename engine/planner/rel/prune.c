@@ -189,6 +189,18 @@ static void mark_to_semi(struct rel *n, const bool *want)
 		n->where.v[i] = n->where.v[i + 1];
 }
 
+/* The conditions of a scan are estimated from its sample. */
+static void into_scan(struct pruner *p, struct rel *filter, const bool *want)
+{
+	struct rel *scan = filter->kids[0];
+	if (scan->op != REL_SCAN || scan->rows >= 0 || rel_is_volatile(filter))
+		return;
+	for (size_t i = 0; i < filter->where.n; i++)
+		rel_exprs_push(p->q, &scan->where, filter->where.v[i]);
+	filter->where.n = 0;
+	keep_cols(p, &scan->cols, want);
+}
+
 static struct rel *prune(struct pruner *p, struct rel *n, const bool *want)
 {
 	bool *below;
@@ -202,6 +214,7 @@ static struct rel *prune(struct pruner *p, struct rel *n, const bool *want)
 		below = copy(p, want);
 		need_exprs(below, &n->where);
 		n->kids[0] = prune(p, n->kids[0], below);
+		into_scan(p, n, want);
 		instead = n->where.n ? n : n->kids[0];
 		break;
 	case REL_SORT:

@@ -267,7 +267,10 @@ static void join(struct rel_writer *w, const struct rel *n)
 		bool filtered = k->op == REL_FILTER || (k->op == REL_SCAN && k->where.n);
 		if (filtered) {
 			add(w, "(");
-			select_from(w, k, &all);
+			if (k->op == REL_SCAN || k->kids[0]->op == REL_SCAN)
+				source(w, k); /* a select list is slow to parse */
+			else
+				select_from(w, k, &all);
 			add(w, ")");
 		} else {
 			from_item(w, k);
