@@ -62,7 +62,7 @@ LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -ls
 # the programs in two folders are the same bytes.
 DUCK_LIBS := -L$(DUCKDB)/lib -lduckdb -Wl,-rpath,'$$ORIGIN:$$ORIGIN/third_party/duckdb/lib'
 # glibc's malloc is a fifth of what a small statement costs. The sanitizers have their own.
-DUCK_MALLOC := $(if $(SAN),,-l:libjemalloc_pic.a)
+JEMALLOC := $(if $(SAN),,-l:libjemalloc_pic.a)
 DUCK_TEST_LIBS := $(DUCK_LIBS) -Wl,-rpath,$(abspath $(DUCKDB))/lib
 
 plain = $(filter-out %_test.c %_fuzz.c,$(wildcard $(1)))
@@ -128,13 +128,13 @@ $(O)/bin/roost-operator: $(O)/operator/main.o $(O)/liboperator.a $(O)/libroost.a
 $(O)/bin/roost-scaler: $(O)/scaler/main.o $(O)/libscaler.a $(O)/libroost.a
 	$(call link,$<,$(O)/libscaler.a $(O)/libroost.a)
 $(O)/bin/roost-fe: $(O)/engine/fe_main.o $(O)/libengine.a $(O)/libroost.a
-	$(call link,$<,$(O)/libengine.a $(O)/libroost.a)
+	$(call link,$<,$(O)/libengine.a $(O)/libroost.a,$(JEMALLOC))
 $(O)/bin/roost-be: $(O)/engine/be_main.o $(O)/libengine.a $(O)/libroost.a
 	$(call link,$<,$(O)/libengine.a $(O)/libroost.a)
 $(O)/bin/roost: $(O)/engine/local_main.o $(O)/libengine.a $(O)/libroost.a
 	$(call link,$<,$(O)/libengine.a $(O)/libroost.a,-ledit)
 $(O)/bin/roost-duck: $(O)/engine/duck_main.o $(O)/libduck.a $(O)/libengine.a $(O)/libroost.a
-	$(call link,$<,$(O)/libduck.a $(O)/libengine.a $(O)/libroost.a,$(DUCK_LIBS) $(DUCK_MALLOC))
+	$(call link,$<,$(O)/libduck.a $(O)/libengine.a $(O)/libroost.a,$(DUCK_LIBS) $(JEMALLOC))
 $(O)/bin/ssbgen: $(O)/e2e/bench/ssbgen.o $(O)/libroost.a
 	$(call link,$<,$(O)/libroost.a)
 $(O)/bin/planbench $(O)/bin/s3bench: $(O)/bin/%: $(O)/e2e/bench/%.o $(O)/libengine.a $(O)/libroost.a

@@ -14,6 +14,11 @@
 #include "lib/base/log.h"
 #include "lib/net/node_tls.h"
 
+/* Read by jemalloc. Each connection has a thread, and the default number of arenas follows the host's CPUs. */
+extern const char *malloc_conf;
+const char *malloc_conf = "narenas:16,tcache_max:1024,dirty_decay_ms:2000,background_thread:true,"
+			  "max_background_threads:1";
+
 enum { HOOK_MS = 3000 }; /* between the signal of a hook and that of the kubelet */
 
 /* True when SIGTERM or SIGINT came within the time. */

@@ -1,11 +1,11 @@
 #include "engine/catalog/meta/checkpoint.h"
 
 #include <errno.h>
-#include <malloc.h>
 
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/meta/quorum.h"
 #include "lib/base/log.h"
+#include "lib/base/trim.h"
 #include "lib/data/json.h"
 
 enum {
@@ -107,7 +107,7 @@ static void *run(void *arg)
 {
 	struct meta_checkpoint *c = arg;
 	c->index = write_snapshot(c->meta);
-	(void)malloc_trim(0);
+	mem_trim();
 	c->done = true;
 	return NULL;
 }

@@ -8,7 +8,6 @@
 #include "engine/sql/query/query_priv.h"
 
 #include <errno.h>
-#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -32,6 +31,7 @@
 #include "engine/sql/query/load_update.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/trim.h"
 #include "lib/data/json.h"
 
 enum { LARGE_TEXT = 64 * 1024 };
@@ -58,8 +58,7 @@ void sql_query_free(struct sql_query *q)
 	sql_plan_drop(q->planned);
 	json_decref(q->took);
 	if (large)
-		(void)malloc_trim(
-			0); /* its tree was a hundred times its text, in many small pieces */
+		mem_trim(); /* its tree was a hundred times its text, in many small pieces */
 }
 
 int sql_query_normalise(struct sql_query *q, struct str sql)
