@@ -162,7 +162,7 @@ class Crowd:
         gate = max((2, 4, 8), key=lambda g: self.native(n, g).rate())
         rates = [(self.roost(n).rate(), self.native(n, gate).rate()) for _ in range(ROUNDS)]
         ours, theirs = map(statistics.median, zip(*rates, strict=True))
-        return f"| queries/s, {n} sessions, to DuckDB behind its best gate ({gate}) | {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |"
+        return f"| queries/s, {n} sessions, relative to DuckDB at its best concurrency limit ({gate}) | {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |"
 
     def weights(self) -> str:
         ports = [int(row["HttpPort"]) for row in self.engine.nodes("cn")]
@@ -183,7 +183,7 @@ class Crowd:
                 time.sleep(6)
                 ratios.append((used("three") - three) / (used("one") - one))
         self.bad += self.wrong(out) + len(out.failed)
-        return f"| processor time of two saturated groups with weights 1 and 3 | 1 : {statistics.median(ratios[1:]):.2f} |"
+        return f"| CPU time of two saturated groups with weights 1 and 3 | 1 : {statistics.median(ratios[1:]):.2f} |"
 
     def idle(self) -> str:
         cursor, waits = self.session(f"{UNCACHED}, enable_profile = true"), []
@@ -199,8 +199,8 @@ class Crowd:
             self.roost(30)
             for sql in SMALL * 3:
                 self.session().execute(sql)
-        yield ("| sessions | failed | wrong | queries/s | answer after, median and last, s | run time, p95, s | small queries, p99, s (of) "
-               "| memory of a worker, of its limit | slots asked of the scaler |\n" + "|---" * 9 + "|")
+        yield ("| sessions | failed | wrong | queries/s | latency, median and maximum, s | run time, p95, s | small queries, p99, s (count) "
+               "| memory of a worker, of its limit | slots required |\n" + "|---" * 9 + "|")
         yield from map(self.burst, SESSIONS)
         self.engine.sql("SET GLOBAL enable_query_queue_select = false")
         yield self.burst(200, ", queue off")
@@ -209,7 +209,7 @@ class Crowd:
         yield self.throughput()
         yield self.idle()
         yield self.weights()
-        yield f"\nDuckDB without a gate fails {len(self.native(200, 200).failed)} of 200 at once."
+        yield f"\nDuckDB without a concurrency limit fails {len(self.native(200, 200).failed)} of 200 at once."
 
 
 def main() -> int:
@@ -218,10 +218,10 @@ def main() -> int:
     args = parser.parse_args()
     suite = tpc_data.Suite("tpch", "1")
     tpc_engine.enter_with(suite)
-    lines = ["# Many sessions at once", "",
-             f"`make bench PART=crowd`, {os.cpu_count()} cores for all processes. TPC-H at scale 1, facts in the bucket, two compute nodes "
-             f"with 1 GB for queries\ntogether, no query cache. Each session asks one query of five patterns ({', '.join(PATTERNS)}); "
-             "one more\nasks small ones. Answers are compared with DuckDB's. Each row is one run.", ""]
+    lines = ["# Concurrent sessions", "",
+             f"`make bench PART=crowd`, {os.cpu_count()} cores for all processes. TPC-H at scale 1, shared-data fact tables, two compute nodes "
+             f"with 1 GB for queries\ntogether, no query cache. Each session runs one query of five patterns ({', '.join(PATTERNS)}); "
+             "one more\nruns small queries. Results are compared with DuckDB's. Each row is one run.", ""]
     with tpc_engine.loaded(suite, 1, 2, memory=f"{WORKER_MB}M") as engine:
         crowd = Crowd(engine, suite)
         for line in crowd.lines():

@@ -29,7 +29,7 @@ from store_proxy import Request, StoreProxy
 NODES, ROUNDS, KILLS, READS, WRITES = 4, 5, 200, 52000, 300
 BUCKET = "exchange_medium = 'bucket'"
 NONE = "exchange_pipelining = false, roost_bucket_hedging = false, roost_bucket_parallel_reads = false"
-FAULTS = ("A proxy before MinIO slows requests as in Starling's figures 3 and 4: 150 MB/s each; a read waits 14 ms (log-normal, sigma "
+FAULTS = ("A proxy in front of MinIO slows requests as in Starling's figures 3 and 4: 150 MB/s each; a read waits 14 ms (log-normal, sigma "
           "0.25), 0.3% of them 0.45 s (sigma 0.6); the answer to a write waits 30 ms, to one of 100 MB 0.6 s (sigma 1.13, at most 20 s; "
           "those are not stored).")
 chance = random.Random(1)
@@ -97,7 +97,7 @@ class Bench:
         goals = ("fast", "cheap")
         for goal, p in zip(goals, self.medians("q09", *(f"{BUCKET}, query_goal = '{g}'" for g in goals)), strict=True):
             cost = p["cost"]
-            yield (f"Q9, `{goal}` | tasks a stage: {max(s['tasks'] for s in p['stages'])}; {p['run_ms']} ms, {cost['gets']} GET, "
+            yield (f"Q9, `{goal}` | tasks per stage: {max(s['tasks'] for s in p['stages'])}; {p['run_ms']} ms, {cost['gets']} GET, "
                    f"{cost['puts']} PUT, {cost['node_seconds']:.2f} node seconds: ${cost['money']['total']:.6f}")
 
     def kills(self) -> Iterator[str]:
@@ -114,7 +114,7 @@ class Bench:
                 hit += bool(lost)
                 more += [(profile["run_ms"] - calm["run_ms"]) / max(sum(lost), 1)] if lost else []
                 self.restart(victim)
-        yield (f"one of {NODES} nodes killed at a random moment of a TPC-H query | {KILLS} right of {KILLS}; {hit} lost tasks, and took "
+        yield (f"one of {NODES} nodes killed at a random moment of a TPC-H query | {KILLS} correct of {KILLS}; {hit} lost tasks, and took "
                f"{statistics.median(more):.2f} times their time more (median; p90 {quantile(more, 0.9):.2f})")
 
     def slow_store(self) -> Iterator[str]:
@@ -134,7 +134,7 @@ class Bench:
             yield f"reads of a shuffle, {title} | {reads} counted; {formula}"
         self.proxy.reset(slowed)
         none, every = (p["run_ms"] for p in self.medians("q12", f"{BUCKET}, {NONE}", BUCKET, cold=True))
-        yield f"Q12, slowed, caches empty, no measure against all | {none} ms, {every} ms: {none / every:.1f} times"
+        yield f"Q12, slowed, caches empty, without and with all mitigations | {none} ms, {every} ms: {none / every:.1f} times"
 
     def tails(self) -> Iterator[str]:
         s3 = json.dumps({"endpoint": f"http://127.0.0.1:{self.proxy.server_port}", "region": "us-east-1", "bucket": "roost",
@@ -149,7 +149,7 @@ class Bench:
             rows = [list(map(int, line.split())) for line in told.splitlines()]
             off, on = (quantile([us / 1e6 for hedged, us, _ in rows if hedged == way], part) for way in (0, 1))
             more = sum(requests - 1 for hedged, _, requests in rows if hedged) / count
-            yield f"{count:,} {title}, slowed | {off:.2f} s; with second requests {on:.2f} s, for {more:.2%} more of them"
+            yield f"{count:,} {title}, slowed | {off:.2f} s; with hedging {on:.2f} s, for {more:.2%} more requests"
 
 
 def main() -> int:
@@ -161,10 +161,10 @@ def main() -> int:
     if not tpc_engine.RUN:
         subprocess.run(["make", "--no-print-directory", "build/s3bench"], cwd=REPO, check=True, stdout=subprocess.DEVNULL)
     tpc_engine.enter_with(suite)
-    lines = ["# Exchange through the bucket", "",
+    lines = ["# Exchange through object storage", "",
              f"`make bench PART=exchange`, {time.strftime('%Y-%m-%d')}. TPC-H at scale 1 on {NODES} compute nodes, a backend and MinIO, "
              f"which share {os.cpu_count()} cores; interleaved, medians of {ROUNDS}, every answer compared with DuckDB's. {FAULTS}", "",
-             "| measure | seen |", "|---|---|"]
+             "| Measure | Result |", "|---|---|"]
     with tpc_engine.loaded(suite, 1, NODES, memory="2G") as engine:
         bench = Bench(engine, suite)
         for part in args.parts:

@@ -97,7 +97,7 @@ def rounds_of(kubelet, engine):
 
 
 def timeline(kubelet, engine, scaler):
-    """What changes while eight clients ask slow queries for 25 s; every query must be answered."""
+    """What changes while eight clients run slow queries for 25 s; every query must be answered."""
     until("no compute node", lambda: kubelet.replicas == 0 and not kubelet.nodes())
     began, answered, failed, lines, last = time.monotonic(), [], [], [], None
 
@@ -160,23 +160,23 @@ def measure(out):
             lines, answered, failed = timeline(kubelet, engine, scaler)
             operator.stop()
             print("KEDA and the HPA alone", flush=True)
-            result["KEDA and the HPA alone (the operator is away)"] = rounds_of(kubelet, engine)
+            result["KEDA and the HPA alone (the operator is stopped)"] = rounds_of(kubelet, engine)
         kubelet.end.set()
         kubelet.join(90)
     write(out, result, lines, answered, failed)
 
 
 def write(out, result, lines, answered, failed):
-    text = ["# From a waiting query to a compute node", "",
+    text = ["# Scale-out latency, with nodes as processes", "",
             f"`make bench PART=keda`. {os.cpu_count()} cores, load average {os.getloadavg()[0]:.0f} at the end. FE, compute nodes, scaler, operator, KEDA "
             "2.21 and Kubernetes 1.34 as processes; instead of a kubelet, a process for each replica of the StarRocksCluster: no image, "
-            "no scheduling. Zero nodes, one query waits: until its answer.", "",
+            "no scheduling. Times are for one query, starting with no CN.", "",
             "The same with a kubelet, images and pods: [kubelet.md](kubelet.md).", "",
             "| scaled by | median s | worst s | rounds |", "|---|---|---|---|"]
     for name, took in result.items():
         text.append(f"| {name} | {statistics.median(took):.1f} | {max(took):.1f} | {len(took)} |")
-    text += ["", f"Both together: eight clients ask slow queries for 25 s. {len(answered)} queries answered, {len(failed)} failed.", "",
-             "| s | wanted | replicas | alive | waiting | answered |", "|---|---|---|---|---|---|"]
+    text += ["", f"Both together: eight clients run slow queries for 25 s. {len(answered)} queries answered, {len(failed)} failed.", "",
+             "| s | desired | replicas | alive | waiting | answered |", "|---|---|---|---|---|---|"]
     text += [f"| {t:.1f} | {d} | {r} | {a} | {p} | {n} |" for t, d, r, a, p, n in lines]
     out.write_text("\n".join(text) + "\n")
     print("\n".join(text), *failed[:3], sep="\n", flush=True)

@@ -23,7 +23,7 @@ from kubelet_fixture import NAME, QUICK, QUICK_ROWS, Quick, Scaler, helm_roost, 
 ROUNDS = int(os.environ.get("ROUNDS", "10"))
 NAMESPACE = "roost-bench"
 SCALING = {"minReplicas": 0, "maxReplicas": 3, "slotsPerNode": 2, "waitTargetSeconds": 1, "scaleInWindowSeconds": 5}
-STEPS = ("replicas patched", "pod made", "pod placed", "container runs", "answer")
+STEPS = ("replicas patched", "pod created", "pod scheduled", "container runs", "answer")
 
 
 class Watch:
@@ -46,9 +46,9 @@ class Watch:
     def pod(self, kind, o):
         if kind == "DELETED" or "deletionTimestamp" in o["metadata"]:
             return
-        self.mark("pod made")
+        self.mark("pod created")
         if o["spec"].get("nodeName"):
-            self.mark("pod placed")
+            self.mark("pod scheduled")
         if any("running" in c["state"] for c in o["status"].get("containerStatuses", [])):
             self.mark("container runs")
 
@@ -128,7 +128,7 @@ def measure(out):
 
 def write(out, result, rows, answered, failed):
     head = subprocess.run(["git", "rev-parse", "--short", "HEAD"], cwd=REPO, text=True, capture_output=True).stdout.strip()
-    text = ["# From a waiting query to a compute node, through a kubelet", "",
+    text = ["# Scale-out latency, with nodes as pods", "",
             f"`make bench PART=kubelet`, {head}, {os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f} at the end. Kubernetes 1.34 "
             "with kubelet and containerd, the chart's operator and scaler, KEDA 2.21 in pods; images on the node. No compute node, one "
             "query waits: until its answer. Goals: under 4 s without KEDA, under 20 s with it.", "",
@@ -137,8 +137,8 @@ def write(out, result, rows, answered, failed):
     for name, (took, steps) in result.items():
         text.append(f"| {name} | {statistics.median(took):.1f} | {max(took):.1f} | {len(took)} | " + " | ".join(
             f"{steps[s]:.2f}" if s in steps else "" for s in STEPS[:-1]) + " |")
-    text += ["", f"KEDA and the fast path together, 16 clients that ask slow queries for 30 s: {len(answered)} queries answered, "
-             f"{len(failed)} failed.", "", "| s | wanted | replicas | pods | alive | waiting | answered |", "|---|---|---|---|---|---|---|"]
+    text += ["", f"KEDA and the fast path together, 16 clients that run slow queries for 30 s: {len(answered)} queries answered, "
+             f"{len(failed)} failed.", "", "| s | desired | replicas | pods | alive | waiting | answered |", "|---|---|---|---|---|---|---|"]
     text += [f"| {t:.1f} | {d} | {r} | {p} | {a} | {w} | {n} |" for t, d, r, p, a, w, n in rows]
     out.write_text("\n".join(text) + "\n")
     print("\n".join(text), *failed[:3], sep="\n", flush=True)

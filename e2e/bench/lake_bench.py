@@ -90,7 +90,7 @@ class Bench:
             loaded, in_place = (statistics.median(r[way][0] for r in rounds) for way in (0, 1))
             ratios[name] = in_place / loaded
             print(f"{name} {loaded:.3f} {in_place:.3f}", flush=True)
-        yield (f"TPC-H, all tables Iceberg's, against loaded ones (facts in the bucket), warm | "
+        yield (f"TPC-H, Iceberg relative to native tables (shared-data fact tables), warm | "
                f"{statistics.geometric_mean(ratios.values()):.2f} times, worst {max(ratios.values()):.2f}")
 
     def many(self) -> Iterator[str]:
@@ -125,9 +125,9 @@ def main() -> int:
         bench = Bench(engine, suite)
         rows = "".join(f"| {line} |\n" for part in args.parts for line in getattr(bench, part)())
     print(rows)
-    args.out.write_text(f"# Iceberg tables in place\n\n`make bench PART=lake`, {time.strftime('%Y-%m-%d')}. Scale 1, one Parquet file a "
+    args.out.write_text(f"# Iceberg queries\n\n`make bench PART=lake`, {time.strftime('%Y-%m-%d')}. Scale 1, one Parquet file a "
                         f"table; two compute nodes, a backend, MinIO and moto as Glue share {os.cpu_count()} cores. Interleaved, medians "
-                        f"of {ROUNDS}; TPC-H's answers are compared with DuckDB's.\n\n| measure | seen |\n|---|---|\n{rows}")
+                        f"of {ROUNDS}; TPC-H's answers are compared with DuckDB's.\n\n| Measure | Result |\n|---|---|\n{rows}")
     return 0
 
 

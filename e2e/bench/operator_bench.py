@@ -391,8 +391,8 @@ class Bench:
         cpus = os.cpu_count()
         head = [f"# Operator\n\n`{' '.join(['e2e/bench/operator_bench.py', *sys.argv[1:]])}`, {datetime.date.today()}: real kube-apiserver, etcd,",
                 f"controller-manager, scheduler and kwok on the same {cpus} cores; load average before {load[0]:.1f}, after {os.getloadavg()[0]:.1f}",
-                "(times are as good as the load was low; memory, CPU seconds and counts do not depend on it).\n",
-                "| measure | Roost | reach |", "|---|---|---|"]
+                "(times depend on the load; memory, CPU seconds and counts do not depend on it).\n",
+                "| Measure | Result | Target |", "|---|---|---|"]
         return "\n".join(head + [f"| {m} | {v} | {r} |" for m, v, r in self.rows]) + "\n" + self.notes()
 
     def notes(self):

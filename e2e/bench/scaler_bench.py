@@ -193,7 +193,7 @@ def throughput(folder, fe, seconds, rows):
         p99 = statistics.median(r["p99_us"] for r in runs) / 1000
         say(f"{server.name}: {runs}")
         rows.append((f"requests/s, 64 keep-alive connections, one core: {server.name}",
-                     f"{per_cpu:,.0f} per second of its CPU time; {rps:,.0f} by the clock, p99 {p99:.1f} ms, RssAnon {server.anon_kib() / 1024:.1f} MiB"))
+                     f"{per_cpu:,.0f} per second of its CPU time; {rps:,.0f} per wall-clock second, p99 {p99:.1f} ms, RssAnon {server.anon_kib() / 1024:.1f} MiB"))
     servers[1][0].stop()
     return servers[0][0], servers[2][0]
 
@@ -203,8 +203,8 @@ def p(runs):
     def ms(key):
         return statistics.median(r[key] for r in runs) / 1000
     answers, refused, broken = (sum(r[k] for r in runs) for k in ("ok", "unavailable", "broken"))
-    return (f"p50 {ms('p50_us'):.2f} ms, p99 {ms('p99_us'):.2f} ms, p99.9 {ms('p999_us'):.1f} ms ({answers + refused:,} answers, "
-            f"{refused:,} of them 503, {broken} broken off)")
+    return (f"p50 {ms('p50_us'):.2f} ms, p99 {ms('p99_us'):.2f} ms, p99.9 {ms('p999_us'):.1f} ms ({answers + refused:,} responses, "
+            f"{refused:,} of them 503, {broken} aborted)")
 
 
 def trouble(server, still, fe, seconds, rows):
@@ -257,7 +257,7 @@ def many_pools(folder, name, fe, rows, pools, base, fes):
     time.sleep(5)
     took = time.monotonic() - begin
     cpu, new, full = (many.cpu_s() - cpu) / took, (opened() - new) / took, many.anon_kib()
-    rows.append((f"RssAnon with {what}", f"{full / 1024:.1f} MiB: {(full - base) / (pools - 10):.2f} KiB a pool"))
+    rows.append((f"RssAnon with {what}", f"{full / 1024:.1f} MiB: {(full - base) / (pools - 10):.2f} KiB per pool"))
     rows.append((f"snapshot age with {what}", f"{age_text(ages(many, pools))}, at {cpu:.2f} cores and {new:,.0f} new connections a second"))
     many.stop()
 
@@ -341,7 +341,7 @@ def main():
              f"`make bench PART=scaler` (e2e/bench/scaler_bench.py, client e2e/bench/httpload.c), {time.strftime('%Y-%m-%d')}, "
              f"{len(CORES)} shared cores, load average {before:.1f} before the run and {os.getloadavg()[0]:.1f} after it: what the clock "
              "says is the machine's as much as the server's; CPU time and memory are the server's own.", "",
-             "| what | measured |", "|---|---|", *(f"| {a} | {b} |" for a, b in rows), ""]
+             "| Measure | Result |", "|---|---|", *(f"| {a} | {b} |" for a, b in rows), ""]
     print("\n".join(lines))
     if args.out:
         args.out.write_text("\n".join(lines))

@@ -17,10 +17,10 @@ COLUMNS = [("wait_p50_s", "wait p50 s", 1), ("wait_p95_s", "p95 s", 1), ("wait_p
            ("useless_nodes", "useless nodes", 1), ("hpa_disagreements", "HPA differs", 0)]
 RUNS = [
     (["--seeds", "30"], "The CAB-like mix: 20 tenants, 5,508 queries/h, 8 h"),
-    (["--pattern", "onoff", "--seeds", "10"], "Hourly on and off alone: foreseen from the fourth hour on"),
-    (["--pattern", "sines", "--seeds", "10"], "Hills and noise alone: no clock to be learnt"),
-    (["--pattern", "burst", "--seeds", "10"], "One short burst alone: ten nodes are too few, the oracle waits too"),
-    (["--pattern", "long", "--seeds", "10"], "Long queries fill a node, nobody waits"),
+    (["--pattern", "onoff", "--seeds", "10"], "Hourly on and off: forecast from the fourth hour on"),
+    (["--pattern", "sines", "--seeds", "10"], "Waves and noise without a period"),
+    (["--pattern", "burst", "--seeds", "10"], "One short burst: ten nodes are too few, the oracle waits too"),
+    (["--pattern", "long", "--seeds", "10"], "Long queries fill a node, with an empty queue"),
     (["--spot-hours", "2", "--seeds", "8"], "The mix while spot machines live two hours on average"),
 ]
 
@@ -45,10 +45,10 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, default=REPO / "docs/benchmarks/sim.md")
     args = parser.parse_args()
-    lines = ["# The policy against its rivals, in virtual time", "",
-             "`make bench PART=sim`; one table by hand: `build/roost-scaler sim --seeds 30 --plot OUT.svg`. Same program, same "
+    lines = ["# Autoscaling simulation", "",
+             "`make bench PART=sim`; for one table: `build/roost-scaler sim --seeds 30 --plot OUT.svg`. Same program, same "
              "figures, on any machine.", "Pool of 0 to 10 nodes of 8 slots, machines boot in 60 to 300 s, wait target 5 s, window 300 s. "
-             "Mean over seeds ± 95%; *: no rival has both", "a lower p95 and fewer node hours. What is modelled, and seeds that nothing was tuned on: "
+             "Mean over seeds ± 95%; *: no baseline has both", "a lower p95 and fewer node hours. Assumptions and held-out seeds: "
              "[design/scaler.md](../design/scaler.md#the-simulator).", "", "![wait against node hours](../sim.svg)", ""]
     for i, (flags, what) in enumerate(RUNS):
         report, against = run(flags, REPO / "docs/sim.svg" if i == 0 else None)

@@ -116,7 +116,7 @@ def large(engine: Engine) -> Iterator[tuple[str, str]]:
 
     added: list[float] = []
     duck, *own = map(statistics.median, zip(*[(seconds(theirs), ours(LOCAL), ours(KINDS["bucket"])) for _ in range(5)], strict=True))
-    for where, took in zip(("a backend", "the bucket"), own, strict=True):
+    for where, took in zip(("a backend", "object storage"), own, strict=True):
         yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s; {duck / took:.2f} of DuckDB's"
     with Watch(engine, "be0") as watch:
         took = ours(LOCAL, TIMES)
@@ -162,7 +162,7 @@ def small(engine: Engine) -> Iterator[tuple[str, str]]:
             files = max(files, *(int(row["VersionCount"]) for row in engine.rows("SHOW TABLET FROM d.events")))
     assert engine.sql("SELECT sum(n) FROM d.events") == ((10 * len([one.result() for one in loads]),),)
     yield (f"{len(loads) / (time.monotonic() - began):.0f} small loads a second with merge commit for {SECONDS} s",
-           f"a query takes {statistics.median(beside):.2f} times as long (worst {max(beside):.1f}); at most {files} files a tablet")
+           f"a query takes {statistics.median(beside):.2f} times as long (worst {max(beside):.1f}); at most {files} files per tablet")
 
 
 def main() -> None:
@@ -171,7 +171,7 @@ def main() -> None:
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("/dev/stdout"))
     parser.add_argument("--only", choices=parts, nargs="+", default=parts)
     args = parser.parse_args()
-    out = ["# Tables that are loaded and changed", "",
+    out = ["# Loads, upserts and schema change", "",
            f"`make bench PART=tables`: a backend and a compute node with `mem_limit = 1G`; {os.cpu_count()} cores for them, FE, MinIO and "
            "clients.", "", "| work | result |", "|---|---|"]
     for name in args.only:
