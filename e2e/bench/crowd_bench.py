@@ -162,7 +162,8 @@ class Crowd:
         gate = max((2, 4, 8), key=lambda g: self.native(n, g).rate())
         rates = [(self.roost(n).rate(), self.native(n, gate).rate()) for _ in range(ROUNDS)]
         ours, theirs = map(statistics.median, zip(*rates, strict=True))
-        return f"| queries/s, {n} sessions, relative to DuckDB at its best concurrency limit ({gate}) | {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |"
+        return (f"| queries/s, {n} sessions, relative to DuckDB at its best concurrency limit ({gate}) "
+                f"| {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |")
 
     def weights(self) -> str:
         ports = [int(row["HttpPort"]) for row in self.engine.nodes("cn")]
@@ -199,8 +200,8 @@ class Crowd:
             self.roost(30)
             for sql in SMALL * 3:
                 self.session().execute(sql)
-        yield ("| sessions | failed | wrong | queries/s | latency, median and maximum, s | run time, p95, s | small queries, p99, s (count) "
-               "| memory of a worker, of its limit | slots required |\n" + "|---" * 9 + "|")
+        yield ("| sessions | failed | wrong | queries/s | latency, median and maximum, s | run time, p95, s "
+               "| small queries, p99, s (count) | memory of a worker, of its limit | slots required |\n" + "|---" * 9 + "|")
         yield from map(self.burst, SESSIONS)
         self.engine.sql("SET GLOBAL enable_query_queue_select = false")
         yield self.burst(200, ", queue off")
@@ -219,7 +220,7 @@ def main() -> int:
     suite = tpc_data.Suite("tpch", "1")
     tpc_engine.enter_with(suite)
     lines = ["# Concurrent sessions", "",
-             f"`make bench PART=crowd`, {os.cpu_count()} cores for all processes. TPC-H at scale 1, shared-data fact tables, two compute nodes "
+             f"`make bench PART=crowd`, {os.cpu_count()} cores for all processes. TPC-H at scale 1, shared-data fact tables, two CNs "
              f"with 1 GB for queries\ntogether, no query cache. Each session runs one query of five patterns ({', '.join(PATTERNS)}); "
              "one more\nruns small queries. Results are compared with DuckDB's. Each row is one run.", ""]
     with tpc_engine.loaded(suite, 1, 2, memory=f"{WORKER_MB}M") as engine:
