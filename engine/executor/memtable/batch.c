@@ -6,6 +6,7 @@
 
 /* Each thread of a scan or a flush holds several copies of a page. A wide table spreads a row group over many pages. */
 enum { GROUP_BYTES = 4 << 20, WIDE_GROUP_BYTES = 16 << 20, WIDE_COLUMNS = 32 };
+enum { GROUP_BLOCKS = 32 };
 
 void memtable_batch_free(struct memtable_batch *b, size_t n_columns)
 {
@@ -113,13 +114,6 @@ SEGMENT_INLINE bool gather_ints(unsigned width, bool is_float, const struct memt
 	return nulls;
 }
 
-SEGMENT_INLINE struct str bytes_of(const struct memtable_values *v, unsigned width, size_t row)
-{
-	return width ? (struct str){ v->data + row * width, width }
-	             : (struct str){ v->data + v->offsets[row],
-		                     v->offsets[row + 1] - v->offsets[row] };
-}
-
 struct segment_values memtable_gather(const struct memtable_rows *rows, size_t column,
                                       const uint32_t *refs, size_t n, void *scratch)
 {
@@ -131,7 +125,7 @@ struct segment_values memtable_gather(const struct memtable_rows *rows, size_t c
 	for (size_t i = 0; strings && i < n; i++) {
 		const struct memtable_values *v =
 			&rows->batches[refs[i] / XCHG_BLOCK_ROWS]->columns[column];
-		strings[i] = bytes_of(v, type->width, refs[i] % XCHG_BLOCK_ROWS);
+		strings[i] = memtable_bytes(v, type->width, refs[i] % XCHG_BLOCK_ROWS);
 		__builtin_prefetch(strings[i].p);
 		any |= v->valid != NULL;
 	}
@@ -143,18 +137,30 @@ struct segment_values memtable_gather(const struct memtable_rows *rows, size_t c
 	return (struct segment_values){ any ? nulls : NULL, strings ? NULL : scratch, strings };
 }
 
-size_t memtable_group_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n)
+static size_t part_of_group(const struct memtable_rows *rows, const uint32_t *refs, size_t n,
+                            size_t parts)
 {
 	size_t count = 0,
 	       limit = rows->config->n_columns < WIDE_COLUMNS ? GROUP_BYTES : WIDE_GROUP_BYTES;
-	for (size_t bytes = 0; count < n && count < SEGMENT_GROUP_ROWS && bytes < limit; count++) {
+	for (size_t bytes = 0;
+	     count < n && count < SEGMENT_GROUP_ROWS / parts && bytes < limit / parts; count++) {
 		const struct memtable_batch *b = rows->batches[refs[count] / XCHG_BLOCK_ROWS];
 		bool narrow = b->widest_row <= limit / SEGMENT_GROUP_ROWS;
 		bytes += narrow ? b->widest_row : 0;
 		for (size_t i = 0; !narrow && i < rows->config->n_columns; i++)
-			bytes += bytes_of(&b->columns[i], rows->config->types[i].width,
-			                  refs[count] % XCHG_BLOCK_ROWS)
+			bytes += memtable_bytes(&b->columns[i], rows->config->types[i].width,
+			                        refs[count] % XCHG_BLOCK_ROWS)
 			                 .len;
 	}
 	return count;
+}
+
+size_t memtable_group_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n)
+{
+	return part_of_group(rows, refs, n, 1);
+}
+
+size_t memtable_block_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n)
+{
+	return part_of_group(rows, refs, n, GROUP_BLOCKS);
 }

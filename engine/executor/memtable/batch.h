@@ -6,6 +6,11 @@
 
 #include "engine/executor/memtable/memtable.h"
 
+enum {
+	MEMTABLE_ROW_OVERHEAD = 32, /* its reference, and the sort's copies of that */
+	MEMTABLE_BATCHES_MAX = UINT32_MAX / XCHG_BLOCK_ROWS,
+};
+
 struct memtable_batch {
 	size_t bytes;
 	size_t widest_row; /* an upper bound, in bytes */
@@ -21,6 +26,14 @@ struct memtable_rows {
 	struct memtable_batch **batches;
 };
 
+SEGMENT_INLINE struct str memtable_bytes(const struct memtable_values *v, unsigned width,
+                                         size_t row)
+{
+	return width ? (struct str){ v->data + row * width, width }
+	             : (struct str){ v->data + v->offsets[row],
+		                     v->offsets[row + 1] - v->offsets[row] };
+}
+
 int memtable_batch_new(const struct memtable_config *config, duckdb_vector rows, size_t n,
                        struct memtable_batch **ret, struct err *err);
 void memtable_batch_free(struct memtable_batch *b, size_t n_columns);
@@ -31,7 +44,11 @@ struct segment_values memtable_gather(const struct memtable_rows *rows, size_t c
                                       const uint32_t *refs, size_t n, void *scratch);
 /* How many of these rows, at least one, make a row group of a reasonable size. */
 size_t memtable_group_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n);
+/* The same for a block of a spilled run. */
+size_t memtable_block_rows(const struct memtable_rows *rows, const uint32_t *refs, size_t n);
 /* Stable, by the sort key. It serves zone maps only: long strings are ordered by their beginning. */
 void memtable_sort(const struct memtable_rows *rows, uint32_t *refs, size_t n);
+/* A new array: a count, then so many words that compare as memtable_sort() orders the row. */
+uint64_t *memtable_sort_key(const struct memtable_rows *rows, uint32_t ref);
 
 #endif

@@ -1,6 +1,6 @@
 /* Collects the rows of a write in memory, and flushes them, sorted, into one segment for each bucket and partition.
  *
- * Each flush appends a sorted run, so a segment is sorted as a whole if its rows fit into memory or arrive in order.
+ * Rows that exceed the memory are spilled as sorted runs and merged at the end.
  * Thread: several may add rows at once. Limits: all memtables of the process together hold about `budget` bytes. */
 #ifndef ROOST_ENGINE_MEMTABLE_MEMTABLE_H
 #define ROOST_ENGINE_MEMTABLE_MEMTABLE_H
@@ -20,7 +20,8 @@ struct memtable_config { /* borrowed */
 	size_t budget;
 	unsigned threads;
 	const atomic_bool *cancelled;
-	size_t file_budget; /* flushes earlier, at so many bytes for each file; 0: never */
+	size_t run_bytes;      /* spills from this size on, even if the budget has room; 0: never */
+	void (*spilled)(void); /* called once a run has been freed; may be NULL */
 };
 
 struct memtable_file {

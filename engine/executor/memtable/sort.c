@@ -1,7 +1,7 @@
 /* Sorts row references by radix, 64 bits of the key at a time; only rows that tie are looked at further. */
 #include "engine/executor/memtable/batch.h"
 
-enum { INSERTION_ROWS = 48, STRING_BYTES = 64, KEY_BATCH = 1024 };
+enum { INSERTION_ROWS = 48, STRING_BYTES = 64, KEY_BATCH = 1024, KEY_WORDS_MAX = 64 };
 
 struct item {
 	uint64_t key;
@@ -39,6 +39,25 @@ static bool load_keys(const struct sorter *s, size_t first, size_t end, size_t c
 		}
 	}
 	return longer && kind == SEGMENT_BYTES && offset < STRING_BYTES;
+}
+
+uint64_t *memtable_sort_key(const struct memtable_rows *rows, uint32_t ref)
+{
+	uint64_t key[KEY_WORDS_MAX], n = 1;
+	struct item item;
+	struct str scratch[2];
+	const struct sorter s = { rows, &ref, &item, NULL, scratch };
+	for (size_t i = 0; i < rows->config->n_sort; i++) {
+		size_t column = rows->config->sort[i],
+		       last = rows->config->types[column].kind == SEGMENT_BYTES ? STRING_BYTES : 0;
+		for (size_t offset = 0; offset <= last && n < KEY_WORDS_MAX;
+		     offset += sizeof(*key)) {
+			(void)load_keys(&s, 0, 1, column, offset);
+			key[n++] = item.key;
+		}
+	}
+	key[0] = n - 1;
+	return memcpy(xmalloc(n * sizeof(*key)), key, n * sizeof(*key));
 }
 
 static void radix_sort(struct item *items, struct item *spare, size_t n, uint64_t varying)

@@ -23,7 +23,7 @@ static int64_t resident_bytes(void)
 	return (pages[1] - pages[2]) * sysconf(_SC_PAGESIZE);
 }
 
-static void purge(void)
+void duck_memory_purge(void)
 {
 	if (mallctl)
 		(void)mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096: all arenas */
@@ -39,7 +39,7 @@ int64_t duck_memory_balance(int64_t memory_limit)
 	    capacity <
 	            used - OVER_PERCENT *
 	                            percent) { /* freed memory that the allocator still holds goes first */
-		purge();
+		duck_memory_purge();
 		uncached = resident_bytes() - used;
 		capacity = memory_limit - uncached;
 	} else if (capacity < used) {
@@ -50,6 +50,6 @@ int64_t duck_memory_balance(int64_t memory_limit)
 	                                               : capacity;
 	scan_cache_set_capacity((size_t)capacity);
 	if (capacity < used - percent)
-		purge();
+		duck_memory_purge();
 	return uncached;
 }

@@ -4,6 +4,7 @@
 
 #include "engine/executor/memtable/memtable.h"
 #include "engine/executor/runtime/emit.h"
+#include "engine/executor/runtime/memory.h"
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/part.h"
 #include "engine/executor/runtime/segments.h"
@@ -11,10 +12,9 @@
 #include "lib/data/json.h"
 
 enum {
-	MEMORY_SHARE = 5, /* of the executor's memory, for all memtables */
-	IMPORT_BYTES =
-		64
-		<< 20, /* of a sorted run from FILES(), so that memory does not grow with the source */
+	MEMORY_SHARE = 5,            /* of the executor's memory, for all memtables */
+	IMPORT_RUN_BYTES = 32 << 20, /* for each thread */
+	COMPACTION_RUN_BYTES = 8 << 20,
 	EXPANSION = 6, /* of stored bytes in a memtable, roughly */
 };
 
@@ -74,7 +74,7 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 		                              (size_t)session->duck->memory_limit / MEMORY_SHARE,
 		                              (unsigned)session->duck->threads,
 		                              &session->cancelled,
-		                              s->t->imports ? IMPORT_BYTES : 0 };
+		                              .spilled = duck_memory_purge };
 	return 0;
 }
 
@@ -112,6 +112,17 @@ static int add_bounds(const struct duck_stage *s, const char *aggregate, json_t 
 	return rc;
 }
 
+/* Stream Load and Routine Load bound their input. Other writes spill early, so that memory does not grow with the source. */
+static size_t run_bytes(const struct duck_stage *s, const struct memtable_config *config)
+{
+	if (json_object_get(s->output, "compaction"))
+		return (size_t)COMPACTION_RUN_BYTES * config->threads;
+	if (s->t->imports || json_object_get(s->output, "import"))
+		return (size_t)IMPORT_RUN_BYTES * config->threads;
+	return !s->t->loads && s->t->input_bytes * EXPANSION > config->budget ? config->budget / 4
+	                                                                      : 0;
+}
+
 int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **ret_list,
                         struct err *err)
 {
@@ -120,15 +131,11 @@ int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **re
 	_cleanup_(writing_clear) struct writing w = { 0 };
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX), bounds = BUF_INIT(DUCK_SQL_MAX);
 	int rc = writing_open(&w, s, prefix, err);
-	/* Rows that do not fit are sorted by DuckDB, which can spill. A load is cut into slices that fit. */
-	bool sorted = !s->t->loads && s->t->input_bytes * EXPANSION > w.config.budget &&
-	              (w.sort.n || json_object_get(s->output, "partitions"));
-	if (sorted)
-		w.config.budget /= 4;
+	w.config.run_bytes = run_bytes(s, &w.config);
 	if (rc == 0)
-		rc = duck_stage_select(s, buckets, sorted, &sql, err);
+		rc = duck_stage_select(s, buckets, false, &sql, err);
 	if (rc == 0)
-		rc = write_rows(&w, s->t, &sql, sorted, err);
+		rc = write_rows(&w, s->t, &sql, false, err);
 	if (rc < 0)
 		return rc;
 	duck_part_bounds(&bounds, s->columns, json_object_get(s->output, "partitions"));

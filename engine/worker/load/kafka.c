@@ -18,13 +18,19 @@ enum {
 	POLL_MS = 20,
 	POLL_MESSAGES = 4096,
 	WRITE_BYTES = 256 * 1024,
-	BACKLOG_BYTES = 1024 * 1024,
 	BATCH_BYTES = 128 * 1024 * 1024,
 };
 
 struct partition {
 	bool started;
 	int64_t next, timestamp;
+};
+
+struct batch {
+	FILE *file; /* NULL: not begun */
+	char *buffer;
+	int64_t messages, bytes;
+	struct err err;
 };
 
 struct consumer {
@@ -34,7 +40,11 @@ struct consumer {
 	VEC(struct partition) partitions; /* by id */
 	json_t *offsets;                  /* of those that are started, after the last batch */
 	char *dir, batch[RPC_ID_LEN + 1];
-	int64_t used_ms;
+	json_t *config;
+	int64_t used_ms, batch_rows;
+	struct batch next;
+	pthread_t prefetcher; /* fills the next batch while the last one is loaded */
+	atomic_bool prefetches;
 	struct err failure; /* the last one that librdkafka reported */
 };
 
@@ -43,11 +53,27 @@ struct node_kafka {
 	struct map *idle; /* a task takes its consumer out */
 };
 
+static void stop_prefetch(struct consumer *c)
+{
+	if (atomic_exchange(&c->prefetches, false))
+		(void)pthread_join(c->prefetcher, NULL);
+}
+
+static int batch_close(struct batch *b)
+{
+	int rc = b->file ? fclose(b->file) : 0;
+	free(b->buffer);
+	*b = (struct batch){ 0 };
+	return rc;
+}
+
 static void consumer_free(void *arg)
 {
 	struct consumer *c = arg;
 	if (!c)
 		return;
+	stop_prefetch(c);
+	(void)batch_close(&c->next);
 	for (size_t i = 0; i < c->partitions.n; i++)
 		if (c->partitions.v[i].started)
 			(void)rd_kafka_consume_stop(c->topic, (int32_t)i);
@@ -60,6 +86,7 @@ static void consumer_free(void *arg)
 	store_spill_scratch_free(c->dir);
 	vec_free(&c->partitions);
 	json_decref(c->offsets);
+	json_decref(c->config);
 	free(c);
 }
 
@@ -105,17 +132,19 @@ static int consumer_open(struct consumer *c, struct node_ctx *ctx, const json_t 
 {
 	char why[ERR_MSG_MAX] = "";
 	bool valid = true;
-	/* The queue holds more than a batch, so the next one is fetched while this one is written. */
-	_cleanup_json_ json_t *config =
-		json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "client.id", "roost",
-	                  "enable.auto.commit", "false", "auto.commit.enable", "false",
-	                  "auto.offset.reset", "error", "enable.partition.eof", "true",
-	                  "fetch.wait.max.ms", "100", "queued.min.messages", "500000",
-	                  "reconnect.backoff.max.ms", "1000", "log_level", "0");
-	json_object_update(config, json_object_get(request, "config"));
+	/* A queued message costs some 300 bytes beyond its size, so the queue is short and batches collect on disk. */
+	json_t *config = c->config = json_pack(
+		"{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "client.id", "roost",
+		"enable.auto.commit", "false", "auto.commit.enable", "false", "auto.offset.reset",
+		"error", "enable.partition.eof", "true", "fetch.wait.max.ms", "100",
+		"queued.min.messages", "8192", "queued.max.messages.kbytes", "4096",
+		"reconnect.backoff.max.ms", "1000", "log_level", "0");
+	json_object_update_new(config, json_deep_copy(json_object_get(request, "config")));
 	rd_kafka_conf_t *conf = rd_kafka_conf_new();
 	rd_kafka_conf_set_opaque(conf, c);
 	rd_kafka_conf_set_error_cb(conf, on_error);
+	(void)rd_kafka_conf_set(conf, "fetch.queue.backoff.ms", "10", NULL,
+	                        0); /* since librdkafka 2.2 */
 	for (void *at = json_object_iter(config); valid && at;
 	     at = json_object_iter_next(config, at))
 		valid = rd_kafka_conf_set(conf, json_object_iter_key(at),
@@ -195,11 +224,6 @@ static int start(struct consumer *c, json_t *offsets, struct err *err)
 	return 0;
 }
 
-struct batch {
-	FILE *file;
-	int64_t messages, bytes;
-};
-
 static int add_message(struct consumer *c, const rd_kafka_message_t *m, struct batch *b,
                        struct err *err)
 {
@@ -228,79 +252,119 @@ static int add_message(struct consumer *c, const rd_kafka_message_t *m, struct b
 	return 0;
 }
 
-/* Returns whether a partition has more messages. */
-static bool note_positions(struct consumer *c, json_t *answer)
+static int64_t high_watermark(const struct consumer *c, size_t partition)
 {
-	bool behind = false;
+	int64_t low, high = -1;
+	(void)rd_kafka_get_watermark_offsets(c->client, rd_kafka_topic_name(c->topic),
+	                                     (int32_t)partition, &low, &high);
+	return high;
+}
+
+static bool is_behind(const struct consumer *c)
+{
+	for (size_t i = 0; i < c->partitions.n; i++)
+		if (c->partitions.v[i].started && high_watermark(c, i) > c->partitions.v[i].next)
+			return true;
+	return false;
+}
+
+static void note_positions(struct consumer *c, json_t *answer)
+{
 	for (size_t i = 0; i < c->partitions.n; i++) {
 		const struct partition *p = &c->partitions.v[i];
-		int64_t low, high = -1;
 		if (!p->started)
 			continue;
-		(void)rd_kafka_get_watermark_offsets(c->client, rd_kafka_topic_name(c->topic),
-		                                     (int32_t)i, &low, &high);
-		behind |= high > p->next;
+		int64_t high = high_watermark(c, i);
 		set_number(answer, "offsets", i, p->next);
 		if (high >= 0)
 			set_number(answer, "high", i, high);
 		if (p->timestamp > 0)
 			set_number(answer, "timestamps", i, p->timestamp);
 	}
-	return behind;
+	json_decref(c->offsets);
+	c->offsets = json_deep_copy(json_object_get(answer, "offsets"));
 }
 
-/* After its queue was full, librdkafka fetches again only at the next one-second tick, or when it has a request to send. */
+/* After its queue was full, librdkafka 2.0 sleeps for up to a second. Setting the same credentials wakes it without a request. */
 static void resume_fetching(struct consumer *c)
 {
-	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
-	for (size_t i = 0; i < c->partitions.n; i++)
-		if (c->partitions.v[i].started)
-			rd_kafka_topic_partition_list_add(list, rd_kafka_topic_name(c->topic),
-			                                  (int32_t)i)
-				->offset = RD_KAFKA_OFFSET_END;
-	(void)rd_kafka_offsets_for_times(c->client, list, ASK_MS);
-	rd_kafka_topic_partition_list_destroy(list);
+	rd_kafka_error_destroy(rd_kafka_sasl_set_credentials(
+		c->client, data_str(json_object_get(c->config, "sasl.username")).p,
+		data_str(json_object_get(c->config, "sasl.password")).p));
+}
+
+static bool is_full(const struct consumer *c)
+{
+	return c->next.messages >= c->batch_rows || c->next.bytes >= BATCH_BYTES;
+}
+
+/* Returns the number of messages and events. */
+static int drain_queue(struct consumer *c)
+{
+	int n = 0;
+	for (rd_kafka_message_t *m; !c->next.err.code && n < POLL_MESSAGES && !is_full(c) &&
+	                            (m = rd_kafka_consume_queue(c->queue, n ? 0 : POLL_MS));
+	     n++) {
+		(void)add_message(c, m, &c->next, &c->next.err);
+		rd_kafka_message_destroy(m);
+	}
+	if (n)
+		resume_fetching(c);
+	return n;
+}
+
+/* Adds to the next batch until it is full or has caught up. A failure stays in the batch. */
+static void fill(struct consumer *c, struct deadline by, bool (*should_stop)(void *), void *arg)
+{
+	struct batch *b = &c->next;
+	struct deadline idle = deadline_in(EMPTY_MS);
+	if (!b->file) {
+		autofree char *path = xasprintf("%s/next", c->dir);
+		b->file = fopen(path, "we");
+		if (!b->file) {
+			(void)err_errno(&b->err, "%s", path);
+			return;
+		}
+		(void)setvbuf(b->file, b->buffer = xmalloc(WRITE_BYTES), _IOFBF, WRITE_BYTES);
+	}
+	do
+		idle = drain_queue(c) ? deadline_in(EMPTY_MS) : idle;
+	while (!b->err.code && !is_full(c) && (is_behind(c) || (!b->messages && !c->offsets)) &&
+	       !deadline_passed(deadline_min(by, idle)) && !should_stop(arg));
+}
+
+static bool prefetch_stops(void *arg)
+{
+	return !((struct consumer *)arg)->prefetches;
+}
+
+static void *prefetch(void *arg)
+{
+	fill(arg, deadline_in(IDLE_MS), prefetch_stops, arg);
+	return NULL;
 }
 
 static int consume(struct consumer *c, struct node_ctx *ctx, const json_t *request, json_t *answer,
                    struct err *err)
 {
-	autofree char *path = xasprintf("%s/batch", c->dir);
-	struct deadline by = deadline_in(data_get_int(request, "consume_ms", 0)),
-			idle = deadline_in(EMPTY_MS);
-	int64_t rows = data_get_int(request, "rows", 0);
-	struct batch b = { .file = fopen(path, "we") };
-	if (!b.file)
-		return err_errno(err, "%s", path);
-	autofree char *buffer = xmalloc(WRITE_BYTES);
-	(void)setvbuf(b.file, buffer, _IOFBF, WRITE_BYTES);
-	int rc = c->offsets ? 0 : start(c, json_object_get(request, "offsets"), err);
-	for (bool more = true; rc == 0 && more;) {
-		rd_kafka_message_t *m;
-		for (int i = 0;
-		     rc == 0 && i < POLL_MESSAGES && b.messages < rows && b.bytes < BATCH_BYTES &&
-		     (m = rd_kafka_consume_queue(c->queue, i ? 0 : POLL_MS));
-		     i++) {
-			rc = add_message(c, m, &b, err);
-			rd_kafka_message_destroy(m);
-			idle = i ? idle : deadline_in(EMPTY_MS);
-		}
-		more = (note_positions(c, answer) || (!b.messages && !c->offsets)) &&
-		       b.messages < rows && b.bytes < BATCH_BYTES &&
-		       !deadline_passed(deadline_min(by, idle)) && !ctx->should_stop(ctx->arg);
+	autofree char *from = xasprintf("%s/next", c->dir), *to = xasprintf("%s/batch", c->dir);
+	if (!c->offsets && start(c, json_object_get(request, "offsets"), err) < 0)
+		return err->code;
+	c->batch_rows = data_get_int(request, "rows", 0);
+	fill(c, deadline_in(data_get_int(request, "consume_ms", 0)), ctx->should_stop, ctx->arg);
+	if (c->next.err.code) {
+		*err = c->next.err;
+		return err->code;
 	}
-	if (fclose(b.file) != 0 && rc == 0)
-		rc = err_errno(err, "could not store Kafka messages");
-	bool full = b.messages >= rows || b.bytes >= BATCH_BYTES;
-	if (rc == 0 && b.bytes >= BACKLOG_BYTES)
-		resume_fetching(c);
-	json_decref(c->offsets);
-	c->offsets = json_deep_copy(json_object_get(answer, "offsets"));
+	note_positions(c, answer);
 	fd_random_hex(c->batch, RPC_ID_LEN / 2);
-	json_object_update_new(answer, json_pack("{s:s, s:b, s:I, s:I}", "batch", c->batch, "full",
-	                                         full, "messages", (json_int_t)b.messages, "bytes",
-	                                         (json_int_t)b.bytes));
-	return rc;
+	json_object_update_new(answer,
+	                       json_pack("{s:s, s:b, s:I, s:I}", "batch", c->batch, "full",
+	                                 is_full(c), "messages", (json_int_t)c->next.messages,
+	                                 "bytes", (json_int_t)c->next.bytes));
+	return batch_close(&c->next) != 0 || rename(from, to) < 0
+	               ? err_errno(err, "could not store Kafka messages")
+	               : 0;
 }
 
 int node_kafka_read(struct node_ctx *c, const json_t *request, json_t *answer, struct err *err)
@@ -315,6 +379,8 @@ int node_kafka_read(struct node_ctx *c, const json_t *request, json_t *answer, s
 	if (full)
 		return err_set(err, -EBUSY, "A worker has at most %d Kafka consumers",
 		               CONSUMERS_MAX);
+	if (own)
+		stop_prefetch(own);
 	if (own && own->offsets && offsets && !json_equal(own->offsets, offsets))
 		consumer_free(TAKE_PTR(
 			own)); /* its last batch was not committed, or partitions have changed */
@@ -328,6 +394,9 @@ int node_kafka_read(struct node_ctx *c, const json_t *request, json_t *answer, s
 	(void)rd_kafka_poll(own->client, 0);
 	own->failure.code = 0;
 	own->used_ms = clock_mono_ms();
+	own->prefetches = data_get_bool(answer, "full", false);
+	if (own->prefetches && pthread_create(&own->prefetcher, NULL, prefetch, own) != 0)
+		own->prefetches = false;
 	(void)pthread_mutex_lock(&k->lock);
 	map_put(k->idle, name, own);
 	(void)pthread_mutex_unlock(&k->lock);
