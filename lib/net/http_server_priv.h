@@ -18,7 +18,7 @@
 #include "lib/net/http_server.h"
 #include "lib/net/http_text.h"
 
-enum { HTTP_PEER_MAX = 64, HTTP_METHOD_MAX = 16, HTTP_ROUTES_MAX = 256 };
+enum { HTTP_PEER_MAX = 64, HTTP_METHOD_MAX = 16 };
 
 struct http_mark { /* tells whether a file was replaced or written */
 	dev_t dev;

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { SIM_HPA_POLICIES = 4, SIM_HPA_HISTORY = 512, SIM_HPA_METRICS = 4 };
+enum { SIM_HPA_POLICIES = 4, SIM_HPA_HISTORY = 512 };
 
 enum sim_hpa_select { SIM_HPA_MAX, SIM_HPA_MIN, SIM_HPA_DISABLED };
 

@@ -205,13 +205,6 @@ void avro_fields(struct avro_value record, const int *ids, size_t n, struct avro
 			}
 }
 
-struct avro_value avro_field(struct avro_value record, int id)
-{
-	struct avro_value v;
-	avro_fields(record, &id, 1, &v);
-	return v;
-}
-
 int64_t avro_int(struct avro_value v, int64_t absent)
 {
 	struct bytes in = bytes_of(v.bytes);

@@ -34,7 +34,6 @@ struct avro_items avro_items(struct avro_value v);
 bool avro_next(struct avro_items *all, struct avro_value *ret);
 /* The fields of a record that have these "field-id"s. */
 void avro_fields(struct avro_value record, const int *ids, size_t n, struct avro_value *ret);
-struct avro_value avro_field(struct avro_value record, int id);
 int64_t avro_int(struct avro_value v, int64_t absent); /* also of a boolean */
 struct str avro_text(struct avro_value v);             /* of string, bytes, fixed; else p is NULL */
 
