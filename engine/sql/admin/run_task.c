@@ -3,6 +3,7 @@
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/jobs/tasks.h"
+#include "engine/sql/session/temporary.h"
 #include "lib/data/json.h"
 
 static json_int_t expiry(const struct sql_statement *st)
@@ -21,7 +22,7 @@ static int check_step(struct sql_session *s, const char *sql, struct err *err)
 	    (!st->create || !st->create->query.p || st->create->refresh))
 		return err_set(err, SQL_ERR(1064),
 		               "Each step of a task must be INSERT or CREATE TABLE ... AS");
-	return sql_may_run(s, st, err);
+	return sql_temporary_reject(s, st, err) < 0 ? err->code : sql_may_run(s, st, err);
 }
 
 int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -1,6 +1,9 @@
 #include "engine/sql/session/temporary.h"
 
 #include "engine/catalog/state/frontends.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/query/parse.h"
+#include "engine/catalog/state/external.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -70,11 +73,57 @@ static bool replace(char **name, char *by)
 	return by != NULL;
 }
 
+static int reject_name(struct sql_session *s, const char *db, const char *name, struct err *err)
+{
+	autofree char *hidden = sql_temporary_find(s, db, name);
+	return hidden ? err_set(err, SQL_ERR(1352),
+	                        "Cannot use temporary table '%s' in a view or task, or swap it "
+	                        "with a permanent table",
+	                        name)
+	              : 0;
+}
+
+static int reject_reference(void *session, json_t *node, struct err *err)
+{
+	struct sql_session *s = session;
+	if (!data_is(node, "type", "BASE_TABLE"))
+		return 0;
+	const char *schema = ast_str(node, "schema_name"), *table = ast_str(node, "table_name");
+	autofree char *db =
+		*schema ? meta_db_in(ast_str(node, "catalog_name"), schema, s->db) : NULL;
+	autofree char *name = xstrndup(table, strcspn(table, META_IN));
+	return reject_name(s, db, name, err);
+}
+
+static int any_value(void *arg, const struct sql_token *name, char **ret, struct err *err)
+{
+	(void)arg;
+	(void)name;
+	(void)err;
+	*ret = xstrdup("NULL");
+	return 0;
+}
+
+int sql_temporary_reject(struct sql_session *s, const struct sql_statement *st, struct err *err)
+{
+	_cleanup_json_ json_t *tree = NULL;
+	const struct str query = st->create ? st->create->query : st->query;
+	const struct qp_options options = { .variable = any_value };
+	if (st->kind == SQL_STATEMENT_INSERT && reject_name(s, st->db, st->name, err) < 0)
+		return err->code;
+	if (!*s->temporary || !query.p)
+		return 0;
+	return qp_parse(query, &options, &tree, err) < 0 ? err->code
+	                                                 : ast_walk(tree, reject_reference, s, err);
+}
+
 int sql_temporary_resolve(struct sql_session *s, struct sql_statement *st, struct err *err)
 {
 	if (meta_is_hidden(st->name) || meta_is_hidden(st->other))
 		return err_set(err, SQL_ERR(1103),
 		               "Names that begin with " META_HIDDEN " are reserved");
+	if (st->kind == SQL_STATEMENT_CREATE_VIEW || (st->create && st->create->refresh))
+		return sql_temporary_reject(s, st, err);
 	bool creates = st->kind == SQL_STATEMENT_CREATE_TABLE;
 	if (creates)
 		(void)replace(&st->other, sql_temporary_find(s, st->other_db, st->other));
@@ -102,7 +151,7 @@ int sql_temporary_resolve(struct sql_session *s, struct sql_statement *st, struc
 	case SQL_STATEMENT_REORGANIZE:
 		if (st->materialized ||
 		    !replace(&st->name, sql_temporary_find(s, st->db, st->name)))
-			return 0;
+			return st->swap ? reject_name(s, st->db, st->other, err) : 0;
 		st->alias = st->alias ? st->alias : xstrdup(sql_temporary_shown(st->name));
 		if (st->other)
 			(void)replace(&st->other, sql_temporary_name(s, st->other));

@@ -15,6 +15,8 @@ bool sql_temporary_is_own(const struct sql_session *s, const char *name);
 const char *sql_temporary_shown(const char *name);
 /* Replaces the statement's table names by those of the session's temporary tables. */
 int sql_temporary_resolve(struct sql_session *s, struct sql_statement *st, struct err *err);
+/* For a statement that outlives the session, where the name of a temporary table would mean the permanent one. */
+int sql_temporary_reject(struct sql_session *s, const struct sql_statement *st, struct err *err);
 void sql_temporary_drop_all(struct sql_session *s);
 /* Any thread. Drops the hidden tables whose session, FE or table no longer exists. */
 void sql_temporary_sweep(struct sql_server *server);
