@@ -137,6 +137,24 @@ static bool is_repeatable(json_t *e)
 	return weight < REPEATED_MAX;
 }
 
+/* Moves e to the values that with_hoisted() computes first, and returns a reference to it. */
+static json_t *hoist(json_t *e, json_t *values)
+{
+	json_array_append_new(values, e);
+	return ast_new_call2("struct_extract", own_parameter("all"),
+	                     ast_new_int((int64_t)json_array_size(values)));
+}
+
+static json_t *with_hoisted(json_t *body, json_t *values)
+{
+	if (!json_array_size(values))
+		return body;
+	_cleanup_json_ json_t *pair =
+		json_pack("[o,o]", ast_new_function("row", json_incref(values)),
+	                  ast_new_lambda(OWN "all", body));
+	return named(pair);
+}
+
 /* each(form) and strict(form), at the bracket. */
 static json_t *with_all(bool strict, const char **at, const json_t *args)
 {
@@ -147,9 +165,7 @@ static json_t *with_all(bool strict, const char **at, const json_t *args)
 		if (is_repeatable(e)) {
 			json_incref(e);
 		} else {
-			json_array_append(once, e);
-			e = ast_new_call2("struct_extract", own_parameter("all"),
-			                  ast_new_int((int64_t)json_array_size(once)));
+			e = hoist(json_incref(e), once);
 		}
 		null |= strict && plan_constant(e, "NULL_LITERAL");
 		json_array_append_new(there, ast_new_not_null(e));
@@ -164,11 +180,18 @@ static json_t *with_all(bool strict, const char **at, const json_t *args)
 		json_decref(body);
 		body = ast_new_null();
 	}
-	if (!json_array_size(once))
-		return TAKE_PTR(body);
-	_cleanup_json_ json_t *pair = json_pack("[o,o]", ast_new_function("row", json_incref(once)),
-	                                        ast_new_lambda(OWN "all", TAKE_PTR(body)));
-	return named(pair);
+	return with_hoisted(TAKE_PTR(body), once);
+}
+
+void sql_form_once(json_t *e, json_t *const *operands, size_t n)
+{
+	if (!plan_tree_is_volatile(operands[0]))
+		return;
+	_cleanup_json_ json_t *once = json_array();
+	for (size_t i = 0; i < n; i++)
+		if (!is_repeatable(operands[i]))
+			plan_become(operands[i], hoist(json_copy(operands[i]), once));
+	plan_become(e, with_hoisted(ast_alias(json_copy(e), ""), once));
 }
 
 static json_t *argument(const char **at, const json_t *args)

@@ -22,6 +22,9 @@ json_t *sql_form_over(const struct plan_function *f, const json_t *window);
 
 json_t *sql_form_of(const char *text, json_t *arguments /* stolen */);
 
+/* For an expression whose first operand DuckDB repeats: if that is not deterministic, e is changed to compute it once. */
+void sql_form_once(json_t *e, json_t *const *operands, size_t n);
+
 /* struct('name',form,…) of a form. NULL: they are no pairs of a name and a value. */
 json_t *sql_named_struct(const json_t *pairs);
 

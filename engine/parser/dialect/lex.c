@@ -409,16 +409,17 @@ int sql_split(struct str *rest, struct str *ret, struct err *err)
 	struct sql_token t;
 	sql_lex_init(&lx, *rest);
 	size_t from = 0, end = 0;
-	bool any = false;
+	bool any = false, starts = false;
 	for (;;) {
 		size_t before = lx.at;
 		int rc = sql_lex_next(&lx, &t, err);
 		if (rc < 0)
 			return rc;
 		bool cut = t.kind == SQL_TOK_OP && str_eqs(t.text, ";");
-		if (!any && (cut || t.kind == SQL_TOK_END) &&
+		/* mysqldump requests its snapshot in a comment after START TRANSACTION. */
+		if ((!any || starts) && (cut || t.kind == SQL_TOK_END) &&
 		    sql_open_comments((struct str){ rest->p + before, t.at - before }, NULL)) {
-			from = before;
+			from = any ? from : before;
 			end = t.at;
 			break;
 		}
@@ -430,8 +431,10 @@ int sql_split(struct str *rest, struct str *ret, struct err *err)
 		}
 		if (cut)
 			continue;
-		if (!any)
+		if (!any) {
 			from = t.at;
+			starts = str_caseeqs(t.text, "START");
+		}
 		any = true;
 		end = lx.at;
 	}

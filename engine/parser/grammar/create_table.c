@@ -3,6 +3,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/parser/grammar/partition.h"
 #include "engine/common/types/defaults.h"
+#include "engine/common/types/types.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -73,8 +74,11 @@ static int parse_default(struct sql_parser *p, char **ret)
 	} else if (sql_at(p, "CURRENT_TIMESTAMP")) {
 		*ret = xstrdup("CURRENT_TIMESTAMP");
 		sql_advance(p);
-		(void)sql_accept(p, "( )");
-		return p->rc;
+		(void)(sql_accept(p, "( )") || sql_accept(p, "( 0 )"));
+		return sql_at(p, "(")
+		               ? sql_not_built(
+					 p, "a DEFAULT with fractions of a second (insert now(6))")
+		               : p->rc;
 	} else if (sql_at(p, "TRUE") || sql_at(p, "FALSE")) {
 		*ret = xstrdup(sql_at(p, "TRUE") ? "1" : "0");
 	} else if (sql_accept(p, "( uuid ( ) )")) {
@@ -83,7 +87,7 @@ static int parse_default(struct sql_parser *p, char **ret)
 	} else if (sql_accept(p, "( uuid_numeric ( ) )")) {
 		*ret = xstrdup(TYPES_DEFAULT_UUID_NUMERIC);
 		return p->rc;
-	} else if (sql_at(p, "(")) {
+	} else if (sql_at(p, "(") || sql_at(p, "[") || sql_at(p, "MAP") || sql_at(p, "ROW")) {
 		return sql_not_built(
 			p, "an expression as DEFAULT, other than uuid() and uuid_numeric(),");
 	} else if (!sql_at(p, "NULL")) {
@@ -122,7 +126,7 @@ static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
 			c->nullable = false;
 		} else if (sql_accept(p, "NULL")) {
 			c->nullable = true;
-		} else if (accept_aggregate(p, c)) {
+		} else if (accept_aggregate(p, c) || sql_accept_charset(p)) {
 			continue;
 		} else if (sql_accept(p, "DEFAULT")) {
 			if (c->default_text)
@@ -161,7 +165,14 @@ int sql_parse_column(struct sql_parser *p, struct sql_column_def *ret)
 	*ret = (struct sql_column_def){ .nullable = true };
 	if (sql_expect_name(p, "a column", &ret->name) < 0 || sql_parse_type(p, &ret->type) < 0)
 		return p->rc;
-	return parse_column_options(p, ret);
+	int rc = parse_column_options(p, ret);
+	const struct types_type type = types_parse(ret->type.type);
+	/* As in StarRocks: a sum that outgrew its type would make the column unreadable. */
+	if (type.kind == TYPES_DECIMAL && str_eqs(str_of(ret->aggregate), "SUM")) {
+		autofree char *widest = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, type.scale);
+		(void)sql_type_of(widest, &ret->type);
+	}
+	return rc;
 }
 
 static int parse_name_list(struct sql_parser *p, bool comments, sql_names *names)
@@ -175,9 +186,16 @@ static int parse_name_list(struct sql_parser *p, bool comments, sql_names *names
 		if (sql_expect_name(p, "a column", &name) < 0)
 			return p->rc;
 		vec_push(names, name);
+		if (str_caseeqs(str_of(name), "INDEX") && !sql_at(p, ",") && !sql_at(p, ")") &&
+		    !sql_at(p, "COMMENT"))
+			return sql_not_built(p, "an INDEX among column names (use CREATE INDEX)");
+		if (sql_at(p, "ASC") || sql_at(p, "DESC"))
+			return sql_not_built(p, "a direction in a sort key");
 		if (comments && sql_accept(p, "COMMENT"))
 			(void)sql_expect_string(p, "a comment", &comment);
-		free(comment); /* only said for those who read the statement */
+		if (comment)
+			p->ignored = "A column comment of a materialized view";
+		free(comment);
 		comment = NULL;
 	} while (sql_accept(p, ","));
 	return sql_expect(p, ")");
@@ -272,6 +290,7 @@ static int parse_engine(struct sql_parser *p)
 static int skip_rollups(struct sql_parser *p)
 {
 	struct str all;
+	p->ignored = "ROLLUP";
 	(void)sql_expect(p, "(");
 	(void)sql_expect_expression(p, NULL, &all);
 	return sql_expect(p, ")");
@@ -303,10 +322,11 @@ int sql_parse_schedule(struct sql_parser *p, struct sql_create_table *c)
 	(void)sql_accept(p, "IMMEDIATE");
 	free(c->refresh);
 	c->refresh = xstrdup(sql_at(p, "MANUAL") ? "MANUAL" : "ASYNC");
-	if (!sql_accept(p, "MANUAL") && !sql_accept(p, "ASYNC"))
+	if (!sql_accept(p, "MANUAL") && !sql_accept(p, "ASYNC") && !sql_accept(p, "SCHEDULE"))
 		return sql_unexpected(p, "MANUAL or ASYNC");
 	if (sql_accept(p, "START")) {
 		autofree char *time = NULL; /* the first is when it is made */
+		p->ignored = "The START of a refresh schedule";
 		(void)sql_expect(p, "(");
 		(void)sql_expect_string(p, "a time", &time);
 		(void)sql_expect(p, ")");
@@ -326,7 +346,7 @@ static int parse_options(struct sql_parser *p, struct sql_create_table *c)
 			return sql_expect_query(p, &c->query);
 		if (sql_accept(p, "ENGINE"))
 			(void)parse_engine(p);
-		else if (accept_keys(p, c))
+		else if (accept_keys(p, c) || sql_accept_charset(p))
 			continue;
 		else if (sql_accept(p, "ROLLUP"))
 			(void)skip_rollups(p);
@@ -344,6 +364,9 @@ static int parse_options(struct sql_parser *p, struct sql_create_table *c)
 			(void)sql_parse_properties(p, c->properties);
 		else if (c->refresh && sql_accept(p, "REFRESH"))
 			(void)sql_parse_schedule(p, c);
+		else if (sql_at(p, "LIKE"))
+			return sql_not_built(p, "CREATE TABLE LIKE with other clauses (use ALTER "
+			                        "TABLE afterwards)");
 		else
 			return sql_unexpected(p, "ENGINE, ... KEY, COMMENT, PARTITION BY, "
 			                         "DISTRIBUTED BY, ORDER BY or PROPERTIES");
@@ -404,6 +427,16 @@ static int check_indexes(const struct sql_create_table *c, struct err *err)
 	return rc;
 }
 
+int sql_check_reserved(const char *keys_type, const char *column, struct err *err)
+{
+	if (strcmp(keys_type, "DUPLICATE") == 0 || !str_caseeqs(str_of(column), "__op"))
+		return 0;
+	return err_set(
+		err, SQL_ERR(1166),
+		"Column name '%s' is reserved in %s KEY tables; use a table without such a column",
+		column, keys_type);
+}
+
 static int check(const struct sql_create_table *c, struct err *err)
 {
 	size_t counted = 0;
@@ -411,6 +444,8 @@ static int check(const struct sql_create_table *c, struct err *err)
 		const struct sql_column_def *d = &c->columns.v[i];
 		if (find(c, d->name) != d)
 			return err_set(err, SQL_ERR(1060), "Duplicate column name '%s'", d->name);
+		if (sql_check_reserved(d->aggregate ? "AGGREGATE" : c->keys_type, d->name, err) < 0)
+			return err->code;
 		counted += meta_is_auto(d->type.type, d->default_text);
 	}
 	if (counted > 1)

@@ -24,6 +24,11 @@ bool sql_nested_type_of(const char *duck, struct sql_type_name *ret);
 /* The other way: the first that has DuckDB's type; false: none has. */
 bool sql_type_of(const char *duck, struct sql_type_name *ret);
 
+/* [DEFAULT] CHARSET or COLLATE with its name; false: there is none. */
+bool sql_accept_charset(struct sql_parser *p);
+/* Tables with unique keys mark deleted rows in a hidden column, whose name they cannot use. */
+int sql_check_reserved(const char *keys_type, const char *column, struct err *err);
+
 struct sql_column_def {
 	char *name, *default_text /* the value, without quotes; NULL: none */,
 		*comment /* NULL: none */;

@@ -317,8 +317,10 @@ int sql_parse_partition_by(struct sql_parser *p, json_t **ret)
 		(void)sql_expect(p, ")");
 	}
 	/* Loads make the others anyway. */
-	if (!explicit)
+	if (!explicit && json_array_size(list)) {
+		p->ignored = "A partition list with automatic partitioning";
 		json_array_clear(list);
+	}
 	if (p->rc == 0)
 		*ret = json_pack("{s:{s:O, s:b}, s:O}", "by", "columns", columns, "auto", !explicit,
 		                 "list", list);

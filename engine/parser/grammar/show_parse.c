@@ -45,6 +45,10 @@ static int parse_object(struct sql_parser *p, int follows, struct sql_show *q)
 		(void)sql_accept(p, "( )");
 	} else if (follows & SQL_SHOW_USER && sql_accept(p, "FOR")) {
 		q->role = sql_accept(p, "ROLE");
+		enum sql_token_kind next = sql_ahead(p).t.kind;
+		if (!q->role &&
+		    (next == SQL_TOK_WORD || next == SQL_TOK_STRING || next == SQL_TOK_QUOTED))
+			(void)sql_accept(p, "USER");
 		(void)sql_parse_user(p, &q->name);
 	}
 	bool from = sql_accept(p, "FROM") || sql_accept(p, "IN");
@@ -78,6 +82,8 @@ static int parse_tail(struct sql_parser *p, const char *db, struct sql_show *q)
 	}
 	if (sql_accept(p, "LIMIT"))
 		(void)sql_expect_integer(p, "a limit", 0, INT64_MAX, &q->limit);
+	if (q->limit >= 0 && (sql_at(p, ",") || sql_at(p, "OFFSET")))
+		return sql_not_built(p, "an offset in SHOW (query information_schema)");
 	return sql_expect_end(p);
 }
 

@@ -191,12 +191,7 @@ static int parse_create(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_expect_database(p, &st->name);
 		if (sql_accept(p, "PROPERTIES"))
 			(void)sql_parse_properties(p, st->payload = json_object());
-		/* Clients for MySQL say which character set; there is only one. */
-		while (sql_accept(p, "DEFAULT") || sql_accept(p, "CHARACTER") ||
-		       sql_accept(p, "SET") || sql_accept(p, "CHARSET") ||
-		       sql_accept(p, "COLLATE") || sql_accept(p, "=") || sql_accept(p, "utf8mb4") ||
-		       sql_accept(p, "utf8") || sql_accept(p, "utf8_general_ci") ||
-		       sql_accept(p, "utf8mb4_general_ci"))
+		while (sql_accept_charset(p))
 			;
 		return sql_expect_end(p);
 	}
@@ -291,14 +286,15 @@ static int parse_truncate(struct sql_parser *p, struct sql_statement *st)
 	(void)sql_expect_qualified(p, "a table", &st->db, &st->name);
 	st->temporary = sql_accept_temporary(p);
 	if (sql_accept(p, "PARTITION") || sql_accept(p, "PARTITIONS")) {
-		(void)sql_expect(p, "(");
+		bool brackets = sql_accept(p, "(");
 		do {
 			char *name = NULL;
 			if (sql_expect_name(p, "a partition", &name) < 0)
 				return p->rc;
 			vec_push(&st->names, name);
-		} while (sql_accept(p, ","));
-		(void)sql_expect(p, ")");
+		} while (brackets && sql_accept(p, ","));
+		if (brackets)
+			(void)sql_expect(p, ")");
 	}
 	return sql_expect_end(p);
 }
@@ -324,11 +320,19 @@ static int parse_transaction(struct sql_parser *p, struct sql_statement *st)
 	sql_advance(p);
 	if (start)
 		(void)sql_expect(p, "TRANSACTION");
-	if (sql_accept(p, "WITH CONSISTENT SNAPSHOT") || sql_accept(p, "READ ONLY"))
-		p->ignored = "A transaction's characteristic";
-	else
-		(void)(sql_accept(p, "READ WRITE") || sql_accept(p, "WORK") ||
-		       sql_accept(p, "AND NO CHAIN") || sql_accept(p, "TRANSACTION"));
+	do {
+		if (sql_accept(p, "READ ONLY"))
+			p->ignored = "READ ONLY";
+		else
+			(void)(sql_accept(p, "WITH CONSISTENT SNAPSHOT") ||
+			       sql_accept(p, "READ WRITE") || sql_accept(p, "WORK") ||
+			       sql_accept(p, "TRANSACTION"));
+	} while (start && sql_accept(p, ","));
+	autofree char *text = str_dup(p->sql);
+	if (st->kind == SQL_STATEMENT_BEGIN && strcasestr(text, "SNAPSHOT")) /* also in a comment */
+		p->ignored = "WITH CONSISTENT SNAPSHOT";
+	(void)sql_accept(p, "AND NO CHAIN");
+	(void)sql_accept(p, "NO RELEASE");
 	if (st->kind == SQL_STATEMENT_ROLLBACK &&
 	    (sql_accept(p, "TO SAVEPOINT") || sql_accept(p, "TO")))
 		(void)sql_expect_name(p, "a savepoint", &st->label);

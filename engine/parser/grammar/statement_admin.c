@@ -160,6 +160,7 @@ static int skip_properties(struct sql_parser *p)
 {
 	if (!sql_accept(p, "PROPERTIES"))
 		return 0;
+	p->ignored = "A property of ANALYZE";
 	(void)sql_expect(p, "(");
 	do {
 		autofree char *name = NULL, *value = NULL;

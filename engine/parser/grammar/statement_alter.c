@@ -309,6 +309,8 @@ int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)
 	do {
 		if (parse_step(p, st) < 0)
 			return p->rc;
+		if (sql_at(p, "TO") || sql_at(p, "FROM"))
+			return sql_not_built(p, "a schema change of a rollup");
 		_cleanup_json_ json_t *of_job = json_object(); /* there is none that runs on */
 		if (sql_accept(p, "PROPERTIES"))
 			(void)sql_parse_properties(p, of_job);

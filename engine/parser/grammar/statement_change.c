@@ -41,7 +41,15 @@ int sql_parse_update(struct sql_parser *p, struct sql_statement *st)
 		struct sql_change *c = vec_more(&st->changes);
 		autofree char *table = NULL;
 		*c = (struct sql_change){ 0 };
-		(void)sql_expect_qualified(p, "a column", &table, &c->name);
+		do { /* [[db.]table.]column */
+			free(table);
+			table = TAKE_PTR(c->name);
+		} while (sql_expect_name(p, "a column", &c->name) == 0 && sql_accept(p, "."));
+		if (p->rc == 0 && table && !str_caseeqs(str_of(table), st->name) &&
+		    !str_caseeqs(str_of(st->alias), table))
+			return p->rc = err_set(p->err, SQL_ERR(1054),
+			                       "Unknown column '%.200s.%.200s' in 'field list'",
+			                       table, c->name);
 		(void)sql_expect(p, "=");
 		if (sql_expect_expression(p, ",|WHERE|FROM", &c->value) < 0)
 			return p->rc;

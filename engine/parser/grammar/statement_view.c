@@ -108,10 +108,12 @@ int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st)
 	(void)sql_expect_qualified(p, "a materialized view", &st->db, &st->name);
 	struct str partitions; /* all that are stale are refreshed */
 	st->force = sql_accept(p, "FORCE");
-	if (sql_accept(p, "PARTITION"))
-		(void)sql_expect_expression(p, "FORCE|WITH", &partitions);
+	if (sql_accept(p, "PARTITION") && sql_expect_expression(p, "FORCE|WITH", &partitions) == 0)
+		p->ignored = "The PARTITION clause of REFRESH";
 	st->force |= sql_accept(p, "FORCE");
-	if (sql_accept(p, "WITH") && !sql_accept(p, "SYNC MODE") && !sql_accept(p, "ASYNC MODE"))
-		return sql_unexpected(p, "SYNC MODE or ASYNC MODE");
+	(void)(sql_accept(p, "WITH SYNC MODE") || sql_accept(p, "WITH ASYNC MODE"));
+	if (sql_accept(p, "WITH PRIORITY") &&
+	    sql_expect_integer(p, "a priority", 0, INT32_MAX, &(int64_t){ 0 }) == 0)
+		p->ignored = "WITH PRIORITY";
 	return sql_expect_end(p);
 }

@@ -110,6 +110,26 @@ static int parse_decimal(struct sql_parser *p, bool older, struct sql_type_name 
 	return p->rc;
 }
 
+bool sql_accept_charset(struct sql_parser *p)
+{
+	struct sql_parser at = *p;
+	autofree char *name = NULL;
+	(void)sql_accept(&at, "DEFAULT");
+	bool collation = sql_accept(&at, "COLLATE");
+	if (!collation && !sql_accept(&at, "CHARSET") && !sql_accept(&at, "CHARACTER SET") &&
+	    !sql_accept(&at, "CHAR SET"))
+		return false;
+	*p = at;
+	(void)sql_accept(p, "=");
+	(void)(p->t.kind == SQL_TOK_STRING ? sql_expect_string : sql_expect_name)(p, "a name",
+	                                                                          &name);
+	if (name && strncasecmp(name, "utf8", 4) != 0)
+		(void)sql_not_built(p, "a character set other than UTF-8");
+	if (collation && !str_ends(str_of(name), "_bin"))
+		p->ignored = "A non-binary collation";
+	return true;
+}
+
 int sql_parse_type(struct sql_parser *p, struct sql_type_name *ret)
 {
 	int nested = sql_parse_nested_type(p, 0, ret);

@@ -192,6 +192,9 @@ static json_t *ordinary(struct qp *p, json_t *args)
 	bool distinct = qp_accept(p, "DISTINCT");
 	if (!distinct)
 		(void)qp_accept(p, "ALL");
+	else if (qp_is(qp_peek(p, 1), "SKEW") && qp_is(qp_peek(p, 2), "]") &&
+	         qp_is_name(qp_peek(p, 3)))
+		qp_skip_hint(p);
 	for (bool more = distinct || !(qp_accept(p, "*") || qp_at(p, ") ORDER")); more;
 	     more = qp_comma(p)) {
 		json_array_append_new(args, qp_expression(p));

@@ -17,8 +17,17 @@ void qp_skip_hint(struct qp *p)
 	qp_spell(p, first, p->t, "");
 }
 
+/* Read as an alias, ASOF would silently leave an ordinary join. */
+static void reject_asof(struct qp *p)
+{
+	if (qp_at(p, "ASOF") && qp_is(qp_peek(p, 1), "JOIN INNER LEFT"))
+		qp_unsupported(p, "ASOF JOIN",
+		               "join on the inequality and keep one row with QUALIFY row_number()");
+}
+
 static json_t *aliased(struct qp *p, json_t *ref)
 {
+	reject_asof(p);
 	if (qp_accept(p, "AS") || (qp_at_alias(p) && !qp_at(p, JOIN_WORDS " PIVOT OUTER"))) {
 		if (data_is(ref, "type", "JOIN"))
 			ref = ast_new_subquery(
@@ -28,6 +37,7 @@ static json_t *aliased(struct qp *p, json_t *ref)
 			json_object_set_new(ref, "column_name_alias", qp_names(p));
 	}
 	qp_skip_hint(p);
+	reject_asof(p);
 	return ref;
 }
 
@@ -51,8 +61,34 @@ static json_t *files(struct qp *p)
 	return ast_new_call1("files", ast_new_string(text));
 }
 
+/* generate_series(start => 1, end => 9, step => 2), in any order */
+static json_t *named_series(struct qp *p)
+{
+	static const char *const names[] = { "START =>", "END =>", "STEP =>" };
+	_cleanup_json_ json_t *given = json_object();
+	do {
+		size_t i = 0;
+		while (i < ARRAY_LEN(names) &&
+		       (json_object_get(given, names[i]) || !qp_accept(p, names[i])))
+			i++;
+		if (i == ARRAY_LEN(names))
+			return qp_unexpected(p, "one each of start =>, end => and step =>");
+		json_object_set_new(given, names[i], qp_expression(p));
+	} while (qp_comma(p));
+	qp_expect(p, ")");
+	json_t *args =
+		json_pack("[O,O,O*]", json_object_get(given, names[0]),
+	                  json_object_get(given, names[1]), json_object_get(given, names[2]));
+	return args ? ast_new_function("generate_series", args)
+	            : qp_fail(p, "generate_series() requires start and end");
+}
+
 static json_t *table_function(struct qp *p)
 {
+	if (qp_is(qp_peek(p, 3), "=>") && qp_accept(p, "GENERATE_SERIES ("))
+		return ast_new_table_function(named_series(p));
+	if (qp_at(p, "ASSERT_ROWS"))
+		qp_unsupported(p, "ASSERT_ROWS", "use a scalar subquery");
 	return ast_new_table_function(qp_accept(p, "FILES (") ? files(p) : qp_call(p));
 }
 

@@ -51,7 +51,10 @@ static json_t *plain_set(struct groups *g)
 {
 	if (qp_accept(g->p, "( )"))
 		return json_array();
+	bool variable = qp_is_variable(g->p->t);
 	_cleanup_json_ json_t *e = qp_expression(g->p);
+	if (variable && data_is(e, "literal.kind", "INTEGER")) /* not a position */
+		e = ast_new_cast(e, "LARGEINT");
 	ast_canonical(e);
 	return set_of(g, e);
 }
@@ -96,6 +99,8 @@ void qp_group_by(struct qp *p, json_t *select)
 {
 	struct groups g = { p, json_object_get(select, "group_expressions") };
 	json_t *sets = json_pack("[[]]");
+	if (qp_at(p, "ALL"))
+		qp_unsupported(p, "GROUP BY ALL", "list the expressions");
 	do {
 		_cleanup_json_ json_t *before = sets, *element = json_array();
 		add_element(&g, element);

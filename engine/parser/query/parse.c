@@ -99,6 +99,15 @@ static void name_unsupported(struct qp *p)
 		{ "MATCH", "MATCH", "use LIKE or REGEXP" },
 		{ "MATCH_ANY", "MATCH_ANY", "use LIKE or REGEXP" },
 		{ "MATCH_ALL", "MATCH_ALL", "use LIKE or REGEXP" },
+		{ "NOT MATCH", "MATCH", "use LIKE or REGEXP" },
+		{ "=>", "A named argument", "pass the arguments by position" },
+		{ "FOR UPDATE", "FOR UPDATE", "queries take no locks" },
+		{ "FOR SYSTEM_TIME", "A range of table versions", "use AS OF" },
+		{ "FOR TIMESTAMP", "A range of table versions", "use AS OF" },
+		{ "FOR VERSION", "A range of table versions", "use AS OF" },
+		{ "NULL AWARE", "NULL AWARE LEFT ANTI JOIN", "use NOT IN" },
+		{ "SAMPLE (", "A SAMPLE clause", "filter with rand()" },
+		{ "WITH CUBE", "WITH CUBE", "use GROUP BY CUBE (...)" },
 		{ "WITH ROLLUP", "WITH ROLLUP", "use GROUP BY ROLLUP (...)" },
 		{ "ON DUPLICATE KEY", "ON DUPLICATE KEY UPDATE",
 		  "INSERT into a Primary Key table" },
@@ -280,6 +289,11 @@ static json_t *spelled_value(struct qp *p)
 	json_t *e = qp_expression(p);
 	autofree char *text = qp_spelled(p, p->tokens.v, p->t);
 	return json_pack("[o,o?]", e, json_string(text));
+}
+
+bool qp_is_variable(const struct sql_token *t)
+{
+	return t->kind == SQL_TOK_USERVAR || t->kind == SQL_TOK_SYSVAR;
 }
 
 json_t *qp_variable(struct qp *p)

@@ -18,7 +18,7 @@ struct qp_options {
 	/* The value of @x or @@x as a literal (malloc'd), which is parsed by itself. NULL: variables are not allowed. */
 	int (*variable)(void *arg, const struct sql_token *name, char **ret, struct err *err);
 	void *arg;
-	bool metadata; /* accept COLLATE and @x := …, which drivers use in queries on information_schema */
+	bool metadata; /* accept any COLLATE and @x := …, which drivers use in queries on information_schema */
 };
 
 int qp_parse(struct str sql, const struct qp_options *options, json_t **ret, struct err *err);

@@ -92,6 +92,9 @@ static json_t *column(struct qp *p)
 	do
 		json_array_append_new(names, qp_name(p));
 	while (qp_accept(p, "."));
+	if (qp_at(p, "("))
+		qp_unsupported(p, "A user-defined function",
+		               "call a built-in one without a database");
 	json_object_set_new(e, "column_names", names);
 	return e;
 }
@@ -132,7 +135,7 @@ static json_t *atom(struct qp *p)
 		e = qp_lambda(p);
 	if (e)
 		return e;
-	if (p->t->kind == SQL_TOK_USERVAR || p->t->kind == SQL_TOK_SYSVAR)
+	if (qp_is_variable(p->t))
 		return qp_variable(p);
 	if (p->t->kind == SQL_TOK_PARAM)
 		return qp_fail(p, "? without a value");
@@ -143,6 +146,26 @@ static json_t *atom(struct qp *p)
 	return qp_accept(p, "{") ? odbc_escape(p) : word(p);
 }
 
+static json_t *subscript(struct qp *p, json_t *e)
+{
+	json_t *index = qp_at(p, ":") ? json_null() : qp_expression(p);
+	if (qp_at(p, ":"))
+		qp_unsupported(p, "An array slice", "use array_slice()");
+	qp_expect(p, "]");
+	return qp_operator("ARRAY_EXTRACT", json_pack("[o,o]", e, index));
+}
+
+/* Strings are compared by their bytes. */
+static void collation(struct qp *p)
+{
+	_cleanup_json_ json_t *name = qp_name(p);
+	const char *suffix = strrchr(json_string_value(name), '_');
+	if (p->rc == 0 && !p->options->metadata && !str_caseeqs(str_of(suffix), "_bin") &&
+	    !str_caseeqs(data_str(name), "binary"))
+		qp_unsupported(p, "COLLATE with a non-binary collation",
+		               "use lower() to ignore case");
+}
+
 json_t *qp_primary(struct qp *p)
 {
 	for (json_t *e = atom(p);; qp_grow(p, 1)) {
@@ -151,8 +174,7 @@ json_t *qp_primary(struct qp *p)
 			e = ast_new_call2("json_query", e, atom(p));
 			(void)qp_accept_as(p, "] ]", "");
 		} else if (qp_accept(p, "[")) {
-			e = qp_operator("ARRAY_EXTRACT", json_pack("[o,o]", e, qp_expression(p)));
-			qp_expect(p, "]");
+			e = subscript(p, e);
 		} else if (qp_is(qp_peek(p, 2), "(") && qp_accept(p, ".")) {
 			e = qp_method(p, e);
 		} else if (qp_accept(p, ".")) {
@@ -167,8 +189,8 @@ json_t *qp_primary(struct qp *p)
 			bool path = p->t->kind == SQL_TOK_STRING || p->t->kind == SQL_TOK_USERVAR;
 			e = ast_new_call2(function, e,
 			                  path ? atom(p) : qp_unexpected(p, "a path in quotes"));
-		} else if (p->options->metadata && qp_accept(p, "COLLATE")) {
-			json_decref(qp_name(p));
+		} else if (qp_accept(p, "COLLATE")) {
+			collation(p);
 		} else {
 			return e;
 		}

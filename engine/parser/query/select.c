@@ -214,6 +214,7 @@ json_t *qp_orders(struct qp *p)
 {
 	json_t *orders = json_array();
 	for (bool more = qp_accept(p, "ORDER BY"); more; more = qp_comma(p)) {
+		bool variable = qp_is_variable(p->t);
 		json_t *e = qp_expression(p);
 		const char *way = qp_accept(p, "ASC") || qp_accept(p, "ASCENDING") ? "ASCENDING"
 		                  : qp_accept(p, "DESC") || qp_accept(p, "DESCENDING")
@@ -223,7 +224,7 @@ json_t *qp_orders(struct qp *p)
 		                    : qp_accept(p, "NULLS LAST") ? "NULLS LAST"
 		                                                 : "ORDER_DEFAULT";
 		if (ast_is(e, "CONSTANT") &&
-		    !data_is(e, "literal.kind", "INTEGER")) /* ORDER BY NULL */
+		    (variable || !data_is(e, "literal.kind", "INTEGER"))) /* ORDER BY NULL */
 			json_decref(e);
 		else
 			json_array_append_new(orders,

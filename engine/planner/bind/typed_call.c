@@ -6,6 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/parser/dialect/form.h"
 #include "lib/base/mem.h"
 
 /* == operators =============================================================================================== */
@@ -66,6 +67,7 @@ static void divide_by(json_t *e)
 		return;
 	json_t *inside = ast_alias(json_copy(e), "");
 	plan_become(e, ast_new_function("nullif", json_pack("[o,o]", inside, ast_new_int(0))));
+	sql_form_once(e, &inside, 1);
 }
 
 static struct types_type reckon(const struct typed_call *c, const char *op)
@@ -368,5 +370,7 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		                    json_string(f->name + strlen(PLAN_FN_DUCK)));
 	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
 		*ret = bind_typed_made(t, e, types, c.n);
+	if (strcmp(name, "nullif") == 0)
+		sql_form_once(e, args, c.n);
 	return 0;
 }

@@ -84,6 +84,14 @@ static void take_type(json_t *e, struct types_type *type, struct types_type othe
 		plan_become(e, ast_new_string(shown));
 }
 
+/* DuckDB merges two bounds into a BETWEEN, which it cannot evaluate on a struct. The packed string sorts the same way. */
+static void make_orderable(json_t *e, struct types_type type)
+{
+	if (type.kind == TYPES_DECIMAL256)
+		plan_become(e, ast_new_call2("struct_extract_at", ast_alias(json_copy(e), ""),
+		                             ast_new_int(1)));
+}
+
 static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 {
 	struct types_type x, y, common;
@@ -104,6 +112,10 @@ static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 	if (!meets_alike(x, y, common)) {
 		plan_convert(a, x, common);
 		plan_convert(b, y, common);
+	}
+	if (use == TYPES_ORDER) {
+		make_orderable(a, common);
+		make_orderable(b, common);
 	}
 	return 0;
 }
@@ -135,6 +147,8 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		          types[i].kind == types[0].kind && types[i].json == types[0].json));
 	for (size_t i = 0; !alike && i < n; i++)
 		plan_convert(items[i], types[i], common);
+	for (size_t i = 0; use == TYPES_BETWEEN && i < n; i++)
+		make_orderable(items[i], common);
 	return 0;
 }
 
@@ -180,7 +194,10 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 	bool in = strcmp(type, "COMPARE_IN") == 0 || strcmp(type, "COMPARE_NOT_IN") == 0;
 	if (strcmp(type, "OPERATOR_NOT") == 0)
 		return bind_typed_condition(t, items[0]);
-	return in ? members(t, TYPES_IN, items, n) : bind_typed_all(t, children);
+	int rc = in ? members(t, TYPES_IN, items, n) : bind_typed_all(t, children);
+	if (rc == 0 && in)
+		sql_form_once(e, items, n);
+	return rc;
 }
 
 /* == the others ============================================================================================== */
@@ -313,28 +330,43 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	return 0;
 }
 
+/* x = ANY (…) and (x, y) IN (…): each operand and its column get a common type. */
+static int match_subquery(struct typed *t, enum types_use use, json_t *left, json_t *node,
+                          const struct typed_row *row)
+{
+	bool tuple = row->n > 1 && data_is(left, "function_name", "row") &&
+	             ast_arg_count(left) == row->n;
+	if (row->n != 1 && !tuple)
+		return bind_typed_all(t, left);
+	autofree struct types_type *want = xcalloc(row->n, sizeof(*want));
+	for (size_t i = 0; i < row->n; i++) {
+		json_t *operand = tuple ? ast_argument(left, i) : left;
+		struct types_type x, y = row->v[i], common;
+		int rc = bind_typed_expr(t, operand, &x);
+		if (rc < 0)
+			return rc;
+		bool converts =
+			(y.kind != TYPES_UNKNOWN || y.nested) && !types_equal(x, y) &&
+			!(types_is_numeric(x) && types_is_numeric(y)) &&
+			bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common);
+		want[i] = converts ? common : y;
+		if (converts)
+			plan_convert(operand, x, common);
+	}
+	bind_typed_convert_part(t, node, row, &(struct typed_row){ want, row->n });
+	return 0;
+}
+
 static int subquery(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct typed_row row = { 0 };
 	json_t *child = json_object_get(e, "child");
 	json_t *node = json_object_get(json_object_get(e, "subquery"), "node");
-	struct types_type x, common;
 	int rc = bind_typed_node(t, node, &row);
 	bool scalar = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0;
 	*ret = scalar && row.n == 1 ? row.v[0] : types_of(scalar ? TYPES_UNKNOWN : TYPES_BOOLEAN);
-	if (rc == 0 && json_is_object(child)) {
-		rc = bind_typed_expr(t, child, &x);
-		bool one = rc == 0 && row.n == 1 && row.v[0].kind != TYPES_UNKNOWN;
-		/* x = ANY (…): what the query gives takes the type of x where that loses nothing. */
-		if (one &&
-		    types_meet(use_of(ast_str(e, "comparison_type")), x, row.v[0], &common) &&
-		    !(types_is_numeric(x) && types_is_numeric(row.v[0])) &&
-		    !types_equal(x, row.v[0])) {
-			const struct typed_row want = { &common, 1 };
-			plan_convert(child, x, common);
-			bind_typed_convert_part(t, node, &row, &want);
-		}
-	}
+	if (rc == 0 && json_is_object(child))
+		rc = match_subquery(t, use_of(ast_str(e, "comparison_type")), child, node, &row);
 	free(row.v);
 	return rc;
 }

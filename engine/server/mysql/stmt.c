@@ -162,8 +162,8 @@ static int put_float(struct wire_cursor *c, bool single, struct buf *out, struct
 	}
 	if (!isfinite(d))
 		return err_set(err, SQL_ERR(1210), "a parameter that is not a finite number");
-	/* With an exponent, since digits alone would be a DECIMAL. */
-	(void)buf_addf(out, single ? " %.8e" : " %.16e", d);
+	/* With an exponent, since digits alone would be a DECIMAL. A FLOAT needs all digits to equal a stored one. */
+	(void)buf_addf(out, " %.16e", d);
 	return 0;
 }
 

@@ -8,7 +8,7 @@ struct taken {
 	struct sql_sink sink;
 	enum sql_type type;
 	bool nested;
-	size_t rows;
+	size_t rows, len;
 	char *text;
 };
 
@@ -28,7 +28,8 @@ static int on_row(struct sql_sink *sink, const struct sql_cell *cells, size_t n,
 	(void)n;
 	if (t->rows++)
 		return err_set(err, SQL_ERR(1242), "Subquery returns more than 1 row");
-	t->text = cells[0].p ? xstrndup(cells[0].p, cells[0].len) : NULL;
+	t->len = cells[0].len;
+	t->text = cells[0].p ? memcpy(xcalloc(t->len + 1, 1), cells[0].p, t->len) : NULL;
 	return 0;
 }
 
@@ -49,7 +50,7 @@ static bool is_short_array(const struct taken *t)
 	return array && commas < SQL_ITEMS_MAX;
 }
 
-static char *literal_of(enum sql_type type, const char *text)
+static char *literal_of(enum sql_type type, const char *text, size_t len)
 {
 	if (!text)
 		return xstrdup("NULL");
@@ -61,7 +62,8 @@ static char *literal_of(enum sql_type type, const char *text)
 	if (type >= SQL_TYPE_BOOL && type <= SQL_TYPE_DECIMAL)
 		return xstrdup(text);
 	struct buf out = BUF_INIT(SQL_TEXT_MAX);
-	sql_put_text(&out, str_of(text));
+	(void)buf_adds(&out, type == SQL_TYPE_VARBINARY ? "_binary" : "");
+	sql_put_text(&out, (struct str){ text, len });
 	return buf_take(&out);
 }
 
@@ -73,7 +75,8 @@ int sql_variables_eval(struct sql_session *s, const char *expression, char **ret
 	const struct sql_statement st = { .kind = SQL_STATEMENT_QUERY, .query = str_of(sql) };
 	int rc = sql_run_query(s, &st, &t.sink, err);
 	if (rc == 0)
-		*ret_literal = is_short_array(&t) ? xstrdup(t.text) : literal_of(t.type, t.text);
+		*ret_literal =
+			is_short_array(&t) ? xstrdup(t.text) : literal_of(t.type, t.text, t.len);
 	if (rc == 0)
 		*ret_text = t.text;
 	else

@@ -29,7 +29,7 @@ void sql_put_text(struct buf *out, struct str text)
 	for (size_t i = 0; i < text.len; i++) {
 		if (text.p[i] == '\'' || text.p[i] == '\\')
 			(void)buf_addc(out, '\\');
-		(void)buf_addc(out, text.p[i]);
+		(void)(text.p[i] ? buf_addc(out, text.p[i]) : buf_adds(out, "\\0"));
 	}
 	(void)buf_addc(out, '\'');
 }

@@ -2,6 +2,7 @@
 
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
+#include "lib/base/log.h"
 #include "lib/data/json.h"
 
 int sql_txn_may_change(const struct sql_txn *t, int64_t table, uint64_t partial, struct err *err)
@@ -65,7 +66,10 @@ void sql_txn_drop(struct sql_txn *t, struct meta *m, const char *why)
 int sql_run_begin(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                   struct err *err)
 {
-	(void)st;
+	if (str_ends(str_of(st->ignored), "SNAPSHOT")) /* mysqldump does not show warnings */
+		log_warn("user %s requested a consistent snapshot, which is not supported: each "
+		         "query reads the latest data; use BACKUP",
+		         s->user);
 	s->autocommitted = false;
 	s->txn.open = true; /* what was open before is committed: session.c */
 	return sink->ok(sink, 0, NULL, err);
