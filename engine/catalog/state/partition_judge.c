@@ -2,6 +2,7 @@
 #include <time.h>
 
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/partition_unit.h"
 #include "lib/data/json.h"
 
 enum { DATE_LEN = 10, DATETIME_LEN = 19, DAY = 86400 };
@@ -142,6 +143,24 @@ static bool next_unit(const char *unit, char text[META_VALUE_MAX])
 	bool known = shift(text, seconds);
 	meta_value_truncate(unit, text);
 	return known;
+}
+
+bool meta_range_to_unit(const struct meta_table *t, json_t *values)
+{
+	const char *types[META_PARTITION_COLUMNS_MAX],
+		*unit = data_get_str(t->partitions->by, "columns.0.unit");
+	char from[META_VALUE_MAX], to[META_VALUE_MAX], at[META_VALUE_MAX];
+	if (!unit || meta_partition_types(t, types) != 1 ||
+	    !meta_value_normal(types[0], data_text(values, "from"), from) ||
+	    !meta_value_normal(types[0], data_text(values, "to"), to))
+		return false;
+	memcpy(at, from, sizeof(at));
+	meta_value_truncate(unit, at);
+	if (strcmp(at, from) != 0 || !next_unit(unit, at) || strcmp(at, to) != 0)
+		return false;
+	json_object_clear(values);
+	json_object_set_new(values, "in", json_pack("[[s]]", from));
+	return true;
 }
 
 /* An expression may be any, so a comparison of its column says nothing of its value. But what a partition has had in that column is

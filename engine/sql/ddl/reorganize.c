@@ -8,6 +8,7 @@
 #include "engine/cluster/nodes/resolve.h"
 #include "engine/common/rowset.h"
 #include "engine/sql/ddl/placement.h"
+#include "engine/catalog/state/state.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -30,6 +31,16 @@ static void table_clear(struct table *t)
 	json_decref(t->places);
 }
 
+/* Unlike a copy made by LIKE, it includes the automatic partitions. */
+static json_t *definition_of(const struct meta_table *t)
+{
+	json_t *definition = meta_table_definition(t);
+	_cleanup_json_ json_t *all = t->partitions ? meta_partitions_encode(t->partitions) : NULL;
+	json_object_set(json_object_get(definition, "partitions"), "list",
+	                json_object_get(all, "list"));
+	return definition;
+}
+
 static int table_read(struct table *t, const struct sql_statement *st)
 {
 	t->name = st->name;
@@ -44,8 +55,8 @@ static int table_read(struct table *t, const struct sql_statement *st)
 	if (now->view)
 		return err_set(t->err, SQL_ERR(1347), "'%s.%s' is not BASE TABLE", t->db, t->name);
 	const struct meta_table *staging = meta_staging(m, now);
-	t->definition = meta_table_definition(now);
-	t->staged = staging ? meta_table_definition(staging) : NULL;
+	t->definition = definition_of(now);
+	t->staged = staging ? definition_of(staging) : NULL;
 	t->fits = meta_staging_fits(now, staging);
 	t->places = sql_places_of(now);
 	t->id = now->id;

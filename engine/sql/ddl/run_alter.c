@@ -17,6 +17,8 @@
 #include "engine/common/types/decimal256.h"
 #include "engine/sql/session/settings.h"
 #include "engine/catalog/meta/readers.h"
+#include "engine/catalog/state/partition_unit.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -197,6 +199,13 @@ static int change_type(struct alter *a, const struct meta_column *old, const jso
 		               a->look.len ? " OR " : "", name, (long long)xchg_text_max(shown));
 	if (holds(&from, old->type, &to, type))
 		return 0;
+	/* A SUM column has all digits already, so more places leave fewer before the point. */
+	if (str_eqs(str_of(old->aggregate), "SUM") && from.type == XCHG_DECIMAL &&
+	    to.type == XCHG_DECIMAL && to.scale >= from.scale) {
+		(void)buf_addf(&a->look, "%s(%s IS NOT NULL AND CAST(%s AS %s) IS NULL)",
+		               a->look.len ? " OR " : "", name, name, shown);
+		return 0;
+	}
 	const char *pattern = from.type == XCHG_VARCHAR ? pattern_of(&to, type) : NULL;
 	if (!pattern)
 		return err_set(a->err, SQL_ERR(1064), "Can not change %s to %s", old->declared,
@@ -267,6 +276,11 @@ static int complete_steps(struct alter *a)
 				rc = err_set(a->err, SQL_ERR(1091),
 				             "Column does not exists: %.200s",
 				             json_string_value(name));
+		if (rc == 0)
+			rc = sql_check_reserved(
+				t->keys_type,
+				data_text(step, strcmp(what, "rename") == 0 ? "to" : "column.name"),
+				a->err);
 		if (rc == 0 && strcmp(what, "modify") == 0)
 			rc = json_object_get(step, "field") ? sql_field_step(t, step, a->err)
 			                                    : complete_modify(a, t, step);
@@ -291,7 +305,7 @@ static int look_at_rows(struct alter *a)
 		sql_run_count(a->s, (struct str){ buf_cstr(&text), text.len }, a->sink, &n, a->err);
 	if (rc == 0 && n)
 		return err_set(a->err, SQL_ERR(1292),
-		               "Cannot change the column's type: %lld rows hold a string that is "
+		               "Cannot change the column's type: %lld rows hold a value that is "
 		               "invalid for the new type; update or delete them first",
 		               (long long)n);
 	return rc;
@@ -395,18 +409,40 @@ static int alter(struct alter *a, const char *comment)
 	return rc;
 }
 
+static int add_partitions(struct sql_session *s, const struct sql_statement *st, const char *db,
+                          struct err *err)
+{
+	_cleanup_json_ json_t *given = json_deep_copy(st->partitions), *usable = json_array();
+	meta_rdlock(s->server->meta);
+	const struct meta_table *t = meta_table(s->server->meta, db, st->name);
+	bool automatic = t && t->partitions && data_get_bool(t->partitions->by, "auto", false);
+	/* Automatic partitioning routes rows by value, so a range would never receive any. */
+	DATA_EACH(one, given)
+		if (!automatic || data_get(one, "values.in") ||
+		    meta_range_to_unit(t, json_object_get(one, "values")))
+			json_array_append(usable, one);
+	meta_rdunlock(s->server->meta);
+	bool skipped = json_array_size(usable) < json_array_size(given);
+	if (skipped && st->temporary)
+		return err_set(err, SQL_ERR(1064),
+		               "With automatic partitioning, a temporary partition must span "
+		               "exactly one date_trunc() unit, or use VALUES IN");
+	if (skipped)
+		sql_warn_ignored(
+			s, "With automatic partitioning, a range other than one date_trunc() unit",
+			NULL);
+	return sql_session_submit(
+		s, META_ADD_PARTITIONS,
+		json_pack("{s:s, s:s, s:b, s:O}", "db", db, "name", st->name, "if_not_exists",
+	                  data_get_bool(given, "0.if_not_exists", false), "partitions", usable),
+		err);
+}
+
 static int alter_partitions(struct sql_session *s, const struct sql_statement *st, const char *db,
                             struct err *err)
 {
-	if (st->partitions) {
-		bool optional =
-			data_get_bool(json_array_get(st->partitions, 0), "if_not_exists", false);
-		return sql_session_submit(s, META_ADD_PARTITIONS,
-		                          json_pack("{s:s, s:s, s:b, s:o}", "db", db, "name",
-		                                    st->name, "if_not_exists", optional,
-		                                    "partitions", json_deep_copy(st->partitions)),
-		                          err);
-	}
+	if (st->partitions)
+		return add_partitions(s, st, db, err);
 	json_t *names = st->where.p ? NULL : json_array();
 	if (!names && sql_partitions_meant(s, st, db, META_ALL_ROWS, &names, err) < 0)
 		return err->code;
