@@ -9,6 +9,7 @@ OBJECTS = {
         INDEX `i``x` (`s, t`))
         DUPLICATE KEY (`k``1`) PARTITION BY RANGE (`k``1`) (PARTITION `p 1` VALUES LESS THAN ('9'))
         DISTRIBUTED BY HASH (`k``1`) ORDER BY (`k``1`)""",
+    "fields": "TABLE fields (k INT, s STRUCT<`a b` INT, `1` MAP<INT, STRUCT<`c>` DECIMAL(5, 1)>>, d INT>)",
     "many": "TABLE many AS SELECT generate_series n, concat('v', generate_series) s FROM TABLE(generate_series(1, 10500))",
     "early": "MATERIALIZED VIEW early REFRESH MANUAL AS SELECT n % 2 AS odd, count(*) AS c FROM many GROUP BY 1",
     "`v``w`": "VIEW `v``w` AS SELECT `k``1` + 1 FROM `a``b`",

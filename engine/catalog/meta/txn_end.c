@@ -109,6 +109,7 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 	json_object_set_new(p, "rows", json_integer((json_int_t)part->rows));
 	json_object_set_new(p, "bytes", json_integer((json_int_t)part->bytes));
 	json_object_set_new(p, field, json_deep_copy(part->pieces));
+	json_object_set(p, "schema", data_get(part->pieces, "0." META_WRITTEN_SCHEMA));
 	if (part->gone)
 		json_object_set_new(p, "gone", json_deep_copy(part->gone));
 	if (part->properties)

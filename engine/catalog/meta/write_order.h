@@ -8,6 +8,8 @@
 #include "engine/catalog/state/meta.h"
 
 #define META_AS_READ "as_read" /* true in a commit's first piece asks for this order */
+/* In the first piece too: the schema of files that were written later than their transaction began. */
+#define META_WRITTEN_SCHEMA "written_schema"
 #define META_UPDATE_LABEL "update_"
 #define META_DELETE_LABEL "delete_"
 

@@ -88,7 +88,7 @@ void meta_partitions_drop_rows(struct meta_state *s, struct meta_table *t, const
 		t->objects[kept++] = t->objects[i];
 	}
 	t->n_objects = kept;
-	t->version++;
+	t->replaced = ++t->version; /* a running UPDATE must not bring rows back */
 }
 
 void meta_partitions_remove(struct meta_partitions *all, const json_t *ids)

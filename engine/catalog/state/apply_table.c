@@ -143,7 +143,7 @@ int meta_apply_truncate_table(struct meta_state *s, const json_t *p, json_t **re
 	t->objects = NULL;
 	t->n_objects = 0;
 	t->rows = t->bytes = 0;
-	t->version++;
+	t->replaced = ++t->version; /* a running UPDATE must not bring rows back */
 	*ret_result = json_pack("{s:I}", "version", (json_int_t)t->version);
 	return 0;
 }

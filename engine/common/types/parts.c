@@ -1,6 +1,7 @@
 /* Arrays, maps and structs taken apart, one level at a time, and put together. */
 #include "engine/common/types/parts.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "lib/base/str.h"
@@ -108,6 +109,49 @@ char *types_join_declared(const struct types_parts *p)
 	}
 	(void)buf_addc(&out, '>');
 	return xstrdup(out.overflow ? "" : buf_cstr(&out));
+}
+
+static void copy_text(const char **from, size_t n, struct buf *out)
+{
+	n = strnlen(*from, n);
+	(void)buf_add(out, *from, n);
+	*from += n;
+}
+
+static bool is_plain_name(const char *name)
+{
+	for (const char *c = name; *c; c++)
+		if (*c != '_' && !(c == name ? isalpha : isalnum)((unsigned char)*c))
+			return false;
+	return true;
+}
+
+/* Only duck tells where a name in declared ends. */
+static void quote_fields(const char *duck, const char **declared, struct buf *out)
+{
+	copy_text(declared, strcspn(*declared, "<(,>"), out);
+	if (**declared == '(')
+		copy_text(declared, strcspn(*declared, ")") + 1, out);
+	if (**declared != '<')
+		return;
+	_cleanup_types_parts_ struct types_parts p = types_split(duck, NULL);
+	for (size_t i = 0; i < p.of.n; i++) {
+		const char *name = p.of.v[i].name;
+		copy_text(declared, i && name ? strlen(", ") : 1, out);
+		if (name && !is_plain_name(name)) {
+			buf_add_quoted(out, name, '`');
+			*declared += strnlen(*declared, strlen(name));
+		}
+		quote_fields(p.of.v[i].type, declared, out);
+	}
+	copy_text(declared, 1, out);
+}
+
+char *types_declared_sql(const char *duck, const char *declared)
+{
+	_cleanup_buf_ struct buf out = BUF_INIT(TYPE_TEXT);
+	quote_fields(duck, &declared, &out);
+	return xasprintf("%s%s", buf_cstr(&out), declared);
 }
 
 size_t types_find(const struct types_parts *p, const char *name)

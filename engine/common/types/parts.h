@@ -28,6 +28,8 @@ void types_part_set(struct types_part *p, char *type /* stolen */);
 /* "": too long. */
 char *types_join(const struct types_parts *p);
 char *types_join_declared(const struct types_parts *p);
+/* declared, with quotes around the field names that need them in a statement. */
+char *types_declared_sql(const char *duck, const char *declared);
 /* The place of a field, whatever its case; of.n: there is none. */
 size_t types_find(const struct types_parts *p, const char *name);
 /* Which part of a goes with part i of b: fields by name where a has all of b's, else by place. False: their shapes differ. */

@@ -57,9 +57,9 @@ static void add_piece(struct merge *m, size_t at, bool only_keys)
 		any = true;
 	}
 	if (p->versioned)
-		(void)buf_adds(m->sql, ", \"__at\"");
+		(void)buf_adds(m->sql, ", \"__roost_at\"");
 	else if (!only_keys)
-		(void)buf_addf(m->sql, ", %s AS " DUCK_OP ", %zu AS \"__at\"",
+		(void)buf_addf(m->sql, ", %s AS " DUCK_OP ", %zu AS \"__roost_at\"",
 		               p->deletes ? DUCK_OP : "0", at);
 	(void)buf_addf(m->sql, " FROM %s", p->from);
 }
@@ -105,9 +105,10 @@ static void add_ranked(struct merge *m, size_t from)
 	add_seen(m, "");
 	(void)buf_adds(m->sql, " FROM (SELECT *, row_number() OVER (PARTITION BY ");
 	add_keys(m, "");
-	(void)buf_adds(m->sql, " ORDER BY \"__at\" DESC) AS \"__rank\" FROM ");
+	(void)buf_adds(m->sql, " ORDER BY \"__roost_at\" DESC) AS \"__roost_rank\" FROM ");
 	add_pieces(m, from, false);
-	(void)buf_addf(m->sql, ") WHERE \"__rank\" = 1%s", m->keep ? "" : " AND " DUCK_OP " = 0");
+	(void)buf_addf(m->sql, ") WHERE \"__roost_rank\" = 1%s",
+	               m->keep ? "" : " AND " DUCK_OP " = 0");
 }
 
 static int integer_bits(const struct xchg_column *c)
@@ -187,7 +188,7 @@ void duck_merge_read(struct buf *sql, const struct duck_columns *columns, const 
 	m.pieces = pieces;
 	m.n = n;
 	if (m.how && (n > 1 || pieces->versioned)) {
-		add_values(&m, m.seen, "\"__at\"");
+		add_values(&m, m.seen, "\"__roost_at\"");
 		add_pieces(&m, 0, false);
 		(void)buf_adds(sql, " GROUP BY ");
 		add_keys(&m, "");
@@ -205,18 +206,20 @@ void duck_merge_write(struct buf *sql, const struct duck_columns *columns, const
 {
 	struct merge m = merge_of(sql, columns, merge);
 	_cleanup_buf_ struct buf numbered = BUF_INIT(DUCK_SQL_MAX);
-	(void)buf_addf(&numbered, "(SELECT *, row_number() OVER () AS \"__row\" FROM (%s))", rows);
+	(void)buf_addf(&numbered, "(SELECT *, row_number() OVER () AS \"__roost_order\" FROM (%s))",
+	               rows);
 	if (m.how) {
-		add_values(&m, columns->n, "\"__row\"");
+		add_values(&m, columns->n, "\"__roost_order\"");
 		(void)buf_addf(sql, "%s GROUP BY ", buf_cstr(&numbered));
 		add_keys(&m, "");
 		return;
 	}
 	/* Not row_number() = 1, which DuckDB turns into a far slower arg_max() of whole rows. */
-	(void)buf_addf(sql,
-	               "WITH __rows AS MATERIALIZED %s SELECT * EXCLUDE (__row) FROM __rows "
-	               "WHERE __row IN (SELECT max(__row) FROM __rows GROUP BY ",
-	               buf_cstr(&numbered));
+	(void)buf_addf(
+		sql,
+		"WITH __rows AS MATERIALIZED %s SELECT * EXCLUDE (__roost_order) FROM __rows "
+		"WHERE __roost_order IN (SELECT max(__roost_order) FROM __rows GROUP BY ",
+		buf_cstr(&numbered));
 	add_keys(&m, "");
 	(void)buf_addc(sql, ')');
 }

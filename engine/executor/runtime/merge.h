@@ -13,7 +13,7 @@ struct duck_piece {          /* a rowset or object */
 	char *from;          /* it as a table */
 	const json_t *forms; /* of its columns, or NULL */
 	bool deletes;        /* it has DUCK_OP */
-	bool versioned;      /* it is several rowsets, ordered by its column __at */
+	bool versioned;      /* it is several rowsets, ordered by its column __roost_at */
 };
 
 /* Appends one SELECT of the first columns that the merge says are seen; pieces: of the same keys, oldest first, at least one. */

@@ -10,8 +10,8 @@
 #include "engine/executor/scan/column.h"
 #include "engine/executor/scan/predicate.h"
 
-#define SCAN_OP "__op"      /* 1 where a row deletes its key; reads as 0 in segments without it */
-#define SCAN_VERSION "__at" /* reads as the part's version */
+#define SCAN_OP "__op" /* 1 where a row deletes its key; reads as 0 in segments without it */
+#define SCAN_VERSION "__roost_at" /* reads as the part's version */
 
 enum { SCAN_TOKEN_LEN = 32, SCAN_ROWS_PER_THREAD = 65536 };
 

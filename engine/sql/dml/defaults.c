@@ -4,6 +4,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/sql/session/show.h"
 #include "engine/common/types/defaults.h"
+#include "engine/common/types/parts.h"
 #include "lib/base/vec.h"
 
 int sql_default_add(const struct meta_column *c, struct buf *out, struct err *err)
@@ -20,7 +21,8 @@ int sql_default_add(const struct meta_column *c, struct buf *out, struct err *er
 		(void)buf_adds(out, c->default_text);
 	else
 		sql_add_quoted(out, c->default_text);
-	(void)buf_addf(out, " AS %s)", c->declared);
+	autofree char *declared = types_declared_sql(c->type, c->declared);
+	(void)buf_addf(out, " AS %s)", declared);
 	return 0;
 }
 

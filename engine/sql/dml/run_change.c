@@ -11,14 +11,16 @@
 #include "engine/sql/query/conflict.h"
 #include "engine/sql/query/probe.h"
 #include "engine/catalog/meta/write_order.h"
+#include "engine/common/types/parts.h"
 #include "lib/data/json.h"
 
 enum { TRIES = 100 };
 
 struct target {
-	int64_t id;
+	int64_t id, schema;
 	bool duplicate, unique; /* its type */
 	bool by_key;
+	sql_names columns; /* of the query: the table's may be reordered before it runs */
 };
 
 static void add_name(struct buf *b, const char *name)
@@ -93,7 +95,8 @@ static int add_value(struct buf *b, struct str value, const struct meta_column *
 	const struct types_type type = types_parse(c->type);
 	if (type.kind != TYPES_DECIMAL && type.kind != TYPES_DECIMAL256 &&
 	    !(strict && (types_is_numeric(type) || types_is_time(type)))) {
-		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), c->declared);
+		autofree char *declared = types_declared_sql(c->type, c->declared);
+		(void)buf_addf(b, "CAST((%.*s) AS %s)", STR_ARG(value), declared);
 	} else if (by_key) { /* inserted as it is */
 		(void)buf_addf(b, "(%.*s)", STR_ARG(value));
 	} else {
@@ -162,21 +165,24 @@ static int find_target(struct sql_session *s, const struct sql_statement *st, co
 	meta_rdlock(m);
 	const struct meta_table *t = sql_show_find(s, db, st->name, err);
 	if (t && !t->view)
-		*ret = (struct target){ t->id, strcmp(t->keys_type, "DUPLICATE") == 0,
-			                strcmp(t->keys_type, "UNIQUE") == 0,
-			                strcmp(t->keys_type, "PRIMARY") == 0 };
+		*ret = (struct target){ .id = t->id,
+			                .schema = t->schema,
+			                .duplicate = strcmp(t->keys_type, "DUPLICATE") == 0,
+			                .unique = strcmp(t->keys_type, "UNIQUE") == 0,
+			                .by_key = strcmp(t->keys_type, "PRIMARY") == 0 };
 	for (size_t i = 0; t && i < t->n_columns; i++)
 		moves |= t->columns[i].key && find_change(st, t->columns[i].name);
+	/* An older table may have a column with the name that marks tombstones. */
+	bool rewrites = st->compact || (t && meta_table_column(t, "__op"));
 	meta_rdunlock(m);
 	/* An older FE would drop the tombstones of a Unique Key table when it compacts. */
-	ret->by_key =
-		!st->compact && (ret->by_key || (ret->unique && !moves && meta_all_upgraded(m)));
+	ret->by_key = !rewrites && (ret->by_key || (ret->unique && !moves && meta_all_upgraded(m)));
 	return t ? 0 : err->code;
 }
 
 /* The query whose rows take the place of the table's; by key, of those that are meant. */
 static int write_query(struct sql_session *s, const struct sql_statement *st, const char *db,
-                       const struct target *target, struct buf *out, struct err *err)
+                       struct target *target, struct buf *out, struct err *err)
 {
 	bool takes = st->kind == SQL_STATEMENT_DELETE;
 	bool strict = sql_session_bool(s, "enable_insert_strict");
@@ -207,6 +213,7 @@ static int write_query(struct sql_session *s, const struct sql_statement *st, co
 	(void)buf_addf(out, "%.*sSELECT ", STR_ARG(st->with));
 	for (size_t i = 0; rc == 0 && i < t->n_columns; i++) {
 		(void)buf_adds(out, i ? ", " : "");
+		vec_push(&target->columns, xstrdup(t->columns[i].name));
 		rc = add_column(out, &chosen, &t->columns[i], by_key, strict, err);
 	}
 	(void)buf_adds(out, by_key && takes ? ", 1" : "");
@@ -268,6 +275,7 @@ struct attempt {
 
 static void attempt_clear(struct attempt *a)
 {
+	sql_names_free(&a->target.columns);
 	json_decref(a->spared);
 	json_decref(a->unmatched);
 }
@@ -314,6 +322,8 @@ static int try_change(struct sql_session *s, const struct sql_statement *st, con
 	const struct sql_insert insert = { .db = db,
 		                           .label = label,
 		                           .table = st->name,
+		                           .columns = (const char *const *)a.target.columns.v,
+		                           .n = a.target.columns.n,
 		                           .query = buf_str(&query),
 		                           .replace = !by_key,
 		                           .whole = true,
@@ -322,6 +332,8 @@ static int try_change(struct sql_session *s, const struct sql_statement *st, con
 		                           .changes = by_key || (a.target.unique && !st->compact),
 		                           .takes = by_key && deletes,
 		                           .queues = true,
+		                           .table_id = a.target.id,
+		                           .schema = a.target.schema,
 		                           .within = s->txn.open ? &s->txn : NULL };
 	rc = sql_query_insert(&cx, &insert, &written, err);
 	return rc < 0 ? rc : sink->ok(sink, by_key ? written : (uint64_t)a.rows, NULL, err);

@@ -8,6 +8,8 @@
 #include "engine/sql/session/show.h"
 #include "engine/common/types/defaults.h"
 #include "engine/sql/query/expression.h"
+#include "engine/common/types/parts.h"
+#include "engine/parser/grammar/create_table.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -193,7 +195,8 @@ static void write_query(const struct meta_table *t, const struct sql_loaded *l,
 		add_name(out, "t.", key);
 		(void)buf_adds(out, " IS NULL THEN CAST(");
 		add_default(out, json_array_get(columns, i), first_id);
-		(void)buf_addf(out, " AS %s) ELSE ", c->declared);
+		autofree char *declared = types_declared_sql(c->type, c->declared);
+		(void)buf_addf(out, " AS %s) ELSE ", declared);
 		add_name(out, "t.", c->name);
 		(void)buf_adds(out, " END");
 	}
@@ -220,9 +223,42 @@ static void write_query(const struct meta_table *t, const struct sql_loaded *l,
 	(void)buf_adds(out, " IS NULL AND s.`__op` = 1");
 }
 
+/* The loaded rows have the schema with which their transaction began, and are read by name. */
+static int check_columns(int64_t schema, const struct meta_table *t, const json_t *names,
+                         struct err *err)
+{
+	DATA_EACH(name, schema < t->schema ? names : NULL) {
+		const struct meta_column *c = meta_table_column(t, json_string_value(name));
+		_cleanup_json_ json_t *forms =
+			c ? meta_forms(&(struct meta_form){ c->name, c->type, c->past }, 1, &schema,
+		                       1)
+			  : NULL;
+		if (!c || forms)
+			return err_set(err, SQL_ERR(1064),
+			               "Column '%.200s' of table %s.%s was altered during the "
+			               "load; run the load again",
+			               json_string_value(name), t->db, t->name);
+	}
+	return 0;
+}
+
+struct completion { /* the query that completes the loaded rows, and its target */
+	char *db, *table;
+	int64_t id, schema;
+	struct buf query;
+	sql_names columns;
+};
+
+static void completion_clear(struct completion *c)
+{
+	free(c->db);
+	free(c->table);
+	buf_free(&c->query);
+	sql_names_free(&c->columns);
+}
+
 static int write_all(struct sql_server *server, int64_t txn, const struct sql_loaded *l,
-                     const char *condition, char **ret_db, char **ret_table, struct buf *out,
-                     struct err *err)
+                     const char *condition, struct completion *ret, struct err *err)
 {
 	_cleanup_meta_txn_ struct meta_txn_begun b;
 	const struct meta_txn_request rq = { .s3_json = server->s3_json,
@@ -233,6 +269,7 @@ static int write_all(struct sql_server *server, int64_t txn, const struct sql_lo
 		rc = take_ids(server->meta, &b, l, &first_id, err);
 	if (rc < 0)
 		return rc;
+	_cleanup_json_ json_t *begun = meta_txn_by_id(server->meta, txn);
 	_cleanup_meta_rdunlock_ struct meta *locked = server->meta;
 	meta_rdlock(server->meta);
 	const struct meta_table *t = meta_table_by_id(server->meta, b.table);
@@ -242,10 +279,14 @@ static int write_all(struct sql_server *server, int64_t txn, const struct sql_lo
 		return err_set(err, SQL_ERR(1064),
 		               "merge_condition: %.100s is not one of the loaded columns",
 		               condition);
-	*ret_db = xstrdup(t->db);
-	*ret_table = xstrdup(t->name);
-	write_query(t, l, b.columns, condition, first_id, out);
-	return out->overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
+	if (check_columns(data_get_int(begun, "schema", 0), t, l->columns, err) < 0)
+		return err->code;
+	*ret = (struct completion){ xstrdup(t->db), xstrdup(t->name),       t->id,
+		                    b.schema,       BUF_INIT(SQL_TEXT_MAX), { 0 } };
+	for (size_t i = 0; i < t->n_columns; i++)
+		vec_push(&ret->columns, xstrdup(t->columns[i].name));
+	write_query(t, l, b.columns, condition, first_id, &ret->query);
+	return ret->query.overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
 }
 
 int sql_load_update(struct sql_server *server, const json_t *message, int64_t *ret_version,
@@ -260,35 +301,37 @@ int sql_load_update(struct sql_server *server, const json_t *message, int64_t *r
 		.op = data_get_bool(message, "update.op", false),
 	};
 	int64_t txn = data_get_int(message, "txn", 0);
-	autofree char *db = NULL, *table = NULL;
-	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
 	uint64_t rows = 0;
 	char id[33];
 	if (meta_txn_committed(server->meta, txn, ret_version))
 		return 0;
-	int rc = write_all(server, txn, &loaded, condition, &db, &table, &query, err);
-	for (int i = 0; rc == 0 && i < TRIES; i++) {
+	int rc = SQL_ERR(1213);
+	for (int i = 0; rc == SQL_ERR(1213) && i < TRIES; i++) {
+		_cleanup_(completion_clear) struct completion c = { 0 };
+		if (write_all(server, txn, &loaded, condition, &c, err) < 0)
+			return err->code;
 		fd_random_hex(id, 16);
 		struct sql_query_context cx = { .server = server,
-			                        .db = db,
+			                        .db = c.db,
 			                        .user = "root",
 			                        .query_id = id,
 			                        .query_timeout_ms = TIMEOUT_MS,
 			                        .pending_timeout_ms = TIMEOUT_MS };
 		if (sql_load_zone(&cx, data_get_str(message, "update.timezone"), err) < 0)
 			return err->code;
-		const struct sql_insert insert = { .db = db,
-			                           .table = table,
-			                           .query = { buf_cstr(&query), query.len },
+		const struct sql_insert insert = { .db = c.db,
+			                           .table = c.table,
+			                           .columns = (const char *const *)c.columns.v,
+			                           .n = c.columns.n,
+			                           .table_id = c.id,
+			                           .schema = c.schema,
+			                           .query = buf_str(&c.query),
 			                           .changes = true,
 			                           .whole = true,
 			                           .takes = loaded.op,
 			                           .txn = txn,
 			                           .loaded = &loaded };
 		rc = sql_query_insert(&cx, &insert, &rows, err);
-		if (rc != SQL_ERR(1213) || i == TRIES - 1)
-			break;
-		rc = 0;
 	}
 	if (rc == 0 && !meta_txn_committed(server->meta, txn, ret_version))
 		return err_set(err, SQL_ERR(1105), "transaction %lld is not known", (long long)txn);

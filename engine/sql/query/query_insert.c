@@ -39,7 +39,7 @@ static int source_of(const struct insert *in, size_t at, const char *name)
 static int check_names(const struct insert *insert, size_t given, struct err *err)
 {
 	const struct sql_insert *in = insert->rq;
-	size_t want = in->n ? in->n : json_array_size(insert->wanted) + in->takes;
+	size_t want = (in->n ? in->n : json_array_size(insert->wanted)) + in->takes;
 	DATA_EACH(c, in->whole ? NULL : insert->wanted) {
 		if (!json_object_get(c, "generated"))
 			continue;
@@ -192,6 +192,12 @@ static int64_t get_read(const struct sql_query *q, int64_t table)
 	return 0;
 }
 
+static int redefined(const struct sql_insert *in, struct err *err)
+{
+	return err_set(err, SQL_ERR(1213), "Table %s.%s was altered or replaced meanwhile", in->db,
+	               in->table);
+}
+
 static int commit(struct sql_query *q, const struct sql_insert *in,
                   const struct meta_txn_begun *txn, const json_t *answer, struct plan_table *before,
                   uint64_t *ret_rows)
@@ -201,14 +207,19 @@ static int commit(struct sql_query *q, const struct sql_insert *in,
 	json_t *pieces = json_object_get(answer, "rowsets");
 	if (!pieces)
 		pieces = json_object_get(answer, "objects");
-	if (in->subset && !seen)
-		return err_set(q->err, SQL_ERR(1213), "Table %s.%s was replaced meanwhile", in->db,
-		               in->table);
+	const struct plan_table *source = get_seen(q, txn->table, NULL);
+	if ((in->subset || in->table_id || in->partial) && !source)
+		return redefined(in, q->err);
+	if (in->table_id && source->schema != in->schema)
+		return redefined(in, q->err);
 	if (seen && (in->partitions || in->dynamic) &&
 	    sql_partitions_written(in, pieces, seen, q->err) < 0)
 		return q->err->code;
 	DATA_EACH(piece, in->subset && in->subset->mode == SQL_SUBSET_EXACTLY ? pieces : NULL)
 		json_object_set_new(piece, "compacted", json_true());
+	if (in->txn)
+		json_object_set_new(json_array_get(pieces, 0), META_WRITTEN_SCHEMA,
+		                    json_integer(txn->schema));
 	_cleanup_json_ json_t *none = json_array(),
 			      *gone = seen && in->replace ? plan_piece_names(seen) : NULL;
 	int64_t version;
@@ -328,7 +339,9 @@ static int run_insert(const struct sql_query_context *cx, const struct sql_inser
 		rc = begin(&q, insert, &txn);
 	if (rc < 0)
 		return rc;
-	if (insert->replace || insert->changes)
+	if (insert->table_id && (txn.table != insert->table_id || txn.schema != insert->schema))
+		rc = redefined(insert, err);
+	else if (insert->replace || insert->changes)
 		rc = sql_txn_may_change(insert->within, txn.table, insert->partial, err);
 	if (rc == 0 && insert->queues)
 		rc = sql_conflict_wait(&q, &txn);

@@ -98,6 +98,8 @@ struct sql_insert {
 	/* Of a Primary Key or Unique Key table: the query read the rows that it changes (1213 when others were faster); and with takes, its
 	 * last column says 1 where a row goes. */
 	bool changes, takes;
+	/* The table and schema that a generated query was written for (1213 if they differ by now); 0: any. */
+	int64_t table_id, schema;
 	bool queues;                     /* it waits as its label says: query/conflict.h */
 	const struct sql_subset *subset; /* of the table that the query reads; NULL: all files */
 	const char *compaction; /* "base" or "cumulative", for the workers' metrics; or NULL */

@@ -11,6 +11,7 @@
 #include "engine/sql/ddl/volumes.h"
 #include "engine/common/types/defaults.h"
 #include "engine/sql/show/dump.h"
+#include "engine/common/types/parts.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -226,7 +227,8 @@ static void add_names(struct buf *b, char *const *names, size_t n)
 static void add_column_ddl(struct buf *b, const struct meta_column *c)
 {
 	sql_add_name(b, "  ", c->name);
-	(void)buf_addf(b, " %s %s%s%s", c->declared, c->aggregate ? c->aggregate : "",
+	autofree char *declared = types_declared_sql(c->type, c->declared);
+	(void)buf_addf(b, " %s %s%s%s", declared, c->aggregate ? c->aggregate : "",
 	               c->aggregate ? " " : "", c->nullable ? "NULL" : "NOT NULL");
 	if (c->generated) {
 		(void)buf_addf(b, " AS %s", data_text(c->generated, "text"));
