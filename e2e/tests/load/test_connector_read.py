@@ -1,5 +1,6 @@
 """Reads as the Spark and Flink connectors make them. test_connectors.py runs the connectors themselves."""
 import base64
+import datetime
 import decimal
 import http.client
 import json
@@ -59,10 +60,13 @@ def call(stream, method, *fields):
 
 def read(planned, login="root:"):
     assert planned["status"] == 200, planned
-    (user, password), rows = login.split(":"), []
+    (user, password), rows, workers = login.split(":"), [], {}
     for tablet, where in planned["partitions"].items():
-        with socket.create_connection(where["routings"][-1].split(":"), PATIENCE) as link, link.makefile("rwb") as stream:
-            opened = call(stream, "open_scanner", (4, LIST, struct.pack(">biq", I64, 1, int(tablet))), (6, I32, struct.pack(">i", 333)),
+        workers.setdefault(where["routings"][-1], []).append(int(tablet))
+    for worker, ids in workers.items():
+        with socket.create_connection(worker.split(":"), PATIENCE) as link, link.makefile("rwb") as stream:
+            tablets = struct.pack(f">bi{len(ids)}q", I64, len(ids), *ids)
+            opened = call(stream, "open_scanner", (4, LIST, tablets), (6, I32, struct.pack(">i", 333)),
                           (5, TEXT, text(planned["opaqued_query_plan"])), (9, TEXT, text(user)), (10, TEXT, text(password)))
             context, before = (1, TEXT, text(opened[2].decode())), len(rows)
             while not (batch := call(stream, "get_next", context, (2, I64, struct.pack(">q", len(rows) - before))))[2]:
@@ -82,6 +86,13 @@ def test_types(engine):
     engine.sql("""INSERT INTO d.nested (k, j) VALUES (3, parse_json('"5"'))""")
     assert read(plan(engine, "nested", "select * from d.nested")) == [
         (1, ["a", None], [("k", 2)], {"x": 3, "y": [4]}, "[5]"), (2, *[None] * 4), (3, None, None, None, '"5"')]
+
+
+def test_dates_and_decimals_across_batches_and_tablets(engine):
+    engine.sql("CREATE TABLE d.days (k INT, d DATE, a DECIMAL(9, 0), b DECIMAL(18, 0), c DECIMAL(38, 0)) DISTRIBUTED BY HASH (k) BUCKETS 5")
+    engine.sql("INSERT INTO d.days SELECT g, date_add('1960-01-01', g % 9000), -g, -g, -g FROM TABLE(generate_series(0, 19999)) s(g)")
+    assert read(plan(engine, "days", "select * from d.days")) == [
+        (k, str(datetime.date(1960, 1, 1) + datetime.timedelta(k % 9000)), -k, -k, -k) for k in range(20000)]
 
 
 @pytest.mark.parametrize("volume", ["local", "builtin_storage_volume"])

@@ -48,15 +48,25 @@ static bool is_valid(const struct xchg_vector *v, uint32_t row)
 static int convert_text(duckdb_vector from, uint32_t rows, struct buf *bytes, uint32_t *offsets,
                         struct xchg_vector *to, struct err *err)
 {
-	duckdb_string_t *strings = duckdb_vector_get_data(from);
-	buf_reset(bytes);
-	offsets[0] = 0;
+	const duckdb_string_t *strings = duckdb_vector_get_data(from);
+	enum { INLINE = sizeof(strings->value.inlined.inlined) };
+	size_t total = offsets[0] = 0;
 	for (uint32_t i = 0; i < rows; i++) {
-		if (is_valid(to, i) && buf_add(bytes, duckdb_string_t_data(&strings[i]),
-		                               duckdb_string_t_length(strings[i])) < 0)
-			return too_large(err);
-		offsets[i + 1] = (uint32_t)bytes->len;
+		total += is_valid(to, i) ? strings[i].value.inlined.length : 0;
+		offsets[i + 1] = (uint32_t)total;
 	}
+	buf_reset(bytes);
+	char *data = buf_reserve(bytes, total + INLINE);
+	if (!data)
+		return too_large(err);
+	for (uint32_t i = 0; i < rows; i++) {
+		if (offsets[i + 1] - offsets[i] <= INLINE)
+			memcpy(data + offsets[i], strings[i].value.inlined.inlined, INLINE);
+		else
+			memcpy(data + offsets[i], strings[i].value.pointer.ptr,
+			       offsets[i + 1] - offsets[i]);
+	}
+	data[bytes->len = total] = '\0';
 	to->data = (const uint8_t *)buf_cstr(bytes);
 	to->offsets = offsets;
 	return 0;

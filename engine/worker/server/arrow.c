@@ -10,12 +10,20 @@
 enum kind { INT = 2, FLOAT, BINARY, UTF8, BOOL, DECIMAL, LIST = 12, STRUCT, MAP = 17 };
 enum { SCHEMA = 1, RECORD_BATCH = 3, VERSION_5 = 4 };
 
+enum { DATES = 4096, DATE_LEN = 10 };
+
+struct date {
+	uint32_t day;
+	char text[DATE_LEN];
+};
+
 struct node_arrow { /* an array; the root is a struct of the columns */
 	enum kind kind;
 	struct xchg_column column;
 	size_t width, rows, nulls;
 	bool required;
 	struct buf validity, offsets, data;
+	struct date *dates; /* a direct-mapped cache of formatted ones */
 	VEC(struct node_arrow *) children;
 };
 
@@ -81,6 +89,7 @@ void node_arrow_free(struct node_arrow *a)
 	buf_free(&a->validity);
 	buf_free(&a->offsets);
 	buf_free(&a->data);
+	free(a->dates);
 	free(a->column.name);
 	free(a);
 }
@@ -165,8 +174,11 @@ static void add_literal(struct node_arrow *a, struct str literal)
 	end_row(a, valid);
 }
 
-static __int128 number_at(const uint8_t *p, size_t width)
+static inline __int128 number_at(const uint8_t *p, size_t width)
 {
+	int64_t word;
+	if (width == sizeof(word))
+		return *(int64_t *)memcpy(&word, p, sizeof(word));
 	__int128 n = p[width - 1] & 0x80 ? -1 : 0;
 	memcpy(&n, p, width);
 	return n;
@@ -183,30 +195,60 @@ static void add_valid_rows(struct node_arrow *a, size_t n)
 		add_bit(&a->validity, a->rows++, true);
 }
 
-/* Without NULLs, numbers and strings already have Arrow's layout. */
-static void copy_vector(struct node_arrow *a, const struct xchg_vector *v, uint32_t from,
+static void add_strings(struct node_arrow *a, const struct xchg_vector *v, uint32_t from,
                         uint32_t to)
 {
-	size_t start = a->width ? from * a->width : v->offsets[from],
-	       end = a->width ? to * a->width : v->offsets[to];
-	for (uint32_t i = from; !a->width && i < to; i++)
-		(void)buf_add(&a->offsets,
-		              &(uint32_t){ (uint32_t)(a->data.len + v->offsets[i + 1] - start) },
-		              4);
-	(void)buf_add(&a->data, v->data + start, end - start);
-	add_valid_rows(a, to - from);
+	uint32_t ends[XCHG_BLOCK_ROWS], start = v->offsets[from];
+	for (uint32_t i = from; i < to; i++)
+		ends[i - from] = (uint32_t)a->data.len + v->offsets[i + 1] - start;
+	(void)buf_add(&a->offsets, ends, (to - from) * sizeof(*ends));
+	(void)buf_add(&a->data, v->data + start, v->offsets[to] - start);
+}
+
+static void add_dates(struct node_arrow *a, const struct xchg_vector *v, uint32_t from, uint32_t to)
+{
+	uint32_t ends[XCHG_BLOCK_ROWS], day;
+	a->dates = a->dates ? a->dates : xcalloc(DATES, sizeof(*a->dates));
+	for (uint32_t i = from; i < to; i++) {
+		size_t start = a->data.len;
+		memcpy(&day, v->data + i * sizeof(day), sizeof(day));
+		struct date *d = &a->dates[day % DATES];
+		if (d->day == day && *d->text) {
+			(void)buf_add(&a->data, d->text, DATE_LEN);
+		} else if (xchg_cell_text(&a->column, v, i, &a->data) &&
+		           a->data.len == start + DATE_LEN) {
+			d->day = day;
+			memcpy(d->text, a->data.p + start, DATE_LEN);
+		}
+		ends[i - from] = (uint32_t)a->data.len;
+	}
+	(void)buf_add(&a->offsets, ends, (to - from) * sizeof(*ends));
+}
+
+static void add_numbers(struct node_arrow *a, const struct xchg_vector *v, uint32_t from,
+                        uint32_t to)
+{
+	size_t width = xchg_width(&a->column);
+	__int128 wide[XCHG_BLOCK_ROWS];
+	for (uint32_t i = from; width < a->width && i < to; i++)
+		wide[i - from] = number_at(v->data + i * width, width);
+	(void)buf_add(&a->data, width < a->width ? (const void *)wide : v->data + from * width,
+	              (to - from) * a->width);
 }
 
 static void add_vector(struct node_arrow *a, const struct xchg_vector *v, uint32_t from,
                        uint32_t to)
 {
 	size_t width = xchg_width(&a->column);
-	if (!v->validity && (a->kind <= FLOAT || a->column.type == XCHG_VARCHAR)) {
-		copy_vector(a, v, from, to);
+	if (a->width)
+		add_numbers(a, v, from, to);
+	if (!v->validity &&
+	    (a->width || a->column.type == XCHG_VARCHAR || a->column.type == XCHG_DATE)) {
+		if (!a->width)
+			(width ? add_dates : add_strings)(a, v, from, to);
+		add_valid_rows(a, to - from);
 		return;
 	}
-	if (a->kind <= FLOAT)
-		(void)buf_add(&a->data, v->data + from * width, (to - from) * width);
 	for (uint32_t i = from; i < to; i++) {
 		bool valid = !v->validity || v->validity[i / 8] >> i % 8 & 1;
 		if (a->children.n) {
@@ -217,9 +259,6 @@ static void add_vector(struct node_arrow *a, const struct xchg_vector *v, uint32
 		}
 		if (a->kind == BOOL)
 			add_bit(&a->data, a->rows, valid && v->data[i]);
-		else if (a->kind == DECIMAL)
-			(void)buf_add(&a->data,
-			              &(__int128){ number_at(v->data + i * width, width) }, 16);
 		else if (valid && a->column.type == XCHG_TIMESTAMP)
 			add_time(a, (int64_t)number_at(v->data + i * width, width));
 		else if (!a->width)

@@ -59,7 +59,7 @@ static void *serve(void *arg)
 	struct connection *c = arg;
 	struct err err = ERR_INIT;
 	while (serve_call(c, &err) == 0)
-		;
+		node_scanner_prefetch(&c->scanner);
 	node_scanner_close(&c->scanner);
 	c->ended = true;
 	return NULL;

@@ -13,6 +13,7 @@
 enum {
 	BATCH_ROWS = 4096,
 	BATCH_BYTES = 8 * 1024 * 1024,
+	UNCOMPRESSED_BYTES = 128 * 1024 * 1024,
 	TIMEOUT_S = 3600,
 	WAIT_MS = 10,
 	AUTHORIZED_MS = 60000,
@@ -139,6 +140,16 @@ static int run_task(struct node_scanner *s, const struct node_task *task, struct
 	return rc;
 }
 
+/* Compression takes a third of a scan's CPU time, so it is only worth the disk space of a large split. */
+static const char *codec_for(const json_t *input)
+{
+	const json_t *rowsets = data_get(input, "tablets.0.rowsets");
+	int64_t bytes = 0;
+	DATA_EACH(file, rowsets ? rowsets : json_object_get(input, "objects"))
+		bytes += data_get_int(file, "bytes", 0);
+	return bytes > UNCOMPRESSED_BYTES ? "lz4" : "raw";
+}
+
 /* The rows of a split are staged in an unlinked file, so a slow client holds no executor. */
 static int read_split(struct node_scanner *s, json_int_t id, struct err *err)
 {
@@ -149,7 +160,7 @@ static int read_split(struct node_scanner *s, json_int_t id, struct err *err)
 		return err_set(err, -EINVAL, "Tablet %s is not part of the query plan", name);
 	_cleanup_json_ json_t *body = json_pack(
 		"{s:O, s:[O], s:{s:s, s:i, s:s}}", "ast", json_object_get(s->plan, "ast"), "inputs",
-		input, "output", "kind", "exchange", "partitions", 1, "codec", "lz4");
+		input, "output", "kind", "exchange", "partitions", 1, "codec", codec_for(input));
 	struct node_task task = { .body = body,
 		                  .inputs = json_object_get(body, "inputs"),
 		                  .output = json_object_get(body, "output") };
@@ -163,46 +174,61 @@ static int read_split(struct node_scanner *s, json_int_t id, struct err *err)
 	return rc;
 }
 
-/* XCHG_END after the last split. */
-static int next_block(struct node_scanner *s, struct err *err)
+/* XCHG_END after the last split, or after the current one. */
+static int next_block(struct node_scanner *s, bool all_splits, struct err *err)
 {
 	for (s->row = s->block.rows = 0;; s->splits++) {
 		int rc = s->reader ? xchg_reader_next(s->reader, &s->block, err) : XCHG_END;
 		const json_t *split = json_array_get(json_object_get(s->params, SPLITS), s->splits);
-		if (rc != XCHG_END || !split)
-			return rc;
-		if (s->reader)
+		if (rc == XCHG_END && s->reader)
 			xchg_reader_free(TAKE_PTR(s->reader));
+		if (rc != XCHG_END || !split || !all_splits)
+			return rc;
 		if (read_split(s, json_integer_value(split), err) < 0)
 			return err->code;
 	}
 }
 
+static int convert(struct node_scanner *s, bool all_splits, struct err *err)
+{
+	int64_t size = data_get_int(s->params, BATCH_SIZE, 0),
+		limit = data_get_int(s->params, LIMIT, 0),
+		end = s->offset + (size > 0 ? size : BATCH_ROWS);
+	int rc = 0;
+	end = limit > 0 && limit < end ? limit : end;
+	while (s->converted < end && s->bytes < BATCH_BYTES &&
+	       (s->row < s->block.rows || (rc = next_block(s, all_splits, err)) == 0)) {
+		uint32_t n = s->block.rows - s->row < end - s->converted
+		                     ? s->block.rows - s->row
+		                     : (uint32_t)(end - s->converted);
+		s->bytes = node_arrow_add(s->arrow, &s->block, s->row, s->row + n);
+		s->row += n;
+		s->converted += n;
+	}
+	return rc;
+}
+
+/* Starts no split, for which a close_scanner would have to wait. */
+void node_scanner_prefetch(struct node_scanner *s)
+{
+	if (s->reader)
+		(void)convert(s, false, &s->failure);
+}
+
 static int get_next(struct node_scanner *s, const json_t *params, json_t *result, struct err *err)
 {
 	_cleanup_buf_ struct buf stream = BUF_INIT(INT32_MAX / 2);
-	int64_t first = s->offset, size = data_get_int(s->params, BATCH_SIZE, 0),
-		limit = data_get_int(s->params, LIMIT, 0),
-		end = first + (size > 0 ? size : BATCH_ROWS);
-	int rc = 0;
-	if (!s->plan || !data_is(params, "1s", s->id))
+	if (!s->plan || s->failure.code || !data_is(params, "1s", s->id))
 		return err_set(err, -EINVAL, "The scanner is not open on this connection");
-	if (data_get_int(params, "2l", first) != first)
-		return err_set(err, -EINVAL, "The scanner is at offset %lld", (long long)first);
-	if (authorize(s, err) < 0)
+	if (data_get_int(params, "2l", s->offset) != s->offset)
+		return err_set(err, -EINVAL, "The scanner is at offset %lld", (long long)s->offset);
+	if (authorize(s, err) < 0 || convert(s, true, err) < 0)
 		return err->code;
-	end = limit > 0 && limit < end ? limit : end;
-	for (size_t bytes = 0; s->offset < end && bytes < BATCH_BYTES &&
-	                       (s->row < s->block.rows || (rc = next_block(s, err)) == 0);) {
-		uint32_t n = s->block.rows - s->row < end - s->offset ? s->block.rows - s->row
-		                                                      : (uint32_t)(end - s->offset);
-		bytes = node_arrow_add(s->arrow, &s->block, s->row, s->row + n);
-		s->row += n;
-		s->offset += n;
-	}
-	json_object_set_new(result, "2b", json_integer(rc >= 0 && s->offset == first));
-	if (rc < 0 || s->offset == first)
-		return rc < 0 ? rc : 0;
+	json_object_set_new(result, "2b", json_integer(s->converted == s->offset));
+	if (s->converted == s->offset)
+		return 0;
+	s->offset = s->converted;
+	s->bytes = 0;
 	node_arrow_flush(s->arrow, &stream);
 	return stream.overflow ? err_set(err, -E2BIG, "A batch exceeds 1 GB")
 	                       : json_object_set_new(result, "3s",

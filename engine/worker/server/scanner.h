@@ -19,17 +19,20 @@ struct node_scanner {
 	int fd;
 	json_t *params, *plan; /* plan NULL: not open */
 	char id[RPC_ID_LEN + 1];
-	size_t splits; /* begun */
-	int64_t offset;
+	size_t splits;             /* begun */
+	int64_t offset, converted; /* rows that were sent; and with those in `arrow` */
+	size_t bytes;              /* in `arrow` */
 	struct deadline by, authorized;
 	struct xchg_reader *reader;
 	struct xchg_block block;
 	uint32_t row;
 	struct node_arrow *arrow;
-	struct err failure; /* that closed it */
+	struct err failure; /* that closed it, or of a prefetch */
 };
 /* Returns the method's result, as formats/thrift.h has structs. */
 json_t *node_scanner_call(struct node_scanner *s, const char *method, json_t *params);
+/* Converts the next batch while the client decodes the last. */
+void node_scanner_prefetch(struct node_scanner *s);
 void node_scanner_close(struct node_scanner *s);
 
 #endif
