@@ -136,7 +136,7 @@ static void count_end(struct node *n, const struct node_fail *fail, bool ok)
 		atomic_fetch_add(&n->count.tasks_failed, 1);
 }
 
-static int attempt(struct node_run *r, char **ret_text, struct node_fail *fail)
+static int attempt(struct node_run *r, char **ret_text, char **ret_scratch, struct node_fail *fail)
 {
 	struct node *n = r->owner->node;
 	struct err err = ERR_INIT;
@@ -161,6 +161,8 @@ static int attempt(struct node_run *r, char **ret_text, struct node_fail *fail)
 		(void)node_fail_err(fail, &err);
 	else
 		rc = node_run_task(&c, &r->task, ret_text, &r->once);
+	if (rc == 0)
+		*ret_scratch = TAKE_PTR(c.scratch);
 	store_spill_scratch_free(c.scratch);
 	return rc;
 }
@@ -170,12 +172,12 @@ static void run_job(void *arg)
 	struct node_run *r = arg;
 	struct node *n = r->owner->node;
 	struct node_fail fail;
-	char *text = NULL;
-	int rc = attempt(r, &text, &fail);
+	char *text = NULL, *scratch = NULL;
+	int rc = attempt(r, &text, &scratch, &fail);
 	if (rc < 0 && fail.cause == RPC_CAUSE_CROWDED) {
 		log_info("task=%s event=waits_for_memory", r->key);
 		r->task.terms.last_attempt = true;
-		rc = attempt(r, &text, &fail);
+		rc = attempt(r, &text, &scratch, &fail);
 	}
 	if (rc < 0 && atomic_load(&r->late)) {
 		fail = (struct node_fail){ .code = NULL };
@@ -190,6 +192,8 @@ static void run_job(void *arg)
 		log_debug("task=%s code=%s %s", r->key, fail.code, fail.message);
 	count_end(n, &fail, rc == 0);
 	run_end(r, rc == 0 ? text : NULL, &fail);
+	/* After the answer, because removing a directory can take milliseconds. */
+	store_spill_scratch_free(scratch);
 }
 
 void node_tasks_submit(struct node_tasks *t, struct node_task *task, struct http_req *req)
