@@ -302,9 +302,7 @@ int sql_materialized_refresh(struct sql_session *s, const struct sql_statement *
 		return err_set(err, SQL_ERR(1064), "Can not find materialized view '%s.%s'", db,
 		               st->name);
 	if (st->alter != SQL_ALTER_CANCEL)
-		return sql_mv_follow(s->server, r.view, err) == SQL_ERR(1356)
-		               ? err->code
-		               : sql_mv_refresh(&r, err);
+		return sql_mv_refresh(&r, err);
 	sql_task_runs_cancel(s->server->task_runs, r.view);
 	return 0;
 }

@@ -1,6 +1,5 @@
 /* A refresh: one INSERT for each unit that is not fresh, which commits its bookmark too. */
 #include "engine/parser/dialect/mode.h"
-#include "engine/catalog/lake/lake.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/mv/definer.h"
 #include "engine/sql/query/mv_priv.h"
@@ -48,16 +47,24 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 	return rc;
 }
 
-/* What is remembered of external tables is not believed. */
+/* A valid refresh state proves that the query and its tables' schemas are those of the last refresh. */
+static bool is_defined_as_before(const struct rewrite_view *v)
+{
+	bool valid = false;
+	for (size_t i = 0; i < v->units.n; i++)
+		valid |= v->units.v[i].state != REWRITE_STALE;
+	return valid && !v->why && !*ast_str(v->properties, SQL_MV_MISMATCH);
+}
+
+/* The refresher follows changed definitions itself; a statement cannot wait for that. */
 static int open_view(const struct sql_refresh *r, struct rewrite_view *v, struct err *err)
 {
-	int rc = sql_mv_open(r->server, r->view, 0, v, err);
-	if (rc < 0 || !*ast_str(v->properties, SQL_MV_PLACES))
+	struct err why = ERR_INIT;
+	int rc = sql_mv_open(r->server, r->view, 0, true, v, err);
+	if (r->quiet || (rc == 0 && is_defined_as_before(v)) ||
+	    sql_mv_follow(r->server, r->view, &why) != SQL_ERR(1356))
 		return rc;
-	for (size_t i = 0; i < v->def->n_tables; i++)
-		lake_forget(r->server->lake, v->def->tables[i]->id);
-	rewrite_view_clear(v);
-	return sql_mv_open(r->server, r->view, 0, v, err);
+	return err_set(err, why.code, "%s", why.msg);
 }
 
 int sql_mv_refresh(const struct sql_refresh *r, struct err *err)

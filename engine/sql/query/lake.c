@@ -177,6 +177,8 @@ int sql_lake_table(void *arg, const char *db, const char *name, struct plan_tabl
 	if (rc < 0)
 		return rc;
 	struct lake_name called = sql_external_name(x);
+	if (q->uncached)
+		lake_forget(x->server->lake, lake_id(&called));
 	called.version = data_get_str(when, "0");
 	called.at_ts = data_get_int(when, "0", 0);
 	x->m.wait = (struct s3_wait){ .by = deadline_min(x->m.wait.by,

@@ -32,8 +32,8 @@ json_t *sql_mv_types(const struct plan_query *def)
 	return json_string(buf_cstr(&all));
 }
 
-int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, struct rewrite_view *ret,
-                struct err *err)
+int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, bool uncached,
+                struct rewrite_view *ret, struct err *err)
 {
 	meta_rdlock(server->meta);
 	const struct meta_table *t = meta_table_by_id(server->meta, id);
@@ -47,6 +47,7 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, struct re
 	struct sql_query_context cx = sql_mv_context(server, ret->properties);
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = &cx, .err = err };
 	cx.modes |= modes;
+	q.uncached = uncached;
 	int rc = sql_query_normalise(&q, str_of(ast_str(ret->properties, META_MATERIALIZED)));
 	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
 		return rc;
@@ -149,10 +150,10 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		    sql_may_read(q->cx->session, ast_str(one, "db"), ast_str(one, "name"), &err) <
 		            0)
 			continue;
-		const char *why =
-			sql_mv_open(q->cx->server, data_get_int(one, "id", 0), 0, &c.v, &err) < 0
-				? "its query fails"
-				: judge(q, &c);
+		const char *why = sql_mv_open(q->cx->server, data_get_int(one, "id", 0), 0, false,
+		                              &c.v, &err) < 0
+		                          ? "its query fails"
+		                          : judge(q, &c);
 		if (c.v.stored)
 			vec_push(&q->views.versions,
 			         ((struct coord_version){ c.v.stored->id, c.v.stored->version }));

@@ -127,12 +127,16 @@ int sql_query_parse(struct sql_query *q)
 static int optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
                     struct err *err)
 {
-	return exec_plan(arg, ddl, ast, ret_plan, err);
+	const struct sql_query *q = arg;
+	bool repeats = q->step && !q->momentary && !q->is_volatile;
+	return (repeats ? sql_mv_optimise : exec_plan)(q->cx->server->parser, ddl, ast, ret_plan,
+	                                               err);
 }
 
 static int count(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err)
 {
-	return exec_count(arg, inputs, sql, ret, err);
+	const struct sql_query *q = arg;
+	return exec_count(q->cx->server->parser, inputs, sql, ret, err);
 }
 
 static int bind_tables(struct sql_query *q, bool defers)
@@ -223,7 +227,7 @@ static int plan(struct sql_query *q)
 		                 .one_writer = q->output && sql_query_has_one_writer(q),
 		                 .auto_increment = q->auto_increment,
 		                 .optimise = q->whole ? NULL : optimise,
-		                 .optimise_arg = cx->server->parser,
+		                 .optimise_arg = q,
 		                 .count = count,
 		                 .terms = sql_query_exchange(q),
 		                 .stats = cx->server->stats,

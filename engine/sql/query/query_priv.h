@@ -26,6 +26,7 @@ struct sql_query {
 	json_t *ast;           /* allowed, not bound */
 	struct plan_query *bound;
 	VEC(struct sql_external *) externals; /* its tables of other catalogs */
+	bool uncached;                        /* their metadata is read again at each binding */
 	bool renewed;                         /* their metadata was, after a failure */
 	bool *large;                          /* by column of the result: see sql/result/result.h */
 	struct sql_mv_step *step;             /* of a refresh, or NULL */
@@ -114,6 +115,9 @@ int sql_query_bind(struct sql_query *q); /* its first half */
 /* mv_rewrite.c, mv_refresh.c: of a bound query. */
 void sql_query_rewrite(struct sql_query *q);
 int sql_mv_step_plan(struct sql_query *q);
+/* exec_plan() with a cache, for deterministic statements. */
+int sql_mv_optimise(struct exec *parser, const json_t *ddl, const json_t *ast, json_t **ret_plan,
+                    struct err *err);
 int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part);
 
 /* query_terms.c. Of a planned query: chooses its group, and refuses it when that does. */
