@@ -37,7 +37,8 @@ def engine():
     limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (1000, limits[1]))
     try:
-        with Engine(fe_conf="num_cores = 4\n", worker_conf="roost_slots = 1024\nmem_limit = 256M\nroost_spill_limit = 1M\n") as e:
+        with Engine(fe_conf="num_cores = 4\nprofile_info_reserved_num = 3\ntask_runs_concurrency = 1\n",
+                    worker_conf="roost_slots = 1024\nmem_limit = 256M\nroost_spill_limit = 1M\n") as e:
             yield e
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, limits)
@@ -71,6 +72,26 @@ def test_a_busy_parser_holds_up_only_its_own_statement(engine):
         finally:
             os.kill(first, signal.SIGCONT)
     assert [q.result() for q in queries] == [((7,),)] * 2
+
+
+def test_the_number_of_profiles_is_a_setting(engine):
+    for rows in range(1, 6):
+        engine.sql(GROUPS.format(rows), init_command="SET enable_profile = true")
+    engine.wait("three are left", lambda: len(engine.sql("SHOW PROFILELIST")) == 3)
+
+
+def test_the_number_of_running_tasks_is_a_setting(engine):
+    def states():
+        return dict(engine.sql("SELECT state, count(*) FROM information_schema.task_runs GROUP BY 1"))
+
+    engine.sql("CREATE DATABASE tasks")
+    for i in range(3):
+        engine.sql(f"SUBMIT TASK t{i} AS CREATE TABLE t{i} AS SELECT count(*) n FROM range(1000000000000) WHERE range % 7 = 8",
+                   database="tasks")
+    engine.wait("one runs", lambda: states() == {"RUNNING": 1, "PENDING": 2})
+    for i in (2, 1, 0):
+        engine.sql(f"DROP TASK t{i}")
+    engine.wait("it ends", lambda: not engine.sql("SHOW RUNNING QUERIES"))
 
 
 def test_the_spill_limit_is_enforced(engine):

@@ -100,7 +100,8 @@ static void queue(struct stats *s, struct slot *slot, bool asked)
 /* Makes room: the one that was used longest ago goes. */
 static void bound(struct stats *s)
 {
-	while (s->kept > s->tables_max || (s->columns > STATS_COLUMNS_MAX && s->kept > 1)) {
+	size_t scale = (s->tables_max + STATS_TABLES_MAX - 1) / STATS_TABLES_MAX;
+	while (s->kept > s->tables_max || (s->columns > scale * STATS_COLUMNS_MAX && s->kept > 1)) {
 		struct slot *oldest = NULL;
 		size_t at = 0;
 		void *value = NULL;

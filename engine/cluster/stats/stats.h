@@ -4,7 +4,7 @@
  * merged in the background, right after a load has committed and when a query first meets a table, and kept in memory.
  * Of a table with very many pieces only some are asked for, and the rest is estimated.
  * Thread: safe; one thread of its own. stats_get() may be called with meta's read lock held.
- * Limits: STATS_TABLES_MAX tables and STATS_COLUMNS_MAX columns in all; the one that was used longest ago goes first. */
+ * Limits: STATS_TABLES_MAX tables and STATS_COLUMNS_MAX columns, scaled by tables_max; the one that was used longest ago goes first. */
 #ifndef ROOST_ENGINE_STATS_STATS_H
 #define ROOST_ENGINE_STATS_STATS_H
 

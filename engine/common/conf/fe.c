@@ -38,6 +38,8 @@ static int read_numbers(struct conf_fe *c, struct err *err)
 		{ "edit_log_port", 9010, 0, 65535, &c->edit_log_port },
 		{ "num_cores", 0, 0, CONF_CORES_MAX, &c->cores },
 		{ "qe_max_connection", 4096, 1, 100000, &c->max_connections },
+		{ "task_runs_concurrency", 0, 0, 10000, &c->tasks },
+		{ "profile_info_reserved_num", 500, 0, 1000000, &c->profiles },
 		{ "query_timeout", 0, 1, 259200, &c->query_timeout_s },
 		{ "query_queue_pending_timeout_second", 0, 1, 259200, &c->pending_timeout_s },
 		{ "min_graceful_exit_time_second", 15, 0, 3600, &c->min_grace_s },

@@ -51,7 +51,8 @@ struct conf_fe {
 	struct tls_node tls;
 	int64_t https_port; /* 0: none */
 	int64_t cores;      /* num_cores; 0: the cgroup's limit */
-	int64_t max_connections;
+	int64_t max_connections, profiles;
+	int64_t tasks;                              /* 0: by the CPUs */
 	int64_t query_timeout_s, pending_timeout_s; /* 0: not given */
 	int64_t min_grace_s, max_grace_s;
 	int64_t stale_s;                      /* -1: not given */

@@ -28,6 +28,8 @@ struct conf_sizes conf_sizes_for(int64_t cores, int64_t memory)
 		.planners = within(usable + 1, 3, 128),
 		/* A parser process may grow to 640 MiB. */
 		.parsers = within(smaller(usable / 2, memory / (2 * GIB)), 1, 32),
+		.tasks = within(usable, 8, 128),
+		.cache_scale = within(memory / (4 * GIB), 1, 16),
 	};
 }
 

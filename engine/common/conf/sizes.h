@@ -17,6 +17,9 @@ struct conf_sizes {
 	unsigned idle_clients; /* kept for reuse: to other nodes, and as many to object storage */
 	/* FEs. */
 	unsigned planners, parsers;
+	unsigned tasks; /* of SUBMIT TASK, at once */
+	unsigned
+		cache_scale; /* multiplies the capacities of the plan, result and statistics caches */
 };
 
 /* Memory, volume and the result are in bytes. */

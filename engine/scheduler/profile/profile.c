@@ -22,16 +22,20 @@ struct kept {
 struct profiles {
 	pthread_mutex_t lock;
 	struct profile_run *live;
-	struct kept ring[PROFILE_KEPT_MAX];
+	struct kept *ring;
+	size_t capacity, bytes_max;
 	size_t first, n; /* of the ring: the oldest, how many */
 	size_t bytes;
 	struct profile_fallback fallbacks[PROFILE_FALLBACKS_MAX];
 	size_t n_fallbacks;
 };
 
-struct profiles *profile_open(void)
+struct profiles *profile_open(size_t capacity)
 {
 	struct profiles *p = xcalloc(1, sizeof(*p));
+	p->capacity = capacity;
+	p->bytes_max = (capacity + PROFILE_KEPT_MAX - 1) / PROFILE_KEPT_MAX * PROFILE_BYTES_MAX;
+	p->ring = xcalloc(capacity + 1, sizeof(*p->ring));
 	pthread_mutex_init(&p->lock, NULL);
 	return p;
 }
@@ -42,7 +46,7 @@ static void drop_oldest(struct profiles *p)
 	p->bytes -= k->size;
 	free(k->text);
 	*k = (struct kept){ 0 };
-	p->first = (p->first + 1) % PROFILE_KEPT_MAX;
+	p->first = (p->first + 1) % p->capacity;
 	p->n--;
 }
 
@@ -53,6 +57,7 @@ void profile_close(struct profiles *p)
 	while (p->n)
 		drop_oldest(p);
 	pthread_mutex_destroy(&p->lock);
+	free(p->ring);
 	free(p);
 }
 
@@ -185,9 +190,13 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 
 static void keep(struct profiles *p, const struct kept *k)
 {
-	while (p->n && (p->n == PROFILE_KEPT_MAX || p->bytes + k->size > PROFILE_BYTES_MAX))
+	if (!p->capacity) {
+		free(k->text);
+		return;
+	}
+	while (p->n && (p->n == p->capacity || p->bytes + k->size > p->bytes_max))
 		drop_oldest(p);
-	p->ring[(p->first + p->n++) % PROFILE_KEPT_MAX] = *k;
+	p->ring[(p->first + p->n++) % p->capacity] = *k;
 	p->bytes += k->size;
 }
 
@@ -263,7 +272,7 @@ char *profile_text(struct profiles *p, const char *query_id)
 		text = document(r, &row, NULL, r->stages);
 	}
 	for (size_t i = p->n; i-- > 0 && !text;) {
-		const struct kept *k = &p->ring[(p->first + i) % PROFILE_KEPT_MAX];
+		const struct kept *k = &p->ring[(p->first + i) % p->capacity];
 		if (strcmp(k->row.query_id, id) == 0)
 			text = xstrdup(k->text);
 	}
@@ -282,11 +291,23 @@ bool profile_is_of(struct profiles *p, const char *query_id, const char *user)
 	for (const struct profile_run *r = p->live; r; r = r->next)
 		is = is || (strcmp(r->query_id, id) == 0 && strcmp(r->user, user) == 0);
 	for (size_t i = 0; i < p->n; i++) {
-		const struct profile_row *row = &p->ring[(p->first + i) % PROFILE_KEPT_MAX].row;
+		const struct profile_row *row = &p->ring[(p->first + i) % p->capacity].row;
 		is = is || (strcmp(row->query_id, id) == 0 && strcmp(row->user, user) == 0);
 	}
 	pthread_mutex_unlock(&p->lock);
 	return is;
+}
+
+size_t profile_count(struct profiles *p)
+{
+	if (!p)
+		return 0;
+	pthread_mutex_lock(&p->lock);
+	size_t n = p->n;
+	for (const struct profile_run *r = p->live; r; r = r->next)
+		n++;
+	pthread_mutex_unlock(&p->lock);
+	return n;
 }
 
 size_t profile_list(struct profiles *p, int which, struct profile_row *out, size_t max)
@@ -299,7 +320,7 @@ size_t profile_list(struct profiles *p, int which, struct profile_row *out, size
 	for (; r && n < max; r = r->next)
 		fill_row(r, phases[atomic_load(&r->phase)], r->stages, &out[n++]);
 	for (size_t i = which & PROFILE_ENDED ? p->n : 0; i-- > 0 && n < max;)
-		out[n++] = p->ring[(p->first + i) % PROFILE_KEPT_MAX].row;
+		out[n++] = p->ring[(p->first + i) % p->capacity].row;
 	pthread_mutex_unlock(&p->lock);
 	return n;
 }

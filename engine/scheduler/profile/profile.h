@@ -1,7 +1,7 @@
 /* Profiles of queries: of those that run, and of the last that ended.
  *
  * Thread: safe. A query's struct profile_run lies in its session's frame and is that thread's, but for what is read under the
- * lock here. Limits: PROFILE_KEPT_MAX profiles and PROFILE_BYTES_MAX of them; the oldest go first.
+ * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_KEPT_MAX of them; the oldest go first.
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
  * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
  * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored}…], cost: {gets, puts, hedged, bytes_read,
@@ -27,7 +27,8 @@ enum {
 };
 
 struct profiles;
-struct profiles *profile_open(void);
+struct profiles *profile_open(size_t capacity);
+size_t profile_count(struct profiles *p); /* live and retained */
 void profile_close(struct profiles *p);
 
 enum profile_phase {

@@ -14,7 +14,7 @@
 
 static int setup(void **state)
 {
-	*state = profile_open();
+	*state = profile_open(PROFILE_KEPT_MAX);
 	return 0;
 }
 

@@ -114,7 +114,7 @@ static int start_ground(struct fe *fe, struct err *err)
 	int rc = conf_fe_token(&fe->conf, &fe->token_file, err);
 	if (rc == 0)
 		rc = open_catalog(fe, err);
-	fe->profiles = profile_open();
+	fe->profiles = profile_open((size_t)fe->conf.profiles);
 	if (rc == 0)
 		rc = admit_new(&fe->admit, err);
 	if (rc < 0)
@@ -138,7 +138,9 @@ static int start_stats(struct fe *fe, struct err *err)
 	const struct stats_config config = { .meta = fe->meta,
 		                             .cluster = fe->cluster,
 		                             .s3_json = fe->conf.s3_json,
-		                             .dir = fe->stats_dir };
+		                             .dir = fe->stats_dir,
+		                             .tables_max = (size_t)STATS_TABLES_MAX *
+		                                           conf_fe_sizes(&fe->conf).cache_scale };
 	return stats_start(&config, &fe->stats, err);
 }
 
@@ -212,6 +214,7 @@ static struct cache *open_cache(const struct fe *fe)
 
 static int start_sql(struct fe *fe, struct err *err)
 {
+	const struct conf_sizes sizes = conf_fe_sizes(&fe->conf);
 	const char *const reads[] = { fe->stats_dir, NULL }; /* samples, for the planner */
 	struct exec_config parser = { .mode = EXEC_PARSER,
 		                      .concurrency = (int)conf_fe_sizes(&fe->conf).parsers,
@@ -234,38 +237,37 @@ static int start_sql(struct fe *fe, struct err *err)
 		rc = coord_new(&coord, &fe->coord, err);
 	if (rc < 0)
 		return rc;
-	fe->sql =
-		(struct sql_server){ .meta = fe->meta,
-		                     .cluster = fe->cluster,
-		                     .admit = fe->admit,
-		                     .parser = fe->parser,
-		                     .coord = fe->coord,
-		                     .stats = fe->stats,
-		                     .fe_host = fe->conf.fe_host,
-		                     .http_port = (int)fe->conf.http_port,
-		                     .rpc_port = (int)fe->conf.rpc_port,
-		                     .query_port = (int)fe->conf.query_port,
-		                     .edit_log_port = (int)fe->conf.edit_log_port,
-		                     .start_ts = clock_real_ms(),
-		                     .version = SERVER_VERSION,
-		                     .s3_json = fe->conf.s3_json,
-		                     .s3_path = fe->conf.s3_path,
-		                     .bucket_folder = fe->conf.bucket_folder,
-		                     .meta_dir = fe->conf.meta_dir,
-		                     .everywhere_rows = fe->conf.everywhere_rows,
-		                     .shared_data = fe->conf.shared_data,
-		                     .validate_password = fe->conf.validate_password,
-		                     .no_password_reuse = !fe->conf.password_reuse,
-		                     .trash_ms = fe->conf.trash_s * 1000,
-		                     .history = admit_history_new(),
-		                     .planning = admit_gate_new(conf_fe_sizes(&fe->conf).planners),
-		                     .cache = open_cache(fe),
-		                     .kept = sql_kept_new(),
-		                     .task_runs = sql_task_runs_new(),
-		                     .lake = lake_new(),
-		                     .plans = sql_plans_new(),
-		                     .results = sql_results_new(),
-		                     .profiles = fe->profiles };
+	fe->sql = (struct sql_server){ .meta = fe->meta,
+		                       .cluster = fe->cluster,
+		                       .admit = fe->admit,
+		                       .parser = fe->parser,
+		                       .coord = fe->coord,
+		                       .stats = fe->stats,
+		                       .fe_host = fe->conf.fe_host,
+		                       .http_port = (int)fe->conf.http_port,
+		                       .rpc_port = (int)fe->conf.rpc_port,
+		                       .query_port = (int)fe->conf.query_port,
+		                       .edit_log_port = (int)fe->conf.edit_log_port,
+		                       .start_ts = clock_real_ms(),
+		                       .version = SERVER_VERSION,
+		                       .s3_json = fe->conf.s3_json,
+		                       .s3_path = fe->conf.s3_path,
+		                       .bucket_folder = fe->conf.bucket_folder,
+		                       .meta_dir = fe->conf.meta_dir,
+		                       .everywhere_rows = fe->conf.everywhere_rows,
+		                       .shared_data = fe->conf.shared_data,
+		                       .validate_password = fe->conf.validate_password,
+		                       .no_password_reuse = !fe->conf.password_reuse,
+		                       .trash_ms = fe->conf.trash_s * 1000,
+		                       .history = admit_history_new(),
+		                       .planning = admit_gate_new(sizes.planners),
+		                       .cache = open_cache(fe),
+		                       .kept = sql_kept_new(),
+		                       .task_runs = sql_task_runs_new(),
+		                       .lake = lake_new(),
+		                       .plans = sql_plans_new(sizes.cache_scale),
+		                       .results = sql_results_new(sizes.cache_scale),
+		                       .profiles = fe->profiles };
 	if (fe->conf.audit_dir)
 		rc = sql_audit_open(fe->conf.audit_dir, 0, (int)fe->conf.audit_kept, &fe->sql.audit,
 		                    err);
@@ -276,7 +278,8 @@ static int start_sql(struct fe *fe, struct err *err)
 	fe->reclaim = backup_reclaim_start(fe->meta, fe->cluster, fe->backup,
 	                                   retains ? (struct backup_place){ 0 } : place_of(fe));
 	fe->refresher = sql_refresher_start(&fe->sql);
-	fe->tasks = sql_tasks_start(&fe->sql);
+	fe->tasks =
+		sql_tasks_start(&fe->sql, fe->conf.tasks ? (size_t)fe->conf.tasks : sizes.tasks);
 	return start_wire(fe, err);
 }
 

@@ -138,8 +138,9 @@ static json_t *queries_json(struct front *f, bool sql, const char *only)
 /* Those that have a profile. */
 static json_t *ended_json(struct front *f, bool sql, const char *only, size_t max)
 {
-	autofree struct profile_row *rows = xcalloc(PROFILE_KEPT_MAX, sizeof(*rows));
-	size_t n = profile_list(f->config.profiles, PROFILE_ENDED, rows, PROFILE_KEPT_MAX);
+	size_t most = only ? profile_count(f->config.profiles) : max;
+	autofree struct profile_row *rows = xcalloc(most + 1, sizeof(*rows));
+	size_t n = profile_list(f->config.profiles, PROFILE_ENDED, rows, most);
 	json_t *list = json_array();
 	for (size_t i = 0; i < n && json_array_size(list) < max; i++) {
 		if (only && strcmp(only, rows[i].user) != 0)

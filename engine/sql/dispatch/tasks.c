@@ -22,7 +22,8 @@ struct sql_tasks {
 	struct sql_jobs *loads;
 	pthread_t thread;
 	atomic_bool stop;
-	struct run runs[SQL_TASK_THREADS];
+	size_t concurrency;
+	struct run runs[];
 };
 
 /* is: stolen; NULL: it is dropped. */
@@ -136,7 +137,7 @@ static bool is_waiting(void *arg, const json_t *d)
 	const struct sql_tasks *t = arg;
 	if (data_get(d, "is.ended"))
 		return false;
-	for (size_t i = 0; i < SQL_TASK_THREADS; i++)
+	for (size_t i = 0; i < t->concurrency; i++)
 		if (json_equal(data_get(t->runs[i].task, "id"), data_get(d, "id")))
 			return false;
 	return true;
@@ -165,7 +166,7 @@ static void start(struct sql_tasks *t, size_t idle)
 static size_t reap(struct sql_tasks *t, bool *ret_any)
 {
 	size_t idle = 0;
-	for (struct run *r = t->runs; r < t->runs + SQL_TASK_THREADS; r++) {
+	for (struct run *r = t->runs; r < t->runs + t->concurrency; r++) {
 		if (r->task && r->ended) {
 			json_decref(TAKE_PTR(r->task));
 			*ret_any = true;
@@ -217,14 +218,15 @@ static void *dispatch(void *arg)
 		expire(t, SQL_TASK);
 		expire(t, SQL_TEMPORARY);
 	}
-	while (reap(t, &news) < SQL_TASK_THREADS)
+	while (reap(t, &news) < t->concurrency)
 		clock_sleep_ms(LOOK_MS);
 	return NULL;
 }
 
-struct sql_tasks *sql_tasks_start(struct sql_server *server)
+struct sql_tasks *sql_tasks_start(struct sql_server *server, size_t concurrency)
 {
-	struct sql_tasks *t = xcalloc(1, sizeof(*t));
+	struct sql_tasks *t = xcalloc(1, sizeof(*t) + concurrency * sizeof(*t->runs));
+	t->concurrency = concurrency;
 	t->server = *server;
 	t->server.connections = NULL;
 	t->loads = sql_jobs_start(&t->server, sql_session_run);

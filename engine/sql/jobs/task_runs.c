@@ -117,9 +117,9 @@ void sql_task_run_end(struct sql_task_runs *t, uint64_t run, const struct err *f
 /* Of a query that runs, from 0 to 1. */
 static double part_done(const struct sql_server *server, const char *query_id)
 {
-	autofree struct profile_row *live = xreallocarray(NULL, PROFILE_KEPT_MAX, sizeof(*live));
-	for (size_t i = profile_list(server->profiles, PROFILE_LIVE, live, PROFILE_KEPT_MAX);
-	     i-- > 0;)
+	size_t most = profile_count(server->profiles);
+	autofree struct profile_row *live = xreallocarray(NULL, most + 1, sizeof(*live));
+	for (size_t i = profile_list(server->profiles, PROFILE_LIVE, live, most); i-- > 0;)
 		if (live[i].tasks && strcmp(live[i].query_id, query_id) == 0)
 			return (double)live[i].done / (double)live[i].tasks;
 	return 0;

@@ -2,7 +2,7 @@
  *
  * TASK: {user, made, roles?, db, variables, user_variables, steps:[statement…], state, done, rows, created, expires, ended?, error?,
  *   code?, query_id?, unsafe? (a step has begun that cannot be repeated)}. A TEMPORARY one is called by its database's id: {db, db_id, expires}.
- * Thread: safe. Limits: SQL_TASK_THREADS run at once; META_DEFINITIONS_MAX of each. */
+ * Thread: safe. Limits: `concurrency` run at once; META_DEFINITIONS_MAX of each. */
 #ifndef ROOST_ENGINE_SQL_TASKS_H
 #define ROOST_ENGINE_SQL_TASKS_H
 
@@ -13,7 +13,7 @@
 #define SQL_TASK "task"
 #define SQL_TEMPORARY "temporary database"
 #define SQL_MADE_BY "roost.made_by" /* property of a table: the label of the step that created it */
-enum { SQL_TASK_THREADS = 8, SQL_TASK_TTL_S = 86400 };
+enum { SQL_TASK_TTL_S = 86400 };
 
 bool sql_task_is_own(void *session, const json_t *definition);
 /* owner.c: the fields from user to user_variables, and a new session with them. */
@@ -21,7 +21,7 @@ json_t *sql_owner_of(const struct sql_session *s);
 struct sql_session *sql_owner_session(struct sql_server *server, const json_t *owner);
 
 struct sql_tasks;
-struct sql_tasks *sql_tasks_start(struct sql_server *server);
+struct sql_tasks *sql_tasks_start(struct sql_server *server, size_t concurrency);
 void sql_tasks_stop(struct sql_tasks *t); /* NULL is fine */
 
 #endif

@@ -9,6 +9,7 @@
 struct sql_plans {
 	pthread_mutex_t lock;
 	struct map *by_key;
+	size_t capacity;
 	uint64_t clock;
 };
 
@@ -29,10 +30,11 @@ static void drop(void *p)
 	sql_plan_drop(p);
 }
 
-struct sql_plans *sql_plans_new(void)
+struct sql_plans *sql_plans_new(unsigned scale)
 {
 	struct sql_plans *p = xcalloc(1, sizeof(*p));
 	(void)pthread_mutex_init(&p->lock, NULL);
+	p->capacity = (size_t)scale * SQL_PLANS_MAX;
 	p->by_key = map_new(drop);
 	return p;
 }
@@ -69,7 +71,7 @@ static void make_room(struct sql_plans *p)
 	autofree char *oldest = NULL;
 	uint64_t used = UINT64_MAX;
 	void *value;
-	if (map_count(p->by_key) < SQL_PLANS_MAX)
+	if (map_count(p->by_key) < p->capacity)
 		return;
 	for (size_t at = 0; map_next(p->by_key, &at, &key, &value);) {
 		const struct sql_plan *one = value;

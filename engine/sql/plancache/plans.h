@@ -38,7 +38,7 @@ struct sql_plan {
 void sql_plan_drop(struct sql_plan *p); /* NULL is fine */
 
 struct sql_plans;
-struct sql_plans *sql_plans_new(void);
+struct sql_plans *sql_plans_new(unsigned scale); /* multiplies SQL_PLANS_MAX */
 void sql_plans_free(struct sql_plans *p);
 /* The caller is a user of what it gets; NULL: none, or too old. */
 struct sql_plan *sql_plans_get(struct sql_plans *p, const char *key);

@@ -18,7 +18,7 @@ static void put(struct sql_plans *p, const char *key, const char *column)
 static void a_plan_outlives_its_place_while_it_is_used(void **state)
 {
 	(void)state;
-	_cleanup_(sql_plans_freep) struct sql_plans *p = sql_plans_new();
+	_cleanup_(sql_plans_freep) struct sql_plans *p = sql_plans_new(1);
 	assert_null(sql_plans_get(p, "q"));
 	put(p, "q", "a");
 	struct sql_plan *mine = sql_plans_get(p, "q");
@@ -35,15 +35,15 @@ static void a_plan_outlives_its_place_while_it_is_used(void **state)
 static void the_one_used_longest_ago_makes_room(void **state)
 {
 	(void)state;
-	_cleanup_(sql_plans_freep) struct sql_plans *p = sql_plans_new();
+	_cleanup_(sql_plans_freep) struct sql_plans *p = sql_plans_new(2);
 	char key[16];
-	for (int i = 0; i < SQL_PLANS_MAX; i++) {
+	for (int i = 0; i < 2 * SQL_PLANS_MAX; i++) {
 		(void)snprintf(key, sizeof(key), "%d", i);
 		put(p, key, key);
 	}
 	sql_plan_drop(sql_plans_get(p, "0"));
 	put(p, "new", "x");
-	assert_int_equal(sql_plans_count(p), SQL_PLANS_MAX);
+	assert_int_equal(sql_plans_count(p), 2 * SQL_PLANS_MAX);
 	assert_null(sql_plans_get(p, "1"));
 	for (size_t i = 0; i < 2; i++) {
 		struct sql_plan *kept = sql_plans_get(p, i ? "new" : "0");

@@ -2,14 +2,17 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/base/map.h"
+#include "lib/base/str.h"
 
 struct sql_results {
 	pthread_mutex_t lock;
 	struct map *by_key;
-	size_t bytes;
-	uint64_t clock, hits;
+	TAILQ_HEAD(, sql_result) by_use; /* least recently used first */
+	size_t bytes, capacity;
+	uint64_t hits;
 };
 
 void sql_result_drop(struct sql_result *r)
@@ -22,6 +25,7 @@ void sql_result_drop(struct sql_result *r)
 	free(r->large);
 	free(r->versions);
 	free(r->rows);
+	free(r->key);
 	free(r);
 }
 
@@ -30,10 +34,12 @@ static void drop(void *p)
 	sql_result_drop(p);
 }
 
-struct sql_results *sql_results_new(void)
+struct sql_results *sql_results_new(unsigned scale)
 {
 	struct sql_results *r = xcalloc(1, sizeof(*r));
 	(void)pthread_mutex_init(&r->lock, NULL);
+	TAILQ_INIT(&r->by_use);
+	r->capacity = (size_t)scale * SQL_RESULTS_BYTES;
 	r->by_key = map_new(drop);
 	return r;
 }
@@ -53,7 +59,8 @@ struct sql_result *sql_results_get(struct sql_results *r, const char *key)
 	struct sql_result *found = map_get(r->by_key, key);
 	if (found) {
 		atomic_fetch_add(&found->users, 1);
-		found->used = ++r->clock;
+		TAILQ_REMOVE(&r->by_use, found, by_use);
+		TAILQ_INSERT_TAIL(&r->by_use, found, by_use);
 	}
 	(void)pthread_mutex_unlock(&r->lock);
 	return found;
@@ -66,42 +73,37 @@ void sql_results_hit(struct sql_results *r)
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
-/* With the lock held. */
-static void forget(struct sql_results *r, const char *key)
+/* The key, which is stored twice, is often far larger than the rows. */
+static size_t size_of(const struct sql_result *one)
 {
-	const struct sql_result *one = map_get(r->by_key, key);
-	if (!one)
-		return;
-	r->bytes -= one->len;
-	map_del(r->by_key, key);
+	size_t bytes = sizeof(*one) + one->len + 2 * strlen(one->key) +
+	               one->n_versions * sizeof(*one->versions);
+	for (size_t i = 0; i < one->n_names; i++)
+		bytes += sizeof(char *) + str_of(one->names[i]).len;
+	return bytes;
 }
 
-static void forget_oldest(struct sql_results *r)
+/* With the lock held. */
+static void forget(struct sql_results *r, struct sql_result *one)
 {
-	const char *key;
-	autofree char *oldest = NULL;
-	uint64_t used = UINT64_MAX;
-	void *value;
-	for (size_t at = 0; map_next(r->by_key, &at, &key, &value);) {
-		const struct sql_result *one = value;
-		if (one->used >= used)
-			continue;
-		used = one->used;
-		free(oldest);
-		oldest = xstrdup(key);
-	}
-	if (oldest)
-		forget(r, oldest);
+	if (!one)
+		return;
+	r->bytes -= size_of(one);
+	TAILQ_REMOVE(&r->by_use, one, by_use);
+	autofree char *key = TAKE_PTR(one->key);
+	map_del(r->by_key, key);
 }
 
 void sql_results_put(struct sql_results *r, const char *key, struct sql_result *result)
 {
+	result->key = xstrdup(key);
+	size_t bytes = size_of(result);
 	(void)pthread_mutex_lock(&r->lock);
-	forget(r, key);
-	while (r->bytes + result->len > SQL_RESULTS_BYTES && map_count(r->by_key) > 0)
-		forget_oldest(r);
-	result->used = ++r->clock;
-	r->bytes += result->len;
+	forget(r, map_get(r->by_key, key));
+	while (r->bytes + bytes > r->capacity && !TAILQ_EMPTY(&r->by_use))
+		forget(r, TAILQ_FIRST(&r->by_use));
+	TAILQ_INSERT_TAIL(&r->by_use, result, by_use);
+	r->bytes += bytes;
 	map_put(r->by_key, key, result);
 	(void)pthread_mutex_unlock(&r->lock);
 }

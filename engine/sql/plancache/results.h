@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "engine/scheduler/coord/dag.h"
 
@@ -27,12 +28,14 @@ struct sql_result {
 	struct coord_version *versions; /* of its tables */
 	size_t n_versions;
 	int64_t shaped; /* meta_last_shaped() when it was planned */
-	uint64_t used;  /* the room's own */
+	/* The cache's own. */
+	char *key;
+	TAILQ_ENTRY(sql_result) by_use;
 };
 void sql_result_drop(struct sql_result *r); /* NULL is fine */
 
 struct sql_results;
-struct sql_results *sql_results_new(void);
+struct sql_results *sql_results_new(unsigned scale); /* multiplies SQL_RESULTS_BYTES */
 void sql_results_free(struct sql_results *r);
 /* The caller is a user of what it gets, whose tables it looks at; NULL: none. */
 struct sql_result *sql_results_get(struct sql_results *r, const char *key);

@@ -27,8 +27,8 @@ static bool has(struct sql_results *r, const char *key)
 
 static void what_is_used_stays(void **state)
 {
-	enum { EACH = SQL_RESULTS_BYTES / 4 };
-	_cleanup_(sql_results_freep) struct sql_results *r = sql_results_new();
+	enum { OVERHEAD = sizeof(struct sql_result) + 4, EACH = SQL_RESULTS_BYTES / 2 - OVERHEAD };
+	_cleanup_(sql_results_freep) struct sql_results *r = sql_results_new(2);
 	uint64_t hits;
 	size_t bytes;
 	(void)state;
@@ -45,7 +45,7 @@ static void what_is_used_stays(void **state)
 	sql_results_put(r, "k0", result_of(1)); /* in the place of the other */
 	sql_results_count(r, &hits, &bytes);
 	assert_int_equal(hits, 1);
-	assert_int_equal(bytes, 3 * (size_t)EACH + 1);
+	assert_int_equal(bytes, 3 * (size_t)EACH + 1 + 4 * (size_t)OVERHEAD);
 }
 
 static void *use(void *arg)
@@ -64,7 +64,7 @@ static void *use(void *arg)
 
 static void one_may_go_while_it_is_read(void **state)
 {
-	_cleanup_(sql_results_freep) struct sql_results *r = sql_results_new();
+	_cleanup_(sql_results_freep) struct sql_results *r = sql_results_new(1);
 	pthread_t threads[3];
 	(void)state;
 	for (int i = 0; i < 3; i++)

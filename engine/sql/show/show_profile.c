@@ -23,9 +23,9 @@ static void add_time(struct buf *out, int64_t ms)
 int sql_show_profile_list(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                           struct err *err)
 {
-	autofree struct profile_row *all = xcalloc(PROFILE_KEPT_MAX, sizeof(*all));
-	size_t n = profile_list(s->server->profiles, PROFILE_LIVE | PROFILE_ENDED, all,
-	                        PROFILE_KEPT_MAX);
+	size_t most = profile_count(s->server->profiles);
+	autofree struct profile_row *all = xcalloc(most + 1, sizeof(*all));
+	size_t n = profile_list(s->server->profiles, PROFILE_LIVE | PROFILE_ENDED, all, most);
 	(void)q;
 	(void)err;
 	sql_rows_init(rows, "QueryId,StartTime,Time,State,Statement");

@@ -201,6 +201,8 @@ static int sizes(const struct conf *c, struct node_config *to, struct err *err)
 		rc = conf_bytes(c, "roost_spill_limit", derived, volume, &spill, err);
 	if (rc == 0 && (spill < MB || spill > INT64_MAX))
 		rc = err_set(err, -EINVAL, "roost_spill_limit: must be a size of at least 1M");
+	if (rc == 0)
+		rc = conf_int(c, "roost_scrub_mb_per_second", 4, 0, 1000, &to->scrub_mb, err);
 	to->slots = (int)slots;
 	to->spill_bytes = (int64_t)spill;
 	return rc;

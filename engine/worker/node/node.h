@@ -25,6 +25,7 @@ struct node_config {
 	int64_t cache_bytes;
 	int64_t mem_limit;   /* of the whole worker; executors get 70% of it */
 	int64_t spill_bytes; /* of one executor */
+	int64_t scrub_mb;    /* per second */
 	int cores;           /* 0: the cgroup's limit */
 	int slots;
 	bool spot;         /* its machine may be taken away at any time */

@@ -21,6 +21,7 @@ static json_t *config_of(const struct node_config *c)
 		{ "num_cores", c->cores },
 		{ "datacache_disk_size", c->cache_bytes },
 		{ "streaming_load_max_mb", c->load_max_bytes >> 20 },
+		{ "roost_scrub_mb_per_second", c->scrub_mb },
 		{ "roost_slots", c->slots },
 		{ "roost_spill_limit", c->spill_bytes },
 		{ "roost_drain_timeout_s", c->drain_timeout_ms / 1000 },

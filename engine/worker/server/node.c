@@ -23,7 +23,6 @@
 
 enum {
 	KEEPER_MS = 10 * 1000,
-	SCRUB_BYTES = 40 * 1000 * 1000, /* in that time */
 	ERROR_LOG_AGE_S = 24 * 3600,
 	STOP_MS = 20 * 1000,
 	STOP_GRACE_MS = 1000,
@@ -234,7 +233,7 @@ static void *keeper(void *arg)
 		node_txns_expire(n->txns);
 		node_kafka_expire(n->kafka);
 		expire_error_logs(n);
-		credit = (credit < 0 ? credit : 0) + SCRUB_BYTES;
+		credit = (credit < 0 ? credit : 0) + n->config.scrub_mb * 1000 * KEEPER_MS;
 		if (!node_refuses(n))
 			credit -= store_scrub(n->store, credit);
 		(void)pthread_mutex_lock(&n->lock);
