@@ -36,6 +36,7 @@ struct body { /* one stage while it is made */
 	size_t exchanged; /* of the leaves */
 	json_t *hints;
 	bool is_volatile;
+	bool by_order; /* its rows may depend on the order in which its input arrives */
 	bool may_split;
 };
 
@@ -103,6 +104,7 @@ static int collect(struct body *b, const struct rel *n)
 {
 	struct cutter *c = b->c;
 	b->is_volatile |= rel_is_volatile(n);
+	b->by_order |= n->op == REL_WINDOW || (n->op == REL_SORT && n->limit >= 0);
 	if (n->op == REL_SCAN)
 		return add_leaf(b, n, 0);
 	if (n->op == REL_MOVE) {
@@ -494,7 +496,7 @@ static int fill_stage(struct body *b, const struct rel_cols *cols, const struct 
 	describe(b, move, stage);
 	if (move)
 		stage->most = move->most;
-	stage->is_volatile = b->is_volatile;
+	stage->is_volatile = b->is_volatile || (b->by_order && !(move && move->to == PLAN_ONE));
 	*ret = b->is_volatile ? d->n_stages - 1 : find_equal(d, d->n_stages - 1);
 	if (*ret != d->n_stages - 1)
 		coord_dag_drop_last(d);

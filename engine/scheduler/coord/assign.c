@@ -6,18 +6,21 @@
 
 enum { SPLITS_RUNNING = 2 }; /* on a node: one fetches while the other computes */
 
-/* False: readers of a volatile stage would see the rows of different attempts. */
+/* False: direct or indirect readers of a volatile stage would see the rows of different attempts. */
 static bool may_run(const struct run *r, const struct run_task *t)
 {
-	size_t readers = 0;
-	for (size_t i = 0; r->d->stages[t->stage].is_volatile && t->attempts && i < r->n_tasks;
-	     i++) {
-		const struct coord_stage *s = &r->d->stages[r->tasks[i].stage];
+	if (!r->d->stages[t->stage].is_volatile || !t->attempts)
+		return true;
+	autofree bool *reads = xcalloc(r->d->n_stages, sizeof(*reads));
+	for (const struct run_task *other = r->tasks; other < r->tasks + r->n_tasks; other++) {
+		const struct coord_stage *s = &r->d->stages[other->stage];
 		for (size_t k = 0; k < s->n_links; k++)
-			readers +=
-				s->links[k].stage == t->stage && r->tasks[i].state != TASK_WAITING;
+			reads[other->stage] |=
+				s->links[k].stage == t->stage || reads[s->links[k].stage];
+		if (reads[other->stage] && other->state != TASK_WAITING)
+			return false;
 	}
-	return !readers;
+	return true;
 }
 
 bool coord_is_usable(const struct run *r, size_t node)
