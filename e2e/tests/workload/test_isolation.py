@@ -1,6 +1,7 @@
 """Neither a query that exhausts memory nor a client that stops reading holds up other queries."""
 import re
 import shutil
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
@@ -75,9 +76,9 @@ def test_a_statement_that_exhausted_memory_starts_isolated(e):
     assert e.scalar(greedy.format(1)) > 0
 
 
-def stalled(e):
+def stalled(e, seconds=3600):
     """A cursor that has read nothing of a result of six pages."""
-    cursor = e.connect().cursor(pymysql.cursors.SSCursor)
+    cursor = e.connect(init_command=f"SET net_write_timeout = {seconds}").cursor(pymysql.cursors.SSCursor)
     cursor.execute(f"SELECT range, concat(md5(range), repeat('x', 300)) FROM range({ROWS}) ORDER BY 1")
     return cursor
 
@@ -97,6 +98,16 @@ def test_a_client_that_stops_reading_holds_only_a_file(e):
     assert [row[0] for row in cursor] == list(range(ROWS))
     assert fetched < (metric(e, SENT) - before) / 2
     e.wait("the result is deleted", lambda: not results(e))
+
+
+def test_net_write_timeout_disconnects_such_a_client(e):
+    cursor = stalled(e, 1)
+    default = time.monotonic() + 55
+    e.wait("the result is deleted", lambda: not results(e))
+    assert time.monotonic() < default
+    with pytest.raises(pymysql.OperationalError, match="Lost connection"):
+        cursor.fetchall()
+    cursor._result.unbuffered_active = False  # or PyMySQL tries to drain it when it is collected
 
 
 def test_a_result_that_is_lost_midway_is_an_error(e):

@@ -94,6 +94,8 @@ static bool serve(struct wire_conn *c)
 		if (is_idle(c))
 			return true;
 		c->io.seq = 0;
+		c->io.write_ms = 1000 * sql_session_int(c->session, "net_write_timeout",
+		                                        WIRE_NET_TIMEOUT_MS / 1000);
 		int rc = wire_read(&c->io, c->idle_until, false, &c->in, &err);
 		if (rc == -E2BIG || rc == -EPROTO) {
 			(void)err_set(&err, SQL_ERR(rc == -E2BIG ? 1153 : 1156), "%s", err.msg);

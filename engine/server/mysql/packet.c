@@ -13,7 +13,7 @@ enum { READ_STEP = 256 * 1024 };
 
 void wire_io_init(struct wire_io *io, int fd)
 {
-	*io = (struct wire_io){ .fd = fd };
+	*io = (struct wire_io){ .fd = fd, .write_ms = WIRE_NET_TIMEOUT_MS };
 	/* One packet and what waited before it; parts add a few headers. */
 	io->out = (struct buf)BUF_INIT((size_t)WIRE_PACKET_MAX + 2 * (size_t)WIRE_FLUSH);
 }
@@ -216,7 +216,7 @@ int wire_flush(struct wire_io *io, struct err *err)
 			continue;
 		if (n < 0 && errno != EAGAIN && errno != EWOULDBLOCK)
 			return err_errno(err, "send");
-		int rc = wait_for(io, wait, deadline_in(WIRE_NET_TIMEOUT_MS), err);
+		int rc = wait_for(io, wait, deadline_in(io->write_ms), err);
 		if (rc < 0)
 			return rc;
 	}

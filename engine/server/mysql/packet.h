@@ -27,6 +27,7 @@ struct wire_io {
 	struct buf out;
 	size_t begun; /* where the packet under construction starts in out */
 	uint64_t bytes_in, bytes_out;
+	int64_t write_ms;   /* how long the peer may read nothing */
 	struct ssl_st *ssl; /* NULL: without TLS */
 };
 

@@ -111,7 +111,7 @@ static const struct var {
 	{ "max_statement_time", SQL_VAR_STRING, "0", 0 },
 	{ "net_buffer_length", SQL_VAR_INT, "16384", COUNT },
 	{ "net_read_timeout", SQL_VAR_INT, "60", SECONDS },
-	{ "net_write_timeout", SQL_VAR_INT, "60", SECONDS },
+	{ "net_write_timeout", SQL_VAR_INT, "60", OBEYED | SECONDS },
 	{ "new_planner_agg_stage", SQL_VAR_INT, "0", COUNT },
 	{ "new_planner_optimize_timeout", SQL_VAR_INT, "3000", COUNT },
 	{ "parallel_fragment_exec_instance_num", SQL_VAR_INT, "1", COUNT },
