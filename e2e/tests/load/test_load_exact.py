@@ -162,3 +162,24 @@ def test_parquet_is_converted_like_text(engine, tmp_path):
     answer = load(engine, (tmp_path / "f.parquet").read_bytes(), format="parquet")
     assert rows(engine, "k, s, n, m['a']") == [(1, "naïve", None, 'x\n\\n"')]
     assert (losses(answer, "TruncatedValues"), losses(answer, "UnreadValues")) == ({"k": (1, "1.5")}, {"n": (1, "300")})
+
+
+LISTED = "PARTITION BY LIST (k) (PARTITION p VALUES IN ('1'))"
+
+
+@pytest.mark.parametrize(("columns", "rest", "good", "bad", "headers"), [
+    ("v DATE", "PARTITION BY RANGE (v) (PARTITION p VALUES LESS THAN ('2026-01-01'))", "2025-12-31", "2026-01-01", {}),
+    ("v INT", "PARTITION BY LIST (v) (PARTITION p VALUES IN ('5'), PARTITION q VALUES IN ('6'))", "5", "6", {"partitions": "p"}),
+    ("v INT, w INT", f"PRIMARY KEY (k) {LISTED}", "5", "6", {"partial_update": "true", "columns": "k, v"}),
+    ("v INT", f"PRIMARY KEY (k) {LISTED}", "5", "6", {"merge_condition": "v"}),
+    ("v STRING, g STRING AS upper(v)", "PARTITION BY (g)", "x" * 1023, "x" * 1024, {}),
+    ("v STRING", "PARTITION BY (v)", "\\N", "a\0b", {}),
+    ("v DATETIME", "PARTITION BY (v)", "0000-01-01 00:00:00", "2026-01-01 00:00:00.5", {})],
+    ids=["range", "named", "partial", "conditional", "generated", "nul", "fraction"])
+def test_a_row_without_a_partition_is_filtered(engine, columns, rest, good, bad, headers):
+    create(engine, columns, rest)
+    body = f"1\t{good}\n2\t{bad}\n3\t{bad}\n"
+    assert "(row 2)" in engine.stream_load("d", "t", body, max_filter_ratio="0.5", **headers)["Message"]
+    answer = load(engine, body, max_filter_ratio="0.5", where="k < 3", **headers)
+    assert [answer[f"Number{kind}Rows"] for kind in ("Loaded", "Filtered", "Unselected")] == [1, 1, 1]
+    assert rows(engine, "k") == [(1,)]

@@ -51,6 +51,28 @@ def test_broker_load_is_atomic(store):
         load(store, "one", data)
 
 
+@pytest.mark.parametrize("kind", ["parquet", "orc"])
+def test_broker_load_names_the_bad_file(engine, store, kind):
+    good = columnar(kind, k=[1, 2], v=["a", "b"])
+    for label, bad in {"cut": good[:-9], "page": good[:4] + b"\xff" * 150 + good[154:], "lacks": columnar(kind, v=["a"]),
+                       "nulls": columnar(kind, k=[3, None], v=["c", "d"])}.items():
+        store.put({"a": good, "b": bad, "c": good})
+        message = load(store, label, f"DATA INFILE ('{store.url}*') INTO TABLE t FORMAT AS '{kind}'")["ErrorMsg"]
+        assert f"{store.url}b" in message, label
+        assert str(engine.folder) not in message
+    assert "(row 2)" in message
+    assert store.sql("SELECT * FROM t") == ()
+
+
+def test_a_pipe_follows_its_table(engine, store):
+    store.sql(f"CREATE PIPE p PROPERTIES ('POLL_INTERVAL' = '1') AS INSERT INTO {store.db}.`t`(k) SELECT k FROM {store.files('*')}")
+    for statement in "ALTER TABLE t RENAME u", "CREATE TABLE t LIKE u", "ALTER TABLE u DISTRIBUTED BY HASH (k) BUCKETS 2":
+        store.sql(statement)
+    store.put({"1": columnar("parquet", k=[1])})
+    engine.wait("the file is loaded", lambda: store.sql("SELECT k FROM u") == ((1,),), PATIENCE)
+    store.sql("DROP PIPE p")
+
+
 def test_broker_load_is_cancelled_or_survives_a_restart(engine, store):
     store.put({"a": b"1\ta\n"})
     engine.processes["s3"].popen.send_signal(signal.SIGSTOP)

@@ -94,6 +94,18 @@ def test_json_changes_and_bad_messages(engine, kafka):
     assert "was dropped" in job.reaches("CANCELLED")
 
 
+def test_a_row_without_a_partition_and_a_redistributed_table(engine, kafka):
+    job = Job(engine, kafka, "PARTITION BY RANGE (k) (PARTITION p VALUES LESS THAN ('10'))")
+    job.send("1\ta\t0", "10\tb\t0")
+    job.create()
+    assert "partition 0, offset 1: The row is out of partition ranges" in job.reaches("PAUSED")
+    engine.sql(f"ALTER TABLE {job.name} DISTRIBUTED BY HASH (k) BUCKETS 3")
+    job.send("2\tc\t0")
+    job.do("RESUME")
+    job.has((1, "a"), (2, "c"))
+    job.do("STOP")
+
+
 def test_an_offset_that_is_gone(engine, kafka):
     job = Job(engine, kafka)
     job.send("1\ta\t0", "2\tb\t0", "3\tc\t0")

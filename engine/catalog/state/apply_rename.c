@@ -1,7 +1,8 @@
 /* rename_database {name, to}; rename_partition {db, name, partition, to};
- * replace_table {db, name, by, id, version, schema}: the table `by` takes the name, properties and grants of a table that is
+ * replace_table {db, name, by, id, version, schema}: the table `by` takes the name, properties, grants and load jobs of a table that is
  * still as the other three describe it. */
 #include "engine/catalog/state/hidden.h"
+#include "engine/catalog/state/load_job.h"
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition_index.h"
 #include "lib/data/json.h"
@@ -104,6 +105,7 @@ int meta_apply_replace_table(struct meta_state *s, const json_t *p, json_t **ret
 	if (by->buckets != old->buckets)
 		(void)json_object_del(by->properties, "roost.auto_buckets");
 	meta_grants_move(s, old->id, by->id);
+	meta_load_jobs_move(s, old->id, by->id);
 	meta_state_drop_table(s, old);
 	meta_state_rename_table(s, by, data_text(p, "name"));
 	*ret_result = json_object();

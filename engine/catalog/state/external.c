@@ -1,5 +1,6 @@
 #include "engine/catalog/state/external.h"
 
+#include "engine/catalog/state/load_job.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/common/sqlerr.h"
 #include "engine/catalog/state/volume.h"
@@ -157,6 +158,7 @@ int meta_apply_redefine(struct meta_state *s, const json_t *p, json_t **ret_resu
 		(void)json_object_update_recursive(json_object_get(d, "is"), more);
 		return 0;
 	}
+	meta_progress_forget(s, d);
 	meta_grants_forget_db(s, id);
 	json_object_del(json_object_get(s->definitions, kind), name);
 	if (!json_object_size(json_object_get(s->definitions, kind)))

@@ -21,3 +21,30 @@ int meta_progress_check(const struct meta_state *s, const struct meta_table *t, 
 	return err_set(err, SQL_ERR(1317),
 	               "The Routine Load job has changed since this batch began");
 }
+
+void meta_progress_forget(struct meta_state *s, const json_t *job)
+{
+	struct meta_table *t = meta_state_table_by_id(s, data_get_int(job, "is.table_id", 0));
+	autofree char *name =
+		xasprintf(META_PROGRESS "%lld", (long long)data_get_int(job, "id", 0));
+	if (!t || !json_object_get(t->properties, name))
+		return;
+	_cleanup_json_ json_t *old = t->properties; /* others may hold it */
+	t->properties = json_copy(old);
+	json_object_del(t->properties, name);
+}
+
+void meta_load_jobs_move(struct meta_state *s, int64_t from, int64_t to)
+{
+	json_t *jobs = json_object_get(s->definitions, META_LOAD_JOB);
+	for (void *at = json_object_iter(jobs); at; at = json_object_iter_next(jobs, at)) {
+		json_t *is = json_object_get(json_object_iter_value(at), "is");
+		if (data_get_int(is, "table_id", 0) != from)
+			continue;
+		json_object_set_new(is, "table_id", json_integer(to));
+		/* A new epoch restarts the job, which a running export would not survive. */
+		if (!data_is(is, "state", "EXPORTING"))
+			json_object_set_new(is, "epoch",
+			                    json_integer(data_get_int(is, "epoch", 0) + 1));
+	}
+}

@@ -13,5 +13,9 @@ struct meta_state;
 /* Admits only the next batch of a job that nobody has changed since, so a former leader cannot load one twice. */
 int meta_progress_check(const struct meta_state *s, const struct meta_table *t, json_t *properties,
                         struct err *err);
+/* Removes the progress of a job that is being deleted. */
+void meta_progress_forget(struct meta_state *s, const json_t *job);
+/* For a table that was rewritten under a new id. */
+void meta_load_jobs_move(struct meta_state *s, int64_t from, int64_t to);
 
 #endif

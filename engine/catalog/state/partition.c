@@ -4,7 +4,11 @@
 
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition_index.h"
+#include "engine/common/rowset/routes.h"
 #include "lib/data/json.h"
+
+_Static_assert((int)ROWSET_VALUE_MAX == (int)META_VALUE_MAX,
+               "loads filter the values that do not fit");
 
 enum {
 

@@ -11,6 +11,8 @@
 #include "lib/base/buf.h"
 #include "lib/base/str.h"
 
+enum { ROWSET_VALUE_MAX = 1024 }; /* of a partition value, with its NUL */
+
 struct rowset_route {
 	struct str id, name, from /* or the tuple */, to; /* p NULL: unbounded */
 	bool range;

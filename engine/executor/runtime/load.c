@@ -5,6 +5,8 @@
 
 #include "engine/executor/runtime/input.h"
 #include "engine/executor/runtime/load_priv.h"
+#include "engine/executor/runtime/part.h"
+#include "engine/executor/runtime/stage.h"
 #include "lib/data/json.h"
 
 static int add_paths(struct duck_load *l, struct err *err)
@@ -115,6 +117,40 @@ static void add_merge_condition(const struct duck_load *l, const char *column, s
 	(void)buf_adds(sql, " DESC NULLS LAST, " DUCK_LOAD_ROW " DESC) = 1");
 }
 
+/* A generated column may decide the partition. */
+static void add_source(const struct duck_load *l, const struct duck_columns *columns,
+                       struct buf *sql)
+{
+	_cleanup_buf_ struct buf select = BUF_INIT(DUCK_SQL_MAX);
+	if (duck_stage_generated(json_object_get(l->input, "columns"), columns, &select))
+		(void)buf_addf(sql, "(%sroost_load('%s'))", buf_cstr(&select), l->table.token);
+	else
+		(void)buf_addf(sql, "roost_load('%s')", l->table.token);
+}
+
+/* A load that tolerates no error is spared the partition test: its output fails at such a row. */
+static int add_selected(const struct duck_load *l, const struct duck_columns *columns,
+                        struct buf *sql, struct err *err)
+{
+	const json_t *where = json_object_get(l->options, "where"),
+		     *partitions = data_get_num(l->options, "max_filter_ratio", 0) > 0
+	                                   ? data_get(l->options, "partitions")
+	                                   : NULL;
+	add_source(l, columns, sql);
+	if (!json_is_object(where) && !partitions)
+		return 0;
+	(void)buf_addf(sql, " WHERE roost_load_where('%s', ", l->table.token);
+	if (!json_is_object(where))
+		(void)buf_adds(sql, "true");
+	else if (duck_load_expression(l, where, sql, err) < 0)
+		return err_wrap(err, "where");
+	(void)buf_adds(sql, partitions ? " IS TRUE, " : " IS TRUE, true");
+	if (partitions && duck_part_exists(sql, columns, partitions, err) < 0)
+		return err->code;
+	(void)buf_adds(sql, ", " DUCK_LOAD_ROW ")");
+	return 0;
+}
+
 static int open_load(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
                      struct buf *sql, struct err *err)
 {
@@ -144,14 +180,9 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 	l->stored_fields = l->fields.n > from_path ? l->fields.n - from_path : 0;
 	if (add_paths(l, err) < 0 || open_table(l, columns, err) < 0 || open_source(l, err) < 0)
 		return err->code;
-	(void)buf_addf(sql, "SELECT * EXCLUDE (" DUCK_LOAD_ROW ") FROM roost_load('%s')",
-	               l->table.token);
-	if (json_is_object(json_object_get(options, "where"))) {
-		(void)buf_addf(sql, " WHERE roost_load_where('%s', ", l->table.token);
-		if (duck_load_expression(l, json_object_get(options, "where"), sql, err) < 0)
-			return err_wrap(err, "where");
-		(void)buf_adds(sql, " IS TRUE)");
-	}
+	(void)buf_adds(sql, "SELECT * EXCLUDE (" DUCK_LOAD_ROW ") FROM ");
+	if (add_selected(l, columns, sql, err) < 0)
+		return err->code;
 	if (data_get_str(options, "merge_condition"))
 		add_merge_condition(l, data_text(options, "merge_condition"), sql);
 	return 0;
@@ -178,6 +209,7 @@ void duck_load_close(struct duck_task *t)
 		close_view(&l->table);
 		close_view(&l->strings);
 		duck_zone_free(l->zone);
+		vec_free(&l->origins);
 		vec_free(&l->paths);
 		vec_free(&l->fields);
 		json_decref(l->input);

@@ -47,6 +47,12 @@ struct duck_load_error {
 	char *message;
 };
 
+struct duck_load_origin { /* a file or a Kafka message */
+	int64_t first_row;
+	size_t file;
+	struct records_frame frame;
+};
+
 struct duck_load {
 	struct duck_task *task;
 	struct duck_load *next;
@@ -68,6 +74,7 @@ struct duck_load {
 	pthread_mutex_t lock; /* for the rest, and for the columns' losses */
 	_Atomic int64_t filtered;
 	VEC(struct duck_load_error) errors; /* the first ones, by row */
+	VEC(struct duck_load_origin) origins;
 	struct err failure;
 };
 

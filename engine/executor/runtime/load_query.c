@@ -1,5 +1,5 @@
 /* The inner query of a load, streamed on its own connection: reads Parquet or ORC and evaluates the expressions of `columns`.
- * It returns one value for each of the table's columns, then the row number. */
+ * It returns one value for each of the table's columns, then the row number, or the number of a Parquet or ORC file. */
 #include <errno.h>
 #include <strings.h>
 
@@ -37,7 +37,7 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 	const json_t *values =
 		json_object_get(json_array_get(data_get(l->options, "files"), at), "values");
 	bool orc = data_is(l->input, "format", "orc");
-	(void)buf_adds(sql, "SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
+	(void)buf_addf(sql, "SELECT %zu::BIGINT AS " DUCK_LOAD_ROW, at);
 	for (size_t i = 0; i < l->fields.n; i++) {
 		const char *constant =
 			json_string_value(json_object_get(values, l->fields.v[i].name));
@@ -142,18 +142,43 @@ static int prepare(struct duck_load_query *q, const struct buf *sql, struct err 
 	return err->code;
 }
 
-/* DuckDB's message has the path of the local copy. */
+static bool fails_alone(const struct duck_load *l, size_t at, struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	autofree char *value = NULL;
+	(void)buf_adds(&sql, "SELECT max(hash(*COLUMNS(*)))::VARCHAR FROM (");
+	return add_file(l, at, &sql, err) < 0 ||
+	       (buf_addc(&sql, ')') == 0 && duck_value(&l->query->session, sql.p, &value, err) < 0);
+}
+
+/* DuckDB's message has the path of the local copy, or none. Then the files are read one by one. */
+static size_t find_failed_file(const struct duck_load *l, const struct err *err)
+{
+	for (size_t i = l->paths.n; i--;) /* an earlier path may be a prefix */
+		if (l->paths.n == 1 || strstr(err->msg, l->paths.v[i]))
+			return i;
+	for (size_t i = 0; l->columnar && i < l->paths.n && !l->task->session.cancelled; i++) {
+		struct err own = ERR_INIT;
+		if (fails_alone(l, i, &own) &&
+		    strncmp(own.msg, err->msg, strcspn(err->msg, "\n")) == 0)
+			return i;
+	}
+	return l->paths.n;
+}
+
 static int name_file(const struct duck_load *l, struct err *err)
 {
-	const json_t *named = NULL;
-	DATA_EACH(file, data_get(l->options, "files"))
-		if (l->paths.n == 1 ||
-		    (file_at < l->paths.n && strstr(err->msg, l->paths.v[file_at])))
-			named = file;
+	size_t i = find_failed_file(l, err);
+	const char *shown = data_get_str(json_array_get(data_get(l->options, "files"), i), "shown");
 	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
 		(void)err_set(err, -EINVAL,
 		              "the file is not a Parquet file, or is truncated; check the format");
-	return named ? err_wrap(err, "%s", data_text(named, "shown")) : err->code;
+	if (!shown || i == l->paths.n)
+		return err->code;
+	const char *at = strstr(err->msg, l->paths.v[i]);
+	return at ? err_set(err, err->code, "%.*s%s%s", (int)(at - err->msg), err->msg, shown,
+	                    at + strlen(l->paths.v[i]))
+	          : err_wrap(err, "%s", shown);
 }
 
 int duck_load_query_open(struct duck_load *l, struct err *err)
@@ -161,10 +186,9 @@ int duck_load_query_open(struct duck_load *l, struct err *err)
 	_cleanup_buf_ struct buf values = BUF_INIT(DUCK_SQL_MAX), sql = BUF_INIT(DUCK_SQL_MAX);
 	struct duck_load_query *q = l->query = xcalloc(1, sizeof(*q));
 	(void)pthread_mutex_init(&q->lock, NULL);
-	if (duck_session_open(l->task->session.duck, &q->session, err) < 0 ||
-	    add_values(l, &values, err) < 0)
+	if (duck_session_open(l->task->session.duck, &q->session, err) < 0)
 		return err->code;
-	if (prepare(q, &values, err) < 0)
+	if (add_values(l, &values, err) < 0 || prepare(q, &values, err) < 0)
 		return name_file(l, err);
 	(void)buf_adds(&sql, "SELECT ");
 	for (size_t i = 0; i < l->table.n; i++)
@@ -190,6 +214,20 @@ void duck_load_query_free(struct duck_load_query *q)
 	free(q);
 }
 
+static void number_rows(struct duck_load *l, struct duck_load_batch *b)
+{
+	int64_t row = l->rows_before + l->total;
+	(void)pthread_mutex_lock(&l->lock);
+	for (size_t i = 0; i < b->n; i++) {
+		struct duck_load_origin origin = { .first_row = ++row, .file = (size_t)b->rows[i] };
+		if (!l->origins.n || l->origins.v[l->origins.n - 1].file != origin.file)
+			vec_push(&l->origins, origin);
+		b->rows[i] = row;
+	}
+	l->total += (int64_t)b->n;
+	(void)pthread_mutex_unlock(&l->lock);
+}
+
 int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct err *err)
 {
 	struct duck_load_query *q = l->query;
@@ -209,8 +247,8 @@ int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct 
 		memcpy(b->rows,
 		       duckdb_vector_get_data(duckdb_data_chunk_get_vector(b->chunk, l->table.n)),
 		       b->n * sizeof(*b->rows));
-	for (size_t i = 0; l->columnar && i < b->n; i++)
-		b->rows[i] = l->rows_before + ++l->total;
+	if (l->columnar)
+		number_rows(l, b);
 	(void)pthread_mutex_unlock(&q->lock);
 	return rc < 0 ? name_file(l, err) : 0;
 }

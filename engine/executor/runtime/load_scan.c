@@ -1,9 +1,11 @@
-/* roost_load(token): the table function that converts and filters a load's rows. roost_load_where() counts unselected ones. */
+/* roost_load(token): the table function that converts and filters a load's rows.
+ * roost_load_where(token, selected, has a partition, row) drops further rows and accounts for them. */
 #include <errno.h>
 #include <inttypes.h>
 
 #include "engine/common/formats/literal.h"
 #include "engine/executor/runtime/load_priv.h"
+#include "engine/executor/runtime/part.h"
 #include "engine/common/types/defaults.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -293,29 +295,41 @@ static void scan(duckdb_function_info info, duckdb_data_chunk out)
 	duckdb_function_set_error(info, err.msg);
 }
 
-static void count_unselected(duckdb_function_info info, duckdb_data_chunk in, duckdb_vector out)
+static void select_rows(duckdb_function_info info, duckdb_data_chunk in, duckdb_vector out)
 {
 	duckdb_string_t *token = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 0));
 	const bool *selected = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 1));
+	const bool *routed = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 2));
+	const int64_t *rows = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 3));
+	bool *kept = duckdb_vector_get_data(out);
 	idx_t n = duckdb_data_chunk_get_size(in);
 	int64_t unselected = 0;
 	if (!n)
 		return;
 	struct duck_load_view *v = find_view(
 		(struct str){ duckdb_string_t_data(token), duckdb_string_t_length(*token) });
-	memcpy(duckdb_vector_get_data(out), selected, n);
-	for (idx_t i = 0; i < n; i++)
-		unselected += !selected[i];
-	if (v)
-		v->load->unselected += unselected;
-	else
+	if (!v) {
 		duckdb_scalar_function_set_error(info, "unknown load");
+		return;
+	}
+	const char *why =
+		data_get_bool(v->load->options, "partitions.by.auto", false)
+			? "the partition value is too long, or has a NUL or a fraction of a second"
+			: DUCK_NO_PARTITION;
+	for (idx_t i = 0; i < n; i++) {
+		unselected += !selected[i];
+		kept[i] = selected[i] && routed[i];
+		if (selected[i] && !routed[i])
+			duck_load_reject(v->load, rows[i], xstrdup(why));
+	}
+	v->load->unselected += unselected;
 }
 
 duckdb_state duck_load_register(duckdb_connection con)
 {
 	duckdb_logical_type text = duckdb_create_logical_type(DUCKDB_TYPE_VARCHAR),
-			    truth = duckdb_create_logical_type(DUCKDB_TYPE_BOOLEAN);
+			    truth = duckdb_create_logical_type(DUCKDB_TYPE_BOOLEAN),
+			    number = duckdb_create_logical_type(DUCKDB_TYPE_BIGINT);
 	duckdb_table_function table = duckdb_create_table_function();
 	duckdb_table_function_set_name(table, "roost_load");
 	duckdb_table_function_add_parameter(table, text);
@@ -327,9 +341,11 @@ duckdb_state duck_load_register(duckdb_connection con)
 	duckdb_scalar_function_set_name(where, "roost_load_where");
 	duckdb_scalar_function_add_parameter(where, text);
 	duckdb_scalar_function_add_parameter(where, truth);
+	duckdb_scalar_function_add_parameter(where, truth);
+	duckdb_scalar_function_add_parameter(where, number);
 	duckdb_scalar_function_set_return_type(where, truth);
 	duckdb_scalar_function_set_volatile(where);
-	duckdb_scalar_function_set_function(where, count_unselected);
+	duckdb_scalar_function_set_function(where, select_rows);
 	duckdb_state state = duckdb_register_table_function(con, table);
 	if (state == DuckDBSuccess)
 		state = duckdb_register_scalar_function(con, where);
@@ -337,5 +353,6 @@ duckdb_state duck_load_register(duckdb_connection con)
 	duckdb_destroy_table_function(&table);
 	duckdb_destroy_logical_type(&text);
 	duckdb_destroy_logical_type(&truth);
+	duckdb_destroy_logical_type(&number);
 	return state;
 }

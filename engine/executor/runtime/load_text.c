@@ -10,17 +10,10 @@
 
 enum { BATCH_BYTES = 4 * 1024 * 1024, RESIDENT_BYTES = 8 * 1024 * 1024 };
 
-struct origin {
-	int64_t first_row;
-	size_t file;
-	struct records_frame frame;
-};
-
 struct duck_load_text {
 	VEC(struct str) files; /* mapped */
 	bool framed, ragged;
 	struct csv_dialect csv;
-	VEC(struct origin) origins; /* under the load's lock */
 };
 
 struct duck_load_cursor {
@@ -60,7 +53,6 @@ void duck_load_text_free(struct duck_load_text *t)
 		if (t->files.v[i].len)
 			(void)munmap((void *)(uintptr_t)t->files.v[i].p, t->files.v[i].len);
 	vec_free(&t->files);
-	vec_free(&t->origins);
 	free(t);
 }
 
@@ -74,11 +66,11 @@ struct duck_load_cursor *duck_load_cursor_new(const struct duck_load *l)
 
 char *duck_load_locate(const struct duck_load *l, int64_t row, const char *message)
 {
-	size_t n = l->text ? l->text->origins.n : 0;
-	while (n && l->text->origins.v[n - 1].first_row > row)
+	size_t n = l->origins.n;
+	while (n && l->origins.v[n - 1].first_row > row)
 		n--;
-	const struct origin *o = n ? &l->text->origins.v[n - 1] : NULL;
-	if (o && l->text->framed)
+	const struct duck_load_origin *o = n ? &l->origins.v[n - 1] : NULL;
+	if (o && l->text && l->text->framed)
 		return xasprintf("partition %d, offset %" PRId64 ": %s", o->frame.partition,
 		                 o->frame.offset, message);
 	if (o && file_at(l, o->file))
@@ -107,15 +99,15 @@ static int next_document(struct duck_load *l, struct duck_load_cursor *c, struct
 		release_pages(t, c);
 		c->rest = t->files.v[c->opened++];
 	}
-	struct origin origin = { .first_row = c->row + 1, .file = c->opened - 1 };
+	struct duck_load_origin origin = { .first_row = c->row + 1, .file = c->opened - 1 };
 	struct str document = { c->rest.p + header, c->rest.len - header };
 	memcpy(&origin.frame, c->rest.p, header);
 	if (t->framed && origin.frame.bytes < document.len)
 		document.len = origin.frame.bytes;
 	c->rest = (struct str){ document.p + document.len, c->rest.len - header - document.len };
 	(void)pthread_mutex_lock(&l->lock);
-	if (c->documents++ == t->origins.n)
-		vec_push(&t->origins, origin);
+	if (c->documents++ == l->origins.n)
+		vec_push(&l->origins, origin);
 	(void)pthread_mutex_unlock(&l->lock);
 	return records_open(&c->records, document, err);
 }

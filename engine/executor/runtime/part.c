@@ -9,6 +9,7 @@ struct part {
 	struct buf *sql;
 	const struct duck_columns *columns;
 	const json_t *by; /* [{name, unit?}…] */
+	bool automatic;
 };
 
 static const struct xchg_column *column_of(const struct part *p, size_t i)
@@ -35,34 +36,19 @@ static void add_element(const struct part *p, size_t i, struct buf *to)
 		duck_ident(to, column_of(p, i)->name);
 }
 
-/* ["2024-01-01","berlin"] */
-static void add_values(struct part *p)
-{
-	(void)buf_adds(p->sql, "CAST(to_json([");
-	for (size_t i = 0; i < json_array_size(p->by); i++) {
-		const char *unit = data_get_str(json_array_get(p->by, i), "unit");
-		_cleanup_buf_ struct buf value = BUF_INIT(DUCK_SQL_MAX);
-		if (unit) {
-			(void)buf_adds(&value, "date_trunc(");
-			duck_literal(&value, unit);
-			(void)buf_adds(&value, ", ");
-		}
-		add_element(p, i, &value);
-		(void)buf_adds(&value, unit ? ")" : "");
-		(void)buf_adds(p->sql, i ? ", CAST(" : "CAST(");
-		const struct xchg_column type = type_of(p, i);
-		duck_cast(p->sql, &type, buf_cstr(&value));
-		(void)buf_adds(p->sql, " AS VARCHAR)");
-	}
-	(void)buf_adds(p->sql, "]) AS VARCHAR)");
-}
-
 /* The value as the catalog spells it. DuckDB would print the year 0000 as 0001 (BC). */
 static char *key_of(const struct part *p, size_t i, const char *integers_as)
 {
 	const struct xchg_column type = type_of(p, i);
+	const char *unit = p->automatic ? data_get_str(json_array_get(p->by, i), "unit") : NULL;
 	_cleanup_buf_ struct buf element = BUF_INIT(DUCK_SQL_MAX), value = BUF_INIT(DUCK_SQL_MAX);
+	if (unit) {
+		(void)buf_adds(&element, "date_trunc(");
+		duck_literal(&element, unit);
+		(void)buf_adds(&element, ", ");
+	}
 	add_element(p, i, &element);
+	(void)buf_adds(&element, unit ? ")" : "");
 	duck_cast(&value, &type, buf_cstr(&element));
 	if (type.type == XCHG_DATE || type.type == XCHG_TIMESTAMP)
 		return xasprintf("strftime(%s, '%s')", buf_cstr(&value),
@@ -71,33 +57,65 @@ static char *key_of(const struct part *p, size_t i, const char *integers_as)
 	                 type.type == XCHG_VARCHAR ? "VARCHAR" : integers_as);
 }
 
+static char *text_of(const struct part *p, size_t i)
+{
+	autofree char *key = key_of(p, i, "VARCHAR");
+	return type_of(p, i).type == XCHG_TIMESTAMP ? xasprintf("replace(%s, '.000000', '')", key)
+	                                            : TAKE_PTR(key);
+}
+
+/* ["2024-01-01","berlin"] */
+static void add_values(struct part *p)
+{
+	for (size_t i = 0; i < json_array_size(p->by); i++) {
+		autofree char *text = text_of(p, i);
+		(void)buf_addf(p->sql, "%s%s", i ? ", " : "CAST(to_json([", text);
+	}
+	(void)buf_adds(p->sql, "]) AS VARCHAR)");
+}
+
+/* The catalog rejects long strings, NUL and fractions of a second. */
+static void add_values_fit(struct part *p)
+{
+	(void)buf_adds(p->sql, "true");
+	for (size_t i = 0; i < json_array_size(p->by); i++) {
+		autofree char *text = text_of(p, i);
+		if (type_of(p, i).type == XCHG_VARCHAR)
+			(void)buf_addf(
+				p->sql,
+				" AND (strlen(%s) >= %d OR contains(%s, chr(0))) IS NOT TRUE", text,
+				ROWSET_VALUE_MAX, text);
+		else if (type_of(p, i).type == XCHG_TIMESTAMP &&
+		         !data_get_str(json_array_get(p->by, i), "unit"))
+			(void)buf_addf(p->sql, " AND contains(%s, '.') IS NOT TRUE", text);
+	}
+}
+
 /* As in engine/common/rowset/routes.h. */
 static void add_tuple(struct part *p)
 {
 	for (size_t i = 0; i < json_array_size(p->by); i++) {
-		autofree char *key = key_of(p, i, "VARCHAR");
-		autofree char *text = type_of(p, i).type == XCHG_TIMESTAMP
-		                              ? xasprintf("replace(%s, '.000000', '')", key)
-		                              : xstrdup(key);
+		autofree char *text = text_of(p, i);
 		(void)buf_addf(p->sql, "%scoalesce(CAST(strlen(%s) AS VARCHAR) || ':' || %s, '-')",
 		               i ? " || " : "", text, text);
 	}
 }
 
-int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
-              struct err *err)
+static int add_partition(struct buf *sql, const struct duck_columns *columns,
+                         const json_t *partitions, bool tests, struct err *err)
 {
-	struct part p = { sql, columns, data_get(partitions, "by.columns") };
+	struct part p = { sql, columns, data_get(partitions, "by.columns"),
+		          data_get_bool(partitions, "by.auto", false) };
 	for (size_t i = 0; i == 0 || i < json_array_size(p.by); i++) {
 		if (!column_of(&p, i))
 			return err_set(err, -EINVAL, "output.partitions: no such column");
 	}
-	if (data_get_bool(partitions, "by.auto", false)) {
-		add_values(&p);
+	if (p.automatic) {
+		(tests ? add_values_fit : add_values)(&p);
 		return 0;
 	}
 	autofree char *routes = rowset_routes_of(partitions), *key = key_of(&p, 0, "BIGINT");
-	(void)buf_adds(sql, "roost_partition(");
+	(void)buf_adds(sql, tests ? "roost_has_partition(" : "roost_partition(");
 	duck_literal(sql, routes);
 	(void)buf_adds(sql, ", ");
 	if (*routes == 'l')
@@ -108,9 +126,21 @@ int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t 
 	return 0;
 }
 
+int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
+              struct err *err)
+{
+	return add_partition(sql, columns, partitions, false, err);
+}
+
+int duck_part_exists(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
+                     struct err *err)
+{
+	return add_partition(sql, columns, partitions, true, err);
+}
+
 void duck_part_bounds(struct buf *sql, const struct duck_columns *columns, const json_t *partitions)
 {
-	const struct part p = { sql, columns, data_get(partitions, "by.columns") };
+	const struct part p = { sql, columns, .by = data_get(partitions, "by.columns") };
 	bool any = false;
 	DATA_EACH(c, p.by)
 		any |= json_object_get(c, "expression") != NULL;

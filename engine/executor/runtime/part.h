@@ -11,6 +11,11 @@
 int duck_part(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
               struct err *err);
 
+/* Appends a condition: the row has a partition, or one can be created for its values. */
+int duck_part_exists(struct buf *sql, const struct duck_columns *columns, const json_t *partitions,
+                     struct err *err);
+#define DUCK_NO_PARTITION "The row is out of partition ranges. Please add a new partition."
+
 /* An aggregate: rpc.h's bounds of a piece, or NULL. */
 void duck_part_bounds(struct buf *sql, const struct duck_columns *columns,
                       const json_t *partitions);

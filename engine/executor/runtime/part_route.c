@@ -1,4 +1,5 @@
-/* roost_partition(routes, key): the id of a row's partition, by binary search. The key is a BIGINT or a VARCHAR. */
+/* roost_partition(routes, key): the id of a row's partition, by binary search. The key is a BIGINT or a VARCHAR.
+ * roost_has_partition(routes, key): whether there is one. */
 #include <errno.h>
 #include <stdatomic.h>
 
@@ -105,7 +106,8 @@ static const struct route *find(const struct router *r, const struct key *k)
 	return holds ? at : NULL;
 }
 
-static void route_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out)
+static void find_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out,
+                      bool *found)
 {
 	const struct router *r = duckdb_scalar_function_get_bind_data(info);
 	duckdb_vector keys = duckdb_data_chunk_get_vector(args, 1);
@@ -119,32 +121,54 @@ static void route_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb
 		else if (present)
 			k.text = scan_vector_string((const duckdb_string_t *)data + i);
 		const struct route *to = find(r, &k);
-		if (!to) {
-			duckdb_scalar_function_set_error(
-				info,
-				"The row is out of partition ranges. Please add a new partition.");
+		if (found) {
+			found[i] = to != NULL;
+		} else if (to) {
+			duckdb_vector_assign_string_element_len(out, i, to->id.p, to->id.len);
+		} else {
+			duckdb_scalar_function_set_error(info, DUCK_NO_PARTITION);
 			return;
 		}
-		duckdb_vector_assign_string_element_len(out, i, to->id.p, to->id.len);
 	}
 }
 
-int duck_part_register(duckdb_connection con, struct err *err)
+static void route_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out)
+{
+	find_rows(info, args, out, NULL);
+}
+
+static void test_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out)
+{
+	find_rows(info, args, out, duckdb_vector_get_data(out));
+}
+
+static int register_function(duckdb_connection con, const char *name, duckdb_type returns,
+                             duckdb_scalar_function_t run, struct err *err)
 {
 	duckdb_scalar_function f = duckdb_create_scalar_function();
 	duckdb_logical_type text = duckdb_create_logical_type(DUCKDB_TYPE_VARCHAR);
 	duckdb_logical_type any = duckdb_create_logical_type(DUCKDB_TYPE_ANY);
-	duckdb_scalar_function_set_name(f, "roost_partition");
+	duckdb_logical_type result = duckdb_create_logical_type(returns);
+	duckdb_scalar_function_set_name(f, name);
 	duckdb_scalar_function_add_parameter(f, text);
 	duckdb_scalar_function_add_parameter(f, any);
-	duckdb_scalar_function_set_return_type(f, text);
+	duckdb_scalar_function_set_return_type(f, result);
 	duckdb_scalar_function_set_volatile(f); /* it may fail, so only actual rows may reach it */
 	duckdb_scalar_function_set_special_handling(f);
 	duckdb_scalar_function_set_bind(f, bind_routes);
-	duckdb_scalar_function_set_function(f, route_rows);
+	duckdb_scalar_function_set_function(f, run);
 	duckdb_state state = duckdb_register_scalar_function(con, f);
 	duckdb_destroy_logical_type(&text);
 	duckdb_destroy_logical_type(&any);
+	duckdb_destroy_logical_type(&result);
 	duckdb_destroy_scalar_function(&f);
-	return state == DuckDBError ? err_set(err, -EIO, "cannot register roost_partition") : 0;
+	return state == DuckDBError ? err_set(err, -EIO, "cannot register %s", name) : 0;
+}
+
+int duck_part_register(duckdb_connection con, struct err *err)
+{
+	int rc = register_function(con, "roost_partition", DUCKDB_TYPE_VARCHAR, route_rows, err);
+	return rc < 0 ? rc
+	              : register_function(con, "roost_has_partition", DUCKDB_TYPE_BOOLEAN,
+	                                  test_rows, err);
 }

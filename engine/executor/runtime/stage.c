@@ -44,12 +44,11 @@ static void plain_select(struct duck_task *t, const struct duck_columns *columns
 	(void)buf_addc(sql, ')');
 }
 
-/* The same, with the values of generated columns. */
-static void whole_select(struct duck_task *t, const json_t *output,
-                         const struct duck_columns *columns, struct buf *sql)
+bool duck_stage_generated(const json_t *described, const struct duck_columns *columns,
+                          struct buf *sql)
 {
 	bool any = false;
-	DATA_EACH(c, json_object_get(output, "columns")) {
+	DATA_EACH(c, described) {
 		const char *value = data_get_str(c, "generated.sql");
 		if (!value)
 			continue;
@@ -59,7 +58,16 @@ static void whole_select(struct duck_task *t, const json_t *output,
 		duck_ident(sql, columns->v[c_at].name);
 		any = true;
 	}
-	(void)buf_adds(sql, any ? ") FROM (" : "");
+	(void)buf_adds(sql, any ? ") FROM " : "");
+	return any;
+}
+
+/* plain_select(), with the values of generated columns. */
+static void whole_select(struct duck_task *t, const json_t *output,
+                         const struct duck_columns *columns, struct buf *sql)
+{
+	bool any = duck_stage_generated(json_object_get(output, "columns"), columns, sql);
+	(void)buf_adds(sql, any ? "(" : "");
 	plain_select(t, columns, sql);
 	(void)buf_adds(sql, any ? ")" : "");
 }

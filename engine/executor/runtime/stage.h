@@ -30,5 +30,8 @@ void duck_stage_describe(const json_t *piece, json_t *answer);
 
 /* rowsets.c, while some node cannot read segments: a DuckDB file of each piece, as the answer lists them; after a failure none is left. */
 int duck_stage_rowsets(const struct duck_stage *s, json_t **ret_list, struct err *err);
+/* Appends "SELECT * REPLACE (the generated columns) FROM ", or nothing and returns false. */
+bool duck_stage_generated(const json_t *described, const struct duck_columns *columns,
+                          struct buf *sql);
 
 #endif

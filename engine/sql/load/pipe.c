@@ -86,6 +86,22 @@ static const json_t *state_of(const struct sql_job *j, const json_t *object)
 	return data_is(state, "etag", data_text(object, "etag")) ? state : NULL;
 }
 
+/* A pipe follows its table through a rename. */
+static int insert(struct sql_job *j, struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(SQL_TEXT_MAX);
+	struct sql_parser p;
+	sql_parser_init(&p, str_of(data_text(j->is, "insert")), NULL);
+	(void)sql_accept(&p, "INSERT INTO");
+	do
+		sql_advance(&p);
+	while (sql_accept(&p, "."));
+	sql_add_name(&sql, "INSERT INTO default_catalog.", j->db);
+	sql_add_name(&sql, ".", j->table);
+	(void)buf_adds(&sql, p.sql.p + p.last_end);
+	return j->execute(j->session, buf_str(&sql), &j->sink, err);
+}
+
 /* Runs the recorded batch unless it has committed, and records the outcome. Fails if the files are not to blame. */
 static int finish_batch(struct sql_job *j, struct err *err)
 {
@@ -97,10 +113,7 @@ static int finish_batch(struct sql_job *j, struct err *err)
 	meta_txn_state(j->meta, j->db, j->session->label, state);
 	j->rows = 0;
 	j->session->files = json_object_get(j->is, "batch");
-	int rc =
-		strcmp(state, "FINISHED") == 0
-			? 0
-			: j->execute(j->session, str_of(data_text(j->is, "insert")), &j->sink, err);
+	int rc = strcmp(state, "FINISHED") == 0 ? 0 : insert(j, err);
 	j->session->files = NULL;
 	meta_txn_state(j->meta, j->db, j->session->label, state);
 	if (rc < 0 &&
@@ -151,7 +164,8 @@ static int load_new_files(struct sql_job *j, struct err *err)
 	if (sql_files_list(&cx, json_object_get(j->is, "files"), &found, err) < 0)
 		return err->code;
 	while (!j->stop) {
-		if (data_get(j->is, "batch.0") && finish_batch(j, err) < 0)
+		if (data_get(j->is, "batch.0") &&
+		    (sql_job_authorize(j, META_MAY(INSERT), err) < 0 || finish_batch(j, err) < 0))
 			return err->code;
 		_cleanup_json_ json_t *batch = next_batch(j, json_object_get(found, "objects"));
 		if (!json_array_size(batch))

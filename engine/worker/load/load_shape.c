@@ -202,6 +202,7 @@ static void warn_unused(struct node_load *l)
 int node_load_shape(struct node_load *l)
 {
 	json_object_set(l->spec.options, "keys", data_get(l->output, "merge.keys"));
+	json_object_set(l->spec.options, "partitions", json_object_get(l->output, "partitions"));
 	if (add_op(l) < 0 || shape_update(l) < 0 || negate(l) < 0)
 		return -1;
 	warn_unused(l);

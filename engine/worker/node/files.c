@@ -127,7 +127,12 @@ static int sample_orc(struct node_ctx *c, const char *path, struct sample *s)
 	                                 path),
 	                       &reply);
 	s->fields = json_incref(json_object_get(reply, "fields"));
-	return rc < 0 ? err_set(&s->err, -EINVAL, "%s", c->fail->message) : 0;
+	if (rc >= 0)
+		return 0;
+	autofree char *local = xasprintf("%s: ", path);
+	const char *why = c->fail->message;
+	return err_set(&s->err, -EINVAL, "%s",
+	               str_starts(str_of(why), local) ? why + strlen(local) : why);
 }
 
 /* Evenly spaced, with the first and the last file. */
