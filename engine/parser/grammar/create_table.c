@@ -4,6 +4,7 @@
 #include "engine/parser/grammar/partition.h"
 #include "engine/common/types/defaults.h"
 #include "engine/common/types/types.h"
+#include "engine/common/types/value.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -160,6 +161,16 @@ static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
 	return p->rc;
 }
 
+static bool has_invalid_default(struct types_type type, const char *text)
+{
+	if (!text || strcmp(text, META_AUTO) == 0 || strcmp(text, "CURRENT_TIMESTAMP") == 0 ||
+	    types_default_is_uuid(text))
+		return false;
+	if (types_is_time(type))
+		return !types_time_of(str_of(text), &(int64_t){ 0 });
+	return types_is_numeric(type) && (!*text || text[strspn(text, "0123456789+-.eE ")]);
+}
+
 int sql_parse_column(struct sql_parser *p, struct sql_column_def *ret)
 {
 	*ret = (struct sql_column_def){ .nullable = true };
@@ -167,6 +178,8 @@ int sql_parse_column(struct sql_parser *p, struct sql_column_def *ret)
 		return p->rc;
 	int rc = parse_column_options(p, ret);
 	const struct types_type type = types_parse(ret->type.type);
+	if (has_invalid_default(type, ret->default_text))
+		p->ignored = "A DEFAULT that is invalid for its column's type";
 	/* As in StarRocks: a sum that outgrew its type would make the column unreadable. */
 	if (type.kind == TYPES_DECIMAL && str_eqs(str_of(ret->aggregate), "SUM")) {
 		autofree char *widest = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, type.scale);

@@ -76,6 +76,9 @@ static const char *wanted(const struct typed_call *c, const char *name, size_t i
 
 int bind_typed_check(const struct typed_call *c, const char *name)
 {
+	if (strcmp(name, "date_trunc") == 0 && types_is_time(c->types[0]))
+		return err_set(c->t->err, SQL_ERR(1064),
+		               "date_trunc() takes the unit first, as in date_trunc('month', day)");
 	const char *why = misread(c, name);
 	if (why)
 		return err_set(c->t->err, SQL_ERR(1064), ANALYZING "%s", why);
