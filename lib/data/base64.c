@@ -6,38 +6,41 @@
 
 #include "lib/base/mem.h"
 
+/* Negative: not a digit. Without branches, which random text would mispredict. */
 static int digit(char c)
 {
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	return c == '+' ? 62 : c == '/' ? 63 : -1;
+	return ((unsigned)(c - 'A') < 26) * (c - 'A' + 1) +
+	       ((unsigned)(c - 'a') < 26) * (c - 'a' + 27) +
+	       ((unsigned)(c - '0') < 10) * (c - '0' + 53) + (c == '+') * 63 + (c == '/') * 64 - 1;
+}
+
+enum { RUN = 256 };
+
+static int decode_run(const char *text, size_t len, struct buf *out)
+{
+	signed char digits[RUN], all = 0;
+	unsigned char bytes[RUN];
+	memcpy(memset(digits, 'A', RUN), text, len);
+	for (size_t i = 0; i < RUN; i++)
+		all |= digits[i] = (signed char)digit((char)digits[i]);
+	if (all < 0)
+		return -EINVAL;
+	for (size_t i = 0, at = 0; i < len; i += 4) {
+		bytes[at++] = (unsigned char)(digits[i] << 2 | digits[i + 1] >> 4);
+		bytes[at++] = (unsigned char)(digits[i + 1] << 4 | digits[i + 2] >> 2);
+		bytes[at++] = (unsigned char)(digits[i + 2] << 6 | digits[i + 3]);
+	}
+	return buf_add(out, bytes, len * 3 / 4);
 }
 
 int data_base64_decode(struct str text, struct buf *out)
 {
-	unsigned acc = 0, bits = 0;
 	for (int padding = 0; padding < 2 && text.len && text.p[text.len - 1] == '='; padding++)
 		text.len--;
-	if (text.len % 4 == 1)
-		return -EINVAL;
-	for (size_t i = 0; i < text.len; i++) {
-		int d = digit(text.p[i]);
-		if (d < 0)
-			return -EINVAL;
-		acc = (acc << 6 | (unsigned)d) & 0xffff;
-		bits += 6;
-		if (bits < 8)
-			continue;
-		bits -= 8;
-		int rc = buf_addc(out, (char)(acc >> bits & 0xff));
-		if (rc < 0)
-			return rc;
-	}
-	return 0;
+	int rc = text.len % 4 == 1 ? -EINVAL : 0;
+	for (size_t i = 0; rc == 0 && i < text.len; i += RUN)
+		rc = decode_run(text.p + i, text.len - i < RUN ? text.len - i : RUN, out);
+	return rc;
 }
 
 char *data_base64_encode(struct str bytes)

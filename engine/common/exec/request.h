@@ -29,7 +29,7 @@
  *      goes. how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
  *      keep: rows with __op 1 are given, too, and __op may be among the columns
  *    {name, kind:"lake", columns, lake, files:[rpc.h's LAKE with path, native, shown, fields (the file's), alone; gone:[{path, fields?}…]…]}
- *    {name, kind:"exchange", columns, files:[{path, from?, to?}…]}   partitions [from, to); absent: all
+ *    {name, kind:"exchange", columns, files:[{path, from?, to?} or {data:base64}…]}   partitions [from, to); absent: all
  *    {name, kind:"file", format:"csv"|"json", path or [path…], columns:[{name,type,nullable?,default?,auto?}…], options}
  *      options, all optional: columns:[name…] the file's fields in order (absent: columns, in order; a field that is
  *       no column is skipped), column_separator ("\t"), row_delimiter ("\n"), enclose, escape, skip_header

@@ -8,10 +8,12 @@
 #include "engine/executor/runtime/db.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
+#include "lib/data/base64.h"
 #include "lib/data/json.h"
 
 struct part {
 	char *path;
+	struct buf data;  /* if there is any, path is only for messages */
 	int64_t from, to; /* to < 0: all */
 };
 
@@ -43,14 +45,18 @@ static void input_free(void *p)
 {
 	struct input *in = p;
 	xchg_columns_free(in->columns, in->n_columns);
-	for (size_t i = 0; i < in->n_parts; i++)
+	for (size_t i = 0; i < in->n_parts; i++) {
 		free(in->parts[i].path);
+		buf_free(&in->parts[i].data);
+	}
 	free(in->parts);
 	free(in);
 }
 
 static int open_part(const struct part *p, struct xchg_reader **ret, struct err *err)
 {
+	if (p->data.len)
+		return xchg_reader_open_mem(p->data.p, p->data.len, ret, err);
 	int fd = open(p->path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return err_errno(err, "exchange file %s", p->path);
@@ -89,7 +95,8 @@ static int check_part(struct input *in, size_t at, uint64_t *bytes, struct err *
 		c->scale = columns[i].scale;
 	}
 	in->rows += xchg_reader_rows(r);
-	if (stat(in->parts[at].path, &st) == 0)
+	*bytes += in->parts[at].data.len;
+	if (!in->parts[at].data.len && stat(in->parts[at].path, &st) == 0)
 		*bytes += (uint64_t)st.st_size;
 	return 0;
 }
@@ -98,6 +105,13 @@ static int parse_part(const json_t *file, struct part *ret, struct err *err)
 {
 	const char *path =
 		json_is_string(file) ? json_string_value(file) : data_get_str(file, "path");
+	const struct str data = data_str(json_object_get(file, "data"));
+	if (data.len) {
+		*ret = (struct part){ .path = xstrdup("in the task"), .data = BUF_INIT(data.len) };
+		return data_base64_decode(data, &ret->data) < 0
+		               ? err_set(err, -EBADMSG, "data: must be base64")
+		               : 0;
+	}
 	if (!path)
 		return err_set(err, -EINVAL, "inputs.files: a path is missing");
 	ret->from = data_get_int(file, "from", 0);
@@ -126,10 +140,9 @@ int duck_scan_add(const json_t *files, const struct duck_columns *columns,
 	uint64_t bytes = 0;
 	json_array_foreach(files, at, file)
 	{
-		rc = parse_part(file, &in->parts[at], err);
+		rc = parse_part(file, &in->parts[in->n_parts++], err);
 		if (rc < 0)
 			break;
-		in->n_parts++;
 		rc = check_part(in, at, &bytes, err);
 		if (rc < 0)
 			break;

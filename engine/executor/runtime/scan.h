@@ -16,7 +16,7 @@ enum { DUCK_TOKEN_LEN = 32 };
 /* Once for a database, on any connection. */
 int duck_scan_register(duckdb_connection con, struct err *err);
 
-/* files: [{"path","from"?,"to"?}…] with as many columns as `columns`, whose names they get; their own types are
+/* files: [{"path","from"?,"to"?} or {"data"}…] with as many columns as `columns`, whose names they get; their own types are
  * written to types[columns->n] (columns' own when there is no file). -ENOENT and -EBADMSG: the input is lost. */
 int duck_scan_add(const json_t *files, const struct duck_columns *columns,
                   struct xchg_column *types, char token[DUCK_TOKEN_LEN + 1], uint64_t *ret_rows,

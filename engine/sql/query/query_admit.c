@@ -311,13 +311,13 @@ int sql_query_first_plan(struct sql_query *q)
 		return rc;
 	(void)admit_history_get(server->history, q->statement, &known);
 	if (!server->planning || known.work_ms < ADMIT_SMALL_MS)
-		return sql_query_plan(q);
+		return sql_query_plan_shared(q);
 	int64_t from = begin_wait(q);
 	uint64_t pass = admit_gate_enter(server->planning, q->cancelled, q->cancelled_arg);
 	end_wait(q, from);
 	if (!pass)
 		return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
-	rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q);
+	rc = sql_query_plan_shared(q);
 	admit_gate_leave(server->planning, pass);
 	return rc;
 }

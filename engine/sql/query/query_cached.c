@@ -30,7 +30,7 @@ int sql_query_claim(struct sql_query *q, struct str sql)
 		if (q->cancelled && q->cancelled(q->cancelled_arg))
 			return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
 	profile_enter(&q->watch, PROFILE_PLANNING);
-	int rc = sql_query_plan(q);
+	int rc = sql_query_plan_shared(q);
 	return rc < 0 ? rc : sql_query_admit(q, sql);
 }
 

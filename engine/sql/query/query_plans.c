@@ -9,7 +9,7 @@
 
 /* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. The next is
  * made when those before are running. */
-enum { VARIANTS = 4 };
+enum { VARIANTS = 4, MERGES_PER_VARIANT = 16 };
 
 /* NULL: such a query's plan is not kept. */
 static char *key_of(struct sql_query *q)
@@ -50,7 +50,8 @@ static struct sql_plan *choose(struct sql_query *q)
 {
 	for (unsigned i = 0; i < VARIANTS; i++) {
 		struct sql_plan *p = get(q, i);
-		if (!p || p->users <= 2) /* the list and this query */
+		if (!p ||
+		    p->users - 1 /* the list */ <= (p->dag->cached.pieces ? MERGES_PER_VARIANT : 1))
 			return p;
 		sql_plan_drop(p);
 	}
@@ -119,16 +120,43 @@ void sql_query_keep_plan(struct sql_query *q)
 	/* A tree is a hundred times its text, and three processes would read it each time. */
 	struct coord_stage *whole = &d->stages[0];
 	struct err ignored = ERR_INIT;
-	if (d->n_stages == 1 && whole->ast &&
+	if (d->n_stages == 1 && whole->ast && !d->users &&
 	    exec_deparse(q->cx->server->parser, whole->ast, &whole->sql, &ignored) == 0)
 		json_decref(TAKE_PTR(whole->ast));
 	struct sql_plan p = { .dag = q->dag,
 		              .shaped = q->shaped,
 		              .repeatable = sql_query_is_repeatable(q),
 		              .n_names = q->bound->n_names,
-		              .large = TAKE_PTR(q->large),
+		              .large = xcalloc(q->bound->n_names + 1, sizeof(*p.large)),
 		              .names = xcalloc(q->bound->n_names + 1, sizeof(*p.names)) };
-	for (size_t i = 0; i < p.n_names; i++)
+	for (size_t i = 0; i < p.n_names; i++) {
 		p.names[i] = xstrdup(q->bound->names[i]);
+		p.large[i] = q->large && q->large[i];
+	}
 	sql_plans_put(q->cx->server->plans, key, &p);
+}
+
+int sql_query_plan_shared(struct sql_query *q)
+{
+	enum { SHAPES = 1024, WAIT_MS = 50 };
+	static _Atomic uint64_t cached_shapes[SHAPES]; /* no other statement waits */
+	struct cache *cache = q->cx->server->cache;
+	struct cache_key claim = { .pieces = &q->statement, .n = 1 };
+	bool expected = q->cx->cached && cache && !q->analyzes &&
+	                cached_shapes[q->statement % SHAPES] == q->statement;
+	autofree char *key = expected ? key_of(q) : NULL;
+	if (key)
+		cache_digest(cache, key, claim.digest);
+	bool mine = key && cache_claim(cache, &claim) == CACHE_MINE;
+	if (key && !mine)
+		(void)cache_wait(cache, &claim, WAIT_MS);
+	int rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q);
+	if (rc == 0 && !q->planned && q->dag->cached.pieces) {
+		cached_shapes[q->statement % SHAPES] = q->statement;
+		if (mine)
+			sql_query_keep_plan(q);
+	}
+	if (mine)
+		cache_release(cache, &claim);
+	return rc;
 }

@@ -161,6 +161,8 @@ int sql_query_cast(struct plan_query *q, void *arg, struct err *err);
 /* query_plans.c: the same for plans of several stages, by the whole text. */
 bool sql_query_from_plans(struct sql_query *q);
 void sql_query_keep_plan(struct sql_query *q);
+/* A cached plan or a new one. Planning is most of a query cache hit, so identical concurrent hits plan once. */
+int sql_query_plan_shared(struct sql_query *q);
 
 /* query_results.c: sends the result that is kept of its text; false: none is. And keeping what was sent, unless its statement gives
  * another each time. */

@@ -41,7 +41,7 @@ int node_combine(struct node_ctx *c, const json_t *run, const json_t *request, j
 	for (; rc == 0 && n < json_array_size(files); n++) {
 		const json_t *file = json_array_get(files, n);
 		runs[n].first = (uint32_t)data_get_int(file, "from", 0);
-		runs[n].fd = open(data_get_str(file, "path"), O_RDONLY | O_CLOEXEC);
+		runs[n].fd = open(data_text(file, "path"), O_RDONLY | O_CLOEXEC);
 		rc = runs[n].fd < 0 ? err_errno(&err, "an input to combine") : 0;
 	}
 	if (rc == 0)

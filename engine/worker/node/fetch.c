@@ -14,7 +14,6 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/base/vec.h"
-#include "lib/data/base64.h"
 #include "lib/data/json.h"
 
 enum { BUCKET_THREADS = 16, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3 };
@@ -217,29 +216,15 @@ static int part_try(struct node_ctx *c, struct file *f, struct err *err)
 	return reply.status == 404 ? lost(c, f, "the node does not have it any more") : 1;
 }
 
-/* One that came with its task. */
-static int write_part(struct node_ctx *c, struct file *f)
-{
-	struct err err = ERR_INIT;
-	_cleanup_buf_ struct buf bytes = BUF_INIT(RPC_BODY_MAX);
-	if (data_base64_decode(str_of(data_get_str(f->from, "data")), &bytes) < 0)
-		return node_ctx_fail(c, RPC_E_INTERNAL, false, "data: must be base64");
-	_cleanup_(fd_closep) int fd = open(f->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	f->part_to = 1;
-	int rc = fd < 0 ? err_errno(&err, "%s", f->path)
-	                : fd_write_all(fd, bytes.p, bytes.len, &err);
-	return rc < 0 ? node_ctx_fail_err(c, &err) : 0;
-}
-
 static int fetch_part(struct node_ctx *c, struct file *f)
 {
 	const char *addr = data_get_str(f->from, "addr");
 	struct err err = ERR_INIT;
+	if (data_get_str(f->from, "data")) /* it came with its task, and needs no file */
+		return 0;
 	f->path = xasprintf("%s/in-%zu.rx", c->scratch, f->number);
 	f->part_from = 0;
 	f->part_to = data_get_int(f->from, "to", 0) - data_get_int(f->from, "from", 0);
-	if (data_get_str(f->from, "data"))
-		return write_part(c, f);
 	if (json_object_get(f->from, "stored") || node_is_self(c->node, addr)) {
 		f->part_from = data_get_int(f->from, "from", 0);
 		f->part_to = data_get_int(f->from, "to", 0);
@@ -406,7 +391,9 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 			f->lake.item ? json_incref(f->lake.item) : json_string_nocheck(f->path);
 		/* The executor knows a replica's format by its file name, but not that of a copy. */
 		bool segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
-		if (f->kind == FILE_PART)
+		if (f->kind == FILE_PART && !f->path)
+			item = json_pack("{s:O}", "data", json_object_get(f->from, "data"));
+		else if (f->kind == FILE_PART)
 			item = json_pack("{s:o, s:I, s:I}", "path", item, "from",
 			                 (json_int_t)f->part_from, "to", (json_int_t)f->part_to);
 		else if (merge || segment || f->form)

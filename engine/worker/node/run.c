@@ -48,7 +48,10 @@ bool node_task_is_light(const struct node_task *task)
 	json_t *input;
 	json_array_foreach((json_t *)(uintptr_t)task->inputs, i, input)
 	{
-		if (strcmp(data_get_str(input, "kind"), "tablets") != 0)
+		bool here = data_is(input, "kind", "tablets") || data_is(input, "kind", "exchange");
+		DATA_EACH(part, json_object_get(input, "parts"))
+			here &= data_get_str(part, "data") != NULL;
+		if (!here)
 			return false;
 	}
 	return inline_max(task) > 0 && strcmp(data_get_str(task->output, "kind"), "exchange") == 0;
