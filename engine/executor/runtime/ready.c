@@ -136,27 +136,42 @@ static uint64_t source_hash(const struct scan_source *s)
 	return hash;
 }
 
-/* A statement for this task alone, planned if need be. */
-static struct duck_statement *take(struct duck_task *t, const char *sql, int rows)
+/* A statement for the caller alone; NULL: none. *ret_made: the caller is to prepare it. */
+static struct duck_statement *acquire(struct duck_ready *r, const char *sql, uint64_t hash,
+                                      bool *ret_made)
 {
-	struct duck_ready *r = t->session.duck->ready;
-	struct scan_source *source = t->inputs.v[0].source;
-	uint64_t hash = str_hash(str_of(sql), 0) ^ source_hash(source);
-	bool odd = false, made = false;
+	bool odd = false;
 	(void)pthread_mutex_lock(&r->lock);
 	struct duck_statement *s = find(r, sql, hash, &odd);
-	if (!s && make_room(r)) {
+	*ret_made = !s && make_room(r);
+	if (*ret_made) {
 		s = xcalloc(1, sizeof(*s));
 		*s = (struct duck_statement){ .sql = xstrdup(sql),
 			                      .hash = hash,
-			                      .source = scan_source_find(source->token),
 			                      .used = ++r->clock };
 		vec_push(&r->all, s);
-		made = true;
 	}
 	if (s && !odd)
 		s->busy = true;
 	(void)pthread_mutex_unlock(&r->lock);
+	return odd ? NULL : s;
+}
+
+static void release(struct duck_ready *r, struct duck_statement *s)
+{
+	(void)pthread_mutex_lock(&r->lock);
+	s->busy = false;
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+static bool take_kept(struct duck_task *t, struct scan_source *source, int rows)
+{
+	const char *sql = data_get_str(t->kept, "sql");
+	bool made = false;
+	if (!sql || !source || source->rows > DUCK_READY_ROWS || source->parts.n > DUCK_READY_FILES)
+		return false;
+	struct duck_statement *s = t->statement = acquire(
+		t->session.duck->ready, sql, str_hash(str_of(sql), 0) ^ source_hash(source), &made);
 	if (made) {
 		/* A limit costs, and a plain SELECT gives no more rows than it reads. */
 		autofree char *fragment =
@@ -164,21 +179,16 @@ static struct duck_statement *take(struct duck_task *t, const char *sql, int row
 		/* The source outlives the task, whose own plan must add no filter to it. */
 		source->cancelled = NULL;
 		source->readers++;
+		s->source = scan_source_find(source->token);
 		prepare(t->session.duck, s, fragment);
 	}
-	return odd ? NULL : s;
+	return s != NULL;
 }
 
 void duck_ready_give(struct duck_task *t)
 {
-	struct duck_statement *s = t->statement;
-	if (!s)
-		return;
-	struct duck_ready *r = t->session.duck->ready;
-	t->statement = NULL;
-	(void)pthread_mutex_lock(&r->lock);
-	s->busy = false;
-	(void)pthread_mutex_unlock(&r->lock);
+	if (t->statement)
+		release(t->session.duck->ready, TAKE_PTR(t->statement));
 }
 
 /* == running ================================================================================================= */
@@ -217,14 +227,9 @@ static bool bind_all(const struct duck_statement *s, const json_t *values)
 
 bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret)
 {
-	const char *sql = data_get_str(t->kept, "sql");
-	const struct scan_source *source = t->inputs.n == 1 ? t->inputs.v[0].source : NULL;
-	if (!sql || !source || source->rows > DUCK_READY_ROWS || source->parts.n > DUCK_READY_FILES)
+	if (t->inputs.n != 1 || !take_kept(t, t->inputs.v->source, rows))
 		return false;
-	struct duck_statement *s = take(t, sql, rows);
-	if (!s)
-		return false;
-	t->statement = s;
+	const struct duck_statement *s = t->statement;
 	if (!bind_all(s, json_object_get(t->kept, "values")))
 		return false;
 	atomic_store(&t->session.other, s->con); /* from here on a cancel reaches it */
@@ -233,4 +238,25 @@ bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret)
 		return true;
 	duckdb_destroy_result(ret);
 	return false;
+}
+
+char *duck_ready_call(struct duck *d, const char *sql, struct str text)
+{
+	bool made = false;
+	struct duck_statement *s =
+		text.len > DUCK_READY_BYTES ? NULL : acquire(d->ready, sql, 0, &made);
+	duckdb_result result = { 0 };
+	char *value = NULL;
+	if (!s)
+		return NULL;
+	if (made)
+		prepare(d, s, sql);
+	if (s->prepared && !duckdb_bind_varchar_length(s->prepared, 1, text.p, text.len) &&
+	    !duckdb_execute_prepared(s->prepared, &result))
+		value = duckdb_value_varchar(&result, 0, 0);
+	char *copy = value ? xstrdup(value) : NULL;
+	duckdb_free(value);
+	duckdb_destroy_result(&result);
+	release(d->ready, s);
+	return copy;
 }

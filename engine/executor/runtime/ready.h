@@ -9,10 +9,12 @@
 #define ROOST_ENGINE_DUCK_READY_H
 
 #include "engine/executor/runtime/task.h"
+#include "lib/base/str.h"
 
 enum {
 	DUCK_READY_MAX = 256,
 	DUCK_READY_ROWS = 20000,
+	DUCK_READY_BYTES = 256 * 1024,
 	DUCK_READY_FILES = 16,
 	DUCK_READY_VALUES = 64
 };
@@ -24,6 +26,8 @@ void duck_ready_free(struct duck_ready *r);
  * too. The statement stays the task's until duck_ready_give(). */
 bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret);
 void duck_ready_give(struct duck_task *t);
+/* As duck_call(), for a quick function of a text; NULL: call that instead. */
+char *duck_ready_call(struct duck *d, const char *sql, struct str text);
 size_t duck_ready_count(struct duck_ready *r);
 
 #endif

@@ -43,8 +43,9 @@ int duck_task_sql(struct duck_task *t, const json_t *ast, char **ret, struct err
 	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
 	if (!data_fast_dump(ast, false, &text))
 		return err_set(err, -EINVAL, "ast: not JSON");
-	int rc = duck_call(&t->session, "SELECT json_deserialize_sql(CAST($1 AS JSON))", text.p,
-	                   ret, err);
+	static const char sql[] = "SELECT json_deserialize_sql($1::VARCHAR::JSON)";
+	*ret = duck_ready_call(t->session.duck, sql, buf_str(&text));
+	int rc = *ret ? 0 : duck_call(&t->session, sql, text.p, ret, err);
 	if (rc == 0 && !*ret)
 		rc = err_set(err, -EINVAL, "ast: no statement");
 	return rc < 0 ? err_wrap(err, "ast") : 0;
