@@ -1,12 +1,15 @@
-"""Neither a query that exhausts memory nor a client that stops reading holds up other queries."""
+"""A query that exhausts memory, a client that stops reading and a slow tablet move hold up no other work."""
+import contextlib
+import json
 import re
 import shutil
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
-from faults_fixture import Faulty, call
+from faults_fixture import PATIENCE, Faulty, call
 
 OTHER = "SELECT sum(range) FROM range(1000)"
 SENT = "roost_exchange_sent_bytes_total"
@@ -117,6 +120,20 @@ def test_a_result_that_is_lost_midway_is_an_error(e):
         cursor.fetchall()
     cursor.execute(OTHER)
     assert list(cursor) == [(499500,)]
+
+
+def test_slow_tablet_moves_delay_no_write_to_a_replica(e):
+    """Four clones, which take all of a small worker's threads for them, wait for a source that sends nothing."""
+    port, token = int(e.conf("be0")["brpc_port"]), {"Authorization": f"Bearer {e.token()}"}
+    with ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as source, contextlib.ExitStack() as links:
+        source.settimeout(PATIENCE)
+        body = json.dumps({"v": 1, "tablet": 7, "from": f"127.0.0.1:{source.getsockname()[1]}",
+                           "rowsets": [{"id": "a" * 32, "rows": 1, "bytes": 9, "crc": "e3069283"}]})
+        clones = [pool.submit(call, port, "POST", "/rpc/v1/tablets/clone", body, token) for _ in range(4)]
+        for _ in clones:
+            links.enter_context(source.accept()[0])
+        assert call(port, "PUT", "/rpc/v1/tablets/8/" + "b" * 32, "123456789", token | {"X-Roost-Crc": "e3069283"})[0] == 200
+        assert not any(clone.done() for clone in clones)
 
 
 def test_sums_are_typed_by_all_pages(e):

@@ -58,6 +58,7 @@ struct node {
 	char *exec_temp, *exec_reads[STORE_VOLUMES_MAX + 2],
 		*exec_writes[3]; /* borrowed by executors */
 	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *backup_pool, *stats_pool;
+	struct node_pool *clone_pool; /* clones take minutes, and loads wait for copy_pool */
 	struct node_tasks *tasks;
 	struct node_transcoder *transcoder;
 	struct node_txns *txns;

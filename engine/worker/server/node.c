@@ -277,6 +277,7 @@ static struct node *node_new(const struct node_config *config)
 	n->begin_pool = node_pool_new(n->sizes.loads / 2);
 	n->load_pool = node_pool_new(n->sizes.loads);
 	n->copy_pool = node_pool_new(n->sizes.copy_threads);
+	n->clone_pool = node_pool_new(n->sizes.copy_threads);
 	n->backup_pool = node_pool_new(n->sizes.copy_threads);
 	n->stats_pool = node_pool_new(n->sizes.stats_threads);
 	n->tasks = node_tasks_new(n);
@@ -341,7 +342,8 @@ static void tell_front_end(struct node *n, bool (*hurry)(void *arg), void *arg)
 static bool idle(struct node *n)
 {
 	return !node_tasks_running(n->tasks) && !atomic_load(&n->loads) &&
-	       !node_pool_pending(n->copy_pool) && !node_pool_pending(n->stats_pool);
+	       !node_pool_pending(n->copy_pool) && !node_pool_pending(n->clone_pool) &&
+	       !node_pool_pending(n->stats_pool);
 }
 
 void node_drain(struct node *n, bool (*hurry)(void *arg), void *arg)
@@ -399,6 +401,7 @@ static void stop_threads(struct node *n)
 	node_pool_free(n->load_pool);
 	node_merged_free(n->merged);
 	node_pool_free(n->copy_pool);
+	node_pool_free(n->clone_pool);
 	node_pool_free(n->backup_pool);
 	node_pool_free(n->stats_pool);
 	node_pool_free(n->pull_pool);

@@ -390,7 +390,7 @@ void node_rpc_clone(void *arg, struct http_req *req)
 	struct clone *c = xcalloc(1, sizeof(*c));
 	*c = (struct clone){ .node = n, .req = req, .message = message };
 	http_hold(req);
-	node_pool_run(n->copy_pool, clone_job, c);
+	node_pool_run(n->clone_pool, clone_job, c);
 }
 
 /* == garbage collection ====================================================================================== */
