@@ -3,6 +3,7 @@ import gzip
 import json
 import signal
 
+import pyarrow
 import pymysql
 import pytest
 from engine_fixture import PATIENCE
@@ -62,6 +63,15 @@ def test_broker_load_names_the_bad_file(engine, store, kind):
         assert str(engine.folder) not in message
     assert "(row 2)" in message
     assert store.sql("SELECT * FROM t") == ()
+
+
+@pytest.mark.parametrize("kind", ["parquet", "orc"])
+def test_broker_load_converts_each_file_from_its_own_types(store, kind):
+    store.sql("CREATE TABLE u (k BIGINT, v STRING, n INT DEFAULT '7')")
+    none = pyarrow.array([], pyarrow.int32())
+    store.put({"a": columnar(kind, k=[2**60 + 1], v=[5]), "b": columnar(kind, k=none, v=none), "c": columnar(kind, k=[3.0], v=[0.5])})
+    load(store, "mixed", f"DATA INFILE ('{store.url}*') INTO TABLE u FORMAT AS '{kind}' (k, v)")
+    assert store.sql("SELECT * FROM u ORDER BY k") == ((3, "0.5", 7), (2**60 + 1, "5", 7))
 
 
 def test_a_pipe_follows_its_table(engine, store):

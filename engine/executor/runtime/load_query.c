@@ -1,5 +1,6 @@
 /* The inner query of a load, streamed on its own connection: reads Parquet or ORC and evaluates the expressions of `columns`.
- * It returns one value for each of the table's columns, then the row number, or the number of a Parquet or ORC file. */
+ * It returns one value for each of the table's columns, then the row number.
+ * Parquet and ORC files get a statement each, because a union would round their values to a common type. */
 #include <errno.h>
 #include <strings.h>
 
@@ -10,7 +11,9 @@
 
 struct duck_load_query {
 	struct duck_session session;
+	struct buf values; /* SELECT … FROM */
 	duckdb_prepared_statement statement;
+	size_t file; /* that the statement reads */
 	struct duck_columns columns;
 	pthread_mutex_t lock;
 	duckdb_result result;
@@ -37,7 +40,7 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 	const json_t *values =
 		json_object_get(json_array_get(data_get(l->options, "files"), at), "values");
 	bool orc = data_is(l->input, "format", "orc");
-	(void)buf_addf(sql, "SELECT %zu::BIGINT AS " DUCK_LOAD_ROW, at);
+	(void)buf_adds(sql, "(SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
 	for (size_t i = 0; i < l->fields.n; i++) {
 		const char *constant =
 			json_string_value(json_object_get(values, l->fields.v[i].name));
@@ -56,7 +59,7 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 		duck_literal(sql, l->paths.v[at]);
 	else if (duck_lake_orc_file(l->paths.v[at], data_get(l->options, "zone"), sql, err) < 0)
 		return err->code;
-	(void)buf_adds(sql, orc ? " f" : "], hive_partitioning = false) f");
+	(void)buf_adds(sql, orc ? " f)" : "], hive_partitioning = false) f)");
 	return 0;
 }
 
@@ -91,15 +94,6 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 		c->field = tree || c->field != DUCK_NO_FIELD ? i : DUCK_NO_FIELD;
 	}
 	(void)buf_adds(sql, DUCK_LOAD_ROW " FROM ");
-	for (size_t i = 0; l->columnar && i < l->paths.n; i++) {
-		(void)buf_adds(sql, i ? " UNION ALL " : "(");
-		if (add_file(l, i, sql, err) < 0)
-			return err->code;
-	}
-	if (l->columnar)
-		(void)buf_addc(sql, ')');
-	else
-		(void)buf_addf(sql, "roost_load('%s')", l->strings.token);
 	return 0;
 }
 
@@ -142,38 +136,15 @@ static int prepare(struct duck_load_query *q, const struct buf *sql, struct err 
 	return err->code;
 }
 
-static bool fails_alone(const struct duck_load *l, size_t at, struct err *err)
-{
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	autofree char *value = NULL;
-	(void)buf_adds(&sql, "SELECT max(hash(*COLUMNS(*)))::VARCHAR FROM (");
-	return add_file(l, at, &sql, err) < 0 ||
-	       (buf_addc(&sql, ')') == 0 && duck_value(&l->query->session, sql.p, &value, err) < 0);
-}
-
-/* DuckDB's message has the path of the local copy, or none. Then the files are read one by one. */
-static size_t find_failed_file(const struct duck_load *l, const struct err *err)
-{
-	for (size_t i = l->paths.n; i--;) /* an earlier path may be a prefix */
-		if (l->paths.n == 1 || strstr(err->msg, l->paths.v[i]))
-			return i;
-	for (size_t i = 0; l->columnar && i < l->paths.n && !l->task->session.cancelled; i++) {
-		struct err own = ERR_INIT;
-		if (fails_alone(l, i, &own) &&
-		    strncmp(own.msg, err->msg, strcspn(err->msg, "\n")) == 0)
-			return i;
-	}
-	return l->paths.n;
-}
-
+/* DuckDB's message has the path of the local copy, or none. */
 static int name_file(const struct duck_load *l, struct err *err)
 {
-	size_t i = find_failed_file(l, err);
+	size_t i = l->query->file;
 	const char *shown = data_get_str(json_array_get(data_get(l->options, "files"), i), "shown");
 	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
 		(void)err_set(err, -EINVAL,
 		              "the file is not a Parquet file, or is truncated; check the format");
-	if (!shown || i == l->paths.n)
+	if (!shown || (!l->columnar && l->paths.n > 1))
 		return err->code;
 	const char *at = strstr(err->msg, l->paths.v[i]);
 	return at ? err_set(err, err->code, "%.*s%s%s", (int)(at - err->msg), err->msg, shown,
@@ -181,20 +152,32 @@ static int name_file(const struct duck_load *l, struct err *err)
 	          : err_wrap(err, "%s", shown);
 }
 
-int duck_load_query_open(struct duck_load *l, struct err *err)
+static int prepare_file(struct duck_load *l, size_t file, struct err *err)
 {
 	_cleanup_buf_ struct buf values = BUF_INIT(DUCK_SQL_MAX), sql = BUF_INIT(DUCK_SQL_MAX);
-	struct duck_load_query *q = l->query = xcalloc(1, sizeof(*q));
-	(void)pthread_mutex_init(&q->lock, NULL);
-	if (duck_session_open(l->task->session.duck, &q->session, err) < 0)
+	struct duck_load_query *q = l->query;
+	q->file = file;
+	(void)buf_adds(&values, buf_cstr(&q->values));
+	if (!l->columnar)
+		(void)buf_addf(&values, "roost_load('%s')", l->strings.token);
+	if ((l->columnar && add_file(l, file, &values, err) < 0) || prepare(q, &values, err) < 0)
 		return err->code;
-	if (add_values(l, &values, err) < 0 || prepare(q, &values, err) < 0)
-		return name_file(l, err);
 	(void)buf_adds(&sql, "SELECT ");
 	for (size_t i = 0; i < l->table.n; i++)
 		add_cast(l, i, &sql);
 	(void)buf_addf(&sql, DUCK_LOAD_ROW " FROM (%s)", buf_cstr(&values));
 	return prepare(q, &sql, err);
+}
+
+int duck_load_query_open(struct duck_load *l, struct err *err)
+{
+	struct duck_load_query *q = l->query = xcalloc(1, sizeof(*q));
+	q->values.max = DUCK_SQL_MAX;
+	(void)pthread_mutex_init(&q->lock, NULL);
+	if (duck_session_open(l->task->session.duck, &q->session, err) < 0 ||
+	    add_values(l, &q->values, err) < 0)
+		return err->code;
+	return prepare_file(l, 0, err) < 0 ? name_file(l, err) : 0;
 }
 
 void duck_load_query_rewind(struct duck_load_query *q)
@@ -211,21 +194,33 @@ void duck_load_query_free(struct duck_load_query *q)
 	duckdb_destroy_prepare(&q->statement);
 	duck_session_close(&q->session);
 	duck_columns_clear(&q->columns);
+	buf_free(&q->values);
 	free(q);
 }
 
-static void number_rows(struct duck_load *l, struct duck_load_batch *b)
+static int start_file(struct duck_load *l, size_t file, struct err *err)
 {
-	int64_t row = l->rows_before + l->total;
+	struct duck_load_query *q = l->query;
+	duckdb_destroy_result(&q->result);
+	q->started = q->ended = true;
+	if (file != q->file && prepare_file(l, file, err) < 0)
+		return err->code;
 	(void)pthread_mutex_lock(&l->lock);
-	for (size_t i = 0; i < b->n; i++) {
-		struct duck_load_origin origin = { .first_row = ++row, .file = (size_t)b->rows[i] };
-		if (!l->origins.n || l->origins.v[l->origins.n - 1].file != origin.file)
-			vec_push(&l->origins, origin);
-		b->rows[i] = row;
-	}
-	l->total += (int64_t)b->n;
+	if (l->columnar && file == l->origins.n)
+		vec_push(&l->origins,
+		         (struct duck_load_origin){ .first_row = l->rows_before + l->total + 1,
+		                                    .file = file });
 	(void)pthread_mutex_unlock(&l->lock);
+	q->ended = duckdb_execute_prepared_streaming(q->statement, &q->result) == DuckDBError;
+	return 0;
+}
+
+static int fetch(struct duck_load_query *q, struct duck_load_batch *b, struct err *err)
+{
+	b->chunk = q->ended ? NULL : duckdb_fetch_chunk(q->result);
+	q->ended = !b->chunk;
+	const char *error = duckdb_result_error(&q->result);
+	return error ? duck_fail(&q->session, duckdb_result_error_type(&q->result), error, err) : 0;
 }
 
 int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct err *err)
@@ -233,22 +228,17 @@ int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct 
 	struct duck_load_query *q = l->query;
 	duckdb_destroy_data_chunk(&b->chunk);
 	(void)pthread_mutex_lock(&q->lock);
-	if (!q->started)
-		q->ended =
-			duckdb_execute_prepared_streaming(q->statement, &q->result) == DuckDBError;
-	q->started = true;
-	b->chunk = q->ended ? NULL : duckdb_fetch_chunk(q->result);
+	int rc = q->started ? 0 : start_file(l, 0, err);
+	while (rc == 0 && (rc = fetch(q, b, err)) == 0 && q->ended && l->columnar &&
+	       q->file + 1 < l->paths.n)
+		rc = start_file(l, q->file + 1, err);
 	b->n = b->chunk ? duckdb_data_chunk_get_size(b->chunk) : 0;
-	q->ended = !b->chunk;
-	const char *error = duckdb_result_error(&q->result);
-	int rc = error ? duck_fail(&q->session, duckdb_result_error_type(&q->result), error, err)
-	               : 0;
 	if (b->n)
 		memcpy(b->rows,
 		       duckdb_vector_get_data(duckdb_data_chunk_get_vector(b->chunk, l->table.n)),
 		       b->n * sizeof(*b->rows));
-	if (l->columnar)
-		number_rows(l, b);
+	for (size_t i = 0; l->columnar && i < b->n; i++)
+		b->rows[i] = l->rows_before + ++l->total;
 	(void)pthread_mutex_unlock(&q->lock);
 	return rc < 0 ? name_file(l, err) : 0;
 }
