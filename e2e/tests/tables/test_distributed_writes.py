@@ -1,4 +1,5 @@
 """Large writes run on all nodes, and store what DuckDB computes, also when nodes fail."""
+import os
 import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -136,8 +137,9 @@ def test_wide_rows_get_smaller_row_groups(engine):
 
 def test_one_failing_writer_fails_the_statement(engine):
     engine.sql(f"CREATE TABLE d.untouched {COLUMNS} {SHARED}")
-    with pytest.raises(pymysql.MySQLError, match="Column 'k' cannot be null"):
-        write(engine, "INSERT INTO untouched SELECT nullif(k, 5), p, v FROM shared")
+    for _ in range(200 if os.environ.get("ROOST_SOAK") else 5):  # an abort races with the writes in flight
+        with pytest.raises(pymysql.MySQLError, match="Column 'k' cannot be null"):
+            write(engine, "INSERT INTO untouched SELECT nullif(k, 5), p, v FROM shared")
     assert engine.scalar("SELECT count(*) FROM d.untouched") == 0
 
 

@@ -227,11 +227,11 @@ static int open_instance(struct duck *d, struct err *err)
 	duckdb_v2_error_info_handle error = NULL;
 	duckdb_v2_str why = { "", 0 };
 	autofree char *threads = xasprintf("%d", d->threads);
-	autofree char *io_threads = xasprintf("%d", duck_io_threads(d->threads));
-	/* The defaults follow the host. Above 64 CPUs DuckDB would pin threads, although executors and pods share the CPUs. */
+	/* The defaults follow the host. Above 64 CPUs DuckDB would pin threads, although executors and pods share the CPUs.
+	 * No asynchronous I/O: all files are local, and DuckDB 2.0 can deadlock when it aborts a Parquet write that is in flight. */
 	const duckdb_v2_str names[] = { *SCAN_V2_STR("threads"), *SCAN_V2_STR("async_threads"),
 		                        *SCAN_V2_STR("pin_threads") };
-	const duckdb_v2_str values[] = { *SCAN_V2_STR(threads), *SCAN_V2_STR(io_threads),
+	const duckdb_v2_str values[] = { *SCAN_V2_STR(threads), *SCAN_V2_STR("0"),
 		                         *SCAN_V2_STR("off") };
 	bool failed = duckdb_v2_environment_create(&environment, &error) ||
 	              duckdb_v2_instance_create_with_options(environment, names, values,
@@ -260,11 +260,6 @@ void duck_disconnect(duckdb_connection *con)
 {
 	duckdb_v2_connection_handle handle = (duckdb_v2_connection_handle)TAKE_PTR(*con);
 	(void)duckdb_v2_connection_destroy(&handle);
-}
-
-int duck_io_threads(int threads)
-{
-	return threads < 16 ? 4 * threads : 64;
 }
 
 int duck_open(const struct duck_config *config, struct duck **ret, struct err *err)

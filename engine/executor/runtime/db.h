@@ -42,8 +42,6 @@ struct duck {
 
 int duck_open(const struct duck_config *config, struct duck **ret, struct err *err);
 void duck_close(struct duck *d);
-/* How many I/O threads DuckDB starts beside config.threads. */
-int duck_io_threads(int threads);
 int duck_set_memory(struct duck *d, int64_t bytes, struct err *err);
 /* With headroom DuckDB may exceed memory_limit a little. Removing it fails while that memory is in use. */
 int duck_set_headroom(struct duck *d, bool headroom, struct err *err);

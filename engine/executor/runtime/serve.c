@@ -90,8 +90,8 @@ static int open_duck(const json_t *open, bool parser, bool sandbox, struct duck 
 		.dirs = dirs,
 	};
 	/* RLIMIT_DATA counts whole stacks, though little of them is ever resident. */
-	int64_t stacks = (config.threads + duck_io_threads(config.threads) +
-	                  data_get_int(open, "concurrency", 1)) *
+	int helpers = config.threads < 16 ? 4 * config.threads : 64; /* of scans and memtables */
+	int64_t stacks = (config.threads + helpers + data_get_int(open, "concurrency", 1)) *
 	                 DUCK_STACK_BYTES;
 	struct duck_sandbox box = { json_object_get(open, "read_dirs"), write_dirs,
 		                    data_get_int(open, "rss_limit", 0) + stacks + slack, parser };
