@@ -28,7 +28,8 @@ static void statement_free(struct duck_statement *s)
 {
 	duckdb_destroy_prepare(&s->prepared);
 	duck_disconnect(&s->con);
-	scan_source_release(s->source);
+	if (s->source)
+		scan_source_release(s->source);
 	free(s->sql);
 	free(s);
 }

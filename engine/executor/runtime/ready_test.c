@@ -85,7 +85,8 @@ static void values_of_the_same_kind_run_without_a_plan(void **state)
 			expect_rows(plain, kept, json_loads(cases[i].values, 0, NULL),
 			            cases[i].rows);
 		}
-	assert_int_equal(duck_ready_count(duck->ready), 9); /* one a condition */
+	/* One for each condition, and that of duck_ready_call(). */
+	assert_int_equal(duck_ready_count(duck->ready), 10);
 }
 
 static void the_oldest_make_room(void **state)
