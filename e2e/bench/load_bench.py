@@ -166,37 +166,45 @@ def memory() -> str:
         for blocks in 4, 40:
             source = Source(engine, kafka, blocks)
             lines.append(f"| {source.rows:,} | {' | '.join(str(peak_mib(source, load)) for load in methods.values())} |")
-    return "\n".join(lines)
+    return "\n".join([*lines, "", "The table is a Duplicate Key table on the BE. The larger Routine Load includes concurrent compaction."])
+
+
+def read_table(engine: Faulty, spark: Spark, table: str, warm_ups: int, runs: int) -> list[str]:
+    sources = {f"{table}_jdbc": "JDBC", table: "Connector", f"{table}_split": "Connector, `starrocks.request.tablet.size = 1`"}
+    spark.sql(f"CREATE TABLE {table}_jdbc USING jdbc OPTIONS (url '{spark.jdbc}', dbtable 'd.{table}', user 'root')")
+    spark.attach(table, table)
+    spark.attach(f"{table}_split", table, {"request.tablet.size": 1})
+    results, answers = dict[str, list[list[float]]](), set()
+
+    def clocks() -> tuple[float, float, float]:
+        return time.monotonic(), tree_cpu(spark.process.pid), sum(tree_cpu(engine.processes[n].popen.pid) for n in ("fe", "be0"))
+
+    for source, name in list(sources.items()) * (warm_ups + runs):
+        before = clocks()
+        answers.add(spark.sql(f"SELECT count(*), sum(hash(*)) FROM {source}"))
+        results.setdefault(name, []).append([end - start for start, end in zip(before, clocks(), strict=True)])
+    assert len(answers) == 1, answers
+    rows = engine.scalar(f"SELECT count(*) FROM d.{table}")
+    medians = {name: list(map(statistics.median, zip(*each[warm_ups:], strict=True))) for name, each in results.items()}
+    return [f"| {rows:,} | {name} | " + " | ".join(f"{value:.1f}" for value in [medians["JDBC"][0] / values[0], *values]) + " |"
+            for name, values in medians.items()]
 
 
 def spark_reads() -> str:
-    suite, runs, answers = Suite("tpch", "1"), dict[str, list[list[float]]](), set()
+    suite = Suite("tpch", "1")
     suite.prepare()
-    with cluster() as engine, Spark(engine) as spark:
+    with cluster() as engine, Spark(engine, "-Xmx8g") as spark:
         store = Store(engine)
         store.put({"lineitem": (suite.folder / "parquet/lineitem.parquet").read_bytes()})
-        engine.sql("CREATE TABLE d.lineitem DISTRIBUTED BY HASH (l_orderkey) BUCKETS 4 AS "
-                   f"SELECT * FROM {store.files('lineitem')} WHERE l_orderkey <= 1000000")
-        spark.attach("Connector", "lineitem", {"request.tablet.size": 1})
-        spark.sql(f"CREATE TABLE JDBC USING jdbc OPTIONS (url '{spark.jdbc}', dbtable 'd.lineitem', user 'root')")
-
-        def clocks() -> tuple[float, float, float]:
-            return time.monotonic(), tree_cpu(spark.process.pid), sum(tree_cpu(engine.processes[n].popen.pid) for n in ("fe", "be0"))
-
-        for name in ("Connector", "JDBC") * (RUNS + 1):
-            before = clocks()
-            answers.add(spark.sql(f"SELECT count(*), sum(hash(*)) FROM {name}"))
-            runs.setdefault(name, []).append([end - start for start, end in zip(before, clocks(), strict=True)])
-        rows = engine.scalar("SELECT count(*) FROM d.lineitem")
-    assert len(answers) == 1, answers
-    medians = {name: list(map(statistics.median, zip(*results[1:], strict=True))) for name, results in runs.items()}
-    return "\n".join([
-        "## Spark reads",
-        f"The connector has {medians['JDBC'][0] / medians['Connector'][0]:.1f} times the throughput of Spark's JDBC source. Spark hashes "
-        f"all columns of {rows:,} rows of TPC-H `lineitem`,",
-        f"with one task for each of four tablets, or one JDBC connection. Median of {RUNS} interleaved runs after a warm-up.", "",
-        "| Source | Seconds | Spark CPU seconds | Roost CPU seconds |", "|---|---|---|---|",
-        *(f"| {name} | " + " | ".join(f"{value:.1f}" for value in values) + " |" for name, values in medians.items())])
+        for table, source in ("lineitem", store.files("lineitem")), ("sixth", "d.lineitem WHERE l_orderkey <= 1000000"):
+            engine.sql(f"CREATE TABLE d.{table} DISTRIBUTED BY HASH (l_orderkey) BUCKETS 4 AS SELECT * FROM {source}")
+        return "\n".join([
+            "## Spark reads",
+            "Spark hashes all columns of TPC-H `lineitem` in four tablets: a sixth of it (median of 3 interleaved runs after a warm-up),",
+            "then all of it once. By default, the connector runs one task for each BE, and JDBC one in all.",
+            "Spark has a heap of 8 GB, because the JDBC driver buffers the whole result.", "",
+            "| Rows | Source | Relative throughput | Seconds | Spark CPU seconds | Roost CPU seconds |", "|---" * 6 + "|",
+            *read_table(engine, spark, "sixth", 1, 3), *read_table(engine, spark, "lineitem", 0, 1)])
 
 
 def main() -> None:
