@@ -1,8 +1,9 @@
 """Front ends that come, go and know no time: as the operator changes their number, by ALTER SYSTEM and processes."""
 
-import os
+import pathlib
 import re
 import signal
+import subprocess
 import threading
 import time
 
@@ -11,7 +12,7 @@ import pytest
 
 from quorum_fixture import Quorum
 
-FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
+SHIFTED_CLOCK = pathlib.Path(__file__).parents[2] / "tools/shifted_clock.c"
 
 
 class Maker(threading.Thread):
@@ -92,11 +93,10 @@ def test_the_named_one_takes_over():
         q.wait("it is refused", lambda: "cannot lead: it does not answer" in transfer(q.fe_ports[2][3], 1))
 
 
-@pytest.mark.skipif(not os.path.exists(FAKETIME), reason="no libfaketime: e2e/tools/deps check")
-def test_a_clock_that_is_an_hour_off():
+def test_a_clock_that_is_an_hour_off(tmp_path):
     """It harms nothing that front ends agree on, and the one that has it says so; also while it leads."""
-    off = [f"LD_PRELOAD={FAKETIME}", "FAKETIME=+3600", "FAKETIME_DONT_FAKE_MONOTONIC=1",
-           "FAKETIME_FORCE_MONOTONIC_FIX=0"]  # with its fix a timed wait ends at once, and every thread spins
+    subprocess.run(["gcc", "-shared", "-fPIC", "-o", tmp_path / "clock.so", SHIFTED_CLOCK], check=True)
+    off = [f"LD_PRELOAD={tmp_path}/clock.so"]
 
     def says(fe, way):  # less by the time that the question took
         return re.search(rf"clock is (3600|359\d) s {way} that of 127.0.0.1, which leads", q.processes[q.name(fe)].log.read_text())
@@ -105,6 +105,7 @@ def test_a_clock_that_is_an_hour_off():
         leader = q.wait_together()
         if leader in (0, 1):
             q.kill_fe(leader)
+            q.wait("a successor", lambda: q.leader(fe=2) not in (None, leader))  # restarted at once, it would win again
             q.run_fe(leader)
         return leader == 2
 
