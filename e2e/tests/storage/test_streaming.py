@@ -3,6 +3,7 @@ import concurrent.futures
 import contextlib
 import re
 import threading
+import time
 
 import boto3
 import duckdb
@@ -58,8 +59,9 @@ class Counted(Faulty):
 
 
 @pytest.fixture(scope="module")
-def engine():
-    with Counted(be=0, cn=1, worker_conf=f"datacache_disk_size = {CACHE}\nnum_cores = 2\n") as e, duckdb.connect() as oracle:
+def engine(request):
+    cache = getattr(request, "param", CACHE)
+    with Counted(be=0, cn=1, worker_conf=f"datacache_disk_size = {cache}\nnum_cores = 2\n") as e, duckdb.connect() as oracle:
         path = e.folder / "t.parquet"
         e.oracle = oracle
         e.oracle.execute("CREATE TABLE t AS " + ROWS.format(0, GROUP * GROUPS))
@@ -149,3 +151,21 @@ def test_shared_data_table_larger_than_the_cache(engine, lake, model):
     engine.watch()
     assert engine.peak(TOTALS + " WHERE k < 400000", table) < CACHE * 1.1
     assert sum(engine.sizes) > CACHE
+
+
+@pytest.mark.parametrize("engine", [1 << 30], indirect=True)
+def test_scan_reads_ahead(engine, lake):
+    """Otherwise each of the two threads would wait for a round trip for each column chunk."""
+    active, counts, record = [], [], engine.proxy.rule
+
+    def rule(request):
+        record(request)
+        active.append(request)
+        counts.append(len(active))
+        time.sleep(0.05)
+        active.pop()
+    engine.proxy.reset(rule)
+    engine.check("SELECT sum(n) FROM {}", lake)
+    assert max(counts) > 4
+    assert len(engine.sizes) < GROUPS * 1.1
+    assert sum(engine.sizes) < len(engine.data) / 5

@@ -20,9 +20,8 @@ def children(engine, name):
     return dict(map(int, line.split()) for line in out.splitlines())
 
 
-# threads: for queries + for I/O
 @pytest.mark.parametrize(("cores", "memory", "threads"),
-                         [(1, "2G", 1 + 4), (96, "512M", 2 + 8), (96, "384G", 96 + 64), (192, "768G", 192 + 64)])
+                         [(1, "2G", 1), (96, "512M", 2), (96, "384G", 96), (192, "768G", 192)])
 def test_a_worker_of_any_size_runs_queries(cores, memory, threads):
     with Engine(fe_conf=f"num_cores = {cores}\n", worker_conf=f"num_cores = {cores}\nmem_limit = {memory}\n") as e:
         e.sql("CREATE DATABASE d")

@@ -228,7 +228,7 @@ static int open_instance(struct duck *d, struct err *err)
 	duckdb_v2_str why = { "", 0 };
 	autofree char *threads = xasprintf("%d", d->threads);
 	/* The defaults follow the host. Above 64 CPUs DuckDB would pin threads, although executors and pods share the CPUs.
-	 * No asynchronous I/O: all files are local, and DuckDB 2.0 can deadlock when it aborts a Parquet write that is in flight. */
+	 * No asynchronous I/O: the worker reads ahead, and DuckDB 2.0 can deadlock when it aborts a Parquet write that is in flight. */
 	const duckdb_v2_str names[] = { *SCAN_V2_STR("threads"), *SCAN_V2_STR("async_threads"),
 		                        *SCAN_V2_STR("pin_threads") };
 	const duckdb_v2_str values[] = { *SCAN_V2_STR(threads), *SCAN_V2_STR("0"),

@@ -204,6 +204,9 @@ struct node_read {
 };
 int node_object_read(struct node_ctx *c, const struct node_object *o, const struct node_read *r,
                      struct err *err);
+/* Downloads an aligned range into the data cache. A failure is left to the read that needs the range. */
+void node_object_read_ahead(struct node_ctx *c, const struct node_object *o, struct s3_range range,
+                            const atomic_bool *abandoned);
 /* Whether the cached object at path, `size` bytes long, has all that is read of these columns. */
 bool node_object_has(const char *path, int64_t size, const json_t *columns);
 

@@ -32,8 +32,9 @@ struct load {
 	struct s3_object known;
 	const json_t *hot_columns; /* those to be cached as a segment; may be NULL */
 	struct store_cached *cached;
-	int fd, staged;           /* the cached file, and the download of its holes */
-	struct store_holes holes; /* within what is needed */
+	int fd, staged;               /* the cached file, and the download of its holes */
+	struct store_holes holes;     /* within what is needed */
+	const atomic_bool *abandoned; /* of a read-ahead */
 };
 
 /* A reader that cannot stream an uncached object gets a copy of its own, which is deleted after use. */
@@ -82,13 +83,16 @@ static void load_release(struct load *l)
 static bool load_stop(void *arg)
 {
 	const struct load *l = arg;
-	return node_ctx_failed(l->ctx) || l->ctx->should_stop(l->ctx->arg);
+	return (l->abandoned && *l->abandoned) || node_ctx_failed(l->ctx) ||
+	       l->ctx->should_stop(l->ctx->arg);
 }
 
-static int download(const struct load *l, const struct s3_range *ranges, size_t n, int fd,
+static int download(struct load *l, const struct s3_range *ranges, size_t n, int fd,
                     struct err *err)
 {
-	const struct s3_wait wait = node_s3_wait(l->ctx);
+	struct s3_wait wait = node_s3_wait(l->ctx);
+	wait.should_stop = load_stop;
+	wait.arg = l;
 	struct s3_client *client = node_s3_take(l->ctx->node, err);
 	if (!client)
 		return -EIO;
@@ -99,7 +103,7 @@ static int download(const struct load *l, const struct s3_range *ranges, size_t 
 
 static int load_whole(void *arg, int fd, struct err *err)
 {
-	const struct load *l = arg;
+	struct load *l = arg;
 	return l->known.bytes ? download(l, &(struct s3_range){ 0, l->known.bytes }, 1, fd, err)
 	                      : 0;
 }
@@ -135,18 +139,26 @@ static struct s3_range aligned(int64_t at, int64_t end, int64_t size)
 		                  MIN(roundup(end, STORE_SPARSE_PIECE), size) };
 }
 
-/* Downloads l->holes to l->staged. Tasks that miss the same range share a download, which may leave fewer holes. */
-static int stage(struct load *l, struct err *err)
+static void refresh_holes(struct load *l)
 {
-	while (l->holes.bytes && !store_sparse_claim(l->fd, l->holes.ranges.v[0].at)) {
-		if (load_stop(l))
-			return err_set(err, -ECANCELED, "cancelled");
-		clock_sleep_ms(CLAIM_MS);
-	}
 	_cleanup_(store_holes_release) struct store_holes before = l->holes;
 	l->holes = (struct store_holes){ 0 };
 	for (size_t i = 0; i < before.ranges.n; i++)
 		store_sparse_holes(l->fd, before.ranges.v[i], &l->holes);
+}
+
+/* Downloads l->holes to l->staged. Tasks that miss the same range share a download, which may leave fewer holes. */
+static int stage(struct load *l, struct err *err)
+{
+	for (int64_t claimed = -1; l->holes.bytes && l->holes.ranges.v[0].at != claimed;
+	     refresh_holes(l)) {
+		if (store_sparse_claim(l->fd, l->holes.ranges.v[0].at, 1))
+			claimed = l->holes.ranges.v[0].at;
+		else if (load_stop(l))
+			return err_set(err, -ECANCELED, "cancelled");
+		else
+			clock_sleep_ms(CLAIM_MS);
+	}
 	if (!l->holes.bytes)
 		return 0;
 	autofree char *path = xasprintf("%s/XXXXXX", store_cache_making(l->cache));
@@ -264,7 +276,7 @@ static int fetch_columns(struct load *l, char **ret_stub, struct err *err)
 	int64_t bytes = find_missing(l->fd, l->known.bytes, o->columns, &l->holes);
 	if (stream &&
 	    !(worth_completing(l, bytes) && store_cache_make_room(l->cache, l->holes.bytes)))
-		*ret_stub = node_stream_add(stream, o);
+		*ret_stub = node_stream_add(stream, o, &l->holes);
 	return *ret_stub ? 0 : fill_holes(l, err);
 }
 
@@ -330,4 +342,21 @@ int node_object_read(struct node_ctx *c, const struct node_object *o, const stru
 	if (rc == 0 && !o->uncached) /* the scan has its bytes, whether or not they can be cached */
 		(void)store_cache_fill(l.cache, l.cached, l.staged, &l.holes, false, NULL);
 	return rc;
+}
+
+void node_object_read_ahead(struct node_ctx *c, const struct node_object *o, struct s3_range range,
+                            const atomic_bool *abandoned)
+{
+	_cleanup_(load_release) struct load l;
+	struct err err = ERR_INIT;
+	if (load_init(&l, c, o, &err) < 0)
+		return;
+	l.abandoned = abandoned;
+	l.cached = store_cache_find(l.cache, STORE_CACHE_OBJECT, l.name, l.known.bytes);
+	if (!l.cached || reopen(&l, &err) < 0 ||
+	    !store_sparse_claim(l.fd, range.at, range.end - range.at))
+		return;
+	store_sparse_holes(l.fd, range, &l.holes);
+	if (store_cache_make_room(l.cache, l.holes.bytes) && stage(&l, &err) == 0)
+		(void)store_cache_fill(l.cache, l.cached, l.staged, &l.holes, false, NULL);
 }

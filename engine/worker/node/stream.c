@@ -6,27 +6,32 @@
 #include <unistd.h>
 
 #include "engine/common/exec/stream.h"
+#include "engine/worker/node/readahead.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 enum { PREFETCH_BYTES = 64 * 1024 * 1024, SEND_BYTES = 64 * 1024 };
+enum { WINDOWS_PER_CACHE = 32 }; /* so that what is read ahead is not evicted before its use */
 
 struct file {
 	struct node_object object;
 	json_t *columns;
 	atomic_bool read;
+	struct readahead readahead;
 };
 
 struct node_stream {
 	struct node_ctx *ctx;
 	bool ahead;
-	pthread_mutex_t lock; /* until the start, after which only `ended` changes */
+	pthread_mutex_t
+		lock; /* until the start, after which the listener owns the read-ahead state */
 	int64_t prefetched;
 	VEC(struct file) files;
 	char token[EXEC_TOKEN_LEN + 1];
 	char *request_path;
 	int requests;
-	struct node_pool *listener, *readers;
+	struct node_pool *listener, *readers, *ahead_readers;
+	struct readahead_budget budget;
 	atomic_bool ended;
 };
 
@@ -67,11 +72,14 @@ static void make_fifos(struct node_stream *s)
 		s->requests = open(s->request_path, EXEC_FIFO_FLAGS);
 }
 
-char *node_stream_add(struct node_stream *s, const struct node_object *o)
+char *node_stream_add(struct node_stream *s, const struct node_object *o,
+                      const struct store_holes *missing)
 {
 	int64_t bytes = data_get_int(o->object, "bytes", 0);
 	struct file file = { .object = *o, .columns = json_deep_copy(o->columns) };
 	file.object.columns = file.columns;
+	if (!o->uncached)
+		file.readahead = readahead_of(missing);
 	pthread_mutex_lock(&s->lock);
 	if (!s->request_path)
 		make_fifos(s);
@@ -139,6 +147,35 @@ static void serve(void *arg)
 	free(j);
 }
 
+static void download_ahead(void *arg)
+{
+	struct job *j = arg;
+	struct node_stream *s = j->stream;
+	node_object_read_ahead(s->ctx, &s->files.v[j->read.file].object,
+	                       (struct s3_range){ j->read.at, j->read.end }, &s->ended);
+	free(j);
+}
+
+static void start_job(struct node_stream *s, struct node_pool *pool, void (*run)(void *),
+                      struct exec_read r)
+{
+	struct job *j = xmalloc(sizeof(*j));
+	*j = (struct job){ s, r, -1 };
+	node_pool_run(pool, run, j);
+}
+
+static void read_ahead(struct node_stream *s, const struct exec_read *r)
+{
+	struct s3_range next[READAHEAD_CHUNKS];
+	size_t n = readahead_after(&s->files.v[r->file].readahead, &s->budget,
+	                           (struct s3_range){ r->at, r->end }, next,
+	                           READAHEAD_CHUNKS - node_pool_pending(s->ahead_readers));
+	for (size_t i = 0; i < n; i++)
+		start_job(s, s->ahead_readers, download_ahead,
+		          (struct exec_read){
+				  .file = r->file, .at = next[i].at, .end = next[i].end });
+}
+
 /* A lane is free again while its last job still writes to the cache, so it can have two. */
 static bool is_valid(const struct node_stream *s, const struct exec_read *r)
 {
@@ -161,9 +198,8 @@ static void listen_for_reads(void *arg)
 			fail(s, NULL, &err);
 			return;
 		}
-		struct job *j = xmalloc(sizeof(*j));
-		*j = (struct job){ s, r, -1 };
-		node_pool_run(s->readers, serve, j);
+		start_job(s, s->readers, serve, r);
+		read_ahead(s, &r);
 	}
 }
 
@@ -171,7 +207,12 @@ json_t *node_stream_start(struct node_stream *s)
 {
 	if (!s || s->requests < 0)
 		return NULL;
-	s->readers = node_pool_new(node_s3_wait(s->ctx).serial ? 1 : EXEC_LANES);
+	bool serial = node_s3_wait(s->ctx).serial;
+	struct store_cache_stats cache;
+	store_cache_stats(s->ctx->node->cache, &cache);
+	s->budget.window = serial ? 0 : cache.capacity / WINDOWS_PER_CACHE;
+	s->ahead_readers = node_pool_new(READAHEAD_CHUNKS);
+	s->readers = node_pool_new(serial ? 1 : EXEC_LANES);
 	s->listener = node_pool_new(1);
 	node_pool_run(s->listener, listen_for_reads, s);
 	return json_pack("{s:s, s:s}", "dir", s->ctx->scratch, "token", s->token);
@@ -188,8 +229,11 @@ void node_stream_free(struct node_stream *s)
 	}
 	node_pool_free(s->listener);
 	node_pool_free(s->readers);
-	for (size_t i = 0; i < s->files.n; i++)
+	node_pool_free(s->ahead_readers);
+	for (size_t i = 0; i < s->files.n; i++) {
 		json_decref(s->files.v[i].columns);
+		readahead_release(&s->files.v[i].readahead);
+	}
 	vec_free(&s->files);
 	fd_closep(&s->requests);
 	free(s->request_path);

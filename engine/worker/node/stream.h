@@ -12,7 +12,8 @@ struct node_stream *node_stream_new(struct node_ctx *c, bool ahead);
 /* Whether the task may download so many bytes more that its scans may not need. */
 bool node_stream_may_prefetch(struct node_stream *s, int64_t bytes, bool hot);
 /* The path of a stub for the object, malloc'd; NULL if the file system cannot hold one. o is copied. */
-char *node_stream_add(struct node_stream *s, const struct node_object *o);
+char *node_stream_add(struct node_stream *s, const struct node_object *o,
+                      const struct store_holes *missing);
 /* The "stream" of the executor's request; NULL without objects. */
 json_t *node_stream_start(struct node_stream *s);
 void node_stream_free(struct node_stream *s);

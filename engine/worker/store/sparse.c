@@ -10,20 +10,20 @@
 enum { MODE = 0600, MODE_TORN = 0700, COPY_BYTES = 256 * 1024 };
 enum { LOCK_CONTENT, LOCK_CLAIMS }; /* the bytes that are locked */
 
-static bool lock_byte(int fd, int command, short type, int64_t at)
+static bool lock_bytes(int fd, int command, short type, int64_t at, int64_t len)
 {
-	struct flock byte = { .l_type = type, .l_whence = SEEK_SET, .l_start = at, .l_len = 1 };
-	return TEMP_FAILURE_RETRY(fcntl(fd, command, &byte)) == 0;
+	struct flock bytes = { .l_type = type, .l_whence = SEEK_SET, .l_start = at, .l_len = len };
+	return TEMP_FAILURE_RETRY(fcntl(fd, command, &bytes)) == 0;
 }
 
 static bool lock_content(int fd, short type)
 {
-	return lock_byte(fd, F_OFD_SETLKW, type, LOCK_CONTENT);
+	return lock_bytes(fd, F_OFD_SETLKW, type, LOCK_CONTENT, 1);
 }
 
-bool store_sparse_claim(int fd, int64_t at)
+bool store_sparse_claim(int fd, int64_t at, int64_t len)
 {
-	return lock_byte(fd, F_OFD_SETLK, F_WRLCK, LOCK_CLAIMS + at) || errno != EAGAIN;
+	return lock_bytes(fd, F_OFD_SETLK, F_WRLCK, LOCK_CLAIMS + at, len) || errno != EAGAIN;
 }
 
 bool store_sparse_torn(const struct stat *st)

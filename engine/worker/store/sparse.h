@@ -28,7 +28,7 @@ bool store_sparse_has(int fd, int64_t at, int64_t end);
 int store_sparse_fill(int fd, int from, const struct store_holes *holes, struct err *err);
 /* A fill is under way or was interrupted, so pieces may be incomplete. */
 bool store_sparse_torn(const struct stat *st);
-/* Claims the download that starts at this offset until fd is closed. False: another descriptor has the claim. */
-bool store_sparse_claim(int fd, int64_t at);
+/* Claims the downloads that start in this range until fd is closed. False: another descriptor has the claim. */
+bool store_sparse_claim(int fd, int64_t at, int64_t len);
 
 #endif
