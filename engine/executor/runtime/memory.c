@@ -4,12 +4,9 @@
 
 #include "engine/executor/scan/cache.h"
 #include "lib/base/fd.h"
+#include "lib/base/trim.h"
 
 enum { MOST_PERCENT = 70, LEAST_PERCENT = 4, STEP_PERCENT = 5, OVER_PERCENT = 10 };
-
-/* jemalloc's; absent under the sanitizers. */
-int mallctl(const char *name, void *old, size_t *old_len, void *fresh, size_t fresh_len)
-	__attribute__((weak));
 
 /* Without mapped files, such as DuckDB's code. 0: unknown. */
 static int64_t resident_bytes(void)
@@ -23,12 +20,6 @@ static int64_t resident_bytes(void)
 	return (pages[1] - pages[2]) * sysconf(_SC_PAGESIZE);
 }
 
-void duck_memory_purge(void)
-{
-	if (mallctl)
-		(void)mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096: all arenas */
-}
-
 int64_t duck_memory_balance(int64_t memory_limit)
 {
 	int64_t percent = memory_limit / 100, used = (int64_t)scan_cache_used();
@@ -39,7 +30,7 @@ int64_t duck_memory_balance(int64_t memory_limit)
 	    capacity <
 	            used - OVER_PERCENT *
 	                            percent) { /* freed memory that the allocator still holds goes first */
-		duck_memory_purge();
+		mem_trim();
 		uncached = resident_bytes() - used;
 		capacity = memory_limit - uncached;
 	} else if (capacity < used) {
@@ -50,6 +41,6 @@ int64_t duck_memory_balance(int64_t memory_limit)
 	                                               : capacity;
 	scan_cache_set_capacity((size_t)capacity);
 	if (capacity < used - percent)
-		duck_memory_purge();
+		mem_trim();
 	return uncached;
 }

@@ -11,7 +11,5 @@ enum { DUCK_MEMORY_MS = 10 }; /* between calls while tasks run */
 
 /* Returns the resident bytes outside the cache. */
 int64_t duck_memory_balance(int64_t memory_limit);
-/* Returns freed memory to the system at once. */
-void duck_memory_purge(void);
 
 #endif

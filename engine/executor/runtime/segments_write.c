@@ -4,11 +4,11 @@
 
 #include "engine/executor/memtable/memtable.h"
 #include "engine/executor/runtime/emit.h"
-#include "engine/executor/runtime/memory.h"
 #include "engine/executor/runtime/output.h"
 #include "engine/executor/runtime/part.h"
 #include "engine/executor/runtime/segments.h"
 #include "engine/common/segment/compression.h"
+#include "lib/base/trim.h"
 #include "lib/data/json.h"
 
 enum {
@@ -74,7 +74,7 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 		                              (size_t)session->duck->memory_limit / MEMORY_SHARE,
 		                              (unsigned)session->duck->threads,
 		                              &session->cancelled,
-		                              .spilled = duck_memory_purge };
+		                              .spilled = mem_trim };
 	return 0;
 }
 
