@@ -33,6 +33,8 @@ COPY engine/image/common.sh engine/image/fe_entrypoint.sh engine/image/worker_en
      engine/image/start_fe.sh engine/image/start_worker.sh engine/image/stop.sh /opt/starrocks/scripts/
 COPY --from=build /out/roost-fe /out/roost-be /out/roost-duck /opt/starrocks/lib/
 COPY --from=build /out/duckdb/ /opt/starrocks/lib/
+COPY --from=build /usr/share/doc/libjemalloc-dev/copyright /usr/share/doc/roost/copyright.jemalloc
+COPY NOTICE LICENSE /usr/share/doc/roost/
 COPY engine/image/fe.conf /opt/starrocks/fe/conf/
 COPY engine/image/be.conf /opt/starrocks/be/conf/
 COPY engine/image/cn.conf /opt/starrocks/cn/conf/
