@@ -83,7 +83,7 @@ class Table:
     def gains(self) -> Iterator[list[float]]:
         def read_without_cache() -> None:
             for query in [*self.queries.values()] * 2:
-                self.change(self.texts(query, RANGES[2])[0])  # another text, so that no plan is cached
+                self.change(self.texts(query, (19910101, 19991231))[0])  # all rows, but another text, so that no plan is cached
             engine_bench.wait_until_idle(self.engine)
         read_without_cache()
         yield self.once()
