@@ -184,10 +184,16 @@ class Generator:
         return (f"with w as ({body}) select p.x, p.y, p.n from w p {kind} w q on p.x = q.n "
                 f"where p.n >= (select {self.pick('min', 'avg')}(n) from w) order by 1, 2, 3")
 
+    def set_operand(self):
+        sql, rels = self.tables()
+        return f"select {self.column(rels, INT)}, {self.column(rels, TEXT)} from {sql}"
+
     def query(self):
         x = self.rng.random()
         if x < 0.05:
             return self.twice()
+        if x > 0.93:
+            return f"{self.set_operand()} {self.pick('union', 'union all', 'except', 'intersect')} {self.set_operand()}"
         sql, n = self.select()
         if x < 0.12:
             return (f"select count(*) from ({sql}) x {self.pick('union', 'union all', 'except', 'intersect')} "

@@ -7,7 +7,8 @@
 #include "lib/data/json.h"
 
 enum {
-	TRANSFER_ROWS = 30000, /* fewer are joined faster than the statement is planned twice */
+	TRANSFER_ROWS = 30000,   /* fewer are joined faster than the statement is planned twice */
+	ROWS_PER_CHARACTER = 30, /* likewise for a long statement */
 	EXCHANGE_KEYS_MAX = 1 << 21,
 };
 
@@ -157,7 +158,8 @@ int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *er
 		apply_own_hints(t, t->inputs.v[i].source, hints);
 		joins |= json_object_get(hints, "joins") != NULL;
 	}
-	if (!joins || t->input_rows < TRANSFER_ROWS)
+	if (!joins || t->input_rows < TRANSFER_ROWS ||
+	    (!t->is_planned && t->input_rows < ROWS_PER_CHARACTER * strlen(t->fragment)))
 		return 0;
 	struct links all = { 0 };
 	int rc = offer_filters(t, err);

@@ -6,10 +6,11 @@
 
 #define ROWS_MIN 200000
 #define ROWS_PER_GROUP 4
+#define ROWS_PER_NARROW_GROUP 1.2
 
 static bool is_mergeable(const struct spreader *s, const struct rel *n)
 {
-	bool all = n->op == REL_AGG && !n->partial && !rel_is_volatile(n);
+	bool all = n->op == REL_AGG && !rel_is_volatile(n);
 	for (size_t i = 0; all && i < n->n_aggs; i++) {
 		const struct plan_aggregate *a = plan_aggregate(n->aggs[i].function, 1);
 		all = a && a->how != PLAN_MERGE_MEAN && n->aggs[i].plain &&
@@ -159,8 +160,25 @@ static bool counts_nothing(const struct rel *n)
 	return counts && (!n->n_groups || n->n_sets);
 }
 
+/* Without ALL, a set operation needs each row of an input once. */
+static void deduplicate_inputs(struct spreader *s, struct rel *setop)
+{
+	for (size_t i = 0; !strstr(setop->setop, "ALL") && i < setop->n_kids; i++) {
+		bool *needed = rel_alloc(s->q, s->q->n_columns);
+		for (size_t k = 0; k < setop->maps[i].n; k++)
+			needed[setop->maps[i].v[k]] = true;
+		struct rel *input = setop->kids[i], *once = grouped(s, setop, input, needed);
+		if (once && (s->random ? plan_dice(s, 2) > 0
+		                       : input->rows > ROWS_MIN &&
+		                                 once->rows * ROWS_PER_GROUP < input->rows))
+			setop->kids[i] = once;
+	}
+}
+
 void plan_aggregate_early(struct spreader *s, struct rel *n)
 {
+	if (n->op == REL_SETOP)
+		deduplicate_inputs(s, n);
 	for (size_t i = 0; !n->recursive && i < n->n_kids; i++)
 		plan_aggregate_early(s, n->kids[i]);
 	if (!is_mergeable(s, n) || counts_nothing(n))
@@ -175,9 +193,12 @@ void plan_aggregate_early(struct spreader *s, struct rel *n)
 	for (struct rel *above = n->kids[0]; pass(n, above, needed); above = above->kids[0]) {
 		struct rel *first =
 			above->op == REL_JOIN ? grouped(s, n, above->kids[0], needed) : NULL;
+		/* Grouping by a key is much cheaper than by many of its attributes. */
+		double gain = first && n->n_groups > 2 * first->n_groups ? ROWS_PER_NARROW_GROUP
+		                                                         : ROWS_PER_GROUP;
 		if (first && (s->random ? plan_dice(s, 2) > 0
 		                        : rows > ROWS_MIN && rows > first->kids[0]->rows / 2 &&
-		                                  first->rows * ROWS_PER_GROUP < rows &&
+		                                  first->rows * gain < rows &&
 		                                  (!best || pivots ||
 		                                   first->rows < ROWS_PER_GROUP * best->rows)))
 			best = first;

@@ -110,6 +110,24 @@ static double values_kept(const struct rel *n, uint32_t col, double part)
 	return all ? part : 1;
 }
 
+/* The most values that an equality or a list of the scan leaves to a column. */
+static double values_listed(const struct rel *n, uint32_t col)
+{
+	double values = DBL_MAX;
+	for (size_t i = 0; i < n->where.n; i++) {
+		const struct rel_expr *e = n->where.v[i];
+		double listed = 1;
+		if (e->n_holes != 1 || e->holes->col != col ||
+		    (!str_starts(str_of(e->text), "( = ") &&
+		     !str_starts(str_of(e->text), "( IN (")))
+			continue;
+		for (uint32_t k = 0; k + 1 < e->len; k++)
+			listed += e->text[k] == ',' && e->text[k + 1] == ' ';
+		values = least(values, listed);
+	}
+	return values;
+}
+
 static void scan(struct spreader *s, struct rel *n)
 {
 	const struct plan_table *t = s->p->q->scans[n->number].table;
@@ -127,6 +145,7 @@ static void scan(struct spreader *s, struct rel *n)
 		double values = distinct(s, n->number, n->sources[i].name);
 		n->distinct[i] = least(left(values, (double)t->rows, rows),
 		                       most(values * values_kept(n, n->sources[i].col, part), 1));
+		n->distinct[i] = least(n->distinct[i], values_listed(n, n->sources[i].col));
 		c->home = n;
 		c->home_rows = most(rows, 1);
 	}
