@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-struct readahead readahead_of(const struct store_holes *missing)
+struct readahead node_readahead_of(const struct store_holes *missing)
 {
 	struct readahead r = { 0 };
 	for (size_t i = 0; i < missing->ranges.n; i++) {
@@ -16,7 +16,7 @@ struct readahead readahead_of(const struct store_holes *missing)
 	return r;
 }
 
-void readahead_release(struct readahead *r)
+void node_readahead_release(struct readahead *r)
 {
 	vec_free(&r->chunks);
 }
@@ -34,8 +34,8 @@ static size_t first_ending_after(const struct readahead *r, int64_t at)
 	return low;
 }
 
-size_t readahead_after(struct readahead *r, struct readahead_budget *b, struct s3_range read,
-                       struct s3_range *out, size_t max)
+size_t node_readahead_after(struct readahead *r, struct readahead_budget *b, struct s3_range read,
+                            struct s3_range *out, size_t max)
 {
 	size_t first = first_ending_after(r, read.at), i = first, n = 0;
 	for (; i < r->chunks.n && r->chunks.v[i].range.at < read.end; i++) {

@@ -25,10 +25,10 @@ struct readahead {
 };
 
 /* missing: the uncached ranges of the scanned columns, in ascending order. */
-struct readahead readahead_of(const struct store_holes *missing);
-void readahead_release(struct readahead *r);
+struct readahead node_readahead_of(const struct store_holes *missing);
+void node_readahead_release(struct readahead *r);
 /* Records a read, and returns the number of ranges to download, at most `max`. */
-size_t readahead_after(struct readahead *r, struct readahead_budget *b, struct s3_range read,
-                       struct s3_range *out, size_t max);
+size_t node_readahead_after(struct readahead *r, struct readahead_budget *b, struct s3_range read,
+                            struct s3_range *out, size_t max);
 
 #endif

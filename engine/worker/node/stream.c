@@ -79,7 +79,7 @@ char *node_stream_add(struct node_stream *s, const struct node_object *o,
 	struct file file = { .object = *o, .columns = json_deep_copy(o->columns) };
 	file.object.columns = file.columns;
 	if (!o->uncached)
-		file.readahead = readahead_of(missing);
+		file.readahead = node_readahead_of(missing);
 	pthread_mutex_lock(&s->lock);
 	if (!s->request_path)
 		make_fifos(s);
@@ -167,9 +167,9 @@ static void start_job(struct node_stream *s, struct node_pool *pool, void (*run)
 static void read_ahead(struct node_stream *s, const struct exec_read *r)
 {
 	struct s3_range next[READAHEAD_CHUNKS];
-	size_t n = readahead_after(&s->files.v[r->file].readahead, &s->budget,
-	                           (struct s3_range){ r->at, r->end }, next,
-	                           READAHEAD_CHUNKS - node_pool_pending(s->ahead_readers));
+	size_t n = node_readahead_after(&s->files.v[r->file].readahead, &s->budget,
+	                                (struct s3_range){ r->at, r->end }, next,
+	                                READAHEAD_CHUNKS - node_pool_pending(s->ahead_readers));
 	for (size_t i = 0; i < n; i++)
 		start_job(s, s->ahead_readers, download_ahead,
 		          (struct exec_read){
@@ -232,7 +232,7 @@ void node_stream_free(struct node_stream *s)
 	node_pool_free(s->ahead_readers);
 	for (size_t i = 0; i < s->files.n; i++) {
 		json_decref(s->files.v[i].columns);
-		readahead_release(&s->files.v[i].readahead);
+		node_readahead_release(&s->files.v[i].readahead);
 	}
 	vec_free(&s->files);
 	fd_closep(&s->requests);
