@@ -8,7 +8,6 @@ import threading
 import time
 
 import pymysql
-import pytest
 
 from quorum_fixture import Quorum
 
