@@ -79,6 +79,15 @@ def test_ranges_share_the_partitions_that_they_cover(e):
         assert pieces(e, f"SELECT avg(m) FROM months WHERE {condition}") == want, condition
 
 
+def test_small_files_stay_with_their_partition(e):
+    e.sql(f"CREATE TABLE c.uneven (d DATE NOT NULL, v INT) {MONTHS} DISTRIBUTED BY HASH(v) BUCKETS 1")
+    for rows in (1200, 12):
+        e.sql(f"INSERT INTO c.uneven SELECT date_add('2024-01-01', INTERVAL range % 12 MONTH), range FROM range({rows})")
+    setting = f"{ON}, roost_query_cache_rows = 50"
+    assert pieces(e, "SELECT sum(v) FROM uneven WHERE d >= '2024-01-01'", setting) == (0, 24)
+    assert pieces(e, "SELECT sum(v) FROM uneven WHERE d >= '2024-07-01'", setting) == (12, 12)
+
+
 @pytest.mark.parametrize("table", ["keyed", "keyed_lake"])
 def test_a_change_costs_what_it_touches(e, table):
     sql = f"SELECT odd, count(*), sum(v) FROM {table} JOIN dim ON dim = id GROUP BY 1"

@@ -319,10 +319,29 @@ static size_t look_up(struct cached *c)
 
 /* ---- what is not ---- */
 
+/* A partition that is cheap to compute again stays in one tier. Its small pieces would otherwise share an entry with those of other
+ * partitions, which serves no narrower range. The pieces are sorted by partition. */
+static void unify_tiers(struct cached *c, int64_t missing_rows)
+{
+	const struct plan_cached_piece *end = c->pieces + c->n;
+	for (struct plan_cached_piece *first = c->pieces, *at = first; first < end && !first->kept;
+	     first = at) {
+		const struct plan_cached_piece *largest = first;
+		int64_t rows = 0;
+		for (; at < end && !at->kept && at->partition == first->partition; at++) {
+			rows += at->rows;
+			largest = at->rows > largest->rows ? at : largest;
+		}
+		for (; rows <= missing_rows / TIER_RATIO && first < at; first++)
+			first->tier = largest->tier;
+	}
+}
+
 /* Small pieces are soon compacted with new rows, which ends their entry: they share none with large ones. Returns the rows that are to be read. */
 static int64_t order_missing(struct cached *c, size_t only_node)
 {
 	int64_t largest = 0, rows = 0;
+	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
 	for (const struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++) {
 		largest = !at->kept && at->rows > largest ? at->rows : largest;
 		rows += at->kept ? 0 : at->rows;
@@ -337,6 +356,8 @@ static int64_t order_missing(struct cached *c, size_t only_node)
 			at->tier /= TIERS / 2;
 		}
 	}
+	if (!c->coarse)
+		unify_tiers(c, rows);
 	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
 	return rows;
 }
