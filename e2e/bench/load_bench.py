@@ -163,10 +163,11 @@ def memory() -> str:
              "Peak anonymous memory of the FE, the BE and its executors in MiB, sampled every 0.1 s. The BE restarts for each load.",
              "", f"| Rows | {' | '.join(methods)} |", "|---" * (len(methods) + 1) + "|"]
     with cluster() as engine, broker() as kafka:
-        for blocks in 4, 40:
+        for blocks in 4, 40, 120:
             source = Source(engine, kafka, blocks)
             lines.append(f"| {source.rows:,} | {' | '.join(str(peak_mib(source, load)) for load in methods.values())} |")
-    return "\n".join([*lines, "", "The table is a Duplicate Key table on the BE. The larger Routine Load includes concurrent compaction."])
+    return "\n".join([*lines, "", "The table is a Duplicate Key table on the BE. The larger Routine Loads include concurrent compaction.",
+                      "Memory still grows with the source; see [how writes use it](../design/segments.md#writing)."])
 
 
 def read_table(engine: Faulty, spark: Spark, table: str, warm_ups: int, runs: int) -> list[str]:
