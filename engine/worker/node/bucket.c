@@ -11,16 +11,10 @@
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-static bool should_stop(void *arg)
-{
-	struct node_ctx *c = arg;
-	return node_ctx_failed(c) || c->should_stop(c->arg);
-}
-
 struct s3_wait node_s3_wait(struct node_ctx *c)
 {
 	return (struct s3_wait){ .by = c->by,
-		                 .should_stop = should_stop,
+		                 .should_stop = node_ctx_should_stop,
 		                 .arg = c,
 		                 .usage = &c->usage,
 		                 .link = data_get_bool(c->bucket, "hedge", false) ? &c->node->link
@@ -126,7 +120,7 @@ static int lock(struct node_ctx *c, int fd, struct err *err)
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
 		if (errno != EWOULDBLOCK)
 			return err_errno(err, "locking an input");
-		if (should_stop(c))
+		if (node_ctx_should_stop(c))
 			return err_set(err, -ECANCELED, "cancelled");
 		clock_sleep_ms(1);
 	}

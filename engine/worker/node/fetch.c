@@ -166,8 +166,7 @@ static int part_body(void *arg, int status, const char *data, size_t len)
 
 static bool part_stop(void *arg)
 {
-	struct node_ctx *c = ((struct part_fetch *)arg)->ctx;
-	return node_ctx_failed(c) || c->should_stop(c->arg);
+	return node_ctx_should_stop(((struct part_fetch *)arg)->ctx);
 }
 
 static int part_call(struct node_ctx *c, const struct file *f, struct part_fetch *p,

@@ -29,8 +29,7 @@ struct copy { /* what one peer sends */
 
 static bool foreign_stop(void *arg)
 {
-	struct node_ctx *c = ((struct foreign *)arg)->ctx;
-	return node_ctx_failed(c) || c->should_stop(c->arg);
+	return node_ctx_should_stop(((struct foreign *)arg)->ctx);
 }
 
 static bool copy_stop(void *arg)

@@ -141,6 +141,7 @@ int node_ctx_fail(struct node_ctx *c, const char *code, bool retryable, const ch
 	__attribute__((format(printf, 4, 5)));
 int node_ctx_fail_err(struct node_ctx *c, const struct err *err);
 bool node_ctx_failed(struct node_ctx *c);
+bool node_ctx_should_stop(void *arg); /* the node_ctx has failed or is cancelled */
 
 /* == run.c ================================================================================================== */
 /* Whether it most likely needs no file: it reads rowsets and its output may come in the answer. */

@@ -83,8 +83,7 @@ static void load_release(struct load *l)
 static bool load_stop(void *arg)
 {
 	const struct load *l = arg;
-	return (l->abandoned && *l->abandoned) || node_ctx_failed(l->ctx) ||
-	       l->ctx->should_stop(l->ctx->arg);
+	return (l->abandoned && *l->abandoned) || node_ctx_should_stop(l->ctx);
 }
 
 static int download(struct load *l, const struct s3_range *ranges, size_t n, int fd,

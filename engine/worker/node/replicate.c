@@ -88,8 +88,7 @@ static void add_copies(struct replication *r, size_t rowset)
 static bool should_stop(void *arg)
 {
 	struct replication *r = arg;
-	return clock_mono_ms() > atomic_load(&r->until_ms) || node_ctx_failed(r->ctx) ||
-	       r->ctx->should_stop(r->ctx->arg);
+	return clock_mono_ms() > atomic_load(&r->until_ms) || node_ctx_should_stop(r->ctx);
 }
 
 /* The PUT is idempotent: the same bytes twice are success. */

@@ -139,12 +139,6 @@ struct objects {
 	VEC(struct object_out) made;
 };
 
-static bool sink_stop(void *arg)
-{
-	struct node_ctx *c = arg;
-	return node_ctx_failed(c) || c->should_stop(c->arg);
-}
-
 static void put_one(void *arg, size_t i)
 {
 	struct objects *all = arg;
@@ -152,7 +146,7 @@ static void put_one(void *arg, size_t i)
 	struct object_out *out = &all->made.v[i];
 	struct err err = ERR_INIT;
 	const struct s3_wait wait = {
-		.by = c->by, .should_stop = sink_stop, .arg = c, .usage = &c->usage
+		.by = c->by, .should_stop = node_ctx_should_stop, .arg = c, .usage = &c->usage
 	};
 	if (node_ctx_failed(c))
 		return;

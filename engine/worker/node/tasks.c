@@ -342,3 +342,9 @@ bool node_ctx_failed(struct node_ctx *c)
 	(void)pthread_mutex_unlock(c->fail_lock);
 	return failed;
 }
+
+bool node_ctx_should_stop(void *arg)
+{
+	struct node_ctx *c = arg;
+	return node_ctx_failed(c) || c->should_stop(c->arg);
+}
