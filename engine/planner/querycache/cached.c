@@ -341,7 +341,8 @@ static void unify_tiers(struct cached *c, int64_t missing_rows)
 static int64_t order_missing(struct cached *c, size_t only_node)
 {
 	int64_t largest = 0, rows = 0;
-	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
+	if (!c->coarse) /* for unify_tiers(), before nodes and tiers affect the order */
+		qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
 	for (const struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++) {
 		largest = !at->kept && at->rows > largest ? at->rows : largest;
 		rows += at->kept ? 0 : at->rows;
