@@ -74,13 +74,12 @@ static bool pass(const struct rel *agg, const struct rel *n, bool *needed)
 }
 
 /* NULL: there is no column to group by, or one whose equal values can be told apart. */
-static struct rel *grouped(struct spreader *s, const struct rel *agg, struct rel *input,
-                           const bool *needed)
+static struct rel *grouped(struct spreader *s, size_t n_aggs, struct rel *input, const bool *needed)
 {
 	struct rel *n = rel_new(s->q, REL_AGG, 1);
 	n->kids[0] = input;
 	n->partial = true;
-	n->cols = rel_cols_new(s->q, NULL, 0, input->cols.n + agg->n_aggs);
+	n->cols = rel_cols_new(s->q, NULL, 0, input->cols.n + n_aggs);
 	n->groups = rel_alloc(s->q, (input->cols.n + 1) * sizeof(*n->groups));
 	for (const uint32_t *col = input->cols.v; col < input->cols.v + input->cols.n; col++) {
 		const char *type = s->q->columns[*col].type;
@@ -167,7 +166,7 @@ static void deduplicate_inputs(struct spreader *s, struct rel *setop)
 		bool *needed = rel_alloc(s->q, s->q->n_columns);
 		for (size_t k = 0; k < setop->maps[i].n; k++)
 			needed[setop->maps[i].v[k]] = true;
-		struct rel *input = setop->kids[i], *once = grouped(s, setop, input, needed);
+		struct rel *input = setop->kids[i], *once = grouped(s, 0, input, needed);
 		if (once && (s->random ? plan_dice(s, 2) > 0
 		                       : input->rows > ROWS_MIN &&
 		                                 once->rows * ROWS_PER_GROUP < input->rows))
@@ -191,8 +190,9 @@ void plan_aggregate_early(struct spreader *s, struct rel *n)
 	bool pivots = n->n_aggs > 1 && pivoted(n->aggs);
 	double rows = n->kids[0]->rows;
 	for (struct rel *above = n->kids[0]; pass(n, above, needed); above = above->kids[0]) {
-		struct rel *first =
-			above->op == REL_JOIN ? grouped(s, n, above->kids[0], needed) : NULL;
+		struct rel *first = above->op == REL_JOIN
+		                            ? grouped(s, n->n_aggs, above->kids[0], needed)
+		                            : NULL;
 		/* Grouping by a key is much cheaper than by many of its attributes. */
 		double gain = first && n->n_groups > 2 * first->n_groups ? ROWS_PER_NARROW_GROUP
 		                                                         : ROWS_PER_GROUP;
