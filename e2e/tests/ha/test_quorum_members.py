@@ -1,6 +1,5 @@
 """Front ends that come, go and know no time: as the operator changes their number, by ALTER SYSTEM and processes."""
 
-import pathlib
 import re
 import signal
 import subprocess
@@ -9,9 +8,10 @@ import time
 
 import pymysql
 
+from conftest import REPO
 from quorum_fixture import Quorum
 
-SHIFTED_CLOCK = pathlib.Path(__file__).parents[2] / "tools/shifted_clock.c"
+SHIFTED_CLOCK = REPO / "e2e/tools/shifted_clock.c"
 
 
 class Maker(threading.Thread):
