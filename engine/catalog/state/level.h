@@ -11,7 +11,7 @@
 
 struct meta;
 
-enum { META_LEVEL_11 = 11, META_LEVEL_12 = 12, META_LEVEL_13 = 13 };
+enum { META_LEVEL_11 = 11, META_LEVEL_12 = 12, META_LEVEL_13 = 13, META_LEVEL_14 = 14 };
 
 int meta_level(struct meta *m);
 bool meta_level_reached(struct meta *m, int level);

@@ -25,8 +25,20 @@ static const char SINCE_11[] =
 static const char SINCE_12[] =
 	"bytes_text decimal_compute decimal_pack decimal_round decimal_sum decimal_unpack "
 	"first_byte json_key like_pattern thousands ";
+static const char SINCE_13[] =
+	"and_first array_to_bitmap base64_to_bitmap bitmap_and bitmap_andnot bitmap_contains "
+	"bitmap_count bitmap_from_array bitmap_from_binary bitmap_from_string bitmap_has_any "
+	"bitmap_intersect bitmap_max bitmap_min bitmap_or bitmap_parts bitmap_remove "
+	"bitmap_subset_in_range bitmap_subset_limit bitmap_to_array bitmap_to_binary "
+	"bitmap_to_string bitmap_union bitmap_xor count_loss date_diff decrypt "
+	"encode_sort_key encrypt funnel_steps hll_cardinality hll_checked hll_deserialize "
+	"hll_from_array hll_hash hll_serialize hll_to_array hll_union is_rounded "
+	"json_or_string mann_whitney_u_test map_text nested_json or_each "
+	"percentile_approx_raw percentile_from_array percentile_hash percentile_to_array "
+	"percentile_union shape sketch sketch_count sketch_import sketch_merge st_contains "
+	"sub_bitmap to_bitmap to_tera_timestamp ";
 
-_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_13, "list the functions of 13");
+_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_14, "list the functions of 14");
 
 /* Functions of level 13 that existing SQL now calls, as forms (form.h) that every earlier release runs. */
 static const struct fallback {
@@ -102,7 +114,8 @@ static int check_call(void *level, json_t *node, struct err *err)
 	name += strlen(PREFIX);
 	int needed = is_listed(SINCE_11, name)   ? META_LEVEL_11
 	             : is_listed(SINCE_12, name) ? META_LEVEL_12
-	                                         : META_LEVEL_13;
+	             : is_listed(SINCE_13, name) ? META_LEVEL_13
+	                                         : META_LEVEL_14;
 	if (has_new_pattern(node))
 		needed = META_LEVEL_13;
 	if (needed <= *(const int *)level)
