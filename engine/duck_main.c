@@ -2,9 +2,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/executor/runtime/sandbox.h"
-#include "engine/executor/runtime/serve.h"
-#include "engine/executor/runtime/stream.h"
+#include "engine/executor/process/sandbox.h"
+#include "engine/executor/process/serve.h"
+#include "engine/executor/process/stream.h"
 #include "engine/common/exec/request.h"
 #include "lib/base/log.h"
 

@@ -35,8 +35,8 @@ ARROWS = {
 }
 # Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
 GROUPS = {
-    "common": ("", "conf level types formats exchange arrow rowset segment tally s3 jdbc exec import"),
-    "executor": ("common", "types functions scan preagg memtable runtime"),
+    "common": ("", "conf level types formats exchange arrow rowset segment colstats s3 jdbc exec import"),
+    "executor": ("common", "types functions scan preagg memtable db task lake input output load process"),
     "worker": ("common", "store node load server"),
     "catalog": ("common", "raft log state meta metastore lake"),
     "cluster": ("catalog", "nodes stats backup"),
@@ -65,6 +65,9 @@ NARROW = {
     "engine/planner/rel": LIB[:2] + ["engine/common/exchange", "engine/parser/functions"],
     "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/common/import"],
 }
+# Files that register or dispatch to the modules above their own -> the module whose dependencies they have.
+DISPATCHERS = {f"engine/executor/{file}": "engine/executor/load" for file in ("db/db.c", "task/task.c", "input/input.c")}
+DISPATCHERS["engine/executor/task/parse.c"] = "engine/executor/input"
 
 
 def engine_arrows() -> dict[str, list[str]]:
@@ -88,6 +91,7 @@ PREFIXES = {
     "lib/kube": "kube_",
     "lib/mysql": "mysqlc_",
     "engine/common/exchange": "xchg_",
+    "engine/common/colstats": "tally_",
     "engine/common/formats": "avro_ bytes_ calendar_ csv_ datum_ debezium_ deletion_ field_ lines_ literal_ logical_ "
                              "orc_ parquet_ records_ serde_ thrift_",
     "engine/executor": "duck_",
@@ -178,7 +182,7 @@ def check_arrows(path, lines, findings):
         if not (ROOT / target).exists():
             findings.append(f"{path.relative_to(ROOT)}:{number}: include \"{target}\" is not written from the root of the tree")
             continue
-        if not may_use(room, target):
+        if not may_use(DISPATCHERS.get(str(path.relative_to(ROOT)), room), target):
             findings.append(f"{path.relative_to(ROOT)}:{number}: {room} may not include {target} (an arrow that goes up); docs/MAP.md has the order")
 
 
@@ -234,7 +238,8 @@ def check_references(table: list[tuple[str, str, str, str]], findings: list[str]
         if kind in "TDBRVW":
             defined.setdefault(symbol, []).append(obj)
     for room, obj, symbol, kind in table:
-        if kind == "U" and symbol in defined and not any(may_use(room, where) for where in defined[symbol]):
+        layer = DISPATCHERS.get(obj.removesuffix(".o") + ".c", room)
+        if kind == "U" and symbol in defined and not any(may_use(layer, where) for where in defined[symbol]):
             findings.append(f"{obj.removesuffix('.o')}.c: {room} may not use {symbol} of {defined[symbol][0].removesuffix('.o')}.c; "
                             "docs/MAP.md has the order")
 

@@ -34,7 +34,7 @@ class Shop:
 
     def __init__(self, engine, db, kind="local"):
         self.engine, self.db, self.rng, self.oracle, self.ids = engine, db, random.Random(f"{SEED}{db}"), duckdb.connect(), 0
-        self.oracle.execute("SET disabled_optimizers = 'grouping_sets'")  # as engine/executor/runtime/db.c
+        self.oracle.execute("SET disabled_optimizers = 'grouping_sets'")  # as engine/executor/db/db.c
         engine.sql(f"CREATE DATABASE {db}")
         self.oracle.execute(f"CREATE TABLE t {COLUMNS}")
         self.sql(f"CREATE TABLE t {COLUMNS} {{}} PARTITION BY date_trunc('month', day) DISTRIBUTED BY HASH(id) BUCKETS 2 {{}}"

@@ -40,7 +40,7 @@ static void add_range(const json_t *field, const struct lake_test *test, bool ty
                       struct buf *out)
 {
 	struct types_type type = lake_type(field);
-	const char *quote = types_is_whole(type) ? "" : "'";
+	const char *quote = types_is_integer(type) ? "" : "'";
 	bool equal =
 		test->low.known && test->high.known && datum_compare(test->low, test->high) == 0;
 	if (!data_get_bool(field, "partition", false))
@@ -48,7 +48,7 @@ static void add_range(const json_t *field, const struct lake_test *test, bool ty
 	for (int end = 0; end < 2 - equal; end++) {
 		struct datum d = end ? test->high : test->low;
 		if (!d.known || !(type.kind == TYPES_VARCHAR ? is_portable(d.text, equal)
-		                                             : typed && (types_is_whole(type) ||
+		                                             : typed && (types_is_integer(type) ||
 		                                                         type.kind == TYPES_DATE)))
 			continue;
 		(void)buf_addf(out, "%s%s %s %s", out->len ? " AND " : "", data_text(field, "name"),

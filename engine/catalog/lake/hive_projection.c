@@ -141,7 +141,7 @@ static int integers(struct projection *p)
 		return invalid(p, "interval", "a positive integer");
 	if (!number(p, "digits", DIGITS_MAX, &digits))
 		return invalid(p, "digits", "an integer from 1 to 100");
-	bool whole = types_is_whole(lake_type(p->field));
+	bool whole = types_is_integer(lake_type(p->field));
 	__int128 least = whole ? -reach(p->test, p->column, -1) : first,
 		 most = whole ? reach(p->test, p->column, 1) : last;
 	int rc = 0;

@@ -252,7 +252,7 @@ int lake_append(struct lake_table *t, const json_t *output, const json_t *object
 	}
 	if (!a.bytes && !overwrite)
 		return 0;
-	t->m->wait.by = deadline_in(LAKE_ASK_MS);
+	t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
 	int rc = a.bytes ? lake_manifest_write(t, a.id, entries, &a.listed) : 0;
 	if (rc == 0)
 		rc = commit(&a);

@@ -185,7 +185,7 @@ static int attach_deletes(struct scan *s, const struct lake_entry *e, const json
 static void widen_bounds(struct scan *s, const struct lake_entry *e)
 {
 	for (struct column *c = s->columns; c < s->columns + json_array_size(s->t->fields); c++) {
-		if (!types_is_whole(c->type) && c->type.kind != TYPES_DATE)
+		if (!types_is_integer(c->type) && c->type.kind != TYPES_DATE)
 			continue;
 		struct datum low = bound(e->lower, c), high = bound(e->upper, c);
 		c->least = low.known && (!c->least.known || low.number < c->least.number)

@@ -23,7 +23,7 @@ static char *key_of(int64_t id)
 bool lake_is_current(struct lake *l, int64_t id, int64_t version)
 {
 	autofree char *key = key_of(id);
-	_cleanup_(lake_item_dropp) struct lake_item *i = l ? lake_kept(l, key) : NULL;
+	_cleanup_(lake_item_dropp) struct lake_item *i = l ? lake_cache(l, key) : NULL;
 	return i && i->serial == version && clock_mono_ms() < i->until_ms;
 }
 
@@ -67,7 +67,7 @@ int lake_load(struct metastore *m, const char *db, const char *name, json_t **re
 
 static int find_or_load(struct lake_table *t, const struct lake_name *name, const char *key)
 {
-	_cleanup_(lake_item_dropp) struct lake_item *old = lake_kept(t->lake, key);
+	_cleanup_(lake_item_dropp) struct lake_item *old = lake_cache(t->lake, key);
 	if (old && clock_mono_ms() < old->until_ms &&
 	    data_get_int(old->json, "catalog", 0) == name->catalog &&
 	    data_is(old->json, "db", name->db) && data_is(old->json, "name", name->table)) {
@@ -222,7 +222,7 @@ static int find_or_make(const struct all *a, struct metastore *m, const json_t *
 	int rc = lake_claim(a->t->lake, key, m);
 	if (rc < 0)
 		return rc;
-	*ret = lake_kept(a->t->lake, key);
+	*ret = lake_cache(a->t->lake, key);
 	if (!*ret && (rc = a->make(m, job, *ret = lake_item_new(NULL))) == 0)
 		lake_keep(a->t->lake, key, *ret);
 	lake_release(a->t->lake, key);
@@ -254,7 +254,7 @@ int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make
 {
 	size_t missing = 0;
 	DATA_EACH(job, jobs) {
-		struct lake_item *i = lake_kept(t->lake, data_text(job, "key"));
+		struct lake_item *i = lake_cache(t->lake, data_text(job, "key"));
 		vec_push(ret, i);
 		missing += !i;
 	}

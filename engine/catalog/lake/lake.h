@@ -2,7 +2,7 @@
  *
  * What a metastore said of a table is believed for as long as its catalog's properties say (LAKE_FRESH_S); manifests never change.
  * Thread: struct lake is safe; an open table is one statement's, and stays as it was opened.
- * Limits: LAKE_KEPT_BYTES of metadata in memory, LAKE_FILES_MAX files a query. Errors: metastore.h's, in m->err; -ENOTSUP by name. */
+ * Limits: LAKE_CACHE_BYTES of metadata in memory, LAKE_FILES_MAX files a query. Errors: metastore.h's, in m->err; -ENOTSUP by name. */
 #ifndef ROOST_ENGINE_LAKE_LAKE_H
 #define ROOST_ENGINE_LAKE_LAKE_H
 
@@ -11,9 +11,9 @@
 #include "lib/base/vec.h"
 
 enum {
-	LAKE_ASK_MS = 120 * 1000,
+	LAKE_REQUEST_MS = 120 * 1000,
 	LAKE_FRESH_S = 60,
-	LAKE_KEPT_BYTES = 512 * 1024 * 1024,
+	LAKE_CACHE_BYTES = 512 * 1024 * 1024,
 	LAKE_FILES_MAX = 200 * 1000
 };
 #define LAKE_ID ((int64_t)1 << 62) /* set in ids of external tables, and of no others */

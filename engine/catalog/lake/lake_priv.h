@@ -21,7 +21,7 @@ struct lake_entry { /* of a manifest: a file that is part of the table */
 	struct avro_value whole;
 };
 
-/* == kept.c: read only once it is put ======================================================================== */
+/* == cache.c: read only once it is put ======================================================================== */
 struct lake_item {
 	atomic_uint users;
 	int64_t serial, made_ms, until_ms, used_ms;
@@ -33,7 +33,7 @@ struct lake_item {
 struct lake_item *lake_item_new(json_t *json /* stolen */);
 void lake_item_drop(struct lake_item *i);
 DEFINE_CLEANUP(struct lake_item, lake_item_drop)
-struct lake_item *lake_kept(struct lake *l, const char *key);
+struct lake_item *lake_cache(struct lake *l, const char *key);
 void lake_keep(struct lake *l, const char *key, struct lake_item *i /* NULL: none */);
 /* Waits until no other thread is fetching the key, so that concurrent misses share one fetch. Look into the cache again after it. */
 int lake_claim(struct lake *l, const char *key, struct metastore *m);

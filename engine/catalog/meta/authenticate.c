@@ -4,7 +4,7 @@
 
 #include "engine/catalog/meta/jwt.h"
 #include "engine/catalog/meta/web_session.h"
-#include "engine/catalog/state/rights.h"
+#include "engine/catalog/state/privileges.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 

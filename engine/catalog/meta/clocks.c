@@ -1,6 +1,6 @@
 /* The front ends' clocks. Nothing that they agree on depends on what time it is, but people see the time of whichever leads: in
  * CURRENT_TIMESTAMP, SHOW LOAD, partitions that come and go. So each compares its clock with the leader's, and says how far it is off. */
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/quorum_priv.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -11,7 +11,7 @@ enum {
 	MAY_DIFFER_MS = 5000, /* as StarRocks' max_bdbje_clock_delta_ms */
 };
 
-int meta_clocks_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
+int meta_clocks_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
 {
 	(void)m;
 	(void)p;

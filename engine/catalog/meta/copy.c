@@ -42,7 +42,7 @@ static json_t *alone(const struct meta_config *c, uint64_t before)
 {
 	struct meta_frontend *f = xcalloc(1, sizeof(*f));
 	*f = meta_frontend_of(c);
-	f->id = (int64_t)meta_promise_new_id();
+	f->id = (int64_t)meta_raft_state_new_id();
 	json_t *j = meta_frontends_encode(meta_generation_next(before), f, 1);
 	free(f);
 	return j;

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "engine/catalog/log/log.h"
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/quorum_priv.h"
 #include "engine/catalog/state/level.h"
 #include "engine/common/rpc.h"
@@ -83,7 +83,7 @@ size_t meta_frontends(struct meta *m, struct meta_frontend out[META_FRONTENDS_MA
 	return n;
 }
 
-int meta_frontends_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
+int meta_frontends_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
 {
 	struct meta_frontend *f = xcalloc(META_FRONTENDS_MAX, sizeof(*f));
 	size_t n = meta_frontends(m, f);
@@ -308,7 +308,7 @@ static int found(struct meta *m, struct err *err)
 		return err_set(
 			err, SQL_ERR(1105),
 			"Cannot change FE membership: this FE was started in single-node mode");
-	f.id = (int64_t)meta_promise_new_id();
+	f.id = (int64_t)meta_raft_state_new_id();
 	int rc = meta_submit(m, META_QUORUM, meta_frontends_encode(0, &f, 1), NULL, err);
 	if (rc < 0)
 		return rc;

@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <string.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/meta/txn.h"
-#include "engine/catalog/meta/txn_ask.h"
+#include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/meta/ids.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <pthread.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"

@@ -88,7 +88,7 @@ int meta_begin_quorum(struct meta *m, uint64_t id, struct err *err)
 	c.promise.commit = c.base = last;
 	c.base_quorum = m->state.quorum;
 	c.base_term = c.promise.term = (uint64_t)data_get_int(m->state.quorum, "term", 0);
-	int rc = meta_promise_write(m->config.dir, &c.promise, err);
+	int rc = meta_raft_state_write(m->config.dir, &c.promise, err);
 	return rc < 0 ? rc : meta_quorum_start(&c, err);
 }
 
@@ -128,7 +128,7 @@ static int go_on_alone(struct opening *o, struct err *err)
 		return err_set(err, -EINVAL, "%s: this front end has no catalog to go on with",
 		               m->config.dir);
 	}
-	f[own].id = (int64_t)meta_promise_new_id();
+	f[own].id = (int64_t)meta_raft_state_new_id();
 	f[own].voter = true;
 	f[own].observer = false;
 	_cleanup_json_ json_t *result = NULL;
@@ -208,8 +208,8 @@ static int go_on(struct opening *o, struct err *err)
 		return m->state.cluster_id ? 0 : found(m, err);
 	int rc = 0;
 	if (!o->several) {
-		o->quorum.promise.id = meta_promise_new_id();
-		rc = meta_promise_write(m->config.dir, &o->quorum.promise, err);
+		o->quorum.promise.id = meta_raft_state_new_id();
+		rc = meta_raft_state_write(m->config.dir, &o->quorum.promise, err);
 	}
 	o->quorum.meta = m;
 	o->quorum.entries = o->entries.v;
@@ -262,7 +262,7 @@ int meta_open_as(const struct meta_config *config, struct meta **ret, struct err
 	const struct meta_log_replay replay = {
 		.snapshot = on_snapshot, .term = on_term, .entry = on_entry, .arg = &o
 	};
-	int rc = meta_promise_read(config->dir, &o.quorum.promise, err);
+	int rc = meta_raft_state_read(config->dir, &o.quorum.promise, err);
 	o.several = rc == 0;
 	if (o.quorum.promise.past)
 		rc = err_set(err, -ESTALE, META_PAST, config->dir);

@@ -6,7 +6,7 @@
  * POST /rpc/v1/raft           raft's messages (engine/catalog/raft/wire.h); X-Roost-Cluster: its id; X-Roost-From: host:edit_log_port
  * GET  /rpc/v1/raft/snapshot  the newest snapshot's file
  * GET  /rpc/v1/raft/applied   how much of the log the asker has to apply (what is committed), as text; 421: another leads
- * POST /rpc/v1/raft/ask       {v, do, p} -> {v, rc, message?, applied, r?}: see ask.h; 421: another leads
+ * POST /rpc/v1/raft/ask       {v, do, p} -> {v, rc, message?, applied, r?}: see forward.h; 421: another leads
  * POST /rpc/v1/raft/hello     {v, id, host, edit_log_port, http_port, query_port, rpc_port, start_ts, version} of an FE that has
  *                             started -> {v, cluster_id}; 421 {v, leader:"host:port"}: ask there; 404: nobody has added it
  * Thread: safe. One thread a peer sends; what a peer does not take is dropped, as raft says it again. Names are looked up with each
@@ -65,8 +65,8 @@ struct meta_peers_wait {
 	void *arg;
 };
 /* question: {v, do, p}. once: nothing is ever sent twice, so that -ECONNREFUSED and -EHOSTUNREACH mean that nothing was done. */
-int meta_peers_ask(struct meta_peers *p, const char *address, const json_t *question, bool once,
-                   const struct meta_peers_wait *wait, json_t **ret, struct err *err);
+int meta_peers_request(struct meta_peers *p, const char *address, const json_t *question, bool once,
+                       const struct meta_peers_wait *wait, json_t **ret, struct err *err);
 /* Whether that FE answers; on a connection of its own, so that a timeout closes none that is kept. */
 int meta_peers_probe(struct meta_peers *p, const char *address, struct deadline by,
                      struct err *err);

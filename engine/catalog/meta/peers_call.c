@@ -242,8 +242,8 @@ static bool gives_up(void *arg)
 	return should_stop(a->peers) || (a->wait->give_up && a->wait->give_up(a->wait->arg));
 }
 
-int meta_peers_ask(struct meta_peers *p, const char *address, const json_t *question, bool once,
-                   const struct meta_peers_wait *wait, json_t **ret, struct err *err)
+int meta_peers_request(struct meta_peers *p, const char *address, const json_t *question, bool once,
+                       const struct meta_peers_wait *wait, json_t **ret, struct err *err)
 {
 	struct asking asking = { p, wait };
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;

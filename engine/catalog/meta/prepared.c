@@ -11,7 +11,7 @@ static bool has_partition(const struct meta_table *t, const json_t *piece)
 	       meta_partition_at(t->partitions, json_integer_value(id)) < t->partitions->n;
 }
 
-json_t *meta_prepared_pieces(struct meta *m, int64_t table, const json_t *pieces)
+json_t *meta_prepared_files(struct meta *m, int64_t table, const json_t *pieces)
 {
 	json_t *kept = json_array();
 	meta_rdlock(m);

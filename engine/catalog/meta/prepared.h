@@ -7,7 +7,7 @@
 #include "engine/catalog/state/meta.h"
 
 /* A new array of the pieces whose table and partition still exist. */
-json_t *meta_prepared_pieces(struct meta *m, int64_t table, const json_t *pieces);
+json_t *meta_prepared_files(struct meta *m, int64_t table, const json_t *pieces);
 /* Error 1213 if the table has changed so that the open transaction could not commit that message. */
 int meta_prepared_check(struct meta *m, const json_t *message, struct err *err);
 

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/log/log_format.h"
 #include "engine/catalog/meta/quorum_priv.h"
@@ -53,10 +53,11 @@ static int on_save(void *arg, uint64_t term, uint64_t vote)
 {
 	struct meta_quorum *q = arg;
 	struct err err = ERR_INIT;
-	struct meta_promise p = { q->promise.id, term, vote, q->promise.commit, q->promise.past };
+	struct meta_raft_state p = { q->promise.id, term, vote, q->promise.commit,
+		                     q->promise.past };
 	if (q->raft && raft_commit(q->raft) > p.commit)
 		p.commit = raft_commit(q->raft);
-	int rc = meta_promise_write(q->meta->config.dir, &p, &err);
+	int rc = meta_raft_state_write(q->meta->config.dir, &p, &err);
 	if (rc < 0 && !q->word_failed)
 		log_error("this front end cannot keep its word to others: %s", err.msg);
 	q->word_failed = rc < 0;
@@ -318,18 +319,18 @@ static void show(struct meta_quorum *q, int64_t now_ms)
 	q->lease_ms = lease;
 	q->lead_from_seen = q->lead_from;
 	if (v.leader)
-		q->leader_heard_ms = now_ms - raft_silent_ms(q->raft, now_ms);
+		q->leader_heard_ms = now_ms - raft_unresponsive_ms(q->raft, now_ms);
 	pthread_mutex_unlock(&q->lock);
 }
 
 /* Also what is committed is written down now and then: as much is there at once after a restart without the others. */
 static void keep_promise(struct meta_quorum *q, int64_t now_ms, bool last)
 {
-	struct meta_promise p = q->promise;
+	struct meta_raft_state p = q->promise;
 	p.commit = raft_commit(q->raft);
 	if (p.commit <= q->promise.commit || (!last && now_ms - q->promised_ms <= PROMISE_EVERY_MS))
 		return;
-	if (!last && meta_promise_note_commit(q->meta->config.dir, &p))
+	if (!last && meta_raft_state_note_commit(q->meta->config.dir, &p))
 		q->promise = p;
 	else
 		(void)on_save(q, p.term, p.vote);
@@ -436,7 +437,7 @@ static void init_locks(struct meta_quorum *q)
 	pthread_condattr_init(&attr);
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_mutex_init(&q->lock, NULL);
-	pthread_mutex_init(&q->pulse_lock, NULL);
+	pthread_mutex_init(&q->heartbeat_lock, NULL);
 	pthread_cond_init(&q->wake, &attr);
 	pthread_cond_init(&q->some, &attr);
 	pthread_cond_init(&q->answered, &attr);
@@ -451,7 +452,7 @@ static void start_raft(struct meta_quorum *q, const struct meta_quorum_config *c
 		.election_ms = META_QUORUM_ELECTION_MS,
 		.heartbeat_ms = META_QUORUM_HEARTBEAT_MS,
 		.patience_ms = c->meta->config.election_timeout_ms,
-		.seed = meta_promise_new_id(),
+		.seed = meta_raft_state_new_id(),
 		.io = { on_save, on_store, on_send, on_commit, on_members, on_opening, on_fetch,
 		        q },
 		.term = c->promise.term,
@@ -472,7 +473,7 @@ int meta_quorum_start(const struct meta_quorum_config *c, struct err *err)
 {
 	static void *(*const mains[])(void *) = { raft_main, meta_quorum_apply_main,
 		                                  meta_quorum_fetch_main, meta_frontends_main,
-		                                  meta_quorum_pulse_main };
+		                                  meta_quorum_heartbeat_main };
 	struct meta_quorum *q = xcalloc(1, sizeof(*q));
 	const struct meta_config *own = &c->meta->config;
 	_cleanup_buf_ struct buf self = BUF_INIT(META_ADDRESS_MAX - 1);
@@ -549,6 +550,6 @@ void meta_quorum_stop(struct meta_quorum *q)
 	pthread_cond_destroy(&q->answered);
 	pthread_cond_destroy(&q->look_after);
 	pthread_mutex_destroy(&q->lock);
-	pthread_mutex_destroy(&q->pulse_lock);
+	pthread_mutex_destroy(&q->heartbeat_lock);
 	free(q);
 }

@@ -20,7 +20,7 @@ enum {
 };
 
 /* What this disk promised: fe/meta/quorum. */
-struct meta_promise {
+struct meta_raft_state {
 	uint64_t id, term, vote;
 	uint64_t commit; /* known to be, at least */
 	bool past;       /* others went on without this disk for good */
@@ -36,15 +36,15 @@ static inline uint64_t meta_generation_next(uint64_t term)
 	return ((meta_generation_of(term) + 1) << 32) + 1;
 }
 /* 1: there is none. */
-int meta_promise_read(const char *dir, struct meta_promise *ret, struct err *err);
-int meta_promise_write(const char *dir, const struct meta_promise *p, struct err *err);
-/* Only `commit` has changed, which need not be durable: no fsync. False: use meta_promise_write(). */
-bool meta_promise_note_commit(const char *dir, const struct meta_promise *p);
-uint64_t meta_promise_new_id(void);
+int meta_raft_state_read(const char *dir, struct meta_raft_state *ret, struct err *err);
+int meta_raft_state_write(const char *dir, const struct meta_raft_state *p, struct err *err);
+/* Only `commit` has changed, which need not be durable: no fsync. False: use meta_raft_state_write(). */
+bool meta_raft_state_note_commit(const char *dir, const struct meta_raft_state *p);
+uint64_t meta_raft_state_new_id(void);
 
 struct meta_quorum_config {
 	struct meta *meta;
-	struct meta_promise promise;
+	struct meta_raft_state promise;
 	uint64_t base, base_term;         /* the snapshot's end */
 	json_t *base_quorum;              /* state.quorum there; NULL: none */
 	const struct raft_entry *entries; /* after it, applied up to promise.commit */

@@ -56,7 +56,7 @@ struct meta_quorum {
 	struct meta *meta;
 	struct meta_peers *peers;
 	struct raft *raft; /* the first thread's alone, and all down to the next blank line */
-	struct meta_promise promise;
+	struct meta_raft_state promise;
 	int64_t promised_ms;
 	VEC(struct quorum_address) book;
 	json_t *base_quorum;
@@ -67,8 +67,9 @@ struct meta_quorum {
 	struct quorum_lag lags[META_FRONTENDS_MAX], own_lag;
 	uint64_t lead_term, lead_from; /* it leads that term, and knows all once this is applied */
 
-	pthread_mutex_t pulse_lock; /* before `lock`; lends the fields above to quorum_pulse.c */
-	int64_t storing_ms;         /* since when the first thread writes the log; 0: it does not */
+	pthread_mutex_t
+		heartbeat_lock; /* before `lock`; lends the fields above to quorum_heartbeat.c */
+	int64_t storing_ms;     /* since when the first thread writes the log; 0: it does not */
 
 	pthread_mutex_t lock;
 	pthread_cond_t wake, some, answered, look_after; /* the three threads; those who wait */
@@ -92,7 +93,7 @@ struct meta_quorum {
 		bool under_way;
 		int64_t unled_from_ms,
 			unled_ms; /* first and last answer that nobody leads; 0: none */
-	} asked;                  /* ask.c: how far the leader is */
+	} asked;                  /* forward.c: how far the leader is */
 	int catching;             /* who wait for more to be applied */
 	int64_t clock_next_ms;    /* clocks.c: of the thread that looks after the members */
 	bool clock_off;
@@ -107,7 +108,7 @@ struct meta_quorum {
 	"and it "                                                                                \
 	"joins anew"
 
-/* quorum_heard.c: for peers.h. */
+/* quorum_receive.c: for peers.h. */
 int64_t meta_quorum_cluster_id(void *arg);
 int meta_quorum_messages(void *arg, struct str body, const char *from);
 void meta_quorum_refused(void *arg, int status);
@@ -115,10 +116,10 @@ int meta_quorum_open_snapshot(void *arg, int *ret_fd, uint64_t *ret_len, struct 
 /* quorum.c */
 void meta_quorum_push(struct meta_quorum *q, struct quorum_item item);
 bool meta_quorum_is_members(struct str bytes);
-/* quorum_pulse.c */
+/* quorum_heartbeat.c */
 void meta_quorum_set_storing(struct meta_quorum *q, bool storing);
-void meta_quorum_pulse(struct meta_quorum *q, struct str messages);
-void *meta_quorum_pulse_main(void *arg);
+void meta_quorum_heartbeat(struct meta_quorum *q, struct str messages);
+void *meta_quorum_heartbeat_main(void *arg);
 bool meta_quorum_in_office(const struct meta_quorum *q, int64_t now_ms); /* with `lock` */
 /* The commit index, which covers all that was acknowledged before the call; -1: this FE does not lead, or cannot prove it in time. */
 int64_t meta_quorum_confirm(struct meta_quorum *q, struct deadline by);
@@ -139,11 +140,11 @@ void meta_quorum_answer(struct meta_quorum *q, struct waiter *w, int rc);
 struct meta_frontend meta_frontend_of(const struct meta_config *c); /* as it was started */
 void *meta_frontends_main(void *arg);
 int meta_frontends_hello(void *arg, const json_t *j, json_t **ret);
-int meta_frontends_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
+int meta_frontends_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
 /* clocks.c: at a follower now and then; at the leader. */
 void meta_clocks_compare(struct meta_quorum *q);
-int meta_clocks_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
-/* ask.c */
+int meta_clocks_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
+/* forward.c */
 void meta_probe_leader(struct meta_quorum *q);
 int meta_ask_answer(void *arg, const json_t *question, json_t **ret);
 int64_t meta_ask_committed(void *arg); /* -1: it does not lead */
@@ -151,4 +152,4 @@ int64_t meta_ask_committed(void *arg); /* -1: it does not lead */
 #endif
 
 /* transfer.c: the leader's part. */
-int meta_transfer_asked(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
+int meta_transfer_requested(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);

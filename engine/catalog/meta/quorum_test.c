@@ -1,7 +1,7 @@
 #include <pthread.h>
 #include <signal.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/copy.h"
 #include "engine/catalog/meta/quorum_fixture.h"
 #include "engine/catalog/state/meta_priv.h"

@@ -1,6 +1,6 @@
 #include "engine/catalog/meta/readers.h"
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "lib/data/json.h"
@@ -77,7 +77,7 @@ static json_t *own_horizon(struct meta *m)
 	return horizon;
 }
 
-int meta_readers_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
+int meta_readers_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
 {
 	(void)p;
 	(void)err;

@@ -28,7 +28,7 @@ int64_t meta_horizon_of(const json_t *horizon, int64_t table);
 /* Whether an FE that answers has a reader that began before that index. */
 bool meta_readers_before(struct meta *m, int64_t index);
 
-int meta_readers_tell(struct meta *m, const json_t *p, json_t **ret_r,
-                      struct err *err); /* for ask.c */
+int meta_readers_report(struct meta *m, const json_t *p, json_t **ret_r,
+                        struct err *err); /* for forward.c */
 
 #endif

@@ -1,7 +1,7 @@
 /* ALTER SYSTEM TRANSFER LEADER: asked of whoever leads, until the named one does. */
 #include <errno.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/meta/quorum_priv.h"
 #include "engine/common/sqlerr.h"
@@ -10,7 +10,7 @@
 
 enum { TRANSFER_MS = 10000, ASK_EVERY_MS = 1000, LOOK_MS = 10 };
 
-int meta_transfer_asked(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
+int meta_transfer_requested(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
 {
 	(void)ret_r;
 	if (!m->quorum)
@@ -54,7 +54,7 @@ int meta_transfer_leader(struct meta *m, const char *host, int edit_log_port, st
 			continue;
 		again = deadline_in(ASK_EVERY_MS);
 		if (meta_leads(m))
-			(void)meta_transfer_asked(m, p, NULL, &ignored);
+			(void)meta_transfer_requested(m, p, NULL, &ignored);
 		else
 			(void)meta_ask_leader(m, "transfer", json_incref(p), META_ASK_AGAIN, again,
 			                      NULL, &ignored);

@@ -3,13 +3,13 @@
 #include <errno.h>
 
 #include "engine/catalog/log/stats.h"
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/stored.h"
-#include "engine/catalog/meta/txn_ask.h"
+#include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/state/partition_index.h"

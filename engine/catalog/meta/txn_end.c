@@ -1,10 +1,10 @@
 /* Prepare, commit and abort. The leader checks and logs each under txns.lock and within one term. */
 #include <errno.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/log/stats.h"
-#include "engine/catalog/meta/txn_ask.h"
+#include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/meta_priv.h"
@@ -129,7 +129,7 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 {
 	int64_t id = data_get_int(t, "table", 0);
 	bool prepared = json_object_get(t, "prepared") != NULL;
-	json_t *p = load_of(t), *pieces = prepared ? meta_prepared_pieces(m, id, part->pieces)
+	json_t *p = load_of(t), *pieces = prepared ? meta_prepared_files(m, id, part->pieces)
 	                                           : json_deep_copy(part->pieces);
 	bool all = json_array_size(pieces) == json_array_size(part->pieces);
 	json_object_set(p, "schema", data_get(part->pieces, "0." META_WRITTEN_SCHEMA));

@@ -1,6 +1,6 @@
 #include "engine/catalog/meta/txn_lease.h"
 
-#include "engine/catalog/meta/txn_ask.h"
+#include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "lib/base/log.h"

@@ -1,6 +1,6 @@
 #include "engine/catalog/meta/upgrade.h"
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/meta_priv.h"
@@ -37,7 +37,7 @@ bool meta_upgrade_is_held(struct meta *m)
 	return level < FEATURE_LEVEL_SUPPORTED && meta_upgrade_limit(m) <= level;
 }
 
-int meta_upgrade_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
+int meta_upgrade_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)
 {
 	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
 	(void)p;

@@ -24,8 +24,8 @@ struct meta_upgrade_survey {
 struct meta_upgrade_survey meta_upgrade_survey(struct meta *m, struct buf *waiting_for);
 /* At the leader: asks the other FEs, and raises the level as far as they and the workers allow. */
 int meta_upgrade(struct meta *m, int workers_level, struct err *err);
-/* For ask.c. */
-int meta_upgrade_tell(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
+/* For forward.c. */
+int meta_upgrade_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
 
 int meta_upgrade_check(struct meta *m, enum meta_command command, const json_t *payload,
                        struct err *err);

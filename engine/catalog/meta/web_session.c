@@ -2,7 +2,7 @@
 
 #include <openssl/sha.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"

@@ -24,8 +24,8 @@ int metastore_open(struct metastore *m)
 	} kinds[] = { { "hive", "hive.metastore.uris", &metastore_hive },
 		      { "glue", "aws.glue.region", &metastore_glue },
 		      { "rest", "uri", &metastore_rest },
-		      { "hadoop", "warehouse", &metastore_folder },
-		      { "folder", "warehouse", &metastore_folder } };
+		      { "hadoop", "warehouse", &metastore_filesystem },
+		      { "folder", "warehouse", &metastore_filesystem } };
 	size_t t = 0, k = 0;
 	if (strcasecmp(data_text(m->properties, "type"), "jdbc") == 0)
 		return metastore_jdbc_open(m);

@@ -9,7 +9,8 @@
 
 #define METASTORE_NULL "__HIVE_DEFAULT_PARTITION__"
 
-extern const struct metastore_kind metastore_rest, metastore_glue, metastore_hive, metastore_folder;
+extern const struct metastore_kind metastore_rest, metastore_glue, metastore_hive,
+	metastore_filesystem;
 
 /* Of a JSON service: the status, or an error. *ret is NULL for what is no JSON. */
 int metastore_call(struct metastore *m, const struct s3_service *service, struct http_call call,

@@ -276,7 +276,7 @@ void raft_leader_gone(struct raft *r, uint64_t leader)
 		r->leader = 0;
 }
 
-int64_t raft_silent_ms(const struct raft *r, int64_t now_ms)
+int64_t raft_unresponsive_ms(const struct raft *r, int64_t now_ms)
 {
 	return r->role == RAFT_FOLLOWER && r->leader ? now_ms - r->heard_ms : 0;
 }

@@ -103,7 +103,8 @@ void raft_free(struct raft *r);
 void raft_tick(struct raft *r, int64_t now_ms);
 /* The process of that leader has ended: patience_ms does not apply. */
 void raft_leader_gone(struct raft *r, uint64_t leader);
-int64_t raft_silent_ms(const struct raft *r, int64_t now_ms); /* of a follower's leader; else 0 */
+int64_t raft_unresponsive_ms(const struct raft *r,
+                             int64_t now_ms); /* of a follower's leader; else 0 */
 int64_t raft_due_ms(const struct raft *r);
 void raft_step(struct raft *r, const struct raft_message *m, int64_t now_ms);
 

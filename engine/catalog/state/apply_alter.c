@@ -1,5 +1,5 @@
 /* ALTER TABLE: the table's definition as JSON is changed step by step and read back, so that whatever create_table refuses
- * is refused here, too. No rowset is touched: what a column was before goes into its past (form.c). */
+ * is refused here, too. No rowset is touched: what a column was before goes into its past (column_history.c). */
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"

@@ -35,7 +35,7 @@ bool meta_leader(struct meta *m, struct meta_frontend *ret);
 bool meta_leads(struct meta *m);
 /* For how long nobody has led, as far as this one knows; 0: somebody does. */
 int64_t meta_leaderless_ms(struct meta *m);
-/* Whether it has waited for a leader in vain for META_PATIENCE_MS (ask.h). The time before it noticed does not count: it may not have
+/* Whether it has waited for a leader in vain for META_PATIENCE_MS (forward.h). The time before it noticed does not count: it may not have
  * run, while all was well with the others. */
 bool meta_has_waited_out(struct meta *m);
 /* Why clients are better served by the other FEs, which have a leader: "LAGGING" or "UNWRITABLE"; else NULL. */

@@ -6,7 +6,7 @@
 #include <openssl/sha.h>
 
 #include "engine/catalog/state/meta_priv.h"
-#include "engine/catalog/state/rights.h"
+#include "engine/catalog/state/privileges.h"
 #include "lib/base/clock.h"
 
 enum { FORGET_MS = 60000, SOURCES_MAX = 20000 };

@@ -8,7 +8,7 @@
 #ifndef ROOST_ENGINE_META_WORKLOAD_H
 #define ROOST_ENGINE_META_WORKLOAD_H
 
-#include "engine/catalog/state/rights.h"
+#include "engine/catalog/state/privileges.h"
 
 #define META_DEFAULT_GROUP "default_wg"
 #define META_MV_GROUP "default_mv_wg"

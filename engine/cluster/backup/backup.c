@@ -76,7 +76,7 @@ static int write_copy(struct backup *b, int64_t *ret_index, struct err *err)
 	if (rc == 0)
 		rc = backup_list_copies(&b->bucket, lineage, &old, err);
 	const struct s3_wait wait = backup_bucket_wait(&b->bucket);
-	for (size_t i = 0; rc == 0 && i + BACKUP_KEPT < json_array_size(old); i++)
+	for (size_t i = 0; rc == 0 && i + BACKUP_RETAINED < json_array_size(old); i++)
 		rc = s3_delete(b->bucket.client, &b->bucket.target,
 		               json_string_value(json_array_get(old, i)), &wait, err);
 	return rc;

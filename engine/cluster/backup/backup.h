@@ -10,7 +10,7 @@
 #include "engine/catalog/state/meta.h"
 #include "lib/base/err.h"
 
-enum { BACKUP_KEPT = 3 };
+enum { BACKUP_RETAINED = 3 };
 
 struct backup;
 struct backup_place {                  /* borrowed */

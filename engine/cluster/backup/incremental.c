@@ -36,7 +36,7 @@ static int list_files(const struct backup_job *job, const struct backup_bucket *
                       const json_t *snapshot, json_t *files, struct err *err)
 {
 	_cleanup_json_ json_t *objects = json_object();
-	autofree char *folder = backup_folder(job, snapshot);
+	autofree char *folder = backup_directory(job, snapshot);
 	int rc = backup_bucket_inventory(b, folder, objects, err);
 	for (void *at = json_object_iter(objects); at; at = json_object_iter_next(objects, at))
 		if (str_starts(str_of(json_object_iter_key(at)), folder))
@@ -51,7 +51,7 @@ static int add_referenced(const struct backup_job *job, const json_t *listed, js
 {
 	_cleanup_json_ json_t *snapshot = NULL;
 	int rc = backup_read_listed(job, listed, &snapshot, err);
-	_cleanup_json_ json_t *pieces = backup_pieces(data_get(snapshot, "tables"));
+	_cleanup_json_ json_t *pieces = backup_data_files(data_get(snapshot, "tables"));
 	DATA_EACH(piece, pieces)
 		if (data_get_str(piece, "file") &&
 		    !json_object_get(files, data_text(piece, "file")))
@@ -105,7 +105,7 @@ int backup_write_cluster(const struct backup_job *job, json_t *retention, struct
 	if (retention)
 		json_object_set(snapshot, "retention", retention);
 	set_cluster(job, snapshot);
-	_cleanup_json_ json_t *pieces = backup_pieces(data_get(snapshot, "tables"));
+	_cleanup_json_ json_t *pieces = backup_data_files(data_get(snapshot, "tables"));
 	DATA_EACH(piece, pieces)
 		json_object_set_new(piece, "file", backup_file_name(piece));
 	if (backup_bucket_open(&job->repository, &b, err) < 0 ||
@@ -146,7 +146,7 @@ static int delete_files(const struct backup_job *job, const struct backup_bucket
                         const json_t *snapshot, json_t *files, const json_t *needed,
                         struct err *err)
 {
-	autofree char *folder = backup_folder(job, snapshot);
+	autofree char *folder = backup_directory(job, snapshot);
 	_cleanup_json_ json_t *names = data_keys(files);
 	DATA_EACH(name, names) {
 		autofree char *key = xasprintf("%s%s", folder, json_string_value(name));

@@ -37,7 +37,7 @@ static int read_pieces(const struct backup_source *s, const json_t *history, int
 	_cleanup_json_ json_t *point = NULL;
 	if (backup_source_read(s, history, time, &point, err) < 0)
 		return err->code;
-	*ret = backup_pieces(data_get(point, "tables"));
+	*ret = backup_data_files(data_get(point, "tables"));
 	return 0;
 }
 

@@ -27,7 +27,7 @@ void backup_writer_release(struct backup_writer *w)
 /* An object has no checksum until it is uploaded. */
 static void remember_files(struct backup_writer *w, const json_t *point)
 {
-	_cleanup_json_ json_t *pieces = backup_pieces(data_get(point, "tables"));
+	_cleanup_json_ json_t *pieces = backup_data_files(data_get(point, "tables"));
 	json_decref(w->files);
 	w->files = json_object();
 	DATA_EACH(piece, pieces) {
@@ -81,7 +81,7 @@ static int forget_missing(const struct backup_source *s, struct backup_writer *w
 static int upload(const struct backup_job *job, struct backup_writer *w, const json_t *point,
                   struct err *err)
 {
-	_cleanup_json_ json_t *pieces = backup_pieces(data_get(point, "tables")),
+	_cleanup_json_ json_t *pieces = backup_data_files(data_get(point, "tables")),
 			      *present = json_object();
 	DATA_EACH(piece, pieces) {
 		_cleanup_json_ json_t *identity = backup_file_name(piece);

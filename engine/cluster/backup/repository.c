@@ -48,7 +48,7 @@ static void copies_clear(struct copies *c)
 	free(c->folder);
 }
 
-char *backup_folder(const struct backup_job *job, const json_t *snapshot)
+char *backup_directory(const struct backup_job *job, const json_t *snapshot)
 {
 	const char *path = job->repository.s3_path, *id = data_text(snapshot, "data");
 	return data_get(snapshot, "catalog")
@@ -59,7 +59,7 @@ char *backup_folder(const struct backup_job *job, const json_t *snapshot)
 static struct copies copies_of(const struct backup_job *job, const json_t *snapshot,
                                struct err *err)
 {
-	struct copies c = { .job = job, .err = err, .folder = backup_folder(job, snapshot) };
+	struct copies c = { .job = job, .err = err, .folder = backup_directory(job, snapshot) };
 	(void)data_json_parse(str_of(job->repository.s3_json), &c.repository, NULL);
 	return c;
 }
@@ -175,7 +175,7 @@ json_t *backup_check_files(const struct backup_job *job, const json_t *snapshot,
 int backup_verify(const struct backup_job *job, const json_t *snapshot, struct backup_verified *ret,
                   struct err *err)
 {
-	_cleanup_json_ json_t *pieces = backup_pieces(json_object_get(snapshot, "tables")),
+	_cleanup_json_ json_t *pieces = backup_data_files(json_object_get(snapshot, "tables")),
 			      *failures = backup_check_files(job, snapshot, pieces);
 	const char *first = NULL;
 	size_t failed = 0;
@@ -304,7 +304,7 @@ int backup_publish(const struct backup_job *job, json_t *snapshot, int64_t ts, s
 	return rc < 0 ? rc : backup_bucket_put(&b, key, str_of(text), err);
 }
 
-json_t *backup_pieces(const json_t *tables)
+json_t *backup_data_files(const json_t *tables)
 {
 	json_t *all = json_array();
 	DATA_EACH(table, tables) {
@@ -349,7 +349,7 @@ int backup_write(const struct backup_job *job, const char *db, json_t *tables, s
 	char id[RPC_ID_LEN + 1];
 	int64_t ts = clock_real_ms();
 	fd_random_hex(id, RPC_ID_LEN / 2);
-	_cleanup_json_ json_t *pieces = backup_pieces(tables);
+	_cleanup_json_ json_t *pieces = backup_data_files(tables);
 	_cleanup_json_ json_t *snapshot = json_pack("{s:i, s:s, s:s, s:O}", "v", VERSION, "db", db,
 	                                            "data", id, "tables", tables);
 	DATA_EACH(piece, pieces)

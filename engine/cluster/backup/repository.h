@@ -48,9 +48,9 @@ json_t *backup_check_files(const struct backup_job *job, const json_t *snapshot,
                            const json_t *pieces);
 
 /* The files of a snapshot's tables: a new array that shares its elements. */
-json_t *backup_pieces(const json_t *tables);
+json_t *backup_data_files(const json_t *tables);
 /* The prefix of the keys of a snapshot's files, malloc'd. */
-char *backup_folder(const struct backup_job *job, const json_t *snapshot);
+char *backup_directory(const struct backup_job *job, const json_t *snapshot);
 int backup_check_name_free(const struct backup_job *job, struct err *err);
 /* Uploads the pieces whose `file` is not a key of `present`, which may be NULL. */
 int backup_upload(const struct backup_job *job, const json_t *snapshot, const json_t *present,

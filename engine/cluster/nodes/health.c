@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/cluster/nodes/cluster_priv.h"

@@ -11,7 +11,7 @@
 
 #include "engine/cluster/nodes/cluster.h"
 
-#define CLUSTER_HEALTH "tablet_health" /* as a follower asks for it (catalog/meta/ask.h) */
+#define CLUSTER_HEALTH "tablet_health" /* as a follower asks for it (catalog/meta/forward.h) */
 
 int cluster_health(struct cluster *c, json_t **ret, struct err *err);
 int cluster_health_here(struct cluster *c, json_t **ret,

@@ -97,18 +97,18 @@ static int by_age(const void *a, const void *b)
 /* The largest and, of the rest, the newest: dates and keys that grow end there. */
 static void choose(struct job *j)
 {
-	size_t half = STATS_PIECES_MAX / 2, n = 0;
+	size_t half = STATS_FILES_MAX / 2, n = 0;
 	uint64_t rows = 0, bytes = 0;
 	enum { SORTED_MAX = 20000 }; /* commits wait for the sort */
 	size_t step = j->pieces.n / SORTED_MAX + 1;
 	j->pieces.n /= step;
 	for (size_t i = 0; i < j->pieces.n; i++)
 		j->pieces.v[i] = j->pieces.v[i * step];
-	if (j->pieces.n > STATS_PIECES_MAX) {
+	if (j->pieces.n > STATS_FILES_MAX) {
 		qsort(j->pieces.v, j->pieces.n, sizeof(*j->pieces.v), by_rows);
 		qsort(j->pieces.v + half, j->pieces.n - half, sizeof(*j->pieces.v), by_age);
 	}
-	while (n < j->pieces.n && n < STATS_PIECES_MAX && rows < ROWS_MAX && bytes < BYTES_MAX) {
+	while (n < j->pieces.n && n < STATS_FILES_MAX && rows < ROWS_MAX && bytes < BYTES_MAX) {
 		rows += j->pieces.v[n].rows;
 		bytes += j->local ? 0 : j->pieces.v[n].bytes;
 		n++;

@@ -1,6 +1,6 @@
 /* What the FE knows of the rows in its tables: for the planner's choices, and for who asks with SHOW.
  *
- * Workers make statistics of each rowset and object once (engine/common/tally); here those of a table's pieces are fetched and
+ * Workers make statistics of each rowset and object once (engine/common/colstats); here those of a table's pieces are fetched and
  * merged in the background, right after a load has committed and when a query first meets a table, and kept in memory.
  * Of a table with very many pieces only some are asked for, and the rest is estimated.
  * Thread: safe; one thread of its own. stats_get() may be called with meta's read lock held.

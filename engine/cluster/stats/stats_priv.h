@@ -5,10 +5,10 @@
 #define ROOST_ENGINE_STATS_STATS_PRIV_H
 
 #include "engine/cluster/stats/stats.h"
-#include "engine/common/tally/tally.h"
+#include "engine/common/colstats/colstats.h"
 #include "lib/net/http_client.h"
 
-enum { STATS_PIECES_MAX = 128, STATS_FETCH_MS = 120 * 1000 };
+enum { STATS_FILES_MAX = 128, STATS_FETCH_MS = 120 * 1000 };
 
 struct stats_fetch {
 	struct meta *meta;

@@ -15,7 +15,7 @@
 
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/catalog/state/meta.h"
-#include "engine/common/tally/tally.h"
+#include "engine/common/colstats/colstats.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 #include "lib/net/http_server.h"

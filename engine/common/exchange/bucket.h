@@ -1,5 +1,5 @@
 /* The hash that says in which tablet a row lies: DuckDB's hash() of the distribution columns as texts (rpc.h's
- * RPC_BUCKET_HASH), for who knows a key and has no DuckDB. engine/executor/runtime/bucket_test.c holds the two together.
+ * RPC_BUCKET_HASH), for who knows a key and has no DuckDB. engine/executor/output/bucket_test.c holds the two together.
  * Thread: any; pure. */
 #ifndef ROOST_ENGINE_EXCHANGE_BUCKET_H
 #define ROOST_ENGINE_EXCHANGE_BUCKET_H

@@ -30,7 +30,7 @@ static bool parse_scaled(struct str text, int scale, __int128 *ret)
 	for (size_t i = 0; i < (size_t)scale; i++)
 		(void)buf_addc(&digits, i < fraction ? text.p[i] : '0');
 	return whole.len && fraction <= (size_t)scale && !digits.overflow &&
-	       types_whole_of(buf_str(&digits), ret);
+	       types_integer_of(buf_str(&digits), ret);
 }
 
 /* Not "0001-01-01 (BC)", not "infinity". */

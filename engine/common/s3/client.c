@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "engine/common/s3/folder.h"
+#include "engine/common/s3/local.h"
 #include "engine/common/s3/request.h"
 #include "lib/data/base64.h"
 

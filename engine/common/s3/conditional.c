@@ -4,7 +4,7 @@
 #include <pthread.h>
 #include <sys/mman.h>
 
-#include "engine/common/s3/folder.h"
+#include "engine/common/s3/local.h"
 #include "lib/base/fd.h"
 
 enum { REMEMBERED = 64, REMEMBERED_MS = 3600 * 1000, NAME_BYTES = 8 };

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/common/s3/folder.h"
+#include "engine/common/s3/local.h"
 #include "engine/common/s3/request.h"
 
 enum { IDLE_MS = 10000, REFUSAL_MAX = 4096, TICK_MS = 10 };

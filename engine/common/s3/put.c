@@ -1,4 +1,4 @@
-/* Writing an object: again after a failure, and beside a request that is late by one of link.h's clocks. */
+/* Writing an object: again after a failure, and beside a request that is late by one of hedge.h's clocks. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 
 #include <openssl/evp.h>
 
-#include "engine/common/s3/folder.h"
+#include "engine/common/s3/local.h"
 #include "engine/common/s3/request.h"
 #include "engine/common/s3/conditional.h"
 #include "lib/base/fd.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/common/s3/folder.h"
+#include "engine/common/s3/local.h"
 #include "engine/common/s3/identity.h"
 #include "engine/common/s3/sealed.h"
 #include "lib/data/json.h"

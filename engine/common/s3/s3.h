@@ -18,7 +18,7 @@
 
 #include <jansson.h>
 
-#include "engine/common/s3/link.h"
+#include "engine/common/s3/hedge.h"
 #include "engine/common/s3/xml.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"

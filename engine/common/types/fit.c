@@ -51,7 +51,7 @@ static bool integer_digits(struct str *s, int64_t *ret)
 		point = s->p[n] == '.' ? n : point;
 	struct str rest = { s->p + n, s->len - n };
 	if (n == (point != SIZE_MAX) ||
-	    (rest.len && (!take(&rest, "e") || !types_whole_of(rest, &exponent))) ||
+	    (rest.len && (!take(&rest, "e") || !types_integer_of(rest, &exponent))) ||
 	    exponent > EXPONENT_MAX || exponent < -EXPONENT_MAX)
 		return false;
 	s->len = n;

@@ -212,13 +212,13 @@ static bool is_numbered(const struct types_parts *p)
 	return p->of.n && p->of.v[0].name && strcmp(p->of.v[0].name, "col1") == 0;
 }
 
-char *types_meet_nested(const char *a, const char *b)
+char *types_unify_nested(const char *a, const char *b)
 {
 	struct types_type x = types_parse(a), y = types_parse(b), met;
 	if (x.kind == TYPES_NULL || y.kind == TYPES_NULL || strcmp(a, b) == 0)
 		return xstrdup(x.kind == TYPES_NULL ? b : a);
 	if (!x.nested || !y.nested)
-		return types_meet(TYPES_ONE_COLUMN, x, y, &met) && met.kind != TYPES_UNKNOWN
+		return types_unify(TYPES_ONE_COLUMN, x, y, &met) && met.kind != TYPES_UNKNOWN
 		               ? types_text(met)
 		               : NULL;
 	_cleanup_types_parts_ struct types_parts first = types_split(a, NULL),
@@ -227,7 +227,7 @@ char *types_meet_nested(const char *a, const char *b)
 			   *other = named == &first ? &second : &first;
 	for (size_t i = 0, at = 0; i < named->of.n; i++) {
 		char *one = types_pair(other, named, i, &at)
-		                    ? types_meet_nested(named->of.v[i].type, other->of.v[at].type)
+		                    ? types_unify_nested(named->of.v[i].type, other->of.v[at].type)
 		                    : NULL;
 		if (!one)
 			return NULL;

@@ -42,6 +42,6 @@ char *types_marked(const char *duck, const char *declared);
 /* duck with other names for its leaves of JSON, and for the rest (NULL: they stay; else keys of maps become VARCHAR). */
 char *types_with_leaves(const char *duck, const char *json, const char *other);
 /* What two become in one column, leaf by leaf (TypeManager.getCommonSuperType()); NULL: nothing. */
-char *types_meet_nested(const char *a, const char *b);
+char *types_unify_nested(const char *a, const char *b);
 
 #endif

@@ -120,14 +120,14 @@ struct types_type types_number(const char *text)
 	return types_of(TYPES_BIGINT);
 }
 
-bool types_is_whole(struct types_type t)
+bool types_is_integer(struct types_type t)
 {
 	return t.kind >= TYPES_TINYINT && t.kind <= TYPES_LARGEINT;
 }
 
 bool types_is_exact(struct types_type t)
 {
-	return types_is_whole(t) || t.kind == TYPES_DECIMAL;
+	return types_is_integer(t) || t.kind == TYPES_DECIMAL;
 }
 
 bool types_is_numeric(struct types_type t)

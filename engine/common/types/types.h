@@ -1,6 +1,6 @@
 /* StarRocks' types of values: what two of them become, and what a cast does.
  *
- * Two tables hold the rules, each with the place in StarRocks' source that it follows: meet.c says what two types become
+ * Two tables hold the rules, each with the place in StarRocks' source that it follows: common_type.c says what two types become
  * where they are compared, put into one column or reckoned with; cast.c says by which means a value of one type becomes one
  * of another. bind/ writes conversions into a query from them, so that DuckDB never chooses.
  * Thread: constant data and plain values. */
@@ -74,7 +74,7 @@ void types_show(struct types_type t, char *out, size_t size);
 /* Of a number as it stands in a statement: the narrowest (IntLiteral, LargeIntLiteral, DecimalLiteral, FloatLiteral). */
 struct types_type types_number(const char *text);
 
-bool types_is_whole(struct types_type t);   /* TINYINT to LARGEINT */
+bool types_is_integer(struct types_type t); /* TINYINT to LARGEINT */
 bool types_is_exact(struct types_type t);   /* these and DECIMAL */
 bool types_is_numeric(struct types_type t); /* these, FLOAT and DOUBLE */
 bool types_is_time(struct types_type t);    /* DATE and DATETIME */
@@ -86,7 +86,7 @@ bool types_is_nested(const char *duck);
 typedef bool (*types_leaf)(const char *duck, struct buf *out);
 bool types_show_nested(const char *duck, types_leaf leaf, struct buf *out);
 
-/* == meet.c ================================================================================================== */
+/* == common_type.c ================================================================================================== */
 enum types_use {
 	TYPES_ONE_COLUMN, /* CASE, IF, COALESCE, UNION, VALUES */
 	TYPES_EQUAL,      /* = <> <=> */
@@ -95,11 +95,11 @@ enum types_use {
 	TYPES_IN,
 };
 /* False: StarRocks refuses the pair. An unknown type makes the result unknown. */
-bool types_meet(enum types_use use, struct types_type a, struct types_type b,
-                struct types_type *ret);
+bool types_unify(enum types_use use, struct types_type a, struct types_type b,
+                 struct types_type *ret);
 /* The same of all of t, in order. */
-bool types_meet_all(enum types_use use, const struct types_type *t, size_t n,
-                    struct types_type *ret);
+bool types_unify_all(enum types_use use, const struct types_type *t, size_t n,
+                     struct types_type *ret);
 
 /* Result of a op b ("+", "-", "*", "/", "%", "//", "&", "|", "<<", ">>"); *ret_left and *ret_right: what the operands become.
  * Its `/` of decimals is exact, of others DOUBLE. */

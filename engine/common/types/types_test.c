@@ -66,10 +66,10 @@ static void two_types_become_one(void **state)
 			struct types_type a = types_parse(cases[i].a), b = types_parse(cases[i].b),
 					  ab, ba;
 			char got[SHOWN] = "-";
-			assert_int_equal(types_meet(uses[k], a, b, &ab),
-			                 types_meet(uses[k], b, a, &ba));
+			assert_int_equal(types_unify(uses[k], a, b, &ab),
+			                 types_unify(uses[k], b, a, &ba));
 			assert_true(types_equal(ab, ba));
-			if (types_meet(uses[k], a, b, &ab))
+			if (types_unify(uses[k], a, b, &ab))
 				types_print(ab, got, sizeof(got));
 			if (strcmp(got, want[k]) != 0)
 				fail_msg("%s and %s: %s", cases[i].a, cases[i].b, got);
@@ -182,7 +182,7 @@ static void nested_types_meet_leaf_by_leaf(void **state)
 		{ "STRUCT(\"a\" DATE)", "STRUCT(\"a\" DATE, \"b\" DATE)", "-" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		autofree char *met = types_meet_nested(cases[i][0], cases[i][1]);
+		autofree char *met = types_unify_nested(cases[i][0], cases[i][1]);
 		assert_string_equal(met ? met : "-", cases[i][2]);
 	}
 	autofree char *marked =

@@ -14,7 +14,7 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-bool types_whole_of(struct str text, __int128 *ret)
+bool types_integer_of(struct str text, __int128 *ret)
 {
 	const __int128 max = (__int128)(~(unsigned __int128)0 >> 1);
 	struct str s = str_trim(text);
@@ -54,7 +54,7 @@ bool types_bool_of(struct str text, bool *ret)
 {
 	__int128 v;
 	struct str s = str_trim(text);
-	if (types_whole_of(s, &v)) {
+	if (types_integer_of(s, &v)) {
 		*ret = v != 0;
 		return v >= INT32_MIN && v <= INT32_MAX;
 	}

@@ -11,7 +11,7 @@
 #include "lib/base/str.h"
 
 /* Blanks, a sign, digits: "12.4" is none. Of 128 bits. */
-bool types_whole_of(struct str text, __int128 *ret);
+bool types_integer_of(struct str text, __int128 *ret);
 /* Also ".5", "5.", "1e3"; no nan and no infinity. */
 bool types_real_of(struct str text, double *ret);
 /* A whole number (0: false), "true" or "false". */

@@ -104,11 +104,11 @@ static void texts_are_numbers_or_not(void **state)
 	bool b;
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(none); i++) {
-		if (types_whole_of(str_of(none[i]), &whole))
+		if (types_integer_of(str_of(none[i]), &whole))
 			fail_msg("%s is taken for a whole number", none[i]);
 	}
-	assert_true(types_whole_of(str_of(" -12\t"), &whole) && whole == -12);
-	assert_true(types_whole_of(str_of("170141183460469231731687303715884105727"), &whole));
+	assert_true(types_integer_of(str_of(" -12\t"), &whole) && whole == -12);
+	assert_true(types_integer_of(str_of("170141183460469231731687303715884105727"), &whole));
 	assert_true(whole == (__int128)(~(unsigned __int128)0 >> 1));
 	assert_true(types_real_of(str_of(" +1.5e1 "), &real) && real > 14.9 && real < 15.1);
 	assert_false(types_real_of(str_of("nan"), &real));

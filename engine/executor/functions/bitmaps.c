@@ -63,7 +63,7 @@ static bool from_string(vectors v, idx_t at, vectors out)
 	for (struct str rest = duck_text_at(v, at), item; str_split(&rest, ',', &item);) {
 		if (!item.len)
 			continue;
-		if (!types_whole_of(item, &member) || !is_member(member))
+		if (!types_integer_of(item, &member) || !is_member(member))
 			return false;
 		roaring64_bitmap_add(b, (uint64_t)member);
 	}

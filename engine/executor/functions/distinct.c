@@ -4,7 +4,7 @@
 #include <duckdb.h>
 #include <string.h>
 
-#include "engine/common/tally/ndv.h"
+#include "engine/common/colstats/ndv.h"
 #include "engine/executor/functions/values.h"
 #include "lib/base/mem.h"
 

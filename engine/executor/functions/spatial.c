@@ -1,5 +1,5 @@
 /* Functions of shapes, which are WKT strings. */
-#include "engine/common/types/shape.h"
+#include "engine/common/types/geometry.h"
 #include "engine/executor/functions/values.h"
 
 enum { VERTEX_PAIRS_MAX = 100000000 };

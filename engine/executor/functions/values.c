@@ -14,7 +14,7 @@ enum { SCALE_MAX = 38 };
 
 static bool whole(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
-	return types_whole_of(duck_text_at(args, at), &((__int128 *)out->data)[at]);
+	return types_integer_of(duck_text_at(args, at), &((__int128 *)out->data)[at]);
 }
 
 static bool real(const struct duck_vector *args, idx_t at, const struct duck_vector *out)

@@ -108,7 +108,7 @@ duckdb_state duck_bytes_register(duckdb_connection con);
 duckdb_state duck_decimal256_register(duckdb_connection con);
 /* distinct.c */
 duckdb_state duck_distinct_register(duckdb_connection con);
-/* words.c */
+/* strings.c */
 duckdb_state duck_words_register(duckdb_connection con);
 /* weighted.c */
 duckdb_state duck_weighted_register(duckdb_connection con);

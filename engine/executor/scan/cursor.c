@@ -160,7 +160,7 @@ bool scan_cursor_prunes(struct scan_cursor *c, size_t first)
 {
 	for (size_t i = first; i < c->source->filters.n; i++) {
 		const struct scan_predicate *p = c->source->filters.v[i];
-		if (scan_predicate_judge(p, c) != SCAN_NO_ROW)
+		if (scan_predicate_classify(p, c) != SCAN_NO_ROW)
 			continue;
 		c->counters[p->op == SCAN_RUNTIME ? SCAN_ROWS_RUNTIME : SCAN_ROWS_ZONE_MAP] +=
 			c->unit->rows;

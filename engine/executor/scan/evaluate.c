@@ -248,7 +248,7 @@ static void apply_or(const struct scan_predicate *p, struct scan_cursor *c, uint
 
 void scan_predicate_apply(const struct scan_predicate *p, struct scan_cursor *c, uint64_t *mask)
 {
-	enum scan_verdict verdict = scan_predicate_judge(p, c);
+	enum scan_verdict verdict = scan_predicate_classify(p, c);
 	if (verdict == SCAN_NO_ROW)
 		memset(mask, 0, 8 * segment_words(c->rows));
 	if (verdict != SCAN_SOME_ROWS)

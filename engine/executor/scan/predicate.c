@@ -188,11 +188,12 @@ static enum scan_verdict judge_values(const struct scan_predicate *p,
 	}
 }
 
-enum scan_verdict scan_predicate_judge(const struct scan_predicate *p, const struct scan_cursor *c)
+enum scan_verdict scan_predicate_classify(const struct scan_predicate *p,
+                                          const struct scan_cursor *c)
 {
 	enum scan_verdict v = p->op == SCAN_AND ? SCAN_ALL_ROWS : SCAN_NO_ROW;
 	for (size_t i = 0; i < p->children.n; i++) {
-		enum scan_verdict child = scan_predicate_judge(p->children.v[i], c);
+		enum scan_verdict child = scan_predicate_classify(p->children.v[i], c);
 		v = (p->op == SCAN_AND ? child < v : child > v) ? child : v;
 	}
 	if (p->op == SCAN_AND || p->op == SCAN_OR)

@@ -52,7 +52,8 @@ unsigned scan_predicate_cost(const struct scan_predicate *p); /* per row, relati
 /* For the cursor's row group. */
 struct scan_cursor;
 enum scan_verdict { SCAN_NO_ROW, SCAN_SOME_ROWS, SCAN_ALL_ROWS };
-enum scan_verdict scan_predicate_judge(const struct scan_predicate *p, const struct scan_cursor *c);
+enum scan_verdict scan_predicate_classify(const struct scan_predicate *p,
+                                          const struct scan_cursor *c);
 /* False if a Bloom filter index rules out every row. */
 bool scan_predicate_may_match(const struct scan_predicate *p, struct scan_cursor *c);
 /* Clears the rows that do not pass. A page that cannot be read fails the cursor. */

@@ -2,7 +2,7 @@
 
 #include <math.h>
 
-#include "engine/common/tally/ndv.h"
+#include "engine/common/colstats/ndv.h"
 
 enum { EMPTY, HASHES, SPARSE, FULL };
 enum {

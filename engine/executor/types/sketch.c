@@ -30,7 +30,7 @@ static bool import_bitmap(struct str bytes, struct str items, struct buf *out)
 		return false;
 	for (struct str item; next_item(&items, &item);) {
 		__int128 member = 0;
-		if (!types_whole_of(item, &member) || member < INT64_MIN || member > UINT64_MAX)
+		if (!types_integer_of(item, &member) || member < INT64_MIN || member > UINT64_MAX)
 			return false;
 		roaring64_bitmap_add(bitmap, (uint64_t)member);
 	}

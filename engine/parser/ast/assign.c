@@ -47,7 +47,7 @@ static json_t *is_rounded(const json_t *e, struct types_type have, const char *t
 			ast_new_call2("trunc", json_deep_copy(e), ast_new_int(want.scale)));
 	if (have.kind == TYPES_FLOAT || have.kind == TYPES_DOUBLE ||
 	    (have.kind == TYPES_DECIMAL256 && have.scale > want.scale) ||
-	    (text && (have.json || !types_is_whole(want))))
+	    (text && (have.json || !types_is_integer(want))))
 		return ast_new_call2("roost_is_rounded",
 		                     plan_assign(json_deep_copy(e), have, "VARCHAR", NULL),
 		                     ast_new_int(want.scale));

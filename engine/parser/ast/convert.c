@@ -52,7 +52,7 @@ static json_t *constant_of_text(const char *text, struct types_type to)
 	char shown[TYPES_TIME_TEXT];
 	__int128 whole;
 	int64_t micros;
-	if (types_is_whole(to) && types_whole_of(str_of(text), &whole) && whole >= INT64_MIN &&
+	if (types_is_integer(to) && types_integer_of(str_of(text), &whole) && whole >= INT64_MIN &&
 	    whole <= INT64_MAX) {
 		json_t *number = ast_new_int((int64_t)whole);
 		if (types_number(plan_constant(number, "INTEGER")).kind <= to.kind)
@@ -172,7 +172,7 @@ static void open_json(json_t *e, struct types_type from, struct types_type to)
 {
 	if (!from.json || to.json || to.kind == TYPES_UNKNOWN)
 		return;
-	json_t *held = types_is_whole(to) ? ast_new_call1("roost_json_whole", inner(e))
+	json_t *held = types_is_integer(to) ? ast_new_call1("roost_json_whole", inner(e))
 	               : types_is_numeric(to)
 	                       ? ast_new_call1("roost_json_number", inner(e))
 	                       : ast_new_call2("roost_json_string", inner(e), ast_new_string("$"));
@@ -232,7 +232,7 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 		return;
 	json_t *fresh = constant(child, to);
 	/* The type that was asked for, whatever the constant would be taken for. */
-	if (fresh && types_is_whole(to))
+	if (fresh && types_is_integer(to))
 		fresh = cast_to(fresh, to, false);
 	plan_become(cast, fresh ? fresh : converted(json_incref(child), from, to));
 }

@@ -62,7 +62,7 @@ static void narrow(json_t *e, struct types_type to)
 		to.kind == TYPES_BOOLEAN || types_is_time(to) ? TYPES_DOUBLE : TYPES_VARCHAR);
 	if (types_is_exact(to))
 		call(e, "roost_decimal_round",
-		     (int[]){ to.scale, types_is_whole(to) ? TYPES_DOWN : TYPES_HALF_UP }, 2);
+		     (int[]){ to.scale, types_is_integer(to) ? TYPES_DOWN : TYPES_HALF_UP }, 2);
 	plan_convert(e, types_of(TYPES_VARCHAR), via);
 	plan_convert(e, via, to);
 }

@@ -6,7 +6,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/types.h"

@@ -9,7 +9,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/dialect/allow.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"

@@ -1,7 +1,7 @@
 /* Aggregates of sets: intersect_count and array_unique_agg. */
 #include <string.h>
 
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/dialect/allow.h"

@@ -15,7 +15,7 @@ struct plan_definition {
 	const char *about;
 	const char *
 		example; /* "what follows SELECT => result"; the table t(n) has the rows 1, 2, 2 and 5 */
-	/* The implementation: DuckDB's function, a macro (dialect/form.h), a rewrite, or else roost_NAME in executor/functions.
+	/* The implementation: DuckDB's function, a macro (dialect/template.h), a rewrite, or else roost_NAME in executor/functions.
  * In a macro, and in a rewrite without `duck`, the functions that it calls convert the arguments. */
 	const char *duck, *macro;
 	enum plan_rewrite rewrite;

@@ -15,7 +15,7 @@ enum { MANY = PLAN_FN_MANY, AGG = PLAN_FN_AGGREGATE, NUM = PLAN_FN_NUMERIC };
 #define FN_IS(name, least, most, form) { name, form, least, most, 0, PLAN_RW_FORM, NULL }
 #define FN_MADE(name, types) { name, NULL, 0, MANY, PLAN_FN_MADE, PLAN_RW_NONE, types }
 
-/* functions_more.c: the functions that macros and rewrites call. */
+/* family_misc.c: the functions that macros and rewrites call. */
 extern const struct plan_function plan_functions_more[], plan_functions_trino[];
 extern const size_t plan_functions_more_n, plan_functions_trino_n;
 

@@ -1,7 +1,7 @@
 /* The grammar of SHOW; what each does is in show_*.c. */
 #include "engine/parser/grammar/show.h"
 
-#include "engine/parser/grammar/rights.h"
+#include "engine/parser/grammar/privileges.h"
 
 static const struct {
 	const char *words;

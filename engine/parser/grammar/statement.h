@@ -7,7 +7,7 @@
 
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/grammar/filter.h"
-#include "engine/parser/grammar/rights.h"
+#include "engine/parser/grammar/privileges.h"
 #include "engine/parser/grammar/show.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/catalog/state/meta.h"

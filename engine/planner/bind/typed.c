@@ -72,7 +72,7 @@ static int table(struct typed *t, json_t *ref)
 /* Whether a value gives the same `want` directly and through the common type of its list. */
 static bool survives(struct types_type have, struct types_type common, struct types_type want)
 {
-	if (have.kind == TYPES_NULL || (types_is_whole(have) && types_is_whole(common)))
+	if (have.kind == TYPES_NULL || (types_is_integer(have) && types_is_integer(common)))
 		return true;
 	if (types_is_exact(have) && common.kind == TYPES_DECIMAL && types_is_exact(want))
 		return common.precision < TYPES_DECIMAL_MAX;
@@ -134,7 +134,7 @@ static int values(struct typed *t, json_t *ref)
 			column[r] = json_array_get(json_array_get(rows, r), c);
 		const json_t *target = json_array_get(json_object_get(ref, PLAN_VALUES_TARGETS), c);
 		rc = target ? assigned(t, target, column, n, &row.v[c])
-		            : bind_typed_meet(t, TYPES_ONE_COLUMN, column, n, &row.v[c]);
+		            : bind_typed_unify(t, TYPES_ONE_COLUMN, column, n, &row.v[c]);
 	}
 	(void)json_object_del(ref, PLAN_VALUES_TARGETS);
 	if (rc == 0)
@@ -161,7 +161,7 @@ static int function(struct typed *t, json_t *ref)
 			plan_cast(arg, "BIGINT");
 	}
 	know(t, ast_str(ref, "alias"), "c0",
-	     counts ? types_of(types_is_whole(type) ? TYPES_BIGINT : TYPES_UNKNOWN)
+	     counts ? types_of(types_is_integer(type) ? TYPES_BIGINT : TYPES_UNKNOWN)
 	     : data_is(series, "function_name", "roost_bitmap_parts")
 	             ? types_sketch_binary(TYPES_BITMAP)
 	             : bind_typed_item(t, type));

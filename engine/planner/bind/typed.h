@@ -44,11 +44,11 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret);
 /* Expressions of which nobody needs the type, also inside of orders; v may be an object, an array or null. */
 int bind_typed_all(struct typed *t, json_t *v);
 /* The items become one type, which is returned. */
-int bind_typed_meet(struct typed *t, enum types_use use, json_t *const *items, size_t n,
-                    struct types_type *ret);
+int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, size_t n,
+                     struct types_type *ret);
 /* An expression that is true or not. */
 int bind_typed_condition(struct typed *t, json_t *e);
-/* typed_items.c: types_meet_all(), also of arrays, maps and structs. */
+/* typed_items.c: types_unify_all(), also of arrays, maps and structs. */
 bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
                        size_t n, struct types_type *ret);
 bool bind_is_one_of(const char *name, const char *names /* with blanks between */);
@@ -72,8 +72,8 @@ char *bind_typed_name(const struct typed *t, const json_t *e, struct types_type 
 int bind_typed_lambda(struct typed *t, json_t *lambda, struct types_type list, bool reduces,
                       struct types_type *ret);
 /* The two arrays, or the array and the item, of a function that compares them; types may change. */
-void bind_typed_meet_items(struct typed *t, const char *function, json_t *const *args,
-                           struct types_type *types);
+void bind_typed_unify_items(struct typed *t, const char *function, json_t *const *args,
+                            struct types_type *types);
 /* typed_call.c: a function or a window, whose arguments it looks at. */
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret);
 

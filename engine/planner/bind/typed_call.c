@@ -6,7 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "lib/base/mem.h"
@@ -104,7 +104,7 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 	else if (*op == '/' || *op == '%')
 		divide_by(c->args[1]);
 	bool sized = strchr("+-*", *op) && result.kind != TYPES_UNKNOWN &&
-	             types_is_whole(c->types[0]) && types_is_whole(c->types[1]);
+	             types_is_integer(c->types[0]) && types_is_integer(c->types[1]);
 	if (sized && given(c) < result.kind)
 		widen(c, result);
 	return result;
@@ -130,7 +130,7 @@ static void wrap(const struct typed_call *c, const char *op, struct types_type r
 		                             "*", "roost_times", "%", "roost_rest" };
 	if (result.kind == TYPES_DECIMAL && strcmp(op, "*") == 0)
 		multiply_wide(c);
-	if (!types_is_whole(result) || (result.kind < TYPES_BIGINT && strcmp(op, "%") != 0))
+	if (!types_is_integer(result) || (result.kind < TYPES_BIGINT && strcmp(op, "%") != 0))
 		return;
 	for (size_t i = 0; i < ARRAY_LEN(names); i += 2) {
 		if (strcmp(op, names[i]) != 0)
@@ -181,7 +181,7 @@ static void take(const struct typed_call *c, size_t i, char letter, struct types
 	if (letter == 'n') /* any number */
 		to = types_is_numeric(from) ? from : types_of(TYPES_DOUBLE);
 	else if (letter == 'w') /* any whole one */
-		to = types_is_whole(from) ? from : types_of(TYPES_BIGINT);
+		to = types_is_integer(from) ? from : types_of(TYPES_BIGINT);
 	else if (letter == 'T') /* a day or a moment */
 		to = types_is_time(from) ? from : types_of(TYPES_DATETIME);
 	else if (letter == 'A')
@@ -194,7 +194,7 @@ static void take(const struct typed_call *c, size_t i, char letter, struct types
 	/* DuckDB widens by itself. */
 	if (numbers && types_cast(from, to) == TYPES_WIDER)
 		return;
-	if (numbers && plan_constant(c->args[i], "INTEGER") && types_is_whole(to))
+	if (numbers && plan_constant(c->args[i], "INTEGER") && types_is_integer(to))
 		return;
 	if (types_is_time(to))
 		bind_typed_warn(c->t, c->args[i], from, to);
@@ -407,7 +407,7 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
 	if (c.n == 2)
-		bind_typed_meet_items(t, name, args, types);
+		bind_typed_unify_items(t, name, args, types);
 	if (strcmp(name, "len") == 0 && types[0].nested && strncmp(types[0].nested, "MAP(", 4) == 0)
 		plan_become(e, ast_new_cast(ast_new_call1("cardinality", json_incref(args[0])),
 		                            "BIGINT"));

@@ -5,7 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/convert_decimal256.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
 
@@ -22,7 +22,7 @@ struct types_type bind_typed_number(json_t *e)
 	struct types_type type = types_number(text);
 	struct types_big v;
 	__int128 whole;
-	bool wide = type.kind == TYPES_LARGEINT ? !types_whole_of(str_of(text), &whole)
+	bool wide = type.kind == TYPES_LARGEINT ? !types_integer_of(str_of(text), &whole)
 	                                        : type.kind == TYPES_DOUBLE && !strpbrk(text, "eE");
 	if (!wide || !types_big_parse(str_of(text), &v) || v.n > TYPES_BIG_SCALE ||
 	    v.scale > TYPES_BIG_SCALE)
@@ -145,7 +145,7 @@ static bool exact_call(const struct typed_call *c, const char *name, struct type
 static void match_last(const struct typed_call *c)
 {
 	struct types_type common;
-	if (!types_meet(TYPES_ONE_COLUMN, c->types[0], c->types[c->n - 1], &common))
+	if (!types_unify(TYPES_ONE_COLUMN, c->types[0], c->types[c->n - 1], &common))
 		return;
 	convert(c, 0, common);
 	convert(c, c->n - 1, common);

@@ -2,7 +2,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/planner/bind/typed.h"
 

@@ -2,7 +2,7 @@
  * its final form and type. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/functions/functions.h"
 #include "lib/data/json.h"
@@ -172,7 +172,7 @@ static bool distinct_in_order(const struct typed_call *c, struct types_type *ret
 static void adjust_argument(const struct typed_call *c, const char *name, size_t i)
 {
 	const struct types_type type = c->types[i];
-	bool fraction = types_is_numeric(type) && !types_is_whole(type);
+	bool fraction = types_is_numeric(type) && !types_is_integer(type);
 	/* DuckDB rejects positions and lengths beyond 32 bits. */
 	if (i > 0 && type.kind == TYPES_BIGINT &&
 	    bind_is_one_of(name, "substr substring left right"))
@@ -184,7 +184,7 @@ static void adjust_argument(const struct typed_call *c, const char *name, size_t
 	}
 	if (fraction && bind_is_one_of(name, "& | xor >>"))
 		convert(c, i, TYPES_BIGINT);
-	if (i == 0 && c->n == 2 && types_is_whole(type) && type.kind < TYPES_BIGINT &&
+	if (i == 0 && c->n == 2 && types_is_integer(type) && type.kind < TYPES_BIGINT &&
 	    strcmp(name, "round") == 0)
 		convert(c, i, TYPES_BIGINT);
 	if (((fraction || types_is_time(type)) && strcmp(name, "hex") == 0) ||

@@ -6,7 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
@@ -35,8 +35,8 @@ static bool meets_alike(struct types_type a, struct types_type b, struct types_t
 	return types_is_time(a) && types_is_time(b);
 }
 
-int bind_typed_meet(struct typed *t, enum types_use use, json_t *const *items, size_t n,
-                    struct types_type *ret)
+int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, size_t n,
+                     struct types_type *ret)
 {
 	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
 	for (size_t i = 0; i < n; i++) {
@@ -68,8 +68,8 @@ static void take_type(json_t *e, struct types_type *type, struct types_type othe
 	int64_t micros;
 	if (!text)
 		return;
-	if (types_is_whole(other) && types_whole_of(str_of(text), &whole) && whole >= INT64_MIN &&
-	    whole <= INT64_MAX) {
+	if (types_is_integer(other) && types_integer_of(str_of(text), &whole) &&
+	    whole >= INT64_MIN && whole <= INT64_MAX) {
 		plan_become(e, ast_new_int((int64_t)whole));
 		*type = types_number(plan_constant(e, "INTEGER"));
 	}
@@ -268,7 +268,7 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 	for (size_t i = 0; i < n; i++)
 		items[i] = json_array_get(children, i);
 	if (strcmp(type, "OPERATOR_COALESCE") == 0)
-		return bind_typed_meet(t, TYPES_ONE_COLUMN, items, n, ret);
+		return bind_typed_unify(t, TYPES_ONE_COLUMN, items, n, ret);
 	if (strcmp(type, "OPERATOR_TRY") == 0)
 		return bind_typed_expr(t, items[0], ret);
 	if (strstr(type, "EXTRACT") && n == 2)
@@ -305,7 +305,7 @@ static int cases(struct typed *t, json_t *e, struct types_type *ret)
 	}
 	if (json_is_object(last))
 		results[n++] = last;
-	return rc < 0 ? rc : bind_typed_meet(t, TYPES_ONE_COLUMN, results, n, ret);
+	return rc < 0 ? rc : bind_typed_unify(t, TYPES_ONE_COLUMN, results, n, ret);
 }
 
 static struct types_type written_type(struct typed *typed, const json_t *cast)

@@ -120,14 +120,14 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 		}
 	}
 	if (!nested)
-		return types_meet_all(use, types, n, ret);
+		return types_unify_all(use, types, n, ret);
 	*ret = types[0];
 	for (size_t i = 1; i < n; i++) {
 		if (types_equal(*ret, types[i]))
 			continue;
 		autofree char *a = types_text(*ret), *b = types_text(types[i]);
 		*ret = keep(t,
-		            is_known(*ret) && is_known(types[i]) ? types_meet_nested(a, b) : NULL);
+		            is_known(*ret) && is_known(types[i]) ? types_unify_nested(a, b) : NULL);
 	}
 	return true;
 }
@@ -248,8 +248,8 @@ int bind_typed_lambda(struct typed *t, json_t *lambda, struct types_type list, b
 }
 
 /* == two arrays ============================================================================================== */
-void bind_typed_meet_items(struct typed *t, const char *function, json_t *const *args,
-                           struct types_type *types)
+void bind_typed_unify_items(struct typed *t, const char *function, json_t *const *args,
+                            struct types_type *types)
 {
 	bool item = bind_is_one_of(function, "list_contains list_position");
 	if (!types[0].nested ||

@@ -4,7 +4,7 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 
 static bool is_array(const struct typed_call *c, size_t i)
 {
@@ -167,7 +167,7 @@ static bool date_trunc(const struct typed_call *c, struct types_type *ret)
 /* The least number of a type has no opposite in it. */
 static bool absolute(const struct typed_call *c, struct types_type *ret)
 {
-	if (!types_is_whole(c->types[0]) || c->types[0].kind >= TYPES_BIGINT)
+	if (!types_is_integer(c->types[0]) || c->types[0].kind >= TYPES_BIGINT)
 		return false;
 	*ret = types_of(c->types[0].kind + 1);
 	plan_convert(c->args[0], c->types[0], *ret);
@@ -266,7 +266,7 @@ static bool is_empty(const struct typed_call *c, struct types_type *ret)
 /* Zeros come in from above, at the width of the type. */
 static bool shift_logical(const struct typed_call *c, struct types_type *ret)
 {
-	bool narrow = types_is_whole(c->types[0]) && c->types[0].kind < TYPES_BIGINT;
+	bool narrow = types_is_integer(c->types[0]) && c->types[0].kind < TYPES_BIGINT;
 	*ret = types_of(TYPES_BIGINT);
 	for (size_t i = 0; i < c->n; i++)
 		plan_convert(c->args[i], c->types[i], *ret);

@@ -19,7 +19,7 @@ static bool is_of(struct types_type t, struct str class)
 {
 	return str_eqs(class, "array")      ? is_array(t)
 	       : str_eqs(class, "map")      ? !is_array(t) && str_starts(str_of(t.nested), "MAP(")
-	       : str_eqs(class, "fraction") ? types_is_numeric(t) && !types_is_whole(t)
+	       : str_eqs(class, "fraction") ? types_is_numeric(t) && !types_is_integer(t)
 	       : str_eqs(class, "json")
 	               ? t.json
 	               : t.kind == (str_eqs(class, "date") ? TYPES_DATE : TYPES_VARBINARY);
@@ -49,7 +49,7 @@ static json_t *reckoned(struct call *c, const char *op)
 /* DuckDB's // is Trino's / for what is no decimal. */
 static json_t *divide(struct call *c)
 {
-	bool whole = types_is_whole(c->x) && types_is_whole(c->y);
+	bool whole = types_is_integer(c->x) && types_is_integer(c->y);
 	if (c->x.kind == TYPES_UNKNOWN || c->y.kind == TYPES_UNKNOWN)
 		return ast_new_operator("//", c->a, ast_new_call2("nullif", c->b, ast_new_int(0)));
 	json_t *e = reckoned(c, whole ? "//" : "/");
@@ -101,7 +101,7 @@ static json_t *like(struct call *c)
 {
 	json_decref(c->b);
 	c->result = c->x;
-	return c->y.kind == TYPES_DATE || c->y.kind == TYPES_DOUBLE || types_is_whole(c->y)
+	return c->y.kind == TYPES_DATE || c->y.kind == TYPES_DOUBLE || types_is_integer(c->y)
 	               ? cast_to(c, c->a, c->y)
 	               : c->a;
 }

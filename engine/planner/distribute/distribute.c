@@ -49,7 +49,7 @@ json_t *plan_preaggregate(struct planner *p)
 }
 
 /* The nodes that share what is hashed: of the kind that has most of the data. */
-static void choose_workers(struct spreader *s)
+static void choose_workers(struct distributor *s)
 {
 	const struct planner *p = s->p;
 	int64_t bucket = 0, local = 0;
@@ -66,7 +66,7 @@ static void choose_workers(struct spreader *s)
 }
 
 /* Pieces to nodes; tables whose buckets can meet lie alike. */
-static int place_scans(struct spreader *s)
+static int place_scans(struct distributor *s)
 {
 	struct planner *p = s->p;
 	s->places = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->places));
@@ -87,7 +87,7 @@ static int place_scans(struct spreader *s)
 	return 0;
 }
 
-static void find_everywhere(struct spreader *s)
+static void find_everywhere(struct distributor *s)
 {
 	const struct planner *p = s->p;
 	s->everywhere = rel_alloc(s->q, p->q->n_scans + 1);
@@ -114,9 +114,9 @@ static void find_everywhere(struct spreader *s)
 	}
 }
 
-static int spread_pinned(struct spreader *s, char *why, size_t why_size)
+static int spread_pinned(struct distributor *s, char *why, size_t why_size)
 {
-	struct rel *root = plan_spread_node(s, s->q->root);
+	struct rel *root = plan_distribute_node(s, s->q->root);
 	if (!plan_is_pinned(s, root) || plan_cut(s, root, why, why_size) != 0)
 		return PLAN_NOT;
 	s->p->pin->nodes = TAKE_PTR(s->places[s->p->pin->scan].of);
@@ -124,43 +124,43 @@ static int spread_pinned(struct spreader *s, char *why, size_t why_size)
 }
 
 /* A pass that breaks the tree is a fault, which is logged. The query still gets its result, from one node. */
-static bool is_sound(const struct spreader *s)
+static bool is_sound(const struct distributor *s)
 {
 	return rel_verify(s->q, s->q->root, NULL) == 0;
 }
 
-static void prune_columns(struct spreader *s)
+static void prune_columns(struct distributor *s)
 {
 	rel_prune(s->q);
 }
 
-static void reorder_joins(struct spreader *s)
+static void reorder_joins(struct distributor *s)
 {
 	s->q->root = plan_reorder(s, s->q->root);
 }
 
-static void aggregate_early(struct spreader *s)
+static void aggregate_early(struct distributor *s)
 {
 	plan_aggregate_early(s, s->q->root);
 	/* The operators above an inserted aggregate still list its input's columns. */
 	rel_prune(s->q);
 }
 
-static void sink_entries(struct spreader *s)
+static void sink_entries(struct distributor *s)
 {
 	s->q->root = plan_sink_entries(s->q->root);
 }
 
 /* The optimizer rules, in order. */
 static const struct {
-	void (*apply)(struct spreader *s);
+	void (*apply)(struct distributor *s);
 	bool unless_pinned; /* it would move the query cache's scan out of its stage */
 } rules[] = {
 	{ reorder_joins, false },   { plan_preagg_expose, true }, { aggregate_early, false },
 	{ plan_share_joins, true }, { sink_entries, true },
 };
 
-static int spread(struct spreader *s, char *why, size_t why_size)
+static int spread(struct distributor *s, char *why, size_t why_size)
 {
 	bool sound = is_sound(s);
 	if (sound)
@@ -184,7 +184,7 @@ static int spread(struct spreader *s, char *why, size_t why_size)
 		return spread_pinned(s, why, why_size);
 	if (plan_write_is_large(s))
 		return plan_write(s, why, why_size) == 0 ? 0 : PLAN_NOT;
-	s->q->root = plan_spread_tree(s, s->q->root);
+	s->q->root = plan_distribute_tree(s, s->q->root);
 	return plan_cut(s, s->q->root, why, why_size) == 0 ? 0 : PLAN_NOT;
 }
 
@@ -194,7 +194,7 @@ int plan_distribute(struct planner *p, char *why, size_t why_size)
 	int rc = read_plan(p, &q, why, why_size);
 	if (rc != 0)
 		return rc;
-	struct spreader s = { .p = p, .q = q, .random = p->in->random };
+	struct distributor s = { .p = p, .q = q, .random = p->in->random };
 	rc = spread(&s, why, why_size);
 	plan_forget_tables(&s);
 	for (size_t i = 0; s.places && i < p->q->n_scans; i++)

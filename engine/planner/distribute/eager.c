@@ -8,7 +8,7 @@
 #define ROWS_PER_GROUP 4
 #define ROWS_PER_NARROW_GROUP 1.2
 
-static bool is_mergeable(const struct spreader *s, const struct rel *n)
+static bool is_mergeable(const struct distributor *s, const struct rel *n)
 {
 	bool all = n->op == REL_AGG && !rel_is_volatile(n);
 	for (size_t i = 0; all && i < n->n_aggs; i++) {
@@ -68,7 +68,8 @@ static bool pass(const struct rel *agg, const struct rel *n, bool *needed)
 }
 
 /* NULL: there is no column to group by, or one whose equal values can be told apart. */
-static struct rel *grouped(struct spreader *s, size_t n_aggs, struct rel *input, const bool *needed)
+static struct rel *grouped(struct distributor *s, size_t n_aggs, struct rel *input,
+                           const bool *needed)
 {
 	struct rel *n = rel_new(s->q, REL_AGG, 1);
 	n->kids[0] = input;
@@ -155,7 +156,7 @@ static bool counts_nothing(const struct rel *n)
 }
 
 /* Without ALL, a set operation needs each row of an input once. */
-static void deduplicate_inputs(struct spreader *s, struct rel *setop)
+static void deduplicate_inputs(struct distributor *s, struct rel *setop)
 {
 	for (size_t i = 0; !strstr(setop->setop, "ALL") && i < setop->n_kids; i++) {
 		bool *needed = rel_alloc(s->q, s->q->n_columns);
@@ -169,7 +170,7 @@ static void deduplicate_inputs(struct spreader *s, struct rel *setop)
 	}
 }
 
-void plan_aggregate_early(struct spreader *s, struct rel *n)
+void plan_aggregate_early(struct distributor *s, struct rel *n)
 {
 	if (n->op == REL_SETOP)
 		deduplicate_inputs(s, n);

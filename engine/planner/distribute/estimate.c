@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 #include "engine/cluster/stats/stats.h"
 
 /* What a condition keeps about which nothing is known. */
@@ -101,7 +101,7 @@ static double keeps(const struct rel_expr *e)
 	return parts[first_test(e)];
 }
 
-static double distinct(const struct spreader *s, uint32_t scan, const char *name)
+static double distinct(const struct distributor *s, uint32_t scan, const char *name)
 {
 	const struct plan_table *t = s->p->q->scans[scan].table;
 	const struct stats_table *st = s->known[scan];
@@ -152,7 +152,7 @@ static double values_listed(const struct rel *n, uint32_t col)
 	return values;
 }
 
-static void scan(struct spreader *s, struct rel *n)
+static void scan(struct distributor *s, struct rel *n)
 {
 	const struct plan_table *t = s->p->q->scans[n->number].table;
 	double part = s->kept[n->number];
@@ -176,7 +176,7 @@ static void scan(struct spreader *s, struct rel *n)
 }
 
 /* Of the columns of one table there are no more combinations than it has rows. */
-static double groups(struct spreader *s, const struct rel *n, const struct rel *kid)
+static double groups(struct distributor *s, const struct rel *n, const struct rel *kid)
 {
 	double all = 1;
 	for (size_t i = 0; i < n->n_groups; i++) {
@@ -196,7 +196,7 @@ static double groups(struct spreader *s, const struct rel *n, const struct rel *
 	return all;
 }
 
-static void aggregate(struct spreader *s, struct rel *n)
+static void aggregate(struct distributor *s, struct rel *n)
 {
 	const struct rel *kid = n->kids[0];
 	struct rel_cols cols = rel_cols_new(s->q, NULL, 0, n->n_groups);
@@ -215,13 +215,13 @@ static void aggregate(struct spreader *s, struct rel *n)
 }
 
 /* Of the table that the column comes from, before any filter. */
-static double table_rows(const struct spreader *s, const struct rel *n, uint32_t col)
+static double table_rows(const struct distributor *s, const struct rel *n, uint32_t col)
 {
 	const struct rel *home = s->q->columns[col].home;
 	return home ? (double)s->p->q->scans[home->number].table->rows : n->rows;
 }
 
-double plan_join_rows(const struct spreader *s, enum rel_join join, const struct rel_eq *eq,
+double plan_join_rows(const struct distributor *s, enum rel_join join, const struct rel_eq *eq,
                       size_t n_eq, size_t n_other, const struct rel *l, const struct rel *r)
 {
 	double by = 1, matches = 1;
@@ -260,7 +260,7 @@ double plan_join_rows(const struct spreader *s, enum rel_join join, const struct
 }
 
 /* Rows like those of another operator, under other columns. */
-static void renamed(struct spreader *s, struct rel *n, const struct rel *from,
+static void renamed(struct distributor *s, struct rel *n, const struct rel *from,
                     const struct rel_cols *map)
 {
 	n->rows = from->rows;
@@ -269,7 +269,7 @@ static void renamed(struct spreader *s, struct rel *n, const struct rel *from,
 		n->distinct[i] = plan_distinct(from, map->v[i]);
 }
 
-static void setop(struct spreader *s, struct rel *n)
+static void setop(struct distributor *s, struct rel *n)
 {
 	n->rows = 0;
 	for (size_t k = 0; k < n->n_kids; k++)
@@ -282,7 +282,7 @@ static void setop(struct spreader *s, struct rel *n)
 }
 
 /* A computed column has about as many values as the richest column in it. */
-static void computed(struct spreader *s, struct rel *n)
+static void computed(struct distributor *s, struct rel *n)
 {
 	const struct rel *kid = n->kids[0];
 	n->rows = kid->rows;
@@ -296,7 +296,7 @@ static void computed(struct spreader *s, struct rel *n)
 	}
 }
 
-static void reference(struct spreader *s, struct rel *n)
+static void reference(struct distributor *s, struct rel *n)
 {
 	const struct rel *cte = s->q->ctes[n->number];
 	struct rel *def = cte->recursive ? cte->kids[0]->kids[0] : cte->kids[0];
@@ -306,7 +306,7 @@ static void reference(struct spreader *s, struct rel *n)
 		n->rows = n->distinct[i] = most(def->rows, 1) * RECURSION_GROWS;
 }
 
-void plan_estimate(struct spreader *s, struct rel *n)
+void plan_estimate(struct distributor *s, struct rel *n)
 {
 	if (n->rows >= 0)
 		return;

@@ -1,6 +1,6 @@
 /* Runtime filters. Two sides of a join move to meet each other: when one is small, its keys go to where the other is read, and
  * only rows that can match move. The small side's stage is what both read; the large side's waits for it. */
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 
 /* A filter that keeps more is not worth the wait. */
 #define KEEPS_MOST 0.5
@@ -8,7 +8,7 @@
 #define GAIN_LEAST 2
 
 struct filter {
-	struct spreader *s;
+	struct distributor *s;
 	const struct rel *join;
 	struct rel *large, *small; /* both MOVEs */
 	bool left;                 /* the large side is the left one */
@@ -104,7 +104,7 @@ static void put(struct filter *f)
 	*move = *f->small->move;
 	move->filters = true;
 	keys->move = move;
-	plan_set_spread(f->s, keys, &(struct plan_spread){ .lie = PLAN_ALL });
+	plan_set_distribution(f->s, keys, &(struct plan_distribution){ .lie = PLAN_ALL });
 	semi->join = REL_SEMI;
 	semi->kids[0] = *at;
 	semi->kids[1] = keys;
@@ -129,7 +129,7 @@ static struct rel *keys_from(const struct rel *join, size_t side)
 	return at ? *at : NULL;
 }
 
-void plan_filter_moves(struct spreader *s, const struct rel *join)
+void plan_filter_moves(struct distributor *s, const struct rel *join)
 {
 	for (size_t i = 0; i < 2; i++) {
 		struct filter f = { .s = s,

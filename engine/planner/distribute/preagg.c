@@ -15,7 +15,7 @@ enum {
 };
 
 struct rewriting {
-	struct spreader *s;
+	struct distributor *s;
 	const struct rel_writer *stage;
 	int64_t fact_rows;         /* a table with more is no dimension */
 	VEC(struct rel *) results; /* of the scans, which stand for them in the tree */
@@ -288,7 +288,7 @@ static size_t count_facts(const struct rewriting *r, const struct rel *n)
 	return c.facts;
 }
 
-static const struct rel *scan_below(const struct spreader *s, const struct rel *n)
+static const struct rel *scan_below(const struct distributor *s, const struct rel *n)
 {
 	while (n && n->op != REL_SCAN)
 		n = plan_star_below(s, n);
@@ -331,7 +331,7 @@ static const struct rel *rank_early(struct rewriting *r, const struct rel *top)
 	               : NULL;
 }
 
-bool plan_preagg_joins_all(const struct spreader *s, const struct rel *agg)
+bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg)
 {
 	const struct rel *scan = scan_below(s, agg->kids[0]);
 	if (!scan || !s->p->in->preagg_rows || s->random || !is_eligible(s->p, scan->number))
@@ -343,7 +343,7 @@ bool plan_preagg_joins_all(const struct spreader *s, const struct rel *agg)
 	return all;
 }
 
-json_t *plan_preagg(struct spreader *s, const struct rel *top, const struct rel_cols *cols,
+json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct rel_cols *cols,
                     const struct rel_writer *stage)
 {
 	_cleanup_json_ json_t *scans = json_array();
@@ -447,7 +447,7 @@ json_t *plan_preagg_whole(const struct planner *p, struct rel_query *q)
 {
 	struct plan_input in = *p->in;
 	struct planner unsampled = *p;
-	struct spreader s = { .p = &unsampled, .q = q };
+	struct distributor s = { .p = &unsampled, .q = q };
 	in.count = NULL; /* the executor orders the joins that remain */
 	unsampled.in = &in;
 	rel_prune(q);

@@ -4,20 +4,20 @@
 #ifndef ROOST_ENGINE_PLAN_PREAGG_H
 #define ROOST_ENGINE_PLAN_PREAGG_H
 
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 
 /* A table with at most a fifth of the largest one's rows is a dimension. */
 enum { PLAN_DIMENSION_SHARE = 5 };
 
 /* star_partial.c: a rule that puts partial aggregates below UNION ALL and outer joins. */
-void plan_preagg_expose(struct spreader *s);
+void plan_preagg_expose(struct distributor *s);
 /* Whether all joins below an estimated aggregate are likely to become lookups. Eager aggregation would prevent that. */
-bool plan_preagg_joins_all(const struct spreader *s, const struct rel *agg);
+bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg);
 bool plan_select_aggregates(json_t *select); /* or ranks; of the AST */
 /* Whether the query's AST and table sizes leave a chance, which is worth a call of the optimizer. */
 bool plan_may_preaggregate(const struct planner *p);
 /* For the stage that returns these columns of top; stage names its inputs. NULL: no scan qualifies. */
-json_t *plan_preagg(struct spreader *s, const struct rel *top, const struct rel_cols *cols,
+json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct rel_cols *cols,
                     const struct rel_writer *stage);
 /* For a query that is one task; q is its tree, as it was read. */
 json_t *plan_preagg_whole(const struct planner *p, struct rel_query *q);

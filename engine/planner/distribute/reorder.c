@@ -4,7 +4,7 @@
  * when its parts meet, nor counts twice as selective. */
 #include <string.h>
 
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 #include "lib/base/vec.h"
 
 enum { PARTS_MAX = 24 /* more keep the order that they have: each step looks at all pairs */ };
@@ -26,7 +26,7 @@ struct condition {
 };
 
 struct group {
-	struct spreader *s;
+	struct distributor *s;
 	VEC(struct part) parts;
 	VEC(struct semi) semis;
 	VEC(struct rel_eq) eq; /* of the joins */
@@ -342,7 +342,7 @@ static size_t count_parts(const struct rel *n)
 	return parts;
 }
 
-struct rel *plan_reorder(struct spreader *s, struct rel *n)
+struct rel *plan_reorder(struct distributor *s, struct rel *n)
 {
 	size_t parts = joins_freely(n) ? count_parts(n) : 0;
 	if (parts < 2 || parts > PARTS_MAX) {

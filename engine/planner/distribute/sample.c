@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 #include "engine/cluster/stats/stats.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
@@ -13,7 +13,7 @@
 #define UNSEEN 0.3
 
 struct samples {
-	struct spreader *s;
+	struct distributor *s;
 	VEC(const struct rel *) scans; /* that filter, and have a sample */
 	json_t *inputs;
 	struct buf sql;
@@ -24,7 +24,7 @@ struct samples {
 enum { COUNTS = 4096, COUNT_MASK = (1 << 20) - 1 };
 static _Atomic uint64_t counts[COUNTS];
 
-static uint64_t filter_hash(const struct spreader *s, const struct rel *scan)
+static uint64_t filter_hash(const struct distributor *s, const struct rel *scan)
 {
 	uint64_t h = str_hash(str_of(s->known[scan->number]->sample_path), 0);
 	for (size_t i = 0; i < scan->where.n; i++)
@@ -32,7 +32,7 @@ static uint64_t filter_hash(const struct spreader *s, const struct rel *scan)
 	return h;
 }
 
-static void set_kept(struct spreader *s, const struct rel *scan, uint64_t matches)
+static void set_kept(struct distributor *s, const struct rel *scan, uint64_t matches)
 {
 	s->kept[scan->number] =
 		(matches ? (double)matches : UNSEEN) / (double)s->known[scan->number]->sample_rows;
@@ -117,7 +117,7 @@ static void take_counts(struct samples *m, const char *text)
 	}
 }
 
-void plan_look_at_tables(struct spreader *s)
+void plan_look_at_tables(struct distributor *s)
 {
 	const struct planner *p = s->p;
 	s->known = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->known));
@@ -157,7 +157,7 @@ void plan_look_at_tables(struct spreader *s)
 	buf_free(&m.table);
 }
 
-void plan_forget_tables(struct spreader *s)
+void plan_forget_tables(struct distributor *s)
 {
 	for (size_t i = 0; s->known && i < s->p->q->n_scans; i++)
 		stats_put(s->p->in->stats, s->known[i]);

@@ -3,7 +3,7 @@
  * They need not be equal: one may want columns that the other does without. */
 #include <string.h>
 
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 #include "lib/base/vec.h"
 
 /* A join that reads fewer rows is as quickly done again as kept; so is one that gives more than a part of what it reads. */
@@ -20,13 +20,13 @@ struct missing { /* a column of a table that only the other tree reads */
 };
 
 struct match {
-	struct spreader *s;
+	struct distributor *s;
 	VEC(struct pair) same;
 	VEC(struct missing) missing;
 };
 
 struct joins {
-	struct spreader *s;
+	struct distributor *s;
 	VEC(struct rel **) at; /* where each join hangs, from the top down; NULL: shared already */
 };
 
@@ -164,7 +164,7 @@ static struct rel *define(struct rel_query *q, struct rel *def)
 	return cte;
 }
 
-static double reads(const struct spreader *s, const struct rel *n)
+static double reads(const struct distributor *s, const struct rel *n)
 {
 	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
 	for (size_t i = 0; i < n->n_kids; i++)
@@ -172,7 +172,7 @@ static double reads(const struct spreader *s, const struct rel *n)
 	return rows;
 }
 
-static bool pays(struct spreader *s, struct rel *n)
+static bool pays(struct distributor *s, struct rel *n)
 {
 	plan_estimate(s, n);
 	double all = reads(s, n);
@@ -232,7 +232,7 @@ static void share(struct joins *j, size_t first)
 	}
 }
 
-void plan_share_joins(struct spreader *s)
+void plan_share_joins(struct distributor *s)
 {
 	struct joins j = { .s = s };
 	collect(&j, &s->q->root);

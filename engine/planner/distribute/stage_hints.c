@@ -1,11 +1,11 @@
 /* The hints (query/hints.h) for the scans of one stage. */
 #include <string.h>
 
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 #include "engine/planner/query/hints.h"
 
 struct hinter {
-	const struct spreader *s;
+	const struct distributor *s;
 	struct rel_writer *w;
 	json_t *all;
 };
@@ -201,7 +201,7 @@ static void visit(struct hinter *h, const struct rel *n)
 		visit(h, n->kids[i]);
 }
 
-json_t *plan_stage_hints(const struct spreader *s, const struct rel *top, struct rel_writer *w)
+json_t *plan_stage_hints(const struct distributor *s, const struct rel *top, struct rel_writer *w)
 {
 	struct hinter h = { s, w, json_object() };
 	visit(&h, top);

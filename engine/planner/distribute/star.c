@@ -380,7 +380,7 @@ static void add_join(struct plan_star *x, const struct rel *n, bool from_right)
 		add_conditions(x, &n->where);
 }
 
-const struct rel *plan_star_below(const struct spreader *s, const struct rel *n)
+const struct rel *plan_star_below(const struct distributor *s, const struct rel *n)
 {
 	if (n->op == REL_FILTER || n->op == REL_PROJECT)
 		return n->kids[0];

@@ -8,7 +8,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/common/exec/preagg.h"
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 #include "lib/base/vec.h"
 
 struct plan_star_key {
@@ -27,7 +27,7 @@ struct plan_star_column { /* any but the scan's own */
 };
 
 struct plan_star {
-	struct spreader *s;
+	struct distributor *s;
 	struct rel_query *q;
 	const struct rel_writer *stage;
 	const struct rel *scan;
@@ -49,7 +49,7 @@ struct plan_star {
 /* Divides the operators from n down to the scan. */
 void plan_star_divide(struct plan_star *x, const struct rel *n);
 /* The input of an operator that leads to its largest table, if the operator commutes; else NULL. */
-const struct rel *plan_star_below(const struct spreader *s, const struct rel *n);
+const struct rel *plan_star_below(const struct distributor *s, const struct rel *n);
 bool plan_star_is_fact(const struct plan_star *x, uint32_t col);
 /* Distinct values of a column of the scan; 0: not known. */
 double plan_star_values(const struct plan_star *x, uint32_t col);
@@ -99,9 +99,9 @@ struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg);
 /* ---- star_first.c ---- */
 bool plan_star_is_ranking(const char *function);
 /* Of a filter that keeps the first rows of each partition of a window over one table: the window's input. Else NULL. */
-const struct rel *plan_star_ranked(const struct spreader *s, const struct rel *filter);
+const struct rel *plan_star_ranked(const struct distributor *s, const struct rel *filter);
 /* Such a filter in the tree n, whose window reads the stage of top; NULL if there is none. */
-const struct rel *plan_star_ranking_of(const struct spreader *s, const struct rel *n,
+const struct rel *plan_star_ranking_of(const struct distributor *s, const struct rel *n,
                                        const struct rel *top);
 /* The scan's `first` for such a filter, once that input is divided. */
 json_t *plan_star_first(struct plan_star *x, const struct rel *filter);

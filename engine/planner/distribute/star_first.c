@@ -41,7 +41,7 @@ static int64_t greatest_passing(const struct rel *filter, uint32_t col)
 	return 0;
 }
 
-const struct rel *plan_star_ranked(const struct spreader *s, const struct rel *filter)
+const struct rel *plan_star_ranked(const struct distributor *s, const struct rel *filter)
 {
 	const struct rel *window = window_below(filter);
 	int64_t rows = window ? greatest_passing(filter, window->made->col) : 0;
@@ -54,7 +54,7 @@ const struct rel *plan_star_ranked(const struct spreader *s, const struct rel *f
 	return window->kids[0];
 }
 
-const struct rel *plan_star_ranking_of(const struct spreader *s, const struct rel *n,
+const struct rel *plan_star_ranking_of(const struct distributor *s, const struct rel *n,
                                        const struct rel *top)
 {
 	const struct rel *input = plan_star_ranked(s, n);

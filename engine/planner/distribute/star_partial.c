@@ -123,14 +123,14 @@ static struct rel *below_union(struct rel_query *q, const struct rel *partial)
 	return all;
 }
 
-static struct rel **larger_input(const struct spreader *s, struct rel *n)
+static struct rel **larger_input(const struct distributor *s, struct rel *n)
 {
 	return &n->kids[n->op == REL_JOIN &&
 	                plan_table_rows(s, n->kids[1]) > plan_table_rows(s, n->kids[0])];
 }
 
 /* NULL unless it leaves far fewer rows. Equal floating-point values can be told apart. */
-static struct rel *grouped(struct spreader *s, const struct rel *agg, struct rel *input,
+static struct rel *grouped(struct distributor *s, const struct rel *agg, struct rel *input,
                            const bool *needed)
 {
 	struct rel_cols groups = rel_cols_new(s->q, NULL, 0, input->cols.n);
@@ -151,7 +151,7 @@ static struct rel *grouped(struct spreader *s, const struct rel *agg, struct rel
 	return shrinks ? n : NULL;
 }
 
-static void split_calls(struct spreader *s, struct rel *agg, struct rel *partial)
+static void split_calls(struct distributor *s, struct rel *agg, struct rel *partial)
 {
 	struct rel_query *q = s->q;
 	for (size_t i = 0; i < agg->n_aggs; i++) {
@@ -171,7 +171,7 @@ static void split_calls(struct spreader *s, struct rel *agg, struct rel *partial
 	}
 }
 
-static bool split(struct spreader *s, struct rel *agg)
+static bool split(struct distributor *s, struct rel *agg)
 {
 	bool *needed = rel_alloc(s->q, s->q->n_columns), outer = false;
 	struct rel **at = &agg, *n = agg;
@@ -195,7 +195,7 @@ static bool split(struct spreader *s, struct rel *agg)
 	return true;
 }
 
-static bool split_all(struct spreader *s, struct rel *n)
+static bool split_all(struct distributor *s, struct rel *n)
 {
 	bool changed = n->op == REL_AGG && split(s, n);
 	for (size_t i = 0; !n->recursive && i < n->n_kids; i++)
@@ -203,7 +203,7 @@ static bool split_all(struct spreader *s, struct rel *n)
 	return changed;
 }
 
-void plan_preagg_expose(struct spreader *s)
+void plan_preagg_expose(struct distributor *s)
 {
 	if (s->p->in->preagg_rows && split_all(s, s->q->root))
 		rel_prune(s->q);

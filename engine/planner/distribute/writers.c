@@ -25,7 +25,7 @@ static double row_bytes(const struct plan_query *q)
 	return widest;
 }
 
-bool plan_write_is_large(struct spreader *s)
+bool plan_write_is_large(struct distributor *s)
 {
 	if (!s->p->in->output || s->p->in->one_writer)
 		return false;
@@ -45,7 +45,7 @@ static const struct rel_expr *task_field(struct rel_query *q, const char *name)
 }
 
 /* AUTO_INCREMENT's row_number() would gather all rows. Instead, task i of n takes every nth number from i on. */
-static bool number_in_tasks(struct spreader *s)
+static bool number_in_tasks(struct distributor *s)
 {
 	struct rel *n = s->q->root;
 	while (n->op == REL_PROJECT || n->op == REL_FILTER || n->op == REL_CTE)
@@ -69,9 +69,9 @@ static bool number_in_tasks(struct spreader *s)
 }
 
 /* Whether each task already has whole tablets of the target, as in an UPDATE. */
-static bool is_colocated(const struct spreader *s, const json_t *output)
+static bool is_colocated(const struct distributor *s, const json_t *output)
 {
-	const struct plan_spread *d = s->q->root->spread;
+	const struct plan_distribution *d = s->q->root->spread;
 	const json_t *keys = json_object_get(output, "distribution");
 	if (d->lie != PLAN_PART || d->layout == PLAN_HASHED || !d->n_keys ||
 	    d->n_keys != json_array_size(keys) ||
@@ -158,7 +158,7 @@ static char *writer_sql(size_t n_columns, bool ordered)
 }
 
 /* Makes the last stage shuffle its rows to a new stage, which writes them. */
-static void add_write_stage(struct spreader *s, bool tablets)
+static void add_write_stage(struct distributor *s, bool tablets)
 {
 	struct coord_dag *d = s->p->dag;
 	struct coord_stage *to =
@@ -191,11 +191,11 @@ static void add_write_stage(struct spreader *s, bool tablets)
 	                                            : "key");
 }
 
-int plan_write(struct spreader *s, char *why, size_t why_size)
+int plan_write(struct distributor *s, char *why, size_t why_size)
 {
 	const json_t *output = s->p->in->output;
 	bool numbered = s->p->in->auto_increment && number_in_tasks(s);
-	s->q->root = plan_spread_node(s, s->q->root);
+	s->q->root = plan_distribute_node(s, s->q->root);
 	int rc = plan_cut(s, s->q->root, why, why_size);
 	if (rc != 0)
 		return rc;

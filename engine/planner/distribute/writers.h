@@ -4,11 +4,11 @@
 #ifndef ROOST_ENGINE_PLAN_WRITERS_H
 #define ROOST_ENGINE_PLAN_WRITERS_H
 
-#include "engine/planner/distribute/spread.h"
+#include "engine/planner/distribute/distribution.h"
 
 /* Whether the statement writes enough rows to be worth several writers. */
-bool plan_write_is_large(struct spreader *s);
-/* For such a statement, in place of plan_spread_tree() and plan_cut(); outcomes as the latter's. */
-int plan_write(struct spreader *s, char *why, size_t why_size);
+bool plan_write_is_large(struct distributor *s);
+/* For such a statement, in place of plan_distribute_tree() and plan_cut(); outcomes as the latter's. */
+int plan_write(struct distributor *s, char *why, size_t why_size);
 
 #endif

@@ -9,7 +9,7 @@
 #define ROOST_ENGINE_PLAN_PLAN_H
 
 #include "engine/scheduler/coord/dag.h"
-#include "engine/scheduler/coord/terms.h"
+#include "engine/scheduler/coord/settings.h"
 #include "engine/planner/query/query.h"
 #include "lib/base/err.h"
 

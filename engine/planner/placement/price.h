@@ -1,10 +1,10 @@
 /* What ways of running a query would take in time and money, and the choices that follow. Estimates, by the link that
- * engine/common/s3/link.h assumes. Thread: any; pure. */
+ * engine/common/s3/hedge.h assumes. Thread: any; pure. */
 #ifndef ROOST_ENGINE_PLAN_PRICE_H
 #define ROOST_ENGINE_PLAN_PRICE_H
 
 #include "engine/scheduler/coord/dag.h"
-#include "engine/scheduler/coord/terms.h"
+#include "engine/scheduler/coord/settings.h"
 
 /* Whether rows that the node makes go through the bucket from the start. */
 bool plan_is_stored(const struct coord_terms *terms, const struct coord_node *node);

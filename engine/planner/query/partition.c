@@ -21,7 +21,7 @@ static bool keeps_text(const char *type, const json_t *operand)
 	if (types_is_exact(to))
 		return text ? !strpbrk(text, ".eE")
 		            : plan_constant(operand, "INTEGER") ||
-		                       types_is_whole(types_parse(
+		                       types_is_integer(types_parse(
 					       data_text(operand, "type_expr.type_name")));
 	return types_is_time(to);
 }

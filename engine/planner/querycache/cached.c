@@ -37,7 +37,7 @@ struct cached {
 	json_t *select, *conjuncts;
 	struct plan_split split;
 	const struct plan_scan *fact;
-	struct plan_cached_piece *pieces;
+	struct plan_cached_range *pieces;
 	size_t n;
 	VEC(struct variant) variants;
 	struct cache_rows rows;
@@ -226,14 +226,14 @@ static size_t variant_of(struct cached *c, const char *statement, uint64_t holdi
 
 static int by_id(const void *a, const void *b)
 {
-	const struct plan_cached_piece *x = a, *y = b;
+	const struct plan_cached_range *x = a, *y = b;
 	ORDER_BY(origin);
 	return 0;
 }
 
 static int by_task(const void *a, const void *b)
 {
-	const struct plan_cached_piece *x = a, *y = b;
+	const struct plan_cached_range *x = a, *y = b;
 	ORDER_BY(kept);
 	ORDER_BY(variant);
 	ORDER_BY(node);
@@ -246,7 +246,7 @@ static int by_task(const void *a, const void *b)
 
 /* Sorts the pieces. */
 static struct cache_key key_of(const struct cached *c, size_t variant,
-                               struct plan_cached_piece *some, size_t n)
+                               struct plan_cached_range *some, size_t n)
 {
 	struct cache_key key = { .pieces = xcalloc(n, sizeof(uint64_t)), .n = n };
 	qsort(some, n, sizeof(*some), by_id);
@@ -259,14 +259,14 @@ static struct cache_key key_of(const struct cached *c, size_t variant,
 static const char *list_pieces(struct cached *c)
 {
 	char statement[CACHE_DIGEST_LEN + 1];
-	c->pieces = plan_pieces(c->fact, &c->n);
+	c->pieces = plan_ranges(c->fact, &c->n);
 	if (!c->n || c->fact->needles)
 		return c->n ? "an index finds its rows" : "it reads no rows";
 	list_conjuncts(c);
 	digest_statement(c, statement);
 	(void)variant_of(c, statement, 0); /* that of coarse entries is the first */
 	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
-	for (struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++)
+	for (struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++)
 		at->variant = at > c->pieces && at[-1].partition == at->partition
 		                      ? at[-1].variant
 		                      : variant_of(c, statement, holding_for(c, at->partition));
@@ -283,7 +283,7 @@ static const char *list_pieces(struct cached *c)
 	return NULL;
 }
 
-static size_t find(struct cached *c, size_t variant, struct plan_cached_piece *some, size_t n)
+static size_t find(struct cached *c, size_t variant, struct plan_cached_range *some, size_t n)
 {
 	autofree bool *covered = xcalloc(n, sizeof(*covered));
 	struct cache_key key = key_of(c, variant, some, n);
@@ -326,10 +326,10 @@ static size_t look_up(struct cached *c)
  * partitions, which serves no narrower range. The pieces are sorted by partition. */
 static void unify_tiers(struct cached *c, int64_t missing_rows)
 {
-	const struct plan_cached_piece *end = c->pieces + c->n;
-	for (struct plan_cached_piece *first = c->pieces, *at = first; first < end && !first->kept;
+	const struct plan_cached_range *end = c->pieces + c->n;
+	for (struct plan_cached_range *first = c->pieces, *at = first; first < end && !first->kept;
 	     first = at) {
-		const struct plan_cached_piece *largest = first;
+		const struct plan_cached_range *largest = first;
 		int64_t rows = 0;
 		for (; at < end && !at->kept && at->partition == first->partition; at++) {
 			rows += at->rows;
@@ -346,11 +346,11 @@ static int64_t order_missing(struct cached *c, size_t only_node)
 	int64_t largest = 0, rows = 0;
 	if (!c->coarse) /* for unify_tiers(), before nodes and tiers affect the order */
 		qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
-	for (const struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++) {
+	for (const struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++) {
 		largest = !at->kept && at->rows > largest ? at->rows : largest;
 		rows += at->kept ? 0 : at->rows;
 	}
-	for (struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++) {
+	for (struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++) {
 		at->node = c->pin.nodes ? c->pin.nodes[at->at] : only_node;
 		for (int64_t size = largest / TIER_RATIO; size > at->rows && at->tier + 1 < TIERS;
 		     size /= TIER_RATIO)
@@ -371,7 +371,7 @@ static bool is_slower_than_uncached(struct cached *c)
 {
 	int64_t saved = 0, rows = 0, more_tasks = 0;
 	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
-	for (const struct plan_cached_piece *at = c->pieces; at < c->pieces + c->n; at++) {
+	for (const struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++) {
 		if (!at->kept && at > c->pieces && at->partition != at[-1].partition &&
 		    (rows >= c->p->in->cache->least_rows || at->variant != at[-1].variant)) {
 			more_tasks += more_tasks < ENTRIES_WANTED;
@@ -383,10 +383,10 @@ static bool is_slower_than_uncached(struct cached *c)
 }
 
 /* Whole partitions, until they have so many rows. */
-static size_t entry_length(const struct plan_cached_piece *first,
-                           const struct plan_cached_piece *end, int64_t rows)
+static size_t entry_length(const struct plan_cached_range *first,
+                           const struct plan_cached_range *end, int64_t rows)
 {
-	const struct plan_cached_piece *at = first;
+	const struct plan_cached_range *at = first;
 	do
 		rows -= at++->rows;
 	while (at < end && at->variant == first->variant && at->node == first->node &&
@@ -395,13 +395,13 @@ static size_t entry_length(const struct plan_cached_piece *first,
 }
 
 static void add_task(struct cached *c, struct coord_stage *stage, const struct coord_task *like,
-                     struct plan_cached_piece *some, size_t n)
+                     struct plan_cached_range *some, size_t n)
 {
 	while (like->node != some->node)
 		like++;
 	struct coord_task *t = coord_stage_task(stage, like->node);
 	json_array_extend(t->inputs, like->inputs);
-	_cleanup_json_ json_t *own = plan_pieces_input(c->p, c->fact, some, n);
+	_cleanup_json_ json_t *own = plan_ranges_input(c->p, c->fact, some, n);
 	json_t *input = json_copy(json_array_get(like->inputs, c->pin.input));
 	const char *files = c->fact->table->storage == META_LOCAL ? "tablets" : "objects";
 	json_object_set(input, files, json_object_get(own, files));

@@ -5,7 +5,7 @@
 enum { DEPTH_MAX = 32 };
 
 struct leaf {
-	uint64_t origin; /* first, for cache_piece_order() */
+	uint64_t origin; /* first, for cache_range_order() */
 	size_t piece;
 };
 
@@ -19,7 +19,7 @@ struct lookup {
 static bool expand(struct lookup *l, uint64_t origin, size_t piece, int depth)
 {
 	size_t n = 0;
-	if (bsearch(&origin, l->known, l->n_known, sizeof(origin), cache_piece_order)) {
+	if (bsearch(&origin, l->known, l->n_known, sizeof(origin), cache_range_order)) {
 		vec_push(&l->leaves, (struct leaf){ origin, piece });
 		return true;
 	}
@@ -56,7 +56,7 @@ void plan_cache_find(struct cache *store, const struct cache_key *wanted, bool *
                      struct cache_rows *rows)
 {
 	struct lookup l = { 0 };
-	autofree uint64_t *known = cache_pieces(store, wanted->digest, &l.n_known);
+	autofree uint64_t *known = cache_ranges(store, wanted->digest, &l.n_known);
 	l.known = known;
 	for (size_t i = 0; known && i < wanted->n; i++) {
 		size_t before = l.leaves.n;
@@ -64,7 +64,7 @@ void plan_cache_find(struct cache *store, const struct cache_key *wanted, bool *
 		l.leaves.n = covered[i] ? l.leaves.n : before;
 	}
 	if (l.leaves.n) {
-		qsort(l.leaves.v, l.leaves.n, sizeof(*l.leaves.v), cache_piece_order);
+		qsort(l.leaves.v, l.leaves.n, sizeof(*l.leaves.v), cache_range_order);
 		while (!find_leaves(&l, store, *wanted, covered, NULL))
 			;
 		if (!find_leaves(&l, store, *wanted, covered, rows))

@@ -20,8 +20,8 @@ void plan_sort_trees(json_t *list); /* and each once */
 void plan_cache_find(struct cache *store, const struct cache_key *wanted, bool *covered,
                      struct cache_rows *rows);
 
-/* pieces.c: what the query cache has results of. */
-struct plan_cached_piece {
+/* ranges.c: what the query cache has results of. */
+struct plan_cached_range {
 	uint64_t id, origin; /* only the second survives compaction */
 	int64_t partition, rows;
 	size_t at,
@@ -32,10 +32,10 @@ struct plan_cached_piece {
 	bool kept;
 };
 /* Those that the scan reads: rowsets or objects, or where a key counts once, all that may have the same key. malloc'd. */
-struct plan_cached_piece *plan_pieces(const struct plan_scan *s, size_t *ret_n);
-json_t *plan_pieces_input(const struct planner *p, const struct plan_scan *s,
-                          const struct plan_cached_piece *some, size_t n);
-void plan_keep_pieces(struct plan_table *t, const struct plan_cached_piece *some, size_t n);
+struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n);
+json_t *plan_ranges_input(const struct planner *p, const struct plan_scan *s,
+                          const struct plan_cached_range *some, size_t n);
+void plan_keep_ranges(struct plan_table *t, const struct plan_cached_range *some, size_t n);
 uint64_t plan_table_rows_id(const struct plan_table *t); /* another when it has other pieces */
 uint64_t plan_scan_origin(const struct plan_scan *s);
 

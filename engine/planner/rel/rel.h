@@ -106,7 +106,7 @@ struct rel {
 	/* plan/'s: what it estimates (rows < 0: not yet; distinct values by column of `known`), and where rows lie. */
 	double rows, *distinct;
 	struct rel_cols known;
-	const struct plan_spread *spread;
+	const struct plan_distribution *spread;
 	const struct plan_move *move;
 };
 

@@ -82,7 +82,7 @@ static bool range_of(const struct plan_query *q, const json_t *e, __int128 ret[2
 	                                    : NULL;
 	const char *name = s ? plan_column_type(s->table, column) : "";
 	struct types_type type = types_parse(name);
-	if (!types_is_whole(type) && !types_is_time(type))
+	if (!types_is_integer(type) && !types_is_time(type))
 		return false;
 	for (const json_t *c = data_get(e, "right"); ast_is(c, "CAST"); c = data_get(c, "child"))
 		if (strcasecmp(data_text(c, "type_expr.type_name"), name) != 0)

@@ -49,7 +49,7 @@ static bool pair_scans(struct matcher *t)
 		if (s == end)
 			return false;
 		size_t n = 0;
-		autofree struct plan_cached_piece *pieces = plan_pieces(s, &n);
+		autofree struct plan_cached_range *pieces = plan_ranges(s, &n);
 		while (n--)
 			t->m->rows += pieces[n].rows;
 		json_object_set_new(t->taken, s->name, json_true());
@@ -205,7 +205,7 @@ static bool fits_bitmap(const struct matcher *t, const json_t *e)
 {
 	const struct types_type type = types_parse(type_of(t, e));
 	const char *relation = NULL, *name = NULL;
-	if (!types_is_whole(type) || type.kind == TYPES_LARGEINT ||
+	if (!types_is_integer(type) || type.kind == TYPES_LARGEINT ||
 	    !ast_column(e, &relation, &name))
 		return false;
 	const struct plan_table *table = plan_query_find(t->q, relation)->table;

@@ -10,7 +10,7 @@
 #include "engine/planner/query/query.h"
 #include "lib/base/vec.h"
 
-#define REWRITE_BOOKMARK "roost.mv_bookmark." /* and the unit's key */
+#define REWRITE_REFRESH_STATE "roost.mv_bookmark." /* and the unit's key */
 enum { REWRITE_PIECES_MAX = 4096 };
 
 struct rewrite_unit {
@@ -40,7 +40,8 @@ void rewrite_view_clear(struct rewrite_view *v);
 /* Leaves in the fact what these units (NULL: all) lack, and in `stored` what of them is still right. */
 void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only);
 /* The properties to set once the unit is these pieces (an array, stolen); null: it goes. */
-json_t *rewrite_bookmark(const struct rewrite_view *v, const struct rewrite_unit *u, json_t *rows);
+json_t *rewrite_refresh_state(const struct rewrite_view *v, const struct rewrite_unit *u,
+                              json_t *rows);
 
 /* {name: true} of a view's files that are in the same unit as this one. */
 json_t *rewrite_unit_files(json_t *properties, const char *file);

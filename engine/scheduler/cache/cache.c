@@ -60,7 +60,7 @@ void cache_digest(const struct cache *c, const char *what, char ret[CACHE_DIGEST
 }
 
 /* Names hold 128 random bits, so a plain hash tells them apart as well as any. */
-uint64_t cache_piece(uint64_t before, const char *name)
+uint64_t cache_range(uint64_t before, const char *name)
 {
 	return str_hash(str_of(name), before);
 }
@@ -262,7 +262,7 @@ void cache_clear(struct cache *c)
 
 /* ---- finding and keeping ---- */
 
-int cache_piece_order(const void *a, const void *b)
+int cache_range_order(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;
 	return *x < *y ? -1 : *x > *y;
@@ -275,7 +275,7 @@ static bool take(const struct cache_key *wanted, const struct cache_key *has, in
 	for (int marks = 0; marks < 2; marks++) {
 		for (size_t i = 0; i < has->n; i++) {
 			const uint64_t *at = bsearch(&has->pieces[i], wanted->pieces, wanted->n,
-			                             sizeof(*at), cache_piece_order);
+			                             sizeof(*at), cache_range_order);
 			if (!at || owners[at - wanted->pieces])
 				return false;
 			owners[at - wanted->pieces] = marks ? owner : 0;
@@ -341,7 +341,7 @@ void cache_put(struct cache *c, const struct cache_key *key, struct str columns,
 	pthread_mutex_unlock(&c->lock);
 }
 
-uint64_t *cache_pieces(struct cache *c, const char *digest, size_t *ret_n)
+uint64_t *cache_ranges(struct cache *c, const char *digest, size_t *ret_n)
 {
 	VEC(uint64_t) all = { 0 };
 	lock_loaded(c);
@@ -352,7 +352,7 @@ uint64_t *cache_pieces(struct cache *c, const char *digest, size_t *ret_n)
 			vec_push(&all, item->key.pieces[i]);
 	pthread_mutex_unlock(&c->lock);
 	if (all.n)
-		qsort(all.v, all.n, sizeof(*all.v), cache_piece_order);
+		qsort(all.v, all.n, sizeof(*all.v), cache_range_order);
 	*ret_n = all.n;
 	return all.v;
 }

@@ -25,15 +25,15 @@ void cache_clear(struct cache *c);
 
 void cache_digest(const struct cache *c, const char *what, char ret[CACHE_DIGEST_LEN + 1]);
 /* The number of a piece by its name. before: 0, or the number of those that it is one piece with. */
-uint64_t cache_piece(uint64_t before, const char *name);
+uint64_t cache_range(uint64_t before, const char *name);
 
 /* Adds to rows the entries whose pieces are all wanted, no piece twice, and marks these in covered (wanted->n of them).
  * rows NULL: only marks. */
 void cache_find(struct cache *c, const struct cache_key *wanted, bool *covered,
                 struct cache_rows *rows);
 /* The pieces of all entries of a digest, ascending; malloc'd. */
-uint64_t *cache_pieces(struct cache *c, const char *digest, size_t *ret_n);
-int cache_piece_order(const void *a, const void *b); /* for qsort() */
+uint64_t *cache_ranges(struct cache *c, const char *digest, size_t *ret_n);
+int cache_range_order(const void *a, const void *b); /* for qsort() */
 /* When one of that key is there and differs, that is counted and logged, and the new one stays. What cannot be written is not kept. */
 void cache_put(struct cache *c, const struct cache_key *key, struct str columns, struct str rows);
 

@@ -5,7 +5,7 @@
 #include "engine/server/mysql/tls.h"
 #include "engine/server/mysql/wire.h"
 #include "engine/sql/admin/continuous.h"
-#include "engine/sql/jobs/upkeep.h"
+#include "engine/sql/jobs/maintenance.h"
 #include "engine/sql/load/scan.h"
 #include "engine/sql/plancache/results.h"
 #include "engine/sql/query/expression.h"
@@ -25,7 +25,7 @@ static void get_stats(void *arg, struct front_stats *ret)
 		                     .queries = s.queries,
 		                     .query_errors = s.query_errors,
 		                     .query_seconds = s.query_seconds };
-	const struct sql_compaction_stats c = sql_upkeep_stats(fe->upkeep);
+	const struct sql_compaction_stats c = sql_maintenance_stats(fe->upkeep);
 	ret->compaction = (struct front_compaction){ c.backlog_files, c.backlog_bytes, c.running,
 		                                     c.succeeded,     c.failed,        c.bytes };
 	ret->recovery_point_age_s = sql_continuous_age_ms() / 1000;

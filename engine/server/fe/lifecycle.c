@@ -13,20 +13,20 @@
 #include "engine/common/rpc.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/demand.h"
-#include "engine/scheduler/admit/gate.h"
+#include "engine/scheduler/admit/limiter.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/server/fe/fe.h"
 #include "engine/server/http/front.h"
-#include "engine/server/mysql/follow.h"
+#include "engine/server/mysql/follower.h"
 #include "engine/server/mysql/tls.h"
 #include "engine/server/mysql/wire.h"
 #include "engine/sql/admin/continuous.h"
 #include "engine/sql/admin/startup.h"
 #include "engine/sql/jobs/task_runs.h"
 #include "engine/sql/jobs/tasks.h"
-#include "engine/sql/jobs/upkeep.h"
+#include "engine/sql/jobs/maintenance.h"
 #include "engine/sql/plancache/plans.h"
 #include "engine/sql/plancache/results.h"
 #include "engine/sql/query/materialized.h"
@@ -286,7 +286,7 @@ static int start_sql(struct fe *fe, struct err *err)
 	if (rc < 0)
 		return rc;
 	sql_startup_zone(fe->meta, fe->parser);
-	fe->upkeep = sql_upkeep_start(&fe->sql);
+	fe->upkeep = sql_maintenance_start(&fe->sql);
 	bool retains = !fe->conf.garbage_s || fe->conf.garbage_s > BACKUP_GARBAGE_S;
 	fe->reclaim = backup_reclaim_start(fe->meta, fe->cluster, fe->backup,
 	                                   retains ? (struct backup_place){ 0 } : place_of(fe));
@@ -339,7 +339,7 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 	front_stop(fe->front, FE_STOP_MS);
 	wire_tls_close(fe->certificate);
 	sql_continuous_stop(fe->continuous);
-	sql_upkeep_stop(fe->upkeep);
+	sql_maintenance_stop(fe->upkeep);
 	sql_reseal_stop(fe->reseal);
 	sql_refresher_stop(fe->refresher); /* events come through the front */
 	sql_refiner_stop(fe->sql.refiner);

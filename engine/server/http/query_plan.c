@@ -1,5 +1,5 @@
 /* POST /api/{db}/{table}/_query_plan: the first step of a read by the Spark or Flink connector. */
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/common/exec/ticket.h"
 #include "engine/common/sqlerr.h"
 #include "engine/server/http/front_priv.h"

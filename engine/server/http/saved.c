@@ -1,10 +1,10 @@
 /* GET and PUT /api/roost/saved: the queries that a user has saved in the web UI. */
 #include <errno.h>
 
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/rights.h"
+#include "engine/catalog/state/privileges.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/server/http/workbench.h"
 #include "lib/base/fd.h"

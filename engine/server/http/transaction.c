@@ -1,8 +1,8 @@
 /* /api/transaction/…: each request of a transaction goes to the worker that began it; and what became of a label. */
 #include "engine/server/http/await.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/rights.h"
-#include "engine/catalog/meta/ask.h"
+#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/data/json.h"
 

@@ -4,7 +4,7 @@
 #include "engine/catalog/state/stored.h"
 #include "engine/cluster/backup/points.h"
 #include "engine/common/s3/identity.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/query/files.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"

@@ -9,7 +9,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/sql/query/materialized.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/admin/repository.h"
 #include "engine/catalog/meta/readers.h"
 #include "engine/catalog/state/hidden.h"

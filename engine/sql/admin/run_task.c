@@ -1,7 +1,7 @@
 /* SUBMIT TASK, ALTER TASK, DROP TASK, CREATE TEMPORARY DATABASE. */
 #include <ctype.h>
 
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/jobs/tasks.h"

@@ -3,7 +3,7 @@
 
 #include "engine/scheduler/admit/admit.h"
 #include "engine/cluster/nodes/cluster.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "lib/data/json.h"
 

@@ -35,7 +35,7 @@ static int convert(struct types_type type, json_t *value, struct err *err)
 	} else if (type.kind == TYPES_BOOLEAN &&
 	           types_fit_bool(data_str(value), &truth) == TYPES_EXACT) {
 		(void)snprintf(text, sizeof(text), "%s", truth ? "1" : "0");
-	} else if (types_is_whole(type) &&
+	} else if (types_is_integer(type) &&
 	           types_fit_scaled(data_str(value), 0, false, &number) == TYPES_EXACT &&
 	           number == (int64_t)number) {
 		(void)snprintf(text, sizeof(text), "%lld", (long long)number);

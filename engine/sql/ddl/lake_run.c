@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "engine/sql/query/lake.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/common/types/sketch.h"
 #include "engine/catalog/state/secret.h"
 #include "engine/catalog/metastore/jdbc.h"
@@ -144,7 +144,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 		&cx, &(struct sql_insert){ .db = x->db, .table = x->name, .query = c->query },
 		ret_rows, err);
 	struct err why = *err;
-	x->m.wait.by = deadline_in(LAKE_ASK_MS);
+	x->m.wait.by = deadline_in(LAKE_REQUEST_MS);
 	/* A table that could not be filled is dropped. S3 Tables accepts only a purge, which is safe where the catalog chose the location. */
 	if (rc < 0 && x->m.kind->drop_table(&x->m, name.db, name.table, false) == -EINVAL &&
 	    !json_object_get(c->properties, "location"))

@@ -2,7 +2,7 @@
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/ddl/placement.h"
-#include "engine/sql/jobs/partition_life.h"
+#include "engine/sql/jobs/partition_ttl.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/query/variables.h"

@@ -2,7 +2,7 @@
 #include "engine/catalog/state/function.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/query/udf.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "lib/data/json.h"
 

@@ -4,7 +4,7 @@
 #include "engine/sql/dispatch/hints.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/query/lake.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/scope_priv.h"

@@ -3,7 +3,7 @@
 #include "engine/catalog/state/login.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/dispatch/literal_call.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/query/variables.h"
 #include "engine/parser/ast/ast.h"

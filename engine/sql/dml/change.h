@@ -53,7 +53,7 @@ bool sql_change_needs_ids(const json_t *statement, const struct meta_table *t);
 /* The tree of an expression that Roost has written. */
 int sql_change_expression(const char *text, json_t **ret, struct err *err);
 
-/* change_shape.c. columns: of meta_txn_begun. */
+/* change_columns.c. columns: of meta_txn_begun. */
 int sql_change_shape(const struct sql_change *c, struct plan_query *q, const json_t *columns,
                      struct err *err);
 

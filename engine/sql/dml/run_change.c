@@ -7,7 +7,7 @@
 #include "engine/sql/query/probe.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"

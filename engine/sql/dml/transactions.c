@@ -2,7 +2,7 @@
 #include "engine/sql/dml/transactions.h"
 
 #include "engine/sql/query/commit.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
 

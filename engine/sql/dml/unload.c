@@ -95,7 +95,7 @@ static int run(const struct sql_query_context *cx, struct str query, json_t *col
 	return sql_query_watched(&q, rc);
 }
 
-/* output.unload, for executor/runtime/files_write.c */
+/* output.unload, for executor/load/files_write.c */
 static int write_options(const json_t *options, const json_t *columns, json_t **ret,
                          struct err *err)
 {

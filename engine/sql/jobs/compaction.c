@@ -232,7 +232,8 @@ static void fill_queues(struct sql_compaction *c, struct table *table, const str
 	table->pinned = pinned;
 
 	sql_compaction_choose(
-		t, &(struct sql_compaction_terms){ busy, pinned, table->cold_version, c->converts },
+		t,
+		&(struct sql_compaction_settings){ busy, pinned, table->cold_version, c->converts },
 		&jobs);
 	if (jobs.n)
 		qsort(jobs.v, jobs.n, sizeof(*jobs.v), by_cost);

@@ -24,7 +24,7 @@ struct unit {
 };
 
 struct chooser {
-	const struct sql_compaction_terms *terms;
+	const struct sql_compaction_settings *terms;
 	sql_compaction_jobs *out;
 	bool local, keyed;
 	VEC(struct file) files; /* of one tablet */
@@ -209,7 +209,7 @@ static json_t *unit_to_convert(const struct meta_table *t)
 	return NULL;
 }
 
-void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_terms *terms,
+void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_settings *terms,
                            sql_compaction_jobs *out)
 {
 	bool view = json_object_get(t->properties, META_MATERIALIZED);

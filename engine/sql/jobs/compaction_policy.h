@@ -25,7 +25,7 @@ struct sql_compaction_job { /* within one tablet */
 typedef VEC(struct sql_compaction_job) sql_compaction_jobs;
 void sql_compaction_jobs_clear(sql_compaction_jobs *jobs);
 
-struct sql_compaction_terms {
+struct sql_compaction_settings {
 	const json_t *busy;   /* files of running jobs, or NULL */
 	int64_t pinned;       /* files up to this version are left to an open transaction */
 	int64_t cold_version; /* partitions without a newer file have not been written for a while */
@@ -33,7 +33,7 @@ struct sql_compaction_terms {
 };
 
 /* Appends jobs that can run concurrently and commit in any order. */
-void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_terms *terms,
+void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_settings *terms,
                            sql_compaction_jobs *out);
 
 #endif

@@ -18,13 +18,13 @@ static struct meta_object objects[FILES_MAX];
 static size_t n_files;
 static int64_t version, next_id;
 static sql_compaction_jobs jobs;
-static struct sql_compaction_terms terms;
+static struct sql_compaction_settings terms;
 
 static int reset(void **state)
 {
 	(void)state;
 	sql_compaction_jobs_clear(&jobs);
-	terms = (struct sql_compaction_terms){ 0 };
+	terms = (struct sql_compaction_settings){ 0 };
 	n_files = 0;
 	return 0;
 }

@@ -5,7 +5,7 @@
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/parser/dialect/zone.h"
-#include "engine/sql/jobs/partition_life.h"
+#include "engine/sql/jobs/partition_ttl.h"
 #include "engine/sql/jobs/retention.h"
 #include "engine/sql/jobs/schedule.h"
 #include "engine/sql/session/run.h"

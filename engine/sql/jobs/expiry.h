@@ -1,4 +1,4 @@
-/* Applies partition_life.h and the retention conditions to all tables. Dropped partitions go to the recycle bin.
+/* Applies partition_ttl.h and the retention conditions to all tables. Dropped partitions go to the recycle bin.
  *
  * A DATETIME has no zone, so a partition expires only once it has expired in every zone that its rows may be in: the global one,
  * those of the sessions that set the property or wrote rows, and that of the partition expression. dynamic_partition.time_zone

@@ -1,7 +1,7 @@
 /* Validates table properties. */
 #include "engine/catalog/meta/replicas.h"
 #include "engine/cluster/nodes/location.h"
-#include "engine/sql/jobs/partition_life.h"
+#include "engine/sql/jobs/partition_ttl.h"
 #include "engine/sql/session/run.h"
 #include "lib/data/json.h"
 

@@ -5,7 +5,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/jobs/tasks.h"
@@ -105,7 +105,7 @@ static struct task_run *lock_run(struct sql_task_runs *t, uint64_t run)
 	return t->begun - run <= SQL_TASK_RUNS ? &t->ring[run % SQL_TASK_RUNS] : NULL;
 }
 
-void sql_task_run_tell(struct sql_task_runs *t, uint64_t run, const struct sql_progress *p)
+void sql_task_run_report(struct sql_task_runs *t, uint64_t run, const struct sql_progress *p)
 {
 	struct task_run *r = lock_run(t, run);
 	if (r)

@@ -31,7 +31,7 @@ struct sql_progress {
 };
 /* The number of the run. */
 uint64_t sql_task_run_begin(struct sql_task_runs *t, int64_t view);
-void sql_task_run_tell(struct sql_task_runs *t, uint64_t run, const struct sql_progress *p);
+void sql_task_run_report(struct sql_task_runs *t, uint64_t run, const struct sql_progress *p);
 bool sql_task_run_cancelled(struct sql_task_runs *t, uint64_t run);
 void sql_task_run_end(struct sql_task_runs *t, uint64_t run,
                       const struct err *failure /* or NULL */);

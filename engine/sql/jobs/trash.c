@@ -3,7 +3,7 @@
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/settings.h"
@@ -115,7 +115,7 @@ static int64_t oldest(struct meta *m)
 	return ts;
 }
 
-bool sql_trash_upkeep(struct sql_server *server, bool hurry)
+bool sql_trash_maintenance(struct sql_server *server, bool hurry)
 {
 	struct meta *m = server->meta;
 	struct err err = ERR_INIT;

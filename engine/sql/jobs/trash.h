@@ -7,6 +7,6 @@
 #include "engine/sql/session/session.h"
 
 /* Gives up what has been there for long enough, at the leader. hurry: where a disk is short, the oldest goes sooner; whether it did. */
-bool sql_trash_upkeep(struct sql_server *server, bool hurry);
+bool sql_trash_maintenance(struct sql_server *server, bool hurry);
 
 #endif

@@ -2,7 +2,7 @@
 #include "engine/sql/load/pull.h"
 #include "engine/sql/query/files.h"
 #include "engine/sql/query/materialized.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 
 enum {

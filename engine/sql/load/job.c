@@ -1,7 +1,7 @@
 #include "engine/sql/load/job.h"
 
 #include "engine/sql/query/files.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/catalog/state/secret.h"
 #include "engine/parser/dialect/seal.h"

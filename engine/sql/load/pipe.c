@@ -10,7 +10,7 @@
 #include "engine/sql/load/job.h"
 #include "engine/sql/query/files.h"
 #include "engine/sql/query/files_batch.h"
-#include "engine/common/s3/folder.h"
+#include "engine/common/s3/local.h"
 #include "lib/data/json.h"
 
 enum {

@@ -98,7 +98,7 @@ static void call_worker(void *arg, size_t i)
 		(void)err_set(&c->err, SQL_PULL_FATAL, "%s", data_text(c->answer, "fatal"));
 }
 
-int sql_pull_ask(struct sql_job *j, json_t *requests, struct deadline by, struct err *err)
+int sql_pull_call(struct sql_job *j, json_t *requests, struct deadline by, struct err *err)
 {
 	_cleanup_json_ json_t *workers = sql_pull_workers(j);
 	size_t n = json_array_size(requests);
@@ -138,7 +138,7 @@ static json_t *task_of(const struct sql_pull *p, const char *op)
 static int plan(struct sql_pull *p, struct err *err)
 {
 	_cleanup_json_ json_t *requests = json_pack("[o]", task_of(p, "check"));
-	if (sql_pull_ask(p->job, requests, deadline_in(CHECK_MS), err) < 0)
+	if (sql_pull_call(p->job, requests, deadline_in(CHECK_MS), err) < 0)
 		return err->code;
 	json_t *sql = data_get(requests, "0.answer");
 	json_object_update_new(sql, json_pack("{s:s, s:s, s:s}", "db", p->job->db, "table",
@@ -253,7 +253,7 @@ int sql_pull_write(struct sql_pull *p, json_t *sources, struct err *err)
 		if (give_ids(p, source, err) < 0)
 			return err->code;
 	}
-	if (sql_pull_ask(p->job, sources, p->by, err) < 0)
+	if (sql_pull_call(p->job, sources, p->by, err) < 0)
 		return err->code;
 	DATA_EACH(source, sources) {
 		json_t *commit = data_get(source, "answer.commit"),

@@ -29,7 +29,7 @@ json_t *sql_pull_workers(struct sql_job *j);
 /* Waits for one, up to the pending timeout, and then counts as demand for it during keep_ms. */
 int sql_pull_await(struct sql_job *j, int64_t keep_ms, struct err *err);
 /* Sends the requests in parallel and gives each its "answer". One without a "worker" gets the same as the last time, if possible. */
-int sql_pull_ask(struct sql_job *j, json_t *requests, struct deadline by, struct err *err);
+int sql_pull_call(struct sql_job *j, json_t *requests, struct deadline by, struct err *err);
 /* Whether all rows of a transaction must pass through one task, which keeps one row for each key. */
 bool sql_pull_is_serial(const struct sql_pull *p);
 

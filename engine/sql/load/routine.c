@@ -81,7 +81,7 @@ static int discover(struct stream *s, struct err *err)
 	_cleanup_json_ json_t *progress = progress_of(s->job);
 	json_object_set(json_array_get(requests, 0), "pending",
 	                json_object_get(progress, "pending"));
-	if (sql_pull_ask(s->job, requests, task_deadline(s->job), err) < 0)
+	if (sql_pull_call(s->job, requests, task_deadline(s->job), err) < 0)
 		return err->code;
 	json_decref(s->marks);
 	s->marks = json_incref(data_get(requests, "0.answer"));
@@ -221,7 +221,7 @@ static int consume(struct stream *s, const struct sql_pull *p, json_t *progress,
 	       *tombstones = json_object_get(progress, "tombstones");
 	DATA_EACH(task, tasks)
 		json_object_set(task, "anchors", anchors);
-	if (sql_pull_ask(s->job, tasks, p->by, err) < 0)
+	if (sql_pull_call(s->job, tasks, p->by, err) < 0)
 		return err->code;
 	DATA_EACH(task, tasks) {
 		const json_t *answer = json_object_get(task, "answer");

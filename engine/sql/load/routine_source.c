@@ -2,7 +2,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/common/s3/identity.h"
 #include "engine/sql/load/routine.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 
 #define OAUTH "property.sasl.oauthbearer."

@@ -3,7 +3,7 @@
 
 #include "engine/sql/load/job.h"
 #include "engine/sql/query/files.h"
-#include "engine/sql/load/shown.h"
+#include "engine/sql/load/redact.h"
 #include "lib/data/json.h"
 
 static void add_row(struct sql_rows *rows, json_t *row /* stolen */)
@@ -70,7 +70,7 @@ static json_t *row_of(const json_t *d)
 
 json_t *sql_broker_load_rows(struct sql_session *s, const char *db, struct sql_rows *rows)
 {
-	_cleanup_json_ json_t *jobs = sql_jobs_shown(s, sql_broker_load.name, db);
+	_cleanup_json_ json_t *jobs = sql_jobs_redacted(s, sql_broker_load.name, db);
 	json_t *labels = json_object();
 	DATA_EACH(d, jobs) {
 		json_t *row = row_of(d), *report = data_get(d, "is.report");
@@ -103,7 +103,7 @@ int sql_show_exports(struct sql_session *s, const struct sql_show *q, struct sql
 	const char *db = NULL;
 	if (sql_session_resolve(s, q->db, &db, err) < 0)
 		return err->code;
-	_cleanup_json_ json_t *jobs = sql_jobs_shown(s, sql_export.name, db);
+	_cleanup_json_ json_t *jobs = sql_jobs_redacted(s, sql_export.name, db);
 	sql_rows_init(rows, "JobId:l,QueryId,State,Progress,TaskInfo,Path,CreateTime,StartTime,"
 	                    "FinishTime,Timeout,ErrorMsg");
 	DATA_EACH(d, jobs) {
@@ -121,7 +121,7 @@ int sql_show_exports(struct sql_session *s, const struct sql_show *q, struct sql
 /* == pipes =================================================================================================== */
 static void add_pipes(struct sql_session *s, const char *db, struct sql_rows *rows)
 {
-	_cleanup_json_ json_t *jobs = sql_jobs_shown(s, sql_pipe.name, db);
+	_cleanup_json_ json_t *jobs = sql_jobs_redacted(s, sql_pipe.name, db);
 	DATA_EACH(d, jobs) {
 		json_t *row = row_of(d), *seen = data_get(d, "is.seen");
 		json_int_t loaded = 0, bytes = 0, failed = 0;
@@ -165,7 +165,7 @@ void sql_infoschema_pipes(struct sql_session *s, struct sql_rows *rows)
 
 void sql_infoschema_pipe_files(struct sql_session *s, struct sql_rows *rows)
 {
-	_cleanup_json_ json_t *jobs = sql_jobs_shown(s, sql_pipe.name, NULL);
+	_cleanup_json_ json_t *jobs = sql_jobs_redacted(s, sql_pipe.name, NULL);
 	DATA_EACH(d, jobs) {
 		json_t *seen = data_get(d, "is.seen");
 		for (void *at = json_object_iter(seen); at; at = json_object_iter_next(seen, at)) {
@@ -237,11 +237,11 @@ static json_t *routine_row(struct meta *m, const json_t *d)
 static void add_routine_loads(struct sql_session *s, const struct sql_show *q, const char *state,
                               struct sql_rows *rows)
 {
-	_cleanup_json_ json_t *jobs = sql_jobs_shown(s, sql_routine_load.name,
-	                                             !q       ? NULL
-	                                             : q->db  ? q->db
-	                                             : *s->db ? s->db
-	                                                      : NULL);
+	_cleanup_json_ json_t *jobs = sql_jobs_redacted(s, sql_routine_load.name,
+	                                                !q       ? NULL
+	                                                : q->db  ? q->db
+	                                                : *s->db ? s->db
+	                                                         : NULL);
 	DATA_EACH(d, jobs)
 		if (!q || ((q->all || !data_get(d, "is.ended")) &&
 		           (!q->name || data_is(d, "is.name", q->name)) &&

@@ -4,7 +4,7 @@
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/load/job.h"
 #include "engine/sql/query/materialized.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/catalog/state/secret.h"
 #include "lib/data/json.h"
 

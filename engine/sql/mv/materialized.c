@@ -5,7 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/mv_definer.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/query/mv_priv.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"

@@ -41,7 +41,7 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 	cx.cached = !s->r->force;
 	for (int i = 0; i < TRIES && rc == SQL_ERR(1213); i++) {
 		fd_random_hex(p->query_id, SQL_QUERY_ID / 2);
-		sql_task_run_tell(cx.server->task_runs, s->run, p);
+		sql_task_run_report(cx.server->task_runs, s->run, p);
 		rc = is_cancelled(s) ? err_set(err, SQL_ERR(1317), "The refresh was cancelled")
 		                     : sql_query_insert(&cx, &insert, &rows, err);
 	}
@@ -53,7 +53,7 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 	rewrite_view_clear(&s->v);
 	p->done += rc == 0;
 	p->rows += rows;
-	sql_task_run_tell(cx.server->task_runs, s->run, p);
+	sql_task_run_report(cx.server->task_runs, s->run, p);
 	return rc;
 }
 

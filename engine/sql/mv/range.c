@@ -88,7 +88,7 @@ static void choose_replacements(const struct rewrite_view *v, bool *chosen)
 {
 	chosen[0] = true;
 	for (size_t k = 1; json_object_size(v->units.v[0].rows) && k < v->units.n; k++) {
-		autofree char *name = xasprintf(REWRITE_BOOKMARK "%s", v->units.v[k].key);
+		autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", v->units.v[k].key);
 		chosen[k] |= !json_object_get(v->properties, name);
 	}
 }

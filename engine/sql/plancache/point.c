@@ -18,7 +18,7 @@ static bool add_equality(const struct plan_table *t, const json_t *e, json_t *wh
 		return false;
 	const struct types_type type = types_parse(plan_column_type(t, column));
 	return !data_is(e, "right.literal.kind", "NUMERIC") &&
-	       (types_is_whole(type) || types_is_time(type) || type.kind == TYPES_VARCHAR) &&
+	       (types_is_integer(type) || types_is_time(type) || type.kind == TYPES_VARCHAR) &&
 	       json_array_append(parameters, data_get(e, "right." AST_PARAMETER)) == 0 &&
 	       json_array_append_new(where, json_string(column)) == 0;
 }

@@ -10,7 +10,7 @@
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/load_update.h"
 #include "engine/sql/query/materialized.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"

@@ -4,7 +4,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/form.h"
+#include "engine/parser/dialect/template.h"
 #include "lib/base/mem.h"
 
 #define PREFIX "roost_"

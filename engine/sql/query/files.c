@@ -8,7 +8,7 @@
 #include "engine/common/rpc.h"
 #include "engine/common/s3/identity.h"
 #include "engine/common/s3/sealed.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/query/await.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/run.h"
@@ -245,7 +245,7 @@ static int describe(struct sql_query *q, const json_t *options, json_t *found, s
 	return 0;
 }
 
-/* lake.files, for executor/runtime/files.c */
+/* lake.files, for executor/load/files.c */
 static json_t *read_options(const json_t *options, json_t *found)
 {
 	bool fill = str_caseeqs(str_of(option(options, "fill_mismatch_column_with")), "null"),

@@ -29,7 +29,7 @@ int sql_external_visit(struct sql_server *server, const char *db, const char *na
 	if (meta_secret_open_all(data_get(x->definition, "is.properties"), err) < 0)
 		return err->code;
 	x->m = (struct metastore){ .properties = data_get(x->definition, "is.properties"),
-		                   .wait.by = deadline_in(LAKE_ASK_MS),
+		                   .wait.by = deadline_in(LAKE_REQUEST_MS),
 		                   .err = err };
 	int rc = sql_external_result(x, metastore_open(&x->m));
 	if (rc == 0)

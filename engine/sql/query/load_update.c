@@ -365,7 +365,7 @@ int sql_load_update(struct sql_server *server, const json_t *message, int64_t *r
 	json_t *all =
 		json_object_get(message, data_get(message, "rowsets") ? "rowsets" : "objects");
 	_cleanup_json_ json_t *pieces =
-		prepared ? meta_prepared_pieces(m, table, all) : json_incref(all);
+		prepared ? meta_prepared_files(m, table, all) : json_incref(all);
 	/* The catalog knows the outcome of one that has ended, or whose table is gone. */
 	if (!txn || !table_exists(m, table))
 		return meta_txn_commit(m, id, 0, 0, none, ret_version, err);

@@ -93,7 +93,7 @@ int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part 
 	DATA_EACH(piece, part.pieces)
 		json_array_append(rows, data_get(piece, data_get(piece, "key") ? "key" : "id"));
 	_cleanup_json_ json_t *gone = data_keys(s->unit->rows),
-			      *set = rewrite_bookmark(&s->v, s->unit, rows);
+			      *set = rewrite_refresh_state(&s->v, s->unit, rows);
 	json_object_set(set, SQL_MV_PLACES, json_object_get(s->v.properties, SQL_MV_PLACES));
 	if (s->last)
 		json_object_set_new(set, SQL_MV_WHOLE, json_sprintf("%lld", (long long)s->ts));

@@ -1,7 +1,7 @@
 /* Which materialized views a query is answered from. */
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/lake.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/query/mv_priv.h"
 #include "engine/sql/query/mv_definer.h"
 #include "engine/common/types/sketch.h"

@@ -149,7 +149,7 @@ int sql_partitions_match(const struct sql_query_context *cx, const char *db, con
 	sql_add_name(&query, "SELECT 1 FROM ", db);
 	sql_add_name(&query, ".", table);
 	(void)buf_addf(&query, " WHERE %.*s", STR_ARG(condition));
-	int rc = sql_partitions_judge(&q, buf_str(&query), &verdicts);
+	int rc = sql_partitions_classify(&q, buf_str(&query), &verdicts);
 	if (rc == 0 && verdicts)
 		rc = decide_lists(&q, json_object_get(q.bound->node, "where_clause"), verdicts);
 	if (rc < 0)

@@ -102,7 +102,7 @@ void sql_query_prune(struct sql_query *q)
 	}
 }
 
-int sql_partitions_judge(struct sql_query *q, struct str query, enum meta_rows **ret)
+int sql_partitions_classify(struct sql_query *q, struct str query, enum meta_rows **ret)
 {
 	int rc = sql_query_normalise(q, query);
 	if (rc < 0 || (rc = sql_query_bind(q)) < 0)

@@ -12,7 +12,7 @@ json_t *sql_pruning_condition(const struct sql_query *q, const struct plan_scan 
 
 /* What pruning knows of the WHERE of a query, as a malloc'd verdict for each partition of q's scan. *ret is untouched unless the
  * query reads a single partitioned table. */
-int sql_partitions_judge(struct sql_query *q, struct str query, enum meta_rows **ret);
+int sql_partitions_classify(struct sql_query *q, struct str query, enum meta_rows **ret);
 
 /* Of INSERT … PARTITION and dynamic_overwrite: refuses written pieces that lie elsewhere, and leaves in t what they replace.
  * *ret_ids: of the existing partitions that are replaced; NULL if the table has no partitions. */

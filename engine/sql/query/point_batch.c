@@ -227,7 +227,7 @@ int sql_point_run(struct sql_query *q, struct str sql, struct xchg_reader **ret_
 		return 0;
 	struct admit_terms terms;
 	int rc = sql_query_first_plan(q);
-	if (rc < 0 || q->planned != q->generic || (rc = sql_query_terms(q, &terms)) < 0)
+	if (rc < 0 || q->planned != q->generic || (rc = sql_query_limits(q, &terms)) < 0)
 		return rc;
 	size_t position = 0;
 	struct batch *b = join(q, &position);

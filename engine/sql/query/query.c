@@ -3,7 +3,7 @@
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/query/deferred.h"
 #include "engine/sql/query/lake.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/point_batch.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "engine/scheduler/admit/admit.h"
-#include "engine/scheduler/admit/gate.h"
+#include "engine/scheduler/admit/limiter.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/parser/dialect/redact.h"
@@ -222,7 +222,7 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 		                    .by = by,
 		                    .cancelled = leaves_queue,
 		                    .arg = &waiter };
-	int rc = sql_query_terms(q, &rq.terms);
+	int rc = sql_query_limits(q, &rq.terms);
 	if (rc == 0)
 		rc = admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
 	return waiter.replan ? 0 : rc;

@@ -2,7 +2,7 @@
 #include "engine/parser/dialect/allow.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/sql/query/query_priv.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/query/udf.h"
 

@@ -129,8 +129,8 @@ void sql_query_rewrite(struct sql_query *q);
 int sql_mv_step_plan(struct sql_query *q);
 int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part);
 
-/* query_terms.c. Of a planned query: chooses its group, and refuses it when that does. */
-int sql_query_terms(struct sql_query *q, struct admit_terms *ret);
+/* query_limits.c. Of a planned query: chooses its group, and refuses it when that does. */
+int sql_query_limits(struct sql_query *q, struct admit_terms *ret);
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
 /* After a run that ended with rc: tells the queue, the history and the audit log what it took. */
 void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms);

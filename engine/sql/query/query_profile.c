@@ -1,7 +1,7 @@
 /* What others see of a query on its way, and which profiles are kept. */
 #include "engine/parser/dialect/redact.h"
 #include "engine/sql/query/query_priv.h"
-#include "engine/parser/dialect/words.h"
+#include "engine/parser/dialect/errors.h"
 #include "lib/data/json.h"
 
 void sql_query_watch(struct sql_query *q, struct str sql, const char *into)

@@ -9,7 +9,7 @@
 #include "engine/parser/query/parse.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/query_priv.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/background.h"
 #include "lib/data/json.h"
 

@@ -58,7 +58,7 @@ int sql_audit_open(const char *dir, int64_t file_bytes, int kept, struct sql_aud
 	pthread_mutex_init(&a->lock, NULL);
 	a->path = xasprintf("%s/fe.audit.log", dir);
 	a->fd = -1;
-	a->kept = kept ? kept : SQL_AUDIT_KEPT;
+	a->kept = kept ? kept : SQL_AUDIT_RETAINED;
 	a->file_bytes = file_bytes ? file_bytes : SQL_AUDIT_FILE;
 	int rc = fd_mkdir_p(dir, 0750, err);
 	if (rc == 0)

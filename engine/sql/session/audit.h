@@ -7,7 +7,7 @@
 
 #include "engine/sql/session/session.h"
 
-enum { SQL_AUDIT_TEXT = 64 * 1024, SQL_AUDIT_FILE = 256 * 1024 * 1024, SQL_AUDIT_KEPT = 8 };
+enum { SQL_AUDIT_TEXT = 64 * 1024, SQL_AUDIT_FILE = 256 * 1024 * 1024, SQL_AUDIT_RETAINED = 8 };
 
 struct sql_audit;
 /* file_bytes, kept: 0 for the limits above. */

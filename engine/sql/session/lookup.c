@@ -1,5 +1,5 @@
 /* Catalog lookups that several kinds of statement share. */
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/infoschema.h"

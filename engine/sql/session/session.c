@@ -1,7 +1,7 @@
 #include "engine/sql/session/session.h"
 
 #include "engine/sql/session/connections.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/resume.h"

@@ -1,7 +1,7 @@
 #include "engine/sql/session/settings.h"
 
 #include "engine/catalog/meta/upgrade.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"

@@ -5,7 +5,7 @@
 #ifndef ROOST_ENGINE_SQL_VARS_H
 #define ROOST_ENGINE_SQL_VARS_H
 
-#include "engine/scheduler/coord/terms.h"
+#include "engine/scheduler/coord/settings.h"
 #include "engine/parser/grammar/statement.h"
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/session_priv.h"

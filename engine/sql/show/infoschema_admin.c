@@ -2,7 +2,7 @@
 
 #include "engine/catalog/state/workload.h"
 #include "engine/scheduler/admit/admit.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/show/project.h"

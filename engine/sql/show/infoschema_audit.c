@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "engine/sql/session/audit.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/base/fd.h"

@@ -1,7 +1,7 @@
 /* Tables of information_schema beyond names and columns: how tables are made, who may what, variables. */
 #include "engine/catalog/state/login.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/vars.h"
 #include "engine/parser/dialect/syntax.h"
 #include "lib/data/json.h"

@@ -2,7 +2,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/common/types/value.h"
 #include "lib/data/json.h"
 

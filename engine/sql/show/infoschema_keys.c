@@ -1,6 +1,6 @@
 #include "engine/sql/show/infoschema_keys.h"
 
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 
 static void add_key_columns(struct sql_rows *rows, const struct meta_table *t, const char *column,

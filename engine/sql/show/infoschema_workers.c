@@ -1,7 +1,7 @@
 #include "engine/sql/show/infoschema_workers.h"
 
 #include "engine/cluster/nodes/inspect.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/show/infoschema_admin.h"

@@ -1,7 +1,7 @@
 /* What external catalogs have, as far as the user may see it. */
 #include "engine/sql/query/lake.h"
 #include "engine/parser/dialect/redact.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 
 static bool sees(struct sql_session *s, const char *db, const char *name)

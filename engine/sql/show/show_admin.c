@@ -2,7 +2,7 @@
 #include "engine/scheduler/admit/admit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/vars.h"
 #include "engine/sql/load/job.h"

@@ -1,7 +1,7 @@
 #include "engine/sql/show/show_proc.h"
 
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/show/project.h"
 #include "lib/data/json.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "engine/scheduler/profile/profile.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/planner/plan/operators.h"
 #include "lib/data/json.h"

@@ -2,7 +2,7 @@
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/session/connections.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/show.h"
 
 enum { CONNECTIONS_MAX = 65536 };

@@ -5,7 +5,7 @@
 #include "engine/parser/grammar/partition.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/sql/query/materialized.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/ddl/volumes.h"

@@ -7,7 +7,7 @@
 #include "engine/sql/session/temporary.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/catalog/state/function.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 
 int sql_show_warnings(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,

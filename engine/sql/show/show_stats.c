@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "engine/sql/query/await.h"
-#include "engine/sql/session/may.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/cluster/stats/stats.h"
 

@@ -130,9 +130,9 @@ static rd_kafka_resp_err_t list_offsets(const struct survey *s, const char *name
 			rd_kafka_topic_partition_list_add(list, s->topic->topic, p->id)->offset =
 				time;
 	}
-	rd_kafka_resp_err_t code =
-		list->cnt ? rd_kafka_offsets_for_times(s->client->handle, list, NODE_KAFKA_ASK_MS)
-			  : RD_KAFKA_RESP_ERR_NO_ERROR;
+	rd_kafka_resp_err_t code = list->cnt ? rd_kafka_offsets_for_times(s->client->handle, list,
+	                                                                  NODE_KAFKA_REQUEST_MS)
+	                                     : RD_KAFKA_RESP_ERR_NO_ERROR;
 	for (int i = 0; !code && i < list->cnt; i++) {
 		const rd_kafka_topic_partition_t *p = &list->elems[i];
 		size_t id = (size_t)p->partition;
@@ -176,7 +176,7 @@ int node_kafka_watermarks(struct node_kafka_client *c, const json_t *request, js
 {
 	const struct rd_kafka_metadata *metadata = NULL;
 	rd_kafka_resp_err_t code =
-		rd_kafka_metadata(c->handle, 0, c->topic, &metadata, NODE_KAFKA_ASK_MS);
+		rd_kafka_metadata(c->handle, 0, c->topic, &metadata, NODE_KAFKA_REQUEST_MS);
 	if (code)
 		return node_kafka_failed(c, code, err);
 	code = metadata->topic_cnt ? metadata->topics->err : RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC;

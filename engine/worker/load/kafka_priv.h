@@ -9,7 +9,7 @@
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
 
-enum { NODE_KAFKA_PARTITIONS_MAX = 10000, NODE_KAFKA_ASK_MS = 5000, NODE_KAFKA_POLL_MS = 20 };
+enum { NODE_KAFKA_PARTITIONS_MAX = 10000, NODE_KAFKA_REQUEST_MS = 5000, NODE_KAFKA_POLL_MS = 20 };
 #define NODE_KAFKA_SEEK "set kafka_partitions and kafka_offsets with ALTER ROUTINE LOAD"
 
 struct node_kafka_client {

@@ -1,4 +1,4 @@
-/* Statistics of rowsets and objects (engine/common/tally): made by the executor when they are first asked for, then kept in
+/* Statistics of rowsets and objects (engine/common/colstats): made by the executor when they are first asked for, then kept in
  * storage_path/stats. What they tell of never changes, so they never go stale, and one that is damaged is made again.
  * Those of a table's objects are in the directory oTABLE, which holds only what the last request named. */
 #include <dirent.h>
@@ -11,7 +11,7 @@
 
 #include "engine/worker/node/node_priv.h"
 #include "engine/common/rowset/list.h"
-#include "engine/common/tally/tally.h"
+#include "engine/common/colstats/colstats.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"

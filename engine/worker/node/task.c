@@ -8,7 +8,7 @@
 #include "engine/common/exchange/format.h"
 #include "engine/common/rowset/list.h"
 #include "engine/common/s3/s3.h"
-#include "engine/common/tally/tally.h"
+#include "engine/common/colstats/colstats.h"
 #include "engine/common/exchange/wide_type.h"
 #include "lib/data/json.h"
 

@@ -4,7 +4,7 @@
 
 #include "engine/worker/server/fixture.h"
 #include "engine/common/exec/program_test.h"
-#include "engine/common/tally/tally.h"
+#include "engine/common/colstats/colstats.h"
 
 static struct exec *parser;
 

@@ -1,0 +1,156 @@
+/* Metadata in memory. What was used longest ago goes first. */
+#include <pthread.h>
+
+#include "engine/catalog/lake/lake_priv.h"
+#include "lib/base/map.h"
+
+enum { UNUSED_MS = 3600 * 1000, SWEEP_MS = 60 * 1000, VALUE_BYTES = 100, WAIT_STEP_MS = 250 };
+
+struct lake {
+	pthread_mutex_t lock;
+	pthread_cond_t released;
+	struct map *items, *claims;
+	size_t bytes;
+	struct deadline sweep;
+	_Atomic int64_t removals;
+};
+
+struct lake_item *lake_item_new(json_t *json)
+{
+	static _Atomic int64_t serial;
+	struct lake_item *i = xcalloc(1, sizeof(*i));
+	*i = (struct lake_item){
+		.users = 1, .serial = ++serial, .made_ms = clock_mono_ms(), .json = json
+	};
+	return i;
+}
+
+void lake_item_drop(struct lake_item *i)
+{
+	if (!i || --i->users)
+		return;
+	json_decref(i->json);
+	avro_close(i->avro);
+	vec_free(&i->entries);
+	free(i);
+}
+
+static void drop(void *item)
+{
+	lake_item_drop(item);
+}
+
+struct lake *lake_new(void)
+{
+	struct lake *l = xcalloc(1, sizeof(*l));
+	pthread_mutex_init(&l->lock, NULL);
+	pthread_cond_init(&l->released, NULL);
+	l->claims = map_new(NULL);
+	l->items = map_new(drop);
+	return l;
+}
+
+void lake_free(struct lake *l)
+{
+	if (!l)
+		return;
+	map_free(l->items);
+	map_free(l->claims);
+	free(l);
+}
+
+struct lake_item *lake_cache(struct lake *l, const char *key)
+{
+	pthread_mutex_lock(&l->lock);
+	struct lake_item *i = map_get(l->items, key);
+	if (i) {
+		i->users++;
+		i->used_ms = clock_mono_ms();
+	}
+	pthread_mutex_unlock(&l->lock);
+	return i;
+}
+
+static size_t size_of(json_t *j)
+{
+	size_t bytes = VALUE_BYTES + json_string_length(j);
+	DATA_EACH(item, j)
+		bytes += size_of(item);
+	for (void *at = json_object_iter(j); at; at = json_object_iter_next(j, at))
+		bytes += size_of(json_object_iter_value(at));
+	return bytes;
+}
+
+static void sweep(struct lake *l, int64_t unused_ms)
+{
+	_cleanup_(map_freep) struct map *old = l->items;
+	int64_t now = clock_mono_ms();
+	const char *key;
+	void *value;
+	l->items = map_new(drop);
+	l->bytes = 0;
+	l->sweep = deadline_in(SWEEP_MS);
+	for (size_t at = 0; map_next(old, &at, &key, &value);) {
+		struct lake_item *i = value;
+		if (now - i->used_ms >= unused_ms)
+			continue;
+		i->users++;
+		l->bytes += i->bytes;
+		map_put(l->items, key, i);
+	}
+}
+
+void lake_keep(struct lake *l, const char *key, struct lake_item *i)
+{
+	if (i)
+		i->bytes = size_of(i->json) + (i->avro ? avro_bytes(i->avro) : 0) +
+		           i->entries.cap * sizeof(*i->entries.v);
+	pthread_mutex_lock(&l->lock);
+	_cleanup_(lake_item_dropp) struct lake_item *old = map_take(l->items, key);
+	l->bytes -= old ? old->bytes : 0;
+	l->removals += !i;
+	if (l->bytes > LAKE_CACHE_BYTES || deadline_passed(l->sweep))
+		for (int64_t ms = UNUSED_MS;
+		     ms == UNUSED_MS || l->bytes > (size_t)LAKE_CACHE_BYTES / 4 * 3; ms /= 4)
+			sweep(l, ms);
+	if (i) {
+		i->users++;
+		i->used_ms = clock_mono_ms();
+		l->bytes += i->bytes;
+		map_put(l->items, key, i);
+	}
+	pthread_mutex_unlock(&l->lock);
+}
+
+int64_t lake_removals(struct lake *l)
+{
+	return l->removals;
+}
+
+int lake_claim(struct lake *l, const char *key, struct metastore *m)
+{
+	for (;;) {
+		const struct timespec until = clock_timespec(clock_real_ms() + WAIT_STEP_MS);
+		pthread_mutex_lock(&l->lock);
+		while (map_get(l->claims, key) &&
+		       pthread_cond_timedwait(&l->released, &l->lock, &until) == 0)
+			;
+		bool mine = !map_get(l->claims, key);
+		map_put(l->claims, key, l);
+		pthread_mutex_unlock(&l->lock);
+		if (mine)
+			return 0;
+		if (m->wait.should_stop && m->wait.should_stop(m->wait.arg))
+			return err_set(m->err, -ECANCELED, "cancelled");
+		if (deadline_passed(m->wait.by))
+			return err_set(m->err, -ETIMEDOUT, "timed out waiting for its metadata");
+	}
+}
+
+void lake_release(struct lake *l, const char *key)
+{
+	pthread_mutex_lock(&l->lock);
+	(void)map_del(l->claims, key);
+	pthread_cond_broadcast(&l->released);
+	pthread_mutex_unlock(&l->lock);
+}

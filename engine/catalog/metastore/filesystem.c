@@ -1,0 +1,219 @@
+/* No service: warehouse/database/table is Iceberg's when it has metadata/, as Iceberg's HadoopCatalog writes it, and else a folder
+ * of Parquet files. A commit is the one who first makes the next version's file. */
+#include "engine/common/formats/field.h"
+#include "engine/catalog/metastore/metastore_priv.h"
+#include "engine/common/formats/field_merge.h"
+#include "lib/base/log.h"
+
+static int path_of(struct metastore *m, const char *db, const char *name, char **ret)
+{
+	if (strchr(db, '/') || strchr(name, '/') || *db == '.' || *name == '.')
+		return err_set(m->err, -EINVAL, "a name cannot contain / or begin with a dot");
+	autofree char *inside = xasprintf("%s%s%s", db, *name ? "/" : "", name);
+	*ret = metastore_join(metastore_warehouse(m), inside);
+	return 0;
+}
+
+static int location(struct metastore *m, const char *db, char **ret)
+{
+	return path_of(m, db, "", ret);
+}
+
+static int tables(struct metastore *m, const char *db, json_t *names)
+{
+	_cleanup_json_ json_t *entries = json_array();
+	autofree char *folder = NULL;
+	int rc = location(m, db, &folder);
+	if (rc == 0)
+		rc = metastore_entries(m, folder, entries);
+	DATA_EACH(entry, entries)
+		if (str_ends(data_str(entry), "/"))
+			json_array_append_new(
+				names, json_stringn(data_str(entry).p, data_str(entry).len - 1));
+	return rc;
+}
+
+static int databases(struct metastore *m, json_t *names)
+{
+	return tables(m, "", names);
+}
+
+/* v12.metadata.json, 00012-….gz.metadata.json */
+static long version_of(struct str name)
+{
+	bool is = str_ends(name, ".metadata.json") || str_ends(name, ".metadata.json.gz");
+	char *end = NULL;
+	long version = strtol(name.p + (*name.p == 'v'), &end, 10);
+	return is && (*name.p == 'v' ? *end == '.' : *end == '-' && end - name.p < 8) ? version
+	                                                                              : -1;
+}
+
+static bool same_types(const json_t *a, const json_t *b)
+{
+	DATA_EACH(field, a) {
+		const json_t *other = json_array_get(b, field_at);
+		if (!data_is(other, "name", data_text(field, "name")) ||
+		    !data_is(other, "type", data_text(field, "type")))
+			return false;
+	}
+	return json_array_size(a) == json_array_size(b);
+}
+
+/* Merges the schemas of evenly spaced files, with the first and the last. The scan checks every file against the result. */
+static int infer(struct metastore *m, const json_t *files, json_t **ret)
+{
+	enum { SAMPLES = 4 };
+	size_t all = json_array_size(files), n = all < SAMPLES ? all : SAMPLES;
+	_cleanup_json_ json_t *first = NULL, *merged = json_array();
+	bool uniform = true;
+	for (size_t i = 0; i < n; i++) {
+		const json_t *file = json_array_get(files, i ? i * (all - 1) / (n - 1) : 0);
+		_cleanup_json_ json_t *fields = NULL;
+		if (i && data_get_bool(file, "archived", false))
+			continue;
+		int rc = metastore_parquet_fields(m, file, &fields);
+		if (rc == -EBADMSG && i) /* the scan reports it, unless its partition is pruned */
+			continue;
+		if (rc < 0)
+			return rc;
+		if (field_merge(merged, fields, m->err) < 0)
+			return err_wrap(m->err, "%s", data_text(file, "path"));
+		first = first ? first : json_incref(fields);
+		uniform &= same_types(first, fields);
+	}
+	*ret = json_incref(uniform ? first : merged);
+	DATA_EACH(field, *ret)
+		field_mark(field, "inferred", true);
+	return 0;
+}
+
+static int parquet_table(struct metastore *m, const char *folder, json_t *t)
+{
+	_cleanup_json_ json_t *files = json_array(), *fields = NULL;
+	int rc = metastore_files(m, folder, S3_KEY_MAX, METASTORE_NAMES_MAX + 1, files);
+	const json_t *first = json_array_get(files, 0);
+	if (rc == 0)
+		rc = first ? infer(m, files, &fields)
+		           : err_set(m->err, -ENOENT, "no files found in %s", folder);
+	if (rc < 0)
+		return rc;
+	_cleanup_json_ json_t *values = metastore_partition_values(
+		str_of(data_text(first, "path") + data_get_int(first, "at", 0)));
+	json_t *columns = json_array(), *value;
+	const char *name;
+	json_object_foreach(values, name, value)
+	{
+		if (!field_by_name(fields, name))
+			json_array_append_new(
+				columns, json_pack("{s:s, s:s}", "name", name, "type", "string"));
+	}
+	if (!*metastore_property(m, "enable_recursive_listing"))
+		json_object_set(t, "files", files);
+	return json_object_update_new(t,
+	                              json_pack("{s:O, s:o, s:b, s:{s:s, s:s}}", "fields", fields,
+	                                        "partition_columns", columns, "discover", 1,
+	                                        "storage", "location", folder, "serde", "parquet"));
+}
+
+static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *names = json_array(),
+			      *t = json_pack("{s:s, s:s}", "db", db, "name", name);
+	autofree char *folder = NULL;
+	int rc = path_of(m, db, name, &folder);
+	if (rc < 0)
+		return rc;
+	autofree char *metadata = metastore_join(folder, "metadata/");
+	long newest = -1;
+	rc = metastore_entries(m, metadata, names);
+	DATA_EACH(file, names) {
+		if (version_of(data_str(file)) <= newest)
+			continue;
+		newest = version_of(data_str(file));
+		json_object_set_new(t, "metadata_location",
+		                    json_sprintf("%s%s", metadata, data_str(file).p));
+	}
+	if (rc == 0 && newest < 0)
+		rc = parquet_table(m, folder, t);
+	return rc < 0 ? rc : metastore_finish(m, TAKE_PTR(t), ret);
+}
+
+static int create_database(struct metastore *m, const char *db, const char *elsewhere)
+{
+	autofree char *mark = NULL;
+	if (*elsewhere)
+		return err_set(m->err, -EINVAL,
+		               "a folder catalog stores databases under its warehouse path; omit "
+		               "\"location\"");
+	int rc = path_of(m, db, "_database", &mark);
+	return rc < 0 ? rc : metastore_put(m, mark, STR_LIT("\n"));
+}
+
+static int drop_database(struct metastore *m, const char *db)
+{
+	(void)db;
+	return err_set(m->err, -ENOTSUP,
+	               "a folder catalog does not support DROP: delete the files");
+}
+
+static int drop_table(struct metastore *m, const char *db, const char *name, bool purge)
+{
+	(void)name, (void)purge;
+	return drop_database(m, db);
+}
+
+/* Readers such as pyiceberg's StaticTable follow the hint. It is written again if a later commit may have been overwritten. */
+static int write_hint(struct metastore *m, const char *metadata, long version)
+{
+	enum { TRIES = 5 };
+	autofree char *hint = metastore_join(metadata, "version-hint.text");
+	long written = 0;
+	for (int i = 0; i < TRIES && written < version; i++) {
+		_cleanup_json_ json_t *names = json_array();
+		autofree char *text = xasprintf("%ld", written = version);
+		if (metastore_overwrite(m, hint, str_of(text)) < 0 ||
+		    metastore_entries(m, metadata, names) < 0)
+			return m->err->code;
+		DATA_EACH(name, names)
+			if (str_starts(data_str(name), "v") && version_of(data_str(name)) > version)
+				version = version_of(data_str(name));
+	}
+	return 0;
+}
+
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+{
+	const char *before = strrchr(data_text(t, "metadata_location"), '/');
+	autofree char *folder = NULL, *text = data_json_text(metadata);
+	if (before && before[1] != 'v')
+		return err_set(
+			m->err, -ENOTSUP,
+			"it belongs to another catalog, which would not learn of the change");
+	int rc = path_of(m, data_text(t, "db"), data_text(t, "name"), &folder);
+	if (rc < 0)
+		return rc;
+	long version = before ? strtol(before + 2, NULL, 10) + 1 : 1;
+	autofree char *inside = metastore_join(folder, "metadata/"),
+		      *path = xasprintf("%sv%ld.metadata.json", inside, version);
+	rc = metastore_check_conditional(m, inside);
+	if (rc == -ENOTSUP)
+		return err_wrap(m->err,
+		                "concurrent commits could be lost; use a REST, Glue or Hive "
+		                "catalog to write");
+	if (rc < 0 || (rc = metastore_put(m, path, str_of(text))) < 0)
+		return rc;
+	if (write_hint(m, inside, version) < 0) /* the commit stands */
+		log_warn("could not update %sversion-hint.text: %s", inside, m->err->msg);
+	return 0;
+}
+
+const struct metastore_kind metastore_filesystem = {
+	.databases = databases,
+	.tables = tables,
+	.table = table,
+	.location = location,
+	.create_database = create_database,
+	.drop_database = drop_database,
+	.drop_table = drop_table,
+	.commit = commit,
+};

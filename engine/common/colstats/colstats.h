@@ -1,0 +1,65 @@
+/* What is known of the rows of a table, or of a part of it: counts, least and greatest values, distinct values, a sample.
+ *
+ * Thread: plain values. Tallies of parts merge to that of the whole, on a worker (its rowsets or objects) and again in
+ * the FE (its workers). Of a very large part only some rows were looked at (`seen` of `rows`); what is counted of them
+ * is scaled when it is asked for. Each sketch is in two halves, made from different rows: how much they have in common
+ * says whether the rows that nobody saw hold new values.
+ * One form on disk and on the wire: "ROOST-TALLY 1 CRC LENGTH\n", CRC-32C (8 hex digits) of all that follows the line,
+ * LENGTH bytes of JSON, then the sample as an exchange file (may be none). Limits: TALLY_BYTES_MAX. */
+#ifndef ROOST_ENGINE_COMMON_COLSTATS_COLSTATS_H
+#define ROOST_ENGINE_COMMON_COLSTATS_COLSTATS_H
+
+#include <jansson.h>
+
+#include "engine/common/colstats/ndv.h"
+#include "lib/base/buf.h"
+#include "lib/base/err.h"
+#include "lib/base/mem.h"
+#include "lib/base/str.h"
+
+enum {
+	TALLY_BYTES_MAX = 64 * 1024 * 1024,
+	TALLY_SAMPLE_ROWS = 1000,
+	TALLY_SAMPLE_BYTES = 1024 * 1024, /* where one part's sample ends, but for its last block */
+	TALLY_TEXT_MAX = 64,              /* characters kept of a least or greatest text */
+};
+
+struct tally_column {
+	char *name, *type;       /* DuckDB's spelling */
+	int64_t nulls;           /* of the rows seen */
+	char *min, *max;         /* as text; NULL: none, or not known */
+	struct tally_ndv ndv[2]; /* with NULL as one more value */
+};
+
+struct tally {
+	int64_t rows, seen;
+	size_t n_columns;
+	struct tally_column *columns;
+	struct buf sample; /* bytes of an exchange file, rows in random order; empty: none */
+};
+
+void tally_free(struct tally *t);
+DEFINE_CLEANUP(struct tally, tally_free)
+
+/* From and to {rows, seen, columns:[{name, type, nulls, min?, max?, ndv:[text, text]}…]}; -EBADMSG names the field. */
+int tally_from_json(const json_t *from, struct tally **ret, struct err *err);
+json_t *tally_json(const struct tally *t);
+/* The form of disk and wire; -EBADMSG for what is damaged, -E2BIG. */
+int tally_decode(struct str bytes, struct tally **ret, struct err *err);
+int tally_encode(const struct tally *t, struct buf *out);
+/* The same of JSON text without a sample: for tests. */
+int tally_seal(struct str json, struct buf *out);
+
+/* Whether a tally is one of these columns: [{"name","type"}…]. */
+bool tally_is_of(const struct tally *t, const json_t *columns);
+
+/* One of all parts (at least one; all of the same columns, -EINVAL else), with a sample of up to `sample` rows to which each part gives
+ * by its number of rows. by_part: only some parts of the table are here, so the halves are made of whole parts. */
+int tally_merge(struct tally *const *parts, size_t n, bool by_part, int64_t sample,
+                struct tally **ret, struct err *err);
+
+/* Of all `rows` of the table, of which the tally may have seen a part. */
+double tally_distinct(const struct tally *t, size_t column, int64_t rows);
+double tally_nulls(const struct tally *t, size_t column, int64_t rows);
+
+#endif

@@ -1,0 +1,134 @@
+/* Statements that return one value. The first C API would plan them twice, or wait for them without a pause. */
+#include <errno.h>
+#include <time.h>
+
+#include "engine/executor/db/db.h"
+#include "engine/executor/scan/api.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/base/str.h"
+
+/* A step does not report whether it found work, but then it is short. */
+enum { IDLE_STEP_US = 5, IDLE_STEPS = 8, PAUSE_NS = 100000 };
+
+struct call {
+	duckdb_v2_statement_iterator_handle parsed;
+	duckdb_v2_sql_statement_handle statement, second;
+	duckdb_v2_result_handle result;
+	duckdb_v2_error_info_handle error;
+	duckdb_value parameter, value;
+};
+
+static void call_release(struct call *c)
+{
+	(void)duckdb_v2_result_destroy(&c->result);
+	(void)duckdb_v2_sql_statement_destroy(&c->statement);
+	(void)duckdb_v2_sql_statement_destroy(&c->second);
+	(void)duckdb_v2_statement_iterator_destroy(&c->parsed);
+	(void)duckdb_v2_error_info_destroy(&c->error);
+	duckdb_destroy_value(&c->parameter);
+	duckdb_destroy_value(&c->value);
+}
+
+static int failed(struct duck_session *s, const struct call *c, struct err *err)
+{
+	duckdb_v2_str why = { "", 0 };
+	(void)duckdb_v2_error_info_get_text(c->error, &why);
+	autofree char *text = xstrndup(why.len ? why.ptr : "", why.len);
+	return duck_fail(s, DUCKDB_ERROR_INVALID, text, err);
+}
+
+static int start(struct duck_session *s, const char *sql, struct call *c, struct err *err)
+{
+	duckdb_v2_connection_handle con = (duckdb_v2_connection_handle)s->con;
+	duckdb_v2_value_handle parameter = (duckdb_v2_value_handle)c->parameter;
+	if (duckdb_v2_parse_sql(con, sql, &c->parsed, &c->error) ||
+	    duckdb_v2_statement_iterator_next(c->parsed, &c->statement, &c->error) ||
+	    duckdb_v2_statement_iterator_next(c->parsed, &c->second, &c->error))
+		return failed(s, c, err);
+	if (!c->statement || c->second)
+		return err_set(err, -EINVAL, "sql: a task is one SELECT");
+	int rc = duck_session_ready(s, err);
+	if (rc == 0 && duckdb_v2_statement_execute(con, c->statement, NULL, &parameter,
+	                                           parameter != NULL, &c->result, &c->error))
+		rc = failed(s, c, err);
+	return rc;
+}
+
+static duckdb_value first_value(duckdb_v2_data_chunk_handle chunk)
+{
+	duckdb_v2_vector_handle vector = NULL;
+	duckdb_v2_value_handle value = NULL;
+	if (!duckdb_v2_data_chunk_get_vector(chunk, 0, &vector, NULL))
+		(void)duckdb_v2_vector_get_value(vector, 0, &value, NULL);
+	return (duckdb_value)value;
+}
+
+static int finish(struct duck_session *s, struct call *c, struct err *err)
+{
+	for (uint64_t idle = 0;;) {
+		duckdb_v2_data_chunk_handle chunk = NULL;
+		DUCKDB_V2_RESULT_STEP_STATUS status;
+		int64_t began = clock_mono_us();
+		if (duckdb_v2_result_step(c->result, &chunk, &status, &c->error))
+			return failed(s, c, err);
+		if (status == DUCKDB_V2_RESULT_STEP_STATUS_FINISHED)
+			return 0;
+		if (status == DUCKDB_V2_RESULT_STEP_STATUS_CANCELLED)
+			return err_set(err, -ECANCELED, "cancelled");
+		if (chunk && !c->value)
+			c->value = first_value(chunk);
+		(void)duckdb_v2_data_chunk_destroy(&chunk);
+		idle = clock_mono_us() - began < IDLE_STEP_US ? idle + 1 : 0;
+		if (idle >= IDLE_STEPS)
+			(void)nanosleep(&(struct timespec){ .tv_nsec = PAUSE_NS }, NULL);
+	}
+}
+
+int duck_call(struct duck_session *s, const char *sql, const char *text, char **ret,
+              struct err *err)
+{
+	_cleanup_(call_release) struct call c = { .parameter = text ? duckdb_create_varchar(text)
+		                                                    : NULL };
+	int rc = text && !c.parameter ? err_set(err, -EINVAL, "text is not UTF-8")
+	                              : duck_session_connect(s, err);
+	if (rc == 0)
+		rc = start(s, sql, &c, err);
+	while (rc == -EIO && duck_session_replans(s)) { /* nothing has run yet */
+		duckdb_value parameter = TAKE_PTR(c.parameter);
+		call_release(&c);
+		c = (struct call){ .parameter = parameter };
+		rc = start(s, sql, &c, err);
+	}
+	if (rc == 0)
+		rc = finish(s, &c, err);
+	if (rc < 0) {
+		log_debug("failed sql=%s", sql);
+		return rc;
+	}
+	char *value =
+		c.value && !duckdb_is_null_value(c.value) ? duckdb_get_varchar(c.value) : NULL;
+	*ret = value ? xstrdup(value) : NULL;
+	duckdb_free(value);
+	return 0;
+}
+
+int duck_value(struct duck_session *s, const char *sql, char **ret, struct err *err)
+{
+	return duck_call(s, sql, NULL, ret, err);
+}
+
+int duck_number(struct duck_session *s, const char *sql, int64_t *ret, struct err *err)
+{
+	autofree char *text = NULL;
+	int rc = duck_value(s, sql, &text, err);
+	if (rc == 0 && (!text || str_to_i64(str_of(text), ret) < 0))
+		rc = err_set(err, -EIO, "a number was wanted of: %.100s", sql);
+	return rc;
+}
+
+int duck_run(struct duck_session *s, const char *sql, struct err *err)
+{
+	autofree char *unused = NULL;
+	return duck_value(s, sql, &unused, err);
+}

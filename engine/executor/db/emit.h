@@ -1,0 +1,34 @@
+/* Inside engine/executor: all rows of a SELECT to a function, from as many threads as DuckDB runs it on.
+ *
+ * The SELECT stands inside one that calls roost_emit() for each row, so that it is planned once and its rows are never
+ * put in line for a reader: a streamed statement costs twice the planning, and for many rows more than twice the processor
+ * time. */
+#ifndef ROOST_ENGINE_EXECUTOR_DB_EMIT_H
+#define ROOST_ENGINE_EXECUTOR_DB_EMIT_H
+
+#include "engine/executor/db/db.h"
+#include "engine/executor/types/types.h"
+
+/* Once for a database, on any connection. */
+int duck_emit_register(duckdb_connection con, struct err *err);
+
+struct duck_emit {
+	/* Once, before any row, when the columns are known. */
+	int (*open)(void *arg, struct err *err);
+	/* Any thread, several at once. */
+	int (*take)(void *arg, const struct xchg_block *b, struct err *err);
+	void *arg;
+	struct duck_columns *columns; /* filled; the caller's to clear */
+	bool in_order;                /* rows come as the SELECT sorted them, on one thread */
+	/* In place of open, take and columns: the rows as a flat vector of structs. */
+	int (*take_vector)(void *arg, duckdb_vector rows, size_t n, struct err *err);
+};
+
+/* DUCK_EMIT_ODD: no row was taken, nothing was opened; its columns are to be converted or have names that a subquery cannot give. */
+enum { DUCK_EMIT_ODD = 1 };
+int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, struct err *err);
+
+/* The constant first argument of a scalar function that is being bound, for duckdb_free(); or NULL. */
+char *duck_first_argument(duckdb_bind_info info);
+
+#endif

@@ -1,0 +1,43 @@
+/* What each task takes of this process. DuckDB's threads and memory serve all tasks and tell nothing by statement, so processor
+ * time is split evenly among the tasks that ran at that moment, and a task's memory is how far that of all operators rose while it
+ * ran. Both are exact for a task that runs alone.
+ *
+ * At its limit DuckDB fails whichever statement allocates next, and the worker kills the whole process. The meter acts before both:
+ * it gives DuckDB headroom as unspillable memory nears the limit, and at the limit evicts the task that most likely holds it.
+ *
+ * Thread: safe; one of its own looks each DUCK_METER_MS while a task has run that long, and more often under memory pressure. */
+#ifndef ROOST_ENGINE_EXECUTOR_DB_METER_H
+#define ROOST_ENGINE_EXECUTOR_DB_METER_H
+
+#include "engine/executor/db/db.h"
+
+enum { DUCK_METER_MS = 100 };
+
+enum duck_gauge {
+	DUCK_OPERATORS,   /* including what they have spilled */
+	DUCK_UNSPILLABLE, /* the part of that in aggregate states and hash table directories */
+	DUCK_RESIDENT,    /* outside the block cache, including what DuckDB does not count */
+	DUCK_GAUGES
+};
+
+struct duck_usage {
+	/* The caller's: over() is called from the meter's thread, again and again, once it has had so much or is evicted. 0: no limit. */
+	int64_t cpu_limit_us;
+	void (*over)(void *arg);
+	void *arg;
+	/* To be read after duck_meter_end(). */
+	int64_t cpu_us, bytes;
+	bool evicted;
+	/* The meter's own. */
+	int64_t began_ms, least[DUCK_GAUGES];
+	struct duck_usage *next;
+};
+
+struct duck_meter;
+int duck_meter_start(struct duck *d, struct duck_meter **ret, struct err *err);
+void duck_meter_stop(struct duck_meter *m); /* NULL is fine, here and below */
+void duck_meter_begin(struct duck_meter *m, struct duck_usage *u);
+void duck_meter_end(struct duck_meter *m, struct duck_usage *u);
+unsigned duck_meter_running(struct duck_meter *m);
+
+#endif

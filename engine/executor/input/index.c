@@ -1,0 +1,66 @@
+#include "engine/executor/input/index.h"
+
+#include "engine/executor/db/db.h"
+#include "lib/data/json.h"
+
+#define GROUP "122880" /* rows: DuckDB's row groups */
+enum { RANGES_MAX = 64 };
+
+static void table_of(struct buf *sql, const char *name, const char *column)
+{
+	autofree char *table = xasprintf("index:%s", column);
+	(void)buf_addf(sql, "%s.main.", name);
+	duck_ident(sql, table);
+}
+
+int duck_index_write(struct duck_session *s, const json_t *output, const char *name,
+                     struct err *err)
+{
+	size_t i;
+	json_t *column;
+	int rc = 0;
+	json_array_foreach(json_object_get(output, "index"), i, column)
+	{
+		_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+		(void)buf_adds(&sql, "CREATE TABLE ");
+		table_of(&sql, name, json_string_value(column));
+		(void)buf_adds(&sql, " AS SELECT DISTINCT CAST(hash(CAST(");
+		duck_ident(&sql, json_string_value(column));
+		(void)buf_adds(&sql, " AS VARCHAR)) >> 32 AS UINTEGER) AS h, "
+		                     "CAST(rowid // " GROUP " AS UINTEGER) AS g FROM ");
+		(void)buf_addf(&sql, "%s.main.t WHERE ", name);
+		duck_ident(&sql, json_string_value(column));
+		(void)buf_adds(&sql, " IS NOT NULL ORDER BY h, g");
+		if (rc == 0)
+			rc = duck_run(s, buf_cstr(&sql), err);
+	}
+	return rc;
+}
+
+void duck_index_narrow(struct duck_session *s, const json_t *needles, const char *name,
+                       struct buf *sql)
+{
+	const json_t *texts = json_object_get(needles, "texts");
+	_cleanup_buf_ struct buf ask = BUF_INIT(DUCK_SQL_MAX), table = BUF_INIT(DUCK_SQL_MAX);
+	struct err ignored = ERR_INIT;
+	autofree char *found = NULL;
+	size_t i;
+	json_t *text;
+	table_of(&table, name, data_get_str(needles, "column"));
+	(void)buf_addf(&ask,
+	               "SELECT CASE WHEN count(*) = 0 THEN 'false' WHEN count(*) > %d OR "
+	               "2 * count(*) > (SELECT max(g) + 1 FROM %s) THEN '' ELSE "
+	               "string_agg('rowid >= ' || g * " GROUP
+	               " || ' AND rowid < ' || (g + 1) * " GROUP ", ' OR ') END FROM "
+	               "(SELECT DISTINCT CAST(g AS BIGINT) AS g FROM %s WHERE h IN (",
+	               RANGES_MAX, buf_cstr(&table), buf_cstr(&table));
+	json_array_foreach(texts, i, text)
+	{
+		(void)buf_adds(&ask, i ? ", CAST(hash(" : "CAST(hash(");
+		duck_literal(&ask, json_string_value(text));
+		(void)buf_adds(&ask, ") >> 32 AS UINTEGER)");
+	}
+	(void)buf_adds(&ask, "))");
+	if (duck_value(s, buf_cstr(&ask), &found, &ignored) == 0 && found && *found)
+		(void)buf_addf(sql, " WHERE (%s)", found);
+}

@@ -1,0 +1,17 @@
+/* Inside engine/executor: where in a rowset a value lies. Beside its table t a rowset has, for each indexed column, a table of hashes and
+ * the row groups that have them, in order of the hash, so that a value that is rare is found without reading the column.
+ *
+ * Thread: the task's. A rowset without such a table is read whole: older ones have none. */
+#ifndef ROOST_ENGINE_EXECUTOR_INPUT_INDEX_H
+#define ROOST_ENGINE_EXECUTOR_INPUT_INDEX_H
+
+#include "engine/executor/task/task.h"
+
+/* For each of the columns of output's "index"; name: the database that has t. */
+int duck_index_write(struct duck_session *s, const json_t *output, const char *name,
+                     struct err *err);
+/* Appends " WHERE …" that leaves out row groups which have none of the needles (exec/request.h); nothing when most have one. */
+void duck_index_narrow(struct duck_session *s, const json_t *needles, const char *name,
+                       struct buf *sql);
+
+#endif

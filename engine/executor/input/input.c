@@ -1,0 +1,420 @@
+#include "engine/executor/input/input.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "engine/executor/input/index.h"
+#include "engine/executor/lake/lake.h"
+#include "engine/executor/input/merge.h"
+#include "engine/executor/db/scan.h"
+#include "engine/executor/input/segments.h"
+#include "lib/base/str.h"
+#include "lib/data/json.h"
+
+const char *duck_file_path(const json_t *file)
+{
+	return json_is_string(file) ? json_string_value(file) : data_get_str(file, "path");
+}
+
+const json_t *duck_file_forms(const json_t *input, const json_t *file)
+{
+	const char *form = data_get_str(file, "form");
+	return form ? json_object_get(json_object_get(input, "forms"), form) : NULL;
+}
+
+/* Prepares a value for a cast to VARCHAR, where DuckDB's text differs from that of Roost's CAST. */
+static void format_as_text(struct buf *value, const json_t *from)
+{
+	static const char *const forms[][3] = { { "BOOLEAN", "CAST(", " AS TINYINT)" },
+		                                { "FLOAT", "roost_float_text(", ")" },
+		                                { "DOUBLE", "roost_double_text(", ")" },
+		                                { "TIMESTAMP", "roost_time_text(", ")" } };
+	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+		if (!str_eqs(data_str(from), forms[i][0]))
+			continue;
+		autofree char *inner = xstrdup(buf_cstr(value));
+		buf_reset(value);
+		(void)buf_addf(value, "%s%s%s", forms[i][1], inner, forms[i][2]);
+	}
+}
+
+/* Through each type that it has had, so that it is what a rewrite at each change would have made of it. */
+static void cast_through(struct buf *value, const json_t *types)
+{
+	size_t i;
+	json_t *type;
+	json_array_foreach((json_t *)(uintptr_t)types, i, type)
+	{
+		struct xchg_column c = { 0 };
+		struct err ignored = ERR_INIT;
+		if (xchg_type_parse(json_string_value(type), &c, &ignored) < 0)
+			continue;
+		if (i && c.type == XCHG_VARCHAR)
+			format_as_text(value, json_array_get(types, i - 1));
+		_cleanup_buf_ struct buf inner = *value;
+		*value = (struct buf)BUF_INIT(DUCK_SQL_MAX);
+		duck_cast(value, &c, buf_cstr(&inner));
+	}
+}
+
+static void form_value(struct buf *value, const json_t *form);
+
+/* A generated column, in a file that is older. */
+static void computed_value(struct buf *value, const json_t *form)
+{
+	_cleanup_buf_ struct buf row = BUF_INIT(DUCK_SQL_MAX);
+	bool plain = true;
+	DATA_EACH(source, json_object_get(form, "of")) {
+		_cleanup_buf_ struct buf one = BUF_INIT(DUCK_SQL_MAX);
+		plain &= data_is(source, "name", data_text(source, "as"));
+		DATA_EACH(type, json_object_get(source, "types"))
+			plain &= json_equal(type, data_get(source, "types.0"));
+		form_value(&one, source);
+		(void)buf_addf(&row, "%s%s", source_at ? ", " : "", buf_cstr(&one));
+	}
+	(void)buf_addf(value, plain ? "(%s" : "(SELECT %s", data_text(form, "sql"));
+	if (!plain)
+		(void)buf_addf(value, " FROM (SELECT %s) AS \"__row\"", buf_cstr(&row));
+	DATA_EACH(source, plain ? NULL : json_object_get(form, "of")) {
+		(void)buf_addc(value, source_at ? ',' : '(');
+		duck_ident(value, data_text(source, "as"));
+	}
+	(void)buf_adds(value, plain ? ")" : "))");
+}
+
+static void form_value(struct buf *value, const json_t *form)
+{
+	if (data_get_str(form, "name"))
+		duck_ident(value, data_text(form, "name"));
+	else if (data_get_str(form, "sql"))
+		computed_value(value, form);
+	else if (data_get_str(form, "fill"))
+		duck_literal(value, data_text(form, "fill"));
+	else
+		(void)buf_adds(value, "NULL");
+	cast_through(value, json_object_get(form, "types"));
+}
+
+void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t i,
+                     const json_t *forms)
+{
+	const json_t *form = json_array_get(forms, i);
+	_cleanup_buf_ struct buf value = BUF_INIT(DUCK_SQL_MAX);
+	if (form)
+		form_value(&value, form);
+	else
+		duck_ident(&value, columns->v[i].name);
+	const json_t *types = json_object_get(form, "types");
+	if (columns->v[i].type == XCHG_VARCHAR)
+		format_as_text(&value, json_array_get(types, json_array_size(types) - 1));
+	duck_cast(sql, &columns->v[i], buf_cstr(&value));
+}
+
+void duck_select_list(struct buf *sql, const struct duck_columns *columns, size_t n,
+                      const json_t *forms)
+{
+	(void)buf_adds(sql, "SELECT ");
+	for (size_t i = 0; i < n; i++) {
+		(void)buf_adds(sql, i ? ", " : "");
+		duck_file_value(sql, columns, i, forms);
+		(void)buf_adds(sql, " AS ");
+		duck_ident(sql, columns->v[i].name);
+	}
+}
+
+static void select_nothing(struct buf *sql, const struct duck_columns *columns)
+{
+	(void)buf_adds(sql, "SELECT ");
+	for (size_t i = 0; i < columns->n; i++) {
+		(void)buf_adds(sql, i ? ", " : "");
+		duck_cast(sql, &columns->v[i], "NULL");
+		(void)buf_adds(sql, " AS ");
+		duck_ident(sql, columns->v[i].name);
+	}
+	(void)buf_adds(sql, " WHERE false");
+}
+
+static int file_needed(const json_t *files, size_t at, struct duck_task *t, const char **ret,
+                       struct err *err)
+{
+	const char *path = duck_file_path(json_array_get(files, at));
+	if (!path)
+		return err_set(err, -EINVAL, "inputs.files.%zu: a path is needed", at);
+	struct stat st;
+	if (stat(path, &st) < 0)
+		return err_errno(err, "input file %s", path);
+	t->input_bytes += (uint64_t)st.st_size;
+	*ret = path;
+	return 0;
+}
+
+/* SELECT … FROM the table of a rowset of an older format, a DuckDB file, which stays attached as long as the task. */
+static int select_native(struct duck_task *t, const json_t *input, size_t at,
+                         const struct duck_columns *columns, struct buf *sql, struct err *err)
+{
+	const json_t *files = json_object_get(input, "files");
+	const char *path = NULL;
+	struct duck_attached *file = NULL;
+	int rc = file_needed(files, at, t, &path, err);
+	if (rc == 0)
+		rc = duck_attach_use(&t->session, path, &file, err);
+	if (rc < 0)
+		return rc;
+	vec_push(&t->attached, file);
+	const json_t *forms = duck_file_forms(input, json_array_get(files, at));
+	const json_t *needles = json_object_get(input, "needles");
+	(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
+	duck_select_list(sql, columns, columns->n, forms);
+	(void)buf_addf(sql, " FROM %s.main.t", duck_attached_name(file));
+	if (needles && !forms) /* in others the column may be another */
+		duck_index_narrow(&t->session, needles, duck_attached_name(file), sql);
+	return 0;
+}
+
+static int tablets(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                   struct buf *sql, struct err *err)
+{
+	const json_t *files = data_get(input, "files");
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++)
+		if (!duck_is_segment(json_array_get(files, i)))
+			rc = select_native(t, input, i, columns, sql, err);
+	return rc;
+}
+
+static int select_parquet(struct duck_task *t, const json_t *files, size_t at, struct buf *list,
+                          struct err *err)
+{
+	const char *path = NULL;
+	int rc = file_needed(files, at, t, &path, err);
+	if (rc < 0)
+		return rc;
+	(void)buf_adds(list, list->len ? ", " : "");
+	duck_literal(list, path);
+	return 0;
+}
+
+/* In a column's type, in one that it had, or perhaps in an input of its expression. */
+bool duck_has_largeint(const struct duck_columns *columns, const json_t *forms)
+{
+	bool any = false;
+	for (size_t i = 0; i < columns->n; i++) {
+		const json_t *form = json_array_get(forms, i);
+		any |= columns->v[i].type == XCHG_HUGEINT ||
+		       strstr(columns->v[i].inside, "HUGEINT") || json_object_get(form, "sql");
+		DATA_EACH(type, json_object_get(form, "types"))
+			any |= strstr(data_str(type).p, "HUGEINT") != NULL;
+	}
+	return any;
+}
+
+/* Those that have the columns in one form. */
+static int same_objects(struct duck_task *t, const json_t *input, const json_t *forms,
+                        const struct duck_columns *columns, struct buf *sql, struct err *err)
+{
+	const json_t *files = json_object_get(input, "files");
+	_cleanup_buf_ struct buf list = BUF_INIT(DUCK_SQL_MAX), select = BUF_INIT(DUCK_SQL_MAX);
+	duck_select_list(&select, columns, columns->n, forms);
+	bool separate = duck_has_largeint(columns, forms);
+	int rc = 0;
+	for (size_t i = 0, n = json_array_size(files); rc == 0 && i < n; i++) {
+		const json_t *file = json_array_get(files, i);
+		if (!duck_is_segment(file) && duck_file_forms(input, file) == forms)
+			rc = select_parquet(t, files, i, &list, err);
+		if (list.len == 0 || (!separate && i + 1 < n))
+			continue;
+		(void)buf_addf(sql, "%s%s FROM read_parquet([%s])", sql->len ? " UNION ALL " : "",
+		               buf_cstr(&select), buf_cstr(&list));
+		buf_reset(&list);
+	}
+	return rc;
+}
+
+/* Those that are not cached as segments. */
+static int objects(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                   struct buf *sql, struct err *err)
+{
+	const char *key;
+	json_t *forms;
+	int rc = same_objects(t, input, NULL, columns, sql, err);
+	json_object_foreach(json_object_get(input, "forms"), key, forms)
+	{
+		if (rc == 0)
+			rc = same_objects(t, input, forms, columns, sql, err);
+	}
+	return rc;
+}
+
+/* == a key once ============================================================================================== */
+typedef VEC(struct duck_piece) pieces;
+
+static void pieces_clear(pieces *all)
+{
+	for (size_t i = 0; i < all->n; i++)
+		free(all->v[i].from);
+	all->n = 0;
+}
+
+static int open_piece(struct duck_task *t, const json_t *input, size_t at, struct duck_piece *p,
+                      struct err *err)
+{
+	const json_t *files = json_object_get(input, "files"), *file = json_array_get(files, at);
+	bool parquet = strcmp(data_get_str(input, "kind"), "objects") == 0;
+	const char *path = NULL;
+	*p = (struct duck_piece){ .forms = duck_file_forms(input, file),
+		                  .deletes = data_get_bool(file, "deletes", false) };
+	int rc = file_needed(files, at, t, &path, err);
+	if (rc < 0)
+		return rc;
+	if (duck_is_segment(file)) {
+		struct scan_source *source = NULL;
+		rc = duck_segment_open(t, path, &source, err);
+		p->from = rc < 0 ? NULL : duck_source_table(source);
+		return rc;
+	}
+	if (parquet) {
+		_cleanup_buf_ struct buf from = BUF_INIT(DUCK_SQL_MAX);
+		(void)buf_adds(&from, "read_parquet(");
+		duck_literal(&from, path);
+		(void)buf_addc(&from, ')');
+		p->from = buf_take(&from);
+		return 0;
+	}
+	struct duck_attached *attached = NULL;
+	rc = duck_attach_use(&t->session, path, &attached, err);
+	if (rc < 0)
+		return rc;
+	vec_push(&t->attached, attached);
+	p->from = xasprintf("%s.main.t", duck_attached_name(attached));
+	return 0;
+}
+
+/* Files of one tablet stand together, oldest first. */
+static int merged(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                  struct buf *sql, struct err *err)
+{
+	const json_t *files = json_object_get(input, "files");
+	const json_t *merge = json_object_get(input, "merge");
+	size_t n = json_array_size(files);
+	pieces all = { 0 };
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		int64_t group = data_get_int(json_array_get(files, i), "group", 0);
+		rc = open_piece(t, input, i, vec_more(&all), err);
+		if (rc < 0 ||
+		    (i + 1 < n && data_get_int(json_array_get(files, i + 1), "group", 0) == group))
+			continue;
+		(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
+		duck_merge_read(sql, columns, merge, all.v, all.n);
+		pieces_clear(&all);
+	}
+	pieces_clear(&all);
+	vec_free(&all);
+	return rc;
+}
+
+static int exchange(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                    struct buf *sql, struct err *err)
+{
+	const json_t *files = data_get(input, "files");
+	if (json_array_size(files) == 0)
+		return 0;
+	autofree struct xchg_column *types = xcalloc(columns->n, sizeof(*types));
+	char token[DUCK_TOKEN_LEN + 1];
+	uint64_t rows = 0, bytes = 0;
+	int rc = duck_scan_add(files, columns, types, token, &rows, &bytes, err);
+	if (rc < 0)
+		return rc;
+	vec_push(&t->tokens, xstrdup(token));
+	t->input_bytes += bytes;
+	duck_select_list(sql, columns, columns->n, NULL);
+	(void)buf_addf(sql, " FROM roost_exchange('%s')", token);
+	return 0;
+}
+
+/* The worker has fetched the rows of a JDBC table, with instants in UTC. */
+static int fetched(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                   struct buf *sql, struct err *err)
+{
+	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX);
+	int rc = exchange(t, input, columns, &rows, err);
+	if (rc < 0 || !rows.len)
+		return rc;
+	DATA_EACH(f, data_get(input, "lake.fields")) {
+		autofree char *name = duck_quoted(data_text(f, "name"), '"');
+		autofree char *value = duck_lake_zoned(
+			name,
+			data_is(f, "stored", "TIMESTAMPTZ") ? data_get(input, "lake.zone") : NULL,
+			false);
+		(void)buf_addf(sql, "%s%s AS %s", f_at ? ", " : "SELECT ", value, name);
+	}
+	(void)buf_addf(sql, " FROM (%s)", rows.p);
+	return 0;
+}
+
+static bool is_direct(const struct duck_input *in, const struct duck_columns *columns)
+{
+	bool nested = false; /* in an exchange, text that is still to be parsed */
+	for (size_t i = 0; i < columns->n; i++)
+		nested |= columns->v[i].type == XCHG_NESTED;
+	return in->source || (in->token && !nested);
+}
+
+/* Rowsets or objects of a table. */
+static int stored(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                  struct buf *sql, struct scan_source **ret_whole, struct err *err)
+{
+	const json_t *merge = json_object_get(input, "merge");
+	int64_t seen = data_get_int(merge, "seen", 0);
+	if (merge && (seen < 1 || (size_t)seen > columns->n || !data_get_str(merge, "keys.0")))
+		return err_set(err, -EINVAL, "inputs.merge: seen and keys are needed");
+	if (merge && !duck_segments_can_merge(input, columns))
+		return merged(t, input, columns, sql, err);
+	int rc = duck_segments_select(t, input, columns, sql, ret_whole, err);
+	if (rc < 0 || merge || *ret_whole)
+		return rc;
+	return (data_is(input, "kind", "tablets") ? tablets : objects)(t, input, columns, sql, err);
+}
+
+int duck_input(struct duck_task *t, const json_t *input, struct err *err)
+{
+	const char *name = data_get_str(input, "name"), *kind = data_get_str(input, "kind");
+	if (!name || !kind)
+		return err_set(err, -EINVAL, "inputs: name and kind are needed");
+	_cleanup_columns_ struct duck_columns columns = { 0 };
+	int rc = duck_columns_parse(data_get(input, "columns"), &columns, err);
+	if (rc < 0)
+		return err_wrap(err, "input %s", name);
+	if (strcmp(kind, "file") == 0)
+		return duck_input_file(t, input, &columns, err);
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	struct scan_source *whole = NULL;
+	if (strcmp(kind, "tablets") == 0 || strcmp(kind, "objects") == 0)
+		rc = stored(t, input, &columns, &sql, &whole, err);
+	else if (strcmp(kind, "exchange") == 0)
+		rc = exchange(t, input, &columns, &sql, err);
+	else if (data_get(input, "lake.jdbc"))
+		rc = fetched(t, input, &columns, &sql, err);
+	else if (strcmp(kind, "lake") == 0 && duck_lake_is_plain(input, &columns))
+		rc = duck_segments_select(t, input, &columns, &sql, &whole, err);
+	else if (strcmp(kind, "lake") == 0)
+		rc = duck_lake_input(t, input, &columns, &sql, err);
+	else
+		rc = err_set(err, -EINVAL,
+		             "input %s: kind %s is not tablets, objects, exchange or file", name,
+		             kind);
+	if (rc < 0)
+		return rc;
+	const char *token =
+		sql.len && strcmp(kind, "exchange") == 0 ? t->tokens.v[t->tokens.n - 1] : NULL;
+	if (sql.len == 0)
+		select_nothing(&sql, &columns);
+	if (sql.overflow)
+		return err_set(err, -E2BIG, "input %s is too large", name);
+	duck_task_input(t, name, buf_cstr(&sql));
+	struct duck_input *in = &t->inputs.v[t->inputs.n - 1];
+	in->source = whole;
+	in->token = token;
+	in->direct = is_direct(in, &columns);
+	return 0;
+}

@@ -1,0 +1,27 @@
+/* Inside engine/executor: the inputs of a task become tables with the names that its fragment uses.
+ *
+ * Thread: the task's. */
+#ifndef ROOST_ENGINE_DUCK_INPUT_H
+#define ROOST_ENGINE_DUCK_INPUT_H
+
+#include "engine/executor/task/task.h"
+
+int duck_input(struct duck_task *t, const json_t *input, struct err *err);
+/* A file of an input: a text, or an object with its path; and rpc.h's FORMs of its columns, or NULL. */
+const char *duck_file_path(const json_t *file);
+const json_t *duck_file_forms(const json_t *input, const json_t *file);
+/* Column i of a file that has these forms, as the input has it. */
+void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t i,
+                     const json_t *forms);
+/* After the inputs: a fragment that wants the first rows of a large one is told where they end. */
+int duck_top(struct duck_task *t, struct err *err);
+/* kind "file": see load.h. */
+int duck_input_file(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                    struct err *err);
+/* SELECT CAST("name" AS type) AS "name", … of the first n columns. */
+void duck_select_list(struct buf *sql, const struct duck_columns *columns, size_t n,
+                      const json_t *forms);
+/* Such objects are read one by one: before format 12 LARGEINT was stored as DOUBLE, and a list of files takes the types of its first. */
+bool duck_has_largeint(const struct duck_columns *columns, const json_t *forms);
+
+#endif

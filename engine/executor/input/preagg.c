@@ -1,0 +1,195 @@
+#include "engine/executor/input/preagg.h"
+
+#include <errno.h>
+
+#include "engine/common/exec/preagg.h"
+#include "engine/executor/preagg/preagg.h"
+#include "engine/executor/db/emit.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+
+struct scanned {
+	struct preagg *preagg;
+	const json_t *json;
+	uint64_t rows, groups;
+	int64_t us;
+};
+
+struct duck_preagg {
+	const json_t *inputs;
+	VEC(struct scanned) scans;
+	struct err why; /* it gave up */
+};
+
+static struct duck_input *input_named(const struct duck_task *t, const char *name)
+{
+	for (size_t i = 0; i < t->inputs.n; i++)
+		if (strcmp(t->inputs.v[i].name, name) == 0)
+			return &t->inputs.v[i];
+	return NULL;
+}
+
+static void add_entry(struct buf *with, const char *name, const char *table)
+{
+	(void)buf_adds(with, with->len ? ", " : "WITH ");
+	duck_ident(with, name);
+	(void)buf_addf(with, " AS NOT MATERIALIZED (FROM %s)", table);
+}
+
+static int open_reader(void *arg, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return 0;
+}
+
+static int select_key(void *arg, const json_t *key, const char *table, struct preagg_reader *reader,
+                      struct err *err)
+{
+	struct duck_task *t = arg;
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	struct duck_emit emit = { .open = open_reader,
+		                  .take = reader->take,
+		                  .arg = reader->arg,
+		                  .columns = &reader->columns };
+	add_entry(&sql, PREAGG_DICTIONARY, table);
+	(void)buf_addf(&sql, " SELECT * FROM (%s\n)", data_text(key, "sql"));
+	int rc = sql.overflow ? DUCK_EMIT_ODD : duck_emit(&t->session, sql.p, &emit, err);
+	return rc == DUCK_EMIT_ODD ? err_set(err, -EINVAL, "an attribute is not supported") : rc;
+}
+
+/* A path identifies a segment's bytes. */
+static char *identify_inputs(void *arg, const json_t *key)
+{
+	const struct duck_task *t = arg;
+	const json_t *names = json_object_get(key, "inputs");
+	_cleanup_json_ json_t *all = json_array();
+	DATA_EACH(name, names) {
+		const struct duck_input *in = input_named(t, data_str(name).p);
+		if (!in || !in->source)
+			return NULL;
+		json_t *input =
+			json_copy(json_array_get(t->preagg->inputs, (size_t)(in - t->inputs.v)));
+		(void)json_object_del(input, "hints");
+		json_array_append_new(all, input);
+	}
+	return names ? data_json_text(all) : NULL;
+}
+
+static int run_scan(struct duck_task *t, const json_t *json, struct buf *with, struct err *err)
+{
+	const struct duck_input *in = input_named(t, data_text(json, "input"));
+	const struct duck *d = t->session.duck;
+	struct scanned one = { .json = json, .us = -clock_mono_us() };
+	const struct preagg_job job = { json,
+		                        in->source,
+		                        in->source->threads ? in->source->threads
+		                                            : (unsigned)d->threads,
+		                        d->memory_limit,
+		                        select_key,
+		                        identify_inputs,
+		                        t };
+	int rc = preagg_run(&job, &one.preagg, err);
+	if (rc < 0)
+		return rc;
+	one.us += clock_mono_us();
+	struct preagg_table *result = preagg_result(one.preagg);
+	autofree char *table = result ? preagg_table_open(result) : NULL;
+	one.rows = in->source->estimate + in->source->counters[SCAN_ROWS_TOP];
+	one.groups = result ? result->rows : in->source->estimate;
+	vec_push(&t->preagg->scans, one);
+	if (table)
+		add_entry(with, data_text(json, "name"), table);
+	return 0;
+}
+
+static void free_scans(struct duck_preagg *p)
+{
+	for (size_t i = 0; i < p->scans.n; i++)
+		preagg_free(p->scans.v[i].preagg);
+	vec_free(&p->scans);
+}
+
+static int run_scans(struct duck_task *t, const json_t *hint, struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	int rc = 0;
+	t->is_direct = true;
+	DATA_EACH(json, json_object_get(hint, "scans"))
+		rc = rc < 0 ? rc : run_scan(t, json, &sql, err);
+	if (rc < 0)
+		return rc;
+	if (buf_addf(&sql, " SELECT * FROM (%s\n)", data_text(hint, "sql")) < 0)
+		return err_set(err, -E2BIG, "the statement is too large");
+	t->fragment = buf_take(&sql);
+	t->is_query = true;
+	t->order = data_is(hint, "order", "none")     ? DUCK_UNSORTED
+	           : data_is(hint, "order", "sorted") ? DUCK_SORTED
+	                                              : DUCK_PERHAPS_SORTED;
+	return 0;
+}
+
+enum duck_preagg_outcome duck_preagg(struct duck_task *t, const json_t *inputs)
+{
+	const json_t *hint = NULL;
+	DATA_EACH(input, inputs)
+		hint = hint ? hint : data_get(input, "hints.preagg");
+	if (!hint)
+		return DUCK_PREAGG_UNUSED;
+	t->preagg = xcalloc(1, sizeof(*t->preagg));
+	t->preagg->inputs = inputs;
+	DATA_EACH(json, json_object_get(hint, "scans")) {
+		const struct duck_input *in = input_named(t, data_text(json, "input"));
+		if (in && in->source)
+			continue;
+		if (in && !data_get(json_array_get(inputs, (size_t)(in - t->inputs.v)), "files.0"))
+			return DUCK_PREAGG_UNUSED; /* no rows */
+		(void)err_set(&t->preagg->why, -EINVAL, "its files are not segments of one schema");
+		return DUCK_PREAGG_UNUSED;
+	}
+	if (run_scans(t, hint, &t->preagg->why) == 0)
+		return DUCK_PREAGG_DONE;
+	free_scans(t->preagg);
+	return DUCK_PREAGG_GAVE_UP;
+}
+
+void duck_preagg_operators(const struct duck_task *t, json_t *operators)
+{
+	for (size_t i = 0; operators && t->preagg && i < t->preagg->scans.n; i++) {
+		const struct scanned *s = &t->preagg->scans.v[i];
+		_cleanup_buf_ struct buf detail = BUF_INIT(4096);
+		(void)buf_adds(&detail, data_text(s->json, "input"));
+		DATA_EACH(key, json_object_get(s->json, "keys"))
+			(void)buf_addf(&detail, "%s%s", key_at ? ", " : " BY ",
+			               json_object_get(key, "step") ? "a condition"
+			                                            : data_text(key, "column"));
+		json_array_append_new(
+			operators,
+			json_pack("{s:i, s:s, s:o, s:I, s:I}", "depth", 1, "name",
+		                  preagg_result(s->preagg) ? "SCAN_AGGREGATE" : "SCAN_FIRST_ROWS",
+		                  "detail", data_json_string(buf_cstr(&detail), ""), "rows",
+		                  (json_int_t)s->groups, "time_us", (json_int_t)s->us));
+	}
+}
+
+json_t *duck_preagg_stats(const struct duck_task *t)
+{
+	json_int_t rows = 0, groups = 0;
+	if (!t->preagg || (!t->preagg->scans.n && !t->preagg->why.code))
+		return NULL;
+	if (!t->preagg->scans.n)
+		return json_pack("{s:o}", "why",
+		                 data_json_string(t->preagg->why.msg, "a lookup failed"));
+	for (size_t i = 0; i < t->preagg->scans.n; i++) {
+		rows += (json_int_t)t->preagg->scans.v[i].rows;
+		groups += (json_int_t)t->preagg->scans.v[i].groups;
+	}
+	return json_pack("{s:I, s:I}", "rows", rows, "groups", groups);
+}
+
+void duck_preagg_close(struct duck_task *t)
+{
+	if (t->preagg)
+		free_scans(t->preagg);
+	free(TAKE_PTR(t->preagg));
+}

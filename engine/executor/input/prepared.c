@@ -1,0 +1,264 @@
+#include "engine/executor/input/prepared.h"
+
+#include <string.h>
+
+#include "engine/executor/input/segments.h"
+#include "lib/base/str.h"
+#include "lib/data/json.h"
+
+struct duck_statement {
+	char *sql;                  /* as the request has it */
+	uint64_t hash;              /* of that and of the source */
+	struct scan_source *source; /* of the task that prepared it */
+	duckdb_connection con;
+	duckdb_prepared_statement prepared; /* NULL: it cannot be, and is not tried again */
+	duckdb_type types[DUCK_READY_VALUES];
+	size_t n;
+	bool busy;
+	uint64_t used;
+};
+
+struct duck_ready {
+	pthread_mutex_t lock;
+	VEC(struct duck_statement *) all;
+	uint64_t clock;
+};
+
+static void statement_free(struct duck_statement *s)
+{
+	duckdb_destroy_prepare(&s->prepared);
+	duck_disconnect(&s->con);
+	if (s->source)
+		scan_source_release(s->source);
+	free(s->sql);
+	free(s);
+}
+
+struct duck_ready *duck_ready_new(void)
+{
+	struct duck_ready *r = xcalloc(1, sizeof(*r));
+	(void)pthread_mutex_init(&r->lock, NULL);
+	return r;
+}
+
+void duck_ready_free(struct duck_ready *r)
+{
+	if (!r)
+		return;
+	for (size_t i = 0; i < r->all.n; i++)
+		statement_free(r->all.v[i]);
+	vec_free(&r->all);
+	(void)pthread_mutex_destroy(&r->lock);
+	free(r);
+}
+
+static struct duck_statement *take_out(struct duck_ready *r, size_t at)
+{
+	struct duck_statement *s = r->all.v[at];
+	r->all.v[at] = r->all.v[--r->all.n];
+	return s;
+}
+
+size_t duck_ready_count(struct duck_ready *r)
+{
+	(void)pthread_mutex_lock(&r->lock);
+	size_t n = r->all.n;
+	(void)pthread_mutex_unlock(&r->lock);
+	return n;
+}
+
+/* == making ================================================================================================== */
+static bool without_optimizer(duckdb_connection con)
+{
+	duckdb_result result;
+	bool good =
+		duckdb_query(con, "SET SESSION enable_optimizer = false", &result) == DuckDBSuccess;
+	duckdb_destroy_result(&result);
+	return good;
+}
+
+static void prepare(struct duck *d, struct duck_statement *s, const char *sql)
+{
+	bool good = sql && duck_connect(d, &s->con, NULL) == 0 && without_optimizer(s->con) &&
+	            duckdb_prepare(s->con, sql, &s->prepared) == DuckDBSuccess;
+	s->n = good ? duckdb_nparams(s->prepared) : 0;
+	good = good && s->n <= DUCK_READY_VALUES &&
+	       duckdb_prepared_statement_type(s->prepared) == DUCKDB_STATEMENT_TYPE_SELECT;
+	for (size_t i = 0; good && i < s->n; i++)
+		s->types[i] = duckdb_param_type(s->prepared, i + 1);
+	if (good)
+		return;
+	duckdb_destroy_prepare(&s->prepared);
+	duck_disconnect(&s->con);
+}
+
+/* == turns =================================================================================================== */
+/* One that nobody uses; NULL: none. *ret_odd: such a statement cannot be prepared. */
+static struct duck_statement *find(struct duck_ready *r, const char *sql, uint64_t hash,
+                                   bool *ret_odd)
+{
+	for (size_t i = 0; i < r->all.n; i++) {
+		struct duck_statement *s = r->all.v[i];
+		if (s->hash != hash || s->busy || strcmp(s->sql, sql) != 0)
+			continue;
+		*ret_odd = !s->prepared;
+		s->used = ++r->clock;
+		return s;
+	}
+	return NULL;
+}
+
+/* Makes room for one more: false when all are in use. */
+static bool make_room(struct duck_ready *r)
+{
+	size_t oldest = r->all.n;
+	if (r->all.n < DUCK_READY_MAX)
+		return true;
+	for (size_t i = 0; i < r->all.n; i++)
+		if (!r->all.v[i]->busy &&
+		    (oldest == r->all.n || r->all.v[i]->used < r->all.v[oldest]->used))
+			oldest = i;
+	if (oldest == r->all.n)
+		return false;
+	statement_free(take_out(r, oldest));
+	return true;
+}
+
+/* Equal for sources that give the same rows and columns. */
+static uint64_t source_hash(const struct scan_source *s)
+{
+	uint64_t hash = s->filters.n;
+	for (size_t i = 0; i < s->parts.n; i++)
+		hash = segment_hash_int((int64_t)hash) + s->parts.v[i].file->id +
+		       (s->parts.v[i].deletes != NULL);
+	for (size_t i = 0; i < s->columns.n; i++)
+		hash = segment_hash_int((int64_t)hash) +
+		       segment_hash_bytes(str_of(s->columns.v[i].name));
+	return hash;
+}
+
+/* A statement for the caller alone; NULL: none. *ret_made: the caller is to prepare it. */
+static struct duck_statement *acquire(struct duck_ready *r, const char *sql, uint64_t hash,
+                                      bool *ret_made)
+{
+	bool odd = false;
+	(void)pthread_mutex_lock(&r->lock);
+	struct duck_statement *s = find(r, sql, hash, &odd);
+	*ret_made = !s && make_room(r);
+	if (*ret_made) {
+		s = xcalloc(1, sizeof(*s));
+		*s = (struct duck_statement){ .sql = xstrdup(sql),
+			                      .hash = hash,
+			                      .used = ++r->clock };
+		vec_push(&r->all, s);
+	}
+	if (s && !odd)
+		s->busy = true;
+	(void)pthread_mutex_unlock(&r->lock);
+	return odd ? NULL : s;
+}
+
+static void release(struct duck_ready *r, struct duck_statement *s)
+{
+	(void)pthread_mutex_lock(&r->lock);
+	s->busy = false;
+	(void)pthread_mutex_unlock(&r->lock);
+}
+
+static bool take_kept(struct duck_task *t, struct scan_source *source, int rows)
+{
+	const char *sql = data_get_str(t->kept, "sql");
+	bool made = false;
+	if (!sql || !source || !t->is_direct || source->rows > DUCK_READY_ROWS ||
+	    source->parts.n > DUCK_READY_FILES)
+		return false;
+	struct duck_statement *s = t->statement = acquire(
+		t->session.duck->ready, sql, str_hash(str_of(sql), 0) ^ source_hash(source), &made);
+	if (made) {
+		/* A limit costs, and a plain SELECT gives no more rows than it reads. */
+		autofree char *fragment =
+			duck_fragment_limited(t, sql, source->rows < (uint64_t)rows ? 0 : rows);
+		/* The source outlives the task, whose own plan must add no filter to it. */
+		source->cancelled = NULL;
+		source->readers++;
+		s->source = scan_source_find(source->token);
+		prepare(t->session.duck, s, fragment);
+	}
+	return s != NULL;
+}
+
+void duck_ready_give(struct duck_task *t)
+{
+	if (t->statement)
+		release(t->session.duck->ready, TAKE_PTR(t->statement));
+}
+
+/* == running ================================================================================================= */
+static bool bind_integer(duckdb_prepared_statement p, idx_t at, duckdb_type type, int64_t n)
+{
+	switch (type) {
+	case DUCKDB_TYPE_TINYINT:
+		return n >= INT8_MIN && n <= INT8_MAX && !duckdb_bind_int8(p, at, (int8_t)n);
+	case DUCKDB_TYPE_SMALLINT:
+		return n >= INT16_MIN && n <= INT16_MAX && !duckdb_bind_int16(p, at, (int16_t)n);
+	case DUCKDB_TYPE_INTEGER:
+		return n >= INT32_MIN && n <= INT32_MAX && !duckdb_bind_int32(p, at, (int32_t)n);
+	case DUCKDB_TYPE_BIGINT:
+		return !duckdb_bind_int64(p, at, n);
+	default:
+		return false;
+	}
+}
+
+/* Only where the value is of the kind that it is compared with: a literal of another kind would be compared by other rules than
+ * a parameter. */
+static bool bind_all(const struct duck_statement *s, const json_t *values)
+{
+	bool good = s->prepared && json_array_size(values) == s->n;
+	for (size_t i = 0; good && i < s->n; i++) {
+		const json_t *v = json_array_get(values, i);
+		if (json_is_integer(v))
+			good = bind_integer(s->prepared, i + 1, s->types[i], json_integer_value(v));
+		else
+			good = json_is_string(v) && s->types[i] == DUCKDB_TYPE_VARCHAR &&
+			       !duckdb_bind_varchar_length(s->prepared, i + 1, json_string_value(v),
+			                                   json_string_length(v));
+	}
+	return good;
+}
+
+bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret)
+{
+	if (t->inputs.n != 1 || !take_kept(t, t->inputs.v->source, rows))
+		return false;
+	const struct duck_statement *s = t->statement;
+	if (!bind_all(s, json_object_get(t->kept, "values")))
+		return false;
+	atomic_store(&t->session.other, s->con); /* from here on a cancel reaches it */
+	if (!atomic_load(&t->session.cancelled) &&
+	    duckdb_execute_prepared(s->prepared, ret) == DuckDBSuccess)
+		return true;
+	duckdb_destroy_result(ret);
+	return false;
+}
+
+char *duck_ready_call(struct duck *d, const char *sql, struct str text)
+{
+	bool made = false;
+	struct duck_statement *s =
+		text.len > DUCK_READY_BYTES ? NULL : acquire(d->ready, sql, 0, &made);
+	duckdb_result result = { 0 };
+	char *value = NULL;
+	if (!s)
+		return NULL;
+	if (made)
+		prepare(d, s, sql);
+	if (s->prepared && !duckdb_bind_varchar_length(s->prepared, 1, text.p, text.len) &&
+	    !duckdb_execute_prepared(s->prepared, &result))
+		value = duckdb_value_varchar(&result, 0, 0);
+	char *copy = value ? xstrdup(value) : NULL;
+	duckdb_free(value);
+	duckdb_destroy_result(&result);
+	release(d->ready, s);
+	return copy;
+}

@@ -1,0 +1,310 @@
+/* An input's segments become one source for each schema that they were written with; SQL above it applies the schema changes. */
+#include <errno.h>
+
+#include "engine/executor/input/input.h"
+#include "engine/executor/input/live_rows.h"
+#include "engine/executor/input/merge.h"
+#include "engine/executor/db/meter.h"
+#include "engine/executor/input/segments.h"
+#include "engine/executor/scan/deletes.h"
+#include "engine/executor/scan/function.h"
+#include "lib/data/json.h"
+
+struct branch {
+	const json_t *forms;
+	bool aggregated; /* its keys may occur in several segments */
+	struct scan_source *source;
+};
+
+struct reading {
+	struct duck_task *task;
+	const json_t *input, *files, *merge;
+	const struct duck_columns *columns;
+	size_t seen; /* of the columns, by the fragment */
+	bool drops_deletes;
+	VEC(struct scan_part) parts; /* the version is the position in files */
+	VEC(struct branch) branches;
+};
+
+static void reading_clear(struct reading *r)
+{
+	for (size_t i = 0; i < r->parts.n; i++)
+		scan_part_release(&r->parts.v[i]);
+	vec_free(&r->parts);
+	vec_free(&r->branches);
+}
+
+bool duck_is_segment(const json_t *file)
+{
+	return json_is_true(json_object_get(file, "native")) ||
+	       str_ends(str_of(duck_file_path(file)), SEGMENT_SUFFIX);
+}
+
+/* The file itself, or the segment with its keys; NULL: neither. */
+static const char *segment_of(const json_t *file)
+{
+	return duck_is_segment(file) ? duck_file_path(file) : data_get_str(file, "keys");
+}
+
+char *duck_source_table(const struct scan_source *s)
+{
+	return xasprintf(SCAN_FUNCTION "('%s')", s->token);
+}
+
+static bool is_unchanged(const json_t *form, const json_t *column)
+{
+	bool same = data_is(form, "name", data_text(column, "name"));
+	DATA_EACH(type, json_object_get(form, "types"))
+		same &= json_equal(type, json_object_get(column, "type"));
+	return same;
+}
+
+bool duck_segments_can_merge(const json_t *input, const struct duck_columns *columns)
+{
+	const char *schema;
+	json_t *forms;
+	DATA_EACH(file, json_object_get(input, "files"))
+		if (!segment_of(file))
+			return false;
+	json_object_foreach(json_object_get(input, "forms"), schema, forms)
+	{
+		DATA_EACH(key, data_get(input, "merge.keys")) {
+			size_t at = duck_columns_find(columns, data_str(key).p);
+			if (!is_unchanged(json_array_get(forms, at),
+			                  json_array_get(json_object_get(input, "columns"), at)))
+				return false;
+		}
+	}
+	return true;
+}
+
+static int open_part(struct duck_task *t, const char *path, struct scan_part *part, struct err *err)
+{
+	int rc = path ? scan_cache_open(path, &part->file, err)
+	              : err_set(err, -EINVAL, "inputs.files: a path is needed");
+	if (rc < 0)
+		return rc == -EBADMSG ? (err->code = -EIO)
+		                      : rc; /* -EBADMSG would report a lost exchange input */
+	t->input_bytes += part->file->segment->bytes;
+	t->input_rows += part->file->segment->rows;
+	if (!part->file->long_values || t->long_values)
+		return 0;
+	/* Filters and joins would collect the scan's small chunks into full ones. */
+	t->long_values = true;
+	rc = duck_run(&t->session, "SET SESSION debug_enable_caching_operators = false", err);
+	if (rc < 0)
+		scan_part_release(part);
+	return rc;
+}
+
+static struct scan_source *new_source(struct duck_task *t)
+{
+	struct scan_source *s = scan_source_new();
+	unsigned tasks = duck_meter_running(t->session.duck->meter);
+	s->threads = tasks > 1 ? ((unsigned)t->session.duck->threads + tasks - 1) / tasks : 0;
+	s->once = t->reads_once;
+	s->cancelled = &t->session.cancelled;
+	vec_push(&t->sources, s);
+	return s;
+}
+
+int duck_segment_open(struct duck_task *t, const char *path, struct scan_source **ret,
+                      struct err *err)
+{
+	_cleanup_(scan_part_release) struct scan_part part = { 0 };
+	int rc = open_part(t, path, &part, err);
+	if (rc < 0)
+		return rc;
+	const struct segment *segment = part.file->segment;
+	*ret = new_source(t);
+	for (size_t i = 0; rc == 0 && i < segment->n_columns; i++)
+		rc = scan_source_add_column(*ret, segment->columns[i].name,
+		                            segment->columns[i].type, err);
+	return rc < 0 ? rc : scan_source_add_part(*ret, &part, err);
+}
+
+/* With the type that the file has. */
+static int add_stored(struct scan_source *s, const struct scan_file *file, const char *name,
+                      struct err *err)
+{
+	int at = segment_find(file->segment, name);
+	if (scan_source_column(s, name) < s->columns.n)
+		return 0;
+	if (at < 0 && strcmp(name, SCAN_OP) != 0)
+		return err_set(err, -EIO, "segment %s has no column '%s'", file->path, name);
+	return scan_source_add_column(s, name, at < 0 ? "TINYINT" : file->segment->columns[at].type,
+	                              err);
+}
+
+static int add_form(struct scan_source *s, const struct scan_file *file, const json_t *form,
+                    struct err *err)
+{
+	int rc = data_get_str(form, "name") ? add_stored(s, file, data_text(form, "name"), err) : 0;
+	DATA_EACH(argument, json_object_get(form, "of"))
+		rc = rc < 0 ? rc : add_form(s, file, argument, err);
+	return rc;
+}
+
+static int open_branch(struct reading *r, struct branch *b, const struct scan_file *file,
+                       struct err *err)
+{
+	struct scan_source *s = b->source = new_source(r->task);
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < (b->aggregated ? r->columns->n : r->seen); i++)
+		rc = b->forms ? add_form(s, file, json_array_get(b->forms, i), err)
+		              : add_stored(s, file, r->columns->v[i].name, err);
+	if (rc == 0 && (b->aggregated || !s->columns.n))
+		rc = scan_source_add_column(s, SCAN_VERSION, "BIGINT", err);
+	if (rc < 0 || !r->drops_deletes)
+		return rc;
+	vec_push(&s->filters, scan_predicate_new(SCAN_RANGE, scan_source_column(s, SCAN_OP)));
+	return add_stored(s, file, SCAN_OP, err);
+}
+
+static int assign_parts(struct reading *r, struct err *err)
+{
+	bool aggregates = json_object_get(r->merge, "how"),
+	     changed = json_object_get(r->input, "forms");
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < r->parts.n; i++) {
+		struct scan_part *p = &r->parts.v[i];
+		struct branch want = {
+			.forms = changed ? duck_file_forms(
+						   r->input,
+						   json_array_get(r->files, (size_t)p->version))
+			                 : NULL
+		};
+		want.aggregated =
+			aggregates && ((i && scan_parts_share_keys(p, p - 1)) ||
+		                       (i + 1 < r->parts.n && scan_parts_share_keys(p, p + 1)));
+		size_t at = 0;
+		while (at < r->branches.n && (r->branches.v[at].forms != want.forms ||
+		                              r->branches.v[at].aggregated != want.aggregated))
+			at++;
+		if (at == r->branches.n) {
+			rc = open_branch(r, &want, p->file, err);
+			vec_push(&r->branches, want);
+		}
+		if (rc == 0)
+			rc = scan_source_add_part(r->branches.v[at].source, p, err);
+	}
+	return rc;
+}
+
+static int resolve_keys(struct reading *r, struct err *err)
+{
+	const json_t *names = json_object_get(r->merge, "keys");
+	autofree const char **keys = xcalloc(json_array_size(names), sizeof(*keys));
+	DATA_EACH(name, names)
+		keys[name_at] = data_str(name).p;
+	const struct scan_delete_job job = { keys, json_array_size(names),
+		                             (unsigned)r->task->session.duck->threads,
+		                             &r->task->session.cancelled };
+	scan_parts_sort(r->parts.v, r->parts.n);
+	r->drops_deletes &= !data_get_bool(r->merge, "keep", false);
+	return json_object_get(r->merge, "how")
+	               ? 0
+	               : scan_deletes_attach(&job, r->parts.v, r->parts.n, err);
+}
+
+/* Takes out the parts that hold only the keys of an object, and selects from those objects. */
+static void select_objects(struct reading *r, struct buf *sql)
+{
+	struct scan_source *keys = NULL;
+	size_t n = 0;
+	for (size_t i = 0; i < r->parts.n; i++) {
+		const struct scan_part p = r->parts.v[i];
+		if (!json_object_get(json_array_get(r->files, (size_t)p.version), "keys")) {
+			r->parts.v[n++] = p;
+			continue;
+		}
+		keys = keys ? keys : new_source(r->task);
+		vec_push(&keys->parts, p);
+	}
+	r->parts.n = n;
+	if (keys)
+		duck_live_rows_select(keys, r->files, r->columns, r->seen, sql);
+}
+
+static struct scan_source *whole_source(const struct reading *r)
+{
+	const struct branch *b = r->branches.v;
+	if (r->branches.n != 1 || b->forms || b->aggregated ||
+	    r->parts.n != json_array_size(r->files) || b->source->columns.n < r->seen)
+		return NULL;
+	for (size_t i = 0; i < r->seen; i++) {
+		_cleanup_buf_ struct buf type = BUF_INIT(XCHG_INSIDE_MAX);
+		(void)xchg_type_name(&r->columns->v[i], &type);
+		if (strcmp(buf_cstr(&type), b->source->columns.v[i].type_name) != 0)
+			return NULL;
+	}
+	return b->source;
+}
+
+static void write_select(const struct reading *r, bool whole, struct buf *sql)
+{
+	VEC(struct duck_piece) pieces = { 0 };
+	for (size_t k = 0; k < r->branches.n; k++) {
+		const struct branch *b = &r->branches.v[k];
+		autofree char *table = duck_source_table(b->source);
+		if (b->aggregated) {
+			vec_push(&pieces, (struct duck_piece){ .from = TAKE_PTR(table),
+			                                       .forms = b->forms,
+			                                       .versioned = true });
+			continue;
+		}
+		(void)buf_adds(sql, sql->len ? " UNION ALL SELECT " : "SELECT ");
+		for (size_t i = 0; i < r->seen; i++) {
+			(void)buf_adds(sql, i ? ", " : "");
+			if (!whole) {
+				duck_file_value(sql, r->columns, i, b->forms);
+				(void)buf_adds(sql, " AS ");
+			}
+			duck_ident(sql, r->columns->v[i].name);
+		}
+		(void)buf_addf(sql, " FROM %s", table);
+	}
+	if (pieces.n) {
+		(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
+		duck_merge_read(sql, r->columns, r->merge, pieces.v, pieces.n);
+	}
+	for (size_t i = 0; i < pieces.n; i++)
+		free(pieces.v[i].from);
+	vec_free(&pieces);
+}
+
+int duck_segments_select(struct duck_task *t, const json_t *input,
+                         const struct duck_columns *columns, struct buf *sql,
+                         struct scan_source **ret_whole, struct err *err)
+{
+	_cleanup_(reading_clear) struct reading r = { .task = t,
+		                                      .input = input,
+		                                      .files = json_object_get(input, "files"),
+		                                      .merge = json_object_get(input, "merge"),
+		                                      .columns = columns };
+	int rc = 0;
+	r.seen = r.merge ? (size_t)data_get_int(r.merge, "seen", 0) : columns->n;
+	DATA_EACH(file, r.files) {
+		if (!segment_of(file))
+			continue;
+		struct scan_part part = {
+			.tablet = json_integer_value(json_object_get(file, "group")),
+			.partition = json_integer_value(json_object_get(file, "partition")),
+			.version = (int64_t)file_at
+		};
+		rc = open_part(t, segment_of(file), &part, err);
+		if (rc < 0)
+			return rc;
+		r.drops_deletes |= json_is_true(json_object_get(file, "deletes"));
+		vec_push(&r.parts, part);
+	}
+	if (r.merge)
+		rc = resolve_keys(&r, err);
+	if (r.merge && rc == 0)
+		select_objects(&r, sql);
+	if (rc < 0 || (rc = assign_parts(&r, err)) < 0)
+		return rc;
+	*ret_whole = whole_source(&r);
+	write_select(&r, *ret_whole != NULL, sql);
+	return 0;
+}

@@ -1,0 +1,54 @@
+/* Files of external tables as SQL: read as the table has its columns now, and written as Iceberg wants them.
+ *
+ * Thread: the task's. Types of FIELDs (formats/field.h) are parsed before they enter a statement, like all others. */
+#ifndef ROOST_ENGINE_EXECUTOR_LAKE_LAKE_H
+#define ROOST_ENGINE_EXECUTOR_LAKE_LAKE_H
+
+#include "engine/executor/task/task.h"
+
+/* An input of the kind "lake". */
+int duck_lake_input(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                    struct buf *sql, struct err *err);
+
+/* A subquery with all columns of one ORC file, their times converted as a table's are. */
+int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, struct err *err);
+
+/* lake_error.c: after a task has failed, adds the file and row group that caused it to err, if one did. */
+void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err);
+
+/* lake_value.c: the table's `field` made of the expression `from`; malloc'd. */
+struct duck_lake_source {
+	const json_t *zone;   /* the session's: a name, or seconds east of UTC */
+	const json_t *stored; /* the FIELD in the file; NULL: from is text, or JSON */
+	const json_t *format; /* serde.h's; NULL: the text is from the table's metadata */
+	bool json;
+	bool exact; /* a value that the field's type would round is an error */
+	int depth;
+};
+char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);
+/* Where a file lacks the field: its default, or NULL. */
+char *duck_lake_absent(const json_t *field, struct duck_lake_source source);
+char *duck_lake_member(const char *object, const char *name, const json_t *format); /* of JSON */
+char *duck_lake_cast(const char *how, const char *from, const json_t *field);
+char *duck_lake_zoned(const char *from, const json_t *zone, bool to_utc);
+char *duck_quoted(const char *text, char quote);
+
+/* lake_write.c, by an output's "lake": the columns as files have them; a row's partition as a JSON array; COPY's option. */
+void duck_lake_select(struct buf *sql, const json_t *lake);
+void duck_lake_part(struct buf *sql, const json_t *lake);
+void duck_lake_ids(struct buf *sql, const json_t *fields);
+/* Gives {path} its "bounds". */
+int duck_lake_bounds(struct duck_task *t, json_t *object, struct err *err);
+duckdb_state duck_lake_register(duckdb_connection con);
+
+/* lake_reader.c, lake_functions.c */
+duckdb_state duck_lake_readers_register(duckdb_connection con);
+duckdb_state duck_lake_functions_register(duckdb_connection con);
+/* orc.c: gives {path} its "fields" and an "estimate" of its rows. */
+int duck_orc_describe(json_t *file, struct err *err);
+/* Whether a file's field needs no conversion to be the table's. */
+bool duck_lake_is_same_type(const json_t *field, const json_t *stored);
+/* Whether all files are cached as segments that have these columns as the table does, so that one scan reads them. */
+bool duck_lake_is_plain(const json_t *input, const struct duck_columns *columns);
+
+#endif

@@ -1,0 +1,224 @@
+/* Maps the fields of a load to its columns and builds the input's SELECT. */
+#include <errno.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "engine/executor/input/input.h"
+#include "engine/executor/load/load_priv.h"
+#include "engine/executor/output/partition.h"
+#include "engine/executor/output/stage.h"
+#include "lib/data/json.h"
+
+static int add_paths(struct duck_load *l, struct err *err)
+{
+	const json_t *path = json_object_get(l->input, "path");
+	for (size_t i = 0; i == 0 || i < json_array_size(path); i++) {
+		const char *one =
+			json_string_value(json_is_array(path) ? json_array_get(path, i) : path);
+		struct stat st;
+		if (!one || stat(one, &st) < 0)
+			return err_set(err, -EINVAL, "no file to load");
+		l->task->input_bytes += (uint64_t)st.st_size;
+		vec_push(&l->paths, one);
+	}
+	return 0;
+}
+
+/* Paths of the form $.key are matched like column names, in one pass over the object. */
+static void add_field(struct duck_load *l, const char *name)
+{
+	const char *path =
+		json_string_value(json_array_get(data_get(l->options, "jsonpaths"), l->fields.n));
+	bool simple = str_starts(str_of(path), "$.") && path[2] && !strpbrk(path + 2, ".[\"*");
+	for (size_t i = 0; simple && i < l->fields.n; i++)
+		simple = !str_eqs(l->fields.v[i].key, path + 2);
+	vec_push(&l->fields, (struct duck_load_field){ name, str_of(simple ? path + 2 : name),
+	                                               simple ? NULL : path });
+}
+
+static void open_view(struct duck_load *l, struct duck_load_view *v, size_t n)
+{
+	*v = (struct duck_load_view){
+		.load = l, .columns = xcalloc(n + 1, sizeof(*v->columns)), .n = n, .op = n
+	};
+	for (size_t i = 0; i < n; i++)
+		v->columns[i].encoding = l->json ? DUCK_LITERAL : DUCK_CSV;
+	duck_load_publish(v);
+}
+
+static void close_view(struct duck_load_view *v)
+{
+	duck_load_withdraw(v);
+	for (size_t i = 0; i < v->n; i++)
+		duck_target_release(&v->columns[i].target);
+	free(v->columns);
+}
+
+static int open_table(struct duck_load *l, const struct duck_columns *columns, struct err *err)
+{
+	open_view(l, &l->table, columns->n);
+	DATA_EACH(given, json_object_get(l->input, "columns")) {
+		struct duck_load_column *c = &l->table.columns[given_at];
+		if (duck_target_init(&c->target, data_text(given, "type"),
+		                     data_get_str(given, "declared"), err) < 0)
+			return err->code;
+		c->target.max_bytes = (size_t)columns->max_bytes[given_at];
+		c->name = data_text(given, "name");
+		c->generated = json_object_get(given, "generated") != NULL;
+		c->required = !columns->nullable[given_at] && !c->generated;
+		c->key = data_has(data_get(l->options, "keys"), c->name);
+		c->first_id = data_get_int(given, "auto", 0);
+		c->lowest_id = data_get_int(given, "auto_lowest", c->first_id);
+		if (data_get_bool(given, "default_in_utc", false) &&
+		    c->target.type == XCHG_TIMESTAMP)
+			json_object_set_new(given, "default",
+			                    json_sprintf("%sZ", data_text(given, "default")));
+		if (data_get_str(given, "default"))
+			c->fallback = str_of(data_text(given, "default"));
+		c->field = DUCK_NO_FIELD;
+		for (size_t i = 0; i < l->fields.n; i++)
+			c->field = strcasecmp(l->fields.v[i].name, c->name) == 0 ? i : c->field;
+		if (c->field == DUCK_NO_FIELD)
+			c->encoding = DUCK_TEXT;
+		if (data_get_bool(given, "op", false))
+			l->table.op = given_at;
+	}
+	return 0;
+}
+
+static int open_source(struct duck_load *l, struct err *err)
+{
+	if (l->columnar)
+		return duck_load_query_open(l, err);
+	int rc = duck_load_text_open(l, err);
+	if (rc < 0 || !json_object_size(data_get(l->options, "expressions")))
+		return rc;
+	open_view(l, &l->strings, l->fields.n);
+	for (size_t i = 0; rc == 0 && i < l->fields.n; i++) {
+		l->strings.columns[i].name = l->fields.v[i].name;
+		l->strings.columns[i].field = i;
+		rc = duck_target_init(&l->strings.columns[i].target, "VARCHAR", NULL, err);
+	}
+	return rc < 0 ? rc : duck_load_query_open(l, err);
+}
+
+/* Keeps the row of each key with the greatest merge_condition. A delete without a value is unconditional. */
+static void add_merge_condition(const struct duck_load *l, const char *column, struct buf *sql)
+{
+	DATA_EACH(key, data_get(l->options, "keys")) {
+		(void)buf_adds(sql, key_at ? ", " : " QUALIFY row_number() OVER (PARTITION BY ");
+		duck_ident(sql, data_str(key).p);
+	}
+	(void)buf_adds(sql, " ORDER BY ");
+	if (l->table.op < l->table.n) {
+		duck_ident(sql, column);
+		(void)buf_adds(sql, " IS NULL AND __op = 1 DESC, ");
+	}
+	duck_ident(sql, column);
+	(void)buf_adds(sql, " DESC NULLS LAST, " DUCK_LOAD_ROW " DESC) = 1");
+}
+
+/* A generated column may decide the partition. */
+static void add_source(const struct duck_load *l, const struct duck_columns *columns,
+                       struct buf *sql)
+{
+	_cleanup_buf_ struct buf select = BUF_INIT(DUCK_SQL_MAX);
+	if (duck_stage_generated(json_object_get(l->input, "columns"), columns, &select))
+		(void)buf_addf(sql, "(%sroost_load('%s'))", buf_cstr(&select), l->table.token);
+	else
+		(void)buf_addf(sql, "roost_load('%s')", l->table.token);
+}
+
+/* A load that tolerates no error is spared the partition test if its output fails at such a row. That of a partial or
+ * conditional update is unrouted. */
+static int add_selected(const struct duck_load *l, const struct duck_columns *columns,
+                        struct buf *sql, struct err *err)
+{
+	const json_t *where = json_object_get(l->options, "where"),
+		     *partitions = data_get_num(l->options, "max_filter_ratio", 0) > 0 ||
+	                                           data_get_bool(l->options, "unrouted", false)
+	                                   ? data_get(l->options, "partitions")
+	                                   : NULL;
+	add_source(l, columns, sql);
+	if (!json_is_object(where) && !partitions)
+		return 0;
+	(void)buf_addf(sql, " WHERE roost_load_where('%s', coalesce(CAST(", l->table.token);
+	if (!json_is_object(where))
+		(void)buf_adds(sql, "true");
+	else if (duck_load_expression(l, where, sql, err) < 0)
+		return err_wrap(err, "where");
+	/* A change event that deletes may lack the columns of the condition. */
+	bool events = data_get_bool(l->options, "change_events", false) && l->table.op < l->table.n;
+	(void)buf_addf(sql, " AS BOOLEAN), %s), %s", events ? "__op = 1" : "false",
+	               partitions ? "" : "true");
+	if (partitions && duck_part_exists(sql, columns, partitions, err) < 0)
+		return err->code;
+	(void)buf_adds(sql, ", " DUCK_LOAD_ROW ")");
+	return 0;
+}
+
+static int open_load(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                     struct buf *sql, struct err *err)
+{
+	struct duck_load *l = xmalloc(sizeof(*l));
+	json_t *own = json_deep_copy(input), *options = json_object_get(own, "options");
+	*l = (struct duck_load){
+		.task = t,
+		.next = t->loads,
+		.input = own,
+		.options = options,
+		.json = data_is(input, "format", "json"),
+		.columnar = data_is(input, "format", "parquet") || data_is(input, "format", "orc"),
+		.exact = data_get_bool(options, "exact", false),
+		.inferred = data_get_bool(options, "inferred", false),
+		.strict = data_get_bool(options, "strict", false),
+		.rows_before = data_get_int(options, "rows_before", 0),
+		.zone = duck_zone_new(t->session.duck, json_object_get(options, "zone")),
+		.lock = PTHREAD_MUTEX_INITIALIZER
+	};
+	t->loads = l;
+	DATA_EACH(name, json_object_get(options, "columns"))
+		add_field(l, data_str(name).p);
+	DATA_EACH(c, l->fields.n ? NULL : json_object_get(own, "columns"))
+		if (!json_object_get(c, "generated"))
+			add_field(l, data_text(c, "name"));
+	size_t from_path = json_object_size(data_get(options, "files.0.values"));
+	l->stored_fields = l->fields.n > from_path ? l->fields.n - from_path : 0;
+	if (add_paths(l, err) < 0 || open_table(l, columns, err) < 0 || open_source(l, err) < 0)
+		return err->code;
+	(void)buf_adds(sql, "SELECT * EXCLUDE (" DUCK_LOAD_ROW ") FROM ");
+	if (add_selected(l, columns, sql, err) < 0)
+		return err->code;
+	if (data_get_str(options, "merge_condition"))
+		add_merge_condition(l, data_text(options, "merge_condition"), sql);
+	return 0;
+}
+
+int duck_input_file(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                    struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	int rc = open_load(t, input, columns, &sql, err);
+	if (rc == 0)
+		duck_task_input(t, data_text(input, "name"), buf_cstr(&sql));
+	return rc;
+}
+
+void duck_load_close(struct duck_task *t)
+{
+	while (t->loads) {
+		struct duck_load *l = t->loads;
+		t->loads = l->next;
+		duck_load_query_free(l->query);
+		duck_load_text_free(l->text);
+		duck_load_report_clear(l);
+		close_view(&l->table);
+		close_view(&l->strings);
+		duck_zone_free(l->zone);
+		vec_free(&l->origins);
+		vec_free(&l->paths);
+		vec_free(&l->fields);
+		json_decref(l->input);
+		free(l);
+	}
+}

@@ -1,0 +1,266 @@
+/* The inner query of a load, streamed on its own connection: reads Parquet or ORC and evaluates the expressions of `columns`.
+ * It returns one value for each of the table's columns, then the row number.
+ * Parquet and ORC files get a statement each, because a union would round their values to a common type. */
+#include <errno.h>
+#include <strings.h>
+
+#include "engine/executor/lake/lake.h"
+#include "engine/executor/load/load_priv.h"
+#include "engine/executor/types/nested.h"
+#include "lib/data/json.h"
+
+struct duck_load_query {
+	struct duck_session session;
+	struct buf values; /* SELECT … FROM */
+	duckdb_prepared_statement statement;
+	size_t file; /* that the statement reads */
+	struct duck_columns columns;
+	pthread_mutex_t lock;
+	duckdb_result result;
+	bool started, ended;
+};
+
+int duck_load_expression(const struct duck_load *l, const json_t *tree, struct buf *sql,
+                         struct err *err)
+{
+	autofree char *text = NULL;
+	_cleanup_json_ json_t *own = json_deep_copy(tree);
+	/* As a subquery it would become a join, which reorders the rows. */
+	(void)data_set(own, "statements.0.node.select_list.0.alias", json_string(""));
+	int rc = duck_task_sql(l->task, own, &text, err);
+	if (rc == 0 && !str_starts(str_of(text), "SELECT "))
+		return err_set(err, -EINVAL, "an expression is expected");
+	if (rc == 0)
+		(void)buf_addf(sql, "(%s)", text + strlen("SELECT "));
+	return rc;
+}
+
+static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struct err *err)
+{
+	const json_t *values =
+		json_object_get(json_array_get(data_get(l->options, "files"), at), "values");
+	bool orc = data_is(l->input, "format", "orc");
+	(void)buf_adds(sql, "(SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
+	for (size_t i = 0; i < l->fields.n; i++) {
+		const char *constant =
+			json_string_value(json_object_get(values, l->fields.v[i].name));
+		autofree char *name = duck_quoted(l->fields.v[i].name, '"');
+		autofree char *value = i < l->stored_fields ? xasprintf("f.%s", name)
+		                       : constant           ? duck_quoted(constant, '\'')
+		                                            : xstrdup("NULL");
+		/* Expressions were typed for fields that are strings. */
+		(void)buf_addf(sql,
+		               ", %1$s AS __roost_field%2$zu, CASE WHEN typeof(%1$s) = 'BLOB' THEN "
+		               "decode(%1$s::VARCHAR::BLOB) ELSE %1$s::VARCHAR END AS %3$s",
+		               value, i, name);
+	}
+	(void)buf_adds(sql, orc ? " FROM " : " FROM read_parquet([");
+	if (!orc)
+		duck_literal(sql, l->paths.v[at]);
+	else if (duck_lake_orc_file(l->paths.v[at], data_get(l->options, "zone"), sql, err) < 0)
+		return err->code;
+	(void)buf_adds(sql, orc ? " f)" : "], hive_partitioning = false) f)");
+	return 0;
+}
+
+static const json_t *expression_of(const struct duck_load *l, const char *column)
+{
+	json_t *all = json_object_get(l->options, "expressions");
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
+		if (strcasecmp(json_object_iter_key(at), column) == 0)
+			return json_object_iter_value(at);
+	return NULL;
+}
+
+static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
+{
+	(void)buf_adds(sql, "SELECT ");
+	for (size_t i = 0; i < l->table.n; i++) {
+		struct duck_load_column *c = &l->table.columns[i];
+		const json_t *tree = expression_of(l, c->name);
+		if (tree) {
+			if (duck_load_expression(l, tree, sql, err) < 0)
+				return err_wrap(err, "columns: %s", c->name);
+		} else if (c->field == DUCK_NO_FIELD) {
+			(void)buf_adds(sql, "NULL");
+		} else if (l->columnar) {
+			(void)buf_addf(sql, "__roost_field%zu", c->field);
+		} else {
+			duck_ident(sql, l->fields.v[c->field].name);
+		}
+		(void)buf_addf(sql, " AS __roost_value%zu, ", i);
+		if (tree || l->columnar)
+			c->encoding = DUCK_TEXT;
+		c->field = tree || c->field != DUCK_NO_FIELD ? i : DUCK_NO_FIELD;
+	}
+	(void)buf_adds(sql, DUCK_LOAD_ROW " FROM ");
+	return 0;
+}
+
+/* Values that already have the column's type are copied. All others are converted from their text. */
+static void add_cast(struct duck_load *l, size_t i, struct buf *sql)
+{
+	struct duck_load_column *c = &l->table.columns[i];
+	const struct xchg_column *from = &l->query->columns.v[i];
+	duckdb_logical_type type =
+		duckdb_prepared_statement_column_logical_type(l->query->statement, i);
+	duckdb_type id = duckdb_get_type_id(type);
+	duckdb_destroy_logical_type(&type);
+	bool nested = id == DUCKDB_TYPE_LIST || id == DUCKDB_TYPE_MAP || id == DUCKDB_TYPE_STRUCT;
+	bool same = c->target.width && from->type == c->target.type && c->field != DUCK_NO_FIELD &&
+	            i != l->table.op &&
+	            (from->type != XCHG_DECIMAL ||
+	             (from->scale == c->target.scale &&
+	              from->precision == duckdb_decimal_width(c->target.logical)));
+	enum duck_encoding text = c->encoding == DUCK_CSV ? DUCK_CSV : DUCK_TEXT;
+	c->encoding = same ? DUCK_NATIVE : from->type == XCHG_BLOB ? DUCK_BYTES : text;
+	autofree char *name = xasprintf("__roost_value%zu", i),
+		      *decimal = duck_decimal256_text(from, name);
+	if (decimal)
+		(void)buf_addf(sql, "%s, ", decimal);
+	else if (c->encoding != text ||
+	         (from->type == XCHG_NESTED && c->target.type == XCHG_NESTED))
+		(void)buf_addf(sql, "__roost_value%zu, ", i);
+	else
+		(void)buf_addf(sql, "%s(__roost_value%zu)::VARCHAR, ", nested ? "to_json" : "", i);
+}
+
+static int prepare(struct duck_load_query *q, const struct buf *sql, struct err *err)
+{
+	duckdb_destroy_prepare(&q->statement);
+	duck_columns_clear(&q->columns);
+	if (duck_prepare(&q->session, buf_cstr(sql), &q->statement, err) == 0) {
+		(void)duck_columns_of(q->statement, &q->columns);
+		return 0;
+	}
+	return err->code;
+}
+
+/* DuckDB's message has the path of the local copy, or none. */
+static int name_file(const struct duck_load *l, struct err *err)
+{
+	size_t i = l->query->file;
+	const char *shown = data_get_str(json_array_get(data_get(l->options, "files"), i), "shown");
+	if (strstr(err->msg, "No magic bytes") || strstr(err->msg, "to be a Parquet file"))
+		(void)err_set(err, -EINVAL,
+		              "the file is not a Parquet file, or is truncated; check the format");
+	if (!shown || (!l->columnar && l->paths.n > 1))
+		return err->code;
+	const char *at = strstr(err->msg, l->paths.v[i]);
+	return at ? err_set(err, err->code, "%.*s%s%s", (int)(at - err->msg), err->msg, shown,
+	                    at + strlen(l->paths.v[i]))
+	          : err_wrap(err, "%s", shown);
+}
+
+static int prepare_file(struct duck_load *l, size_t file, struct err *err)
+{
+	_cleanup_buf_ struct buf values = BUF_INIT(DUCK_SQL_MAX), sql = BUF_INIT(DUCK_SQL_MAX);
+	struct duck_load_query *q = l->query;
+	q->file = file;
+	(void)buf_adds(&values, buf_cstr(&q->values));
+	if (!l->columnar)
+		(void)buf_addf(&values, "roost_load('%s')", l->strings.token);
+	if ((l->columnar && add_file(l, file, &values, err) < 0) || prepare(q, &values, err) < 0)
+		return err->code;
+	(void)buf_adds(&sql, "SELECT ");
+	for (size_t i = 0; i < l->table.n; i++)
+		add_cast(l, i, &sql);
+	(void)buf_addf(&sql, DUCK_LOAD_ROW " FROM (%s)", buf_cstr(&values));
+	return prepare(q, &sql, err);
+}
+
+int duck_load_query_open(struct duck_load *l, struct err *err)
+{
+	struct duck_load_query *q = l->query = xcalloc(1, sizeof(*q));
+	q->values.max = DUCK_SQL_MAX;
+	(void)pthread_mutex_init(&q->lock, NULL);
+	if (duck_session_open(l->task->session.duck, &q->session, err) < 0 ||
+	    add_values(l, &q->values, err) < 0)
+		return err->code;
+	return prepare_file(l, 0, err) < 0 ? name_file(l, err) : 0;
+}
+
+void duck_load_query_rewind(struct duck_load_query *q)
+{
+	duckdb_destroy_result(&q->result);
+	q->started = q->ended = false;
+}
+
+void duck_load_query_free(struct duck_load_query *q)
+{
+	if (!q)
+		return;
+	duck_load_query_rewind(q);
+	duckdb_destroy_prepare(&q->statement);
+	duck_session_close(&q->session);
+	duck_columns_clear(&q->columns);
+	buf_free(&q->values);
+	free(q);
+}
+
+static int start_file(struct duck_load *l, size_t file, struct err *err)
+{
+	struct duck_load_query *q = l->query;
+	duckdb_destroy_result(&q->result);
+	q->started = q->ended = true;
+	if (file != q->file && prepare_file(l, file, err) < 0)
+		return err->code;
+	(void)pthread_mutex_lock(&l->lock);
+	if (l->columnar && file == l->origins.n)
+		vec_push(&l->origins,
+		         (struct duck_load_origin){ .first_row = l->rows_before + l->total + 1,
+		                                    .file = file });
+	(void)pthread_mutex_unlock(&l->lock);
+	q->ended = duckdb_execute_prepared_streaming(q->statement, &q->result) == DuckDBError;
+	return 0;
+}
+
+static int fetch(struct duck_load_query *q, struct duck_load_batch *b, struct err *err)
+{
+	b->chunk = q->ended ? NULL : duckdb_fetch_chunk(q->result);
+	q->ended = !b->chunk;
+	const char *error = duckdb_result_error(&q->result);
+	return error ? duck_fail(&q->session, duckdb_result_error_type(&q->result), error, err) : 0;
+}
+
+int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct err *err)
+{
+	struct duck_load_query *q = l->query;
+	duckdb_destroy_data_chunk(&b->chunk);
+	(void)pthread_mutex_lock(&q->lock);
+	int rc = q->started ? 0 : start_file(l, 0, err);
+	while (rc == 0 && (rc = fetch(q, b, err)) == 0 && q->ended && l->columnar &&
+	       q->file + 1 < l->paths.n)
+		rc = start_file(l, q->file + 1, err);
+	b->n = b->chunk ? duckdb_data_chunk_get_size(b->chunk) : 0;
+	if (b->n)
+		memcpy(b->rows,
+		       duckdb_vector_get_data(duckdb_data_chunk_get_vector(b->chunk, l->table.n)),
+		       b->n * sizeof(*b->rows));
+	for (size_t i = 0; l->columnar && i < b->n; i++)
+		b->rows[i] = l->rows_before + ++l->total;
+	(void)pthread_mutex_unlock(&q->lock);
+	return rc < 0 ? name_file(l, err) : 0;
+}
+
+void duck_load_query_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
+{
+	for (size_t c = 0; c < l->table.n; c++) {
+		duckdb_vector v = duckdb_data_chunk_get_vector(b->chunk, c);
+		size_t width = l->table.columns[c].target.width;
+		if (!duckdb_validity_row_is_valid(duckdb_vector_get_validity(v), i)) {
+			b->values[c] = (struct str){ 0 };
+		} else if (l->query->columns.nested[c]) {
+			buf_reset(&b->scratch[c]);
+			duck_nested_text(l->query->columns.nested[c], v, i, &b->scratch[c]);
+			b->values[c] = buf_str(&b->scratch[c]);
+		} else if (l->table.columns[c].encoding == DUCK_NATIVE) {
+			b->values[c] = (struct str){ (char *)duckdb_vector_get_data(v) + i * width,
+				                     width };
+		} else {
+			duckdb_string_t *s = (duckdb_string_t *)duckdb_vector_get_data(v) + i;
+			b->values[c] =
+				(struct str){ duckdb_string_t_data(s), duckdb_string_t_length(*s) };
+		}
+	}
+}

@@ -1,0 +1,228 @@
+/* CSV and JSON files as batches of records. Only the search for record boundaries is serial; threads split their own batches. */
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/mman.h>
+
+#include "engine/common/formats/literal.h"
+#include "engine/common/types/json.h"
+#include "engine/executor/load/load_priv.h"
+#include "lib/data/json.h"
+
+enum { BATCH_BYTES = 4 * 1024 * 1024, RESIDENT_BYTES = 8 * 1024 * 1024 };
+
+struct duck_load_text {
+	VEC(struct str) files; /* mapped */
+	bool framed, ragged;
+	struct csv_dialect csv;
+};
+
+struct duck_load_cursor {
+	pthread_mutex_t lock;
+	struct records records;
+	size_t opened, documents, resident;
+	struct str rest; /* of the current file */
+	int64_t row;
+};
+
+static const json_t *file_at(const struct duck_load *l, size_t i)
+{
+	return json_array_get(json_object_get(l->options, "files"), i);
+}
+
+int duck_load_text_open(struct duck_load *l, struct err *err)
+{
+	struct duck_load_text *t = l->text = xcalloc(1, sizeof(*t));
+	t->framed = data_get_bool(l->options, "framed", false);
+	t->ragged = data_get_bool(l->options, "ragged", false);
+	csv_dialect_init(&t->csv, l->options);
+	for (size_t i = 0; i < l->paths.n; i++) {
+		struct str file;
+		if (duck_load_map(&l->task->session, l->paths.v[i],
+		                  data_text(file_at(l, i), "shown"), &file, err) < 0)
+			return err->code;
+		vec_push(&t->files, file);
+	}
+	return 0;
+}
+
+void duck_load_text_free(struct duck_load_text *t)
+{
+	if (!t)
+		return;
+	for (size_t i = 0; i < t->files.n; i++)
+		if (t->files.v[i].len)
+			(void)munmap((void *)(uintptr_t)t->files.v[i].p, t->files.v[i].len);
+	vec_free(&t->files);
+	free(t);
+}
+
+struct duck_load_cursor *duck_load_cursor_new(const struct duck_load *l)
+{
+	struct duck_load_cursor *c = xmalloc(sizeof(*c));
+	*c = (struct duck_load_cursor){ .lock = PTHREAD_MUTEX_INITIALIZER, .row = l->rows_before };
+	records_init(&c->records, l->json, l->options, l->stored_fields);
+	return c;
+}
+
+char *duck_load_locate(const struct duck_load *l, int64_t row, const char *message)
+{
+	size_t n = l->origins.n;
+	while (n && l->origins.v[n - 1].first_row > row)
+		n--;
+	const struct duck_load_origin *o = n ? &l->origins.v[n - 1] : NULL;
+	if (o && l->text && l->text->framed)
+		return xasprintf("partition %d, offset %" PRId64 ": %s", o->frame.partition,
+		                 o->frame.offset, message);
+	if (o && file_at(l, o->file))
+		return xasprintf("%s: %s (row %" PRId64 ")",
+		                 data_text(file_at(l, o->file), "shown"), message,
+		                 row - o->first_row + 1);
+	return xasprintf("%s (row %" PRId64 ")", message, row);
+}
+
+/* Keeps the resident size independent of the file's. Pages that are still in use come back from the page cache. */
+static void release_pages(const struct duck_load_text *t, struct duck_load_cursor *c)
+{
+	const struct str *file = c->opened ? &t->files.v[c->opened - 1] : NULL;
+	if (file && file->len)
+		(void)madvise((void *)(uintptr_t)file->p, file->len, MADV_DONTNEED);
+	c->resident = 0;
+}
+
+static int next_document(struct duck_load *l, struct duck_load_cursor *c, struct err *err)
+{
+	struct duck_load_text *t = l->text;
+	size_t header = t->framed ? sizeof(struct records_frame) : 0;
+	while (c->rest.len <= header) {
+		if (c->opened == t->files.n)
+			return RECORDS_END;
+		release_pages(t, c);
+		c->rest = t->files.v[c->opened++];
+	}
+	struct duck_load_origin origin = { .first_row = c->row + 1, .file = c->opened - 1 };
+	struct str document = { c->rest.p + header, c->rest.len - header };
+	memcpy(&origin.frame, c->rest.p, header);
+	if (t->framed && origin.frame.bytes < document.len)
+		document.len = origin.frame.bytes;
+	c->rest = (struct str){ document.p + document.len, c->rest.len - header - document.len };
+	(void)pthread_mutex_lock(&l->lock);
+	if (c->documents++ == l->origins.n)
+		vec_push(&l->origins, origin);
+	(void)pthread_mutex_unlock(&l->lock);
+	if (origin.frame.rejected)
+		return err_set(err, -EINVAL, "%.*s", STR_ARG(document));
+	return records_open(&c->records, document, err);
+}
+
+int duck_load_text_next(struct duck_load *l, struct duck_load_cursor *c, struct duck_load_batch *b,
+                        struct err *err)
+{
+	size_t bytes = 0;
+	int rc = 0;
+	(void)pthread_mutex_lock(&c->lock);
+	if (c->resident > RESIDENT_BYTES)
+		release_pages(l->text, c);
+	for (b->n = 0; rc == 0 && b->n < XCHG_BLOCK_ROWS && bytes < BATCH_BYTES;) {
+		rc = records_next(&c->records, &b->records[b->n], err);
+		if (rc == 0) {
+			b->rows[b->n] = ++c->row;
+			b->lines[b->n] = c->records.line;
+			bytes += b->records[b->n++].len;
+		} else if (rc == RECORDS_END && (!b->n || l->stored_fields == l->fields.n)) {
+			rc = next_document(l, c, err);
+		}
+		if (rc < 0 && l->text->framed) { /* the next message is unaffected */
+			duck_load_reject(l, ++c->row, xstrdup(err->msg));
+			rc = 0;
+		}
+	}
+	if (rc < 0) {
+		(void)pthread_mutex_lock(&l->lock);
+		autofree char *message = duck_load_locate(l, c->row + 1, err->msg);
+		(void)pthread_mutex_unlock(&l->lock);
+		(void)err_set(err, rc, "%s", message);
+	}
+	b->path_values = json_object_get(file_at(l, c->opened - 1), "values");
+	c->resident += bytes;
+	l->total = c->row - l->rows_before;
+	(void)pthread_mutex_unlock(&c->lock);
+	return rc < 0 ? rc : 0;
+}
+
+static const char *field_count_hint(const struct duck_load *l, struct str record, size_t found)
+{
+	if (found == 1)
+		return "; check the column separator and the format";
+	bool quoted = l->text->csv.enclose == CSV_NONE && memchr(record.p, '"', record.len);
+	return quoted ? "; set enclose if fields are quoted" : "";
+}
+
+static bool csv_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
+{
+	size_t n =
+		csv_split(&l->text->csv, b->records[i], buf_reserve(b->scratch, b->records[i].len),
+	                  b->values, l->stored_fields);
+	while (l->text->ragged && n < l->stored_fields)
+		b->values[n++] = (struct str){ 0 };
+	if (n == l->stored_fields)
+		return true;
+	autofree char *text = duck_load_excerpt(b->records[i]);
+	autofree char *why =
+		n == CSV_MALFORMED
+			? xstrdup("a closing quote is not followed by the column separator")
+			: xasprintf("Expected Number of Columns: %zu Found: %zu%s",
+	                            l->stored_fields, n, field_count_hint(l, b->records[i], n));
+	duck_load_reject(l, b->rows[i],
+	                 xasprintf("line %" PRId64 ": %s. Row: %s",
+	                           b->lines[i] + data_get_int(l->options, "lines_before", 0), why,
+	                           text));
+	return false;
+}
+
+static bool json_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
+{
+	struct str record = b->records[i], rest = STR_LIT(""), key, value;
+	size_t n = l->stored_fields, at = 0;
+	bool has_paths = false;
+	for (size_t f = 0; f < n; f++) {
+		const char *path = l->fields.v[f].path;
+		b->values[f] = (struct str){ 0 };
+		if (!path)
+			continue;
+		has_paths = true;
+		buf_reset(&b->scratch[f]);
+		if (types_json_find(record, str_of(path), &value))
+			b->values[f] = value;
+		else if (types_json_find_each(record, str_of(path), &b->scratch[f]))
+			b->values[f] = buf_str(&b->scratch[f]);
+	}
+	if (!literal_open(record, "{}", &rest) && !has_paths) {
+		autofree char *text = duck_load_excerpt(record);
+		duck_load_reject(l, b->rows[i],
+		                 xasprintf("expected a JSON object, found %s", text));
+		return false;
+	}
+	while (literal_next(&rest, &key, &value)) {
+		key = literal_text(key, &b->scratch[l->fields.n]);
+		/* Keys usually come in column order, so the search resumes after the last match. */
+		for (size_t tried = 0; tried < n; tried++) {
+			size_t f = at;
+			at = at + 1 < n ? at + 1 : 0;
+			if (!b->values[f].p && !l->fields.v[f].path &&
+			    str_eq(l->fields.v[f].key, key)) {
+				b->values[f] = value;
+				break;
+			}
+		}
+	}
+	return true;
+}
+
+bool duck_load_text_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
+{
+	for (size_t f = l->stored_fields; f < l->fields.n; f++) {
+		const json_t *value = json_object_get(b->path_values, l->fields.v[f].name);
+		b->values[f] = (struct str){ json_string_value(value), json_string_length(value) };
+	}
+	return l->json ? json_row(l, b, i) : csv_row(l, b, i);
+}

@@ -1,0 +1,362 @@
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "engine/executor/types/convert.h"
+#include "engine/executor/db/emit.h"
+#include "engine/executor/input/lookup.h"
+#include "engine/executor/output/output.h"
+#include "engine/executor/input/prepared.h"
+#include "engine/common/exchange/block.h"
+#include "engine/common/exchange/shuffle.h"
+#include "engine/common/rpc.h"
+#include "engine/common/exchange/queue.h"
+#include "engine/common/exchange/space.h"
+#include "lib/base/fd.h"
+#include "lib/base/str.h"
+#include "lib/data/base64.h"
+#include "lib/data/json.h"
+
+/* Plans the fragment, once more with casts when its columns are not all of exchanged types. */
+static int plan(struct duck_task *t, duckdb_prepared_statement *ret, struct duck_columns *columns,
+                struct err *err)
+{
+	int rc = duck_task_prepare(t, ret, err);
+	if (rc < 0 || duck_columns_of(*ret, columns))
+		return rc;
+	duckdb_destroy_prepare(ret);
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX), names = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_adds(&sql, "SELECT ");
+	for (size_t i = 0; i < columns->n; i++) {
+		char source[32];
+		(void)snprintf(source, sizeof(source), "c%zu", i);
+		(void)buf_adds(&sql, i ? ", " : "");
+		duck_cast(&sql, &columns->v[i], source);
+		(void)buf_adds(&sql, " AS ");
+		duck_ident(&sql, columns->v[i].name);
+		(void)buf_addf(&names, "%s%s", i ? ", " : "", source);
+	}
+	(void)buf_addf(&sql, " FROM (%s\n) AS f(%s)", t->fragment, buf_cstr(&names));
+	duck_columns_clear(columns);
+	rc = duck_prepare(&t->session, buf_cstr(&sql), ret, err);
+	if (rc == 0 && !duck_columns_of(*ret, columns))
+		rc = err_set(err, -EIO, "columns did not become exchangeable");
+	return rc;
+}
+
+enum { SPACE_CHECK_BLOCKS = 8 };
+
+struct sink {
+	struct duck_columns columns;
+	const json_t *output;
+	pthread_mutex_t lock; /* of what follows */
+	size_t *keys;
+	size_t n_keys;
+	bool routed; /* the last column takes the place of the hash */
+	uint32_t partitions, turn, blocks;
+	const char *path;
+	int fd;                       /* of path; -1: not made */
+	struct xchg_writer *writer;   /* for one partition */
+	struct xchg_shuffle *shuffle; /* for several */
+	struct xchg_queue *queue;     /* for a reader that runs at the same time */
+};
+
+static int check_space(int fd, struct err *err)
+{
+	if (fd < 0 || xchg_has_space(fd))
+		return 0;
+	return err_cause(err, RPC_CAUSE_LIMIT,
+	                 err_set(err, -EINVAL,
+	                         "The worker's volume has no space for this result; retry later, "
+	                         "add a LIMIT, or use INSERT INTO FILES()"));
+}
+
+static int take_block(void *arg, const struct xchg_block *b, struct err *err)
+{
+	struct sink *s = arg;
+	uint64_t hash[XCHG_BLOCK_ROWS] = { 0 };
+	uint32_t partition[XCHG_BLOCK_ROWS];
+	for (size_t i = 0; s->routed && i < b->rows; i++)
+		hash[i] = xchg_get_le(b->columns[s->columns.n - 1].data + 2 * i, 2);
+	for (size_t k = 0; s->shuffle && !s->routed && k < s->n_keys; k++)
+		xchg_hash(&s->columns.v[s->keys[k]], &b->columns[s->keys[k]], b->rows, hash);
+	(void)pthread_mutex_lock(&s->lock);
+	for (uint32_t i = 0; s->shuffle && i < b->rows; i++)
+		partition[i] =
+			(uint32_t)(s->n_keys ? hash[i] % s->partitions : s->turn++ % s->partitions);
+	int rc = s->writer ? xchg_writer_block(s->writer, 0, b, err)
+	                   : xchg_shuffle_add(s->shuffle, b, partition, err);
+	int fd = s->writer && ++s->blocks % SPACE_CHECK_BLOCKS == 0 ? s->fd : -1;
+	(void)pthread_mutex_unlock(&s->lock);
+	return rc < 0 ? rc : check_space(fd, err);
+}
+
+static int push_block(struct duck_task *t, struct sink *s, const struct xchg_block *b,
+                      struct err *err)
+{
+	enum { PAUSE_MS = 5 };
+	int rc = 0;
+	while ((rc = xchg_queue_push(s->queue, b, err)) == XCHG_QUEUE_WAIT &&
+	       !atomic_load(&t->session.cancelled))
+		clock_sleep_ms(PAUSE_MS);
+	return rc < 0 ? rc
+	              : check_space(++s->blocks % SPACE_CHECK_BLOCKS ? -1 : xchg_queue_fd(s->queue),
+	                            err);
+}
+
+/* All that is left of the result. */
+static int take_result(struct duck_task *t, struct sink *s, duckdb_result *result, struct err *err)
+{
+	_cleanup_(duck_converter_freep) struct duck_converter *c = duck_converter_new(&s->columns);
+	struct xchg_block b;
+	int rc = 0;
+	while (rc == 0) {
+		duckdb_data_chunk chunk = duckdb_fetch_chunk(*result);
+		if (!chunk)
+			break;
+		if (duckdb_data_chunk_get_size(chunk) > 0)
+			rc = duck_convert_chunk(c, chunk, &b, err);
+		if (rc == 0 && duckdb_data_chunk_get_size(chunk) > 0)
+			rc = s->queue ? push_block(t, s, &b, err) : take_block(s, &b, err);
+		duckdb_destroy_data_chunk(&chunk);
+		if (rc == 0 && atomic_load(&t->session.cancelled))
+			rc = err_set(err, -ECANCELED, "cancelled");
+	}
+	return rc;
+}
+
+static int stream(struct duck_task *t, duckdb_prepared_statement statement, struct sink *s,
+                  struct err *err)
+{
+	duckdb_pending_result pending = NULL;
+	duckdb_result result = { 0 };
+	int rc = 0;
+	if (duckdb_pending_prepared_streaming(statement, &pending) == DuckDBError)
+		rc = duck_fail(&t->session, DUCKDB_ERROR_INVALID, duckdb_pending_error(pending),
+		               err);
+	if (rc == 0)
+		(void)duck_wait(pending);
+	if (rc == 0 && duckdb_execute_pending(pending, &result) == DuckDBError)
+		rc = duck_fail(&t->session, duckdb_result_error_type(&result),
+		               duckdb_result_error(&result), err);
+	if (rc == 0)
+		rc = take_result(t, s, &result, err);
+	/* The end of a stream and its failure look alike until one asks. */
+	if (rc == 0 && duckdb_result_error(&result))
+		rc = duck_fail(&t->session, duckdb_result_error_type(&result),
+		               duckdb_result_error(&result), err);
+	duckdb_destroy_result(&result);
+	duckdb_destroy_pending(&pending);
+	return rc;
+}
+
+static int find_keys(struct sink *s, const json_t *keys, struct err *err)
+{
+	s->n_keys = json_array_size(keys);
+	s->keys = xcalloc(s->n_keys, sizeof(*s->keys));
+	for (size_t i = 0; i < s->n_keys; i++) {
+		const char *name = json_string_value(json_array_get(keys, i));
+		s->keys[i] = duck_columns_find(&s->columns, name ? name : "");
+		if (s->keys[i] == s->columns.n)
+			return err_set(err, -EINVAL, "output.keys: no column %s",
+			               name ? name : "?");
+	}
+	return 0;
+}
+
+/* -EIO whatever the reason: -ENOENT would read as an input that is lost. */
+static int create(const char *path, struct err *err)
+{
+	int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	if (fd >= 0)
+		return fd;
+	(void)err_errno(err, "cannot create %s", path);
+	err->code = -EIO;
+	return -EIO;
+}
+
+static int open_spill(const char *path, struct err *err)
+{
+	autofree char *temp = xasprintf("%s.spill", path);
+	int fd = create(temp, err);
+	if (fd >= 0)
+		(void)unlink(temp);
+	return fd;
+}
+
+/* The output's file, made when the first byte goes there. */
+static int late_file(void *arg, struct err *err)
+{
+	struct sink *s = arg;
+	s->fd = create(s->path, err);
+	return s->fd;
+}
+
+static int open_writer(struct sink *s, enum xchg_codec codec, struct err *err)
+{
+	const struct duck_columns *c = &s->columns;
+	int64_t max = data_get_int(s->output, "inline", 0);
+	const struct xchg_room room = { max > 0 ? (size_t)max : 0, late_file, s };
+	if (data_get_bool(s->output, "queue", false))
+		return xchg_queue_open(s->path, false, c->v, c->n, &s->queue, err);
+	if (s->partitions == 1)
+		return xchg_writer_new_held(&room, c->v, c->n, codec, &s->writer, err);
+	int fd = late_file(s, err);
+	int spill = fd < 0 ? fd : open_spill(s->path, err);
+	if (spill < 0)
+		return spill;
+	return xchg_shuffle_new(fd, spill, c->v, c->n, codec, s->partitions, &s->shuffle, err);
+}
+
+/* When the columns are known. */
+static int open_sink(void *arg, struct err *err)
+{
+	static const char *const codecs[] = { "raw", "lz4", "zstd" };
+	struct sink *s = arg;
+	const char *name = data_get_str(s->output, "codec");
+	size_t codec = XCHG_LZ4;
+	for (size_t i = 0; name && i < ARRAY_LEN(codecs); i++)
+		if (strcmp(name, codecs[i]) == 0)
+			codec = i;
+	int rc = find_keys(s, data_get(s->output, "keys"), err);
+	return rc < 0 ? rc : open_writer(s, (enum xchg_codec)codec, err);
+}
+
+static void sink_clear(struct sink *s)
+{
+	duck_columns_clear(&s->columns);
+	(void)pthread_mutex_destroy(&s->lock);
+	free(s->keys);
+	xchg_writer_free(s->writer);
+	xchg_shuffle_free(s->shuffle);
+	xchg_queue_close(s->queue);
+	fd_closep(&s->fd);
+}
+
+/* A file that was never needed travels in the answer. */
+static void add_data(const struct sink *s, json_t *reply)
+{
+	size_t len = 0;
+	const void *held = s->writer ? xchg_writer_held(s->writer, &len) : NULL;
+	if (!held)
+		return;
+	autofree char *text = data_base64_encode((struct str){ held, len });
+	(void)json_object_set_new(reply, "data", json_string(text));
+}
+
+static int finish(struct sink *s, json_t *reply, struct err *err)
+{
+	const uint64_t *rows = NULL, *bytes = NULL;
+	int rc = s->writer ? xchg_writer_finish(s->writer, &rows, &bytes, err)
+	                   : xchg_shuffle_finish(s->shuffle, &rows, &bytes, err);
+	if (rc < 0)
+		return rc;
+	json_t *partitions = json_array(), *columns = json_array();
+	uint64_t all_rows = 0, all_bytes = 0;
+	for (uint32_t i = 0; i < s->partitions; i++) {
+		all_rows += rows[i];
+		all_bytes += bytes[i];
+		(void)json_array_append_new(partitions,
+		                            json_pack("{s:I, s:I}", "rows", (json_int_t)rows[i],
+		                                      "bytes", (json_int_t)bytes[i]));
+	}
+	for (size_t i = 0; i < s->columns.n; i++)
+		(void)json_array_append_new(columns, duck_column_json(&s->columns.v[i]));
+	(void)json_object_set_new(reply, "rows", json_integer((json_int_t)all_rows));
+	(void)json_object_set_new(reply, "bytes", json_integer((json_int_t)all_bytes));
+	(void)json_object_set_new(reply, "partitions", partitions);
+	(void)json_object_set_new(reply, "columns", columns);
+	add_data(s, reply);
+	return 0;
+}
+
+/* Little data: at once instead of as a stream, for a prepared statement is planned twice. MANY: more rows than are to be in
+ * memory; it is to be streamed after all. */
+enum { AT_ONCE_INPUT = 1024 * 1024, AT_ONCE_ROWS = XCHG_BLOCK_ROWS, MANY = 1 };
+
+static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
+{
+	const json_t *lookups = json_object_get(t->kept, "lookups");
+	if (lookups)
+		return duck_lookups(
+			t, lookups,
+			&(struct duck_emit){ open_sink, take_block, s, &s->columns, false, NULL },
+			err);
+	if (!t->is_select || t->input_bytes + t->input_rows * sizeof(int64_t) > AT_ONCE_INPUT)
+		return MANY;
+	duckdb_result result = { 0 };
+	bool was_ready = duck_ready_select(t, AT_ONCE_ROWS + 1, &result);
+	autofree char *sql =
+		was_ready ? NULL : duck_fragment_limited(t, t->fragment, AT_ONCE_ROWS + 1);
+	int rc = was_ready ? 0 : duck_select(&t->session, sql, &result, err);
+	if (rc < 0)
+		return rc;
+	if (!duck_columns_of_result(&result, &s->columns) ||
+	    duckdb_row_count(&result) > AT_ONCE_ROWS) {
+		duck_columns_clear(&s->columns);
+		rc = MANY;
+	}
+	if (rc == 0)
+		rc = open_sink(s, err);
+	if (rc == 0)
+		rc = take_result(t, s, &result, err);
+	duckdb_destroy_result(&result);
+	return rc;
+}
+
+static int run_emitted(struct duck_task *t, struct sink *s, struct err *err)
+{
+	struct duck_emit e = {
+		open_sink, take_block, s, &s->columns, t->order == DUCK_SORTED, NULL
+	};
+	int rc = t->is_query && t->order != DUCK_PERHAPS_SORTED
+	                 ? duck_emit(&t->session, t->fragment, &e, err)
+	                 : DUCK_EMIT_ODD;
+	if (rc == DUCK_EMIT_ODD)
+		duck_columns_clear(&s->columns);
+	return rc == DUCK_EMIT_ODD ? MANY : rc;
+}
+
+static int run_streamed(struct duck_task *t, struct sink *s, struct err *err)
+{
+	duckdb_prepared_statement statement = NULL;
+	int rc = plan(t, &statement, &s->columns, err);
+	if (rc < 0)
+		return rc;
+	rc = open_sink(s, err);
+	if (rc == 0)
+		rc = stream(t, statement, s, err);
+	duckdb_destroy_prepare(&statement);
+	return rc;
+}
+
+int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
+{
+	const char *path = data_get_str(output, "path");
+	int64_t partitions = data_get_int(output, "partitions", 1);
+	if (!path || partitions < 1 || partitions > XCHG_PARTITIONS_MAX)
+		return err_set(err, -EINVAL, "output: a path and 1 to %d partitions are needed",
+		               XCHG_PARTITIONS_MAX);
+	__attribute__((cleanup(sink_clear))) struct sink s = { .partitions = (uint32_t)partitions,
+		                                               .path = path,
+		                                               .output = output,
+		                                               .lock = PTHREAD_MUTEX_INITIALIZER,
+		                                               .fd = -1 };
+	/* Only the task's own thread may wait for a reader; DuckDB's are shared. */
+	if (data_get_bool(output, "queue", false))
+		return run_streamed(t, &s, err);
+	const json_t *route = json_object_get(output, "route");
+	s.routed = route != NULL;
+	if (route && duck_route(t, route, partitions, err) < 0)
+		return err->code;
+	int rc = route ? MANY : run_at_once(t, &s, err);
+	if (rc == MANY)
+		rc = run_emitted(t, &s, err);
+	if (rc == MANY)
+		rc = run_streamed(t, &s, err);
+	if (rc == 0)
+		rc = finish(&s, reply, err);
+	if (rc < 0 && s.fd >= 0)
+		(void)unlink(path);
+	return rc;
+}

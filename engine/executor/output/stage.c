@@ -1,0 +1,218 @@
+#include "engine/executor/output/stage.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "engine/executor/lake/lake.h"
+#include "engine/executor/input/merge.h"
+#include "engine/executor/output/partition.h"
+#include "engine/executor/db/ids.h"
+#include "lib/data/json.h"
+
+#define PART "\"__roost_part\""
+
+/* One value of the target: the fragment's column, cast; NULL where none may be stops the statement. */
+static void target_value(const struct duck_columns *columns, size_t i, struct buf *sql)
+{
+	char source[32];
+	(void)snprintf(source, sizeof(source), "c%zu", i);
+	if (columns->nullable[i]) {
+		duck_cast(sql, &columns->v[i], source);
+		return;
+	}
+	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_addf(&text, "Column '%s' cannot be null", columns->v[i].name);
+	(void)buf_addf(sql, "CASE WHEN %s IS NULL THEN error(", source);
+	duck_literal(sql, buf_cstr(&text));
+	(void)buf_adds(sql, ") ELSE ");
+	duck_cast(sql, &columns->v[i], source);
+	(void)buf_adds(sql, " END");
+}
+
+/* SELECT the target's columns FROM the fragment, matched by position. */
+static void plain_select(struct duck_task *t, const json_t *output,
+                         const struct duck_columns *columns, struct buf *sql)
+{
+	(void)buf_adds(sql, "SELECT ");
+	for (size_t i = 0; i < columns->n; i++) {
+		(void)buf_adds(sql, i ? ", " : "");
+		_cleanup_buf_ struct buf value = BUF_INIT(DUCK_SQL_MAX);
+		target_value(columns, i, &value);
+		duck_ids_watch(t, json_array_get(json_object_get(output, "columns"), i),
+		               buf_cstr(&value), sql);
+		(void)buf_adds(sql, " AS ");
+		duck_ident(sql, columns->v[i].name);
+	}
+	(void)buf_addf(sql, " FROM (%s\n) AS f(", t->fragment);
+	for (size_t i = 0; i < columns->n; i++)
+		(void)buf_addf(sql, "%sc%zu", i ? ", " : "", i);
+	(void)buf_addc(sql, ')');
+}
+
+bool duck_stage_generated(const json_t *described, const struct duck_columns *columns,
+                          struct buf *sql)
+{
+	bool any = false;
+	DATA_EACH(c, described) {
+		const char *value = data_get_str(c, "generated.sql");
+		if (!value)
+			continue;
+		(void)buf_adds(sql, any ? ", " : "SELECT * REPLACE (");
+		duck_cast(sql, &columns->v[c_at], value);
+		(void)buf_adds(sql, " AS ");
+		duck_ident(sql, columns->v[c_at].name);
+		any = true;
+	}
+	(void)buf_adds(sql, any ? ") FROM " : "");
+	return any;
+}
+
+/* plain_select(), with the values of generated columns. */
+static void whole_select(struct duck_task *t, const json_t *output,
+                         const struct duck_columns *columns, struct buf *sql)
+{
+	bool any = duck_stage_generated(json_object_get(output, "columns"), columns, sql);
+	(void)buf_adds(sql, any ? "(" : "");
+	plain_select(t, output, columns, sql);
+	(void)buf_adds(sql, any ? ")" : "");
+}
+
+/* The same, with each key once when the table wants it so. */
+void duck_stage_rows(const struct duck_stage *s, struct buf *sql)
+{
+	const json_t *merge = data_get(s->output, "merge");
+	if (!merge) {
+		whole_select(s->t, s->output, s->columns, sql);
+		return;
+	}
+	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX);
+	whole_select(s->t, s->output, s->columns, &rows);
+	duck_merge_write(sql, s->columns, merge, buf_cstr(&rows));
+}
+
+/* "a", "b": the named columns, or all when `names` is empty and `all`. */
+static int name_list(const struct duck_columns *columns, const json_t *names, bool all,
+                     const char *prefix, const char *suffix, struct buf *sql, struct err *err)
+{
+	size_t n = json_array_size(names);
+	for (size_t i = 0; i < (n ? n : all ? columns->n : 0); i++) {
+		const char *name =
+			n ? json_string_value(json_array_get(names, i)) : columns->v[i].name;
+		size_t at = duck_columns_find(columns, name ? name : "");
+		if (at == columns->n)
+			return err_set(err, -EINVAL, "output: no column %s", name ? name : "?");
+		(void)buf_addf(sql, "%s%s", i ? ", " : "", prefix);
+		duck_ident(sql, columns->v[at].name);
+		(void)buf_adds(sql, suffix);
+	}
+	return 0;
+}
+
+/* RPC_BUCKET_HASH over the distribution columns (all, for a random distribution), then sorted by bucket and key. */
+int duck_stage_select(const struct duck_stage *s, int64_t buckets, bool sorted, struct buf *sql,
+                      struct err *err)
+{
+	const json_t *output = s->output;
+	const struct duck_columns *columns = s->columns;
+	_cleanup_buf_ struct buf keys = BUF_INIT(DUCK_SQL_MAX);
+	int rc = name_list(columns, data_get(output, "distribution"), true, "CAST(", " AS VARCHAR)",
+	                   &keys, err);
+	if (rc < 0)
+		return rc;
+	(void)buf_addf(sql,
+	               "SELECT *, "
+	               "CAST(hash(%s) %% %" PRId64 " AS UINTEGER) AS \"__roost_bucket\", ",
+	               buckets > 1 ? buf_cstr(&keys) : "0", buckets);
+	const json_t *partitions = data_get(output, "partitions");
+	if (partitions)
+		rc = duck_part(sql, columns, partitions, err);
+	else if (data_get(output, "lake"))
+		duck_lake_part(sql, data_get(output, "lake"));
+	else
+		(void)buf_adds(sql, "CAST(NULL AS VARCHAR)");
+	if (rc < 0)
+		return rc;
+	(void)buf_adds(sql, " AS " PART " FROM (");
+	duck_stage_rows(s, sql);
+	/* Rows without a partition fail the write, unless it asks to leave them out. */
+	bool skips = data_get_bool(partitions, "skip_others", false);
+	(void)buf_adds(sql, skips ? ") WHERE " : ")");
+	if (skips && duck_part_exists(sql, columns, partitions, err) < 0)
+		return err->code;
+	if (!sorted)
+		return 0;
+	(void)buf_adds(sql, " ORDER BY \"__roost_bucket\", " PART);
+	buf_reset(&keys);
+	rc = name_list(columns, data_get(output, "sort"), false, "", "", &keys, err);
+	if (rc == 0 && keys.len)
+		(void)buf_addf(sql, ", %s", buf_cstr(&keys));
+	return rc;
+}
+
+static int fill(const struct duck_stage *s, int64_t buckets, struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_addf(&sql, "CREATE TABLE %s.main.t AS ", s->db);
+	int rc = duck_stage_select(s, buckets, true, &sql, err);
+	return rc < 0 ? rc : duck_run(&s->t->session, buf_cstr(&sql), err);
+}
+
+static int list_pieces(struct duck_stage *s, struct err *err)
+{
+	autofree char *text = NULL;
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_adds(
+		&sql,
+		"SELECT CAST(coalesce(to_json(list(json_array(b, n, p, e))), '[]') AS VARCHAR) "
+		"FROM (SELECT CAST(\"__roost_bucket\" AS BIGINT), count(*), " PART ", ");
+	duck_part_bounds(&sql, s->columns, json_object_get(s->output, "partitions"));
+	(void)buf_addf(&sql, " FROM %s.main.t GROUP BY 1, 3 ORDER BY 1, 3) AS pieces(b, n, p, e)",
+	               s->db);
+	int rc = duck_value(&s->t->session, buf_cstr(&sql), &text, err);
+	if (rc < 0)
+		return rc;
+	json_error_t why;
+	s->pieces = json_loads(text ? text : "[]", 0, &why);
+	return s->pieces ? 0 : err_set(err, -EIO, "buckets: %s", why.text);
+}
+
+int duck_stage_open(struct duck_stage *s, int64_t buckets, struct err *err)
+{
+	static atomic_ulong counter;
+	(void)snprintf(s->db, sizeof(s->db), "stage%lu", atomic_fetch_add(&counter, 1));
+	autofree char *attach = xasprintf("ATTACH ':memory:' AS %s", s->db);
+	int rc = duck_run(&s->t->session, attach, err);
+	if (rc == 0)
+		rc = fill(s, buckets, err);
+	return rc < 0 ? rc : list_pieces(s, err);
+}
+
+void duck_stage_close(struct duck_stage *s)
+{
+	json_decref(s->pieces);
+	if (*s->db)
+		duck_detach(&s->t->session, s->db);
+}
+
+void duck_stage_piece(const struct duck_stage *s, const json_t *piece, struct buf *sql)
+{
+	const char *part = json_string_value(json_array_get(piece, 2));
+	(void)buf_addf(sql,
+	               "SELECT * EXCLUDE (\"__roost_bucket\", " PART
+	               ") FROM %s.main.t WHERE \"__roost_bucket\" = %" PRId64,
+	               s->db, (int64_t)json_integer_value(json_array_get(piece, 0)));
+	if (!part)
+		return;
+	(void)buf_adds(sql, " AND " PART " = ");
+	duck_literal(sql, part);
+}
+
+void duck_stage_describe(const json_t *piece, json_t *answer)
+{
+	const char *text = json_string_value(json_array_get(piece, 2));
+	json_t *part = text ? json_loads(text, JSON_DECODE_ANY, NULL) : NULL;
+	if (part)
+		(void)json_object_set_new(answer, "partition", part);
+	if (json_is_array(json_array_get(piece, 3)))
+		(void)json_object_set(answer, "bounds", json_array_get(piece, 3));
+}

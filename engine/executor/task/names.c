@@ -1,0 +1,65 @@
+#include "engine/executor/task/names.h"
+
+#include <errno.h>
+
+#include "engine/executor/scan/function.h"
+#include "engine/executor/scan/source.h"
+
+static _Thread_local const struct duck_task *current;
+
+void duck_names_use(const struct duck_task *t)
+{
+	current = t;
+}
+
+static const struct duck_input *named(duckdb_v2_replacement_scan_info_handle info)
+{
+	const struct duck_input *found = NULL;
+	duckdb_v2_qname_handle name = NULL;
+	duckdb_v2_identifier_t part;
+	idx_t parts = 0;
+	if (current && !duckdb_v2_replacement_scan_get_name(info, &name, NULL) &&
+	    !duckdb_v2_qname_get_part_count(name, &parts, NULL) && parts == 1 &&
+	    !duckdb_v2_qname_get_part(name, 0, &part, NULL))
+		for (size_t i = 0; !found && i < current->inputs.n; i++)
+			if (str_caseeqs((struct str){ part.ptr, part.len },
+			                current->inputs.v[i].name))
+				found = &current->inputs.v[i];
+	(void)duckdb_v2_qname_destroy(&name);
+	return found;
+}
+
+/* A table function costs less to plan than a subquery over it. */
+static void resolve(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
+                    duckdb_v2_error_info_handle *error)
+{
+	const struct duck_input *in = named(info);
+	if (in && !(in->direct && current->is_direct))
+		(void)duckdb_v2_replacement_scan_set_subquery(info, SCAN_V2_STR(in->select), error);
+	if (!in || !(in->direct && current->is_direct))
+		return;
+	const char *function = in->source ? SCAN_FUNCTION : "roost_exchange";
+	const char *token = in->source ? in->source->token : in->token;
+	duckdb_v2_factory_handle factory = NULL;
+	duckdb_v2_qname_handle name = NULL;
+	duckdb_v2_value_handle value = NULL;
+	if (!duckdb_v2_context_get_factory(context, &factory, error) &&
+	    !duckdb_v2_qname_create(SCAN_V2_STR(function), 1, &name, error) &&
+	    !duckdb_v2_value_create_varchar(factory, SCAN_V2_STR(token), &value, error) &&
+	    !duckdb_v2_replacement_scan_set_function_name(info, name, error))
+		(void)duckdb_v2_replacement_scan_add_argument(info, value, error);
+	(void)duckdb_v2_value_destroy(&value);
+	(void)duckdb_v2_qname_destroy(&name);
+}
+
+int duck_names_register(struct duck *d, struct err *err)
+{
+	duckdb_v2_factory_handle factory = NULL;
+	duckdb_v2_replacement_scan_handle scan = NULL;
+	bool failed = duckdb_v2_instance_get_factory(d->instance, &factory, NULL) ||
+	              duckdb_v2_replacement_scan_create(factory, &scan, NULL) ||
+	              duckdb_v2_replacement_scan_set_callback(scan, resolve, NULL) ||
+	              duckdb_v2_instance_register_replacement_scan(d->instance, scan, NULL);
+	(void)duckdb_v2_replacement_scan_destroy(&scan);
+	return failed ? err_set(err, -EIO, "cannot register the names of inputs") : 0;
+}

@@ -1,0 +1,13 @@
+/* What a client is told when the planner or a worker refuses a statement: StarRocks' words, and the user's own names.
+ *
+ * Thread: any. */
+#ifndef ROOST_ENGINE_PARSER_DIALECT_ERRORS_H
+#define ROOST_ENGINE_PARSER_DIALECT_ERRORS_H
+
+#include "lib/base/err.h"
+#include "lib/base/str.h"
+
+/* Rewrites err->msg; what is said in our own words already stays. */
+void sql_words(struct err *err);
+
+#endif

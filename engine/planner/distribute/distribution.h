@@ -1,0 +1,124 @@
+/* A query's tree spread over nodes: what is estimated, in which order it joins, where its rows lie; plan/'s own.
+ *
+ * The steps, in order: plan_reorder() (which estimates), plan_share_joins(), plan_distribution() (which puts MOVEs into the tree), plan_cut() (which
+ * makes a stage of each part between MOVEs). Thread: one. Ownership: everything lives in the tree's memory. */
+#ifndef ROOST_ENGINE_PLANNER_DISTRIBUTE_DISTRIBUTION_H
+#define ROOST_ENGINE_PLANNER_DISTRIBUTE_DISTRIBUTION_H
+
+#include "engine/planner/placement/place.h"
+#include "engine/planner/rel/rel.h"
+
+enum plan_distribution_kind {
+	PLAN_ONE,  /* all rows on one node */
+	PLAN_ALL,  /* all rows on every node */
+	PLAN_PART, /* each row on one node */
+};
+
+struct plan_distribution {
+	enum plan_distribution_kind lie;
+	/* PART: rows that agree in all keys lie together; each key is a set of columns that are equal. No keys: anyhow. Rows of
+	 * two inputs with equal keys meet when their layouts are the same. */
+	size_t layout, n_keys;
+	struct rel_cols *keys;
+	enum meta_role
+		role; /* PART: of the nodes that have the rows; a stage runs on nodes of one role */
+};
+
+struct plan_move {
+	enum plan_distribution_kind to; /* PART: by the hash of keys */
+	struct rel_cols keys;
+	struct plan_distribution from;
+	size_t *stage;          /* what makes these rows + 1, once it is cut; 0: not yet */
+	struct coord_side most; /* its stage's */
+	bool filters; /* its stage is another MOVE's: each reader takes all rows, for their keys */
+};
+
+enum { PLAN_HASHED = 0 /* the layout that a MOVE makes; tables follow */ };
+
+struct distributor {
+	struct planner *p;
+	struct rel_query *q;
+	size_t *workers; /* nodes that share what is hashed */
+	size_t n_workers;
+	struct plan_place *places;        /* by scan */
+	size_t *layouts;                  /* by scan: equal numbers lie alike */
+	bool *everywhere;                 /* by scan: each worker can read all of it */
+	const struct stats_table **known; /* by scan: what is known of its table, or NULL */
+	double *kept;    /* by scan: the part that its filters keep, < 0: not known */
+	size_t sides;    /* of the joins so far */
+	uint64_t random; /* not 0: strategies are chosen by it, not by cost (tests) */
+};
+
+/* ---- sample.c ---- */
+/* Fills known and kept; what is known is borrowed until plan_forget_tables(). */
+void plan_look_at_tables(struct distributor *s);
+void plan_forget_tables(struct distributor *s);
+
+/* ---- estimate.c ---- */
+void plan_estimate(struct distributor *s, struct rel *n); /* once; and what lies below */
+double plan_distinct(const struct rel *n, uint32_t col);
+/* Rows of a join of estimated inputs; *distinct of its columns when not NULL. */
+double plan_join_rows(const struct distributor *s, enum rel_join join, const struct rel_eq *eq,
+                      size_t n_eq, size_t n_other, const struct rel *l, const struct rel *r);
+
+/* ---- reorder.c ---- */
+struct rel *plan_reorder(struct distributor *s, struct rel *n);
+
+/* ---- eager.c ---- */
+/* Puts partial aggregates below joins, where they leave far fewer rows to join. */
+void plan_aggregate_early(struct distributor *s, struct rel *n);
+
+/* ---- share.c ---- */
+/* Equal joins become one WITH entry, where that pays. */
+void plan_share_joins(struct distributor *s);
+/* A WITH entry with one reader goes right above it: then it is no stage of its own. */
+struct rel *plan_sink_entries(struct rel *n);
+
+/* ---- spread*.c ---- */
+/* Gives every operator its spread, with MOVEs where rows must go elsewhere; the result's rows are on one node. */
+struct rel *plan_distribute_tree(struct distributor *s, struct rel *n);
+struct rel *plan_distribute_node(struct distributor *s, struct rel *n);
+struct rel *plan_distribute_join(struct distributor *s, struct rel *n);
+struct rel *plan_distribute_agg(struct distributor *s, struct rel *n);
+struct rel *plan_distribute_recursive(struct distributor *s, struct rel *n);
+struct rel *plan_distribute_setop(struct distributor *s, struct rel *n);
+/* n, or a MOVE over it when its rows do not lie so. */
+struct rel *plan_move_to(struct distributor *s, struct rel *n, enum plan_distribution_kind to,
+                         const struct rel_cols *keys);
+/* What every node would make of much that it reads is made in parts instead, when little comes of it. */
+void plan_make_once(struct distributor *s, struct rel *n);
+void plan_set_distribution(struct distributor *s, struct rel *n,
+                           const struct plan_distribution *spread);
+/* How the rows of a scan lie when each node reads its own pieces of the table. */
+const struct plan_distribution *plan_scan_parts(struct distributor *s, const struct rel *n);
+/* Whether rows that agree in all of these columns lie on one node. */
+bool plan_is_together(const struct plan_distribution *spread, const struct rel_cols *cols);
+/* What a move costs however little it moves, in the bytes of plan_bytes(). */
+#define PLAN_MOVE_BYTES 2e6
+/* What moving n costs, roughly, in bytes. */
+double plan_bytes(const struct rel *n);
+double plan_row_bytes(const struct rel *n);
+/* Of the tables that n's own stage reads. */
+double plan_table_rows(const struct distributor *s, const struct rel *n);
+/* Whether n's own stage reads the pinned scan. */
+bool plan_is_pinned(const struct distributor *s, const struct rel *n);
+/* A number below n of the test's random choice. */
+size_t plan_dice(struct distributor *s, size_t n);
+
+/* ---- filter.c ---- */
+/* A join whose sides both move: perhaps the keys of one go to the other first. */
+void plan_filter_moves(struct distributor *s, const struct rel *join);
+bool plan_needs_match(enum rel_join join, bool left);
+
+/* ---- stage_hints.c ---- */
+bool plan_is_filter_key(const struct rel *n,
+                        uint32_t col); /* whether a runtime filter can be made of it */
+/* By input, as w names them; sets w->coded. */
+json_t *plan_stage_hints(const struct distributor *s, const struct rel *top, struct rel_writer *w);
+
+/* ---- stages.c ---- */
+enum { PLAN_CANNOT = 1 };
+/* Fills p->dag; PLAN_CANNOT: with the reason in why. */
+int plan_cut(struct distributor *s, struct rel *root, char *why, size_t why_size);
+
+#endif

@@ -1,0 +1,268 @@
+/* Aggregates: where the groups lie, or in two steps, or after the rows have moved. */
+#include <math.h>
+#include <string.h>
+
+#include "engine/planner/distribute/distribution.h"
+#include "engine/parser/functions/aggregates.h"
+
+#define FEW_GROUPS 20000
+#define FEW_PARTIAL_ROWS 200000
+/* A key with so many values for each node spreads rows evenly; more keys only cost. */
+#define MANY_VALUES 50
+#define PARTIALS_MAX 2 /* of one aggregate */
+
+/* Of an aggregate with a single partial result; else NULL. */
+static const struct plan_aggregate *split_of(const char *function)
+{
+	const struct plan_aggregate *a = plan_aggregate(function, 1);
+	return a && a->how != PLAN_MERGE_MEAN ? a : NULL;
+}
+
+static bool is_average(const struct distributor *s, const struct rel_agg *a)
+{
+	const char *type = s->q->columns[a->col].type;
+	return strcmp(a->function, "avg") == 0 && type && strcmp(type, "DOUBLE") == 0 &&
+	       !a->call->is_volatile;
+}
+
+/* Its values become further groups of the first step. */
+static bool is_of_values(const struct rel_agg *a)
+{
+	return a->distinct && !a->filter;
+}
+
+static bool has_values(const struct rel *n)
+{
+	bool any = false;
+	for (size_t i = 0; i < n->n_aggs; i++)
+		any |= is_of_values(&n->aggs[i]);
+	return any;
+}
+
+static bool can_split(const struct distributor *s, const struct rel *n)
+{
+	double rows_per_state = s->random       ? HUGE_VAL
+	                        : has_values(n) ? 1
+	                                        : n->kids[0]->rows / n->rows / (double)s->n_workers;
+	for (size_t i = 0; i < n->n_aggs; i++) {
+		const struct rel_agg *a = &n->aggs[i];
+		if (!is_of_values(a) &&
+		    !(a->plain && (split_of(a->function) || is_average(s, a))) &&
+		    !(a->signature && rows_per_state >= plan_aggregate_state(a->function)))
+			return false;
+	}
+	return true;
+}
+
+/* Adds an aggregate to the first step, and returns its column. */
+static const struct rel_expr *partial(struct distributor *s, struct rel *first,
+                                      const char *function, const char *type,
+                                      const struct rel_agg *a)
+{
+	struct rel_agg *p = &first->aggs[first->n_aggs++];
+	struct rel_exprs args = { 0 };
+	if (a->signature)
+		args = a->arguments->args;
+	else if (a->arg)
+		rel_exprs_push(s->q, &args, a->arg);
+	*p = (struct rel_agg){ .col = rel_column_new(s->q, type),
+		               .function = function,
+		               .call = rel_new_aggregate(s->q, function, args, a->filter,
+		                                         a->signature ? REL_EXPORT_STATE : 0) };
+	rel_cols_push(&first->cols, p->col);
+	return rel_new_column(s->q, p->col);
+}
+
+static const struct rel_expr *merged(struct rel_query *q, const char *function,
+                                     const struct rel_expr *arg, unsigned flags)
+{
+	return rel_new_aggregate(q, function, REL_ARGS(arg), NULL, flags);
+}
+
+static uint32_t add_group(struct distributor *s, struct rel *first, const struct rel_agg *a)
+{
+	uint32_t col;
+	if (!rel_expr_column(a->arg, &col)) {
+		struct rel *kid = first->kids[0],
+			   *p = first->kids[0] = rel_new(s->q, REL_PROJECT, 1);
+		col = rel_column_new(s->q, a->arg_type);
+		p->kids[0] = kid;
+		p->spread = kid->spread;
+		p->made = rel_alloc(s->q, sizeof(*p->made));
+		p->made[p->n_made++] = (struct rel_made){ col, a->arg };
+		p->cols = rel_cols_new(s->q, kid->cols.v, kid->cols.n, 1);
+		rel_cols_push(&p->cols, col);
+		plan_estimate(s, p);
+	}
+	if (!rel_cols_has(&first->cols, col)) {
+		first->groups[first->n_groups++] = (struct rel_group){ col, col };
+		rel_cols_push(&first->cols, col);
+	}
+	return col;
+}
+
+static void combine(struct distributor *s, struct rel *first, struct rel_agg *a)
+{
+	struct rel_query *q = s->q;
+	const char *type = q->columns[a->col].type;
+	const struct plan_aggregate *split = split_of(a->function);
+	const struct rel_expr *e;
+	if (is_of_values(a)) {
+		e = merged(q, a->function, rel_new_column(q, add_group(s, first, a)), REL_DISTINCT);
+	} else if (split) {
+		bool counts = split->how == PLAN_MERGE_COUNT;
+		e = merged(q, split->merge,
+		           partial(s, first, split->name, counts ? "BIGINT" : type, a), 0);
+		if (counts)
+			e = rel_new_call(q, "coalesce",
+			                 REL_ARGS(e, rel_new_constant(q, NULL, "0")));
+	} else if (a->signature) {
+		e = partial(s, first, a->function, "VARCHAR", a); /* it travels as text */
+		e = rel_new_call(
+			q, "to_aggregate_state",
+			REL_ARGS(e, rel_new_constant(q, "VARCHAR", a->function), a->signature));
+		e = rel_new_call(q, "finalize", REL_ARGS(merged(q, "combine_aggr", e, 0)));
+	} else { /* an average */
+		const struct rel_expr *sum =
+			merged(q, "sum", partial(s, first, "sum", "DOUBLE", a), 0);
+		const struct rel_expr *count =
+			merged(q, "sum", partial(s, first, "count", "BIGINT", a), 0);
+		e = rel_new_operator(q, "/", rel_new_cast(q, sum, "DOUBLE", 0), count);
+	}
+	a->call = rel_new_cast(q, e, type, 0);
+	a->arg = a->filter = NULL;
+}
+
+/* The columns by which groups are told apart quickly enough. */
+static struct rel_cols moving_keys(struct distributor *s, const struct rel *n,
+                                   const struct rel *kid)
+{
+	struct rel_cols all = rel_cols_new(s->q, NULL, 0, n->n_groups);
+	for (size_t i = 0; i < n->n_groups; i++)
+		rel_cols_push(&all, n->groups[i].from);
+	const struct rel_cols *from = n->parts ? n->parts : &all;
+	double best = 0, together = 1;
+	size_t at = 0;
+	for (size_t i = 0; i < from->n; i++) {
+		double d = plan_distinct(kid, from->v[i]);
+		together *= d;
+		if (d > best)
+			best = d, at = i;
+	}
+	double enough = MANY_VALUES * (double)s->n_workers;
+	if (best > enough)
+		return rel_cols_new(s->q, &from->v[at], 1, 0);
+	return together > enough ? *from : all;
+}
+
+static struct rel *in_two_steps(struct distributor *s, struct rel *n, bool gather)
+{
+	struct rel *kid = n->kids[0], *first = rel_new(s->q, REL_AGG, 1);
+	first->kids[0] = kid;
+	first->cols = rel_cols_new(s->q, NULL, 0, n->n_groups + PARTIALS_MAX * n->n_aggs);
+	first->groups = rel_alloc(s->q, (n->n_groups + n->n_aggs + 1) * sizeof(*first->groups));
+	for (size_t i = 0; i < n->n_groups; i++) {
+		uint32_t from = n->groups[i].from;
+		first->groups[first->n_groups++] = (struct rel_group){ from, from };
+		if (!rel_cols_has(&first->cols, from))
+			rel_cols_push(&first->cols, from);
+	}
+	first->aggs = rel_alloc(s->q, (PARTIALS_MAX * n->n_aggs + 1) * sizeof(*first->aggs));
+	for (size_t i = 0; i < n->n_aggs; i++)
+		combine(s, first, &n->aggs[i]);
+	first->spread = kid->spread;
+	first->rows = n->rows * (double)s->n_workers < kid->rows ? n->rows * (double)s->n_workers
+	                                                         : kid->rows;
+	first->known = kid->known;
+	first->distinct = kid->distinct;
+	struct rel_cols keys = gather ? (struct rel_cols){ 0 } : moving_keys(s, n, kid);
+	n->kids[0] = plan_move_to(s, first, gather ? PLAN_ONE : PLAN_PART, gather ? NULL : &keys);
+	n->spread = n->kids[0]->spread;
+	return n;
+}
+
+static bool grouped(const struct rel *n, uint32_t col)
+{
+	size_t i = 0;
+	while (i < n->n_groups && n->groups[i].from != col)
+		i++;
+	return i < n->n_groups;
+}
+
+/* DISTINCT aggregates of one column: of its values in each group, which are groups themselves. */
+static bool by_values(struct distributor *s, struct rel *n)
+{
+	uint32_t col = 0, other;
+	for (size_t i = 0; i < n->n_aggs; i++) {
+		const struct rel_agg *a = &n->aggs[i];
+		if (!is_of_values(a) || !rel_expr_column(a->arg, i ? &other : &col) ||
+		    (i && other != col))
+			return false;
+	}
+	if (!n->n_aggs || n->n_sets || n->n_groupings)
+		return false;
+	struct rel *values = rel_new(s->q, REL_AGG, 1);
+	values->kids[0] = n->kids[0];
+	values->groups = rel_alloc(s->q, (n->n_groups + 2) * sizeof(*values->groups));
+	values->cols = rel_cols_new(s->q, NULL, 0, n->n_groups + 1);
+	for (size_t i = 0; i <= n->n_groups; i++) {
+		uint32_t from = i < n->n_groups ? n->groups[i].from : col;
+		if (rel_cols_has(&values->cols, from))
+			continue;
+		values->groups[values->n_groups++] = (struct rel_group){ from, from };
+		rel_cols_push(&values->cols, from);
+	}
+	for (size_t i = 0; i < n->n_aggs; i++) {
+		struct rel_agg *a = &n->aggs[i];
+		a->call = rel_new_cast(s->q, merged(s->q, a->function, a->arg, 0),
+		                       s->q->columns[a->col].type, 0);
+		a->plain = true;
+		a->distinct = false;
+	}
+	/* Then the groups lie together already. */
+	if (n->n_groups) {
+		values->parts = rel_alloc(s->q, sizeof(*values->parts));
+		*values->parts =
+			rel_cols_new(s->q, values->cols.v, values->cols.n - !grouped(n, col), 0);
+	}
+	n->kids[0] = values;
+	return true;
+}
+
+struct rel *plan_distribute_agg(struct distributor *s, struct rel *n)
+{
+	struct rel_cols groups = rel_cols_new(s->q, NULL, 0, n->n_groups);
+	for (size_t i = 0; i < n->n_groups; i++)
+		rel_cols_push(&groups, n->groups[i].from);
+	n->kids[0] = plan_distribute_node(s, n->kids[0]);
+	const struct plan_distribution *d = n->kids[0]->spread;
+	if (d->lie != PLAN_PART || n->partial || plan_is_pinned(s, n) ||
+	    (!n->n_sets && plan_is_together(d, &groups))) {
+		n->spread = d;
+		return n;
+	}
+	if (by_values(s, n))
+		n->kids[0] = plan_distribute_node(s, n->kids[0]);
+	struct rel *kid = n->kids[0];
+	if (kid->spread->lie != PLAN_PART ||
+	    (!n->n_sets && plan_is_together(kid->spread, &groups))) {
+		n->spread = kid->spread;
+		return n;
+	}
+	bool few = s->random ? plan_dice(s, 2)
+	                     : n->rows < FEW_GROUPS || fmin(n->rows * (double)s->n_workers,
+	                                                    kid->rows) < FEW_PARTIAL_ROWS;
+	bool gather = n->n_sets || !n->n_groups || few;
+	/* Whatever the estimate: rows that lie together are often of one group, and a row costs several times more to move than to group. */
+	bool shrinks = !s->random || plan_dice(s, 3) > 0;
+	bool splits = can_split(s, n) && (shrinks || !n->n_groups);
+	if ((!splits || has_values(n)) && n->n_groups && !n->n_sets && kid->rows > FEW_GROUPS &&
+	    !s->random)
+		gather = false;
+	if (splits)
+		return in_two_steps(s, n, gather);
+	struct rel_cols keys = gather ? (struct rel_cols){ 0 } : moving_keys(s, n, kid);
+	n->kids[0] = plan_move_to(s, kid, gather ? PLAN_ONE : PLAN_PART, gather ? NULL : &keys);
+	n->spread = n->kids[0]->spread;
+	return n;
+}

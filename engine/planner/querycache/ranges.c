@@ -1,0 +1,249 @@
+/* A table as pieces whose rows never change and do not depend on each other. */
+#include "engine/catalog/state/origin.h"
+#include "engine/planner/querycache/split.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+typedef VEC(struct plan_cached_range) pieces;
+
+/* merged: by partition, the position of the piece that all its files form. */
+static void add(pieces *all, json_t *merged, struct plan_cached_range one, const char *name)
+{
+	const char *key = (const char *)&one.partition;
+	const json_t *at = json_object_getn(merged, key, sizeof(one.partition));
+	if (at) {
+		struct plan_cached_range *older = &all->v[json_integer_value(at)];
+		older->id = cache_range(older->id, name);
+		older->origin += one.origin;
+		older->rows += one.rows;
+		return;
+	}
+	if (one.rowset == SIZE_MAX)
+		json_object_setn_new_nocheck(merged, key, sizeof(one.partition),
+		                             json_integer((json_int_t)all->n));
+	one.id = cache_range(0, name);
+	vec_push(all, one);
+}
+
+/* A load may give its rowsets in several tablets one id. */
+static void rowset_name(const struct plan_tablet *t, const struct meta_rowset *rowset, char *ret,
+                        size_t size)
+{
+	(void)snprintf(ret, size, "%lld/%s", (long long)t->id, rowset->id);
+}
+
+/* An external file's rows also depend on its bytes, its partition and its deletes. */
+static char *object_name(const struct plan_object *o)
+{
+	autofree char *lake = o->lake ? data_json_text(o->lake) : NULL;
+	return lake ? xasprintf("%s\n%s\n%s", o->key, o->etag, lake) : xstrdup(o->key);
+}
+
+struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
+{
+	const struct plan_table *t = s->table;
+	pieces all = { 0 };
+	_cleanup_json_ json_t *merged = json_object();
+	char name[64];
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		json_object_clear(merged);
+		for (size_t k = 0; !t->tablets[i].skipped && k < t->tablets[i].rowsets.n; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
+			struct plan_cached_range one = { .partition = r->partition,
+				                         .rows = (int64_t)r->rows,
+				                         .at = i,
+				                         .rowset = t->merge ? SIZE_MAX : k };
+			if (plan_is_pruned(s, one.partition))
+				continue;
+			rowset_name(&t->tablets[i], r, name, sizeof(name));
+			one.origin = meta_origin(r->origin, t->tablets[i].id, r->id);
+			add(&all, merged, one, name);
+		}
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		const struct plan_object *o = &t->objects[i];
+		struct plan_cached_range one = { .partition = o->partition,
+			                         .rows = o->rows,
+			                         .at = i,
+			                         .rowset = t->merge ? SIZE_MAX : 0 };
+		autofree char *called = object_name(o);
+		one.origin = meta_origin(o->origin, 0, called);
+		if (!plan_is_pruned(s, o->partition))
+			add(&all, merged, one, called);
+	}
+	*ret_n = all.n;
+	return all.v;
+}
+
+uint64_t plan_table_rows_id(const struct plan_table *t)
+{
+	uint64_t id = 0;
+	char name[64];
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++) {
+			rowset_name(&t->tablets[i], &t->tablets[i].rowsets.v[k], name,
+			            sizeof(name));
+			id = cache_range(id, name);
+		}
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		autofree char *called = object_name(&t->objects[i]);
+		id = cache_range(id, called);
+	}
+	return id;
+}
+
+uint64_t plan_scan_origin(const struct plan_scan *s)
+{
+	size_t n = 0;
+	uint64_t sum = 0;
+	autofree struct plan_cached_range *all = plan_ranges(s, &n);
+	for (size_t i = 0; i < n; i++)
+		sum += all[i].origin;
+	return sum;
+}
+
+/* What the files of one piece have in common. */
+struct piece_key {
+	int64_t tablet, part;
+};
+
+static struct piece_key key_of(const struct plan_table *t, size_t tablet, size_t file,
+                               int64_t partition)
+{
+	return (struct piece_key){ (int64_t)tablet, t->merge ? partition : (int64_t)file };
+}
+
+static json_t *set_of(const struct plan_table *t, const struct plan_cached_range *some, size_t n)
+{
+	json_t *set = json_object();
+	for (size_t i = 0; i < n; i++) {
+		struct piece_key key =
+			t->storage == META_LOCAL
+				? key_of(t, some[i].at, some[i].rowset, some[i].partition)
+				: key_of(t, 0, some[i].at, some[i].partition);
+		json_object_setn_new_nocheck(set, (const char *)&key, sizeof(key), json_true());
+	}
+	return set;
+}
+
+static bool is_in(const json_t *set, struct piece_key key)
+{
+	return json_object_getn(set, (const char *)&key, sizeof(key));
+}
+
+/* A copy of the tablet with a new list of only those rowsets. */
+static struct plan_tablet take_rowsets(const struct plan_table *t, size_t tablet, const json_t *set)
+{
+	const struct plan_tablet *from = &t->tablets[tablet];
+	struct plan_tablet to = *from;
+	memset(&to.rowsets, 0, sizeof(to.rowsets));
+	for (size_t k = 0; k < from->rowsets.n; k++)
+		if (is_in(set, key_of(t, tablet, k, from->rowsets.v[k].partition)))
+			vec_push(&to.rowsets, from->rowsets.v[k]);
+	return to;
+}
+
+json_t *plan_ranges_input(const struct planner *p, const struct plan_scan *s,
+                          const struct plan_cached_range *some, size_t n)
+{
+	struct plan_table t = *s->table; /* as if it had these alone */
+	struct plan_scan scan = *s;
+	scan.table = &t;
+	t.tablets = xcalloc(t.n_tablets + 1, sizeof(*t.tablets));
+	t.objects = xcalloc((t.merge ? t.n_objects : n) + 1, sizeof(*t.objects));
+	t.n_objects = 0;
+	_cleanup_json_ json_t *set = set_of(&t, some, n);
+	for (size_t i = 0; i < t.n_tablets; i++) {
+		t.tablets[i] = take_rowsets(s->table, i, set);
+		t.tablets[i].skipped = !t.tablets[i].rowsets.n;
+	}
+	for (size_t i = 0; i < s->table->n_objects; i++)
+		if (is_in(set, key_of(&t, 0, i, s->table->objects[i].partition)))
+			t.objects[t.n_objects++] = s->table->objects[i];
+	json_t *input = plan_scan_input(p, &scan, NULL, some->node);
+	(void)json_object_del(input, "tabletRatio");
+	for (size_t i = 0; i < t.n_tablets; i++)
+		vec_free(&t.tablets[i].rowsets);
+	free(t.tablets);
+	free(t.objects);
+	return input;
+}
+
+json_t *plan_piece_names(const struct plan_table *t)
+{
+	json_t *names = json_array();
+	for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++)
+			json_array_append_new(names, json_string(t->tablets[i].rowsets.v[k].id));
+	for (size_t i = 0; i < t->n_objects; i++)
+		json_array_append_new(names, json_string(t->objects[i].key));
+	return names;
+}
+
+static void count_again(struct plan_table *t)
+{
+	t->rows = t->bytes = 0;
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		struct plan_tablet *tablet = &t->tablets[i];
+		tablet->bytes = 0;
+		for (size_t k = 0; k < tablet->rowsets.n; k++) {
+			const struct meta_rowset *r = &tablet->rowsets.v[k];
+			t->rows += (int64_t)r->rows;
+			tablet->bytes += (int64_t)r->bytes;
+		}
+		t->bytes += tablet->bytes;
+	}
+	for (size_t i = 0; i < t->n_objects; i++) {
+		t->rows += t->objects[i].rows;
+		t->bytes += t->objects[i].bytes;
+	}
+	t->read_bytes = t->bytes;
+}
+
+static void keep_objects(struct plan_table *t, const bool *wanted)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < t->n_objects; i++) {
+		if (wanted[i]) {
+			t->objects[n++] = t->objects[i];
+			continue;
+		}
+		free(t->objects[i].key);
+		free(t->objects[i].etag);
+		json_decref(t->objects[i].lake);
+	}
+	t->n_objects = n;
+}
+
+void plan_keep_named(struct plan_table *t, const json_t *names)
+{
+	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		struct plan_tablet *tablet = &t->tablets[i];
+		size_t n = 0;
+		for (size_t k = 0; k < tablet->rowsets.n; k++)
+			if (json_object_get(names, tablet->rowsets.v[k].id))
+				tablet->rowsets.v[n++] = tablet->rowsets.v[k];
+		tablet->rowsets.n = n;
+	}
+	for (size_t i = 0; i < t->n_objects; i++)
+		wanted[i] = json_object_get(names, t->objects[i].key);
+	keep_objects(t, wanted);
+	count_again(t);
+}
+
+void plan_keep_ranges(struct plan_table *t, const struct plan_cached_range *some, size_t n)
+{
+	autofree bool *wanted = xcalloc(t->n_objects + 1, sizeof(bool));
+	_cleanup_json_ json_t *set = set_of(t, some, n);
+	for (size_t i = 0; i < t->n_objects; i++)
+		wanted[i] = is_in(set, key_of(t, 0, i, t->objects[i].partition));
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		struct plan_tablet kept = take_rowsets(t, i, set);
+		vec_free(&t->tablets[i].rowsets);
+		t->tablets[i] = kept;
+	}
+	keep_objects(t, wanted);
+	count_again(t);
+}

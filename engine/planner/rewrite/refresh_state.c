@@ -1,0 +1,282 @@
+/* The units of a view, against its tables as they are. */
+#include "engine/planner/rewrite/block.h"
+
+struct word {
+	char text[24];
+};
+
+static struct word word_of(uint64_t id)
+{
+	struct word w;
+	(void)snprintf(w.text, sizeof(w.text), "%llx", (unsigned long long)id);
+	return w;
+}
+
+static const char *find_fact(struct rewrite_view *v)
+{
+	json_t *node = v->def->node;
+	_cleanup_json_ json_t *scans = json_object();
+	bool cuts = json_is_object(data_get(node, "having")) || data_get(node, "group_sets.1");
+	DATA_EACH(m, data_get(node, "modifiers"))
+		cuts |= !data_is(m, "type", "ORDER_MODIFIER");
+	rewrite_scans(v->def, data_get(node, "from_table"), true, scans);
+	if (v->unsteady)
+		return "its rows do not depend on its tables alone";
+	if (cuts || rewrite_holds(node) & REWRITE_NESTED)
+		return "it has HAVING, DISTINCT, LIMIT, grouping sets, a window or a subquery";
+	if (!v->def->n_scans || json_object_size(scans) != v->def->n_scans)
+		return "it is no inner or left join of tables";
+	for (struct plan_scan *s = v->def->scans; s < v->def->scans + v->def->n_scans; s++) {
+		size_t times = 0;
+		for (size_t i = 0; i < v->def->n_scans; i++)
+			times += v->def->scans[i].table->id == s->table->id;
+		if (times == 1 && json_is_true(json_object_get(scans, s->name)) &&
+		    (!v->fact || s->table->rows > v->fact->table->rows))
+			v->fact = s;
+	}
+	return NULL;
+}
+
+static json_int_t digest(const struct rewrite_view *v)
+{
+	_cleanup_json_ json_t *what = json_pack("[O]", v->def->node);
+	for (size_t i = 0; i < v->def->n_scans; i++) {
+		const struct plan_scan *s = &v->def->scans[i];
+		const struct plan_table *t = s->table;
+		uint64_t rows = s == v->fact ? 1 : plan_table_rows_id(t);
+		json_t *lake = json_copy(t->lake);
+		(void)json_object_del(lake, "told");
+		json_array_append_new(what,
+		                      json_pack("[I,I,I,o*]", (json_int_t)t->id,
+		                                (json_int_t)t->schema, (json_int_t)rows, lake));
+	}
+	autofree char *text = data_json_text(what);
+	return (json_int_t)cache_range(0, text);
+}
+
+enum { BY_ID = 99 };
+
+/* Of "2026-12-25 10:00" */
+static int letters_of(const char *unit)
+{
+	struct str u = str_of(unit);
+	return !unit                 ? BY_ID
+	       : str_eqs(u, "year")  ? 4
+	       : str_eqs(u, "month") ? 7
+	       : str_eqs(u, "day")   ? 10
+	       : str_eqs(u, "hour")  ? 13
+	                             : 0;
+}
+
+/* No group may lie in two units: how much of a partition's lower bound says its unit. 0: there is one. */
+static int key_letters(const struct rewrite_view *v)
+{
+	const json_t *groups = data_get(v->def->node, "group_expressions");
+	int least = BY_ID;
+	if (!v->stored->partitions || !v->fact->table->partitions)
+		return 0;
+	if (!json_array_size(groups) && !(rewrite_holds(v->def->node) & REWRITE_AGGREGATE))
+		return BY_ID;
+	const json_t *by = v->fact->table->partitions->by;
+	DATA_EACH(column, data_get(by, "columns")) {
+		int most = 0, own = letters_of(data_get_str(column, "unit"));
+		DATA_EACH(group, groups) {
+			struct meta_condition c = { 0 };
+			if (!plan_partition_column(v->fact, group, &c) || c.source ||
+			    c.column != column_at || (c.unit && (!own || own == BY_ID)))
+				continue;
+			int n = letters_of(c.unit) >= own ? BY_ID : letters_of(c.unit);
+			most = n > most ? n : most;
+		}
+		least = most < least ? most : least;
+	}
+	return least;
+}
+
+static size_t unit_called(struct rewrite_view *v, const char *key)
+{
+	for (size_t i = v->units.n; i-- > 0;)
+		if (strcmp(v->units.v[i].key, key) == 0)
+			return i;
+	struct rewrite_unit u = { .pieces = json_object(), .rows = json_object() };
+	(void)snprintf(u.key, sizeof(u.key), "%s", key);
+	vec_push(&v->units, u);
+	return v->units.n - 1;
+}
+
+static void deal_pieces(struct rewrite_view *v, const struct plan_cached_range *pieces, size_t n)
+{
+	const struct meta_partitions *p = v->fact->table->partitions;
+	const int letters = key_letters(v);
+	_cleanup_json_ json_t *keys = json_object(), *of_files = rewrite_lake_units(v);
+	for (size_t i = 0; letters && i < p->n; i++) {
+		_cleanup_json_ json_t *values = meta_partition_values(&p->v[i]);
+		struct word id = word_of((uint64_t)p->v[i].id);
+		json_object_set_new(
+			keys, id.text,
+			json_sprintf("%.*s", letters,
+		                     letters == BY_ID ? id.text : data_text(values, "from")));
+	}
+	for (size_t i = 0; i < n; i++) {
+		size_t at = unit_called(
+			v, of_files ? data_str(json_array_get(of_files, pieces[i].at)).p
+				    : ast_str(keys, word_of((uint64_t)pieces[i].partition).text));
+		json_object_set_new(v->units.v[at].pieces, word_of(pieces[i].id).text,
+		                    json_false());
+		v->units.v[at].all += pieces[i].id;
+	}
+}
+
+/* Takes its rows out of unclaimed. */
+static void judge(const struct rewrite_view *v, struct rewrite_unit *u, json_t *unclaimed)
+{
+	autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", u->key);
+	_cleanup_json_ json_t *mark = NULL;
+	bool right = data_json_parse(str_of(ast_str(v->properties, name)), &mark, NULL) == 0 &&
+	             !v->unsteady && data_get_int(mark, "of", 0) == v->of;
+	DATA_EACH(row, data_get(mark, "rows"))
+		right &= json_object_del(unclaimed, json_string_value(row)) == 0 &&
+		         json_object_set_new(u->rows, json_string_value(row), json_true()) == 0;
+	DATA_EACH(id, data_get(mark, "read")) {
+		right &= json_object_get(u->pieces, json_string_value(id)) != NULL;
+		if (right)
+			json_object_set_new(u->pieces, json_string_value(id), json_true());
+	}
+	u->state = right && (uint64_t)data_get_int(mark, "all", 0) == u->all ? REWRITE_FRESH
+	           : right && data_get(mark, "read")                         ? REWRITE_BEHIND
+	                                                                     : REWRITE_STALE;
+}
+
+/* {id: true} */
+static json_t *lacking(const struct rewrite_view *v, const struct rewrite_unit *only)
+{
+	json_t *all = json_object(), *has;
+	const char *id;
+	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++) {
+		if (u->state == REWRITE_FRESH || (only && u != only))
+			continue;
+		json_object_foreach(u->pieces, id, has)
+		{
+			if (u->state == REWRITE_STALE || json_is_false(has))
+				json_object_set_new(all, id, json_true());
+		}
+	}
+	return all;
+}
+
+void rewrite_compare(struct rewrite_view *v)
+{
+	size_t n = 0;
+	_cleanup_json_ json_t *unclaimed = json_object(), *names = plan_piece_names(v->stored);
+	v->unsteady |= (rewrite_holds(v->def->node) & REWRITE_VOLATILE) != 0;
+	v->why = find_fact(v);
+	v->of = digest(v);
+	(void)unit_called(v, "");
+	autofree struct plan_cached_range *pieces = v->fact ? plan_ranges(v->fact, &n) : NULL;
+	if (v->fact)
+		deal_pieces(v, pieces, n);
+	DATA_EACH(name, names)
+		json_object_set_new(unclaimed, json_string_value(name), json_true());
+	for (size_t i = 0; i < v->units.n; i++)
+		judge(v, &v->units.v[i], unclaimed);
+	if (json_object_size(unclaimed))
+		v->units.v[0].state = REWRITE_STALE;
+	json_object_update(v->units.v[0].rows, unclaimed);
+	for (size_t i = 0; i < v->units.n; i++)
+		v->due += v->units.v[i].state != REWRITE_FRESH;
+	_cleanup_json_ json_t *tail = lacking(v, NULL);
+	for (size_t i = 0; i < n; i++)
+		v->tail_rows +=
+			json_object_get(tail, word_of(pieces[i].id).text) ? pieces[i].rows : 0;
+}
+
+void rewrite_view_clear(struct rewrite_view *v)
+{
+	for (size_t i = 0; i < v->units.n; i++) {
+		json_decref(v->units.v[i].pieces);
+		json_decref(v->units.v[i].rows);
+	}
+	vec_free(&v->units);
+	plan_query_free(v->def);
+	plan_table_free(v->stored);
+	json_decref(v->properties);
+	*v = (struct rewrite_view){ 0 };
+}
+
+void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only)
+{
+	_cleanup_json_ json_t *tail = lacking(v, only), *right = json_object();
+	size_t n = 0, kept = 0;
+	autofree struct plan_cached_range *pieces = v->fact ? plan_ranges(v->fact, &n) : NULL;
+	for (size_t i = 0; i < n; i++)
+		if (json_object_get(tail, word_of(pieces[i].id).text))
+			pieces[kept++] = pieces[i];
+	if (kept < n)
+		plan_keep_ranges(v->fact->table, pieces, kept);
+	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++)
+		if (u->state != REWRITE_STALE && (!only || u == only))
+			json_object_update(right, u->rows);
+	plan_keep_named(v->stored, right);
+}
+
+static json_t *bookmark_with(json_t *properties, const char *file, const char **ret_name)
+{
+	const char *name;
+	json_t *text;
+	json_object_foreach(properties, name, text)
+	{
+		json_t *mark = NULL;
+		*ret_name = name;
+		if (str_starts(str_of(name), REWRITE_REFRESH_STATE) &&
+		    strstr(data_str(text).p, file) &&
+		    data_json_parse(data_str(text), &mark, NULL) == 0)
+			return mark;
+	}
+	return NULL;
+}
+
+json_t *rewrite_unit_files(json_t *properties, const char *file)
+{
+	const char *name = NULL;
+	_cleanup_json_ json_t *mark = bookmark_with(properties, file, &name);
+	json_t *files = json_pack("{s:b}", file, true);
+	DATA_EACH(row, json_object_get(mark, "rows"))
+		json_object_set_new(files, json_string_value(row), json_true());
+	return files;
+}
+
+json_t *rewrite_files_replaced(json_t *properties, const json_t *gone, json_t *made)
+{
+	const char *name = NULL;
+	_cleanup_json_ json_t *mark = bookmark_with(properties, data_text(gone, "0"), &name);
+	if (!mark)
+		return NULL;
+	json_t *rows = json_copy(made);
+	DATA_EACH(row, json_object_get(mark, "rows"))
+		if (!data_has(gone, data_str(row).p))
+			json_array_append(rows, row);
+	json_object_set_new(mark, "rows", rows);
+	autofree char *text = data_json_text(mark);
+	return json_pack("{s:s}", name, text);
+}
+
+json_t *rewrite_refresh_state(const struct rewrite_view *v, const struct rewrite_unit *u,
+                              json_t *rows)
+{
+	json_t *set = json_object();
+	_cleanup_json_ json_t *mark = json_pack(
+		"{s:I, s:I, s:o, s:o*}", "of", v->of, "all", (json_int_t)u->all, "rows", rows,
+		"read",
+		json_object_size(u->pieces) > REWRITE_PIECES_MAX ? NULL : data_keys(u->pieces));
+	_cleanup_json_ json_t *names = data_keys(v->properties);
+	autofree char *text = data_json_text(mark);
+	DATA_EACH(name, names)
+		if (!*u->key && str_starts(str_of(json_string_value(name)), REWRITE_REFRESH_STATE))
+			json_object_set_new(set, json_string_value(name), json_null());
+	for (size_t i = 0; i < v->units.n; i++) {
+		autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", v->units.v[i].key);
+		(void)(&v->units.v[i] == u ? json_object_set_new(set, name, json_string(text))
+		                           : json_object_del(set, name));
+	}
+	return set;
+}

@@ -1,0 +1,93 @@
+#include "engine/scheduler/admit/limiter.h"
+
+#include <pthread.h>
+#include <sys/queue.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/mem.h"
+
+enum { LOOK_MS = 500 };
+
+struct waiter {
+	pthread_cond_t first;
+	TAILQ_ENTRY(waiter) link;
+};
+
+struct admit_gate {
+	pthread_mutex_t lock;
+	TAILQ_HEAD(, waiter) line;
+	uint64_t last_pass;
+	unsigned width;
+	struct {
+		uint64_t pass;
+		int64_t until_ms;
+	} inside[];
+};
+
+struct admit_gate *admit_gate_new(unsigned width)
+{
+	struct admit_gate *g = xcalloc(1, sizeof(*g) + width * sizeof(g->inside[0]));
+	g->width = width;
+	pthread_mutex_init(&g->lock, NULL);
+	TAILQ_INIT(&g->line);
+	return g;
+}
+
+void admit_gate_free(struct admit_gate *g)
+{
+	if (g)
+		pthread_mutex_destroy(&g->lock);
+	free(g);
+}
+
+static uint64_t take_place(struct admit_gate *g)
+{
+	int64_t now = clock_mono_ms();
+	for (size_t i = 0; i < g->width; i++) {
+		if (g->inside[i].until_ms > now)
+			continue;
+		g->inside[i].until_ms = now + ADMIT_GATE_MS;
+		return g->inside[i].pass = ++g->last_pass;
+	}
+	return 0;
+}
+
+static void wake_first(struct admit_gate *g)
+{
+	if (!TAILQ_EMPTY(&g->line))
+		pthread_cond_signal(&TAILQ_FIRST(&g->line)->first);
+}
+
+uint64_t admit_gate_enter(struct admit_gate *g, bool (*cancelled)(void *arg), void *arg)
+{
+	struct waiter me = { .first = PTHREAD_COND_INITIALIZER };
+	uint64_t pass = 0;
+	bool gone = false;
+	pthread_mutex_lock(&g->lock);
+	TAILQ_INSERT_TAIL(&g->line, &me, link);
+	while (!gone) {
+		pass = TAILQ_FIRST(&g->line) == &me ? take_place(g) : 0;
+		if (pass)
+			break;
+		struct timespec at = clock_timespec(clock_mono_ms() + LOOK_MS);
+		(void)pthread_cond_clockwait(&me.first, &g->lock, CLOCK_MONOTONIC, &at);
+		pthread_mutex_unlock(&g->lock);
+		gone = cancelled && cancelled(arg);
+		pthread_mutex_lock(&g->lock);
+	}
+	TAILQ_REMOVE(&g->line, &me, link);
+	wake_first(g);
+	pthread_mutex_unlock(&g->lock);
+	pthread_cond_destroy(&me.first);
+	return pass;
+}
+
+void admit_gate_leave(struct admit_gate *g, uint64_t pass)
+{
+	pthread_mutex_lock(&g->lock);
+	for (size_t i = 0; i < g->width; i++)
+		if (g->inside[i].pass == pass)
+			g->inside[i].until_ms = 0;
+	wake_first(g);
+	pthread_mutex_unlock(&g->lock);
+}

@@ -1,0 +1,52 @@
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "engine/scheduler/admit/limiter.h"
+#include "lib/base/clock.h"
+
+static void who_stays_holds_the_next_up_for_a_time_only(void **state)
+{
+	(void)state;
+	struct admit_gate *g = admit_gate_new(3);
+	int64_t from = clock_mono_ms();
+	for (int i = 0; i <= 3; i++)
+		assert_true(admit_gate_enter(g, NULL, NULL) > 0);
+	assert_true(clock_mono_ms() - from >= ADMIT_GATE_MS);
+	admit_gate_free(g);
+}
+
+enum { THREADS = 16, ROUNDS = 200 };
+
+static void *pass(void *g)
+{
+	for (int i = 0; i < ROUNDS; i++)
+		admit_gate_leave(g, admit_gate_enter(g, NULL, NULL));
+	return NULL;
+}
+
+static void everybody_gets_through(void **state)
+{
+	(void)state;
+	struct admit_gate *g = admit_gate_new(3);
+	pthread_t threads[THREADS];
+	for (int i = 0; i < THREADS; i++)
+		assert_int_equal(pthread_create(&threads[i], NULL, pass, g), 0);
+	for (int i = 0; i < THREADS; i++)
+		pthread_join(threads[i], NULL);
+	assert_int_equal(admit_gate_enter(g, NULL, NULL), THREADS * ROUNDS + 1);
+	admit_gate_free(g);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(who_stays_holds_the_next_up_for_a_time_only),
+		cmocka_unit_test(everybody_gets_through),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

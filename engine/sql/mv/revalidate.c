@@ -1,0 +1,101 @@
+/* After a schema change or a replaced view, a materialized view is refreshed from the new definition or becomes inactive. */
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/dialect/lex.h"
+#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/query/stars.h"
+#include "engine/common/types/sketch.h"
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+
+char *sql_mv_reads(const json_t *tables)
+{
+	struct buf names = BUF_INIT(SQL_TEXT_MAX);
+	DATA_EACH(name, tables)
+		(void)buf_addf(&names, "%s%s", name_at ? "\n" : "", json_string_value(name));
+	return buf_take(&names);
+}
+
+static int compare_columns(const json_t *stored, const json_t *now, struct err *err)
+{
+	if (json_array_size(stored) != json_array_size(now))
+		return err_set(err, SQL_ERR(1356), "its query now has %zu columns",
+		               json_array_size(now));
+	DATA_EACH(c, stored) {
+		const json_t *given = json_array_get(now, c_at);
+		const struct types_type from = types_parse(data_text(given, "type")),
+					to = types_parse(data_text(c, "type"));
+		if (types_sketch_named(data_text(c, "declared")) &&
+		    data_is(given, "declared", data_text(c, "declared")))
+			continue;
+		if (!data_is(given, "type", data_text(c, "type")) &&
+		    !(types_is_integer(from) && types_is_integer(to) && from.kind < to.kind))
+			return err_set(err, SQL_ERR(1356),
+			               "column '%s' is %s, but its query now gives %s",
+			               data_text(c, "name"), data_text(c, "declared"),
+			               data_text(given, "declared"));
+	}
+	return 0;
+}
+
+/* Fills `set` with the properties of a view that fits. */
+static int examine(struct sql_server *server, const json_t *definition, json_t *set,
+                   struct err *err)
+{
+	const json_t *properties = json_object_get(definition, "properties");
+	const struct sql_query_context cx = sql_mv_context(server, properties);
+	const struct str query = str_of(ast_str(properties, META_MATERIALIZED));
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
+	_cleanup_json_ json_t *columns = NULL, *tables = NULL;
+	if (sql_query_describe(&cx, query, NULL, NULL, &columns, &tables, err) < 0 ||
+	    compare_columns(json_object_get(definition, "columns"), columns, err) < 0 ||
+	    sql_query_normalise(&q, query) < 0 || sql_query_bind(&q) < 0)
+		return err->code;
+	_cleanup_json_ json_t *types = sql_mv_types(q.bound);
+	const json_t *before = json_object_get(properties, SQL_MV_TYPES);
+	autofree char *expanded = before && !json_equal(types, before)
+	                                  ? sql_stars_expand(&cx, query)
+	                                  : NULL,
+		      *reads = sql_mv_reads(tables);
+	if (expanded && !str_eqs(query, expanded)) /* stored by an earlier version */
+		return err_set(err, SQL_ERR(1356),
+		               "the columns that its * stands for have changed");
+	return json_object_update_new(
+		set, json_pack("{s:O, s:s}", SQL_MV_TYPES, types, SQL_MV_READS, reads));
+}
+
+int sql_mv_follow(struct sql_server *server, int64_t id, struct err *err)
+{
+	meta_rdlock(server->meta);
+	const struct meta_table *t = meta_table_by_id(server->meta, id);
+	_cleanup_json_ json_t *definition = t && !t->discarded_ts ? meta_table_definition(t) : NULL;
+	meta_rdunlock(server->meta);
+	if (!definition)
+		return 0;
+	_cleanup_json_ json_t *set = json_object();
+	struct err why = ERR_INIT;
+	int rc = examine(server, definition, set, &why);
+	if (rc < 0 && rc != SQL_ERR(1356) && rc != SQL_ERR(1054) && rc != SQL_ERR(1052))
+		return err_set(err, rc, "%s", why.msg);
+	json_object_set_new(set, SQL_MV_MISMATCH,
+	                    data_json_string(rc < 0 ? why.msg : "", "its query is invalid"));
+	const char *name;
+	json_t *value;
+	bool changed = false;
+	json_object_foreach(set, name, value) changed |=
+		!str_eqs(data_str(value), ast_str(json_object_get(definition, "properties"), name));
+	if (changed &&
+	    meta_submit(server->meta, META_ALTER_TABLE,
+	                json_pack("{s:s, s:s, s:I, s:[{s:s, s:O}]}", "db",
+	                          data_text(definition, "db"), "name",
+	                          data_text(definition, "name"), "ts", (json_int_t)clock_real_ms(),
+	                          "steps", "do", "set", "properties", set),
+	                NULL, err) < 0 &&
+	    rc == 0)
+		return err->code;
+	return rc < 0 ? err_set(err, SQL_ERR(1356),
+	                        "Materialized view '%s' is inactive: %.300s; drop and create it "
+	                        "again",
+	                        data_text(definition, "name"), why.msg)
+	              : 0;
+}

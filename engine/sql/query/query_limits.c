@@ -1,0 +1,137 @@
+/* On what terms a query runs: its resource group, the limits of that and of its session, and what it is expected to cost. */
+#include <math.h>
+#include <string.h>
+
+#include "engine/scheduler/admit/admit.h"
+#include "engine/scheduler/admit/history.h"
+#include "engine/scheduler/coord/coord.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/vars.h"
+#include "lib/data/json.h"
+
+/* A name that is no group's says nothing, as in StarRocks. */
+static void choose_group(struct sql_query *q)
+{
+	const struct sql_query_context *cx = q->cx;
+	const struct coord_cost *cost = &q->dag->cost;
+	struct meta *m = cx->server->meta;
+	meta_rdlock(m);
+	if (!cx->session) {
+		(void)meta_group(m, *cx->group ? cx->group : META_DEFAULT_GROUP, &q->group);
+	} else if (!meta_group(m, cx->group, &q->group)) {
+		const struct meta_asker asker = { .who = { cx->user, cx->session->roles },
+			                          .peer = cx->session->peer,
+			                          .insert = !q->sink,
+			                          .dbs = cost->dbs,
+			                          .cpu_cost = (double)cost->values,
+			                          .mem_cost = (double)cost->bytes };
+		meta_classify(m, &asker, &q->group);
+	}
+	meta_rdunlock(m);
+	if (!cx->session && !*cx->group) /* upkeep is nobody's big query */
+		q->group.big_query_cpu_second_limit = q->group.big_query_mem_limit =
+			q->group.big_query_scan_rows_limit = 0;
+}
+
+static int64_t memory_limit(const struct sql_query *q)
+{
+	int64_t own = q->cx->mem_limit, big = q->group.big_query_mem_limit;
+	return own > 0 && (!big || own <= big) ? own : big;
+}
+
+/* Of the catalog alone: what a session could set, it could pass the others with. */
+static double global(struct meta *m, const char *name, double absent)
+{
+	struct str text = str_of(meta_variable(m, name));
+	double value = str_eqs(text, "false") ? 0 : absent;
+	(void)str_to_double(text, &value);
+	return fmin(fmax(value, 0), INT32_MAX);
+}
+
+static void add_globals(const struct sql_query *q, struct admit_terms *terms)
+{
+	struct meta *m = q->cx->server->meta;
+	meta_rdlock(m);
+	terms->unqueued =
+		global(m, q->sink ? "enable_query_queue_select" : "enable_query_queue_load", 1) < 1;
+	terms->all_running = (int64_t)global(m, "query_queue_concurrency_limit", 0);
+	terms->node_ppm = (int64_t)ceil(global(m, "query_queue_mem_used_pct_limit", 0) * 1e6);
+	if (q->cx->session)
+		terms->all_pending = (int64_t)global(m, "query_queue_max_queued_queries", 0);
+	meta_rdunlock(m);
+}
+
+int sql_query_limits(struct sql_query *q, struct admit_terms *ret)
+{
+	const struct coord_cost *cost = &q->dag->cost;
+	const struct meta_group *g = &q->group;
+	struct sql_session *s = q->cx->session;
+	struct admit_cost expected = { .work_ms = cost->work_ms, .bytes = cost->bytes };
+	choose_group(q);
+	if (s) {
+		memcpy(s->last.group, g->name, sizeof(s->last.group));
+		s->last.cpu_cost = cost->values;
+		s->last.mem_cost = cost->bytes;
+	}
+	if (g->big_query_scan_rows_limit && cost->scan_rows > g->big_query_scan_rows_limit)
+		return err_set(q->err, SQL_ERR(1064),
+		               "exceed big query scan_rows limit: current is %lld but limit is "
+		               "%lld (big_query_scan_rows_limit of resource group %s)",
+		               (long long)cost->scan_rows, (long long)g->big_query_scan_rows_limit,
+		               g->name);
+	if (!q->dag->cached.hits)
+		(void)admit_history_get(q->cx->server->history, q->statement, &expected);
+	int64_t limit = memory_limit(q);
+	*ret = (struct admit_terms){ .warehouse = q->warehouse,
+		                     .work_ms = expected.work_ms,
+		                     .bytes = limit && limit < expected.bytes ? limit
+		                                                              : expected.bytes,
+		                     .cn_demand = q->on_backends ? q->dag->slots_cn : 0,
+		                     .weight = g->cpu_weight,
+		                     .cores = g->exclusive_cpu_cores,
+		                     .group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
+		                     .group_running = g->concurrency_limit };
+	add_globals(q, ret);
+	return 0;
+}
+
+void sql_query_limit_job(const struct sql_query *q, struct coord_job *job)
+{
+	struct admit_cost before = { 0 };
+	job->isolated = !q->dag->cached.hits &&
+	                admit_history_get(q->cx->server->history, q->statement, &before) &&
+	                before.exhausted;
+	job->compute_nodes = sql_query_compute_nodes;
+	job->nodes_arg = q;
+	job->group = &q->group;
+	job->mem_limit = memory_limit(q);
+	job->big_query = job->mem_limit && job->mem_limit != q->cx->mem_limit;
+}
+
+void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
+{
+	struct admit_cost used = { 0 };
+	bool short_of_memory = false;
+	for (size_t i = 0; i < json_array_size(q->took); i++) {
+		const json_t *stage = json_array_get(q->took, i);
+		int64_t bytes = data_get_int(stage, "mem_bytes", 0);
+		used.work_ms += data_get_int(stage, "cpu_ms", 0);
+		used.bytes = bytes > used.bytes ? bytes : used.bytes;
+		short_of_memory |= data_get_int(stage, "out_of_memory", 0) > 0;
+	}
+	if (q->cx->session) {
+		q->cx->session->last.cpu_ms += used.work_ms;
+		q->cx->session->last.mem_bytes = used.bytes;
+	}
+	/* Tasks that were broken off tell nothing. */
+	if (rc != 0 && ran_ms > used.work_ms)
+		used.work_ms = ran_ms;
+	used.work_ms += used.work_ms == 0;
+	admit_used(q->ticket, used.work_ms);
+	used.exhausted = rc != 0 && short_of_memory;
+	if (used.exhausted) /* with all of it, each repeat would empty its nodes */
+		used.bytes = q->node_memory / 2;
+	if (!q->dag->cached.hits &&
+	    (rc == 0 || short_of_memory || used.work_ms > q->dag->cost.work_ms))
+		admit_history_put(q->cx->server->history, q->statement, used);
+}
