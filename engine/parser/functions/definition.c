@@ -9,51 +9,51 @@
 
 #define NATIVE "roost_"
 
-enum { DEFINED_MAX = 640 };
+enum { DEFINED_MAX = 1024 };
 
 static struct plan_defined all[DEFINED_MAX];
 static size_t n_all;
 
-/* Also appends the type's letter, as struct plan_function has it. */
-static struct types_type type_named(struct str name, char *letters)
+static struct plan_parameter type_named(struct str name)
 {
 	static const struct {
 		const char *name, *duck;
-		char letter;
+		enum plan_generic generic;
 	} types[] = {
-#define X(kind, letter, duck, name) { name, duck, letter },
+#define X(kind, letter, duck, name) { name, duck, PLAN_TYPE_FIXED },
 		TYPES_KINDS(X)
 #undef X
-			{ "ARRAY<BOOLEAN>", "BOOLEAN[]", 'a' },
-		{ "ARRAY<BIGINT>", "BIGINT[]", 'a' },
-		{ "ARRAY<LARGEINT>", "HUGEINT[]", 'a' },
-		{ "ARRAY<DOUBLE>", "DOUBLE[]", 'a' },
-		{ "ARRAY<VARCHAR>", "VARCHAR[]", 'a' },
-		{ "JSON", TYPES_JSON_LEAF, 'j' },
-		{ "NUMBER", "", 'n' },
-		{ "ANY_INT", "", 'w' },
-		{ "ANY_DATE", "", 'T' },
-		{ "ANY", "", 'a' },
-		{ "T", "", 'A' },
-		{ "FIRST_TYPE", "", '=' },
-		{ "SUM_TYPE", "", 'S' },
-		{ "AVG_TYPE", "", 'V' },
-		{ "ARRAY<T>", "", 'L' },
-		{ "ARRAY", "", 'a' },
-		{ "MAP", "", 'a' },
-		{ "STRUCT", "", 'a' },
-		{ "LAMBDA", "", 'a' },
-		{ "UNIT", "", 'a' },
+			{ "ARRAY<BOOLEAN>", "BOOLEAN[]", PLAN_TYPE_ANY },
+		{ "ARRAY<BIGINT>", "BIGINT[]", PLAN_TYPE_ANY },
+		{ "ARRAY<LARGEINT>", "HUGEINT[]", PLAN_TYPE_ANY },
+		{ "ARRAY<DOUBLE>", "DOUBLE[]", PLAN_TYPE_ANY },
+		{ "ARRAY<VARCHAR>", "VARCHAR[]", PLAN_TYPE_ANY },
+		{ "JSON", TYPES_JSON_LEAF, PLAN_TYPE_JSON },
+		{ "NUMBER", "", PLAN_TYPE_NUMBER },
+		{ "ANY_INT", "", PLAN_TYPE_ANY_INT },
+		{ "ANY_DATE", "", PLAN_TYPE_ANY_DATE },
+		{ "ANY", "", PLAN_TYPE_ANY },
+		{ "T", "", PLAN_TYPE_COMMON },
+		{ "FIRST_TYPE", "", PLAN_TYPE_FIRST },
+		{ "SUM_TYPE", "", PLAN_TYPE_SUM },
+		{ "AVG_TYPE", "", PLAN_TYPE_AVG },
+		{ "ARRAY<T>", "", PLAN_TYPE_ARRAY },
+		{ "ARRAY", "", PLAN_TYPE_ANY },
+		{ "MAP", "", PLAN_TYPE_ANY },
+		{ "STRUCT", "", PLAN_TYPE_ANY },
+		{ "LAMBDA", "", PLAN_TYPE_ANY },
+		{ "UNIT", "", PLAN_TYPE_ANY },
+		{ "ELEMENT_TYPE", "", PLAN_TYPE_ELEMENT },
+		{ "ELEMENT_SUM_TYPE", "", PLAN_TYPE_ELEMENT_SUM },
 	};
 	autofree char *text = str_dup(str_trim(name));
-	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-		if (!str_caseeqs(str_of(text), types[i].name))
-			continue;
-		letters[strlen(letters)] = types[i].letter;
-		return types_parse(types[i].duck);
-	}
+	for (size_t i = 0; i < ARRAY_LEN(types); i++)
+		if (str_caseeqs(str_of(text), types[i].name))
+			return (struct plan_parameter){ .generic = types[i].generic,
+				                        .type = types_parse(types[i].duck) };
 	assert(types_sketch_named(text));
-	return types_sketch_binary(types_sketch_named(text));
+	return (struct plan_parameter){ .generic = PLAN_TYPE_FIXED,
+		                        .type = types_sketch_binary(types_sketch_named(text)) };
 }
 
 static void parse_parameters(struct str list, struct plan_defined *d)
@@ -67,18 +67,15 @@ static void parse_parameters(struct str list, struct plan_defined *d)
 			type.len--;
 		else if (!one.p)
 			d->function.min_args++;
-		d->parameters[d->n_parameters++] =
-			(struct plan_parameter){ type_named(type, d->letters),
-			                         one.p ? str_trim(one) : STR_LIT("") };
+		d->parameters[d->n_parameters] = type_named(type);
+		d->parameters[d->n_parameters++].fallback = one.p ? str_trim(one) : STR_LIT("");
 	}
 	if (!d->function.max_args)
 		d->function.max_args = repeats ? PLAN_FN_MANY : (unsigned char)d->n_parameters;
-	if (repeats)
-		d->letters[strlen(d->letters)] = '*';
-	d->letters[strlen(d->letters)] = '>';
+	d->is_variadic = repeats;
 }
 
-static void parse(const struct plan_definition *from, struct plan_defined *d)
+static void parse(const struct plan_definition *from, bool in_family, struct plan_defined *d)
 {
 	const char *text = from->signature, *open = strchr(text, '('),
 		   *close = strstr(text, ") -> ");
@@ -93,19 +90,27 @@ static void parse(const struct plan_definition *from, struct plan_defined *d)
 	d->definition = from;
 	d->call = (struct str){ text, (size_t)(close + 1 - text) };
 	d->returns = str_of(close + strlen(") -> "));
-	d->result = type_named(d->returns, d->letters);
+	d->result = type_named(d->returns);
 	if (from->flags & PLAN_FN_TABLE)
 		return;
-	if (from->macro) { /* the aggregate is inside, and takes no DISTINCT or FILTER */
-		f->duck = from->macro;
-		f->rewrite = PLAN_RW_FORM;
+	if (from->sql[0]) { /* the aggregate is inside, and takes no DISTINCT or FILTER */
+		f->rewrite = PLAN_RW_MACRO;
 		f->flags &= (unsigned char)~PLAN_FN_AGGREGATE;
-	} else if (from->duck) {
-		f->duck = strcmp(from->duck, f->name) == 0 ? NULL : from->duck;
-		f->types = d->letters;
+	} else if (from->duck || !in_family) {
+		f->duck = in_family && strcmp(from->duck, f->name) == 0 ? NULL : from->duck;
+		d->is_direct = true;
 	} else if (!from->rewrite) {
 		d->is_native = true;
 		f->duck = d->native;
+	}
+}
+
+static void parse_table(const struct plan_definition *table, bool in_family, unsigned char flags)
+{
+	for (const struct plan_definition *d = table; d->signature; d++) {
+		assert(n_all < DEFINED_MAX);
+		parse(d, in_family, &all[n_all]);
+		all[n_all++].function.flags |= flags;
 	}
 }
 
@@ -118,11 +123,11 @@ static void parse_all(void)
 		plan_family_sketch,    plan_family_spatial, plan_family_string,
 		plan_family_utility
 	};
+	parse_table(plan_operator_functions, false, 0);
+	parse_table(plan_internal_functions, false, PLAN_FN_MADE);
+	parse_table(plan_trino_functions, false, 0);
 	for (size_t i = 0; i < ARRAY_LEN(families); i++)
-		for (const struct plan_definition *d = families[i]; d->signature; d++) {
-			assert(n_all < DEFINED_MAX);
-			parse(d, &all[n_all++]);
-		}
+		parse_table(families[i], true, 0);
 }
 
 const struct plan_defined *plan_defined_at(size_t i)
@@ -134,7 +139,15 @@ const struct plan_defined *plan_defined_at(size_t i)
 
 const struct plan_defined *plan_defined(const struct plan_function *f)
 {
-	return plan_defined_at(((uintptr_t)f - (uintptr_t)all) / sizeof(*all));
+	return (const struct plan_defined *)f; /* its first member */
+}
+
+struct plan_parameter plan_parameter(const struct plan_function *f, size_t i)
+{
+	const struct plan_defined *d = plan_defined(f);
+	if (!d || !d->is_direct || (i >= d->n_parameters && !d->is_variadic))
+		return (struct plan_parameter){ .generic = PLAN_TYPE_ANY };
+	return d->parameters[i < d->n_parameters ? i : d->n_parameters - 1];
 }
 
 enum { NAME_MAX_BYTES = 48 };
@@ -167,7 +180,8 @@ const char *plan_function_like(const char *name)
 	size_t bound = least(given.len / 3, 2) + 1;
 	for (size_t i = 0; given.len <= NAME_MAX_BYTES && plan_defined_at(i); i++) {
 		size_t edits = distance(given, str_of(all[i].function.name));
-		if (edits < bound && !(all[i].function.flags & PLAN_FN_MADE)) {
+		if (edits < bound && all[i].definition->about &&
+		    !(all[i].function.flags & PLAN_FN_MADE)) {
 			bound = edits;
 			best = edits ? all[i].function.name : NULL;
 		}

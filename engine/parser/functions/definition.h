@@ -15,16 +15,38 @@ struct plan_definition {
 	const char *about;
 	const char *
 		example; /* "what follows SELECT => result"; the table t(n) has the rows 1, 2, 2 and 5 */
-	/* The implementation: DuckDB's function, a macro (dialect/template.h), a rewrite, or else roost_NAME in executor/functions.
- * In a macro, and in a rewrite without `duck`, the functions that it calls convert the arguments. */
-	const char *duck, *macro;
+	/* The implementation: the function that DuckDB knows as `duck`, macros, a rewrite, or else roost_NAME in executor/functions.
+	 * In a macro, and in a rewrite without `duck`, the functions that it calls convert the arguments. */
+	const char *duck;
+	/* Macros (translate/macro.h) for the fewest arguments, for one more, and so on; the last serves the rest.
+	 * With "...", one macro folds the arguments from the left. */
+	const char *sql[4];
 	enum plan_rewrite rewrite;
+	bool strict;            /* adds the test for NULL arguments that the macros lack */
 	unsigned char flags;    /* PLAN_FN_… */
 	unsigned char max_args; /* a limit to "..."; 0: none */
 };
 
-struct plan_parameter {
-	struct types_type type; /* UNKNOWN for ANY */
+/* The types of a signature that depend on the call. */
+enum plan_generic {
+	PLAN_TYPE_ANY,
+	PLAN_TYPE_FIXED, /* a scalar type other than JSON */
+	PLAN_TYPE_JSON,  /* or its text */
+	PLAN_TYPE_NUMBER,
+	PLAN_TYPE_ANY_INT,
+	PLAN_TYPE_ANY_DATE,
+	PLAN_TYPE_COMMON, /* T */
+	PLAN_TYPE_ARRAY,  /* of T, or else of the last argument's type */
+	PLAN_TYPE_FIRST,  /* this and the following derive from the first argument */
+	PLAN_TYPE_SUM,
+	PLAN_TYPE_AVG,
+	PLAN_TYPE_ELEMENT,
+	PLAN_TYPE_ELEMENT_SUM,
+};
+
+struct plan_parameter { /* or result */
+	enum plan_generic generic;
+	struct types_type type; /* UNKNOWN if it depends on the call */
 	struct str fallback;    /* its default, or empty */
 };
 
@@ -36,20 +58,27 @@ struct plan_defined { /* a parsed definition */
 	struct str call, returns; /* both sides of the signature */
 	struct plan_parameter parameters[PLAN_PARAMETERS_MAX];
 	size_t n_parameters;
-	struct types_type result;
-	bool is_native;
-	char native[48], letters[PLAN_PARAMETERS_MAX + sizeof("*>r")];
+	struct plan_parameter result;
+	bool is_variadic;
+	bool is_native; /* implemented as roost_NAME, with exactly these types */
+	bool is_direct; /* the signature is that of the function that DuckDB calls */
+	char native[48];
 };
 
 /* NULL after the last. */
 const struct plan_defined *plan_defined_at(size_t i);
-/* NULL if f is NULL or a row of functions*.c. */
+/* NULL if f is. */
 const struct plan_defined *plan_defined(const struct plan_function *f);
+/* The parameter for argument i of a direct function; ANY for other functions, for NULL and beyond the last. */
+struct plan_parameter plan_parameter(const struct plan_function *f, size_t i);
 
 /* Each ends with an empty definition. */
 extern const struct plan_definition plan_family_aggregate[], plan_family_array[],
 	plan_family_binary[], plan_family_bitmap[], plan_family_date[], plan_family_interval[],
 	plan_family_json[], plan_family_map[], plan_family_math[], plan_family_sketch[],
 	plan_family_spatial[], plan_family_string[], plan_family_utility[];
+/* These have no description or example, and `duck` defaults to their name. */
+extern const struct plan_definition plan_operator_functions[], plan_internal_functions[],
+	plan_trino_functions[];
 
 #endif

@@ -1,12 +1,6 @@
 /* Aggregate and window functions */
 #include "engine/parser/functions/definition.h"
 
-/* The most frequent values. */
-#define TOP_K(n)                                                                                 \
-	"list_transform(list_slice(list_sort(list_transform(map_entries(histogram($1)),\\e:row(" \
-	"struct_extract(@e,'value'),struct_extract(@e,'key'))),'DESC','NULLS LAST'),1," n "),"   \
-	"\\r:struct('item',struct_extract(@r,2),'count',cast(struct_extract(@r,1),BIGINT)))"
-
 const struct plan_definition plan_family_aggregate[] = {
 	{ .signature = "any_value(ANY) -> FIRST_TYPE",
 	  .about = "A value of any row.",
@@ -27,7 +21,7 @@ const struct plan_definition plan_family_aggregate[] = {
 	{ .signature = "approx_top_k(ANY, INT?, INT?) -> ARRAY",
 	  .about = "The most frequent values, five by default, with their exact counts.",
 	  .example = "approx_top_k(n, 1) FROM t => [{\"item\":2,\"count\":2}]",
-	  .macro = TOP_K("5") "|" TOP_K("$2") "|" TOP_K("$2"),
+	  .sql = { "(x) -> top_counts(histogram(x), 5)", "(x, k) -> top_counts(histogram(x), k)" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "avg(NUMBER) -> AVG_TYPE",
 	  .about = "The mean.",
@@ -115,19 +109,22 @@ const struct plan_definition plan_family_aggregate[] = {
 	           "warning.",
 	  .example = "ds_hll_estimate(s) FROM (SELECT ds_hll_accumulate(n, 12) s FROM t GROUP BY "
 	             "n) g => 3",
-	  .macro = "roost_hll_serialize(roost_hll_union(roost_hll_hash($1)))|roost_warn(roost_hll_"
-	           "serialize(roost_hll_union(roost_hll_hash($1))),'ds_hll_accumulate always uses "
-	           "2^14 registers')",
+	  .sql = { "(s) -> roost_hll_serialize(roost_hll_union(roost_hll_hash(s)))",
+	           "(s, bits) -> "
+	           "roost_warn(roost_hll_serialize(roost_hll_union(roost_hll_hash(s))), "
+	           "'ds_hll_accumulate always uses 2^14 registers')" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "ds_hll_combine(VARBINARY) -> VARBINARY",
 	  .about = "The union of sketches from `ds_hll_accumulate`.",
 	  .example = "hll_cardinality(ds_hll_combine(hll_serialize(hll_hash(n)))) FROM t => 3",
-	  .macro = "roost_hll_serialize(roost_hll_union(roost_hll_checked($1)))",
+	  .sql = { "(bytes) -> roost_hll_serialize(roost_hll_union(roost_hll_checked(bytes)))" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "ds_hll_estimate(VARBINARY) -> BIGINT",
 	  .about = "The cardinality of that union, 0 without rows.",
 	  .example = "ds_hll_estimate(hll_serialize(hll_hash(n))) FROM t => 3",
-	  .macro = "coalesce(roost_hll_cardinality(roost_hll_union(roost_hll_checked($1))),0)",
+	  .sql = { "(bytes) -> "
+	           "coalesce(roost_hll_cardinality(roost_hll_union(roost_hll_checked(bytes))), "
+	           "0)" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "hll_checked(VARBINARY) -> HLL", .flags = PLAN_FN_MADE },
 	{ .signature = "multi_distinct_sum(NUMBER) -> SUM_TYPE",
@@ -175,12 +172,12 @@ const struct plan_definition plan_family_aggregate[] = {
 	{ .signature = "max_n(ANY, INT) -> ARRAY",
 	  .about = "The n greatest values, in ascending order.",
 	  .example = "max_n(n, 2) FROM t => [2,5]",
-	  .macro = "list_reverse(max($1,$2))",
+	  .sql = { "(x, n) -> list_reverse(max(x, n))" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "min_n(ANY, INT) -> ARRAY",
 	  .about = "The n least values, in ascending order.",
 	  .example = "min_n(n, 2) FROM t => [1,2]",
-	  .macro = "min($1,$2)",
+	  .sql = { "(x, n) -> min(x, n)" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "median(NUMBER) -> DOUBLE",
 	  .about = "The median.",
@@ -190,12 +187,12 @@ const struct plan_definition plan_family_aggregate[] = {
 	{ .signature = "percentile_approx(DOUBLE, ANY, INT?) -> ANY",
 	  .about = "An estimate of a percentile, or of each in an array literal.",
 	  .example = "percentile_approx(n, [0, 1]) FROM t => [1,5]",
-	  .macro = "approx_quantile($1,$2)|approx_quantile($1,$2)",
+	  .sql = { "(x, p) -> approx_quantile(x, p)" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "percentile_approx_weighted(DOUBLE, BIGINT, ANY, INT?) -> ANY",
 	  .about = "Like `percentile_approx`, with a weight for each value.",
 	  .example = "percentile_approx_weighted(n, n, [0, 1]) FROM t => [1,5]",
-	  .macro = "roost_weighted($1,$2,$3)|roost_weighted($1,$2,$3)",
+	  .sql = { "(x, weight, p) -> roost_weighted(x, weight, p)" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "percentile_cont(NUMBER, DOUBLE) -> ANY",
 	  .about = "A percentile of numbers or dates, with linear interpolation.",
@@ -215,7 +212,7 @@ const struct plan_definition plan_family_aggregate[] = {
 	{ .signature = "retention(ARRAY<BOOLEAN>) -> ARRAY<BOOLEAN>",
 	  .about = "For each condition, whether both it and the first one hold for some row.",
 	  .example = "retention([n = 1, n = 3, n = 5]) FROM t => [1,0,1]",
-	  .macro = "roost_and_first(roost_or_each($1))",
+	  .sql = { "(a) -> roost_and_first(roost_or_each(a))" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "or_each(ARRAY<BOOLEAN>) -> ARRAY<BOOLEAN>",
 	  .flags = PLAN_FN_MADE | PLAN_FN_AGGREGATE },
@@ -225,7 +222,8 @@ const struct plan_definition plan_family_aggregate[] = {
 	           "mode's bits break a chain at repeats (1) and skipped steps (2), or need "
 	           "increasing times (4).",
 	  .example = "window_funnel(3, n, 0, [n = 1, n = 2, n = 5]) FROM t => 2",
-	  .macro = "roost_funnel_steps($1,roost_ticks($2),$3,$4)",
+	  .sql = { "(width, t, mode, steps) -> roost_funnel_steps(width, roost_ticks(t), mode, "
+	           "steps)" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "funnel_steps(BIGINT, BIGINT, BIGINT, ARRAY<BOOLEAN>) -> BIGINT",
 	  .flags = PLAN_FN_MADE | PLAN_FN_AGGREGATE },

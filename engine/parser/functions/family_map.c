@@ -1,18 +1,6 @@
 /* Map and struct functions */
 #include "engine/parser/functions/definition.h"
 
-/* Of equal keys the last counts. */
-#define LAST_OF(k, a) \
-	"list_filter(" a ",\\x;i:not(list_contains(list_slice(" k ",+(@i,1),-1),item(" k ",@i))))"
-#define MAP_OF(k, v)                                                     \
-	"if(=(len(list_distinct(" k ")),list_count(" k ")),map(" k "," v \
-	"),map(" LAST_OF(k, k) "," LAST_OF(k, v) "))"
-#define TO_MAP(a, b)                                                                         \
-	"strict(let(list_transform(string_split($1," a "),\\e:row(split_part(@e," b          \
-	",1),when(contains(@e," b "),substring(@e,+(instr(@e," b "),length(" b ")))))),"     \
-	"\\p:let(list_transform(@p,\\e:struct_extract(@e,1)),\\k:map_from_entries(" LAST_OF( \
-		"@k", "@p") "))))"
-
 const struct plan_definition plan_family_map[] = {
 	{ .signature = "map(ANY?...) -> MAP",
 	  .about = "A map of keys and values, in which the last of equal keys counts.",
@@ -21,7 +9,7 @@ const struct plan_definition plan_family_map[] = {
 	{ .signature = "map_from_arrays(ARRAY, ARRAY) -> MAP",
 	  .about = "A map of keys and their values.",
 	  .example = "map_from_arrays(['a'], [1]) => {\"a\":1}",
-	  .macro = "each(" MAP_OF("$1", "$2") ")" },
+	  .sql = { "(k, v) -> map_of_last(k, v)" } },
 	{ .signature = "map_from_entries(ARRAY) -> MAP",
 	  .about = "A map of structs with a key and a value.",
 	  .example = "map_from_entries([row('a', 1)]) => {\"a\":1}",
@@ -41,7 +29,7 @@ const struct plan_definition plan_family_map[] = {
 	{ .signature = "map_size(MAP) -> BIGINT",
 	  .about = "The number of entries.",
 	  .example = "map_size(map('a', 1)) => 1",
-	  .macro = "cast(cardinality($1),BIGINT)" },
+	  .sql = { "(m) -> CAST(cardinality(m) AS BIGINT)" } },
 	{ .signature = "map_concat(T...) -> T",
 	  .about = "Merges maps and skips NULLs. Later values replace earlier ones.",
 	  .example = "map_concat(map('a', 1), map('b', 'x')) => {\"a\":\"1\",\"b\":\"x\"}",
@@ -49,7 +37,7 @@ const struct plan_definition plan_family_map[] = {
 	{ .signature = "distinct_map_keys(MAP) -> MAP",
 	  .about = "The map itself, since its keys are distinct.",
 	  .example = "distinct_map_keys(map('a', 1, 'a', 2)) => {\"a\":2}",
-	  .macro = "$1" },
+	  .sql = { "(m) -> m" } },
 	{ .signature = "map_apply(LAMBDA, MAP) -> MAP",
 	  .about = "Computes a key and a value from each entry.",
 	  .example = "map_apply((k, v) -> (v, k), map('a', 'b')) => {\"b\":\"a\"}",
@@ -69,19 +57,21 @@ const struct plan_definition plan_family_map[] = {
 	{ .signature = "map_agg(ANY, ANY) -> MAP",
 	  .about = "A map of the rows' keys and values, which may be NULL.",
 	  .example = "map_agg(n, -n)[5] FROM t => -5",
-	  .macro = "let(list($1),\\k:let(list($2),\\v:" MAP_OF("@k", "@v") "))",
+	  .sql = { "(k, v) -> map_of_last(list(k), list(v))" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "sum_map(MAP) -> MAP",
 	  .about = "Sums the values by key.",
 	  .example = "sum_map(map('a', n)) FROM t => {\"a\":10}",
-	  .macro = "let(list($1),\\l:let(list_distinct(flatten(list_transform(@l,\\m:map_keys(@m)))"
-	           "),\\k:map(@k,list_transform(@k,\\x:list_sum(list_transform(@l,\\m:item(@m,@x)))"
-	           "))))",
+	  .sql = { "(m) -> list_transform([list(m)], maps -> sums_by_key(maps, "
+	           "all_keys(maps)))[1]" },
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "str_to_map(VARCHAR, VARCHAR?, VARCHAR?) -> MAP",
 	  .about = "Splits into entries, and those into keys and values.",
 	  .example = "str_to_map('a:1,b:2') => {\"a\":\"1\",\"b\":\"2\"}",
-	  .macro = TO_MAP("','", "':'") "|" TO_MAP("$2", "':'") "|" TO_MAP("$2", "$3") },
+	  .sql = { "(s) -> map_of_pairs(split_pairs(s, ',', ':'))",
+	           "(s, comma) -> map_of_pairs(split_pairs(s, comma, ':'))",
+	           "(s, comma, colon) -> map_of_pairs(split_pairs(s, comma, colon))" },
+	  .strict = true },
 	{ .signature = "named_struct(VARCHAR, ANY...) -> STRUCT",
 	  .about = "A struct of names and values, which may be NULL.",
 	  .example = "named_struct('a', 1) => {\"a\":1}",

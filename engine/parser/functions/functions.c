@@ -1,4 +1,4 @@
-#include "engine/parser/functions/functions_priv.h"
+#include "engine/parser/functions/functions.h"
 
 #include <ctype.h>
 #include <pthread.h>
@@ -9,63 +9,9 @@
 #include "lib/base/map.h"
 #include "lib/base/mem.h"
 
-/* Operators, and the calls that the parser makes of other syntax. The functions that users call are in family_*.c. */
-static const struct plan_function table[] = {
-	FN_NUM("+", 1, 2, "n>="),
-	FN_NUM("-", 1, 2, "n>="),
-	FN_NUM("*", 2, 2, NULL),
-	{ "/", NULL, 2, 2, NUM, PLAN_RW_DIVIDE, NULL },
-	{ "//", NULL, 2, 2, NUM, PLAN_RW_INT_DIVIDE, NULL },
-	{ "%", NULL, 2, 2, NUM, PLAN_RW_DIVIDE, NULL },
-	FN("&", 2, 2, NULL),
-	FN("|", 2, 2, NULL),
-	FN("~", 1, 2, "w>="),
-	FN("<<", 2, 2, NULL),
-	FN(">>", 2, 2, NULL),
-	FN("||", 2, 2, "s*>s"),
-	FN("~~", 2, 2, "s*>b"),
-	FN("!~~", 2, 2, "s*>b"),
-	FN("~~*", 2, 2, "s*>b"),
-	FN("!~~*", 2, 2, "s*>b"),
-	FN("like_escape", 3, 3, "s*>b"),
-	FN("not_like_escape", 3, 3, "s*>b"),
-	FN("ilike_escape", 3, 3, "s*>b"),
-	FN("not_ilike_escape", 3, 3, "s*>b"),
-	FN("regexp_full_match", 2, 2, "s*>b"), /* what SIMILAR TO becomes */
-	FN("regexp_matches", 2, 2, "s*>b"),    /* what ~ becomes */
-	FN_AGG("count_star", 0, 0, "a>8"),
-	FN_IS("^", 2, 2, "xor($1,$2)"),
-	FN("separator", 1, 1, "s>s"), /* of GROUP_CONCAT; nothing elsewhere */
-	FN("position", 2, 2, "s*>8"), /* of POSITION(a IN b), in the parser's order */
-	FN("epoch", 1, 1, "T>r"),
-	FN("make_date", 3, 3, "8*>d"),
-	FN("strftime", 2, 2, "Ts>s"),
-	FN("strptime", 2, 2, "ss>t"),
-	FN("to_days", 1, 1, "4>v"), /* what INTERVAL becomes in the parser */
-	FN("to_hours", 1, 1, "8>v"),
-	FN("to_microseconds", 1, 1, "8>v"),
-	FN("to_milliseconds", 1, 1, "r>v"),
-	FN("to_minutes", 1, 1, "8>v"),
-	FN("to_months", 1, 1, "4>v"),
-	FN("to_quarters", 1, 1, "4>v"),
-	FN("to_seconds", 1, 1, "r>v"),
-	FN("to_weeks", 1, 1, "4>v"),
-	FN("to_years", 1, 1, "4>v"),
-	{ "files", NULL, 1, 1, PLAN_FN_TABLE, PLAN_RW_NONE, NULL },
-	{ "range", NULL, 1, 3, PLAN_FN_TABLE, PLAN_RW_NONE, NULL },
-};
-
 const struct plan_function *plan_function_at(size_t i)
 {
-	if (i < ARRAY_LEN(table))
-		return &table[i];
-	i -= ARRAY_LEN(table);
-	if (i < plan_functions_more_n)
-		return &plan_functions_more[i];
-	i -= plan_functions_more_n;
-	if (i < plan_functions_trino_n)
-		return &plan_functions_trino[i];
-	const struct plan_defined *defined = plan_defined_at(i - plan_functions_trino_n);
+	const struct plan_defined *defined = plan_defined_at(i);
 	return defined ? &defined->function : NULL;
 }
 
@@ -86,14 +32,14 @@ static void make_indexes(void)
 	for (size_t i = 0; (f = plan_function_at(i)) != NULL; i++) {
 		if (!(f->flags & PLAN_FN_MADE))
 			index_as(by_name, f->name, f);
-		if (f->rewrite != PLAN_RW_FORM && f->duck)
+		if (f->duck)
 			index_as(by_call, f->duck, f);
 	}
 	for (size_t i = 0; (f = plan_function_at(i)) != NULL; i++)
-		if (f->rewrite != PLAN_RW_FORM)
+		if (f->rewrite != PLAN_RW_MACRO || f->flags & PLAN_FN_MADE)
 			index_as(by_call, f->name, f);
-	for (f = plan_functions_trino; f < plan_functions_trino + plan_functions_trino_n; f++)
-		if (f->flags & AGG)
+	for (size_t i = 0; (f = plan_function_at(i)) != NULL; i++)
+		if (f->flags & PLAN_FN_AGGREGATE && str_starts(str_of(f->name), PLAN_FN_DUCK))
 			index_as(by_call, f->name + strlen(PLAN_FN_DUCK), f);
 }
 

@@ -1,6 +1,6 @@
 /* The functions that a statement may call: the allow-list, and what the planner must know of each.
  *
- * Thread: constant data. A function that is not in the table is refused by name (dialect/allow.c). Adding one is adding a
+ * Thread: constant data. A function that is not in the table is refused by name (translate/allow.c). Adding one is adding a
  * definition (definition.h). */
 #ifndef ROOST_ENGINE_PLAN_FUNCTIONS_H
 #define ROOST_ENGINE_PLAN_FUNCTIONS_H
@@ -23,14 +23,14 @@ enum {
 	"argument_of" /* key of an expression until it is bound: its place in the user's call */
 enum { PLAN_FN_MANY = 255 }; /* of arguments: as many as a statement may have */
 
-/* How MySQL's or StarRocks' spelling becomes DuckDB's: see dialect/rewrite.c. */
+/* How MySQL's or StarRocks' spelling becomes DuckDB's: see translate/rewrite.c. */
 enum plan_rewrite {
 	PLAN_RW_NONE, /* the same under `duck`, or under its own name when NULL */
 	PLAN_RW_CONCAT,
 	PLAN_RW_DATE_ADD,
 	PLAN_RW_DATE_SUB,
-	PLAN_RW_DATEDIFF,
-	PLAN_RW_FORM, /* `duck` says it in full: see dialect/form.h */
+	PLAN_RW_MACRO, /* translate/macro.h */
+	PLAN_RW_CONTAINS,
 	PLAN_RW_TIMESTAMPDIFF,
 	PLAN_RW_TIMESTAMPADD,
 	PLAN_RW_SLICE,
@@ -57,13 +57,8 @@ enum plan_rewrite {
 	PLAN_RW_HOST,
 	PLAN_RW_WAREHOUSE,
 	PLAN_RW_ROLE, /* of the session, and whether one is */
-	PLAN_RW_REGEXP,
-	PLAN_RW_DATE,
-	PLAN_RW_COALESCE,
 	PLAN_RW_TEXT,
-	PLAN_RW_OF_DATE,
 	PLAN_RW_COUNT,
-	PLAN_RW_DIVIDE,
 	PLAN_RW_INT_DIVIDE,
 	PLAN_RW_FINITE,
 	PLAN_RW_GREATEST,
@@ -83,23 +78,12 @@ enum plan_rewrite {
 	PLAN_RW_LAMBDA, /* a function of items, on either side of the arrays */
 };
 
-/* A form: the places of an array's items in their order, NULL first. DuckDB's list_grade_up() mixes those of equal ones. */
-#define PLAN_PLACES_IN_ORDER(array)                      \
-	"list_transform(list_sort(list_transform(" array \
-	",\\k;n:row(not_null(@k),@k,@n))),\\k:struct_extract(@k,3))"
-
 struct plan_function {
 	const char *name; /* lower case */
 	const char *duck;
 	unsigned char min_args, max_args;
 	unsigned char flags;
 	enum plan_rewrite rewrite;
-	/* Types of its arguments and, after >, of its result, for bind/typed_call.c; NULL: not known. Letters of engine/common/types, and:
-	 * n any number, w any whole one, T a day or a moment, j JSON or its text, a anything as it is,
-	 * A all of them one type; * repeats the last.
-	 * Results besides: = the first argument's, i of its items and m of their sum, S and V those of sum() and avg(), L an array of A,
-	 * or of the last argument's. */
-	const char *types;
 };
 
 /* Row i of the table; NULL after the last. */
@@ -108,7 +92,7 @@ const struct plan_function *plan_function_at(size_t i);
 const struct plan_function *plan_function(const char *name);
 /* The listed function with the nearest name, if that is a likely misspelling; else NULL. */
 const char *plan_function_like(const char *name);
-/* The same for a name in a tree that dialect/allow.c has been through, where DuckDB's names stand. */
+/* The same for a name in a tree that translate/allow.c has been through, where DuckDB's names stand. */
 const struct plan_function *plan_function_called(const char *name);
 /* Whether a tree, which may be NULL, calls a PLAN_FN_VOLATILE function. */
 bool plan_tree_is_volatile(json_t *tree);

@@ -354,6 +354,18 @@ int qp_parse(struct str sql, const struct qp_options *options, json_t **ret, str
 	return run(&p, qp_query, ret);
 }
 
+static json_t *macro(struct qp *p)
+{
+	json_t *lambda = qp_lambda(p);
+	return lambda ? lambda : qp_expression(p);
+}
+
+int qp_parse_macro(struct str sql, const struct qp_options *options, json_t **ret, struct err *err)
+{
+	struct qp p = { .sql = sql, .options = options, .unlocated = true, .err = err };
+	return run(&p, macro, ret);
+}
+
 int qp_parse_change(struct str sql, const struct qp_options *options, bool head, json_t **ret,
                     struct err *err)
 {

@@ -1,7 +1,7 @@
 /* The parser of queries and expressions in StarRocks' dialect. It builds the tree that ast/ast.h describes.
  *
  * Thread: any. Errors: SQL_ERR(1064) with line and column. Limits: those of dialect/lex.h, QP_NODES_MAX operands, and a tree
- * that fits in a message to a worker. Names and functions are not checked here (dialect/allow.h, planner/bind).
+ * that fits in a message to a worker. Names and functions are not checked here (translate/allow.h, planner/bind).
  * Constants, select items and WHERE conditions carry their position in the text. A select item whose name differs from its text
  * carries "query_name". */
 #ifndef ROOST_ENGINE_PARSER_QUERY_PARSE_H
@@ -22,6 +22,9 @@ struct qp_options {
 };
 
 int qp_parse(struct str sql, const struct qp_options *options, json_t **ret, struct err *err);
+
+/* An expression or a lambda, without positions. */
+int qp_parse_macro(struct str sql, const struct qp_options *options, json_t **ret, struct err *err);
 
 /* UPDATE, DELETE or MERGE as {kind:"UPDATE"|"DELETE"|"MERGE", with:[WITH entry…], from, where?, clauses:[CLAUSE…], partitions:[name…]?, temporary}.
  * `from` has all tables, and exactly one of them carries QP_TARGET. That of a MERGE is the join of its source and its target.

@@ -1,7 +1,7 @@
 /* Without a cluster: whether statements are translated, and what they become is parsed and allowed. Names and types are not known. */
 #include <fts.h>
 
-#include "engine/parser/dialect/allow.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/parser/query/parse.h"
 #include "engine/common/exec/exec.h"
 #include "engine/parser/grammar/statement.h"

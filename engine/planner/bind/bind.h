@@ -1,6 +1,6 @@
 /* Names to things: resolves tables, columns, stars, aliases and WITH against the catalog.
  *
- * Works on a tree that dialect/allow.c let through and rewrites it as planner/query/query.h says. Visibility is MySQL's: aliases in
+ * Works on a tree that translate/allow.c let through and rewrites it as planner/query/query.h says. Visibility is MySQL's: aliases in
  * GROUP BY (columns win), HAVING and ORDER BY (aliases win, but not inside an aggregate), outer queries from inside
  * subqueries, never a sibling of FROM; NULLs sort first ascending and last descending.
  * Thread: any; the catalog's read lock is held only while a table is copied.

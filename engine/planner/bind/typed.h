@@ -99,8 +99,6 @@ int bind_typed_check(const struct typed_call *c, const char *name);
 void bind_typed_warn(struct typed *t, const json_t *e, struct types_type from,
                      struct types_type to);
 void bind_typed_add_warning(struct typed *t, const char *message);
-/* What plan_function's types say of argument i. */
-char bind_typed_letter(const char *types, size_t i);
 /* A copy of the call, of another function. */
 json_t *bind_typed_renamed(const json_t *e, const char *name);
 /* typed_decimal256.c: the type of a numeric literal, which is converted if DuckDB would round it. */

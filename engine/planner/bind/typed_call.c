@@ -6,7 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "lib/base/mem.h"
@@ -81,7 +81,7 @@ static void divide_by(json_t *e)
 		return;
 	json_t *inside = ast_alias(json_copy(e), "");
 	plan_become(e, ast_new_function("nullif", json_pack("[o,o]", inside, ast_new_int(0))));
-	sql_form_once(e, &inside, 1);
+	sql_evaluate_once(e, &inside, 1);
 }
 
 static struct types_type reckon(const struct typed_call *c, const char *op)
@@ -165,30 +165,23 @@ static bool is_reckoning(const char *name)
 }
 
 /* == functions =============================================================================================== */
-char bind_typed_letter(const char *types, size_t i)
+static void take(const struct typed_call *c, size_t i, struct plan_parameter p,
+                 struct types_type common)
 {
-	size_t n = strcspn(types, "*>");
-	if (i < n)
-		return types[i];
-	return types[n] == '*' && n > 0 ? types[n - 1] : '?';
-}
-
-static void take(const struct typed_call *c, size_t i, char letter, struct types_type common)
-{
-	struct types_type from = c->types[i], to = types_of(types_letter(letter));
-	if (letter == 'a' && from.sketch)
+	struct types_type from = c->types[i], to = types_of(p.type.kind);
+	if (p.generic == PLAN_TYPE_ANY && from.sketch)
 		return;
-	if (letter == 'n') /* any number */
+	if (p.generic == PLAN_TYPE_NUMBER)
 		to = types_is_numeric(from) ? from : types_of(TYPES_DOUBLE);
-	else if (letter == 'w') /* any whole one */
+	else if (p.generic == PLAN_TYPE_ANY_INT)
 		to = types_is_integer(from) ? from : types_of(TYPES_BIGINT);
-	else if (letter == 'T') /* a day or a moment */
+	else if (p.generic == PLAN_TYPE_ANY_DATE)
 		to = types_is_time(from) ? from : types_of(TYPES_DATETIME);
-	else if (letter == 'A')
+	else if (p.generic == PLAN_TYPE_COMMON)
 		to = common;
-	else if (letter == 'j')
+	else if (p.generic == PLAN_TYPE_JSON)
 		to = from.json ? from : types_of(TYPES_VARCHAR);
-	if (letter == 'T' && from.kind == TYPES_NULL)
+	if (p.generic == PLAN_TYPE_ANY_DATE && from.kind == TYPES_NULL)
 		plan_cast(c->args[i], "TIMESTAMP");
 	bool numbers = types_is_numeric(from) && types_is_numeric(to);
 	/* DuckDB widens by itself. */
@@ -201,55 +194,54 @@ static void take(const struct typed_call *c, size_t i, char letter, struct types
 	plan_convert(c->args[i], from, to);
 }
 
-static struct types_type result_of(const struct typed_call *c, char letter,
+static struct types_type result_of(const struct typed_call *c, struct plan_parameter result,
                                    struct types_type common)
 {
 	struct types_type first = c->n ? c->types[0] : types_of(TYPES_UNKNOWN);
-	switch (letter) {
-	case '=':
+	switch (result.generic) {
+	case PLAN_TYPE_FIRST:
 		return first;
-	case 'A':
+	case PLAN_TYPE_COMMON:
 		return common;
-	case 'n':
+	case PLAN_TYPE_NUMBER:
 		return types_is_numeric(first) || first.kind == TYPES_UNKNOWN
 		               ? first
 		               : types_of(TYPES_DOUBLE);
-	case 'j':
+	case PLAN_TYPE_JSON:
 		return types_of_json();
-	case 'S':
+	case PLAN_TYPE_SUM:
 		return types_sum(first);
-	case 'V':
+	case PLAN_TYPE_AVG:
 		return types_avg(first);
-	case 'i':
+	case PLAN_TYPE_ELEMENT:
 		return bind_typed_item(c->t, first);
-	case 'm':
+	case PLAN_TYPE_ELEMENT_SUM:
 		return types_sum(bind_typed_item(c->t, first));
-	case 'L':
+	case PLAN_TYPE_ARRAY:
 		if (!c->n)
 			return bind_typed_array(c->t, types_of(TYPES_NULL));
 		return bind_typed_array(c->t, common.kind == TYPES_UNKNOWN && !common.nested && c->n
 		                                      ? c->types[c->n - 1]
 		                                      : common);
 	default:
-		return types_of(types_letter(letter));
+		return types_of(result.type.kind);
 	}
 }
 
-static struct types_type function(const struct typed_call *c, const char *types)
+static struct types_type function(const struct typed_call *c, const struct plan_function *f)
 {
 	struct types_type common = types_of(TYPES_UNKNOWN);
 	autofree struct types_type *alike = xcalloc(c->n + 1, sizeof(*alike));
 	size_t n = 0;
 	for (size_t i = 0; i < c->n; i++) {
-		if (bind_typed_letter(types, i) == 'A')
+		if (plan_parameter(f, i).generic == PLAN_TYPE_COMMON)
 			alike[n++] = c->types[i];
 	}
 	if (n && !bind_typed_common(c->t, TYPES_ONE_COLUMN, alike, n, &common))
 		common = types_of(TYPES_UNKNOWN);
 	for (size_t i = 0; i < c->n; i++)
-		take(c, i, bind_typed_letter(types, i), common);
-	const char *result = strchr(types, '>');
-	return result_of(c, result ? result[1] : '?', common);
+		take(c, i, plan_parameter(f, i), common);
+	return result_of(c, plan_defined(f)->result, common);
 }
 
 json_t *bind_typed_renamed(const json_t *e, const char *name)
@@ -422,14 +414,14 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	}
 	if (strcmp(name, "avg") == 0) {
 		shorten(&c);
-		*ret = function(&c, f->types);
+		*ret = function(&c, f);
 		exact_mean(t, e, *ret);
 	} else if (c.n == 2 && is_reckoning(name)) {
 		*ret = bind_typed_reckon(t, e, types);
-	} else if (f && f->types) {
+	} else if (f && plan_defined(f)->is_direct) {
 		if (strcmp(name, "sum") == 0)
 			shorten(&c);
-		*ret = function(&c, f->types);
+		*ret = function(&c, f);
 	}
 	if (f && str_starts(str_of(f->name), PLAN_FN_DUCK))
 		json_object_set_new(e, "function_name",
@@ -437,6 +429,6 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
 		*ret = bind_typed_made(t, e, types, c.n);
 	if (strcmp(name, "nullif") == 0)
-		sql_form_once(e, args, c.n);
+		sql_evaluate_once(e, args, c.n);
 	return 0;
 }

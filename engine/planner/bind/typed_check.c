@@ -4,7 +4,7 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/functions/functions.h"
+#include "engine/parser/functions/definition.h"
 #include "engine/common/sqlerr.h"
 
 #define ANALYZING "Getting analyzing error. Detail message: "
@@ -66,12 +66,15 @@ static const char *wanted(const struct typed_call *c, const char *name, size_t i
 	    !str_eqs(called, "map_from_entries"))
 		return str_starts(type, "MAP(") && !str_ends(type, "[]") ? NULL : "a map";
 	const struct plan_function *f = type.len ? plan_function_called(name) : NULL;
-	char letter = f && f->types ? bind_typed_letter(f->types, i) : '?';
-	if (strchr("nw48r", letter) || (f && !f->types && f->flags & PLAN_FN_NUMERIC))
+	const struct plan_parameter p = plan_parameter(f, i);
+	if (p.generic == PLAN_TYPE_NUMBER || p.generic == PLAN_TYPE_ANY_INT ||
+	    types_is_numeric(p.type) ||
+	    (f && !plan_defined(f)->is_direct && f->flags & PLAN_FN_NUMERIC))
 		return "a number";
-	if (letter == 's' && !bind_is_one_of(name, "concat_ws reverse string_agg ||"))
+	if (p.type.kind == TYPES_VARCHAR && !p.type.json &&
+	    !bind_is_one_of(name, "concat_ws reverse string_agg ||"))
 		return "a text";
-	return letter == 'T' ? "a date" : NULL;
+	return p.generic == PLAN_TYPE_ANY_DATE ? "a date" : NULL;
 }
 
 int bind_typed_check(const struct typed_call *c, const char *name)

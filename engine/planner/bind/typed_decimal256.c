@@ -5,7 +5,8 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/convert_decimal256.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/functions/definition.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
 
@@ -85,12 +86,12 @@ static bool binary(const struct typed_call *c, const char *op, struct types_type
 	json_t *x = text_of(c, 0), *y = text_of(c, 1);
 	if (strcmp(op, "//") != 0)
 		return become(c, computed(op, x, y, scale), scale, ret);
-	return become(c,
-	              sql_form_of("each(roost_decimal_compute('/"
-	                          "',roost_decimal_compute('-',$1,roost_decimal_compute('%',$1,$2,$"
-	                          "3),$3),$2,0))",
-	                          json_pack("[o,o,o]", x, y, ast_new_int(common))),
-	              0, ret);
+	return become(
+		c,
+		sql_macro("(x, y, scale) -> roost_decimal_compute('/', roost_decimal_compute('-', "
+	                  "x, roost_decimal_compute('%', x, y, scale), scale), y, 0)",
+	                  json_pack("[o,o,o]", x, y, ast_new_int(common))),
+		0, ret);
 }
 
 static bool aggregate(const struct typed_call *c, bool mean, struct types_type *ret)
@@ -112,7 +113,10 @@ static bool rounded(const struct typed_call *c, enum types_rounding how, struct 
 	json_t *args =
 		json_pack("[o,o,o]", text_of(c, 0),
 	                  c->n == 2 ? json_incref(c->args[1]) : ast_new_int(0), ast_new_int(how));
-	return become(c, sql_form_of("roost_decimal_round($1,cast($2,INTEGER),$3)", args),
+	return become(c,
+	              sql_macro("(x, places, mode) -> roost_decimal_round(x, CAST(places AS "
+	                        "INTEGER), mode)",
+	                        args),
 	              scale < 0 ? 0 : (int)scale, ret);
 }
 
@@ -153,9 +157,9 @@ static void match_last(const struct typed_call *c)
 
 static int convert_argument(const struct typed_call *c, const char *name, size_t i)
 {
-	const struct plan_function *f = plan_function_called(name);
+	const struct plan_parameter p = plan_parameter(plan_function_called(name), i);
 	const char *place = ast_str(c->args[i], PLAN_ARGUMENT_OF);
-	enum types_kind to = types_letter(bind_typed_letter(f && f->types ? f->types : "", i));
+	enum types_kind to = p.generic == PLAN_TYPE_FIXED ? p.type.kind : TYPES_UNKNOWN;
 	if (bind_is_one_of(name, "roost_joined roost_json"))
 		to = TYPES_VARCHAR;
 	if (strcmp(name, "sign") == 0)

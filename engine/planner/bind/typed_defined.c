@@ -2,7 +2,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/planner/bind/typed.h"
 
@@ -58,7 +58,7 @@ int bind_typed_defined(const struct typed_call *c, const struct plan_defined *f,
 	for (size_t i = 0; i < c->n; i++)
 		if (convert(c, f, i) < 0)
 			return c->t->err->code;
-	sql_form_defaults(&f->function, c->e);
-	*ret = f->result;
+	sql_add_defaults(&f->function, c->e);
+	*ret = f->result.type;
 	return 0;
 }

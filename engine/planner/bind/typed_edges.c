@@ -2,7 +2,7 @@
  * its final form and type. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/functions/functions.h"
 #include "lib/data/json.h"
@@ -13,13 +13,18 @@ static void convert(const struct typed_call *c, size_t i, enum types_kind to)
 	c->types[i] = types_of(to);
 }
 
-static bool become(const struct typed_call *c, const char *form, struct types_type type,
+static json_t *arguments(const struct typed_call *c)
+{
+	json_t *all = json_array();
+	for (size_t i = 0; i < c->n; i++)
+		json_array_append(all, c->args[i]);
+	return all;
+}
+
+static bool become(const struct typed_call *c, const char *macro, struct types_type type,
                    struct types_type *ret)
 {
-	json_t *args = json_array();
-	for (size_t i = 0; i < c->n; i++)
-		json_array_append(args, c->args[i]);
-	plan_become(c->e, sql_form_of(form, args));
+	plan_become(c->e, sql_macro(macro, arguments(c)));
 	*ret = type;
 	return true;
 }
@@ -38,24 +43,34 @@ static bool regexp_extract(const struct typed_call *c, struct types_type *ret)
 	convert(c, 0, TYPES_VARCHAR);
 	convert(c, 1, TYPES_VARCHAR);
 	if (c->n == 2)
-		return become(c, "regexp_extract($1,$2,0,'s')", c->types[0], ret);
+		return become(c, "(s, pattern) -> regexp_extract(s, pattern, 0, 's')", c->types[0],
+		              ret);
 	convert(c, 2, TYPES_BIGINT);
 	if (ast_int(c->args[2], &group) && group >= 0 && group <= GROUP_MAX)
-		return become(c, "regexp_extract($1,$2,$3,'s')", c->types[0], ret);
-	_cleanup_buf_ struct buf form = BUF_INIT(1024);
-	(void)buf_adds(&form, "strict(coalesce(");
+		return become(c, "(s, pattern, n) -> regexp_extract(s, pattern, n, 's')",
+		              c->types[0], ret);
+	_cleanup_buf_ struct buf sql = BUF_INIT(1024);
+	(void)buf_adds(&sql, "(s, pattern, n) -> coalesce(");
 	for (int i = 0; i <= GROUP_MAX; i++)
-		(void)buf_addf(&form, "when(=($3,%d),regexp_extract($1,$2,%d,'s')),", i, i);
-	(void)buf_adds(&form, "''))");
-	return become(c, buf_cstr(&form), c->types[0], ret);
+		(void)buf_addf(&sql,
+		               "CASE WHEN n = %d THEN regexp_extract(s, pattern, %d, 's') END, ", i,
+		               i);
+	(void)buf_adds(&sql, "'')");
+	plan_become(c->e, sql_macro_strict(buf_cstr(&sql), arguments(c)));
+	*ret = c->types[0];
+	return true;
 }
 
 static bool split(const struct typed_call *c, struct types_type *ret)
 {
 	convert(c, 0, TYPES_VARCHAR);
 	convert(c, 1, TYPES_VARCHAR);
-	return !plan_constant(c->args[1], "STRING") &&
-	       become(c, "strict(string_split($1,$2))", bind_typed_array(c->t, c->types[0]), ret);
+	if (plan_constant(c->args[1], "STRING"))
+		return false;
+	plan_become(c->e,
+	            sql_macro_strict("(s, delimiter) -> string_split(s, delimiter)", arguments(c)));
+	*ret = bind_typed_array(c->t, c->types[0]);
+	return true;
 }
 
 static bool split_part(const struct typed_call *c, struct types_type *ret)
@@ -65,7 +80,8 @@ static bool split_part(const struct typed_call *c, struct types_type *ret)
 		return false;
 	convert(c, 0, TYPES_VARCHAR);
 	convert(c, 2, TYPES_BIGINT);
-	return become(c, "nullif(roost_substring($1,$3,1),'')", c->types[0], ret);
+	return become(c, "(s, delimiter, n) -> nullif(roost_substring(s, n, 1), '')", c->types[0],
+	              ret);
 }
 
 static bool of_bytes(const struct typed_call *c, struct types_type *ret)
@@ -73,7 +89,7 @@ static bool of_bytes(const struct typed_call *c, struct types_type *ret)
 	if (c->types[0].kind != TYPES_VARBINARY)
 		return false;
 	if (data_is(c->e, "function_name", "strlen"))
-		return become(c, "octet_length($1)", types_of(TYPES_BIGINT), ret);
+		return become(c, "(x) -> octet_length(x)", types_of(TYPES_BIGINT), ret);
 	*ret = types_of(TYPES_VARCHAR);
 	return true;
 }
@@ -81,14 +97,15 @@ static bool of_bytes(const struct typed_call *c, struct types_type *ret)
 static bool money(const struct typed_call *c, struct types_type *ret)
 {
 	plan_become(c->args[0], ast_new_try_cast(json_copy(c->args[0]), "DECIMAL(38,2)"));
-	return become(c, "roost_thousands(cast($1,VARCHAR))", types_of(TYPES_VARCHAR), ret);
+	return become(c, "(x) -> roost_thousands(CAST(x AS VARCHAR))", types_of(TYPES_VARCHAR),
+	              ret);
 }
 
 /* Only the statement's second run, after an overflow, pays for 128 bits. */
 static bool absolute(const struct typed_call *c, struct types_type *ret)
 {
 	return c->t->wraps && c->types[0].kind == TYPES_BIGINT &&
-	       become(c, "abs(cast($1,HUGEINT))", types_of(TYPES_LARGEINT), ret);
+	       become(c, "(x) -> abs(CAST(x AS HUGEINT))", types_of(TYPES_LARGEINT), ret);
 }
 
 /* CAST(x AS TIME), whose result is a string: of the number 10203, of '1:02:03', or of a DATETIME. */
@@ -98,14 +115,14 @@ static bool time_of_day(const struct typed_call *c, struct types_type *ret)
 	if (c->types[0].kind <= TYPES_NULL)
 		plan_cast(c->args[0], "VARCHAR");
 	convert(c, 0, number ? TYPES_BIGINT : TYPES_VARCHAR);
-	return become(
-		c,
-		number ? "let(roost_natural($1),\\n:when(and(<(%(@n,100),60),<(%(@n,10000),6000)),"
-			 "roost_seconds_text(+(*(+(*(//(@n,10000),60),%(//"
-			 "(@n,100),100)),60),%(@n,100)))))"
-		       : "let($1,\\t:coalesce(roost_seconds_text(roost_time_seconds(@t)),"
-			 "roost_format(roost_time(@t),'%H:%i:%s')))",
-		types_of(TYPES_VARCHAR), ret);
+	return become(c,
+	              number ? "(x) -> list_transform([roost_natural(x)], n -> CASE WHEN n % 100 < "
+	                       "60 AND n % 10000 < 6000 THEN roost_seconds_text((n // 10000 * 60 + "
+	                       "n // 100 % 100) * 60 + n % 100) END)[1]"
+	                     : "(x) -> list_transform([x], t -> "
+	                       "coalesce(roost_seconds_text(roost_time_seconds(t)), "
+	                       "roost_format(roost_time(t), '%H:%i:%s')))[1]",
+	              types_of(TYPES_VARCHAR), ret);
 }
 
 /* A DECIMAL gets as many places as were asked for, also more than it has. */
@@ -119,18 +136,18 @@ static bool more_places(const struct typed_call *c, struct types_type *ret)
 		return false;
 	const struct types_type wider = types_decimal(before + (int)places, (int)places);
 	plan_convert(c->args[0], type, wider);
-	return become(c, "$1", wider, ret);
+	return become(c, "(x) -> x", wider, ret);
 }
 
 static bool checked_already(const struct typed_call *c, struct types_type *ret)
 {
 	return data_is(c->args[0], "function_name", "roost_moment") &&
-	       become(c, "$1", c->types[0], ret);
+	       become(c, "(x) -> x", c->types[0], ret);
 }
 
 static bool precedes(const struct typed_call *c, struct types_type *ret)
 {
-	return become(c, c->types[0].kind == TYPES_BOOLEAN ? "$1" : "<($1,0)",
+	return become(c, c->types[0].kind == TYPES_BOOLEAN ? "(x) -> x" : "(x) -> x < 0",
 	              types_of(TYPES_BOOLEAN), ret);
 }
 
@@ -138,7 +155,7 @@ static bool precedes(const struct typed_call *c, struct types_type *ret)
 static bool warn(const struct typed_call *c, struct types_type *ret)
 {
 	bind_typed_add_warning(c->t, plan_constant(c->args[1], "STRING"));
-	return become(c, "$1", c->types[0], ret);
+	return become(c, "(x) -> x", c->types[0], ret);
 }
 
 /* DuckDB orders a DISTINCT aggregate only by its argument. In another order, the first of equal values counts. */
@@ -158,10 +175,10 @@ static bool distinct_in_order(const struct typed_call *c, struct types_type *ret
 	json_object_set_new(all, "distinct", json_false());
 	(void)json_array_remove(json_object_get(all, "arguments"), 1);
 	_cleanup_json_ json_t *call = ast_new_call1("array_distinct", all);
-	all = sql_form(plan_function("array_distinct"), call);
+	all = sql_macro_call(plan_function("array_distinct"), call);
 	if (joins)
-		all = sql_form_of(
-			"list_aggregate($1,'string_agg',$2)",
+		all = sql_macro(
+			"(a, separator) -> list_aggregate(a, 'string_agg', separator)",
 			json_pack("[o,o]", all,
 		                  c->n > 1 ? json_incref(c->args[1]) : ast_new_string(",")));
 	plan_become(c->e, all);
@@ -176,8 +193,8 @@ static void adjust_argument(const struct typed_call *c, const char *name, size_t
 	/* DuckDB rejects positions and lengths beyond 32 bits. */
 	if (i > 0 && type.kind == TYPES_BIGINT &&
 	    bind_is_one_of(name, "substr substring left right"))
-		plan_become(c->args[i], sql_form_of("-(roost_at_least(-($1),-2147483647))",
-		                                    json_pack("[o]", json_copy(c->args[i]))));
+		plan_become(c->args[i], sql_macro("(x) -> -roost_at_least(-x, -2147483647)",
+		                                  json_pack("[o]", json_copy(c->args[i]))));
 	if (type.kind == TYPES_LARGEINT && strcmp(name, "generate_series") == 0) {
 		plan_cast(c->args[i], "BIGINT");
 		c->types[i] = types_of(TYPES_BIGINT);

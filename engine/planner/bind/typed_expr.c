@@ -6,7 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
@@ -287,7 +287,7 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 	}
 	int rc = in ? members(t, TYPES_IN, items, n) : bind_typed_all(t, children);
 	if (rc == 0 && in)
-		sql_form_once(e, items, n);
+		sql_evaluate_once(e, items, n);
 	return rc;
 }
 
@@ -394,9 +394,9 @@ static bool cast_or_fail(json_t *e, struct types_type from, struct types_type to
 		overflow,
 		ast_new_call1("error", ast_new_string("The type cast to decimal overflows")),
 		TAKE_PTR(result));
-	plan_become(e, sql_form_of("list_extract(list_transform(list_pack($1),$2),1)",
-	                           json_pack("[O,o]", json_object_get(e, "child"),
-	                                     ast_new_lambda("__cast", checked))));
+	plan_become(e, sql_macro("(x, f) -> list_extract(list_transform([x], f), 1)",
+	                         json_pack("[O,o]", json_object_get(e, "child"),
+	                                   ast_new_lambda("__cast", checked))));
 	return true;
 }
 

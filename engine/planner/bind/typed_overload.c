@@ -4,7 +4,7 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 
 static bool is_array(const struct typed_call *c, size_t i)
 {
@@ -182,14 +182,15 @@ static bool varying_places(const struct typed_call *c, struct types_type *ret)
 	int scale = c->types[0].scale;
 	autofree char *type = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, scale);
 	plan_convert(c->args[1], c->types[1], types_of(TYPES_BIGINT));
-	json_t *unit = sql_form_of("strict(concat('1e',-(greatest(least($1,$2),-($2,37)))))",
-	                           json_pack("[O,o]", c->args[1], ast_new_int(scale)));
-	const char *form = strcmp(ast_str(c->e, "function_name"), "round") == 0
-	                           ? "each(let(%($1,$2),\\r:+(-($1,@r),if(>=(*(abs(@r),2),$2),*("
-	                             "sign($1),$2),0))))"
-	                           : "each(-($1,%($1,$2)))";
-	plan_become(c->e, ast_new_cast(sql_form_of(form, json_pack("[O,o]", c->args[0],
-	                                                           ast_new_cast(unit, type))),
+	json_t *unit = sql_macro_strict(
+		"(places, scale) -> concat('1e', -greatest(least(places, scale), scale - 37))",
+		json_pack("[O,o]", c->args[1], ast_new_int(scale)));
+	const char *macro = strcmp(ast_str(c->e, "function_name"), "round") == 0
+	                            ? "(x, unit) -> list_transform([x % unit], r -> x - r + "
+	                              "if(abs(r) * 2 >= unit, sign(x) * unit, 0))[1]"
+	                            : "(x, unit) -> x - x % unit";
+	plan_become(c->e, ast_new_cast(sql_macro(macro, json_pack("[O,o]", c->args[0],
+	                                                          ast_new_cast(unit, type))),
 	                               type));
 	*ret = types_parse(type);
 	return true;
@@ -202,9 +203,11 @@ static bool seeded(const struct typed_call *c, struct types_type *ret)
 	plan_convert(c->args[0], c->types[0], types_of(TYPES_BIGINT));
 	plan_become(
 		c->e,
-		sql_form_of(sequence ? "random()"
-	                             : "strict(/(>>(hash(cast($1,BIGINT)),11),9007199254740992))",
-	                    json_pack("[O]", c->args[0])));
+		sequence
+			? ast_new_function("random", json_array())
+			: sql_macro_strict(
+				  "(seed) -> (hash(CAST(seed AS BIGINT)) >> 11) / 9007199254740992",
+				  json_pack("[O]", c->args[0])));
 	*ret = types_of(TYPES_DOUBLE);
 	return true;
 }

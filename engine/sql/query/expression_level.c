@@ -4,7 +4,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "lib/base/mem.h"
 
 #define PREFIX "roost_"
@@ -40,26 +40,29 @@ static const char SINCE_13[] =
 
 _Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_14, "list the functions of 14");
 
-/* Functions of level 13 that existing SQL now calls, as forms (form.h) that every earlier release runs. */
+/* Functions of level 13 that existing SQL now calls, as macros that every earlier release runs. */
 static const struct fallback {
-	const char *name, *form;
+	const char *name, *macro;
 	bool exact; /* otherwise it gives the earlier releases' result */
 } FALLBACKS[] = {
 	/* DuckDB's datesub accepts more units. */
 	{ "roost_date_diff",
-	  "datesub(let($1,\\u:coalesce("
-	  "when(not_null(roost_units(@u,make_timestamp(0),make_timestamp(0))),@u),"
-	  "error(join('date_diff does not know the unit ',@u)))),$2,$3)",
+	  "(unit, a, b) -> datesub(list_transform([unit], u -> coalesce(CASE WHEN roost_units(u, "
+	  "make_timestamp(0), make_timestamp(0)) IS NOT NULL THEN u END, error('date_diff does not "
+	  "know the unit ' || u)))[1], a, b)",
 	  true },
 	{ "roost_json_or_string",
-	  "let($1,\\s:coalesce(roost_json_text(@s),cast(to_json(@s),VARCHAR)))", true },
+	  "(x) -> list_transform([x], s -> coalesce(roost_json_text(s), CAST(to_json(s) AS "
+	  "VARCHAR)))[1]",
+	  true },
 	{ "roost_to_tera_timestamp",
-	  "roost_parse_time($1,replace(replace(replace(replace(replace(replace(replace("
-	  "regexp_replace($2,'[ap]m','%p'),'hh24','%H'),'hh','%h'),'mi','%i'),'ss','%s'),"
-	  "'yyyy','%Y'),'mm','%m'),'dd','%d'))",
+	  "(s, format) -> roost_parse_time(s, "
+	  "replace(replace(replace(replace(replace(replace(replace(regexp_replace(format, '[ap]m', "
+	  "'%p'), 'hh24', '%H'), 'hh', '%h'), 'mi', '%i'), 'ss', '%s'), 'yyyy', '%Y'), 'mm', "
+	  "'%m'), 'dd', '%d'))",
 	  false },
-	{ "roost_map_text", "$1", false },
-	{ "roost_nested_json", "$1", false },
+	{ "roost_map_text", "(x) -> x", false },
+	{ "roost_nested_json", "(x) -> x", false },
 };
 
 static int lower_call(void *exact, json_t *node, struct err *err)
@@ -70,7 +73,7 @@ static int lower_call(void *exact, json_t *node, struct err *err)
 		json_t *arguments = json_array();
 		for (size_t i = 0; i < ast_arg_count(node); i++)
 			json_array_append_new(arguments, ast_arg(node, i));
-		plan_become(node, sql_form_of(f->form, arguments));
+		plan_become(node, sql_macro(f->macro, arguments));
 		*(bool *)exact &= f->exact;
 		return lower_call(exact, node, err);
 	}

@@ -1,5 +1,5 @@
 /* Validates a parsed query, and turns its session functions into constants. */
-#include "engine/parser/dialect/allow.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/authorize.h"

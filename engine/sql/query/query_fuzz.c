@@ -8,7 +8,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/placement/plan.h"
-#include "engine/parser/dialect/allow.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/common/sqlerr.h"
 #include "lib/data/json.h"
 

@@ -14,7 +14,7 @@
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/program_test.h"
 #include "engine/planner/placement/plan.h"
-#include "engine/parser/dialect/allow.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/query/parse.h"
 #include "lib/base/fd.h"

@@ -47,16 +47,11 @@ static bool is_listed(const struct sql_show *q, const char *name)
 
 static void add_details(struct sql_rows *rows, const struct plan_function *f)
 {
-	const char *result = f->types ? strchr(f->types, '>') : NULL;
-	char type[32] = "";
 	const struct plan_defined *defined = plan_defined(f);
-	unsigned flags = defined ? defined->definition->flags : f->flags;
-	sql_rows_addf(rows, "%.*s", STR_ARG(defined ? defined->call : str_of(f->name)));
-	if (defined)
-		(void)snprintf(type, sizeof(type), "%.*s", STR_ARG(defined->returns));
-	else if (result && types_letter(result[1]) != TYPES_UNKNOWN)
-		types_show(types_of(types_letter(result[1])), type, sizeof(type));
-	sql_rows_add(rows, *type ? type : NULL);
+	unsigned flags = defined->definition->flags;
+	sql_rows_addf(rows, "%.*s",
+	              STR_ARG(defined->definition->about ? defined->call : str_of(f->name)));
+	sql_rows_addf(rows, "%.*s", STR_ARG(defined->returns));
 	sql_rows_add(rows,
 	             flags & PLAN_FN_TABLE ? "Table"
 	             : flags & (PLAN_FN_AGGREGATE | PLAN_FN_WINDOW) || f->rewrite == PLAN_RW_SET

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/allow.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/clock.h"
@@ -123,11 +123,11 @@ static json_t *from_unixtime(const struct sql_allow_context *cx, bool millisecon
                              const json_t *call)
 {
 	note_zone(cx);
-	json_t *seconds = sql_form_of(milliseconds ? "//(roost_natural(cast($1,BIGINT)),1000)"
-	                                           : "roost_natural(cast($1,BIGINT))",
-	                              json_pack("[o]", ast_arg(call, 0)));
-	seconds = sql_form_of("-(253402243199,roost_natural(-(253402243199,$1)))",
-	                      json_pack("[o]", seconds));
+	json_t *seconds = sql_macro(milliseconds ? "(x) -> roost_natural(CAST(x AS BIGINT)) // 1000"
+	                                         : "(x) -> roost_natural(CAST(x AS BIGINT))",
+	                            json_pack("[o]", ast_arg(call, 0)));
+	seconds = sql_macro("(x) -> 253402243199 - roost_natural(253402243199 - x)",
+	                    json_pack("[o]", seconds));
 	json_t *t = ast_arg_count(call) < 3 ? local_time(cx, seconds)
 	                                    : shift_zone(cx, ast_new_call1("to_timestamp", seconds),
 	                                                 ast_argument(call, 2), false);
@@ -141,11 +141,12 @@ static json_t *to_datetime(const struct sql_allow_context *cx, bool local, const
 {
 	_cleanup_json_ json_t *zone = ast_new_string(local ? cx->zone : "UTC");
 	note_zone(cx);
-	json_t *t = sql_form_of(
-		"timezone('UTC',roost_moment(make_timestamp(cast(*(cast(cast($1,BIGINT),HUGEINT),"
-		"item(list_pack(1000000,1000,1),list_position(list_pack(0,3,6),$2))),BIGINT))))",
-		json_pack("[o,o]", ast_arg(call, 0),
-	                  ast_arg_count(call) > 1 ? ast_arg(call, 1) : ast_new_int(0)));
+	json_t *t =
+		sql_macro("(n, scale) -> timezone('UTC', "
+	                  "roost_moment(make_timestamp(CAST(CAST(CAST(n AS BIGINT) AS HUGEINT) * "
+	                  "[1000000, 1000, 1][list_position([0, 3, 6], scale)] AS BIGINT))))",
+	                  json_pack("[o,o]", ast_arg(call, 0),
+	                            ast_arg_count(call) > 1 ? ast_arg(call, 1) : ast_new_int(0)));
 	t = shift_zone(cx, t, zone, false);
 	return ast_new_call1("roost_moment", t ? t : ast_new_null());
 }
@@ -302,8 +303,9 @@ int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_funct
 	default: /* PLAN_RW_NOW, PLAN_RW_TODAY */
 		*ret_new = now(cx, cx->zone, f->rewrite == PLAN_RW_NOW ? "TIMESTAMP" : "DATE");
 		if (ast_arg_count(call)) /* so many digits of a second */
-			*ret_new = sql_form_of(
-				"+($1,to_milliseconds(cast(trunc($2,-($3,3)),BIGINT)))",
+			*ret_new = sql_macro(
+				"(t, millis, digits) -> t + to_milliseconds(CAST(trunc(millis, "
+				"digits - 3) AS BIGINT))",
 				json_pack("[o,o,o]", *ret_new, ast_new_int(cx->now_ms % 1000),
 			                  ast_arg(call, 0)));
 		return 0;

@@ -1,4 +1,4 @@
-#include "engine/parser/dialect/allow.h"
+#include "engine/parser/translate/allow.h"
 
 #include <errno.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/types.h"
@@ -332,8 +332,8 @@ static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool win
 	const struct plan_function *f = plan_function(name);
 	size_t n = json_array_size(json_object_get(e, "arguments"));
 	int wanted = PLAN_FN_WINDOW | (window ? 0 : PLAN_FN_TABLE);
-	bool set = f && f->rewrite == PLAN_RW_SET, form = f && f->rewrite == PLAN_RW_FORM;
-	if (window ? f && !set && !form && !(f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_WINDOW))
+	bool set = f && f->rewrite == PLAN_RW_SET, macro = f && f->rewrite == PLAN_RW_MACRO;
+	if (window ? f && !set && !macro && !(f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_WINDOW))
 	           : f && (f->flags & wanted))
 		f = NULL;
 	if (!f)
@@ -347,12 +347,12 @@ static int allow_function(struct allow *a, json_t *e, json_t **ret_new, bool win
 	if (n < f->min_args || (n > f->max_args && f->max_args < PLAN_FN_MANY))
 		return wrong_argument_count(a, f, name, n);
 	mark_arguments(f, e);
-	if (form)
-		sql_form_defaults(f, e);
+	if (macro)
+		sql_add_defaults(f, e);
 	if (!window || set)
 		return sql_rewrite(a->cx, f, e, ret_new, a->err);
-	if (form)
-		return (*ret_new = sql_form_over(f, e))
+	if (macro)
+		return (*ret_new = sql_macro_over(f, e))
 		               ? 0
 		               : refuse(a, "OVER behind the function", name);
 	if (f->duck)

@@ -3,8 +3,8 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/allow.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/allow.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -47,10 +47,7 @@ static json_t *to_json(const struct plan_function *f, const json_t *call)
 /* == structs ================================================================================================= */
 static int fields(json_t *call, json_t **ret_new, struct err *err)
 {
-	_cleanup_json_ json_t *args = json_array();
-	for (size_t i = 0; i < ast_arg_count(call); i++)
-		json_array_append_new(args, ast_arg(call, i));
-	*ret_new = sql_named_struct(args);
+	*ret_new = sql_named_struct(call);
 	return *ret_new ? 0
 	                : err_set(err, SQL_ERR(1064),
 	                          "Getting analyzing error. Detail message: named_struct takes "
@@ -94,7 +91,7 @@ static int pairs(json_t *call, json_t **ret_new, struct err *err)
 	}
 	_cleanup_json_ json_t *made = ast_new_call2("map", both[0], both[1]);
 	*ret_new = are_distinct(both[0]) ? TAKE_PTR(made)
-	                                 : sql_form(plan_function("map_from_arrays"), made);
+	                                 : sql_macro_call(plan_function("map_from_arrays"), made);
 	return 0;
 }
 
@@ -200,29 +197,24 @@ static json_t *one_array(const json_t *call, size_t from, size_t n, json_t **fun
 	return n == 1 ? ast_new_function("map_entries", all) : side_by_side(all);
 }
 
-/* Whether an item is so; NULL where one that is not known would decide it. */
-#define ANY_IS(truth)                                                                              \
-	"let(cast($1,BOOLEAN[]),\\l:if(list_contains(@l,cast(" truth ",BOOLEAN)),cast(1,BOOLEAN)," \
-	"when(=(len(@l),list_count(@l)),cast(0,BOOLEAN))))"
-
 static json_t *matches(const struct plan_function *f, json_t *truths)
 {
-	return sql_form_of(strcmp(f->name, "any_match") == 0   ? ANY_IS("1")
-	                   : strcmp(f->name, "all_match") == 0 ? "not(" ANY_IS("0") ")"
-	                                                       : "not(" ANY_IS("1") ")",
-	                   json_pack("[o]", truths));
+	return sql_macro(strcmp(f->name, "any_match") == 0   ? "(a) -> any_is(a, TRUE)"
+	                 : strcmp(f->name, "all_match") == 0 ? "(a) -> NOT any_is(a, FALSE)"
+	                                                     : "(a) -> NOT any_is(a, TRUE)",
+	                 json_pack("[o]", ast_new_cast(truths, "BOOLEAN[]")));
 }
 
 static json_t *filtered(json_t *array, json_t *truths)
 {
-	return sql_form_of("each(list_filter($1,\\x;i:item($2,@i)))",
-	                   json_pack("[o,o]", array, ast_new_cast(truths, "BOOLEAN[]")));
+	return sql_macro("(a, keep) -> list_filter(a, (x, i) -> keep[i])",
+	                 json_pack("[o,o]", array, ast_new_cast(truths, "BOOLEAN[]")));
 }
 
 static json_t *sorted_by(json_t *array, json_t *keys)
 {
-	return sql_form_of("each(coalesce(list_select($1," PLAN_PLACES_IN_ORDER("$2") "),$1))",
-	                   json_pack("[o,o]", array, keys));
+	return sql_macro("(a, keys) -> coalesce(list_select(a, sorted_positions(keys)), a)",
+	                 json_pack("[o,o]", array, keys));
 }
 
 /* Keys that are all NULL leave the order alone. Inside of a row DuckDB puts NULL last. */
@@ -323,8 +315,8 @@ static json_t *lambda_of(const json_t *lambda, size_t parameter, json_t *body)
 static int sort_array(const json_t *call, json_t **ret_new, struct err *err)
 {
 	if (ast_arg_count(call) == 1) {
-		*ret_new = sql_form_of("list_sort($1,'ASC','NULLS FIRST')",
-		                       json_pack("[o]", ast_arg(call, 0)));
+		*ret_new = sql_macro("(a) -> list_sort(a, 'ASC', 'NULLS FIRST')",
+		                     json_pack("[o]", ast_arg(call, 0)));
 		return 0;
 	}
 	bool leads = ast_is(ast_argument(call, 0), "LAMBDA");
@@ -334,11 +326,12 @@ static int sort_array(const json_t *call, json_t **ret_new, struct err *err)
 		               "array_sort takes a comparator such as (x, y) -> x > y");
 	json_t *precedes =
 		ast_new_call1("roost_precedes", json_incref(json_object_get(by, "expr")));
-	json_t *rank = sql_form_of("len(list_filter(@sorted,$1))",
-	                           json_pack("[o]", lambda_of(by, 0, precedes)));
-	*ret_new = sql_form_of("let($1,\\sorted:list_select(@sorted," PLAN_PLACES_IN_ORDER(
-				       "list_transform(@sorted,$2)") "))",
-	                       json_pack("[o,o]", ast_arg(call, leads), lambda_of(by, 1, rank)));
+	json_t *rank = sql_macro(
+		"(a, f) -> len(list_filter(a, f))",
+		json_pack("[o,o]", ast_new_parameter("__sorted"), lambda_of(by, 0, precedes)));
+	*ret_new = sql_macro("(a, rank) -> list_transform([a], sorted -> list_select(sorted, "
+	                     "sorted_positions(list_transform(sorted, rank))))[1]",
+	                     json_pack("[o,o]", ast_arg(call, leads), lambda_of(by, 1, rank)));
 	return 0;
 }
 
@@ -348,8 +341,8 @@ int sql_rewrite_nested(const struct plan_function *f, json_t *call, json_t **ret
 	if (f->rewrite == PLAN_RW_SORT)
 		return sort_array(call, ret_new, err);
 	if (f->rewrite == PLAN_RW_ZIP) {
-		*ret_new = ast_arg_count(call) <= SQL_FORM_ARGUMENTS
-		                   ? sql_form_strict("list_zip", call)
+		*ret_new = ast_arg_count(call) <= SQL_MACRO_PARAMETERS_MAX
+		                   ? sql_strict_call("list_zip", call)
 		                   : NULL;
 		return json_object_set_new(call, "function_name", json_string("list_zip"));
 	}

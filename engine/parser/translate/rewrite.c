@@ -8,8 +8,8 @@
 #include "engine/catalog/state/login.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/allow.h"
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/allow.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
@@ -49,8 +49,8 @@ static json_t *date_shift(const json_t *call, const char *op)
 /* NULL when any argument is: DuckDB's own skips them. Many arguments are sorted instead. */
 static json_t *extreme(const json_t *call, const char *name, const char *order)
 {
-	if (ast_arg_count(call) <= SQL_FORM_ARGUMENTS)
-		return sql_form_strict(name, call);
+	if (ast_arg_count(call) <= SQL_MACRO_PARAMETERS_MAX)
+		return sql_strict_call(name, call);
 	json_t *all = json_array();
 	for (size_t i = 0; i < ast_arg_count(call); i++)
 		json_array_append_new(all, ast_arg(call, i));
@@ -303,28 +303,29 @@ static int bytes(const struct plan_function *f, const json_t *call, json_t **ret
 		f->name);
 }
 
-static json_t *days_between(const json_t *call)
+/* list_contains() is fast, but finds no NULL. */
+static json_t *contains(const json_t *call)
 {
-	return ast_new_function("date_diff", json_pack("[o,o,o]", ast_new_string("day"),
-	                                               ast_new_cast(ast_arg(call, 1), "DATE"),
-	                                               ast_new_cast(ast_arg(call, 0), "DATE")));
+	const json_t *item = ast_argument(call, 1);
+	const char *sql =
+		"(a, x) -> CASE WHEN a IS NOT NULL THEN list_position(a, x) IS NOT NULL END";
+	if (ast_is(item, "CONSTANT") && !data_is(item, "literal.kind", "NULL_LITERAL"))
+		sql = "(a, x) -> list_contains(a, x)";
+	else if (data_is(ast_argument(call, 0), "function_name", "list_pack"))
+		sql = "(a, x) -> list_position(a, x) IS NOT NULL";
+	return sql_macro(sql, json_pack("[o,o]", ast_arg(call, 0), ast_arg(call, 1)));
 }
 
 /* Those that need nothing but their arguments. */
 static json_t *rewrite_plain(const struct plan_function *f, json_t *call)
 {
 	switch (f->rewrite) {
-	case PLAN_RW_FORM:
-		return sql_form(f, call);
+	case PLAN_RW_MACRO:
+		return sql_macro_call(f, call);
 	case PLAN_RW_TOGETHER:
 		return together(f, call);
-	case PLAN_RW_REGEXP:
-		return sql_form_of("regexp_matches($1,$2,'s')",
-		                   json_pack("[o,o]", ast_arg(call, 0), ast_arg(call, 1)));
-	case PLAN_RW_DATE:
-		return ast_new_cast(ast_arg(call, 0), "DATE");
-	case PLAN_RW_COALESCE:
-		return ast_new_coalesce(ast_arg(call, 0), ast_arg(call, 1));
+	case PLAN_RW_CONTAINS:
+		return contains(call);
 	case PLAN_RW_DAYOFWEEK:
 		return ast_new_operator("+", ast_new_call1("dayofweek", ast_arg(call, 0)),
 		                        ast_new_int(1));
@@ -360,22 +361,16 @@ int sql_rewrite(const struct sql_allow_context *cx, const struct plan_function *
 	case PLAN_RW_INT_DIVIDE: /* whole also for operands that are not */
 		*ret_new = ast_new_cast(ast_new_call1("trunc", json_incref(call)), "BIGINT");
 		return 0;
-	case PLAN_RW_OF_DATE:
-		return keep(f, call);
 	case PLAN_RW_SUBSTRING:
 	case PLAN_RW_LEFT: {
 		int rc = part_of_text(f->rewrite, call, ret_new, err);
 		return rc < 0 || *ret_new ? rc : keep(f, call);
 	}
 	case PLAN_RW_NONE:
-	case PLAN_RW_DIVIDE:
 		return keep(f, call);
 	case PLAN_RW_DATE_ADD:
 	case PLAN_RW_DATE_SUB:
 		*ret_new = date_shift(call, f->rewrite == PLAN_RW_DATE_ADD ? "+" : "-");
-		return 0;
-	case PLAN_RW_DATEDIFF:
-		*ret_new = days_between(call);
 		return 0;
 	case PLAN_RW_TIMESTAMPDIFF:
 	case PLAN_RW_TIMESTAMPADD:

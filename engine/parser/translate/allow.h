@@ -2,10 +2,10 @@
  *
  * Works on the tree of query/parse.h: every object must be of a known kind, every key that says something must
  * be known for that kind, every function must be in parser/functions/functions.c. On the way MySQL's functions become DuckDB's
- * (dialect/rewrite.c) and what depends on the session or the clock becomes a constant.
+ * (translate/rewrite.c) and what depends on the session or the clock becomes a constant.
  * Thread: any. Refusals: SQL_ERR(1064), naming the thing. */
-#ifndef ROOST_ENGINE_DIALECT_ALLOW_H
-#define ROOST_ENGINE_DIALECT_ALLOW_H
+#ifndef ROOST_ENGINE_PARSER_TRANSLATE_ALLOW_H
+#define ROOST_ENGINE_PARSER_TRANSLATE_ALLOW_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,10 +1,10 @@
 /* Aggregates of sets: intersect_count and array_unique_agg. */
 #include <string.h>
 
-#include "engine/parser/dialect/template.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/parser/dialect/allow.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -30,8 +30,8 @@ static json_t *in_all(const json_t *call)
 {
 	json_t *common = NULL;
 	for (size_t i = 2; i < ast_arg_count(call); i++) {
-		json_t *own = sql_form_of(
-			"when(=($2,$3),$1)",
+		json_t *own = sql_macro(
+			"(bitmap, key, wanted) -> CASE WHEN key = wanted THEN bitmap END",
 			json_pack("[o,o,o]", json_deep_copy(ast_argument(call, 0)),
 		                  json_deep_copy(ast_argument(call, 1)), ast_arg(call, i)));
 		own = aggregate(call, "roost_bitmap_union", own);
@@ -53,6 +53,6 @@ int sql_rewrite_sets(const struct plan_function *f, const json_t *call, json_t *
 	}
 	_cleanup_json_ json_t *all = ast_new_call1(
 		"", ast_new_call1("flatten", aggregate(call, "list", ast_arg(call, 0))));
-	*ret_new = ast_new_call1("list_sort", sql_form(plan_function("array_distinct"), all));
+	*ret_new = ast_new_call1("list_sort", sql_macro_call(plan_function("array_distinct"), all));
 	return 0;
 }

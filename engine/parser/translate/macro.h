@@ -1,0 +1,37 @@
+/* SQL macros: lambda expressions over DuckDB's and the executor's functions, which the query parser reads.
+ *
+ *     (a, b) -> roost_units('months', b, a)
+ *
+ * A macro without parameters is a plain expression. It may call the macros of functions/internal.c. An argument that is large or
+ * not deterministic is evaluated once, however often the macro names it. list_transform([value], x -> …)[1] names another value.
+ *
+ * The catalog stores a digest of each expanded partition expression, so a changed expansion ends the pruning of existing tables by it.
+ * Thread: any. Results are new references, and `arguments`, an array of expressions, is stolen. */
+#ifndef ROOST_ENGINE_PARSER_TRANSLATE_MACRO_H
+#define ROOST_ENGINE_PARSER_TRANSLATE_MACRO_H
+
+#include "engine/parser/functions/functions.h"
+
+#include <jansson.h>
+
+enum { SQL_MACRO_PARAMETERS_MAX = 9 };
+
+json_t *sql_macro(const char *sql, json_t *arguments);
+/* The same, but NULL if an argument is. */
+json_t *sql_macro_strict(const char *sql, json_t *arguments);
+
+/* Expands a call of a function that is defined by macros. */
+json_t *sql_macro_call(const struct plan_function *f, const json_t *call);
+/* The same for a window, over which the macro's aggregates are computed. NULL: it has none. */
+json_t *sql_macro_over(const struct plan_function *f, const json_t *window);
+
+/* Appends the defaults of the arguments that the call omits. */
+void sql_add_defaults(const struct plan_function *f, json_t *call);
+/* name() of the call's arguments, but a NULL of its type if one of them is NULL. */
+json_t *sql_strict_call(const char *name, const json_t *call);
+/* For an expression whose first operand DuckDB repeats: if that is not deterministic, e is changed to compute it once. */
+void sql_evaluate_once(json_t *e, json_t *const *operands, size_t n);
+/* Translates a call of named_struct(). NULL: the arguments are not pairs of a name and a value. */
+json_t *sql_named_struct(const json_t *call);
+
+#endif
