@@ -96,3 +96,14 @@ def test_a_new_cn_converts_only_the_keys_of_a_primary_key_table(engine, number, 
     assert check(140000) == number.lower().startswith("file_"), "DuckDB numbers the rows only if no column has such a name"
     engine.wait("the other columns follow", lambda: check(0))
     check(1)
+
+
+@pytest.mark.parametrize(("kind", "bits"), [("INT", 32), ("BIGINT", 64)])
+def test_differences_that_overflow_survive_delta_encoding(engine, kind, bits):
+    values = [(2 ** (bits - 1) - 1 - i // 3, i // 3 - 2 ** (bits - 1), None)[i % 3] for i in range(9000)]
+    engine.sql(f"CREATE TABLE d.extreme{bits} (k INT, v {kind}) PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
+    with engine.connect(autocommit=True) as con:
+        con.cursor().executemany(f"INSERT INTO d.extreme{bits} VALUES (%s, %s)", list(enumerate(values)))
+    assert [v for v, in engine.sql(f"SELECT v FROM d.extreme{bits} ORDER BY k")] == values
+    some = engine.sql(f"SELECT v FROM d.extreme{bits} WHERE k % 4100 > 4000 ORDER BY k")
+    assert [v for v, in some] == values[4001:4100] + values[8101:8200]

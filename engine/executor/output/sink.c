@@ -136,11 +136,12 @@ static int copy_objects(const struct duck_stage *s, const char *folder, const js
 	               level == SEGMENT_COMPRESSION_LZ4 ? "lz4_raw" : "zstd");
 	if (level > 0)
 		(void)buf_addf(&sql, ", COMPRESSION_LEVEL %d", level);
+	/* V2's delta encodings decode faster, but not every reader of a lake has them. */
 	(void)buf_addf(&sql,
 	               ", ROW_GROUP_SIZE %" PRId64 ", ROW_GROUP_SIZE_BYTES %" PRId64
 	               ", ROW_GROUPS_PER_FILE %" PRId64 ", RETURN_STATS true%s",
 	               group, duck_row_group_bytes(t), (rows + group - 1) / group,
-	               lake ? ", FIELD_IDS {" : "");
+	               lake ? ", FIELD_IDS {" : ", PARQUET_VERSION V2");
 	duck_lake_ids(&sql, json_object_get(lake, "fields"));
 	(void)buf_adds(&sql, lake ? "})" : ")");
 	duckdb_prepared_statement statement = NULL;
