@@ -13,6 +13,7 @@
 
 enum {
 	HOT_READS = 2,
+	URGENT_READS = 4,     /* while a job waits: they have cost more than the job would have */
 	OBJECTS_MAX = 100000, /* whose reads are counted; then counting starts over */
 	POLL_MS = 20,
 	YIELD_MS = 10000, /* how long a background job lets queries go first */
@@ -27,6 +28,7 @@ struct object {
 	char *path;      /* of the segment that `stored` describes */
 	json_t *stored;  /* name -> type */
 	bool queued, running;
+	unsigned queued_reads;
 	int64_t retry_ms, used_ms;
 	int64_t bytes; /* 0: unknown */
 };
@@ -36,6 +38,8 @@ struct node_transcoder {
 	struct node_pool *pool;
 	pthread_mutex_t lock;
 	struct map *objects;
+	atomic_uint jobs;
+	atomic_bool urgent;    /* until no job is left */
 	struct deadline quiet; /* of the pool's thread */
 };
 
@@ -61,7 +65,7 @@ struct node_transcoder *node_transcoder_new(struct node *n)
 {
 	struct node_transcoder *t = xmalloc(sizeof(*t));
 	*t = (struct node_transcoder){ n, node_pool_new(1), PTHREAD_MUTEX_INITIALIZER,
-		                       map_new(object_free), deadline_in(0) };
+		                       map_new(object_free), .quiet = deadline_in(0) };
 	return t;
 }
 
@@ -256,7 +260,8 @@ static bool is_draining(void *node)
 static void run_job(void *arg)
 {
 	autofree struct job *j = arg;
-	for (; !deadline_passed(j->start) && !is_draining(j->arg); clock_sleep_ms(POLL_MS)) {
+	for (; !deadline_passed(j->start) && !j->t->urgent && !is_draining(j->arg);
+	     clock_sleep_ms(POLL_MS)) {
 		if (node_tasks_running(j->t->node->tasks))
 			j->t->quiet = deadline_in(QUIET_MS);
 		else if (deadline_passed(j->t->quiet) || deadline_passed(j->burst))
@@ -265,6 +270,8 @@ static void run_job(void *arg)
 	j->by = deadline_in(JOB_MS);
 	if (!is_draining(j->arg))
 		transcode(j);
+	if (--j->t->jobs == 0)
+		j->t->urgent = false;
 	free(j->name);
 }
 
@@ -285,6 +292,9 @@ void node_transcode_later(struct node_transcoder *t, const char *name, int64_t b
 	bool hot = node_transcode_count(t, name, columns, 1);
 	struct object *o = lock_object(t, name);
 	bool due = hot && !o->queued && !is_draining(t->node);
+	o->queued_reads = o->queued ? o->queued_reads + hot : 0;
+	if (o->queued_reads >= URGENT_READS)
+		t->urgent = true;
 	o->queued |= due;
 	o->bytes = bytes;
 	pthread_mutex_unlock(&t->lock);
@@ -298,6 +308,7 @@ void node_transcode_later(struct node_transcoder *t, const char *name, int64_t b
 		           .start = deadline_in(YIELD_MS),
 		           .should_stop = is_draining,
 		           .arg = t->node };
+	t->jobs++;
 	node_pool_run(t->pool, run_job, j);
 }
 
