@@ -252,4 +252,4 @@ def test_a_short_query_uses_few_nodes_unless_a_goal_is_set(engine):
     engine.oracle.execute(f"CREATE TABLE tall AS SELECT a.range AS k FROM range(300000) a, range({NODES})")
     sql = "SELECT sum(k) FROM tall"
     runs = [engine.run(sql, *variables) for variables in ((), (), ("query_goal = 'fast'",), ())]
-    assert [profile["stages"][0]["tasks"] for profile in runs] == [2, 2, NODES, 2]
+    assert [profile["stages"][0]["tasks"] for profile in runs] == [1, 1, NODES, 1]

@@ -36,6 +36,7 @@ struct sql_plan {
 	bool *large;
 	size_t n_names;
 	size_t scan_width; /* of the query that the dag was made for */
+	uint64_t affinity; /* likewise */
 	bool repeatable;   /* its result is the same each time */
 	int64_t shaped;    /* meta_last_shaped() when it was made */
 	/* The cache's own. */

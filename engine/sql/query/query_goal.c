@@ -2,6 +2,7 @@
 #include <math.h>
 #include <sys/param.h>
 
+#include "engine/cluster/nodes/affinity.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/planner/placement/place.h"
@@ -68,16 +69,17 @@ static int64_t cacheable_rows(const struct plan_query *bound)
 	return bytes < TABLE_BYTES ? rows : 0;
 }
 
-/* The CNs whose share of the scans outweighs the fixed cost of a task; 0: all. roost_everywhere_rows decides for smaller tables. */
+/* The CNs whose share of the scans outweighs the fixed cost of a task; 0: all. roost_everywhere_rows decides for smaller tables.
+ * Columns do not count: each other width has other caches to fill. */
 static size_t scan_width(const struct sql_query *q)
 {
-	enum { NODE_VALUES = 16 * 1000 * 1000, LEAST_ROWS = 1000 * 1000, LEAST_NODES = 2 };
+	enum { NODE_ROWS = 4 * 1000 * 1000, LEAST_ROWS = 1000 * 1000 };
 	struct coord_cost cost;
 	if (q->output || cacheable_rows(q->bound) <= LEAST_ROWS)
 		return 0;
 	plan_cost_scans(q->bound, &cost);
 	json_decref(cost.dbs);
-	return (size_t)MAX(cost.values / NODE_VALUES, LEAST_NODES);
+	return (size_t)MAX(cost.scan_rows / NODE_ROWS, 1);
 }
 
 /* A statement that has turned out to compute much more than it scans gets more. */
@@ -91,33 +93,61 @@ static size_t useful_width(const struct sql_query *q)
 	return MAX(q->scan_width, (size_t)(known.work_ms / NODE_MS));
 }
 
-/* Behind a long queue, more nodes only add work. */
-static bool is_crowded(const struct sql_query *q)
+/* Queries of one table prefer the same CNs, for their caches. A larger table is better spread by statement. */
+static uint64_t affinity(const struct sql_query *q)
 {
-	struct admit_load load;
-	if (!q->bound || q->ticket || !cacheable_rows(q->bound))
-		return false;
-	admit_get_load_of(q->cx->server->admit, q->warehouse, NULL, &load);
-	return load.pending - load.be.pending - load.held_back > load.slots_cn;
+	const struct plan_table *largest = NULL;
+	for (size_t i = 0; q->scan_width && i < q->bound->n_tables; i++) {
+		const struct plan_table *t = q->bound->tables[i];
+		if (t->storage == META_BUCKET && (!largest || t->rows > largest->rows))
+			largest = t;
+	}
+	return largest ? cluster_affinity_slot(largest->name) : q->statement % AFFINITY_SLOTS;
 }
 
-/* A statement gets the same ones each time, for their caches. */
-void sql_query_narrow(struct sql_query *q)
+static void keep_preferred(struct sql_query *q, size_t width, size_t skipped)
 {
+	autofree int64_t *ids = xcalloc(q->n_nodes, sizeof(*ids));
+	autofree bool *chosen = xcalloc(q->n_nodes, sizeof(*chosen));
 	size_t all = 0, kept = 0;
 	for (size_t i = 0; i < q->n_nodes; i++)
-		all += q->nodes[i].role == META_CN;
-	if (all > 1 && is_crowded(q))
-		q->width = 1;
-	if (all > 1 && q->bound)
-		q->scan_width = scan_width(q);
-	size_t width = q->width ? q->width : useful_width(q);
-	if (!width || all <= width)
-		return;
-	for (size_t i = 0, turn = q->statement % all; i < q->n_nodes; i++)
-		if (q->nodes[i].role != META_CN || turn++ % all < width)
+		if (q->nodes[i].role == META_CN)
+			ids[all++] = q->nodes[i].id;
+	_cleanup_(cluster_affinity_freep) struct cluster_affinity *order =
+		cluster_affinity_new(ids, all);
+	for (size_t rank = 0, cn = cluster_affinity_first(order, q->affinity); cn < all;
+	     rank++, cn = cluster_affinity_next(order, q->affinity, cn))
+		chosen[cn] = (rank + all - skipped % all) % all < width;
+	for (size_t i = 0, cn = 0; i < q->n_nodes; i++)
+		if (q->nodes[i].role != META_CN || chosen[cn++])
 			q->nodes[kept++] = q->nodes[i];
 	q->n_nodes = kept;
+}
+
+void sql_query_narrow(struct sql_query *q)
+{
+	struct admit_load load;
+	size_t all = 0;
+	for (size_t i = 0; i < q->n_nodes; i++)
+		all += q->nodes[i].role == META_CN;
+	if (all < 2)
+		return;
+	if (q->bound) {
+		q->scan_width = scan_width(q);
+		q->affinity = affinity(q);
+	}
+	bool may_crowd = q->bound && !q->ticket && cacheable_rows(q->bound);
+	size_t width = q->width ? q->width : useful_width(q);
+	if (!may_crowd && (!width || all <= width))
+		return;
+	admit_get_load_of(q->cx->server->admit, q->warehouse, NULL, &load);
+	/* Behind a long queue, more nodes only add work. */
+	if (may_crowd && load.pending - load.be.pending - load.held_back > load.slots_cn)
+		width = q->width = 1;
+	/* Concurrent queries spread over as many CNs as they occupy slots. */
+	size_t busy = q->scan_width ? (size_t)load.running_slots_cn : 0;
+	if (width && width < all)
+		keep_preferred(q, width, q->statement % (busy + 1));
 }
 
 void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w)

@@ -95,6 +95,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	if (!p)
 		return false;
 	q->scan_width = p->scan_width;
+	q->affinity = p->affinity;
 	sql_query_look_at_nodes(q);
 	if (p->shaped != meta_last_shaped(q->cx->server->meta) || !same_nodes(q, p->dag) ||
 	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
@@ -161,6 +162,7 @@ void sql_query_keep_plan(struct sql_query *q)
 	struct sql_plan p = sql_query_entry(q);
 	p.dag = q->dag;
 	p.scan_width = q->scan_width;
+	p.affinity = q->affinity;
 	sql_plans_put(q->cx->server->plans, key, &p);
 }
 

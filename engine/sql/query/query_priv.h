@@ -76,6 +76,7 @@ struct sql_query {
 	struct coord_side outgrown[2]; /* as often it begins again for that */
 	size_t n_outgrown;
 	size_t scan_width; /* the CNs that its scans are worth; 0: all */
+	uint64_t affinity; /* decides which CNs those are */
 	size_t width;      /* compute nodes at most; 0: all */
 	struct admit_ticket *ticket;
 	struct meta_reader reader;       /* keeps the files of its plan */
