@@ -83,7 +83,7 @@
  *     of both partitions? and merge:{keys, how?}? (engine/common/exec/request.h); op:true: the last column is __op, and the pieces are told as deletes
  *   S3: {endpoint:"http://host:port", region, bucket, path_style:bool, access_key, secret_key, identity? (s3/identity.h)};
  *    endpoint "file:": a folder (s3.h)
- *   OBJECT: {key, etag, bytes:int, rows:int, schema:int?, deletes:bool?, partition?}
+ *   OBJECT: {key, etag, bytes:int, rows:int, schema:int?, deletes:bool?, partition?, write:int? (objects with the same one share no key)}
  *   ROWSET: {tablet:int, id, rows:int, bytes:int, crc:"8 hex", schema:int?, deletes:bool?, partition?}
  *    of both, where expressions partition: bounds:[[least, greatest] of the first column of each…]
  * DELETE /rpc/v1/tasks/{query}/{stage}/{task}/{attempt}   cancels; 200 also when unknown

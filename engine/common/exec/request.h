@@ -26,7 +26,7 @@
  *    {name, kind:"objects", columns, files:[path or {path, native:true}…]}   Parquet; native: a segment, also of "tablets"
  *     of both, a file may be {path, form:"n"}: it has its columns as the input's forms.n says (rpc.h's FORM)
  *     merge:{seen:n, keys:[name…], how:{column:function}?, keep:bool?}: each key counts once. The fragment sees the first n columns; files are
- *      {path, group:n, partition?, deletes?}, those of a group together and oldest first; deletes: with a column __op that is 1 where a key
+ *      {path, group:n, partition?, deletes?, write?}, those of a group together and oldest first; deletes: with a column __op that is 1 where a key
  *      goes. how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
  *      keep: rows with __op 1 are given, too, and __op may be among the columns
  *      A Parquet file may have keys: the path of a segment with its key columns, row for row

@@ -290,6 +290,7 @@ int duck_segments_select(struct duck_task *t, const json_t *input,
 		struct scan_part part = {
 			.tablet = json_integer_value(json_object_get(file, "group")),
 			.partition = json_integer_value(json_object_get(file, "partition")),
+			.write = json_integer_value(json_object_get(file, "write")),
 			.version = (int64_t)file_at
 		};
 		rc = open_part(t, segment_of(file), &part, err);

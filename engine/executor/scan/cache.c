@@ -49,6 +49,8 @@ static void destroy(struct scan_block *b)
 		size_t n = (size_t)f->segment->n_columns * f->segment->n_groups;
 		for (size_t i = 0; i < (f->blooms ? 3 * n : 2 * n); i++)
 			empty_slot(&f->pages[i]);
+		for (size_t i = 0; i < f->segment->n_groups; i++)
+			empty_slot(&f->fingerprints[i]);
 		empty_slot(&f->deletes);
 		segment_free(f->segment);
 		free(f->pages);
@@ -184,14 +186,16 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 	*f = (struct scan_file){ .segment = s,
 		                 .path = xstrdup(path),
 		                 .id = segment_hash_bytes(str_of(path)),
-		                 .pages = xcalloc(slots + 1, sizeof(void *)) };
+		                 .pages = xcalloc(slots + s->n_groups + 1, sizeof(void *)) };
 	f->codes = f->pages + n;
+	f->fingerprints = f->pages + slots;
 	f->blooms = slots > 2 * n ? f->pages + 2 * n : NULL;
 	for (size_t i = 0; i < n; i++)
 		f->long_values |= s->pages[i].entries &&
 		                  s->pages[i].raw_bytes / s->pages[i].entries > LONG_VALUE_BYTES;
 	f->block.is_file = true;
-	f->block.bytes = sizeof(*f) + s->memory + slots * sizeof(void *) + 2 * strlen(path);
+	f->block.bytes =
+		sizeof(*f) + s->memory + (slots + s->n_groups) * sizeof(void *) + 2 * strlen(path);
 	return f;
 }
 

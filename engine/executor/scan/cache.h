@@ -26,7 +26,8 @@ struct scan_file {
 	struct scan_block **pages,
 		**blooms; /* slots, as segment->pages; blooms is NULL without an indexed column */
 	struct scan_block **codes; /* slots, as pages: their rows as codes of a shared dictionary */
-	struct scan_block *deletes; /* slot */
+	struct scan_block **fingerprints; /* slots, by row group: see deletes.c */
+	struct scan_block *deletes;       /* slot */
 };
 
 void scan_cache_set_capacity(size_t bytes);

@@ -6,6 +6,13 @@
 #include "lib/base/thread.h"
 
 enum { BATCH_PAGES = 4096, PARALLEL_ROWS = 256 };
+enum { FINGERPRINTS = 1 << 16, FINGERPRINTED_ROWS_MIN = 1024, FEW_KEYS = FINGERPRINTS / 8 };
+
+/* 16 bits of the hash of each row's leading key. Without them each small load would hash all older keys again. */
+struct fingerprints {
+	uint64_t column;
+	uint16_t rows[];
+};
 
 struct key {
 	uint32_t column; /* in the older segment */
@@ -28,6 +35,7 @@ struct marker {
 	int64_t min, max; /* of the leading column */
 	uint32_t *slots;  /* hash table: a row group of the batch and a row in it, plus one */
 	size_t n_slots;
+	uint64_t *wanted; /* a bit for each fingerprint of the batch; NULL: they are not used */
 };
 
 static uint64_t hash_row(const struct marker *m, struct scan_block *const *pages, size_t row)
@@ -82,6 +90,28 @@ static void mark_row(struct marker *m, uint32_t group, size_t row)
 	segment_set_bit(m->result->bits, (size_t)group * SEGMENT_GROUP_ROWS + row);
 }
 
+static void filter_by_fingerprints(struct marker *m, const struct segment_page *p, uint32_t group,
+                                   uint64_t *mask)
+{
+	const struct key *lead = &m->keys[m->lead];
+	struct scan_block *block = scan_cache_get(&m->file->fingerprints[group]);
+	struct fingerprints *f = block ? block->data : NULL;
+	if (!f || f->column != lead->column) {
+		size_t bytes = sizeof(*f) + segment_words(p->rows) * 64 * sizeof(*f->rows);
+		scan_cache_release(block);
+		f = xcalloc(1, bytes);
+		f->column = lead->column;
+		for (size_t row = 0; row < p->rows; row++)
+			f->rows[row] = (uint16_t)segment_hash(lead->kind, p, row);
+		block = scan_cache_put(&m->file->fingerprints[group], f, bytes);
+	}
+	const struct segment_page page = { .rows = p->rows,
+		                           .width = sizeof(*f->rows),
+		                           .codes = f->rows };
+	scan_kernels()->probe(&page, &(struct scan_bitmap){ m->wanted, 0, FINGERPRINTS }, mask);
+	scan_cache_release(block);
+}
+
 static void mark_group(struct marker *m, const struct scan_keys *lead, uint32_t group)
 {
 	const struct segment *s = m->file->segment;
@@ -95,6 +125,8 @@ static void mark_group(struct marker *m, const struct scan_keys *lead, uint32_t 
 		pages[k] = scan_reader_page(&m->reader, m->file, m->keys[k].column, group);
 	if (!m->reader.err.code) {
 		scan_mask_fill(mask, s->group_rows[group]);
+		if (!z->nulls && m->wanted)
+			filter_by_fingerprints(m, pages[m->lead]->data, group, mask);
 		if (!z->nulls)
 			scan_keys_filter(lead, pages[m->lead]->data, mask);
 		SCAN_EACH(row, mask, segment_words(s->group_rows[group]))
@@ -111,17 +143,23 @@ static void mark_batch(struct marker *m)
 	for (m->n_slots = 4; m->n_slots < 3 * m->rows;)
 		m->n_slots *= 2;
 	m->slots = xcalloc(m->n_slots, sizeof(*m->slots));
+	if (!lead->bitmap.bits && m->rows <= FEW_KEYS &&
+	    m->file->segment->rows >= FINGERPRINTED_ROWS_MIN)
+		m->wanted = xcalloc(segment_words(FINGERPRINTS + 1), sizeof(*m->wanted));
 	for (size_t g = 0; g < m->pages.n / m->job->n_keys; g++) {
 		struct scan_block **pages = &m->pages.v[g * m->job->n_keys];
 		const struct segment_page *p = pages[m->lead]->data;
 		scan_keys_add(lead, p, NULL);
 		for (size_t row = 0; row < p->rows; row++)
 			*find_slot(m, pages, row) = (uint32_t)(g * SEGMENT_GROUP_ROWS + row + 1);
+		for (size_t row = 0; m->wanted && row < p->rows; row++)
+			segment_set_bit(m->wanted, (uint16_t)segment_hash(lead->kind, p, row));
 	}
 	scan_keys_finish(lead);
 	for (uint32_t g = 0; g < m->file->segment->n_groups && !m->reader.err.code; g++)
 		mark_group(m, lead, g);
 	free(m->slots);
+	free(TAKE_PTR(m->wanted));
 	scan_keys_free(lead);
 }
 
@@ -236,7 +274,8 @@ static void update_part(void *arg, size_t i)
 	if (find_keys(&m, m.file, keys))
 		measure_keys(&m);
 	for (size_t k = first + old->newer; k < end && !m.reader.err.code; k++)
-		add_newer(&m, u->parts[k].file);
+		if (!part->write || part->write != u->parts[k].write)
+			add_newer(&m, u->parts[k].file);
 	end_batch(&m);
 	vec_free(&m.pages);
 	scan_reader_close(&m.reader);

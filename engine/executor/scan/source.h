@@ -26,6 +26,7 @@ struct scan_part {
 	struct scan_file *file;     /* pinned */
 	int64_t tablet, partition;  /* only parts that agree in both can share a key */
 	int64_t version;            /* newer parts have greater ones */
+	int64_t write;              /* parts with the same one share no key; 0: not known */
 	struct scan_block *deletes; /* a pinned scan_deletes, or NULL */
 	const int *columns;         /* by source column: the segment's, or -1 */
 	/* Copies from the footer, which save cache misses in each pass over thousands of small segments. */

@@ -73,7 +73,7 @@ static json_t *tablets_of(const struct planner *p, const struct plan_scan *s, st
 	return list;
 }
 
-static void add_object(struct buf *text, const struct plan_object *o)
+static void add_object(struct buf *text, const struct plan_object *o, bool merges)
 {
 	(void)buf_adds(text, text->len > 1 ? ",{\"key\":" : "{\"key\":");
 	data_json_add_string(text, str_of(o->key));
@@ -90,6 +90,10 @@ static void add_object(struct buf *text, const struct plan_object *o)
 	if (o->partition) {
 		(void)buf_adds(text, ",\"partition\":");
 		data_json_add_int(text, o->partition);
+	}
+	if (merges && o->write) {
+		(void)buf_adds(text, ",\"write\":");
+		data_json_add_int(text, (int64_t)o->write);
 	}
 	if (o->deletes)
 		(void)buf_adds(text, ",\"deletes\":true");
@@ -119,7 +123,7 @@ static json_t *objects_of(const struct plan_scan *s, struct share share)
 		__builtin_prefetch(object_at(s, share, k + AHEAD)->etag);
 		const struct plan_object *o = object_at(s, share, k);
 		if (!plan_is_pruned(s, o->partition))
-			add_object(&text, o);
+			add_object(&text, o, s->table->merge);
 	}
 	(void)buf_addc(&text, ']');
 	return json_stringn_nocheck(text.p, text.len);

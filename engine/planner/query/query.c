@@ -125,7 +125,7 @@ void plan_table_add_files(struct plan_table *c, const struct meta_table *t)
 			(int64_t)t->objects[i].bytes, (int64_t)t->objects[i].rows,
 			t->objects[i].schema,         t->objects[i].partition,
 			t->objects[i].deletes,        NULL,
-			t->objects[i].origin
+			t->objects[i].origin,         t->objects[i].write
 		};
 		add_schema(c, t->objects[i].schema);
 	}

@@ -43,7 +43,7 @@ struct plan_object {
 	int64_t bytes, rows, schema, partition;
 	bool deletes;
 	json_t *lake; /* rpc.h's LAKE, or NULL */
-	uint64_t origin;
+	uint64_t origin, write;
 };
 
 struct plan_table { /* a table as it was when the query was bound */

@@ -433,6 +433,8 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 			                 "group", merge ? json_integer(f->rowset.tablet) : NULL,
 			                 "deletes", merge && f->deletes ? json_true() : NULL,
 			                 "partition", merge ? json_integer(f->partition) : NULL);
+		if (merge && f->kind == FILE_OBJECT)
+			(void)json_object_set(item, "write", json_object_get(f->from, "write"));
 		if (f->keys)
 			json_object_set_new(item, "keys",
 			                    json_string_nocheck(store_cached_path(f->keys)));
