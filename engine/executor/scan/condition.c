@@ -111,6 +111,20 @@ static struct scan_predicate *in_list(const struct scan_column *c, size_t column
 	return TAKE_PTR(p);
 }
 
+static struct scan_predicate *like(size_t column, const json_t *f)
+{
+	const json_t *parts = json_object_get(f, "parts");
+	autopredicate p = scan_predicate_new(SCAN_LIKE, column);
+	p->negate = data_is(f, "op", "not like");
+	DATA_EACH(part, parts) {
+		bool inner = part_at && part_at + 1 < json_array_size(parts);
+		if (!json_is_string(part) || (inner && !json_string_length(part)))
+			return NULL;
+		scan_predicate_add_string(p, data_str(part));
+	}
+	return p->strings.n > 1 ? TAKE_PTR(p) : NULL;
+}
+
 static struct scan_predicate *comparison(const struct scan_source *s, size_t column,
                                          const json_t *f, unsigned orders)
 {
@@ -171,6 +185,8 @@ static struct scan_predicate *on_column(const struct scan_source *s, const json_
 			return comparison(s, column, f, orders);
 	if (data_is(f, "op", "in") || data_is(f, "op", "not in"))
 		return data_is(f, "type", c->type_name) ? in_list(c, column, f) : NULL;
+	if (data_is(f, "op", "like") || data_is(f, "op", "not like"))
+		return c->type.id == XCHG_VARCHAR ? like(column, f) : NULL;
 	bool negate = data_is(f, "op", "not null");
 	if (!negate && !data_is(f, "op", "null"))
 		return NULL;

@@ -71,7 +71,7 @@ static enum test test_of(const struct rel_expr *e)
 	case REL_EXPR_IN:
 		return LIST;
 	case REL_EXPR_OPERATOR: /* LIKE and its variants */
-		return strstr(e->name, "~~") ? PATTERN : OTHER;
+		return !strstr(e->name, "~~") ? OTHER : e->name[0] == '!' ? UNEQUAL : PATTERN;
 	case REL_EXPR_COMPARE:
 		return e->compare == REL_EQUAL          ? EQUALITY
 		       : e->compare == REL_NOT_EQUAL    ? UNEQUAL

@@ -280,8 +280,8 @@ static void add_condition(struct plan_star *x, const struct rel_expr *e)
 			add_condition(x, e->args.v[i]);
 		return;
 	}
-	x->failed |= is_text_search(x, e);
 	json_t *filter = predicate_of(x, e);
+	x->failed |= !filter && is_text_search(x, e);
 	struct plan_star_key *k = plan_star_lookup_of(x, &e->uses);
 	if (filter && !(k && is_faster_on_codes(x, e))) {
 		json_array_append_new(x->filters, filter);

@@ -54,6 +54,45 @@ static json_t *in_list(json_int_t column, const struct rel_expr *e)
 	                 "column", column, "type", e->args.v[1]->type, "values", values);
 }
 
+/* NULL if the pattern has another wildcard or an escape. */
+static json_t *pattern_parts(struct str pattern)
+{
+	struct str part;
+	if (strpbrk(pattern.p, "_\\"))
+		return NULL;
+	_cleanup_json_ json_t *parts = json_array();
+	while (str_split(&pattern, '%', &part))
+		if ((part.len || !json_array_size(parts) || !pattern.p) &&
+		    json_array_append_new(parts, json_stringn(part.p, part.len)) < 0)
+			return NULL;
+	return json_array_size(parts) > 1 ? TAKE_PTR(parts) : NULL;
+}
+
+/* DuckDB's optimizer turns the simplest patterns into functions. */
+static json_t *text_search(const struct rel *scan, const struct rel_expr *e, bool negated)
+{
+	if ((e->kind != REL_EXPR_OPERATOR && e->kind != REL_EXPR_CALL) || e->args.n != 2)
+		return NULL;
+	const struct rel_expr *needle = e->args.v[1];
+	json_int_t column = position(scan, e->args.v[0]);
+	if (column < 0 || !is_value(needle) || strcmp(needle->type, "VARCHAR") != 0 ||
+	    !*needle->name)
+		return NULL;
+	bool unlike = strcmp(e->name, "!~~") == 0;
+	json_t *parts = NULL;
+	if (unlike || strcmp(e->name, "~~") == 0)
+		parts = pattern_parts(str_of(needle->name));
+	else if (strcmp(e->name, "contains") == 0)
+		parts = json_pack("[s,s,s]", "", needle->name, "");
+	else if (strcmp(e->name, "prefix") == 0)
+		parts = json_pack("[s,s]", needle->name, "");
+	else if (strcmp(e->name, "suffix") == 0)
+		parts = json_pack("[s,s]", "", needle->name);
+	return parts ? json_pack("{s:s, s:I, s:o}", "op", negated != unlike ? "not like" : "like",
+	                         "column", column, "parts", parts)
+	             : NULL;
+}
+
 static json_t *filter(const struct rel *scan, const struct rel_expr *e, unsigned depth)
 {
 	if (e->kind == REL_EXPR_AND || e->kind == REL_EXPR_OR) {
@@ -65,6 +104,8 @@ static json_t *filter(const struct rel *scan, const struct rel_expr *e, unsigned
 		return json_pack("{s:s, s:O}", "op", e->kind == REL_EXPR_AND ? "and" : "or", "args",
 		                 args);
 	}
+	if (e->kind == REL_EXPR_NOT)
+		return text_search(scan, e->args.v[0], true);
 	json_int_t column = e->args.n ? position(scan, e->args.v[0]) : -1;
 	if (column < 0)
 		return NULL;
@@ -79,7 +120,7 @@ static json_t *filter(const struct rel *scan, const struct rel_expr *e, unsigned
 		return json_pack("{s:s, s:I}", "op", e->flags & REL_NEGATED ? "not null" : "null",
 		                 "column", column);
 	default:
-		return NULL;
+		return text_search(scan, e, false);
 	}
 }
 
