@@ -201,20 +201,21 @@ static void count_distinct(struct preagg_worker *w, const struct preagg_word *wo
 	}
 }
 
-/* counts: also the rows, in the word before. */
-SEGMENT_INLINE void add_numbers(bool counts, bool wide, const int64_t *values,
-                                const uint32_t *restrict slots, size_t n, uint64_t *restrict cells,
-                                size_t width)
+/* Rows of one cell wait for each other's stores, so adjacent sums share a loop. counts: also the rows, in the word before. */
+SEGMENT_INLINE void add_numbers(bool counts, bool wide, size_t sums, const int64_t *const *values,
+                                const struct preagg_worker *w, size_t n, uint64_t *restrict cells)
 {
+	const uint32_t *restrict slots = w->slots;
+	size_t width = w->table.width;
 #pragma GCC unroll 4
 	for (size_t i = 0; i < n; i++) {
 		uint64_t *sum = &cells[slots[i] * width];
 		if (counts)
 			sum[-1]++;
 		if (wide)
-			preagg_add_wide(sum, values[i]);
-		else
-			*sum += (uint64_t)values[i];
+			preagg_add_wide(sum, values[0][i]);
+		for (size_t k = 0; !wide && k < sums; k++)
+			sum[k] += (uint64_t)values[k][i];
 	}
 }
 
@@ -229,18 +230,38 @@ SEGMENT_INLINE int64_t or_zero(const struct preagg_register *r, size_t i)
 	return r->values[i] & -(int64_t)r->valid[i];
 }
 
-SEGMENT_INLINE void update_sum(struct preagg_worker *w, size_t at, bool wide, size_t n)
+SEGMENT_INLINE void update_sums(struct preagg_worker *w, size_t at, bool wide, size_t sums,
+                                size_t n)
 {
-	size_t step = w->preagg->words.v[at].input;
-	bool nullable = w->preagg->program.steps[step].nullable;
-	int64_t masked[PREAGG_BATCH];
-	for (size_t i = 0; nullable && i < n; i++)
-		masked[i] = or_zero(&w->registers[step], i);
-	const int64_t *values = nullable ? masked : w->registers[step].values;
+	int64_t(*restrict masked)[PREAGG_BATCH] = w->masked;
+	const int64_t *values[PREAGG_FUSED_SUMS];
+	for (size_t k = 0; k < sums; k++) {
+		size_t step = w->preagg->words.v[at + k].input;
+		bool nullable = w->preagg->program.steps[step].nullable;
+		for (size_t i = 0; nullable && i < n; i++)
+			masked[k][i] = or_zero(&w->registers[step], i);
+		values[k] = nullable ? masked[k] : w->registers[step].values;
+	}
 	if (at == 1)
-		add_numbers(true, wide, values, w->slots, n, w->table.cells + at, w->table.width);
+		add_numbers(true, wide, sums, values, w, n, w->table.cells + at);
 	else
-		add_numbers(false, wide, values, w->slots, n, w->table.cells + at, w->table.width);
+		add_numbers(false, wide, sums, values, w, n, w->table.cells + at);
+}
+
+/* Returns how many words it has updated. */
+SEGMENT_INLINE size_t update_adjacent_sums(struct preagg_worker *w, size_t at, size_t n)
+{
+	size_t sums = 1;
+	while (sums < PREAGG_FUSED_SUMS && at + sums < w->preagg->words.n &&
+	       w->preagg->words.v[at + sums].kind == PREAGG_ADDS)
+		sums++;
+	if (sums == PREAGG_FUSED_SUMS)
+		update_sums(w, at, false, PREAGG_FUSED_SUMS, n);
+	else if (sums == 2)
+		update_sums(w, at, false, 2, n);
+	else
+		update_sums(w, at, false, 1, n);
+	return sums;
 }
 
 /* With a constant width of 0 all rows have one cell, which then stays in a register. */
@@ -291,9 +312,9 @@ SEGMENT_INLINE void update_words(struct preagg_worker *w, const uint16_t *rows, 
 		else if (single)
 			update_total(w, at, n);
 		else if (word->kind == PREAGG_ADDS)
-			update_sum(w, at, false, n);
+			at += update_adjacent_sums(w, at, n) - 1;
 		else if (word->kind == PREAGG_ADDS_WIDE)
-			update_sum(w, at, true, n);
+			update_sums(w, at, true, 1, n);
 		else
 			update_cells(*word, &w->registers[word->input], w->slots, n,
 			             w->table.cells + at, p->width);

@@ -4,6 +4,8 @@
 
 #include "engine/executor/preagg/preagg_priv.h"
 
+enum { PREAGG_FUSED_SUMS = 3 };
+
 struct preagg_worker {
 	struct preagg *preagg;
 	size_t thread,
@@ -20,6 +22,7 @@ struct preagg_worker {
 	uint64_t rows_read, rows_hashed;
 	uint32_t slots[PREAGG_BATCH];
 	uint64_t combinations[PREAGG_BATCH], ranks[PREAGG_BATCH], kept[SEGMENT_GROUP_WORDS];
+	int64_t masked[PREAGG_FUSED_SUMS][PREAGG_BATCH]; /* values, with zero for NULL */
 	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
 };
 

@@ -10,6 +10,7 @@
 enum { TUPLES_SHARE = 16, TUPLE_MAX = 1 << 20, LIST_MAX = 1024, SHARED_SLOTS = 4096 };
 
 static struct scan_block *shared[SHARED_SLOTS]; /* by the hash of their names */
+static _Atomic uint64_t missed[SHARED_SLOTS];   /* hashes of lookups that were not there */
 
 static void classes_free(void *data)
 {
@@ -59,9 +60,13 @@ static struct scan_block **slot_of(const char *name)
 bool preagg_key_recall(struct preagg_key *k, const struct preagg_job *job)
 {
 	autofree char *name = name_of(k, job);
-	struct scan_block *block = name ? scan_cache_get(slot_of(name)) : NULL;
+	if (!name)
+		return false;
+	struct scan_block *block = scan_cache_get(slot_of(name));
 	const struct preagg_classes *c = block ? block->data : NULL;
 	if (!c || c->max_code < k->max_code || strcmp(c->name, name) != 0) {
+		uint64_t hash = segment_hash_bytes(str_of(name)) + k->max_code;
+		k->recurs = atomic_exchange(&missed[hash % SHARED_SLOTS], hash) == hash;
 		scan_cache_release(block);
 		return false;
 	}

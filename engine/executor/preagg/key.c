@@ -9,6 +9,7 @@ enum {
 	DENSE_CODES_MIN = 4096, /* so many are cheap, however few the rows */
 	DENSE_CODES_MAX = 1 << 22,
 	DENSE_ROWS_PER_CODE = 4,
+	SPARSE_ROWS = 16, /* for each selected one: only those are converted */
 	AHEAD = 16,
 	DICTIONARY_SHARE = 8,
 };
@@ -76,13 +77,34 @@ void preagg_key_close(struct preagg_key *k)
 	free((void *)k->used);
 }
 
+static void clear_nulls(const struct segment_page *p, uint32_t *codes)
+{
+	for (size_t word = 0; p->valid && word < segment_words(p->rows); word++)
+		for (uint64_t nulls = ~p->valid[word]; nulls; nulls &= nulls - 1)
+			codes[64 * word + (size_t)__builtin_ctzll(nulls)] = 0;
+}
+
+/* Returns the greatest code. */
+SEGMENT_INLINE uint32_t widen_selected(unsigned width, const struct segment_page *p,
+                                       const uint64_t *mask, uint32_t offset,
+                                       uint32_t *restrict out)
+{
+	uint32_t most = 0;
+	SCAN_EACH(row, mask, segment_words(p->rows)) {
+		out[row] = (offset + (uint32_t)segment_load(p->codes, width, row)) &
+		           -(uint32_t)!segment_is_null(p, row);
+		most = out[row] > most ? out[row] : most;
+	}
+	return most;
+}
+
 SEGMENT_INLINE void widen(unsigned width, const struct segment_page *p, uint32_t offset,
                           uint32_t *restrict out)
 {
 	const struct segment_page page = *p;
 	for (size_t row = 0; row < page.rows; row++)
-		out[row] = (offset + (uint32_t)segment_load(page.codes, width, row)) &
-		           -(uint32_t)!segment_is_null(&page, row);
+		out[row] = offset + (uint32_t)segment_load(page.codes, width, row);
+	clear_nulls(p, out);
 }
 
 SEGMENT_INLINE void divide_rows(unsigned width, const struct segment_page *p, int64_t min,
@@ -103,8 +125,7 @@ static void truncate_rows(const struct preagg_key *k, const struct segment_page 
 		SEGMENT_BY_WIDTH(p->width, divide_rows, p, k->min, HOUR_US, out);
 	else
 		SEGMENT_BY_WIDTH(p->width, divide_rows, p, k->min, MINUTE_US, out);
-	for (size_t row = 0; p->valid && row < p->rows; row++)
-		out[row] &= -(uint32_t)segment_bit(p->valid, row);
+	clear_nulls(p, out);
 }
 
 /* Codes index arrays, and a damaged page may have some beyond its zone map. */
@@ -119,6 +140,23 @@ SEGMENT_INLINE bool is_within(unsigned width, struct preagg_view v, size_t rows,
 	for (size_t row = 0; width > sizeof(narrow) && row < rows; row++)
 		beyond |= (uint32_t)segment_load(v.stored, width, row) > most;
 	return !beyond && narrow <= most;
+}
+
+/* Returns whether the codes are within the key's. */
+static bool view_numbers(const struct preagg_key *k, const struct scan_cursor *c,
+                         const struct segment_page *p, uint32_t *scratch, struct preagg_view *ret)
+{
+	uint32_t offset = (uint32_t)((uint64_t)p->base - (uint64_t)k->min) + 1;
+	if (k->unit == 1 && c->unit->rows < p->rows / SPARSE_ROWS)
+		return SEGMENT_BY_WIDTH(p->width, widen_selected, p, c->mask, offset, scratch) <=
+		       k->max_code;
+	if (k->unit > 1)
+		truncate_rows(k, p, scratch);
+	else if (p->valid)
+		SEGMENT_BY_WIDTH(p->width, widen, p, offset, scratch);
+	else
+		*ret = (struct preagg_view){ p->codes, p->width, offset, NULL };
+	return SEGMENT_BY_WIDTH(ret->width, is_within, *ret, p->rows, k->max_code);
 }
 
 bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scratch,
@@ -142,14 +180,7 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scra
 	const struct segment_page *p = scan_cursor_page(c, k->column);
 	if (!p)
 		return false;
-	uint32_t offset = (uint32_t)((uint64_t)p->base - (uint64_t)k->min) + 1;
-	if (k->unit > 1)
-		truncate_rows(k, p, scratch);
-	else if (p->valid)
-		SEGMENT_BY_WIDTH(p->width, widen, p, offset, scratch);
-	else
-		*ret = (struct preagg_view){ p->codes, p->width, offset, NULL };
-	if (SEGMENT_BY_WIDTH(ret->width, is_within, *ret, p->rows, k->max_code))
+	if (view_numbers(k, c, p, scratch, ret))
 		return true;
 	(void)err_set(&c->reader.err, -EIO, "a value is outside its zone map");
 	return false;

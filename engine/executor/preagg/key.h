@@ -41,6 +41,7 @@ struct preagg_key {
 	int64_t min, unit;   /* of that distance */
 	_Atomic uint32_t max_code;
 	bool nulls;
+	bool recurs;        /* an earlier task needed the same lookup */
 	atomic_uchar *used; /* by code, whether a row has it; NULL: not known */
 
 	const struct preagg_classes *classes; /* NULL: not yet classified */
@@ -57,7 +58,7 @@ SEGMENT_INLINE bool preagg_key_is_condition(const struct preagg_key *k)
 	return k->step != SIZE_MAX;
 }
 
-struct preagg_view { /* the codes of one row group: offset + stored */
+struct preagg_view { /* the codes of a row group's selected rows: offset + stored */
 	const void *stored;
 	unsigned width;
 	uint32_t offset;

@@ -17,7 +17,9 @@ enum {
 	ROWS_PER_EXPRESSION = 2, /* likewise, for a lookup without a join */
 	HASHING_THREADS_MAX = 8, /* each of them reads all keys */
 	READ_PER_ROW = 32,
-	CODE_BYTES = 1 + 4 + 4, /* used, map and codes */
+	ROWS_PER_CACHED_CODE = 4,
+	MEMORY_PER_CACHED_CODE = 2048, /* the block cache refuses large blocks */
+	CODE_BYTES = 1 + 4 + 4,        /* used, map and codes */
 	OPERAND_BYTES = 8 + 1,
 };
 
@@ -229,9 +231,18 @@ static int reserve_codes(struct preagg *p, const struct preagg_key *k, struct er
 	                      err);
 }
 
+/* A lookup of all codes is cached, so one that recurs pays off however few rows this task has. */
+static bool is_worth_caching(const struct preagg *p, const struct preagg_key *k)
+{
+	return k->recurs && k->max_code <= p->job.source->rows / ROWS_PER_CACHED_CODE &&
+	       k->max_code <= p->job.memory_limit / MEMORY_PER_CACHED_CODE;
+}
+
 static bool is_sparse(const struct preagg *p, const struct preagg_key *k)
 {
-	return k->max_code > FEW_CODES && k->max_code > p->job.source->estimate / ROWS_PER_CODE;
+	return !is_worth_caching(p, k) && k->max_code > FEW_CODES &&
+	       k->max_code >
+	               p->job.source->estimate / (k->dictionary ? ROWS_PER_CODE : ROWS_PER_LOOKUP);
 }
 
 static int classify(struct preagg *p, struct preagg_key *k, struct err *err)
@@ -240,7 +251,7 @@ static int classify(struct preagg *p, struct preagg_key *k, struct err *err)
 	uint64_t rows = data_get(k->json, "inputs.0") ? ROWS_PER_LOOKUP : ROWS_PER_EXPRESSION;
 	if (codes > k->max_code / 2) /* only a lookup of all codes serves later tasks */
 		free((void *)TAKE_PTR(k->used));
-	if (codes > FEW_CODES && codes > p->job.source->estimate / rows)
+	if (codes > FEW_CODES && codes > p->job.source->estimate / rows && !is_worth_caching(p, k))
 		return err_set(err, -E2BIG, "'%s' has few rows for each value", k->about->name);
 	int rc = preagg_key_classify(k, &p->job, err);
 	return rc == 0 && k->classes->tuples ? preagg_reserve(p, k->classes->tuples->bytes, err)
