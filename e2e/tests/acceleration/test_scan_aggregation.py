@@ -223,6 +223,9 @@ def sales_tables(engine):
     "SELECT area, count(*), count(k), sum(price), min(units) FROM shops LEFT JOIN s ON shop = id AND units > 0 GROUP BY 1",
     "SELECT area, kind, count(*), sum(v) FROM (SELECT shop, 'a' AS kind, price AS v FROM s WHERE units > 0 "
     "UNION ALL SELECT shop, 'b', -price FROM s) x JOIN shops ON id = shop GROUP BY 1, 2",
+    "SELECT k, price FROM s WHERE client IN (SELECT client FROM s WHERE units > 0 GROUP BY 1 HAVING sum(price) > 5000)",
+    "SELECT shop, sum(price), sum(units), sum(item), sum(k), sum(k * units), min(k), sum(item * 2) FROM s GROUP BY 1",
+    "SELECT item, count(*) FROM s WHERE price > 570 GROUP BY 1",
     "WITH b AS (SELECT * FROM wide WHERE units > 0) SELECT area, sum(price) FROM b GROUP BY 1 UNION ALL SELECT 'all', sum(price) FROM b",
 ])
 def test_common_spellings_are_aggregated_in_the_scan(sales, sql):
@@ -287,3 +290,35 @@ def test_a_cached_lookup_tells_operands_from_attributes(sales):
     for sql in ("SELECT sum(weight * share) FROM s JOIN shops ON id = shop",
                 "SELECT share, count(*) FROM s JOIN shops ON id = shop GROUP BY 1") * 2:
         assert sales.check(sql) == USED
+
+
+@pytest.fixture(name="notes", scope="module")
+def notes_tables(engine):
+    both = Both(engine, "notes")
+    both.create("n", "SELECT md5(i::TEXT) AS k, (i % 9000)::INT AS author, (i % 11)::INT AS kind, "
+                     "CASE WHEN i % 13 > 0 THEN left(md5(i || 'x'), i % 9) END AS body FROM range(110000) r(i)", "PRIMARY KEY(k)")
+    both.create("authors", "SELECT i::INT AS id, 'team ' || i % 7 AS team FROM range(9000) r(i)")
+    both.cursor.execute("ANALYZE TABLE n")
+    both.cursor.execute("SET enable_query_cache = false")
+    return both
+
+
+@pytest.mark.parametrize("pattern", ["a%", "%a", "%a1%", "a%1", "%a%%1%", "a%a%a"])
+@pytest.mark.parametrize("like", ["body LIKE {}", "body NOT LIKE {}", "kind = 3 OR NOT body LIKE {}"])
+def test_text_is_searched_in_the_scan(notes, like, pattern):
+    sql = f"SELECT kind, count(*) FROM n WHERE {like.format(repr(pattern))} GROUP BY 1"
+    assert notes.check(sql) == USED
+    assert not notes.difference(sql.replace("SELECT", "SELECT /*+ SET_VAR(roost_plan_seed = 1, roost_scan_aggregation_rows = 0) */"))
+
+
+def test_a_lookup_that_recurs_is_cached_for_all_values(notes):
+    paths = [notes.path(f"SELECT team, count(*) FROM n JOIN authors ON id = author WHERE kind = {kind} GROUP BY 1") for kind in range(4)]
+    assert paths[0] == "'author' has few rows for each value"
+    assert paths.count(USED) >= 2, "each of the two replicas misses once"
+    assert not notes.difference("SELECT team, count(*) FROM n JOIN authors ON id = author WHERE kind = 9 GROUP BY 1")
+
+
+def test_small_upserts_replace_text_keys(notes):
+    for step in (5003, 701, 5003, 9):
+        notes.load("n", f"SELECT md5(i::TEXT) AS k, 1 AS author, {step} AS kind, 'x' AS body FROM range(1, 130000, {step}) r(i)", True)
+        assert not notes.difference("SELECT kind, count(*), sum(author) FROM n GROUP BY 1")

@@ -7,9 +7,11 @@
 #include "lib/data/json.h"
 
 enum {
-	ROWS_PER_MEMBER = 32,
+	ROWS_PER_GROUP = 32,
+	ROWS_PER_MEMBER = 8, /* of a dimension */
 	FUEL = 20000,
 	SLOTS_PER_ROW = 4,
+	FILTERED_SLOTS = 64, /* conditions may leave a key fewer values */
 	FEW_SLOTS = 1 << 16,
 	SQL_MAX = 1 << 20,
 };
@@ -20,6 +22,7 @@ struct rewriting {
 	int64_t fact_rows;         /* a table with more is no dimension */
 	VEC(struct rel *) results; /* of the scans, which stand for them in the tree */
 	json_t *scans;
+	bool leaves_facts; /* a large table is still read by the statement */
 };
 
 struct statement { /* one that is being written */
@@ -149,12 +152,20 @@ static json_t *key_json(const struct rewriting *r, struct plan_star *x,
 	return json;
 }
 
+static bool is_filtered(const struct rel *scan, uint32_t col)
+{
+	bool any = false;
+	for (size_t i = 0; i < scan->where.n; i++)
+		any |= rel_cols_has(&scan->where.v[i]->uses, col);
+	return any;
+}
+
 /* Gives the result its columns. */
 static json_t *keys_json(const struct rewriting *r, struct plan_star *x)
 {
 	json_t *keys = json_array();
 	size_t n = x->measured.n;
-	double slots = 1;
+	double slots = x->scan->where.n ? 1 / (double)FILTERED_SLOTS : 1;
 	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
 		n += k->attributes.n;
 	struct rel_cols cols = rel_cols_new(x->q, NULL, 0, n);
@@ -165,7 +176,7 @@ static json_t *keys_json(const struct rewriting *r, struct plan_star *x)
 			x->failed = true;
 		for (size_t i = 0; i < k->attributes.n; i++)
 			rel_cols_push(&cols, k->attributes.v[i]);
-		if (k->lookup == k->dictionary && !x->scan->where.n &&
+		if (k->lookup == k->dictionary && !is_filtered(x->scan, k->col) &&
 		    plan_star_values(x, k->col) > 1)
 			slots *= plan_star_values(x, k->col);
 	}
@@ -295,7 +306,7 @@ static const struct rel *scan_below(const struct distributor *s, const struct re
 	return n;
 }
 
-/* Copies what it changes. NULL: a large scan would remain, and lose its runtime filters and other hints.
+/* Copies what it changes. NULL: an aggregate of a large table does not qualify.
  * sort: the operator that reads all rows of n, if it is a SORT. */
 static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const struct rel *sort)
 {
@@ -305,8 +316,9 @@ static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const
 		return count_facts(r, scan) && is_eligible(r->s->p, scan->number)
 		               ? divide(r, n, input, scan, sort)
 		               : NULL;
+	r->leaves_facts |= n->op == REL_SCAN;
 	if (n->op == REL_SCAN || n->recursive)
-		return NULL;
+		return n->recursive ? NULL : n;
 	struct rel *copy = rel_new(r->s->q, n->op, n->n_kids), **kids = copy->kids;
 	sort = n->op == REL_SORT ? n : n->op == REL_PROJECT ? sort : NULL;
 	*copy = *n;
@@ -318,6 +330,16 @@ static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const
 			return NULL;
 	}
 	return copy;
+}
+
+/* Whether an input could give others a runtime filter, which the hint's statement does not get. */
+static bool has_selective_input(const struct rewriting *r, const struct rel *n)
+{
+	bool any = n->op == REL_MOVE || n->op == REL_REF || (n->op == REL_SCAN && n->where.n) ||
+	           (n->op == REL_FILTER && n->kids[0]->op == REL_SCAN);
+	for (size_t i = first_own(r, n); !any && i < n->n_kids; i++)
+		any = has_selective_input(r, n->kids[i]);
+	return any;
 }
 
 /* A row that is not among the first of its task is not among the first of all. */
@@ -336,8 +358,9 @@ bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg)
 	const struct rel *scan = scan_below(s, agg->kids[0]);
 	if (!scan || !s->p->in->preagg_rows || s->random || !is_eligible(s->p, scan->number))
 		return false;
-	double rows = (double)rows_of(s->p, scan->number), few = rows / (double)ROWS_PER_MEMBER;
-	bool all = agg->rows <= few && plan_table_rows(s, agg) - rows <= few;
+	double rows = (double)rows_of(s->p, scan->number);
+	bool all = agg->rows <= rows / (double)ROWS_PER_GROUP &&
+	           plan_table_rows(s, agg) - rows <= rows / (double)ROWS_PER_MEMBER;
 	for (const struct rel *n = agg->kids[0]; all && n != scan; n = plan_star_below(s, n))
 		all = n->op != REL_JOIN || n->n_eq == 1;
 	return all;
@@ -355,6 +378,8 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
 		return NULL;
 	r.fact_rows = all.most_rows / PLAN_DIMENSION_SHARE;
 	const struct rel *other = rewrite(&r, top, NULL);
+	if (other && r.leaves_facts && (!r.results.n || has_selective_input(&r, other)))
+		other = NULL;
 	if (!other && !r.results.n)
 		other = rank_early(&r, top);
 	json_t *hint = other ? write_statement(&r, NULL, other, cols) : NULL;
@@ -401,6 +426,7 @@ bool plan_select_aggregates(json_t *select)
 
 struct aggregations {
 	size_t selects, branches; /* a further branch of a union may get an aggregate of its own */
+	size_t grouping;          /* selects with a GROUP BY */
 };
 
 static int count_aggregations(void *arg, json_t *node, struct err *err)
@@ -408,6 +434,7 @@ static int count_aggregations(void *arg, json_t *node, struct err *err)
 	struct aggregations *n = arg;
 	(void)err;
 	n->selects += data_is(node, "type", "SELECT_NODE") && plan_select_aggregates(node);
+	n->grouping += json_array_size(json_object_get(node, "group_expressions")) > 0;
 	if (json_is_true(json_object_get(node, "setop_all")))
 		n->branches += data_get(node, "children.0")
 		                       ? json_array_size(json_object_get(node, "children")) - 1
@@ -433,8 +460,10 @@ bool plan_may_preaggregate(const struct planner *p)
 		facts++;
 	}
 	(void)ast_walk(p->q->node, count_aggregations, &aggregations, NULL);
+	bool grouped_subquery =
+		aggregations.grouping > !!data_get(p->q->node, "group_expressions.0");
 	return facts && aggregations.selects &&
-	       facts <= aggregations.selects + aggregations.branches;
+	       (grouped_subquery || facts <= aggregations.selects + aggregations.branches);
 }
 
 static const char *scan_name(void *arg, const struct rel *n)

@@ -4,7 +4,7 @@
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/distribute/star.h"
 
-enum { ROWS_PER_GROUP = 8 };
+enum { ROWS_PER_GROUP = 8, ROWS_PER_MATCH = 32 };
 
 static void need(bool *needed, const struct rel_expr *e)
 {
@@ -189,6 +189,10 @@ static bool split(struct distributor *s, struct rel *agg)
 		return false;
 	struct rel *partial = grouped(s, agg, n, needed);
 	if (!partial)
+		return false;
+	/* Selective joins above would lose their runtime filters. */
+	plan_estimate(s, agg->kids[0]);
+	if (agg->kids[0]->rows * (double)ROWS_PER_MATCH < n->rows)
 		return false;
 	split_calls(s, agg, partial);
 	*at = outer ? partial : below_union(s->q, partial);
