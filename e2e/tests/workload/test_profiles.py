@@ -15,7 +15,7 @@ from engine_fixture import Engine
 
 ROWS = 600  # of n; big has their square: too many for each node to have them all
 JOIN = "SELECT a.g, count(*), sum(b.k) FROM p.big a JOIN p.big b ON a.g = b.k GROUP BY a.g ORDER BY 1 LIMIT 3"
-LATERAL = "SELECT count(*) FROM p.big, unnest([g, g]) AS u(i) WHERE g BETWEEN 1 AND 5"
+GATHERED = "SELECT count(k) FROM (SELECT DISTINCT ON (g) g + 1 AS k FROM p.big WHERE g BETWEEN 1 AND 5) t"
 
 
 @pytest.fixture(scope="module")
@@ -138,16 +138,16 @@ def test_a_profile_is_for_those_who_sign_in(engine, cursor):
 def test_a_query_on_one_node_is_counted_with_its_reason(engine, cursor):
     def counted():
         series = [line for line in fetch(engine, "/metrics")[1].splitlines()
-                  if line.startswith("roost_fe_query_fallback_total{") and "unnest" in line]
+                  if line.startswith("roost_fe_query_fallback_total{") and "DISTINCT" in line]
         return sum(int(line.split()[-1]) for line in series)
 
     before = counted()
-    cursor.execute("EXPLAIN " + LATERAL)
-    assert "gather: a scan of unnest" in cursor.fetchall()[-1][-2]
-    rows, query = ran(cursor, LATERAL)
-    assert rows == ((10 * ROWS,),)
+    cursor.execute("EXPLAIN " + GATHERED)
+    assert "gather: DISTINCT ON" in cursor.fetchall()[-1][-2]
+    rows, query = ran(cursor, GATHERED)
+    assert rows == ((5,),)
     assert counted() == before + 1, "EXPLAIN runs nothing"
-    assert "unnest" in json.loads(fetch(engine, f"/api/roost/profile?query_id={query}")[1])["fallback"]
+    assert "DISTINCT" in json.loads(fetch(engine, f"/api/roost/profile?query_id={query}")[1])["fallback"]
 
 
 class Endless(threading.Thread):

@@ -4,6 +4,7 @@
 
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
+#include "lib/data/json.h"
 
 const char *ast_str(const json_t *node, const char *key)
 {
@@ -370,4 +371,11 @@ json_t *ast_new_lambda(const char *parameters, json_t *body)
 	json_decref(all);
 	return json_pack("{s:s, s:s, s:s, s:o, s:o, s:s}", "class", "LAMBDA", "type", "LAMBDA",
 	                 "alias", "", "lhs", lhs, "expr", body, "syntax_type", "LAMBDA_KEYWORD");
+}
+
+bool ast_has_relation(const json_t *ref, const char *name)
+{
+	return ref && (data_is(ref, "table_name", name) || data_is(ref, "alias", name) ||
+	               ast_has_relation(json_object_get(ref, "left"), name) ||
+	               ast_has_relation(json_object_get(ref, "right"), name));
 }

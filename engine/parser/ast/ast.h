@@ -41,6 +41,8 @@ json_t *ast_and(const json_t *conjuncts);
 
 /* relation.column of a resolved reference; false for anything else. */
 bool ast_column(const json_t *node, const char **ret_relation, const char **ret_column);
+/* Whether a table reference, or an input of its joins, has that name. */
+bool ast_has_relation(const json_t *ref, const char *name);
 
 json_t *ast_new_column(const char *relation, const char *column);
 json_t *ast_new_int(int64_t value);

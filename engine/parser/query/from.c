@@ -25,8 +25,19 @@ static bool at_join(struct qp *p)
 	       (qp_at(p, "ASOF") && qp_is(qp_peek(p, 1), "JOIN INNER LEFT RIGHT FULL SEMI ANTI"));
 }
 
+/* UNPIVOT is not reserved, so it may also be an alias with a column list. */
+static void refuse_unpivot(struct qp *p)
+{
+	if (qp_at(p, "UNPIVOT") && (qp_is(qp_peek(p, 1), "INCLUDE EXCLUDE") ||
+	                            (qp_is(qp_peek(p, 1), "(") &&
+	                             (qp_is(qp_peek(p, 2), "(") || qp_is(qp_peek(p, 3), "FOR")))))
+		qp_unsupported(p, "UNPIVOT",
+		               "join with unnest(['a', 'b'], [a, b]) AS u(name, value)");
+}
+
 static json_t *aliased(struct qp *p, json_t *ref)
 {
+	refuse_unpivot(p);
 	if (qp_accept(p, "AS") || (qp_at_alias(p) && !at_join(p) && !qp_at(p, "PIVOT OUTER") &&
 	                           !(p->changes && qp_at(p, "SET")))) {
 		if (data_is(ref, "type", "JOIN"))
@@ -37,6 +48,7 @@ static json_t *aliased(struct qp *p, json_t *ref)
 			json_object_set_new(ref, "column_name_alias", qp_names(p));
 	}
 	qp_skip_hint(p);
+	refuse_unpivot(p);
 	return ref;
 }
 

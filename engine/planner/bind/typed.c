@@ -160,6 +160,8 @@ static int function(struct typed *t, json_t *ref)
 		if (rc == 0 && counts && type.kind == TYPES_LARGEINT)
 			plan_cast(arg, "BIGINT");
 	}
+	if (rc == 0 && unnest && type.nested && !str_ends(str_of(type.nested), "]"))
+		return err_set(t->err, SQL_ERR(1064), "unnest takes arrays, not a MAP or a STRUCT");
 	know(t, ast_str(ref, "alias"), "c0",
 	     counts ? types_of(types_is_integer(type) ? TYPES_BIGINT : TYPES_UNKNOWN)
 	     : data_is(series, "function_name", "roost_bitmap_parts")

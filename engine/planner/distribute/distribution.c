@@ -196,7 +196,7 @@ static bool in_parts(struct distributor *s, struct rel *n)
 		return n->spread == d;
 	}
 	bool join = n->op == REL_JOIN && n->join != REL_FULL;
-	if (!join && n->op != REL_FILTER && n->op != REL_PROJECT)
+	if (!join && n->op != REL_FILTER && n->op != REL_PROJECT && n->op != REL_UNNEST)
 		return false;
 	bool right = join && (n->join == REL_RIGHT ||
 	                      (n->join == REL_INNER &&
@@ -323,6 +323,7 @@ static struct rel *spread_operator(struct distributor *s, struct rel *n)
 		return n;
 	case REL_FILTER:
 	case REL_PROJECT:
+	case REL_UNNEST:
 		n->kids[0] = plan_distribute_node(s, n->kids[0]);
 		n->spread = n->kids[0]->spread;
 		return n;

@@ -12,6 +12,8 @@
 #define SEMI_KEEPS 0.7
 /* Rows of a recursive CTE for each row of its anchor. */
 #define RECURSION_GROWS 100
+/* Arrays have no statistics. */
+#define ARRAY_ELEMENTS 5
 #define LEAST 1e-3
 
 static double least(double a, double b)
@@ -285,7 +287,7 @@ static void setop(struct distributor *s, struct rel *n)
 static void computed(struct distributor *s, struct rel *n)
 {
 	const struct rel *kid = n->kids[0];
-	n->rows = kid->rows;
+	n->rows = kid->rows * (n->op == REL_UNNEST ? ARRAY_ELEMENTS : 1);
 	inherit(s->q, n);
 	for (size_t i = 0; i < n->n_made; i++) {
 		double d = 1;
@@ -331,6 +333,7 @@ void plan_estimate(struct distributor *s, struct rel *n)
 		break;
 	case REL_PROJECT:
 	case REL_WINDOW:
+	case REL_UNNEST:
 		computed(s, n);
 		break;
 	case REL_AGG:

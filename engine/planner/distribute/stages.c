@@ -424,10 +424,11 @@ static json_t *output_of(const struct cutter *c, const struct rel_cols *cols,
 static void describe(const struct body *b, const struct plan_move *move, struct coord_stage *stage)
 {
 	static const char *const ops[] = {
-		[REL_SCAN] = "scan",    [REL_VALUES] = "values", [REL_FILTER] = "filter",
-		[REL_PROJECT] = "scan", [REL_WINDOW] = "window", [REL_AGG] = "aggregate",
-		[REL_JOIN] = "join",    [REL_SETOP] = "union",   [REL_SORT] = "sort",
-		[REL_CTE] = "with",     [REL_REF] = "with",      [REL_MOVE] = "collect",
+		[REL_SCAN] = "scan",     [REL_VALUES] = "values", [REL_FILTER] = "filter",
+		[REL_PROJECT] = "scan",  [REL_WINDOW] = "window", [REL_AGG] = "aggregate",
+		[REL_JOIN] = "join",     [REL_SETOP] = "union",   [REL_SORT] = "sort",
+		[REL_CTE] = "with",      [REL_REF] = "with",      [REL_MOVE] = "collect",
+		[REL_UNNEST] = "unnest",
 	};
 	const struct rel *n = b->top;
 	while ((n->op == REL_PROJECT || n->op == REL_FILTER) && n->kids[0]->op != REL_SCAN)

@@ -39,13 +39,6 @@ static void count(struct uses *u, json_t *tree, int change)
 	(void)ast_walk(tree, count_node, u, NULL);
 }
 
-static bool has_relation(const json_t *ref, const char *name)
-{
-	return ref && (data_is(ref, "table_name", name) || data_is(ref, "alias", name) ||
-	               has_relation(json_object_get(ref, "left"), name) ||
-	               has_relation(json_object_get(ref, "right"), name));
-}
-
 bool plan_is_projection(const json_t *select)
 {
 	static const char *const clauses[] = { "modifiers", "group_expressions", "group_sets",
@@ -59,7 +52,7 @@ bool plan_is_projection(const json_t *select)
 	/* An aggregation without groups has no bare column. */
 	DATA_EACH(item, json_object_get(select, "select_list"))
 		if (ast_column(item, &relation, &column) &&
-		    has_relation(json_object_get(select, "from_table"), relation))
+		    ast_has_relation(json_object_get(select, "from_table"), relation))
 			return data_is(select, "aggregate_handling", "STANDARD_HANDLING");
 	return false;
 }
@@ -100,7 +93,7 @@ static void drop_columns(struct uses *u, const json_t *ref)
 static const char *type_in(const struct plan_query *q, const json_t *ref, const json_t *e)
 {
 	const char *relation, *column;
-	if (!ast_column(e, &relation, &column) || !has_relation(ref, relation))
+	if (!ast_column(e, &relation, &column) || !ast_has_relation(ref, relation))
 		return "";
 	if (plan_query_find(q, relation))
 		return plan_column_type(plan_query_find(q, relation)->table, column);

@@ -5,6 +5,7 @@
 #include "engine/planner/placement/final_priv.h"
 #include "engine/planner/plan/simplify.h"
 #include "engine/planner/query/hints.h"
+#include "engine/planner/query/unnest.h"
 #include "lib/data/json.h"
 
 struct plan_generic {
@@ -118,7 +119,8 @@ json_t *plan_generic_task(struct plan_generic *g, json_t *pruning)
 	g->hints = plan_hints(&q);
 	g->pruning = pruning;
 	g->output = plan_exchange_output();
-	return ast_new_statement(q.node);
+	_cleanup_json_ json_t *node = q.node;
+	return ast_new_statement(plan_lower_unnest(node));
 }
 
 /* A shallow copy of the query, which owns only files and the results of pruning. */

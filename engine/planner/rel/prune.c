@@ -79,7 +79,8 @@ static struct rel *computed(struct pruner *p, struct rel *n, const bool *want)
 		if (want[n->made[i].col])
 			n->parts[kept++] = n->parts[i];
 	}
-	keep_made(n->made, &n->n_made, want);
+	if (n->op != REL_UNNEST)
+		keep_made(n->made, &n->n_made, want);
 	for (size_t i = 0; i < n->n_made; i++) {
 		need_expr(below, n->made[i].expr);
 		if (n->op == REL_WINDOW)
@@ -223,6 +224,7 @@ static struct rel *prune(struct pruner *p, struct rel *n, const bool *want)
 		break;
 	case REL_PROJECT:
 	case REL_WINDOW:
+	case REL_UNNEST:
 		instead = computed(p, n, want);
 		break;
 	case REL_AGG:

@@ -425,6 +425,34 @@ static int read_window(struct rel_reader *r, const json_t *o, struct rel_view *r
 	return 0;
 }
 
+static int read_unnest(struct rel_reader *r, const json_t *o, struct rel_view *ret)
+{
+	const json_t *list = rel_key(o, "expressions");
+	size_t count = json_array_size(list);
+	struct rel_view v;
+	int rc = rel_read_kid(r, o, 0, &v);
+	if (rc != 0)
+		return rc;
+	struct rel *n = rel_new(r->q, REL_UNNEST, 1);
+	n->kids[0] = v.node;
+	n->made = rel_alloc(r->q, (count + 1) * sizeof(*n->made));
+	n->cols = rel_cols_new(r->q, v.node->cols.v, v.node->cols.n, count);
+	*ret = (struct rel_view){ n, rel_cols_new(r->q, v.cols.v, v.cols.n, count) };
+	for (size_t i = 0; i < count; i++) {
+		const json_t *e = json_array_get(list, i);
+		const struct rel_expr *array = NULL;
+		if (rel_check_fields(r, e) != 0 ||
+		    rel_over(r, rel_key(e, "child"), &v.cols, &array) != 0)
+			return REL_UNKNOWN;
+		uint32_t col = rel_column_new(r->q, rel_type_of(r, e, &v.cols));
+		n->made[n->n_made++] =
+			(struct rel_made){ col, rel_new_call(r->q, "unnest", REL_ARGS(array)) };
+		rel_cols_push(&n->cols, col);
+		rel_cols_push(&ret->cols, col);
+	}
+	return 0;
+}
+
 static int read_node(struct rel_reader *r, const json_t *o, struct rel_view *ret)
 {
 	static const struct {
@@ -437,6 +465,7 @@ static int read_node(struct rel_reader *r, const json_t *o, struct rel_view *ret
 		{ "AGGREGATE_AND_GROUP_BY", aggregates },
 		{ "DISTINCT", distinct },
 		{ "WINDOW", read_window },
+		{ "UNNEST", read_unnest },
 		{ "COMPARISON_JOIN", rel_read_join },
 		{ "ASOF_JOIN", rel_read_join },
 		{ "ANY_JOIN", rel_read_join },

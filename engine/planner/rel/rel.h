@@ -22,13 +22,14 @@ enum rel_op {
 	REL_FILTER,  /* where */
 	REL_PROJECT, /* its kid's columns, and made */
 	REL_WINDOW,  /* its kid's columns, and made; parts */
-	REL_AGG,     /* groups, aggs, sets, groupings */
-	REL_JOIN,    /* join, eq, where; the last column of a MARK join is mark */
-	REL_SETOP,   /* setop, maps by kid */
-	REL_SORT,    /* order, limit, offset */
-	REL_CTE,     /* its first kid's maps[0] under a number, for the second */
-	REL_REF,     /* those rows again, with columns of its own for maps[0] */
-	REL_MOVE,    /* rows go elsewhere: plan/'s */
+	REL_UNNEST, /* its input's columns, and made: the elements of arrays side by side, padded with NULLs */
+	REL_AGG,   /* groups, aggs, sets, groupings */
+	REL_JOIN,  /* join, eq, where; the last column of a MARK join is mark */
+	REL_SETOP, /* setop, maps by kid */
+	REL_SORT,  /* order, limit, offset */
+	REL_CTE,   /* its first kid's maps[0] under a number, for the second */
+	REL_REF,   /* those rows again, with columns of its own for maps[0] */
+	REL_MOVE,  /* rows go elsewhere: plan/'s */
 };
 
 enum rel_join {

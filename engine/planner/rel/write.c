@@ -143,7 +143,7 @@ static void mark(struct rel_writer *w, const struct rel *n)
 static bool definition(struct rel_writer *w, const struct rel *n, uint32_t col)
 {
 	const struct rel_expr *e = NULL;
-	for (size_t i = 0; i < n->n_made; i++)
+	for (size_t i = 0; n->op != REL_UNNEST && i < n->n_made; i++)
 		e = n->made[i].col == col ? n->made[i].expr : e;
 	for (size_t i = 0; i < n->n_aggs; i++)
 		e = n->aggs[i].col == col ? n->aggs[i].call : e;
@@ -387,6 +387,25 @@ static void recursive(struct rel_writer *w, const struct rel *n)
 	add(w, ")");
 }
 
+/* It lists all arrays, since unread ones also determine the number of rows. */
+static void unnest(struct rel_writer *w, const struct rel *n)
+{
+	for (size_t i = 0; i < n->n_made; i++) {
+		add(w, i ? ", " : "(SELECT ");
+		expression(w, n->made[i].expr);
+		add(w, " AS ");
+		column(w, n->made[i].col);
+	}
+	for (size_t i = 0; i < n->cols.n; i++) {
+		if (!rel_cols_has(&n->kids[0]->cols, n->cols.v[i]))
+			continue;
+		add(w, ", ");
+		column(w, n->cols.v[i]);
+	}
+	source(w, n->kids[0]);
+	add(w, ")");
+}
+
 static void from_item(struct rel_writer *w, const struct rel *n)
 {
 	const struct items all = { .cols = &n->cols };
@@ -398,6 +417,8 @@ static void from_item(struct rel_writer *w, const struct rel *n)
 		add(w, ")");
 	} else if (n->op == REL_SETOP) {
 		setop(w, n);
+	} else if (n->op == REL_UNNEST) {
+		unnest(w, n);
 	} else if (n->recursive) {
 		recursive(w, n);
 	} else if (n->series) {
