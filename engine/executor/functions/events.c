@@ -22,8 +22,14 @@ static void events_merge(void *state, const void *other)
 	struct events *to = state;
 	const struct events *from = other;
 	memcpy(to->options, from->options, sizeof(to->options));
-	for (size_t i = 0; i < from->all.n; i++)
-		vec_push(&to->all, from->all.v[i]);
+	if (!from->all.n)
+		return;
+	if (to->all.n + from->all.n > to->all.cap) {
+		to->all.cap = 2 * to->all.n + from->all.n;
+		to->all.v = xreallocarray(to->all.v, to->all.cap, sizeof(*to->all.v));
+	}
+	memcpy(to->all.v + to->all.n, from->all.v, from->all.n * sizeof(*to->all.v));
+	to->all.n += from->all.n;
 }
 
 static void events_release(void *state)
@@ -40,10 +46,18 @@ static int by_time(const void *a, const void *b)
 
 static struct types_event *sorted(const struct events *e)
 {
+	enum { MOVES_PER_EVENT = 16 };
 	struct types_event *all = xcalloc(e->all.n + 1, sizeof(*all));
-	if (e->all.n)
-		memcpy(all, e->all.v, e->all.n * sizeof(*all));
-	qsort(all, e->all.n, sizeof(*all), by_time);
+	/* Most groups are small or nearly in order, which suits an insertion sort. */
+	size_t moves = MOVES_PER_EVENT * e->all.n;
+	for (size_t i = 0; i < e->all.n; i++) {
+		size_t at = i;
+		for (; moves && at && by_time(&all[at - 1], &e->all.v[i]) > 0; at--, moves--)
+			all[at] = all[at - 1];
+		all[at] = e->all.v[i];
+	}
+	if (!moves)
+		qsort(all, e->all.n, sizeof(*all), by_time);
 	return all;
 }
 
@@ -126,27 +140,41 @@ static bool test_finish(const void *state, vectors out, idx_t at)
 	return duck_put_text(out, at, str_of(text));
 }
 
-typedef VEC(bool) flags;
+enum { INLINE_FLAGS = 16 };
 
-static void flag(flags *f, size_t i, bool value)
+typedef struct {
+	size_t n;
+	bool first[INLINE_FLAGS]; /* in the state, to save a cache miss for each row */
+	bool *rest;
+} flags;
+
+#define FLAG(f, i) (*((i) < INLINE_FLAGS ? &(f)->first[i] : &(f)->rest[(i) - INLINE_FLAGS]))
+
+static void flags_grow(flags *f, size_t n)
 {
-	if (i == f->n)
-		vec_push(f, false);
-	f->v[i] |= value;
+	if (n > f->n && n > INLINE_FLAGS)
+		f->rest = xreallocarray(f->rest, n - INLINE_FLAGS, sizeof(bool));
+	for (; f->n < n; f->n++)
+		FLAG(f, f->n) = false;
 }
 
 static void flags_add(void *state, vectors v, idx_t at)
 {
+	flags *f = state;
 	const duckdb_list_entry list = DUCK_AT(duckdb_list_entry, v, at);
+	if (list.length > f->n)
+		flags_grow(f, list.length);
 	for (idx_t i = 0; i < list.length; i++)
-		flag(state, i, is_true(v->items, list.offset + i));
+		FLAG(f, i) |= is_true(v->items, list.offset + i);
 }
 
 static void flags_merge(void *state, const void *other)
 {
+	flags *to = state;
 	const flags *from = other;
+	flags_grow(to, from->n);
 	for (size_t i = 0; i < from->n; i++)
-		flag(state, i, from->v[i]);
+		FLAG(to, i) |= FLAG(from, i);
 }
 
 static bool flags_finish(const void *state, vectors out, idx_t at)
@@ -156,13 +184,13 @@ static bool flags_finish(const void *state, vectors out, idx_t at)
 	idx_t first = 0;
 	bool good = duck_put_array(out, at, f->n, &items, &first);
 	for (size_t i = 0; good && i < f->n; i++)
-		DUCK_AT(bool, &items, first + i) = f->v[i];
+		DUCK_AT(bool, &items, first + i) = FLAG(f, i);
 	return good;
 }
 
 static void flags_release(void *state)
 {
-	vec_free((flags *)state);
+	free(((flags *)state)->rest);
 }
 
 static bool and_first(vectors v, idx_t at, vectors out)
@@ -170,7 +198,7 @@ static bool and_first(vectors v, idx_t at, vectors out)
 	_cleanup_(flags_release) flags f = { 0 };
 	flags_add(&f, v, at);
 	for (size_t i = 1; i < f.n; i++)
-		f.v[i] &= f.v[0];
+		FLAG(&f, i) &= f.first[0];
 	return flags_finish(&f, out, at);
 }
 

@@ -169,6 +169,8 @@ duckdb_state duck_functions_add(duckdb_connection con, const struct duck_functio
 	return state;
 }
 
+enum { PREFETCH_ROWS = 16 };
+
 struct state {
 	const struct duck_aggregate *of; /* NULL: it has no rows */
 	uint64_t own[];
@@ -209,6 +211,9 @@ static void update(duckdb_function_info info, duckdb_data_chunk input,
 	open_arguments(&a, input, f->args);
 	for (idx_t at = 0, n = duckdb_data_chunk_get_size(input); at < n && !refusal[0]; at++) {
 		struct state *s = (void *)states[at];
+		if (at + PREFETCH_ROWS < n)
+			__builtin_prefetch(
+				((struct state *)(void *)states[at + PREFETCH_ROWS])->own, 1);
 		if (!is_complete(&a, at))
 			continue;
 		s->of = f;
