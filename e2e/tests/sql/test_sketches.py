@@ -7,7 +7,7 @@ import struct
 import pymysql
 import pytest
 
-from faults_fixture import Faulty
+from faults_fixture import KINDS, Faulty
 
 COLUMNS = "(k INT, b BITMAP BITMAP_UNION NOT NULL, h HLL HLL_UNION) AGGREGATE KEY (k) DISTRIBUTED BY HASH (k) BUCKETS 2"
 PARTIAL = "(k INT NOT NULL, v INT, b BITMAP NOT NULL, d BITMAP DEFAULT '[7]', h HLL) PRIMARY KEY (k)"
@@ -198,3 +198,21 @@ def test_views_answer_distinct_counts(sql, age):
             query = f"SELECT {call} FROM {age}_visits GROUP BY site"
             assert sql(query) == ((distinct,),)
             assert (f"MaterializedView: {age}_view" in str(sql("EXPLAIN " + query))) == uses_view
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_modify_column_converts_the_array_form(sql, kind):
+    sql("DROP TABLE IF EXISTS retyped")
+    sql(f"CREATE TABLE retyped (k INT NOT NULL, a BITMAP, s BITMAP, h HLL) PRIMARY KEY (k) {KINDS[kind]}")
+    sql(f"INSERT INTO retyped VALUES (1, {literal([3, 7])}, {literal([4, 8])}, hll_hash(1)), (2, NULL, NULL, NULL)")
+    for refused in ("VARCHAR(2)", "INT", "VARBINARY"):
+        with pytest.raises(pymysql.MySQLError, match="not change"):
+            sql(f"ALTER TABLE retyped MODIFY COLUMN s {refused}")
+    wanted = sql("SELECT k, a, CAST(s AS STRING), h FROM retyped ORDER BY k")
+    sql("ALTER TABLE retyped RENAME COLUMN a TO b")
+    sql("ALTER TABLE retyped MODIFY COLUMN b ARRAY<BIGINT>, MODIFY COLUMN s STRING, MODIFY COLUMN h ARRAY<BIGINT>")
+    sql("INSERT INTO retyped VALUES (3, [9, 9], 'text', [])")
+    for _ in range(2):
+        assert sql("SELECT * FROM retyped ORDER BY k") == (*wanted, (3, "[9,9]", "text", "[]"))
+        assert sql("SELECT k FROM retyped WHERE b[2] = 7 AND s LIKE '[4%'") == ((1,),)
+        sql("ALTER TABLE retyped COMPACT")

@@ -53,3 +53,31 @@ def test_however_rows_come(engine, kind, keys):
 def test_what_is_wrong_is_named(engine, statement, words):
     with pytest.raises(pymysql.MySQLError, match=words):
         engine.sql(statement, database="d")
+
+
+@pytest.mark.parametrize("keys", ["DUPLICATE", "PRIMARY"])
+def test_error_if_overflow(engine, keys):
+    table = f"narrow_{keys}"
+    engine.sql(f"CREATE TABLE d.{table} (k INT, a DECIMAL(4, 1), b INT, g DECIMAL(3, 1) AS a * 2) {keys} KEY (k) "
+               "DISTRIBUTED BY HASH (k) BUCKETS 1")
+    engine.sql(f"INSERT INTO d.{table} VALUES (1, 500, 0), (2, 1, 0), (3, 1, 0)")
+    loads = [("4\t500\t0", {}), ("4\t50000\t0", {}), ("4\t500", {"columns": "k, x, b = CAST(x AS DECIMAL(2, 1))"})]
+    if keys == "PRIMARY":
+        loads.append(("2\t500", {"columns": "k, a", "partial_update": "true"}))
+    engine.sql("SET GLOBAL sql_mode = 'ERROR_IF_OVERFLOW'")
+    try:
+        for statement in ("INSERT INTO {} VALUES (4, 500, 0)", "UPDATE {} SET a = 500 WHERE k = 2",
+                          "ALTER TABLE {} ADD COLUMN h DECIMAL(2, 1) AS a + 1"):
+            with pytest.raises(pymysql.MySQLError, match="overflow|out of range"):
+                engine.sql(statement.format(table), database="d")
+        for body, headers in loads:
+            message = engine.stream_load("d", table, body, **headers)["Message"]
+            assert "overflow" in message or "out of range" in message, (body, message)
+        assert engine.stream_load("d", table, "5\t2\t0\n6\tnone\t0")["Message"] == "OK"
+        engine.sql(f"DELETE FROM d.{table} WHERE k = 3")
+        engine.sql(f"ALTER TABLE d.{table} COMPACT")
+    finally:
+        engine.sql("SET GLOBAL sql_mode = DEFAULT")
+    assert engine.sql(f"SELECT k, g FROM d.{table} ORDER BY k") == ((1, None), (2, 2), (5, 4), (6, None))
+    for body, headers in loads:
+        assert engine.stream_load("d", table, body, **headers)["Message"] == "OK"

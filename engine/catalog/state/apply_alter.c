@@ -219,6 +219,10 @@ static int modify_column(struct alter *a, const json_t *step)
 		rc = regenerate(a, old, column);
 	else if (other && (rc = check_unused(a, data_text(old, "name"))) == 0)
 		rc = add_past(a, column, as_it_was(old));
+	const json_t *past = json_object_get(column, "past");
+	if (!json_object_get(column, "generated"))
+		(void)json_object_set(json_array_get(past, json_array_size(past) - 1), "sketch",
+		                      json_object_get(step, "sketch"));
 	(void)json_array_remove(a->columns, at);
 	return rc < 0 ? rc : place(a, step, json_incref(column), at);
 }

@@ -1,6 +1,7 @@
 /* Columns change and rowsets do not: what a column was called, and of which type, in pieces that are older than its last
  * change. meta_column's past is [{before, name, type}…], oldest first: until schema `before`; without a name there was no
- * such column, and its rows have the text `fill` (none: NULL), or what `sql` makes of the columns `of`: [{name, type, past?}…]. */
+ * such column, and its rows have the text `fill` (none: NULL), or what `sql` makes of the columns `of`: [{name, type, past?}…].
+ * From feature level 14, `sketch` names the binary sketch that the column was until then; it is converted through its array form. */
 #include "engine/catalog/state/meta.h"
 #include "lib/data/json.h"
 
@@ -21,9 +22,12 @@ static json_t *form_of(const struct meta_form *c, int64_t schema)
 	if (first == n)
 		return json_pack("{s:s, s:[s]}", "name", c->name, "types", c->type);
 	json_t *types = json_array();
+	const char *sketch = NULL;
 	for (size_t i = first; i < n; i++) {
 		json_t *type = json_object_get(json_array_get(c->past, i), "type");
 		const json_t *last = json_array_get(types, json_array_size(types) - 1);
+		if (!sketch)
+			sketch = data_get_str(json_array_get(c->past, i), "sketch");
 		if (type && !json_equal(type, last))
 			json_array_append(types, type);
 	}
@@ -38,9 +42,9 @@ static json_t *form_of(const struct meta_form *c, int64_t schema)
 		json_array_append_new(json_object_get(form, "types"), json_string(source.type));
 		json_array_append_new(of, form);
 	}
-	return json_pack("{s:s*, s:s*, s:o, s:s*, s:o*}", "name", name, "fill",
+	return json_pack("{s:s*, s:s*, s:o, s:s*, s:o*, s:s*}", "name", name, "fill",
 	                 name ? NULL : data_get_str(then, "fill"), "types", types, "sql",
-	                 data_get_str(then, "sql"), "of", of);
+	                 data_get_str(then, "sql"), "of", of, "sketch", sketch);
 }
 
 json_t *meta_forms(const struct meta_form *columns, size_t n, const int64_t *schemas,

@@ -38,6 +38,7 @@
  *       (lines), trim_space, strict (a value that does not convert filters the row; else it is
  *       NULL), max_filter_ratio (0), where (a tree of SELECT <condition>), expressions ({column: a tree of SELECT <expression>
  *       over the fields}), jsonpaths:["$.a"…] beside columns,
+ *       overflow_checks (if present, a number beyond its DECIMAL column filters the row; see overflow.h),
  *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages),
  *       zone (a name or seconds east of UTC), keys:[column…] (rows stay in order), merge_condition, files:[{shown, values}…] (the name
  *       of each path, and the last fields, taken from it), exact, inferred and ragged (FILES()), framed (the files hold Kafka messages: formats/records.h), change_events (they are Debezium's). A column with op:true is __op

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "engine/common/types/sketch.h"
 #include "engine/executor/input/index.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/input/merge.h"
@@ -39,7 +40,7 @@ static void format_as_text(struct buf *value, const json_t *from)
 }
 
 /* Through each type that it has had, so that it is what a rewrite at each change would have made of it. */
-static void cast_through(struct buf *value, const json_t *types)
+static void cast_through(struct buf *value, const json_t *types, enum types_sketch sketch)
 {
 	size_t i;
 	json_t *type;
@@ -53,7 +54,11 @@ static void cast_through(struct buf *value, const json_t *types)
 			format_as_text(value, json_array_get(types, i - 1));
 		_cleanup_buf_ struct buf inner = *value;
 		*value = (struct buf)BUF_INIT(DUCK_SQL_MAX);
+		bool decodes = sketch && c.type == XCHG_BLOB;
+		if (decodes)
+			(void)buf_addf(value, "roost_%s_to_array(", types_sketch_name(sketch));
 		duck_cast(value, &c, buf_cstr(&inner));
+		(void)buf_adds(value, decodes ? ")" : "");
 	}
 }
 
@@ -92,7 +97,8 @@ static void form_value(struct buf *value, const json_t *form)
 		duck_literal(value, data_text(form, "fill"));
 	else
 		(void)buf_adds(value, "NULL");
-	cast_through(value, json_object_get(form, "types"));
+	cast_through(value, json_object_get(form, "types"),
+	             types_sketch_named(data_get_str(form, "sketch")));
 }
 
 void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t i,

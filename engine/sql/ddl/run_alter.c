@@ -5,6 +5,7 @@
 #include "engine/common/exchange/format.h"
 #include "engine/common/exec/exec.h"
 #include "engine/catalog/meta/txn.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/ddl/fields.h"
 #include "engine/sql/ddl/indexes.h"
@@ -39,6 +40,7 @@ struct alter {
 	int64_t seen;     /* the table's version whose texts were looked at; 0: none were */
 	struct buf look;  /* conditions that no row may meet */
 	struct err *err;
+	int level; /* the feature level */
 };
 
 /* == new columns ============================================================================================= */
@@ -232,9 +234,11 @@ static int complete_modify(struct alter *a, const struct meta_table *t, json_t *
 	const struct meta_column *old = meta_table_column(t, name);
 	if (!old)
 		return err_set(a->err, SQL_ERR(1091), "Column does not exists: %.200s", name);
-	if (sql_sketch_column_modify(old, column, a->err) < 0)
-		return a->err->code;
 	json_object_set_new(step, "was", json_string(old->type));
+	struct meta_column source = *old;
+	if (sql_sketch_column_modify(&source, step, a->level, a->err) < 0)
+		return a->err->code;
+	old = &source;
 	json_object_set_new(column, "key", json_boolean(old->key));
 	if (old->comment && !json_object_get(column, "comment"))
 		json_object_set_new(column, "comment", json_string(old->comment));
@@ -317,6 +321,25 @@ static int look_at_rows(struct alter *a)
 		               "invalid for the new type; update or delete them first",
 		               (long long)n);
 	return rc;
+}
+
+/* ERROR_IF_OVERFLOW: evaluates a new generated column over the stored rows, unless it reads a column that the statement adds. */
+static int check_overflow(struct alter *a, const json_t *step)
+{
+	const char *expression = data_get_str(step, "column.generated.text");
+	if (!expression || !(sql_session_context(a->s).modes & SQL_MODE_ERROR_IF_OVERFLOW))
+		return 0;
+	DATA_EACH(other, a->steps)
+		if (data_has(data_get(step, "column.generated.of"),
+		             data_text(other, data_is(other, "do", "add") ? "column.name" : "to")))
+			return 0;
+	int64_t rows = 0;
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	(void)buf_addf(&text, "SELECT count(CAST((%s) AS %s))", expression,
+	               data_text(step, "column.declared"));
+	sql_add_name(&text, " FROM default_catalog.", a->db);
+	sql_add_name(&text, ".", a->name);
+	return sql_run_count(a->s, buf_str(&text), a->sink, &rows, a->err);
 }
 
 /* A column that becomes AUTO_INCREMENT continues above its values. */
@@ -410,10 +433,13 @@ static int alter(struct alter *a, const char *comment)
 {
 	size_t i;
 	json_t *step;
+	a->level = meta_level(a->s->server->meta);
 	int rc = compile_steps(a);
 	json_array_foreach(a->steps, i, step)
 	{
 		const char *what = data_get_str(step, "do");
+		if (rc == 0)
+			rc = check_overflow(a, step);
 		if (rc == 0 && strcmp(what, "add") == 0)
 			rc = complete_add(a, step);
 		else if (rc == 0 && strcmp(what, "set") == 0 && !json_object_get(step, "order") &&

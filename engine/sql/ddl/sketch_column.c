@@ -26,13 +26,21 @@ int sql_sketch_column_add(struct meta *m, json_t *column, struct err *err)
 	return 0;
 }
 
-int sql_sketch_column_modify(const struct meta_column *old, json_t *column, struct err *err)
+int sql_sketch_column_modify(struct meta_column *old, json_t *step, int level, struct err *err)
 {
-	if (!types_sketch_stored(old->type, old->declared))
+	enum types_sketch sketch = types_sketch_stored(old->type, old->declared);
+	json_t *column = json_object_get(step, "column");
+	if (!sketch)
 		return 0;
-	if (!data_is(column, "declared", old->declared))
+	if (data_is(column, "declared", old->declared))
+		return json_object_set_new(column, "type", json_string(old->type));
+	if (sketch == TYPES_PERCENTILE && str_eqs(str_of(old->aggregate), "PERCENTILE_UNION"))
 		return err_set(err, SQL_ERR(1064),
-		               "Can not change %s to %s; add a column and copy the values",
-		               old->declared, data_text(column, "declared"));
-	return json_object_set_new(column, "type", json_string(old->type));
+		               "Can not change the type of a PERCENTILE_UNION column");
+	if (level < META_LEVEL_14)
+		return err_set(err, SQL_ERR(1064),
+		               "Can not change %s to %s before feature level 14", old->declared,
+		               data_text(column, "declared"));
+	old->type = (char *)types_sketch_array(sketch).nested;
+	return json_object_set_new(step, "sketch", json_string(types_sketch_name(sketch)));
 }

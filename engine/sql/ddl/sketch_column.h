@@ -6,7 +6,7 @@
 
 /* Sets the type of a new column, which is as sql_column_json() writes it. */
 int sql_sketch_column_add(struct meta *m, json_t *column, struct err *err);
-/* A modified column keeps its form. */
-int sql_sketch_column_modify(const struct meta_column *old, json_t *column, struct err *err);
+/* A binary sketch that changes its type is converted from its array form: old, a shallow copy, then gets that type. */
+int sql_sketch_column_modify(struct meta_column *old, json_t *step, int level, struct err *err);
 
 #endif

@@ -187,6 +187,7 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 	if (rc == 0)
 		rc = look_at_target(&c, &insert.kind, err);
 	insert.db = c.db;
+	insert.only_deletes = data_is(c.statement, "kind", "DELETE");
 	if (rc == 0)
 		rc = sql_query_insert(&cx, &insert, &written, err);
 	return rc < 0 ? rc

@@ -3,6 +3,7 @@
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/query/expression_level.h"
@@ -44,9 +45,12 @@ static bool is_alone(json_t *node)
 
 static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool lasting)
 {
-	const struct bind_catalog catalog = {
-		.table = row_table, .arg = columns, .wraps = true, .sketches = q->sketches
-	};
+	const struct bind_catalog catalog = { .table = row_table,
+		                              .arg = columns,
+		                              .wraps = true,
+		                              .sketches = q->sketches,
+		                              .raises = !lasting &&
+		                                        q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW };
 	const char *db = *q->cx->db && !meta_is_external(q->cx->db) ? q->cx->db : "none";
 	q->stored = true;
 	int rc = sql_query_parse_text(q, db, q->cx->modes, str_of(text), &q->ast);
@@ -171,4 +175,41 @@ int sql_expressions_compile(struct sql_session *s, json_t *definition, struct er
 			json_object_set(c, "name", data_get(c, "expression.of.0"));
 	}
 	return rc;
+}
+
+/* DuckDB's text of a generated column under the context's sql_mode. */
+static int generated_sql(const struct sql_query_context *cx, json_t *columns, const json_t *column,
+                         char **ret, struct err *err)
+{
+	_cleanup_json_ json_t *tree = NULL;
+	autofree char *text = xasprintf("CAST((%s) AS %s)", data_text(column, "generated.text"),
+	                                data_text(column, "declared"));
+	int rc = sql_expression_of_row(cx, columns, text, column, &tree, err);
+	if (rc == 0 && exec_deparse(cx->server->parser, tree, ret, err) < 0)
+		return err->code = SQL_ERR(1064);
+	return rc;
+}
+
+int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,
+                        struct err *err)
+{
+	_cleanup_json_ json_t *checks = json_object();
+	struct sql_query_context lenient = *cx;
+	lenient.modes &= ~(unsigned)SQL_MODE_ERROR_IF_OVERFLOW;
+	DATA_EACH(c, columns) {
+		const char *stored = data_get_str(c, "generated.sql");
+		autofree char *plain = NULL, *checked = NULL;
+		if (!stored)
+			continue;
+		if (generated_sql(&lenient, columns, c, &plain, err) < 0 ||
+		    generated_sql(cx, columns, c, &checked, err) < 0)
+			return err_wrap(err, "generated column '%.200s'", data_text(c, "name"));
+		/* The value is still that of the stored text, which has the time zone and the semantics of its definition. */
+		if (!str_eqs(str_of(plain), checked))
+			json_object_set_new(checks, stored,
+			                    json_sprintf("list_extract(list_value(%s, %s), 1)",
+			                                 stored, checked + strlen("SELECT ")));
+	}
+	*ret = TAKE_PTR(checks);
+	return 0;
 }

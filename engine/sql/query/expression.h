@@ -16,7 +16,11 @@ int sql_expressions_compile(struct sql_session *s, json_t *definition, struct er
 int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, const char *text,
                           const json_t *target /* the column that it fills, or NULL */,
                           json_t **ret, struct err *err);
-/* load_plan.c: adds expressions, where and zone to the answer to load/begin (rpc.h). request.timezone defaults to the global one. */
+/* For a write under ERROR_IF_OVERFLOW: maps the stored SQL of each generated column that can overflow to SQL that fails instead. */
+int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,
+                        struct err *err);
+/* load_plan.c: adds expressions, where, zone and overflow_checks to the answer to load/begin (rpc.h). request.timezone and
+ * request.sql_mode default to the global ones. */
 int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answer,
                   struct err *err);
 

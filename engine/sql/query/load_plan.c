@@ -1,5 +1,6 @@
 /* Compiles the SQL in a load's options: column expressions, the WHERE condition and the time zone. */
 #include "engine/parser/dialect/zone.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/writer_zones.h"
@@ -43,6 +44,16 @@ int sql_load_zone(struct sql_query_context *cx, const char *given, struct err *e
 	return 0;
 }
 
+/* No other mode applies to loads. */
+static void set_modes(struct sql_query_context *cx, const char *given)
+{
+	meta_rdlock(cx->server->meta);
+	(void)sql_mode_parse(given ? given : str_of(meta_variable(cx->server->meta, "sql_mode")).p,
+	                     &cx->modes, NULL);
+	meta_rdunlock(cx->server->meta);
+	cx->modes &= SQL_MODE_ERROR_IF_OVERFLOW;
+}
+
 int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answer, struct err *err)
 {
 	struct sql_query_context cx = { .server = server,
@@ -57,10 +68,15 @@ int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answ
 	json_t *trees = json_object(), *tree = NULL;
 	json_object_set_new(answer, "expressions", trees);
 	json_object_set_new(answer, "zone", sql_external_zone(&cx));
-	if (!json_array_size(expressions) && !where)
+	set_modes(&cx, data_get_str(request, "sql_mode"));
+	if (!json_array_size(expressions) && !where && !cx.modes)
 		return 0;
 	_cleanup_json_ json_t *columns = columns_of(server->meta, request);
 	_cleanup_json_ json_t *fields = fields_of(json_object_get(request, "columns"), columns);
+	json_t *checks = NULL;
+	if (cx.modes && sql_overflow_checks(&cx, columns, &checks, err) < 0)
+		return err->code;
+	(void)json_object_set_new(answer, "overflow_checks", checks);
 	DATA_EACH(one, expressions) {
 		const json_t *target = NULL;
 		DATA_EACH(c, columns)

@@ -8,6 +8,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/show.h"
 #include "engine/common/types/defaults.h"
@@ -348,6 +349,8 @@ static int complete(struct sql_server *server, const json_t *message, const json
 	fd_random_hex(id, SQL_QUERY_ID / 2);
 	if (sql_load_zone(&cx, data_get_str(message, "update.timezone"), err) < 0)
 		return err->code;
+	if (data_get_bool(message, "update.error_if_overflow", false))
+		cx.modes = SQL_MODE_ERROR_IF_OVERFLOW;
 	meta_txn_assist(server->meta, insert.txn, true);
 	int rc = sql_query_insert(&cx, &insert, &rows, err);
 	meta_txn_assist(server->meta, insert.txn, false);

@@ -6,6 +6,9 @@
 #include "engine/common/exchange/format.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/cluster/nodes/cluster.h"
+#include "engine/common/exec/overflow.h"
+#include "engine/parser/dialect/mode.h"
+#include "engine/sql/query/expression.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/parser/ast/assign.h"
@@ -229,6 +232,11 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
                        const struct meta_txn_begun *txn, json_t **ret_answer)
 {
 	struct insert in = { insert, txn->columns, txn->table, txn->schema, q->cx->session };
+	_cleanup_json_ json_t *checks = NULL;
+	if (q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW && insert->kind != META_TXN_COMPACTION &&
+	    !insert->only_deletes && sql_overflow_checks(q->cx, txn->columns, &checks, q->err) < 0)
+		return q->err->code;
+	exec_check_overflow(txn->output, checks);
 	if (insert->takes)
 		add_op(txn->output);
 	if (insert->compaction)

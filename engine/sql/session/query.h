@@ -111,6 +111,7 @@ struct sql_insert {
 	int64_t first_id;                 /* of the AUTO_INCREMENT values of a VALUES list; or 0 */
 	bool by_name;                     /* the query's columns are called as the table's */
 	bool takes;                       /* its last column is 1 for a tombstone */
+	bool only_deletes;                /* the rows that it writes are unchanged */
 	bool single_node;                 /* the query must not be distributed */
 	const struct sql_subset *subset;  /* of the target; NULL: all its files */
 	const struct sql_source *sources; /* or NULL */

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "engine/worker/load/load.h"
+#include "engine/common/exec/overflow.h"
 #include "engine/common/rowset/routes.h"
 #include "lib/data/json.h"
 
@@ -208,4 +209,13 @@ int node_load_shape(struct node_load *l)
 		return -1;
 	warn_unused(l);
 	return l->spec.partitions ? choose_partitions(l) : 0;
+}
+
+void node_load_check_overflow(struct node_load *l, json_t *checks)
+{
+	if (!checks)
+		return;
+	(void)json_object_set(l->spec.options, "overflow_checks", checks);
+	(void)json_object_set_new(l->update, "error_if_overflow", json_true());
+	exec_check_overflow(l->output, checks);
 }

@@ -84,6 +84,7 @@ static int take_expressions(struct node_load *l, const json_t *reply)
 		json_array_append_new(
 			l->spec.warnings,
 			json_string("timezone is ignored until the leader FE is upgraded"));
+	node_load_check_overflow(l, json_object_get(reply, "overflow_checks"));
 	if (json_object_size(trees))
 		json_object_set(l->spec.options, "expressions", trees);
 	if (where)

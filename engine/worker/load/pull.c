@@ -78,6 +78,7 @@ static int write_rows(struct node_load *l, const json_t *request, json_t *answer
 	l->txn = data_get_int(request, "txn", 0);
 	data_get_copy(request, "label", l->label, sizeof(l->label));
 	json_object_update(l->spec.options, json_object_get(request, "plan"));
+	node_load_check_overflow(l, data_get(request, "plan.overflow_checks"));
 	int rc = gather(l, request, &err) < 0 ? node_ctx_fail_err(&l->ctx, &err)
 	                                      : node_load_write(l, &commit);
 	node_load_count(l, rc < 0 ? NODE_LOAD_FAIL : NODE_LOAD_SUCCESS);
