@@ -5,7 +5,9 @@
 #include "engine/executor/scan/cursor.h"
 #include "lib/base/thread.h"
 
-enum { BATCH_PAGES = 4096, PARALLEL_ROWS = 256 };
+enum { BATCH_PAGES = 4096, PARALLEL_ROWS = 256, AHEAD = 16 };
+/* Of a slot. The others are bits of the hash, which spare most comparisons of keys. */
+#define POSITION_BITS (2U * BATCH_PAGES * SEGMENT_GROUP_ROWS - 1)
 enum { FINGERPRINTS = 1 << 16, FINGERPRINTED_ROWS_MIN = 1024, FEW_KEYS = FINGERPRINTS / 8 };
 
 /* 16 bits of the hash of each row's leading key. Without them each small load would hash all older keys again. */
@@ -35,18 +37,28 @@ struct marker {
 	int64_t min, max; /* of the leading column */
 	uint32_t *slots;  /* hash table: a row group of the batch and a row in it, plus one */
 	size_t n_slots;
-	uint64_t *wanted; /* a bit for each fingerprint of the batch; NULL: they are not used */
+	uint16_t *selected; /* rows of one row group */
+	uint64_t *hashes;   /* of their keys */
+	uint64_t *wanted;   /* a bit for each fingerprint of the batch; NULL: they are not used */
 };
 
-static uint64_t hash_row(const struct marker *m, struct scan_block *const *pages, size_t row)
+/* Fills `selected` and `hashes`, and returns the number of rows. */
+static size_t hash_rows(const struct marker *m, struct scan_block *const *pages,
+                        const uint64_t *mask, size_t rows)
 {
-	uint64_t hash = 0;
+	const uint16_t *selected = m->selected;
+	uint64_t *restrict hashes = m->hashes;
+	size_t n = scan_kernels()->select(mask, segment_words(rows), m->selected);
+	memset(hashes, 0, (n + AHEAD) * sizeof(*hashes));
 	for (size_t k = 0; k < m->job->n_keys; k++) {
-		const struct segment_page *p = pages[k]->data;
-		hash = hash * 31 +
-		       (segment_is_null(p, row) ? 1 : segment_hash(m->keys[k].kind, p, row));
+		const struct segment_page p = *(const struct segment_page *)pages[k]->data;
+		for (size_t i = 0; i < n; i++)
+			hashes[i] = hashes[i] * 31 +
+			            (segment_is_null(&p, selected[i])
+			                     ? 1
+			                     : segment_hash(m->keys[k].kind, &p, selected[i]));
 	}
-	return hash;
+	return n;
 }
 
 static bool same_key(const struct marker *m, struct scan_block *const *pages, size_t row,
@@ -67,13 +79,28 @@ static bool same_key(const struct marker *m, struct scan_block *const *pages, si
 	return true;
 }
 
-/* The slot with that key, or the empty one where it belongs. */
-static uint32_t *find_slot(const struct marker *m, struct scan_block *const *pages, size_t row)
+/* The slot with the key of the i-th hashed row, or the empty one where it belongs. */
+SEGMENT_INLINE uint32_t *find_slot(const struct marker *m, struct scan_block *const *pages,
+                                   size_t i)
 {
-	size_t at = hash_row(m, pages, row) & (m->n_slots - 1);
-	while (m->slots[at] && !same_key(m, pages, row, m->slots[at]))
+	uint32_t tag = (uint32_t)m->hashes[i] & ~POSITION_BITS;
+	size_t at = m->hashes[i] & (m->n_slots - 1);
+	__builtin_prefetch(&m->slots[m->hashes[i + AHEAD] & (m->n_slots - 1)]);
+	while (m->slots[at] && ((m->slots[at] & ~POSITION_BITS) != tag ||
+	                        !same_key(m, pages, m->selected[i], m->slots[at] & POSITION_BITS)))
 		at = (at + 1) & (m->n_slots - 1);
 	return &m->slots[at];
+}
+
+static void insert_group(struct marker *m, size_t group)
+{
+	struct scan_block **pages = &m->pages.v[group * m->job->n_keys];
+	size_t rows = ((const struct segment_page *)pages[0]->data)->rows;
+	uint64_t all[SEGMENT_GROUP_WORDS];
+	scan_mask_fill(all, rows);
+	for (size_t i = 0, n = hash_rows(m, pages, all, rows); i < n; i++)
+		*find_slot(m, pages, i) = ((uint32_t)m->hashes[i] & ~POSITION_BITS) |
+		                          (uint32_t)(group * SEGMENT_GROUP_ROWS + i + 1);
 }
 
 static void mark_row(struct marker *m, uint32_t group, size_t row)
@@ -129,9 +156,9 @@ static void mark_group(struct marker *m, const struct scan_keys *lead, uint32_t 
 			filter_by_fingerprints(m, pages[m->lead]->data, group, mask);
 		if (!z->nulls)
 			scan_keys_filter(lead, pages[m->lead]->data, mask);
-		SCAN_EACH(row, mask, segment_words(s->group_rows[group]))
-			if (*find_slot(m, pages, row))
-				mark_row(m, group, row);
+		for (size_t i = 0, n = hash_rows(m, pages, mask, s->group_rows[group]); i < n; i++)
+			if (*find_slot(m, pages, i))
+				mark_row(m, group, m->selected[i]);
 	}
 	for (size_t k = 0; k < m->job->n_keys; k++)
 		scan_cache_release(pages[k]);
@@ -150,8 +177,7 @@ static void mark_batch(struct marker *m)
 		struct scan_block **pages = &m->pages.v[g * m->job->n_keys];
 		const struct segment_page *p = pages[m->lead]->data;
 		scan_keys_add(lead, p, NULL);
-		for (size_t row = 0; row < p->rows; row++)
-			*find_slot(m, pages, row) = (uint32_t)(g * SEGMENT_GROUP_ROWS + row + 1);
+		insert_group(m, g);
 		for (size_t row = 0; m->wanted && row < p->rows; row++)
 			segment_set_bit(m->wanted, (uint16_t)segment_hash(lead->kind, p, row));
 	}
@@ -267,7 +293,11 @@ static void update_part(void *arg, size_t i)
 	                                         ? part->deletes->data
 	                                         : &(struct scan_deletes){ .bytes = sizeof(*old) };
 	autofree struct key *keys = xcalloc(u->job->n_keys, sizeof(*keys));
+	autofree uint16_t *selected = xmalloc((SEGMENT_GROUP_ROWS + AHEAD) * sizeof(*selected));
+	autofree uint64_t *hashes = xmalloc((SEGMENT_GROUP_ROWS + AHEAD) * sizeof(*hashes));
 	struct marker m = { .job = u->job,
+		            .selected = selected,
+		            .hashes = hashes,
 		            .file = part->file,
 		            .keys = keys,
 		            .result = memcpy(xmalloc(old->bytes), old, old->bytes) };
