@@ -368,6 +368,14 @@ static bool code_conditions(struct preagg_worker *w, const uint16_t *rows, size_
 	return true;
 }
 
+static void discard_unselected(struct preagg_worker *w, size_t first, size_t n)
+{
+	for (size_t at = 0; at < n; at += 64)
+		for (uint64_t gaps = ~w->cursor->mask[(first + at) / 64]; gaps; gaps &= gaps - 1)
+			w->slots[at + (size_t)__builtin_ctzll(gaps)] =
+				(uint32_t)w->preagg->combinations;
+}
+
 /* Returns the number of rows that stay. */
 SEGMENT_INLINE size_t place_rows(struct preagg_worker *w, uint16_t *rows, size_t n)
 {
@@ -378,6 +386,8 @@ SEGMENT_INLINE size_t place_rows(struct preagg_worker *w, uint16_t *rows, size_t
 		n = SEGMENT_BY_WIDTH(w->views[key].width, add_key, &p->keys[key], w->views[key],
 		                     rows, w->slots, n);
 	}
+	if (w->takes_all)
+		discard_unselected(w, rows[0], n);
 	if (p->width * p->combinations > CACHED_WORDS)
 		for (size_t i = 0; i < n; i++)
 			__builtin_prefetch(&w->table.cells[w->slots[i] * p->width], 1, 2);

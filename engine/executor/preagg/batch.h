@@ -12,6 +12,7 @@ struct preagg_worker {
 		threads; /* with hashing, each thread takes its share of the combinations from all rows */
 	size_t order[PREAGG_KEYS_MAX], n_order; /* the keys that matter, most selective first */
 	bool narrows;                           /* it reads the merged cells */
+	bool takes_all; /* rows of this row group; those that are not selected go to a spare slot after the last */
 	struct scan_cursor *cursor;
 	struct preagg_register *registers;
 	struct preagg_view views[PREAGG_KEYS_MAX];

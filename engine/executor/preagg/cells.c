@@ -5,7 +5,7 @@
 #include "engine/executor/scan/transfer.h"
 #include "lib/base/thread.h"
 
-enum { WATCHED_SLOTS_MAX = 1024 };
+enum { WATCHED_SLOTS_MAX = 1024, ROWS_PER_GAP = 4 };
 
 struct pass {
 	struct preagg *preagg;
@@ -55,6 +55,16 @@ static void add_zones(const struct preagg *p, const struct scan_cursor *c, uint6
 	}
 }
 
+/* Consecutive rows are read much faster than listed ones, so a few deleted or filtered ones are better taken along. */
+static bool may_take_all(const struct preagg *p, size_t selected, size_t rows)
+{
+	bool may = selected > rows - rows / ROWS_PER_GAP && !p->hashed && !p->first.rows &&
+	           p->combinations > 1 && p->n_keys == p->n_groups;
+	for (size_t i = 0; may && i < p->n_groups; i++)
+		may = p->keys[i].classes->keeps == 1;
+	return may;
+}
+
 static void add_unit(struct preagg_worker *w)
 {
 	struct preagg *p = w->preagg;
@@ -68,8 +78,11 @@ static void add_unit(struct preagg_worker *w)
 	       preagg_key_view(&p->keys[viewed], c, w->scratch + viewed * SEGMENT_GROUP_ROWS,
 	                       &w->views[viewed]))
 		viewed++;
-	(void)scan_kernels()->select(c->mask, n ? segment_words(c->rows) : 0, w->rows);
-	preagg_add_rows(w, n);
+	uint64_t all[SEGMENT_GROUP_WORDS];
+	scan_mask_fill(all, c->rows);
+	w->takes_all = may_take_all(p, n, c->rows);
+	preagg_add_rows(w, scan_kernels()->select(w->takes_all ? all : c->mask,
+	                                          n ? segment_words(c->rows) : 0, w->rows));
 	for (size_t i = 0; i < viewed; i++)
 		scan_cache_release(w->views[i].block);
 }
@@ -115,7 +128,7 @@ static void add_units(void *arg, size_t thread)
 	for (size_t own = 0, i; !x->ended && (i = p->hashed ? own++ : x->next++) < s->units.n;) {
 		if (!w.table.cells && !p->hashed) {
 			w.table.capacity = p->combinations;
-			w.table.cells = preagg_words_new(p->combinations * p->width);
+			w.table.cells = preagg_words_new((p->combinations + 1) * p->width);
 		}
 		scan_cursor_move(c, &s->units.v[i]);
 		add_unit(&w);
