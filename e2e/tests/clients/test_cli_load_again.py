@@ -142,3 +142,17 @@ def test_no_value_is_changed_silently(engine, column, exact, changed):
     load(engine, f"as_{column}", f"k,v\n1,{exact}\n", "--types", f"v={column}")
     assert "column 'v'" in load(engine, f"as_{column}", f"k,v\n2,{changed}\n3,{exact}\n", status=1)
     assert len(rows(engine, f"as_{column}")) == 1
+
+
+def test_a_missing_column_is_reported(engine):
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql("CREATE TABLE d.lacks (k INT, id BIGINT NOT NULL AUTO_INCREMENT, s STRING, v INT, n INT DEFAULT '7', g BIGINT AS k + 1)")
+
+    def warnings(content):
+        return [line for line in load(engine, "lacks", content).splitlines() if line.startswith("Warning")]
+
+    for content in "K,s\n1,a\n", '{"k": 1, "s": "a"}\n':
+        assert warnings(content) == [f"Warning: column '{name}' is not in the file, and gets its default or NULL" for name in "vn"]
+    assert engine.sql("SELECT v, n FROM d.lacks") == ((None, 7),) * 2
+    beyond_the_sample = ('{"k": 2, "s": "' + "x" * 1000 + '"}\n') * 3000 + '{"k": 3, "v": 1, "n": 1}\n'
+    assert not warnings(beyond_the_sample)

@@ -139,6 +139,7 @@ struct import {
 	json_t *target; /* SHOW COLUMNS of the table, if it existed */
 	VEC(struct import_column) columns;
 	bool decided, sampled;
+	bool sampled_keys; /* later JSON rows may have more columns */
 	const char *table; /* that receives the rows */
 	json_t *misfits;   /* {column: an example of a value that it would change} */
 	struct buf notes;

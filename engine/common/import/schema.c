@@ -97,6 +97,7 @@ static int scan(struct import *im, struct import_input *in, bool sample, bool *c
 			import_column_observe(&im->columns.v[i], r->cells[i], &r->place);
 		if (sample && in->offset > SAMPLE_BYTES) {
 			im->sampled = true;
+			im->sampled_keys |= r->json;
 			break;
 		}
 		if (n % PROGRESS_ROWS == 0)
@@ -222,6 +223,34 @@ static void note_quoting(struct import *im)
 	}
 }
 
+/* A row of target has the name at 0 and Extra at 5. */
+static bool is_missing(struct import *im, const json_t *column)
+{
+	size_t at = 0;
+	return !data_is(column, "5", "auto_increment") &&
+	       !data_is(column, "5", "STORED GENERATED") &&
+	       (import_column_named(im, str_of(data_text(column, "0")), &at, NULL) != 0 ||
+	        im->columns.v[at].omitted);
+}
+
+static bool has_missing(struct import *im)
+{
+	DATA_EACH(column, im->target)
+		if (is_missing(im, column))
+			return true;
+	return false;
+}
+
+static void warn_of_missing(struct import *im)
+{
+	DATA_EACH(column, im->target)
+		if (is_missing(im, column))
+			(void)buf_addf(&im->notes,
+			               "Warning: column '%s' is not in the file, and gets its "
+			               "default or NULL\n",
+			               data_text(column, "0"));
+}
+
 static int check_names(struct import *im, struct err *err)
 {
 	struct str rest = str_of(im->job->options.strings), name;
@@ -272,7 +301,10 @@ int import_infer(struct import *im, bool sample, struct err *err)
 	for (size_t i = 0; im->sampled && i < im->columns.n; i++)
 		if (needs_all_rows(&im->columns.v[i]))
 			return import_infer(im, false, err);
+	if (im->sampled_keys && has_missing(im))
+		return import_infer(im, false, err);
 	note_quoting(im);
+	warn_of_missing(im);
 	return check_names(im, err);
 }
 
@@ -288,5 +320,5 @@ void import_schema_free(struct import *im)
 	}
 	vec_free(&im->columns);
 	buf_free(&im->notes);
-	im->decided = im->sampled = false;
+	im->decided = im->sampled = im->sampled_keys = false;
 }
