@@ -220,7 +220,8 @@ def test_an_expression_without_an_older_form_is_rejected():
 
 def test_conditions_match_the_partition_expressions_of_the_previous_release():
     unchanged = {"date_diff('day', t, '2024-01-31')": 29, "date_format(t, '%Y%m')": "'202402'", "year(t)": 2024,
-                 "substr(s, 1, 4)": "'2024'", "str2date(s, '%Y-%m-%d')": "'2024-02-29'"}
+                 "substr(s, 1, 4)": "'2024'", "str2date(s, '%Y-%m-%d')": "'2024-02-29'",
+                 "to_tera_date(s, 'yyyy-mm-dd')": "'2024-02-29'", "greatest(k, 0)": 1}
     corrected = "date_diff('MONTH', t, '2024-01-31')"
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         e.sql("CREATE DATABASE d")
@@ -230,6 +231,8 @@ def test_conditions_match_the_partition_expressions_of_the_previous_release():
         for name in "be0", "fe":
             e.switch(name, BUILD)
         assert e.sql(f"SELECT k FROM d.t0 WHERE {corrected} = 1") == ((1,),)
+        e.sql(f"ALTER TABLE d.t0 DROP PARTITIONS WHERE {corrected} < 6")
+        assert e.sql("SELECT k FROM d.t0") == ((2,),)
         for i, (expression, value) in enumerate(unchanged.items(), 1):
             e.sql(f"ALTER TABLE d.t{i} DROP PARTITIONS WHERE {expression} = {value}")
             assert e.sql(f"SELECT k FROM d.t{i}") == ((2,),), expression

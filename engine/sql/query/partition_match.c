@@ -15,9 +15,10 @@ struct match {
 	struct sql_query *q;
 	const struct meta_partitions *all;
 	enum meta_rows *verdicts;
-	json_t *read;                              /* names of the columns in the condition */
-	size_t places[META_PARTITION_COLUMNS_MAX]; /* of each in a partition's tuples */
-	const char *select;                        /* SELECT condition */
+	json_t *read;                                /* names of the columns in the condition */
+	size_t places[META_PARTITION_COLUMNS_MAX];   /* of each in a partition's tuples */
+	int64_t digests[META_PARTITION_COLUMNS_MAX]; /* of current_digest() */
+	const char *select;                          /* SELECT condition */
 };
 
 /* The name under which the condition reads a partition column or expression. */
@@ -35,13 +36,36 @@ static const char *type_of(const struct match *m, size_t at)
 	            : plan_column_type(m->q->bound->scans->table, data_text(element, "name"));
 }
 
+/* The digest of a partition expression as this release binds it, or -1. The stored one differs once a function has been
+ * corrected or reimplemented, but a condition still refers to the partitions' values by that expression. */
+static int64_t current_digest(const struct sql_query *of, const json_t *expression)
+{
+	if (!expression ||
+	    (data_get(expression, "zone") && !data_is(expression, "zone", of->cx->zone)))
+		return -1;
+	struct err ignored = ERR_INIT;
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = of->cx, .err = &ignored };
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+	(void)buf_addf(&query, "SELECT (%s)", data_text(expression, "text"));
+	sql_add_name(&query, " FROM ", of->bound->scans->table->db);
+	sql_add_name(&query, ".", of->bound->scans->table->name);
+	if (sql_query_normalise(&q, buf_str(&query)) < 0 || sql_query_bind(&q) < 0 ||
+	    q.bound->n_scans != 1)
+		return -1;
+	return plan_row_digest(q.bound->scans, data_get(q.bound->node, "select_list.0"));
+}
+
 static json_t *expression_as_column(void *arg, json_t *node)
 {
-	const struct plan_scan *s = arg;
+	const struct match *m = arg;
+	const struct plan_scan *s = m->q->bound->scans;
 	DATA_EACH(c,
 	          *ast_class(node) ? json_object_get(s->table->partitions->by, "columns") : NULL) {
-		int64_t digest = data_get_int(c, "expression.digest", -1);
-		if (digest < 0 || digest != plan_row_digest(s, node))
+		if (!json_object_get(c, "expression"))
+			continue;
+		int64_t digest = plan_row_digest(s, node);
+		if (digest != data_get_int(c, "expression.digest", -1) &&
+		    digest != m->digests[c_at])
 			continue;
 		autofree char *name = name_of(c, c_at);
 		return ast_new_column(s->name, name);
@@ -115,14 +139,16 @@ static int decide_lists(struct sql_query *q, const json_t *where, enum meta_rows
 {
 	_cleanup_json_ json_t *read = json_array(),
 			      *holder = json_pack("[o]", json_deep_copy(where));
-	ast_replace(holder, expression_as_column, q->bound->scans);
+	struct match m = { q, q->bound->scans->table->partitions, .read = read };
+	DATA_EACH(c, json_object_get(m.all->by, "columns"))
+		m.digests[c_at] = current_digest(q, json_object_get(c, "expression"));
+	ast_replace(holder, expression_as_column, &m);
 	json_t *condition = plan_row_expression(q->bound->scans, json_array_get(holder, 0), read);
 	bool plain = !(rewrite_holds(condition) & (REWRITE_NESTED | REWRITE_VOLATILE));
 	_cleanup_json_ json_t *tree =
 		ast_new_statement(ast_new_select(json_pack("[o]", condition), NULL, NULL));
 	_cleanup_buf_ struct buf rows = BUF_INIT(SQL_TEXT_MAX);
 	autofree char *select = NULL;
-	struct match m = { q, q->bound->scans->table->partitions, .read = read };
 	if (!plain || !find_columns(&m))
 		return 0;
 	int rc = exec_deparse(q->cx->server->parser, tree, &select, q->err);
