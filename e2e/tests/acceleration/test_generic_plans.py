@@ -146,12 +146,28 @@ def test_a_plan_ends_with_the_privilege_and_the_definition(engine):
 
 
 def prepared_row(connection, sql, date):
-    """The column's type code and the binary value, of a query with one DATE parameter, one column and one row."""
+    """The column's type code and the binary value, of a query with one date parameter, one column and one row."""
     connection._execute_command(0x16, sql)
     handle, *_ = (connection._read_packet().get_all_data()[1:5] for _ in range(5))
-    connection._execute_command(0x17, handle + b"\0\1\0\0\0\0\1\x0a\0\4" + struct.pack("<HBB", date.year, date.month, date.day))
+    kind = pymysql.FIELD_TYPE.DATETIME if isinstance(date, datetime.datetime) else pymysql.FIELD_TYPE.DATE
+    connection._execute_command(0x17, handle + b"\0\1\0\0\0\0\1" + struct.pack("<HBHBB", kind, 4, date.year, date.month, date.day))
     _, column, _, row, _ = (connection._read_packet().get_all_data() for _ in range(5))
     return column[-6], row[2:]
+
+
+def test_a_prepared_date_beside_strings(engine):
+    """Strings that are dates compare as dates, and all others as text."""
+    with session(engine) as ask, engine.connect(database="d", autocommit=True) as connection:
+        ask("CREATE TABLE periods (v INT, s STRING)")
+        ask("INSERT INTO periods VALUES (1, '2025-01'), (2, '2025-03'), (4, ''), (8, '2025-02-01'), (16, NULL), "
+            "(32, '2025-02-01 00:00:00')")
+        for condition, month, total in (("s < ?", 2, 5), ("s < ?", 4, 47), ("s < ?", 1, 5), ("? <= s", 2, 42), ("s = ?", 2, 40),
+                                        ("s <> ?", 2, 7), ("v < 32 AND s NOT IN (?)", 2, 7), ("left(s, 7) > ?", 2, 2),
+                                        ("v < 32 AND s BETWEEN '2025' AND ?", 2, 9), ("(SELECT max(s) FROM periods) > ?", 2, 63)):
+            _, value = prepared_row(connection, f"SELECT sum(v) FROM periods WHERE {condition}", datetime.date(2025, month, 1))
+            assert value == struct.pack("<q", total), condition
+        assert ask("SELECT sum(v) FROM periods WHERE s < DATE '2025-04-01'") == [(40,)]
+        assert prepared_row(connection, "SELECT sum(v) FROM periods WHERE s < ?", datetime.datetime(2025, 2, 1))[1] == struct.pack("<q", 5)
 
 
 def test_a_prepared_date_keeps_its_type_and_shares_the_plan(engine):

@@ -9,4 +9,10 @@
 #define AST_CANDIDATE "candidate"
 #define AST_PARAMETER "parameter"
 
+/* A prepared statement writes a date parameter as a literal with one of these keywords. The parser sets AST_PREPARED on its cast,
+ * and the binder removes it (planner/bind/prepared_date.h). */
+#define AST_PREPARED_DATE "ROOST_DATE"
+#define AST_PREPARED_DATETIME "ROOST_DATETIME"
+#define AST_PREPARED "prepared"
+
 #endif

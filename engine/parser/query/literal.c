@@ -1,3 +1,4 @@
+#include "engine/parser/ast/parameter.h"
 #include "engine/parser/query/parse_priv.h"
 #include "engine/common/types/types.h"
 
@@ -105,6 +106,14 @@ static json_t *dollar_quoted(struct qp *p)
 	return qp_unexpected(p, "the closing dollar quote");
 }
 
+static json_t *prepared_date(struct qp *p)
+{
+	const char *type = qp_is(qp_next(p), AST_PREPARED_DATE) ? "DATE" : "DATETIME";
+	json_t *cast = ast_new_cast(string(p, false), type);
+	(void)json_object_set_new(cast, AST_PREPARED, json_true());
+	return cast;
+}
+
 /* x'4a', _binary 'a', N'a', DATE '2024-01-31' */
 static json_t *prefixed(struct qp *p)
 {
@@ -124,6 +133,8 @@ static json_t *prefixed(struct qp *p)
 	}
 	if (qp_at(p, "_BINARY _UTF8 _UTF8MB3 _UTF8MB4"))
 		return string(p, qp_is(qp_next(p), "_BINARY"));
+	if (qp_at(p, AST_PREPARED_DATE " " AST_PREPARED_DATETIME))
+		return prepared_date(p);
 	if (!qp_at(p, "DATE DATETIME TIMESTAMP TIME JSON DECIMAL NUMERIC DOUBLE FLOAT REAL BOOL "
 	              "BOOLEAN TINYINT SMALLINT INT INTEGER BIGINT LARGEINT CHAR VARCHAR STRING "
 	              "TEXT BINARY VARBINARY BLOB BYTEA HUGEINT SIGNED UNSIGNED DEC DECIMALV2 "

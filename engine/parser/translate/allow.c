@@ -76,7 +76,7 @@ static const struct kind expressions[] = {
 	{ "CONJUNCTION", "children:E" },
 	{ "BETWEEN", "input:E lower:E upper:E" },
 	{ "CASE", "case_checks:W else_expr:E" },
-	{ "CAST", "child:E try_cast:S type_expr:T" },
+	{ "CAST", "child:E try_cast:S prepared:S type_expr:T" },
 	{ "SUBQUERY",
 	  "subquery_type=SCALAR|EXISTS|NOT_EXISTS|ANY subquery:Q child:E comparison_type:S" },
 	{ "STAR", "relation_name:S exclude_list:S" },

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -158,12 +159,16 @@ static void unwrap_dates(struct typed *t, json_t *const *items, size_t n, struct
 static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 {
 	struct types_type x, y, common;
+	json_t *const both[] = { a, b };
+	size_t dates = bind_count_prepared_dates(&a, 1);
 	int rc = bind_typed_expr(t, a, &x);
 	if (rc < 0)
 		return rc;
 	unwrap_dates(t, &b, 1, x);
+	dates += bind_count_prepared_dates(&b, 1);
 	rc = bind_typed_expr(t, b, &y);
-	if (rc < 0)
+	if (rc < 0 ||
+	    bind_compare_prepared_dates(t, use, both, (struct types_type[]){ x, y }, 2, dates))
 		return rc;
 	if (x.json && y.json) {
 		plan_become(a, ast_new_call1("roost_json_key", json_copy(a)));
@@ -208,12 +213,14 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
 	struct types_type common;
 	bool alike = true;
+	size_t dates = bind_count_prepared_dates(items, 1);
 	int rc = bind_typed_expr(t, items[0], &types[0]);
 	if (rc == 0)
 		unwrap_dates(t, items + 1, n - 1, types[0]);
+	dates += bind_count_prepared_dates(items + 1, n - 1);
 	for (size_t i = 1; rc == 0 && i < n; i++)
 		rc = bind_typed_expr(t, items[i], &types[i]);
-	if (rc < 0)
+	if (rc < 0 || bind_compare_prepared_dates(t, use, items, types, n, dates))
 		return rc;
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
 	for (size_t i = 1; i < n; i++) {
@@ -403,6 +410,7 @@ static bool cast_or_fail(json_t *e, struct types_type from, struct types_type to
 static int cast(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct types_type from;
+	json_object_del(e, AST_PREPARED);
 	int rc = bind_typed_expr(t, json_object_get(e, "child"), &from);
 	if (rc < 0)
 		return rc;

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "engine/common/types/value.h"
+#include "engine/parser/ast/parameter.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/sql/result/cursor.h"
 #include "engine/server/mysql/handshake.h"
@@ -272,10 +273,10 @@ static int put_value(struct wire_cursor *c, const struct wire_param *p, bool lat
 	case 5:
 		return put_float(c, (type & 0xff) == 4, out, err);
 	case 10:
-		return put_date(c, p->typed ? "DATE" : NULL, out, err);
+		return put_date(c, p->typed ? AST_PREPARED_DATE : NULL, out, err);
 	case 7: /* TIMESTAMP */
 	case 12:
-		return put_date(c, p->typed ? "DATETIME" : NULL, out, err);
+		return put_date(c, p->typed ? AST_PREPARED_DATETIME : NULL, out, err);
 	case 11:
 		return put_time(c, out, err);
 	case 0:

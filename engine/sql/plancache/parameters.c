@@ -77,7 +77,8 @@ struct context {
 static void advance(struct context *c, const struct sql_token *t)
 {
 	if (str_caseeqs(t->text, "DATE") || str_caseeqs(t->text, "DATETIME") ||
-	    str_caseeqs(t->text, "TIMESTAMP"))
+	    str_caseeqs(t->text, "TIMESTAMP") || str_caseeqs(t->text, AST_PREPARED_DATE) ||
+	    str_caseeqs(t->text, AST_PREPARED_DATETIME))
 		return;
 	const bool literal = t->kind == SQL_TOK_NUMBER || t->kind == SQL_TOK_STRING,
 		   lower = str_caseeqs(t->text, "BETWEEN"),
