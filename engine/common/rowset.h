@@ -1,4 +1,4 @@
-/* A rowset's id tells its file format, so the catalog, backups and replication need no field for it.
+/* A rowset's id encodes its file format, so the catalog, backups and replication need no field for it.
  *
  * Thread: pure functions. */
 #ifndef ROOST_ENGINE_ROWSET_H

@@ -1,4 +1,4 @@
-/* What `roost load` and `roost sql` share: connection options, Ctrl-C and the status line. Thread: the main thread, except that
+/* Shared by `roost load` and `roost sql`: connection options, Ctrl-C and the status line. Thread: the main thread, except that
  * connections are independent. It uses libmariadb directly because lib/mysql buffers whole results and drops column types. */
 #ifndef ROOST_ENGINE_LOCAL_CLIENT_H
 #define ROOST_ENGINE_LOCAL_CLIENT_H

@@ -1,12 +1,10 @@
-/* The whole engine in a folder: front end, backend and compute nodes as processes on 127.0.0.1, and a folder of buckets, so that
- * neither a Kubernetes nor an object store is needed.
+/* `roost local`: an FE, a BE and CNs as processes on 127.0.0.1, with a directory in place of object storage.
  *
- * Thread: one caller; between processes a lock in the folder lets one start or stop at a time.
- * The folder: fe.conf, be.conf, cn0.conf… (written once, then the user's), fe/, be/, cn0/… (data), buckets/, log/, run/. It may
- * be moved while nothing runs: the files say ${ROOST_LOCAL} where they mean it.
- * Limits: LOCAL_CN_MAX compute nodes; no ',' and ';' in the folder's path, which storage_root_path gives a meaning.
- * Errors: one line for a person, with the last line of its log when a process ended. -EACCES: root has another password than
- * the environment's MYSQL_PWD. */
+ * Thread: one caller; a lock file serializes starts and stops between processes.
+ * The directory: fe.conf, be.conf, cn0.conf… (written once, then the user's), fe/, be/, cn0/… (data), buckets/, log/, run/. It can
+ * be moved while stopped, because the files refer to it as ${ROOST_LOCAL}.
+ * Limits: LOCAL_CN_MAX CNs; no ',' or ';' in the path, since they are separators in storage_root_path.
+ * Errors: one line, with the last log line if a process exited. -EACCES: MYSQL_PWD is not root's password. */
 #ifndef ROOST_ENGINE_LOCAL_LOCAL_H
 #define ROOST_ENGINE_LOCAL_LOCAL_H
 

@@ -1,6 +1,6 @@
-/* What the files of engine/local share.
+/* Internals of engine/local.
  *
- * Thread: one owner. A part is one process: the front end, the backend or a compute node. */
+ * Thread: one owner. A part is one process: the FE, the BE or a CN. */
 #ifndef ROOST_ENGINE_LOCAL_LOCAL_PRIV_H
 #define ROOST_ENGINE_LOCAL_LOCAL_PRIV_H
 

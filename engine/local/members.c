@@ -64,7 +64,7 @@ static bool is_cn(const struct local_part *p)
 	return p->name[0] == 'c';
 }
 
-static int tell(struct join *j, const char *verb, const struct local_part *p, struct err *err)
+static int report(struct join *j, const char *verb, const struct local_part *p, struct err *err)
 {
 	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
 	autofree char *sql = xasprintf("ALTER SYSTEM %s %s \"127.0.0.1:%d\"", verb,
@@ -97,7 +97,7 @@ static int look(struct join *j, bool cn, struct err *err)
 			continue; /* one that somebody added */
 		there[p - j->parts] = true;
 		if (p->leaves)
-			rc = tell(j, "DROP", p, err);
+			rc = report(j, "DROP", p, err);
 		missing += p->leaves || !alive || strcmp(alive, "true") != 0;
 	}
 	for (size_t i = 1; rc == 0 && i < j->n; i++) {
@@ -105,7 +105,7 @@ static int look(struct join *j, bool cn, struct err *err)
 		if (is_cn(p) != cn || there[i] || p->leaves)
 			continue;
 		missing++;
-		rc = tell(j, "ADD", p, err);
+		rc = report(j, "ADD", p, err);
 	}
 	return rc < 0 ? rc : missing > 0;
 }

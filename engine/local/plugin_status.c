@@ -1,4 +1,4 @@
-/* `kubectl roost status`. What Kubernetes knows comes first, so that it is shown when no FE responds. */
+/* `kubectl roost status`. The Kubernetes status comes first, so that it is shown when no FE responds. */
 #include <errno.h>
 
 #include "engine/local/plugin.h"

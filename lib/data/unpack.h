@@ -1,8 +1,7 @@
-/* Files that came packed: gzip, deflate (with zlib's head), zstd, LZ4 frames and bzip2. Several members behind each other are
- * one file, as their programs have it.
+/* Decompresses gzip, zlib, zstd, LZ4 frames and bzip2. Concatenated members form one file.
  *
- * Thread: one at a time for a file. Limits: a few hundred KB of memory, 128 MB for a zstd frame that asks for them; `max` bytes
- * come out. */
+ * Thread: one at a time for a file. Limits: a few hundred KB of memory, or up to 128 MB if a zstd frame requires it; `max` bytes
+ * of output. */
 #ifndef ROOST_DATA_UNPACK_H
 #define ROOST_DATA_UNPACK_H
 

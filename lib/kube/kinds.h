@@ -1,4 +1,4 @@
-/* The names of Kubernetes' kinds: words alone, for those who say what shall be and call nobody.
+/* The names of Kubernetes kinds, for modules that must not depend on the client.
  *
  * Thread: constants. */
 #ifndef ROOST_KUBE_KINDS_H

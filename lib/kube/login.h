@@ -1,6 +1,6 @@
-/* How a StarRocksCluster says who logs in to its FE, and by which Secret: the one place for all who do.
+/* Resolves the FE user and its Secret from a StarRocksCluster.
  *
- * Thread: plain functions. Ownership: what is not malloc'd points into the CR. Nothing is read but the CR. */
+ * Thread: plain functions. Ownership: results that are not malloc'd point into the CR. Only the CR is read. */
 #ifndef ROOST_KUBE_LOGIN_H
 #define ROOST_KUBE_LOGIN_H
 

@@ -1,7 +1,7 @@
-/* Addresses of a name within a deadline: getaddrinfo() has none of its own, and libmariadb repeats it for half a minute.
+/* Name resolution with a deadline: getaddrinfo() has none, and libmariadb retries it for half a minute.
  *
- * Thread: safe. A lookup that is given up goes on in a thread of its own until the resolver answers; of those there are
- * MYSQLC_LOOKUPS_MAX at most, and one more is -ETIMEDOUT at once. */
+ * Thread: safe. An abandoned lookup continues on its own thread. Beyond MYSQLC_LOOKUPS_MAX of them, a lookup fails at once with
+ * -ETIMEDOUT. */
 #ifndef ROOST_MYSQL_RESOLVE_H
 #define ROOST_MYSQL_RESOLVE_H
 

@@ -1,10 +1,10 @@
-/* Text that is pushed to many watchers over WebSocket, by libwebsockets.
+/* Pushes text to many watchers over WebSocket, with libwebsockets.
  *
- * http_server.h reads the upgrade request as it reads every other; libwebsockets adopts the socket then.
- * Thread: one of its own; http_push_take() from any handler. What is pushed is made once for all watchers of a kind, and only
- * while there are any. Limits: the number of watchers (more get 503); each has one message under way at most and misses those that
- * it is too slow for; who takes none for stall_ms, or says nothing to a ping, is dropped; life_ms ends every connection.
- * Watchers have nothing to say: a message of theirs ends the connection. */
+ * http_server.h reads the upgrade request, and libwebsockets then adopts the socket.
+ * Thread: its own; http_push_take() from any handler. A message is built once for all watchers of a kind, and only if there are
+ * any.
+ * Limits: the number of watchers (more get 503). Each has at most one message in flight, so a slow one misses messages. A watcher
+ * is disconnected after stall_ms without progress, after an unanswered ping, after life_ms, or if it sends a message. */
 #ifndef ROOST_NET_HTTP_PUSH_H
 #define ROOST_NET_HTTP_PUSH_H
 

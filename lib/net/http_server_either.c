@@ -1,4 +1,4 @@
-/* TLS and plain HTTP on one port: a connection's first byte says which of two daemons gets it. */
+/* TLS and plain HTTP on one port: a connection's first byte selects the daemon. */
 #include <errno.h>
 #include <poll.h>
 #include <string.h>

@@ -1,5 +1,4 @@
-/* Deletes the claim of an FE that was dropped (plan/members/claims.c says which): before its pod, which holds it until then, so that no
- * failure in between leaves it behind. */
+/* Deletes the PVC of a dropped FE (chosen by plan/members/claims.c) before its pod, so that a failure in between cannot orphan it. */
 #include <string.h>
 
 #include "lib/base/log.h"

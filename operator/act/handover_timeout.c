@@ -1,4 +1,4 @@
-/* For how long plans have asked for another leader: a leader that says yes and stays is not asked for ever. */
+/* Times out a leadership transfer that the leader accepts but does not complete. */
 #include <string.h>
 
 #include "lib/base/clock.h"

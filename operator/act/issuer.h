@@ -1,4 +1,4 @@
-/* A small certificate authority for spec.tls.issue, on PEM texts. Keys are P-256. Thread: pure functions, apart from new keys. */
+/* A small certificate authority for spec.tls.issue, on PEM strings. Keys are P-256. Thread: pure functions, apart from new keys. */
 #ifndef ROOST_OPERATOR_ACT_ISSUER_H
 #define ROOST_OPERATOR_ACT_ISSUER_H
 

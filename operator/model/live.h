@@ -1,4 +1,4 @@
-/* What live pods and machines say, for all who judge them: those who ask the database, and the step.
+/* The state of live pods and Nodes, for observation and reconciliation.
  *
  * Thread: safe. Ownership: results are the caller's. */
 #ifndef ROOST_OPERATOR_MODEL_LIVE_H

@@ -1,7 +1,6 @@
-/* Takes the startup taint from machines of ours that nobody will take it from: the compute node that they came for is gone, or does
- * not start. Karpenter counts a machine as initialized only without it, and consolidates no other.
+/* Removes the startup taint from Nodes whose CN is gone or does not start. Karpenter does not consolidate a Node that has it.
  *
- * Thread: one of its own. While a compute node starts there, the step takes the taint (reconcile/nodes.c). */
+ * Thread: its own. While a CN starts on the Node, reconciliation removes the taint (plan/everyday/nodes.c). */
 #ifndef ROOST_OPERATOR_OBSERVE_UNTAINT_H
 #define ROOST_OPERATOR_OBSERVE_UNTAINT_H
 

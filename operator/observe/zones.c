@@ -1,4 +1,4 @@
-/* Gives each backend the location label "zone:NAME" of its Node, so that the FE spreads replicas over zones. */
+/* Gives each backend the location label "zone:NAME" of its Node, so that the FE distributes replicas over zones. */
 #include <ctype.h>
 #include <pthread.h>
 #include <stdio.h>

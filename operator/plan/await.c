@@ -1,4 +1,4 @@
-/* What a role is waited for although its pods are there: in the words of whoever has to do something about it. Pure. */
+/* Explains why a role is not ready although its pods exist. Pure. */
 #include <stdio.h>
 #include <string.h>
 
@@ -27,7 +27,7 @@ static void old_pods(const struct step *s, enum model_role role, const json_t *l
 	}
 }
 
-static bool tell_old(struct step *s, enum model_role role, const json_t *live)
+static bool report_old(struct step *s, enum model_role role, const json_t *live)
 {
 	const json_t *strategy = s->m->part[role].update_strategy;
 	const char *type = data_get_str(strategy, "type");
@@ -103,7 +103,7 @@ void step_await(struct step *s, enum model_role role, const char *const *ready, 
 		          missing ? "; next is " : "", missing ? missing : "");
 	else if ((int64_t)n > want)
 		step_wait(s, "%s: %zu pods are ready, %lld are wanted", name, n, (long long)want);
-	else if (live && tell_old(s, role, live))
+	else if (live && report_old(s, role, live))
 		return;
 	else if (missing)
 		step_wait(s, "%s: %s is there besides the %lld that are wanted", name, missing,

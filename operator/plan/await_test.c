@@ -1,4 +1,4 @@
-/* What a cluster is waited for: who has to do something, and since when. */
+/* Tests the reported reason and start time of a cluster's wait. */
 #include "operator/plan/testworld.h"
 
 static const char *waits(const json_t *plan)

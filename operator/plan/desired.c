@@ -1,4 +1,4 @@
-/* What the passes of a step do with the world: they read it, say things, and want objects or want them no more. */
+/* Helpers for the passes of a reconciliation: reading the observed state, reporting, and adding or removing desired objects. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

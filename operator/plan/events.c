@@ -1,4 +1,4 @@
-/* Events that a step says, among them what its status says anew. */
+/* The Events of a reconciliation, including those for status changes. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

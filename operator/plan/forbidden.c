@@ -1,5 +1,5 @@
-/* Objects of kinds that the operator may not read, as under the RBAC of upstream's operator, are neither made nor taken away.
- * Whoever asked for one is told that it is missing, and of what comes by itself a condition says that it does not. */
+/* Kinds that RBAC forbids the operator to read, as under upstream's roles, are neither created nor deleted. A requested object is
+ * reported as missing; for an automatic one, a condition reports the omission. */
 #include <stdio.h>
 #include <string.h>
 

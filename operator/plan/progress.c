@@ -1,5 +1,4 @@
-/* Statuses that differ in nothing but how far things have come: pods that are made one after the other would else cost a write
- * each. */
+/* Detects statuses that differ only in progress, so that each new pod does not cost a status write. */
 #include <string.h>
 
 #include "lib/data/json.h"

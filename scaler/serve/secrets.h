@@ -1,7 +1,7 @@
-/* Random values that a release needs, each made once: `roost-scaler secrets NAMESPACE/NAME/KEY…`, run by a Job of the chart.
+/* Generates a release's random values once: `roost-scaler secrets NAMESPACE/NAME/KEY…`, run by a Job of the chart.
  *
- * Thread: one caller. The Secrets exist already, empty; what stands under a key stays as it is, whoever else does the same at the
- * same time. No value is ever printed. */
+ * Thread: one caller. The Secrets must exist. An existing value is never overwritten, even by concurrent runs, and no value is
+ * printed. */
 #ifndef ROOST_SCALER_SERVE_SECRETS_H
 #define ROOST_SCALER_SERVE_SECRETS_H
 

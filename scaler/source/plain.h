@@ -1,11 +1,9 @@
-/* Asks thousands of servers for the same small document again and again: a socket each and nothing else, where libcurl keeps
- * 2.5 KiB for a connection.
+/* A minimal HTTP client for polling thousands of servers. It needs only a socket for each, whereas libcurl keeps 2.5 KiB.
  *
- * Only the plain case is known here: http://, one address, 200 with a Content-Length, the connection kept. Whatever else comes is
- * -EPROTO or -ECONNRESET, and the caller asks by lib/net, which knows the rest; so the first call to a server is always lib/net's,
- * and its reply says where the server is.
- * Thread: a struct source_plain is one thread's. Ownership: sockets are the caller's; reply and tag are his until they are handed
- * out. Limits: a head of SOURCE_PLAIN_HEAD bytes, a body as the reply's buffer says. Source: RFC 9112. */
+ * It handles http://, one address, and 200 with Content-Length on a persistent connection. Anything else is -EPROTO or
+ * -ECONNRESET, and the caller falls back to lib/net. The first request always uses lib/net, which resolves the address.
+ * Thread: one for each struct source_plain. Ownership: the caller owns the sockets, and the reply and tag until they are returned.
+ * Limits: SOURCE_PLAIN_HEAD bytes of headers; the reply's buffer limits the body. Source: RFC 9112. */
 #ifndef ROOST_SCALER_SOURCE_PLAIN_H
 #define ROOST_SCALER_SOURCE_PLAIN_H
 

@@ -1,4 +1,4 @@
-/* Any bytes as what has come of an answer: a body that begins within them and is as long as the head says, or none. */
+/* For any partial response, the body starts within the input and has the declared length, or there is none. */
 #include <stdlib.h>
 
 #include "scaler/source/plain.h"

@@ -1,4 +1,4 @@
-/* Answers that are plain and those that are not; a server that is asked twice over one socket, one that is silent, one that goes. */
+/* Tests supported and unsupported responses, connection reuse, and servers that hang or disconnect. */
 #include <errno.h>
 #include <poll.h>
 #include <setjmp.h>

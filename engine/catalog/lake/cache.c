@@ -1,4 +1,4 @@
-/* Metadata in memory. What was used longest ago goes first. */
+/* An LRU cache of external tables' metadata. */
 #include <pthread.h>
 
 #include "engine/catalog/lake/lake_priv.h"

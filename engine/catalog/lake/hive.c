@@ -1,4 +1,4 @@
-/* Hive tables: the files in the folders of those partitions that a query needs. */
+/* Hive tables: lists the files of the partitions that a query needs. */
 #include "engine/catalog/lake/lake_priv.h"
 
 enum { ROW_BYTES = 50 };

@@ -53,7 +53,7 @@ static int rows_per_file(const struct lake_table *t)
 	                                       : (int)rows;
 }
 
-static char *data_folder(const struct lake_table *t)
+static char *data_directory(const struct lake_table *t)
 {
 	const char *own = lake_property(t, "write.data.path");
 	autofree char *folder = metastore_join(*own ? own : t->location, *own ? "" : "data/");
@@ -66,7 +66,7 @@ static char *data_folder(const struct lake_table *t)
 
 int lake_output(struct lake_table *t, json_t **ret)
 {
-	autofree char *folder = data_folder(t);
+	autofree char *folder = data_directory(t);
 	struct str bucket, prefix;
 	int rc = check_writable(t);
 	if (rc == 0)

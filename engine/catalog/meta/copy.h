@@ -1,4 +1,4 @@
-/* A whole catalog in one piece, to be kept elsewhere; and a disk that begins with one. */
+/* Exports the catalog as one snapshot, and initializes a metadata directory from one. */
 #ifndef ROOST_ENGINE_META_COPY_H
 #define ROOST_ENGINE_META_COPY_H
 

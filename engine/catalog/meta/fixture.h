@@ -1,4 +1,4 @@
-/* For tests: a catalog in a folder of its own, changed by JSON written with ' for ". */
+/* Test fixture: a catalog in a temporary directory. Commands are JSON with ' for ". */
 #ifndef ROOST_ENGINE_META_FIXTURE_H
 #define ROOST_ENGINE_META_FIXTURE_H
 

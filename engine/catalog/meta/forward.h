@@ -1,9 +1,9 @@
-/* What front ends have each other do: changes and loads are the leader's, wherever a client says them.
+/* Requests between FEs. A follower forwards catalog changes and loads to the leader (peers.h).
  *
- * An FE that follows passes them on (peers.h) and answers when it has applied itself what came of them, so its client reads its own
- * writes. Whoever is asked answers in a thread of its own.
- * Thread: safe; all of them wait, so never under meta_rdlock(). Errors: -EAGAIN: nobody leads, and nothing was done; -ETIMEDOUT:
- * nobody knows whether it was done; else as where it was done. */
+ * The follower returns after it has applied the result, so its client reads its own writes. Each request is served on its own
+ * thread.
+ * Thread: safe; all calls block, so never hold meta_rdlock(). Errors: -EAGAIN: no leader, and nothing was done; -ETIMEDOUT: the
+ * outcome is unknown; otherwise the remote error. */
 #ifndef ROOST_ENGINE_CATALOG_META_FORWARD_H
 #define ROOST_ENGINE_CATALOG_META_FORWARD_H
 

@@ -489,7 +489,7 @@ static void let_the_first_lead(struct meta_quorum *q)
 
 /* ---- everybody else: says hello once to each leader that does not know this start ---- */
 
-static int say_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], struct err *err)
+static int send_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], struct err *err)
 {
 	struct meta_frontend f = meta_frontend_of(&q->meta->config), leader;
 	struct meta_quorum_view v;
@@ -542,7 +542,7 @@ void *meta_frontends_main(void *arg)
 			(void)change(q->meta, promote, &v, &err);
 			let_the_first_lead(q);
 		} else if (!greeted && now >= next_ms && v.leader != v.id) {
-			int rc = say_hello(q, address, &err);
+			int rc = send_hello(q, address, &err);
 			if (rc < 0 && rc != -EAGAIN && rc != said)
 				log_warn("no leader has greeted this front end yet: %s", err.msg);
 			said = rc;

@@ -20,7 +20,7 @@ enum {
 /* ---- sending ---- */
 
 /* Says a change of what the peer answers once. */
-static void tell(const struct line *l, int *before, int now, const char *why)
+static void report(const struct line *l, int *before, int now, const char *why)
 {
 	if (*before != now && now != 200)
 		log_warn("front end %s does not take the log: %s", l->address, why);
@@ -43,7 +43,7 @@ static void post(struct line *l, struct meta_peers_client *http, const char *add
 	};
 	int rc = meta_peers_call(p, http, address, "/rpc/v1/raft", &c, &reply, &err);
 	if (rc == 0 && reply.status == 200) {
-		tell(l, state, 200, "");
+		report(l, state, 200, "");
 		return;
 	}
 	if (rc == 0 && (reply.status == 410 || reply.status == 412))
@@ -51,7 +51,7 @@ static void post(struct line *l, struct meta_peers_client *http, const char *add
 	if (rc == 0)
 		(void)err_set(&err, -EPROTO, "HTTP %d %.200s", reply.status, buf_cstr(&reply.body));
 	if (!atomic_load(&p->stopping))
-		tell(l, state, rc == 0 ? reply.status : rc, err.msg);
+		report(l, state, rc == 0 ? reply.status : rc, err.msg);
 	if (rc < 0) { /* with it goes what it remembers of names */
 		meta_peers_client_free(http);
 		clock_sleep_ms(AGAIN_MS);
@@ -239,7 +239,7 @@ static void give_committed(void *arg, struct http_req *r)
 		http_answer(r, 200, "text/plain", (struct str){ text, (size_t)len });
 }
 
-static void say_tls(void *arg, struct http_req *r)
+static void report_tls(void *arg, struct http_req *r)
 {
 	(void)arg;
 	http_answer(r, 200, "text/plain", STR_LIT("yes"));
@@ -255,14 +255,14 @@ static int listen_on(struct meta_peers *p, struct err *err)
 		{ .method = "POST", .path = "/rpc/v1/raft", .handler = take_messages },
 		{ .method = "GET", .path = "/rpc/v1/raft/snapshot", .handler = give_snapshot },
 		{ .method = "GET", .path = "/rpc/v1/raft/applied", .handler = give_committed },
-		{ .method = "GET", .path = "/rpc/v1/raft/tls", .handler = say_tls },
+		{ .method = "GET", .path = "/rpc/v1/raft/tls", .handler = report_tls },
 		{ .method = "POST", .path = "/rpc/v1/raft/hello", .handler = take_hello },
 		{ .method = "POST", .path = "/rpc/v1/raft/ask", .handler = take_ask },
 	};
 	_Static_assert(ARRAY_LEN(routes) == ARRAY_LEN(p->routes), "a place for each route");
 	for (size_t i = 0; i < ARRAY_LEN(routes); i++) {
 		p->routes[i] = routes[i];
-		p->routes[i].token = routes[i].handler != say_tls;
+		p->routes[i].token = routes[i].handler != report_tls;
 		p->routes[i].arg = p;
 	}
 	const struct http_server_config config = {

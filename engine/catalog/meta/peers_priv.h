@@ -1,4 +1,4 @@
-/* What struct meta_peers is made of: for peers*.c only. */
+/* Internals of struct meta_peers, for peers*.c only. */
 #ifndef ROOST_ENGINE_META_PEERS_PRIV_H
 #define ROOST_ENGINE_META_PEERS_PRIV_H
 

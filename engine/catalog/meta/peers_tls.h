@@ -1,8 +1,7 @@
-/* The key that front ends know each other by: made of the cluster's token, so that whoever has the token has it, and nothing else is to
- * be kept, renewed or handed out. Ed25519, with a certificate that is the same bytes everywhere and does not end.
+/* The key with which FEs authenticate each other. It is derived from the cluster's token, so nothing else has to be stored,
+ * renewed or distributed. Ed25519, with a deterministic certificate that never expires.
  *
- * Thread: safe. The token's file is read each time: when it changes, so does the key. Of several tokens in it the first makes this
- * one's key, and all are trusted. */
+ * Thread: safe. The token file is read on each call. Its first token gives this FE's key, and all its tokens are trusted. */
 #ifndef ROOST_ENGINE_META_PEERS_TLS_H
 #define ROOST_ENGINE_META_PEERS_TLS_H
 

@@ -324,7 +324,7 @@ static void show(struct meta_quorum *q, int64_t now_ms)
 }
 
 /* Also what is committed is written down now and then: as much is there at once after a restart without the others. */
-static void keep_promise(struct meta_quorum *q, int64_t now_ms, bool last)
+static void save_raft_state(struct meta_quorum *q, int64_t now_ms, bool last)
 {
 	struct meta_raft_state p = q->promise;
 	p.commit = raft_commit(q->raft);
@@ -357,7 +357,7 @@ static void *raft_main(void *arg)
 		int64_t now = clock_mono_ms();
 		if (now >= raft_due_ms(q->raft) && (n == 0 || now > due + LATE_MS))
 			raft_tick(q->raft, now);
-		keep_promise(q, now, false);
+		save_raft_state(q, now, false);
 		show(q, now);
 		pthread_mutex_lock(&q->lock);
 	}
@@ -365,7 +365,7 @@ static void *raft_main(void *arg)
 	pthread_mutex_unlock(&q->lock);
 	if (past) /* perhaps heard a moment ago: the next start has to know */
 		work(q, &(struct quorum_item){ .task = QUORUM_PAST });
-	keep_promise(q, clock_mono_ms(), true);
+	save_raft_state(q, clock_mono_ms(), true);
 	return NULL;
 }
 

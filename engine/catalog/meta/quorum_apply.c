@@ -1,4 +1,4 @@
-/* What is committed becomes the catalog; what a newcomer lacks is fetched. */
+/* Applies committed entries to the catalog, and fetches the state that a new FE lacks. */
 #include "engine/catalog/meta/quorum_priv.h"
 
 #include <errno.h>

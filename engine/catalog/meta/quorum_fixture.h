@@ -1,4 +1,4 @@
-/* For quorum_test.c: three front ends in one process, which talk over loopback. */
+/* For quorum_test.c: three FEs in one process, connected over loopback. */
 #ifndef ROOST_ENGINE_META_QUORUM_FIXTURE_H
 #define ROOST_ENGINE_META_QUORUM_FIXTURE_H
 

@@ -1,4 +1,4 @@
-/* What other front ends say to this one, before raft's thread takes it. */
+/* Receives messages from other FEs and queues them for the Raft thread. */
 #include "engine/catalog/meta/quorum_priv.h"
 
 #include "engine/catalog/log/log.h"

@@ -56,7 +56,7 @@ int meta_web_session_close(struct meta *m, const char *name, struct err *err)
 	return d || rc == META_CATCH_ELSEWHERE ? forget(m, name, err) : 0;
 }
 
-static int make_room(struct meta *m, const char *user, struct err *err)
+static int evict(struct meta *m, const char *user, struct err *err)
 {
 	_cleanup_json_ json_t *all = meta_definitions(m, KIND);
 	size_t own = 0, closed = 0;
@@ -81,7 +81,7 @@ int meta_web_session_open(struct meta *m, const char *user, int64_t life_ms, cha
 	json_int_t stamp = (json_int_t)meta_login_stamp(m, user);
 	fd_random_hex(random, TOKEN_BYTES);
 	autofree char *token = xasprintf(PREFIX "%s", random), *name = meta_web_session_name(token);
-	if (make_room(m, user, err) < 0 ||
+	if (evict(m, user, err) < 0 ||
 	    meta_submit(m, META_DEFINE,
 	                json_pack("{s:s, s:s, s:{s:s, s:I, s:I}}", "kind", KIND, "name", name, "is",
 	                          "user", user, "stamp", stamp, "expires",

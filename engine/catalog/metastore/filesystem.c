@@ -1,5 +1,5 @@
-/* No service: warehouse/database/table is Iceberg's when it has metadata/, as Iceberg's HadoopCatalog writes it, and else a folder
- * of Parquet files. A commit is the one who first makes the next version's file. */
+/* A catalog without a service. warehouse/database/table is an Iceberg table if it has metadata/, as in HadoopCatalog, and
+ * otherwise a directory of Parquet files. The first writer to create the next version's file wins the commit. */
 #include "engine/common/formats/field.h"
 #include "engine/catalog/metastore/metastore_priv.h"
 #include "engine/common/formats/field_merge.h"

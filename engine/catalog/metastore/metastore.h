@@ -1,4 +1,4 @@
-/* A visit to the service that knows an external catalog's tables.
+/* A session with the metastore of an external catalog.
  *
  * TABLE: {db, name, parameters:{…}, view:bool?, raw (the service's own, for a commit)} and
  *   of Iceberg: metadata_location, metadata? (when the service gives it), s3? (with keys that it lends)
@@ -6,7 +6,7 @@
  *   service knows no partitions: they are the folders name=value), files? (as metastore_files() gives them, if already listed)
  * STORAGE: {location, input (format's class), serde, parameters}
  * PARTITION: {values:[text or null…], storage?, name?}
- * Thread: a visit is one thread's. Limits: METASTORE_BYTES_MAX an answer or file, METASTORE_NAMES_MAX a list.
+ * Thread: one for each session. Limits: METASTORE_BYTES_MAX an answer or file, METASTORE_NAMES_MAX a list.
  * Errors, in m->err: -ENOENT (no such database or table), -EEXIST (it is there, or another commit was faster), -EACCES, the network's. */
 #ifndef ROOST_ENGINE_METASTORE_METASTORE_H
 #define ROOST_ENGINE_METASTORE_METASTORE_H

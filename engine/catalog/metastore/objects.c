@@ -197,7 +197,7 @@ static int on_entry(void *arg, const struct s3_xml_entry *e)
 	return json_array_size(l->list) >= l->most;
 }
 
-static int list_folder(struct metastore *m, const char *path, struct listing l)
+static int list_directory(struct metastore *m, const char *path, struct listing l)
 {
 	_cleanup_s3_target_ struct s3_target t = { 0 };
 	autofree char *folder = metastore_join(path, "");
@@ -214,18 +214,18 @@ int metastore_files(struct metastore *m, const char *folder, size_t levels, size
 {
 	bool recursive =
 		strcasecmp(metastore_property(m, "enable_recursive_listing"), "false") != 0;
-	return list_folder(m, folder,
-	                   (struct listing){ .list = list,
-	                                     .most = most,
-	                                     .deep = true,
-	                                     .levels = recursive ? SIZE_MAX : levels,
-	                                     .err = m->err });
+	return list_directory(m, folder,
+	                      (struct listing){ .list = list,
+	                                        .most = most,
+	                                        .deep = true,
+	                                        .levels = recursive ? SIZE_MAX : levels,
+	                                        .err = m->err });
 }
 
 int metastore_entries(struct metastore *m, const char *folder, json_t *names)
 {
-	return list_folder(m, folder,
-	                   (struct listing){ .list = names, .most = METASTORE_NAMES_MAX + 1 });
+	return list_directory(m, folder,
+	                      (struct listing){ .list = names, .most = METASTORE_NAMES_MAX + 1 });
 }
 
 static char *unescaped(struct str s)

@@ -1,4 +1,4 @@
-/* What struct raft is made of: for the files of engine/catalog/raft only. */
+/* Internals of struct raft, for this module only. */
 #ifndef ROOST_ENGINE_RAFT_RAFT_PRIV_H
 #define ROOST_ENGINE_RAFT_RAFT_PRIV_H
 

@@ -1,7 +1,7 @@
-/* A cluster in one thread: machines with disks, clocks of their own and a bad network, all by one seed.
+/* A seeded, single-threaded simulation of a cluster with disks, independent clocks and an unreliable network.
  *
- * What must never be is looked at in each step: two leaders of a term, two machines with another entry at a committed place, a
- * new leader that lacks one, a change acknowledged while another machine still holds the lease. */
+ * Each step checks for two leaders in a term, different entries at a committed index, a new leader that lacks a committed entry,
+ * and a change acknowledged while another node holds the lease. */
 #ifndef ROOST_ENGINE_RAFT_SIM_TEST_H
 #define ROOST_ENGINE_RAFT_SIM_TEST_H
 

@@ -1,4 +1,4 @@
-/* Elections: with a vote before the vote (9.6), so that one who was cut off does not bring down a leader whom others hear. */
+/* Elections. Pre-vote (9.6) keeps a partitioned node from deposing a healthy leader. */
 #include "engine/catalog/raft/raft_priv.h"
 
 static bool is_up_to_date(const struct raft *r, const struct raft_message *m)

@@ -1,7 +1,7 @@
-/* Raft's messages as bytes: several in a row are a body.
+/* The encoding of Raft messages. A request body is a sequence of them.
  *
  * Thread: plain values. Layout (little-endian): u32 length of what follows | u8 kind, u8 flags (1: ok, 2: forced), u64 from, to,
- * term, index, log_term, commit, clock_ms, u32 entries | each: u64 term, u32 length, bytes. An entry's index is told by its place.
+ * term, index, log_term, commit, clock_ms, u32 entries | each: u64 term, u32 length, bytes. An entry's index follows from its position.
  * Limits: RAFT_BODY_MAX, RAFT_BATCH_MAX entries. Hostile bytes give -EBADMSG. */
 #ifndef ROOST_ENGINE_RAFT_WIRE_H
 #define ROOST_ENGINE_RAFT_WIRE_H

@@ -1,4 +1,4 @@
-/* What DROP takes away stays for a while under its id, without a name: its rows are kept, and RECOVER gives the name back. */
+/* The recycle bin. A dropped object keeps its id and rows for a while, and RECOVER restores its name. */
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/detached.h"
 #include "engine/catalog/state/function.h"

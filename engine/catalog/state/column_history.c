@@ -1,6 +1,6 @@
-/* Columns change and rowsets do not: what a column was called, and of which type, in pieces that are older than its last
- * change. meta_column's past is [{before, name, type}…], oldest first: until schema `before`; without a name there was no
- * such column, and its rows have the text `fill` (none: NULL), or what `sql` makes of the columns `of`: [{name, type, past?}…].
+/* Schema changes do not rewrite rowsets, so a column records its earlier names and types. meta_column's past is [{before, name,
+ * type}…], oldest first, each valid until schema `before`. Without a name the column did not exist: its value is the string `fill`
+ * (absent: NULL), or `sql` computed from the columns `of`: [{name, type, past?}…].
  * From feature level 14, `sketch` names the binary sketch that the column was until then; it is converted through its array form. */
 #include "engine/catalog/state/meta.h"
 #include "lib/data/json.h"

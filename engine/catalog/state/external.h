@@ -1,5 +1,5 @@
-/* External catalogs, and the names of their databases: "catalog" META_IN "database", which no database of our own can be called. So
- * what knows nothing of them finds nothing. A catalog itself is its database "".
+/* External catalogs. Their databases are named "catalog" META_IN "database", which is no valid internal name, so code that is
+ * unaware of them finds nothing. The database "" stands for the catalog itself.
  *
  * Thread: safe. */
 #ifndef ROOST_ENGINE_META_EXTERNAL_H

@@ -1,8 +1,8 @@
-/* Which user a client is, and how often a source may try passwords.
+/* Authentication: matches a client to a user, and throttles password attempts.
  *
- * A user of all hosts is called by his name; one of certain hosts name'@'pattern. A source that gave META_LOGIN_TRIES wrong passwords has
- * one try each META_LOGIN_TURN_MS, until it has given none for a minute. Who logged in from there, and has not failed since, does not
- * wait: a proxy is one source for many. Each FE counts by itself.
+ * A user that is restricted to some hosts is named name'@'pattern. After META_LOGIN_TRIES wrong passwords, a source gets one
+ * attempt per META_LOGIN_TURN_MS until a minute passes without a failure. Users who logged in from there and have not failed since
+ * are exempt, because a proxy is one source for many. Each FE counts separately.
  * Thread: safe; not under the read lock. */
 #ifndef ROOST_ENGINE_META_LOGIN_H
 #define ROOST_ENGINE_META_LOGIN_H

@@ -1,5 +1,5 @@
-/* Partitions: which values each holds, which may match a condition, and new ones for what a load brings. A partition is a mark
- * on rowsets and objects: tablets lie as without any, and dropping one drops what has its mark. */
+/* Partitions: their values, pruning, and automatic creation by loads. A partition is a tag on rowsets and objects. It does not
+ * affect tablet placement, and dropping it drops the files with its tag. */
 #include <time.h>
 
 #include "engine/catalog/state/state.h"

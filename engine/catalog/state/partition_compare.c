@@ -1,4 +1,4 @@
-/* Values of partition columns as texts, and what a partition's values say of a comparison. */
+/* Partition values as strings, and the evaluation of comparisons against them. */
 #include <time.h>
 
 #include "engine/catalog/state/state.h"
@@ -241,7 +241,8 @@ static void close_end(struct span *s, const struct meta_condition *c)
 	}
 }
 
-static enum meta_rows judge_span(struct span *s, const struct meta_condition *c, const char *value)
+static enum meta_rows classify_span(struct span *s, const struct meta_condition *c,
+                                    const char *value)
 {
 	if (s->has_high && s->open)
 		close_end(s, c);
@@ -282,7 +283,7 @@ enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t part
 			bounds && meta_value_normal(c->type, data_text(bounds, "0"), s.low) &&
 			meta_value_normal(c->type, data_text(bounds, "1"), s.high);
 		s.open = false;
-		return judge_span(&s, c, value) == META_NO_ROW
+		return classify_span(&s, c, value) == META_NO_ROW
 		               ? META_NO_ROW
 		               : META_SOME_ROWS; /* NULLs are not counted */
 	}
@@ -291,7 +292,7 @@ enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t part
 		s.has_low = from && meta_value_normal(c->type, from, s.low);
 		s.has_high = to && meta_value_normal(c->type, to, s.high);
 		s.open = true;
-		return judge_span(&s, c, value);
+		return classify_span(&s, c, value);
 	}
 	bool any = false, all = true;
 	if (unit && strcmp(unit, "day") == 0 && strcmp(c->type, "DATE") == 0)
@@ -304,7 +305,7 @@ enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t part
 		            meta_value_normal(c->type, one, s.high);
 		s.has_high = s.has_low && (!unit || next_unit(unit, s.high));
 		s.open = unit != NULL;
-		enum meta_rows rows = one ? judge_span(&s, c, value)
+		enum meta_rows rows = one ? classify_span(&s, c, value)
 		                          : META_NO_ROW; /* NULL matches no comparison */
 		any |= rows != META_NO_ROW;
 		all &= rows == META_ALL_ROWS;

@@ -1,5 +1,5 @@
-/* Partitions as snapshots have them, read and written without a tree of JSON: a large catalog has a million, and each costs five
- * microseconds that way. Only texts of plain ASCII go this way, and what reads as it was written here; the rest goes the long way. */
+/* Reads and writes the partitions of a snapshot without a JSON tree, which costs five microseconds for each of up to a million.
+ * This fast path handles only plain ASCII in the form that it writes itself. */
 #include "engine/catalog/state/state.h"
 #include "lib/data/json.h"
 

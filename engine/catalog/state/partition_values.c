@@ -1,4 +1,4 @@
-/* What partitions hold, packed behind their names: a large catalog has a million of them, and each as JSON would take a kilobyte. */
+/* Partition values, packed after the name: a large catalog has a million partitions, and each would take a kilobyte as JSON. */
 #include "engine/catalog/state/state.h"
 #include "lib/data/json.h"
 

@@ -94,7 +94,7 @@ struct sum {
 	uint64_t may, option;
 };
 
-static uint64_t built_in_rights(const char *role, const struct target *t)
+static uint64_t built_in_privileges(const char *role, const struct target *t)
 {
 	for (size_t i = 0; i < ARRAY_LEN(built_in); i++) {
 		if (strcmp(built_in[i].name, role) != 0)
@@ -138,7 +138,7 @@ static void add_account(const struct meta_state *s, const struct meta_account *a
 static void add_role(const struct meta_state *s, const char *name, const struct target *t, int deep,
                      struct sum *sum)
 {
-	uint64_t all = built_in_rights(name, t);
+	uint64_t all = built_in_privileges(name, t);
 	const struct meta_account *a = meta_state_account(s, name, true);
 	sum->may |= all;
 	sum->option |= strcmp(name, "root") == 0 ? all : 0;

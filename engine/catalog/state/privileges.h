@@ -1,9 +1,8 @@
-/* Who may do what: users beside root, roles, and what was granted to them.
+/* Users, roles and privileges.
  *
- * root may do everything. What else a user may do is the sum of his own grants, those of his active roles and of the roles that
- * these have, and those of the role public. A grant on a table, a view or a database is one on that thing: it goes with it, also
- * when it gets another name, and ends when it is dropped.
- * Thread: meta_may() takes the read lock itself; the rest runs under it. */
+ * root has all privileges. Other users have their own grants, those of their active and inherited roles, and those of the role
+ * public. A grant on a table, view or database follows it through a rename, and ends when it is dropped.
+ * Thread: meta_may() takes the read lock; all other functions need it. */
 #ifndef ROOST_ENGINE_CATALOG_STATE_PRIVILEGES_H
 #define ROOST_ENGINE_CATALOG_STATE_PRIVILEGES_H
 

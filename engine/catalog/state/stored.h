@@ -1,4 +1,4 @@
-/* Tables with their rowsets and objects, for who copies or deletes those. Thread: safe, but for the first. */
+/* Lists tables with their rowsets and objects, for backup and garbage collection. Thread: safe, except for the first function. */
 #ifndef ROOST_ENGINE_META_STORED_H
 #define ROOST_ENGINE_META_STORED_H
 

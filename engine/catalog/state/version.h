@@ -1,4 +1,4 @@
-/* What needs format 12. Thread: safe. */
+/* Features that need format 12. Thread: safe. */
 #ifndef ROOST_ENGINE_CATALOG_STATE_VERSION_H
 #define ROOST_ENGINE_CATALOG_STATE_VERSION_H
 

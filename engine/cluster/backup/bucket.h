@@ -1,4 +1,4 @@
-/* Inside the room: a folder of a bucket. Thread: one owner. */
+/* Internal: access to a prefix in object storage. Thread: one owner. */
 #ifndef ROOST_ENGINE_BACKUP_BUCKET_H
 #define ROOST_ENGINE_BACKUP_BUCKET_H
 

@@ -1,4 +1,4 @@
-/* Only the folder of this lineage and generation is looked at: others may share the bucket. */
+/* Garbage collection. It lists only the prefix of this lineage and generation, because clusters may share an S3 bucket. */
 #include "engine/cluster/backup/owner.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/stored.h"

@@ -1,9 +1,7 @@
-/* Which compute node keeps which object in its cache: the same node for planner and statistics, at each start and after others
- * came and went.
+/* Cache affinity: assigns objects to CNs, consistently for the planner and for statistics, across restarts and scaling.
  *
- * An object belongs to one of AFFINITY_SLOTS slots by its key, and a slot has an order of its own over the nodes
- * (rendezvous hashing), so that a node that comes or goes moves its own share only. The cost of an object does not grow with
- * the number of nodes. Thread: one. */
+ * An object's key hashes to one of AFFINITY_SLOTS slots, and each slot ranks the nodes by rendezvous hashing, so adding or
+ * removing a node moves only its share. The cost per object is independent of the number of nodes. Thread: one. */
 #ifndef ROOST_ENGINE_CLUSTER_AFFINITY_H
 #define ROOST_ENGINE_CLUSTER_AFFINITY_H
 

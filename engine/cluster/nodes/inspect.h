@@ -1,4 +1,4 @@
-/* Asks all live workers about themselves (worker/server/inspect.h). Thread: safe; blocks for 20 s at most. */
+/* Collects the state of all live workers (worker/server/inspect.h). Thread: safe; blocks for 20 s at most. */
 #ifndef ROOST_ENGINE_CLUSTER_NODES_INSPECT_H
 #define ROOST_ENGINE_CLUSTER_NODES_INSPECT_H
 

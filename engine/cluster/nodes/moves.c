@@ -50,7 +50,7 @@ static bool has_fewer(const struct choice *c, size_t a, size_t b)
 	return c->s->nodes[a].tablets < c->s->nodes[b].tablets;
 }
 
-static bool has_room(const struct cluster_node *node, const struct meta_tablet *t)
+static bool has_capacity(const struct cluster_node *node, const struct meta_tablet *t)
 {
 	uint64_t bytes = 0;
 	for (size_t i = 0; i < t->n_rowsets; i++)
@@ -128,7 +128,7 @@ static bool next_repair(const struct choice *c, const struct meta_tablet *t, siz
 	ret->to = s->nodes[to].id;
 	/* A backend without a label may be about to get one. */
 	return !cost || (*s->labels[to].text && cost_at(c, t, to, ret->from) < cost &&
-	                 has_room(&s->nodes[to], t));
+	                 has_capacity(&s->nodes[to], t));
 }
 
 /* A query is as slow as the backend that has most of its table; of small tables it is the sum that counts. Among the backends
@@ -153,7 +153,7 @@ static bool next_balance(const struct choice *c, size_t first, bool local, struc
 			continue;
 		*ret = (struct cluster_move){ t->id, nodes[from].id, nodes[to].id, "balance" };
 		/* Not another tablet instead: colocated tables must choose alike, whenever their moves end. */
-		return !c->moving[i] && has_room(&nodes[to], t);
+		return !c->moving[i] && has_capacity(&nodes[to], t);
 	}
 	return false;
 }

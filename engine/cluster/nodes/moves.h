@@ -1,7 +1,7 @@
-/* Which replica goes where next: away from backends that leave or are lost, up or down to replication_num, to better locations,
- * then for balance.
+/* Chooses the next replica move: off decommissioned or lost BEs, up or down to replication_num, to better locations, then for
+ * balance.
  *
- * Pure. Tables that lie alike move alike, so that equal buckets go on meeting. */
+ * Pure. Colocated tables move together. */
 #ifndef ROOST_ENGINE_CLUSTER_MOVES_H
 #define ROOST_ENGINE_CLUSTER_MOVES_H
 

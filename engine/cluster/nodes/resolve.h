@@ -1,4 +1,4 @@
-/* Where writers reach a backend. Thread: safe. */
+/* The address at which writers reach a BE. Thread: safe. */
 #ifndef ROOST_ENGINE_CLUSTER_RESOLVE_H
 #define ROOST_ENGINE_CLUSTER_RESOLVE_H
 

@@ -1,11 +1,10 @@
-/* What is known of the rows of a table, or of a part of it: counts, least and greatest values, distinct values, a sample.
+/* Column statistics (struct tally) of a table or part of one: counts, minimums, maximums, distinct values and a sample.
  *
- * Thread: plain values. Tallies of parts merge to that of the whole, on a worker (its rowsets or objects) and again in
- * the FE (its workers). Of a very large part only some rows were looked at (`seen` of `rows`); what is counted of them
- * is scaled when it is asked for. Each sketch is in two halves, made from different rows: how much they have in common
- * says whether the rows that nobody saw hold new values.
- * One form on disk and on the wire: "ROOST-TALLY 1 CRC LENGTH\n", CRC-32C (8 hex digits) of all that follows the line,
- * LENGTH bytes of JSON, then the sample as an exchange file (may be none). Limits: TALLY_BYTES_MAX. */
+ * Thread: plain values. Statistics are merged on each worker and again on the FE. Large parts are sampled (`seen` of `rows`), and
+ * their counts are scaled when read. Each sketch has two halves from different rows, whose overlap estimates the new values in
+ * unsampled rows.
+ * Format, on disk and on the wire: "ROOST-TALLY 1 CRC LENGTH\n", with the CRC-32C (8 hex digits) of all that follows; LENGTH bytes
+ * of JSON; an optional sample as an exchange file. Limits: TALLY_BYTES_MAX. */
 #ifndef ROOST_ENGINE_COMMON_COLSTATS_COLSTATS_H
 #define ROOST_ENGINE_COMMON_COLSTATS_COLSTATS_H
 

@@ -1,4 +1,4 @@
-/* Types of arrays, maps and structs: what a peer writes is read and written anew, so that nothing else gets into a statement. */
+/* Types of arrays, maps and structs. A peer's type is parsed and printed again, to prevent SQL injection. */
 #include <ctype.h>
 #include <string.h>
 

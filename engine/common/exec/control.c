@@ -1,5 +1,5 @@
-/* What is changed of an executor while it runs: its memory, its processors, whether it runs at all. A child's pid is used under the
- * lock only, under which the supervisor gives it up before it reaps the child. */
+/* Adjusts a running executor's memory and CPUs, and pauses it. A child's pid is used only under the lock, under which the
+ * supervisor clears it before reaping the child. */
 #include <dirent.h>
 #include <signal.h>
 

@@ -1,5 +1,5 @@
 /* The opaque plan that a connector carries from the FE to the workers. It holds storage credentials, so it is encrypted
- * (AES-256-GCM) with a key made of the cluster's token and the user's name and password. Thread: safe. */
+ * (AES-256-GCM) with a key derived from the cluster's token and the user's name and password. Thread: safe. */
 #ifndef ROOST_ENGINE_EXEC_TICKET_H
 #define ROOST_ENGINE_EXEC_TICKET_H
 

@@ -1,7 +1,7 @@
 /* Avro container files and single records (avro.apache.org/docs/1.11.1/specification), read in place.
  *
- * Thread: an open file is read only. Ownership: values point into their file. Limits: AVRO_BYTES_MAX unpacked; no recursive types.
- * A file is checked whole when it is opened, so looking at values cannot fail: what is absent or of another type is null. */
+ * Thread: an open file is read only. Ownership: values point into their file. Limits: AVRO_BYTES_MAX decompressed; no recursive types.
+ * A file is validated when it is opened, so reads cannot fail: a value that is absent or of another type is null. */
 #ifndef ROOST_ENGINE_FORMATS_AVRO_H
 #define ROOST_ENGINE_FORMATS_AVRO_H
 

@@ -1,6 +1,6 @@
-/* Reading bytes that anybody may have written.
+/* A bounds-checked reader of untrusted bytes.
  *
- * Thread: plain values. Failure sticks: from then on all reads give zeros, so a reader looks at `bad` once at its end. */
+ * Thread: plain values. After a failure all reads return zeros, so callers check `bad` once at the end. */
 #ifndef ROOST_ENGINE_FORMATS_BYTES_H
 #define ROOST_ENGINE_FORMATS_BYTES_H
 

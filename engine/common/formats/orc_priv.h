@@ -1,4 +1,4 @@
-/* What the files of the ORC reader share. */
+/* Internals of the ORC reader. */
 #ifndef ROOST_ENGINE_FORMATS_ORC_PRIV_H
 #define ROOST_ENGINE_FORMATS_ORC_PRIV_H
 

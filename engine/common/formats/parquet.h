@@ -1,4 +1,4 @@
-/* Where the bytes of some columns lie in a Parquet file, told by its footer: what a reader of them needs, and no more.
+/* Finds the byte ranges of columns from a Parquet file's footer.
  *
  * Thread: plain values. Limits: PARQUET_FOOTER_MAX bytes of footer, PARQUET_RANGES_MAX ranges.
  * Format: parquet.thrift of github.com/apache/parquet-format, in Thrift's compact protocol. */

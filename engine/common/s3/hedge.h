@@ -1,9 +1,9 @@
-/* A node's link to the object store: how long a request may take before the same is asked a second time.
+/* Request hedging: how long a request to object storage may take before a duplicate is sent.
  *
- * The model is Starling's (Perron et al., SIGMOD 2020, section 5): latency + bytes * requests under way / throughput, times a factor.
- * The paper divides by the requests, by which a busy link would duplicate all of its own. Second requests that were of no use
- * stretch the model, so that a store which is slower than AWS S3 is not asked everything twice.
- * Thread: safe. All zero is a new link. */
+ * The model is Starling's (Perron et al., SIGMOD 2020, section 5): latency + bytes * requests in flight / throughput, times a
+ * factor. The paper divides by the requests, which would make a busy link duplicate all of them. Useless duplicates raise the
+ * factor, so that a store slower than AWS S3 does not get every request twice.
+ * Thread: safe. A zeroed struct is a new link. */
 #ifndef ROOST_ENGINE_COMMON_S3_HEDGE_H
 #define ROOST_ENGINE_COMMON_S3_HEDGE_H
 

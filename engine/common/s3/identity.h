@@ -1,8 +1,8 @@
-/* As whom a process speaks to AWS, and calls of other services than S3.
+/* AWS credentials, and calls to services other than S3.
  *
  * IDENTITY: {access_key, secret_key, session_token?} or {source:"default"|"web_identity"|"instance"}; with role_arn, external_id?
- * that role is assumed; region, sts_endpoint? say where. "default" is the SDKs' chain: keys in the environment, web identity, the
- * container's endpoint (EKS Pod Identity, ECS), IMDSv2; their variables are the SDKs'. Each process asks for itself, so temporary
+ * that role is assumed; region, sts_endpoint? select the STS. "default" is the SDKs' chain: keys in the environment, web identity, the
+ * container's endpoint (EKS Pod Identity, ECS), IMDSv2; their variables are the SDKs'. Each process fetches its own, so temporary
  * keys never travel, and a long query gets new ones.
  * Vended keys add ends (ms since 1970), prefix, others:[IDENTITY…]? for other prefixes, and renew:{url, token?, oauth:{url, form}?,
  * signer:IDENTITY?, service, region}.

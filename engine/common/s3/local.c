@@ -1,4 +1,4 @@
-/* Objects of a folder: where they lie, written, listed and deleted. */
+/* Object storage in a local directory: paths, writes, listing and deletion. */
 #include "engine/common/s3/local.h"
 
 #include <dirent.h>
@@ -224,7 +224,7 @@ static int list_file(const struct list *l, const char *path)
 }
 
 /* path: a folder, without a slash at its end. */
-static int list_folder(const struct list *l, const char *path, struct err *err)
+static int list_directory(const struct list *l, const char *path, struct err *err)
 {
 	names_of names = { 0 };
 	int rc = s3_folder_may_go_on(l->wait, err);
@@ -241,7 +241,7 @@ static int list_folder(const struct list *l, const char *path, struct err *err)
 			rc = strlen(key) < strlen(l->prefix) ? 0 : list_file(l, child);
 		} else {
 			child[len - 1] = '\0';
-			rc = list_folder(l, child, err);
+			rc = list_directory(l, child, err);
 		}
 	}
 	names_free(&names);
@@ -261,5 +261,5 @@ int s3_folder_list(const char *root, const struct s3_target *t, const char *pref
 		return err_set(err, -ENOENT,
 		               "s3://%s: there is no such bucket: the folder %s does not exist",
 		               t->bucket, bucket);
-	return list_folder(&l, buf_cstr(&path), err);
+	return list_directory(&l, buf_cstr(&path), err);
 }

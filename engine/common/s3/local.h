@@ -1,12 +1,12 @@
-/* Inside the room: a local folder in the place of an object store. <root>/<bucket>/<key> holds an object as it is, so that
- * people can put files there and take them away.
+/* Internal: a local directory in place of object storage. <root>/<bucket>/<key> is a plain file, so users can add and remove
+ * objects.
  *
- * Thread: safe, and between processes too. Limits: a bucket is a folder that exists; a part of a key is a file's name
- * ("", "." and ".." are refused, at most 255 bytes), and no object has the name of a folder.
- * Crash: an object is written aside, synced and then given its name, so it is there whole or not at all; what a crash leaves
- * aside lies in S3_FOLDER_ASIDE and may go while nobody writes.
- * Etags: a PUT and HEAD give the MD5 of the content, which stays the same when the folder is copied. A list, which must not
- * read terabytes, names the state of the file: each write changes it. Reading takes both. */
+ * Thread: safe, also between processes. Limits: the bucket's directory must exist; each part of a key is a file name of at most
+ * 255 bytes, other than "", "." and ".."; no object has the name of a directory.
+ * Crash: an object is written in S3_FOLDER_ASIDE, synced and given its name atomically. Leftovers there can be deleted while no
+ * write runs.
+ * ETags: PUT and HEAD return the content's MD5, which survives a copy of the directory. A listing must not read the data, so its
+ * ETag comes from file metadata, which each write changes. Reads accept both. */
 #ifndef ROOST_ENGINE_COMMON_S3_LOCAL_H
 #define ROOST_ENGINE_COMMON_S3_LOCAL_H
 

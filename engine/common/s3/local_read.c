@@ -1,4 +1,4 @@
-/* Objects of a folder, read: are they still those that somebody noted, and their bytes. */
+/* Object storage in a local directory: ETag checks and reads. */
 #include "engine/common/s3/local.h"
 
 #include <errno.h>

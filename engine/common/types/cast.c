@@ -1,5 +1,5 @@
-/* What a cast does: cast_expr.cpp and decimal_cast_expr.h of StarRocks' backend, without ALLOW_THROW_EXCEPTION: what cannot be
- * converted is NULL. */
+/* Cast semantics, after cast_expr.cpp and decimal_cast_expr.h of StarRocks' BE without ALLOW_THROW_EXCEPTION: an invalid value
+ * becomes NULL. */
 #include "engine/common/types/types.h"
 
 /* Letters of the table below. */

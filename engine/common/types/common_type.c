@@ -1,4 +1,4 @@
-/* What two types become. */
+/* Implicit coercion: the common type of two types. */
 #include <string.h>
 
 #include "engine/common/types/types.h"

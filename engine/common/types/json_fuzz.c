@@ -1,4 +1,4 @@
-/* What is normal stays as it is, and every path leads into it or nowhere. */
+/* Checks that normalization is idempotent, and that every path yields a part of the value or nothing. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
-/* StarRocks' functions of texts that DuckDB lacks or reads otherwise.
+/* StarRocks' string functions that DuckDB lacks or defines differently.
  *
- * Texts are UTF-8; positions count characters from 1. Thread: plain functions; results are views into the arguments or go to
+ * Strings are UTF-8; positions count characters from 1. Thread: plain functions; results are views into the arguments or go to
  * out. False: NULL. */
 #ifndef ROOST_ENGINE_TYPES_TEXT_H
 #define ROOST_ENGINE_TYPES_TEXT_H

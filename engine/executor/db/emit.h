@@ -1,8 +1,7 @@
-/* Inside engine/executor: all rows of a SELECT to a function, from as many threads as DuckDB runs it on.
+/* Passes all rows of a SELECT to a callback, on DuckDB's threads.
  *
- * The SELECT stands inside one that calls roost_emit() for each row, so that it is planned once and its rows are never
- * put in line for a reader: a streamed statement costs twice the planning, and for many rows more than twice the processor
- * time. */
+ * An outer SELECT calls roost_emit() for each row, so the statement is planned once and its rows are never queued. A streamed
+ * statement is planned twice, and takes more than twice the CPU time for many rows. */
 #ifndef ROOST_ENGINE_EXECUTOR_DB_EMIT_H
 #define ROOST_ENGINE_EXECUTOR_DB_EMIT_H
 

@@ -1,7 +1,7 @@
 /* Counts the values that a write changes (engine/parser/ast/assign.h). Thread-safe.
  *
  * roost_count_loss(label, condition) counts the rows with the condition under a constant label, for its connection, and is never true.
- * roost_is_rounded(text, scale) tells whether a number has further decimal places. */
+ * roost_is_rounded(text, scale) returns whether a number has further decimal places. */
 #ifndef ROOST_ENGINE_EXECUTOR_DB_LOSSES_H
 #define ROOST_ENGINE_EXECUTOR_DB_LOSSES_H
 

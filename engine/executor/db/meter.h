@@ -1,11 +1,10 @@
-/* What each task takes of this process. DuckDB's threads and memory serve all tasks and tell nothing by statement, so processor
- * time is split evenly among the tasks that ran at that moment, and a task's memory is how far that of all operators rose while it
- * ran. Both are exact for a task that runs alone.
+/* Each task's CPU time and memory. DuckDB reports neither by statement, so CPU time is split evenly among the running tasks, and a
+ * task's memory is the rise in all operators' memory while it ran. Both are exact for a task that runs alone.
  *
  * At its limit DuckDB fails whichever statement allocates next, and the worker kills the whole process. The meter acts before both:
  * it gives DuckDB headroom as unspillable memory nears the limit, and at the limit evicts the task that most likely holds it.
  *
- * Thread: safe; one of its own looks each DUCK_METER_MS while a task has run that long, and more often under memory pressure. */
+ * Thread: safe; its own thread samples every DUCK_METER_MS while a task has run that long, and more often under memory pressure. */
 #ifndef ROOST_ENGINE_EXECUTOR_DB_METER_H
 #define ROOST_ENGINE_EXECUTOR_DB_METER_H
 

@@ -1,7 +1,7 @@
-/* Inside engine/executor: where in a rowset a value lies. Beside its table t a rowset has, for each indexed column, a table of hashes and
- * the row groups that have them, in order of the hash, so that a value that is rare is found without reading the column.
+/* The index of a rowset in a DuckDB file. For each indexed column, a sorted table maps hashes to row groups, so a rare value is
+ * found without reading the column.
  *
- * Thread: the task's. A rowset without such a table is read whole: older ones have none. */
+ * Thread: the task's. Older rowsets have no index and are scanned. */
 #ifndef ROOST_ENGINE_EXECUTOR_INPUT_INDEX_H
 #define ROOST_ENGINE_EXECUTOR_INPUT_INDEX_H
 

@@ -1,4 +1,5 @@
-/* An external table's files as one SELECT. Files that are read alike are one scan; what differs among them is a list by file_index. */
+/* An external table's files as one SELECT. Files with the same layout share a scan; per-file values are lists indexed by
+ * file_index. */
 #include "engine/executor/lake/lake.h"
 
 #include <errno.h>

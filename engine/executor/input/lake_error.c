@@ -47,7 +47,7 @@ static size_t find_row_group(const struct search *s, const char *path, const cha
 	return 0;
 }
 
-static bool blame_file(const struct search *s, json_t *input, json_t *file, struct err *err)
+static bool probe_file(const struct search *s, json_t *input, json_t *file, struct err *err)
 {
 	struct err ignored = ERR_INIT;
 	_cleanup_json_ json_t *alone = json_copy(input);
@@ -82,7 +82,7 @@ void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err)
 				return;
 		DATA_EACH(file, files)
 			if (field_kids(file) && !data_get_bool(file, "native", false) &&
-			    blame_file(&s, input, file, err))
+			    probe_file(&s, input, file, err))
 				return;
 	}
 }

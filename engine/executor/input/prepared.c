@@ -109,7 +109,7 @@ static struct duck_statement *find(struct duck_ready *r, const char *sql, uint64
 }
 
 /* Makes room for one more: false when all are in use. */
-static bool make_room(struct duck_ready *r)
+static bool evict(struct duck_ready *r)
 {
 	size_t oldest = r->all.n;
 	if (r->all.n < DUCK_READY_MAX)
@@ -144,7 +144,7 @@ static struct duck_statement *acquire(struct duck_ready *r, const char *sql, uin
 	bool odd = false;
 	(void)pthread_mutex_lock(&r->lock);
 	struct duck_statement *s = find(r, sql, hash, &odd);
-	*ret_made = !s && make_room(r);
+	*ret_made = !s && evict(r);
 	if (*ret_made) {
 		s = xcalloc(1, sizeof(*s));
 		*s = (struct duck_statement){ .sql = xstrdup(sql),
@@ -165,7 +165,7 @@ static void release(struct duck_ready *r, struct duck_statement *s)
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
-static bool take_kept(struct duck_task *t, struct scan_source *source, int rows)
+static bool take_cached(struct duck_task *t, struct scan_source *source, int rows)
 {
 	const char *sql = data_get_str(t->kept, "sql");
 	bool made = false;
@@ -229,7 +229,7 @@ static bool bind_all(const struct duck_statement *s, const json_t *values)
 
 bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret)
 {
-	if (t->inputs.n != 1 || !take_kept(t, t->inputs.v->source, rows))
+	if (t->inputs.n != 1 || !take_cached(t, t->inputs.v->source, rows))
 		return false;
 	const struct duck_statement *s = t->statement;
 	if (!bind_all(s, json_object_get(t->kept, "values")))

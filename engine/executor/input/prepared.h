@@ -1,10 +1,9 @@
-/* Small statements that DuckDB has planned: the next one that differs only in its values is run without being planned.
+/* A cache of small prepared statements, which run with new parameter values without being planned again.
  *
- * A request may carry its fragment a second time, with ? for values ("kept", engine/common/exec/request.h). Over segments of at most
- * DUCK_READY_ROWS rows it is prepared on a connection of its own that has no optimiser: DuckDB plans an optimised statement
- * anew each time it runs, for its plan may know what the data were.
- * Thread: any; a statement belongs to one task at a time. Limits: DUCK_READY_MAX statements, the one that was used longest ago
- * goes first. */
+ * A request may also carry its fragment with ? for values ("kept", engine/common/exec/request.h). Over segments of at most
+ * DUCK_READY_ROWS rows, that is prepared on a connection without the optimizer, because DuckDB plans an optimized statement again
+ * for each run.
+ * Thread: any; a statement belongs to one task at a time. Limits: DUCK_READY_MAX statements, with LRU eviction. */
 #ifndef ROOST_ENGINE_EXECUTOR_INPUT_PREPARED_H
 #define ROOST_ENGINE_EXECUTOR_INPUT_PREPARED_H
 

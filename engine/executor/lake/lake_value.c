@@ -1,4 +1,4 @@
-/* One column of an external table, from what a file has. */
+/* Converts a file's column to the column of an external table. */
 #include "engine/executor/lake/lake.h"
 #include "engine/common/formats/field.h"
 #include "engine/common/formats/serde.h"

@@ -1,4 +1,4 @@
-/* What makes a Parquet file one of an Iceberg table. */
+/* The Iceberg metadata of a Parquet data file. */
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/functions/values.h"
 #include "engine/common/formats/datum.h"

@@ -1,4 +1,4 @@
-/* Inside engine/executor: in which partition of its table a row lies.
+/* Computes the partition of a row.
  *
  * Thread: the task's. The messages call it "partitions" (engine/common/exec/request.h). */
 #ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_PARTITION_H

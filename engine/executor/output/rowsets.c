@@ -1,4 +1,5 @@
-/* Rowset files of a stage's pieces. DuckDB compresses a row group on one thread, so small pieces are written side by side. */
+/* Writes a rowset for each bucket and partition. DuckDB compresses a row group on one thread, so small rowsets are written in
+ * parallel. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* The rows that a task writes into a table: cast to its columns, and sorted into pieces, one for each bucket and partition.
+/* The rows that a task writes, cast to the table's columns and grouped by bucket and partition.
  *
  * Thread: the task's; an open stage may be read by others, each through a connection of its own. */
 #ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_STAGE_H

@@ -1,7 +1,6 @@
-/* Statistics of one rowset or object: what engine/common/colstats says, and a sample beside it.
+/* Computes the column statistics (engine/common/colstats) and the sample of one rowset or object.
  *
- * Never more than LOOK_GROUPS row groups are read, evenly spread; least and greatest values of fixed-width types come
- * from what the file itself knows of all its rows. */
+ * At most LOOK_GROUPS evenly spaced row groups are read. Minimums and maximums of fixed-width types come from the file's metadata. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>

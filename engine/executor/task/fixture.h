@@ -1,4 +1,4 @@
-/* For tests: a DuckDB in a folder of its own, tasks over it, and their rows as text.
+/* Test fixture: a DuckDB in a temporary directory, its tasks, and their rows as text.
  *
  * Thread: the test's. Include it into one test file only. */
 #ifndef ROOST_ENGINE_EXECUTOR_TASK_FIXTURE_H

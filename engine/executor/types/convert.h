@@ -1,4 +1,4 @@
-/* Inside engine/executor: DuckDB's vectors as blocks of an exchange file. Text is laid out anew, the rest is borrowed.
+/* Converts DuckDB's vectors to exchange blocks. Strings are copied; other values are borrowed.
  *
  * Thread: a converter is one thread's; the columns are borrowed and only read. A block lives until the next one, and no longer
  * than the vectors. */

@@ -1,4 +1,4 @@
-/* Conversions between StarRocks' types, written into a tree: what engine/common/types/cast.c says, as expressions for DuckDB.
+/* Conversions between StarRocks' types: the rules of engine/common/types/cast.c as expressions for DuckDB.
  *
  * Thread: values of one thread. */
 #ifndef ROOST_ENGINE_PLAN_CONVERT_H

@@ -1,5 +1,5 @@
-/* Conversions of arrays, maps and structs: each leaf as it would be converted alone. DuckDB's own cast rounds, reads dates in its
- * way and takes fields by name only, so it is left what merely widens. */
+/* Converts arrays, maps and structs leaf by leaf. DuckDB's own cast rounds, parses dates differently and matches fields only by
+ * name, so it is used only for widening. */
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"

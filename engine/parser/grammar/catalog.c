@@ -1,4 +1,4 @@
-/* External catalogs, and what is said otherwise of their tables. */
+/* Statements on external catalogs and their tables. */
 #include <ctype.h>
 
 #include "engine/parser/grammar/statement.h"

@@ -1,4 +1,4 @@
-/* What sql_parse_schedule() adds to the properties. */
+/* The properties that sql_parse_schedule() adds. */
 #ifndef ROOST_ENGINE_PARSER_GRAMMAR_SCHEDULE_H
 #define ROOST_ENGINE_PARSER_GRAMMAR_SCHEDULE_H
 

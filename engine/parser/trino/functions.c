@@ -1,4 +1,4 @@
-/* What Trino's functions become. One that is not here is StarRocks' of that name. */
+/* Translates Trino's functions. An unlisted one maps to StarRocks' function of the same name. */
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/trino/trino_priv.h"
 

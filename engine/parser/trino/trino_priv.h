@@ -1,4 +1,4 @@
-/* The translator's state. Texts live until it ends. A syntax error sticks: from then on the token is the end. */
+/* The translator's state. Strings live until it ends. A syntax error sticks: from then on the token is the end. */
 #ifndef ROOST_ENGINE_TRINO_TRINO_PRIV_H
 #define ROOST_ENGINE_TRINO_TRINO_PRIV_H
 

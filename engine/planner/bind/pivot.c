@@ -1,4 +1,4 @@
-/* PIVOT (sum(x) FOR k IN ('a', 'b')): a column for each value of k, a row for each value of what is not named. */
+/* PIVOT (sum(x) FOR k IN ('a', 'b')): a column for each value of k, a row for each group of the remaining columns. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* What a query will take, roughly: for the queue, until the statement has run once, and for classifiers. */
+/* A rough cost estimate, for classifiers and for the admission of a statement's first run. */
 #include <math.h>
 
 #include "engine/parser/ast/ast.h"

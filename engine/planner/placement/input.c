@@ -1,4 +1,4 @@
-/* What a task is told of the pieces that it reads: rpc.h's INPUT of a scan. */
+/* Describes the rowsets and objects that a task reads: rpc.h's INPUT of a scan. */
 #include "engine/planner/placement/place.h"
 #include "engine/common/rowset/list.h"
 #include "lib/data/json.h"

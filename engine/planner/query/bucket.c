@@ -1,5 +1,4 @@
-/* Which tablets a query need not read: rows lie by the hash of their distribution columns, so a key that the filters name is in
- * one of them. */
+/* Tablet pruning: a filter that fixes the distribution columns selects a tablet by their hash. */
 #include <ctype.h>
 #include <string.h>
 

@@ -201,7 +201,8 @@ static struct test test_of(const struct plan_scan *s, const json_t *e)
 	return t;
 }
 
-static enum meta_rows judge(const struct test *t, const struct meta_partitions *p, size_t partition)
+static enum meta_rows evaluate(const struct test *t, const struct meta_partitions *p,
+                               size_t partition)
 {
 	enum meta_rows rows = t->any ? META_NO_ROW : META_ALL_ROWS;
 	for (size_t i = 0; i < t->parts.n; i++) {
@@ -217,17 +218,17 @@ static const json_t *operands(const json_t *condition)
 }
 
 /* positions NULL: the first n. */
-static enum meta_rows *judge_some(const struct plan_scan *s, const json_t *condition,
-                                  const uint32_t *positions, size_t n)
+static enum meta_rows *evaluate_some(const struct plan_scan *s, const json_t *condition,
+                                     const uint32_t *positions, size_t n)
 {
 	enum meta_rows *rows = xcalloc(n + 1, sizeof(*rows));
 	bool any = strcmp(ast_type(condition), "CONJUNCTION_OR") == 0;
 	struct test t = test_of(s, condition);
 	for (size_t i = 0; i < n; i++)
-		rows[i] = judge(&t, s->table->partitions, positions ? positions[i] : i);
+		rows[i] = evaluate(&t, s->table->partitions, positions ? positions[i] : i);
 	vec_free(&t.parts);
 	DATA_EACH(child, operands(condition)) {
-		autofree enum meta_rows *one = judge_some(s, child, positions, n);
+		autofree enum meta_rows *one = evaluate_some(s, child, positions, n);
 		for (size_t i = 0; i < n; i++)
 			if (!child_at || (any ? one[i] > rows[i] : one[i] < rows[i]))
 				rows[i] = one[i];
@@ -237,7 +238,7 @@ static enum meta_rows *judge_some(const struct plan_scan *s, const json_t *condi
 
 enum meta_rows *plan_judge_partitions(const struct plan_scan *s, const json_t *condition)
 {
-	return judge_some(s, condition, NULL, s->table->partitions->n);
+	return evaluate_some(s, condition, NULL, s->table->partitions->n);
 }
 
 /* Binary searches in the order of one partition column leave the candidates that have to be judged. */
@@ -316,7 +317,7 @@ static void keep_matching(struct plan_scan *s, const json_t *condition, const ui
                           size_t n)
 {
 	const struct meta_partitions *p = s->table->partitions;
-	autofree enum meta_rows *rows = judge_some(s, condition, candidates, n);
+	autofree enum meta_rows *rows = evaluate_some(s, condition, candidates, n);
 	int64_t *ids = xcalloc(n + 1, sizeof(*ids));
 	size_t kept = 0;
 	for (size_t i = 0; i < n; i++) {
@@ -363,7 +364,7 @@ bool plan_holds_for(const struct plan_scan *s, const json_t *condition, int64_t 
 		return false;
 	struct test t = test_of(s, condition);
 	size_t at = meta_partition_at(p, partition);
-	bool holds = at < p->n && judge(&t, p, at) == META_ALL_ROWS;
+	bool holds = at < p->n && evaluate(&t, p, at) == META_ALL_ROWS;
 	vec_free(&t.parts);
 	return holds;
 }

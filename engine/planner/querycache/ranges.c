@@ -1,4 +1,4 @@
-/* A table as pieces whose rows never change and do not depend on each other. */
+/* Splits a table into immutable, independent scan ranges. */
 #include "engine/catalog/state/origin.h"
 #include "engine/planner/querycache/split.h"
 #include "lib/base/vec.h"

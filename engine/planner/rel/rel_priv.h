@@ -1,4 +1,4 @@
-/* What the files that read a plan share.
+/* Internals of the reader of DuckDB's plans.
  *
  * Thread: one, while a plan is read. Every function gives 0, or REL_UNKNOWN with the reason in the reader. */
 #ifndef ROOST_ENGINE_REL_REL_PRIV_H

@@ -36,7 +36,7 @@ static json_t *with_tail(struct plan_query *q, const struct rewrite_view *v,
 }
 
 /* Scans are numbered without gaps. */
-static void scan_anew(struct plan_query *q)
+static void rescan(struct plan_query *q)
 {
 	_cleanup_(plan_query_freep) struct plan_query *old = plan_query_new();
 	_cleanup_json_ json_t *read = rewrite_relations(q->node), *names = json_object();
@@ -67,5 +67,5 @@ void rewrite_apply(struct plan_query *q, struct rewrite_view *v, const struct re
 	take_table(q, TAKE_PTR(v->stored));
 	while (v->def->n_tables)
 		take_table(q, v->def->tables[--v->def->n_tables]);
-	scan_anew(q);
+	rescan(q);
 }

@@ -1,4 +1,4 @@
-/* What the files of this room share. Thread: one owner. */
+/* Internals of materialized view rewriting. Thread: one owner. */
 #ifndef ROOST_ENGINE_REWRITE_BLOCK_H
 #define ROOST_ENGINE_REWRITE_BLOCK_H
 

@@ -128,7 +128,7 @@ static void deal_pieces(struct rewrite_view *v, const struct plan_cached_range *
 }
 
 /* Takes its rows out of unclaimed. */
-static void judge(const struct rewrite_view *v, struct rewrite_unit *u, json_t *unclaimed)
+static void evaluate(const struct rewrite_view *v, struct rewrite_unit *u, json_t *unclaimed)
 {
 	autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", u->key);
 	_cleanup_json_ json_t *mark = NULL;
@@ -178,7 +178,7 @@ void rewrite_compare(struct rewrite_view *v)
 	DATA_EACH(name, names)
 		json_object_set_new(unclaimed, json_string_value(name), json_true());
 	for (size_t i = 0; i < v->units.n; i++)
-		judge(v, &v->units.v[i], unclaimed);
+		evaluate(v, &v->units.v[i], unclaimed);
 	if (json_object_size(unclaimed))
 		v->units.v[0].state = REWRITE_STALE;
 	json_object_update(v->units.v[0].rows, unclaimed);
@@ -219,7 +219,7 @@ void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only)
 	plan_keep_named(v->stored, right);
 }
 
-static json_t *bookmark_with(json_t *properties, const char *file, const char **ret_name)
+static json_t *refresh_state_with(json_t *properties, const char *file, const char **ret_name)
 {
 	const char *name;
 	json_t *text;
@@ -238,7 +238,7 @@ static json_t *bookmark_with(json_t *properties, const char *file, const char **
 json_t *rewrite_unit_files(json_t *properties, const char *file)
 {
 	const char *name = NULL;
-	_cleanup_json_ json_t *mark = bookmark_with(properties, file, &name);
+	_cleanup_json_ json_t *mark = refresh_state_with(properties, file, &name);
 	json_t *files = json_pack("{s:b}", file, true);
 	DATA_EACH(row, json_object_get(mark, "rows"))
 		json_object_set_new(files, json_string_value(row), json_true());
@@ -248,7 +248,7 @@ json_t *rewrite_unit_files(json_t *properties, const char *file)
 json_t *rewrite_files_replaced(json_t *properties, const json_t *gone, json_t *made)
 {
 	const char *name = NULL;
-	_cleanup_json_ json_t *mark = bookmark_with(properties, data_text(gone, "0"), &name);
+	_cleanup_json_ json_t *mark = refresh_state_with(properties, data_text(gone, "0"), &name);
 	if (!mark)
 		return NULL;
 	json_t *rows = json_copy(made);

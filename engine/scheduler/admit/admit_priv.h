@@ -1,4 +1,4 @@
-/* What struct admit is made of: for the files of engine/scheduler/admit only. All of it under its lock. */
+/* Internals of struct admit, for this module only. Its lock guards all fields. */
 #ifndef ROOST_ENGINE_ADMIT_ADMIT_PRIV_H
 #define ROOST_ENGINE_ADMIT_ADMIT_PRIV_H
 

@@ -1,4 +1,4 @@
-/* Who fits where: slots, memory and the limits of groups, in the order of fair.c. */
+/* Admits queries within the limits of slots, memory and resource groups, in the order of fair.c. */
 #include "engine/scheduler/admit/admit_priv.h"
 
 enum { SLOTS_A_LANE = 4, MILLION = 1000000 };
@@ -26,7 +26,7 @@ static bool has_memory(const struct admit_ticket *t, const struct slots *n)
 	       n->reserved + admit_bytes(t, n->memory) <= part_of(n->memory, t->terms.node_ppm);
 }
 
-static bool group_has_room(const struct admit_ticket *t, const struct slots *n)
+static bool group_has_capacity(const struct admit_ticket *t, const struct slots *n)
 {
 	int64_t most = part_of(n->memory, t->terms.group_ppm), bytes = admit_bytes(t, n->memory),
 		queries = 0;
@@ -50,16 +50,16 @@ static bool has_slot(const struct admit_ticket *t, const struct slots *n)
 
 static bool has_slot_for_group(const struct admit_ticket *t, const struct slots *n)
 {
-	return has_slot(t, n) && group_has_room(t, n);
+	return has_slot(t, n) && group_has_capacity(t, n);
 }
 
 /* One slot says that queries are to run one at a time. */
-static bool has_room_beside(const struct admit_ticket *t, const struct slots *n)
+static bool has_capacity_beside(const struct admit_ticket *t, const struct slots *n)
 {
 	if (t->terms.unqueued)
 		return true;
 	if (t->terms.cores)
-		return group_has_room(t, n);
+		return group_has_capacity(t, n);
 	return n->slots > 1 && n->in_lane * SLOTS_A_LANE < n->slots;
 }
 
@@ -171,7 +171,7 @@ static bool may_run_beside(const struct admit *a, const struct admit_ticket *t)
 {
 	bool small = t->terms.work_ms > 0 && t->terms.work_ms < ADMIT_SMALL_MS;
 	return (t->terms.unqueued || ((small || t->terms.cores) && !admit_limit_reached(a, t))) &&
-	       fits(a, t, has_room_beside);
+	       fits(a, t, has_capacity_beside);
 }
 
 /* What it waits for is not for those behind it, so that narrow queries do not starve a wide one: its backends, and every
@@ -214,5 +214,5 @@ void admit_dispatch(struct admit *a)
 		a->queues.v[i]->full = false;
 	while ((t = admit_fair_next(a, may_run_beside)) != NULL)
 		grant(a, t, t->terms.unqueued || t->terms.cores ? BESIDE : BY_LANE,
-		      has_room_beside);
+		      has_capacity_beside);
 }

@@ -1,5 +1,5 @@
-/* Whose turn it is: self-clocked fair queueing between groups, again between the users of a group, and of one user's queries
- * the one that is due first. What is shared out is processor time: the estimate when a query begins, the rest when it ends. */
+/* Self-clocked fair queueing between groups and between a group's users; a user's queries run by due time. CPU time is charged as
+ * an estimate when a query starts, and corrected when it ends. */
 #include <math.h>
 
 #include "engine/scheduler/admit/admit_priv.h"

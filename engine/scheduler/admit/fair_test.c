@@ -1,4 +1,4 @@
-/* Order, shares and room, without threads or time: tickets are put into the queue and taken out by hand. */
+/* Tests order, shares and capacity on the queue itself, without threads or a clock. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
-/* What statements cost when they ran before, by a hash of their text without its values.
+/* The cost of earlier runs of a statement, by the hash of its text without literals.
  *
- * Thread: safe. Limits: ADMIT_HISTORY_MAX statements; one takes the place of another whose hash falls on it. */
+ * Thread: safe. Limits: ADMIT_HISTORY_MAX statements; a collision replaces the older entry. */
 #ifndef ROOST_ENGINE_ADMIT_HISTORY_H
 #define ROOST_ENGINE_ADMIT_HISTORY_H
 

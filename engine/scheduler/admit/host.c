@@ -1,4 +1,4 @@
-/* The leader's side of a queue that several front ends share: their queries stand in it beside its own. */
+/* The leader's side of the queue that all FEs share. */
 #include <errno.h>
 
 #include "engine/scheduler/admit/admit_priv.h"

@@ -1,7 +1,7 @@
-/* A few at a time, first come first served: for planning, which a thousand sessions would otherwise all have half done.
+/* A FIFO concurrency limit for planning.
  *
- * Who stays longer than ADMIT_GATE_MS counts no more, so one that waits for a bucket holds up nobody.
- * Thread: safe; admit_gate_enter() blocks its caller. */
+ * A holder stops counting after ADMIT_GATE_MS, so a wait for object storage blocks no other session.
+ * Thread: safe; admit_gate_enter() blocks. */
 #ifndef ROOST_ENGINE_SCHEDULER_ADMIT_LIMITER_H
 #define ROOST_ENGINE_SCHEDULER_ADMIT_LIMITER_H
 

@@ -1,4 +1,4 @@
-/* What others may know of the queue: the scaler, SHOW RUNNING QUERIES, metrics. */
+/* Reports the queue to the scaler, SHOW RUNNING QUERIES and metrics. */
 #include "engine/scheduler/admit/admit_priv.h"
 
 #include "lib/data/json.h"

@@ -1,7 +1,7 @@
-/* The side of an FE that follows: what waits and runs here is told to the leader, which admits.
+/* A follower's side of the shared queue: it reports its waiting and running queries to the leader, which admits them.
  *
- * One thread tells, in order, what has changed; the other waits at the leader for what is admitted. Whenever one of them fails, all is
- * told anew under another session, so nothing depends on an answer that was lost. */
+ * One thread sends changes in order; another polls for admissions. After a failure of either, the full state is sent under a new
+ * session, so a lost response does no harm. */
 #include "engine/scheduler/admit/admit_priv.h"
 
 #include <errno.h>
@@ -42,7 +42,7 @@ static const struct {
 	      TERM(cores),       TERM(group_ppm), TERM(node_ppm), TERM(group_running),
 	      TERM(all_running), TERM(unqueued),  TERM(cn_demand) };
 
-static json_t *encode_terms(const struct admit_terms *from)
+static json_t *encode_limits(const struct admit_terms *from)
 {
 	json_t *j = json_object();
 	for (size_t i = 0; i < ARRAY_LEN(terms); i++) {
@@ -79,7 +79,7 @@ static json_t *encode_ticket(const struct admit_ticket *t)
 		"be", encode_ids(t->be, (size_t)t->want[BE]), "want_cn", t->want[CN], "cn",
 		encode_ids(t->cn, t->n_cn));
 	(void)json_object_update(j, all);
-	json_object_set_new(j, "terms", encode_terms(&t->terms));
+	json_object_set_new(j, "terms", encode_limits(&t->terms));
 	return j;
 }
 
@@ -219,7 +219,7 @@ static void wait_for(struct admit *a, pthread_cond_t *cond, int64_t ms)
 	(void)pthread_cond_timedwait(cond, &a->lock, &until);
 }
 
-static void *tell_main(void *arg)
+static void *report_main(void *arg)
 {
 	struct admit *a = arg;
 	pthread_mutex_lock(&a->lock);
@@ -336,7 +336,7 @@ void admit_share_init(struct admit *a)
 
 int admit_share_start(struct admit *a, const struct admit_share_config *config, struct err *err)
 {
-	static void *(*const mains[])(void *) = { tell_main, listen_main };
+	static void *(*const mains[])(void *) = { report_main, listen_main };
 	int rc = 0;
 	a->share = *config;
 	char id[16];

@@ -1,4 +1,4 @@
-/* One queue for several front ends, whose questions go from one struct admit to the other directly. */
+/* Tests the queue that FEs share, with direct calls between instances of struct admit. */
 #include <errno.h>
 #include <pthread.h>
 #include <setjmp.h>

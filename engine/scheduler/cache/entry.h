@@ -1,6 +1,6 @@
 /* An entry of the query cache as bytes, and the rows of several as one input.
  *
- * Layout, in this machine's order: u32 crc32c of the rest, u32 pieces, u32 length of the columns, u64 each piece, the columns
+ * Layout, in this machine's order: u32 crc32c of the rest, u32 ranges, u32 length of the columns, u64 each range, the columns
  * (rpc.h's, as JSON), the rows (exchange/format.h). It has no version: only the build that wrote an entry reads it.
  * Thread: plain values. */
 #ifndef ROOST_ENGINE_CACHE_ENTRY_H

@@ -1,4 +1,4 @@
-/* Outputs of tasks that are entries of the query cache go there, once the query has its result. */
+/* Stores task outputs in the query cache once the query has its result. */
 #include "engine/scheduler/coord/coord_priv.h"
 #include "lib/data/json.h"
 

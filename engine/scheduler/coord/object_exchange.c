@@ -1,4 +1,4 @@
-/* Exchange through the bucket, as the coordinator sees it: which outputs go there, who reads ahead, and what is left to delete. */
+/* The coordinator's side of exchange through object storage: choice of outputs, read-ahead and cleanup. */
 #include "engine/scheduler/coord/coord_priv.h"
 #include "lib/data/json.h"
 

@@ -1,4 +1,4 @@
-/* What each stage of a query took, from its tasks' answers, and how far it is. */
+/* Collects each stage's resource use and progress from its tasks' responses. */
 #include "engine/scheduler/coord/coord_priv.h"
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"

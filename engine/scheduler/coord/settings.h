@@ -1,5 +1,4 @@
-/* How a query's tasks hand over their rows, what it aims at, and what things cost (docs/exchange.md). Plain values; all zero is
- * direct and fast. */
+/* A query's exchange settings, goal and prices (docs/exchange.md). Plain values; all zero means direct and fast. */
 #ifndef ROOST_ENGINE_SCHEDULER_COORD_SETTINGS_H
 #define ROOST_ENGINE_SCHEDULER_COORD_SETTINGS_H
 

@@ -1,7 +1,7 @@
-/* The objects that tasks exchange: their keys, and a thread that deletes them.
+/* The keys of exchange objects, and the thread that deletes them.
  *
- * PREFIX/_exchange/QUERY-END-STAGE-TASK-ATTEMPT-COPY. END is when the query's time is over at the latest, in seconds since 1970, so
- * that any FE can tell what one that died has left: each `every_ms` it deletes what ended more than `every_ms` ago.
+ * PREFIX/_exchange/QUERY-END-STAGE-TASK-ATTEMPT-COPY. END is the query's deadline in seconds since 1970, so any FE can clean up
+ * after a failed one: every `every_ms` it deletes objects that expired more than `every_ms` ago.
  * Thread: safe. */
 #ifndef ROOST_ENGINE_COORD_SWEEP_H
 #define ROOST_ENGINE_COORD_SWEEP_H

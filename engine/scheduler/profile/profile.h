@@ -1,11 +1,11 @@
-/* Profiles of queries: of those that run, and of the last that ended.
+/* Profiles of running and recent queries.
  *
- * Thread: safe. A query's struct profile_run lies in its session's frame and is that thread's, but for what is read under the
- * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_KEPT_MAX of them; the oldest go first.
+ * Thread: safe. A query's struct profile_run is on its session's stack and belongs to that thread, except for fields read under the
+ * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_KEPT_MAX of them; the oldest are evicted.
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
  * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
  * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored}…], cost: {gets, puts, hedged, bytes_read,
- * bytes_written, node_seconds, money: {requests, bytes, nodes, total}}}. What is not known is left out. */
+ * bytes_written, node_seconds, money: {requests, bytes, nodes, total}}}. Unknown fields are omitted. */
 #ifndef ROOST_ENGINE_PROFILE_PROFILE_H
 #define ROOST_ENGINE_PROFILE_PROFILE_H
 

@@ -1,5 +1,5 @@
-/* Front ends in SQL: ALTER SYSTEM ADD|DROP FOLLOWER|OBSERVER, SHOW FRONTENDS. Columns, their order and the words in them are
- * StarRocks': scripts look for LEADER, and read the host from the second column. */
+/* ALTER SYSTEM ADD|DROP FOLLOWER|OBSERVER and SHOW FRONTENDS. Columns, their order and their values match StarRocks: scripts
+ * search for LEADER, and read the host from the second column. */
 #include "engine/catalog/state/frontends.h"
 #include "engine/sql/session/run.h"
 #include "lib/base/clock.h"

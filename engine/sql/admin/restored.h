@@ -1,4 +1,4 @@
-/* What a restore reads, and how it adapts the catalog of a cluster snapshot. Thread: the session's. */
+/* The input of a restore, and its changes to the catalog of a cluster snapshot. Thread: the session's. */
 #ifndef ROOST_ENGINE_SQL_ADMIN_RESTORED_H
 #define ROOST_ENGINE_SQL_ADMIN_RESTORED_H
 

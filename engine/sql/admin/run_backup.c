@@ -40,7 +40,7 @@ static json_t *now(void)
 }
 
 /* is: stolen. */
-static int tell(struct job *j, enum meta_command command, json_t *is, struct err *err)
+static int report(struct job *j, enum meta_command command, json_t *is, struct err *err)
 {
 	json_object_set_new(is, "Progress",
 	                    json_sprintf("%zu files", atomic_load(&j->copier.copied)));
@@ -58,8 +58,8 @@ static bool should_stop(void *arg)
 	int64_t ms = clock_real_ms();
 	j->stopped |= ms > j->until || (j->sink->cancelled && j->sink->cancelled(j->sink));
 	if (!j->stopped && j->until - ms < LEASE_MS * 3 / 4 &&
-	    tell(j, META_REDEFINE, json_pack("{s:I}", "until", (json_int_t)ms + LEASE_MS), &err) ==
-	            0)
+	    report(j, META_REDEFINE, json_pack("{s:I}", "until", (json_int_t)ms + LEASE_MS),
+	           &err) == 0)
 		j->until = ms + LEASE_MS;
 	bool stopped = j->stopped;
 	pthread_mutex_unlock(&j->lock);
@@ -121,12 +121,12 @@ static int begin(struct job *j, const char *state, struct err *err)
 	int rc = last ? meta_submit(j->work.meta, META_REDEFINE, json_incref(last), NULL, err) : 0;
 	j->until = clock_real_ms() + LEASE_MS;
 	return rc < 0 ? rc
-	              : tell(j, META_DEFINE,
-	                     json_pack("{s:I, s:s, s:s, s:s, s:s, s:s, s:o}", "until",
-	                               (json_int_t)j->until, "SnapshotName", j->st->name, "Label",
-	                               j->st->name, "DbName", j->db, "State", state, "Status",
-	                               "[OK]", "CreateTime", now()),
-	                     err);
+	              : report(j, META_DEFINE,
+	                       json_pack("{s:I, s:s, s:s, s:s, s:s, s:s, s:o}", "until",
+	                                 (json_int_t)j->until, "SnapshotName", j->st->name, "Label",
+	                                 j->st->name, "DbName", j->db, "State", state, "Status",
+	                                 "[OK]", "CreateTime", now()),
+	                       err);
 }
 
 static int finish(struct job *j, const json_t *tables, int rc, struct err *err)
@@ -136,14 +136,14 @@ static int finish(struct job *j, const json_t *tables, int rc, struct err *err)
 	DATA_EACH(t, tables)
 		(void)buf_addf(&names, "%s[%s.%s]", t_at ? ", " : "", j->db,
 		               data_text(t, "def.name"));
-	(void)tell(j, META_REDEFINE,
-	           json_pack("{s:i, s:s, s:o, s:o, s:o}", "until", 0, "State",
-	                     rc < 0 ? "CANCELLED" : "FINISHED", "Status",
-	                     data_json_string(rc < 0 ? err->msg : "[OK]", "?"), "FinishedTime",
-	                     now(),
-	                     j->st->kind == SQL_STATEMENT_BACKUP ? "BackupObjs" : "RestoreObjs",
-	                     data_json_string(buf_cstr(&names), "?")),
-	           &ignored);
+	(void)report(j, META_REDEFINE,
+	             json_pack("{s:i, s:s, s:o, s:o, s:o}", "until", 0, "State",
+	                       rc < 0 ? "CANCELLED" : "FINISHED", "Status",
+	                       data_json_string(rc < 0 ? err->msg : "[OK]", "?"), "FinishedTime",
+	                       now(),
+	                       j->st->kind == SQL_STATEMENT_BACKUP ? "BackupObjs" : "RestoreObjs",
+	                       data_json_string(buf_cstr(&names), "?")),
+	             &ignored);
 	return rc;
 }
 

@@ -35,7 +35,7 @@ static bool names_jwt(const struct sql_rights *r)
 }
 
 /* Who may grant in general may do all of this; others pass on what they got WITH GRANT OPTION, and change their own password. */
-static int check_rights(struct sql_session *s, const struct sql_rights *r, struct err *err)
+static int check_privileges(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	const struct meta_who who = { s->user, s->roles };
 	bool own = r->names.n == 1 && strcmp(r->names.v[0], s->user) == 0;
@@ -179,7 +179,7 @@ static int create_roles(struct sql_session *s, const struct sql_rights *r, struc
 }
 
 /* A table without a database is in the session's. */
-static int place_rights(struct sql_session *s, const struct sql_rights *r, struct err *err)
+static int place_privileges(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	size_t i;
 	json_t *right;
@@ -281,9 +281,9 @@ int sql_run_rights(struct sql_session *s, const struct sql_statement *st, struct
 		[SQL_EXECUTE_AS] = execute_as,
 	};
 	const struct sql_rights *r = st->rights;
-	int rc = place_rights(s, r, err);
+	int rc = place_privileges(s, r, err);
 	if (rc == 0)
-		rc = check_rights(s, r, err);
+		rc = check_privileges(s, r, err);
 	if (rc == 0)
 		rc = check_logins(s, r, err);
 	if (rc == 0)

@@ -1,4 +1,4 @@
-/* What an FE writes to the catalog when it starts as leader, before it accepts clients, or becomes leader. Thread: any. */
+/* An FE's catalog writes when it starts as leader, before it accepts clients, or becomes leader. Thread: any. */
 #ifndef ROOST_ENGINE_SQL_STARTUP_H
 #define ROOST_ENGINE_SQL_STARTUP_H
 

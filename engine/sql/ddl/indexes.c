@@ -1,4 +1,4 @@
-/* Indexes as people name them; what they do: engine/catalog/state/indexed.c. */
+/* Named indexes. engine/catalog/state/indexed.c defines their effect. */
 #include "engine/sql/ddl/indexes.h"
 
 #include "engine/sql/session/show.h"

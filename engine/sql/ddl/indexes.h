@@ -1,4 +1,4 @@
-/* What people see of indexes; sql_show_indexes() is declared in show.h.
+/* Indexes in SHOW statements; sql_show_indexes() is declared in show.h.
  *
  * Thread: the caller holds the catalog's read lock. */
 #ifndef ROOST_ENGINE_SQL_INDEXES_H

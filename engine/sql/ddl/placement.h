@@ -1,9 +1,8 @@
-/* On which backends a new table's buckets lie; sql/'s own.
+/* Places a new table's buckets on BEs.
  *
- * Tables with as many buckets lie alike, as far as backends did not change between them; those with the same
- * `colocate_with` always do, so that joins by their distribution columns move no rows. A table with fewer buckets than
- * there are backends goes to the least loaded.
- * Thread: any. Errors: SQL_ERR(1064) for a table that does not fit its group, in StarRocks' words. */
+ * Tables with the same bucket count are colocated unless the BEs changed in between. Those with the same `colocate_with` always
+ * are, so joins on their distribution columns need no shuffle. A table with fewer buckets than BEs uses the least loaded ones.
+ * Thread: any. Errors: SQL_ERR(1064), with StarRocks' message, for a table that does not fit its group. */
 #ifndef ROOST_ENGINE_SQL_PLACEMENT_H
 #define ROOST_ENGINE_SQL_PLACEMENT_H
 

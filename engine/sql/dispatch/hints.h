@@ -1,4 +1,4 @@
-/* Hints: what a statement says of variables for itself alone.
+/* Hints that set variables for one statement.
  *
  *     SELECT slash*+ SET_VAR(query_timeout = 10, sql_mode = 'PIPES_AS_CONCAT') SET_USER_VARIABLE(@a = (SELECT max(x) FROM t)) *slash @a
  *

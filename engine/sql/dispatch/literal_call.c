@@ -1,4 +1,4 @@
-/* The functions that drivers call in their first statements, over texts that are known: a login must not wait for a node. */
+/* Evaluates the functions of drivers' first statements on the FE, so that a login needs no worker. */
 #include <string.h>
 
 #include "engine/parser/dialect/lex.h"

@@ -1,6 +1,6 @@
-/* CONCAT, FIND_IN_SET, IF, LOCATE, LOWER and REPLACE over values that are known.
+/* CONCAT, FIND_IN_SET, IF, LOCATE, LOWER and REPLACE on constants.
  *
- * Thread: pure. Texts beyond ASCII are left to the planner. */
+ * Thread: pure. Non-ASCII strings are left to the planner. */
 #ifndef ROOST_ENGINE_SQL_LITERAL_CALL_H
 #define ROOST_ENGINE_SQL_LITERAL_CALL_H
 

@@ -44,7 +44,7 @@ static enum sql_type type_of(const char *duck)
 	return SQL_TYPE_VARCHAR;
 }
 
-static int tell(const json_t *columns, struct sql_sink *to, struct err *err)
+static int report(const json_t *columns, struct sql_sink *to, struct err *err)
 {
 	size_t n = json_array_size(columns);
 	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
@@ -77,7 +77,7 @@ static int describe(struct sql_session *s, const struct sql_statement *st, struc
 	_cleanup_json_ json_t *columns = NULL;
 	struct sql_query_context cx = sql_session_context(s);
 	rc = sql_query_describe(&cx, st->query, NULL, NULL, &columns, NULL, err);
-	return rc < 0 ? rc : tell(columns, t->to, err);
+	return rc < 0 ? rc : report(columns, t->to, err);
 }
 
 void sql_session_columns(struct sql_session *s, struct str sql, struct sql_sink *to)

@@ -1,4 +1,4 @@
-/* What the dispatcher does for a session's transaction around each statement. Thread: the session's. */
+/* Transaction handling before and after each statement. Thread: the session's. */
 #ifndef ROOST_ENGINE_SQL_DML_TRANSACTIONS_H
 #define ROOST_ENGINE_SQL_DML_TRANSACTIONS_H
 

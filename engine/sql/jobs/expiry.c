@@ -146,7 +146,7 @@ static int read_clock(struct sql_server *server, const json_t *table, time_t now
 	return 0;
 }
 
-static size_t room_in_bin(struct meta *m)
+static size_t bin_capacity(struct meta *m)
 {
 	size_t room = META_DEFINITIONS_MAX;
 	meta_rdlock(m);
@@ -165,7 +165,7 @@ static int drop(struct sql_server *server, const json_t *table, json_t *names, b
 	if (!json_array_size(names))
 		return 0;
 	size_t room = !bin                                              ? SIZE_MAX
-	              : meta_level_reached(server->meta, META_LEVEL_12) ? room_in_bin(server->meta)
+	              : meta_level_reached(server->meta, META_LEVEL_12) ? bin_capacity(server->meta)
 	                                                                : 0;
 	_cleanup_json_ json_t *oldest = json_array();
 	for (size_t i = json_array_size(names); i-- > 0 && json_array_size(oldest) < room;)

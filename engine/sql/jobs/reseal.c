@@ -104,7 +104,7 @@ static void note_query(const struct changes *c, const char *name, const char *qu
 		note(c->texts, name, query, buf_cstr(now));
 }
 
-static void note_kept(void *arg, const struct meta_table *t)
+static void note_retained(void *arg, const struct meta_table *t)
 {
 	const struct changes *c = arg;
 	for (size_t i = 0; !t->view && i < t->n_columns; i++)
@@ -134,7 +134,7 @@ static int reseal(struct meta *m, struct err *err)
 		note_changes(texts, "is", json_object_get(d, "is"), sealed);
 	}
 	struct changes changes = { texts, kept };
-	meta_secret_each_table(m, note_kept, &changes);
+	meta_secret_each_table(m, note_retained, &changes);
 	meta_secret_each_table(m, note_table, &changes);
 	if (json_object_size(texts) &&
 	    meta_submit(m, META_RESEAL, json_pack("{s:O}", "texts", texts), NULL, err) < 0)

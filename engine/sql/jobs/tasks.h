@@ -1,4 +1,4 @@
-/* SUBMIT TASK, and databases that end by themselves (docs/tasks.md). Both are definitions of the catalog, which the leader works off.
+/* SUBMIT TASK and temporary databases (docs/tasks.md). Both are stored in the catalog and processed by the leader.
  *
  * TASK: {user, made, roles?, db, variables, user_variables, steps:[statement…], state, done, rows, created, expires, ended?, error?,
  *   code?, query_id?, unsafe? (a step has begun that cannot be repeated), schedule?:{start, every, zone}, slot? (of its last run), waits? (for its first run),

@@ -1,6 +1,6 @@
 /* External catalogs in statements (engine/catalog/lake).
  *
- * Thread: the session's. Errors name the table: 1049 and 1146 what is not there or not to be seen, 1235 what is not built, else 1064. */
+ * Thread: the session's. Errors name the table: 1049 and 1146 if it is missing or hidden, 1235 if unsupported, else 1064. */
 #ifndef ROOST_ENGINE_SQL_LAKE_H
 #define ROOST_ENGINE_SQL_LAKE_H
 

@@ -1,4 +1,4 @@
-/* What the filters of a query say about an external table's rows. DuckDB works out constants, so any expression prunes. */
+/* Derives pruning conditions for an external table from a query's filters. DuckDB folds constants, so any expression prunes. */
 #include "engine/common/exec/exec.h"
 #include "engine/common/formats/field.h"
 #include "engine/parser/ast/ast.h"

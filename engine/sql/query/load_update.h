@@ -1,5 +1,5 @@
-/* A Stream Load whose rows have not all columns (partial_update), or count only where they are newer (merge_condition): what it
- * wrote is joined with the table, and the whole rows take the place of the table's.
+/* Stream Loads with partial_update or merge_condition: the loaded rows are joined with the table, and the complete rows are
+ * upserted.
  *
  * Thread: any; takes as long as an INSERT. */
 #ifndef ROOST_ENGINE_SQL_LOAD_UPDATE_H

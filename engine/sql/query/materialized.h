@@ -1,6 +1,6 @@
-/* Materialized views: tables that hold what their query gives (docs/materialized-views.md).
+/* Materialized views (docs/materialized-views.md).
  *
- * In the catalog one is a table whose properties (mv_priv.h) tell its query, what it reads and when it is refreshed.
+ * In the catalog one is a table whose properties (mv_priv.h) hold its query, base tables and refresh schedule.
  * Thread: the refresher has one of its own; the others are the session's. */
 #ifndef ROOST_ENGINE_SQL_MATERIALIZED_H
 #define ROOST_ENGINE_SQL_MATERIALIZED_H

@@ -1,4 +1,4 @@
-/* What the files of materialized views share. Thread: any. */
+/* Internals of materialized views. Thread: any. */
 #ifndef ROOST_ENGINE_SQL_MV_PRIV_H
 #define ROOST_ENGINE_SQL_MV_PRIV_H
 

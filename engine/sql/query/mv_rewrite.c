@@ -118,7 +118,7 @@ static void choice_clear(struct choice *c)
 	rewrite_match_clear(&c->m);
 }
 
-static const char *judge(const struct sql_query *q, struct choice *c)
+static const char *evaluate(const struct sql_query *q, struct choice *c)
 {
 	const json_t *p = c->v.properties;
 	struct str how = str_of(ast_str(p, "query_rewrite_consistency"));
@@ -146,7 +146,7 @@ static const char *judge(const struct sql_query *q, struct choice *c)
 	               : NULL;
 }
 
-static void tell_not(struct buf *b, const struct choice *c, const char *why)
+static void report_rejection(struct buf *b, const struct choice *c, const char *why)
 {
 	if (c->v.stored)
 		(void)buf_addf(b, "; not from %s: %s", c->v.stored->name, why);
@@ -166,7 +166,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		const char *why = sql_mv_open(q->cx->server, data_get_int(one, "id", 0), 0, false,
 		                              &c.v, &err) < 0
 		                          ? "its query fails"
-		                          : judge(q, &c);
+		                          : evaluate(q, &c);
 		if (c.v.stored)
 			vec_push(&q->views.versions,
 			         ((struct coord_version){ c.v.stored->id, c.v.stored->version }));
@@ -175,7 +175,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 			best = c;
 			c = worse;
 		}
-		tell_not(others, &c, why ? why : "another is no larger");
+		report_rejection(others, &c, why ? why : "another is no larger");
 	}
 	if (!best.v.stored)
 		return false;

@@ -1,4 +1,4 @@
-/* A query that the query cache serves (planner/querycache/cached.c): equal misses compute once, and what was computed is kept. */
+/* Runs a query through the query cache (planner/querycache/cached.c). Equal concurrent misses are computed once. */
 #include "engine/scheduler/admit/admit.h"
 #include "engine/sql/query/query_priv.h"
 

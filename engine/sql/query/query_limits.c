@@ -1,4 +1,4 @@
-/* On what terms a query runs: its resource group, the limits of that and of its session, and what it is expected to cost. */
+/* A query's resource group, its group and session limits, and its estimated cost. */
 #include <math.h>
 #include <string.h>
 

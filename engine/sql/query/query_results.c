@@ -1,4 +1,4 @@
-/* Queries whose result is kept: the use and the making of what results.h keeps. */
+/* Reads and fills the result cache (results.h). */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
-/* Variables where a value may stand: @name, @@name inside a query, and expressions on the right side of SET.
+/* User and system variables in queries, and expressions on the right side of SET.
  *
- * Thread: the session's. A user's variable is kept as the literal that means it ('text', 5, 1.5, NULL). */
+ * Thread: the session's. A user variable is stored as a literal ('text', 5, 1.5, NULL). */
 #ifndef ROOST_ENGINE_SQL_VARIABLES_H
 #define ROOST_ENGINE_SQL_VARIABLES_H
 

@@ -18,7 +18,7 @@ static bool is_root(const struct sql_session *s)
 }
 
 /* "SELECT, INSERT" */
-static void add_rights(struct buf *out, uint64_t any_of)
+static void add_privileges(struct buf *out, uint64_t any_of)
 {
 	for (unsigned i = 0; i < META_RIGHT_COUNT; i++)
 		if (any_of & 1ULL << i)
@@ -63,7 +63,7 @@ static int refuse(struct sql_session *s, enum meta_on on, const char *db, const 
 				 idle = BUF_INIT(512);
 	autofree char *catalog = str_dup(meta_catalog_name(db));
 	const char *what = name ? name : on == META_ON_CATALOG ? catalog : db;
-	add_rights(&rights, any_of);
+	add_privileges(&rights, any_of);
 	meta_rdlock(m);
 	add_roles(s, true, &active);
 	add_roles(s, false, &idle);

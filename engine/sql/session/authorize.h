@@ -1,4 +1,4 @@
-/* Whether a session's user may do what a statement says. Refusals have StarRocks' words and number, 5203.
+/* Privilege checks for statements. A denial has StarRocks' message and error 5203.
  *
  * Thread: the session's; sql_sees_…() under the catalog's read lock. */
 #ifndef ROOST_ENGINE_SQL_SESSION_AUTHORIZE_H

@@ -1,5 +1,5 @@
-/* What a client that asked for it is told of its session after a statement (session_track_schema,
- * session_track_system_variables): drivers keep the database and autocommit in mind by it. */
+/* Session state tracking (session_track_schema, session_track_system_variables), by which drivers follow the current database and
+ * autocommit. */
 #include "engine/sql/session/session.h"
 
 #include "engine/sql/session/vars.h"

@@ -1,6 +1,5 @@
-/* Stream Loads with enable_merge_commit: small ones that come within merge_commit_interval_ms and ask for the same are one
- * transaction, so that its rowsets and its commit are shared. All of them are answered when their rows are visible; when one has
- * rows that the headers do not allow, none is loaded.
+/* Stream Loads with enable_merge_commit. Small loads with equal options within merge_commit_interval_ms share one transaction and
+ * its rowsets. All return when their rows are visible; if one has rows that its headers do not allow, none is loaded.
  *
  * Thread: the server's for heads and bodies; one of the pool's for each transaction, from its begin to its answers. */
 #ifndef ROOST_ENGINE_NODE_LOAD_MERGED_H

@@ -1,6 +1,6 @@
-/* /api/transaction/{begin,load,prepare,commit,rollback}: StarRocks' loads in several bodies, which its connectors for Flink,
- * Kafka and Spark use. Bodies are kept as files; prepare reads and writes their rows, so that a commit is one message to the
- * front end. The FE stores that message, and any worker resumes a prepared transaction from there. */
+/* /api/transaction/{begin,load,prepare,commit,rollback}: StarRocks' transaction interface, which its Flink, Kafka and Spark
+ * connectors use. Bodies are stored as files. Prepare writes their rows, so a commit is one message to the FE. The FE stores that
+ * message, so any worker can resume a prepared transaction. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -89,7 +89,7 @@ void node_txns_free(struct node_txns *t)
 }
 
 /* == answers ================================================================================================= */
-static void say(struct http_req *req, int http_status, const char *status, const char *message)
+static void report(struct http_req *req, int http_status, const char *status, const char *message)
 {
 	json_t *j = json_pack("{s:s}", "Status", status);
 	(void)json_object_set_new(j, "Message", node_json_text(message));
@@ -149,7 +149,7 @@ static struct txn *take(struct node *n, struct http_req *req, enum op op)
 	if (!t && op != LOAD)
 		return new_txn(n, req, op);
 	if (why)
-		say(req, 200, status, why);
+		report(req, 200, status, why);
 	return why ? NULL : t;
 }
 
@@ -194,7 +194,7 @@ static struct txn *new_txn(struct node *n, struct http_req *req, enum op op)
 	else
 		(void)node_load_spec(header, req, &l->spec, &err);
 	if (err.code) {
-		say(req, err.code == -EACCES ? 401 : 200, "FAILED", err.msg);
+		report(req, err.code == -EACCES ? 401 : 200, "FAILED", err.msg);
 		txn_free(t);
 		return NULL;
 	}
@@ -320,8 +320,8 @@ static void finish(struct call *c, struct txn *t)
 	/* An abort can be lost in a failover. The transaction then has no rows, but must accept a rollback. */
 	if (rc == 0 && resumed && !t->message && !(l->txn && c->op == ROLLBACK)) {
 		drop(c->node, t);
-		say(c->req, 200, "TXN_NOT_EXISTS",
-		    "no transaction of this db and label is open here");
+		report(c->req, 200, "TXN_NOT_EXISTS",
+		       "no transaction of this db and label is open here");
 		return;
 	}
 	if (rc == 0)
@@ -395,7 +395,7 @@ static void on_head(void *arg, struct http_req *req, void **state)
 	int64_t seconds = 0;
 	if (timeout &&
 	    (str_to_i64(str_of(timeout), &seconds) < 0 || seconds < 1 || seconds > INT32_MAX)) {
-		say(req, 200, "FAILED", "prepared_timeout must be a positive number of seconds");
+		report(req, 200, "FAILED", "prepared_timeout must be a positive number of seconds");
 		return;
 	}
 	struct txn *t = op == BEGIN ? new_txn(n, req, BEGIN) : take(n, req, (enum op)op);
@@ -411,7 +411,7 @@ static void on_head(void *arg, struct http_req *req, void **state)
 	if (op == LOAD && open_body(c, &err) < 0) {
 		give(n, TAKE_PTR(c->txn));
 		call_free(c);
-		say(req, 200, "FAILED", err.msg);
+		report(req, 200, "FAILED", err.msg);
 		return;
 	}
 	*state = c;
@@ -431,7 +431,7 @@ static int on_piece(void *arg, struct http_req *req, void *state, const char *da
 		              "raise that limit");
 	else if (fd_write_all(c->fd, data, len, &err) == 0)
 		return 0;
-	say(req, 200, "FAILED", err.msg);
+	report(req, 200, "FAILED", err.msg);
 	return -1;
 }
 

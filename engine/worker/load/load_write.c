@@ -255,7 +255,7 @@ static int take_bodies(struct node_load *l)
 	return rc;
 }
 
-static int judge(struct node_load *l)
+static int evaluate(struct node_load *l)
 {
 	int64_t all = l->filtered + l->loaded;
 	double ratio = all ? (double)l->filtered / (double)all : 0;
@@ -287,7 +287,7 @@ int node_load_write(struct node_load *l, json_t **ret_message)
 	if (rc == 0)
 		rc = flush(l, true);
 	if (rc == 0)
-		rc = judge(l);
+		rc = evaluate(l);
 	if (rc == 0)
 		rc = check_exact(l);
 	if (rc < 0)

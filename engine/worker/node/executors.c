@@ -39,8 +39,8 @@ static void wait_for(struct node_executors *x, pthread_cond_t *cond, int64_t ms)
 
 /* ---- they come and go ---- */
 
-static void set_terms(const struct node_executors *x, struct group *g,
-                      const struct node_terms *terms)
+static void set_limits(const struct node_executors *x, struct group *g,
+                       const struct node_terms *terms)
 {
 	g->terms = *terms;
 	if (!terms->weight)
@@ -53,7 +53,7 @@ static struct group *group_of(struct node_executors *x, const struct node_terms 
 		if (strcmp(x->groups.v[i]->terms.group, terms->group) == 0)
 			return x->groups.v[i];
 	struct group *g = xcalloc(1, sizeof(*g));
-	set_terms(x, g, terms);
+	set_limits(x, g, terms);
 	g->rate_ms = clock_mono_ms();
 	vec_push(&x->groups, g);
 	return g;
@@ -120,7 +120,7 @@ static bool end_idle(struct node_executors *x, int64_t ms)
 	return oldest != 0;
 }
 
-static void *steer(void *arg)
+static void *control(void *arg)
 {
 	struct node_executors *x = arg;
 	pthread_mutex_lock(&x->lock);
@@ -152,7 +152,7 @@ int node_executors_open(const struct exec_config *config, int cores, struct node
 	int rc = node_terms_decode(NULL, &terms, err);
 	if (rc == 0)
 		rc = add(x, &terms, &first, err);
-	if (rc == 0 && pthread_create(&x->thread, NULL, steer, x) != 0)
+	if (rc == 0 && pthread_create(&x->thread, NULL, control, x) != 0)
 		rc = err_set(err, -EAGAIN, "cannot start a thread");
 	x->started = rc == 0;
 	if (rc < 0)
@@ -258,7 +258,7 @@ static int begin(struct node_executors *x, struct call *c, struct err *err)
 	struct executor *e = c->executor;
 	if (!e)
 		return rc;
-	set_terms(x, e->group, &c->terms);
+	set_limits(x, e->group, &c->terms);
 	e->mem_limit = c->terms.mem_limit;
 	e->running++;
 	e->group->running++;

@@ -1,12 +1,12 @@
-/* A worker's executors: a process for each resource group that has work, and how they share its memory and processors.
+/* A worker's executors: a process for each resource group that has work, and how they share its memory and CPUs.
  *
- * DuckDB has one limit of memory and one pool of threads for all its statements, so what is to have limits of its own is a
+ * DuckDB has one limit of memory and one pool of threads for all its statements, so each set of limits needs a
  * process of its own. default_wg's is always there; the others end after NODE_EXECUTOR_IDLE_MS without work, or when their memory
  * is needed. A task with a limit of its own has an executor to itself.
  *
  * So has a task that is retried after a crash or for lack of memory ("alone"): it is isolated, with a fair share of the memory, and
  * no other task waits for it. If that share is too small, its last attempt waits for the tasks then running, and gets most of the memory.
- * Thread: safe; one thread of its own steers them while there are several. */
+ * Thread: safe; one thread of its own controls them while there are several. */
 #ifndef ROOST_ENGINE_NODE_EXECUTORS_H
 #define ROOST_ENGINE_NODE_EXECUTORS_H
 

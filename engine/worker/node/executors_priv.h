@@ -1,4 +1,4 @@
-/* What executors.c and executors_share.c have in common; all of it under the lock. */
+/* Shared by executors.c and executors_share.c. The lock guards all fields. */
 #ifndef ROOST_ENGINE_NODE_EXECUTORS_PRIV_H
 #define ROOST_ENGINE_NODE_EXECUTORS_PRIV_H
 

@@ -1,7 +1,7 @@
-/* How executors share a worker's memory and processors.
+/* Divides a worker's memory and CPUs among its executors.
  *
- * Weights are kept by stopping, for some milliseconds, the processes of groups that are ahead, and only while the others have work
- * for every processor. A pod may make no control groups, and a priority once lowered cannot be raised again. */
+ * Weights are enforced by pausing groups that are ahead for some milliseconds, and only while the others can use every CPU. A pod
+ * cannot create cgroups, or raise a priority that it has lowered. */
 #include <math.h>
 
 #include "engine/worker/node/executors_priv.h"

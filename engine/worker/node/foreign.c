@@ -1,5 +1,5 @@
-/* Rowsets that this node holds no replica of: taken once from a peer that does, then kept in the cache. A rowset never
- * changes, so a copy is as good as its replica; it is none, though: no one else is served from it. */
+/* Fetches and caches rowsets of which this node has no replica. Rowsets are immutable, so the cached copy stays valid; it is not
+ * served to other nodes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

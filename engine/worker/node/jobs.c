@@ -1,4 +1,4 @@
-/* Questions of the FE that take a while: each is answered by a job of its own, with a folder for the executor. */
+/* Long-running requests from the FE. Each runs as a job with a directory for the executor. */
 #include "engine/worker/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"

@@ -1,4 +1,4 @@
-/* Files of external tables, through the cache. What a Parquet file calls the columns is known from its footer alone. */
+/* Reads files of external tables through the cache. A Parquet file's column names come from its footer. */
 #include <errno.h>
 #include <fcntl.h>
 

@@ -1,4 +1,4 @@
-/* Outputs that tasks hand over through the bucket: written as they are, read as a header and a run of partitions. */
+/* Exchange through object storage: outputs are written unchanged, and read as a header and a range of partitions. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Whether the volumes take writes. A thread probes them, so that a disk that hangs blocks nobody who asks. */
+/* Checks that the volumes are writable. A thread probes them, so a hanging disk blocks no caller. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>

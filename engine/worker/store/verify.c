@@ -1,4 +1,4 @@
-/* Rowsets against their sums. A damaged one stays until a whole one takes its place: most of it can still be read. */
+/* Verifies the checksums of rowsets. A damaged rowset stays until it is replaced, because most of it is still readable. */
 #include <fcntl.h>
 #include <unistd.h>
 

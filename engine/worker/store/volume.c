@@ -22,7 +22,7 @@ void store_seal(struct store *s, int level)
 		level_lock_seal(&s->volumes[i].lock, level);
 }
 
-static int make_folders(struct store_volume *v, struct err *err)
+static int create_directories(struct store_volume *v, struct err *err)
 {
 	static const char *const names[] = { "data", "tmp", "quarantine" };
 	autofree char *tmp = xasprintf("%s/tmp", v->root);
@@ -47,7 +47,7 @@ int store_volume_add(struct store *s, struct str root, struct err *err)
 	if (rc == 0)
 		rc = lock_root(v, err);
 	if (rc == 0)
-		rc = make_folders(v, err);
+		rc = create_directories(v, err);
 	if (rc == 0 && fstat(v->lock.fd, &st) == 0)
 		v->device = st.st_dev;
 	if (rc == 0)

@@ -1,6 +1,6 @@
-/* Inside the room: what restarts pods, in which order, and what a set cannot change.
+/* Internal: pod restarts, their order, and the immutable fields of a StatefulSet.
  *
- * Thread: one step is one thread's. */
+ * Thread: one for each reconciliation. */
 #ifndef ROOST_OPERATOR_PLAN_CHANGE_CHANGE_PRIV_H
 #define ROOST_OPERATOR_PLAN_CHANGE_CHANGE_PRIV_H
 

@@ -1,7 +1,7 @@
-/* A new version of this program may make another pod template of the same CR. That alone restarts nobody: the set keeps its template
- * until something that its pods are made of is changed, and then gets the new one with that change.
+/* A new operator version may render a different pod template from the same CR. That alone restarts no pod: the StatefulSet keeps
+ * its template until one of the template's inputs changes.
  *
- * Each set carries two digests: of what its template was made of, and of the template. The first must stay the same for ever. */
+ * Each StatefulSet carries a digest of the inputs and one of the template. The first must be stable across versions. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* A new version that makes other pod templates restarts nobody by itself. */
+/* An operator upgrade that renders different pod templates restarts no pod. */
 #include "operator/plan/testworld.h"
 
 #define MADE "metadata.annotations.roost\\.io/made"

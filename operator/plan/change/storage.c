@@ -1,6 +1,5 @@
-/* The storageVolumes that a StatefulSet can have. The claims of one that exists are fixed, but for their size where the storage
- * grows. So a set is rendered from what it can have: what cannot be done stays as it is and is named in the words of the CR, and
- * the rest of the same edit goes on. */
+/* The volume claim templates of an existing StatefulSet are immutable, except for expansion. Impossible changes to storageVolumes
+ * are omitted and reported by their CR field, and the rest of the edit is applied. */
 #include <string.h>
 
 #include "lib/data/json.h"

@@ -1,6 +1,6 @@
-/* Inside the room: switches that a person turns, machines, KEDA, and what stands beside the nodes.
+/* Internal: operational settings, Nodes, KEDA and auxiliary objects.
  *
- * Thread: one step is one thread's. */
+ * Thread: one for each reconciliation. */
 #ifndef ROOST_OPERATOR_PLAN_EVERYDAY_EVERYDAY_PRIV_H
 #define ROOST_OPERATOR_PLAN_EVERYDAY_EVERYDAY_PRIV_H
 

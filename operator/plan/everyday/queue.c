@@ -1,5 +1,4 @@
-/* StarRocks' query queue, which the scaler follows: it is off by default, and then nobody ever waits in it. A cluster whose nodes
- * follow it gets it switched on, unless the CR says no. */
+/* Enables StarRocks' query queue, which is off by default, in clusters that scale by it, unless the CR opts out. */
 #include <string.h>
 
 #include "lib/data/json.h"

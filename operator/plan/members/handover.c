@@ -1,5 +1,5 @@
-/* Leadership of the FEs goes to another one before its leader is restarted: newer versions of StarRocks do that by statement, and no
- * catalog change has to wait for an election. Older ones refuse the statement, and are restarted as they are. */
+/* Transfers FE leadership before the leader restarts, so that no catalog change waits for an election. Older StarRocks versions
+ * reject the statement, and are restarted without it. */
 #include <string.h>
 
 #include "lib/data/json.h"

@@ -1,6 +1,6 @@
-/* Inside the room: who is a node of the database, and who may leave it.
+/* Internal: cluster membership, and when a node can be removed.
  *
- * Thread: one step is one thread's. */
+ * Thread: one for each reconciliation. */
 #ifndef ROOST_OPERATOR_PLAN_MEMBERS_MEMBERS_PRIV_H
 #define ROOST_OPERATOR_PLAN_MEMBERS_MEMBERS_PRIV_H
 
