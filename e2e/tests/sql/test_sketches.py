@@ -33,6 +33,9 @@ def engine():
         e.sql(f"CREATE TABLE d.old_partial {PARTIAL}")
         e.sql("CREATE TABLE d.old_visits (site INT, day INT, who BIGINT)")
         e.sql("CREATE MATERIALIZED VIEW d.old_view REFRESH MANUAL " + VIEW.format("d.old_visits"))
+        e.sql("CREATE TABLE d.old_generated (k INT, a ARRAY<INT>, g BOOLEAN AS any_match(x -> x > 1, a))")
+        e.sql("INSERT INTO d.old_generated VALUES (1, [2]), (2, [0]), (3, [NULL])")
+        assert e.sql("SELECT g FROM d.old_generated ORDER BY k") == ((1,), (0,), (None,))
         for columns in ("k INT, p PERCENTILE PERCENTILE_UNION", "k INT, b BITMAP, n BIGINT AS bitmap_count(b)"):
             with pytest.raises(pymysql.MySQLError, match="feature level 13"):
                 e.sql(f"CREATE TABLE d.early ({columns})")

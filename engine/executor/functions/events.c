@@ -202,6 +202,21 @@ static bool and_first(vectors v, idx_t at, vectors out)
 	return flags_finish(&f, out, at);
 }
 
+/* For any_match and all_match. NULL if an unknown element would decide it. */
+static bool any_is(vectors v, idx_t at, vectors out)
+{
+	const duckdb_list_entry list = DUCK_AT(duckdb_list_entry, v, at);
+	bool wanted = DUCK_AT(bool, &v[1], at), found = false, known = true;
+	for (idx_t i = list.offset; i < list.offset + list.length; i++) {
+		if (duck_is_valid(v->items, i))
+			found |= DUCK_AT(bool, v->items, i) == wanted;
+		else
+			known = false;
+	}
+	DUCK_AT(bool, out, at) = found;
+	return known || found;
+}
+
 duckdb_state duck_events_register(duckdb_connection con)
 {
 	enum {
@@ -212,6 +227,7 @@ duckdb_state duck_events_register(duckdb_connection con)
 	};
 	static const struct duck_function functions[] = {
 		{ "roost_funnel", funnel_of_text, BIGINT, { VARCHAR, BIGINT, BIGINT } },
+		{ "roost_any_is", any_is, BOOLEAN, { FLAGS, BOOLEAN } },
 		{ "roost_and_first", and_first, FLAGS, { FLAGS } },
 	};
 	static const struct duck_aggregate aggregates[] = {

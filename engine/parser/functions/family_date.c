@@ -160,9 +160,10 @@ const struct plan_definition plan_family_date[] = {
 	{ .signature = "last_day(ANY_DATE, VARCHAR?) -> DATE",
 	  .about = "The last day of the month, quarter or year.",
 	  .example = "last_day('2024-02-05') => 2024-02-29",
-	  .sql = { "(t) -> last_day(t)", "(t, unit) -> CAST(date_trunc(unit, CAST(t AS TIMESTAMP)) "
-	                                 "+ to_months(if(lower(unit) = 'year', 12, if(lower(unit) "
-	                                 "= 'quarter', 3, 1))) - `to_days`(1) AS DATE)" } },
+	  .sql = { "(t) -> last_day(t)",
+	           "(t, unit) -> CAST(date_trunc(roost_period(unit), CAST(t AS TIMESTAMP)) "
+	           "+ to_months(if(lower(unit) = 'year', 12, if(lower(unit) "
+	           "= 'quarter', 3, 1))) - `to_days`(1) AS DATE)" } },
 	{ .signature = "next_day(ANY_DATE, VARCHAR) -> DATE",
 	  .about = "The next date with that weekday.",
 	  .example = "next_day('2024-03-05', 'Mon') => 2024-03-11",

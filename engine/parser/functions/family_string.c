@@ -211,9 +211,10 @@ const struct plan_definition plan_family_string[] = {
 	  .example = "split('a.b', '.') => [\"a\",\"b\"]",
 	  .duck = "string_split" },
 	{ .signature = "split_part(VARCHAR, VARCHAR, BIGINT) -> VARCHAR",
-	  .about = "The nth part, from the end if negative, or NULL.",
+	  .about = "The nth part, from the end if negative, or an empty string.",
 	  .example = "split_part('a:b:c', ':', -1) => c",
-	  .sql = { "(s, delimiter, n) -> roost_split_part(s, delimiter, n)" } },
+	  .sql = { "(s, delimiter, n) -> coalesce(roost_split_part(s, delimiter, n), '')" },
+	  .strict = true },
 	{ .signature = "strcmp(VARCHAR, VARCHAR) -> BIGINT",
 	  .about = "Compares bytes: -1, 0 or 1.",
 	  .example = "strcmp('a', 'b') => -1",
@@ -251,9 +252,10 @@ const struct plan_definition plan_family_string[] = {
 	  .example = "regexp('a12', '[0-9]+') => 1",
 	  .sql = { "(s, pattern) -> regexp_matches(s, pattern, 's')" } },
 	{ .signature = "regexp_count(VARCHAR, VARCHAR) -> BIGINT",
-	  .about = "The number of matches.",
+	  .about = "The number of matches; NULL for an empty pattern.",
 	  .example = "regexp_count('a12b3', '[0-9]+') => 2",
-	  .sql = { "(s, pattern) -> len(regexp_extract_all(s, pattern, 0))" } },
+	  .sql = { "(s, pattern) -> len(regexp_extract_all(s, nullif(CAST(pattern AS VARCHAR), "
+	           "''), 0))" } },
 	{ .signature = "regexp_extract(VARCHAR, VARCHAR, INT?) -> VARCHAR",
 	  .about = "A group of the first match, or an empty string.",
 	  .example = "regexp_extract('a12b3', '([0-9]+)b', 1) => 12",
@@ -261,13 +263,16 @@ const struct plan_definition plan_family_string[] = {
 	{ .signature = "regexp_extract_all(VARCHAR, VARCHAR, INT) -> ARRAY<VARCHAR>",
 	  .about = "A group of each match.",
 	  .example = "regexp_extract_all('a12b3', '[0-9]+', 0) => [\"12\",\"3\"]",
-	  .duck = "regexp_extract_all" },
+	  .sql = { "(s, pattern, n) -> all_matches(s, CAST(pattern AS VARCHAR), CAST(n AS "
+	           "INTEGER))" },
+	  .strict = true },
 	{ .signature = "regexp_position(VARCHAR, VARCHAR, INT = 1, INT = 1) -> BIGINT",
 	  .about = "The position of the nth match from a start on, or -1.",
 	  .example = "regexp_position('é12b3c4', '[0-9]+', 3, 2) => 5",
-	  .sql = { "(s, pattern, start, n) -> coalesce(CASE WHEN 0 < start AND 0 < n THEN "
-	           "nullif(roost_locate_nth(chr(1114111), regexp_replace(substring(s, start), "
-	           "pattern, concat(chr(1114111), '\\\\0'), 'gs'), n), 0) + (start - n) END, -1)" },
+	  .sql = { "(s, pattern, start, n) -> coalesce(CASE WHEN 0 < start AND start <= length(s) "
+	           "AND 0 < n THEN nullif(roost_locate_nth(chr(1114111), "
+	           "regexp_replace(substring(s, start), pattern, concat(chr(1114111), '\\\\0'), "
+	           "'g'), n), 0) + (start - n) END, -1)" },
 	  .strict = true },
 	{ .signature = "regexp_replace(VARCHAR, VARCHAR, VARCHAR, VARCHAR?) -> VARCHAR",
 	  .about = "Replaces each match, unless options without g are given.",
@@ -277,9 +282,9 @@ const struct plan_definition plan_family_string[] = {
 	{ .signature = "regexp_split(VARCHAR, VARCHAR, INT?) -> ARRAY<VARCHAR>",
 	  .about = "Splits at matches, into at most so many parts.",
 	  .example = "regexp_split('a1b2c', '[0-9]', 2) => [\"a\",\"b2c\"]",
-	  .sql = { "(s, pattern) -> regexp_split_to_array(s, pattern)",
-	           "(s, pattern, n) -> limit_parts(s, pattern, regexp_split_to_array(s, pattern), "
-	           "n)" },
+	  .sql = { "(s, pattern) -> regexp_split_to_array(s, pattern, 's')",
+	           "(s, pattern, n) -> limit_parts(s, pattern, regexp_split_to_array(s, pattern, "
+	           "'s'), n)" },
 	  .strict = true },
 	{ .signature = "position(VARCHAR, VARCHAR) -> BIGINT",
 	  .about = "The same as `instr`, also written `position(part IN string)`.",

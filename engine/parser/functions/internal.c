@@ -39,6 +39,8 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "regexp_replace(VARCHAR...) -> VARCHAR" },
 	{ .signature = "sinh(DOUBLE) -> DOUBLE" },
 	{ .signature = "sleep_ms(BIGINT) -> ANY", .flags = PLAN_FN_VOLATILE },
+	{ .signature = "regexp_extract_all(VARCHAR, VARCHAR, INT, VARCHAR?) -> ARRAY<VARCHAR>" },
+	{ .signature = "regexp_split_to_array(VARCHAR, VARCHAR, VARCHAR?) -> ARRAY<VARCHAR>" },
 	{ .signature = "split_part(VARCHAR, VARCHAR, BIGINT) -> VARCHAR" },
 	{ .signature = "timezone(VARCHAR, ANY) -> DATETIME" },
 	{ .signature = "to_timestamp(DOUBLE) -> DATETIME" },
@@ -46,6 +48,7 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "upper(VARCHAR) -> VARCHAR" },
 
 	/* In executor/functions */
+	{ .signature = "roost_any_is(ANY, BOOLEAN) -> BOOLEAN" },
 	{ .signature = "roost_aes_decrypt(VARBINARY, VARCHAR) -> VARCHAR" },
 	{ .signature = "roost_aes_encrypt(VARCHAR, VARCHAR) -> VARBINARY" },
 	{ .signature = "roost_at_least(BIGINT, BIGINT) -> BIGINT" },
@@ -130,10 +133,14 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "slices(ARRAY, BIGINT) -> ARRAY",
 	  .sql = { "(a, n) -> list_transform(generate_series(1, len(a) - n + 1), i -> "
 	           "list_slice(a, i, i + n - 1))" } },
-	/* NULL if an unknown element would decide it. */
-	{ .signature = "any_is(ARRAY<BOOLEAN>, BOOLEAN) -> BOOLEAN",
-	  .sql = { "(a, truth) -> if(list_contains(a, truth), TRUE, CASE WHEN NOT has_null(a) THEN "
-	           "FALSE END)" } },
+	/* DuckDB rejects a missing group. Here the pattern's own groups never match, and the appended ones always do. */
+	{ .signature = "has_group(VARCHAR, INT) -> BOOLEAN",
+	  .sql = { "(pattern, n) -> regexp_extract_all('x', '(?:' || pattern || '){0}' || "
+	           "repeat('(', n) || 'x' || repeat(')', n), n)[1] IS NULL" } },
+	{ .signature = "all_matches(VARCHAR, VARCHAR, INT) -> ARRAY<VARCHAR>",
+	  .sql = { "(s, pattern, n) -> list_transform(regexp_extract_all(s, pattern, if(n = 0 OR "
+	           "has_group(pattern, if(n BETWEEN 1 AND length(pattern), n, 0)), n, -1), 's'), m "
+	           "-> coalesce(m, ''))" } },
 	/* NULL comes first. DuckDB's list_grade_up() is not stable. */
 	{ .signature = "sorted_positions(ARRAY) -> ARRAY<BIGINT>",
 	  .sql = { "(a) -> list_transform(list_sort(list_transform(a, (x, i) -> row(x IS NOT NULL, "
@@ -174,6 +181,7 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "limit_parts(VARCHAR, VARCHAR, ARRAY<VARCHAR>, INT) -> ARRAY<VARCHAR>",
 	  .sql = { "(s, pattern, parts, n) -> if(0 < n AND n < len(parts), "
 	           "list_append(list_slice(parts, 1, n - 1), substring(s, 1 + "
-	           "length_of_first(parts, regexp_extract_all(s, pattern, 0), n - 1))), parts)" } },
+	           "length_of_first(parts, regexp_extract_all(s, pattern, 0, 's'), n - 1))), "
+	           "parts)" } },
 	{ 0 },
 };

@@ -6,6 +6,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/parser/functions/unsupported.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/sqlerr.h"
@@ -317,8 +318,10 @@ static int wrong_argument_count(struct allow *a, const struct plan_function *f, 
 static int unknown_function(struct allow *a, const char *name)
 {
 	const struct plan_function *f = plan_function(name);
-	const char *like = plan_function_like(name);
-	autofree char *hint = like ? xasprintf(" Did you mean %s?", like) : xstrdup("");
+	const char *like = plan_function_like(name), *reason = plan_function_unsupported(name);
+	autofree char *hint = reason ? xasprintf(" %s", reason)
+	                      : like ? xasprintf(" Did you mean %s?", like)
+	                             : xstrdup("");
 	return err_set(a->err, SQL_ERR(1064),
 	               "Getting analyzing error. Detail message: No matching function: %s.%s", name,
 	               f && f->flags & PLAN_FN_WINDOW

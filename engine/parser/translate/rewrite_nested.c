@@ -199,9 +199,9 @@ static json_t *one_array(const json_t *call, size_t from, size_t n, json_t **fun
 
 static json_t *matches(const struct plan_function *f, json_t *truths)
 {
-	return sql_macro(strcmp(f->name, "any_match") == 0   ? "(a) -> any_is(a, TRUE)"
-	                 : strcmp(f->name, "all_match") == 0 ? "(a) -> NOT any_is(a, FALSE)"
-	                                                     : "(a) -> NOT any_is(a, TRUE)",
+	return sql_macro(strcmp(f->name, "any_match") == 0   ? "(a) -> roost_any_is(a, TRUE)"
+	                 : strcmp(f->name, "all_match") == 0 ? "(a) -> NOT roost_any_is(a, FALSE)"
+	                                                     : "(a) -> NOT roost_any_is(a, TRUE)",
 	                 json_pack("[o]", ast_new_cast(truths, "BOOLEAN[]")));
 }
 

@@ -55,6 +55,59 @@ static void divide(const struct typed_call *c, struct types_type result)
 	check_division(c->t, c->e);
 }
 
+static int stop_at_unbounded(void *limit, json_t *node, struct err *err)
+{
+	int64_t n = 0, max = *(const int64_t *)limit;
+	(void)err;
+	return -(ast_is(node, "COLUMN_REF") || (ast_int(node, &n) && (n > max || n < -max)));
+}
+
+/* An amount beyond the range of dates gives NULL, where DuckDB would fail. */
+static void limit_interval(const json_t *interval)
+{
+	enum { YEARS = 10001 };
+	static const struct {
+		const char *name;
+		int64_t per_year;
+	} units[] = { { "to_years", 1 },
+		      { "to_quarters", 4 },
+		      { "to_months", 12 },
+		      { "to_weeks", 53 },
+		      { "to_days", 366 },
+		      { "to_hours", 366L * 24 },
+		      { "to_minutes", 366L * 1440 },
+		      { "to_seconds", 366L * 86400 },
+		      { "to_milliseconds", 366L * 86400000 },
+		      { "to_microseconds", 366L * 86400000000 } };
+	json_t *amount = ast_argument(interval, 0);
+	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+		int64_t limit = YEARS * units[i].per_year;
+		if (data_is(interval, "function_name", units[i].name) &&
+		    ast_walk(amount, stop_at_unbounded, &limit, NULL) < 0)
+			plan_become(amount, sql_macro("(n, most) -> CASE WHEN n BETWEEN -most AND "
+			                              "most THEN n END",
+			                              json_pack("[o,o]", json_copy(amount),
+			                                        ast_new_int(limit))));
+	}
+}
+
+/* DuckDB computes a remainder as DOUBLE if the operands' common type would have more than 38 digits. */
+static void exact_remainder(const struct typed_call *c)
+{
+	enum { INTEGER_DIGITS = 19 };
+	int scale = c->types[c->types[1].scale > c->types[0].scale].scale;
+	char name[32];
+	types_print(types_decimal(TYPES_DECIMAL_MAX, scale), name, sizeof(name));
+	for (size_t i = 0; i < c->n; i++) {
+		const struct types_type t = c->types[i];
+		int digits = t.kind == TYPES_DECIMAL    ? t.precision - t.scale
+		             : t.kind == TYPES_LARGEINT ? TYPES_DECIMAL_MAX
+		                                        : INTEGER_DIGITS;
+		if (digits + scale > TYPES_DECIMAL_MAX)
+			plan_cast(c->args[i], name);
+	}
+}
+
 /* A time and an INTERVAL; other arithmetic of these is DuckDB's. */
 static struct types_type shift(const struct typed_call *c)
 {
@@ -66,6 +119,7 @@ static struct types_type shift(const struct typed_call *c)
 		plan_cast(c->args[time], "TIMESTAMP");
 	else if (!types_is_time(c->types[time]))
 		plan_convert(c->args[time], c->types[time], types_of(TYPES_DATETIME));
+	limit_interval(c->args[!time]);
 	/* NULL outside the years 0 to 9999 */
 	plan_become(c->e, ast_new_call1("roost_moment", ast_alias(json_copy(c->e), "")));
 	return types_of(TYPES_DATETIME);
@@ -99,6 +153,8 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 		plan_convert(c->args[0], c->types[0], left);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
 		plan_convert(c->args[1], c->types[1], right);
+	if (*op == '%' && result.kind == TYPES_DECIMAL)
+		exact_remainder(c);
 	if (exact)
 		divide(c, result);
 	else if (*op == '/' || *op == '%')

@@ -5,6 +5,7 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/planner/bind/typed.h"
+#include "lib/data/json.h"
 
 static bool accepts(struct types_type parameter, struct types_type argument)
 {
@@ -52,6 +53,23 @@ static int convert(const struct typed_call *c, const struct plan_defined *f, siz
 	return 0;
 }
 
+/* retention([a, b]) as a count for each condition, which a scan can compute. */
+static void count_conditions(json_t *call)
+{
+	const json_t *list = ast_argument(call, 0);
+	if (!ast_is(call, "FUNCTION") || json_is_object(json_object_get(call, "filter")) ||
+	    !data_is(list, "function_name", "list_pack"))
+		return;
+	json_t *flags = json_array();
+	for (size_t i = 0; i < ast_arg_count(list); i++)
+		json_array_append_new(flags,
+		                      sql_macro("(holds) -> count(CASE WHEN holds THEN 1 END) > 0",
+		                                json_pack("[o]", ast_arg(list, i))));
+	json_t *any = ast_new_compare("COMPARE_GREATERTHAN",
+	                              ast_new_function("count_star", json_array()), ast_new_int(0));
+	plan_become(call, ast_new_case(any, ast_new_function("list_pack", flags), ast_new_null()));
+}
+
 int bind_typed_defined(const struct typed_call *c, const struct plan_defined *f,
                        struct types_type *ret)
 {
@@ -59,6 +77,8 @@ int bind_typed_defined(const struct typed_call *c, const struct plan_defined *f,
 		if (convert(c, f, i) < 0)
 			return c->t->err->code;
 	sql_add_defaults(&f->function, c->e);
+	if (data_is(c->e, "function_name", "roost_or_each"))
+		count_conditions(c->e);
 	*ret = f->result.type;
 	return 0;
 }

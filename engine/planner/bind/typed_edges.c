@@ -35,7 +35,7 @@ static void append(const struct typed_call *c, json_t *argument)
 	                      json_pack("{s:s, s:o}", "name", "", "expression", argument));
 }
 
-/* The dot matches a line end, and a group that does not exist is empty. DuckDB needs a constant group. */
+/* The dot matches a line end, and a group that does not exist is empty. DuckDB needs a constant group up to 9. */
 static bool regexp_extract(const struct typed_call *c, struct types_type *ret)
 {
 	enum { GROUP_MAX = 9 };
@@ -49,14 +49,9 @@ static bool regexp_extract(const struct typed_call *c, struct types_type *ret)
 	if (ast_int(c->args[2], &group) && group >= 0 && group <= GROUP_MAX)
 		return become(c, "(s, pattern, n) -> regexp_extract(s, pattern, n, 's')",
 		              c->types[0], ret);
-	_cleanup_buf_ struct buf sql = BUF_INIT(1024);
-	(void)buf_adds(&sql, "(s, pattern, n) -> coalesce(");
-	for (int i = 0; i <= GROUP_MAX; i++)
-		(void)buf_addf(&sql,
-		               "CASE WHEN n = %d THEN regexp_extract(s, pattern, %d, 's') END, ", i,
-		               i);
-	(void)buf_adds(&sql, "'')");
-	plan_become(c->e, sql_macro_strict(buf_cstr(&sql), arguments(c)));
+	plan_become(c->e, sql_macro_strict("(s, pattern, n) -> coalesce(all_matches(s, pattern, "
+	                                   "TRY_CAST(n AS INTEGER))[1], '')",
+	                                   arguments(c)));
 	*ret = c->types[0];
 	return true;
 }
@@ -186,6 +181,42 @@ static bool distinct_in_order(const struct typed_call *c, struct types_type *ret
 	return true;
 }
 
+/* DuckDB builds a hash set for each row, which is slower than searching for a few constants. */
+static bool overlaps_constants(const struct typed_call *c, struct types_type *ret)
+{
+	enum { CONSTANTS_MAX = 8 };
+	size_t n =
+		data_is(c->args[1], "function_name", "list_pack") ? ast_arg_count(c->args[1]) : 0;
+	if (!n || n > CONSTANTS_MAX || !ast_is(c->args[0], "COLUMN_REF") || !c->types[0].nested)
+		return false;
+	_cleanup_json_ json_t *any = NULL;
+	for (size_t i = 0; i < n; i++) {
+		json_t *item = ast_argument(c->args[1], i);
+		if (!plan_constant(item, "STRING") && !plan_constant(item, "INTEGER"))
+			return false;
+		json_t *has = ast_new_call2("list_contains", json_deep_copy(c->args[0]),
+		                            json_incref(item));
+		any = any ? sql_macro("(a, b) -> a OR b", json_pack("[o,o]", any, has)) : has;
+	}
+	plan_become(c->e, TAKE_PTR(any));
+	*ret = types_of(TYPES_BOOLEAN);
+	return true;
+}
+
+/* The unit of last_day. A valid constant stays as it is, and with it the digest of a partition expression. */
+static bool period(const struct typed_call *c, struct types_type *ret)
+{
+	const struct str unit = str_of(plan_constant(c->args[0], "STRING"));
+	bool valid = str_caseeqs(unit, "month") || str_caseeqs(unit, "quarter") ||
+	             str_caseeqs(unit, "year");
+	convert(c, 0, TYPES_VARCHAR);
+	return become(c,
+	              valid ? "(unit) -> unit"
+	                    : "(unit) -> CASE WHEN lower(unit) NOT IN ('month', 'quarter', 'year') "
+	                      "THEN error('last_day takes month, quarter or year') ELSE unit END",
+	              c->types[0], ret);
+}
+
 static void adjust_argument(const struct typed_call *c, const char *name, size_t i)
 {
 	const struct types_type type = c->types[i];
@@ -235,6 +266,8 @@ bool bind_typed_edges(const struct typed_call *c, const char *name, struct types
 		bool (*rule)(const struct typed_call *c, struct types_type *ret);
 	} rules[] = {
 		{ "regexp_extract", regexp_extract },
+		{ "list_has_any", overlaps_constants },
+		{ "roost_period", period },
 		{ "string_split", split },
 		{ "roost_split_part", split_part },
 		{ "strlen md5 sha256", of_bytes },

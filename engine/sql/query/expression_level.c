@@ -40,7 +40,7 @@ static const char SINCE_13[] =
 
 _Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_14, "list the functions of 14");
 
-/* Functions of level 13 that existing SQL now calls, as macros that every earlier release runs. */
+/* Newer functions that existing SQL now calls, as macros that every earlier release runs. */
 static const struct fallback {
 	const char *name, *macro;
 	bool exact; /* otherwise it gives the earlier releases' result */
@@ -63,30 +63,11 @@ static const struct fallback {
 	  false },
 	{ "roost_map_text", "(x) -> x", false },
 	{ "roost_nested_json", "(x) -> x", false },
+	{ "roost_any_is",
+	  "(a, truth) -> if(list_contains(a, truth), TRUE, CASE WHEN NOT has_null(a) THEN FALSE "
+	  "END)",
+	  true },
 };
-
-static int lower_call(void *exact, json_t *node, struct err *err)
-{
-	for (const struct fallback *f = FALLBACKS; f < FALLBACKS + ARRAY_LEN(FALLBACKS); f++) {
-		if (strcmp(ast_str(node, "function_name"), f->name) != 0)
-			continue;
-		json_t *arguments = json_array();
-		for (size_t i = 0; i < ast_arg_count(node); i++)
-			json_array_append_new(arguments, ast_arg(node, i));
-		plan_become(node, sql_macro(f->macro, arguments));
-		*(bool *)exact &= f->exact;
-		return lower_call(exact, node, err);
-	}
-	return 0;
-}
-
-bool sql_expression_lower(json_t *tree, int level)
-{
-	bool exact = true;
-	if (level < META_LEVEL_13)
-		(void)ast_walk(tree, lower_call, &exact, NULL);
-	return exact;
-}
 
 static bool is_listed(const char *list, const char *name)
 {
@@ -94,6 +75,44 @@ static bool is_listed(const char *list, const char *name)
 		if (str_eqs(word, str_starts(str_of(name), DIVIDE) ? DIVIDE : name))
 			return true;
 	return false;
+}
+
+/* name: without its prefix. */
+static int level_of(const char *name)
+{
+	return is_listed(SINCE_11, name)   ? META_LEVEL_11
+	       : is_listed(SINCE_12, name) ? META_LEVEL_12
+	       : is_listed(SINCE_13, name) ? META_LEVEL_13
+	                                   : META_LEVEL_14;
+}
+
+struct lowering {
+	int level;
+	bool exact;
+};
+
+static int lower_call(void *arg, json_t *node, struct err *err)
+{
+	struct lowering *l = arg;
+	for (const struct fallback *f = FALLBACKS; f < FALLBACKS + ARRAY_LEN(FALLBACKS); f++) {
+		if (strcmp(ast_str(node, "function_name"), f->name) != 0 ||
+		    level_of(f->name + strlen(PREFIX)) <= l->level)
+			continue;
+		json_t *arguments = json_array();
+		for (size_t i = 0; i < ast_arg_count(node); i++)
+			json_array_append_new(arguments, ast_arg(node, i));
+		plan_become(node, sql_macro(f->macro, arguments));
+		l->exact &= f->exact;
+		return lower_call(l, node, err);
+	}
+	return 0;
+}
+
+bool sql_expression_lower(json_t *tree, int level)
+{
+	struct lowering l = { level, true };
+	(void)ast_walk(tree, lower_call, &l, NULL);
+	return l.exact;
 }
 
 /* Joda-Time letters that earlier releases reject. */
@@ -115,10 +134,7 @@ static int check_call(void *level, json_t *node, struct err *err)
 	if (!str_starts(str_of(name), PREFIX))
 		return 0;
 	name += strlen(PREFIX);
-	int needed = is_listed(SINCE_11, name)   ? META_LEVEL_11
-	             : is_listed(SINCE_12, name) ? META_LEVEL_12
-	             : is_listed(SINCE_13, name) ? META_LEVEL_13
-	                                         : META_LEVEL_14;
+	int needed = level_of(name);
 	if (has_new_pattern(node))
 		needed = META_LEVEL_13;
 	if (needed <= *(const int *)level)
