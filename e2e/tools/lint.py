@@ -54,7 +54,7 @@ NARROW = {
     "engine/common/formats": LIB[:2] + ["engine/common/types"],
     "engine/common/exchange": ["lib/base", "engine/common/types"],
     "engine/common/rowset": LIB[:2] + ["engine/common"],
-    "engine/common/segment": ["lib/base"],
+    "engine/common/segment": LIB[:2] + ["engine/common/types", "engine/common/exchange"],
     "engine/common/tally": LIB[:2] + ["engine/common/exchange"],
     "engine/common/s3": LIB[:3] + ["engine/common/conf"],
     "engine/common/jdbc": LIB[:2] + ["lib/mysql"],

@@ -63,6 +63,8 @@
  *    FORM: {name, types:[type…]}, called so there, cast through these types, or {fill:text or absent, types}, not there;
  *     or {sql, of:[FORM with as:name…], types}, made of others
  *    merge:{seen, keys, how?}? (engine/common/exec/request.h), of tables where a key counts once: pieces are in order, oldest first
+ *    select:[{name, type, path:PATH?}…]?   from level 14 on: what the statement sees in place of `columns`
+ *     PATH: {of:column, steps:[key or index…], unquoted (a JSON string), before, after (SQL around the column that computes it)}
  *    needles:{column, texts:[…]}?   of "tablets": only rows with one of these values there are needed; others may come
  *    hints:{joins:[{column, from:input, key, nulls (equal each other)?,
  *      replaces:"INNER"|"SEMI" (the join, if the filter is exact)?}…]?,

@@ -51,6 +51,9 @@ def test_engine_data(folder, catalog):
                 assert sketches == (200, pytest.approx(200, abs=4), pytest.approx(100.5, abs=1))
                 assert e.scalar("SELECT shop.gross(100)") == 119
                 assert e.sql("SHOW RECOVERY POINTS ON saved")
+            if int(folder.name) >= 14:
+                assert e.sql("SELECT get_json_int(j, 'n'), get_json_string(j, 'o.s'), get_json_int(j, 'rare7'), s.a[1], s.m['x'] "
+                             "FROM second.documents WHERE get_json_double(j, 'o.p') = 1.75") == ((7, "v1", 1, 7, "y"),)
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")

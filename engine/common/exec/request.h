@@ -22,7 +22,7 @@
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_…,"message"}, load?}
  *   INPUT is one of (columns: [{name,type}…], in the order and with the types that the fragment sees)
  *    {name, kind:"tablets", columns, files:[path…]}      segments (*.segment), or DuckDB files with a table t; none: no rows
- *      needles?, hints?  as rpc.h's
+ *      needles?, hints?, select?  as rpc.h's
  *    {name, kind:"objects", columns, files:[path or {path, native:true}…]}   Parquet; native: a segment, also of "tablets"
  *     of both, a file may be {path, form:"n"}: it has its columns as the input's forms.n says (rpc.h's FORM)
  *     merge:{seen:n, keys:[name…], how:{column:function}?, keep:bool?}: each key counts once. The fragment sees the first n columns; files are
@@ -46,7 +46,8 @@
  *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?}
  *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file
  *    {kind:"tablets", dir, prefix, columns:[{name,type,nullable}…], distribution:[column…], sort:[column…],
- *     index:[column…]?, buckets:n, legacy:bool? (DuckDB files)}   files dir/prefix<n>.segment; rows are matched to columns by position
+ *     index:[column…]?, buckets:n, legacy:bool? (DuckDB files), fields:bool? (segment/field.h)}
+ *     files dir/prefix<n>.segment; rows are matched to columns by position
  *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, routes} (rowset/routes.h): a rowset or object has rows of
  *      one, and says in "partition" which: an id, or the values of one that may not be there yet
  *    {kind:"objects", dir, prefix, columns, rows_per_object}   files dir/prefix<n>.parquet

@@ -173,13 +173,17 @@ bool literal_is_quoted(struct str value)
 
 static struct str minified(struct str value, struct buf *out)
 {
+	size_t copied = 0;
 	buf_reset(out);
 	for (size_t i = 0; i < value.len; i++) {
-		size_t from = i, close = value.p[i] == '"' ? closing_quote(value, i) : i;
+		size_t close = value.p[i] == '"' ? closing_quote(value, i) : i;
 		i = close < value.len ? close : i;
-		if (!is_space(value.p[from]))
-			(void)buf_add(out, value.p + from, i + 1 - from);
+		if (!is_space(value.p[i]))
+			continue;
+		(void)buf_add(out, value.p + copied, i - copied);
+		copied = i + 1;
 	}
+	(void)buf_add(out, value.p + copied, value.len - copied);
 	return buf_str(out);
 }
 

@@ -240,20 +240,39 @@ static void add_bloom(const struct segment_encoder *e, enum segment_kind kind,
 	(void)buf_addle(out, crc32c(0, bloom, words * sizeof(*bloom)), sizeof(*bloom));
 }
 
+/* Into e->raw. */
+static struct segment_page_info encode(struct segment_encoder *e, enum segment_kind kind,
+                                       struct segment_values *values)
+{
+	buf_reset(&e->raw);
+	e->collected = false;
+	struct segment_page_info info = { .nulls = add_validity(e, values->nulls) };
+	if (kind != SEGMENT_INT)
+		values->ints = kind == SEGMENT_WIDE ? narrow(e, *values) : NULL;
+	if (values->ints)
+		encode_ints(e, *values, &info);
+	else
+		encode_strings(e, kind, *values, &info);
+	return info;
+}
+
+struct segment_page *segment_page_of(enum segment_kind kind, struct segment_values values,
+                                     uint32_t rows)
+{
+	_cleanup_(segment_encoder_freep) struct segment_encoder *e = segment_encoder_new(rows);
+	struct segment_page_info info = encode(e, kind, &values);
+	info.raw_bytes = info.stored_bytes = (uint32_t)e->raw.len;
+	return buf_add(&e->raw, (char[SEGMENT_PADDING]){ 0 }, SEGMENT_PADDING) < 0
+	               ? NULL
+	               : segment_decode(&info, rows, e->raw.p);
+}
+
 int segment_encode(struct segment_encoder *e, const struct segment_column *column,
                    struct segment_values values, struct buf *out, struct segment_page_info *ret,
                    struct err *err)
 {
-	buf_reset(&e->raw);
-	e->collected = false;
-	*ret = (struct segment_page_info){ .offset = out->len,
-		                           .nulls = add_validity(e, values.nulls) };
-	if (column->kind != SEGMENT_INT)
-		values.ints = column->kind == SEGMENT_WIDE ? narrow(e, values) : NULL;
-	if (values.ints)
-		encode_ints(e, values, ret);
-	else
-		encode_strings(e, column->kind, values, ret);
+	*ret = encode(e, column->kind, &values);
+	ret->offset = out->len;
 	char *to = e->raw.overflow ? NULL : buf_reserve(out, e->raw.len);
 	if (!to)
 		return err_set(err, -EINVAL, "Cannot store column '%s': a page exceeds %d bytes",

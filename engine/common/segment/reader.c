@@ -34,7 +34,7 @@ static bool take_text(struct str *in, struct str *ret)
 	return true;
 }
 
-static bool parse_columns(struct segment *s, struct str in)
+static bool parse_columns(struct segment *s, struct str in, struct str *ret_rest)
 {
 	for (size_t i = 0; i < s->n_columns; i++) {
 		struct str name, type, values;
@@ -55,14 +55,16 @@ static bool parse_columns(struct segment *s, struct str in)
 		            segment_hash_bytes(
 				    (struct str){ name.p, (size_t)(type.p + type.len - name.p) });
 	}
-	return in.len == 0;
+	*ret_rest = in;
+	return true;
 }
 
 static bool page_is_valid(const struct segment_page_info *p, enum segment_kind kind, uint32_t rows,
                           uint64_t end)
 {
 	bool strings = p->encoding >= SEGMENT_PLAIN;
-	return p->encoding <= SEGMENT_DICTIONARY && p->codec <= SEGMENT_ZSTD &&
+	return p->encoding <= SEGMENT_DICTIONARY && p->codec <= SEGMENT_ZSTD && !p->unknown &&
+	       (!p->fields || kind == SEGMENT_BYTES) &&
 	       kind != (strings ? SEGMENT_INT : SEGMENT_BYTES) &&
 	       (strings ? p->entries >= 1 && p->entries <= rows
 	                : !p->entries && p->min <= p->max) &&
@@ -70,6 +72,30 @@ static bool page_is_valid(const struct segment_page_info *p, enum segment_kind k
 	       p->stored_bytes <= p->raw_bytes &&
 	       (p->codec != SEGMENT_RAW || p->stored_bytes == p->raw_bytes) && p->offset <= end &&
 	       p->stored_bytes <= end - p->offset;
+}
+
+static bool take_field(struct str *in, uint32_t rows, uint64_t end, struct segment_field *f)
+{
+	return segment_take(in, f, SEGMENT_FIELD_BYTES) && take_text(in, &f->path) && f->path.len &&
+	       f->form <= SEGMENT_DECIMAL &&
+	       f->parameter <=
+	               (f->form == SEGMENT_DECIMAL ? SEGMENT_DECIMAL_DIGITS : sizeof(int64_t)) &&
+	       !f->info.bloom_words && page_is_valid(&f->info, segment_field_kind(f), rows, end);
+}
+
+static bool parse_fields(struct segment *s, struct str in, uint64_t end)
+{
+	if (!s->n_fields || s->n_fields > in.len / SEGMENT_FIELD_BYTES)
+		return !s->n_fields && !in.len;
+	struct segment_field *f = s->fields = xcalloc(s->n_fields, sizeof(*f));
+	s->memory += s->n_fields * sizeof(*f);
+	for (size_t g = 0; g < s->n_groups; g++)
+		for (size_t c = 0; c < s->n_columns; c++)
+			for (size_t i = 0; i < s->pages[c * s->n_groups + g].fields; i++, f++)
+				if (!take_field(&in, s->group_rows[g], end, f) || f->group != g ||
+				    f->column != c)
+					return false;
+	return in.len == 0;
 }
 
 static bool parse_footer(struct segment *s, size_t len, uint64_t end)
@@ -82,7 +108,10 @@ static bool parse_footer(struct segment *s, size_t len, uint64_t end)
 	s->group_rows = (const void *)(s->pages + pages);
 	s->columns = xcalloc(s->n_columns, sizeof(*s->columns));
 	s->memory = sizeof(*s) + len + s->n_columns * sizeof(*s->columns);
-	bool valid = parse_columns(s, (struct str){ s->footer + directory, len - directory });
+	struct str rest = { s->footer + directory, len - directory };
+	bool valid = parse_columns(s, rest, &rest);
+	for (size_t i = 0; i < pages; i++)
+		s->n_fields += s->pages[i].fields;
 	for (size_t g = 0; valid && g < s->n_groups; g++) {
 		uint32_t rows = s->group_rows[g];
 		valid = rows >= 1 && rows <= SEGMENT_GROUP_ROWS;
@@ -91,7 +120,7 @@ static bool parse_footer(struct segment *s, size_t len, uint64_t end)
 			                      rows, end);
 		s->rows += rows;
 	}
-	return valid;
+	return valid && parse_fields(s, rest, end);
 }
 
 int segment_open(int fd, struct segment **ret, struct err *err)
@@ -127,6 +156,7 @@ int segment_open(int fd, struct segment **ret, struct err *err)
 void segment_free(struct segment *s)
 {
 	free(s->columns);
+	free(s->fields);
 	free(s->footer);
 	free(s);
 }
@@ -139,10 +169,15 @@ int segment_find(const struct segment *s, const char *column)
 	return -1;
 }
 
-int segment_read_page(const struct segment *s, int fd, uint32_t column, uint32_t group,
-                      struct segment_page **ret, struct err *err)
+static int damaged(const struct segment *s, uint32_t column, uint32_t group, struct err *err)
 {
-	const struct segment_page_info *info = &s->pages[(size_t)column * s->n_groups + group];
+	return err_set(err, -EBADMSG, "column '%s' of row group %u is damaged",
+	               s->columns[column].name, group);
+}
+
+static int read_page(const struct segment *s, int fd, const struct segment_page_info *info,
+                     uint32_t column, uint32_t group, struct segment_page **ret, struct err *err)
+{
 	autofree char *stored = xmalloc(info->stored_bytes + SEGMENT_PADDING);
 	memset(stored + info->stored_bytes, 0, SEGMENT_PADDING);
 	int rc = read_at(fd, info->offset, stored, info->stored_bytes, err);
@@ -152,10 +187,60 @@ int segment_read_page(const struct segment *s, int fd, uint32_t column, uint32_t
 	                                 ? segment_decode(info, s->group_rows[group], stored)
 	                                 : NULL;
 	if (!p)
-		return err_set(err, -EBADMSG, "column '%s' of row group %u is damaged",
-		               s->columns[column].name, group);
+		return damaged(s, column, group, err);
 	*ret = p;
 	return 0;
+}
+
+const struct segment_field *segment_fields(const struct segment *s, uint32_t column, uint32_t group,
+                                           size_t *ret_n)
+{
+	size_t low = 0, high = s->n_fields;
+	*ret_n = s->pages[(size_t)column * s->n_groups + group].fields;
+	while (*ret_n && low < high) {
+		size_t middle = (low + high) / 2;
+		const struct segment_field *f = &s->fields[middle];
+		if (f->group < group || (f->group == group && f->column < column))
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return *ret_n ? &s->fields[low] : NULL;
+}
+
+int segment_read_field(const struct segment *s, int fd, const struct segment_field *f,
+                       struct segment_page **ret, struct err *err)
+{
+	return read_page(s, fd, &f->info, f->column, f->group, ret, err);
+}
+
+int segment_read_below(const struct segment *s, int fd, uint32_t column, uint32_t group,
+                       struct str prefix, struct segment_page **ret, struct err *err)
+{
+	size_t n = 0;
+	const struct segment_field *fields = segment_fields(s, column, group, &n);
+	autofree struct segment_page *skeletons = NULL;
+	int rc = read_page(s, fd, &s->pages[(size_t)column * s->n_groups + group], column, group,
+	                   n ? &skeletons : ret, err);
+	if (!skeletons)
+		return rc;
+	struct segment_page *pages[SEGMENT_FIELDS_MAX] = { 0 };
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		if (segment_path_starts(fields[i].path, prefix))
+			rc = segment_read_field(s, fd, &fields[i], &pages[i], err);
+	struct segment_page *joined = rc < 0 ? NULL : segment_join(skeletons, fields, pages, n);
+	for (size_t i = 0; i < n; i++)
+		free(pages[i]);
+	if (!joined)
+		return rc < 0 ? rc : damaged(s, column, group, err);
+	*ret = joined;
+	return 0;
+}
+
+int segment_read_page(const struct segment *s, int fd, uint32_t column, uint32_t group,
+                      struct segment_page **ret, struct err *err)
+{
+	return segment_read_below(s, fd, column, group, STR_LIT(""), ret, err);
 }
 
 int segment_read_bloom(const struct segment_page_info *info, int fd, uint64_t **ret,

@@ -19,6 +19,7 @@ enum {
 	SEGMENT_GROUP_ROWS = 16384,
 	SEGMENT_GROUP_WORDS = SEGMENT_GROUP_ROWS / 64, /* of a bitmap with a bit for each row */
 	SEGMENT_COLUMNS_MAX = 4097,
+	SEGMENT_FIELDS_LEVEL = 14,  /* the first format with fields (field.h) */
 	SEGMENT_PAGE_MAX = 1 << 30, /* bytes before compression */
 	SEGMENT_VALUES_MAX = 255,   /* of a column whose distinct values the footer lists */
 	SEGMENT_PADDING = 64,       /* readable bytes after each array of a decoded page */
@@ -37,6 +38,7 @@ struct segment_column {
 	struct str
 		values; /* all distinct strings, each followed by a NUL; p is NULL if there are too many */
 	int compression; /* for writing; compression.h */
+	bool split;      /* for writing: frequent paths become fields  */
 };
 
 /* A directory entry, as it is stored. */
@@ -46,7 +48,9 @@ struct segment_page_info {
 	uint32_t stored_bytes, raw_bytes, crc;
 	uint32_t bloom_words; /* the filter follows the page, and its checksum follows the filter */
 	uint16_t nulls, entries; /* entries: the strings in the page */
-	uint8_t encoding, codec, reserved[2];
+	uint8_t encoding, codec;
+	uint8_t fields;  /* if it has any, the page holds skeletons (field.h) */
+	uint8_t unknown; /* never stored: the page has yet to be computed, and any row may be NULL */
 };
 
 struct segment {
@@ -56,6 +60,8 @@ struct segment {
 	struct segment_column *columns;
 	const uint32_t *group_rows;
 	const struct segment_page_info *pages; /* [column * n_groups + group] */
+	struct segment_field *fields;          /* by row group, then column */
+	size_t n_fields;
 	size_t memory;
 	char *footer;
 };
@@ -89,6 +95,9 @@ struct segment_values {            /* one column of a row group */
 	const int64_t *ints;       /* SEGMENT_INT */
 	const struct str *strings; /* the other kinds */
 };
+/* A page that is not stored, as one allocation; NULL if it is too large. */
+struct segment_page *segment_page_of(enum segment_kind kind, struct segment_values values,
+                                     uint32_t rows);
 /* The values must stay valid until the next call. */
 typedef struct segment_values (*segment_values_fn)(void *arg, size_t column);
 

@@ -2,7 +2,7 @@
 #ifndef ROOST_ENGINE_SEGMENT_SEGMENT_PRIV_H
 #define ROOST_ENGINE_SEGMENT_SEGMENT_PRIV_H
 
-#include "engine/common/segment/value.h"
+#include "engine/common/segment/field.h"
 
 #define SEGMENT_MAGIC "ROOSTSG1"
 
@@ -22,7 +22,8 @@ struct segment_trailer {
 };
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
-_Static_assert(sizeof(struct segment_page_info) == 48 && sizeof(struct segment_trailer) == 24,
+_Static_assert(sizeof(struct segment_page_info) == 48 && sizeof(struct segment_trailer) == 24 &&
+                       SEGMENT_FIELD_BYTES == 59,
                "stored layout");
 
 struct segment_encoder;

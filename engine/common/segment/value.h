@@ -42,6 +42,24 @@ SEGMENT_INLINE uint64_t segment_load(const void *array, unsigned width, size_t a
 	}
 }
 
+SEGMENT_INLINE int64_t segment_load_signed(unsigned width, const char *unaligned)
+{
+	uint64_t bits = 0;
+	memcpy(&bits, unaligned, width);
+	return (int64_t)(bits << (64 - 8 * width)) >> (64 - 8 * width);
+}
+
+/* Consumes bytes, and copies them unless `to` is NULL. False: there are fewer. */
+SEGMENT_INLINE bool segment_take(struct str *in, void *to, size_t bytes)
+{
+	if (bytes > in->len)
+		return false;
+	if (to)
+		memcpy(to, in->p, bytes);
+	*in = (struct str){ in->p + bytes, in->len - bytes };
+	return true;
+}
+
 SEGMENT_INLINE void segment_store(void *array, unsigned width, size_t at, uint64_t value)
 {
 	switch (width) {

@@ -13,6 +13,7 @@ enum { VALUES_BYTES = 2048 };
 struct group {
 	uint32_t rows;
 	struct segment_page_info *pages;
+	VEC(struct segment_field) fields;
 };
 
 struct segment_writer {
@@ -44,8 +45,13 @@ struct segment_writer *segment_writer_new(const char *path, const struct segment
 
 void segment_writer_free(struct segment_writer *w)
 {
-	for (size_t i = 0; i < w->groups.n; i++)
-		free(w->groups.v[i].pages);
+	for (size_t i = 0; i < w->groups.n; i++) {
+		struct group *g = &w->groups.v[i];
+		for (size_t k = 0; k < g->fields.n; k++)
+			free((void *)g->fields.v[k].path.p);
+		vec_free(&g->fields);
+		free(g->pages);
+	}
 	for (size_t i = 0; i < w->n_columns; i++)
 		buf_free(&w->values[i]);
 	vec_free(&w->groups);
@@ -58,8 +64,9 @@ size_t segment_writer_reserve(struct segment_writer *w, uint32_t rows)
 {
 	pthread_mutex_lock(&w->lock);
 	size_t group = w->groups.n;
-	vec_push(&w->groups,
-	         (struct group){ rows, xcalloc(w->n_columns, sizeof(struct segment_page_info)) });
+	vec_push(&w->groups, (struct group){ .rows = rows,
+	                                     .pages = xcalloc(w->n_columns,
+	                                                      sizeof(struct segment_page_info)) });
 	pthread_mutex_unlock(&w->lock);
 	return group;
 }
@@ -93,6 +100,31 @@ static int append(struct segment_writer *w, const struct buf *bytes, struct err 
 	return 0;
 }
 
+static int encode_column(struct segment_encoder *e, struct segment_column column, size_t at,
+                         struct segment_values values, struct group *g, struct buf *out,
+                         struct err *err)
+{
+	_cleanup_(segment_split_freep) struct segment_split *split =
+		column.split && column.kind == SEGMENT_BYTES && !column.indexed
+			? segment_split_new(column.type, values, g->rows)
+			: NULL;
+	struct segment_page_info *info = &g->pages[at];
+	int rc = segment_encode(e, &column, split ? segment_split_skeletons(split) : values, out,
+	                        info, err);
+	if (!split)
+		return rc;
+	info->min = INT64_MIN;
+	info->max = INT64_MAX;
+	for (; rc == 0 && info->fields < segment_split_count(split); info->fields++) {
+		struct segment_field *f = vec_more(&g->fields);
+		values = segment_split_field(split, info->fields, f);
+		f->column = (uint32_t)at;
+		column.kind = segment_field_kind(f);
+		rc = segment_encode(e, &column, values, out, &f->info, err);
+	}
+	return rc;
+}
+
 int segment_writer_group(struct segment_writer *w, size_t group, segment_values_fn get, void *arg,
                          struct err *err)
 {
@@ -101,18 +133,23 @@ int segment_writer_group(struct segment_writer *w, size_t group, segment_values_
 	pthread_mutex_unlock(&w->lock);
 	_cleanup_(segment_encoder_freep) struct segment_encoder *e = segment_encoder_new(g.rows);
 	_cleanup_buf_ struct buf out = BUF_INIT(SIZE_MAX / 4);
-	for (size_t i = 0; i < w->n_columns; i++) {
-		int rc = segment_encode(e, &w->columns[i], get(arg, i), &out, &g.pages[i], err);
-		if (rc < 0)
-			return rc;
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < w->n_columns; i++) {
+		rc = encode_column(e, w->columns[i], i, get(arg, i), &g, &out, err);
 		pthread_mutex_lock(&w->lock);
+		w->values[i].overflow |= g.pages[i].fields > 0;
 		merge_values(&w->values[i], e);
 		pthread_mutex_unlock(&w->lock);
 	}
 	pthread_mutex_lock(&w->lock);
 	for (size_t i = 0; i < w->n_columns; i++)
 		g.pages[i].offset += w->bytes;
-	int rc = append(w, &out, err);
+	for (size_t i = 0; i < g.fields.n; i++) {
+		g.fields.v[i].group = (uint32_t)group;
+		g.fields.v[i].info.offset += w->bytes;
+	}
+	w->groups.v[group] = g;
+	rc = rc < 0 ? rc : append(w, &out, err);
 	pthread_mutex_unlock(&w->lock);
 	return rc;
 }
@@ -145,6 +182,13 @@ int segment_writer_finish(struct segment_writer *w, uint64_t *ret_bytes, uint32_
 		add_text(&out, c->name, strlen(c->name) + 1);
 		add_text(&out, c->type, strlen(c->type) + 1);
 		add_text(&out, listed ? w->values[i].p + 1 : "", listed ? w->values[i].len - 1 : 0);
+	}
+	for (size_t g = 0; g < w->groups.n; g++) {
+		for (size_t i = 0; i < w->groups.v[g].fields.n; i++) {
+			const struct segment_field *f = &w->groups.v[g].fields.v[i];
+			(void)buf_add(&out, f, SEGMENT_FIELD_BYTES);
+			add_text(&out, f->path.p, f->path.len);
+		}
 	}
 	struct segment_trailer t = { .n_columns = (uint32_t)w->n_columns,
 		                     .n_groups = (uint32_t)w->groups.n,

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include <jansson.h>
+
 #include "lib/base/buf.h"
 #include "lib/base/str.h"
 
@@ -29,5 +31,20 @@ bool types_json_text(struct str value, struct buf *out);
 int64_t types_json_length(struct str value);
 /* An array of an object's keys; false: no object. */
 bool types_json_keys(struct str value, struct buf *out);
+
+/* CAST of a value; false: the result is NULL. A number loses its fraction, but a string with one is no integer. */
+bool types_json_bigint(struct str value, struct buf *scratch, int64_t *ret);
+bool types_json_double(struct str value, struct buf *scratch, double *ret);
+/* The text that a cast to a number reads; it may lie in scratch, which must be empty. */
+bool types_json_number(struct str value, bool integer, struct buf *scratch, struct str *ret);
+
+/* Appends a path's keys and indexes to an array. False: it is malformed, or has a wildcard, a slice or a key that needs escapes. */
+bool types_json_steps(struct str path, json_t *steps);
+
+/* These advance *rest, and accept the same text as types_json_locate(). */
+bool types_json_skip(struct str *rest);
+bool types_json_enter(struct str *rest); /* an object */
+/* 1: *rest starts with the value of *ret_key, which may lie in scratch; 0: the object has ended; -1: malformed. */
+int types_json_next_key(struct str *rest, bool first, struct buf *scratch, struct str *ret_key);
 
 #endif

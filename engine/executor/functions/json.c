@@ -1,6 +1,5 @@
 /* Functions of JSON values (engine/common/types/json.h), row by row. */
 #include <jansson.h>
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,31 +45,18 @@ static bool find(vectors v, idx_t at, struct buf *made, struct str *ret)
 	return found;
 }
 
-/* The text that a cast to a number reads. */
 static bool number(vectors v, idx_t at, vectors out)
 {
-	struct buf *text = duck_scratch(out);
-	struct str value = duck_text_at(&v[0], at);
-	if (str_eqs(value, "true") || str_eqs(value, "false"))
-		return duck_put_text(out, at, str_of(*value.p == 't' ? "1" : "0"));
-	bool good = types_json_text(value, text);
-	return put(out, at, good, text);
+	struct str text;
+	return types_json_number(duck_text_at(v, at), false, duck_scratch(out), &text) &&
+	       duck_put_text(out, at, text);
 }
 
-/* A number loses its fraction, where a string that has one is no whole number. */
 static bool whole(vectors v, idx_t at, vectors out)
 {
-	struct str value = duck_text_at(&v[0], at);
-	size_t n = 0;
-	while (n < value.len && value.p[n] >= '0' && value.p[n] <= '9')
-		n++;
-	if (n == value.len)
-		return duck_put_text(out, at, value);
-	autofree char *text = xstrndup(value.p, value.len);
-	if (!strchr("-0123456789", *text) || !strpbrk(text, ".eE"))
-		return number(v, at, out);
-	autofree char *cut = xasprintf("%.0f", trunc(strtod(text, NULL)));
-	return duck_put_text(out, at, str_of(cut));
+	struct str text;
+	return types_json_number(duck_text_at(v, at), true, duck_scratch(out), &text) &&
+	       duck_put_text(out, at, text);
 }
 
 static bool query(vectors v, idx_t at, vectors out)

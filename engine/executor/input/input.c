@@ -128,6 +128,29 @@ void duck_select_list(struct buf *sql, const struct duck_columns *columns, size_
 	}
 }
 
+static size_t origin_of(const json_t *item, const struct duck_columns *columns)
+{
+	return duck_columns_find(
+		columns, data_text(item, json_object_get(item, "path") ? "path.of" : "name"));
+}
+
+void duck_select_paths(struct buf *sql, const json_t *input, const struct duck_columns *columns,
+                       const json_t *forms, const struct scan_source *source)
+{
+	(void)buf_adds(sql, sql->len ? " UNION ALL SELECT " : "SELECT ");
+	DATA_EACH(item, json_object_get(input, "select")) {
+		const char *name = data_text(item, "name");
+		size_t at = source ? scan_source_column(source, name) : 0;
+		(void)buf_adds(sql, item_at ? ", " : "");
+		if (!source || at == source->columns.n || !source->columns.v[at].path) {
+			(void)buf_adds(sql, data_text(item, "path.before"));
+			duck_file_value(sql, columns, origin_of(item, columns), forms);
+			(void)buf_addf(sql, "%s AS ", data_text(item, "path.after"));
+		}
+		duck_ident(sql, name);
+	}
+}
+
 static void select_nothing(struct buf *sql, const struct duck_columns *columns)
 {
 	(void)buf_adds(sql, "SELECT ");
@@ -366,9 +389,9 @@ static bool is_direct(const struct duck_input *in, const struct duck_columns *co
 	return in->source || (in->token && !nested);
 }
 
-/* Rowsets or objects of a table. */
-static int stored(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
-                  struct buf *sql, struct scan_source **ret_whole, struct err *err)
+static int stored_files(struct duck_task *t, const json_t *input,
+                        const struct duck_columns *columns, struct buf *sql, struct buf *selected,
+                        struct scan_source **ret_whole, struct err *err)
 {
 	const json_t *merge = json_object_get(input, "merge");
 	int64_t seen = data_get_int(merge, "seen", 0);
@@ -376,10 +399,27 @@ static int stored(struct duck_task *t, const json_t *input, const struct duck_co
 		return err_set(err, -EINVAL, "inputs.merge: seen and keys are needed");
 	if (merge && !duck_segments_can_merge(input, columns))
 		return merged(t, input, columns, sql, err);
-	int rc = duck_segments_select(t, input, columns, sql, ret_whole, err);
+	int rc = duck_segments_select(t, input, columns, sql, selected, ret_whole, err);
 	if (rc < 0 || merge || *ret_whole)
 		return rc;
 	return (data_is(input, "kind", "tablets") ? tablets : objects)(t, input, columns, sql, err);
+}
+
+/* Rowsets or objects of a table. */
+static int stored(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                  struct buf *sql, struct scan_source **ret_whole, struct err *err)
+{
+	const json_t *select = json_object_get(input, "select");
+	_cleanup_buf_ struct buf others = BUF_INIT(DUCK_SQL_MAX);
+	int rc = stored_files(t, input, columns, select ? &others : sql, sql, ret_whole, err);
+	if (rc < 0 || !select || (sql->len && !others.len))
+		return rc;
+	if (!others.len)
+		select_nothing(&others, columns);
+	duck_select_paths(sql, input, columns, NULL, NULL);
+	(void)buf_addf(sql, " FROM (%s)", buf_cstr(&others));
+	sql->overflow |= others.overflow;
+	return 0;
 }
 
 int duck_input(struct duck_task *t, const json_t *input, struct err *err)
@@ -391,6 +431,10 @@ int duck_input(struct duck_task *t, const json_t *input, struct err *err)
 	int rc = duck_columns_parse(data_get(input, "columns"), &columns, err);
 	if (rc < 0)
 		return err_wrap(err, "input %s", name);
+	DATA_EACH(item, json_object_get(input, "select"))
+		if (origin_of(item, &columns) == columns.n)
+			return err_set(err, -EINVAL, "input %s: select.%zu names no column", name,
+			               item_at);
 	if (strcmp(kind, "file") == 0)
 		return duck_input_file(t, input, &columns, err);
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
@@ -402,7 +446,7 @@ int duck_input(struct duck_task *t, const json_t *input, struct err *err)
 	else if (data_get(input, "lake.jdbc"))
 		rc = fetched(t, input, &columns, &sql, err);
 	else if (strcmp(kind, "lake") == 0 && duck_lake_is_plain(input, &columns))
-		rc = duck_segments_select(t, input, &columns, &sql, &whole, err);
+		rc = duck_segments_select(t, input, &columns, &sql, &sql, &whole, err);
 	else if (strcmp(kind, "lake") == 0)
 		rc = duck_lake_input(t, input, &columns, &sql, err);
 	else

@@ -24,4 +24,8 @@ void duck_select_list(struct buf *sql, const struct duck_columns *columns, size_
 /* Such objects are read one by one: before format 12 LARGEINT was stored as DOUBLE, and a list of files takes the types of its first. */
 bool duck_has_largeint(const struct duck_columns *columns, const json_t *forms);
 
+/* Appends a SELECT list with the input's `select`, from files of these forms. source, if any, supplies the paths that it has. */
+void duck_select_paths(struct buf *sql, const json_t *input, const struct duck_columns *columns,
+                       const json_t *forms, const struct scan_source *source);
+
 #endif

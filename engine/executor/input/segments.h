@@ -11,9 +11,10 @@
 bool duck_is_segment(const json_t *file);
 /* Whether the scan can resolve the input's duplicate keys: each file is or has a segment with the key columns of today. */
 bool duck_segments_can_merge(const json_t *input, const struct duck_columns *columns);
-/* Appends a SELECT over the input's files that are or have segments. *ret_whole: the source that is the whole input, or NULL. */
+/* Appends a SELECT over the input's files that are or have segments. *ret_whole: the source that is the whole input, or NULL.
+ * If the input has `select`, the segments whose scan supplies those columns go to `selected` instead. */
 int duck_segments_select(struct duck_task *t, const json_t *input,
-                         const struct duck_columns *columns, struct buf *sql,
+                         const struct duck_columns *columns, struct buf *sql, struct buf *selected,
                          struct scan_source **ret_whole, struct err *err);
 /* One file with all of its columns, for one statement. */
 int duck_segment_open(struct duck_task *t, const char *path, struct scan_source **ret,

@@ -18,7 +18,7 @@ struct branch {
 
 struct reading {
 	struct duck_task *task;
-	const json_t *input, *files, *merge;
+	const json_t *input, *files, *merge, *select;
 	const struct duck_columns *columns;
 	size_t seen; /* of the columns, by the fragment */
 	bool drops_deletes;
@@ -145,14 +145,39 @@ static int add_form(struct scan_source *s, const struct scan_file *file, const j
 	return rc;
 }
 
+static int add_column(const struct reading *r, const struct branch *b, const struct scan_file *file,
+                      size_t i, struct err *err)
+{
+	return b->forms ? add_form(b->source, file, json_array_get(b->forms, i), err)
+	                : add_stored(b->source, file, r->columns->v[i].name, err);
+}
+
+/* After a change of the column, SQL converts it and then follows the path. */
+static int add_selected(const struct reading *r, const struct branch *b,
+                        const struct scan_file *file, const json_t *item, struct err *err)
+{
+	const char *of = data_get_str(item, "path.of");
+	size_t i = duck_columns_find(r->columns, of ? of : data_text(item, "name"));
+	int at = of ? segment_find(file->segment, of) : -1;
+	bool same =
+		!b->forms || is_unchanged(json_array_get(b->forms, i),
+	                                  json_array_get(json_object_get(r->input, "columns"), i));
+	if (at >= 0 && same &&
+	    scan_source_add_path(b->source, item, file->segment->columns[at].type))
+		return 0;
+	return add_column(r, b, file, i, err);
+}
+
 static int open_branch(struct reading *r, struct branch *b, const struct scan_file *file,
                        struct err *err)
 {
 	struct scan_source *s = b->source = new_source(r->task);
 	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < (b->aggregated ? r->columns->n : r->seen); i++)
-		rc = b->forms ? add_form(s, file, json_array_get(b->forms, i), err)
-		              : add_stored(s, file, r->columns->v[i].name, err);
+	size_t n = b->aggregated ? r->columns->n : r->select ? 0 : r->seen;
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = add_column(r, b, file, i, err);
+	DATA_EACH(item, b->aggregated ? NULL : r->select)
+		rc = rc < 0 ? rc : add_selected(r, b, file, item, err);
 	if (rc == 0 && (b->aggregated || !s->columns.n))
 		rc = scan_source_add_column(s, SCAN_VERSION, "BIGINT", err);
 	if (rc < 0 || !r->drops_deletes)
@@ -230,18 +255,26 @@ static struct scan_source *whole_source(const struct reading *r)
 {
 	const struct branch *b = r->branches.v;
 	if (r->branches.n != 1 || b->forms || b->aggregated ||
-	    r->parts.n != json_array_size(r->files) || b->source->columns.n < r->seen)
+	    r->parts.n != json_array_size(r->files))
 		return NULL;
-	for (size_t i = 0; i < r->seen; i++) {
+	const struct scan_source *s = b->source;
+	for (size_t i = 0; i < (r->select ? json_array_size(r->select) : r->seen); i++) {
+		const char *name = data_text(json_array_get(r->select, i), "name");
+		if (i == s->columns.n || (r->select && strcmp(name, s->columns.v[i].name) != 0))
+			return NULL;
+		if (s->columns.v[i].path)
+			continue;
+		size_t at = r->select ? duck_columns_find(r->columns, name) : i;
 		_cleanup_buf_ struct buf type = BUF_INIT(XCHG_INSIDE_MAX);
-		(void)xchg_type_name(&r->columns->v[i], &type);
-		if (strcmp(buf_cstr(&type), b->source->columns.v[i].type_name) != 0)
+		if (at < r->columns->n)
+			(void)xchg_type_name(&r->columns->v[at], &type);
+		if (strcmp(buf_cstr(&type), s->columns.v[i].type_name) != 0)
 			return NULL;
 	}
 	return b->source;
 }
 
-static void write_select(const struct reading *r, bool whole, struct buf *sql)
+static void write_select(const struct reading *r, bool whole, struct buf *sql, struct buf *selected)
 {
 	VEC(struct duck_piece) pieces = { 0 };
 	for (size_t k = 0; k < r->branches.n; k++) {
@@ -253,16 +286,23 @@ static void write_select(const struct reading *r, bool whole, struct buf *sql)
 			                                       .versioned = true });
 			continue;
 		}
-		(void)buf_adds(sql, sql->len ? " UNION ALL SELECT " : "SELECT ");
-		for (size_t i = 0; i < r->seen; i++) {
-			(void)buf_adds(sql, i ? ", " : "");
-			if (!whole) {
-				duck_file_value(sql, r->columns, i, b->forms);
-				(void)buf_adds(sql, " AS ");
-			}
-			duck_ident(sql, r->columns->v[i].name);
+		if (r->select && !whole) {
+			duck_select_paths(selected, r->input, r->columns, b->forms, b->source);
+			(void)buf_addf(selected, " FROM %s", table);
+			continue;
 		}
-		(void)buf_addf(sql, " FROM %s", table);
+		struct buf *out = r->select ? selected : sql;
+		(void)buf_adds(out, out->len ? " UNION ALL SELECT " : "SELECT ");
+		for (size_t i = 0; i < (r->select ? json_array_size(r->select) : r->seen); i++) {
+			(void)buf_adds(out, i ? ", " : "");
+			if (!whole) {
+				duck_file_value(out, r->columns, i, b->forms);
+				(void)buf_adds(out, " AS ");
+			}
+			duck_ident(out,
+			           whole ? b->source->columns.v[i].name : r->columns->v[i].name);
+		}
+		(void)buf_addf(out, " FROM %s", table);
 	}
 	if (pieces.n) {
 		(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
@@ -274,13 +314,14 @@ static void write_select(const struct reading *r, bool whole, struct buf *sql)
 }
 
 int duck_segments_select(struct duck_task *t, const json_t *input,
-                         const struct duck_columns *columns, struct buf *sql,
+                         const struct duck_columns *columns, struct buf *sql, struct buf *selected,
                          struct scan_source **ret_whole, struct err *err)
 {
 	_cleanup_(reading_clear) struct reading r = { .task = t,
 		                                      .input = input,
 		                                      .files = json_object_get(input, "files"),
 		                                      .merge = json_object_get(input, "merge"),
+		                                      .select = json_object_get(input, "select"),
 		                                      .columns = columns };
 	int rc = 0;
 	r.seen = r.merge ? (size_t)data_get_int(r.merge, "seen", 0) : columns->n;
@@ -306,6 +347,6 @@ int duck_segments_select(struct duck_task *t, const json_t *input,
 	if (rc < 0 || (rc = assign_parts(&r, err)) < 0)
 		return rc;
 	*ret_whole = whole_source(&r);
-	write_select(&r, *ret_whole != NULL, sql);
+	write_select(&r, *ret_whole != NULL, sql, selected);
 	return 0;
 }

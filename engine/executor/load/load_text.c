@@ -13,6 +13,7 @@ enum { BATCH_BYTES = 4 * 1024 * 1024, RESIDENT_BYTES = 8 * 1024 * 1024 };
 struct duck_load_text {
 	VEC(struct str) files; /* mapped */
 	bool framed, ragged;
+	size_t omitted; /* the AUTO_INCREMENT field, if the CSV rows lack it; else DUCK_NO_FIELD */
 	struct csv_dialect csv;
 };
 
@@ -29,6 +30,33 @@ static const json_t *file_at(const struct duck_load *l, size_t i)
 	return json_array_get(json_object_get(l->options, "files"), i);
 }
 
+/* Without a column list, StarRocks expects no field for an AUTO_INCREMENT column. The first rows tell whether they have one. */
+static size_t omitted_field(const struct duck_load *l)
+{
+	enum { ROWS = 100 };
+	const struct duck_load_text *t = l->text;
+	size_t field = DUCK_NO_FIELD, shorter = 0;
+	for (size_t i = 0; i < l->table.n; i++)
+		field = l->table.columns[i].first_id ? l->table.columns[i].field : field;
+	if (field >= l->stored_fields || l->json || t->framed || t->ragged || !t->files.n ||
+	    !t->files.v->len || data_get(l->options, "columns.0"))
+		return DUCK_NO_FIELD;
+	struct duck_load_cursor *c = duck_load_cursor_new(l);
+	autofree struct str *values = xcalloc(l->stored_fields, sizeof(*values));
+	struct err ignored = ERR_INIT;
+	struct str record;
+	bool full = records_open(&c->records, t->files.v[0], &ignored) != 0;
+	for (size_t i = 0; !full && i < ROWS && records_next(&c->records, &record, &ignored) == 0;
+	     i++) {
+		autofree char *scratch = xmalloc(record.len + 1);
+		size_t n = csv_split(&t->csv, record, scratch, values, l->stored_fields);
+		full = n == l->stored_fields;
+		shorter += n == l->stored_fields - 1;
+	}
+	free(c);
+	return shorter && !full ? field : DUCK_NO_FIELD;
+}
+
 int duck_load_text_open(struct duck_load *l, struct err *err)
 {
 	struct duck_load_text *t = l->text = xcalloc(1, sizeof(*t));
@@ -42,6 +70,7 @@ int duck_load_text_open(struct duck_load *l, struct err *err)
 			return err->code;
 		vec_push(&t->files, file);
 	}
+	t->omitted = omitted_field(l);
 	return 0;
 }
 
@@ -164,14 +193,19 @@ static bool csv_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
 	                  b->values, l->stored_fields);
 	while (l->text->ragged && n < l->stored_fields)
 		b->values[n++] = (struct str){ 0 };
-	if (n == l->stored_fields)
+	const size_t at = l->text->omitted, expected = l->stored_fields - (at != DUCK_NO_FIELD);
+	if (n == expected && at != DUCK_NO_FIELD) {
+		memmove(b->values + at + 1, b->values + at, (n - at) * sizeof(*b->values));
+		b->values[at] = (struct str){ 0 };
+	}
+	if (n == expected)
 		return true;
 	autofree char *text = duck_load_excerpt(b->records[i]);
 	autofree char *why =
 		n == CSV_MALFORMED
 			? xstrdup("a closing quote is not followed by the column separator")
-			: xasprintf("Expected Number of Columns: %zu Found: %zu%s",
-	                            l->stored_fields, n, field_count_hint(l, b->records[i], n));
+			: xasprintf("Expected Number of Columns: %zu Found: %zu%s", expected, n,
+	                            field_count_hint(l, b->records[i], n));
 	duck_load_reject(l, b->rows[i],
 	                 xasprintf("line %" PRId64 ": %s. Row: %s",
 	                           b->lines[i] + data_get_int(l->options, "lines_before", 0), why,

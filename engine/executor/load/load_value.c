@@ -365,8 +365,11 @@ static enum types_fit put_other(struct duck_conversion *c, const struct duck_tar
 bool duck_load_put(struct duck_conversion *c, const struct duck_target *t,
                    const struct duck_slot *slot, struct str value, enum duck_encoding encoding)
 {
-	struct str text =
-		value.p && encoding == DUCK_LITERAL ? literal_text(value, &c->text) : value;
+	/* Normalization removes a document's white space anyway. */
+	bool document = t->json && value.len && *value.p == '{';
+	struct str text = value.p && encoding == DUCK_LITERAL && !document
+	                          ? literal_text(value, &c->text)
+	                          : value;
 	enum types_fit fit = TYPES_EXACT;
 	if (text.p && encoding == DUCK_NATIVE)
 		memcpy(slot->data + slot->row * t->width, text.p, t->width);

@@ -58,6 +58,7 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 			.kind = w->types[i].kind,
 			.compression =
 				segment_compression_of(data_get_str(s->output, "compression")),
+			.split = data_get_bool(s->output, "fields", false),
 			.indexed = data_has(json_object_get(s->output, "index"), c->name)
 		};
 	}

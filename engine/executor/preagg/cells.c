@@ -31,12 +31,13 @@ static void order_keys(struct preagg_worker *w)
 }
 
 /* Whether zone maps have the measures of a row group whose rows all pass. */
-static bool needs_only_zones(const struct preagg *p)
+static bool needs_only_zones(const struct preagg *p, const struct scan_cursor *c)
 {
 	bool all = !p->n_keys && !p->first.rows && !p->hashed && p->where == SIZE_MAX;
 	for (const struct preagg_word *w = p->words.v + 1; all && w < p->words.v + p->words.n; w++)
 		all = (w->kind == PREAGG_COUNTS_VALUES || w->kind == PREAGG_KEEPS_GREATEST) &&
-		      preagg_step_is_stored(&p->program.steps[w->input]);
+		      preagg_step_is_stored(&p->program.steps[w->input]) &&
+		      !scan_cursor_zone(c, p->program.steps[w->input].column).unknown;
 	return all;
 }
 
@@ -69,7 +70,7 @@ static void add_unit(struct preagg_worker *w)
 {
 	struct preagg *p = w->preagg;
 	struct scan_cursor *c = w->cursor;
-	if (needs_only_zones(p) && (c->unit->rows == c->rows || p->words.n == 1)) {
+	if (needs_only_zones(p, c) && (c->unit->rows == c->rows || p->words.n == 1)) {
 		add_zones(p, c, w->table.cells);
 		return;
 	}

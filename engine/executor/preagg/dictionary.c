@@ -219,9 +219,7 @@ static struct preagg_codes *pack(const struct encoding *e, uint64_t id, size_t *
 struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct scan_cursor *c,
                                           size_t column)
 {
-	struct scan_file *file = c->part->file;
-	struct scan_block **slot =
-		&file->codes[(size_t)c->part->columns[column] * c->part->n_groups + c->unit->group];
+	struct scan_block **slot = &scan_part_pages(c->part, column).codes[c->unit->group];
 	struct scan_block *cached = scan_cache_get(slot);
 	if (cached && ((struct preagg_codes *)cached->data)->dictionary == d->id)
 		return cached;

@@ -41,6 +41,16 @@ static void empty_slot(struct scan_block **slot)
 	destroy(b);
 }
 
+static void destroy_paths(struct scan_file *f)
+{
+	const char *name;
+	void *slots;
+	for (size_t at = 0; f->paths && map_next(f->paths, &at, &name, &slots);)
+		for (size_t i = 0; i < 2 * (size_t)f->segment->n_groups; i++)
+			empty_slot((struct scan_block **)slots + i);
+	map_freep(&f->paths);
+}
+
 static void destroy(struct scan_block *b)
 {
 	cache.used -= b->bytes;
@@ -52,6 +62,7 @@ static void destroy(struct scan_block *b)
 		for (size_t i = 0; i < f->segment->n_groups; i++)
 			empty_slot(&f->fingerprints[i]);
 		empty_slot(&f->deletes);
+		destroy_paths(f);
 		segment_free(f->segment);
 		free(f->pages);
 		free(f->path);
@@ -222,4 +233,26 @@ int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 	insert(slot, &(*ret)->block);
 	pthread_mutex_unlock(&cache.lock);
 	return 0;
+}
+
+struct scan_pages scan_cache_path(struct scan_file *f, uint32_t column, const char *name,
+                                  const struct scan_path *path)
+{
+	enum { ENTRY_BYTES = 128 }; /* of the map, roughly */
+	autofree char *key = xasprintf("%u %s", column, name);
+	const size_t n = f->segment->n_groups,
+		     bytes = n * (2 * sizeof(void *) + sizeof(struct segment_page_info));
+	pthread_mutex_lock(&cache.lock);
+	f->paths = f->paths ? f->paths : map_new(free);
+	struct scan_block **known = map_get(f->paths, key),
+			  **slots = known ? known : xcalloc(1, bytes + 1);
+	struct segment_page_info *zones = (struct segment_page_info *)(slots + 2 * n);
+	for (uint32_t g = 0; !known && g < n; g++)
+		zones[g] = scan_path_zone(path, f->segment, column, g);
+	if (!known)
+		map_put(f->paths, key, slots);
+	pthread_mutex_unlock(&cache.lock);
+	if (!known)
+		scan_cache_grow(&f->block, bytes + strlen(key) + ENTRY_BYTES);
+	return (struct scan_pages){ zones, slots, slots + n };
 }

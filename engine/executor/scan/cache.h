@@ -5,7 +5,7 @@
 #ifndef ROOST_ENGINE_SCAN_CACHE_H
 #define ROOST_ENGINE_SCAN_CACHE_H
 
-#include "engine/common/segment/value.h"
+#include "engine/executor/scan/path.h"
 
 struct scan_block {
 	void *data;
@@ -15,6 +15,11 @@ struct scan_block {
 	unsigned pins;
 	bool transient, is_file;
 	struct scan_block **slot, *newer, *older;
+};
+
+struct scan_pages { /* one column of a file, by row group */
+	const struct segment_page_info *zones;
+	struct scan_block **pages, **codes; /* slots */
 };
 
 struct scan_file {
@@ -28,6 +33,7 @@ struct scan_file {
 	struct scan_block **codes; /* slots, as pages: their rows as codes of a shared dictionary */
 	struct scan_block **fingerprints; /* slots, by row group: see deletes.c */
 	struct scan_block *deletes;       /* slot */
+	struct map *paths; /* the scan_pages of the path columns that queries have read */
 };
 
 void scan_cache_set_capacity(size_t bytes);
@@ -35,6 +41,9 @@ size_t scan_cache_used(void);
 
 /* Pinned until scan_cache_release(&file->block). Errors name the file. */
 int scan_cache_open(const char *path, struct scan_file **ret, struct err *err);
+/* A path in a stored column of a pinned file. Equal names must mean equal paths. */
+struct scan_pages scan_cache_path(struct scan_file *f, uint32_t column, const char *name,
+                                  const struct scan_path *path);
 /* The next open reads the file again. */
 void scan_cache_forget(const char *path);
 

@@ -35,9 +35,7 @@ SEGMENT_INLINE int64_t scan_float_order(unsigned width, int64_t bits)
 SEGMENT_INLINE int64_t scan_stored_int(unsigned width, bool is_float, const void *values,
                                        size_t row)
 {
-	uint64_t bits = 0;
-	memcpy(&bits, (const char *)values + row * width, width);
-	int64_t value = (int64_t)(bits << (64 - 8 * width)) >> (64 - 8 * width);
+	int64_t value = segment_load_signed(width, (const char *)values + row * width);
 	if (!is_float)
 		return value;
 	int64_t infinity = width == 4 ? 0x7f800000 : 0x7ff0000000000000;

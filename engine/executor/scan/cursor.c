@@ -30,18 +30,26 @@ static struct scan_block *reader_fail(struct scan_reader *r)
 	return NULL;
 }
 
-struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *file, uint32_t column,
-                                    uint32_t group)
+static struct scan_block *read_page(struct scan_reader *r, const struct scan_file *file,
+                                    struct scan_block **slot, const struct scan_path *path,
+                                    uint32_t column, uint32_t group)
 {
-	struct scan_block **slot = &file->pages[(size_t)column * file->segment->n_groups + group];
 	struct scan_block *cached = scan_cache_get(slot);
 	struct segment_page *page = NULL;
 	if (cached || r->err.code)
 		return cached;
 	if (reader_open(r, file) < 0 ||
-	    segment_read_page(file->segment, r->fd, column, group, &page, &r->err) < 0)
+	    (path ? scan_path_read(path, file->segment, r->fd, column, group, &page, &r->err)
+	          : segment_read_page(file->segment, r->fd, column, group, &page, &r->err)) < 0)
 		return reader_fail(r);
 	return scan_cache_put(r->once ? NULL : slot, page, page->memory);
+}
+
+struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *file, uint32_t column,
+                                    uint32_t group)
+{
+	return read_page(r, file, &file->pages[(size_t)column * file->segment->n_groups + group],
+	                 NULL, column, group);
 }
 
 struct scan_block *scan_cursor_bloom(struct scan_cursor *c, size_t column)
@@ -67,9 +75,8 @@ static bool is_version(const struct scan_cursor *c, size_t column)
 
 struct segment_page_info scan_cursor_zone(const struct scan_cursor *c, size_t column)
 {
-	int stored = c->part->columns[column];
-	if (stored >= 0)
-		return c->part->zones[(size_t)stored * c->part->n_groups + c->unit->group];
+	if (c->part->columns[column] >= 0)
+		return scan_part_pages(c->part, column).zones[c->unit->group];
 	int64_t value = is_version(c, column) ? c->part->version : 0;
 	return (struct segment_page_info){ .min = value, .max = value };
 }
@@ -87,8 +94,10 @@ const struct segment_page *scan_cursor_page(struct scan_cursor *c, size_t column
 		return p;
 	}
 	if (!c->pages[column])
-		c->pages[column] = scan_reader_page(&c->reader, c->part->file, (uint32_t)stored,
-		                                    c->unit->group);
+		c->pages[column] = read_page(
+			&c->reader, c->part->file,
+			&scan_part_pages(c->part, column).pages[c->unit->group],
+			c->source->columns.v[column].path, (uint32_t)stored, c->unit->group);
 	return c->pages[column] ? c->pages[column]->data : NULL;
 }
 

@@ -107,16 +107,6 @@ void scan_nested_null(const struct scan_shape *s, duckdb_vector v, size_t row)
 		scan_nested_null(s->children.v[i], child_of(s, v, i), row);
 }
 
-static bool take(struct str *in, void *to, size_t bytes)
-{
-	if (bytes > in->len)
-		return false;
-	if (to)
-		memcpy(to, in->p, bytes);
-	*in = (struct str){ in->p + bytes, in->len - bytes };
-	return true;
-}
-
 static bool read_run(const struct scan_shape *s, struct str *in, duckdb_vector v, size_t first,
                      size_t n);
 
@@ -124,18 +114,19 @@ static bool read_value(const struct scan_shape *s, struct str *in, duckdb_vector
 {
 	uint32_t n = 0;
 	if (s->kind == FIXED)
-		return take(in, (char *)duckdb_vector_get_data(v) + row * s->width, s->width);
+		return segment_take(in, (char *)duckdb_vector_get_data(v) + row * s->width,
+		                    s->width);
 	if (s->kind == STRUCT) {
 		while (n < s->children.n &&
 		       read_run(s->children.v[n], in, child_of(s, v, n), row, 1))
 			n++;
 		return n == s->children.n;
 	}
-	if (!take(in, &n, sizeof(n)) || n > in->len)
+	if (!segment_take(in, &n, sizeof(n)) || n > in->len)
 		return false;
 	if (s->kind == STRING) {
 		duckdb_unsafe_vector_assign_string_element_len(v, row, in->p, n);
-		return take(in, NULL, n);
+		return segment_take(in, NULL, n);
 	}
 	idx_t first = duckdb_list_vector_get_size(v);
 	((duckdb_list_entry *)duckdb_vector_get_data(v))[row] = (duckdb_list_entry){ first, n };
@@ -148,12 +139,13 @@ static bool read_run(const struct scan_shape *s, struct str *in, duckdb_vector v
                      size_t n)
 {
 	uint8_t nulls = 0, valid = 1;
-	if (!take(in, &nulls, 1))
+	if (!segment_take(in, &nulls, 1))
 		return false;
 	if (!nulls && s->kind == FIXED)
-		return take(in, (char *)duckdb_vector_get_data(v) + first * s->width, n * s->width);
+		return segment_take(in, (char *)duckdb_vector_get_data(v) + first * s->width,
+		                    n * s->width);
 	for (size_t i = first; i < first + n; i++) {
-		if ((nulls && !take(in, &valid, 1)) || (valid && !read_value(s, in, v, i)))
+		if ((nulls && !segment_take(in, &valid, 1)) || (valid && !read_value(s, in, v, i)))
 			return false;
 		if (!valid)
 			scan_nested_null(s, v, i);

@@ -199,6 +199,8 @@ enum scan_verdict scan_predicate_classify(const struct scan_predicate *p,
 	if (p->op == SCAN_AND || p->op == SCAN_OR)
 		return v;
 	const struct segment_page_info z = scan_cursor_zone(c, p->column);
+	if (z.unknown)
+		return SCAN_SOME_ROWS;
 	if (p->op == SCAN_IS_NULL) {
 		v = !z.nulls ? SCAN_NO_ROW : z.nulls == c->rows ? SCAN_ALL_ROWS : SCAN_SOME_ROWS;
 		return p->negate ? SCAN_ALL_ROWS - v : v;

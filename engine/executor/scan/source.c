@@ -6,6 +6,7 @@
 
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
+#include "lib/data/json.h"
 
 static struct {
 	pthread_mutex_t lock;
@@ -37,6 +38,7 @@ struct scan_source *scan_source_find(const char *token)
 void scan_part_release(struct scan_part *part)
 {
 	scan_cache_release(TAKE_PTR(part->deletes));
+	free(TAKE_PTR(part->paths));
 	if (part->file)
 		scan_cache_release(&TAKE_PTR(part->file)->block);
 }
@@ -51,6 +53,9 @@ void scan_source_release(struct scan_source *s)
 	for (size_t i = 0; i < s->columns.n; i++) {
 		free(s->columns.v[i].name);
 		free(s->columns.v[i].type_name);
+		free(s->columns.v[i].of);
+		free(s->columns.v[i].of_type);
+		scan_path_freep(&s->columns.v[i].path);
 		vec_free(&s->columns.v[i].dictionary);
 	}
 	for (size_t i = 0; i < s->parts.n; i++)
@@ -84,6 +89,21 @@ int scan_source_add_column(struct scan_source *s, const char *name, const char *
 	return 0;
 }
 
+bool scan_source_add_path(struct scan_source *s, const json_t *column, const char *stored_type)
+{
+	struct scan_column c = { 0 };
+	if (scan_type_parse(data_text(column, "type"), &c.type))
+		c.path = scan_path_new(json_object_get(column, "path"), stored_type, &c.type);
+	if (!c.path)
+		return false;
+	c.name = xstrdup(data_text(column, "name"));
+	c.type_name = xstrdup(data_text(column, "type"));
+	c.of = xstrdup(data_text(column, "path.of"));
+	c.of_type = xstrdup(stored_type);
+	vec_push(&s->columns, c);
+	return true;
+}
+
 size_t scan_source_column(const struct scan_source *s, const char *name)
 {
 	size_t i = 0;
@@ -112,19 +132,35 @@ static int map_columns(struct scan_source *s, struct scan_part *part, struct err
 	autofree int *columns = xcalloc(s->columns.n, sizeof(*columns));
 	for (size_t i = 0; i < s->columns.n; i++) {
 		const struct scan_column *c = &s->columns.v[i];
-		int at = columns[i] = segment_find(segment, c->name);
+		const char *name = c->path ? c->of : c->name,
+			   *type = c->path ? c->of_type : c->type_name;
+		int at = columns[i] = segment_find(segment, name);
 		bool valid =
 			at < 0 ? c->type.kind == SEGMENT_INT && (strcmp(c->name, SCAN_OP) == 0 ||
 		                                                 strcmp(c->name, SCAN_VERSION) == 0)
-			       : segment->columns[at].kind == c->type.kind &&
-					 strcmp(segment->columns[at].type, c->type_name) == 0;
+			       : segment->columns[at].kind ==
+						 (c->path ? SEGMENT_BYTES : c->type.kind) &&
+					 strcmp(segment->columns[at].type, type) == 0;
 		if (!valid)
 			return err_set(err, -EIO, "segment %s has no column '%s' of type %s",
-			               part->file->path, c->name, c->type_name);
+			               part->file->path, name, type);
 	}
 	part->columns = columns;
 	vec_push(&s->schemas, (struct scan_schema){ segment->schema, TAKE_PTR(columns) });
 	return 0;
+}
+
+static void open_paths(const struct scan_source *s, struct scan_part *part)
+{
+	for (size_t i = 0; i < s->columns.n; i++) {
+		const struct scan_column *c = &s->columns.v[i];
+		if (!c->path || part->columns[i] < 0)
+			continue;
+		part->paths =
+			part->paths ? part->paths : xcalloc(s->columns.n, sizeof(*part->paths));
+		part->paths[i] =
+			scan_cache_path(part->file, (uint32_t)part->columns[i], c->name, c->path);
+	}
 }
 
 int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct err *err)
@@ -139,6 +175,7 @@ int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct e
 	int rc = map_columns(s, &s->parts.v[number], err);
 	if (rc < 0)
 		return rc;
+	open_paths(s, &s->parts.v[number]);
 	for (uint32_t g = 0; g < segment->n_groups; g++)
 		vec_push(&s->units, (struct scan_unit){ number, g, segment->group_rows[g],
 		                                        segment->group_rows[g], NULL });
@@ -163,7 +200,7 @@ size_t scan_column_seek(const struct scan_column *c, struct str value)
 void scan_source_use_codes(struct scan_source *s, size_t column)
 {
 	struct scan_column *c = &s->columns.v[column];
-	for (size_t i = 0; c->type.id == XCHG_VARCHAR && i < s->parts.n; i++) {
+	for (size_t i = 0; c->type.id == XCHG_VARCHAR && !c->path && i < s->parts.n; i++) {
 		const struct scan_part *part = &s->parts.v[i];
 		struct str values = part->file->segment->columns[part->columns[column]].values;
 		for (size_t offset = 0; offset < values.len;) {

@@ -18,6 +18,8 @@ enum { SCAN_TOKEN_LEN = 32, SCAN_ROWS_PER_THREAD = 65536 };
 struct scan_column {
 	char *name, *type_name;
 	struct scan_type type;
+	struct scan_path *path; /* of a path column, else NULL */
+	char *of, *of_type;     /* the stored column that has the path */
 	VEC(struct str)
 	dictionary; /* sorted; if there is one, the column is returned as codes into it */
 };
@@ -29,10 +31,21 @@ struct scan_part {
 	int64_t write;              /* parts with the same one share no key; 0: not known */
 	struct scan_block *deletes; /* a pinned scan_deletes, or NULL */
 	const int *columns;         /* by source column: the segment's, or -1 */
+	struct scan_pages *paths;   /* by source column, of path columns; NULL without any */
 	/* Copies from the footer, which save cache misses in each pass over thousands of small segments. */
 	const struct segment_page_info *zones;
 	uint32_t n_groups;
 };
+
+/* Of a source column that the part stores, or that is a path. */
+SEGMENT_INLINE struct scan_pages scan_part_pages(const struct scan_part *part, size_t column)
+{
+	if (part->paths && part->paths[column].zones)
+		return part->paths[column];
+	size_t at = (size_t)part->columns[column] * part->n_groups;
+	return (struct scan_pages){ part->zones + at, part->file->pages + at,
+		                    part->file->codes + at };
+}
 
 struct scan_unit { /* a row group that may have rows */
 	uint32_t part, group;
@@ -94,6 +107,8 @@ DEFINE_CLEANUP(struct scan_source, scan_source_release)
 /* All columns come before the first part. */
 int scan_source_add_column(struct scan_source *s, const char *name, const char *type,
                            struct err *err);
+/* column: {name, type, path} as in rpc.h, in a stored column of that type. False: the scan cannot read it. */
+bool scan_source_add_path(struct scan_source *s, const json_t *column, const char *stored_type);
 size_t scan_source_column(const struct scan_source *s, const char *name); /* columns.n: none */
 /* The same, of a column that every part stores. */
 size_t scan_source_stored(const struct scan_source *s, const char *name);

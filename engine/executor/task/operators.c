@@ -93,7 +93,9 @@ static int resemblance(const struct listing *l, size_t at, const json_t *scan)
 	for (struct str rest = str_of(data_text(scan, "Projections")), name;
 	     rest.len && str_split(&rest, '\n', &name);) {
 		bool found = false;
-		DATA_EACH(column, json_object_get(input, "columns"))
+		DATA_EACH(column,
+		          json_object_get(input,
+		                          json_object_get(input, "select") ? "select" : "columns"))
 			found |= str_eqs(name, data_text(column, "name"));
 		has_columns &= found;
 	}

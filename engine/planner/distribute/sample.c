@@ -57,7 +57,7 @@ static void add_input(struct samples *m, const struct rel *n)
 	const struct plan_scan *scan = &m->s->p->q->scans[n->number];
 	const struct plan_table *t = scan->table;
 	json_t *columns = json_array();
-	for (size_t i = 0; i < t->n_columns; i++)
+	for (size_t i = 0; i < t->n_columns && !t->columns[i].path; i++)
 		json_array_append_new(columns, json_pack("{s:s, s:s}", "name", t->columns[i].name,
 		                                         "type", t->columns[i].type));
 	json_array_append_new(m->inputs, json_pack("{s:o, s:s, s:o, s:[{s:s}]}", "name",
@@ -77,12 +77,17 @@ static const char *sample_columns(void *arg, const struct rel *n)
 	for (size_t i = 0; i < n->n_sources; i++) {
 		const char *name = n->sources[i].name;
 		(void)buf_adds(&m->table, i ? ", " : "");
-		if (!name)
+		if (!name) {
 			(void)buf_adds(&m->table, "1");
-		for (const char *c = name ? name : ""; *c; c++)
-			(void)buf_addf(&m->table, "%s%c%s", c == name ? "\"" : "", *c,
-			               *c == '"' ? "\"" : "");
-		(void)buf_adds(&m->table, name ? "\"" : "");
+			continue;
+		}
+		const json_t *path = plan_column_path(m->s->p->q->scans[n->number].table, name);
+		if (path) {
+			(void)buf_adds(&m->table, data_text(path, "before"));
+			buf_add_quoted(&m->table, data_text(path, "of"), '"');
+			(void)buf_addf(&m->table, "%s AS ", data_text(path, "after"));
+		}
+		buf_add_quoted(&m->table, name, '"');
 	}
 	(void)buf_addf(&m->table, " FROM sample%u)", n->number);
 	return buf_cstr(&m->table);

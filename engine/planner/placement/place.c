@@ -333,8 +333,34 @@ static json_t *add_merge(json_t *input, const struct plan_table *t, const json_t
 	return columns;
 }
 
-void plan_input_columns(json_t *input, const struct plan_table *t, json_t *seen)
+/* Returns the stored columns from which the wanted ones come. */
+static json_t *add_select(json_t *input, const struct plan_table *t, json_t *wanted)
 {
+	bool any = false;
+	json_object_del(input, "select");
+	DATA_EACH(c, wanted)
+		any |= plan_column_path(t, ast_str(c, "name")) != NULL;
+	if (!any)
+		return json_incref(wanted);
+	_cleanup_json_ json_t *names = json_array();
+	json_t *select = json_deep_copy(wanted), *stored = json_array();
+	DATA_EACH(c, select) {
+		json_t *path = json_deep_copy(plan_column_path(t, ast_str(c, "name")));
+		const char *name = path ? ast_str(path, "of") : ast_str(c, "name");
+		(void)json_object_set_new(c, "path", path);
+		if (data_has(names, name))
+			continue;
+		json_array_append_new(names, json_string(name));
+		json_array_append_new(stored, json_pack("{s:s, s:s}", "name", name, "type",
+		                                        plan_column_type(t, name)));
+	}
+	json_object_set_new(input, "select", select);
+	return stored;
+}
+
+void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wanted)
+{
+	_cleanup_json_ json_t *seen = add_select(input, t, wanted);
 	_cleanup_json_ json_t *columns = t->merge ? add_merge(input, t, seen) : json_incref(seen);
 	size_t n = json_array_size(columns);
 	json_object_set(input, "columns", columns);
@@ -373,7 +399,8 @@ json_t *plan_columns(const struct plan_scan *s)
 			json_array_append_new(columns,
 			                      json_pack("{s:s, s:s}", "name", t->columns[i].name,
 			                                "type", t->columns[i].type));
-		if (width(t->columns[i].type) < width(t->columns[narrowest].type))
+		if (!t->columns[i].path &&
+		    width(t->columns[i].type) < width(t->columns[narrowest].type))
 			narrowest = i;
 	}
 	if (json_array_size(columns) == 0 && t->n_columns > 0)

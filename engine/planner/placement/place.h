@@ -70,7 +70,7 @@ json_t *plan_columns(const struct plan_scan *s);
 int64_t plan_scan_bytes(const struct plan_scan *s);
 double plan_scan_rows(const struct plan_scan *s);
 /* Sets an INPUT's columns, and how older pieces of t have them. */
-void plan_input_columns(json_t *input, const struct plan_table *t, json_t *seen);
+void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wanted);
 /* INPUT of the pieces that `place` gives to node; place NULL: of all. */
 json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
                         const struct plan_place *place, size_t node);

@@ -45,7 +45,9 @@ static json_t *explain_inputs(const struct coord_stage *s)
 		               table, data_text(input, "lake.told"), *parts ? ", partitions=" : "",
 		               parts, *tablets ? ", tabletRatio=" : "", tablets,
 		               *index ? ", index=" : "", index);
-		add_columns(json_object_get(input, "columns"), &b);
+		add_columns(json_object_get(input, json_object_get(input, "select") ? "select"
+		                                                                    : "columns"),
+		            &b);
 	}
 	for (i = 0; i < s->n_links; i++)
 		(void)buf_addf(&b, "%s%s (stage %zu)", b.len ? ", " : "", s->links[i].name,

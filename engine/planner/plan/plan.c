@@ -146,6 +146,8 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 		memcpy(dag->nodes, in->nodes, in->n_nodes * sizeof(*dag->nodes));
 	if (in->optimise)
 		plan_inline_facts(q, in->preagg_rows);
+	if (in->paths)
+		plan_push_paths(q);
 	plan_open(&p);
 	plan_cost_scans(q, &dag->cost);
 	if (!in->output)

@@ -10,6 +10,8 @@
 void plan_eliminate_joins(struct plan_query *q);
 /* Gives each reader of a CTE over a table of so many rows its own copy, if all of them aggregate. Their scans can then do that. */
 void plan_inline_facts(struct plan_query *q, int64_t rows);
+/* Turns constant paths into JSON and nested columns into columns of their scans. */
+void plan_push_paths(struct plan_query *q);
 /* Whether each row of a query node comes from one row of its FROM clause, apart from unnest(). False if in doubt. */
 bool plan_is_projection(const json_t *select);
 

@@ -85,7 +85,8 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 			                              t->columns[i].key,
 			                              plan_own_type(t->columns[i].type,
 			                                            t->columns[i].declared),
-			                              0 };
+			                              0,
+			                              NULL };
 	c->distribution = xcalloc(t->n_distribution + 1, sizeof(char *));
 	for (; c->n_distribution < t->n_distribution; c->n_distribution++)
 		c->distribution[c->n_distribution] = xstrdup(t->distribution[c->n_distribution]);
@@ -148,6 +149,14 @@ void plan_table_drop_files(struct plan_table *t)
 	t->n_schemas = t->n_tablets = t->n_objects = 0;
 }
 
+json_t *plan_column_path(const struct plan_table *t, const char *column)
+{
+	for (size_t i = t->n_columns; i > 0 && t->columns[i - 1].path; i--) /* they come last */
+		if (strcmp(t->columns[i - 1].name, column) == 0)
+			return t->columns[i - 1].path;
+	return NULL;
+}
+
 const char *plan_column_type(const struct plan_table *t, const char *column)
 {
 	for (size_t i = 0; i < t->n_columns; i++) {
@@ -166,6 +175,7 @@ void plan_table_free(struct plan_table *t)
 		free(t->columns[i].type);
 		free(t->columns[i].own);
 		json_decref(t->columns[i].past);
+		json_decref(t->columns[i].path);
 	}
 	plan_table_drop_files(t);
 	json_decref(t->indexed);
@@ -245,6 +255,11 @@ static int mark_used(void *arg, json_t *node, struct err *err)
 	for (size_t i = 0; s && i < s->table->n_columns; i++)
 		s->used[i] = s->used[i] || strcmp(s->table->columns[i].name, column) == 0;
 	return 0;
+}
+
+void plan_mark_used(struct plan_query *q, json_t *tree)
+{
+	(void)ast_walk(tree, mark_used, q, NULL);
 }
 
 struct alone {
@@ -339,7 +354,7 @@ json_t *plan_scan_conjuncts(const struct plan_query *q)
 
 void plan_query_collect(struct plan_query *q)
 {
-	(void)ast_walk(q->node, mark_used, q, NULL);
+	plan_mark_used(q, q->node);
 	_cleanup_json_ json_t *all = plan_scan_conjuncts(q);
 	DATA_EACH(pair, all) {
 		struct plan_scan *s = plan_query_find(q, data_text(pair, "0"));

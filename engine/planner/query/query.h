@@ -25,6 +25,7 @@ struct plan_column {
 	bool key;
 	char *own; /* StarRocks' name of a type that DuckDB has no word for: json, bitmap, hll; types_marked() of one with JSON inside; else NULL */
 	double distinct; /* of an external table: values at most; 0: not known */
+	json_t *path;    /* rpc.h's PATH, of a column that plan_push_paths() has added; else NULL */
 };
 
 char *plan_own_type(const char *type, const char *declared); /* malloc'd */
@@ -79,6 +80,7 @@ void plan_table_add_files(struct plan_table *c, const struct meta_table *t);
 void plan_table_drop_files(struct plan_table *t);
 /* "": no such column. */
 const char *plan_column_type(const struct plan_table *t, const char *column);
+json_t *plan_column_path(const struct plan_table *t, const char *column); /* borrowed, or NULL */
 json_t *plan_piece_names(const struct plan_table *t); /* [id of a rowset or key of an object…] */
 void plan_keep_named(struct plan_table *t, const json_t *names); /* {name: true} */
 void plan_table_free(struct plan_table *t);
@@ -145,6 +147,8 @@ char *plan_skipped_text(const struct plan_table *t);
 bool plan_key_text(const char *type, struct str text);
 /* [[name of a scan, conjuncts that hold for each row that it must give]…] */
 json_t *plan_scan_conjuncts(const struct plan_query *q);
+/* Sets `used` for the columns that a tree refers to. */
+void plan_mark_used(struct plan_query *q, json_t *tree);
 /* Fills used, filters, remaining and keys of all scans, and what is skipped, from the tree. */
 void plan_query_collect(struct plan_query *q);
 

@@ -272,6 +272,7 @@ static int plan(struct sql_query *q)
 		                 .preagg_rows = meta_level_reached(cx->server->meta, META_LEVEL_13)
 		                                        ? cx->preagg_rows
 		                                        : 0,
+		                 .paths = meta_level_reached(cx->server->meta, META_LEVEL_14),
 		                 .outgrown = q->outgrown,
 		                 .n_outgrown = q->n_outgrown,
 		                 .random = cx->plan_seed };

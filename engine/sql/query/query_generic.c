@@ -110,6 +110,10 @@ static bool is_one_task(const struct sql_query *q)
 	for (size_t i = 0; i < q->bound->n_tables; i++)
 		if (q->bound->tables[i]->storage != META_LOCAL)
 			return false;
+	DATA_EACH(input,
+	          d->n_stages == 1 && d->stages[0].n_tasks ? d->stages[0].tasks[0].inputs : NULL)
+		if (json_object_get(input, "select"))
+			return false;
 	return d->n_stages == 1 && d->stages[0].n_tasks == 1 && d->stages[0].ast &&
 	       !data_get(d->stages[0].tasks[0].inputs, "0.hints.preagg") &&
 	       d->stages[0].place == META_BE && !d->cached.pieces && !q->views.used && !q->width;

@@ -457,6 +457,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 		                  json_object_get(in->json, "merge"), "needles",
 		                  json_object_get(in->json, "needles"), "rows",
 		                  json_object_get(in->json, "rows"), "files", exec_files(all, in));
+		(void)json_object_set(item, "select", json_object_get(in->json, "select"));
 		(void)json_object_set(item, "hints", json_object_get(in->json, "hints"));
 		(void)json_object_set(item, "lake", json_object_get(in->json, "lake"));
 		(void)json_array_append_new(list, item);

@@ -180,9 +180,10 @@ static int write_segment(const struct job *j, const char *object, json_t *column
 	fd_random_hex(id, RPC_ID_LEN / 2);
 	autofree char *path = xasprintf("%s/%s", store_cache_making(n->cache), id);
 	json_t *request =
-		json_pack("{s:s, s:[{s:s, s:s, s:O, s:[s]}], s:{s:s, s:s, s:O}}", "op", "run",
+		json_pack("{s:s, s:[{s:s, s:s, s:O, s:[s]}], s:{s:s, s:s, s:O, s:b}}", "op", "run",
 	                  "inputs", "name", "t", "kind", "objects", "columns", columns, "files",
-	                  object, "output", "kind", "native", "path", path, "columns", columns);
+	                  object, "output", "kind", "native", "path", path, "columns", columns,
+	                  "fields", (int)n->writes_fields);
 	int rc = node_executors_run(n->executors, NULL, request, j->by, j->should_stop, j->arg,
 	                            &reply, err);
 	if (rc == EXEC_FAILED)

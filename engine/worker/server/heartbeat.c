@@ -7,6 +7,7 @@
 #include "engine/common/conf/machine.h"
 #include "engine/common/level.h"
 #include "engine/worker/node/node_priv.h"
+#include "engine/common/segment/segment.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -92,6 +93,7 @@ static int accept_heartbeat(struct node *n, struct http_req *req, const json_t *
 	rc = join(n, &hello, err);
 	if (rc == 0) {
 		int64_t level = data_get_int(message, "level", 0);
+		n->writes_fields = level >= SEGMENT_FIELDS_LEVEL;
 		if (level <= FEATURE_LEVEL_SUPPORTED) /* else the FE rejects this worker */
 			store_seal(n->store, (int)level);
 		n->node_id = hello.node;
