@@ -118,6 +118,17 @@ def test_flink_reads_in_parallel_with_pushdown(flink):
     assert re.search(r"filter=\[<=\(k, 9000\S*\)\], project=\[s\]", flink.sql(f"EXPLAIN {query}"))
 
 
+def test_flink_reads_a_large_tablet_with_default_timeouts(engine, flink):
+    n, step = 50_000_000, 1_000_000
+    engine.sql("CREATE TABLE d.tablet DISTRIBUTED BY HASH (k) BUCKETS 1 PROPERTIES ('replication_num' = '1') AS "
+               f"SELECT generate_series k FROM TABLE(generate_series(1, {n}))")
+    flink.source("tablet", "k BIGINT")
+    # The connector cannot push MOD down, so Flink receives every row.
+    query = f"SELECT k FROM tablet WHERE MOD(k, {step}) = 0"
+    assert re.search(r"where=\[\(?MOD", flink.sql(f"EXPLAIN {query}"))
+    assert sorted(map(int, re.findall(r"\d+", flink.submit(query).result(5 * PATIENCE)))) == list(range(step, n + 1, step))
+
+
 def test_flink_writes_exactly_once_across_failovers(engine, flink):
     engine.sql("CREATE TABLE d.flink_once (k INT) DUPLICATE KEY (k)")
     flink.sink("flink_once", "k INT", {"sink.semantic": "exactly-once", "sink.label-prefix": "once"})
