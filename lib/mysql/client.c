@@ -16,6 +16,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/vec.h"
 #include "lib/mysql/resolve.h"
+#include "lib/mysql/greeting.h"
 
 /* libmariadb's own timeouts count whole seconds for each read, so that a server which drips a byte a second
  * never times out. Its non-blocking calls are used instead: every wait is ours and ends at the deadline. */
@@ -163,6 +164,27 @@ static int set_tls(struct mysqlc *c, const char *pem, struct err *err)
 	return 0;
 }
 
+/* The library sends the login in clear text to a server without TLS, unless it is to verify the certificate. So verification stays on
+ * until the greeting, which the library has not read yet, is seen to offer TLS. False: the deadline passed. */
+static bool await_greeting(struct mysqlc *c, struct deadline by)
+{
+	enum { PAUSE_MS = 5 };
+	char bytes[MYSQLC_GREETING_MAX];
+	struct pollfd p = { .fd = mysql_get_socket(c->m), .events = POLLIN | POLLRDHUP };
+	for (; poll_by(c, &p, by) > 0 && !deadline_passed(by); clock_sleep_ms(PAUSE_MS)) {
+		if (p.revents != POLLIN) /* the library reports why it closed */
+			return true;
+		const ssize_t n = recv(p.fd, bytes, sizeof(bytes), MSG_PEEK | MSG_DONTWAIT);
+		const enum mysqlc_greeting seen =
+			mysqlc_greeting_of((struct str){ bytes, n > 0 ? (size_t)n : 0 });
+		if (seen == MYSQLC_GREETING_TLS)
+			mysql_options(c->m, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &(my_bool){ 0 });
+		if (seen != MYSQLC_GREETING_PARTIAL)
+			return true;
+	}
+	return false;
+}
+
 static void library_init(void)
 {
 	mysql_server_init(0, NULL, NULL);
@@ -188,14 +210,18 @@ static int open_at(const struct mysqlc_address *a, const char *at, bool tls, str
 		encrypt_unverified(c, by);
 	if (a->tls_ca && set_tls(c, a->tls_ca, err) < 0)
 		return -EKEYREJECTED;
+	const bool required = ssl_mode == REQUIRED || a->tls == MYSQLC_TLS_REQUIRED;
+	if (required)
+		mysql_options(c->m, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &(my_bool){ 1 });
 	int wanted =
 		mysql_real_connect_start(&done, c->m, at, a->user, a->password ? a->password : "",
 	                                 NULL, (unsigned)a->port, NULL, 0);
+	if (wanted && required && !a->tls_ca && !await_greeting(c, by))
+		return late(c, what, err);
 	DRIVE(c, by, wanted, mysql_real_connect_cont(&done, c->m, got_), what, err);
 	if (!done && !tls && ssl_mode == ON_DEMAND && mysql_errno(c->m) == INSECURE_TRANSPORT)
 		return open_at(a, at, true, by, ret, err);
-	if (done && (ssl_mode == REQUIRED || a->tls == MYSQLC_TLS_REQUIRED) &&
-	    !mysql_get_ssl_cipher(c->m))
+	if (done && required && !mysql_get_ssl_cipher(c->m))
 		return err_set(err, -EKEYREJECTED, "%s: the server does not support TLS", what);
 	if (!done) {
 		int rc = failure(c, what, NULL, err);

@@ -228,3 +228,20 @@ def test_a_retry_does_not_mix_snapshots(engine):
         with losing_outputs(engine):
             engine.remote["pg"]("UPDATE s.rates SET rate = 2, pause = 0")
         assert query.result()[0][0] == 60000
+
+
+def test_no_login_is_sent_without_required_tls(engine):
+    with socket.create_connection(engine.uris["my"].removeprefix("mysql://").split(":"), PATIENCE) as real:
+        greeting = real.recv(1024)
+
+    def connect(port):
+        create(engine, "downgraded", f"mysql://127.0.0.1:{port}?sslmode=require")
+        engine.sql("SHOW DATABASES FROM downgraded")
+
+    with ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(PATIENCE)
+        attempt = pool.submit(connect, server.getsockname()[1])
+        with server.accept()[0] as link:
+            link.sendall(greeting)
+            assert b"reader" not in link.recv(1024)
+    assert "does not support" in str(attempt.exception())
