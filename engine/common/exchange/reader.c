@@ -4,6 +4,7 @@
 
 #include "engine/common/exchange/block.h"
 #include "engine/common/exchange/retain.h"
+#include "engine/common/exchange/growing.h"
 #include "lib/base/fd.h"
 
 struct xchg_scratch {
@@ -17,6 +18,7 @@ struct xchg_reader {
 	struct xchg_source source;
 	void (*release)(void *arg);
 	void (*detach)(void *arg);
+	int (*next)(void *arg, struct xchg_block *ret, struct err *err); /* of a producer */
 	unsigned retained;
 	int fd;          /* -1 unless open_fd */
 	const void *mem; /* open_mem */
@@ -101,6 +103,18 @@ int xchg_reader_new(const struct xchg_source *source, void (*release)(void *arg)
 	r->release = release;
 	*ret = TAKE_PTR(r);
 	return 0;
+}
+
+struct xchg_reader *xchg_reader_of(struct xchg_producer producer, struct xchg_column *columns,
+                                   size_t n)
+{
+	struct xchg_reader *r = xmalloc(sizeof(*r));
+	*r = (struct xchg_reader){ .source = { .arg = producer.arg, .size = UINT64_MAX },
+		                   .release = producer.release,
+		                   .next = producer.next,
+		                   .fd = -1,
+		                   .header = { .columns = columns, .n_columns = n } };
+	return r;
 }
 
 static int read_fd(void *arg, uint64_t offset, void *to, size_t len, struct err *err)
@@ -233,6 +247,8 @@ int xchg_reader_load(const struct xchg_reader *r, const struct xchg_frame *f,
 
 int xchg_reader_next(struct xchg_reader *r, struct xchg_block *ret, struct err *err)
 {
+	if (r->next)
+		return r->next(r->source.arg, ret, err);
 	struct xchg_frame frame = { 0 };
 	int rc = xchg_reader_claim(r, &frame, err);
 	return rc ? rc : xchg_reader_load(r, &frame, r->scratch, ret, err);

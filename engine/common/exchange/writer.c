@@ -1,7 +1,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "engine/common/exchange/block.h"
+#include "engine/common/exchange/growing.h"
 
 struct xchg_writer {
 	int fd; /* -1: held */
@@ -11,7 +11,7 @@ struct xchg_writer {
 	struct xchg_column *columns;
 	size_t n_columns;
 	enum xchg_codec codec;
-	uint32_t n_partitions, current;
+	uint32_t n_partitions, current, checksum;
 	struct xchg_partition *partitions; /* ends are set by finish */
 	uint64_t *rows, *bytes;
 	uint64_t start, at; /* in the file: the first block, the next block */
@@ -79,11 +79,30 @@ const void *xchg_writer_held(const struct xchg_writer *w, size_t *ret_len)
 	return w->fd < 0 ? w->held : NULL;
 }
 
+uint32_t xchg_writer_checksum(const struct xchg_writer *w)
+{
+	return w->checksum;
+}
+
+static int move_to_file(struct xchg_writer *w, struct err *err)
+{
+	_cleanup_buf_ struct buf header = BUF_INIT(XCHG_HEADER_MAX);
+	w->fd = w->room.open(w->room.arg, err);
+	int rc = w->fd < 0 ? w->fd
+	                   : xchg_header_encode(w->columns, w->n_columns, w->partitions, 1, &header,
+	                                        err);
+	if (rc == 0)
+		rc = xchg_pwrite_all(w->fd, 0, header.p, header.len, err);
+	if (rc == 0 && w->held_len > w->start)
+		rc = xchg_pwrite_all(w->fd, w->start, w->held + w->start, w->held_len - w->start,
+		                     err);
+	return rc;
+}
+
 static int put(struct xchg_writer *w, uint64_t at, const void *from, size_t len, struct err *err)
 {
 	if (w->fd < 0 && at + len > w->room.max) {
-		w->fd = w->room.open(w->room.arg, err);
-		int rc = w->fd < 0 ? w->fd : xchg_pwrite_all(w->fd, 0, w->held, w->held_len, err);
+		int rc = move_to_file(w, err);
 		if (rc < 0)
 			return rc;
 	}
@@ -131,6 +150,11 @@ int xchg_writer_block(struct xchg_writer *w, uint32_t partition, const struct xc
 			rc = put(w, w->at, w->framed.p, w->framed.len, err);
 		if (rc == 0)
 			account(w, w->framed.len, rows);
+		for (size_t at = 0; rc == 0 && at < w->framed.len;) {
+			const uint8_t *head = (const uint8_t *)w->framed.p + at;
+			w->checksum += xchg_frame_checksum(head);
+			at += XCHG_FRAME_HEAD + xchg_get_le(head + 4, 4);
+		}
 		from += rows;
 	}
 	return rc;

@@ -7,7 +7,7 @@
 #include "engine/executor/input/lookup.h"
 #include "engine/executor/output/output.h"
 #include "engine/executor/input/prepared.h"
-#include "engine/common/exchange/block.h"
+#include "engine/common/exchange/growing.h"
 #include "engine/common/exchange/shuffle.h"
 #include "engine/common/rpc.h"
 #include "engine/common/exchange/queue.h"
@@ -266,6 +266,9 @@ static int finish(struct sink *s, json_t *reply, struct err *err)
 	(void)json_object_set_new(reply, "bytes", json_integer((json_int_t)all_bytes));
 	(void)json_object_set_new(reply, "partitions", partitions);
 	(void)json_object_set_new(reply, "columns", columns);
+	if (s->writer && s->fd >= 0)
+		(void)json_object_set_new(reply, "checksum",
+		                          json_integer(xchg_writer_checksum(s->writer)));
 	add_data(s, reply);
 	return 0;
 }

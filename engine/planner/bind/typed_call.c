@@ -198,6 +198,22 @@ static void wrap(const struct typed_call *c, const char *op, struct types_type r
 	}
 }
 
+/* Whether wrap() can turn an overflow into a value. */
+static bool may_wrap(const struct typed_call *c, const char *op, struct types_type result)
+{
+	enum { NARROW_DIGITS = 18 };
+	if (result.kind == TYPES_DECIMAL)
+		return *op == '*' && result.precision > NARROW_DIGITS &&
+		       c->types[0].precision <= NARROW_DIGITS;
+	if (!types_is_integer(result) || !strchr("+-*%", *op))
+		return false;
+	if (*op == '%') /* only by -1 */
+		return !plan_constant(c->args[1], "INTEGER") ||
+		       *plan_constant(c->args[1], "INTEGER") == '-';
+	return result.kind >= TYPES_BIGINT &&
+	       (c->types[0].kind >= result.kind || c->types[1].kind >= result.kind);
+}
+
 struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types)
 {
 	autofree char *op = xstrdup(ast_str(e, "function_name"));
@@ -206,6 +222,8 @@ struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_typ
 	struct types_type result = reckon(&c, op);
 	if (t->wraps)
 		wrap(&c, op, result);
+	else
+		t->q->may_wrap |= may_wrap(&c, op, result);
 	return result;
 }
 

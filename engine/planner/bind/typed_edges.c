@@ -99,6 +99,7 @@ static bool money(const struct typed_call *c, struct types_type *ret)
 /* Only the statement's second run, after an overflow, pays for 128 bits. */
 static bool absolute(const struct typed_call *c, struct types_type *ret)
 {
+	c->t->q->may_wrap |= !c->t->wraps && c->types[0].kind == TYPES_BIGINT;
 	return c->t->wraps && c->types[0].kind == TYPES_BIGINT &&
 	       become(c, "(x) -> abs(CAST(x AS HUGEINT))", types_of(TYPES_LARGEINT), ret);
 }

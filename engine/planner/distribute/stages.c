@@ -526,6 +526,15 @@ static int make_stage(struct cutter *c, const struct rel *top, const struct rel_
 	return rc;
 }
 
+static json_t *gathered_columns(const struct rel *root, const struct rel_cols *result)
+{
+	json_t *positions = root->op == REL_MOVE ? json_array() : NULL;
+	for (size_t i = 0; positions && i < result->n; i++)
+		json_array_append_new(positions, json_integer((json_int_t)rel_cols_find(
+							 &root->cols, result->v[i])));
+	return positions;
+}
+
 int plan_cut(struct distributor *s, struct rel *root, char *why, size_t why_size)
 {
 	int node = plan_final_node(s->p);
@@ -545,6 +554,7 @@ int plan_cut(struct distributor *s, struct rel *root, char *why, size_t why_size
 	}
 	if (rc == 0) {
 		stage->keep_join_order = keeps_order(root);
+		stage->gathers = gathered_columns(root, &s->q->result);
 		stage->output =
 			s->p->in->output ? json_incref(s->p->in->output) : plan_exchange_output();
 		add_tasks(&b, stage, c.one);

@@ -236,6 +236,7 @@ static bool read_tables(const struct plan_generic *g, struct meta *m, struct pla
 static struct coord_dag *dag_of(const struct plan_generic *g, const struct planner *p, size_t node)
 {
 	struct coord_dag *d = coord_dag_single(&p->in->nodes[node], g->output);
+	d->may_stream = !g->query->may_wrap;
 	plan_cost_scans(p->q, &d->cost);
 	for (const struct plan_scan *s = p->q->scans; s < p->q->scans + p->q->n_scans; s++) {
 		json_t *input = plan_scan_input(p, s, NULL, node);

@@ -109,6 +109,7 @@ struct plan_query {
 	size_t n_names;
 	struct types_type *types; /* of the same, in StarRocks' terms */
 	json_t *warnings;         /* [message…] about constants that cannot be converted, or NULL */
+	bool may_wrap;            /* after an overflow, it would run again with SQL_MODE_WRAPS */
 	struct map *texts;        /* of those that hold others, each to itself */
 };
 struct plan_query *plan_query_new(void);

@@ -3,7 +3,8 @@
  * Thread: a struct coord is shared by all sessions and safe; coord_run() is the session's thread and returns when
  * the query has ended. One thread of its own drops the exchange files of ended queries.
  * What fails is tried again: a task elsewhere, a lost input's producer first, RPC_ATTEMPTS_MAX times a task. A result
- * is read from its worker on demand, after the last task has ended; its reader must not outlive the job's `arg` or the coord. */
+ * is read from its worker on demand, after the last task has ended unless it is streamed.
+ * Its reader must not outlive the job's `arg` or the coord. */
 #ifndef ROOST_ENGINE_COORD_COORD_H
 #define ROOST_ENGINE_COORD_COORD_H
 
@@ -36,6 +37,17 @@ struct coord_config {
 int coord_new(const struct coord_config *config, struct coord **ret, struct err *err);
 void coord_free(struct coord *c);
 
+/* Delivery of a large result while it is computed. Tasks never wait for the reader, and one whose rows it has begun is not retried. */
+enum { COORD_DECLINED = 1 };
+struct coord_streaming {
+	/* Called at most once in a run. Takes the reader over, for another thread; freeing it early cancels the run. It may outlive the job.
+	 * COORD_DECLINED: the result is wanted at the end. */
+	int (*begin)(void *arg, struct xchg_reader *rows, struct err *err);
+	void *arg;
+	bool begun;    /* if so, coord_run() returns no rows, and must not be repeated */
+	uint64_t rows; /* of the result; after a failure, those that were read */
+};
+
 struct coord_job {
 	const char *query_id; /* 32 hex digits */
 	struct deadline by;
@@ -46,7 +58,8 @@ struct coord_job {
 	struct admit_ticket *ticket;     /* a task needs a slot of it; NULL: none (tests) */
 	const struct coord_cache *cache; /* that the plan was made with */
 	struct coord_terms terms;
-	struct coord_usage *usage; /* is added to; may be NULL */
+	struct coord_streaming *streaming; /* or NULL */
+	struct coord_usage *usage;         /* is added to; may be NULL */
 	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, mem_bytes, out_of_memory,
 	 * stored (outputs in the bucket)}…]
 	 * by stage, of the tasks that are done; out_of_memory counts attempts, mem_bytes is the most of one task;

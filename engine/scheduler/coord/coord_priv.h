@@ -71,10 +71,15 @@ struct run {
 	bool *gone;    /* by node: a connection broke; what it held is lost */
 	bool *closed;  /* by node: draining; takes no task, but serves what it has */
 	bool *used;
-	bool wants_rows; /* of the last stage */
-	bool waits;      /* a task that could run has no slot */
-	int64_t look_ms; /* when nodes are looked at next; monotonic */
-	int64_t tell_ms; /* when progress is told next */
+	size_t last_stage;         /* the run ends with it */
+	struct coord_probe *probe; /* streaming.c */
+	struct coord_feed *feed;   /* once the result is streamed */
+	size_t probe_turn;
+	int64_t began_ms, probe_ms; /* monotonic */
+	bool wants_rows;            /* of the last stage */
+	bool waits;                 /* a task that could run has no slot */
+	int64_t look_ms;            /* when nodes are looked at next; monotonic */
+	int64_t tell_ms;            /* when progress is told next */
 };
 
 /* assign.c */
@@ -85,6 +90,12 @@ enum coord_choice coord_choose_node(struct run *r,
 struct run_task *coord_steal(struct run *r, size_t stage,
                              size_t node); /* likewise, a split for an idle node; or NULL */
 void coord_add_nodes(struct run *r);       /* CNs that have joined */
+
+/* streaming.c. Looks for a large output when it is time to; once streaming, fails if the stream cannot go on. */
+int coord_streaming_step(struct run *r);
+int coord_streaming_probed(struct run *r, const struct http_done *done); /* its tag is r->probe */
+int coord_streaming_end(struct run *r, int rc); /* returns the run's outcome */
+void coord_probe_free(struct coord_probe *p);
 
 /* bucket.c */
 void coord_bucket_begin(struct run *r);

@@ -38,6 +38,7 @@ static void stage_free(struct coord_stage *s)
 	json_decref(s->kept);
 	json_decref(s->form);
 	json_decref(s->described);
+	json_decref(s->gathers);
 	json_decref(s->output);
 	free(s->sql);
 }

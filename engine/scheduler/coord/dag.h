@@ -71,12 +71,13 @@ struct coord_stage {
 	char reason[160]; /* why it is so, for EXPLAIN */
 	char digest[COORD_DIGEST_LEN + 1];
 	enum meta_role place;
-	json_t *ast;          /* the statement, in json_serialize_sql()'s form; NULL: sql */
-	char *sql;            /* the statement as text */
-	json_t *form;         /* of sql (engine/common/exec/form.h), or NULL */
-	json_t *kept;         /* and with ? for its values (rpc.h), or NULL */
-	json_t *reads;        /* base tables: [name in the statement, id, version, columns…] each */
-	json_t *described;    /* planner/distribute/describe.h, or NULL */
+	json_t *ast;       /* the statement, in json_serialize_sql()'s form; NULL: sql */
+	char *sql;         /* the statement as text */
+	json_t *form;      /* of sql (engine/common/exec/form.h), or NULL */
+	json_t *kept;      /* and with ? for its values (rpc.h), or NULL */
+	json_t *reads;     /* base tables: [name in the statement, id, version, columns…] each */
+	json_t *described; /* planner/distribute/describe.h, or NULL */
+	json_t *gathers; /* it only returns the columns at these positions of its one input; or NULL */
 	bool keep_join_order; /* the planner has ordered the joins itself */
 	bool numbered;        /* sql reads COORD_TASK_TABLE */
 	bool splits;          /* its tasks are handed to nodes as these become idle */
@@ -136,7 +137,8 @@ struct coord_dag {
 	char *views;      /* what EXPLAIN adds of materialized views, or NULL */
 	int64_t outgrown; /* rows of the side for which it was planned again; 0: it was not */
 	bool needs_cn;
-	bool guessed; /* planned before the statistics of its tables were there */
+	bool may_stream; /* no value makes the query run again, so rows can be sent early */
+	bool guessed;    /* planned before the statistics of its tables were there */
 	char fallback
 		[120]; /* why DuckDB's plan was not spread over nodes, when that was tried; "" */
 };

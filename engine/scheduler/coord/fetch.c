@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "engine/scheduler/coord/coord_priv.h"
+#include "engine/scheduler/coord/fetch.h"
 #include "engine/common/exchange/block.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
@@ -13,20 +13,39 @@
 
 enum { PAGE_MS = 60000, PAGE_TRIES = 3, PAGE_PAUSE_MS = 200, TOKEN_MAX = 4096 };
 
-struct stream { /* outlives its run */
-	struct coord *c;
-	struct coord_node node;
-	char *query_id, *url;
-	bool (*cancelled)(void *arg);
-	void *arg;
-	bool owns_files; /* the query's files on the node are dropped with it */
-	uint64_t offset; /* of the page */
-	struct http_reply page;
-};
-
-static void stream_free(void *arg)
+struct coord_pages *coord_pages_new(const struct run *r, const struct run_task *t)
 {
-	struct stream *s = arg;
+	struct coord_pages *s = xmalloc(sizeof(*s));
+	*s = (struct coord_pages){ .c = r->c,
+		                   .node = r->d->nodes[t->node],
+		                   .query_id = xstrdup(r->job->query_id),
+		                   .running = t->state == TASK_RUNNING,
+		                   .page = HTTP_REPLY_INIT };
+	s->url = xasprintf("http://%s/rpc/v1/exchange/%s/%zu/%zu/%d", s->node.rpc, s->query_id,
+	                   t->stage, t->task, t->attempts - 1);
+	return s;
+}
+
+char *coord_pages_url(const struct coord_pages *s, uint64_t offset)
+{
+	return xasprintf("%s?%s=%" PRIu64, s->url, s->running ? "running" : "from=0&to=1&offset",
+	                 offset);
+}
+
+size_t coord_pages_copy(const struct coord_pages *s, uint64_t offset, void *to, size_t len)
+{
+	if (offset < s->offset || offset - s->offset >= s->page.body.len)
+		return 0;
+	const size_t left = s->page.body.len - (offset - s->offset), n = left < len ? left : len;
+	memcpy(to, s->page.body.p + (offset - s->offset), n);
+	return n;
+}
+
+void coord_pages_free(void *arg)
+{
+	struct coord_pages *s = arg;
+	if (!s)
+		return;
 	if (s->owns_files)
 		coord_forget(s->c, s->query_id,
 		             &(struct coord_dag){ .nodes = &s->node, .n_nodes = 1 },
@@ -36,14 +55,13 @@ static void stream_free(void *arg)
 	free(s->url);
 	free(s);
 }
-DEFINE_CLEANUP(struct stream, stream_free)
 
 static void stream_detach(void *arg)
 {
-	((struct stream *)arg)->cancelled = NULL;
+	((struct coord_pages *)arg)->cancelled = NULL;
 }
 
-static int await_page(struct stream *s, struct http_batch *batch, struct err *err)
+static int await_page(struct coord_pages *s, struct http_batch *batch, struct err *err)
 {
 	struct http_done done = { 0 };
 	int rc = 0;
@@ -58,15 +76,15 @@ static int await_page(struct stream *s, struct http_batch *batch, struct err *er
 		return rc;
 	if (done.rc < 0)
 		return err_set(err, done.rc, "%s", done.err.msg);
-	return s->page.status == 200 && s->page.body.len
+	return s->page.status == 200 && (s->page.body.len || s->running)
 	               ? 0
 	               : err_set(err, -EIO, "it returned HTTP status %d", s->page.status);
 }
 
-static int fetch_page(struct stream *s, uint64_t offset, struct err *err)
+static int fetch_page(struct coord_pages *s, uint64_t offset, struct err *err)
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX);
-	autofree char *url = xasprintf("%s?from=0&to=1&offset=%" PRIu64, s->url, offset);
+	autofree char *url = coord_pages_url(s, offset);
 	int rc = coord_token(s->c, &token, err);
 	const struct http_call call = { .url = url,
 		                        .bearer = token.len ? buf_cstr(&token) : NULL,
@@ -92,11 +110,11 @@ static int fetch_page(struct stream *s, uint64_t offset, struct err *err)
 }
 
 /* The task cannot be repeated any more, but a broken connection can be replaced. */
-static int turn_page(struct stream *s, uint64_t offset, struct err *err)
+int coord_pages_turn(struct coord_pages *s, uint64_t offset, struct err *err)
 {
 	struct err why = ERR_INIT;
 	int rc = fetch_page(s, offset, &why);
-	for (int i = 1; rc < 0 && rc != SQL_ERR(1317) && i < PAGE_TRIES; i++) {
+	for (int i = 1; rc < 0 && rc != SQL_ERR(1317) && !s->running && i < PAGE_TRIES; i++) {
 		clock_sleep_ms(PAGE_PAUSE_MS);
 		rc = fetch_page(s, offset, &why);
 	}
@@ -105,24 +123,18 @@ static int turn_page(struct stream *s, uint64_t offset, struct err *err)
 
 static int stream_read(void *arg, uint64_t offset, void *to, size_t len, struct err *err)
 {
-	struct stream *s = arg;
+	struct coord_pages *s = arg;
 	for (size_t done = 0; done < len;) {
-		uint64_t at = offset + done;
-		int rc = at < s->offset || at - s->offset >= s->page.body.len
-		                 ? turn_page(s, at, err)
-		                 : 0;
+		size_t n = coord_pages_copy(s, offset + done, (char *)to + done, len - done);
+		int rc = n ? 0 : coord_pages_turn(s, offset + done, err);
 		if (rc < 0)
 			return rc;
-		size_t n = s->page.body.len - (at - s->offset);
-		n = n < len - done ? n : len - done;
-		memcpy((char *)to + done, s->page.body.p + (at - s->offset), n);
 		done += n;
 	}
 	return 0;
 }
 
-/* From its first page. One of another size is the whole output. */
-static uint64_t output_size(const struct buf *page, const json_t *answer)
+uint64_t coord_output_size(const struct buf *page, const json_t *answer)
 {
 	if (page->len != RPC_PAGE_BYTES)
 		return page->len;
@@ -150,19 +162,14 @@ int coord_fetch(struct run *r, const struct run_task *t, struct xchg_reader **re
 		*ret_again = bad < 0;
 		return bad < 0 ? -EBADMSG : 0;
 	}
-	_cleanup_(stream_freep) struct stream *s = xmalloc(sizeof(*s));
-	*s = (struct stream){ .c = r->c,
-		              .node = r->d->nodes[t->node],
-		              .query_id = xstrdup(r->job->query_id),
-		              .cancelled = r->job->cancelled,
-		              .arg = r->job->arg,
-		              .page = HTTP_REPLY_INIT };
-	s->url = xasprintf("http://%s/rpc/v1/exchange/%s/%zu/%zu/%d", s->node.rpc, s->query_id,
-	                   t->stage, t->task, t->attempts - 1);
+	_cleanup_(coord_pages_freep) struct coord_pages *s = coord_pages_new(r, t);
+	s->cancelled = r->job->cancelled;
+	s->arg = r->job->arg;
 	int rc = fetch_page(s, 0, r->err);
-	const struct xchg_source source = { stream_read, s, output_size(&s->page.body, t->answer) };
+	const struct xchg_source source = { stream_read, s,
+		                            coord_output_size(&s->page.body, t->answer) };
 	if (rc == 0)
-		rc = xchg_reader_new(&source, stream_free, ret, r->err);
+		rc = xchg_reader_new(&source, coord_pages_free, ret, r->err);
 	*ret_again = rc < 0 && rc != SQL_ERR(1317) && rc != -E2BIG;
 	if (rc < 0)
 		return rc;

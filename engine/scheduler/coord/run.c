@@ -21,6 +21,8 @@ static void run_init(struct run *r)
 		r->n_tasks += d->stages[i].n_tasks;
 	r->mostly_ms = xcalloc(d->n_stages, sizeof(*r->mostly_ms));
 	r->busy = xcalloc(d->n_nodes + 1, sizeof(*r->busy));
+	r->last_stage = d->n_stages - 1;
+	r->began_ms = clock_mono_ms();
 	coord_bucket_begin(r);
 	r->tasks = xcalloc(r->n_tasks + 1, sizeof(*r->tasks));
 	r->first = xcalloc(d->n_stages + 1, sizeof(*r->first));
@@ -51,6 +53,7 @@ static void tasks_free(struct run_task *tasks, size_t n)
 static void run_free(struct run *r)
 {
 	coord_bucket_end(r);
+	coord_probe_free(r->probe);
 	tasks_free(r->tasks, r->n_tasks);
 	tasks_free(r->aheads, r->n_tasks);
 	free(r->mostly_ms);
@@ -275,7 +278,7 @@ static int launch_ready(struct run *r)
 	int rc = 0;
 	r->waits = false;
 	r->tick_ms = COORD_TICK_MS;
-	for (size_t s = 0; rc == 0 && s < r->d->n_stages; s++) {
+	for (size_t s = 0; rc == 0 && s <= r->last_stage; s++) {
 		if (!stage_ready(r, s)) {
 			rc = read_ahead(r, s);
 			continue;
@@ -427,9 +430,11 @@ static int check_time(struct run *r)
 /* Until the last stage is done. */
 static int run_stages(struct run *r)
 {
-	while (!stage_done(r, r->d->n_stages - 1)) {
+	while (!stage_done(r, r->last_stage)) {
 		look_at_nodes(r);
 		int rc = check_time(r);
+		if (rc == 0)
+			rc = coord_streaming_step(r);
 		if (rc == 0)
 			rc = launch_ready(r);
 		if (rc != 0)
@@ -445,11 +450,11 @@ static int run_stages(struct run *r)
 			return err_set(r->err, -EIO, "a query with nothing left to run");
 		if (rc != 0)
 			continue;
-		struct run_task *t = done.tag;
-		rc = call_ended(r, t, &done);
+		struct run_task *t = done.tag == r->probe ? NULL : done.tag;
+		rc = t ? call_ended(r, t, &done) : coord_streaming_probed(r, &done);
 		if (rc < 0)
 			return rc;
-		if (is_outgrown(r, t->stage))
+		if (t && is_outgrown(r, t->stage))
 			return COORD_OUTGROWN;
 	}
 	return 0;
@@ -464,6 +469,8 @@ static int run_result(struct run *r, json_t **ret_answer, struct xchg_reader **r
 	r->wants_rows = rows && ret_rows;
 	for (;;) {
 		int rc = run_stages(r);
+		if (r->feed)
+			return coord_streaming_end(r, rc);
 		if (rc != 0)
 			return rc;
 		bool again = false;
@@ -486,7 +493,7 @@ static int run_result(struct run *r, json_t **ret_answer, struct xchg_reader **r
 /* Gives back the slots of what still runs; true when nothing does. */
 static bool all_quiet(struct run *r)
 {
-	bool quiet = true;
+	bool quiet = !r->probe;
 	for (size_t i = 0; i < r->n_tasks; i++) {
 		if (r->aheads && r->aheads[i].state == TASK_RUNNING) {
 			quiet = false;

@@ -38,7 +38,7 @@ struct flight_result {
 	char ticket[FLIGHT_ID]; /* "": a free slot */
 	struct sql_cursor *cursor;
 	struct arrow_writer *arrow;
-	bool streaming;
+	struct flight_call *reading; /* its DoGet, or NULL */
 	atomic_bool cancelled;
 };
 
@@ -63,6 +63,8 @@ struct flight_session {
 	struct sql_session *sql;
 	struct flight_result results[WIRE_CURSORS_MAX];
 	size_t next_result;
+	bool computing; /* a statement has published its result, and runs on without the lock */
+	pthread_cond_t computed;
 	VEC(struct flight_prepared) prepared;
 };
 
@@ -74,11 +76,17 @@ struct flight_request {
 	struct str message;             /* the first */
 	struct buf out;
 	uint64_t affected;
+	bool may_stream;        /* the result of its statement is the response */
+	bool streamed;          /* and was published before the statement ended */
+	bool unlocked;          /* it is the statement that is computing */
+	char ticket[FLIGHT_ID]; /* that it has published */
 	struct err *err;
 };
 
 /* sessions.c. Finds or creates the request's session; -EACCES. */
 int flight_session_enter(struct flight_request *r, bool handshake);
+/* Waits until the session can run a statement. */
+int flight_session_await(struct flight_request *r);
 void flight_session_leave(struct flight_request *r);
 void flight_sessions_disconnect(const struct flight_client *c);
 void flight_sessions_expire(struct flight *f, bool all);
@@ -93,6 +101,10 @@ struct arrow_writer *flight_arrow_of(const struct sql_cursor *c);
 /* Takes the result over, and responds with its FlightInfo. */
 int flight_publish(struct flight_request *r, struct flight_result *result);
 int flight_do_get(struct flight_request *r);
+/* Lets the statement that fills the cursor publish its result while it runs. */
+void flight_allow_streaming(struct sql_cursor *c);
+/* Whether the client has cancelled such a result. */
+bool flight_stream_cancelled(struct flight_request *r);
 
 /* statements.c. A prepared statement is already translated from the session's dialect. */
 int flight_run(struct flight_request *r, struct str sql, bool prepared, struct sql_cursor **ret);

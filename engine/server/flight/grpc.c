@@ -131,7 +131,7 @@ bool flight_call_cancelled(struct flight_call *call)
 {
 	struct stream *s = (struct stream *)call;
 	pthread_mutex_lock(&s->c->lock);
-	bool closed = s->closed;
+	bool closed = s->finished ? !s->c->h2 : s->closed;
 	pthread_mutex_unlock(&s->c->lock);
 	return closed;
 }
@@ -145,15 +145,29 @@ void flight_call_trust(struct flight_call *call, int64_t idle_ms)
 	pthread_mutex_unlock(&c->lock);
 }
 
+static void finish(struct stream *s, enum flight_status status)
+{
+	s->status = s->finished ? s->status : status;
+	s->finished = true;
+	respond(s);
+}
+
+void flight_call_finish(struct flight_call *call)
+{
+	struct stream *s = (struct stream *)call;
+	pthread_mutex_lock(&s->c->lock);
+	finish(s, FLIGHT_OK);
+	pthread_mutex_unlock(&s->c->lock);
+}
+
 static void *call_main(void *arg)
 {
 	struct stream *s = arg;
 	struct connection *c = s->c;
-	s->status = c->handler(c->arg, &s->call, &s->err);
+	const enum flight_status status = c->handler(c->arg, &s->call, &s->err);
 	pthread_mutex_lock(&c->lock);
-	s->finished = true;
 	s->running = false;
-	respond(s);
+	finish(s, status);
 	pthread_cond_broadcast(&c->changed);
 	pthread_mutex_unlock(&c->lock);
 	return NULL;
@@ -331,7 +345,7 @@ void flight_serve(struct wire_io *io, const _Atomic bool *draining, flight_handl
 	for (size_t i = 0; i < FLIGHT_CALLS_MAX; i++)
 		if (c.streams[i])
 			c.streams[i]->closed = true;
-	nghttp2_session_del(c.h2);
+	nghttp2_session_del(TAKE_PTR(c.h2));
 	pthread_cond_broadcast(&c.changed);
 	while (reap(&c))
 		pthread_cond_wait(&c.changed, &c.lock);

@@ -41,6 +41,8 @@ void flight_serve(struct wire_io *io, const _Atomic bool *draining, flight_handl
 
 /* Waits until the client has room for the previous message, then queues this one and empties the buffer. */
 int flight_send(struct flight_call *call, struct buf *message, struct err *err);
+/* Ends the response with FLIGHT_OK while the handler goes on. Only the end of the connection cancels the call afterwards. */
+void flight_call_finish(struct flight_call *call);
 bool flight_call_cancelled(struct flight_call *call);
 /* The client has logged in; its connection may be idle for so long. */
 void flight_call_trust(struct flight_call *call, int64_t idle_ms);

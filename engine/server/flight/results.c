@@ -3,6 +3,7 @@
 
 #include "engine/server/flight/flight_priv.h"
 #include "engine/sql/session/resume.h"
+#include "engine/parser/dialect/errors.h"
 #include "lib/base/fd.h"
 
 enum { BATCH_BYTES = 1024 * 1024 };
@@ -54,7 +55,7 @@ static struct flight_result *take_slot(struct flight_session *s)
 	const size_t n = ARRAY_LEN(s->results);
 	for (size_t i = 0; i < 2 * n; i++) {
 		struct flight_result *slot = &s->results[s->next_result++ % n];
-		if (i < n ? !slot->cursor : !slot->streaming) {
+		if (i < n ? !slot->cursor : !slot->reading) {
 			flight_result_release(slot);
 			return slot;
 		}
@@ -73,6 +74,7 @@ int flight_publish(struct flight_request *r, struct flight_result *result)
 	slot->cursor = TAKE_PTR(result->cursor);
 	slot->arrow = result->arrow ? TAKE_PTR(result->arrow) : flight_arrow_of(slot->cursor);
 	fd_random_hex(slot->ticket, FLIGHT_ID / 2);
+	memcpy(r->ticket, slot->ticket, sizeof(r->ticket));
 	flight_put(&endpoint, 1, str_of(slot->ticket));
 	flight_wrap(&endpoint, 1);
 	arrow_put_schema(slot->arrow, &r->out);
@@ -82,6 +84,55 @@ int flight_publish(struct flight_request *r, struct flight_result *result)
 	flight_put_int(&r->out, TOTAL_RECORDS, slot->cursor->rows);
 	flight_put_int(&r->out, TOTAL_BYTES, UINT64_MAX); /* unknown */
 	return flight_send(r->call, &r->out, r->err);
+}
+
+static struct flight_request *request_of(struct sql_sink *cursor)
+{
+	return (struct flight_request *)((struct sql_cursor *)cursor)->client;
+}
+
+static int on_stream(struct sql_sink *sink, const struct sql_column *columns, size_t n,
+                     struct xchg_reader *rows, struct err *err)
+{
+	struct flight_request *r = request_of(sink);
+	_cleanup_(flight_result_release) struct flight_result result = { .cursor = sql_cursor_new(
+										 &r->sink) };
+	(void)result.cursor->sink.columns(&result.cursor->sink, columns, n, err);
+	result.cursor->reader = rows;
+	result.cursor->rows = UINT64_MAX; /* unknown */
+	if (flight_publish(r, &result) < 0)
+		return err_set(err, r->err->code, "%s", r->err->msg);
+	flight_call_finish(r->call);
+	r->streamed = r->unlocked = r->session->computing = true;
+	pthread_mutex_unlock(&r->session->lock);
+	return 0;
+}
+
+static void on_computed(struct sql_sink *sink, uint64_t rows)
+{
+	struct flight_request *r = request_of(sink);
+	(void)rows;
+	pthread_mutex_lock(&r->session->lock);
+	r->unlocked = r->session->computing = false;
+	pthread_cond_broadcast(&r->session->computed);
+}
+
+void flight_allow_streaming(struct sql_cursor *c)
+{
+	c->sink.stream = on_stream;
+	c->sink.computed = on_computed;
+}
+
+bool flight_stream_cancelled(struct flight_request *r)
+{
+	if (!r->unlocked)
+		return false;
+	pthread_mutex_lock(&r->session->lock);
+	const struct flight_result *result = flight_result_find(r, str_of(r->ticket));
+	const bool cancelled = !result || result->cancelled ||
+	                       (result->reading && flight_call_cancelled(result->reading));
+	pthread_mutex_unlock(&r->session->lock);
+	return cancelled;
 }
 
 static int send_data(struct flight_request *r, struct arrow_writer *a, bool schema)
@@ -123,14 +174,17 @@ static int stream(struct flight_request *r, struct flight_result *result)
 int flight_do_get(struct flight_request *r)
 {
 	struct flight_result *result = flight_result_find(r, flight_get(r->message, 1));
-	if (!result || result->streaming)
+	if (!result || result->reading)
 		return err_set(r->err, -ENOENT,
 		               "Unknown ticket; a result can be read once, by the session that ran "
 		               "the statement");
-	result->streaming = true;
-	sql_session_resume(r->session->sql);
+	result->reading = r->call;
+	if (!r->session->computing)
+		sql_session_resume(r->session->sql);
 	pthread_mutex_unlock(&r->session->lock);
 	int rc = stream(r, result);
+	if (rc < 0)
+		sql_words(r->err);
 	pthread_mutex_lock(&r->session->lock);
 	flight_result_release(result);
 	return rc;

@@ -55,12 +55,12 @@ static int get_flight_info(struct flight_request *r)
 {
 	const struct command c = command_of(flight_get(r->message, 2));
 	_cleanup_(flight_result_release) struct flight_result result = { 0 };
-	int rc = str_eqs(c.name, "CommandStatementQuery")
-	                 ? flight_run(r, c.subject, false, &result.cursor)
-	         : str_eqs(c.name, "CommandPreparedStatementQuery")
-	                 ? run_prepared(r, c.subject, &result.cursor)
-	                 : flight_metadata(r, c.name, c.fields, &result);
-	return rc < 0 ? rc : flight_publish(r, &result);
+	const bool prepared = str_eqs(c.name, "CommandPreparedStatementQuery");
+	r->may_stream = prepared || str_eqs(c.name, "CommandStatementQuery");
+	int rc = prepared        ? run_prepared(r, c.subject, &result.cursor)
+	         : r->may_stream ? flight_run(r, c.subject, false, &result.cursor)
+	                         : flight_metadata(r, c.name, c.fields, &result);
+	return rc < 0 || r->streamed ? rc : flight_publish(r, &result);
 }
 
 static int get_schema(struct flight_request *r)
@@ -150,7 +150,7 @@ static int cancel(struct flight_request *r, struct str info)
 	if (!result)
 		return err_set(r->err, -ENOENT, "Unknown ticket");
 	result->cancelled = true;
-	if (!result->streaming)
+	if (!result->reading)
 		flight_result_release(result);
 	flight_put_int(&r->out, 1, CANCELLED);
 	return 0;
@@ -167,6 +167,9 @@ static int do_action(struct flight_request *r)
 			flight_prepared_close(r->session, p);
 		return 0;
 	}
+	if (!str_eqs(type, "CancelFlightInfo") && !str_eqs(type, "CloseSession") &&
+	    flight_session_await(r) < 0)
+		return r->err->code;
 	if (str_eqs(type, "CreatePreparedStatement")) {
 		rc = flight_prepare(r, command_of(body).subject);
 	} else if (str_eqs(type, "CancelFlightInfo")) {
@@ -224,6 +227,8 @@ static int dispatch(struct flight_request *r)
 		int rc = methods[i].run == flight_do_get ? 0 : await_catalog(r);
 		if (rc == 0)
 			rc = flight_session_enter(r, methods[i].run == respond);
+		if (rc == 0 && methods[i].run != flight_do_get && methods[i].run != do_action)
+			rc = flight_session_await(r);
 		return rc < 0 ? rc : methods[i].run(r);
 	}
 	return unsupported(r, str_of(r->call->path));
@@ -274,7 +279,8 @@ static int on_ok(struct sql_sink *sink, uint64_t affected_rows, const char *info
 static bool on_cancelled(struct sql_sink *sink)
 {
 	struct flight_request *r = (struct flight_request *)sink;
-	return flight_call_cancelled(r->call) || sql_session_killed(r->session->sql, false);
+	return flight_call_cancelled(r->call) || sql_session_killed(r->session->sql, false) ||
+	       flight_stream_cancelled(r);
 }
 
 enum flight_status flight_handle(void *client, struct flight_call *call, struct err *err)

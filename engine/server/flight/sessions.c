@@ -93,7 +93,10 @@ static int log_in(struct flight_request *r, const char login[SQL_PASSWORD_HASH_M
 	const struct flight_client *c = r->client;
 	struct flight *f = c->server;
 	_cleanup_(session_freep) struct flight_session *s = xmalloc(sizeof(*s));
-	*s = (struct flight_session){ .client = c, .calls = 1, .lock = PTHREAD_MUTEX_INITIALIZER };
+	*s = (struct flight_session){ .client = c,
+		                      .calls = 1,
+		                      .lock = PTHREAD_MUTEX_INITIALIZER,
+		                      .computed = PTHREAD_COND_INITIALIZER };
 	if (authenticate(r, s->user) < 0 || sql_session_new(f->config.server, wire_next_id(f->wire),
 	                                                    s->user, c->peer, &s->sql, r->err) < 0)
 		return r->err->code;
@@ -170,6 +173,16 @@ int flight_session_enter(struct flight_request *r, bool handshake)
 	}
 	flight_call_trust(r->call, idle_ms(s));
 	r->call->write_ms = 1000 * sql_session_int(s->sql, "net_write_timeout", 60);
+	return 0;
+}
+
+int flight_session_await(struct flight_request *r)
+{
+	struct flight_session *s = r->session;
+	while (s->computing)
+		pthread_cond_wait(&s->computed, &s->lock);
+	if (sql_session_killed(s->sql, true))
+		return err_set(r->err, -EACCES, "The session has ended; connect again");
 	return r->call->database && !*sql_session_db(s->sql)
 	               ? sql_session_use(s->sql, r->call->database, r->err)
 	               : 0;

@@ -21,6 +21,11 @@ int flight_run(struct flight_request *r, struct str sql, bool prepared, struct s
 	_cleanup_(sql_cursor_freep) struct sql_cursor *c = sql_cursor_new(&r->sink);
 	if (flight_call_cancelled(r->call))
 		return err_set(r->err, -ECANCELED, "The call was cancelled");
+	/* A prepared statement can be closed while it is streamed. */
+	autofree char *text = xcalloc(sql.len + 1, 1);
+	sql.p = sql.len ? memcpy(text, sql.p, sql.len) : text;
+	if (r->may_stream)
+		flight_allow_streaming(c);
 	int rc = prepared ? 0 : only_statement(r, &sql);
 	if (rc == 0)
 		rc = (prepared ? sql_session_run : sql_session_run_said)(r->session->sql, sql,

@@ -1,6 +1,7 @@
 #include "engine/server/mysql/result.h"
 
 #include <errno.h>
+#include <pthread.h>
 
 #include "engine/server/mysql/cell.h"
 #include "engine/server/mysql/handshake.h"
@@ -115,9 +116,31 @@ static int on_row(struct sql_sink *sink, const struct sql_cell *cells, size_t n,
 	return end_packet(r, err);
 }
 
+struct wire_sender {
+	struct wire_result result; /* a copy */
+	struct xchg_reader *rows;
+	pthread_t thread;
+	int rc;
+	struct err err;
+};
+
+/* rc: the statement's, which a sender that fails first interrupts. */
+static int join_sender(struct wire_result *r, int rc, struct err *err)
+{
+	autofree struct wire_sender *s = TAKE_PTR(r->sender);
+	if (!s)
+		return rc;
+	(void)pthread_join(s->thread, NULL);
+	r->broken |= s->result.broken;
+	return s->rc < 0 && (rc == 0 || rc == SQL_ERR(1317)) ? err_set(err, s->rc, "%s", s->err.msg)
+	                                                     : rc;
+}
+
 static int on_done(struct sql_sink *sink, struct err *err)
 {
 	struct wire_result *r = (struct wire_result *)sink;
+	if (join_sender(r, 0, err) < 0)
+		return err->code;
 	wire_begin(r->io);
 	if (r->caps & WIRE_CAP_DEPRECATE_EOF)
 		wire_put_ok(&r->io->out, 0xfe, 0, 0, status_of(r), NULL);
@@ -186,6 +209,30 @@ static int on_blocks(struct sql_sink *sink, const struct xchg_block *first,
 	return rc < 0 ? rc : 0;
 }
 
+static void *sender_main(void *arg)
+{
+	struct wire_sender *s = arg;
+	s->rc = on_blocks(&s->result.sink, &(struct xchg_block){ 0 }, s->rows, &s->err);
+	xchg_reader_free(s->rows);
+	return NULL;
+}
+
+static int on_stream(struct sql_sink *sink, const struct sql_column *columns, size_t n,
+                     struct xchg_reader *rows, struct err *err)
+{
+	struct wire_result *r = (struct wire_result *)sink;
+	autofree struct wire_sender *s = xmalloc(sizeof(*s));
+	int rc = on_columns(sink, columns, n, err);
+	*s = (struct wire_sender){ .result = *r, .rows = rows };
+	if (rc == 0 && pthread_create(&s->thread, NULL, sender_main, s) != 0)
+		rc = err_set(err, -EAGAIN, "Could not start a thread for the result; retry later");
+	if (rc == 0)
+		r->sender = TAKE_PTR(s);
+	else
+		xchg_reader_free(rows);
+	return rc;
+}
+
 int wire_result_open(struct wire_result *r, const struct sql_cursor *cursor, struct err *err)
 {
 	r->status = WIRE_STATUS_CURSOR_EXISTS;
@@ -226,6 +273,7 @@ void wire_result_init(struct wire_result *r, struct wire_io *io, struct sql_sess
 		.sink = { .columns = on_columns,
 		          .row = on_row,
 		          .blocks = on_blocks,
+		          .stream = on_stream,
 		          .done = on_done,
 		          .ok = on_ok,
 		          .cancelled = on_cancelled },
@@ -245,6 +293,7 @@ void wire_result_free(struct wire_result *r)
 
 int wire_result_end(struct wire_result *r, int rc, struct err *err)
 {
+	rc = join_sender(r, rc, err);
 	if (r->broken)
 		return -EPIPE;
 	struct err own = ERR_INIT;

@@ -21,6 +21,7 @@ struct wire_result {
 	size_t n_columns;
 	enum sql_type *types;
 	int64_t next_peek_ms;
+	struct wire_sender *sender; /* the thread that has the io while a result is streamed */
 };
 
 void wire_result_init(struct wire_result *r, struct wire_io *io, struct sql_session *session,

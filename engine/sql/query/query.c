@@ -31,6 +31,7 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/sql/query/load_update.h"
+#include "engine/sql/query/streaming.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/trim.h"
@@ -376,12 +377,12 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 			q->n_outgrown < ARRAY_LEN(q->outgrown) ? &q->outgrown[q->n_outgrown] : NULL;
 		int64_t from = clock_mono_ms();
 		profile_enter(&q->watch, PROFILE_RUNNING);
-		rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
+		rc = sql_query_run_stages(q, job, ret_answer, ret_rows);
 		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
 		sql_query_unclaim(q);
 		sql_query_account(q, rc, clock_mono_ms() - from);
 		q->n_outgrown += rc == COORD_OUTGROWN;
-		if (rc <= 0 && !sql_lake_was_stale(q, rc) && !is_refused(q, rc))
+		if (q->streamed || (rc <= 0 && !sql_lake_was_stale(q, rc) && !is_refused(q, rc)))
 			break;
 		if (i == REPLANS_MAX)
 			return err_set(q->err, SQL_ERR(1105),
@@ -417,18 +418,21 @@ static int run_select(struct sql_query *q, struct str sql)
 	if (rc < 0 || found)
 		return rc;
 	rc = sql_point_run(q, sql, &rows);
+	q->streams = q->sink->stream;
 	if (rc == 0 && !rows)
 		rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
 	if (rc < 0)
 		return rc;
-	if (q->planned)
+	if (q->streamed)
+		rc = q->sink->done(q->sink, q->err);
+	else if (q->planned)
 		rc = sql_result_send(rows, (const char *const *)q->planned->names,
 		                     q->planned->large, q->planned->n_names, q->sink, q->err);
 	else
 		rc = sql_result_send(rows, (const char *const *)q->bound->names, q->large,
 		                     q->bound->n_names, q->sink, q->err);
 	/* A lookup is as cheap as its cached result, and would displace others. */
-	if (rc == 0 && !(q->planned && q->planned->generic && q->planned->generic->lookup))
+	if (rc == 0 && rows && !(q->planned && q->planned->generic && q->planned->generic->lookup))
 		sql_query_keep_result(q, rows);
 	if (rc < 0 || q->planned)
 		return rc;

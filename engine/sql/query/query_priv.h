@@ -54,6 +54,7 @@ struct sql_query {
 	struct sql_plan *planned; /* the cached plan that dag comes from: there is no tree */
 	unsigned variant;         /* of its text's plans */
 	bool is_volatile; /* it, or a view that it reads, calls a non-deterministic function */
+	bool streams, streamed;  /* its sink takes rows while it runs; and has */
 	bool explains, analyzes; /* EXPLAIN; EXPLAIN ANALYZE */
 	bool stored;             /* a definition, which cannot use variables */
 	bool sketches;           /* bind.h; implied for a write */

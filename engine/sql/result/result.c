@@ -98,6 +98,20 @@ static struct sql_column column_of(const char *name, const struct xchg_column *c
 		                    wide ? 0 : c->scale, c->type == XCHG_NESTED };
 }
 
+struct sql_column *sql_result_columns(const struct xchg_reader *rows, const char *const *names,
+                                      const bool *large, size_t n)
+{
+	size_t have = 0;
+	const struct xchg_column *columns = xchg_reader_columns(rows, &have);
+	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
+	for (size_t i = 0; i < n; i++) {
+		if (have != n || (columns[i].type == XCHG_HUGEINT && !(large && large[i])))
+			return NULL;
+		shown[i] = column_of(names[i], &columns[i], false);
+	}
+	return TAKE_PTR(shown);
+}
+
 /* One row: every cell's text in one buffer, then the views into it, since it may move while it grows. */
 static int send_row(const struct xchg_column *columns, size_t n, const struct xchg_block *b,
                     uint32_t row, struct buf *text, struct sql_cell *cells, struct sql_sink *sink,

@@ -19,6 +19,9 @@ bool *sql_result_large(const struct plan_query *q);
  * BIGINT where all rows allow it, unless `large`; else DECIMAL(38, 0). */
 int sql_result_send(struct xchg_reader *rows, const char *const *names, const bool *large, size_t n,
                     struct sql_sink *sink, struct err *err);
+/* The columns as that would send them, malloc'd. NULL if a type depends on the rows. */
+struct sql_column *sql_result_columns(const struct xchg_reader *rows, const char *const *names,
+                                      const bool *large, size_t n);
 /* lines: an array of arrays of n strings (or null). */
 int sql_result_send_lines(const json_t *lines, const char *const *names, size_t n,
                           struct sql_sink *sink, struct err *err);

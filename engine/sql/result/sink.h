@@ -60,6 +60,11 @@ struct sql_sink {
 	/* Optional, in place of the calls of row(): `first`, which `rest` has just returned, and the blocks after it. */
 	int (*blocks)(struct sql_sink *sink, const struct xchg_block *first,
 	              struct xchg_reader *rest, struct err *err);
+	/* Optional, in place of columns() and the rows, for a query that is still running. Takes the reader over, for another thread.
+	 * After a success, the statement does not use its session until computed(); then it calls done() or fails. */
+	int (*stream)(struct sql_sink *sink, const struct sql_column *columns, size_t n,
+	              struct xchg_reader *rows, struct err *err);
+	void (*computed)(struct sql_sink *sink, uint64_t rows); /* optional */
 };
 
 #endif

@@ -286,6 +286,22 @@ static int on_blocks(struct sql_sink *sink, const struct xchg_block *first,
 	return c->to->blocks(c->to, first, rest, err);
 }
 
+static int on_stream(struct sql_sink *sink, const struct sql_column *columns, size_t n,
+                     struct xchg_reader *rows, struct err *err)
+{
+	struct counter *c = (struct counter *)sink;
+	c->query = true;
+	return c->to->stream(c->to, columns, n, rows, err);
+}
+
+static void on_computed(struct sql_sink *sink, uint64_t rows)
+{
+	struct counter *c = (struct counter *)sink;
+	c->rows = rows;
+	if (c->to->computed)
+		c->to->computed(c->to, rows);
+}
+
 static int on_done(struct sql_sink *sink, struct err *err)
 {
 	struct counter *c = (struct counter *)sink;
@@ -324,6 +340,8 @@ int sql_audit_run(struct sql_session *s, struct str said, struct str sql, struct
 		               .done = on_done,
 		               .ok = on_ok,
 		               .cancelled = on_cancelled,
+		               .stream = sink->stream ? on_stream : NULL,
+		               .computed = on_computed,
 		               .blocks = sink->blocks ? on_blocks : NULL },
 		             sink,
 		             0,

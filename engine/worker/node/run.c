@@ -26,8 +26,8 @@ int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
 /* What the answer takes over from the executor's reply. */
 static json_t *answer_of(const json_t *reply)
 {
-	static const char *const keys[] = { "rows",    "bytes", "partitions",
-		                            "columns", "stats", "data" };
+	static const char *const keys[] = { "rows",  "bytes", "partitions", "columns",
+		                            "stats", "data",  "checksum" };
 	json_t *answer = json_pack("{s:i}", "v", RPC_VERSION);
 	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
 		json_t *value = json_object_get(reply, keys[i]);

@@ -8,6 +8,7 @@
 #include "engine/worker/node/replicate.h"
 #include "engine/common/rowset.h"
 #include "engine/common/segment/segment.h"
+#include "engine/worker/node/running.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
 #include "lib/base/vec.h"
@@ -21,7 +22,7 @@ static bool is_kind(const json_t *output, const char *kind)
 }
 
 /* Without a scratch folder: the file is made only for an output that is too large for the answer. */
-static char *exchange_path(const struct node_ctx *c)
+char *node_sink_path(const struct node_ctx *c)
 {
 	if (c->scratch)
 		return xasprintf("%s/out.rx", c->scratch);
@@ -31,7 +32,7 @@ static char *exchange_path(const struct node_ctx *c)
 
 void node_sink_abandon(struct node_ctx *c)
 {
-	autofree char *path = c->scratch ? NULL : exchange_path(c);
+	autofree char *path = c->scratch ? NULL : node_sink_path(c);
 	if (path)
 		(void)unlink(path);
 }
@@ -50,7 +51,7 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 			(void)json_object_set(request, same[i], value);
 	}
 	if (is_kind(output, "exchange")) {
-		autofree char *path = exchange_path(c);
+		autofree char *path = node_sink_path(c);
 		if (!json_object_get(request, "keys"))
 			(void)json_object_set_new(request, "keys", json_array());
 		(void)json_object_set(request, "queue", json_object_get(output, "queue"));
@@ -228,7 +229,7 @@ int node_sink_finish(struct node_ctx *c, const json_t *output, const json_t *rep
 	if (is_kind(output, "exchange")) {
 		if (json_object_get(reply, "data") || json_object_get(output, "queue"))
 			return 0;
-		autofree char *path = exchange_path(c);
+		autofree char *path = node_sink_path(c);
 		if (node_bucket_put(c, path, answer) < 0)
 			return -1;
 		if (store_spill_commit(c->node->spill, &c->id, path, &err) < 0)

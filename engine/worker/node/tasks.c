@@ -1,5 +1,5 @@
 /* Attempts: one run each however often it is asked for, and its answer kept for who asks again. */
-#include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/running.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -9,6 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
+#include "lib/data/json.h"
 
 enum { ANSWERS_MAX = 20000, KEY_MAX = RPC_ID_LEN + 40 };
 
@@ -21,6 +22,7 @@ struct node_run {
 	atomic_bool late;
 	/* Under the owner's lock. */
 	VEC(struct http_req *) waiting;
+	const struct node_ctx *ctx; /* while its output may be read */
 	bool done, query_gone;
 	bool once;    /* the answer holds the output: it is not kept */
 	char *answer; /* of a success, once done */
@@ -147,6 +149,33 @@ static void blame_disk(struct node *n, struct node_fail *fail)
 	}
 }
 
+static void expose(struct node_run *r, const struct node_ctx *c)
+{
+	(void)pthread_mutex_lock(&r->owner->lock);
+	r->ctx = c;
+	(void)pthread_mutex_unlock(&r->owner->lock);
+}
+
+static int run_exposed(struct node_run *r, struct node_ctx *c, char **ret_text)
+{
+	if (!data_get_bool(r->task.body, "alone", false)) /* run_job() may repeat such a task */
+		expose(r, c);
+	int rc = node_run_task(c, &r->task, ret_text, &r->once);
+	expose(r, NULL);
+	return rc;
+}
+
+char *node_tasks_output(struct node_tasks *t, const struct store_attempt *id)
+{
+	char key[KEY_MAX];
+	key_of(id, false, key);
+	(void)pthread_mutex_lock(&t->lock);
+	const struct node_run *r = map_get(t->runs, key);
+	char *path = r && r->ctx ? node_sink_path(r->ctx) : NULL;
+	(void)pthread_mutex_unlock(&t->lock);
+	return path;
+}
+
 static int attempt(struct node_run *r, char **ret_text, char **ret_scratch, struct node_fail *fail)
 {
 	struct node *n = r->owner->node;
@@ -171,7 +200,7 @@ static int attempt(struct node_run *r, char **ret_text, char **ret_scratch, stru
 	         store_spill_scratch(n->spill, &c.id, &c.scratch, &err) < 0)
 		(void)node_fail_err(fail, &err);
 	else
-		rc = node_run_task(&c, &r->task, ret_text, &r->once);
+		rc = run_exposed(r, &c, ret_text);
 	if (rc == 0)
 		*ret_scratch = TAKE_PTR(c.scratch);
 	if (rc < 0 && c.scratch)

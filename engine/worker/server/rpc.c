@@ -9,6 +9,7 @@
 #include "engine/common/exchange/format.h"
 #include "engine/worker/node/activity.h"
 #include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/running.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -123,6 +124,19 @@ static void answer_slice(struct node *n, struct http_req *req, const char *path,
 	                   &range, 1);
 }
 
+static void answer_running(struct node *n, struct http_req *req, const struct store_attempt *id)
+{
+	autofree char *path = node_tasks_output(n->tasks, id);
+	_cleanup_(fd_closep) int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	struct http_range range = { 0 };
+	if (fd < 0 || page_range(fd, http_req_query(req, "running"), &range, NULL) < 0) {
+		http_answer(req, 200, "application/octet-stream", STR_LIT(""));
+		return;
+	}
+	atomic_fetch_add(&n->count.exchange_bytes_sent, range.len);
+	http_answer_file(req, "application/octet-stream", TAKE_FD(fd), range.offset, range.len);
+}
+
 void node_rpc_exchange(void *arg, struct http_req *req)
 {
 	struct node *n = arg;
@@ -132,6 +146,10 @@ void node_rpc_exchange(void *arg, struct http_req *req)
 	autofree char *path = NULL;
 	if (node_attempt_parse(http_req_tail(req), &id, &err) < 0) {
 		answer_fail(req, RPC_E_INTERNAL, false, err.msg);
+		return;
+	}
+	if (http_req_query(req, "running")) {
+		answer_running(n, req, &id);
 		return;
 	}
 	if (partition_of(req, "from", 0, &from) < 0 || partition_of(req, "to", -1, &to) < 0 ||

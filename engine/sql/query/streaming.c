@@ -1,0 +1,36 @@
+#include "engine/sql/query/streaming.h"
+
+#include "engine/common/rpc.h"
+#include "engine/scheduler/coord/coord.h"
+#include "engine/sql/query/lake.h"
+#include "engine/sql/result/result.h"
+#include "engine/sql/session/vars.h"
+
+static int begin(void *arg, struct xchg_reader *rows, struct err *err)
+{
+	struct sql_query *q = arg;
+	const struct sql_plan *p = q->planned;
+	const size_t n = p ? p->n_names : q->bound->n_names;
+	autofree struct sql_column *columns =
+		sql_result_columns(rows, (const char *const *)(p ? p->names : q->bound->names),
+	                           p ? p->large : q->large, n);
+	if (columns && q->cx->session && sql_session_bool(q->cx->session, "roost_stream_results"))
+		return q->sink->stream(q->sink, columns, n, rows, err);
+	xchg_reader_free(rows);
+	return COORD_DECLINED;
+}
+
+int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret_answer,
+                         struct xchg_reader **ret_rows)
+{
+	struct coord_streaming streaming = { .begin = begin, .arg = q };
+	job.streaming = q->streams && q->dag->may_stream ? &streaming : NULL;
+	int rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
+	q->streamed = streaming.begun;
+	if (!q->streamed)
+		return rc;
+	if (q->sink->computed)
+		q->sink->computed(q->sink, streaming.rows);
+	(void)sql_lake_was_stale(q, rc);              /* for the client's own retry */
+	return err_cause(q->err, RPC_CAUSE_NONE, rc); /* no caller may run it again */
+}
