@@ -184,6 +184,7 @@ enum rpc_cause {
 	RPC_CAUSE_LAKE_STALE = 4,  /* its cached metadata may be out of date */
 	RPC_CAUSE_CROWDED = 5,     /* an isolated task ran out of memory while others held some */
 	RPC_CAUSE_RESULT_LOST = 6, /* before its first row was sent: run again */
+	RPC_CAUSE_SYNTAX = 7,      /* it has a position; never sent */
 };
 
 /* From the code of a failed read of an external table. */

@@ -6,6 +6,8 @@
 
 #include "engine/common/sqlerr.h"
 #include "engine/parser/dialect/redact.h"
+#include "engine/common/rpc.h"
+#include "engine/parser/dialect/error_position.h"
 #include "lib/base/mem.h"
 
 enum { NEAR_MAX = 48, DETAIL_MAX = 256 };
@@ -19,6 +21,16 @@ static void mask_quotation(char *detail, struct str rest, const char *masked)
 			n++;
 		memcpy(c, masked, n);
 	}
+}
+
+static _Thread_local struct {
+	uintptr_t err;
+	const char *at;
+} latest;
+
+const char *sql_error_position(const struct err *err)
+{
+	return err->cause == RPC_CAUSE_SYNTAX && (uintptr_t)err == latest.err ? latest.at : NULL;
 }
 
 int sql_syntax_error(struct str sql, size_t at, struct err *err, const char *detail, ...)
@@ -38,6 +50,8 @@ int sql_syntax_error(struct str sql, size_t at, struct err *err, const char *det
 	autofree char *masked = sql_redact_in_place(sql);
 	if (at < sql.len)
 		mask_quotation(text, (struct str){ sql.p + at, sql.len - at }, masked + at);
+	latest.err = (uintptr_t)err;
+	latest.at = sql.len ? sql.p + at : NULL;
 	sql.p = masked;
 	for (size_t i = 0; i < at; i++) {
 		column++;
@@ -53,10 +67,11 @@ int sql_syntax_error(struct str sql, size_t at, struct err *err, const char *det
 	const char *nul = n ? memchr(sql.p + at, '\0', n) : NULL;
 	if (nul)
 		n = (size_t)(nul - (sql.p + at));
-	return err_set(
+	(void)err_set(
 		err, SQL_ERR(1064),
 		"Getting syntax error at line %zu, column %zu, near '%.*s'. Detail message: %s.",
 		line, column, (int)n, n ? sql.p + at : "", text);
+	return err_cause(err, RPC_CAUSE_SYNTAX, SQL_ERR(1064));
 }
 
 static bool is_space(char c)

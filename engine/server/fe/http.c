@@ -70,6 +70,7 @@ static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out
 		                         .db = from->db,
 		                         .request = from->request,
 		                         .gone = from->gone,
+		                         .failure = from->failure,
 		                         .arg = from->gone_arg };
 	return wire_http_sql(((struct fe *)arg)->wire, &q, out, ret_query_id, err);
 }

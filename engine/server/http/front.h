@@ -39,6 +39,7 @@ struct front_sql { /* a statement that came over HTTP */
 	const json_t *request;
 	bool (*gone)(void *arg); /* it is to end */
 	void *gone_arg;
+	json_t *failure; /* gets the position of an error in a script */
 };
 
 struct front_config {

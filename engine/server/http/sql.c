@@ -49,17 +49,21 @@ static void *run(void *arg)
 	struct err err = ERR_INIT;
 	_cleanup_buf_ struct buf out = BUF_INIT(FRONT_RESULT_MAX);
 	char query_id[33] = "";
+	_cleanup_json_ json_t *failure = json_object();
 	const struct front_sql q = { .user = s->user,
 		                     .peer = http_req_peer(s->req),
 		                     .db = s->db,
 		                     .request = s->request,
 		                     .gone = is_gone,
+		                     .failure = failure,
 		                     .gone_arg = s };
 	int rc = f->config.sql(f->config.arg, &q, &out, query_id, &err);
 	if (*query_id)
 		http_answer_header(s->req, "X-StarRocks-Query-Id", query_id);
 	if (rc < 0)
-		refuse(s->req, 500, err.msg);
+		front_answer(s->req, 500,
+		             json_pack("{s:s, s:s, s:O*}", "status", "FAILED", "msg", err.msg,
+		                       "position", json_object_get(failure, "position")));
 	else
 		http_answer(s->req, 200, "application/x-ndjson; charset=utf-8",
 		            (struct str){ buf_cstr(&out), out.len });

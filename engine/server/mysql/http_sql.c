@@ -8,6 +8,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/server/mysql/conn.h"
 #include "engine/server/mysql/handshake.h"
+#include "engine/parser/dialect/error_position.h"
 #include "lib/data/json.h"
 
 enum { PAGE_ROWS = 200, PAGE_BYTES = 4 * 1024 * 1024, RESERVE = 64 * 1024 };
@@ -239,6 +240,16 @@ static void put_session(const struct sql_session *session, struct buf *out)
 	(void)buf_adds(out, "}}}\n");
 }
 
+static void locate_error(const struct wire_http_sql *q, size_t statement, const struct err *err)
+{
+	const struct str script = str_of(data_text(q->request, "query"));
+	const uintptr_t offset = (uintptr_t)sql_error_position(err) - (uintptr_t)script.p;
+	json_object_set_new(
+		q->failure, "position",
+		json_pack("{s:I, s:o*}", "statement", (json_int_t)statement, "offset",
+	                  offset <= script.len ? json_integer((json_int_t)offset) : NULL));
+}
+
 static int run_script(struct json_sink *s, struct err *err)
 {
 	struct str rest = str_of(data_text(s->q->request, "query")), sql;
@@ -256,6 +267,8 @@ static int run_script(struct json_sink *s, struct err *err)
 			s->out, "{\"statement\":{\"affectedRows\":%llu,\"queryId\":\"%s\"}}\n",
 			(unsigned long long)s->affected, strcmp(previous, id) != 0 ? id : "");
 	}
+	if (rc < 0)
+		locate_error(s->q, done + 1, err);
 	if (rc < 0)
 		return done ? err_wrap(err, "Statement %zu failed (the earlier ones have run)",
 		                       done + 1)

@@ -18,6 +18,7 @@ struct wire_http_sql {
 	const json_t *request;   /* {query, sessionVariables?:{name: value}} */
 	bool (*gone)(void *arg); /* whether he still waits */
 	void *arg;
+	json_t *failure; /* gets the position of an error in a script */
 };
 /* out: connectionId, meta, data…, statistics, a line each. SQL_ERR codes; -E2BIG for a larger result. */
 int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out,

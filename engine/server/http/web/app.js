@@ -32,7 +32,11 @@ const cell = (row, text, kind) => row.appendChild(element("td", text, kind));
 const action = (text, onclick) => Object.assign(element("button", text, "link"), { type: "button", onclick });
 const report = (id, text, failed) => Object.assign($(id), { textContent: text, className: failed ? "why" : "" });
 const messageOf = (body) => body?.msg ?? body?.error?.message;
-const failure = async (answer) => new Error(messageOf(await answer.json().catch(() => null)) ?? `HTTP ${answer.status}`);
+
+async function failure(answer) {
+  const body = await answer.json().catch(() => null);
+  return Object.assign(new Error(messageOf(body) ?? `HTTP ${answer.status}`), { position: body?.position });
+}
 
 function pill(row, text, kind) {
   const mark = document.createElement("span");

@@ -70,12 +70,12 @@ function runStatement() {
 const clearMarks = () => editor.getAllMarks().filter((mark) => mark.className === "failed").forEach((mark) => mark.clear());
 
 // Underlines the token of a syntax error, or else the statement that failed. start: the position of the text in the editor.
-function markError(text, start, message) {
-  const statement = statementsOf(text)[(/^Statement (\d+) failed/.exec(message)?.[1] ?? 1) - 1];
+function markError(text, start, position) {
+  const statement = statementsOf(text)[position.statement - 1];
   if (!statement || !editor.getValue().startsWith(text, start)) return;
-  const near = /, near '([^]+?)'\. Detail/.exec(message)?.[1], own = text.slice(statement.from, statement.to);
-  const at = near ? own.replace(/\s/g, " ").lastIndexOf(near.replace(/\s/g, " ")) : -1;
-  const from = start + statement.from + Math.max(at, 0), length = at < 0 ? own.length : /\w+|[^]/.exec(near)[0].length;
+  const at = new TextDecoder().decode(new TextEncoder().encode(text).subarray(0, position.offset)).length;
+  const token = /^(?:[\p{L}\p{N}_]+|\S)/u.exec(text.slice(at))?.[0];
+  const from = start + (token ? at : statement.from), length = token?.length ?? statement.to - statement.from;
   editor.markText(editor.posFromIndex(from), editor.posFromIndex(from + length), { className: "failed" });
   editor.scrollIntoView(editor.posFromIndex(from));
 }

@@ -136,7 +136,7 @@ async function runQuery(text = editor.getSelection() || editor.getValue(), setti
     }
   } catch (problem) {
     setResults([]);
-    if (problem.name === "Error") markError(text, start, problem.message);
+    if (problem.position) markError(text, start, problem.position);
     report("told", problem.name === "AbortError" ? "Cancelled" : problem.message, true);
   }
   clearInterval(ticker);
