@@ -81,7 +81,9 @@ def test_generated_keys(engine):
         assert cursor.fetchall() == ((first,),)
         assert engine.sql("SELECT last_insert_id()") == ((0,),)
         cursor.execute("INSERT INTO counted (name) SELECT name FROM counted")
-        assert cursor.lastrowid == 0 and last() == ()
+        first = cursor.lastrowid
+        cursor.execute("SELECT id FROM counted WHERE id >= last_insert_id() ORDER BY 1")
+        assert [row[0] for row in cursor] == list(range(first, first + 5))
 
 
 def test_a_cursor_survives_an_earlier_kill_query(engine):

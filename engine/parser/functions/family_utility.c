@@ -114,7 +114,7 @@ const struct plan_definition plan_family_utility[] = {
 	  .example = "connection_id() > 0 => 1",
 	  .rewrite = PLAN_RW_CONNECTION_ID },
 	{ .signature = "last_insert_id() -> BIGINT",
-	  .about = "The first AUTO_INCREMENT value of the session's last `INSERT … VALUES`, or 0.",
+	  .about = "The first AUTO_INCREMENT value of the session's last INSERT, or 0.",
 	  .example = "last_insert_id() => 0",
 	  .rewrite = PLAN_RW_LAST_INSERT_ID },
 	{ .signature = "current_user() -> VARCHAR",

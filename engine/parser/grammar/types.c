@@ -37,13 +37,18 @@ static const struct {
 	{ "TEXT", "VARCHAR", "string", NONE, KEY | TEXT },
 	{ "VARBINARY", "BLOB", "varbinary", LENGTH, 0 },
 	{ "BINARY", "BLOB", "varbinary", LENGTH, 0 },
+	{ "BLOB", "BLOB", "varbinary", LENGTH, 0 },
+	{ "TINYBLOB", "BLOB", "varbinary", NONE, 0 },
+	{ "MEDIUMBLOB", "BLOB", "varbinary", NONE, 0 },
+	{ "LONGBLOB", "BLOB", "varbinary", NONE, 0 },
 	/* In their array form: sql/ddl/sketch_column.h chooses the stored one. */
 	{ "BITMAP", "BIGINT[]", "bitmap", NONE, 0 },
 	{ "HLL", "BIGINT[]", "hll", NONE, 0 },
 	{ "PERCENTILE", "DOUBLE[]", "percentile", NONE, 0 },
 	{ "JSON", "VARCHAR", "json", NONE, 0 }, /* text of one form: engine/common/types/json.h */
 };
-static const char *const not_built[] = { "TIME", "VARIANT" };
+static const char *const not_built[][2] = { { "TIME", "VARCHAR or DATETIME" },
+	                                    { "VARIANT", "JSON" } };
 
 static void name_decimal(int precision, int scale, struct sql_type_name *ret)
 {
@@ -158,8 +163,9 @@ int sql_parse_type(struct sql_parser *p, struct sql_type_name *ret)
 	if (nested <= 0)
 		return nested;
 	for (size_t i = 0; i < ARRAY_LEN(not_built); i++) {
-		if (sql_at(p, not_built[i])) {
-			autofree char *what = xasprintf("the type %s", not_built[i]);
+		if (sql_at(p, not_built[i][0])) {
+			autofree char *what =
+				xasprintf("the type %s; use %s", not_built[i][0], not_built[i][1]);
 			return sql_not_built(p, what);
 		}
 	}

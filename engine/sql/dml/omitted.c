@@ -194,7 +194,7 @@ int sql_omitted_add(const struct sql_query_context *cx, struct sql_insert *in,
 	meta_rdunlock(m);
 	if (in->auto_increment && meta_take_ids(m, table, most_rows(in->query), &first_id, err) < 0)
 		return err->code;
-	if (in->auto_increment && most_rows(in->query) < META_IDS_MAX)
+	if (in->auto_increment)
 		in->first_id = first_id;
 	meta_rdlock(m);
 	t = meta_table_by_id(m, table);

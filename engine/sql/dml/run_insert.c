@@ -58,13 +58,15 @@ static int run(struct sql_query_context *cx, const struct sql_insert *asked, uin
 		c.insert.compose = compose;
 		c.insert.arg = &partial;
 	}
+	bool gaps = false;
+	c.insert.id_gaps = &gaps;
 	int rc = sql_query_insert(cx, &c.insert, ret_rows, err);
 	completed_clear(&partial.again);
-	if (rc == 0 && *ret_rows && (c.insert.first_id || c.insert.auto_increment)) {
+	if (rc == 0 && *ret_rows && c.insert.first_id) {
 		/* Drivers count on from the first value, which is wrong if rows keep their stored value or are filtered. */
 		cx->session->last_insert_id =
 			c.insert.partial || c.insert.lenient ? 0 : c.insert.first_id;
-		*ret_id = (uint64_t)cx->session->last_insert_id;
+		*ret_id = gaps ? 0 : (uint64_t)cx->session->last_insert_id;
 	}
 	return rc == SQL_ERR(1353) && c.insert.partial
 	               ? err_set(err, SQL_ERR(1136), "Column count doesn't match value count")

@@ -251,6 +251,8 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	int rc = sql_query_execute(q, insert->shown.p ? insert->shown : insert->query, txn->query,
 	                           ret_answer, NULL);
 	q->shape_arg = NULL;
+	for (size_t i = 0; rc == 0 && insert->id_gaps && i < q->dag->n_stages; i++)
+		*insert->id_gaps |= q->dag->stages[i].numbered && q->dag->stages[i].n_tasks > 1;
 	return rc;
 }
 

@@ -108,7 +108,8 @@ struct sql_insert {
 	bool whole;                       /* the query has places for generated columns, too */
 	bool lenient;                     /* rows that do not fit are left out */
 	bool auto_increment;              /* its outermost ROW_NUMBER() generates such values */
-	int64_t first_id;                 /* of the AUTO_INCREMENT values of a VALUES list; or 0 */
+	int64_t first_id;                 /* of its AUTO_INCREMENT values; or 0 */
+	bool *id_gaps;                    /* set if several tasks generate them; may be NULL */
 	bool by_name;                     /* the query's columns are called as the table's */
 	bool takes;                       /* its last column is 1 for a tombstone */
 	bool only_deletes;                /* the rows that it writes are unchanged */
