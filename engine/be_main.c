@@ -9,6 +9,7 @@
 #include <curl/curl.h>
 
 #include "engine/worker/node/register.h"
+#include "engine/worker/server/recent_log.h"
 #include "lib/base/clock.h"
 #include "lib/base/crash.h"
 #include "lib/base/log.h"
@@ -119,6 +120,7 @@ int main(int argc, char **argv)
 	if (!conf)
 		return usage("--conf must name a file", "");
 	log_init(role[0] == 'b' ? "roost-be" : "roost-cn");
+	node_recent_log_start();
 	int rc = node_config_load(conf, role[0] == 'b' ? NODE_BE : NODE_CN, &config, &err);
 	if (rc < 0) {
 		fprintf(stderr, "roost-be: %s\n", err.msg);

@@ -8,12 +8,20 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log_observer.h"
 
 static const char *program_name = "roost";
 static int copy_fd = -1; /* ROOST_LOG_FILE */
 static enum log_level threshold = LOG_INFO_;
 
 static const char *const level_name[] = { "DEBUG", "INFO", "WARN", "ERROR" };
+
+static void (*observer)(enum log_level level, struct str text);
+
+void log_observe(void (*fn)(enum log_level level, struct str text))
+{
+	observer = fn;
+}
 
 void log_init(const char *program)
 {
@@ -46,6 +54,8 @@ void log_at(enum log_level level, const char *fmt, ...)
 	for (size_t i = at; i < len; i++)
 		if (line[i] == '\n' || line[i] == '\r')
 			line[i] = ' ';
+	if (observer)
+		observer(level, (struct str){ line + at, len - at });
 	line[len++] = '\n';
 	ssize_t written = write(STDERR_FILENO, line, len);
 	if (copy_fd >= 0)

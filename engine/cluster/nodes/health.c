@@ -43,8 +43,23 @@ static int by_tablet(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+static bool listed(json_t *db, enum count as, const struct meta_tablet *t, bool applies)
+{
+	enum { IDS_MAX = 1000 };
+	if (!applies)
+		return false;
+	if (!json_object_get(db, "ids"))
+		json_object_set_new(
+			db, "ids",
+			json_pack("{s:[], s:[], s:[]}", "unhealthy", "cloning", "failed"));
+	json_t *ids = json_object_get(json_object_get(db, "ids"), count_names[as]);
+	if (json_array_size(ids) < IDS_MAX)
+		json_array_append_new(ids, json_integer(t->id));
+	return true;
+}
+
 static void count_tablet(const struct survey *s, const struct meta_table *table,
-                         const struct meta_tablet *t, size_t counts[COUNTS])
+                         const struct meta_tablet *t, size_t counts[COUNTS], json_t *db)
 {
 	size_t alive = 0, complete = 0;
 	unsigned current = 0;
@@ -68,11 +83,11 @@ static void count_tablet(const struct survey *s, const struct meta_table *table,
 	const struct cluster_job key = { .move.tablet = t->id };
 	const struct cluster_job *job = bsearch(&key, s->jobs, s->n_jobs, sizeof(key), by_tablet);
 	counts[REPLICAS] += t->n_replicas;
-	counts[UNHEALTHY] += complete < (size_t)table->replication_num;
+	counts[UNHEALTHY] += listed(db, UNHEALTHY, t, complete < (size_t)table->replication_num);
 	counts[UNWRITABLE] += alive < meta_write_quorum(table, t);
 	counts[MISPLACED] += misplaced;
-	counts[CLONING] += job != NULL;
-	counts[FAILED] += job && job->failures;
+	counts[CLONING] += listed(db, CLONING, t, job != NULL);
+	counts[FAILED] += listed(db, FAILED, t, job && job->failures);
 }
 
 static void add_counts(json_t *to, const size_t counts[COUNTS])
@@ -103,7 +118,7 @@ static void count_tables(const struct survey *s, json_t *dbs, json_t *total)
 			                  [PARTITIONS] = t->partitions ? t->partitions->n : 1,
 			                  [TABLETS] = t->n_tablets };
 		for (size_t i = 0; i < t->n_tablets; i++)
-			count_tablet(s, t, &t->tablets[i], counts);
+			count_tablet(s, t, &t->tablets[i], counts, json_object_get(by_name, t->db));
 		add_counts(json_object_get(by_name, t->db), counts);
 		add_counts(total, counts);
 	}

@@ -13,6 +13,7 @@
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/audit.h"
+#include "engine/sql/show/infoschema_nodes.h"
 
 static void get_stats(void *arg, struct front_stats *ret)
 {
@@ -120,5 +121,8 @@ int fe_start_http(struct fe *fe, struct err *err)
 	if (fe->conf.tls_location && wire_tls_open(fe->conf.tls_location, fe->conf.tls_password,
 	                                           NULL, &fe->certificate, err) < 0)
 		return err->code;
-	return front_start(&front, &fe->front, err);
+	int rc = front_start(&front, &fe->front, err);
+	if (rc == 0)
+		sql_set_fe_metrics(front_metrics_text, fe->front);
+	return rc;
 }

@@ -35,6 +35,7 @@
 #include "engine/sql/session/query.h"
 #include "engine/sql/jobs/reseal.h"
 #include "engine/server/flight/flight.h"
+#include "engine/sql/show/infoschema_nodes.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -336,6 +337,7 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 		log_warn("%zu statements were killed", killed);
 	sql_tasks_stop(fe->tasks);
 	admit_end_demand(fe->admit);
+	sql_set_fe_metrics(NULL, NULL);
 	front_stop(fe->front, FE_STOP_MS);
 	wire_tls_close(fe->certificate);
 	sql_continuous_stop(fe->continuous);

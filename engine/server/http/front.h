@@ -93,4 +93,6 @@ void front_stop(struct front *f, int64_t grace_ms);
 int front_http_port(const struct front *f);
 int front_rpc_port(const struct front *f);
 
+char *front_metrics_text(void *arg); /* of that front's /metrics; malloc'd */
+
 #endif

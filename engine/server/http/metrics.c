@@ -130,7 +130,7 @@ static void of_nodes(struct buf *out, struct front *f)
 	            "decommissioned", NULL);
 }
 
-void front_metrics(void *arg, struct http_req *r)
+char *front_metrics_text(void *arg)
 {
 	struct front *f = arg;
 	_cleanup_buf_ struct buf out = BUF_INIT(METRICS_MAX);
@@ -149,6 +149,11 @@ void front_metrics(void *arg, struct http_req *r)
 	front_catalog_metrics(f, &out);
 	prom_single(&out, "starrocks_fe_max_journal_id", "gauge",
 	            "Index of the last catalog change", (double)meta_last_applied(f->config.meta));
-	http_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8",
-	            (struct str){ buf_cstr(&out), out.len });
+	return buf_take(&out);
+}
+
+void front_metrics(void *arg, struct http_req *r)
+{
+	autofree char *text = front_metrics_text(arg);
+	http_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8", str_of(text));
 }

@@ -9,6 +9,7 @@
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/sql/session/connections.h"
+#include "engine/sql/show/infoschema_nodes.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
@@ -119,6 +120,10 @@ static int answer(void *arg, const char *what, const json_t *p, json_t **ret_r, 
 	const struct wire_follow *f = arg;
 	if (strcmp(what, CLUSTER_HEALTH) == 0)
 		return cluster_health_here(f->config.cluster, ret_r, err);
+	if (strcmp(what, SQL_INSPECT_FE) == 0) {
+		*ret_r = sql_inspect_fe(f->config.server, p);
+		return 0;
+	}
 	if (strcmp(what, "admit") == 0)
 		return admit_answer(f->config.admit, p, ret_r, err);
 	return strcmp(what, "kill") == 0 ? kill(f, p, ret_r) : -ENOENT;

@@ -209,6 +209,44 @@ static void add_refresh(struct sql_session *s, const struct task_run *r, struct 
 	add_run(s, name, is, rows);
 }
 
+static void each_refresh(struct sql_session *s, typeof(add_refresh) *add, struct sql_rows *rows)
+{
+	struct sql_task_runs *t = s->server->task_runs;
+	meta_rdlock(s->server->meta);
+	pthread_mutex_lock(&t->lock);
+	for (uint64_t age = 1; age <= t->begun && age <= SQL_TASK_RUNS; age++)
+		add(s, &t->ring[(t->begun - age) % SQL_TASK_RUNS], rows);
+	pthread_mutex_unlock(&t->lock);
+	meta_rdunlock(s->server->meta);
+}
+
+static void add_refresh_job(struct sql_session *s, const struct task_run *r, struct sql_rows *rows)
+{
+	const struct meta_table *view = meta_table_by_id(s->server->meta, r->view);
+	if (!view || !sql_sees_table(s, view))
+		return;
+	autofree char *id = xasprintf("%lld", (long long)r->view);
+	const char *failed = r->error ? r->progress.query_id : NULL;
+	SQL_ROWS_ADD(rows, r->progress.query_id, id, view->db, view->name, id);
+	sql_rows_addn(rows, 5, NULL);
+	sql_rows_add_time(rows, r->began_ts);
+	if (r->ended_ts) {
+		sql_rows_add(rows, failed ? "FAILED" : "SUCCESS");
+		sql_rows_add_time(rows, r->ended_ts);
+		sql_rows_addf(rows, "%lld", (long long)(r->ended_ts - r->began_ts) / 1000);
+	} else {
+		SQL_ROWS_ADD(rows, "RUNNING", NULL, NULL);
+	}
+	sql_rows_addn(rows, 5, NULL);
+	SQL_ROWS_ADD(rows, failed, failed, failed ? "-1" : NULL, r->error, NULL);
+}
+
+void sql_infoschema_refresh_jobs(struct sql_session *s, struct sql_rows *rows)
+{
+	if (s->server->task_runs)
+		each_refresh(s, add_refresh_job, rows);
+}
+
 void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows)
 {
 	struct sql_task_runs *t = s->server->task_runs;
@@ -220,12 +258,7 @@ void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows)
 	                                                    sql_task_is_own, s);
 	DATA_EACH(d, tasks)
 		add_run(s, data_text(d, "name"), data_get(d, "is"), rows);
-	meta_rdlock(s->server->meta);
-	pthread_mutex_lock(&t->lock);
-	for (uint64_t age = 1; age <= t->begun && age <= SQL_TASK_RUNS; age++)
-		add_refresh(s, &t->ring[(t->begun - age) % SQL_TASK_RUNS], rows);
-	pthread_mutex_unlock(&t->lock);
-	meta_rdunlock(s->server->meta);
+	each_refresh(s, add_refresh, rows);
 }
 
 bool sql_task_is_own(void *session, const json_t *d)

@@ -24,9 +24,10 @@ bool sql_infoschema_reads(const char *db, struct str sql);
 int sql_infoschema_rewrite(struct sql_session *s, const char *db, json_t *query, struct err *err);
 
 /* infoschema_config.c: the rows of the tables about configuration, tablets, rights and variables. */
-void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows);        /* trash.c */
-void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows);        /* show_admin.c */
-void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows);    /* task_runs.c */
+void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows);     /* trash.c */
+void sql_infoschema_loads(struct sql_session *s, struct sql_rows *rows);     /* show_admin.c */
+void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows); /* task_runs.c */
+void sql_infoschema_refresh_jobs(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows); /* materialized.c */
 void sql_infoschema_partitions(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_tasks(struct sql_session *s, struct sql_rows *rows);

@@ -14,6 +14,8 @@
 #include "engine/sql/show/infoschema_keys.h"
 #include "engine/sql/show/infoschema_admin.h"
 #include "engine/sql/session/vars.h"
+#include "engine/sql/show/infoschema_nodes.h"
+#include "engine/sql/show/infoschema_txns.h"
 
 typedef void (*fill_fn)(struct sql_session *s, struct sql_rows *rows);
 
@@ -253,17 +255,39 @@ static const struct infotable {
 	  "USER,HOST,GRANTEE,GRANTEE_HOST,ROLE_NAME,ROLE_HOST,IS_GRANTABLE,IS_DEFAULT,IS_MANDATORY",
 	  sql_infoschema_roles },
 	{ "audit_log", SQL_AUDIT_COLUMNS, sql_infoschema_audit_log },
+	{ "be_bvars", "BE_ID:l,NAME,VALUE", fill_nothing },
+	{ "be_cloud_native_compactions",
+	  "BE_ID:l,TXN_ID:l,TABLET_ID:l,VERSION:l,SKIPPED:l,RUNS:l,START_TIME,FINISH_TIME,"
+	  "PROGRESS:l,STATUS,PROFILE",
+	  sql_infoschema_cn_compactions },
+	{ "be_compactions",
+	  "BE_ID:l,CANDIDATES_NUM:l,BASE_COMPACTION_CONCURRENCY:l,"
+	  "CUMULATIVE_COMPACTION_CONCURRENCY:l,LATEST_COMPACTION_SCORE:l,CANDIDATE_MAX_SCORE:l,"
+	  "MANUAL_COMPACTION_CONCURRENCY:l,MANUAL_COMPACTION_CANDIDATES_NUM:l",
+	  sql_infoschema_be_compactions },
 	{ "be_configs", "BE_ID:l,NAME,VALUE,TYPE,DEFAULT,MUTABLE:l", sql_infoschema_be_configs },
+	{ "be_logs", "BE_ID:l,LEVEL,TIMESTAMP:l,TID:l,LOG", sql_infoschema_be_logs },
 	{ "be_metrics", "BE_ID:l,NAME,LABELS,VALUE:l", sql_infoschema_be_metrics },
 	{ "be_tablets",
 	  "BE_ID:l,TABLE_ID:l,TABLET_ID:l,MAX_VERSION:l,NUM_ROWSET:l,NUM_ROW:l,DATA_SIZE:l",
 	  sql_infoschema_tablets },
+	{ "be_threads",
+	  "BE_ID:l,GROUP,NAME,PTHREAD_ID:l,TID:l,IDLE:l,FINISHED_TASKS:l,BOUND_CPUS:l",
+	  sql_infoschema_be_threads },
+	{ "be_txns",
+	  "BE_ID:l,LOAD_ID,TXN_ID:l,PARTITION_ID:l,TABLET_ID:l,CREATE_TIME:l,COMMIT_TIME:l,"
+	  "PUBLISH_TIME:l,ROWSET_ID,NUM_SEGMENT:l,NUM_DELFILE:l,NUM_ROW:l,DATA_SIZE:l,"
+	  "VERSION:l",
+	  sql_infoschema_be_txns },
 	{ "character_sets", "CHARACTER_SET_NAME,DEFAULT_COLLATE_NAME,DESCRIPTION,MAXLEN:l",
 	  fill_character_sets },
 	{ "collations", "COLLATION_NAME,CHARACTER_SET_NAME,ID:l,IS_DEFAULT,IS_COMPILED,SORTLEN:l",
 	  fill_collations },
 	{ "column_privileges",
 	  "GRANTEE,TABLE_CATALOG,TABLE_SCHEMA,TABLE_NAME,COLUMN_NAME,PRIVILEGE_TYPE,IS_GRANTABLE",
+	  fill_nothing },
+	{ "column_stats_usage",
+	  "TABLE_CATALOG,TABLE_DATABASE,TABLE_NAME,COLUMN_NAME,USAGE,LAST_USED,CREATED",
 	  fill_nothing },
 	{ "columns",
 	  "TABLE_CATALOG,TABLE_SCHEMA,TABLE_NAME,COLUMN_NAME,ORDINAL_POSITION:l,COLUMN_DEFAULT,"
@@ -279,10 +303,15 @@ static const struct infotable {
 	  "ON_COMPLETION,CREATED,LAST_ALTERED,LAST_EXECUTED,EVENT_COMMENT,ORIGINATOR:l,"
 	  "CHARACTER_SET_CLIENT,COLLATION_CONNECTION,DATABASE_COLLATION",
 	  fill_nothing },
+	{ "fe_metrics", "FE_ID,NAME,LABELS,VALUE:l", sql_infoschema_fe_metrics },
 	{ "fe_tablet_schedules",
 	  "TABLET_ID:l,TABLE_ID:l,PARTITION_ID:l,TYPE,STATE,SCHEDULE_REASON,"
 	  "SRC_BE_ID:l,DEST_BE_ID:l,MSG",
 	  sql_infoschema_fe_tablet_schedules },
+	{ "fe_threads",
+	  "FE_ADDRESS,THREAD_ID:l,THREAD_NAME,THREAD_STATE,IS_DAEMON:l,PRIORITY:l,"
+	  "CPU_TIME_MS:l,USER_TIME_MS:l",
+	  sql_infoschema_fe_threads },
 	{ "global_variables", "VARIABLE_NAME,VARIABLE_VALUE", sql_infoschema_global_variables },
 	{ "key_column_usage",
 	  "CONSTRAINT_CATALOG,CONSTRAINT_SCHEMA,CONSTRAINT_NAME,TABLE_CATALOG,TABLE_SCHEMA,"
@@ -297,6 +326,13 @@ static const struct infotable {
 	  "CREATE_TIME,LOAD_START_TIME,LOAD_COMMIT_TIME,LOAD_FINISH_TIME,PROPERTIES,ERROR_MSG,"
 	  "TRACKING_SQL,REJECTED_RECORD_PATH,JOB_ID:l,DATABASE_NAME",
 	  sql_infoschema_loads },
+	{ "materialized_view_refresh_jobs",
+	  "JOB_ID,MATERIALIZED_VIEW_ID:l,TABLE_SCHEMA,TABLE_NAME,TASK_ID:l,WAREHOUSE,"
+	  "RESOURCE_GROUP,CREATOR,SUBMIT_USER,RUN_AS_USER,SUBMIT_TIME,REFRESH_STATE,"
+	  "FINISH_TIME,DURATION_TIME:l,REFRESH_TRIGGER,REFRESH_MODE,IMV_SOURCE_VERSION_RANGE,"
+	  "IMV_SOURCE_TIMESTAMP_RANGE,IMV_SOURCE_PINNED_SNAPSHOT_ID_MAP,FAILED_TASK_RUN_ID,"
+	  "FAILED_QUERY_ID,ERROR_CODE:l,ERROR_MESSAGE,EXECUTED_REFRESH_MODE",
+	  sql_infoschema_refresh_jobs },
 	{ "materialized_views",
 	  "MATERIALIZED_VIEW_ID:l,TABLE_SCHEMA,TABLE_NAME,REFRESH_TYPE,IS_ACTIVE,INACTIVE_REASON,"
 	  "TASK_NAME,PARTITION_TYPE,TASK_ID:l,LAST_REFRESH_START_TIME,TABLE_ROWS:l,"
@@ -350,6 +386,12 @@ static const struct infotable {
 	  "LAST_ALTERED,SQL_MODE,ROUTINE_COMMENT,DEFINER,CHARACTER_SET_CLIENT,"
 	  "COLLATION_CONNECTION,DATABASE_COLLATION",
 	  fill_nothing },
+	{ "running_transactions",
+	  "TXN_ID:l,GLOBAL_TXN_ID:l,LABEL,DATABASE_NAME,TABLE_NAMES,STATE,COORDINATOR,"
+	  "SOURCE_TYPE,WAREHOUSE,PREPARE_TIME,PREPARED_TIME,COMMIT_TIME,PUBLISH_TIME,"
+	  "FINISH_TIME,PENDING_PUBLISH_MS:l,TIMEOUT_MS:l,PREPARED_TIMEOUT_MS:l,REASON,"
+	  "ERROR_MSG,IS_NO_OP_PUBLISH:l,NO_OP_PUBLISH_REASON",
+	  sql_infoschema_running_txns },
 	{ "schema_privileges", "GRANTEE,TABLE_CATALOG,TABLE_SCHEMA,PRIVILEGE_TYPE,IS_GRANTABLE",
 	  fill_nothing },
 	{ "schemata",

@@ -5,23 +5,26 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/show/infoschema_admin.h"
+#include "engine/sql/show/infoschema_nodes.h"
 #include "lib/net/prom.h"
 #include "lib/data/json.h"
 
-static json_t *inspect(struct sql_session *s, const char *what)
+json_t *sql_inspect_workers(struct sql_session *s, const char *what)
 {
 	json_t *answers = cluster_inspect(s->server->cluster, what);
 	DATA_EACH(answer, answers)
-		if (json_object_get(answer, "error"))
+		if (!json_object_get(answer, what))
 			sql_warn(s, 1105, "The rows of node %lld are missing: %s",
 			         (long long)data_get_int(answer, "node", 0),
-			         data_text(answer, "error"));
+			         data_get(answer, "error") ? data_text(answer, "error")
+			                                   : "it runs an older version");
 	return answers;
 }
 
 void sql_infoschema_be_configs(struct sql_session *s, struct sql_rows *rows)
 {
-	_cleanup_json_ json_t *answers = sql_is_operator(s) ? inspect(s, "config") : NULL;
+	_cleanup_json_ json_t *answers =
+		sql_is_operator(s) ? sql_inspect_workers(s, "config") : NULL;
 	DATA_EACH(answer, answers) {
 		const char *name;
 		json_t *value;
@@ -43,7 +46,7 @@ void sql_infoschema_be_configs(struct sql_session *s, struct sql_rows *rows)
 /* A log quotes rejected rows, so only the load's user and operators see it. */
 void sql_infoschema_tracking_logs(struct sql_session *s, struct sql_rows *rows)
 {
-	_cleanup_json_ json_t *answers = inspect(s, "error_logs");
+	_cleanup_json_ json_t *answers = sql_inspect_workers(s, "error_logs");
 	struct meta *m = s->server->meta;
 	bool all = sql_is_operator(s);
 	size_t at = 0;
@@ -66,29 +69,38 @@ void sql_infoschema_tracking_logs(struct sql_session *s, struct sql_rows *rows)
 
 struct metrics {
 	struct sql_rows *rows;
-	long long node;
+	const char *node;
 };
 
 static int add_metric(void *arg, struct str name, const struct prom_label *labels, size_t n,
                       double value)
 {
 	const struct metrics *m = arg;
-	const size_t prefix = str_starts(name, "starrocks_be_") ? strlen("starrocks_be_") : 0;
+	const size_t prefix = str_starts(name, "starrocks_be_") || str_starts(name, "starrocks_fe_")
+	                              ? strlen("starrocks_be_")
+	                              : 0;
 	_cleanup_buf_ struct buf text = BUF_INIT(UINT16_MAX);
 	for (size_t i = 0; i < n; i++)
 		(void)buf_addf(&text, "%s%.*s=%.*s", i ? "," : "", STR_ARG(labels[i].name),
 		               STR_ARG(labels[i].value));
-	sql_rows_addf(m->rows, "%lld", m->node);
+	sql_rows_add(m->rows, m->node);
 	sql_rows_addf(m->rows, "%.*s", (int)(name.len - prefix), name.p + prefix);
 	sql_rows_add(m->rows, buf_cstr(&text));
 	sql_rows_addf(m->rows, "%.0f", value);
 	return 0;
 }
 
+void sql_add_metrics(struct sql_rows *rows, const char *node, const char *text)
+{
+	(void)prom_parse(str_of(text), add_metric, &(struct metrics){ rows, node }, NULL);
+}
+
 void sql_infoschema_be_metrics(struct sql_session *s, struct sql_rows *rows)
 {
-	_cleanup_json_ json_t *answers = sql_is_operator(s) ? inspect(s, "metrics") : NULL;
-	DATA_EACH(answer, answers)
-		(void)prom_parse(str_of(data_text(answer, "metrics")), add_metric,
-		                 &(struct metrics){ rows, data_get_int(answer, "node", 0) }, NULL);
+	_cleanup_json_ json_t *answers =
+		sql_is_operator(s) ? sql_inspect_workers(s, "metrics") : NULL;
+	DATA_EACH(answer, answers) {
+		autofree char *node = xasprintf("%lld", (long long)data_get_int(answer, "node", 0));
+		sql_add_metrics(rows, node, data_text(answer, "metrics"));
+	}
 }

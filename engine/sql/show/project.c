@@ -26,6 +26,17 @@ void sql_project(struct sql_rows *to, const struct sql_rows *from, const char *i
 		sql_project_row(to, from, row, items);
 }
 
+void sql_project_json(struct sql_rows *to, const json_t *from, const char *items)
+{
+	for (struct str rest = str_of(items), name; str_split(&rest, ',', &name);) {
+		const json_t *value = json_object_getn(from, name.p, name.len);
+		if (json_is_integer(value))
+			sql_rows_addf(to, "%lld", (long long)json_integer_value(value));
+		else
+			sql_rows_add(to, json_string_value(value));
+	}
+}
+
 void sql_project_more(struct sql_rows *rows, const char *columns)
 {
 	_cleanup_sql_rows_ struct sql_rows from = *rows;

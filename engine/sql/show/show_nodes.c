@@ -6,6 +6,7 @@
 #include "engine/sql/show/show_level.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/show/show_proc.h"
+#include "engine/sql/show/infoschema_nodes.h"
 #include "lib/base/clock.h"
 
 static const char *yes(bool b)
@@ -150,6 +151,10 @@ int sql_show_proc(struct sql_session *s, const struct sql_show *q, struct sql_ro
 		{ "/catalog", sql_show_catalogs },
 		{ "/routine_loads", sql_proc_routine_loads },
 		{ "/current_queries", sql_show_running_queries },
+		{ "/global_current_queries", sql_show_running_queries },
+		{ "/current_backend_instances", sql_proc_instances },
+		{ "/colocation_group", sql_proc_colocation },
+		{ "/tasks", sql_proc_tasks },
 	};
 	struct str path = str_of(q->path);
 	while (path.len > 1 && path.p[path.len - 1] == '/')

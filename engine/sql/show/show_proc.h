@@ -6,6 +6,10 @@
 
 int sql_proc_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                        struct err *err);
+int sql_proc_colocation(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                        struct err *err);
+int sql_proc_tasks(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                   struct err *err);
 int sql_proc_dbs(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                  struct err *err);
 int sql_proc_routine_loads(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,

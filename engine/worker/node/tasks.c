@@ -328,6 +328,26 @@ size_t node_tasks_running(struct node_tasks *t)
 	return n;
 }
 
+json_t *node_tasks_list(struct node_tasks *t)
+{
+	json_t *list = json_array();
+	void *value = NULL;
+	(void)pthread_mutex_lock(&t->lock);
+	for (size_t at = 0; map_next(t->runs, &at, NULL, &value);) {
+		const struct node_run *r = value;
+		if (!r->done)
+			json_array_append_new(
+				list,
+				json_pack(
+					"{s:s, s:I, s:s*, s:s*}", "id", r->key, "age_ms",
+					(json_int_t)(r->task.timeout_ms - deadline_left_ms(r->by)),
+					"output", data_get_str(r->task.output, "kind"),
+					"compaction", data_get_str(r->task.output, "compaction")));
+	}
+	(void)pthread_mutex_unlock(&t->lock);
+	return list;
+}
+
 size_t node_tasks_most(struct node_tasks *t)
 {
 	(void)pthread_mutex_lock(&t->lock);

@@ -2,6 +2,9 @@
 
 #include <dirent.h>
 
+#include "engine/common/exec/threads.h"
+#include "engine/worker/node/running.h"
+#include "engine/worker/server/recent_log.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -82,6 +85,11 @@ void node_rpc_inspect(void *arg, struct http_req *req)
 	                  str_eqs(what, "error_logs") ? error_logs_of(&n->config) : NULL);
 	autofree char *metrics = str_eqs(what, "metrics") ? node_metrics_text(arg) : NULL;
 	json_object_set_new(answer, "metrics", json_string(metrics));
+	json_object_set_new(answer, what.p,
+	                    str_eqs(what, "threads") ? exec_threads()
+	                    : str_eqs(what, "log")   ? node_recent_log()
+	                    : str_eqs(what, "tasks") ? node_tasks_list(n->tasks)
+	                                             : NULL);
 	autofree char *text = data_json_text(answer);
 	http_answer_json(req, 200, text);
 }
