@@ -1,10 +1,12 @@
 """SHOW PROC and the tables of information_schema that administration tools read."""
 
 import concurrent.futures
+import json
 
 import pymysql
 import pytest
 from engine_fixture import Engine
+from faults_fixture import Faulty
 
 
 @pytest.fixture(scope="module")
@@ -53,3 +55,50 @@ def test_system_tables(engine):
                 assert not select(f"* FROM {table}", user="ann")
         finally:
             engine.sql(f"KILL QUERY {link.thread_id()}")
+
+
+def test_proc_paths_below_tables_and_groups(engine):
+    def proc(path):
+        return engine.rows(f"SHOW PROC '{path}'")
+
+    index, = proc("/dbs/d/t/index_schema")
+    assert proc(f"/dbs/d/t/index_schema/{index['IndexId']}") == engine.rows("SHOW COLUMNS FROM d.t")
+    assert proc(f"/dbs/d/t/partitions/{proc('/dbs/d/t/partitions')[0]['PartitionId']}/t") == engine.rows("SHOW TABLET FROM d.t")
+    assert ("first", "VISIBLE") in [(row["Label"], row["TransactionStatus"]) for row in proc("/transactions/d/finished")]
+    engine.sql("CREATE DATABASE grouped")
+    for name in "ab":
+        engine.sql(f"CREATE TABLE grouped.{name} (k INT) DISTRIBUTED BY HASH(k) BUCKETS 2 PROPERTIES ('colocate_with' = 'g')")
+    group, = proc("/colocation_group")
+    assert set(group["TableIds"].split(", ")) == {row["TableId"] for row in proc("/dbs/grouped")}
+    assert [group["BucketsNum"], group["DistCols"], group["IsStable"]] == ["2", "int", "true"]
+    assert proc("/tasks")[-1] == {"TaskType": "Total", "FailedNum": "0", "TotalNum": "0"}
+    engine.sql("DROP DATABASE grouped FORCE")
+    with pytest.raises(pymysql.Error, match="denied"):
+        engine.sql("SHOW PROC '/current_backend_instances'", user="ann")
+
+
+def test_tables_of_nodes_and_jobs():
+    def select(sql, **options):
+        return e.sql(f"SELECT {sql}", database="information_schema", **options)
+
+    with Faulty(s3=False) as e, e.connect() as link:
+        for sql in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT) DISTRIBUTED BY HASH(k) BUCKETS 1", "CREATE USER ann",
+                    "INSERT INTO d.t WITH LABEL first VALUES (1), (2)",
+                    "CREATE MATERIALIZED VIEW d.v REFRESH DEFERRED MANUAL AS SELECT k FROM d.t", "REFRESH MATERIALIZED VIEW d.v WITH SYNC MODE"):
+            e.sql(sql)
+        link.query("BEGIN")
+        link.query("INSERT INTO d.t VALUES (1)")
+        assert ("t", "PREPARE") in select("table_names, state FROM running_transactions WHERE timeout_ms > 0")
+        assert select("num_row FROM be_txns JOIN loads ON txn_id = id WHERE label = 'first'") == ((2,),)
+        assert select("table_name, refresh_state FROM materialized_view_refresh_jobs") == (("v", "SUCCESS"),)
+        assert select("value FROM fe_metrics WHERE name = 'node_info' AND labels = 'type=be_node_num,state=total'") == ((1,),)
+        assert (e.processes["fe"].popen.pid, "roost-fe") in select("thread_id, thread_name FROM fe_threads WHERE cpu_time_ms >= 0")
+        assert (e.processes["be0"].popen.pid, "roost-be") in select("tid, name FROM be_threads WHERE bound_cpus > 0")
+        assert select("log FROM be_logs WHERE level = 'INFO'")[0][0] in e.processes["be0"].tail(1000)
+        assert select("candidates_num, base_compaction_concurrency FROM be_compactions") == ((0, 0),)
+        for table in ("be_compactions", "be_logs", "be_threads", "be_txns", "fe_metrics", "fe_threads", "materialized_view_refresh_jobs",
+                      "running_transactions"):
+            assert not select(f"* FROM {table}", user="ann")
+        e.kill("be0")
+        tablet = e.rows("SHOW TABLET FROM d.t")[0]["TabletId"]
+        e.wait("the tablet is unhealthy", lambda: int(tablet) in json.loads(e.rows("SHOW PROC '/statistic/d'")[0]["UnhealthyTablets"]))

@@ -121,6 +121,11 @@ def test_the_dialect_of_starrocks(engine):
     assert "1054" in said["error"]
 
 
+def test_sqlalchemy_binary_and_time_columns(engine):
+    said = run("sqlalchemy", PYTHON, SOURCES / "sqlalchemy_mysql.py", engine.query_port)
+    assert said["blob"] == bytes(range(256)).hex() and "use VARCHAR" in said["time"]
+
+
 @pytest.mark.parametrize("name, argv", [
     ("go-sql-driver", [MADE / "go/drivers"]),
     ("mysql2", ["node", MADE / "node/main.js"]),

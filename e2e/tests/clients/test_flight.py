@@ -12,8 +12,10 @@ import pytest
 import requests
 from adbc_driver_flightsql import dbapi
 from engine_fixture import BUILD, PATIENCE, Engine, free_ports
+from issuer_fixture import Issuer
 from pyarrow import flight
 from query_tls import certificate
+from quorum_fixture import Quorum
 
 LARGE = "SELECT g, if(g % 3 = 0, NULL, repeat(md5(g), 8)) s FROM TABLE(generate_series(1, 300000)) t(g)"
 
@@ -80,6 +82,37 @@ def test_values_survive_a_round_trip(engine, tls):
             (-3, None, "[1,2]", row[6])]
         assert query(link, f"SELECT * FROM t{tls} WHERE k = ?", 3) == []
         assert query(link, "SELECT 1, 'a', NULL, 1.50") == [(1, "a", None, decimal.Decimal("1.5"))]
+
+
+def test_types_without_an_exact_arrow_type(engine):
+    most = f"cast('{2**127 - 1}' AS LARGEINT)"
+    with connect(engine) as link, link.cursor() as cursor:
+        assert query(link, f"SELECT cast({most} AS DECIMAL(39, 0)), to_json(map{{1: ['a']}}) FROM d.hidden") == [(2**127 - 1, '{"1": ["a"]}')]
+        cursor.execute(f"SELECT {most} FROM d.hidden")
+        assert cursor.fetchall() == [(2**127 - 1,)]
+
+
+def test_a_follower_serves_a_user_with_a_jwt():
+    port, = free_ports(1)
+    with Issuer() as issuer, Quorum(fes=1, fe_conf=f"jwt_jwks_url = {issuer.url}") as e:
+        e.fe_conf += f"\narrow_flight_port = {port}"
+        e.flight = f"127.0.0.1:{port}"
+        e.add_fe(1)
+        for sql in ("CREATE DATABASE d", "CREATE TABLE d.t AS SELECT 1 k", "CREATE USER ann IDENTIFIED WITH authentication_jwt",
+                    "CREATE ROLE writers", "GRANT SELECT, INSERT ON d.t TO ROLE writers", "GRANT writers TO EXTERNAL GROUP finance"):
+            e.sql(sql)
+        token = issuer.keys[0].token("ann", groups=["finance"])
+        with connect(e, "ann", token) as link:
+            query(link, "INSERT INTO d.t VALUES (2)")
+            assert query(link, "SELECT current_user(), sum(k) FROM d.t") == [("'ann'@'%'", 3)]
+        raw = Raw(e, token=(b"authorization", f"Bearer {token}".encode()))
+        assert len(raw.get(raw.run("SELECT k FROM d.t")).read_all()) == 2
+        with connect(e, "ann", issuer.keys[0].token("ann")) as link, pytest.raises(dbapi.Error, match="denied"):
+            query(link, "SELECT k FROM d.t")
+        for user, password in ("root", token), ("ann", issuer.keys[0].token("ann", exp=1)):
+            with pytest.raises(dbapi.Error, match="UNAUTHENTICATED"):
+                connect(e, user, password)
+        e.wait("both FEs report", lambda: len(e.sql("SELECT DISTINCT fe_id FROM information_schema.fe_metrics")) == 2)
 
 
 def test_metadata_and_queries_follow_privileges(engine):
@@ -157,7 +190,7 @@ def test_an_abandoned_result_is_freed(engine, how):
     raw = Raw(engine)
     raw.run("SET net_write_timeout = 1")
     info = raw.run(LARGE)
-    assert held_results(engine)
+    engine.wait("it is computed", lambda: held_results(engine))
     if how == "disconnects":
         raw.client.close()
         del raw

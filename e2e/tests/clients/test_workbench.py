@@ -112,6 +112,12 @@ def test_the_statement_at_the_cursor_and_the_position_of_an_error(page):
     assert page.text("rows") == "a;b" and not page.texts("#editor .failed")
 
 
+def test_an_error_is_marked_where_its_text_occurs_first(page):
+    rest = "WHERE " + "x" * 100
+    page.ask(f"SELECT '日本😀' FROM {rest} {rest}", "syntax error")
+    assert page.run("editor.getAllMarks().filter((mark) => mark.className === 'failed').map((mark) => mark.find().from.ch)") == [19]
+
+
 def test_a_large_result_shows_its_first_page(page):
     page.ask("SELECT range, repeat('x', if(range < 200, 1, 60000)) FROM range(1400) ORDER BY 1", "1400 rows")
     assert len(page.texts("#rows tr")) == 200 and "64 MiB" in page.text("page") and page.run("$('save').disabled")

@@ -83,6 +83,7 @@ def stalled(e, seconds=3600):
     """A cursor that has read nothing of a result of six pages."""
     cursor = e.connect(init_command=f"SET net_write_timeout = {seconds}").cursor(pymysql.cursors.SSCursor)
     cursor.execute(f"SELECT range, concat(md5(range), repeat('x', 300)) FROM range({ROWS}) ORDER BY 1")
+    e.wait("its task has ended", lambda: not e.sql("SHOW RUNNING QUERIES"))
     return cursor
 
 

@@ -23,10 +23,11 @@ struct typed {
 	struct plan_query *q;
 	struct map *
 		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
-	struct map *ctes;   /* name to struct typed_row */
-	bool wraps, raises; /* of struct bind_catalog */
-	bool decimal256;    /* a column or a cast has that type, not only a literal */
-	size_t wrapped;     /* names given to queries that were put into others */
+	struct map *ctes;      /* name to struct typed_row */
+	bool wraps, raises;    /* of struct bind_catalog */
+	bool decimal256;       /* a column or a cast has that type, not only a literal */
+	const json_t *widened; /* the latest cast, if it is of an integer below BIGINT */
+	size_t wrapped;        /* names given to queries that were put into others */
 	struct err *err;
 };
 

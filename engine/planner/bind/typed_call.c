@@ -210,8 +210,11 @@ static bool may_wrap(const struct typed_call *c, const char *op, struct types_ty
 	if (*op == '%') /* only by -1 */
 		return !plan_constant(c->args[1], "INTEGER") ||
 		       *plan_constant(c->args[1], "INTEGER") == '-';
-	return result.kind >= TYPES_BIGINT &&
-	       (c->types[0].kind >= result.kind || c->types[1].kind >= result.kind);
+	bool wide = false;
+	for (size_t i = 0; result.kind >= TYPES_BIGINT && i < c->n; i++)
+		wide |= c->types[i].kind >= result.kind &&
+		        !(c->args[i] == c->t->widened && ast_is(c->args[i], "CAST"));
+	return wide;
 }
 
 struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types)

@@ -420,6 +420,7 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	*ret = written_type(t, e);
 	if (!data_get_bool(e, "try_cast", false))
 		bind_typed_warn(t, json_object_get(e, "child"), from, *ret);
+	t->widened = types_is_integer(from) && from.kind < TYPES_BIGINT ? e : NULL;
 	t->decimal256 |= ret->kind == TYPES_DECIMAL256;
 	if (from.nested && ret->kind != TYPES_UNKNOWN && ret->kind != TYPES_VARCHAR) {
 		autofree char *left = bind_typed_shown(from), *right = bind_typed_shown(*ret);

@@ -1,0 +1,136 @@
+"""Large results are sent while they are computed."""
+
+import contextlib
+import hashlib
+import itertools
+import os
+import signal
+
+import pyarrow
+import pymysql
+import pytest
+from adbc_driver_flightsql import dbapi
+from engine_fixture import free_ports
+from faults_fixture import Faulty
+
+ROWS = 16000
+ERRORS = pymysql.Error, dbapi.Error, pyarrow.ArrowException, OSError
+TEXT = "concat(" + ", ".join(f"sha2(concat(k, '{c}'), 512)" for c in "abcd") + ")"
+both = pytest.mark.parametrize("protocol", ["mysql", "flight"])
+
+
+def text(k):
+    return "".join(hashlib.sha512(f"{k}{c}".encode()).hexdigest() for c in "abcd")
+
+
+def pausing(seconds, last="k"):
+    """8 MB, with a pause before the last block."""
+    return f"SELECT {TEXT}, {last} FROM range({ROWS}) t(k) WHERE sleep(if(k = {ROWS - 1}, {seconds}, 0)) IS NOT NULL"
+
+
+@pytest.fixture(scope="module")
+def engine(tmp_path_factory):
+    port, = free_ports(1)
+    conf = f"arrow_flight_port = {port}\nroost_everywhere_rows = 1\naudit_log_dir = {tmp_path_factory.mktemp('audit')}"
+    with Faulty(be=2, s3=False, fe_conf=conf) as e:
+        e.flight = f"grpc://127.0.0.1:{port}"
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t DISTRIBUTED BY HASH (g) BUCKETS 2 PROPERTIES ('replication_num' = '1') AS "
+              f"SELECT k, greatest(k, {ROWS // 2}) g FROM range({ROWS}) t(k)")
+        e.sql("ANALYZE TABLE d.t")
+        yield e
+
+
+@contextlib.contextmanager
+def session(engine, protocol):
+    """A function that runs a query and iterates over its rows as they arrive."""
+    def run(sql):
+        cursor.execute(sql)
+        return iter(cursor.fetchone, None)
+
+    if protocol == "mysql":
+        link = engine.connect(cursorclass=pymysql.cursors.SSCursor)
+    else:
+        link = dbapi.connect(engine.flight, {"username": "root", "password": ""}, autocommit=True)
+    with link, link.cursor() as cursor:
+        try:
+            yield run
+        finally:
+            if protocol == "mysql" and cursor._result:
+                cursor._result.unbuffered_active = False  # or PyMySQL reads to the end
+    engine.wait("all is freed", lambda: not tasks(engine) and not list(engine.folder.glob("be*/spill/**/*.rx")))
+
+
+def tasks(engine):
+    return engine.rows("SHOW PROC '/current_backend_instances'")
+
+
+@contextlib.contextmanager
+def stopped(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+@both
+@pytest.mark.parametrize("count", [ROWS, ROWS // 2 + 6])
+def test_rows_of_one_node_arrive_before_another_has_run(engine, protocol, count):
+    """With fewer rows, the second node's output is small enough to come in its response."""
+    least = min(engine.rows("SHOW TABLET FROM d.t"), key=lambda row: int(row["RowCount"]))["BackendId"]
+    late = "be0" if int(least) == int(engine.nodes("be")[0]["BackendId"]) else "be1"
+    query = f"SELECT {TEXT}, k, k again FROM d.t WHERE k < {count}"
+    with session(engine, protocol) as run:
+        with stopped(engine.executor(late)):
+            rows = run(query)
+            first = next(rows)
+        # The client reads nothing more, yet the query leaves the queue.
+        engine.wait("its slots are free", lambda: not engine.sql("SHOW RUNNING QUERIES"))
+        expected = [(text(k), k, k) for k in range(count)]
+        assert sorted([first, *rows]) == sorted(expected)
+        assert list(run("SELECT count(*) FROM d.t")) == [(ROWS,)]
+    audit = "SELECT return_rows FROM information_schema.audit_log WHERE stmt LIKE 'SELECT concat(%'"
+    assert (count,) in engine.sql(audit)
+
+
+@both
+def test_a_running_task_is_read_in_order(engine, protocol):
+    with session(engine, protocol) as run:
+        assert list(run(pausing(2))) == [(text(k), k) for k in range(ROWS)]
+
+
+@both
+def test_a_client_that_leaves_ends_the_query(engine, protocol):
+    with session(engine, protocol) as run:
+        list(run("SET query_timeout = 3600"))
+        assert next(run(pausing(3000))) == (text(0), 0) and tasks(engine)
+
+
+@both
+@pytest.mark.parametrize("fault, message", [("kill", "interrupted"), ("crash", "failed after rows were sent")])
+def test_a_failure_after_the_first_row_is_an_error(engine, protocol, fault, message):
+    with session(engine, protocol) as run:
+        (connection,), = run("SELECT connection_id()")
+        rows = run(pausing(3000))
+        got = list(itertools.islice(rows, 10))
+        if fault == "kill":
+            engine.sql(f"KILL QUERY {connection}")
+        else:
+            for name in "be0", "be1":
+                os.kill(engine.wait("it has an executor", lambda name=name: engine.executor(name)), signal.SIGKILL)
+        with pytest.raises(ERRORS, match=message):
+            got.extend(rows)
+        assert [k for _, k in got] == list(range(len(got)))
+        assert list(run("SELECT count(*) FROM d.t")) == [(ROWS,)]
+
+
+def test_a_late_overflow_still_wraps_around(engine):
+    assert engine.sql(pausing(1, f"k + {2**63 - ROWS + 1}"))[-1][1] == -2**63
+
+
+def test_streaming_can_be_disabled(engine):
+    with session(engine, "mysql") as run:
+        run("SET roost_stream_results = false, query_timeout = 2")
+        with pytest.raises(pymysql.Error, match="query_timeout"):
+            run(pausing(3000))
