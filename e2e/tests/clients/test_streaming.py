@@ -15,12 +15,12 @@ from faults_fixture import Faulty
 
 ROWS = 16000
 ERRORS = pymysql.Error, dbapi.Error, pyarrow.ArrowException, OSError
-TEXT = "concat(" + ", ".join(f"sha2(concat(k, '{c}'), 512)" for c in "abcd") + ")"
+TEXT = "concat(" + ", ".join(f"md5(concat(k, ' {c}'))" for c in range(16)) + ")"
 both = pytest.mark.parametrize("protocol", ["mysql", "flight"])
 
 
 def text(k):
-    return "".join(hashlib.sha512(f"{k}{c}".encode()).hexdigest() for c in "abcd")
+    return "".join(hashlib.md5(f"{k} {c}".encode()).hexdigest() for c in range(16))
 
 
 def pausing(seconds, last="k"):
@@ -66,23 +66,23 @@ def tasks(engine):
 
 
 @contextlib.contextmanager
-def stopped(pid):
+def stopped(pid, then):
     os.kill(pid, signal.SIGSTOP)
     try:
         yield
     finally:
-        os.kill(pid, signal.SIGCONT)
+        os.kill(pid, then)
 
 
-@both
-@pytest.mark.parametrize("count", [ROWS, ROWS // 2 + 6])
-def test_rows_of_one_node_arrive_before_another_has_run(engine, protocol, count):
+@pytest.mark.parametrize("protocol, count, then", [("mysql", ROWS // 2 + 6, signal.SIGCONT), ("flight", ROWS, signal.SIGCONT),
+                                                   ("mysql", ROWS, signal.SIGKILL)])
+def test_rows_of_one_node_arrive_before_another_has_run(engine, protocol, count, then):
     """With fewer rows, the second node's output is small enough to come in its response."""
     least = min(engine.rows("SHOW TABLET FROM d.t"), key=lambda row: int(row["RowCount"]))["BackendId"]
     late = "be0" if int(least) == int(engine.nodes("be")[0]["BackendId"]) else "be1"
     query = f"SELECT {TEXT}, k, k again FROM d.t WHERE k < {count}"
     with session(engine, protocol) as run:
-        with stopped(engine.executor(late)):
+        with stopped(engine.executor(late), then):
             rows = run(query)
             first = next(rows)
         # The client reads nothing more, yet the query leaves the queue.

@@ -167,11 +167,10 @@ static int read_block(struct coord_feed *f, struct xchg_block *ret, struct err *
 
 static struct part *unclaimed(const struct coord_feed *f)
 {
-	struct part *best = NULL;
 	for (struct part *p = f->parts; p < f->parts + f->n_parts; p++)
-		if (p->pages && !p->claimed && (!best || p->outcome.done > best->outcome.done))
-			best = p;
-	return best;
+		if (p->outcome.done && !p->claimed)
+			return p;
+	return NULL;
 }
 
 static void claim_next(struct coord_feed *f)
@@ -227,7 +226,6 @@ static void update_part(struct coord_feed *f, const struct run *r, const struct 
 		part_clear(p);
 		p->attempts = attempts;
 		p->pages = attempts ? coord_pages_new(r, t) : NULL;
-		pthread_cond_signal(&f->changed);
 	}
 	if (t->state != TASK_DONE || p->outcome.done)
 		return;

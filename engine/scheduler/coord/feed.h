@@ -1,4 +1,5 @@
-/* The outputs of a stage's tasks as one stream of blocks, while the tasks run. They are read one after another, finished ones first.
+/* The outputs of a stage's tasks as one stream of blocks, while the tasks run. Only the first is read while it is written,
+ * so the other tasks can still be retried.
  *
  * The stream ends only when the run has succeeded and each output has matched its task's row count and checksum.
  * Thread: these functions are the run's; the reader is another's. The feed is freed when both have ended. */
