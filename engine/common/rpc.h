@@ -94,7 +94,7 @@
  * GET  /rpc/v1/exchange/{query}/{stage}/{task}/{attempt}?from=P&to=Q
  *   -> 200, engine/common/exchange format: header for that run of partitions, then their blocks. 404: RPC_E_INPUT_LOST
  *   With &offset=N: up to RPC_PAGE_BYTES of the whole output from that byte on. Older workers ignore it
- *   With only ?running=N: the same of a task that still writes (exchange/growing.h), perhaps no bytes. Older workers reject it
+ *   With only ?running=N: the same of a task that still writes (exchange/growing.h), no bytes before its first full page. Older workers reject it
  * GET  /rpc/v1/tablets/{tablet}/{rowset}   -> the rowset's file (X-Roost-Crc: crc32c of the bytes)
  * PUT  /rpc/v1/tablets/{tablet}/{rowset}   X-Roost-Crc; stores a replica (atomic, checked) -> {v, bytes}
  * POST /rpc/v1/tablets/clone   {v, tablet, rowsets:[{id,rows,bytes,crc}…], from:"host:brpc_port"} -> {v, copied:int}

@@ -84,7 +84,8 @@ def test_tables_of_nodes_and_jobs():
     with Faulty(s3=False) as e, e.connect() as link:
         for sql in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT) DISTRIBUTED BY HASH(k) BUCKETS 1", "CREATE USER ann",
                     "INSERT INTO d.t WITH LABEL first VALUES (1), (2)",
-                    "CREATE MATERIALIZED VIEW d.v REFRESH DEFERRED MANUAL AS SELECT k FROM d.t", "REFRESH MATERIALIZED VIEW d.v WITH SYNC MODE"):
+                    "CREATE MATERIALIZED VIEW d.v REFRESH DEFERRED MANUAL AS SELECT k FROM d.t",
+                    "REFRESH MATERIALIZED VIEW d.v WITH SYNC MODE"):
             e.sql(sql)
         link.query("BEGIN")
         link.query("INSERT INTO d.t VALUES (1)")

@@ -87,7 +87,8 @@ def test_values_survive_a_round_trip(engine, tls):
 def test_types_without_an_exact_arrow_type(engine):
     most = f"cast('{2**127 - 1}' AS LARGEINT)"
     with connect(engine) as link, link.cursor() as cursor:
-        assert query(link, f"SELECT cast({most} AS DECIMAL(39, 0)), to_json(map{{1: ['a']}}) FROM d.hidden") == [(2**127 - 1, '{"1": ["a"]}')]
+        assert query(link, f"SELECT cast({most} AS DECIMAL(39, 0)), to_json(map{{1: ['a']}}) FROM d.hidden") == [
+            (2**127 - 1, '{"1": ["a"]}')]
         cursor.execute(f"SELECT {most} FROM d.hidden")
         assert cursor.fetchall() == [(2**127 - 1,)]
 

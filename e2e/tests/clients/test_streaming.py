@@ -4,6 +4,7 @@ import contextlib
 import hashlib
 import itertools
 import os
+import pathlib
 import signal
 
 import pyarrow
@@ -65,13 +66,11 @@ def tasks(engine):
     return engine.rows("SHOW PROC '/current_backend_instances'")
 
 
-@contextlib.contextmanager
-def stopped(pid, then):
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, then)
+def signal_executors(engine, name, how):
+    for children in pathlib.Path(f"/proc/{engine.processes[name].popen.pid}/task").glob("*/children"):
+        with contextlib.suppress(OSError):
+            for pid in children.read_text().split():
+                os.kill(int(pid), how)
 
 
 @pytest.mark.parametrize("protocol, count, then", [("mysql", ROWS // 2 + 6, signal.SIGCONT), ("flight", ROWS, signal.SIGCONT),
@@ -82,9 +81,12 @@ def test_rows_of_one_node_arrive_before_another_has_run(engine, protocol, count,
     late = "be0" if int(least) == int(engine.nodes("be")[0]["BackendId"]) else "be1"
     query = f"SELECT {TEXT}, k, k again FROM d.t WHERE k < {count}"
     with session(engine, protocol) as run:
-        with stopped(engine.executor(late), then):
+        signal_executors(engine, late, signal.SIGSTOP)
+        try:
             rows = run(query)
             first = next(rows)
+        finally:
+            signal_executors(engine, late, then)
         # The client reads nothing more, yet the query leaves the queue.
         engine.wait("its slots are free", lambda: not engine.sql("SHOW RUNNING QUERIES"))
         expected = [(text(k), k, k) for k in range(count)]
@@ -118,7 +120,7 @@ def test_a_failure_after_the_first_row_is_an_error(engine, protocol, fault, mess
             engine.sql(f"KILL QUERY {connection}")
         else:
             for name in "be0", "be1":
-                os.kill(engine.wait("it has an executor", lambda name=name: engine.executor(name)), signal.SIGKILL)
+                signal_executors(engine, name, signal.SIGKILL)
         with pytest.raises(ERRORS, match=message):
             got.extend(rows)
         assert [k for _, k in got] == list(range(len(got)))

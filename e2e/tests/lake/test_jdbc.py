@@ -15,6 +15,7 @@ from decimal import Decimal
 import pymysql
 import pytest
 from engine_fixture import PATIENCE, REPO, Engine, free_ports
+from query_tls import certificate
 from stage_faults import losing_outputs, unfinished_tasks
 
 PASSWORD = "plum-7"
@@ -245,3 +246,10 @@ def test_no_login_is_sent_without_required_tls(engine):
             link.sendall(greeting)
             assert b"reader" not in link.recv(1024)
     assert "does not support" in str(attempt.exception())
+
+
+def test_required_tls_accepts_an_unknown_certificate(engine, tmp_path):
+    with Engine(be=0, fe_conf=f"ssl_keystore_location = {certificate(tmp_path)}") as other:
+        create(engine, "encrypted", f"mysql://127.0.0.1:{other.query_port}?sslmode=require")
+        with pytest.raises(pymysql.Error, match=r"Access denied.*reader"):
+            engine.sql("SHOW DATABASES FROM encrypted")

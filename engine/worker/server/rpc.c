@@ -129,7 +129,8 @@ static void answer_running(struct node *n, struct http_req *req, const struct st
 	autofree char *path = node_tasks_output(n->tasks, id);
 	_cleanup_(fd_closep) int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 	struct http_range range = { 0 };
-	if (fd < 0 || page_range(fd, http_req_query(req, "running"), &range, NULL) < 0) {
+	if (fd < 0 || page_range(fd, http_req_query(req, "running"), &range, NULL) < 0 ||
+	    range.offset + range.len < RPC_PAGE_BYTES) {
 		http_answer(req, 200, "application/octet-stream", STR_LIT(""));
 		return;
 	}
