@@ -15,7 +15,8 @@ ifeq ($(origin CC),default)
 CC := gcc
 endif
 SAN ?=
-ifneq ($(filter-out gcc% clang%,$(notdir $(CC))),)
+ARM64_CC := aarch64-linux-gnu-gcc
+ifneq ($(filter-out gcc% clang% $(ARM64_CC),$(notdir $(CC))),)
 $(error CC=$(CC) is not supported: use CC=gcc or CC=clang)
 endif
 comma := ,
@@ -39,19 +40,27 @@ THIRD := build/third_party
 DUCKDB := $(THIRD)/duckdb
 ROARING := $(THIRD)/croaring
 
+ifneq ($(filter aarch64%,$(notdir $(CC)) $(shell uname -m)),)
+# Results must equal those on amd64, where char is signed and a multiplication and an addition are rounded separately.
+TARGET_FLAGS := -fsigned-char -ffp-contract=off $(if $(ARM64_ROOT),--sysroot=$(ARM64_ROOT))
+BRANCH_PROTECTION := -mbranch-protection=standard
+else
+BRANCH_PROTECTION := -fcf-protection=full
+endif
+
 WARN := -Wall -Wextra -Wshadow -Wconversion -Wformat=2 -Wmissing-prototypes -Wstrict-prototypes -Werror
 ifeq ($(SAN),)
 # What is shipped is hardened; what a compiler does not know is left out, the rest is the same.
 HARDEN := -O2 -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection \
-	-fcf-protection=full -ftrivial-auto-var-init=zero -fzero-call-used-regs=used-gpr \
+	$(BRANCH_PROTECTION) -ftrivial-auto-var-init=zero -fzero-call-used-regs=used-gpr \
 	-fno-delete-null-pointer-checks -fno-strict-overflow
-ifeq ($(notdir $(CC)),gcc)
+ifneq ($(filter gcc $(ARM64_CC),$(notdir $(CC))),)
 HARDEN := $(subst FORTIFY_SOURCE=2,FORTIFY_SOURCE=3,$(HARDEN))
 endif
 else
 HARDEN := -O1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all
 endif
-CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) -fPIE -ffile-prefix-map=$(CURDIR)=. \
+CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(CURDIR)=. \
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)
 # Two hundred test programs are linked, by mold in half the time; what is shipped is linked by the system's linker.
 # mold 1.10 can start RELRO in an unmapped page when .tbss ends at a page boundary, and the program then fails to load.
@@ -94,6 +103,15 @@ release: all
 .PHONY: build-programs
 build-programs: $(addprefix build/,$(PROGRAMS)) $(if $(GEN_SRC),build/ssbgen)
 
+# Cross-compiles the programs into build/arm64.
+.PHONY: arm64
+arm64: third_party
+	@e2e/tools/deps arm64
+	@e2e/tools/third_party aarch64 build/arm64/third_party/duckdb
+	@root=$$(e2e/tools/debian-root arm64) && $(MAKE) --no-print-directory CC=$(ARM64_CC) SAN= ARM64_ROOT="$$root" \
+		DUCKDB=build/arm64/third_party/duckdb $(addprefix $(OBJ)/$(ARM64_CC)/bin/,$(PROGRAMS))
+	@install $(addprefix $(OBJ)/$(ARM64_CC)/bin/,$(PROGRAMS)) build/arm64
+
 deps:
 	@e2e/tools/deps build
 third_party: deps
@@ -109,7 +127,7 @@ $(O)/%.o: %.c
 $(O)/croaring.o: $(ROARING)/roaring.c
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
-	@$(CCACHE) $(CC) -std=gnu17 -O2 -DNDEBUG -D_FORTIFY_SOURCE=2 -fPIE -fstack-protector-strong -fstack-clash-protection -fcf-protection=full -c -o $@ $<
+	@$(CCACHE) $(CC) -std=gnu17 -O2 -DNDEBUG -D_FORTIFY_SOURCE=2 -fPIE -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION) $(TARGET_FLAGS) -c -o $@ $<
 
 # The loops over pages must be vectorized.
 $(O)/engine/common/segment/%.o $(O)/engine/executor/scan/%.o $(O)/engine/executor/preagg/%.o $(O)/engine/executor/memtable/%.o: private CFLAGS_ALL += $(if $(SAN),,-O3)
@@ -219,6 +237,6 @@ test: ; @e2e/tools/test
 soak: ; @e2e/tools/soak
 bench: ; @e2e/tools/bench
 fuzz: all ; @e2e/tools/fuzz
-clean: ; rm -rf build/obj build/roost build/roost-* build/ssbgen
+clean: ; rm -rf build/obj build/arm64 build/roost build/roost-* build/ssbgen
 
 -include $(shell find $(O) -name '*.d' 2>/dev/null)
