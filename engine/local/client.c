@@ -7,6 +7,7 @@
 #include <mariadb/errmsg.h>
 
 #include "engine/local/local.h"
+#include "lib/base/fd_bundle.h"
 
 enum { CONNECT_S = 10, ROWS_MAX = 100000, SIGNALS_MAX = 3 };
 
@@ -68,6 +69,9 @@ int local_connect(const struct local_server *s, const char *db, unsigned timeout
 {
 	_cleanup_(mysql_closep) MYSQL *m = mysql_init(NULL);
 	mysql_options(m, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+	const char *plugins = fd_bundle_mysql_plugins();
+	if (plugins)
+		mysql_options(m, MYSQL_PLUGIN_DIR, plugins);
 	mysql_options(m, MYSQL_OPT_PROTOCOL, &(unsigned){ MYSQL_PROTOCOL_TCP });
 	mysql_options(m, MYSQL_OPT_LOCAL_INFILE, &(unsigned){ 0 });
 	mysql_options(m, MYSQL_OPT_CONNECT_TIMEOUT, &(unsigned){ CONNECT_S });

@@ -14,6 +14,7 @@
 #include "engine/local/local_priv.h"
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_bundle.h"
 #include "lib/base/str.h"
 
 enum { STAT_STARTED = 22, POLL_MS = 20, LOG_TAIL = 4096, TEXT_MAX = 64 * 1024 * 1024 };
@@ -74,13 +75,9 @@ int local_ports_free(const struct local_part *p, struct err *err)
 /* The programs lie beside this one. */
 static int program(const char *name, char **ret, struct err *err)
 {
-	char self[PATH_MAX];
-	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
-	if (n <= 0)
+	autofree char *path = fd_beside_program(name);
+	if (!path)
 		return err_errno(err, "/proc/self/exe");
-	self[n] = '\0';
-	*strrchr(self, '/') = '\0';
-	autofree char *path = xasprintf("%s/%s", self, name);
 	if (access(path, X_OK) < 0)
 		return err_errno(err, "%s", path);
 	*ret = TAKE_PTR(path);

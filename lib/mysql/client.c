@@ -14,6 +14,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_bundle.h"
 #include "lib/base/vec.h"
 #include "lib/mysql/resolve.h"
 #include "lib/mysql/greeting.h"
@@ -121,6 +122,9 @@ static void set_options(MYSQL *m)
 	unsigned long packet = 16UL * 1024 * 1024;
 	mysql_options(m, MYSQL_OPT_NONBLOCK, NULL);
 	mysql_options(m, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+	const char *plugins = fd_bundle_mysql_plugins();
+	if (plugins)
+		mysql_options(m, MYSQL_PLUGIN_DIR, plugins);
 	/* Else a hostile server could ask for any file that this process may read. */
 	mysql_options(m, MYSQL_OPT_LOCAL_INFILE, &off);
 	mysql_options(m, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/fd_bundle.h"
 #include "lib/base/mem.h"
 
 enum {
@@ -83,10 +84,11 @@ static void set_tls(CURL *easy, const struct http_tls_copy *t)
 	curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 	curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, t->insecure ? 0L : 1L);
 	curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, t->insecure ? 0L : 2L);
+	const char *trusted = fd_bundle_ca_file();
 	if (t->ca_pem)
 		set_blob(easy, CURLOPT_CAINFO_BLOB, t->ca_pem, t->ca_pem_len);
-	else if (t->ca_file)
-		curl_easy_setopt(easy, CURLOPT_CAINFO, t->ca_file);
+	else if (t->ca_file || trusted)
+		curl_easy_setopt(easy, CURLOPT_CAINFO, t->ca_file ? t->ca_file : trusted);
 	/* Debian's curl looks into the system's folder of CAs as well, unless it is taken away. */
 	if (t->ca_pem || t->ca_file)
 		curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);

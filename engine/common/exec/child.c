@@ -1,6 +1,5 @@
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
@@ -11,6 +10,7 @@
 #include "engine/common/exec/exec_priv.h"
 #include "engine/common/exec/request.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_bundle.h"
 #include "lib/base/str.h"
 
 char *exec_child_program(void)
@@ -18,15 +18,8 @@ char *exec_child_program(void)
 	const char *named = getenv("ROOST_DUCK");
 	if (named && *named)
 		return xstrdup(named);
-	char self[PATH_MAX];
-	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
-	if (n <= 0)
-		return xstrdup("roost-duck");
-	self[n] = '\0';
-	char *slash = strrchr(self, '/');
-	if (slash)
-		*slash = '\0';
-	return xasprintf("%s/roost-duck", self);
+	char *path = fd_beside_program("roost-duck");
+	return path ? path : xstrdup("roost-duck");
 }
 
 /* Nothing of ours but what it needs to run: an environment may hold secrets. */

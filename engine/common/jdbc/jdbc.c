@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "lib/base/fd_bundle.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -100,6 +101,9 @@ int jdbc_uri_parse(struct str text, struct jdbc_uri *ret, json_t *ignored, struc
 	struct str path = { 0 }, part = { 0 };
 	*ret = (struct jdbc_uri){ .postgres = str_starts(text, "jdbc:postgresql://"),
 		                  .ca_file = "/etc/ssl/certs/ca-certificates.crt" };
+	const char *trusted = fd_bundle_ca_file();
+	if (trusted)
+		(void)snprintf(ret->ca_file, sizeof(ret->ca_file), "%s", trusted);
 	bool known = ret->postgres || str_starts(text, "jdbc:mysql://") ||
 	             str_starts(text, "jdbc:mariadb://");
 	(void)str_split(&text, '?', &path);

@@ -1,5 +1,6 @@
 /* A connection to a Kafka topic, and the offsets at which its partitions begin and end. */
 #include "engine/worker/load/kafka_priv.h"
+#include "lib/base/fd_bundle.h"
 
 static void on_error(rd_kafka_t *client, int code, const char *reason, void *arg)
 {
@@ -9,6 +10,15 @@ static void on_error(rd_kafka_t *client, int code, const char *reason, void *arg
 	bool rejected = code == RD_KAFKA_RESP_ERR__AUTHENTICATION && !strstr(reason, "Local: ");
 	if (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)
 		(void)err_set(&c->failure, rejected ? -EINVAL : -EIO, "%s", reason);
+}
+
+static void set_default_ca(json_t *config)
+{
+	const char *trusted = fd_bundle_ca_file();
+	if (trusted && !json_object_get(config, "ssl.ca.pem") &&
+	    !json_object_get(config, "ssl.ca.location") && !getenv("SSL_CERT_FILE") &&
+	    !getenv("SSL_CERT_DIR"))
+		json_object_set_new(config, "ssl.ca.location", json_string(trusted));
 }
 
 static int client_open(struct node_kafka_client *c, const json_t *request, struct err *err)
@@ -23,6 +33,7 @@ static int client_open(struct node_kafka_client *c, const json_t *request, struc
 		"queued.min.messages", "8192", "queued.max.messages.kbytes", "4096",
 		"reconnect.backoff.max.ms", "1000", "log_level", "0");
 	json_object_update_new(config, json_deep_copy(json_object_get(request, "config")));
+	set_default_ca(config);
 	if (c->samples)
 		json_object_update_new(config, json_pack("{s:s, s:s}", "fetch.wait.max.ms", "10",
 		                                         "max.partition.fetch.bytes", "16384"));
