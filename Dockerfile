@@ -1,4 +1,5 @@
-# One file, two images: `--target engine` (FE, BE and CN) and `--target operator`
+# One file, three images: `--target engine` (FE, BE or CN), `--target standalone`
+# (all of them in one container) and `--target operator`
 # (operator and scaler). Programs are compiled here, from the sources, so that an
 # image never depends on what lay about on somebody's machine.
 FROM docker.io/library/debian:bookworm-slim AS build
@@ -51,6 +52,16 @@ RUN cd /opt/starrocks && \
 ENV STARROCKS_ROOT=/opt/starrocks
 WORKDIR /opt/starrocks
 USER 1000:1000
+
+FROM engine AS standalone
+COPY --from=build /out/roost /opt/starrocks/lib/
+COPY engine/image/standalone.sh engine/image/standalone.conf /opt/starrocks/scripts/
+USER 0:0
+RUN ln -s /opt/starrocks/lib/roost /usr/bin/roost && install -d -o 1000 -g 1000 /data
+USER 1000:1000
+VOLUME /data
+EXPOSE 8030 9030
+CMD ["/opt/starrocks/scripts/standalone.sh", "/data"]
 
 # The operator's root file system: our programs, what they load, the CA bundle.
 FROM build AS operator-root

@@ -34,7 +34,7 @@ make CC=gcc release
 cp /tmp/sources.sha256 "$sums"
 
 mkdir -p /out/duckdb
-cp build/roost-{operator,scaler,fe,be,duck} /out/
+cp build/roost build/roost-{operator,scaler,fe,be,duck} /out/
 cp -P build/third_party/duckdb/lib/* /out/duckdb/
-strip --strip-debug /out/roost-*
+strip --strip-debug /out/roost /out/roost-*
 sha256sum /out/roost-*
