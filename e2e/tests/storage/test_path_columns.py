@@ -1,7 +1,10 @@
 """Paths into JSON and nested columns, read from fields, agree with evaluation on whole values and with a model."""
 import collections
+import contextlib
 import decimal
 import json
+import os
+import pathlib
 
 import pymysql
 import pytest
@@ -89,6 +92,17 @@ def load(e, table, rows, **headers):
     assert answer["Status"] == "Success", answer
 
 
+def has_field(e, node, path):
+    """Whether the footer of a segment names it."""
+    stored = (len(path) + 1).to_bytes(2, "little") + f"{path}.".replace(".", "\0").encode()
+    for folder, _, names in os.walk(e.folder / node):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                if stored in pathlib.Path(folder, name).read_bytes():
+                    return True
+    return False
+
+
 def compare(run, chance, table, model):
     stored = {k: [parse(j), text, *(value and json.loads(value, parse_float=decimal.Decimal) for value in nested)]
               for k, j, text, *nested in run(f"SELECT k, j, text, s, m, a FROM {table}")}
@@ -122,6 +136,7 @@ def test_paths_agree_with_whole_values(e, run, table):
     assert all(name in plan for name in ("j/n:bigint", "s/#6/#2", "m/a", "a/#1")), plan
     compare(run, chance, table, model)
 
+    e.wait("segments with fields", lambda: has_field(e, "cn0" if table == "shared" else "be0", "o.id"))
     add(range(300, 1500, 2), 0.1)
     add(range(1490, 1510), 0.1)  # too few for fields
     run(f"DELETE FROM {table} WHERE k < 20")
@@ -158,18 +173,15 @@ def test_fields_wait_for_the_feature_level_and_survive_a_backup():
         def run(sql):
             return e.sql(sql, database="d")
 
-        def has_fields():
-            return any(b"\4\0o\0g\0" in file.read_bytes() for file in (e.folder / "be0").rglob("*.segment"))
-
         e.sql("CREATE DATABASE d")
         series(run, "t", 200)
         query = "SELECT sum(get_json_int(j, 'o.g')) * 2 = count(*), count(DISTINCT json_string(j)) FROM {}.t"
-        assert not has_fields()
+        assert not has_field(e, "be0", "o.g")
         assert "j/o/g" not in str(run("EXPLAIN VERBOSE " + query.format("d")))
         run("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
         e.wait("the BE learns the level", lambda: int((e.folder / "be0/roost.lock/level").read_text()) >= 14)
         run("INSERT INTO t SELECT * FROM t")
-        assert has_fields()
+        assert has_field(e, "be0", "o.g")
         run("CREATE REPOSITORY saved WITH BROKER ON LOCATION 's3://roost/saved'")
         run("BACKUP SNAPSHOT d.kept TO saved")
         run("RESTORE SNAPSHOT again.kept FROM saved")
