@@ -93,6 +93,12 @@ def operators(engine, query):
     return [one for stage in stages for one in stage.get("operators", [])]
 
 
+@pytest.mark.parametrize("text", ["plain", "roost_emit("])
+def test_a_literal_hides_no_operator(engine, text):
+    (stage,) = engine.rows(f"EXPLAIN ANALYZE SELECT max(concat('{text}', k)) FROM p.n")
+    assert stage["Operators"].count("AGGREGATE max(") == 1 == stage["Operators"].count("AGGREGATE")
+
+
 def test_operators_have_real_names_rows_and_time(engine, cursor):
     query = ran(cursor, JOIN)[1]
     joins = [one for one in operators(engine, query) if one["name"] == "HASH_JOIN"]

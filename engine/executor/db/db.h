@@ -58,6 +58,7 @@ struct duck_session {
 		replans; /* internal errors of DuckDB; those that duck_session_replans() has seen */
 	atomic_bool open, cancelled;      /* open: con may be interrupted from another thread */
 	_Atomic(duckdb_connection) other; /* of duck_ready_select(): to be interrupted, too */
+	bool emitted;                     /* duck_emit() has wrapped and run a statement */
 };
 int duck_session_open(struct duck *d, struct duck_session *s, struct err *err);
 /* Statements connect a session by themselves that has a duck alone. */

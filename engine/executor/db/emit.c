@@ -215,6 +215,7 @@ int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, s
 	enter(&r, token);
 	int rc = duck_value(s, sql, &sum, err);
 	leave(token);
+	s->emitted = rc == 0;
 	if (rc == 0)
 		return check(&r, sum, err);
 	if (r.odd)

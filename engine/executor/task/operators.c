@@ -9,6 +9,7 @@ enum { OPERATORS_MAX = 1000, TEXT_MAX = 4096 };
 
 int duck_operators_enable(struct duck_task *t, struct err *err)
 {
+	t->session.emitted = false;
 	t->kept = NULL; /* it would run on another connection */
 	return duck_run(&t->session, "SET enable_profiling = 'no_output'", err);
 }
@@ -78,6 +79,7 @@ struct listing {
 	const struct duck_task *task;
 	const json_t *inputs;
 	json_t *operators;
+	bool wrapped; /* the aggregate of duck_emit() is still to come */
 };
 
 static int resemblance(const struct listing *l, size_t at, const json_t *scan)
@@ -170,8 +172,7 @@ static bool is_hidden(const json_t *node, int depth)
 		if (data_is(node, "type", types[i]))
 			return true;
 	return depth == 1 &&
-	       (is_own_limit(node, "Limit") || data_is(node, "type", "STREAMING_WINDOW") ||
-	        strstr(data_text(node, "children.0.Projections"), "roost_emit("));
+	       (is_own_limit(node, "Limit") || data_is(node, "type", "STREAMING_WINDOW"));
 }
 
 static json_t *add_operator(struct listing *l, int depth, const char *name, json_t *detail,
@@ -187,7 +188,10 @@ static json_t *add_operator(struct listing *l, int depth, const char *name, json
 static void add_tree(struct listing *l, const json_t *node, json_t *parent)
 {
 	int depth = (int)data_get_int(parent, "depth", 0) + 1;
-	if (!is_hidden(node, depth) && json_array_size(l->operators) < OPERATORS_MAX)
+	const bool wrapper =
+		l->wrapped && depth == 1 && data_is(node, "type", "UNGROUPED_AGGREGATE");
+	l->wrapped &= !wrapper;
+	if (!wrapper && !is_hidden(node, depth) && json_array_size(l->operators) < OPERATORS_MAX)
 		parent = add_operator(l, depth, name_of(node), detail_of(l, node),
 		                      number(node, "intermediate_rows"));
 	json_object_set_new(parent, "time_us",
@@ -203,7 +207,7 @@ json_t *duck_operators(const struct duck_task *t, const json_t *inputs, const js
 	if (!info)
 		return NULL;
 	_cleanup_json_ json_t *tree = read_tree(info);
-	struct listing l = { t, inputs, json_array() };
+	struct listing l = { t, inputs, json_array(), t->session.emitted };
 	add_tree(&l, tree,
 	         add_operator(&l, 0, "OUTPUT", json_string(""), data_get_num(reply, "rows", 0)));
 	return l.operators;
