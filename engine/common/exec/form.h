@@ -5,6 +5,7 @@
  *    inputs: {name: {from: SPAN? (the input and its aliases), end: int? (of the WHERE after it),
  *                    where: [{at: SPAN, filter: FILTER?}…]? (the conjuncts there that read only this input),
  *                    join: SPAN? (the INNER or SEMI JOIN with it, up to the end of its ON)}}?,
+ *    filters: text? (a shorter statement with the same filters on the inputs, which is only planned),
  *    top: {input, key (a column's alias), descending, nulls_first, rows}? (the statement returns the first rows of one scan)}
  *   SPAN: [first byte, end) of sql.
  *   FILTER: {op: "and" or "or", args: [FILTER…]}, or of the input's column at a position:

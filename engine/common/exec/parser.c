@@ -1,7 +1,9 @@
 #include <errno.h>
 
 #include "engine/common/exec/exec.h"
+#include "engine/common/exec/print.h"
 #include "engine/common/rpc.h"
+#include "lib/base/mem.h"
 #include "lib/data/json.h"
 
 static int fail(const json_t *reply, struct err *err)
@@ -70,11 +72,40 @@ int exec_deparse(struct exec *e, const json_t *ast, char **ret_sql, struct err *
 	return rc;
 }
 
+/* The child keeps its empty tables. Scans are numbered by query, so without a suffix for the columns each query would replace the
+ * tables of the last. */
+static json_t *with_suffixes(const json_t *ddl, json_t *names)
+{
+	enum { VARIANTS = 256, TABLES_KEPT = 32 };
+	json_t *tables = json_array();
+	DATA_EACH(table, ddl) {
+		json_t *copy = json_copy(table);
+		json_array_append_new(tables, copy);
+		if (table_at >= TABLES_KEPT)
+			continue;
+		autofree char *columns = data_json_text(json_object_get(table, "columns"));
+		json_t *name =
+			json_sprintf("%s_%u", data_text(table, "table"),
+		                     (unsigned)((str_hash(str_of(columns), 0) >> 24) % VARIANTS));
+		json_object_set(names, data_text(table, "table"), name);
+		json_object_set_new(copy, "table", name);
+	}
+	return tables;
+}
+
 int exec_plan(struct exec *e, const json_t *ddl, const json_t *ast, json_t **ret_plan,
               struct err *err)
 {
-	return ask(e, json_pack("{s:s, s:O, s:O}", "op", "plan", "ddl", ddl, "ast", ast), "plan",
-	           ret_plan, err);
+	_cleanup_json_ json_t *names = json_object(), *tables = with_suffixes(ddl, names);
+	autofree char *sql = exec_print(ast, names);
+	const bool renamed = sql != NULL;
+	int rc = renamed ? 0 : exec_deparse(e, ast, &sql, err);
+	if (rc < 0)
+		return rc;
+	return ask(e,
+	           json_pack("{s:s, s:O, s:s}", "op", "plan", "ddl", renamed ? tables : ddl, "sql",
+	                     sql),
+	           "plan", ret_plan, err);
 }
 
 int exec_count(struct exec *e, const json_t *inputs, const char *sql, char **ret, struct err *err)

@@ -60,7 +60,7 @@
  * {"id":n,"op":"serialize","sql"} -> {"id":n,"ok":true,"ast":{…}}                           parser
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_SQL,"message","position":int or -1}}
  * {"id":n,"op":"deserialize","ast"} -> {"id":n,"ok":true,"sql"}                              parser
- * {"id":n,"op":"plan","ddl":[…],"ast"} -> {"id":n,"ok":true,"plan":{…}}                      parser
+ * {"id":n,"op":"plan","ddl":[…],"sql"} -> {"id":n,"ok":true,"plan":{…}}                      parser
  * {"id":n,"op":"count","inputs":[INPUT…] of exchange files,"sql"} -> {"id":n,"ok":true,"text"}  parser
  * "run" as above, with inputs and output in the messages                                       parser
  * {"id":n,"op":"types","ddl":[…],"sql"} -> {"id":n,"ok":true,"columns":[{name,type}…]}       parser */

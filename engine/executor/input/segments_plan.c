@@ -143,9 +143,12 @@ static int offer_filters(struct duck_task *t, struct err *err)
 		if (t->inputs.v[i].filtered)
 			(void)buf_addf(&sql, "%s%s", sql.len ? " UNION ALL " : "",
 			               t->inputs.v[i].filtered);
-	int rc = !t->is_planned || sql.overflow ? duck_task_prepare(t, &statement, err)
-	         : sql.len                      ? duck_prepare(&t->session, sql.p, &statement, err)
-	                                        : 0;
+	const char *filters = data_get_str(t->form, "filters");
+	if (filters)
+		(void)buf_adds(&sql, filters);
+	int rc = !(t->is_planned || filters) || sql.overflow ? duck_task_prepare(t, &statement, err)
+	         : sql.len ? duck_prepare(&t->session, sql.p, &statement, err)
+	                   : 0;
 	duckdb_destroy_prepare(&statement);
 	return rc;
 }

@@ -234,53 +234,16 @@ static void add_readable(struct buf *out, const char *json)
 	(void)buf_adds(out, from);
 }
 
-/* Scans are numbered by query, so each would replace the tables of the last. A suffix for the columns lets them stay. */
-enum { PLAN_TABLE_VARIANTS = 256, PLAN_TABLES_KEPT = 32 };
-
-static void add_suffix(json_t *table, json_t *names)
-{
-	autofree char *columns = data_json_text(json_object_get(table, "columns"));
-	json_t *name = json_sprintf(
-		"%s_%u", data_text(table, "table"),
-		(unsigned)((str_hash(str_of(columns), 0) >> 24) % PLAN_TABLE_VARIANTS));
-	json_object_set(names, data_text(table, "table"), name);
-	json_object_set_new(table, "table", name);
-}
-
-static void rename_tables(json_t *node, const json_t *names)
-{
-	const char *key;
-	json_t *value, *old = json_object_get(node, "table_name"),
-		       *name = json_object_get(names, json_string_value(old));
-	if (name && !*data_text(node, "alias"))
-		json_object_set(node, "alias", old);
-	if (name) {
-		json_object_set(node, "table_name", name);
-	}
-	DATA_EACH(item, node)
-		rename_tables(item, names);
-	json_object_foreach(node, key, value) rename_tables(value, names);
-}
-
 static int plan(struct duck_session *s, const json_t *request, struct buf *out, struct err *err)
 {
-	struct duck_task t = { .session.duck = s->duck, .session.con = s->con };
-	t.session.optimizers = s->optimizers;
-	autofree char *sql = NULL, *tree = NULL;
-	size_t i = 0;
-	json_t *table = NULL;
-	_cleanup_json_ json_t *names = json_object();
-	DATA_EACH(one, json_object_get(request, "ddl"))
-		if (one_at < PLAN_TABLES_KEPT && str_starts(str_of(data_text(one, "table")), "__s"))
-			add_suffix(one, names);
-	rename_tables(json_object_get(request, "ast"), names);
-	int rc = duck_task_sql(&t, json_object_get(request, "ast"), &sql, err);
-	json_array_foreach(json_object_get(request, "ddl"), i, table) if (rc == 0) rc =
-		plan_table(s, table, err);
+	autofree char *tree = NULL;
+	int rc = 0;
+	DATA_EACH(table, json_object_get(request, "ddl"))
+		rc = rc < 0 ? rc : plan_table(s, table, err);
 	if (rc == 0)
 		rc = duck_call(s,
 		               "SELECT CAST(json_serialize_plan($1, optimize := true) AS VARCHAR)",
-		               sql, &tree, err);
+		               data_text(request, "sql"), &tree, err);
 	if (rc < 0)
 		return rc;
 	if (!tree || strncmp(tree, failed, sizeof(failed) - 1) == 0) {

@@ -47,11 +47,11 @@ int ast_walk(json_t *root, ast_visit fn, void *arg, struct err *err)
 		return rc;
 	if (rc == AST_SKIP)
 		return 0;
-	const char *key;
-	json_t *value;
-	json_object_foreach(root, key, value)
-	{
-		rc = ast_walk(value, fn, arg, err);
+	/* json_object_foreach() makes twice the calls. */
+	for (void *at = json_object_iter(root); at; at = json_object_iter_next(root, at)) {
+		json_t *value = json_object_iter_value(at);
+		rc = json_is_object(value) || json_is_array(value) ? ast_walk(value, fn, arg, err)
+		                                                   : 0;
 		if (rc < 0)
 			return rc;
 	}

@@ -4,6 +4,7 @@
 #include "engine/parser/ast/parameter.h"
 #include "engine/planner/placement/final_priv.h"
 #include "engine/planner/plan/simplify.h"
+#include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
 #include "engine/planner/query/unnest.h"
 #include "lib/data/json.h"
@@ -110,13 +111,14 @@ struct plan_query *plan_generic_query(const struct plan_generic *g,
 	return TAKE_PTR(q);
 }
 
-json_t *plan_generic_task(struct plan_generic *g, json_t *pruning)
+json_t *plan_generic_task(struct plan_generic *g, json_t *pruning, json_t **ret_filters)
 {
 	struct plan_query q = *g->query;
 	q.node = json_deep_copy(q.node);
 	plan_show_json(&q, q.node);
 	plan_eliminate_joins(&q);
 	g->hints = plan_hints(&q);
+	*ret_filters = plan_filters_statement(&q, g->hints);
 	g->pruning = pruning;
 	g->output = plan_exchange_output();
 	_cleanup_json_ json_t *node = q.node;

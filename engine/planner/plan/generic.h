@@ -19,8 +19,9 @@ struct plan_query *plan_generic_query(const struct plan_generic *g,
                                       const struct bind_catalog *catalog, const json_t *parameters);
 
 /* Enables plan_generic_dag() for a query of local tables, and returns the task's statement. pruning: for each scan the condition
- * that prunes its partitions, or null; stolen. */
-json_t *plan_generic_task(struct plan_generic *g, json_t *pruning);
+ * that prunes its partitions, or null; stolen.
+ * *ret_filters: its plan_filters_statement(). */
+json_t *plan_generic_task(struct plan_generic *g, json_t *pruning, json_t **ret_filters);
 /* The task for these parameters, still without its statement, on the dag's only node. NULL: a table is gone,
  * or no single BE should run it. The caller checks afterwards that no definition has changed. */
 struct coord_dag *plan_generic_dag(const struct plan_generic *g, struct meta *m,

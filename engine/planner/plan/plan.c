@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/common/exec/print.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/placement/final_priv.h"
 #include "engine/planner/plan/simplify.h"
+#include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
 #include "engine/planner/query/unnest.h"
 #include "engine/planner/querycache/split.h"
@@ -36,6 +38,13 @@ static bool reads_same(const struct planner *p, size_t node, size_t other, const
 			return false;
 	}
 	return node != other;
+}
+
+static json_t *filters_form(const struct plan_query *q, const json_t *hints)
+{
+	_cleanup_json_ json_t *statement = plan_filters_statement(q, hints);
+	autofree char *sql = statement ? exec_print(statement, NULL) : NULL;
+	return sql ? json_pack("{s:s}", "filters", sql) : NULL;
 }
 
 /* One task with the whole query at node; what it cannot read itself is sent to it. */
@@ -66,6 +75,7 @@ static int gather(struct planner *p, size_t node, const char *why)
 	_cleanup_json_ json_t *hints = plan_hints(p->q);
 	f->described = p->in->explains ? plan_describe(p) : NULL;
 	f->ast = ast_new_statement(plan_lower_unnest(p->q->node));
+	f->form = filters_form(p->q, hints);
 	f->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
 	struct coord_task *task = coord_stage_task(f, node);
 	for (size_t i = 0; i < p->q->n_scans; i++) {

@@ -284,20 +284,21 @@ static int look_alone(void *arg, json_t *node, struct err *err)
 			plan_function_called(ast_str(node, "function_name"));
 		a->other |= !f || (f->flags & (PLAN_FN_VOLATILE | PLAN_FN_AGGREGATE));
 	}
-	return 0;
+	return a->other ? -1 : 0;
+}
+
+bool plan_is_scan_filter(const char *scan, json_t *conjunct)
+{
+	struct alone a = { .scan = scan };
+	(void)ast_walk(conjunct, look_alone, &a, NULL);
+	return a.seen && !a.other;
 }
 
 static void push_filters(struct plan_scan *s, const json_t *conjuncts)
 {
-	size_t i;
-	json_t *c;
-	json_array_foreach(conjuncts, i, c)
-	{
-		struct alone a = { .scan = s->name };
-		(void)ast_walk(c, look_alone, &a, NULL);
-		if (a.seen && !a.other)
+	DATA_EACH(c, conjuncts)
+		if (plan_is_scan_filter(s->name, c))
 			json_array_append_new(s->filters, json_deep_copy(c));
-	}
 }
 
 static json_t *joined(const json_t *a, const json_t *b)

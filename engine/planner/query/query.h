@@ -150,6 +150,8 @@ bool plan_key_text(const char *type, struct str text);
 json_t *plan_scan_conjuncts(const struct plan_query *q);
 /* Sets `used` for the columns that a tree refers to. */
 void plan_mark_used(struct plan_query *q, json_t *tree);
+/* Whether it is deterministic and reads only that scan's row. */
+bool plan_is_scan_filter(const char *scan, json_t *conjunct);
 /* Fills used, filters, remaining and keys of all scans, and what is skipped, from the tree. */
 void plan_query_collect(struct plan_query *q);
 

@@ -6,6 +6,8 @@
 
 #include <openssl/sha.h>
 
+#include "engine/common/exec/form.h"
+#include "engine/common/exec/print.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
@@ -153,8 +155,9 @@ static void stage_digest(const struct coord_dag *d, struct coord_stage *s)
 		json_array_append_new(links,
 		                      json_pack("[s,i,s]", s->links[i].name, (int)s->links[i].flow,
 		                                d->stages[s->links[i].stage].digest));
-	_cleanup_json_ json_t *all = json_pack("{s:O*, s:s*, s:O, s:O}", "ast", s->ast, "sql",
-	                                       s->sql, "reads", s->reads, "links", links);
+	_cleanup_json_ json_t *all =
+		json_pack("{s:O*, s:s*, s:O, s:O}", "ast", s->sql ? NULL : s->ast, "sql", s->sql,
+	                  "reads", s->reads, "links", links);
 	autofree char *text = data_json_text(all);
 	unsigned char hash[SHA256_DIGEST_LENGTH];
 	SHA256((const unsigned char *)text, strlen(text), hash);
@@ -195,6 +198,15 @@ static int levels(json_t *j)
 	return deepest + 1;
 }
 
+/* A tree that is declined goes to the worker, whose DuckDB prints it. */
+static void print_statement(struct coord_stage *s)
+{
+	s->sql = exec_print(s->ast, NULL);
+	_cleanup_json_ json_t *planned = s->form;
+	s->form = exec_form(s->ast);
+	(void)json_object_update(s->form, planned);
+}
+
 int coord_dag_finish(struct coord_dag *d, struct err *err)
 {
 	if (d->n_stages > RPC_STAGES_MAX)
@@ -214,6 +226,8 @@ int coord_dag_finish(struct coord_dag *d, struct err *err)
 				"The statement is nested too deeply: %d levels, at most %d are "
 				"allowed",
 				levels(s->ast), LEVELS_MAX);
+		if (s->ast && !s->sql)
+			print_statement(s);
 		stage_digest(d, s);
 		int n = stage_nodes(s);
 		int *slots = s->place == META_CN ? &d->slots_cn : &d->slots_be;
@@ -247,9 +261,10 @@ static json_t *stage_json(const struct coord_dag *d, const struct coord_stage *s
 		json_array_append_new(tasks, task_json(d, &s->tasks[i]));
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:O*, s:s*, s:O, s:O, s:o, s:o, s:I}", "name",
 	                 s->name, "reason", s->reason, "place", s->place == META_CN ? "cn" : "be",
-	                 "digest", s->digest, "keep_join_order", s->keep_join_order, "ast", s->ast,
-	                 "sql", s->sql, "reads", s->reads, "output", s->output, "links", links,
-	                 "tasks", tasks, "est_bytes", (json_int_t)s->est_bytes);
+	                 "digest", s->digest, "keep_join_order", s->keep_join_order, "ast",
+	                 s->sql ? NULL : s->ast, "sql", s->sql, "reads", s->reads, "output",
+	                 s->output, "links", links, "tasks", tasks, "est_bytes",
+	                 (json_int_t)s->est_bytes);
 }
 
 json_t *coord_dag_json(const struct coord_dag *d)

@@ -76,7 +76,7 @@ static json_t *exchange_input(const struct run *r, const struct run_task *to,
  * order of joins is the better one. */
 static const char *optimizers_off(const struct coord_stage *s, bool whole)
 {
-	if (!s->sql || whole || !s->n_links)
+	if (s->ast || whole || !s->n_links)
 		return s->keep_join_order ? "join_order" : NULL;
 	return s->keep_join_order ? "partial_aggregate_pushdown,join_order,build_side_probe_side"
 	                          : "partial_aggregate_pushdown";
@@ -137,9 +137,9 @@ static json_t *head(const struct run *r, const struct run_task *t)
 		(json_int_t)t->task, "attempt", t->attempts - 1, "digest", s->digest, "timeout_ms",
 		(json_int_t)deadline_left_ms(r->job->by), "mem_limit",
 		(json_int_t)r->job->mem_limit, "group",
-		r->job->group ? r->job->group->name : "default_wg", "ast", s->ast, "sql", s->sql,
-		"kept", s->kept, "alone", t->crashes > 0 || r->job->isolated, "inline",
-		inline_max(r, t->stage));
+		r->job->group ? r->job->group->name : "default_wg", "ast", s->sql ? NULL : s->ast,
+		"sql", s->sql, "kept", s->kept, "alone", t->crashes > 0 || r->job->isolated,
+		"inline", inline_max(r, t->stage));
 }
 
 static void add_limits(const struct run *r, const struct run_task *t, json_t *request)

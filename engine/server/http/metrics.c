@@ -3,6 +3,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/sql/load/metrics.h"
 #include "engine/sql/plancache/generic.h"
+#include "engine/sql/plancache/logical.h"
 #include "engine/sql/plancache/point.h"
 #include "lib/net/prom.h"
 
@@ -23,6 +24,8 @@ static void of_queries(struct buf *out, const struct front_stats *s, const struc
 	            (double)(l->running + l->pending));
 	prom_single(out, "roost_fe_generic_plan_hits_total", "counter",
 	            "Queries planned from a cached generic plan", (double)sql_generic_used);
+	prom_single(out, "roost_fe_logical_plan_hits_total", "counter",
+	            "Queries planned from a cached logical plan", (double)sql_logical_used);
 	prom_single(out, "roost_fe_point_lookups_total", "counter",
 	            "Queries answered as point lookups", (double)sql_point_answered);
 	prom_single(out, "roost_fe_result_cache_hits_total", "counter",

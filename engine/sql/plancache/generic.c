@@ -1,49 +1,14 @@
 #include "engine/sql/plancache/generic.h"
 
-#include <string.h>
-
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/form.h"
+#include "engine/common/exec/print.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/sql/plancache/point.h"
-#include "lib/base/fd.h"
 #include "lib/data/json.h"
 
-enum { NONCE_BYTES = 16, DECIMAL = 10 };
-
 _Atomic uint64_t sql_generic_used;
-
-static json_t *make_hole(void *prefix, json_t *node)
-{
-	int64_t number = data_get_int(node, AST_PARAMETER, -1);
-	(void)json_object_del(node, AST_CANDIDATE);
-	if (number < 0)
-		return NULL;
-	autofree char *name = xasprintf("%s%d", (const char *)prefix, (int)number);
-	return ast_new_parameter(name);
-}
-
-/* DuckDB prints a whole statement. Each parameter is printed as a random name and its number, where the text is then cut. */
-static json_t *print_parts(struct exec *parser, json_t *tree)
-{
-	char prefix[2 * NONCE_BYTES + 2] = "p";
-	autofree char *sql = NULL;
-	struct err ignored = ERR_INIT;
-	fd_random_hex(prefix + 1, NONCE_BYTES);
-	ast_replace(tree, make_hole, prefix);
-	if (exec_deparse(parser, tree, &sql, &ignored) < 0)
-		return NULL;
-	json_t *parts = json_array();
-	char *rest = sql;
-	for (char *hole = strstr(rest, prefix); hole; hole = strstr(rest, prefix)) {
-		json_array_append_new(parts, json_stringn(rest, (size_t)(hole - rest)));
-		json_array_append_new(parts,
-		                      json_integer(strtol(hole + strlen(prefix), &rest, DECIMAL)));
-	}
-	json_array_append_new(parts, json_string(rest));
-	return parts;
-}
 
 static int count_accepted(void *arg, json_t *node, struct err *err)
 {
@@ -58,7 +23,7 @@ static int count_accepted(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
-struct sql_generic *sql_generic_new(struct exec *parser, struct plan_query *q, json_t *pruning,
+struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
                                     const struct sql_parameters *p, const int *counts)
 {
 	struct sql_generic *g = xcalloc(1, sizeof(*g));
@@ -73,12 +38,14 @@ struct sql_generic *sql_generic_new(struct exec *parser, struct plan_query *q, j
 	g->plain = q->n_scans == 1 && data_is(q->node, "from_table.type", "BASE_TABLE");
 	if (!pruning)
 		return g;
-	_cleanup_json_ json_t *statement = plan_generic_task(g->plan, pruning);
+	_cleanup_json_ json_t *filters = NULL,
+			      *statement = plan_generic_task(g->plan, pruning, &filters);
 	g->form = exec_form(statement);
 	g->lookup = g->plain ? sql_point_lookup(q->scans[0].table,
 	                                        data_get(statement, "statements.0.node"))
 	                     : NULL;
-	g->parts = print_parts(parser, statement);
+	g->parts = exec_print_parts(statement, AST_PARAMETER);
+	g->filters = filters ? exec_print_parts(filters, AST_PARAMETER) : NULL;
 	return g;
 }
 
@@ -88,6 +55,7 @@ void sql_generic_free(struct sql_generic *g)
 		return;
 	plan_generic_free(g->plan);
 	json_decref(g->parts);
+	json_decref(g->filters);
 	json_decref(g->form);
 	json_decref(g->pinned);
 	json_decref(g->lookup);
@@ -102,25 +70,36 @@ bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters
 	return json_array_size(g->pinned) == p->n;
 }
 
-void sql_generic_print(const struct sql_generic *g, const struct sql_parameters *p,
-                       struct coord_stage *stage)
+/* With `values`, the text has ? for each parameter, whose value is appended there. */
+static char *joined(const json_t *parts, const struct sql_parameters *p, json_t *values)
 {
-	_cleanup_buf_ struct buf sql = BUF_INIT(EXEC_MESSAGE_MAX),
-				 marked = BUF_INIT(EXEC_MESSAGE_MAX);
-	_cleanup_json_ json_t *values = json_array();
-	DATA_EACH(part, g->parts) {
+	_cleanup_buf_ struct buf sql = BUF_INIT(EXEC_MESSAGE_MAX);
+	DATA_EACH(part, parts) {
 		const size_t number = (size_t)json_integer_value(part);
 		if (json_is_string(part)) {
 			(void)buf_adds(&sql, json_string_value(part));
-			(void)buf_adds(&marked, json_string_value(part));
-			continue;
+		} else if (values) {
+			(void)buf_addc(&sql, '?');
+			json_array_append_new(values, sql_parameter_json(p, number));
+		} else {
+			sql_parameter_print(p, number, &sql);
 		}
-		sql_parameter_print(p, number, &sql);
-		(void)buf_addc(&marked, '?');
-		json_array_append_new(values, sql_parameter_json(p, number));
 	}
-	stage->sql = buf_take(&sql);
-	stage->form = json_incref(g->form);
-	if (g->plain)
-		stage->kept = json_pack("{s:s, s:O}", "sql", buf_cstr(&marked), "values", values);
+	return buf_take(&sql);
+}
+
+void sql_generic_print(const struct sql_generic *g, const struct sql_parameters *p,
+                       struct coord_stage *stage)
+{
+	stage->sql = joined(g->parts, p, NULL);
+	stage->form = g->filters ? json_copy(g->form) : json_incref(g->form);
+	if (g->filters) {
+		autofree char *filters = joined(g->filters, p, NULL);
+		json_object_set_new(stage->form, "filters", json_string(filters));
+	}
+	if (g->plain) {
+		json_t *values = json_array();
+		autofree char *marked = joined(g->parts, p, values);
+		stage->kept = json_pack("{s:s, s:o}", "sql", marked, "values", values);
+	}
 }

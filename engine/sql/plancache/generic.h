@@ -10,12 +10,11 @@
 #include "engine/planner/plan/generic.h"
 #include "engine/sql/plancache/parameters.h"
 
-struct exec;
-
 struct sql_generic {
 	struct plan_generic *plan;
 	json_t *parts; /* of the statement: SQL texts and numbers of parameters; NULL: each run is placed anew */
 	json_t *form;         /* of the statement (engine/common/exec/form.h) */
+	json_t *filters;      /* the parts of the form's filters, or NULL */
 	json_t *pinned;       /* for each parameter, its text or null */
 	bool plain;           /* it reads one table and joins nothing */
 	json_t *lookup;       /* of point.h, or NULL */
@@ -27,7 +26,7 @@ struct sql_generic {
 extern _Atomic uint64_t sql_generic_used; /* plans that needed no parsing and binding */
 
 /* q is taken over. pruning: as for plan_generic_task(), or NULL for no statement. counts: of sql_parameters_mark(). */
-struct sql_generic *sql_generic_new(struct exec *parser, struct plan_query *q, json_t *pruning,
+struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
                                     const struct sql_parameters *p, const int *counts);
 void sql_generic_free(struct sql_generic *g);
 bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters *p);

@@ -15,7 +15,7 @@ enum { TYPE_NAME = 32, DECIMAL_WHOLE = 15, DECIMAL_SCALE = 6 };
 /* Stands for a parameter in a key. No text that has a key contains it. */
 #define PLACEHOLDER '\1'
 
-static enum types_kind string_type(struct str value)
+enum types_kind sql_parameter_string_type(struct str value)
 {
 	enum { DAY_LEN = 10, MOMENT_LEN = 19 };
 	char printed[TYPES_TIME_TEXT];
@@ -58,7 +58,7 @@ static json_t *value_of(const struct sql_token *t, enum types_kind *ret_type)
 	if (t->kind != SQL_TOK_STRING || *t->text.p != '\'' || sql_token_bytes(t, &value) < 0 ||
 	    strlen(buf_cstr(&value)) != value.len)
 		return NULL;
-	*ret_type = string_type(buf_str(&value));
+	*ret_type = sql_parameter_string_type(buf_str(&value));
 	return json_string(buf_cstr(&value)); /* NULL for bytes that are not UTF-8 */
 }
 

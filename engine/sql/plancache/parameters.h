@@ -32,6 +32,8 @@ bool sql_parameters_of(const char *scope, unsigned modes, struct str sql,
                        struct sql_parameters *ret);
 void sql_parameters_clear(struct sql_parameters *p);
 
+/* DATE or DATETIME if it is written exactly as such a value is printed; else VARCHAR. */
+enum types_kind sql_parameter_string_type(struct str value);
 const char *sql_parameter_text(const struct sql_parameters *p, size_t i);
 json_t *sql_parameter_json(const struct sql_parameters *p, size_t i); /* an integer or a string */
 /* Appends the value as a literal of DuckDB's SQL. */

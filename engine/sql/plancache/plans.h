@@ -1,6 +1,6 @@
 /* The FE's plan cache.
  *
- * A repeated query gets a generic plan (generic.h), keyed by its text without the parameters. DuckDB's logical plans are keyed by the
+ * A repeated query gets a generic plan (generic.h), keyed by its text without the parameters. DuckDB's logical plans (logical.h) are keyed by the
  * bound statement. Neither holds files, so both survive loads. The tasks of a run are reused for the same text while its tables and
  * workers are unchanged; the users of the cache check that, and that no definition has changed. Entries expire after SQL_PLANS_MS.
  * Thread: safe. Limits: SQL_PLANS_MAX plans with files, or SQL_PLANS_LIGHT times as many short ones; the least recently used goes first.

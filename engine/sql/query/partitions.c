@@ -1,6 +1,7 @@
 #include "engine/sql/query/partitions.h"
 
 #include "engine/common/exec/exec.h"
+#include "engine/common/exec/print.h"
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/parameter.h"
@@ -35,10 +36,10 @@ static void fold(struct fold *f, json_t *e)
 		return;
 
 	struct err ignored = ERR_INIT;
-	autofree char *select = NULL, *answer = NULL;
 	_cleanup_json_ json_t *none = json_array(), *tree = ast_new_statement(ast_new_select(
 							    json_pack("[O]", e), NULL, NULL));
-	if (exec_deparse(f->parser, tree, &select, &ignored) < 0)
+	autofree char *select = exec_print(tree, NULL), *answer = NULL;
+	if (!select)
 		return;
 	autofree char *sql =
 		xasprintf("SELECT typeof(v) || '|' || CAST(v AS VARCHAR) FROM (%s) AS t(v) "

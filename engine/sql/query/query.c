@@ -319,13 +319,14 @@ static bool is_refused(struct sql_query *q, int rc)
 	enum {
 		ONE_NODE_VALUES = 1000 * 1000 * 1000
 	}; /* a larger write would be gathered only to fail again */
-	bool refused = rc == SQL_ERR(1064) && !q->whole && !(q->planned && q->planned->generic) &&
-	               q->dag->n_stages &&
-	               (q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
-	                q->dag->cost.values < ONE_NODE_VALUES) &&
-	               (q->dag->stages[0].sql || q->dag->cached.pieces || q->views.used ||
-	                data_get(q->dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
-	               (q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
+	bool refused =
+		rc == SQL_ERR(1064) && !q->whole && !(q->planned && q->planned->generic) &&
+		q->dag->n_stages &&
+		(q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
+	         q->dag->cost.values < ONE_NODE_VALUES) &&
+		((q->dag->stages[0].sql && !q->dag->stages[0].ast) || q->dag->cached.pieces ||
+	         q->views.used || data_get(q->dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
+		(q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
 	q->whole |= refused;

@@ -138,8 +138,7 @@ static struct sql_generic *make(const struct sql_query *q, bool one_task)
 		json_t *condition = sql_pruning_condition(&marked, &marked.bound->scans[i], NULL);
 		json_array_append_new(pruning, condition ? condition : json_null());
 	}
-	return sql_generic_new(q->cx->server->parser, marked.bound, pruning, &q->parameters,
-	                       counts);
+	return sql_generic_new(marked.bound, pruning, &q->parameters, counts);
 }
 
 static bool reads_external(const struct sql_query *q)

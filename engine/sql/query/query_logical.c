@@ -1,13 +1,16 @@
 /* DuckDB optimizes a statement over empty tables, so its logical plan survives loads and is cached. */
+#include <errno.h>
 #include <inttypes.h>
 
 #include "engine/common/exec/exec.h"
+#include "engine/common/exec/print.h"
+#include "engine/sql/plancache/logical.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
 
 enum { PLAN_BYTES = 128 * 1024 };
 
-/* Values that never come again would displace useful plans. */
+/* Statements that never come again would displace useful plans. */
 static bool was_seen(struct sql_plans *plans, const char *request)
 {
 	autofree char *key = xasprintf("logical %" PRIx64, str_hash(str_of(request), 0));
@@ -17,23 +20,47 @@ static bool was_seen(struct sql_plans *plans, const char *request)
 	return p != NULL;
 }
 
-int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
-                       struct err *err)
+/* NULL: the plan is not cached. */
+static char *key_of(const struct sql_query *q, const json_t *ddl, const json_t *ast)
 {
-	const struct sql_query *q = arg;
+	if (!q->cx->server->plans || q->cx->plan_seed || q->momentary || q->is_volatile)
+		return NULL;
+	autofree char *tables = data_json_text(ddl), *sql = exec_print(ast, NULL);
+	return sql ? xasprintf("%s\n%s", tables, sql) : NULL;
+}
+
+static int cached_plan(const struct sql_query *q, const json_t *ddl, const json_t *ast,
+                       json_t **ret_plan, struct err *err)
+{
 	const struct sql_server *server = q->cx->server;
-	if (!server->plans || !(q->step || q->generic) || q->momentary || q->is_volatile)
-		return exec_plan(server->parser, ddl, ast, ret_plan, err);
-	_cleanup_json_ json_t *request = json_pack("[O, O]", ddl, ast);
-	autofree char *key = data_json_text(request);
-	_cleanup_(sql_plan_dropp) struct sql_plan *p = sql_plans_get(server->plans, key);
-	if (p && data_json_parse(str_of(p->logical), ret_plan, NULL) == 0)
+	autofree char *key = key_of(q, ddl, ast);
+	_cleanup_(sql_plan_dropp) struct sql_plan *p =
+		key ? sql_plans_get(server->plans, key) : NULL;
+	if (p && data_json_parse(str_of(p->logical), ret_plan, NULL) == 0) {
+		sql_logical_used++;
 		return 0;
+	}
 	int rc = exec_plan(server->parser, ddl, ast, ret_plan, err);
-	if (rc < 0 || !(q->step || was_seen(server->plans, key)))
+	if (rc < 0 || !key || !(q->step || was_seen(server->plans, key)))
 		return rc;
 	autofree char *text = data_json_text(*ret_plan);
 	if (strlen(key) + strlen(text) <= PLAN_BYTES)
 		sql_plans_put(server->plans, key, &(struct sql_plan){ .logical = TAKE_PTR(text) });
 	return 0;
+}
+
+/* A first run has parameters too, so that the plan does not depend on the state of the cache. */
+int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
+                       struct err *err)
+{
+	const struct sql_query *q = arg;
+	if (q->text.len > SQL_PLANS_TEXT)
+		return exec_plan(q->cx->server->parser, ddl, ast, ret_plan, err);
+	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
+	int rc = cached_plan(q, ddl, l.statement, ret_plan, err);
+	if (rc == 0)
+		sql_logical_apply(&l, *ret_plan);
+	/* Some of DuckDB's rules need the values. */
+	return rc == -EINVAL && json_array_size(l.values) ? cached_plan(q, ddl, ast, ret_plan, err)
+	                                                  : rc;
 }

@@ -3,8 +3,6 @@
 #include <string.h>
 
 #include "engine/catalog/lake/lake.h"
-#include "engine/common/exec/exec.h"
-#include "engine/common/exec/form.h"
 #include "engine/common/rowset/list.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/base/str.h"
@@ -151,14 +149,8 @@ void sql_query_keep_plan(struct sql_query *q)
 	autofree char *key = key_of(q);
 	if (!key)
 		return;
-	/* A tree is a hundred times its text, and three processes would read it each time. */
-	struct coord_stage *whole = &d->stages[0];
-	struct err ignored = ERR_INIT;
-	if (d->n_stages == 1 && whole->ast && !d->users &&
-	    exec_deparse(q->cx->server->parser, whole->ast, &whole->sql, &ignored) == 0) {
-		whole->form = exec_form(whole->ast);
-		json_decref(TAKE_PTR(whole->ast));
-	}
+	if (d->n_stages == 1 && d->stages[0].sql && !d->users)
+		json_decref(TAKE_PTR(d->stages[0].ast)); /* a tree is a hundred times its text */
 	struct sql_plan p = sql_query_entry(q);
 	p.dag = q->dag;
 	p.scan_width = q->scan_width;
