@@ -191,6 +191,11 @@ def test_names_of_columns(engine):
     with engine.connect(database="q") as c, c.cursor() as cursor:
         cursor.execute("select K, sum(qty), count(*) as `how many`, 1 + 1, 'txt', f.dk from fact f group by K, f.dk limit 1")
         assert [d[0] for d in cursor.description] == ["K", "sum(qty)", "how many", "1 + 1", "txt", "dk"]
+        cursor.execute("set @s = 'x', @n = 3")
+        for source in "", "from fact limit 1":
+            cursor.execute(f"select @@time_zone, @@session.query_timeout, (@s), @n + 1, concat(@s, 'y'), @unset, '@s' {source}")
+            assert [d[0] for d in cursor.description] == ["@@time_zone", "@@session.query_timeout", "@s", "@n + 1", "concat(@s, 'y')",
+                                                          "@unset", "@s"]
 
 
 @pytest.mark.parametrize("sql,want", [

@@ -251,13 +251,16 @@ void qp_name_item(struct qp *p, json_t *item, const struct sql_token *first)
 char *qp_column_name(const json_t *item, struct str sql)
 {
 	const json_t *names = json_object_get(item, "column_names");
+	const struct str text = ast_source(item, sql);
+	const char *spelled = data_get_str(item, "query_name");
+	/* A string is named by its value, unless it has replaced a variable. */
+	bool variable = str_starts(spelled ? str_of(spelled) : text, "@");
 	const char *known[] = { *ast_str(item, "alias") ? ast_str(item, "alias") : NULL,
 		                json_string_value(
 					json_array_get(names, json_array_size(names) - 1)),
-		                plan_constant(item, "STRING"), data_get_str(item, "query_name") };
+		                variable ? NULL : plan_constant(item, "STRING"), spelled };
 	for (size_t i = 0; i < ARRAY_LEN(known); i++)
 		if (known[i])
 			return xstrdup(known[i]);
-	const struct str text = ast_source(item, sql);
 	return text.len ? str_dup(text) : xstrdup("expr");
 }

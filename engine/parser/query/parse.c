@@ -300,14 +300,6 @@ static int run(struct qp *p, json_t *(*rule)(struct qp *p), json_t **ret)
 	return p->rc;
 }
 
-/* A variable's value, with its spelling. */
-static json_t *spelled_value(struct qp *p)
-{
-	json_t *e = qp_expression(p);
-	autofree char *text = qp_spelled(p, p->tokens.v, p->t);
-	return json_pack("[o,o?]", e, json_string(text));
-}
-
 bool qp_is_variable(const struct sql_token *t)
 {
 	return t->kind == SQL_TOK_USERVAR || t->kind == SQL_TOK_SYSVAR;
@@ -335,15 +327,11 @@ json_t *qp_variable(struct qp *p)
 	struct qp inner = { .sql = str_of(literal),
 		            .options = &(struct qp_options){ 0 },
 		            .unlocated = true,
-		            .items = p->items,
 		            .err = p->err };
-	_cleanup_json_ json_t *pair = NULL;
 	if (rc == 0)
-		rc = run(&inner, spelled_value, &pair);
+		rc = run(&inner, qp_expression, &value);
 	if (rc < 0)
 		return stop(p, rc);
-	value = json_incref(json_array_get(pair, 0));
-	qp_spell(p, t, p->t, data_text(pair, "1"));
 	(void)ast_walk(value, count_copied, p, NULL);
 	return qp_locate(p, value, t);
 }

@@ -134,7 +134,7 @@ static void column_names_are_stable(void **state)
 		{ "d+interval 1 day-interval k day", "d+INTERVAL  1 day-INTERVAL (k) day" },
 		{ "convert(to_days(end), signed int)", "CAST(day_number(\"end\") AS  signed )" },
 		{ "array<struct<a decimal(9, 2)>>[]", "CAST([] AS STRUCT(\"a\" decimal(9,2))[])" },
-		{ "f((x,y)->x,array[@v])", "f((x, y) ->x,[-3])" },
+		{ "f((x,y)->x,array[@v])", "f((x, y) ->x,[@v])" },
 		{ "group_concat(s order by k separator ';')",
 		  "group_concat(s , separator(';') order by k )" },
 		{ "lag(k) ignore nulls over ()", "lag(k IGNORE NULLS) over ()" },
