@@ -156,3 +156,31 @@ def test_a_missing_column_is_reported(engine):
     assert engine.sql("SELECT v, n FROM d.lacks") == ((None, 7),) * 2
     beyond_the_sample = ('{"k": 2, "s": "' + "x" * 1000 + '"}\n') * 3000 + '{"k": 3, "v": 1, "n": 1}\n'
     assert not warnings(beyond_the_sample)
+
+
+@pytest.mark.parametrize(("first", "second"), [
+    ("k;v\n1;10,75\n", "k,v\n2,950.125\n"),
+    ("k,v\n1,10.75\n", "k;v\n2;1,250\n"),
+    ("k,v\n1,01/13/2026\n", "k,v\n2,03.04.2026\n"),
+    ("k;v\n1;13.01.2026\n", "k,v\n2,03/04/2026\n")])
+def test_a_file_of_another_locale_does_not_decide_the_format(engine, tmp_path, first, second):
+    files = [tmp_path / "a", tmp_path / "b"]
+    files[0].write_text(first)
+    files[1].write_text(second)
+    for order in files, files[::-1]:
+        assert "b, line 2) may not have the format of the other files" in roost(engine, "load", *order, "d.locales", status=1)
+
+
+def test_a_similar_file_resolves_an_ambiguity(engine, tmp_path):
+    (tmp_path / "a").write_text("day;v\n13/01/2026;10,75\n")
+    (tmp_path / "b").write_text("day;v\n03/04/2026;1.250\n")
+    roost(engine, "load", tmp_path / "a", tmp_path / "b", "d.alike")
+    assert rows(engine, "alike") == [(date(2026, 1, 13), Decimal("10.75")), (date(2026, 4, 3), 1250)]
+
+
+def test_widening_names_the_materialized_views_of_the_table(engine):
+    for table in "viewed", "unviewed":
+        load(engine, table, "k,v\n1,7\n")
+    engine.sql("CREATE MATERIALIZED VIEW d.report REFRESH DEFERRED MANUAL AS SELECT k, sum(v) AS total FROM d.viewed GROUP BY k")
+    assert "materialized view d.report stops refreshing" in load(engine, "viewed", "k,v\n2,7.25\n", "--widen")
+    assert "Warning" not in load(engine, "unviewed", "k,v\n2,7.25\n", "--widen")

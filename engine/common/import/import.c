@@ -149,6 +149,27 @@ static int infer_and_load(struct import *im, struct destination *d, struct err *
 	return rc;
 }
 
+/* A view whose result type changes fails only at its next refresh, and then keeps its old rows. */
+static void warn_of_views(const struct import_job *job)
+{
+	struct err ignored = ERR_INIT;
+	_cleanup_json_ json_t *rows = NULL;
+	(void)job->sql(job->arg,
+	               "SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5) */ "
+	               "object_database, object_name, ref_object_database, ref_object_name FROM "
+	               "sys.object_dependencies WHERE object_type = 'MATERIALIZED_VIEW'",
+	               &rows, &ignored);
+	DATA_EACH(row, rows) {
+		if (!data_is(row, "2", job->db) || !data_is(row, "3", job->table))
+			continue;
+		autofree char *text = xasprintf(
+			"Warning: materialized view %s.%s stops refreshing if this changes its "
+			"column types; check with REFRESH MATERIALIZED VIEW\n",
+			data_text(row, "0"), data_text(row, "1"));
+		job->report(job->arg, text);
+	}
+}
+
 static int widen(struct import *im, struct destination *d, struct err *err)
 {
 	_cleanup_buf_ struct buf changes = BUF_INIT(TEXT_MAX);
@@ -156,6 +177,7 @@ static int widen(struct import *im, struct destination *d, struct err *err)
 		return err->code;
 	if (run(d, "ALTER TABLE ", &d->table, buf_cstr(&changes), NULL, err) < 0)
 		return err_wrap(err, "could not widen the columns");
+	warn_of_views(d->job);
 	json_decref(TAKE_PTR(im->target));
 	return run(d, "SHOW COLUMNS FROM ", &d->table, "", &im->target, err);
 }

@@ -106,7 +106,7 @@ static int scan(struct import *im, struct import_input *in, bool sample, bool *c
 	if (rc < 0)
 		return rc;
 	describe_file(r, &im->notes);
-	*commas &= r->json || *r->layout.csv.separator.text == ',';
+	*commas = r->json || *r->layout.csv.separator.text == ',';
 	return 0;
 }
 
@@ -120,22 +120,33 @@ static unsigned conventional(const struct import_column *c, bool commas)
 	return mark != '.' ? 0 : date ? READ_DMY : commas ? READ_POINT : 0;
 }
 
-static int decide(struct import *im, bool commas, struct err *err)
+/* The readings that some column leaves no alternative to. */
+static unsigned certain_readings(const struct import *im)
 {
 	unsigned certain = 0;
+	for (size_t i = 0; i < im->columns.n; i++)
+		if (__builtin_popcount(im->columns.v[i].readings) == 1)
+			certain |= im->columns.v[i].readings;
+	return certain;
+}
+
+static unsigned preferred(const struct import_column *c, unsigned certain, bool commas)
+{
+	return certain & c->readings ? certain : conventional(c, commas);
+}
+
+static int decide(struct import *im, bool commas, struct err *err)
+{
+	unsigned certain = certain_readings(im);
 	size_t values = 0;
-	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n;
-	     c++) {
-		certain |= c->readings & (c->readings - 1) ? 0 : c->readings;
+	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n; c++)
 		values += (size_t)(c->typed + c->untyped + c->missing);
-	}
 	if (!values && !im->target)
 		return err_set(err, -EINVAL, "%s: the file has no data rows to infer types from",
 		               im->inputs->name);
 	for (size_t i = 0; i < im->columns.n; i++) {
 		struct import_column *c = &im->columns.v[i];
-		unsigned preferred = certain & c->readings ? certain : conventional(c, commas);
-		if (import_column_decide(c, preferred, err) < 0)
+		if (import_column_decide(c, preferred(c, certain, commas), err) < 0)
 			return err->code;
 		if (c->outlier && c->typed >= c->untyped && !im->target && !c->declared)
 			(void)buf_addf(&im->notes, "Note: column '%s' is a string because of %s\n",
@@ -147,6 +158,46 @@ static int decide(struct import *im, bool commas, struct err *err)
 				c->name);
 	}
 	return 0;
+}
+
+/* Other files must not turn this one's 950.125 into 950125. They may resolve an ambiguity, unless the separators are `mixed`, which
+ * suggests another locale. */
+static int check_alone(struct import *im, struct import_input *in, bool mixed, struct err *err)
+{
+	_cleanup_(import_schema_free) struct import alone = { .job = im->job,
+		                                              .inputs = im->inputs,
+		                                              .bytes = im->bytes,
+		                                              .target = im->target,
+		                                              .notes = BUF_INIT(SAMPLE_BYTES) };
+	bool commas = true;
+	if (scan(&alone, in, im->sampled && !mixed, &commas, err) < 0)
+		return err->code;
+	unsigned certain = certain_readings(&alone);
+	for (size_t i = 0, at = 0; i < alone.columns.n; i++) {
+		const struct import_column *c = &alone.columns.v[i];
+		if (!c->ambiguous || !c->readings ||
+		    import_column_named(im, str_of(c->name), &at, NULL) != 0 ||
+		    im->columns.v[at].type == IMPORT_STRING)
+			continue;
+		unsigned own = c->readings & preferred(c, certain, commas);
+		own = own ? own : c->readings;
+		if (!(own & im->columns.v[at].readings) || (mixed && __builtin_popcount(own) > 1))
+			return err_set(err, -EINVAL,
+			               "column '%s': %s may not have the format of the other "
+			               "files; load them separately, or specify %s if it has",
+			               c->name, c->ambiguous,
+			               own & READ_NUMBER ? "--decimal" : "--date-order");
+	}
+	return 0;
+}
+
+static int decide_for_all(struct import *im, size_t comma_files, struct err *err)
+{
+	size_t n = im->job->n_files;
+	int rc = decide(im, comma_files == n, err);
+	for (size_t i = 0; rc == 0 && n > 1 && i < n; i++)
+		rc = check_alone(im, &im->inputs[i], comma_files && comma_files < n, err);
+	return rc;
 }
 
 static void add_parquet_type(const json_t *field, struct buf *out)
@@ -286,17 +337,20 @@ static bool needs_all_rows(const struct import_column *c)
 int import_infer(struct import *im, bool sample, struct err *err)
 {
 	bool commas = true, parquet = im->inputs->parquet;
+	size_t comma_files = 0;
 	import_schema_free(im);
 	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
 		if (in->parquet != parquet)
 			return err_set(err, -EINVAL, "cannot load Parquet and text files together");
 		if ((parquet ? scan_parquet(im, in, err) : scan(im, in, sample, &commas, err)) < 0)
 			return err->code;
+		comma_files += commas;
 	}
 	if (!im->columns.n)
 		return err_set(err, -EINVAL, "%s: the file has no columns", im->inputs->name);
 	im->decided = true;
-	if (!parquet && decide(im, commas, err) < 0) /* later rows may resolve an ambiguity */
+	/* Later rows may resolve an ambiguity. */
+	if (!parquet && decide_for_all(im, comma_files, err) < 0)
 		return im->sampled ? import_infer(im, false, err) : err->code;
 	for (size_t i = 0; im->sampled && i < im->columns.n; i++)
 		if (needs_all_rows(&im->columns.v[i]))
