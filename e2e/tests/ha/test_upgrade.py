@@ -228,10 +228,18 @@ def test_conditions_match_the_partition_expressions_of_the_previous_release():
         for i, expression in enumerate([corrected, *unchanged]):
             e.sql(f"CREATE TABLE d.t{i} (k INT, s VARCHAR(20), t DATETIME) PARTITION BY ({expression})")
             e.sql(f"INSERT INTO d.t{i} VALUES (1, '2024-02-29', '2024-02-29'), (2, '2025-01-01', '2025-01-01')")
+        was_null = "to_tera_date(s, 'yyyy-mm')"
+        e.sql(f"CREATE TABLE d.nulls (k INT, s VARCHAR(20)) PARTITION BY ({was_null})")
+        e.sql("INSERT INTO d.nulls VALUES (1, '2024-02')")
         for name in "be0", "fe":
             e.switch(name, BUILD)
         assert e.sql(f"SELECT k FROM d.t0 WHERE {corrected} = 1") == ((1,),)
-        e.sql(f"ALTER TABLE d.t0 DROP PARTITIONS WHERE {corrected} < 6")
+        assert e.sql(f"SELECT k FROM d.nulls WHERE {was_null} IS NULL") == ()
+        e.sql(f"ALTER TABLE d.nulls DROP PARTITIONS WHERE {was_null} IS NULL")
+        assert e.sql("SELECT k FROM d.nulls") == ((1,),)
+        with e.connect() as connection:
+            connection.query(f"ALTER TABLE d.t0 DROP PARTITIONS WHERE {corrected} < 6")
+            assert "earlier release" in connection.show_warnings()[0][2]
         assert e.sql("SELECT k FROM d.t0") == ((2,),)
         for i, (expression, value) in enumerate(unchanged.items(), 1):
             e.sql(f"ALTER TABLE d.t{i} DROP PARTITIONS WHERE {expression} = {value}")

@@ -7,6 +7,7 @@
 #include "engine/parser/dialect/syntax.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/sql/query/partitions.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
 
 enum { BATCH_BYTES = 256 * 1024 };
@@ -19,6 +20,8 @@ struct match {
 	size_t places[META_PARTITION_COLUMNS_MAX];   /* of each in a partition's tuples */
 	int64_t digests[META_PARTITION_COLUMNS_MAX]; /* of current_digest() */
 	const char *select;                          /* SELECT condition */
+	bool outdated[META_PARTITION_COLUMNS_MAX];   /* matched by current_digest() only */
+	bool any_outdated;
 };
 
 /* The name under which the condition reads a partition column or expression. */
@@ -57,16 +60,18 @@ static int64_t current_digest(const struct sql_query *of, const json_t *expressi
 
 static json_t *expression_as_column(void *arg, json_t *node)
 {
-	const struct match *m = arg;
+	struct match *m = arg;
 	const struct plan_scan *s = m->q->bound->scans;
 	DATA_EACH(c,
 	          *ast_class(node) ? json_object_get(s->table->partitions->by, "columns") : NULL) {
 		if (!json_object_get(c, "expression"))
 			continue;
 		int64_t digest = plan_row_digest(s, node);
-		if (digest != data_get_int(c, "expression.digest", -1) &&
-		    digest != m->digests[c_at])
+		bool outdated = digest != data_get_int(c, "expression.digest", -1);
+		if (outdated && digest != m->digests[c_at])
 			continue;
+		m->outdated[c_at] |= outdated;
+		m->any_outdated |= outdated;
 		autofree char *name = name_of(c, c_at);
 		return ast_new_column(s->name, name);
 	}
@@ -91,9 +96,21 @@ static bool find_columns(struct match *m)
 	return found == json_array_size(m->read);
 }
 
+/* An earlier implementation gave NULL for values that queries now read, so its NULL says nothing about the rows. */
+static bool has_outdated_null(const struct match *m, const json_t *tuples)
+{
+	DATA_EACH(tuple, tuples)
+		for (size_t i = 0; i < ARRAY_LEN(m->outdated); i++)
+			if (m->outdated[i] && !json_is_string(json_array_get(tuple, i)))
+				return true;
+	return false;
+}
+
 static void add_tuples(const struct match *m, size_t partition, struct buf *rows)
 {
 	_cleanup_json_ json_t *values = meta_partition_values(&m->all->v[partition]);
+	if (has_outdated_null(m, json_object_get(values, "in")))
+		return;
 	DATA_EACH(tuple, json_object_get(values, "in")) {
 		(void)buf_addf(rows, "%s(%zu", rows->len ? ", " : "", partition);
 		for (size_t i = 0; i < json_array_size(m->read); i++) {
@@ -152,6 +169,11 @@ static int decide_lists(struct sql_query *q, const json_t *where, enum meta_rows
 	if (!plain || !find_columns(&m))
 		return 0;
 	int rc = exec_deparse(q->cx->server->parser, tree, &select, q->err);
+	if (m.any_outdated && q->cx->session)
+		sql_warn(q->cx->session, 1105,
+		         "The condition was applied to partition values as an earlier release "
+		         "computes them, which can differ from a query's; RECOVER PARTITION "
+		         "restores a dropped partition");
 	m.select = select;
 	m.verdicts = verdicts;
 	for (size_t i = 0; rc == 0 && i < m.all->n; i++) {
