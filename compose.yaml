@@ -7,6 +7,8 @@ services:
     pull_policy: never # the image is not published
     environment:
       MYSQL_PWD: ${MYSQL_PWD:?set it to the root password}
+      ROOST_COMPUTE_NODES: ${ROOST_COMPUTE_NODES:-1}
+      TZ: ${TZ:-}
     ports:
       - 127.0.0.1:9030:9030 # MySQL protocol
       - 127.0.0.1:8030:8030 # web UI and Stream Load

@@ -41,6 +41,11 @@ def test_the_script_serves_through_the_fe_and_keeps_the_data(tmp_path):
         assert run(*inside, *sql, "SELECT sum(k) AS total FROM d.t").stdout == "total\n7\n"
 
 
+def test_compose_passes_on_the_documented_variables():
+    section = (REPO / "docs/install.md").read_text().split("## One container")[1].split("\n## ")[0]
+    assert {line.split("`")[1] for line in section.splitlines() if line.startswith("| `")} == set(SERVICE["environment"])
+
+
 def test_the_script_requires_a_password(tmp_path):
     done = run(*ENV, "MYSQL_PWD=", SCRIPT, tmp_path, check=False)
     assert done.returncode == 2 and "MYSQL_PWD" in done.stderr
