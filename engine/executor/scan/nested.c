@@ -1,5 +1,6 @@
 #include "engine/executor/scan/nested.h"
 
+#include "engine/executor/scan/output.h"
 #include "engine/executor/types/types.h"
 #include "lib/base/vec.h"
 
@@ -156,4 +157,71 @@ static bool read_run(const struct scan_shape *s, struct str *in, duckdb_vector v
 bool scan_nested_read(const struct scan_shape *s, struct str bytes, duckdb_vector v, size_t row)
 {
 	return read_value(s, &bytes, v, row) && bytes.len == 0;
+}
+
+/* Appends the n elements that follow an array's length. Scalars without NULLs need no call into DuckDB. */
+static bool read_elements(const struct scan_shape *s, struct str in, duckdb_vector v, char *data,
+                          size_t first, size_t n)
+{
+	if (!n || *in.p || (s->kind != FIXED && s->kind != STRING))
+		return (!n || read_run(s, &in, v, first, n)) && in.len == 0;
+	in = (struct str){ in.p + 1, in.len - 1 };
+	if (s->kind == FIXED)
+		return segment_take(&in, data + first * s->width, n * s->width) && in.len == 0;
+	duckdb_string_t *strings = (void *)data;
+	for (size_t i = first; i < first + n; i++) {
+		uint32_t len = 0;
+		if (!segment_take(&in, &len, sizeof(len)) || !segment_take(&in, NULL, len))
+			return false;
+		if (len <= sizeof(strings->value.inlined.inlined))
+			scan_put_string(&strings[i], (struct str){ in.p - len, len }, 0);
+		else
+			duckdb_unsafe_vector_assign_string_element_len(v, i, in.p - len, len);
+	}
+	return in.len == 0;
+}
+
+static bool read_arrays(const struct scan_shape *s, const struct segment_page *p,
+                        const uint16_t *rows, size_t n, duckdb_vector v, size_t at)
+{
+	duckdb_list_entry *lists = (duckdb_list_entry *)duckdb_vector_get_data(v) + at;
+	idx_t size = duckdb_list_vector_get_size(v);
+	for (size_t i = 0; i < n; i++) {
+		uint32_t length = 0;
+		if (segment_is_null(p, rows[i]))
+			continue;
+		struct str in = segment_string(p, rows[i]);
+		if (!segment_take(&in, &length, sizeof(length)) || length > in.len)
+			return false;
+		lists[i] = (duckdb_list_entry){ size, length };
+		size += length;
+	}
+	if (duckdb_list_vector_reserve(v, size) != DuckDBSuccess)
+		return false;
+	(void)duckdb_list_vector_set_size(v, size);
+	const struct scan_shape *element = s->children.v[0];
+	duckdb_vector child = child_of(s, v, 0);
+	char *data = element->kind == STRUCT ? NULL : duckdb_vector_get_data(child);
+	for (size_t i = 0; i < n; i++) {
+		if (segment_is_null(p, rows[i]))
+			continue;
+		struct str in = segment_string(p, rows[i]);
+		if (!segment_take(&in, NULL, sizeof(uint32_t)) ||
+		    !read_elements(element, in, child, data, lists[i].offset, lists[i].length))
+			return false;
+	}
+	return true;
+}
+
+bool scan_nested_rows(const struct scan_shape *s, const struct segment_page *p,
+                      const uint16_t *rows, size_t n, duckdb_vector v, size_t at)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (segment_is_null(p, rows[i]))
+			scan_nested_null(s, v, at + i);
+		else if (s->kind != LIST &&
+		         !scan_nested_read(s, segment_string(p, rows[i]), v, at + i))
+			return false;
+	}
+	return s->kind != LIST || read_arrays(s, p, rows, n, v, at);
 }

@@ -113,13 +113,7 @@ static bool output_nested(struct scan_output *o, const struct segment_page *p, c
                           size_t n, duckdb_vector v, size_t at)
 {
 	o->shape = o->shape ? o->shape : scan_shape_new(v);
-	for (size_t i = 0; o->shape && i < n; i++) {
-		if (segment_is_null(p, rows[i]))
-			scan_nested_null(o->shape, v, at + i);
-		else if (!scan_nested_read(o->shape, segment_string(p, rows[i]), v, at + i))
-			return false;
-	}
-	return o->shape != NULL;
+	return o->shape && scan_nested_rows(o->shape, p, rows, n, v, at);
 }
 
 static void output_nulls(const uint64_t *from, const uint16_t *rows, size_t n, duckdb_vector v,
