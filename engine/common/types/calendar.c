@@ -44,10 +44,17 @@ static const struct unit *find_unit(struct str name)
 	if (name.len > 1 && (name.p[name.len - 1] | 0x20) == 's')
 		name.len--;
 	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-		if (str_caseeqs(name, units[i].name))
+		if (name.len && (*name.p | 0x20) == *units[i].name &&
+		    str_caseeqs(name, units[i].name))
 			return &units[i];
 	}
 	return NULL;
+}
+
+int64_t types_unit_micros(struct str unit)
+{
+	const struct unit *u = find_unit(unit);
+	return u ? u->micros : 0;
 }
 
 static int64_t months_of(int64_t moment, int64_t *ret_rest)
@@ -120,8 +127,10 @@ int types_week(int64_t moment, int mode, int *ret_year)
 	/* MySQL's third flag means the other thing when weeks begin on Sunday. */
 	bool first_weekday = monday ? four_days : !four_days;
 	types_date_of(days, &y, &m, &d);
-	for (int year = y + whole_year; year >= y - whole_year; year--) {
-		(void)types_day_of(year, 1, 1, &new_year);
+	for (int year = y + (whole_year && m == 12); year >= y - whole_year; year--) {
+		/* The year may be -1 or 10000. The calendar repeats after 400 years. */
+		(void)types_day_of(year % 400 + 400, 1, 1, &new_year);
+		new_year += (year / 400 - 1) * 146097LL;
 		int before =
 			(weekday(new_year) + !monday) % 7; /* days that its week has before it */
 		int64_t first = new_year - before;
@@ -218,10 +227,10 @@ static void put_week(const struct moment *t, char letter, struct buf *out)
 	} weeks[] = { { 'U', 0, false }, { 'u', 1, false }, { 'V', 2, false },
 		      { 'v', 3, false }, { 'X', 2, true },  { 'x', 3, true } };
 	for (size_t i = 0; i < ARRAY_LEN(weeks); i++) {
+		if (weeks[i].letter != letter)
+			continue;
 		int year, week = types_week(t->all, weeks[i].mode, &year);
-		if (weeks[i].letter == letter)
-			(void)buf_addf(out, weeks[i].year ? "%04d" : "%02d",
-			               weeks[i].year ? year : week);
+		(void)buf_addf(out, weeks[i].year ? "%04d" : "%02d", weeks[i].year ? year : week);
 	}
 }
 

@@ -14,6 +14,8 @@
 bool types_units_between(struct str unit, int64_t from, int64_t to, int64_t *ret);
 /* The same, but a month is also over on the last day of a shorter month. */
 bool types_date_diff(struct str unit, int64_t from, int64_t to, int64_t *ret);
+/* The length of a unit; 0 if it is unknown or consists of months. */
+int64_t types_unit_micros(struct str unit);
 /* WEEK(): mode 0 to 7 as in MySQL's table of them; *ret_year: the year that the week counts to. */
 int types_week(int64_t moment, int mode, int *ret_year);
 /* The nearest day of that name ("Mo", "Mon", "Monday") after the moment, or before it. */

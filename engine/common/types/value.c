@@ -14,8 +14,35 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
+/* The common case: only a minus sign, a point and up to 15 digits, which a double holds exactly. *ret_scale is 0 without a point. */
+static inline bool short_number(struct str s, int64_t *ret_digits, int64_t *ret_scale)
+{
+	size_t first = s.len && *s.p == '-';
+	int64_t digits = 0, scale = 0;
+	if (s.len == first || s.len - first > 15 || !is_digit(s.p[first]))
+		return false;
+	for (size_t i = first; i < s.len; i++) {
+		if (is_digit(s.p[i])) {
+			digits = digits * 10 + (s.p[i] - '0');
+			scale *= 10;
+		} else if (s.p[i] == '.' && !scale) {
+			scale = 1;
+		} else {
+			return false;
+		}
+	}
+	*ret_digits = digits;
+	*ret_scale = scale;
+	return true;
+}
+
 bool types_integer_of(struct str text, __int128 *ret)
 {
+	int64_t small, scale;
+	if (short_number(text, &small, &scale) && !scale) {
+		*ret = *text.p == '-' ? -small : small;
+		return true;
+	}
 	const __int128 max = (__int128)(~(unsigned __int128)0 >> 1);
 	struct str s = str_trim(text);
 	bool minus = s.len && *s.p == '-';
@@ -38,6 +65,13 @@ bool types_integer_of(struct str text, __int128 *ret)
 
 bool types_real_of(struct str text, double *ret)
 {
+	int64_t small, scale;
+	if (short_number(text, &small,
+	                 &scale)) { /* one division of exact values rounds correctly */
+		*ret = (*text.p == '-' ? -(double)small : (double)small) /
+		       (double)(scale ? scale : 1);
+		return true;
+	}
 	struct str s = str_trim(text);
 	bool digits = false;
 	for (size_t i = 0; i < s.len; i++) {
@@ -84,9 +118,9 @@ bool types_day_of(int64_t year, int64_t month, int64_t day, int64_t *ret)
 void types_date_of(int64_t days, int *year, int *month, int *day)
 {
 	int64_t z = days + 719468, era = (z >= 0 ? z : z - 146096) / 146097;
-	int64_t doe = z - era * 146097;
-	int64_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
-	int64_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100), mp = (5 * doy + 2) / 153;
+	uint32_t doe = (uint32_t)(z - era * 146097);
+	uint32_t yoe = (doe - doe / 1460 + doe / 36524 - doe / 146096) / 365;
+	uint32_t doy = doe - (365 * yoe + yoe / 4 - yoe / 100), mp = (5 * doy + 2) / 153;
 	*day = (int)(doy - (153 * mp + 2) / 5 + 1);
 	*month = (int)(mp < 10 ? mp + 3 : mp - 9);
 	*year = (int)(yoe + era * 400 + (*month <= 2));

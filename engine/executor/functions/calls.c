@@ -8,7 +8,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/mem.h"
 
-enum { FORMAT_MAX = 128, NUMBER_MAX = 72, PADDED_MAX = 1024 * 1024 };
+enum { NUMBER_MAX = 72, PADDED_MAX = 1024 * 1024 };
 
 typedef const struct duck_vector *vectors;
 
@@ -29,43 +29,6 @@ static bool put_buf(vectors out, idx_t at, const struct buf *b)
 }
 
 /* == times =================================================================================================== */
-static bool units(vectors v, idx_t at, vectors out)
-{
-	return types_units_between(duck_text_at(&v[0], at), number(v, 1, at), number(v, 2, at),
-	                           &((int64_t *)out->data)[at]);
-}
-
-static bool date_diff(vectors v, idx_t at, vectors out)
-{
-	struct str unit = duck_text_at(&v[0], at);
-	return types_date_diff(unit, number(v, 1, at), number(v, 2, at),
-	                       &((int64_t *)out->data)[at]) ||
-	       duck_refuse("date_diff does not know the unit '%.*s'", STR_ARG(unit));
-}
-
-static bool week(vectors v, idx_t at, vectors out)
-{
-	int year;
-	return put(out, at, types_week(number(v, 0, at), (int)number(v, 1, at) & 7, &year));
-}
-
-static bool yearweek(vectors v, idx_t at, vectors out)
-{
-	int year, n = types_week(number(v, 0, at), ((int)number(v, 1, at) & 7) | 2, &year);
-	return put(out, at, year * 100LL + n);
-}
-
-/* StarRocks' texts of dates have at most 128 bytes. */
-static bool format(vectors v, idx_t at, vectors out)
-{
-	struct buf *text = duck_scratch(out);
-	struct str how = duck_text_at(&v[1], at);
-	if (!how.len)
-		return false;
-	types_format(number(v, 0, at), how, text);
-	return text->len <= FORMAT_MAX && put_buf(out, at, text);
-}
-
 static bool parse_time(vectors v, idx_t at, vectors out)
 {
 	return types_parse_time(duck_text_at(&v[0], at), duck_text_at(&v[1], at),
@@ -204,10 +167,11 @@ static bool compare(vectors v, idx_t at, vectors out)
 
 static bool pad(vectors v, idx_t at, bool left, vectors out)
 {
-	_cleanup_buf_ struct buf text = BUF_INIT(PADDED_MAX);
+	struct buf *text = duck_scratch(out);
+	text->max = PADDED_MAX;
 	return types_pad(duck_text_at(&v[0], at), number(v, 1, at), duck_text_at(&v[2], at), left,
-	                 &text) &&
-	       put_buf(out, at, &text);
+	                 text) &&
+	       put_buf(out, at, text);
 }
 
 static bool pad_left(vectors v, idx_t at, vectors out)
@@ -240,11 +204,6 @@ static bool crc_32(vectors v, idx_t at, vectors out)
 duckdb_state duck_calls_register(duckdb_connection con)
 {
 	static const struct duck_function functions[] = {
-		{ "roost_units", units, WHOLE, { TEXT, TIME, TIME } },
-		{ "roost_date_diff", date_diff, WHOLE, { TEXT, TIME, TIME } },
-		{ "roost_week", week, WHOLE, { TIME, WHOLE } },
-		{ "roost_yearweek", yearweek, WHOLE, { TIME, WHOLE } },
-		{ "roost_format", format, TEXT, { TIME, TEXT } },
 		{ "roost_parse_time", parse_time, TIME, { TEXT, TEXT } },
 		{ "roost_to_tera_timestamp", parse_teradata, TIME, { TEXT, TEXT } },
 		{ "roost_make_day", make_day, TIME, { WHOLE, WHOLE } },

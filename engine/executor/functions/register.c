@@ -27,16 +27,45 @@ struct duck_vector duck_vector_of(duckdb_vector v)
 		                     .valid = duckdb_vector_get_validity(v) };
 }
 
+/* The unused rest of a string in the result's heap. Rows take their bytes from it, which saves a call of DuckDB for each. */
+struct duck_string_block {
+	char *p;
+	size_t left;
+	idx_t rows; /* of the vector */
+};
+
+enum { BLOCK_BYTES = 4096, BLOCK_STRING_MAX = 256 };
+
+static void put_in_block(const struct duck_vector *out, idx_t at, struct str text)
+{
+	static const char zeros[BLOCK_BYTES];
+	struct duck_string_block *b = out->block;
+	duckdb_string_t *s = &DUCK_AT(duckdb_string_t, out, at);
+	if (b->left < text.len) {
+		size_t expected = text.len * (b->rows - at);
+		b->left = expected < BLOCK_BYTES ? expected : BLOCK_BYTES;
+		duckdb_unsafe_vector_assign_string_element_len(out->vector, at, zeros, b->left);
+		b->p = s->value.pointer.ptr;
+	}
+	s->value.pointer.length = (uint32_t)text.len;
+	s->value.pointer.ptr = memcpy(b->p, text.p, text.len);
+	memcpy(s->value.pointer.prefix, text.p, sizeof(s->value.pointer.prefix));
+	b->p += text.len;
+	b->left -= text.len;
+}
+
 bool duck_put_text(const struct duck_vector *out, idx_t at, struct str text)
 {
 	duckdb_string_t inlined = { .value.inlined = { .length = (uint32_t)text.len } };
 	const char *bytes = text.p ? text.p : "";
-	if (!out->data || text.len > sizeof(inlined.value.inlined.inlined)) {
+	if (out->data && text.len <= sizeof(inlined.value.inlined.inlined)) {
+		DUCK_AT(duckdb_string_t, out, at) = inlined;
+		memcpy(DUCK_AT(duckdb_string_t, out, at).value.inlined.inlined, bytes, text.len);
+	} else if (out->data && out->block && text.len <= BLOCK_STRING_MAX) {
+		put_in_block(out, at, (struct str){ bytes, text.len });
+	} else {
 		duckdb_unsafe_vector_assign_string_element_len(out->vector, at, bytes, text.len);
-		return true;
 	}
-	DUCK_AT(duckdb_string_t, out, at) = inlined;
-	memcpy(DUCK_AT(duckdb_string_t, out, at).value.inlined.inlined, bytes, text.len);
 	return true;
 }
 
@@ -134,10 +163,19 @@ static void run(duckdb_function_info info, duckdb_data_chunk input, duckdb_vecto
 	duckdb_vector_ensure_validity_writable(output);
 	_cleanup_buf_ struct buf scratch = BUF_INIT(SCRATCH_MAX);
 	struct duck_vector out = duck_vector_of(output);
+	const idx_t n = duckdb_data_chunk_get_size(input);
 	out.scratch = &scratch;
-	for (idx_t at = 0, n = duckdb_data_chunk_get_size(input); at < n && !refusal[0]; at++)
-		if (!is_complete(&a, at) || !f->row(a.v, at, &out))
-			duckdb_validity_set_row_invalid(out.valid, at);
+	out.block = &(struct duck_string_block){ .rows = n };
+	for (size_t i = 0; i < a.n_checked; i++)
+		for (idx_t word = 0; word * 64 < n; word++)
+			out.valid[word] &= a.checked[i]->valid[word] |
+			                   (n - word * 64 < 64 ? UINT64_MAX << n % 64 : 0);
+	if (f->result & DUCK_VECTOR)
+		(void)f->row(a.v, n, &out);
+	else
+		for (idx_t at = 0; at < n && !refusal[0]; at++)
+			if (duck_is_valid(&out, at) && !f->row(a.v, at, &out))
+				duckdb_validity_set_row_invalid(out.valid, at);
 	for (size_t i = 0; i < DUCK_ARGS_MAX; i++)
 		forget(&a.decoded[i]);
 	if (refusal[0])

@@ -73,17 +73,6 @@ static bool time_seconds(vectors v, idx_t at, vectors out)
 	return types_time_seconds(duck_text_at(&v[0], at), number(out, at));
 }
 
-static bool natural(vectors v, idx_t at, vectors out)
-{
-	return (*number(out, at) = *number(&v[0], at)) >= 0;
-}
-
-static bool at_least(vectors v, idx_t at, vectors out)
-{
-	*number(out, at) = *number(&v[*number(&v[0], at) < *number(&v[1], at)], at);
-	return true;
-}
-
 static bool shift_left(vectors v, idx_t at, vectors out)
 {
 	uint64_t by = (uint64_t)*number(&v[1], at);
@@ -107,13 +96,6 @@ static bool percentile_place(vectors v, idx_t at, vectors out)
 			"percentile_disc second parameter'value should be between 0 and 1");
 	*number(out, at) = 1 + (int64_t)ceil((double)(*number(&v[0], at) - 1) * part);
 	return true;
-}
-
-/* NULL outside of the years 0 to 9999. */
-static bool moment(vectors v, idx_t at, vectors out)
-{
-	int64_t micros = *number(out, at) = *number(&v[0], at);
-	return micros >= -62167219200000000 && micros < 253402300800000000;
 }
 
 /* == bytes written as text =================================================================================== */
@@ -272,12 +254,9 @@ duckdb_state duck_words_register(duckdb_connection con)
 		{ "roost_xx3_large", xx3_large, DUCKDB_TYPE_HUGEINT, { TEXT } },
 		{ "roost_xx3_seeded", xx3_seeded, WHOLE, { TEXT, WHOLE } },
 		{ "roost_md5_number", md5_number, DUCKDB_TYPE_HUGEINT, { TEXT } },
-		{ "roost_natural", natural, WHOLE, { WHOLE } },
-		{ "roost_at_least", at_least, WHOLE, { WHOLE, WHOLE } },
 		{ "roost_shift_left", shift_left, WHOLE, { WHOLE, WHOLE } },
 		{ "roost_shift_logical", shift_logical, WHOLE, { WHOLE, WHOLE, WHOLE } },
 		{ "roost_percentile_place", percentile_place, WHOLE, { WHOLE, REAL } },
-		{ "roost_moment", moment, DUCKDB_TYPE_TIMESTAMP, { DUCKDB_TYPE_TIMESTAMP } },
 		{ "roost_point", point, TEXT, { REAL, REAL } },
 		{ "roost_sphere", sphere, REAL, { REAL, REAL, REAL, REAL } },
 		{ "roost_url_part", url_part, TEXT, { TEXT, TEXT } },

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/executor/types/types.h"
+#include "engine/common/exchange/text.h"
 #include "engine/common/types/value.h"
 #include "lib/base/mem.h"
 
@@ -20,14 +21,6 @@ static bool whole(const struct duck_vector *args, idx_t at, const struct duck_ve
 static bool real(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
 	return types_real_of(duck_text_at(args, at), &((double *)out->data)[at]);
-}
-
-/* Functions of doubles have no value where DuckDB's give nan or an infinity. */
-static bool finite_(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
-{
-	double v = ((double *)args->data)[at];
-	((double *)out->data)[at] = v;
-	return isfinite(v);
 }
 
 /* Cut; the least of all is one as well, which DuckDB's cast leaves out. */
@@ -54,31 +47,34 @@ static bool time_of_number(const struct duck_vector *args, idx_t at, const struc
 	return types_time_of_number(((int64_t *)args->data)[at], &((int64_t *)out->data)[at]);
 }
 
+static const struct xchg_column floats = { .type = XCHG_FLOAT }, doubles = { .type = XCHG_DOUBLE },
+				timestamps = { .type = XCHG_TIMESTAMP };
+
 /* As a client is shown it. */
-static bool text_of(enum xchg_type type, const void *value, const struct duck_vector *out, idx_t at)
+static bool text_of(const struct xchg_column *c, const void *value, const struct duck_vector *out,
+                    idx_t at)
 {
-	struct buf *text = duck_scratch(out);
-	const struct xchg_column c = { .type = type };
-	const struct xchg_vector v = { .data = value };
-	(void)xchg_cell_text(&c, &v, 0, text);
-	return duck_put_buf(out, at, text);
+	char text[XCHG_VALUE_TEXT];
+	const char *end = xchg_value_text(
+		c, value, c->type == XCHG_FLOAT ? sizeof(float) : sizeof(int64_t), text);
+	return duck_put_text(out, at, (struct str){ text, (size_t)(end - text) });
 }
 
 static bool text_of_double(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
 	const double *v = &((double *)args->data)[at];
-	return isfinite(*v) && text_of(XCHG_DOUBLE, v, out, at);
+	return isfinite(*v) && text_of(&doubles, v, out, at);
 }
 
 static bool text_of_float(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
 	const float *v = &((float *)args->data)[at];
-	return isfinite(*v) && text_of(XCHG_FLOAT, v, out, at);
+	return isfinite(*v) && text_of(&floats, v, out, at);
 }
 
 static bool text_of_time(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
-	return text_of(XCHG_TIMESTAMP, &((int64_t *)args->data)[at], out, at);
+	return text_of(&timestamps, &((int64_t *)args->data)[at], out, at);
 }
 
 /* Whole numbers that begin again from below. */
@@ -129,7 +125,6 @@ static const struct duck_function functions[] = {
 	{ "roost_times_large", times_large, LARGE, { LARGE, LARGE } },
 	{ "roost_whole", whole, DUCKDB_TYPE_HUGEINT, { TEXT } },
 	{ "roost_real", real, DUCKDB_TYPE_DOUBLE, { TEXT } },
-	{ "roost_finite", finite_, DUCKDB_TYPE_DOUBLE, { DUCKDB_TYPE_DOUBLE } },
 	{ "roost_large", large, LARGE, { DUCKDB_TYPE_DOUBLE } },
 	{ "roost_boolean", boolean, DUCKDB_TYPE_BOOLEAN, { TEXT } },
 	{ "roost_time", time_of_text, DUCKDB_TYPE_TIMESTAMP, { TEXT } },
@@ -272,7 +267,8 @@ duckdb_state duck_values_register(duckdb_connection con)
 	duckdb_state (*const families[])(duckdb_connection) = {
 		duck_decimal256_register, duck_distinct_register, duck_bytes_register,
 		duck_bitmaps_register,    duck_sketches_register, duck_aes_register,
-		duck_events_register,     duck_sort_key_register, duck_spatial_register
+		duck_events_register,     duck_sort_key_register, duck_spatial_register,
+		duck_kernels_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(families) && state == DuckDBSuccess; i++)
 		state = families[i](con);

@@ -16,6 +16,8 @@ duckdb_state duck_values_register(duckdb_connection con);
 enum { DUCK_ARGS_MAX = 5 };
 /* Flags beside a duckdb_type: an array of it; an argument for whose NULLs the function is called too. */
 enum { DUCK_ARRAY = 1 << 8, DUCK_NULLABLE = 1 << 9 };
+/* A flag of a scalar function's result: `row` is called once, with the number of rows. Those with a NULL argument are already invalid. */
+enum { DUCK_VECTOR = 1 << 10 };
 
 struct duck_decoded { /* the argument of an earlier row of the vector */
 	struct str bytes;
@@ -30,6 +32,7 @@ struct duck_vector { /* of arguments or results */
 	const struct duck_vector *items; /* of an array argument */
 	struct duck_decoded *decoded;    /* of a scalar function's argument */
 	struct buf *scratch;             /* of its result */
+	struct duck_string_block *block; /* likewise */
 };
 
 /* One row, none of whose arguments is NULL; false: the result is. */
@@ -90,6 +93,8 @@ bool duck_put_text(const struct duck_vector *out, idx_t at, struct str text); /*
 
 /* calls.c: of texts and times. */
 duckdb_state duck_calls_register(duckdb_connection con);
+/* kernels.c */
+duckdb_state duck_kernels_register(duckdb_connection con);
 /* bitmaps.c */
 duckdb_state duck_bitmaps_register(duckdb_connection con);
 /* sketches.c: HLL and PERCENTILE. */

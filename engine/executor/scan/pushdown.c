@@ -260,7 +260,7 @@ static bool calls(expr e, const char *function)
 static bool spares_ascii(expr e)
 {
 	_cleanup_(scan_predicate_freep) struct scan_predicate *p = scan_predicate_new(SCAN_LIKE, 0);
-	return calls(e, "replace") && n_children(e) == 3 &&
+	return (calls(e, "replace") || calls(e, "roost_replace")) && n_children(e) == 3 &&
 	       kind_of(child(e, 2)) == TYPE(VALUE_CONSTANT) &&
 	       add_string(p, child(e, 1), &(struct operand){ .type.id = XCHG_VARCHAR }) &&
 	       p->strings.v[0].len && (uint8_t)p->strings.v[0].p[0] > INT8_MAX;

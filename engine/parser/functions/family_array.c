@@ -81,7 +81,7 @@ const struct plan_definition plan_family_array[] = {
 	{ .signature = "array_distinct(ARRAY) -> ARRAY",
 	  .about = "The first of equal elements.",
 	  .example = "array_distinct([2, 1, 2]) => [2,1]",
-	  .sql = { "(a) -> list_select(a, list_sort(run_starts(a, sorted_positions(a))))" } },
+	  .sql = { "(a) -> if(len(a) <= 32, distinct_by_search(a), distinct_by_sort(a))" } },
 	{ .signature = "array_filter(ANY, ANY...) -> ARRAY",
 	  .about = "The elements that a lambda or a Boolean array selects.",
 	  .example = "array_filter(x -> x > 1, [1, 2]) => [2]",

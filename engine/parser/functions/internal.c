@@ -148,6 +148,10 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "run_starts(ARRAY, ARRAY<BIGINT>) -> ARRAY<BIGINT>",
 	  .sql = { "(a, positions) -> list_filter(positions, (p, i) -> i = 1 OR a[p] IS DISTINCT "
 	           "FROM a[positions[i - 1]])" } },
+	{ .signature = "distinct_by_sort(ARRAY) -> ARRAY",
+	  .sql = { "(a) -> list_select(a, list_sort(run_starts(a, sorted_positions(a))))" } },
+	{ .signature = "distinct_by_search(ARRAY) -> ARRAY",
+	  .sql = { "(a) -> list_filter(a, (x, i) -> list_position(a, x) = i)" } },
 	{ .signature = "last_per_key(ARRAY, ARRAY) -> ARRAY",
 	  .sql = { "(k, v) -> list_filter(v, (x, i) -> NOT list_contains(list_slice(k, i + 1, -1), "
 	           "k[i]))" } },

@@ -6,6 +6,7 @@
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/distribute/writers.h"
 #include "engine/planner/distribute/describe.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/query/unnest.h"
 #include "lib/data/json.h"
 
@@ -18,7 +19,8 @@ static int not(char *why, size_t why_size, const char *what)
 static int read_plan(struct planner *p, struct rel_query **ret, char *why, size_t why_size)
 {
 	_cleanup_json_ json_t *ddl = json_array();
-	_cleanup_json_ json_t *ast = ast_new_statement(plan_lower_unnest(p->q->node));
+	_cleanup_json_ json_t *ast =
+		ast_new_statement(plan_use_kernels(p->q, plan_lower_unnest(p->q->node)));
 	_cleanup_json_ json_t *plan = NULL;
 	struct err err = ERR_INIT;
 	for (size_t i = 0; i < p->q->n_scans; i++)

@@ -6,6 +6,7 @@
 #include "engine/planner/plan/simplify.h"
 #include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/query/unnest.h"
 #include "lib/data/json.h"
 
@@ -87,6 +88,7 @@ struct plan_query *plan_generic_query(const struct plan_generic *g,
 	if (!open_tables(from, catalog, q))
 		return NULL;
 	q->node = with_values(from->node, parameters);
+	q->kernels = from->kernels;
 	q->n_names = from->n_names;
 	q->names = xcalloc(q->n_names + 1, sizeof(*q->names));
 	q->types = xcalloc(q->n_names + 1, sizeof(*q->types));
@@ -122,7 +124,7 @@ json_t *plan_generic_task(struct plan_generic *g, json_t *pruning, json_t **ret_
 	g->pruning = pruning;
 	g->output = plan_exchange_output();
 	_cleanup_json_ json_t *node = q.node;
-	return ast_new_statement(plan_lower_unnest(node));
+	return ast_new_statement(plan_use_kernels(&q, plan_lower_unnest(node)));
 }
 
 /* A shallow copy of the query, which owns only files and the results of pruning. */

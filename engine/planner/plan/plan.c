@@ -12,6 +12,7 @@
 #include "engine/planner/plan/simplify.h"
 #include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/query/unnest.h"
 #include "engine/planner/querycache/split.h"
 #include "engine/common/rpc.h"
@@ -74,7 +75,7 @@ static int gather(struct planner *p, size_t node, const char *why)
 		                       : "constant: no table is read");
 	_cleanup_json_ json_t *hints = plan_hints(p->q);
 	f->described = p->in->explains ? plan_describe(p) : NULL;
-	f->ast = ast_new_statement(plan_lower_unnest(p->q->node));
+	f->ast = ast_new_statement(plan_use_kernels(p->q, plan_lower_unnest(p->q->node)));
 	f->form = filters_form(p->q, hints);
 	f->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
 	struct coord_task *task = coord_stage_task(f, node);

@@ -108,6 +108,7 @@ struct plan_query {
 	char **names; /* of the result's columns, as the user sees them */
 	size_t n_names;
 	struct types_type *types; /* of the same, in StarRocks' terms */
+	bool kernels;             /* the workers have those of kernels.h */
 	json_t *warnings;         /* [message…] about constants that cannot be converted, or NULL */
 	bool may_wrap;            /* after an overflow, it would run again with SQL_MODE_WRAPS */
 	struct map *texts;        /* of those that hold others, each to itself */

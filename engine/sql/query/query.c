@@ -155,6 +155,7 @@ static int bind_tables(struct sql_query *q, bool defers)
 		                json_deep_copy(q->ast), &q->bound, q->err);
 	if (rc < 0)
 		return rc;
+	q->bound->kernels = meta_level_reached(cx->server->meta, META_LEVEL_14);
 	q->warned |= q->bound->warnings != NULL;
 	if (cx->session)
 		sql_warn_constants(cx->session, q->bound->warnings);

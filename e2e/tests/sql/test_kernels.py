@@ -1,0 +1,74 @@
+"""The vectorized functions against Python's, over several vectors with NULLs."""
+import datetime
+import random
+import re
+
+import pytest
+
+from engine_fixture import Engine
+
+EPOCH = datetime.datetime(1970, 1, 1)
+UNITS = {"second": 1, "Hours": 3600, "milliseconds": 0.001, "day": 86400}
+
+
+def row(rng):
+    digits = str(rng.choice([2**31, 2**63, 10**rng.randrange(20)]) - rng.randrange(3))
+    text = rng.choice(["".join(rng.choices(" aé.-1", k=rng.choice([0, 3, 12, 13, 300]))), digits, f"-{digits}", f" {digits} ",
+                       f"{rng.uniform(-999, 999):.{rng.randrange(16)}f}"])
+    values = (text, rng.choice(["", "a", "é.", "99", " "]), rng.choice([-1, 0, 253402243199, 253402243200, rng.randrange(2**33)]),
+              EPOCH + datetime.timedelta(seconds=rng.randrange(-10**9, 10**10), milliseconds=rng.choice([0, 999])), rng.choice([*UNITS]))
+    return [None if rng.random() < 0.01 else v for v in values]
+
+
+ROWS = [dict(zip("spntu", row(random.Random(k)), strict=True), k=k) for k in range(2500)]
+
+
+def integer(bits):
+    return lambda s: int(s) if re.fullmatch(r" *-?\d+ *", s) and -2**bits <= int(s) < 2**bits else None
+
+
+def models(offset):
+    return {
+        "trim(s)": lambda s: s.strip(" "),
+        "ltrim(s)": lambda s: s.lstrip(" "),
+        "rtrim(s)": lambda s: s.rstrip(" "),
+        "trim(s, '1')": lambda s: s.strip("1"),
+        "replace(trim(s), p, u)": lambda s, p, u: s.strip(" ").replace(p, u) if p else s.strip(" "),
+        "CAST(s AS INT)": integer(31),
+        "CAST(s AS BIGINT)": integer(63),
+        "CAST(s AS DOUBLE)": lambda s: float(s) if re.fullmatch(r" *-?(\d+\.?\d*|\.\d+) *", s) else None,
+        "from_unixtime(n)": lambda n: EPOCH + datetime.timedelta(seconds=n + offset) if 0 <= n <= 253402243199 else None,
+        "unix_timestamp(t)": lambda t: max(0, (t - EPOCH) // datetime.timedelta(seconds=1) - offset),
+        "date_diff(u, t, '1970-01-01')": lambda u, t: int((t - EPOCH) / datetime.timedelta(seconds=UNITS[u])),
+        "replace(s, p, '')": lambda s, p: s.replace(p, ""),
+        "yearweek(t, 3)": lambda t: int(t.strftime("%G%V")),
+        "date_format(t, concat(p, '%d.%m.%y %T %Y%H%i%s%'))": lambda t, p: p + t.strftime("%d.%m.%y %T %Y%H%M%S%%"),
+        "date_format(t, '%Y-%m-%d %H:%i:%s.%f %x %v')": lambda t: t.strftime("%Y-%m-%d %H:%M:%S.%f %G %V"),
+    }
+
+
+@pytest.fixture(scope="module")
+def cursor():
+    with Engine() as e, e.connect() as connection, connection.cursor() as c:
+        c.execute("CREATE DATABASE d")
+        c.execute("CREATE TABLE d.r (k INT, s STRING, p STRING, n BIGINT, t DATETIME, u STRING) DISTRIBUTED BY HASH(k) BUCKETS 1")
+        c.executemany("INSERT INTO d.r VALUES (%(k)s, %(s)s, %(p)s, %(n)s, %(t)s, %(u)s)", ROWS)
+        yield c
+
+
+@pytest.mark.parametrize(("hours", "seed"), [(0, 0), (8, 1), (-5, 0)])
+def test_results(cursor, hours, seed):
+    cursor.execute(f"SET time_zone = '{hours:+03}:00', roost_plan_seed = {seed}")
+    for call, model in models(hours * 3600).items():
+        arguments = [[r[name] for name in model.__code__.co_varnames] for r in ROWS]
+        cursor.execute(f"SELECT {call} FROM d.r GROUP BY k, {call} ORDER BY k")
+        assert [v for v, in cursor.fetchall()] == [None if None in a else model(*a) for a in arguments], call
+
+
+@pytest.mark.parametrize("zone", ["UTC", "+08:00"])
+def test_the_patterns_match_what_the_binder_writes(cursor, zone):
+    cursor.execute(f"SET time_zone = '{zone}', roost_plan_seed = 1")
+    for call, kernel in [("from_unixtime(n)", "from_unix"), ("unix_timestamp(t)", "to_unix"), ("CAST(s AS INT)", "bigint"),
+                         ("CAST(s AS BIGINT)", "bigint"), ("trim(s)", "trim"), ("replace(s, p, u)", "replace")]:
+        cursor.execute(f"EXPLAIN SELECT k FROM d.r WHERE {call} IS NULL")
+        assert kernel in str(cursor.fetchall())

@@ -1,0 +1,117 @@
+#include "engine/planner/query/kernels.h"
+
+#include <pthread.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/translate/macro.h"
+#include "lib/base/mem.h"
+#include "lib/data/json.h"
+
+#define CHECKED_SECONDS "(253402243199 - roost_natural(253402243199 - roost_natural(x)))"
+#define EPOCH_SECONDS "CAST(TRY_CAST(floor(epoch(CAST(x AS TIMESTAMP))) AS BIGINT) AS BIGINT)"
+
+enum { VARIABLES = 3 };
+
+/* A pattern and its replacement, in which x, y and z stand for any expression. The inner nodes of a pattern must stem from the
+ * same call as its root, since GROUP BY could not match them afterwards. */
+#define RULE(pattern, replacement) { "(x, y, z) -> " pattern, "(x, y, z) -> " replacement }
+static const char *const RULES[][2] = {
+	RULE("TRY_CAST(roost_whole(x) AS BIGINT)", "roost_bigint(x)"),
+	RULE("TRY_CAST(roost_whole(x) AS INTEGER)", "TRY_CAST(roost_bigint(x) AS INTEGER)"),
+	RULE("make_timestamp(" CHECKED_SECONDS " * 1000000)", "roost_from_unix(x, 0)"),
+	RULE("make_timestamp((" CHECKED_SECONDS " + y) * 1000000)", "roost_from_unix(x, y)"),
+	RULE("roost_at_least(" EPOCH_SECONDS ", 0)", "roost_to_unix(CAST(x AS TIMESTAMP), 0)"),
+	RULE("roost_at_least(" EPOCH_SECONDS " - y, 0)", "roost_to_unix(CAST(x AS TIMESTAMP), y)"),
+	RULE("ltrim(x, ' ')", "roost_ltrim(x)"),
+	RULE("rtrim(x, ' ')", "roost_rtrim(x)"),
+	RULE("trim(x, ' ')", "roost_trim(x)"),
+	RULE("replace(x, y, z)", "roost_replace(x, y, z)"),
+};
+
+static json_t *patterns[ARRAY_LEN(RULES)]; /* a variable is its number */
+
+static void parse_patterns(void)
+{
+	for (size_t i = 0; i < ARRAY_LEN(RULES); i++)
+		patterns[i] = sql_macro(RULES[i][0], json_pack("[i,i,i]", 0, 1, 2));
+}
+
+static bool matches(json_t *pattern, json_t *node, json_t *values[VARIABLES])
+{
+	const char *key;
+	json_t *part;
+	if (json_is_integer(pattern))
+		return (values[json_integer_value(pattern)] = node) != NULL;
+	if (!json_is_object(pattern) && !json_is_array(pattern))
+		return json_equal(pattern, node);
+	DATA_EACH(item, pattern)
+		if (!matches(item, json_array_get(node, item_at), values))
+			return false;
+	json_object_foreach(pattern, key, part)
+	{
+		if (strcmp(key, "alias") != 0 && !matches(part, json_object_get(node, key), values))
+			return false;
+	}
+	return json_array_size(pattern) == json_array_size(node);
+}
+
+static json_t *rewritten(json_t *node);
+
+static json_t *with_kernels(json_t *node)
+{
+	json_t *fresh = rewritten(node);
+	return fresh ? fresh : json_incref(node);
+}
+
+/* NULL: no rule matches. */
+static json_t *replacement(json_t *node)
+{
+	const char *name = ast_str(node, "function_name");
+	for (size_t i = 0; i < ARRAY_LEN(RULES); i++) {
+		json_t *values[VARIABLES] = { 0 };
+		if (strcmp(name, ast_str(patterns[i], "function_name")) != 0 ||
+		    !matches(patterns[i], node, values))
+			continue;
+		json_t *arguments = json_array();
+		for (size_t k = 0; k < VARIABLES; k++)
+			json_array_append_new(arguments,
+			                      values[k] ? with_kernels(values[k]) : json_null());
+		return ast_alias(sql_macro(RULES[i][1], arguments), ast_str(node, "alias"));
+	}
+	return NULL;
+}
+
+/* NULL: nothing in the node changes. */
+static json_t *rewritten(json_t *node)
+{
+	const char *key;
+	json_t *part,
+		*copy = ast_is(node, "FUNCTION") || ast_is(node, "CAST") ? replacement(node) : NULL;
+	if (copy)
+		return copy;
+	DATA_EACH(item, node) {
+		json_t *fresh = rewritten(item);
+		if (fresh) {
+			copy = copy ? copy : json_copy(node);
+			json_array_set_new(copy, item_at, fresh);
+		}
+	}
+	json_object_foreach(node, key, part)
+	{
+		json_t *fresh =
+			json_is_object(part) || json_is_array(part) ? rewritten(part) : NULL;
+		if (fresh) {
+			copy = copy ? copy : json_copy(node);
+			json_object_set_new(copy, key, fresh);
+		}
+	}
+	return copy;
+}
+
+json_t *plan_use_kernels(const struct plan_query *q, json_t *tree)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	(void)pthread_once(&once, parse_patterns);
+	_cleanup_json_ json_t *given = tree;
+	return q->kernels ? with_kernels(given) : TAKE_PTR(given);
+}
