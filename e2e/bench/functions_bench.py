@@ -109,6 +109,8 @@ def main() -> int:
         lines += ["", f"The geometric mean of the {len(ratios)} ratios is {statistics.geometric_mean(ratios.values()):.2f}, "
                       f"and the worst is {max(ratios.values()):.2f}.",
                   f"`{BASELINE}` is not among them; it shows the cost of the query and its scan."]
+    if computed := [ratio for name, ratio in ratios.items() if not name.startswith("get_json")]:
+        lines.append(f"Without the JSON paths, which are stored as columns, the mean is {statistics.geometric_mean(computed):.2f}.")
     print("\n".join(lines))
     if args.out:
         args.out.write_text("\n".join(lines) + "\n")
