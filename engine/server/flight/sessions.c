@@ -179,8 +179,13 @@ int flight_session_enter(struct flight_request *r, bool handshake)
 int flight_session_await(struct flight_request *r)
 {
 	struct flight_session *s = r->session;
-	while (s->computing)
-		pthread_cond_wait(&s->computed, &s->lock);
+	while (s->computing) {
+		enum { POLL_MS = 100 };
+		const struct timespec by = clock_timespec(deadline_in(POLL_MS).at_ms);
+		(void)pthread_cond_clockwait(&s->computed, &s->lock, CLOCK_MONOTONIC, &by);
+		if (flight_call_cancelled(r->call))
+			return err_set(r->err, -ECANCELED, "The call was cancelled");
+	}
 	if (sql_session_killed(s->sql, true))
 		return err_set(r->err, -EACCES, "The session has ended; connect again");
 	return r->call->database && !*sql_session_db(s->sql)
