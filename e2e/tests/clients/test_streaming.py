@@ -6,8 +6,10 @@ import itertools
 import os
 import pathlib
 import signal
+import socket
 
 import pyarrow
+import pyarrow.flight
 import pymysql
 import pytest
 from adbc_driver_flightsql import dbapi
@@ -73,12 +75,17 @@ def signal_executors(engine, name, how):
                 os.kill(int(pid), how)
 
 
+def smaller_tablet(engine):
+    """Its node's name, and its row of SHOW TABLET."""
+    tablet = min(engine.rows("SHOW TABLET FROM d.t"), key=lambda row: int(row["RowCount"]))
+    return "be0" if int(tablet["BackendId"]) == int(engine.nodes("be")[0]["BackendId"]) else "be1", tablet
+
+
 @pytest.mark.parametrize("protocol, count, then", [("mysql", ROWS // 2 + 6, signal.SIGCONT), ("flight", ROWS, signal.SIGCONT),
                                                    ("mysql", ROWS, signal.SIGKILL)])
 def test_rows_of_one_node_arrive_before_another_has_run(engine, protocol, count, then):
     """With fewer rows, the second node's output is small enough to come in its response."""
-    least = min(engine.rows("SHOW TABLET FROM d.t"), key=lambda row: int(row["RowCount"]))["BackendId"]
-    late = "be0" if int(least) == int(engine.nodes("be")[0]["BackendId"]) else "be1"
+    late, _ = smaller_tablet(engine)
     query = f"SELECT {TEXT}, k, k again FROM d.t WHERE k < {count}"
     with session(engine, protocol) as run:
         signal_executors(engine, late, signal.SIGSTOP)
@@ -94,6 +101,53 @@ def test_rows_of_one_node_arrive_before_another_has_run(engine, protocol, count,
         assert list(run("SELECT count(*) FROM d.t")) == [(ROWS,)]
     audit = "SELECT return_rows FROM information_schema.audit_log WHERE stmt LIKE 'SELECT concat(%'"
     assert (count,) in engine.sql(audit)
+
+
+@pytest.mark.parametrize("output", ["unread", "read"])
+def test_a_slow_client_keeps_only_unread_outputs(engine, output):
+    """A worker drops files that get no request for an hour, and cannot finish draining while it has any."""
+    late, tablet = smaller_tablet(engine)
+    early = "be1" if late == "be0" else "be0"
+    sent = f"SELECT value FROM information_schema.be_metrics WHERE be_id = {tablet['BackendId']} AND name LIKE '%exchange%sent%'"
+    before = engine.scalar(sent)
+    with engine.connect(cursorclass=pymysql.cursors.SSCursor) as link, link.cursor() as cursor:
+        link._sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
+        cursor.execute("SET net_write_timeout = 3600")
+        signal_executors(engine, late, signal.SIGSTOP)
+        try:
+            cursor.execute(f"SELECT k, {', '.join([TEXT] * 6)} FROM d.t")
+        finally:
+            signal_executors(engine, late, signal.SIGCONT)
+        engine.wait("it is computed", lambda: not engine.sql("SHOW RUNNING QUERIES"))
+        keys = (row[0] for row in iter(cursor.fetchone, None))
+        got = list(itertools.islice(keys, ROWS // 2 if output == "unread" else ROWS - int(tablet["RowCount"]) + 1))
+        if output == "unread":
+            assert engine.scalar(sent) > before
+        else:
+            engine.wait("its files are dropped", lambda: not list(engine.folder.glob(f"{early}/spill/**/*.rx")))
+        assert sorted([*got, *keys]) == list(range(ROWS))
+
+
+def test_calls_that_time_out_behind_a_stream_free_the_connection(engine):
+    """A connection has at most 64 calls."""
+    def field(number, value):
+        return bytes([number << 3 | 2, len(value) & 127 | 128, len(value) >> 7]) + value
+
+    def query(sql, timeout=None):
+        command = field(1, b"type.googleapis.com/arrow.flight.protocol.sql.CommandStatementQuery") + field(2, field(1, sql.encode()))
+        options = pyarrow.flight.FlightCallOptions(headers=[token], timeout=timeout)
+        return client.get_flight_info(pyarrow.flight.FlightDescriptor.for_command(command), options).endpoints[0].ticket
+
+    with pyarrow.flight.connect(engine.flight) as client:
+        token = client.authenticate_basic_token("root", "")
+        ticket = query(pausing(3000))
+        for _ in range(80):
+            with pytest.raises(pyarrow.flight.FlightError):
+                query("SELECT 1", 0.05)
+        rows = client.do_get(ticket, pyarrow.flight.FlightCallOptions(headers=[token]))
+        assert rows.read_chunk().data[0][0].as_py() == text(0)
+        rows.cancel()
+    engine.wait("the query ends", lambda: not tasks(engine))
 
 
 @both

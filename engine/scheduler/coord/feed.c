@@ -10,7 +10,7 @@
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
-enum { POLL_MS = 10, POLL_MAX_MS = 200 };
+enum { POLL_MS = 10, POLL_MAX_MS = 200, RENEW_MS = 60000 };
 
 struct outcome { /* from the task's answer */
 	bool done;
@@ -43,6 +43,7 @@ struct coord_feed {
 	struct buf stored, raw;
 	struct part *part;
 	struct outcome got; /* of that part so far */
+	struct deadline renew_by;
 };
 
 static void part_clear(struct part *p)
@@ -185,9 +186,42 @@ static void claim_next(struct coord_feed *f)
 	pthread_mutex_unlock(&f->lock);
 }
 
+/* A part that is still to be read from a file on the node. */
+static struct part *unread_on(const struct coord_feed *f, int64_t node)
+{
+	for (struct part *p = f->parts; p < f->parts + f->n_parts; p++)
+		if (p->pages->node.id == node && !p->data && (!p->claimed || p == f->part))
+			return p;
+	return NULL;
+}
+
+/* After the run has succeeded. Files that were read would keep their node from draining, and unread ones expire without a request. */
+static void drop_or_renew_files(struct coord_feed *f)
+{
+	const bool due = deadline_passed(f->renew_by);
+	for (struct part *p = f->parts; p < f->parts + f->n_parts; p++) {
+		if (!p->pages->owns_files)
+			continue;
+		struct part *unread = unread_on(f, p->pages->node.id);
+		if (!unread) {
+			coord_pages_drop_files(p->pages);
+		} else if (due && unread != f->part) {
+			unread->pages->running = false;
+			/* A lasting failure is reported when the part is read. */
+			(void)coord_pages_turn(unread->pages,
+			                       f->header.len + unread->outcome.bytes - 1,
+			                       &(struct err)ERR_INIT);
+			buf_free(&unread->pages->page.body);
+		}
+	}
+	if (due)
+		f->renew_by = deadline_in(RENEW_MS);
+}
+
 static int next_block(void *arg, struct xchg_block *ret, struct err *err)
 {
 	struct coord_feed *f = arg;
+	const struct part *previous = f->part;
 	int rc = XCHG_END;
 	while (f->part && (rc = read_block(f, ret, err)) == XCHG_END)
 		claim_next(f);
@@ -198,7 +232,10 @@ static int next_block(void *arg, struct xchg_block *ret, struct err *err)
 		f->failure = *err;
 	else if (rc == 0)
 		f->rows_read += ret->rows;
+	const bool computed = rc == 0 && f->ended;
 	pthread_mutex_unlock(&f->lock);
+	if (computed && (f->part != previous || deadline_passed(f->renew_by)))
+		drop_or_renew_files(f);
 	return rc;
 }
 

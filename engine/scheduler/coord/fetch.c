@@ -41,15 +41,21 @@ size_t coord_pages_copy(const struct coord_pages *s, uint64_t offset, void *to, 
 	return n;
 }
 
+void coord_pages_drop_files(struct coord_pages *s)
+{
+	if (s->owns_files)
+		coord_forget(s->c, s->query_id,
+		             &(struct coord_dag){ .nodes = &s->node, .n_nodes = 1 },
+		             &s->owns_files);
+	s->owns_files = false;
+}
+
 void coord_pages_free(void *arg)
 {
 	struct coord_pages *s = arg;
 	if (!s)
 		return;
-	if (s->owns_files)
-		coord_forget(s->c, s->query_id,
-		             &(struct coord_dag){ .nodes = &s->node, .n_nodes = 1 },
-		             &s->owns_files);
+	coord_pages_drop_files(s);
 	http_reply_free(&s->page);
 	free(s->query_id);
 	free(s->url);

@@ -18,6 +18,7 @@ struct coord_pages { /* outlives its run */
 
 /* Of the task's latest attempt. */
 struct coord_pages *coord_pages_new(const struct run *r, const struct run_task *t);
+void coord_pages_drop_files(struct coord_pages *s); /* if it owns them */
 void coord_pages_free(void *arg);
 DEFINE_CLEANUP(struct coord_pages, coord_pages_free)
 char *coord_pages_url(const struct coord_pages *s, uint64_t offset); /* malloc'd */
