@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "engine/executor/db/db.h"
-#include "engine/executor/scan/api.h"
+#include "engine/executor/db/parsed.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
@@ -38,20 +38,31 @@ static int failed(struct duck_session *s, const struct call *c, struct err *err)
 	return duck_fail(s, DUCKDB_ERROR_INVALID, text, err);
 }
 
-static int start(struct duck_session *s, const char *sql, struct call *c, struct err *err)
+static int parse(struct duck_session *s, const char *sql, struct call *c, struct err *err)
 {
 	duckdb_v2_connection_handle con = (duckdb_v2_connection_handle)s->con;
-	duckdb_v2_value_handle parameter = (duckdb_v2_value_handle)c->parameter;
 	if (duckdb_v2_parse_sql(con, sql, &c->parsed, &c->error) ||
 	    duckdb_v2_statement_iterator_next(c->parsed, &c->statement, &c->error) ||
 	    duckdb_v2_statement_iterator_next(c->parsed, &c->second, &c->error))
 		return failed(s, c, err);
 	if (!c->statement || c->second)
 		return err_set(err, -EINVAL, "sql: a task is one SELECT");
-	int rc = duck_session_ready(s, err);
+	return 0;
+}
+
+static int start(struct duck_session *s, const char *sql, struct call *c, struct err *err)
+{
+	duckdb_v2_connection_handle con = (duckdb_v2_connection_handle)s->con;
+	duckdb_v2_value_handle parameter = (duckdb_v2_value_handle)c->parameter;
+	c->statement = duck_parsed_take(s->duck->parsed, sql);
+	int rc = c->statement ? 0 : parse(s, sql, c, err);
+	if (rc < 0)
+		return rc;
+	rc = duck_session_ready(s, err);
 	if (rc == 0 && duckdb_v2_statement_execute(con, c->statement, NULL, &parameter,
 	                                           parameter != NULL, &c->result, &c->error))
 		rc = failed(s, c, err);
+	duck_parsed_put(s->duck->parsed, sql, TAKE_PTR(c->statement));
 	return rc;
 }
 

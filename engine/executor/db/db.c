@@ -7,6 +7,7 @@
 #include "engine/executor/preagg/table.h"
 #include "engine/executor/db/attach.h"
 #include "engine/executor/db/emit.h"
+#include "engine/executor/db/parsed.h"
 #include "engine/executor/input/live_rows.h"
 #include "engine/executor/output/partition.h"
 #include "engine/executor/lake/lake.h"
@@ -285,6 +286,8 @@ int duck_open(const struct duck_config *config, struct duck **ret, struct err *e
 	atomic_store(&d->memory_limit, config->memory_limit);
 	d->attach = duck_attach_new();
 	d->ready = duck_ready_new();
+	/* A tree is many times its text. */
+	d->parsed = duck_parsed_new((size_t)config->memory_limit / 4096);
 	duck_memory_balance(config->memory_limit);
 	int rc = open_instance(d, err);
 	if (rc == 0)
@@ -299,6 +302,7 @@ void duck_close(struct duck *d)
 	if (!d)
 		return;
 	duck_ready_free(d->ready);
+	duck_parsed_free(d->parsed);
 	duck_attach_free(d->attach);
 	(void)duckdb_v2_instance_destroy(&(duckdb_v2_instance_handle){ d->instance });
 	(void)duckdb_v2_environment_destroy(&(duckdb_v2_environment_handle){ d->environment });
@@ -398,6 +402,8 @@ static int cancelled(const struct duck_session *s, struct err *err)
 
 int duck_session_ready(struct duck_session *s, struct err *err)
 {
+	if (!s->optimizers) /* the meter's, which must neither wait for a task nor change its plan */
+		return cancelled(s, err);
 	(void)pthread_mutex_lock(&s->duck->plan_lock);
 	int rc = set_optimizers(s, err);
 	(void)pthread_mutex_unlock(&s->duck->plan_lock);

@@ -36,6 +36,7 @@ struct duck {
 	char *optimizers; /* what it is now */
 	struct duck_attach *attach;
 	struct duck_ready *ready;
+	struct duck_parsed *parsed;
 	struct duck_meter *meter; /* of an executor */
 	atomic_bool broken;       /* DuckDB says that this instance is beyond use */
 };

@@ -7,7 +7,6 @@
 
 #include "engine/executor/types/convert.h"
 #include "lib/base/fd.h"
-#include "lib/base/map.h"
 #include "lib/base/str.h"
 
 enum { TOKEN_LEN = 32 };
@@ -23,10 +22,15 @@ struct run {
 	_Atomic int64_t rows;
 };
 
-static struct {
-	pthread_mutex_t lock;
-	struct map *runs; /* by token: no statement reaches a run by itself */
-} registry = { .lock = PTHREAD_MUTEX_INITIALIZER };
+/* DuckDB binds a statement on the calling thread. The token keeps the SELECT itself from reaching the run; it is the same for all
+ * runs, so that their text repeats (parsed.h). */
+static _Thread_local struct run *current;
+static char token[TOKEN_LEN + 1];
+
+static void make_token(void)
+{
+	fd_random_hex(token, TOKEN_LEN / 2);
+}
 
 static void fail(struct run *r, int rc, const struct err *err)
 {
@@ -55,11 +59,9 @@ char *duck_first_argument(duckdb_bind_info info)
 
 static struct run *run_of(duckdb_bind_info info)
 {
-	char *token = duck_first_argument(info);
-	(void)pthread_mutex_lock(&registry.lock);
-	struct run *r = token && registry.runs ? map_get(registry.runs, token) : NULL;
-	(void)pthread_mutex_unlock(&registry.lock);
-	duckdb_free(token);
+	char *given = duck_first_argument(info);
+	struct run *r = given && strcmp(given, token) == 0 ? current : NULL;
+	duckdb_free(given);
 	return r;
 }
 
@@ -150,6 +152,8 @@ static void emit_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_
 
 int duck_emit_register(duckdb_connection con, struct err *err)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	(void)pthread_once(&once, make_token);
 	duckdb_scalar_function f = duckdb_create_scalar_function();
 	duckdb_logical_type text = duckdb_create_logical_type(DUCKDB_TYPE_VARCHAR);
 	duckdb_logical_type any = duckdb_create_logical_type(DUCKDB_TYPE_ANY);
@@ -171,22 +175,6 @@ int duck_emit_register(duckdb_connection con, struct err *err)
 	return state == DuckDBError ? err_set(err, -EIO, "cannot register roost_emit") : 0;
 }
 
-static void enter(struct run *r, const char *token)
-{
-	(void)pthread_mutex_lock(&registry.lock);
-	if (!registry.runs)
-		registry.runs = map_new(NULL);
-	map_put(registry.runs, token, r);
-	(void)pthread_mutex_unlock(&registry.lock);
-}
-
-static void leave(const char *token)
-{
-	(void)pthread_mutex_lock(&registry.lock);
-	(void)map_del(registry.runs, token);
-	(void)pthread_mutex_unlock(&registry.lock);
-}
-
 /* What the statement counted must be what was taken. */
 static int check(struct run *r, const char *sum, struct err *err)
 {
@@ -201,9 +189,7 @@ static int check(struct run *r, const char *sum, struct err *err)
 int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, struct err *err)
 {
 	struct run r = { .to = e, .lock = PTHREAD_MUTEX_INITIALIZER };
-	char token[TOKEN_LEN + 1];
 	autofree char *sum = NULL;
-	fd_random_hex(token, TOKEN_LEN / 2);
 	/* DuckDB keeps the order of what a window with an empty OVER numbers, and runs what follows it on one thread. */
 	autofree char *sql =
 		e->in_order
@@ -212,9 +198,9 @@ int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, s
 	                            token, select)
 			: xasprintf("SELECT sum(roost_emit('%s', " ROWS ")) FROM (%s\n) AS " ROWS,
 	                            token, select);
-	enter(&r, token);
+	current = &r;
 	int rc = duck_value(s, sql, &sum, err);
-	leave(token);
+	current = NULL;
 	s->emitted = rc == 0;
 	if (rc == 0)
 		return check(&r, sum, err);

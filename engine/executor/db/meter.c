@@ -5,6 +5,7 @@
 
 #include "engine/executor/db/memory.h"
 #include "lib/base/clock.h"
+#include "lib/base/str.h"
 
 enum {
 	RESIDENT_PERCENT = 92, /* of rss_limit; the smallest block cache takes another 3 */
@@ -14,8 +15,8 @@ enum {
 
 /* Without what is only kept, and goes when room is needed. */
 static const char operators_memory[] =
-	"SELECT sum(memory_usage_bytes + temporary_storage_bytes)::BIGINT, "
-	"sum(if(tag = 'ALLOCATOR', memory_usage_bytes, 0))::BIGINT FROM duckdb_memory() "
+	"SELECT sum(memory_usage_bytes + temporary_storage_bytes) || ' ' || "
+	"sum(if(tag = 'ALLOCATOR', memory_usage_bytes, 0)) FROM duckdb_memory() "
 	"WHERE tag NOT IN "
 	"('BASE_TABLE', 'METADATA', 'OVERFLOW_STRINGS', 'EXTERNAL_FILE_CACHE', 'OBJECT_CACHE')";
 
@@ -65,13 +66,14 @@ static void measure(struct duck_meter *m)
 {
 	struct err err = ERR_INIT;
 	struct duck *d = m->session.duck;
-	duckdb_result result;
+	autofree char *text = NULL;
 	int64_t bytes = m->bytes[DUCK_OPERATORS], unspillable = m->bytes[DUCK_UNSPILLABLE];
 	pthread_mutex_unlock(&m->lock);
-	if (duck_select(&m->session, operators_memory, &result, &err) == 0) {
-		bytes = duckdb_value_int64(&result, 0, 0);
-		unspillable = duckdb_value_int64(&result, 1, 0);
-		duckdb_destroy_result(&result);
+	if (duck_value(&m->session, operators_memory, &text, &err) == 0 && text) {
+		struct str rest = str_of(text), first = { 0 };
+		(void)str_split(&rest, ' ', &first);
+		(void)str_to_i64(first, &bytes);
+		(void)str_to_i64(rest, &unspillable);
 	}
 	(void)duck_set_headroom(d, unspillable > d->memory_limit / 3 * 2, &err);
 	pthread_mutex_lock(&m->lock);

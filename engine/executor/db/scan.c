@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "engine/executor/db/db.h"
+#include "engine/executor/scan/output.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
 #include "lib/data/base64.h"
@@ -236,7 +237,7 @@ static void scan_free(void *p)
 
 static void scan_init(duckdb_init_info info)
 {
-	enum { ROWS_A_THREAD = 32 * 1024 };
+	enum { ROWS_A_THREAD = SCAN_ROWS_PER_THREAD };
 	struct err err = ERR_INIT;
 	struct scan *s = xcalloc(1, sizeof(*s));
 	s->input = duckdb_init_get_bind_data(info);
@@ -288,6 +289,9 @@ static void fill(duckdb_vector to, const struct xchg_column *c, const struct xch
 		memcpy(duckdb_vector_get_data(to), from->data, rows * width);
 		return;
 	}
+	if (scan_output_strings((const char *)from->data, from->offsets, rows, to))
+		return;
+	/* Short strings need no memory; for others, DuckDB raises its own error. */
 	for (uint32_t i = 0; i < rows; i++) {
 		bool valid = !from->validity || (from->validity[i / 8] >> (i % 8) & 1);
 		if (valid)

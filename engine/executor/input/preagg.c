@@ -29,11 +29,11 @@ static struct duck_input *input_named(const struct duck_task *t, const char *nam
 	return NULL;
 }
 
-static void add_entry(struct buf *with, const char *name, const char *table)
+/* A token in the statement's text would keep it out of the cache of parsed statements. */
+static void name_table(struct duck_task *t, const char *name, const char *token)
 {
-	(void)buf_adds(with, with->len ? ", " : "WITH ");
-	duck_ident(with, name);
-	(void)buf_addf(with, " AS NOT MATERIALIZED (FROM %s)", table);
+	t->row_tables = t->row_tables ? t->row_tables : json_object();
+	json_object_set_new(t->row_tables, name, json_string(token));
 }
 
 static int open_reader(void *arg, struct err *err)
@@ -47,14 +47,12 @@ static int select_key(void *arg, const json_t *key, const char *table, struct pr
                       struct err *err)
 {
 	struct duck_task *t = arg;
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	struct duck_emit emit = { .open = open_reader,
 		                  .take = reader->take,
 		                  .arg = reader->arg,
 		                  .columns = &reader->columns };
-	add_entry(&sql, PREAGG_DICTIONARY, table);
-	(void)buf_addf(&sql, " SELECT * FROM (%s\n)", data_text(key, "sql"));
-	int rc = sql.overflow ? DUCK_EMIT_ODD : duck_emit(&t->session, sql.p, &emit, err);
+	name_table(t, PREAGG_DICTIONARY, table);
+	int rc = duck_emit(&t->session, data_text(key, "sql"), &emit, err);
 	return rc == DUCK_EMIT_ODD ? err_set(err, -EINVAL, "an attribute is not supported") : rc;
 }
 
@@ -76,7 +74,7 @@ static char *identify_inputs(void *arg, const json_t *key)
 	return names ? data_json_text(all) : NULL;
 }
 
-static int run_scan(struct duck_task *t, const json_t *json, struct buf *with, struct err *err)
+static int run_scan(struct duck_task *t, const json_t *json, struct err *err)
 {
 	const struct duck_input *in = input_named(t, data_text(json, "input"));
 	const struct duck *d = t->session.duck;
@@ -94,12 +92,11 @@ static int run_scan(struct duck_task *t, const json_t *json, struct buf *with, s
 		return rc;
 	one.us += clock_mono_us();
 	struct preagg_table *result = preagg_result(one.preagg);
-	autofree char *table = result ? preagg_table_open(result) : NULL;
 	one.rows = in->source->estimate + in->source->counters[SCAN_ROWS_TOP];
 	one.groups = result ? result->rows : in->source->estimate;
 	vec_push(&t->preagg->scans, one);
-	if (table)
-		add_entry(with, data_text(json, "name"), table);
+	if (result)
+		name_table(t, data_text(json, "name"), preagg_table_open(result));
 	return 0;
 }
 
@@ -112,16 +109,13 @@ static void free_scans(struct duck_preagg *p)
 
 static int run_scans(struct duck_task *t, const json_t *hint, struct err *err)
 {
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	int rc = 0;
 	t->is_direct = true;
 	DATA_EACH(json, json_object_get(hint, "scans"))
-		rc = rc < 0 ? rc : run_scan(t, json, &sql, err);
+		rc = rc < 0 ? rc : run_scan(t, json, err);
 	if (rc < 0)
 		return rc;
-	if (buf_addf(&sql, " SELECT * FROM (%s\n)", data_text(hint, "sql")) < 0)
-		return err_set(err, -E2BIG, "the statement is too large");
-	t->fragment = buf_take(&sql);
+	t->fragment = xstrdup(data_text(hint, "sql"));
 	t->is_query = true;
 	t->order = data_is(hint, "order", "none")     ? DUCK_UNSORTED
 	           : data_is(hint, "order", "sorted") ? DUCK_SORTED
@@ -150,6 +144,7 @@ enum duck_preagg_outcome duck_preagg(struct duck_task *t, const json_t *inputs)
 	if (run_scans(t, hint, &t->preagg->why) == 0)
 		return DUCK_PREAGG_DONE;
 	free_scans(t->preagg);
+	(void)json_object_clear(t->row_tables);
 	return DUCK_PREAGG_GAVE_UP;
 }
 
@@ -192,4 +187,5 @@ void duck_preagg_close(struct duck_task *t)
 	if (t->preagg)
 		free_scans(t->preagg);
 	free(TAKE_PTR(t->preagg));
+	json_decref(TAKE_PTR(t->row_tables));
 }

@@ -285,6 +285,11 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 			t, lookups,
 			&(struct duck_emit){ open_sink, take_block, s, &s->columns, false, NULL },
 			err);
+	/* Without a LIMIT the result may be as large as the input, and would then be computed twice. */
+	if (t->is_planned && t->order == DUCK_UNSORTED &&
+	    t->input_bytes > AT_ONCE_ROWS * sizeof(int64_t) && !t->kept &&
+	    !data_get_bool(t->form, "limit", false))
+		return MANY;
 	if (!t->is_select || t->input_bytes + t->input_rows * sizeof(int64_t) > AT_ONCE_INPUT)
 		return MANY;
 	duckdb_result result = { 0 };

@@ -266,7 +266,7 @@ static int select_classes(const struct preagg_key *k, struct preagg_classes *c,
 		              .lock = PTHREAD_MUTEX_INITIALIZER };
 	vec_push(&x.table.columns, *own);
 	vec_push(&x.table.columns, (struct xchg_column){ .type = XCHG_INTEGER });
-	autofree char *table = preagg_table_open(&x.table);
+	const char *table = preagg_table_open(&x.table);
 	c->tuples = preagg_values_new();
 	while (c->operands.n < (size_t)data_get_int(k->json, "operands", 0))
 		vec_push(&c->operands,

@@ -18,7 +18,7 @@ struct preagg_job {
 	struct scan_source *source;
 	unsigned threads;
 	int64_t memory_limit;
-	/* Runs a KEY's sql with that table as its dictionary. Fills the reader's columns before the first row. */
+	/* Runs a KEY's sql with the table of that token as its dictionary. Fills the reader's columns before the first row. */
 	int (*select)(void *arg, const json_t *key, const char *table, struct preagg_reader *reader,
 	              struct err *err);
 	/* A text that is equal only for equal rows of that sql's inputs, malloc'd; NULL: there is none. */

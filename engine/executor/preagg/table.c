@@ -11,14 +11,14 @@ static struct {
 	struct map *tables; /* by token: a statement reaches only the tables that its task names */
 } registry = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-char *preagg_table_open(struct preagg_table *t)
+const char *preagg_table_open(struct preagg_table *t)
 {
 	fd_random_hex(t->token, SCAN_TOKEN_LEN / 2);
 	pthread_mutex_lock(&registry.lock);
 	registry.tables = registry.tables ? registry.tables : map_new(NULL);
 	map_put(registry.tables, t->token, t);
 	pthread_mutex_unlock(&registry.lock);
-	return xasprintf(PREAGG_FUNCTION "('%s')", t->token);
+	return t->token;
 }
 
 void preagg_table_close(struct preagg_table *t)

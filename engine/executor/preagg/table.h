@@ -19,7 +19,7 @@ struct preagg_table {
 };
 
 int preagg_register(duckdb_connection con, struct err *err);
-char *preagg_table_open(struct preagg_table *t); /* its name in SQL, malloc'd */
+const char *preagg_table_open(struct preagg_table *t); /* returns its token */
 void preagg_table_close(struct preagg_table *t);
 
 struct preagg_output { /* a vector that is being filled */

@@ -16,6 +16,7 @@ enum {
 	CHUNK_BYTES = 2 << 20,
 	ORDERED_ROWS =
 		1 << 20, /* a larger scan keeps no order, which would hold it to one thread */
+	RETURNED_ROW_COST = 512,  /* in the unit of scan_predicate_cost() */
 	DUCKDB_FILTER_FACTOR = 5, /* DuckDB assumes that a filter keeps a fifth */
 };
 
@@ -127,10 +128,25 @@ static void global_free(void *data)
 	free(g);
 }
 
-/* Each thread builds a hash table of its own, which is wasted on a busy node. A long scan may outlast the other tasks. */
-static size_t useful_threads(const struct scan_source *s)
+/* The work of the remaining row groups, in returned rows. A row that a filter drops costs far less than one that DuckDB gets. */
+static uint64_t work_of(const struct scan_cursor *c)
 {
+	const struct scan_source *s = c->source;
+	uint64_t rows = 0, cost = s->columns.n;
+	for (size_t i = 0; i < s->units.n; i++)
+		rows += s->units.v[i].size;
+	for (size_t i = 0; i < c->steps.n; i++)
+		cost += c->steps.v[i].cost;
+	return s->estimate + rows * cost / RETURNED_ROW_COST;
+}
+
+/* Each thread builds a hash table of its own, which is wasted on few rows or on a busy node. A long scan may outlast the other tasks. */
+static size_t useful_threads(const struct scan_cursor *c)
+{
+	const struct scan_source *s = c->source;
 	size_t all = 1 + s->units.n / 4, share = s->threads + s->rows / LONG_SCAN_ROWS;
+	size_t busy = 1 + work_of(c) / SCAN_ROWS_PER_THREAD;
+	all = busy < all ? busy : all;
 	return s->threads && share < all ? share : all;
 }
 
@@ -152,7 +168,7 @@ static void on_start(duckdb_v2_table_function_init_global_info_handle info,
 		rows += scan_cursor_prunes(c, s->judged) ? 0 : c->rows;
 	}
 	(void)duckdb_v2_table_function_init_global_set_max_threads(
-		info, rows < SCAN_ROWS_PER_THREAD ? 1 : useful_threads(s), NULL);
+		info, rows < SCAN_ROWS_PER_THREAD ? 1 : useful_threads(c), NULL);
 	(void)duckdb_v2_table_function_init_global_set_global_state(
 		info, &(duckdb_v2_opaque){ .ptr = g, .destroy = global_free }, NULL);
 }

@@ -134,6 +134,19 @@ static void output_nulls(const uint64_t *from, const uint16_t *rows, size_t n, d
 	}
 }
 
+bool scan_output_strings(const char *bytes, const uint32_t *offsets, size_t n, duckdb_vector v)
+{
+	duckdb_string_t *out = duckdb_vector_get_data(v);
+	char *copy = allocate(v, offsets[n]);
+	if (copy && offsets[n])
+		memcpy(copy, bytes, offsets[n]);
+	for (size_t i = 0; copy && i < n; i++) {
+		const struct str s = { copy + offsets[i], offsets[i + 1] - offsets[i] };
+		scan_put_string(&out[i], s, (uintptr_t)s.p);
+	}
+	return copy != NULL;
+}
+
 int scan_output_rows(struct scan_output *o, const struct segment_page *p, const uint16_t *rows,
                      size_t n, duckdb_vector v, size_t at)
 {

@@ -39,4 +39,7 @@ SEGMENT_INLINE void scan_put_string(duckdb_string_t *to, struct str s, uintptr_t
 	memcpy(to, words, sizeof(words));
 }
 
+/* Fills v with n adjacent strings; false without memory. */
+bool scan_output_strings(const char *bytes, const uint32_t *offsets, size_t n, duckdb_vector v);
+
 #endif

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/executor/preagg/table.h"
 #include "engine/executor/scan/function.h"
 #include "engine/executor/scan/source.h"
 
@@ -12,34 +13,33 @@ void duck_names_use(const struct duck_task *t)
 	current = t;
 }
 
-static const struct duck_input *named(duckdb_v2_replacement_scan_info_handle info)
+/* NULL if it is qualified. */
+static char *wanted_name(duckdb_v2_replacement_scan_info_handle info)
 {
-	const struct duck_input *found = NULL;
+	char *found = NULL;
 	duckdb_v2_qname_handle name = NULL;
 	duckdb_v2_identifier_t part;
 	idx_t parts = 0;
-	if (current && !duckdb_v2_replacement_scan_get_name(info, &name, NULL) &&
+	if (!duckdb_v2_replacement_scan_get_name(info, &name, NULL) &&
 	    !duckdb_v2_qname_get_part_count(name, &parts, NULL) && parts == 1 &&
-	    !duckdb_v2_qname_get_part(name, 0, &part, NULL))
-		for (size_t i = 0; !found && i < current->inputs.n; i++)
-			if (str_caseeqs((struct str){ part.ptr, part.len },
-			                current->inputs.v[i].name))
-				found = &current->inputs.v[i];
+	    !duckdb_v2_qname_get_part(name, 0, &part, NULL) && part.len)
+		found = xstrndup(part.ptr, part.len);
 	(void)duckdb_v2_qname_destroy(&name);
 	return found;
 }
 
-/* A table function costs less to plan than a subquery over it. */
-static void resolve(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
-                    duckdb_v2_error_info_handle *error)
+static const struct duck_input *named(const char *name)
 {
-	const struct duck_input *in = named(info);
-	if (in && !(in->direct && current->is_direct))
-		(void)duckdb_v2_replacement_scan_set_subquery(info, SCAN_V2_STR(in->select), error);
-	if (!in || !(in->direct && current->is_direct))
-		return;
-	const char *function = in->source ? SCAN_FUNCTION : "roost_exchange";
-	const char *token = in->source ? in->source->token : in->token;
+	for (size_t i = 0; i < current->inputs.n; i++)
+		if (str_caseeqs(str_of(name), current->inputs.v[i].name))
+			return &current->inputs.v[i];
+	return NULL;
+}
+
+static void use_function(duckdb_v2_replacement_scan_info_handle info,
+                         duckdb_v2_context_handle context, const char *function, const char *token,
+                         duckdb_v2_error_info_handle *error)
+{
 	duckdb_v2_factory_handle factory = NULL;
 	duckdb_v2_qname_handle name = NULL;
 	duckdb_v2_value_handle value = NULL;
@@ -50,6 +50,25 @@ static void resolve(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_conte
 		(void)duckdb_v2_replacement_scan_add_argument(info, value, error);
 	(void)duckdb_v2_value_destroy(&value);
 	(void)duckdb_v2_qname_destroy(&name);
+}
+
+/* A table function costs less to plan than a subquery over it. */
+static void resolve(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
+                    duckdb_v2_error_info_handle *error)
+{
+	autofree char *name = wanted_name(info);
+	if (!current || !name)
+		return;
+	const char *rows = json_string_value(json_object_get(current->row_tables, name));
+	const struct duck_input *in = named(name);
+	if (rows)
+		use_function(info, context, PREAGG_FUNCTION, rows, error);
+	else if (in && !(in->direct && current->is_direct))
+		(void)duckdb_v2_replacement_scan_set_subquery(info, SCAN_V2_STR(in->select), error);
+	else if (in && in->source)
+		use_function(info, context, SCAN_FUNCTION, in->source->token, error);
+	else if (in)
+		use_function(info, context, "roost_exchange", in->token, error);
 }
 
 int duck_names_register(struct duck *d, struct err *err)

@@ -32,7 +32,8 @@ struct duck_task {
 	VEC(char *) tokens; /* of duck_scan_add() */
 	VEC(struct scan_source *) sources;
 	VEC(struct duck_input) inputs;
-	char *sql; /* as the request has it */
+	json_t *row_tables; /* name: token of a table in memory (preagg/table.h); may be NULL */
+	char *sql;          /* as the request has it */
 	size_t sql_len;
 	json_t *form; /* of sql (engine/common/exec/form.h); NULL: unknown */
 	VEC(struct duck_edit) edits;

@@ -465,14 +465,29 @@ static json_t *exec_inputs(const struct node_inputs *all)
 	return list;
 }
 
+static bool is_remote(struct node_ctx *c, const struct file *f)
+{
+	if (f->kind == FILE_PART)
+		return json_object_get(f->from, "stored") ||
+		       (json_object_get(f->from, "addr") && !json_object_get(f->from, "data") &&
+		        !node_is_self(c->node, data_text(f->from, "addr")));
+	if (f->kind != FILE_ROWSET || f->path)
+		return !f->path;
+	autofree char *name = node_foreign_name(&f->rowset);
+	struct store_cached *copy =
+		store_cache_find(c->node->cache, STORE_CACHE_ROWSET, name, f->rowset.bytes);
+	if (copy)
+		store_cache_release(c->node->cache, copy);
+	return !copy;
+}
+
 /* Threads for the files that may have to be waited for. */
 static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
 {
 	unsigned far = 0, most = c->node->sizes.copy_threads;
 	for (size_t i = 0; i < all->files.n; i++) {
 		const struct file *f = &all->files.v[i];
-		far += f->kind == FILE_LAKE || ((f->kind == FILE_OBJECT || f->peers) && !f->path) ||
-		       json_object_get(f->from, "addr");
+		far += is_remote(c, f);
 		most = f->kind == FILE_LAKE || json_object_get(f->from, "stored") ? BUCKET_THREADS
 		                                                                  : most;
 	}
