@@ -237,6 +237,16 @@ static void hash_kids(struct distributor *s, struct rel *n)
 	n->spread = part(s, PLAN_HASHED, &(struct rel_cols){ n->cols.v + from, count });
 }
 
+/* Whether each input of a UNION ALL is hashed like the first, or has to move anyway. Operators above it can then use that key. */
+static bool keeps_key(const struct rel *n)
+{
+	size_t at = hashed_at(n, 0);
+	bool keeps = at < n->cols.n;
+	for (size_t i = 1; keeps && i < n->n_kids; i++)
+		keeps = n->kids[i]->spread->lie != PLAN_PART || hashed_at(n, i) == at;
+	return keeps;
+}
+
 struct rel *plan_distribute_setop(struct distributor *s, struct rel *n)
 {
 	bool part_of = false, stay = strcmp(n->setop, "UNION ALL") == 0;
@@ -256,14 +266,14 @@ struct rel *plan_distribute_setop(struct distributor *s, struct rel *n)
 	bool alike = stay && all_lie(n, PLAN_PART);
 	for (size_t i = 0; i < n->n_kids; i++)
 		alike &= n->kids[i]->spread->role == n->kids[0]->spread->role;
-	if (alike) {
+	if (alike && !keeps_key(n)) {
 		d->role = n->kids[0]->spread->role;
 		n->spread = d;
 		return n;
 	}
 	bool few = s->random ? plan_dice(s, 2) : rows < FEW_ROWS;
 	bool gather = !part_of || few || !n->cols.n;
-	if (!gather && !stay) {
+	if (alike || (!gather && (!stay || keeps_key(n)))) {
 		hash_kids(s, n);
 		return n;
 	}

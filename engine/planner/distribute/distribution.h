@@ -57,6 +57,8 @@ void plan_forget_tables(struct distributor *s);
 /* ---- estimate.c ---- */
 void plan_estimate(struct distributor *s, struct rel *n); /* once; and what lies below */
 double plan_distinct(const struct rel *n, uint32_t col);
+double plan_table_distinct(const struct distributor *s, uint32_t scan,
+                           const char *name); /* unfiltered */
 /* Rows of a join of estimated inputs; *distinct of its columns when not NULL. */
 double plan_join_rows(const struct distributor *s, enum rel_join join, const struct rel_eq *eq,
                       size_t n_eq, size_t n_other, const struct rel *l, const struct rel *r);

@@ -9,6 +9,7 @@
 #define FEW_PARTIAL_ROWS 200000
 /* A key with so many values for each node spreads rows evenly; more keys only cost. */
 #define MANY_VALUES 50
+#define NEARLY_ALL 0.7
 #define PARTIALS_MAX 2 /* of one aggregate */
 
 /* Of an aggregate with a single partial result; else NULL. */
@@ -229,6 +230,33 @@ static bool by_values(struct distributor *s, struct rel *n)
 	return true;
 }
 
+/* Whether the statistics show that each value of the column has about one row in its table. */
+static bool is_nearly_unique(const struct distributor *s, const struct rel_column *c)
+{
+	return c->name && c->home && s->known[c->home->number] &&
+	       plan_table_distinct(s, c->home->number, c->name) >
+	               NEARLY_ALL * (double)s->p->q->scans[c->home->number].table->rows;
+}
+
+/* Whether a first step would leave about as many rows as it gets. The estimate of the groups alone does not show that: columns
+ * are often correlated, and a row costs several times more to move than to group. */
+static bool keeps_rows(const struct distributor *s, const struct rel *n)
+{
+	const struct rel *kid = n->kids[0], *base = kid;
+	while (base->op == REL_JOIN || base->op == REL_PROJECT || base->op == REL_FILTER)
+		base = base->kids[0];
+	for (size_t i = 0; n->rows > NEARLY_ALL * kid->rows && i < n->n_groups; i++) {
+		const struct rel_column *c = &s->q->columns[n->groups[i].from];
+		double values = plan_distinct(kid, n->groups[i].from);
+		/* A key of the scanned table, or of a dimension that is joined after eager aggregation. */
+		if (is_nearly_unique(s, c) &&
+		    (base->partial ? values > FEW_GROUPS
+		                   : c->home == base && values > NEARLY_ALL * kid->rows))
+			return true;
+	}
+	return false;
+}
+
 struct rel *plan_distribute_agg(struct distributor *s, struct rel *n)
 {
 	struct rel_cols groups = rel_cols_new(s->q, NULL, 0, n->n_groups);
@@ -253,8 +281,7 @@ struct rel *plan_distribute_agg(struct distributor *s, struct rel *n)
 	                     : n->rows < FEW_GROUPS || fmin(n->rows * (double)s->n_workers,
 	                                                    kid->rows) < FEW_PARTIAL_ROWS;
 	bool gather = n->n_sets || !n->n_groups || few;
-	/* Whatever the estimate: rows that lie together are often of one group, and a row costs several times more to move than to group. */
-	bool shrinks = !s->random || plan_dice(s, 3) > 0;
+	bool shrinks = s->random ? plan_dice(s, 3) > 0 : gather || !keeps_rows(s, n);
 	bool splits = can_split(s, n) && (shrinks || !n->n_groups);
 	if ((!splits || has_values(n)) && n->n_groups && !n->n_sets && kid->rows > FEW_GROUPS &&
 	    !s->random)

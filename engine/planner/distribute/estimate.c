@@ -103,7 +103,29 @@ static double keeps(const struct rel_expr *e)
 	return parts[first_test(e)];
 }
 
-static double distinct(const struct distributor *s, uint32_t scan, const char *name)
+/* Whether it compares a column with constants, by = or IN. */
+static bool lists_values(const struct rel_expr *e, uint32_t *ret_col)
+{
+	bool lists = e->kind == REL_EXPR_IN ? !(e->flags & REL_NEGATED) : test_of(e) == EQUALITY;
+	return lists && e->uses.n == 1 && rel_expr_column(e->args.v[0], ret_col) &&
+	       !e->args.v[1]->uses.n;
+}
+
+/* The selectivity of a condition above a scan. An equality keeps more if few values are left, as when the scan has applied it already. */
+static double keeps_of(const struct rel *input, const struct rel_expr *e)
+{
+	double part = e->kind == REL_EXPR_AND;
+	uint32_t col;
+	for (size_t i = 0; e->kind == REL_EXPR_OR && i < e->args.n; i++)
+		part += keeps_of(input, e->args.v[i]);
+	for (size_t i = 0; e->kind == REL_EXPR_AND && i < e->args.n; i++)
+		part *= keeps_of(input, e->args.v[i]);
+	if (lists_values(e, &col))
+		part = (double)(e->args.n - 1) / plan_distinct(input, col);
+	return least(most(part, keeps(e)), 1);
+}
+
+double plan_table_distinct(const struct distributor *s, uint32_t scan, const char *name)
 {
 	const struct plan_table *t = s->p->q->scans[scan].table;
 	const struct stats_table *st = s->known[scan];
@@ -145,10 +167,7 @@ static double values_listed(const struct rel *n, uint32_t col)
 	for (size_t i = 0; i < n->where.n; i++) {
 		const struct rel_expr *e = n->where.v[i];
 		uint32_t first;
-		bool lists = e->kind == REL_EXPR_IN ? !(e->flags & REL_NEGATED)
-		                                    : e->compare == REL_EQUAL;
-		if (lists && e->uses.n == 1 && rel_expr_column(e->args.v[0], &first) &&
-		    first == col && !e->args.v[1]->uses.n)
+		if (lists_values(e, &first) && first == col)
 			values = least(values, (double)(e->args.n - 1));
 	}
 	return values;
@@ -168,7 +187,7 @@ static void scan(struct distributor *s, struct rel *n)
 	know(s->q, n, &cols);
 	for (size_t i = 0; i < n->n_sources; i++) {
 		struct rel_column *c = &s->q->columns[n->sources[i].col];
-		double values = distinct(s, n->number, n->sources[i].name);
+		double values = plan_table_distinct(s, n->number, n->sources[i].name);
 		n->distinct[i] = least(left(values, (double)t->rows, rows),
 		                       most(values * values_kept(n, n->sources[i].col, part), 1));
 		n->distinct[i] = least(n->distinct[i], values_listed(n, n->sources[i].col));
@@ -328,7 +347,7 @@ void plan_estimate(struct distributor *s, struct rel *n)
 	case REL_FILTER:
 		n->rows = kid->rows;
 		for (size_t i = 0; i < n->where.n; i++)
-			n->rows *= keeps(n->where.v[i]);
+			n->rows *= keeps_of(kid, n->where.v[i]);
 		inherit(s->q, n);
 		break;
 	case REL_PROJECT:

@@ -1,4 +1,4 @@
-/* Joins that a query has twice: their rows are made once, and read by all who want them.
+/* Joins and aggregates that a query has twice: their rows are made once, and read by all who want them.
  *
  * They need not be equal: one may want columns that the other does without. */
 #include <string.h>
@@ -114,6 +114,35 @@ static bool same_tree(struct match *m, const struct rel *a, const struct rel *b)
 	return same;
 }
 
+/* No column can be added below an aggregate. */
+static bool same_aggregate(struct match *m, const struct rel *a, const struct rel *b)
+{
+	size_t missing = m->missing.n;
+	bool same = !a->n_sets && !b->n_sets && !a->n_groupings && !b->n_groupings &&
+	            a->partial == b->partial && a->n_groups == b->n_groups &&
+	            a->n_aggs == b->n_aggs && same_tree(m, a->kids[0], b->kids[0]) &&
+	            m->missing.n == missing;
+	for (size_t i = 0; same && i < a->n_groups; i++) {
+		vec_push(&m->same, (struct pair){ b->groups[i].col, a->groups[i].col });
+		same = a->groups[i].from == ours(m, b->groups[i].from) &&
+		       a->groups[i].col == ours(m, b->groups[i].col);
+	}
+	for (size_t i = 0; same && i < a->n_aggs; i++) {
+		same = same_expr(m, a->aggs[i].call, b->aggs[i].call);
+		vec_push(&m->same, (struct pair){ b->aggs[i].col, a->aggs[i].col });
+	}
+	return same;
+}
+
+/* Returns all of its groups, since another reader may want them. */
+static void expose_groups(struct rel_query *q, struct rel *n)
+{
+	n->cols = rel_cols_new(q, n->cols.v, n->cols.n, n->n_groups);
+	for (size_t i = 0; i < n->n_groups; i++)
+		if (!rel_cols_has(&n->cols, n->groups[i].col))
+			rel_cols_push(&n->cols, n->groups[i].col);
+}
+
 /* Hands a column up from the scan that did not read it; false: the scan is not below n. */
 static bool add_column(struct rel_query *q, struct rel *n, const struct missing *m)
 {
@@ -182,7 +211,7 @@ static bool pays(struct distributor *s, struct rel *n)
 static void collect(struct joins *j, struct rel **at)
 {
 	struct rel *n = *at;
-	if (n->op == REL_JOIN)
+	if (n->op == REL_JOIN || (n->op == REL_AGG && n->n_groups))
 		vec_push(&j->at, at);
 	for (size_t i = 0; i < n->n_kids; i++)
 		collect(j, &n->kids[i]);
@@ -213,13 +242,16 @@ static void share(struct joins *j, size_t first)
 	for (size_t i = first + 1; i < j->at.n; i++) {
 		struct match m = { .s = j->s };
 		struct rel *other = j->at.v[i] ? *j->at.v[i] : NULL;
-		if (other && same_tree(&m, def, other) && (cte || pays(j->s, def))) {
+		if (other && other->op == def->op &&
+		    (def->op == REL_AGG ? same_aggregate : same_tree)(&m, def, other) &&
+		    (cte || pays(j->s, def))) {
 			struct rel **there = j->at.v[i];
 			leave_out(j, other);
 			if (!cte) {
 				cte = define(q, def);
 				leave_out(j, def);
 				*at = refer(q, cte->number, def, NULL);
+				expose_groups(q, def);
 			}
 			for (size_t k = 0; k < m.missing.n; k++)
 				(void)add_column(q, def, &m.missing.v[k]);

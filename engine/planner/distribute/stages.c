@@ -354,17 +354,35 @@ static size_t joined_inputs(const struct rel *n, size_t *exchanged)
 	return 1;
 }
 
-/* Whether two inputs without statistics meet among three or more that are joined: the worker's own order is a guess. */
-static bool keeps_order(const struct rel *n)
+static bool has_statistics(const struct distributor *s, const struct rel *n)
+{
+	bool all = n->op != REL_SCAN || s->known[n->number];
+	for (size_t i = 0; all && i < n->n_kids; i++)
+		all = has_statistics(s, n->kids[i]);
+	return all;
+}
+
+static bool has_inequality(const struct rel *join)
+{
+	bool any = false;
+	for (size_t i = 0; i < join->where.n; i++)
+		any |= join->where.v[i]->kind == REL_EXPR_COMPARE &&
+		       join->where.v[i]->compare != REL_EQUAL;
+	return any;
+}
+
+/* Whether the worker's own order of three or more joined inputs is a guess: two of them have no statistics, or it may join two by an
+ * inequality alone, which is nearly a cross product. */
+static bool keeps_order(const struct distributor *s, const struct rel *n)
 {
 	size_t exchanged = 0;
 	if (n->op == REL_MOVE)
 		return false;
 	if (n->op == REL_JOIN && n->join == REL_INNER && joined_inputs(n, &exchanged) > 2 &&
-	    exchanged > 1)
+	    (exchanged > 1 || (n->n_eq && has_inequality(n) && has_statistics(s, n))))
 		return true;
 	for (size_t i = 0; i < n->n_kids; i++) {
-		if (keeps_order(n->kids[i]))
+		if (keeps_order(s, n->kids[i]))
 			return true;
 	}
 	return false;
@@ -498,7 +516,7 @@ static int fill_stage(struct body *b, const struct rel_cols *cols, const struct 
 	int rc = write_sql(b, cols, stage);
 	if (rc != 0)
 		return rc;
-	stage->keep_join_order = keeps_order(b->top);
+	stage->keep_join_order = keeps_order(b->c->s, b->top);
 	stage->output = output_of(b->c, cols, move);
 	add_tasks(b, stage, b->c->one);
 	describe(b, move, stage);
@@ -553,7 +571,7 @@ int plan_cut(struct distributor *s, struct rel *root, char *why, size_t why_size
 		rc = write_sql(&b, &s->q->result, stage);
 	}
 	if (rc == 0) {
-		stage->keep_join_order = keeps_order(root);
+		stage->keep_join_order = keeps_order(s, root);
 		stage->gathers = gathered_columns(root, &s->q->result);
 		stage->output =
 			s->p->in->output ? json_incref(s->p->in->output) : plan_exchange_output();
