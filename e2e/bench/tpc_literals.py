@@ -1,4 +1,4 @@
-"""New literals for each run of a query, so that no run is served by the plan of an earlier one. Selectivity stays about the same."""
+"""New literals for each run of a query, so that no run repeats the text of an earlier one. Selectivity stays about the same."""
 import datetime
 import re
 

@@ -51,8 +51,12 @@ static bool has_rows_per_value(const struct plan_star *x, uint32_t col, double r
 bool plan_star_may_be_key(const struct plan_star *x, uint32_t col)
 {
 	enum xchg_type type = plan_star_type(x->q->columns[col].type).type;
+	/* The values of pruned partitions do not enter the dictionary. */
+	int64_t read = x->s->p->dag->cost.scan_rows, all = table_of(x)->rows;
+	double share = read < all ? (double)read / (double)all : 1;
 	return type && type != XCHG_FLOAT && type != XCHG_DOUBLE &&
-	       plan_star_values(x, col) < (double)KEY_VALUES_MAX && has_rows_per_value(x, col, 2);
+	       plan_star_values(x, col) * share < (double)KEY_VALUES_MAX &&
+	       has_rows_per_value(x, col, 2);
 }
 
 bool plan_star_has_many_values(const struct plan_star *x, const struct rel_expr *e)
