@@ -1,5 +1,7 @@
 """The vectorized functions against Python's, over several vectors with NULLs."""
 import datetime
+import json
+import operator
 import random
 import re
 
@@ -69,6 +71,38 @@ def test_results(cursor, hours, seed):
 def test_the_patterns_match_what_the_binder_writes(cursor, zone):
     cursor.execute(f"SET time_zone = '{zone}', roost_plan_seed = 1")
     for call, kernel in [("from_unixtime(n)", "from_unix"), ("unix_timestamp(t)", "to_unix"), ("CAST(s AS INT)", "bigint"),
-                         ("CAST(s AS BIGINT)", "bigint"), ("trim(s)", "trim"), ("replace(s, p, u)", "replace")]:
+                         ("CAST(s AS BIGINT)", "bigint"), ("trim(s)", "trim"), ("replace(s, p, u)", "replace"),
+                         ("json_array(s)", "json_build")]:
         cursor.execute(f"EXPLAIN SELECT k FROM d.r WHERE {call} IS NULL")
         assert kernel in str(cursor.fetchall())
+
+
+def test_json_constructors_sort_keys_that_change_between_rows(cursor):
+    cursor.execute("SELECT json_object(concat('k', ifnull(p, ''), '.'), n, 'kb', json_array(u, k > 9), 'a', k) FROM d.r ORDER BY k")
+    documents = [{f"k{r['p'] or ''}.": r["n"], "kb": [r["u"], r["k"] > 9], "a": r["k"]} for r in ROWS]
+    assert [v for v, in cursor.fetchall()] == [json.dumps(d, sort_keys=True, ensure_ascii=False) for d in documents]
+
+
+@pytest.mark.parametrize("rest", ["", "FROM d.r WHERE k = 1", "FROM d.r GROUP BY 1, 2"])
+def test_json_constructors_keep_long_numbers(cursor, rest):
+    long = "12345678901234567890123.45, 900719925474099.37"
+    text = f"concat('[1.50, 1e2, -0, 1.20E-7, \"1.50\", {long}]', repeat(' ', {'k % 2' if rest else 0}))"
+    cursor.execute(f"SELECT json_object('a', {text}), to_json(parse_json({text})) {rest}")
+    expected = f'[1.5, 100.0, 0, 1.2e-7, "1.50", {long}]'
+    assert cursor.fetchall() == ((f'{{"a": {expected}}}', expected),)
+
+
+@pytest.mark.parametrize(("kind", "values"), [("BIGINT", [-2**63, 2**63 - 1]), ("TINYINT", [-1, None]), ("DOUBLE", [1.75, 2.25])])
+def test_lambdas_that_compare_with_a_constant(cursor, kind, values):
+    rng = random.Random(1)
+    arrays = [rng.choices([1, 2, 3, *values], k=rng.randrange(9 if k < 2200 else 20)) if k % 50 else None for k in range(2500)]
+    cursor.execute(f"CREATE TABLE d.of_{kind} (k INT, a ARRAY<{kind}>) DISTRIBUTED BY HASH(k) BUCKETS 1")
+    cursor.executemany(f"INSERT INTO d.of_{kind} VALUES (%s, %s)", [(k, None if a is None else json.dumps(a)) for k, a in enumerate(arrays)])
+    for sign, name in {"=": "eq", "!=": "ne", "<": "lt", "<=": "le", ">": "gt", ">=": "ge"}.items():
+        calls = ", ".join(f"{f}(x -> x {sign} 2, a)" for f in ("array_filter", "any_match", "all_match"))
+        cursor.execute(f"SELECT {calls} FROM d.of_{kind} WHERE k % 3 = 0 ORDER BY k")
+        for a, (kept, some, every) in zip(arrays[::3], cursor.fetchall(), strict=True):
+            truths = [None] if a is None else [None if x is None else getattr(operator, name)(x, 2) for x in a]
+            assert (kept and json.loads(kept)) == (a and [x for x, truth in zip(a, truths, strict=True) if truth])
+            assert some == max([False, *truths], key=[False, None, True].index)
+            assert every == min([True, *truths], key=[False, None, True].index)

@@ -217,6 +217,28 @@ static bool any_is(vectors v, idx_t at, vectors out)
 	return known || found;
 }
 
+/* Tests a short array without NULLs as one word. */
+static bool any_is_vector(vectors v, idx_t n, vectors out)
+{
+	const uint64_t ones = 0x0101010101010101;
+	const idx_t size = v->items->valid ? 0 : duckdb_list_vector_get_size(v->vector);
+	for (idx_t at = 0; at < n; at++) {
+		const duckdb_list_entry list = DUCK_AT(duckdb_list_entry, v, at);
+		uint64_t word;
+		if (!duck_is_valid(out, at))
+			continue;
+		if (list.length < sizeof(word) && size >= sizeof(word) &&
+		    list.offset <= size - sizeof(word)) {
+			memcpy(&word, &DUCK_AT(bool, v->items, list.offset), sizeof(word));
+			word ^= DUCK_AT(bool, &v[1], at) ? 0 : ones;
+			DUCK_AT(bool, out, at) = (word & ((1ULL << 8 * list.length) - 1)) != 0;
+		} else if (!any_is(v, at, out)) {
+			duckdb_validity_set_row_invalid(out->valid, at);
+		}
+	}
+	return true;
+}
+
 duckdb_state duck_events_register(duckdb_connection con)
 {
 	enum {
@@ -227,7 +249,7 @@ duckdb_state duck_events_register(duckdb_connection con)
 	};
 	static const struct duck_function functions[] = {
 		{ "roost_funnel", funnel_of_text, BIGINT, { VARCHAR, BIGINT, BIGINT } },
-		{ "roost_any_is", any_is, BOOLEAN, { FLAGS, BOOLEAN } },
+		{ "roost_any_is", any_is_vector, DUCK_VECTOR | BOOLEAN, { FLAGS, BOOLEAN } },
 		{ "roost_and_first", and_first, FLAGS, { FLAGS } },
 	};
 	static const struct duck_aggregate aggregates[] = {

@@ -6,6 +6,7 @@
 #include "engine/common/exchange/text.h"
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/value.h"
+#include "engine/executor/functions/json_build.h"
 #include "engine/executor/functions/values.h"
 #include "lib/base/mem.h"
 
@@ -309,6 +310,89 @@ static inline bool replace(vectors v, idx_t at, vectors out)
 }
 VECTORIZE(replace)
 
+/* == arrays ================================================================================================== */
+/* These take an array and two constants: the first and last value of a range, which may wrap around. One loop covers the elements
+ * of all rows, because a loop for each row mispredicts its length. */
+struct elements {
+	idx_t begin, n;
+	uint64_t first, span;
+	struct duck_vector to;
+};
+
+static bool open_elements(vectors v, idx_t n, vectors out, struct elements *ret)
+{
+	const duckdb_list_entry *lists = v->data;
+	idx_t begin = UINT64_MAX, end = 0;
+	for (idx_t at = 0; at < n; at++) {
+		if (!duck_is_valid(out, at) || !lists[at].length)
+			continue;
+		begin = lists[at].offset < begin ? lists[at].offset : begin;
+		end = lists[at].offset + lists[at].length > end
+		              ? lists[at].offset + lists[at].length
+		              : end;
+	}
+	*ret = (struct elements){ .begin = begin,
+		                  .n = end ? end - begin : 0,
+		                  .first = DUCK_AT(uint64_t, &v[1], 0) };
+	ret->span = DUCK_AT(uint64_t, &v[2], 0) - ret->first;
+	(void)duckdb_list_vector_set_size(out->vector, 0);
+	return duck_put_array(out, 0, ret->n, &ret->to, &end);
+}
+
+/* The row's place among the elements. */
+static inline duckdb_list_entry place(vectors v, idx_t at, vectors out, idx_t begin)
+{
+	const duckdb_list_entry list = DUCK_AT(duckdb_list_entry, v, at);
+	return duck_is_valid(out, at) && list.length
+	               ? (duckdb_list_entry){ list.offset - begin, list.length }
+	               : (duckdb_list_entry){ 0, 0 };
+}
+
+static bool test_range_vector(vectors v, idx_t n, vectors out)
+{
+	const struct duck_vector from = *v->items;
+	struct elements opened;
+	if (!n || !open_elements(v, n, out, &opened))
+		return false;
+	if (from.valid)
+		duckdb_vector_ensure_validity_writable(opened.to.vector);
+	const struct elements e = opened;
+	uint64_t *valid = duckdb_vector_get_validity(e.to.vector);
+	for (idx_t i = 0; i < e.n; i++)
+		DUCK_AT(bool, &e.to, i) = DUCK_AT(uint64_t, &from, e.begin + i) - e.first <= e.span;
+	for (idx_t i = 0; from.valid && i < e.n; i++)
+		if (!duck_is_valid(&from, e.begin + i))
+			duckdb_validity_set_row_invalid(valid, i);
+	for (idx_t at = 0; at < n; at++)
+		DUCK_AT(duckdb_list_entry, out, at) = place(v, at, out, e.begin);
+	return true;
+}
+
+static bool filter_range_vector(vectors v, idx_t n, vectors out)
+{
+	const struct duck_vector from = *v->items;
+	struct elements opened;
+	if (!n || !open_elements(v, n, out, &opened))
+		return false;
+	const struct elements e = opened;
+	autofree uint32_t *kept_before = xcalloc(e.n + 1, sizeof(*kept_before));
+	uint32_t kept = 0;
+	for (idx_t i = 0; i < e.n; i++) {
+		const uint64_t value = DUCK_AT(uint64_t, &from, e.begin + i);
+		DUCK_AT(uint64_t, &e.to, kept) = value;
+		if (duck_is_valid(&from, e.begin + i))
+			kept += value - e.first <= e.span;
+		kept_before[i + 1] = kept;
+	}
+	for (idx_t at = 0; at < n; at++) {
+		const duckdb_list_entry list = place(v, at, out, e.begin);
+		const uint32_t *before = kept_before + list.offset;
+		DUCK_AT(duckdb_list_entry, out, at) =
+			(duckdb_list_entry){ *before, before[list.length] - *before };
+	}
+	return duckdb_list_vector_set_size(out->vector, kept) == DuckDBSuccess;
+}
+
 duckdb_state duck_kernels_register(duckdb_connection con)
 {
 	enum {
@@ -335,6 +419,16 @@ duckdb_state duck_kernels_register(duckdb_connection con)
 		{ "roost_rtrim", rtrim_vector, VECTOR | TEXT, { TEXT } },
 		{ "roost_trim", trim_vector, VECTOR | TEXT, { TEXT } },
 		{ "roost_replace", replace_vector, VECTOR | TEXT, { TEXT, TEXT, TEXT } },
+		{ "roost_test_range",
+		  test_range_vector,
+		  VECTOR | DUCK_ARRAY | DUCKDB_TYPE_BOOLEAN,
+		  { DUCK_ARRAY | BIGINT, BIGINT, BIGINT } },
+		{ "roost_filter_range",
+		  filter_range_vector,
+		  VECTOR | DUCK_ARRAY | BIGINT,
+		  { DUCK_ARRAY | BIGINT, BIGINT, BIGINT } },
 	};
+	if (duck_json_build_register(con) != DuckDBSuccess)
+		return DuckDBError;
 	return duck_functions_add(con, functions, ARRAY_LEN(functions));
 }

@@ -181,6 +181,40 @@ static bool read_elements(const struct scan_shape *s, struct str in, duckdb_vect
 	return in.len == 0;
 }
 
+/* Copies the leading rows that are short arrays of fixed-width values without NULLs, and returns their number. A copy of constant
+ * size needs no branch on the length; the next row overwrites the excess. */
+enum { SHORT_BYTES = 64, ARRAY_HEADER = sizeof(uint32_t) + 1 };
+
+static size_t read_short_arrays(size_t width, const struct segment_page *page, const uint16_t *rows,
+                                size_t n, duckdb_vector v, size_t at)
+{
+	const struct segment_page p = *page;
+	const char *end = p.bytes + p.offsets[p.entries];
+	idx_t size = duckdb_list_vector_get_size(v);
+	if (duckdb_list_vector_reserve(v, size + n * (SHORT_BYTES / width)) != DuckDBSuccess)
+		return 0;
+	duckdb_list_entry *lists = (duckdb_list_entry *)duckdb_vector_get_data(v) + at;
+	char *data = duckdb_vector_get_data(duckdb_list_vector_get_child(v));
+	size_t i = 0;
+	for (; i < n; i++) {
+		uint32_t length;
+		if (segment_is_null(&p, rows[i]))
+			continue;
+		const struct str in = segment_string(&p, rows[i]);
+		if (end - in.p < ARRAY_HEADER + SHORT_BYTES || in.len > ARRAY_HEADER + SHORT_BYTES)
+			break;
+		memcpy(&length, in.p, sizeof(length));
+		if (in.len != sizeof(length) + (length != 0) + length * width ||
+		    (length && in.p[sizeof(length)]))
+			break;
+		memcpy(data + size * width, in.p + ARRAY_HEADER, SHORT_BYTES);
+		lists[i] = (duckdb_list_entry){ size, length };
+		size += length;
+	}
+	(void)duckdb_list_vector_set_size(v, size);
+	return i;
+}
+
 static bool read_arrays(const struct scan_shape *s, const struct segment_page *p,
                         const uint16_t *rows, size_t n, duckdb_vector v, size_t at)
 {
@@ -216,12 +250,18 @@ static bool read_arrays(const struct scan_shape *s, const struct segment_page *p
 bool scan_nested_rows(const struct scan_shape *s, const struct segment_page *p,
                       const uint16_t *rows, size_t n, duckdb_vector v, size_t at)
 {
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; (p->valid || s->kind != LIST) && i < n; i++) {
 		if (segment_is_null(p, rows[i]))
 			scan_nested_null(s, v, at + i);
 		else if (s->kind != LIST &&
 		         !scan_nested_read(s, segment_string(p, rows[i]), v, at + i))
 			return false;
 	}
-	return s->kind != LIST || read_arrays(s, p, rows, n, v, at);
+	if (s->kind != LIST)
+		return true;
+	const struct scan_shape *element = s->children.v[0];
+	size_t done = element->kind == FIXED && p->offsets
+	                      ? read_short_arrays(element->width, p, rows, n, v, at)
+	                      : 0;
+	return read_arrays(s, p, rows + done, n - done, v, at + done);
 }

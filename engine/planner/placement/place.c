@@ -9,6 +9,7 @@
 #include "engine/common/formats/field.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
+#include "engine/planner/query/kernels.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -501,8 +502,8 @@ int plan_scan_stage(struct planner *p, const struct plan_scan *s, const char *re
 		coord_dag_stage(p->dag, s->table->storage == META_LOCAL ? META_BE : META_CN);
 	snprintf(stage->name, sizeof(stage->name), "scan %.24s", s->table->name);
 	snprintf(stage->reason, sizeof(stage->reason), "%s", reason);
-	stage->ast = ast_new_statement(
-		ast_new_select(list, ast_new_table(s->name), ast_and(s->filters)));
+	stage->ast = ast_new_statement(plan_use_kernels(
+		p->q, ast_new_select(list, ast_new_table(s->name), ast_and(s->filters))));
 	stage->output = plan_exchange_output();
 	stage->est_bytes = plan_scan_bytes(s);
 	stage->est_rows = plan_scan_rows(s) > 1 ? (int64_t)plan_scan_rows(s) : 1;

@@ -63,10 +63,92 @@ static json_t *with_kernels(json_t *node)
 	return fresh ? fresh : json_incref(node);
 }
 
+/* The operand of a cast to that type, or NULL. */
+static json_t *operand(json_t *cast, const char *type)
+{
+	return ast_is(cast, "CAST") && data_is(cast, "type_expr.type_name", type)
+	               ? json_object_get(cast, "child")
+	               : NULL;
+}
+
+/* For a call of DuckDB's JSON constructors; executor/functions/json_build.c describes the layout. */
+static json_t *json_kernel(const json_t *call)
+{
+	const bool object = data_is(call, "function_name", "json_object"),
+		   single = data_is(call, "function_name", "to_json") &&
+	                    operand(ast_argument(call, 0), "JSON");
+	if (!object && !single && !data_is(call, "function_name", "json_array"))
+		return NULL;
+	autofree char *layout = xcalloc(ast_arg_count(call) + 2, 1);
+	json_t *arguments = json_array();
+	layout[0] = (char)(object ? '{' : single ? '=' : '[');
+	for (size_t i = 0; i < ast_arg_count(call); i++) {
+		const bool key = object && i % 2 == 0;
+		json_t *text = key ? ast_argument(call, i) : operand(ast_argument(call, i), "JSON");
+		if (!key && data_is(text, "function_name", "roost_json_or_string"))
+			text = ast_argument(text, 0);
+		layout[i + 1] = (char)(key ? 'k' : text ? 't' : 'v');
+		json_t *e = with_kernels(text ? text : ast_argument(call, i));
+		json_array_append_new(
+			arguments, ast_new_cast(text ? e : ast_new_call1("to_json", e), "VARCHAR"));
+	}
+	json_array_insert_new(arguments, 0, ast_new_string(layout));
+	return ast_new_function("roost_json_build", arguments);
+}
+
+/* The tree has no types, so DuckDB chooses the branch when it plans. */
+#define OF_INTEGERS(kernel)                                                                  \
+	"(a, low, high, other, wide) -> CASE WHEN contains('TINYINT[] SMALLINT[] INTEGER[] " \
+	"BIGINT[] ', concat(typeof(a), ' ')) THEN " kernel " ELSE other END"
+
+/* For a lambda that compares the elements of a column with an integer. */
+static json_t *range_kernel(json_t *call, bool filter)
+{
+	json_t *array = ast_argument(call, 0), *lambda = ast_argument(call, 1),
+	       *test = json_object_get(lambda, "expr");
+	int64_t c = 0;
+	if (!ast_is(array, "COLUMN_REF") || !ast_is(test, "COMPARISON") ||
+	    !json_equal(data_get(test, "left.column_names"),
+	                data_get(lambda, "lhs.column_names")) ||
+	    !ast_int(json_object_get(test, "right"), &c) || c == INT64_MIN || c == INT64_MAX)
+		return NULL;
+	const struct {
+		const char *comparison;
+		int64_t first, last;
+	} ranges[] = {
+		{ "COMPARE_EQUAL", c, c },
+		{ "COMPARE_NOTEQUAL", c + 1, c - 1 },
+		{ "COMPARE_LESSTHAN", INT64_MIN, c - 1 },
+		{ "COMPARE_LESSTHANOREQUALTO", INT64_MIN, c },
+		{ "COMPARE_GREATERTHAN", c + 1, INT64_MAX },
+		{ "COMPARE_GREATERTHANOREQUALTO", c, INT64_MAX },
+	};
+	const char *sql = filter ? OF_INTEGERS("cast_to_type(roost_filter_range(wide, low, high), "
+	                                       "coalesce(a, []))")
+	                         : OF_INTEGERS("roost_test_range(wide, low, high)");
+	for (size_t i = 0; i < ARRAY_LEN(ranges); i++)
+		if (strcmp(ast_type(test), ranges[i].comparison) == 0)
+			return sql_macro(
+				sql,
+				json_pack("[O,o,o,o,o]", array, ast_new_int(ranges[i].first),
+			                  ast_new_int(ranges[i].last),
+			                  ast_alias(json_copy(call), ""),
+			                  ast_new_try_cast(json_deep_copy(array), "BIGINT[]")));
+	return NULL;
+}
+
 /* NULL: no rule matches. */
 static json_t *replacement(json_t *node)
 {
 	const char *name = ast_str(node, "function_name");
+	const bool filter = strcmp(name, "list_filter") == 0;
+	json_t *kernel = NULL;
+	if (strcmp(name, "roost_json") == 0)
+		kernel = json_kernel(operand(ast_argument(node, 0), "VARCHAR"));
+	else if (filter || strcmp(name, "list_transform") == 0)
+		kernel = range_kernel(node, filter);
+	if (kernel)
+		return ast_alias(kernel, ast_str(node, "alias"));
 	for (size_t i = 0; i < ARRAY_LEN(RULES); i++) {
 		json_t *values[VARIABLES] = { 0 };
 		if (strcmp(name, ast_str(patterns[i], "function_name")) != 0 ||

@@ -1,4 +1,5 @@
 /* Replaces bound expressions with faster functions of executor/functions/kernels.c that have the same results.
+ * The JSON constructors also keep the digits that DuckDB's round away.
  *
  * This comes last in planning, because partition pruning and stored expressions depend on the binder's output. Thread: any. */
 #ifndef ROOST_ENGINE_PLANNER_QUERY_KERNELS_H

@@ -9,6 +9,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/querycache/split.h"
 #include "engine/cluster/stats/stats.h"
 #include "lib/base/vec.h"
@@ -464,7 +465,7 @@ static struct coord_stage *merging_stage(struct planner *p)
 	struct coord_stage *stage = coord_dag_stage(p->dag, p->in->nodes[node].role);
 	(void)snprintf(stage->name, sizeof(stage->name), "final");
 	(void)snprintf(stage->reason, sizeof(stage->reason), "combines partial aggregates");
-	stage->ast = ast_new_statement(json_incref(p->q->node));
+	stage->ast = ast_new_statement(plan_use_kernels(p->q, json_incref(p->q->node)));
 	stage->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
 	struct coord_task *t = coord_stage_task(stage, node);
 	t->others = xcalloc(p->in->n_nodes, sizeof(*t->others));
