@@ -97,7 +97,8 @@ def test_lambdas_that_compare_with_a_constant(cursor, kind, values):
     rng = random.Random(1)
     arrays = [rng.choices([1, 2, 3, *values], k=rng.randrange(9 if k < 2200 else 20)) if k % 50 else None for k in range(2500)]
     cursor.execute(f"CREATE TABLE d.of_{kind} (k INT, a ARRAY<{kind}>) DISTRIBUTED BY HASH(k) BUCKETS 1")
-    cursor.executemany(f"INSERT INTO d.of_{kind} VALUES (%s, %s)", [(k, None if a is None else json.dumps(a)) for k, a in enumerate(arrays)])
+    cursor.executemany(f"INSERT INTO d.of_{kind} VALUES (%s, %s)",
+                       [(k, None if a is None else json.dumps(a)) for k, a in enumerate(arrays)])
     for sign, name in {"=": "eq", "!=": "ne", "<": "lt", "<=": "le", ">": "gt", ">=": "ge"}.items():
         calls = ", ".join(f"{f}(x -> x {sign} 2, a)" for f in ("array_filter", "any_match", "all_match"))
         cursor.execute(f"SELECT {calls} FROM d.of_{kind} WHERE k % 3 = 0 ORDER BY k")
