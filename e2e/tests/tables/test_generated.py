@@ -81,3 +81,20 @@ def test_error_if_overflow(engine, keys):
     assert engine.sql(f"SELECT k, g FROM d.{table} ORDER BY k") == ((1, None), (2, 2), (5, 4), (6, None))
     for body, headers in loads:
         assert engine.stream_load("d", table, body, **headers)["Message"] == "OK"
+
+
+@pytest.mark.parametrize(("table", "columns", "fits", "overflows"), [
+    ("in_array", "v ARRAY<DECIMAL(2, 1)>", '[5, "none"]', "[1, 500]"),
+    ("in_struct", "v STRUCT<m MAP<STRING, DECIMAL(2, 1)>>", '{"m": {"a": 5}}', '{"m": {"a": 500}}'),
+    ("piped", "v STRING, g DECIMAL(3, 1) AS v || '1'", "5", "500")])
+def test_indirect_overflow_filters_or_fails_a_load(engine, table, columns, fits, overflows):
+    try:
+        engine.sql("SET GLOBAL sql_mode = 'PIPES_AS_CONCAT'")
+        engine.sql(f"CREATE TABLE d.{table} (k INT, {columns}) DISTRIBUTED BY HASH (k) BUCKETS 1")
+        engine.sql("SET GLOBAL sql_mode = 'ERROR_IF_OVERFLOW'")
+        assert engine.stream_load("d", table, f"1\t{fits}")["Message"] == "OK"
+        assert engine.stream_load("d", table, f"2\t{overflows}")["Status"] == "Fail"
+    finally:
+        engine.sql("SET GLOBAL sql_mode = DEFAULT")
+    assert engine.stream_load("d", table, f"3\t{overflows}")["Message"] == "OK"
+    assert engine.sql(f"SELECT k FROM d.{table} ORDER BY k") == ((1,), (3,))

@@ -138,16 +138,6 @@ static bool read_op(struct scanner *s, const struct duck_load_column *c)
 	       str_eqs(op, "false") || reject(s, c, " must be 0 (upsert) or 1 (delete): ", op);
 }
 
-/* ERROR_IF_OVERFLOW, for a value that did not convert. */
-static bool is_refused_overflow(const struct scanner *s, const struct duck_load_column *c,
-                                struct str text)
-{
-	double number;
-	return (c->target.type == XCHG_DECIMAL || c->target.wide_precision) &&
-	       json_object_get(s->view->load->options, "overflow_checks") &&
-	       str_to_double(str_trim(text), &number) == 0;
-}
-
 /* Handles a value that is NULL or did not convert exactly. Returns false if it filters the row. */
 static bool resolve(struct scanner *s, struct duck_load_column *c, const struct duck_slot *slot,
                     bool is_null)
@@ -155,7 +145,7 @@ static bool resolve(struct scanner *s, struct duck_load_column *c, const struct 
 	const struct duck_conversion outcome = s->conversion;
 	s->conversion.fit = TYPES_EXACT;
 	s->conversion.exceeded = 0;
-	s->conversion.not_utf8 = s->conversion.bad_sketch = false;
+	s->conversion.not_utf8 = s->conversion.bad_sketch = s->conversion.decimal_overflow = false;
 	if (s->deletes && !c->key) { /* a delete needs only its key */
 		if (is_null && c->required)
 			duck_load_put_zero(&s->conversion, &c->target, slot);
@@ -189,7 +179,7 @@ static bool resolve(struct scanner *s, struct duck_load_column *c, const struct 
 		              text);
 	if (outcome.fit == TYPES_INVALID && s->view->load->strict)
 		return reject(s, c, ": a value does not fit the type of its column: ", text);
-	if (outcome.fit == TYPES_INVALID && is_refused_overflow(s, c, text))
+	if (outcome.decimal_overflow && json_object_get(s->view->load->options, "overflow_checks"))
 		return reject(s, c, ": the value overflows its DECIMAL type: ", text);
 	if (is_null && c->required)
 		return reject(s, c, " has no value and is not nullable", STR_LIT(""));

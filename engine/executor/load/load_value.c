@@ -362,6 +362,14 @@ static enum types_fit put_other(struct duck_conversion *c, const struct duck_tar
 	return put_nested(c, t, slot, literal_text(value, &own));
 }
 
+/* For a value that did not convert. */
+static bool is_decimal_overflow(const struct duck_target *t, struct str text)
+{
+	double number;
+	return (t->type == XCHG_DECIMAL || t->wide_precision) &&
+	       str_to_double(str_trim(text), &number) == 0;
+}
+
 bool duck_load_put(struct duck_conversion *c, const struct duck_target *t,
                    const struct duck_slot *slot, struct str value, enum duck_encoding encoding)
 {
@@ -382,6 +390,7 @@ bool duck_load_put(struct duck_conversion *c, const struct duck_target *t,
 		c->fit = fit;
 	if (text.p && fit != TYPES_INVALID)
 		return true;
+	c->decimal_overflow |= text.p && is_decimal_overflow(t, text);
 	duck_load_set_valid(t, slot->vector, slot->row, false);
 	return false;
 }

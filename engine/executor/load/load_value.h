@@ -47,7 +47,7 @@ struct duck_conversion {
 	/* The outcome, which accumulates until the caller clears it: */
 	enum types_fit fit;
 	size_t exceeded; /* the max_bytes of a string that is too long */
-	bool not_utf8, bad_sketch;
+	bool not_utf8, bad_sketch, decimal_overflow;
 };
 
 /* value.p == NULL is NULL. Returns false if the slot is NULL afterwards. */

@@ -190,19 +190,38 @@ static int generated_sql(const struct sql_query_context *cx, json_t *columns, co
 	return rc;
 }
 
+/* The sql_mode of a definition is not stored, but its digest tells whether || had another meaning than in this context. */
+static bool has_other_pipes(struct sql_query_context cx, json_t *columns, const json_t *column)
+{
+	struct err ignored = ERR_INIT;
+	bool zoned = false;
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx,
+		                                         .err = &ignored,
+		                                         .zoned = &zoned };
+	autofree char *text =
+		xasprintf("SELECT CAST((%s) AS %s) FROM t", data_text(column, "generated.text"),
+	                  data_text(column, "declared"));
+	cx.modes ^= SQL_MODE_PIPES_AS_CONCAT;
+	return bind_row(&q, columns, text, true) == 0 &&
+	       (int64_t)plan_row_digest(q.bound->scans, data_get(q.bound->node, "select_list.0")) ==
+	               data_get_int(column, "generated.digest", 0);
+}
+
 int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,
                         struct err *err)
 {
 	_cleanup_json_ json_t *checks = json_object();
-	struct sql_query_context lenient = *cx;
-	lenient.modes &= ~(unsigned)SQL_MODE_ERROR_IF_OVERFLOW;
 	DATA_EACH(c, columns) {
 		const char *stored = data_get_str(c, "generated.sql");
 		autofree char *plain = NULL, *checked = NULL;
 		if (!stored)
 			continue;
+		struct sql_query_context strict = *cx, lenient = *cx;
+		if (has_other_pipes(*cx, columns, c))
+			strict.modes ^= SQL_MODE_PIPES_AS_CONCAT;
+		lenient.modes = strict.modes & ~(unsigned)SQL_MODE_ERROR_IF_OVERFLOW;
 		if (generated_sql(&lenient, columns, c, &plain, err) < 0 ||
-		    generated_sql(cx, columns, c, &checked, err) < 0)
+		    generated_sql(&strict, columns, c, &checked, err) < 0)
 			return err_wrap(err, "generated column '%.200s'", data_text(c, "name"));
 		/* The value is still that of the stored text, which has the time zone and the semantics of its definition. */
 		if (!str_eqs(str_of(plain), checked))
