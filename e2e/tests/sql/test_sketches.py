@@ -36,6 +36,9 @@ def engine():
         e.sql("CREATE TABLE d.old_generated (k INT, a ARRAY<INT>, g BOOLEAN AS any_match(x -> x > 1, a))")
         e.sql("INSERT INTO d.old_generated VALUES (1, [2]), (2, [0]), (3, [NULL])")
         assert e.sql("SELECT g FROM d.old_generated ORDER BY k") == ((1,), (0,), (None,))
+        e.sql("CREATE TABLE d.old_sums (k INT, a ARRAY<INT>, g ARRAY<BIGINT> AS array_cum_sum(a))")
+        e.sql("INSERT INTO d.old_sums SELECT 1, array_generate(100)")
+        assert e.sql("SELECT g[100] FROM d.old_sums") == ((5050,),)
         for columns in ("k INT, p PERCENTILE PERCENTILE_UNION", "k INT, b BITMAP, n BIGINT AS bitmap_count(b)"):
             with pytest.raises(pymysql.MySQLError, match="feature level 13"):
                 e.sql(f"CREATE TABLE d.early ({columns})")

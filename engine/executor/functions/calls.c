@@ -4,6 +4,7 @@
 
 #include "engine/executor/functions/values.h"
 #include "engine/common/types/calendar.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/text.h"
 #include "lib/base/buf.h"
 #include "lib/base/mem.h"
@@ -26,6 +27,45 @@ static bool put(vectors out, idx_t at, int64_t value)
 static bool put_buf(vectors out, idx_t at, const struct buf *b)
 {
 	return !b->overflow && duck_put_text(out, at, (struct str){ buf_cstr(b), b->len });
+}
+
+/* == arrays ================================================================================================== */
+/* The items are doubles, or decimal strings if `exact`. */
+static bool cum_sum(vectors v, idx_t at, vectors out, bool exact)
+{
+	const duckdb_list_entry list = DUCK_AT(duckdb_list_entry, v, at);
+	struct duck_vector sums;
+	struct types_big total = { 0 }, item;
+	char text[TYPES_BIG_TEXT];
+	double real = 0;
+	idx_t to = 0;
+	if (!duck_put_array(out, at, list.length, &sums, &to))
+		return false;
+	duckdb_vector_ensure_validity_writable(sums.vector);
+	sums = duck_vector_of(sums.vector);
+	for (idx_t i = list.offset; i < list.offset + list.length; i++, to++) {
+		if (!duck_is_valid(v->items, i))
+			duckdb_validity_set_row_invalid(sums.valid, to);
+		else if (!exact)
+			DUCK_AT(double, &sums, to) = real += DUCK_AT(double, v->items, i);
+		else if (types_big_parse(duck_text_at(v->items, i), &item) && item.scale >= 0 &&
+		         item.scale <= TYPES_BIG_SCALE &&
+		         types_big_compute('+', &total, &item, item.scale))
+			(void)duck_put_text(&sums, to, types_big_text(&total, text));
+		else
+			return duck_refuse("array_cum_sum is out of range");
+	}
+	return true;
+}
+
+static bool decimal_cum_sum(vectors v, idx_t at, vectors out)
+{
+	return cum_sum(v, at, out, true);
+}
+
+static bool double_cum_sum(vectors v, idx_t at, vectors out)
+{
+	return cum_sum(v, at, out, false);
 }
 
 /* == times =================================================================================================== */
@@ -204,6 +244,14 @@ static bool crc_32(vectors v, idx_t at, vectors out)
 duckdb_state duck_calls_register(duckdb_connection con)
 {
 	static const struct duck_function functions[] = {
+		{ "roost_decimal_cum_sum",
+		  decimal_cum_sum,
+		  DUCK_ARRAY + TEXT,
+		  { DUCK_ARRAY + TEXT } },
+		{ "roost_double_cum_sum",
+		  double_cum_sum,
+		  DUCK_ARRAY + DUCKDB_TYPE_DOUBLE,
+		  { DUCK_ARRAY + DUCKDB_TYPE_DOUBLE } },
 		{ "roost_parse_time", parse_time, TIME, { TEXT, TEXT } },
 		{ "roost_to_tera_timestamp", parse_teradata, TIME, { TEXT, TEXT } },
 		{ "roost_make_day", make_day, TIME, { WHOLE, WHOLE } },

@@ -72,8 +72,8 @@ const struct plan_definition plan_family_array[] = {
 	{ .signature = "array_cum_sum(ARRAY) -> ARRAY",
 	  .about = "The running totals.",
 	  .example = "array_cum_sum([1, 2, 4]) => [1,3,7]",
-	  .sql = { "(a) -> list_transform(a, (x, i) -> CASE WHEN x IS NOT NULL THEN "
-	           "list_sum(list_slice(a, 1, i)) END)" } },
+	  .sql = { "(a) -> coalesce(roost_long_cum_sum(a), list_transform(a, (x, i) -> CASE WHEN x "
+	           "IS NOT NULL THEN list_sum(list_slice(a, 1, i)) END))" } },
 	{ .signature = "array_difference(ARRAY) -> ARRAY",
 	  .about = "Each element minus the previous one.",
 	  .example = "array_difference([1, 2, 4]) => [0,1,2]",

@@ -133,9 +133,11 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "slices(ARRAY, BIGINT) -> ARRAY",
 	  .sql = { "(a, n) -> list_transform(generate_series(1, len(a) - n + 1), i -> "
 	           "list_slice(a, i, i + n - 1))" } },
-	/* DuckDB rejects a missing group. Here the pattern's own groups never match, and the appended ones always do. */
+	/* DuckDB rejects a missing group. Here the pattern's own groups never match, and the appended ones always do.
+	 * \Q\E closes a quotation that the pattern left open. */
 	{ .signature = "has_group(VARCHAR, INT) -> BOOLEAN",
-	  .sql = { "(pattern, n) -> regexp_extract_all('x', '(?:' || pattern || '){0}' || "
+	  .sql = { "(pattern, n) -> regexp_extract_all('x', '(?:' || pattern || '\\\\Q\\\\E){0}' "
+	           "|| "
 	           "repeat('(', n) || 'x' || repeat(')', n), n)[1] IS NULL" } },
 	{ .signature = "all_matches(VARCHAR, VARCHAR, INT) -> ARRAY<VARCHAR>",
 	  .sql = { "(s, pattern, n) -> list_transform(regexp_extract_all(s, pattern, if(n = 0 OR "

@@ -1,8 +1,10 @@
 /* Operators and functions: what parser/functions/functions.c says of their arguments and results. */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/planner/bind/typed.h"
+#include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
@@ -55,11 +57,14 @@ static void divide(const struct typed_call *c, struct types_type result)
 	check_division(c->t, c->e);
 }
 
-static int stop_at_unbounded(void *limit, json_t *node, struct err *err)
+/* Constants may be multiplied, so each one lowers the limit for the others. */
+static int stop_at_unbounded(void *arg, json_t *node, struct err *err)
 {
-	int64_t n = 0, max = *(const int64_t *)limit;
+	double n = 0, *limit = arg;
 	(void)err;
-	return -(ast_is(node, "COLUMN_REF") || (ast_int(node, &n) && (n > max || n < -max)));
+	if (types_real_of(str_of(data_text(node, "literal.text")), &n) && fabs(n) > 1)
+		*limit /= fabs(n);
+	return -(ast_is(node, "COLUMN_REF") || *limit < 1);
 }
 
 /* An amount beyond the range of dates gives NULL, where DuckDB would fail. */
@@ -83,7 +88,7 @@ static void limit_interval(const json_t *interval)
 	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
 		int64_t limit = YEARS * units[i].per_year;
 		if (data_is(interval, "function_name", units[i].name) &&
-		    ast_walk(amount, stop_at_unbounded, &limit, NULL) < 0)
+		    ast_walk(amount, stop_at_unbounded, &(double){ (double)limit }, NULL) < 0)
 			plan_become(amount, sql_macro("(n, most) -> CASE WHEN n BETWEEN -most AND "
 			                              "most THEN n END",
 			                              json_pack("[o,o]", json_copy(amount),
@@ -91,21 +96,28 @@ static void limit_interval(const json_t *interval)
 	}
 }
 
-/* DuckDB computes a remainder as DOUBLE if the operands' common type would have more than 38 digits. */
+/* DuckDB computes a remainder as DOUBLE if the operands' common type would have more than 38 digits.
+ * The result always fits; an operand that does not takes the slower arithmetic of DECIMAL256. */
 static void exact_remainder(const struct typed_call *c)
 {
 	enum { INTEGER_DIGITS = 19 };
 	int scale = c->types[c->types[1].scale > c->types[0].scale].scale;
-	char name[32];
-	types_print(types_decimal(TYPES_DECIMAL_MAX, scale), name, sizeof(name));
+	bool wide = false;
 	for (size_t i = 0; i < c->n; i++) {
 		const struct types_type t = c->types[i];
 		int digits = t.kind == TYPES_DECIMAL    ? t.precision - t.scale
 		             : t.kind == TYPES_LARGEINT ? TYPES_DECIMAL_MAX
 		                                        : INTEGER_DIGITS;
-		if (digits + scale > TYPES_DECIMAL_MAX)
-			plan_cast(c->args[i], name);
+		wide |= digits + scale > TYPES_DECIMAL_MAX;
 	}
+	if (!wide)
+		return;
+	autofree char *macro =
+		xasprintf("(a, b) -> coalesce(TRY_CAST(a AS DECIMAL(38, %d)) %% TRY_CAST(b AS "
+	                  "DECIMAL(38, %d)), CAST(roost_decimal_compute('%%', CAST(a AS VARCHAR), "
+	                  "CAST(b AS VARCHAR), %d) AS DECIMAL(38, %d)))",
+	                  scale, scale, scale, scale);
+	plan_become(c->e, sql_macro(macro, json_pack("[O,O]", c->args[0], c->args[1])));
 }
 
 /* A time and an INTERVAL; other arithmetic of these is DuckDB's. */
@@ -153,12 +165,12 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 		plan_convert(c->args[0], c->types[0], left);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
 		plan_convert(c->args[1], c->types[1], right);
-	if (*op == '%' && result.kind == TYPES_DECIMAL)
-		exact_remainder(c);
 	if (exact)
 		divide(c, result);
 	else if (*op == '/' || *op == '%')
 		divide_by(c->args[1]);
+	if (*op == '%' && result.kind == TYPES_DECIMAL)
+		exact_remainder(c);
 	bool sized = strchr("+-*", *op) && result.kind != TYPES_UNKNOWN &&
 	             types_is_integer(c->types[0]) && types_is_integer(c->types[1]);
 	if (sized && given(c) < result.kind)

@@ -204,6 +204,25 @@ static bool overlaps_constants(const struct typed_call *c, struct types_type *re
 	return true;
 }
 
+/* array_cum_sum in linear time. NULL for a short array, where summing each prefix is cheaper. */
+static bool long_cum_sum(const struct typed_call *c, struct types_type *ret)
+{
+	const struct types_type item = bind_typed_item(c->t, c->types[0]);
+	if (!types_is_numeric(item))
+		return become(c, "(a) -> NULL", types_of(TYPES_NULL), ret);
+	json_t *sums = sql_macro("(a) -> CASE WHEN len(a) > 64 THEN a END", arguments(c));
+	autofree char *decimals = xasprintf("DECIMAL(38,%d)[]", item.scale);
+	if (types_is_exact(item))
+		sums = ast_new_cast(
+			ast_new_call1("roost_decimal_cum_sum", ast_new_cast(sums, "VARCHAR[]")),
+			item.kind == TYPES_DECIMAL ? decimals : "HUGEINT[]");
+	else
+		sums = ast_new_call1("roost_double_cum_sum", ast_new_cast(sums, "DOUBLE[]"));
+	plan_become(c->e, sums);
+	*ret = bind_typed_array(c->t, types_sum(item));
+	return true;
+}
+
 /* The unit of last_day. A valid constant stays as it is, and with it the digest of a partition expression. */
 static bool period(const struct typed_call *c, struct types_type *ret)
 {
@@ -268,6 +287,7 @@ bool bind_typed_edges(const struct typed_call *c, const char *name, struct types
 	} rules[] = {
 		{ "regexp_extract", regexp_extract },
 		{ "list_has_any", overlaps_constants },
+		{ "roost_long_cum_sum", long_cum_sum },
 		{ "roost_period", period },
 		{ "string_split", split },
 		{ "roost_split_part", split_part },

@@ -23,10 +23,18 @@ static bool sum(const struct typed_call *c, struct types_type *ret)
 
 static bool array_to_string(const struct typed_call *c, struct types_type *ret)
 {
-	(void)ret;
 	if (c->types[0].nested && strcmp(c->types[0].nested, "BOOLEAN[]") == 0)
 		plan_cast(c->args[0], "TINYINT[]");
-	return false;
+	if (ast_is(c->args[1], "CONSTANT"))
+		return false;
+	/* DuckDB needs a constant separator. */
+	*ret = types_of(TYPES_VARCHAR);
+	plan_convert(c->args[1], c->types[1], *ret);
+	plan_become(c->e,
+	            sql_macro("(a, separator) -> substring(array_to_string(list_transform(a, x -> "
+	                      "separator || CAST(x AS VARCHAR)), ''), len(separator) + 1)",
+	                      json_pack("[O,O]", c->args[0], c->args[1])));
+	return true;
 }
 
 static bool reverse(const struct typed_call *c, struct types_type *ret)

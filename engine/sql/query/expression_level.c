@@ -63,6 +63,9 @@ static const struct fallback {
 	  false },
 	{ "roost_map_text", "(x) -> x", false },
 	{ "roost_nested_json", "(x) -> x", false },
+	/* array_cum_sum then sums each prefix. */
+	{ "roost_decimal_cum_sum", "(a) -> NULL", true },
+	{ "roost_double_cum_sum", "(a) -> NULL", true },
 	{ "roost_any_is",
 	  "(a, truth) -> if(list_contains(a, truth), TRUE, CASE WHEN NOT has_null(a) THEN FALSE "
 	  "END)",
