@@ -35,7 +35,7 @@ COPY engine/image/common.sh engine/image/fe_entrypoint.sh engine/image/worker_en
 COPY --from=build /out/roost-fe /out/roost-be /out/roost-duck /opt/starrocks/lib/
 COPY --from=build /out/duckdb/ /opt/starrocks/lib/
 COPY --from=build /usr/share/doc/libjemalloc-dev/copyright /usr/share/doc/roost/copyright.jemalloc
-COPY NOTICE LICENSE /usr/share/doc/roost/
+COPY NOTICE NOTICE.duckdb LICENSE /usr/share/doc/roost/
 COPY engine/image/fe.conf /opt/starrocks/fe/conf/
 COPY engine/image/be.conf /opt/starrocks/be/conf/
 COPY engine/image/cn.conf /opt/starrocks/cn/conf/

@@ -63,7 +63,7 @@ def owners(files: list[Path]) -> set[str]:
 def write_licenses(directory: Path, packages: set[str]) -> None:
     # Debian's copyright files refer to these texts.
     shutil.copytree("/usr/share/common-licenses", directory / "common-licenses")
-    for name in ("LICENSE", "NOTICE"):
+    for name in ("LICENSE", "NOTICE", "NOTICE.duckdb"):
         shutil.copy(ROOT / name, directory)
     rows = output("dpkg-query", "-W", "-f", "${Package} ${source:Package} ${source:Version}\n", *packages).splitlines()
     sources = set()

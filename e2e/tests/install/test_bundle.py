@@ -44,6 +44,14 @@ def test_licenses_cover_direct_indirect_and_static_libraries(top):
     assert (top / "licenses/common-licenses/LGPL-2.1").exists()
 
 
+def test_licenses_cover_the_libraries_inside_this_version_of_duckdb(top):
+    script = "import ctypes, sys; f = ctypes.CDLL(sys.argv[1]).duckdb_library_version; f.restype = ctypes.c_char_p; print(f().decode())"
+    version = run(sys.executable, "-c", script, next(top.glob("lib/libduckdb*"))).stdout
+    text = (top / "licenses/NOTICE.duckdb").read_text("utf-8")
+    assert f"libduckdb {version.rpartition('.')[0]}," in text
+    assert {"icu", "re2", "libpg_query", "mbedtls", "thrift", "yyjson", "zstd"} <= set(re.findall(r"/(\w+)/LICENSE <==", text))
+
+
 def test_the_authentication_plugin_for_mysql_8_is_bundled(top):
     # HandshakeV10 with LONG_PASSWORD, PROTOCOL_41, SECURE_CONNECTION and PLUGIN_AUTH.
     greeting = struct.pack("<B6sI9sHBHHB10x13s22s", 10, b"8.4.0", 1, b"a" * 8, 0x8201, 45, 2, 8, 21, b"b" * 12, b"caching_sha2_password")
