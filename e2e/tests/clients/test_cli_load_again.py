@@ -160,6 +160,8 @@ def test_a_missing_column_is_reported(engine):
 
 @pytest.mark.parametrize(("first", "second"), [
     ("k;v\n1;10,75\n", "k,v\n2,950.125\n"),
+    ("k;v\n1;10,75\n", "k\tv\n2\t950.125\n"),
+    ("k;v\n1;13/01/2026\n", "k|v\n2|03/04/2026\n"),
     ("k,v\n1,10.75\n", "k;v\n2;1,250\n"),
     ("k,v\n1,01/13/2026\n", "k,v\n2,03.04.2026\n"),
     ("k;v\n1;13.01.2026\n", "k,v\n2,03/04/2026\n")])

@@ -87,7 +87,7 @@ static void describe_file(const struct import_rows *r, struct buf *out)
 	(void)buf_adds(out, r->json ? "\n" : l->header ? ", with header\n" : ", no header\n");
 }
 
-static int scan(struct import *im, struct import_input *in, bool sample, bool *commas,
+static int scan(struct import *im, struct import_input *in, bool sample, char *separator,
                 struct err *err)
 {
 	_cleanup_(import_rows_closep) struct import_rows *r = NULL;
@@ -106,7 +106,7 @@ static int scan(struct import *im, struct import_input *in, bool sample, bool *c
 	if (rc < 0)
 		return rc;
 	describe_file(r, &im->notes);
-	*commas = r->json || *r->layout.csv.separator.text == ',';
+	*separator = *(r->json ? "," : r->layout.csv.separator.text);
 	return 0;
 }
 
@@ -169,8 +169,8 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 		                                              .bytes = im->bytes,
 		                                              .target = im->target,
 		                                              .notes = BUF_INIT(SAMPLE_BYTES) };
-	bool commas = true;
-	if (scan(&alone, in, im->sampled && !mixed, &commas, err) < 0)
+	char separator = ',';
+	if (scan(&alone, in, im->sampled && !mixed, &separator, err) < 0)
 		return err->code;
 	unsigned certain = certain_readings(&alone);
 	for (size_t i = 0, at = 0; i < alone.columns.n; i++) {
@@ -179,7 +179,7 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 		    import_column_named(im, str_of(c->name), &at, NULL) != 0 ||
 		    im->columns.v[at].type == IMPORT_STRING)
 			continue;
-		unsigned own = c->readings & preferred(c, certain, commas);
+		unsigned own = c->readings & preferred(c, certain, separator == ',');
 		own = own ? own : c->readings;
 		if (!(own & im->columns.v[at].readings) || (mixed && __builtin_popcount(own) > 1))
 			return err_set(err, -EINVAL,
@@ -191,12 +191,12 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 	return 0;
 }
 
-static int decide_for_all(struct import *im, size_t comma_files, struct err *err)
+static int decide_for_all(struct import *im, char separator, bool mixed, struct err *err)
 {
 	size_t n = im->job->n_files;
-	int rc = decide(im, comma_files == n, err);
+	int rc = decide(im, separator == ',' && !mixed, err);
 	for (size_t i = 0; rc == 0 && n > 1 && i < n; i++)
-		rc = check_alone(im, &im->inputs[i], comma_files && comma_files < n, err);
+		rc = check_alone(im, &im->inputs[i], mixed, err);
 	return rc;
 }
 
@@ -336,21 +336,23 @@ static bool needs_all_rows(const struct import_column *c)
 
 int import_infer(struct import *im, bool sample, struct err *err)
 {
-	bool commas = true, parquet = im->inputs->parquet;
-	size_t comma_files = 0;
+	bool mixed = false, parquet = im->inputs->parquet;
+	char separator = ',';
 	import_schema_free(im);
 	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
 		if (in->parquet != parquet)
 			return err_set(err, -EINVAL, "cannot load Parquet and text files together");
-		if ((parquet ? scan_parquet(im, in, err) : scan(im, in, sample, &commas, err)) < 0)
+		char own = ',';
+		if ((parquet ? scan_parquet(im, in, err) : scan(im, in, sample, &own, err)) < 0)
 			return err->code;
-		comma_files += commas;
+		mixed |= in > im->inputs && own != separator;
+		separator = own;
 	}
 	if (!im->columns.n)
 		return err_set(err, -EINVAL, "%s: the file has no columns", im->inputs->name);
 	im->decided = true;
 	/* Later rows may resolve an ambiguity. */
-	if (!parquet && decide_for_all(im, comma_files, err) < 0)
+	if (!parquet && decide_for_all(im, separator, mixed, err) < 0)
 		return im->sampled ? import_infer(im, false, err) : err->code;
 	for (size_t i = 0; im->sampled && i < im->columns.n; i++)
 		if (needs_all_rows(&im->columns.v[i]))
