@@ -100,7 +100,7 @@ static json_t *text_of(json_t *e, struct types_type from)
 static bool lacks_zero(struct types_type from, struct types_type to)
 {
 	return to.kind == TYPES_VARCHAR && from.kind == TYPES_DECIMAL &&
-	       from.precision == from.scale && from.scale < TYPES_DECIMAL_MAX;
+	       from.precision == from.scale;
 }
 
 static json_t *converted(json_t *e, struct types_type from, struct types_type to)
@@ -117,6 +117,11 @@ static json_t *converted(json_t *e, struct types_type from, struct types_type to
 	if (from.kind == TYPES_VARCHAR && to.kind == TYPES_DECIMAL && (!text || strchr(text, '_')))
 		e = ast_new_function("replace", json_pack("[o,o,o]", e, ast_new_string("_"),
 		                                          ast_new_string("?")));
+	if (lacks_zero(from, to) && from.scale == TYPES_DECIMAL_MAX)
+		return ast_new_function("regexp_replace",
+		                        json_pack("[o,o,o]", cast_to(e, to, false),
+		                                  ast_new_string("^(-?)[.]"),
+		                                  ast_new_string("\\10.")));
 	if (lacks_zero(from, to))
 		return cast_to(cast_to(e, types_decimal(from.precision + 1, from.scale), false), to,
 		               false);
@@ -192,7 +197,7 @@ void plan_convert(json_t *e, struct types_type from, struct types_type to)
 		plan_convert_nested(e, from, to.nested);
 	open_json(e, from, to);
 	if (to.json && !from.json && (from.nested || from.kind > TYPES_NULL)) {
-		plan_name_json(e, from);
+		plan_prepare_text(e, from, true);
 		json_t *text =
 			from.kind == TYPES_VARCHAR
 				? inner(e)
@@ -221,6 +226,8 @@ void plan_convert_cast(json_t *cast, struct types_type from, struct types_type t
 	}
 	if (to.nested || (to.json && from.nested))
 		plan_convert(child, from, to);
+	else if (from.nested && to.kind == TYPES_VARCHAR)
+		plan_prepare_text(child, from, false);
 	open_json(child, from, to);
 	if (from.kind == TYPES_UNKNOWN || to.kind == TYPES_UNKNOWN) {
 		json_object_set_new(cast, "try_cast", json_true());

@@ -19,6 +19,8 @@ void plan_convert_exactly(json_t *e, struct types_type from, struct types_type t
 void plan_convert_nested(json_t *e, struct types_type from, const char *to);
 /* JSON inside of e gets DuckDB's type of that name: to_json() keeps it as it is, and an executor writes it as clients know it. */
 void plan_name_json(json_t *e, struct types_type type);
+/* Before DuckDB prints e as text or JSON: gives each DECIMAL an integer digit. For JSON it includes plan_name_json(). */
+void plan_prepare_text(json_t *e, struct types_type type, bool json);
 /* e takes the form of fresh (stolen), which may hold a shallow copy of e. */
 void plan_become(json_t *e, json_t *fresh);
 /* e becomes DuckDB's plain cast of it. */

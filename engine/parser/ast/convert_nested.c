@@ -1,5 +1,6 @@
 /* Converts arrays, maps and structs leaf by leaf. DuckDB's own cast rounds, parses dates differently and matches fields only by
  * name, so it is used only for widening. */
+#include <float.h>
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
@@ -139,4 +140,38 @@ void plan_name_json(json_t *e, struct types_type type)
 		return;
 	autofree char *named = types_with_leaves(type.nested, "JSON", NULL);
 	plan_become(e, ast_new_try_cast(ast_alias(json_copy(e), ""), named));
+}
+
+/* DuckDB prints DECIMAL(n, n) as .5, except for a JSON value that a DOUBLE can hold. */
+static char *with_integer_digits(const char *type, bool json, bool *changed)
+{
+	const struct types_type t = types_parse(type);
+	if (t.kind == TYPES_DECIMAL && t.precision == t.scale && (!json || t.precision > DBL_DIG)) {
+		int scale = t.scale - (t.scale == TYPES_DECIMAL_MAX);
+		*changed = true;
+		return types_text(types_decimal(scale + 1, scale));
+	}
+	if (!t.nested)
+		return xstrdup(t.kind == TYPES_NULL ? "INTEGER" : type);
+	_cleanup_types_parts_ struct types_parts p = types_split(type, NULL);
+	for (size_t i = 0; i < p.of.n; i++) {
+		bool key = p.shape == TYPES_MAP && i == 0;
+		types_part_set(&p.of.v[i],
+		               with_integer_digits(p.of.v[i].type, json && !key, changed));
+	}
+	return types_join(&p);
+}
+
+void plan_prepare_text(json_t *e, struct types_type type, bool json)
+{
+	bool changed = false;
+	if (!type.nested && type.kind != TYPES_DECIMAL)
+		return;
+	autofree char *from = types_text(type), *to = with_integer_digits(from, json, &changed);
+	if (changed) {
+		autofree char *named = types_with_leaves(to, json ? "JSON" : "VARCHAR", NULL);
+		plan_cast(e, named);
+	} else if (json) {
+		plan_name_json(e, type);
+	}
 }

@@ -393,7 +393,8 @@ static void nest_json(const struct typed_call *c, const char *name)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_VARCHAR));
 		else if (c->types[i].json)
 			plan_cast(c->args[i], "JSON");
-		plan_name_json(c->args[i], c->types[i]);
+		else if (!key || c->types[i].nested)
+			plan_prepare_text(c->args[i], c->types[i], true);
 	}
 }
 

@@ -25,6 +25,11 @@ static bool array_to_string(const struct typed_call *c, struct types_type *ret)
 {
 	if (c->types[0].nested && strcmp(c->types[0].nested, "BOOLEAN[]") == 0)
 		plan_cast(c->args[0], "TINYINT[]");
+	/* These print differently in DuckDB: .5, 1.0 and 00:00:00.5 */
+	const struct types_type item = bind_typed_item(c->t, c->types[0]);
+	if ((item.kind == TYPES_DECIMAL && item.precision == item.scale) ||
+	    item.kind == TYPES_FLOAT || item.kind == TYPES_DOUBLE || item.kind == TYPES_DATETIME)
+		plan_convert_nested(c->args[0], c->types[0], "VARCHAR[]");
 	if (ast_is(c->args[1], "CONSTANT"))
 		return false;
 	/* DuckDB needs a constant separator. */
@@ -66,7 +71,7 @@ static bool as_json(const struct typed_call *c, struct types_type *ret)
 {
 	if (!c->types[0].nested && c->types[0].kind != TYPES_BOOLEAN)
 		return false;
-	plan_name_json(c->args[0], c->types[0]);
+	plan_prepare_text(c->args[0], c->types[0], true);
 	plan_become(c->args[0],
 	            ast_new_cast(ast_new_call1("to_json", json_copy(c->args[0])), "VARCHAR"));
 	*ret = types_of_json();

@@ -330,9 +330,12 @@ static int check_overflow(struct alter *a, const json_t *step)
 	if (!expression || !(sql_session_context(a->s).modes & SQL_MODE_ERROR_IF_OVERFLOW))
 		return 0;
 	DATA_EACH(other, a->steps)
-		if (data_has(data_get(step, "column.generated.of"),
-		             data_text(other, data_is(other, "do", "add") ? "column.name" : "to")))
+		if (data_has(
+			    data_get(step, "column.generated.of"),
+			    data_text(other, data_is(other, "do", "add") ? "column.name" : "to"))) {
+			sql_warn(a->s, 1105, "New or renamed inputs are not checked for overflow");
 			return 0;
+		}
 	int64_t rows = 0;
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	(void)buf_addf(&text, "SELECT count(CAST((%s) AS %s))", expression,
