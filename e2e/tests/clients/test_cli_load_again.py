@@ -163,6 +163,8 @@ def test_a_missing_column_is_reported(engine):
     ("k;v\n1;10,75\n", "k\tv\n2\t950.125\n"),
     ("k;v\n1;13/01/2026\n", "k|v\n2|03/04/2026\n"),
     ("k,v\n1,10.75\n", "k;v\n2;1,250\n"),
+    ('{"k": 1, "v": 10.75}\n', 'k,v\n2,"1,250"\n'),
+    ("k,v\n1,13.01.2026\n", "k,v\n2,03/04/2026\n"),
     ("k,v\n1,01/13/2026\n", "k,v\n2,03.04.2026\n"),
     ("k;v\n1;13.01.2026\n", "k,v\n2,03/04/2026\n")])
 def test_a_file_of_another_locale_does_not_decide_the_format(engine, tmp_path, first, second):
@@ -171,6 +173,49 @@ def test_a_file_of_another_locale_does_not_decide_the_format(engine, tmp_path, f
     files[1].write_text(second)
     for order in files, files[::-1]:
         assert "b, line 2) may not have the format of the other files" in roost(engine, "load", *order, "d.locales", status=1)
+
+
+@pytest.mark.parametrize(("other", "early", "late"), [('"10,75"', "7", "950.125"), ("01/13/2026", "01.01.2026", "03.04.2026")])
+def test_formats_are_compared_beyond_the_sample(engine, tmp_path, other, early, late):
+    (tmp_path / "a").write_text(f"s,v\nx,{other}\n")
+    (tmp_path / "b").write_text("s,v\n" + f"{'x' * 1000},{early}\n" * 3000 + f"x,{late}\n")
+    assert "may not have the format" in roost(engine, "load", tmp_path / "a", tmp_path / "b", f"d.late{len(late)}", status=1)
+
+
+def test_quoted_json_amounts_follow_the_decimal_comma(engine):
+    load(engine, "thousands", '{"v": "10,75"}\n')
+    load(engine, "thousands", '{"v": "1.250"}\n', "--decimal", "comma")
+    assert rows(engine, "thousands") == [(Decimal("10.75"),), (1250,)]
+
+
+@pytest.mark.parametrize(("name", "amount", "options"), [
+    ("marks", "10,75", ""), ("marks_rounded", "1.250", "--decimal comma --round"),
+    ("marks_new", "1.250", "--decimal comma --types v=DECIMAL(9,2)")])
+def test_two_decimal_marks_do_not_reach_a_numeric_column(engine, tmp_path, name, amount, options):
+    if "--types" not in options:
+        load(engine, name, "k,v\n1,1.25\n")
+    files = [tmp_path / "a", tmp_path / "b"]
+    files[0].write_text(f"k;v\n2;{amount}\n")
+    files[1].write_text('{"k": 3, "v": 2.5}\n')
+    for order in files, files[::-1]:
+        assert "not a number in the format of the others" in roost(engine, "load", *options.split(), *order, f"d.{name}", status=1)
+
+
+def test_the_numeric_cells_of_a_workbook_do_not_show_its_locale(engine):
+    header = "".join(f'<c t="str"><v>{name}</v></c>' for name in ("net", "rate"))
+    book = workbook(one=f'<row>{header}</row><row><c><v>10.75</v></c><c t="str"><v>1,250</v></c></row>')
+    assert "is ambiguous" in load(engine, "cells", book, status=1)
+    load(engine, "cells", book, "--decimal", "comma")
+    assert rows(engine, "cells") == [(Decimal("10.75"), Decimal("1.25"))]
+
+
+@pytest.mark.parametrize(("name", "day", "options"), [
+    ("dots", "10.4.26", ""), ("dashes", "10-4-26", "--date-order dmy"), ("compact", "100426", "--date-order dmy")])
+def test_a_short_date_is_not_read_with_the_year_first(engine, name, day, options):
+    load(engine, name, "k;v\n1;13.01.2026\n")
+    assert "year first" in load(engine, name, f"k;v\n2;{day}\n", *options.split(), status=1)
+    load(engine, name, f"k;v\n2;{day}\n", "--date-order", "ymd")
+    assert rows(engine, name) == [(1, date(2026, 1, 13)), (2, date(2010, 4, 26))]
 
 
 def test_a_similar_file_resolves_an_ambiguity(engine, tmp_path):

@@ -65,6 +65,42 @@ static bool several(unsigned bits)
 	return bits & (bits - 1);
 }
 
+static size_t leading_digits(struct str text)
+{
+	size_t n = 0;
+	while (n < text.len && (unsigned)(text.p[n] - '0') < 10)
+		n++;
+	return n;
+}
+
+static unsigned date_mark(struct str text)
+{
+	size_t n = leading_digits(text);
+	return n == text.len      ? 0
+	       : text.p[n] == '.' ? 1
+	       : text.p[n] == '/' ? 2
+	       : text.p[n] == '-' ? 4
+	                          : 0;
+}
+
+/* 3.4.26 unless the year is known to be first, and 030426 if it is known not to be. */
+static bool is_short_date(struct str text, unsigned allowed)
+{
+	size_t n = leading_digits(text);
+	unsigned orders = allowed & READ_DATE;
+	if (n == strlen("ddmmyy"))
+		return orders && !(orders & READ_YMD);
+	return n && n <= 2 && date_mark(text) && orders != READ_YMD;
+}
+
+static bool needs_decimal_comma(struct str text, unsigned allowed)
+{
+	struct import_value v;
+	return (memchr(text.p, ',', text.len) || memchr(text.p, '.', text.len)) &&
+	       allowed & READ_COMMA && import_parse(text, READ_COMMA, &v) &&
+	       !(allowed & READ_POINT && import_parse(text, READ_POINT, &v));
+}
+
 void import_column_observe(struct import_column *c, struct import_cell cell,
                            const struct import_place *at)
 {
@@ -90,14 +126,20 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 		}
 		if (c->safe_digits && reading & READ_NUMBER && !survives(&v, c->safe_digits))
 			remember(&c->rounded, text, at);
-		c->local_dates |=
-			reading & READ_DATE && memcmp(text.p, v.text, MIN(text.len, 4)) != 0;
+		if (reading & READ_DATE && memcmp(text.p, v.text, MIN(text.len, 4)) != 0) {
+			c->local_dates = true;
+			c->date_marks |= date_mark(text);
+		}
 		if (!fits)
 			first = v;
 		else if (v.len != first.len || memcmp(v.text, first.text, v.len) != 0)
 			remember(&c->ambiguous, text, at);
 		fits |= reading;
 	}
+	if (c->stored_as_date && !(fits & READ_DATE) && is_short_date(text, cell.readings))
+		remember(&c->short_date, text, at);
+	if (c->stored_as_number && !c->decimal_comma && !(fits & READ_POINT))
+		c->decimal_comma = needs_decimal_comma(text, cell.readings);
 	if (several(c->shape.currencies | c->comma_shape.currencies) && c->readings)
 		fits = 0;
 	if (c->readings && !(c->readings &= fits))
@@ -108,7 +150,7 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 static char *number_type(struct import_column *c)
 {
 	struct import_shape *s = &c->shape;
-	if (c->json_strings && !s->scale)
+	if (c->json_strings && !s->scale && !(c->stored_as_number && c->readings == READ_COMMA))
 		return NULL; /* "12.50" is an amount, but "1250" is usually an identifier */
 	/* "1.1" and "1.10" are two versions, but one number. */
 	if (c->json_strings && !c->stored_as_number && c->padded & ~(c->scales & -c->scales))

@@ -68,17 +68,36 @@ static bool wider_type(const char *old, const struct import_column *c, char out[
 	return true;
 }
 
+/* Text that is not converted here is read by the server, with the year first and a decimal point. */
+static int check_unconverted(const struct import *im, const struct import_column *c,
+                             struct err *err)
+{
+	bool text = c->type == IMPORT_STRING && c->outlier;
+	if (text && c->local_dates && c->stored_as_date)
+		return err_set(err, -EINVAL,
+		               "column '%s': %s is not a date in the format of the others", c->name,
+		               c->outlier);
+	if (c->short_date)
+		return err_set(err, -EINVAL,
+		               "column '%s': %s would be read with the year first; write dates as "
+		               "in 31.01.2026, or specify --date-order ymd if that is right",
+		               c->name, c->short_date);
+	if (text && c->decimal_comma && !(im->target && im->job->options.widen))
+		return err_set(
+			err, -EINVAL,
+			"column '%s': %s is not a number in the format of the others; correct it%s",
+			c->name, c->outlier,
+			im->job->n_files > 1 ? ", or load the files separately" : "");
+	return 0;
+}
+
 int import_find_misfits(struct import *im, struct err *err)
 {
 	for (size_t i = 0; i < im->columns.n; i++) {
 		const struct import_column *c = &im->columns.v[i];
 		const json_t *target = import_target(im, str_of(c->name));
-		/* Sent as text, 03/04/25 would be read with the year first. */
-		if (c->type == IMPORT_STRING && c->outlier && c->local_dates &&
-		    strncasecmp(target ? data_text(target, "1") : c->sql_type, "date", 4) == 0)
-			return err_set(err, -EINVAL,
-			               "column '%s': %s is not a date in the format of the others",
-			               c->name, c->outlier);
+		if (check_unconverted(im, c, err) < 0)
+			return err->code;
 		if (im->job->options.round)
 			continue;
 		if (c->type == IMPORT_EXACT && c->rounded)

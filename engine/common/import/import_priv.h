@@ -117,6 +117,11 @@ struct import_column {
 	char *rounded;         /* an example of a number that this type changes */
 	bool local_dates;      /* some date does not begin with its year in four digits */
 	bool stored_as_number; /* by the existing table, or by --types */
+	bool stored_as_date;
+	bool decimal_comma; /* some value is a number only with that mark; set if stored_as_number */
+	bool numeric_cells;  /* of a workbook, which have a decimal point in every locale */
+	unsigned date_marks; /* a bit for each of . / - in local dates */
+	char *short_date;    /* an example of unparsed text that the server would read year first */
 };
 void import_column_observe(struct import_column *c, struct import_cell cell,
                            const struct import_place *at);

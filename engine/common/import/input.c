@@ -111,8 +111,7 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 			return err_set(err, -EINVAL, "%s", unsupported[i][1]);
 	const struct import_options *o = &job->options;
 	bool zip = str_starts(magic, "PK\x03\x04");
-	if (zip && (o->encoding || o->separator || o->unquoted || o->backslash ||
-	            o->excluded & READ_POINT))
+	if (zip && (o->encoding || o->separator || o->unquoted || o->backslash))
 		return err_set(err, -EINVAL,
 		               "options for the CSV syntax do not apply to a workbook");
 	if (zip)

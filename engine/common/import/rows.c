@@ -124,8 +124,10 @@ static void mark_numbers(struct import_rows *r, struct str record)
 	for (size_t i = 0, field = 0; i < record.len && field < r->layout.width; i++) {
 		struct import_cell *cell = &r->cells[r->column_of[field]];
 		quoted ^= record.p[i] == '"';
-		if (!quoted && record.p[i] == '.')
+		if (!quoted && record.p[i] == '.') {
 			cell->readings = (cell->readings & ~(unsigned)READ_COMMA) | READ_POINT;
+			r->im->columns.v[r->column_of[field]].numeric_cells = true;
+		}
 		field += !quoted && record.p[i] == ',';
 	}
 }

@@ -6,6 +6,8 @@
 #include "engine/common/import/import_priv.h"
 
 enum { SAMPLE_BYTES = 2 << 20, PROGRESS_ROWS = 4096 };
+/* In place of a separator: these formats say nothing about the locale of a CSV file. */
+enum { JSON_FILE = '\n', WORKBOOK_FILE = '\r' };
 
 int import_progress(const struct import *im, const char *phase, const struct import_input *in,
                     struct err *err)
@@ -64,6 +66,7 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 	                                : str_caseeqs(str_of(type), "double") ? DBL_DIG
 	                                                                      : 0,
 			 .stored_as_number = import_is_numeric(type),
+			 .stored_as_date = strncasecmp(type, "date", 4) == 0,
 			 .readings = stays_string(im, name, type) ? 0 : READ_SCALAR | READ_JSON });
 	return 0;
 }
@@ -106,8 +109,15 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	if (rc < 0)
 		return rc;
 	describe_file(r, &im->notes);
-	*separator = *(r->json ? "," : r->layout.csv.separator.text);
+	*separator = (char)(r->json        ? JSON_FILE
+	                    : in->workbook ? WORKBOOK_FILE
+	                                   : *r->layout.csv.separator.text);
 	return 0;
+}
+
+static bool has_commas(char separator)
+{
+	return separator == ',' || separator == JSON_FILE || separator == WORKBOOK_FILE;
 }
 
 /* The last resort: 03.04.2025 has the day first, and JSON and comma-separated files have decimal points. */
@@ -125,7 +135,8 @@ static unsigned certain_readings(const struct import *im)
 {
 	unsigned certain = 0;
 	for (size_t i = 0; i < im->columns.n; i++)
-		if (__builtin_popcount(im->columns.v[i].readings) == 1)
+		if (__builtin_popcount(im->columns.v[i].readings) == 1 &&
+		    !im->columns.v[i].numeric_cells)
 			certain |= im->columns.v[i].readings;
 	return certain;
 }
@@ -160,8 +171,19 @@ static int decide(struct import *im, bool commas, struct err *err)
 	return 0;
 }
 
-/* Other files must not turn this one's 950.125 into 950125. They may resolve an ambiguity, unless the separators are `mixed`, which
- * suggests another locale. */
+static bool date_marks_differ(const struct import *all, const struct import *alone)
+{
+	for (size_t i = 0; i < alone->columns.n; i++)
+		for (size_t j = 0; alone->columns.v[i].date_marks && j < all->columns.n; j++)
+			if (all->columns.v[j].type == IMPORT_DATE &&
+			    strcasecmp(all->columns.v[j].name, alone->columns.v[i].name) == 0 &&
+			    all->columns.v[j].date_marks != alone->columns.v[i].date_marks)
+				return true;
+	return false;
+}
+
+/* Other files must not turn this one's 950.125 into 950125. They may resolve an ambiguity, unless the separators of fields or dates
+ * are `mixed`, which suggests another locale. */
 static int check_alone(struct import *im, struct import_input *in, bool mixed, struct err *err)
 {
 	_cleanup_(import_schema_free) struct import alone = { .job = im->job,
@@ -172,14 +194,24 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 	char separator = ',';
 	if (scan(&alone, in, im->sampled && !mixed, &separator, err) < 0)
 		return err->code;
+	if (!mixed && date_marks_differ(im, &alone))
+		return check_alone(im, in, true, err);
+	/* Beyond the sample, a 950.125 may contradict the other files' decimal comma. */
 	unsigned certain = certain_readings(&alone);
+	if (alone.sampled && has_commas(separator) &&
+	    certain_readings(im) & ~certain & READ_COMMA) {
+		import_schema_free(&alone);
+		if (scan(&alone, in, false, &separator, err) < 0)
+			return err->code;
+		certain = certain_readings(&alone);
+	}
 	for (size_t i = 0, at = 0; i < alone.columns.n; i++) {
 		const struct import_column *c = &alone.columns.v[i];
 		if (!c->ambiguous || !c->readings ||
 		    import_column_named(im, str_of(c->name), &at, NULL) != 0 ||
 		    im->columns.v[at].type == IMPORT_STRING)
 			continue;
-		unsigned own = c->readings & preferred(c, certain, separator == ',');
+		unsigned own = c->readings & preferred(c, certain, has_commas(separator));
 		own = own ? own : c->readings;
 		if (!(own & im->columns.v[at].readings) || (mixed && __builtin_popcount(own) > 1))
 			return err_set(err, -EINVAL,
@@ -194,7 +226,7 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 static int decide_for_all(struct import *im, char separator, bool mixed, struct err *err)
 {
 	size_t n = im->job->n_files;
-	int rc = decide(im, separator == ',' && !mixed, err);
+	int rc = decide(im, has_commas(separator) && !mixed, err);
 	for (size_t i = 0; rc == 0 && n > 1 && i < n; i++)
 		rc = check_alone(im, &im->inputs[i], mixed, err);
 	return rc;
@@ -373,6 +405,7 @@ void import_schema_free(struct import *im)
 		free(im->columns.v[i].ambiguous);
 		free(im->columns.v[i].outlier);
 		free(im->columns.v[i].rounded);
+		free(im->columns.v[i].short_date);
 	}
 	vec_free(&im->columns);
 	buf_free(&im->notes);

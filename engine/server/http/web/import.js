@@ -17,6 +17,7 @@ function finishImport(parameters, { status, response }) {
   if (parameters.get("dry-run") === "true") return report("import-status", "Nothing has been loaded yet.");
   report("import-status", `Loaded ${many(response.rows, "row", "rows")}.`);
   $("import-file").value = "";
+  for (const option of $("import-options").querySelectorAll("[name]")) option.value = ""; // the next file may have another format
   useDatabase(parameters.get("db"));
   showCatalog();
   inspect(`SELECT * FROM ${quoted(parameters.get("table"))} LIMIT 100`);
