@@ -62,10 +62,9 @@ HARDEN := -O1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=al
 endif
 CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(CURDIR)=. \
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)
-# Two hundred test programs are linked, by mold in half the time; what is shipped is linked by the system's linker.
-# mold 1.10 can start RELRO in an unmapped page when .tbss ends at a page boundary, and the program then fails to load.
-MOLD := $(if $(shell command -v mold 2>/dev/null),-fuse-ld=mold -Wl$(comma)-z$(comma)norelro)
-LDFLAGS_ALL = -pie -Wl,-z,relro,-z,now,-z,noexecstack $(if $(SAN),-fsanitize=$(SAN) $(MOLD)) \
+# Two hundred test programs are linked, which lld does faster; what is shipped is linked by the system's linker.
+LLD := $(if $(wildcard /usr/lib/llvm-19/bin/ld.lld),-B/usr/lib/llvm-19/bin -fuse-ld=lld)
+LDFLAGS_ALL = -pie -Wl,-z,relro,-z,now,-z,noexecstack $(if $(SAN),-fsanitize=$(SAN) $(LLD)) \
 	-Wl,--as-needed $(LDFLAGS)
 LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lsnappy -lexpat -lrdkafka -ljose -lnghttp2 -lpq -lseccomp \
 	-lpthread -lm
