@@ -107,3 +107,13 @@ def test_lambdas_that_compare_with_a_constant(cursor, kind, values):
             assert (kept and json.loads(kept)) == (a and [x for x, truth in zip(a, truths, strict=True) if truth])
             assert some == max([False, *truths], key=[False, None, True].index)
             assert every == min([True, *truths], key=[False, None, True].index)
+
+
+def test_an_update_of_one_path_keeps_all_other_values(cursor):
+    rest = r'"amount": -900719925474099.37, "n1": ["n1", "s", "", "a\": 1", 7, 1.5e-9, null, false, {}]'
+    cursor.execute("CREATE TABLE d.edited (k INT NOT NULL, j JSON) PRIMARY KEY(k)")
+    cursor.execute("INSERT INTO d.edited VALUES (1, parse_json(%s)), (2, NULL)", (f'{{{rest}, "old": 1}}',))
+    cursor.execute("UPDATE d.edited SET j = json_set(json_remove(j, '$.old'), '$.p', 'nine', '$.q', j -> 'amount', "
+                   "'$.r', 1234567890123456.78, '$.s', parse_json('null')) WHERE k > 0")
+    cursor.execute("SELECT j FROM d.edited ORDER BY k")
+    assert cursor.fetchall() == ((f'{{{rest}, "p": "nine", "q": -900719925474099.37, "r": 1234567890123456.78, "s": null}}',), (None,))

@@ -9,6 +9,10 @@
 
 #define CHECKED_SECONDS "(253402243199 - roost_natural(253402243199 - roost_natural(x)))"
 #define EPOCH_SECONDS "CAST(TRY_CAST(floor(epoch(CAST(x AS TIMESTAMP))) AS BIGINT) AS BIGINT)"
+#define EDITED(call) "roost_json(TRY_CAST(" call " AS VARCHAR))"
+#define QUOTED(json) "CAST(roost_json_quote(CAST(" json " AS VARCHAR)) AS JSON)"
+#define UNQUOTED(call) \
+	"roost_json_build('=t', roost_json(roost_json_unquote(CAST(" call " AS VARCHAR))))"
 
 enum { VARIABLES = 3 };
 
@@ -26,6 +30,11 @@ static const char *const RULES[][2] = {
 	RULE("rtrim(x, ' ')", "roost_rtrim(x)"),
 	RULE("trim(x, ' ')", "roost_trim(x)"),
 	RULE("replace(x, y, z)", "roost_replace(x, y, z)"),
+	RULE(EDITED("json_remove(x, y)"), UNQUOTED("json_remove(" QUOTED("x") ", y)")),
+	RULE(EDITED("json_set(x, y, to_json(CAST(z AS JSON)))"),
+	     UNQUOTED("json_set(" QUOTED("x") ", y, " QUOTED("CAST(z AS JSON)") ")")),
+	RULE(EDITED("json_set(x, y, z)"),
+	     UNQUOTED("json_set(" QUOTED("x") ", y, " QUOTED("z") ")")),
 };
 
 static json_t *patterns[ARRAY_LEN(RULES)]; /* a variable is its number */
