@@ -19,7 +19,7 @@ int64_t clock_mono_us(void)
 
 int64_t clock_mono_ms(void)
 {
-	return clock_mono_us() / 1000;
+	return read_us(CLOCK_MONOTONIC) / 1000;
 }
 
 int64_t clock_real_ms(void)
