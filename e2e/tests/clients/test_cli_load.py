@@ -175,6 +175,38 @@ def test_appending_is_by_name_and_atomic(engine, tmp_path):
     assert rows(engine, "own.t") == [(1, "1,50", 7), (2, "x", 7), (3, "z", 1)]
 
 
+@pytest.mark.parametrize("suffix", ["csv", "parquet"])
+def test_strings_for_a_date_column_need_their_order(engine, tmp_path, suffix):
+    path, table = tmp_path / f"a.{suffix}", f"shop.days_{suffix}"
+    engine.sql("CREATE DATABASE IF NOT EXISTS shop")
+    engine.sql(f"CREATE TABLE {table} (k INT, `it's due` DATE, t DATETIME)")
+
+    def run(day, *options, status=0):
+        rows = f"(1, '{day}', '{day} 10:30:00'), (2, '2025-01-02', '2025-01-02 00:00:00'), (3, NULL, NULL)"
+        duckdb.execute(f"""COPY (FROM (VALUES {rows}) v(k, "It's due", t)) TO '{path}'""")
+        return roost(engine, "load", "--replace", *options, path, table, status=status)
+
+    message = run("03/04/26", status=1)
+    assert "'03/04/26" in message and "--date-order dmy, mdy or ymd" in message
+    assert "year first" in run("030426", "--date-order", "dmy", status=1)
+    assert not engine.sql(f"SELECT * FROM {table}")
+    for text, order, day in [("03/04/26", "dmy", date(2026, 4, 3)), ("3/4/2026", "mdy", date(2026, 3, 4)),
+                             ("03.04.70", "dmy", date(1970, 4, 3)),
+                             ("03/04/26", "ymd", date(2003, 4, 26)), ("2026-04-03", None, date(2026, 4, 3))]:
+        run(text, *(["--date-order", order] if order else []))
+        assert engine.sql(f"SELECT `it's due`, CAST(t AS STRING) FROM {table} ORDER BY k") == (
+            (day, f"{day} 10:30:00"), (date(2025, 1, 2), "2025-01-02 00:00:00"), (None, None))
+
+
+def test_parquet_with_many_date_strings(engine, tmp_path):
+    path, names = tmp_path / "a.parquet", [f"settlement_date_{i}" for i in range(100)]
+    engine.sql("CREATE DATABASE IF NOT EXISTS shop")
+    engine.sql(f"CREATE TABLE shop.many_days ({', '.join(f'{n} DATE' for n in names)})")
+    duckdb.execute(f"COPY (SELECT {', '.join(f'd AS {n}' for n in names)} FROM (SELECT '2026-04-03' d)) TO '{path}'")
+    roost(engine, "load", path, "shop.many_days")
+    assert engine.sql("SELECT * FROM shop.many_days") == ((date(2026, 4, 3),) * 100,)
+
+
 def test_parquet_keeps_its_types(engine, tmp_path):
     path = tmp_path / "a.parquet"
     duckdb.execute(f"COPY (SELECT 1 k, 2.50::DECIMAL(9, 2) d, DATE '2025-01-02' a, [{{'x': 'y'}}] n, MAP {{'k': 3}} m) TO '{path}'")

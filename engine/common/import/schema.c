@@ -266,7 +266,8 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 	_cleanup_buf_ struct buf footer = BUF_INIT(0), type = BUF_INIT(FIELD_TYPE_MAX);
 	_cleanup_json_ json_t *fields = NULL;
 	const struct import_options *o = &im->job->options;
-	if (o->encoding || o->strings || o->separator || o->excluded || o->has_skip ||
+	bool text_dates = false;
+	if (o->encoding || o->strings || o->separator || o->excluded & READ_NUMBER || o->has_skip ||
 	    o->has_header || o->unquoted || o->totals || o->backslash || o->ragged || o->types)
 		return err_set(err, -EINVAL, "%s: format options do not apply to Parquet",
 		               in->name);
@@ -278,6 +279,9 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 		if (import_column_named(im, str_of(data_text(field, "name")), &at, err) < 0)
 			return err->code;
 		struct import_column *c = &im->columns.v[at];
+		c->text_dates = c->stored_as_date && (data_is(field, "type", "VARCHAR") ||
+		                                      data_is(field, "type", "BLOB"));
+		text_dates |= c->text_dates;
 		buf_reset(&type);
 		add_parquet_type(field, &type);
 		if (in == im->inputs && !c->sql_type)
@@ -289,6 +293,11 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 				"%s: the columns differ from those of %s, or a name occurs twice",
 				in->name, im->inputs->name);
 	}
+	if (o->excluded && !text_dates && !im->job->dry_run)
+		return err_set(err, -EINVAL,
+		               "%s: in Parquet, --date-order applies only to strings for the DATE "
+		               "and DATETIME columns of an existing table",
+		               in->name);
 	(void)buf_addf(&im->notes, "%s: Parquet\n", in->name);
 	return 0;
 }

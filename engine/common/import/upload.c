@@ -17,6 +17,9 @@ enum {
 	REJECTED_SHOWN = 5
 };
 
+#define SHORT_FIRST "^[[:space:]]*[0-9][0-9]?[^0-9]"
+#define YEAR_LAST "^ *([0-9][0-9]?)[-./]([0-9][0-9]?)[-./]([0-9]{4}|[0-9]{2})([ T]|$)"
+
 DEFINE_CLEANUP(CURL, curl_easy_cleanup)
 DEFINE_CLEANUP(struct curl_slist, curl_slist_free_all)
 
@@ -125,6 +128,48 @@ static int on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl
 	return u->rc != 0;
 }
 
+/* A NULL, or an error for a date that would be misread. One check covers all columns, because the size of headers is limited. */
+static void add_date_check(const struct import *im, bool ordered, struct buf *out)
+{
+	(void)buf_addf(
+		out,
+		"array_max(array_map(v -> if(v REGEXP '%s', CAST(raise_error(concat('the date ''', "
+		"v, ''' would be read with the year first; %s')) AS STRING), NULL), ",
+		ordered ? SHORT_FIRST "|^ *[0-9]{6}([^0-9]|$)' AND v NOT REGEXP '" YEAR_LAST
+			: SHORT_FIRST,
+		ordered ? "write dates as in 31.01.2026 or 01/31/2026"
+			: "specify --date-order dmy, mdy or ymd");
+	for (size_t i = 0, n = 0; i < im->columns.n; i++) {
+		if (!im->columns.v[i].text_dates)
+			continue;
+		(void)buf_addc(out, n++ ? ',' : '[');
+		buf_add_quoted(out, im->columns.v[i].name, '`');
+	}
+	(void)buf_adds(out, "])),");
+}
+
+/* Only the server sees the strings of a Parquet file, and it reads the year first. Load expressions move the year there. */
+static void add_date_expressions(const struct import *im, struct buf *out)
+{
+	const unsigned orders = READ_DATE & ~im->job->options.excluded;
+	const bool ordered = orders != READ_DATE;
+	for (size_t i = 0, n = 0; orders != READ_YMD && i < im->columns.n; i++) {
+		if (!im->columns.v[i].text_dates || (n && !ordered))
+			continue;
+		_cleanup_buf_ struct buf name = BUF_INIT(RESPONSE_MAX);
+		buf_add_quoted(&name, im->columns.v[i].name, '`');
+		(void)buf_addf(out, ",%s=coalesce(", buf_cstr(&name));
+		if (!n++)
+			add_date_check(im, ordered, out);
+		if (ordered)
+			(void)buf_addf(out, "regexp_replace(%s,'" YEAR_LAST "','\\\\3-%s\\\\4'))",
+			               buf_cstr(&name),
+			               orders == READ_DMY ? "\\\\2-\\\\1" : "\\\\1-\\\\2");
+		else
+			(void)buf_addf(out, "%s)", buf_cstr(&name));
+	}
+}
+
 static struct curl_slist *make_headers(const struct upload *u)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(RESPONSE_MAX);
@@ -145,6 +190,7 @@ static struct curl_slist *make_headers(const struct upload *u)
 		(void)buf_adds(&text, n++ ? "," : "\ncolumns: ");
 		buf_add_quoted(&text, u->im->columns.v[i].name, '`');
 	}
+	add_date_expressions(u->im, &text);
 	for (char *rest = text.p; rest;)
 		list = curl_slist_append(list, strsep(&rest, "\n"));
 	return list;
