@@ -38,6 +38,12 @@ bool types_json_double(struct str value, struct buf *scratch, double *ret);
 /* The text that a cast to a number reads; it may lie in scratch, which must be empty. */
 bool types_json_number(struct str value, bool integer, struct buf *scratch, struct str *ret);
 
+/* Turns numbers into strings and back, so that they survive a parser that reads them as doubles. Any value within a quoted
+ * document can be unquoted. NaN and the infinities, which JSON lacks, come back as strings. False: too large for out. */
+enum { TYPES_JSON_QUOTE_GROWTH = 4 }; /* the largest factor */
+bool types_json_quote(struct str text, struct buf *out);
+bool types_json_unquote(struct str text, struct buf *out);
+
 /* Appends a path's keys and indexes to an array. False: it is malformed, or has a wildcard, a slice or a key that needs escapes. */
 bool types_json_steps(struct str path, json_t *steps);
 

@@ -1,9 +1,24 @@
 /* Casts of JSON values to numbers. */
-#include <math.h>
+#include <stdlib.h>
 
+#include "engine/common/types/fit.h"
 #include "engine/common/types/json.h"
 #include "engine/common/types/value.h"
-#include "lib/base/mem.h"
+
+/* Drops the fraction. False: the number exceeds 128 bits. */
+static bool add_integer_part(struct str number, struct buf *out)
+{
+	char digits[sizeof("-170141183460469231731687303715884105728")],
+		*end = digits + sizeof(digits), *p = end;
+	__int128 value = 0;
+	if (types_fit_scaled(number, 0, false, &value) == TYPES_INVALID)
+		return false;
+	for (__int128 rest = value; rest || p == end; rest /= 10)
+		*--p = (char)('0' + abs((int)(rest % 10)));
+	if (value < 0)
+		*--p = '-';
+	return buf_add(out, p, (size_t)(end - p)) == 0;
+}
 
 bool types_json_number(struct str value, bool integer, struct buf *scratch, struct str *ret)
 {
@@ -17,10 +32,8 @@ bool types_json_number(struct str value, bool integer, struct buf *scratch, stru
 		*ret = str_of(*value.p == 't' ? "1" : "0");
 		return true;
 	}
-	autofree char *number = integer && (digits || *value.p == '-') ? str_dup(value) : NULL;
-	bool valid = number && strpbrk(number, ".eE")
-	                     ? buf_addf(scratch, "%.0f", trunc(strtod(number, NULL))) == 0
-	                     : types_json_text(value, scratch);
+	bool valid = integer && (digits || *value.p == '-') ? add_integer_part(value, scratch)
+	                                                    : types_json_text(value, scratch);
 	*ret = buf_str(scratch);
 	return valid;
 }

@@ -8,7 +8,7 @@
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-enum { VALUE_MAX = 16 * 1024 * 1024 };
+enum { VALUE_MAX = 16 * 1024 * 1024, QUOTED_MAX = TYPES_JSON_QUOTE_GROWTH * VALUE_MAX };
 
 typedef const struct duck_vector *vectors;
 
@@ -86,6 +86,21 @@ static bool keys(vectors v, idx_t at, vectors out)
 	return put(out, at, good, text);
 }
 
+static bool quote(vectors v, idx_t at, vectors out)
+{
+	struct buf *text = duck_scratch(out);
+	text->max = QUOTED_MAX;
+	(void)types_json_quote(duck_text_at(v, at), text);
+	return duck_put_buf(out, at, text);
+}
+
+static bool unquote(vectors v, idx_t at, vectors out)
+{
+	struct buf *text = duck_scratch(out);
+	(void)types_json_unquote(duck_text_at(v, at), text);
+	return duck_put_buf(out, at, text);
+}
+
 /* v as a struct of that shape wants it; *changed: an array stood where a struct goes. */
 static json_t *shaped(json_t *v, const json_t *shape, bool *changed)
 {
@@ -118,12 +133,18 @@ static bool fields(vectors v, idx_t at, vectors out)
 {
 	struct str text = duck_text_at(&v[0], at), said = duck_text_at(&v[1], at);
 	bool changed = false;
-	_cleanup_json_ json_t *value = json_loadb(text.p, text.len, JSON_DECODE_ANY, NULL);
+	struct buf *b = duck_scratch(out);
+	b->max = QUOTED_MAX;
+	_cleanup_json_ json_t *value =
+		types_json_quote(text, b) ? json_loadb(b->p, b->len, JSON_DECODE_ANY, NULL) : NULL;
 	_cleanup_json_ json_t *shape = json_loadb(said.p, said.len, JSON_DECODE_ANY, NULL);
 	_cleanup_json_ json_t *made = value ? shaped(value, shape, &changed) : NULL;
-	autofree char *fresh =
-		changed ? json_dumps(made, JSON_ENCODE_ANY | JSON_REAL_PRECISION(16)) : NULL;
-	return duck_put_text(out, at, fresh ? str_of(fresh) : text);
+	autofree char *fresh = changed ? json_dumps(made, JSON_ENCODE_ANY) : NULL;
+	if (!fresh)
+		return duck_put_text(out, at, text);
+	buf_reset(b);
+	(void)types_json_unquote(str_of(fresh), b);
+	return duck_put_buf(out, at, b);
 }
 
 static bool exists(vectors v, idx_t at, vectors out)
@@ -154,6 +175,8 @@ duckdb_state duck_json_register(duckdb_connection con)
 		{ "roost_json_or_string", parse_or_quote, TEXT, { TEXT } },
 		{ "roost_json_number", number, TEXT, { TEXT } },
 		{ "roost_json_whole", whole, TEXT, { TEXT } },
+		{ "roost_json_quote", quote, TEXT, { TEXT } },
+		{ "roost_json_unquote", unquote, TEXT, { TEXT } },
 		{ "roost_json_query", query, TEXT, { TEXT, TEXT } },
 		{ "roost_json_string", string, TEXT, { TEXT, TEXT } },
 		{ "roost_json_fields", fields, TEXT, { TEXT, TEXT } },

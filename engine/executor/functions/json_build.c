@@ -1,4 +1,4 @@
-/* roost_json_build(layout, VARCHAR...): json_object, json_array and to_json in one pass, for planner/query/kernels.c.
+/* roost_json_build(layout, VARCHAR...): json_object, json_array and to_json in one pass, for planner/query/exact_json.c.
  *
  * The layout is a constant: '{', '[' or '=' (a single value), then a letter for each argument: 'k' for a key, 'v' for a result of
  * DuckDB's to_json, and 't' for text, which is embedded if it is JSON and quoted otherwise. */
@@ -100,6 +100,20 @@ static bool embed(struct buf *out, const char *p, int level)
 	return buf_add(out, pending, (size_t)(p - pending)) == 0;
 }
 
+/* DuckDB writes NaN and the infinities as bare words, which become strings here. */
+static bool add_converted(struct builder *b, struct str text)
+{
+	const size_t start = b->out.len;
+	if (types_json_normal(text, &b->out))
+		return true;
+	_cleanup_buf_ struct buf quoted = BUF_INIT(TYPES_JSON_QUOTE_GROWTH * text.len);
+	b->out.len = start;
+	buf_reset(&b->scratch);
+	return types_json_quote(text, &quoted) &&
+	       types_json_unquote(buf_str(&quoted), &b->scratch) &&
+	       types_json_normal(buf_str(&b->scratch), &b->out);
+}
+
 static bool add_value(struct builder *b, const struct member *m, idx_t at)
 {
 	if (!duck_is_valid(&m->value, at))
@@ -107,7 +121,7 @@ static bool add_value(struct builder *b, const struct member *m, idx_t at)
 	const struct str text = duck_text_at(&m->value, at);
 	if (!m->is_text)
 		return text.len && is_digit(*text.p) ? buf_add(&b->out, text.p, text.len) == 0
-		                                     : types_json_normal(text, &b->out);
+		                                     : add_converted(b, text);
 	buf_reset(&b->scratch);
 	if (types_json_normal(text, &b->scratch))
 		return embed(&b->out, buf_cstr(&b->scratch), b->opening != '=');

@@ -5,6 +5,5 @@
 #include <duckdb.h>
 
 duckdb_state duck_json_build_register(duckdb_connection con);
-duckdb_state duck_json_numbers_register(duckdb_connection con); /* json_numbers.c */
 
 #endif

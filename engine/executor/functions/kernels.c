@@ -428,8 +428,7 @@ duckdb_state duck_kernels_register(duckdb_connection con)
 		  VECTOR | DUCK_ARRAY | BIGINT,
 		  { DUCK_ARRAY | BIGINT, BIGINT, BIGINT } },
 	};
-	if (duck_json_build_register(con) != DuckDBSuccess ||
-	    duck_json_numbers_register(con) != DuckDBSuccess)
+	if (duck_json_build_register(con) != DuckDBSuccess)
 		return DuckDBError;
 	return duck_functions_add(con, functions, ARRAY_LEN(functions));
 }

@@ -103,6 +103,7 @@ static char *value_of(const struct scan *s, const json_t *field)
 	source.format = stored ? NULL : s->format;
 	source.json = !stored && !data_is(s->format, "kind", "csv");
 	if (source.json) {
+		source.quoted = !json_object_get(s->first, "rows");
 		autofree char *member = duck_lake_member("f.json", name, s->format);
 		return duck_lake_value(field, member, source);
 	}
@@ -143,9 +144,8 @@ static void add_csv(const struct scan *s)
 
 static void add_json(const struct scan *s)
 {
-	(void)buf_adds(s->sql,
-	               "(SELECT " DUCK_LAKE_FILE
-	               ", CASE WHEN starts_with(line, '{') AND json_valid(line) THEN line ");
+	(void)buf_adds(s->sql, "(SELECT " DUCK_LAKE_FILE ", CASE WHEN starts_with(line, '{') AND "
+	                       "json_valid(line) THEN roost_json_quote(line) ");
 	if (!data_get_bool(s->format, "lenient", false)) {
 		(void)buf_adds(s->sql, "WHEN line IS NOT NULL THEN error(");
 		add_list(s->sql, s->files, "path", NULL);

@@ -22,7 +22,8 @@ struct duck_lake_source {
 	const json_t *stored; /* the FIELD in the file; NULL: from is text, or JSON */
 	const json_t *format; /* serde.h's; NULL: the text is from the table's metadata */
 	bool json;
-	bool exact; /* a value that the field's type would round is an error */
+	bool quoted; /* by types_json_quote() */
+	bool exact;  /* a value that the field's type would round is an error */
 	int depth;
 };
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);

@@ -151,9 +151,19 @@ static char *unrounded(const json_t *field, const char *from, const json_t *stor
 	                 from, message);
 }
 
+/* The text of a quoted JSON value. */
+#define UNQUOTED                                                                                 \
+	"list_transform([CAST(%s AS VARCHAR)], lambda __q: CASE WHEN starts_with(__q, '\"n') "   \
+	"THEN roost_json_build('=t', roost_json_unquote(__q)) WHEN starts_with(__q, '\"') THEN " \
+	"roost_json_string(roost_json_unquote(__q), '$') WHEN __q <> 'null' THEN "               \
+	"roost_json_unquote(__q) END)[1]"
+
 static char *plain(const json_t *field, const char *from, struct duck_lake_source s)
 {
-	autofree char *sql = xasprintf(s.json ? "json_extract_string(%s, '$')" : "%s", from);
+	autofree char *sql = xasprintf(s.quoted ? UNQUOTED
+	                               : s.json ? "json_extract_string(%s, '$')"
+	                                        : "%s",
+	                               from);
 	become(&sql, s.stored ? of_stored(field, sql, s) : of_text(field, sql, s.format));
 	if (s.exact && may_round(types_parse(data_text(s.stored, "type")),
 	                         types_parse(data_text(field, "type"))))
@@ -240,7 +250,8 @@ static char *of_list(const json_t *field, const char *from, struct duck_lake_sou
 	/* A single value is an array of one. */
 	return each(field, 0,
 	            xasprintf("list_transform([%s], lambda j: CASE WHEN json_type(j) = 'ARRAY' "
-	                      "THEN json_extract(j, '$[*]') WHEN json_extract_string(j, '$') <> '' "
+	                      "THEN json_extract(j, '$[*]') WHEN "
+	                      "json_extract_string(roost_json_unquote(j), '$') <> '' "
 	                      "THEN [j] END)[1]",
 	                      from),
 	            s);
@@ -249,14 +260,18 @@ static char *of_list(const json_t *field, const char *from, struct duck_lake_sou
 static char *map_side(const json_t *field, const char *from, struct duck_lake_source s, size_t i)
 {
 	const char *side = i ? "values" : "keys";
-	return each(field, i,
-	            s.stored ? xasprintf("map_%s(%s)", side, from)
-	            : json_object_get(field, "id")
-	                    ? xasprintf("json_extract(%s, '$.%s[*]')", from, side)
-	                    : xasprintf(i ? "json_extract(%s, '$.*')"
-	                                  : "list_transform(json_keys(%s), lambda k: to_json(k))",
-	                                from),
-	            s);
+	return each(
+		field, i,
+		s.stored ? xasprintf("map_%s(%s)", side, from)
+		: json_object_get(field, "id")
+			? xasprintf("json_extract(%s, '$.%s[*]')", from, side)
+			: xasprintf(i ? "json_extract(%s, '$.*')"
+	                            : s.quoted
+	                                    ? "list_transform(json_keys(%s), lambda k: "
+	                                      "roost_json_quote(to_json(k)))"
+	                                    : "list_transform(json_keys(%s), lambda k: to_json(k))",
+	                            from),
+		s);
 }
 
 static char *of_map(const json_t *field, const char *from, struct duck_lake_source s)

@@ -1,5 +1,5 @@
 /* Replaces bound expressions with faster functions of executor/functions/kernels.c that have the same results.
- * The JSON constructors also keep the digits that DuckDB's round away.
+ * The same pass applies exact_json.h.
  *
  * This comes last in planning, because partition pruning and stored expressions depend on the binder's output. Thread: any. */
 #ifndef ROOST_ENGINE_PLANNER_QUERY_KERNELS_H

@@ -4,6 +4,7 @@
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/mode.h"
+#include "engine/planner/query/exact_json.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/query/expression_level.h"
@@ -70,9 +71,12 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	return bind_query(&catalog, db, text, json_incref(q->ast), &q->bound, q->err);
 }
 
-static json_t *select_of(const struct plan_query *q, json_t *of)
+static json_t *select_of(const struct sql_query *q, json_t *of)
 {
-	json_t *e = plan_row_expression(q->scans, data_get(q->node, "select_list.0"), of);
+	_cleanup_json_ json_t *bound =
+		plan_row_expression(q->bound->scans, data_get(q->bound->node, "select_list.0"), of);
+	json_t *e = meta_level_reached(q->cx->server->meta, META_LEVEL_14) ? plan_exact_json(bound)
+	                                                                   : json_incref(bound);
 	return ast_new_statement(ast_new_select(json_pack("[o]", e), NULL, NULL));
 }
 
@@ -105,7 +109,7 @@ int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, c
 	if (rc < 0)
 		return rc;
 	fit_sketch(q.bound, target);
-	*ret = select_of(q.bound, of);
+	*ret = select_of(&q, of);
 	return 0;
 }
 
@@ -113,7 +117,7 @@ static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 {
 	_cleanup_json_ json_t *of = json_array(), *types = NULL;
 	const json_t *bound = data_get(q->bound->node, "select_list.0");
-	_cleanup_json_ json_t *tree = select_of(q->bound, of);
+	_cleanup_json_ json_t *tree = select_of(q, of);
 	_cleanup_json_ json_t *ddl = json_pack("[{s:s, s:O}]", "table", "t", "columns", columns);
 	autofree char *select = NULL;
 	int level = meta_level(q->cx->server->meta);

@@ -7,6 +7,7 @@
 #include "engine/common/exec/exec.h"
 #include "engine/common/rpc.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/planner/query/exact_json.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/session/infoschema.h"
@@ -144,7 +145,7 @@ static int execute(struct select *q, struct buf *result, struct err *err)
 	plan_show_json(q->bound, q->bound->node);
 	json_t *request =
 		json_pack("{s:s, s:o, s:O, s:{s:s, s:s, s:i}}", "op", "run", "ast",
-	                  ast_new_statement(json_incref(q->bound->node)), "inputs", inputs,
+	                  ast_new_statement(plan_exact_json(q->bound->node)), "inputs", inputs,
 	                  "output", "kind", "exchange", "path", "", "inline", SQL_INFOSCHEMA_BYTES);
 	int rc = exec_run(q->session->server->parser, request, deadline_in(EXEC_PARSE_MS), NULL,
 	                  NULL, &reply, err);
