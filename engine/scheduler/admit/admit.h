@@ -19,7 +19,11 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 
-enum { ADMIT_PENDING_MAX = 16384, ADMIT_SMALL_MS = 50 /* less work is a small query */ };
+enum {
+	ADMIT_PENDING_MAX = 16384,
+	ADMIT_SMALL_MS = 50, /* less work is a small query */
+	ADMIT_TINY_MS = 6,   /* less is a lookup, which overtakes small reports too */
+};
 
 struct admit;
 struct admit_ticket;

@@ -6,7 +6,7 @@
 
 enum {
 	DOUBLING_US = 10000000, /* twice the work is due so much later */
-	DOUBLINGS_MAX = 12,
+	DOUBLINGS_MAX = 15,
 	LOOK_MS =
 		1000, /* of a query's work counts before it has begun: a large one does not wait for others to catch up */
 	CHARGE_MS =
@@ -74,8 +74,7 @@ static void arrive(struct account *account, double clock, bool pending)
 void admit_fair_join(struct admit *a, struct admit_ticket *t)
 {
 	int64_t doublings = 0;
-	while (doublings < DOUBLINGS_MAX && t->terms.work_ms >= (int64_t)ADMIT_SMALL_MS
-	                                                                << doublings)
+	while (doublings < DOUBLINGS_MAX && t->terms.work_ms >= (int64_t)ADMIT_TINY_MS << doublings)
 		doublings++;
 	t->due_us = t->since_us + doublings * DOUBLING_US;
 	t->queue = queue_of(a, t);

@@ -65,6 +65,17 @@ static void short_ones_go_first_and_long_ones_age(void **state)
 	end(a);
 }
 
+static void a_lookup_overtakes_small_reports(void **state)
+{
+	(void)state;
+	struct admit *a = make(2);
+	for (int i = 0; i < 100; i++)
+		asked(a, "g", "u", (struct admit_terms){ .work_ms = 20 }, 5);
+	struct admit_ticket *lookup = ASK(a, "g", "u", .work_ms = 2);
+	assert_ptr_equal(next(a), lookup);
+	end(a);
+}
+
 static void a_hundred_of_one_user_hold_up_nobody(void **state)
 {
 	(void)state;
@@ -181,6 +192,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(short_ones_go_first_and_long_ones_age),
+		cmocka_unit_test(a_lookup_overtakes_small_reports),
 		cmocka_unit_test(a_hundred_of_one_user_hold_up_nobody),
 		cmocka_unit_test(groups_get_their_weights),
 		cmocka_unit_test(what_runs_fits_into_memory),

@@ -314,7 +314,7 @@ int sql_query_first_plan(struct sql_query *q)
 	if (rc < 0 || sql_query_from_generic(q) || sql_query_from_plans(q))
 		return rc;
 	(void)admit_history_get(server->history, q->statement, &known);
-	if (!server->planning || known.work_ms < ADMIT_SMALL_MS)
+	if (!server->planning || known.work_ms < ADMIT_TINY_MS)
 		return sql_query_plan_shared(q);
 	int64_t from = begin_wait(q);
 	uint64_t pass = admit_gate_enter(server->planning, q->cancelled, q->cancelled_arg);
