@@ -69,17 +69,30 @@ static int64_t cacheable_rows(const struct plan_query *bound)
 	return bytes < TABLE_BYTES ? rows : 0;
 }
 
+static const struct plan_table *largest_shared(const struct plan_query *bound)
+{
+	const struct plan_table *largest = NULL;
+	for (size_t i = 0; i < bound->n_tables; i++) {
+		const struct plan_table *t = bound->tables[i];
+		if (t->storage == META_BUCKET && (!largest || t->rows > largest->rows))
+			largest = t;
+	}
+	return largest;
+}
+
 /* The CNs whose share of the scans outweighs the fixed cost of a task; 0: all. roost_everywhere_rows decides for smaller tables.
- * Columns do not count: each other width has other caches to fill. */
+ * Columns and further tables do not count: each other width has other caches to fill. */
 static size_t scan_width(const struct sql_query *q)
 {
 	enum { NODE_ROWS = 4 * 1000 * 1000, LEAST_ROWS = 1000 * 1000 };
 	struct coord_cost cost;
-	if (q->output || cacheable_rows(q->bound) <= LEAST_ROWS)
+	const struct plan_table *largest = largest_shared(q->bound);
+	if (q->output || !largest || cacheable_rows(q->bound) <= LEAST_ROWS)
 		return 0;
 	plan_cost_scans(q->bound, &cost);
 	json_decref(cost.dbs);
-	return (size_t)MAX(cost.scan_rows / NODE_ROWS, 1);
+	int64_t rows = MIN(cost.scan_rows, largest->rows);
+	return (size_t)MAX(rows / NODE_ROWS, 1);
 }
 
 /* A statement that has turned out to compute much more than it scans gets more. */
@@ -96,12 +109,7 @@ static size_t useful_width(const struct sql_query *q)
 /* Queries of one table prefer the same CNs, for their caches. A larger table is better spread by statement. */
 static uint64_t affinity(const struct sql_query *q)
 {
-	const struct plan_table *largest = NULL;
-	for (size_t i = 0; q->scan_width && i < q->bound->n_tables; i++) {
-		const struct plan_table *t = q->bound->tables[i];
-		if (t->storage == META_BUCKET && (!largest || t->rows > largest->rows))
-			largest = t;
-	}
+	const struct plan_table *largest = q->scan_width ? largest_shared(q->bound) : NULL;
 	return largest ? cluster_affinity_slot(largest->name) : q->statement % AFFINITY_SLOTS;
 }
 
