@@ -19,6 +19,7 @@ enum {
 struct rewriting {
 	struct distributor *s;
 	const struct rel_writer *stage;
+	size_t stage_columns;      /* those that its names cover */
 	int64_t fact_rows;         /* a table with more is no dimension */
 	VEC(struct rel *) results; /* of the scans, which stand for them in the tree */
 	json_t *scans;
@@ -93,7 +94,11 @@ static json_t *write_statement(const struct rewriting *r, const struct rel *dict
 	_cleanup_json_ json_t *form = json_object(), *inputs = json_array();
 	struct statement w = { r, dictionary, inputs, BUF_INIT(SQL_MAX) };
 	autofree uint32_t *names = xcalloc(r->s->q->n_columns + 1, sizeof(*names));
+	/* Profiles label both statements by the stage's names. Lookups are cached by their own text. */
+	if (!dictionary && r->stage->names)
+		memcpy(names, r->stage->names, r->stage_columns * sizeof(*names));
 	rel_sql(&(struct rel_writer){ .out = &sql,
+	                              .n_names = dictionary ? 0 : r->stage->n_names,
 	                              .names = names,
 	                              .q = r->s->q,
 	                              .input = table_of,
@@ -370,7 +375,9 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
                     const struct rel_writer *stage)
 {
 	_cleanup_json_ json_t *scans = json_array();
-	struct rewriting r = { .s = s, .stage = stage, .scans = scans };
+	struct rewriting r = {
+		.s = s, .stage = stage, .stage_columns = s->q->n_columns, .scans = scans
+	};
 	struct census all = { .seen = rel_alloc(s->q, s->p->q->n_scans + 1) };
 	count_scans(&r, top, &all);
 	/* Filters belong to a source, so each source serves one statement. */

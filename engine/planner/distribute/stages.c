@@ -405,9 +405,10 @@ static int write_sql(struct body *b, const struct rel_cols *cols, struct coord_s
 		return cannot(b->c, "the statement of a stage is too long");
 	}
 	stage->sql = buf_take(&out);
-	b->preagg = plan_preagg(b->c->s, b->top, cols, &w);
 	if (b->c->s->p->in->describes)
 		stage->described = plan_describe_tree(&w, b->top, cols, b->c->s->p->q);
+	/* Last: it adds columns, which the writer's arrays do not cover. */
+	b->preagg = plan_preagg(b->c->s, b->top, cols, &w);
 	return 0;
 }
 
