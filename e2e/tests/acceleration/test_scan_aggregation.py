@@ -286,6 +286,15 @@ def test_later_rows_of_a_partition_are_not_shuffled(sales):
     assert shuffled
 
 
+def test_lines_of_some_headers_keep_their_runtime_filter(sales):
+    sales.create("items", "SELECT (k // 6)::INT AS invoice, k::INT AS amount FROM range(240000) r(k)")
+    sales.create("headers", "SELECT k::INT AS id, (k % 100)::INT AS kind FROM range(40000) r(k)")
+    sales.cursor.execute("ANALYZE TABLE items")
+    sql = "SELECT kind, sum(amount) FROM items JOIN headers ON id = invoice {} GROUP BY 1"
+    assert sales.check(sql.format("")) == USED
+    assert sales.check(sql.format("WHERE kind < 2")) == "not planned"
+
+
 def test_a_cached_lookup_tells_operands_from_attributes(sales):
     for sql in ("SELECT sum(weight * share) FROM s JOIN shops ON id = shop",
                 "SELECT share, count(*) FROM s JOIN shops ON id = shop GROUP BY 1") * 2:

@@ -344,6 +344,26 @@ static bool is_range_join(const struct plan_star *x, const struct rel *n,
 	return bounds >= 2 && plan_star_values(x, key) <= (double)FEW_VALUES;
 }
 
+static bool is_filtered(const struct rel *n)
+{
+	bool any = n->where.n > 0;
+	for (size_t i = 0; !any && i < n->n_kids; i++)
+		any = is_filtered(n->kids[i]);
+	return any;
+}
+
+/* As when invoice lines join some of their headers: a runtime filter drops more rows than grouping by invoice would. */
+static bool needs_runtime_filter(const struct plan_star *x, const struct rel *join,
+                                 const struct rel *dimension)
+{
+	bool fine = false;
+	for (size_t i = 0; i < join->n_eq; i++)
+		fine |= plan_star_is_fact(x, join->eq[i].left) &&
+		        !has_rows_per_value(x, join->eq[i].left, ROWS_PER_LOOKUP);
+	return fine && (join->join == REL_INNER || join->join == REL_SEMI) &&
+	       is_filtered(dimension);
+}
+
 static void add_join(struct plan_star *x, const struct rel *n, bool from_right)
 {
 	struct rel *dimension = n->kids[!from_right], join = *n;
@@ -370,6 +390,7 @@ static void add_join(struct plan_star *x, const struct rel *n, bool from_right)
 	if (key && (!has_rows_per_value(x, key->col, ROWS_PER_LOOKUP) ||
 	            (filters_after && is_range_join(x, n, dimension, key->col))))
 		key = NULL;
+	x->failed |= needs_runtime_filter(x, &join, dimension);
 	if (!key)
 		need_all(x, &reads);
 	struct rel *placed = stack(x, key, REL_JOIN);
