@@ -10,13 +10,7 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum {
-	THREADS = 32,
-	INSTALL_THREADS = 8,
-	LANES = 2 /* connections to a peer */,
-	PASSES = 4,
-	IDLE_MS = 15000
-};
+enum { THREADS = 32, LANES = 2 /* connections to a peer */, PASSES = 4, IDLE_MS = 15000 };
 /* Once there is a quorum, slower replicas get this long, plus as long as the quorum took. */
 enum { STRAGGLER_MS = 1000 };
 
@@ -168,29 +162,26 @@ static void send_to_peers(struct replication *r, size_t n)
 	}
 }
 
-static void install_copy(void *arg, size_t i)
-{
-	struct replication *r = arg;
-	struct copy *copy = &r->copies.v[i];
-	const struct node_new_rowset *made = &r->rowsets[copy->rowset];
-	struct err err = ERR_INIT;
-	if (!r->peers.v[copy->peer].self || node_ctx_failed(r->ctx) ||
-	    store_install(r->ctx->node->store, made->path, &made->rowset, &err) >= 0)
-		return;
-	pthread_mutex_lock(&r->lock);
-	copy->stored = false;
-	bool lost = ++r->needed[copy->rowset] > 0;
-	pthread_mutex_unlock(&r->lock);
-	if (lost)
-		(void)node_ctx_fail_err(r->ctx, &err);
-}
-
-/* In parallel, so that the file system commits many fsyncs at once. */
 static int install_own(struct replication *r)
 {
-	size_t n = r->peers.n ? r->copies.n / r->peers.n : 0;
-	thread_each(r->copies.n, n < INSTALL_THREADS ? (unsigned)n : INSTALL_THREADS, install_copy,
-	            r);
+	VEC(struct store_new_file) files = { 0 };
+	for (size_t i = 0; i < r->copies.n && !node_ctx_failed(r->ctx); i++) {
+		const struct node_new_rowset *made = &r->rowsets[r->copies.v[i].rowset];
+		if (r->peers.v[r->copies.v[i].peer].self)
+			vec_push(&files, (struct store_new_file){ .path = made->path,
+			                                          .rowset = made->rowset });
+	}
+	store_install_all(r->ctx->node->store, files.v, files.n);
+	for (size_t i = 0, k = 0; k < files.n; i++) {
+		struct copy *copy = &r->copies.v[i];
+		if (!r->peers.v[copy->peer].self)
+			continue;
+		const struct store_new_file *file = &files.v[k++];
+		copy->stored = file->rc >= 0;
+		if (!copy->stored && ++r->needed[copy->rowset] > 0)
+			(void)node_ctx_fail_err(r->ctx, &file->err);
+	}
+	vec_free(&files);
 	return node_ctx_failed(r->ctx) ? -1 : 0;
 }
 

@@ -57,6 +57,15 @@ DEFINE_CLEANUP(struct store_writer, store_writer_free)
 int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
                   struct err *err);
 
+struct store_new_file {
+	const char *path;
+	struct store_rowset rowset;
+	int rc; /* of store_install() */
+	struct err err;
+};
+/* The same for many files. Those of one tablet share the fsyncs of its directory. */
+void store_install_all(struct store *s, struct store_new_file *files, size_t n);
+
 /* Installs `rowset` as a hard link to `source`. STORE_ABSENT: the source is not here, or cannot be linked. */
 int store_link(struct store *s, const struct store_rowset *source,
                const struct store_rowset *rowset, struct err *err);

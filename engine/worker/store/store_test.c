@@ -207,6 +207,37 @@ static void files_are_installed_by_name(void **state)
 	assert_true(store_has(p->store, &r));
 }
 
+static void each_file_of_a_batch_has_its_own_outcome(void **state)
+{
+	enum { N = 12, TORN = 4, PRESENT = 8, BLOCKED_TABLET = 4 };
+	struct place *p = *state;
+	struct store_new_file files[N];
+	char *paths[N];
+	autofree char *blocked = xasprintf("%s/data/%d", p->root, BLOCKED_TABLET);
+	assert_int_equal(fd_write_file(blocked, "", 0, 0600, NULL), 0);
+	for (int i = 0; i < N; i++) {
+		paths[i] = xasprintf("%s/tmp/made%d", p->root, i);
+		files[i] = (struct store_new_file){ .path = paths[i],
+			                            .rowset = named(1 + i % 4, R1, "rows") };
+		files[i].rowset.id[RPC_ID_LEN - 1] = (char)('0' + i / 4);
+		assert_int_equal(fd_write_file(paths[i], "rows", i == TORN ? 3 : 4, 0600, NULL), 0);
+	}
+	const struct store_rowset *present = &files[PRESENT].rowset;
+	assert_int_equal(put(p, present->tablet, present->id, "rows", present->crc), 0);
+	store_install_all(p->store, files, N);
+	assert_int_equal(unlink(blocked), 0);
+	store_close(p->store);
+	assert_int_equal(store_open(p->root, &p->store, NULL), 0);
+	for (int i = 0; i < N; i++) {
+		int other = files[i].rowset.tablet == BLOCKED_TABLET ? -ENOTDIR : 0;
+		assert_int_equal(files[i].rc, i == TORN      ? -EBADMSG
+		                              : i == PRESENT ? STORE_PRESENT
+		                                             : other);
+		assert_int_equal(store_has(p->store, &files[i].rowset), files[i].rc >= 0);
+		free(paths[i]);
+	}
+}
+
 static void one_process_a_root(void **state)
 {
 	struct place *p = *state;
@@ -299,6 +330,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(torn_files_go_aside, setup, teardown),
 		cmocka_unit_test_setup_teardown(keep_deletes_what_is_not_named, setup, teardown),
 		cmocka_unit_test_setup_teardown(files_are_installed_by_name, setup, teardown),
+		cmocka_unit_test_setup_teardown(each_file_of_a_batch_has_its_own_outcome, setup,
+		                                teardown),
 		cmocka_unit_test_setup_teardown(intact_files_return_from_quarantine, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(

@@ -12,6 +12,7 @@
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/thread.h"
 
 struct store_writer {
 	struct store *store;
@@ -89,38 +90,59 @@ static int already(struct store *s, const struct store_rowset *r, struct err *er
 	return rc;
 }
 
-static int write_sum(const struct store_volume *v, const char *dir, const struct store_rowset *r,
-                     struct err *err)
+/* A synced file on its way into a tablet's directory. */
+struct staged {
+	struct store_new_file *file;
+	char *sum; /* its synced checksum file; NULL: nothing is staged */
+};
+
+static void staged_clear(struct staged *one)
 {
-	autofree char *data_dir = xasprintf("%s/data", v->root);
-	autofree char *sum = store_file(v, r->tablet, r->id, STORE_SUM);
+	if (one->sum)
+		(void)unlink(one->sum);
+	free(TAKE_PTR(one->sum));
+}
+
+static int stage_sum(struct staged *one, struct err *err)
+{
+	const struct store_rowset *r = &one->file->rowset;
 	char line[64], crc[STORE_CRC_MAX];
 	store_crc_text(r->crc, crc);
 	int len = snprintf(line, sizeof(line), "%" PRId64 " %s\n", r->bytes, crc);
-	int rc = 0;
-	if (!fd_exists(dir) && (rc = fd_mkdir_p(dir, 0700, err)) == 0)
-		rc = fd_sync_dir(data_dir, err);
-	return rc < 0 ? rc : fd_write_file(sum, line, (size_t)len, 0600, err);
+	autofree char *path = xasprintf("%s.XXXXXX", one->file->path);
+	_cleanup_(fd_closep) int fd = mkostemp(path, O_CLOEXEC);
+	if (fd < 0)
+		return err_errno(err, "%s", path);
+	one->sum = TAKE_PTR(path);
+	int rc = fd_write_all(fd, line, (size_t)len, err);
+	if (rc == 0 && fsync(fd) < 0)
+		rc = err_errno(err, "%s", one->sum);
+	if (rc < 0)
+		staged_clear(one);
+	return rc;
 }
 
-/* Renames the synced file at path into place. Two that install the same rowset at once both succeed: their
- * bytes are the same, checked by crc, so that either may be the last to rename. */
-static int place(struct store *s, struct store_volume *v, const char *path,
-                 const struct store_rowset *r, struct err *err)
+static int move_sum(const struct store_volume *v, const char *dir, struct staged *one,
+                    struct err *err)
 {
-	autofree char *dir = xasprintf("%s/data/%" PRId64, v->root, r->tablet);
-	autofree char *data = store_file(v, r->tablet, r->id, STORE_DATA(r->id));
+	const struct store_rowset *r = &one->file->rowset;
+	autofree char *data_dir = xasprintf("%s/data", v->root);
+	autofree char *sum = store_file(v, r->tablet, r->id, STORE_SUM);
 	/* Deleting a tablet's last rowset removes the directory, until the checksum file is in it. */
 	enum { TRIES = 8 };
-	int rc = -ENOENT;
-	for (int i = 0; rc == -ENOENT && i < TRIES; i++)
-		rc = write_sum(v, dir, r, err);
-	if (rc == 0 && rename(path, data) < 0)
-		rc = err_errno(err, "%s", data);
-	if (rc == 0)
-		rc = fd_sync_dir(dir, err);
-	if (rc < 0)
-		return rc;
+	for (int i = 0; rename(one->sum, sum) < 0; i++) {
+		if (errno != ENOENT || i == TRIES)
+			return err_errno(err, "%s", sum);
+		int rc = fd_mkdir_p(dir, 0700, err);
+		if (rc < 0 || (rc = fd_sync_dir(data_dir, err)) < 0)
+			return rc;
+	}
+	free(TAKE_PTR(one->sum));
+	return 0;
+}
+
+static void add_to_index(struct store *s, struct store_volume *v, const struct store_rowset *r)
+{
 	autofree char *key = store_key(r->tablet, r->id);
 	(void)pthread_mutex_lock(&s->lock);
 	if (!map_get(s->rowsets, key))
@@ -131,7 +153,39 @@ static int place(struct store *s, struct store_volume *v, const char *path,
 	e->damaged = false;
 	e->verified_ms = clock_real_ms();
 	(void)pthread_mutex_unlock(&s->lock);
-	return 0;
+}
+
+/* Renames files of one tablet into place. Two that install the same rowset at once both succeed: their
+ * bytes are the same, checked by crc, so that either may be the last to rename. */
+static int place_all(struct store *s, struct store_volume *v, struct staged *all, size_t n,
+                     struct err *err)
+{
+	autofree char *dir = xasprintf("%s/data/%" PRId64, v->root, all->file->rowset.tablet);
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = move_sum(v, dir, &all[i], err);
+	if (rc == 0)
+		rc = fd_sync_dir(dir, err);
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		const struct store_rowset *r = &all[i].file->rowset;
+		autofree char *data = store_file(v, r->tablet, r->id, STORE_DATA(r->id));
+		if (rename(all[i].file->path, data) < 0)
+			rc = err_errno(err, "%s", data);
+	}
+	if (rc == 0)
+		rc = fd_sync_dir(dir, err);
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		add_to_index(s, v, &all[i].file->rowset);
+	return rc;
+}
+
+static int place(struct store *s, struct store_volume *v, const char *path,
+                 const struct store_rowset *r, struct err *err)
+{
+	struct store_new_file file = { .path = path, .rowset = *r };
+	_cleanup_(staged_clear) struct staged one = { .file = &file };
+	int rc = stage_sum(&one, err);
+	return rc < 0 ? rc : place_all(s, v, &one, 1, err);
 }
 
 int store_writer_commit(struct store_writer *w, uint32_t crc, struct store_rowset *ret,
@@ -189,9 +243,11 @@ static int copy_in(struct store *s, int fd, const struct store_rowset *rowset, s
 	return rc < 0 ? rc : store_writer_commit(w, rowset->crc, &written, err);
 }
 
-int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
-                  struct err *err)
+/* Stages nothing if the rowset is present, or has been copied to another volume. */
+static int stage(struct store *s, struct staged *one, struct err *err)
 {
+	const char *path = one->file->path;
+	const struct store_rowset *rowset = &one->file->rowset;
 	struct store_rowset is = { .tablet = rowset->tablet };
 	int rc = check_names(rowset->tablet, rowset->id, err);
 	if (rc < 0)
@@ -216,5 +272,70 @@ int store_install(struct store *s, const char *path, const struct store_rowset *
 	}
 	if (fsync(fd) < 0)
 		return err_errno(err, "%s", path);
-	return place(s, s->volumes, path, rowset, err);
+	return stage_sum(one, err);
+}
+
+int store_install(struct store *s, const char *path, const struct store_rowset *rowset,
+                  struct err *err)
+{
+	struct store_new_file file = { .path = path, .rowset = *rowset };
+	_cleanup_(staged_clear) struct staged one = { .file = &file };
+	int rc = stage(s, &one, err);
+	return one.sum ? place_all(s, s->volumes, &one, 1, err) : rc;
+}
+
+struct batch {
+	struct store *store;
+	struct staged *staged;
+	size_t *first; /* of each tablet's files, and their end */
+};
+
+static void stage_file(void *arg, size_t i)
+{
+	struct batch *b = arg;
+	struct store_new_file *file = b->staged[i].file;
+	file->rc = stage(b->store, &b->staged[i], &file->err);
+}
+
+static void place_tablet(void *arg, size_t tablet)
+{
+	struct batch *b = arg;
+	struct staged *all = &b->staged[b->first[tablet]];
+	size_t n = b->first[tablet + 1] - b->first[tablet];
+	struct err err = ERR_INIT;
+	int rc = place_all(b->store, b->store->volumes, all, n, &err);
+	for (size_t i = 0; i < n; i++) {
+		all[i].file->rc = rc;
+		all[i].file->err = err;
+		staged_clear(&all[i]);
+	}
+}
+
+static int by_tablet(const void *left, const void *right)
+{
+	int64_t a = ((const struct staged *)left)->file->rowset.tablet,
+		b = ((const struct staged *)right)->file->rowset.tablet;
+	return (a > b) - (a < b);
+}
+
+void store_install_all(struct store *s, struct store_new_file *files, size_t n)
+{
+	enum { THREADS = 8 }; /* so that the file system commits many fsyncs at once */
+	autofree struct staged *staged = xcalloc(n + 1, sizeof(*staged));
+	autofree size_t *first = xcalloc(n + 1, sizeof(*first));
+	struct batch b = { s, staged, first };
+	size_t kept = 0, tablets = 0;
+	for (size_t i = 0; i < n; i++)
+		staged[i].file = &files[i];
+	qsort(staged, n, sizeof(*staged), by_tablet);
+	thread_each(n, THREADS, stage_file, &b);
+	for (size_t i = 0; i < n; i++) {
+		if (!staged[i].sum)
+			continue;
+		if (!kept || by_tablet(&staged[kept - 1], &staged[i]) != 0)
+			first[tablets++] = kept;
+		staged[kept++] = staged[i];
+	}
+	first[tablets] = kept;
+	thread_each(tablets, THREADS, place_tablet, &b);
 }
