@@ -557,9 +557,20 @@ int bind_typed_expr(struct typed *t, json_t *e, struct types_type *ret)
 	return rc;
 }
 
+static int predicate(struct typed *t, json_t *e, struct types_type *ret)
+{
+	*ret = types_of(TYPES_BOOLEAN);
+	if (ast_is(e, "COMPARISON"))
+		return compare(t, use_of(ast_type(e)), json_object_get(e, "left"),
+		               json_object_get(e, "right"));
+	if (ast_is(e, "CONJUNCTION"))
+		return conjunction(t, e);
+	return ast_is(e, "BETWEEN") ? between(t, e) : 0;
+}
+
 int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 {
-	const char *class = ast_class(e);
+	const char *class = ast_class(e); /* freed when a branch rewrites e */
 	*ret = types_of(TYPES_UNKNOWN);
 	if (strcmp(class, "COLUMN_REF") == 0)
 		*ret = column(t, e);
@@ -582,13 +593,6 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 	else if (strcmp(class, "LAMBDA") == 0)
 		return bind_typed_expr(t, json_object_get(e, "expr"), ret);
 	else
-		*ret = types_of(TYPES_BOOLEAN);
-	if (strcmp(class, "CONJUNCTION") == 0)
-		return conjunction(t, e);
-	if (strcmp(class, "BETWEEN") == 0)
-		return between(t, e);
-	return strcmp(class, "COMPARISON") == 0
-	               ? compare(t, use_of(ast_type(e)), json_object_get(e, "left"),
-	                         json_object_get(e, "right"))
-	               : 0;
+		return predicate(t, e, ret);
+	return 0;
 }
