@@ -225,6 +225,13 @@ def sales_tables(engine):
     "UNION ALL SELECT shop, 'b', -price FROM s) x JOIN shops ON id = shop GROUP BY 1, 2",
     "SELECT k, price FROM s WHERE client IN (SELECT client FROM s WHERE units > 0 GROUP BY 1 HAVING sum(price) > 5000)",
     "SELECT shop, sum(price), sum(units), sum(item), sum(k), sum(k * units), min(k), sum(item * 2) FROM s GROUP BY 1",
+    "SELECT shop, sum(greatest(price, 0)), sum(least(units, k)), count_if(price > 9), count_if(area = 'area 1' OR k < 99) FROM wide "
+    "WHERE price <> 0 GROUP BY 1",
+    "SELECT id FROM shops WHERE NOT EXISTS (SELECT 1 FROM s WHERE shop = id AND units > 0)",
+    "SELECT id, id NOT IN (SELECT shop FROM s) FROM shops",
+    "SELECT area, count(*) FROM shops WHERE id IN (SELECT shop FROM s WHERE price > 0) GROUP BY 1",
+    "SELECT shop, units FROM s EXCEPT SELECT shop, units FROM s WHERE units > 0",
+    "SELECT shop FROM s UNION SELECT client FROM s",
     "SELECT item, count(*) FROM s WHERE price > 570 GROUP BY 1",
     "WITH b AS (SELECT * FROM wide WHERE units > 0) SELECT area, sum(price) FROM b GROUP BY 1 UNION ALL SELECT 'all', sum(price) FROM b",
 ])
@@ -293,6 +300,16 @@ def test_lines_of_some_headers_keep_their_runtime_filter(sales):
     sql = "SELECT kind, sum(amount) FROM items JOIN headers ON id = invoice {} GROUP BY 1"
     assert sales.check(sql.format("")) == USED
     assert sales.check(sql.format("WHERE kind < 2")) == "not planned"
+
+
+def test_a_pivot_of_many_groups_keeps_its_limit_in_the_scan(sales):
+    sales.create("dues", "SELECT 'c' || k % 40009 AS client, DATE '2024-01-01' + nullif(k % 90, 7)::INT AS due, k::INT AS amount "
+                 "FROM range(160000) r(k)")
+    sales.cursor.execute("ANALYZE TABLE dues")
+    sql = ("SELECT client, sum(CASE WHEN month(due) = 1 THEN amount END), sum(CASE WHEN due > '2024-03-05' THEN amount ELSE 0 END) "
+           "FROM dues GROUP BY 1 ORDER BY 3 DESC, 1 LIMIT 9")
+    assert sales.check(sql) == USED
+    assert int(re.search(r"rows into (\d+)", sales.profile(sql))[1]) < 40009 // 2
 
 
 def test_a_cached_lookup_tells_operands_from_attributes(sales):

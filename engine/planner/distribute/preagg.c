@@ -434,6 +434,7 @@ bool plan_select_aggregates(json_t *select)
 struct aggregations {
 	size_t selects, branches; /* a further branch of a union may get an aggregate of its own */
 	size_t grouping;          /* selects with a GROUP BY */
+	size_t sets;              /* inputs whose duplicates do not matter */
 };
 
 static int count_aggregations(void *arg, json_t *node, struct err *err)
@@ -442,10 +443,17 @@ static int count_aggregations(void *arg, json_t *node, struct err *err)
 	(void)err;
 	n->selects += data_is(node, "type", "SELECT_NODE") && plan_select_aggregates(node);
 	n->grouping += json_array_size(json_object_get(node, "group_expressions")) > 0;
+	n->sets +=
+		data_is(node, "subquery_type", "EXISTS") || data_is(node, "subquery_type", "ANY");
+	if (!data_is(node, "type", "SET_OPERATION_NODE"))
+		return 0;
+	size_t inputs = data_get(node, "children.0")
+	                        ? json_array_size(json_object_get(node, "children"))
+	                        : 2;
 	if (json_is_true(json_object_get(node, "setop_all")))
-		n->branches += data_get(node, "children.0")
-		                       ? json_array_size(json_object_get(node, "children")) - 1
-		                       : 1;
+		n->branches += inputs - 1;
+	else
+		n->sets += inputs;
 	return 0;
 }
 
@@ -469,6 +477,8 @@ bool plan_may_preaggregate(const struct planner *p)
 	(void)ast_walk(p->q->node, count_aggregations, &aggregations, NULL);
 	bool grouped_subquery =
 		aggregations.grouping > !!data_get(p->q->node, "group_expressions.0");
+	if (facts && facts <= aggregations.sets)
+		return true;
 	return facts && aggregations.selects &&
 	       (grouped_subquery || facts <= aggregations.selects + aggregations.branches);
 }

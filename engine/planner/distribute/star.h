@@ -38,8 +38,8 @@ struct plan_star {
 	VEC(struct plan_star_column) columns;
 	struct rel *result, *above; /* the scan's result, and the operators that stay */
 	bool regrouped;             /* the statement aggregates that result again */
-	bool counts_distinct;       /* which needs each group in one row of that result */
-	const struct rel *sort;     /* with a limit, of the aggregate's rows; or NULL */
+	bool keeps_groups;      /* measures add no keys, so each group is one row of that result */
+	const struct rel *sort; /* with a limit, of the aggregate's rows; or NULL */
 	struct rel_exprs where;
 	VEC(uint32_t) measured; /* the column of each measure */
 	json_t *filters, *prune, *program, *measures, *top;

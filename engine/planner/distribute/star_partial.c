@@ -1,8 +1,9 @@
 /* A scan cannot aggregate through UNION ALL, or through an outer join that extends its rows with NULLs. A partial aggregate below
- * them gives it one that it can compute. */
+ * them gives it one that it can compute. So does one below an operator that ignores duplicates. */
 #include "engine/parser/functions/aggregates.h"
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/distribute/star.h"
+#include "lib/base/str.h"
 
 enum { ROWS_PER_GROUP = 8, ROWS_PER_MATCH = 32 };
 
@@ -130,8 +131,8 @@ static struct rel **larger_input(const struct distributor *s, struct rel *n)
 }
 
 /* NULL unless it leaves far fewer rows. Equal floating-point values can be told apart. */
-static struct rel *grouped(struct distributor *s, const struct rel *agg, struct rel *input,
-                           const bool *needed)
+static struct rel *grouped(struct distributor *s, struct rel *input, const bool *needed,
+                           size_t n_aggs)
 {
 	struct rel_cols groups = rel_cols_new(s->q, NULL, 0, input->cols.n);
 	for (const uint32_t *col = input->cols.v; col < input->cols.v + input->cols.n; col++) {
@@ -144,7 +145,7 @@ static struct rel *grouped(struct distributor *s, const struct rel *agg, struct 
 	}
 	if (!groups.n)
 		return NULL;
-	struct rel *n = new_partial(s->q, input, &groups, agg->n_aggs);
+	struct rel *n = new_partial(s->q, input, &groups, n_aggs);
 	plan_estimate(s, n);
 	bool shrinks = n->rows * (double)ROWS_PER_GROUP < input->rows;
 	n->rows = -1;
@@ -187,7 +188,7 @@ static bool split(struct distributor *s, struct rel *agg)
 	if ((!outer && strcmp(n->setop, "UNION ALL") != 0) ||
 	    plan_table_rows(s, n) < (double)s->p->in->preagg_rows || !can_split(agg, n, outer))
 		return false;
-	struct rel *partial = grouped(s, agg, n, needed);
+	struct rel *partial = grouped(s, n, needed, agg->n_aggs);
 	if (!partial)
 		return false;
 	/* Selective joins above would lose their runtime filters. */
@@ -199,11 +200,45 @@ static bool split(struct distributor *s, struct rel *agg)
 	return true;
 }
 
+static bool ignores_duplicates(const struct distributor *s, const struct rel *n, size_t input)
+{
+	if (n->op == REL_SETOP)
+		return !str_ends(str_of(n->setop), " ALL");
+	return n->op == REL_JOIN && input == 1 && !plan_star_below(s, n) && !rel_is_volatile(n) &&
+	       (n->join == REL_SEMI || n->join == REL_ANTI || n->join == REL_MARK);
+}
+
+/* As for the accounts that have no postings. */
+static bool deduplicate(struct distributor *s, struct rel *n, size_t input)
+{
+	const struct rel *scan = ignores_duplicates(s, n, input) ? n->kids[input] : NULL;
+	while (scan && scan->op != REL_SCAN)
+		scan = plan_star_below(s, scan);
+	if (!scan || plan_table_rows(s, scan) < (double)s->p->in->preagg_rows)
+		return false;
+	bool *needed = rel_alloc(s->q, s->q->n_columns);
+	need_inputs(needed, n);
+	for (size_t i = 0; n->op == REL_SETOP && i < n->maps[input].n; i++)
+		needed[n->maps[input].v[i]] = true;
+	struct rel *distinct = grouped(s, n->kids[input], needed, 0);
+	if (!distinct)
+		return false;
+	/* A join with few of the values would lose its runtime filter. */
+	plan_estimate(s, n->kids[0]);
+	plan_estimate(s, distinct);
+	if (n->op == REL_JOIN && n->kids[0]->rows * (double)ROWS_PER_MATCH < distinct->rows)
+		return false;
+	n->kids[input] = distinct;
+	return true;
+}
+
 static bool split_all(struct distributor *s, struct rel *n)
 {
 	bool changed = n->op == REL_AGG && split(s, n);
-	for (size_t i = 0; !n->recursive && i < n->n_kids; i++)
+	for (size_t i = 0; !n->recursive && i < n->n_kids; i++) {
+		changed |= deduplicate(s, n, i);
 		changed |= split_all(s, n->kids[i]);
+	}
 	return changed;
 }
 

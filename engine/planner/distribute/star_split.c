@@ -2,6 +2,8 @@
  *
  * What is constant within a row of that result leaves the measure: sum(CASE WHEN quarter = 1 THEN amount * rate END) becomes
  * CASE WHEN quarter = 1 THEN sum(amount) * rate END, which is then summed again. */
+#include <math.h>
+
 #include "engine/planner/distribute/star.h"
 #include "lib/data/json.h"
 
@@ -216,7 +218,7 @@ static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 	if (x->failed || (e->kind == REL_EXPR_CONSTANT && !e->name))
 		return rel_new_constant(x->q, type, NULL);
 	x->fuel--;
-	if (x->counts_distinct && e->uses.n && plan_star_computes_with_lookups(x, e))
+	if (x->keeps_groups && e->uses.n && plan_star_computes_with_lookups(x, e))
 		return row_measure(s, e, type);
 	if (e->kind == REL_EXPR_CASE && (out = split_case(s, e, type)))
 		return out;
@@ -341,16 +343,28 @@ static const struct rel_expr *finished(const struct plan_star *x, const struct c
 	return rel_new_cast(x->q, e, c->type, 0);
 }
 
+/* A pivot's conditions as keys would multiply so many groups, which DuckDB would then aggregate again. */
+static bool has_many_groups(const struct plan_star *x, const struct rel *agg)
+{
+	enum { MANY_GROUPS = 32768, ROWS_PER_GROUP = 128 };
+	double least = fmax(MANY_GROUPS, plan_table_rows(x->s, x->scan) / (double)ROWS_PER_GROUP);
+	bool many = false;
+	for (const struct rel_group *g = agg->groups; g < agg->groups + agg->n_groups; g++)
+		many |= plan_star_is_fact(x, g->from) && plan_star_values(x, g->from) > least;
+	return many;
+}
+
 /* Returns whether each group is one row of the scan's result. */
 static bool split_calls(struct plan_star *x, const struct rel *agg, struct call *calls)
 {
 	bool counted = true;
+	x->keeps_groups = has_many_groups(x, agg);
 	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
 		*c = read_call(x, &agg->aggs[c - calls]);
-		x->counts_distinct |= c->function == OTHER;
+		x->keeps_groups |= c->function == OTHER;
 		counted &= c->function != OTHER || (!x->failed && counts_values(x, c));
 	}
-	x->counts_distinct &= counted && is_complete(x, agg);
+	x->keeps_groups &= counted && is_complete(x, agg);
 	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
 		if (c->function == AVG)
 			c->count = split((struct split){ x, COUNT, false }, c->arg);

@@ -109,6 +109,15 @@ static const char *arithmetic_of(const struct rel_expr *e)
 	return plan_star_operator(e);
 }
 
+/* Equal floating-point values can be told apart. */
+static bool is_extreme(const struct rel_expr *e)
+{
+	return (is_named(e, "greatest") || is_named(e, "least")) && e->args.n == 2 &&
+	       plan_star_type(e->type).type != XCHG_DOUBLE &&
+	       str_eq(str_of(e->type), str_of(e->args.v[0]->type)) &&
+	       str_eq(str_of(e->type), str_of(e->args.v[1]->type));
+}
+
 static bool is_supported(const struct plan_star *x, const struct rel_expr *e)
 {
 	switch (e->kind) {
@@ -127,7 +136,7 @@ static bool is_supported(const struct plan_star *x, const struct rel_expr *e)
 	case REL_EXPR_CASE:
 		return true;
 	default:
-		return *arithmetic_of(e);
+		return is_extreme(e) || *arithmetic_of(e);
 	}
 }
 
@@ -232,6 +241,15 @@ static size_t cases(struct plan_star *x, const struct rel_expr *e)
 	return step;
 }
 
+/* DuckDB's greatest() and least() skip NULLs. */
+static size_t extreme(struct plan_star *x, const struct rel_expr *e)
+{
+	size_t first = plan_star_step(x, e->args.v[0]), second = plan_star_step(x, e->args.v[1]);
+	size_t loses = compared(x, e, 1, is_named(e, "least") ? REL_GREATER : REL_LESS);
+	size_t chosen = add(x, step_of("if", e->type, (size_t[]){ loses, second, first }, 3));
+	return pair(x, "coalesce", e->type, chosen, second);
+}
+
 static size_t operand(struct plan_star *x, struct plan_star_key *k, const struct rel_expr *e)
 {
 	uint32_t col = plan_star_look_up(x, k, e);
@@ -260,6 +278,8 @@ size_t plan_star_step(struct plan_star *x, const struct rel_expr *e)
 		                        "value", e->name));
 	if (e->kind == REL_EXPR_CASE)
 		return cases(x, e);
+	if (is_extreme(e))
+		return extreme(x, e);
 	if (e->kind < REL_EXPR_AND)
 		return condition(x, e);
 	const char *op = e->kind == REL_EXPR_AND  ? "and"
