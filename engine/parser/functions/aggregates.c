@@ -43,19 +43,10 @@ unsigned plan_aggregate_state(const char *name)
 		const char *name;
 		unsigned rows;
 	} states[] = {
-		{ "var_pop", 4 },
-		{ "var_samp", 4 },
-		{ "stddev_pop", 4 },
-		{ "stddev_samp", 4 },
-		{ "covar_pop", 4 },
-		{ "covar_samp", 4 },
-		{ "corr", 8 },
-		{ "arg_max", 4 },
-		{ "arg_min", 4 },
-		{ "arg_max_null", 4 },
-		{ "arg_min_null", 4 },
-		{ "count_if", 1 },
-		{ "approx_quantile", 400 },
+		{ "var_pop", 4 },      { "var_samp", 4 },     { "stddev_pop", 4 },
+		{ "stddev_samp", 4 },  { "covar_pop", 4 },    { "covar_samp", 4 },
+		{ "corr", 8 },         { "arg_max", 4 },      { "arg_min", 4 },
+		{ "arg_max_null", 4 }, { "arg_min_null", 4 }, { "approx_quantile", 400 },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(states); i++)
 		if (strcmp(states[i].name, name) == 0)

@@ -258,6 +258,17 @@ static bool of_doubles(const struct typed_call *c, struct types_type *ret)
 	return false;
 }
 
+/* DuckDB's is NULL without values. */
+static bool count_if(const struct typed_call *c, struct types_type *ret)
+{
+	plan_convert(c->args[0], c->types[0], types_of(TYPES_BOOLEAN));
+	plan_become(c->args[0], sql_macro("(x) -> CASE WHEN x THEN 1 END",
+	                                  json_pack("[o]", json_copy(c->args[0]))));
+	json_object_set_new(c->e, "function_name", json_string("count"));
+	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
 static bool field(const struct typed_call *c, struct types_type *ret)
 {
 	*ret = bind_typed_field(c->t, c->types[0], c->args[1]);
@@ -301,6 +312,7 @@ bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct 
 		    { "array_to_string", array_to_string },
 		    { "approx_count_distinct", approximate_count },
 		    { "corr", correlation },
+		    { "count_if", count_if },
 		    { "reverse", reverse },
 		    { "roost_ticks", ticks },
 		    { "roost_json", as_json },
