@@ -22,9 +22,11 @@ enum { SECOND = 1000000, WORD_ROWS = 64 };
 		for (idx_t first = 0; first < n; first += WORD_ROWS) {                       \
 			const uint64_t given = out.valid[first / WORD_ROWS];                 \
 			const idx_t rows = n - first < WORD_ROWS ? n - first : WORD_ROWS;    \
-			for (idx_t i = 0; i < rows; i++)                                     \
-				if ((given == UINT64_MAX || given >> i & 1) &&               \
-				    !name(v, first + i, &out))                               \
+			idx_t i = 0;                                                         \
+			while (given == UINT64_MAX && i < rows && name(v, first + i, &out))  \
+				i++;                                                         \
+			for (; i < rows; i++)                                                \
+				if (given >> i & 1 && !name(v, first + i, &out))             \
 					out.valid[first / WORD_ROWS] &= ~(1ULL << i);        \
 		}                                                                            \
 		return true;                                                                 \

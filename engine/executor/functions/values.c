@@ -265,10 +265,10 @@ duckdb_state duck_values_register(duckdb_connection con)
 	for (int scale = 6; scale <= SCALE_MAX && state == DuckDBSuccess; scale++)
 		state = add_divide(con, scale);
 	duckdb_state (*const families[])(duckdb_connection) = {
-		duck_decimal256_register, duck_distinct_register, duck_bytes_register,
-		duck_bitmaps_register,    duck_sketches_register, duck_aes_register,
-		duck_events_register,     duck_sort_key_register, duck_spatial_register,
-		duck_kernels_register
+		duck_decimal256_register, duck_distinct_register,  duck_bytes_register,
+		duck_bitmaps_register,    duck_sketches_register,  duck_aes_register,
+		duck_events_register,     duck_sort_key_register,  duck_spatial_register,
+		duck_kernels_register,    duck_overloads_register, duck_casts_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(families) && state == DuckDBSuccess; i++)
 		state = families[i](con);

@@ -95,6 +95,10 @@ bool duck_put_text(const struct duck_vector *out, idx_t at, struct str text); /*
 duckdb_state duck_calls_register(duckdb_connection con);
 /* kernels.c */
 duckdb_state duck_kernels_register(duckdb_connection con);
+/* overloads.c */
+duckdb_state duck_overloads_register(duckdb_connection con);
+/* casts.c */
+duckdb_state duck_casts_register(duckdb_connection con);
 /* bitmaps.c */
 duckdb_state duck_bitmaps_register(duckdb_connection con);
 /* sketches.c: HLL and PERCENTILE. */

@@ -19,6 +19,7 @@ static struct plan_substitution rules[] = {
 	RULE("make_timestamp((" CHECKED_SECONDS " + y) * 1000000)", "roost_from_unix(x, y)"),
 	RULE("roost_at_least(" EPOCH_SECONDS ", 0)", "roost_to_unix(CAST(x AS TIMESTAMP), 0)"),
 	RULE("roost_at_least(" EPOCH_SECONDS " - y, 0)", "roost_to_unix(CAST(x AS TIMESTAMP), y)"),
+	RULE("date_diff('day', x, y)", "CAST(y AS DATE) - CAST(x AS DATE)"),
 	RULE("ltrim(x, ' ')", "roost_ltrim(x)"),
 	RULE("rtrim(x, ' ')", "roost_rtrim(x)"),
 	RULE("trim(x, ' ')", "roost_trim(x)"),
