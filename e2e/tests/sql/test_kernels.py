@@ -1,5 +1,7 @@
 """The vectorized functions against Python's, over several vectors with NULLs."""
 import datetime
+import decimal
+import itertools
 import json
 import operator
 import random
@@ -43,6 +45,11 @@ def models(offset):
         "unix_timestamp(t)": lambda t: max(0, (t - EPOCH) // datetime.timedelta(seconds=1) - offset),
         "date_diff(u, t, '1970-01-01')": lambda u, t: int((t - EPOCH) / datetime.timedelta(seconds=UNITS[u])),
         "replace(s, p, '')": lambda s, p: s.replace(p, ""),
+        "dayofweek(t)": lambda t: t.isoweekday() % 7 + 1,
+        "datediff(t, '1970-01-01')": lambda t: (t - EPOCH).days,
+        "abs(7 - n) * k + n": lambda n, k: abs(7 - n) * k + n,
+        "if(k % 3 = 0, n - k, n * 2)": lambda n, k: n * 2 if k % 3 else n - k,
+        "floor(n * -1e8)": lambda n: int(n * -1e8) if n * 1e8 <= 2**63 else None,
         "yearweek(t, 3)": lambda t: int(t.strftime("%G%V")),
         "date_format(t, concat(p, '%d.%m.%y %T %Y%H%i%s%'))": lambda t, p: p + t.strftime("%d.%m.%y %T %Y%H%M%S%%"),
         "date_format(t, '%Y-%m-%d %H:%i:%s.%f %x %v')": lambda t: t.strftime("%Y-%m-%d %H:%M:%S.%f %G %V"),
@@ -117,3 +124,44 @@ def test_an_update_of_one_path_keeps_all_other_values(cursor):
                    "'$.r', 1234567890123456.78, '$.s', parse_json('null')) WHERE k > 0")
     cursor.execute("SELECT j FROM d.edited ORDER BY k")
     assert cursor.fetchall() == ((f'{{{rest}, "p": "nine", "q": -900719925474099.37, "r": 1234567890123456.78, "s": null}}',), (None,))
+
+
+def evaluate(cursor, call, rows):
+    """The call's result for each row of the columns a, b and c."""
+    cursor.execute(f"SELECT {call} FROM (VALUES {', '.join(['%s'] * len(rows))}) v(k, a, b, c) ORDER BY k",
+                   [(k, *r, 0, 0)[:4] for k, r in enumerate(rows)])
+    return [v for v, in cursor.fetchall()]
+
+
+def test_arithmetic_detects_overflow_in_any_batch(cursor):
+    least = "if(k = 2000, -9223372036854775808, k)"
+    for call, want in [(f"abs({least})", 2**63), (f"{least} - k", 2**63 - 2000), (f"{least} + -k", 2**63 - 2000)]:
+        cursor.execute(f"SELECT max({call}) FROM d.r")
+        assert cursor.fetchall() == ((want,),)
+
+
+@pytest.mark.parametrize("pattern", ["^a", "(?m)^a", r"\b", r"\Ba", "a*", "$", "", "(a)(é)?|b", "a.", "(?i)A+"])
+def test_regexp_position_sees_the_text_before_its_start(cursor, pattern):
+    rows = list(itertools.product(["aaa", "ba aéa\nab", "é\U0010ffffa b"], range(1, 4), range(1, 6)))
+    starts = [[m.start() + 1 for m in re.compile(pattern, re.ASCII).finditer(s, start - 1)][n - 1:] for s, start, n in rows]
+    assert evaluate(cursor, f"regexp_position(a, {cursor.connection.escape(pattern)}, b, c)", rows) == [[*s, -1][0] for s in starts]
+
+
+def rounded(text, places, mode=decimal.ROUND_HALF_UP):
+    return decimal.Decimal(text).quantize(decimal.Decimal(f"1e{-places}"), mode, decimal.Context(prec=200))
+
+
+@pytest.mark.parametrize(("precision", "scale"), [(4, 2), (4, 4), (9, 0), (18, 6), (38, 10), (38, 38)])
+def test_strings_cast_to_decimal(cursor, precision, scale):
+    texts = [f"{sign}{digits}{exponent}" for sign in ("", "-", " +") for digits in ("0.00123", "12345", "99.995", ".5", "5.", "9" * 40)
+             for exponent in ("", "e3", "E-2", "e-7 ", "e+20", "e-41")]
+    invalid = [None, "", " ", ".", "-", "1e", "e1", "true", " False", "1_0", "1 2", "nan"]
+    want = [v if v.copy_abs() < 10**(precision - scale) else None for v in (rounded(t, scale) for t in texts)]
+    assert evaluate(cursor, f"CAST(a AS DECIMAL({precision}, {scale}))", [(t,) for t in texts + invalid]) == want + [None] * len(invalid)
+
+
+@pytest.mark.parametrize(("precision", "scale"), [(38, 38), (38, 37), (38, 0), (37, 2), (36, 36)])
+def test_rounding_to_places_from_a_column(cursor, precision, scale):
+    rows = [(f"{sign}{('46' * 19)[:precision]}e-{scale}", places) for sign in "+-" for places in range(-40, 41)]
+    for name, mode in [("round", decimal.ROUND_HALF_UP), ("truncate", decimal.ROUND_DOWN)]:
+        assert evaluate(cursor, f"{name}(CAST(a AS DECIMAL({precision}, {scale})), b)", rows) == [rounded(*r, mode) for r in rows]

@@ -1,4 +1,5 @@
 /* Functions of texts that say something else: addresses, sizes, times, digests, places. */
+#include <ctype.h>
 #include <math.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -121,16 +122,22 @@ static bool unhex(vectors v, idx_t at, vectors out)
 	return duck_put_text(out, at, (struct str){ bytes, n });
 }
 
+/* Padding is optional, and white space is skipped. */
 static bool unbase64(vectors v, idx_t at, vectors out)
 {
-	struct str text = str_trim(duck_text_at(&v[0], at));
-	if (!text.len || text.len % 4 || text.len > VALUE_MAX)
+	const struct str text = duck_text_at(&v[0], at);
+	if (text.len > VALUE_MAX)
 		return false;
-	autofree unsigned char *bytes = xmalloc(text.len);
-	int n = EVP_DecodeBlock(bytes, (const unsigned char *)text.p, (int)text.len);
-	int padding = (text.p[text.len - 1] == '=') + (text.p[text.len - 2] == '=');
-	return n >= 0 &&
-	       duck_put_text(out, at, (struct str){ (char *)bytes, (size_t)(n - padding) });
+	autofree unsigned char *digits = xmalloc(text.len + 3), *bytes = xmalloc(text.len + 3);
+	size_t n = 0;
+	for (size_t i = 0; i < text.len; i++)
+		if (text.p[i] != '=' && !isspace((unsigned char)text.p[i]))
+			digits[n++] = (unsigned char)text.p[i];
+	const size_t len = n * 3 / 4;
+	while (n % 4)
+		digits[n++] = 'A';
+	return n && EVP_DecodeBlock(bytes, digits, (int)n) == (int)(n / 4 * 3) &&
+	       duck_put_text(out, at, (struct str){ (char *)bytes, len });
 }
 
 /* The same of to_binary(), for which what is none says nothing. */

@@ -270,9 +270,9 @@ const struct plan_definition plan_family_string[] = {
 	  .about = "The position of the nth match from a start on, or -1.",
 	  .example = "regexp_position('é12b3c4', '[0-9]+', 3, 2) => 5",
 	  .sql = { "(s, pattern, start, n) -> coalesce(CASE WHEN 0 < start AND start <= length(s) "
-	           "AND 0 < n THEN nullif(roost_locate_nth(chr(1114111), "
-	           "regexp_replace(substring(s, start), pattern, concat(chr(1114111), '\\\\0'), "
-	           "'g'), n), 0) + (start - n) END, -1)" },
+	           "AND 0 < n THEN if(start = 1, match_position(s, CAST(pattern AS VARCHAR), '', "
+	           "n), match_position(substring(s, start - 1), CAST(pattern AS VARCHAR), "
+	           "'\\\\A(?s:.)|', n) + (start - 2)) END, -1)" },
 	  .strict = true },
 	{ .signature = "regexp_replace(VARCHAR, VARCHAR, VARCHAR, VARCHAR?) -> VARCHAR",
 	  .about = "Replaces each match, unless options without g are given.",

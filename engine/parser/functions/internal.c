@@ -1,6 +1,8 @@
 /* Functions that only macros and rewrites call. */
 #include "engine/parser/functions/definition.h"
 
+#define GAP_AND_MATCH "skip || '((?s:.*?))(?:' || pattern || '\\\\Q\\\\E)'"
+
 const struct plan_definition plan_internal_functions[] = {
 	/* DuckDB's */
 	{ .signature = "approx_quantile(DOUBLE, DOUBLE) -> DOUBLE", .flags = PLAN_FN_AGGREGATE },
@@ -143,6 +145,18 @@ const struct plan_definition plan_internal_functions[] = {
 	  .sql = { "(s, pattern, n) -> list_transform(regexp_extract_all(s, pattern, if(n = 0 OR "
 	           "has_group(pattern, if(n BETWEEN 1 AND length(pattern), n, 0)), n, -1), 's'), m "
 	           "-> coalesce(m, ''))" } },
+	/* DuckDB reports no positions, so each span is a match with the gap before it. `skip` may consume a first character,
+	 * which is only context for ^ and \b. */
+	{ .signature = "match_position(VARCHAR, VARCHAR, VARCHAR, INT) -> BIGINT",
+	  .sql = { "(s, pattern, skip, n) -> nth_gap_end(regexp_extract_all(s, " GAP_AND_MATCH
+	           ", 0), regexp_extract_all(s, " GAP_AND_MATCH ", 1), n)" } },
+	/* An empty match after a gap is found twice, and the search skips a character after an empty span. */
+	{ .signature = "nth_gap_end(ARRAY<VARCHAR>, ARRAY<VARCHAR>, INT) -> BIGINT",
+	  .sql = { "(spans, gaps, n) -> list_transform([list_filter(generate_series(1, "
+	           "len(spans)), i -> gaps[i] IS NOT NULL AND NOT coalesce(spans[i] = '' AND "
+	           "nullif(spans[i - 1], '') = gaps[i - 1], FALSE))[n]], k -> length(gaps[k]) + "
+	           "CAST(list_sum(list_transform(list_slice(spans, 1, k), (m, j) -> if(j = k OR m "
+	           "= '', 1, length(m)))) AS BIGINT))[1]" } },
 	/* NULL comes first. DuckDB's list_grade_up() is not stable. */
 	{ .signature = "sorted_positions(ARRAY) -> ARRAY<BIGINT>",
 	  .sql = { "(a) -> list_transform(list_sort(list_transform(a, (x, i) -> row(x IS NOT NULL, "

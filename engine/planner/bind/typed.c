@@ -243,7 +243,8 @@ void bind_typed_convert_part(struct typed *t, json_t *node, const struct typed_r
 		       (types_equal(have->v[i], want->v[i]) ||
 		        (!(have->v[i].nested && want->v[i].nested) &&
 		         (have->v[i].kind == TYPES_UNKNOWN || want->v[i].kind == TYPES_UNKNOWN)) ||
-		        (types_is_numeric(have->v[i]) && types_is_numeric(want->v[i])));
+		        (types_is_numeric(have->v[i]) && types_is_numeric(want->v[i]) &&
+		         !bind_typed_needs_cast(have->v[i], want->v[i])));
 	if (same)
 		return;
 	json_t *list =

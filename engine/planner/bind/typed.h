@@ -49,6 +49,8 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
                      struct types_type *ret);
 /* An expression that is true or not. */
 int bind_typed_condition(struct typed *t, json_t *e);
+/* Whether a number needs a cast to the common type of a column, because DuckDB's own choice would drop decimal places. */
+bool bind_typed_needs_cast(struct types_type type, struct types_type common);
 /* typed_items.c: types_unify_all(), also of arrays, maps and structs. */
 bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
                        size_t n, struct types_type *ret);

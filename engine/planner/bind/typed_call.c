@@ -109,6 +109,8 @@ static void exact_remainder(const struct typed_call *c)
 		             : t.kind == TYPES_LARGEINT ? TYPES_DECIMAL_MAX
 		                                        : INTEGER_DIGITS;
 		wide |= digits + scale > TYPES_DECIMAL_MAX;
+		/* The result of round() can have a larger precision in DuckDB. */
+		wide |= t.kind == TYPES_DECIMAL && t.precision >= INTEGER_DIGITS && t.scale < scale;
 	}
 	if (!wide)
 		return;
@@ -273,8 +275,10 @@ static void take(const struct typed_call *c, size_t i, struct plan_parameter p,
 	if (p.generic == PLAN_TYPE_ANY_DATE && from.kind == TYPES_NULL)
 		plan_cast(c->args[i], "TIMESTAMP");
 	bool numbers = types_is_numeric(from) && types_is_numeric(to);
-	/* DuckDB widens by itself. */
-	if (numbers && types_cast(from, to) == TYPES_WIDER)
+	/* DuckDB widens by itself. nullif only compares its arguments. */
+	bool merges = p.generic == PLAN_TYPE_COMMON && !data_is(c->e, "function_name", "nullif");
+	if (numbers && types_cast(from, to) == TYPES_WIDER &&
+	    !(merges && bind_typed_needs_cast(from, to)))
 		return;
 	if (numbers && plan_constant(c->args[i], "INTEGER") && types_is_integer(to))
 		return;

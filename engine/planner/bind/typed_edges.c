@@ -121,15 +121,35 @@ static bool time_of_day(const struct typed_call *c, struct types_type *ret)
 	              types_of(TYPES_VARCHAR), ret);
 }
 
+/* DuckDB's result keeps the argument's precision. If the two would then meet as DOUBLE, as in round(x, 2) = x, the type has only
+ * the digits that are needed. With 38 digits, that leaves none for a carry unless the integer part is short. */
+static struct types_type fewer_places(const struct typed_call *c, int places)
+{
+	enum { SHORT_DIGITS = 8 };
+	const struct types_type type = c->types[0];
+	const int before = type.precision - type.scale;
+	if (type.precision == TYPES_DECIMAL_MAX)
+		return types_decimal(before + (before < SHORT_DIGITS) + places, places);
+	if (type.precision - places + type.scale <= TYPES_DECIMAL_MAX)
+		return types_decimal(type.precision + !type.scale, places);
+	autofree char *name = xasprintf("DECIMAL(%d,%d)", before + 1 + places, places);
+	plan_cast(c->e, name);
+	return types_parse(name);
+}
+
 /* A DECIMAL gets as many places as were asked for, also more than it has. */
-static bool more_places(const struct typed_call *c, struct types_type *ret)
+static bool constant_places(const struct typed_call *c, struct types_type *ret)
 {
 	const struct types_type type = c->types[0];
 	int64_t places;
 	int before = type.precision - type.scale;
 	if (c->n != 2 || type.kind != TYPES_DECIMAL || !ast_int(c->args[1], &places) ||
-	    places <= type.scale || places > TYPES_DECIMAL_MAX - before)
+	    places == type.scale || places > TYPES_DECIMAL_MAX - before)
 		return false;
+	if (places < type.scale) {
+		*ret = fewer_places(c, places < 0 ? 0 : (int)places);
+		return true;
+	}
 	const struct types_type wider = types_decimal(before + (int)places, (int)places);
 	plan_convert(c->args[0], type, wider);
 	return become(c, "(x) -> x", wider, ret);
@@ -296,7 +316,7 @@ bool bind_typed_edges(const struct typed_call *c, const char *name, struct types
 		{ "abs", absolute },
 		{ "roost_moment", checked_already },
 		{ "roost_clock", time_of_day },
-		{ "round trunc", more_places },
+		{ "round trunc", constant_places },
 		{ "roost_precedes", precedes },
 		{ "roost_warn", warn },
 		{ "string_agg list", distinct_in_order },

@@ -36,6 +36,14 @@ static bool meets_alike(struct types_type a, struct types_type b, struct types_t
 	return types_is_time(a) && types_is_time(b);
 }
 
+bool bind_typed_needs_cast(struct types_type type, struct types_type common)
+{
+	return type.kind == TYPES_DECIMAL &&
+	       (common.kind == TYPES_DOUBLE ||
+	        (common.kind == TYPES_DECIMAL && common.precision == TYPES_DECIMAL_MAX &&
+	         common.scale > type.scale));
+}
+
 int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, size_t n,
                      struct types_type *ret)
 {
@@ -50,9 +58,11 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 	bool alike = true;
 	for (size_t i = 1; i < n; i++)
 		alike = alike && meets_alike(types[0], types[i], *ret);
-	for (size_t i = 0; !alike && i < n; i++) {
-		if (!types_is_numeric(types[i]) || !types_is_numeric(*ret) ||
-		    ret->kind == TYPES_DOUBLE)
+	for (size_t i = 0; i < n; i++) {
+		bool exact = types_is_numeric(types[i]) && types_is_numeric(*ret) &&
+		             ret->kind != TYPES_DOUBLE;
+		if ((!alike && !exact) ||
+		    (use == TYPES_ONE_COLUMN && bind_typed_needs_cast(types[i], *ret)))
 			plan_convert(items[i], types[i], *ret);
 	}
 	return 0;

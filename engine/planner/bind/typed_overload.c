@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/planner/bind/typed.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/translate/macro.h"
@@ -195,17 +196,26 @@ static bool varying_places(const struct typed_call *c, struct types_type *ret)
 	int scale = c->types[0].scale;
 	autofree char *type = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, scale);
 	plan_convert(c->args[1], c->types[1], types_of(TYPES_BIGINT));
+	const bool rounds = strcmp(ast_str(c->e, "function_name"), "round") == 0;
+	*ret = types_parse(type);
+	if (c->types[0].precision > TYPES_DECIMAL_MAX - 2) { /* 10^-places may not fit */
+		json_t *text =
+			sql_macro("(x, places, mode) -> roost_decimal_round(CAST(x AS VARCHAR), "
+		                  "TRY_CAST(places AS INTEGER), mode)",
+		                  json_pack("[O,O,o]", c->args[0], c->args[1],
+		                            ast_new_int(rounds ? TYPES_HALF_UP : TYPES_DOWN)));
+		plan_become(c->e, ast_new_cast(text, type));
+		return true;
+	}
 	json_t *unit = sql_macro_strict(
 		"(places, scale) -> concat('1e', -greatest(least(places, scale), scale - 37))",
 		json_pack("[O,o]", c->args[1], ast_new_int(scale)));
-	const char *macro = strcmp(ast_str(c->e, "function_name"), "round") == 0
-	                            ? "(x, unit) -> list_transform([x % unit], r -> x - r + "
-	                              "if(abs(r) * 2 >= unit, sign(x) * unit, 0))[1]"
-	                            : "(x, unit) -> x - x % unit";
+	const char *macro = rounds ? "(x, unit) -> list_transform([x % unit], r -> x - r + "
+	                             "if(abs(r) * 2 >= unit, sign(x) * unit, 0))[1]"
+	                           : "(x, unit) -> x - x % unit";
 	plan_become(c->e, ast_new_cast(sql_macro(macro, json_pack("[O,o]", c->args[0],
 	                                                          ast_new_cast(unit, type))),
 	                               type));
-	*ret = types_parse(type);
 	return true;
 }
 
