@@ -36,14 +36,6 @@ static bool meets_alike(struct types_type a, struct types_type b, struct types_t
 	return types_is_time(a) && types_is_time(b);
 }
 
-bool bind_typed_needs_cast(struct types_type type, struct types_type common)
-{
-	return type.kind == TYPES_DECIMAL &&
-	       (common.kind == TYPES_DOUBLE ||
-	        (common.kind == TYPES_DECIMAL && common.precision == TYPES_DECIMAL_MAX &&
-	         common.scale > type.scale));
-}
-
 int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, size_t n,
                      struct types_type *ret)
 {

@@ -132,6 +132,14 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 	return true;
 }
 
+bool bind_typed_needs_cast(struct types_type type, struct types_type common)
+{
+	return type.kind == TYPES_DECIMAL &&
+	       (common.kind == TYPES_DOUBLE ||
+	        (common.kind == TYPES_DECIMAL && common.precision == TYPES_DECIMAL_MAX &&
+	         common.scale > type.scale));
+}
+
 struct types_type bind_typed_written(struct typed *t, const json_t *type)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(TYPE_TEXT);
