@@ -246,6 +246,23 @@ def test_conditions_match_the_partition_expressions_of_the_previous_release():
             assert e.sql(f"SELECT k FROM d.t{i}") == ((2,),), expression
 
 
+def test_a_materialized_view_outlives_a_corrected_result_type():
+    with Mixed(release("a60edcb6"), fes=1, be=1) as e:
+        for text in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT, x DECIMAL(18, 6))", "CREATE VIEW d.v AS SELECT round(x, 1) x FROM d.t",
+                     "CREATE MATERIALIZED VIEW d.of_view REFRESH MANUAL AS SELECT x FROM d.v",
+                     "CREATE MATERIALIZED VIEW d.m REFRESH MANUAL AS "
+                     "SELECT k, avg(round(x, 2)) a, if(k = 0, sum(x), avg(x)) b FROM d.t GROUP BY k"):
+            e.sql(text)
+        for name in "be0", "fe":
+            e.switch(name, BUILD)
+        e.sql("INSERT INTO d.t VALUES (1, 1.234)")
+        e.sql("REFRESH MATERIALIZED VIEW d.m")
+        assert e.sql("SELECT k FROM d.m WHERE a = 1.23 AND b = 1.234") == ((1,),)
+        e.sql("CREATE OR REPLACE VIEW d.v AS SELECT x FROM d.t")
+        with pytest.raises(pymysql.MySQLError, match="inactive"):
+            e.sql("REFRESH MATERIALIZED VIEW d.of_view")
+
+
 def test_a_cluster_restore_keeps_the_hold(tmp_path):
     (tmp_path / "roost").mkdir()
     bucket = f"roost_bucket_path = {tmp_path}\n"

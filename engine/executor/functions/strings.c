@@ -136,7 +136,7 @@ static bool unbase64(vectors v, idx_t at, vectors out)
 	const size_t len = n * 3 / 4;
 	while (n % 4)
 		digits[n++] = 'A';
-	return n && EVP_DecodeBlock(bytes, digits, (int)n) == (int)(n / 4 * 3) &&
+	return len && EVP_DecodeBlock(bytes, digits, (int)n) == (int)(n / 4 * 3) &&
 	       duck_put_text(out, at, (struct str){ (char *)bytes, len });
 }
 

@@ -16,7 +16,20 @@ char *sql_mv_reads(const json_t *tables)
 	return buf_take(&names);
 }
 
-static int compare_columns(const json_t *stored, const json_t *now, struct err *err)
+/* same_inputs: only an upgrade can have changed the type, and the view goes on rounding as it did before. */
+static bool can_store(struct types_type from, struct types_type to, bool same_inputs)
+{
+	if (types_is_integer(from) && types_is_integer(to))
+		return from.kind < to.kind;
+	if (from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL && from.scale < to.scale &&
+	    to.precision == TYPES_DECIMAL_MAX)
+		return true;
+	return same_inputs && (from.kind == TYPES_DECIMAL || from.kind == TYPES_DOUBLE) &&
+	       (to.kind == TYPES_DECIMAL || to.kind == TYPES_DOUBLE);
+}
+
+static int compare_columns(const json_t *stored, const json_t *now, bool same_inputs,
+                           struct err *err)
 {
 	if (json_array_size(stored) != json_array_size(now))
 		return err_set(err, SQL_ERR(1356), "its query now has %zu columns",
@@ -29,7 +42,7 @@ static int compare_columns(const json_t *stored, const json_t *now, struct err *
 		    data_is(given, "declared", data_text(c, "declared")))
 			continue;
 		if (!data_is(given, "type", data_text(c, "type")) &&
-		    !(types_is_integer(from) && types_is_integer(to) && from.kind < to.kind))
+		    !can_store(from, to, same_inputs))
 			return err_set(err, SQL_ERR(1356),
 			               "column '%s' is %s, but its query now gives %s",
 			               data_text(c, "name"), data_text(c, "declared"),
@@ -48,11 +61,14 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
 	_cleanup_json_ json_t *columns = NULL, *tables = NULL;
 	if (sql_query_describe(&cx, query, NULL, NULL, &columns, &tables, err) < 0 ||
-	    compare_columns(json_object_get(definition, "columns"), columns, err) < 0 ||
 	    sql_query_normalise(&q, query) < 0 || sql_query_bind(&q) < 0)
 		return err->code;
 	_cleanup_json_ json_t *types = sql_mv_types(q.bound);
 	const json_t *before = json_object_get(properties, SQL_MV_TYPES);
+	/* Views and user-defined functions may have been replaced. */
+	bool same_inputs = json_equal(types, before) && !q.reads_view && !q.momentary;
+	if (compare_columns(json_object_get(definition, "columns"), columns, same_inputs, err) < 0)
+		return err->code;
 	autofree char *expanded = before && !json_equal(types, before)
 	                                  ? sql_stars_expand(&cx, query)
 	                                  : NULL,
