@@ -63,7 +63,7 @@ struct store_new_file {
 	int rc; /* of store_install() */
 	struct err err;
 };
-/* The same for many files. Those of one tablet share the fsyncs of its directory. */
+/* The same for many files. With one volume, those of a tablet share the fsyncs of its directory. */
 void store_install_all(struct store *s, struct store_new_file *files, size_t n);
 
 /* Installs `rowset` as a hard link to `source`. STORE_ABSENT: the source is not here, or cannot be linked. */

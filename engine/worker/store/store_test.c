@@ -238,6 +238,29 @@ static void each_file_of_a_batch_has_its_own_outcome(void **state)
 	}
 }
 
+static void a_batch_is_spread_over_the_volumes(void **state)
+{
+	enum { N = 64 };
+	struct place *p = *state;
+	struct store_new_file files[N];
+	struct store_usage second;
+	char paths[N][96];
+	autofree char *roots = xasprintf("%s;%s/second", p->root, p->root);
+	store_close(p->store);
+	assert_int_equal(store_open(roots, &p->store, NULL), 0);
+	for (int i = 0; i < N; i++) {
+		(void)snprintf(paths[i], sizeof(paths[i]), "%s/tmp/made%d", p->root, i);
+		files[i] = (struct store_new_file){ .path = paths[i],
+			                            .rowset = named(1 + i, R1, "x") };
+		assert_int_equal(fd_write_file(paths[i], "x", 1, 0600, NULL), 0);
+	}
+	store_install_all(p->store, files, N);
+	for (int i = 0; i < N; i++)
+		assert_true(files[i].rc == 0 && store_has(p->store, &files[i].rowset));
+	assert_non_null(store_volume(p->store, 1, &second));
+	assert_in_range(second.bytes, N / 4, N - N / 4);
+}
+
 static void one_process_a_root(void **state)
 {
 	struct place *p = *state;
@@ -331,6 +354,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(keep_deletes_what_is_not_named, setup, teardown),
 		cmocka_unit_test_setup_teardown(files_are_installed_by_name, setup, teardown),
 		cmocka_unit_test_setup_teardown(each_file_of_a_batch_has_its_own_outcome, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(a_batch_is_spread_over_the_volumes, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(intact_files_return_from_quarantine, setup,
 		                                teardown),

@@ -294,7 +294,10 @@ static void stage_file(void *arg, size_t i)
 {
 	struct batch *b = arg;
 	struct store_new_file *file = b->staged[i].file;
-	file->rc = stage(b->store, &b->staged[i], &file->err);
+	/* The choice of a volume depends on the files that are installed already. */
+	file->rc = b->store->n_volumes > 1
+	                   ? store_install(b->store, file->path, &file->rowset, &file->err)
+	                   : stage(b->store, &b->staged[i], &file->err);
 }
 
 static void place_tablet(void *arg, size_t tablet)
