@@ -312,6 +312,36 @@ def test_a_pivot_of_many_groups_keeps_its_limit_in_the_scan(sales):
     assert int(re.search(r"rows into (\d+)", sales.profile(sql))[1]) < 40009 // 2
 
 
+@pytest.mark.parametrize("owners", [1, 2])
+def test_a_pivot_of_many_groups_may_join_several_rows(sales, owners):
+    sales.create(f"costs{owners}", "SELECT 'c' || k % 40009 AS client, 's' || k % 6 AS shop, k::INT AS amount FROM range(160000) r(k)")
+    sales.create(f"owners{owners}", f"SELECT 's' || n // {owners} AS id, (n % 2)::INT AS kind FROM range(12) r(n)")
+    for table in ("costs", "owners"):
+        sales.cursor.execute(f"ANALYZE TABLE {table}{owners}")
+    sql = (f"SELECT client, sum(CASE WHEN kind = 1 THEN amount ELSE 0 END) FROM costs{owners} LEFT JOIN owners{owners} ON id = shop "
+           "GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 9")
+    assert sales.check(sql) == USED
+    assert (int(re.search(r"rows into (\d+)", sales.profile(sql))[1]) < 40009 // 2) == (owners == 1)
+    for seed in (1, 2, 3):
+        assert not sales.difference(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_plan_seed = {seed}) */"))
+
+
+def test_exists_for_a_few_rows_keeps_its_runtime_filter(sales):
+    sales.create("products", "SELECT n::INT AS id, 'p' || n AS title, (n % 3)::INT AS kind FROM range(3000) r(n)")
+    sales.cursor.execute("ANALYZE TABLE products")
+    sql = "SELECT id FROM products WHERE {} AND EXISTS (SELECT 1 FROM s WHERE item = id)"
+    assert sales.check(sql.format("kind = 1")) == USED
+    for few in ("title = 'p7'", "title LIKE 'p123%'"):
+        assert sales.check(sql.format(few)) == "not planned"
+
+
+def test_nested_comparisons_are_not_planned_in_exponential_time(small):
+    value = "k"
+    for i in range(12):
+        value = f"CASE WHEN {value} IN (1, 3, 5, 7, 9, 11, {20 + i}) THEN k ELSE {i} END"
+    assert small.check(f"SELECT code, sum({value}) FROM f GROUP BY 1") == USED
+
+
 def test_a_cached_lookup_tells_operands_from_attributes(sales):
     for sql in ("SELECT sum(weight * share) FROM s JOIN shops ON id = shop",
                 "SELECT share, count(*) FROM s JOIN shops ON id = shop GROUP BY 1") * 2:

@@ -25,7 +25,7 @@ FACT = {
 }
 MEASURES = ["f.amount", "f.amount", "f.fee", "f.units", "f.weight", "-f.amount", "abs(f.amount)", "f.amount - f.fee", "f.fee * f.units",
             "f.units + 7", "coalesce(f.amount, f.fee)", "f.weight * 2 - f.weight", "f.fee * (1 - f.fee)", "round(f.amount, 2)",
-            "f.weight * f.units", "f.weight / 4"]
+            "f.weight * f.units", "f.weight / 4", "greatest(f.fee, 20)", "least(coalesce(f.amount, 0), f.fee)"]
 ROW_CONDITIONS = [
     "f.amount > 0", "f.amount <= -12.5", "f.fee BETWEEN 5 AND 30.25", "f.units IN (1, 2, 30)", "f.units NOT IN (3, 4)", "f.units IS NULL",
     "f.weight >= 0", "f.amount > f.fee", "abs(f.amount) > 4000", "(f.units > 5 OR f.amount < 0)", "NOT (f.units < 3 AND f.weight > 1)",
@@ -97,7 +97,8 @@ class Query:
             self.source += f" {self.pick(['JOIN', 'LEFT JOIN'])} rates r ON r.day = f.posted AND r.currency = f.currency"
             self.factors += ["r.rate"] * 4
         self.where += [self.pick(self.conditions) for _ in range(self.pick([0, 0, 1, 1, 2]))]
-        self.sql = ("WITH RECURSIVE " + ", ".join(self.ctes) + " " if self.ctes else "") + (self.first_rows() if ranks else self.select())
+        select = self.first_rows() if ranks else self.membership(star) if self.chance.random() < 0.15 else self.select()
+        self.sql = ("WITH RECURSIVE " + ", ".join(self.ctes) + " " if self.ctes else "") + select
 
     def pick(self, choices):
         return self.chance.choice(choices)
@@ -165,8 +166,24 @@ class Query:
                           f"count(DISTINCT {self.pick(self.groups)})", f"max({self.pick(self.groups)})", "sum(f.huge)",
                           f"count(DISTINCT CASE WHEN {self.pick(self.conditions)} THEN f.document END)"])
 
-    def body(self):
-        return f"FROM {self.source}" + (" WHERE " + " AND ".join(self.where) if self.where else "")
+    def body(self, *conditions):
+        where = " AND ".join([*self.where, *conditions])
+        return f"FROM {self.source}" + (f" WHERE {where}" if where else "")
+
+    def membership(self, star):
+        """The facts are below an operator that ignores their duplicates."""
+        name, negated = self.pick(star.dimensions).name, self.pick(["", "NOT "])
+        key = f"f.{name}_key"
+        if self.chance.random() < 0.35:
+            columns = self.pick([(key, "id"), (f"{key}, f.units", "id, band"), ("f.units, f.units, 1", "n, band, band")])
+            inputs = [f"SELECT {columns[0]} {self.body()}", f"SELECT {columns[1]} FROM {name}"]
+            return self.pick([" UNION ", " INTERSECT ", " EXCEPT "]).join(self.chance.sample(inputs, 2))
+        test = self.pick([f"o.id {negated}IN (SELECT {key} {self.body()})",
+                          f"o.band {negated}IN (SELECT f.units {self.body(f'{key} = o.id')})",
+                          f"{negated}EXISTS (SELECT 1 {self.body(f'{key} = o.id')})",
+                          f"{negated}EXISTS (SELECT 1 {self.body(f'{key} = o.id', 'f.units > o.n')})"])
+        return self.pick([f"SELECT o.n FROM {name} o WHERE {test}", f"SELECT o.n, {test} FROM {name} o",
+                          f"SELECT o.label, count(*) FROM {name} o WHERE o.band = 1 OR {test} GROUP BY 1"])
 
     def first_rows(self):
         parts = ", ".join(self.chance.sample([*self.groups, "f.d0_key", "f.d1_key", "f.d2_key"], self.pick([1, 1, 2])))

@@ -5,7 +5,7 @@
 #include "engine/planner/distribute/star.h"
 #include "lib/base/str.h"
 
-enum { ROWS_PER_GROUP = 8, ROWS_PER_MATCH = 32 };
+enum { ROWS_PER_GROUP = 8, ROWS_PER_MATCH = 32, ROWS_PER_GUESSED_MATCH = 2 };
 
 static void need(bool *needed, const struct rel_expr *e)
 {
@@ -208,6 +208,21 @@ static bool ignores_duplicates(const struct distributor *s, const struct rel *n,
 	       (n->join == REL_SEMI || n->join == REL_ANTI || n->join == REL_MARK);
 }
 
+/* Without a sample, the estimate of a condition on a name or a number is far too high. */
+static bool filters_many_values(const struct distributor *s, const struct rel *n)
+{
+	bool any = false;
+	for (size_t i = 0; i < n->where.n; i++) {
+		const struct rel_cols *uses = &n->where.v[i]->uses;
+		const struct rel_column *c = uses->n == 1 ? &s->q->columns[uses->v[0]] : NULL;
+		any |= c && c->home && s->kept[c->home->number] < 0 &&
+		       plan_table_distinct(s, c->home->number, c->name) > (double)ROWS_PER_MATCH;
+	}
+	for (size_t i = 0; !any && i < n->n_kids; i++)
+		any = filters_many_values(s, n->kids[i]);
+	return any;
+}
+
 /* As for the accounts that have no postings. */
 static bool deduplicate(struct distributor *s, struct rel *n, size_t input)
 {
@@ -226,7 +241,9 @@ static bool deduplicate(struct distributor *s, struct rel *n, size_t input)
 	/* A join with few of the values would lose its runtime filter. */
 	plan_estimate(s, n->kids[0]);
 	plan_estimate(s, distinct);
-	if (n->op == REL_JOIN && n->kids[0]->rows * (double)ROWS_PER_MATCH < distinct->rows)
+	double factor =
+		filters_many_values(s, n->kids[0]) ? ROWS_PER_GUESSED_MATCH : ROWS_PER_MATCH;
+	if (n->op == REL_JOIN && n->kids[0]->rows * factor < distinct->rows)
 		return false;
 	n->kids[input] = distinct;
 	return true;

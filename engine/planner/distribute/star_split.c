@@ -354,11 +354,34 @@ static bool has_many_groups(const struct plan_star *x, const struct rel *agg)
 	return many;
 }
 
+/* An estimate: counts of distinct values are approximate. */
+static bool may_repeat_rows(struct distributor *s, const struct rel *join)
+{
+	const double nearly_all = 0.95;
+	bool repeats = rel_join_returns_right(join->join) && join->join != REL_SINGLE;
+	struct rel *dimension = join->kids[1];
+	plan_estimate(s, dimension);
+	for (size_t i = 0; i < join->n_eq; i++)
+		repeats &=
+			plan_distinct(dimension, join->eq[i].right) < nearly_all * dimension->rows;
+	return repeats;
+}
+
+/* A lookup with several rows for a value cannot have operands. */
+static bool allows_operands(const struct plan_star *x)
+{
+	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
+		for (const struct rel *n = k->lookup; n != k->dictionary; n = n->kids[0])
+			if (n->op == REL_JOIN && may_repeat_rows(x->s, n))
+				return false;
+	return true;
+}
+
 /* Returns whether each group is one row of the scan's result. */
 static bool split_calls(struct plan_star *x, const struct rel *agg, struct call *calls)
 {
 	bool counted = true;
-	x->keeps_groups = has_many_groups(x, agg);
+	x->keeps_groups = has_many_groups(x, agg) && allows_operands(x);
 	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
 		*c = read_call(x, &agg->aggs[c - calls]);
 		x->keeps_groups |= c->function == OTHER;

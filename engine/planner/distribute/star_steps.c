@@ -199,30 +199,32 @@ static size_t pair(struct plan_star *x, const char *op, const char *type, size_t
 	return add(x, step_of(op, type, (size_t[]){ a, b }, 2));
 }
 
-static size_t compared(struct plan_star *x, const struct rel_expr *e, size_t with,
-                       enum rel_compare compare)
+static size_t compared(struct plan_star *x, size_t left, size_t right, enum rel_compare compare)
 {
-	const size_t args[] = { plan_star_step(x, e->args.v[0]),
-		                plan_star_step(x, e->args.v[with]) };
+	const size_t args[] = { left, right };
 	json_t *step = step_of("compare", "BOOLEAN", args, ARRAY_LEN(args));
 	json_object_set_new(step, "orders", json_integer(orders[compare]));
 	return add(x, step);
 }
 
+/* Visits each argument once, or nesting would take exponential time. */
 static size_t condition(struct plan_star *x, const struct rel_expr *e)
 {
-	size_t step = 0;
+	size_t value = plan_star_step(x, e->args.v[0]), step = value;
 	if (e->kind == REL_EXPR_COMPARE)
-		return compared(x, e, 1, e->compare);
+		return compared(x, value, plan_star_step(x, e->args.v[1]), e->compare);
 	if (e->kind == REL_EXPR_BETWEEN) {
-		step = compared(x, e, 1, e->flags & REL_LOWER_OPEN ? REL_GREATER : REL_AT_LEAST);
+		step = compared(x, value, plan_star_step(x, e->args.v[1]),
+		                e->flags & REL_LOWER_OPEN ? REL_GREATER : REL_AT_LEAST);
 		return pair(x, "and", "BOOLEAN", step,
-		            compared(x, e, 2, e->flags & REL_UPPER_OPEN ? REL_LESS : REL_AT_MOST));
+		            compared(x, value, plan_star_step(x, e->args.v[2]),
+		                     e->flags & REL_UPPER_OPEN ? REL_LESS : REL_AT_MOST));
 	}
-	step = e->kind == REL_EXPR_IN ? compared(x, e, 1, REL_EQUAL)
-	                              : plan_star_step(x, e->args.v[0]);
+	if (e->kind == REL_EXPR_IN)
+		step = compared(x, value, plan_star_step(x, e->args.v[1]), REL_EQUAL);
 	for (size_t i = 2; e->kind == REL_EXPR_IN && i < e->args.n; i++)
-		step = pair(x, "or", "BOOLEAN", step, compared(x, e, i, REL_EQUAL));
+		step = pair(x, "or", "BOOLEAN", step,
+		            compared(x, value, plan_star_step(x, e->args.v[i]), REL_EQUAL));
 	if (e->kind == REL_EXPR_IS_NULL)
 		step = add(x, step_of("is_null", "BOOLEAN", &step, 1));
 	return e->kind == REL_EXPR_NOT || e->flags & REL_NEGATED
@@ -245,7 +247,7 @@ static size_t cases(struct plan_star *x, const struct rel_expr *e)
 static size_t extreme(struct plan_star *x, const struct rel_expr *e)
 {
 	size_t first = plan_star_step(x, e->args.v[0]), second = plan_star_step(x, e->args.v[1]);
-	size_t loses = compared(x, e, 1, is_named(e, "least") ? REL_GREATER : REL_LESS);
+	size_t loses = compared(x, first, second, is_named(e, "least") ? REL_GREATER : REL_LESS);
 	size_t chosen = add(x, step_of("if", e->type, (size_t[]){ loses, second, first }, 3));
 	return pair(x, "coalesce", e->type, chosen, second);
 }
