@@ -250,6 +250,9 @@ def test_a_materialized_view_outlives_a_corrected_result_type():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         for text in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT, x DECIMAL(18, 6))", "CREATE VIEW d.v AS SELECT round(x, 1) x FROM d.t",
                      "CREATE MATERIALIZED VIEW d.of_view REFRESH MANUAL AS SELECT x FROM d.v",
+                     "CREATE VIEW d.totals AS SELECT k, greatest(sum(x), avg(x)) a, coalesce(sum(x), avg(x)) b, [sum(x), avg(x)] c "
+                     "FROM d.t GROUP BY k",
+                     "CREATE MATERIALIZED VIEW d.of_totals REFRESH MANUAL AS SELECT * FROM d.totals",
                      "CREATE MATERIALIZED VIEW d.m REFRESH MANUAL AS "
                      "SELECT k, avg(round(x, 2)) a, if(k = 0, sum(x), avg(x)) b FROM d.t GROUP BY k"):
             e.sql(text)
@@ -258,6 +261,11 @@ def test_a_materialized_view_outlives_a_corrected_result_type():
         e.sql("INSERT INTO d.t VALUES (1, 1.234)")
         e.sql("REFRESH MATERIALIZED VIEW d.m")
         assert e.sql("SELECT k FROM d.m WHERE a = 1.23 AND b = 1.234") == ((1,),)
+        e.sql("INSERT INTO d.t VALUES (2, 1), (2, 0), (2, 0)")
+        for name in "m", "of_totals", "of_view":
+            e.sql(f"REFRESH MATERIALIZED VIEW d.{name}")
+        assert e.sql("SELECT k FROM d.of_totals WHERE a = 1.234 AND b = 1.234 AND c[2] = 1.234") == ((1,),)
+        assert str(dict(e.sql("SELECT k, if(k = 0, sum(x), avg(x)) FROM d.t GROUP BY k"))[2]) == "0.333333333333"
         e.sql("CREATE OR REPLACE VIEW d.v AS SELECT x FROM d.t")
         with pytest.raises(pymysql.MySQLError, match="inactive"):
             e.sql("REFRESH MATERIALIZED VIEW d.of_view")

@@ -64,15 +64,31 @@ static int larger(int a, int b)
 	return a > b ? a : b;
 }
 
-/* getCommonTypeForDecimalV3() */
-static struct types_type common_decimal(struct types_type a, struct types_type b)
+int types_integer_digits(struct types_type t)
 {
-	a = as_decimal(a);
-	b = as_decimal(b);
-	int scale = larger(a.scale, b.scale);
-	int before = larger(a.precision - a.scale, b.precision - b.scale);
-	return before + scale > TYPES_DECIMAL_MAX ? types_of(TYPES_DOUBLE)
-	                                          : types_decimal(before + scale, scale);
+	t = as_decimal(t);
+	return t.precision - t.scale;
+}
+
+/* DecimalV3FunctionAnalyzer.rectifyAggregationFunction(): more digits behind the point leave none for a sum. */
+static int summed_scale(int scale)
+{
+	enum { SCALE_MAX = 18 };
+	return scale > SCALE_MAX ? SCALE_MAX : scale;
+}
+
+/* getCommonTypeForDecimalV3(), except that a column stays a DECIMAL: every sum has 38 digits, and DOUBLE would lose its cents. */
+static struct types_type common_decimal(enum types_use use, struct types_type a,
+                                        struct types_type b)
+{
+	int scale = larger(as_decimal(a).scale, as_decimal(b).scale);
+	int before = larger(types_integer_digits(a), types_integer_digits(b));
+	if (before + scale <= TYPES_DECIMAL_MAX)
+		return types_decimal(before + scale, scale);
+	if (use != TYPES_ONE_COLUMN)
+		return types_of(TYPES_DOUBLE);
+	return types_decimal(TYPES_DECIMAL_MAX,
+	                     larger(summed_scale(scale), TYPES_DECIMAL_MAX - before));
 }
 
 /* What `=` makes of a text and an exact number (getEquivalenceBaseType). */
@@ -141,7 +157,7 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 		return false;
 	*ret = letter != 'c' ? types_of(types_letter(letter))
 	       : text        ? text_and_number(a, b)
-	                     : common_decimal(a, b);
+	                     : common_decimal(use, a, b);
 	return true;
 }
 
@@ -247,13 +263,6 @@ struct types_type types_reckon(const char *op, struct types_type a, struct types
 		common = types_of(bigger[common.kind]);
 	*ret_left = *ret_right = common;
 	return common;
-}
-
-/* DecimalV3FunctionAnalyzer.rectifyAggregationFunction(): more digits behind the point leave none for a sum. */
-static int summed_scale(int scale)
-{
-	enum { SCALE_MAX = 18 };
-	return scale > SCALE_MAX ? SCALE_MAX : scale;
 }
 
 struct types_type types_sum(struct types_type t)

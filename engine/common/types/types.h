@@ -64,6 +64,7 @@ static inline struct types_type types_of_json(void)
 	return (struct types_type){ .kind = TYPES_VARCHAR, .json = true };
 }
 struct types_type types_decimal(int precision, int scale);
+int types_integer_digits(struct types_type t); /* of an exact number; otherwise 0 */
 
 enum types_kind types_letter(char letter); /* UNKNOWN: none of the table's */
 /* DuckDB's "DECIMAL(10,2)" and back; what is not in the table is UNKNOWN. Of "INTEGER[]" the text stays borrowed. */

@@ -168,7 +168,8 @@ void plan_prepare_text(json_t *e, struct types_type type, bool json)
 	if (!type.nested && type.kind != TYPES_DECIMAL)
 		return;
 	autofree char *from = types_text(type), *to = with_integer_digits(from, json, &changed);
-	if (changed) {
+	/* plan_name_json() cannot name the type of NULL. */
+	if (changed || (json && strstr(from, TYPES_JSON_LEAF) && strstr(from, TYPES_NULL_LEAF))) {
 		autofree char *named = types_with_leaves(to, json ? "JSON" : "VARCHAR", NULL);
 		plan_cast(e, named);
 	} else if (json) {

@@ -1,7 +1,7 @@
 /* Functions that only macros and rewrites call. */
 #include "engine/parser/functions/definition.h"
 
-#define GAP_AND_MATCH "skip || '((?s:.*?))(?:' || pattern || '\\\\Q\\\\E)'"
+#define GAP_AND_MATCH "skip || '((?s:.*?))(?:' || closed_pattern(pattern) || ')'"
 
 const struct plan_definition plan_internal_functions[] = {
 	/* DuckDB's */
@@ -145,6 +145,11 @@ const struct plan_definition plan_internal_functions[] = {
 	  .sql = { "(s, pattern, n) -> list_transform(regexp_extract_all(s, pattern, if(n = 0 OR "
 	           "has_group(pattern, if(n BETWEEN 1 AND length(pattern), n, 0)), n, -1), 's'), m "
 	           "-> coalesce(m, ''))" } },
+	/* Ends an open \Q, which would quote whatever follows the pattern. */
+	{ .signature = "closed_pattern(VARCHAR) -> VARCHAR",
+	  .sql = { "(p) -> p || if(regexp_matches(regexp_replace(p, "
+	           "'(?s)\\\\x5c(?:Q.*?\\\\x5cE|[^Q])', '', 'g'), '\\\\x5cQ'), '\\\\E', "
+	           "'\\\\Q\\\\E')" } },
 	/* DuckDB reports no positions, so each span is a match with the gap before it. `skip` may consume a first character,
 	 * which is only context for ^ and \b. */
 	{ .signature = "match_position(VARCHAR, VARCHAR, VARCHAR, INT) -> BIGINT",

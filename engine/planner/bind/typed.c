@@ -234,8 +234,8 @@ static bool is_plain(const json_t *node)
 	       json_array_size(json_object_get(node, "modifiers")) == 0;
 }
 
-void bind_typed_convert_part(struct typed *t, json_t *node, const struct typed_row *have,
-                             const struct typed_row *want)
+void bind_typed_convert_part(struct typed *t, enum types_use use, json_t *node,
+                             const struct typed_row *have, const struct typed_row *want)
 {
 	bool same = true;
 	for (size_t i = 0; i < want->n; i++)
@@ -257,7 +257,7 @@ void bind_typed_convert_part(struct typed *t, json_t *node, const struct typed_r
 		if (!is_plain(node))
 			json_array_append_new(list,
 			                      ast_alias(ast_new_column(name, column), column));
-		plan_convert(json_array_get(list, i), have->v[i], want->v[i]);
+		bind_typed_merge(json_array_get(list, i), use, have->v[i], want->v[i]);
 	}
 	if (is_plain(node)) {
 		json_decref(list);
@@ -324,7 +324,7 @@ static int set_node(struct typed *t, json_t *node, struct typed_row *ret)
 		rc = common_row(t, rows, *self ? 1 : n, ret);
 	for (size_t i = 0; i < n; i++) {
 		if (rc == 0 && rows[i].n == ret->n)
-			bind_typed_convert_part(t, parts[i], &rows[i], ret);
+			bind_typed_convert_part(t, TYPES_ONE_COLUMN, parts[i], &rows[i], ret);
 		free(rows[i].v);
 	}
 	return rc;

@@ -34,8 +34,8 @@ struct typed {
 /* typed.c: a query; its row is the caller's to free. */
 int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret);
 /* The columns of node, of types `have`, become those of `want`. */
-void bind_typed_convert_part(struct typed *t, json_t *node, const struct typed_row *have,
-                             const struct typed_row *want);
+void bind_typed_convert_part(struct typed *t, enum types_use use, json_t *node,
+                             const struct typed_row *have, const struct typed_row *want);
 /* typed_values.c: a VALUES list that is packed (ast/packed.h) becomes a subquery. Its templates have their types. */
 void bind_typed_unpack(json_t *ref);
 /* typed_expr.c: e and all below it. */
@@ -49,6 +49,18 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
                      struct types_type *ret);
 /* An expression that is true or not. */
 int bind_typed_condition(struct typed *t, json_t *e);
+/* typed_merge.c: whether the limit of 38 digits left the common type with fewer digits on either side of the point. */
+bool bind_typed_narrows(struct types_type type, struct types_type common);
+/* plan_convert() to a common type. A decimal that does not fit is an error instead of NULL. */
+void bind_typed_merge(json_t *e, enum types_use use, struct types_type type,
+                      struct types_type common);
+/* For operands whose common type is DOUBLE. True: they were cast to one DECIMAL type instead. */
+bool bind_typed_compare_exactly(const struct typed *t, json_t *const *items,
+                                const struct types_type *types, size_t n);
+/* Whether two decimals need casts to *common, where DuckDB compares them as if they were one column. */
+bool bind_typed_would_round(struct types_type a, struct types_type b, struct types_type *common);
+/* For each operand of a comparison, once it has the common type. */
+void bind_typed_make_comparable(json_t *e, enum types_use use, struct types_type type);
 /* Whether a number needs a cast to the common type of a column, because DuckDB's own choice would drop decimal places. */
 bool bind_typed_needs_cast(struct types_type type, struct types_type common);
 /* typed_items.c: types_unify_all(), also of arrays, maps and structs. */

@@ -277,6 +277,11 @@ static void take(const struct typed_call *c, size_t i, struct plan_parameter p,
 	bool numbers = types_is_numeric(from) && types_is_numeric(to);
 	/* DuckDB widens by itself. nullif only compares its arguments. */
 	bool merges = p.generic == PLAN_TYPE_COMMON && !data_is(c->e, "function_name", "nullif");
+	if (p.generic == PLAN_TYPE_COMMON && bind_typed_narrows(from, to) && (merges || numbers)) {
+		if (merges)
+			bind_typed_merge(c->args[i], TYPES_ONE_COLUMN, from, to);
+		return;
+	}
 	if (numbers && types_cast(from, to) == TYPES_WIDER &&
 	    !(merges && bind_typed_needs_cast(from, to)))
 		return;

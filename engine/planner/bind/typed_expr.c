@@ -55,7 +55,7 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 		             ret->kind != TYPES_DOUBLE;
 		if ((!alike && !exact) ||
 		    (use == TYPES_ONE_COLUMN && bind_typed_needs_cast(types[i], *ret)))
-			plan_convert(items[i], types[i], *ret);
+			bind_typed_merge(items[i], use, types[i], *ret);
 	}
 	return 0;
 }
@@ -88,14 +88,6 @@ static void take_type(json_t *e, struct types_type *type, struct types_type othe
 		types_time_text(micros, other.kind == TYPES_DATE, shown);
 	if (strcmp(shown, text) != 0)
 		plan_become(e, ast_new_string(shown));
-}
-
-/* DuckDB merges two bounds into a BETWEEN, which it cannot evaluate on a struct. The packed string sorts the same way. */
-static void make_orderable(json_t *e, struct types_type type)
-{
-	if (type.kind == TYPES_DECIMAL256)
-		plan_become(e, ast_new_call2("struct_extract_at", ast_alias(json_copy(e), ""),
-		                             ast_new_int(1)));
 }
 
 /* Whether compare() leaves every constant of the type as it is, beside an operand of the other. */
@@ -185,14 +177,15 @@ static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 	take_type(b, &y, x);
 	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
 		return refuse(t, x, y);
+	if (common.kind == TYPES_DOUBLE &&
+	    bind_typed_compare_exactly(t, both, (struct types_type[]){ x, y }, 2))
+		return 0;
 	if (!meets_alike(x, y, common)) {
-		plan_convert(a, x, common);
-		plan_convert(b, y, common);
+		bind_typed_merge(a, use, x, common);
+		bind_typed_merge(b, use, y, common);
 	}
-	if (use == TYPES_ORDER) {
-		make_orderable(a, common);
-		make_orderable(b, common);
-	}
+	bind_typed_make_comparable(a, use, common);
+	bind_typed_make_comparable(b, use, common);
 	return 0;
 }
 
@@ -206,7 +199,10 @@ static void convert_member(json_t *e, struct types_type from, struct types_type 
 {
 	if (types_is_time(from) && types_is_numeric(to) && plan_constant(e, "STRING"))
 		plan_convert(e, types_of(TYPES_VARCHAR), from);
-	plan_convert(e, from, to);
+	if (from.nested)
+		bind_typed_merge(e, TYPES_IN, from, to);
+	else
+		plan_convert(e, from, to);
 }
 
 /* x IN (a, b…): one type for all; x BETWEEN a AND b as well. */
@@ -237,10 +233,12 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||
 		         (!common.nested && common.kind != TYPES_DECIMAL256 &&
 		          types[i].kind == types[0].kind && types[i].json == types[0].json));
+	if (!alike && common.kind == TYPES_DOUBLE && bind_typed_compare_exactly(t, items, types, n))
+		return 0;
 	for (size_t i = 0; !alike && i < n; i++)
 		convert_member(items[i], types[i], common);
-	for (size_t i = 0; use == TYPES_BETWEEN && i < n; i++)
-		make_orderable(items[i], common);
+	for (size_t i = 0; i < n; i++)
+		bind_typed_make_comparable(items[i], use, common);
 	return 0;
 }
 
@@ -468,13 +466,14 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 			(y.kind != TYPES_UNKNOWN || y.nested) && !types_equal(x, y) &&
 			!(types_is_numeric(x) && types_is_numeric(y)) &&
 			bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common);
+		converts = converts || bind_typed_would_round(x, y, &common);
 		if (converts && common.sketch)
 			common = types_sketch_array(common.sketch);
 		want[i] = converts ? common : y.sketch ? types_sketch_array(y.sketch) : y;
 		if (converts)
-			plan_convert(operand, x, common);
+			bind_typed_merge(operand, use, x, common);
 	}
-	bind_typed_convert_part(t, node, row, &(struct typed_row){ want, row->n });
+	bind_typed_convert_part(t, use, node, row, &(struct typed_row){ want, row->n });
 	return 0;
 }
 

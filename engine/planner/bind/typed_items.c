@@ -132,14 +132,6 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 	return true;
 }
 
-bool bind_typed_needs_cast(struct types_type type, struct types_type common)
-{
-	return type.kind == TYPES_DECIMAL &&
-	       (common.kind == TYPES_DOUBLE ||
-	        (common.kind == TYPES_DECIMAL && common.precision == TYPES_DECIMAL_MAX &&
-	         common.scale > type.scale));
-}
-
 struct types_type bind_typed_written(struct typed *t, const json_t *type)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(TYPE_TEXT);
@@ -270,8 +262,9 @@ void bind_typed_unify_items(struct typed *t, const char *function, json_t *const
 		return;
 	const struct types_type to[] = { common, item ? bind_typed_item(t, common) : common };
 	for (size_t i = 0; i < 2; i++) {
-		if (!types_is_numeric(types[i]) || !types_is_numeric(to[i]))
-			plan_convert(args[i], types[i], to[i]);
+		if (!types_is_numeric(types[i]) || !types_is_numeric(to[i]) ||
+		    bind_typed_narrows(types[i], to[i]))
+			bind_typed_merge(args[i], TYPES_ONE_COLUMN, types[i], to[i]);
 		types[i] = to[i];
 	}
 }

@@ -86,6 +86,7 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
 		return rc;
 	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.bound));
+	json_object_set_new(c->properties, SQL_MV_INLINED, sql_mv_inlined(q.inlined));
 	sql_mv_set_definer(cx->session, c->properties);
 	if (json_object_update_new(c->properties,
 	                           json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", META_MATERIALIZED,

@@ -16,24 +16,28 @@ char *sql_mv_reads(const json_t *tables)
 	return buf_take(&names);
 }
 
-/* same_inputs: only an upgrade can have changed the type, and the view goes on rounding as it did before. */
-static bool can_store(struct types_type from, struct types_type to, bool same_inputs)
+static bool can_store(struct types_type from, struct types_type to)
 {
 	if (types_is_integer(from) && types_is_integer(to))
 		return from.kind < to.kind;
-	if (from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL && from.scale < to.scale &&
-	    to.precision == TYPES_DECIMAL_MAX)
-		return true;
-	return same_inputs && (from.kind == TYPES_DECIMAL || from.kind == TYPES_DOUBLE) &&
-	       (to.kind == TYPES_DECIMAL || to.kind == TYPES_DOUBLE);
+	return from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL && from.scale < to.scale &&
+	       to.precision == TYPES_DECIMAL_MAX;
 }
 
+static bool can_round(struct types_type from, struct types_type to)
+{
+	return (from.nested && to.nested) ||
+	       (types_is_numeric(from) && types_is_numeric(to) && !types_is_integer(to));
+}
+
+/* same_inputs: only an upgrade can have changed a type, and the view goes on rounding as it did before. Returns 1 if so. */
 static int compare_columns(const json_t *stored, const json_t *now, bool same_inputs,
                            struct err *err)
 {
 	if (json_array_size(stored) != json_array_size(now))
 		return err_set(err, SQL_ERR(1356), "its query now has %zu columns",
 		               json_array_size(now));
+	int rounds = 0;
 	DATA_EACH(c, stored) {
 		const json_t *given = json_array_get(now, c_at);
 		const struct types_type from = types_parse(data_text(given, "type")),
@@ -41,14 +45,16 @@ static int compare_columns(const json_t *stored, const json_t *now, bool same_in
 		if (types_sketch_named(data_text(c, "declared")) &&
 		    data_is(given, "declared", data_text(c, "declared")))
 			continue;
-		if (!data_is(given, "type", data_text(c, "type")) &&
-		    !can_store(from, to, same_inputs))
+		if (data_is(given, "type", data_text(c, "type")) || can_store(from, to))
+			continue;
+		rounds = 1;
+		if (!same_inputs || !can_round(from, to))
 			return err_set(err, SQL_ERR(1356),
 			               "column '%s' is %s, but its query now gives %s",
 			               data_text(c, "name"), data_text(c, "declared"),
 			               data_text(given, "declared"));
 	}
-	return 0;
+	return rounds;
 }
 
 /* Fills `set` with the properties of a view that fits. */
@@ -65,9 +71,15 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 		return err->code;
 	_cleanup_json_ json_t *types = sql_mv_types(q.bound);
 	const json_t *before = json_object_get(properties, SQL_MV_TYPES);
-	/* Views and user-defined functions may have been replaced. */
-	bool same_inputs = json_equal(types, before) && !q.reads_view && !q.momentary;
-	if (compare_columns(json_object_get(definition, "columns"), columns, same_inputs, err) < 0)
+	_cleanup_json_ json_t *inlined = sql_mv_inlined(q.inlined);
+	const json_t *recorded = json_object_get(properties, SQL_MV_INLINED);
+	/* Earlier versions recorded only whether a replaced view or function still fitted. */
+	bool same_inputs =
+		json_equal(types, before) &&
+		(recorded ? json_equal(inlined, recorded) : !*ast_str(properties, SQL_MV_MISMATCH));
+	int rounds =
+		compare_columns(json_object_get(definition, "columns"), columns, same_inputs, err);
+	if (rounds < 0)
 		return err->code;
 	autofree char *expanded = before && !json_equal(types, before)
 	                                  ? sql_stars_expand(&cx, query)
@@ -76,8 +88,9 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 	if (expanded && !str_eqs(query, expanded)) /* stored by an earlier version */
 		return err_set(err, SQL_ERR(1356),
 		               "the columns that its * stands for have changed");
-	return json_object_update_new(
-		set, json_pack("{s:O, s:s}", SQL_MV_TYPES, types, SQL_MV_READS, reads));
+	return json_object_update_new(set, json_pack("{s:O, s:s, s:O, s:s}", SQL_MV_TYPES, types,
+	                                             SQL_MV_READS, reads, SQL_MV_INLINED, inlined,
+	                                             SQL_MV_ROUNDS, rounds ? "true" : ""));
 }
 
 int sql_mv_follow(struct sql_server *server, int64_t id, struct err *err)

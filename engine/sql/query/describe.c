@@ -25,7 +25,7 @@ static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, ch
 {
 	(void)err;
 	struct sql_query *q = arg;
-	q->reads_view = true;
+	q->inlined += str_hash(str_of(v->query), 0);
 	q->in_view = !v->invoker;
 	int rc = sql_query_parse_text(q, v->db, (unsigned)v->mode, str_of(v->query), ret_node);
 	q->in_view = false;

@@ -17,6 +17,8 @@
 #define SQL_MV_WHOLE "roost.mv_whole"   /* ms: when all of it was fresh last */
 #define SQL_MV_PLACES "roost.mv_places" /* "bucket/folder" of external tables, one a line */
 
+#define SQL_MV_INLINED "roost.mv_inlined" /* sql_query.inlined when its query last fitted */
+#define SQL_MV_ROUNDS "roost.mv_rounds"   /* not "": an upgrade changed the type of a result */
 #define SQL_MV_EXPIRED "roost.mv_expired" /* the end of its newest expired partition, or "" */
 #define SQL_MV_MISMATCH \
 	"roost.mv_mismatch" /* why its query no longer fits its columns; "": it does */
@@ -29,6 +31,7 @@ char *sql_mv_reads(const json_t *tables);                      /* as SQL_MV_READ
 /* Under meta's lock: changes with the schemas of its tables. */
 uint64_t sql_mv_schemas(struct meta *m, const struct meta_table *view);
 json_t *sql_mv_types(const struct plan_query *def);
+json_t *sql_mv_inlined(uint64_t hash);                             /* the value of SQL_MV_INLINED */
 int64_t sql_mv_number(const json_t *properties, const char *name); /* 0: none */
 /* Under meta's lock. Why it is not refreshed, or NULL. */
 const char *sql_mv_inactive(struct meta *m, const struct meta_table *view);

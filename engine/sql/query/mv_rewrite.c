@@ -34,6 +34,11 @@ json_t *sql_mv_types(const struct plan_query *def)
 	return json_string(buf_cstr(&all));
 }
 
+json_t *sql_mv_inlined(uint64_t hash)
+{
+	return hash ? json_sprintf("%llx", (unsigned long long)hash) : json_string("");
+}
+
 int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, bool uncached,
                 struct rewrite_view *ret, struct err *err)
 {
@@ -69,6 +74,8 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, bool unca
 	_cleanup_json_ json_t *types = sql_mv_types(ret->def);
 	if (!ret->why && !json_equal(types, json_object_get(ret->properties, SQL_MV_TYPES)))
 		ret->why = "the types that it reads may have changed: create it again";
+	if (!ret->why && *ast_str(ret->properties, SQL_MV_ROUNDS))
+		ret->why = "its columns may round the results of its query: create it again";
 	return 0;
 }
 

@@ -59,10 +59,10 @@ struct sql_query {
 	bool stored;             /* a definition, which cannot use variables */
 	bool sketches;           /* bind.h; implied for a write */
 	bool in_view;            /* the text that is being parsed is a view's */
-	bool reads_view;
-	bool momentary; /* depends on the clock or the session */
-	bool warned;    /* of a constant, which a cached plan or result would not */
-	bool *zoned;    /* allow.h */
+	bool momentary;          /* depends on the clock or the session */
+	bool warned;             /* of a constant, which a cached plan or result would not */
+	bool *zoned;             /* allow.h */
+	uint64_t inlined;        /* a hash of the views and user-defined functions that it uses */
 	const struct sql_source *sources; /* or NULL */
 	const struct sql_subset *subset;  /* of its target, or NULL */
 	struct sql_txn *txn;              /* a snapshot of its own while it is bound, or NULL */

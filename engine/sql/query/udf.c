@@ -224,6 +224,8 @@ static int expand(void *arg, json_t *node, struct err *err)
 		return err_set(err, SQL_ERR(1424),
 		               "Function '%s' is recursive, or nested more than %d deep", name,
 		               NESTING_MAX);
+	autofree char *definition = json_dumps(json_object_get(found, "is"), JSON_SORT_KEYS);
+	x->q->inlined += str_hash(str_of(definition), 0);
 	x->q->momentary =
 		true; /* a cached or stored result would outlive the definition and the privilege */
 	return may_call(x, db, err) < 0
