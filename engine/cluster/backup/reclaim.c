@@ -143,7 +143,8 @@ static bool any_in_use(struct meta *m, const meta_retired_list *files)
 		map_put(tables, id, tables);
 		for (size_t i = 0; i < t->n_objects; i++)
 			used |= map_get(names, t->objects[i].key) != NULL;
-		for (const struct meta_tablet *b = t->tablets; b < t->tablets + t->n_tablets; b++)
+		for (const struct meta_tablet *b = t->tablets; b && b < t->tablets + t->n_tablets;
+		     b++)
 			for (size_t k = 0; k < b->n_rowsets; k++) {
 				const struct meta_retired *same = map_get(names, b->rowsets[k].id);
 				used |= same && same->tablet == b->id;

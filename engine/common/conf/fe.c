@@ -380,7 +380,8 @@ static int check_token(const char *path, struct err *err)
 	int rc = fd_read_file(path, &text, err);
 	if (rc == 0 && str_trim((struct str){ text.p, text.len }).len == 0)
 		rc = err_set(err, -EINVAL, "%s is empty", path);
-	explicit_bzero(text.p, text.p ? text.len : 0);
+	if (text.p)
+		explicit_bzero(text.p, text.len);
 	return rc < 0 ? err_wrap(err, "roost_token_file") : 0;
 }
 

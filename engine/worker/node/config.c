@@ -155,7 +155,8 @@ static int token(const struct conf *c, struct node_config *to, struct err *err)
 		return err_wrap(err, "roost_token_file");
 	}
 	size_t n = str_trim(str_of(buf_cstr(&text))).len;
-	explicit_bzero(text.p, text.p ? text.len : 0);
+	if (text.p)
+		explicit_bzero(text.p, text.len);
 	if (!n)
 		return err_set(err, -EINVAL, "roost_token_file: %s is empty", path);
 	to->token_file = xstrdup(path);
