@@ -294,7 +294,7 @@ static enum MHD_Result on_piece(struct http_req *r, const char *data, size_t len
 
 static enum MHD_Result on_end(struct http_req *r)
 {
-	if (!r->answered && r->stage == HTTP_STAGE_BODY) {
+	if (r->stage == HTTP_STAGE_BODY && !r->answered) {
 		r->stage = HTTP_STAGE_WORK;
 		r->conn->streaming = false;
 		atomic_store(&r->conn->cut_at_ms, 0);

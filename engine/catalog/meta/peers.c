@@ -20,12 +20,12 @@ enum {
 /* ---- sending ---- */
 
 /* Says a change of what the peer answers once. */
-static void report(const struct line *l, int *before, int now, const char *why)
+static void report(const char *address, int *before, int now, const char *why)
 {
 	if (*before != now && now != 200)
-		log_warn("front end %s does not take the log: %s", l->address, why);
+		log_warn("front end %s does not take the log: %s", address, why);
 	else if (*before != now && *before)
-		log_info("front end %s takes the log again", l->address);
+		log_info("front end %s takes the log again", address);
 	*before = now;
 }
 
@@ -43,7 +43,7 @@ static void post(struct line *l, struct meta_peers_client *http, const char *add
 	};
 	int rc = meta_peers_call(p, http, address, "/rpc/v1/raft", &c, &reply, &err);
 	if (rc == 0 && reply.status == 200) {
-		report(l, state, 200, "");
+		report(address, state, 200, "");
 		return;
 	}
 	if (rc == 0 && (reply.status == 410 || reply.status == 412))
@@ -51,7 +51,7 @@ static void post(struct line *l, struct meta_peers_client *http, const char *add
 	if (rc == 0)
 		(void)err_set(&err, -EPROTO, "HTTP %d %.200s", reply.status, buf_cstr(&reply.body));
 	if (!atomic_load(&p->stopping))
-		report(l, state, rc == 0 ? reply.status : rc, err.msg);
+		report(address, state, rc == 0 ? reply.status : rc, err.msg);
 	if (rc < 0) { /* with it goes what it remembers of names */
 		meta_peers_client_free(http);
 		clock_sleep_ms(AGAIN_MS);
