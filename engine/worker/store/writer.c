@@ -131,6 +131,9 @@ static int move_sum(const struct store_volume *v, const char *dir, struct staged
 	/* Deleting a tablet's last rowset removes the directory, until the checksum file is in it. */
 	enum { TRIES = 8 };
 	for (int i = 0; rename(one->sum, sum) < 0; i++) {
+		/* rename() reports a read-only bind mount as another device. */
+		if (errno == EXDEV && access(data_dir, W_OK) < 0)
+			return err_errno(err, "%s", data_dir);
 		if (errno != ENOENT || i == TRIES)
 			return err_errno(err, "%s", sum);
 		int rc = fd_mkdir_p(dir, 0700, err);
