@@ -10,14 +10,14 @@ import subprocess
 import pymysql
 import pytest
 
-from engine_fixture import BUILD, Engine
+from engine_fixture import BUILD, REPO, Engine
 
 CASES = pathlib.Path(__file__).parents[1] / "testdata" / "trino.sql"
 TRINO = {"init_command": "SET sql_dialect = 'trino'"}
 
 
 def ask_trino(queries):
-    jars = subprocess.check_output([BUILD.parent / "e2e/tools/drivers", "trino"], text=True).strip() + "/trino"
+    jars = subprocess.check_output([REPO / "e2e/tools/drivers", "trino"], text=True).strip() + "/trino"
     said = subprocess.check_output(["java", "-Dfile.encoding=UTF-8", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}/classes:{jars}/*", "Judge"],
                                    input=queries, text=True)
     return "".join(line + "\n" for line in said.splitlines() if line.startswith(("[", "null")))  # the JVM warns there too

@@ -20,7 +20,7 @@ import pytest
 from moto.server import ThreadedMotoServer
 from pyiceberg.catalog import load_catalog
 
-from engine_fixture import BUILD, free_ports
+from engine_fixture import REPO, free_ports
 from faults_fixture import S3_PASSWORD, S3_USER, Faulty
 
 NO_METADATA_SERVICE = "AWS_EC2_METADATA_DISABLED=true"
@@ -51,7 +51,7 @@ class Lake(Faulty):
         return super().start(name, "env", *self.environment, *argv)
 
     def java(self, name, *arguments):
-        jars = subprocess.check_output([BUILD.parent / "e2e/tools/drivers", "catalogs"], text=True).strip() + "/catalogs"
+        jars = subprocess.check_output([REPO / "e2e/tools/drivers", "catalogs"], text=True).strip() + "/catalogs"
         return ["env", NO_METADATA_SERVICE, "AWS_REGION=us-east-1", f"AWS_ACCESS_KEY_ID={S3_USER}", f"AWS_SECRET_ACCESS_KEY={S3_PASSWORD}",
                 "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}/classes:{jars}/*",
                 f"org.apache.iceberg.rest.{name}", self.folder, self.endpoint, *map(str, arguments)]
