@@ -44,3 +44,26 @@ def test_comparisons(e, seed):
                        (f"GROUP BY k HAVING sum(amount) IN ({AMOUNT}1, 0.200, 7)", [3])]:
         assert [k for k, in e.sql(f"SELECT /*+ SET_VAR(roost_plan_seed = {seed}) */ k FROM d.t {rest} ORDER BY k")] == keys, rest
     assert e.sql("SELECT k FROM d.huge WHERE amount > 0.001") == ((1,),)
+
+
+def test_a_wide_column_compares_exactly(e):
+    for condition, keys in [("amount = 900719925474099.380", []), (f"amount = {AMOUNT}0", [1]), (f"{AMOUNT}1 > amount", [1, 2, 3]),
+                            (f"amount IN ({AMOUNT}1, 0.200, 7)", [3]), (f"amount IN ({AMOUNT}1, 0.101, 0.200)", [3]),
+                            (f"amount BETWEEN 0.101 AND {AMOUNT}1", [1, 3]), (f"amount < {AMOUNT} + rate * 0.01", [1, 2])]:
+        assert [k for k, in e.sql(f"SELECT k FROM d.t WHERE {condition} ORDER BY k")] == keys, condition
+    e.sql("CREATE TABLE d.signs AS SELECT k, amount FROM d.huge UNION ALL SELECT 2, -amount FROM d.huge UNION ALL SELECT 3, NULL")
+    assert e.sql("SELECT amount > 0.001, amount <=> 0.001 FROM d.signs ORDER BY k") == ((1, 0), (0, 0), (None, 0))
+
+
+@pytest.mark.parametrize("merge", [*MERGES[:5], "greatest({}, {})"])
+def test_products_do_not_overflow_and_ratios_keep_their_digits(e, merge):
+    totals = f"SELECT {merge.format('sum(amount)', 'avg(rate)')} v, avg(rate) r FROM d.t WHERE k = 1 GROUP BY k"
+    (exact, *approximate), = e.sql(f"SELECT v * 1.19, (v + 0) * r * r, 1 / v, 1 / round(v) FROM ({totals}) s")
+    assert exact == AMOUNT * Decimal("1.19")
+    assert approximate == pytest.approx([float(AMOUNT * RATE * RATE), float(1 / AMOUNT), 1 / round(AMOUNT)], rel=1e-14, abs=0)
+
+
+def test_a_quotient_keeps_the_places_of_a_rounded_dividend(e):
+    row, = e.sql("SELECT max(round(rate, 2) / 3), sum(round(rate, 2) * 1.0) / 3, coalesce(sum(round(rate, 2)), sum(rate)) / 3 "
+                 "FROM d.t WHERE k = 1")
+    assert [str(v) for v in row] == ["0.0333333333", "0.03333333333", "0.0333333333"]

@@ -70,6 +70,20 @@ int types_integer_digits(struct types_type t)
 	return t.precision - t.scale;
 }
 
+static int unrounded_scale(struct types_type t)
+{
+	return larger(t.scale, t.unrounded_scale);
+}
+
+struct types_type types_derive(struct types_type result, struct types_type operand)
+{
+	if (result.kind == TYPES_DECIMAL || result.nested) {
+		result.unrounded_scale = larger(result.unrounded_scale, unrounded_scale(operand));
+		result.capped |= operand.capped;
+	}
+	return result;
+}
+
 /* DecimalV3FunctionAnalyzer.rectifyAggregationFunction(): more digits behind the point leave none for a sum. */
 static int summed_scale(int scale)
 {
@@ -87,8 +101,11 @@ static struct types_type common_decimal(enum types_use use, struct types_type a,
 		return types_decimal(before + scale, scale);
 	if (use != TYPES_ONE_COLUMN)
 		return types_of(TYPES_DOUBLE);
-	return types_decimal(TYPES_DECIMAL_MAX,
-	                     larger(summed_scale(scale), TYPES_DECIMAL_MAX - before));
+	struct types_type common = types_decimal(
+		TYPES_DECIMAL_MAX, larger(summed_scale(scale), TYPES_DECIMAL_MAX - before));
+	/* sum(round(x, 2)) is no larger than sum(x). */
+	common.capped = unrounded_scale(types_integer_digits(a) == before ? a : b) < scale;
+	return common;
 }
 
 /* What `=` makes of a text and an exact number (getEquivalenceBaseType). */
@@ -134,7 +151,7 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 		                                          [TYPES_IN] = between };
 	int row = row_of(a), column = row_of(b);
 	if (a.kind == TYPES_NULL || b.kind == TYPES_NULL || types_equal(a, b)) {
-		*ret = a.kind == TYPES_NULL ? b : a;
+		*ret = a.kind == TYPES_NULL ? b : types_derive(a, b);
 		return true;
 	}
 	*ret = types_of(TYPES_UNKNOWN);
@@ -157,7 +174,7 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 		return false;
 	*ret = letter != 'c' ? types_of(types_letter(letter))
 	       : text        ? text_and_number(a, b)
-	                     : common_decimal(use, a, b);
+	                     : types_derive(types_derive(common_decimal(use, a, b), a), b);
 	return true;
 }
 
@@ -218,9 +235,16 @@ static struct types_type reckon_decimal(char op, struct types_type a, struct typ
 	} else if (op == '%') {
 		precision = a.precision > 18 || b.precision > 18 ? TYPES_DECIMAL_MAX : 18;
 	}
+	/* A capped scale is too large for such a product, and says nothing about the size of a quotient. */
+	if ((a.capped || b.capped) && (op == '/' || (op == '*' && scale > summed_scale(scale))))
+		return types_of(TYPES_DOUBLE);
 	if (scale > TYPES_DECIMAL_MAX)
 		return types_of(TYPES_UNKNOWN);
-	return types_decimal(precision < TYPES_DECIMAL_MAX ? precision : TYPES_DECIMAL_MAX, scale);
+	struct types_type result =
+		types_decimal(precision < TYPES_DECIMAL_MAX ? precision : TYPES_DECIMAL_MAX, scale);
+	if (op == '*')
+		result.unrounded_scale = summed_scale(unrounded_scale(a) + unrounded_scale(b));
+	return op == '/' ? result : types_derive(types_derive(result, a), b);
 }
 
 /* ExpressionAnalyzer.visitArithmeticExpr() */
@@ -271,7 +295,7 @@ struct types_type types_sum(struct types_type t)
 		return t;
 	struct types_type n = numeric(t);
 	if (n.kind == TYPES_DECIMAL)
-		return types_decimal(TYPES_DECIMAL_MAX, summed_scale(n.scale));
+		return types_derive(types_decimal(TYPES_DECIMAL_MAX, summed_scale(n.scale)), n);
 	return types_of(types_is_integer(n) && n.kind < TYPES_BIGINT ? TYPES_BIGINT : n.kind);
 }
 
@@ -280,6 +304,7 @@ struct types_type types_avg(struct types_type t)
 {
 	if (t.kind != TYPES_DECIMAL)
 		return types_of(t.kind == TYPES_UNKNOWN ? TYPES_UNKNOWN : TYPES_DOUBLE);
-	int scale = t.scale <= 6 ? t.scale + 6 : larger(t.scale, 12);
-	return types_decimal(TYPES_DECIMAL_MAX, scale);
+	int scale = larger(t.scale, summed_scale(t.unrounded_scale));
+	scale = scale <= 6 ? scale + 6 : larger(scale, 12);
+	return types_derive(types_decimal(TYPES_DECIMAL_MAX, scale), t);
 }

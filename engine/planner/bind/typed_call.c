@@ -167,6 +167,10 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 		plan_convert(c->args[0], c->types[0], left);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
 		plan_convert(c->args[1], c->types[1], right);
+	if (result.kind == TYPES_DOUBLE && (left.capped || right.capped)) {
+		plan_cast(c->args[0], "DOUBLE");
+		plan_cast(c->args[1], "DOUBLE");
+	}
 	if (exact)
 		divide(c, result);
 	else if (*op == '/' || *op == '%')

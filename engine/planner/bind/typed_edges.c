@@ -147,12 +147,12 @@ static bool constant_places(const struct typed_call *c, struct types_type *ret)
 	    places == type.scale || places > TYPES_DECIMAL_MAX - before)
 		return false;
 	if (places < type.scale) {
-		*ret = fewer_places(c, places < 0 ? 0 : (int)places);
+		*ret = types_derive(fewer_places(c, places < 0 ? 0 : (int)places), type);
 		return true;
 	}
 	const struct types_type wider = types_decimal(before + (int)places, (int)places);
 	plan_convert(c->args[0], type, wider);
-	return become(c, "(x) -> x", wider, ret);
+	return become(c, "(x) -> x", types_derive(wider, type), ret);
 }
 
 static bool checked_already(const struct typed_call *c, struct types_type *ret)

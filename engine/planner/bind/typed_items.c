@@ -43,7 +43,7 @@ static struct types_type holding(struct typed *t, int shape, const struct types_
 
 struct types_type bind_typed_array(struct typed *t, struct types_type item)
 {
-	return holding(t, TYPES_ARRAY, &item, NULL, 1);
+	return types_derive(holding(t, TYPES_ARRAY, &item, NULL, 1), item);
 }
 
 static struct types_parts parts_of(struct types_type type)
@@ -54,7 +54,7 @@ static struct types_parts parts_of(struct types_type type)
 static struct types_type part_of(struct typed *t, struct types_type of, size_t at)
 {
 	_cleanup_types_parts_ struct types_parts p = parts_of(of);
-	return keep(t, at < p.of.n ? xstrdup(p.of.v[at].type) : NULL);
+	return types_derive(keep(t, at < p.of.n ? xstrdup(p.of.v[at].type) : NULL), of);
 }
 
 struct types_type bind_typed_approximate(struct typed *t, struct types_type type)

@@ -5,6 +5,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
 
 bool bind_typed_narrows(struct types_type type, struct types_type common)
@@ -55,6 +56,36 @@ static bool has_declared_precision(const struct typed *t, const json_t *e)
 	       (ast_column(e, &relation, &column) && plan_query_find(t->q, relation));
 }
 
+/* If only one column can reach the limits of the common type, clamping it to them does not change the comparison. */
+static bool compare_clamped(json_t *const *items, const struct types_type *types, size_t n,
+                            struct types_type common)
+{
+	static const char nines[] = "99999999999999999999999999999999999999";
+	const int digits = types_integer_digits(common);
+	size_t wide = 0;
+	for (size_t i = 1; i < n; i++)
+		if (types_integer_digits(types[i]) > types_integer_digits(types[wide]))
+			wide = i;
+	for (size_t i = 0; i < n; i++)
+		if (types[i].scale > common.scale ||
+		    (i != wide && types_integer_digits(types[i]) >= digits))
+			return false;
+	if (types[wide].kind != TYPES_DECIMAL || !ast_is(items[wide], "COLUMN_REF"))
+		return false;
+	autofree char *name = types_text(common);
+	autofree char *limit = xasprintf("%.*s.%.*s", digits, nines, common.scale, nines);
+	autofree char *macro = xasprintf("(x, most) -> coalesce(TRY_CAST(x AS %s), CASE WHEN x > 0 "
+	                                 "THEN most WHEN x < 0 THEN -most END)",
+	                                 name);
+	plan_become(items[wide],
+	            sql_macro(macro, json_pack("[o,o]", ast_alias(json_copy(items[wide]), ""),
+	                                       ast_new_cast(ast_new_string(limit), name))));
+	for (size_t i = 0; i < n; i++)
+		if (i != wide)
+			plan_convert(items[i], types[i], common);
+	return true;
+}
+
 bool bind_typed_compare_exactly(const struct typed *t, json_t *const *items,
                                 const struct types_type *types, size_t n)
 {
@@ -65,7 +96,7 @@ bool bind_typed_compare_exactly(const struct typed *t, json_t *const *items,
 		if (bind_typed_narrows(types[i], common) &&
 		    (types[i].kind != TYPES_DECIMAL || types[i].scale > common.scale ||
 		     has_declared_precision(t, items[i])))
-			return false;
+			return compare_clamped(items, types, n, common);
 	for (size_t i = 0; i < n; i++)
 		bind_typed_merge(items[i], TYPES_ONE_COLUMN, types[i], common);
 	return true;

@@ -197,7 +197,7 @@ static bool varying_places(const struct typed_call *c, struct types_type *ret)
 	autofree char *type = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, scale);
 	plan_convert(c->args[1], c->types[1], types_of(TYPES_BIGINT));
 	const bool rounds = strcmp(ast_str(c->e, "function_name"), "round") == 0;
-	*ret = types_parse(type);
+	*ret = types_derive(types_parse(type), c->types[0]);
 	if (c->types[0].precision > TYPES_DECIMAL_MAX - 2) { /* 10^-places may not fit */
 		json_t *text =
 			sql_macro("(x, places, mode) -> roost_decimal_round(CAST(x AS VARCHAR), "
@@ -246,6 +246,7 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 			xasprintf("DECIMAL(%d,0)", c->types[0].precision - c->types[0].scale + 1);
 		plan_cast(c->e, name);
 		*ret = types_parse(name);
+		ret->capped = c->types[0].capped;
 		return true;
 	}
 	if (c->n > 1 || (kind != TYPES_FLOAT && kind != TYPES_DOUBLE && kind != TYPES_VARCHAR))

@@ -53,7 +53,8 @@ static json_t *divide(struct call *c)
 	if (c->x.kind == TYPES_UNKNOWN || c->y.kind == TYPES_UNKNOWN)
 		return ast_new_operator("//", c->a, ast_new_call2("nullif", c->b, ast_new_int(0)));
 	json_t *e = reckoned(c, whole ? "//" : "/");
-	bool decimal = !whole && types_is_exact(c->x) && types_is_exact(c->y);
+	bool decimal =
+		c->result.kind == TYPES_DECIMAL && types_is_exact(c->x) && types_is_exact(c->y);
 	return decimal ? cast_to(c, e,
 	                         types_decimal(TYPES_DECIMAL_MAX,
 	                                       c->x.scale > c->y.scale ? c->x.scale : c->y.scale))
