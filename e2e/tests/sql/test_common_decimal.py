@@ -67,3 +67,21 @@ def test_a_quotient_keeps_the_places_of_a_rounded_dividend(e):
     row, = e.sql("SELECT max(round(rate, 2) / 3), sum(round(rate, 2) * 1.0) / 3, coalesce(sum(round(rate, 2)), sum(rate)) / 3 "
                  "FROM d.t WHERE k = 1")
     assert [str(v) for v in row] == ["0.0333333333", "0.03333333333", "0.0333333333"]
+
+
+@pytest.mark.parametrize("total", ["sum(amount)", "sum(round(amount * 1.000000000000, 2))"])
+def test_many_places_leave_room_for_a_merged_amount(e, total):
+    totals = f"SELECT coalesce({total}, avg(rate)) v, avg(rate) r FROM d.t WHERE k = 1"
+    (exact, *approximate), = e.sql(f"SELECT v + r * r, v + r * r * r, r * r * r - v, v * r * r FROM ({totals}) s")
+    assert exact == AMOUNT + RATE**2
+    assert approximate == pytest.approx([float(AMOUNT), float(-AMOUNT), float(AMOUNT * RATE**2)], rel=1e-14, abs=0)
+
+
+def test_a_full_width_value_compares_outside_its_table(e):
+    e.sql("CREATE VIEW d.of_huge AS SELECT * FROM d.huge")
+    for source in "d.of_huge", "(SELECT * FROM d.huge LIMIT 5) s":
+        assert e.sql(f"SELECT k FROM {source} WHERE amount > 0.005 AND amount NOT BETWEEN 0 AND 0.195") == ((1,),)
+    e.sql("CREATE TABLE d.target (k INT, amount DECIMAL(38, 2)) PRIMARY KEY (k)")
+    e.sql("INSERT INTO d.target SELECT * FROM d.huge UNION ALL SELECT 2, 0.2")
+    e.sql("MERGE INTO d.target USING d.t ON target.amount = t.rate WHEN MATCHED THEN DELETE")
+    assert e.sql("SELECT k FROM d.target") == ((1,),)

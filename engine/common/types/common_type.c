@@ -79,6 +79,7 @@ struct types_type types_derive(struct types_type result, struct types_type opera
 {
 	if (result.kind == TYPES_DECIMAL || result.nested) {
 		result.unrounded_scale = larger(result.unrounded_scale, unrounded_scale(operand));
+		result.merged |= operand.merged;
 		result.capped |= operand.capped;
 	}
 	return result;
@@ -103,6 +104,7 @@ static struct types_type common_decimal(enum types_use use, struct types_type a,
 		return types_of(TYPES_DOUBLE);
 	struct types_type common = types_decimal(
 		TYPES_DECIMAL_MAX, larger(summed_scale(scale), TYPES_DECIMAL_MAX - before));
+	common.merged = true;
 	/* sum(round(x, 2)) is no larger than sum(x). */
 	common.capped = unrounded_scale(types_integer_digits(a) == before ? a : b) < scale;
 	return common;
@@ -237,6 +239,10 @@ static struct types_type reckon_decimal(char op, struct types_type a, struct typ
 	}
 	/* A capped scale is too large for such a product, and says nothing about the size of a quotient. */
 	if ((a.capped || b.capped) && (op == '/' || (op == '*' && scale > summed_scale(scale))))
+		return types_of(TYPES_DOUBLE);
+	enum { AMOUNT_DIGITS = 15 }; /* with fewer integer digits, ordinary amounts overflow */
+	if ((a.merged || b.merged) && strchr("+-*", op) &&
+	    scale > TYPES_DECIMAL_MAX - AMOUNT_DIGITS)
 		return types_of(TYPES_DOUBLE);
 	if (scale > TYPES_DECIMAL_MAX)
 		return types_of(TYPES_UNKNOWN);

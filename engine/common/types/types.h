@@ -53,9 +53,10 @@ struct types_type {
 	const char *
 		nested; /* UNKNOWN: DuckDB's text of an array, a map or a struct, borrowed; NULL: none */
 	enum types_sketch sketch; /* VARBINARY: the binary form of such a value */
-	/* DECIMAL: how it was computed, which only affects the types of products and quotients. */
+	/* DECIMAL: how it was computed, which only affects the result types of arithmetic. */
 	int unrounded_scale; /* the scale it would have without round(); 0: the same */
-	bool capped;         /* it derives from a common type that needed more than 38 digits */
+	bool merged;         /* it derives from a common type that needed more than 38 digits */
+	bool capped;         /* merged, and not only because of round() */
 };
 
 static inline struct types_type types_of(enum types_kind kind)
@@ -68,7 +69,7 @@ static inline struct types_type types_of_json(void)
 }
 struct types_type types_decimal(int precision, int scale);
 int types_integer_digits(struct types_type t); /* of an exact number; otherwise 0 */
-/* result, with the unrounded_scale and capped of an operand. */
+/* result, with the unrounded_scale, merged and capped of an operand. */
 struct types_type types_derive(struct types_type result, struct types_type operand);
 
 enum types_kind types_letter(char letter); /* UNKNOWN: none of the table's */

@@ -167,7 +167,7 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 		plan_convert(c->args[0], c->types[0], left);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
 		plan_convert(c->args[1], c->types[1], right);
-	if (result.kind == TYPES_DOUBLE && (left.capped || right.capped)) {
+	if (result.kind == TYPES_DOUBLE && (left.merged || right.merged)) {
 		plan_cast(c->args[0], "DOUBLE");
 		plan_cast(c->args[1], "DOUBLE");
 	}

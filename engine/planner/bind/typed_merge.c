@@ -92,11 +92,13 @@ bool bind_typed_compare_exactly(const struct typed *t, json_t *const *items,
 	struct types_type common;
 	if (!types_unify_all(TYPES_ONE_COLUMN, types, n, &common) || common.kind != TYPES_DECIMAL)
 		return false;
+	if (compare_clamped(items, types, n, common))
+		return true;
 	for (size_t i = 0; i < n; i++)
 		if (bind_typed_narrows(types[i], common) &&
 		    (types[i].kind != TYPES_DECIMAL || types[i].scale > common.scale ||
 		     has_declared_precision(t, items[i])))
-			return compare_clamped(items, types, n, common);
+			return false;
 	for (size_t i = 0; i < n; i++)
 		bind_typed_merge(items[i], TYPES_ONE_COLUMN, types[i], common);
 	return true;

@@ -246,6 +246,7 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 			xasprintf("DECIMAL(%d,0)", c->types[0].precision - c->types[0].scale + 1);
 		plan_cast(c->e, name);
 		*ret = types_parse(name);
+		ret->merged = c->types[0].merged;
 		ret->capped = c->types[0].capped;
 		return true;
 	}
