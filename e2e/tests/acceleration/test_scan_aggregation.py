@@ -40,6 +40,8 @@ class Both:
 
     def __init__(self, engine, name):
         self.engine, self.name, self.duck = engine, name, duckdb.connect(config={"threads": 1})
+        # With it, DuckDB 2.0.0 wraps a sum at 64 bits above an outer join whose other side is empty.
+        self.duck.execute("SET disabled_optimizers = 'statistics_propagation'")
         engine.sql(f"CREATE DATABASE {name}")
         self.cursor = engine.connect(database=name, autocommit=True).cursor()
         self.cursor.execute("SET roost_scan_aggregation_rows = 1, roost_enable_result_cache = false")
