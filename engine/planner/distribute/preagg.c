@@ -304,19 +304,13 @@ static size_t count_facts(const struct rewriting *r, const struct rel *n)
 	return c.facts;
 }
 
-static const struct rel *scan_below(const struct distributor *s, const struct rel *n)
-{
-	while (n && n->op != REL_SCAN)
-		n = plan_star_below(s, n);
-	return n;
-}
-
 /* Copies what it changes. NULL: an aggregate of a large table does not qualify.
  * sort: the operator that reads all rows of n, if it is a SORT. */
 static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const struct rel *sort)
 {
 	const struct rel *input = n->op == REL_AGG ? n->kids[0] : plan_star_ranked(r->s, n),
-			 *scan = input && count_facts(r, n) == 1 ? scan_below(r->s, input) : NULL;
+			 *scan = input && count_facts(r, n) == 1 ? plan_star_scan(r->s, input)
+	                                                         : NULL;
 	if (scan)
 		return count_facts(r, scan) && is_eligible(r->s->p, scan->number)
 		               ? divide(r, n, input, scan, sort)
@@ -350,7 +344,7 @@ static bool has_selective_input(const struct rewriting *r, const struct rel *n)
 /* A row that is not among the first of its task is not among the first of all. */
 static const struct rel *rank_early(struct rewriting *r, const struct rel *top)
 {
-	const struct rel *scan = scan_below(r->s, top),
+	const struct rel *scan = plan_star_scan(r->s, top),
 			 *filter = scan ? plan_star_ranking_of(r->s, r->s->q->root, top) : NULL;
 	return filter && !r->s->p->pin && is_eligible(r->s->p, scan->number) &&
 	                       divide(r, filter, top, scan, NULL)
@@ -360,7 +354,7 @@ static const struct rel *rank_early(struct rewriting *r, const struct rel *top)
 
 bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg)
 {
-	const struct rel *scan = scan_below(s, agg->kids[0]);
+	const struct rel *scan = plan_star_scan(s, agg->kids[0]);
 	if (!scan || !s->p->in->preagg_rows || s->random || !is_eligible(s->p, scan->number))
 		return false;
 	double rows = (double)rows_of(s->p, scan->number);

@@ -426,6 +426,13 @@ const struct rel *plan_star_below(const struct distributor *s, const struct rel 
 	return commutes ? n->kids[right] : NULL;
 }
 
+const struct rel *plan_star_scan(const struct distributor *s, const struct rel *n)
+{
+	while (n && n->op != REL_SCAN)
+		n = plan_star_below(s, n);
+	return n;
+}
+
 void plan_star_divide(struct plan_star *x, const struct rel *n)
 {
 	const struct rel *below = n == x->scan ? NULL : plan_star_below(x->s, n);

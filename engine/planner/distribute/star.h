@@ -50,6 +50,8 @@ struct plan_star {
 void plan_star_divide(struct plan_star *x, const struct rel *n);
 /* The input of an operator that leads to its largest table, if the operator commutes; else NULL. */
 const struct rel *plan_star_below(const struct distributor *s, const struct rel *n);
+/* The scan that those inputs lead to from n, or NULL. */
+const struct rel *plan_star_scan(const struct distributor *s, const struct rel *n);
 bool plan_star_is_fact(const struct plan_star *x, uint32_t col);
 /* Distinct values of a column of the scan; 0: not known. */
 double plan_star_values(const struct plan_star *x, uint32_t col);

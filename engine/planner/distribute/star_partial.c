@@ -226,9 +226,8 @@ static bool filters_many_values(const struct distributor *s, const struct rel *n
 /* As for the accounts that have no postings. */
 static bool deduplicate(struct distributor *s, struct rel *n, size_t input)
 {
-	const struct rel *scan = ignores_duplicates(s, n, input) ? n->kids[input] : NULL;
-	while (scan && scan->op != REL_SCAN)
-		scan = plan_star_below(s, scan);
+	const struct rel *scan =
+		ignores_duplicates(s, n, input) ? plan_star_scan(s, n->kids[input]) : NULL;
 	if (!scan || plan_table_rows(s, scan) < (double)s->p->in->preagg_rows)
 		return false;
 	bool *needed = rel_alloc(s->q, s->q->n_columns);
