@@ -242,15 +242,15 @@ static int open_instance(struct duck *d, struct err *err)
 	autofree char *threads = xasprintf("%d", d->threads);
 	/* The defaults follow the host. Above 64 CPUs DuckDB would pin threads, although executors and pods share the CPUs.
 	 * No asynchronous I/O: the worker reads ahead, and DuckDB 2.0 can deadlock when it aborts a Parquet write that is in flight. */
-	const duckdb_v2_str names[] = { *SCAN_V2_STR("threads"), *SCAN_V2_STR("async_threads"),
-		                        *SCAN_V2_STR("pin_threads") };
-	const duckdb_v2_str values[] = { *SCAN_V2_STR(threads), *SCAN_V2_STR("0"),
-		                         *SCAN_V2_STR("off") };
+	const duckdb_v2_str names[] = { *DUCK_V2_STR("threads"), *DUCK_V2_STR("async_threads"),
+		                        *DUCK_V2_STR("pin_threads") };
+	const duckdb_v2_str values[] = { *DUCK_V2_STR(threads), *DUCK_V2_STR("0"),
+		                         *DUCK_V2_STR("off") };
 	bool failed = duckdb_v2_environment_create(&environment, &error) ||
 	              duckdb_v2_instance_create_with_options(environment, names, values,
 	                                                     ARRAY_LEN(names), &instance, &error) ||
-	              duckdb_v2_instance_attach(instance, SCAN_V2_STR("memory"),
-	                                        SCAN_V2_STR(":memory:"), NULL, true, &error);
+	              duckdb_v2_instance_attach(instance, DUCK_V2_STR("memory"),
+	                                        DUCK_V2_STR(":memory:"), NULL, true, &error);
 	d->environment = environment;
 	d->instance = instance;
 	if (error)
@@ -386,8 +386,8 @@ static int set_optimizers(struct duck_session *s, struct err *err)
 		return 0;
 	duckdb_v2_config_handle config = NULL;
 	if (duckdb_v2_connection_get_config((duckdb_v2_connection_handle)s->con, &config, NULL) ||
-	    duckdb_v2_config_set_option_text(config, SCAN_V2_STR("disabled_optimizers"),
-	                                     SCAN_V2_STR(off), DUCKDB_V2_SETTING_SCOPE_GLOBAL,
+	    duckdb_v2_config_set_option_text(config, DUCK_V2_STR("disabled_optimizers"),
+	                                     DUCK_V2_STR(off), DUCKDB_V2_SETTING_SCOPE_GLOBAL,
 	                                     NULL))
 		return err_set(err, -EINVAL, "cannot set disabled_optimizers to %s", off);
 	free(d->optimizers);

@@ -24,7 +24,7 @@ struct duck_config {
 };
 
 struct duck {
-	void *environment, *instance; /* handles of DuckDB's second C API (scan/api.h) */
+	void *environment, *instance; /* handles of DuckDB's second C API (types/api.h) */
 	char *group;
 	int threads;
 	_Atomic int64_t memory_limit;

@@ -6,7 +6,7 @@
 #ifndef ROOST_ENGINE_DUCK_PARSED_H
 #define ROOST_ENGINE_DUCK_PARSED_H
 
-#include "engine/executor/scan/api.h"
+#include "engine/executor/types/api.h"
 
 struct duck_parsed;
 struct duck_parsed *duck_parsed_new(size_t text_max); /* of all statements together */

@@ -3,15 +3,12 @@
  * DuckDB omits its overflow checks only where it has statistics, which a table function of the C API cannot supply, and its checked
  * operators cost a call for each row. These check a batch at once. They keep DuckDB's names, so that its optimizer rules still
  * apply and a plan runs on workers with or without them. They derive no statistics for their results. */
-#define DUCKDB_V2_API_ALLOW_UNSTABLE 1 /* see scan/api.h */
-#include <duckdb_v2.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "engine/executor/functions/values.h"
+#include "engine/executor/types/api.h"
 #include "lib/base/mem.h"
-
-#define TEXT(s) (&(duckdb_v2_str){ (s), strlen(s) })
 
 /* The resolver of clones runs before a sanitizer has started. */
 #if defined(__x86_64__) && !defined(__clang__) && !defined(__SANITIZE_ADDRESS__) && \
@@ -168,7 +165,7 @@ static void report_overflow(const struct overload *f, int64_t a, int64_t b,
 			       : xasprintf("Overflow in %s of INT64 (%" PRId64 " %s %" PRId64 ")!",
 	                                   f->operation, a, f->name, b);
 	(void)duckdb_v2_error_info_set_code(*error, DUCKDB_V2_ERROR_INPUT_OUT_OF_RANGE);
-	(void)duckdb_v2_error_info_set_text(*error, TEXT(text));
+	(void)duckdb_v2_error_info_set_text(*error, DUCK_V2_STR(text));
 }
 
 static void compute(const struct overload *f, struct operand *operands, idx_t rows,
@@ -231,11 +228,11 @@ static bool replace(duckdb_v2_connection_handle con, const struct overload *o)
 		return false;
 	for (unsigned i = 0; i < o->n_args; i++)
 		if (duckdb_v2_function_signature_add_parameter(
-			    signature, TEXT(i ? "right" : "left"), type, NULL,
+			    signature, DUCK_V2_STR(i ? "right" : "left"), type, NULL,
 			    DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY, NULL))
 			return false;
 	return !duckdb_v2_function_signature_set_return_type(signature, result, NULL) &&
-	       !duckdb_v2_scalar_function_set_name(f, TEXT(o->name), NULL) &&
+	       !duckdb_v2_scalar_function_set_name(f, DUCK_V2_STR(o->name), NULL) &&
 	       !duckdb_v2_scalar_function_set_property(
 		       f, DUCKDB_V2_FUNCTION_PROPERTY_FALLIBILITY,
 		       o->operation ? DUCKDB_V2_FUNCTION_PROPERTY_FALLIBILITY_FALLIBLE

@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-#include "engine/executor/scan/api.h"
+#include "engine/executor/types/api.h"
 #include "engine/executor/scan/column.h"
 
 struct memtable_config { /* borrowed */

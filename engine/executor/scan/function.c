@@ -38,7 +38,7 @@ static void fail(duckdb_v2_error_info_handle *error, int code, const char *messa
 	(void)duckdb_v2_error_info_set_code(*error, code == -ENOMEM
 	                                                    ? DUCKDB_V2_ERROR_RESOURCE_OUT_OF_MEMORY
 	                                                    : DUCKDB_V2_ERROR_IO_GENERAL);
-	(void)duckdb_v2_error_info_set_text(*error, SCAN_V2_STR(message));
+	(void)duckdb_v2_error_info_set_text(*error, DUCK_V2_STR(message));
 }
 
 static void type_free(void *type)
@@ -66,10 +66,10 @@ static bool add_column(duckdb_v2_table_function_bind_info_handle result,
 	}
 	duckdb_v2_logical_type_handle type = map_get(types, text.p);
 	if (!type &&
-	    !duckdb_v2_factory_create_type_from_text(factory, SCAN_V2_STR(text.p), &type, error))
+	    !duckdb_v2_factory_create_type_from_text(factory, DUCK_V2_STR(text.p), &type, error))
 		map_put(types, text.p, type);
 	bool added = type && !duckdb_v2_table_function_bind_add_result_column(
-				     result, SCAN_V2_STR(c->name), type, error);
+				     result, DUCK_V2_STR(c->name), type, error);
 	pthread_mutex_unlock(&lock);
 	return added;
 }
@@ -286,12 +286,12 @@ int scan_register(duckdb_v2_connection_handle con, struct err *err)
 	duckdb_v2_logical_type_handle text = NULL;
 	bool failed = duckdb_v2_connection_get_factory(con, &factory, NULL) ||
 	              duckdb_v2_table_function_create(factory, &f, NULL) ||
-	              duckdb_v2_table_function_set_name(f, SCAN_V2_STR(SCAN_FUNCTION), NULL) ||
+	              duckdb_v2_table_function_set_name(f, DUCK_V2_STR(SCAN_FUNCTION), NULL) ||
 	              duckdb_v2_table_function_get_signature(f, &signature, NULL) ||
-	              duckdb_v2_factory_create_type_from_text(factory, SCAN_V2_STR("VARCHAR"),
+	              duckdb_v2_factory_create_type_from_text(factory, DUCK_V2_STR("VARCHAR"),
 	                                                      &text, NULL) ||
 	              duckdb_v2_function_signature_add_parameter(
-			      signature, SCAN_V2_STR("token"), text, NULL,
+			      signature, DUCK_V2_STR("token"), text, NULL,
 			      DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY, NULL) ||
 	              duckdb_v2_table_function_set_projection_pushdown(f, true, NULL) ||
 	              duckdb_v2_table_function_set_bind_callback(f, on_bind, NULL) ||

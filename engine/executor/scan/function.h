@@ -4,7 +4,7 @@
 #ifndef ROOST_ENGINE_SCAN_FUNCTION_H
 #define ROOST_ENGINE_SCAN_FUNCTION_H
 
-#include "engine/executor/scan/api.h"
+#include "engine/executor/types/api.h"
 #include "lib/base/err.h"
 
 #define SCAN_FUNCTION "roost_scan"

@@ -4,7 +4,7 @@
 #ifndef ROOST_ENGINE_SCAN_NESTED_H
 #define ROOST_ENGINE_SCAN_NESTED_H
 
-#include "engine/executor/scan/api.h"
+#include "engine/executor/types/api.h"
 #include "engine/executor/scan/column.h"
 
 struct scan_shape;

@@ -6,7 +6,7 @@
 #ifndef ROOST_ENGINE_SCAN_PUSHDOWN_H
 #define ROOST_ENGINE_SCAN_PUSHDOWN_H
 
-#include "engine/executor/scan/api.h"
+#include "engine/executor/types/api.h"
 #include "engine/executor/scan/source.h"
 
 void scan_pushdown(struct scan_source *s,

@@ -44,8 +44,8 @@ static void use_function(duckdb_v2_replacement_scan_info_handle info,
 	duckdb_v2_qname_handle name = NULL;
 	duckdb_v2_value_handle value = NULL;
 	if (!duckdb_v2_context_get_factory(context, &factory, error) &&
-	    !duckdb_v2_qname_create(SCAN_V2_STR(function), 1, &name, error) &&
-	    !duckdb_v2_value_create_varchar(factory, SCAN_V2_STR(token), &value, error) &&
+	    !duckdb_v2_qname_create(DUCK_V2_STR(function), 1, &name, error) &&
+	    !duckdb_v2_value_create_varchar(factory, DUCK_V2_STR(token), &value, error) &&
 	    !duckdb_v2_replacement_scan_set_function_name(info, name, error))
 		(void)duckdb_v2_replacement_scan_add_argument(info, value, error);
 	(void)duckdb_v2_value_destroy(&value);
@@ -64,7 +64,7 @@ static void resolve(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_conte
 	if (rows)
 		use_function(info, context, PREAGG_FUNCTION, rows, error);
 	else if (in && !(in->direct && current->is_direct))
-		(void)duckdb_v2_replacement_scan_set_subquery(info, SCAN_V2_STR(in->select), error);
+		(void)duckdb_v2_replacement_scan_set_subquery(info, DUCK_V2_STR(in->select), error);
 	else if (in && in->source)
 		use_function(info, context, SCAN_FUNCTION, in->source->token, error);
 	else if (in)
