@@ -93,7 +93,7 @@ PROGRAMS := $(patsubst operator/main.c,roost-operator,$(patsubst scaler/main.c,r
 	engine/duck_main.c,roost-duck,$(patsubst engine/local_main.c,roost,$(MAINS)))))))
 GEN_SRC := $(wildcard e2e/bench/ssbgen.c)
 
-.PHONY: all release deps third_party run down engine engine-down package check test soak bench clean \
+.PHONY: all release deps third_party run down engine engine-down package check test test-quick soak bench clean \
 	units tsan fuzz-corpora style
 all: deps third_party
 	@$(MAKE) --no-print-directory CC=$(CC) SAN=$(SAN) build-programs
@@ -133,6 +133,7 @@ $(O)/engine/common/segment/%.o $(O)/engine/executor/functions/overloads.o $(O)/e
 
 # Templates are embedded with .incbin, which -MMD does not see.
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)
+$(O)/engine/common/types/tzdata.o: $(wildcard engine/common/types/*.zi)
 $(O)/engine/server/http/ui.o: $(wildcard engine/server/http/web/*)
 
 $(O)/libroost.a: $(call obj,$(LIB_SRC))
@@ -164,6 +165,9 @@ $(O)/bin/ssbgen: $(O)/e2e/bench/ssbgen.o $(O)/libroost.a
 	$(call link,$<,$(O)/libroost.a)
 $(O)/bin/planbench $(O)/bin/s3bench: $(O)/bin/%: $(O)/e2e/bench/%.o $(O)/libengine.a $(O)/libroost.a
 	$(call link,$<,$(O)/libengine.a $(O)/libroost.a)
+WRAP_LOCKS := -Wl,--wrap=pthread_mutex_lock
+$(O)/bin/lockbench: $(O)/e2e/bench/lockbench.o $(O)/libduck.a $(O)/libengine.a $(O)/libroost.a
+	$(call link,$<,$(O)/libduck.a $(O)/libengine.a $(O)/libroost.a,$(WRAP_LOCKS) $(DUCK_LIBS) $(JEMALLOC))
 
 # The last built variant is what build/ holds; a copy by rename, so that a running program is not disturbed.
 build/%: $(O)/bin/%
@@ -173,7 +177,7 @@ build/%: $(O)/bin/%
 TESTS := $(patsubst %.c,$(O)/tests/%,$(TEST_SRC))
 FUZZERS := $(patsubst %.c,$(O)/fuzz/%,$(FUZZ_SRC))
 # Tests that start executors start the program as it is shipped, whatever the test itself is built with.
-$(filter $(O)/tests/engine/common/exec/% $(O)/tests/engine/worker/% $(O)/tests/engine/sql/%,$(TESTS)): | plain-duck
+$(filter $(O)/tests/engine/common/exec/% $(O)/tests/engine/worker/% $(O)/tests/engine/sql/%,$(TESTS)) $(O)/fuzz/engine/sql/query/stages_fuzz: | plain-duck
 .PHONY: plain-duck
 plain-duck:
 	@$(MAKE) --no-print-directory CC=gcc SAN= build/roost-duck
@@ -233,6 +237,7 @@ engine: all ; @e2e/tools/engine
 engine-down: ; @e2e/tools/engine-down
 package: all ; @e2e/tools/package
 test: ; @e2e/tools/test
+test-quick: ; @e2e/tools/test --quick
 soak: ; @e2e/tools/soak
 bench: ; @e2e/tools/bench
 fuzz: all ; @e2e/tools/fuzz

@@ -46,6 +46,7 @@ spec:
                   days: {type: integer, minimum: 1, maximum: 20000}
           status:
             type: object
+            default: {observedGeneration: -1} # kstatus takes a resource without a status for reconciled
             properties:
               observedGeneration: {type: integer, format: int64}
               phase: {type: string, enum: [Pending, Running, Completed, Failed]}

@@ -9,11 +9,14 @@
 #include <curl/curl.h>
 
 #include "engine/worker/node/register.h"
+#include "engine/worker/server/reach.h"
 #include "engine/worker/server/recent_log.h"
+#include "lib/net/http_probe.h"
 #include "lib/base/clock.h"
 #include "lib/base/crash.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
+#include "lib/base/version.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -72,6 +75,7 @@ static int run(struct node_config *config)
 	(void)pthread_sigmask(SIG_BLOCK, &stops, NULL); /* every thread inherits it */
 	(void)signal(SIGPIPE, SIG_IGN);
 	log_crashes();
+	http_on_stall(node_reach_stalled);
 	int rc = node_start(config, &node, &err);
 	if (rc < 0) {
 		fprintf(stderr, "roost-be: %s\n", err.msg);
@@ -106,7 +110,7 @@ int main(int argc, char **argv)
 	opterr = 0;
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (c == 'v') {
-			printf("roost-be %s\n", NODE_VERSION);
+			printf("roost-be %s\n", ROOST_VERSION);
 			return EXIT_SUCCESS;
 		}
 		if (c == '?')

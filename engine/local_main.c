@@ -10,8 +10,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
-
-#define ROOST_VERSION "0.1.0"
+#include "lib/base/version.h"
 
 static int usage(FILE *to)
 {
@@ -25,7 +24,7 @@ static int usage(FILE *to)
 	              "Options:\n"
 	              "  --nodes N  the number of compute nodes, 0 to %d (initially 1)\n"
 	              "  --port N   the MySQL port, %d to %d (initially %d); the other\n"
-	              "             ports move by the same offset\n"
+	              "             ports move with it\n"
 	              "  --stop     stop the engine and keep its data\n"
 	              "  --version  print the version\n",
 	              LOCAL_CN_MAX, LOCAL_PORT_LEAST, LOCAL_PORT_MOST, LOCAL_PORT);

@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -36,7 +36,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -57,7 +57,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -77,7 +77,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -97,7 +97,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/rbac.yaml
@@ -111,7 +111,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/secrets.yaml
@@ -125,7 +125,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/secrets.yaml
@@ -139,7 +139,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
   annotations:
     roost.io/value: made-once
 type: Opaque
@@ -154,7 +154,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 rules:
 - apiGroups: [starrocks.com]
   resources: [starrocksclusters]
@@ -237,7 +237,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 rules:
 - apiGroups: [starrocks.com]
   resources: [starrocksclusters, starrockswarehouses]
@@ -262,7 +262,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: roost-operator}
 subjects:
 - {kind: ServiceAccount, name: roost-operator, namespace: "roost-system"}
@@ -277,7 +277,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: roost-scaler}
 subjects:
 - {kind: ServiceAccount, name: roost-scaler, namespace: "roost-system"}
@@ -294,7 +294,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -316,7 +316,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -337,7 +337,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 rules:
 - apiGroups: [""]
   resources: [secrets]
@@ -355,7 +355,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-operator-lease}
 subjects:
 - {kind: ServiceAccount, name: roost-operator, namespace: "roost-system"}
@@ -371,7 +371,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-scaler-lease}
 subjects:
 - {kind: ServiceAccount, name: roost-scaler, namespace: "roost-system"}
@@ -387,7 +387,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-secrets}
 subjects:
 - {kind: ServiceAccount, name: roost-secrets, namespace: "roost-system"}
@@ -403,7 +403,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   selector:
     app.kubernetes.io/name: roost-scaler
@@ -422,7 +422,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   replicas: 1
   selector:
@@ -436,7 +436,7 @@ spec:
         app.kubernetes.io/instance: "roost"
         app.kubernetes.io/part-of: roost
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: roost-0.1.0
+        helm.sh/chart: roost-0.2.0
     spec:
       serviceAccountName: roost-operator
       automountServiceAccountToken: true
@@ -520,7 +520,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   replicas: 1
   selector:
@@ -534,7 +534,7 @@ spec:
         app.kubernetes.io/instance: "roost"
         app.kubernetes.io/part-of: roost
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: roost-0.1.0
+        helm.sh/chart: roost-0.2.0
     spec:
       serviceAccountName: roost-scaler
       automountServiceAccountToken: true
@@ -612,7 +612,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.1.0
+    helm.sh/chart: roost-0.2.0
 spec:
   
   backoffLimit: 20

@@ -10,6 +10,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
+#include "lib/base/version.h"
 #include "lib/data/json.h"
 #include "lib/data/pool.h"
 #include "lib/kube/lease.h"
@@ -17,15 +18,12 @@
 #include "operator/act/backups.h"
 #include "operator/act/sql_objects.h"
 #include "operator/act/flags.h"
+#include "operator/act/lost_nodes.h"
 #include "operator/observe/metrics.h"
 #include "operator/observe/scale.h"
 #include "operator/act/release.h"
 #include "operator/act/run.h"
 #include "operator/plan/step.h"
-
-#ifndef ROOST_VERSION
-#define ROOST_VERSION "dev"
-#endif
 
 enum { TRIM_EVERY_MS = 10000 };
 enum { SOON_MS = 100 };
@@ -102,6 +100,7 @@ static void on_metrics(void *arg, struct http_req *req)
 	if (atomic_load(&p->ready))
 		observe_metric_set(OBSERVE_QUEUE_DEPTH, (int64_t)observe_queue_depth(p->queue));
 	observe_metrics_text(&text);
+	act_lost_nodes_metrics(&text);
 	if (atomic_load(&p->writing) && p->backups)
 		act_backups_metrics(p->backups, &text);
 	http_answer(req, 200, "text/plain; version=0.0.4", (struct str){ text.p, text.len });

@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
+#include "lib/base/version.h"
 #include "scaler/policy/log.h"
 #include "scaler/serve/replica.h"
 #include "scaler/serve/secrets.h"
@@ -21,10 +22,6 @@
 #include "scaler/sim/sim.h"
 #include "scaler/source/config.h"
 #include "scaler/source/discover.h"
-
-#ifndef ROOST_VERSION
-#define ROOST_VERSION "dev"
-#endif
 
 enum { EXIT_USAGE = 2, END_MS = 5000, SECRETS_MS = 60000 };
 

@@ -154,7 +154,7 @@ class Crowd:
         self.bad += self.wrong(small) + (0 if title else len(out.failed + small.failed))
         print(*set(out.failed + small.failed), sep="\n", end="", file=sys.stderr)
         return (f"| {n:,}{title} | {len(out.failed)} | {self.wrong(out)} | {out.rate():.1f} | {quantile(out.seconds, 0.5):.1f}, "
-                f"{quantile(out.seconds, 1):.1f} | {loads[-1]['service_time_s']['p95']:.2f} | {quantile(small.seconds, 0.99):.2f} "
+                f"{quantile(out.seconds, 1):.1f} | {quantile(small.seconds, 0.99):.2f} "
                 f"({len(small.seconds)}) | {max(memory) / WORKER_MB:.0%} | {max(d['required_slots'] for d in loads):,} |")
 
     def throughput(self) -> str:
@@ -200,8 +200,8 @@ class Crowd:
             self.roost(30)
             for sql in SMALL * 3:
                 self.session().execute(sql)
-        yield ("| sessions | failed | wrong | queries/s | latency, median and maximum, s | run time, p95, s "
-               "| small queries, p99, s (count) | memory of a worker, of its limit | slots required |\n" + "|---" * 9 + "|")
+        yield ("| sessions | failed | wrong | queries/s | latency, median and maximum, s "
+               "| small queries, p99, s (count) | memory of a worker, of its limit | slots required |\n" + "|---" * 8 + "|")
         yield from map(self.burst, SESSIONS)
         self.engine.sql("SET GLOBAL enable_query_queue_select = false")
         yield self.burst(200, ", queue off")
@@ -222,7 +222,8 @@ def main() -> int:
     lines = ["# Concurrent sessions", "",
              f"`make bench PART=crowd`, {os.cpu_count()} cores for all processes. TPC-H at scale 1, shared-data fact tables, two CNs "
              f"with 1 GB for queries\ntogether, no query cache. Each session runs one query of five patterns ({', '.join(PATTERNS)}); "
-             "one more\nruns small queries. Results are compared with DuckDB's. Each row is one run.", ""]
+             "one more\nruns small queries. Results are compared with DuckDB's. Each row is one run.",
+             f"The sessions repeat {len(statements())} fixed statements, which earlier rounds have run.", ""]
     with tpc_engine.loaded(suite, 1, 2, memory=f"{WORKER_MB}M") as engine:
         crowd = Crowd(engine, suite)
         for line in crowd.lines():

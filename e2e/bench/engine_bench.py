@@ -337,6 +337,8 @@ def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
         "Each round has new literals or, failing that, a new LIMIT; the query and result caches are off. The first round follows a "
         "restart of both engines, with the files in the page cache. The eight queries are TPC-H 1, 3, 4, 5, 6, 10, 12 and 14, with "
         "`lineitem` and `orders` in the shape named; DuckDB's tables are never partitioned.", "",
+        "The ledger is this project's own workload, on which aggregation in the scan was developed: 17 finance reports over 6 million "
+        "rows at scale 1.", "Data, plans and the results of [dimension lookups](../design/aggregation.md) stay cached.", "",
         "| work | time, geometric mean (worst) | first round | equal answers | processor time of a round, to DuckDB's | where it went | "
         "GB at most: all processes, DuckDB's |", "|---|---|---|---|---|---|---|", *out["works"], "",
         "On a shared machine, the ratios of the same programs differ by up to 0.2 between runs.", "",

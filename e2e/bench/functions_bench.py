@@ -24,7 +24,8 @@ DOCUMENT = """concat('{"account": "ACC-', x % 997, '", "amount": ', x, ', "memo"
               , '"party": {"country": "C', x % 31, '", "rating": 3}}')"""
 TABLE = f"""CREATE TABLE t AS SELECT x, x * 7919 % 20011 AS u, x % 5 AS step, x / 7e0 AS r, concat('user-', x * 7919 % 100003) AS s,
     CAST('2024-01-01' AS DATETIME) + INTERVAL (x * 61) SECOND AS ts, concat(x % 28 + 1, '.', x % 12 + 1, '.', 1000 + x % 8999) AS written,
-    CAST(x * 7919 % 10000019 / 100 AS DECIMAL(18, 2)) AS amount, CAST(x * 31 AS STRING) AS digits, [x % 7, x % 11, x % 13, x % 17] AS a,
+    CAST(x * 7919 % 10000019 / 100 AS DECIMAL(18, 2)) AS amount, CAST(x * 7919 % 20000003 / 100 - 90000 AS DECIMAL(28, 4)) AS booked,
+    CAST(x * 31 AS STRING) AS digits, [x % 7, x % 11, x % 13, x % 17] AS a,
     CAST({DOCUMENT} AS JSON) AS j FROM """
 # Roost's expression, and DuckDB's if it differs.
 SCALARS = [("get_json_string(j, '$.party.country')", "j ->> '$.party.country'"),
@@ -49,11 +50,20 @@ SCALARS = [("get_json_string(j, '$.party.country')", "j ->> '$.party.country'"),
            ("array_length(array_distinct(a))", ""), ("array_sort(a)[2]", "")]
 PER_USER = "SELECT max(v) FROM (SELECT {} AS v FROM t GROUP BY u) g"
 CASES = [(own, f"SELECT max({own}) FROM t", f"SELECT max({peer or own}) FROM t") for own, peer in SCALARS] + [
+    *[(name, sql, sql) for name, sql in [
+        ("GROUP BY floor(booked / 1000)", "SELECT max(n) FROM (SELECT count(*) AS n FROM t GROUP BY floor(booked / 1000)) g"),
+        ("sum(amount * (1 - step * 0.01))", "SELECT sum(amount * (1 - step * 0.01)) FROM t")]],
     ("retention", PER_USER.format("retention([step = 0, step = 1])[2]"), PER_USER.format("bool_or(step = 0) AND bool_or(step = 1)")),
     ("group_concat", PER_USER.format("length(group_concat(s))"), PER_USER.format("strlen(string_agg(s))")),
     ("max_by", PER_USER.format("max_by(s, r)"), PER_USER.format("max_by(s, r)")),
     ("window_funnel", PER_USER.format("window_funnel(9000000, ts, 0, [step = 0, step = 1, step = 2])"), ""),
     ("hll_union_agg(hll_hash(s))", "SELECT hll_union_agg(hll_hash(s)) FROM t", "SELECT approx_count_distinct(s) FROM t"),
+    ("hll_union_agg(hll_hash(x))", "SELECT hll_union_agg(hll_hash(x)) FROM t", "SELECT approx_count_distinct(x) FROM t"),
+    ("approx_count_distinct(x)", "SELECT approx_count_distinct(x) FROM t", "SELECT approx_count_distinct(x) FROM t"),
+    ("approx_count_distinct(s), grouped", PER_USER.format("approx_count_distinct(s)"), PER_USER.format("approx_count_distinct(s)")),
+    ("percentile_approx(r, 0.99)", "SELECT percentile_approx(r, 0.99) FROM t", "SELECT approx_quantile(r, 0.99) FROM t"),
+    ("percentile_union(percentile_hash(r))", "SELECT percentile_approx_raw(percentile_union(percentile_hash(r)), 0.99) FROM t",
+     "SELECT approx_quantile(r, 0.99) FROM t"),
     (BASELINE, "SELECT max(x + u) FROM t", "SELECT max(x + u) FROM t"),
     ("bitmap_union", "SELECT bitmap_union_count(b) FROM sets", ""),
     ("bitmap_intersect", "SELECT bitmap_count(bitmap_intersect(b)) FROM sets", "")]

@@ -59,6 +59,32 @@ def measure(engine: Engine, argv: list[str]) -> list[float]:
     return [after - start for after, start in zip(clocks(), before, strict=True)] + [peak]
 
 
+def totals_cost(engine: Engine, runs: int) -> list[str]:
+    """`--totals keep` turns the check off. CPU time stands in for elapsed time, which varies by more than the check costs."""
+    path, rows = engine.folder / "ledger.csv", 600000
+    dice = random.Random(2)
+    with path.open("w") as file:
+        file.write("entry,day,account,text,net,tax,gross\n")
+        for n in range(rows):
+            net = dice.randint(-10**5, 10**6)
+            file.write(f"{n},{datetime.date.fromordinal(738000 + n % 999)},{dice.randrange(1000, 9999)},"
+                       f"{f'Invoice {n}' if dice.randrange(10) else ''},{net / 100:.2f},{net * 0.0019:.2f},{net * 0.0119:.2f}\n")
+    results: dict[str, list[list[float]]] = {"With the check": [], "`--totals keep`": []}
+    for _ in range(runs):
+        for name, options in zip(results, ([], ["--totals", "keep"]), strict=True):
+            results[name].append(measure(engine, command(engine, "load", *options, path, "d.ledger"))[1:])
+            assert engine.sql("SELECT count(*) FROM d.ledger") == ((rows,),)
+            engine.sql("DROP TABLE d.ledger FORCE")
+    medians = {name: [statistics.median(column) for column in zip(*values, strict=True)] for name, values in results.items()}
+    checked, unchecked = medians.values()
+    return ["", "## Checking totals",
+            f"A ledger of {rows:,} rows with three amounts and no totals, loaded into a new table in turn with and without the check; "
+            f"median of {runs}.", "", "| Load | Client CPU seconds | BE CPU seconds | Client peak MiB |", "|---|---|---|---|",
+            *(f"| {name} | {client:.2f} | {be:.2f} | {peak:.1f} |" for name, (client, be, peak) in medians.items()), "",
+            f"The check takes {(checked[0] - unchecked[0]) / sum(checked[:2]):.0%} of the load's CPU time. "
+            "A file in which it finds totals is read again without them."]
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, required=True)
@@ -76,13 +102,14 @@ def main() -> None:
                 runs.setdefault(name, []).append(measure(engine, argv))
                 assert engine.sql(f"SELECT count(*) FROM d.t{n}") == ((rows,),)
                 engine.sql(f"TRUNCATE TABLE d.t{n}")
+        totals = totals_cost(engine, args.runs)
     medians = {name: [statistics.median(column) for column in zip(*results, strict=True)] for name, results in runs.items()}
     lines = ["# roost load and plain Stream Load", "",
              f"`make bench PART=import`: {args.megabytes} MB of CSV, one BE, {os.cpu_count()} cores in total, median of {args.runs}.", "",
              "| Client | Seconds | Client CPU seconds | BE CPU seconds | Client peak MiB |", "|---|---|---|---|---|",
              *(f"| {name} | " + " | ".join(f"{value:.1f}" for value in values) + " |" for name, values in medians.items()), "",
              f"`roost load` has {medians['curl'][0] / medians['roost load'][0]:.2f} of curl's throughput."]
-    args.out.write_text("\n".join(lines) + "\n")
+    args.out.write_text("\n".join(lines + totals) + "\n")
 
 
 if __name__ == "__main__":

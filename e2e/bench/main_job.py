@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
-"""The main job on a running cluster: load the Star Schema Benchmark, check its 13 answers against DuckDB, put load on
-the queue until a second compute node joins, end the load and wait until it has left. Prints each step as it happens.
+"""The main job on a running cluster: load the Star Schema Benchmark, check its 13 answers against DuckDB, run finance
+reports until a second compute node joins, end the load and wait until it has left. Prints each step as it happens.
 
 Usage: main_job.py --namespace NS --cluster NAME --data FOLDER --kubectl "CMD…" [--no-scale]
 """
 import argparse
 import base64
 import http.client
+import itertools
 import json
+import os
 import pathlib
 import shlex
 import subprocess
@@ -17,6 +19,7 @@ import time
 import urllib.parse
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+import main_job_ledger as ledger  # noqa: E402
 import ssb_oracle  # noqa: E402
 
 START = time.monotonic()
@@ -24,6 +27,7 @@ STEP_SECONDS = 240
 LOAD_SESSIONS = 48
 LOAD_SECONDS_MAX = 240
 GHOST_SECONDS = 60
+RATE_SECONDS = 8
 
 
 def say(text):
@@ -165,26 +169,37 @@ def check_scan(session: Session, data: pathlib.Path) -> None:
     session.rows("SET roost_scan_aggregation_rows = DEFAULT")
 
 
+def check_ledger(session: Session, data: pathlib.Path) -> None:
+    session.rows(ledger.DEFINITION)
+    session.rows(f"INSERT INTO journal {ledger.ROWS}")
+    oracle = ssb_oracle.oracle(data)
+    for number, name in enumerate(ledger.REPORTS):
+        sql = ledger.report(number)
+        complaint = ssb_oracle.difference(session.rows(sql), oracle.execute(f"WITH journal AS ({ledger.ROWS}) {sql}").fetchall())
+        if complaint:
+            raise Failed(f"the report '{name}' gave {complaint}")
+        say(f"  {name}: equal to DuckDB's")
+
+
 def alive_cns(session):
     return sum(1 for n in session.dicts("SHOW COMPUTE NODES") if str(n["Alive"]).lower() == "true")
 
 
 class Load:
-    """Sessions that each run the heaviest queries one after the other until told to end."""
+    """Sessions that each run finance reports one after the other until told to end."""
 
     def __init__(self, fe):
         self.fe, self.stop, self.done, self.errors = fe, threading.Event(), 0, []
-        self.lock = threading.Lock()
-        self.threads = [threading.Thread(target=self.one, args=(i,), daemon=True) for i in range(LOAD_SESSIONS)]
+        self.lock, self.numbers = threading.Lock(), itertools.count()
+        self.threads = [threading.Thread(target=self.one, daemon=True) for _ in range(LOAD_SESSIONS)]
         for thread in self.threads:
             thread.start()
 
-    def one(self, number):
-        sqls = [sql for name, sql in ssb_oracle.queries().items() if name[1] in "34"]
+    def one(self):
         try:
             session = Session(self.fe, database="ssb")
             while not self.stop.is_set():
-                session.rows(sqls[number % len(sqls)])
+                session.rows(ledger.report(next(self.numbers)))
                 with self.lock:
                     self.done += 1
         except Exception as e:  # reported by end(): a query that failed under load is a failure of the job
@@ -207,7 +222,11 @@ def scale(fe, session, kube):
     try:
         began = time.monotonic()
         wait_for("a second compute node", lambda: alive_cns(session) > before, LOAD_SECONDS_MAX)
-        say(f"  a compute node joined after {time.monotonic() - began:.1f} s of load ({alive_cns(session)} alive)")
+        took, done = time.monotonic() - began, work.done
+        say(f"  a compute node joined after {took:.1f} s of load ({alive_cns(session)} alive)")
+        time.sleep(RATE_SECONDS)
+        say(f"  reports a second: {done / took:.1f} before the scale-out, {(work.done - done) / RATE_SECONDS:.1f} after it "
+            f"(local nodes share this machine's {os.cpu_count()} cores)")
     finally:
         work.end()
     began = time.monotonic()
@@ -235,6 +254,8 @@ def run(args):
     check_queries(session, args.data)
     say("a fact table with daily partitions, on the BE")
     check_scan(session, args.data)
+    say("a ledger in a shared-data Primary Key table, and finance reports on it")
+    check_ledger(session, args.data)
     if not args.no_scale:
         scale(fe, session, kube)
     say("done. How to connect:")

@@ -2,7 +2,7 @@
 """Tables that are loaded and changed all day: large loads, many small ones beside queries, upserts, a new column.
 
 ROOST_BENCH_LOADS is how often lineitem at scale 1 (0.77 GB of CSV) is repeated in the largest load (11); ROOST_BENCH_SECONDS how long
-the small ones go on (600).
+the small ones go on (600); ROOST_BENCH_SCALE replaces that scale. ROOST_BUILD names the directory of another release's programs.
 """
 import argparse
 import contextlib
@@ -94,17 +94,12 @@ def seconds(work: Callable[..., object], *args: object) -> float:
 
 
 def large(engine: Engine) -> Iterator[tuple[str, str]]:
-    path, native = engine.folder / "lineitem.csv", engine.folder / "native.duckdb"
-    suite = tpc_data.Suite("tpch", "1")
+    path = engine.folder / "lineitem.csv"
+    suite = tpc_data.Suite("tpch", os.environ.get("ROOST_BENCH_SCALE", "1"))
     suite.prepare()
     with duckdb.connect(suite.native, read_only=True) as con:
         rows = con.execute(f"COPY lineitem TO '{path}' (FORMAT csv, HEADER false, DELIMITER '|', QUOTE '', ESCAPE '')").fetchall()[0][0]
     size = path.stat().st_size
-
-    def theirs() -> None:
-        with duckdb.connect(native) as con:
-            con.execute(f"CREATE TABLE t ({COLUMNS}); COPY t FROM '{path}' (DELIMITER '|'); CHECKPOINT")
-        native.unlink()
 
     def ours(place: str, times: int = 1) -> float:
         engine.sql(f"CREATE TABLE d.lineitem ({COLUMNS}) {place}")
@@ -115,9 +110,9 @@ def large(engine: Engine) -> Iterator[tuple[str, str]]:
         return took
 
     added: list[float] = []
-    duck, *own = map(statistics.median, zip(*[(seconds(theirs), ours(LOCAL), ours(KINDS["bucket"])) for _ in range(5)], strict=True))
+    own = map(statistics.median, zip(*[(ours(LOCAL), ours(KINDS["bucket"])) for _ in range(5)], strict=True))
     for where, took in zip(("a backend", "object storage"), own, strict=True):
-        yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s; {duck / took:.2f} of DuckDB's"
+        yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s"
     with Watch(engine, "be0") as watch:
         took = ours(LOCAL, TIMES)
     yield (f"{size * TIMES / 1e9:.1f} GB in one load",

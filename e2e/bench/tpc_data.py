@@ -54,24 +54,28 @@ class Suite:
         files = sorted((self.folder / "queries").glob("*.sql"))
         return {p.stem: " ".join(re.sub(r"--.*", "", p.read_text()).split()) for p in files}
 
-    def prepare(self) -> None:
+    def prepare(self, native: bool = True) -> None:
         STORE.mkdir(parents=True, exist_ok=True)
         with open(STORE / f".{self.folder.name}.lock", "w", encoding="utf-8") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
-            if self.native.exists():
-                return
-            print(f"making the data of {self.name} at scale {self.scale} in {self.folder} (once)", flush=True)
-            shutil.rmtree(self.folder, ignore_errors=True)
-            if self.name.startswith("ssb"):
-                self._star_schema()
-            elif self.name == "weblog":
-                weblog.generate(self.scale, self.folder)
-            elif self.name in workloads.ROWS:
-                workloads.generate(self.name, self.scale, self.folder)
-            else:
-                python = environment("gen", GENERATORS)
-                subprocess.run([python, HERE / "tpc_generate.py", self.name, self.scale, self.folder], check=True)
-            self._load_native()
+            if not self.native.exists() and not (self.folder / "generated").exists():
+                self._generate()
+                (self.folder / "generated").touch()
+            if native and not self.native.exists():
+                self._load_native()
+
+    def _generate(self) -> None:
+        print(f"making the data of {self.name} at scale {self.scale} in {self.folder} (once)", flush=True)
+        shutil.rmtree(self.folder, ignore_errors=True)
+        if self.name.startswith("ssb"):
+            self._star_schema()
+        elif self.name == "weblog":
+            weblog.generate(self.scale, self.folder)
+        elif self.name in workloads.ROWS:
+            workloads.generate(self.name, self.scale, self.folder)
+        else:
+            python = environment("gen", GENERATORS)
+            subprocess.run([python, HERE / "tpc_generate.py", self.name, self.scale, self.folder], check=True)
 
     def _star_schema(self) -> None:
         csv, flat = self.folder / "csv", self.name == "ssbflat"

@@ -21,7 +21,7 @@ import zipfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-VERSION = re.findall(r"^version: (.*)", (ROOT / "charts/roost/Chart.yaml").read_text("utf-8"), re.M)[0]
+VERSION = re.findall(r'ROOST_VERSION "(.*)"', (ROOT / "lib/base/version.h").read_text("utf-8"))[0]
 COMMANDS = {name: name for name in ("roost", "roost-fe", "roost-be", "roost-operator", "roost-scaler")} | {"kubectl-roost": "roost"}
 PROGRAMS = sorted({*COMMANDS.values(), "roost-duck"})
 DIST_INFO = f"roost-{VERSION}.dist-info"

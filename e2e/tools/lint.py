@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks of the tree that a compiler does not make: arrows between rooms, one prefix a room, sizes, format.
+"""Checks of the tree that a compiler does not make: arrows between rooms, one prefix a room, sizes, format, READMEs.
 
 Usage: lint.py [--objects DIR] [--map]   DIR: where the objects of a plain build lie (prefixes and references are read from them);
 --map writes the picture of the rooms into docs/MAP.md.
@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 
+import readmes
 from remembered import ROOT, digest, note_clean, was_clean
 
 LIB = ["lib/base", "lib/data", "lib/net", "lib/kube", "lib/mysql"]
@@ -62,7 +63,7 @@ NARROW = {
     "engine/scheduler/admit": LIB[:3] + ["engine/common", "engine/common/conf"],
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
     "engine/scheduler/profile": LIB[:2],
-    "engine/planner/rel": LIB[:2] + ["engine/common/exchange", "engine/parser/functions"],
+    "engine/planner/rel": LIB[:2] + ["engine/common/types", "engine/common/exchange", "engine/parser/functions"],
     "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/common/import"],
 }
 # Files that register or dispatch to the modules above their own -> the module whose dependencies they have.
@@ -85,7 +86,7 @@ ARROWS |= engine_arrows()
 # By module, or by group for those of its modules that are not listed; otherwise the module's name.
 PREFIXES = {
     "operator/plan": "step_",
-    "lib/base": "err_ log_ buf_ str_ map_ mem_ x clock_ deadline_ fd_ crc thread_",
+    "lib/base": "err_ log_ buf_ str_ map_ mem_ x clock_ deadline_ fd_ crc thread_ stack_",
     "lib/data": "data_",
     "lib/net": "http_ prom_",
     "lib/kube": "kube_",
@@ -93,7 +94,7 @@ PREFIXES = {
     "engine/common/exchange": "xchg_",
     "engine/common/colstats": "tally_",
     "engine/common/formats": "avro_ bytes_ calendar_ csv_ datum_ debezium_ deletion_ field_ lines_ literal_ logical_ "
-                             "orc_ parquet_ records_ serde_ thrift_",
+                             "orc_ parquet_ records_ serde_ thrift_ typed_",
     "engine/executor": "duck_",
     "engine/executor/scan": "scan_",
     "engine/executor/preagg": "preagg_",
@@ -277,6 +278,8 @@ def main():
         check_sizes(path, lines, findings)
         check_prose(path, text, lines, findings)
     for path in tracked("*/README.md"):
+        if not path.is_relative_to(ROOT / "e2e"):
+            findings += readmes.check(path, ROOT)
         if room_of(path) not in (None, *(f"engine/{group}" for group in GROUPS)) and len(path.read_text().splitlines()) > README_LINES:
             findings.append(f"{path.relative_to(ROOT)}: more than {README_LINES} lines")
     findings += subprocess.run([ROOT / "e2e/tools/charts", "--check"], stdout=subprocess.PIPE, text=True).stdout.splitlines()

@@ -16,6 +16,9 @@
  *       running:int (tasks), slots:int, draining:bool, spot:bool?, tablets:int, cached_bytes:int, damaged:int? (rowsets found so),
  *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
  *   Both have segments:bool?: the worker reads them; from the FE, all do, so the worker may write them.
+ *   From the FE also term:int? (of the leader that `fe` names; 0: it knows none), leads:bool? (the sender does), and
+ *   probe:["host:port"…]?. From the worker also leader_ms:int? (since it last heard a leader), and
+ *   reach:{"host:port":{ok:bool, stalled_ms:int? (since a transfer of its own stalled), storage:bool?}}?.
  *   A worker keeps the first cluster_id that it hears and refuses another (409, RPC_E_CLUSTER). It keeps the highest generation as
  *   well (engine/catalog/meta/quorum.h; absent: 0) and refuses lower ones (409, RPC_E_PAST): their FE was given up.
  *
@@ -33,7 +36,8 @@
  *    inline:int? (an exchange output of one partition and at most so many bytes, RPC_INLINE_MAX, comes in the answer and
  *    leaves nothing on the worker, neither a file nor the answer itself),
  *    bucket:{hedge:bool, serial:bool (how it is asked: s3.h), s3:S3?, keys:[key…]? (an exchange output with rows is stored under
- *     each), after_ms (not by a task that ends sooner), optional:bool (the task succeeds without)}?,
+ *     each), after_ms (not by a task that ends sooner), optional:bool (the task succeeds without),
+ *     donors:["host:brpc_port"…]? (CNs that may have cached its objects)}?,
  *    ahead:bool? (its inputs are fetched for the attempt to come, and nothing runs),
  *    combine:{from, to}? (in the place of sql: these partitions of its one input become the same of its output),
  *    inputs:[INPUT…], output: OUTPUT}
@@ -47,6 +51,7 @@
  *       a worker (BE or CN) without a whole replica takes the rowset from another of `from` and keeps a copy in its cache; the
  *       task fails, retryable, when none of them gives it, or when `from` is missing
  *    {name, kind:"objects", columns:[…], s3:S3, objects:[OBJECT…]}       read through the local cache
+ *       distribution:{columns:[{name,type}…], buckets:n}?   for each OBJECT with keep:[bucket…], of which only those buckets are read
  *    {name, kind:"lake", columns:[…], s3:S3 without a bucket, lake:{table (for messages), owner (of cached copies), zone (a name, or
  *       seconds east), fields:[FIELD…] (formats/field.h)}, objects:[OBJECT with lake:LAKE…]}   of an external table
  *       LAKE: {bucket, format:FORMAT? (absent: Parquet), values:{column:text or null}? (where the file has none), uri and
@@ -64,6 +69,10 @@
  *    FORM: {name, types:[type…]}, called so there, cast through these types, or {fill:text or absent, types}, not there;
  *     or {sql, of:[FORM with as:name…], types}, made of others
  *    merge:{seen, keys, how?}? (engine/common/exec/request.h), of tables where a key counts once: pieces are in order, oldest first
+ *     An OBJECT with resolved:true has the `write` of others because stored delete vectors hide the keys that they share
+ *    From level 15 on, a data file with deleted:n has delete vectors that hide so many rows: an OBJECT as vectors:[OBJECT…], a ROWSET
+ *     as the next entries of its list, with vector:true. inverted:true: only the hidden rows are read
+ *     With number:n for each data file, a column may be RPC_ROW_ID
  *    select:[{name, type, path:PATH?}…]?   from level 14 on: what the statement sees in place of `columns`
  *     PATH: {of:column, steps:[key or index…], unquoted (a JSON string), before, after (SQL around the column that computes it)}
  *    needles:{column, texts:[…]}?   of "tablets": only rows with one of these values there are needed; others may come
@@ -73,22 +82,28 @@
  *     share (of the partitions that is read)?}?   for the scan: docs/design/segments.md
  *   OUTPUT is one of
  *    {kind:"exchange", partitions:n, keys:[column…] (hash; none: round robin when n > 1), codec:"raw"|"lz4"|"zstd",
- *       route? (in place of the hash: executor/runtime/output.h)}
+ *       route? (in place of the hash: executor/runtime/output.h), buckets:[partition…]? (by RPC_BUCKET_HASH of the keys)}
  *    {kind:"tablets", table:int, columns:[{name,type,nullable}…], distribution:[column…],
  *       tablets:[{id:int, bucket:int, replicas:["host:brpc_port"…], down:[the same, or ""…]?, nodes:[id of each of both…]?, quorum:int?}…]}
  *       rows are split by RPC_BUCKET_HASH, one rowset a tablet, stored by `quorum` replicas (absent: all) before the answer;
  *       `down` are tried only for want of a quorum. With `nodes`, each ROWSET has stored_on:[id…]
  *       index:[column…]?   that get Bloom filters
  *    {kind:"objects", table:int, columns:[…], s3:S3, prefix:"…/", rows_per_object:int}
+ *       buckets:n?, distribution:[column…], split_rows:int   a partition with so many rows gets objects for each bucket
  *       lake:{fields, zone, partitions:[{column, transform}…]}?   for Iceberg: each OBJECT has partition:[text or null…] and
  *       bounds:{column:{nulls, min:[text…], max:[…]}}, by row group
  *     a column with generated:{sql} gets that value, whatever the fragment gives
  *     of both partitions? and merge:{keys, how?}? (engine/common/exec/request.h); op:true: the last column is __op, and the pieces are told as deletes
+ *     marks:"rows": the last columns are RPC_ROW_ID, of a row to be deleted or NULL, and __op, which is 1 if no row is to be written.
+ *      marks:"only": RPC_ROW_ID is the only column. Each delete vector is a ROWSET or OBJECT without rows, and with
+ *      marks:{number (of its data file), deleted, dropped? (the task's rows with __op 1)}
  *   S3: {endpoint:"http://host:port", region, bucket, path_style:bool, access_key, secret_key, identity? (s3/identity.h)};
  *    endpoint "file:": a folder (s3.h)
- *   OBJECT: {key, etag, bytes:int, rows:int, schema:int?, deletes:bool?, partition?, write:int? (objects with the same one share no key)}
+ *   OBJECT: {key, etag, bytes:int, rows:int, schema:int?, deletes:bool?, partition?, write:int? (objects with the same one share no key),
+ *    bucket:int? (absent: rows of any)}
  *   ROWSET: {tablet:int, id, rows:int, bytes:int, crc:"8 hex", schema:int?, deletes:bool?, partition?}
  *    of both, where expressions partition: bounds:[[least, greatest] of the first column of each…]
+ * POST /rpc/v1/segment {v, name, columns}   -> 200 the cached segment of an object with these columns, or 404 (worker/node/donor.h)
  * DELETE /rpc/v1/tasks/{query}/{stage}/{task}/{attempt}   cancels; 200 also when unknown
  * DELETE /rpc/v1/queries/{query}                          cancels its tasks, drops its exchange files
  * GET  /rpc/v1/exchange/{query}/{stage}/{task}/{attempt}?from=P&to=Q
@@ -152,6 +167,8 @@ enum {
 	RPC_INLINE_MAX = 64 * 1024,
 	RPC_PAGE_BYTES = 1024 * 1024,
 	RPC_HEARTBEAT_MS = 1000,
+	RPC_PROBES_MAX = 64,
+	RPC_STALL_RECENT_MS = 30000, /* for so long a worker probes unasked */
 };
 
 /* What queries may have of a worker's mem_limit; the rest is for what DuckDB does not count. */
@@ -198,6 +215,11 @@ static inline enum rpc_cause rpc_lake_cause(int code)
 /* The bucket of a row, in SQL that every executor evaluates alike: hash(col, …) % buckets of DuckDB 2.0,
  * each column cast to VARCHAR first so that widening a type never moves rows. */
 #define RPC_BUCKET_HASH "hash"
+
+/* A BIGINT column that identifies a stored row: the number of its file, shifted left, plus its position in that file. A rowset's
+ * number modulo the table's buckets is its bucket. */
+#define RPC_ROW_ID "__roost_row"
+enum { RPC_ROW_ID_SHIFT = 32 };
 
 /* The environment variable that names the token file; and the path that it has in pods. */
 #define RPC_TOKEN_ENV "ROOST_TOKEN_FILE"

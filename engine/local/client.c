@@ -99,7 +99,8 @@ int local_query(MYSQL *m, const char *sql, json_t **ret, struct err *err)
 	     result && json_array_size(rows) < ROWS_MAX && (row = mysql_fetch_row(result));) {
 		json_t *cells = json_array();
 		for (unsigned i = 0; i < mysql_num_fields(result); i++)
-			json_array_append_new(cells, data_json_string(str_of(row[i]).p, "?"));
+			json_array_append_new(cells,
+			                      row[i] ? data_json_string(row[i], "?") : json_null());
 		json_array_append_new(rows, cells);
 	}
 	if (mysql_errno(m))

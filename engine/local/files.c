@@ -77,11 +77,13 @@ int local_count_cn(const char *dir)
 }
 
 /* What is left of 80% of the memory when all workers have the same; a tenth of the disk for copies of what lies beside them. */
-static void write_worker(const char *name, int shift, int workers, struct buf *out)
+static void write_worker(const char *name, int port, int workers, struct buf *out)
 {
 	bool cn = name[0] == 'c';
+	int shift = port - LOCAL_PORT;
+	/* CNs are 100 apart, and so are engines: the hundreds digit of the port separates their CNs. */
 	if (cn)
-		shift += CN_FROM + CN_APART * (name[2] - '0');
+		shift += CN_FROM + CN_APART * (name[2] - '0') + port / CN_APART % 10;
 	(void)buf_addf(out, HEAD, cn ? "compute node" : "backend");
 	(void)buf_addf(
 		out,
@@ -102,15 +104,14 @@ static void write_fe(int shift, struct buf *out)
 	               8030 + shift, 9020 + shift, LOCAL_PORT + shift, 9010 + shift);
 }
 
-static int write_conf(const char *path, const char *name, const struct local_ask *ask,
+static int write_conf(const char *path, const char *name, const struct local_ask *ask, int port,
                       struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(8192);
-	int shift = (ask->port ? ask->port : LOCAL_PORT) - LOCAL_PORT;
 	if (name[0] == 'f')
-		write_fe(shift, &text);
+		write_fe(port - LOCAL_PORT, &text);
 	else
-		write_worker(name, shift, 1 + (ask->compute_nodes > 0 ? ask->compute_nodes : 1),
+		write_worker(name, port, 1 + (ask->compute_nodes > 0 ? ask->compute_nodes : 1),
 		             &text);
 	(void)buf_adds(&text, "roost_bucket_path = ${" LOCAL_ENV "}/buckets\n"
 	                      "roost_bind_address = 127.0.0.1\n"
@@ -132,7 +133,7 @@ static const struct {
 	{ 'w', "brpc_port", NULL, 8060 },
 };
 
-int local_part_read(const char *dir, const char *name, const struct local_ask *ask,
+int local_part_read(const char *dir, const char *name, const struct local_ask *ask, int sql_port,
                     struct local_part *ret, struct err *err)
 {
 	_cleanup_(conf_freep) struct conf *c = NULL;
@@ -142,7 +143,10 @@ int local_part_read(const char *dir, const char *name, const struct local_ask *a
 	/* Before the first start nobody knows the ports yet. */
 	autofree char *catalog = xasprintf("%s/fe", dir);
 	bool again = ask->port && !fd_exists(catalog);
-	int rc = fd_exists(path) && !again ? 0 : write_conf(path, name, ask, err);
+	/* An edited fe.conf may have a port that leaves no room for the others. */
+	int base =
+		sql_port >= LOCAL_PORT_LEAST && sql_port <= LOCAL_PORT_MOST ? sql_port : LOCAL_PORT;
+	int rc = fd_exists(path) && !again ? 0 : write_conf(path, name, ask, base, err);
 	if (rc == 0)
 		rc = conf_load(path, &c, err);
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(known_ports); i++) {

@@ -32,7 +32,7 @@ static const char help[] =
 	"      --ragged          accept rows of unequal length; missing fields are NULL\n"
 	"      --skip N          the number of title rows before the header\n"
 	"      --header N        the number of header rows; 0 if there is none\n"
-	"      --totals ACTION   'skip' or 'keep' a final totals row or footer\n"
+	"      --totals ACTION   'skip' or 'keep' totals, subtotals and a footer\n"
 	"      --decimal MARK    'point' (1,234.5) or 'comma' (1.234,5)\n"
 	"      --date-order ORD  'dmy', 'mdy' or 'ymd', for dates such as 03/04/2025\n"
 	"      --strings A,B     load these columns as strings\n"

@@ -41,15 +41,21 @@ static int read_parts(struct engine *e, const struct local_ask *ask, struct err 
 	autofree char *fe = xasprintf("%s/fe.conf", e->dir);
 	int there = local_count_cn(e->dir), rc = 0;
 	int wanted = ask->compute_nodes >= 0 ? ask->compute_nodes : fd_exists(fe) ? there : 1;
+	int port = ask->port ? ask->port : LOCAL_PORT;
 	for (int i = -2; rc == 0 && i < (wanted > there ? wanted : there); i++) {
 		char name[8];
 		cn_name(i < 0 ? 0 : i, name);
 		struct local_part *p = &e->parts[e->n];
-		rc = local_part_read(e->dir, i == -2 ? "fe" : i == -1 ? "be" : name, ask, p, err);
+		rc = local_part_read(e->dir,
+		                     i == -2   ? "fe"
+		                     : i == -1 ? "be"
+		                               : name,
+		                     ask, port, p, err);
 		p->leaves = i >= wanted;
 		e->n += rc == 0;
+		/* A CN that is added later follows fe.conf, also without --port. */
+		port = local_port_of(&e->parts[0], "query_port");
 	}
-	int port = rc == 0 ? local_port_of(&e->parts[0], "query_port") : 0;
 	if (rc == 0 && ask->port && ask->port != port)
 		return err_set(err, -EINVAL,
 		               "%s was created with port %d, which cannot be changed; omit --port "

@@ -13,7 +13,7 @@
 #include "lib/base/err.h"
 
 enum { LOCAL_CN_MAX = 9, LOCAL_PORT = 9030 };
-/* All ports lie as far from their defaults as this one: the highest of them has to fit. */
+/* The other ports move with this one, and the highest of them has to fit. */
 enum { LOCAL_PORT_LEAST = 2000, LOCAL_PORT_MOST = 54000 };
 
 struct local_ask {

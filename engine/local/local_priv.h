@@ -33,8 +33,9 @@ struct local_part {
 int local_open_dir(const char *dir, bool make, char **ret, struct err *err);
 /* How many cnN.conf there are. */
 int local_count_cn(const char *dir);
-/* Writes the part's file unless there is one, and reads its ports. name: "fe", "be", "cn0"… */
-int local_part_read(const char *dir, const char *name, const struct local_ask *ask,
+/* Writes the part's file unless there is one, and reads its ports. name: "fe", "be", "cn0"…
+ * The ports of a new file follow from sql_port. */
+int local_part_read(const char *dir, const char *name, const struct local_ask *ask, int sql_port,
                     struct local_part *ret, struct err *err);
 int local_port_of(const struct local_part *p, const char *key);
 

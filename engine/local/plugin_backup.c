@@ -67,10 +67,12 @@ static int await_completion(const struct local_plugin *p, const char *name, json
 			return err_set(err, -EIO,
 			               "%s is Pending, and is retried until you delete it: %s",
 			               name, message);
-		if (status && !data_is(status, "phase", "Running"))
+		/* The CRD's default status has no phase. */
+		bool started = data_get(status, "phase") != NULL;
+		if (started && !data_is(status, "phase", "Running"))
 			return err_set(err, -EIO, "%s is %s: %s", name, data_text(status, "phase"),
 			               message);
-		if (!status && deadline_passed(pickup))
+		if (!started && deadline_passed(pickup))
 			return err_set(
 				err, -ETIMEDOUT,
 				"%s has not started: another backup is running, or the "

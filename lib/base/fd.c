@@ -26,7 +26,8 @@ int fd_read_file(const char *path, struct buf *out, struct err *err)
 	if (fd < 0)
 		return err_errno(err, "cannot open %s", path);
 	for (;;) {
-		char chunk[65536];
+		/* Zeroing it would cost more than reading a file of /proc. */
+		char chunk[65536] __attribute__((uninitialized));
 		ssize_t n = read(fd, chunk, sizeof(chunk));
 		if (n < 0 && errno == EINTR)
 			continue;

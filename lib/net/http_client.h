@@ -52,6 +52,7 @@ struct http_call {          /* everything borrowed for the time of the call */
 	size_t body_max;         /* of the kept response; 0 = 1 MiB */
 	size_t chunk; /* bytes read at once; 0 = 16 KiB, which hundreds of calls side by side add up */
 	bool fresh;            /* a new connection: the kept one may lead to the wrong peer */
+	bool watched;          /* a stall is reported: http_probe.h */
 	bool follow_redirects; /* at most 3, same method and body, credentials kept (Stream Load) */
 	/* To a service outside the cluster: through the proxy of https_proxy, http_proxy and no_proxy, with the path as it is,
  * and an interrupted TLS handshake is -ECONNRESET. */

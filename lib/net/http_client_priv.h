@@ -27,6 +27,7 @@ struct http_xfer {
 	int why; /* set when a callback ended the call */
 	size_t header_bytes;
 	int64_t asked_ms;       /* when should_stop was last asked */
+	int64_t stalled_ms;     /* when a stall was last reported */
 	int64_t moved_ms;       /* when a byte last went either way */
 	curl_off_t moved_bytes; /* how many had then */
 	char curl_says[CURL_ERROR_SIZE];
@@ -39,5 +40,6 @@ int http_xfer_begin(struct http_xfer *x, CURL *easy, const struct http_tls_copy 
 /* Turns curl's result into ours and lets go of everything the xfer owned. */
 int http_xfer_end(struct http_xfer *x, CURLcode code, struct err *err);
 void http_xfer_drop(struct http_xfer *x);
+void http_report_stall(const struct http_call *call); /* http_probe.h */
 
 #endif

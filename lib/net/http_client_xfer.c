@@ -14,6 +14,7 @@ enum {
 	BODY_MAX_DEFAULT = 1024 * 1024,
 	HEADERS_MAX = 64 * 1024,
 	REDIRECTS_MAX = 3,
+	STALL_MS = 900, /* curl reports the progress of an idle call about once a second */
 	ASK_EVERY_MS = 500,
 	RETRY_AFTER_CAP_MS = 60 * 1000,
 	RETRY_AFTER_ABSURD_S = 24 * 3600,
@@ -201,6 +202,10 @@ static int on_progress(void *arg, curl_off_t dltotal, curl_off_t dlnow, curl_off
 	if (dlnow + ulnow != x->moved_bytes) {
 		x->moved_bytes = dlnow + ulnow;
 		x->moved_ms = now;
+	}
+	if (now - x->moved_ms >= STALL_MS && now - x->stalled_ms >= STALL_MS) {
+		x->stalled_ms = now;
+		http_report_stall(&x->call);
 	}
 	if (x->call.idle_timeout_ms && now - x->moved_ms >= x->call.idle_timeout_ms)
 		x->why = -ETIMEDOUT;
@@ -526,6 +531,8 @@ int http_xfer_end(struct http_xfer *x, CURLcode code, struct err *err)
 	note_peer(x);
 	curl_easy_getinfo(x->easy, CURLINFO_RESPONSE_CODE, &status);
 	x->reply->status = (int)status;
+	if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST)
+		http_report_stall(&x->call);
 	if (code != CURLE_OK || x->why) {
 		const char *text = x->why            ? why_text(x->why)
 		                   : x->curl_says[0] ? x->curl_says

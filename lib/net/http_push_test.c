@@ -297,7 +297,10 @@ static void stopping_ends_all(void **state)
 	http_push_stop(f->push);
 	while (recv(fd, answer, sizeof(answer), 0) > 0)
 		;
-	while (recv(late, answer, sizeof(answer), 0) > 0)
+	/* A request that came too late is refused, and its connection is kept alive. */
+	bool refused = recv(late, answer, 12, MSG_WAITALL) == 12 &&
+	               memcmp(answer, "HTTP/1.1 503", 12) == 0;
+	while (!refused && recv(late, answer, sizeof(answer), 0) > 0)
 		;
 	(void)close(fd);
 	(void)close(late);

@@ -80,6 +80,24 @@ spec:
         description: Other replicas serve the tablet; compare SHOW TABLET and let it be copied anew.
   - name: roost-availability
     rules:
+    - alert: RoostNodeLost
+      expr: roost_operator_node_lost > 0
+      for: 2m
+      labels: {severity: warning}
+      annotations:
+        summary: "Node {{ $labels.node }} in zone {{ $labels.zone }} does not respond, and holds pods of a cluster"
+    - alert: RoostFrontendLost
+      expr: roost_fe_frontends_lost > 0
+      for: 5m
+      labels: {severity: critical}
+      annotations:
+        summary: "{{ $labels.instance }}: {{ $value }} FEs do not answer the leader; see SHOW FRONTENDS"
+    - alert: RoostWorkerCutOff
+      expr: roost_fe_workers_cut_off > 0
+      for: 2m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: {{ $value }} workers cannot reach other workers or object storage; see their ErrMsg"
     - alert: RoostTabletsUnderReplicated
       expr: roost_fe_tablets_under_replicated > 0
       for: 10m

@@ -190,6 +190,20 @@ static void acknowledge_edit(struct act_backups *b, const json_t *restore)
 		act_backup_report(b->poller.kube, restore, json_object(), true, "Completed", "");
 }
 
+/* A restore is complete only for the cluster that it filled, not for a new one of the same name. */
+static void reopen_for_new_cluster(struct act_backups *b, const char *cluster, json_t *restore)
+{
+	const char *filled = data_get_str(restore, "status.clusterUID");
+	if (!filled || !data_is(restore, "status.phase", "Completed"))
+		return;
+	_cleanup_json_ json_t *world = observe_store_world(b->poller.config.store, cluster);
+	if (!world || data_is(world, "cr.metadata.uid", filled))
+		return;
+	act_backup_report(b->poller.kube, restore, json_pack("{s:s}", "phase", "Pending"), false,
+	                  "ClusterUnavailable", "the cluster was created again");
+	(void)data_set(restore, "status.phase", json_string("Pending"));
+}
+
 /* objects: {kind: [oldest first]}. An incomplete restore holds backups only while the cluster is empty, because a snapshot of
  * nothing would count as a success. */
 static void reconcile(struct act_backups *b, const char *cluster, const json_t *objects)
@@ -198,6 +212,7 @@ static void reconcile(struct act_backups *b, const char *cluster, const json_t *
 		     *restores = json_object_get(objects, act_restore_kind.kind);
 	bool restoring = false;
 	DATA_EACH(restore, restores) {
+		reopen_for_new_cluster(b, cluster, restore);
 		restoring |= !data_is(restore, "status.phase", "Completed");
 		if (!act_backup_is_finished(restore))
 			start_job(b, cluster, restore, OBSERVE_RESTORE, false);

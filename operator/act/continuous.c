@@ -125,6 +125,8 @@ static void look(void *arg)
 	     at = json_object_iter_next(c->clusters, at)) {
 		const json_t *last = json_object_iter_value(at);
 		struct pass p = { .poller = &c->poller, .cluster = json_object_iter_key(at) };
+		if (!act_poller_has_listed(&c->poller, p.cluster))
+			continue;
 		p.schedules = json_object_get(listed, p.cluster);
 		DATA_EACH(text, p.schedules)
 			p.digest = (json_int_t)str_hash(data_str(text), (uint64_t)p.digest);

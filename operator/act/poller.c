@@ -42,6 +42,7 @@ void act_poller_stop(struct act_poller *p)
 	p->stop = true;
 	(void)pthread_join(p->thread, NULL);
 	kube_client_free(p->kube);
+	json_decref(p->unlisted);
 }
 
 struct listing {
@@ -60,26 +61,45 @@ static int on_item(void *arg, json_t *item)
 	return 0;
 }
 
+/* All kinds or nothing, because a backup must not miss its cluster's restore. */
+static int list_namespace(struct act_poller *p, const char *ns,
+                          const struct kube_kind *const *kinds, act_poller_add add,
+                          json_t *clusters, struct err *err)
+{
+	_cleanup_json_ json_t *own = json_object();
+	struct listing l = { &p->config, add, own };
+	for (size_t k = 0; kinds[k]; k++) {
+		const struct kube_list_query q = { .kind = kinds[k], .ns = ns };
+		int rc = kube_list(p->kube, &q, on_item, &l, NULL, err);
+		if (rc != 0)
+			return rc;
+	}
+	return json_object_update(clusters, own);
+}
+
 json_t *act_poller_list(struct act_poller *p, const struct kube_kind *const *kinds,
                         act_poller_add add)
 {
-	_cleanup_json_ json_t *clusters = json_object();
-	struct listing l = { &p->config, add, clusters };
-	struct err err = ERR_INIT;
-	size_t n = p->n_namespaces;
-	int rc = 0;
-	for (size_t i = 0; i < (n ? n : 1); i++) {
-		for (size_t k = 0; rc == 0 && kinds[k]; k++) {
-			const struct kube_list_query q = { .kind = kinds[k],
-				                           .ns = n ? p->namespaces[i] : NULL };
-			rc = kube_list(p->kube, &q, on_item, &l, NULL, &err);
-		}
+	_cleanup_json_ json_t *clusters = json_object(), *before = p->unlisted;
+	size_t n = p->n_namespaces ? p->n_namespaces : 1;
+	p->unlisted = json_object();
+	for (size_t i = 0; i < n; i++) {
+		const char *ns = p->n_namespaces ? p->namespaces[i] : NULL;
+		struct err err = ERR_INIT;
+		if (list_namespace(p, ns, kinds, add, clusters, &err) == 0)
+			continue;
+		json_object_set_new(p->unlisted, ns ? ns : "", json_true());
+		if (!json_object_get(before, ns ? ns : ""))
+			log_warn("%s are not reconciled%s%s; check the roost.io CRDs and RBAC: %s",
+			         p->what, ns ? " in namespace " : "", ns ? ns : "", err.msg);
 	}
-	if (rc != 0 && !p->troubled)
-		log_warn("%s are not reconciled; check the roost.io CRDs and RBAC: %s", p->what,
-		         err.msg);
-	p->troubled = rc != 0;
-	return rc == 0 ? TAKE_PTR(clusters) : NULL;
+	return json_object_size(p->unlisted) < n ? TAKE_PTR(clusters) : NULL;
+}
+
+bool act_poller_has_listed(const struct act_poller *p, const char *cluster)
+{
+	autofree char *ns = xstrndup(cluster, strcspn(cluster, "/"));
+	return !json_object_get(p->unlisted, ns);
 }
 
 const char *act_poller_obstacle(const json_t *cr)

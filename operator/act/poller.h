@@ -20,17 +20,19 @@ struct act_poller {
 	struct kube_client *kube; /* for look() */
 	pthread_t thread;
 	atomic_bool stop;
-	bool troubled;
+	json_t *unlisted; /* {namespace: true}: where the last listing failed */
 };
 int act_poller_start(struct act_poller *p, struct err *err);
 void act_poller_stop(struct act_poller *p);
 bool act_poller_should_stop(void *poller);
 
 /* Lists the kinds in order, up to a NULL, and calls add() for each resource in a served namespace, with its "namespace/cluster".
- * Returns the object that add() has filled; or NULL after a failure, which is logged once. */
+ * Returns the object that add() has filled; NULL if no namespace could be listed. A namespace that fails is left out, and logged once. */
 typedef void (*act_poller_add)(json_t *clusters, const char *cluster, json_t *resource);
 json_t *act_poller_list(struct act_poller *p, const struct kube_kind *const *kinds,
                         act_poller_add add);
+/* Whether the last listing covered this cluster, so that an absent resource does not exist. */
+bool act_poller_has_listed(const struct act_poller *p, const char *cluster);
 /* Why no statement can be sent to this cluster; or NULL. cr may be NULL. */
 const char *act_poller_obstacle(const json_t *cr);
 

@@ -9,6 +9,7 @@
 #include "lib/data/pool.h"
 #include "lib/kube/login.h"
 #include "operator/observe/metrics.h"
+#include "operator/act/lost_nodes.h"
 #include "operator/act/run_priv.h"
 #include "operator/plan/step.h"
 #include "operator/render/catalog_key.h"
@@ -174,6 +175,9 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 	act_add_ungrown(rec, world);
 	act_add_handover(rec, world);
 	act_add_logs(w, rec, world);
+	int64_t again_ms = act_add_lost_nodes(w->kube, world);
+	if (again_ms)
+		observe_queue_add(w->r->config.queue, key, again_ms);
 	if (model_is_warehouse(json_object_get(world, "cr")))
 		return act_warehouse_world(w, key, rec, world, ret_target, err);
 	/* A CR that cannot be decoded is the step's to tell. */
@@ -262,6 +266,14 @@ static bool status_waits(struct worker *w, const char *key, struct record *rec, 
 	return true;
 }
 
+/* The plan after the writes may no longer see the object that such an Event is about. */
+static void keep_events_of_writes(const json_t *first, json_t *last)
+{
+	DATA_EACH(event, first == last ? NULL : json_object_get(first, "events"))
+		if (data_get_bool(event, "of_write", false))
+			json_array_append(json_object_get(last, "events"), event);
+}
+
 /* Writes, then the status of what they led to: a refused write shows in this very round, and an object that was
  * just changed is not taken for a settled one. */
 static int carry_out(struct worker *w, const char *key, struct record *rec, json_t *world,
@@ -269,6 +281,7 @@ static int carry_out(struct worker *w, const char *key, struct record *rec, json
                      int64_t *ret_wait_ms)
 {
 	_cleanup_json_ json_t *before = rec->problem ? json_incref(rec->problem) : NULL;
+	_cleanup_json_ json_t *first = json_incref(*plan);
 	struct err err = ERR_INIT;
 	bool wrote = json_array_size(json_object_get(*plan, "writes")) > 0;
 	int rc = act_write_all(w, rec, world, *plan, ret_wait_ms);
@@ -303,6 +316,7 @@ static int carry_out(struct worker *w, const char *key, struct record *rec, json
 			}
 		}
 	}
+	keep_events_of_writes(first, *plan);
 	const json_t *status = json_object_get(*plan, "status");
 	act_tally(rec, model_is_warehouse(json_object_get(world, "cr")), status);
 	int status_rc = status_waits(w, key, rec, world, status, seen)

@@ -139,8 +139,9 @@ static void finalize(struct pass *p, struct item *item)
 static void create(struct pass *p, struct item *item)
 {
 	const json_t *r = item->resource;
+	/* Whatever the policy: it may change a moment before the deletion. */
 	set_finalizer(p, r,
-	              item->owns && data_is(r, "spec.reclaimPolicy", "delete") &&
+	              item->owns &&
 	                      (p->sql || data_has(data_get(r, "metadata.finalizers"), FINALIZER)));
 	if (!item->owns)
 		return;

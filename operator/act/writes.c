@@ -371,17 +371,14 @@ static void log_write(const json_t *world, const json_t *write)
 	         data_get_str(write, "name"), data_get_str(write, "verb"));
 }
 
-int act_write_all(struct worker *w, struct record *rec, const json_t *world, const json_t *plan,
-                  int64_t *ret_wait_ms)
+static int write_each(struct worker *w, struct record *rec, const json_t *world, const json_t *plan,
+                      int64_t *ret_wait_ms)
 {
 	size_t i;
 	const json_t *write;
 	int ret = 0;
 	_cleanup_json_ json_t *waiting = json_object();
 	struct aftermath after = { .objects = waiting };
-	act_record(world);
-	json_decref(rec->problem);
-	rec->problem = NULL;
 	json_array_foreach(json_object_get(plan, "writes"), i, write)
 	{
 		struct err err = ERR_INIT;
@@ -409,6 +406,18 @@ int act_write_all(struct worker *w, struct record *rec, const json_t *world, con
 			break;
 	}
 	return ret;
+}
+
+int act_write_all(struct worker *w, struct record *rec, const json_t *world, const json_t *plan,
+                  int64_t *ret_wait_ms)
+{
+	_cleanup_json_ json_t *before = TAKE_PTR(rec->problem);
+	act_record(world);
+	int rc = write_each(w, rec, world, plan, ret_wait_ms);
+	/* A write that is postponed does not show that a refusal is over. */
+	if (rc == WRITE_LATER && !rec->problem)
+		rec->problem = TAKE_PTR(before);
+	return rc;
 }
 
 /* Whether a status is the one that the server has kept only a part of: it is written again each so often, for a newer CRD. */

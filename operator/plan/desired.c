@@ -189,6 +189,9 @@ void step_want_as(struct step *s, enum render_object what, const struct render_v
 	}
 	if (render_possible(s, what, live, values, &desired, &err) < 0) {
 		step_trouble(s, "InvalidSpec", "%s", err.msg);
+		if (live && set_role(what) != MODEL_ROLES && step_is_ours(s, live) &&
+		    !ignored(live))
+			step_scale(s, live, values->replicas);
 		return;
 	}
 	const char *kind = render_object_kind(what)->kind;
@@ -224,6 +227,10 @@ void step_want_as(struct step *s, enum render_object what, const struct render_v
 	else
 		json_object_set_new(write, "new", json_true());
 	json_array_append_new(s->writes, write);
+	/* The template may be what the API server rejects. */
+	if (live && role != MODEL_ROLES && json_object_get(s->world, "problem") &&
+	    step_template_differs(json_object_get(write, "object"), live))
+		step_scale(s, live, values->replicas);
 }
 
 void step_want(struct step *s, enum render_object what, int64_t replicas)

@@ -224,11 +224,11 @@ static char *waiting_since(const json_t *before, const char *waiting, int64_t no
 /* Troubles that time may mend by itself; of the others kstatus (Flux, Argo CD) is told that waiting is no use. */
 static bool transient(const char *reason)
 {
-	static const char *const list[] = { "Unschedulable",      "ProbeFailing",
-		                            "QuotaExceeded",      "FailedCreate",
-		                            "ErrImagePull",       "FailedMount",
-		                            "FailedAttachVolume", "ProvisioningFailed",
-		                            "NotAlive",           "SchedulerError" };
+	static const char *const list[] = {
+		"Unschedulable", "ProbeFailing",   "QuotaExceeded",      "FailedCreate",
+		"ErrImagePull",  "FailedMount",    "FailedAttachVolume", "ProvisioningFailed",
+		"NotAlive",      "SchedulerError", "NodeLost",           "Evicted"
+	};
 	for (size_t i = 0; i < ARRAY_LEN(list); i++)
 		if (strcmp(list[i], reason) == 0)
 			return true;

@@ -5,6 +5,7 @@
 
 #include "lib/data/json.h"
 #include "operator/plan/change/level.h"
+#include "operator/plan/everyday/lost.h"
 #include "operator/plan/everyday/tls.h"
 #include "operator/plan/step_priv.h"
 
@@ -191,6 +192,8 @@ static void run_passes(struct step *s, struct model_cluster *m)
 	/* The model's number of backends, before anything is made of the model. */
 	step_scale_backends(s, m);
 	plan_objects(s);
+	/* After the sets were written, so that replacements get the new template. */
+	step_lost(s);
 	/* Dead nodes are forgotten after the statements of those that leave in order. */
 	step_ghosts(s);
 	/* What waits for another role's image is told only when nothing else is awaited. */
@@ -261,7 +264,8 @@ int step_plan(const json_t *world, const struct render_options *options, json_t 
               struct err *err)
 {
 	_cleanup_(model_cluster_freep) struct model_cluster *m = NULL;
-	struct step s = { .world = world,
+	_cleanup_json_ json_t *present = step_without_past_pods(world);
+	struct step s = { .world = present,
 		          .options = options,
 		          .now_ms = data_get_int(world, "now_ms", 0),
 		          .members = { .last_scale = -1 },

@@ -12,6 +12,7 @@
  * warnings {"Kind/name": {reason, message}}: the last Warning event of what is stuck for no reason
  * that its status tells; unwritten: the last round's writes did not all reach the server.
  * nodes: as operator/observe/nodes.h says. refused {kind: why}: kinds that may not be read, absent while there are none.
+ * lost_nodes {name: {zone, inferred}}: the Nodes of its pods that do not respond; inferred: from a pod, since Nodes may not be read.
  * rival: "Kind/name" of an object that upstream's operator goes on writing; absent while there is none.
  * unissued: why the certificate of spec.tls.issue could not be issued; absent otherwise.
  * unkept: what the server dropped of the last status, absent when it kept all.

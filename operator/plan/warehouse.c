@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "operator/plan/step_priv.h"
+#include "operator/plan/everyday/lost.h"
 
 #define FINALIZER "roost.io/warehouse"
 #define UPSTREAM_FINALIZER "starrocks.com.starrockswarehouse/protection"
@@ -156,6 +156,7 @@ static void plan_nodes(struct step *s)
 	}
 	step_keda(s);
 	retire_set(s);
+	step_lost(s);
 	drop_ghosts(s);
 	step_requeue(s, SETTLED_MS);
 }

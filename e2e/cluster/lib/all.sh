@@ -19,6 +19,8 @@
 . "$here/lib/node.sh"
 # shellcheck source=lib/images.sh
 . "$here/lib/images.sh"
+# shellcheck source=lib/zones.sh
+. "$here/lib/zones.sh"
 # shellcheck source=lib/builder.sh
 . "$here/lib/builder.sh"
 # shellcheck source=lib/parts.sh

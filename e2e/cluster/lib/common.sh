@@ -15,6 +15,11 @@ kubeconfig=$state/kubeconfig
 containerd_sock=$run/containerd.sock
 
 node_name=roost
+node_net=10.243.0                # the zones' nodes follow the first
+pod_net=10.244
+node_run=$run
+node_suffix=                     # of a zone's node: zones.sh
+node_enter=()                    # likewise, the command that enters its namespaces
 node_ip=10.243.0.1               # on a bridge without ports: reachable from here only
 pod_cidr=10.244.0.0/24
 pod_gateway=10.244.0.1

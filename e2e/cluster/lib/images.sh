@@ -47,6 +47,14 @@ tool_image() {
 # import_once FILE: the mark lies beside containerd's data and goes with it. It says which file, since trees that share
 # a cluster have images of the same names.
 import_once() {
+  local zone
+  import_on_node "$1"
+  for zone in $(zones); do
+    data=$data/zone-$zone containerd_sock=$run/zone-$zone/containerd.sock import_on_node "$1"
+  done
+}
+
+import_on_node() {
   local mark file
   mark=$data/imported-$(basename "$1")
   file=$(stat -c '%n %i %s %Y' "$1")

@@ -26,7 +26,7 @@ guard_up() {
     iptables -w -A ROOST-GUARD -i "$i" -j RETURN
   done
   iptables -w -A ROOST-GUARD -m conntrack --ctstate ESTABLISHED,RELATED -j RETURN
-  for net in "$node_ip/32" "$pod_cidr" "$service_cidr"; do
+  for net in "$node_net.0/24" "$pod_net.0.0/16" "$service_cidr"; do
     iptables -w -A ROOST-GUARD -d "$net" -j DROP
   done
   local chain

@@ -52,11 +52,13 @@ start_controllers() {
 }
 
 write_cni() {
+  local masquerade=true
+  [ -z "$node_suffix" ] || masquerade=false
   mkdir -p "$state/cni" "$data/cni"
   write_file "$state/cni/10-roost.conflist" <<EOF
 { "cniVersion": "0.4.0", "name": "roost",
   "plugins": [
-    { "type": "bridge", "bridge": "$pod_bridge", "isGateway": true, "ipMasq": true, "hairpinMode": true,
+    { "type": "bridge", "bridge": "$pod_bridge", "isGateway": true, "ipMasq": $masquerade, "hairpinMode": true,
       "ipam": { "type": "host-local", "dataDir": "$data/cni",
         "ranges": [[ { "subnet": "$pod_cidr", "gateway": "$pod_gateway" } ]],
         "routes": [ { "dst": "0.0.0.0/0" } ] } },
@@ -71,7 +73,7 @@ start_containerd() {
   write_file "$state/containerd.toml" <<EOF
 version = 2
 root = "$data/containerd"
-state = "$run/containerd"
+state = "$node_run/containerd"
 [grpc]
   address = "$containerd_sock"
 [plugins."io.containerd.grpc.v1.cri"]
@@ -91,7 +93,7 @@ state = "$run/containerd"
 [plugins."io.containerd.internal.v1.opt"]
   path = "$data/opt"
 EOF
-  start containerd containerd --config "$state/containerd.toml" --log-level warn
+  start "containerd$node_suffix" "${node_enter[@]}" containerd --config "$state/containerd.toml" --log-level warn
   wait_for 30 ctr_k8s version
 }
 
@@ -100,6 +102,7 @@ snapshotter() {
   case $(stat -f -c %T "$data") in overlayfs) echo native ;; *) echo overlayfs ;; esac
 }
 
+# start_kubelet [FLAG...]
 start_kubelet() {
   mkdir -p "$data/kubelet" "$data/manifests"
   local resolv=/etc/resolv.conf
@@ -117,11 +120,11 @@ port: 10250
 healthzBindAddress: 127.0.0.1
 authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: $pki/ca.crt}}
 authorization: {mode: Webhook}
-tlsCertFile: $pki/kubelet.crt
-tlsPrivateKeyFile: $pki/kubelet.key
+tlsCertFile: $pki/kubelet$node_suffix.crt
+tlsPrivateKeyFile: $pki/kubelet$node_suffix.key
 containerRuntimeEndpoint: unix://$containerd_sock
 cgroupDriver: cgroupfs
-cgroupRoot: /$cgroup_name
+cgroupRoot: /$cgroup_name${node_suffix:+/zone$node_suffix}
 failCgroupV1: false
 failSwapOn: false
 clusterDNS: [$dns_ip]
@@ -139,8 +142,9 @@ evictionHard: {memory.available: 100Mi, nodefs.available: 1Gi, imagefs.available
 syncFrequency: 30s
 nodeStatusUpdateFrequency: 10s
 EOF
-  start kubelet "$bin/kubelet" --config "$state/kubelet.yaml" --kubeconfig "$pki/kubelet.kubeconfig" \
-    --root-dir "$data/kubelet" --cert-dir "$data/kubelet/pki" --hostname-override "$node_name" --node-ip "$node_ip"
+  start "kubelet$node_suffix" "${node_enter[@]}" "$bin/kubelet" --config "$state/kubelet.yaml" \
+    --kubeconfig "$pki/kubelet$node_suffix.kubeconfig" \
+    --root-dir "$data/kubelet" --cert-dir "$data/kubelet/pki" --hostname-override "$node_name" --node-ip "$node_ip" "$@"
 }
 
 start_proxy() {
@@ -150,13 +154,13 @@ kind: KubeProxyConfiguration
 clientConnection: {kubeconfig: $pki/proxy.kubeconfig}
 mode: iptables
 hostnameOverride: $node_name
-clusterCIDR: $pod_cidr
+clusterCIDR: $pod_net.0.0/16
 healthzBindAddress: 127.0.0.1:10256
 metricsBindAddress: 127.0.0.1:10249
 nodePortAddresses: ["$node_ip/32"]
 conntrack: {maxPerCore: 0, min: 0}
 EOF
-  start kube-proxy "$bin/kube-proxy" --config "$state/proxy.yaml"
+  start "kube-proxy$node_suffix" "${node_enter[@]}" "$bin/kube-proxy" --config "$state/proxy.yaml"
 }
 
 apiserver_ready() { [ "$(kube get --raw /readyz 2>/dev/null)" = ok ]; }

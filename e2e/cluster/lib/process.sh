@@ -22,17 +22,18 @@ cgroup_up() {
     case $r in */pids | */systemd | */freezer | */memory | */fs/cgroup) ;; *) continue ;; esac
     echo "$r/$cgroup_name/host/cgroup.procs"
   done >"$run/groups"
+  cgroup_make "$cgroup_name"
+  cgroup_make "$cgroup_name/host"
+}
+
+cgroup_make() {
+  local r
   for r in $(cgroup_roots); do
-    mkdir -p "$r/$cgroup_name"
+    mkdir -p "$r/$1"
     # An empty cpuset accepts no process: inherit the whole machine.
-    if [ -e "$r/$cgroup_name/cpuset.cpus" ] && [ ! -e "$r/cgroup.controllers" ]; then
-      cat "$r/cpuset.cpus" >"$r/$cgroup_name/cpuset.cpus"
-      cat "$r/cpuset.mems" >"$r/$cgroup_name/cpuset.mems"
-    fi
-    mkdir -p "$r/$cgroup_name/host"
-    if [ -e "$r/$cgroup_name/host/cpuset.cpus" ] && [ ! -e "$r/cgroup.controllers" ]; then
-      cat "$r/cpuset.cpus" >"$r/$cgroup_name/host/cpuset.cpus"
-      cat "$r/cpuset.mems" >"$r/$cgroup_name/host/cpuset.mems"
+    if [ -e "$r/$1/cpuset.cpus" ] && [ ! -e "$r/cgroup.controllers" ]; then
+      cat "$r/cpuset.cpus" >"$r/$1/cpuset.cpus"
+      cat "$r/cpuset.mems" >"$r/$1/cpuset.mems"
     fi
   done
 }

@@ -41,6 +41,7 @@ mounts_left() {
 netns_left() {
   { mounts_left | grep '/netns/' || true; }
   find /run/netns -maxdepth 1 -name 'cni-*' 2>/dev/null || true
+  zone_namespaces_left
 }
 
 cgroups_left() {
@@ -109,6 +110,7 @@ remove_strays() {
 tear_down() {
   kill_all
   unmount_all
+  zones_down
   net_down
   remove_cgroups
   remove_strays

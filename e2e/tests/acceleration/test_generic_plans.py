@@ -87,6 +87,8 @@ def test_the_first_lookup_after_a_load_is_not_planned(engine):
     ("SELECT k FROM typed WHERE CAST(d AS DATETIME) = DATE '{}'", [*["2025-01-26 10:00:00"] * 3, "2025-01-25 11:00:00"]),
     ("SELECT k FROM typed WHERE v IN ({}, '2.0', NULL)", [1, 1, 1, 3]),
     ("SELECT k FROM typed WHERE v = {}", ["1.0", "1.0", "1.0", "1.5", "2.000"]),
+    ("SELECT k FROM typed WHERE 1 - v > {}", [-1, -1, -1, -2, "-0", 0, "- -1", "-1.5", "-1.5", "-1.5", "-0.5", "-0.0"]),
+    ("SELECT k FROM typed WHERE -v BETWEEN -3 AND -{0} AND -v IN (-{0}, -3)", [1, 1, 1, 2, 0]),
     ("SELECT k FROM typed WHERE k NOT IN ('{}', 'c')", ["b", "b", "b", "07", "c"]),
     ("SELECT sum(v) OVER w FROM typed WINDOW w AS (PARTITION BY v > {}) QUALIFY count(*) OVER w > 0", [1, 1, 1, 2]),
     ("SELECT d > DATE '2025-01-25' FROM typed WHERE v > {} GROUP BY 1 HAVING d > DATE '2025-01-25'", [0, 1, 2]),
@@ -124,11 +126,21 @@ def test_ranges_and_lists_share_a_plan_across_loads(engine, name, storage, large
             before = counter(engine, "generic_plan_hits")
             for low, high, key in ((day(n // 2), day(n), f"k{n % 3}"), (day(1), day(6), "k1")):
                 query = (f"SELECT a.k, a.v FROM {name} a JOIN {name} b ON a.v = b.v WHERE a.d BETWEEN DATE '{low}' AND '{high}' "
-                         f"AND a.k IN ('{key}', 'k0') AND b.v > {low.day % 3}.5")
+                         f"AND a.k IN ('{key}', 'k0') AND b.v > {low.day % 3}.5 AND a.v > -{n + 1}")
                 want = [(k, v) for (d, k), v in model.items() if low <= d <= high and k in (key, "k0") and v > low.day % 3]
                 assert ask(query) == sorted(want, key=repr)
             assert n == 0 or counter(engine, "generic_plan_hits") >= before + 2
         assert (len({row[0] for row in ask(f"EXPLAIN {query}")}) > 1) == large
+
+
+def test_a_constant_in_a_lambda_is_not_kept_from_an_earlier_run(engine):
+    with session(engine) as ask:
+        ask(f"CREATE TABLE arrays (k INT, a ARRAY<INT>) DISTRIBUTED BY HASH(k) BUCKETS 1 PROPERTIES ({LOCAL})")
+        ask("INSERT INTO arrays VALUES (1, [1]), (2, [2]), (3, [3])")
+        ask("SET roost_enable_result_cache = false")
+        for n in (1, 1, 1, 2, 3):
+            assert ask(f"SELECT k FROM arrays WHERE any_match(x -> x = {n}, a)") == [(n,)]
+            assert ask(f"SELECT count(*) FROM arrays, unnest(array_filter(x -> x <= {n}, a)) u") == [(n,)]
 
 
 def test_a_plan_ends_with_the_privilege_and_the_definition(engine):

@@ -9,20 +9,22 @@ from engine_fixture import Engine
 
 ROWS = 40000
 FACTS = ("INSERT INTO f SELECT range, nullif(range % 120, 7), concat('s', range % 9), "
-         "CAST(concat(1968 + range % 5, '-03-1', range % 7) AS DATE), CAST(concat('1969-12-31 1', range % 8, ':00:00') AS DATETIME) "
-         "FROM range({}, {})")
+         "CAST(concat(1968 + range % 5, '-03-1', range % 7) AS DATE), CAST(concat('1969-12-31 1', range % 8, ':00:00') AS DATETIME), "
+         "CAST((range - 20000) * 0.25 AS DECIMAL(28, 4)) FROM range({}, {})")
 # The last value of each query must find the plan that the others left.
 REPORTS = [
     ("SELECT s, sum(k) FROM f WHERE d >= '{}' AND d < DATE '1971-03-12' GROUP BY 1 ORDER BY 1",
      ["1970-03-11", "1972-01-01", "1971-03-12", "0001-01-01", "1969-03-14"]),
     ("SELECT count(k) FROM f WHERE t BETWEEN '{}' AND '1970-01-01'", ["1969-12-31", "1969-12-31 12:00:00", "1969-12-31 12:00:01"]),
     ("SELECT sum(k) FROM f WHERE g > {} AND g <> 50", [1, 127, 128, -129, 50, 1.5, -3]),
+    ("SELECT sum(k) FROM f WHERE a > {} AND a <> 0.25", [1, "-0.5", ".75", "0.24999", "99999999999999", "100000000000000", "-17.2501"]),
     ("SELECT sum(k) FROM f WHERE s = 's1' AND s >= '{}'", ["s1", "s1", "s2", "it''s $1", ""]),
     ("SELECT sum(k) FROM f WHERE (s IN ('s1', '{}') AND g < 9) OR (s = 's2' AND g > 99)", ["s2", "s2", "s3", "s1", "s4", "s5"]),
     ("SELECT g, sum(k) FROM f GROUP BY 1 ORDER BY 2 DESC LIMIT {}", ["1", "0", "9000 OFFSET 7", "2 OFFSET 119", "3 OFFSET 4"]),
     ("SELECT count(k) FROM f WHERE g = 3 LIMIT {}", ["1", "9000", "1 OFFSET 1"]),
     ("WITH c AS (SELECT g, sum(k) n FROM f WHERE g > {0} GROUP BY 1) SELECT a.g, b.n FROM c a JOIN c b ON a.g = b.g + 1 "
      "ORDER BY 1 LIMIT {0}", [1, 2, 3]),
+    ("SELECT name, sum(k) FROM (SELECT * FROM f WHERE a > {}) v JOIN m ON m.g = v.g GROUP BY 1 ORDER BY 1", [-7, 8, 9]),
     ("SELECT count(m.g), sum(k) FROM f LEFT JOIN m ON m.g = f.g AND m.name = 'n{0}' WHERE s <> 's{0}'", [1, 77, 2]),
 ]
 
@@ -34,7 +36,8 @@ def started(request):
         engine.sql("SET GLOBAL enable_query_cache = false")
         with contextlib.closing(engine.connect(database="d", autocommit=True)) as connection, connection.cursor() as cursor:
             cursor.execute("SET roost_scan_aggregation_rows = 1")
-            for table in ("f (k INT, g TINYINT, s STRING, d DATE, t DATETIME)", "m (k2 INT, g TINYINT, name STRING)"):
+            for table in ("f (k INT, g TINYINT, s STRING, d DATE, t DATETIME, a DECIMAL(28, 4))",
+                          "m (k2 INT, g TINYINT, name STRING)"):
                 cursor.execute(f"CREATE TABLE {table} DISTRIBUTED BY HASH(g) BUCKETS 2 PROPERTIES ('replication_num' = '1')")
                 duck.execute(f"CREATE TABLE {table}")
             for sql in (FACTS.format(0, ROWS), "INSERT INTO m SELECT range, range, concat('n', range % 50) FROM range(100)"):

@@ -35,7 +35,6 @@ VARIANTS = {
     "gzip": gzip.compress(CLEAN.encode()),
     "bzip2": bz2.compress(CLEAN.encode()),
     "json lines": "\n".join(OBJECTS),
-    "json strings": json.dumps(list(csv.DictReader(io.StringIO(CLEAN)))),
     "json array": "[\n" + ",\n".join(OBJECTS) + "\n]",
     "wrapped json": '{"count": 2, "items": [' + ",".join(OBJECTS) + "]}",
 }

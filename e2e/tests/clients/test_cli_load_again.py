@@ -72,9 +72,10 @@ def test_the_message_names_the_option(engine, name, content, option, stored):
     assert rows(engine, name) == stored
 
 
-def test_quoted_numbers_are_converted_unless_they_would_merge(engine):
-    load(engine, "quoted", '{"k": 1, "v": "2.20", "net": "2.20"}\n{"k": 2, "v": "2.2", "net": "3.15"}\n')
-    assert rows(engine, "quoted") == [(1, "2.20", Decimal("2.20")), (2, "2.2", Decimal("3.15"))]
+def test_json_strings_stay_strings_unless_the_column_is_numeric(engine):
+    content = '{"k": 1, "v": "2.20", "net": "2.20", "code": "10.11.12"}\n{"k": 2, "v": "2.25", "net": "3.15", "code": "11.11.12"}\n'
+    assert "column 'v' is a string because its numbers are quoted" in load(engine, "quoted", content, "--types", "net=DECIMAL(9,2)")
+    assert rows(engine, "quoted") == [(1, "2.20", Decimal("2.20"), "10.11.12"), (2, "2.25", Decimal("3.15"), "11.11.12")]
 
 
 def workbook(**sheets):
@@ -183,7 +184,7 @@ def test_formats_are_compared_beyond_the_sample(engine, tmp_path, other, early, 
 
 
 def test_quoted_json_amounts_follow_the_decimal_comma(engine):
-    load(engine, "thousands", '{"v": "10,75"}\n')
+    load(engine, "thousands", '{"v": "10,75"}\n', "--decimal", "comma")
     load(engine, "thousands", '{"v": "1.250"}\n', "--decimal", "comma")
     assert rows(engine, "thousands") == [(Decimal("10.75"),), (1250,)]
 

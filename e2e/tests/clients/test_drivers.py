@@ -121,6 +121,18 @@ def test_the_dialect_of_starrocks(engine):
     assert "1054" in said["error"]
 
 
+@pytest.mark.parametrize("dialect", ["mysql+pymysql", "starrocks"])
+def test_alembic(engine, dialect, tmp_path):
+    engine.sql("CREATE DATABASE migrated")
+    url = f"{dialect}://root@127.0.0.1:{engine.query_port}/migrated"
+    try:
+        said = run("alembic", PYTHON, SOURCES / "alembic_migration.py", url, tmp_path)
+    finally:
+        engine.sql("DROP DATABASE migrated FORCE")
+    assert said["rows"] == "[('a', 3, 'first'), ('b', 4, 'first')]"
+    assert said["tables"] == "['alembic_version']"
+
+
 def test_sqlalchemy_binary_and_time_columns(engine):
     said = run("sqlalchemy", PYTHON, SOURCES / "sqlalchemy_mysql.py", engine.query_port)
     assert said["blob"] == bytes(range(256)).hex() and "use VARCHAR" in said["time"]

@@ -26,6 +26,8 @@ def test_latin1_is_converted_both_ways(engine):
         cursor.execute("SELECT name AS `né`, raw, name = 'café €' FROM d.names ORDER BY name")
         assert cursor.fetchall() == (("café €", b"\xe9", 1), ("??", None, 0))
         assert cursor.description[0][0] == "né"
+        engine.sql("CREATE DATABASE `année`")
+        link.select_db("année")
 
 
 def test_doubles_have_the_fewest_digits(engine):

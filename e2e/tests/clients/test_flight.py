@@ -6,6 +6,7 @@ import datetime
 import decimal
 import socket
 import subprocess
+import time
 
 import pyarrow
 import pytest
@@ -81,6 +82,8 @@ def test_values_survive_a_round_trip(engine, tls):
         assert query(link, f"SELECT sum(t), NULL, [1, 2], cast(min(n) AS DECIMAL(60, 30)) FROM t{tls} WHERE s = ?", row[9]) == [
             (-3, None, "[1,2]", row[6])]
         assert query(link, f"SELECT * FROM t{tls} WHERE k = ?", 3) == []
+        assert query(link, f"SELECT sec_to_time(t * 144000) FROM t{tls} ORDER BY k") == [(datetime.timedelta(hours=-120),), (None,)]
+        assert cursor.adbc_execute_schema(f"SELECT sec_to_time(k) FROM t{tls}").types == [pyarrow.duration("us")]
         assert query(link, "SELECT 1, 'a', NULL, 1.50") == [(1, "a", None, decimal.Decimal("1.5"))]
 
 
@@ -189,7 +192,7 @@ def test_a_session_goes_on_while_it_reads_a_result(engine):
 @pytest.mark.parametrize("how", ["disconnects", "cancels", "stalls"])
 def test_an_abandoned_result_is_freed(engine, how):
     raw = Raw(engine)
-    raw.run("SET net_write_timeout = 1")
+    raw.run("SET net_write_timeout = 3600")  # or it would expire unfetched
     info = raw.run(LARGE)
     engine.wait("it is computed", lambda: held_results(engine))
     if how == "disconnects":
@@ -198,6 +201,7 @@ def test_an_abandoned_result_is_freed(engine, how):
     elif how == "cancels":
         list(raw.client.do_action(("CancelFlightInfo", field(1, info.serialize())), raw.options))
     else:
+        raw.run("SET net_write_timeout = 1")
         stream = raw.get(info)
     engine.wait("the result is freed", lambda: not held_results(engine))
     if how == "stalls":
@@ -248,13 +252,47 @@ def test_a_stopping_fe_lets_a_client_read_its_result():
     with Engine(fe_conf=f"arrow_flight_port = {port}\nmin_graceful_exit_time_second = 0") as e:
         e.flight = f"127.0.0.1:{port}"
         raw = Raw(e)
-        stream = raw.get(raw.run(LARGE))
-        e.processes["fe"].popen.terminate()
-        e.wait("the port is closed", lambda: not accepts(port))
-        assert len(stream.read_all()) == 300000
+        with socket.create_connection(("127.0.0.1", port), PATIENCE) as idle, idle.makefile("rb") as frames:
+            idle.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes.fromhex("000000 04 00 00000000"))
+            assert frames.read(4)[3] == 4  # SETTINGS
+            stream = raw.get(raw.run(LARGE))
+            e.processes["fe"].popen.terminate()
+            e.wait("the port is closed", lambda: not accepts(port))
+            assert len(stream.read_all()) == 300000
+            assert frames.read().endswith(bytes.fromhex("000008 07 00 00000000 00000000 00000000"))  # GOAWAY
         assert e.processes["fe"].popen.wait(PATIENCE) == 0
 
 
 def accepts(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def test_a_column_of_untyped_nulls(engine):
+    with connect(engine) as link:
+        assert query(link, "SELECT NULL, g FROM TABLE(generate_series(1, 2)) t(g) ORDER BY g") == [(None, 1), (None, 2)]
+
+
+def test_wide_rows_fit_the_default_message_size(engine):
+    columns = ", ".join(f"CAST(g AS DECIMAL(4, 0)) c{i}" for i in range(300))
+    with connect(engine) as link, link.cursor() as cursor:
+        cursor.execute(f"SELECT {columns} FROM TABLE(generate_series(1, 2100)) t(g)")
+        batches = list(cursor.fetch_record_batch())
+    assert sum(map(len, batches)) == 2100 and max(batch.nbytes for batch in batches) < 4 << 20
+
+
+def test_an_unfetched_result_expires(engine):
+    with connect(engine) as link, link.cursor() as cursor:
+        def late_read():
+            (ticket,), _ = cursor.adbc_execute_partitions("SELECT 1")
+            time.sleep(2)
+            try:
+                cursor.adbc_read_partition(ticket)
+            except dbapi.Error as error:
+                return str(error)
+            return None
+
+        cursor.execute("USE d")
+        assert (link.adbc_current_catalog, link.adbc_current_db_schema) == ("default_catalog", "d")
+        cursor.execute("SET net_write_timeout = 1")
+        assert "Unknown ticket" in engine.wait("a result expires", late_read)

@@ -59,6 +59,11 @@ def fits_both_widths(page, name):
     assert page.run("document.documentElement.scrollHeight") < 1200
 
 
+def test_the_editor_shows_warnings(page):
+    page.ask("SELECT count(*) FROM sales WHERE day >= '01.02.2026'", "1 row")
+    page.shows("warnings", "Warning 1292")
+
+
 def test_charts_cover_the_whole_result_with_one_series_per_category(page):
     page.click("#tree summary", "sales")
     page.choose("view", "lines")
@@ -173,13 +178,14 @@ def test_import(engine, page, tmp_path):
     fits_both_widths(page, "import")
     page.click("button", "Import")
     page.shows("rows", "Köln")
+    page.shows("import-report", "Sum of amount: 1204.50")
     select("day;amount\n<b>soon</b>;1\n")
     page.shows("import-report", "<b>soon</b>")
     assert engine.sql("SELECT * FROM shop.returns_2025") == ((date(2025, 4, 3), "Köln", Decimal("1204.50")),)
     select("day;amount\n04/05/2025;1\n")
     page.shows("import-status", "is ambiguous")
     select("day;city;amount\n13.05.2025;Bonn;0,125\n")
-    page.shows("import-status", "--widen")
+    page.shows("import-status", "set “Widen columns”")
     page.run("document.activeElement.value = 'true'")
     page.click("button", "Import")
     page.shows("rows", "Bonn")

@@ -375,3 +375,15 @@ tests:
   alert_rule_test:
   - {eval_time: 15m, alertname: RoostRecoveryPointOld, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
   - {eval_time: 15m, alertname: RoostCertificateExpiring, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
+- interval: 1m
+  input_series:
+  - {series: 'roost_operator_node_lost{node="n",zone="z"}', values: 1x20}
+  - {series: roost_operator_node_lost, values: "0x20"}
+  - {series: 'roost_fe_frontends_lost{instance="bad"}', values: 1x20}
+  - {series: 'roost_fe_frontends_lost{instance="good"}', values: "0x20"}
+  - {series: 'roost_fe_workers_cut_off{instance="bad"}', values: 1x20}
+  - {series: 'roost_fe_workers_cut_off{instance="good"}', values: "0x20"}
+  alert_rule_test:
+  - {eval_time: 15m, alertname: RoostNodeLost, exp_alerts: [{exp_labels: {severity: warning, node: "n", zone: z}}]}
+  - {eval_time: 15m, alertname: RoostFrontendLost, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
+  - {eval_time: 15m, alertname: RoostWorkerCutOff, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}

@@ -131,7 +131,7 @@ def test_all_disks_are_lost():
         e.sql("CREATE TABLE d.t (a INT) DISTRIBUTED BY HASH(a)")
         e.sql("INSERT INTO d.t VALUES (1), (2)")
         applied = int(e.rows("SHOW FRONTENDS")[0]["ReplayedJournalId"])
-        e.wait("it is copied", lambda: any(int(copy.name.split("-")[1]) >= applied for copy in (buckets / "roost/t/catalog").glob("*/*-*")))
+        e.wait("it is copied", lambda: any(int(copy.stem.split("-")[1]) >= applied for copy in (buckets / "roost/t/catalog").glob("*/*-*")))
         e.processes.pop("fe").stop(signal.SIGKILL)
         meta = e.folder / "meta"
         meta.rename(e.folder / "old")

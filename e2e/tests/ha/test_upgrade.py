@@ -118,7 +118,7 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
             e.switch(name, build)
             writer.check()
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (14, "CURRENT") and (e.folder / "be0/roost.lock").is_dir())
+        e.wait("the level rises", lambda: e.level() == (15, "CURRENT") and (e.folder / "be0/roost.lock").is_dir())
         for name in ("fe", "be0"):
             assert_refused(e, name, old)
             writer.check()
@@ -127,9 +127,9 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
 def test_the_level_waits_for_every_worker_and_then_rejects_older_ones():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         e.switch("fe", BUILD)
-        assert e.sql("SHOW PROC '/feature_level'") == ((12, 14, "WAITING", f"BE {e.addresses['be0']}"),)
+        assert e.sql("SHOW PROC '/feature_level'") == ((12, 15, "WAITING", f"BE {e.addresses['be0']}"),)
         e.switch("be0", BUILD)
-        e.wait("the level rises", lambda: e.level() == (14, "CURRENT"))
+        e.wait("the level rises", lambda: e.level() == (15, "CURRENT"))
         e.build = release("a60edcb6")
         e.start_worker("cn", "cn0")
         e.wait("it is rejected", lambda: "feature level 12" in e.nodes("cn")[0]["ErrMsg"])
@@ -206,9 +206,38 @@ def test_a_held_cluster_stores_only_expressions_that_the_previous_release_runs()
         assert len(stored) == len(rows) and stored == e.sql(f"SELECT {', '.join(exact.values())} FROM d.t ORDER BY unit, a, b")
         assert e.scalar("SELECT count(*) FROM d.u WHERE coalesce(cardinality(CAST(s AS MAP<INT, INT>)), 0) = 1") == 2
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (14, "CURRENT"))
+        e.wait("the level rises", lambda: e.level() == (15, "CURRENT"))
         e.sql("ALTER TABLE d.u ADD COLUMN corrected MAP<INT, INT> AS s")
         assert e.scalar("SELECT corrected[1] FROM d.u WHERE k = 2") == 2
+
+
+def test_stored_time_functions_keep_their_values_when_the_level_rises():
+    exact = ["from_unixtime(k * 9000000, '%Y%m%d %T', 'CST')", "to_datetime(k, 3)", "unix_timestamp(t)",
+             "convert_tz(t, '-03:30', 'Europe/Paris')"]
+    corrected = ["convert_tz(t, 'Europe/Paris', 'UTC')", "str2date(s, '%Y-%m-%d')", "time_format(concat(-k, ':00:00'), '%H')"]
+    with Mixed(BUILD, fes=1, be=1, fe_conf=f"{HOLD} = 14") as e, e.connect(init_command="SET time_zone = '+05:30'") as connection:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t (k INT, t DATETIME, s STRING) PARTITION BY str2date(s, '%Y-%m-%d')")
+        e.sql("CREATE TABLE d.ranges (s STRING) PARTITION BY RANGE (str2date(s, '%Y-%m-%d')) "
+              "(PARTITION old VALUES LESS THAN ('2020-01-01'), PARTITION recent VALUES LESS THAN ('2024-01-01'), "
+              "PARTITION new VALUES LESS THAN ('2030-01-01'))")
+        for i, expression in enumerate(exact + corrected):
+            connection.query(f"ALTER TABLE d.t ADD COLUMN c{i} STRING AS {expression}")
+            assert bool(connection.show_warnings()) == (expression in corrected), expression
+        e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
+        e.wait("the level rises", lambda: e.level() == (15, "CURRENT"))
+        e.sql("INSERT INTO d.t VALUES (1, '2024-07-01', '2024-01-02'), (2, '2024-12-01', '2024-01-03')")
+        count = f"SELECT count(*) FROM d.t WHERE {corrected[1]} = '2024-01-02'"
+        assert "1/2" in str(e.sql(f"EXPLAIN {count}"))
+        e.sql("INSERT INTO d.t VALUES (3, '2023-10-29 02:30:00', '24-01-02')")
+        assert e.scalar(count) == 2
+        e.sql("INSERT INTO d.ranges VALUES ('24-01-02'), ('2024-01-02'), ('2021-01-02')")
+        count = f"SELECT count(*) FROM d.ranges WHERE {corrected[1]} >= '2024-01-02'"
+        assert e.scalar(count) == 2 and "2/3" in str(e.sql(f"EXPLAIN {count}"))
+        assert e.scalar(f"SELECT count(*) FROM d.ranges WHERE {corrected[1]} < '2020-01-01'") == 0
+        assert e.sql("SELECT c4, c5 FROM d.t WHERE k = 3") == (("2023-10-29 01:30:00", "0024-01-02"),)
+        same = " AND ".join(f"c{i} = CAST({expression} AS STRING)" for i, expression in enumerate(exact))
+        assert e.sql(f"SELECT count(*) FROM d.t WHERE {same}", init_command="SET time_zone = '+05:30'") == ((3,),)
 
 
 def test_an_expression_without_an_older_form_is_rejected():
@@ -253,6 +282,9 @@ def test_a_materialized_view_outlives_a_corrected_result_type():
                      "CREATE VIEW d.totals AS SELECT k, greatest(sum(x), avg(x)) a, coalesce(sum(x), avg(x)) b, [sum(x), avg(x)] c "
                      "FROM d.t GROUP BY k",
                      "CREATE MATERIALIZED VIEW d.of_totals REFRESH MANUAL AS SELECT * FROM d.totals",
+                     "CREATE MATERIALIZED VIEW d.whole REFRESH MANUAL AS SELECT max(floor(k * 1e3)) a FROM d.t",
+                     "CREATE VIEW d.billions AS SELECT k / 1e9 a FROM d.t",
+                     "CREATE MATERIALIZED VIEW d.least REFRESH MANUAL AS SELECT min(k / 1e9) a FROM d.t",
                      "CREATE MATERIALIZED VIEW d.m REFRESH MANUAL AS "
                      "SELECT k, avg(round(x, 2)) a, if(k = 0, sum(x), avg(x)) b FROM d.t GROUP BY k"):
             e.sql(text)
@@ -262,8 +294,12 @@ def test_a_materialized_view_outlives_a_corrected_result_type():
         e.sql("REFRESH MATERIALIZED VIEW d.m")
         assert e.sql("SELECT k FROM d.m WHERE a = 1.23 AND b = 1.234") == ((1,),)
         e.sql("INSERT INTO d.t VALUES (2, 1), (2, 0), (2, 0)")
-        for name in "m", "of_totals", "of_view":
+        for name in "m", "of_totals", "of_view", "whole", "least":
             e.sql(f"REFRESH MATERIALIZED VIEW d.{name}")
+        assert e.scalar("SELECT a FROM d.whole") == 2000
+        assert e.scalar("SELECT min(a) FROM d.billions") == e.scalar("SELECT a FROM d.least") == 1e-9
+        e.sql("CREATE OR REPLACE VIEW d.billions AS SELECT k / 1e6 a FROM d.t")
+        assert str(e.scalar("SELECT min(a) FROM d.billions")) == "0.000001"
         assert e.sql("SELECT k FROM d.of_totals WHERE a = 1.234 AND b = 1.234 AND c[2] = 1.234") == ((1,),)
         assert str(dict(e.sql("SELECT k, if(k = 0, sum(x), avg(x)) FROM d.t GROUP BY k"))[2]) == "0.333333333333"
         e.sql("CREATE OR REPLACE VIEW d.v AS SELECT x FROM d.t")

@@ -1,5 +1,6 @@
 """Wrong calls of make: one line that says what is wrong and what to do, and an exit code that is not 0."""
 
+import importlib
 import os
 import shutil
 import signal
@@ -61,6 +62,43 @@ def test_a_room_without_units_and_one_that_is_not_there():
         "engine/planner/bind has no units of its own; engine/planner/bind/README.md says what tests it", result
     result = make("t/engine/nothing")
     assert result.returncode != 0 and "no such room: engine/nothing" in result.stderr, result
+
+
+def test_a_failing_run_ends_with_its_failures(tmp_path):
+    """A tree with one failing test of each kind, whose programs need no build."""
+    def script(name, text):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+        (tmp_path / name).chmod(0o755)
+
+    tools = [f"e2e/tools/{name}" for name in ("test", "check", "remembered.py", "alone")]
+    subprocess.run(["cp", "--parents", *tools, "e2e/spread.py", tmp_path], cwd=REPO, check=True)
+    for name in ("e2e/tools/deps", "e2e/tools/venv", "e2e/tools/tidy", "bin/make", "bin/shellcheck"):
+        script(name, "#!/bin/sh\n")
+    script("e2e/tools/lint.py", "print('a.c:1: not formatted'); exit(1)")
+    script("lib/base/a_test.c", "")
+    script("build/obj/clang-19-address-undefined/tests/lib/base/a_test", "#!/bin/sh\necho '[  FAILED  ] a_case'; exit 1")
+    script("e2e/tools/quick.py", "integration_files = lambda: ['e2e/test_a.py']\nslow_units = set")
+    script("e2e/conftest.py", "def end_shared_plane(name): pass")
+    script("e2e/test_a.py", "def test_b(): assert 1 == 2")
+    (tmp_path / "build/venv").symlink_to(REPO / "build/venv")
+    env = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", "XDG_CACHE_HOME": str(tmp_path), "ROOST_TEST_WORKERS": "1"}
+    done = subprocess.run([tmp_path / "e2e/tools/test", "--quick"], env=env, text=True, capture_output=True, timeout=600)
+    *_, heading, a, b, c, last = done.stdout.splitlines()
+    assert (done.returncode, heading, last) == (1, "failures", "3 passed, 3 failed, 0 skipped"), done.stdout + done.stderr
+    assert sorted([a, b, c]) == ["  e2e/test_a.py::test_b: assert 1 == 2", "  lib/base/a_test.c (ASan+UBSan): a_case",
+                                 "  style, arrows, prefixes: a.c:1: not formatted"]
+
+
+def test_lint_compares_readmes_with_files(tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(REPO / "e2e/tools")
+    for name in ("a/listed.c", "a/star_1.c", "a/listed_test.c", "a/forgotten.c", "b/x.c"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).touch()
+    (tmp_path / "README.md").write_text("| Module | Files |\n|---|---|\n| a | listed, star* |\n| | gone |\n| c | |\n")
+    assert importlib.import_module("readmes").check(tmp_path / "README.md", tmp_path) == [
+        "README.md:4: gone matches no file in a", "README.md:5: module c does not exist", "README.md: no row names a/forgotten.c",
+        "README.md: no row or heading names the module b"]
 
 
 def test_lint_sees_what_it_guards():

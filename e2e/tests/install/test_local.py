@@ -110,6 +110,20 @@ def test_compute_nodes_come_and_go(local):
     assert "1 compute node;" in local.start()
 
 
+def test_engines_100_ports_apart_run_side_by_side(local, tmp_path):
+    other = Local(tmp_path / "other")
+    local.start("--nodes", 2)
+    other.port = local.port + 100
+    try:
+        other.start("--nodes", 1)
+        done = roost("local", "--nodes", 2, other.folder)
+        assert done.returncode == 0, done.stderr
+        ports = [sorted(int(row[2]) - e.port for row in e.sql("SHOW COMPUTE NODES")) for e in (local, other)]
+        assert [second - first for first, second in ports] == [100, 100], "a CN that is added without --port follows the first"
+    finally:
+        other.stop()
+
+
 def test_a_password(local):
     local.start("--nodes", 0)
     local.sql("SET PASSWORD = PASSWORD('it''s')")

@@ -39,7 +39,8 @@ def test_the_profile_of_the_daily_table_shows_skipped_rows(printed):
 
 def test_a_compute_node_came_and_left_and_no_query_failed(printed):
     assert re.search(r"a compute node joined after [\d.]+ s of load", printed)
-    assert re.search(r"load ended: \d+ queries done, 0 failed", printed)
+    assert re.search(r"reports a second: [\d.]+ before the scale-out, [0.]*[1-9][\d.]* after it", printed)
+    assert re.search(r"load ended: [1-9]\d* queries done, 0 failed", printed)
     assert re.search(r"SHOW COMPUTE NODES lists 1: no ghost", printed)
 
 

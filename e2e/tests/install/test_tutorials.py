@@ -48,15 +48,10 @@ def test_the_references_cover_the_running_engine(shell):
         assert names and [name for name in names if f"`{name}`" not in text] == []
 
 
-SAMPLE_DATA = f"""
-"{REPO}/build/ssbgen" 0.01 ssb && roost sql "{REPO}/e2e/bench/ssb/schema.sql"
-for table in dates lineorder; do roost load ssb/$table.csv ssb.$table; done"""
-
-
 @pytest.mark.parametrize("page", ["README.md", "docs/loading.md", "docs/tutorial.md"])
 def test_console_examples(shell, page):
-    shell("roost local data" + (SAMPLE_DATA if page == "README.md" else ""))
-    for step in re.split(r"^\$ (?:build/)?", "".join(blocks(page, "console")), flags=re.M)[1:]:
+    shell("roost local data")
+    for step in re.split(r"^\$ ", "".join(blocks(page, "console")), flags=re.M)[1:]:
         command, expected = re.split(r"(?<!\\)\n", step, maxsplit=1)
         output = shell(command).stdout
         assert re.fullmatch(".*".join(map(re.escape, expected.strip().split("…"))), output.strip(), re.S), f"{command}\n{output}"

@@ -2,23 +2,26 @@
 
 import contextlib
 import datetime
+import operator
 import os
 import pathlib
-import shutil
-import signal
+import random
+import re
 import socket
-import subprocess
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 
 import pymysql
 import pytest
-from engine_fixture import PATIENCE, REPO, Engine, free_ports
+from engine_fixture import PATIENCE, Engine, free_ports
 from query_tls import certificate
+from remote_servers import mariadb, mysql, postgres
 from stage_faults import losing_outputs, unfinished_tasks
 
 PASSWORD = "plum-7"
+SOAK = bool(os.environ.get("ROOST_SOAK"))
 COMMON = r"""CREATE SCHEMA s;
 CREATE TABLE s.items (k INT, n DECIMAL(20, 3), name VARCHAR(20), c CHAR(4), day DATE, at {instant} NULL);
 INSERT INTO s.items VALUES
@@ -34,51 +37,23 @@ def create(engine, name, uri, password=PASSWORD):
                f"'password' = '{password}', 'driver_url' = 'file:///absent.jar', 'driver_class' = 'a.Driver')")
 
 
-def run(*argv, **options):
-    done = subprocess.run(argv, capture_output=True, text=True, **options)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-def start(stack, stop, *argv, **options):
-    process = subprocess.Popen(argv, **options)
-    stack.callback(process.wait, PATIENCE)
-    stack.callback(process.send_signal, stop)
-
-
-def postgres(stack, folder, port):
-    server, client = run(REPO / "e2e/tools/unpacked", "postgresql-15", "postgresql-client-15").split()
-    programs = "usr/lib/postgresql/15/bin"
-    # It refuses to run as root.
-    user = {"user": "nobody", "cwd": folder} if os.getuid() == 0 else {}
-    shutil.copytree(f"{server}/usr", folder / "usr", symlinks=True, ignore=shutil.ignore_patterns("bitcode", "locale", "man"))
-    run(folder / programs / "initdb", "-NU", "admin", "-E", "UTF8", "--no-locale", "--auth-host=scram-sha-256", folder / "pg", **user)
-    start(stack, signal.SIGINT, folder / programs / "postgres", "-FD", folder / "pg", "-h127.0.0.1", f"-p{port}", "-k", folder,
-          "--jit=off", "--timezone=UTC", "--datestyle=German", **user)
-    return lambda sql: run(f"{client}/{programs}/psql", "-Xh", folder, f"-p{port}", "-Uadmin", "postgres", "-c", sql)
-
-
-def mariadb(stack, folder, port):
-    options = "--no-defaults", f"--datadir={folder}/my", "--user=root", "--innodb-log-file-size=4M"
-    run("mariadb-install-db", *options, "--auth-root-authentication-method=normal", "--skip-test-db")
-    start(stack, signal.SIGTERM, "/usr/sbin/mariadbd", *options, f"--socket={folder}/socket", "--bind-address=127.0.0.1", f"--port={port}",
-          "--character-set-server=utf8mb4", "--default-time-zone=+03:00")
-    return lambda sql: run("mysql", f"-S{folder}/socket", "-uroot", "--default-character-set=utf8mb4",
-                           input=f"SET time_zone = '+00:00', sql_mode = 'NO_BACKSLASH_ESCAPES';\n{sql}")
-
-
 @pytest.fixture(scope="module")
 def engine():
     with contextlib.ExitStack() as stack, Engine(be=2, fe_conf="roost_everywhere_rows = 100000\n") as e:
-        folder, ports = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/tmp"))), free_ports(2)
+        folder, ports = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/tmp"))), free_ports(3)
         folder.chmod(0o777)
         e.remote = {"pg": postgres(stack, folder, ports[0]), "my": mariadb(stack, folder, ports[1])}
         e.uris = {"pg": f"postgresql://127.0.0.1:{ports[0]}/postgres", "my": f"mysql://127.0.0.1:{ports[1]}"}
+        if SOAK:
+            e.remote["mysql"], e.uris["mysql"] = mysql(stack, folder, ports[2]), f"mysql://127.0.0.1:{ports[2]}"
         e.wait("the servers answer", lambda: all(remote("SELECT 1") for remote in e.remote.values()))
-        e.remote["pg"](COMMON.format(instant="TIMESTAMPTZ", series="generate_series(1, 5000) seq")
+        e.remote["pg"]("SET TimeZone = UTC;" + COMMON.format(instant="TIMESTAMPTZ", series="generate_series(1, 5000) seq")
                        + f"CREATE USER reader PASSWORD '{PASSWORD}' IN ROLE pg_read_all_data")
-        e.remote["my"](COMMON.format(instant="TIMESTAMP(6)", series="s.seq_1_to_5000")
+        e.remote["my"]("SET time_zone = '+00:00', sql_mode = 'NO_BACKSLASH_ESCAPES';\n"
+                       + COMMON.format(instant="TIMESTAMP(6)", series="s.seq_1_to_5000")
                        + f"GRANT SELECT ON s.* TO reader IDENTIFIED BY '{PASSWORD}'")
+        if SOAK:
+            e.remote["mysql"](f"CREATE SCHEMA s; CREATE USER reader IDENTIFIED BY '{PASSWORD}'; GRANT SELECT ON s.* TO reader")
         for name, uri in e.uris.items():
             create(e, name, uri)
         e.sql("CREATE DATABASE d")
@@ -93,9 +68,119 @@ def test_postgres_types(engine):
     assert engine.sql("SELECT * FROM pg.s.`Ty'pes` WHERE `a \"b` = true") == (
         (1, -32768, 0.1, 0.1 + 0.2, Decimal("1.5"), Decimal("1.25"), b"\0\xff" + b"a" * 99, '{"a": 1}', "{1,2}", str(10**40),
          datetime.datetime(1960, 1, 1, 1, 2, 3, 500000)),)
-    for column in "third", "nan", "huge", "never", "bc":
+    assert str(engine.sql("SELECT m FROM pg.s.`Ty'pes`")[0][0]) == "1.2500"
+    assert engine.sql("SELECT third FROM pg.s.odd WHERE third = 0.333333333333333333") == ((Decimal("0.333333333333333333"),),)
+    for column in "nan", "huge", "never", "bc":
         with pytest.raises(pymysql.Error, match=f"pg.s.odd.*column {column} does not fit"):
             engine.sql(f"SELECT {column} FROM pg.s.odd")
+
+
+VIEWS = {
+    "sales$2024": "SELECT k, code, total FROM s.sales",
+    "daily": "SELECT CAST(at AS DATE) AS day, sum(total) AS total FROM s.sales GROUP BY 1",
+    "recent": "SELECT k, extract(HOUR FROM at) AS h FROM s.sales WHERE at >= '2024-02-01 12:00:00'",
+    "escaped": r"SELECT k, code FROM s.sales WHERE code LIKE 'A\_%'",
+    "sized": "SELECT k, CASE WHEN total > 50 THEN 'big' ELSE 'small' END AS size, concat(CAST(at AS DATE), '') AS shown FROM s.sales",
+}
+
+
+def comparable(value):
+    """A cell of Roost or of the server's client, which prints dates as 31.01.2024 on PostgreSQL."""
+    with contextlib.suppress(ArithmeticError):
+        return str(Decimal(str(value)).normalize())
+    with contextlib.suppress(ValueError):
+        return str(datetime.datetime.strptime(str(value), "%d.%m.%Y").date())
+    return str(value)
+
+
+@pytest.mark.parametrize("catalog", ["pg", "my", *["mysql"] * SOAK])
+def test_views_have_the_rows_that_the_servers_client_shows(engine, catalog):
+    remote, dice = engine.remote[catalog], random.Random(72)
+    codes = ["A_1", "AB1", "a_1", "é"]
+    rows = [f"({k}, '{dice.choice(codes)}', {dice.randint(1, 9999) / 100}, '2024-02-0{dice.randint(1, 3)} {dice.randrange(24)}:30:00')"
+            for k in range(60)]
+    remote(f"CREATE TABLE s.sales (k INT, code VARCHAR(9), total DECIMAL(9, 2), at {'TIMESTAMPTZ' if catalog == 'pg' else 'TIMESTAMP'});"
+           f"INSERT INTO s.sales VALUES {', '.join(rows)}")
+    for name, query in VIEWS.items():
+        remote("SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci;" * (catalog != "pg") + f"CREATE VIEW s.{name} AS {query}")
+        shown = sorted(tuple(map(comparable, line.split("\t"))) for line in remote(f"SELECT * FROM s.{name}").splitlines())
+        found = engine.sql(f"SELECT * FROM {catalog}.s.`{name}`")
+        assert shown and sorted(tuple(map(comparable, row)) for row in found) == shown, name
+        for i, (column, *_) in enumerate(engine.sql(f"DESC {catalog}.s.`{name}`")):
+            value = dice.choice(found)[i]
+            query = f"SELECT count(*) FROM {catalog}.s.`{name}` WHERE `{column}` = {pymysql.converters.escape_item(value, 'utf8')}"
+            assert engine.sql(query) == ((sum(row[i] == value for row in found),),), query
+    epoch = "extract(EPOCH FROM at)" if catalog == "pg" else "unix_timestamp(at)"
+    seconds = sorted(int(float(line)) for line in remote(f"SELECT {epoch} FROM s.sales").splitlines())
+    middle = time.strftime("%F %T", time.gmtime(seconds[30]))
+    assert engine.sql(f"SELECT min(unix_timestamp(at)) FROM {catalog}.s.sales WHERE at >= '{middle}'",
+                      init_command="SET time_zone = '+00:00'") == ((seconds[30],),)
+
+
+def moment(dice):
+    return str(datetime.datetime(1971, 1, 1) + datetime.timedelta(microseconds=dice.randrange(2 * 10**15)))
+
+
+COLUMNS = {  # a type, as PostgreSQL and MySQL call it, and a random literal
+    "SMALLINT": lambda dice: dice.randint(-2**15, 2**15 - 1), "BIGINT": lambda dice: dice.randint(-2**63, 2**63 - 1),
+    "DECIMAL(38, 10)": lambda dice: f"{dice.randint(-10**27, 10**27)}.{dice.randrange(10**10)}",
+    "DOUBLE PRECISION": lambda dice: f"{dice.random()}e{dice.randint(-30, 30)}",
+    "VARCHAR(9)": lambda dice: dice.choice(["'a'", "'A'", "'a '", "''", "'%'", "'o''k'", "'日本😀'"]),
+    "DATE": lambda dice: repr(moment(dice)[:10]), "TIME(6)": lambda dice: repr(moment(dice)[11:]),
+    "TIMESTAMP(6)|DATETIME(6)": lambda dice: repr(moment(dice)), "TIMESTAMPTZ|TIMESTAMP(6) NULL": lambda dice: repr(moment(dice))}
+
+
+def plain(value, column):
+    """Without what only the client's format decides: trailing zeros, exponents and PostgreSQL's zone."""
+    text = "NULL" if value is None else str(value)
+    with contextlib.suppress(ArithmeticError):
+        return float(Decimal(text)) if column == "DOUBLE PRECISION" else Decimal(text)
+    text = re.sub(r"^(\d\d)\.(\d\d)\.(\d{4})", r"\3-\2-\1", text).removesuffix(" JST")
+    return re.sub(r"^0(?=\d:)", "", text.rstrip("0").rstrip(".") if "." in text else text)
+
+
+@pytest.mark.parametrize("catalog", ["pg", "my", *["mysql"] * SOAK])
+def test_tables_have_the_values_that_the_servers_client_shows(engine, catalog):
+    remote, dice = engine.remote[catalog], random.Random(5)
+    zone = {"init_command": "SET time_zone = '" + {"pg": "Asia/Tokyo", "my": "+03:00", "mysql": "-09:00"}[catalog] + "'"}
+    types = [f"c{i} {name.split('|')[0 if catalog == 'pg' else -1]}" for i, name in enumerate(COLUMNS)]
+    rows = [f"({k}, {', '.join(str(value(dice)) if dice.randrange(8) else 'NULL' for value in COLUMNS.values())})" for k in range(100)]
+    remote(f"CREATE TABLE s.mixed (k INT, {', '.join(types)}); INSERT INTO s.mixed VALUES {', '.join(rows)}")
+    shown = remote(("\\pset null NULL\n" if catalog == "pg" else "") + "SELECT * FROM s.mixed ORDER BY k").splitlines()
+    found = engine.sql(f"SELECT * FROM {catalog}.s.mixed ORDER BY k", **zone)
+    assert [list(map(plain, row, ["k", *COLUMNS])) for row in found] == [
+        list(map(plain, line.split("\t"), ["k", *COLUMNS])) for line in shown]
+    for _ in range(60 if SOAK else 12):
+        i, (op, holds) = dice.choice([1, 2, 3, 5, 6, 8, 9]), dice.choice([("=", operator.eq), ("<", operator.lt), (">=", operator.ge)])
+        value = dice.choice([row[i] for row in found if row[i] is not None])
+        query = f"SELECT k FROM {catalog}.s.mixed WHERE c{i - 1} {op} {pymysql.converters.escape_item(value, 'utf8')} ORDER BY k"
+        assert engine.sql(query, **zone) == tuple(row[:1] for row in found if row[i] is not None and holds(row[i], value)), query
+
+
+@pytest.mark.parametrize("catalog", ["pg", "my", *["mysql"] * SOAK])
+def test_a_killed_query_ends_on_the_server(engine, catalog):
+    remote = engine.remote[catalog]
+    remote("CREATE VIEW s.slow AS SELECT " + ("1 AS k FROM pg_sleep(600)" if catalog == "pg" else "benchmark(1e12, sha2('a', 256)) AS k"))
+    running = ("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'" if catalog == "pg" else
+               "SELECT count(*) FROM information_schema.processlist WHERE user = 'reader' AND info LIKE '%`slow`%'")
+    with ThreadPoolExecutor() as pool, engine.connect() as link:
+        query = pool.submit(link.query, f"SELECT * FROM {catalog}.s.slow")
+        engine.wait("it runs on the server", lambda: remote(running).strip() == "1")
+        engine.sql(f"KILL QUERY {link.thread_id()}")
+        assert query.exception()
+    engine.wait("it has ended there", lambda: remote(running).strip() == "0")
+
+
+def test_a_uuid_is_compared_without_a_cast(engine):
+    one = "123e4567-e89b-12d3-a456-426614174000"
+    engine.remote["pg"](f"CREATE TABLE s.ids AS SELECT '{one}'::uuid id")
+    assert f""""id" = E'{one}'""" in remote_query(engine, f"SELECT * FROM pg.s.ids WHERE id = '{one}'")
+    assert [len(engine.sql(f"SELECT * FROM pg.s.ids WHERE id = '{text}'")) for text in (one, one.upper(), "x")] == [1, 0, 0]
+
+
+def test_sslmode_overrides_ssl(engine):
+    create(engine, "overridden", engine.uris["pg"] + "?ssl=true&sslmode=prefer")
+    assert ("s",) in engine.sql("SHOW DATABASES FROM overridden")
 
 
 def test_addresses_and_nested_domains(engine):
@@ -111,11 +196,17 @@ def test_geometry_collections(engine):
     assert engine.sql("SELECT * FROM my.s.shapes") == ((None,) * 4,)
 
 
+@pytest.mark.parametrize("catalog", ["pg", "my"])
+def test_a_time_with_a_fraction_equals_its_cast(engine, catalog):
+    engine.remote[catalog]("CREATE TABLE s.times (k INT, h TIME(6)); INSERT INTO s.times VALUES (1, '10:00:00'), (2, '10:00:00.5')")
+    assert engine.sql(f"SELECT k FROM {catalog}.s.times WHERE h = CAST('10:00:00.50' AS TIME)") == ((2,),)
+
+
 def test_mysql_types(engine):
     engine.remote["my"]("""CREATE TABLE s.types (t BOOL, u BIGINT UNSIGNED, b BIT(9), f FLOAT, e ENUM('x'), v BLOB, z DATETIME, h TIME,
         l TEXT CHARSET latin1); INSERT INTO s.types VALUES (-128, ~0, 257, 1234567, 'x', x'00ff', 0, '-100:00:00', 'é')""")
     assert engine.sql("SELECT * FROM my.s.types WHERE z IS NULL AND l IN ('é', '日')") == (
-        (-128, 2**64 - 1, 257, 1234567, "x", b"\0\xff", None, "-100:00:00", "é"),)
+        (-128, 2**64 - 1, 257, 1234567, "x", b"\0\xff", None, datetime.timedelta(hours=-100), "é"),)
 
 
 @both

@@ -85,6 +85,16 @@ def test_overwrite_and_manifest_merging(lake, catalog):
     lake.refused(f"INSERT OVERWRITE {name} VALUES (0, 2, '')", "earlier partition spec")
 
 
+def test_a_time_column_compares_as_a_time(lake):
+    times = [datetime.time(9, 5, 0, micros) for micros in (250000, 100, 0)] + [datetime.time(17)]
+    rows, catalog = pa.table({"id": range(4), "t": pa.array(times, pa.time64("us"))}), CATALOGS[0]
+    lake.judges[catalog].create_table("d.clock", rows.schema).append(rows)
+    lake.same(f"{catalog}.d.clock", rows)
+    assert lake.sql(f"SELECT id FROM {catalog}.d.clock WHERE t < '9:05:00.3' ORDER BY t") == ((2,), (1,), (0,))
+    assert lake.sql(f"SELECT t, time_to_sec(t) FROM {catalog}.d.clock WHERE t = '9:05:00.250'") == (
+        (datetime.timedelta(seconds=32700.25), 32700),)
+
+
 def test_position_and_equality_deletes(lake):
     lake.sql("CREATE TABLE rest.d.ours PARTITION BY bucket(k, 2), s AS SELECT range id, CAST(range % 3 AS INT) k, 'ä' s FROM range(9)")
     lake.sql("INSERT OVERWRITE rest.d.ours SELECT * FROM rest.d.ours WHERE id = 0")

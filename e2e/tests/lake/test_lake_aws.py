@@ -10,6 +10,7 @@ import urllib.parse
 
 import pytest
 
+from engine_fixture import PATIENCE
 from faults_fixture import rng, rounds
 from lake_fixture import Lake, parquet
 from scaler_double import certificates
@@ -186,6 +187,25 @@ def test_queries_outlast_throttled_reset_and_stalled_requests(lake, front):
     finally:
         over.set()
     print(f"{n} queries, {len(faults)} faults in {len(store.seen) + len(glue.seen)} requests")
+
+
+def test_an_early_refresh_of_keys_delays_no_query(lake, front):
+    sts, done = front("moto"), threading.Event()
+
+    def issue(r):
+        if len(sts.seen) > 1:
+            done.wait(PATIENCE)
+        ends = time.strftime("%FT%TZ", time.gmtime(time.time() + 290))
+        r.reply = answer(200, "<R><Credentials><AccessKeyId>a</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
+                              f"<SessionToken>t</SessionToken><Expiration>{ends}</Expiration></Credentials></R>")
+    sts.reset(issue)
+    lake.catalog("early", lake.glue_keys | {"aws.glue.iam_role_arn": ROLE, "aws.glue.sts.endpoint": sts.url,
+                                            "enable_iceberg_metadata_cache": "false"})
+    try:
+        lake.wait("a refresh begins", lambda: lake.sql("SHOW DATABASES FROM early") and len(sts.seen) > 1)
+        assert len(sts.seen) < 1 + 5  # a caller that waited would have seen all five attempts time out
+    finally:
+        done.set()
 
 
 def test_a_signed_rest_catalog_renews_vended_credentials(lake, front):

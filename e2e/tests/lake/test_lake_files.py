@@ -8,6 +8,7 @@ import itertools
 import json
 import random
 import struct
+import threading
 import zlib
 
 import pyarrow as pa
@@ -267,6 +268,65 @@ def test_metadata_is_kept_until_it_is_refreshed_or_found_wrong(lake):
     assert lake.sql(query, **cached) == ((2,),) and lake.sql(query.replace("glue", "fresh")) == ((3,),)
     lake.sql(f"REFRESH EXTERNAL TABLE {table}")
     assert lake.sql(query, **cached) == ((3,),)
+
+
+def daily(lake, days):
+    """The name of a table with one file of ten rows for each day."""
+    files = {f"day={day}/0": parquet({"id": range(10 * day, 10 * day + 10)}) for day in range(days)}
+    table = hive(lake, "parquet", "id:int", files, "day:int", Parameters=projected(day=f"type=integer;range=0,{days - 1}"))
+    return table.split(".")[-1]
+
+
+def test_limit_reads_files_in_batches(lake, proxy):
+    name = daily(lake, 40)
+    proxied = {"aws.s3.endpoint": proxy.url}
+    lake.catalog("batches", lake.glue_keys | proxied)
+    table = f"batches.d.{name}"
+    options = {"path": f"s3://lake/{name}/*/*", "format": "parquet", "auto_detect_sample_files": "1"}
+    files = f"FILES({properties(lake.keys | proxied | options)})"
+    for source in table, f"(SELECT id + 1 AS id FROM {table}) t", files:
+        proxy.reset()
+        assert len(lake.sql(f"SELECT id FROM {source} WHERE id % 2 = 0 LIMIT 7")) == 7
+        assert len({r.path for r in proxy.seen if r.if_match}) <= 6
+        assert sum("list-type" in r.path for r in proxy.seen) <= 8
+    for query, rows in [("id FROM {} LIMIT 399", 399), ("id FROM {} LIMIT 395, 10", 5), ("id FROM {} WHERE id % 100 = 99 LIMIT 9", 4)]:
+        for _ in range(2):  # a batch's plan is not cached
+            assert len(set(lake.sql("SELECT " + query.format(table)))) == rows
+    for query in ["max(id) FROM {}", "id FROM {} ORDER BY 1 DESC", "max(id) OVER () FROM {}", "* FROM (SELECT max(id) FROM {}) t",
+                  "max(id) FROM {} GROUP BY id % 1", "* FROM (SELECT id FROM {} ORDER BY 1 DESC LIMIT 1) t"]:
+        assert lake.scalar(f"SELECT {query.format(table)} LIMIT 1") == 399
+
+
+def test_many_listings_are_refreshed_in_the_background(lake, proxy):
+    name = daily(lake, 40)
+    lake.catalog("stale", lake.glue_keys | {"aws.s3.endpoint": proxy.url, "metastore_cache_refresh_interval_sec": "1",
+                                            "remote_file_cache_ttl_sec": "3600"})
+    query, released = f"SELECT count(*) FROM stale.d.{name}", threading.Event()
+    assert lake.scalar(query) == 400
+
+    def hold_listings(request):
+        if "list-type" in request.path:
+            request.hold = released.wait
+    proxy.reset(hold_listings)
+    lake.put(f"{name}/day=39/1", parquet({"id": [400]}))
+    try:
+        lake.wait("a refresh begins", lambda: lake.scalar(query) == 400 and any("list-type" in r.path for r in proxy.seen))
+        assert lake.scalar(query) == 400
+    finally:
+        released.set()
+    lake.wait("the new file is read", lambda: lake.scalar(query) == 401)
+
+
+def test_hot_files_keep_their_partition_values(lake):
+    files = {f"day={day}/0": parquet({"id": [day] * 9, "pad": [random.Random(day).randbytes(1 << 20)] + [b""] * 8}) for day in range(6)}
+    table = hive(lake, "parquet", "id:int pad:binary", files, "day:int")
+
+    def read_as_segments():
+        assert lake.sql(f"SELECT day, sum(id) FROM {table} GROUP BY 1 ORDER BY 1") == tuple((day, 9 * day) for day in range(6))
+        return len(set(lake.folder.glob("be?/datacache/*.segment")) - before) >= 6
+    before = set(lake.folder.glob("be?/datacache/*.segment"))
+    lake.wait("all files are hot", read_as_segments)
+    read_as_segments()
 
 
 def test_views_follow_an_external_table(lake):

@@ -74,6 +74,18 @@ def test_broker_load_converts_each_file_from_its_own_types(store, kind):
     assert store.sql("SELECT * FROM u ORDER BY k") == ((3, "0.5", 7), (2**60 + 1, "5", 7))
 
 
+def test_an_exponent_makes_a_double_in_loads_and_tasks(engine, store):
+    store.sql("CREATE TABLE u (k INT, v DOUBLE)")
+    store.put({"1": columnar("parquet", k=[1])})
+    store.sql(f"CREATE PIPE p PROPERTIES ('AUTO_INGEST' = 'false') AS INSERT INTO u SELECT k, k / 1e9 FROM {store.files('*')}")
+    store.sql("SUBMIT TASK AS INSERT INTO u SELECT 2, 2 / 1e9")
+    store.sql("SUBMIT TASK AS INSERT INTO u VALUES (3, 3 / 1e9)")
+    engine.stream_load(store.db, "u", b"4\n", columns="k, v = cast(k AS INT) / 1e9")  # planned like a Routine Load
+    engine.wait("all rows arrive", lambda: len(store.sql("SELECT k FROM u")) == 4, PATIENCE)
+    assert store.sql("SELECT v FROM u ORDER BY k") == ((1e-9,), (2e-9,), (3e-9,), (4e-9,))
+    store.sql("DROP PIPE p")
+
+
 def test_a_pipe_reports_rounded_values(engine, store):
     store.put({"1": columnar("parquet", k=[1.5, 2.0, 2.5]), "2": columnar("parquet", k=[3.0])})
     store.sql(f"CREATE PIPE p PROPERTIES ('AUTO_INGEST' = 'false', 'BATCH_FILES' = '1') AS INSERT INTO t (k) "

@@ -1,18 +1,25 @@
 """Routine Load from a real Kafka broker, on three FEs and two BEs."""
 import base64
+import contextlib
 import decimal
+import itertools
 import json
+import os
+import pathlib
 import signal
+import subprocess
+import tempfile
 import time
 
 import pymysql
 import pytest
-from engine_fixture import BUILD, PATIENCE
+from engine_fixture import BUILD, PATIENCE, REPO, free_ports
 from faults_fixture import call, rng, rounds
 from files_fixture import pairs
 from kafka_fixture import PASSWORD, Kafka
 from kafka_services import AWS, SECRET
 from quorum_fixture import Quorum
+from remote_servers import postgres
 
 
 @pytest.fixture(scope="module")
@@ -286,6 +293,114 @@ def test_avro_types_schema_changes_and_bad_messages(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.parametrize("derived", [False, True])
+def test_avro_values_keep_their_types(engine, kafka, derived):
+    job = Job(engine, kafka, columns="at DATETIME, day DATE, body STRING, hr INT, cents BIGINT, loud STRING, raw VARBINARY")
+    instant = {"type": "long", "logicalType": "timestamp-millis"}
+    schema = record("Entry", k="int", AT=instant, day=instant, body="bytes", amount=MONEY | {"precision": 20}, blob="bytes")
+    job.kafka.produce_bytes(job.topic, kafka.avro(schema, {
+        "k": 1, "AT": 72_000_000, "day": 72_000_000, "body": "ö\\x41\n".encode().decode("latin1"),
+        "amount": unscaled(2**53 + 1).decode("latin1"), "blob": "\xff"}))
+    job.create("COLUMNS (k, at, day, body, amount, `blob`, hr = hour(at), cents = amount * 100, loud = upper(body), raw = `blob`)"
+               * derived, source={REGISTRY: kafka.services.registry}, format="avro", timezone="Asia/Tokyo")
+    job.has((1, "1970-01-02 05:00:00", "1970-01-02", "ö\\x41\n", *((5, 2**53 + 1, "Ö\\X41\n", b"\xff") if derived else [None] * 4)),
+            select=texts("at", "day") + ", body, hr, cents, loud, raw")
+    job.do("STOP")
+
+
+@pytest.mark.parametrize("derived", [False, True])
+def test_nested_avro_values_keep_their_types(engine, kafka, derived):
+    job = Job(engine, kafka, columns="notes ARRAY<STRING>, parts MAP<STRING, STRUCT<day DATE, amount DECIMAL(38, 2)>>, "
+                                     "raw VARBINARY, rate DOUBLE, paid BOOLEAN, shown STRING")
+    line = record("Line", note="bytes")
+    part = record("Part", day={"type": "long", "logicalType": "timestamp-millis"}, amount=MONEY)
+    entry = record("Entry", k="int", lines={"type": "array", "items": line}, parts={"type": "map", "values": part},
+                   rate="double", paid="boolean")
+    kafka.produce_bytes(job.topic, kafka.avro(record("Batch", entries={"type": "array", "items": entry}), {"entries": [{
+        "k": k, "lines": [{"note": "ö\\x41".encode().decode("latin1")}, {"note": "\xff"}][:k],
+        "parts": {"a": {"day": 54_000_000, "amount": unscaled(10**37 + 1).decode("latin1")}}, "rate": 9.5, "paid": True} for k in (1, 2)]}))
+    job.create(f"COLUMNS (k, notes, parts, raw, rate, paid{', shown = concat(greatest(rate, 10), paid + 1)' * derived})",
+               source={REGISTRY: kafka.services.registry}, format="avro", timezone="Asia/Tokyo", json_root="$.entries",
+               strip_outer_array="true",
+               jsonpaths=json.dumps(["$.k", "$.lines[0:1].note", "$.parts", "$.lines[1].note", "$.rate", "$.paid"]))
+    job.has(*((k, "ö\\x41", "1970-01-02", f"{10**35}.01", raw, 9.5, 1, "102" if derived else None) for k, raw in ((1, None), (2, b"\xff"))),
+            select=texts("notes[1]", "parts['a'].day", "parts['a'].amount") + ", raw, rate, paid, shown")
+    job.do("STOP")
+
+
+def test_avro_fields_in_two_cases_promoted_or_compared_as_text(engine, kafka):
+    job = Job(engine, kafka, columns="amount INT, most DOUBLE, shown STRING")
+    kafka.produce_bytes(job.topic, *(
+        kafka.avro(record("Entry", k="int", Amount="int", amount="int", rate=kind, paid="boolean"),
+                   {"k": k, "Amount": 5, "amount": 7, "rate": 9, "paid": k == 1}) for k, kind in ((1, "int"), (2, "double"))))
+    job.create("COLUMNS (k, amount, rate, paid, most = greatest(rate, 10), shown = if(paid = 'true', 'Y', 'N'))",
+               source={REGISTRY: kafka.services.registry}, format="avro")
+    job.has((1, 7, 10, "Y"), (2, 7, 10, "N"), select="*")
+    job.do("STOP")
+
+
+def test_an_avro_boolean_that_is_used_as_a_string_is_true_or_false(engine, kafka):
+    uses = {"a": "concat({})", "b": "upper(ifnull({}, false))", "c": "if(k = 1, {}, 'no')", "d": "concat(if(k = 1, {}, NULL))",
+            "e": "CAST({} AS STRING)", "f": "concat({} + 1)", "g": "if({} = concat(a), 'Y', 'N')"}
+    job = Job(engine, kafka, columns=", ".join(f"{c}2 STRING" for c in uses))
+    kafka.produce_bytes(job.topic, kafka.avro(record("Flags", k="int", **dict.fromkeys(uses, "boolean")),
+                                              {"k": 1, **dict.fromkeys(uses, True)}))
+    job.create(f"COLUMNS (k, {', '.join(uses)}, {', '.join(f'{c}2 = {use.format(c)}' for c, use in uses.items())})",
+               source={REGISTRY: kafka.services.registry}, format="avro")
+    job.has((1, "true", "TRUE", "true", "true", "true", "2", "Y"), select="*")
+    job.do("STOP")
+
+
+def event(op, before=None, after=None):
+    return json.dumps({"op": op, "before": before, "after": after})
+
+
+def test_debezium_deletes_despite_merge_condition(engine, kafka):
+    job = Job(engine, kafka, "PRIMARY KEY (k)", columns="v INT NOT NULL")
+    job.send(*(event("c", after={"k": k, "v": 5}) for k in range(4)))
+    job.create(format="json", envelope="debezium", merge_condition="v")
+    job.has(*((k, 5) for k in range(4)))
+    job.send(event("u", after={"k": 0, "v": 6}), event("d", {"k": 0, "v": 0}), event("d", {"k": 1, "v": 0}),
+             event("c", after={"k": 1, "v": 1}), event("u", {"k": 2, "v": 3}, {"k": 2, "v": 4}), event("u", after={"k": 3, "v": 7}))
+    job.has((1, 1), (2, 5), (3, 7))
+    job.do("STOP")
+
+
+@pytest.mark.parametrize(("field", "clauses"), [("day", ""), ("at", "COLUMNS (k, at, day = date(at))")])
+def test_debezium_removes_the_row_of_a_changed_key(engine, kafka, field, clauses):
+    job = Job(engine, kafka, "PRIMARY KEY (k, day)", columns="day DATE NOT NULL")
+    old, new = ({"k": 1, field: day} for day in ("2026-01-31", "2026-02-01"))
+    job.send(event("c", after=old), event("u", old, new))
+    job.create(clauses, format="json", envelope="debezium")
+    job.has((1, "2026-02-01"), select=texts("day"))
+    job.do("STOP")
+
+
+def test_debezium_removes_a_row_whose_key_was_made_of_null(engine, kafka):
+    job = Job(engine, kafka, "PRIMARY KEY (k, day)", columns="day DATE NOT NULL, v INT")
+    old, new = ({"k": 1, "closed": day, "v": None} for day in (None, "2026-02-01"))
+    job.send(event("c", after=old), event("u", old, new))
+    job.create("COLUMNS (k, closed, v, day = coalesce(closed, '9999-12-31'))", format="json", envelope="debezium")
+    job.has((1, "2026-02-01"), select=texts("day"))
+    job.do("STOP")
+
+
+@pytest.mark.parametrize("clauses", ["", "COLUMNS (k, day, v, day = date(day))"])
+def test_the_halves_of_a_key_change_fail_together(engine, kafka, clauses):
+    job = Job(engine, kafka, "PRIMARY KEY (k, day) PARTITION BY RANGE (day) (PARTITION p VALUES LESS THAN ('2027-01-01'))",
+              columns="day DATE NOT NULL, v INT")
+    n = 1101  # one update straddles row 2,048, where the executor's first batch would end
+    old = [{"k": k, "day": "2026-01-31", "v": 1} for k in range(n)]
+    faults = [{"day": "2026-02-01", "v": "x"}, {"day": "2027-02-01"}]
+    job.send(*(event("c", after=row) for row in old), *(event("u", row, row | faults[row["k"] % 2]) for row in old),
+             *(event("u", {"k": n + i, "day": day, "v": None}, old[0] | {"k": n + i}) for i, day in enumerate([None, "2027-02-01"])))
+    job.create(clauses, format="json", envelope="debezium", max_error_number=n)
+    job.wait(lambda: json.loads(job.show()["Progress"] or "{}") == {"0": str(2 * n + 1)})
+    assert engine.sql(f"SELECT count(*), count(v) FROM {job.name} WHERE day = '2026-01-31'") == ((n + 2, n + 2),)
+    assert json.loads(job.show()["Statistic"])["errorRows"] == n
+    job.do("STOP")
+
+
 CHANGED = "day DATE, at DATETIME, amount DECIMAL(38, 2)"
 TIMES = {"day": "io.debezium.time.Date", "at": "io.debezium.time.MicroTimestamp"}
 
@@ -341,9 +456,10 @@ def test_debezium_stores_no_placeholder_of_any_type(engine, kafka):
     job, word = Job(engine, kafka, "PRIMARY KEY (k)", columns="v STRING"), "__debezium_unavailable_value"
     compact = json.JSONEncoder(separators=(",", ":")).encode
     values = "kept", [word], list(word.encode()), {word: word}, compact({word: word})
+    values += base64.b64encode(word.encode()).decode(), word.encode().hex()
     job.send(*(compact({"op": "u", "after": {"k": 1, "v": value}}) for value in values))
     job.create(format="json", envelope="debezium")
-    assert "4 error rows" in job.reaches("PAUSED")
+    assert "6 error rows" in job.reaches("PAUSED")
     job.has((1, "kept"))
     job.do("STOP")
 
@@ -417,3 +533,68 @@ def test_each_message_is_loaded_once_across_kills(engine, kafka):
         engine.wait_alive()
     job.wait(lambda: json.loads(job.show()["Progress"]) == dict.fromkeys("01", str(sent // 2 - 1)))
     assert engine.sql(f"SELECT count(*), count(DISTINCT k) FROM {job.name}") == ((sent, sent),)
+
+
+SOURCE_COLUMNS = [  # in PostgreSQL, in Roost, a random value, and its text in PostgreSQL
+    ("DATE NOT NULL", "DATE NOT NULL", "DATE '2026-01-01' + (random() * 3)::int", "to_char({}, 'YYYY-MM-DD')"),
+    ("BIGINT", "BIGINT", "((random() - 0.5) * 9e18)::bigint + 1", "{}"), ("BOOLEAN", "BOOLEAN", "random() < 0.5", "{}::int"),
+    ("NUMERIC(30, 4)", "DECIMAL(30, 4)", "(random() - 0.5)::numeric * 1e25 + 0.0001", "{}"),
+    ("NUMERIC", "DECIMAL(38, 6)", "round(random()::numeric * 99, (random() * 6)::int)", "{}::numeric(38, 6)"),
+    ("FLOAT8", "DOUBLE", "(random() * 999)::int + 0.125", "{}"), ("TEXT", "STRING", "'é\"' || md5(random()::text)", "{}"),
+    ("BYTEA", "STRING", "convert_to('ö' || random(), 'UTF8')", "convert_from({}, 'UTF8')"),
+    ("TIMESTAMP", "DATETIME", "TIMESTAMP '1969-01-01' + (random() * 1e9)::int * INTERVAL '1 s' + '1 us'",
+     "to_char({}, 'YYYY-MM-DD HH24:MI:SS.US')"),
+    ("TIMESTAMPTZ", "DATETIME", "to_timestamp((random() * 1e9)::int)", "to_char({}, 'YYYY-MM-DD HH24:MI:SS')"),
+    ("TIME", "STRING", "TIME '00:00' + (random() * 86000)::int * INTERVAL '1 s'", "{}"), ("UUID", "STRING", "gen_random_uuid()", "{}"),
+    ("JSONB", "JSON", "(ARRAY[jsonb_build_object('a', random()::int), '7', 'true', '\"7\"', '[1.10]'])[1 + (random() * 4)::int]", "{}"),
+    ("SMALLINT", "SMALLINT", "((random() - 0.5) * 65000)::int", "{}"), ("REAL", "FLOAT", "(random() * 999)::int + 0.1", "{}"),
+    ("VARCHAR(9)", "VARCHAR(9)", "(ARRAY['', 'null', '007', ' a '])[1 + (random() * 3)::int]", "{}"),
+    ("MONEY", "DECIMAL(19, 2)", "(random() * 1e6 - 5e5)::numeric::money", "{}::numeric"),
+    ("NUMERIC(9, 2)[]", "ARRAY<DECIMAL(9, 2)>", "ARRAY[random() * 99, NULL]", "to_json({})"),
+    ("TEXT", "STRING", "(SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 200))", "{}"),  # TOAST
+    ("INT[]", "ARRAY<INT>", "ARRAY[1, (random() * 9)::int]", "to_json({})")]
+
+
+@pytest.mark.skipif(not os.environ.get("ROOST_SOAK"), reason="Debezium's engine runs in make soak")
+def test_debezium_keeps_a_table_equal_to_postgres(engine, kafka):
+    """Roost's key has a column that PostgreSQL's lacks."""
+    jars, dice = subprocess.check_output([REPO / "e2e/tools/drivers", "debezium"], text=True).strip() + "/debezium", rng("postgres")
+    theirs, ours, values, shown = ({f"c{i}": item for i, item in enumerate(part)} for part in zip(*SOURCE_COLUMNS, strict=True))
+    jobs = [Job(engine, kafka, "PRIMARY KEY (k, c0)", columns=", ".join(map(" ".join, ours.items())) + ", hr INT") for _ in range(2)]
+
+    def change():
+        k, name = dice.randrange(30), dice.choice(list(values))
+        return dice.choice([f"INSERT INTO t VALUES ({k}, {', '.join(values.values())}) ON CONFLICT DO NOTHING"] * 3 + [
+            f"UPDATE t SET {name} = {values[name]} WHERE k = {k}", f"UPDATE t SET c0 = {values['c0']} WHERE k = {k}",
+            f"UPDATE t SET c{dice.randrange(1, len(values))} = NULL WHERE k = {k}", f"DELETE FROM t WHERE k = {k}",
+            f"UPDATE t SET k = (SELECT max(k) + 30 FROM t) WHERE k = {k}"]) + ";"
+
+    with contextlib.ExitStack() as stack:
+        folder, (port,) = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/tmp"))), free_ports(1)
+        folder.chmod(0o777)
+        source = postgres(stack, folder, port)
+        engine.wait("PostgreSQL answers", lambda: source("ALTER USER admin PASSWORD 'plum'; SELECT 1"))
+        source(f"CREATE TABLE t (k INT PRIMARY KEY, {', '.join(map(' '.join, theirs.items()))}); ALTER TABLE t REPLICA IDENTITY FULL;"
+               + "".join(change() for _ in range(40)))
+        capture = stack.enter_context(subprocess.Popen(
+            ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}/*:{jars}/classes", "Capture",
+             "name=capture", "topic.prefix=pg",
+             "connector.class=io.debezium.connector.postgresql.PostgresConnector", "plugin.name=pgoutput", "database.hostname=127.0.0.1",
+             f"database.port={port}", "database.user=admin", "database.password=plum", "database.dbname=postgres",
+             f"offset.storage.file.filename={folder}/offsets"], stdout=subprocess.PIPE))
+        stack.callback(capture.kill)
+        messages = [capture.stdout.readline().strip()]  # the snapshot has begun
+        source("".join(change() for _ in range(400)) + "INSERT INTO t (k, c0) VALUES (-1, '2026-01-01')")
+        messages += itertools.takewhile(lambda line: b'"k":-1' not in line, map(bytes.strip, capture.stdout))
+        selected = ", ".join(f"coalesce(({form.format(name)})::text, 'None')" for name, form in shown.items())
+        expected = source(f"SELECT k, {selected} FROM t WHERE k >= 0 ORDER BY k").splitlines()
+        hours = source("SELECT coalesce(sum(extract(HOUR FROM c9)), 0) FROM t")
+    for job, clauses in zip(jobs, ["", f"COLUMNS (k, {', '.join(ours)}, hr = hour(c9))"], strict=True):
+        kafka.produce_bytes(job.topic, *messages)
+        job.create(clauses, format="json", envelope="debezium", timezone="Asia/Tokyo", max_batch_rows=100)
+        job.wait(lambda job=job: json.loads(job.show()["Progress"]) == {"0": str(len(messages) - 1)} or job.show()["State"] == "PAUSED")
+        selected = ", ".join(name if kind.startswith(("ARRAY", "JSON")) else f"CAST({name} AS STRING)" for name, kind in ours.items())
+        found = engine.sql(f"SELECT k, {selected} FROM {job.name} ORDER BY k")
+        assert [list(map(str, row)) for row in found] == [line.split("\t") for line in expected] and len(found) > 10
+        job.do("STOP")
+    assert engine.sql(f"SELECT sum(hr) FROM {job.name}") == ((int(hours),),)

@@ -211,7 +211,9 @@ def test_no_ghosts_after_random_kills(w, shared_data):
     w.settle()
     for _ in range(kills):
         how = pick.choice(["delete", "force", "fail", "silent"])
-        victim = pick.choice([p for p in w.pods("cn") if p.get("status", {}).get("podIP")])
+        # The operator may delete an evicted pod at any moment.
+        victim = pick.choice(wait_until("a pod to kill", lambda: [
+            p for p in w.pods("cn") if p.get("status", {}).get("podIP") and p["status"].get("phase") != "Failed"], 60))
         name, ip = victim["metadata"]["name"], victim["status"]["podIP"]
         if how == "fail":
             # Evicted by its node: the pod stays, with its address, and is no node any more.

@@ -18,7 +18,7 @@ import urllib.request
 import pytest
 
 from conftest import PATIENCE, wait_until
-from fault_plane import SOAK, Kept, actions, cluster_cr, difference, restless_scene, sample
+from fault_plane import SOAK, Kept, actions, cluster_cr, difference, restless_scene, sample, scene
 
 OBJECT = r"/(services|statefulsets|deployments)/c-"
 
@@ -195,6 +195,20 @@ def test_a_quota_shows_and_heals(kwok_plane, tmp_path, kind):
         s.plane.kubectl("-n", s.namespace, "delete", "quota", "q")
         s.settle(timeout=180)
         assert not s.deletes()
+
+
+def test_a_conflict_does_not_end_a_refusal(kwok_plane, tmp_path):
+    with scene(kwok_plane, tmp_path) as s:
+        s.start()
+        s.apply(cluster_cr(s.namespace, be=0, cn=0))
+        s.settle()
+        s.patch({"spec": {"starRocksFeSpec": {"requests": {"memory": "2Gi"}, "limits": {"memory": "1Gi"}}}})
+        wait_until("it is refused", lambda: s.condition("Degraded").get("reason") == "Refused")
+        since = s.degraded()["lastTransitionTime"]
+        rule = s.proxy.rule(actions.status(409, "Conflict"), verb="PATCH", path="/statefulsets/c-fe")
+        s.patch({"metadata": {"annotations": {"look": "again"}}})
+        wait_until("a second reconciliation has met the conflict", lambda: rule.fired > 3)
+        assert (degraded := s.degraded()) and degraded["lastTransitionTime"] == since
 
 
 def test_a_terminating_namespace_is_not_fought(kwok_plane, tmp_path):

@@ -230,6 +230,27 @@ def test_a_completed_restore_follows_edits(site):
     site.wait("roostrestore/c", "Failed", "outside the retained range")
 
 
+def test_a_completed_restore_does_not_speak_for_a_new_cluster(site):
+    site.put("RoostRestore", "c", snapshot=back_up_nothing(site), repository={"location": "s3://roost/saved"})
+    site.wait("roostrestore/c", "Completed")
+    site.kubectl("delete", "starrockscluster/c")
+    site.plane.apply([cr(site.namespace, starRocksFeSpec=part(), hibernate=True)])
+    site.wait("roostrestore/c", "ClusterUnavailable")
+
+
+def test_a_user_is_dropped_if_its_policy_changes_just_before_the_deletion(site):
+    user = {"apiVersion": "roost.io/v1", "kind": "RoostUser", "metadata": {"name": "ann"},
+            "spec": {"cluster": "c", "name": "ann", "passwordSecret": {"name": "ann"}}}
+    site.put("Secret", "ann", password="plum")
+    created = site.kubectl("create", "-f", "-", "-o", "jsonpath={.status.observedGeneration}", stdin=json.dumps(user))
+    assert created == "-1"
+    site.wait("roostuser/ann", "Applied")
+    assert site.plane.get("-n", site.namespace, "roostuser/ann")["metadata"]["finalizers"] == ["roost.io/drop"]
+    site.kubectl("patch", "roostuser/ann", "--type=merge", "-p", '{"spec": {"reclaimPolicy": "delete"}}')
+    site.kubectl("delete", "roostuser/ann", timeout=120)
+    assert not site.logs_in("ann", "plum")
+
+
 def test_hibernation_does_not_fail_a_continuous_backup(site):
     def declare(**spec):
         site.put("RoostScheduledBackup", "nightly", schedule="0 0 1 1 *", suspend=True, continuous=True, **spec)

@@ -299,9 +299,15 @@ def test_what_the_operator_says_about_itself(plane, plane_namespace, plane_start
     wait_cluster_ready(plane, ns)
     plane.kubectl("-n", ns, "delete", "service", "c-fe-service")
     wait_until("healed", lambda: plane.there("-n", ns, "service", "c-fe-service"), 30)
-    text = get(metrics, "/metrics")[1]
-    series = {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1]) for line in text.splitlines() if not line.startswith("#")}
-    assert series['roost_operator_api_writes_total{verb="apply",kind="Service"}'] >= 3
+
+    def counted():
+        """The Service exists before the operator has the API server's response."""
+        text = get(metrics, "/metrics")[1]
+        found = {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1]) for line in text.splitlines() if not line.startswith("#")}
+        assert found.get('roost_operator_api_writes_total{verb="apply",kind="Service"}', 0) >= 3, text
+        return found
+
+    series = wait_until("the repair is counted", counted, 30)
     assert series['roost_operator_api_writes_total{verb="apply",kind="StatefulSet"}'] >= 1
     assert series['roost_operator_api_writes_total{verb="status",kind="StarRocksCluster"}'] >= 1
     assert series["roost_operator_reconcile_seconds_count"] >= 1

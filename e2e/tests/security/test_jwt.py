@@ -127,7 +127,7 @@ def test_a_silent_issuer_does_not_block_passwords(engine, issuer):
             assert engine.sql("SELECT 1") == ((1,),)
             assert ui_user(engine, basic("root", "")) == "root"
             assert not waiting.done()
-            assert ui_user(engine, bearer(token)) == 401
+            assert ui_user(engine, bearer(token)) == 503
         with pytest.raises(pymysql.MySQLError, match="Access denied"):
             waiting.result()
     assert "could not read the JWKS" in engine.processes["fe"].log.read_text()
@@ -137,6 +137,53 @@ def open_session(engine, user, password):
     status, _, body = call(engine.http_port, "POST", "/api/roost/session", headers=basic(user, password))
     assert status == 200, body
     return bearer(json.loads(body)["token"])
+
+
+def status_of(engine, headers, query):
+    return call(engine.http_port, "POST", "/api/v1/catalogs/default_catalog/sql", json.dumps({"query": query}),
+                {**headers, "Content-Type": "application/json"})[0]
+
+
+def test_each_session_has_the_groups_of_its_own_token(engine, issuer):
+    for statement in ("CREATE USER eve IDENTIFIED WITH authentication_jwt", "CREATE ROLE auditors", "CREATE ROLE idle",
+                      "GRANT SELECT ON TABLE d.t TO ROLE auditors", "GRANT auditors TO EXTERNAL GROUP audit", "GRANT idle TO eve",
+                      "SET DEFAULT ROLE idle TO eve"):
+        engine.sql(statement)
+    now, query = int(time.time()), "SELECT count(*) FROM d.t"
+    old, new = issuer.keys[0].token("eve", groups=["audit"], iat=now - 60), issuer.keys[0].token("eve", iat=now)
+    member, former = open_session(engine, "eve", old), open_session(engine, "eve", new)
+    assert engine.sql("SELECT current_role()", **login("eve", old)) == (("group:audit, idle",),)
+    statuses = [status_of(engine, who, query) for who in (member, former, bearer(old), former, bearer(new), member)]
+    assert statuses == [200, 500] * 2 + [500, 200]
+    assert status_of(engine, bearer(old), query) == 200
+    assert "group:audit" not in str(engine.sql("SHOW GRANTS FOR eve"))  # which eve's jobs would have
+
+
+@pytest.mark.parametrize("claim", ["iat", "exp"])
+def test_only_the_newest_token_sets_the_groups_of_jobs(engine, issuer, claim):
+    user, start = f"joe_{claim}", int(time.time()) + (1000 if claim == "exp" else -1000)
+    for statement in (f"CREATE USER {user} IDENTIFIED WITH authentication_jwt", "CREATE ROLE IF NOT EXISTS payers",
+                      "GRANT payers TO EXTERNAL GROUP pay"):
+        engine.sql(statement)
+    for age, member, expected in [(2, 0, False), (1, 1, False), (3, 1, True), (5, 1, True), (4, 0, True), (6, 0, False), (5, 1, False)]:
+        assert ui_user(engine, bearer(issuer.keys[0].token(user, groups=["pay"] * member, **{claim: start + age}))) == user
+        assert ("group:pay" in str(engine.sql(f"SHOW GRANTS FOR {user}"))) == expected, age
+
+
+def test_a_name_matches_in_any_case_unless_another_user_has_it(engine, issuer):
+    token = issuer.keys[0].token("Ann")
+    assert ui_user(engine, bearer(token)) == ui_user(engine, basic("ann", token)) == "ann"
+    engine.sql("CREATE USER Ann")
+    assert ui_user(engine, bearer(token)) == ui_user(engine, basic("ann", token)) == 401
+    engine.sql("DROP USER Ann")
+
+
+def test_a_login_waits_for_slow_keys(engine):
+    with Issuer() as slow:
+        keys = slow.jwks()
+        slow.jwks = lambda: time.sleep(1.5) or keys
+        engine.sql(f"CREATE USER slow IDENTIFIED WITH authentication_jwt AS '{json.dumps({'jwks_url': slow.url})}'")
+        assert ui_user(engine, bearer(slow.keys[0].token("slow"))) == "slow"
 
 
 def test_a_session_ends_with_a_logout_or_a_new_password(engine):

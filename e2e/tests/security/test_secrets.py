@@ -277,3 +277,24 @@ def test_a_location_cannot_reveal_a_sealed_value(store):
 
     with pytest.raises(pymysql.MySQLError, match="encrypted secret is not allowed"):
         use()
+
+
+def test_a_new_address_needs_the_secrets_again(store):
+    store.sql("CREATE TABLE moved (k INT)")
+    store.sql("CREATE EXTERNAL CATALOG moved PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'rest', "
+              "'iceberg.catalog.uri' = 'http://127.0.0.1:1', 'iceberg.catalog.oauth2.credential' = 'id:one')")
+    store.sql(f"CREATE STORAGE VOLUME moved TYPE = S3 LOCATIONS = ('{store.url}moved/') PROPERTIES ({store.keys})")
+    store.sql("CREATE ROUTINE LOAD moved ON moved FROM KAFKA ('kafka_broker_list' = '127.0.0.1:1', 'kafka_topic' = 't', "
+              "'property.security.protocol' = 'SASL_PLAINTEXT', 'property.sasl.mechanism' = 'PLAIN', "
+              "'property.sasl.username' = 'u', 'property.sasl.password' = 'one')")
+    store.sql("PAUSE ROUTINE LOAD FOR moved")
+    for statement, secret in [("ALTER CATALOG moved SET ('iceberg.catalog.uri' = 'http://127.0.0.1:2'",
+                               "iceberg.catalog.oauth2.credential"),
+                              ("ALTER CATALOG moved SET ('iceberg.catalog.oauth2.server-uri' = 'http://127.0.0.1:2'",
+                               "iceberg.catalog.oauth2.credential"),
+                              ("ALTER ROUTINE LOAD FOR moved FROM KAFKA ('kafka_broker_list' = '127.0.0.1:2'", "property.sasl.password")]:
+        with pytest.raises(pymysql.MySQLError, match=f"also set '{secret}'"):
+            store.sql(f"{statement})")
+        store.sql(f"{statement}, '{secret}' = 'id:two')")
+    with pytest.raises(pymysql.MySQLError, match="also set .*aws.s3.secret_key"):
+        store.sql("ALTER STORAGE VOLUME moved SET ('aws.s3.endpoint' = 'http://127.0.0.1:2')")

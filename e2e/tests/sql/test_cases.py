@@ -1,5 +1,6 @@
 """Runs each file of cases/ in a database of its own, on local and on shared-data tables."""
 
+import os
 import pathlib
 
 import pytest
@@ -52,6 +53,9 @@ def test_runner_reports_a_mismatch(cursor, text, message):
 @pytest.mark.parametrize("storage", sqllogic.STORAGES)
 @pytest.mark.parametrize("definition", ["(k INT)", "(k INT) PROPERTIES ('replication_num' = '1')", "AS SELECT 1 AS k"])
 def test_runner_chooses_the_storage(engine, cursor, definition, storage):
-    before = set(engine.buckets.rglob("*.parquet"))
+    def objects():
+        """The directories of dropped tables are removed meanwhile, which fails Path.rglob()."""
+        return {name for _, _, names in os.walk(engine.buckets) for name in names if name.endswith(".parquet")}
+    before = objects()
     sqllogic.run("case", f"statement ok\nCREATE TABLE t {definition}\n\nstatement ok\nINSERT INTO t VALUES (1)", cursor, storage)
-    assert bool(set(engine.buckets.rglob("*.parquet")) - before) == (storage == "shared-data")
+    assert bool(objects() - before) == (storage == "shared-data")

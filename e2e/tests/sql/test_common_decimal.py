@@ -1,5 +1,5 @@
 """Decimals stay exact where their common type would need more than 38 digits."""
-from decimal import Decimal
+from decimal import Decimal, localcontext
 
 import pymysql
 import pytest
@@ -24,15 +24,17 @@ def e():
 def test_expressions(e, merge):
     calls = [merge.format("sum(amount)", "0.000"), merge.format("sum(rate)", "sum(amount)")]
     assert e.sql(f"SELECT {', '.join(calls)} FROM d.t WHERE k = 1 GROUP BY k") == ((AMOUNT, RATE),)
-    with pytest.raises(pymysql.MySQLError, match="out of range"):
-        e.sql(f"SELECT {calls[0]} FROM d.huge GROUP BY k")
+    if merge.startswith("map"):  # maps hold at most 38 digits
+        with pytest.raises(pymysql.MySQLError, match="overflows"):
+            e.sql(f"SELECT {calls[0]} FROM d.huge GROUP BY k")
+    else:
+        assert e.sql(f"SELECT {calls[0]} FROM d.huge GROUP BY k") == ((10**36 - 1,),)
 
 
 def test_union(e):
     e.sql("CREATE TABLE d.merged AS SELECT k, sum(amount) v FROM d.t GROUP BY k UNION ALL SELECT k, sum(rate) FROM d.t GROUP BY k")
     assert e.sql("SELECT v FROM d.merged WHERE k = 1 ORDER BY v") == ((RATE,), (AMOUNT,))
-    with pytest.raises(pymysql.MySQLError, match="out of range"):
-        e.sql("SELECT amount FROM d.huge UNION ALL SELECT 0.000")
+    assert e.sql("SELECT amount FROM d.huge UNION ALL SELECT 0.001 ORDER BY 1") == ((Decimal("0.001"),), (10**36 - 1,))
 
 
 @pytest.mark.parametrize("seed", [0, 1, 2])
@@ -56,25 +58,18 @@ def test_a_wide_column_compares_exactly(e):
 
 
 @pytest.mark.parametrize("merge", [*MERGES[:5], "greatest({}, {})"])
-def test_products_do_not_overflow_and_ratios_keep_their_digits(e, merge):
+def test_arithmetic_stays_exact(e, merge):
     totals = f"SELECT {merge.format('sum(amount)', 'avg(rate)')} v, avg(rate) r FROM d.t WHERE k = 1 GROUP BY k"
-    (exact, *approximate), = e.sql(f"SELECT v * 1.19, (v + 0) * r * r, 1 / v, 1 / round(v) FROM ({totals}) s")
-    assert exact == AMOUNT * Decimal("1.19")
-    assert approximate == pytest.approx([float(AMOUNT * RATE * RATE), float(1 / AMOUNT), 1 / round(AMOUNT)], rel=1e-14, abs=0)
+    with localcontext(prec=100):
+        assert e.sql(f"SELECT v * 1.19, (v + 0) * r * r, v + r * r * r, v / 4 FROM ({totals}) s") == (
+            (AMOUNT * Decimal("1.19"), AMOUNT * RATE * RATE, AMOUNT + RATE**3, AMOUNT / 4),)
 
 
-def test_a_quotient_keeps_the_places_of_a_rounded_dividend(e):
-    row, = e.sql("SELECT max(round(rate, 2) / 3), sum(round(rate, 2) * 1.0) / 3, coalesce(sum(round(rate, 2)), sum(rate)) / 3 "
-                 "FROM d.t WHERE k = 1")
-    assert [str(v) for v in row] == ["0.0333333333", "0.03333333333", "0.0333333333"]
-
-
-@pytest.mark.parametrize("total", ["sum(amount)", "sum(round(amount * 1.000000000000, 2))"])
-def test_many_places_leave_room_for_a_merged_amount(e, total):
-    totals = f"SELECT coalesce({total}, avg(rate)) v, avg(rate) r FROM d.t WHERE k = 1"
-    (exact, *approximate), = e.sql(f"SELECT v + r * r, v + r * r * r, r * r * r - v, v * r * r FROM ({totals}) s")
-    assert exact == AMOUNT + RATE**2
-    assert approximate == pytest.approx([float(AMOUNT), float(-AMOUNT), float(AMOUNT * RATE**2)], rel=1e-14, abs=0)
+def test_a_case_of_rounded_amounts_is_summed_in_38_digits(e):
+    total = "sum(CASE WHEN k = 1 THEN round(rate * 3, 0) WHEN k = 2 THEN round(rate * 3, 2) WHEN k = 3 THEN 0.001 END)"
+    assert e.sql(f"SELECT {total}, typeof({total}) FROM d.t") == ((Decimal("0.601"), "decimal256(76, 3)"),)
+    assert "roost_decimal_sum" not in str(e.sql(f"EXPLAIN SELECT /*+ SET_VAR(roost_plan_seed = 1) */ {total} FROM d.t"))
+    assert "roost_decimal_sum" in str(e.sql("EXPLAIN SELECT /*+ SET_VAR(roost_plan_seed = 1) */ sum(coalesce(amount, rate)) FROM d.t"))
 
 
 def test_a_full_width_value_compares_outside_its_table(e):

@@ -146,3 +146,11 @@ def test_rows_change_where_their_key_lies(engine):
     assert engine.sql("select k, v from stock where v > 999 order by k", database="d") == ((3, 1003), (4, 1004), (499, 1099))
     for k, want in ((3, 1003), (5, None), (6, None), (7, 7)):
         assert engine.sql(f"select v from stock where k = {k}", database="d") == (((want,),) if want is not None else ()), k
+
+
+def test_exists_with_a_star_reads_only_the_columns_of_its_conditions(engine):
+    engine.sql("CREATE TABLE d.memos (k INT, memo STRING) DISTRIBUTED BY HASH(k) BUCKETS 1")
+    engine.sql("INSERT INTO d.memos VALUES (1, 'a'), (2, 'b')")
+    sql = "SELECT a.k FROM d.memos a WHERE EXISTS (SELECT * FROM d.memos b WHERE b.k > a.k)"
+    assert engine.sql(sql) == ((1,),)
+    assert "memo]" not in str(engine.sql(f"EXPLAIN {sql}"))

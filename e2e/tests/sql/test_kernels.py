@@ -49,7 +49,7 @@ def models(offset):
         "datediff(t, '1970-01-01')": lambda t: (t - EPOCH).days,
         "abs(7 - n) * k + n": lambda n, k: abs(7 - n) * k + n,
         "if(k % 3 = 0, n - k, n * 2)": lambda n, k: n * 2 if k % 3 else n - k,
-        "floor(n * -1e8)": lambda n: int(n * -1e8) if n * 1e8 <= 2**63 else None,
+        "floor(n * -100000000e0)": lambda n: int(n * -1e8) if n * 1e8 <= 2**63 else None,
         "yearweek(t, 3)": lambda t: int(t.strftime("%G%V")),
         "date_format(t, concat(p, '%d.%m.%y %T %Y%H%i%s%'))": lambda t, p: p + t.strftime("%d.%m.%y %T %Y%H%M%S%%"),
         "date_format(t, '%Y-%m-%d %H:%i:%s.%f %x %v')": lambda t: t.strftime("%Y-%m-%d %H:%M:%S.%f %G %V"),
@@ -74,10 +74,9 @@ def test_results(cursor, hours, seed):
         assert [v for v, in cursor.fetchall()] == [None if None in a else model(*a) for a in arguments], call
 
 
-@pytest.mark.parametrize("zone", ["UTC", "+08:00"])
-def test_the_patterns_match_what_the_binder_writes(cursor, zone):
-    cursor.execute(f"SET time_zone = '{zone}', roost_plan_seed = 1")
-    for call, kernel in [("from_unixtime(n)", "from_unix"), ("unix_timestamp(t)", "to_unix"), ("CAST(s AS INT)", "bigint"),
+def test_the_patterns_match_what_the_binder_writes(cursor):
+    cursor.execute("SET roost_plan_seed = 1")
+    for call, kernel in [("CAST(s AS INT)", "bigint"),
                          ("CAST(s AS BIGINT)", "bigint"), ("trim(s)", "trim"), ("replace(s, p, u)", "replace"),
                          ("json_array(s)", "json_build")]:
         cursor.execute(f"EXPLAIN SELECT k FROM d.r WHERE {call} IS NULL")
@@ -131,6 +130,18 @@ def evaluate(cursor, call, rows):
     cursor.execute(f"SELECT {call} FROM (VALUES {', '.join(['%s'] * len(rows))}) v(k, a, b, c) ORDER BY k",
                    [(k, *r, 0, 0)[:4] for k, r in enumerate(rows)])
     return [v for v, in cursor.fetchall()]
+
+
+def test_decimal_arithmetic_over_batches_of_mixed_sizes(cursor):
+    """Rows 700 and 2,100 do not fit 64 bits, so their batches take another path."""
+    big = "if(k IN (700, 2100), 1000000000000000, 1)"
+    source = f"(SELECT k, CAST((k - 999) * {big} AS DECIMAL(28, 4)) a, CAST(n % 1000 / 8 AS DECIMAL(15, 3)) b FROM d.r) s"
+    cursor.execute(f"SELECT a, b, a + b, 1 - b, a * b, b * -3, a / b, floor(a / 1000), round(b, 1), a % b FROM {source} WHERE k % 7 <> 1")
+    with decimal.localcontext(prec=99):
+        for a, b, *results in cursor.fetchall():
+            whole = rounded(a / 1000, 0, decimal.ROUND_FLOOR)
+            assert results == ([None] * 5 + [whole, None, None] if b is None else
+                               [a + b, 1 - b, a * b, b * -3, rounded(a / b, 10) if b else None, whole, rounded(b, 1), a % b if b else None])
 
 
 def test_arithmetic_detects_overflow_in_any_batch(cursor):

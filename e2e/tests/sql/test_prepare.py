@@ -59,5 +59,5 @@ def test_sleep_ends_with_its_query(sql):
 @pytest.mark.parametrize("write", ["INSERT INTO t (k)", "CREATE TABLE slow AS"])
 def test_insert_timeout_is_for_writes(sql, write):
     sql("SET insert_timeout = 1")
-    with pytest.raises(pymysql.MySQLError, match="(?i)time"):
+    with pytest.raises(pymysql.MySQLError, match=r"1 s \(insert_timeout\)"):
         sql(f"{write} SELECT sleep(30) AS k")

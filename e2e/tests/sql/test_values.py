@@ -306,7 +306,7 @@ ANSWERS = [
     ("NEXT_DAY('2023-04-05', 'Wed'), TIME_SLICE('2024-02-03 14:07:00', INTERVAL 5 MINUTE)",
      (datetime.date(2023, 4, 12), datetime.datetime(2024, 2, 3, 14, 5))),
     ("MONTHS_ADD('2024-01-31', 1), TIMESTAMPADD(HOUR, 2, '2024-01-31'), TIMEDIFF('2024-01-02', '2024-01-01 23:00:00')",
-     (datetime.datetime(2024, 2, 29), datetime.datetime(2024, 1, 31, 2), "01:00:00")),
+     (datetime.datetime(2024, 2, 29), datetime.datetime(2024, 1, 31, 2), datetime.timedelta(hours=1))),
     ("REGEXP_REPLACE('a-b-c', '-', '+'), SPLIT_PART('a-b-c', '-', -1), SUBSTRING_INDEX('a.b.c', '.', 2)", ("a+b+c", "c", "a.b")),
     ("LPAD('7', 3, '0'), RPAD('ab', 4), LOCATE('b', 'abcb', 3), FIND_IN_SET('b', 'a,b'), FIELD(2, '1', 2)", ("007", "ab  ", 4, 2, 2)),
     ("CONV('ff', 16, 10), BIN(5), CRC32('roost'), STRCMP('a', 'b')", ("255", "101", 0x3684B0EA, -1)),

@@ -1,6 +1,7 @@
 """Background compaction, and the deletion of the files that it and other statements replace."""
 
 import re
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -43,6 +44,28 @@ def test_only_the_newer_files_of_a_due_partition_are_rewritten(engine, kind):
     insert_at_once(engine, name, [f"0, 0, 'v{i}'" for i in range(10)])
     assert engine.wait("a job", lambda: compacted(engine, name)) == [2]
     assert engine.sql(f"SELECT count(*), max(s) FROM d.{name}") == ((39998, "v9"),)
+
+
+def test_loads_slow_down_until_compaction_has_caught_up(engine):
+    engine.sql(f"CREATE TABLE d.behind (k INT) {KINDS['bucket']}")
+    engine.kill("cn0")
+    insert_at_once(engine, "behind", range(150))
+    engine.wait("the slowdown", lambda: metric(engine, "slowed_tables") == 1)
+    began = time.monotonic()
+    engine.sql("INSERT INTO d.behind VALUES (150)")
+    assert time.monotonic() - began >= metric(engine, "slowdown_seconds_total") >= 0.4
+    engine.back("cn0")
+    engine.wait("its end", lambda: metric(engine, "slowed_tables") == 0)
+    assert engine.scalar("SELECT count(*) FROM d.behind") == 151
+
+
+def test_each_due_partition_of_many_is_compacted(engine):
+    engine.sql(f"CREATE TABLE d.many (k INT, p INT NOT NULL) PARTITION BY (p) {ONE_TABLET}")
+    engine.sql("INSERT INTO d.many SELECT 0, r.range FROM range(20) r")
+    for jobs, p in enumerate((3, 17, 3), 1):
+        insert_at_once(engine, "many", [f"1, {p}"] * 10)
+        engine.wait("a job", lambda jobs=jobs: len(compacted(engine, "many")) == jobs)
+    assert engine.sql("SELECT p, sum(k), count(*) FROM d.many WHERE p IN (3, 17) GROUP BY 1 ORDER BY 1") == ((3, 20, 21), (17, 10, 11))
 
 
 def test_a_failing_table_delays_no_other(engine):

@@ -54,11 +54,17 @@ def test_engine_data(folder, catalog):
             if int(folder.name) >= 14:
                 assert e.sql("SELECT get_json_int(j, 'n'), get_json_string(j, 'o.s'), get_json_int(j, 'rare7'), s.a[1], s.m['x'] "
                              "FROM second.documents WHERE get_json_double(j, 'o.p') = 1.75") == ((7, "v1", 1, 7, "y"),)
+            if int(folder.name) >= 15:
+                assert [e.sql(f"SELECT v FROM second.bucketed WHERE k = {k}") for k in (4, 5, 10)] == [((2,),), ((1,),), ()]
+                assert e.sql("SELECT count(*), sum(k) FROM second.marked") == ((7, 41),)
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")
                 e.sql(f"DELETE FROM {table} WHERE later = 0")
                 assert e.scalar(f"SELECT count(*) FROM {table} WHERE later = k + 1") == len(then["rows"][table])
+                rows = e.sql(f"SELECT * FROM {table}")
+                e.sql(f"UPDATE {table} SET g = g WHERE k = (SELECT min(k) FROM {table})")  # in a file of that format
+                assert sorted(map(repr, e.sql(f"SELECT * FROM {table}"))) == sorted(map(repr, rows))
             # It goes on: labels are taken, and old tables take rows, which a restart finds beside the old ones.
             alike = [table for table in then["rows"] if "all types" in then["definitions"][table]]
             for table in alike:

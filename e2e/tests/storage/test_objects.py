@@ -75,6 +75,28 @@ def test_columns_that_are_read_again_are_decoded(engine):
     assert engine.cache("columns_reads_total") == 1
 
 
+@pytest.mark.parametrize("partitions", ["", "PARTITION BY date_trunc('month', day)"], ids=["plain", "partitioned"])
+def test_a_write_to_a_key_table_caches_segments_in_the_order_of_its_objects(engine, partitions):
+    table, rows = f"d.written{len(partitions)}", ROWS
+    engine.sql(f"CREATE TABLE {table} (k BIGINT NOT NULL, day DATE NOT NULL, v LARGEINT, a ARRAY<INT>) PRIMARY KEY (k, day) {partitions} "
+               "DISTRIBUTED BY HASH(k) BUCKETS 2 PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
+    engine.fresh()
+    engine.sql(f"INSERT INTO {table} SELECT k, if(k < 100, '2025-01-05', '2025-02-05'), k, [k] "
+               f"FROM (SELECT k * 7919 % {rows} AS k FROM d.o) shuffled")
+    if not partitions:  # a partitioned table gets its segments from the first read
+        assert len(list((engine.folder / "cn0/datacache").glob("*.segment"))) >= 2
+    engine.sql(f"UPDATE {table} SET v = -k WHERE k % 1009 = 0")
+    log = engine.processes["fe"].log
+    engine.wait("delete vectors", lambda: any(f"table={table} " in line and "stored delete vectors" in line
+                                              for line in log.read_text().splitlines()))
+    for _ in "segments", "Parquet":
+        got, = engine.sql(f"SELECT count(*), count(DISTINCT k), sum(v), sum(a[1]), count(if(day < '2025-02-01', 1, NULL)) FROM {table} "
+                          "WHERE rand() < 2")
+        assert tuple(map(int, got)) == (rows, rows, sum(k if k % 1009 else -k for k in range(rows)), sum(range(rows)), 100)
+        assert engine.sql(f"SELECT count(*) FROM {table} WHERE day = '2025-01-05'") == ((100,),)
+        engine.fresh()
+
+
 @pytest.mark.parametrize(("number", "kind"), [("n", "INT"), ("wide", "LARGEINT"), ("FILE_ROW_NUMBER", "BIGINT"), ("file_index", "BIGINT")])
 def test_a_new_cn_converts_only_the_keys_of_a_primary_key_table(engine, number, kind):
     table, model = f"d.keyed_{number}", {}

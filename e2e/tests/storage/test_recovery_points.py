@@ -190,11 +190,20 @@ def test_latest_is_neither_an_empty_nor_an_unrelated_snapshot(conf):
         refused(new, "VERIFY AS OF 'latest' ON r", "name its source")
 
 
+def test_empty_databases_do_not_block_a_restore(conf):
+    with Faulty(s3=False, **conf) as old, Faulty(s3=False, **conf) as new:
+        run(old, REPOSITORY, "CREATE DATABASE d", "CREATE TABLE d.t AS SELECT 7 k", "BACKUP CLUSTER SNAPSHOT a TO r")
+        run(new, REPOSITORY, "CREATE DATABASE mine", "CREATE DATABASE d", "CREATE USER ann",
+            "GRANT SELECT ON ALL TABLES IN DATABASE mine TO ann", "RESTORE CLUSTER AS OF 'latest' FROM r")
+        assert new.sql("SELECT k FROM d.t") == ((7,),) and ("mine",) in new.sql("SHOW DATABASES")
+        refused(new, "SELECT k FROM d.t", "denied", user="ann")
+
+
 def test_a_drill_expires_no_backup_of_the_original(conf, tmp_path):
     back_up = "BACKUP CLUSTER SNAPSHOT {} TO r PROPERTIES ('series' = 's', 'keep' = '1')".format
     brief = "ALTER REPOSITORY r SET ('retention_second' = '1')"
     with Faulty(s3=False, **conf) as old, Faulty(s3=False, **conf) as new:
-        run(old, REPOSITORY, START, brief, "CREATE DATABASE d", back_up("a"))
+        run(old, REPOSITORY, START, brief, "CREATE DATABASE d", "CREATE TABLE d.t (k INT)", back_up("a"))
         run(new, REPOSITORY, "RESTORE CLUSTER SNAPSHOT a FROM r")
         saved(old)
         run(old, back_up("b"), "ALTER REPOSITORY r SET ('continuous' = 'false')")

@@ -1,5 +1,7 @@
 """What the scan skips, and tables at its limits."""
+import pathlib
 import re
+import resource
 
 import pytest
 from faults_fixture import SOAK, Faulty
@@ -57,3 +59,14 @@ def test_a_table_of_ten_times_the_block_cache(sql):
     sql(f"INSERT INTO large SELECT g, concat(g + 1000000, repeat('x', 4089)) {series(rows)}")
     assert sql("SELECT sum(length(s)) FROM large") == ((rows * 4096,),)
     assert sql("SELECT k FROM large WHERE s LIKE '%1654321%'") == ((654321,),)
+
+
+@pytest.mark.skipif(not SOAK, reason="takes 5 GB of memory: ROOST_SOAK=1")
+def test_a_large_query_leaves_address_space_for_the_block_cache():
+    rows, memory = 900000, 6 << 30  # of 4 KB
+    with Faulty(be=1, s3=False, worker_conf=f"mem_limit = {memory}") as engine:
+        assert engine.sql(f"SELECT count(DISTINCT concat(g, repeat('x', 4089))) {series(rows)}") == ((rows,),)
+        executor = engine.executor("be0")
+        mapped = 1024 * int(re.search(r"VmData:\s+(\d+)", pathlib.Path(f"/proc/{executor}/status").read_text())[1])
+        assert mapped > memory / 2  # DuckDB's allocator has retained it
+        assert resource.prlimit(executor, resource.RLIMIT_DATA)[0] - mapped > 0.6 * memory

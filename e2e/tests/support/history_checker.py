@@ -7,10 +7,11 @@ again is one with a later snapshot.
 
 import dataclasses
 import math
+import re
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from history_model import Definition, Effect, Table, applied, has_x, is_void, surviving, with_schema
+from history_model import Definition, Effect, Table, applied, has_x, is_void, may_conflict, rows_of_keys, surviving, with_schema
 
 CONFLICT, READ_ONLY = 1213, 1792
 FAILS = "an error"
@@ -28,6 +29,11 @@ class Operation:
     headers: dict[str, str] | None = None  # of a load
     reads: tuple[str, ...] = ()
     read_only: bool = False  # begin
+
+    @property
+    def scans(self) -> list[str]:
+        """The tables that it certainly reads, once for each reference."""
+        return re.findall(r"(?:FROM|UPDATE|MERGE INTO) (t\d*)\b", self.text) + [self.table] * (self.name == "partial insert")
 
 
 @dataclasses.dataclass(eq=False)
@@ -115,9 +121,7 @@ class Checker:
         if self.overlapping(event, "fault"):
             return True
         if operation.kind == "commit":
-            written = {e.operation.table for e in self.events if e.client == event.client and e.operation.kind == "write"}
-            return event.client in self.begins and event.error[0] == CONFLICT and any(
-                other.operation.table in written for other in self.overlapping(event, "write", "prepare", "ddl"))
+            return False
         if operation.name == "column" and event.error[0] == CONFLICT:  # of the loads that read the table, only this kind names x
             return any((other.operation.name, other.operation.table, other.schema) ==
                        ("prepared conditional load", operation.table, event.schema) and has_x(event.schema)
@@ -126,6 +130,23 @@ class Checker:
         if event.client in self.begins:
             return bool(ddl)
         return "[[" in operation.text and event.error[0] != CONFLICT and any(other.name == "column" for other in ddl)
+
+    def has_lost(self, state: State, event: Event) -> bool:
+        """Whether a commit since the transaction's snapshot explains that its COMMIT fails."""
+        transaction, tables = state.transaction(event.client), by_name(state.tables)
+        scans = [e.operation.scans for e in self.events if e.client == event.client]
+        return event.client in self.begins and event.error[0] == CONFLICT and any(
+            may_conflict(tables[own.table].definition, own, other, any(own.table in names for names in scans),
+                         any(names.count(own.table) > 1 for names in scans))
+            for own in transaction.effects for other in transaction.since if other.table == own.table)
+
+    def informed(self, event: Event, table: Table, effect: Effect) -> Effect:
+        """An upsert may hold values that its transaction has read, at any time, from the same table."""
+        statements = [e for e in self.events if e.client == event.client and not e.error] if event.client in self.begins else [event]
+        read = any(effect.table in e.operation.scans for e in statements) and (event.client in self.begins or effect.kind == "put")
+        if not read or effect.kind not in ("put", "patch") or table.definition.kind == "DUPLICATE":
+            return effect
+        return effect._replace(informed=True, displaced=rows_of_keys(with_schema(table, effect.schema), effect.rows))
 
     def explained(self, event: Event, tables: Tables) -> Iterator[Effect | None]:
         """The effects that agree with the event's answer."""
@@ -136,7 +157,7 @@ class Checker:
                 if event.error and event.error[0] != CONFLICT:
                     yield None
             elif self.unknown(event) if event.error else answer is None or answer == event.answer:
-                yield effect
+                yield effect and self.informed(event, tables[effect.table], effect)
 
     def in_transaction(self, state: State, event: Event, before: Transaction) -> Iterator[State]:
         transaction = before._replace(view=before.view or state.tables)
@@ -164,6 +185,8 @@ class Checker:
         if step == "commit" or kind == "commit":
             if not event.error or self.unknown(event):
                 yield from committed(state, client)
+            elif kind == "commit" and self.has_lost(state, event):
+                yield state.having(client, None)
         elif kind in ("begin", "rollback"):
             if not event.error:
                 yield state.having(client, Transaction(read_only=event.operation.read_only) if kind == "begin" else None)

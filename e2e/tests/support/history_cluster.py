@@ -84,7 +84,7 @@ class PausingCluster(Replicated):
         self.relays: list[Relay] = []
         (self.folder / "buckets/roost").mkdir(parents=True)
         buckets = f"roost_bucket_path = {self.folder}/buckets\n"
-        self.fe_conf = buckets + "aws_s3_path = roost\nmin_graceful_exit_time_second = 0\n"
+        self.fe_conf = buckets + "aws_s3_path = roost\nmin_graceful_exit_time_second = 0\nroost_delete_vector_rows = 0\n"
         self.worker_conf = buckets + f"roost_bind_address = {WORKER_HOST}\nroost_slots = 32\nmem_limit = 2G\nroost_drain_accept_ms = 0\n"
 
     def join(self, role: str, name: str) -> None:

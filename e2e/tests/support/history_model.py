@@ -47,7 +47,8 @@ class Effect(NamedTuple):
     kind: str  # put, patch (partial or conditional), change, overwrite; DDL: truncate, drop, add, column
     rows: tuple[Row, ...] = ()
     removed: tuple[Row, ...] = ()  # change: the rows that it matched
-    displaced: tuple[Row, ...] = ()  # change: the rows that the keys of `rows` had in the snapshot
+    displaced: tuple[Row, ...] = ()  # change, or informed: the rows that the keys of `rows` had in the snapshot
+    informed: bool = False  # put, patch: its transaction has read the table, so it conflicts like a change
     columns: tuple[str, ...] = ()  # patch: the columns that it sets; none means all
     conditional: bool = False  # patch: only where b does not decrease
     scope: frozenset[int] = frozenset(PARTITIONS)  # overwrite and DDL
@@ -113,14 +114,17 @@ def patch(table: Table, effect: Effect) -> Table:
     return table
 
 
+def rows_of_keys(table: Table, rows: Iterable[Row]) -> tuple[Row, ...]:
+    keys = {row[:2] for row in rows}
+    return tuple(row for row in table.rows if row[:2] in keys)
+
+
 def change(table: Table, effect: Effect) -> Table | None:
     """First committer wins. An Aggregate table merges a moved row with whatever its new key has by then."""
     if Counter(effect.removed) - Counter(table.rows):
         return None
-    if table.definition.kind in ("PRIMARY", "UNIQUE"):
-        keys = {row[:2] for row in effect.rows}
-        if {row for row in table.rows if row[:2] in keys} != set(effect.displaced):
-            return None
+    if table.definition.kind in ("PRIMARY", "UNIQUE") and set(rows_of_keys(table, effect.rows)) != set(effect.displaced):
+        return None
     return put(table._replace(rows=tuple((Counter(table.rows) - Counter(effect.removed)).elements())), effect.rows)
 
 
@@ -161,6 +165,8 @@ def applied(table: Table, effect: Effect, since: tuple[Effect, ...] = ()) -> Tab
     """The table after the effect, or None for a conflict. `since` was committed to the table after the effect's snapshot."""
     if effect.schema != table.schema:
         effect = map_rows(effect, lambda rows: converted(rows, effect.schema, table.schema))
+    if effect.informed and set(rows_of_keys(table, effect.rows)) != set(effect.displaced):
+        return None
     match effect.kind:
         case "put":
             return put(table, effect.rows)
@@ -171,6 +177,17 @@ def applied(table: Table, effect: Effect, since: tuple[Effect, ...] = ()) -> Tab
         case "overwrite":
             return overwrite(table, effect, since)
     return altered(table, effect)
+
+
+def may_conflict(definition: Definition, own: Effect, other: Effect, read: bool, broad: bool) -> bool:
+    """Whether `other`, committed after the snapshot, is a reason for error 1213. broad: a statement has read the table twice."""
+    if other.kind not in ("put", "patch", "change", "overwrite"):
+        return True
+    if own.kind == "put" and not (read and definition.kind != "DUPLICATE"):
+        return False
+    if definition.kind not in ("PRIMARY", "UNIQUE") or broad or "overwrite" in (own.kind, other.kind):
+        return True  # these conflict by file or partition, which the model does not track
+    return bool({row[:2] for row in own.rows + own.removed} & {row[:2] for row in other.rows + other.removed})
 
 
 def surviving(table: Table, effect: Effect) -> Iterator[Effect]:

@@ -5,7 +5,8 @@ import random
 from collections.abc import Callable
 
 from history_checker import FAILS, Operation, Tables
-from history_model import KEYS, PARTITIONS, TOMBSTONE, X_DEFAULT, Definition, Effect, Row, Table, has_x, ordered, total, with_schema
+from history_model import (KEYS, PARTITIONS, TOMBSTONE, X_DEFAULT, Definition, Effect, Row, Table, has_x, ordered, rows_of_keys, total,
+                           with_schema)
 
 COIN = f"CREATE VIEW coin AS SELECT i FROM TABLE(generate_series(0, {KEYS[-1]})) g(i) WHERE rand() < 0.5"
 
@@ -37,8 +38,7 @@ def written(table: Table, schema: int, kind: str, rows, **fields) -> list[tuple]
 
 
 def changed(table: Table, removed, rows, answer) -> tuple:
-    keys = {row[:2] for row in rows}
-    return outcome(table, "change", rows, answer, removed=tuple(removed), displaced=tuple(row for row in table.rows if row[:2] in keys))
+    return outcome(table, "change", rows, answer, removed=tuple(removed), displaced=rows_of_keys(table, rows))
 
 
 def greatest_b(rows) -> dict[int, int]:

@@ -120,6 +120,8 @@ class Lake(Faulty):
 def plain(value):
     if isinstance(value, datetime.datetime):
         return value.replace(tzinfo=None)
+    if isinstance(value, datetime.timedelta):
+        value = (datetime.datetime.min + value).time()
     if isinstance(value, decimal.Decimal | uuid.UUID | datetime.time):
         return str(value)
     return value

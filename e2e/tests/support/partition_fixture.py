@@ -17,8 +17,8 @@ from quorum_fixture import Quorum
 NUMBERS = itertools.count()
 
 
-def ip(*words, check=True):
-    return subprocess.run(["ip", *map(str, words)], check=check, capture_output=True, text=True)
+def ip(*words, check=True, stdin=None):
+    return subprocess.run(["ip", *map(str, words)], input=stdin, check=check, capture_output=True, text=True)
 
 
 class CutQuorum(Quorum):
@@ -29,6 +29,7 @@ class CutQuorum(Quorum):
         self.net = f"198.{18 + number // 2048}.{number // 8 % 256}"
         self.first = number % 8 * 32  # of 32 addresses: so tests side by side have their own
         self.token = self.folder / "token"
+        self.spaces = fes
 
     def host(self, i):
         return f"{self.net}.{self.first + 2 + i}"
@@ -42,7 +43,7 @@ class CutQuorum(Quorum):
             ip("link", "add", self.bridge, "type", "bridge")
             ip("addr", "add", f"{self.net}.{self.first + 1}/27", "dev", self.bridge)
             ip("link", "set", self.bridge, "up")
-            for i in range(self.fes):
+            for i in range(self.spaces):
                 ip("netns", "add", self.space(i))
                 ip("link", "add", f"{self.bridge}v{i}", "type", "veth", "peer", "name", "eth0", "netns", self.space(i))
                 ip("link", "set", f"{self.bridge}v{i}", "master", self.bridge, "up")
@@ -61,7 +62,7 @@ class CutQuorum(Quorum):
             self.take_down()
 
     def take_down(self):
-        for i in range(self.fes):
+        for i in range(self.spaces):
             ip("netns", "del", self.space(i), check=False)
         ip("link", "del", self.bridge, check=False)
 
@@ -90,11 +91,11 @@ class CutQuorum(Quorum):
     def connect(self, fe=0, **options):
         return super().connect(fe=fe, **{"host": self.host(fe), **options})
 
-    def cut(self, sender, receiver):
-        """Frames for the receiver go to an address that nobody has."""
-        nowhere = ["lladdr", "02:00:00:00:00:01", "dev", "eth0", "nud", "permanent"]
-        ip("-n", self.space(sender), "neigh", "replace", self.host(receiver), *nowhere)
+    def cut(self, sender, *receivers):
+        """Frames for the receivers go to an address that nobody has. One process cuts all links, so that they fail together."""
+        lines = (f"neigh replace {self.host(receiver)} lladdr 02:00:00:00:00:01 dev eth0 nud permanent\n" for receiver in receivers)
+        ip("-n", self.space(sender), "-batch", "-", stdin="".join(lines))
 
     def heal(self):
-        for i, other in itertools.permutations(range(self.fes), 2):
+        for i, other in itertools.permutations(range(self.spaces), 2):
             ip("-n", self.space(i), "neigh", "del", self.host(other), "dev", "eth0", check=False)

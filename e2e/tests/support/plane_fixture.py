@@ -32,6 +32,9 @@ GATES = "--feature-gates=HPAConfigurableTolerance=true"
 THRIFTY = {"GOGC": "250"}
 # Nothing routes to a plane's pods, and a pod with a loopback address makes these fail and try again for ever.
 CONTROLLERS = "--controllers=*,-endpoints-controller,-endpointslice-controller,-endpointslice-mirroring-controller"
+# Where a test plays the kubelet, pods have no Node and Nodes no heartbeat. On timers of their own, these would mark such pods Failed
+# while they terminate, and such Nodes lost.
+WITHOUT_KUBELET = ",-pod-garbage-collector-controller,-node-lifecycle-controller"
 
 
 def die_with_parent():
@@ -113,7 +116,8 @@ class Plane(Cluster):
         self.start("controllers", BIN / f"kube-controller-manager{self.version}", *common, f"--secure-port={self.controller_port}",
                    f"--cert-dir={self.folder}/controllers", "--use-service-account-credentials=true",
                    f"--service-account-private-key-file={self.folder}/sa.key", f"--root-ca-file={self.folder}/apiserver/apiserver.crt",
-                   "--allocate-node-cidrs=false", CONTROLLERS, *self.gates, *self.controller_flags)
+                   "--allocate-node-cidrs=false", CONTROLLERS + ("" if self.kwok else WITHOUT_KUBELET), *self.gates,
+                   *self.controller_flags)
         if self.kwok:
             self.start("scheduler", BIN / "kube-scheduler", *common, f"--secure-port={self.scheduler_port}",
                        f"--cert-dir={self.folder}/scheduler")

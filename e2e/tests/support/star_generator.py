@@ -25,7 +25,8 @@ FACT = {
 }
 MEASURES = ["f.amount", "f.amount", "f.fee", "f.units", "f.weight", "-f.amount", "abs(f.amount)", "f.amount - f.fee", "f.fee * f.units",
             "f.units + 7", "coalesce(f.amount, f.fee)", "f.weight * 2 - f.weight", "f.fee * (1 - f.fee)", "round(f.amount, 2)",
-            "f.weight * f.units", "f.weight / 4", "greatest(f.fee, 20)", "least(coalesce(f.amount, 0), f.fee)"]
+            "f.weight * f.units", "f.weight / 4", "greatest(f.fee, 20)", "least(coalesce(f.amount, 0), f.fee)",
+            "floor(f.amount)", "ceil(f.fee)", "f.units % 4"]
 ROW_CONDITIONS = [
     "f.amount > 0", "f.amount <= -12.5", "f.fee BETWEEN 5 AND 30.25", "f.units IN (1, 2, 30)", "f.units NOT IN (3, 4)", "f.units IS NULL",
     "f.weight >= 0", "f.amount > f.fee", "abs(f.amount) > 4000", "(f.units > 5 OR f.amount < 0)", "NOT (f.units < 3 AND f.weight > 1)",
@@ -34,6 +35,7 @@ ROW_CONDITIONS = [
     "month(f.posted) IN (1, 12)", "(f.side = 'credit' OR f.currency = 'EUR')", "day(f.moment) = 31", "hour(f.moment) IN (3, 22)"]
 FACT_GROUPS = ["f.side", "f.currency", "f.flag", "f.posted", "f.units", "year(f.posted)", "month(f.posted)", "coalesce(f.side, 'none')",
                "CASE WHEN f.units > 10 THEN 'many' ELSE 'few' END", "concat(coalesce(f.side, ''), coalesce(f.currency, ''))",
+               "CAST(f.moment - INTERVAL 150 MINUTE AS DATE)",
                "CAST(f.moment AS DATE)", "date_trunc('hour', f.moment)", "minute(f.moment)",
                "CASE WHEN f.amount < 0 THEN 'loss' WHEN NOT f.weight > 9 THEN 'light' END"]
 

@@ -181,3 +181,25 @@ def test_views_over_it(engine, table):
     engine.sql("ALTER TABLE d.t DROP COLUMN v")
     refused(engine, "SELECT k FROM d.w", 1356)
     engine.sql("DROP VIEW d.w")
+
+
+def test_a_new_default_changes_no_stored_row(engine, table):
+    engine.sql("ALTER TABLE d.t ADD COLUMN x INT NOT NULL DEFAULT '5', ADD COLUMN twice INT AS 2 * k")
+    engine.sql("ALTER TABLE d.t ALTER COLUMN x SET DEFAULT 6, MODIFY COLUMN n DEFAULT '7'")
+    engine.sql("INSERT INTO d.t (k) VALUES (4)")
+    refused(engine, "ALTER TABLE d.t ALTER COLUMN n SET DEFAULT 'many'", 1067)
+    refused(engine, "ALTER TABLE d.t ALTER COLUMN twice DROP DEFAULT", 1067)
+    engine.sql("ALTER TABLE d.t ALTER x DROP DEFAULT, CHANGE n m BIGINT")
+    refused(engine, "INSERT INTO d.t (k) VALUES (5)", 1364)
+    assert engine.sql("SELECT m, x FROM d.t ORDER BY k") == ((10, 5), (None, 5), (30, 5), (7, 6))
+
+
+def test_a_materialized_view_is_placed_like_a_table(engine):
+    engine.sql("CREATE TABLE d.base AS SELECT 1 AS k")
+    engine.sql("CREATE MATERIALIZED VIEW d.placed REFRESH MANUAL PROPERTIES ('replication_num' = '1') AS SELECT k FROM d.base")
+    refused(engine, "ALTER MATERIALIZED VIEW d.placed SET ('storage_volume' = 'other')", 1235)
+    refused(engine, "ALTER MATERIALIZED VIEW d.placed SET ('replication_num' = '0')", 1064)
+    engine.sql("ALTER MATERIALIZED VIEW d.placed SET ('replication_num' = '2')")
+    engine.sql("REFRESH MATERIALIZED VIEW d.placed WITH SYNC MODE")
+    assert engine.sql("SELECT k FROM d.placed") == ((1,),)
+    assert '"replication_num" = "2"' in engine.sql("SHOW CREATE MATERIALIZED VIEW d.placed")[0][1]

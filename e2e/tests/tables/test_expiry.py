@@ -151,3 +151,36 @@ def test_a_partition_expression_matches_only_in_its_zone(engine):
     assert keys(engine, "zoned") == [1, 80000]
     engine.sql(drop, **east)
     assert keys(engine, "zoned") == [1]
+
+
+def test_a_null_date_does_not_expire_by_a_later_column(engine):
+    engine.sql("CREATE TABLE d.invoices (region VARCHAR(9), paid DATE, issued DATE, k INT) PARTITION BY (region, paid, issued)")
+    engine.sql("INSERT INTO d.invoices VALUES ('a', NULL, '2020-01-01', 1), (NULL, '2020-02-01', '2020-01-01', 2)")
+    engine.sql("ALTER TABLE d.invoices SET ('partition_ttl' = '3 DAY')")
+    engine.wait("the paid invoice expires", lambda: 2 not in keys(engine, "invoices"))
+    assert keys(engine, "invoices") == [1]
+
+
+def test_a_retention_condition_can_keep_the_null_partition(engine):
+    engine.sql("CREATE TABLE d.undated (day DATE, k INT) PARTITION BY (day)")
+    engine.sql("INSERT INTO d.undated VALUES (NULL, 1), ('2020-01-01', 2)")
+    engine.sql("ALTER TABLE d.undated SET ('partition_retention_condition' = 'day >= current_date() OR day IS NULL')")
+    engine.wait("the old row expires", lambda: 2 not in keys(engine, "undated"))
+    assert keys(engine, "undated") == [1]
+
+
+@pytest.mark.parametrize(("name", "by", "unit", "enable", "warning"), [
+    ("by_list", "LIST (day) (PARTITION p VALUES IN ('2020-01-01'))", "DAY", "true", "not partitioned by RANGE"),
+    ("hourly", "RANGE (day) ()", "HOUR", "true", "needs a DATETIME column"),
+    ("misspelt", "RANGE (day) ()", "DAY", "yes", "counts as 'false'"),
+    ("disabled", "RANGE (day) ()", "HOUR", "FALSE", None),
+    ("daily", "RANGE (day) ()", "DAY", "TRUE", None)])
+def test_dynamic_partitioning_warns_if_it_creates_nothing(engine, name, by, unit, enable, warning):
+    switch = f"'dynamic_partition.enable' = '{enable}'"
+    create = f"""CREATE TABLE d.{name} (day DATE NOT NULL) PARTITION BY {by}
+        PROPERTIES ({switch}, 'dynamic_partition.time_unit' = '{unit}', 'dynamic_partition.end' = '2')"""
+    with engine.connect() as connection, connection.cursor() as cursor:
+        for statement in create, f"ALTER TABLE d.{name} SET ({switch})":
+            cursor.execute(statement)
+            texts = [text for _, _, text in connection.show_warnings()]
+            assert len(texts) == bool(warning) and all(warning in text for text in texts), texts

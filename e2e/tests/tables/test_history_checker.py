@@ -10,7 +10,7 @@ from history_statements import changed, written
 
 BEGIN, COMMIT = Operation("begin", "begin"), Operation("commit", "commit")
 COMPACT, FAULT = Operation("compact", "compact", table="t"), Operation("fault", "restart FE")
-SCAN = Operation("read", "scan", meaning=lambda db, _: [(None, tuple((row.k, row.a) for row in db["t"].rows))])
+SCAN = Operation("read", "scan", "SELECT k, a FROM t", meaning=lambda db, _: [(None, tuple((row.k, row.a) for row in db["t"].rows))])
 LOST, LOSES = (2013, "lost connection"), (CONFLICT, "conflict")
 
 
@@ -23,7 +23,7 @@ def add(k):
     def meaning(db, _):
         old = [row for row in db["t"].rows if row.k == k]
         return [changed(db["t"], old, [row._replace(a=row.a + 1) for row in old], None)]
-    return Operation("write", "update", table="t", meaning=meaning)
+    return Operation("write", "update", "UPDATE t SET a = a + 1", "t", meaning=meaning)
 
 
 def verdict(*steps):
@@ -55,6 +55,19 @@ def test_first_committer_wins():
 def test_conflicts_need_a_cause():
     assert verdict(("a", BEGIN), ("a", add(1)), ("b", COMPACT), ("a", COMMIT, LOSES)) == "conflict without cause"
     assert verdict(("a", add(1), LOSES), ("b", add(1)), ("…", "a")) == "conflict without cause"
+
+
+def test_overlapping_writes_need_not_conflict():
+    assert verdict(("a", BEGIN), ("a", add(1)), ("b", add(2)), ("a", COMMIT, LOSES)) == "conflict without cause"
+    assert verdict(("a", BEGIN), ("a", write("put", {1: 11})), ("b", add(1)), ("a", COMMIT, LOSES)) == "conflict without cause"
+
+
+def test_an_upsert_after_a_read_loses_no_update():
+    read = Operation("read", "query", "SELECT a FROM t WHERE k = 1")
+    race = ("b", add(1)), ("a", write("put", {1: 11}))
+    assert verdict(("a", BEGIN), ("a", read), *race, ("a", COMMIT)) == "missed conflict"
+    assert verdict(("a", BEGIN), ("a", read), *race, ("a", COMMIT, LOSES)) is None
+    assert verdict(("a", BEGIN), *race, ("a", COMMIT), {1: 11, 2: 20}) is None
 
 
 def test_uncommitted_rows_are_invisible():

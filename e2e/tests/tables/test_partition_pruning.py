@@ -55,3 +55,12 @@ def test_pruned_queries_follow_every_change(sql, table):
         query = f"SELECT v FROM {table} WHERE n = {n} AND ts = {values(n)['ts']}"
         assert list(sql(query)) == oracle.execute(query).fetchall()
     assert f"partitions=1/{PARTITIONS}" in str(sql("EXPLAIN " + query))
+
+
+@pytest.mark.parametrize("constant", ["get_json_int(json_object('a', 2), 'a')", "json_length(json_set(json_array(1), '$[1]', 2))"])
+def test_a_constant_that_needs_lowering_prunes(sql, constant):
+    sql("CREATE TABLE IF NOT EXISTS folded (n INT NOT NULL) PRIMARY KEY (n) PARTITION BY (n)")
+    sql("INSERT INTO folded VALUES (1), (2), (3)")
+    query = f"SELECT n FROM folded WHERE n = {constant}"
+    assert sql(query) == ((2,),)
+    assert "partitions=1/3" in str(sql("EXPLAIN " + query))

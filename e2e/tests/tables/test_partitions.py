@@ -131,7 +131,7 @@ def test_partitions_that_come_and_go_with_time(engine):
         engine.sql(f"INSERT INTO d.{table} VALUES {rows}")
     engine.wait("old partitions go", lambda: engine.sql("SELECT k FROM d.ttl ORDER BY k") == ((0,), (1,), (2,)))
     engine.wait("only the newest stay", lambda: engine.sql("SELECT k FROM d.live ORDER BY k") == ((0,), (1,)))
-    engine.sql("ALTER TABLE d.ttl SET ('partition_live_number' = '1')")
+    engine.sql("ALTER TABLE d.ttl SET ('partition_ttl' = '', 'partition_live_number' = '1')")
     engine.wait("a changed property counts", lambda: engine.sql("SELECT k FROM d.ttl") == ((0,),))
 
 
@@ -194,5 +194,5 @@ def test_a_change_writes_only_its_partitions(engine):
     engine.sql("CREATE TABLE d.t (k INT, p INT) PARTITION BY (p) DISTRIBUTED BY HASH(k) BUCKETS 1")
     engine.sql("INSERT INTO d.t VALUES (1, 1), (2, 1), (3, 2), (4, 2)")
     engine.sql("DELETE FROM d.t WHERE p = 1 AND k = 2")
-    assert engine.sql("SELECT sink_rows FROM information_schema.loads WHERE table_name = 't' ORDER BY id") == ((4,), (1,))
+    assert engine.sql("SELECT sink_rows FROM information_schema.loads WHERE table_name = 't' ORDER BY id") == ((4,), (0,))
     assert partitions(engine) == {"p1": 1, "p2": 2}

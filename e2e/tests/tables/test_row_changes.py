@@ -46,6 +46,34 @@ def commits(engine, first, *meanwhile):
 
 
 @pytest.mark.usefixtures("keyed")
+def test_a_row_with_several_matches_is_written_once(engine):
+    engine.sql("CREATE TABLE IF NOT EXISTS d.pairs PRIMARY KEY (a, b) AS SELECT CAST(r.range % 10 AS INT) AS a, "
+               "CAST(r.range DIV 10 AS INT) AS b, CAST(r.range % 10 AS INT) AS c FROM range(30) r")
+    for n, condition in enumerate(["p.a = t.k", "p.c = t.k", "p.a = t.k AND p.b = p.b", "p.a = t.k AND (p.b = 0 OR p.b = 1)",
+                                   "p.a = t.k AND p.b = 1", "p.a = t.k AND p.b >= t.v - 100"], 1):
+        assert written(engine, f"UPDATE d.t SET v = v + 1 FROM d.pairs p WHERE {condition}") == (10, 10), condition
+        assert engine.sql("SELECT count(*), sum(v) FROM d.t") == ((1000, 10 * n),)
+
+
+@pytest.mark.usefixtures("keyed")
+def test_a_change_that_cannot_repeat_a_key_is_not_deduplicated(engine):
+    def groups(statement):
+        with engine.connect(autocommit=True) as c, c.cursor() as cursor:
+            cursor.execute("SET enable_profile = true")
+            assert cursor.execute(statement) == 10
+            cursor.execute("SELECT last_query_id()")
+            cursor.execute(f"ANALYZE PROFILE FROM '{cursor.fetchone()[0]}'")
+            return any("__roost_order" in line for line, in cursor.fetchall())
+
+    engine.sql("CREATE TABLE IF NOT EXISTS d.ids PRIMARY KEY (a) AS SELECT CAST(r.range AS INT) AS a, CAST(r.range AS INT) AS b "
+               "FROM range(10) r")
+    assert not groups("UPDATE d.t SET v = v + 1 WHERE k < 10")
+    assert not groups("UPDATE d.t SET v = v + b FROM d.ids WHERE a = k")
+    assert not groups("DELETE FROM d.t WHERE k >= 990")
+    assert engine.sql("SELECT count(*), sum(v) FROM d.t") == ((990, 55),)
+
+
+@pytest.mark.usefixtures("keyed")
 def test_transactions_conflict_by_key(engine):
     add = "UPDATE d.t SET v = v + 1 WHERE "
     assert commits(engine, add + "k < 10", add + "k BETWEEN 10 AND 19", "DELETE FROM d.t WHERE k = 20")
@@ -86,8 +114,8 @@ def test_files_without_a_match_stay(engine, kind):
     name, random = f"d.dup_{kind}", rng("unmatched")
     engine.sql(f"CREATE TABLE {name} (k INT, p INT NOT NULL, v INT) PARTITION BY (p) {KINDS[kind].replace('2', '1')}")
     engine.sql(f"INSERT INTO {name} SELECT r.range, r.range % 20, r.range FROM range(2000) r")
-    assert written(engine, f"DELETE FROM {name} WHERE v = 77") == (1, 99)
-    assert written(engine, f"UPDATE {name} SET p = 30 WHERE v IN (1, 18)") == (2, 200)
+    assert written(engine, f"DELETE FROM {name} WHERE v = 77") == (1, 0)
+    assert written(engine, f"UPDATE {name} SET p = 30 WHERE v IN (1, 18)") == (2, 2)
     left = set(range(1999)) - {77}
     engine.sql(f"DELETE FROM {name} WHERE v = (SELECT max(v) FROM {name})")
     for n in (2, 5, 40):

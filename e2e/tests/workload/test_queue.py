@@ -17,6 +17,7 @@ BUCKET = "SELECT sum(k), count(*) FROM q.bucket WHERE k >= %d"
 ROWS = 500
 HELD = ROWS if SOAK else 80  # rows of the third table in a query that holds a slot
 SLOW = "SELECT count(*) FROM q.{0} a, q.{0} b, q.{0} c WHERE (a.k * b.k + c.k) % 7 < 9"  # about a second of work
+ENDLESS = "SELECT count(*) FROM q.local a, q.local b, q.local c, q.local d, q.local e WHERE (a.k * b.k + c.k * d.k + e.k) % 7 < 9"
 
 
 @pytest.fixture(scope="module")
@@ -96,6 +97,34 @@ def test_many_clients_and_few_slots(engine):
     assert most > 8, "nobody had to wait: the queue was not tried"
     assert at_once(engine) == {"be0": 1, "cn0": 1, "cn1": 1}, "a node ran more tasks than it has slots, or none"
     engine.wait("nothing is left", lambda: [engine.load_document()[k] for k in ("pending", "running", "required_slots")] == [0, 0, 0])
+
+
+def test_waiting_queries_share_the_plan_that_follows_ddl(engine):
+    def hits():
+        body = call(engine.http_port, "GET", "/metrics")[2]
+        return next(int(line.split()[-1]) for line in body.splitlines() if line.startswith("roost_fe_generic_plan_hits_total"))
+
+    query = "SELECT * FROM q.altered WHERE k >= %d ORDER BY k"
+    engine.sql("CREATE TABLE q.altered (k BIGINT NOT NULL) DISTRIBUTED BY HASH(k) BUCKETS 1")
+    engine.sql("INSERT INTO q.altered VALUES (100)")
+    for i in range(4):
+        engine.sql(query % i)
+    engine.wait("the slots are free", lambda: engine.load_document()["running"] == 0)
+    with engine.connect() as holder:
+        holding = threading.Thread(target=lambda: pytest.raises(holder.Error, holder.query, ENDLESS), daemon=True)
+        holding.start()
+        engine.wait("the slot is held", lambda: engine.load_document()["running"] == 1)
+        clients = [Client(engine, query % i) for i in range(10, 50)]
+        engine.wait("all wait", lambda: engine.load_document()["pending"] >= len(clients))
+        time.sleep(0.1)  # the plan of a short wait is not checked again
+        engine.sql("ALTER TABLE q.altered ADD COLUMN v INT DEFAULT '7'")
+        before = hits()
+        engine.sql(f"KILL QUERY {holder.thread_id()}")
+        holding.join()
+    for c in clients:
+        c.join()
+        assert c.rows == ((100, 7),), c.error
+    assert hits() > before
 
 
 def test_a_node_that_joins_has_work_at_once(engine):

@@ -4,6 +4,9 @@ import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
+import pyarrow as pa
+import pyarrow.parquet as pq
+from engine_fixture import Engine
 from faults_fixture import KINDS, Faulty, call
 
 SPLITS, ROWS = 12, 360000
@@ -37,3 +40,15 @@ def test_a_new_node_takes_the_splits_of_a_slow_one():
         finally:
             os.kill(slow, signal.SIGCONT)
         assert answer.result() == ((ROWS, ROWS * (ROWS - 1) // 2),)
+
+
+def test_many_small_lake_files_are_opened_split_by_split(tmp_path):
+    files, folder = 1100, tmp_path / "roost/many"
+    folder.mkdir(parents=True)
+    for n in range(files):
+        pq.write_table(pa.table({"k": [n]}), folder / f"{n}.parquet")
+    where = f"roost_bucket_path = {tmp_path}"
+    with Engine(be=0, cn=1, fe_conf=f"{where}\naws_s3_path = roost\nroost_everywhere_rows = 100", worker_conf=where) as engine:
+        sql = "SELECT count(*), sum(k) FROM FILES('path' = 's3://roost/many/*.parquet')"
+        assert engine.sql("EXPLAIN " + sql)[0][3] == "4"
+        assert engine.sql(sql) == ((files, files * (files - 1) // 2),)

@@ -3,8 +3,10 @@
 
 #include "engine/catalog/lake/lake_priv.h"
 #include "lib/base/map.h"
+#include "lib/base/thread.h"
 
 enum { UNUSED_MS = 3600 * 1000, SWEEP_MS = 60 * 1000, VALUE_BYTES = 100, WAIT_STEP_MS = 250 };
+enum { BACKGROUND_MAX = 4 };
 
 struct lake {
 	pthread_mutex_t lock;
@@ -13,6 +15,8 @@ struct lake {
 	size_t bytes;
 	struct deadline sweep;
 	_Atomic int64_t removals;
+	unsigned background; /* threads */
+	atomic_bool closing;
 };
 
 struct lake_item *lake_item_new(json_t *json)
@@ -30,6 +34,7 @@ void lake_item_drop(struct lake_item *i)
 	if (!i || --i->users)
 		return;
 	json_decref(i->json);
+	json_decref(i->job);
 	avro_close(i->avro);
 	vec_free(&i->entries);
 	free(i);
@@ -54,6 +59,11 @@ void lake_free(struct lake *l)
 {
 	if (!l)
 		return;
+	l->closing = true;
+	pthread_mutex_lock(&l->lock);
+	while (l->background)
+		pthread_cond_wait(&l->released, &l->lock);
+	pthread_mutex_unlock(&l->lock);
 	map_free(l->items);
 	map_free(l->claims);
 	free(l);
@@ -100,14 +110,19 @@ static void sweep(struct lake *l, int64_t unused_ms)
 	}
 }
 
-void lake_keep(struct lake *l, const char *key, struct lake_item *i)
+void lake_replace(struct lake *l, const char *key, const struct lake_item *old, struct lake_item *i)
 {
 	if (i)
-		i->bytes = size_of(i->json) + (i->avro ? avro_bytes(i->avro) : 0) +
+		i->bytes = size_of(i->json) + size_of(i->job) +
+		           (i->avro ? avro_bytes(i->avro) : 0) +
 		           i->entries.cap * sizeof(*i->entries.v);
 	pthread_mutex_lock(&l->lock);
-	_cleanup_(lake_item_dropp) struct lake_item *old = map_take(l->items, key);
-	l->bytes -= old ? old->bytes : 0;
+	if (old && map_get(l->items, key) != old) {
+		pthread_mutex_unlock(&l->lock);
+		return;
+	}
+	_cleanup_(lake_item_dropp) struct lake_item *gone = map_take(l->items, key);
+	l->bytes -= gone ? gone->bytes : 0;
 	l->removals += !i;
 	if (l->bytes > LAKE_CACHE_BYTES || deadline_passed(l->sweep))
 		for (int64_t ms = UNUSED_MS;
@@ -120,6 +135,72 @@ void lake_keep(struct lake *l, const char *key, struct lake_item *i)
 		map_put(l->items, key, i);
 	}
 	pthread_mutex_unlock(&l->lock);
+}
+
+void lake_keep(struct lake *l, const char *key, struct lake_item *i)
+{
+	lake_replace(l, key, NULL, i);
+}
+
+json_t *lake_recent_jobs(struct lake *l, const struct lake_item *table, int64_t since_ms)
+{
+	_cleanup_lake_items_ lake_items outdated = { 0 };
+	json_t *jobs = json_array();
+	void *value;
+	pthread_mutex_lock(&l->lock);
+	for (size_t at = 0; map_next(l->items, &at, NULL, &value);) {
+		struct lake_item *i = value;
+		int64_t version = json_integer_value(json_object_get(i->job, "version"));
+		if (version && version == table->previous)
+			vec_push(&outdated, i);
+		if (version != table->serial || i->asked_ms < since_ms)
+			continue;
+		json_t *job = json_copy(i->job);
+		json_object_set_new(job, "asked_ms", json_integer(i->asked_ms));
+		json_array_append_new(jobs, job);
+	}
+	for (size_t i = 0; i < outdated.n; i++) {
+		(void)map_take(l->items, data_text(outdated.v[i]->job, "key"));
+		l->bytes -= outdated.v[i]->bytes;
+	}
+	pthread_mutex_unlock(&l->lock);
+	return jobs;
+}
+
+struct background {
+	struct lake *lake;
+	void (*run)(void *arg);
+	void *arg;
+};
+
+static void *run_background(void *arg)
+{
+	struct background b = *(struct background *)arg;
+	free(arg);
+	b.run(b.arg);
+	pthread_mutex_lock(&b.lake->lock);
+	b.lake->background--;
+	pthread_cond_broadcast(&b.lake->released);
+	pthread_mutex_unlock(&b.lake->lock);
+	return NULL;
+}
+
+bool lake_background(struct lake *l, void (*run)(void *arg), void *arg)
+{
+	struct background *b = xmalloc(sizeof(*b));
+	*b = (struct background){ l, run, arg };
+	pthread_mutex_lock(&l->lock);
+	bool started = l->background < BACKGROUND_MAX && thread_detached(run_background, b, 0) == 0;
+	l->background += started;
+	pthread_mutex_unlock(&l->lock);
+	if (!started)
+		free(b);
+	return started;
+}
+
+bool lake_is_closing(void *lake)
+{
+	return ((struct lake *)lake)->closing;
 }
 
 int64_t lake_removals(struct lake *l)

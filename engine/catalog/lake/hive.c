@@ -133,21 +133,39 @@ static int list_partitions(struct metastore *m, const json_t *job, struct lake_i
 	return rc;
 }
 
+static int list(struct metastore *m, const json_t *job, struct lake_item *to)
+{
+	to->job = json_copy((json_t *)(uintptr_t)job);
+	return (json_object_get(job, "of") ? list_partitions : list_files)(m, job, to);
+}
+
+int lake_hive_list(const struct lake_table *t, json_t *jobs, lake_items *ret)
+{
+	DATA_EACH(job, jobs) {
+		json_object_set_new(
+			job, "key",
+			json_sprintf("%lld %s", (long long)t->version, data_text(job, "name")));
+		json_object_set_new(job, "version", json_integer(t->version));
+		if (json_object_get(job, "of"))
+			json_object_set(job, "table", t->item->json);
+	}
+	return lake_get_all(t, jobs, list, ret);
+}
+
 /* of (stolen): filters; partitions that lack their storage; or null, for those that folders tell. */
 static int get_partitions(const struct lake_table *t, json_t *of, json_t **ret)
 {
 	_cleanup_lake_items_ lake_items items = { 0 };
 	autofree char *text = data_json_text(of);
-	_cleanup_json_ json_t *jobs = json_pack(
-		"[{s:o, s:O, s:o}]", "key", json_sprintf("%lld %s", (long long)t->version, text),
-		"table", t->is, "of", of);
-	int rc = lake_get_all(t, jobs, list_partitions, &items);
+	_cleanup_json_ json_t *jobs = json_pack("[{s:s, s:o}]", "name", text, "of", of);
+	int rc = lake_hive_list(t, jobs, &items);
 	if (rc == 0)
 		*ret = json_incref(items.v[0]->json);
 	return rc;
 }
 
-static int needed_partitions(const struct lake_table *t, const struct lake_wanted *w, json_t **ret)
+static int needed_partitions(const struct lake_table *t, const struct lake_wanted *w, json_t **ret,
+                             bool *ret_partial)
 {
 	_cleanup_json_ json_t *all = NULL, *left = json_array();
 	bool by_folders =
@@ -164,6 +182,9 @@ static int needed_partitions(const struct lake_table *t, const struct lake_wante
 			json_array_append(left, p);
 	json_t *chosen = w->choose && json_array_size(left) > 1 ? w->choose(w->arg, left) : NULL;
 	chosen = chosen ? chosen : TAKE_PTR(left);
+	*ret_partial = lake_batch_pays(w->batch, json_array_size(chosen));
+	while (*ret_partial && json_array_size(chosen) > w->batch)
+		json_array_remove(chosen, json_array_size(chosen) - 1);
 	if (data_get(chosen, "0.name"))
 		return get_partitions(t, chosen, ret);
 	*ret = chosen;
@@ -198,25 +219,21 @@ int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, stru
 {
 	_cleanup_json_ json_t *partitions = NULL, *jobs = json_array();
 	_cleanup_lake_items_ lake_items listed = { 0 };
-	int rc = needed_partitions(t, wanted, &partitions);
+	int rc = needed_partitions(t, wanted, &partitions, &ret->partial);
 	DATA_EACH(p, data_get(partitions, "0.files") ? NULL : partitions) {
 		const char *at = data_text(p, "storage.location");
-		json_array_append_new(
-			jobs, json_pack("{s:o, s:s}", "key",
-		                        json_sprintf("%lld in %s", (long long)t->version, at),
-		                        "location", at));
+		json_array_append_new(jobs,
+		                      json_pack("{s:s+, s:s}", "name", "in ", at, "location", at));
 	}
 	/* A crawler registers the partitions of a Delta or Hudi table as plain Parquet. */
 	if (json_array_size(jobs) && strcasestr(data_text(t->is, "storage.serde"), "parquet") &&
 	    !is_set(t, "projection.enabled"))
 		json_array_append_new(jobs,
-		                      json_pack("{s:o, s:s}", "key",
-		                                json_sprintf("%lld root", (long long)t->version),
-		                                "root", t->location));
+		                      json_pack("{s:s, s:s}", "name", "root", "root", t->location));
 	if (rc == 0 && !json_array_size(partitions)) /* an unsupported table must not look empty */
 		rc = add_files(t, t->is, NULL, NULL);
 	if (rc == 0)
-		rc = lake_get_all(t, jobs, list_files, &listed);
+		rc = lake_hive_list(t, jobs, &listed);
 	DATA_EACH(p, partitions)
 		if (rc == 0)
 			rc = add_files(

@@ -1,6 +1,7 @@
 /* The remote condition may pass more rows than the query's, which is applied again, but never fewer. */
 #include "engine/catalog/lake/jdbc.h"
 
+#include "engine/common/jdbc/jdbc.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -18,26 +19,52 @@ static bool is_portable(struct types_type type, struct datum d)
 	                   (d.number / unit > first_day && d.number / unit <= last_day));
 }
 
+static const char *key_of(const json_t *field)
+{
+	return data_text(field, data_get(field, "key") ? "key" : "read");
+}
+
+/* The server rejects other text for a uuid column. */
+static bool is_uuid(struct str text)
+{
+	static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+	for (size_t i = 0; i < text.len && form[i]; i++)
+		if (form[i] == '-' ? text.p[i] != '-' : !strchr("0123456789abcdef", text.p[i]))
+			return false;
+	return text.len == strlen(form);
+}
+
 static bool add_comparison(struct buf *out, const char *before, const json_t *field, const char *op,
                            struct datum d)
 {
 	const struct types_type type = lake_type(field);
 	_cleanup_buf_ struct buf text = BUF_INIT(CONDITION_MAX);
-	if (!is_portable(type, d))
+	const char *collate = data_get_str(field, "collate");
+	const json_int_t margin = data_get_int(field, "margin", 0);
+	d.number += *op == '<' ? margin : -margin;
+	if (!is_portable(type, d) || (data_get_bool(field, "uuid", false) && !is_uuid(d.text)))
 		return false;
 	datum_print(type.kind == TYPES_BOOLEAN ? types_of(TYPES_TINYINT) : type, d, &text);
 	out->overflow |= text.overflow;
-	(void)buf_addf(out, "%s%s %s ", before, data_text(field, "read"), op);
-	if (types_is_exact(type))
+	(void)buf_addf(out, "%s%s %s ", before, key_of(field), op);
+	if (type.kind == TYPES_VARCHAR) {
+		/* A computed column does not take precedence over a bare literal of another collation. */
+		(void)buf_adds(out, collate ? "CONVERT(" : "");
+		jdbc_add_literal(out, data_get_bool(field, "postgres", false), buf_cstr(&text));
+		(void)buf_adds(out, collate ? collate : "");
+	} else if (types_is_exact(type)) {
 		(void)buf_adds(out, buf_cstr(&text));
-	else
+	} else {
+		(void)buf_adds(&text, data_get_bool(field, "utc", false) ? "+00" : "");
 		buf_add_quoted(out, buf_cstr(&text), '\'');
+	}
 	return true;
 }
 
 static bool add_range(struct buf *out, const json_t *field, const struct lake_test *t)
 {
-	if (t->low.known && t->high.known && datum_compare(t->low, t->high) == 0)
+	if (t->low.known && t->high.known && datum_compare(t->low, t->high) == 0 &&
+	    !data_get(field, "margin"))
 		return add_comparison(out, "", field, "=", t->low);
 	if (lake_type(field).kind == TYPES_VARCHAR) /* collations order differently */
 		return false;
@@ -52,7 +79,7 @@ static bool add_test(struct buf *out, const json_t *fields, const struct lake_te
 	if (t->kind == LAKE_RANGE)
 		return add_range(out, field, t);
 	if (t->kind == LAKE_NULL || t->kind == LAKE_NOT_NULL) {
-		(void)buf_addf(out, "%s IS %sNULL", data_text(field, "read"),
+		(void)buf_addf(out, "%s IS %sNULL", key_of(field),
 		               t->kind == LAKE_NULL ? "" : "NOT ");
 		return t->kind == LAKE_NOT_NULL || !data_get_bool(field, "zero_dates", false);
 	}

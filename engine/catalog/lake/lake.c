@@ -5,7 +5,7 @@
 #include "engine/catalog/lake/jdbc.h"
 #include "lib/base/thread.h"
 
-enum { THREADS = 16 };
+enum { THREADS = 16, NAMES_PER_REQUEST = 1000 };
 
 int64_t lake_id(const struct lake_name *name)
 {
@@ -33,24 +33,6 @@ void lake_forget(struct lake *l, int64_t id)
 	lake_keep(l, key, NULL);
 }
 
-static int64_t fresh_s(const struct metastore *m)
-{
-	static const char *const ages[] = { "metastore_cache_refresh_interval_sec",
-		                            "metastore_cache_ttl_sec", "iceberg_meta_cache_ttl_sec",
-		                            "iceberg_table_cache_refresh_interval_sec" };
-	int64_t least = INT32_MAX, s = 0;
-	if (m->kind == &metastore_jdbc ||
-	    strcasecmp(metastore_property(m, "enable_metastore_cache"), "false") == 0 ||
-	    strcasecmp(metastore_property(m, "enable_iceberg_metadata_cache"), "false") == 0)
-		return 0;
-	for (size_t i = 0; i < ARRAY_LEN(ages);
-	     i++) /* StarRocks refreshes within a time to live, so a long one changes nothing */
-		if (str_to_i64(str_of(metastore_property(m, ages[i])), &s) == 0 && s >= 0 &&
-		    s < least && (s < LAKE_FRESH_S || !strstr(ages[i], "ttl")))
-			least = s;
-	return least == INT32_MAX ? LAKE_FRESH_S : least;
-}
-
 int lake_load(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *table = NULL;
@@ -65,22 +47,40 @@ int lake_load(struct metastore *m, const char *db, const char *name, json_t **re
 	return rc;
 }
 
+int lake_load_item(struct lake_table *t, const char *db, const char *name)
+{
+	struct lake_item *i = t->item = lake_item_new(NULL);
+	int rc = lake_load(t->m, db, name, &i->json);
+	if (rc < 0)
+		return rc;
+	json_object_set_new(i->json, "catalog", json_integer(t->catalog));
+	i->until_ms = i->made_ms + lake_fresh_ms(t->m);
+	return 0;
+}
+
+void lake_take_keys(const struct lake_table *t)
+{
+	const json_t *lent = json_object_get(t->item->json, "s3");
+	if (!lent)
+		return;
+	json_decref(t->m->s3);
+	t->m->s3 = json_deep_copy(lent);
+}
+
 static int find_or_load(struct lake_table *t, const struct lake_name *name, const char *key)
 {
 	_cleanup_(lake_item_dropp) struct lake_item *old = lake_cache(t->lake, key);
-	if (old && clock_mono_ms() < old->until_ms &&
-	    data_get_int(old->json, "catalog", 0) == name->catalog &&
-	    data_is(old->json, "db", name->db) && data_is(old->json, "name", name->table)) {
+	if (old && data_get_int(old->json, "catalog", 0) == name->catalog &&
+	    data_is(old->json, "db", name->db) && data_is(old->json, "name", name->table) &&
+	    (clock_mono_ms() < old->until_ms || lake_refresh_later(t, key, old))) {
 		t->item = TAKE_PTR(old);
 		return 0;
 	}
 	int64_t removals = lake_removals(t->lake);
-	struct lake_item *i = t->item = lake_item_new(NULL);
-	int rc = lake_load(t->m, name->db, name->table, &i->json);
+	int rc = lake_load_item(t, name->db, name->table);
 	if (rc < 0)
 		return rc;
-	json_object_set_new(i->json, "catalog", json_integer(name->catalog));
-	i->until_ms = i->made_ms + 1000 * fresh_s(t->m);
+	struct lake_item *i = t->item;
 	if (old && json_object_get(i->json, "metadata") && json_equal(old->json, i->json))
 		i->serial = old->serial; /* plans and results stay */
 	lake_keep(t->lake, key, i);
@@ -93,7 +93,7 @@ static int find_or_load(struct lake_table *t, const struct lake_name *name, cons
 static int get_table(struct lake_table *t, const struct lake_name *name)
 {
 	autofree char *key = key_of(lake_id(name));
-	if (!fresh_s(t->m))
+	if (!lake_fresh_ms(t->m))
 		return find_or_load(t, name, key);
 	int rc = lake_claim(t->lake, key, t->m);
 	if (rc < 0)
@@ -107,8 +107,9 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
               struct lake_table **ret)
 {
 	_cleanup_(lake_closep) struct lake_table *t = xcalloc(1, sizeof(*t));
-	const char *inspected = strchr(name->table, '$');
-	autofree char *table = xstrndup(name->table, strcspn(name->table, "$"));
+	const char *inspected = m->kind == &metastore_jdbc ? NULL : strchr(name->table, '$');
+	autofree char *table = inspected ? xstrndup(name->table, (size_t)(inspected - name->table))
+	                                 : xstrdup(name->table);
 	*t = (struct lake_table){
 		.lake = l, .m = m, .catalog = name->catalog, .id = lake_id(name)
 	};
@@ -121,10 +122,7 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 	t->age_ms = clock_mono_ms() - t->item->made_ms;
 	t->metadata = json_object_get(t->is, "metadata");
 	t->location = data_text(t->is, t->metadata ? "metadata.location" : "storage.location");
-	if (json_object_get(t->is, "s3")) {
-		json_decref(m->s3);
-		m->s3 = json_deep_copy(json_object_get(t->is, "s3"));
-	}
+	lake_take_keys(t);
 	if (!t->metadata && (inspected || name->version || name->at_ts))
 		return err_set(m->err, -ENOTSUP,
 		               "only Iceberg tables have versions and metadata tables");
@@ -215,6 +213,14 @@ struct all {
 	pthread_t asker;
 };
 
+static size_t names_in(const json_t *listing)
+{
+	size_t names = json_array_size(listing);
+	DATA_EACH(partition, listing)
+		names += json_array_size(json_object_get(partition, "files"));
+	return names;
+}
+
 static int find_or_make(const struct all *a, struct metastore *m, const json_t *job,
                         struct lake_item **ret)
 {
@@ -223,8 +229,11 @@ static int find_or_make(const struct all *a, struct metastore *m, const json_t *
 	if (rc < 0)
 		return rc;
 	*ret = lake_cache(a->t->lake, key);
-	if (!*ret && (rc = a->make(m, job, *ret = lake_item_new(NULL))) == 0)
+	if (!*ret && (rc = a->make(m, job, *ret = lake_item_new(NULL))) == 0) {
 		lake_keep(a->t->lake, key, *ret);
+		if ((*ret)->job)
+			a->t->item->requests += 1 + names_in((*ret)->json) / NAMES_PER_REQUEST;
+	}
 	lake_release(a->t->lake, key);
 	return rc;
 }
@@ -262,6 +271,9 @@ int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make
 		.t = t, .jobs = jobs, .make = make, .items = ret->v, .asker = pthread_self()
 	};
 	thread_each(missing < THREADS ? missing : THREADS, THREADS, work, &a);
+	const int64_t now = clock_mono_ms();
+	DATA_EACH(job, a.failed ? NULL : jobs)
+		ret->v[job_at]->asked_ms = data_get_int(job, "asked_ms", now);
 	return a.failed ? t->m->err->code : 0;
 }
 

@@ -1,6 +1,7 @@
 /* Tables of external catalogs.
  *
  * What a metastore said of a table is believed for as long as its catalog's properties say (LAKE_FRESH_S); manifests never change.
+ * After that, a Hive table with many listings is refreshed in the background, and queries use the old ones meanwhile.
  * Thread: struct lake is safe; an open table is one statement's, and stays as it was opened.
  * Limits: LAKE_CACHE_BYTES of metadata in memory, LAKE_FILES_MAX files a query. Errors: metastore.h's, in m->err; -ENOTSUP by name. */
 #ifndef ROOST_ENGINE_LAKE_LAKE_H
@@ -69,13 +70,20 @@ struct lake_wanted {
 	json_t *(*choose)(void *arg, const json_t *partitions);
 	void *arg;
 	int64_t limit; /* any so many rows suffice; 0: all are needed */
+	size_t batch;  /* a Hive table may list only so many partitions; 0: all */
 };
 struct lake_files {
 	json_t *objects;    /* rpc.h's OBJECT, with "lake" */
 	int64_t all;        /* files of Iceberg before pruning */
 	int64_t partitions; /* of Hive, that were listed */
+	bool partial;       /* other partitions were left out */
 	double *distinct;   /* by column, at most; 0: not known */
 };
+/* Whether trying a batch first pays: if it is too small, it has cost at most a quarter more. */
+static inline bool lake_batch_pays(size_t batch, size_t all)
+{
+	return batch && batch <= all / 4;
+}
 int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret);
 void lake_files_clear(struct lake_files *f);
 

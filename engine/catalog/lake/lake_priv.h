@@ -25,7 +25,12 @@ struct lake_entry { /* of a manifest: a file that is part of the table */
 struct lake_item {
 	atomic_uint users;
 	int64_t serial, made_ms, until_ms, used_ms;
+	int64_t previous;         /* of a refreshed table: the serial that it replaced */
+	_Atomic int64_t asked_ms; /* when a query last needed it */
+	atomic_size_t requests;   /* of a table: about what its listings have cost */
+	atomic_bool refreshing;
 	size_t bytes;
+	json_t *job; /* that made a Hive listing */
 	json_t *json;
 	struct avro *avro;
 	VEC(struct lake_entry) entries;
@@ -39,9 +44,25 @@ void lake_keep(struct lake *l, const char *key, struct lake_item *i /* NULL: non
 int lake_claim(struct lake *l, const char *key, struct metastore *m);
 void lake_release(struct lake *l, const char *key);
 int64_t lake_removals(struct lake *l);
+/* lake_keep(), unless the key no longer has `old`. */
+void lake_replace(struct lake *l, const char *key, const struct lake_item *old,
+                  struct lake_item *i);
+/* Copies of the jobs of the table's listings that queries have needed since then. Evicts the listings of its previous version. */
+json_t *lake_recent_jobs(struct lake *l, const struct lake_item *table, int64_t since_ms);
+/* Runs it on a thread that lake_free() waits for. False: too many are running. */
+bool lake_background(struct lake *l, void (*run)(void *arg), void *arg);
+bool lake_is_closing(void *lake);
+
+/* == refresh.c =============================================================================================== */
+int64_t lake_fresh_ms(const struct metastore *m);
+/* Whether queries may still use the expired table `old`; if so, its refresh has begun or waits for a thread. */
+bool lake_refresh_later(const struct lake_table *t, const char *key, struct lake_item *old);
 
 /* == lake.c ================================================================================================== */
 int lake_load(struct metastore *m, const char *db, const char *name, json_t **ret);
+/* Loads the table into a new t->item. */
+int lake_load_item(struct lake_table *t, const char *db, const char *name);
+void lake_take_keys(const struct lake_table *t); /* that the catalog lends for it */
 /* For each of jobs what is kept under its "key", or else what make() makes, many at once. */
 typedef VEC(struct lake_item *) lake_items;
 typedef int (*lake_maker)(struct metastore *m, const json_t *job, struct lake_item *to);
@@ -75,6 +96,8 @@ bool lake_hive_may_pass(const struct lake_table *t, const struct lake_test *test
 json_t *lake_hive_filters(const struct lake_table *t, const struct lake_test *test);
 /* Appends the PARTITIONs of Athena's partition projection that may pass. */
 int lake_hive_project(const struct lake_table *t, const struct lake_test *test, json_t *list);
+/* The listings of t's version; jobs: [{name, location | root | of}…], which get their keys. */
+int lake_hive_list(const struct lake_table *t, json_t *jobs, lake_items *ret);
 int lake_hive_open(struct lake_table *t);
 int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret);
 

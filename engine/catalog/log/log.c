@@ -264,15 +264,28 @@ int meta_log_open(const char *dir, const struct meta_log_replay *replay, struct 
 	return rc;
 }
 
+static int check_end(const struct meta_log *reader, struct err *err)
+{
+	if (reader->last >= reader->until)
+		return 0;
+	return err_set(err, -EAGAIN, "%s: the log ends before record %llu", reader->dir,
+	               (unsigned long long)reader->until);
+}
+
 int meta_log_read(const struct meta_log *l, uint64_t index, const struct meta_log_replay *replay,
                   struct err *err)
 {
 	struct meta_log reader = { .dir = l->dir, .until = index };
 	int rc = index ? load(&reader, replay, err) : 0;
-	if (rc == 0 && reader.last < index)
-		rc = err_set(err, -EAGAIN, "%s: the log ends before record %llu", l->dir,
-		             (unsigned long long)index);
-	return rc;
+	return rc < 0 ? rc : check_end(&reader, err);
+}
+
+int meta_log_read_after(const struct meta_log *l, uint64_t after, uint64_t index,
+                        const struct meta_log_replay *replay, struct err *err)
+{
+	struct meta_log reader = { .dir = l->dir, .last = after, .until = index };
+	int rc = index ? load_segments(&reader, replay, err) : 0;
+	return rc < 0 ? rc : check_end(&reader, err);
 }
 
 void meta_log_close(struct meta_log *l)

@@ -34,6 +34,9 @@ int meta_log_append(struct meta_log *l, struct str bytes, uint64_t *ret_index, s
 /* Replays an open log up to a committed index, or to a newer snapshot. It may fail if a snapshot replaces the files meanwhile. */
 int meta_log_read(const struct meta_log *l, uint64_t index, const struct meta_log_replay *replay,
                   struct err *err);
+/* Calls replay->entry for the committed records after `after` up to `index`. It fails if a snapshot has replaced any. */
+int meta_log_read_after(const struct meta_log *l, uint64_t after, uint64_t index,
+                        const struct meta_log_replay *replay, struct err *err);
 /* Begins a new segment, so that a snapshot can delete the current one. */
 int meta_log_rotate(struct meta_log *l, struct err *err);
 /* Replaces everything up to the last index by this state. */

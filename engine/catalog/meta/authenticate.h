@@ -1,18 +1,20 @@
 /* Logins with a credential in clear text: a password, a JWT or a session of the web UI.
  *
- * A login by JWT sets the user's roles META_GROUP_ROLE… to the token's groups, so jobs and all protocols see the same privileges.
+ * A login by JWT returns the roles META_GROUP_ROLE… of the token's groups, which belong to its session (struct meta_who). The account
+ * has those of the user's newest token, for background work only: so a job loses a group at its owner's next login.
  * Thread: safe; not under the read lock. */
 #ifndef ROOST_ENGINE_CATALOG_META_AUTHENTICATE_H
 #define ROOST_ENGINE_CATALOG_META_AUTHENTICATE_H
 
 #include "engine/catalog/state/login.h"
 
-/* As meta_login(). The name may be "" if the credential is a token. */
+/* As meta_login(), or -EBUSY if the signing keys are unavailable. The name may be "" if the credential is a token.
+ * *ret_groups is the caller's, and stays NULL for a password. */
 int meta_authenticate(struct meta *m, const char *name, const char *credential, const char *address,
-                      char out[META_USER_MAX], struct err *err);
+                      char out[META_USER_MAX], json_t **ret_groups, struct err *err);
 bool meta_uses_jwt(struct meta *m, const char *user);
-/* -EACCES; the reason goes to the FE's log, not to the client. patient: as in jwks.h. */
+/* -EACCES or -EBUSY; the reason goes to the FE's log, not to the client. patient: as in jwks.h. */
 int meta_authenticate_jwt(struct meta *m, const char *user, struct str token, const char *address,
-                          bool patient, struct err *err);
+                          bool patient, json_t **ret_groups, struct err *err);
 
 #endif

@@ -216,6 +216,14 @@ uint64_t meta_term(struct meta *m)
 	return v.leads ? v.term : 0;
 }
 
+uint64_t meta_leader_term(struct meta *m)
+{
+	struct meta_quorum_view v = { 0 };
+	if (quorum_of(m))
+		meta_quorum_look(quorum_of(m), &v);
+	return v.leader ? v.term : 0;
+}
+
 void meta_hand_over(struct meta *m)
 {
 	struct meta_quorum *q = quorum_of(m);

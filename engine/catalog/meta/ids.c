@@ -9,6 +9,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/meta/ids.h"
+#include "engine/common/types/names.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -40,20 +41,24 @@ static int note(struct meta *m, struct meta_ids *ids, const char *db, const char
 	return rc;
 }
 
+int64_t meta_ids_bound(const struct meta_table *t)
+{
+	int64_t most = 0;
+	const char *noted = json_string_value(json_object_get(t->properties, NOTED));
+	return noted && str_to_i64(str_of(noted), &most) >= 0 ? most : 0;
+}
+
 /* Reserves n values above `held`. */
 static int reserve(struct meta *m, int64_t table, int64_t held, int64_t n, int64_t *ret_first,
                    struct err *err)
 {
 	autofree char *db = NULL, *name = NULL;
-	int64_t most = 0;
 	uint64_t term = meta_term(m);
 	if (!term)
 		return err_set(err, -EAGAIN, "this front end does not lead");
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table_by_id(m, table);
-	const char *noted = t ? json_string_value(json_object_get(t->properties, NOTED)) : NULL;
-	if (noted && str_to_i64(str_of(noted), &most) < 0)
-		most = 0;
+	int64_t most = t ? meta_ids_bound(t) : 0;
 	db = t ? xstrdup(t->db) : NULL;
 	name = t ? xstrdup(t->name) : NULL;
 	meta_rdunlock(m);
@@ -63,7 +68,9 @@ static int reserve(struct meta *m, int64_t table, int64_t held, int64_t n, int64
 	pthread_mutex_lock(&m->txns.ids_lock);
 	struct meta_ids *ids = entry(m, table);
 	if (ids->term != term)
-		*ids = (struct meta_ids){ table, term, most + 1, most };
+		*ids = (struct meta_ids){
+			.table = table, .term = term, .next = most + 1, .most = most
+		};
 	int rc = 0;
 	if (held >= ids->next)
 		ids->next = (held < EXHAUSTED ? held : EXHAUSTED) + 1;
@@ -138,7 +145,8 @@ int meta_skip_ids(struct meta *m, int64_t table, const json_t *pieces, struct er
 
 bool meta_is_auto(const char *type, const char *default_text)
 {
-	return default_text && strcmp(default_text, META_AUTO) == 0 && strcmp(type, "BIGINT") == 0;
+	return default_text && strcmp(default_text, META_AUTO) == 0 &&
+	       types_kind_of(type) == TYPES_BIGINT;
 }
 
 bool meta_column_is_auto(const struct meta_column *c)

@@ -25,7 +25,7 @@ struct source { /* never freed; only administrators name URLs */
 	char *url;
 	json_t *keys;
 	int64_t fetched_ms, tried_ms;
-	bool fetching, failed;
+	bool fetching, failed, silent; /* silent: the last fetch ran into its deadline */
 	struct err err;
 };
 
@@ -53,7 +53,11 @@ static int download(const char *url, json_t **ret, struct err *err)
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	const struct http_call call = {
-		.url = url, .by = deadline_in(FETCH_MS), .body_max = BYTES_MAX, .external = true
+		.url = url,
+		.by = deadline_in(FETCH_MS),
+		.body_max = BYTES_MAX,
+		.external = true,
+		.follow_redirects = true,
 	};
 	if (http_client_new(NULL, &http, err) < 0 || http_call(http, &call, &reply, err) < 0)
 		return err->code;
@@ -70,6 +74,7 @@ static void *fetch(void *arg)
 	pthread_mutex_lock(&lock);
 	s->fetching = false;
 	s->failed = rc < 0;
+	s->silent = s->failed && clock_mono_ms() - s->tried_ms >= FETCH_MS - IMPATIENT_MS;
 	s->err = err;
 	if (rc == 0) {
 		json_decref(s->keys);
@@ -108,9 +113,11 @@ static void refresh(struct source *s, const char *kid, bool patient)
 		s->tried_ms = now;
 		s->fetching = thread_detached(fetch, s, STACK_BYTES) == 0;
 	}
-	if (s->failed && (!patient || has_key(s, kid)))
+	const bool needed = !has_key(s, kid) || now - s->fetched_ms >= USABLE_MS;
+	if (s->failed && !needed)
 		return;
-	const int64_t until = s->tried_ms + (patient ? FETCH_MS : IMPATIENT_MS);
+	const int64_t until =
+		s->tried_ms + (patient || (needed && !s->silent) ? FETCH_MS : IMPATIENT_MS);
 	while (s->fetching && clock_mono_ms() < until) {
 		pthread_mutex_unlock(&lock);
 		clock_sleep_ms(POLL_MS);
@@ -125,10 +132,12 @@ static int get_cached(const char *url, const char *kid, bool patient, json_t **r
 	struct source *s = source_of(url);
 	if (!has_key(s, kid) || clock_mono_ms() - s->fetched_ms > FRESH_MS)
 		refresh(s, kid, patient);
-	if (s->keys && clock_mono_ms() - s->fetched_ms < USABLE_MS)
+	if (s->keys && clock_mono_ms() - s->fetched_ms < USABLE_MS &&
+	    (has_key(s, kid) || (!s->failed && !s->fetching)))
 		*ret = json_deep_copy(s->keys);
 	else
-		rc = err_set(err, -EIO, "%s", s->failed ? s->err.msg : "it has not responded yet");
+		rc = err_set(err, -EBUSY, "%s",
+		             s->failed ? s->err.msg : "it has not responded yet");
 	pthread_mutex_unlock(&lock);
 	return rc;
 }

@@ -151,8 +151,7 @@ static json_t *claim_of(const json_t *claims, const json_t *settings, const char
 	return claim ? claim : data_get(claims, name);
 }
 
-static int check_claims(const json_t *settings, const json_t *claims, struct str user,
-                        struct err *err)
+static int check_claims(const json_t *settings, const json_t *claims, struct err *err)
 {
 	const double now = (double)clock_real_ms() / 1000;
 	if (!json_is_number(json_object_get(claims, "exp")))
@@ -167,23 +166,24 @@ static int check_claims(const json_t *settings, const json_t *claims, struct str
 	if (!satisfies(json_object_get(settings, "required_audience"),
 	               json_object_get(claims, "aud")))
 		return err_set(err, -EACCES, "the token is for another audience");
-	if (!user.len ||
-	    !str_eq(data_str(claim_of(claims, settings, "principal_field", "sub")), user))
-		return err_set(err, -EACCES, "the token is for another user");
 	return 0;
 }
 
-int meta_jwt_verify(const json_t *settings, struct str token, struct str user, bool patient,
-                    json_t **ret_groups, struct err *err)
+int meta_jwt_verify(const json_t *settings, struct str token, bool patient, json_t **ret,
+                    struct err *err)
 {
 	_cleanup_json_ json_t *jws = split(token), *claims = decode(jws, "payload");
 	if (!claims)
 		return err_set(err, -EACCES, "the credential is not a JWT of at most %d bytes",
 		               META_JWT_MAX);
 	if (check_signature(settings, jws, patient, err) < 0 ||
-	    check_claims(settings, claims, user, err) < 0)
+	    check_claims(settings, claims, err) < 0)
 		return err->code;
 	json_t *groups = claim_of(claims, settings, "groups_field", "groups");
-	*ret_groups = json_is_array(groups) ? json_incref(groups) : json_pack("[O*]", groups);
+	*ret = json_pack("{s:O*, s:o, s:O*, s:O*}", "principal",
+	                 claim_of(claims, settings, "principal_field", "sub"), "groups",
+	                 json_is_array(groups) ? json_incref(groups) : json_pack("[O*]", groups),
+	                 "iat", json_object_get(claims, "iat"), "exp",
+	                 json_object_get(claims, "exp"));
 	return 0;
 }

@@ -19,8 +19,8 @@ int meta_jwt_settings(struct str text, json_t **ret, struct err *err);
 
 /* The claims without any verification; NULL if it is not a token. */
 json_t *meta_jwt_peek(struct str token);
-/* *ret_groups: [name…]. A failure gives the reason, and never quotes the token. patient: as in jwks.h. */
-int meta_jwt_verify(const json_t *settings, struct str token, struct str user, bool patient,
-                    json_t **ret_groups, struct err *err);
+/* *ret: {principal?, groups:[name…], iat?, exp}. A failure gives the reason, and never quotes the token. patient: as in jwks.h. */
+int meta_jwt_verify(const json_t *settings, struct str token, bool patient, json_t **ret,
+                    struct err *err);
 
 #endif

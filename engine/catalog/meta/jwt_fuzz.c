@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			      *parsed = NULL, *groups = NULL;
 	json_decref(meta_jwt_peek(in));
 	(void)meta_jwt_settings(in, &parsed, &err);
-	if (meta_jwt_verify(settings, in, STR_LIT("ann"), false, &groups, &err) == 0)
+	if (meta_jwt_verify(settings, in, false, &groups, &err) == 0)
 		abort();
 	return 0;
 }

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <pthread.h>
 
+#include "engine/catalog/meta/ids_conflict.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
@@ -42,6 +43,8 @@ int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t 
 	int rc = meta_apply(&m->state, command, ret_result, err);
 	m->state.applied = (int64_t)index;
 	meta_read_views_after(m, command, rc == 0);
+	if (rc == 0)
+		meta_written_ids_note(m, command);
 	atomic_store(&m->cluster_id, m->state.cluster_id);
 	atomic_store(&m->level, m->state.level);
 	if (!shapes_nothing(command))
@@ -72,6 +75,7 @@ void meta_take_state(struct meta *m, struct meta_state *state)
 	meta_read_views_expire(m);
 	struct meta_state old = m->state;
 	m->state = *state;
+	meta_written_ids_assume(m);
 	m->shaped = m->state.applied;
 	atomic_store(&m->cluster_id, m->state.cluster_id);
 	atomic_store(&m->level, m->state.level);

@@ -3,6 +3,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "engine/catalog/meta/ids_conflict.h"
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/log/log_format.h"
 #include "engine/catalog/meta/quorum_priv.h"
@@ -30,6 +31,8 @@ static int on_snapshot(void *arg, uint64_t index, struct str bytes, struct err *
 	struct opening *o = arg;
 	struct meta_state *s = &o->meta->state;
 	int rc = meta_snapshot_decode(bytes, s, err);
+	if (rc == 0)
+		meta_written_ids_assume(o->meta);
 	atomic_store(&o->meta->cluster_id, s->cluster_id);
 	atomic_store(&o->meta->level, s->level);
 	o->meta->snapshot_level = s->level;

@@ -44,5 +44,12 @@ int meta_prepared_check(struct meta *m, const json_t *message, struct err *err)
 		               "A column of table %s.%s was altered during the load; run the load "
 		               "again",
 		               t->db, t->name);
+	DATA_EACH(piece, json_object_get(message, t->storage == META_LOCAL ? "rowsets" : "objects"))
+		if (!has_partition(t, piece))
+			return err_set(
+				err, SQL_ERR(1213),
+				"A partition of table %s.%s was dropped or replaced during the "
+				"load; run the load again",
+				t->db, t->name);
 	return 0;
 }

@@ -332,6 +332,12 @@ static void a_copy_begins_a_new_disk(void **state)
 	assert_int_equal(meta_copy(f->m[0], &copy, &index, &generation, &err), 0);
 	assert_int_equal(generation, 0);
 	id = meta_cluster_id(f->m[0]);
+	_cleanup_buf_ struct buf first = BUF_INIT(META_COPY_MAX), second = BUF_INIT(META_COPY_MAX);
+	assert_int_equal(create(f->m[0], "two"), 0);
+	assert_int_equal(meta_copy_log(f->m[0], index, &first, &index, &err), 0);
+	assert_int_equal(create(f->m[0], "three"), 0);
+	assert_int_equal(meta_copy_log(f->m[0], index, &second, &index, &err), 0);
+	const struct str logs[] = { buf_str(&first), buf_str(&first), buf_str(&second) };
 	assert_int_equal(create(f->m[0], "late"), 0);
 	for (int i = 0; i < FES; i++) {
 		close_fe(f, i);
@@ -345,15 +351,16 @@ static void a_copy_begins_a_new_disk(void **state)
 		                       .version = "test",
 		                       .edit_log_port = f->ports[1] };
 	copy.p[copy.len / 2] ^= 1;
-	assert_int_equal(meta_restore(&c, (struct str){ copy.p, copy.len }, &err), -EBADMSG);
+	assert_int_equal(meta_restore(&c, buf_str(&copy), NULL, 0, &err), -EBADMSG);
 	copy.p[copy.len / 2] ^= 1;
-	assert_int_equal(meta_restore(&c, (struct str){ copy.p, copy.len }, &err), 0);
+	assert_int_equal(meta_restore(&c, buf_str(&copy), logs + 2, 1, &err), -EBADMSG);
+	assert_int_equal(meta_restore(&c, buf_str(&copy), logs, 3, &err), 0);
 	assert_true(meta_has_catalog(f->folders[1]));
 	for (int i = 0; i < 2; i++) {
 		open_fe(f, 1, NULL);
 		assert_int_equal(meta_cluster_id(f->m[1]), id);
 		assert_int_equal(meta_generation(f->m[1]), 1);
-		assert_true(has(f->m[1], "one"));
+		assert_true(has(f->m[1], "one") && has(f->m[1], "two") && has(f->m[1], "three"));
 		assert_int_equal(has(f->m[1], "late"), i);
 		assert_int_equal(create(f->m[1], i ? "later" : "late"), 0);
 		if (i == 0)

@@ -2,9 +2,12 @@
 
 #include <errno.h>
 
+#include "engine/catalog/state/buckets.h"
+#include "engine/catalog/state/level.h"
 #include "engine/catalog/log/stats.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/replicas.h"
+#include "engine/catalog/meta/slowdown.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
@@ -36,6 +39,7 @@ void meta_txns_free(struct meta_txns *t)
 	map_free(t->lagging);
 	pthread_mutex_destroy(&t->ids_lock);
 	vec_free(&t->ids);
+	vec_free(&t->written_ids);
 	pthread_mutex_destroy(&t->owned_lock);
 	json_decref(t->owned);
 }
@@ -164,6 +168,15 @@ static int object_output(struct meta *m, const struct meta_table *t,
 	json_object_set_new(output, "s3", s3);
 	json_object_set_new(output, "prefix", json_string(volume.prefix));
 	json_object_set_new(output, "rows_per_object", json_integer(META_OBJECT_ROWS));
+	if (meta_object_buckets(t) && meta_level_reached(m, META_LEVEL_15)) {
+		json_object_set_new(output, "buckets", json_integer(t->buckets));
+		json_object_set_new(output, "split_rows", json_integer(meta_split_rows(t)));
+		/* Scans of these tables need segments for their delete vectors. With partitions, a small write could make
+		 * thousands. */
+		if ((strcmp(t->keys_type, "PRIMARY") == 0 || strcmp(t->keys_type, "UNIQUE") == 0) &&
+		    !meta_table_is_uncached(t) && !t->partitions)
+			json_object_set_new(output, "segments", json_true());
+	}
 	return 0;
 }
 
@@ -316,6 +329,18 @@ static json_t *open_command(const struct meta_config *c, uint64_t term,
 	                 (json_int_t)(c->labels_max ? c->labels_max : INT64_MAX));
 }
 
+/* An ALTER sees only open transactions, so it may have come between describe() and the opening. */
+static bool missed_auto_increment(struct meta *m, const struct meta_txn_begun *b)
+{
+	DATA_EACH(column, b->columns)
+		if (json_object_get(column, "numbered"))
+			return false;
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table_by_id(m, b->table);
+	return t && meta_auto_column(t);
+}
+
 static int begin_here(struct meta *m, const struct meta_txn_request *rq, struct meta_txn_begun *b,
                       struct err *err)
 {
@@ -354,6 +379,11 @@ static int begin_here(struct meta *m, const struct meta_txn_request *rq, struct 
 		return err_set(err, SQL_ERR(1213),
 		               "Table %s.%s was altered during a failover; try again", rq->db,
 		               rq->table);
+	if (missed_auto_increment(m, b))
+		return meta_txn_conflict(rq->db, rq->table, err);
+	int64_t delay = rq->kind == META_TXN_APPEND ? meta_slowdown_take(b->table) : 0;
+	if (delay)
+		json_object_set_new(b->output, "delay_ms", json_integer(delay));
 	return add_targets(m, rq, b, err);
 }
 
@@ -390,6 +420,9 @@ int meta_txn_begin(struct meta *m, const struct meta_txn_request *rq, struct met
 		meta_txn_own(m, own.request, rc == 0 ? ret->txn : META_TXN_NONE);
 	if (rc < 0 && ret->txn)
 		(void)meta_txn_abort(m, ret->txn, err->msg, &ignored);
+	if (rc == 0 && owns &&
+	    json_object_get(ret->output, "delay_ms")) /* a worker waits by itself */
+		clock_sleep_ms(data_get_int(ret->output, "delay_ms", 0));
 	return rc;
 }
 

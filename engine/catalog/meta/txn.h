@@ -93,6 +93,8 @@ struct meta_txn_part {
 	bool legacy;  /* sent by an FE of format 12, which knows no positive outcome */
 	const json_t *properties; /* of the table, set at the same moment, null: removed; or NULL */
 	bool again;               /* after 1213 the transaction runs on */
+	const json_t *
+		resolved; /* the data files of a key table whose delete vectors it renews; or NULL */
 };
 /* One attempt for all parts together. After a positive outcome nothing has changed. ret_version: of a single part. */
 int meta_txn_try_commit(struct meta *m, const struct meta_txn_part *parts, size_t n,

@@ -1,6 +1,7 @@
 /* Prepare, commit and abort. The leader checks and logs each under txns.lock and within one term. */
 #include <errno.h>
 
+#include "engine/catalog/meta/ids_conflict.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/log/stats.h"
@@ -12,6 +13,7 @@
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/meta/write_order.h"
 #include "engine/catalog/meta/ids.h"
+#include "engine/catalog/state/vectors.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
@@ -124,6 +126,25 @@ static json_int_t total(const json_t *pieces, const char *field)
 	return sum;
 }
 
+/* The vectors of a key table change no row, so those that a file has now leave with it, whichever the statement has seen. */
+static json_t *files_leaving(const struct meta_table *t, const struct meta_txn_part *part)
+{
+	if (!t || part->resolved || strcmp(t->keys_type, "DUPLICATE") == 0)
+		return json_deep_copy(part->gone);
+	_cleanup_json_ json_t *names = json_object();
+	json_t *all = json_deep_copy(part->gone);
+	DATA_EACH(name, part->gone)
+		json_object_set_new(names, data_str(name).p, json_true());
+	meta_file_places places = meta_files_with_vectors(t, names, &(size_t){ 0 });
+	for (size_t i = 0; i < places.n; i++) {
+		const char *name = meta_file_at(t, places.v[i]).name;
+		if (!json_object_get(names, name))
+			json_array_append_new(all, json_string(name));
+	}
+	vec_free(&places);
+	return all;
+}
+
 /* commit_load's payload, or replace_rows'. */
 static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn_part *part)
 {
@@ -139,6 +160,8 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 		json_object_set_new(p, "schema", json_integer(table->schema));
 	json_object_set_new(p, table && table->storage == META_BUCKET ? "objects" : "rowsets",
 	                    pieces);
+	if (part->gone)
+		json_object_set_new(p, "gone", files_leaving(table, part));
 	meta_rdunlock(m);
 	json_object_set_new(p, "rows",
 	                    json_integer(all ? (json_int_t)part->rows : total(pieces, "rows")));
@@ -148,8 +171,8 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 		json_object_set_new(p, "kind", json_string(meta_txn_kind_name(part->kind)));
 	if (prepared && meta_level_reached(m, META_LEVEL_13))
 		json_object_set_new(p, "prepared", json_true());
-	if (part->gone)
-		json_object_set_new(p, "gone", json_deep_copy(part->gone));
+	if (part->resolved)
+		json_object_set_new(p, "resolved", json_deep_copy(part->resolved));
 	if (part->properties)
 		json_object_set_new(p, "properties", json_deep_copy(part->properties));
 	if (part->read)
@@ -157,29 +180,23 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 	return p;
 }
 
-/* The number of rows that a compaction reads; those that have left already make the command fail. */
-static json_int_t rows_read(struct meta *m, const json_t *load, bool *ret_keyed)
+/* The number of rows that a compaction has read; -1 if the files have changed since, which makes the command fail. */
+static json_int_t rows_read(struct meta *m, const struct meta_txn_part *part, const json_t *load,
+                            bool *ret_keyed)
 {
-	_cleanup_(map_freep) struct map *gone = map_new(NULL);
 	_cleanup_meta_rdunlock_ struct meta *locked = m;
-	uint64_t rows = 0, found = 0;
-	DATA_EACH(name, json_object_get(load, "gone"))
-		map_put(gone, data_str(name).p, gone);
+	uint64_t rows = 0;
 	meta_rdlock(locked);
 	const struct meta_table *t = meta_table_by_id(m, data_get_int(load, "table", 0));
-	for (size_t i = 0; t && i < t->n_tablets; i++)
-		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
-			bool leaves = map_get(gone, t->tablets[i].rowsets[k].id) != NULL;
-			rows += leaves ? t->tablets[i].rowsets[k].rows : 0;
-			found += leaves;
-		}
-	for (size_t i = 0; t && i < t->n_objects; i++) {
-		bool leaves = map_get(gone, t->objects[i].key) != NULL;
-		rows += leaves ? t->objects[i].rows : 0;
-		found += leaves;
-	}
-	*ret_keyed = t && strcmp(t->keys_type, "DUPLICATE") != 0;
-	return t && found == map_count(gone) ? (json_int_t)rows : -1;
+	if (!t ||
+	    !meta_vectors_current(t, part->pieces, json_object_get(load, "gone"), part->resolved))
+		return -1;
+	meta_file_places gone = meta_files_listed(t, part->gone, NULL);
+	for (size_t i = 0; i < gone.n; i++)
+		rows += *meta_file_at(t, gone.v[i]).rows;
+	vec_free(&gone);
+	*ret_keyed = strcmp(t->keys_type, "DUPLICATE") != 0;
+	return (json_int_t)rows;
 }
 
 static int check_invariants(struct meta *m, const struct meta_txn_part *part, const json_t *load,
@@ -190,7 +207,7 @@ static int check_invariants(struct meta *m, const struct meta_txn_part *part, co
 	INVARIANT(!removes || part->legacy || part->kind != META_TXN_CHANGE, err);
 	if (part->kind != META_TXN_COMPACTION)
 		return 0;
-	json_int_t before = rows_read(m, load, &keyed), after = total(part->pieces, "rows");
+	json_int_t before = rows_read(m, part, load, &keyed), after = total(part->pieces, "rows");
 	INVARIANT(removes, err);
 	INVARIANT(before < 0 || (keyed ? after <= before : after == before), err);
 	return 0;
@@ -214,6 +231,8 @@ static int commit_locked(struct meta *m, const struct meta_txn_part *parts, size
 			                          json_object_get(p, "rowsets"), missed, err);
 		if (rc == 0)
 			rc = meta_skip_ids(m, data_get_int(t, "table", 0), parts[i].pieces, err);
+		if (rc == 0 && parts[i].kind != META_TXN_COMPACTION)
+			rc = meta_check_id_conflicts(m, t, parts[i].pieces, err);
 	}
 	meta_rdlock(m);
 	rc = rc < 0 ? rc : meta_write_order_check(m, parts, n, err);
@@ -326,12 +345,13 @@ int meta_txn_prepare(struct meta *m, const json_t *message, int64_t timeout_ms, 
 	if (rc == 0)
 		rc = meta_replicas_missed(m, data_get_int(t, "table", 0),
 		                          json_object_get(copy, "rowsets"), missed, err);
+	const json_t *pieces =
+		json_object_get(copy, json_object_get(copy, "rowsets") ? "rowsets" : "objects");
 	if (rc == 0)
-		rc = meta_skip_ids(m, data_get_int(t, "table", 0),
-		                   json_object_get(copy, json_object_get(copy, "rowsets")
-		                                                 ? "rowsets"
-		                                                 : "objects"),
-		                   err);
+		rc = meta_skip_ids(m, data_get_int(t, "table", 0), pieces, err);
+	if (rc == 0 && (rc = meta_check_id_conflicts(m, t, pieces, err)) < 0)
+		(void)abort_locked(m, data_get_int(t, "txn", 0), err->msg, false,
+		                   &(struct err)ERR_INIT);
 	if (rc == 0)
 		rc = meta_submit_in(
 			m, term, META_RESERVE_TXNS,

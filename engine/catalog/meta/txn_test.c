@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "engine/catalog/log/log.h"
+#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/login.h"
 #include "engine/catalog/meta/replicas.h"
@@ -315,6 +316,34 @@ static void bad_loads_are_refused(void **state)
 	assert_int_equal(meta_txn_running(f->m), 0);
 }
 
+static void only_unpartitioned_key_tables_write_segments(void **state)
+{
+	struct fixture *f = *state;
+	struct err err = ERR_INIT;
+	f->m->state.level = META_LEVEL_15;
+	for (int partitioned = 0; partitioned < 2; partitioned++) {
+		const char *name = partitioned ? "partitioned" : "plain";
+		json_t *table = parse("{\"db\":\"d\",\"keys_type\":\"PRIMARY\",\"storage\":"
+		                      "\"bucket\",\"buckets\":2,"
+		                      "\"replication_num\":1,\"distribution\":[\"k\"],\"columns\":["
+		                      "{\"name\":\"k\","
+		                      "\"type\":\"BIGINT\",\"declared\":\"bigint\",\"key\":true,"
+		                      "\"nullable\":false}]}");
+		json_object_set_new(table, "name", json_string(name));
+		if (partitioned)
+			json_object_set_new(table, "partitions",
+			                    json_pack("{s:{s:[{s:s}], s:b}, s:[]}", "by", "columns",
+			                              "name", "k", "auto", 1, "list"));
+		(void)submit(f->m, META_CREATE_TABLE, table, "id");
+		_cleanup_meta_txn_ struct meta_txn_begun b;
+		struct meta_txn_request rq = {
+			.db = "d", .table = name, .s3_json = "{}", .s3_path = "base"
+		};
+		assert_int_equal(meta_txn_begin(f->m, &rq, &b, &err), 0);
+		assert_int_equal(data_get_bool(b.output, "segments", false), !partitioned);
+	}
+}
+
 static void objects_go_under_a_prefix(void **state)
 {
 	struct fixture *f = *state;
@@ -517,6 +546,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_cancelled_label_is_free_again, setup, teardown),
 		cmocka_unit_test_setup_teardown(bad_loads_are_refused, setup, teardown),
 		cmocka_unit_test_setup_teardown(objects_go_under_a_prefix, setup, teardown),
+		cmocka_unit_test_setup_teardown(only_unpartitioned_key_tables_write_segments, setup,
+		                                teardown),
 		cmocka_unit_test_setup_teardown(timeouts_end_a_load, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_move_loses_no_concurrent_write, setup, teardown),
 		cmocka_unit_test_setup_teardown(open_transactions_survive_a_restart, setup,

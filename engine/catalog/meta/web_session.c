@@ -8,7 +8,7 @@
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
-#define KIND "web session" /* is: {user, stamp, expires} */
+#define KIND "web session" /* is: {user, stamp, expires, groups?} */
 #define PREFIX "roost-session-"
 
 enum { TOKEN_BYTES = 32, NAME_BYTES = 20, PER_USER = 32, CLOSED_AT_ONCE = 4 };
@@ -33,9 +33,10 @@ static bool is_live(struct meta *m, const json_t *d)
 	               (uint64_t)data_get_int(d, "is.stamp", -1);
 }
 
-char *meta_web_session_user(struct meta *m, const char *name)
+char *meta_web_session_user(struct meta *m, const char *name, json_t **ret_groups)
 {
 	_cleanup_json_ json_t *d = meta_definition(m, KIND, str_of(name));
+	*ret_groups = json_deep_copy(data_get(d, "is.groups"));
 	return is_live(m, d) ? xstrdup(data_text(d, "is.user")) : NULL;
 }
 
@@ -74,8 +75,8 @@ static int evict(struct meta *m, const char *user, struct err *err)
 	return 0;
 }
 
-int meta_web_session_open(struct meta *m, const char *user, int64_t life_ms, char **ret_token,
-                          struct err *err)
+int meta_web_session_open(struct meta *m, const char *user, const json_t *groups, int64_t life_ms,
+                          char **ret_token, struct err *err)
 {
 	char random[2 * TOKEN_BYTES + 1];
 	json_int_t stamp = (json_int_t)meta_login_stamp(m, user);
@@ -83,9 +84,10 @@ int meta_web_session_open(struct meta *m, const char *user, int64_t life_ms, cha
 	autofree char *token = xasprintf(PREFIX "%s", random), *name = meta_web_session_name(token);
 	if (evict(m, user, err) < 0 ||
 	    meta_submit(m, META_DEFINE,
-	                json_pack("{s:s, s:s, s:{s:s, s:I, s:I}}", "kind", KIND, "name", name, "is",
-	                          "user", user, "stamp", stamp, "expires",
-	                          (json_int_t)clock_real_ms() + life_ms),
+	                json_pack("{s:s, s:s, s:{s:s, s:I, s:I, s:o*}}", "kind", KIND, "name", name,
+	                          "is", "user", user, "stamp", stamp, "expires",
+	                          (json_int_t)clock_real_ms() + life_ms, "groups",
+	                          json_deep_copy(groups)),
 	                NULL, err) < 0)
 		return err->code;
 	*ret_token = TAKE_PTR(token);

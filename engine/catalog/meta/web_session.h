@@ -8,12 +8,12 @@
 #include "engine/catalog/state/login.h"
 
 /* *ret_token: mem_free_secret(). A user's oldest session ends when there are too many. */
-int meta_web_session_open(struct meta *m, const char *user, int64_t life_ms, char **ret_token,
-                          struct err *err);
+int meta_web_session_open(struct meta *m, const char *user, const json_t *groups, int64_t life_ms,
+                          char **ret_token, struct err *err);
 /* The session's name, which is no secret; malloc'd. NULL if the text is not a session token. */
 char *meta_web_session_name(const char *token);
-/* The user of a live session, malloc'd; else NULL. */
-char *meta_web_session_user(struct meta *m, const char *name);
+/* The user of a live session, malloc'd; else NULL. *ret_groups: those of its login. */
+char *meta_web_session_user(struct meta *m, const char *name, json_t **ret_groups);
 int meta_web_session_close(struct meta *m, const char *name, struct err *err);
 
 #endif

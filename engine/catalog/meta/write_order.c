@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/vectors.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -75,6 +76,16 @@ int64_t meta_pinned_version(struct meta *m, int64_t table)
 	return pinned_version(m, table, 0);
 }
 
+static bool has_older(const struct meta_table *t, const json_t *names, int64_t version)
+{
+	meta_file_places places = meta_files_listed(t, names, NULL);
+	bool any = false;
+	for (size_t i = 0; i < places.n; i++)
+		any |= meta_file_at(t, places.v[i]).version <= version;
+	vec_free(&places);
+	return any;
+}
+
 static bool removes_pinned(struct meta *m, const struct meta_txn_part *part, const json_t *own)
 {
 	const struct meta_table *t = meta_table_by_id(m, data_get_int(own, "table", 0));
@@ -82,18 +93,7 @@ static bool removes_pinned(struct meta *m, const struct meta_txn_part *part, con
 	/* A compaction of the whole table pins too. It drops tombstones, which the other's rows may yet need. */
 	if (!pinned || json_object_get(own, "pins"))
 		return pinned != 0;
-	_cleanup_(map_freep) struct map *gone = map_new(NULL);
-	DATA_EACH(name, part->gone)
-		map_put(gone, data_str(name).p, gone);
-	for (size_t i = 0; i < t->n_tablets; i++)
-		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++)
-			if (t->tablets[i].rowsets[k].version <= pinned &&
-			    map_get(gone, t->tablets[i].rowsets[k].id))
-				return true;
-	for (size_t i = 0; i < t->n_objects; i++)
-		if (t->objects[i].version <= pinned && map_get(gone, t->objects[i].key))
-			return true;
-	return false;
+	return has_older(t, part->gone, pinned) || has_older(t, part->resolved, pinned);
 }
 
 static bool waits(struct meta *m, const struct meta_txn_part *parts, size_t n)
@@ -117,28 +117,59 @@ bool meta_write_waits(struct meta *m, const struct meta_txn_part *parts, size_t 
 }
 
 struct walk {
-	struct map *gone, *begun; /* names; tablets and partitions in which one has been passed */
-	size_t found;
+	struct map *gone;  /* names */
+	struct map *begun; /* groups in which one has been passed -> the write of all those */
 	int64_t newest,
 		follower; /* versions: of the newest that leaves; of the oldest that stays behind one */
 };
 
-static void visit(struct walk *w, const char *name, size_t tablet, int64_t partition,
-                  int64_t version)
+enum { MIXED = 0, ANY_BUCKET = UINT16_MAX + 1, GROUP_MAX = 48 };
+static const uint64_t unknown_write = 0;
+
+struct file {
+	const char *name;
+	size_t tablet; /* or bucket */
+	int64_t partition, version;
+	const uint64_t *write;
+};
+
+static const char *group_name(char out[GROUP_MAX], size_t tablet, const struct file *f)
 {
-	char group[48];
-	(void)snprintf(group, sizeof(group), "%zu/%lld", tablet, (long long)partition);
-	if (map_get(w->gone, name)) {
-		map_put(w->begun, group, w);
-		w->found++;
-		w->newest = version > w->newest ? version : w->newest;
-	} else if (version < w->follower && map_get(w->begun, group)) {
-		w->follower = version;
+	(void)snprintf(out, GROUP_MAX, "%zu/%lld", tablet, (long long)f->partition);
+	return out;
+}
+
+/* Whether a file of the group that leaves, and is older, may share keys with f. */
+static bool follows(const struct walk *w, size_t tablet, const struct file *f)
+{
+	char group[GROUP_MAX];
+	const uint64_t *write = map_get(w->begun, group_name(group, tablet, f));
+	return write && (!*write || *write != *f->write);
+}
+
+static void begin(struct walk *w, size_t tablet, const struct file *f)
+{
+	char group[GROUP_MAX];
+	const uint64_t *write = follows(w, tablet, f) ? &unknown_write : f->write;
+	map_put(w->begun, group_name(group, tablet, f), (void *)write);
+}
+
+/* A mixed object shares keys with every bucket. */
+static void visit(struct walk *w, const struct file *f, bool object)
+{
+	if (map_get(w->gone, f->name)) {
+		begin(w, f->tablet, f);
+		if (object)
+			begin(w, ANY_BUCKET, f);
+		w->newest = f->version > w->newest ? f->version : w->newest;
+	} else if (f->version < w->follower &&
+	           (follows(w, f->tablet, f) ||
+	            (object && follows(w, f->tablet == MIXED ? ANY_BUCKET : MIXED, f)))) {
+		w->follower = f->version;
 	}
 }
 
-/* The result is ordered after all files up to the newest version that it replaces, and RECOVER PARTITION gives files new versions. */
-static bool overtakes(const struct meta_table *t, const json_t *names)
+static bool passes_a_file(const struct meta_table *t, const json_t *names)
 {
 	_cleanup_(map_freep) struct map *gone = map_new(NULL), *begun = map_new(NULL);
 	struct walk w = { gone, begun, .follower = INT64_MAX };
@@ -147,12 +178,36 @@ static bool overtakes(const struct meta_table *t, const json_t *names)
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
-			visit(&w, r->id, i, r->partition, r->version);
+			if (!r->marks.vector)
+				visit(&w,
+				      &(struct file){ r->id, i, r->partition, r->version,
+				                      &unknown_write },
+				      false);
 		}
 	}
-	for (size_t i = 0; i < t->n_objects; i++)
-		visit(&w, t->objects[i].key, 0, t->objects[i].partition, t->objects[i].version);
-	return w.follower <= w.newest || w.found < map_count(gone);
+	for (const struct meta_object *o = t->objects; o && o < t->objects + t->n_objects; o++)
+		if (!o->marks.vector)
+			visit(&w,
+			      &(struct file){ o->key, o->bucket, o->partition, o->version,
+			                      &o->write },
+			      true);
+	return w.follower <= w.newest;
+}
+
+/* The result is ordered after all files up to the newest version that it replaces, and RECOVER PARTITION gives files new versions. */
+static bool overtakes(const struct meta_table *t, const json_t *names)
+{
+	bool all = false;
+	meta_file_places gone = meta_files_listed(t, names, &all);
+	meta_partition_ids ids = { 0 };
+	for (size_t i = 0; i < gone.n; i++)
+		if (!i || gone.v[i].partition != gone.v[i - 1].partition)
+			vec_push(&ids, gone.v[i].partition);
+	_cleanup_(meta_table_slice_clear) struct meta_table slice =
+		t->partitions ? meta_table_slice(t, ids.v, ids.n) : (struct meta_table){ 0 };
+	vec_free(&gone);
+	vec_free(&ids);
+	return !all || passes_a_file(t->partitions ? &slice : t, names);
 }
 
 int meta_write_order_check(struct meta *m, const struct meta_txn_part *parts, size_t n,

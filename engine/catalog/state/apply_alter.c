@@ -1,10 +1,13 @@
 /* ALTER TABLE: the table's definition as JSON is changed step by step and read back, so that whatever create_table refuses
  * is refused here, too. No rowset is touched: what a column was before goes into its past (column_history.c). */
+#include "engine/catalog/state/alter.h"
+
+#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
-enum { ALTERS_MAX = 100, KEPT_ALTERS = 20, PAST_MAX = 1000 };
+enum { ALTERS_MAX = 100, KEPT_ALTERS = 20, PAST_MAX = 1000, CONVERSIONS_MAX = 16 };
 
 struct alter {
 	const struct meta_table *t;
@@ -141,6 +144,24 @@ static int regenerate(struct alter *a, const json_t *old, json_t *column)
 	return add_past(a, column, as_it_begins(a, column, NULL));
 }
 
+/* Older files give the column by an expression of what it was, which takes its past along. */
+static int convert(struct alter *a, const json_t *old, json_t *column, const char *sql)
+{
+	size_t depth = 0;
+	for (const json_t *c = old; (c = data_get(c, "past.0.of.0"));)
+		depth++;
+	if (depth >= CONVERSIONS_MAX)
+		return err_set(
+			a->err, SQL_ERR(1064),
+			"A column can be changed to JSON at most %d times; copy the rows to a "
+			"new table",
+			CONVERSIONS_MAX);
+	json_t *source = as_it_was(old);
+	(void)json_object_set(source, "past", json_object_get(old, "past"));
+	(void)json_object_del(column, "past");
+	return add_past(a, column, json_pack("{s:s, s:[o]}", "sql", sql, "of", source));
+}
+
 static int add_column(struct alter *a, const json_t *step)
 {
 	json_t *column = json_deep_copy(json_object_get(step, "column"));
@@ -189,7 +210,8 @@ static int drop_column(struct alter *a, const json_t *step)
 	return 0;
 }
 
-/* was: the type that whoever wrote the step saw, since not every type becomes every other. */
+/* was: the type that whoever wrote the step saw, since not every type becomes every other.
+ * using, from feature level 15: DuckDB's expression that converts the column, in place of a cast. */
 static int modify_column(struct alter *a, const json_t *step)
 {
 	size_t at;
@@ -207,7 +229,9 @@ static int modify_column(struct alter *a, const json_t *step)
 	(void)json_object_del(column, "past");
 	if (json_object_get(old, "past"))
 		json_object_set(column, "past", json_object_get(old, "past"));
-	bool other = !json_equal(json_object_get(old, "type"), json_object_get(column, "type"));
+	const char *using = data_get_str(step, "using");
+	bool other =
+		using || !json_equal(json_object_get(old, "type"), json_object_get(column, "type"));
 	if (other && strcmp(a->t->keys_type, "DUPLICATE") != 0 && data_get_bool(old, "key", false))
 		return err_set(a->err, SQL_ERR(1064),
 		               "Can not modify key column of a %s KEY table: %.200s",
@@ -218,7 +242,7 @@ static int modify_column(struct alter *a, const json_t *step)
 	if (json_object_get(old, "generated") || json_object_get(column, "generated"))
 		rc = regenerate(a, old, column);
 	else if (other && (rc = check_unused(a, data_text(old, "name"))) == 0)
-		rc = add_past(a, column, as_it_was(old));
+		rc = using ? convert(a, old, column, using) : add_past(a, column, as_it_was(old));
 	const json_t *past = json_object_get(column, "past");
 	if (!json_object_get(column, "generated"))
 		(void)json_object_set(json_array_get(past, json_array_size(past) - 1), "sketch",
@@ -357,8 +381,22 @@ static void note(struct meta_state *s, struct meta_table *t, int64_t ts)
 	                                           "ts", (json_int_t)ts));
 }
 
-static int run_steps(struct alter *a, const json_t *p, json_t *definition, struct meta_table **ret)
+/* a: with t and err. */
+static int run_steps(struct alter *a, const json_t *p, struct meta_table **ret)
 {
+	_cleanup_json_ json_t *definition = meta_table_encode(a->t);
+	/* What stands in the table is nobody else's to change. */
+	json_object_set_new(definition, "properties", json_deep_copy(a->t->properties));
+	a->columns = json_object_get(definition, "columns");
+	a->distribution = json_object_get(definition, "distribution");
+	a->properties = json_object_get(definition, "properties");
+	a->parts = data_get(definition, "partitions.by.columns");
+	a->schema = a->t->schema + 1;
+	if (json_object_get(p, "comment"))
+		json_object_set(definition, "comment", json_object_get(p, "comment"));
+	if (json_object_get(p, "replication_num"))
+		json_object_set(definition, "replication_num",
+		                json_object_get(p, "replication_num"));
 	const json_t *steps = json_object_get(p, "steps");
 	size_t i;
 	json_t *step;
@@ -370,6 +408,16 @@ static int run_steps(struct alter *a, const json_t *p, json_t *definition, struc
 	if (rc == 0)
 		rc = meta_table_decode(definition, ret, a->err);
 	return rc == 0 ? check_order(*ret, a->err) : rc;
+}
+
+int meta_alter_preview(const struct meta_table *t, const json_t *payload, struct meta_table **ret,
+                       struct err *err)
+{
+	_cleanup_(meta_table_freep) struct meta_table *next = NULL;
+	int rc = run_steps(&(struct alter){ .t = t, .err = err }, payload, &next);
+	if (rc == 0)
+		*ret = TAKE_PTR(next);
+	return rc;
 }
 
 int meta_apply_alter_table(struct meta_state *s, const json_t *p, json_t **ret_result,
@@ -388,25 +436,14 @@ int meta_apply_alter_table(struct meta_state *s, const json_t *p, json_t **ret_r
 		return err_set(err, SQL_ERR(1213),
 		               "Table %s.%s was changed by another statement; retry", t->db,
 		               t->name);
-	_cleanup_json_ json_t *definition = meta_table_encode(t);
 	_cleanup_(meta_table_freep) struct meta_table *next = NULL;
-	/* What stands in the table is nobody else's to change. */
-	json_object_set_new(definition, "properties", json_deep_copy(t->properties));
-	struct alter a = { .t = t,
-		           .columns = json_object_get(definition, "columns"),
-		           .distribution = json_object_get(definition, "distribution"),
-		           .properties = json_object_get(definition, "properties"),
-		           .parts = data_get(definition, "partitions.by.columns"),
-		           .schema = t->schema + 1,
-		           .err = err };
-	if (json_object_get(p, "comment"))
-		json_object_set(definition, "comment", json_object_get(p, "comment"));
-	if (json_object_get(p, "replication_num"))
-		json_object_set(definition, "replication_num",
-		                json_object_get(p, "replication_num"));
-	rc = run_steps(&a, p, definition, &next);
+	struct alter a = { .t = t, .err = err };
+	rc = run_steps(&a, p, &next);
 	if (rc == 0 && (seen || a.reshaped))
 		rc = meta_txns_allow_ddl(s, t, seen ? NULL : next, err);
+	/* Rows were checked for a change that leaves the schema's number, so schema_least cannot reject the writes that began before it. */
+	if (rc == 0 && seen && !a.reshaped && s->level >= META_LEVEL_15)
+		rc = meta_txns_check_no_writes(s, t, err);
 	if (rc < 0)
 		return rc;
 	take_over(t, next);

@@ -6,6 +6,7 @@
 #include "engine/catalog/state/file_index.h"
 #include "engine/catalog/state/files.h"
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/vectors.h"
 #include "lib/data/json.h"
 
 enum { REASON_MAX = 1024 };
@@ -86,7 +87,7 @@ static int decode_pieces(const struct meta_state *s, const json_t *p, struct met
 }
 
 /* By version, which is not the newest where pieces take the place of others. */
-static void insert_rowset(struct meta_tablet *tablet, const struct meta_rowset *r, int64_t after)
+static size_t insert_rowset(struct meta_tablet *tablet, const struct meta_rowset *r, int64_t after)
 {
 	tablet->rowsets =
 		xreallocarray(tablet->rowsets, tablet->n_rowsets + 1, sizeof(*tablet->rowsets));
@@ -94,16 +95,30 @@ static void insert_rowset(struct meta_tablet *tablet, const struct meta_rowset *
 	for (; at > 0 && tablet->rowsets[at - 1].version > after; at--)
 		tablet->rowsets[at] = tablet->rowsets[at - 1];
 	tablet->rowsets[at] = *r;
+	return at;
+}
+
+static void note_added(struct meta_file_change *change, struct meta_file_place place, uint64_t rows,
+                       uint64_t bytes)
+{
+	vec_push(&change->places, place);
+	change->rows += rows;
+	change->bytes += bytes;
 }
 
 /* Cannot fail: takes over what the pieces own. They follow all up to version `after`. */
 static void add_pieces(struct meta_table *t, struct pieces *p, int64_t version, int64_t after,
-                       int64_t schema)
+                       int64_t schema, struct meta_file_change *change)
 {
 	for (size_t i = 0; t->storage == META_LOCAL && i < p->n; i++) {
 		p->rowsets[i].version = version;
 		p->rowsets[i].schema = schema;
-		insert_rowset(p->tablets[i], &p->rowsets[i], after);
+		const struct meta_rowset *r = &p->rowsets[i];
+		size_t at = insert_rowset(p->tablets[i], r, after);
+		note_added(change,
+		           (struct meta_file_place){ (uint32_t)(p->tablets[i] - t->tablets),
+		                                     (uint32_t)at, r->partition },
+		           r->rows, r->bytes);
 	}
 	if (t->storage == META_LOCAL || p->n == 0)
 		return;
@@ -116,6 +131,9 @@ static void add_pieces(struct meta_table *t, struct pieces *p, int64_t version, 
 		for (; at > 0 && t->objects[at - 1].version > after; at--)
 			t->objects[at] = t->objects[at - 1];
 		t->objects[at] = p->objects[i];
+		note_added(change,
+		           (struct meta_file_place){ 0, (uint32_t)at, p->objects[i].partition },
+		           p->objects[i].rows, p->objects[i].bytes);
 	}
 	p->n = 0; /* key and etag have a new owner */
 }
@@ -150,92 +168,71 @@ static int changed_meanwhile(const struct meta_table *t, struct err *err)
 }
 
 /* == replacing =============================================================================================== */
-/* A piece's name, or NULL at the end: a rowset's id, an object's key. */
-static const char *piece_name(const struct meta_table *t, size_t *tablet, size_t *i)
+/* *ret: the names that leave. A statement saw all of them: when one is gone, what it wrote is of another table. */
+static int decode_gone(const json_t *p, const struct meta_table *t, json_t **ret, struct err *err)
 {
-	if (t->storage == META_BUCKET)
-		return *i < t->n_objects ? t->objects[(*i)++].key : NULL;
-	while (*tablet < t->n_tablets && *i >= t->tablets[*tablet].n_rowsets) {
-		(*tablet)++;
-		*i = 0;
-	}
-	return *tablet < t->n_tablets ? t->tablets[*tablet].rowsets[(*i)++].id : NULL;
+	json_t *gone = *ret = json_object();
+	DATA_EACH(name, json_object_get(p, "gone"))
+		if (json_object_set_new(gone, json_string_value(name), json_true()) < 0)
+			return err_set(err, SQL_ERR(1105), "gone: names are wanted");
+	meta_file_places there = meta_files_named(t, gone);
+	bool all = there.n == json_object_size(gone);
+	vec_free(&there);
+	return all ? 0 : changed_meanwhile(t, err);
 }
 
-/* *ret: the names that leave. A statement saw all of them: when one is gone, what it wrote is of another table. */
-static int decode_gone(const json_t *p, const struct meta_table *t, struct map **ret,
-                       struct err *err)
+/* Returns the version of a data file, and 0 for a delete vector, which has no place in the order of rows. */
+static int64_t retire_piece(struct meta_state *s, struct meta_table *t, struct meta_file_place at,
+                            json_t *origins, struct meta_file_change *change)
 {
-	const json_t *list = json_object_get(p, "gone");
-	size_t n = json_array_size(list), there = 0, tablet = 0, i = 0;
-	struct map *gone = *ret = map_new(NULL);
-	for (size_t k = 0; k < n; k++) {
-		const char *name = json_string_value(json_array_get(list, k));
-		if (!name)
-			return err_set(err, SQL_ERR(1105), "gone: names are wanted");
-		map_put(gone, name, gone);
+	const struct meta_file_ref f = meta_file_at(t, at);
+	if (!f.marks->vector)
+		meta_origin_add_input(origins, f.partition,
+		                      meta_origin(*f.origin, f.tablet, f.name));
+	meta_retire(s, t, t->n_tablets ? &t->tablets[at.list] : NULL, f.name);
+	change->rows -= *f.rows;
+	if (t->n_tablets) {
+		change->bytes -= t->tablets[at.list].rowsets[at.position].bytes;
+	} else {
+		change->bytes -= t->objects[at.position].bytes;
+		free(t->objects[at.position].key);
+		free(t->objects[at.position].etag);
 	}
-	for (const char *name = piece_name(t, &tablet, &i); name; name = piece_name(t, &tablet, &i))
-		there += map_get(gone, name) != NULL;
-	if (there == map_count(gone))
-		return 0;
-	return changed_meanwhile(t, err);
+	return f.marks->vector ? 0 : f.version;
+}
+
+/* Removes `n` ascending places from an array. */
+static void close_gaps(void *array, size_t *length, size_t size, const struct meta_file_place *gaps,
+                       size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		size_t from = gaps[i].position + 1,
+		       end = i + 1 < n ? gaps[i + 1].position : *length;
+		memmove((char *)array + (from - i - 1) * size, (char *)array + from * size,
+		        (end - from) * size);
+	}
+	*length -= n;
 }
 
 /* Gives the version of the newest that left; 1: none did. */
-static int64_t drop_pieces(struct meta_state *s, struct meta_table *t, const struct map *gone,
-                           json_t *origins)
+static int64_t drop_pieces(struct meta_state *s, struct meta_table *t, const json_t *gone,
+                           json_t *origins, struct meta_file_change *change)
 {
-	size_t kept = 0;
+	const meta_file_places all = change->places = meta_files_named(t, gone);
 	int64_t newest = 1;
-	for (size_t i = 0; i < t->n_tablets; i++) {
-		struct meta_tablet *tablet = &t->tablets[i];
-		kept = 0;
-		for (size_t k = 0; k < tablet->n_rowsets; k++) {
-			if (!map_get(gone, tablet->rowsets[k].id)) {
-				tablet->rowsets[kept++] = tablet->rowsets[k];
-				continue;
-			}
-			meta_origin_add_input(origins, tablet->rowsets[k].partition,
-			                      meta_origin(tablet->rowsets[k].origin, tablet->id,
-			                                  tablet->rowsets[k].id));
-			meta_retire(s, t, tablet, tablet->rowsets[k].id);
-			if (tablet->rowsets[k].version > newest)
-				newest = tablet->rowsets[k].version;
+	for (size_t first = 0, end = 0; first < all.n; first = end) {
+		const size_t list = all.v[first].list;
+		for (; end < all.n && all.v[end].list == list; end++) {
+			int64_t version = retire_piece(s, t, all.v[end], origins, change);
+			newest = version > newest ? version : newest;
 		}
-		tablet->n_rowsets = kept;
+		if (t->n_tablets)
+			close_gaps(t->tablets[list].rowsets, &t->tablets[list].n_rowsets,
+			           sizeof(struct meta_rowset), all.v + first, end - first);
+		else
+			close_gaps(t->objects, &t->n_objects, sizeof(*t->objects), all.v, all.n);
 	}
-	kept = 0;
-	for (size_t i = 0; i < t->n_objects; i++) {
-		if (!map_get(gone, t->objects[i].key)) {
-			t->objects[kept++] = t->objects[i];
-			continue;
-		}
-		if (t->objects[i].version > newest)
-			newest = t->objects[i].version;
-		meta_origin_add_input(origins, t->objects[i].partition,
-		                      meta_origin(t->objects[i].origin, 0, t->objects[i].key));
-		meta_retire(s, t, NULL, t->objects[i].key);
-		free(t->objects[i].key);
-		free(t->objects[i].etag);
-	}
-	t->n_objects = kept;
 	return newest;
-}
-
-static void count_again(struct meta_table *t)
-{
-	t->rows = t->bytes = 0;
-	for (size_t i = 0; i < t->n_tablets; i++) {
-		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
-			t->rows += t->tablets[i].rowsets[k].rows;
-			t->bytes += t->tablets[i].rowsets[k].bytes;
-		}
-	}
-	for (size_t i = 0; i < t->n_objects; i++) {
-		t->rows += t->objects[i].rows;
-		t->bytes += t->objects[i].bytes;
-	}
 }
 
 /* The schema that the pieces were written under. */
@@ -257,8 +254,10 @@ struct ready {
 	struct meta_load *load; /* NULL: it is already */
 	struct meta_table *table;
 	struct pieces pieces;
-	struct map *gone;   /* NULL: it only adds */
-	json_t *properties; /* borrowed, or NULL */
+	json_t *gone;           /* NULL: it only adds */
+	json_t *properties;     /* borrowed, or NULL */
+	const json_t *resolved; /* likewise */
+	bool marks;             /* it changes delete vectors */
 	int64_t schema, version;
 	int64_t before; /* in logs of format 12: it joins that version, ahead of its files */
 	bool changes;   /* it has read the table */
@@ -268,7 +267,7 @@ struct ready {
 static void ready_clear(struct ready *r)
 {
 	pieces_free(&r->pieces);
-	map_free(r->gone);
+	json_decref(r->gone);
 	meta_load_free(r->load);
 }
 
@@ -299,6 +298,22 @@ static int64_t decode_label(struct meta_state *s, const json_t *p, struct meta_l
 	return 0;
 }
 
+static int check_vectors(const struct meta_state *s, const json_t *p, struct ready *r,
+                         struct err *err)
+{
+	r->resolved = json_object_get(p, "resolved");
+	r->marks = r->resolved != NULL;
+	DATA_EACH(piece, r->pieces.said)
+		r->marks |= meta_is_vector(piece);
+	if (r->marks && s->level < META_LEVEL_15)
+		return err_set(err, SQL_ERR(1105), "Delete vectors need feature level 15");
+	return (!r->marks && !r->gone) ||
+	                       meta_vectors_current(r->table, r->pieces.said,
+	                                            json_object_get(p, "gone"), r->resolved)
+	               ? 0
+	               : changed_meanwhile(r->table, err);
+}
+
 /* Changes nothing; the caller clears ret, whatever comes of it. */
 static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, struct err *err)
 {
@@ -326,6 +341,8 @@ static int prepare(struct meta_state *s, const json_t *p, struct ready *ret, str
 		rc = decode_pieces(s, p, t, &ret->pieces, err);
 	if (rc == 0 && json_object_get(p, "gone") && (rc = check_files(s, p, "gone", err)) == 0)
 		rc = decode_gone(p, t, &ret->gone, err);
+	if (rc == 0)
+		rc = check_vectors(s, p, ret, err);
 	ret->changes = read > 0;
 	ret->compaction = data_is(p, "kind", "compaction");
 	ret->properties = json_object_get(p, "properties");
@@ -377,13 +394,18 @@ static void change_table(struct meta_state *s, struct ready *r)
 	t->rows += l->rows;
 	t->bytes += l->bytes;
 	_cleanup_json_ json_t *origins = json_object();
+	struct meta_file_change change = { 0 };
 	/* Where a key counts once, rows that were loaded meanwhile are newer than those that take others' place. */
-	int64_t newest = r->gone ? drop_pieces(s, t, r->gone, origins) : l->version;
-	bool once = strcmp(t->keys_type, "DUPLICATE") != 0;
+	int64_t newest = r->gone ? drop_pieces(s, t, r->gone, origins, &change) : l->version;
+	bool once = strcmp(t->keys_type, "DUPLICATE") != 0 && !r->resolved;
+	if (r->marks)
+		meta_vectors_commit(t, r->pieces.said, r->resolved,
+		                    meta_origin(0, l->txn + l->ts, l->label), &change);
 	for (size_t i = 0; i < r->pieces.n; i++) {
 		const json_t *said = json_array_get(r->pieces.said, i);
 		int64_t partition = meta_partition_of(s, t, json_object_get(said, "partition"));
-		meta_partition_widen(t, partition, json_object_get(said, "bounds"));
+		if (!meta_is_vector(said))
+			meta_partition_widen(t, partition, json_object_get(said, "bounds"));
 		r->pieces.rowsets[i].partition = r->pieces.objects[i].partition = partition;
 		meta_origin_count_output(origins, partition);
 	}
@@ -394,11 +416,11 @@ static void change_table(struct meta_state *s, struct ready *r)
 	if (s->journal && !r->compaction)
 		add_to_journal(s->journal, r);
 	int64_t version = r->before ? r->before : once ? newest : l->version;
-	add_pieces(t, &r->pieces, version, version - (r->before > 0), r->schema);
-	if (!r->gone && !r->before)
-		meta_file_index_appended(t);
-	if (r->gone)
-		count_again(t);
+	add_pieces(t, &r->pieces, version, version - (r->before > 0), r->schema, &change);
+	meta_file_index_commit(t, &change);
+	vec_free(&change.places);
+	if (r->gone || r->marks)
+		meta_file_index_count(t);
 	if (r->properties)
 		set_properties(t, r->properties);
 	if (r->changes)

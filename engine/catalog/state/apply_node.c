@@ -128,6 +128,8 @@ int meta_apply_set_node(struct meta_state *s, const json_t *p, json_t **ret_resu
 		data_get_copy(p, "location", n->location, sizeof(n->location));
 		return 0;
 	}
+	if (json_object_get(p, "blacklisted_ts"))
+		return meta_int(p, "blacklisted_ts", 0, INT64_MAX, &n->blacklisted_ts, err);
 	const json_t *flag = json_object_get(p, "decommissioned");
 	if (!json_is_boolean(flag))
 		return err_set(err, SQL_ERR(1064), "decommissioned: true or false is wanted");

@@ -47,7 +47,7 @@
  * abort_load         {txn, db, label, reason, ts}   (kept so that SHOW LOAD and the label tell the truth)
  * add_node           {role:"be"|"cn", host, heartbeat_port, ts, warehouse?} -> {id}     refused when the address is there
  * drop_node          {role, host, heartbeat_port, force} -> {id}
- * set_node           {id, decommissioned:bool, location?}
+ * set_node           {id, and decommissioned:bool, location or blacklisted_ts (from level 15; 0: not any more)}
  * set_replicas       {tablet, replicas:[node id…]}   after a copy was made, or before one is deleted
  * set_password       {user, hash}  (mysql_native_password: "*" + 40 hex digits, "" = none)
  * create_user        {user, hash, if_not_exists, roles:[name…]}

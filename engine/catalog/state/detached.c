@@ -10,6 +10,7 @@
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/partition_index.h"
 #include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
 
 enum { KEY_MAX = 24 };
@@ -253,6 +254,43 @@ static int changed(const struct meta_table *t, struct err *err)
 	               t->db, t->name);
 }
 
+/* The position among `partitions` of the one with the same values; their number if there is none. */
+static size_t successor_of(const json_t *old, json_t *partitions)
+{
+	size_t at = 0;
+	const char *id;
+	json_t *one;
+	json_object_foreach(partitions, id, one)
+	{
+		if (json_equal(json_object_get(one, "values"), json_object_get(old, "values")))
+			break;
+		at++;
+	}
+	return at;
+}
+
+/* The rows of prepared loads follow their partition to its successor, which must exist. */
+static int carry_loads(struct meta_state *s, json_t *old, json_t *new, bool move, struct err *err)
+{
+	const char *id;
+	json_t *one;
+	json_object_foreach(s->level >= META_LEVEL_15 ? old : NULL, id, one)
+	{
+		const char *label = meta_txns_writing_partition(s, data_get_int(one, "id", 0));
+		size_t at = label ? successor_of(one, new) : 0;
+		if (label && at == json_object_size(new))
+			return err_set(
+				err, SQL_ERR(1213),
+				"Could not replace partition '%s': the prepared load '%s' has "
+				"rows for it; retry after that load has ended",
+				data_text(one, "name"), label);
+		if (label && move)
+			meta_txns_move_partition(s, data_get_int(one, "id", 0),
+			                         s->next_id + (int64_t)at);
+	}
+	return 0;
+}
+
 int meta_apply_replace_partitions(struct meta_state *s, const json_t *p, json_t **ret_result,
                                   struct err *err)
 {
@@ -271,6 +309,8 @@ int meta_apply_replace_partitions(struct meta_state *s, const json_t *p, json_t 
 	if (json_object_size(old) != json_array_size(names) ||
 	    json_object_size(new) != json_array_size(with))
 		return changed(t, err);
+	if (carry_loads(s, old, new, false, err) < 0)
+		return err->code;
 	struct meta_partitions *next = meta_partitions_share(t->partitions);
 	meta_partitions_remove(meta_partitions_own(&next), old);
 	int rc = meta_partitions_fit(s, t, next->n + json_object_size(new), err);
@@ -290,6 +330,7 @@ int meta_apply_replace_partitions(struct meta_state *s, const json_t *p, json_t 
 	if (rc < 0)
 		return rc;
 	t->partitions = next;
+	(void)carry_loads(s, old, new, true, err);
 	meta_partitions_drop_rows(s, t, old, true);
 	json_object_foreach(new, id, one) attach(t, one, s->next_id++);
 	meta_partitions_drop_rows(s, staging, new, t->storage == META_LOCAL);

@@ -1,6 +1,7 @@
 #include "engine/catalog/state/files.h"
 
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/vectors.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
@@ -68,7 +69,8 @@ static int find_partition(struct meta_table *t, const json_t *piece, int64_t *re
 	struct meta_state ids = { .next_id =
 		                          META_UNCOMMITTED_PARTITIONS + (int64_t)t->partitions->n };
 	*ret = meta_partition_of(&ids, t, value);
-	meta_partition_widen(t, *ret, json_object_get(piece, "bounds"));
+	if (!meta_is_vector(piece))
+		meta_partition_widen(t, *ret, json_object_get(piece, "bounds"));
 	return 0;
 }
 

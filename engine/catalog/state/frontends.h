@@ -47,6 +47,8 @@ void meta_set_past(struct meta *m);
 uint64_t meta_generation(struct meta *m);
 /* The leader's term while this one leads, else 0. It grows with each leader; 1 for one that is alone. */
 uint64_t meta_term(struct meta *m);
+/* The term of the leader that this one knows; 0: it knows none, or is alone. */
+uint64_t meta_leader_term(struct meta *m);
 
 /* ALTER SYSTEM ADD and DROP FOLLOWER, OBSERVER. */
 int meta_add_frontend(struct meta *m, const char *host, int edit_log_port, bool observer,

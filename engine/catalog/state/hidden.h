@@ -16,6 +16,11 @@ static inline bool meta_is_hidden(const char *name /* may be NULL */)
 	return str_starts(str_of(name), META_HIDDEN);
 }
 
+static inline bool meta_is_temporary(const char *name /* may be NULL */)
+{
+	return str_starts(str_of(name), META_HIDDEN_TEMPORARY);
+}
+
 static inline char *meta_staging_name(int64_t table)
 {
 	return xasprintf(META_HIDDEN_PARTITIONS "%lld", (long long)table);

@@ -1,16 +1,15 @@
 /* Which columns have an index of values: bloom_filter_columns, and those that CREATE INDEX names. */
 #include "engine/catalog/state/meta_priv.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 /* Types of which a value has one text, as queries compare it. */
 static bool can_be(const struct meta_column *c)
 {
-	static const char *const types[] = { "TINYINT", "SMALLINT", "INTEGER",
-		                             "BIGINT",  "VARCHAR",  "DATE" };
-	bool found = false;
-	for (size_t i = 0; i < ARRAY_LEN(types); i++)
-		found |= strcmp(c->type, types[i]) == 0;
-	return found && strcmp(c->declared, "json") != 0;
+	const enum types_kind kind = types_kind_of(c->type);
+	return (types_kind_is_machine_integer(kind) || kind == TYPES_VARCHAR ||
+	        kind == TYPES_DATE) &&
+	       types_kind_declared(c->declared) != TYPES_JSON;
 }
 
 static void add(const struct meta_table *t, struct str name, json_t *columns)

@@ -11,7 +11,13 @@
 
 struct meta;
 
-enum { META_LEVEL_11 = 11, META_LEVEL_12 = 12, META_LEVEL_13 = 13, META_LEVEL_14 = 14 };
+enum {
+	META_LEVEL_11 = 11,
+	META_LEVEL_12 = 12,
+	META_LEVEL_13 = 13,
+	META_LEVEL_14 = 14,
+	META_LEVEL_15 = 15,
+};
 
 int meta_level(struct meta *m);
 bool meta_level_reached(struct meta *m, int level);

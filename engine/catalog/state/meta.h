@@ -44,6 +44,14 @@ struct meta_column {
 	json_t *past;      /* how pieces of older schemas have it (form.c); NULL: as it is now */
 };
 
+struct meta_marks {        /* how a file takes part in stored delete vectors (vectors.h) */
+	uint64_t id;       /* the same in a data file and in its vectors; 0: it has none */
+	uint64_t deleted;  /* the rows that this vector hides, or all vectors of this data file */
+	uint64_t resolved; /* files with the same one share no key that their vectors leave; or 0 */
+	uint32_t number;   /* never stored: of a data file in the row ids of one statement; or 0 */
+	bool vector;       /* the file is a delete vector, and has no rows */
+};
+
 struct meta_rowset {
 	char id[33];
 	int64_t version;   /* the table version that made it visible */
@@ -53,6 +61,7 @@ struct meta_rowset {
 	uint64_t origin; /* origin.h */
 	uint32_t crc;
 	bool deletes; /* some of its keys are gone, not there */
+	struct meta_marks marks;
 };
 
 struct meta_tablet {
@@ -72,6 +81,8 @@ struct meta_object {
 	uint64_t rows, bytes, origin;
 	uint64_t write; /* objects with the same one share no key; 0: not known */
 	bool deletes;
+	uint16_t bucket; /* 1 + the bucket of all its rows; 0: a mixed object (buckets.h) */
+	struct meta_marks marks;
 };
 
 enum meta_storage {
@@ -140,6 +151,7 @@ struct meta_node {
 	char location[META_LOCATION_MAX]; /* labels.location, "key:value"; or "" */
 	int64_t warehouse;                /* of a compute node; 0: default_warehouse */
 	int64_t added_ts;                 /* ms since 1970 */
+	int64_t blacklisted_ts;           /* likewise; 0: it is not blacklisted */
 };
 
 struct meta_load { /* what became of a label */

@@ -34,6 +34,8 @@ struct meta_txns {
 	int64_t lag_mark;
 	pthread_mutex_t ids_lock;
 	VEC(struct meta_ids) ids;
+	VEC(struct meta_written_ids)
+	written_ids;                /* under the catalog's lock: meta/ids_conflict.c */
 	pthread_mutex_t owned_lock; /* a leaf */
 	json_t *owned;              /* meta/txn_lease.c */
 	uint64_t swept_term;        /* the same: this FE has led that term since then */

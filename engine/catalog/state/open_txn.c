@@ -172,6 +172,20 @@ const char *meta_altered_column(const struct meta_table *t, int64_t schema, cons
 	return NULL;
 }
 
+int meta_txns_check_no_writes(const struct meta_state *s, const struct meta_table *t,
+                              struct err *err)
+{
+	META_EACH_TXN(txn, s)
+	{
+		if (data_get_int(txn, "table", 0) == t->id && !data_is(txn, "kind", "compaction"))
+			return err_set(err, SQL_ERR(1213),
+			               "Could not alter table %s.%s while the transaction '%s' "
+			               "writes it; retry after it has ended",
+			               t->db, t->name, data_text(txn, "label"));
+	}
+	return 0;
+}
+
 int meta_txns_allow_ddl(struct meta_state *s, const struct meta_table *t,
                         const struct meta_table *next, struct err *err)
 {
@@ -189,6 +203,18 @@ int meta_txns_allow_ddl(struct meta_state *s, const struct meta_table *t,
 				t->db, t->name, data_text(txn, "label"));
 	}
 	return 0;
+}
+
+const char *meta_txns_writing_partition(const struct meta_state *s, int64_t partition)
+{
+	META_EACH_TXN(txn, s)
+	{
+		const json_t *rowsets = data_get(txn, "prepared.rowsets");
+		if (data_find_int(rowsets ? rowsets : data_get(txn, "prepared.objects"),
+		                  "partition", partition))
+			return data_text(txn, "label");
+	}
+	return NULL;
 }
 
 void meta_txns_move_partition(struct meta_state *s, int64_t from, int64_t to)

@@ -28,7 +28,12 @@ const char *meta_altered_column(const struct meta_table *t, int64_t schema, cons
 /* Error 1213 if a prepared load of t could not commit after its definition has become `next`. NULL: no such load could. */
 int meta_txns_allow_ddl(struct meta_state *s, const struct meta_table *t,
                         const struct meta_table *next, struct err *err);
-/* A recovered partition has a new id, and takes the rows of prepared loads with it. */
+/* Error 1213 if a transaction other than a compaction writes t. */
+int meta_txns_check_no_writes(const struct meta_state *s, const struct meta_table *t,
+                              struct err *err);
+/* The label of a prepared load that has rows for the partition with this id, or NULL. */
+const char *meta_txns_writing_partition(const struct meta_state *s, int64_t partition);
+/* A recovered or replaced partition has a new id, and takes the rows of prepared loads with it. */
 void meta_txns_move_partition(struct meta_state *s, int64_t from, int64_t to);
 
 bool meta_txns_need_12(const struct meta_state *s);

@@ -5,6 +5,7 @@
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition_index.h"
 #include "engine/common/rowset/routes.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 _Static_assert((int)ROWSET_VALUE_MAX == (int)META_VALUE_MAX,
@@ -61,12 +62,13 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 		const char *type = expression ? data_text(expression, "type") : column->type;
 		char ignored[META_VALUE_MAX];
 		bool dated = meta_value_normal(type, "2000-01-01", ignored) &&
-		             strcmp(type, "VARCHAR") != 0;
+		             types_kind_of(type) != TYPES_VARCHAR;
 		/* A replay must refuse the tables that older versions refused. */
-		bool refused =
-			strcmp(type, "BOOLEAN") == 0 && !data_get_bool(by, "booleans", false);
-		if (!dated && (unit || refused ||
-		               (!meta_value_is_whole(type) && strcmp(type, "VARCHAR") != 0)))
+		bool refused = types_kind_of(type) == TYPES_BOOLEAN &&
+		               !data_get_bool(by, "booleans", false);
+		if (!dated &&
+		    (unit || refused ||
+		     (!meta_value_is_whole(type) && types_kind_of(type) != TYPES_VARCHAR)))
 			return err_set(err, SQL_ERR(1064),
 			               "Partition column '%s' has the type %s; use an integer, "
 			               "string or date column (date_trunc() requires a date)",

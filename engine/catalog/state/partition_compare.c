@@ -3,19 +3,15 @@
 
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition_unit.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 enum { DATE_LEN = 10, DATETIME_LEN = 19, DAY = 86400 };
 
 bool meta_value_is_whole(const char *type)
 {
-	static const char *const types[] = { "TINYINT", "SMALLINT", "INTEGER", "BIGINT",
-		                             "BOOLEAN" };
-	for (size_t i = 0; *type != 'D' && i < ARRAY_LEN(types); i++) { /* dates are common */
-		if (strcmp(types[i], type) == 0)
-			return true;
-	}
-	return false;
+	const enum types_kind kind = types_kind_of(type);
+	return kind == TYPES_BOOLEAN || types_kind_is_machine_integer(kind);
 }
 
 static bool is_date(const char *text, size_t len)
@@ -34,17 +30,18 @@ bool meta_value_normal(const char *type, const char *text, char out[META_VALUE_M
 	static const char midnight[] = " 00:00:00";
 	int64_t number = 0;
 	size_t len = strlen(text);
-	bool date = strcmp(type, "DATE") == 0, time = strcmp(type, "TIMESTAMP") == 0;
-	if (meta_value_is_whole(type)) {
+	const enum types_kind kind = types_kind_of(type);
+	const bool date = kind == TYPES_DATE, time = kind == TYPES_DATETIME;
+	if (kind == TYPES_BOOLEAN || types_kind_is_machine_integer(kind)) {
 		if (str_to_i64(str_of(text), &number) < 0 ||
-		    ((uint64_t)number > 1 && strcmp(type, "BOOLEAN") == 0))
+		    ((uint64_t)number > 1 && kind == TYPES_BOOLEAN))
 			return false;
 		(void)snprintf(out, META_VALUE_MAX, "%lld", (long long)number);
 		return true;
 	}
 	if (!date && !time) {
 		memcpy(out, text, len < META_VALUE_MAX ? len + 1 : 0);
-		return len < META_VALUE_MAX && strcmp(type, "VARCHAR") == 0;
+		return len < META_VALUE_MAX && kind == TYPES_VARCHAR;
 	}
 	if ((len != DATE_LEN && len != DATETIME_LEN) || !is_date(text, len) ||
 	    (date && len == DATETIME_LEN && strcmp(text + DATE_LEN, midnight) != 0))
@@ -122,7 +119,7 @@ bool meta_partition_unit(const char *unit)
 
 static bool is_time(const char *type)
 {
-	return strcmp(type, "DATE") == 0 || strcmp(type, "TIMESTAMP") == 0;
+	return types_is_time(types_parse(type));
 }
 
 /* False: it would leave the years of four digits. */
@@ -235,7 +232,7 @@ static void close_end(struct span *s, const struct meta_condition *c)
 	    number > INT64_MIN) {
 		(void)snprintf(s->high, sizeof(s->high), "%lld", (long long)number - 1);
 		s->open = false;
-	} else if (c->unit || strcmp(c->type, "DATE") == 0) {
+	} else if (c->unit || types_kind_of(c->type) == TYPES_DATE) {
 		(void)shift(s->high, -1);
 		s->open = false;
 	}
@@ -295,7 +292,7 @@ enum meta_rows meta_partition_judge(const struct meta_partitions *p, size_t part
 		return classify_span(&s, c, value);
 	}
 	bool any = false, all = true;
-	if (unit && strcmp(unit, "day") == 0 && strcmp(c->type, "DATE") == 0)
+	if (unit && strcmp(unit, "day") == 0 && types_kind_of(c->type) == TYPES_DATE)
 		unit = NULL; /* a single value, which needs no calendar arithmetic */
 	for (size_t i = 0; at < end; i = (i + 1) % columns) {
 		const char *one = meta_partition_next(&at);

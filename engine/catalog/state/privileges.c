@@ -1,6 +1,7 @@
 #include "engine/catalog/state/privileges.h"
 
 #include "engine/catalog/state/meta_priv.h"
+#include "engine/catalog/state/login.h"
 #include "lib/data/json.h"
 
 enum { ROLES_DEEP = 16 };
@@ -165,6 +166,15 @@ static void add_account(const struct meta_state *s, const struct meta_account *a
 	}
 }
 
+static json_t *with_groups(const json_t *roles, const json_t *groups)
+{
+	json_t *all = groups ? json_deep_copy(groups) : json_array();
+	DATA_EACH(role, roles)
+		if (!groups || !str_starts(data_str(role), META_GROUP_ROLE))
+			json_array_append_new(all, json_copy(role));
+	return all;
+}
+
 static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,
                          const struct target *t)
 {
@@ -174,10 +184,17 @@ static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,
 	const struct meta_account *a = meta_state_account(s, who->user, false);
 	if (!a)
 		return sum; /* dropped while he is here */
-	add_account(s, a,
-	            who->roles    ? who->roles
-	            : a->defaults ? a->defaults
-	                          : a->roles,
+	_cleanup_json_ json_t *granted = NULL, *defaults = NULL;
+	struct meta_account own = *a;
+	if (who->groups) {
+		own.roles = granted = with_groups(a->roles, who->groups);
+		own.defaults = defaults =
+			a->defaults ? with_groups(a->defaults, who->groups) : NULL;
+	}
+	add_account(s, &own,
+	            who->roles     ? who->roles
+	            : own.defaults ? own.defaults
+	                           : own.roles,
 	            t, 0, &sum);
 	add_role(s, "public", t, 0, &sum);
 	return sum;
@@ -290,21 +307,34 @@ bool meta_state_has_role(const struct meta_state *s, const struct meta_account *
 	return a && leads_to(s, a->roles, role, 0);
 }
 
-bool meta_has_role(struct meta *m, const char *user, const char *role)
+json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_active)
 {
-	return meta_state_has_role(&m->state, meta_state_account(&m->state, user, false), role);
+	const struct meta_account *a = meta_account(m, who->user, false);
+	if (!a)
+		return json_array();
+	_cleanup_json_ json_t *granted = with_groups(a->roles, who->groups);
+	if (!only_active || (!who->roles && !a->defaults))
+		return TAKE_PTR(granted);
+	json_t *active =
+		who->roles ? json_deep_copy(who->roles) : with_groups(a->defaults, who->groups);
+	for (size_t i = json_array_size(active); i--;)
+		if (!leads_to(&m->state, granted, data_str(json_array_get(active, i)).p, 0))
+			json_array_remove(active, i);
+	return active;
+}
+
+bool meta_has_role(struct meta *m, const struct meta_who *who, const char *role)
+{
+	_cleanup_json_ json_t *granted = meta_roles_of(m, who, false);
+	return leads_to(&m->state, granted, role, 0);
 }
 
 bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char *role)
 {
-	const struct meta_account *user = meta_account(m, who->user, false);
 	if (strcmp(role, "public") == 0)
 		return true;
-	if (!user)
+	if (!meta_account(m, who->user, false))
 		return strcmp(who->user, "root") == 0 && strcmp(role, "root") == 0;
-	const json_t *active = who->roles       ? who->roles
-	                       : user->defaults ? user->defaults
-	                                        : user->roles;
-	const struct meta_account now = { .roles = (json_t *)(uintptr_t)active };
-	return meta_state_has_role(&m->state, &now, role) && meta_has_role(m, who->user, role);
+	_cleanup_json_ json_t *active = meta_roles_of(m, who, true);
+	return leads_to(&m->state, active, role, 0);
 }

@@ -109,13 +109,17 @@ const struct meta_account *meta_next_account(struct meta *m, size_t *at);
 /* One of those that are always there: root, db_admin, cluster_admin, user_admin, security_admin, public. */
 bool meta_role_is_built_in(const char *name);
 const char *meta_built_in_role(size_t i); /* NULL at the end */
-/* Whether the role was granted to the user, also by way of others. */
-bool meta_has_role(struct meta *m, const char *user, const char *role);
 
 struct meta_who {
 	const char *user;
 	const json_t *roles; /* active: [name…]; NULL: as after the login */
+	/* The group roles of the session's token, which replace those of the account; NULL: there is no token. */
+	const json_t *groups;
 };
+/* The roles that are granted directly or through the token: all, or only the active ones. A new array. Under the read lock. */
+json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_active);
+/* Whether the role is granted to the user, also through other roles. */
+bool meta_has_role(struct meta *m, const struct meta_who *who, const char *role);
 /* Whether it is one of his active roles, or one that these have. Under the read lock. */
 bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char *role);
 /* Whether who has one of these rights on db.name (name NULL: on the database, db NULL: on the system, the catalog or, with name, the

@@ -5,6 +5,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/vectors.h"
 #include "lib/data/json.h"
 
 static void add_line(struct buf *out, json_t *j)
@@ -29,6 +30,7 @@ json_t *meta_rowset_encode(const struct meta_rowset *r)
 	                      (json_int_t)r->version, "rows", (json_int_t)r->rows, "bytes",
 	                      (json_int_t)r->bytes, "crc", crc);
 	add_schema(j, r->schema);
+	meta_marks_encode(&r->marks, j);
 	if (r->deletes)
 		json_object_set_new(j, "deletes", json_true());
 	if (r->origin)
@@ -44,10 +46,13 @@ json_t *meta_object_encode(const struct meta_object *o)
 	                      "version", (json_int_t)o->version, "rows", (json_int_t)o->rows,
 	                      "bytes", (json_int_t)o->bytes);
 	add_schema(j, o->schema);
+	meta_marks_encode(&o->marks, j);
 	if (o->deletes)
 		json_object_set_new(j, "deletes", json_true());
 	if (o->origin)
 		json_object_set_new(j, "origin", json_integer((json_int_t)o->origin));
+	if (o->bucket)
+		json_object_set_new(j, "bucket", json_integer(o->bucket - 1));
 	if (o->write)
 		json_object_set_new(j, "write", json_integer((json_int_t)o->write));
 	if (o->partition)
@@ -132,13 +137,15 @@ void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 		                        (json_int_t)s->dbs.v[i].id, "name", s->dbs.v[i].name));
 	for (size_t i = 0; i < s->nodes.n; i++) {
 		const struct meta_node *n = &s->nodes.v[i];
-		add_line(out, json_pack("{s:s, s:I, s:s, s:s, s:i, s:b, s:I, s:o*, s:s*}", "k",
-		                        "node", "id", (json_int_t)n->id, "role",
-		                        n->role == META_BE ? "be" : "cn", "host", n->host, "port",
-		                        n->heartbeat_port, "decommissioned", n->decommissioned,
-		                        "added_ts", (json_int_t)n->added_ts, "warehouse",
-		                        n->warehouse ? json_integer(n->warehouse) : NULL,
-		                        "location", *n->location ? n->location : NULL));
+		add_line(out,
+		         json_pack("{s:s, s:I, s:s, s:s, s:i, s:b, s:I, s:o*, s:s*, s:o*}", "k",
+		                   "node", "id", (json_int_t)n->id, "role",
+		                   n->role == META_BE ? "be" : "cn", "host", n->host, "port",
+		                   n->heartbeat_port, "decommissioned", n->decommissioned,
+		                   "added_ts", (json_int_t)n->added_ts, "warehouse",
+		                   n->warehouse ? json_integer(n->warehouse) : NULL, "location",
+		                   *n->location ? n->location : NULL, "blacklisted_ts",
+		                   n->blacklisted_ts ? json_integer(n->blacklisted_ts) : NULL));
 	}
 	for (size_t i = 0; i < s->tables.n; i++)
 		add_table(out, s->tables.v[i]);
@@ -217,6 +224,7 @@ static int decode_node(struct meta_state *s, const json_t *j, struct err *err)
 	                             .heartbeat_port = (int)port,
 	                             .decommissioned = data_get_bool(j, "decommissioned", false),
 	                             .warehouse = data_get_int(j, "warehouse", 0),
+	                             .blacklisted_ts = data_get_int(j, "blacklisted_ts", 0),
 	                             .added_ts = ts });
 	data_get_copy(j, "location", s->nodes.v[s->nodes.n - 1].location, META_LOCATION_MAX);
 	return 0;

@@ -1,5 +1,6 @@
 #include "engine/catalog/state/state.h"
 
+#include "engine/catalog/state/vectors.h"
 #include "lib/data/json.h"
 
 enum { TYPE_MAX = 1000, DEFAULT_MAX = 4096, COMMENT_MAX = 4096, KEY_MAX = 1024 };
@@ -79,6 +80,8 @@ int meta_rowset_decode(const json_t *p, struct meta_rowset *ret, struct err *err
 	int rc = meta_int(p, "rows", 0, INT64_MAX, &rows, err);
 	if (rc == 0)
 		rc = meta_int(p, "bytes", 0, INT64_MAX, &bytes, err);
+	if (rc == 0)
+		rc = meta_marks_decode(p, &r.marks, err);
 	if (rc < 0)
 		return rc;
 	r.deletes = data_get_bool(p, "deletes", false);
@@ -101,8 +104,16 @@ int meta_object_decode(const json_t *p, struct meta_object *ret, struct err *err
 	int rc = meta_int(p, "rows", 0, INT64_MAX, &rows, err);
 	if (rc == 0)
 		rc = meta_int(p, "bytes", 0, INT64_MAX, &bytes, err);
+	int64_t bucket = -1;
+	if (rc == 0 && json_object_get(p, "bucket"))
+		rc = meta_int(p, "bucket", 0, META_BUCKETS_MAX - 1, &bucket, err);
+	struct meta_marks marks;
+	if (rc == 0)
+		rc = meta_marks_decode(p, &marks, err);
 	if (rc == 0)
 		*ret = (struct meta_object){ .key = xstrdup(key),
+			                     .marks = marks,
+			                     .bucket = (uint16_t)(bucket + 1),
 			                     .etag = xstrdup(etag),
 			                     .deletes = data_get_bool(p, "deletes", false),
 			                     .origin = (uint64_t)data_get_int(p, "origin", 0),

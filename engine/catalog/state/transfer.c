@@ -150,13 +150,23 @@ bool meta_matches_export(struct meta *m, const json_t *exported)
 	return json_array_size(tables) == json_array_size(data_get(exported, "tables"));
 }
 
+/* From level 15, databases without contents do not count: an operator creates the declared ones before it hears of a restore. */
+static bool has_used_databases(const struct meta_state *s)
+{
+	return s->dbs.n &&
+	       (s->level < META_LEVEL_15 || json_object_get(s->definitions, META_FUNCTION) ||
+	        json_object_get(s->definitions, META_DB_VOLUME) ||
+	        json_object_get(s->definitions, META_LOAD_JOB));
+}
+
 /* Earlier loads count as well: caches know their tables by ids that are about to mean other tables. */
 static int check_unused(const struct meta_state *s, struct err *err)
 {
-	if (s->dbs.n || s->tables.n || s->loads.n || json_object_get(s->definitions, META_CATALOG))
+	if (has_used_databases(s) || s->tables.n || s->loads.n ||
+	    json_object_get(s->definitions, META_CATALOG))
 		return err_set(err, SQL_ERR(1064),
 		               "Cannot restore a cluster snapshot into a cluster that has, or had, "
-		               "databases or catalogs; use a new cluster");
+		               "tables, databases in use or catalogs; use a new cluster");
 	return 0;
 }
 
@@ -229,6 +239,16 @@ static void keep_accounts(struct meta_state *s, struct meta_state *into)
 		        map_take(s->accounts, json_string_value(one)));
 }
 
+/* Their ids are about to mean other objects, so the grants on them go. */
+static void keep_empty_databases(struct meta_state *s, struct meta_state *into)
+{
+	for (size_t i = 0; i < s->dbs.n; i++) {
+		meta_grants_forget_db(s, s->dbs.v[i].id);
+		if (!meta_state_db(into, s->dbs.v[i].name))
+			meta_state_add_db(into, into->next_id++, s->dbs.v[i].name);
+	}
+}
+
 int meta_apply_restore_cluster(struct meta_state *s, const json_t *p, json_t **ret_result,
                                struct err *err)
 {
@@ -241,6 +261,7 @@ int meta_apply_restore_cluster(struct meta_state *s, const json_t *p, json_t **r
 	from.next_id = from.next_id > s->next_id ? from.next_id : s->next_id;
 	if (keep_definitions(s, data_text(p, "name"), &from, err) < 0)
 		return err->code;
+	keep_empty_databases(s, &from);
 	keep_accounts(s, &from);
 	s->next_id = from.next_id;
 	s->next_txn = from.next_txn > s->next_txn ? from.next_txn : s->next_txn;

@@ -6,6 +6,7 @@
 #include "engine/cluster/backup/owner.h"
 #include "engine/catalog/meta/copy.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/state/secret.h"
@@ -15,6 +16,8 @@
 #include "lib/data/json.h"
 
 enum { STEP_MS = 100, SHARE = 100, EARLY_MS = 3000, RENEW_MS = 30 * 1000 };
+
+#define INCREMENT ".log"
 
 struct volume {
 	int64_t id;
@@ -28,6 +31,12 @@ struct backup {
 	VEC(struct volume) volumes; /* the others */
 	struct backup_garbage garbage;
 	int64_t copy_ms, garbage_ms;
+	struct {              /* the last full copy of this FE, and the increments after it */
+		char *folder; /* NULL: none */
+		uint64_t term, generation;
+		int64_t last;    /* the index that they reach */
+		int64_t next_at; /* from when another full copy is affordable */
+	} full;
 	int64_t early_at;               /* from when a copy may be written ahead of time */
 	_Atomic int64_t copied, wanted; /* indexes: of the last copy; that deletions wait for */
 	_Atomic int64_t owned;          /* the index before the last proof of ownership */
@@ -56,29 +65,75 @@ static int64_t thread_cpu_ms(void)
 	return t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
-static int write_copy(struct backup *b, int64_t *ret_index, struct err *err)
+static bool is_increment(const json_t *key)
+{
+	return str_ends(data_str(key), INCREMENT);
+}
+
+/* The position of the nth newest full copy, or 0 if there are fewer. */
+static size_t full_copy_at(const json_t *keys, size_t nth)
+{
+	size_t at = json_array_size(keys);
+	while (at && nth)
+		nth -= !is_increment(json_array_get(keys, --at));
+	return at;
+}
+
+static int put_copy(struct backup *b, const char *folder, uint64_t generation, int64_t index,
+                    const char *ending, struct str bytes, struct err *err)
+{
+	autofree char *key = xasprintf("%s%010llu-%020lld%s", folder,
+	                               (unsigned long long)generation, (long long)index, ending);
+	return backup_bucket_put(&b->bucket, key, bytes, err);
+}
+
+static int write_full(struct backup *b, const char *folder, struct err *err)
 {
 	_cleanup_buf_ struct buf copy = BUF_INIT(META_COPY_MAX);
 	_cleanup_json_ json_t *old = NULL;
-	uint64_t generation = 0;
-	int64_t began = clock_mono_ms(), cpu = thread_cpu_ms();
-	int rc = meta_copy(b->meta, &copy, ret_index, &generation, err);
+	uint64_t generation = 0, term = meta_term(b->meta);
+	int64_t began = clock_mono_ms(), cpu = thread_cpu_ms(), index = 0;
+	int rc = meta_copy(b->meta, &copy, &index, &generation, err);
 	/* Neither a starved CPU nor slow storage may postpone the next copy, and deletions with it. */
-	int64_t rest = SHARE * (thread_cpu_ms() - cpu);
-	b->copy_at = began + (rest > b->copy_ms ? rest : b->copy_ms);
-	b->early_at = began + rest;
-	if (rc < 0)
+	b->full.next_at = began + SHARE * (thread_cpu_ms() - cpu);
+	free(TAKE_PTR(b->full.folder));
+	if (rc < 0 || (rc = put_copy(b, folder, generation, index, "", buf_str(&copy), err)) < 0)
 		return rc;
-	autofree char *lineage = meta_lineage(b->meta);
-	autofree char *key = xasprintf("%scatalog/%s/%010llu-%020lld", b->bucket.prefix, lineage,
-	                               (unsigned long long)generation, (long long)*ret_index);
-	rc = backup_bucket_put(&b->bucket, key, buf_str(&copy), err);
-	if (rc == 0)
-		rc = backup_list_copies(&b->bucket, lineage, &old, err);
+	b->full.folder = xstrdup(folder);
+	b->full.term = term;
+	b->full.generation = generation;
+	b->full.last = index;
+	rc = backup_bucket_list(&b->bucket, folder, &old, err);
 	const struct s3_wait wait = backup_bucket_wait(&b->bucket);
-	for (size_t i = 0; rc == 0 && i + BACKUP_RETAINED < json_array_size(old); i++)
+	for (size_t i = 0, end = full_copy_at(old, BACKUP_RETAINED); rc == 0 && i < end; i++)
 		rc = s3_delete(b->bucket.client, &b->bucket.target,
 		               json_string_value(json_array_get(old, i)), &wait, err);
+	return rc;
+}
+
+static bool may_increment(const struct backup *b, const char *folder)
+{
+	return b->full.folder && strcmp(b->full.folder, folder) == 0 &&
+	       b->full.term == meta_term(b->meta) && meta_level_reached(b->meta, META_LEVEL_15);
+}
+
+/* Full copies take at most one part in SHARE of a core. Increments keep the interval between them. */
+static int write_copy(struct backup *b, int64_t *ret_index, struct err *err)
+{
+	_cleanup_buf_ struct buf log = BUF_INIT(META_COPY_MAX);
+	autofree char *lineage = meta_lineage(b->meta),
+		      *folder = xasprintf("%scatalog/%s/", b->bucket.prefix, lineage);
+	int64_t began = clock_mono_ms(), index = 0;
+	bool increment = began < b->full.next_at && may_increment(b, folder) &&
+	                 meta_copy_log(b->meta, b->full.last, &log, &index, err) == 0;
+	int rc = increment ? put_copy(b, folder, b->full.generation, index, INCREMENT,
+	                              buf_str(&log), err)
+	                   : write_full(b, folder, err);
+	if (rc == 0 && increment)
+		b->full.last = index;
+	b->early_at = may_increment(b, folder) ? began : b->full.next_at;
+	b->copy_at = b->early_at > began + b->copy_ms ? b->early_at : began + b->copy_ms;
+	*ret_index = b->full.last;
 	return rc;
 }
 
@@ -272,6 +327,7 @@ void backup_stop(struct backup *b)
 	atomic_store(&b->stop, true);
 	(void)pthread_join(b->thread, NULL);
 	backup_bucket_close(&b->bucket);
+	free(b->full.folder);
 	json_decref(b->garbage.unnamed);
 	for (size_t i = 0; i < b->volumes.n; i++)
 		json_decref(b->volumes.v[i].garbage.unnamed);
@@ -303,8 +359,8 @@ static int only_cluster(const struct backup_bucket *b, char **ret, struct err *e
 	return rc;
 }
 
-/* The newest key of that cluster, or of the only one. */
-static int choose(const struct backup_bucket *b, const char *which, char **ret, struct err *err)
+/* The keys of the newest full copy and its increments: of that cluster, or of the only one. */
+static int choose(const struct backup_bucket *b, const char *which, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *copies = NULL;
 	bool any = strcmp(which, "true") == 0;
@@ -320,16 +376,37 @@ static int choose(const struct backup_bucket *b, const char *which, char **ret, 
 		return err_set(err, -ENOENT,
 		               "%scatalog/ of the bucket holds no catalog of cluster %s", b->prefix,
 		               lineage);
-	*ret = str_dup(data_str(json_array_get(copies, json_array_size(copies) - 1)));
+	*ret = json_array();
+	for (size_t i = full_copy_at(copies, 1); i < json_array_size(copies); i++)
+		json_array_append(*ret, json_array_get(copies, i));
 	return 0;
+}
+
+static int restore_from(const struct backup_bucket *b, const struct meta_config *meta,
+                        const json_t *keys, struct err *err)
+{
+	const size_t n = json_array_size(keys);
+	autofree struct buf *files = xcalloc(n, sizeof(*files));
+	autofree struct str *bytes = xcalloc(n, sizeof(*bytes));
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		files[i] = (struct buf)BUF_INIT(META_COPY_MAX);
+		rc = backup_bucket_get(b, json_string_value(json_array_get(keys, i)), &files[i],
+		                       err);
+		bytes[i] = (struct str){ buf_cstr(&files[i]), files[i].len };
+	}
+	if (rc == 0)
+		rc = meta_restore(meta, bytes[0], bytes + 1, n - 1, err);
+	for (size_t i = 0; i < n; i++)
+		buf_free(&files[i]);
+	return rc;
 }
 
 int backup_restore(const struct backup_place *place, const struct meta_config *meta,
                    const char *which, struct err *err)
 {
 	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
-	autofree char *key = NULL;
-	_cleanup_buf_ struct buf copy = BUF_INIT(META_COPY_MAX);
+	_cleanup_json_ json_t *keys = NULL;
 	if (meta_has_catalog(place->dir))
 		return 0;
 	if (!place->s3_json)
@@ -339,13 +416,11 @@ int backup_restore(const struct backup_place *place, const struct meta_config *m
 		rc = backup_bucket_open(place, &b, err);
 	if (rc < 0)
 		return rc;
-	rc = choose(&b, which, &key, err);
+	rc = choose(&b, which, &keys, err);
 	if (rc == 0)
-		rc = backup_bucket_get(&b, key, &copy, err);
-	if (rc == 0)
-		rc = meta_restore(meta, (struct str){ buf_cstr(&copy), copy.len }, err);
+		rc = restore_from(&b, meta, keys, err);
 	if (rc == 0)
 		log_warn("the catalog begins with the copy %s: what came after it is given up",
-		         key);
+		         json_string_value(json_array_get(keys, json_array_size(keys) - 1)));
 	return rc < 0 ? err_wrap(err, "roost_catalog_restore") : 0;
 }

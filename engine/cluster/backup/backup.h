@@ -1,6 +1,6 @@
-/* The catalog in the bucket: PREFIX/catalog/LINEAGE/GENERATION-INDEX, whole copies, the newest few.
+/* The catalog in the bucket: PREFIX/catalog/LINEAGE/GENERATION-INDEX, the newest few full copies, each followed by increments.
  *
- * The leader writes one each copy_ms when something has changed, but takes no more than a hundredth of a core for it. An FE
+ * The leader writes one each copy_ms when something has changed. Full copies take at most a hundredth of a core. An FE
  * whose disk is empty begins with the newest (docs/operating.md says what that gives up). */
 #ifndef ROOST_ENGINE_BACKUP_BACKUP_H
 #define ROOST_ENGINE_BACKUP_BACKUP_H

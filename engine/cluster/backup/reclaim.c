@@ -1,5 +1,7 @@
 #include "engine/cluster/backup/reclaim.h"
 
+#include <sys/param.h>
+
 #include "engine/catalog/meta/readers.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/retired.h"
@@ -16,14 +18,18 @@ enum {
 	STEP_MS = 50,
 	ROUND_MS = 1000,
 	CALL_MS = 30 * 1000,
+	UNCACHE_MS = 2000,
 	ROUND_FILES = 20000,
-	FOLLOWER_FILES = 10000
+	FOLLOWER_FILES = 10000,
+	CHECKED_PER_MS = 25, /* files: the check before a round walks whole tables */
+	PAUSE_MAX_MS = 30 * 1000,
 };
 
 struct reclaimer {
 	struct backup_reclaim *owner;
 	enum meta_storage storage;
 	meta_retired_list waiting; /* oldest first */
+	struct http_client *http;
 	pthread_t thread;
 };
 
@@ -32,7 +38,6 @@ struct backup_reclaim {
 	struct cluster *cluster;
 	struct backup *copies;
 	struct backup_place place;
-	struct http_client *http;
 	struct reclaimer each[2];
 	atomic_bool stop;
 };
@@ -60,20 +65,44 @@ static void retry_later(meta_retired_list *waiting, const json_t *rowsets, int64
 			                                .replicas = { node } });
 }
 
+static bool post(struct reclaimer *self, const struct cluster_node *to, const char *path,
+                 const json_t *body, int64_t ms)
+{
+	struct err err = ERR_INIT;
+	return to->alive &&
+	       (self->http || http_client_new(http_node_tls(), &self->http, &err) == 0) &&
+	       cluster_post(self->owner->cluster, self->http, to->rpc, path, body, deadline_in(ms),
+	                    NULL, &err) == 0;
+}
+
+/* A worker that misses this evicts the files when it needs their space. */
+static void uncache(struct reclaimer *self, const meta_retired_list *files)
+{
+	size_t n = 0;
+	autofree struct cluster_node *nodes =
+		cluster_list(self->owner->cluster, 1U << META_BE | 1U << META_CN, &n);
+	json_t *names = json_array();
+	_cleanup_json_ json_t *body = json_pack("{s:i, s:o}", "v", RPC_VERSION, "files", names);
+	for (const struct meta_retired *f = files->v; f < files->v + files->n; f++)
+		json_array_append_new(
+			names, self->storage == META_LOCAL
+				       ? json_sprintf("%lld/%s", (long long)f->tablet, f->name)
+				       : json_string(f->name));
+	for (size_t i = 0; i < n && !self->owner->stop; i++)
+		if (nodes[i].cached_bytes || self->storage == META_BUCKET)
+			(void)post(self, &nodes[i], "/rpc/v1/uncache", body, UNCACHE_MS);
+}
+
 static void delete_rowsets(struct backup_reclaim *r, const meta_retired_list *files)
 {
 	size_t n = 0;
 	autofree struct cluster_node *nodes = cluster_list(r->cluster, 1U << META_BE, &n);
 	for (size_t i = 0; i < n && !r->stop; i++) {
-		struct err err = ERR_INIT;
 		_cleanup_json_ json_t *body = json_pack("{s:i, s:o}", "v", RPC_VERSION, "rowsets",
 		                                        rowsets_on(files, nodes[i].id));
 		if (!data_get(body, "rowsets.0"))
 			continue;
-		if (!nodes[i].alive ||
-		    (!r->http && http_client_new(http_node_tls(), &r->http, &err) < 0) ||
-		    cluster_post(r->cluster, r->http, nodes[i].rpc, "/rpc/v1/tablets/delete", body,
-		                 deadline_in(CALL_MS), NULL, &err) < 0)
+		if (!post(&r->each[META_LOCAL], &nodes[i], "/rpc/v1/tablets/delete", body, CALL_MS))
 			retry_later(&r->each[META_LOCAL].waiting, json_object_get(body, "rowsets"),
 			            nodes[i].id);
 	}
@@ -127,7 +156,7 @@ static void take_unneeded(struct reclaimer *self, meta_retired_list *to)
 }
 
 /* A retired file never returns to the catalog. Under the catalog's lock. */
-static bool any_in_use(struct meta *m, const meta_retired_list *files)
+static bool any_in_use(struct meta *m, const meta_retired_list *files, size_t *checked)
 {
 	_cleanup_(map_freep) struct map *names = map_new(NULL);
 	_cleanup_(map_freep) struct map *tables = map_new(NULL);
@@ -141,6 +170,7 @@ static bool any_in_use(struct meta *m, const meta_retired_list *files)
 		if (!t || map_get(tables, id))
 			continue;
 		map_put(tables, id, tables);
+		*checked += t->n_objects;
 		for (size_t i = 0; i < t->n_objects; i++)
 			used |= map_get(names, t->objects[i].key) != NULL;
 		for (const struct meta_tablet *b = t->tablets; b && b < t->tablets + t->n_tablets;
@@ -148,12 +178,13 @@ static bool any_in_use(struct meta *m, const meta_retired_list *files)
 			for (size_t k = 0; k < b->n_rowsets; k++) {
 				const struct meta_retired *same = map_get(names, b->rowsets[k].id);
 				used |= same && same->tablet == b->id;
+				++*checked;
 			}
 	}
 	return used;
 }
 
-static void reclaim(struct reclaimer *self)
+static void reclaim(struct reclaimer *self, size_t *checked)
 {
 	struct backup_reclaim *r = self->owner;
 	_cleanup_(meta_retired_clear) meta_retired_list unneeded = { 0 };
@@ -167,10 +198,12 @@ static void reclaim(struct reclaimer *self)
 	if (!unneeded.n)
 		return;
 	meta_rdlock(r->meta);
-	bool used = any_in_use(r->meta, &unneeded);
+	bool used = any_in_use(r->meta, &unneeded, checked);
 	meta_rdunlock(r->meta);
-	if (INVARIANT_HOLDS(!used))
-		(self->storage == META_LOCAL ? delete_rowsets : delete_objects)(r, &unneeded);
+	if (!INVARIANT_HOLDS(!used))
+		return;
+	(self->storage == META_LOCAL ? delete_rowsets : delete_objects)(r, &unneeded);
+	uncache(self, &unneeded);
 }
 
 static void *run(void *arg)
@@ -180,10 +213,13 @@ static void *run(void *arg)
 	     clock_sleep_ms(STEP_MS)) {
 		if (clock_mono_ms() < next)
 			continue;
+		size_t checked = 0;
 		next = clock_mono_ms() + ROUND_MS;
-		reclaim(self);
+		reclaim(self, &checked);
+		next += (int64_t)MIN(checked / CHECKED_PER_MS, PAUSE_MAX_MS);
 	}
 	meta_retired_clear(&self->waiting);
+	http_client_free(self->http);
 	return NULL;
 }
 
@@ -207,6 +243,5 @@ void backup_reclaim_stop(struct backup_reclaim *r)
 	r->stop = true;
 	for (size_t i = 0; i < ARRAY_LEN(r->each); i++)
 		(void)pthread_join(r->each[i].thread, NULL);
-	http_client_free(r->http);
 	free(r);
 }

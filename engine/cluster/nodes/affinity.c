@@ -62,3 +62,39 @@ size_t cluster_affinity_next(const struct cluster_affinity *a, size_t slot, size
 {
 	return best_below(a, slot, rank(slot, a->ids[node]));
 }
+
+struct ranked {
+	uint64_t rank;
+	size_t bucket;
+};
+
+static int highest_first(const void *left, const void *right)
+{
+	const struct ranked *a = left, *b = right;
+	return (a->rank < b->rank) - (a->rank > b->rank);
+}
+
+/* The nodes join one by one. Each prefers buckets by their rendezvous rank, so it gets mostly the same when an older node is absent. */
+void cluster_affinity_buckets(const int64_t *ids, size_t n, size_t count, size_t *owner)
+{
+	autofree struct ranked *order = xcalloc(count + 1, sizeof(*order));
+	autofree size_t *load = xcalloc(n + 1, sizeof(*load));
+	memset(owner, 0, count * sizeof(*owner));
+	load[0] = count;
+	for (size_t node = 1; node < n && node < count; node++) {
+		size_t share = count / (node + 1), may_exceed = count % (node + 1), exceeding = 0;
+		for (size_t i = 0; i < node; i++)
+			exceeding += load[i] > share;
+		for (size_t b = 0; b < count; b++)
+			order[b] = (struct ranked){ rank(b, ids[node]), b };
+		qsort(order, count, sizeof(*order), highest_first);
+		for (const struct ranked *r = order; r < order + count; r++) {
+			size_t *from = &load[owner[r->bucket]];
+			if (*from <= share || (*from == share + 1 && exceeding <= may_exceed))
+				continue;
+			exceeding -= --*from == share;
+			owner[r->bucket] = node;
+			load[node]++;
+		}
+	}
+}

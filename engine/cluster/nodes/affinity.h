@@ -18,6 +18,9 @@ size_t cluster_affinity_slot(const char *key);
 /* The slot's first node, and the one that follows `node`; n when there is none. */
 size_t cluster_affinity_first(struct cluster_affinity *a, size_t slot);
 size_t cluster_affinity_next(const struct cluster_affinity *a, size_t slot, size_t node);
+/* Fills the owner of each of `count` buckets, a position in ids, which are ascending. Shares differ by at most one bucket. A further node
+ * with a greater id takes its share from the others, and no other bucket moves. */
+void cluster_affinity_buckets(const int64_t *ids, size_t n, size_t count, size_t *owner);
 
 #include "lib/base/mem.h"
 DEFINE_CLEANUP(struct cluster_affinity, cluster_affinity_free)

@@ -32,6 +32,7 @@ int cluster_start(const struct cluster_config *config, struct cluster **ret, str
 	c->heartbeat_ms = config->heartbeat_ms ? config->heartbeat_ms : RPC_HEARTBEAT_MS;
 	c->lost_ms = config->lost_ms;
 	c->balance_ms = config->balance_ms;
+	c->stale_s = config->limits_staleness ? config->stale_s : -1;
 	c->on_change = config->on_change;
 	c->arg = config->arg;
 	pthread_mutex_init(&c->lock, NULL);
@@ -44,7 +45,8 @@ int cluster_start(const struct cluster_config *config, struct cluster **ret, str
 	*ret = c; /* before the threads run: on_change may look at it */
 	c->beats_run = pthread_create(&c->beats, NULL, cluster_beats_main, c) == 0;
 	c->mover_run = pthread_create(&c->mover, NULL, cluster_mover_main, c) == 0;
-	if (c->beats_run && c->mover_run)
+	c->standing_run = pthread_create(&c->standing, NULL, cluster_standing_main, c) == 0;
+	if (c->beats_run && c->mover_run && c->standing_run)
 		return 0;
 	cluster_stop(c);
 	*ret = NULL;
@@ -64,6 +66,9 @@ void cluster_stop(struct cluster *c)
 		(void)pthread_join(c->beats, NULL);
 	if (c->mover_run)
 		(void)pthread_join(c->mover, NULL);
+	if (c->standing_run)
+		(void)pthread_join(c->standing, NULL);
+	json_decref(c->probes);
 	for (size_t i = 0; i < c->live.n; i++)
 		cluster_live_free(c->live.v[i]);
 	vec_free(&c->live);
@@ -109,7 +114,8 @@ void cluster_kick(struct cluster *c)
 
 void cluster_settle_drain(struct cluster_live *l)
 {
-	l->node.draining = l->says_draining || (l->avoided && l->node.unwritable) ||
+	bool ails = l->node.unwritable || l->node.misses[0];
+	l->node.draining = l->says_draining || (l->avoided && ails) || l->node.blacklisted_ts ||
 	                   l->drain_until_ms > clock_mono_ms();
 }
 
@@ -172,6 +178,7 @@ static void from_catalog(const struct meta_node *n, struct cluster_node *out)
 	out->heartbeat_port = n->heartbeat_port;
 	out->decommissioned = n->decommissioned;
 	out->added_ts = n->added_ts;
+	out->blacklisted_ts = n->blacklisted_ts;
 	out->warehouse = n->warehouse;
 }
 
@@ -223,6 +230,8 @@ static void add_heard(struct cluster *c, struct cluster_node *node)
 	*node = l->node;
 	node->decommissioned = catalog.decommissioned;
 	node->tablets = catalog.tablets;
+	node->blacklisted_ts = catalog.blacklisted_ts;
+	node->draining |= catalog.blacklisted_ts != 0;
 }
 
 size_t cluster_nodes(struct cluster *c, unsigned roles, struct cluster_node *out, size_t max)
@@ -281,6 +290,7 @@ void cluster_live_free(struct cluster_live *l)
 {
 	json_decref(l->groups);
 	json_decref(l->leases);
+	json_decref(l->reach);
 	free(l);
 }
 

@@ -31,11 +31,14 @@ struct cluster_node {
 	bool spot;
 	int cpu_cores, slots, running; /* running: tasks, as the node said; see admit for ours */
 	int64_t mem_limit, mem_used, disk_total, disk_avail, data_used;
-	int64_t damaged;      /* rowsets that it found so since its start */
-	int64_t cached_bytes; /* of objects in buckets */
-	size_t tablets;       /* of the catalog */
-	int level;            /* the newest feature level that it supports; 0: not heard yet */
-	bool unwritable;      /* its disk is full or failing */
+	int64_t damaged;        /* rowsets that it found so since its start */
+	int64_t cached_bytes;   /* of objects in buckets */
+	size_t tablets;         /* of the catalog */
+	int level;              /* the newest feature level that it supports; 0: not heard yet */
+	bool unwritable;        /* its disk is full or failing */
+	char misses[128];       /* what it cannot reach although others can; "": nothing */
+	int64_t cut_off_ts;     /* since when */
+	int64_t blacklisted_ts; /* by an administrator; 0: it is not */
 };
 
 struct cluster_config {
@@ -44,6 +47,8 @@ struct cluster_config {
 	const char *fe_rpc;     /* "host:rpc_port" that workers are told: of the leader */
 	int64_t lost_ms; /* replicas of a backend that is dead for so long are made anew; 0: never */
 	int64_t balance_ms; /* tablets are evened out once all backends are well for so long; 0: never */
+	bool limits_staleness; /* meta_delay_toleration_second is set */
+	int64_t stale_s;
 	int heartbeat_ms; /* 0: RPC_HEARTBEAT_MS */
 	void (*on_change)(
 		void *arg); /* membership, liveness or slots changed; called without locks held */
@@ -78,6 +83,8 @@ void cluster_ask_drain(struct cluster *c, int64_t node, int64_t ms);
 void cluster_suspect(struct cluster *c, int64_t node);
 /* Milliseconds since its last good heartbeat; 0 while it is alive, and for one that is not known. */
 int64_t cluster_silent_ms(struct cluster *c, int64_t node);
+/* Whether it is blacklisted for a broken link, so that its running tasks should move. */
+bool cluster_is_cut_off(struct cluster *c, int64_t node);
 /* For ALTER SYSTEM DECOMMISSION BACKEND: 0, or an SQL_ERR refusal when the BEs that would stay are fewer than the
  * largest replication_num in use. */
 int cluster_can_decommission(struct cluster *c, int64_t node, struct err *err);

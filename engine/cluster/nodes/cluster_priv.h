@@ -32,8 +32,11 @@ struct cluster_live {
 	int64_t due_ms;  /* monotonic; of the next heartbeat */
 	int64_t told_ms; /* monotonic; when the worker itself said something about draining */
 	bool says_draining;
-	bool avoided; /* unwritable.c */
-	struct {      /* the last check of its rowsets against the catalog */
+	bool refuses;      /* its port was closed at the last heartbeat */
+	bool avoided;      /* avoid.c */
+	int64_t blamed_ms; /* monotonic; since when, for a broken link; 0: it is not */
+	json_t *reach;     /* of its last heartbeat, or NULL */
+	struct {           /* the last check of its rowsets against the catalog */
 		uint64_t term;
 		int64_t start_ts, damaged, at_ms;
 	} checked;
@@ -52,6 +55,7 @@ struct cluster {
 	char *token_file, *fe_rpc;
 	int heartbeat_ms;
 	int64_t lost_ms, balance_ms;
+	int64_t stale_s; /* -1: not set */
 	void (*on_change)(void *arg);
 	void *arg;
 
@@ -61,15 +65,23 @@ struct cluster {
 	atomic_bool stopping;            /* the same, for calls under way */
 	VEC(struct cluster_live *) live; /* sorted by id */
 	VEC(struct cluster_job *) jobs;
-	pthread_cond_t work;       /* a job may be due */
-	VEC(pthread_t) runners;    /* the mover's alone */
-	int64_t unwritable_due_ms; /* the heartbeat thread's alone */
-	pthread_t beats, mover;
-	bool beats_run, mover_run;
+	pthread_cond_t work;    /* a job may be due */
+	VEC(pthread_t) runners; /* the mover's alone */
+	int64_t avoided_due_ms; /* the heartbeat thread's alone */
+	json_t *probes;         /* likewise: what the workers are asked to probe */
+	pthread_t beats, mover, standing;
+	bool beats_run, mover_run, standing_run;
+
+	/* standing.c. The times are monotonic; 0: never. */
+	_Atomic int64_t leader_ms;      /* a worker heard a leader */
+	_Atomic int64_t larger_side_ms; /* this FE had a leader, or reached most nodes */
+	atomic_bool was_led;
+	atomic_int behind; /* rounds in which another FE reached more workers */
 };
 
 void *cluster_beats_main(void *cluster);
 void *cluster_mover_main(void *cluster);
+void *cluster_standing_main(void *cluster);
 
 /* With `lock`: draining is what the worker said or somebody asked for. */
 void cluster_settle_drain(struct cluster_live *l);
@@ -83,7 +95,7 @@ bool cluster_wait(struct cluster *c, int64_t ms);
 
 void cluster_abort_orphans(struct cluster *c);
 void cluster_raise_level(struct cluster *c);
-void cluster_review_unwritable(struct cluster *c);
+void cluster_review_avoided(struct cluster *c);
 
 /* With `lock`: whether the leader of that term knows which rowsets this live backend lacks. */
 bool cluster_is_checked(const struct cluster_live *l, uint64_t term);

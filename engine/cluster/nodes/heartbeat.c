@@ -18,7 +18,8 @@ struct answer {
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged, level;
 	bool draining, segments, spot;
-	json_t *groups, *leases;
+	int64_t leader_ms; /* -1: it has heard none */
+	json_t *groups, *leases, *reach;
 };
 
 static int decode(const json_t *j, struct answer *a, struct err *err)
@@ -79,6 +80,8 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	l->groups = json_incref(a->groups);
 	json_decref(l->leases);
 	l->leases = json_incref(a->leases);
+	json_decref(l->reach);
+	l->reach = json_incref(a->reach);
 	l->leases_barrier = l->beat.barrier;
 	n->disk_total = a->disk_total;
 	n->disk_avail = a->disk_avail;
@@ -117,6 +120,8 @@ static int check_reply(const struct cluster_live *l, const struct http_done *don
 		return err_wrap(err, "heartbeat");
 	a->groups = json_incref(json_object_get(j, "groups"));
 	a->leases = json_incref(json_object_get(j, "leases"));
+	a->reach = json_incref(json_object_get(j, "reach"));
+	a->leader_ms = data_get_int(j, "leader_ms", -1);
 	const char *role = l->node.role == META_BE ? "be" : "cn";
 	if (strcmp(a->role, role) != 0)
 		return err_set(err, -EPROTO, "is a %.8s, but was added as a %s", a->role, role);
@@ -151,6 +156,8 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 			log_info("node=%lld address=%s:%d is alive", (long long)l->node.id,
 			         l->node.host, l->node.heartbeat_port);
 		take_answer(l, &a);
+		if (a.leader_ms >= 0 && l->beat.sent_ms - a.leader_ms > atomic_load(&c->leader_ms))
+			atomic_store(&c->leader_ms, l->beat.sent_ms - a.leader_ms);
 	} else {
 		(void)snprintf(l->node.error, sizeof(l->node.error), "%.255s", err.msg);
 		/* Nobody listens there: no need to wait for the age of the last answer. */
@@ -158,6 +165,7 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 			l->good_ms = 0;
 		l->suspect = false;
 	}
+	l->refuses = rc == -ECONNREFUSED;
 	l->beat.under_way = false;
 	l->due_ms = l->beat.sent_ms + pause_ms(c, l, rc);
 	pthread_mutex_unlock(&c->lock);
@@ -167,6 +175,7 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 	free(a.role);
 	json_decref(a.groups);
 	json_decref(a.leases);
+	json_decref(a.reach);
 	free(a.version);
 	free(a.unwritable);
 }
@@ -222,6 +231,7 @@ static void add_live(struct cluster *c, const struct meta_node *n)
 	struct cluster_live *known = cluster_find(c, n->id);
 	if (known) {
 		known->node.decommissioned = n->decommissioned;
+		known->node.blacklisted_ts = n->blacklisted_ts;
 		known->gone = false;
 		return;
 	}
@@ -231,6 +241,7 @@ static void add_live(struct cluster *c, const struct meta_node *n)
 	l->node.heartbeat_port = n->heartbeat_port;
 	l->node.decommissioned = n->decommissioned;
 	l->node.added_ts = n->added_ts;
+	l->node.blacklisted_ts = n->blacklisted_ts;
 	l->node.warehouse = n->warehouse;
 	(void)snprintf(l->node.host, sizeof(l->node.host), "%s", n->host);
 	vec_push(&c->live, l);
@@ -283,6 +294,10 @@ static void send_beat(struct cluster *c, struct http_batch *batch, struct cluste
 	pthread_mutex_unlock(&c->lock);
 	json_object_set_new(j, "segments", json_boolean(cluster_writes_segments(c)));
 	json_object_set_new(j, "level", json_integer(meta_level(c->meta)));
+	json_object_set_new(j, "term", json_integer((json_int_t)meta_leader_term(c->meta)));
+	json_object_set_new(j, "leads", json_boolean(meta_leads(c->meta)));
+	if (json_array_size(c->probes))
+		json_object_set(j, "probe", c->probes);
 	if (generation)
 		json_object_set_new(j, "generation", json_integer(generation));
 	b->body = data_json_text(j);
@@ -371,7 +386,7 @@ void *cluster_beats_main(void *arg)
 		int64_t next = send_due(c, batch);
 		stop = take_until(c, batch, next);
 		review(c, &reviewed_ms);
-		cluster_review_unwritable(c);
+		cluster_review_avoided(c);
 		uint64_t now = signature(c);
 		if (now != before && c->on_change && !stop)
 			c->on_change(c->arg);

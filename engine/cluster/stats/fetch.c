@@ -10,29 +10,21 @@
 #include "engine/common/exchange/format.h"
 #include "engine/catalog/state/meta.h"
 #include "engine/common/rpc.h"
+#include "engine/cluster/stats/choose.h"
 #include "engine/cluster/stats/stats_priv.h"
 #include "engine/catalog/state/volume.h"
+#include "engine/catalog/state/vectors.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 #include "lib/net/node_tls.h"
 
-/* Rows that workers look at for one table, and bytes that compute nodes fetch for it. */
-#define ROWS_MAX ((uint64_t)16 * 1000 * 1000)
-#define BYTES_MAX ((uint64_t)1024 * 1024 * 1024)
-
-struct piece {
-	uint64_t rows, bytes;
-	int64_t version;
-	size_t tablet, at; /* of the table: its rowset, or object */
-};
-
 struct want { /* of one worker */
 	const struct stats_fetch *f;
 	struct cluster_node node;
-	json_t *items;
-	int64_t rows;
+	json_t *items, *weights;
+	int64_t rows; /* that they stand for */
 	char *url, *body;
 	struct http_call call;
 	struct http_reply reply;
@@ -46,7 +38,8 @@ struct job {
 	bool local, part; /* part: some pieces are not asked for */
 	json_t *columns, *forms, *s3;
 	bool uncached;
-	VEC(struct piece) pieces;
+	size_t files;
+	stats_pieces pieces;
 	VEC(struct want) wants;
 };
 
@@ -54,6 +47,7 @@ static void job_clear(struct job *j)
 {
 	for (size_t i = 0; i < j->wants.n; i++) {
 		json_decref(j->wants.v[i].items);
+		json_decref(j->wants.v[i].weights);
 		free(j->wants.v[i].url);
 		free(j->wants.v[i].body);
 		http_reply_free(&j->wants.v[i].reply);
@@ -81,44 +75,8 @@ void stats_table_free(struct stats_table *t)
 	free(t);
 }
 
-/* == which pieces ============================================================================================= */
-static int by_rows(const void *a, const void *b)
-{
-	const struct piece *x = a, *y = b;
-	return x->rows < y->rows ? 1 : x->rows > y->rows ? -1 : 0;
-}
-
-static int by_age(const void *a, const void *b)
-{
-	const struct piece *x = a, *y = b;
-	return x->version < y->version ? 1 : x->version > y->version ? -1 : 0;
-}
-
-/* The largest and, of the rest, the newest: dates and keys that grow end there. */
-static void choose(struct job *j)
-{
-	size_t half = STATS_FILES_MAX / 2, n = 0;
-	uint64_t rows = 0, bytes = 0;
-	enum { SORTED_MAX = 20000 }; /* commits wait for the sort */
-	size_t step = j->pieces.n / SORTED_MAX + 1;
-	j->pieces.n /= step;
-	for (size_t i = 0; i < j->pieces.n; i++)
-		j->pieces.v[i] = j->pieces.v[i * step];
-	if (j->pieces.n > STATS_FILES_MAX) {
-		qsort(j->pieces.v, j->pieces.n, sizeof(*j->pieces.v), by_rows);
-		qsort(j->pieces.v + half, j->pieces.n - half, sizeof(*j->pieces.v), by_age);
-	}
-	while (n < j->pieces.n && n < STATS_FILES_MAX && rows < ROWS_MAX && bytes < BYTES_MAX) {
-		rows += j->pieces.v[n].rows;
-		bytes += j->local ? 0 : j->pieces.v[n].bytes;
-		n++;
-	}
-	j->part = n < j->pieces.n;
-	j->pieces.n = n;
-}
-
 /* == whom ===================================================================================================== */
-static struct want *want_of(struct job *j, const struct cluster_node *node)
+static struct want *find_want(struct job *j, const struct cluster_node *node)
 {
 	for (size_t i = 0; i < j->wants.n; i++)
 		if (j->wants.v[i].node.id == node->id)
@@ -126,7 +84,16 @@ static struct want *want_of(struct job *j, const struct cluster_node *node)
 	struct want *w = vec_more(&j->wants);
 	*w = (struct want){ .node = *node,
 		            .items = json_array(),
+		            .weights = json_array(),
 		            .reply = (struct http_reply)HTTP_REPLY_INIT };
+	return w;
+}
+
+static struct want *want_of(struct job *j, const struct cluster_node *node, int64_t weight)
+{
+	struct want *w = find_want(j, node);
+	w->rows += weight;
+	(void)json_array_append_new(w->weights, json_integer(weight));
 	return w;
 }
 
@@ -140,7 +107,7 @@ static const struct cluster_node *find(const struct cluster_node *nodes, size_t 
 
 /* The first replica that is alive, so that one node makes what others need not. */
 static bool ask_rowset(struct job *j, const struct meta_tablet *t, const struct meta_rowset *r,
-                       const struct cluster_node *nodes, size_t n)
+                       int64_t weight, const struct cluster_node *nodes, size_t n)
 {
 	const struct cluster_node *node = NULL;
 	char crc[16];
@@ -148,9 +115,8 @@ static bool ask_rowset(struct job *j, const struct meta_tablet *t, const struct 
 		node = find(nodes, n, t->replicas[i]);
 	if (!node)
 		return false;
-	struct want *w = want_of(j, node);
+	struct want *w = want_of(j, node, weight);
 	(void)snprintf(crc, sizeof(crc), "%08" PRIx32, r->crc);
-	w->rows += (int64_t)r->rows;
 	(void)json_array_append_new(w->items,
 	                            json_pack("{s:I, s:[{s:s, s:I, s:I, s:s, s:I}]}", "id",
 	                                      (json_int_t)t->id, "rowsets", "id", r->id, "rows",
@@ -160,15 +126,14 @@ static bool ask_rowset(struct job *j, const struct meta_tablet *t, const struct 
 }
 
 /* Where queries read it. */
-static bool ask_object(struct job *j, const struct meta_object *o, struct cluster_affinity *a,
-                       const struct cluster_node *compute, size_t n)
+static bool ask_object(struct job *j, const struct meta_object *o, int64_t weight,
+                       struct cluster_affinity *a, const struct cluster_node *compute, size_t n)
 {
 	if (!n)
 		return false;
 	const struct cluster_node *node =
 		&compute[cluster_affinity_first(a, cluster_affinity_slot(o->key))];
-	struct want *w = want_of(j, node);
-	w->rows += (int64_t)o->rows;
+	struct want *w = want_of(j, node, weight);
 	(void)json_array_append_new(
 		w->items, json_pack("{s:s, s:s, s:I, s:I, s:I}", "key", o->key, "etag",
 	                            o->etag ? o->etag : "", "bytes", (json_int_t)o->bytes, "rows",
@@ -185,11 +150,25 @@ static json_t *forms_of(const struct job *j, const struct meta_table *t)
 		columns[i] = (struct meta_form){ t->columns[i].name, t->columns[i].type,
 			                         t->columns[i].past };
 	for (size_t i = 0; i < j->pieces.n; i++) {
-		const struct piece *p = &j->pieces.v[i];
+		const struct stats_piece *p = &j->pieces.v[i];
 		schemas[i] = j->local ? t->tablets[p->tablet].rowsets[p->at].schema
 		                      : t->objects[p->at].schema;
 	}
 	return t->schema ? meta_forms(columns, t->n_columns, schemas, j->pieces.n) : NULL;
+}
+
+static size_t position_of(const struct meta_table *t, int64_t partition)
+{
+	return t->partitions ? meta_partition_at(t->partitions, partition) : 0;
+}
+
+/* Statistics include deleted rows, which a column's new type need not fit. */
+static bool is_sampled(struct job *j, const struct meta_table *t, const struct meta_marks *marks,
+                       int64_t schema)
+{
+	bool unfit = meta_marks_removed(marks) && schema < t->schema_least;
+	j->part |= unfit;
+	return !marks->vector && !unfit;
 }
 
 static void list(struct job *j, const struct meta_table *t)
@@ -212,11 +191,19 @@ static void list(struct job *j, const struct meta_table *t)
 	for (size_t i = 0; i < t->n_tablets; i++)
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
-			vec_push(&j->pieces, (struct piece){ r->rows, r->bytes, r->version, i, k });
+			if (is_sampled(j, t, &r->marks, r->schema))
+				vec_push(&j->pieces,
+				         (struct stats_piece){
+						 r->rows, 0, r->version, i, k,
+						 .partition = position_of(t, r->partition) });
 		}
 	for (size_t i = 0; i < t->n_objects; i++)
-		vec_push(&j->pieces, (struct piece){ t->objects[i].rows, t->objects[i].bytes,
-		                                     t->objects[i].version, 0, i });
+		if (is_sampled(j, t, &t->objects[i].marks, t->objects[i].schema))
+			vec_push(&j->pieces,
+			         (struct stats_piece){
+					 t->objects[i].rows, t->objects[i].bytes,
+					 t->objects[i].version, 0, i,
+					 .partition = position_of(t, t->objects[i].partition) });
 }
 
 /* What is asked of each worker; -ENOENT: there is no such table. */
@@ -240,14 +227,17 @@ static int split(struct job *j, struct err *err)
 	const struct meta_table *t = meta_table_by_id(j->f->meta, j->table);
 	if (t) {
 		list(j, t);
-		choose(j);
+		j->files = j->pieces.n;
+		j->part |= stats_choose(&j->pieces, t->partitions ? t->partitions->n : 0);
 		j->forms = forms_of(j, t);
 	}
 	for (size_t i = 0; t && i < j->pieces.n; i++) {
-		const struct piece *p = &j->pieces.v[i];
+		const struct stats_piece *p = &j->pieces.v[i];
 		const struct meta_tablet *tablet = j->local ? &t->tablets[p->tablet] : NULL;
-		lost += !(j->local ? ask_rowset(j, tablet, &tablet->rowsets[p->at], nodes, n)
-		                   : ask_object(j, &t->objects[p->at], by_key, compute, n_compute));
+		lost += !(j->local ? ask_rowset(j, tablet, &tablet->rowsets[p->at], p->weight,
+		                                nodes, n)
+		                   : ask_object(j, &t->objects[p->at], p->weight, by_key, compute,
+		                                n_compute));
 	}
 	meta_rdunlock(j->f->meta);
 	if (!t)
@@ -271,10 +261,10 @@ static json_t *message_of(const struct job *j, const struct want *w, int64_t row
 	if (j->uncached)
 		(void)json_object_set_new(input, "uncached", json_true());
 	int64_t sample = rows ? w->rows * TALLY_SAMPLE_ROWS / rows + 1 : 0;
-	return json_pack("{s:i, s:I, s:I, s:I, s:b, s:o}", "v", RPC_VERSION, "table",
+	return json_pack("{s:i, s:I, s:I, s:I, s:b, s:O, s:o}", "v", RPC_VERSION, "table",
 	                 (json_int_t)j->table, "timeout_ms", (json_int_t)STATS_FETCH_MS, "sample",
 	                 (json_int_t)(sample > TALLY_SAMPLE_ROWS ? TALLY_SAMPLE_ROWS : sample),
-	                 "part", (int)j->part, "input", input);
+	                 "part", (int)j->part, "weights", w->weights, "input", input);
 }
 
 static void take_answer(const struct want *w, const struct http_done *done, struct tally **ret,
@@ -383,12 +373,13 @@ static int table_of(const struct job *j, struct tally *t, struct stats_table **r
 }
 
 int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table **ret,
-                struct err *err)
+                size_t *ret_files, struct err *err)
 {
 	__attribute__((cleanup(job_clear))) struct job j = { .f = f, .table = table };
 	_cleanup_(tally_freep) struct tally *whole = NULL;
 	struct err why = ERR_INIT;
 	int rc = split(&j, err);
+	*ret_files = j.files;
 	if (rc == 0)
 		rc = call_all(&j, &why);
 	if (rc < 0 && why.code)
@@ -398,8 +389,10 @@ int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table *
 	struct tally **parts = xcalloc(j.wants.n + 1, sizeof(struct tally *));
 	size_t n = 0;
 	for (size_t i = 0; i < j.wants.n; i++)
-		if (j.wants.v[i].tally)
-			parts[n++] = j.wants.v[i].tally;
+		if (j.wants.v[i].tally) {
+			parts[n] = j.wants.v[i].tally;
+			parts[n++]->weight = j.wants.v[i].rows;
+		}
 	/* Some workers' are better than nothing: what they lack is estimated. */
 	if (j.wants.n && !n) {
 		*err = why;

@@ -17,7 +17,8 @@
 enum {
 	TICK_MS = 500, /* how often the catalog is looked at for loads */
 	RETRY_MS = 10000,
-	SHARE = 10, /* one table's statistics take at most one part in so many of the time */
+	SHARE = 10,       /* one table's statistics take at most one part in so many of the time */
+	FILES_PER_MS = 4, /* a round walks the table's files, so a large one waits longer */
 	KEY_MAX = 24,
 };
 
@@ -184,12 +185,13 @@ static void fetch(struct stats *s, struct slot *slot)
 	struct stats_table *t = NULL;
 	struct err err = ERR_INIT;
 	int64_t began = clock_mono_ms();
+	size_t files = 0;
 	slot->queued = slot->asked = false;
 	slot->began_ts = clock_real_ms();
 	slot->ended_ts = 0;
 	s->busy = slot->table;
 	(void)pthread_mutex_unlock(&s->lock);
-	int rc = stats_fetch(&s->fetch, s->busy, &t, &err);
+	int rc = stats_fetch(&s->fetch, s->busy, &t, &files, &err);
 	int64_t took = clock_mono_ms() - began;
 	if (rc < 0)
 		log_debug("table=%" PRId64 " no statistics: %s", s->busy, err.msg);
@@ -200,7 +202,8 @@ static void fetch(struct stats *s, struct slot *slot)
 	s->busy = 0;
 	free(slot->failed);
 	slot->failed = rc < 0 ? xstrdup(err.msg) : NULL;
-	slot->due_ms = clock_mono_ms() + (rc < 0 ? RETRY_MS : SHARE * took);
+	slot->due_ms = clock_mono_ms() +
+	               (rc < 0 ? RETRY_MS : SHARE * took + (int64_t)files / FILES_PER_MS);
 	slot->rounds++;
 	slot->ended_ts = clock_real_ms();
 	if (t) {

@@ -8,7 +8,7 @@
 #include "engine/common/colstats/colstats.h"
 #include "lib/net/http_client.h"
 
-enum { STATS_FILES_MAX = 128, STATS_FETCH_MS = 120 * 1000 };
+enum { STATS_FETCH_MS = 120 * 1000 };
 
 struct stats_fetch {
 	struct meta *meta;
@@ -18,9 +18,9 @@ struct stats_fetch {
 	void *arg;
 };
 
-/* The statistics of the table's present version; -ENOENT: there is no such table. */
+/* The statistics of the table's present version; -ENOENT: there is no such table. *ret_files: all that it has. */
 int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table **ret,
-                struct err *err);
+                size_t *ret_files, struct err *err);
 void stats_table_free(struct stats_table *t); /* its sample as well */
 DEFINE_CLEANUP(struct stats_table, stats_table_free)
 

@@ -16,7 +16,8 @@ enum kind {
 	STRUCT,
 	UNION,
 	MAP = 17,
-	LARGE_BINARY = 19,
+	DURATION,
+	LARGE_BINARY,
 	LARGE_UTF8
 };
 enum { SCHEMA = 1, RECORD_BATCH = 3, VERSION_5 = 4 };

@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "engine/common/formats/literal.h"
+#include "engine/common/types/calendar.h"
 #include "engine/common/types/fit.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
@@ -101,6 +102,13 @@ void arrow_add_decimal256_column(struct arrow_writer *a, const char *name, unsig
 	vec_push(&a->children, array);
 }
 
+void arrow_add_duration_column(struct arrow_writer *a, const char *name)
+{
+	struct arrow_writer *array = array_new(name, DURATION);
+	array->width = sizeof(int64_t);
+	vec_push(&a->children, array);
+}
+
 void arrow_free(struct arrow_writer *a)
 {
 	if (!a)
@@ -191,6 +199,9 @@ static void add_scalar(struct arrow_writer *a, struct str text)
 		(void)buf_addle(&a->data,
 		                (uint64_t)(a->kind == DATE ? micros / 86400000000 : micros),
 		                a->width);
+	} else if (a->kind == DURATION) {
+		(void)types_duration_of(text, &micros);
+		(void)buf_addle(&a->data, (uint64_t)micros, a->width);
 	} else if (a->width > sizeof(number)) {
 		add_decimal256(a, text);
 	} else if (a->width || a->kind == BOOL) {
@@ -436,12 +447,13 @@ static void add_type(struct buf *out, size_t from, const struct arrow_writer *a)
 	const struct {
 		size_t n;
 		uint64_t fields[3];
-	} types[MAP + 1] = {
+	} types[DURATION + 1] = {
 		[INT] = { 2, { 8 * a->width, a->column.type < XCHG_UTINYINT } },
 		[FLOAT] = { 1, { a->width / 4 } },
 		[DECIMAL] = { 3, { a->column.precision, a->column.scale, 8 * a->width } },
 		[DATE] = { 1, { DAYS } },
 		[TIMESTAMP] = { 1, { MICROSECONDS } },
+		[DURATION] = { 1, { MICROSECONDS } },
 		[UNION] = { 2, { DENSE } },
 	};
 	size_t table = add_table(out, from, types[a->kind].fields, types[a->kind].n);

@@ -20,6 +20,8 @@ DEFINE_CLEANUP(struct arrow_writer, arrow_free)
 void arrow_add_column(struct arrow_writer *a, const char *name, const char *type, unsigned flags);
 void arrow_add_decimal256_column(struct arrow_writer *a, const char *name, unsigned precision,
                                  unsigned scale);
+/* For the strings that hold a TIME. Arrow's own Time ends at 24 hours and has no sign. */
+void arrow_add_duration_column(struct arrow_writer *a, const char *name);
 
 /* Adds rows [from, to) of a block. types: the block's; NULL if they are the columns'. Returns the bytes collected so far. */
 size_t arrow_add(struct arrow_writer *a, const struct xchg_column *types,

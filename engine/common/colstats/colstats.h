@@ -32,6 +32,7 @@ struct tally_column {
 
 struct tally {
 	int64_t rows, seen;
+	int64_t weight; /* not stored: the rows that its sample stands for in a merge; 0: its own */
 	size_t n_columns;
 	struct tally_column *columns;
 	struct buf sample; /* bytes of an exchange file, rows in random order; empty: none */
@@ -53,7 +54,7 @@ int tally_seal(struct str json, struct buf *out);
 bool tally_is_of(const struct tally *t, const json_t *columns);
 
 /* One of all parts (at least one; all of the same columns, -EINVAL else), with a sample of up to `sample` rows to which each part gives
- * by its number of rows. by_part: only some parts of the table are here, so the halves are made of whole parts. */
+ * by its weight. by_part: only some parts of the table are here, so the halves are made of whole parts. */
 int tally_merge(struct tally *const *parts, size_t n, bool by_part, int64_t sample,
                 struct tally **ret, struct err *err);
 

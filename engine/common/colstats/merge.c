@@ -100,6 +100,11 @@ static int columns_of(const struct tally *t, struct xchg_column *columns, struct
 	return 0;
 }
 
+static double weight_of(const struct tally *t)
+{
+	return (double)(t->weight > 0 ? t->weight : t->rows);
+}
+
 static int merge_samples(struct tally *const *parts, size_t n, int64_t want, struct tally *to,
                          struct err *err)
 {
@@ -112,9 +117,11 @@ static int merge_samples(struct tally *const *parts, size_t n, int64_t want, str
 	int rc = columns_of(to, columns, err);
 	if (rc == 0)
 		rc = xchg_writer_new(fd, columns, to->n_columns, XCHG_LZ4, 1, &w, err);
-	double owed = 0.5;
+	double owed = 0.5, all = 0;
+	for (size_t i = 0; i < n; i++)
+		all += weight_of(parts[i]);
 	for (size_t i = 0; rc == 0 && i < n; i++) {
-		owed += (double)want * (double)parts[i]->rows / (double)to->rows;
+		owed += (double)want * weight_of(parts[i]) / all;
 		uint64_t now = (uint64_t)owed;
 		owed -= (double)now;
 		if (now && parts[i]->sample.len)

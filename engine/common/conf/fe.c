@@ -67,6 +67,7 @@ static int read_numbers(struct conf_fe *c, struct err *err)
 		{ "roost_web_session_second", 28800, 1, 2592000, &c->session_s },
 		{ "audit_log_roll_num", 8, 1, 1000, &c->audit_kept },
 		{ "roost_everywhere_rows", 1000000, 1, 1000000000, &c->everywhere_rows },
+		{ "roost_delete_vector_rows", 262144, 0, INT64_MAX, &c->delete_vector_rows },
 	};
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(numbers); i++)

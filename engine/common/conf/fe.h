@@ -11,6 +11,7 @@
  *   catalog_trash_expire_second 86400  for so long RECOVER brings back what was dropped; 0: it is gone at once
  *   query_cache_capacity 536870912  bytes under meta_dir/query_cache; 0: none
  *   roost_everywhere_rows 1000000 (1..1000000000)  tables of up to so many rows are kept by every node that reads them
+ *   roost_delete_vector_rows 262144  partitions of key tables with so many rows get stored delete vectors; 0: all, at once
  *   run_mode                     shared_nothing, shared_data: where new tables are stored by default
  *   aws_s3_path "bucket[/prefix]", aws_s3_endpoint, aws_s3_region us-east-1, aws_s3_access_key[_file],
  *   aws_s3_secret_key[_file], aws_s3_path_style (true when an endpoint is given)
@@ -76,7 +77,7 @@ struct conf_fe {
 	bool scans_refused; /* TLS is configured, and roost_clear_text_scans is not */
 	bool relay_external, relay_internal; /* roost_stream_load_relay */
 	bool load_needs_token, validate_password, password_reuse, fe_tls_required, tls_forced;
-	int64_t everywhere_rows;
+	int64_t everywhere_rows, delete_vector_rows;
 	char *s3_json; /* rpc.h's S3 object (holds a secret), NULL: no bucket */
 	char *s3_path; /* prefix in the bucket, "" at its root */
 };

@@ -35,6 +35,9 @@ bool xchg_plain_parse(struct str s, struct xchg_column *ret);
 int xchg_block_frame(const struct xchg_column *columns, size_t n, enum xchg_codec codec,
                      const struct xchg_block *b, uint32_t from, uint32_t rows, struct buf *raw,
                      struct buf *out, struct err *err);
+/* Appends frames that xchg_block_frame() made. */
+int xchg_writer_frames(struct xchg_writer *w, uint32_t partition, struct str frames,
+                       struct err *err);
 /* Points ret[n] into raw[len]. */
 int xchg_block_decode(const struct xchg_column *columns, size_t n, const uint8_t *raw, size_t len,
                       uint32_t rows, struct xchg_vector *ret, struct err *err);

@@ -136,6 +136,22 @@ static void account(struct xchg_writer *w, uint64_t len, uint64_t rows)
 	w->rows[w->current] += rows;
 }
 
+int xchg_writer_frames(struct xchg_writer *w, uint32_t partition, struct str frames,
+                       struct err *err)
+{
+	int rc = enter(w, partition, err);
+	if (rc == 0)
+		rc = put(w, w->at, frames.p, frames.len, err);
+	for (size_t at = 0; rc == 0 && at < frames.len;) {
+		const uint8_t *head = (const uint8_t *)frames.p + at;
+		size_t len = XCHG_FRAME_HEAD + xchg_get_le(head + 4, 4);
+		w->checksum += xchg_frame_checksum(head);
+		account(w, len, xchg_get_le(head + 8, 4));
+		at += len;
+	}
+	return rc;
+}
+
 int xchg_writer_block(struct xchg_writer *w, uint32_t partition, const struct xchg_block *b,
                       struct err *err)
 {
@@ -147,14 +163,7 @@ int xchg_writer_block(struct xchg_writer *w, uint32_t partition, const struct xc
 		rc = xchg_block_frame(w->columns, w->n_columns, w->codec, b, from, rows, &w->raw,
 		                      &w->framed, err);
 		if (rc == 0)
-			rc = put(w, w->at, w->framed.p, w->framed.len, err);
-		if (rc == 0)
-			account(w, w->framed.len, rows);
-		for (size_t at = 0; rc == 0 && at < w->framed.len;) {
-			const uint8_t *head = (const uint8_t *)w->framed.p + at;
-			w->checksum += xchg_frame_checksum(head);
-			at += XCHG_FRAME_HEAD + xchg_get_le(head + 4, 4);
-		}
+			rc = xchg_writer_frames(w, partition, buf_str(&w->framed), err);
 		from += rows;
 	}
 	return rc;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "engine/common/exec/exec_priv.h"
+#include "engine/common/exec/inbox.h"
 #include "engine/common/exec/request.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_bundle.h"
@@ -61,8 +62,12 @@ static int spawn(const char *program, enum exec_mode mode, int fd, char *const e
 		rc = posix_spawn_file_actions_adddup2(&actions, 2, 1);
 	if (rc == 0)
 		rc = posix_spawn_file_actions_adddup2(&actions, fd, EXEC_CHILD_FD);
+	int inbox = mode == EXEC_PARSER ? -1 : exec_inbox_fd();
+	if (rc == 0 && inbox >= 0)
+		rc = posix_spawn_file_actions_adddup2(&actions, inbox, EXEC_INBOX_FD);
 	if (rc == 0)
-		rc = posix_spawn_file_actions_addclosefrom_np(&actions, EXEC_CHILD_FD + 1);
+		rc = posix_spawn_file_actions_addclosefrom_np(
+			&actions, inbox >= 0 ? EXEC_INBOX_FD + 1 : EXEC_CHILD_FD + 1);
 	if (rc == 0)
 		rc = posix_spawn(ret_pid, program, &actions, &attr, argv, env);
 	(void)posix_spawn_file_actions_destroy(&actions);

@@ -11,15 +11,17 @@
  * With first:{rows, column, descending, nulls_first} there is no such table. Instead the input loses each row that is behind so many
  *   others of its combination, in the order of that column. The window that makes this safe may be in the next stage.
  *   With top:{rows, measure?, descending, nulls_first, ties} only the first rows by that measure are needed, and perhaps those that tie.
- * KEY: {id, column, seconds?, sql?, inputs:[name…]?, attributes:n, operands:n}; or with step, a condition, instead of column
- *   seconds: a minute, an hour or a day, to which a TIMESTAMP is truncated. operands: further columns of sql, which steps read.
+ * KEY: {id, column, seconds?, sql?, inputs:[name…]?, attributes:n, operands:n}; or with step, a condition or a small integer, instead of column
+ *   seconds: whole minutes that divide a day, to which a TIMESTAMP is truncated. operands: further columns of sql, which steps read.
  *   sql reads the table PREAGG_DICTIONARY(value, code) and inputs that nothing else reads, and returns the code and n attributes for each value that stays.
+ *   matches, values (both optional): estimates of the column's values that a selective join keeps, and of all.
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
  * STEP: {op, type, args:[earlier step…]}; types are DuckDB's
  *   op: "column" or "presence" (only whether it is NULL) with column; "constant" with value (text; absent: NULL); "compare" with orders (bits: 1 less, 2 equal, 4 greater);
  *   "operand" with key (its id) and position; "cast" (rounds half away from zero), "/" (NULL for a zero divisor),
- *   "negate", "abs", "+", "-", "*", "coalesce", "if", "and", "or", "not", "is_null"
+ *   "round" with places, and "single" (to the precision of a FLOAT), of a DOUBLE; a FLOAT column is read only by a cast to DOUBLE;
+ *   "floor", "ceil", "//", "%", "negate", "abs", "+", "-", "*", "coalesce", "if", "and", "or", "not", "is_null"
  * The answer's stats.preagg is {rows, groups} or {why}. */
 #ifndef ROOST_ENGINE_EXEC_PREAGG_H
 #define ROOST_ENGINE_EXEC_PREAGG_H

@@ -24,12 +24,16 @@
  *    {name, kind:"tablets", columns, files:[path…]}      segments (*.segment), or DuckDB files with a table t; none: no rows
  *      needles?, hints?, select?  as rpc.h's
  *    {name, kind:"objects", columns, files:[path or {path, native:true}…]}   Parquet; native: a segment, also of "tablets"
+ *      distribution?, and a file's bucket? and keep?  as rpc.h's
  *     of both, a file may be {path, form:"n"}: it has its columns as the input's forms.n says (rpc.h's FORM)
  *     merge:{seen:n, keys:[name…], how:{column:function}?, keep:bool?}: each key counts once. The fragment sees the first n columns; files are
  *      {path, group:n, partition?, deletes?, write?}, those of a group together and oldest first; deletes: with a column __op that is 1 where a key
  *      goes. how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
  *      keep: rows with __op 1 are given, too, and __op may be among the columns
  *      A Parquet file may have keys: the path of a segment with its key columns, row for row
+ *     disjoint (of the input): its files share no key that their delete vectors leave
+ *     a file may have vectors:[path…] with deleted (and rows, if it is Parquet), and number; the input inverted: as rpc.h's
+ *      Such a Parquet file has stored:[name…], all its columns in order, if one hides DuckDB's file_index or file_row_number
  *    {name, kind:"lake", columns, lake, files:[rpc.h's LAKE with path, native, shown, fields (the file's), alone; gone:[{path, fields?}…]…]}
  *    {name, kind:"exchange", columns, files:[{path, from?, to?} or {data:base64}…]}   partitions [from, to); absent: all
  *    {name, kind:"file", format:"csv"|"json", path or [path…], columns:[{name,type,nullable?,default?,auto?}…], options}
@@ -41,16 +45,20 @@
  *       overflow_checks (if present, a number beyond its DECIMAL column filters the row; see overflow.h),
  *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages),
  *       zone (a name or seconds east of UTC), keys:[column…] (rows stay in order), merge_condition, files:[{shown, values}…] (the name
- *       of each path, and the last fields, taken from it), exact, inferred and ragged (FILES()), framed (the files hold Kafka messages: formats/records.h), change_events (they are Debezium's). A column with op:true is __op
+ *       of each path, and the last fields, taken from it), exact, inferred and ragged (FILES()), framed (the files hold Kafka messages: formats/records.h), change_events (they are Debezium's),
+ *       typed_rows (formats/typed.h), field_types:{field: its type in expressions}, replaces (with merge_condition, __op is 2 after a delete). A column with op:true is __op
  *  OUTPUT is one of
- *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?}
+ *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?, buckets?}
  *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file
  *    {kind:"tablets", dir, prefix, columns:[{name,type,nullable}…], distribution:[column…], sort:[column…],
  *     index:[column…]?, buckets:n, legacy:bool? (DuckDB files), fields:bool? (segment/field.h)}
  *     files dir/prefix<n>.segment; rows are matched to columns by position
  *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, routes} (rowset/routes.h): a rowset or object has rows of
  *      one, and says in "partition" which: an id, or the values of one that may not be there yet
- *    {kind:"objects", dir, prefix, columns, rows_per_object}   files dir/prefix<n>.parquet
+ *      merge.unique: the fragment returns no key twice
+ *    {kind:"objects", dir, prefix, columns, rows_per_object, buckets?, distribution?, split_rows?}   files dir/prefix….parquet
+ *     segments:true: an object may have segment, the path of a segment with its rows in the same order
+ *     of both, marks: as rpc.h's; a delete vector is listed as a rowset or object with "marks"
  *    {kind:"native", path, columns}   one segment, with the rows in order -> bytes
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/common/tally) instead of rows, and a
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as tally_from_json()

@@ -1,10 +1,9 @@
 #include "engine/common/formats/avro.h"
 
 #include <errno.h>
-#include <float.h>
-#include <math.h>
 
 #include "engine/common/formats/logical.h"
+#include "engine/common/formats/typed.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
@@ -16,7 +15,7 @@ struct avro_type {
 	size_t n;   /* kids; bytes of FIXED */
 	struct avro_type *kids;
 	/* Only after avro_open_schema(); they point into its JSON: */
-	enum { PLAIN, STRING, REAL, SYMBOL, DECIMAL, VARIABLE_DECIMAL } meaning;
+	enum { PLAIN, STRING, DOCUMENT, REAL, SYMBOL, DECIMAL, VARIABLE_DECIMAL } meaning;
 	const json_t *schema, *field_name;
 	const struct logical_time *time;
 };
@@ -88,7 +87,7 @@ static void annotate(struct avro_type *t, const json_t *schema, struct str type)
 	t->schema = schema;
 	t->time = logical_time_named(logical_time_named(connect) ? connect : logical);
 	if (str_eqs(type, "string"))
-		t->meaning = STRING;
+		t->meaning = strcmp(connect, LOGICAL_JSON) == 0 ? DOCUMENT : STRING;
 	else if (str_eqs(type, "float") || str_eqs(type, "double"))
 		t->meaning = REAL;
 	else if (str_eqs(type, "enum"))
@@ -308,97 +307,79 @@ struct avro *avro_open_schema(struct str schema)
 	               : NULL;
 }
 
-/* With the fewest digits that identify the value. */
-static void print_real(struct str bytes, struct buf *out)
-{
-	bool single = bytes.len == sizeof(float);
-	float narrow = 0;
-	double value = 0;
-	char digits[40];
-	memcpy(single ? (void *)&narrow : (void *)&value, bytes.p, bytes.len);
-	value = single ? (double)narrow : value;
-	for (int n = single ? FLT_DIG : DBL_DIG; n <= DBL_DECIMAL_DIG; n++) {
-		(void)snprintf(digits, sizeof(digits), "%.*g", n, value);
-		if (single ? strtof(digits, NULL) == narrow : strtod(digits, NULL) == value)
-			break;
-	}
-	(void)buf_addf(out, isfinite(value) ? "%s" : "\"%s\"", digits);
-}
-
-static bool print_bytes(const struct avro_type *t, struct str bytes, struct buf *out)
+static bool decode_bytes(const struct avro_type *t, struct str bytes, struct buf *out)
 {
 	if (t->meaning == DECIMAL)
-		return logical_add_decimal(out, bytes, data_get_int(t->schema, "scale", 0));
-	if (t->meaning == STRING)
-		data_json_add_string(out, bytes);
-	else if (t->meaning == REAL)
-		print_real(bytes, out);
-	else
-		logical_add_bytes(out, bytes);
+		return typed_add_decimal(out, bytes, data_get_int(t->schema, "scale", 0));
+	typed_add(out,
+	          t->meaning == STRING     ? TYPED_STRING
+	          : t->meaning == DOCUMENT ? TYPED_DOCUMENT
+	          : t->meaning == REAL     ? TYPED_REAL
+	                                   : TYPED_BYTES,
+	          bytes);
 	return true;
 }
 
-static bool print_number(const struct avro_type *t, int64_t n, struct buf *out)
+static bool decode_number(const struct avro_type *t, int64_t n, struct buf *out)
 {
 	if (t->meaning == SYMBOL) {
 		const json_t *symbol =
 			json_array_get(json_object_get(t->schema, "symbols"), (size_t)n);
-		data_json_add_string(out, data_str(symbol));
+		typed_add(out, TYPED_STRING, data_str(symbol));
 		return symbol != NULL;
 	}
 	if (t->time)
 		logical_add_time(out, t->time, n);
 	else
-		data_json_add_int(out, n);
+		typed_add_count(out, TYPED_INTEGER, n, 1);
 	return true;
 }
 
-static bool print(const struct avro_type *t, struct bytes *in, struct buf *out);
+static bool decode(const struct avro_type *t, struct bytes *in, struct buf *out);
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
-static bool print_items(const struct avro_type *t, struct bytes *in, struct buf *out)
+static bool decode_items(const struct avro_type *t, struct bytes *in, struct buf *out)
 {
-	bool record = t->kind == RECORD;
-	(void)buf_addc(out, t->kind == ARRAY ? '[' : '{');
+	const bool record = t->kind == RECORD;
+	const size_t begun = typed_begin(out, t->kind == ARRAY ? TYPED_ARRAY : TYPED_RECORD);
 	for (uint64_t i = 0, left = record ? t->n : block(in); left; i++) {
 		const struct avro_type *item = &t->kids[record ? i : 0];
-		if (i)
-			(void)buf_addc(out, ',');
-		if (t->kind != ARRAY) {
-			data_json_add_string(out, record ? data_str(item->field_name) : text(in));
-			(void)buf_addc(out, ':');
-		}
-		if (!print(item, in, out) || in->bad || out->overflow)
+		if (t->kind != ARRAY)
+			typed_add(out, TYPED_STRING,
+			          record ? data_str(item->field_name) : text(in));
+		if (!decode(item, in, out) || in->bad || out->overflow)
 			return false;
 		if (!--left && !record)
 			left = block(in);
 	}
-	return buf_addc(out, t->kind == ARRAY ? ']' : '}') == 0;
+	typed_end(out, begun);
+	return true;
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
-static bool print(const struct avro_type *t, struct bytes *in, struct buf *out)
+static bool decode(const struct avro_type *t, struct bytes *in, struct buf *out)
 {
 	t = branch(t, in);
 	if (t->meaning == VARIABLE_DECIMAL) {
 		int64_t scale = bytes_zigzag(in);
-		return logical_add_decimal(out, text(in), scale);
+		return typed_add_decimal(out, text(in), scale);
 	}
-	if (t->kind == NOTHING)
-		return buf_adds(out, "null") == 0;
-	if (t->kind == BOOLEAN)
-		return buf_adds(out, bytes_one(in) ? "true" : "false") == 0;
+	if (t->kind == NOTHING || t->kind == BOOLEAN) {
+		typed_add(out, t->kind == NOTHING ? TYPED_NULL : TYPED_BOOLEAN,
+		          bytes_take(in, t->kind == BOOLEAN));
+		return true;
+	}
 	if (t->kind == NUMBER)
-		return print_number(t, bytes_zigzag(in), out);
+		return decode_number(t, bytes_zigzag(in), out);
 	if (t->kind == TEXT || t->kind == FIXED)
-		return print_bytes(t, t->kind == TEXT ? text(in) : bytes_take(in, t->n), out);
-	return print_items(t, in, out);
+		return decode_bytes(t, t->kind == TEXT ? text(in) : bytes_take(in, t->n), out);
+	return decode_items(t, in, out);
 }
 
-bool avro_print(const struct avro *schema, struct str record, struct buf *out)
+bool avro_decode(const struct avro *schema, struct str record, struct buf *out)
 {
 	struct bytes in = bytes_of(record);
-	return print(&schema->root, &in, out) && !in.bad && !bytes_left(&in) && !out->overflow;
+	return decode(&schema->root, &in, out) && !in.bad && !bytes_left(&in) && !out->overflow;
 }
 
 /* == the file ================================================================================================ */
@@ -453,4 +434,48 @@ int avro_open(struct str file, struct avro **ret, struct err *err)
 	a->data.p = xreallocarray(a->data.p, a->data.cap, 1);
 	*ret = TAKE_PTR(a);
 	return 0;
+}
+
+static const char *type_name(const struct avro_type *t)
+{
+	if (t->kind == NUMBER && t->meaning != SYMBOL)
+		return t->time ? logical_time_type(t->time) : "BIGINT";
+	if (t->kind == BOOLEAN || t->meaning == REAL)
+		return t->kind == BOOLEAN ? "BOOLEAN" : "DOUBLE";
+	if (data_is(t->schema, "connect\\.name", LOGICAL_ZONED))
+		return "TIMESTAMP";
+	return (t->kind == TEXT || t->kind == FIXED) && t->meaning == PLAIN ? "BLOB" : "VARCHAR";
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
+static void note_types(const struct avro_type *t, const char *path, json_t *types)
+{
+	if (t->kind == UNION) {
+		for (size_t i = 0; i < t->n; i++)
+			note_types(&t->kids[i], path, types);
+	} else if (t->kind == RECORD && t->meaning == PLAIN) {
+		for (size_t i = 0; i < t->n; i++) {
+			autofree char *inner = xasprintf("%s%s%s", path, *path ? "." : "",
+			                                 data_str(t->kids[i].field_name).p);
+			note_types(&t->kids[i], inner, types);
+		}
+	} else if (t->kind == ARRAY) {
+		autofree char *item = xasprintf("%s[]", path);
+		logical_note_type(types, path, "VARCHAR");
+		note_types(t->kids, item, types);
+	} else if (t->meaning == DECIMAL) {
+		logical_note_decimal(types, path, data_get_int(t->schema, "precision", 0),
+		                     data_get_int(t->schema, "scale", 0));
+	} else if (t->kind != NOTHING) {
+		logical_note_type(types, path, type_name(t));
+	}
+}
+
+void avro_note_types(const struct avro *schema, const char *member, json_t *types)
+{
+	if (!member)
+		note_types(&schema->root, "", types);
+	for (size_t i = 0; member && schema->root.kind == RECORD && i < schema->root.n; i++)
+		if (str_eqs(data_str(schema->root.kids[i].field_name), member))
+			note_types(&schema->root.kids[i], "", types);
 }

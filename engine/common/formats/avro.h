@@ -39,8 +39,10 @@ struct str avro_text(struct avro_value v);             /* of string, bytes, fixe
 
 /* The schema of single records, such as Kafka messages; NULL if it is invalid or recursive. */
 struct avro *avro_open_schema(struct str schema);
-/* Appends a record as JSON text, with logical types as in logical.h. False if it does not match the schema or overflows out. */
-bool avro_print(const struct avro *schema, struct str record, struct buf *out);
+/* Appends a record as a value of typed.h. False if it does not match the schema or overflows out. */
+bool avro_decode(const struct avro *schema, struct str record, struct buf *out);
+/* Adds to TYPES (logical.h) the fields of the record, or of its member of this name. */
+void avro_note_types(const struct avro *schema, const char *member, json_t *types);
 
 /* As avro_write() takes values: a record is an object by "field-id", bytes are unchecked strings. */
 json_t *avro_json(struct avro_value v);

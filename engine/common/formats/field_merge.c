@@ -5,6 +5,7 @@
 #include "engine/common/formats/records.h"
 #include "engine/common/types/fit.h"
 #include "engine/common/types/types.h"
+#include "engine/common/types/names.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -32,8 +33,8 @@ static int integer_digits(const char *name)
 static bool fits_double(const char *type, bool nested)
 {
 	int digits = integer_digits(type);
-	return strcmp(type, "FLOAT") == 0 || strcmp(type, "DOUBLE") == 0 ||
-	       (!nested && strcmp(type, "BIGINT") == 0) ||
+	return types_kind_of(type) == TYPES_FLOAT || types_kind_of(type) == TYPES_DOUBLE ||
+	       (!nested && types_kind_of(type) == TYPES_BIGINT) ||
 	       (digits >= 0 && digits + types_parse(type).scale <= 15);
 }
 
@@ -122,10 +123,10 @@ static const char *type_of_text(struct str text, const char *so_far)
 	/* "long" is a BIGINT that a DOUBLE may not hold. */
 	if (!*so_far || strcmp(type, so_far) == 0)
 		return type;
-	const char *other = strcmp(type, "BIGINT") == 0     ? so_far
-	                    : strcmp(so_far, "BIGINT") == 0 ? type
-	                                                    : "VARCHAR";
-	return strcmp(other, "BOOLEAN") == 0 ? "VARCHAR" : other;
+	const char *other = types_kind_of(type) == TYPES_BIGINT     ? so_far
+	                    : types_kind_of(so_far) == TYPES_BIGINT ? type
+	                                                            : "VARCHAR";
+	return types_kind_of(other) == TYPES_BOOLEAN ? "VARCHAR" : other;
 }
 
 int field_infer_csv(json_t *all, struct str text, bool cut, const json_t *options, int64_t rows,

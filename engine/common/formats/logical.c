@@ -1,40 +1,43 @@
 #include "engine/common/formats/logical.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 
-#include "engine/common/formats/calendar.h"
+#include "engine/common/formats/typed.h"
+#include "engine/common/types/names.h"
 #include "lib/base/mem.h"
 
-enum { DECIMAL_BYTES = 64, SCALE_MAX = 1000, MILLI = 1000, MICRO = 1000000, NANO = 1000000000 };
+enum { DIGITS_MAX = 38, DIGITS_UNKNOWN = 64 /* as Confluent's converter writes it */ };
+enum { MILLI = 1000, MICRO = 1000000, NANO = 1000000000 };
 
 struct logical_time {
 	const char *name;
-	enum { DATE, TIME, LOCAL, INSTANT } kind;
+	enum typed_kind kind;
 	int per_second;
 };
 
 const struct logical_time *logical_time_named(const char *name)
 {
 	static const struct logical_time types[] = {
-		{ "date", DATE, 1 },
-		{ "time-millis", TIME, MILLI },
-		{ "time-micros", TIME, MICRO },
-		{ "timestamp-millis", INSTANT, MILLI },
-		{ "timestamp-micros", INSTANT, MICRO },
-		{ "timestamp-nanos", INSTANT, NANO },
-		{ "local-timestamp-millis", LOCAL, MILLI },
-		{ "local-timestamp-micros", LOCAL, MICRO },
-		{ "local-timestamp-nanos", LOCAL, NANO },
-		{ "io.debezium.time.Date", DATE, 1 },
-		{ "io.debezium.time.Time", TIME, MILLI },
-		{ "io.debezium.time.MicroTime", TIME, MICRO },
-		{ "io.debezium.time.NanoTime", TIME, NANO },
-		{ "io.debezium.time.Timestamp", LOCAL, MILLI },
-		{ "io.debezium.time.MicroTimestamp", LOCAL, MICRO },
-		{ "io.debezium.time.NanoTimestamp", LOCAL, NANO },
-		{ "org.apache.kafka.connect.data.Date", DATE, 1 },
-		{ "org.apache.kafka.connect.data.Time", TIME, MILLI },
-		{ "org.apache.kafka.connect.data.Timestamp", LOCAL, MILLI },
+		{ "date", TYPED_DATE, 1 },
+		{ "time-millis", TYPED_TIME, MILLI },
+		{ "time-micros", TYPED_TIME, MICRO },
+		{ "timestamp-millis", TYPED_INSTANT, MILLI },
+		{ "timestamp-micros", TYPED_INSTANT, MICRO },
+		{ "timestamp-nanos", TYPED_INSTANT, NANO },
+		{ "local-timestamp-millis", TYPED_LOCAL, MILLI },
+		{ "local-timestamp-micros", TYPED_LOCAL, MICRO },
+		{ "local-timestamp-nanos", TYPED_LOCAL, NANO },
+		{ "io.debezium.time.Date", TYPED_DATE, 1 },
+		{ "io.debezium.time.Time", TYPED_TIME, MILLI },
+		{ "io.debezium.time.MicroTime", TYPED_TIME, MICRO },
+		{ "io.debezium.time.NanoTime", TYPED_TIME, NANO },
+		{ "io.debezium.time.Timestamp", TYPED_LOCAL, MILLI },
+		{ "io.debezium.time.MicroTimestamp", TYPED_LOCAL, MICRO },
+		{ "io.debezium.time.NanoTimestamp", TYPED_LOCAL, NANO },
+		{ "org.apache.kafka.connect.data.Date", TYPED_DATE, 1 },
+		{ "org.apache.kafka.connect.data.Time", TYPED_TIME, MILLI },
+		{ "org.apache.kafka.connect.data.Timestamp", TYPED_LOCAL, MILLI },
 	};
 	for (size_t i = 0; *name && i < ARRAY_LEN(types); i++)
 		if (strcmp(name, types[i].name) == 0)
@@ -42,83 +45,72 @@ const struct logical_time *logical_time_named(const char *name)
 	return NULL;
 }
 
-static void add_fraction(struct buf *out, int nanos)
-{
-	if (nanos % MILLI)
-		(void)buf_addf(out, ".%09d", nanos);
-	else if (nanos)
-		(void)buf_addf(out, ".%06d", nanos / MILLI);
-}
-
-/* MySQL's TIME can be negative or exceed a day. */
-static void add_duration(struct buf *out, int64_t value, unsigned per_second)
-{
-	uint64_t units = value < 0 ? -(uint64_t)value : (uint64_t)value, s = units / per_second;
-	(void)buf_addf(out, "%s%02" PRIu64 ":%02d:%02d", value < 0 ? "-" : "", s / 3600,
-	               (int)(s / 60 % 60), (int)(s % 60));
-	add_fraction(out, (int)(units % per_second * (NANO / per_second)));
-}
-
 void logical_add_time(struct buf *out, const struct logical_time *type, int64_t value)
 {
-	int unit = type->per_second, rest = (int)(value % unit);
-	int64_t micros;
-	(void)buf_addc(out, '"');
-	if (type->kind == TIME) {
-		add_duration(out, value, (unsigned)unit);
-	} else if (__builtin_mul_overflow(value / unit - (rest < 0),
-	                                  type->kind == DATE ? CALENDAR_DAY : CALENDAR_SECOND,
-	                                  &micros) ||
-	           !calendar_holds(micros)) {
-		(void)buf_addf(out, "out of range: %" PRId64, value);
-	} else {
-		calendar_print(str_of(type->kind == DATE ? "yyyy-MM-dd" : "yyyy-MM-dd HH:mm:ss"),
-		               micros, out);
-		add_fraction(out, (rest < 0 ? rest + unit : rest) * (NANO / unit));
-		(void)buf_adds(out, type->kind == INSTANT ? "Z" : "");
-	}
-	(void)buf_addc(out, '"');
+	typed_add_count(out, type->kind, value, type->per_second);
 }
 
-bool logical_add_decimal(struct buf *out, struct str unscaled, int64_t scale)
+const char *logical_time_type(const struct logical_time *type)
 {
-	if (!unscaled.len || unscaled.len > DECIMAL_BYTES || scale > SCALE_MAX ||
-	    scale < -SCALE_MAX)
-		return false;
-	uint8_t digits[3 * DECIMAL_BYTES] = { 0 }; /* the least significant first */
-	bool negative = (uint8_t)*unscaled.p > INT8_MAX;
-	int64_t n = 0;
-	for (size_t i = 0; i < unscaled.len; i++) {
-		unsigned carry = (uint8_t)unscaled.p[i];
-		if (negative)
-			carry = UINT8_MAX - carry + (i + 1 == unscaled.len);
-		int64_t k = 0;
-		for (; k < n || carry; k++, carry /= 10) {
-			carry += digits[k] * 256U;
-			digits[k] = (uint8_t)(carry % 10);
-		}
-		n = k;
-	}
-	(void)buf_adds(out, negative ? "-" : "");
-	for (int64_t k = n && n > scale ? n - 1 : scale; k >= 0 || k >= scale; k--) {
-		(void)buf_addc(out, (char)('0' + (k >= 0 && k < n ? digits[k] : 0)));
-		if (k == scale && k > 0)
-			(void)buf_addc(out, '.');
-	}
-	return true;
+	return type->kind == TYPED_DATE   ? "DATE"
+	       : type->kind == TYPED_TIME ? "VARCHAR"
+	                                  : "TIMESTAMP";
 }
 
-void logical_add_bytes(struct buf *out, struct str bytes)
+/* Negative for other types. */
+static long scale_of(const char *type)
 {
-	(void)buf_addc(out, '"');
-	for (size_t i = 0; i < bytes.len; i++) {
-		uint8_t c = (uint8_t)bytes.p[i];
-		if (c == '"')
-			(void)buf_adds(out, "\\\"");
-		else if (c < ' ' || c > '~' || c == '\\')
-			(void)buf_addf(out, "\\\\x%02X", c);
-		else
-			(void)buf_addc(out, (char)c);
-	}
-	(void)buf_addc(out, '"');
+	const char *comma = strchr(type, ',');
+	return comma ? strtol(comma + 1, NULL, 10) : -1;
+}
+
+static char *lowered(const char *path)
+{
+	char *key = xstrdup(path);
+	for (char *p = key; *p; p++)
+		*p = (char)tolower((uint8_t)*p);
+	return key;
+}
+
+void logical_note_type(json_t *types, const char *path, const char *type)
+{
+	autofree char *key = lowered(path);
+	const char *old = json_string_value(json_object_get(types, key));
+	json_t *common = NULL;
+	if (!old || strcmp(old, type) == 0)
+		common = json_string(type);
+	else if (scale_of(old) >= 0 && scale_of(type) >= 0)
+		common = json_sprintf("DECIMAL(%d,%ld)", DIGITS_MAX,
+		                      scale_of(scale_of(old) > scale_of(type) ? old : type));
+	else if ((types_kind_of(old) == TYPES_BIGINT && types_kind_of(type) == TYPES_DOUBLE) ||
+	         (types_kind_of(old) == TYPES_DOUBLE && types_kind_of(type) == TYPES_BIGINT))
+		common = json_string("DOUBLE"); /* as Avro promotes integers */
+	else                                    /* Avro promotes strings to bytes and back */
+		common = json_string(types_kind_of(old) == TYPES_VARBINARY ||
+		                                     types_kind_of(type) == TYPES_VARBINARY
+		                             ? "BLOB"
+		                             : "VARCHAR");
+	json_object_set_new(types, key, common);
+}
+
+const char *logical_type_at(const json_t *types, const char *path)
+{
+	autofree char *key = lowered(path);
+	return json_string_value(json_object_get(types, key));
+}
+
+void logical_note_decimal(json_t *types, const char *path, int64_t precision, int64_t scale)
+{
+	precision = precision <= 0 || precision == DIGITS_UNKNOWN ? DIGITS_MAX : precision;
+	autofree char *type = xasprintf("DECIMAL(%" PRId64 ",%" PRId64 ")", precision, scale);
+	logical_note_type(types, path,
+	                  precision <= DIGITS_MAX && scale >= 0 && scale <= precision ? type
+	                                                                              : "VARCHAR");
+}
+
+void logical_merge_types(json_t *types, json_t *more)
+{
+	for (void *at = json_object_iter(more); at; at = json_object_iter_next(more, at))
+		logical_note_type(types, json_object_iter_key(at),
+		                  str_of(json_string_value(json_object_iter_value(at))).p);
 }

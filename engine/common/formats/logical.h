@@ -1,19 +1,31 @@
-/* Writes the logical types of Avro, Kafka Connect and Debezium as the JSON that loads convert. Thread-safe. */
+/* The logical types of Avro, Kafka Connect and Debezium. Thread-safe. */
 #ifndef ROOST_ENGINE_FORMATS_LOGICAL_H
 #define ROOST_ENGINE_FORMATS_LOGICAL_H
+
+#include <jansson.h>
 
 #include "lib/base/buf.h"
 
 /* A record of the scale and the unscaled bytes. */
 #define LOGICAL_VARIABLE_DECIMAL "io.debezium.data.VariableScaleDecimal"
+/* An instant as a string in ISO 8601. */
+#define LOGICAL_ZONED "io.debezium.time.ZonedTimestamp"
+/* A string that holds a JSON value. */
+#define LOGICAL_JSON "io.debezium.data.Json"
 
 /* The date, time or timestamp type of this name, or NULL. */
 const struct logical_time *logical_time_named(const char *name);
-/* A value outside the years 0 to 9999 becomes a string that no date column accepts. */
+/* Appends a value of typed.h. */
 void logical_add_time(struct buf *out, const struct logical_time *type, int64_t value);
-/* unscaled: big-endian two's complement. False if it is empty or has more than 64 bytes, or the scale is beyond 1,000. */
-bool logical_add_decimal(struct buf *out, struct str unscaled, int64_t scale);
-/* A string with \xHH for every byte that is not printable ASCII. */
-void logical_add_bytes(struct buf *out, struct str bytes);
+
+/* TYPES: {path in lower case, such as "a.b" or "a[].b": BOOLEAN, BIGINT, DOUBLE, DECIMAL(p,s), DATE, TIMESTAMP, BLOB, or VARCHAR for any
+ * other}. The FE binds the expressions of a load with it. */
+const char *logical_time_type(const struct logical_time *type);
+/* Adds a field, and reconciles its type with that of another schema. */
+void logical_note_type(json_t *types, const char *path, const char *type);
+/* precision: 0 if unknown. */
+void logical_note_decimal(json_t *types, const char *path, int64_t precision, int64_t scale);
+const char *logical_type_at(const json_t *types, const char *path); /* or NULL */
+void logical_merge_types(json_t *types, json_t *more);
 
 #endif

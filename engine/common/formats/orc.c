@@ -3,6 +3,7 @@
 
 #include "engine/common/formats/field.h"
 #include "engine/common/formats/orc_priv.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 enum {
@@ -116,7 +117,8 @@ static json_t *annotated(const struct orc *o, const struct orc_column *c, struct
 	field_mark(field, "instant", c->kind == ORC_INSTANT);
 	field_mark(field, "julian",
 	           o->julian && !id &&
-	                   (c->kind == ORC_DATE || data_is(field, "type", "TIMESTAMP")));
+	                   (c->kind == ORC_DATE ||
+	                    types_kind_of(data_text(field, "type")) == TYPES_DATETIME));
 	if (c->kind == ORC_TIMESTAMP && *o->first_zone)
 		json_object_set_new(field, "zone", data_json_string(o->first_zone, "?"));
 	return field;

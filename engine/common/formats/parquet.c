@@ -9,6 +9,7 @@
 
 #include "engine/common/formats/bytes.h"
 #include "engine/common/formats/field.h"
+#include "engine/common/types/names.h"
 #include "lib/base/mem.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -434,7 +435,7 @@ static json_t *leaf(const struct element *e, struct writer w)
 	type = type ? type : NAME_OF(logical, e->of[LOGICAL]);
 	type = type ? type : NAME_OF(physical, e->of[PHYSICAL]);
 	json_t *f = type ? field_new(e->name, type) : NULL;
-	bool time = data_is(f, "type", "TIMESTAMP");
+	bool time = types_kind_of(data_text(f, "type")) == TYPES_DATETIME;
 	bool is_unsigned =
 		e->of[PHYSICAL] >= PHYSICAL_BYTES ||
 		(e->of[CONVERTED] >= CONVERTED_UINT_8 && e->of[CONVERTED] <= CONVERTED_UINT_64);
@@ -443,7 +444,8 @@ static json_t *leaf(const struct element *e, struct writer w)
 	field_mark(f, "julian",
 	           e->of[PHYSICAL] == PHYSICAL_INT96
 	                   ? w.julian_int96
-	                   : w.julian && (time || data_is(f, "type", "DATE")));
+	                   : w.julian &&
+	                             (time || types_kind_of(data_text(f, "type")) == TYPES_DATE));
 	field_mark(f, "unordered",
 	           e->of[PHYSICAL] == PHYSICAL_INT96 || (w.signed_order && is_unsigned));
 	return f;

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/common/formats/literal.h"
+#include "engine/common/formats/typed.h"
 #include "engine/common/types/json.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -11,6 +12,7 @@ void records_init(struct records *r, bool json, const json_t *options, size_t fi
 {
 	const char *delimiter = data_text(options, "row_delimiter");
 	*r = (struct records){ .json = json,
+		               .typed = data_get_bool(options, "typed_rows", false),
 		               .strip_array = data_get_bool(options, "strip_outer_array", false),
 		               .root = data_get_str(options, "json_root"),
 		               .delimiter = *delimiter ? delimiter : "\n",
@@ -38,8 +40,34 @@ static const char *delimiter_of(const struct records *r, struct str text)
 	return other && (str_ends(text, other) || !is_one_record(r, text)) ? other : r->delimiter;
 }
 
+static int no_root(const struct records *r, struct err *err)
+{
+	return err_set(err, -EINVAL, "json_root: there is no %s in the file", r->root);
+}
+
+static int unstripped(struct err *err)
+{
+	return err_set(err, -EINVAL,
+	               "the file is a list of JSON values: set strip_outer_array to true, so that "
+	               "each of them becomes a row");
+}
+
+static int open_typed(struct records *r, struct str value, struct err *err)
+{
+	struct buf none = BUF_INIT(0); /* a root has no wildcard */
+	if (r->root && typed_kind(value = typed_find(value, str_of(r->root), &none)) == TYPED_NULL)
+		return no_root(r, err);
+	const bool array = typed_kind(value) == TYPED_ARRAY;
+	if (array && !r->root && !r->strip_array)
+		return unstripped(err);
+	r->rest = array && r->strip_array ? typed_content(value) : value;
+	return 0;
+}
+
 int records_open(struct records *r, struct str document, struct err *err)
 {
+	if (r->typed)
+		return open_typed(r, document, err);
 	size_t bom = str_starts(document, "\xef\xbb\xbf") ? 3 : 0;
 	if (str_starts(document, "\xff\xfe") || str_starts(document, "\xfe\xff") ||
 	    (document.len >= 2 && (!document.p[0] || !document.p[1])))
@@ -113,20 +141,19 @@ static int next_json(struct records *r, struct str *ret, struct err *err)
 		if ((r->root || *ret->p != '[') && !literal_json(&r->rest, ret))
 			return malformed(r, r->rest, err);
 		if (r->root && !types_json_find(*ret, str_of(r->root), ret))
-			return err_set(err, -EINVAL, "json_root: there is no %s in the file",
-			               r->root);
+			return no_root(r, err);
 		if (*ret->p != '[' || (r->root && !r->strip_array))
 			return 0;
 		if (!r->strip_array)
-			return err_set(err, -EINVAL,
-			               "the file is a list of JSON values: set strip_outer_array "
-			               "to true, so that each of them becomes a row");
+			return unstripped(err);
 		r->items = (struct str){ ret->p + 1, ret->len - 1 };
 	}
 }
 
 int records_next(struct records *r, struct str *ret, struct err *err)
 {
+	if (r->typed)
+		return typed_next(&r->rest, NULL, ret) ? 0 : RECORDS_END;
 	int rc = r->json ? next_json(r, ret, err) : next_csv(r, ret, err);
 	if (rc == 0 && ret->len > RECORDS_BYTES_MAX)
 		rc = err_set(err, -EINVAL, "a row exceeds the limit of %d MB",

@@ -1,4 +1,4 @@
-/* Divides a CSV or JSON document (a file or a Kafka message) into records. Records are views into the document.
+/* Divides a CSV or JSON document (a file or a Kafka message), or a value of typed.h, into records. Records are views into the document.
  * Thread: one at a time. */
 #ifndef ROOST_ENGINE_FORMATS_RECORDS_H
 #define ROOST_ENGINE_FORMATS_RECORDS_H
@@ -17,7 +17,7 @@ struct records_frame {
 };
 
 struct records {
-	bool json, strip_array;
+	bool json, typed, strip_array;
 	const char *root, *delimiter;
 	int64_t skip;
 	size_t fields;
@@ -28,7 +28,7 @@ struct records {
 	int64_t line;     /* of the last CSV record, counting headers and blank lines */
 };
 
-/* options (borrowed): those of csv.h, skip_header, strip_outer_array and json_root. fields: expected in a CSV record, or 0. */
+/* options (borrowed): those of csv.h, skip_header, strip_outer_array, json_root and typed_rows. fields: expected in a CSV record, or 0. */
 void records_init(struct records *r, bool json, const json_t *options, size_t fields);
 int records_open(struct records *r, struct str document, struct err *err);
 /* Returns RECORDS_END after the last record, and after an error. */

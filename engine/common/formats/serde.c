@@ -1,6 +1,7 @@
 #include "engine/common/formats/serde.h"
 
 #include "engine/common/formats/field.h"
+#include "engine/common/types/names.h"
 #include "lib/base/vec.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
@@ -119,7 +120,7 @@ static struct str lazy_leaf(struct serde *s, struct str text, const json_t *fiel
 {
 	if (!text.p || str_eq(text, s->null))
 		return (struct str){ 0 };
-	if (!field || !data_is(field, "type", "BLOB"))
+	if (!field || types_kind_of(data_text(field, "type")) != TYPES_VARBINARY)
 		return lines_decode(unescape(s, text), s->encoding, &s->decoded);
 	buf_reset(&s->decoded);
 	bool encoded = !s->raw_binary && data_base64_decode(text, &s->decoded) == 0;

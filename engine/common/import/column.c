@@ -32,6 +32,8 @@ static void widen(struct import_shape *to, const struct import_shape *by)
 	to->currencies |= by->currencies;
 	to->exponent |= by->exponent;
 	to->time |= by->time;
+	to->percent |= by->percent;
+	to->plain |= by->plain;
 }
 
 static int bits_of(const struct import_value *v)
@@ -58,6 +60,22 @@ static bool survives(const struct import_value *v, int safe_digits)
 	(void)snprintf(back, sizeof(back), "%.*f", scale,
 	               safe_digits == FLT_DIG ? (double)(float)n : n);
 	return str_eqs((struct str){ v->text, len }, back);
+}
+
+static bool is_changed_by_type(const struct import_column *c, const struct import_value *v,
+                               unsigned reading)
+{
+	const size_t day = strlen("2025-01-31");
+	size_t kept = v->len;
+	if (reading & READ_NUMBER && c->safe_digits)
+		return !survives(v, c->safe_digits);
+	if (reading & READ_DATE && c->stored_without_time)
+		kept = day;
+	else if (reading & READ_NUMBER && c->stored_scale >= 0 && !v->shape.exponent)
+		kept -= (size_t)MAX(0, v->shape.scale - c->stored_scale);
+	for (; kept < v->len && strchr("0:. ", v->text[kept]); kept++)
+		continue;
+	return kept < v->len && v->text[kept] >= '1' && v->text[kept] <= '9';
 }
 
 static bool several(unsigned bits)
@@ -120,12 +138,8 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 			continue;
 		v.shape.bits = c->stored_as_number && reading & READ_NUMBER ? bits_of(&v) : 0;
 		widen(reading == READ_COMMA ? &c->comma_shape : &c->shape, &v.shape);
-		if (reading & READ_NUMBER && v.shape.scale) {
-			c->scales |= 1ULL << v.shape.scale;
-			c->padded |= (uint64_t)(v.text[v.len - 1] == '0') << v.shape.scale;
-		}
-		if (c->safe_digits && reading & READ_NUMBER && !survives(&v, c->safe_digits))
-			remember(&c->rounded, text, at);
+		if (is_changed_by_type(c, &v, reading))
+			remember(reading == READ_COMMA ? &c->comma_rounded : &c->rounded, text, at);
 		if (reading & READ_DATE && memcmp(text.p, v.text, MIN(text.len, 4)) != 0) {
 			c->local_dates = true;
 			c->date_marks |= date_mark(text);
@@ -140,7 +154,9 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 		remember(&c->short_date, text, at);
 	if (c->stored_as_number && !c->decimal_comma && !(fits & READ_POINT))
 		c->decimal_comma = needs_decimal_comma(text, cell.readings);
-	if (several(c->shape.currencies | c->comma_shape.currencies) && c->readings)
+	if (c->readings && (several(c->shape.currencies | c->comma_shape.currencies) ||
+	                    ((c->shape.percent || c->comma_shape.percent) &&
+	                     (c->shape.plain || c->comma_shape.plain))))
 		fits = 0;
 	if (c->readings && !(c->readings &= fits))
 		remember(&c->outlier, text, at);
@@ -150,11 +166,6 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 static char *number_type(struct import_column *c)
 {
 	struct import_shape *s = &c->shape;
-	if (c->json_strings && !s->scale && !(c->stored_as_number && c->readings == READ_COMMA))
-		return NULL; /* "12.50" is an amount, but "1250" is usually an identifier */
-	/* "1.1" and "1.10" are two versions, but one number. */
-	if (c->json_strings && !c->stored_as_number && c->padded & ~(c->scales & -c->scales))
-		return NULL;
 	if (s->exponent || (s->significant <= DOUBLE_DIGITS && s->scale > AMOUNT_SCALE_MAX)) {
 		c->type = IMPORT_DOUBLE;
 		return xstrdup("DOUBLE");
@@ -176,15 +187,21 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 		c->typed || c->untyped || c->missing || !c->readings ? IMPORT_STRING : IMPORT_EMPTY;
 	if (c->readings & preferred)
 		c->readings &= preferred;
-	if (several(c->readings) && c->ambiguous)
-		return err_set(err, -EINVAL, "column '%s': %s is ambiguous; specify %s", c->name,
-		               c->ambiguous,
-		               c->readings & READ_NUMBER ? "--decimal point or --decimal comma"
-		                                         : "--date-order dmy, mdy or ymd");
+	int rc = 0;
+	if (several(c->readings) && c->ambiguous) {
+		rc = err_set(err, -EINVAL, "column '%s': %s is ambiguous; specify %s", c->name,
+		             c->ambiguous,
+		             c->readings & READ_NUMBER ? "--decimal point or --decimal comma"
+		                                       : "--date-order dmy, mdy or ymd");
+		c->readings &= -c->readings;
+	}
 	unsigned reading = c->typed ? c->readings & -c->readings : 0;
 	c->readings = reading ? c->readings : 0;
-	if (reading == READ_COMMA)
+	if (reading == READ_COMMA) {
 		c->shape = c->comma_shape;
+		free(c->rounded);
+		c->rounded = TAKE_PTR(c->comma_rounded);
+	}
 	if (reading & READ_NUMBER) {
 		c->sql_type = number_type(c);
 	} else if (reading & READ_DATE) {
@@ -202,7 +219,7 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 		c->sql_type = xstrdup(c->declared);
 	}
 	c->omitted = !c->declared && c->unnamed && c->type == IMPORT_EMPTY;
-	return 0;
+	return rc;
 }
 
 static char *write_string(struct str s, char *out)
@@ -237,7 +254,7 @@ static inline char *skip_digits(char *p)
 static inline char *plain_number(const struct import_column *c, char *p, char separator)
 {
 	char *start = p + (*p == '-'), *point = skip_digits(start);
-	if (point == start || point - start > c->shape.digits ||
+	if (point == start || c->shape.percent || point - start > c->shape.digits ||
 	    (*start == '0' && point > start + 1))
 		return NULL;
 	if (*point == separator || *point != (c->readings == READ_COMMA ? ',' : '.'))
@@ -269,7 +286,7 @@ static inline char *plain_value(const struct import_column *c, char *p, char sep
 }
 
 bool import_columns_copy(const struct import_column *c, size_t n, char separator, struct str record,
-                         char *out)
+                         char *out, struct str *fields)
 {
 	const char stops[] = { separator, IMPORT_SEPARATOR, IMPORT_ESCAPE, '"', '\\', '\r', 0 };
 	char *last = mempcpy(out, record.p, record.len);
@@ -280,6 +297,7 @@ bool import_columns_copy(const struct import_column *c, size_t n, char separator
 		                                     : plain_value(c, out, separator);
 		if (!end || end == out || *end != separator)
 			return false;
+		*fields++ = (struct str){ out, (size_t)(end - out) };
 		*end = IMPORT_SEPARATOR;
 		out = end + 1;
 	}
@@ -289,7 +307,8 @@ bool import_columns_copy(const struct import_column *c, size_t n, char separator
 
 static bool fits(const struct import_column *c, const struct import_shape *s)
 {
-	if (s->currencies & ~c->shape.currencies || s->time > c->shape.time)
+	if (s->currencies & ~c->shape.currencies || s->time > c->shape.time ||
+	    s->percent > c->shape.percent || (s->plain && c->shape.percent))
 		return false;
 	return c->type == IMPORT_DOUBLE
 	               ? c->shape.exponent || s->significant <= DOUBLE_DIGITS

@@ -16,6 +16,12 @@ static bool is_exact(const char *type, int *ret_scale)
 	return import_is_one_of((struct str){ type, strcspn(type, "(0123456789") }, names);
 }
 
+int import_stored_scale(const char *type)
+{
+	int scale = 0;
+	return is_exact(type, &scale) ? scale : -1;
+}
+
 bool import_is_numeric(const char *type)
 {
 	return is_exact(type, &(int){ 0 }) || str_caseeqs(str_of(type), "double") ||
@@ -91,16 +97,19 @@ static int check_unconverted(const struct import *im, const struct import_column
 	return 0;
 }
 
-int import_find_misfits(struct import *im, struct err *err)
+void import_find_misfits(struct import *im)
 {
 	for (size_t i = 0; i < im->columns.n; i++) {
 		const struct import_column *c = &im->columns.v[i];
 		const json_t *target = import_target(im, str_of(c->name));
-		if (check_unconverted(im, c, err) < 0)
-			return err->code;
+		struct err why;
+		if (check_unconverted(im, c, &why) < 0) {
+			import_problem(im, NULL, "%s", why.msg);
+			continue;
+		}
 		if (im->job->options.round)
 			continue;
-		if (c->type == IMPORT_EXACT && c->rounded)
+		if ((c->type == IMPORT_EXACT || c->type == IMPORT_DATE) && c->rounded)
 			json_object_set_new(im->misfits, c->name,
 			                    data_json_string(c->rounded, "?"));
 		char type[TYPE_MAX];
@@ -116,7 +125,6 @@ int import_find_misfits(struct import *im, struct err *err)
 			json_object_set_new(im->misfits, c->name,
 			                    data_json_string(c->outlier, "?"));
 	}
-	return 0;
 }
 
 static void add_change(const json_t *target, const char *type, struct buf *out)
@@ -130,47 +138,48 @@ static void add_change(const json_t *target, const char *type, struct buf *out)
 	buf_add_quoted(out, data_text(target, "4"), '\'');
 }
 
-int import_plan_widening(struct import *im, struct buf *changes, struct err *err)
+static void plan_column(struct import *im, const struct import_column *c, const char *example,
+                        struct buf *changes)
 {
 	const struct import_options *o = &im->job->options;
-	for (size_t i = 0; i < im->columns.n; i++) {
-		const struct import_column *c = &im->columns.v[i];
-		const json_t *target = import_target(im, str_of(c->name)), *example = NULL;
-		const char *name, *old = target ? data_text(target, "1") : c->sql_type;
-		char type[TYPE_MAX];
-		json_t *one;
-		json_object_foreach(im->misfits, name, one)
-		{
-			example = str_caseeqs(str_of(name), c->name) ? one : example;
-		}
-		if (!example)
-			continue;
-		bool large = target && overflows(old, c, type);
-		bool possible = large || (target && !c->declared && wider_type(old, c, type));
-		/* One mistyped amount must not turn a column into text unasked. */
-		bool allowed = o->widen || (o->replace && (large || c->type != IMPORT_STRING));
-		if (large && !allowed)
-			return err_set(err, -ERANGE,
-			               "column '%s' is %s and cannot hold %s; specify --widen to "
-			               "change it to %s",
-			               c->name, old, json_string_value(example), type);
-		if (!possible || !allowed) {
-			autofree char *choice =
-				possible ? xasprintf("specify --widen to change it to %s", type)
-					 : xstrdup("change its type");
-			return err_set(
-				err, -ERANGE,
-				"column '%s' is %s and cannot hold %s exactly; %s, or specify "
-				"--round to store the nearest value that fits",
-				c->name, old, json_string_value(example), choice);
-		}
+	const json_t *target = import_target(im, str_of(c->name));
+	const char *old = target ? data_text(target, "1") : c->sql_type;
+	char type[TYPE_MAX];
+	const bool large = target && overflows(old, c, type);
+	const bool possible = large || (target && !c->declared && wider_type(old, c, type));
+	/* One mistyped amount must not turn a column into text unasked. */
+	const bool allowed = o->widen || (o->replace && (large || c->type != IMPORT_STRING));
+	const bool roundable =
+		!large && (c->type != IMPORT_STRING || !c->outlier ||
+	                   c->outlier[1 + strspn(c->outlier + 1, "0123456789.+-")] == '\'');
+	if (!possible || !allowed) {
+		import_problem(im, possible ? "--widen" : NULL,
+		               "column '%s' is %s and cannot hold %s%s; %s%s%s", c->name, old,
+		               example, roundable ? " exactly" : "",
+		               possible ? "specify --widen to change it to " : "change its type",
+		               possible ? type : "",
+		               roundable
+		                       ? ", or specify --round to store the nearest value that fits"
+		                       : "");
+	} else if (changes) {
 		add_change(target, type, changes);
 		autofree char *note =
 			xasprintf("Widening column '%s' from %s to %s because of %s\n", c->name,
-		                  old, type, json_string_value(example));
+		                  old, type, example);
 		im->job->report(im->job->arg, note);
 	}
-	return changes->len ? 0
-	                    : err_set(err, -ERANGE,
-	                              "values would be rounded or truncated; specify --round");
+}
+
+void import_plan_widening(struct import *im, struct buf *changes)
+{
+	_cleanup_json_ json_t *names = data_keys(im->misfits);
+	for (size_t i = 0; i < im->columns.n; i++)
+		DATA_EACH(name, names) {
+			if (!str_caseeqs(data_str(name), im->columns.v[i].name))
+				continue;
+			plan_column(im, &im->columns.v[i],
+			            data_str(json_object_get(im->misfits, data_str(name).p)).p,
+			            changes);
+			break;
+		}
 }

@@ -1,8 +1,9 @@
 #include "engine/common/import/import_priv.h"
+#include "engine/common/types/names.h"
 
 #include "lib/base/fd.h"
 
-enum { TEXT_MAX = 8 << 20, STAGING_BYTES = 8, WIDENINGS_MAX = 3 };
+enum { TEXT_MAX = 8 << 20, STAGING_BYTES = 8, WIDENINGS_MAX = 3, CHECKED_FIRST_BYTES = 2 << 20 };
 
 struct destination {
 	const struct import_job *job;
@@ -108,22 +109,40 @@ static int replace(struct import *im, struct destination *d, struct err *err)
 	return rc;
 }
 
+/* Finds every problem that shows without the server. Totals in a large file are left to the upload, which reads it anyway. */
+static int examine(struct import *im, bool sample, struct err *err)
+{
+	if (import_infer(im, sample, err) < 0)
+		return err->code;
+	json_object_clear(im->misfits);
+	import_find_misfits(im);
+	const bool stops = im->problems || json_object_size(im->misfits);
+	if (im->sampled && stops)
+		return examine(im, false, err);
+	if (!im->sampled && (stops || im->job->dry_run || im->bytes <= CHECKED_FIRST_BYTES) &&
+	    import_find_totals(im, err) < 0)
+		return err->code;
+	if (im->found_totals) /* their labels must not decide the types */
+		return examine(im, false, err);
+	import_plan_widening(im, NULL);
+	return 0;
+}
+
 static int attempt(struct import *im, struct destination *d, bool sample, struct err *err)
 {
 	const struct import_job *job = im->job;
 	_cleanup_buf_ struct buf definition = BUF_INIT(TEXT_MAX);
-	if (import_infer(im, sample, err) < 0)
+	if (examine(im, sample, err) < 0)
+		return err->code;
+	job->report(job->arg, buf_cstr(&im->notes));
+	if (import_fail_on_problems(im, err) < 0)
 		return err->code;
 	add_definition(im, d, &definition);
-	job->report(job->arg, buf_cstr(&im->notes));
 	job->report(job->arg, !im->target            ? buf_cstr(&definition)
 	                      : job->options.replace ? "Replacing the rows of the existing table\n"
 	                                             : "Appending to the existing table\n");
 	if (job->dry_run)
 		return 0;
-	json_object_clear(im->misfits);
-	if (import_find_misfits(im, err) < 0)
-		return err->code;
 	if (json_object_size(im->misfits))
 		return IMPORT_INEXACT;
 	d->rows = 0;
@@ -146,6 +165,9 @@ static int infer_and_load(struct import *im, struct destination *d, struct err *
 		                      "inferred from all rows\n");
 		rc = attempt(im, d, false, err);
 	}
+	if (rc == IMPORT_TOTALS && (rc = import_infer(im, false, err)) == 0 &&
+	    (rc = import_find_totals(im, err)) == 0)
+		rc = attempt(im, d, false, err);
 	return rc;
 }
 
@@ -173,13 +195,48 @@ static void warn_of_views(const struct import_job *job)
 static int widen(struct import *im, struct destination *d, struct err *err)
 {
 	_cleanup_buf_ struct buf changes = BUF_INIT(TEXT_MAX);
-	if (import_plan_widening(im, &changes, err) < 0)
+	import_plan_widening(im, NULL);
+	if (import_fail_on_problems(im, err) < 0)
 		return err->code;
+	import_plan_widening(im, &changes);
+	if (!changes.len)
+		return err_set(err, -ERANGE,
+		               "values would be rounded or truncated; specify --round");
 	if (run(d, "ALTER TABLE ", &d->table, buf_cstr(&changes), NULL, err) < 0)
 		return err_wrap(err, "could not widen the columns");
 	warn_of_views(d->job);
 	json_decref(TAKE_PTR(im->target));
 	return run(d, "SHOW COLUMNS FROM ", &d->table, "", &im->target, err);
+}
+
+/* Only the server reads the values of a Parquet file. */
+static void report_stored_sums(const struct import *im, const struct destination *d)
+{
+	_cleanup_buf_ struct buf query = BUF_INIT(TEXT_MAX), text = BUF_INIT(TEXT_MAX);
+	_cleanup_json_ json_t *names = json_array(), *rows = NULL;
+	for (size_t i = 0; i < im->columns.n; i++) {
+		if (types_kind_of(im->columns.v[i].sql_type) != TYPES_DECIMAL)
+			continue;
+		(void)buf_adds(&query,
+		               query.len ? ", CAST(sum("
+		                         : "SELECT /*+ SET_VAR(query_queue_pending_timeout_second "
+		                           "= 5) */ CAST(sum(");
+		buf_add_quoted(&query, im->columns.v[i].name, '`');
+		(void)buf_adds(&query, ") AS STRING)");
+		json_array_append_new(names, data_json_string(im->columns.v[i].name, "?"));
+	}
+	if (!query.len)
+		return;
+	struct err err = ERR_INIT;
+	(void)buf_adds(&query, " FROM ");
+	if (run(d, buf_cstr(&query), &d->table, "", &rows, &err) < 0)
+		(void)buf_addf(&text, "Note: could not sum the DECIMAL columns: %s\n", err.msg);
+	DATA_EACH(sum, json_array_get(rows, 0))
+		(void)buf_addf(&text, "Sum of %s%s: %s\n",
+		               data_str(json_array_get(names, sum_at)).p,
+		               im->target && !im->job->options.replace ? " in the whole table" : "",
+		               json_is_string(sum) ? json_string_value(sum) : "NULL");
+	im->job->report(im->job->arg, buf_cstr(&text));
 }
 
 static int load(struct import *im, struct destination *d, struct err *err)
@@ -204,6 +261,12 @@ static int load(struct import *im, struct destination *d, struct err *err)
 			rc = infer_and_load(im, d, err);
 	}
 	im->table = NULL;
+	if (rc == 0)
+		import_report_doubts(im);
+	if (rc == 0 && !job->dry_run)
+		import_report_control_totals(im, d->rows);
+	if (rc == 0 && !job->dry_run && im->inputs->parquet)
+		report_stored_sums(im, d);
 	return rc > 0 ? err_set(err, -EIO, "a file changed during the load") : rc;
 }
 
@@ -228,7 +291,7 @@ int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err)
 	if (rc == 0 && (rc = load(&im, &d, err)) == 0)
 		*ret_rows = d.rows;
 	while (opened)
-		fd_closep(&inputs[--opened].fd);
+		import_input_close(&inputs[--opened]);
 	import_schema_free(&im);
 	json_decref(im.target);
 	json_decref(im.misfits);

@@ -34,6 +34,7 @@ struct import_job {
 	const char *temp_dir;
 	int64_t temp_max; /* bytes of one temporary file */
 	size_t row_max;   /* bytes; 0: 64 MiB */
+	json_t *sheets;   /* optional: receives the names of a workbook's sheets */
 	bool dry_run;     /* only reports the schema; needs neither sql nor host */
 
 	const char *host, *user, *password; /* for Stream Load at an FE or a worker */
@@ -42,7 +43,7 @@ struct import_job {
 		*server_name; /* optional: TLS, and a name to verify in place of host */
 	/* *ret_rows: an array of arrays. */
 	int (*sql)(void *arg, const char *statement, json_t **ret_rows, struct err *err);
-	void (*report)(void *arg, const char *text); /* detected formats, the schema and warnings */
+	void (*report)(void *arg, const char *text); /* formats, schema, problems, control totals */
 	/* total is 0 if unknown. Returning false cancels the job with -ECANCELED. */
 	bool (*progress)(void *arg, const char *phase, int64_t bytes, int64_t total);
 	void *arg;

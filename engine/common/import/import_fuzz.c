@@ -29,21 +29,32 @@ static void convert(struct import *im)
 		abort();
 }
 
+static void ignore(void *arg, const char *text)
+{
+	(void)arg, (void)text;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct err err = ERR_INIT;
 	_cleanup_(fd_closep) int fd = memfd_create("input", 0);
 	const struct import_job job = {
-		.n_files = 1, .temp_dir = "/tmp", .temp_max = IMPORT_CHUNK, .progress = proceed
+		.n_files = 1,
+		.temp_dir = "/tmp",
+		.temp_max = IMPORT_CHUNK,
+		.progress = proceed,
+		.report = ignore,
 	};
 	struct import_input in;
 	struct import im = { .job = &job, .inputs = &in, .notes = BUF_INIT(IMPORT_CHUNK) };
 	if (pwrite(fd, data, size, 0) != (ssize_t)size)
 		abort();
 	if (import_input_open(&job, &(struct import_file){ "input", fd }, &in, &err) == 0 &&
-	    import_infer(&im, false, &err) == 0 && !in.parquet)
+	    import_infer(&im, false, &err) == 0 && !in.parquet && !im.problems) {
 		convert(&im);
+		(void)import_find_totals(&im, &err);
+	}
 	import_schema_free(&im);
-	fd_closep(&in.fd);
+	import_input_close(&in);
 	return 0;
 }

@@ -16,9 +16,13 @@ enum {
 	IMPORT_CHUNK = 256 << 10,
 	IMPORT_VALUE_MAX = 80, /* of a number or date in canonical form */
 	IMPORT_STRING_MAX = 65533,
+	IMPORT_REAL_SCALE = 4, /* decimal places of the sum of a DOUBLE column */
 };
-/* Outcomes. MISFIT: the data contradicts the inferred schema. INEXACT: the table's columns would change values. */
-enum { IMPORT_END = 1, IMPORT_MISFIT, IMPORT_INEXACT };
+/* Outcomes. MISFIT: the data contradicts the inferred schema. INEXACT: the table's columns would change values.
+ * TOTALS: the upload found totals rows. */
+enum { IMPORT_END = 1, IMPORT_MISFIT, IMPORT_INEXACT, IMPORT_TOTALS };
+
+typedef VEC(int64_t) import_lines; /* ascending */
 
 /* The ways in which a value can be read, besides as a string. */
 enum {
@@ -29,6 +33,7 @@ enum {
 	READ_YMD = 16,
 	READ_BOOL = 32,
 	READ_JSON = 64,
+	READ_NONE = 128, /* marks a cell that is present */
 	READ_NUMBER = READ_POINT | READ_COMMA,
 	READ_DATE = READ_DMY | READ_MDY | READ_YMD,
 	READ_SCALAR = READ_NUMBER | READ_DATE | READ_BOOL,
@@ -39,7 +44,7 @@ struct import_shape {
 	int digits, scale, significant; /* digits: before the decimal mark */
 	int bits; /* of the integer part with its sign; only for a column that is stored as a number */
 	unsigned currencies;
-	bool exponent, time;
+	bool exponent, time, percent, plain; /* plain: a number other than 0 without % */
 };
 struct import_value {
 	char text[IMPORT_VALUE_MAX];
@@ -63,12 +68,22 @@ struct import_input {
 	iconv_t decoder;
 	struct buf window;
 	struct str rest; /* the unread part of the window */
+	struct buf notes;
+	/* Rows that are no data: by their formulas; by their values; all from this line on, if it is not 0. */
+	import_lines formulas, totals;
+	int64_t footer;
+	int64_t doubtful;           /* a line that may be a total */
+	bool repeats;               /* it is doubtful because the rows look like a journal */
+	bool checked, skips_totals; /* checked: for totals */
+	int64_t skipped;            /* by the last reader */
+	struct buf examples;        /* of those rows */
 };
 int import_input_open(const struct import_job *job, const struct import_file *file,
                       struct import_input *in, struct err *err);
 int import_input_rewind(struct import_input *in, const char *encoding, struct err *err);
 /* Extends rest, which invalidates other views of the window; or returns IMPORT_END. */
 int import_input_more(struct import_input *in, struct err *err);
+void import_input_close(struct import_input *in);
 void import_input_release(struct import_input *in); /* frees memory until the next rewind */
 
 /* layout.c */
@@ -109,12 +124,15 @@ struct import_column {
 	int64_t typed, untyped, missing;
 	char *name, *sql_type;
 	char *ambiguous, *outlier; /* examples with their place, for messages */
-	bool unnamed, omitted, json_strings;
-	char *declared;        /* its type in --types */
-	uint64_t scales;       /* a bit for each number of decimal places that occurs */
-	uint64_t padded;       /* the same for values that end in a zero */
-	int safe_digits;       /* FLT_DIG or DBL_DIG if it is stored as FLOAT or DOUBLE, else 0 */
-	char *rounded;         /* an example of a number that this type changes */
+	bool unnamed, omitted;
+	char *declared;   /* its type in --types */
+	int safe_digits;  /* FLT_DIG or DBL_DIG if it is stored as FLOAT or DOUBLE, else 0 */
+	int stored_scale; /* of the table's DECIMAL or integer column, else negative */
+	char *rounded, *comma_rounded; /* examples of values that the stored type changes */
+	__int128 sum;                  /* in units of shape.scale */
+	bool sum_overflows;
+	bool stored_without_time;
+	bool quoted_values;    /* JSON strings that could be converted */
 	bool local_dates;      /* some date does not begin with its year in four digits */
 	bool stored_as_number; /* by the existing table, or by --types */
 	bool stored_as_date;
@@ -126,7 +144,7 @@ struct import_column {
 };
 void import_column_observe(struct import_column *c, struct import_cell cell,
                            const struct import_place *at);
-/* preferred: the readings that other columns suggest. Fails if the column remains ambiguous. */
+/* preferred: the readings that other columns suggest. If the column remains ambiguous, it takes one of them and fails. */
 int import_column_decide(struct import_column *c, unsigned preferred, struct err *err);
 #define IMPORT_SEPARATOR '\x01'
 #define IMPORT_ESCAPE '^' /* with a backslash, every \N would leave the server's fast path */
@@ -135,7 +153,7 @@ char *import_column_write(const struct import_column *c, const struct import_cel
 
 /* Converts a whole CSV record in len + 2 bytes, if no field is quoted or empty and all are canonical. */
 bool import_columns_copy(const struct import_column *c, size_t n, char separator, struct str record,
-                         char *out);
+                         char *out, struct str *fields);
 
 /* schema.c */
 struct import {
@@ -148,6 +166,9 @@ struct import {
 	bool sampled_keys; /* later JSON rows may have more columns */
 	const char *table; /* that receives the rows */
 	json_t *misfits;   /* {column: an example of a value that it would change} */
+	json_t *problems;  /* [{text, option?}] */
+	bool found_totals; /* since the types were inferred */
+	int64_t sent;      /* rows */
 	struct buf notes;
 };
 const json_t *import_target(const struct import *im,
@@ -159,11 +180,23 @@ void import_schema_free(struct import *im);
 int import_progress(const struct import *im, const char *phase, const struct import_input *in,
                     struct err *err);
 
+/* control.c. option: one that solves the problem, or NULL. */
+__attribute__((format(printf, 3, 4))) void import_problem(struct import *im, const char *option,
+                                                          const char *format, ...);
+int import_fail_on_problems(const struct import *im, struct err *err);
+int import_find_totals(struct import *im, struct err *err);
+/* After the whole file was read: a note or a problem that names the rows that were left out. */
+void import_report_totals(struct import *im, const struct import_input *in);
+void import_report_doubts(const struct import *im);
+void import_report_control_totals(const struct import *im, int64_t loaded);
+
 /* fit.c */
+int import_stored_scale(const char *type); /* negative unless it is DECIMAL or an integer */
 bool import_is_numeric(const char *type);
-int import_find_misfits(struct import *im, struct err *err);
-/* Writes the clauses of an ALTER TABLE that resolves the misfits, or fails and names the options that would. */
-int import_plan_widening(struct import *im, struct buf *changes, struct err *err);
+void import_find_misfits(struct import *im);
+/* Writes the clauses of an ALTER TABLE that resolves the misfits, and reports them. What the options do not allow is a problem.
+ * changes may be NULL. */
+void import_plan_widening(struct import *im, struct buf *changes);
 
 /* options.c: takes the next NAME=TYPE of --types; *ret_type is empty if it is malformed. */
 bool import_next_type(struct str *rest, struct str *ret_name, struct str *ret_type);
@@ -177,7 +210,10 @@ struct import_rows {
 	bool json, in_array, copyable;
 	unsigned copy_pause; /* rows until import_rows_copy() tries again */
 	struct import_layout layout;
-	int64_t lines;
+	int64_t lines, malformed;
+	size_t next_formula, next_total; /* in the lists of `in` */
+	struct import_tally *tally;      /* owned; needed to write or copy rows */
+	struct str written[IMPORT_COLUMNS_MAX];
 	struct buf scratch, text;
 	struct str fields[IMPORT_COLUMNS_MAX];
 	size_t column_of[IMPORT_COLUMNS_MAX];
@@ -186,6 +222,8 @@ struct import_rows {
 int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
                      struct err *err);
 int import_rows_next(struct import_rows *r, struct err *err);
+/* Appends the current row to a Stream Load body, or returns IMPORT_MISFIT. */
+int import_rows_write(struct import_rows *r, struct buf *body, struct err *err);
 /* Appends the following rows to a Stream Load body, for as long as they need no conversion. */
 void import_rows_copy(struct import_rows *r, struct buf *out);
 void import_rows_close(struct import_rows *r);

@@ -101,6 +101,9 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 	if (in->fd < 0 || fstat(in->fd, &st) < 0)
 		return err_errno(err, "could not open the file");
 	in->size = st.st_size;
+	in->notes.max = in->examples.max = IMPORT_CHUNK;
+	in->checked = job->options.totals == IMPORT_TOTALS_KEEP;
+	in->skips_totals = job->options.totals == IMPORT_TOTALS_SKIP;
 	in->row_max = job->row_max ? job->row_max : IMPORT_ROW_MAX;
 	bool rewindable = S_ISREG(st.st_mode) && lseek(in->fd, 0, SEEK_CUR) == 0;
 	if ((!rewindable && spool(job, in, NULL, err) < 0) || decompress(job, in, err) < 0)
@@ -119,6 +122,7 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 	if (o->sheet)
 		return err_set(err, -EINVAL, "--sheet applies only to .xlsx workbooks");
 	in->parquet = str_starts(magic, "PAR1\x15");
+	in->checked |= in->parquet;
 	return in->size ? 0 : err_set(err, -EINVAL, "the file is empty");
 }
 
@@ -248,6 +252,15 @@ int import_input_rewind(struct import_input *in, const char *encoding, struct er
 	if (strcspn(in->rest.p, "\r\n") < in->rest.len && !in->rest.p[strcspn(in->rest.p, "\r\n")])
 		return err_set(err, -EINVAL, "the file is binary, but not Parquet");
 	return 0;
+}
+
+void import_input_close(struct import_input *in)
+{
+	fd_closep(&in->fd);
+	vec_free(&in->formulas);
+	vec_free(&in->totals);
+	buf_free(&in->notes);
+	buf_free(&in->examples);
 }
 
 void import_input_release(struct import_input *in)

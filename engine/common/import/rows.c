@@ -1,10 +1,18 @@
 /* Reads the rows of one CSV or JSON file and maps their fields to columns. */
-#include <ctype.h>
+#include <sys/param.h>
 
 #include "engine/common/formats/literal.h"
-#include "engine/common/import/import_priv.h"
+#include "engine/common/import/tally.h"
 
-enum { NAME_MAX_BYTES = 240, TOKEN_MAX = 16, COPY_PAUSE = 16, FOOTER_BYTES_MAX = 4096 };
+enum {
+	NAME_MAX_BYTES = 240,
+	TOKEN_MAX = 16,
+	COPY_PAUSE = 16,
+	FOOTER_BYTES_MAX = 4096,
+	EXAMPLES = 5,
+	LISTED_MAX = 1000, /* line numbers of skipped rows */
+	EXAMPLE_BYTES = 40
+};
 
 static int invalid(const struct import_rows *r, const char *problem, struct err *err)
 {
@@ -23,7 +31,8 @@ static int next_record(struct import_rows *r, struct str *ret, struct err *err)
 	*ret = import_cut_record(&r->in->rest, n);
 	r->bytes = ret->len;
 	r->place.number = ++r->lines;
-	for (const char *p = ret->p; (p = memchr(p, '\n', (size_t)(ret->p + ret->len - p))); p++)
+	for (const char *p = ret->p;
+	     !r->in->workbook && (p = memchr(p, '\n', (size_t)(ret->p + ret->len - p))); p++)
 		r->lines++;
 	return 0;
 }
@@ -71,50 +80,97 @@ static bool begins_footer(const struct import_rows *r, struct str label, bool no
 	       (only_remains(r->in, " \t\r\n,;|\"") || only_notes_remain(r));
 }
 
-static int skip_footer(struct import_rows *r, struct err *err)
+static bool is_listed(const import_lines *lines, size_t *at, int64_t line)
 {
-	if (r->im->job->options.totals != IMPORT_TOTALS_SKIP)
-		return invalid(r,
-		               "this looks like a totals row or a footer; specify --totals skip or "
-		               "--totals keep",
-		               err);
-	r->in->rest = (struct str){ r->in->rest.p + r->in->rest.len, 0 };
-	return IMPORT_END;
+	while (*at < lines->n && lines->v[*at] < line)
+		++*at;
+	return *at < lines->n && lines->v[*at] == line;
 }
 
-/* Skips blank rows, and tolerates empty fields after the last column. */
-static int next_fields(struct import_rows *r, struct str *ret_record, struct err *err)
+/* Whether the current row is known to be no data; then it is counted. */
+static bool skips(struct import_rows *r, struct str label)
 {
-	struct str record = { "", 0 }, label = { "", 0 };
-	size_t n = 0, records = 0, width = r->layout.width;
-	for (; !label.len; records++) {
-		int rc = next_record(r, &record, err);
+	struct import_input *in = r->in;
+	const int64_t line = r->place.number, listed = in->skips_totals ? LISTED_MAX : EXAMPLES;
+	if (!(in->footer && line >= in->footer) && !is_listed(&in->totals, &r->next_total, line) &&
+	    !is_listed(&in->formulas, &r->next_formula, line))
+		return false;
+	size_t n = MIN(label.len, EXAMPLE_BYTES);
+	while (n < label.len && n && (label.p[n] & 0xc0) == 0x80)
+		n--;
+	if (in->skipped < EXAMPLES)
+		(void)buf_addf(&in->examples, "%s%s %lld ('%.*s')", in->skipped ? ", " : "",
+		               r->place.unit, (long long)line, (int)n, label.p);
+	else if (in->skipped < listed)
+		(void)buf_addf(&in->examples, ", %lld", (long long)line);
+	else if (in->skipped == listed)
+		(void)buf_adds(&in->examples, " and others");
+	in->skipped++;
+	return true;
+}
+
+/* Skips blank rows. *ret_n: the number of fields. */
+static int next_filled(struct import_rows *r, struct str *ret_record, size_t *ret_n,
+                       struct err *err)
+{
+	do {
+		int rc = next_record(r, ret_record, err);
 		if (rc != 0)
 			return rc;
-		n = csv_split(&r->layout.csv, record, buf_reserve(&r->scratch, record.len + 1),
-		              r->fields, IMPORT_COLUMNS_MAX);
-		if (n > IMPORT_COLUMNS_MAX)
+		*ret_n = csv_split(&r->layout.csv, *ret_record,
+		                   buf_reserve(&r->scratch, ret_record->len + 1), r->fields,
+		                   IMPORT_COLUMNS_MAX);
+		if (*ret_n > IMPORT_COLUMNS_MAX)
 			return invalid(r,
-			               n == CSV_MALFORMED
+			               *ret_n == CSV_MALFORMED
 			                       ? "a quote is misplaced or not closed; if quotes "
 			                         "are ordinary text, specify --quote none, or "
 			                         "--escape backslash for \\\""
 			                       : "too many fields",
 			               err);
-		label = first_filled(r, 0, n);
-	}
-	*ret_record = record;
-	bool note = records > 1 && !first_filled(r, 1, n).len; /* a single cell after a blank row */
-	if (r->im->job->options.totals != IMPORT_TOTALS_KEEP && begins_footer(r, label, note))
-		return skip_footer(r, err);
+	} while (!first_filled(r, 0, *ret_n).len);
+	return 0;
+}
+
+/* Tolerates empty fields after the last column. */
+static int check_width(struct import_rows *r, size_t n, struct err *err)
+{
+	const size_t width = r->layout.width;
 	for (; r->im->job->options.ragged && n < width; n++)
 		r->fields[n] = STR_LIT("");
-	if (n < width || first_filled(r, width, n).len)
-		return err_set(err, -EINVAL,
-		               "line %lld: expected %zu fields but found %zu; check its quoting, "
-		               "or specify --ragged, --separator or --skip",
-		               (long long)r->place.number, width, n);
-	return 0;
+	if (n >= width && !first_filled(r, width, n).len)
+		return 0;
+	return err_set(
+		err, -EINVAL,
+		"%s %lld: expected %zu fields but found %zu; check its quoting, or specify %s",
+		r->place.unit, (long long)r->place.number, width, n,
+		r->in->workbook ? "--ragged or --skip" : "--ragged, --separator or --skip");
+}
+
+static int next_data(struct import_rows *r, struct str *ret_record, struct err *err)
+{
+	for (;;) {
+		const int64_t before = r->lines;
+		struct err why;
+		size_t n = 0;
+		int rc = next_filled(r, ret_record, &n, err);
+		if (rc != 0)
+			return rc;
+		const struct str label = first_filled(r, 0, n);
+		/* A single cell after a blank row. */
+		const bool note = r->place.number > before + 1 && !first_filled(r, 1, n).len;
+		if (!r->in->footer && r->im->job->options.totals != IMPORT_TOTALS_KEEP &&
+		    begins_footer(r, label, note))
+			r->in->footer = r->place.number;
+		if (skips(r, label))
+			continue;
+		if (check_width(r, n, &why) == 0)
+			return 0;
+		if (r->im->decided && r->im->sampled)
+			return IMPORT_MISFIT;
+		if (!r->im->decided && r->malformed++ < EXAMPLES)
+			import_problem(r->im, NULL, "%s: %s", r->in->name, why.msg);
+	}
 }
 
 /* A workbook's text cells are quoted. Its numbers have a decimal point, whatever mark the text uses. */
@@ -135,7 +191,7 @@ static void mark_numbers(struct import_rows *r, struct str record)
 static int next_csv(struct import_rows *r, struct err *err)
 {
 	struct str record = { "", 0 };
-	int rc = next_fields(r, &record, err);
+	int rc = next_data(r, &record, err);
 	unsigned readings = READ_SCALAR & ~r->im->job->options.excluded;
 	for (size_t i = 0; rc == 0 && i < r->layout.width; i++) {
 		struct str f = r->fields[i];
@@ -203,9 +259,13 @@ static int open_csv(struct import_rows *r, struct err *err)
 	for (size_t i = 0; rc == 0 && i < l->skip; i++)
 		rc = next_record(r, &skipped, err);
 	for (size_t row = 0; rc == 0 && row < l->header; row++) {
-		rc = next_fields(r, &skipped, err);
+		size_t n = 0;
+		if ((rc = next_filled(r, &skipped, &n, err)) == 0)
+			rc = check_width(r, n, err);
 		for (size_t i = 0; rc == 0 && i < l->width; i++)
-			add_name(&names[i], r->fields[i]);
+			if (!str_eq(buf_str(&names[i]),
+			            import_trim(r->fields[i].p ? r->fields[i] : STR_LIT(""))))
+				add_name(&names[i], r->fields[i]); /* once for a merged cell */
 	}
 	for (size_t i = 0; i < l->width; buf_free(&names[i++]))
 		rc = rc ? rc : map_field(r, i, &names[i], err);
@@ -286,6 +346,23 @@ static bool unwrap(struct import_rows *r, struct str members)
 	return true;
 }
 
+/* A JSON string is converted only if it is an ISO date, or if the column's type or an option asks for it. */
+static unsigned string_readings(const struct import_rows *r, struct import_column *c,
+                                struct str text)
+{
+	const unsigned excluded = r->im->job->options.excluded;
+	struct import_value v;
+	unsigned readings = READ_NONE;
+	if (c->stored_as_number || excluded & READ_NUMBER)
+		readings |= READ_NUMBER;
+	else if (!r->im->decided && !c->quoted_values && c->untyped <= 1 && text.len)
+		c->quoted_values = import_parse(text, READ_POINT, &v) && v.shape.scale;
+	if (c->stored_as_date || excluded & READ_DATE ||
+	    (text.len > 7 && text.p[4] == '-' && text.p[7] == '-'))
+		readings |= READ_DATE;
+	return readings & ~excluded;
+}
+
 static int read_member(struct import_rows *r, size_t position, struct str key, struct str value,
                        struct err *err)
 {
@@ -305,13 +382,11 @@ static int read_member(struct import_rows *r, size_t position, struct str key, s
 			err, -EINVAL,
 			"object %lld: duplicate key '%.*s' (column names are case-insensitive)",
 			(long long)r->place.number, STR_ARG(key));
+	struct str text = literal_text(value, &r->scratch);
 	cell->readings = literal_is_quoted(value)
-	                         ? (READ_DATE | READ_NUMBER) & ~r->im->job->options.excluded
+	                         ? string_readings(r, &r->im->columns.v[*column], text)
 	                 : *value.p == '{' || *value.p == '[' ? READ_JSON
 	                                                      : READ_POINT | READ_BOOL;
-	r->im->columns.v[*column].json_strings |=
-		literal_is_quoted(value) && isdigit((uint8_t)value.p[1]);
-	struct str text = literal_text(value, &r->scratch);
 	if (text.p) {
 		cell->text = (struct str){ r->text.p + r->text.len, text.len };
 		(void)buf_add(&r->text, text.p, text.len);
@@ -356,9 +431,14 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 		return err_wrap(err, "%s", in->name);
 	r->scratch.max = r->text.max = in->window.max + 1;
 	r->json = !o->separator && !in->workbook && is_json(in);
-	r->place = (struct import_place){ in->name, r->json ? "object" : "line", 0 };
-	if (r->json &&
-	    (o->has_skip || o->has_header || o->unquoted || o->totals || o->backslash || o->ragged))
+	r->place = (struct import_place){ in->name,
+		                          r->json        ? "object"
+		                          : in->workbook ? "row"
+		                                         : "line",
+		                          0 };
+	in->skipped = 0;
+	buf_reset(&in->examples);
+	if (r->json && (o->has_skip || o->has_header || o->unquoted || o->backslash || o->ragged))
 		(void)buf_addf(&im->notes, "Warning: CSV options are ignored for %s\n", in->name);
 	int rc = r->json ? 0 : open_csv(r, err);
 	if (rc == 0)
@@ -369,7 +449,34 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 int import_rows_next(struct import_rows *r, struct err *err)
 {
 	int rc = r->json ? next_json(r, err) : next_csv(r, err);
+	while (rc == 0 && r->json && skips(r, r->cells->text.p ? r->cells->text : STR_LIT("")))
+		rc = next_json(r, err);
 	return rc < 0 ? err_wrap(err, "%s", r->in->name) : rc;
+}
+
+int import_rows_write(struct import_rows *r, struct buf *body, struct err *err)
+{
+	const size_t n = r->im->columns.n;
+	char *start = buf_reserve(body, 2 * r->bytes + (n + 1) * IMPORT_VALUE_MAX), *out = start;
+	if (!out)
+		return err_set(err, -E2BIG, "%s: a row exceeds %d MiB", r->in->name,
+		               IMPORT_ROW_MAX >> 20);
+	for (size_t i = 0; i < n; i++) {
+		const struct import_column *c = &r->im->columns.v[i];
+		char *end = import_column_write(c, &r->cells[i], out);
+		if (!end)
+			return IMPORT_MISFIT;
+		r->written[i] =
+			c->omitted ? STR_LIT("\\N") : (struct str){ out, (size_t)(end - out) };
+		*end = IMPORT_SEPARATOR;
+		out = c->omitted ? out : end + 1;
+	}
+	if (out > start)
+		out[-1] = '\n';
+	body->len += (size_t)(out - start);
+	import_tally_add(r->tally, r->written, r->place.number);
+	r->im->sent++;
+	return 0;
 }
 
 void import_rows_copy(struct import_rows *r, struct buf *out)
@@ -377,7 +484,8 @@ void import_rows_copy(struct import_rows *r, struct buf *out)
 	struct str *rest = &r->in->rest;
 	r->copy_pause -= r->copy_pause > 0;
 	/* The last window may hold a totals row. */
-	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause)
+	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause || r->in->totals.n ||
+	    r->in->formulas.n || r->in->footer)
 		return;
 	r->copy_pause = COPY_PAUSE;
 	if (!buf_reserve(out, rest->len + 1))
@@ -388,11 +496,13 @@ void import_rows_copy(struct import_rows *r, struct buf *out)
 			   record = import_cut_record(&after, (size_t)(end - rest->p) + 1);
 		if (record.len > IMPORT_STRING_MAX ||
 		    !import_columns_copy(r->im->columns.v, r->layout.width,
-		                         *r->layout.csv.separator.text, record, out->p + out->len))
+		                         *r->layout.csv.separator.text, record, out->p + out->len,
+		                         r->written))
 			return;
 		out->len += record.len + 1;
 		*rest = after;
-		r->lines++;
+		import_tally_add(r->tally, r->written, ++r->lines);
+		r->im->sent++;
 		r->copy_pause = 0;
 	}
 }
@@ -400,6 +510,7 @@ void import_rows_copy(struct import_rows *r, struct buf *out)
 void import_rows_close(struct import_rows *r)
 {
 	import_input_release(r->in);
+	import_tally_free(r->tally);
 	buf_free(&r->scratch);
 	buf_free(&r->text);
 	free(r);

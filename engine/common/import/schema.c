@@ -4,6 +4,7 @@
 #include "engine/common/formats/field.h"
 #include "engine/common/formats/parquet.h"
 #include "engine/common/import/import_priv.h"
+#include "engine/common/types/names.h"
 
 enum { SAMPLE_BYTES = 2 << 20, PROGRESS_ROWS = 4096 };
 /* In place of a separator: these formats say nothing about the locale of a CSV file. */
@@ -66,6 +67,8 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 	                                : str_caseeqs(str_of(type), "double") ? DBL_DIG
 	                                                                      : 0,
 			 .stored_as_number = import_is_numeric(type),
+			 .stored_scale = import_stored_scale(type),
+			 .stored_without_time = str_caseeqs(str_of(type), "date"),
 			 .stored_as_date = strncasecmp(type, "date", 4) == 0,
 			 .readings = stays_string(im, name, type) ? 0 : READ_SCALAR | READ_JSON });
 	return 0;
@@ -109,6 +112,9 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	if (rc < 0)
 		return rc;
 	describe_file(r, &im->notes);
+	(void)buf_adds(&im->notes, buf_cstr(&in->notes));
+	if (rc == IMPORT_END)
+		import_report_totals(im, in);
 	*separator = (char)(r->json        ? JSON_FILE
 	                    : in->workbook ? WORKBOOK_FILE
 	                                   : *r->layout.csv.separator.text);
@@ -146,27 +152,62 @@ static unsigned preferred(const struct import_column *c, unsigned certain, bool 
 	return certain & c->readings ? certain : conventional(c, commas);
 }
 
+/* 12.50 CR: which of the two suffixes is negative depends on the account. */
+static bool is_signed_by_suffix(const char *example)
+{
+	static const char *const suffixes[] = { "CR", "DR", "C", "D", "S", "H", NULL };
+	const size_t number = strspn(example, "'0123456789.,"),
+		     length = strcspn(example + number, "'");
+	return strcspn(example, ".,") < number &&
+	       import_is_one_of(str_trim((struct str){ example + number, length }), suffixes);
+}
+
+static void note_column(struct import *im, const struct import_column *c)
+{
+	const bool inferred = !im->target && !c->declared;
+	if (inferred && c->type == IMPORT_STRING && c->quoted_values)
+		(void)buf_addf(
+			&im->notes,
+			"Note: column '%s' is a string because its numbers are quoted; specify "
+			"--types '%s=DECIMAL(18,2)' to convert them\n",
+			c->name, c->name);
+	else if (inferred && c->outlier &&
+	         (c->typed >= c->untyped || is_signed_by_suffix(c->outlier)))
+		(void)buf_addf(&im->notes, "Note: column '%s' is a string because of %s\n", c->name,
+		               c->outlier);
+	if (inferred && c->type == IMPORT_DOUBLE)
+		(void)buf_addf(&im->notes,
+		               "Note: column '%s' is DOUBLE, which is not exact, because it has "
+		               "%s; for an amount, specify --types "
+		               "'%s=DECIMAL(18,2)' --round\n",
+		               c->name,
+		               c->shape.exponent ? "exponents" : "more than 10 decimal places",
+		               c->name);
+	if (c->shape.percent && c->type != IMPORT_STRING)
+		(void)buf_addf(&im->notes,
+		               "Note: percentages in column '%s' become fractions: 19%% is 0.19\n",
+		               c->name);
+	if (c->missing && c->type != IMPORT_STRING)
+		(void)buf_addf(&im->notes,
+		               "Note: placeholders such as N/A in column '%s' become NULL\n",
+		               c->name);
+}
+
 static int decide(struct import *im, bool commas, struct err *err)
 {
 	unsigned certain = certain_readings(im);
 	size_t values = 0;
 	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n; c++)
 		values += (size_t)(c->typed + c->untyped + c->missing);
-	if (!values && !im->target)
+	if (!values && !im->target && !im->problems)
 		return err_set(err, -EINVAL, "%s: the file has no data rows to infer types from",
 		               im->inputs->name);
 	for (size_t i = 0; i < im->columns.n; i++) {
 		struct import_column *c = &im->columns.v[i];
-		if (import_column_decide(c, preferred(c, certain, commas), err) < 0)
-			return err->code;
-		if (c->outlier && c->typed >= c->untyped && !im->target && !c->declared)
-			(void)buf_addf(&im->notes, "Note: column '%s' is a string because of %s\n",
-			               c->name, c->outlier);
-		if (c->missing && c->type != IMPORT_STRING)
-			(void)buf_addf(
-				&im->notes,
-				"Note: placeholders such as N/A in column '%s' become NULL\n",
-				c->name);
+		struct err why;
+		if (import_column_decide(c, preferred(c, certain, commas), &why) < 0)
+			import_problem(im, NULL, "%s", why.msg);
+		note_column(im, c);
 	}
 	return 0;
 }
@@ -227,7 +268,7 @@ static int decide_for_all(struct import *im, char separator, bool mixed, struct 
 {
 	size_t n = im->job->n_files;
 	int rc = decide(im, has_commas(separator) && !mixed, err);
-	for (size_t i = 0; rc == 0 && n > 1 && i < n; i++)
+	for (size_t i = 0; rc == 0 && !im->problems && n > 1 && i < n; i++)
 		rc = check_alone(im, &im->inputs[i], mixed, err);
 	return rc;
 }
@@ -279,8 +320,9 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 		if (import_column_named(im, str_of(data_text(field, "name")), &at, err) < 0)
 			return err->code;
 		struct import_column *c = &im->columns.v[at];
-		c->text_dates = c->stored_as_date && (data_is(field, "type", "VARCHAR") ||
-		                                      data_is(field, "type", "BLOB"));
+		c->text_dates = c->stored_as_date &&
+		                (types_kind_of(data_text(field, "type")) == TYPES_VARCHAR ||
+		                 types_kind_of(data_text(field, "type")) == TYPES_VARBINARY);
 		text_dates |= c->text_dates;
 		buf_reset(&type);
 		add_parquet_type(field, &type);
@@ -343,6 +385,20 @@ static void warn_of_missing(struct import *im)
 			               data_text(column, "0"));
 }
 
+static void offer_column(struct import *im, const struct import_column *c)
+{
+	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK), table = BUF_INIT(IMPORT_CHUNK);
+	buf_add_quoted(&name, c->name, '`');
+	buf_add_quoted(&table, im->job->db, '`');
+	(void)buf_addc(&table, '.');
+	buf_add_quoted(&table, im->job->table, '`');
+	import_problem(im, NULL,
+	               "table %s.%s has no column '%s'; load into a new table, or run: ALTER TABLE "
+	               "%s ADD COLUMN %s %s",
+	               im->job->db, im->job->table, c->name, buf_cstr(&table), buf_cstr(&name),
+	               c->sql_type);
+}
+
 static int check_names(struct import *im, struct err *err)
 {
 	struct str rest = str_of(im->job->options.strings), name;
@@ -361,18 +417,15 @@ static int check_names(struct import *im, struct err *err)
 		               "Warning: --types is ignored because the table exists\n");
 	for (size_t i = 0; im->target && i < im->columns.n; i++)
 		if (!im->columns.v[i].omitted && !import_target(im, str_of(im->columns.v[i].name)))
-			return err_set(err, -EINVAL,
-			               "table %s.%s has no column '%s'; add it with ALTER TABLE, "
-			               "or load into a new table",
-			               im->job->db, im->job->table, im->columns.v[i].name);
+			offer_column(im, &im->columns.v[i]);
 	return 0;
 }
 
-/* A later string may rule numbers out, and a later number may not survive as FLOAT or DOUBLE. */
+/* A later number may not survive as FLOAT or DOUBLE. */
 static bool needs_all_rows(const struct import_column *c)
 {
-	return c->type == IMPORT_EXACT &&
-	       (c->json_strings || (c->safe_digits && c->digits + c->shape.scale > c->safe_digits));
+	return c->type == IMPORT_EXACT && c->safe_digits &&
+	       c->digits + c->shape.scale > c->safe_digits;
 }
 
 int import_infer(struct import *im, bool sample, struct err *err)
@@ -393,8 +446,11 @@ int import_infer(struct import *im, bool sample, struct err *err)
 		return err_set(err, -EINVAL, "%s: the file has no columns", im->inputs->name);
 	im->decided = true;
 	/* Later rows may resolve an ambiguity. */
-	if (!parquet && decide_for_all(im, separator, mixed, err) < 0)
-		return im->sampled ? import_infer(im, false, err) : err->code;
+	const int rc = parquet ? 0 : decide_for_all(im, separator, mixed, err);
+	if (im->sampled && (rc < 0 || im->problems))
+		return import_infer(im, false, err);
+	if (rc < 0)
+		return rc;
 	for (size_t i = 0; im->sampled && i < im->columns.n; i++)
 		if (needs_all_rows(&im->columns.v[i]))
 			return import_infer(im, false, err);
@@ -414,9 +470,11 @@ void import_schema_free(struct import *im)
 		free(im->columns.v[i].ambiguous);
 		free(im->columns.v[i].outlier);
 		free(im->columns.v[i].rounded);
+		free(im->columns.v[i].comma_rounded);
 		free(im->columns.v[i].short_date);
 	}
 	vec_free(&im->columns);
 	buf_free(&im->notes);
-	im->decided = im->sampled = im->sampled_keys = false;
+	json_decref(TAKE_PTR(im->problems));
+	im->found_totals = im->decided = im->sampled = im->sampled_keys = false;
 }

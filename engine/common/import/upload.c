@@ -4,7 +4,7 @@
 
 #include <curl/curl.h>
 
-#include "engine/common/import/import_priv.h"
+#include "engine/common/import/tally.h"
 #include "lib/base/fd.h"
 #include "lib/net/http_client.h"
 
@@ -30,50 +30,44 @@ struct upload {
 	struct curl_slist *connect_to;
 	struct buf pending, response;
 	size_t sent; /* of pending */
-	bool started, complete;
+	bool started, read_all, complete;
 	int rc; /* of reading the files */
 	struct err *err;
 	char label[2 * LABEL_BYTES + 1];
 };
 
-static int write_row(struct upload *u)
+static int end_file(struct upload *u)
 {
-	size_t n = u->im->columns.n;
-	char *start = buf_reserve(&u->pending, 2 * u->rows->bytes + (n + 1) * IMPORT_VALUE_MAX),
-	     *out = start;
-	if (!out)
-		return err_set(u->err, -E2BIG, "%s: a row exceeds %d MiB", u->in->name,
-		               IMPORT_ROW_MAX >> 20);
-	for (size_t i = 0; i < n; i++) {
-		const struct import_column *c = &u->im->columns.v[i];
-		char *end = import_column_write(c, &u->rows->cells[i], out);
-		if (!end)
-			return IMPORT_MISFIT;
-		*end = IMPORT_SEPARATOR;
-		out = c->omitted ? out : end + 1;
-	}
-	if (out > start)
-		out[-1] = '\n';
-	u->pending.len += (size_t)(out - start);
+	struct import_input *in = u->in;
+	const bool checked = in->checked;
+	in->checked = true;
+	if (import_tally_end(u->rows->tally, in, u->err) < 0)
+		return u->err->code;
+	if (!checked && (in->totals.n || in->footer || in->skipped))
+		return IMPORT_TOTALS;
+	if (in == u->last)
+		return IMPORT_END;
+	import_rows_close(TAKE_PTR(u->rows));
+	u->in++;
 	return 0;
 }
 
 static int fill_text(struct upload *u)
 {
 	int rc = 0;
-	while (rc == 0 && u->pending.len < IMPORT_CHUNK) {
+	while (rc == 0 && !u->read_all && u->pending.len < IMPORT_CHUNK) {
 		if (!u->rows && (rc = import_rows_open(u->im, u->in, &u->rows, u->err)) != 0)
 			break;
+		if (!u->rows->tally)
+			u->rows->tally = import_tally_new(u->im, !u->in->checked);
 		import_rows_copy(u->rows, &u->pending);
 		rc = import_rows_next(u->rows, u->err);
-		if (rc == 0) {
-			rc = write_row(u);
-		} else if (rc == IMPORT_END && u->in < u->last) {
-			import_rows_close(TAKE_PTR(u->rows));
-			u->in++;
-			rc = 0;
-		}
+		if (rc == 0)
+			rc = import_rows_write(u->rows, &u->pending, u->err);
+		else if (rc == IMPORT_END)
+			rc = end_file(u);
 	}
+	u->read_all |= rc == IMPORT_END;
 	return rc == IMPORT_END ? 0 : rc;
 }
 
@@ -314,6 +308,11 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 	struct import_input *last = &im->inputs[im->job->n_files - 1];
 	int rc = 0;
 	_cleanup_(curl_slist_free_allp) struct curl_slist *connect_to = NULL;
+	im->sent = 0;
+	for (size_t i = 0; i < im->columns.n; i++) {
+		im->columns.v[i].sum = 0;
+		im->columns.v[i].sum_overflows = false;
+	}
 	if (im->job->server_name) {
 		(void)buf_adds(&url, "::");
 		(void)http_host_port(im->job->host, im->job->port, &url);

@@ -95,7 +95,8 @@ static void take_affixes(struct str *s, struct import_value *v)
 	take_currency(s, v);
 	if (v->shape.currencies && str_eqs(*s, "-")) /* zero in Excel's accounting format */
 		*s = STR_LIT("0");
-	else if (take(s, "-") || take(s, "\u2212") || take_last(s, "-") ||
+	else if (take(s, "-") || take(s, "\u2212") || take(s, "\u2013") || take(s, "△") ||
+	         take(s, "▲") || take_last(s, "-") ||
 	         (str_ends(*s, ")") && take(s, "(") && take_last(s, ")")))
 		put(v, STR_LIT("-"));
 	else
@@ -138,11 +139,34 @@ static bool parse_exponent(struct str s, struct import_value *v)
 	       && str_to_u64(s, &n) == 0 && n <= EXPONENT_MAX;
 }
 
+/* 19% becomes 0.19, as in a spreadsheet. */
+static void divide_by_100(struct import_value *v)
+{
+	char digits[IMPORT_VALUE_MAX] = "00";
+	const size_t sign = *v->text == '-', whole = (size_t)v->shape.digits + !v->shape.digits;
+	size_t n = 2, first = 0;
+	for (size_t i = sign; i < v->len; i++)
+		if (v->text[i] != '.')
+			digits[n++] = v->text[i];
+	while (first + 1 < whole && digits[first] == '0')
+		first++;
+	v->len = sign;
+	put(v, (struct str){ digits + first, whole - first });
+	put(v, STR_LIT("."));
+	put(v, (struct str){ digits + whole, n - whole });
+	v->shape.digits = (int)(whole - first);
+	v->shape.scale += 2;
+}
+
 static bool parse_number(struct str s, bool comma, struct import_value *v)
 {
 	bool plus = *s.p == '+';
-	if (!isdigit((uint8_t)*s.p) || !isdigit((uint8_t)s.p[s.len - 1]))
+	if (!isdigit((uint8_t)*s.p) || !isdigit((uint8_t)s.p[s.len - 1])) {
 		take_affixes(&s, v);
+		v->shape.percent = !v->shape.currencies && take_last(&s, "%");
+		(void)take_last(&s, "\u202f");
+		s = import_trim(s);
+	}
 	if (!take_integer(&s, comma ? "." : ",", v))
 		return false;
 	if (take(&s, comma ? "," : ".")) {
@@ -158,6 +182,11 @@ static bool parse_number(struct str s, bool comma, struct import_value *v)
 	for (size_t i = 0; i < v->len; i++)
 		v->shape.significant +=
 			v->text[i] > '0' || (v->text[i] == '0' && v->shape.significant);
+	v->shape.plain = !v->shape.percent && v->shape.significant;
+	if (v->shape.percent) {
+		divide_by_100(v);
+		return !s.len;
+	}
 	return !s.len || parse_exponent(s, v);
 }
 

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <sys/param.h>
 
+#include "engine/common/import/tally.h"
 #include "engine/common/types/value.h"
 #include "lib/base/fd.h"
 
@@ -16,15 +17,33 @@ enum {
 	LEAP_DAY_1900 = 60, /* which Excel counts although it did not exist */
 	SERIAL_MAX = 2957003,
 	PADDED_MAX = 38,
+	MERGES_MAX = 1 << 20,
+	REPEATED_MAX = 4096, /* bytes of a merged cell */
+	FORMULA_MAX = 8192,
 	PLACES_MAX = 10, /* of a column that is inferred as DECIMAL */
 };
 
-/* STYLE_PADDED + n: a code of n digits with leading zeros. */
-enum { STYLE_NUMBER, STYLE_DATE, STYLE_TIME, STYLE_PADDED };
+/* STYLE_PADDED + n: a code of n digits with leading zeros. STYLE_FIXED + n: a number with n decimal places. */
+enum {
+	STYLE_NUMBER,
+	STYLE_DATE,
+	STYLE_TIME,
+	STYLE_FIXED,
+	STYLE_PADDED = STYLE_FIXED + PLACES_MAX + 1
+};
+
+struct merge { /* over several rows */
+	uint64_t first, last;
+	size_t column;
+};
+struct repeated { /* by column */
+	uint64_t first, last;
+	char *text; /* as CSV */
+};
 
 struct book {
 	const struct import_job *job;
-	const struct import_input *in;
+	struct import_input *in;
 	struct err *err;
 	XML_Parser parser;
 	void (*open)(struct book *b, const char *tag, const char **attributes);
@@ -41,7 +60,14 @@ struct book {
 
 	struct buf text, out;
 	char type[16];
-	bool formula;
+	bool formula, in_formula, total_row, has_value;
+	struct buf expression;
+	json_t *shared_totals; /* {si: true} of the shared formulas that sum their column */
+	char shared[16];
+	VEC(struct merge) merges;
+	size_t next_merge, merged_numbers;
+	struct repeated *repeated;
+	int64_t records, filled;
 	size_t style, column, written, width;
 	uint64_t row;
 	int fd; /* negative while the width is measured */
@@ -82,7 +108,7 @@ static void on_close(void *arg, const char *name)
 {
 	struct book *b = arg;
 	b->phonetic &= strcmp(local_name(name), "rPh") != 0;
-	b->collecting = false;
+	b->collecting = b->in_formula = false;
 	if (b->close && !b->err->code)
 		b->close(b, local_name(name));
 	if (b->err->code)
@@ -92,6 +118,8 @@ static void on_close(void *arg, const char *name)
 static void on_text(void *arg, const char *text, int len)
 {
 	struct book *b = arg;
+	if (b->in_formula)
+		(void)buf_add(&b->expression, text, (size_t)len);
 	if (b->collecting && buf_add(&b->text, text, (size_t)len) < 0)
 		fail(b, "a cell exceeds 1 MiB");
 }
@@ -120,8 +148,11 @@ static void open_index(struct book *b, const char *tag, const char **attributes)
 		                                (const char *const[]){ "1", "true", NULL });
 	if (strcmp(tag, "sheet") != 0)
 		return;
-	if (!wanted && *attribute(attributes, "state") &&
-	    strcmp(attribute(attributes, "state"), "visible") != 0)
+	const bool hidden = *attribute(attributes, "state") &&
+	                    strcmp(attribute(attributes, "state"), "visible") != 0;
+	if (!hidden && b->job->sheets)
+		json_array_append_new(b->job->sheets, json_string(name));
+	if (!wanted && hidden)
 		return;
 	(void)buf_addf(&b->sheets, "%s'%s'", b->n_sheets++ ? ", " : "", name);
 	if (!b->relation && (!wanted || str_caseeqs(str_of(name), wanted)))
@@ -157,13 +188,19 @@ static int style_of_code(const char *code)
 		time |= strchr("hHsS", *p) != NULL;
 		month |= *p == 'm' || *p == 'M';
 	}
-	return date || (month && !time) ? STYLE_DATE : time ? STYLE_TIME : STYLE_NUMBER;
+	const char *point = strstr(code, "0.0");
+	const size_t places = point && !strpbrk(code, "%") ? strspn(point + 2, "0") : 0;
+	if (date || month || time)
+		return date || !time ? STYLE_DATE : STYLE_TIME;
+	return places <= PLACES_MAX ? STYLE_FIXED + (int)places : STYLE_NUMBER;
 }
 
 static int builtin_style(const char *id)
 {
 	uint64_t n = 0;
 	(void)str_to_u64(str_of(id), &n);
+	if (n == 2 || n == 4 || n == 7 || n == 8 || n == 39 || n == 40 || n == 43 || n == 44)
+		return STYLE_FIXED + 2;
 	if ((n >= 18 && n <= 21) || n == 32 || n == 33 || n == 45 || n == 47)
 		return STYLE_TIME;
 	return (n >= 14 && n <= 22) || (n >= 27 && n <= 36) || (n >= 50 && n <= 58) ? STYLE_DATE
@@ -229,14 +266,28 @@ static void add_real(struct buf *out, double n)
 		(void)buf_adds(out, text);
 }
 
+/* An amount that is shown as 900.00 is a DECIMAL, even in a month without cents. */
+static void pad_places(struct buf *out, size_t start, int places)
+{
+	const char *number = buf_cstr(out) + start, *point = strchr(number, '.');
+	if (strpbrk(number, "en"))
+		return;
+	int have = point ? (int)strlen(point + 1) : 0;
+	if (!point)
+		(void)buf_addc(out, '.');
+	for (; have < places; have++)
+		(void)buf_addc(out, '0');
+}
+
 static void add_number(struct book *b)
 {
+	const size_t start = b->out.len;
 	char text[TYPES_TIME_TEXT];
 	double n = 0;
 	int style = b->style < b->styles.n ? b->styles.v[b->style] : STYLE_NUMBER;
 	if (str_to_double(str_trim(buf_str(&b->text)), &n) < 0) {
 		fail(b, "a number is invalid");
-	} else if (style == STYLE_NUMBER || style > STYLE_PADDED || n < 0 ||
+	} else if (style == STYLE_NUMBER || style >= STYLE_FIXED || n < 0 ||
 	           n > (double)SERIAL_MAX) {
 		if (strspn(b->text.p, "0123456789") == b->text.len)
 			for (int i = (int)b->text.len; i < style - STYLE_PADDED; i++)
@@ -245,6 +296,8 @@ static void add_number(struct book *b)
 			(void)buf_adds(&b->out, b->text.p);
 		else
 			add_real(&b->out, n);
+		if (style > STYLE_FIXED && style < STYLE_PADDED)
+			pad_places(&b->out, start, style - STYLE_FIXED);
 	} else {
 		int64_t epoch =
 			b->from_1904 ? EPOCH_1904 : EPOCH_1900 - (n < (double)LEAP_DAY_1900);
@@ -255,11 +308,64 @@ static void add_number(struct book *b)
 	}
 }
 
-static void add_cell(struct book *b)
+/* Fills the field at b->written if it is empty and lies under a merged cell. */
+static void repeat_merged(struct book *b)
+{
+	const struct repeated *r = &b->repeated[b->written];
+	if (!b->has_value && r->text && b->row > r->first && b->row <= r->last) {
+		(void)buf_adds(&b->out, r->text);
+		b->filled++;
+	}
+	b->has_value = false;
+}
+
+static void move_to(struct book *b, size_t column)
+{
+	for (; b->written < column; b->written++) {
+		repeat_merged(b);
+		(void)buf_addc(&b->out, ',');
+	}
+}
+
+/* Some systems export amounts as text. cell: as CSV. */
+static bool is_amount(struct str cell)
+{
+	struct import_value v;
+	if (cell.len < 2 || *cell.p != '"')
+		return false;
+	const struct str text = import_trim((struct str){ cell.p + 1, cell.len - 2 });
+	return text.len &&
+	       (import_parse(text, READ_POINT, &v) || import_parse(text, READ_COMMA, &v)) &&
+	       (v.shape.currencies || memchr(text.p, '.', text.len) ||
+	        memchr(text.p, ',', text.len));
+}
+
+/* A repeated amount would count twice. */
+static void keep_merged(struct book *b, size_t start)
+{
+	struct repeated *r = &b->repeated[b->column];
+	const int style = b->style < b->styles.n ? b->styles.v[b->style] : STYLE_NUMBER;
+	if (r->first != b->row || r->text)
+		return;
+	if (*b->type && strcmp(b->type, "n") != 0
+	            ? !is_amount(str_of(buf_cstr(&b->out) + start))
+	            : style == STYLE_DATE || style == STYLE_TIME || style > STYLE_PADDED) {
+		if (b->out.len - start > REPEATED_MAX)
+			fail(b, "a merged cell exceeds 4 KiB; unmerge it");
+		r->text = xstrdup(buf_cstr(&b->out) + start);
+	} else if (!b->merged_numbers++) {
+		(void)buf_addf(
+			&b->in->notes,
+			"Warning: numbers in merged cells, as in row %llu, column %zu, are stored "
+			"once and the other rows get NULL; format an integer code as text to "
+			"repeat it\n",
+			(unsigned long long)b->row, b->column + 1);
+	}
+}
+
+static void add_value(struct book *b)
 {
 	uint64_t at = 0;
-	for (; b->written < b->column; b->written++)
-		(void)buf_addc(&b->out, ',');
 	if (strcmp(b->type, "s") == 0) {
 		if (str_to_u64(buf_str(&b->text), &at) < 0 || at >= b->ends.n) {
 			fail(b, "a shared string is missing");
@@ -277,6 +383,57 @@ static void add_cell(struct book *b)
 	}
 }
 
+static void add_cell(struct book *b)
+{
+	move_to(b, b->column);
+	const size_t start = b->out.len;
+	add_value(b);
+	b->has_value = true;
+	keep_merged(b, start);
+}
+
+static void add_merge(struct book *b, const char *range)
+{
+	struct import_reference from, to;
+	if (!import_take_reference(&range, &from) || *range != ':')
+		return;
+	range++;
+	if (!import_take_reference(&range, &to) || to.row <= from.row ||
+	    from.column >= IMPORT_COLUMNS_MAX)
+		return;
+	if (b->merges.n == MERGES_MAX)
+		fail(b, "the sheet has too many merged cells");
+	vec_push(&b->merges, (struct merge){ from.row, to.row, from.column });
+}
+
+static int by_first_row(const void *a, const void *b)
+{
+	const struct merge *x = a, *y = b;
+	return (x->first > y->first) - (x->first < y->first);
+}
+
+static void begin_merges(struct book *b)
+{
+	for (; b->next_merge < b->merges.n && b->merges.v[b->next_merge].first <= b->row;
+	     b->next_merge++) {
+		const struct merge *m = &b->merges.v[b->next_merge];
+		free(b->repeated[m->column].text);
+		b->repeated[m->column] = (struct repeated){ m->first, m->last, NULL };
+	}
+}
+
+/* Only the first cell of a shared formula has its text. */
+static void end_formula(struct book *b)
+{
+	const bool total = b->expression.len ? !b->expression.overflow &&
+	                                               import_sums_column(buf_cstr(&b->expression),
+	                                                                  b->column, b->row)
+	                                     : json_object_get(b->shared_totals, b->shared) != NULL;
+	if (total && *b->shared && json_object_size(b->shared_totals) < IMPORT_TOTALS_MAX)
+		json_object_set_new(b->shared_totals, b->shared, json_true());
+	b->total_row |= total;
+}
+
 static void open_cell(struct book *b, const char *tag, const char **attributes)
 {
 	const char *place = attribute(attributes, "r");
@@ -284,10 +441,19 @@ static void open_cell(struct book *b, const char *tag, const char **attributes)
 	if (strcmp(tag, "row") == 0) {
 		n = str_to_u64(str_of(place), &n) == 0 ? n : b->row + 1;
 		for (size_t blank = 0; b->fd >= 0 && ++b->row < n && blank < IMPORT_COLUMNS_MAX;
-		     blank++)
+		     blank++, b->records++)
 			(void)buf_addc(&b->out, '\n');
 		b->row = n;
 		b->column = b->written = 0;
+		b->total_row = b->has_value = false;
+		if (b->fd >= 0)
+			begin_merges(b);
+	} else if (strcmp(tag, "mergeCell") == 0 && b->fd < 0) {
+		add_merge(b, attribute(attributes, "ref"));
+	} else if (strcmp(tag, "f") == 0) {
+		b->formula = b->in_formula = true;
+		buf_reset(&b->expression);
+		(void)snprintf(b->shared, sizeof(b->shared), "%s", attribute(attributes, "si"));
 	} else if (strcmp(tag, "c") == 0) {
 		for (; *place >= 'A' && *place <= 'Z' && n < UINT32_MAX; place++)
 			n = n * 26 + (uint64_t)(*place - 'A' + 1);
@@ -299,7 +465,6 @@ static void open_cell(struct book *b, const char *tag, const char **attributes)
 		b->formula = false;
 		buf_reset(&b->text);
 	}
-	b->formula |= strcmp(tag, "f") == 0;
 }
 
 static void flush(struct book *b)
@@ -325,10 +490,21 @@ static void close_cell(struct book *b, const char *tag)
 		else if (b->text.len)
 			b->width = MAX(b->width, b->column + 1);
 		b->column++;
+	} else if (strcmp(tag, "f") == 0 && b->fd >= 0) {
+		end_formula(b);
 	} else if (strcmp(tag, "row") == 0 && b->fd >= 0) {
+		if (b->written || b->has_value) { /* a blank row stays blank */
+			move_to(b, b->width - 1);
+			repeat_merged(b);
+		}
 		for (; b->written + 1 < b->width; b->written++)
 			(void)buf_addc(&b->out, ',');
 		(void)buf_addc(&b->out, '\n');
+		b->records++;
+		if (b->total_row && !b->in->checked)
+			vec_push(&b->in->formulas, b->records);
+		if (b->in->formulas.n > IMPORT_TOTALS_MAX)
+			fail(b, "the sheet has too many totals rows");
 		if (b->out.len >= IMPORT_CHUNK)
 			flush(b);
 	}
@@ -358,9 +534,14 @@ static int convert(struct book *b)
 	if (!b->width)
 		return err_set(b->err, -EINVAL, "the sheet is empty");
 	b->row = 0;
+	if (b->merges.n)
+		qsort(b->merges.v, b->merges.n, sizeof(*b->merges.v), by_first_row);
 	b->fd = import_temp_file(b->job->temp_dir, b->err);
 	if (b->fd >= 0 && parse(b, b->path, INT64_MAX, open_cell, close_cell) == 0)
 		flush(b);
+	if (b->filled)
+		(void)buf_adds(&b->in->notes, "Note: text and dates in merged cells are repeated "
+		                              "in each of their rows\n");
 	return b->err->code;
 }
 
@@ -375,6 +556,9 @@ int import_workbook_convert(const struct import_job *job, struct import_input *i
 		          .strings = BUF_INIT(STRINGS_MAX),
 		          .text = BUF_INIT(CELL_MAX),
 		          .out = BUF_INIT(IMPORT_ROW_MAX),
+		          .expression = BUF_INIT(FORMULA_MAX),
+		          .shared_totals = json_object(),
+		          .repeated = xcalloc(IMPORT_COLUMNS_MAX, sizeof(struct repeated)),
 		          .fd = -1 };
 	int rc = convert(&b);
 	fd_closep(rc < 0 ? &b.fd : &in->fd);
@@ -383,6 +567,12 @@ int import_workbook_convert(const struct import_job *job, struct import_input *i
 		in->size = b.size;
 		in->workbook = true;
 	}
+	for (size_t i = 0; i < IMPORT_COLUMNS_MAX; i++)
+		free(b.repeated[i].text);
+	free(b.repeated);
+	json_decref(b.shared_totals);
+	vec_free(&b.merges);
+	buf_free(&b.expression);
 	free(b.relation);
 	free(b.path);
 	json_decref(b.formats);

@@ -9,6 +9,16 @@
 /* Replaces in->fd with a temporary UTF-8 CSV file of one sheet. Shared strings are held in memory, up to 1 GiB. */
 int import_workbook_convert(const struct import_job *job, struct import_input *in, struct err *err);
 
+/* formula.c */
+struct import_reference {
+	size_t column; /* from 0 */
+	uint64_t row;  /* from 1 */
+};
+/* Takes B7 or $B$7 from the start of *text. */
+bool import_take_reference(const char **text, struct import_reference *ret);
+/* Whether the formula of this cell only adds up several other cells of its own column. */
+bool import_sums_column(const char *formula, size_t column, uint64_t row);
+
 /* IMPORT_END: the archive has no such member. max: of its uncompressed bytes. A handler that stops the parser sets err, which must
  * be clear on entry. */
 int import_zip_parse(const struct import_input *in, const char *name, int64_t max,

@@ -41,7 +41,7 @@ static bool parse_server(struct str text, struct jdbc_uri *uri)
 	return host.len && port > 0 && port <= UINT16_MAX && decode(host, uri->host);
 }
 
-/* Of several TLS parameters, the strictest counts. */
+/* As in the JDBC drivers, sslmode overrides the older TLS parameters. Of those, the strictest counts. */
 static int parse_parameters(struct str rest, struct jdbc_uri *uri, json_t *ignored, struct err *err)
 {
 	static const struct {
@@ -69,13 +69,15 @@ static int parse_parameters(struct str rest, struct jdbc_uri *uri, json_t *ignor
 		{ "ssl=true", JDBC_VERIFY_FULL },
 	};
 	static const char *const sensitive[] = { "ssl", "tls", "certificate", "password" };
-	int tls = -1;
+	int levels[2] = { -1, -1 }; /* by the older parameters, and by sslmode */
 	bool has_ca = false;
 	for (struct str value, key; str_split(&rest, '&', &value);) {
 		bool known = !value.len;
-		for (size_t i = 0; !known && i < ARRAY_LEN(modes); i++)
-			if ((known = str_caseeqs(value, modes[i].text)) && modes[i].tls > tls)
-				tls = modes[i].tls;
+		for (size_t i = 0; !known && i < ARRAY_LEN(modes); i++) {
+			int *level = &levels[strncasecmp(modes[i].text, "sslmode", 7) == 0];
+			if ((known = str_caseeqs(value, modes[i].text)) && modes[i].tls > *level)
+				*level = modes[i].tls;
+		}
 		(void)str_split(&value, '=', &key);
 		has_ca |= !known && str_eqs(key, "sslrootcert");
 		if (known || (str_eqs(key, "sslrootcert") && decode(value, uri->ca_file)))
@@ -90,6 +92,7 @@ static int parse_parameters(struct str rest, struct jdbc_uri *uri, json_t *ignor
 				               name);
 		json_array_append_new(ignored, json_string(name));
 	}
+	const int tls = levels[levels[1] >= 0];
 	if (has_ca && tls < JDBC_VERIFY_CA)
 		return err_set(err, -EINVAL, "sslrootcert needs sslmode=verify-ca or verify-full");
 	uri->tls = tls < 0 ? JDBC_PREFER : (enum jdbc_tls)tls;
@@ -116,6 +119,22 @@ int jdbc_uri_parse(struct str text, struct jdbc_uri *ret, json_t *ignored, struc
 		               "\"jdbc_uri\" must be jdbc:postgresql://HOST:PORT/DATABASE or "
 		               "jdbc:mysql://HOST:PORT");
 	return parse_parameters(text, ret, ignored, err);
+}
+
+void jdbc_add_literal(struct buf *out, bool postgres, const char *text)
+{
+	(void)buf_adds(out, postgres ? "E'" : "_utf8mb4 ");
+	if (!postgres && *text && !strchr(text, '\\')) {
+		buf_add_quoted(out, text, '\'');
+		return;
+	}
+	(void)buf_adds(out, postgres ? "" : "X'");
+	for (const char *p = text; *p; p++)
+		if (!postgres)
+			(void)buf_addf(out, "%02x", (uint8_t)*p);
+		else
+			(void)buf_add(out, (char[]){ *p, *p }, *p == '\'' || *p == '\\' ? 2 : 1);
+	(void)buf_addc(out, '\'');
 }
 
 int jdbc_run(const struct jdbc_query *q, struct err *err)

@@ -1,12 +1,14 @@
 /* Queries on the PostgreSQL or MySQL server of a JDBC catalog, through their C client libraries.
  *
- * SOURCE: {jdbc_uri, user, password}. Each query has its own connection, in UTC and UTF-8. Messages contain neither the password nor
+ * SOURCE: {jdbc_uri, user, password, as_is?}. Each query has its own connection, in UTF-8. With as_is, the session keeps the server's time zone
+ * and SQL modes, which its views depend on; without, it is in UTC, as FEs of release 375d6c57 expect. Messages contain neither the password nor
  * the URI. Thread: safe. Limits: JDBC_CONNECT_MS to connect; one row in memory. */
 #ifndef ROOST_ENGINE_JDBC_JDBC_H
 #define ROOST_ENGINE_JDBC_JDBC_H
 
 #include <jansson.h>
 
+#include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/str.h"
@@ -41,7 +43,9 @@ struct jdbc_query {
 	void *stop_arg;
 };
 int jdbc_run(const struct jdbc_query *q, struct err *err);
-/* Its two halves. */
+/* Appends a string literal that no setting of the session can change. */
+void jdbc_add_literal(struct buf *out, bool postgres, const char *text);
+/* Its two halves. A query that fails or is cancelled here is cancelled on the server. */
 int jdbc_run_postgres(const struct jdbc_query *q, const struct jdbc_uri *uri, struct err *err);
 int jdbc_run_mysql(const struct jdbc_query *q, const struct jdbc_uri *uri, struct err *err);
 

@@ -5,10 +5,11 @@
 
 #include "engine/common/jdbc/jdbc.h"
 #include "lib/base/mem.h"
+#include "lib/base/thread.h"
 #include "lib/data/json.h"
 #include "lib/mysql/resolve.h"
 
-enum { POLL_MS = 200 };
+enum { POLL_MS = 200, STACK_BYTES = 1024 * 1024 };
 
 DEFINE_CLEANUP(PGconn, PQfinish)
 DEFINE_CLEANUP(PGresult, PQclear)
@@ -56,6 +57,7 @@ static int connect_to(const struct jdbc_query *q, const struct jdbc_uri *uri, co
 		{ "application_name", "roost" },
 		{ "keepalives_idle", "10" },
 		{ "keepalives_interval", "3" },
+		{ "tcp_user_timeout", "30000" }, /* also of a cancel request */
 		{ NULL, NULL },
 	};
 	const char *keys[ARRAY_LEN(options)], *values[ARRAY_LEN(options)];
@@ -102,6 +104,17 @@ static int run(const struct jdbc_query *q, PGconn *c, const char *sql, struct er
 	}
 }
 
+/* The server notices a closed connection only when it sends a row. PQcancel() blocks. */
+static void *cancel_and_close(void *connection)
+{
+	char ignored[ERR_MSG_MAX];
+	PGcancel *request = PQgetCancel(connection);
+	(void)PQcancel(request, ignored, sizeof(ignored));
+	PQfreeCancel(request);
+	PQfinish(connection);
+	return NULL;
+}
+
 int jdbc_run_postgres(const struct jdbc_query *q, const struct jdbc_uri *uri, struct err *err)
 {
 	const struct deadline by = deadline_min(q->by, deadline_in(JDBC_CONNECT_MS));
@@ -114,12 +127,18 @@ int jdbc_run_postgres(const struct jdbc_query *q, const struct jdbc_uri *uri, st
 		rc = connect_to(q, uri, found.text[i], by, &c, err);
 	/* Local settings do not leak to other clients of a connection pooler. */
 	autofree char *begin = xasprintf(
-		"BEGIN READ ONLY; SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO'; SET "
-		"LOCAL extra_float_digits = 3; SET LOCAL standard_conforming_strings = on; SET "
-		"LOCAL statement_timeout = %lld",
+		"BEGIN READ ONLY; %sSET LOCAL extra_float_digits = 3; SET LOCAL statement_timeout "
+		"= %lld",
+		data_get_bool(q->source, "as_is", false)
+			? ""
+			: "SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO'; SET LOCAL "
+			  "standard_conforming_strings = on; ",
 		(long long)deadline_left_ms(deadline_min(q->by, deadline_in(INT32_MAX - 1))) + 1);
 	const char *const statements[] = { begin, q->sql, "COMMIT" };
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(statements); i++)
 		rc = run(q, c, statements[i], err);
+	if (rc < 0 && c && PQtransactionStatus(c) == PQTRANS_ACTIVE &&
+	    thread_detached(cancel_and_close, c, STACK_BYTES) == 0)
+		c = NULL;
 	return rc;
 }

@@ -2,6 +2,7 @@
  *
  * A table with daily partitions has thousands, and a JSON object for each took longer than scanning them.
  * Packed: for each segment, its id without the common prefix, then ",crc,bytes,partition,schema,deletes;" in hexadecimal.
+ * ",deleted,write,number,vector" precede the semicolon if any of them is set. Older workers reject such a list.
  * Thread: pure functions. */
 #ifndef ROOST_ENGINE_ROWSET_LIST_H
 #define ROOST_ENGINE_ROWSET_LIST_H
@@ -15,6 +16,8 @@ struct rowset_ref {
 	bool deletes;
 	uint32_t crc;
 	int64_t bytes, partition, schema;
+	int64_t deleted, write, number;
+	bool vector; /* of the last data file before it */
 };
 
 void rowset_pack(const struct rowset_ref *r, struct buf *out); /* a segment */

@@ -70,6 +70,7 @@ int s3_call(const struct s3_target *t, struct s3_spec spec, const struct s3_wait
 			.headers = request.list,
 			.body = spec.body,
 			.external = true,
+			.watched = true,
 			.by = wait->by,
 			.idle_timeout_ms =
 				s3_idle_ms(writes ? WRITE_IDLE_MS : READ_IDLE_MS, attempt),

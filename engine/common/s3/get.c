@@ -101,6 +101,7 @@ static int part_send(struct part *p, struct err *err)
 		                        .by = g->wait->by,
 		                        .idle_timeout_ms = IDLE_MS,
 		                        .external = true,
+		                        .watched = true,
 		                        .on_body = on_body,
 		                        .should_stop = should_stop,
 		                        .arg = p };

@@ -7,6 +7,7 @@
 #include "engine/common/s3/request.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
+#include "lib/base/thread.h"
 #include "lib/data/json.h"
 
 enum {
@@ -16,7 +17,8 @@ enum {
 	EARLY_MS = 5 * 60 * 1000,
 	AGAIN_MS = 5000,
 	TEXT_MAX = 64 * 1024,
-	KEPT_MAX = 1000
+	KEPT_MAX = 1000,
+	STACK_BYTES = 1024 * 1024
 };
 
 struct ask {
@@ -205,6 +207,7 @@ struct cached {
 	struct s3_keys keys;
 	struct deadline again; /* no early refresh before */
 	struct err failure;    /* of the last fetch */
+	json_t *identity;      /* during an early refresh */
 	bool fetching;
 	unsigned users;
 };
@@ -247,6 +250,27 @@ static void refresh(const json_t *identity, struct cached *k)
 	pthread_cond_broadcast(&fetched);
 }
 
+static void *refresh_early(void *arg)
+{
+	struct cached *k = arg;
+	pthread_mutex_lock(&lock);
+	_cleanup_json_ json_t *identity = TAKE_PTR(k->identity);
+	refresh(identity, k);
+	k->users--;
+	pthread_mutex_unlock(&lock);
+	return NULL;
+}
+
+/* The keys are still valid, so nobody waits for it. */
+static void start_early_refresh(const json_t *identity, struct cached *k)
+{
+	if (thread_detached(refresh_early, k, STACK_BYTES) < 0)
+		return;
+	k->identity = json_deep_copy(identity);
+	k->fetching = true;
+	k->users++;
+}
+
 int s3_keys_get(const json_t *identity, struct s3_keys *ret, struct err *err)
 {
 	autofree char *name = data_json_text(identity);
@@ -255,9 +279,10 @@ int s3_keys_get(const json_t *identity, struct s3_keys *ret, struct err *err)
 	struct cached *k = entry_of(name);
 	bool expired = k->keys.ends_ts <= now;
 	k->users++;
-	if (!k->fetching &&
-	    (expired || (k->keys.ends_ts - now < EARLY_MS && deadline_passed(k->again))))
+	if (!k->fetching && expired)
 		refresh(identity, k);
+	else if (!k->fetching && k->keys.ends_ts - now < EARLY_MS && deadline_passed(k->again))
+		start_early_refresh(identity, k);
 	while (expired && k->fetching)
 		pthread_cond_wait(&fetched, &lock);
 	int rc = expired && k->failure.code ? err_set(err, k->failure.code, "%s", k->failure.msg)

@@ -119,6 +119,7 @@ static int send_copy(struct put *p, struct err *err)
 		                        .body_file = p->path,
 		                        .by = p->wait->by,
 		                        .external = true,
+		                        .watched = true,
 		                        .idle_timeout_ms = IDLE_MS };
 	if (rc == 0)
 		rc = http_batch_add(p->client->batch, &call, &c->reply, c, err);

@@ -2,6 +2,7 @@
 #include "engine/common/segment/field.h"
 
 #include "engine/common/types/types.h"
+#include "engine/common/types/names.h"
 
 enum {
 	SAMPLE_ROWS = 128, /* also the fewest that are split */
@@ -247,7 +248,7 @@ static bool is_candidate(bool text, struct segment_values v, uint32_t rows)
 struct segment_split *segment_split_new(const char *type, struct segment_values values,
                                         uint32_t rows)
 {
-	const bool text = strcmp(type, "VARCHAR") == 0;
+	const bool text = types_kind_of(type) == TYPES_VARCHAR;
 	if (rows < SAMPLE_ROWS || !is_candidate(text, values, rows) ||
 	    types_parse(type).kind == TYPES_DECIMAL256)
 		return NULL;

@@ -2,120 +2,14 @@
 
 #include <string.h>
 
+#include "engine/common/types/calendar_priv.h"
 #include "engine/common/types/value.h"
 #include "lib/base/mem.h"
-
-#define SECOND 1000000LL
-#define DAY (86400 * SECOND)
-
-static int64_t floor_div(int64_t a, int64_t b)
-{
-	return a / b - (a % b < 0);
-}
-
-static int64_t day_of(int64_t moment)
-{
-	return floor_div(moment, DAY);
-}
 
 /* 0 is Monday. */
 static int weekday(int64_t days)
 {
 	return (int)(((days + 3) % 7 + 7) % 7);
-}
-
-/* == units =================================================================================================== */
-struct unit {
-	const char *name;
-	int months;     /* of one */
-	int64_t micros; /* of one, unless months */
-};
-
-static const struct unit units[] = {
-	{ "microsecond", 0, 1 },      { "millisecond", 0, 1000 },
-	{ "second", 0, SECOND },      { "minute", 0, 60 * SECOND },
-	{ "hour", 0, 3600 * SECOND }, { "day", 0, DAY },
-	{ "week", 0, 7 * DAY },       { "month", 1, 0 },
-	{ "quarter", 3, 0 },          { "year", 12, 0 },
-};
-
-static const struct unit *find_unit(struct str name)
-{
-	if (name.len > 1 && (name.p[name.len - 1] | 0x20) == 's')
-		name.len--;
-	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-		if (name.len && (*name.p | 0x20) == *units[i].name &&
-		    str_caseeqs(name, units[i].name))
-			return &units[i];
-	}
-	return NULL;
-}
-
-int64_t types_unit_micros(struct str unit)
-{
-	const struct unit *u = find_unit(unit);
-	return u ? u->micros : 0;
-}
-
-static int64_t months_of(int64_t moment, int64_t *ret_rest)
-{
-	int y, m, d;
-	types_date_of(day_of(moment), &y, &m, &d);
-	*ret_rest = d * DAY + moment - day_of(moment) * DAY;
-	return (int64_t)y * 12 + m - 1;
-}
-
-bool types_units_between(struct str unit, int64_t from, int64_t to, int64_t *ret)
-{
-	const struct unit *u = find_unit(unit);
-	int64_t a, b;
-	if (!u)
-		return false;
-	if (!u->months) {
-		*ret = (to - from) / u->micros;
-		return true;
-	}
-	int64_t n = months_of(to, &b) - months_of(from, &a);
-	n += n > 0 && b < a ? -1 : n < 0 && b > a ? 1 : 0;
-	*ret = n / u->months;
-	return true;
-}
-
-bool types_date_diff(struct str unit, int64_t from, int64_t to, int64_t *ret)
-{
-	const struct unit *u = find_unit(unit);
-	if (!u || !u->months)
-		return types_units_between(unit, from, to, ret);
-	int64_t early = from < to ? from : to, late = from < to ? to : from, a, b, next;
-	int64_t n = months_of(late, &b) - months_of(early, &a);
-	bool last_day = months_of(late + DAY, &next) != months_of(late, &b);
-	if (last_day && a / DAY > b / DAY)
-		a = b / DAY * DAY + a % DAY;
-	*ret = (n - (b < a)) / u->months * (from < to ? 1 : -1);
-	return true;
-}
-
-bool types_slice(int64_t moment, int64_t n, struct str unit, bool end, int64_t *ret)
-{
-	const struct unit *u = find_unit(unit);
-	int64_t first = 0, last = 0, rest;
-	if (!u || n <= 0 || !types_day_of(1, 1, 1, &first) || !types_day_of(9999, 12, 31, &last) ||
-	    moment < first * DAY)
-		return false;
-	if (u->months) {
-		int64_t months = months_of(moment, &rest) - 12, step = n * u->months;
-		months = (months / step + end) * step + 12;
-		return months / 12 <= 9999 && types_day_of(months / 12, months % 12 + 1, 1, ret) &&
-		       ((*ret *= DAY), true);
-	}
-	int64_t past = moment - first * DAY, step;
-	if (__builtin_mul_overflow(n, u->micros, &step))
-		step = INT64_MAX / 2;
-	past = past / step * step;
-	if (end && __builtin_add_overflow(past, step, &past))
-		return false;
-	*ret = first * DAY + past;
-	return *ret < (last + 1) * DAY;
 }
 
 /* == weeks =================================================================================================== */
@@ -367,6 +261,7 @@ struct reading {
 	bool sunday;                 /* of week */
 	int afternoon;               /* 1: PM; 0: AM; -1: not said */
 	bool half;                   /* hours of 1 to 12 */
+	bool short_years;            /* %Y reads one or two digits as %y does */
 };
 
 static void skip_blanks(struct str *s)
@@ -442,19 +337,31 @@ static bool read_number(struct reading *r, char letter, bool *ret_known)
 #define FIELD(name, width) { offsetof(struct reading, name), width }
 	static const struct {
 		uint8_t offset, width;
-	} fields[UINT8_MAX + 1] = { ['Y'] = FIELD(year, 4),     ['X'] = FIELD(year, 4),
-		                    ['x'] = FIELD(year, 4),     ['m'] = FIELD(month, 2),
-		                    ['c'] = FIELD(month, 2),    ['d'] = FIELD(day, 2),
-		                    ['e'] = FIELD(day, 2),      ['H'] = FIELD(hour, 2),
-		                    ['k'] = FIELD(hour, 2),     ['h'] = FIELD(hour, 2),
-		                    ['I'] = FIELD(hour, 2),     ['l'] = FIELD(hour, 2),
-		                    [HOUR_11] = FIELD(hour, 2), [HOUR_11_PADDED] = FIELD(hour, 2),
-		                    [HOUR_24] = FIELD(hour, 2), [HOUR_24_PADDED] = FIELD(hour, 2),
-		                    ['i'] = FIELD(minute, 2),   ['s'] = FIELD(second, 2),
-		                    ['S'] = FIELD(second, 2),   ['j'] = FIELD(year_day, 3),
-		                    ['w'] = FIELD(weekday, 1),  [ISO_WEEKDAY] = FIELD(weekday, 1),
-		                    ['V'] = FIELD(week, 2),     ['v'] = FIELD(week, 2),
-		                    ['U'] = FIELD(week, 2),     ['u'] = FIELD(week, 2) };
+	} fields[UINT8_MAX + 1] = { ['X'] = FIELD(year, 4),
+		                    ['x'] = FIELD(year, 4),
+		                    ['m'] = FIELD(month, 2),
+		                    ['c'] = FIELD(month, 2),
+		                    ['d'] = FIELD(day, 2),
+		                    ['e'] = FIELD(day, 2),
+		                    ['H'] = FIELD(hour, 2),
+		                    ['k'] = FIELD(hour, 2),
+		                    ['h'] = FIELD(hour, 2),
+		                    ['I'] = FIELD(hour, 2),
+		                    ['l'] = FIELD(hour, 2),
+		                    [HOUR_11] = FIELD(hour, 2),
+		                    [HOUR_11_PADDED] = FIELD(hour, 2),
+		                    [HOUR_24] = FIELD(hour, 2),
+		                    [HOUR_24_PADDED] = FIELD(hour, 2),
+		                    ['i'] = FIELD(minute, 2),
+		                    ['s'] = FIELD(second, 2),
+		                    ['S'] = FIELD(second, 2),
+		                    ['j'] = FIELD(year_day, 3),
+		                    ['w'] = FIELD(weekday, 1),
+		                    [ISO_WEEKDAY] = FIELD(weekday, 1),
+		                    ['V'] = FIELD(week, 2),
+		                    ['v'] = FIELD(week, 2),
+		                    ['U'] = FIELD(week, 2),
+		                    ['u'] = FIELD(week, 2) };
 #undef FIELD
 	size_t width = fields[(uint8_t)letter].width;
 	*ret_known = width;
@@ -467,6 +374,15 @@ static bool read_number(struct reading *r, char letter, bool *ret_known)
 	if ((letter == HOUR_24 || letter == HOUR_24_PADDED) && r->hour == 24)
 		r->hour = 0;
 	return true;
+}
+
+static bool read_year(struct reading *r, bool two_digits)
+{
+	size_t before = r->text.len;
+	bool good = read_digits(r, two_digits ? 2 : 4, &r->year);
+	if (two_digits || (r->short_years && before - r->text.len <= 2))
+		r->year += r->year < 70 ? 2000 : 1900;
+	return good;
 }
 
 /* AM and PM may be missing. */
@@ -493,9 +409,8 @@ static bool read_letter(struct reading *r, char letter)
 	}
 	switch (letter) {
 	case 'y':
-		good = read_digits(r, 2, &r->year);
-		r->year += r->year < 70 ? 2000 : 1900;
-		return good;
+	case 'Y':
+		return read_year(r, letter == 'y');
 	case '%':
 		return read_format(r, STR_LIT("%"));
 	case MILLIS:
@@ -554,6 +469,11 @@ static bool parse(struct reading r, struct str format, int64_t *ret)
 bool types_parse_time(struct str text, struct str format, int64_t *ret)
 {
 	return parse((struct reading){ .text = text }, format, ret);
+}
+
+bool types_parse_mysql_time(struct str text, struct str format, int64_t *ret)
+{
+	return parse((struct reading){ .text = text, .short_years = true }, format, ret);
 }
 
 bool types_parse_teradata(struct str text, struct str format, int64_t *ret)

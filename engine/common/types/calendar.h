@@ -37,10 +37,19 @@ char types_joda(struct str pattern, struct buf *out);
 #define TYPES_HOUR_11_PADDED "%\006"
 #define TYPES_HOUR_24 "%\016"
 #define TYPES_HOUR_24_PADDED "%\017"
-/* STR_TO_DATE() */
+/* With MySQL's specifiers, but %Y reads "24" as the year 24, as Joda-Time does. */
 bool types_parse_time(struct str text, struct str format, int64_t *ret);
+/* STR_TO_DATE(): a year of one or two digits is from 1970 to 2069. */
+bool types_parse_mysql_time(struct str text, struct str format, int64_t *ret);
 
 /* With Teradata's format. The fields that it lacks are those of 1970-01-01. */
 bool types_parse_teradata(struct str text, struct str format, int64_t *ret);
+
+/* duration.c: the microseconds of "-120:30:00.5" or "12:30". */
+bool types_duration_of(struct str text, int64_t *ret);
+/* The one spelling of a TIME, by which it compares: a fraction has no trailing zeros. */
+void types_duration_text(int64_t micros, struct buf *out);
+/* TIME_FORMAT(): the sign comes first, and %H, %k and %T count the hours of whole days too. */
+void types_format_duration(int64_t micros, struct str format, struct buf *out);
 
 #endif

@@ -37,6 +37,8 @@ enum types_way types_cast(struct types_type from, struct types_type to)
 {
 	if (to.kind == TYPES_DECIMAL256 && from.kind != TYPES_NULL)
 		return TYPES_TRY; /* a computed value can exceed the precision of its own type */
+	from = types_stored(from);
+	to = types_stored(to);
 	if (types_equal(from, to))
 		return TYPES_AS_IT_IS;
 	if (from.kind == TYPES_NULL)

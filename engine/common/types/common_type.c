@@ -1,4 +1,5 @@
 /* Implicit coercion: the common type of two types. */
+#include <float.h>
 #include <string.h>
 
 #include "engine/common/types/types.h"
@@ -52,7 +53,7 @@ static struct types_type as_decimal(struct types_type t)
 {
 	static const int digits[TYPES_N] = {
 		[TYPES_BOOLEAN] = 1, [TYPES_TINYINT] = 3, [TYPES_SMALLINT] = 5,
-		[TYPES_INT] = 10,    [TYPES_BIGINT] = 19, [TYPES_LARGEINT] = 38
+		[TYPES_INT] = 10,    [TYPES_BIGINT] = 19, [TYPES_LARGEINT] = 39
 	};
 	return t.kind == TYPES_DECIMAL || t.kind == TYPES_DECIMAL256
 	               ? t
@@ -70,21 +71,6 @@ int types_integer_digits(struct types_type t)
 	return t.precision - t.scale;
 }
 
-static int unrounded_scale(struct types_type t)
-{
-	return larger(t.scale, t.unrounded_scale);
-}
-
-struct types_type types_derive(struct types_type result, struct types_type operand)
-{
-	if (result.kind == TYPES_DECIMAL || result.nested) {
-		result.unrounded_scale = larger(result.unrounded_scale, unrounded_scale(operand));
-		result.merged |= operand.merged;
-		result.capped |= operand.capped;
-	}
-	return result;
-}
-
 /* DecimalV3FunctionAnalyzer.rectifyAggregationFunction(): more digits behind the point leave none for a sum. */
 static int summed_scale(int scale)
 {
@@ -92,22 +78,12 @@ static int summed_scale(int scale)
 	return scale > SCALE_MAX ? SCALE_MAX : scale;
 }
 
-/* getCommonTypeForDecimalV3(), except that a column stays a DECIMAL: every sum has 38 digits, and DOUBLE would lose its cents. */
-static struct types_type common_decimal(enum types_use use, struct types_type a,
-                                        struct types_type b)
+/* getCommonTypeForDecimalV3(), which gives DOUBLE above 38 digits and so loses cents. */
+static struct types_type common_decimal(struct types_type a, struct types_type b)
 {
-	int scale = larger(as_decimal(a).scale, as_decimal(b).scale);
-	int before = larger(types_integer_digits(a), types_integer_digits(b));
-	if (before + scale <= TYPES_DECIMAL_MAX)
-		return types_decimal(before + scale, scale);
-	if (use != TYPES_ONE_COLUMN)
-		return types_of(TYPES_DOUBLE);
-	struct types_type common = types_decimal(
-		TYPES_DECIMAL_MAX, larger(summed_scale(scale), TYPES_DECIMAL_MAX - before));
-	common.merged = true;
-	/* sum(round(x, 2)) is no larger than sum(x). */
-	common.capped = unrounded_scale(types_integer_digits(a) == before ? a : b) < scale;
-	return common;
+	int scale = larger(a.scale, b.scale);
+	int digits = larger(types_integer_digits(a), types_integer_digits(b)) + scale;
+	return (digits > TYPES_DECIMAL_MAX ? types_decimal256 : types_decimal)(digits, scale);
 }
 
 /* What `=` makes of a text and an exact number (getEquivalenceBaseType). */
@@ -131,7 +107,7 @@ static int row_of(struct types_type t)
 static bool meet_decimal256(enum types_use use, struct types_type wide, struct types_type other,
                             struct types_type *ret)
 {
-	if (use != TYPES_ONE_COLUMN && (other.kind == TYPES_VARCHAR || other.kind == TYPES_UNKNOWN))
+	if (use != TYPES_ONE_COLUMN && (types_is_text(other) || other.kind == TYPES_UNKNOWN))
 		other = types_decimal256(TYPES_DECIMAL256_MAX, TYPES_DECIMAL256_MAX);
 	const struct types_type exact = as_decimal(other);
 	if (!exact.precision)
@@ -143,6 +119,23 @@ static bool meet_decimal256(enum types_use use, struct types_type wide, struct t
 	return true;
 }
 
+/* BinaryPredicate.getCmpType(), for JSON and TIME. False: they are compared as their strings would be. */
+static bool compared_as(enum types_use use, struct types_type own, struct types_type other,
+                        struct types_type *ret)
+{
+	const bool equality = use == TYPES_EQUAL || use == TYPES_IN;
+	if (other.kind == TYPES_VARCHAR &&
+	    (own.kind == TYPES_TIME || (own.kind == TYPES_JSON && equality)))
+		*ret = own;
+	else if (own.kind != TYPES_JSON || other.kind != TYPES_DECIMAL || !equality)
+		return false;
+	else /* A JSON number must not be rounded to the other's scale. */
+		*ret = other.precision <= DBL_DIG
+		               ? types_of(TYPES_DOUBLE)
+		               : types_decimal256(TYPES_DECIMAL256_MAX, TYPES_DECIMAL256_MAX);
+	return true;
+}
+
 bool types_unify(enum types_use use, struct types_type a, struct types_type b,
                  struct types_type *ret)
 {
@@ -151,9 +144,9 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 		                                          [TYPES_ORDER] = order,
 		                                          [TYPES_BETWEEN] = between,
 		                                          [TYPES_IN] = between };
-	int row = row_of(a), column = row_of(b);
+	int row = row_of(types_stored(a)), column = row_of(types_stored(b));
 	if (a.kind == TYPES_NULL || b.kind == TYPES_NULL || types_equal(a, b)) {
-		*ret = a.kind == TYPES_NULL ? b : types_derive(a, b);
+		*ret = a.kind == TYPES_NULL ? b : a;
 		return true;
 	}
 	*ret = types_of(TYPES_UNKNOWN);
@@ -163,12 +156,9 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 		return meet_decimal256(use, b, a, ret);
 	if (row < 0 || column < 0)
 		return true;
-	/* BinaryPredicate.getCmpType(): what is compared with JSON is read as JSON. */
-	if (a.kind == b.kind && a.json != b.json && (use == TYPES_EQUAL || use == TYPES_IN)) {
-		*ret = types_of_json();
+	if (use != TYPES_ONE_COLUMN && (compared_as(use, a, b, ret) || compared_as(use, b, a, ret)))
 		return true;
-	}
-	bool text = a.kind == TYPES_VARCHAR || b.kind == TYPES_VARCHAR;
+	bool text = types_is_text(a) || types_is_text(b);
 	char letter = tables[use][row][column];
 	if (use == TYPES_IN && text && equal[row][column] == 'c')
 		letter = 'c';
@@ -176,7 +166,7 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 		return false;
 	*ret = letter != 'c' ? types_of(types_letter(letter))
 	       : text        ? text_and_number(a, b)
-	                     : types_derive(types_derive(common_decimal(use, a, b), a), b);
+	                     : common_decimal(a, b);
 	return true;
 }
 
@@ -184,7 +174,7 @@ bool types_unify_all(enum types_use use, const struct types_type *t, size_t n,
                      struct types_type *ret)
 {
 	struct types_type met = n ? t[0] : types_of(TYPES_UNKNOWN);
-	/* The widest decimal goes first: two narrower ones could meet as DOUBLE. */
+	/* The widest decimal goes first: a string would be rounded to the scale of a narrower one. */
 	for (size_t i = 1; i < n; i++)
 		if (t[i].kind == TYPES_DECIMAL256 && !types_unify(use, met, t[i], &met))
 			return false;
@@ -211,46 +201,45 @@ static struct types_type numeric(struct types_type t)
 {
 	if (t.kind == TYPES_BOOLEAN)
 		return types_of(TYPES_TINYINT);
-	return types_is_integer(t) || t.kind == TYPES_DECIMAL ? t : types_of(TYPES_DOUBLE);
+	return types_is_integer(t) || types_is_decimal(t) ? t : types_of(TYPES_DOUBLE);
 }
 
-/* ArithmeticExpr.getReturnTypeOfDecimal(); integers count as nonDecimalToDecimal() says. */
-static struct types_type reckon_decimal(char op, struct types_type a, struct types_type b)
+/* DecimalV3FunctionAnalyzer: six more places, up to twelve. */
+static int quotient_scale(int scale)
 {
-	static const int digits[TYPES_N] = { [TYPES_TINYINT] = 9,
-		                             [TYPES_SMALLINT] = 9,
-		                             [TYPES_INT] = 9,
-		                             [TYPES_BIGINT] = 18,
-		                             [TYPES_LARGEINT] = 38 };
-	if (a.kind != TYPES_DECIMAL)
-		a = types_decimal(digits[a.kind], 0);
-	if (b.kind != TYPES_DECIMAL)
-		b = types_decimal(digits[b.kind], 0);
-	int scale = larger(a.scale, b.scale);
-	int precision = larger(a.precision - a.scale, b.precision - b.scale) + scale + 1;
-	if (op == '*') {
-		scale = a.scale + b.scale;
-		precision = a.precision + b.precision;
-	} else if (op == '/') {
-		scale = types_avg(a).scale;
-		precision = TYPES_DECIMAL_MAX;
-	} else if (op == '%') {
-		precision = a.precision > 18 || b.precision > 18 ? TYPES_DECIMAL_MAX : 18;
-	}
-	/* A capped scale is too large for such a product, and says nothing about the size of a quotient. */
-	if ((a.capped || b.capped) && (op == '/' || (op == '*' && scale > summed_scale(scale))))
-		return types_of(TYPES_DOUBLE);
-	enum { AMOUNT_DIGITS = 15 }; /* with fewer integer digits, ordinary amounts overflow */
-	if ((a.merged || b.merged) && strchr("+-*", op) &&
-	    scale > TYPES_DECIMAL_MAX - AMOUNT_DIGITS)
-		return types_of(TYPES_DOUBLE);
-	if (scale > TYPES_DECIMAL_MAX)
-		return types_of(TYPES_UNKNOWN);
-	struct types_type result =
-		types_decimal(precision < TYPES_DECIMAL_MAX ? precision : TYPES_DECIMAL_MAX, scale);
-	if (op == '*')
-		result.unrounded_scale = summed_scale(unrounded_scale(a) + unrounded_scale(b));
-	return op == '/' ? result : types_derive(types_derive(result, a), b);
+	return scale <= 6 ? scale + 6 : larger(scale, 12);
+}
+
+/* A computed decimal. With 38 or 76 digits, its type no longer rules out an overflow. */
+static struct types_type computed(bool wide, int precision, int scale)
+{
+	if (wide || scale > TYPES_DECIMAL_MAX)
+		return types_decimal256(TYPES_DECIMAL256_MAX, scale);
+	return types_decimal(precision < TYPES_DECIMAL_MAX ? precision : TYPES_DECIMAL_MAX, scale);
+}
+
+/* nonDecimalToDecimal(), except that INT and BIGINT keep their first digit. */
+static struct types_type as_operand(struct types_type t)
+{
+	enum { SMALL_DIGITS = 9 };
+	return t.kind < TYPES_INT ? types_decimal(SMALL_DIGITS, 0) : as_decimal(t);
+}
+
+/* ArithmeticExpr.getReturnTypeOfDecimal() */
+static struct types_type reckon_decimal(const char *op, struct types_type a, struct types_type b)
+{
+	const bool wide = a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256;
+	const int scale = larger(a.scale, b.scale);
+	if (*op == '*')
+		return computed(wide, a.precision + b.precision, a.scale + b.scale);
+	if (*op == '/')
+		return computed(wide, TYPES_DECIMAL_MAX, op[1] ? 0 : quotient_scale(a.scale));
+	if (*op == '%')
+		return computed(wide,
+		                larger(a.precision, b.precision) > 18 ? TYPES_DECIMAL_MAX : 18,
+		                scale);
+	return computed(wide, larger(types_integer_digits(a), types_integer_digits(b)) + scale + 1,
+	                scale);
 }
 
 /* ExpressionAnalyzer.visitArithmeticExpr() */
@@ -275,17 +264,17 @@ struct types_type types_reckon(const char *op, struct types_type a, struct types
 		b = bits ? types_of(TYPES_BIGINT) : numeric(a);
 	struct types_type x = numeric(a), y = numeric(b);
 	struct types_type common = types_of(x.kind > y.kind ? x.kind : y.kind);
+	bool real = x.kind == TYPES_DOUBLE || y.kind == TYPES_DOUBLE;
+	if (!real && (types_is_decimal(x) || types_is_decimal(y)) && (!bits || *op == '/')) {
+		*ret_left = x;
+		*ret_right = y;
+		return reckon_decimal(op, as_operand(x), as_operand(y));
+	}
 	if (bits) {
 		if (!types_is_integer(common))
 			common = types_of(TYPES_BIGINT);
 		*ret_left = *ret_right = common;
 		return common;
-	}
-	bool real = x.kind == TYPES_DOUBLE || y.kind == TYPES_DOUBLE;
-	if (!real && (x.kind == TYPES_DECIMAL || y.kind == TYPES_DECIMAL)) {
-		*ret_left = x;
-		*ret_right = y;
-		return reckon_decimal(*op, x, y);
 	}
 	if (real || *op == '/')
 		common = types_of(TYPES_DOUBLE);
@@ -300,17 +289,29 @@ struct types_type types_sum(struct types_type t)
 	if (t.kind == TYPES_UNKNOWN)
 		return t;
 	struct types_type n = numeric(t);
+	if (n.kind == TYPES_DECIMAL256)
+		return computed(true, TYPES_DECIMAL256_MAX, n.scale);
 	if (n.kind == TYPES_DECIMAL)
-		return types_derive(types_decimal(TYPES_DECIMAL_MAX, summed_scale(n.scale)), n);
+		return types_decimal(TYPES_DECIMAL_MAX, summed_scale(n.scale));
 	return types_of(types_is_integer(n) && n.kind < TYPES_BIGINT ? TYPES_BIGINT : n.kind);
 }
 
-/* DecimalV3FunctionAnalyzer: six more digits behind the point, up to twelve. */
 struct types_type types_avg(struct types_type t)
 {
-	if (t.kind != TYPES_DECIMAL)
+	if (!types_is_decimal(t))
 		return types_of(t.kind == TYPES_UNKNOWN ? TYPES_UNKNOWN : TYPES_DOUBLE);
-	int scale = larger(t.scale, summed_scale(t.unrounded_scale));
-	scale = scale <= 6 ? scale + 6 : larger(scale, 12);
-	return types_derive(types_decimal(TYPES_DECIMAL_MAX, scale), t);
+	return reckon_decimal("/", types_sum(t), as_operand(types_of(TYPES_BIGINT)));
+}
+
+/* DecimalV3FunctionAnalyzer.getFunctionOfRound(). Very many added zeros would only make ordinary values overflow. */
+struct types_type types_round(struct types_type t, long long places)
+{
+	const bool wide = t.kind == TYPES_DECIMAL256;
+	const int room =
+		(wide ? TYPES_DECIMAL256_MAX : TYPES_DECIMAL_MAX) - types_integer_digits(t);
+	const int most = larger(summed_scale(TYPES_DECIMAL_MAX), larger(room, t.scale));
+	return computed(wide, TYPES_DECIMAL_MAX,
+	                places < 0      ? 0
+	                : places > most ? t.scale
+	                                : (int)places);
 }

@@ -1,8 +1,8 @@
 #include "engine/common/types/decimal256.h"
 
 #include <ctype.h>
-#include <openssl/bn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { KEY_ZERO = 500, KEY_HEAD = 3, NUMBER_DIGITS = 4 };
@@ -117,20 +117,31 @@ bool types_big_of_key(struct str key, int scale, struct types_big *ret)
 	if (!take_number(&key, KEY_HEAD, &head) || key.len != (size_t)abs(head - KEY_ZERO) ||
 	    key.len > TYPES_BIG_DIGITS)
 		return false;
-	*ret = (struct types_big){ .negative = head < KEY_ZERO, .scale = scale };
-	for (; (size_t)ret->n < key.len && isdigit((uint8_t)key.p[ret->n]); ret->n++)
+	ret->negative = head < KEY_ZERO;
+	ret->scale = scale;
+	for (ret->n = 0; (size_t)ret->n < key.len && isdigit((uint8_t)key.p[ret->n]); ret->n++)
 		ret->digits[ret->n] = key_digit(key.p[ret->n], ret->negative);
+	ret->digits[ret->n] = '\0';
 	return (size_t)ret->n == key.len && ret->digits[0] != '0';
+}
+
+struct str types_big_key(const struct types_big *v, char out[TYPES_BIG_TEXT])
+{
+	int head = KEY_ZERO + (v->negative ? -v->n : v->n);
+	for (int i = KEY_HEAD; i-- > 0; head /= 10)
+		out[i] = (char)('0' + head % 10);
+	for (int i = 0; i < v->n; i++)
+		out[KEY_HEAD + i] = key_digit(v->digits[i], v->negative);
+	return (struct str){ out, (size_t)(KEY_HEAD + v->n) };
 }
 
 struct str types_big_pack(const struct types_big *v, int precision, char out[TYPES_BIG_TEXT])
 {
-	int n = snprintf(out, TYPES_BIG_TEXT, "{\"" TYPES_DECIMAL256_FIELD "%d_%d\":\"%d",
-	                 precision, v->scale, KEY_ZERO + (v->negative ? -v->n : v->n));
-	for (int i = 0; i < v->n; i++)
-		out[n++] = key_digit(v->digits[i], v->negative);
-	memcpy(out + n, "\"}", 3);
-	return (struct str){ out, (size_t)n + 2 };
+	char key[TYPES_BIG_TEXT];
+	const struct str sorted = types_big_key(v, key);
+	int n = snprintf(out, TYPES_BIG_TEXT, "{\"" TYPES_DECIMAL256_FIELD "%d_%d\":\"%.*s\"}",
+	                 precision, v->scale, STR_ARG(sorted));
+	return (struct str){ out, (size_t)n };
 }
 
 size_t types_big_unpack(struct str text, struct types_big *ret)
@@ -142,7 +153,7 @@ size_t types_big_unpack(struct str text, struct types_big *ret)
 	return packed && types_big_of_key(key, type.scale, ret) ? text.len - s.len : 0;
 }
 
-/* == arithmetic ============================================================================================== */
+/* == rounding ================================================================================================ */
 static void increment(struct types_big *v)
 {
 	int i = v->n - 1;
@@ -177,43 +188,4 @@ enum types_fit types_big_fit(struct str text, int digits, int scale, struct type
 		return TYPES_INVALID;
 	enum types_fit fit = types_big_rescale(ret, scale, TYPES_HALF_UP);
 	return ret->n > digits ? TYPES_INVALID : fit;
-}
-
-static BIGNUM *integer_at(struct types_big v, int scale)
-{
-	BIGNUM *n = NULL;
-	if (types_big_rescale(&v, scale, TYPES_DOWN) != TYPES_INVALID &&
-	    BN_dec2bn(&n, v.n ? v.digits : "0"))
-		BN_set_negative(n, v.negative);
-	return n;
-}
-
-static bool apply(char op, BIGNUM *result, const BIGNUM *a, const BIGNUM *b)
-{
-	if (op == '+' || op == '-')
-		return (op == '+' ? BN_add : BN_sub)(result, a, b);
-	BN_CTX *scratch = BN_CTX_new();
-	bool done = scratch && (op == '*' ? BN_mul(result, a, b, scratch)
-	                                  : !BN_is_zero(b) && BN_div(op == '/' ? result : NULL,
-	                                                             op == '/' ? NULL : result, a,
-	                                                             b, scratch));
-	BN_CTX_free(scratch);
-	return done;
-}
-
-bool types_big_compute(char op, struct types_big *a, const struct types_big *b, int scale)
-{
-	int common = a->scale > b->scale ? a->scale : b->scale;
-	/* One more digit of the quotient decides its rounding. */
-	int computed = op == '*' ? a->scale + b->scale : op == '/' ? scale + 1 : common;
-	BIGNUM *x = integer_at(*a, op == '*' ? a->scale : op == '/' ? computed + b->scale : common);
-	BIGNUM *y = integer_at(*b, op == '*' || op == '/' ? b->scale : common), *result = BN_new();
-	char *text = x && y && result && apply(op, result, x, y) ? BN_bn2dec(result) : NULL;
-	bool fits = text && types_big_parse(str_of(text), a);
-	OPENSSL_free(text);
-	BN_free(x);
-	BN_free(y);
-	BN_free(result);
-	a->scale = computed;
-	return fits && types_big_rescale(a, scale, TYPES_HALF_UP) != TYPES_INVALID;
 }

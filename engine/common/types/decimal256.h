@@ -46,7 +46,12 @@ bool types_big_compute(char op, struct types_big *a, const struct types_big *b, 
 /* The scale must be from 0 to TYPES_BIG_SCALE. */
 struct str types_big_text(const struct types_big *v, char out[TYPES_BIG_TEXT]);
 
+void types_big_of_integer(__int128 unscaled, int scale, struct types_big *ret);
+/* The unscaled value. False: it has more than 38 digits. */
+bool types_big_integer(const struct types_big *v, __int128 *ret);
+
 bool types_big_of_key(struct str key, int scale, struct types_big *ret);
+struct str types_big_key(const struct types_big *v, char out[TYPES_BIG_TEXT]);
 /* {"$dec50_10":"KEY"}: the text that DuckDB casts to the struct, and the form in which tasks exchange it. */
 struct str types_big_pack(const struct types_big *v, int precision, char out[TYPES_BIG_TEXT]);
 /* The length of such a value at the start of the text; 0 if there is none. */

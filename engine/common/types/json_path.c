@@ -1,4 +1,6 @@
 /* Finds values in JSON text without building a tree. */
+#include "engine/common/types/json_path.h"
+
 #include "engine/common/types/json_priv.h"
 
 /* Over one value, which is looked at no closer than its end needs. */
@@ -67,8 +69,7 @@ int types_json_next_key(struct str *rest, bool first, struct buf *scratch, struc
 	return accept(&r, ':') && look(&r) && advance(&r, rest) ? 1 : -1;
 }
 
-/* In a key of a path, "\." is a dot. */
-static bool is_named(struct str key, struct str name)
+bool types_json_is_named(struct str key, struct str name)
 {
 	size_t at = 0;
 	for (size_t i = 0; i < name.len; i++, at++) {
@@ -84,12 +85,12 @@ static bool match_key(struct reader *r, struct str key, bool *ret_equal)
 {
 	struct str name;
 	if (plain_string(r, &name)) {
-		*ret_equal = name.len <= key.len && is_named(key, name);
+		*ret_equal = name.len <= key.len && types_json_is_named(key, name);
 		return true;
 	}
 	_cleanup_buf_ struct buf decoded = BUF_INIT(TEXT_MAX);
 	bool good = types_json_read_string(r, &decoded);
-	*ret_equal = is_named(key, buf_str(&decoded));
+	*ret_equal = types_json_is_named(key, buf_str(&decoded));
 	return good;
 }
 
@@ -111,8 +112,7 @@ static bool step_into(struct reader *r, const struct str *key, uint64_t n)
 	return false;
 }
 
-/* One step of a path, without its dot if bare; false: it is none. */
-static bool next_step(struct str *path, bool bare, struct str *key, uint64_t *n, bool *is_key)
+bool types_json_next_step(struct str *path, bool bare, struct str *key, uint64_t *n, bool *is_key)
 {
 	const char *end;
 	size_t len;
@@ -142,8 +142,7 @@ static bool next_step(struct str *path, bool bare, struct str *key, uint64_t *n,
 	return true;
 }
 
-/* Removes the $. Returns whether there was none: a.b is $.a.b */
-static bool strip_root(struct str *path)
+bool types_json_strip_root(struct str *path)
 {
 	struct str s = *path = str_trim(*path);
 	if (!s.len || s.p[0] != '$')
@@ -155,11 +154,11 @@ static bool strip_root(struct str *path)
 
 bool types_json_steps(struct str path, json_t *steps)
 {
-	for (bool bare = strip_root(&path); path.len; bare = false) {
+	for (bool bare = types_json_strip_root(&path); path.len; bare = false) {
 		struct str key = STR_LIT("");
 		uint64_t n = 0;
 		bool is_key;
-		if (!next_step(&path, bare, &key, &n, &is_key) || n > INT32_MAX)
+		if (!types_json_next_step(&path, bare, &key, &n, &is_key) || n > INT32_MAX)
 			return false;
 		for (size_t i = 0; i < key.len; i++)
 			if (strchr("\"\\[", key.p[i]))
@@ -174,11 +173,11 @@ bool types_json_steps(struct str path, json_t *steps)
 bool types_json_locate(struct str text, struct str path, struct str *ret)
 {
 	struct reader r = { text.p, text.p + text.len, 0 };
-	for (bool bare = strip_root(&path); path.len; bare = false) {
+	for (bool bare = types_json_strip_root(&path); path.len; bare = false) {
 		struct str key;
 		uint64_t n = 0;
 		bool is_key;
-		if (!next_step(&path, bare, &key, &n, &is_key) ||
+		if (!types_json_next_step(&path, bare, &key, &n, &is_key) ||
 		    !step_into(&r, is_key ? &key : NULL, n))
 			return false;
 	}
@@ -195,8 +194,7 @@ bool types_json_find(struct str text, struct str path, struct str *ret)
 	return types_json_locate(text, path, ret) && *ret->p != 'n';
 }
 
-/* The first [*] or [from:to] of a path. p NULL: it has none. */
-static struct str find_slice(struct str path, uint64_t *from, uint64_t *to)
+struct str types_json_find_slice(struct str path, uint64_t *from, uint64_t *to)
 {
 	struct str part, inside, first;
 	for ((void)str_split(&path, '[', &part); str_split(&path, '[', &part);) {
@@ -216,7 +214,7 @@ static struct str find_slice(struct str path, uint64_t *from, uint64_t *to)
 static bool find_each(struct str text, struct str path, int level, struct buf *out)
 {
 	uint64_t first = 0, end = 0;
-	const struct str slice = find_slice(path, &first, &end);
+	const struct str slice = types_json_find_slice(path, &first, &end);
 	const char *each = slice.p;
 	struct str head = { path.p, each ? (size_t)(each - path.p) : path.len }, value;
 	if ((!each && level == 0) || level > TYPES_JSON_LEVELS ||

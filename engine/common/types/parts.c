@@ -1,5 +1,6 @@
 /* Arrays, maps and structs taken apart, one level at a time, and put together. */
 #include "engine/common/types/parts.h"
+#include "engine/common/types/names.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -178,7 +179,8 @@ char *types_text(struct types_type t)
 	char name[32];
 	types_print(t, name, sizeof(name));
 	return xstrdup(t.nested               ? t.nested
-	               : t.json               ? TYPES_JSON_LEAF
+	               : t.kind == TYPES_JSON ? TYPES_JSON_LEAF
+	               : t.kind == TYPES_TIME ? TYPES_TIME_LEAF
 	               : t.kind == TYPES_NULL ? TYPES_NULL_LEAF
 	                                      : name);
 }
@@ -187,7 +189,8 @@ char *types_marked(const char *duck, const char *declared)
 {
 	_cleanup_types_parts_ struct types_parts p = types_split(duck, declared);
 	if (p.shape == TYPES_LEAF)
-		return xstrdup(declared && strcmp(declared, "json") == 0 ? TYPES_JSON_LEAF : duck);
+		return xstrdup(types_kind_declared(declared) == TYPES_JSON ? TYPES_JSON_LEAF
+		                                                           : duck);
 	for (size_t i = 0; i < p.of.n; i++)
 		types_part_set(&p.of.v[i], types_marked(p.of.v[i].type, p.of.v[i].declared));
 	return types_join(&p);
@@ -197,7 +200,10 @@ char *types_with_leaves(const char *duck, const char *json, const char *other)
 {
 	_cleanup_types_parts_ struct types_parts p = types_split(duck, NULL);
 	if (p.shape == TYPES_LEAF)
-		return xstrdup(strcmp(duck, TYPES_JSON_LEAF) == 0 ? json : other ? other : duck);
+		return xstrdup(strcmp(duck, TYPES_JSON_LEAF) == 0   ? json
+		               : other                              ? other
+		               : strcmp(duck, TYPES_TIME_LEAF) == 0 ? "VARCHAR"
+		                                                    : duck);
 	for (size_t i = 0; i < p.of.n; i++)
 		types_part_set(&p.of.v[i],
 		               p.shape == TYPES_MAP && i == 0 && other
@@ -210,6 +216,19 @@ char *types_with_leaves(const char *duck, const char *json, const char *other)
 static bool is_numbered(const struct types_parts *p)
 {
 	return p->of.n && p->of.v[0].name && strcmp(p->of.v[0].name, "col1") == 0;
+}
+
+char *types_narrowed(const char *duck)
+{
+	const struct types_type t = types_parse(duck);
+	if (t.kind == TYPES_DECIMAL256)
+		return types_text(types_sum(types_decimal(TYPES_DECIMAL_MAX, t.scale)));
+	if (!t.nested)
+		return xstrdup(duck);
+	_cleanup_types_parts_ struct types_parts p = types_split(duck, NULL);
+	for (size_t i = 0; i < p.of.n; i++)
+		types_part_set(&p.of.v[i], types_narrowed(p.of.v[i].type));
+	return types_join(&p);
 }
 
 char *types_unify_nested(const char *a, const char *b)
@@ -234,4 +253,16 @@ char *types_unify_nested(const char *a, const char *b)
 		types_part_set(&named->of.v[i], one);
 	}
 	return types_join(named);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): the parser limits the nesting of types */
+bool types_holds(const char *duck, enum types_kind kind)
+{
+	if (!types_is_nested(duck))
+		return types_kind_of(duck) == kind;
+	_cleanup_types_parts_ struct types_parts p = types_split(duck, NULL);
+	bool holds = false;
+	for (size_t i = 0; !holds && i < p.of.n; i++)
+		holds = types_holds(p.of.v[i].type, kind);
+	return holds;
 }

@@ -1,7 +1,7 @@
 /* What arrays, maps and structs hold, by DuckDB's text of their types and by StarRocks' ("declared").
  *
- * While a query is bound, such a text may have two leaves that DuckDB does not know: JSON, which is VARCHAR to it, and the type
- * of a bare NULL. Thread: plain values. Ownership: texts that are returned are malloc'd. */
+ * While a query is bound, such a text may have leaves that DuckDB does not know: JSON and TIME, which are VARCHAR to it, and the
+ * type of a bare NULL. Thread: plain values. Ownership: texts that are returned are malloc'd. */
 #ifndef ROOST_ENGINE_TYPES_PARTS_H
 #define ROOST_ENGINE_TYPES_PARTS_H
 
@@ -39,8 +39,10 @@ bool types_pair(const struct types_parts *a, const struct types_parts *b, size_t
 char *types_text(struct types_type t);
 /* duck with JSON where declared has it. */
 char *types_marked(const char *duck, const char *declared);
-/* duck with other names for its leaves of JSON, and for the rest (NULL: they stay; else keys of maps become VARCHAR). */
+/* duck with other names for its leaves of JSON, and for the rest (NULL: DuckDB's; else keys of maps become VARCHAR). */
 char *types_with_leaves(const char *duck, const char *json, const char *other);
+/* duck with 38 digits, and at most 18 places, for each DECIMAL that has more digits. */
+char *types_narrowed(const char *duck);
 /* What two become in one column, leaf by leaf (TypeManager.getCommonSuperType()); NULL: nothing. */
 char *types_unify_nested(const char *a, const char *b);
 

@@ -8,12 +8,11 @@
 
 #define TYPES_SKETCH_BINARY "BLOB"
 
-const char *types_sketch_name(enum types_sketch sketch); /* "bitmap" */
+const char *types_sketch_name(enum types_kind sketch); /* "bitmap" */
 /* Ignores case. name may be NULL. */
-enum types_sketch types_sketch_named(const char *name);
-struct types_type types_sketch_binary(enum types_sketch sketch);
-struct types_type types_sketch_array(enum types_sketch sketch);
-/* The sketch whose binary form a column stores, or TYPES_NO_SKETCH. declared may be NULL. */
-enum types_sketch types_sketch_stored(const char *type, const char *declared);
+enum types_kind types_sketch_named(const char *name);
+struct types_type types_sketch_array(enum types_kind sketch);
+/* The sketch whose binary form a column stores, or TYPES_UNKNOWN. declared may be NULL. */
+enum types_kind types_sketch_stored(const char *type, const char *declared);
 
 #endif

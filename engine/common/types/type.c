@@ -5,7 +5,7 @@
 
 #include "engine/common/types/types.h"
 #include "engine/common/types/decimal256.h"
-#include "engine/common/types/sketch.h"
+#include "engine/common/types/names.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 
@@ -36,12 +36,18 @@ struct types_type types_parse(const char *duck)
 {
 	int precision = 10, scale = 0;
 	struct types_type wide;
+	for (size_t i = TYPES_NULL; i < TYPES_DECIMAL256; i++)
+		if (*kinds[i].duck == *duck && i != TYPES_DECIMAL &&
+		    strcmp(kinds[i].duck, duck) == 0)
+			return types_of((enum types_kind)i);
 	if (types_is_nested(duck))
 		return (struct types_type){ .kind = TYPES_UNKNOWN, .nested = duck };
 	if (types_decimal256_parse(str_of(duck), &wide))
 		return wide;
 	if (strcmp(duck, TYPES_JSON_LEAF) == 0)
-		return types_of_json();
+		return types_of(TYPES_JSON);
+	if (strcmp(duck, TYPES_TIME_LEAF) == 0)
+		return types_of(TYPES_TIME);
 	if (strcmp(duck, TYPES_NULL_LEAF) == 0)
 		return types_of(TYPES_NULL);
 	if (strncmp(duck, "DECIMAL", 7) == 0) {
@@ -56,11 +62,20 @@ struct types_type types_parse(const char *duck)
 		}
 		return types_decimal(precision, scale);
 	}
-	for (size_t i = TYPES_NULL; i < TYPES_DECIMAL256; i++) {
-		if (strcmp(kinds[i].duck, duck) == 0)
-			return types_of((enum types_kind)i);
-	}
 	return types_of(TYPES_UNKNOWN);
+}
+
+enum types_kind types_kind_of(const char *duck)
+{
+	return duck ? types_parse(duck).kind : TYPES_UNKNOWN;
+}
+
+enum types_kind types_kind_declared(const char *declared)
+{
+	for (size_t i = TYPES_JSON; declared && i < TYPES_N; i++)
+		if (strcmp(kinds[i].name, declared) == 0)
+			return (enum types_kind)i;
+	return TYPES_UNKNOWN;
 }
 
 void types_print(struct types_type t, char *out, size_t size)
@@ -83,10 +98,7 @@ void types_show(struct types_type t, char *out, size_t size)
 	if (t.kind == TYPES_DECIMAL || t.kind == TYPES_DECIMAL256)
 		(void)snprintf(out, size, "decimal%d(%d, %d)", bits, t.precision, t.scale);
 	else
-		(void)snprintf(out, size, "%s",
-		               t.sketch ? types_sketch_name(t.sketch)
-		               : t.json ? "json"
-		                        : kinds[t.kind].name);
+		(void)snprintf(out, size, "%s", kinds[t.kind].name);
 }
 
 struct types_type types_number(const char *text)
@@ -135,6 +147,23 @@ bool types_is_numeric(struct types_type t)
 	return t.kind >= TYPES_TINYINT && t.kind <= TYPES_DECIMAL;
 }
 
+bool types_is_decimal(struct types_type t)
+{
+	return t.kind == TYPES_DECIMAL || t.kind == TYPES_DECIMAL256;
+}
+
+struct types_type types_stored(struct types_type t)
+{
+	return types_sketch(t)    ? types_of(TYPES_VARBINARY)
+	       : types_is_text(t) ? types_of(TYPES_VARCHAR)
+	                          : t;
+}
+
+bool types_is_text(struct types_type t)
+{
+	return t.kind == TYPES_VARCHAR || t.kind == TYPES_JSON || t.kind == TYPES_TIME;
+}
+
 bool types_is_time(struct types_type t)
 {
 	return t.kind == TYPES_DATE || t.kind == TYPES_DATETIME;
@@ -144,7 +173,6 @@ bool types_equal(struct types_type a, struct types_type b)
 {
 	if (a.nested || b.nested)
 		return a.nested && b.nested && strcmp(a.nested, b.nested) == 0;
-	return a.kind == b.kind && a.json == b.json && a.sketch == b.sketch &&
-	       ((a.kind != TYPES_DECIMAL && a.kind != TYPES_DECIMAL256) ||
-	        (a.precision == b.precision && a.scale == b.scale));
+	return a.kind == b.kind && ((a.kind != TYPES_DECIMAL && a.kind != TYPES_DECIMAL256) ||
+	                            (a.precision == b.precision && a.scale == b.scale));
 }

@@ -13,24 +13,30 @@
 #include "lib/base/buf.h"
 
 /* Kind, its letter in the tables, DuckDB's name, StarRocks' name. */
-#define TYPES_KINDS(X)                            \
-	X(UNKNOWN, '?', "", "unknown")            \
-	X(NULL, '0', "\"NULL\"", "null_type")     \
-	X(BOOLEAN, 'b', "BOOLEAN", "boolean")     \
-	X(TINYINT, '1', "TINYINT", "tinyint")     \
-	X(SMALLINT, '2', "SMALLINT", "smallint")  \
-	X(INT, '4', "INTEGER", "int")             \
-	X(BIGINT, '8', "BIGINT", "bigint")        \
-	X(LARGEINT, 'h', "HUGEINT", "largeint")   \
-	X(FLOAT, 'f', "FLOAT", "float")           \
-	X(DOUBLE, 'r', "DOUBLE", "double")        \
-	X(DECIMAL, 'c', "DECIMAL", "decimal")     \
-	X(DATE, 'd', "DATE", "date")              \
-	X(DATETIME, 't', "TIMESTAMP", "datetime") \
-	X(VARCHAR, 's', "VARCHAR", "varchar")     \
-	X(VARBINARY, 'x', "BLOB", "varbinary")    \
-	X(INTERVAL, 'v', "INTERVAL", "interval")  \
-	X(DECIMAL256, 'C', "", "decimal") /* decimal256.h; not numeric to DuckDB */
+#define TYPES_KINDS(X)                                                                    \
+	X(UNKNOWN, '?', "", "unknown")                                                    \
+	X(NULL, '0', "\"NULL\"", "null_type")                                             \
+	X(BOOLEAN, 'b', "BOOLEAN", "boolean")                                             \
+	X(TINYINT, '1', "TINYINT", "tinyint")                                             \
+	X(SMALLINT, '2', "SMALLINT", "smallint")                                          \
+	X(INT, '4', "INTEGER", "int")                                                     \
+	X(BIGINT, '8', "BIGINT", "bigint")                                                \
+	X(LARGEINT, 'h', "HUGEINT", "largeint")                                           \
+	X(FLOAT, 'f', "FLOAT", "float")                                                   \
+	X(DOUBLE, 'r', "DOUBLE", "double")                                                \
+	X(DECIMAL, 'c', "DECIMAL", "decimal")                                             \
+	X(DATE, 'd', "DATE", "date")                                                      \
+	X(DATETIME, 't', "TIMESTAMP", "datetime")                                         \
+	X(VARCHAR, 's', "VARCHAR", "varchar")                                             \
+	X(VARBINARY, 'x', "BLOB", "varbinary")                                            \
+	X(INTERVAL, 'v', "INTERVAL", "interval")                                          \
+	X(DECIMAL256, 'C', "", "decimal") /* decimal256.h; not numeric to DuckDB */       \
+	/* DuckDB knows the following only by types_stored(). */                          \
+	X(JSON, 'j', "VARCHAR", "json")  /* its text (json.h) */                          \
+	X(TIME, 'T', "VARCHAR", "time")  /* a duration or a time of day, as -120:00:00 */ \
+	X(BITMAP, 'B', "BLOB", "bitmap") /* sketch.h */                                   \
+	X(HLL, 'H', "BLOB", "hll")                                                        \
+	X(PERCENTILE, 'P', "BLOB", "percentile")
 
 enum types_kind {
 #define X(kind, letter, duck, name) TYPES_##kind,
@@ -41,36 +47,29 @@ enum types_kind {
 
 enum { TYPES_DECIMAL_MAX = 38 };
 #define TYPES_JSON_LEAF "JSON_TEXT" /* parts.h */
+#define TYPES_TIME_LEAF "TIME_TEXT"
 #define TYPES_NULL_LEAF "NULL_TYPE"
-
-/* See sketch.h. */
-enum types_sketch { TYPES_NO_SKETCH, TYPES_BITMAP, TYPES_HLL, TYPES_PERCENTILE, TYPES_SKETCHES };
 
 struct types_type {
 	enum types_kind kind; /* UNKNOWN: nothing is converted and DuckDB's rules hold */
 	int precision, scale; /* DECIMAL */
-	bool json;            /* VARCHAR: the text of a JSON value (json.h) */
 	const char *
 		nested; /* UNKNOWN: DuckDB's text of an array, a map or a struct, borrowed; NULL: none */
-	enum types_sketch sketch; /* VARBINARY: the binary form of such a value */
-	/* DECIMAL: how it was computed, which only affects the result types of arithmetic. */
-	int unrounded_scale; /* the scale it would have without round(); 0: the same */
-	bool merged;         /* it derives from a common type that needed more than 38 digits */
-	bool capped;         /* merged, and not only because of round() */
 };
 
 static inline struct types_type types_of(enum types_kind kind)
 {
 	return (struct types_type){ .kind = kind };
 }
-static inline struct types_type types_of_json(void)
+/* The kind of a BITMAP, HLL or PERCENTILE; otherwise TYPES_UNKNOWN. */
+static inline enum types_kind types_sketch(struct types_type t)
 {
-	return (struct types_type){ .kind = TYPES_VARCHAR, .json = true };
+	return t.kind >= TYPES_BITMAP ? t.kind : TYPES_UNKNOWN;
 }
+/* The type in which DuckDB holds it. */
+struct types_type types_stored(struct types_type t);
 struct types_type types_decimal(int precision, int scale);
 int types_integer_digits(struct types_type t); /* of an exact number; otherwise 0 */
-/* result, with the unrounded_scale, merged and capped of an operand. */
-struct types_type types_derive(struct types_type result, struct types_type operand);
 
 enum types_kind types_letter(char letter); /* UNKNOWN: none of the table's */
 /* DuckDB's "DECIMAL(10,2)" and back; what is not in the table is UNKNOWN. Of "INTEGER[]" the text stays borrowed. */
@@ -84,6 +83,8 @@ struct types_type types_number(const char *text);
 bool types_is_integer(struct types_type t); /* TINYINT to LARGEINT */
 bool types_is_exact(struct types_type t);   /* these and DECIMAL */
 bool types_is_numeric(struct types_type t); /* these, FLOAT and DOUBLE */
+bool types_is_decimal(struct types_type t); /* of any precision */
+bool types_is_text(struct types_type t);    /* stored as VARCHAR */
 bool types_is_time(struct types_type t);    /* DATE and DATETIME */
 bool types_equal(struct types_type a, struct types_type b);
 
@@ -115,6 +116,8 @@ struct types_type types_reckon(const char *op, struct types_type a, struct types
 /* sum() and avg() of a column. */
 struct types_type types_sum(struct types_type t);
 struct types_type types_avg(struct types_type t);
+/* round() or truncate() of a decimal to a constant number of places. */
+struct types_type types_round(struct types_type t, long long places);
 
 /* == cast.c ================================================================================================== */
 enum types_way {

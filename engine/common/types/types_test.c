@@ -40,6 +40,8 @@ static void numbers_have_the_narrowest_type(void **state)
 	}
 }
 
+#define WIDE(precision, scale) "STRUCT(\"$dec" #precision "_" #scale "\" VARCHAR)"
+
 static void two_types_become_one(void **state)
 {
 	static const struct {
@@ -53,9 +55,9 @@ static void two_types_become_one(void **state)
 		{ "TINYINT", "BIGINT", "BIGINT", "BIGINT", "BIGINT" },
 		{ "BIGINT", "DOUBLE", "DOUBLE", "DOUBLE", "DOUBLE" },
 		{ "DECIMAL(10,2)", "INTEGER", "DECIMAL(12,2)", "DECIMAL(12,2)", "DECIMAL(12,2)" },
-		{ "DECIMAL(38,9)", "DECIMAL(10,10)", "DECIMAL(38,10)", "DOUBLE", "DOUBLE" },
-		{ "DECIMAL(38,2)", "DECIMAL(38,30)", "DECIMAL(38,18)", "DOUBLE", "DOUBLE" },
-		{ "INTEGER", "DECIMAL(38,30)", "DECIMAL(38,28)", "DOUBLE", "DOUBLE" },
+		{ "DECIMAL(38,9)", "DECIMAL(10,10)", WIDE(39, 10), WIDE(39, 10), WIDE(39, 10) },
+		{ "DECIMAL(38,2)", "DECIMAL(38,30)", WIDE(66, 30), WIDE(66, 30), WIDE(66, 30) },
+		{ "INTEGER", "DECIMAL(38,30)", WIDE(40, 30), WIDE(40, 30), WIDE(40, 30) },
 		{ "BOOLEAN", "DATE", "-", "DOUBLE", "DOUBLE" },
 		{ "BLOB", "INTEGER", "-", "-", "-" },
 		{ "UBIGINT", "INTEGER", "", "", "" },

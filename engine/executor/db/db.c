@@ -22,6 +22,7 @@
 #include "engine/executor/functions/values.h"
 #include "engine/common/rpc.h"
 #include "engine/executor/db/losses.h"
+#include "engine/executor/output/marks.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
 
@@ -187,7 +188,7 @@ static int register_functions(duckdb_connection con, struct err *err)
 	duckdb_state state = duck_values_register(con);
 	duckdb_state (*const others[])(duckdb_connection) = {
 		duck_calls_register,        duck_json_register,     duck_words_register,
-		duck_weighted_register,     duck_sessions_register, duck_lake_register,
+		duck_vectors_register,      duck_sessions_register, duck_lake_register,
 		duck_lake_readers_register, duck_load_register,     duck_losses_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
@@ -219,6 +220,8 @@ static int prepare_instance(struct duck *d, const struct duck_config *config, st
 		rc = preagg_register(con, err);
 	if (rc == 0)
 		rc = duck_live_rows_register(con, err);
+	if (rc == 0)
+		rc = duck_marks_register(con, err);
 	if (rc == 0)
 		rc = duck_part_register(con, err);
 	if (rc == 0)

@@ -1,4 +1,4 @@
-/* The greatest value that a task writes into an AUTO_INCREMENT column, so that the catalog generates only greater ones.
+/* The values that a task writes into an AUTO_INCREMENT column, so that the catalog does not generate them.
  *
  * Thread: safe. */
 #ifndef ROOST_ENGINE_EXECUTOR_DB_IDS_H
@@ -12,7 +12,7 @@
 duckdb_state duck_ids_register(duckdb_connection con);
 /* Appends `value`, noted for the task if the column (rpc.h's) is such a one. */
 void duck_ids_watch(const void *task, const json_t *column, const char *value, struct buf *sql);
-/* Ends the task's watch, and sets "max_id" in the reply if there was a positive value. */
+/* Ends the task's watch, and sets "id_ranges" and "max_id" in the reply if there was a positive value. */
 void duck_ids_finish(const void *task, json_t *reply);
 
 #endif

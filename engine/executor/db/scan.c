@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
+#include "engine/common/exec/inbox.h"
 #include "engine/executor/db/db.h"
 #include "engine/executor/scan/output.h"
 #include "lib/base/fd.h"
@@ -14,8 +15,9 @@
 
 struct part {
 	char *path;
-	struct buf data;  /* if there is any, path is only for messages */
-	int64_t from, to; /* to < 0: all */
+	struct buf data;              /* if there is any, path is only for messages */
+	struct exec_inbox_part inbox; /* likewise */
+	int64_t from, to;             /* to < 0: all */
 };
 
 /* What a token stands for. */
@@ -59,6 +61,8 @@ static int open_part(const struct part *p, struct xchg_reader **ret, struct err 
 {
 	if (p->data.len)
 		return xchg_reader_open_mem(p->data.p, p->data.len, ret, err);
+	if (p->inbox.bytes)
+		return exec_inbox_open(&p->inbox, ret, err);
 	int fd = open(p->path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return err_errno(err, "exchange file %s", p->path);
@@ -97,9 +101,8 @@ static int check_part(struct input *in, size_t at, uint64_t *bytes, struct err *
 		c->scale = columns[i].scale;
 	}
 	in->rows += xchg_reader_rows(r);
-	*bytes += in->parts[at].data.len;
-	if (!in->parts[at].data.len && stat(in->parts[at].path, &st) == 0)
-		*bytes += (uint64_t)st.st_size;
+	uint64_t held = in->parts[at].data.len + (uint64_t)in->parts[at].inbox.bytes;
+	*bytes += !held && stat(in->parts[at].path, &st) == 0 ? (uint64_t)st.st_size : held;
 	return 0;
 }
 
@@ -113,6 +116,12 @@ static int parse_part(const json_t *file, struct part *ret, struct err *err)
 		return data_base64_decode(data, &ret->data) < 0
 		               ? err_set(err, -EBADMSG, "data: must be base64")
 		               : 0;
+	}
+	if (json_object_get(file, "inbox")) {
+		*ret = (struct part){ .path = xstrdup("in memory"),
+			              .inbox = { data_get_int(file, "inbox", 0),
+			                         data_get_int(file, "bytes", 0) } };
+		return 0;
 	}
 	if (!path)
 		return err_set(err, -EINVAL, "inputs.files: a path is missing");

@@ -388,7 +388,8 @@ duckdb_state duck_bitmaps_register(duckdb_connection con)
 		  group_finish,
 		  group_release,
 		  BITMAP,
-		  { BITMAP } },
+		  { BITMAP },
+		  NULL },
 		{ "roost_bitmap_intersect",
 		  sizeof(struct group),
 		  intersection_add,
@@ -396,7 +397,8 @@ duckdb_state duck_bitmaps_register(duckdb_connection con)
 		  group_finish,
 		  group_release,
 		  BITMAP,
-		  { BITMAP } },
+		  { BITMAP },
+		  NULL },
 	};
 	if (duck_functions_add(con, functions, ARRAY_LEN(functions)) != DuckDBSuccess)
 		return DuckDBError;

@@ -237,6 +237,19 @@ static bool crc_32(vectors v, idx_t at, vectors out)
 	return put(out, at, (int64_t)crc32(0, (const Bytef *)text.p, (uInt)text.len));
 }
 
+/* For parser/translate/raising.c */
+static bool invalid(vectors v, idx_t at, vectors out)
+{
+	enum { SHOWN_MAX = 128, UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
+	const struct str value = duck_text_at(v, at);
+	size_t len = value.len < SHOWN_MAX ? value.len : SHOWN_MAX;
+	while (len && len < value.len && (value.p[len] & UTF8_MASK) == UTF8_CONTINUATION)
+		len--;
+	(void)out;
+	return duck_refuse("Incorrect %.*s value: '%.*s%s'", STR_ARG(duck_text_at(&v[1], at)),
+	                   (int)len, value.p, len < value.len ? "..." : "");
+}
+
 #define TEXT DUCKDB_TYPE_VARCHAR
 #define WHOLE DUCKDB_TYPE_BIGINT
 #define TIME DUCKDB_TYPE_TIMESTAMP
@@ -272,6 +285,7 @@ duckdb_state duck_calls_register(duckdb_connection con)
 		{ "roost_lpad", pad_left, TEXT, { TEXT, WHOLE, TEXT } },
 		{ "roost_rpad", pad_right, TEXT, { TEXT, WHOLE, TEXT } },
 		{ "roost_conv", conv, TEXT, { TEXT, WHOLE, WHOLE } },
+		{ "roost_invalid", invalid, DUCKDB_TYPE_BOOLEAN, { TEXT, TEXT } },
 		{ "roost_crc32", crc_32, WHOLE, { TEXT } },
 	};
 	return duck_functions_add(con, functions, ARRAY_LEN(functions));

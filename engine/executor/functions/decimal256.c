@@ -75,6 +75,7 @@ static bool rounded(const struct duck_vector *args, idx_t at, const struct duck_
 /* == roost_decimal_sum(number), which also merges its own partial results ===================================== */
 struct sum {
 	bool any;
+	int64_t recent; /* unscaled; values that are not yet in the total, which is slow to add to */
 	struct types_big total;
 };
 
@@ -90,14 +91,31 @@ static void sum_init(duckdb_function_info info, duckdb_aggregate_state state)
 	*(struct sum *)(void *)state = (struct sum){ 0 };
 }
 
+static struct types_big total_of(duckdb_function_info info, const struct sum *s,
+                                 const struct types_big *more)
+{
+	struct types_big total;
+	types_big_of_integer(s->recent, s->total.scale, &total);
+	if (!types_big_compute('+', &total, &s->total, total.scale) ||
+	    (more && (more->scale < 0 || more->scale > TYPES_BIG_SCALE ||
+	              !types_big_compute('+', &total, more, more->scale))))
+		duckdb_aggregate_function_set_error(info, TOO_LARGE);
+	return total;
+}
+
 static void sum_add(duckdb_function_info info, duckdb_aggregate_state state,
                     const struct types_big *v)
 {
 	struct sum *s = (void *)state;
+	__int128 value = 0;
+	int64_t recent = 0;
+	if (!s->any || v->scale != s->total.scale || !types_big_integer(v, &value) ||
+	    __builtin_add_overflow(s->recent, value, &recent)) {
+		s->total = total_of(info, s, v);
+		recent = 0;
+	}
 	s->any = true;
-	if (v->scale < 0 || v->scale > TYPES_BIG_SCALE ||
-	    !types_big_compute('+', &s->total, v, v->scale))
-		duckdb_aggregate_function_set_error(info, TOO_LARGE);
+	s->recent = recent;
 }
 
 static void sum_update(duckdb_function_info info, duckdb_data_chunk input,
@@ -117,20 +135,21 @@ static void sum_combine(duckdb_function_info info, duckdb_aggregate_state *sourc
 {
 	for (idx_t i = 0; i < count; i++) {
 		const struct sum *s = (void *)source[i];
+		const struct types_big total = total_of(info, s, NULL);
 		if (s->any)
-			sum_add(info, target[i], &s->total);
+			sum_add(info, target[i], &total);
 	}
 }
 
 static void sum_finalize(duckdb_function_info info, duckdb_aggregate_state *source,
                          duckdb_vector result, idx_t count, idx_t offset)
 {
-	(void)info;
 	duckdb_vector_ensure_validity_writable(result);
 	for (idx_t i = 0; i < count; i++) {
 		const struct sum *s = (void *)source[i];
+		const struct types_big total = total_of(info, s, NULL);
 		if (s->any)
-			(void)put(&(struct duck_vector){ .vector = result }, offset + i, &s->total);
+			(void)put(&(struct duck_vector){ .vector = result }, offset + i, &total);
 		else
 			duckdb_validity_set_row_invalid(duckdb_vector_get_validity(result),
 			                                offset + i);

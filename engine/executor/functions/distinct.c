@@ -2,18 +2,23 @@
  *
  * A sketch is the sorted hashes up to EXACT_MAX of them, and then the registers of a HyperLogLog; its length tells which. */
 #include <duckdb.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "engine/common/colstats/ndv.h"
 #include "engine/executor/functions/values.h"
+#include "engine/executor/types/hashes.h"
 #include "lib/base/mem.h"
 
-enum { BITS = 14, REGISTERS = 1 << BITS, RUN_MAX = 64 - BITS + 1, EXACT_MAX = 1024 };
+enum {
+	BITS = DUCK_REGISTER_BITS,
+	REGISTERS = DUCK_REGISTERS,
+	EXACT_MAX = 1024,
+	PREFETCH_ROWS = 16
+};
 static const uint64_t HASH_OF_NULL = 0xbf58476d1ce4e5b9ULL; /* DuckDB's hash() is never NULL */
 
 struct sketch {
-	uint64_t *hashes; /* its capacity is n rounded up to a power of two */
-	size_t n;
+	struct duck_hashes hashes;
 	uint8_t *registers; /* not NULL: there are no hashes */
 };
 
@@ -33,74 +38,73 @@ static void sketches_free(duckdb_aggregate_state *states, idx_t count)
 {
 	for (idx_t i = 0; i < count; i++) {
 		struct sketch *s = (void *)states[i];
-		free(s->hashes);
+		free(s->hashes.v);
 		free(s->registers);
 		*s = (struct sketch){ 0 };
 	}
 }
 
-static void add_to_registers(uint8_t *registers, uint64_t hash)
+static inline void add_to_registers(uint8_t *registers, uint64_t hash)
 {
-	uint64_t rest = hash << BITS;
-	uint8_t run = rest ? (uint8_t)(__builtin_clzll(rest) + 1) : RUN_MAX;
-	if (registers[hash >> (64 - BITS)] < run)
-		registers[hash >> (64 - BITS)] = run;
+	const uint8_t run = (uint8_t)(__builtin_clzll(hash << BITS | 1 << (BITS - 1)) + 1);
+	uint8_t *at = &registers[hash >> (64 - BITS)];
+	*at = *at < run ? run : *at;
+}
+
+static uint8_t *registers_from(const uint64_t *hashes, size_t n)
+{
+	uint8_t *registers = xcalloc(REGISTERS, 1);
+	for (size_t i = 0; i < n; i++)
+		add_to_registers(registers, hashes[i]);
+	return registers;
 }
 
 static uint8_t *registers_of(struct sketch *s)
 {
-	if (s->registers)
-		return s->registers;
-	s->registers = xcalloc(REGISTERS, 1);
-	for (size_t i = 0; i < s->n; i++)
-		add_to_registers(s->registers, s->hashes[i]);
-	free(TAKE_PTR(s->hashes));
-	s->n = 0;
+	if (!s->registers) {
+		uint8_t *registers = registers_from(s->hashes.v, s->hashes.n);
+		free(s->hashes.v);
+		*s = (struct sketch){ .registers = registers };
+	}
 	return s->registers;
 }
 
-static void add(struct sketch *s, uint64_t hash)
+static inline void add(struct sketch *s, uint64_t hash)
 {
-	size_t at = 0;
-	for (size_t end = s->n; at < end;) {
-		size_t middle = (at + end) / 2;
-		if (s->hashes[middle] == hash)
-			return;
-		if (s->hashes[middle] < hash)
-			at = middle + 1;
-		else
-			end = middle;
-	}
-	if (s->registers || s->n == EXACT_MAX) {
+	if (s->registers)
+		add_to_registers(s->registers, hash);
+	else if (!duck_hashes_add(&s->hashes, hash, EXACT_MAX))
 		add_to_registers(registers_of(s), hash);
-		return;
-	}
-	if (!(s->n & (s->n - 1)))
-		s->hashes = xrealloc(s->hashes, (s->n ? 2 * s->n : 1) * sizeof(hash));
-	memmove(&s->hashes[at + 1], &s->hashes[at], (s->n++ - at) * sizeof(hash));
-	s->hashes[at] = hash;
 }
 
-static struct str bytes_of(const struct sketch *s)
+static void merge_hashes(struct sketch *s, struct str bytes)
 {
-	return s->registers ? (struct str){ (const char *)s->registers, REGISTERS }
-	                    : (struct str){ (const char *)s->hashes, s->n * sizeof(*s->hashes) };
+	uint64_t hash = 0;
+	const uint32_t n = (uint32_t)(bytes.len / sizeof(hash));
+	if (n && n <= DUCK_HASHES_MAX && !s->registers && !s->hashes.v) {
+		s->hashes = (struct duck_hashes){ memcpy(xmalloc(bytes.len), bytes.p, bytes.len), n,
+			                          n };
+		return;
+	}
+	for (size_t i = 0; i < n; i++) {
+		memcpy(&hash, bytes.p + i * sizeof(hash), sizeof(hash));
+		add(s, hash);
+	}
 }
 
 static void merge(struct sketch *s, struct str bytes)
 {
-	uint64_t hash = 0;
-	if (bytes.len != REGISTERS) {
-		for (size_t at = 0; at + sizeof(hash) <= bytes.len; at += sizeof(hash)) {
-			memcpy(&hash, bytes.p + at, sizeof(hash));
-			add(s, hash);
-		}
-		return;
-	}
-	uint8_t *registers = registers_of(s);
-	for (size_t i = 0; i < REGISTERS; i++)
-		if (registers[i] < (uint8_t)bytes.p[i])
-			registers[i] = (uint8_t)bytes.p[i];
+	if (bytes.len == REGISTERS)
+		duck_registers_merge(registers_of(s), (const uint8_t *)bytes.p);
+	else
+		merge_hashes(s, bytes);
+}
+
+static inline const void *place_of(const struct sketch *s, uint64_t hash)
+{
+	return s->registers  ? (const void *)(s->registers + (hash >> (64 - BITS)))
+	       : s->hashes.v ? s->hashes.v + s->hashes.n
+	                     : NULL;
 }
 
 static void add_hashes(duckdb_function_info info, duckdb_data_chunk input,
@@ -108,9 +112,16 @@ static void add_hashes(duckdb_function_info info, duckdb_data_chunk input,
 {
 	(void)info;
 	const uint64_t *hashes = duckdb_vector_get_data(duckdb_data_chunk_get_vector(input, 0));
-	for (idx_t i = 0, n = duckdb_data_chunk_get_size(input); i < n; i++)
+	const idx_t n = duckdb_data_chunk_get_size(input);
+	const bool scattered = n && (states[0] != states[n - 1] || states[0] != states[n / 2]);
+	for (idx_t i = 0; i < n; i++) {
+		if (scattered && i + PREFETCH_ROWS < n)
+			__builtin_prefetch(place_of((void *)states[i + PREFETCH_ROWS],
+			                            hashes[i + PREFETCH_ROWS]),
+			                   1);
 		if (hashes[i] != HASH_OF_NULL)
 			add((void *)states[i], hashes[i]);
+	}
 }
 
 static void add_sketches(duckdb_function_info info, duckdb_data_chunk input,
@@ -128,30 +139,40 @@ static void combine(duckdb_function_info info, duckdb_aggregate_state *source,
                     duckdb_aggregate_state *target, idx_t count)
 {
 	(void)info;
-	for (idx_t i = 0; i < count; i++)
-		merge((void *)target[i], bytes_of((void *)source[i]));
+	for (idx_t i = 0; i < count; i++) {
+		const struct sketch *from = (void *)source[i];
+		if (from->registers)
+			duck_registers_merge(registers_of((void *)target[i]), from->registers);
+		else
+			merge_hashes((void *)target[i],
+			             (struct str){ (const char *)from->hashes.v,
+			                           from->hashes.n * sizeof(uint64_t) });
+	}
 }
 
 static void finalize(duckdb_function_info info, duckdb_aggregate_state *source,
                      duckdb_vector result, idx_t count, idx_t offset)
 {
 	(void)info;
-	for (idx_t i = 0; i < count; i++)
-		(void)duck_put_text(&(struct duck_vector){ .vector = result }, offset + i,
-		                    bytes_of((void *)source[i]));
+	autofree uint64_t *sorted = xcalloc(DUCK_HASHES_MAX, sizeof(*sorted));
+	for (idx_t i = 0; i < count; i++) {
+		const struct sketch *s = (void *)source[i];
+		const size_t n = duck_hashes_sort(&s->hashes, sorted);
+		autofree uint8_t *made = n > EXACT_MAX ? registers_from(sorted, n) : NULL;
+		const char *registers = (const char *)(made ? made : s->registers);
+		(void)duck_put_text(
+			&(struct duck_vector){ .vector = result }, offset + i,
+			registers ? (struct str){ registers, REGISTERS }
+				  : (struct str){ (const char *)sorted, n * sizeof(*sorted) });
+	}
 }
 
 static bool estimate(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
 	const struct str bytes = duck_text_at(args, at);
-	unsigned with[UINT8_MAX + 1] = { 0 };
-	int64_t *ret = &((int64_t *)out->data)[at];
-	*ret = (int64_t)(bytes.len / sizeof(uint64_t));
-	if (bytes.len != REGISTERS)
-		return true;
-	for (size_t i = 0; i < REGISTERS; i++)
-		with[(uint8_t)bytes.p[i]]++;
-	*ret = (int64_t)(tally_registers_count(with, RUN_MAX, REGISTERS) + 0.5);
+	DUCK_AT(int64_t, out, at) = bytes.len == REGISTERS
+	                                    ? duck_registers_count((const uint8_t *)bytes.p)
+	                                    : (int64_t)(bytes.len / sizeof(uint64_t));
 	return true;
 }
 

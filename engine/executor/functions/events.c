@@ -260,7 +260,8 @@ duckdb_state duck_events_register(duckdb_connection con)
 		  funnel_finish,
 		  events_release,
 		  BIGINT,
-		  { BIGINT, BIGINT | DUCK_NULLABLE, BIGINT, FLAGS } },
+		  { BIGINT, BIGINT | DUCK_NULLABLE, BIGINT, FLAGS },
+		  NULL },
 		{ "roost_mann_whitney_u_test",
 		  sizeof(struct events),
 		  test_add,
@@ -268,7 +269,8 @@ duckdb_state duck_events_register(duckdb_connection con)
 		  test_finish,
 		  events_release,
 		  VARCHAR,
-		  { DUCKDB_TYPE_DOUBLE, BOOLEAN, VARCHAR, BOOLEAN } },
+		  { DUCKDB_TYPE_DOUBLE, BOOLEAN, VARCHAR, BOOLEAN },
+		  NULL },
 		{ "roost_or_each",
 		  sizeof(flags),
 		  flags_add,
@@ -276,7 +278,8 @@ duckdb_state duck_events_register(duckdb_connection con)
 		  flags_finish,
 		  flags_release,
 		  FLAGS,
-		  { FLAGS } },
+		  { FLAGS },
+		  NULL },
 	};
 	if (duck_aggregates_add(con, aggregates, ARRAY_LEN(aggregates)) != DuckDBSuccess)
 		return DuckDBError;

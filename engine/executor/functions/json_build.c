@@ -114,19 +114,65 @@ static bool add_converted(struct builder *b, struct str text)
 	       types_json_normal(buf_str(&b->scratch), &b->out);
 }
 
+/* buf_add(), inline for the many short parts. */
+static inline bool put(struct buf *out, const char *text, size_t len)
+{
+	if (out->len + len >= out->cap || out->len + len > out->max || out->overflow)
+		return buf_add(out, text, len) == 0;
+	*(char *)mempcpy(out->p + out->len, text, len) = '\0';
+	out->len += len;
+	return true;
+}
+
+static inline size_t skip_digits(struct str text, size_t at)
+{
+	while (at < text.len && is_digit(text.p[at]))
+		at++;
+	return at;
+}
+
+/* The length of a number such as 12 or -12.50 as embed() spells it. 0: the text is something else. */
+static size_t plain_number(struct str text)
+{
+	const size_t sign = text.len && *text.p == '-', point = skip_digits(text, sign);
+	if (point == sign || text.p[sign] == '0')
+		return 0;
+	if (point == text.len)
+		return point;
+	if (text.p[point] != '.' || point + 1 == text.len || text.len > DOUBLE_DIGITS ||
+	    skip_digits(text, point + 1) < text.len)
+		return 0;
+	while (text.len > point + 2 && text.p[text.len - 1] == '0')
+		text.len--;
+	return text.len;
+}
+
+static bool add_string(struct buf *out, struct str text)
+{
+	bool plain = true;
+	for (size_t i = 0; i < text.len; i++)
+		plain &= (unsigned char)text.p[i] >= ' ' && text.p[i] != '"' && text.p[i] != '\\';
+	if (plain)
+		return put(out, "\"", 1) && put(out, text.p, text.len) && put(out, "\"", 1);
+	data_json_add_string(out, text);
+	return true;
+}
+
 static bool add_value(struct builder *b, const struct member *m, idx_t at)
 {
 	if (!duck_is_valid(&m->value, at))
 		return b->opening != '=' && buf_adds(&b->out, "null") == 0;
 	const struct str text = duck_text_at(&m->value, at);
 	if (!m->is_text)
-		return text.len && is_digit(*text.p) ? buf_add(&b->out, text.p, text.len) == 0
+		return text.len && is_digit(*text.p) ? put(&b->out, text.p, text.len)
 		                                     : add_converted(b, text);
+	const size_t number = plain_number(text);
+	if (number)
+		return put(&b->out, text.p, number);
 	buf_reset(&b->scratch);
-	if (types_json_normal(text, &b->scratch))
-		return embed(&b->out, buf_cstr(&b->scratch), b->opening != '=');
-	data_json_add_string(&b->out, text);
-	return true;
+	return types_json_normal(text, &b->scratch)
+	               ? embed(&b->out, buf_cstr(&b->scratch), b->opening != '=')
+	               : add_string(&b->out, text);
 }
 
 static int by_label(const void *a, const void *b)
@@ -160,16 +206,17 @@ static bool build_row(struct builder *b, idx_t at)
 {
 	buf_reset(&b->out);
 	if (b->opening != '=')
-		(void)buf_addc(&b->out, b->opening);
+		(void)put(&b->out, &b->opening, 1);
 	for (const struct member *m = b->members; m < b->members + b->n; m++) {
 		if (m > b->members)
-			(void)buf_add(&b->out, ", ", 2);
-		(void)buf_add(&b->out, m->label.p, m->label.len);
+			(void)put(&b->out, ", ", 2);
+		if (m->label.len)
+			(void)put(&b->out, m->label.p, m->label.len);
 		if (m->label.overflow || !add_value(b, m, at))
 			return false;
 	}
 	if (b->opening != '=')
-		(void)buf_addc(&b->out, b->opening == '{' ? '}' : ']');
+		(void)put(&b->out, b->opening == '{' ? "}" : "]", 1);
 	return !b->out.overflow;
 }
 

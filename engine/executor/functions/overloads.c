@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/executor/functions/operand.h"
 #include "engine/executor/functions/values.h"
-#include "engine/executor/types/api.h"
 #include "lib/base/mem.h"
 
 /* The resolver of clones runs before a sanitizer has started. */
@@ -18,7 +18,7 @@
 #define SIMD
 #endif
 
-enum { BATCH_ROWS = 512, WORD_ROWS = 64 };
+enum { BATCH_ROWS = 512 };
 
 /* A row function returns a negative number if the row has no result, and NAME_batch returns true if any row has none.
  * The rows of such a batch are computed again one by one, because a NULL row has arbitrary values. */
@@ -90,38 +90,23 @@ struct overload { /* the result is a BIGINT */
 };
 
 struct operand {
-	duckdb_v2_vector_view view;
-	bool is_constant, is_narrow;
+	struct duck_operand in;
+	bool is_narrow;
 	int64_t copy[BATCH_ROWS];
 };
-
-static bool open_operand(duckdb_v2_vector_handle v, struct operand *o,
-                         duckdb_v2_error_info_handle *error)
-{
-	DUCKDB_V2_VECTOR_TYPE kind = DUCKDB_V2_VECTOR_TYPE_OTHER;
-	(void)duckdb_v2_vector_get_vector_type(v, &kind, NULL);
-	o->is_constant = kind == DUCKDB_V2_VECTOR_TYPE_CONSTANT;
-	return (kind != DUCKDB_V2_VECTOR_TYPE_OTHER || !duckdb_v2_vector_flatten(v, error)) &&
-	       !duckdb_v2_vector_get_view(v, &o->view, error);
-}
-
-static inline idx_t position(const struct operand *o, idx_t row)
-{
-	return o->is_constant ? 0 : o->view.sel ? o->view.sel[row] : row;
-}
 
 /* Batches must be read in order, since a constant is copied only for the first. */
 SIMD static const int64_t *read_batch(struct operand *o, idx_t first, idx_t n)
 {
-	const int64_t *wide = o->view.data;
-	const int32_t *narrow = o->view.data;
-	if (o->is_constant && first)
+	const int64_t *wide = o->in.view.data;
+	const int32_t *narrow = o->in.view.data;
+	if (o->in.is_constant && first)
 		return o->copy;
-	if (!o->is_constant && !o->is_narrow && !o->view.sel)
+	if (!o->in.is_constant && !o->is_narrow && !o->in.view.sel)
 		return wide + first;
-	const duckdb_v2_sel_t *selected = o->view.sel;
+	const duckdb_v2_sel_t *selected = o->in.view.sel;
 	int64_t *restrict copy = o->copy;
-	if (o->is_constant)
+	if (o->in.is_constant)
 		for (idx_t i = 0; i < n; i++)
 			copy[i] = o->is_narrow ? *narrow : *wide;
 	else if (selected)
@@ -132,28 +117,6 @@ SIMD static const int64_t *read_batch(struct operand *o, idx_t first, idx_t n)
 		for (idx_t i = 0; i < n; i++)
 			copy[i] = narrow[first + i];
 	return o->copy;
-}
-
-static uint64_t *writable_validity(duckdb_vector v)
-{
-	duckdb_vector_ensure_validity_writable(v);
-	return duckdb_vector_get_validity(v);
-}
-
-static void copy_nulls(const struct operand *o, idx_t n, duckdb_vector result)
-{
-	const uint64_t *from = o->view.validity;
-	if (!from || (o->is_constant && *from & 1))
-		return;
-	uint64_t *to = writable_validity(result);
-	idx_t row = 0;
-	for (; !o->is_constant && !o->view.sel && row + WORD_ROWS <= n; row += WORD_ROWS)
-		to[row / WORD_ROWS] &= from[row / WORD_ROWS];
-	for (; row < n; row++) {
-		const idx_t at = position(o, row);
-		to[row / WORD_ROWS] &=
-			~((~from[at / WORD_ROWS] >> at % WORD_ROWS & 1) << row % WORD_ROWS);
-	}
 }
 
 /* The code and text are those of a worker without these overloads. */
@@ -185,7 +148,7 @@ static void compute(const struct overload *f, struct operand *operands, idx_t ro
 				report_overflow(f, a[i], b[i], error);
 				return;
 			}
-			duckdb_validity_set_row_invalid(writable_validity(result), first + i);
+			duckdb_validity_set_row_invalid(duck_writable_validity(result), first + i);
 		}
 	}
 }
@@ -205,9 +168,9 @@ static void run(duckdb_v2_scalar_function_exec_info_handle info, duckdb_v2_conte
 	for (idx_t i = 0; i < (f.n_args == 2 ? 2U : 1U); i++) {
 		operands[i].is_narrow = f.type == DUCKDB_V2_LOGICAL_TYPE_ID_DATE;
 		if (duckdb_v2_scalar_function_exec_get_arg(info, i, &argument, error) ||
-		    !open_operand(argument, &operands[i], error))
+		    !duck_operand_open(argument, &operands[i].in, error))
 			return;
-		copy_nulls(&operands[i], rows, (duckdb_vector)result);
+		duck_operand_copy_nulls(&operands[i].in, rows, (duckdb_vector)result);
 	}
 	compute(&f, operands, rows, (duckdb_vector)result, error);
 }

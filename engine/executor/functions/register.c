@@ -241,13 +241,26 @@ static void report(duckdb_function_info info)
 		duckdb_aggregate_function_set_error(info, refusal);
 }
 
+static bool is_one_state(const duckdb_aggregate_state *states, idx_t n)
+{
+	return n && memcmp((const void *)states, (const void *)(states + 1),
+	                   (n - 1) * sizeof(duckdb_aggregate_state)) == 0;
+}
+
 static void update(duckdb_function_info info, duckdb_data_chunk input,
                    duckdb_aggregate_state *states)
 {
 	const struct duck_aggregate *f = duckdb_aggregate_function_get_extra_info(info);
 	struct arguments a;
 	open_arguments(&a, input, f->args);
-	for (idx_t at = 0, n = duckdb_data_chunk_get_size(input); at < n && !refusal[0]; at++) {
+	const idx_t n = duckdb_data_chunk_get_size(input);
+	const bool at_once = f->add_all && is_one_state(states, n);
+	if (at_once) {
+		struct state *s = (void *)states[0];
+		s->of = f;
+		f->add_all(s->own, a.v, n);
+	}
+	for (idx_t at = 0; !at_once && at < n && !refusal[0]; at++) {
 		struct state *s = (void *)states[at];
 		if (at + PREFETCH_ROWS < n)
 			__builtin_prefetch(
@@ -288,30 +301,40 @@ static void finalize(duckdb_function_info info, duckdb_aggregate_state *states,
 	report(info);
 }
 
+static duckdb_aggregate_function aggregate_new(const struct duck_aggregate *def)
+{
+	duckdb_aggregate_function f = duckdb_create_aggregate_function();
+	duckdb_aggregate_function_set_name(f, def->name);
+	for (size_t i = 0; i < DUCK_ARGS_MAX && def->args[i]; i++) {
+		_cleanup_(duckdb_destroy_logical_type) duckdb_logical_type type =
+			type_new(def->args[i]);
+		duckdb_aggregate_function_add_parameter(f, type);
+	}
+	_cleanup_(duckdb_destroy_logical_type) duckdb_logical_type result = type_new(def->result);
+	duckdb_aggregate_function_set_return_type(f, result);
+	duckdb_aggregate_function_set_extra_info(f, (void *)def, NULL);
+	duckdb_aggregate_function_set_functions(f, state_size, state_init, update, combine,
+	                                        finalize);
+	/* Otherwise a correlated subquery drops the outer rows that have no match. */
+	duckdb_aggregate_function_set_special_handling(f);
+	if (def->release)
+		duckdb_aggregate_function_set_destructor(f, states_release);
+	return f;
+}
+
 duckdb_state duck_aggregates_add(duckdb_connection con, const struct duck_aggregate *list, size_t n)
 {
-	duckdb_state state = DuckDBSuccess;
-	for (const struct duck_aggregate *def = list; def < list + n && state == DuckDBSuccess;
-	     def++) {
-		duckdb_aggregate_function f = duckdb_create_aggregate_function();
-		duckdb_aggregate_function_set_name(f, def->name);
-		for (size_t i = 0; i < DUCK_ARGS_MAX && def->args[i]; i++) {
-			_cleanup_(duckdb_destroy_logical_type) duckdb_logical_type type =
-				type_new(def->args[i]);
-			duckdb_aggregate_function_add_parameter(f, type);
+	for (size_t first = 0, at = 0; first < n; first = at) {
+		_cleanup_(duckdb_destroy_aggregate_function_set) duckdb_aggregate_function_set set =
+			duckdb_create_aggregate_function_set(list[first].name);
+		for (; at < n && strcmp(list[at].name, list[first].name) == 0; at++) {
+			_cleanup_(duckdb_destroy_aggregate_function) duckdb_aggregate_function f =
+				aggregate_new(&list[at]);
+			if (duckdb_add_aggregate_function_to_set(set, f) != DuckDBSuccess)
+				return DuckDBError;
 		}
-		_cleanup_(duckdb_destroy_logical_type) duckdb_logical_type result =
-			type_new(def->result);
-		duckdb_aggregate_function_set_return_type(f, result);
-		duckdb_aggregate_function_set_extra_info(f, (void *)def, NULL);
-		duckdb_aggregate_function_set_functions(f, state_size, state_init, update, combine,
-		                                        finalize);
-		/* Otherwise a correlated subquery drops the outer rows that have no match. */
-		duckdb_aggregate_function_set_special_handling(f);
-		if (def->release)
-			duckdb_aggregate_function_set_destructor(f, states_release);
-		state = duckdb_register_aggregate_function(con, f);
-		duckdb_destroy_aggregate_function(&f);
+		if (duckdb_register_aggregate_function_set(con, set) != DuckDBSuccess)
+			return DuckDBError;
 	}
-	return state;
+	return DuckDBSuccess;
 }

@@ -14,11 +14,75 @@ static void hll_add(void *state, vectors v, idx_t at)
 		(void)duck_refuse("The value is not a valid hll");
 }
 
+static void hll_add_member(void *state, vectors v, idx_t at)
+{
+	if (duck_is_valid(v, at))
+		duck_hll_add(state, duck_text_at(v, at), true);
+}
+
+static void hll_add_counted(void *state, vectors v, idx_t at)
+{
+	if (duck_is_valid(v, at))
+		duck_hll_add(state, duck_text_at(v, at), false);
+}
+
+/* A sum of BIGINTs can exceed 64 bits. */
+static void add_large(struct duck_hll *h, vectors v, idx_t at, bool storable)
+{
+	const duckdb_hugeint parts = DUCK_AT(duckdb_hugeint, v, at);
+	if (parts.upper == (int64_t)parts.lower >> 63) {
+		duck_hll_add_integer(h, (int64_t)parts.lower, storable);
+		return;
+	}
+	const unsigned __int128 bits = (unsigned __int128)parts.upper << 64 | parts.lower;
+	char text[40];
+	size_t first = sizeof(text);
+	for (unsigned __int128 rest = parts.upper < 0 ? -bits : bits; rest; rest /= 10)
+		text[--first] = (char)('0' + rest % 10);
+	if (parts.upper < 0)
+		text[--first] = '-';
+	duck_hll_add(h, (struct str){ text + first, sizeof(text) - first }, storable);
+}
+
+static void hll_add_integer(void *state, vectors v, idx_t at)
+{
+	if (duck_is_valid(v, at))
+		add_large(state, v, at, true);
+}
+
+static void hll_add_counted_integer(void *state, vectors v, idx_t at)
+{
+	if (duck_is_valid(v, at))
+		add_large(state, v, at, false);
+}
+
+static void hll_add_bigint(void *state, vectors v, idx_t at)
+{
+	if (duck_is_valid(v, at))
+		duck_hll_add_integer(state, DUCK_AT(int64_t, v, at), true);
+}
+
+static void hll_add_counted_bigint(void *state, vectors v, idx_t at)
+{
+	if (duck_is_valid(v, at))
+		duck_hll_add_integer(state, DUCK_AT(int64_t, v, at), false);
+}
+
+static void hll_add_counted_bigints(void *state, vectors v, idx_t n)
+{
+	idx_t first = 0;
+	for (idx_t at = 0; v->valid && at < n; at++) {
+		if (duck_is_valid(v, at))
+			continue;
+		duck_hll_count_integers(state, &DUCK_AT(int64_t, v, first), at - first);
+		first = at + 1;
+	}
+	duck_hll_count_integers(state, &DUCK_AT(int64_t, v, first), n - first);
+}
+
 static void hll_merge(void *state, const void *other)
 {
-	_cleanup_buf_ struct buf bytes = BUF_INIT(DUCK_SKETCH_MAX);
-	duck_hll_encode(other, &bytes);
-	(void)duck_hll_merge(state, buf_str(&bytes));
+	duck_hll_merge_value(state, other);
 }
 
 static bool hll_put(const void *state, vectors out, idx_t at)
@@ -44,6 +108,9 @@ static bool hll_hash(vectors v, idx_t at, vectors out)
 static bool hll_cardinality(vectors v, idx_t at, vectors out)
 {
 	_cleanup_hll_ struct duck_hll h = { 0 };
+	DUCK_AT(int64_t, out, at) = duck_hll_count_plain(duck_text_at(v, at));
+	if (DUCK_AT(int64_t, out, at) >= 0)
+		return true;
 	hll_add(&h, v, at);
 	DUCK_AT(int64_t, out, at) = duck_hll_count(&h);
 	return true;
@@ -119,11 +186,31 @@ static void digest_add(void *state, vectors v, idx_t at)
 		(void)duck_refuse("The value is not a valid percentile");
 }
 
+static void digest_add_fine(void *state, vectors v, idx_t at)
+{
+	((struct duck_digest *)state)->fine = true;
+	digest_add(state, v, at);
+}
+
+static void digest_add_number(void *state, vectors v, idx_t at)
+{
+	((struct duck_digest *)state)->fine = true;
+	duck_digest_add(state, DUCK_AT(double, v, at), 1);
+}
+
+static void digest_add_member(void *state, vectors v, idx_t at)
+{
+	if (duck_is_valid(v, at))
+		duck_digest_add(state, DUCK_AT(double, v, at), 1);
+}
+
 static void digest_merge(void *state, const void *other)
 {
-	_cleanup_buf_ struct buf bytes = BUF_INIT(DUCK_SKETCH_MAX);
-	duck_digest_encode(other, &bytes);
-	(void)duck_digest_merge(state, buf_str(&bytes));
+	struct duck_digest *to = state;
+	const struct duck_digest *from = other;
+	to->fine = from->fine;
+	for (size_t i = 0; i < from->centroids.n; i++)
+		duck_digest_add(to, from->centroids.v[i].mean, from->centroids.v[i].weight);
 }
 
 static bool digest_put(const void *state, vectors out, idx_t at)
@@ -138,23 +225,21 @@ static void digest_release(void *state)
 	duck_digest_release(state);
 }
 
-static bool digest_of(vectors numbers, duckdb_list_entry range, vectors out, idx_t at)
-{
-	_cleanup_digest_ struct duck_digest d = { 0 };
-	for (idx_t i = range.offset; i < range.offset + range.length; i++)
-		if (duck_is_valid(numbers, i))
-			duck_digest_add(&d, DUCK_AT(double, numbers, i));
-	return digest_put(&d, out, at);
-}
-
 static bool digest_hash(vectors v, idx_t at, vectors out)
 {
-	return digest_of(v, (duckdb_list_entry){ at, 1 }, out, at);
+	char bytes[DUCK_DIGEST_SINGLE];
+	const double value = duck_is_valid(v, at) ? DUCK_AT(double, v, at) : NAN;
+	return duck_put_text(out, at, duck_digest_encode_single(value, bytes));
 }
 
 static bool digest_from_array(vectors v, idx_t at, vectors out)
 {
-	return digest_of(v->items, DUCK_AT(duckdb_list_entry, v, at), out, at);
+	_cleanup_digest_ struct duck_digest d = { 0 };
+	const duckdb_list_entry list = DUCK_AT(duckdb_list_entry, v, at);
+	for (idx_t i = list.offset; i < list.offset + list.length; i++)
+		if (duck_is_valid(v->items, i))
+			duck_digest_add(&d, DUCK_AT(double, v->items, i), 1);
+	return digest_put(&d, out, at);
 }
 
 static bool digest_to_array(vectors v, idx_t at, vectors out)
@@ -173,16 +258,54 @@ static bool digest_to_array(vectors v, idx_t at, vectors out)
 	return good;
 }
 
+static bool is_percentile(double fraction)
+{
+	return (fraction >= 0 && fraction <= 1) ||
+	       duck_refuse("percentile_approx requires a percentile between 0 and 1");
+}
+
+static bool put_quantile(const struct duck_digest *d, double fraction, vectors out, idx_t at)
+{
+	if (d->centroids.n)
+		DUCK_AT(double, out, at) = duck_digest_quantile(d, fraction);
+	return d->centroids.n;
+}
+
 static bool digest_quantile(vectors v, idx_t at, vectors out)
 {
-	_cleanup_digest_ struct duck_digest d = { 0 };
-	double fraction = DUCK_AT(double, &v[1], at);
-	if (!(fraction >= 0 && fraction <= 1))
-		return duck_refuse("percentile_approx_raw requires a percentile between 0 and 1");
+	_cleanup_digest_ struct duck_digest d = { .fine = true };
 	digest_add(&d, v, at);
-	if (d.centroids.n)
-		DUCK_AT(double, out, at) = duck_digest_quantile(&d, fraction);
-	return d.centroids.n;
+	return is_percentile(DUCK_AT(double, &v[1], at)) &&
+	       put_quantile(&d, DUCK_AT(double, &v[1], at), out, at);
+}
+
+/* roost_weighted(value, weight, percentile) */
+struct weighted {
+	struct duck_digest digest; /* first, for digest_release() */
+	double fraction;
+};
+
+static void weighted_add(void *state, vectors v, idx_t at)
+{
+	struct weighted *w = state;
+	const double weight = DUCK_AT(double, &v[1], at);
+	w->digest.fine = true;
+	w->fraction = DUCK_AT(double, &v[2], at);
+	if (is_percentile(w->fraction) && weight > 0)
+		duck_digest_add(&w->digest, DUCK_AT(double, v, at),
+		                fmin(weight, DUCK_DIGEST_WEIGHT_MAX));
+}
+
+static void weighted_merge(void *state, const void *other)
+{
+	digest_merge(state, other);
+	((struct weighted *)state)->fraction = ((const struct weighted *)other)->fraction;
+}
+
+static bool weighted_put(const void *state, vectors out, idx_t at)
+{
+	const struct weighted *w = state;
+	return put_quantile(&w->digest, w->fraction, out, at);
 }
 
 static bool import(vectors v, idx_t at, vectors out)
@@ -198,6 +321,7 @@ duckdb_state duck_sketches_register(duckdb_connection con)
 	enum {
 		BLOB = DUCKDB_TYPE_BLOB,
 		BIGINT = DUCKDB_TYPE_BIGINT,
+		LARGEINT = DUCKDB_TYPE_HUGEINT,
 		DOUBLE = DUCKDB_TYPE_DOUBLE,
 		VARCHAR = DUCKDB_TYPE_VARCHAR
 	};
@@ -218,23 +342,39 @@ duckdb_state duck_sketches_register(duckdb_connection con)
 		{ "roost_hll_code", hll_code, BIGINT, { VARCHAR } },
 		{ "roost_hll_count", hll_count_codes, BIGINT, { VARCHAR } },
 	};
+#define HLL(called, step, argument)                                                           \
+	.name = (called), .size = sizeof(struct duck_hll), .add = (step), .merge = hll_merge, \
+	.finish = hll_put, .release = hll_release, .result = BLOB, .args = { argument }
+#define DIGEST(called, step, argument)                                                          \
+	.name = (called), .size = sizeof(struct duck_digest), .add = (step),                    \
+	.merge = digest_merge, .finish = digest_put, .release = digest_release, .result = BLOB, \
+	.args = { argument }
 	static const struct duck_aggregate aggregates[] = {
-		{ "roost_hll_union",
-		  sizeof(struct duck_hll),
-		  hll_add,
-		  hll_merge,
-		  hll_put,
-		  hll_release,
-		  BLOB,
-		  { BLOB } },
-		{ "roost_percentile_union",
-		  sizeof(struct duck_digest),
-		  digest_add,
-		  digest_merge,
-		  digest_put,
+		{ HLL("roost_hll_union", hll_add, BLOB) },
+		/* The union of roost_hll_hash(); the counted ones cannot be stored. */
+		{ HLL("roost_hll_of", hll_add_member, VARCHAR | DUCK_NULLABLE) },
+		{ HLL("roost_hll_counted", hll_add_counted, VARCHAR | DUCK_NULLABLE) },
+		{ HLL("roost_hll_of_integers", hll_add_integer, LARGEINT | DUCK_NULLABLE) },
+		{ HLL("roost_hll_of_integers", hll_add_bigint, BIGINT | DUCK_NULLABLE) },
+		{ HLL("roost_hll_counted_integers", hll_add_counted_bigint, BIGINT | DUCK_NULLABLE),
+		  .add_all = hll_add_counted_bigints },
+		{ HLL("roost_hll_counted_integers", hll_add_counted_integer,
+		      LARGEINT | DUCK_NULLABLE) },
+		{ DIGEST("roost_percentile_union", digest_add, BLOB) },
+		/* The union of roost_percentile_hash(). */
+		{ DIGEST("roost_percentile_of", digest_add_member, DOUBLE | DUCK_NULLABLE) },
+		/* The two phases of percentile_approx. */
+		{ DIGEST("roost_digest", digest_add_number, DOUBLE) },
+		{ DIGEST("roost_digest_merge", digest_add_fine, BLOB) },
+		{ "roost_weighted",
+		  sizeof(struct weighted),
+		  weighted_add,
+		  weighted_merge,
+		  weighted_put,
 		  digest_release,
-		  BLOB,
-		  { BLOB } },
+		  DOUBLE,
+		  { DOUBLE, DOUBLE, DOUBLE },
+		  NULL },
 	};
 	if (duck_functions_add(con, functions, ARRAY_LEN(functions)) != DuckDBSuccess)
 		return DuckDBError;

@@ -11,8 +11,6 @@
 #include "engine/common/types/value.h"
 #include "lib/base/mem.h"
 
-enum { SCALE_MAX = 38 };
-
 static bool whole(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
 	return types_integer_of(duck_text_at(args, at), &((__int128 *)out->data)[at]);
@@ -134,141 +132,15 @@ static const struct duck_function functions[] = {
 	{ "roost_time_text", text_of_time, TEXT, { DUCKDB_TYPE_TIMESTAMP } },
 };
 
-/* == exact division ========================================================================================== */
-/* The scaled integer of a decimal of any width. */
-static __int128 unscaled(const struct duck_vector *c, duckdb_type inside, idx_t at)
-{
-	switch (inside) {
-	case DUCKDB_TYPE_TINYINT:
-		return ((int8_t *)c->data)[at];
-	case DUCKDB_TYPE_SMALLINT:
-		return ((int16_t *)c->data)[at];
-	case DUCKDB_TYPE_INTEGER:
-		return ((int32_t *)c->data)[at];
-	case DUCKDB_TYPE_BIGINT:
-		return ((int64_t *)c->data)[at];
-	default:
-		return ((__int128 *)c->data)[at];
-	}
-}
-
-struct decimals {
-	struct duck_vector column;
-	duckdb_type inside;
-	int scale;
-};
-
-static struct decimals decimals_of(duckdb_vector v)
-{
-	duckdb_logical_type type = duckdb_vector_get_column_type(v);
-	struct decimals d = { .column = duck_vector_of(v), .inside = duckdb_get_type_id(type) };
-	if (d.inside == DUCKDB_TYPE_DECIMAL) {
-		d.inside = duckdb_decimal_internal_type(type);
-		d.scale = duckdb_decimal_scale(type);
-	}
-	duckdb_destroy_logical_type(&type);
-	return d;
-}
-
-/* One more digit of a long division. Ten times the remainder may not fit, so it is added up. */
-static unsigned next_digit(unsigned __int128 *remainder, unsigned __int128 divisor)
-{
-	unsigned __int128 sum = 0;
-	unsigned digit = 0;
-	for (int i = 0; i < 10; i++) {
-		sum += *remainder;
-		if (sum >= divisor) {
-			sum -= divisor;
-			digit++;
-		}
-	}
-	*remainder = sum;
-	return digit;
-}
-
-/* a / b with `up` more digits, rounded half away from zero; false: by 0, or too large (DecimalV3's NULL). */
-static bool divide(__int128 a, __int128 b, int up, __int128 *ret)
-{
-	const unsigned __int128 top = (unsigned __int128)1 << 127;
-	unsigned __int128 n = a < 0 ? -(unsigned __int128)a : (unsigned __int128)a;
-	unsigned __int128 d = b < 0 ? -(unsigned __int128)b : (unsigned __int128)b;
-	if (d == 0)
-		return false;
-	for (; up > 0 && n < top / 10; up--)
-		n *= 10;
-	for (; up < 0; up++) {
-		if (d > top / 10)
-			return false;
-		d *= 10;
-	}
-	unsigned __int128 q = n / d, r = n % d;
-	for (; up > 0; up--) {
-		if (q >= top / 10)
-			return false;
-		q = q * 10 + next_digit(&r, d);
-	}
-	q += r >= d - r;
-	*ret = (__int128)((a < 0) == (b < 0) ? q : -q);
-	return q < top;
-}
-
-static void run_divide(duckdb_function_info info, duckdb_data_chunk input, duckdb_vector output)
-{
-	int scale = (int)(uintptr_t)duckdb_scalar_function_get_extra_info(info);
-	const struct decimals a = decimals_of(duckdb_data_chunk_get_vector(input, 0));
-	const struct decimals b = decimals_of(duckdb_data_chunk_get_vector(input, 1));
-	duckdb_vector_ensure_validity_writable(output);
-	const struct duck_vector out = duck_vector_of(output);
-	const __int128 limit = (__int128)10000000000000000000ULL * 10000000000000000000ULL;
-	bool raises = duckdb_data_chunk_get_column_count(input) > 2;
-	for (idx_t at = 0, n = duckdb_data_chunk_get_size(input); at < n; at++) {
-		__int128 *quotient = &DUCK_AT(__int128, &out, at);
-		__int128 divisor = duck_is_valid(&a.column, at) && duck_is_valid(&b.column, at)
-		                           ? unscaled(&b.column, b.inside, at)
-		                           : 0;
-		bool fits = divisor && divide(unscaled(&a.column, a.inside, at), divisor,
-		                              scale - a.scale + b.scale, quotient);
-		if (!fits)
-			duckdb_validity_set_row_invalid(out.valid, at);
-		if (raises && divisor && (!fits || *quotient >= limit || *quotient <= -limit)) {
-			duckdb_scalar_function_set_error(
-				info, "The division of decimal values overflows");
-			return;
-		}
-	}
-}
-
-/* roost_divide_N(decimal or integer, the same): DECIMAL(38, N). With a third argument, an overflow is an error instead of NULL. */
-static duckdb_state add_divide(duckdb_connection con, int scale)
-{
-	autofree char *name = xasprintf("roost_divide_%d", scale);
-	duckdb_scalar_function f = duckdb_create_scalar_function();
-	duckdb_logical_type any = duckdb_create_logical_type(DUCKDB_TYPE_ANY);
-	duckdb_logical_type result = duckdb_create_decimal_type(38, (uint8_t)scale);
-	duckdb_scalar_function_set_name(f, name);
-	duckdb_scalar_function_add_parameter(f, any);
-	duckdb_scalar_function_add_parameter(f, any);
-	duckdb_scalar_function_set_varargs(f, any);
-	duckdb_scalar_function_set_return_type(f, result);
-	duckdb_scalar_function_set_extra_info(f, (void *)(uintptr_t)scale, NULL);
-	duckdb_scalar_function_set_function(f, run_divide);
-	duckdb_state state = duckdb_register_scalar_function(con, f);
-	duckdb_destroy_logical_type(&any);
-	duckdb_destroy_logical_type(&result);
-	duckdb_destroy_scalar_function(&f);
-	return state;
-}
-
 duckdb_state duck_values_register(duckdb_connection con)
 {
 	duckdb_state state = duck_functions_add(con, functions, ARRAY_LEN(functions));
-	for (int scale = 6; scale <= SCALE_MAX && state == DuckDBSuccess; scale++)
-		state = add_divide(con, scale);
 	duckdb_state (*const families[])(duckdb_connection) = {
-		duck_decimal256_register, duck_distinct_register,  duck_bytes_register,
-		duck_bitmaps_register,    duck_sketches_register,  duck_aes_register,
-		duck_events_register,     duck_sort_key_register,  duck_spatial_register,
-		duck_kernels_register,    duck_overloads_register, duck_casts_register
+		duck_exact_register,   duck_decimal256_register, duck_distinct_register,
+		duck_bytes_register,   duck_bitmaps_register,    duck_sketches_register,
+		duck_aes_register,     duck_events_register,     duck_sort_key_register,
+		duck_spatial_register, duck_kernels_register,    duck_overloads_register,
+		duck_casts_register,   duck_times_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(families) && state == DuckDBSuccess; i++)
 		state = families[i](con);

@@ -56,7 +56,10 @@ struct duck_aggregate {
 	               idx_t at);     /* false: NULL */
 	void (*release)(void *state); /* may be NULL */
 	unsigned result, args[DUCK_ARGS_MAX];
+	/* May be NULL: `add` for the n rows of a vector that all have one state, also those with a NULL. */
+	void (*add_all)(void *state, const struct duck_vector *args, idx_t n);
 };
+/* Consecutive entries of one name are overloads. */
 duckdb_state duck_aggregates_add(duckdb_connection con, const struct duck_aggregate *list,
                                  size_t n);
 
@@ -93,6 +96,8 @@ bool duck_put_text(const struct duck_vector *out, idx_t at, struct str text); /*
 
 /* calls.c: of texts and times. */
 duckdb_state duck_calls_register(duckdb_connection con);
+/* times.c */
+duckdb_state duck_times_register(duckdb_connection con);
 /* kernels.c */
 duckdb_state duck_kernels_register(duckdb_connection con);
 /* overloads.c */
@@ -113,14 +118,16 @@ duckdb_state duck_sort_key_register(duckdb_connection con);
 duckdb_state duck_spatial_register(duckdb_connection con);
 /* bytes.c */
 duckdb_state duck_bytes_register(duckdb_connection con);
+/* exact.c */
+duckdb_state duck_exact_register(duckdb_connection con);
 /* decimal256.c */
 duckdb_state duck_decimal256_register(duckdb_connection con);
 /* distinct.c */
 duckdb_state duck_distinct_register(duckdb_connection con);
 /* strings.c */
 duckdb_state duck_words_register(duckdb_connection con);
-/* weighted.c */
-duckdb_state duck_weighted_register(duckdb_connection con);
+/* vectors.c */
+duckdb_state duck_vectors_register(duckdb_connection con);
 /* sessions.c */
 duckdb_state duck_sessions_register(duckdb_connection con);
 /* map_text.c */

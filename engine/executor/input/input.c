@@ -6,9 +6,14 @@
 #include "engine/common/types/sketch.h"
 #include "engine/executor/input/index.h"
 #include "engine/executor/lake/lake.h"
+#include "engine/executor/input/live_rows.h"
 #include "engine/executor/input/merge.h"
 #include "engine/executor/db/scan.h"
 #include "engine/executor/input/segments.h"
+#include "engine/executor/input/share.h"
+#include "engine/common/exchange/wide_type.h"
+#include "engine/common/types/names.h"
+#include "lib/base/invariant.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -21,6 +26,14 @@ const json_t *duck_file_forms(const json_t *input, const json_t *file)
 {
 	const char *form = data_get_str(file, "form");
 	return form ? json_object_get(json_object_get(input, "forms"), form) : NULL;
+}
+
+bool duck_is_unchanged(const json_t *form, const json_t *column)
+{
+	bool same = data_is(form, "name", data_text(column, "name"));
+	DATA_EACH(type, json_object_get(form, "types"))
+		same &= json_equal(type, json_object_get(column, "type"));
+	return same;
 }
 
 /* Prepares a value for a cast to VARCHAR, where DuckDB's text differs from that of Roost's CAST. */
@@ -39,30 +52,75 @@ static void format_as_text(struct buf *value, const json_t *from)
 	}
 }
 
-/* Through each type that it has had, so that it is what a rewrite at each change would have made of it. */
-static void cast_through(struct buf *value, const json_t *types, enum types_sketch sketch)
+/* The position at which a string that was changed to another type is a string again; 0: it never is. */
+static size_t string_again(const json_t *types, size_t from, bool ends_as_string)
 {
-	size_t i;
-	json_t *type;
-	json_array_foreach((json_t *)(uintptr_t)types, i, type)
-	{
-		struct xchg_column c = { 0 };
-		struct err ignored = ERR_INIT;
-		if (xchg_type_parse(json_string_value(type), &c, &ignored) < 0)
-			continue;
-		if (i && c.type == XCHG_VARCHAR)
-			format_as_text(value, json_array_get(types, i - 1));
-		_cleanup_buf_ struct buf inner = *value;
-		*value = (struct buf)BUF_INIT(DUCK_SQL_MAX);
-		bool decodes = sketch && c.type == XCHG_BLOB;
-		if (decodes)
-			(void)buf_addf(value, "roost_%s_to_array(", types_sketch_name(sketch));
-		duck_cast(value, &c, buf_cstr(&inner));
-		(void)buf_adds(value, decodes ? ")" : "");
-	}
+	size_t n = json_array_size(types);
+	if (types_kind_of(json_string_value(json_array_get(types, from))) != TYPES_VARCHAR ||
+	    from + 1 == n)
+		return 0;
+	for (size_t i = from + 1; i < n; i++)
+		if (types_kind_of(json_string_value(json_array_get(types, i))) == TYPES_VARCHAR)
+			return i;
+	return ends_as_string ? n : 0;
 }
 
-static void form_value(struct buf *value, const json_t *form);
+/* A string that does not convert stays as it was, so changing the type back repairs a column whose conversion an earlier release
+ * did not check for all rows. */
+static void cast_and_back(struct buf *value, const json_t *types, size_t from, size_t to)
+{
+	_cleanup_buf_ struct buf there = BUF_INIT(DUCK_SQL_MAX), original = *value;
+	(void)buf_adds(&there, "__text");
+	for (size_t i = from + 1; i < to; i++) {
+		struct xchg_column c = { 0 };
+		(void)xchg_type_parse(data_str(json_array_get(types, i)).p, &c,
+		                      &(struct err)ERR_INIT);
+		_cleanup_buf_ struct buf inner = there;
+		there = (struct buf)BUF_INIT(DUCK_SQL_MAX);
+		(void)buf_adds(&there, "TRY_");
+		duck_cast(&there, &c, buf_cstr(&inner));
+	}
+	format_as_text(&there, json_array_get(types, to - 1));
+	*value = (struct buf)BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_addf(
+		value,
+		"list_transform([%s], lambda __text: coalesce(CAST(%s AS VARCHAR), __text))[1]",
+		buf_cstr(&original), buf_cstr(&there));
+}
+
+/* Through each type that it has had, so that it is what a rewrite at each change would have made of it.
+ * to_string: it is a string now, and is prepared for the cast to one. */
+static void cast_through(struct buf *value, const json_t *form, bool to_string)
+{
+	const json_t *types = json_object_get(form, "types"), *last = NULL;
+	const char *sketch = data_get_str(form, "sketch");
+	for (size_t i = 0; i < json_array_size(types); i++) {
+		struct xchg_column c = { 0 };
+		struct err ignored = ERR_INIT;
+		if (xchg_type_parse(json_string_value(json_array_get(types, i)), &c, &ignored) < 0)
+			continue;
+		if (c.type == XCHG_VARCHAR)
+			format_as_text(value, last);
+		_cleanup_buf_ struct buf inner = *value;
+		*value = (struct buf)BUF_INIT(DUCK_SQL_MAX);
+		bool decodes = types_sketch_named(sketch) && c.type == XCHG_BLOB;
+		if (decodes)
+			(void)buf_addf(value, "roost_%s_to_array(",
+			               types_sketch_name(types_sketch_named(sketch)));
+		duck_cast(value, &c, buf_cstr(&inner));
+		(void)buf_adds(value, decodes ? ")" : "");
+		last = json_array_get(types, i);
+		size_t again = string_again(types, i, to_string);
+		if (again) {
+			cast_and_back(value, types, i, again);
+			i = again - 1;
+		}
+	}
+	if (to_string)
+		format_as_text(value, last);
+}
+
+static void form_value(struct buf *value, const json_t *form, bool to_string);
 
 /* A generated column, in a file that is older. */
 static void computed_value(struct buf *value, const json_t *form)
@@ -74,7 +132,7 @@ static void computed_value(struct buf *value, const json_t *form)
 		plain &= data_is(source, "name", data_text(source, "as"));
 		DATA_EACH(type, json_object_get(source, "types"))
 			plain &= json_equal(type, data_get(source, "types.0"));
-		form_value(&one, source);
+		form_value(&one, source, false);
 		(void)buf_addf(&row, "%s%s", source_at ? ", " : "", buf_cstr(&one));
 	}
 	(void)buf_addf(value, plain ? "(%s" : "(SELECT %s", data_text(form, "sql"));
@@ -87,7 +145,7 @@ static void computed_value(struct buf *value, const json_t *form)
 	(void)buf_adds(value, plain ? ")" : "))");
 }
 
-static void form_value(struct buf *value, const json_t *form)
+static void form_value(struct buf *value, const json_t *form, bool to_string)
 {
 	if (data_get_str(form, "name"))
 		duck_ident(value, data_text(form, "name"));
@@ -97,8 +155,7 @@ static void form_value(struct buf *value, const json_t *form)
 		duck_literal(value, data_text(form, "fill"));
 	else
 		(void)buf_adds(value, "NULL");
-	cast_through(value, json_object_get(form, "types"),
-	             types_sketch_named(data_get_str(form, "sketch")));
+	cast_through(value, form, to_string);
 }
 
 void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t i,
@@ -107,12 +164,9 @@ void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t
 	const json_t *form = json_array_get(forms, i);
 	_cleanup_buf_ struct buf value = BUF_INIT(DUCK_SQL_MAX);
 	if (form)
-		form_value(&value, form);
+		form_value(&value, form, columns->v[i].type == XCHG_VARCHAR);
 	else
 		duck_ident(&value, columns->v[i].name);
-	const json_t *types = json_object_get(form, "types");
-	if (columns->v[i].type == XCHG_VARCHAR)
-		format_as_text(&value, json_array_get(types, json_array_size(types) - 1));
 	duck_cast(sql, &columns->v[i], buf_cstr(&value));
 }
 
@@ -184,6 +238,7 @@ static int select_native(struct duck_task *t, const json_t *input, size_t at,
 	const json_t *files = json_object_get(input, "files");
 	const char *path = NULL;
 	struct duck_attached *file = NULL;
+	INVARIANT(!duck_is_read_by_row(input, json_array_get(files, at)), err);
 	int rc = file_needed(files, at, t, &path, err);
 	if (rc == 0)
 		rc = duck_attach_use(&t->session, path, &file, err);
@@ -230,11 +285,28 @@ bool duck_has_largeint(const struct duck_columns *columns, const json_t *forms)
 	for (size_t i = 0; i < columns->n; i++) {
 		const json_t *form = json_array_get(forms, i);
 		any |= columns->v[i].type == XCHG_HUGEINT ||
-		       strstr(columns->v[i].inside, "HUGEINT") || json_object_get(form, "sql");
+		       types_holds(xchg_inside(&columns->v[i]), TYPES_LARGEINT) ||
+		       json_object_get(form, "sql");
 		DATA_EACH(type, json_object_get(form, "types"))
-			any |= strstr(data_str(type).p, "HUGEINT") != NULL;
+			any |= types_holds(data_str(type).p, TYPES_LARGEINT);
 	}
 	return any;
+}
+
+static size_t next_object(const json_t *input, const json_t *forms, size_t at)
+{
+	const json_t *files = json_object_get(input, "files"), *file;
+	while ((file = json_array_get(files, at)) &&
+	       (duck_is_segment(file) || duck_is_read_by_row(input, file) ||
+	        duck_file_forms(input, file) != forms))
+		at++;
+	return at;
+}
+
+static bool same_share(const json_t *a, const json_t *b)
+{
+	const json_t *x = json_object_get(a, "keep"), *y = json_object_get(b, "keep");
+	return x == y || json_equal(x, y);
 }
 
 /* Those that have the columns in one form. */
@@ -245,18 +317,21 @@ static int same_objects(struct duck_task *t, const json_t *input, const json_t *
 	_cleanup_buf_ struct buf list = BUF_INIT(DUCK_SQL_MAX), select = BUF_INIT(DUCK_SQL_MAX);
 	duck_select_list(&select, columns, columns->n, forms);
 	bool separate = duck_has_largeint(columns, forms);
-	int rc = 0;
-	for (size_t i = 0, n = json_array_size(files); rc == 0 && i < n; i++) {
+	size_t n = json_array_size(files);
+	for (size_t i = next_object(input, forms, 0), next; i < n; i = next) {
 		const json_t *file = json_array_get(files, i);
-		if (!duck_is_segment(file) && duck_file_forms(input, file) == forms)
-			rc = select_parquet(t, files, i, &list, err);
-		if (list.len == 0 || (!separate && i + 1 < n))
+		next = next_object(input, forms, i + 1);
+		if (select_parquet(t, files, i, &list, err) < 0)
+			return err->code;
+		if (!separate && next < n && same_share(file, json_array_get(files, next)))
 			continue;
 		(void)buf_addf(sql, "%s%s FROM read_parquet([%s])", sql->len ? " UNION ALL " : "",
 		               buf_cstr(&select), buf_cstr(&list));
 		buf_reset(&list);
+		if (duck_share_where(sql, input, file, err) < 0)
+			return err->code;
 	}
-	return rc;
+	return 0;
 }
 
 /* Those that are not cached as segments. */
@@ -299,15 +374,20 @@ static int open_piece(struct duck_task *t, const json_t *input, size_t at, struc
 		struct scan_source *source = NULL;
 		rc = duck_segment_open(t, path, &source, err);
 		p->from = rc < 0 ? NULL : duck_source_table(source);
-		return rc;
+		return rc < 0 || !source->parts.n
+		               ? rc
+		               : duck_share_hide(t, input, file, source->parts.v, err);
 	}
 	if (parquet) {
 		_cleanup_buf_ struct buf from = BUF_INIT(DUCK_SQL_MAX);
-		(void)buf_adds(&from, "read_parquet(");
+		bool shared = json_object_get(file, "keep");
+		(void)buf_adds(&from, shared ? "(FROM read_parquet(" : "read_parquet(");
 		duck_literal(&from, path);
 		(void)buf_addc(&from, ')');
+		rc = duck_share_where(&from, input, file, err);
+		(void)buf_adds(&from, shared ? ")" : "");
 		p->from = buf_take(&from);
-		return 0;
+		return rc;
 	}
 	struct duck_attached *attached = NULL;
 	rc = duck_attach_use(&t->session, path, &attached, err);
@@ -327,6 +407,10 @@ static int merged(struct duck_task *t, const json_t *input, const struct duck_co
 	size_t n = json_array_size(files);
 	pieces all = { 0 };
 	int rc = 0;
+	if (json_object_get(input, "inverted"))
+		return err_set(err, -EINVAL,
+		               "Could not compute delete vectors: the keys do not fit into the "
+		               "data cache");
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		int64_t group = data_get_int(json_array_get(files, i), "group", 0);
 		rc = open_piece(t, input, i, vec_more(&all), err);

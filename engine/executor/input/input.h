@@ -10,6 +10,8 @@ int duck_input(struct duck_task *t, const json_t *input, struct err *err);
 /* A file of an input: a text, or an object with its path; and rpc.h's FORMs of its columns, or NULL. */
 const char *duck_file_path(const json_t *file);
 const json_t *duck_file_forms(const json_t *input, const json_t *file);
+/* Whether a FORM has the input's column ({name, type}) as it is. */
+bool duck_is_unchanged(const json_t *form, const json_t *column);
 /* Column i of a file that has these forms, as the input has it. */
 void duck_file_value(struct buf *sql, const struct duck_columns *columns, size_t i,
                      const json_t *forms);

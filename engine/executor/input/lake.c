@@ -9,6 +9,7 @@
 #include "engine/common/rpc.h"
 #include "engine/executor/lake/lake_reader.h"
 #include "engine/common/formats/field_merge.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 struct scan {
@@ -34,9 +35,10 @@ static void add_list(struct buf *sql, const json_t *files, const char *member, c
 
 static const char *file_index(const struct scan *s)
 {
-	return json_array_size(s->files) == 1 ? "0"
-	       : s->format                    ? "f." DUCK_LAKE_FILE
-	                                      : "CAST(f.file_index AS BIGINT)";
+	return json_array_size(s->files) == 1             ? "0"
+	       : data_get_bool(s->first, "native", false) ? "f." SCAN_VERSION
+	       : s->format                                ? "f." DUCK_LAKE_FILE
+	                                                  : "CAST(f.file_index AS BIGINT)";
 }
 
 static const char *row_index(const struct scan *s)
@@ -138,7 +140,10 @@ static void add_csv(const struct scan *s)
 		json_array_append_new(
 			fields, json_pack("{s:s, s:s, s:O*, s:O*}", "name", data_text(f, "name"),
 		                          "type", "VARCHAR", "at", json_object_get(f, "at"), "of",
-		                          field_kids(f) || data_is(f, "type", "BLOB") ? f : NULL));
+		                          field_kids(f) || types_kind_of(data_text(f, "type")) ==
+		                                                   TYPES_VARBINARY
+		                                  ? f
+		                                  : NULL));
 	add_reader(s, &duck_text_reader, s->files, fields);
 }
 
@@ -166,7 +171,7 @@ static int add_source(const struct scan *s, struct err *err)
 	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
 	if (data_get_bool(s->first, "native", false)) {
 		struct scan_source *source = NULL;
-		int rc = duck_segment_open(s->task, data_text(s->first, "path"), &source, err);
+		int rc = duck_segments_open(s->task, s->files, field_kids(s->first), &source, err);
 		if (rc < 0)
 			return rc;
 		autofree char *table = duck_source_table(source);
@@ -261,10 +266,12 @@ static void without_deleted(const struct scan *s)
 /* Position deletes name their files, so each file may have others. */
 static json_t *likeness(const json_t *file, size_t number)
 {
-	bool alone = data_get_bool(file, "native", false) || data_get_bool(file, "alone", false);
+	bool native = data_get_bool(file, "native", false),
+	     alone = data_get_bool(file, "alone", false);
 	json_t *values = json_object_get(file, "values");
-	json_t *key = json_pack("[O?, O?, i, b]", field_kids(file), json_object_get(file, "format"),
-	                        alone ? (int)number : -1, json_object_get(file, "gone") != NULL);
+	json_t *key =
+		json_pack("[O?, O?, i, b, b]", field_kids(file), json_object_get(file, "format"),
+	                  alone ? (int)number : -1, json_object_get(file, "gone") != NULL, native);
 	DATA_EACH(gone, json_object_get(file, "gone"))
 		if (field_kids(gone))
 			json_array_append(key, json_object_get(gone, "path"));

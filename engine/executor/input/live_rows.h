@@ -1,4 +1,5 @@
-/* Parquet objects of a key table, filtered by the delete vectors of segments that hold only their keys.
+/* Parquet objects that are read by row number: for their stored delete vectors, for those of segments that hold only their keys, or for
+ * row ids.
  *
  * Thread: the task's; the filter runs on DuckDB's threads. */
 #ifndef ROOST_ENGINE_EXECUTOR_INPUT_LIVE_ROWS_H
@@ -8,8 +9,12 @@
 #include "engine/executor/types/types.h"
 
 int duck_live_rows_register(duckdb_connection con, struct err *err);
-/* Appends a SELECT of the first `seen` columns. Each part of `keys` has the rows of files[version], in the same order. */
-void duck_live_rows_select(const struct scan_source *keys, const json_t *files,
-                           const struct duck_columns *columns, size_t seen, struct buf *sql);
+/* Whether duck_live_rows_select() must read this Parquet file. */
+bool duck_is_read_by_row(const json_t *input, const json_t *file);
+/* Appends a SELECT of the first `seen` columns. Each part of `objects` stands for the input's files[version]: it is a segment with
+ * the same rows in the same order, or has no file. The parts are reordered. */
+int duck_live_rows_select(struct scan_source *objects, const json_t *input,
+                          const struct duck_columns *columns, size_t seen, struct buf *sql,
+                          struct err *err);
 
 #endif

@@ -126,6 +126,18 @@ static void older_rowsets_have_the_columns_of_today(void **state)
 	}
 }
 
+static void a_string_that_did_not_convert_survives_the_change_back(void **state)
+{
+	(void)state;
+	autofree char *old = piece_of("tablets", "VALUES (1, '007'), (2, 'none')", KV, "{}");
+	json_t *in = input("t", "tablets", json_of(KV),
+	                   json_pack("[{s:s, s:s}]", "path", old, "form", "0"));
+	json_object_set_new(in, "forms",
+	                    json_of("{'0':[{'name':'k','types':['INTEGER']},"
+	                            "{'name':'v','types':['VARCHAR','INTEGER','BIGINT']}]}"));
+	expect("SELECT * FROM t ORDER BY k", json_pack("[o]", in), "1|7\n2|none\n");
+}
+
 static void rows_are_parted(void **state)
 {
 	static const char *const kinds[] = { "tablets", "objects" };
@@ -170,6 +182,7 @@ int main(void)
 		cmocka_unit_test(the_last_row_of_a_key_wins),
 		cmocka_unit_test(values_of_a_key_become_one),
 		cmocka_unit_test(older_rowsets_have_the_columns_of_today),
+		cmocka_unit_test(a_string_that_did_not_convert_survives_the_change_back),
 		cmocka_unit_test(rows_are_parted),
 	};
 	return cmocka_run_group_tests_name("engine/executor/input/merge", tests, setup, teardown);

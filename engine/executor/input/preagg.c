@@ -156,7 +156,7 @@ void duck_preagg_operators(const struct duck_task *t, json_t *operators)
 		(void)buf_adds(&detail, data_text(s->json, "input"));
 		DATA_EACH(key, json_object_get(s->json, "keys"))
 			(void)buf_addf(&detail, "%s%s", key_at ? ", " : " BY ",
-			               json_object_get(key, "step") ? "a condition"
+			               json_object_get(key, "step") ? "an expression"
 			                                            : data_text(key, "column"));
 		json_array_append_new(
 			operators,

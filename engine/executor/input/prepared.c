@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/executor/input/segments.h"
+#include "engine/executor/scan/deletes.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -128,9 +129,11 @@ static bool evict(struct duck_ready *r)
 static uint64_t source_hash(const struct scan_source *s)
 {
 	uint64_t hash = s->filters.n;
-	for (size_t i = 0; i < s->parts.n; i++)
-		hash = segment_hash_int((int64_t)hash) + s->parts.v[i].file->id +
-		       (s->parts.v[i].deletes != NULL);
+	for (size_t i = 0; i < s->parts.n; i++) {
+		const struct scan_part *p = &s->parts.v[i];
+		const struct scan_deletes *d = p->deletes ? p->deletes->data : NULL;
+		hash = segment_hash_int((int64_t)hash) + p->file->id + (d ? 1 + d->stored : 0);
+	}
 	for (size_t i = 0; i < s->columns.n; i++)
 		hash = segment_hash_int((int64_t)hash) +
 		       segment_hash_bytes(str_of(s->columns.v[i].name));

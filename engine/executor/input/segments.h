@@ -19,6 +19,9 @@ int duck_segments_select(struct duck_task *t, const json_t *input,
 /* One file with all of its columns, for one statement. */
 int duck_segment_open(struct duck_task *t, const char *path, struct scan_source **ret,
                       struct err *err);
+/* Files that all have these columns ([{name}…]), with each file's position as SCAN_VERSION. */
+int duck_segments_open(struct duck_task *t, const json_t *files, const json_t *columns,
+                       struct scan_source **ret, struct err *err);
 char *duck_source_table(const struct scan_source *s); /* its name in SQL, malloc'd */
 
 /* segments_plan.c: once the fragment is a statement, applies the inputs' hints. */

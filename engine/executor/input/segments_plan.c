@@ -3,6 +3,7 @@
 #include "engine/executor/db/scan.h"
 #include "engine/executor/input/segments.h"
 #include "engine/executor/scan/top.h"
+#include "engine/executor/scan/cursor.h"
 #include "engine/executor/scan/transfer.h"
 #include "lib/data/json.h"
 
@@ -106,6 +107,18 @@ static double share_of(const json_t *input)
 	return share > 0 && share < 1 ? share : 1;
 }
 
+static bool may_have_nulls(struct scan_source *s, size_t column)
+{
+	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
+	bool may = s->columns.v[column].path != NULL;
+	for (size_t i = 0; !may && i < s->units.n; i++) {
+		scan_cursor_move(c, &s->units.v[i]);
+		struct segment_page_info zone = scan_cursor_zone(c, column);
+		may = zone.nulls || zone.unknown;
+	}
+	return may;
+}
+
 static int add_link(struct duck_task *t, const json_t *inputs, size_t to, const json_t *hint,
                     struct links *all, struct err *err)
 {
@@ -127,7 +140,8 @@ static int add_link(struct duck_task *t, const json_t *inputs, size_t to, const 
 	l.from_share = share_of(input);
 	l.key = l.from ? scan_source_column(l.from, data_text(hint, "key")) : 0;
 	if (l.from && l.key < l.from->columns.n &&
-	    scan_types_match(&l.from->columns.v[l.key].type, &l.to->columns.v[l.column].type)) {
+	    scan_types_match(&l.from->columns.v[l.key].type, &l.to->columns.v[l.column].type) &&
+	    !(data_get_bool(hint, "nulls", false) && may_have_nulls(l.from, l.key))) {
 		vec_push(&all->scans, l);
 		vec_push(&all->hints, hint);
 	}

@@ -1,13 +1,16 @@
 /* An input's segments become one source for each schema that they were written with; SQL above it applies the schema changes. */
 #include <errno.h>
+#include <sys/stat.h>
 
+#include "engine/common/rpc.h"
 #include "engine/executor/input/input.h"
 #include "engine/executor/input/live_rows.h"
 #include "engine/executor/input/merge.h"
 #include "engine/executor/db/meter.h"
 #include "engine/executor/input/segments.h"
-#include "engine/executor/scan/deletes.h"
+#include "engine/executor/input/share.h"
 #include "engine/executor/scan/function.h"
+#include "engine/executor/scan/vectors.h"
 #include "lib/data/json.h"
 
 struct branch {
@@ -21,7 +24,8 @@ struct reading {
 	const json_t *input, *files, *merge, *select;
 	const struct duck_columns *columns;
 	size_t seen; /* of the columns, by the fragment */
-	bool drops_deletes;
+	bool drops_deletes, has_vectors, numbered;
+	struct scan_source *objects; /* Parquet files that are read by row number; or NULL */
 	VEC(struct scan_part) parts; /* the version is the position in files */
 	VEC(struct branch) branches;
 };
@@ -51,18 +55,12 @@ char *duck_source_table(const struct scan_source *s)
 	return xasprintf(SCAN_FUNCTION "('%s')", s->token);
 }
 
-static bool is_unchanged(const json_t *form, const json_t *column)
-{
-	bool same = data_is(form, "name", data_text(column, "name"));
-	DATA_EACH(type, json_object_get(form, "types"))
-		same &= json_equal(type, json_object_get(column, "type"));
-	return same;
-}
-
 bool duck_segments_can_merge(const json_t *input, const struct duck_columns *columns)
 {
 	const char *schema;
 	json_t *forms;
+	if (data_get_bool(input, "disjoint", false))
+		return true;
 	DATA_EACH(file, json_object_get(input, "files"))
 		if (!segment_of(file))
 			return false;
@@ -70,8 +68,9 @@ bool duck_segments_can_merge(const json_t *input, const struct duck_columns *col
 	{
 		DATA_EACH(key, data_get(input, "merge.keys")) {
 			size_t at = duck_columns_find(columns, data_str(key).p);
-			if (!is_unchanged(json_array_get(forms, at),
-			                  json_array_get(json_object_get(input, "columns"), at)))
+			if (!duck_is_unchanged(
+				    json_array_get(forms, at),
+				    json_array_get(json_object_get(input, "columns"), at)))
 				return false;
 		}
 	}
@@ -136,6 +135,22 @@ static int add_stored(struct scan_source *s, const struct scan_file *file, const
 	                              err);
 }
 
+int duck_segments_open(struct duck_task *t, const json_t *files, const json_t *columns,
+                       struct scan_source **ret, struct err *err)
+{
+	struct scan_source *s = *ret = new_source(t);
+	int rc = scan_source_add_column(s, SCAN_VERSION, "BIGINT", err);
+	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++) {
+		_cleanup_(scan_part_release) struct scan_part part = { .version = (int64_t)i };
+		rc = open_part(t, duck_file_path(json_array_get(files, i)), &part, err);
+		DATA_EACH(column, i ? NULL : columns)
+			rc = rc < 0 ? rc : add_stored(s, part.file, data_text(column, "name"), err);
+		if (rc == 0)
+			rc = scan_source_add_part(s, &part, err);
+	}
+	return rc;
+}
+
 static int add_form(struct scan_source *s, const struct scan_file *file, const json_t *form,
                     struct err *err)
 {
@@ -148,6 +163,10 @@ static int add_form(struct scan_source *s, const struct scan_file *file, const j
 static int add_column(const struct reading *r, const struct branch *b, const struct scan_file *file,
                       size_t i, struct err *err)
 {
+	if (r->numbered && strcmp(r->columns->v[i].name, RPC_ROW_ID) == 0)
+		return scan_source_column(b->source, RPC_ROW_ID) < b->source->columns.n
+		               ? 0
+		               : scan_source_add_column(b->source, RPC_ROW_ID, "BIGINT", err);
 	return b->forms ? add_form(b->source, file, json_array_get(b->forms, i), err)
 	                : add_stored(b->source, file, r->columns->v[i].name, err);
 }
@@ -159,9 +178,9 @@ static int add_selected(const struct reading *r, const struct branch *b,
 	const char *of = data_get_str(item, "path.of");
 	size_t i = duck_columns_find(r->columns, of ? of : data_text(item, "name"));
 	int at = of ? segment_find(file->segment, of) : -1;
-	bool same =
-		!b->forms || is_unchanged(json_array_get(b->forms, i),
-	                                  json_array_get(json_object_get(r->input, "columns"), i));
+	bool same = !b->forms ||
+	            duck_is_unchanged(json_array_get(b->forms, i),
+	                              json_array_get(json_object_get(r->input, "columns"), i));
 	if (at >= 0 && same &&
 	    scan_source_add_path(b->source, item, file->segment->columns[at].type))
 		return 0;
@@ -188,8 +207,10 @@ static int open_branch(struct reading *r, struct branch *b, const struct scan_fi
 
 static int assign_parts(struct reading *r, struct err *err)
 {
-	bool aggregates = json_object_get(r->merge, "how"),
-	     changed = json_object_get(r->input, "forms");
+	bool changed = json_object_get(r->input, "forms");
+	autofree bool *aggregated = json_object_get(r->merge, "how")
+	                                    ? scan_parts_overlap(r->parts.v, r->parts.n)
+	                                    : NULL;
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < r->parts.n; i++) {
 		struct scan_part *p = &r->parts.v[i];
@@ -199,9 +220,7 @@ static int assign_parts(struct reading *r, struct err *err)
 						   json_array_get(r->files, (size_t)p->version))
 			                 : NULL
 		};
-		want.aggregated =
-			aggregates && ((i && scan_parts_share_keys(p, p - 1)) ||
-		                       (i + 1 < r->parts.n && scan_parts_share_keys(p, p + 1)));
+		want.aggregated = aggregated && aggregated[i];
 		size_t at = 0;
 		while (at < r->branches.n && (r->branches.v[at].forms != want.forms ||
 		                              r->branches.v[at].aggregated != want.aggregated))
@@ -216,39 +235,88 @@ static int assign_parts(struct reading *r, struct err *err)
 	return rc;
 }
 
-static int resolve_keys(struct reading *r, struct err *err)
+static int attach_deletes(struct reading *r, struct err *err)
 {
 	const json_t *names = json_object_get(r->merge, "keys");
-	autofree const char **keys = xcalloc(json_array_size(names), sizeof(*keys));
+	autofree const char **keys = xcalloc(json_array_size(names) + 1, sizeof(*keys));
 	DATA_EACH(name, names)
 		keys[name_at] = data_str(name).p;
 	const struct scan_delete_job job = { keys, json_array_size(names),
 		                             (unsigned)r->task->session.duck->threads,
 		                             &r->task->session.cancelled };
-	scan_parts_sort(r->parts.v, r->parts.n);
+	if (r->merge)
+		scan_parts_sort(r->parts.v, r->parts.n);
 	r->drops_deletes &= !data_get_bool(r->merge, "keep", false);
 	return json_object_get(r->merge, "how")
 	               ? 0
 	               : scan_deletes_attach(&job, r->parts.v, r->parts.n, err);
 }
 
-/* Takes out the parts that hold only the keys of an object, and selects from those objects. */
-static void select_objects(struct reading *r, struct buf *sql)
+static void add_object(struct reading *r, struct scan_part part)
 {
-	struct scan_source *keys = NULL;
+	r->objects = r->objects ? r->objects : new_source(r->task);
+	vec_push(&r->objects->parts, part);
+}
+
+/* Takes out the parts that hold only the keys of an object. */
+static void separate_objects(struct reading *r)
+{
 	size_t n = 0;
 	for (size_t i = 0; i < r->parts.n; i++) {
 		const struct scan_part p = r->parts.v[i];
-		if (!json_object_get(json_array_get(r->files, (size_t)p.version), "keys")) {
+		if (json_object_get(json_array_get(r->files, (size_t)p.version), "keys"))
+			add_object(r, p);
+		else
 			r->parts.v[n++] = p;
-			continue;
-		}
-		keys = keys ? keys : new_source(r->task);
-		vec_push(&keys->parts, p);
 	}
 	r->parts.n = n;
-	if (keys)
-		duck_live_rows_select(keys, r->files, r->columns, r->seen, sql);
+}
+
+static int open_object(struct reading *r, const json_t *file, struct scan_part part,
+                       struct err *err)
+{
+	struct stat st;
+	const char *path = duck_file_path(file);
+	if (!path || stat(path, &st) < 0)
+		return err_set(err, -EIO, "input file %s is missing", path ? path : "");
+	r->task->input_bytes += (uint64_t)st.st_size;
+	if (part.deleted &&
+	    scan_vectors_attach(&part, (uint64_t)data_get_int(file, "rows", 0) + part.deleted,
+	                        err) < 0)
+		return err->code;
+	add_object(r, part);
+	return 0;
+}
+
+static int open_file(struct reading *r, size_t at, struct err *err)
+{
+	const json_t *file = json_array_get(r->files, at);
+	struct scan_part part = {
+		.tablet = json_integer_value(json_object_get(file, "group")),
+		.partition = json_integer_value(json_object_get(file, "partition")),
+		.write = json_integer_value(json_object_get(file, "write")),
+		.bucket = r->merge ? 1 + data_get_int(file, "bucket", -1) : 0,
+		.version = (int64_t)at,
+		.number = json_integer_value(json_object_get(file, "number")),
+		.vectors = json_object_get(file, "vectors"),
+		.deleted = (uint64_t)json_integer_value(json_object_get(file, "deleted"))
+	};
+	if (part.number < 0 || part.number > INT32_MAX)
+		return err_set(err, -EINVAL, "inputs.files.%zu: the number is out of range", at);
+	if (!segment_of(file))
+		return data_is(r->input, "kind", "objects") && duck_is_read_by_row(r->input, file)
+		               ? open_object(r, file, part, err)
+		               : 0;
+	int rc = open_part(r->task, segment_of(file), &part, err);
+	if (rc < 0)
+		return rc;
+	vec_push(&r->parts, part);
+	r->drops_deletes |= json_is_true(json_object_get(file, "deletes"));
+	r->has_vectors |= part.deleted > 0;
+	r->numbered |= part.number > 0;
+	return part.number && part.file->segment->rows > UINT32_MAX
+	               ? err_set(err, -EINVAL, "Cannot delete from a file of over 2^32 rows")
+	               : 0;
 }
 
 static struct scan_source *whole_source(const struct reading *r)
@@ -325,25 +393,20 @@ int duck_segments_select(struct duck_task *t, const json_t *input,
 		                                      .columns = columns };
 	int rc = 0;
 	r.seen = r.merge ? (size_t)data_get_int(r.merge, "seen", 0) : columns->n;
-	DATA_EACH(file, r.files) {
-		if (!segment_of(file))
-			continue;
-		struct scan_part part = {
-			.tablet = json_integer_value(json_object_get(file, "group")),
-			.partition = json_integer_value(json_object_get(file, "partition")),
-			.write = json_integer_value(json_object_get(file, "write")),
-			.version = (int64_t)file_at
-		};
-		rc = open_part(t, segment_of(file), &part, err);
-		if (rc < 0)
-			return rc;
-		r.drops_deletes |= json_is_true(json_object_get(file, "deletes"));
-		vec_push(&r.parts, part);
-	}
-	if (r.merge)
-		rc = resolve_keys(&r, err);
+	for (size_t i = 0; rc == 0 && i < json_array_size(r.files); i++)
+		rc = open_file(&r, i, err);
+	if (rc == 0 && (r.merge || r.has_vectors))
+		rc = attach_deletes(&r, err);
+	for (size_t i = 0; rc == 0 && json_object_get(input, "inverted") && i < r.parts.n; i++)
+		scan_deletes_invert(&r.parts.v[i]);
+	for (size_t i = 0; rc == 0 && json_object_get(input, "distribution") && i < r.parts.n; i++)
+		rc = duck_share_hide(t, input,
+		                     json_array_get(r.files, (size_t)r.parts.v[i].version),
+		                     &r.parts.v[i], err);
 	if (r.merge && rc == 0)
-		select_objects(&r, sql);
+		separate_objects(&r);
+	if (r.objects && rc == 0)
+		rc = duck_live_rows_select(r.objects, input, columns, r.seen, sql, err);
 	if (rc < 0 || (rc = assign_parts(&r, err)) < 0)
 		return rc;
 	*ret_whole = whole_source(&r);

@@ -3,6 +3,7 @@
 #include "engine/common/formats/field.h"
 #include "engine/common/formats/serde.h"
 #include "engine/common/types/types.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 char *duck_quoted(const char *text, char quote)
@@ -25,8 +26,8 @@ char *duck_lake_zoned(const char *from, const json_t *zone, bool to_utc)
 {
 	autofree char *name = duck_quoted(data_str(zone).p, '\'');
 	if (json_is_string(zone))
-		return xasprintf("CAST(timezone(%s, CAST(%s AS TIMESTAMP%s)) AS TIMESTAMP)", name,
-		                 from, to_utc ? "" : "TZ");
+		return xasprintf("roost_shift_zone(CAST(%s AS TIMESTAMP), %s, %s)", from,
+		                 to_utc ? name : "'UTC'", to_utc ? "'UTC'" : name);
 	int east = (int)json_integer_value(zone);
 	return east ? xasprintf("(%s %c to_seconds(%d))", from, to_utc ? '-' : '+', east)
 	            : xstrdup(from);
@@ -63,7 +64,7 @@ static char *of_text(const json_t *field, const char *from, const json_t *format
 	struct types_type type = types_parse(data_text(field, "type"));
 	enum serde_kind kind = serde_kind_of(format);
 	autofree char *patterns = duck_quoted(data_text(format, "timestamps"), '\'');
-	if (data_is(field, "type", "BLOB"))
+	if (types_kind_of(data_text(field, "type")) == TYPES_VARBINARY)
 		return xasprintf(format                         ? "try(from_base64(%s))"
 		                 : json_object_get(field, "id") ? "unhex(%s)"
 		                                                : "encode(%s)",
@@ -107,7 +108,7 @@ static char *of_stored(const json_t *field, const char *from, struct duck_lake_s
 	/* The lambda keeps filters away from the statistics. An INT96 beyond DATETIME's range may have wrapped around. */
 	if (json_object_get(s.stored, "unordered"))
 		become(&sql, xasprintf("list_transform([%s], lambda __v: %s)[1]", sql,
-		                       data_is(s.stored, "type", "TIMESTAMP")
+		                       types_kind_of(data_text(s.stored, "type")) == TYPES_DATETIME
 		                               ? "if(year(__v) BETWEEN 0 AND 9999, __v, NULL)"
 		                               : "__v"));
 	if (json_object_get(s.stored, "nanos"))
@@ -122,7 +123,8 @@ static char *of_stored(const json_t *field, const char *from, struct duck_lake_s
 		become(&sql, xasprintf("roost_from_julian(CAST(%s AS TIMESTAMP))", sql));
 		become(&sql, duck_lake_cast("CAST", sql, s.stored));
 	}
-	if (data_is(s.stored, "type", "BLOB") && strcmp(field_stored(field), "VARCHAR") == 0)
+	if (types_kind_of(data_text(s.stored, "type")) == TYPES_VARBINARY &&
+	    types_kind_of(field_stored(field)) == TYPES_VARCHAR)
 		become(&sql, xasprintf("roost_lake_utf8(%s)", sql));
 	return sql;
 }

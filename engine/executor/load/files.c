@@ -7,6 +7,7 @@
 #include "engine/executor/input/input.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/output/output.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 static int csv_input(struct duck_task *t, const json_t *input, struct err *err)
@@ -58,9 +59,9 @@ static int check_column(struct duck_task *t, const json_t *input, const json_t *
 			               "sampled files; raise \"auto_detect_sample_files\"",
 			               name, data_text(stored, "type"), data_text(file, "shown"),
 			               data_text(field, "type"));
-		integers |= data_is(stored, "type", "BIGINT");
+		integers |= types_kind_of(data_text(stored, "type")) == TYPES_BIGINT;
 	}
-	if (inferred && integers && data_is(field, "type", "DOUBLE"))
+	if (inferred && integers && types_kind_of(data_text(field, "type")) == TYPES_DOUBLE)
 		guard_integers(&t->inputs.v[t->inputs.n - 1], name);
 	return 0;
 }

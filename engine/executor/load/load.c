@@ -9,6 +9,8 @@
 #include "engine/executor/output/stage.h"
 #include "lib/data/json.h"
 
+#define LAST_DELETE "__roost_deleted" /* the number of the last row that deletes this key, or 0 */
+
 static int add_paths(struct duck_load *l, struct err *err)
 {
 	const json_t *path = json_object_get(l->input, "path");
@@ -33,7 +35,7 @@ static void add_field(struct duck_load *l, const char *name)
 	for (size_t i = 0; simple && i < l->fields.n; i++)
 		simple = !str_eqs(l->fields.v[i].key, path + 2);
 	vec_push(&l->fields, (struct duck_load_field){ name, str_of(simple ? path + 2 : name),
-	                                               simple ? NULL : path });
+	                                               simple ? NULL : path, NULL });
 }
 
 static void open_view(struct duck_load *l, struct duck_load_view *v, size_t n)
@@ -42,7 +44,9 @@ static void open_view(struct duck_load *l, struct duck_load_view *v, size_t n)
 		.load = l, .columns = xcalloc(n + 1, sizeof(*v->columns)), .n = n, .op = n
 	};
 	for (size_t i = 0; i < n; i++)
-		v->columns[i].encoding = l->json ? DUCK_LITERAL : DUCK_CSV;
+		v->columns[i].encoding = l->typed_rows ? DUCK_TYPED
+		                         : l->json     ? DUCK_LITERAL
+		                                       : DUCK_CSV;
 	duck_load_publish(v);
 }
 
@@ -93,29 +97,61 @@ static int open_source(struct duck_load *l, struct err *err)
 	int rc = duck_load_text_open(l, err);
 	if (rc < 0 || !json_object_size(data_get(l->options, "expressions")))
 		return rc;
-	open_view(l, &l->strings, l->fields.n);
-	for (size_t i = 0; rc == 0 && i < l->fields.n; i++) {
-		l->strings.columns[i].name = l->fields.v[i].name;
-		l->strings.columns[i].field = i;
-		rc = duck_target_init(&l->strings.columns[i].target, "VARCHAR", NULL, err);
+	const size_t n = l->fields.n;
+	open_view(l, &l->strings, l->typed_rows ? 2 * n : n);
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		struct duck_load_column *c = &l->strings.columns[i];
+		const char *type =
+			json_string_value(json_object_get(l->field_types, l->fields.v[i].name));
+		c->name = l->fields.v[i].name;
+		c->field = i;
+		rc = duck_target_init(&c->target, type ? type : "VARCHAR", NULL, err);
+		c->target.escapes = !type;
+		if (!l->typed_rows || rc < 0)
+			continue;
+		c = &l->strings.columns[n + i];
+		c->name = l->fields.v[i].typed_name = xasprintf("__roost_field%zu", i);
+		c->field = i;
+		c->encoding = DUCK_BYTES;
+		rc = duck_target_init(&c->target, "BLOB", NULL, err);
 	}
 	return rc < 0 ? rc : duck_load_query_open(l, err);
 }
 
-/* Keeps the row of each key with the greatest merge_condition. A delete without a value is unconditional. */
-static void add_merge_condition(const struct duck_load *l, const char *column, struct buf *sql)
+static void add_partition(const struct duck_load *l, struct buf *sql)
 {
 	DATA_EACH(key, data_get(l->options, "keys")) {
-		(void)buf_adds(sql, key_at ? ", " : " QUALIFY row_number() OVER (PARTITION BY ");
+		(void)buf_adds(sql, key_at ? ", " : " OVER (PARTITION BY ");
 		duck_ident(sql, data_str(key).p);
 	}
+}
+
+/* Keeps the row of each key with the greatest merge_condition. A delete is unconditional, and ends the comparison with earlier rows. */
+static void add_merge_condition(const struct duck_load *l, const char *column, bool deletes,
+                                struct buf *sql)
+{
+	(void)buf_adds(sql, deletes ? ") QUALIFY row_number()" : " QUALIFY row_number()");
+	add_partition(l, sql);
 	(void)buf_adds(sql, " ORDER BY ");
-	if (l->table.op < l->table.n) {
-		duck_ident(sql, column);
-		(void)buf_adds(sql, " IS NULL AND __op = 1 DESC, ");
-	}
+	if (deletes)
+		(void)buf_adds(sql, "sign(" DUCK_LOAD_ROW " - " LAST_DELETE ") DESC, ");
 	duck_ident(sql, column);
 	(void)buf_adds(sql, " DESC NULLS LAST, " DUCK_LOAD_ROW " DESC) = 1");
+}
+
+static void add_select_list(const struct duck_load *l, bool deletes, struct buf *sql)
+{
+	if (!deletes) {
+		(void)buf_adds(sql, "SELECT * EXCLUDE (" DUCK_LOAD_ROW ") FROM ");
+		return;
+	}
+	(void)buf_adds(sql, "SELECT * EXCLUDE (" DUCK_LOAD_ROW ", " LAST_DELETE ")");
+	if (data_get_bool(l->options, "replaces", false))
+		(void)buf_adds(sql, " REPLACE (CAST(CASE WHEN __op = 0 AND " LAST_DELETE
+		                    " > 0 THEN 2 ELSE __op END AS TINYINT) AS __op)");
+	(void)buf_adds(sql, " FROM (SELECT *, max(" DUCK_LOAD_ROW " * __op)");
+	add_partition(l, sql);
+	(void)buf_adds(sql, ") AS " LAST_DELETE " FROM ");
 }
 
 /* A generated column may decide the partition. */
@@ -162,21 +198,25 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 {
 	struct duck_load *l = xmalloc(sizeof(*l));
 	json_t *own = json_deep_copy(input), *options = json_object_get(own, "options");
-	*l = (struct duck_load){
-		.task = t,
-		.next = t->loads,
-		.input = own,
-		.options = options,
-		.json = data_is(input, "format", "json"),
-		.columnar = data_is(input, "format", "parquet") || data_is(input, "format", "orc"),
-		.exact = data_get_bool(options, "exact", false),
-		.inferred = data_get_bool(options, "inferred", false),
-		.strict = data_get_bool(options, "strict", false),
-		.rows_before = data_get_int(options, "rows_before", 0),
-		.zone = duck_zone_new(t->session.duck, json_object_get(options, "zone")),
-		.lock = PTHREAD_MUTEX_INITIALIZER
-	};
+	*l = (struct duck_load){ .task = t,
+		                 .next = t->loads,
+		                 .input = own,
+		                 .options = options,
+		                 .field_types = json_object_get(options, "field_types"),
+		                 .typed_rows = data_get_bool(options, "typed_rows", false),
+		                 .json = data_is(input, "format", "json"),
+		                 .columnar = data_is(input, "format", "parquet") ||
+		                             data_is(input, "format", "orc"),
+		                 .exact = data_get_bool(options, "exact", false),
+		                 .inferred = data_get_bool(options, "inferred", false),
+		                 .strict = data_get_bool(options, "strict", false),
+		                 .rows_before = data_get_int(options, "rows_before", 0),
+		                 .zone = { .offset = (int)data_get_int(options, "zone", 0) },
+		                 .lock = PTHREAD_MUTEX_INITIALIZER };
 	t->loads = l;
+	const char *zone = data_get_str(options, "zone"); /* or else seconds east of UTC */
+	if (zone && !types_zone_find(str_of(zone), &l->zone))
+		return err_set(err, -EINVAL, "Unknown or incorrect time zone: '%.64s'", zone);
 	DATA_EACH(name, json_object_get(options, "columns"))
 		add_field(l, data_str(name).p);
 	DATA_EACH(c, l->fields.n ? NULL : json_object_get(own, "columns"))
@@ -186,11 +226,13 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 	l->stored_fields = l->fields.n > from_path ? l->fields.n - from_path : 0;
 	if (add_paths(l, err) < 0 || open_table(l, columns, err) < 0 || open_source(l, err) < 0)
 		return err->code;
-	(void)buf_adds(sql, "SELECT * EXCLUDE (" DUCK_LOAD_ROW ") FROM ");
+	const char *condition = data_get_str(options, "merge_condition");
+	const bool deletes = condition && l->table.op < l->table.n;
+	add_select_list(l, deletes, sql);
 	if (add_selected(l, columns, sql, err) < 0)
 		return err->code;
-	if (data_get_str(options, "merge_condition"))
-		add_merge_condition(l, data_text(options, "merge_condition"), sql);
+	if (condition)
+		add_merge_condition(l, condition, deletes, sql);
 	return 0;
 }
 
@@ -214,9 +256,10 @@ void duck_load_close(struct duck_task *t)
 		duck_load_report_clear(l);
 		close_view(&l->table);
 		close_view(&l->strings);
-		duck_zone_free(l->zone);
 		vec_free(&l->origins);
 		vec_free(&l->paths);
+		for (size_t i = 0; i < l->fields.n; i++)
+			free(l->fields.v[i].typed_name);
 		vec_free(&l->fields);
 		json_decref(l->input);
 		free(l);

@@ -45,6 +45,7 @@ struct duck_load_field {
 	const char *name;
 	struct str key;   /* in a JSON object */
 	const char *path; /* instead of the key */
+	char *typed_name; /* of its typed value in the inner query, for a column without an expression */
 };
 
 struct duck_load_error {
@@ -62,8 +63,9 @@ struct duck_load {
 	struct duck_task *task;
 	struct duck_load *next;
 	json_t *input;
-	const json_t *options;
+	const json_t *options, *field_types; /* in expressions, by name */
 	bool json, columnar, strict;
+	bool typed_rows;      /* formats/typed.h instead of JSON */
 	bool exact;           /* FILES(): any loss fails the query */
 	bool inferred;        /* its types come from a sample */
 	size_t stored_fields; /* the others come from the file's path */
@@ -71,7 +73,7 @@ struct duck_load {
 	VEC(const char *) paths;
 	VEC(struct duck_load_field) fields;
 	struct duck_load_view table, strings;
-	struct duck_zone *zone;
+	struct types_zone zone;
 	struct duck_load_text *text;
 	struct duck_load_query *query;
 

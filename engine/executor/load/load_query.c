@@ -86,7 +86,8 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 		} else if (l->columnar) {
 			(void)buf_addf(sql, "__roost_field%zu", c->field);
 		} else {
-			duck_ident(sql, l->fields.v[c->field].name);
+			const struct duck_load_field *f = &l->fields.v[c->field];
+			duck_ident(sql, f->typed_name ? f->typed_name : f->name);
 		}
 		(void)buf_addf(sql, " AS __roost_value%zu, ", i);
 		if (tree || l->columnar)
@@ -101,6 +102,10 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 static void add_cast(struct duck_load *l, size_t i, struct buf *sql)
 {
 	struct duck_load_column *c = &l->table.columns[i];
+	if (c->encoding == DUCK_TYPED) {
+		(void)buf_addf(sql, "__roost_value%zu, ", i);
+		return;
+	}
 	const struct xchg_column *from = &l->query->columns.v[i];
 	duckdb_logical_type type =
 		duckdb_prepared_statement_column_logical_type(l->query->statement, i);

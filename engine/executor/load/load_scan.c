@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "engine/common/formats/literal.h"
+#include "engine/common/formats/typed.h"
 #include "engine/executor/load/load_priv.h"
 #include "engine/executor/output/partition.h"
 #include "engine/common/types/defaults.h"
@@ -45,6 +46,28 @@ static struct duck_load_view *find_view(struct str token)
 	return found;
 }
 
+static int by_first_row(const void *row, const void *origin)
+{
+	const int64_t a = *(const int64_t *)row,
+		      b = ((const struct duck_load_origin *)origin)->first_row;
+	return (a > b) - (a < b);
+}
+
+/* A change event that changes the key has two frames: this row deletes the old key, and the next row has the new one. */
+static bool is_old_half(struct duck_load *l, int64_t row)
+{
+	if (!l->typed_rows)
+		return false;
+	(void)pthread_mutex_lock(&l->lock);
+	const struct duck_load_origin *next = bsearch(&(int64_t){ row + 1 }, l->origins.v,
+	                                              l->origins.n, sizeof(*next), by_first_row);
+	const bool same = next && next > l->origins.v &&
+	                  next[-1].frame.partition == next->frame.partition &&
+	                  next[-1].frame.offset == next->frame.offset;
+	(void)pthread_mutex_unlock(&l->lock);
+	return same;
+}
+
 /* == one row ================================================================================================= */
 struct loss {
 	struct duck_load_column *column;
@@ -57,7 +80,7 @@ struct scanner { /* one for each thread */
 	size_t n_fields;
 	struct duck_conversion conversion;
 	struct duck_slot *slots;
-	int64_t row;
+	int64_t row, rejected_row; /* the current one; the last error row */
 	bool deletes;
 	VEC(struct loss) losses; /* reported only if the row is loaded */
 	struct duck_id_span generated_ids, explicit_ids;
@@ -117,6 +140,8 @@ static inline struct str value_of(const struct scanner *s, const struct duck_loa
 static struct str text_of(struct scanner *s, const struct duck_load_column *c)
 {
 	struct str value = value_of(s, c);
+	if (c->encoding == DUCK_TYPED)
+		return typed_text(value, &s->conversion.text);
 	return value.p && c->encoding == DUCK_LITERAL ? literal_text(value, &s->conversion.text)
 	                                              : value;
 }
@@ -124,7 +149,12 @@ static struct str text_of(struct scanner *s, const struct duck_load_column *c)
 static bool reject(struct scanner *s, const struct duck_load_column *c, const char *why,
                    struct str value)
 {
+	if (c->key && is_old_half(s->view->load, s->row)) { /* no row has such a key */
+		s->view->load->unselected++;
+		return false;
+	}
 	autofree char *text = duck_load_excerpt(value);
+	s->rejected_row = s->row;
 	duck_load_reject(s->view->load, s->row, xasprintf("column %s%s%s", c->name, why, text));
 	return false;
 }
@@ -196,6 +226,13 @@ static bool loses_digits(const struct duck_load_column *c, struct str value)
 	        (c->target.type == XCHG_DOUBLE && value.len > 15 && !types_is_exact_double(value)));
 }
 
+/* Prepares the first n slots of a dropped row for the next row. */
+static void reuse_slots(const struct scanner *s, size_t n, idx_t at)
+{
+	for (size_t i = 0; i < n; i++)
+		duck_load_set_valid(&s->view->columns[i].target, s->slots[i].vector, at, true);
+}
+
 static bool convert_row(struct scanner *s, idx_t at)
 {
 	struct duck_load_view *v = s->view;
@@ -207,8 +244,8 @@ static bool convert_row(struct scanner *s, idx_t at)
 		s->slots[i].row = at;
 		struct str value =
 			i == v->op ? (struct str){ s->deletes ? "1" : "0", 1 } : value_of(s, c);
-		bool stored =
-			duck_load_put(&s->conversion, &c->target, &s->slots[i], value, c->encoding);
+		bool stored = duck_load_put(&s->conversion, &c->target, &s->slots[i], value,
+		                            i == v->op ? DUCK_TEXT : c->encoding);
 		if (c->first_id && stored)
 			note_explicit_id(s, c, ((const int64_t *)(void *)s->slots[i].data)[at]);
 		if (v->load->inferred && stored && loses_digits(c, value))
@@ -217,8 +254,7 @@ static bool convert_row(struct scanner *s, idx_t at)
 			c->has_values = true;
 		if ((stored && !s->conversion.fit) || resolve(s, c, &s->slots[i], !stored))
 			continue;
-		for (size_t k = 0; k <= i; k++) /* the next row reuses the slots */
-			duck_load_set_valid(&v->columns[k].target, s->slots[k].vector, at, true);
+		reuse_slots(s, i + 1, at);
 		return false;
 	}
 	for (size_t i = 0; i < s->losses.n; i++) {
@@ -227,6 +263,25 @@ static bool convert_row(struct scanner *s, idx_t at)
 	}
 	((int64_t *)(void *)s->slots[v->n].data)[at] = s->row;
 	return true;
+}
+
+/* Returns the new number of rows. If one half of a change event is an error row, the other is unselected. */
+static idx_t add_row(struct scanner *s, idx_t n)
+{
+	struct duck_load *l = s->view->load;
+	const int64_t *rows = (const int64_t *)(void *)s->slots[s->view->n].data,
+		      above = s->row - 1;
+	if (above && s->rejected_row == above && is_old_half(l, above)) {
+		l->unselected++;
+		return n;
+	}
+	if (convert_row(s, n))
+		return n + 1;
+	if (!n || rows[n - 1] != above || !is_old_half(l, above))
+		return n;
+	l->unselected++;
+	reuse_slots(s, s->view->n, n - 1);
+	return n - 1;
 }
 
 /* == the table function ====================================================================================== */
@@ -300,6 +355,7 @@ static void init_thread(duckdb_init_info info)
 		(struct duck_conversion){ .zone = v->load->zone, .text = empty, .json = empty };
 	s->conversion.epoch_numbers =
 		json_is_true(json_object_get(v->load->options, "change_events"));
+	s->conversion.instants = v->load->typed_rows;
 	s->slots = xcalloc(v->n + 1, sizeof(*s->slots));
 	duckdb_init_set_init_data(info, s, scanner_free);
 }
@@ -327,7 +383,8 @@ static void scan(duckdb_function_info info, duckdb_data_chunk out)
 			s->row = s->batch.rows[i];
 			if (query)
 				duck_load_query_row(l, &s->batch, i);
-			n += (query || duck_load_text_row(l, &s->batch, i)) && convert_row(s, n);
+			if (query || duck_load_text_row(l, &s->batch, i))
+				n = add_row(s, n);
 		}
 	} while (rc == 0 && s->batch.n && !n);
 	duckdb_data_chunk_set_size(out, n);
@@ -362,10 +419,19 @@ static void select_rows(duckdb_function_info info, duckdb_data_chunk in, duckdb_
 			? "the partition value is too long, or has a NUL or a fraction of a second"
 			: DUCK_NO_PARTITION;
 	for (idx_t i = 0; i < n; i++) {
-		unselected += !selected[i];
 		kept[i] = selected[i] && routed[i];
-		if (selected[i] && !routed[i])
-			duck_load_reject(v->load, rows[i], xstrdup(why));
+		if (kept[i])
+			continue;
+		if (!selected[i] || is_old_half(v->load, rows[i])) {
+			unselected++;
+			continue;
+		}
+		duck_load_reject(v->load, rows[i], xstrdup(why));
+		if (i && kept[i - 1] && rows[i - 1] + 1 == rows[i] &&
+		    is_old_half(v->load, rows[i - 1])) {
+			kept[i - 1] = false;
+			unselected++;
+		}
 	}
 	v->load->unselected += unselected;
 }

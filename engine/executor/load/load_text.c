@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 
 #include "engine/common/formats/literal.h"
+#include "engine/common/formats/typed.h"
 #include "engine/common/types/json.h"
 #include "engine/executor/load/load_priv.h"
 #include "lib/data/json.h"
@@ -21,7 +22,8 @@ struct duck_load_cursor {
 	pthread_mutex_t lock;
 	struct records records;
 	size_t opened, documents, resident;
-	struct str rest; /* of the current file */
+	struct str rest;            /* of the current file */
+	struct records_frame frame; /* of the current document */
 	int64_t row;
 };
 
@@ -131,6 +133,7 @@ static int next_document(struct duck_load *l, struct duck_load_cursor *c, struct
 	struct duck_load_origin origin = { .first_row = c->row + 1, .file = c->opened - 1 };
 	struct str document = { c->rest.p + header, c->rest.len - header };
 	memcpy(&origin.frame, c->rest.p, header);
+	c->frame = origin.frame;
 	if (t->framed && origin.frame.bytes < document.len)
 		document.len = origin.frame.bytes;
 	c->rest = (struct str){ document.p + document.len, c->rest.len - header - document.len };
@@ -143,6 +146,19 @@ static int next_document(struct duck_load *l, struct duck_load_cursor *c, struct
 	return records_open(&c->records, document, err);
 }
 
+/* The two halves of an update that changes the key stay in one batch, so that they can fail together. */
+static bool is_full(const struct duck_load *l, const struct duck_load_cursor *c, size_t rows,
+                    size_t bytes)
+{
+	struct records_frame next;
+	if (rows + l->typed_rows < XCHG_BLOCK_ROWS && bytes < BATCH_BYTES)
+		return false;
+	if (!l->typed_rows || rows == XCHG_BLOCK_ROWS || c->rest.len < sizeof(next))
+		return true;
+	memcpy(&next, c->rest.p, sizeof(next));
+	return next.partition != c->frame.partition || next.offset != c->frame.offset;
+}
+
 int duck_load_text_next(struct duck_load *l, struct duck_load_cursor *c, struct duck_load_batch *b,
                         struct err *err)
 {
@@ -151,7 +167,7 @@ int duck_load_text_next(struct duck_load *l, struct duck_load_cursor *c, struct 
 	(void)pthread_mutex_lock(&c->lock);
 	if (c->resident > RESIDENT_BYTES)
 		release_pages(l->text, c);
-	for (b->n = 0; rc == 0 && b->n < XCHG_BLOCK_ROWS && bytes < BATCH_BYTES;) {
+	for (b->n = 0; rc == 0 && !is_full(l, c, b->n, bytes);) {
 		rc = records_next(&c->records, &b->records[b->n], err);
 		if (rc == 0) {
 			b->rows[b->n] = ++c->row;
@@ -213,37 +229,57 @@ static bool csv_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
 	return false;
 }
 
+static struct str find_path(const struct duck_load *l, struct str record, struct str path,
+                            struct buf *scratch)
+{
+	struct str value;
+	if (l->typed_rows)
+		return typed_find(record, path, scratch);
+	buf_reset(scratch);
+	return types_json_find(record, path, &value)         ? value
+	       : types_json_find_each(record, path, scratch) ? buf_str(scratch)
+	                                                     : (struct str){ 0 };
+}
+
+/* Typed fields match in any case, but the column's own spelling wins. The first __op is the envelope's. */
+static inline bool takes_field(bool typed, struct str column, struct str key, bool has_value)
+{
+	if (!typed)
+		return !has_value && str_eq(column, key);
+	return has_value ? str_eq(column, key) && !str_eqs(key, "__op") : str_caseeq(column, key);
+}
+
 static bool json_row(struct duck_load *l, struct duck_load_batch *b, size_t i)
 {
 	struct str record = b->records[i], rest = STR_LIT(""), key, value;
+	struct buf *scratch = &b->scratch[l->fields.n];
+	const bool typed = l->typed_rows;
 	size_t n = l->stored_fields, at = 0;
 	bool has_paths = false;
 	for (size_t f = 0; f < n; f++) {
 		const char *path = l->fields.v[f].path;
-		b->values[f] = (struct str){ 0 };
-		if (!path)
-			continue;
-		has_paths = true;
-		buf_reset(&b->scratch[f]);
-		if (types_json_find(record, str_of(path), &value))
-			b->values[f] = value;
-		else if (types_json_find_each(record, str_of(path), &b->scratch[f]))
-			b->values[f] = buf_str(&b->scratch[f]);
+		b->values[f] = path ? find_path(l, record, str_of(path), &b->scratch[f])
+		                    : (struct str){ 0 };
+		has_paths |= path != NULL;
 	}
-	if (!literal_open(record, "{}", &rest) && !has_paths) {
-		autofree char *text = duck_load_excerpt(record);
+	if (typed && typed_kind(record) == TYPED_RECORD) {
+		rest = typed_content(record);
+	} else if ((typed || !literal_open(record, "{}", &rest)) && !has_paths) {
+		value = typed ? typed_text(record, scratch) : record;
+		autofree char *text = duck_load_excerpt(value.p ? value : STR_LIT("null"));
 		duck_load_reject(l, b->rows[i],
-		                 xasprintf("expected a JSON object, found %s", text));
+		                 xasprintf("expected a %s, found %s",
+		                           typed ? "record" : "JSON object", text));
 		return false;
 	}
-	while (literal_next(&rest, &key, &value)) {
-		key = literal_text(key, &b->scratch[l->fields.n]);
+	while (typed ? typed_next(&rest, &key, &value) : literal_next(&rest, &key, &value)) {
+		key = typed ? typed_content(key) : literal_text(key, scratch);
 		/* Keys usually come in column order, so the search resumes after the last match. */
 		for (size_t tried = 0; tried < n; tried++) {
 			size_t f = at;
 			at = at + 1 < n ? at + 1 : 0;
-			if (!b->values[f].p && !l->fields.v[f].path &&
-			    str_eq(l->fields.v[f].key, key)) {
+			if (!l->fields.v[f].path &&
+			    takes_field(typed, l->fields.v[f].key, key, b->values[f].p != NULL)) {
 				b->values[f] = value;
 				break;
 			}

@@ -4,11 +4,13 @@
 #include <math.h>
 
 #include "engine/common/formats/literal.h"
+#include "engine/common/formats/typed.h"
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/json.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/exchange/wide_type.h"
 #include "engine/executor/types/sketch.h"
+#include "engine/common/types/names.h"
 #include "lib/base/map.h"
 
 #define DAY_US 86400000000LL
@@ -40,7 +42,7 @@ int duck_target_init(struct duck_target *t, const char *type, const char *declar
 	*t = (struct duck_target){ .type = c.type,
 		                   .scale = c.scale,
 		                   .width = xchg_width(&c),
-		                   .json = str_eqs(str_of(declared), "json"),
+		                   .json = types_kind_declared(declared) == TYPES_JSON,
 		                   .sketch = types_sketch_stored(type, declared),
 		                   .parts = types_split(type, declared) };
 	if (xchg_is_decimal256(&c)) {
@@ -85,6 +87,19 @@ void duck_load_set_valid(const struct duck_target *t, duckdb_vector vector, idx_
 }
 
 /* == scalars ================================================================================================= */
+static enum types_fit place_time(const struct duck_conversion *c, bool date,
+                                 struct types_timestamp time, __int128 *ret)
+{
+	if (time.zoned && (!date || c->instants)) {
+		time.micros -= time.offset * 1000000LL;
+		if (!types_zone_convert(&(struct types_zone){ 0 }, &c->zone, &time.micros) ||
+		    !types_is_moment(time.micros))
+			return TYPES_INVALID;
+	}
+	*ret = date ? time.micros / DAY_US - (time.micros % DAY_US < 0) : time.micros;
+	return date && time.micros % DAY_US ? TYPES_TRUNCATED : TYPES_EXACT;
+}
+
 static enum types_fit parse_time(const struct duck_conversion *c, bool date, struct str text,
                                  __int128 *ret)
 {
@@ -100,16 +115,20 @@ static enum types_fit parse_time(const struct duck_conversion *c, bool date, str
 	enum types_fit fit = types_fit_timestamp(text, &time);
 	if (fit == TYPES_INVALID)
 		return fit;
-	if (date) {
-		*ret = time.micros / DAY_US - (time.micros % DAY_US < 0);
-		return time.micros % DAY_US ? TYPES_TRUNCATED : fit;
-	}
-	time.micros -= time.offset * 1000000LL;
-	if (time.zoned &&
-	    (!duck_zone_localize(c->zone, &time.micros) || !types_is_moment(time.micros)))
-		return TYPES_INVALID;
-	*ret = time.micros;
-	return fit;
+	const enum types_fit placed = place_time(c, date, time, ret);
+	return placed > fit ? placed : fit;
+}
+
+static enum types_fit put_number(const struct duck_target *t, void *to, __int128 number,
+                                 enum types_fit fit)
+{
+	if (t->width == 8)
+		*(int64_t *)to = (int64_t)number;
+	else if (t->width == 4)
+		*(int32_t *)to = (int32_t)number;
+	else
+		memcpy(to, &number, t->width);
+	return number < t->min || number > t->max ? TYPES_INVALID : fit;
 }
 
 static enum types_fit put_fixed(struct duck_conversion *c, const struct duck_target *t, void *to,
@@ -134,13 +153,41 @@ static enum types_fit put_fixed(struct duck_conversion *c, const struct duck_tar
 	default:
 		fit = types_fit_scaled(text, t->scale, t->type == XCHG_DECIMAL, &number);
 	}
-	if (t->width == 8)
-		*(int64_t *)to = (int64_t)number;
-	else if (t->width == 4)
-		*(int32_t *)to = (int32_t)number;
-	else
-		memcpy(to, &number, t->width);
-	return number < t->min || number > t->max ? TYPES_INVALID : fit;
+	return put_number(t, to, number, fit);
+}
+
+/* A value of another kind than the column's, or one that it cannot hold exactly, is cast like its text. */
+static enum types_fit put_typed_fixed(struct duck_conversion *c, const struct duck_target *t,
+                                      void *to, struct str value)
+{
+	const enum typed_kind kind = typed_kind(value);
+	const struct str content = typed_content(value);
+	struct types_timestamp time = { .zoned = kind == TYPED_INSTANT };
+	__int128 number = 0;
+	switch (t->type) {
+	case XCHG_BOOLEAN:
+		if (kind != TYPED_BOOLEAN)
+			break;
+		*(bool *)to = *content.p != 0;
+		return TYPES_EXACT;
+	case XCHG_DOUBLE:
+	case XCHG_FLOAT:
+		if (kind != TYPED_REAL || content.len != t->width || !isfinite(typed_real(value)))
+			break;
+		memcpy(to, content.p, t->width);
+		return TYPES_EXACT;
+	case XCHG_DATE:
+	case XCHG_TIMESTAMP: {
+		if (!typed_micros(value, &time.micros) || !types_is_moment(time.micros))
+			break;
+		const enum types_fit fit = place_time(c, t->type == XCHG_DATE, time, &number);
+		return put_number(t, to, number, fit);
+	}
+	default:
+		if (typed_scaled(value, t->scale, &number))
+			return put_number(t, to, number, TYPES_EXACT);
+	}
+	return put_fixed(c, t, to, typed_text(value, &c->text));
 }
 
 bool duck_is_utf8(struct str text)
@@ -230,25 +277,45 @@ static enum types_fit put_sketch(struct duck_conversion *c, const struct duck_ta
 }
 
 /* == arrays, maps and structs ================================================================================ */
+struct items {
+	struct str rest;
+	enum duck_encoding encoding; /* DUCK_LITERAL or DUCK_TYPED */
+};
+
+static bool open_items(struct items *all, bool array)
+{
+	if (all->encoding == DUCK_LITERAL)
+		return literal_open(all->rest, array ? "[]" : "{}", &all->rest);
+	const enum typed_kind kind = typed_kind(all->rest);
+	all->rest = typed_content(all->rest);
+	return kind == (array ? TYPED_ARRAY : TYPED_RECORD);
+}
+
+static inline bool next_item(struct items *all, struct str *key, struct str *value)
+{
+	return all->encoding == DUCK_TYPED ? typed_next(&all->rest, key, value)
+	                                   : literal_next(&all->rest, key, value);
+}
+
 static bool put_child(struct duck_conversion *c, const struct duck_target *t, duckdb_vector vector,
-                      idx_t row, struct str value)
+                      idx_t row, struct str value, enum duck_encoding encoding)
 {
 	const struct duck_slot slot = {
 		vector, t->parts.shape == TYPES_STRUCT ? NULL : duckdb_vector_get_data(vector), row
 	};
-	return duck_load_put(c, t, &slot, value, DUCK_LITERAL);
+	return duck_load_put(c, t, &slot, value, encoding);
 }
 
 static enum types_fit put_struct(struct duck_conversion *c, const struct duck_target *t,
-                                 const struct duck_slot *slot, struct str rest)
+                                 const struct duck_slot *slot, struct items all)
 {
 	size_t n = t->parts.of.n;
 	autofree struct str *values = xcalloc(n, sizeof(*values));
 	enum types_fit fit = TYPES_EXACT;
 	struct str key, value;
-	while (literal_next(&rest, &key, &value)) {
+	while (next_item(&all, &key, &value)) {
 		size_t i = 0;
-		key = literal_text(key, &c->text);
+		key = all.encoding == DUCK_TYPED ? typed_content(key) : literal_text(key, &c->text);
 		while (i < n && !str_caseeqs(key, t->parts.of.v[i].name))
 			i++;
 		if (i < n && !values[i].p)
@@ -258,8 +325,8 @@ static enum types_fit put_struct(struct duck_conversion *c, const struct duck_ta
 	}
 	for (size_t i = 0; i < n; i++)
 		(void)put_child(c, &t->children[i], duckdb_struct_vector_get_child(slot->vector, i),
-		                slot->row, values[i]);
-	return rest.len ? TYPES_INVALID : fit;
+		                slot->row, values[i], all.encoding);
+	return all.rest.len ? TYPES_INVALID : fit;
 }
 
 /* Keys are compared after conversion: "1" and "01" are the same integer. */
@@ -279,15 +346,15 @@ static char *key_identity(const struct duck_target *t, duckdb_vector keys, idx_t
 
 /* Returns the number of entries. NULL keys are dropped, and the last value of a repeated key wins. */
 static idx_t put_entries(struct duck_conversion *c, const struct duck_target *t,
-                         duckdb_vector entries, duckdb_list_entry room, struct str rest)
+                         duckdb_vector entries, duckdb_list_entry room, struct items all)
 {
 	duckdb_vector keys = duckdb_struct_vector_get_child(entries, 0);
 	_cleanup_(map_freep) struct map *seen = map_new(NULL);
 	autofree struct str *values = xcalloc(room.length + 1, sizeof(*values));
 	struct str key, value;
 	idx_t n = 0;
-	while (t->children->type != XCHG_NESTED && literal_next(&rest, &key, &value)) {
-		if (!put_child(c, t->children, keys, room.offset + n, key)) {
+	while (t->children->type != XCHG_NESTED && next_item(&all, &key, &value)) {
+		if (!put_child(c, t->children, keys, room.offset + n, key, all.encoding)) {
 			duck_load_set_valid(t->children, keys, room.offset + n, true);
 			continue;
 		}
@@ -299,29 +366,31 @@ static idx_t put_entries(struct duck_conversion *c, const struct duck_target *t,
 	}
 	for (idx_t i = 0; i < n; i++)
 		(void)put_child(c, &t->children[1], duckdb_struct_vector_get_child(entries, 1),
-		                room.offset + i, values[i]);
+		                room.offset + i, values[i], all.encoding);
 	return n;
 }
 
 static enum types_fit put_nested(struct duck_conversion *c, const struct duck_target *t,
-                                 const struct duck_slot *slot, struct str text)
+                                 const struct duck_slot *slot, struct str whole,
+                                 enum duck_encoding encoding)
 {
 	bool array = t->parts.shape == TYPES_ARRAY;
-	struct str items, rest, key, value;
-	if (!literal_open(text, array ? "[]" : "{}", &items))
+	struct items items = { whole, encoding }, counted;
+	struct str key, value;
+	if (!open_items(&items, array))
 		return TYPES_INVALID;
 	if (t->parts.shape == TYPES_STRUCT)
 		return put_struct(c, t, slot, items);
 	duckdb_list_entry list = { duckdb_list_vector_get_size(slot->vector), 0 };
-	for (rest = items; literal_next(&rest, array ? NULL : &key, &value);)
+	for (counted = items; next_item(&counted, array ? NULL : &key, &value);)
 		list.length++;
 	idx_t given = list.length;
-	if (rest.len ||
+	if (counted.rest.len ||
 	    duckdb_list_vector_reserve(slot->vector, list.offset + given) == DuckDBError)
 		return TYPES_INVALID;
 	duckdb_vector child = duckdb_list_vector_get_child(slot->vector);
-	for (idx_t i = 0; array && literal_next(&items, NULL, &value); i++)
-		(void)put_child(c, t->children, child, list.offset + i, value);
+	for (idx_t i = 0; array && next_item(&items, NULL, &value); i++)
+		(void)put_child(c, t->children, child, list.offset + i, value, encoding);
 	if (!array)
 		list.length = put_entries(c, t, child, list, items);
 	(void)duckdb_list_vector_set_size(slot->vector, list.offset + list.length);
@@ -336,7 +405,8 @@ static enum types_fit put_decimal256(struct duck_conversion *c, const struct duc
 	char own[TYPES_BIG_TEXT];
 	enum types_fit fit = types_big_fit(text, t->wide_precision, t->scale, &v);
 	if (fit != TYPES_INVALID)
-		(void)put_nested(c, t, slot, types_big_pack(&v, t->wide_precision, own));
+		(void)put_nested(c, t, slot, types_big_pack(&v, t->wide_precision, own),
+		                 DUCK_LITERAL);
 	return fit;
 }
 
@@ -357,9 +427,31 @@ static enum types_fit put_other(struct duck_conversion *c, const struct duck_tar
 	if (t->type != XCHG_NESTED)
 		return TYPES_INVALID;
 	if (!literal_is_quoted(value))
-		return put_nested(c, t, slot, value);
+		return put_nested(c, t, slot, value, DUCK_LITERAL);
 	_cleanup_buf_ struct buf own = BUF_INIT(c->text.max); /* the items reuse c->text */
-	return put_nested(c, t, slot, literal_text(value, &own));
+	return put_nested(c, t, slot, literal_text(value, &own), DUCK_LITERAL);
+}
+
+static enum types_fit put_typed(struct duck_conversion *c, const struct duck_target *t,
+                                const struct duck_slot *slot, struct str value)
+{
+	const enum typed_kind kind = typed_kind(value);
+	const bool nested = kind == TYPED_ARRAY || kind == TYPED_RECORD;
+	if (t->width)
+		return put_typed_fixed(c, t, slot->data + slot->row * t->width, value);
+	if (nested && t->type == XCHG_NESTED && !t->wide_precision)
+		return put_nested(c, t, slot, value, DUCK_TYPED);
+	_cleanup_buf_ struct buf own = BUF_INIT(c->text.max);
+	const struct str text = typed_text(value, &c->text);
+	if (t->json && !nested && kind != TYPED_DOCUMENT)
+		typed_add_json(&own, value);
+	else if (t->escapes && kind == TYPED_BYTES && !duck_is_utf8(text))
+		typed_add_escaped(&own, text);
+	value = own.len ? buf_str(&own) : text;
+	return t->type == XCHG_VARCHAR && !t->json
+	               ? put_string(c, t, slot, value)
+	               : put_other(c, t, slot, value, text,
+	                           kind == TYPED_BYTES ? DUCK_BYTES : DUCK_TEXT);
 }
 
 /* For a value that did not convert. */
@@ -379,7 +471,12 @@ bool duck_load_put(struct duck_conversion *c, const struct duck_target *t,
 	                          ? literal_text(value, &c->text)
 	                          : value;
 	enum types_fit fit = TYPES_EXACT;
-	if (text.p && encoding == DUCK_NATIVE)
+	if (encoding == DUCK_TYPED) {
+		if (typed_kind(value) != TYPED_NULL)
+			fit = put_typed(c, t, slot, value);
+		if (typed_kind(value) == TYPED_NULL || fit == TYPES_INVALID)
+			text = typed_text(value, &c->text);
+	} else if (text.p && encoding == DUCK_NATIVE)
 		memcpy(slot->data + slot->row * t->width, text.p, t->width);
 	else if (text.p)
 		fit = t->width ? put_fixed(c, t, slot->data + slot->row * t->width, text)

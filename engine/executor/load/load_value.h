@@ -1,10 +1,11 @@
-/* The conversion layer of all loads: writes a text or JSON value into a vector of the column's type and reports any loss.
- * Thread: targets and zones are shared; each thread has its own duck_conversion. */
+/* The conversion layer of all loads: writes a text, JSON or typed value into a vector of the column's type and reports any loss.
+ * Thread: targets are shared; each thread has its own duck_conversion. */
 #ifndef ROOST_ENGINE_EXECUTOR_LOAD_LOAD_VALUE_H
 #define ROOST_ENGINE_EXECUTOR_LOAD_LOAD_VALUE_H
 
 #include "engine/common/types/fit.h"
 #include "engine/common/types/parts.h"
+#include "engine/common/types/zone.h"
 #include "engine/executor/db/db.h"
 #include "engine/executor/types/types.h"
 
@@ -15,7 +16,8 @@ struct duck_target {
 	size_t width;
 	__int128 min, max;
 	bool json;
-	enum types_sketch sketch;
+	enum types_kind sketch;
+	bool escapes; /* of a string, set by the caller: typed bytes that are not UTF-8 get \xHH */
 	size_t max_bytes; /* of a string, set by the caller; 0: unlimited */
 	duckdb_logical_type logical;
 	struct types_parts parts;
@@ -30,6 +32,7 @@ enum duck_encoding {
 	DUCK_TEXT,
 	DUCK_CSV,     /* text in which binary data is hexadecimal */
 	DUCK_LITERAL, /* formats/literal.h */
+	DUCK_TYPED,   /* formats/typed.h */
 	DUCK_BYTES,   /* text without escapes for binary data */
 	DUCK_NATIVE,  /* a fixed-width value of the target's type */
 };
@@ -41,8 +44,9 @@ struct duck_slot {
 };
 
 struct duck_conversion {
-	struct duck_zone *zone;
+	struct types_zone zone;
 	bool epoch_numbers; /* an integer counts from 1970: days for a DATE, and an unknown unit for a DATETIME */
+	bool instants; /* a time with an offset is one in the load's zone, also for a DATE */
 	struct buf text, json;
 	/* The outcome, which accumulates until the caller clears it: */
 	enum types_fit fit;
@@ -58,11 +62,5 @@ void duck_load_put_zero(struct duck_conversion *c, const struct duck_target *t,
                         const struct duck_slot *slot);
 void duck_load_set_valid(const struct duck_target *t, duckdb_vector vector, idx_t row, bool valid);
 bool duck_is_utf8(struct str text);
-
-/* load_zone.c. zone (borrowed): a name, seconds east of UTC, or NULL for UTC. */
-struct duck_zone *duck_zone_new(struct duck *d, const json_t *zone);
-void duck_zone_free(struct duck_zone *z);
-/* Converts microseconds in UTC to the zone's wall-clock time. */
-bool duck_zone_localize(struct duck_zone *z, int64_t *micros);
 
 #endif

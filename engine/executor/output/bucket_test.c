@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include "engine/common/exchange/bucket.h"
+#include "engine/common/exchange/shuffle.h"
 
 enum { TEXTS = 2000, LONGEST = 40 };
 
@@ -43,10 +44,41 @@ static void both_sides_of_a_load_know_the_same_bucket(void **state)
 	expect(sql, NULL, "2000|2000\n");
 }
 
+static void a_shuffle_finds_the_buckets_of_integers_and_nulls(void **state)
+{
+	enum { ROWS = 400 };
+	int64_t values[ROWS] = { 0, INT64_MIN, INT64_MAX };
+	uint64_t one[ROWS], two[ROWS];
+	uint8_t valid[ROWS / 8];
+	(void)state;
+	memset(valid, 0xff, sizeof(valid));
+	valid[ROWS / 8 - 1] = 0x7f;
+	for (size_t i = 3, power = 1; i < ROWS; i++, power = i % 19 ? power * 10 : 1)
+		values[i] =
+			(int64_t)(power % 1000000000000000001U + i / 19 - 10) * (i % 7 ? 1 : -1);
+	const struct xchg_column column = { .type = XCHG_BIGINT };
+	const struct xchg_vector vector = { valid, (const uint8_t *)values, NULL };
+	xchg_hash_like_buckets(&column, &vector, ROWS, true, one);
+	memcpy(two, one, sizeof(two));
+	xchg_hash_like_buckets(&column, &vector, ROWS, false, two);
+	_cleanup_buf_ struct buf rows = BUF_INIT(1 << 20);
+	for (size_t i = 0; i < ROWS; i++)
+		(void)buf_addf(&rows,
+		               "%s(if(%d, '%" PRId64 "', NULL), %" PRIu64 "::UBIGINT, %" PRIu64
+		               "::UBIGINT)",
+		               i ? ", " : "", i + 1 < ROWS, values[i], one[i], two[i]);
+	autofree char *sql = xasprintf("SELECT count(*), count_if(" RPC_BUCKET_HASH
+	                               "(a) = one AND " RPC_BUCKET_HASH
+	                               "(a, a) = two) FROM (VALUES %s) AS t(a, one, two)",
+	                               buf_cstr(&rows));
+	expect(sql, NULL, "400|400\n");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(both_sides_of_a_load_know_the_same_bucket),
+		cmocka_unit_test(a_shuffle_finds_the_buckets_of_integers_and_nulls),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);
 }

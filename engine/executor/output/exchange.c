@@ -49,12 +49,16 @@ enum { SPACE_CHECK_BLOCKS = 8 };
 struct sink {
 	struct duck_columns columns;
 	const json_t *output;
-	pthread_mutex_t lock; /* of what follows */
 	size_t *keys;
 	size_t n_keys;
-	bool routed; /* the last column takes the place of the hash */
-	uint32_t partitions, turn, blocks;
+	bool routed;           /* the last column takes the place of the hash */
+	VEC(uint32_t) buckets; /* the partition of each, if the rows are to meet a table */
+	uint32_t partitions;
+	_Atomic uint32_t turn;
+	enum xchg_codec codec;
 	const char *path;
+	pthread_mutex_t lock; /* of what follows, but for the shuffle */
+	uint32_t blocks;
 	int fd;                       /* of path; -1: not made */
 	struct xchg_writer *writer;   /* for one partition */
 	struct xchg_shuffle *shuffle; /* for several */
@@ -71,22 +75,51 @@ static int check_space(int fd, struct err *err)
 	                         "add a LIMIT, or use INSERT INTO FILES()"));
 }
 
+/* Replaces a 64-bit division for each row. */
+static void reduce(const uint64_t *hash, uint32_t rows, uint32_t modulus, uint32_t *out)
+{
+	uint64_t inverse = UINT64_MAX / modulus;
+	for (uint32_t i = 0; i < rows; i++) {
+		uint64_t rest =
+			hash[i] - (uint64_t)((unsigned __int128)hash[i] * inverse >> 64) * modulus;
+		out[i] = (uint32_t)(rest >= modulus ? rest - modulus : rest);
+	}
+}
+
+static int shuffle_block(struct sink *s, const struct xchg_block *b, struct err *err)
+{
+	uint64_t hash[XCHG_BLOCK_ROWS] = { 0 };
+	uint32_t partition[XCHG_BLOCK_ROWS];
+	uint32_t turn = s->n_keys ? 0 : atomic_fetch_add(&s->turn, b->rows);
+	for (uint32_t i = 0; (s->routed || !s->n_keys) && i < b->rows; i++)
+		hash[i] = s->n_keys ? xchg_get_le(b->columns[s->columns.n - 1].data + 2 * (size_t)i,
+		                                  2)
+		                    : turn + i;
+	for (const size_t *k = s->keys; !s->routed && k < s->keys + s->n_keys; k++)
+		if (s->buckets.n)
+			xchg_hash_like_buckets(&s->columns.v[*k], &b->columns[*k], b->rows,
+			                       k == s->keys, hash);
+		else
+			xchg_hash(&s->columns.v[*k], &b->columns[*k], b->rows, hash);
+	reduce(hash, b->rows, s->buckets.n ? (uint32_t)s->buckets.n : s->partitions, partition);
+	for (uint32_t i = 0; s->buckets.n && i < b->rows; i++)
+		partition[i] = s->buckets.v[partition[i]];
+	return xchg_shuffle_add(s->shuffle, b, partition, err);
+}
+
 static int take_block(void *arg, const struct xchg_block *b, struct err *err)
 {
 	struct sink *s = arg;
-	uint64_t hash[XCHG_BLOCK_ROWS] = { 0 };
-	uint32_t partition[XCHG_BLOCK_ROWS];
-	for (size_t i = 0; s->routed && i < b->rows; i++)
-		hash[i] = xchg_get_le(b->columns[s->columns.n - 1].data + 2 * i, 2);
-	for (size_t k = 0; s->shuffle && !s->routed && k < s->n_keys; k++)
-		xchg_hash(&s->columns.v[s->keys[k]], &b->columns[s->keys[k]], b->rows, hash);
+	if (s->shuffle)
+		return shuffle_block(s, b, err);
+	_cleanup_buf_ struct buf raw = BUF_INIT(XCHG_BLOCK_BYTES), frames = BUF_INIT(SIZE_MAX / 4);
+	int rc = xchg_block_frame(s->columns.v, s->columns.n, s->codec, b, 0, b->rows, &raw,
+	                          &frames, err);
+	if (rc < 0 || !b->rows)
+		return rc;
 	(void)pthread_mutex_lock(&s->lock);
-	for (uint32_t i = 0; s->shuffle && i < b->rows; i++)
-		partition[i] =
-			(uint32_t)(s->n_keys ? hash[i] % s->partitions : s->turn++ % s->partitions);
-	int rc = s->writer ? xchg_writer_block(s->writer, 0, b, err)
-	                   : xchg_shuffle_add(s->shuffle, b, partition, err);
-	int fd = s->writer && ++s->blocks % SPACE_CHECK_BLOCKS == 0 ? s->fd : -1;
+	rc = xchg_writer_frames(s->writer, 0, buf_str(&frames), err);
+	int fd = ++s->blocks % SPACE_CHECK_BLOCKS == 0 ? s->fd : -1;
 	(void)pthread_mutex_unlock(&s->lock);
 	return rc < 0 ? rc : check_space(fd, err);
 }
@@ -218,8 +251,11 @@ static int open_sink(void *arg, struct err *err)
 	for (size_t i = 0; name && i < ARRAY_LEN(codecs); i++)
 		if (strcmp(name, codecs[i]) == 0)
 			codec = i;
+	s->codec = (enum xchg_codec)codec;
+	DATA_EACH(partition, json_object_get(s->output, "buckets"))
+		vec_push(&s->buckets, (uint32_t)json_integer_value(partition));
 	int rc = find_keys(s, data_get(s->output, "keys"), err);
-	return rc < 0 ? rc : open_writer(s, (enum xchg_codec)codec, err);
+	return rc < 0 ? rc : open_writer(s, s->codec, err);
 }
 
 static void sink_clear(struct sink *s)
@@ -227,6 +263,7 @@ static void sink_clear(struct sink *s)
 	duck_columns_clear(&s->columns);
 	(void)pthread_mutex_destroy(&s->lock);
 	free(s->keys);
+	vec_free(&s->buckets);
 	xchg_writer_free(s->writer);
 	xchg_shuffle_free(s->shuffle);
 	xchg_queue_close(s->queue);

@@ -11,7 +11,7 @@ struct duck_stage {
 	const json_t *output;
 	const struct duck_columns *columns;
 	char db[32];    /* in memory: a temporary table would be one connection's alone */
-	json_t *pieces; /* [[bucket, rows, partition, bounds]…] */
+	json_t *pieces; /* [[bucket (null: all), rows, partition, bounds]…] */
 };
 
 /* SELECT the target's rows as they come. It needs no open stage. */

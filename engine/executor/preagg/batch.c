@@ -358,12 +358,15 @@ static bool code_conditions(struct preagg_worker *w, const uint16_t *rows, size_
 	if (!run_phase(w, PREAGG_FOR_KEYS, rows, n))
 		return false;
 	for (size_t key = 0; key < p->n_keys; key++) {
-		if (!preagg_key_is_condition(&p->keys[key]))
+		if (!preagg_key_is_computed(&p->keys[key]))
 			continue;
 		const struct preagg_register *r = &w->registers[p->keys[key].step];
 		uint32_t *restrict codes = w->scratch + key * SEGMENT_GROUP_ROWS;
-		for (size_t i = 0; i < n; i++)
-			codes[rows[i]] = r->valid[i] + (uint32_t)(r->values[i] & r->valid[i]);
+		uint32_t min = (uint32_t)p->keys[key].min, last = p->keys[key].max_code - 1;
+		for (size_t i = 0; i < n; i++) { /* a damaged page may exceed its zone map */
+			uint32_t distance = (uint32_t)r->values[i] - min;
+			codes[rows[i]] = r->valid[i] ? (distance < last ? distance : last) + 1 : 0;
+		}
 	}
 	return true;
 }

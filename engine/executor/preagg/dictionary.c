@@ -21,7 +21,8 @@ struct preagg_dictionary {
 	char *name;
 	uint64_t id;
 	size_t max_bytes;
-	size_t users, bytes; /* under shared.lock */
+	size_t users;         /* under shared.lock */
+	_Atomic size_t bytes; /* changes only while it has users */
 	struct home *home;
 	struct scan_block *block;
 	pthread_rwlock_t lock; /* of the values */
@@ -31,7 +32,7 @@ struct preagg_dictionary {
 static struct {
 	pthread_mutex_t lock;
 	uint64_t last_id;
-	size_t open_bytes; /* of the dictionaries that have users */
+	_Atomic size_t open_bytes; /* of the dictionaries that have users */
 	struct home homes[HOMES + WAYS];
 } shared = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
@@ -172,12 +173,8 @@ static bool find_values(struct preagg_dictionary *d, struct encoding *e)
 static bool account(struct preagg_dictionary *d, size_t added)
 {
 	scan_cache_grow(d->block, added);
-	pthread_mutex_lock(&shared.lock);
 	d->bytes += added;
-	shared.open_bytes += added;
-	bool within = shared.open_bytes <= OPEN_MAX * d->max_bytes;
-	pthread_mutex_unlock(&shared.lock);
-	return within;
+	return (shared.open_bytes += added) <= OPEN_MAX * d->max_bytes;
 }
 
 static bool add_values(struct preagg_dictionary *d, struct encoding *e)

@@ -27,8 +27,9 @@ struct preagg_step {
 	const struct preagg_operand *operand; /* then column is its key */
 	struct scan_type type;
 	size_t args[3], column;
-	int64_t value;  /* of a constant; the power of ten of a cast or a division */
-	__int128 bound; /* of the magnitude */
+	int64_t value;     /* of a constant; the power of ten of a cast, a division or a rounding */
+	__int128 bound;    /* of the magnitude */
+	double real_bound; /* the same of a FLOAT or DOUBLE; it may be infinite */
 	bool nullable;
 };
 

@@ -12,6 +12,7 @@ enum {
 	SPARSE_ROWS = 16, /* for each selected one: only those are converted */
 	AHEAD = 16,
 	DICTIONARY_SHARE = 8,
+	SAMPLED_GROUPS = 3,
 };
 
 #define MINUTE_US 60000000LL
@@ -23,10 +24,10 @@ static int open_truncated(struct preagg_key *k, struct preagg_zone z, int64_t se
 {
 	if (z.min > z.max)
 		z.min = z.max = 0;
-	if (__builtin_mul_overflow(seconds, 1000000, &k->unit) ||
-	    (k->unit != MINUTE_US && k->unit != HOUR_US && k->unit != DAY_US) ||
-	    z.min < INT64_MIN / 4 || z.max > INT64_MAX / 4 ||
-	    (z.max - z.min) / k->unit >= DENSE_CODES_MAX)
+	if (__builtin_mul_overflow(seconds, 1000000, &k->unit) || k->unit <= 0 ||
+	    k->unit % MINUTE_US || DAY_US % k->unit || z.min < INT64_MIN / 4 ||
+	    z.max > INT64_MAX / 4 || (z.max - z.min) / k->unit >= DENSE_CODES_MAX ||
+	    (z.max - z.min) / MINUTE_US >= INT32_MAX - DAY_US / MINUTE_US)
 		return err_set(err, -E2BIG, "'%s' spans too many periods", k->about->name);
 	k->min = z.min - (z.min % k->unit + k->unit) % k->unit;
 	k->max_code = (uint32_t)((z.max - k->min) / k->unit) + 1;
@@ -37,15 +38,15 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
                     struct err *err)
 {
 	struct scan_source *s = job->source;
-	static const struct scan_column condition = { .name = (char *)"a condition",
-		                                      .type_name = (char *)"BOOLEAN" };
 	k->json = json;
 	k->unit = 1;
 	k->step =
 		json_object_get(json, "column") ? SIZE_MAX : (size_t)data_get_int(json, "step", -1);
-	if (preagg_key_is_condition(k)) {
-		k->about = &condition;
-		k->max_code = 2;
+	if (preagg_key_is_computed(k)) {
+		const json_t *step = json_array_get(json_object_get(job->scan, "steps"), k->step);
+		k->computed = (struct scan_column){ .name = (char *)"an expression",
+			                            .type_name = (char *)data_text(step, "type") };
+		k->about = &k->computed;
 		return 0;
 	}
 	k->column = scan_source_stored(s, data_text(json, "column"));
@@ -68,6 +69,28 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
 	return k->dictionary ? 0
 	                     : err_set(err, -E2BIG, "the dictionary of '%s' exceeds its memory",
 	                               k->about->name);
+}
+
+double preagg_key_matching_groups(const struct preagg_key *k, struct scan_source *s)
+{
+	double matches = (double)data_get_int(k->json, "matches", 0),
+	       values = (double)data_get_int(k->json, "values", 0);
+	if (!k->dictionary || matches <= 0 || values <= 0 || s->units.n <= SAMPLED_GROUPS)
+		return 1;
+	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
+	const struct preagg_zone all = preagg_zone_of(s, k->column);
+	double share = 0; /* of the values, in a row group */
+	for (size_t i = 1; i <= SAMPLED_GROUPS; i++) {
+		scan_cursor_move(c, &s->units.v[i * s->units.n / (SAMPLED_GROUPS + 1)]);
+		const struct segment_page_info z = scan_cursor_zone(c, k->column);
+		const struct segment_page *page = k->about->type.kind == SEGMENT_BYTES
+		                                          ? scan_cursor_page(c, k->column)
+		                                          : NULL;
+		share += page ? (double)page->entries / values
+		              : ((double)z.max - (double)z.min + 1) /
+		                         ((double)all.max - (double)all.min + 1);
+	}
+	return share > 0 ? matches * share / (double)SAMPLED_GROUPS : 1;
 }
 
 void preagg_key_close(struct preagg_key *k)
@@ -116,6 +139,16 @@ SEGMENT_INLINE void divide_rows(unsigned width, const struct segment_page *p, in
 		out[row] = (uint32_t)((offset + segment_load(page.codes, width, row)) / unit);
 }
 
+/* From the codes of minutes to those of longer periods. The product is exact below 2^31. */
+static void divide_minutes(uint32_t minutes, size_t n, uint32_t *codes)
+{
+	const double share = 1.0 / minutes;
+	for (size_t row = 0; row < n; row++)
+		codes[row] = (uint32_t)(int32_t)(((double)((codes[row] - 1) & INT32_MAX) + 0.5) *
+		                                 share) +
+		             1;
+}
+
 /* A constant divisor becomes a multiplication. */
 static void truncate_rows(const struct preagg_key *k, const struct segment_page *p, uint32_t *out)
 {
@@ -125,6 +158,8 @@ static void truncate_rows(const struct preagg_key *k, const struct segment_page 
 		SEGMENT_BY_WIDTH(p->width, divide_rows, p, k->min, HOUR_US, out);
 	else
 		SEGMENT_BY_WIDTH(p->width, divide_rows, p, k->min, MINUTE_US, out);
+	if (k->unit != DAY_US && k->unit != HOUR_US && k->unit != MINUTE_US)
+		divide_minutes((uint32_t)(k->unit / MINUTE_US), p->rows, out);
 	clear_nulls(p, out);
 }
 
@@ -175,7 +210,7 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scra
 		return true;
 	}
 	*ret = (struct preagg_view){ scratch, sizeof(*scratch), 0, NULL };
-	if (preagg_key_is_condition(k))
+	if (preagg_key_is_computed(k))
 		return true;
 	const struct segment_page *p = scan_cursor_page(c, k->column);
 	if (!p)

@@ -34,8 +34,9 @@ struct preagg_classes { /* read-only once they are a key's */
 
 struct preagg_key {
 	const json_t *json;
-	size_t column, step; /* the step of a key that is a condition, else SIZE_MAX */
+	size_t column, step; /* the step of a key that is a condition or a bin, else SIZE_MAX */
 	const struct scan_column *about;
+	struct scan_column computed; /* `about` of a step */
 	struct preagg_dictionary
 		*dictionary; /* NULL: a number's code is its distance from min, plus one */
 	int64_t min, unit;   /* of that distance */
@@ -53,7 +54,7 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
                     struct err *err);
 void preagg_key_close(struct preagg_key *k);
 
-SEGMENT_INLINE bool preagg_key_is_condition(const struct preagg_key *k)
+SEGMENT_INLINE bool preagg_key_is_computed(const struct preagg_key *k)
 {
 	return k->step != SIZE_MAX;
 }
@@ -74,6 +75,8 @@ SEGMENT_INLINE uint32_t preagg_code(unsigned width, struct preagg_view v, size_t
 	return v.offset + (uint32_t)segment_load(v.stored, width, row);
 }
 
+/* The estimated share of the row groups in which the key's join has a match; 1 if that is not known. */
+double preagg_key_matching_groups(const struct preagg_key *k, struct scan_source *s);
 /* Sets `used` for the cursor's selected rows. */
 void preagg_key_mark(struct preagg_key *k, struct scan_cursor *c);
 size_t preagg_key_count(const struct preagg_key *k); /* of the codes that rows may have */

@@ -17,7 +17,8 @@ enum {
 	ROWS_PER_EXPRESSION = 2, /* likewise, for a lookup without a join */
 	HASHING_THREADS_MAX = 8, /* each of them reads all keys */
 	READ_PER_ROW = 32,
-	ROWS_PER_CACHED_CODE = 4,
+	GROUPS_PER_MATCH = 2,
+	ROWS_PER_CACHED_CODE = 2,
 	MEMORY_PER_CACHED_CODE = 2048, /* the block cache refuses large blocks */
 	CODE_BYTES = 1 + 4 + 4,        /* used, map and codes */
 	OPERAND_BYTES = 8 + 1,
@@ -116,6 +117,8 @@ static bool add_state(struct preagg *p, struct preagg_measure *m, const json_t *
 		return false;
 	const struct preagg_step *step = &p->program.steps[at];
 	bool real = step->type.id == XCHG_DOUBLE;
+	if (step->type.id == XCHG_FLOAT)
+		return false;
 	at = preagg_program_origin(&p->program, at, m->op == PREAGG_SUM ? &m->offset : NULL);
 	if (m->op != PREAGG_COUNT || step->nullable)
 		preagg_program_need(&p->program, at, PREAGG_FOR_MEASURES);
@@ -172,6 +175,24 @@ static int open_first(struct preagg *p, const json_t *json, struct err *err)
 	return 0;
 }
 
+/* Its codes cover all values that the step's bound allows. */
+static int open_computed(struct preagg *p, struct preagg_key *k, struct err *err)
+{
+	const struct preagg_step *step = k->step < p->program.n ? &p->program.steps[k->step] : NULL;
+	bool condition = step && step->type.id == XCHG_BOOLEAN;
+	if (!step || (!condition && !step->type.digits))
+		return err_set(err, -EINVAL, "an expression is not supported");
+	if (step->bound >= FEW_CODES / 2)
+		return err_set(err, -E2BIG, "a histogram may have more than %d bins", FEW_CODES);
+	preagg_program_need(&p->program, k->step, PREAGG_FOR_KEYS);
+	if (k->max_code) /* fewer row groups only narrow the bound */
+		return 0;
+	k->min = condition ? 0 : -(int64_t)step->bound;
+	k->max_code = condition ? 2 : 2 * (uint32_t)step->bound + 1;
+	k->nulls = step->nullable;
+	return 0;
+}
+
 static int open_program(struct preagg *p, struct err *err)
 {
 	p->program.keys = p->keys;
@@ -179,8 +200,8 @@ static int open_program(struct preagg *p, struct err *err)
 	p->where = (size_t)data_get_int(p->job.scan, "where", -1);
 	int rc = preagg_program_init(&p->program, json_object_get(p->job.scan, "steps"),
 	                             p->job.source, err);
-	for (size_t i = 0; rc == 0 && i < p->n_keys; i++)
-		rc = need_condition(p, p->keys[i].step, PREAGG_FOR_KEYS, err);
+	for (struct preagg_key *k = p->keys; rc == 0 && k < p->keys + p->n_keys; k++)
+		rc = preagg_key_is_computed(k) ? open_computed(p, k, err) : 0;
 	return rc < 0 ? rc : need_condition(p, p->where, PREAGG_FOR_WHERE, err);
 }
 
@@ -193,10 +214,7 @@ static int open_keys(struct preagg *p, struct err *err)
 	DATA_EACH(measure, json_object_get(p->job.scan, "measures"))
 		if (rc == 0 && data_is(measure, "op", "distinct"))
 			rc = open_key(p, measure, err);
-	rc = rc < 0 ? rc : open_program(p, err);
-	for (struct preagg_key *k = p->keys; rc == 0 && k < p->keys + p->n_keys; k++)
-		k->nulls |= preagg_key_is_condition(k) && p->program.steps[k->step].nullable;
-	return rc;
+	return rc < 0 ? rc : open_program(p, err);
 }
 
 /* Once the operands and the number of rows are known. */
@@ -266,7 +284,7 @@ static int classify_numbers(struct preagg *p, struct preagg_key *k, struct err *
 		return rc;
 	rc = k->classes ? 0 : classify(p, k, err);
 	if (rc < 0 || k->classes->keeps == 1 || k->classes->map[0] != PREAGG_DROPPED ||
-	    preagg_key_is_condition(k))
+	    preagg_key_is_computed(k))
 		return rc;
 	autofree int64_t *kept = xcalloc((size_t)k->max_code + 1, sizeof(*kept));
 	size_t n = 0;
@@ -314,7 +332,7 @@ static bool can_hash(const struct preagg *p)
 static bool is_crowded(const struct preagg *p, const struct preagg_key *k, double slots)
 {
 	return slots > (double)FEW_SLOTS && slots > (double)p->job.source->estimate / 2 &&
-	       !preagg_key_is_condition(k) &&
+	       !preagg_key_is_computed(k) &&
 	       (!can_hash(p) || (!k->dictionary && k->max_code <= FEW_SLOTS));
 }
 
@@ -470,6 +488,10 @@ static int check_rows(const struct preagg *p, struct err *err)
 		read += s->units.v[i].size;
 	if (prepares && least && (s->estimate < least || s->estimate < read / READ_PER_ROW))
 		return err_set(err, -E2BIG, "few rows pass its conditions");
+	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
+		if (preagg_key_matching_groups(k, p->job.source) * (double)GROUPS_PER_MATCH < 1)
+			return err_set(err, -E2BIG, "a runtime filter on '%s' skips most rows",
+			               k->about->name);
 	return 0;
 }
 

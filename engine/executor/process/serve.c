@@ -93,8 +93,11 @@ static int open_duck(const json_t *open, bool parser, bool sandbox, struct duck 
 	int helpers = config.threads < 16 ? 4 * config.threads : 64; /* of scans and memtables */
 	int64_t stacks = (config.threads + helpers + data_get_int(open, "concurrency", 1)) *
 	                 DUCK_STACK_BYTES;
+	/* DuckDB's allocator keeps the address space of its largest query, which the block cache then cannot use. */
+	int64_t retained = parser ? 0 : config.memory_limit;
 	struct duck_sandbox box = { json_object_get(open, "read_dirs"), write_dirs,
-		                    data_get_int(open, "rss_limit", 0) + stacks + slack, parser };
+		                    data_get_int(open, "rss_limit", 0) + retained + stacks + slack,
+		                    parser };
 	/* Threads inherit the walls, so these come before DuckDB starts its own. */
 	int rc = sandbox ? duck_sandbox_enter(&box, ret_landlock, err) : 0;
 	return rc < 0 ? rc : duck_open(&config, ret, err);

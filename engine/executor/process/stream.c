@@ -16,13 +16,15 @@ struct duck_stream {
 	const char *dir, *token;
 	const atomic_bool *cancelled;
 	atomic_bool broken; /* a lane may hold the rest of an abandoned read */
-	uint64_t busy;      /* a bit for each lane */
+	pthread_mutex_t lock;
+	pthread_cond_t lane_freed;
+	uint64_t busy; /* a bit for each lane */
 	unsigned readers;
 	struct duck_stream *next;
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t lane_freed = PTHREAD_COND_INITIALIZER;
+/* Reads share this lock; only the start and the end of a task take it exclusively. */
+static pthread_rwlock_t streams_lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
 static struct duck_stream *streams;
 static atomic_int n_streams;
 
@@ -30,16 +32,26 @@ struct duck_stream *duck_stream_open(const json_t *request, const atomic_bool *c
 {
 	if (!json_object_get(request, "stream"))
 		return NULL;
-	struct duck_stream *s = xcalloc(1, sizeof(*s));
-	s->dir = data_text(request, "stream.dir");
-	s->token = data_text(request, "stream.token");
-	s->cancelled = cancelled;
-	pthread_mutex_lock(&lock);
+	struct duck_stream *s = xmalloc(sizeof(*s));
+	*s = (struct duck_stream){ .dir = data_text(request, "stream.dir"),
+		                   .token = data_text(request, "stream.token"),
+		                   .cancelled = cancelled,
+		                   .lock = PTHREAD_MUTEX_INITIALIZER,
+		                   .lane_freed = PTHREAD_COND_INITIALIZER };
+	pthread_rwlock_wrlock(&streams_lock);
 	s->next = streams;
 	streams = s;
 	n_streams++;
-	pthread_mutex_unlock(&lock);
+	pthread_rwlock_unlock(&streams_lock);
 	return s;
+}
+
+static void wait_for_readers(struct duck_stream *s)
+{
+	pthread_mutex_lock(&s->lock);
+	while (s->readers)
+		pthread_cond_wait(&s->lane_freed, &s->lock);
+	pthread_mutex_unlock(&s->lock);
 }
 
 void duck_stream_close(struct duck_stream *s)
@@ -47,44 +59,48 @@ void duck_stream_close(struct duck_stream *s)
 	if (!s)
 		return;
 	s->broken = true;
-	pthread_mutex_lock(&lock);
-	while (s->readers)
-		pthread_cond_wait(&lane_freed, &lock);
+	pthread_rwlock_wrlock(&streams_lock);
 	struct duck_stream **at = &streams;
 	while (*at != s)
 		at = &(*at)->next;
 	*at = s->next;
 	n_streams--;
-	pthread_mutex_unlock(&lock);
+	pthread_rwlock_unlock(&streams_lock);
+	wait_for_readers(s);
+	pthread_cond_destroy(&s->lane_freed);
+	pthread_mutex_destroy(&s->lock);
 	free(s);
 }
 
 /* NULL: the file is no stub. */
 static struct duck_stream *take_lane(const struct exec_stub *stub, uint32_t *ret_lane)
 {
-	pthread_mutex_lock(&lock);
+	pthread_rwlock_rdlock(&streams_lock);
 	struct duck_stream *s = streams;
 	while (s && strncmp(s->token, stub->token, EXEC_TOKEN_LEN) != 0)
 		s = s->next;
-	if (s) {
-		s->readers++;
-		while ((*ret_lane = (uint32_t)__builtin_ctzll(~s->busy)) >= EXEC_LANES)
-			pthread_cond_wait(&lane_freed, &lock);
-		s->busy |= 1ULL << *ret_lane;
-	}
-	pthread_mutex_unlock(&lock);
+	if (s)
+		pthread_mutex_lock(&s->lock);
+	pthread_rwlock_unlock(&streams_lock);
+	if (!s)
+		return NULL;
+	s->readers++;
+	while ((*ret_lane = (uint32_t)__builtin_ctzll(~s->busy)) >= EXEC_LANES)
+		pthread_cond_wait(&s->lane_freed, &s->lock);
+	s->busy |= 1ULL << *ret_lane;
+	pthread_mutex_unlock(&s->lock);
 	return s;
 }
 
 static void give_lane(struct duck_stream *s, uint32_t lane, bool clean)
 {
-	pthread_mutex_lock(&lock);
+	pthread_mutex_lock(&s->lock);
 	if (!clean)
 		s->broken = true;
 	s->busy &= ~(1ULL << lane);
 	s->readers--;
-	pthread_cond_broadcast(&lane_freed);
-	pthread_mutex_unlock(&lock);
+	pthread_cond_broadcast(&s->lane_freed);
+	pthread_mutex_unlock(&s->lock);
 }
 
 static bool receive(const struct duck_stream *s, const struct exec_read *r, char *to)

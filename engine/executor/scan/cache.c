@@ -2,7 +2,9 @@
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
 
@@ -12,80 +14,145 @@ enum { ADMIT_ONE_IN = 5 };
 enum { LARGE_BYTES = 4 << 20, LARGE_BLOCKS_MIN = 128 };
 enum { LONG_VALUE_BYTES = 16 << 10 };
 
-static struct {
-	pthread_mutex_t lock;
-	struct map *files;
-	struct scan_block idle; /* ring of unpinned blocks: idle.newer is the oldest */
-	size_t capacity, used, misses;
-} cache = { .lock = PTHREAD_MUTEX_INITIALIZER,
-	    .idle = { .newer = &cache.idle, .older = &cache.idle } };
+enum { SHARDS = 128, CACHE_LINE = 64 };
+
+/* Guards the slots that hash to it and their blocks. A thread holds one shard's lock at a time. */
+struct scan_shard {
+	_Alignas(CACHE_LINE) pthread_mutex_t lock;
+	struct map *files;                  /* by path: the slot */
+	struct scan_block *oldest, *newest; /* the unpinned blocks */
+};
+
+static struct scan_shard shards[SHARDS] = { [0 ... SHARDS - 1].lock = PTHREAD_MUTEX_INITIALIZER };
+/* The used_us of each shard's oldest block, or 0. They give all shards one LRU order. */
+static _Atomic int64_t oldest_us[SHARDS];
+static _Atomic size_t capacity, used, misses;
+
+static struct scan_shard *lock_shard(uint64_t hash)
+{
+	struct scan_shard *s = &shards[hash % SHARDS];
+	pthread_mutex_lock(&s->lock);
+	return s;
+}
+
+static struct scan_shard *lock_slot(struct scan_block **slot)
+{
+	return lock_shard(segment_hash_int((int64_t)(uintptr_t)slot) >> 32);
+}
+
+static struct scan_shard *lock_path(const char *path)
+{
+	struct scan_shard *s = lock_shard(segment_hash_bytes(str_of(path)) >> 32);
+	s->files = s->files ? s->files : map_new(free);
+	return s;
+}
+
+static void set_oldest(struct scan_shard *s, struct scan_block *b)
+{
+	s->oldest = b;
+	atomic_store_explicit(&oldest_us[s - shards], b ? b->used_us : 0, memory_order_relaxed);
+}
+
+static void link_idle(struct scan_block *b, int64_t now_us)
+{
+	struct scan_shard *s = b->shard;
+	b->used_us = b->transient ? 1 : now_us;
+	b->older = b->transient ? NULL : s->newest;
+	b->newer = b->transient ? s->oldest : NULL;
+	*(b->newer ? &b->newer->older : &s->newest) = b;
+	if (b->older)
+		b->older->newer = b;
+	else
+		set_oldest(s, b);
+}
 
 static void unlink_idle(struct scan_block *b)
 {
-	b->newer->older = b->older;
-	b->older->newer = b->newer;
+	*(b->newer ? &b->newer->older : &b->shard->newest) = b->older;
+	if (b->older)
+		b->older->newer = b->newer;
+	else
+		set_oldest(b->shard, b->newer);
 }
 
-static void destroy(struct scan_block *b);
-
-/* A block that is still pinned is destroyed by its last release. */
-static void empty_slot(struct scan_block **slot)
+/* Under b's lock: empties its slot. Returns b if the caller is to destroy it; a pinned block is destroyed by its last release. */
+static struct scan_block *detach(struct scan_block *b)
 {
-	struct scan_block *b = TAKE_PTR(*slot);
-	if (!b)
-		return;
-	b->slot = NULL;
+	if (!b || !b->slot)
+		return NULL;
+	__atomic_store_n(TAKE_PTR(b->slot), NULL, __ATOMIC_RELEASE);
+	if (b->is_file)
+		(void)map_del(b->shard->files, ((struct scan_file *)b)->path);
 	if (b->pins)
-		return;
+		return NULL;
 	unlink_idle(b);
-	destroy(b);
+	return b;
 }
 
-static void destroy_paths(struct scan_file *f)
+static void free_block(struct scan_block *b)
 {
-	const char *name;
-	void *slots;
-	for (size_t at = 0; f->paths && map_next(f->paths, &at, &name, &slots);)
-		for (size_t i = 0; i < 2 * (size_t)f->segment->n_groups; i++)
-			empty_slot((struct scan_block **)slots + i);
-	map_freep(&f->paths);
-}
-
-static void destroy(struct scan_block *b)
-{
-	cache.used -= b->bytes;
-	if (b->is_file) {
-		struct scan_file *f = (struct scan_file *)b;
-		size_t n = (size_t)f->segment->n_columns * f->segment->n_groups;
-		for (size_t i = 0; i < (f->blooms ? 3 * n : 2 * n); i++)
-			empty_slot(&f->pages[i]);
-		for (size_t i = 0; i < f->segment->n_groups; i++)
-			empty_slot(&f->fingerprints[i]);
-		empty_slot(&f->deletes);
-		destroy_paths(f);
-		segment_free(f->segment);
-		free(f->pages);
-		free(f->path);
-	}
+	used -= b->bytes;
 	(b->free_data ? b->free_data : free)(b->data);
 	free(b);
 }
 
-static void forget(const char *path)
+/* Of a file without pins: nobody can fill these slots, so an empty one needs no lock. */
+static void empty_slots(struct scan_block **slots, size_t n)
 {
-	autofree struct scan_block **slot = cache.files ? map_take(cache.files, path) : NULL;
-	if (slot)
-		empty_slot(slot);
+	for (size_t i = 0; i < n; i++) {
+		if (!__atomic_load_n(&slots[i], __ATOMIC_ACQUIRE))
+			continue;
+		struct scan_shard *s = lock_slot(&slots[i]);
+		struct scan_block *b = detach(slots[i]);
+		pthread_mutex_unlock(&s->lock);
+		if (b)
+			free_block(b);
+	}
+}
+
+static void clear_file(struct scan_file *f)
+{
+	const size_t groups = f->segment->n_groups, n = f->segment->n_columns * groups;
+	void *slots;
+	empty_slots(f->pages, f->blooms ? 3 * n : 2 * n);
+	empty_slots(f->fingerprints, groups);
+	empty_slots(&f->deletes, 1);
+	empty_slots(&f->buckets, 1);
+	for (size_t at = 0; f->paths && map_next(f->paths, &at, NULL, &slots);)
+		empty_slots(slots, 2 * groups);
+	map_freep(&f->paths);
+	segment_free(f->segment);
+	free(f->pages);
+	free(f->path);
+}
+
+static void unlock_and_destroy(struct scan_shard *s, struct scan_block *b /* may be NULL */)
+{
+	pthread_mutex_unlock(&s->lock);
+	if (b && b->is_file)
+		clear_file((struct scan_file *)b);
+	if (b)
+		free_block(b);
 }
 
 static void evict(void)
 {
-	while (cache.used > cache.capacity && cache.idle.newer != &cache.idle) {
-		struct scan_block *b = cache.idle.newer;
-		if (b->is_file)
-			forget(((struct scan_file *)b)->path);
-		else
-			empty_slot(b->slot);
+	while (used > capacity) {
+		size_t victim = SHARDS;
+		int64_t least = INT64_MAX;
+		for (size_t i = 0; i < SHARDS; i++) {
+			int64_t us = atomic_load_explicit(&oldest_us[i], memory_order_relaxed);
+			if (us && us < least) {
+				least = us;
+				victim = i;
+			}
+		}
+		if (victim == SHARDS)
+			return;
+		struct scan_shard *s = lock_shard(victim);
+		/* If another thread was faster, this shard's next block may be a hot one. */
+		unlock_and_destroy(s, s->oldest && s->oldest->used_us == least ? detach(s->oldest)
+		                                                               : NULL);
 	}
 }
 
@@ -98,46 +165,36 @@ static struct scan_block *pin(struct scan_block *b)
 	return b;
 }
 
-static void insert(struct scan_block **slot, struct scan_block *b)
+static void attach(struct scan_shard *s, struct scan_block **slot, struct scan_block *b)
 {
-	if (slot) {
-		empty_slot(slot);
-		*slot = b;
-	}
+	b->shard = s;
 	b->slot = slot;
-	b->pins = 1;
-	cache.used += b->bytes;
-	evict();
+	*slot = b;
 }
 
 void scan_cache_set_capacity(size_t bytes)
 {
-	pthread_mutex_lock(&cache.lock);
-	cache.capacity = bytes;
+	capacity = bytes;
 	evict();
-	pthread_mutex_unlock(&cache.lock);
 }
 
 size_t scan_cache_used(void)
 {
-	pthread_mutex_lock(&cache.lock);
-	size_t used = cache.used;
-	pthread_mutex_unlock(&cache.lock);
 	return used;
 }
 
 void scan_cache_forget(const char *path)
 {
-	pthread_mutex_lock(&cache.lock);
-	forget(path);
-	pthread_mutex_unlock(&cache.lock);
+	struct scan_shard *s = lock_path(path);
+	struct scan_block **slot = map_get(s->files, path);
+	unlock_and_destroy(s, slot ? detach(*slot) : NULL);
 }
 
 struct scan_block *scan_cache_get(struct scan_block **slot)
 {
-	pthread_mutex_lock(&cache.lock);
+	struct scan_shard *s = lock_slot(slot);
 	struct scan_block *b = pin(*slot);
-	pthread_mutex_unlock(&cache.lock);
+	pthread_mutex_unlock(&s->lock);
 	return b;
 }
 
@@ -145,47 +202,49 @@ struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t b
 {
 	struct scan_block *b = xmalloc(sizeof(*b));
 	/* The allocator's size classes add an eighth on average. */
-	*b = (struct scan_block){ .data = data, .bytes = sizeof(*b) + bytes + bytes / 8 };
-	pthread_mutex_lock(&cache.lock);
-	bool full = cache.used + b->bytes > cache.capacity - cache.capacity / 64;
-	b->transient = full && segment_hash_int((int64_t)cache.misses++) % ADMIT_ONE_IN;
-	insert(b->bytes > LARGE_BYTES && b->bytes > cache.capacity / LARGE_BLOCKS_MIN ? NULL : slot,
-	       b);
-	pthread_mutex_unlock(&cache.lock);
+	const size_t takes = sizeof(*b) + bytes + bytes / 8, most = capacity;
+	*b = (struct scan_block){ .data = data, .bytes = takes, .pins = 1 };
+	bool full = (used += takes) > most - most / 64;
+	b->transient = full && segment_hash_int((int64_t)misses++) % ADMIT_ONE_IN;
+	if (slot && (takes <= LARGE_BYTES || takes <= most / LARGE_BLOCKS_MIN)) {
+		struct scan_shard *s = lock_slot(slot);
+		struct scan_block *replaced = detach(*slot);
+		attach(s, slot, b);
+		unlock_and_destroy(s, replaced);
+	}
+	evict();
 	return b;
 }
 
 void scan_cache_grow(struct scan_block *b, size_t bytes)
 {
-	pthread_mutex_lock(&cache.lock);
 	b->bytes += bytes;
-	cache.used += bytes;
+	used += bytes;
 	evict();
-	pthread_mutex_unlock(&cache.lock);
 }
 
 void scan_cache_drop(struct scan_block *b)
 {
-	pthread_mutex_lock(&cache.lock);
-	if (b->slot)
-		empty_slot(b->slot);
-	pthread_mutex_unlock(&cache.lock);
+	if (!b->shard)
+		return;
+	pthread_mutex_lock(&b->shard->lock);
+	(void)detach(b);
+	pthread_mutex_unlock(&b->shard->lock);
 }
 
 void scan_cache_release(struct scan_block *b)
 {
-	if (!b)
-		return;
-	pthread_mutex_lock(&cache.lock);
-	if (--b->pins == 0 && !b->slot) {
-		destroy(b);
-	} else if (b->pins == 0) {
-		b->older = b->transient ? &cache.idle : cache.idle.older;
-		b->newer = b->older->newer;
-		b->older->newer = b->newer->older = b;
+	if (b && !b->shard) {
+		free_block(b);
+	} else if (b) {
+		const int64_t now_us = clock_mono_us();
+		pthread_mutex_lock(&b->shard->lock);
+		bool idle = --b->pins == 0;
+		if (idle && b->slot)
+			link_idle(b, now_us);
+		unlock_and_destroy(b->shard, idle && !b->slot ? b : NULL);
 		evict();
 	}
-	pthread_mutex_unlock(&cache.lock);
 }
 
 static struct scan_file *file_new(const char *path, struct segment *s)
@@ -205,6 +264,7 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 		f->long_values |= s->pages[i].entries &&
 		                  s->pages[i].raw_bytes / s->pages[i].entries > LONG_VALUE_BYTES;
 	f->block.is_file = true;
+	f->block.pins = 1;
 	f->block.bytes =
 		sizeof(*f) + s->memory + (slots + s->n_groups) * sizeof(void *) + 2 * strlen(path);
 	return f;
@@ -212,12 +272,11 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 
 int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 {
-	pthread_mutex_lock(&cache.lock);
-	cache.files = cache.files ? cache.files : map_new(free);
-	struct scan_block **slot = map_get(cache.files, path);
+	struct scan_shard *shard = lock_path(path);
+	struct scan_block **slot = map_get(shard->files, path);
 	if (slot)
 		*ret = (struct scan_file *)pin(*slot);
-	pthread_mutex_unlock(&cache.lock);
+	pthread_mutex_unlock(&shard->lock);
 	if (slot)
 		return 0;
 
@@ -226,12 +285,15 @@ int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 	if ((fd < 0 ? err_errno(err, "open") : segment_open(fd, &s, err)) < 0)
 		return err_wrap(err, "segment %s", path);
 	*ret = file_new(path, s);
+	used += (*ret)->block.bytes;
+	shard = lock_path(path);
+	slot = map_get(shard->files, path);
+	struct scan_block *replaced = slot ? detach(*slot) : NULL;
 	slot = xcalloc(1, sizeof(void *));
-	pthread_mutex_lock(&cache.lock);
-	forget(path);
-	map_put(cache.files, path, slot);
-	insert(slot, &(*ret)->block);
-	pthread_mutex_unlock(&cache.lock);
+	map_put(shard->files, path, slot);
+	attach(shard, slot, &(*ret)->block);
+	unlock_and_destroy(shard, replaced);
+	evict();
 	return 0;
 }
 
@@ -242,7 +304,7 @@ struct scan_pages scan_cache_path(struct scan_file *f, uint32_t column, const ch
 	autofree char *key = xasprintf("%u %s", column, name);
 	const size_t n = f->segment->n_groups,
 		     bytes = n * (2 * sizeof(void *) + sizeof(struct segment_page_info));
-	pthread_mutex_lock(&cache.lock);
+	pthread_mutex_lock(&f->block.shard->lock);
 	f->paths = f->paths ? f->paths : map_new(free);
 	struct scan_block **known = map_get(f->paths, key),
 			  **slots = known ? known : xcalloc(1, bytes + 1);
@@ -251,7 +313,7 @@ struct scan_pages scan_cache_path(struct scan_file *f, uint32_t column, const ch
 		zones[g] = scan_path_zone(path, f->segment, column, g);
 	if (!known)
 		map_put(f->paths, key, slots);
-	pthread_mutex_unlock(&cache.lock);
+	pthread_mutex_unlock(&f->block.shard->lock);
 	if (!known)
 		scan_cache_grow(&f->block, bytes + strlen(key) + ENTRY_BYTES);
 	return (struct scan_pages){ zones, slots, slots + n };

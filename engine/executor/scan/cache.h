@@ -1,7 +1,8 @@
 /* The block cache of an executor: footers, decoded pages, Bloom filters and delete vectors of segments.
  *
  * A path identifies a segment's bytes, so a hit needs no system call. No descriptor stays open: a deleted file frees its disk space.
- * Thread: safe. Limits: unpinned blocks are evicted beyond the capacity; pinned ones count toward it. */
+ * Thread: safe; slots are spread over many locks, and memory is freed outside them.
+ * Limits: unpinned blocks are evicted beyond the capacity; pinned ones count toward it. */
 #ifndef ROOST_ENGINE_SCAN_CACHE_H
 #define ROOST_ENGINE_SCAN_CACHE_H
 
@@ -11,7 +12,9 @@ struct scan_block {
 	void *data;
 	void (*free_data)(void *data); /* NULL: free(). Set by whoever put the block */
 	/* The cache's own. */
-	size_t bytes;
+	_Atomic size_t bytes;
+	struct scan_shard *shard; /* NULL: it never had a slot */
+	int64_t used_us;
 	unsigned pins;
 	bool transient, is_file;
 	struct scan_block **slot, *newer, *older;
@@ -33,6 +36,7 @@ struct scan_file {
 	struct scan_block **codes; /* slots, as pages: their rows as codes of a shared dictionary */
 	struct scan_block **fingerprints; /* slots, by row group: see deletes.c */
 	struct scan_block *deletes;       /* slot */
+	struct scan_block *buckets;       /* slot: see input/share.c */
 	struct map *paths; /* the scan_pages of the path columns that queries have read */
 };
 

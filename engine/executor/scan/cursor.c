@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 
+#include "engine/common/rpc.h"
 #include "engine/executor/scan/deletes.h"
 #include "lib/base/fd.h"
 
@@ -68,31 +70,58 @@ struct scan_block *scan_cursor_bloom(struct scan_cursor *c, size_t column)
 	                      file->segment->pages[at].bloom_words * sizeof(*bloom));
 }
 
-static bool is_version(const struct scan_cursor *c, size_t column)
+enum unstored { OP, VERSION, ROW_ID };
+
+static enum unstored unstored_kind(const struct scan_cursor *c, size_t column)
 {
-	return strcmp(c->source->columns.v[column].name, SCAN_VERSION) == 0;
+	const char *name = c->source->columns.v[column].name;
+	return strcmp(name, SCAN_VERSION) == 0 ? VERSION
+	       : strcmp(name, RPC_ROW_ID) == 0 ? ROW_ID
+	                                       : OP;
 }
 
 struct segment_page_info scan_cursor_zone(const struct scan_cursor *c, size_t column)
 {
 	if (c->part->columns[column] >= 0)
 		return scan_part_pages(c->part, column).zones[c->unit->group];
-	int64_t value = is_version(c, column) ? c->part->version : 0;
-	return (struct segment_page_info){ .min = value, .max = value };
+	enum unstored kind = unstored_kind(c, column);
+	int64_t value = kind == VERSION ? c->part->version : 0;
+	if (kind != ROW_ID)
+		return (struct segment_page_info){ .min = value, .max = value };
+	value = (c->part->number << RPC_ROW_ID_SHIFT) + (int64_t)c->unit->first;
+	return (struct segment_page_info){ .min = value, .max = value + c->rows - 1 };
+}
+
+static uint16_t positions[SEGMENT_GROUP_ROWS + SEGMENT_PADDING];
+
+static void fill_positions(void)
+{
+	for (size_t i = 0; i < SEGMENT_GROUP_ROWS; i++)
+		positions[i] = (uint16_t)i;
+}
+
+static const struct segment_page *unstored_page(struct scan_cursor *c, size_t column)
+{
+	static const uint8_t zeros[SEGMENT_GROUP_ROWS];
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	enum unstored kind = unstored_kind(c, column);
+	struct segment_page *p = &c->constants[kind];
+	*p = (struct segment_page){
+		.rows = c->rows, .width = 1, .base = scan_cursor_zone(c, column).min, .codes = zeros
+	};
+	if (kind == ROW_ID) {
+		(void)pthread_once(&once, fill_positions);
+		p->width = sizeof(*positions);
+		p->codes = positions;
+	}
+	return p;
 }
 
 const struct segment_page *scan_cursor_page(struct scan_cursor *c, size_t column)
 {
-	static const uint8_t zeros[SEGMENT_GROUP_ROWS];
 	int stored = c->part->columns[column];
-	if (stored < 0) {
-		struct segment_page *p = &c->constants[is_version(c, column)];
-		*p = (struct segment_page){ .rows = c->rows,
-			                    .width = 1,
-			                    .base = scan_cursor_zone(c, column).min,
-			                    .codes = zeros };
-		return p;
-	}
+	if (stored < 0)
+		return unstored_page(c, column);
 	if (!c->pages[column])
 		c->pages[column] = read_page(
 			&c->reader, c->part->file,

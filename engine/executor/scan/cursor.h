@@ -29,7 +29,7 @@ struct scan_cursor {
 	const struct scan_part *part;
 	uint32_t rows;             /* of the row group */
 	struct scan_block **pages; /* by source column */
-	struct segment_page constants[2];
+	struct segment_page constants[3];
 	VEC(struct scan_step) steps;
 	uint64_t counters[SCAN_N_COUNTERS];
 	uint64_t mask[SEGMENT_GROUP_WORDS];

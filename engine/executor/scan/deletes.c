@@ -3,7 +3,9 @@
 #include <errno.h>
 
 #include "engine/executor/scan/cursor.h"
+#include "engine/executor/scan/vectors.h"
 #include "lib/base/thread.h"
+#include "lib/data/json.h"
 
 enum { BATCH_PAGES = 4096, PARALLEL_ROWS = 256, AHEAD = 16 };
 /* Of a slot. The others are bits of the hash, which spare most comparisons of keys. */
@@ -103,15 +105,16 @@ static void insert_group(struct marker *m, size_t group)
 		                          (uint32_t)(group * SEGMENT_GROUP_ROWS + i + 1);
 }
 
+static struct scan_layout layout_of(const struct scan_file *file)
+{
+	return (struct scan_layout){ file->segment->group_rows, file->segment->n_groups };
+}
+
 static void mark_row(struct marker *m, uint32_t group, size_t row)
 {
 	if (!m->result->rows) {
-		const struct segment *s = m->file->segment;
-		size_t words = (size_t)(s->n_groups - 1) * SEGMENT_GROUP_WORDS +
-		               segment_words(s->group_rows[s->n_groups - 1]);
-		m->result->bytes = sizeof(*m->result) + 8 * words;
-		m->result = xrealloc(m->result, m->result->bytes);
-		memset(m->result->bits, 0, 8 * words);
+		free(m->result);
+		m->result = scan_deletes_new(layout_of(m->file));
 	}
 	m->result->rows += !segment_bit(m->result->bits, (size_t)group * SEGMENT_GROUP_ROWS + row);
 	segment_set_bit(m->result->bits, (size_t)group * SEGMENT_GROUP_ROWS + row);
@@ -271,41 +274,66 @@ static void measure_keys(struct marker *m)
 	}
 }
 
+typedef VEC(const struct scan_part *) part_list;
+
 struct stale {
-	size_t part, end;
+	struct scan_part *part;
+	part_list newer;
 };
 
 struct update { /* of the parts whose cached delete vector is missing or behind */
 	const struct scan_delete_job *job;
-	struct scan_part *parts;
-	uint64_t *ids; /* prefix sums of the parts' ids */
 	VEC(struct stale) stale;
 	atomic_bool failed;
 	struct err *err;
 };
 
-static void update_part(void *arg, size_t i)
+static uint64_t sum_ids(const part_list *list, size_t n)
 {
-	struct update *u = arg;
-	size_t first = u->stale.v[i].part + 1, end = u->stale.v[i].end;
-	struct scan_part *part = &u->parts[first - 1];
+	uint64_t sum = 0;
+	for (size_t i = 0; i < n; i++)
+		sum += list->v[i]->file->id;
+	return sum;
+}
+
+static uint64_t stored_id(const struct scan_part *part)
+{
+	uint64_t id = part->deleted;
+	DATA_EACH(path, part->vectors)
+		id += segment_hash_bytes(data_str(path));
+	return id;
+}
+
+/* What is known of the part: its cached vector, or else its stored ones. */
+static struct scan_deletes *start_from(const struct scan_part *part, struct err *err)
+{
 	const struct scan_deletes *old = part->deletes
 	                                         ? part->deletes->data
 	                                         : &(struct scan_deletes){ .bytes = sizeof(*old) };
-	autofree struct key *keys = xcalloc(u->job->n_keys, sizeof(*keys));
+	struct scan_deletes *stored = NULL;
+	if (!part->deletes && part->deleted)
+		(void)scan_vectors_read(part, layout_of(part->file), &stored, err);
+	return stored ? stored : memcpy(xmalloc(old->bytes), old, old->bytes);
+}
+
+static void update_part(void *arg, size_t i)
+{
+	struct update *u = arg;
+	const part_list *newer = &u->stale.v[i].newer;
+	struct scan_part *part = u->stale.v[i].part;
+	autofree struct key *keys = xcalloc(u->job->n_keys + 1, sizeof(*keys));
 	autofree uint16_t *selected = xmalloc((SEGMENT_GROUP_ROWS + AHEAD) * sizeof(*selected));
 	autofree uint64_t *hashes = xmalloc((SEGMENT_GROUP_ROWS + AHEAD) * sizeof(*hashes));
 	struct marker m = { .job = u->job,
 		            .selected = selected,
 		            .hashes = hashes,
 		            .file = part->file,
-		            .keys = keys,
-		            .result = memcpy(xmalloc(old->bytes), old, old->bytes) };
-	if (find_keys(&m, m.file, keys))
+		            .keys = keys };
+	m.result = start_from(part, &m.reader.err);
+	if (newer->n && find_keys(&m, m.file, keys))
 		measure_keys(&m);
-	for (size_t k = first + old->newer; k < end && !m.reader.err.code; k++)
-		if (!part->write || part->write != u->parts[k].write)
-			add_newer(&m, u->parts[k].file);
+	for (size_t k = m.result->newer; k < newer->n && !m.reader.err.code; k++)
+		add_newer(&m, newer->v[k]->file);
 	end_batch(&m);
 	vec_free(&m.pages);
 	scan_reader_close(&m.reader);
@@ -316,12 +344,13 @@ static void update_part(void *arg, size_t i)
 		free(m.result);
 		return;
 	}
-	m.result->newer = end - first;
-	m.result->newer_ids = u->ids[end] - u->ids[first];
+	m.result->stored = stored_id(part);
+	m.result->newer = newer->n;
+	m.result->newer_ids = sum_ids(newer, newer->n);
 	part->deletes = scan_cache_put(&part->file->deletes, m.result, m.result->bytes);
 }
 
-bool scan_parts_share_keys(const struct scan_part *a, const struct scan_part *b)
+static bool same_partition(const struct scan_part *a, const struct scan_part *b)
 {
 	return a->tablet == b->tablet && a->partition == b->partition;
 }
@@ -333,6 +362,8 @@ static int by_version(const void *left, const void *right)
 		return a->tablet < b->tablet ? -1 : 1;
 	if (a->partition != b->partition)
 		return a->partition < b->partition ? -1 : 1;
+	if (a->bucket != b->bucket)
+		return a->bucket < b->bucket ? -1 : 1;
 	return (a->version > b->version) - (a->version < b->version);
 }
 
@@ -342,30 +373,86 @@ void scan_parts_sort(struct scan_part *parts, size_t n)
 		qsort(parts, n, sizeof(*parts), by_version);
 }
 
+bool *scan_parts_overlap(const struct scan_part *parts, size_t n)
+{
+	bool *overlaps = xcalloc(n + 1, sizeof(*overlaps));
+	for (size_t i = 1, first = 0; i < n; i++) {
+		if (!same_partition(&parts[first], &parts[i]))
+			first = i;
+		else if (!parts[first].bucket || parts[i].bucket == parts[i - 1].bucket)
+			overlaps[i] = overlaps[i - 1] = true;
+	}
+	return overlaps;
+}
+
+static int oldest_first(const void *left, const void *right)
+{
+	const struct scan_part *const *a = left, *const *b = right;
+	return ((*a)->version > (*b)->version) - ((*a)->version < (*b)->version);
+}
+
+static void add_if_newer(part_list *out, const struct scan_part *part,
+                         const struct scan_part *other)
+{
+	if (other->version > part->version && (!part->write || part->write != other->write))
+		vec_push(out, other);
+}
+
+/* The parts in [first, end), one partition, that may hide rows of `part`. */
+static void list_newer(const struct scan_part *first, const struct scan_part *end,
+                       const struct scan_part *part, part_list *out)
+{
+	out->n = 0;
+	for (const struct scan_part *p = first; part->bucket && !p->bucket; p++)
+		add_if_newer(out, part, p);
+	for (const struct scan_part *p = part + 1;
+	     p < end && (!part->bucket || p->bucket == part->bucket); p++)
+		add_if_newer(out, part, p);
+	if (out->n > 1 && !first->bucket && end[-1].bucket)
+		qsort((void *)out->v, out->n, sizeof(*out->v), oldest_first);
+}
+
 int scan_deletes_attach(const struct scan_delete_job *job, struct scan_part *parts, size_t n,
                         struct err *err)
 {
-	autofree uint64_t *ids = xcalloc(n + 1, sizeof(*ids));
-	struct update u = { .job = job, .parts = parts, .ids = ids, .err = err };
+	struct update u = { .job = job, .err = err };
+	part_list newer = { 0 };
 	uint64_t new_rows = 0;
-	for (size_t i = 0; i < n; i++)
-		ids[i + 1] = ids[i] + parts[i].file->id;
-	for (size_t i = 0, end = 0; i < n; i++) {
-		while (end < n && scan_parts_share_keys(&parts[i], &parts[end]))
+	for (struct scan_part *p = parts, *first = p, *end = p; p < parts + n; p++) {
+		first = p == end ? p : first;
+		while (end < parts + n && same_partition(p, end))
 			end++;
-		size_t newer = end - i - 1;
-		parts[i].deletes = newer ? scan_cache_get(&parts[i].file->deletes) : NULL;
-		const struct scan_deletes *d = parts[i].deletes ? parts[i].deletes->data : NULL;
-		bool usable = d && d->newer <= newer &&
-		              d->newer_ids == ids[i + 1 + d->newer] - ids[i + 1];
-		if (!newer || (usable && d->newer == newer))
+		if (job->n_keys)
+			list_newer(first, end, p, &newer);
+		if (!newer.n && !p->deleted)
 			continue;
-		new_rows += parts[i + 1 + (usable ? d->newer : 0)].file->segment->rows;
+		p->deletes = scan_cache_get(&p->file->deletes);
+		const struct scan_deletes *d = p->deletes ? p->deletes->data : NULL;
+		bool usable = d && d->stored == stored_id(p) && d->newer <= newer.n &&
+		              d->newer_ids == sum_ids(&newer, d->newer);
+		if (usable && d->newer == newer.n)
+			continue;
+		new_rows += newer.n ? newer.v[usable ? d->newer : 0]->file->segment->rows : 1;
 		if (!usable)
-			scan_cache_release(TAKE_PTR(parts[i].deletes));
-		vec_push(&u.stale, (struct stale){ i, end });
+			scan_cache_release(TAKE_PTR(p->deletes));
+		vec_push(&u.stale, (struct stale){ p, newer });
+		newer = (part_list){ 0 };
 	}
 	thread_each(u.stale.n, new_rows > PARALLEL_ROWS ? job->threads : 1, update_part, &u);
+	for (size_t i = 0; i < u.stale.n; i++)
+		vec_free(&u.stale.v[i].newer);
 	vec_free(&u.stale);
+	vec_free(&newer);
 	return u.failed ? err->code : 0;
+}
+
+void scan_deletes_invert(struct scan_part *part)
+{
+	const struct scan_deletes *old = part->deletes ? part->deletes->data : NULL;
+	struct scan_deletes *d = scan_deletes_new(layout_of(part->file));
+	for (size_t w = 0; w < (d->bytes - sizeof(*d)) / sizeof(*d->bits); w++)
+		d->bits[w] = old && old->rows ? ~old->bits[w] : UINT64_MAX;
+	d->rows = part->file->segment->rows - (old ? old->rows : 0);
+	scan_cache_release(part->deletes);
+	part->deletes = scan_cache_put(NULL, d, d->bytes);
 }

@@ -14,8 +14,6 @@ enum {
 	/* A chunk is returned unfilled after so many row groups or bytes, so that a LIMIT ends the scan early. */
 	CHUNK_UNITS = 32,
 	CHUNK_BYTES = 2 << 20,
-	ORDERED_ROWS =
-		1 << 20, /* a larger scan keeps no order, which would hold it to one thread */
 	RETURNED_ROW_COST = 512,  /* in the unit of scan_predicate_cost() */
 	DUCKDB_FILTER_FACTOR = 5, /* DuckDB assumes that a filter keeps a fifth */
 };
@@ -107,7 +105,7 @@ static void on_bind(duckdb_v2_function_bind_info_handle info,
 	uint64_t rows =
 		(s->estimate + 1) * (s->repeated && !s->residual ? DUCKDB_FILTER_FACTOR : 1);
 	(void)duckdb_v2_table_function_bind_set_cardinality(result, rows, false, NULL);
-	if (s->rows > ORDERED_ROWS)
+	if (s->rows > SCAN_ORDERED_ROWS)
 		(void)duckdb_v2_table_function_bind_set_order_preservation(
 			result, DUCKDB_V2_ORDER_PRESERVATION_NO_ORDER, NULL);
 }

@@ -7,6 +7,9 @@
 #include "engine/executor/types/api.h"
 #include "lib/base/err.h"
 
+/* A larger scan keeps no order, which would hold it to one thread. */
+enum { SCAN_ORDERED_ROWS = 1 << 20 };
+
 #define SCAN_FUNCTION "roost_scan"
 
 int scan_register(duckdb_v2_connection_handle con, struct err *err);

@@ -38,12 +38,16 @@ AVX2 SEGMENT_INLINE __m256i within(unsigned width, __m256i x, uint64_t low, uint
 AVX2 SEGMENT_INLINE void range_loop(unsigned width, const struct segment_page *p, uint64_t low,
                                     uint64_t span, uint64_t *mask)
 {
+	const size_t ahead =
+		32 / width; /* words: 2 KiB, which crosses pages before the processor does */
 	const char *codes = p->codes;
 	for (size_t w = 0, words = segment_words(p->rows); w < words;
 	     w++, codes += (size_t)64 * width) {
 		uint64_t kept = 0;
 		if (!mask[w])
 			continue;
+		for (size_t line = 0; w + ahead < words && mask[w + ahead] && line < width; line++)
+			__builtin_prefetch(codes + 64 * (width * ahead + line));
 #pragma GCC unroll 16
 		for (unsigned v = 0; v < 2 * width; v += width == 2 ? 2 : 1) {
 			__m256i in = within(width, load(codes, v), low, span);
@@ -77,32 +81,70 @@ AVX2 SEGMENT_INLINE __m256i widen(unsigned width, const void *codes, size_t row)
 	                    : load(at, 0);
 }
 
-AVX2 SEGMENT_INLINE void probe_loop(unsigned width, const struct segment_page *p,
-                                    const struct scan_bitmap *set, uint64_t *restrict mask)
+/* Broadcasts and blends, because the gather instruction takes up to twice as long on some processors. */
+AVX2 SEGMENT_INLINE __m256i load_words(const uint64_t *bits, const volatile uint32_t *at)
 {
+#define WORD(lane) \
+	_mm256_broadcastd_epi32(_mm_loadu_si32((const char *)bits + 4 * (size_t)at[lane]))
+#define PAIR(lane) _mm256_blend_epi32(WORD(lane), WORD((lane) + 1), 0xaa)
+	return _mm256_blend_epi32(_mm256_blend_epi32(PAIR(0), PAIR(2), 0xcc),
+	                          _mm256_blend_epi32(PAIR(4), PAIR(6), 0xcc), 0xf0);
+#undef PAIR
+#undef WORD
+}
+
+/* The codes of later selected rows, and their part of the bitmap in case they ascend. Mispredicted branches hide both from the processor. */
+AVX2 SEGMENT_INLINE void prefetch_probe(unsigned width, const struct segment_page *p,
+                                        const struct scan_bitmap *set, const uint64_t *mask,
+                                        size_t word)
+{
+	enum { CODES_AHEAD = 8, BITS_AHEAD = 3, LINE = 64 };
+	if (word + CODES_AHEAD >= segment_words(p->rows))
+		return;
+	for (size_t line = 0; mask[word + CODES_AHEAD] && line < width; line++)
+		__builtin_prefetch((const char *)p->codes +
+		                   LINE * (width * (word + CODES_AHEAD) + line));
+	if (width < 4 || !mask[word + BITS_AHEAD])
+		return;
+	uint64_t at = (uint64_t)p->base - (uint64_t)set->min +
+	              segment_load(p->codes, width, 64 * (word + BITS_AHEAD));
+	if (at < set->size)
+		__builtin_prefetch(set->bits + at / 64);
+}
+
+AVX2 SEGMENT_INLINE void probe_loop(unsigned width, const struct segment_page *page,
+                                    const struct scan_bitmap *bitmap, uint64_t *restrict mask)
+{
+	const struct segment_page p = *page;
+	const struct scan_bitmap set = *bitmap;
 	/* Codes are capped before the shift, so that 32-bit arithmetic cannot wrap into the bitmap. */
-	__int128 shift = (__int128)p->base - set->min, cap = set->size - shift;
+	__int128 shift = (__int128)p.base - set.min, cap = set.size - shift;
 	bool lanes = width <= 4 && cap >= 0 && cap <= UINT32_MAX;
-	for (size_t w = 0, words = segment_words(p->rows); w < words; w++) {
+	__m256i at[8];
+	uint32_t word_at[64];
+	for (size_t w = 0, words = segment_words(p.rows); w < words; w++) {
 		uint64_t kept = 0;
+		prefetch_probe(width, &p, &set, mask, w);
 		if (!lanes || __builtin_popcountll(mask[w]) < 2 * SCAN_DENSE) {
-			mask[w] = probe_word(width, p, set, w, mask[w]);
+			mask[w] = probe_word(width, &p, &set, w, mask[w]);
 			continue;
 		}
 #pragma GCC unroll 8
-		for (size_t i = 0; i < 64; i += 8) {
-			__m256i at = _mm256_min_epu32(widen(width, p->codes, 64 * w + i),
-			                              _mm256_set1_epi32((int)cap));
-			at = _mm256_min_epu32(_mm256_add_epi32(at, _mm256_set1_epi32((int)shift)),
-			                      _mm256_set1_epi32((int)set->size));
-			__m256i bits =
-				set->size < 32
-					? _mm256_set1_epi32((int)set->bits[0])
-					: _mm256_i32gather_epi32((const void *)set->bits,
-			                                         _mm256_srli_epi32(at, 5), 4);
+		for (size_t i = 0; i < 8; i++) {
+			at[i] = _mm256_min_epu32(widen(width, p.codes, 64 * w + 8 * i),
+			                         _mm256_set1_epi32((int)cap));
+			at[i] = _mm256_min_epu32(
+				_mm256_add_epi32(at[i], _mm256_set1_epi32((int)shift)),
+				_mm256_set1_epi32((int)set.size));
+			_mm256_storeu_si256((__m256i_u *)word_at + i, _mm256_srli_epi32(at[i], 5));
+		}
+#pragma GCC unroll 8
+		for (size_t i = 0; i < 8; i++) {
+			__m256i bits = set.size < 32 ? _mm256_set1_epi32((int)set.bits[0])
+			                             : load_words(set.bits, word_at + 8 * i);
 			kept |= signs32(_mm256_sllv_epi32(
-					bits, _mm256_andnot_si256(at, _mm256_set1_epi32(31))))
-			        << i;
+					bits, _mm256_andnot_si256(at[i], _mm256_set1_epi32(31))))
+			        << 8 * i;
 		}
 		mask[w] &= kept;
 	}

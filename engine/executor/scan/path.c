@@ -5,6 +5,7 @@
 
 #include "engine/common/segment/field.h"
 #include "engine/common/types/json.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 enum { PATH_BYTES = 4096, VALUE_BYTES = 16 << 20 /* as in the JSON functions */ };
@@ -63,7 +64,7 @@ static bool add_steps(struct scan_path *p, const json_t *steps)
 struct scan_path *scan_path_new(const json_t *definition, const char *from,
                                 const struct scan_type *to)
 {
-	const bool json = strcmp(from, "VARCHAR") == 0;
+	const bool json = types_kind_of(from) == TYPES_VARCHAR;
 	_cleanup_(scan_path_freep) struct scan_path *p = xmalloc(sizeof(*p));
 	*p = (struct scan_path){ .type = *to,
 		                 .unquoted = data_get_bool(definition, "unquoted", false),

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <strings.h>
 
+#include "engine/common/rpc.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
@@ -134,13 +135,15 @@ static int map_columns(struct scan_source *s, struct scan_part *part, struct err
 		const struct scan_column *c = &s->columns.v[i];
 		const char *name = c->path ? c->of : c->name,
 			   *type = c->path ? c->of_type : c->type_name;
-		int at = columns[i] = segment_find(segment, name);
-		bool valid =
-			at < 0 ? c->type.kind == SEGMENT_INT && (strcmp(c->name, SCAN_OP) == 0 ||
-		                                                 strcmp(c->name, SCAN_VERSION) == 0)
-			       : segment->columns[at].kind ==
-						 (c->path ? SEGMENT_BYTES : c->type.kind) &&
-					 strcmp(segment->columns[at].type, type) == 0;
+		/* A dropped column may have had the name of the row id. */
+		const bool row_id = part->number && strcmp(c->name, RPC_ROW_ID) == 0;
+		int at = columns[i] = row_id ? -1 : segment_find(segment, name);
+		bool valid = at < 0 ? c->type.kind == SEGMENT_INT &&
+		                              (strcmp(c->name, SCAN_OP) == 0 ||
+		                               strcmp(c->name, SCAN_VERSION) == 0 || row_id)
+		                    : segment->columns[at].kind ==
+		                                      (c->path ? SEGMENT_BYTES : c->type.kind) &&
+		                              strcmp(segment->columns[at].type, type) == 0;
 		if (!valid)
 			return err_set(err, -EIO, "segment %s has no column '%s' of type %s",
 			               part->file->path, name, type);
@@ -176,9 +179,10 @@ int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct e
 	if (rc < 0)
 		return rc;
 	open_paths(s, &s->parts.v[number]);
-	for (uint32_t g = 0; g < segment->n_groups; g++)
+	uint64_t first = 0;
+	for (uint32_t g = 0; g < segment->n_groups; first += segment->group_rows[g++])
 		vec_push(&s->units, (struct scan_unit){ number, g, segment->group_rows[g],
-		                                        segment->group_rows[g], NULL });
+		                                        segment->group_rows[g], NULL, first });
 	s->estimate = s->rows += segment->rows;
 	atomic_store_explicit(&s->counters[SCAN_ROWS_TOTAL], s->rows, memory_order_relaxed);
 	return 0;

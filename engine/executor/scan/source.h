@@ -27,6 +27,7 @@ struct scan_column {
 struct scan_part {
 	struct scan_file *file;     /* pinned */
 	int64_t tablet, partition;  /* only parts that agree in both can share a key */
+	int64_t bucket;             /* nor can those of two buckets; 0: it has rows of any */
 	int64_t version;            /* newer parts have greater ones */
 	int64_t write;              /* parts with the same one share no key; 0: not known */
 	struct scan_block *deletes; /* a pinned scan_deletes, or NULL */
@@ -35,6 +36,9 @@ struct scan_part {
 	/* Copies from the footer, which save cache misses in each pass over thousands of small segments. */
 	const struct segment_page_info *zones;
 	uint32_t n_groups;
+	int64_t number;        /* in RPC_ROW_ID, which segments do not store; 0: it has none */
+	const json_t *vectors; /* the paths of its stored delete vectors, until they are attached */
+	uint64_t deleted;      /* the rows that those hide */
 };
 
 /* Of a source column that the part stores, or that is a path. */
@@ -51,6 +55,7 @@ struct scan_unit { /* a row group that may have rows */
 	uint32_t part, group;
 	uint32_t size, rows; /* at most `rows` of its `size` rows pass */
 	uint64_t *mask;      /* the rows that passed the applied filters; NULL: not evaluated */
+	uint64_t first;      /* the position of its first row in the file */
 };
 
 /* clang-format off */

@@ -70,7 +70,7 @@ static void refuse_tree(struct buf *out, const json_t *request, const char *tree
 }
 
 /* How deep the tree nests: one that no reader of JSON takes must not leave this process. */
-static bool too_deep(const char *json)
+static bool too_deep(const char *json, int levels)
 {
 	int depth = 0;
 	bool text = false;
@@ -83,7 +83,7 @@ static bool too_deep(const char *json)
 			depth++;
 		else if (!text && (*p == '}' || *p == ']'))
 			depth--;
-		if (depth > TREE_DEPTH_MAX)
+		if (depth > levels)
 			return true;
 	}
 	return false;
@@ -108,7 +108,7 @@ static int serialize(struct duck_session *s, const json_t *request, struct buf *
 		return 0;
 	}
 	duck_parse_mend(tree);
-	if (too_deep(tree))
+	if (too_deep(tree, TREE_DEPTH_MAX))
 		return err_set(err, -EINVAL,
 		               "expressions are nested too deeply: more than about %d operators "
 		               "inside each other",
@@ -209,7 +209,18 @@ static int plan_table(struct duck_session *s, const json_t *table, struct err *e
 	return rc;
 }
 
-/* Integers that no reader of JSON takes (beyond int64) become text. */
+/* Whether JSON readers reject this bare word: Infinity, NaN, or an integer beyond int64. */
+static bool is_unreadable(struct str word)
+{
+	int64_t number;
+	size_t sign = word.p[0] == '-';
+	if (word.p[sign] == 'I' || word.p[sign] == 'N')
+		return true;
+	return word.len > 18 && strspn(word.p + sign, "0123456789") == word.len - sign &&
+	       str_to_i64(word, &number) < 0;
+}
+
+/* Those words become text. */
 static void add_readable(struct buf *out, const char *json)
 {
 	bool text = false;
@@ -219,16 +230,15 @@ static void add_readable(struct buf *out, const char *json)
 			p++;
 		} else if (*p == '"') {
 			text = !text;
-		} else if (!text && *p >= '0' && *p <= '9') {
-			size_t n = strspn(p, "0123456789");
-			bool whole = !p[n] || strchr(",}]", p[n]);
-			if (whole && (p == json || !strchr(".eE+", p[-1])) &&
-			    (n > 19 || (n == 19 && strncmp(p, "9223372036854775807", 19) > 0))) {
+		} else if (!text &&
+		           (*p == '-' || *p == 'I' || *p == 'N' || (*p >= '0' && *p <= '9'))) {
+			const struct str word = { p, strcspn(p, ",}] \n") };
+			if (is_unreadable(word)) {
 				(void)buf_add(out, from, (size_t)(p - from));
-				(void)buf_addf(out, "\"%.*s\"", (int)n, p);
-				from = p + n;
+				(void)buf_addf(out, "\"%.*s\"", STR_ARG(word));
+				from = p + word.len;
 			}
-			p += n - 1;
+			p += word.len - 1;
 		}
 	}
 	(void)buf_adds(out, from);
@@ -252,6 +262,8 @@ static int plan(struct duck_session *s, const json_t *request, struct buf *out, 
 	}
 	if (strlen(tree) + 64 > EXEC_MESSAGE_MAX)
 		return err_set(err, -EINVAL, "the plan is too large");
+	if (too_deep(tree, JSON_DEPTH_MAX - 1))
+		return err_set(err, -EINVAL, "the plan is nested too deeply");
 	(void)buf_addf(out,
 	               "{\"id\":%" PRId64 ",\"ok\":true,\"plan\":", data_get_int(request, "id", 0));
 	add_readable(out, tree);

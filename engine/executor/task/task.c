@@ -20,6 +20,7 @@
 #include "engine/executor/output/stats.h"
 #include "engine/executor/db/ids.h"
 #include "engine/executor/db/losses.h"
+#include "engine/executor/output/marks.h"
 #include "lib/base/clock.h"
 #include "lib/data/fast.h"
 #include "lib/data/json.h"
@@ -87,8 +88,10 @@ static int inputs(struct duck_task *t, const json_t *request, struct err *err)
 {
 	size_t i = 0;
 	json_t *input = NULL;
-	t->reads_once =
-		!data_get(request, "inputs.1") && !data_is(request, "output.kind", "exchange");
+	/* The other inputs of a change with unique keys are only looked up. */
+	t->reads_once = (!data_get(request, "inputs.1") ||
+	                 data_get_bool(request, "output.merge.unique", false)) &&
+	                !data_is(request, "output.kind", "exchange");
 	t->imports = data_get(request, "inputs.0.lake.files");
 	json_array_foreach(data_get(request, "inputs"), i, input)
 	{
@@ -154,6 +157,8 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 	const char *kind = data_get_str(to, "kind");
 	if (json_object_get(to, "unload"))
 		return duck_files_output(t, to, reply, err);
+	if (json_object_get(to, "marks"))
+		return duck_output_marks(t, to, reply, err);
 	if (kind && strcmp(kind, "stats") == 0)
 		return duck_output_stats(t, request, reply, err);
 	for (size_t i = 0; kind && i < ARRAY_LEN(kinds); i++)

@@ -5,15 +5,16 @@
 #ifndef ROOST_ENGINE_EXECUTOR_TYPES_HLL_H
 #define ROOST_ENGINE_EXECUTOR_TYPES_HLL_H
 
+#include "engine/executor/types/hashes.h"
 #include "lib/base/buf.h"
-#include "lib/base/vec.h"
+#include "lib/base/mem.h"
 
-enum { DUCK_HLL_REGISTERS = 1 << 14, DUCK_HLL_SINGLE = 20 };
+enum { DUCK_HLL_SINGLE = 20 };
 
 struct duck_hll {
 	struct duck_hll_part {
-		VEC(uint64_t) hashes; /* sorted */
-		uint8_t *registers;   /* not NULL: there are no hashes */
+		struct duck_hashes hashes;
+		uint8_t *registers; /* not NULL: there are no hashes */
 	} starrocks, array;
 };
 void duck_hll_release(struct duck_hll *h);
@@ -21,11 +22,19 @@ void duck_hll_release(struct duck_hll *h);
 
 /* Adds the members of an encoded value. False: it is malformed, and h is unchanged. */
 bool duck_hll_merge(struct duck_hll *h, struct str bytes);
+void duck_hll_merge_value(struct duck_hll *h, const struct duck_hll *other);
+/* All members of a value must be added alike. Without `storable` it can be counted, but not merged with the array form. */
+void duck_hll_add(struct duck_hll *h, struct str member, bool storable);
+void duck_hll_add_integer(struct duck_hll *h, int64_t member, bool storable); /* as its text */
+/* The same for many that are not storable. */
+void duck_hll_count_integers(struct duck_hll *h, const int64_t *members, size_t n);
 void duck_hll_encode(const struct duck_hll *h, struct buf *out);
 /* Only what StarRocks can read. */
 void duck_hll_export(const struct duck_hll *h, struct buf *out);
 struct str duck_hll_encode_single(struct str member, char out[DUCK_HLL_SINGLE]);
 int64_t duck_hll_count(const struct duck_hll *h);
+/* The same without decoding; -1: that value must be decoded. */
+int64_t duck_hll_count_plain(struct str bytes);
 
 /* The array form consists of codes: 64 times a register's number, plus its value. */
 int64_t duck_hll_code(struct str member);

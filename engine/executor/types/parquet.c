@@ -1,12 +1,13 @@
 #include "engine/executor/types/parquet.h"
 
 #include "engine/common/types/parts.h"
+#include "engine/common/types/names.h"
 
 static char *stored_type(const char *type)
 {
 	_cleanup_types_parts_ struct types_parts p = types_split(type, NULL);
 	if (p.shape == TYPES_LEAF)
-		return xstrdup(strcmp(type, "HUGEINT") == 0 ? "VARCHAR" : type);
+		return xstrdup(types_kind_of(type) == TYPES_LARGEINT ? "VARCHAR" : type);
 	for (size_t i = 0; i < p.of.n; i++)
 		types_part_set(&p.of.v[i], stored_type(p.of.v[i].type));
 	return types_join(&p);
@@ -19,7 +20,7 @@ void duck_parquet_select(struct buf *sql, const struct duck_columns *columns)
 	for (size_t i = 0; i < columns->n; i++) {
 		_cleanup_buf_ struct buf type = BUF_INIT(DUCK_SQL_MAX);
 		(void)xchg_type_name(&columns->v[i], &type);
-		if (!strstr(buf_cstr(&type), "HUGEINT"))
+		if (!types_holds(buf_cstr(&type), TYPES_LARGEINT))
 			continue;
 		autofree char *stored = stored_type(buf_cstr(&type));
 		(void)buf_adds(sql, any ? ", CAST(" : " REPLACE (CAST(");

@@ -56,13 +56,13 @@ static bool import_digest(struct str bytes, struct str items, struct buf *out)
 	bool valid = duck_digest_merge(&d, bytes);
 	for (struct str item; valid && next_item(&items, &item);) {
 		valid = str_to_double(item, &value) == 0;
-		duck_digest_add(&d, value);
+		duck_digest_add(&d, value, 1);
 	}
 	duck_digest_encode(&d, out);
 	return valid && !items.len;
 }
 
-bool duck_sketch_import(enum types_sketch sketch, struct str given, struct buf *out)
+bool duck_sketch_import(enum types_kind sketch, struct str given, struct buf *out)
 {
 	struct str items = STR_LIT("");
 	/* No binary form starts so, though some start with other white space. */

@@ -7,6 +7,6 @@
 enum { DUCK_SKETCH_MAX = 512 << 20 };
 
 /* Appends the binary form of a value that is given in that form, or as the text of an array. False: it is malformed or too large. */
-bool duck_sketch_import(enum types_sketch sketch, struct str given, struct buf *out);
+bool duck_sketch_import(enum types_kind sketch, struct str given, struct buf *out);
 
 #endif

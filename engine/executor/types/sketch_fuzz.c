@@ -6,7 +6,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	for (enum types_sketch s = TYPES_BITMAP; s < TYPES_SKETCHES; s++) {
+	for (enum types_kind s = TYPES_BITMAP; s <= TYPES_PERCENTILE; s++) {
 		_cleanup_buf_ struct buf once = BUF_INIT(DUCK_SKETCH_MAX),
 					 twice = BUF_INIT(DUCK_SKETCH_MAX);
 		if (duck_sketch_import(s, (struct str){ (const char *)data, size }, &once) &&

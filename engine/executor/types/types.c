@@ -5,6 +5,7 @@
 
 #include "engine/executor/types/nested.h"
 #include "engine/common/exchange/wide_type.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 void duck_ident(struct buf *sql, const char *name)
@@ -94,7 +95,7 @@ int duck_columns_parse(const json_t *list, struct duck_columns *ret, struct err 
 		c.nullable[c.n] = data_get_bool(item, "nullable", true);
 		const char *declared = data_get_str(item, "declared");
 		c.max_bytes[c.n] = xchg_text_max(declared);
-		c.json[c.n] = declared && strcmp(declared, "json") == 0;
+		c.json[c.n] = types_kind_declared(declared) == TYPES_JSON;
 	}
 	*ret = c;
 	c = (struct duck_columns){ 0 };

@@ -12,16 +12,17 @@ json_t *plan_assign(json_t *value, struct types_type have, const char *type, con
 {
 	autofree char *marked = types_marked(type, declared);
 	struct types_type want = types_parse(marked);
-	want.sketch = types_sketch_stored(type, declared);
+	if (types_sketch_stored(type, declared))
+		want = types_of(types_sketch_stored(type, declared));
 	json_t *cast = ast_new_cast(value, type);
 	plan_convert_cast(cast, have, want);
-	return want.json ? ast_new_call1("roost_json", cast) : cast;
+	return want.kind == TYPES_JSON ? ast_new_call1("roost_json", cast) : cast;
 }
 
 static bool may_become_null(struct types_type have, struct types_type want)
 {
 	enum types_way way = types_cast(have, want);
-	return !have.json && way != TYPES_AS_IT_IS && way != TYPES_WIDER &&
+	return have.kind != TYPES_JSON && way != TYPES_AS_IT_IS && way != TYPES_WIDER &&
 	       (want.kind == TYPES_DECIMAL256 || types_is_numeric(want) || types_is_time(want) ||
 	        want.kind == TYPES_BOOLEAN);
 }
@@ -30,7 +31,7 @@ static bool may_become_null(struct types_type have, struct types_type want)
 static json_t *is_rounded(const json_t *e, struct types_type have, const char *type)
 {
 	const struct types_type want = types_parse(type);
-	bool text = have.kind == TYPES_VARCHAR;
+	bool text = types_is_text(have);
 	if (want.kind == TYPES_DATE &&
 	    (text || have.kind == TYPES_DATETIME || types_is_numeric(have))) {
 		json_t *time = plan_assign(json_deep_copy(e), have, "TIMESTAMP", NULL);
@@ -47,7 +48,7 @@ static json_t *is_rounded(const json_t *e, struct types_type have, const char *t
 			ast_new_call2("trunc", json_deep_copy(e), ast_new_int(want.scale)));
 	if (have.kind == TYPES_FLOAT || have.kind == TYPES_DOUBLE ||
 	    (have.kind == TYPES_DECIMAL256 && have.scale > want.scale) ||
-	    (text && (have.json || !types_is_integer(want))))
+	    (text && (have.kind == TYPES_JSON || !types_is_integer(want))))
 		return ast_new_call2("roost_is_rounded",
 		                     plan_assign(json_deep_copy(e), have, "VARCHAR", NULL),
 		                     ast_new_int(want.scale));
@@ -99,12 +100,12 @@ static json_t *count_leaves(json_t *e, const char *from, const char *to, enum le
 static json_t *as_nested(const json_t *source, struct types_type have, const char *type,
                          char **ret_type)
 {
-	if (have.nested || have.sketch) {
+	if (have.nested || types_sketch(have)) {
 		json_t *value = json_deep_copy(source);
 		*ret_type = xstrdup(plan_sketch_to_array(value, have).nested);
 		return value;
 	}
-	if (have.kind != TYPES_VARCHAR || have.json)
+	if (have.kind != TYPES_VARCHAR)
 		return NULL;
 	*ret_type = types_with_leaves(type, "VARCHAR", "VARCHAR");
 	return ast_new_try_cast(
@@ -125,7 +126,7 @@ static json_t *nested_lost(const json_t *source, const json_t *converted, struct
 		lost = ast_new_compare(
 			"COMPARE_GREATERTHAN", before,
 			count_leaves(json_deep_copy(converted), from, type, CONVERTED));
-	if (have.nested || have.sketch)
+	if (have.nested || types_sketch(have))
 		return lost;
 	json_t *whole = ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(converted),
 	                                ast_new_not_null(source));
@@ -133,7 +134,7 @@ static json_t *nested_lost(const json_t *source, const json_t *converted, struct
 }
 
 /* An element that is no number, which a sketch would skip. */
-static json_t *member_lost(const json_t *source, struct types_type have, enum types_sketch sketch)
+static json_t *member_lost(const json_t *source, struct types_type have, enum types_kind sketch)
 {
 	const struct types_type array = types_sketch_array(sketch);
 	_cleanup_json_ json_t *members = json_deep_copy(source);
@@ -154,8 +155,8 @@ json_t *plan_assign_lost(const json_t *source, const json_t *converted, struct t
 			xasprintf("Incorrect value for column %s, which is %s", column, type);
 		return lost;
 	}
-	enum types_sketch sketch = types_sketch_stored(type, declared);
-	if (sketch ? have.sketch == sketch || have.kind == TYPES_NULL
+	enum types_kind sketch = types_sketch_stored(type, declared);
+	if (sketch ? types_sketch(have) == sketch || have.kind == TYPES_NULL
 	           : !may_become_null(have, want))
 		return NULL;
 	types_show(want, shown, sizeof(shown));

@@ -4,10 +4,14 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/calendar.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/convert_decimal256.h"
 #include "engine/parser/ast/convert_sketch.h"
+#include "engine/parser/ast/json_call.h"
 #include "lib/base/mem.h"
+#include "lib/data/json.h"
 
 enum { TYPE_NAME = 32 };
 
@@ -76,8 +80,13 @@ static json_t *constant(const json_t *e, struct types_type to)
 	if (number && to.kind == TYPES_DECIMAL &&
 	    strlen(number) > TYPES_DECIMAL_MAX) /* not through DOUBLE */
 		return cast_to(ast_new_string(number), to, true);
-	return number && to.kind == TYPES_VARCHAR && !strpbrk(number, "eE") ? ast_new_string(number)
-	                                                                    : NULL;
+	/* As its value prints, not as it was written: -0.0 is 0.0, and .5 is 0.5. */
+	struct types_big value;
+	char digits[TYPES_BIG_TEXT];
+	if (!number || to.kind != TYPES_VARCHAR || strpbrk(number, "eE") ||
+	    !types_big_parse(str_of(number), &value) || value.scale > TYPES_BIG_SCALE)
+		return NULL;
+	return ast_new_string(types_big_text(&value, digits).p);
 }
 
 /* A day or a moment as the number of its digits. */
@@ -175,7 +184,7 @@ static bool is_nothing(const json_t *e, struct types_type from, struct types_typ
 /* JSON becomes another type through what it holds: a string has no quotes, true is 1 (cast_expr.cpp). */
 static void open_json(json_t *e, struct types_type from, struct types_type to)
 {
-	if (!from.json || to.json || to.kind == TYPES_UNKNOWN)
+	if (from.kind != TYPES_JSON || to.kind == TYPES_JSON || to.kind == TYPES_UNKNOWN)
 		return;
 	json_t *held = types_is_integer(to) ? ast_new_call1("roost_json_whole", inner(e))
 	               : types_is_numeric(to)
@@ -184,51 +193,85 @@ static void open_json(json_t *e, struct types_type from, struct types_type to)
 	plan_become(e, held);
 }
 
+/* A string as a TIME. */
+static json_t *time_of_text(json_t *e)
+{
+	_cleanup_json_ json_t *given = e;
+	_cleanup_buf_ struct buf text = BUF_INIT(64);
+	const char *constant_text = plan_constant(e, "STRING");
+	int64_t micros = 0;
+	if (!constant_text)
+		return ast_new_call1("roost_duration", TAKE_PTR(given));
+	if (!types_duration_of(str_of(constant_text), &micros))
+		return ast_new_cast(ast_new_null(), "VARCHAR");
+	types_duration_text(micros, &text);
+	return ast_new_string(buf_cstr(&text));
+}
+
+/* As a number, 01:02:03 is 10203. */
+static void open_time(json_t *e, struct types_type from, struct types_type to)
+{
+	if (from.kind == TYPES_TIME && (types_is_numeric(to) || types_is_decimal(to)))
+		plan_become(e, ast_new_function("replace",
+		                                json_pack("[o,o,o]", inner(e), ast_new_string(":"),
+		                                          ast_new_string(""))));
+}
+
+void plan_time_key(json_t *e)
+{
+	open_time(e, types_of(TYPES_TIME), types_of(TYPES_BIGINT));
+	plan_cast(e, "DECIMAL(18,6)");
+}
+
 void plan_convert(json_t *e, struct types_type from, struct types_type to)
 {
-	if (to.sketch) {
-		plan_sketch_from(e, from, to.sketch);
+	if (types_sketch(to)) {
+		plan_sketch_from(e, from, types_sketch(to));
 		return;
 	}
 	from = plan_sketch_to_array(e, from);
+	open_time(e, from, to);
 	if (plan_decimal256_convert(e, from, to, false))
 		return;
 	if (to.nested)
 		plan_convert_nested(e, from, to.nested);
 	open_json(e, from, to);
-	if (to.json && !from.json && (from.nested || from.kind > TYPES_NULL)) {
-		plan_prepare_text(e, from, true);
-		json_t *text =
-			from.kind == TYPES_VARCHAR
-				? inner(e)
-				: ast_new_cast(ast_new_call1("to_json", inner(e)), "VARCHAR");
-		plan_become(e, ast_new_call1("roost_json", text));
+	if (to.kind == TYPES_JSON && from.kind != TYPES_JSON &&
+	    (from.nested || from.kind > TYPES_NULL)) {
+		plan_become(e, types_is_text(from) ? ast_new_call1("roost_json", inner(e))
+		                                   : plan_json_of(inner(e), from));
 		return;
 	}
-	if (is_nothing(e, from, to))
-		return;
-	json_t *fresh = constant(e, to);
-	plan_become(e, fresh ? fresh : converted(inner(e), from, to));
+	if (!is_nothing(e, types_stored(from), types_stored(to))) {
+		json_t *fresh = constant(e, types_stored(to));
+		plan_become(e, fresh ? fresh
+		                     : converted(inner(e), types_stored(from), types_stored(to)));
+	}
+	if (to.kind == TYPES_TIME && from.kind != TYPES_TIME && from.kind > TYPES_NULL)
+		plan_become(e, time_of_text(inner(e)));
 }
 
 void plan_convert_cast(json_t *cast, struct types_type from, struct types_type to)
 {
 	json_t *child = json_object_get(cast, "child");
-	if (to.sketch) {
-		plan_sketch_from(child, from, to.sketch);
+	if (types_sketch(to)) {
+		plan_sketch_from(child, from, types_sketch(to));
 		return;
 	}
 	from = plan_sketch_to_array(child, from);
+	open_time(child, from, to);
 	enum types_way way = types_cast(from, to);
 	if (plan_decimal256_convert(child, from, to, true)) {
 		plan_become(cast, json_incref(child));
 		return;
 	}
-	if (to.nested || (to.json && from.nested))
+	if (to.nested || (to.kind == TYPES_JSON && from.nested))
 		plan_convert(child, from, to);
 	else if (from.nested && to.kind == TYPES_VARCHAR)
 		plan_prepare_text(child, from, false);
 	open_json(child, from, to);
+	from = types_stored(from);
+	to = types_stored(to);
 	if (from.kind == TYPES_UNKNOWN || to.kind == TYPES_UNKNOWN) {
 		json_object_set_new(cast, "try_cast", json_true());
 		return;

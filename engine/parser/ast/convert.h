@@ -8,6 +8,9 @@
 
 #include "engine/common/types/types.h"
 
+/* Key of a bound lambda whose parameter is an integer of up to 64 bits. */
+#define PLAN_OF_INTEGERS "of_integers"
+
 /* e, of type from, becomes its value as a `to`, in place (its alias stays outside). A constant is converted here where its
  * text allows it, so that it can be compared in a scan. Nothing happens to unknown types, and where no cast is possible. */
 void plan_convert(json_t *e, struct types_type from, struct types_type to);
@@ -15,6 +18,8 @@ void plan_convert(json_t *e, struct types_type from, struct types_type to);
 void plan_convert_cast(json_t *cast, struct types_type from, struct types_type to);
 /* As if a cast had been written, unless e has the type already. */
 void plan_convert_exactly(json_t *e, struct types_type from, struct types_type to);
+/* A TIME becomes a BIGINT with the same order. */
+void plan_time_key(json_t *e);
 /* Their part for arrays, maps and structs (convert_nested.c). */
 void plan_convert_nested(json_t *e, struct types_type from, const char *to);
 /* JSON inside of e gets DuckDB's type of that name: to_json() keeps it as it is, and an executor writes it as clients know it. */

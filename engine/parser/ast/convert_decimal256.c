@@ -3,6 +3,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/exact.h"
 
 /* e becomes name(e, numbers…). */
 static void call(json_t *e, const char *name, const int *numbers, size_t n)
@@ -69,7 +70,7 @@ static void narrow(json_t *e, struct types_type to)
 
 bool plan_decimal256_convert(json_t *e, struct types_type from, struct types_type to, bool checked)
 {
-	if (from.nested && to.kind == TYPES_VARCHAR && types_has_decimal256(from)) {
+	if (from.nested && types_is_text(to) && types_has_decimal256(from)) {
 		plan_become(
 			e, ast_new_call1("error",
 		                         ast_new_string("Cannot convert a nested value that "
@@ -83,6 +84,18 @@ bool plan_decimal256_convert(json_t *e, struct types_type from, struct types_typ
 		return false;
 	if (!checked && types_equal(from, to))
 		return true;
+	if (from.kind == TYPES_NULL) {
+		autofree char *type = types_text(to);
+		plan_cast(e, type);
+		return true;
+	}
+	if ((types_is_exact(from) || types_is_decimal(from)) && types_is_decimal(to) &&
+	    !ast_is(e, "CONSTANT") && !is_constant(e, &(struct types_big){ 0 })) {
+		plan_exact_rescale(checked || to.kind == TYPES_DECIMAL ? PLAN_EXACT_FIT
+		                                                       : PLAN_EXACT_ROUND,
+		                   e, from, to);
+		return true;
+	}
 	plan_decimal256_text(e, from);
 	if (to.kind == TYPES_DECIMAL256)
 		pack(e, to, checked);

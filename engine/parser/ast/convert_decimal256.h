@@ -1,4 +1,4 @@
-/* Conversions to and from DECIMAL above 38 digits. All go through a decimal string, and change the expression in place.
+/* Conversions to and from DECIMAL above 38 digits. They change the expression in place.
  * Thread: values of one thread. */
 #ifndef ROOST_ENGINE_PARSER_AST_CONVERT_DECIMAL256_H
 #define ROOST_ENGINE_PARSER_AST_CONVERT_DECIMAL256_H

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/names.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/common/types/parts.h"
+#include "engine/parser/ast/json_call.h"
 #include "lib/data/json.h"
 
 #define ITEM "__part"
@@ -17,7 +19,7 @@ static bool needs_help(const char *from, const char *to)
 		return false;
 	if (!a.nested || !b.nested) {
 		enum types_way way = types_cast(a, b);
-		return a.json != b.json || a.kind == TYPES_VARCHAR || b.kind == TYPES_VARCHAR ||
+		return types_is_text(a) || types_is_text(b) ||
 		       (way != TYPES_WIDER && way != TYPES_TRY) || a.kind == TYPES_BOOLEAN ||
 		       a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256;
 	}
@@ -36,11 +38,11 @@ static void convert_parts(json_t *e, const char *from, const char *to, bool text
 static json_t *converted(json_t *e, const struct types_part *from, const struct types_part *to,
                          bool text)
 {
-	if (text && strcmp(to->type, "BLOB") == 0) {
+	if (text && types_parse(to->type).kind == TYPES_VARBINARY) {
 		json_t *decoded = ast_new_try_cast(json_deep_copy(e), "BLOB");
 		return ast_new_coalesce(decoded, ast_new_call1("encode", e));
 	}
-	if (text && types_parse(to->type).nested && strstr(to->type, "BLOB"))
+	if (text && types_parse(to->type).nested && types_holds(to->type, TYPES_VARBINARY))
 		convert_parts(e, from->type, to->type, true);
 	else if (needs_help(from->type, to->type))
 		plan_convert(e, types_parse(from->type), types_parse(to->type));
@@ -104,15 +106,14 @@ static void convert_parts(json_t *e, const char *from, const char *to, bool text
 static void convert_text(json_t *e, bool from_json, const char *to)
 {
 	bool json = from_json || strstr(to, TYPES_JSON_LEAF);
-	autofree char *cut =
-		types_with_leaves(to, json ? "JSON" : "VARCHAR", json ? "JSON" : "VARCHAR");
+	autofree char *cut = types_with_leaves(to, "VARCHAR", "VARCHAR");
 	autofree char *taken = types_with_leaves(to, "VARCHAR", json ? TYPES_JSON_LEAF : "VARCHAR");
 	json_t *inside = ast_alias(json_copy(e), "");
 	if (json && !from_json)
 		inside = ast_new_call2("roost_nested_json", inside, ast_new_string(to));
 	if (!json && strstr(to, "MAP("))
 		inside = ast_new_call2("roost_map_text", inside, ast_new_string(cut));
-	plan_become(e, ast_new_try_cast(json ? ast_new_try_cast(inside, "JSON") : inside, cut));
+	plan_become(e, json ? plan_json_split(inside, to) : ast_new_try_cast(inside, cut));
 	convert_parts(e, taken, to, !from_json);
 }
 
@@ -127,8 +128,8 @@ void plan_convert_nested(json_t *e, struct types_type from, const char *to)
 {
 	if (from.nested)
 		convert_parts(e, from.nested, to, false);
-	else if (from.kind == TYPES_VARCHAR)
-		convert_text(e, from.json, to);
+	else if (types_is_text(from))
+		convert_text(e, from.kind == TYPES_JSON, to);
 	else if (from.kind == TYPES_UNKNOWN && strstr(to, TYPES_JSON_LEAF))
 		convert_unknown(e, to);
 }

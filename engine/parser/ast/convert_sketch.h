@@ -9,7 +9,7 @@
 /* If e is a sketch, it becomes its array form. Returns its type. */
 struct types_type plan_sketch_to_array(json_t *e, struct types_type type);
 /* e becomes a sketch, or NULL if it is malformed. */
-void plan_sketch_from(json_t *e, struct types_type from, enum types_sketch to);
+void plan_sketch_from(json_t *e, struct types_type from, enum types_kind to);
 /* For a NOT NULL column: a NULL bitmap, such as to_bitmap(NULL), becomes an empty one. Other types stay. */
 void plan_sketch_or_empty(json_t *e, struct types_type type);
 

@@ -8,6 +8,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/common/rpc.h"
 #include "engine/parser/dialect/error_position.h"
+#include "engine/parser/dialect/minus.h"
 #include "lib/base/mem.h"
 
 enum { NEAR_MAX = 48, DETAIL_MAX = 256 };
@@ -324,6 +325,17 @@ static int lex_one(struct sql_lexer *lx, struct sql_token *t, struct err *err)
 	return skip_op(lx, err);
 }
 
+static int check_change(struct sql_lexer *lx, const struct sql_token *t, struct err *err)
+{
+	static const char *const verbs[] = { "INSERT", "UPDATE", "DELETE", "MERGE", "PARTITIONS" };
+	bool outermost =
+		!lx->depth && !lx->changes && t->kind == SQL_TOK_WORD && peek(lx, 0) != '(';
+	for (size_t i = 0; outermost && i < ARRAY_LEN(verbs); i++)
+		lx->changes |= str_caseeqs(t->text, verbs[i]);
+	lx->changes &= !str_eqs(t->text, ";");
+	return lx->changes ? sql_check_minus(lx->sql, t, err) : 0;
+}
+
 int sql_lex_next(struct sql_lexer *lx, struct sql_token *ret, struct err *err)
 {
 	if (lx->sql.len > SQL_TEXT_MAX)
@@ -348,7 +360,7 @@ int sql_lex_next(struct sql_lexer *lx, struct sql_token *ret, struct err *err)
 	if (t.kind == SQL_TOK_USERVAR && sql_token_has_zero(&t))
 		return sql_syntax_error(lx->sql, t.at, err, "a name cannot contain a zero byte");
 	*ret = t;
-	return 0;
+	return check_change(lx, &t, err);
 }
 
 static char unescape(char c)

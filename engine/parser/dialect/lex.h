@@ -37,6 +37,7 @@ struct sql_lexer {
 	struct str sql;
 	size_t at;
 	int depth, cases;
+	bool changes;    /* the statement changes data (minus.h) */
 	size_t in_token; /* the number of the last token IN */
 	bool in_list[SQL_DEPTH_MAX + 1];
 	size_t tokens;

@@ -16,9 +16,10 @@ static const struct {
 	{ "ANSI_QUOTES", 2, REFUSED },
 	{ "IGNORE_SPACE", 3, 0 },
 	{ "NOT_USED", 4, 0 },
-	{ "ONLY_FULL_GROUP_BY", 5, 0 },
+	{ "ONLY_FULL_GROUP_BY", 5, SQL_MODE_LOOSE_GROUP_BY /* inverted */ },
 	{ "NO_UNSIGNED_SUBTRACTION", 6, 0 },
 	{ "NO_DIR_IN_CREATE", 7, 0 },
+	{ "ALLOW_THROW_EXCEPTION", 9, SQL_MODE_ALLOW_THROW_EXCEPTION },
 	{ "ANSI", 18, REFUSED },
 	{ "NO_AUTO_VALUE_ON_ZERO", 19, 0 },
 	{ "NO_BACKSLASH_ESCAPES", 20, REFUSED },
@@ -41,13 +42,13 @@ static const struct {
 
 static int refused(const char *value, struct str name, struct err *err)
 {
-	return err_set(
-		err, SQL_ERR(1231),
-		"Variable 'sql_mode' can't be set to the value of '%.200s': %.*s is not "
-		"supported; PIPES_AS_CONCAT, GROUP_CONCAT_LEGACY and ERROR_IF_OVERFLOW are, and "
-		"modes that change no statement's meaning "
-		"(ONLY_FULL_GROUP_BY, STRICT_TRANS_TABLES, NO_ENGINE_SUBSTITUTION, ...)",
-		value, (int)(name.len < 64 ? name.len : 64), name.p);
+	return err_set(err, SQL_ERR(1231),
+	               "Variable 'sql_mode' can't be set to the value of '%.200s': %.*s is not "
+	               "supported; PIPES_AS_CONCAT, ONLY_FULL_GROUP_BY, GROUP_CONCAT_LEGACY, "
+	               "ERROR_IF_OVERFLOW and "
+	               "ALLOW_THROW_EXCEPTION are, and modes that change no statement's meaning "
+	               "(STRICT_TRANS_TABLES, NO_ENGINE_SUBSTITUTION, ...)",
+	               value, (int)(name.len < 64 ? name.len : 64), name.p);
 }
 
 static int from_number(const char *value, uint64_t bits, unsigned *ret, struct err *err)
@@ -60,7 +61,7 @@ static int from_number(const char *value, uint64_t bits, unsigned *ret, struct e
 			return refused(value, str_of(modes[i].name), err);
 		does |= modes[i].does;
 	}
-	*ret = does;
+	*ret = does ^ SQL_MODE_LOOSE_GROUP_BY;
 	return 0;
 }
 
@@ -81,6 +82,6 @@ int sql_mode_parse(const char *value, unsigned *ret, struct err *err)
 		if (name.len)
 			does |= modes[i].does;
 	}
-	*ret = does;
+	*ret = does ^ SQL_MODE_LOOSE_GROUP_BY;
 	return 0;
 }

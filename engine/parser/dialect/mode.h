@@ -1,7 +1,7 @@
 /* sql_mode: which of MySQL's modes change something here.
  *
- * Thread: any. PIPES_AS_CONCAT, GROUP_CONCAT_LEGACY and ERROR_IF_OVERFLOW are done; the modes that forbid what is never done here, or ask for what always is, are
- * taken; those that would give a statement another meaning than it gets are refused by name. */
+ * Thread: any. The modes below are obeyed. Those that forbid what Roost never does, or ask for what it always does, are accepted;
+ * those that would change a statement's meaning are rejected. Views and functions store these bits. */
 #ifndef ROOST_ENGINE_DIALECT_MODE_H
 #define ROOST_ENGINE_DIALECT_MODE_H
 
@@ -13,7 +13,19 @@ enum {
 		2, /* no user's: whole numbers begin again from below where they overflow */
 	SQL_MODE_GROUP_CONCAT_LEGACY = 4, /* of StarRocks before 2.5 */
 	SQL_MODE_ERROR_IF_OVERFLOW = 8,   /* of a number that becomes a DECIMAL: else NULL */
+	SQL_MODE_LOOSE_GROUP_BY = 16,     /* ONLY_FULL_GROUP_BY is not set */
+	SQL_MODE_ALIASES_FIRST = 32,      /* the variable enable_groupby_use_output_alias */
+	SQL_MODE_ALLOW_THROW_EXCEPTION =
+		64, /* a conversion that fails is an error instead of NULL */
+	SQL_MODE_DOUBLE_EXPONENTS =
+		128, /* 1e9 is a DOUBLE, as in definitions from before format 15 */
 };
+
+/* Converts modes to the number that a view or function stores, and back. Older definitions lack the bit that they need. */
+static inline unsigned sql_mode_stored(unsigned modes)
+{
+	return modes ^ SQL_MODE_DOUBLE_EXPONENTS;
+}
 
 /* value: names with commas between them, or MySQL's number. *ret: SQL_MODE_… bits; SQL_ERR(1231) names what is not known. */
 int sql_mode_parse(const char *value, unsigned *ret, struct err *err);

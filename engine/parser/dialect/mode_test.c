@@ -14,25 +14,27 @@
 static void modes_are_known_or_refused(void **state)
 {
 	(void)state;
+	enum { LOOSE = SQL_MODE_LOOSE_GROUP_BY };
 	static const struct {
 		const char *value, *refused;
 		unsigned is;
 	} cases[] = {
-		{ "", NULL, 0 },
-		{ "0", NULL, 0 },
+		{ "", NULL, LOOSE },
+		{ "0", NULL, LOOSE },
 		{ "32", NULL, 0 },
-		{ "2", NULL, SQL_MODE_PIPES_AS_CONCAT },
+		{ "2", NULL, LOOSE | SQL_MODE_PIPES_AS_CONCAT },
 		{ "34", NULL, SQL_MODE_PIPES_AS_CONCAT },
+		{ "544", NULL, SQL_MODE_ALLOW_THROW_EXCEPTION },
 		{ "4", "ANSI_QUOTES", 0 },
-		{ "pipes_as_concat", NULL, SQL_MODE_PIPES_AS_CONCAT },
+		{ "pipes_as_concat", NULL, LOOSE | SQL_MODE_PIPES_AS_CONCAT },
 		{ " ONLY_FULL_GROUP_BY , PIPES_AS_CONCAT,", NULL, SQL_MODE_PIPES_AS_CONCAT },
-		{ "STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION", NULL, 0 },
+		{ "STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION", NULL, LOOSE },
 		{ "STRICT_TRANS_TABLES,ANSI_QUOTES", "ANSI_QUOTES is not supported", 0 },
 		{ "NO_BACKSLASH_ESCAPES", "NO_BACKSLASH_ESCAPES is not", 0 },
 		{ "PIPES", "PIPES is not supported; PIPES_AS_CONCAT", 0 },
 		{ "-1", "-1 is not", 0 },
-		{ "GROUP_CONCAT_LEGACY", NULL, SQL_MODE_GROUP_CONCAT_LEGACY },
-		{ "34359738368", NULL, SQL_MODE_ERROR_IF_OVERFLOW },
+		{ "GROUP_CONCAT_LEGACY", NULL, LOOSE | SQL_MODE_GROUP_CONCAT_LEGACY },
+		{ "34359738368", NULL, LOOSE | SQL_MODE_ERROR_IF_OVERFLOW },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct err err = ERR_INIT;

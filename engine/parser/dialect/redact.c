@@ -15,6 +15,7 @@ struct scan {
 	struct sql_token previous;
 	enum expect expect;
 	bool valid;        /* the statement parses, so no quote is missing */
+	bool narrow;       /* a column whose name only mentions a password is no secret */
 	bool after_secret; /* the previous token was one */
 	bool seen;         /* a secret, or a string that names one */
 	bool shifted; /* a quote is missing in a secret, so any later token may be part of another */
@@ -89,6 +90,16 @@ static bool names_secret(const struct sql_token *t, const struct sql_token *prev
 	       is_secret_name((struct str){ t->text.p + 1, t->text.len - 2 });
 }
 
+static bool names_credential(const struct sql_token *t, const struct sql_token *previous)
+{
+	struct str name = t->text;
+	if (t->kind == SQL_TOK_STRING)
+		return !str_starts(previous->text, "->");
+	name.len -= t->kind == SQL_TOK_QUOTED;
+	return find(name, "password") + strlen("password") == name.len ||
+	       find(name, "secret_key") < name.len || find(name, "secret_access") < name.len;
+}
+
 /* Advances by one token; true if that is a secret. */
 static bool advance(struct scan *s, const struct sql_token *t)
 {
@@ -123,7 +134,10 @@ static bool advance(struct scan *s, const struct sql_token *t)
 	else if (s->expect == ANY_LITERAL)
 		s->expect = t->kind == SQL_TOK_OP ? NOTHING : ANY_LITERAL;
 	else if (!assigns)
-		s->expect = names_secret(t, &s->previous) ? VALUE : NOTHING;
+		s->expect = names_secret(t, &s->previous) &&
+		                            (!s->narrow || names_credential(t, &s->previous))
+		                    ? VALUE
+		                    : NOTHING;
 	s->previous = *t;
 	s->after_secret = secret;
 	return secret;
@@ -222,6 +236,22 @@ struct str sql_redact(struct str sql, struct buf *out)
 struct str sql_redact_valid(struct str sql, struct buf *out)
 {
 	return redact(true, sql, out);
+}
+
+bool sql_has_credential(struct str sql)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	struct scan s = { .previous.text = STR_LIT(""), .narrow = true };
+	sql_lex_init(&lx, sql);
+	for (size_t at = 0; at < sql.len; at = lx.at) {
+		if (sql_lex_next(&lx, &t, NULL) < 0)
+			return safe_prefix(sql).len < sql.len;
+		if (sql_comment_has_secret((struct str){ sql.p + at, t.at - at }) ||
+		    advance(&s, &t) || (t.kind == SQL_TOK_STRING && string_has_secret(&t)))
+			return true;
+	}
+	return false;
 }
 
 char *sql_redact_in_place(struct str sql)

@@ -15,6 +15,8 @@ struct str sql_redact(struct str sql, struct buf *out);
 struct str sql_redact_valid(struct str sql, struct buf *out);
 /* A copy of the same length in which asterisks replace the secrets, for messages that quote by position; malloc'd. */
 char *sql_redact_in_place(struct str sql);
+/* Whether the text has a password or key. Masking errs on the safe side; this does not count password_expired = 1. */
+bool sql_has_credential(struct str sql);
 /* gap: the comments and white space between two tokens. */
 bool sql_comment_has_secret(struct str gap);
 /* Whether the value of this property must not be shown. */

@@ -57,9 +57,21 @@ static void other_text_is_unchanged(void **state)
 	}
 }
 
+static void a_mention_is_no_credential(void **state)
+{
+	(void)state;
+	assert_false(sql_has_credential(STR_LIT("SELECT 1 FROM u WHERE password_expired = 1 AND "
+	                                        "secret_santa = 'ann' AND j->'key' = 'a'")));
+	assert_true(sql_has_credential(STR_LIT("SELECT 1 FROM u WHERE `db_password` = 'plum'")));
+	assert_true(sql_has_credential(STR_LIT("CREATE USER a IDENTIFIED BY 'plum'")));
+	assert_true(
+		sql_has_credential(STR_LIT("SELECT * FROM FILES('aws.s3.secret_key' = 'plum')")));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = { cmocka_unit_test(secrets_are_masked),
-		                            cmocka_unit_test(other_text_is_unchanged) };
+		                            cmocka_unit_test(other_text_is_unchanged),
+		                            cmocka_unit_test(a_mention_is_no_credential) };
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

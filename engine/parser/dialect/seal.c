@@ -166,3 +166,63 @@ int sql_check_files(struct str sql, struct err *err)
 	}
 	return p.rc;
 }
+
+static bool ends_in_any(const char *name, const char *const *endings)
+{
+	const size_t len = strlen(name);
+	for (; *endings; endings++)
+		if (len >= strlen(*endings) &&
+		    strcasecmp(name + len - strlen(*endings), *endings) == 0)
+			return true;
+	return false;
+}
+
+/* A type decides which property is the address, a region is part of a host name, and without TLS anybody on the path is a recipient. */
+static bool is_address(const char *name)
+{
+	static const char *const endings[] = { "uri",
+		                               "uris",
+		                               "url",
+		                               "endpoint",
+		                               "region",
+		                               "type",
+		                               "broker_list",
+		                               "broker.list",
+		                               "servers",
+		                               "enable_ssl",
+		                               "security.protocol",
+		                               NULL };
+	return ends_in_any(name, endings);
+}
+
+/* A URL with credentials is sent only to itself. */
+static bool is_portable_secret(const char *name, struct str value)
+{
+	static const char *const public_names[] = { "client.id", "scope", NULL };
+	return value.len && !is_address(name) && !ends_in_any(name, public_names) &&
+	       sql_is_secret_property(str_of(name), value);
+}
+
+int sql_check_new_address(json_t *stored, json_t *given, struct err *err)
+{
+	_cleanup_json_ json_t *names = data_keys(given), *kept = data_keys(stored);
+	_cleanup_buf_ struct buf missing = BUF_INIT(ERR_MSG_MAX);
+	const char *address = NULL;
+	DATA_EACH(one, names) {
+		const char *name = data_str(one).p;
+		if (is_address(name) &&
+		    !json_equal(json_object_get(given, name), json_object_get(stored, name)))
+			address = name;
+	}
+	DATA_EACH(one, address ? kept : NULL) {
+		const char *name = data_str(one).p;
+		if (!json_object_get(given, name) &&
+		    is_portable_secret(name, data_str(json_object_get(stored, name))))
+			(void)buf_addf(&missing, "%s'%s'", missing.len ? ", " : "", name);
+	}
+	return missing.len ? err_set(err, SQL_ERR(1064),
+	                             "Cannot change '%s' without the credentials for the new "
+	                             "address; also set %s",
+	                             address, buf_cstr(&missing))
+	                   : 0;
+}

@@ -20,5 +20,7 @@ int sql_check_files(struct str sql, struct err *err);
 int sql_check_hints(struct str sql, struct err *err);
 /* 1064 if a literal is a sealed value. Otherwise a copy of the catalog would let any user work with its credentials. */
 int sql_reject_sealed(struct str sql, struct err *err);
+/* For an ALTER of stored properties: a new address must come with every stored secret, which could otherwise be sent to any server. */
+int sql_check_new_address(json_t *stored, json_t *given, struct err *err);
 
 #endif

@@ -1,18 +1,19 @@
-/* Time zones as SET time_zone takes them: offsets, names of the IANA's, and StarRocks' short ones.
+/* Time zones in settings, with MySQL's error 1298 for an unknown one. common/types/zone.h lists the spellings.
  *
  * Thread: any. */
 #ifndef ROOST_ENGINE_DIALECT_ZONE_H
 #define ROOST_ENGINE_DIALECT_ZONE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "lib/base/err.h"
 
-struct exec;
-
-/* Seconds east of UTC of "UTC" and "+05:30"; false: a zone with a name, whose offset changes. */
+/* *ret: the canonical name, malloc'd. The other functions take such a name, or "" for UTC. */
+int sql_zone_parse(const char *name, char **ret, struct err *err);
+/* Seconds east of UTC of "UTC" and "+05:30". False: the offset depends on the time. */
 bool sql_zone_offset(const char *zone, int *ret);
-/* *ret: the zone as it is kept, malloc'd. 1298: there is none of that name; parser (may be NULL) knows the names. */
-int sql_zone_parse(struct exec *parser, const char *name, char **ret, struct err *err);
+/* Seconds east of UTC at that second since 1970. */
+int sql_zone_offset_at(const char *zone, int64_t at, int *ret, struct err *err);
 
 #endif

@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <stdio.h>
 
-#include "engine/common/types/sketch.h"
 #include "lib/base/mem.h"
 
 #define NATIVE "roost_"
@@ -20,10 +19,7 @@ static struct plan_parameter type_named(struct str name)
 		const char *name, *duck;
 		enum plan_generic generic;
 	} types[] = {
-#define X(kind, letter, duck, name) { name, duck, PLAN_TYPE_FIXED },
-		TYPES_KINDS(X)
-#undef X
-			{ "ARRAY<BOOLEAN>", "BOOLEAN[]", PLAN_TYPE_ANY },
+		{ "ARRAY<BOOLEAN>", "BOOLEAN[]", PLAN_TYPE_ANY },
 		{ "ARRAY<BIGINT>", "BIGINT[]", PLAN_TYPE_ANY },
 		{ "ARRAY<LARGEINT>", "HUGEINT[]", PLAN_TYPE_ANY },
 		{ "ARRAY<DOUBLE>", "DOUBLE[]", PLAN_TYPE_ANY },
@@ -51,9 +47,16 @@ static struct plan_parameter type_named(struct str name)
 		if (str_caseeqs(str_of(text), types[i].name))
 			return (struct plan_parameter){ .generic = types[i].generic,
 				                        .type = types_parse(types[i].duck) };
-	assert(types_sketch_named(text));
-	return (struct plan_parameter){ .generic = PLAN_TYPE_FIXED,
-		                        .type = types_sketch_binary(types_sketch_named(text)) };
+	static const char *const kinds[TYPES_N] = {
+#define X(kind, letter, duck, name) name,
+		TYPES_KINDS(X)
+#undef X
+	};
+	enum types_kind kind = TYPES_UNKNOWN;
+	while (kind < TYPES_N && !str_caseeqs(str_of(text), kinds[kind]))
+		kind++;
+	assert(kind < TYPES_N);
+	return (struct plan_parameter){ .generic = PLAN_TYPE_FIXED, .type = types_of(kind) };
 }
 
 static void parse_parameters(struct str list, struct plan_defined *d)
@@ -105,11 +108,33 @@ static void parse(const struct plan_definition *from, bool in_family, struct pla
 	}
 }
 
+static bool has_same_body(const struct plan_definition *a, const struct plan_definition *b)
+{
+	bool same = a->rewrite == b->rewrite && a->strict == b->strict && a->flags == b->flags &&
+	            a->is_synonym == b->is_synonym && str_eq(str_of(a->duck), str_of(b->duck));
+	for (size_t i = 0; same && i < ARRAY_LEN(a->sql); i++)
+		same = str_eq(str_of(a->sql[i]), str_of(b->sql[i]));
+	return same;
+}
+
+static const char *canonical_name(const struct plan_defined *d)
+{
+	const bool shares =
+		d->function.rewrite == PLAN_RW_MACRO || d->function.rewrite == PLAN_RW_LEFT;
+	for (const struct plan_defined *e = all; shares && e < d; e++)
+		if (e->function.min_args == d->function.min_args &&
+		    e->is_variadic == d->is_variadic && !(e->function.flags & PLAN_FN_MADE) &&
+		    has_same_body(e->definition, d->definition))
+			return e->function.name;
+	return d->function.name;
+}
+
 static void parse_table(const struct plan_definition *table, bool in_family, unsigned char flags)
 {
 	for (const struct plan_definition *d = table; d->signature; d++) {
 		assert(n_all < DEFINED_MAX);
 		parse(d, in_family, &all[n_all]);
+		all[n_all].canonical = canonical_name(&all[n_all]);
 		all[n_all++].function.flags |= flags;
 	}
 }

@@ -22,7 +22,8 @@ struct plan_definition {
 	 * With "...", one macro folds the arguments from the left. */
 	const char *sql[4];
 	enum plan_rewrite rewrite;
-	bool strict;            /* adds the test for NULL arguments that the macros lack */
+	bool strict; /* adds the test for NULL arguments that the macros lack */
+	bool is_synonym; /* the macro is another spelling of an operator or function, and replaces the call before binding */
 	unsigned char flags;    /* PLAN_FN_… */
 	unsigned char max_args; /* a limit to "..."; 0: none */
 };
@@ -55,6 +56,7 @@ enum { PLAN_PARAMETERS_MAX = 5 };
 struct plan_defined { /* a parsed definition */
 	struct plan_function function;
 	const struct plan_definition *definition;
+	const char *canonical;    /* the name of the first function that has the same body */
 	struct str call, returns; /* both sides of the signature */
 	struct plan_parameter parameters[PLAN_PARAMETERS_MAX];
 	size_t n_parameters;

@@ -185,7 +185,8 @@ const struct plan_definition plan_family_aggregate[] = {
 	  .duck = "median",
 	  .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "percentile_approx(DOUBLE, ANY, INT?) -> ANY",
-	  .about = "An estimate of a percentile, or of each in an array literal.",
+	  .about = "An estimate of a percentile, or of each in an array literal. The t-digest "
+	           "always has the highest compression that the last argument can ask for, 10,000.",
 	  .example = "percentile_approx(n, [0, 1]) FROM t => [1,5]",
 	  .sql = { "(x, p) -> approx_quantile(x, p)" },
 	  .flags = PLAN_FN_AGGREGATE },

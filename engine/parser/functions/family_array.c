@@ -114,6 +114,7 @@ const struct plan_definition plan_family_array[] = {
 	{ .signature = "cardinality(ANY) -> BIGINT",
 	  .about = "The size of an array or map.",
 	  .example = "cardinality([7, NULL]) => 2",
+	  .is_synonym = true,
 	  .sql = { "(x) -> len(x)" } },
 	{ .signature = "array_length(ANY) -> BIGINT",
 	  .about = "The same as `cardinality`.",

@@ -51,7 +51,7 @@ const struct plan_definition plan_family_interval[] = {
 	  .about = "Whole days from the second time to the first.",
 	  .example = "days_diff('2024-03-05', '2024-03-01 12:00:00') => 3",
 	  .sql = { "(a, b) -> roost_units('days', b, a)" } },
-	{ .signature = "timediff(DATETIME, DATETIME) -> VARCHAR",
+	{ .signature = "timediff(DATETIME, DATETIME) -> TIME",
 	  .about = "The time from the second to the first.",
 	  .example = "timediff('2024-03-05', '2024-03-03 12:00:00') => 36:00:00",
 	  .sql = { "(a, b) -> roost_time_between(a, b)" } },

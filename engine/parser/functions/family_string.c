@@ -246,6 +246,7 @@ const struct plan_definition plan_family_string[] = {
 	{ .signature = "like(VARCHAR, VARCHAR) -> BOOLEAN",
 	  .about = "Whether the string matches a pattern with % and _.",
 	  .example = "like('ledger', 'l_d%') => 1",
+	  .is_synonym = true,
 	  .sql = { "(s, pattern) -> like_escape(s, pattern, '\\\\')" } },
 	{ .signature = "regexp(VARCHAR, VARCHAR) -> BOOLEAN",
 	  .about = "Whether a regular expression (RE2) matches a part of the string.",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/functions/definition.h"
 #include "lib/base/map.h"
 #include "lib/base/mem.h"
@@ -63,10 +64,19 @@ const struct plan_function *plan_function_called(const char *name)
 	return find(&by_call, name);
 }
 
+const struct plan_function *plan_function_of(const json_t *node)
+{
+	const char *class = ast_class(node);
+	if (strcmp(class, "CALL") == 0)
+		return plan_function(ast_call_name(node));
+	return strcmp(class, "FUNCTION") == 0 ? plan_function_called(ast_str(node, "function_name"))
+	                                      : NULL;
+}
+
 static int stop_at_volatile(void *arg, json_t *node, struct err *err)
 {
 	const char *name = ast_str(node, "function_name");
-	const struct plan_function *f = *name ? plan_function_called(name) : NULL;
+	const struct plan_function *f = plan_function_of(node);
 	(void)arg;
 	(void)err;
 	f = f || !*name ? f : plan_function(name);

@@ -14,7 +14,9 @@ const struct plan_definition plan_operator_functions[] = {
 	{ .signature = "|(ANY, ANY) -> ANY_INT" },
 	{ .signature = "<<(ANY, ANY) -> ANY_INT" },
 	{ .signature = ">>(ANY, ANY) -> ANY_INT" },
-	{ .signature = "^(ANY, ANY) -> ANY_INT", .sql = { "(x, y) -> xor(x, y)" } },
+	{ .signature = "^(ANY, ANY) -> ANY_INT",
+	  .is_synonym = true,
+	  .sql = { "(x, y) -> xor(x, y)" } },
 	{ .signature = "~(ANY_INT, ANY?) -> FIRST_TYPE" },
 	{ .signature = "||(VARCHAR, VARCHAR) -> VARCHAR" },
 	/* LIKE and ILIKE */
@@ -41,7 +43,9 @@ const struct plan_definition plan_operator_functions[] = {
 	{ .signature = "count_star() -> BIGINT", .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "separator(VARCHAR) -> VARCHAR" },
 	{ .signature = "list_value(T?...) -> ARRAY<T>", .duck = "list_pack" },
-	{ .signature = "to_moment(ANY) -> DATETIME", .sql = { "(x) -> CAST(x AS TIMESTAMP)" } },
+	{ .signature = "to_moment(ANY) -> DATETIME",
+	  .is_synonym = true,
+	  .sql = { "(x) -> CAST(x AS TIMESTAMP)" } },
 	/* In FROM */
 	{ .signature = "files(ANY) -> ANY", .flags = PLAN_FN_TABLE },
 	{ .signature = "range(ANY, ANY?, ANY?) -> ANY", .flags = PLAN_FN_TABLE },

@@ -1,10 +1,10 @@
 #include "engine/parser/grammar/create_table.h"
 
 #include "engine/catalog/meta/txn.h"
+#include "engine/common/types/parts.h"
+#include "engine/parser/grammar/column_default.h"
 #include "engine/parser/grammar/partition.h"
-#include "engine/common/types/defaults.h"
 #include "engine/common/types/types.h"
-#include "engine/common/types/value.h"
 #include "engine/common/types/sketch.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -62,43 +62,6 @@ void sql_create_table_free(struct sql_create_table *c)
 	free(c);
 }
 
-/* DEFAULT: a literal, NULL or CURRENT_TIMESTAMP; the value is kept without its quotes. */
-static int parse_default(struct sql_parser *p, char **ret)
-{
-	bool minus = sql_accept(p, "-");
-	autofree char *text = sql_token_value(&p->t);
-	if (p->t.kind == SQL_TOK_NUMBER) {
-		*ret = xasprintf("%s%s", minus ? "-" : "", text);
-	} else if (minus) {
-		return sql_unexpected(p, "a number");
-	} else if (p->t.kind == SQL_TOK_STRING) {
-		return sql_expect_string(p, "a default value", ret);
-	} else if (sql_at(p, "CURRENT_TIMESTAMP")) {
-		*ret = xstrdup("CURRENT_TIMESTAMP");
-		sql_advance(p);
-		(void)(sql_accept(p, "( )") || sql_accept(p, "( 0 )"));
-		return sql_at(p, "(")
-		               ? sql_not_built(
-					 p, "a DEFAULT with fractions of a second (insert now(6))")
-		               : p->rc;
-	} else if (sql_at(p, "TRUE") || sql_at(p, "FALSE")) {
-		*ret = xstrdup(sql_at(p, "TRUE") ? "1" : "0");
-	} else if (sql_accept(p, "( uuid ( ) )")) {
-		*ret = xstrdup(TYPES_DEFAULT_UUID);
-		return p->rc;
-	} else if (sql_accept(p, "( uuid_numeric ( ) )")) {
-		*ret = xstrdup(TYPES_DEFAULT_UUID_NUMERIC);
-		return p->rc;
-	} else if (sql_at(p, "(") || sql_at(p, "[") || sql_at(p, "MAP") || sql_at(p, "ROW")) {
-		return sql_not_built(
-			p, "an expression as DEFAULT, other than uuid() and uuid_numeric(),");
-	} else if (!sql_at(p, "NULL")) {
-		return sql_unexpected(p, "a literal, NULL or CURRENT_TIMESTAMP");
-	}
-	sql_advance(p);
-	return p->rc;
-}
-
 /* What becomes of the values of a key, in AGGREGATE KEY tables. */
 static bool accept_aggregate(struct sql_parser *p, struct sql_column_def *c)
 {
@@ -124,23 +87,27 @@ static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
 	for (;;) {
 		if (sql_accept(p, "NOT NULL")) {
 			c->nullable = false;
+			c->names_null = true;
 		} else if (sql_accept(p, "NULL")) {
-			c->nullable = true;
+			c->nullable = c->names_null = true;
 		} else if (accept_aggregate(p, c) || sql_accept_charset(p)) {
 			continue;
 		} else if (sql_accept(p, "DEFAULT")) {
 			if (c->default_text)
 				return sql_unexpected(p, "one DEFAULT only");
-			(void)parse_default(p, &c->default_text);
+			(void)sql_parse_default(p, &c->default_text);
+			c->names_default = true;
+			c->names_null |= !c->default_text;
 		} else if (sql_accept(p, "COMMENT")) {
 			if (c->comment)
 				return sql_unexpected(p, "one COMMENT only");
 			(void)sql_expect_string(p, "a comment", &c->comment);
 		} else if (!c->default_text && sql_accept(p, "AUTO_INCREMENT")) {
-			if (strcmp(c->type.type, "BIGINT") != 0)
+			if (types_parse(c->type.type).kind != TYPES_BIGINT)
 				return p->rc = err_set(p->err, SQL_ERR(1064),
 				                       "The AUTO_INCREMENT column must be BIGINT");
 			c->default_text = xstrdup(META_AUTO);
+			c->names_default = c->names_null = true;
 			c->nullable = false;
 		} else if (sql_accept(p, "AS") || sql_accept(p, "GENERATED ALWAYS AS")) {
 			(void)sql_expect_expression(p, ",|COMMENT|FIRST|AFTER|STORED",
@@ -160,14 +127,14 @@ static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
 	return p->rc;
 }
 
-static bool has_invalid_default(struct types_type type, const char *text)
+/* As in StarRocks: a sum that outgrew its type would make the column unreadable. */
+bool sql_type_of_sum(const char *aggregate, const char *duck, struct sql_type_name *ret)
 {
-	if (!text || strcmp(text, META_AUTO) == 0 || strcmp(text, "CURRENT_TIMESTAMP") == 0 ||
-	    types_default_is_uuid(text))
+	const struct types_type type = types_parse(duck);
+	if (type.kind != TYPES_DECIMAL || !str_eqs(str_of(aggregate), "SUM"))
 		return false;
-	if (types_is_time(type))
-		return !types_time_of(str_of(text), &(int64_t){ 0 });
-	return types_is_numeric(type) && (!*text || text[strspn(text, "0123456789+-.eE ")]);
+	autofree char *widest = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, type.scale);
+	return sql_type_of(widest, ret);
 }
 
 int sql_parse_column(struct sql_parser *p, struct sql_column_def *ret)
@@ -176,14 +143,7 @@ int sql_parse_column(struct sql_parser *p, struct sql_column_def *ret)
 	if (sql_expect_name(p, "a column", &ret->name) < 0 || sql_parse_type(p, &ret->type) < 0)
 		return p->rc;
 	int rc = parse_column_options(p, ret);
-	const struct types_type type = types_parse(ret->type.type);
-	if (has_invalid_default(type, ret->default_text))
-		p->ignored = "A DEFAULT that is invalid for its column's type";
-	/* As in StarRocks: a sum that outgrew its type would make the column unreadable. */
-	if (type.kind == TYPES_DECIMAL && str_eqs(str_of(ret->aggregate), "SUM")) {
-		autofree char *widest = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, type.scale);
-		(void)sql_type_of(widest, &ret->type);
-	}
+	(void)sql_type_of_sum(ret->aggregate, ret->type.type, &ret->type);
 	return rc;
 }
 
@@ -235,6 +195,18 @@ static bool accept_keys(struct sql_parser *p, struct sql_create_table *c)
 	return false;
 }
 
+/* CONSTRAINT [name] before a key. CONSTRAINT is not reserved, so it may also be a column. */
+static void skip_constraint_name(struct sql_parser *p)
+{
+	struct sql_parser ahead = *p;
+	if (!sql_accept(&ahead, "CONSTRAINT"))
+		return;
+	if (!sql_at_all(&ahead, "PRIMARY KEY ("))
+		sql_advance(&ahead);
+	if (ahead.rc < 0 || sql_at_all(&ahead, "PRIMARY KEY ("))
+		*p = ahead;
+}
+
 static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
 {
 	if (sql_expect(p, "(") < 0)
@@ -245,6 +217,7 @@ static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
 				return p->rc;
 			continue;
 		}
+		skip_constraint_name(p);
 		if ((sql_at_all(p, "PRIMARY KEY (") || sql_at_all(p, "UNIQUE KEY (")) &&
 		    accept_keys(p, c))
 			continue;
@@ -407,7 +380,7 @@ int sql_check_reserved(const char *keys_type, const char *column, struct err *er
 		column, keys_type);
 }
 
-static int check(const struct sql_create_table *c, struct err *err)
+int sql_create_table_check(const struct sql_create_table *c, struct err *err)
 {
 	size_t counted = 0;
 	for (size_t i = 0; i < c->columns.n; i++) {
@@ -499,7 +472,7 @@ static int parse(struct sql_parser *p, bool materialized, bool external,
 		return p->rc = err_set(p->err, SQL_ERR(1064),
 		                       "CREATE TABLE ... AS takes column types from the query; "
 		                       "list the column names only, and use CAST in the query");
-	if (!as && (p->rc = check(c, p->err)) < 0)
+	if (!as && (p->rc = sql_create_table_check(c, p->err)) < 0)
 		return p->rc;
 	if (!as && !c->keys.n)
 		choose_keys(c);
@@ -530,6 +503,18 @@ int sql_parse_materialized(struct sql_parser *p, struct sql_create_table **ret)
 	return rc;
 }
 
+/* A key has at most 38 digits. Its scale stays, so a value that does not fit fails the statement. */
+static void narrow_key(const struct sql_create_table *c, struct sql_column_def *d)
+{
+	const struct types_type type = types_parse(d->type.type);
+	if (type.kind != TYPES_DECIMAL256 || type.scale > TYPES_DECIMAL_MAX)
+		return;
+	autofree char *narrow = types_text(types_decimal(TYPES_DECIMAL_MAX, type.scale));
+	for (size_t i = 0; i < c->keys.n; i++)
+		if (str_caseeqs(str_of(c->keys.v[i]), d->name))
+			(void)sql_type_of(narrow, &d->type);
+}
+
 int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, struct err *err)
 {
 	size_t i;
@@ -543,12 +528,13 @@ int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, 
 		*d = (struct sql_column_def){ .nullable = true };
 		d->name = xstrdup(c->names.n ? c->names.v[i] : data_get_str(column, "name"));
 		(void)sql_type_of(data_get_str(column, "type"), &d->type);
+		narrow_key(c, d);
 		if (strstr(data_text(column, "declared"), "json") ||
 		    types_sketch_named(data_text(column, "declared")))
 			(void)snprintf(d->type.declared, sizeof(d->type.declared), "%s",
 			               data_text(column, "declared"));
 	}
-	int rc = check(c, err);
+	int rc = sql_create_table_check(c, err);
 	if (rc == 0 && !c->keys.n)
 		choose_keys(c);
 	if (rc == 0)

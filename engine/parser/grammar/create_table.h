@@ -24,6 +24,9 @@ bool sql_nested_type_of(const char *duck, struct sql_type_name *ret);
 /* The other way: the first that has DuckDB's type; false: none has. */
 bool sql_type_of(const char *duck, struct sql_type_name *ret);
 
+/* The widest type of its kind, for a DECIMAL with the function SUM; false for anything else. */
+bool sql_type_of_sum(const char *aggregate, const char *duck, struct sql_type_name *ret);
+
 /* [DEFAULT] CHARSET or COLLATE with its name; false: there is none. */
 bool sql_accept_charset(struct sql_parser *p);
 /* Tables with unique keys mark deleted rows in a hidden column, whose name they cannot use. */
@@ -35,8 +38,9 @@ struct sql_column_def {
 	struct sql_type_name type;
 	struct str generated; /* p NULL: it is not */
 	bool nullable;
-	bool key;              /* said so at the column */
-	const char *aggregate; /* as meta_column's */
+	bool names_null, names_default; /* the definition specifies these */
+	bool key;                       /* said so at the column */
+	const char *aggregate;          /* as meta_column's */
 };
 /* name type and what follows it, up to a comma, a bracket, FIRST or AFTER. */
 int sql_parse_column(struct sql_parser *p, struct sql_column_def *ret);
@@ -88,6 +92,8 @@ int sql_parse_schedule(struct sql_parser *p, struct sql_create_table *c); /* beh
 #define SQL_MV_INACTIVE "roost.mv_inactive"
 /* columns: as sql_query_describe() gives them. Checks what could not be checked before. */
 int sql_create_table_columns(struct sql_create_table *c, const json_t *columns, struct err *err);
+/* Of the columns and the clauses that name them. Parsing includes it. */
+int sql_create_table_check(const struct sql_create_table *c, struct err *err);
 void sql_create_table_free(struct sql_create_table *c);
 DEFINE_CLEANUP(struct sql_create_table, sql_create_table_free)
 

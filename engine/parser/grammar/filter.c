@@ -25,15 +25,16 @@ struct sql_filter {
 
 void sql_filter_free(struct sql_filter *f)
 {
-	if (!f)
-		return;
-	sql_filter_free(f->left);
-	sql_filter_free(f->right);
-	free(f->subject.text);
-	for (size_t i = 0; i < f->values.n; i++)
-		free(f->values.v[i].text);
-	vec_free(&f->values);
-	free(f);
+	/* A chain of ANDs or ORs is as deep on the left as it is long. */
+	for (struct sql_filter *left; f; f = left) {
+		left = f->left;
+		sql_filter_free(f->right);
+		free(f->subject.text);
+		for (size_t i = 0; i < f->values.n; i++)
+			free(f->values.v[i].text);
+		vec_free(&f->values);
+		free(f);
+	}
 }
 
 static struct sql_filter *join(enum filter_op op, struct sql_filter *left, struct sql_filter *right)
@@ -260,11 +261,13 @@ static enum truth eval(const struct sql_filter *f, struct row_at_hand *row)
 		return t == UNKNOWN ? UNKNOWN : t == YES ? NO : YES;
 	}
 	if (f->op == F_AND || f->op == F_OR) {
-		enum truth a = eval(f->left, row), b = eval(f->right, row);
-		enum truth strong = f->op == F_AND ? NO : YES;
-		if (a == strong || b == strong)
-			return strong;
-		return a == UNKNOWN || b == UNKNOWN ? UNKNOWN : strong == NO ? YES : NO;
+		const enum filter_op op = f->op;
+		enum truth strong = op == F_AND ? NO : YES, all = op == F_AND ? YES : NO;
+		for (; f; f = f->op == op ? f->left : NULL) {
+			enum truth one = eval(f->op == op ? f->right : f, row);
+			all = one == strong || (one == UNKNOWN && all != strong) ? one : all;
+		}
+		return all;
 	}
 	const char *subject = value_of(&f->subject, row);
 	if (f->op == F_IS_NULL)

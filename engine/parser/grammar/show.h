@@ -68,6 +68,8 @@ enum {
 	X(frontend_config, "FRONTEND CONFIG", SQL_SHOW_PLAIN)      \
 	X(backends, "BACKENDS", SQL_SHOW_PLAIN)                    \
 	X(compute_nodes, "COMPUTE NODES", SQL_SHOW_PLAIN)          \
+	X(blacklist, "BACKEND BLACKLIST", SQL_SHOW_PLAIN)          \
+	X(blacklist, "COMPUTE NODE BLACKLIST", SQL_SHOW_PLAIN)     \
 	X(running_queries, "RUNNING QUERIES", SQL_SHOW_PLAIN)      \
 	X(query_progress, "QUERY PROGRESS", SQL_SHOW_PLAIN)        \
 	X(profile_list, "PROFILELIST", SQL_SHOW_PLAIN)             \

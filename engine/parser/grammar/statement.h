@@ -37,6 +37,7 @@
 	X(SET, set)                           \
 	X(SHOW, show)                         \
 	X(ALTER_SYSTEM, alter_system)         \
+	X(BLACKLIST, blacklist)               \
 	X(KILL, kill)                         \
 	X(ANALYZE, analyze)                   \
 	X(PROFILE, profile)                   \
@@ -187,6 +188,7 @@ int sql_parse_drop_index(struct sql_parser *p, struct sql_statement *st);   /* a
 bool sql_parse_workload(struct sql_parser *p, struct sql_statement *st);
 bool sql_parse_backup(struct sql_parser *p, struct sql_statement *st);
 bool sql_parse_catalog(struct sql_parser *p, struct sql_statement *st);
+bool sql_parse_blacklist(struct sql_parser *p, struct sql_statement *st); /* payload: node ids */
 bool sql_parse_prepared(struct sql_parser *p, struct sql_statement *st);
 
 bool sql_parse_task(struct sql_parser *p,

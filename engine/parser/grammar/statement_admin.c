@@ -141,6 +141,29 @@ int sql_parse_cancel(struct sql_parser *p, struct sql_statement *st)
 	return sql_expect_end(p);
 }
 
+bool sql_parse_blacklist(struct sql_parser *p, struct sql_statement *st)
+{
+	enum { IDS_MAX = 10000 };
+	bool adds = sql_at(p, "ADD");
+	if (sql_accept(p, adds ? "ADD BACKEND BLACKLIST" : "DELETE BACKEND BLACKLIST"))
+		st->role = META_BE;
+	else if (sql_accept(p,
+	                    adds ? "ADD COMPUTE NODE BLACKLIST" : "DELETE COMPUTE NODE BLACKLIST"))
+		st->role = META_CN;
+	else
+		return false;
+	st->kind = SQL_STATEMENT_BLACKLIST;
+	st->alter = adds ? SQL_ALTER_ADD : SQL_ALTER_DROP;
+	st->payload = json_array();
+	do {
+		int64_t id = 0;
+		(void)sql_expect_integer(p, "a node's id", 1, INT64_MAX, &id);
+		json_array_append_new(st->payload, json_integer(id));
+	} while (p->rc == 0 && json_array_size(st->payload) < IDS_MAX && sql_accept(p, ","));
+	(void)sql_expect_end(p);
+	return true;
+}
+
 int sql_parse_kill(struct sql_parser *p, struct sql_statement *st)
 {
 	st->kind = SQL_STATEMENT_KILL;

@@ -1,4 +1,5 @@
 /* ALTER TABLE: each change becomes a step of the catalog's alter_table. */
+#include "engine/parser/grammar/column_default.h"
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/grammar/statement.h"
 #include "engine/parser/grammar/reorganize.h"
@@ -9,7 +10,7 @@ static int add_step(struct sql_parser *p, struct sql_statement *st, json_t *step
 {
 	if (!step && p->rc == 0)
 		return p->rc = err_set(p->err, SQL_ERR(1064),
-		                       "An index name or comment is not valid UTF-8");
+		                       "A name, comment or default is not valid UTF-8");
 	if (!st->steps)
 		st->steps = json_array();
 	if (step)
@@ -35,6 +36,9 @@ static int parse_definition(struct sql_parser *p, const char *what, struct sql_s
 	json_t *step =
 		rc == 0 ? json_pack("{s:s, s:o}", "do", what, "column", sql_column_json(&d, d.key))
 			: NULL;
+	if (strcmp(what, "modify") == 0)
+		json_object_update_new(step, json_pack("{s:b, s:b}", "names_null", d.names_null,
+		                                       "names_default", d.names_default));
 	sql_column_def_clear(&d);
 	if (step)
 		(void)parse_place(p, step);
@@ -194,6 +198,37 @@ static int skip_partition_properties(struct sql_parser *p)
 	return p->rc;
 }
 
+/* column {[SET] DEFAULT value | DROP DEFAULT}: sql/ddl/modify.h adds the column's type. */
+static int parse_new_default(struct sql_parser *p, struct sql_statement *st)
+{
+	autofree char *name = NULL, *value = NULL;
+	(void)sql_expect_name(p, "a column", &name);
+	if (sql_accept(p, "SET DEFAULT") || sql_accept(p, "DEFAULT"))
+		(void)sql_parse_default(p, &value);
+	else if (!sql_accept(p, "DROP DEFAULT"))
+		return sql_unexpected(p, "SET DEFAULT or DROP DEFAULT");
+	return add_step(p, st,
+	                json_pack("{s:s, s:{s:s, s:s*}, s:b}", "do", "modify", "column", "name",
+	                          name, "default", value, "names_default", 1));
+}
+
+/* MySQL's CHANGE [COLUMN] column definition, as MODIFY and RENAME. */
+static int parse_change(struct sql_parser *p, struct sql_statement *st)
+{
+	autofree char *from = NULL;
+	(void)sql_accept(p, "COLUMN");
+	if (sql_expect_name(p, "a column", &from) < 0 || parse_definition(p, "modify", st) < 0)
+		return p->rc;
+	json_t *column = json_object_get(json_array_get(st->steps, json_array_size(st->steps) - 1),
+	                                 "column");
+	if (data_is(column, "name", from))
+		return 0;
+	json_t *rename = json_pack("{s:s, s:s, s:O}", "do", "rename", "column", from, "to",
+	                           json_object_get(column, "name"));
+	json_object_set_new(column, "name", json_string(from));
+	return add_step(p, st, rename);
+}
+
 static int parse_modify(struct sql_parser *p, struct sql_statement *st)
 {
 	autofree char *name = NULL, *comment = NULL;
@@ -202,6 +237,8 @@ static int parse_modify(struct sql_parser *p, struct sql_statement *st)
 	(void)sql_accept(p, "COLUMN");
 	if (behind_name(p, "ADD FIELD") || behind_name(p, "DROP FIELD"))
 		return parse_field(p, st);
+	if (behind_name(p, "DEFAULT"))
+		return parse_new_default(p, st);
 	if (!behind_name(p, "COMMENT"))
 		return parse_definition(p, "modify", st);
 	(void)sql_expect_name(p, "a column", &name);
@@ -262,6 +299,10 @@ static int parse_step(struct sql_parser *p, struct sql_statement *st)
 		return parse_drop(p, st);
 	if (sql_accept(p, "MODIFY"))
 		return parse_modify(p, st);
+	if (sql_accept(p, "CHANGE"))
+		return parse_change(p, st);
+	if (sql_accept(p, "ALTER COLUMN") || sql_accept(p, "ALTER"))
+		return parse_new_default(p, st);
 	if (sql_accept(p, "RENAME"))
 		return parse_rename(p, st);
 	if (sql_accept(p, "SET"))
@@ -281,7 +322,8 @@ static int parse_step(struct sql_parser *p, struct sql_statement *st)
 	    sql_at(p, "REPLACE"))
 		return sql_not_built(
 			p, "COMPACT, DISTRIBUTED BY or REPLACE together with other changes");
-	return sql_unexpected(p, "ADD, DROP, MODIFY, RENAME, SWAP WITH, SET or COMMENT");
+	return sql_unexpected(
+		p, "ADD, DROP, MODIFY, CHANGE, ALTER, RENAME, SWAP WITH, SET or COMMENT");
 }
 
 int sql_parse_alter_table(struct sql_parser *p, struct sql_statement *st)

@@ -122,7 +122,7 @@ static int parse_real(struct sql_parser *p, struct sql_type_name *ret)
 {
 	enum { FLOAT_BITS = 24, DOUBLE_BITS = 53 };
 	int64_t bits = 0;
-	if (strcmp(ret->type, "DOUBLE") == 0) {
+	if (types_parse(ret->type).kind == TYPES_DOUBLE) {
 		(void)sql_accept(p, "PRECISION");
 	} else if (sql_accept(p, "(")) {
 		(void)sql_expect_integer(p, "a precision", 0, DOUBLE_BITS, &bits);

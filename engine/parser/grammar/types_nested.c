@@ -80,11 +80,13 @@ int sql_parse_nested_type(struct sql_parser *p, int level, struct sql_type_name 
 		i++;
 	if (i == ARRAY_LEN(words))
 		return 1;
+	if (level >= LEVELS)
+		return sql_not_built(p, "A type with more than 14 levels of nesting");
 	sql_advance(p);
 	int rc = sql_expect(p, "<");
 	if (rc == 0)
 		rc = inside(p, level, words[i], &to);
-	if (rc == 0 && (to.type.overflow || to.declared.overflow || level >= LEVELS))
+	if (rc == 0 && (to.type.overflow || to.declared.overflow))
 		return sql_not_built(p, "A type definition of this length");
 	*ret = (struct sql_type_name){ .can_be_key = false };
 	(void)snprintf(ret->type, sizeof(ret->type), "%s", buf_cstr(&to.type));

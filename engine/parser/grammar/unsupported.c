@@ -6,9 +6,6 @@
 /* How a statement begins, and the alternative. A|B is either word, ?A is optional, !A is any other, and * skips tokens. */
 static const char *const statements[][2] = {
 	{ "ADD|DELETE|SHOW SQLBLACKLIST", "limit queries with a resource group" },
-	{ "ADD|DELETE|SHOW BACKEND BLACKLIST", "unresponsive nodes are avoided automatically" },
-	{ "ADD|DELETE|SHOW COMPUTE NODE BLACKLIST",
-	  "unresponsive nodes are avoided automatically" },
 	{ "ADMIN SHOW REPLICA STATUS|DISTRIBUTION", "use SHOW TABLET FROM the table" },
 	{ "ADMIN REPAIR TABLE", "replicas are repaired automatically" },
 	{ "ADMIN CANCEL REPAIR TABLE", "replicas are repaired automatically" },

@@ -98,9 +98,11 @@ static void add_element(struct groups *g, json_t *sets)
 void qp_group_by(struct qp *p, json_t *select)
 {
 	struct groups g = { p, json_object_get(select, "group_expressions") };
+	if (qp_accept(p, "ALL")) { /* planner/bind/grouping.c lists the keys */
+		json_object_set_new(select, "aggregate_handling", json_string("FORCE_AGGREGATES"));
+		return;
+	}
 	json_t *sets = json_pack("[[]]");
-	if (qp_at(p, "ALL"))
-		qp_unsupported(p, "GROUP BY ALL", "list the expressions");
 	do {
 		_cleanup_json_ json_t *before = sets, *element = json_array();
 		add_element(&g, element);

@@ -1,4 +1,6 @@
+#include "engine/common/types/decimal256.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/query/parse_priv.h"
 #include "engine/common/types/types.h"
 
@@ -45,13 +47,34 @@ static json_t *hexadecimal(struct qp *p)
 	return qp_constant("HEX", str_of(digits));
 }
 
-static json_t *number(struct str text)
+/* 1e6 is a DECIMAL, as in StarRocks. Beyond these limits it stays a DOUBLE, which a DECIMAL might not convert back to. So does
+ * 1.5e0, which is how drivers write a floating-point number. */
+static json_t *without_exponent(struct str text)
+{
+	enum { MANTISSA_DIGITS = 15, DIGITS = 19, PLACES = 18 };
+	struct types_big v;
+	char plain[TYPES_BIG_TEXT];
+	size_t digits = 0, i = 0;
+	for (; i < text.len && text.p[i] != 'e' && text.p[i] != 'E'; i++)
+		digits += text.p[i] != '.';
+	if (i == text.len || (i + 2 == text.len && text.p[i + 1] == '0') ||
+	    digits > MANTISSA_DIGITS || !types_big_parse(text, &v) || v.scale > PLACES ||
+	    (v.scale < 0 && types_big_rescale(&v, 0, TYPES_DOWN) == TYPES_INVALID) || v.n > DIGITS)
+		return NULL;
+	autofree char *written = xasprintf("%s%s", types_big_text(&v, plain).p, v.scale ? "" : ".");
+	return qp_constant("NUMERIC", str_of(written));
+}
+
+static json_t *number(struct str text, unsigned modes)
 {
 	if (text.len > 2 && (text.p[1] == 'x' || text.p[1] == 'X')) {
 		autofree char *digits =
 			xasprintf("%s%.*s", text.len % 2 ? "0" : "", (int)text.len - 2, text.p + 2);
 		return qp_constant("HEX", str_of(digits));
 	}
+	json_t *exact = modes & SQL_MODE_DOUBLE_EXPONENTS ? NULL : without_exponent(text);
+	if (exact)
+		return exact;
 	bool integer = true;
 	for (size_t i = 0; i < text.len; i++)
 		integer &= text.p[i] >= '0' && text.p[i] <= '9';
@@ -149,7 +172,7 @@ json_t *qp_literal(struct qp *p)
 	const struct sql_token *first = p->t;
 	json_t *e = NULL;
 	if (first->kind == SQL_TOK_NUMBER)
-		e = number(qp_next(p)->text);
+		e = number(qp_next(p)->text, p->options->modes);
 	else if (first->kind == SQL_TOK_STRING)
 		e = string(p, false);
 	else if (qp_accept(p, "NULL"))

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "engine/common/sqlerr.h"
+#include "lib/base/stack.h"
 
 enum {
 	HEIGHT_MAX = 640,                     /* bounds recursion until the exact depth is known */
@@ -214,7 +215,7 @@ void qp_leave(struct qp *p, int entered)
 void qp_grow(struct qp *p, size_t levels)
 {
 	p->height += (int)levels;
-	if (p->height > HEIGHT_MAX)
+	if (p->height > HEIGHT_MAX || stack_is_low())
 		too_deep(p);
 }
 

@@ -19,7 +19,9 @@ struct qp_options {
 	int (*variable)(void *arg, const struct sql_token *name, char **ret, struct err *err);
 	void *arg;
 	bool metadata; /* accept any COLLATE and @x := …, which drivers use in queries on information_schema */
+	bool defaults; /* accept DEFAULT in a row of VALUES, as a node of the class QP_DEFAULT */
 };
+#define QP_DEFAULT "DEFAULT"
 
 int qp_parse(struct str sql, const struct qp_options *options, json_t **ret, struct err *err);
 

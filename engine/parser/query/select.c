@@ -1,5 +1,7 @@
 #include "engine/parser/query/parse_priv.h"
 
+#include "engine/parser/dialect/mode.h"
+
 bool qp_begins_query(const struct sql_token *t)
 {
 	if (qp_is(t, "VALUES"))
@@ -133,6 +135,9 @@ static bool from_clause(struct qp *p, json_t *node)
 static json_t *select_block(struct qp *p, json_t *windows)
 {
 	json_t *items = json_array(), *node = ast_new_select(items, NULL, NULL);
+	unsigned modes = p->options->modes & (SQL_MODE_LOOSE_GROUP_BY | SQL_MODE_ALIASES_FIRST);
+	if (modes) /* for the binder, because a view has the modes of its definition */
+		json_object_set_new(node, "modes", json_integer(modes));
 	if (!from_clause(p, node)) {
 		select_clause(p, node);
 		(void)from_clause(p, node);
@@ -267,6 +272,13 @@ static json_t *modified(json_t *node, json_t *modifier)
 	return node;
 }
 
+static int stop_at_table(void *name, json_t *node, struct err *err)
+{
+	(void)err;
+	return -(data_is(node, "type", "BASE_TABLE") && !*ast_str(node, "schema_name") &&
+	         str_caseeqs(data_str(name), ast_str(node, "table_name")));
+}
+
 /* The last part of the UNION is the recursive one. */
 static json_t *recursive_of(json_t *node, json_t *name, const json_t *columns)
 {
@@ -296,7 +308,8 @@ static json_t *common_table(struct qp *p, bool recursive)
 	qp_expect(p, "(");
 	json_t *node = qp_query(p);
 	qp_expect(p, ")");
-	if (recursive && data_is(node, "setop_type", "UNION"))
+	if (recursive && data_is(node, "setop_type", "UNION") &&
+	    ast_walk(node, stop_at_table, name, NULL) < 0)
 		node = recursive_of(node, name, columns);
 	return json_pack("{s:o, s:{s:o, s:s+, s:[], s:[], s:o}}", "key", name, "value", "aliases",
 	                 columns, "materialized", "CTE_MATERIALIZE_", materialize, "key_targets",

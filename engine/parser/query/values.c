@@ -203,10 +203,25 @@ static json_t *packed_list(struct column *columns, size_t width)
 	return query;
 }
 
+static json_t *cell(struct qp *p)
+{
+	if (!qp_is(qp_peek(p, 1), ", )") || !qp_accept(p, "DEFAULT"))
+		return qp_expression(p);
+	qp_count(p, 1);
+	return json_pack("{s:s, s:s}", "class", QP_DEFAULT, "type", "VALUE_DEFAULT");
+}
+
 static json_t *row(struct qp *p)
 {
 	qp_expect(p, "(");
-	return qp_list(p, ")");
+	if (!p->options->defaults || qp_at(p, ")"))
+		return qp_list(p, ")");
+	json_t *cells = json_array();
+	do
+		json_array_append_new(cells, cell(p));
+	while (qp_comma(p));
+	qp_expect(p, ")");
+	return cells;
 }
 
 static bool has_next_row(struct qp *p)

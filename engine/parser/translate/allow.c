@@ -5,9 +5,11 @@
 #include <strings.h>
 
 #include "engine/parser/ast/ast.h"
-#include "engine/parser/functions/functions.h"
+#include "engine/parser/functions/definition.h"
 #include "engine/parser/functions/unsupported.h"
 #include "engine/parser/translate/macro.h"
+#include "engine/parser/translate/raising.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/types.h"
@@ -22,6 +24,7 @@ struct allow {
 	int joins;
 	int takers; /* functions around that take one of items: x -> … */
 	const struct sql_allow_context *cx;
+	int intervals; /* around this expression; the parser has added their casts */
 	struct err *err;
 };
 
@@ -35,7 +38,8 @@ struct kind {
 static const struct kind nodes[] = {
 	{ "SELECT_NODE",
 	  "modifiers:M cte_map:C select_list:E from_table:R where_clause:E group_expressions:E "
-	  "group_sets:S aggregate_handling=STANDARD_HANDLING having:E qualify:E" },
+	  "group_sets:S aggregate_handling=STANDARD_HANDLING|FORCE_AGGREGATES having:E qualify:E "
+	  "modes:S" },
 	{ "SET_OPERATION_NODE",
 	  "modifiers:M cte_map:C setop_type=UNION|EXCEPT|INTERSECT left:N right:N setop_all:S "
 	  "children:N" },
@@ -271,7 +275,7 @@ static int allow_type(struct allow *a, json_t *t)
 		if (!ast_is(t, "TYPE") || strcasecmp(types[i][0], name) != 0)
 			continue;
 		json_t *args = json_object_get(t, "children");
-		if (strcmp(types[i][1], "DECIMAL") != 0) {
+		if (types_parse(types[i][1]).kind != TYPES_DECIMAL) {
 			json_array_clear(args); /* VARCHAR(n): lengths do not matter here */
 		} else if (json_array_size(args) == 0) {
 			bool older = strcasecmp(name, "DECIMALV2") == 0;
@@ -410,17 +414,22 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 {
 	const char *class_ = ast_class(e), *type = ast_type(e);
 	bool window = strcmp(class_, "WINDOW") == 0;
-	bool json = strcasecmp(data_text(e, "type_expr.type_name"), "JSON") == 0;
-	bool clock = strcasecmp(data_text(e, "type_expr.type_name"), "TIME") == 0;
+	autofree char *written =
+		ast_is(e, "CAST") ? xstrdup(data_text(e, "type_expr.type_name")) : NULL;
+	bool json = str_caseeqs(str_of(written), "JSON"),
+	     clock = str_caseeqs(str_of(written), "TIME");
 	int rc = allow_children(a, e);
 	const struct plan_function *f = plan_function(ast_str(e, "function_name"));
 	bool taker = f && (f->rewrite == PLAN_RW_LAMBDA || f->flags & PLAN_FN_ITEMS);
 	if (ast_is(e, "LAMBDA") && a->takers == 0)
 		return refuse(a, "a function of items", "outside of array_map() and its like");
+	bool interval = f && plan_defined(f)->result.type.kind == TYPES_INTERVAL;
 	a->takers += taker;
+	a->intervals += interval;
 	if (rc == 0)
 		rc = allow_kind(a, e, expressions, ARRAY_LEN(expressions), class_);
 	a->takers -= taker;
+	a->intervals -= interval;
 	if (rc < 0)
 		return rc;
 	bool known = window && str_starts(str_of(type), "WINDOW_");
@@ -428,6 +437,10 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 		known = strcmp(type, expression_types[i]) == 0;
 	if (!known)
 		return refuse(a, "expression", type);
+	_cleanup_json_ json_t *checked =
+		a->cx->modes & SQL_MODE_ALLOW_THROW_EXCEPTION && !a->intervals
+			? sql_raising(e, written)
+			: NULL;
 	if (window || strcmp(class_, "FUNCTION") == 0)
 		rc = allow_function(a, e, ret_new, window);
 	if (strcmp(class_, "COLUMN_REF") == 0)
@@ -436,6 +449,11 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 		*ret_new = ast_new_call1("roost_clock", json_incref(json_object_get(e, "child")));
 	if (json) /* JSON is text of one form */
 		*ret_new = ast_new_call1("roost_json", json_incref(json_object_get(e, "child")));
+	if (rc == 0 && checked) {
+		sql_raising_finish(checked, *ret_new ? *ret_new : e);
+		json_decref(*ret_new);
+		*ret_new = TAKE_PTR(checked);
+	}
 	if (rc == 0 && *ret_new)
 		take_place(e, *ret_new);
 	return rc;

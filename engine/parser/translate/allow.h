@@ -1,8 +1,8 @@
 /* The second wall: nothing passes but the kinds of nodes, types and functions that are listed here.
  *
  * Works on the tree of query/parse.h: every object must be of a known kind, every key that says something must
- * be known for that kind, every function must be in parser/functions/functions.c. On the way MySQL's functions become DuckDB's
- * (translate/rewrite.c) and what depends on the session or the clock becomes a constant.
+ * be known for that kind, every function must be in parser/functions/functions.c. On the way synonyms get one
+ * spelling, and what depends on the session or the clock becomes a constant (translate/rewrite.c).
  * Thread: any. Refusals: SQL_ERR(1064), naming the thing. */
 #ifndef ROOST_ENGINE_PARSER_TRANSLATE_ALLOW_H
 #define ROOST_ENGINE_PARSER_TRANSLATE_ALLOW_H
@@ -26,8 +26,7 @@ struct sql_allow_context { /* what constants are made of */
 	/* The active roles, "a, b", malloc'd; NULL: there is no session. */
 	char *(*roles)(void *arg);
 	void *roles_arg;
-	struct exec *parser; /* knows the zones; may be NULL */
-	unsigned modes;      /* SQL_MODE_… */
+	unsigned modes; /* SQL_MODE_… */
 };
 
 /* root: the query's node; changed in place. */

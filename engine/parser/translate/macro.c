@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/definition.h"
@@ -12,6 +13,7 @@
 #include "lib/data/json.h"
 
 enum { REPEATED_MAX = 16 }; /* nodes of an argument that is copied instead of hoisted */
+enum { DOUBLINGS_MAX = 6 };
 
 static json_t *arguments_of(const json_t *call)
 {
@@ -19,12 +21,6 @@ static json_t *arguments_of(const json_t *call)
 	for (size_t i = 0; i < ast_arg_count(call); i++)
 		json_array_append_new(all, ast_arg(call, i));
 	return all;
-}
-
-static const struct plan_function *called(const json_t *node)
-{
-	return ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
-	                                : NULL;
 }
 
 json_t *sql_named_struct(const json_t *call)
@@ -43,20 +39,40 @@ json_t *sql_named_struct(const json_t *call)
 }
 
 /* == single evaluation ======================================================================================= */
-static int weigh(void *weight, json_t *node, struct err *err)
+struct scale {
+	int weight, limit;
+};
+
+static int weigh(void *arg, json_t *node, struct err *err)
 {
-	const struct plan_function *f = called(node);
-	bool once = ast_is(node, "SUBQUERY") || ast_is(node, "WINDOW") ||
-	            (f && f->flags & (PLAN_FN_VOLATILE | PLAN_FN_AGGREGATE));
-	(void)err;
-	return (*(int *)weight += once ? REPEATED_MAX : 1) >= REPEATED_MAX ? AST_SKIP : 0;
+	struct scale *s = arg;
+	const struct plan_function *f = plan_function_of(node);
+	json_t *body = json_object_get(node, AST_CALL_BODY);
+	if (body)
+		return ast_walk(body, weigh, s, err) < 0 ? -1 : AST_SKIP;
+	const bool stands_in = ast_is(node, "ARGUMENT"),
+		   once = ast_is(node, "SUBQUERY") || ast_is(node, "WINDOW") ||
+	                  (f && f->flags & (PLAN_FN_VOLATILE | PLAN_FN_AGGREGATE));
+	s->weight += stands_in ? (int)data_get_int(node, "weight", 0) : once ? REPEATED_MAX : 1;
+	if (s->weight >= s->limit)
+		return -1;
+	return stands_in ? AST_SKIP : 0;
+}
+
+static int weight_up_to(json_t *e, int limit)
+{
+	struct scale s = { 0, limit };
+	return ast_walk(e, weigh, &s, NULL) < 0 ? limit : s.weight;
+}
+
+int sql_weight(json_t *e)
+{
+	return weight_up_to(e, SQL_WEIGHT_MAX);
 }
 
 static bool is_repeatable(json_t *e)
 {
-	int weight = 0;
-	(void)ast_walk(e, weigh, &weight, NULL);
-	return weight < REPEATED_MAX;
+	return weight_up_to(e, REPEATED_MAX) < REPEATED_MAX;
 }
 
 /* A lambda parameter that hides neither the user's names nor those of a calling macro. */
@@ -84,9 +100,27 @@ static json_t *with_hoisted(json_t *body, json_t *values, int depth)
 	                 json_pack("[o,o]", ast_new_function("row", json_incref(values)), lambda));
 }
 
+/* Each NULLIF or BETWEEN around an operand doubles its copies in DuckDB, and so may a call that has one in its body.
+ * NOLINTNEXTLINE(misc-no-recursion): DOUBLINGS_MAX */
+static int stop_at_many_doublings(void *arg, json_t *node, struct err *err)
+{
+	json_t *operand = NULL, *body = json_object_get(node, AST_CALL_BODY);
+	if (ast_is(node, "BETWEEN"))
+		operand = json_object_get(node, "input");
+	else if (data_is(node, "function_name", "nullif"))
+		operand = ast_argument(node, 0);
+	else if (ast_walk(body, stop_at_many_doublings, &(int){ DOUBLINGS_MAX - 1 }, err) < 0)
+		operand = json_object_get(node, "arguments");
+	int doublings = *(int *)arg + 1;
+	if (operand && doublings == DOUBLINGS_MAX)
+		return -1;
+	return ast_walk(operand, stop_at_many_doublings, &doublings, err);
+}
+
 void sql_evaluate_once(json_t *e, json_t *const *operands, size_t n)
 {
-	if (!plan_tree_is_volatile(operands[0]))
+	if (!plan_tree_is_volatile(operands[0]) &&
+	    ast_walk(operands[0], stop_at_many_doublings, &(int){ 0 }, NULL) == 0)
 		return;
 	_cleanup_json_ json_t *hoisted = json_array();
 	for (size_t i = 0; i < n; i++)
@@ -179,7 +213,7 @@ static int count_uses(void *arg, json_t *node, struct err *err)
 static bool must_hoist(const struct expansion *x, size_t i)
 {
 	json_t *e = json_array_get(x->arguments, i);
-	if (ast_is(e, "COLUMN_REF") || ast_is(e, "CONSTANT"))
+	if (ast_is(ast_call_value(e), "COLUMN_REF") || ast_is(e, "CONSTANT"))
 		return false;
 	return x->per_element[i] || (x->uses[i] + x->strict > 1 && !is_repeatable(e));
 }
@@ -221,7 +255,7 @@ static json_t *substitute(void *arg, json_t *node)
 		return sql_named_struct(node);
 	if (data_is(node, "function_name", "list_value")) /* as in the user's array literals */
 		json_object_set_new(node, "function_name", json_string("list_pack"));
-	const struct plan_function *f = called(node);
+	const struct plan_function *f = plan_function_of(node);
 	return f && f->rewrite == PLAN_RW_MACRO ? expand_call(f, node, x->depth + 1)
 	                                        : json_incref(node);
 }
@@ -309,7 +343,7 @@ struct over {
 static int put_over(void *arg, json_t *node, struct err *err)
 {
 	struct over *o = arg;
-	const struct plan_function *f = called(node);
+	const struct plan_function *f = plan_function_of(node);
 	(void)err;
 	if (json_object_get(node, PLAN_ARGUMENT_OF)) /* the user's own */
 		return AST_SKIP;

@@ -14,7 +14,10 @@
 
 #include <jansson.h>
 
-enum { SQL_MACRO_PARAMETERS_MAX = 9 };
+enum { SQL_MACRO_PARAMETERS_MAX = 9, SQL_WEIGHT_MAX = 128 };
+
+/* The cost of repeating an expression, in nodes, up to SQL_WEIGHT_MAX. */
+int sql_weight(json_t *e);
 
 json_t *sql_macro(const char *sql, json_t *arguments);
 /* The same, but NULL if an argument is. */
@@ -29,7 +32,8 @@ json_t *sql_macro_over(const struct plan_function *f, const json_t *window);
 void sql_add_defaults(const struct plan_function *f, json_t *call);
 /* name() of the call's arguments, but a NULL of its type if one of them is NULL. */
 json_t *sql_strict_call(const char *name, const json_t *call);
-/* For an expression whose first operand DuckDB repeats: if that is not deterministic, e is changed to compute it once. */
+/* For an expression whose first operand DuckDB repeats: if that is not deterministic, or has many such expressions nested in it,
+ * e is changed to compute it once. */
 void sql_evaluate_once(json_t *e, json_t *const *operands, size_t n);
 /* Translates a call of named_struct(). NULL: the arguments are not pairs of a name and a value. */
 json_t *sql_named_struct(const json_t *call);

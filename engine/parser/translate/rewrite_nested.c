@@ -2,7 +2,8 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
-#include "engine/parser/functions/functions.h"
+#include "engine/parser/ast/json_call.h"
+#include "engine/parser/functions/definition.h"
 #include "engine/parser/translate/allow.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/common/sqlerr.h"
@@ -31,17 +32,19 @@ static json_t *with_names(void *arg, json_t *node)
 	return made;
 }
 
-/* DuckDB's function makes the value, ours gives it its form.  */
 static json_t *to_json(const struct plan_function *f, const json_t *call)
 {
+	const bool object = strcmp(f->name, "json_object") == 0;
 	json_t *args = json_array();
 	for (size_t i = 0; i < ast_arg_count(call); i++)
 		json_array_append_new(args, ast_arg(call, i));
-	if (strcmp(f->name, "json_object") == 0 && ast_arg_count(call) % 2)
+	if (object && ast_arg_count(call) % 2)
 		json_array_append_new(args, ast_new_null());
 	ast_replace(args, with_names, NULL);
-	json_t *made = ast_new_cast(ast_new_function(f->name, args), "VARCHAR");
-	return ast_new_function("roost_json", json_pack("[o]", made));
+	return ast_new_function(object                            ? PLAN_JSON_OBJECT
+	                        : strcmp(f->name, "to_json") == 0 ? PLAN_JSON_OF
+	                                                          : PLAN_JSON_ARRAY,
+	                        args);
 }
 
 /* == structs ================================================================================================= */
@@ -69,6 +72,12 @@ static bool are_distinct(const json_t *array)
 	return json_object_size(seen) == ast_arg_count(array);
 }
 
+static bool makes_array(const json_t *e)
+{
+	return ast_is(e, "CALL") ? str_eqs(plan_defined(plan_function_of(e))->returns, "ARRAY")
+	                         : str_starts(str_of(ast_str(e, "function_name")), "list_");
+}
+
 /* map(1, 'a', 2, 'b'), or two arrays, as the parser makes them of MAP{…}. Of equal keys the last counts. */
 static int pairs(json_t *call, json_t **ret_new, struct err *err)
 {
@@ -79,8 +88,7 @@ static int pairs(json_t *call, json_t **ret_new, struct err *err)
 		               "Getting analyzing error. Detail message: map takes pairs of a key "
 		               "and a value.");
 	for (size_t i = 0; arrays && i < n; i++)
-		arrays = str_starts(str_of(ast_str(ast_argument(call, i), "function_name")),
-		                    "list_");
+		arrays = makes_array(ast_argument(call, i));
 	json_t *both[2];
 	for (size_t side = 0; side < 2; side++) {
 		_cleanup_json_ json_t *items = json_array();
@@ -340,12 +348,6 @@ int sql_rewrite_nested(const struct plan_function *f, json_t *call, json_t **ret
 {
 	if (f->rewrite == PLAN_RW_SORT)
 		return sort_array(call, ret_new, err);
-	if (f->rewrite == PLAN_RW_ZIP) {
-		*ret_new = ast_arg_count(call) <= SQL_MACRO_PARAMETERS_MAX
-		                   ? sql_strict_call("list_zip", call)
-		                   : NULL;
-		return json_object_set_new(call, "function_name", json_string("list_zip"));
-	}
 	if (f->rewrite == PLAN_RW_FIELDS)
 		return fields(call, ret_new, err);
 	if (f->rewrite == PLAN_RW_PAIRS)

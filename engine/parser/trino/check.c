@@ -3,7 +3,6 @@
 
 #include "engine/parser/translate/allow.h"
 #include "engine/parser/query/parse.h"
-#include "engine/common/exec/exec.h"
 #include "engine/parser/grammar/statement.h"
 #include "engine/parser/trino/trino.h"
 #include "lib/base/fd.h"
@@ -13,7 +12,6 @@ enum verdict { AS_IT_IS, TRANSLATED, MISSING, VERDICTS };
 
 struct check {
 	FILE *out;
-	struct exec *parser;
 	const char *path;
 	struct str file, statement;
 	enum verdict verdict;
@@ -41,7 +39,7 @@ static void note(void *arg, size_t at, bool missing, const char *what)
 	c->verdict = missing || c->verdict == MISSING ? MISSING : TRANSLATED;
 }
 
-static int is_ours(const struct check *c, struct str sql, struct err *err)
+static int is_ours(struct str sql, struct err *err)
 {
 	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
 	_cleanup_json_ json_t *tree = NULL;
@@ -49,9 +47,7 @@ static int is_ours(const struct check *c, struct str sql, struct err *err)
 	if (rc < 0 || !(sql = st->create ? st->create->query : st->query).p)
 		return rc;
 	rc = qp_parse(sql, &(struct qp_options){ 0 }, &tree, err);
-	const struct sql_allow_context cx = {
-		.db = "", .user = "", .version = "", .zone = "UTC", .parser = c->parser
-	};
+	const struct sql_allow_context cx = { .db = "", .user = "", .version = "", .zone = "UTC" };
 	return rc < 0 ? rc : sql_allow(&cx, tree, err);
 }
 
@@ -63,7 +59,7 @@ static void check_statement(struct check *c)
 	c->verdict = AS_IT_IS;
 	json_object_clear(c->told);
 	if (trino_translate(c->statement, &(struct trino_notes){ note, c }, &ours, &err) == 0 &&
-	    is_ours(c, buf_str(&ours), &err) < 0)
+	    is_ours(buf_str(&ours), &err) < 0)
 		note(c, 0, true,
 		     strstr(err.msg, detail) ? strstr(err.msg, detail) + strlen(detail) : err.msg);
 	if (c->verdict == AS_IT_IS)
@@ -96,7 +92,7 @@ int trino_check(char *const *paths, FILE *out)
 {
 	struct check c = { .out = out, .told = json_object() };
 	struct err err = ERR_INIT;
-	int rc = exec_open(&(struct exec_config){ .mode = EXEC_PARSER }, &c.parser, &err);
+	int rc = 0;
 	FTS *tree = fts_open(paths, FTS_LOGICAL, by_name);
 	if (!tree)
 		rc = err_errno(&err, "the files");
@@ -109,7 +105,6 @@ int trino_check(char *const *paths, FILE *out)
 	}
 	if (tree)
 		(void)fts_close(tree);
-	exec_close(c.parser);
 	json_decref(c.told);
 	if (rc < 0)
 		(void)fprintf(stderr, "check-dialect: %s\n", err.msg);

@@ -2,6 +2,8 @@
 #include <stdarg.h>
 
 #include "engine/parser/trino/trino_priv.h"
+#include "engine/parser/dialect/minus.h"
+#include "lib/base/stack.h"
 
 enum { BYTES_MAX = 8 * SQL_TEXT_MAX };
 
@@ -73,8 +75,13 @@ int trino_split(struct str *rest, struct str *ret)
 		t = trino_token_after(*rest, t);
 	while (trino_is(t, ";"));
 	*ret = t.text;
-	for (; t.kind != SQL_TOK_END && !trino_is(t, ";"); t = trino_token_after(*rest, t))
+	bool changes = trino_is(t, "INSERT UPDATE DELETE MERGE"), ambiguous = false;
+	for (; t.kind != SQL_TOK_END && !trino_is(t, ";"); t = trino_token_after(*rest, t)) {
 		ret->len = (size_t)(t.text.p - ret->p) + t.text.len;
+		ambiguous = changes && sql_minus_follows(*rest, &t);
+	}
+	if (ambiguous) /* the translation must see the last comment, to reject it */
+		ret->len = (size_t)(t.text.p - ret->p);
 	*rest = from(*rest, t.at);
 	return ret->len > 0;
 }
@@ -235,7 +242,9 @@ const char *trino_closed(struct trino *p, const char *inside)
 
 const char *trino_deeper(struct trino *p, const char *(*rule)(struct trino *p))
 {
-	const char *text = ++p->depth > SQL_DEPTH_MAX ? stop(p, "so deep a nesting") : rule(p);
+	const char *text = ++p->depth > SQL_DEPTH_MAX || stack_is_low()
+	                           ? stop(p, "so deep a nesting")
+	                           : rule(p);
 	p->depth--;
 	return text;
 }

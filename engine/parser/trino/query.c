@@ -1,4 +1,4 @@
-/* Statements, queries and FROM. */
+/* Queries and FROM. */
 #include <ctype.h>
 
 #include "engine/parser/trino/trino_priv.h"
@@ -52,7 +52,8 @@ const char *trino_window(struct trino *p)
 static const char *alias(struct trino *p)
 {
 	bool bare = trino_at_name(p) &&
-	            !trino_is(p->t, "LIMIT OFFSET FETCH WINDOW TABLESAMPLE MATCH_RECOGNIZE");
+	            !trino_is(p->t, "LIMIT OFFSET FETCH WINDOW TABLESAMPLE MATCH_RECOGNIZE") &&
+	            !(p->updates && trino_is(p->t, "SET"));
 	return trino_accept(p, "AS") || bare ? trino_name(p) : NULL;
 }
 
@@ -115,8 +116,6 @@ static const char *table_name(struct trino *p)
 	return trino_keep(p, &b);
 }
 
-static const char *relation(struct trino *p);
-
 static const char *source(struct trino *p)
 {
 	size_t at = p->t.at;
@@ -124,27 +123,36 @@ static const char *source(struct trino *p)
 		return unnest(p, at);
 	if (trino_at(p, "LATERAL ("))
 		(void)trino_missing(p, at, trino_take(p));
-	const char *text = !trino_accept(p, "(")
-	                           ? table_name(p)
-	                           : trino_closed(p, trino_deeper(p, trino_at_query(p) ? trino_query
-	                                                                               : relation));
+	const char *text =
+		!trino_accept(p, "(")
+			? table_name(p)
+			: trino_closed(p, trino_deeper(p, trino_at_query(p) ? trino_query
+	                                                                    : trino_relation));
 	const char *called = alias(p);
 	return called ? trino_text(p, "%s %s%s", text, called, names(p)) : text;
 }
 
-static const char *relation(struct trino *p)
+const char *trino_joins(struct trino *p)
 {
 	TRINO_LIST(b);
-	for (const char *join = " "; *join;
-	     join = trino_option(p, "JOIN|INNER JOIN|CROSS JOIN|LEFT JOIN|LEFT OUTER JOIN|RIGHT "
-	                            "JOIN|RIGHT OUTER JOIN|FULL JOIN|FULL OUTER JOIN")) {
-		(void)buf_addf(&b, "%s %s", join, source(p));
+	for (;;) {
 		while (trino_accept(p, "ON"))
 			(void)buf_addf(&b, " ON %s", trino_expression(p));
 		if (trino_accept(p, "USING"))
 			(void)buf_addf(&b, " USING %s", names(p));
+		const char *join = trino_option(
+			p, "JOIN|INNER JOIN|CROSS JOIN|LEFT JOIN|LEFT OUTER JOIN|RIGHT "
+			   "JOIN|RIGHT OUTER JOIN|FULL JOIN|FULL OUTER JOIN");
+		if (!*join)
+			return trino_keep(p, &b);
+		(void)buf_addf(&b, "%s %s", join, source(p));
 	}
-	return trino_keep(p, &b);
+}
+
+const char *trino_relation(struct trino *p)
+{
+	const char *first = source(p);
+	return trino_text(p, "  %s%s", first, trino_joins(p));
 }
 
 /* == SELECT ================================================================================================== */
@@ -225,7 +233,7 @@ static const char *specification(struct trino *p)
 		(void)buf_addf(&b, "%s %s%s%s", n++ ? "," : "", e, called ? " AS " : "",
 		               called ? called : "");
 	} while (trino_accept(p, ","));
-	(void)buf_adds(&b, clause(p, "FROM", relation));
+	(void)buf_adds(&b, clause(p, "FROM", trino_relation));
 	(void)buf_adds(&b, clause(p, "WHERE", trino_expression));
 	(void)buf_adds(&b, clause(p, "GROUP BY", group_item));
 	(void)buf_adds(&b, clause(p, "HAVING", trino_expression));
@@ -282,55 +290,4 @@ const char *trino_query(struct trino *p)
 	(void)buf_adds(&b, trino_order(p));
 	(void)buf_adds(&b, limit(p));
 	return trino_keep(p, &b);
-}
-
-/* == statements ============================================================================================== */
-/* Ours but for its quotes; "this" stays a text where no name can stand. */
-static void head(struct trino *p, struct buf *out)
-{
-	bool has_query = trino_is(p->t, "INSERT EXPLAIN SUBMIT"),
-	     defines = trino_is(p->t, "CREATE ALTER") && !trino_is(trino_peek(p), "SYSTEM USER"),
-	     changes = trino_is(p->t, "UPDATE DELETE");
-	bool any_name = has_query || defines || changes ||
-	                trino_is(p->t, "DROP DESC DESCRIBE SHOW USE TRUNCATE");
-	for (struct sql_token last = { .text = { "", 0 } }; p->t.kind != SQL_TOK_END;) {
-		if ((!last.text.len || (has_query && !trino_is(p->t, "TABLE")) ||
-		     (defines && trino_is(last, "AS"))) &&
-		    trino_at_query(p))
-			return;
-		(void)buf_adds(out, p->t.at > last.at + last.text.len ? " " : "");
-		if (changes && trino_is(last, "WHERE =")) {
-			(void)buf_adds(out, trino_expression(p));
-			last = (struct sql_token){ .text = STR_LIT("x") };
-			continue;
-		}
-		if (str_starts(p->t.text, "\"") && p->t.kind == SQL_TOK_QUOTED &&
-		    (!any_name || trino_is(last, "= COMMENT BY LIKE DEFAULT PROC") ||
-		     (!changes && trino_is(trino_peek(p), "="))))
-			p->t.kind = SQL_TOK_STRING;
-		if (trino_is(p->t, "' \" ` # {{ {%"))
-			(void)trino_unexpected(p, "a word, or a text with its end");
-		last = p->t;
-		(void)buf_adds(out, trino_take(p));
-	}
-}
-
-int trino_translate(struct str sql, const struct trino_notes *notes, struct buf *out,
-                    struct err *err)
-{
-	struct trino p = { .sql = sql, .notes = notes, .err = err };
-	p.t = trino_peek(&p);
-	head(&p, out);
-	if (p.t.kind != SQL_TOK_END)
-		(void)buf_addf(out, "%s%s", out->len ? " " : "", trino_query(&p));
-	(void)trino_accept(&p, "WITH DATA");
-	(void)trino_accept(&p, ";");
-	if (p.t.kind != SQL_TOK_END)
-		(void)trino_unexpected(&p, "the end");
-	if (out->overflow)
-		(void)trino_missing(&p, 0, "so long a statement");
-	for (size_t i = 0; i < p.texts.n; i++)
-		free(p.texts.v[i]);
-	vec_free(&p.texts);
-	return p.rc;
 }

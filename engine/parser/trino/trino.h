@@ -1,4 +1,4 @@
-/* Statements in Trino's dialect as ours. Queries are parsed; of other statements only quotes change.
+/* Statements in Trino's dialect as ours. Queries and changes are parsed; in DDL only quotes and conditions change.
  *
  * Thread: any. Limits: those of dialect/lex.h. Errors: 1064 with line and column. */
 #ifndef ROOST_ENGINE_TRINO_TRINO_H

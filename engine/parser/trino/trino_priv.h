@@ -11,6 +11,7 @@ struct trino {
 	VEC(char *) texts;
 	size_t bytes;
 	int depth, rc;
+	bool updates; /* SET is no alias */
 	const struct trino_notes *notes;
 	struct err *err;
 };
@@ -39,6 +40,8 @@ const char *trino_unexpected(struct trino *p, const char *wanted);
 
 bool trino_at_query(const struct trino *p);
 const char *trino_query(struct trino *p);
+const char *trino_relation(struct trino *p);
+const char *trino_joins(struct trino *p); /* what follows its first table */
 const char *trino_order(struct trino *p); /* " ORDER BY …" or "" */
 const char *trino_window(struct trino *p);
 const char *trino_expression(struct trino *p);

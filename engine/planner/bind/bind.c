@@ -8,10 +8,12 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/ast/convert.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
+#include "engine/parser/ast/depth.h"
 
 /* One SELECT while it is bound. */
 struct select {
@@ -22,6 +24,7 @@ struct select {
 	json_t *items;           /* the select list, stars opened */
 	struct bind_names names; /* what the user sees */
 	struct bind_names alias; /* the aliases the user gave, else "" */
+	int64_t modes;           /* SQL_MODE_… */
 };
 
 static void add_item(struct select *s, json_t *item, char *name, const char *alias)
@@ -66,8 +69,10 @@ static int open_star(struct select *s, const json_t *star)
 			excluded |= str_caseeqs(data_str(name), c->name);
 		if (excluded || (*relation ? strcasecmp(alias, relation) != 0 : c->hidden))
 			continue;
-		add_item(s, json_deep_copy(*relation ? c->expr : bind_bare(c)), xstrdup(c->name),
-		         "");
+		json_t *item = json_deep_copy(*relation ? c->expr : bind_bare(c));
+		add_item(s, item, xstrdup(c->name), "");
+		if (ast_count_copy(item, &s->b->copied, s->b->err) < 0)
+			return s->b->err->code;
 		report_star(s->b, star, c->both && !*relation ? "" : alias, c->name);
 		if (s->names.n > META_COLUMNS_MAX)
 			return err_set(s->b->err, SQL_ERR(1117), "More than %d columns",
@@ -81,6 +86,8 @@ static int open_star(struct select *s, const json_t *star)
 
 static struct bind_context context(struct select *s, const char *clause, enum bind_aliases aliases)
 {
+	if (aliases == BIND_COLUMNS_FIRST && s->modes & SQL_MODE_ALIASES_FIRST)
+		aliases = BIND_ALIASES_FIRST;
 	return (struct bind_context){ .b = s->b,
 		                      .scope = &s->scope,
 		                      .ctes = s->ctes,
@@ -93,7 +100,8 @@ static struct bind_context context(struct select *s, const char *clause, enum bi
 static int bind_items(struct select *s)
 {
 	json_t *list = json_object_get(s->node, "select_list");
-	struct bind_context cx = context(s, "field list", BIND_NO_ALIASES);
+	struct bind_context cx = context(s, "field list", BIND_COLUMNS_FIRST);
+	cx.in_select_list = true;
 	if (json_array_size(list) == 0)
 		return err_set(s->b->err, SQL_ERR(1064), "A SELECT without columns");
 	for (size_t i = 0; i < json_array_size(list); i++) {
@@ -138,6 +146,10 @@ static int bind_groups(struct select *s)
 {
 	json_t *groups = json_object_get(s->node, "group_expressions");
 	struct bind_context cx = context(s, "group statement", BIND_COLUMNS_FIRST);
+	if (data_is(s->node, "aggregate_handling", "FORCE_AGGREGATES")) {
+		bind_group_by_all(&s->scope, s->node);
+		return 0;
+	}
 	for (size_t i = 0; i < json_array_size(groups); i++) {
 		int64_t n;
 		json_t *fresh = NULL, *e = json_array_get(groups, i);
@@ -207,30 +219,6 @@ static int bind_modifier(struct select *s, json_t *m)
 	return rc < 0 ? rc : bind_key(&none, m, "offset");
 }
 
-static int stop_at_aggregate(void *arg, json_t *node, struct err *err)
-{
-	const struct plan_function *f = plan_function_called(ast_str(node, "function_name"));
-	(void)arg;
-	(void)err;
-	return f && f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_VOLATILE) ? -1 : 0;
-}
-
-/* Without any aggregation HAVING filters rows, as in MySQL. */
-static void having_as_where(json_t *node)
-{
-	static const char *const parts[] = { "select_list", "having", "qualify", "modifiers" };
-	if (!json_is_object(json_object_get(node, "having")) || data_get(node, "group_sets.0"))
-		return;
-	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
-		if (ast_walk(json_object_get(node, parts[i]), stop_at_aggregate, NULL, NULL) < 0)
-			return;
-	_cleanup_json_ json_t *all = json_array();
-	ast_conjuncts(json_object_get(node, "where_clause"), all);
-	ast_conjuncts(json_object_get(node, "having"), all);
-	json_object_set_new(node, "where_clause", ast_and(all));
-	json_object_set_new(node, "having", json_null());
-}
-
 static int bind_select_parts(struct select *s)
 {
 	int rc = bind_from(s->b, s->ctes, &s->scope, json_object_get(s->node, "from_table"));
@@ -242,7 +230,8 @@ static int bind_select_parts(struct select *s)
 	if (rc == 0)
 		rc = bind_groups(s);
 	struct bind_context having = context(s, "having clause", BIND_ALIASES_FIRST);
-	having.groups = json_object_get(s->node, "group_expressions");
+	if (!(s->modes & SQL_MODE_ALIASES_FIRST))
+		having.groups = json_object_get(s->node, "group_expressions");
 	if (rc == 0)
 		rc = bind_key(&having, s->node, "having");
 	having.groups = NULL;
@@ -264,14 +253,18 @@ static int bind_select(struct bind *b, const struct bind_cte *ctes, const struct
 	_cleanup_json_ json_t *items = json_array();
 	struct select s = { .b = b, .ctes = ctes, .node = node, .items = items };
 	s.scope.parent = parent;
+	s.modes = data_get_int(node, "modes", 0);
+	(void)json_object_del(node, "modes");
 	int rc = bind_select_parts(&s);
+	if (rc == 0 && s.modes & SQL_MODE_LOOSE_GROUP_BY)
+		bind_ungrouped(&s.scope, node);
 	for (size_t i = 0; rc == 0 && i < s.names.n; i++) {
 		char number[24];
 		snprintf(number, sizeof(number), "c%zu", i);
 		ast_alias(json_array_get(items, i), number);
 	}
 	if (rc == 0) {
-		having_as_where(node);
+		bind_having_as_where(&s.scope, node);
 		bind_shuffle(b, &s.scope, node);
 	}
 	bind_scope_free(&s.scope);
@@ -389,17 +382,28 @@ static void apply_aliases(const json_t *aliases, struct bind_names *names)
 	}
 }
 
-/* The right part of WITH RECURSIVE sees the entry itself, with the columns of the left. */
-static int bind_recursive(struct bind *b, struct bind_cte *self, const struct bind_scope *parent,
-                          json_t *node, const json_t *aliases)
+/* An entry of WITH RECURSIVE while its query is bound. It has no name before its right part, so that nothing else sees it. */
+struct recursion {
+	struct bind_cte *self;
+	const char *name;
+	const json_t *aliases;
+};
+
+static int bind_with(struct bind *b, const struct bind_cte *ctes, const struct bind_scope *parent,
+                     json_t *node, size_t at, const struct recursion *r, struct bind_names *ret);
+
+/* The right part sees the entry itself, with the columns of the left. */
+static int bind_recursive(struct bind *b, const struct bind_cte *ctes,
+                          const struct bind_scope *parent, json_t *node, const struct recursion *r)
 {
-	int rc = bind_part(b, self->outer, parent, json_object_get(node, "left"), &self->names,
-	                   true);
+	struct bind_cte *self = r->self;
+	int rc = bind_part(b, ctes, parent, json_object_get(node, "left"), &self->names, true);
 	if (rc < 0)
 		return rc;
-	apply_aliases(aliases, &self->names);
+	apply_aliases(r->aliases, &self->names);
+	self->name = r->name;
 	struct bind_names right = { 0 };
-	rc = bind_part(b, self, parent, json_object_get(node, "right"), &right, true);
+	rc = bind_part(b, ctes, parent, json_object_get(node, "right"), &right, true);
 	if (rc == 0 && right.n != self->names.n)
 		rc = err_set(b->err, SQL_ERR(1222),
 		             "The used SELECT statements have a different number of columns");
@@ -420,9 +424,11 @@ static int bind_cte(struct bind *b, struct bind_cte *c, const struct bind_scope 
 	json_t *node = json_object_get(value, "query_node");
 	json_t *aliases = json_object_get(value, "aliases");
 	snprintf(c->unique, sizeof(c->unique), "__c%zu", b->ctes++);
-	int rc = strcmp(ast_type(node), "RECURSIVE_CTE_NODE") == 0
-	                 ? bind_recursive(b, c, parent, node, aliases)
-	                 : bind_node(b, c->outer, parent, node, &c->names);
+	const struct recursion r = { c, c->name, aliases };
+	const bool recursive = data_is(node, "type", "RECURSIVE_CTE_NODE");
+	c->name = recursive ? "" : r.name;
+	int rc = bind_with(b, recursive ? c : c->outer, parent, node, 0, recursive ? &r : NULL,
+	                   &c->names);
 	if (rc < 0)
 		return rc;
 	if (json_array_size(aliases) > c->names.n)
@@ -448,17 +454,22 @@ static int bind_body(struct bind *b, const struct bind_cte *ctes, const struct b
 
 /* WITH entries one after the other, each in sight of the next, then what they are for. */
 static int bind_with(struct bind *b, const struct bind_cte *ctes, const struct bind_scope *parent,
-                     json_t *node, size_t at, struct bind_names *ret)
+                     json_t *node, size_t at, const struct recursion *r, struct bind_names *ret)
 {
 	json_t *map = json_object_get(json_object_get(node, "cte_map"), "map");
 	json_t *entry = json_array_get(map, at);
+	if (json_array_size(map) > 256)
+		return err_set(b->err, SQL_ERR(1064), "More than 256 entries in WITH");
 	if (!entry)
-		return bind_body(b, ctes, parent, node, ret);
+		return r ? bind_recursive(b, ctes, parent, node, r)
+		         : bind_body(b, ctes, parent, node, ret);
 	autofree char *name = xstrdup(ast_str(entry, "key"));
 	struct bind_cte c = { .outer = ctes, .name = name };
-	int rc = bind_cte(b, &c, parent, entry);
+	int rc = ast_check_stack(b->err);
 	if (rc == 0)
-		rc = bind_with(b, &c, parent, node, at + 1, ret);
+		rc = bind_cte(b, &c, parent, entry);
+	if (rc == 0)
+		rc = bind_with(b, &c, parent, node, at + 1, r, ret);
 	bind_names_free(&c.names);
 	return rc;
 }
@@ -466,10 +477,8 @@ static int bind_with(struct bind *b, const struct bind_cte *ctes, const struct b
 int bind_node(struct bind *b, const struct bind_cte *ctes, const struct bind_scope *parent,
               json_t *node, struct bind_names *ret)
 {
-	json_t *map = json_object_get(json_object_get(node, "cte_map"), "map");
-	if (json_array_size(map) > 256)
-		return err_set(b->err, SQL_ERR(1064), "More than 256 entries in WITH");
-	return bind_with(b, ctes, parent, node, 0, ret);
+	int rc = ast_check_stack(b->err);
+	return rc < 0 ? rc : bind_with(b, ctes, parent, node, 0, NULL, ret);
 }
 
 static int order_nulls(void *arg, json_t *node, struct err *err)
@@ -523,6 +532,8 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 	int rc = bind_node(&b, NULL, NULL, node, &names);
 	q->names = names.v;
 	q->n_names = names.n;
+	if (rc == 0)
+		rc = ast_check_depth(node, err);
 	if (rc < 0)
 		return rc;
 	ast_canonical(node);

@@ -17,7 +17,6 @@
 #include "lib/base/err.h"
 
 enum {
-	BIND_NODES_MAX = 4 * 1024 * 1024 /* made by repeating aliases */,
 	BIND_TABLES_MAX = 256,
 	BIND_VIEWS_DEEP = 32, /* a view of a view … */
 	BIND_VIEWS_MAX = 1024 /* opened by one query: each may name others twice */

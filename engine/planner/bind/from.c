@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "engine/planner/bind/scope.h"
+#include "engine/catalog/state/hidden.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/query/parse.h"
@@ -205,7 +206,8 @@ static int from_table(struct from *f, json_t *ref)
 	f->b->owner = owner;
 	if (rc < 0 || t->view)
 		return rc < 0 ? rc : from_view(f, ref, t);
-	return add_scan(f, ref, t, *alias ? alias : called, !*alias);
+	/* A temporary table's alias may stand for the name that the user wrote. */
+	return add_scan(f, ref, t, *alias ? alias : called, !*alias || meta_is_temporary(t->name));
 }
 
 static int from_subquery(struct from *f, json_t *ref)

@@ -4,6 +4,7 @@
 
 #include "engine/planner/bind/scope.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/depth.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
@@ -154,7 +155,12 @@ static int add_columns(struct pivot *p, const json_t *ref)
 				p->b->err, SQL_ERR(1064),
 				"PIVOT … IN requires one constant for each column after FOR");
 		json_array_foreach(p->aggregates, k, call)
-			add_item(p, aggregate(p, call, value), column_name(entry, call));
+		{
+			json_t *item = aggregate(p, call, value);
+			add_item(p, item, column_name(entry, call));
+			if (ast_count_copy(item, &p->b->copied, p->b->err) < 0)
+				return p->b->err->code;
+		}
 		if (p->names.n > META_COLUMNS_MAX)
 			return err_set(p->b->err, SQL_ERR(1117), "More than %d columns",
 			               META_COLUMNS_MAX);

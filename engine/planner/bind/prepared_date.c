@@ -37,7 +37,7 @@ bool bind_compare_prepared_dates(struct typed *t, enum types_use use, json_t *co
 	struct types_type common;
 	size_t strings = 0, nulls = 0;
 	for (size_t i = 0; dates && i < n; i++) {
-		strings += types[i].kind == TYPES_VARCHAR && !types[i].json;
+		strings += types[i].kind == TYPES_VARCHAR;
 		nulls += types[i].kind == TYPES_NULL;
 	}
 	if (!strings || strings + nulls + dates != n ||

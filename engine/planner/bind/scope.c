@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/depth.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/query/parse.h"
@@ -95,7 +96,7 @@ static size_t look(const struct bind_context *cx, const struct bind_scope *s, co
 
 int bind_alias(const struct bind_context *cx, const char *name)
 {
-	if (cx->aliases == BIND_NO_ALIASES || cx->in_aggregate > 0)
+	if (cx->aliases == BIND_NO_ALIASES || (cx->in_aggregate > 0 && !cx->in_select_list))
 		return -1;
 	for (size_t i = 0; i < cx->alias_names->n; i++) {
 		if (*cx->alias_names->v[i] && strcasecmp(cx->alias_names->v[i], name) == 0)
@@ -104,24 +105,30 @@ int bind_alias(const struct bind_context *cx, const char *name)
 	return -1;
 }
 
-static int count_node(void *arg, json_t *node, struct err *err)
-{
-	(void)node;
-	(void)err;
-	++*(size_t *)arg;
-	return 0;
-}
-
 int bind_copy_item(struct bind_context *cx, size_t item, json_t **ret)
 {
 	json_t *e = json_array_get(cx->items, item);
-	(void)ast_walk(e, count_node, &cx->b->copied, NULL);
-	if (cx->b->copied > BIND_NODES_MAX)
-		return err_set(cx->b->err, SQL_ERR(1064),
-		               "The statement is too large after expanding its aliases; compute "
-		               "repeated expressions in a subquery");
+	if (ast_count_copy(e, &cx->b->copied, cx->b->err) < 0)
+		return cx->b->err->code;
 	*ret = json_deep_copy(e);
 	return 0;
+}
+
+static int copy_alias(struct bind_context *cx, size_t item, json_t **ret)
+{
+	const char *name = cx->alias_names->v[item];
+	for (size_t i = item + 1; cx->in_select_list && i < cx->alias_names->n; i++)
+		if (strcasecmp(cx->alias_names->v[i], name) == 0)
+			return err_set(cx->b->err, SQL_ERR(1052),
+			               "Column '%.*s' in %s is ambiguous", NAME_SHOWN_MAX, name,
+			               cx->clause);
+	if (cx->in_select_list && plan_tree_is_volatile(json_array_get(cx->items, item)))
+		return err_set(
+			cx->b->err, SQL_ERR(1064),
+			"Another select item cannot use the alias '%.*s', because its expression "
+			"is not deterministic; compute it in a subquery",
+			NAME_SHOWN_MAX, name);
+	return bind_copy_item(cx, item, ret);
 }
 
 static bool is_grouped(const struct bind_context *cx, const char *name)
@@ -149,7 +156,7 @@ static int resolve(struct bind_context *cx, const json_t *column_ref, json_t **r
 		               "Invalid column reference; expected [[[catalog.]db.]table.]column");
 	int alias = table ? -1 : bind_alias(cx, name);
 	if (alias >= 0 && cx->aliases == BIND_ALIASES_FIRST && !is_grouped(cx, name))
-		return bind_copy_item(cx, (size_t)alias, ret);
+		return copy_alias(cx, (size_t)alias, ret);
 	for (const struct bind_scope *s = cx->scope; s; s = s->parent) {
 		const struct bind_column *c = NULL;
 		size_t found = look(cx, s, in ? in : db, table, name, &c);
@@ -161,8 +168,8 @@ static int resolve(struct bind_context *cx, const json_t *column_ref, json_t **r
 			*ret = json_deep_copy(table ? c->expr : bind_bare(c));
 			return 0;
 		}
-		if (s == cx->scope && alias >= 0)
-			return bind_copy_item(cx, (size_t)alias, ret);
+		if (alias >= 0 && (!cx->in_select_list || !s->parent))
+			return copy_alias(cx, (size_t)alias, ret);
 	}
 	return err_set(cx->b->err, SQL_ERR(1054), "Unknown column '%.*s%s%.*s' in '%s'",
 	               NAME_SHOWN_MAX, table ? table : "", table ? "." : "", NAME_SHOWN_MAX, name,
@@ -240,10 +247,32 @@ static int bind_lambda(struct bind_context *cx, json_t *e)
 	return rc;
 }
 
+/* EXISTS (SELECT * …) needs no column. Otherwise a scan would list them all, and a CN would cache them all. */
+static void drop_star(json_t *select)
+{
+	static const char *const clauses[] = { "select_list.1",
+		                               "select_list.0.exclude_list.0",
+		                               "select_list.0.replace_list.0",
+		                               "group_expressions.0",
+		                               "modifiers.0",
+		                               "having.class",
+		                               "qualify.class" };
+	bool plain = data_is(select, "select_list.0.class", "STAR") &&
+	             !*data_text(select, "select_list.0.relation_name") &&
+	             data_is(select, "aggregate_handling", "STANDARD_HANDLING") &&
+	             !data_is(select, "from_table.type", "EMPTY");
+	for (size_t i = 0; plain && i < ARRAY_LEN(clauses); i++)
+		plain = !data_get(select, clauses[i]);
+	if (plain)
+		json_object_set_new(select, "select_list", json_pack("[o]", ast_new_int(1)));
+}
+
 static int bind_subquery(struct bind_context *cx, json_t *e)
 {
 	struct bind_names names = { 0 };
 	json_t *node = json_object_get(json_object_get(e, "subquery"), "node");
+	if (data_is(e, "subquery_type", "EXISTS"))
+		drop_star(node);
 	int rc = bind_node(cx->b, cx->ctes, cx->scope, node, &names);
 	bool one = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0 && names.n != 1;
 	bind_names_free(&names);

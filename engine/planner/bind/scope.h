@@ -47,7 +47,7 @@ struct bind {
 	size_t text_len;
 	struct plan_query *query;
 	size_t relations, ctes; /* numbers given so far */
-	size_t copied;          /* nodes made by repeating aliases */
+	size_t copied;          /* operands, for ast_count_copy() */
 	bool owner;             /* what a view reads is bound, by its owner's rights */
 	size_t views, deep;     /* opened so far; around what is bound now */
 	struct err *err;
@@ -67,6 +67,7 @@ struct bind_context { /* where an expression stands */
 	const char *clause;   /* "field list", "where clause"…: of messages */
 	size_t from_relation; /* an ON sees only the relations of its own join */
 	enum bind_aliases aliases;
+	bool in_select_list; /* aliases are the earlier items', and follow the columns of outer queries */
 	const struct bind_names *alias_names; /* "" where an item has no alias of its own */
 	json_t *items;                        /* the bound select list */
 	const json_t *groups; /* in HAVING: a grouped column hides an alias of its name */
@@ -81,7 +82,7 @@ int bind_add_relation(struct bind *b, struct bind_scope *s, const char *alias, c
 int bind_resolve(struct bind_context *cx, const json_t *column_ref, json_t **ret);
 /* The bound select item of that alias, or -1. */
 int bind_alias(const struct bind_context *cx, const char *name);
-/* A copy of a bound item, within BIND_NODES_MAX. */
+/* A copy of a bound item, within AST_EXPANDED_MAX. */
 int bind_copy_item(struct bind_context *cx, size_t item, json_t **ret);
 /* Binds everything below v; *ret_new takes v's place when not NULL. */
 int bind_expression(struct bind_context *cx, json_t *v, json_t **ret_new);
@@ -95,6 +96,12 @@ int bind_pivot(struct bind *b, const struct bind_cte *ctes, const struct bind_sc
                json_t *ref, struct bind_names *ret);
 /* view.c: ref becomes the view's query, bound; *ret: its columns' names. */
 int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct bind_names *ret);
+/* grouping.c, for a SELECT whose expressions are bound. The keys become the items that have columns but no aggregates or windows. */
+void bind_group_by_all(const struct bind_scope *scope, json_t *node);
+/* If it aggregates, the columns that are neither grouped nor aggregated become calls of any_value. */
+void bind_ungrouped(const struct bind_scope *scope, json_t *node);
+/* Without any aggregation HAVING filters rows, as in MySQL. */
+void bind_having_as_where(const struct bind_scope *scope, json_t *node);
 /* shuffle.c: windows of a bound SELECT whose order is one of chance. */
 void bind_shuffle(struct bind *b, const struct bind_scope *scope, json_t *node);
 /* FROM: fills scope and rewrites ref (or gives what replaces it). */

@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/names.h"
+#include "engine/parser/ast/depth.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/common/sqlerr.h"
@@ -54,14 +57,15 @@ static int table(struct typed *t, json_t *ref)
 	const struct plan_scan *s = plan_query_find(t->q, ast_str(ref, "table_name"));
 	for (size_t i = 0; s && i < s->table->n_columns; i++) {
 		const struct plan_column *c = &s->table->columns[i];
-		bool json = c->own && strcmp(c->own, "json") == 0;
+		const enum types_kind own = types_kind_declared(c->own);
 		t->decimal256 |=
 			types_decimal256_parse(str_of(c->type), &(struct types_type){ 0 }) > 0;
-		enum types_sketch sketch = types_sketch_stored(c->type, c->own);
+		enum types_kind sketch = types_sketch_stored(c->type, c->own);
 		know(t, s->name, c->name,
-		     sketch ? types_sketch_binary(sketch)
-		     : json ? types_of_json()
-		            : types_parse(c->own && types_is_nested(c->own) ? c->own : c->type));
+		     sketch ? types_of(sketch)
+		     : own == TYPES_JSON || own == TYPES_TIME
+		             ? types_of(own)
+		             : types_parse(c->own && types_is_nested(c->own) ? c->own : c->type));
 	}
 	const struct typed_row *cte = s ? NULL : map_get(t->ctes, ast_str(ref, "table_name"));
 	if (cte)
@@ -74,9 +78,12 @@ static bool survives(struct types_type have, struct types_type common, struct ty
 {
 	if (have.kind == TYPES_NULL || (types_is_integer(have) && types_is_integer(common)))
 		return true;
+	/* DuckDB gives an integer literal ten digits, and would drop places to keep them. */
 	if (types_is_exact(have) && common.kind == TYPES_DECIMAL && types_is_exact(want))
-		return common.precision < TYPES_DECIMAL_MAX;
-	return have.kind != TYPES_UNKNOWN && have.json == common.json && types_equal(have, common);
+		return common.precision < TYPES_DECIMAL_MAX &&
+		       common.scale + types_integer_digits(types_of(TYPES_INT)) <=
+		               TYPES_DECIMAL_MAX;
+	return have.kind != TYPES_UNKNOWN && types_equal(have, common);
 }
 
 /* A column of INSERT … VALUES: each value is converted by itself, unless a common type changes none. */
@@ -92,7 +99,8 @@ static int assigned(struct typed *t, const json_t *target, json_t *const *items,
 	if (!map_get(t->q->texts, marked))
 		map_put(t->q->texts, marked, xstrdup(marked));
 	struct types_type want = types_parse(map_get(t->q->texts, marked));
-	want.sketch = types_sketch_stored(type, declared);
+	if (types_sketch_stored(type, declared))
+		want = types_of(types_sketch_stored(type, declared));
 	bool common = bind_typed_common(t, TYPES_ONE_COLUMN, types, n, ret);
 	for (size_t i = 0; common && i < n; i++)
 		common = (n == 1 || survives(types[i], *ret, want)) &&
@@ -157,16 +165,17 @@ static int function(struct typed *t, json_t *ref)
 	for (size_t i = ast_arg_count(counts ? series : call); rc == 0 && i-- > 0;) {
 		_cleanup_json_ json_t *arg = ast_arg(counts ? series : call, i);
 		rc = bind_typed_expr(t, arg, &type);
+		if (rc == 0 && counts)
+			bind_typed_shorten_sum(t, arg, type);
 		if (rc == 0 && counts && type.kind == TYPES_LARGEINT)
 			plan_cast(arg, "BIGINT");
 	}
-	if (rc == 0 && unnest && type.nested && !str_ends(str_of(type.nested), "]"))
+	if (rc == 0 && unnest && type.nested && bind_typed_shape(type) != TYPES_ARRAY)
 		return err_set(t->err, SQL_ERR(1064), "unnest takes arrays, not a MAP or a STRUCT");
 	know(t, ast_str(ref, "alias"), "c0",
 	     counts ? types_of(types_is_integer(type) ? TYPES_BIGINT : TYPES_UNKNOWN)
-	     : data_is(series, "function_name", "roost_bitmap_parts")
-	             ? types_sketch_binary(TYPES_BITMAP)
-	             : bind_typed_item(t, type));
+	     : data_is(series, "function_name", "roost_bitmap_parts") ? types_of(TYPES_BITMAP)
+	                                                              : bind_typed_item(t, type));
 	return rc;
 }
 
@@ -205,7 +214,7 @@ static int modifiers(struct typed *t, json_t *node)
 	json_array_foreach(json_object_get(node, "modifiers"), i, m)
 	{
 		if (rc == 0)
-			rc = bind_typed_all(t, json_object_get(m, "orders"));
+			rc = bind_typed_orders(t, json_object_get(m, "orders"));
 		if (rc == 0)
 			rc = bind_typed_all(t, json_object_get(m, "distinct_on_targets"));
 	}
@@ -239,7 +248,7 @@ void bind_typed_convert_part(struct typed *t, enum types_use use, json_t *node,
 {
 	bool same = true;
 	for (size_t i = 0; i < want->n; i++)
-		same = same && have->v[i].sketch == want->v[i].sketch &&
+		same = same && types_sketch(have->v[i]) == types_sketch(want->v[i]) &&
 		       (types_equal(have->v[i], want->v[i]) ||
 		        (!(have->v[i].nested && want->v[i].nested) &&
 		         (have->v[i].kind == TYPES_UNKNOWN || want->v[i].kind == TYPES_UNKNOWN)) ||
@@ -365,7 +374,7 @@ static void sort_bitmaps_as_arrays(json_t *node, const struct typed_row *row)
 			if (!ast_int(json_object_get(order, "expression"), &position))
 				continue;
 			size_t column = (size_t)position - 1;
-			if (column >= row->n || row->v[column].sketch != TYPES_BITMAP)
+			if (column >= row->n || types_sketch(row->v[column]) != TYPES_BITMAP)
 				continue;
 			to_array(node, column, row->v[column]);
 			row->v[column] = types_sketch_array(TYPES_BITMAP);
@@ -380,25 +389,37 @@ int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret)
 		return rc;
 	rc = strcmp(ast_type(node), "SELECT_NODE") == 0 ? select_node(t, node, ret)
 	                                                : set_node(t, node, ret);
-	if (rc == 0)
-		sort_bitmaps_as_arrays(node, ret);
-	return rc;
+	if (rc < 0)
+		return rc;
+	sort_bitmaps_as_arrays(node, ret);
+	bind_typed_sort_times(t, node, ret);
+	return 0;
 }
 
 void bind_sketch_as_array(struct plan_query *q, size_t column)
 {
-	if (!q->types[column].sketch)
+	if (!types_sketch(q->types[column]))
 		return;
 	to_array(q->node, column, q->types[column]);
-	q->types[column] = types_sketch_array(q->types[column].sketch);
+	q->types[column] = types_sketch_array(types_sketch(q->types[column]));
 }
 
-static int unmark(void *arg, json_t *node, struct err *err)
+/* Limits and the bounds of frames need no conversions, but a call there needs its body. */
+static int finish(void *typed, json_t *node, struct err *err)
 {
-	(void)arg;
 	(void)err;
 	(void)json_object_del(node, PLAN_ARGUMENT_OF);
-	return 0;
+	return ast_is(node, "CALL") && !json_object_get(node, AST_CALL_BODY)
+	               ? bind_typed_value(typed, node, &(struct types_type){ 0 })
+	               : 0;
+}
+
+static int check_depth(const struct typed *t)
+{
+	int rc = ast_check_depth(t->q->node, t->err);
+	_cleanup_json_ json_t *lowered =
+		rc == 0 && t->calls ? ast_lower(t->q->node, NULL, 0) : NULL;
+	return lowered ? ast_check_depth(lowered, t->err) : rc;
 }
 
 int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err)
@@ -412,7 +433,10 @@ int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err)
 	struct typed_row row = { 0 };
 	q->texts = map_new(free);
 	int rc = bind_typed_node(&t, q->node, &row);
-	(void)ast_walk(q->node, unmark, NULL, NULL);
+	if (rc == 0)
+		rc = ast_walk(q->node, finish, &t, err);
+	if (rc == 0)
+		rc = check_depth(&t);
 	map_free(t.columns);
 	map_free(t.ctes);
 	free(q->types);

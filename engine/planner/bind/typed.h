@@ -23,11 +23,13 @@ struct typed {
 	struct plan_query *q;
 	struct map *
 		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
-	struct map *ctes;      /* name to struct typed_row */
-	bool wraps, raises;    /* of struct bind_catalog */
-	bool decimal256;       /* a column or a cast has that type, not only a literal */
-	const json_t *widened; /* the latest cast, if it is of an integer below BIGINT */
-	size_t wrapped;        /* names given to queries that were put into others */
+	struct map *ctes;              /* name to struct typed_row */
+	bool wraps, raises;            /* of struct bind_catalog */
+	bool decimal256;               /* more than a literal has that type */
+	const json_t *widened;         /* the latest cast, if it is of an integer below BIGINT */
+	const struct typed_call *call; /* whose body is being bound */
+	size_t calls;                  /* that got a body so far */
+	size_t wrapped;                /* names given to queries that were put into others */
 	struct err *err;
 };
 
@@ -49,16 +51,18 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
                      struct types_type *ret);
 /* An expression that is true or not. */
 int bind_typed_condition(struct typed *t, json_t *e);
-/* typed_merge.c: whether the limit of 38 digits left the common type with fewer digits on either side of the point. */
-bool bind_typed_narrows(struct types_type type, struct types_type common);
-/* plan_convert() to a common type. A decimal that does not fit is an error instead of NULL. */
+/* typed_merge.c: plan_convert() to a common type. A decimal that does not fit is an error instead of NULL. */
 void bind_typed_merge(json_t *e, enum types_use use, struct types_type type,
                       struct types_type common);
-/* For operands whose common type is DOUBLE. True: they were cast to one DECIMAL type instead. */
-bool bind_typed_compare_exactly(const struct typed *t, json_t *const *items,
+/* A cast, as under ERROR_IF_OVERFLOW. False: it is left as it is. */
+bool bind_typed_cast_or_fail(json_t *e, struct types_type from, struct types_type to);
+/* For exact operands whose common type has more than 38 digits. comparison: its type, for two operands; else NULL.
+ * True: they now have a form that DuckDB compares exactly, and faster than in that type. */
+bool bind_typed_compare_exactly(enum types_use use, const char *comparison, json_t *const *items,
                                 const struct types_type *types, size_t n);
-/* Whether two decimals need casts to *common, where DuckDB compares them as if they were one column. */
-bool bind_typed_would_round(struct types_type a, struct types_type b, struct types_type *common);
+/* For <, > and BETWEEN in the common type TIME. A string that is no time is compared with the TIME's text, as in StarRocks.
+ * False: there can be none, and the operands are unchanged. */
+bool bind_typed_order_with_strings(json_t *const *items, const struct types_type *types, size_t n);
 /* For each operand of a comparison, once it has the common type. */
 void bind_typed_make_comparable(json_t *e, enum types_use use, struct types_type type);
 /* Whether a number needs a cast to the common type of a column, because DuckDB's own choice would drop decimal places. */
@@ -67,10 +71,12 @@ bool bind_typed_needs_cast(struct types_type type, struct types_type common);
 bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
                        size_t n, struct types_type *ret);
 bool bind_is_one_of(const char *name, const char *names /* with blanks between */);
+/* TYPES_LEAF, TYPES_ARRAY… of parts.h. */
+int bind_typed_shape(struct types_type type);
 /* As StarRocks says it; malloc'd. */
 char *bind_typed_shown(struct types_type type);
-/* The type with DOUBLE in place of each DECIMAL above 38 digits. */
-struct types_type bind_typed_approximate(struct typed *t, struct types_type type);
+/* The type without a DECIMAL above 38 digits. Long literals become DOUBLE. */
+struct types_type bind_typed_narrowed(struct typed *t, struct types_type type);
 /* The array of such items, and of an array or a map its items; UNKNOWN where nobody knows. */
 struct types_type bind_typed_array(struct typed *t, struct types_type item);
 struct types_type bind_typed_item(struct typed *t, struct types_type array);
@@ -104,6 +110,9 @@ struct typed_call { /* whose arguments have their types */
 	size_t n;
 };
 
+/* typed_body.c: a CALL, and an ARGUMENT in its body. */
+int bind_typed_body(struct typed *t, json_t *e, struct types_type *ret);
+struct types_type bind_typed_argument(const struct typed *t, const json_t *e);
 /* typed_defined.c: converts the arguments as the function's signature says. */
 struct plan_defined;
 int bind_typed_defined(const struct typed_call *c, const struct plan_defined *f,
@@ -116,10 +125,23 @@ void bind_typed_warn(struct typed *t, const json_t *e, struct types_type from,
 void bind_typed_add_warning(struct typed *t, const char *message);
 /* A copy of the call, of another function. */
 json_t *bind_typed_renamed(const json_t *e, const char *name);
-/* typed_decimal256.c: the type of a numeric literal, which is converted if DuckDB would round it. */
+/* typed_decimal.c: the type of a numeric literal, which is converted if DuckDB would round it. */
 struct types_type bind_typed_number(json_t *e);
 /* 1: the call has its final form and type. 0: the other rules apply. */
-int bind_typed_decimal256(const struct typed_call *c, const char *name, struct types_type *ret);
+int bind_typed_decimal(const struct typed_call *c, const char *name, struct types_type *ret);
+/* e gets the type of bind_typed_narrowed(), which is returned. A value that does not fit is an error. */
+struct types_type bind_typed_narrow(struct typed *t, json_t *e, struct types_type type);
+/* The call, of a binary operator with a decimal result, gets its final form. Returns that type. */
+struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
+                                              struct types_type result);
+/* typed_kinds.c: like the next two, for a TIME or a sketch, which DuckDB would treat as its text or its bytes. */
+bool bind_typed_by_kind(const struct typed_call *c, const char *name, struct types_type *ret);
+/* Binds the entries of an ORDER BY. */
+int bind_typed_orders(struct typed *t, json_t *orders);
+/* For the entries of a query's ORDER BY that are the position of a TIME. */
+void bind_typed_sort_times(struct typed *t, json_t *node, const struct typed_row *row);
+/* A sum of integers is a BIGINT that has 128 bits in DuckDB. e gets 64 if it may be one. */
+void bind_typed_shorten_sum(const struct typed *t, json_t *e, struct types_type type);
 /* typed_edges.c: like the next, for arguments at the edge of a function's domain. */
 bool bind_typed_edges(const struct typed_call *c, const char *name, struct types_type *ret);
 /* typed_overload.c: what is one function to StarRocks and several to DuckDB. False: the table of functions says the rest. */

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/common/types/parts.h"
+#include "engine/parser/ast/json_call.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
@@ -34,27 +36,6 @@ static void widen(const struct typed_call *c, struct types_type to)
 	char name[32];
 	types_print(to, name, sizeof(name));
 	plan_cast(e, name);
-}
-
-/* ERROR_IF_OVERFLOW, for a call of roost_divide_N. */
-static void check_division(const struct typed *t, json_t *e)
-{
-	if (t->raises)
-		json_array_append_new(
-			json_object_get(e, "arguments"),
-			json_pack("{s:s, s:o}", "name", "", "expression", ast_new_int(1)));
-}
-
-static void divide(const struct typed_call *c, struct types_type result)
-{
-	for (size_t i = 0; i < c->n; i++) {
-		if (c->types[i].kind == TYPES_BOOLEAN)
-			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
-	}
-	autofree char *name = xasprintf("roost_divide_%d", result.scale);
-	json_object_set_new(c->e, "function_name", json_string(name));
-	json_object_set_new(c->e, "is_operator", json_false());
-	check_division(c->t, c->e);
 }
 
 /* Constants may be multiplied, so each one lowers the limit for the others. */
@@ -94,32 +75,6 @@ static void limit_interval(const json_t *interval)
 			                              json_pack("[o,o]", json_copy(amount),
 			                                        ast_new_int(limit))));
 	}
-}
-
-/* DuckDB computes a remainder as DOUBLE if the operands' common type would have more than 38 digits.
- * The result always fits; an operand that does not takes the slower arithmetic of DECIMAL256. */
-static void exact_remainder(const struct typed_call *c)
-{
-	enum { INTEGER_DIGITS = 19 };
-	int scale = c->types[c->types[1].scale > c->types[0].scale].scale;
-	bool wide = false;
-	for (size_t i = 0; i < c->n; i++) {
-		const struct types_type t = c->types[i];
-		int digits = t.kind == TYPES_DECIMAL    ? t.precision - t.scale
-		             : t.kind == TYPES_LARGEINT ? TYPES_DECIMAL_MAX
-		                                        : INTEGER_DIGITS;
-		wide |= digits + scale > TYPES_DECIMAL_MAX;
-		/* The result of round() can have a larger precision in DuckDB. */
-		wide |= t.kind == TYPES_DECIMAL && t.precision >= INTEGER_DIGITS && t.scale < scale;
-	}
-	if (!wide)
-		return;
-	autofree char *macro =
-		xasprintf("(a, b) -> coalesce(TRY_CAST(a AS DECIMAL(38, %d)) %% TRY_CAST(b AS "
-	                  "DECIMAL(38, %d)), CAST(roost_decimal_compute('%%', CAST(a AS VARCHAR), "
-	                  "CAST(b AS VARCHAR), %d) AS DECIMAL(38, %d)))",
-	                  scale, scale, scale, scale);
-	plan_become(c->e, sql_macro(macro, json_pack("[O,O]", c->args[0], c->args[1])));
 }
 
 /* A time and an INTERVAL; other arithmetic of these is DuckDB's. */
@@ -162,21 +117,14 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
 	}
 	result = types_reckon(op, c->types[0], c->types[1], &left, &right);
-	bool exact = result.kind == TYPES_DECIMAL && strcmp(op, "/") == 0;
+	if (types_is_decimal(result))
+		return bind_typed_decimal_operator(c, op, result);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[0]))
 		plan_convert(c->args[0], c->types[0], left);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
 		plan_convert(c->args[1], c->types[1], right);
-	if (result.kind == TYPES_DOUBLE && (left.merged || right.merged)) {
-		plan_cast(c->args[0], "DOUBLE");
-		plan_cast(c->args[1], "DOUBLE");
-	}
-	if (exact)
-		divide(c, result);
-	else if (*op == '/' || *op == '%')
+	if (*op == '/' || *op == '%')
 		divide_by(c->args[1]);
-	if (*op == '%' && result.kind == TYPES_DECIMAL)
-		exact_remainder(c);
 	bool sized = strchr("+-*", *op) && result.kind != TYPES_UNKNOWN &&
 	             types_is_integer(c->types[0]) && types_is_integer(c->types[1]);
 	if (sized && given(c) < result.kind)
@@ -184,26 +132,11 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 	return result;
 }
 
-/* DuckDB multiplies decimals of up to 18 digits in 64 bits. */
-static void multiply_wide(const struct typed_call *c)
-{
-	enum { WIDE = 19 };
-	struct types_type first = c->types[0];
-	char name[32];
-	if (first.kind == TYPES_DECIMAL && first.precision >= WIDE)
-		return;
-	types_print(types_decimal(WIDE, first.kind == TYPES_DECIMAL ? first.scale : 0), name,
-	            sizeof(name));
-	plan_cast(c->args[0], name);
-}
-
-/* The same for results that are too large for DuckDB's check, as StarRocks' own processor instructions do. */
+/* Integer results that are too large for DuckDB's check wrap around, as in StarRocks. */
 static void wrap(const struct typed_call *c, const char *op, struct types_type result)
 {
 	static const char *const names[] = { "+", "roost_plus",  "-", "roost_minus",
 		                             "*", "roost_times", "%", "roost_rest" };
-	if (result.kind == TYPES_DECIMAL && strcmp(op, "*") == 0)
-		multiply_wide(c);
 	if (!types_is_integer(result) || (result.kind < TYPES_BIGINT && strcmp(op, "%") != 0))
 		return;
 	for (size_t i = 0; i < ARRAY_LEN(names); i += 2) {
@@ -219,10 +152,6 @@ static void wrap(const struct typed_call *c, const char *op, struct types_type r
 /* Whether wrap() can turn an overflow into a value. */
 static bool may_wrap(const struct typed_call *c, const char *op, struct types_type result)
 {
-	enum { NARROW_DIGITS = 18 };
-	if (result.kind == TYPES_DECIMAL)
-		return *op == '*' && result.precision > NARROW_DIGITS &&
-		       c->types[0].precision <= NARROW_DIGITS;
 	if (!types_is_integer(result) || !strchr("+-*%", *op))
 		return false;
 	if (*op == '%') /* only by -1 */
@@ -231,7 +160,8 @@ static bool may_wrap(const struct typed_call *c, const char *op, struct types_ty
 	bool wide = false;
 	for (size_t i = 0; result.kind >= TYPES_BIGINT && i < c->n; i++)
 		wide |= c->types[i].kind >= result.kind &&
-		        !(c->args[i] == c->t->widened && ast_is(c->args[i], "CAST"));
+		        !(c->args[i] == c->t->widened &&
+		          bind_is_one_of(ast_class(c->args[i]), "CAST CALL"));
 	return wide;
 }
 
@@ -264,7 +194,7 @@ static void take(const struct typed_call *c, size_t i, struct plan_parameter p,
                  struct types_type common)
 {
 	struct types_type from = c->types[i], to = types_of(p.type.kind);
-	if (p.generic == PLAN_TYPE_ANY && from.sketch)
+	if (p.generic == PLAN_TYPE_ANY && types_sketch(from))
 		return;
 	if (p.generic == PLAN_TYPE_NUMBER)
 		to = types_is_numeric(from) ? from : types_of(TYPES_DOUBLE);
@@ -275,19 +205,15 @@ static void take(const struct typed_call *c, size_t i, struct plan_parameter p,
 	else if (p.generic == PLAN_TYPE_COMMON)
 		to = common;
 	else if (p.generic == PLAN_TYPE_JSON)
-		to = from.json ? from : types_of(TYPES_VARCHAR);
+		to = from.kind == TYPES_JSON ? from : types_of(TYPES_VARCHAR);
 	if (p.generic == PLAN_TYPE_ANY_DATE && from.kind == TYPES_NULL)
 		plan_cast(c->args[i], "TIMESTAMP");
 	bool numbers = types_is_numeric(from) && types_is_numeric(to);
-	/* DuckDB widens by itself. nullif only compares its arguments. */
-	bool merges = p.generic == PLAN_TYPE_COMMON && !data_is(c->e, "function_name", "nullif");
-	if (p.generic == PLAN_TYPE_COMMON && bind_typed_narrows(from, to) && (merges || numbers)) {
-		if (merges)
-			bind_typed_merge(c->args[i], TYPES_ONE_COLUMN, from, to);
+	if (p.generic == PLAN_TYPE_COMMON && bind_typed_needs_cast(from, to)) {
+		bind_typed_merge(c->args[i], TYPES_ONE_COLUMN, from, to);
 		return;
 	}
-	if (numbers && types_cast(from, to) == TYPES_WIDER &&
-	    !(merges && bind_typed_needs_cast(from, to)))
+	if (numbers && types_cast(from, to) == TYPES_WIDER) /* DuckDB widens by itself */
 		return;
 	if (numbers && plan_constant(c->args[i], "INTEGER") && types_is_integer(to))
 		return;
@@ -310,7 +236,7 @@ static struct types_type result_of(const struct typed_call *c, struct plan_param
 		               ? first
 		               : types_of(TYPES_DOUBLE);
 	case PLAN_TYPE_JSON:
-		return types_of_json();
+		return types_of(TYPES_JSON);
 	case PLAN_TYPE_SUM:
 		return types_sum(first);
 	case PLAN_TYPE_AVG:
@@ -343,6 +269,8 @@ static struct types_type function(const struct typed_call *c, const struct plan_
 		common = types_of(TYPES_UNKNOWN);
 	for (size_t i = 0; i < c->n; i++)
 		take(c, i, plan_parameter(f, i), common);
+	if (c->n && plan_parameter(f, 0).generic == PLAN_TYPE_NUMBER && types_is_text(c->types[0]))
+		c->types[0] = types_of(TYPES_DOUBLE); /* take() has converted it */
 	return result_of(c, plan_defined(f)->result, common);
 }
 
@@ -351,29 +279,6 @@ json_t *bind_typed_renamed(const json_t *e, const char *name)
 	json_t *fresh = ast_alias(json_deep_copy(e), "");
 	json_object_set_new(fresh, "function_name", json_string(name));
 	return fresh;
-}
-
-/* The mean of decimals is one, too: DuckDB's is a DOUBLE, which has sixteen digits. */
-static void exact_mean(const struct typed *t, json_t *e, struct types_type result)
-{
-	if (result.kind != TYPES_DECIMAL)
-		return;
-	autofree char *name = xasprintf("roost_divide_%d", result.scale);
-	plan_become(e, ast_new_call2(name, bind_typed_renamed(e, "sum"),
-	                             bind_typed_renamed(e, "count")));
-	check_division(t, e);
-}
-
-/* Decimals with more digits behind the point than a sum has. */
-static void shorten(const struct typed_call *c)
-{
-	struct types_type sum = types_sum(c->types[0]);
-	if (c->types[0].kind != TYPES_DECIMAL || sum.scale == c->types[0].scale)
-		return;
-	char name[32];
-	types_print(sum, name, sizeof(name));
-	plan_cast(c->args[0], name);
-	c->types[0] = sum;
 }
 
 /* Between two moments lies one; of days it is a day. */
@@ -387,46 +292,55 @@ static bool median_time(const struct typed_call *c, const char *name, struct typ
 	return true;
 }
 
-/* What is JSON already goes into other JSON as it is, not as a string. So does a text that is valid JSON. */
-static void nest_json(const struct typed_call *c, const char *name)
+static bool builds_json(const struct typed_call *c, const char *name, struct types_type *ret)
 {
-	bool object = strcmp(name, "json_object") == 0;
-	if (!object && strcmp(name, "json_array") != 0 && strcmp(name, "to_json") != 0)
-		return;
-	for (size_t i = 0; i < c->n; i++) {
-		bool key = object && i % 2 == 0;
-		if (!key && !c->types[i].json && c->types[i].kind == TYPES_VARCHAR &&
-		    strcmp(name, "to_json") != 0) {
-			plan_become(c->args[i],
-			            ast_new_call1("roost_json_or_string",
-			                          ast_alias(json_copy(c->args[i]), "")));
-			c->types[i] = types_of_json();
-		}
-		if (c->types[i].json && key)
-			plan_convert(c->args[i], c->types[i], types_of(TYPES_VARCHAR));
-		else if (c->types[i].json)
-			plan_cast(c->args[i], "JSON");
-		else if (!key || c->types[i].nested)
-			plan_prepare_text(c->args[i], c->types[i], true);
+	if (!bind_is_one_of(name, PLAN_JSON_OBJECT " " PLAN_JSON_ARRAY " " PLAN_JSON_OF
+	                                           " " PLAN_JSON_SET " " PLAN_JSON_REMOVE))
+		return false;
+	for (size_t key = 0; strcmp(name, PLAN_JSON_OBJECT) == 0 && key < c->n; key += 2) {
+		if (c->types[key].nested)
+			plan_prepare_text(c->args[key], c->types[key], true);
+		plan_convert(c->args[key], c->types[key], types_of(TYPES_VARCHAR));
 	}
+	plan_json_note_types(c->e, c->types, c->n);
+	*ret = types_of(TYPES_JSON);
+	return true;
+}
+
+static bool has_range_offset(const json_t *e)
+{
+	static const char offsets[] = "EXPR_PRECEDING_RANGE EXPR_FOLLOWING_RANGE";
+	return bind_is_one_of(ast_str(e, "start"), offsets) ||
+	       bind_is_one_of(ast_str(e, "end"), offsets);
+}
+
+/* DuckDB adds the offset of a RANGE frame to the sort key, which it cannot do above 38 digits. */
+static int range_orders(struct typed *t, json_t *orders)
+{
+	DATA_EACH(order, orders) {
+		json_t *e = json_object_get(order, "expression");
+		struct types_type type;
+		if (bind_typed_expr(t, e, &type) < 0)
+			return t->err->code;
+		if (type.kind == TYPES_DECIMAL256)
+			(void)bind_typed_narrow(t, e, type);
+	}
+	return 0;
 }
 
 static int others(struct typed *t, json_t *e)
 {
-	static const char *const keys[] = { "filter",      "partitions",   "orders",
-		                            "offset_expr", "default_expr", "filter_expr",
-		                            "arg_orders" };
-	int rc = bind_typed_all(t, json_object_get(json_object_get(e, "order_bys"), "orders"));
+	static const char *const orders[] = { "order_bys.orders", "orders", "arg_orders" };
+	static const char *const keys[] = { "filter", "partitions", "offset_expr", "default_expr",
+		                            "filter_expr" };
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(orders); i++)
+		rc = has_range_offset(e) && strcmp(orders[i], "orders") == 0
+		             ? range_orders(t, data_get(e, orders[i]))
+		             : bind_typed_orders(t, data_get(e, orders[i]));
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(keys); i++)
 		rc = bind_typed_all(t, json_object_get(e, keys[i]));
 	return rc;
-}
-
-/* percentile_approx(x, CAST(NULL AS DOUBLE)) */
-static bool is_of_no_percentile(const struct typed_call *c, const char *name)
-{
-	const json_t *of = c->n == 2 ? json_object_get(c->args[1], "child") : NULL;
-	return strcmp(name, "approx_quantile") == 0 && of && plan_constant(of, "NULL_LITERAL");
 }
 
 /* Whether the function treats that argument as opaque. */
@@ -438,7 +352,18 @@ static bool passes_on(const char *name, size_t i, size_t n)
 	                                    "lag last_value lead nth_value typeof");
 }
 
-static int arguments(const struct typed_call *c, const char *name, bool defined)
+static bool takes_bigint(const char *name, const struct plan_defined *native, size_t i)
+{
+	const struct plan_parameter p = native && i < native->n_parameters
+	                                        ? native->parameters[i]
+	                                        : plan_parameter(plan_function_called(name), i);
+	return p.type.kind == TYPES_BIGINT ||
+	       bind_is_one_of(name, "generate_series range list_slice substr substring") ||
+	       (i == 1 && bind_is_one_of(name, "list_resize lag lead nth_value"));
+}
+
+static int arguments(const struct typed_call *c, const char *name,
+                     const struct plan_defined *defined)
 {
 	int rc = others(c->t, c->e);
 	for (size_t i = 0; rc == 0 && i < c->n; i++) {
@@ -447,8 +372,10 @@ static int arguments(const struct typed_call *c, const char *name, bool defined)
 		             ? bind_typed_lambda(c->t, e, c->types[0],
 		                                 strcmp(name, "list_reduce") == 0, &c->types[i])
 		             : bind_typed_value(c->t, e, &c->types[i]);
-		if (c->types[i].sketch && !defined && !passes_on(name, i, c->n))
+		if (types_sketch(c->types[i]) && !defined && !passes_on(name, i, c->n))
 			c->types[i] = plan_sketch_to_array(e, c->types[i]);
+		if (rc == 0 && takes_bigint(name, defined, i))
+			bind_typed_shorten_sum(c->t, e, c->types[i]);
 	}
 	return rc;
 }
@@ -472,66 +399,76 @@ static void each_percentile(json_t *e)
 	plan_become(e, ast_new_function("list_pack", calls));
 }
 
+/* For a function that DuckDB or a macro implements. */
+static int overloaded_call(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	const struct plan_function *f = plan_function_called(name);
+	autofree char *shown =
+		strcmp(name, "typeof") == 0 ? bind_typed_name(c->t, c->args[0], c->types[0]) : NULL;
+	if (shown) {
+		plan_become(c->e, ast_new_string(shown));
+		*ret = types_of(TYPES_VARCHAR);
+		return 0;
+	}
+	int rc = bind_typed_decimal(c, name, ret);
+	if (rc == 0)
+		rc = bind_typed_check(c, name);
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
+	if (c->n == 2)
+		bind_typed_unify_items(c->t, name, c->args, c->types);
+	if (strcmp(name, "len") == 0 && bind_typed_shape(c->types[0]) == TYPES_MAP)
+		plan_become(c->e,
+		            ast_new_cast(ast_new_call1("cardinality", json_incref(c->args[0])),
+		                         "BIGINT"));
+	if (builds_json(c, name, ret) || median_time(c, name, ret) ||
+	    bind_typed_by_kind(c, name, ret) || bind_typed_edges(c, name, ret) ||
+	    bind_typed_overloaded(c, name, ret))
+		return 0;
+	if (c->n == 2 && is_reckoning(name))
+		*ret = bind_typed_reckon(c->t, c->e, c->types);
+	else if (f && plan_defined(f)->is_direct)
+		*ret = function(c, f);
+	if (f && str_starts(str_of(f->name), PLAN_FN_DUCK))
+		json_object_set_new(c->e, "function_name",
+		                    json_string(f->name + strlen(PLAN_FN_DUCK)));
+	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
+		*ret = bind_typed_made(c->t, c->e, c->types, c->n);
+	if (strcmp(name, "nullif") == 0)
+		sql_evaluate_once(c->e, c->args, c->n);
+	return 0;
+}
+
+/* DuckDB takes any overload for a bare NULL, and a macro may be a bare NULL itself. Conditions take the other branch's type. */
+static void pin_type(json_t *e, const char *name, struct types_type type)
+{
+	const struct types_type stored = types_stored(type);
+	if (stored.kind <= TYPES_NULL || stored.kind > TYPES_VARBINARY ||
+	    stored.kind == TYPES_DECIMAL || type.kind == TYPES_JSON ||
+	    bind_is_one_of(name, "if nullif lag lead typeof"))
+		return;
+	autofree char *text = types_text(stored);
+	plan_cast(e, text);
+}
+
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 {
 	each_percentile(e);
 	autofree char *name = xstrdup(ast_str(e, "function_name")); /* it may change */
-	struct typed_call c = { .t = t,
-		                .e = e,
-		                .n = json_array_size(json_object_get(e, "arguments")) };
-	autofree json_t **args = xcalloc(c.n + 1, sizeof(json_t *));
-	autofree struct types_type *types = xcalloc(c.n + 1, sizeof(*types));
-	const struct plan_function *f = plan_function_called(name);
-	const struct plan_defined *defined = plan_defined(f);
+	const size_t n = ast_arg_count(e);
+	autofree json_t **args = xcalloc(n + 1, sizeof(json_t *));
+	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
+	const struct typed_call c = { t, e, args, types, n };
+	const struct plan_defined *defined = plan_defined(plan_function_called(name));
 	defined = defined && defined->is_native ? defined : NULL;
-	c.args = args;
-	c.types = types;
 	int rc = arguments(&c, name, defined);
 	if (rc < 0 || defined)
 		return rc < 0 ? rc : bind_typed_defined(&c, defined, ret);
-	autofree char *shown =
-		strcmp(name, "typeof") == 0 ? bind_typed_name(t, args[0], types[0]) : NULL;
-	if (shown) {
-		plan_become(e, ast_new_string(shown));
-		*ret = types_of(TYPES_VARCHAR);
-		return 0;
-	}
-	rc = bind_typed_decimal256(&c, name, ret);
-	if (rc == 0)
-		rc = bind_typed_check(&c, name);
-	if (rc != 0)
-		return rc < 0 ? rc : 0;
-	if (c.n == 2)
-		bind_typed_unify_items(t, name, args, types);
-	if (strcmp(name, "len") == 0 && types[0].nested && strncmp(types[0].nested, "MAP(", 4) == 0)
-		plan_become(e, ast_new_cast(ast_new_call1("cardinality", json_incref(args[0])),
-		                            "BIGINT"));
-	nest_json(&c, name);
-	if (median_time(&c, name, ret) || bind_typed_edges(&c, name, ret) ||
-	    bind_typed_overloaded(&c, name, ret))
-		return 0;
-	if (is_of_no_percentile(&c, name)) {
-		*ret = types_of(TYPES_DOUBLE);
-		plan_become(e, ast_new_call1("max", ast_new_cast(ast_new_null(), "DOUBLE")));
-		return 0;
-	}
-	if (strcmp(name, "avg") == 0) {
-		shorten(&c);
-		*ret = function(&c, f);
-		exact_mean(t, e, *ret);
-	} else if (c.n == 2 && is_reckoning(name)) {
-		*ret = bind_typed_reckon(t, e, types);
-	} else if (f && plan_defined(f)->is_direct) {
-		if (strcmp(name, "sum") == 0)
-			shorten(&c);
-		*ret = function(&c, f);
-	}
-	if (f && str_starts(str_of(f->name), PLAN_FN_DUCK))
-		json_object_set_new(e, "function_name",
-		                    json_string(f->name + strlen(PLAN_FN_DUCK)));
-	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
-		*ret = bind_typed_made(t, e, types, c.n);
-	if (strcmp(name, "nullif") == 0)
-		sql_evaluate_once(e, args, c.n);
-	return 0;
+	bool has_null = false;
+	for (size_t i = 0; i < n; i++)
+		has_null |= types[i].kind == TYPES_NULL;
+	rc = overloaded_call(&c, name, ret);
+	if (rc == 0 && has_null)
+		pin_type(e, name, *ret);
+	return rc;
 }

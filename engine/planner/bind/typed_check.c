@@ -1,6 +1,7 @@
 /* Arguments that a function does not take, in the words of the call that the user wrote. */
 #include <string.h>
 
+#include "engine/common/types/parts.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -19,7 +20,7 @@ static bool is_negative(const json_t *e)
 
 static bool is_text(struct types_type t)
 {
-	return t.kind == TYPES_UNKNOWN || t.kind == TYPES_NULL || t.kind == TYPES_VARCHAR;
+	return t.kind == TYPES_UNKNOWN || t.kind == TYPES_NULL || types_is_text(t);
 }
 
 /* What DuckDB would take in another sense: it counts a part of -0.1 from above. */
@@ -54,24 +55,24 @@ static bool takes_array(struct str name)
 /* What argument i of DuckDB's function should be and is not; NULL: nothing is against it. */
 static const char *wanted(const struct typed_call *c, const char *name, size_t i)
 {
-	const struct str type = str_of(c->types[i].nested ? c->types[i].nested : ""),
-			 called = str_of(name);
-	if (!type.len && c->types[i].kind <= TYPES_NULL)
+	const int shape = bind_typed_shape(c->types[i]);
+	const struct str called = str_of(name);
+	if (shape == TYPES_LEAF && c->types[i].kind <= TYPES_NULL)
 		return NULL;
 	if (i == 0 && takes_array(called))
-		return str_ends(type, "[]") ? NULL : "an array";
+		return shape == TYPES_ARRAY ? NULL : "an array";
 	if (i == 0 && str_eqs(called, "len"))
-		return type.len ? NULL : "an array or a map";
+		return shape != TYPES_LEAF ? NULL : "an array or a map";
 	if (i == 0 && (str_starts(called, "map_") || str_eqs(called, "cardinality")) &&
 	    !str_eqs(called, "map_from_entries"))
-		return str_starts(type, "MAP(") && !str_ends(type, "[]") ? NULL : "a map";
-	const struct plan_function *f = type.len ? plan_function_called(name) : NULL;
+		return shape == TYPES_MAP ? NULL : "a map";
+	const struct plan_function *f = shape != TYPES_LEAF ? plan_function_called(name) : NULL;
 	const struct plan_parameter p = plan_parameter(f, i);
 	if (p.generic == PLAN_TYPE_NUMBER || p.generic == PLAN_TYPE_ANY_INT ||
 	    types_is_numeric(p.type) ||
 	    (f && !plan_defined(f)->is_direct && f->flags & PLAN_FN_NUMERIC))
 		return "a number";
-	if (p.type.kind == TYPES_VARCHAR && !p.type.json &&
+	if (p.type.kind == TYPES_VARCHAR &&
 	    !bind_is_one_of(name, "concat_ws reverse string_agg ||"))
 		return "a text";
 	return p.generic == PLAN_TYPE_ANY_DATE ? "a date" : NULL;

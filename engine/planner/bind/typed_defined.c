@@ -1,5 +1,6 @@
 /* Calls of functions that have a signature (parser/functions/definition.h). */
 #include "engine/common/sqlerr.h"
+#include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/translate/macro.h"
@@ -9,15 +10,15 @@
 
 static bool accepts(struct types_type parameter, struct types_type argument)
 {
-	if (argument.sketch)
-		return argument.sketch == parameter.sketch || parameter.nested;
+	if (types_sketch(argument))
+		return types_sketch(argument) == types_sketch(parameter) || parameter.nested;
 	if (argument.nested)
-		return parameter.sketch || parameter.nested
-		               ? str_ends(str_of(argument.nested), "[]")
-		               : parameter.kind == TYPES_VARCHAR;
-	if (argument.kind <= TYPES_NULL || argument.kind == TYPES_VARCHAR)
+		return types_sketch(parameter) || parameter.nested
+		               ? bind_typed_shape(argument) == TYPES_ARRAY
+		               : types_is_text(parameter);
+	if (argument.kind <= TYPES_NULL || types_is_text(argument))
 		return true;
-	return parameter.sketch ? argument.kind == TYPES_VARBINARY : !parameter.nested;
+	return types_sketch(parameter) ? argument.kind == TYPES_VARBINARY : !parameter.nested;
 }
 
 static int reject(const struct typed_call *c, size_t i, const char *wanted)
@@ -37,19 +38,23 @@ static int convert(const struct typed_call *c, const struct plan_defined *f, siz
 	struct types_type from = c->types[i];
 	json_t *e = c->args[i];
 	if (to.kind == TYPES_UNKNOWN && !to.nested) {
-		if (from.nested || from.sketch || from.kind == TYPES_DECIMAL256)
+		if (from.nested || types_sketch(from))
 			return reject(c, i, "a number, string or date");
+		if (from.kind == TYPES_DECIMAL256)
+			(void)bind_typed_narrow(c->t, e, from);
 		return 0;
 	}
 	if (!accepts(to, from)) {
 		autofree char *wanted = bind_typed_shown(to);
 		return reject(c, i, wanted);
 	}
-	if (to.kind == TYPES_VARBINARY && !to.sketch && from.kind != TYPES_VARBINARY) {
+	if (to.kind == TYPES_VARBINARY && from.kind != TYPES_VARBINARY) {
 		plan_convert_exactly(e, from, types_of(TYPES_VARCHAR));
 		from = types_of(TYPES_VARCHAR);
 	}
-	(to.sketch || to.json ? plan_convert : plan_convert_exactly)(e, from, to);
+	(types_sketch(to) || to.kind == TYPES_JSON || to.kind == TYPES_TIME
+	         ? plan_convert
+	         : plan_convert_exactly)(e, from, to);
 	return 0;
 }
 
@@ -79,6 +84,10 @@ int bind_typed_defined(const struct typed_call *c, const struct plan_defined *f,
 	sql_add_defaults(&f->function, c->e);
 	if (data_is(c->e, "function_name", "roost_or_each"))
 		count_conditions(c->e);
+	/* For the lowering of hll_hash(). */
+	if (f->result.type.kind == TYPES_HLL && c->n == 1 && types_is_integer(c->types[0]) &&
+	    c->types[0].kind != TYPES_LARGEINT)
+		json_object_set_new(c->e, PLAN_OF_INTEGERS, json_true());
 	*ret = f->result.type;
 	return 0;
 }

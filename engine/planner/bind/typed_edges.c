@@ -1,6 +1,7 @@
 /* Arguments for which DuckDB's function differs from StarRocks'. Each rule adjusts the call, and returns true if that gave it
  * its final form and type. */
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
@@ -104,10 +105,12 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 	       become(c, "(x) -> abs(CAST(x AS HUGEINT))", types_of(TYPES_LARGEINT), ret);
 }
 
-/* CAST(x AS TIME), whose result is a string: of the number 10203, of '1:02:03', or of a DATETIME. */
+/* CAST(x AS TIME), of the number 10203, of '1:02:03', or of a DATETIME. */
 static bool time_of_day(const struct typed_call *c, struct types_type *ret)
 {
 	bool number = types_is_numeric(c->types[0]) || c->types[0].kind == TYPES_BOOLEAN;
+	if (c->types[0].kind == TYPES_TIME)
+		return become(c, "(x) -> x", c->types[0], ret);
 	if (c->types[0].kind <= TYPES_NULL)
 		plan_cast(c->args[0], "VARCHAR");
 	convert(c, 0, number ? TYPES_BIGINT : TYPES_VARCHAR);
@@ -117,42 +120,9 @@ static bool time_of_day(const struct typed_call *c, struct types_type *ret)
 	                       "n // 100 % 100) * 60 + n % 100) END)[1]"
 	                     : "(x) -> list_transform([x], t -> "
 	                       "coalesce(roost_seconds_text(roost_time_seconds(t)), "
+	                       "CASE WHEN contains(t, '.') THEN roost_duration(t) END, "
 	                       "roost_format(roost_time(t), '%H:%i:%s')))[1]",
-	              types_of(TYPES_VARCHAR), ret);
-}
-
-/* DuckDB's result keeps the argument's precision. If the two would then meet as DOUBLE, as in round(x, 2) = x, the type has only
- * the digits that are needed. With 38 digits, that leaves none for a carry unless the integer part is short. */
-static struct types_type fewer_places(const struct typed_call *c, int places)
-{
-	enum { SHORT_DIGITS = 8 };
-	const struct types_type type = c->types[0];
-	const int before = type.precision - type.scale;
-	if (type.precision == TYPES_DECIMAL_MAX)
-		return types_decimal(before + (before < SHORT_DIGITS) + places, places);
-	if (type.precision - places + type.scale <= TYPES_DECIMAL_MAX)
-		return types_decimal(type.precision + !type.scale, places);
-	autofree char *name = xasprintf("DECIMAL(%d,%d)", before + 1 + places, places);
-	plan_cast(c->e, name);
-	return types_parse(name);
-}
-
-/* A DECIMAL gets as many places as were asked for, also more than it has. */
-static bool constant_places(const struct typed_call *c, struct types_type *ret)
-{
-	const struct types_type type = c->types[0];
-	int64_t places;
-	int before = type.precision - type.scale;
-	if (c->n != 2 || type.kind != TYPES_DECIMAL || !ast_int(c->args[1], &places) ||
-	    places == type.scale || places > TYPES_DECIMAL_MAX - before)
-		return false;
-	if (places < type.scale) {
-		*ret = types_derive(fewer_places(c, places < 0 ? 0 : (int)places), type);
-		return true;
-	}
-	const struct types_type wider = types_decimal(before + (int)places, (int)places);
-	plan_convert(c->args[0], type, wider);
-	return become(c, "(x) -> x", types_derive(wider, type), ret);
+	              types_of(TYPES_TIME), ret);
 }
 
 static bool checked_already(const struct typed_call *c, struct types_type *ret)
@@ -208,7 +178,8 @@ static bool overlaps_constants(const struct typed_call *c, struct types_type *re
 	enum { CONSTANTS_MAX = 8 };
 	size_t n =
 		data_is(c->args[1], "function_name", "list_pack") ? ast_arg_count(c->args[1]) : 0;
-	if (!n || n > CONSTANTS_MAX || !ast_is(c->args[0], "COLUMN_REF") || !c->types[0].nested)
+	if (!n || n > CONSTANTS_MAX || !ast_is(ast_call_value(c->args[0]), "COLUMN_REF") ||
+	    !c->types[0].nested)
 		return false;
 	_cleanup_json_ json_t *any = NULL;
 	for (size_t i = 0; i < n; i++) {
@@ -276,8 +247,7 @@ static void adjust_argument(const struct typed_call *c, const char *name, size_t
 	    strcmp(name, "round") == 0)
 		convert(c, i, TYPES_BIGINT);
 	if (((fraction || types_is_time(type)) && strcmp(name, "hex") == 0) ||
-	    (type.kind != TYPES_VARBINARY && strcmp(name, "to_base64") == 0) ||
-	    (i % 2 == 0 && !type.json && strcmp(name, "json_object") == 0))
+	    (type.kind != TYPES_VARBINARY && strcmp(name, "to_base64") == 0))
 		convert(c, i, TYPES_VARCHAR);
 }
 
@@ -287,11 +257,6 @@ static void adjust(const struct typed_call *c, const char *name)
 		adjust_argument(c, name, i);
 	if (c->n == 1 && bind_is_one_of(name, "trim ltrim rtrim")) /* not Unicode's other spaces */
 		append(c, ast_new_string(" "));
-	if (c->n == 2 && strcmp(name, "*") == 0 &&
-	    c->types[0].scale + c->types[1].scale > TYPES_DECIMAL_MAX) {
-		plan_cast(c->args[0], "DOUBLE");
-		c->types[0] = types_of(TYPES_DOUBLE);
-	}
 	if (bind_is_one_of(name, "like_escape ilike_escape") &&
 	    data_is(c->args[2], "literal.text", "\\")) {
 		convert(c, 1, TYPES_VARCHAR);
@@ -316,7 +281,6 @@ bool bind_typed_edges(const struct typed_call *c, const char *name, struct types
 		{ "abs", absolute },
 		{ "roost_moment", checked_already },
 		{ "roost_clock", time_of_day },
-		{ "round trunc", constant_places },
 		{ "roost_precedes", precedes },
 		{ "roost_warn", warn },
 		{ "string_agg list", distinct_in_order },

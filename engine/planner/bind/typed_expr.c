@@ -4,16 +4,17 @@
 
 #include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_time_order.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/parser/translate/body.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/convert_decimal256.h"
 #include "engine/parser/ast/convert_sketch.h"
-#include "engine/parser/ast/assign.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -32,7 +33,7 @@ static bool meets_alike(struct types_type a, struct types_type b, struct types_t
 	bool real = a.kind == TYPES_FLOAT || a.kind == TYPES_DOUBLE || b.kind == TYPES_FLOAT ||
 	            b.kind == TYPES_DOUBLE;
 	if (types_is_numeric(a) && types_is_numeric(b))
-		return real || common.kind != TYPES_DOUBLE; /* decimals that no decimal holds */
+		return real || (common.kind != TYPES_DOUBLE && common.kind != TYPES_DECIMAL256);
 	return types_is_time(a) && types_is_time(b);
 }
 
@@ -102,7 +103,7 @@ static bool is_value_independent(struct typed *t, enum types_use use, struct typ
 		       meets_alike(type, other, common);
 	if (types_is_time(other))
 		return type.kind == TYPES_DATE || type.kind == other.kind;
-	return other.kind == TYPES_VARCHAR && !other.json;
+	return other.kind == TYPES_VARCHAR;
 }
 
 static struct types_type candidate_type(const json_t *e)
@@ -150,8 +151,14 @@ static void unwrap_dates(struct typed *t, json_t *const *items, size_t n, struct
 			plan_become(items[i], json_incref(json_object_get(items[i], "child")));
 }
 
-static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
+static enum types_use use_of(const char *type)
 {
+	return strstr(type, "THAN") ? TYPES_ORDER : TYPES_EQUAL;
+}
+
+static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b)
+{
+	const enum types_use use = use_of(comparison);
 	struct types_type x, y, common;
 	json_t *const both[] = { a, b };
 	size_t dates = bind_count_prepared_dates(&a, 1);
@@ -164,7 +171,7 @@ static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 	if (rc < 0 ||
 	    bind_compare_prepared_dates(t, use, both, (struct types_type[]){ x, y }, 2, dates))
 		return rc;
-	if (x.json && y.json) {
+	if (x.kind == TYPES_JSON && y.kind == TYPES_JSON) {
 		plan_become(a, ast_new_call1("roost_json_key", json_copy(a)));
 		plan_become(b, ast_new_call1("roost_json_key", json_copy(b)));
 		return 0;
@@ -177,8 +184,11 @@ static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 	take_type(b, &y, x);
 	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
 		return refuse(t, x, y);
-	if (common.kind == TYPES_DOUBLE &&
-	    bind_typed_compare_exactly(t, both, (struct types_type[]){ x, y }, 2))
+	if (common.kind == TYPES_DECIMAL256 &&
+	    bind_typed_compare_exactly(use, comparison, both, (struct types_type[]){ x, y }, 2))
+		return 0;
+	if (common.kind == TYPES_TIME && use == TYPES_ORDER &&
+	    bind_typed_order_with_strings(both, (struct types_type[]){ x, y }, 2))
 		return 0;
 	if (!meets_alike(x, y, common)) {
 		bind_typed_merge(a, use, x, common);
@@ -189,17 +199,13 @@ static int compare(struct typed *t, enum types_use use, json_t *a, json_t *b)
 	return 0;
 }
 
-static enum types_use use_of(const char *type)
-{
-	return strstr(type, "THAN") ? TYPES_ORDER : TYPES_EQUAL;
-}
-
 /* take_type() leaves a date as a string, which needs its type before it can become a number. */
-static void convert_member(json_t *e, struct types_type from, struct types_type to)
+static void convert_member(json_t *e, enum types_use use, struct types_type from,
+                           struct types_type to)
 {
 	if (types_is_time(from) && types_is_numeric(to) && plan_constant(e, "STRING"))
 		plan_convert(e, types_of(TYPES_VARCHAR), from);
-	if (from.nested)
+	if (from.nested || (to.kind == TYPES_TIME && use != TYPES_BETWEEN))
 		bind_typed_merge(e, TYPES_IN, from, to);
 	else
 		plan_convert(e, from, to);
@@ -232,11 +238,15 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		alike = alike &&
 		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||
 		         (!common.nested && common.kind != TYPES_DECIMAL256 &&
-		          types[i].kind == types[0].kind && types[i].json == types[0].json));
-	if (!alike && common.kind == TYPES_DOUBLE && bind_typed_compare_exactly(t, items, types, n))
+		          types[i].kind == types[0].kind));
+	if (common.kind == TYPES_DECIMAL256 &&
+	    bind_typed_compare_exactly(use, NULL, items, types, n))
+		return 0;
+	if (common.kind == TYPES_TIME && use == TYPES_BETWEEN &&
+	    bind_typed_order_with_strings(items, types, n))
 		return 0;
 	for (size_t i = 0; !alike && i < n; i++)
-		convert_member(items[i], types[i], common);
+		convert_member(items[i], use, types[i], common);
 	for (size_t i = 0; i < n; i++)
 		bind_typed_make_comparable(items[i], use, common);
 	return 0;
@@ -246,7 +256,10 @@ static int between(struct typed *t, json_t *e)
 {
 	json_t *items[] = { json_object_get(e, "input"), json_object_get(e, "lower"),
 		            json_object_get(e, "upper") };
-	return members(t, TYPES_BETWEEN, items, ARRAY_LEN(items));
+	int rc = members(t, TYPES_BETWEEN, items, ARRAY_LEN(items));
+	if (rc == 0)
+		sql_evaluate_once(e, items, ARRAY_LEN(items));
+	return rc;
 }
 
 /* x[k], x.name */
@@ -256,7 +269,9 @@ static int part(struct typed *t, json_t *e, json_t *const *items, struct types_t
 	int rc = bind_typed_expr(t, items[0], &of);
 	if (rc == 0)
 		rc = bind_typed_expr(t, items[1], &key);
-	if (rc == 0 && key.kind == TYPES_LARGEINT && str_ends(str_of(of.nested), "[]"))
+	if (rc == 0 && bind_typed_shape(of) == TYPES_ARRAY)
+		bind_typed_shorten_sum(t, items[1], key);
+	if (rc == 0 && key.kind == TYPES_LARGEINT && bind_typed_shape(of) == TYPES_ARRAY)
 		plan_convert_exactly(items[1], key, types_of(TYPES_BIGINT));
 	*ret = bind_typed_field(t, of, items[1]);
 	if (rc == 0 && ret->kind == TYPES_UNKNOWN && !ret->nested)
@@ -370,43 +385,6 @@ static void take_members(json_t *e)
 	                                  ast_new_string(said ? said : "null")));
 }
 
-/* The condition under which a cast of `source` gave NULL for a number; NULL if it cannot, or if DuckDB's own cast fails there. */
-static json_t *overflow_of(json_t *source, const json_t *result, struct types_type from,
-                           struct types_type to)
-{
-	autofree char *unused = NULL;
-	if (from.nested && to.nested && strstr(to.nested, "DECIMAL") &&
-	    !strstr(to.nested, TYPES_JSON_LEAF))
-		return plan_assign_lost(source, result, from, "", to.nested, NULL, &unused);
-	if (!to.precision || !(from.kind == TYPES_VARCHAR || from.kind == TYPES_DECIMAL256 ||
-	                       (to.kind == TYPES_DECIMAL256 && types_is_numeric(from))))
-		return NULL;
-	if (from.kind == TYPES_VARCHAR)
-		plan_convert(source, from, types_of(TYPES_DOUBLE));
-	return ast_new_compare("COMPARE_GREATERTHAN", ast_new_not_null(source),
-	                       ast_new_not_null(result));
-}
-
-/* ERROR_IF_OVERFLOW. False: the cast is left as it is. */
-static bool cast_or_fail(json_t *e, struct types_type from, struct types_type to)
-{
-	_cleanup_json_ json_t *source = ast_new_parameter("__cast"),
-			      *result = ast_alias(json_copy(e), "");
-	json_object_set_new(result, "child", json_deep_copy(source));
-	plan_convert_cast(result, from, to);
-	json_t *overflow = overflow_of(source, result, from, to);
-	if (!overflow)
-		return false;
-	json_t *checked = ast_new_case(
-		overflow,
-		ast_new_call1("error", ast_new_string("The type cast to decimal overflows")),
-		TAKE_PTR(result));
-	plan_become(e, sql_macro("(x, f) -> list_extract(list_transform([x], f), 1)",
-	                         json_pack("[O,o]", json_object_get(e, "child"),
-	                                   ast_new_lambda("__cast", checked))));
-	return true;
-}
-
 static int cast(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct types_type from;
@@ -414,8 +392,7 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	int rc = bind_typed_expr(t, json_object_get(e, "child"), &from);
 	if (rc < 0)
 		return rc;
-	if (from.kind == TYPES_LARGEINT && data_is(e, "child.function_name", "trunc") &&
-	    data_is(e, "child.arguments.0.expression.function_name", "//")) /* DIV */
+	if (json_object_del(e, SQL_KEEPS_LARGEINT) == 0 && from.kind == TYPES_LARGEINT)
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = written_type(t, e);
 	if (!data_get_bool(e, "try_cast", false))
@@ -429,16 +406,18 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 		               "%.200s to %s.",
 		               left, right);
 	}
-	if (from.kind == TYPES_VARCHAR && has_struct(json_object_get(e, "type_expr"))) {
+	if (from.nested && types_has_decimal256(from) && ret->kind == TYPES_VARCHAR)
+		from = bind_typed_narrow(t, json_object_get(e, "child"), from);
+	if (types_is_text(from) && has_struct(json_object_get(e, "type_expr"))) {
 		take_members(e);
-		from.json = true;
+		from = types_of(TYPES_JSON);
 	}
 	if (ret->nested && strstr(ret->nested, TYPES_JSON_LEAF)) {
 		autofree char *plain = types_with_leaves(ret->nested, "VARCHAR", NULL);
 		json_object_set_new(e, "type_expr", ast_new_type(plain));
 	}
 	bool raises = t->raises && !data_get_bool(e, "try_cast", false);
-	if (raises && cast_or_fail(e, from, *ret))
+	if (raises && bind_typed_cast_or_fail(e, from, *ret))
 		return 0;
 	plan_convert_cast(e, from, *ret);
 	if (raises && ret->kind == TYPES_DECIMAL && types_is_numeric(from))
@@ -462,18 +441,30 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 		if (rc < 0)
 			return rc;
 		bind_typed_warn(t, operand, x, y);
+		if (!tuple && use == TYPES_ORDER &&
+		    bind_typed_order_subquery_with_strings(t, left, x, node, row))
+			return 0;
 		bool converts =
 			(y.kind != TYPES_UNKNOWN || y.nested) && !types_equal(x, y) &&
 			!(types_is_numeric(x) && types_is_numeric(y)) &&
 			bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common);
-		converts = converts || bind_typed_would_round(x, y, &common);
-		if (converts && common.sketch)
-			common = types_sketch_array(common.sketch);
-		want[i] = converts ? common : y.sketch ? types_sketch_array(y.sketch) : y;
+		converts = converts || (!types_equal(x, y) && types_unify(use, x, y, &common) &&
+		                        types_is_decimal(common));
+		if (converts && types_sketch(common))
+			common = types_sketch_array(types_sketch(common));
+		want[i] = converts          ? common
+		          : types_sketch(y) ? types_sketch_array(types_sketch(y))
+		                            : y;
 		if (converts)
 			bind_typed_merge(operand, use, x, common);
 	}
 	bind_typed_convert_part(t, use, node, row, &(struct typed_row){ want, row->n });
+	if (row->n == 1 && use == TYPES_ORDER && want->kind == TYPES_TIME) {
+		plan_time_key(left);
+		bind_typed_convert_part(
+			t, use, node, &(struct typed_row){ want, 1 },
+			&(struct typed_row){ &(struct types_type){ .kind = TYPES_BIGINT }, 1 });
+	}
 	return 0;
 }
 
@@ -537,7 +528,7 @@ int bind_typed_condition(struct typed *t, json_t *e)
 	struct types_type type = { 0 };
 	int rc = json_is_object(e) ? bind_typed_expr(t, e, &type) : 0;
 	if (rc == 0 &&
-	    (type.kind == TYPES_VARCHAR || type.kind == TYPES_DECIMAL256 || types_is_time(type)))
+	    (types_is_text(type) || type.kind == TYPES_DECIMAL256 || types_is_time(type)))
 		plan_convert(e, type, types_of(TYPES_BOOLEAN));
 	return rc;
 }
@@ -562,7 +553,7 @@ static int predicate(struct typed *t, json_t *e, struct types_type *ret)
 {
 	*ret = types_of(TYPES_BOOLEAN);
 	if (ast_is(e, "COMPARISON"))
-		return compare(t, use_of(ast_type(e)), json_object_get(e, "left"),
+		return compare(t, ast_type(e), json_object_get(e, "left"),
 		               json_object_get(e, "right"));
 	if (ast_is(e, "CONJUNCTION"))
 		return conjunction(t, e);
@@ -579,6 +570,10 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 		*ret = constant(e);
 	else if (strcmp(class, "SLOT") == 0)
 		*ret = types_parse(ast_str(e, "value_type"));
+	else if (strcmp(class, "ARGUMENT") == 0)
+		*ret = bind_typed_argument(t, e);
+	else if (strcmp(class, "CALL") == 0)
+		return bind_typed_body(t, e, ret);
 	else if (strncmp(ast_str(e, "function_name"), "trino_", 6) == 0)
 		return bind_typed_trino(t, e, ret);
 	else if (strcmp(class, "FUNCTION") == 0 || strcmp(class, "WINDOW") == 0)

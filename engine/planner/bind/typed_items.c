@@ -5,6 +5,7 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "lib/data/json.h"
@@ -43,7 +44,7 @@ static struct types_type holding(struct typed *t, int shape, const struct types_
 
 struct types_type bind_typed_array(struct typed *t, struct types_type item)
 {
-	return types_derive(holding(t, TYPES_ARRAY, &item, NULL, 1), item);
+	return holding(t, TYPES_ARRAY, &item, NULL, 1);
 }
 
 static struct types_parts parts_of(struct types_type type)
@@ -51,20 +52,31 @@ static struct types_parts parts_of(struct types_type type)
 	return types_split(type.nested ? type.nested : "", NULL);
 }
 
+int bind_typed_shape(struct types_type type)
+{
+	_cleanup_types_parts_ struct types_parts p = parts_of(type);
+	return (int)p.shape;
+}
+
 static struct types_type part_of(struct typed *t, struct types_type of, size_t at)
 {
 	_cleanup_types_parts_ struct types_parts p = parts_of(of);
-	return types_derive(keep(t, at < p.of.n ? xstrdup(p.of.v[at].type) : NULL), of);
+	return keep(t, at < p.of.n ? xstrdup(p.of.v[at].type) : NULL);
 }
 
-struct types_type bind_typed_approximate(struct typed *t, struct types_type type)
+struct types_type bind_typed_narrowed(struct typed *t, struct types_type type)
 {
+	if (!types_has_decimal256(type))
+		return type;
+	autofree char *text = types_text(type);
+	if (t->decimal256)
+		return keep(t, types_narrowed(text));
 	if (!type.nested)
-		return type.kind == TYPES_DECIMAL256 ? types_of(TYPES_DOUBLE) : type;
+		return types_of(TYPES_DOUBLE);
 	_cleanup_types_parts_ struct types_parts p = parts_of(type);
 	for (size_t i = 0; i < p.of.n; i++)
 		types_part_set(&p.of.v[i],
-		               types_text(bind_typed_approximate(t, types_parse(p.of.v[i].type))));
+		               types_text(bind_typed_narrowed(t, types_parse(p.of.v[i].type))));
 	return keep(t, types_join(&p));
 }
 
@@ -101,9 +113,10 @@ static bool meet_sketch(struct typed *t, enum types_use use, const struct types_
 	autofree struct types_type *arrays = xcalloc(n, sizeof(*arrays));
 	bool alike = true;
 	for (size_t i = 0; i < n; i++) {
-		alike &= types[i].sketch == sketch->sketch || types[i].kind == TYPES_NULL ||
+		alike &= types_sketch(types[i]) == sketch->kind || types[i].kind == TYPES_NULL ||
 		         types_equal(types[i], types_of(TYPES_VARBINARY));
-		arrays[i] = types[i].sketch ? types_sketch_array(types[i].sketch) : types[i];
+		arrays[i] = types_sketch(types[i]) ? types_sketch_array(types_sketch(types[i]))
+		                                   : types[i];
 	}
 	return alike || bind_typed_common(t, use, arrays, n, sketch);
 }
@@ -114,21 +127,25 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 	bool nested = false;
 	for (size_t i = 0; i < n; i++) {
 		nested = nested || types[i].nested;
-		if (types[i].sketch) {
+		if (types_sketch(types[i])) {
 			*ret = types[i];
 			return meet_sketch(t, use, types, n, ret);
 		}
 	}
-	if (!nested)
-		return types_unify_all(use, types, n, ret);
 	*ret = types[0];
-	for (size_t i = 1; i < n; i++) {
+	if (!nested && !types_unify_all(use, types, n, ret))
+		return false;
+	bool literal = false; /* of a wide type, unless t->decimal256 is set already */
+	for (size_t i = 0; i < n; i++)
+		literal |= types_has_decimal256(types[i]);
+	for (size_t i = 1; nested && i < n; i++) {
 		if (types_equal(*ret, types[i]))
 			continue;
 		autofree char *a = types_text(*ret), *b = types_text(types[i]);
 		*ret = keep(t,
 		            is_known(*ret) && is_known(types[i]) ? types_unify_nested(a, b) : NULL);
 	}
+	t->decimal256 |= !literal && use == TYPES_ONE_COLUMN && types_has_decimal256(*ret);
 	return true;
 }
 
@@ -163,6 +180,8 @@ struct types_type bind_typed_made(struct typed *t, const json_t *call,
 	const char *name = ast_str(call, "function_name");
 	if (bind_is_one_of(name, "string_split regexp_split_to_array regexp_extract_all"))
 		return bind_typed_array(t, types_of(TYPES_VARCHAR));
+	if (n && types_is_integer(args[0]) && strcmp(name, "generate_series") == 0)
+		return bind_typed_array(t, types_of(TYPES_BIGINT));
 	if (n == 1 && bind_is_one_of(name, "map_keys map_values map_entries"))
 		return of_map(t, name, args[0]);
 	if (n == 1 && strcmp(name, "map_from_entries") == 0) {
@@ -236,6 +255,9 @@ int bind_typed_lambda(struct typed *t, json_t *lambda, struct types_type list, b
 		names[i].hidden = map_take(t->columns, names[i].key);
 		map_put(t->columns, names[i].key, type);
 	}
+	const struct types_type item = bind_typed_item(t, list);
+	if (types_is_integer(item) && item.kind != TYPES_LARGEINT)
+		json_object_set_new(lambda, PLAN_OF_INTEGERS, json_true());
 	int rc = bind_typed_expr(t, json_object_get(lambda, "expr"), ret);
 	for (size_t i = PARAMETERS; i-- > 0;) {
 		if (names[i].hidden)
@@ -263,7 +285,7 @@ void bind_typed_unify_items(struct typed *t, const char *function, json_t *const
 	const struct types_type to[] = { common, item ? bind_typed_item(t, common) : common };
 	for (size_t i = 0; i < 2; i++) {
 		if (!types_is_numeric(types[i]) || !types_is_numeric(to[i]) ||
-		    bind_typed_narrows(types[i], to[i]))
+		    bind_typed_needs_cast(types[i], to[i]))
 			bind_typed_merge(args[i], TYPES_ONE_COLUMN, types[i], to[i]);
 		types[i] = to[i];
 	}

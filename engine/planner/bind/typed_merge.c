@@ -1,44 +1,88 @@
 /* Operands that DuckDB would merge into one column, or compare, incorrectly. */
 #include <string.h>
 
+#include "engine/common/types/calendar.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/parts.h"
+#include "engine/parser/ast/assign.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/names.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/exact.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
-
-bool bind_typed_narrows(struct types_type type, struct types_type common)
-{
-	if (!type.nested || !common.nested)
-		return common.kind == TYPES_DECIMAL && common.precision == TYPES_DECIMAL_MAX &&
-		       type.kind != TYPES_DECIMAL256 &&
-		       (types_integer_digits(type) > types_integer_digits(common) ||
-		        type.scale > common.scale);
-	_cleanup_types_parts_ struct types_parts from = types_split(type.nested, NULL),
-						 to = types_split(common.nested, NULL);
-	for (size_t i = 0, at = 0; i < to.of.n && types_pair(&from, &to, i, &at); i++)
-		if (bind_typed_narrows(types_parse(from.of.v[at].type),
-		                       types_parse(to.of.v[i].type)))
-			return true;
-	return false;
-}
+#include "lib/data/json.h"
 
 bool bind_typed_needs_cast(struct types_type type, struct types_type common)
 {
-	return bind_typed_narrows(type, common) ||
-	       (type.kind == TYPES_DECIMAL &&
-	        (common.kind == TYPES_DOUBLE ||
-	         (common.kind == TYPES_DECIMAL && common.precision == TYPES_DECIMAL_MAX &&
-	          common.scale > type.scale)));
+	if (type.nested && common.nested) {
+		_cleanup_types_parts_ struct types_parts from = types_split(type.nested, NULL),
+							 to = types_split(common.nested, NULL);
+		for (size_t i = 0, at = 0; i < to.of.n && types_pair(&from, &to, i, &at); i++)
+			if (bind_typed_needs_cast(types_parse(from.of.v[at].type),
+			                          types_parse(to.of.v[i].type)))
+				return true;
+		return false;
+	}
+	if (common.kind == TYPES_DOUBLE)
+		return type.kind == TYPES_DECIMAL;
+	return common.kind == TYPES_DECIMAL && !types_equal(type, common) &&
+	       (types_is_exact(type) || types_is_decimal(type) || type.kind == TYPES_BOOLEAN);
+}
+
+/* A string that is no time stays as it is, and so differs from every TIME. */
+static void time_or_text(json_t *e)
+{
+	const char *text = plan_constant(e, "STRING");
+	if (!text)
+		plan_become(e, sql_macro("(s) -> coalesce(roost_duration(s), s)",
+		                         json_pack("[o]", ast_alias(json_copy(e), ""))));
+	else if (types_duration_of(str_of(text), &(int64_t){ 0 }))
+		plan_convert(e, types_of(TYPES_VARCHAR), types_of(TYPES_TIME));
+}
+
+static bool may_be_no_time(const json_t *e, struct types_type type)
+{
+	return type.kind == TYPES_VARCHAR &&
+	       !types_duration_of(str_of(plan_constant(e, "STRING")), &(int64_t){ 0 });
+}
+
+#define TIME_KEY(s) "CAST(replace(roost_duration(" s "), ':', '') AS DECIMAL(38, 6))"
+
+bool bind_typed_order_with_strings(json_t *const *items, const struct types_type *types, size_t n)
+{
+	static const char difference[] = "(a, b) -> coalesce(" TIME_KEY("b") " - " TIME_KEY(
+		"a") ", CAST(b > a AS INTEGER) - CAST(b < a AS INTEGER))";
+	bool any = false;
+	for (size_t i = 0; i < n; i++)
+		any |= may_be_no_time(items[i], types[i]);
+	for (size_t i = 0; any && i < n; i++)
+		if (types[i].kind == TYPES_NULL)
+			plan_cast(items[i], "VARCHAR");
+	for (size_t i = 1; any && i < n; i++)
+		plan_become(items[i],
+		            sql_macro(difference, json_pack("[o,o]", json_deep_copy(items[0]),
+		                                            json_copy(items[i]))));
+	if (any)
+		plan_become(items[0], ast_new_int(0));
+	return any;
 }
 
 void bind_typed_merge(json_t *e, enum types_use use, struct types_type type,
                       struct types_type common)
 {
+	if (common.kind == TYPES_TIME && type.kind == TYPES_VARCHAR &&
+	    (use == TYPES_EQUAL || use == TYPES_IN)) {
+		time_or_text(e);
+		return;
+	}
 	/* A LARGEINT that is compared with a string becomes NULL if it is too large. */
 	const bool checked = (use == TYPES_ONE_COLUMN || type.kind != TYPES_LARGEINT) &&
-	                     bind_typed_narrows(type, common);
+	                     common.kind != TYPES_DOUBLE && bind_typed_needs_cast(type, common);
+	if (checked && type.kind == TYPES_DECIMAL256) {
+		plan_exact_rescale(PLAN_EXACT_ROUND, e, type, common);
+		return;
+	}
 	if (!checked || type.nested)
 		plan_convert(e, type, common);
 	if (!checked || types_has_decimal256(common))
@@ -48,67 +92,114 @@ void bind_typed_merge(json_t *e, enum types_use use, struct types_type type,
 		plan_cast(e, name);
 }
 
-/* Such an operand may use all its digits, whereas a sum or a quotient has 38 only by convention. */
-static bool has_declared_precision(const struct typed *t, const json_t *e)
+/* The condition under which a cast of `source` gave NULL for a number; NULL if it cannot, or if DuckDB's own cast fails there. */
+static json_t *overflow_of(json_t *source, const json_t *result, struct types_type from,
+                           struct types_type to)
 {
-	const char *relation, *column;
-	return ast_is(e, "CAST") || ast_is(e, "CONSTANT") ||
-	       (ast_column(e, &relation, &column) && plan_query_find(t->q, relation));
+	autofree char *unused = NULL;
+	if (from.nested && to.nested && types_holds(to.nested, TYPES_DECIMAL) &&
+	    !strstr(to.nested, TYPES_JSON_LEAF))
+		return plan_assign_lost(source, result, from, "", to.nested, NULL, &unused);
+	if (!to.precision || !(types_is_text(from) || from.kind == TYPES_DECIMAL256 ||
+	                       (to.kind == TYPES_DECIMAL256 && types_is_numeric(from))))
+		return NULL;
+	if (types_is_text(from))
+		plan_convert(source, from, types_of(TYPES_DOUBLE));
+	return ast_new_compare("COMPARE_GREATERTHAN", ast_new_not_null(source),
+	                       ast_new_not_null(result));
 }
 
-/* If only one column can reach the limits of the common type, clamping it to them does not change the comparison. */
-static bool compare_clamped(json_t *const *items, const struct types_type *types, size_t n,
-                            struct types_type common)
+bool bind_typed_cast_or_fail(json_t *e, struct types_type from, struct types_type to)
 {
-	static const char nines[] = "99999999999999999999999999999999999999";
-	const int digits = types_integer_digits(common);
-	size_t wide = 0;
-	for (size_t i = 1; i < n; i++)
-		if (types_integer_digits(types[i]) > types_integer_digits(types[wide]))
-			wide = i;
-	for (size_t i = 0; i < n; i++)
-		if (types[i].scale > common.scale ||
-		    (i != wide && types_integer_digits(types[i]) >= digits))
-			return false;
-	if (types[wide].kind != TYPES_DECIMAL || !ast_is(items[wide], "COLUMN_REF"))
+	_cleanup_json_ json_t *source = ast_new_parameter("__cast"),
+			      *result = ast_alias(json_copy(e), "");
+	json_object_set_new(result, "child", json_deep_copy(source));
+	plan_convert_cast(result, from, to);
+	json_t *overflow = overflow_of(source, result, from, to);
+	if (!overflow)
 		return false;
-	autofree char *name = types_text(common);
-	autofree char *limit = xasprintf("%.*s.%.*s", digits, nines, common.scale, nines);
-	autofree char *macro = xasprintf("(x, most) -> coalesce(TRY_CAST(x AS %s), CASE WHEN x > 0 "
-	                                 "THEN most WHEN x < 0 THEN -most END)",
-	                                 name);
-	plan_become(items[wide],
-	            sql_macro(macro, json_pack("[o,o]", ast_alias(json_copy(items[wide]), ""),
-	                                       ast_new_cast(ast_new_string(limit), name))));
-	for (size_t i = 0; i < n; i++)
-		if (i != wide)
-			plan_convert(items[i], types[i], common);
+	json_t *checked = ast_new_case(
+		overflow,
+		ast_new_call1("error", ast_new_string("The type cast to decimal overflows")),
+		TAKE_PTR(result));
+	plan_become(e, sql_macro("(x, f) -> list_extract(list_transform([x], f), 1)",
+	                         json_pack("[O,o]", json_object_get(e, "child"),
+	                                   ast_new_lambda("__cast", checked))));
 	return true;
 }
 
-bool bind_typed_compare_exactly(const struct typed *t, json_t *const *items,
+/* How a constant on the right may be rounded to the scale of the left. TYPES_HALF_UP: not at all. */
+static enum types_rounding bound_rounding(const char *comparison, bool mirrored)
+{
+	const bool down =
+		bind_is_one_of(comparison, "COMPARE_GREATERTHAN COMPARE_LESSTHANOREQUALTO");
+	if (!down && !bind_is_one_of(comparison, "COMPARE_LESSTHAN COMPARE_GREATERTHANOREQUALTO"))
+		return TYPES_HALF_UP;
+	return down != mirrored ? TYPES_FLOOR : TYPES_CEILING;
+}
+
+/* A literal as a constant of the type that compares alike with all its values; NULL: there is none. */
+static json_t *constant_as(const json_t *e, struct types_type type, enum types_rounding how)
+{
+	struct types_big v;
+	char text[TYPES_BIG_TEXT];
+	if (plan_constant(e, "NULL_LITERAL"))
+		return ast_new_null();
+	if (!ast_is(e, "CONSTANT") || !types_big_parse(str_of(data_text(e, "literal.text")), &v))
+		return NULL;
+	const enum types_fit fit = types_big_rescale(&v, type.scale, how);
+	if (fit == TYPES_INVALID || (fit != TYPES_EXACT && how == TYPES_HALF_UP) ||
+	    v.n > type.precision)
+		return NULL;
+	autofree char *name = types_text(type);
+	return ast_new_cast(ast_new_string(types_big_text(&v, text).p), name);
+}
+
+/* The other operands take the type of this one, which a scan can then compare as it is. */
+static bool convert_constants(enum types_use use, const char *comparison, json_t *const *items,
+                              struct types_type type, size_t n, size_t subject)
+{
+	_cleanup_json_ json_t *converted = json_array();
+	for (size_t i = 0; i < n; i++) {
+		const enum types_rounding how = use == TYPES_BETWEEN
+		                                        ? (i == 1 ? TYPES_CEILING : TYPES_FLOOR)
+		                                : comparison ? bound_rounding(comparison, subject)
+		                                             : TYPES_HALF_UP;
+		json_t *constant = i == subject ? json_null() : constant_as(items[i], type, how);
+		if (!constant || type.kind != TYPES_DECIMAL) {
+			json_decref(constant);
+			return false;
+		}
+		json_array_append_new(converted, constant);
+	}
+	DATA_EACH(constant, converted)
+		if (constant_at != subject)
+			plan_become(items[constant_at], json_incref(constant));
+	return true;
+}
+
+bool bind_typed_compare_exactly(enum types_use use, const char *comparison, json_t *const *items,
                                 const struct types_type *types, size_t n)
 {
-	struct types_type common;
-	if (!types_unify_all(TYPES_ONE_COLUMN, types, n, &common) || common.kind != TYPES_DECIMAL)
-		return false;
-	if (compare_clamped(items, types, n, common))
-		return true;
-	for (size_t i = 0; i < n; i++)
-		if (bind_typed_narrows(types[i], common) &&
-		    (types[i].kind != TYPES_DECIMAL || types[i].scale > common.scale ||
-		     has_declared_precision(t, items[i])))
+	int scale = 0, others = 0; /* the most integer digits after the first operand */
+	for (size_t i = 0; i < n; i++) {
+		if (!types_is_exact(types[i]) && types[i].kind != TYPES_NULL)
 			return false;
+		scale = types[i].scale > scale ? types[i].scale : scale;
+		if (i && types_integer_digits(types[i]) > others)
+			others = types_integer_digits(types[i]);
+	}
+	const size_t subject = comparison && ast_is(items[0], "CONSTANT");
+	if (convert_constants(use, comparison, items, types[subject], n, subject))
+		return true;
+	/* Keys that are limited to 38 digits compare correctly unless both have reached the limit. */
+	if (types_integer_digits(types[0]) + scale > TYPES_DECIMAL_MAX &&
+	    others + scale > TYPES_DECIMAL_MAX)
+		return false;
 	for (size_t i = 0; i < n; i++)
-		bind_typed_merge(items[i], TYPES_ONE_COLUMN, types[i], common);
+		plan_exact_rescale(PLAN_EXACT_KEY, items[i], types[i],
+		                   types_decimal(TYPES_DECIMAL_MAX, scale));
 	return true;
-}
-
-bool bind_typed_would_round(struct types_type a, struct types_type b, struct types_type *common)
-{
-	return a.kind == TYPES_DECIMAL && b.kind == TYPES_DECIMAL &&
-	       types_unify(TYPES_ONE_COLUMN, a, b, common) &&
-	       (bind_typed_needs_cast(a, *common) || bind_typed_needs_cast(b, *common));
 }
 
 void bind_typed_make_comparable(json_t *e, enum types_use use, struct types_type type)
@@ -118,6 +209,8 @@ void bind_typed_make_comparable(json_t *e, enum types_use use, struct types_type
 	if (orders && type.kind == TYPES_DECIMAL256)
 		plan_become(e, ast_new_call2("struct_extract_at", ast_alias(json_copy(e), ""),
 		                             ast_new_int(1)));
+	if (orders && type.kind == TYPES_TIME)
+		plan_time_key(e);
 	if (orders || !type.nested)
 		return;
 	_cleanup_types_parts_ struct types_parts parts = types_split(type.nested, NULL);

@@ -1,16 +1,19 @@
 /* Each function here gives the type of its call, which it may have changed, or false. */
 #include <string.h>
 
+#include "engine/common/types/parts.h"
+#include "engine/parser/ast/json_call.h"
 #include "engine/planner/bind/typed.h"
-#include "engine/common/types/decimal256.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/translate/macro.h"
 
 static bool is_array(const struct typed_call *c, size_t i)
 {
-	return c->types[i].nested ? str_ends(str_of(c->types[i].nested), "[]")
-	                          : strcmp(ast_str(c->args[i], "function_name"), "list_pack") == 0;
+	return c->types[i].nested ? bind_typed_shape(c->types[i]) == TYPES_ARRAY
+	                          : strcmp(ast_str(ast_call_value(c->args[i]), "function_name"),
+	                                   "list_pack") == 0;
 }
 
 static bool sum(const struct typed_call *c, struct types_type *ret)
@@ -24,7 +27,8 @@ static bool sum(const struct typed_call *c, struct types_type *ret)
 
 static bool array_to_string(const struct typed_call *c, struct types_type *ret)
 {
-	if (c->types[0].nested && strcmp(c->types[0].nested, "BOOLEAN[]") == 0)
+	if (bind_typed_shape(c->types[0]) == TYPES_ARRAY &&
+	    bind_typed_item(c->t, c->types[0]).kind == TYPES_BOOLEAN)
 		plan_cast(c->args[0], "TINYINT[]");
 	/* These print differently in DuckDB: .5, 1.0 and 00:00:00.5 */
 	const struct types_type item = bind_typed_item(c->t, c->types[0]);
@@ -56,7 +60,7 @@ static bool reverse(const struct typed_call *c, struct types_type *ret)
 static bool ticks(const struct typed_call *c, struct types_type *ret)
 {
 	json_t *e = json_incref(c->args[0]);
-	enum types_kind kind = c->types[0].kind;
+	enum types_kind kind = types_stored(c->types[0]).kind;
 	if (kind == TYPES_VARCHAR || types_is_time(c->types[0]))
 		e = ast_new_operator(
 			"//",
@@ -72,10 +76,8 @@ static bool as_json(const struct typed_call *c, struct types_type *ret)
 {
 	if (!c->types[0].nested && c->types[0].kind != TYPES_BOOLEAN)
 		return false;
-	plan_prepare_text(c->args[0], c->types[0], true);
-	plan_become(c->args[0],
-	            ast_new_cast(ast_new_call1("to_json", json_copy(c->args[0])), "VARCHAR"));
-	*ret = types_of_json();
+	plan_become(c->e, plan_json_of(json_incref(c->args[0]), c->types[0]));
+	*ret = types_of(TYPES_JSON);
 	return true;
 }
 
@@ -93,6 +95,32 @@ static bool approximate_count(const struct typed_call *c, struct types_type *ret
 		ast_new_call1("roost_sketch_count", bind_typed_renamed(c->e, "roost_sketch"));
 	/* In a correlated subquery, the sketch of no rows is NULL. */
 	plan_become(c->e, ast_new_coalesce(count, ast_new_int(0)));
+	return true;
+}
+
+static int stop_at_column(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -ast_is(node, "COLUMN_REF");
+}
+
+/* DuckDB's t-digest is too coarse for a long tail. A window is exact. */
+static bool approximate_quantile(const struct typed_call *c, struct types_type *ret)
+{
+	*ret = types_of(TYPES_DOUBLE);
+	plan_convert(c->args[0], c->types[0], *ret);
+	plan_convert(c->args[1], c->types[1], *ret);
+	if (ast_is(c->e, "WINDOW")) {
+		json_object_set_new(c->e, "function_name", json_string("quantile_cont"));
+		return true;
+	}
+	json_t *fraction = json_incref(c->args[1]);
+	plan_become(c->e, ast_new_call2("roost_percentile_approx_raw",
+	                                ast_new_call1("roost_digest", json_incref(c->args[0])),
+	                                ast_walk(fraction, stop_at_column, NULL, NULL) < 0
+	                                        ? ast_new_call1("max", fraction)
+	                                        : fraction));
 	return true;
 }
 
@@ -121,7 +149,7 @@ static bool joined(const struct typed_call *c, struct types_type *ret)
 static bool join(const struct typed_call *c, struct types_type *ret)
 {
 	const struct types_type *t = c->types;
-	if (t[0].kind != TYPES_VARCHAR && t[1].kind != TYPES_VARCHAR &&
+	if (!types_is_text(t[0]) && !types_is_text(t[1]) &&
 	    (t[0].kind == TYPES_UNKNOWN || t[1].kind == TYPES_UNKNOWN)) {
 		*ret = t[0].nested && t[1].nested && strcmp(t[0].nested, t[1].nested) == 0
 		               ? t[0]
@@ -188,37 +216,6 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 	return true;
 }
 
-/* DuckDB needs constant places for a DECIMAL. With others the scale stays, and the remainder by 10^-places is removed. */
-static bool varying_places(const struct typed_call *c, struct types_type *ret)
-{
-	if (c->n != 2 || c->types[0].kind != TYPES_DECIMAL || ast_is(c->args[1], "CONSTANT"))
-		return false;
-	int scale = c->types[0].scale;
-	autofree char *type = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, scale);
-	plan_convert(c->args[1], c->types[1], types_of(TYPES_BIGINT));
-	const bool rounds = strcmp(ast_str(c->e, "function_name"), "round") == 0;
-	*ret = types_derive(types_parse(type), c->types[0]);
-	if (c->types[0].precision > TYPES_DECIMAL_MAX - 2) { /* 10^-places may not fit */
-		json_t *text =
-			sql_macro("(x, places, mode) -> roost_decimal_round(CAST(x AS VARCHAR), "
-		                  "TRY_CAST(places AS INTEGER), mode)",
-		                  json_pack("[O,O,o]", c->args[0], c->args[1],
-		                            ast_new_int(rounds ? TYPES_HALF_UP : TYPES_DOWN)));
-		plan_become(c->e, ast_new_cast(text, type));
-		return true;
-	}
-	json_t *unit = sql_macro_strict(
-		"(places, scale) -> concat('1e', -greatest(least(places, scale), scale - 37))",
-		json_pack("[O,o]", c->args[1], ast_new_int(scale)));
-	const char *macro = rounds ? "(x, unit) -> list_transform([x % unit], r -> x - r + "
-	                             "if(abs(r) * 2 >= unit, sign(x) * unit, 0))[1]"
-	                           : "(x, unit) -> x - x % unit";
-	plan_become(c->e, ast_new_cast(sql_macro(macro, json_pack("[O,o]", c->args[0],
-	                                                          ast_new_cast(unit, type))),
-	                               type));
-	return true;
-}
-
 /* A constant seed starts a sequence; any other determines its row's value. */
 static bool seeded(const struct typed_call *c, struct types_type *ret)
 {
@@ -235,19 +232,15 @@ static bool seeded(const struct typed_call *c, struct types_type *ret)
 	return true;
 }
 
-/* ceil(), floor() and round() of a floating number are a BIGINT; of a DECIMAL, one without a fraction. */
+/* ceil(), floor() and round() of a floating number are a BIGINT. */
 static bool whole(const struct typed_call *c, struct types_type *ret)
 {
-	enum types_kind kind = c->types[0].kind;
-	if (varying_places(c, ret))
-		return true;
-	if (c->n == 1 && kind == TYPES_DECIMAL && c->types[0].scale > 0) {
-		autofree char *name =
-			xasprintf("DECIMAL(%d,0)", c->types[0].precision - c->types[0].scale + 1);
-		plan_cast(c->e, name);
-		*ret = types_parse(name);
-		ret->merged = c->types[0].merged;
-		ret->capped = c->types[0].capped;
+	enum types_kind kind = types_stored(c->types[0]).kind;
+	if (c->n == 1 && types_is_integer(c->types[0]) &&
+	    strcmp(ast_str(c->e, "function_name"), "round") !=
+	            0) { /* DuckDB would make it a DOUBLE */
+		*ret = c->types[0];
+		plan_become(c->e, ast_new_call2("round", json_incref(c->args[0]), ast_new_int(0)));
 		return true;
 	}
 	if (c->n > 1 || (kind != TYPES_FLOAT && kind != TYPES_DOUBLE && kind != TYPES_VARCHAR))
@@ -278,6 +271,15 @@ static bool count_if(const struct typed_call *c, struct types_type *ret)
 	                                  json_pack("[o]", json_copy(c->args[0]))));
 	json_object_set_new(c->e, "function_name", json_string("count"));
 	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
+/* max(x, n) is the array of n values. */
+static bool extremes(const struct typed_call *c, struct types_type *ret)
+{
+	if (c->n != 2)
+		return false;
+	*ret = bind_typed_array(c->t, c->types[0]);
 	return true;
 }
 
@@ -325,6 +327,8 @@ bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct 
 		    { "approx_count_distinct", approximate_count },
 		    { "corr", correlation },
 		    { "count_if", count_if },
+		    { "min", extremes },
+		    { "max", extremes },
 		    { "reverse", reverse },
 		    { "roost_ticks", ticks },
 		    { "roost_json", as_json },
@@ -336,14 +340,13 @@ bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct 
 		    { "date_trunc", date_trunc },
 		    { "abs", absolute },
 		    { "quantile_cont", of_doubles },
-		    { "approx_quantile", of_doubles },
+		    { "approx_quantile", approximate_quantile },
 		    { "median", of_doubles },
 		    { "struct_extract", field },
 		    { "ceil", whole },
 		    { "ceiling", whole },
 		    { "floor", whole },
 		    { "round", whole },
-		    { "trunc", varying_places },
 		    { "random", seeded },
 		    { "roost_empty", is_empty } };
 	for (size_t i = 0; c->n && i < ARRAY_LEN(all); i++)

@@ -1,5 +1,7 @@
 /* Where Trino's rules depend on types: the calls that engine/parser/trino leaves to be decided here. */
+#include "engine/common/types/parts.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "lib/data/json.h"
@@ -12,16 +14,17 @@ struct call {
 
 static bool is_array(struct types_type t)
 {
-	return t.nested && str_ends(str_of(t.nested), "]");
+	return bind_typed_shape(t) == TYPES_ARRAY;
 }
 
 static bool is_of(struct types_type t, struct str class)
 {
-	return str_eqs(class, "array")      ? is_array(t)
-	       : str_eqs(class, "map")      ? !is_array(t) && str_starts(str_of(t.nested), "MAP(")
-	       : str_eqs(class, "fraction") ? types_is_numeric(t) && !types_is_integer(t)
+	return str_eqs(class, "array") ? is_array(t)
+	       : str_eqs(class, "map") ? bind_typed_shape(t) == TYPES_MAP
+	       : str_eqs(class, "fraction")
+	               ? (types_is_numeric(t) || types_is_decimal(t)) && !types_is_integer(t)
 	       : str_eqs(class, "json")
-	               ? t.json
+	               ? t.kind == TYPES_JSON
 	               : t.kind == (str_eqs(class, "date") ? TYPES_DATE : TYPES_VARBINARY);
 }
 
@@ -53,12 +56,15 @@ static json_t *divide(struct call *c)
 	if (c->x.kind == TYPES_UNKNOWN || c->y.kind == TYPES_UNKNOWN)
 		return ast_new_operator("//", c->a, ast_new_call2("nullif", c->b, ast_new_int(0)));
 	json_t *e = reckoned(c, whole ? "//" : "/");
+	const struct types_type quotient = c->result;
+	const int scale = c->x.scale > c->y.scale ? c->x.scale : c->y.scale;
+	if (quotient.kind == TYPES_DECIMAL256) {
+		c->result = types_decimal256(quotient.precision, scale);
+		plan_convert(e, quotient, c->result);
+	}
 	bool decimal =
-		c->result.kind == TYPES_DECIMAL && types_is_exact(c->x) && types_is_exact(c->y);
-	return decimal ? cast_to(c, e,
-	                         types_decimal(TYPES_DECIMAL_MAX,
-	                                       c->x.scale > c->y.scale ? c->x.scale : c->y.scale))
-	               : e;
+		quotient.kind == TYPES_DECIMAL && types_is_exact(c->x) && types_is_exact(c->y);
+	return decimal ? cast_to(c, e, types_decimal(TYPES_DECIMAL_MAX, scale)) : e;
 }
 
 static json_t *shift(struct call *c, const char *op)
@@ -117,14 +123,21 @@ static json_t *scaled(struct call *c)
 static json_t *text(struct call *c)
 {
 	c->result = types_of(TYPES_VARCHAR);
+	if (c->x.kind == TYPES_DECIMAL256)
+		plan_convert(c->a, c->x, c->result);
+	else if (types_has_decimal256(c->x))
+		(void)bind_typed_narrow(c->t, c->a, c->x);
 	if (c->x.kind == TYPES_DATETIME)
 		return ast_new_call2("strftime", c->a, ast_new_string("%Y-%m-%d %H:%M:%S.%g"));
-	return c->x.json ? ast_new_call2("json_extract_string", c->a, ast_new_string("$"))
-	                 : ast_new_cast(c->a, "VARCHAR");
+	return c->x.kind == TYPES_JSON
+	               ? ast_new_call2("json_extract_string", c->a, ast_new_string("$"))
+	               : ast_new_cast(c->a, "VARCHAR");
 }
 
 static json_t *json(struct call *c)
 {
+	if (types_has_decimal256(c->x))
+		(void)bind_typed_narrow(c->t, c->a, c->x);
 	return tried(c->a, "JSON");
 }
 

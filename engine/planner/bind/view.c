@@ -6,6 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
+#include "engine/parser/ast/depth.h"
 
 static int check(struct bind *b, const struct plan_table *view)
 {
@@ -98,7 +99,9 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	b->text_len = strlen(text);
 	b->deep++;
 	b->owner = around.owner || !view->view->invoker;
-	rc = bind_node(b, NULL, NULL, node, ret);
+	rc = ast_count_copy(node, &b->copied, b->err);
+	if (rc == 0)
+		rc = bind_node(b, NULL, NULL, node, ret);
 	b->db = around.db;
 	b->text = around.text;
 	b->text_len = around.text_len;
@@ -110,6 +113,8 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 		             "View '%s.%s' references a missing table or column: %.300s", view->db,
 		             view->name, why);
 	}
+	if (rc == 0)
+		rc = ast_check_depth(node, b->err);
 	if (rc == 0 && view->view->own_names)
 		rc = choose_columns(b, view, &node, ret);
 	if (rc == 0)

@@ -6,6 +6,7 @@
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/distribute/writers.h"
 #include "engine/planner/distribute/describe.h"
+#include "engine/planner/placement/shards.h"
 #include "engine/planner/query/kernels.h"
 #include "engine/planner/query/unnest.h"
 #include "lib/data/json.h"
@@ -51,16 +52,21 @@ json_t *plan_preaggregate(struct planner *p)
 	               : NULL;
 }
 
+json_t *plan_preaggregate_with(struct planner *p, const json_t *logical)
+{
+	_cleanup_(rel_query_freep) struct rel_query *q = NULL;
+	char why[120];
+	return p->in->preagg_rows && p->dag->cost.scan_rows >= p->in->preagg_rows &&
+	                       rel_read(logical, &q, why, sizeof(why)) == 0
+	               ? plan_preagg_whole(p, q)
+	               : NULL;
+}
+
 /* The nodes that share what is hashed: of the kind that has most of the data. */
 static void choose_workers(struct distributor *s)
 {
 	const struct planner *p = s->p;
-	int64_t bucket = 0, local = 0;
-	for (size_t i = 0; i < p->q->n_scans; i++) {
-		const struct plan_table *t = p->q->scans[i].table;
-		*(t->storage == META_BUCKET ? &bucket : &local) += t->bytes;
-	}
-	enum meta_role role = bucket > local || !plan_count(p, META_BE) ? META_CN : META_BE;
+	enum meta_role role = plan_worker_role(p);
 	s->workers = rel_alloc(s->q, (p->in->n_nodes + 1) * sizeof(size_t));
 	for (size_t i = 0; i < p->in->n_nodes; i++) {
 		if (p->in->nodes[i].role == role)
@@ -78,9 +84,10 @@ static int place_scans(struct distributor *s)
 		struct plan_table *t = p->q->scans[i].table;
 		s->layouts[i] = PLAN_HASHED + 1 + i;
 		for (size_t k = 0; k < i && !s->places[i].of; k++) {
-			if (t->storage == META_LOCAL &&
-			    p->q->scans[k].table->storage == META_LOCAL &&
+			if (plan_reader_role(p->q->scans[k].table) == META_BE &&
 			    plan_place_like(p, t, &s->places[k], &s->places[i]))
+				s->layouts[i] = s->layouts[k];
+			if (plan_shards_meet(t, p->q->scans[k].table))
 				s->layouts[i] = s->layouts[k];
 		}
 		int rc = s->places[i].of ? 0 : plan_place(p, t, &s->places[i]);
@@ -175,6 +182,7 @@ static int spread(struct distributor *s, char *why, size_t why_size)
 	if (rc < 0)
 		return rc;
 	find_everywhere(s);
+	plan_choose_shuffle(s);
 	plan_look_at_tables(s);
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
 		if (s->p->pin && rules[i].unless_pinned)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/planner/distribute/distribution.h"
+#include "engine/planner/placement/shards.h"
 
 /* What a row that moves costs besides its columns, and a column, in bytes. */
 enum { ROW_BYTES = 12, COLUMN_BYTES = 8 };
@@ -109,9 +110,9 @@ const struct plan_distribution *plan_scan_parts(struct distributor *s, const str
 				rel_cols_push(&keys, n->sources[k].col);
 		}
 	}
-	bool known = t->storage == META_LOCAL && keys.n == t->n_distribution;
+	bool known = plan_has_buckets(t) && keys.n == t->n_distribution;
 	struct plan_distribution *d = part(s, s->layouts[n->number], known ? &keys : NULL);
-	d->role = t->storage == META_BUCKET ? META_CN : META_BE;
+	d->role = plan_reader_role(t);
 	return d;
 }
 
@@ -232,9 +233,10 @@ static void hash_kids(struct distributor *s, struct rel *n)
 	       count = at < n->cols.n ? 1 : n->cols.n;
 	for (size_t i = 0; i < n->n_kids; i++)
 		if (at == n->cols.n || hashed_at(n, i) != at)
-			n->kids[i] = plan_move_to(s, n->kids[i], PLAN_PART,
-			                          &(struct rel_cols){ n->maps[i].v + from, count });
-	n->spread = part(s, PLAN_HASHED, &(struct rel_cols){ n->cols.v + from, count });
+			n->kids[i] = plan_move_to(
+				s, n->kids[i], PLAN_PART,
+				&(struct rel_cols){ .v = n->maps[i].v + from, .n = count });
+	n->spread = part(s, PLAN_HASHED, &(struct rel_cols){ .v = n->cols.v + from, .n = count });
 }
 
 /* Whether each input of a UNION ALL is hashed like the first, or has to move anyway. Operators above it can then use that key. */
@@ -288,11 +290,26 @@ struct rel *plan_distribute_setop(struct distributor *s, struct rel *n)
 	return n;
 }
 
-/* Few rows go to one node, so that their readers need no stage on each. Others stay; who refers to them finds them there. */
+/* Whether a table below n is read in parts that lie like d. */
+static bool has_scan_like(const struct distributor *s, const struct rel *n,
+                          const struct plan_distribution *d)
+{
+	bool any = n->op == REL_SCAN && !s->everywhere[n->number] &&
+	           s->layouts[n->number] == d->layout;
+	for (size_t i = 0; !any && i < n->n_kids; i++)
+		any = has_scan_like(s, n->kids[i], d);
+	return any;
+}
+
+/* Few rows go to one node, so that their readers need no stage on each, unless they may meet a table where they are. Others stay;
+ * who refers to them finds them there. */
 static struct rel *cte(struct distributor *s, struct rel *n)
 {
 	n->kids[0] = plan_distribute_node(s, n->kids[0]);
-	if (n->kids[0]->spread->lie == PLAN_PART && is_light(s, n->kids[0]))
+	const struct plan_distribution *d = n->kids[0]->spread;
+	bool stays = !s->random && (n->kids[1]->op == REL_REF || /* its one reader decides */
+	                            (d->n_keys && has_scan_like(s, n->kids[1], d)));
+	if (d->lie == PLAN_PART && !stays && is_light(s, n->kids[0]))
 		n->kids[0] = plan_move_to(s, n->kids[0], PLAN_ONE, NULL);
 	n->kids[1] = plan_distribute_node(s, n->kids[1]);
 	n->spread = n->kids[1]->spread;

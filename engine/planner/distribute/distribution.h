@@ -42,11 +42,13 @@ struct distributor {
 	size_t n_workers;
 	struct plan_place *places;        /* by scan */
 	size_t *layouts;                  /* by scan: equal numbers lie alike */
+	const struct plan_place *buckets; /* of the tables that shuffles are to meet; or NULL */
 	bool *everywhere;                 /* by scan: each worker can read all of it */
 	const struct stats_table **known; /* by scan: what is known of its table, or NULL */
-	double *kept;    /* by scan: the part that its filters keep, < 0: not known */
-	size_t sides;    /* of the joins so far */
-	uint64_t random; /* not 0: strategies are chosen by it, not by cost (tests) */
+	double *kept;     /* by scan: the part that its filters keep, < 0: not known */
+	bool may_fan_out; /* see fanout.h */
+	size_t sides;     /* of the joins so far */
+	uint64_t random;  /* not 0: strategies are chosen by it, not by cost (tests) */
 };
 
 /* ---- sample.c ---- */
@@ -106,6 +108,15 @@ double plan_table_rows(const struct distributor *s, const struct rel *n);
 bool plan_is_pinned(const struct distributor *s, const struct rel *n);
 /* A number below n of the test's random choice. */
 size_t plan_dice(struct distributor *s, size_t n);
+
+/* ---- distribution_scan.c ---- */
+/* Lets shuffles hash like the buckets of some tables, whose layout becomes PLAN_HASHED: their rows then need not move. */
+void plan_choose_shuffle(struct distributor *s);
+/* Whether such a shuffle puts rows with this key into the bucket that a table would. */
+bool plan_is_plain_key(const struct distributor *s, const struct plan_distribution *d);
+/* What each node's reading of all of n costs, in the bytes of plan_bytes(); negative: nodes cannot. */
+double plan_whole_cost(const struct distributor *s, const struct rel *n);
+void plan_read_whole(struct distributor *s, struct rel *n);
 
 /* ---- filter.c ---- */
 /* A join whose sides both move: perhaps the keys of one go to the other first. */

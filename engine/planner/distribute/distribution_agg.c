@@ -2,6 +2,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/common/types/types.h"
 #include "engine/planner/distribute/distribution.h"
 #include "engine/parser/functions/aggregates.h"
 
@@ -10,6 +11,7 @@
 /* A key with so many values for each node spreads rows evenly; more keys only cost. */
 #define MANY_VALUES 50
 #define NEARLY_ALL 0.7
+#define ROWS_PER_VALUE_MAX 8
 #define PARTIALS_MAX 2 /* of one aggregate */
 
 /* Of an aggregate with a single partial result; else NULL. */
@@ -22,7 +24,7 @@ static const struct plan_aggregate *split_of(const char *function)
 static bool is_average(const struct distributor *s, const struct rel_agg *a)
 {
 	const char *type = s->q->columns[a->col].type;
-	return strcmp(a->function, "avg") == 0 && type && strcmp(type, "DOUBLE") == 0 &&
+	return strcmp(a->function, "avg") == 0 && type && types_parse(type).kind == TYPES_DOUBLE &&
 	       !a->call->is_volatile;
 }
 
@@ -84,14 +86,15 @@ static uint32_t add_group(struct distributor *s, struct rel *first, const struct
 {
 	uint32_t col;
 	if (!rel_expr_column(a->arg, &col)) {
-		struct rel *kid = first->kids[0],
-			   *p = first->kids[0] = rel_new(s->q, REL_PROJECT, 1);
+		struct rel *kid = first->kids[0], *p = kid;
 		col = rel_column_new(s->q, a->arg_type);
-		p->kids[0] = kid;
-		p->spread = kid->spread;
-		p->made = rel_alloc(s->q, sizeof(*p->made));
-		p->made[p->n_made++] = (struct rel_made){ col, a->arg };
-		p->cols = rel_cols_new(s->q, kid->cols.v, kid->cols.n, 1);
+		if (!rel_can_compute(kid, a->arg)) {
+			p = first->kids[0] = rel_new(s->q, REL_PROJECT, 1);
+			p->kids[0] = kid;
+			p->spread = kid->spread;
+			p->cols = rel_cols_new(s->q, kid->cols.v, kid->cols.n, 1);
+		}
+		rel_made_push(s->q, p, col, a->arg);
 		rel_cols_push(&p->cols, col);
 		plan_estimate(s, p);
 	}
@@ -252,6 +255,10 @@ static bool keeps_rows(const struct distributor *s, const struct rel *n)
 		if (is_nearly_unique(s, c) &&
 		    (base->partial ? values > FEW_GROUPS
 		                   : c->home == base && values > NEARLY_ALL * kid->rows))
+			return true;
+		/* A distinct count, and a node has fewer rows than there are values. */
+		if (n->parts && n->n_groups > 1 && i == n->n_groups - 1 &&
+		    values * fmin((double)s->n_workers, ROWS_PER_VALUE_MAX) > kid->rows)
 			return true;
 	}
 	return false;

@@ -1,11 +1,14 @@
 /* Joins: the cheapest of sending a side to all nodes, hashing one or both sides, and gathering both. */
 #include <float.h>
+#include <math.h>
 #include <string.h>
 
+#include "engine/common/types/types.h"
 #include "engine/planner/distribute/distribution.h"
 
-/* What a row costs that each node handles instead of one of them, in the bytes of plan_bytes(). */
-#define REPEATED_ROW 30
+/* What a row costs for each further node that builds a hash table of it, in the bytes of plan_bytes(). */
+#define REPEATED_ROW 15
+#define FILTERING_ROW 2 /* if the join only filters, which a runtime filter does instead */
 #define MANY_VALUES 50
 #define FEW_KEYS 1000
 #define FILTERED_ROWS 50000
@@ -27,12 +30,13 @@ struct way {
 	double cost;
 	struct rel_cols left, right; /* HASH, STAY: the keys, in pairs */
 	bool move_left, move_right;
+	bool whole; /* RIGHT, LEFT: each node reads that side itself */
 };
 
 struct joined {
 	struct distributor *s;
 	struct rel *n, *l, *r;
-	struct way ways[8];
+	struct way ways[10];
 	size_t n_ways;
 	size_t sides; /* the number of the left one; the right one has the next */
 };
@@ -134,25 +138,48 @@ static struct way by_best(const struct joined *j)
 	return way;
 }
 
+static bool only_filters(const struct joined *j, const struct rel *side)
+{
+	bool only = j->n->n_eq == 1 && !j->n->where.n &&
+	            (j->n->join == REL_INNER || j->n->join == REL_SEMI);
+	for (size_t i = 0; only && i < j->n->cols.n; i++)
+		only = !rel_cols_has(&side->cols, j->n->cols.v[i]) ||
+		       j->n->cols.v[i] == j->n->eq->left || j->n->cols.v[i] == j->n->eq->right;
+	return only;
+}
+
+/* A side that a node reads itself is filtered by the keys of the node's other side, so its hash table is no larger than that. */
+static void add_broadcast(struct joined *j, enum how how)
+{
+	const struct distributor *s = j->s;
+	const struct rel *side = how == HOW_LEFT ? j->l : j->r,
+			 *other = how == HOW_LEFT ? j->r : j->l;
+	double w = (double)s->n_workers, whole = plan_whole_cost(s, side);
+	double row = (only_filters(j, side) ? FILTERING_ROW : REPEATED_ROW) * (w - 1);
+	double met = j->n->n_eq ? fmin(side->rows, other->rows / w) : side->rows;
+	if (side->spread->lie != PLAN_ALL)
+		add(j, (struct way){ .how = how,
+		                     .cost = far(s, side, PLAN_ALL) + side->rows * row +
+		                             2 * PLAN_MOVE_BYTES });
+	if (whole >= 0 && (side->spread->lie == PLAN_ALL || other->spread->role == META_CN))
+		add(j, (struct way){ .how = how,
+		                     .cost = whole * (w - 1) + met * row + PLAN_MOVE_BYTES,
+		                     .whole = true });
+}
+
 /* Rows that are not on one node yet will need another move. */
 static void find_ways(struct joined *j)
 {
 	const struct rel *n = j->n, *l = j->l, *r = j->r;
-	double w = (double)j->s->n_workers, again = REPEATED_ROW * (w - 1) / w;
+	double again = REPEATED_ROW * ((double)j->s->n_workers - 1);
 	bool part_l = l->spread->lie == PLAN_PART, part_r = r->spread->lie == PLAN_PART;
 	bool null_decides = false; /* NOT IN: one NULL on the right counts for every row */
 	for (size_t i = 0; i < n->n_eq; i++)
 		null_decides |= n->join == REL_MARK && !n->eq[i].nulls;
 	if (n->join != REL_RIGHT && n->join != REL_FULL && part_l)
-		add(j,
-		    (struct way){ .how = HOW_RIGHT,
-		                  .cost = far(j->s, r, PLAN_ALL) + r->rows * again +
-		                          PLAN_MOVE_BYTES * (1 + (r->spread->lie != PLAN_ALL)) });
+		add_broadcast(j, HOW_RIGHT);
 	if ((n->join == REL_INNER || n->join == REL_RIGHT) && part_r)
-		add(j,
-		    (struct way){ .how = HOW_LEFT,
-		                  .cost = far(j->s, l, PLAN_ALL) + l->rows * again +
-		                          PLAN_MOVE_BYTES * (1 + (l->spread->lie != PLAN_ALL)) });
+		add_broadcast(j, HOW_LEFT);
 	add(j, (struct way){ .how = HOW_GATHER,
 	                     .cost = far(j->s, l, PLAN_ONE) + far(j->s, r, PLAN_ONE) +
 	                             (l->rows + r->rows) * again +
@@ -186,7 +213,7 @@ static int64_t most_rows(const struct joined *j, const struct way *way)
 	bool left = way->how == HOW_LEFT;
 	const struct rel *side = left ? j->l : j->r;
 	double w = (double)j->s->n_workers, most = 0;
-	double bytes = plan_row_bytes(side), sent = bytes * (w - 1) + REPEATED_ROW * (w - 1) / w;
+	double bytes = plan_row_bytes(side), sent = (bytes + REPEATED_ROW) * (w - 1);
 	double again =
 		AGAIN_BYTES + plan_bytes(side) + AGAIN_ROW_READ * plan_table_rows(j->s, side);
 	for (const struct way *o = j->ways; !j->s->random && o < j->ways + j->n_ways; o++) {
@@ -202,7 +229,10 @@ static int64_t most_rows(const struct joined *j, const struct way *way)
 static struct rel *to_all(const struct joined *j, const struct way *way)
 {
 	bool left = way->how == HOW_LEFT;
-	struct rel *side = left ? j->l : j->r, *moved = plan_move_to(j->s, side, PLAN_ALL, NULL);
+	struct rel *side = left ? j->l : j->r;
+	if (way->whole)
+		plan_read_whole(j->s, side);
+	struct rel *moved = plan_move_to(j->s, side, PLAN_ALL, NULL);
 	if (moved == side)
 		return side;
 	struct plan_move *move = rel_alloc(j->s->q, sizeof(*move));
@@ -323,8 +353,8 @@ static void move_distinct(struct distributor *s, const struct rel *join)
 	values->groups = rel_alloc(s->q, move->cols.n * sizeof(*values->groups));
 	for (size_t i = 0; i < move->cols.n; i++) {
 		const char *type = s->q->columns[move->cols.v[i]].type;
-		if (!type || strcmp(type, "DOUBLE") == 0 ||
-		    strcmp(type, "FLOAT") == 0) /* 0 and -0 are one group */
+		if (!type || types_parse(type).kind == TYPES_DOUBLE ||
+		    types_parse(type).kind == TYPES_FLOAT) /* 0 and -0 are one group */
 			return;
 		values->groups[values->n_groups++] =
 			(struct rel_group){ move->cols.v[i], move->cols.v[i] };

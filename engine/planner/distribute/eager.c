@@ -3,6 +3,7 @@
 
 #include "engine/parser/functions/aggregates.h"
 #include "engine/planner/distribute/preagg.h"
+#include "engine/common/types/names.h"
 
 #define ROWS_MIN 200000
 #define ROWS_PER_GROUP 4
@@ -80,8 +81,8 @@ static struct rel *grouped(struct distributor *s, size_t n_aggs, struct rel *inp
 		const char *type = s->q->columns[*col].type;
 		if (!needed[*col] || rel_cols_has(&n->cols, *col))
 			continue;
-		if (!type || strstr(type, "DOUBLE") || strstr(type, "FLOAT") ||
-		    strstr(type, "INTERVAL"))
+		if (!type || types_holds(type, TYPES_DOUBLE) || types_holds(type, TYPES_FLOAT) ||
+		    types_holds(type, TYPES_INTERVAL))
 			return NULL;
 		n->groups[n->n_groups++] = (struct rel_group){ *col, *col };
 		rel_cols_push(&n->cols, *col);

@@ -36,20 +36,22 @@ double plan_distinct(const struct rel *n, uint32_t col)
 static void know(struct rel_query *q, struct rel *n, const struct rel_cols *cols)
 {
 	n->known = *cols;
-	n->distinct = rel_alloc(q, (cols->n + 1) * sizeof(double));
+	n->distinct = rel_alloc(q, cols->n * sizeof(double));
 }
 
-/* The values of the kids' columns, at most one a row. */
+/* The values of the kids' columns, at most one a row. Computed columns come last, and are left to the caller. */
 static void inherit(struct rel_query *q, struct rel *n)
 {
 	size_t all = 0;
 	for (size_t k = 0; k < n->n_kids; k++)
 		all += n->kids[k]->known.n;
-	struct rel_cols cols = rel_cols_new(q, NULL, 0, all + n->n_made + 1);
+	struct rel_cols cols = rel_cols_new(q, NULL, 0, all + n->n_made);
 	for (size_t k = 0; k < n->n_kids; k++) {
 		for (size_t i = 0; i < n->kids[k]->known.n; i++)
 			rel_cols_push(&cols, n->kids[k]->known.v[i]);
 	}
+	for (size_t i = 0; i < n->n_made; i++)
+		rel_cols_push(&cols, n->made[i].col);
 	know(q, n, &cols);
 	size_t at = 0;
 	for (size_t k = 0; k < n->n_kids; k++) {
@@ -156,7 +158,7 @@ static double values_kept(const struct rel *n, uint32_t col, double part)
 {
 	bool all = n->where.n > 0;
 	for (size_t i = 0; i < n->where.n; i++)
-		all &= rel_expr_within(n->where.v[i], &(struct rel_cols){ &col, 1 });
+		all &= rel_expr_within(n->where.v[i], &(struct rel_cols){ .v = &col, .n = 1 });
 	return all ? part : 1;
 }
 
@@ -173,12 +175,23 @@ static double values_listed(const struct rel *n, uint32_t col)
 	return values;
 }
 
+/* The selectivity of a scan's condition without a sample. */
+static double scan_keeps(const struct distributor *s, const struct rel *n, const struct rel_expr *e)
+{
+	uint32_t col;
+	if (!s->known[n->number] || !lists_values(e, &col))
+		return keeps(e);
+	return least((double)(e->args.n - 1) /
+	                     plan_table_distinct(s, n->number, s->q->columns[col].name),
+	             1);
+}
+
 static void scan(struct distributor *s, struct rel *n)
 {
 	const struct plan_table *t = s->p->q->scans[n->number].table;
 	double part = s->kept[n->number];
 	for (size_t i = 0; s->kept[n->number] < 0 && i < n->where.n; i++)
-		part = (i ? part : 1) * keeps(n->where.v[i]);
+		part = (i ? part : 1) * scan_keeps(s, n, n->where.v[i]);
 	double rows = (double)t->rows * (n->where.n ? part : 1);
 	n->rows = rows;
 	struct rel_cols cols = rel_cols_new(s->q, NULL, 0, n->n_sources);
@@ -312,8 +325,7 @@ static void computed(struct distributor *s, struct rel *n)
 		double d = 1;
 		for (size_t k = 0; k < n->made[i].expr->uses.n; k++)
 			d = most(d, plan_distinct(kid, n->made[i].expr->uses.v[k]));
-		n->distinct[n->known.n] = n->op == REL_WINDOW ? kid->rows : d;
-		rel_cols_push(&n->known, n->made[i].col);
+		n->distinct[kid->known.n + i] = n->op == REL_WINDOW ? kid->rows : d;
 	}
 }
 

@@ -7,6 +7,8 @@
 /* What a filter saves must be so many times what it costs: both are guesses. */
 #define GAIN_LEAST 2
 
+enum { OPERATORS_MAX = 256 };
+
 struct filter {
 	struct distributor *s;
 	const struct rel *join;
@@ -129,6 +131,16 @@ static struct rel *keys_from(const struct rel *join, size_t side)
 	return at ? *at : NULL;
 }
 
+/* A filter refers to its side once more, so walks would take exponential time in a chain of filters. */
+static bool is_small_tree(const struct rel *n, size_t *budget)
+{
+	bool small = *budget > 0;
+	*budget -= small;
+	for (size_t i = 0; small && i < n->n_kids; i++)
+		small = is_small_tree(n->kids[i], budget);
+	return small;
+}
+
 void plan_filter_moves(struct distributor *s, const struct rel *join)
 {
 	for (size_t i = 0; i < 2; i++) {
@@ -138,7 +150,8 @@ void plan_filter_moves(struct distributor *s, const struct rel *join)
 			            .small = keys_from(join, 1 - i),
 			            .left = i == 0 };
 		if (f.large->op == REL_MOVE && f.small && join->n_eq &&
-		    plan_needs_match(join->join, f.left) && pays(&f)) {
+		    plan_needs_match(join->join, f.left) && pays(&f) &&
+		    is_small_tree(f.small, &(size_t){ OPERATORS_MAX })) {
 			put(&f);
 			return;
 		}

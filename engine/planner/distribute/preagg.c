@@ -9,12 +9,14 @@
 enum {
 	ROWS_PER_GROUP = 32,
 	ROWS_PER_MEMBER = 8, /* of a dimension */
-	FUEL = 20000,
+	FUEL = 4000,
 	SLOTS_PER_ROW = 4,
 	FILTERED_SLOTS = 64, /* conditions may leave a key fewer values */
 	FEW_SLOTS = 1 << 16,
 	SQL_MAX = 1 << 20,
 };
+
+#define WHY_SEVERAL "it combines several large tables"
 
 struct rewriting {
 	struct distributor *s;
@@ -23,6 +25,7 @@ struct rewriting {
 	int64_t fact_rows;         /* a table with more is no dimension */
 	VEC(struct rel *) results; /* of the scans, which stand for them in the tree */
 	json_t *scans;
+	const char *why;   /* an aggregate of a large table does not qualify */
 	bool leaves_facts; /* a large table is still read by the statement */
 };
 
@@ -123,11 +126,13 @@ static void list_columns(struct rel_query *q, struct rel *n, const struct rel *l
 			      *right = n->op == REL_JOIN && rel_join_returns_right(n->join)
 	                                       ? &n->kids[1]->cols
 	                                       : &none;
-	n->cols = rel_cols_new(q, below->v, below->n, right->n + 1);
+	n->cols = rel_cols_new(q, below->v, below->n, right->n + n->n_made + 1);
 	for (size_t i = 0; i < right->n; i++)
 		rel_cols_push(&n->cols, right->v[i]);
-	if (n->n_made || (n->op == REL_JOIN && n->join == REL_MARK))
-		rel_cols_push(&n->cols, n->n_made ? n->made->col : n->mark);
+	for (size_t i = 0; i < n->n_made; i++)
+		rel_cols_push(&n->cols, n->made[i].col);
+	if (n->op == REL_JOIN && n->join == REL_MARK)
+		rel_cols_push(&n->cols, n->mark);
 }
 
 static json_t *key_json(const struct rewriting *r, struct plan_star *x,
@@ -150,6 +155,10 @@ static json_t *key_json(const struct rewriting *r, struct plan_star *x,
 		json_object_set_new(
 			json, "column",
 			json_string(q->columns[k->source ? k->source->column : k->col].name));
+	if (k->matches > 0)
+		json_object_update_new(json, json_pack("{s:I, s:I}", "matches",
+		                                       (json_int_t)k->matches + 1, "values",
+		                                       (json_int_t)plan_star_values(x, k->col)));
 	json_object_update_new(json, json_pack("{s:I, s:i, s:I, s:I}", "id",
 	                                       (json_int_t)(k - x->keys), "seconds", k->seconds,
 	                                       "attributes", (json_int_t)k->attributes.n,
@@ -178,7 +187,7 @@ static json_t *keys_json(const struct rewriting *r, struct plan_star *x)
 		if (k->lookup == k->dictionary && !k->attributes.n)
 			continue;
 		if (json_array_append_new(keys, key_json(r, x, k)) < 0)
-			x->failed = true;
+			plan_star_decline(x, PLAN_STAR_TOO_LARGE);
 		for (size_t i = 0; i < k->attributes.n; i++)
 			rel_cols_push(&cols, k->attributes.v[i]);
 		if (k->lookup == k->dictionary && !is_filtered(x->scan, k->col) &&
@@ -187,9 +196,10 @@ static json_t *keys_json(const struct rewriting *r, struct plan_star *x)
 	}
 	for (size_t i = 0; i < x->measured.n; i++)
 		rel_cols_push(&cols, x->measured.v[i]);
-	x->failed |= x->regrouped &&
-	             slots > (double)FEW_SLOTS + (double)SLOTS_PER_ROW *
-	                                                 (double)rows_of(x->s->p, x->scan->number);
+	if (x->regrouped &&
+	    slots > (double)FEW_SLOTS +
+	                    (double)SLOTS_PER_ROW * (double)rows_of(x->s->p, x->scan->number))
+		plan_star_decline(x, "its keys have too many combinations");
 	x->result->cols = cols;
 	x->result->sources = rel_alloc(x->q, (n + 1) * sizeof(*x->result->sources));
 	for (; x->result->n_sources < n; x->result->n_sources++)
@@ -250,6 +260,7 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 		x.failed || top->op == REL_AGG ? NULL : plan_star_first(&x, top);
 	const struct rel *n = x.failed ? NULL : first ? top : plan_star_aggregate(&x, top);
 	_cleanup_json_ json_t *keys = n ? keys_json(r, &x) : NULL;
+	r->why = x.failed ? x.why : r->why;
 	if (x.failed)
 		return NULL;
 	json_t *json = json_pack("{s:o, s:s, s:I, s:O, s:O, s:O, s:O, s:O*, s:O, s:I, s:O*}",
@@ -311,10 +322,14 @@ static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const
 	const struct rel *input = n->op == REL_AGG ? n->kids[0] : plan_star_ranked(r->s, n),
 			 *scan = input && count_facts(r, n) == 1 ? plan_star_scan(r->s, input)
 	                                                         : NULL;
+	if (scan && count_facts(r, scan) && is_eligible(r->s->p, scan->number))
+		return divide(r, n, input, scan, sort);
 	if (scan)
-		return count_facts(r, scan) && is_eligible(r->s->p, scan->number)
-		               ? divide(r, n, input, scan, sort)
-		               : NULL;
+		return NULL;
+	if (n->op == REL_AGG && !r->why)
+		r->why = count_facts(r, n) > 1 ? WHY_SEVERAL
+		                               : "an operator between the scan and the aggregate "
+		                                 "needs single rows";
 	r->leaves_facts |= n->op == REL_SCAN;
 	if (n->op == REL_SCAN || n->recursive)
 		return n->recursive ? NULL : n;
@@ -386,12 +401,19 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
 	json_t *hint = other ? write_statement(&r, NULL, other, cols) : NULL;
 	vec_free(&r.results);
 	json_object_set(hint, "scans", scans);
-	return hint;
+	return hint || !r.why ? hint
+	                      : json_pack("{s:o}", "why",
+	                                  data_json_string(r.why, "a column is not supported"));
 }
 
 void plan_preagg_attach(struct coord_stage *stage, json_t *hint)
 {
-	for (size_t i = 0; hint && i < stage->n_tasks; i++) {
+	const char *why = data_get_str(hint, "why");
+	size_t at = strlen(stage->reason);
+	if (why)
+		(void)snprintf(stage->reason + at, sizeof(stage->reason) - at,
+		               "%snot aggregated in the scan: %s", at ? "; " : "", why);
+	for (size_t i = 0; hint && !why && i < stage->n_tasks; i++) {
 		json_t *input = json_array_get(stage->tasks[i].inputs, 0),
 		       *shared = json_object_get(input, "hints"),
 		       *hints = shared ? json_copy(shared) : json_object();

@@ -16,13 +16,15 @@ bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg);
 bool plan_select_aggregates(json_t *select); /* or ranks; of the AST */
 /* Whether the query's AST and table sizes leave a chance, which is worth a call of the optimizer. */
 bool plan_may_preaggregate(const struct planner *p);
-/* For the stage that returns these columns of top; stage names its inputs. NULL: no scan qualifies. */
+/* For the stage that returns these columns of top; stage names its inputs. If no scan qualifies: {why}, or NULL if the stage aggregates no large table. */
 json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct rel_cols *cols,
                     const struct rel_writer *stage);
 /* For a query that is one task; q is its tree, as it was read. */
 json_t *plan_preagg_whole(const struct planner *p, struct rel_query *q);
 json_t *plan_preaggregate(struct planner *p); /* both of these, in distribute.c */
-/* Gives it to each task of the stage. hint is stolen, and may be NULL. */
+/* For a query that has qualified before, with its logical plan at hand. */
+json_t *plan_preaggregate_with(struct planner *p, const json_t *logical);
+/* Gives it to each task of the stage, or appends `why` to the stage's reason. hint is stolen, and may be NULL. */
 void plan_preagg_attach(struct coord_stage *stage, json_t *hint);
 
 #endif

@@ -4,10 +4,12 @@
 
 #include "engine/planner/distribute/distribution.h"
 #include "engine/cluster/stats/stats.h"
+#include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+#include "engine/planner/distribute/fanout.h"
 
 /* A sample without a single match may yet miss some. */
 #define UNSEEN 0.3
@@ -58,8 +60,10 @@ static void add_input(struct samples *m, const struct rel *n)
 	const struct plan_table *t = scan->table;
 	json_t *columns = json_array();
 	for (size_t i = 0; i < t->n_columns && !t->columns[i].path; i++)
-		json_array_append_new(columns, json_pack("{s:s, s:s}", "name", t->columns[i].name,
-		                                         "type", t->columns[i].type));
+		if (i < m->s->known[n->number]->n_columns) /* not the row id of a write's target */
+			json_array_append_new(columns,
+			                      json_pack("{s:s, s:s}", "name", t->columns[i].name,
+			                                "type", t->columns[i].type));
 	json_array_append_new(m->inputs, json_pack("{s:o, s:s, s:o, s:[{s:s}]}", "name",
 	                                           json_sprintf("sample%u", n->number), "kind",
 	                                           "exchange", "columns", columns, "files", "path",
@@ -82,6 +86,8 @@ static const char *sample_columns(void *arg, const struct rel *n)
 			continue;
 		}
 		const json_t *path = plan_column_path(m->s->p->q->scans[n->number].table, name);
+		if (strcmp(name, RPC_ROW_ID) == 0)
+			(void)buf_adds(&m->table, "CAST(0 AS BIGINT) AS ");
 		if (path) {
 			(void)buf_adds(&m->table, data_text(path, "before"));
 			buf_add_quoted(&m->table, data_text(path, "of"), '"');
@@ -129,8 +135,11 @@ void plan_look_at_tables(struct distributor *s)
 	s->kept = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->kept));
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
-		const struct stats_table *known =
-			stats_get(t->lake ? NULL : p->in->stats, t->id, t->version);
+		struct stats *stats = t->lake ? NULL : p->in->stats;
+		/* A change of a single table has no join to order, so it does not wait for statistics. */
+		const struct stats_table *known = p->q->n_scans == 1 && p->q->target
+		                                          ? stats_peek(stats, t->id)
+		                                          : stats_get(stats, t->id, t->version);
 		if (known && known->schema != t->schema) { /* of other columns */
 			stats_put(p->in->stats, known);
 			known = NULL;
@@ -139,6 +148,7 @@ void plan_look_at_tables(struct distributor *s)
 		p->dag->guessed |= !t->lake && (!known || known->version != t->version);
 		s->kept[i] = -1;
 	}
+	s->may_fan_out = plan_may_fan_out(p->q, p->in->stats);
 	struct samples m = { .s = s,
 		             .inputs = json_array(),
 		             .sql = BUF_INIT(REL_TEXT_MAX),

@@ -15,7 +15,7 @@ struct pair { /* a column, and the one that is the same in the tree that stays *
 };
 
 struct missing { /* a column of a table that only the other tree reads */
-	const struct rel *scan;
+	struct rel *scan;
 	struct rel_source source;
 };
 
@@ -64,7 +64,7 @@ static bool reads_same(const struct plan_scan *a, const struct plan_scan *b)
 	       same_json(a->keys, b->keys) && same_json(a->needles, b->needles);
 }
 
-static bool same_scan(struct match *m, const struct rel *a, const struct rel *b)
+static bool same_scan(struct match *m, struct rel *a, const struct rel *b)
 {
 	const struct plan_scan *scans = m->s->p->q->scans;
 	if (!reads_same(&scans[a->number], &scans[b->number]))
@@ -87,7 +87,7 @@ static bool same_scan(struct match *m, const struct rel *a, const struct rel *b)
 	return true;
 }
 
-static bool same_tree(struct match *m, const struct rel *a, const struct rel *b)
+static bool same_tree(struct match *m, struct rel *a, const struct rel *b)
 {
 	if (a->op != b->op || a->join != b->join || a->n_eq != b->n_eq ||
 	    a->where.n != b->where.n || a->n_made != b->n_made)
@@ -115,7 +115,7 @@ static bool same_tree(struct match *m, const struct rel *a, const struct rel *b)
 }
 
 /* No column can be added below an aggregate. */
-static bool same_aggregate(struct match *m, const struct rel *a, const struct rel *b)
+static bool same_aggregate(struct match *m, struct rel *a, const struct rel *b)
 {
 	size_t missing = m->missing.n;
 	bool same = !a->n_sets && !b->n_sets && !a->n_groupings && !b->n_groupings &&
@@ -134,33 +134,43 @@ static bool same_aggregate(struct match *m, const struct rel *a, const struct re
 	return same;
 }
 
-/* Returns all of its groups, since another reader may want them. */
-static void expose_groups(struct rel_query *q, struct rel *n)
+static void add_source(struct rel_query *q, const struct missing *m)
 {
-	n->cols = rel_cols_new(q, n->cols.v, n->cols.n, n->n_groups);
-	for (size_t i = 0; i < n->n_groups; i++)
-		if (!rel_cols_has(&n->cols, n->groups[i].col))
-			rel_cols_push(&n->cols, n->groups[i].col);
+	struct rel *n = m->scan;
+	struct rel_source *more = rel_alloc(q, (n->n_sources + 1) * sizeof(*more));
+	if (n->n_sources)
+		memcpy(more, n->sources, n->n_sources * sizeof(*more));
+	more[n->n_sources++] = m->source;
+	n->sources = more;
 }
 
-/* Hands a column up from the scan that did not read it; false: the scan is not below n. */
-static bool add_column(struct rel_query *q, struct rel *n, const struct missing *m)
+static bool defines(const struct rel *n, uint32_t col)
 {
-	bool below = n == m->scan;
+	bool found = false;
+	for (size_t i = 0; i < n->n_sources; i++)
+		found |= n->sources[i].col == col;
+	for (size_t i = 0; i < n->n_made; i++)
+		found |= n->made[i].col == col;
+	for (size_t i = 0; i < n->n_groups; i++)
+		found |= n->groups[i].col == col;
+	for (size_t i = 0; i < n->n_aggs; i++)
+		found |= n->aggs[i].col == col;
+	return found;
+}
+
+/* Makes n return a column that was pruned on its way up; false: it is not from n or below. */
+static bool expose(struct rel_query *q, struct rel *n, uint32_t col)
+{
+	if (rel_cols_has(&n->cols, col))
+		return true;
+	bool below = defines(n, col);
 	for (size_t i = 0; i < n->n_kids && !below; i++)
-		below = add_column(q, n->kids[i], m);
-	if (!below)
-		return false;
-	if (n == m->scan) {
-		struct rel_source *more = rel_alloc(q, (n->n_sources + 1) * sizeof(*more));
-		if (n->n_sources)
-			memcpy(more, n->sources, n->n_sources * sizeof(*more));
-		more[n->n_sources++] = m->source;
-		n->sources = more;
+		below = expose(q, n->kids[i], col);
+	if (below) {
+		n->cols = rel_cols_new(q, n->cols.v, n->cols.n, 1);
+		rel_cols_push(&n->cols, col);
 	}
-	n->cols = rel_cols_new(q, n->cols.v, n->cols.n, 1);
-	rel_cols_push(&n->cols, m->source.col);
-	return true;
+	return below;
 }
 
 static struct rel *refer(struct rel_query *q, uint32_t number, const struct rel *to,
@@ -193,9 +203,12 @@ static struct rel *define(struct rel_query *q, struct rel *def)
 	return cte;
 }
 
+/* Small tables count less: each worker reads them under its own runtime filters, but would receive all shared rows. */
 static double reads(const struct distributor *s, const struct rel *n)
 {
 	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
+	if (n->op == REL_SCAN && s->everywhere[n->number])
+		rows /= (double)s->n_workers;
 	for (size_t i = 0; i < n->n_kids; i++)
 		rows += reads(s, n->kids[i]);
 	return rows;
@@ -251,10 +264,11 @@ static void share(struct joins *j, size_t first)
 				cte = define(q, def);
 				leave_out(j, def);
 				*at = refer(q, cte->number, def, NULL);
-				expose_groups(q, def);
 			}
 			for (size_t k = 0; k < m.missing.n; k++)
-				(void)add_column(q, def, &m.missing.v[k]);
+				add_source(q, &m.missing.v[k]);
+			for (size_t k = 0; k < other->cols.n; k++)
+				(void)expose(q, def, ours(&m, other->cols.v[k]));
 			*there = refer(q, cte->number, other, &m);
 			cte->maps[0] = def->cols;
 			q->root = cte;

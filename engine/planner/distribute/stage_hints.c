@@ -3,6 +3,7 @@
 
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/query/hints.h"
+#include "engine/common/types/names.h"
 
 struct hinter {
 	const struct distributor *s;
@@ -27,12 +28,24 @@ struct origins {
 	} v[ORIGINS_MAX];
 	size_t n;
 	bool filtered; /* they receive a filter, so each may have only some of the rows */
+	const struct hinter *stage; /* not NULL: its own WITH entries may give a filter too */
+	size_t entries;             /* that were followed */
 };
+
+/* The definition of a WITH entry that the stage's statement computes itself; else NULL. */
+static const struct rel *own_entry(const struct hinter *h, const struct rel *n)
+{
+	const struct rel *cte = h && n->op == REL_REF ? h->s->q->ctes[n->number] : NULL;
+	return cte && !cte->recursive && !h->w->input(h->w->arg, n) ? cte->kids[0] : NULL;
+}
 
 /* The inputs that the column, or one that a join made equal, comes from, through operators that a filter on it may pass. */
 static void find_origins(const struct rel *n, uint32_t col, struct origins *out)
 {
-	if (n->op == REL_SCAN || n->op == REL_MOVE || n->op == REL_REF) {
+	const struct rel *entry = own_entry(out->stage, n);
+	if (entry && rel_cols_has(&n->cols, col) && out->entries++ < ORIGINS_MAX) {
+		find_origins(entry, n->maps[0].v[rel_cols_find(&n->cols, col)], out);
+	} else if (n->op == REL_SCAN || n->op == REL_MOVE || n->op == REL_REF) {
 		if (rel_cols_has(&n->cols, col) && out->n < ORIGINS_MAX)
 			out->v[out->n++] = (struct origin){ n, col };
 	} else if (n->op == REL_JOIN) {
@@ -78,7 +91,8 @@ static const char *stored_name(const struct rel *scan, uint32_t col)
 
 static bool adds_nulls(const struct rel *n)
 {
-	bool adds = n->op == REL_JOIN && n->join != REL_INNER && n->join != REL_SEMI;
+	bool adds = n->op == REL_JOIN && n->join != REL_INNER && n->join != REL_SEMI &&
+	            n->join != REL_ANTI;
 	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
 		adds |= adds_nulls(n->kids[i]);
 	return adds;
@@ -89,7 +103,9 @@ static json_t *hint_pair(struct hinter *h, struct origin to, struct origin from,
 	const char *input = h->w->input(h->w->arg, from.leaf),
 		   *column = stored_name(to.leaf, to.col);
 	bool stored = from.leaf->op == REL_SCAN;
-	if (!column || !input || !h->w->input(h->w->arg, to.leaf) || (nulls && stored))
+	/* Below level 15 a worker would ignore `nulls` between two scans. */
+	if (!column || !input || !h->w->input(h->w->arg, to.leaf) ||
+	    (nulls && stored && !h->s->p->in->shards))
 		return NULL;
 	size_t at = rel_cols_find(&from.leaf->cols, from.col);
 	if (from.leaf->op == REL_REF)
@@ -131,7 +147,7 @@ static bool only_filters(const struct rel *n, struct origin to, struct origin fr
 
 static void hint_join(struct hinter *h, const struct rel *n, const struct rel_eq *e, bool left)
 {
-	struct origins to = { .filtered = true }, from = { 0 };
+	struct origins to = { .filtered = true }, from = { .stage = e->nulls ? NULL : h };
 	if (!plan_needs_match(n->join, left) || (e->nulls && adds_nulls(n->kids[left])))
 		return;
 	find_origins(n->kids[!left], left ? e->left : e->right, &to);
@@ -178,7 +194,7 @@ static void hint_codes(struct hinter *h, const struct rel *agg)
 	for (size_t i = 0; is_large(h, scan) && !agg->n_groupings && i < scan->n_sources; i++) {
 		const struct rel_source *c = &scan->sources[i];
 		if (!c->name || !groups_by(agg, c->col) ||
-		    !str_eqs(str_of(h->s->q->columns[c->col].type), "VARCHAR"))
+		    types_kind_of(h->s->q->columns[c->col].type) != TYPES_VARCHAR)
 			continue;
 		plan_hint_codes(h->all, h->w->input(h->w->arg, scan), c->name);
 		h->w->coded[c->col] = true;

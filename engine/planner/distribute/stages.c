@@ -372,14 +372,15 @@ static bool has_inequality(const struct rel *join)
 }
 
 /* Whether the worker's own order of three or more joined inputs is a guess: two of them have no statistics, or it may join two by an
- * inequality alone, which is nearly a cross product. */
+ * inequality or by a column of few values alone, which is nearly a cross product. */
 static bool keeps_order(const struct distributor *s, const struct rel *n)
 {
 	size_t exchanged = 0;
 	if (n->op == REL_MOVE)
 		return false;
 	if (n->op == REL_JOIN && n->join == REL_INNER && joined_inputs(n, &exchanged) > 2 &&
-	    (exchanged > 1 || (n->n_eq && has_inequality(n) && has_statistics(s, n))))
+	    (exchanged > 1 || s->may_fan_out ||
+	     (n->n_eq && has_inequality(n) && has_statistics(s, n))))
 		return true;
 	for (size_t i = 0; i < n->n_kids; i++) {
 		if (keeps_order(s, n->kids[i]))
@@ -436,6 +437,13 @@ static json_t *output_of(const struct cutter *c, const struct rel_cols *cols,
 	}
 	if (json_array_size(keys))
 		json_object_set_new(o, "partitions", json_integer((json_int_t)c->s->n_workers));
+	if (json_array_size(keys) && c->s->buckets) {
+		json_t *buckets = json_array();
+		for (size_t i = 0; i < c->s->buckets->n; i++)
+			json_array_append_new(buckets,
+			                      json_integer(part_of(c->s, c->s->buckets->of[i])));
+		json_object_set_new(o, "buckets", buckets);
+	}
 	json_object_set_new(o, "keys", keys);
 	return o;
 }
@@ -478,6 +486,7 @@ static void describe(const struct body *b, const struct plan_move *move, struct 
 		               move->to == PLAN_ALL ? "to every node: the other side is larger"
 		                                    : "to one node");
 	}
+	(void)buf_addf(&text, "%s%s", text.len && stage->reason[0] ? "; " : "", stage->reason);
 	snprintf(stage->reason, sizeof(stage->reason), "%s", buf_cstr(&text));
 	stage->est_rows = b->top->rows > 0 ? (int64_t)ceil(b->top->rows) : 0;
 }

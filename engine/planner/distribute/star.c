@@ -1,7 +1,10 @@
 /* Where each condition, join and computed column of a star goes. */
 #include "engine/planner/distribute/star.h"
 
+#include <stdarg.h>
+
 #include "engine/cluster/stats/stats.h"
+#include "lib/base/stack.h"
 
 enum {
 	KEY_VALUES_MAX = 1 << 23,
@@ -9,6 +12,9 @@ enum {
 	ROWS_PER_LOOKUP = 8, /* with fewer, a lookup costs as much as the join */
 	ROWS_PER_EXPRESSION = 3,
 	ROWS_PER_FILTER = 32,
+	WHY_MAX = 160,
+	OPERATORS_MAX = 256,
+	LOOKUP_COLUMNS_MAX = 1024,
 };
 
 struct xchg_column plan_star_type(const char *name)
@@ -19,12 +25,35 @@ struct xchg_column plan_star_type(const char *name)
 	return c;
 }
 
+void plan_star_decline(struct plan_star *x, const char *format, ...)
+{
+	char why[WHY_MAX];
+	va_list ap;
+	va_start(ap, format);
+	(void)vsnprintf(why, sizeof(why), format, ap);
+	va_end(ap);
+	x->why = x->failed ? x->why : rel_strndup(x->q, why, strlen(why));
+	x->failed = true;
+}
+
+void plan_star_spend(struct plan_star *x, size_t fuel)
+{
+	if (fuel > x->fuel || stack_is_low())
+		plan_star_decline(x, PLAN_STAR_TOO_LARGE);
+	else
+		x->fuel -= fuel;
+}
+
+struct plan_star_column *plan_star_column(struct plan_star *x, uint32_t col)
+{
+	while (x->columns.n <= col)
+		vec_push(&x->columns, (struct plan_star_column){ 0 });
+	return &x->columns.v[col];
+}
+
 bool plan_star_is_fact(const struct plan_star *x, uint32_t col)
 {
-	for (size_t i = 0; i < x->scan->n_sources; i++)
-		if (x->scan->sources[i].col == col)
-			return x->scan->sources[i].name != NULL;
-	return false;
+	return col < x->columns.n && x->columns.v[col].is_fact;
 }
 
 static const struct plan_table *table_of(const struct plan_star *x)
@@ -72,18 +101,12 @@ bool plan_star_has_many_values(const struct plan_star *x, const struct rel_expr 
 	return false;
 }
 
-static struct plan_star_column *find(const struct plan_star *x, uint32_t col)
+static void place(struct plan_star *x, uint32_t col, struct plan_star_key *key,
+                  const struct rel_expr *definition)
 {
-	for (size_t i = 0; i < x->columns.n; i++)
-		if (x->columns.v[i].col == col)
-			return &x->columns.v[i];
-	return NULL;
-}
-
-static void place(struct plan_star *x, struct plan_star_column column)
-{
-	struct plan_star_column *known = find(x, column.col);
-	*(known ? known : vec_more(&x->columns)) = column;
+	*plan_star_column(x, col) = (struct plan_star_column){ .is_placed = true,
+		                                               .definition = definition,
+		                                               .key = key };
 }
 
 static struct plan_star_key *add_key(struct plan_star *x, uint32_t col)
@@ -104,7 +127,7 @@ static struct plan_star_key *add_key(struct plan_star *x, uint32_t col)
 static struct plan_star_key *key_of(struct plan_star *x, uint32_t col)
 {
 	if (!plan_star_is_fact(x, col))
-		return find(x, col) ? find(x, col)->key : NULL;
+		return plan_star_column(x, col)->key;
 	for (size_t i = 0; i < x->n_keys; i++)
 		if (x->keys[i].col == col)
 			return &x->keys[i];
@@ -122,7 +145,7 @@ const struct rel_expr *plan_star_derive(struct plan_star *x, const struct rel_ex
 	struct plan_star_key *k = add_key(x, rel_column_new(x->q, source->type));
 	k->source = source;
 	k->seconds = seconds;
-	place(x, (struct plan_star_column){ .col = k->col, .key = k });
+	place(x, k->col, k, NULL);
 	return rel_new_column(x->q, k->col);
 }
 
@@ -149,37 +172,24 @@ const struct rel_expr *plan_star_map(struct plan_star *x, const struct rel_expr 
 	return rel_expr_new(x->q, copy);
 }
 
-const struct rel_expr *plan_star_expand(struct plan_star *x, const struct rel_expr *e)
-{
-	const struct plan_star_column *c = e->kind == REL_EXPR_COLUMN ? find(x, e->column) : NULL;
-	x->failed |= e->is_volatile || !x->fuel;
-	if (x->failed || !e->uses.n)
-		return e;
-	x->fuel--;
-	if (c && c->definition)
-		return plan_star_expand(x, c->definition);
-	struct rel_expr copy = *e;
-	copy.args = (struct rel_exprs){ 0 };
-	for (size_t i = 0; i < e->args.n; i++)
-		rel_exprs_push(x->q, &copy.args, plan_star_expand(x, e->args.v[i]));
-	for (size_t i = 0; i < e->args.n; i++)
-		copy.args.v[i] = plan_star_truncate(x, &copy, i);
-	return e->args.n ? rel_expr_new(x->q, copy) : e;
-}
-
 static void append(struct rel_query *q, struct rel_cols *cols, uint32_t col)
 {
 	if (rel_cols_has(cols, col))
 		return;
-	*cols = rel_cols_new(q, cols->v, cols->n, 1);
+	if (!cols->arena)
+		*cols = rel_cols_new(q, cols->v, cols->n, 1);
 	rel_cols_push(cols, col);
 }
 
 /* Puts an operator on top of a key's lookup, or above the scan. Its columns are listed later. */
 static struct rel *stack(struct plan_star *x, struct plan_star_key *k, enum rel_op op)
 {
-	struct rel *n = rel_new(x->q, op, op == REL_JOIN ? 2 : 1),
-		   **top = k ? &k->lookup : &x->above;
+	struct rel **top = k ? &k->lookup : &x->above;
+	if (op == REL_FILTER && (*top)->op == REL_FILTER)
+		return *top;
+	if (++x->operators > OPERATORS_MAX)
+		plan_star_decline(x, PLAN_STAR_TOO_LARGE);
+	struct rel *n = rel_new(x->q, op, op == REL_JOIN ? 2 : 1);
 	n->kids[0] = *top;
 	return *top = n;
 }
@@ -190,30 +200,39 @@ static void need_all(struct plan_star *x, const struct rel_cols *cols)
 		plan_star_need(x, cols->v[i]);
 }
 
-static void compute(struct plan_star *x, uint32_t col, const struct rel_expr *e)
+/* NOLINTNEXTLINE(misc-no-recursion): the columns of an expanded expression have no definitions */
+void plan_star_compute(struct plan_star *x, uint32_t col, const struct rel_expr *e)
 {
 	struct plan_star_key *k = plan_star_lookup_of(x, &e->uses);
 	if (!k)
-		need_all(x, &e->uses);
-	struct rel *n = stack(x, k, REL_PROJECT);
-	n->made = rel_alloc(x->q, sizeof(*n->made));
-	n->made[n->n_made++] = (struct rel_made){ col, e };
-	place(x, (struct plan_star_column){ .col = col, .key = k });
+		e = plan_star_lift(x, e);
+	struct rel *top = k ? k->lookup : x->above;
+	rel_made_push(x->q, rel_can_compute(top, e) ? top : stack(x, k, REL_PROJECT), col, e);
+	place(x, col, k, NULL);
 }
 
 static void compute_definition(struct plan_star *x, uint32_t col)
 {
-	const struct plan_star_column *c = find(x, col);
-	const struct rel_expr *e = c && c->definition ? plan_star_expand(x, c->definition) : NULL;
-	if (e && !x->failed)
-		compute(x, col, plan_star_coarsen(x, e));
+	if (!plan_star_column(x, col)->definition)
+		return;
+	const struct rel_expr *e = plan_star_expand(x, rel_new_column(x->q, col));
+	if (!x->failed && plan_star_column(x, col)->definition)
+		plan_star_compute(x, col, plan_star_coarsen(x, e));
 }
 
 void plan_star_need(struct plan_star *x, uint32_t col)
 {
 	compute_definition(x, col);
 	struct plan_star_key *k = key_of(x, col);
-	x->failed |= k ? !plan_star_type(x->q->columns[col].type).type : !find(x, col);
+	const struct rel_column *about = &x->q->columns[col];
+	if (k && !plan_star_type(about->type).type)
+		plan_star_decline(x, "a value of type %s cannot be an attribute",
+		                  about->type ? about->type : "unknown");
+	else if (!k && x->n_keys == PREAGG_KEYS_MAX && plan_star_is_fact(x, col))
+		plan_star_decline(x, "it has more than %d keys", PREAGG_KEYS_MAX);
+	else if (!k && !plan_star_column(x, col)->is_placed)
+		plan_star_decline(x, "'%s' is needed for each row, and cannot be a key",
+		                  about->name ? about->name : "a row number");
 	if (k)
 		append(x->q, &k->attributes, col);
 }
@@ -224,22 +243,32 @@ uint32_t plan_star_look_up(struct plan_star *x, const struct plan_star_key *k,
 	if (e->kind == REL_EXPR_COLUMN)
 		return e->column;
 	for (const struct rel *n = k->lookup; n->n_kids; n = n->kids[0])
-		if (n->n_made && rel_expr_same(n->made->expr, e))
-			return n->made->col;
+		for (size_t i = 0; i < n->n_made; i++)
+			if (rel_expr_same(n->made[i].expr, e))
+				return n->made[i].col;
 	uint32_t col = rel_column_new(x->q, e->type);
-	compute(x, col, e);
+	if (++x->lookups > LOOKUP_COLUMNS_MAX)
+		plan_star_decline(x, PLAN_STAR_TOO_LARGE);
+	else
+		plan_star_compute(x, col, e);
 	return col;
+}
+
+/* Moves the parts that depend on one key into its lookup. A cast alone is not worth one. */
+static const struct rel_expr *lift_parts(struct plan_star *x, const struct rel_expr *e)
+{
+	if (x->failed || !e->uses.n || !e->args.n || e->kind == REL_EXPR_LAMBDA ||
+	    (e->kind == REL_EXPR_CAST && !e->args.v[0]->args.n))
+		return e;
+	const struct plan_star_key *k =
+		plan_star_type(e->type).type ? plan_star_lookup_of(x, &e->uses) : NULL;
+	return k ? rel_new_column(x->q, plan_star_look_up(x, k, e))
+	         : plan_star_map(x, e, lift_parts);
 }
 
 const struct rel_expr *plan_star_lift(struct plan_star *x, const struct rel_expr *e)
 {
-	e = plan_star_coarsen(x, e);
-	const struct plan_star_key *k =
-		plan_star_type(e->type).type ? plan_star_lookup_of(x, &e->uses) : NULL;
-	if (k)
-		e = rel_new_column(x->q, plan_star_look_up(x, k, e));
-	else if (e->kind == REL_EXPR_AND || e->kind == REL_EXPR_OR)
-		e = plan_star_map(x, e, plan_star_lift);
+	e = lift_parts(x, plan_star_coarsen(x, e));
 	need_all(x, &e->uses);
 	return e;
 }
@@ -285,7 +314,9 @@ static void add_condition(struct plan_star *x, const struct rel_expr *e)
 		return;
 	}
 	json_t *filter = predicate_of(x, e);
-	x->failed |= !filter && is_text_search(x, e);
+	if (!filter && is_text_search(x, e))
+		plan_star_decline(x, "a pattern searches '%s', which has many values",
+		                  x->q->columns[e->uses.v[0]].name);
 	struct plan_star_key *k = plan_star_lookup_of(x, &e->uses);
 	if (filter && !(k && is_faster_on_codes(x, e))) {
 		json_array_append_new(x->filters, filter);
@@ -356,12 +387,30 @@ static bool is_filtered(const struct rel *n)
 static bool needs_runtime_filter(const struct plan_star *x, const struct rel *join,
                                  const struct rel *dimension)
 {
+	enum { ROWS_PER_MATCH = 100 };
+	/* A task has only its share of the rows, but meets all values. */
+	bool selective = x->s->n_workers > 1 && join->rows * (double)ROWS_PER_MATCH < x->scan->rows;
+	double rows = (double)ROWS_PER_LOOKUP * (selective ? (double)x->s->n_workers : 1);
 	bool fine = false;
 	for (size_t i = 0; i < join->n_eq; i++)
 		fine |= plan_star_is_fact(x, join->eq[i].left) &&
-		        !has_rows_per_value(x, join->eq[i].left, ROWS_PER_LOOKUP);
+		        !has_rows_per_value(x, join->eq[i].left, rows);
 	return fine && (join->join == REL_INNER || join->join == REL_SEMI) &&
-	       is_filtered(dimension);
+	       (selective || is_filtered(dimension));
+}
+
+/* The executor can tell whether a runtime filter of so few values would skip most row groups. */
+static void note_matches(struct plan_star *x, struct plan_star_key *k, const struct rel *join,
+                         struct rel *dimension)
+{
+	if ((join->join != REL_INNER && join->join != REL_SEMI) || join->n_eq != 1 ||
+	    join->eq->left != k->col || k->source || !is_filtered(dimension))
+		return;
+	plan_estimate(x->s, dimension);
+	double matches = plan_distinct(dimension, join->eq->right);
+	if (matches * (double)ROWS_PER_FILTER < plan_star_values(x, k->col) &&
+	    (k->matches == 0 || matches < k->matches))
+		k->matches = matches;
 }
 
 static void add_join(struct plan_star *x, const struct rel *n, bool from_right)
@@ -390,17 +439,20 @@ static void add_join(struct plan_star *x, const struct rel *n, bool from_right)
 	if (key && (!has_rows_per_value(x, key->col, ROWS_PER_LOOKUP) ||
 	            (filters_after && is_range_join(x, n, dimension, key->col))))
 		key = NULL;
-	x->failed |= needs_runtime_filter(x, &join, dimension);
+	if (needs_runtime_filter(x, &join, dimension))
+		plan_star_decline(x, "a join would lose its runtime filter");
 	if (!key)
 		need_all(x, &reads);
+	else
+		note_matches(x, key, &join, dimension);
 	struct rel *placed = stack(x, key, REL_JOIN);
 	join.kids = placed->kids;
 	join.kids[1] = dimension;
 	*placed = join;
 	for (size_t i = 0; rel_join_returns_right(join.join) && i < dimension->cols.n; i++)
-		place(x, (struct plan_star_column){ .col = dimension->cols.v[i], .key = key });
+		place(x, dimension->cols.v[i], key, NULL);
 	if (n->join == REL_MARK)
-		place(x, (struct plan_star_column){ .col = n->mark, .key = key });
+		place(x, n->mark, key, NULL);
 	if (filters_after)
 		add_conditions(x, &n->where);
 }
@@ -438,7 +490,12 @@ void plan_star_divide(struct plan_star *x, const struct rel *n)
 	const struct rel *below = n == x->scan ? NULL : plan_star_below(x->s, n);
 	if (below)
 		plan_star_divide(x, below);
-	x->failed |= rel_is_volatile(n) || (n->op == REL_CTE && x->stage->input(x->stage->arg, n));
+	for (size_t i = 0; i < n->n_sources; i++)
+		plan_star_column(x, n->sources[i].col)->is_fact = n->sources[i].name != NULL;
+	if (rel_is_volatile(n))
+		plan_star_decline(x, "an expression is not deterministic");
+	if (n->op == REL_CTE && x->stage->input(x->stage->arg, n))
+		plan_star_decline(x, "another stage reads the facts");
 	if (x->failed)
 		return;
 	if (n->op == REL_JOIN)
@@ -446,9 +503,8 @@ void plan_star_divide(struct plan_star *x, const struct rel *n)
 	else
 		add_conditions(x, &n->where);
 	for (size_t i = 0; i < n->n_made; i++)
-		place(x, (struct plan_star_column){ n->made[i].col, n->made[i].expr, NULL });
+		place(x, n->made[i].col, NULL, n->made[i].expr);
 	for (size_t i = 0; n->op == REL_CTE && i < n->kids[1]->cols.n; i++)
-		place(x, (struct plan_star_column){ n->kids[1]->cols.v[i],
-		                                    rel_new_column(x->q, n->kids[1]->maps[0].v[i]),
-		                                    NULL });
+		place(x, n->kids[1]->cols.v[i], NULL,
+		      rel_new_column(x->q, n->kids[1]->maps[0].v[i]));
 }

@@ -16,15 +16,19 @@ struct plan_star_key {
 	struct rel *dictionary, *lookup;      /* the same while nothing has moved into it */
 	struct rel_cols attributes, operands; /* for the statement; for steps */
 	const struct rel_expr *
-		source; /* unless col is the scan's: a condition, or a timestamp that is truncated */
+		source; /* unless col is the scan's: a condition, a bin, or a truncated timestamp */
 	int seconds;
+	double matches; /* an estimate of the values that its joins keep; 0: all */
 };
 
-struct plan_star_column { /* any but the scan's own */
-	uint32_t col;
+struct plan_star_column {
+	bool is_fact, is_placed; /* a column of the scan; any other that is known */
+	bool is_expanded;
 	const struct rel_expr *definition; /* not yet computed anywhere */
 	struct plan_star_key *key;         /* NULL: computed above */
 };
+
+#define PLAN_STAR_TOO_LARGE "its expressions are too large"
 
 struct plan_star {
 	struct distributor *s;
@@ -32,12 +36,14 @@ struct plan_star {
 	const struct rel_writer *stage;
 	const struct rel *scan;
 	bool failed;
-	size_t fuel; /* expressions that may still be visited */
+	const char *why; /* it failed */
+	size_t fuel;     /* nodes that may still be repeated */
 	struct plan_star_key keys[PREAGG_KEYS_MAX];
 	size_t n_keys;
-	VEC(struct plan_star_column) columns;
-	struct rel *result, *above; /* the scan's result, and the operators that stay */
-	bool regrouped;             /* the statement aggregates that result again */
+	size_t operators, lookups; /* that were added: operators, and columns of lookups */
+	VEC(struct plan_star_column) columns; /* by ID */
+	struct rel *result, *above;           /* the scan's result, and the operators that stay */
+	bool regrouped;                       /* the statement aggregates that result again */
 	bool keeps_groups;      /* measures add no keys, so each group is one row of that result */
 	const struct rel *sort; /* with a limit, of the aggregate's rows; or NULL */
 	struct rel_exprs where;
@@ -46,6 +52,14 @@ struct plan_star {
 };
 
 /* ---- star.c ---- */
+/* Gives up; the first reason is shown by EXPLAIN. */
+void plan_star_decline(struct plan_star *x, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+void plan_star_spend(struct plan_star *x, size_t fuel);
+struct plan_star_column *plan_star_column(struct plan_star *x,
+                                          uint32_t col); /* valid until the next call */
+/* Computes an expanded expression in a lookup, or else above the scan. */
+void plan_star_compute(struct plan_star *x, uint32_t col, const struct rel_expr *e);
 /* Divides the operators from n down to the scan. */
 void plan_star_divide(struct plan_star *x, const struct rel *n);
 /* The input of an operator that leads to its largest table, if the operator commutes; else NULL. */
@@ -70,19 +84,24 @@ const struct rel_expr *plan_star_derive(struct plan_star *x, const struct rel_ex
 const struct rel_expr *plan_star_map(struct plan_star *x, const struct rel_expr *e,
                                      const struct rel_expr *(*map)(struct plan_star *x,
                                                                    const struct rel_expr *e));
-/* Without columns that are only definitions. */
-const struct rel_expr *plan_star_expand(struct plan_star *x, const struct rel_expr *e);
 /* Makes a column, or an expanded expression, available above the scan. The second returns it as it reads there. */
 void plan_star_need(struct plan_star *x, uint32_t col);
 const struct rel_expr *plan_star_lift(struct plan_star *x, const struct rel_expr *e);
 struct xchg_column plan_star_type(const char *name); /* type 0: not one that is exchanged */
 
 /* ---- star_derive.c ---- */
-/* That argument of e; as a key, if it is a timestamp of which e reads only the minute, the hour or the day. */
-const struct rel_expr *plan_star_truncate(struct plan_star *x, const struct rel_expr *e,
-                                          size_t arg);
-/* With keys for its conditions on columns with many values. */
+/* Without columns that are only definitions, and with periods for timestamps. */
+const struct rel_expr *plan_star_expand(struct plan_star *x, const struct rel_expr *e);
+/* With keys for its conditions on, and its bins of, columns with many values. */
 const struct rel_expr *plan_star_coarsen(struct plan_star *x, const struct rel_expr *e);
+bool plan_star_is_factor(const struct plan_star *x,
+                         const struct rel_expr *e); /* it reads no number of the facts */
+
+/* ---- star_time.c ---- */
+bool plan_star_is_instant(const struct plan_star *x,
+                          uint32_t col); /* a timestamp of the facts, with many values */
+/* With a key for each such column of which a part of e reads only a period, such as the day. */
+const struct rel_expr *plan_star_truncate(struct plan_star *x, const struct rel_expr *e);
 
 /* ---- star_steps.c ---- */
 /* Whether the scan can compute an expanded expression for each row. */
@@ -91,12 +110,25 @@ bool plan_star_computes(const struct plan_star *x, const struct rel_expr *e);
 bool plan_star_computes_with_lookups(struct plan_star *x, const struct rel_expr *e);
 /* Adds such an expression to the program, and returns its step. A column of another type only says where it is NULL. */
 size_t plan_star_step(struct plan_star *x, const struct rel_expr *e);
-const char *plan_star_operator(const struct rel_expr *e); /* "+", "-", "*" or "" */
+const char *plan_star_operator(const struct rel_expr *e);            /* "+", "-", "*" or "" */
+bool plan_star_is_named(const struct rel_expr *e, const char *name); /* a call or an operator */
+bool plan_star_is_bin(const struct rel_expr *e); /* a rounded quotient, as histograms have it */
+bool plan_star_is_real(enum xchg_type type);
+/* The type of the steps that compute a value of this type. */
+const char *plan_star_step_type(const char *name);
 bool plan_star_is_exact(const struct xchg_column *type);
 
 /* ---- star_split.c ---- */
 /* The operator that replaces the aggregate, over x->above. */
 struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg);
+
+/* ---- star_variance.c ---- */
+/* Whether an expanded aggregate is a variance or a standard deviation that follows from exact sums. */
+bool plan_star_is_variance(struct plan_star *x, const struct rel_expr *call);
+const struct rel_expr *plan_star_square(struct rel_query *q, const struct rel_expr *e);
+const struct rel_expr *plan_star_variance(struct rel_query *q, const struct rel_expr *call,
+                                          const struct rel_expr *count, const struct rel_expr *sum,
+                                          const struct rel_expr *squares);
 
 /* ---- star_first.c ---- */
 bool plan_star_is_ranking(const char *function);

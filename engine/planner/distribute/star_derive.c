@@ -1,72 +1,74 @@
-/* Keys with few values that stand for a column with many: the day of a timestamp, or whether an amount is below a bound. */
+/* Expressions in terms of the scan's columns, and keys with few values that stand for a column with many. */
 #include "engine/planner/distribute/star.h"
-#include "lib/base/str.h"
+#include "lib/base/stack.h"
 
-enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
+enum { HEIGHT_MAX = 200, SMALL = 32 };
 
-/* The period within which that part of a timestamp is constant; 0: none. */
-static int seconds_of_part(const char *part)
+bool plan_star_is_factor(const struct plan_star *x, const struct rel_expr *e)
 {
-	static const char *const of_days[] = { "year",          "quarter",  "month",
-		                               "week",          "day",      "dayofweek",
-		                               "dayofyear",     "isodow",   "dayname",
-		                               "monthname",     "last_day", "roost_week",
-		                               "roost_yearweek" };
-	for (size_t i = 0; i < ARRAY_LEN(of_days); i++)
-		if (str_caseeqs(str_of(part), of_days[i]))
-			return DAY;
-	return str_caseeqs(str_of(part), "hour")     ? HOUR
-	       : str_caseeqs(str_of(part), "minute") ? MINUTE
-	                                             : 0;
-}
-
-/* Likewise for date_format(). A format without % may be one of Java's. */
-static int seconds_of_format(const char *format)
-{
-	int least = strchr(format, '%') ? DAY : 0;
-	for (const char *at = format; (at = strchr(at, '%')) && at[1]; at += 2) {
-		int seconds = strchr("YymcdejwaWbMDUuVvXx%", at[1]) ? DAY
-		              : strchr("HkhIlp", at[1])             ? HOUR
-		              : at[1] == 'i'                        ? MINUTE
-		                                                    : 0;
-		least = seconds < least ? seconds : least;
+	for (size_t i = 0; i < e->uses.n; i++) {
+		const struct xchg_column type = plan_star_type(x->q->columns[e->uses.v[i]].type);
+		if (plan_star_is_fact(x, e->uses.v[i]) &&
+		    (plan_star_is_exact(&type) || plan_star_is_real(type.type)))
+			return false;
 	}
-	return least;
+	return true;
 }
 
-static const char *text_of(const struct rel_expr *e)
+/* Whether an expanded definition is better computed once than at each of its uses. Steps share their results anyway. */
+static bool stays_shared(struct plan_star *x, const struct rel_expr *e)
 {
-	return e->kind == REL_EXPR_CONSTANT && e->name ? e->name : "";
+	if (!e->args.n || !e->uses.n || plan_star_computes(x, e))
+		return false;
+	e = plan_star_coarsen(x, e);
+	for (size_t i = 0; i < e->uses.n; i++)
+		if (plan_star_is_instant(x, e->uses.v[i])) /* its readers may need only the day */
+			return false;
+	return (e->size > SMALL && plan_star_is_factor(x, e)) || plan_star_lookup_of(x, &e->uses);
 }
 
-static int seconds_of(const struct rel_expr *e, size_t arg)
+/* NOLINTNEXTLINE(misc-no-recursion): it checks the stack */
+static const struct rel_expr *substitute(struct plan_star *x, const struct rel_expr *e)
 {
-	if (e->kind == REL_EXPR_CAST)
-		return plan_star_type(e->type).type == XCHG_DATE ? DAY : 0;
-	if (e->kind != REL_EXPR_CALL)
-		return 0;
-	if (arg == 1 && (strcmp(e->name, "date_trunc") == 0 || strcmp(e->name, "date_part") == 0))
-		return seconds_of_part(text_of(e->args.v[0]));
-	if (e->args.n == 2 && strcmp(e->name, "roost_format") == 0)
-		return seconds_of_format(text_of(e->args.v[1]));
-	return seconds_of_part(e->name);
+	if (e->is_volatile)
+		plan_star_decline(x, "an expression is not deterministic");
+	if (stack_is_low())
+		plan_star_decline(x, PLAN_STAR_TOO_LARGE);
+	if (x->failed || !e->uses.n)
+		return e;
+	if (e->kind != REL_EXPR_COLUMN)
+		return plan_star_map(x, e, substitute);
+	const struct plan_star_column c = *plan_star_column(x, e->column);
+	if (c.is_expanded)
+		plan_star_spend(x, c.definition->size - 1);
+	if (!c.definition || c.is_expanded)
+		return c.definition ? c.definition : e;
+	const struct rel_expr *expanded = plan_star_expand(x, c.definition);
+	if (!x->failed && stays_shared(x, expanded)) {
+		plan_star_compute(x, e->column, plan_star_coarsen(x, expanded));
+		return e;
+	}
+	plan_star_column(x, e->column)->is_expanded = true;
+	return plan_star_column(x, e->column)->definition = expanded;
 }
 
-const struct rel_expr *plan_star_truncate(struct plan_star *x, const struct rel_expr *e, size_t arg)
+/* NOLINTNEXTLINE(misc-no-recursion): as above */
+const struct rel_expr *plan_star_expand(struct plan_star *x, const struct rel_expr *e)
 {
-	const struct rel_expr *time = e->args.v[arg];
-	int seconds = time->kind == REL_EXPR_COLUMN ? seconds_of(e, arg) : 0;
-	return seconds && plan_star_type(time->type).type == XCHG_TIMESTAMP &&
-	                       plan_star_has_many_values(x, time)
-	               ? plan_star_derive(x, time, seconds)
-	               : time;
+	const struct rel_expr *expanded = substitute(x, e);
+	if (expanded->height > HEIGHT_MAX)
+		plan_star_decline(x, PLAN_STAR_TOO_LARGE);
+	return x->failed ? e : plan_star_truncate(x, expanded);
 }
 
 const struct rel_expr *plan_star_coarsen(struct plan_star *x, const struct rel_expr *e)
 {
 	if (!e->args.n || !plan_star_has_many_values(x, e))
 		return e;
-	if (plan_star_type(e->type).type == XCHG_BOOLEAN && plan_star_computes(x, e))
+	if (plan_star_type(e->type).type == XCHG_BOOLEAN
+	            ? plan_star_computes(x, e)
+	            : plan_star_is_bin(e) && plan_star_computes(x, e) &&
+	                      !plan_star_lookup_of(x, &e->uses))
 		return plan_star_derive(x, e, 0);
 	return plan_star_map(x, e, plan_star_coarsen);
 }

@@ -76,7 +76,8 @@ json_t *plan_star_first(struct plan_star *x, const struct rel *filter)
 {
 	const struct rel *window = window_below(filter);
 	const struct rel_expr *call = plan_star_expand(x, window->made->expr), *order = NULL;
-	x->failed |= x->above != x->result; /* a condition that the scan does not apply */
+	if (x->above != x->result)
+		plan_star_decline(x, "the scan cannot apply a condition below the window");
 	for (size_t i = 0; !x->failed && i < call->args.n; i++) {
 		const struct rel_expr *part = call->args.v[i];
 		if (part->kind == REL_EXPR_PARTITION)
@@ -84,9 +85,9 @@ json_t *plan_star_first(struct plan_star *x, const struct rel *filter)
 		order = !order && part->kind == REL_EXPR_ORDER ? part : order;
 	}
 	uint32_t col = 0;
-	x->failed |=
-		!order || !rel_expr_column(order->args.v[0], &col) || !plan_star_is_fact(x, col);
-	x->failed |= !x->failed && !has_order_key(x->q->columns[col].type);
+	if (!order || !rel_expr_column(order->args.v[0], &col) || !plan_star_is_fact(x, col) ||
+	    !has_order_key(x->q->columns[col].type))
+		plan_star_decline(x, "the window is not ordered by an exact column of the facts");
 	x->regrouped = true;
 	return x->failed ? NULL
 	                 : json_pack("{s:I, s:s, s:b, s:b}", "rows",

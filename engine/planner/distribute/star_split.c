@@ -8,21 +8,24 @@
 #include "lib/data/json.h"
 
 enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value in the scan has at most 19 digits */
+enum { FEW_BRANCHES = 4, BRANCHES_MAX = 512 };
 
-enum function { SUM, COUNT, MIN, MAX, AVG, OTHER };
+enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE };
 static const char *const functions[] = { "sum", "count", "min", "max", "avg" };
 
 struct call {
 	enum function function;
 	const struct rel_expr *node, *arg; /* expanded; arg includes the FILTER */
 	const char *type;
-	const struct rel_expr *partial, *count; /* count: of an average */
+	const struct rel_expr *partial, *count; /* count: of an average or a variance */
+	const struct rel_expr *squares;
 };
 
 struct split {
 	struct plan_star *x;
 	enum function function;
 	bool has_factor;
+	bool in_long_case; /* whose branches had better share their measures */
 };
 
 static const struct rel_expr *split(struct split s, const struct rel_expr *e);
@@ -31,9 +34,13 @@ static const char *result_type(struct rel_query *q, enum function function, cons
 {
 	const struct xchg_column type = plan_star_type(of);
 	if (function != SUM)
-		return function == COUNT ? "BIGINT" : function == AVG ? "DOUBLE" : of;
+		return function == COUNT ? "BIGINT"
+		       : function == AVG ? "DOUBLE"
+		                         : plan_star_step_type(of);
 	if (type.type != XCHG_DECIMAL)
-		return plan_star_is_exact(&type) ? "HUGEINT" : type.type == XCHG_DOUBLE ? of : NULL;
+		return plan_star_is_exact(&type)      ? "HUGEINT"
+		       : plan_star_is_real(type.type) ? "DOUBLE"
+		                                      : NULL;
 	autofree char *name = xasprintf("DECIMAL(%d,%d)", WIDEST, type.scale);
 	return rel_strndup(q, name, strlen(name));
 }
@@ -45,7 +52,8 @@ static const struct rel_expr *measure(struct plan_star *x, const char *type, jso
 	DATA_EACH(known, x->measures)
 		if (json_equal(known, json))
 			return rel_new_column(x->q, x->measured.v[known_at]);
-	x->failed |= x->measured.n == PREAGG_MEASURES_MAX;
+	if (x->measured.n == PREAGG_MEASURES_MAX)
+		plan_star_decline(x, "it has more than %d different measures", PREAGG_MEASURES_MAX);
 	json_array_append(x->measures, owned);
 	vec_push(&x->measured, rel_column_new(x->q, type));
 	return rel_new_column(x->q, x->measured.v[x->measured.n - 1]);
@@ -85,27 +93,99 @@ static bool is_row_condition(const struct plan_star *x, const struct rel_expr *e
 	         plan_star_type(x->q->columns[e->uses.v[0]].type).type == XCHG_DATE);
 }
 
+/* The conjuncts of a condition that are evaluated for each row, or the others. */
+static struct rel_exprs conjuncts(struct plan_star *x, const struct rel_expr *when, bool of_rows)
+{
+	const struct rel_exprs all = when->kind == REL_EXPR_AND ? when->args : REL_ARGS(when);
+	struct rel_exprs some = { 0 };
+	for (size_t i = 0; i < all.n; i++)
+		if (is_row_condition(x, all.v[i]) == of_rows)
+			rel_exprs_push(x->q, &some, all.v[i]);
+	return some;
+}
+
+static const struct rel_expr *case_of(struct rel_query *q, const char *type, struct rel_exprs args)
+{
+	return args.n == 1 ? args.v[0]
+	                   : rel_expr_new(q, (struct rel_expr){ .kind = REL_EXPR_CASE,
+	                                                        .type = type,
+	                                                        .args = args });
+}
+
+/* The CASE without its first `skipped` arguments. */
+static const struct rel_expr *rest_of(struct rel_query *q, const struct rel_expr *e, size_t skipped)
+{
+	return case_of(q, e->type,
+	               (struct rel_exprs){ e->args.v + skipped, e->args.n - skipped, 0 });
+}
+
+static const struct rel_expr *position(struct rel_query *q, size_t n)
+{
+	autofree char *text = xasprintf("%zu", n);
+	return rel_new_constant(q, "INTEGER", text);
+}
+
+/* For the first n arguments of a CASE, whose conditions are all on keys: pairs of WHEN and THEN with one branch for each different
+ * THEN. One attribute chooses among them, so a mapping of many accounts to a few signs has few classes. */
+static struct rel_exprs merge_branches(struct plan_star *x, const struct rel_expr *e, size_t n)
+{
+	struct rel_exprs values = { 0 }, choice = { 0 }, branches = { 0 };
+	for (size_t i = 0; i < n && values.n <= BRANCHES_MAX; i += 2) {
+		size_t at = 0;
+		while (at < values.n && !rel_expr_same(values.v[at], e->args.v[i + 1]))
+			at++;
+		if (at == values.n)
+			rel_exprs_push(x->q, &values, e->args.v[i + 1]);
+		rel_exprs_push(x->q, &choice, e->args.v[i]);
+		rel_exprs_push(x->q, &choice, position(x->q, at));
+	}
+	if (values.n > BRANCHES_MAX)
+		plan_star_decline(x, "a CASE has more than %d different results", BRANCHES_MAX);
+	rel_exprs_push(x->q, &choice, rel_new_constant(x->q, "INTEGER", NULL));
+	const struct rel_expr *chosen = plan_star_lift(x, case_of(x->q, "INTEGER", choice));
+	if (chosen->args.n) { /* of several keys */
+		uint32_t col = rel_column_new(x->q, "INTEGER");
+		plan_star_compute(x, col, chosen);
+		chosen = rel_new_column(x->q, col);
+	}
+	for (size_t i = 0; i < values.n; i++) {
+		rel_exprs_push(x->q, &branches,
+		               rel_new_compare(x->q, REL_EQUAL, chosen, position(x->q, i)));
+		rel_exprs_push(x->q, &branches, values.v[i]);
+	}
+	return branches;
+}
+
 /* NULL: its first condition is one for each row. */
 static const struct rel_expr *split_case(struct split s, const struct rel_expr *e, const char *type)
 {
 	struct rel_query *q = s.x->q;
-	const struct rel_expr *when = e->args.v[0], *then = e->args.v[1], *rest = e->args.v[2];
-	const struct rel_exprs all = when->kind == REL_EXPR_AND ? when->args : REL_ARGS(when);
-	struct rel_exprs of_rows = { 0 }, of_keys = { 0 };
-	for (size_t i = 0; i < all.n; i++)
-		rel_exprs_push(q, is_row_condition(s.x, all.v[i]) ? &of_rows : &of_keys, all.v[i]);
-	if (!of_keys.n)
-		return NULL;
-	if (e->args.n > 3)
-		rest = rel_expr_new(
-			q, (struct rel_expr){ .kind = REL_EXPR_CASE,
-		                              .type = e->type,
-		                              .args = { e->args.v + 2, e->args.n - 2, 0 } });
-	if (of_rows.n)
-		then = new_case(q, e->type, conjunction(q, of_rows), then, rest);
-	when = plan_star_lift(s.x, conjunction(q, of_keys));
-	then = split(s, then);
-	return new_case(q, type, when, then, split(s, rest));
+	struct rel_exprs out = { 0 };
+	size_t n = 0;
+	while (n + 1 < e->args.n && !conjuncts(s.x, e->args.v[n], true).n)
+		n += 2;
+	if (n > 2 * (size_t)FEW_BRANCHES) {
+		s.in_long_case = true;
+		out = merge_branches(s.x, e, n);
+	}
+	for (size_t i = 0; n <= 2 * (size_t)FEW_BRANCHES && i < n; i++)
+		rel_exprs_push(q, &out, i % 2 ? e->args.v[i] : plan_star_lift(s.x, e->args.v[i]));
+	if (!n) { /* the rest is needed twice */
+		const struct rel_exprs of_keys = conjuncts(s.x, e->args.v[0], false);
+		if (!of_keys.n)
+			return NULL;
+		n = 2;
+		plan_star_spend(s.x, e->args.n > 3 ? e->size : e->args.v[2]->size - 1);
+		rel_exprs_push(q, &out, plan_star_lift(s.x, conjunction(q, of_keys)));
+		rel_exprs_push(q, &out,
+		               new_case(q, e->type,
+		                        conjunction(q, conjuncts(s.x, e->args.v[0], true)),
+		                        e->args.v[1], rest_of(q, e, n)));
+	}
+	for (size_t i = 1; i < out.n; i += 2)
+		out.v[i] = split(s, out.v[i]);
+	rel_exprs_push(q, &out, split(s, rest_of(q, e, n)));
+	return case_of(q, type, out);
 }
 
 static unsigned digits_of(const struct xchg_column *type)
@@ -138,17 +218,6 @@ static struct xchg_column own_type(const struct rel_expr *e)
 	return plan_star_type(e->type);
 }
 
-static bool is_factor(const struct plan_star *x, const struct rel_expr *e)
-{
-	for (size_t i = 0; i < e->uses.n; i++) {
-		const struct xchg_column type = plan_star_type(x->q->columns[e->uses.v[i]].type);
-		if (plan_star_is_fact(x, e->uses.v[i]) &&
-		    (plan_star_is_exact(&type) || type.type == XCHG_DOUBLE))
-			return false;
-	}
-	return true;
-}
-
 /* Neither the product of a row nor that of a sum may overflow, or one of them would be an error that the other is not. */
 static bool distributes(const struct rel_expr *product, const struct rel_expr *factor,
                         const struct rel_expr *value)
@@ -159,26 +228,32 @@ static bool distributes(const struct rel_expr *product, const struct rel_expr *f
 	    digits_of(&a) > FACTOR_DIGITS || all.scale != a.scale + b.scale)
 		return false;
 	bool decimal = all.type == XCHG_DECIMAL;
+	if (product->args.n > 2) /* a kernel, whose type holds the product of a row */
+		return true;
 	if (decimal != (plan_star_type(factor->type).type == XCHG_DECIMAL) ||
 	    decimal != (plan_star_type(value->type).type == XCHG_DECIMAL))
 		return false;
 	if (!decimal)
 		return xchg_width(&a) + xchg_width(&b) <= xchg_width(&all);
-	/* After an overflow of 18 digits the query would run again with wide products. */
-	return all.precision == WIDEST || all.precision == FACTOR_DIGITS ||
-	       all.precision >= digits_of(&a) + digits_of(&b);
+	return all.precision == WIDEST || all.precision >= digits_of(&a) + digits_of(&b);
 }
 
 static const struct rel_expr *split_product(struct split s, const struct rel_expr *e)
 {
 	for (size_t i = 0; !s.has_factor && i < 2; i++) {
 		const struct rel_expr *factor = e->args.v[i], *value = e->args.v[!i];
-		if (!is_factor(s.x, factor) || is_factor(s.x, value) ||
+		if (!plan_star_is_factor(s.x, factor) || plan_star_is_factor(s.x, value) ||
 		    !distributes(e, factor, value))
 			continue;
 		s.has_factor = true;
 		factor = plan_star_lift(s.x, factor);
-		return rel_new_operator(s.x->q, "*", split(s, value), factor);
+		value = split(s, value);
+		if (e->args.n == 2)
+			return rel_new_operator(s.x->q, "*", value, factor);
+		return rel_new_call(s.x->q, e->name,
+		                    REL_ARGS(value, factor,
+		                             rel_new_constant(s.x->q, "INTEGER", "38"),
+		                             e->args.v[3]));
 	}
 	return NULL;
 }
@@ -214,24 +289,31 @@ static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 	struct plan_star *x = s.x;
 	const char *type = result_type(x->q, s.function, e->type);
 	const struct rel_expr *out = NULL;
-	x->failed |= !type || !e->type || !x->fuel;
+	if (!type || !e->type)
+		plan_star_decline(x, "%s() of this type is not supported", functions[s.function]);
+	plan_star_spend(x, 0);
 	if (x->failed || (e->kind == REL_EXPR_CONSTANT && !e->name))
 		return rel_new_constant(x->q, type, NULL);
-	x->fuel--;
 	if (x->keeps_groups && e->uses.n && plan_star_computes_with_lookups(x, e))
 		return row_measure(s, e, type);
-	if (e->kind == REL_EXPR_CASE && (out = split_case(s, e, type)))
+	/* A mapping of keys to numbers is one attribute, however many branches it has. */
+	bool is_mapping = e->args.n > 2 * (size_t)FEW_BRANCHES + 1 && plan_star_is_factor(x, e) &&
+	                  plan_star_lookup_of(x, &e->uses);
+	if (e->kind == REL_EXPR_CASE && !is_mapping && (out = split_case(s, e, type)))
 		return out;
 	bool counts_column = s.function == COUNT && e->kind == REL_EXPR_COLUMN &&
 	                     plan_star_is_fact(x, e->column);
+	if (s.in_long_case && s.function == SUM && *plan_star_operator(e) == '*' &&
+	    (out = split_product(s, e)))
+		return rel_new_cast(x->q, out, type, 0);
 	if (counts_column || (e->uses.n && plan_star_computes(x, e)))
 		return row_measure(s, e, type);
 	if (s.function == SUM && *plan_star_operator(e) == '*')
 		out = split_product(s, e);
-	else if (s.function == SUM && is_widening(e) && !s.has_factor && !is_factor(x, e))
+	else if (s.function == SUM && is_widening(e) && !s.has_factor && !plan_star_is_factor(x, e))
 		out = split(s, e->args.v[0]);
 	/* As an attribute, a number of the facts would multiply the slots. */
-	if (!out && (!is_factor(x, e) || plan_star_has_many_values(x, e)) &&
+	if (!out && (!plan_star_is_factor(x, e) || plan_star_has_many_values(x, e)) &&
 	    plan_star_computes_with_lookups(x, e))
 		return row_measure(s, e, type);
 	out = out ? out : repeated(s, e, type);
@@ -245,7 +327,8 @@ static struct call read_call(struct plan_star *x, const struct rel_agg *a)
 	const struct rel_expr *all = plan_star_expand(x, a->call);
 	struct call c = { .node = all->kind == REL_EXPR_CAST ? all->args.v[0] : all };
 	const struct rel_exprs *args = &c.node->args;
-	x->failed |= c.node->kind != REL_EXPR_AGGREGATE;
+	if (c.node->kind != REL_EXPR_AGGREGATE)
+		plan_star_decline(x, "an aggregate is not supported");
 	bool filtered = args->n && args->v[args->n - 1]->kind == REL_EXPR_FILTER;
 	size_t n = args->n - filtered;
 	while (!x->failed && c.function < OTHER && strcmp(c.node->name, functions[c.function]) != 0)
@@ -258,6 +341,8 @@ static struct call read_call(struct plan_star *x, const struct rel_agg *a)
 	c.type = all != c.node         ? all->type
 	         : c.function == OTHER ? NULL
 	                               : result_type(x->q, c.function, c.arg->type);
+	if (!x->failed && plan_star_is_variance(x, c.node))
+		c.function = VARIANCE;
 	return c;
 }
 
@@ -338,6 +423,9 @@ static const struct rel_expr *finished(const struct plan_star *x, const struct c
 		e = rel_new_operator(x->q, "/",
 		                     rel_new_cast(x->q, merged(x, SUM, c->partial), "DOUBLE", 0),
 		                     merged(x, SUM, c->count));
+	else if (c->function == VARIANCE)
+		e = plan_star_variance(x->q, c->node, merged(x, COUNT, c->count),
+		                       merged(x, SUM, c->partial), merged(x, SUM, c->squares));
 	else if (c->function != OTHER)
 		e = merged(x, c->function, c->partial);
 	return rel_new_cast(x->q, e, c->type, 0);
@@ -377,6 +465,15 @@ static bool allows_operands(const struct plan_star *x)
 	return true;
 }
 
+static void split_variance(struct plan_star *x, struct call *c)
+{
+	const struct split sum = { .x = x, .function = SUM };
+	const struct rel_expr *value = c->arg->args.v[0], *square = plan_star_square(x->q, value);
+	c->count = row_measure((struct split){ .x = x, .function = COUNT }, value, "BIGINT");
+	c->partial = row_measure(sum, value, result_type(x->q, SUM, value->type));
+	c->squares = row_measure(sum, square, square->type);
+}
+
 /* Returns whether each group is one row of the scan's result. */
 static bool split_calls(struct plan_star *x, const struct rel *agg, struct call *calls)
 {
@@ -390,11 +487,15 @@ static bool split_calls(struct plan_star *x, const struct rel *agg, struct call 
 	x->keeps_groups &= counted && is_complete(x, agg);
 	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
 		if (c->function == AVG)
-			c->count = split((struct split){ x, COUNT, false }, c->arg);
-		if (c->function != OTHER)
-			c->partial = split(
-				(struct split){ x, c->function == AVG ? SUM : c->function, false },
-				c->arg);
+			c->count = split((struct split){ .x = x, .function = COUNT }, c->arg);
+		if (c->function == VARIANCE)
+			split_variance(x, c);
+		else if (c->function != OTHER)
+			c->partial = split((struct split){ .x = x,
+			                                   .function = c->function == AVG
+			                                                       ? SUM
+			                                                       : c->function },
+			                   c->arg);
 	}
 	bool complete = counted && is_complete(x, agg);
 	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
@@ -403,7 +504,8 @@ static bool split_calls(struct plan_star *x, const struct rel *agg, struct call 
 			c->type = c->type ? c->type : "BIGINT";
 			c->partial = distinct_count(x, c->arg);
 		}
-		x->failed |= c->function == OTHER && !ignores_duplicates(c->node);
+		if (c->function == OTHER && !ignores_duplicates(c->node))
+			plan_star_decline(x, "the aggregate %s() is not supported", c->node->name);
 		for (size_t i = 0; c->function == OTHER && i < c->node->uses.n; i++)
 			plan_star_need(x, c->node->uses.v[i]);
 	}
@@ -421,7 +523,7 @@ static json_t *top_of(const struct plan_star *x, const struct rel *agg, const st
 	if (!sort->order)
 		return json_pack("{s:I}", "rows", first);
 	const struct rel_expr *order = sort->order->args.v[0];
-	const struct rel_cols measured = { x->measured.v, x->measured.n };
+	const struct rel_cols measured = { .v = x->measured.v, .n = x->measured.n };
 	uint32_t by, col;
 	for (size_t i = 0; rel_expr_column(order->args.v[0], &by) && i < agg->n_aggs; i++)
 		if (agg->aggs[i].col == by && calls[i].function < AVG &&

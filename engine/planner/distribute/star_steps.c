@@ -3,7 +3,7 @@
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
-enum { LESS = 1, EQUAL = 2, GREATER = 4, LIST_MAX = 8 };
+enum { LESS = 1, EQUAL = 2, GREATER = 4, LIST_MAX = 8, PLACES_MAX = 15 };
 
 static const int orders[REL_NOT_DISTINCT_FROM + 1] = {
 	[REL_EQUAL] = EQUAL,     [REL_NOT_EQUAL] = LESS | GREATER, [REL_LESS] = LESS,
@@ -16,7 +16,7 @@ bool plan_star_is_exact(const struct xchg_column *type)
 	       type->type == XCHG_DECIMAL;
 }
 
-static bool is_named(const struct rel_expr *e, const char *name)
+bool plan_star_is_named(const struct rel_expr *e, const char *name)
 {
 	return (e->kind == REL_EXPR_CALL || e->kind == REL_EXPR_OPERATOR) &&
 	       strcmp(e->name, name) == 0;
@@ -25,19 +25,32 @@ static bool is_named(const struct rel_expr *e, const char *name)
 /* Roost's own operators differ from DuckDB's only when they overflow, which the scan rules out. */
 const char *plan_star_operator(const struct rel_expr *e)
 {
-	static const char *const names[][3] = { { "+", "roost_plus", "roost_plus_large" },
-		                                { "-", "roost_minus", "roost_minus_large" },
-		                                { "*", "roost_times", "roost_times_large" } };
-	for (size_t i = 0; e->args.n == 2 && i < ARRAY_LEN(names); i++)
+	static const char *const names[][4] = {
+		{ "+", "roost_plus", "roost_plus_large", "roost_exact_add" },
+		{ "-", "roost_minus", "roost_minus_large", "roost_exact_subtract" },
+		{ "*", "roost_times", "roost_times_large", "roost_exact_multiply" },
+	};
+	for (size_t i = 0; e->args.n >= 2 && i < ARRAY_LEN(names); i++)
 		for (size_t k = 0; k < ARRAY_LEN(names[i]); k++)
-			if (is_named(e, names[i][k]))
+			if (plan_star_is_named(e, names[i][k]))
 				return names[i][0];
 	return "";
 }
 
+bool plan_star_is_real(enum xchg_type type)
+{
+	return type == XCHG_FLOAT || type == XCHG_DOUBLE;
+}
+
+/* A FLOAT is held as a DOUBLE. Rounding each result gives the same bits as arithmetic in 32 bits. */
+const char *plan_star_step_type(const char *name)
+{
+	return plan_star_type(name).type == XCHG_FLOAT ? "DOUBLE" : name;
+}
+
 static bool is_number(const struct xchg_column *type)
 {
-	return plan_star_is_exact(type) || type->type == XCHG_DOUBLE;
+	return plan_star_is_exact(type) || plan_star_is_real(type->type);
 }
 
 static bool is_storable(const char *name)
@@ -55,7 +68,7 @@ static bool is_constant(const struct rel_expr *e, bool zero)
 /* A constant, or nullif(x, 0), as the binder writes a divisor. */
 static bool is_never_zero(const struct rel_expr *e)
 {
-	if (e->kind == REL_EXPR_CAST && plan_star_type(e->type).type == XCHG_DOUBLE)
+	if (e->kind == REL_EXPR_CAST && plan_star_is_real(plan_star_type(e->type).type))
 		e = e->args.v[0];
 	if (e->kind != REL_EXPR_CASE || e->args.n != 3)
 		return is_constant(e, false);
@@ -68,34 +81,68 @@ static bool is_never_zero(const struct rel_expr *e)
 static bool is_division(const struct rel_expr *e, const struct xchg_column *type)
 {
 	autofree char *exact = xasprintf("roost_divide_%u", type->scale);
-	return e->args.n == 2 &&
-	       (is_named(e, exact) ||
-	        (type->type == XCHG_DOUBLE && is_named(e, "/") && is_never_zero(e->args.v[1])));
+	return e->args.n == 2 && (plan_star_is_named(e, exact) ||
+	                          (plan_star_is_real(type->type) && plan_star_is_named(e, "/") &&
+	                           is_never_zero(e->args.v[1])));
 }
 
 /* Also round() to the scale of its result. */
 static bool is_conversion(const struct rel_expr *e, const struct xchg_column *type)
 {
 	int64_t places = 0;
-	if (!is_named(e, "round") || type->type != XCHG_DECIMAL)
+	if (!plan_star_is_named(e, "roost_exact_round") || type->type != XCHG_DECIMAL)
 		return e->kind == REL_EXPR_CAST;
-	return (e->args.n == 1 || (e->args.v[1]->kind == REL_EXPR_CONSTANT &&
-	                           str_to_i64(str_of(e->args.v[1]->name), &places) == 0)) &&
-	       places == type->scale;
+	return e->args.v[1]->kind == REL_EXPR_CONSTANT &&
+	       str_to_i64(str_of(e->args.v[1]->name), &places) == 0 && places == type->scale;
+}
+
+/* The step that rounds to an integer as e does; NULL if e does not. */
+static const char *rounding_of(const struct rel_expr *e)
+{
+	static const char *const names[][2] = { { "floor", "roost_exact_floor" },
+		                                { "ceil", "roost_exact_ceil" },
+		                                { "round", "roost_exact_round" } };
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (e->args.n == 1 ? plan_star_is_named(e, names[i][0])
+		                   : plan_star_is_named(e, names[i][1]) &&
+		                             is_constant(e->args.v[1], true) &&
+		                             !plan_star_type(e->type).scale)
+			return names[i][0];
+	return NULL;
+}
+
+/* Only conversions that are exact, or that round in one way. */
+static bool can_cast(const struct rel_expr *e, const struct xchg_column *to)
+{
+	const struct xchg_column from = plan_star_type(e->type);
+	if (plan_star_is_real(from.type))
+		return to->type == XCHG_DOUBLE ? from.type == XCHG_FLOAT
+		                               : plan_star_is_exact(to) &&
+		                                         to->type != XCHG_DECIMAL && rounding_of(e);
+	if (to->type == XCHG_FLOAT)
+		return from.type >= XCHG_TINYINT && from.type <= XCHG_INTEGER;
+	return is_number(to) && (plan_star_is_exact(&from) || from.type == XCHG_BOOLEAN);
+}
+
+/* Of round(); -1 unless they are a small constant. */
+static int64_t places_of(const struct rel_expr *e)
+{
+	int64_t places = 0;
+	bool known = e->args.n == 1 || (e->args.v[1]->kind == REL_EXPR_CONSTANT &&
+	                                str_to_i64(str_of(e->args.v[1]->name), &places) == 0);
+	return known && places <= PLACES_MAX ? places : -1;
 }
 
 /* The step for a call, a cast or an operator; "" if there is none. */
 static const char *arithmetic_of(const struct rel_expr *e)
 {
 	const struct xchg_column type = plan_star_type(e->type);
-	if (is_named(e, "COALESCE"))
+	if (plan_star_is_named(e, "COALESCE"))
 		return "coalesce";
-	if (is_conversion(e, &type)) {
-		const struct xchg_column from = plan_star_type(e->args.v[0]->type);
-		return is_number(&type) && (plan_star_is_exact(&from) || from.type == XCHG_BOOLEAN)
-		               ? "cast"
-		               : "";
-	}
+	if (is_conversion(e, &type))
+		return can_cast(e->args.v[0], &type) ? "cast" : "";
+	if (plan_star_is_named(e, "round"))
+		return plan_star_is_real(type.type) && places_of(e) >= 0 ? "round" : "";
 	for (size_t i = 0; i < e->args.n; i++) {
 		const struct xchg_column from = plan_star_type(e->args.v[i]->type);
 		if (!is_number(&type) || !is_number(&from) ||
@@ -104,16 +151,32 @@ static const char *arithmetic_of(const struct rel_expr *e)
 	}
 	if (is_division(e, &type))
 		return "/";
-	if (e->args.n == 1)
-		return is_named(e, "-") ? "negate" : is_named(e, "abs") ? "abs" : "";
-	return plan_star_operator(e);
+	if (e->args.n == 2 && plan_star_is_exact(&type) && type.type != XCHG_DECIMAL &&
+	    is_never_zero(e->args.v[1]) &&
+	    (plan_star_is_named(e, "//") || plan_star_is_named(e, "%")))
+		return e->name;
+	if (rounding_of(e))
+		return rounding_of(e);
+	if (e->args.n == 1 && plan_star_is_named(e, "abs"))
+		return "abs";
+	return e->args.n == 1 && plan_star_is_named(e, "-") ? "negate" : plan_star_operator(e);
+}
+
+bool plan_star_is_bin(const struct rel_expr *e)
+{
+	const struct xchg_column type = plan_star_type(e->type);
+	if (!plan_star_is_exact(&type) || type.scale)
+		return false;
+	while (e->kind == REL_EXPR_CAST || rounding_of(e))
+		e = e->args.v[0];
+	return e->args.n == 2 && !e->args.v[1]->uses.n && strchr(arithmetic_of(e), '/');
 }
 
 /* Equal floating-point values can be told apart. */
 static bool is_extreme(const struct rel_expr *e)
 {
-	return (is_named(e, "greatest") || is_named(e, "least")) && e->args.n == 2 &&
-	       plan_star_type(e->type).type != XCHG_DOUBLE &&
+	return (plan_star_is_named(e, "greatest") || plan_star_is_named(e, "least")) &&
+	       e->args.n == 2 && !plan_star_is_real(plan_star_type(e->type).type) &&
 	       str_eq(str_of(e->type), str_of(e->args.v[0]->type)) &&
 	       str_eq(str_of(e->type), str_of(e->args.v[1]->type));
 }
@@ -177,11 +240,14 @@ bool plan_star_computes_with_lookups(struct plan_star *x, const struct rel_expr 
 static size_t add(struct plan_star *x, json_t *step)
 {
 	_cleanup_json_ json_t *owned = step;
+	if (x->failed)
+		return 0;
 	DATA_EACH(known, x->program)
 		if (json_equal(known, step))
 			return known_at;
-	x->failed |= json_array_size(x->program) == PREAGG_STEPS_MAX;
-	if (!x->failed)
+	if (json_array_size(x->program) == PREAGG_STEPS_MAX)
+		plan_star_decline(x, "its expressions need more than %d steps", PREAGG_STEPS_MAX);
+	else
 		json_array_append(x->program, owned);
 	return json_array_size(x->program) - 1;
 }
@@ -191,7 +257,8 @@ static json_t *step_of(const char *op, const char *type, const size_t *args, siz
 	json_t *list = json_array();
 	for (size_t i = 0; i < n; i++)
 		json_array_append_new(list, json_integer((json_int_t)args[i]));
-	return json_pack("{s:s, s:s, s:o}", "op", op, "type", type, "args", list);
+	return json_pack("{s:s, s:s, s:o}", "op", op, "type", plan_star_step_type(type), "args",
+	                 list);
 }
 
 static size_t pair(struct plan_star *x, const char *op, const char *type, size_t a, size_t b)
@@ -247,13 +314,16 @@ static size_t cases(struct plan_star *x, const struct rel_expr *e)
 static size_t extreme(struct plan_star *x, const struct rel_expr *e)
 {
 	size_t first = plan_star_step(x, e->args.v[0]), second = plan_star_step(x, e->args.v[1]);
-	size_t loses = compared(x, first, second, is_named(e, "least") ? REL_GREATER : REL_LESS);
+	size_t loses =
+		compared(x, first, second, plan_star_is_named(e, "least") ? REL_GREATER : REL_LESS);
 	size_t chosen = add(x, step_of("if", e->type, (size_t[]){ loses, second, first }, 3));
 	return pair(x, "coalesce", e->type, chosen, second);
 }
 
 static size_t operand(struct plan_star *x, struct plan_star_key *k, const struct rel_expr *e)
 {
+	if (plan_star_type(e->type).type == XCHG_FLOAT)
+		e = rel_new_cast(x->q, e, "DOUBLE", 0);
 	uint32_t col = plan_star_look_up(x, k, e);
 	size_t at = rel_cols_find(&k->operands, col);
 	if (at == k->operands.n) {
@@ -264,34 +334,74 @@ static size_t operand(struct plan_star *x, struct plan_star_key *k, const struct
 	                        (json_int_t)(k - x->keys), "position", (json_int_t)at));
 }
 
+/* A decimal kernel, whose last two arguments are its type. The scan adds only values of one scale. */
+static size_t kernel(struct plan_star *x, const struct rel_expr *e, const char *op)
+{
+	size_t operands[2];
+	for (size_t i = 0; i < ARRAY_LEN(operands); i++) {
+		operands[i] = plan_star_step(x, e->args.v[i]);
+		if (*op != '*')
+			operands[i] = add(x, step_of("cast", e->type, &operands[i], 1));
+	}
+	return pair(x, op, e->type, operands[0], operands[1]);
+}
+
+static size_t leaf(struct plan_star *x, const struct rel_expr *e)
+{
+	bool single = plan_star_type(e->type).type == XCHG_FLOAT, stored = is_storable(e->type);
+	if (e->kind == REL_EXPR_CONSTANT) {
+		autofree char *widened = single && e->name
+		                                 ? xasprintf("%.17g", (double)strtof(e->name, NULL))
+		                                 : NULL;
+		return add(x, json_pack("{s:s, s:s, s:s*}", "op", "constant", "type",
+		                        plan_star_step_type(e->type), "value",
+		                        widened ? widened : e->name));
+	}
+	size_t step = add(x, json_pack("{s:s, s:s, s:s}", "op", stored ? "column" : "presence",
+	                               "type", stored ? e->type : "BOOLEAN", "column",
+	                               x->q->columns[e->column].name));
+	return single ? add(x, step_of("cast", "DOUBLE", &step, 1)) : step;
+}
+
+static size_t arithmetic(struct plan_star *x, const struct rel_expr *e)
+{
+	const char *op = e->kind == REL_EXPR_AND  ? "and"
+	                 : e->kind == REL_EXPR_OR ? "or"
+	                                          : arithmetic_of(e);
+	if (e->args.n > 2 && *plan_star_operator(e))
+		return kernel(x, e, op);
+	size_t step = plan_star_step(x, e->args.v[0]);
+	bool rounds = strcmp(op, "round") == 0,
+	     folds = e->kind <= REL_EXPR_OR || strcmp(op, "coalesce") == 0;
+	if (e->kind == REL_EXPR_CAST && plan_star_type(e->args.v[0]->type).type == XCHG_FLOAT &&
+	    plan_star_type(e->type).type == XCHG_DOUBLE)
+		return step;
+	if (rounds || strcmp(op, "cast") == 0 || rounding_of(e) || (e->args.n == 1 && !folds)) {
+		json_t *json = step_of(op, e->type, &step, 1);
+		if (rounds)
+			json_object_set_new(json, "places", json_integer(places_of(e)));
+		step = add(x, json);
+	} else {
+		for (size_t i = 1; i < e->args.n; i++)
+			step = pair(x, op, type_of(e), step, plan_star_step(x, e->args.v[i]));
+	}
+	return !folds && plan_star_type(e->type).type == XCHG_FLOAT
+	               ? add(x, step_of("single", "DOUBLE", &step, 1))
+	               : step;
+}
+
 size_t plan_star_step(struct plan_star *x, const struct rel_expr *e)
 {
+	if (x->failed)
+		return 0;
 	struct plan_star_key *key = key_of_operand(x, e);
 	if (key)
 		return operand(x, key, e);
-	if (e->kind == REL_EXPR_COLUMN) {
-		bool stored = is_storable(e->type);
-		return add(x, json_pack("{s:s, s:s, s:s}", "op", stored ? "column" : "presence",
-		                        "type", stored ? e->type : "BOOLEAN", "column",
-		                        x->q->columns[e->column].name));
-	}
-	if (e->kind == REL_EXPR_CONSTANT)
-		return add(x, json_pack("{s:s, s:s, s:s*}", "op", "constant", "type", e->type,
-		                        "value", e->name));
+	if (e->kind == REL_EXPR_COLUMN || e->kind == REL_EXPR_CONSTANT)
+		return leaf(x, e);
 	if (e->kind == REL_EXPR_CASE)
 		return cases(x, e);
 	if (is_extreme(e))
 		return extreme(x, e);
-	if (e->kind < REL_EXPR_AND)
-		return condition(x, e);
-	const char *op = e->kind == REL_EXPR_AND  ? "and"
-	                 : e->kind == REL_EXPR_OR ? "or"
-	                                          : arithmetic_of(e);
-	size_t step = plan_star_step(x, e->args.v[0]);
-	if (strcmp(op, "cast") == 0)
-		return add(x, step_of(op, e->type, &step, 1));
-	for (size_t i = 1; i < e->args.n; i++)
-		step = pair(x, op, type_of(e), step, plan_star_step(x, e->args.v[i]));
-	bool unary = e->args.n == 1 && e->kind > REL_EXPR_OR && !is_named(e, "COALESCE");
-	return unary ? add(x, step_of(op, e->type, &step, 1)) : step;
+	return e->kind < REL_EXPR_AND ? condition(x, e) : arithmetic(x, e);
 }

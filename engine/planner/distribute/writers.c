@@ -68,15 +68,24 @@ static bool number_in_tasks(struct distributor *s)
 	return true;
 }
 
-/* Whether each task already has whole tablets of the target, as in an UPDATE. */
+static size_t count_buckets(const struct distributor *s, size_t layout)
+{
+	if (layout != PLAN_HASHED)
+		return s->places[layout - PLAN_HASHED - 1].n;
+	/* Of other types than the table's keys, a shuffle has another hash. */
+	return s->buckets && plan_is_plain_key(s, s->q->root->spread) ? s->buckets->n : 0;
+}
+
+/* Whether each task already has whole buckets of the target, as in an UPDATE. */
 static bool is_colocated(const struct distributor *s, const json_t *output)
 {
 	const struct plan_distribution *d = s->q->root->spread;
 	const json_t *keys = json_object_get(output, "distribution");
-	if (d->lie != PLAN_PART || d->layout == PLAN_HASHED || !d->n_keys ||
-	    d->n_keys != json_array_size(keys) ||
-	    s->p->q->scans[d->layout - PLAN_HASHED - 1].table->n_tablets !=
-	            json_array_size(json_object_get(output, "tablets")))
+	size_t buckets = data_is(output, "kind", "tablets")
+	                         ? json_array_size(json_object_get(output, "tablets"))
+	                         : (size_t)data_get_int(output, "buckets", 0);
+	if (d->lie != PLAN_PART || !d->n_keys || d->n_keys != json_array_size(keys) ||
+	    count_buckets(s, d->layout) != buckets)
 		return false;
 	size_t matches = 0;
 	DATA_EACH(key, keys)
@@ -140,11 +149,14 @@ static size_t route_objects(const struct planner *p, struct coord_stage *stage, 
 			add_writer(p->in, stage, node);
 	size_t slices = stage->n_tasks < SLICES_MAX ? stage->n_tasks : SLICES_MAX;
 	size_t slots = is_partitioned(stage->output) ? SLOTS_PER_WRITER * stage->n_tasks : 1;
-	json_object_update_new(route,
-	                       json_pack("{s:I, s:O*, s:O*, s:O*}", "slices", (json_int_t)slices,
-	                                 "distribution", data_get(stage->output, "merge.keys"),
-	                                 "partitions", data_get(stage->output, "partitions"),
-	                                 "lake", data_get(stage->output, "lake")));
+	size_t buckets = (size_t)data_get_int(stage->output, "buckets", 0);
+	slices = buckets ? buckets : slices;
+	json_object_update_new(
+		route,
+		json_pack("{s:I, s:O*, s:O*, s:O*}", "slices", (json_int_t)slices, "distribution",
+	                  data_get(stage->output, buckets ? "distribution" : "merge.keys"),
+	                  "partitions", data_get(stage->output, "partitions"), "lake",
+	                  data_get(stage->output, "lake")));
 	return slices * (slots * slices > RPC_PARTITIONS_MAX ? RPC_PARTITIONS_MAX / slices : slots);
 }
 
@@ -186,9 +198,10 @@ static void add_write_stage(struct distributor *s, bool tablets)
 	(void)snprintf(from->name, sizeof(from->name), "route");
 	(void)snprintf(to->name, sizeof(to->name), "final");
 	(void)snprintf(to->reason, sizeof(to->reason), "writes rows shuffled by %s",
-	               tablets                      ? "tablet"
-	               : is_partitioned(to->output) ? "partition"
-	                                            : "key");
+	               tablets                           ? "tablet"
+	               : is_partitioned(to->output)      ? "partition"
+	               : data_get(to->output, "buckets") ? "bucket"
+	                                                 : "key");
 }
 
 int plan_write(struct distributor *s, char *why, size_t why_size)
@@ -200,8 +213,12 @@ int plan_write(struct distributor *s, char *why, size_t why_size)
 	if (rc != 0)
 		return rc;
 	s->p->dag->stages[s->p->dag->n_stages - 1].numbered = numbered;
+	if (data_is(output, "marks",
+	            "only")) /* a file's delete vector is written where it is read */
+		return 0;
 	bool tablets = data_is(output, "kind", "tablets");
-	if (tablets ? !is_colocated(s, output)
+	if (tablets || data_get(output, "buckets")
+	            ? !is_colocated(s, output)
 	            : data_get(output, "merge") || is_partitioned(output))
 		add_write_stage(s, tablets);
 	return 0;

@@ -9,6 +9,7 @@
 #include "engine/common/formats/field.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
+#include "engine/planner/placement/shards.h"
 #include "engine/planner/query/kernels.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
@@ -132,6 +133,8 @@ bool plan_reads(const struct planner *p, const struct plan_table *t, size_t node
 bool plan_reads_of(const struct planner *p, const struct plan_table *t,
                    const struct plan_place *place, size_t task_node, size_t node)
 {
+	if (t->shards)
+		return p->in->nodes[node].role == META_CN;
 	if (!place || t->storage == META_BUCKET)
 		return plan_reads(p, t, node);
 	for (size_t i = place->first[task_node]; i < place->first[task_node + 1]; i++) {
@@ -144,8 +147,27 @@ bool plan_reads_of(const struct planner *p, const struct plan_table *t,
 
 bool plan_is_fetched(const struct planner *p, const struct plan_table *t)
 {
-	if (t->storage != META_LOCAL || !plan_is_small(p, t))
-		return false;
+	return t->storage == META_LOCAL &&
+	       (t->shards || (plan_is_small(p, t) && plan_has_live_replicas(p, t)));
+}
+
+enum meta_role plan_reader_role(const struct plan_table *t)
+{
+	return t->storage == META_BUCKET || t->shards ? META_CN : META_BE;
+}
+
+enum meta_role plan_worker_role(const struct planner *p)
+{
+	int64_t shared = 0, local = 0;
+	for (size_t i = 0; i < p->q->n_scans; i++) {
+		const struct plan_table *t = p->q->scans[i].table;
+		*(t->storage == META_BUCKET ? &shared : &local) += t->bytes;
+	}
+	return shared > local || !plan_count(p, META_BE) ? META_CN : META_BE;
+}
+
+bool plan_has_live_replicas(const struct planner *p, const struct plan_table *t)
+{
 	size_t at[META_REPLICAS_MAX];
 	for (size_t i = 0; i < t->n_tablets; i++)
 		if (!t->tablets[i].skipped && !plan_holders(p, &t->tablets[i], at))
@@ -161,10 +183,10 @@ static bool reads_table(const struct planner *p, size_t node, void *arg)
 void plan_near_bytes(const struct planner *p, const struct plan_table *t, int64_t *near)
 {
 	size_t at[META_REPLICAS_MAX];
-	for (size_t i = 0; t->storage == META_BUCKET && i < p->in->n_nodes; i++)
+	for (size_t i = 0; plan_reader_role(t) == META_CN && i < p->in->n_nodes; i++)
 		if (p->in->nodes[i].role == META_CN)
 			near[i] += t->bytes / (int64_t)plan_count(p, META_CN);
-	for (size_t i = 0; t->storage != META_BUCKET && i < t->n_tablets; i++) {
+	for (size_t i = 0; plan_reader_role(t) == META_BE && i < t->n_tablets; i++) {
 		size_t n = t->tablets[i].skipped ? 0 : plan_holders(p, &t->tablets[i], at);
 		for (size_t k = 0; k < n; k++)
 			near[at[k]] += t->tablets[i].bytes;
@@ -264,9 +286,13 @@ static int place_objects(struct planner *p, const struct plan_table *t, struct p
 int plan_place(struct planner *p, struct plan_table *t, struct plan_place *ret)
 {
 	bool local = t->storage == META_LOCAL;
-	ret->n = local ? t->n_tablets : t->n_objects;
+	ret->n = local ? t->n_tablets : t->shards ? t->shards->n : t->n_objects;
 	ret->of = xcalloc(ret->n + 1, sizeof(*ret->of));
-	int rc = local ? place_tablets(p, t, ret) : place_objects(p, t, ret);
+	int rc = 0;
+	if (t->shards)
+		memcpy(ret->of, t->shards->node, ret->n * sizeof(*ret->of));
+	else
+		rc = local ? place_tablets(p, t, ret) : place_objects(p, t, ret);
 	if (rc == 0)
 		group(ret, p->in->n_nodes);
 	return rc;
@@ -275,7 +301,7 @@ int plan_place(struct planner *p, struct plan_table *t, struct plan_place *ret)
 bool plan_place_like(const struct planner *p, const struct plan_table *t,
                      const struct plan_place *other, struct plan_place *ret)
 {
-	if (t->storage != META_LOCAL || t->n_tablets != other->n)
+	if (plan_reader_role(t) != META_BE || t->n_tablets != other->n)
 		return false;
 	for (size_t i = 0; i < other->n; i++) {
 		if (!t->tablets[i].skipped && !has_replica(p, &t->tablets[i], other->of[i]))
@@ -291,8 +317,13 @@ bool plan_place_like(const struct planner *p, const struct plan_table *t,
 bool plan_place_bytes(const struct plan_table *t, const struct plan_place *p, size_t node,
                       int64_t *bytes)
 {
-	bool any = false;
-	for (size_t i = p->first[node]; i < p->first[node + 1]; i++) {
+	struct plan_size shards = { 0 };
+	bool grouped = t->shards && t->storage != META_LOCAL;
+	for (size_t i = p->first[node]; grouped && i < p->first[node + 1]; i++)
+		plan_shard_size(t, NULL, p->order[i], &shards);
+	*bytes += (int64_t)shards.bytes;
+	bool any = shards.files > 0;
+	for (size_t i = p->first[node]; !grouped && i < p->first[node + 1]; i++) {
 		size_t at = p->order[i];
 		bool read = t->storage != META_LOCAL || !t->tablets[at].skipped;
 		any |= read;
@@ -470,7 +501,7 @@ static void scan_tasks(struct planner *p, struct coord_stage *stage, const struc
 		int64_t bytes = 0;
 		bool any = plan_place_bytes(t, place, node, &bytes);
 		/* A table without any piece is still read by somebody. */
-		if (!any && !(place->n == 0 && stage->n_tasks == 0 &&
+		if (!any && !(!t->n_tablets && !t->n_objects && stage->n_tasks == 0 &&
 		              p->in->nodes[node].role == stage->place))
 			continue;
 		struct coord_task *task = coord_stage_task(stage, node);
@@ -498,8 +529,7 @@ int plan_scan_stage(struct planner *p, const struct plan_scan *s, const char *re
 	json_t *c;
 	json_array_foreach(columns, i, c) json_array_append_new(
 		list, ast_alias(ast_new_column(s->name, ast_str(c, "name")), ast_str(c, "name")));
-	struct coord_stage *stage =
-		coord_dag_stage(p->dag, s->table->storage == META_LOCAL ? META_BE : META_CN);
+	struct coord_stage *stage = coord_dag_stage(p->dag, plan_reader_role(s->table));
 	snprintf(stage->name, sizeof(stage->name), "scan %.24s", s->table->name);
 	snprintf(stage->reason, sizeof(stage->reason), "%s", reason);
 	stage->ast = ast_new_statement(plan_use_kernels(

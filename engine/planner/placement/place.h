@@ -30,7 +30,7 @@ struct planner {
 void plan_open(struct planner *p);
 void plan_close(struct planner *p);
 
-struct plan_place { /* piece i (tablet or object) is read by node of[i] */
+struct plan_place { /* piece i (tablet, shard or object) is read by node of[i] */
 	size_t *of;
 	size_t n;
 	size_t *order; /* the pieces by node: those of node k are order[first[k]] to order[first[k + 1] - 1] */
@@ -50,7 +50,11 @@ size_t plan_holders(const struct planner *p, const struct plan_tablet *t,
 bool plan_place_bytes(const struct plan_table *t, const struct plan_place *p, size_t node,
                       int64_t *bytes);
 bool plan_is_small(const struct planner *p, const struct plan_table *t);
-/* Whether any worker may fetch its rowsets from a peer and keep them (rpc.h's "from"): a small table on live backends. */
+bool plan_has_live_replicas(const struct planner *p, const struct plan_table *t);
+/* The nodes that read the table in parts, and those that have most of the query's data. */
+enum meta_role plan_reader_role(const struct plan_table *t);
+enum meta_role plan_worker_role(const struct planner *p);
+/* Whether any worker may fetch its rowsets from a peer and keep them (rpc.h's "from"): a small table on live backends, or one with shards. */
 bool plan_is_fetched(const struct planner *p, const struct plan_table *t);
 /* Whether this node alone can read the whole table. */
 bool plan_reads(const struct planner *p, const struct plan_table *t, size_t node);
@@ -74,6 +78,11 @@ void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wante
 /* INPUT of the pieces that `place` gives to node; place NULL: of all. */
 json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
                         const struct plan_place *place, size_t node);
+/* Sets the objects of an INPUT to those of the table that `reads` accepts. It is asked about each bucket of a mixed object, if the table has
+ * shards, and otherwise once, with bucket 0. */
+typedef bool plan_reads_object(const void *arg, size_t object, size_t bucket);
+void plan_input_objects(json_t *input, const struct plan_scan *s, plan_reads_object *reads,
+                        const void *arg);
 /* Names the scan's table for the stage's digest. */
 void plan_scan_reads(struct coord_stage *stage, const struct plan_scan *s);
 void plan_note_reads(struct coord_stage *stage, const char *name, const struct plan_scan *s,

@@ -32,6 +32,7 @@ struct plan_input {
 	bool auto_increment;     /* the query's outermost window generates such values */
 	int64_t router_bytes;    /* 0: as above; tests set it */
 	bool paths;              /* workers can read path columns */
+	bool shards;             /* and some of the buckets of a mixed object */
 	int64_t preagg_rows;     /* the scan of a table with so many may aggregate; 0: never */
 	int64_t everywhere_rows; /* of a table that every node may keep; 0: 1,000,000 */
 	/* DuckDB's optimised plan (json_serialize_plan) of a statement over empty tables: ddl is [{table, columns}…]. NULL: queries

@@ -2,11 +2,12 @@
 #include <math.h>
 
 #include "engine/common/rpc.h"
-#include "engine/planner/placement/place.h"
+#include "engine/planner/placement/shards.h"
 
 #define SPLITS_MAX 64 /* of a node */
 #define SPLIT_FILES_MAX 20000
-#define REPEATED_RATIO 50 /* scanned rows for each row that every split builds a hash table of */
+#define LAKE_SPLIT_FILES 256 /* a task reads the footers of all its files before it scans one */
+#define REPEATED_RATIO 50    /* scanned rows for each row that every split builds a hash table of */
 
 static double split_bytes(const struct planner *p)
 {
@@ -14,11 +15,12 @@ static double split_bytes(const struct planner *p)
 	                                                 : COORD_SPLIT_BYTES;
 }
 
-struct size {
-	double bytes, rows, files;
-};
+static double useful_splits(const struct planner *p, struct plan_size size, bool lake)
+{
+	return fmax(size.bytes / split_bytes(p), lake ? size.files / LAKE_SPLIT_FILES : 0);
+}
 
-static void add_size(const struct plan_scan *s, size_t at, struct size *sum)
+static void add_size(const struct plan_scan *s, size_t at, struct plan_size *sum)
 {
 	const struct plan_table *t = s->table;
 	if (t->storage != META_LOCAL && !plan_is_pruned(s, t->objects[at].partition)) {
@@ -41,10 +43,13 @@ static void add_size(const struct plan_scan *s, size_t at, struct size *sum)
 size_t plan_split_count(const struct planner *p, const struct plan_scan *s,
                         const struct plan_place *place, size_t node, double repeated)
 {
-	struct size sum = { 0 };
+	struct plan_size sum = { 0 };
 	for (size_t i = place->first[node]; i < place->first[node + 1]; i++)
-		add_size(s, place->order[i], &sum);
-	double n = sum.bytes / split_bytes(p);
+		if (s->table->shards && s->table->storage != META_LOCAL)
+			plan_shard_size(s->table, s, place->order[i], &sum);
+		else
+			add_size(s, place->order[i], &sum);
+	double n = useful_splits(p, sum, s->table->lake != NULL);
 	if (sum.rows > 0) /* some lake files have no count */
 		n = fmin(n, sum.rows / (REPEATED_RATIO * repeated + 1));
 	n = fmax(n, ceil(sum.files / SPLIT_FILES_MAX));
@@ -61,7 +66,7 @@ struct plan_place plan_split_place(const struct plan_table *t, const struct plan
 		                    .first = xcalloc(node + 2, sizeof(size_t)) };
 	for (size_t i = 0; i < count; i++) {
 		/* Objects that may share keys stay together. */
-		size_t unit = t->storage != META_LOCAL && t->merge
+		size_t unit = t->storage != META_LOCAL && t->merge && !t->shards
 		                      ? (size_t)t->objects[order[i]].partition
 		                      : i;
 		if (unit % n == k)
@@ -72,13 +77,18 @@ struct plan_place plan_split_place(const struct plan_table *t, const struct plan
 
 bool plan_awaits_nodes(const struct planner *p)
 {
-	struct size sum = { 0 };
-	size_t large = 0;
+	struct plan_size sum = { 0 };
+	size_t large = 0, lake_files = 0;
 	for (size_t k = 0; k < p->q->n_scans; k++) {
 		const struct plan_scan *s = &p->q->scans[k];
 		large += !plan_is_small(p, s->table);
+		lake_files = s->table->lake && s->table->n_objects > lake_files
+		                     ? s->table->n_objects
+		                     : lake_files;
 		for (size_t i = 0; i < s->table->n_objects; i++)
 			add_size(s, i, &sum);
 	}
-	return sum.files > SPLIT_FILES_MAX || (large == 1 && sum.bytes >= 4 * split_bytes(p));
+	return sum.files > SPLIT_FILES_MAX ||
+	       (large == 1 &&
+	        (sum.bytes >= 4 * split_bytes(p) || lake_files >= 4 * (size_t)LAKE_SPLIT_FILES));
 }

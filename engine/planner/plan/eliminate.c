@@ -123,17 +123,23 @@ static bool fixes_key(const struct plan_query *q, const json_t *join, const json
 	return false;
 }
 
+static bool fixes_keys(const struct plan_query *q, const json_t *join, const json_t *e,
+                       const struct plan_table *t)
+{
+	for (size_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].key && !fixes_key(q, join, e, &t->columns[i]))
+			return false;
+	return t->unique;
+}
+
 static bool drop_join(struct uses *u, const json_t *join)
 {
 	const struct plan_scan *s = plan_query_find(u->q, data_text(join, "right.table_name"));
 	json_t *on = json_object_get(join, "condition");
-	if (!s || !s->table->unique || s->table == u->q->target ||
-	    !data_is(join, "join_type", "LEFT") || !data_is(join, "ref_type", "REGULAR") ||
-	    !may_drop(on))
+	if (!s || s->table == u->q->target || !data_is(join, "join_type", "LEFT") ||
+	    !data_is(join, "ref_type", "REGULAR") || !may_drop(on) ||
+	    !fixes_keys(u->q, join, on, s->table))
 		return false;
-	for (size_t i = 0; i < s->table->n_columns; i++)
-		if (s->table->columns[i].key && !fixes_key(u->q, join, on, &s->table->columns[i]))
-			return false;
 	count(u, on, -1);
 	if (!count_of(u, s->name))
 		return true;
@@ -175,4 +181,42 @@ void plan_eliminate_joins(struct plan_query *q)
 	count(&u, q->node, 1);
 	if (!u.opaque)
 		(void)ast_walk(q->node, simplify_select, &u, NULL);
+}
+
+static int stop_at_unnest(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -data_is(node, "function_name", "unnest");
+}
+
+/* The leftmost table of a SELECT, if each join matches at most one row with it. */
+static const struct plan_scan *driving_scan(const struct plan_query *q, const json_t *select)
+{
+	const json_t *ref = json_object_get(select, "from_table");
+	for (; data_is(ref, "type", "JOIN"); ref = json_object_get(ref, "left")) {
+		const struct plan_scan *s = plan_query_find(q, data_text(ref, "right.table_name"));
+		if (!s || !data_is(ref, "join_type", "INNER") ||
+		    !(fixes_keys(q, ref, json_object_get(select, "where_clause"), s->table) ||
+		      fixes_keys(q, ref, json_object_get(ref, "condition"), s->table)))
+			return NULL;
+	}
+	return plan_query_find(q, data_text(ref, "table_name"));
+}
+
+bool plan_has_unique_keys(const struct plan_query *q)
+{
+	json_t *items = json_object_get(q->node, "select_list");
+	const struct plan_scan *s = driving_scan(q, q->node);
+	const char *relation, *column;
+	if (!s || s->table != q->target || !s->table->unique || !plan_is_projection(q->node))
+		return false;
+	for (size_t i = 0; i < s->table->n_columns; i++) {
+		const struct plan_column *c = &s->table->columns[i];
+		if (c->key &&
+		    (c->past || !ast_column(json_array_get(items, i), &relation, &column) ||
+		     strcmp(relation, s->name) != 0 || strcmp(column, c->name) != 0))
+			return false;
+	}
+	return ast_walk(items, stop_at_unnest, NULL, NULL) == 0;
 }

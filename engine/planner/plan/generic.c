@@ -1,8 +1,11 @@
 #include "engine/planner/plan/generic.h"
 
+#include "engine/catalog/state/buckets.h"
 #include "engine/catalog/state/file_index.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/planner/distribute/preagg.h"
 #include "engine/planner/placement/final_priv.h"
+#include "engine/planner/placement/shards.h"
 #include "engine/planner/plan/simplify.h"
 #include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
@@ -13,6 +16,7 @@
 struct plan_generic {
 	struct plan_query *query; /* its tables have no files */
 	json_t *pruning, *conjuncts, *hints, *output;
+	json_t *task; /* the tree that its statement was made of */
 };
 
 struct plan_generic *plan_generic_new(struct plan_query *q)
@@ -34,6 +38,7 @@ void plan_generic_free(struct plan_generic *g)
 	json_decref(g->conjuncts);
 	json_decref(g->hints);
 	json_decref(g->output);
+	json_decref(g->task);
 	free(g);
 }
 
@@ -50,7 +55,7 @@ static int set_value(void *parameters, json_t *node, struct err *err)
 	return 0;
 }
 
-static json_t *with_values(const json_t *tree, const json_t *parameters)
+json_t *plan_generic_values(const json_t *tree, const json_t *parameters)
 {
 	json_t *copy = json_deep_copy(tree);
 	(void)ast_walk(copy, set_value, (void *)&parameters, NULL);
@@ -87,8 +92,8 @@ struct plan_query *plan_generic_query(const struct plan_generic *g,
 	_cleanup_(plan_query_freep) struct plan_query *q = plan_query_new();
 	if (!open_tables(from, catalog, q))
 		return NULL;
-	q->node = with_values(from->node, parameters);
-	q->kernels = from->kernels;
+	q->node = plan_generic_values(from->node, parameters);
+	q->level = from->level;
 	q->n_names = from->n_names;
 	q->names = xcalloc(q->n_names + 1, sizeof(*q->names));
 	q->types = xcalloc(q->n_names + 1, sizeof(*q->types));
@@ -104,7 +109,7 @@ struct plan_query *plan_generic_query(const struct plan_generic *g,
 		struct plan_scan *s = plan_query_scan(q, q->tables[table]);
 		memcpy(s->used, old->used, s->table->n_columns * sizeof(*s->used));
 		DATA_EACH(filter, old->filters)
-			json_array_append_new(s->filters, with_values(filter, parameters));
+			json_array_append_new(s->filters, plan_generic_values(filter, parameters));
 		s->parameters = parameters;
 		look_at_keys(g, s);
 		plan_prune(s);
@@ -123,24 +128,19 @@ json_t *plan_generic_task(struct plan_generic *g, json_t *pruning, json_t **ret_
 	*ret_filters = plan_filters_statement(&q, g->hints);
 	g->pruning = pruning;
 	g->output = plan_exchange_output();
-	_cleanup_json_ json_t *node = q.node;
-	return ast_new_statement(plan_use_kernels(&q, plan_lower_unnest(node)));
+	g->task = q.node;
+	return ast_new_statement(plan_use_kernels(&q, plan_lower_unnest(q.node)));
 }
 
-/* A shallow copy of the query, which owns only files and the results of pruning. */
-struct instance {
-	struct plan_query query;
-	struct plan_table *tables;
-};
-
-static struct instance instance_of(const struct plan_query *q, const json_t *parameters)
+static struct plan_generic_run run_of(const struct plan_query *q, const json_t *parameters)
 {
-	struct instance x = { *q, xcalloc(q->n_tables + 1, sizeof(*x.tables)) };
+	struct plan_generic_run x = { *q, xcalloc(q->n_tables + 1, sizeof(*x.tables)) };
 	x.query.tables = xcalloc(q->n_tables + 1, sizeof(struct plan_table *));
 	x.query.scans = xcalloc(q->n_scans + 1, sizeof(*q->scans));
 	for (size_t i = 0; i < q->n_tables; i++) {
 		x.tables[i] = *q->tables[i];
 		x.tables[i].partial = true;
+		x.tables[i].s3 = NULL;
 		x.query.tables[i] = &x.tables[i];
 		for (size_t k = 0; k < q->n_scans; k++) {
 			const struct plan_scan *s = &q->scans[k];
@@ -156,15 +156,17 @@ static struct instance instance_of(const struct plan_query *q, const json_t *par
 	return x;
 }
 
-static void instance_clear(struct instance *x)
+void plan_generic_close(struct plan_generic_run *x)
 {
 	for (size_t i = 0; i < x->query.n_scans; i++) {
 		free(x->query.scans[i].remaining);
 		json_decref(x->query.scans[i].keys);
 		json_decref(x->query.scans[i].needles);
 	}
-	for (size_t i = 0; i < x->query.n_tables; i++)
+	for (size_t i = 0; i < x->query.n_tables; i++) {
 		plan_table_drop_files(&x->tables[i]);
+		json_decref(x->tables[i].s3);
+	}
 	free(x->query.scans);
 	free(x->query.tables);
 	free(x->tables);
@@ -205,7 +207,8 @@ static void read_table(const struct plan_generic *g, struct plan_query *q, struc
                        const struct meta_table *stored)
 {
 	t->partitions = stored->partitions;
-	t->n_tablets = stored->n_tablets;
+	t->n_tablets = stored->storage == META_LOCAL ? stored->n_tablets : 0;
+	t->buckets = meta_object_buckets(stored);
 	prune(g, q, t);
 	autofree bool *wanted = plan_wanted_tablets(q, t);
 	autofree int64_t *ids = NULL;
@@ -213,7 +216,7 @@ static void read_table(const struct plan_generic *g, struct plan_query *q, struc
 	bool sliced = few_partitions(q, t, &ids, &n);
 	struct meta_table slice = sliced ? meta_table_slice(stored, ids, n) : *stored, read = slice;
 	autofree struct meta_tablet *tablets = xcalloc(read.n_tablets + 1, sizeof(*tablets));
-	for (size_t i = 0; i < read.n_tablets; i++) {
+	for (size_t i = 0; i < t->n_tablets; i++) {
 		tablets[i] = slice.tablets[i];
 		tablets[i].n_rowsets = wanted[i] ? tablets[i].n_rowsets : 0;
 	}
@@ -230,16 +233,28 @@ static bool read_tables(const struct plan_generic *g, struct meta *m, struct pla
 	for (size_t i = 0; i < q->n_tables; i++) {
 		const struct meta_table *stored = meta_table_by_id(locked, q->tables[i]->id);
 		if (!stored || stored->schema != q->tables[i]->schema ||
-		    stored->storage != META_LOCAL)
+		    stored->storage != q->tables[i]->storage)
 			return false;
 		read_table(g, q, q->tables[i], stored);
 	}
 	return true;
 }
 
-static struct coord_dag *dag_of(const struct plan_generic *g, const struct planner *p, size_t node)
+bool plan_generic_open(const struct plan_generic *g, struct meta *m, const json_t *parameters,
+                       struct plan_generic_run *ret)
 {
-	struct coord_dag *d = coord_dag_single(&p->in->nodes[node], g->output);
+	*ret = run_of(g->query, parameters);
+	ret->query.node = g->task;
+	if (!read_tables(g, m, &ret->query))
+		return false;
+	plan_skip_tablets(&ret->query);
+	return true;
+}
+
+static struct coord_dag *dag_of(const struct plan_generic *g, struct planner *p, size_t node,
+                                const json_t *logical)
+{
+	struct coord_dag *d = p->dag = coord_dag_single(&p->in->nodes[node], g->output);
 	d->may_stream = !g->query->may_wrap;
 	plan_cost_scans(p->q, &d->cost);
 	for (const struct plan_scan *s = p->q->scans; s < p->q->scans + p->q->n_scans; s++) {
@@ -250,21 +265,21 @@ static struct coord_dag *dag_of(const struct plan_generic *g, const struct plann
 		json_array_append_new(d->stages[0].tasks[0].inputs, input);
 		coord_dag_version(d, s->table->id, s->table->version);
 	}
+	plan_preagg_attach(d->stages,
+	                   logical ? plan_preaggregate_with(p, logical) : plan_preaggregate(p));
 	return d;
 }
 
-struct coord_dag *plan_generic_dag(const struct plan_generic *g, struct meta *m,
-                                   const struct plan_input *in, const json_t *parameters)
+struct coord_dag *plan_generic_dag(const struct plan_generic *g, struct plan_generic_run *run,
+                                   const struct plan_input *in, const json_t *logical)
 {
-	_cleanup_(instance_clear) struct instance x = instance_of(g->query, parameters);
-	if (!read_tables(g, m, &x.query))
-		return NULL;
-	plan_skip_tablets(&x.query);
-	struct planner p = { .q = &x.query, .in = in };
+	_cleanup_json_ json_t *s3 = in->s3_json ? json_loads(in->s3_json, 0, NULL) : json_object();
+	struct planner p = { .q = &run->query, .in = in, .s3 = s3 };
 	plan_open(&p);
-	int node = plan_final_node(&p);
-	bool routed = node >= 0 && in->nodes[node].role == META_BE && is_routed(&p, (size_t)node);
-	struct coord_dag *d = routed ? dag_of(g, &p, (size_t)node) : NULL;
+	plan_shard_tables(&p);
+	int node = s3 ? plan_final_node(&p) : -1;
+	bool routed = node >= 0 && is_routed(&p, (size_t)node) && !plan_awaits_nodes(&p);
+	struct coord_dag *d = routed ? dag_of(g, &p, (size_t)node, logical) : NULL;
 	plan_close(&p);
 	return d;
 }

@@ -18,13 +18,26 @@ void plan_generic_free(struct plan_generic *g);
 struct plan_query *plan_generic_query(const struct plan_generic *g,
                                       const struct bind_catalog *catalog, const json_t *parameters);
 
-/* Enables plan_generic_dag() for a query of local tables, and returns the task's statement. pruning: for each scan the condition
+/* A copy of a part of the bound tree, with these values for its parameters. */
+json_t *plan_generic_values(const json_t *tree, const json_t *parameters);
+
+/* Enables plan_generic_dag(), and returns the task's statement. pruning: for each scan the condition
  * that prunes its partitions, or null; stolen.
  * *ret_filters: its plan_filters_statement(). */
 json_t *plan_generic_task(struct plan_generic *g, json_t *pruning, json_t **ret_filters);
-/* The task for these parameters, still without its statement, on the dag's only node. NULL: a table is gone,
- * or no single BE should run it. The caller checks afterwards that no definition has changed. */
-struct coord_dag *plan_generic_dag(const struct plan_generic *g, struct meta *m,
-                                   const struct plan_input *in, const json_t *parameters);
+
+/* A shallow copy of the query, which owns only files and the results of pruning. Its tree has the values of an earlier run. */
+struct plan_generic_run {
+	struct plan_query query;
+	struct plan_table *tables;
+};
+/* False: a table is gone or has changed. Close it in any case. The caller checks afterwards that no definition has changed. */
+bool plan_generic_open(const struct plan_generic *g, struct meta *m, const json_t *parameters,
+                       struct plan_generic_run *ret);
+void plan_generic_close(struct plan_generic_run *x);
+/* The task, still without its statement, on the dag's only node. NULL: no single worker should run it.
+ * logical: DuckDB's plan for the run's values, for aggregation in the scan. If it is NULL, in->optimise is asked, or in->preagg_rows is 0. */
+struct coord_dag *plan_generic_dag(const struct plan_generic *g, struct plan_generic_run *run,
+                                   const struct plan_input *in, const json_t *logical);
 
 #endif

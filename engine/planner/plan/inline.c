@@ -4,8 +4,9 @@
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/plan/simplify.h"
 #include "lib/data/json.h"
+#include "engine/planner/distribute/fanout.h"
 
-enum { READERS_MAX = 6, SCANS_MAX = 64 };
+enum { READERS_MAX = 6, SCANS_MAX = 64, FEW_VALUES = 4096 };
 
 struct entry {
 	struct plan_query *q;
@@ -64,6 +65,46 @@ static bool has_one_fact(const struct entry *e, int64_t rows)
 	return most >= rows && all - most <= most / PLAN_DIMENSION_SHARE;
 }
 
+struct cost {
+	const struct plan_query *q;
+	struct stats *stats;
+	bool in_condition;
+};
+
+/* Stops at a column whose functions are evaluated for each row, and not for each value or period. A scan computes measures quickly. */
+static int stop_at_many_values(void *arg, json_t *node, struct err *err)
+{
+	const struct cost *c = arg;
+	const char *relation, *column;
+	(void)err;
+	if (!ast_column(node, &relation, &column))
+		return 0;
+	const struct plan_scan *s = plan_query_find(c->q, relation);
+	for (size_t i = 0; s && i < s->table->n_columns; i++) {
+		if (strcmp(s->table->columns[i].name, column) != 0)
+			continue;
+		const struct types_type type = types_parse(s->table->columns[i].type);
+		double values = s->table->rows <= FEW_VALUES
+		                        ? 1
+		                        : plan_known_values(c->stats, s->table, column);
+		if (type.kind == TYPES_DATE || type.kind == TYPES_DATETIME ||
+		    (types_is_numeric(type) && !c->in_condition) ||
+		    (values > 0 && values <= (double)FEW_VALUES))
+			return 0;
+	}
+	return -1;
+}
+
+static int stop_at_costly_call(void *arg, json_t *node, struct err *err)
+{
+	struct cost *c = arg, condition = { c->q, c->stats, true };
+	if (ast_is(node, "FUNCTION") || ast_is(node, "CALL"))
+		return ast_walk(node, stop_at_many_values, c, err) < 0 ? -1 : AST_SKIP;
+	return c->in_condition ? 0
+	                       : ast_walk(json_object_get(node, "where_clause"),
+	                                  stop_at_costly_call, &condition, err);
+}
+
 static const char *copy_scan(struct plan_query *q, struct plan_scan from)
 {
 	struct plan_scan *to = plan_query_scan(q, from.table);
@@ -120,7 +161,8 @@ static json_t *copy_select(const struct entry *e, const json_t *select)
 	return renamed(select, names);
 }
 
-static bool inline_entry(struct plan_query *q, const json_t *json, int64_t rows)
+static bool inline_entry(struct plan_query *q, const json_t *json, int64_t rows,
+                         struct stats *stats)
 {
 	_cleanup_json_ json_t *readers = json_array(), *relations = json_array();
 	struct entry e = { q, ast_str(json, "key"), readers, relations, 0 };
@@ -133,6 +175,9 @@ static bool inline_entry(struct plan_query *q, const json_t *json, int64_t rows)
 	size_t n = json_array_size(readers);
 	if (!n || n > READERS_MAX || (n > 1 && e.aggregated < n) ||
 	    q->n_scans + n * json_array_size(relations) > SCANS_MAX)
+		return false;
+	if (n > 1 &&
+	    ast_walk(select, stop_at_costly_call, &(struct cost){ q, stats, false }, NULL) < 0)
 		return false;
 	DATA_EACH(ref, readers)
 		if (json_is_object(json_object_get(ref, "sample")))
@@ -147,11 +192,11 @@ static bool inline_entry(struct plan_query *q, const json_t *json, int64_t rows)
 	return true;
 }
 
-void plan_inline_facts(struct plan_query *q, int64_t rows)
+void plan_inline_facts(struct plan_query *q, int64_t rows, struct stats *stats)
 {
 	json_t *entries = rows && !q->target ? data_get(q->node, "cte_map.map") : NULL;
 	for (size_t i = 0; i < json_array_size(entries);)
-		if (inline_entry(q, json_array_get(entries, i), rows))
+		if (inline_entry(q, json_array_get(entries, i), rows, stats))
 			json_array_remove(entries, i);
 		else
 			i++;

@@ -5,6 +5,7 @@
 #include "engine/common/types/json.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/plan/simplify.h"
 #include "lib/data/json.h"
@@ -175,7 +176,7 @@ static bool match_json(const struct rewrite *r, const json_t *e, struct path *p)
 		return false;
 	const struct plan_column *c = &p->scan->table->columns[p->column];
 	/* In a string column, the first of two calls also validates its result. */
-	if (strcmp(c->type, "VARCHAR") != 0 ||
+	if (types_parse(c->type).kind != TYPES_VARCHAR ||
 	    (p->result != AS_IT_IS && !(p->result == AS_JSON && c->own)))
 		return false;
 	p->result = is_call(e, "roost_json_query") ? AS_JSON : AS_TEXT;
@@ -200,7 +201,8 @@ static bool match_nested(const struct rewrite *r, const json_t *operand, const j
 		(void)buf_addf(&p->after, ", %lld)", (long long)at);
 	} else if (parts.shape == TYPES_ARRAY && at > 0 && at <= INT32_MAX) {
 		(void)buf_addf(&p->after, "[%lld]", (long long)at);
-	} else if (parts.shape == TYPES_MAP && key && strcmp(parts.of.v[0].type, "VARCHAR") == 0) {
+	} else if (parts.shape == TYPES_MAP && key &&
+	           types_parse(parts.of.v[0].type).kind == TYPES_VARCHAR) {
 		(void)buf_addc(&p->after, '[');
 		buf_add_quoted(&p->after, key, '\'');
 		(void)buf_addc(&p->after, ']');
@@ -350,11 +352,11 @@ static int find_grouped(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
-/* On a copy, because the tree may share nodes with cached ones. */
+/* On a copy, because the tree may share nodes with cached ones. A step may be part of the body of a call. */
 static void unshare_tree(json_t **tree)
 {
 	_cleanup_json_ json_t *shared = *tree;
-	*tree = json_deep_copy(shared);
+	*tree = ast_expanded(shared);
 }
 
 void plan_push_paths(struct plan_query *q)

@@ -9,6 +9,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/placement/final_priv.h"
+#include "engine/planner/placement/shards.h"
 #include "engine/planner/plan/simplify.h"
 #include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
@@ -21,6 +22,7 @@
 #include "engine/parser/ast/convert_sketch.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
+#include "engine/planner/distribute/fanout.h"
 
 static int no_node(struct planner *p)
 {
@@ -106,7 +108,9 @@ static int stages(struct planner *p)
 {
 	char why[120] = "";
 	size_t node = (size_t)plan_final_node(p);
-	if (is_routed(p, node) && !p->in->random && (p->pin || !plan_awaits_nodes(p)))
+	if (is_routed(p, node) && !p->in->random &&
+	    (p->pin ||
+	     !(plan_awaits_nodes(p) || (p->in->optimise && plan_may_fan_out(p->q, p->in->stats)))))
 		return gather(p, node, "");
 	int rc = p->in->optimise ? plan_distribute(p, why, sizeof(why)) : PLAN_NOT;
 	if (rc != PLAN_NOT || p->pin)
@@ -157,10 +161,11 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 	if (in->n_nodes)
 		memcpy(dag->nodes, in->nodes, in->n_nodes * sizeof(*dag->nodes));
 	if (in->optimise)
-		plan_inline_facts(q, in->preagg_rows);
+		plan_inline_facts(q, in->preagg_rows, in->stats);
 	if (in->paths)
 		plan_push_paths(q);
 	plan_open(&p);
+	plan_shard_tables(&p);
 	plan_cost_scans(q, &dag->cost);
 	if (!in->output)
 		plan_show_json(q, q->node);

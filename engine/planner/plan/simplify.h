@@ -8,8 +8,12 @@
 
 /* Drops unread columns of derived tables, and each LEFT JOIN on a unique key whose table is not otherwise read. */
 void plan_eliminate_joins(struct plan_query *q);
-/* Gives each reader of a CTE over a table of so many rows its own copy, if all of them aggregate. Their scans can then do that. */
-void plan_inline_facts(struct plan_query *q, int64_t rows);
+/* Whether the result has the key columns of q->target at their positions, and no key twice. False if in doubt. */
+bool plan_has_unique_keys(const struct plan_query *q);
+/* Gives each reader of a CTE over a table of so many rows its own copy, if all of them aggregate and it is cheap to evaluate. Their
+ * scans can then aggregate. */
+struct stats;
+void plan_inline_facts(struct plan_query *q, int64_t rows, struct stats *stats);
 /* Turns constant paths into JSON and nested columns into columns of their scans. */
 void plan_push_paths(struct plan_query *q);
 /* Whether each row of a query node comes from one row of its FROM clause, apart from unnest(). False if in doubt. */

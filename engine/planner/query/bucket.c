@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "engine/common/exchange/bucket.h"
+#include "engine/common/types/types.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/names.h"
 #include "engine/planner/query/query.h"
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"
@@ -11,24 +13,15 @@
 /* Columns of a key, and keys of one scan, that are looked at. */
 enum { COLUMNS_MAX = 8, KEYS_MAX = RPC_NEEDLES_MAX };
 
-static bool is_integer(const char *type)
-{
-	static const char *const types[] = { "TINYINT", "SMALLINT", "INTEGER", "BIGINT" };
-	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-		if (strcmp(type, types[i]) == 0)
-			return true;
-	}
-	return false;
-}
-
 bool plan_key_text(const char *type, struct str text)
 {
 	static const char day[] = "dddd-dd-dd";
-	if (strcmp(type, "VARCHAR") == 0)
+	if (types_parse(type).kind == TYPES_VARCHAR)
 		return true;
-	bool date = strcmp(type, "DATE") == 0,
+	bool date = types_parse(type).kind == TYPES_DATE,
 	     good = date ? text.len == sizeof(day) - 1
-	                 : is_integer(type) && text.len > 0 && (text.len == 1 || text.p[0] != '0');
+	                 : types_kind_is_machine_integer(types_kind_of(type)) && text.len > 0 &&
+	                            (text.len == 1 || text.p[0] != '0');
 	for (size_t i = 0; good && i < text.len; i++)
 		good = date && day[i] != 'd' ? text.p[i] == day[i]
 		                             : isdigit((unsigned char)text.p[i]) != 0;
@@ -120,12 +113,17 @@ static void look_at_needles(struct plan_scan *s, const json_t *conjuncts)
 	}
 }
 
+static size_t bucket_count(const struct plan_table *t)
+{
+	return t->storage == META_LOCAL ? t->n_tablets : t->buckets;
+}
+
 void plan_look_at_keys(struct plan_scan *s, const json_t *conjuncts)
 {
 	const struct plan_table *t = s->table;
 	size_t all = 1;
 	look_at_needles(s, conjuncts);
-	if (!t->n_distribution || t->n_distribution > COLUMNS_MAX || t->n_tablets < 2 || s->keys)
+	if (!t->n_distribution || t->n_distribution > COLUMNS_MAX || bucket_count(t) < 2 || s->keys)
 		return;
 	_cleanup_json_ json_t *keys = json_array();
 	for (size_t i = 0; i < t->n_distribution; i++) {
@@ -158,14 +156,23 @@ static void mark_wanted(const struct plan_scan *s, bool *wanted)
 			key[k] = (struct str){ json_string_value(text), json_string_length(text) };
 			rest /= json_array_size(texts);
 		}
-		wanted[xchg_bucket_hash(key, n) % s->table->n_tablets] = true;
+		wanted[xchg_bucket_hash(key, n) % bucket_count(s->table)] = true;
 	}
+}
+
+bool *plan_wanted_buckets(const struct plan_scan *s)
+{
+	bool *wanted =
+		s->keys && s->table->buckets ? xcalloc(s->table->buckets, sizeof(bool)) : NULL;
+	if (wanted)
+		mark_wanted(s, wanted);
+	return wanted;
 }
 
 bool *plan_wanted_tablets(const struct plan_query *q, const struct plan_table *t)
 {
 	bool *wanted = xcalloc(t->n_tablets + 1, sizeof(*wanted));
-	for (const struct plan_scan *s = q->scans; s < q->scans + q->n_scans; s++) {
+	for (const struct plan_scan *s = q->scans; t->n_tablets && s < q->scans + q->n_scans; s++) {
 		if (s->table == t && s->keys)
 			mark_wanted(s, wanted);
 		else if (s->table == t)

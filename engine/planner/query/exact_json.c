@@ -1,9 +1,12 @@
 #include "engine/planner/query/exact_json.h"
 
-#include <pthread.h>
+#include <float.h>
 
+#include "engine/catalog/state/level.h"
+#include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/json_call.h"
 #include "engine/parser/translate/macro.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -17,57 +20,25 @@
 #define UNQUOTED_PART(json) "roost_json_build('=t', roost_json_unquote(" TEXT(json) "))"
 #define PRINTED(function) "roost_json_unquote(" TEXT(function "(" QUOTED(NORMAL(TEXT("x"))) ")") ")"
 #define JOINED(open, close) "(a) -> '" open "' || array_to_string(a, ',') || '" close "'"
-#define EXTRACTED(json, path) "json_extract(" QUOTED(json) ", " path ")"
-#define MEMBERS "list_concat(" EXTRACTED("x", "'$.*'") ", " EXTRACTED("y", "'$[*]'") ")"
+#define AT_PATH(function) function "(" QUOTED("x") ", path)"
+#define AS_JSON(text) "CAST(" text " AS JSON)"
 #define AS_STRING \
 	"v -> CASE WHEN regexp_matches(v, '^[[{]') THEN v ELSE roost_json_string(v, '$') END"
-#define RULE PLAN_SUBSTITUTION
 #define ITEM "__json"
-
-static struct plan_substitution rules[] = {
-	RULE("json_pretty(x)", PRINTED("json_pretty")),
-	/* json_each */
-	RULE("list_concat(json_extract(x, '$.*'), json_extract(y, '$[*]'))",
-	     "list_transform(" MEMBERS ", v -> " UNQUOTED_PART("v") ")"),
-	/* The Trino dialect */
-	RULE("json(x)", PRINTED("json")),
-	RULE("json_extract_string(json_value(x, y), '$')",
-	     "roost_json_string(" UNQUOTED("json_value(" QUOTED("x") ", y)") ", '$')"),
-	RULE("json_extract_string(x, '$')",
-	     "list_transform([" PRINTED("json") "], " AS_STRING ")[1]"),
-	{ 0 },
-};
-
-static void parse_patterns(void)
-{
-	plan_substitutions_parse(rules);
-}
 
 static json_t *apply(const char *macro, json_t *e)
 {
 	return sql_macro(macro, json_pack("[o]", e));
 }
 
-/* The operand of a cast to that type, or NULL. */
-static json_t *operand(json_t *cast, const char *type)
-{
-	return ast_is(cast, "CAST") && data_is(cast, "type_expr.type_name", type)
-	               ? json_object_get(cast, "child")
-	               : NULL;
-}
-
 /* == arrays, maps and structs ================================================================================ */
-static bool is_type(const json_t *type, const char *name)
+static bool has_json_leaf(const char *type)
 {
-	return str_caseeqs(str_of(ast_str(type, "type_name")), name);
-}
-
-static bool has_json_leaf(const json_t *type)
-{
-	DATA_EACH(part, json_object_get(type, "children"))
-		if (is_type(part, "JSON") || has_json_leaf(part))
+	_cleanup_types_parts_ struct types_parts parts = types_split(type, NULL);
+	for (size_t i = 0; i < parts.of.n; i++)
+		if (has_json_leaf(parts.of.v[i].type))
 			return true;
-	return false;
+	return types_parse(type).kind == TYPES_JSON;
 }
 
 static json_t *each(json_t *list, json_t *body)
@@ -89,106 +60,145 @@ static json_t *with_struct(json_t *e, json_t *body)
 	return apply("(a) -> a[1]", each(ast_new_call1("list_pack", e), body));
 }
 
-static json_t *unquote_leaves(json_t *e, const json_t *type)
+static json_t *unquote_leaves(json_t *e, const char *type)
 {
-	if (is_type(type, "JSON"))
-		return apply("(x) -> CAST(" UNQUOTED_PART("x") " AS JSON)", e);
-	if (is_type(type, "list"))
-		return each(e,
-		            unquote_leaves(ast_new_parameter(ITEM), data_get(type, "children.0")));
-	if (is_type(type, "MAP")) {
-		json_t *value = unquote_leaves(field(1), data_get(type, "children.1"));
+	_cleanup_types_parts_ struct types_parts parts = types_split(type, NULL);
+	if (parts.shape == TYPES_LEAF)
+		return apply("(x) -> " AS_JSON(UNQUOTED_PART("x")), e);
+	if (parts.shape == TYPES_ARRAY)
+		return each(e, unquote_leaves(ast_new_parameter(ITEM), parts.of.v[0].type));
+	if (parts.shape == TYPES_MAP) {
+		json_t *value = unquote_leaves(field(1), parts.of.v[1].type);
 		return ast_new_call1("map_from_entries",
 		                     each(ast_new_call1("map_entries", e),
 		                          ast_new_call2("row", field(0), value)));
 	}
 	_cleanup_json_ json_t *pairs = json_array();
-	DATA_EACH(part, json_object_get(type, "children")) {
-		json_array_append_new(pairs, ast_new_string(ast_str(part, "alias")));
-		json_array_append_new(pairs, unquote_leaves(field(part_at), part));
+	for (size_t i = 0; i < parts.of.n; i++) {
+		json_array_append_new(pairs, ast_new_string(parts.of.v[i].name));
+		json_array_append_new(pairs, unquote_leaves(field(i), parts.of.v[i].type));
 	}
 	_cleanup_json_ json_t *call = ast_new_function("named_struct", TAKE_PTR(pairs));
 	return with_struct(e, sql_named_struct(call));
 }
 
-static bool has_only_json_leaves(const json_t *type)
+static json_t *split(const json_t *call, bool exact)
 {
-	DATA_EACH(part, json_object_get(type, "children"))
-		if (!(is_type(type, "MAP") && part_at == 0) && !has_only_json_leaves(part))
-			return false;
-	return is_type(type, "JSON") || data_get(type, "children.0");
+	const char *type = plan_json_type(call, 0).nested;
+	autofree char *cut = types_with_leaves(type, "JSON", NULL);
+	json_t *document = ast_new_try_cast(ast_arg(call, 0), "JSON");
+	if (!exact)
+		return ast_new_try_cast(document, cut);
+	return unquote_leaves(ast_new_try_cast(apply("(x) -> " QUOTED("x"), document), cut), type);
 }
 
-/* The cast with which parser/ast/convert_nested.c cuts a document into its leaves. */
-static json_t *split_document(json_t *cast, plan_substitute_fn *fn)
-{
-	json_t *type = json_object_get(cast, "type_expr"),
-	       *document = json_object_get(cast, "child");
-	if (!operand(document, "JSON") || is_type(type, "JSON") || !has_only_json_leaves(type))
-		return NULL;
-	json_t *copy = ast_alias(json_copy(cast), "");
-	json_object_set_new(copy, "child",
-	                    apply("(x) -> " QUOTED("x"), plan_substitute(document, fn)));
-	return unquote_leaves(copy, type);
-}
+static json_t *text_of(json_t *e, const char *type);
 
-static json_t *text_of(json_t *e, const json_t *type);
-
-static json_t *member(json_t *key, json_t *value, const json_t *type)
+static json_t *member(json_t *key, json_t *value, const char *type)
 {
 	return sql_macro(
 		"(k, v) -> concat(" TEXT("to_json(" TEXT("k") ")") ", ':', coalesce(v, 'null'))",
 		json_pack("[o,o]", key, text_of(value, type)));
 }
 
-/* The result of to_json(e). type: needed only if it has JSON leaves. */
-static json_t *text_of(json_t *e, const json_t *type)
+/* The result of to_json(e). */
+static json_t *text_of(json_t *e, const char *type)
 {
-	if (is_type(type, "JSON"))
-		return apply("(x) -> " NORMAL(TEXT("x")), e);
 	if (!has_json_leaf(type))
 		return ast_new_cast(ast_new_call1("to_json", e), "VARCHAR");
-	if (is_type(type, "list")) {
-		json_t *item = text_of(ast_new_parameter(ITEM), data_get(type, "children.0"));
+	_cleanup_types_parts_ struct types_parts parts = types_split(type, NULL);
+	if (parts.shape == TYPES_LEAF)
+		return apply("(x) -> " NORMAL(TEXT("x")), e);
+	if (parts.shape == TYPES_ARRAY) {
+		json_t *item = text_of(ast_new_parameter(ITEM), parts.of.v[0].type);
 		return apply(JOINED("[", "]"),
 		             each(e, ast_new_coalesce(item, ast_new_string("null"))));
 	}
-	if (is_type(type, "MAP"))
+	if (parts.shape == TYPES_MAP)
 		return apply(JOINED("{", "}"),
 		             each(ast_new_call1("map_entries", e),
-		                  member(field(0), field(1), data_get(type, "children.1"))));
+		                  member(field(0), field(1), parts.of.v[1].type)));
 	json_t *members = json_array();
-	DATA_EACH(part, json_object_get(type, "children"))
-		json_array_append_new(members, member(ast_new_string(ast_str(part, "alias")),
-		                                      field(part_at), part));
+	for (size_t i = 0; i < parts.of.n; i++)
+		json_array_append_new(members, member(ast_new_string(parts.of.v[i].name), field(i),
+		                                      parts.of.v[i].type));
 	return with_struct(e, apply(JOINED("{", "}"), ast_new_function("list_pack", members)));
 }
 
-/* The binder casts an argument that is or contains JSON to its type. */
-static json_t *argument_text(json_t *e, plan_substitute_fn *fn)
+/* An argument as DuckDB's JSON functions need it. */
+static json_t *prepared(const json_t *call, size_t i)
 {
-	return text_of(plan_substitute(e, fn), json_object_get(e, "type_expr"));
+	const struct types_type type = plan_json_type(call, i);
+	json_t *e = json_copy(ast_argument(call, i));
+	if (type.kind == TYPES_JSON)
+		plan_cast(e, "JSON");
+	plan_prepare_text(e, type, true);
+	return e;
 }
 
-/* == functions =============================================================================================== */
-/* executor/functions/json_build.c describes the layout. */
-static json_t *construct(const json_t *call, char opening, plan_substitute_fn *fn)
+static json_t *argument_text(const json_t *call, size_t i)
+{
+	autofree char *type = types_text(plan_json_type(call, i));
+	return text_of(prepared(call, i), type);
+}
+
+/* == Roost's functions ======================================================================================= */
+/* The letter of the layout (executor/functions/json_build.c) with which a value's own text gives the result of to_json, which is
+ * much slower; or 0. DuckDB prints a decimal of up to 15 digits as a DOUBLE. */
+static char letter_of(struct types_type type, char opening)
+{
+	if (type.kind == TYPES_JSON || (type.kind == TYPES_VARCHAR && opening != '='))
+		return 't';
+	if (type.kind != TYPES_DECIMAL)
+		return types_is_integer(type) ? 'v' : 0;
+	if (type.precision == type.scale)
+		return 0;
+	return (char)(type.precision > DBL_DIG ? 'v' : type.scale ? 't' : 0);
+}
+
+static bool is_key(char opening, size_t i)
+{
+	return opening == '{' && i % 2 == 0;
+}
+
+static json_t *construct(const json_t *call, char opening)
 {
 	autofree char *layout = xcalloc(ast_arg_count(call) + 2, 1);
 	json_t *arguments = json_array();
 	layout[0] = opening;
 	for (size_t i = 0; i < ast_arg_count(call); i++) {
-		const bool key = opening == '{' && i % 2 == 0;
-		json_t *e = ast_argument(call, i), *text = key ? e : operand(e, "JSON");
-		if (!key && data_is(text, "function_name", "roost_json_or_string"))
-			text = ast_argument(text, 0);
-		layout[i + 1] = (char)(key ? 'k' : text ? 't' : 'v');
-		json_array_append_new(arguments,
-		                      text ? ast_new_cast(plan_substitute(text, fn), "VARCHAR")
-		                           : argument_text(e, fn));
+		const char letter =
+			(char)(is_key(opening, i) ? 'k'
+		                                  : letter_of(plan_json_type(call, i), opening));
+		layout[i + 1] = (char)(letter ? letter : 'v');
+		json_array_append_new(arguments, letter ? ast_new_cast(ast_arg(call, i), "VARCHAR")
+		                                        : argument_text(call, i));
 	}
 	json_array_insert_new(arguments, 0, ast_new_string(layout));
 	return ast_new_function("roost_json_build", arguments);
+}
+
+static json_t *rounding_call(const char *name, json_t *arguments)
+{
+	return ast_new_call1("roost_json",
+	                     ast_new_cast(ast_new_function(name, arguments), "VARCHAR"));
+}
+
+/* Before level 14. A string that is valid JSON is embedded as it is. */
+static json_t *construct_rounding(const json_t *call, const char *name, char opening)
+{
+	json_t *arguments = json_array();
+	for (size_t i = 0; i < ast_arg_count(call); i++) {
+		if (is_key(opening, i))
+			json_array_append_new(arguments, ast_arg(call, i));
+		else if (plan_json_type(call, i).kind == TYPES_VARCHAR && opening != '=')
+			json_array_append_new(arguments,
+			                      apply("(s) -> " AS_JSON("roost_json_or_string(s)"),
+			                            ast_arg(call, i)));
+		else
+			json_array_append_new(arguments, prepared(call, i));
+	}
+	return rounding_call(name, arguments);
 }
 
 /* DuckDB takes a path without $ for one key, and needs quotes around a key with an escaped dot. */
@@ -218,61 +228,70 @@ static json_t *duck_path(json_t *path)
 #define REMOVE_BELOW_ROOT \
 	"(doc, path) -> CASE WHEN path IN ('$', '') THEN doc ELSE json_remove(doc, path) END"
 
-static json_t *edit(const json_t *call, plan_substitute_fn *fn)
+static json_t *edit(const json_t *call)
 {
-	json_t *path = plan_substitute(ast_argument(call, 1), fn), *value = ast_argument(call, 2);
+	json_t *path = ast_arg(call, 1), *value = ast_argument(call, 2);
 	const char *text = plan_constant(path, "STRING");
 	const bool only_keys =
 		text && str_starts(str_of(text), "$.") && text[2] && !strpbrk(text, "[\\ ");
-	json_t *arguments = json_pack(
-		"[o,o]", apply("(x) -> " QUOTED("x"), plan_substitute(ast_argument(call, 0), fn)),
-		only_keys ? path : duck_path(path));
+	json_t *arguments = json_pack("[o,o]", apply("(x) -> " QUOTED("x"), ast_arg(call, 0)),
+	                              only_keys ? path : duck_path(path));
 	const char *macro = only_keys ? REMOVE : REMOVE_BELOW_ROOT;
 	if (value) {
 		macro = only_keys ? SET("path") : SET(APPENDING);
-		json_array_append_new(arguments, data_is(value, "function_name", "to_json")
-		                                         ? argument_text(ast_argument(value, 0), fn)
-		                                         : plan_substitute(value, fn));
+		json_array_append_new(arguments, argument_text(call, 2));
 	}
 	return apply("(x) -> " UNQUOTED("x"), sql_macro(macro, arguments));
 }
 
-/* Replaces roost_json(CAST(call AS VARCHAR)). */
-static json_t *document_of(const json_t *call, plan_substitute_fn *fn)
+static json_t *edit_rounding(const json_t *call)
 {
+	json_t *value = ast_argument(call, 2) ? ast_new_call1("to_json", prepared(call, 2)) : NULL;
+	return rounding_call(value ? "json_set" : "json_remove",
+	                     json_pack("[o,o,o*]", ast_arg(call, 0), ast_arg(call, 1), value));
+}
+
+/* == DuckDB's functions, which json_each(), json_pretty() and the Trino dialect call ========================= */
+/* As in DuckDB, a path that ends in a wildcard gives a list. */
+static json_t *exact_form(struct str name, const json_t *call)
+{
+	const struct str path = str_of(plan_constant(ast_argument(call, 1), "STRING"));
+	const char *macro = NULL;
+	if (str_eqs(name, "json_pretty"))
+		macro = "(x) -> " PRINTED("json_pretty");
+	else if (str_eqs(name, "json") && ast_arg_count(call) == 1)
+		macro = "(x) -> " PRINTED("json");
+	else if (str_eqs(name, "json_extract_string") && str_eqs(path, "$"))
+		macro = "(x) -> list_transform([" PRINTED("json") "], " AS_STRING ")[1]";
+	else if (str_eqs(name, "json_value") && ast_arg_count(call) == 2)
+		macro = "(x, path) -> " UNQUOTED(AT_PATH("json_value"));
+	else if (str_eqs(name, "json_extract") && ast_arg_count(call) == 2)
+		macro = str_ends(path, ".*") || str_ends(path, "[*]")
+		                ? "(x, path) -> list_transform(" AT_PATH(
+					  "json_extract") ", v -> " UNQUOTED_PART("v") ")"
+		                : "(x, path) -> " UNQUOTED(AT_PATH("json_extract"));
+	return macro ? sql_macro(macro, json_pack("[o,o*]", ast_arg(call, 0), ast_arg(call, 1)))
+	             : NULL;
+}
+
+json_t *plan_exact_json(const json_t *call, int level)
+{
+	static const struct {
+		const char *name, *duck;
+		char opening;
+	} constructors[] = { { PLAN_JSON_OBJECT, "json_object", '{' },
+		             { PLAN_JSON_ARRAY, "json_array", '[' },
+		             { PLAN_JSON_OF, "to_json", '=' } };
 	const struct str name = str_of(ast_str(call, "function_name"));
-	if (str_eqs(name, "json_object"))
-		return construct(call, '{', fn);
-	if (str_eqs(name, "json_array"))
-		return construct(call, '[', fn);
-	if (str_eqs(name, "to_json"))
-		return construct(call, '=', fn);
-	if (str_eqs(name, "json_set") || str_eqs(name, "json_remove"))
-		return edit(call, fn);
-	if (!str_eqs(name, "json_extract"))
-		return NULL;
-	return sql_macro("(x, y) -> " UNQUOTED(EXTRACTED("x", "y")),
-	                 json_pack("[o,o]", plan_substitute(ast_argument(call, 0), fn),
-	                           plan_substitute(ast_argument(call, 1), fn)));
-}
-
-json_t *plan_exact_json_node(json_t *node, plan_substitute_fn *fn)
-{
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
-	(void)pthread_once(&once, parse_patterns);
-	if (ast_is(node, "CAST"))
-		return split_document(node, fn);
-	if (data_is(node, "function_name", "roost_json"))
-		return document_of(operand(ast_argument(node, 0), "VARCHAR"), fn);
-	return plan_substitutions_apply(rules, node, fn);
-}
-
-static json_t *replacement(json_t *node)
-{
-	return plan_exact_json_node(node, replacement);
-}
-
-json_t *plan_exact_json(json_t *tree)
-{
-	return plan_substitute(tree, replacement);
+	const bool exact = level >= META_LEVEL_14;
+	for (size_t i = 0; i < ARRAY_LEN(constructors); i++)
+		if (str_eqs(name, constructors[i].name))
+			return exact ? construct(call, constructors[i].opening)
+			             : construct_rounding(call, constructors[i].duck,
+			                                  constructors[i].opening);
+	if (str_eqs(name, PLAN_JSON_SET) || str_eqs(name, PLAN_JSON_REMOVE))
+		return exact ? edit(call) : edit_rounding(call);
+	if (str_eqs(name, PLAN_JSON_SPLIT))
+		return split(call, exact);
+	return exact ? exact_form(name, call) : NULL;
 }

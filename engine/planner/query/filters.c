@@ -2,6 +2,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/planner/query/kernels.h"
 #include "lib/data/json.h"
 
 enum { CONJUNCTS_MAX = 256 }; /* they are compared in pairs */
@@ -89,8 +90,9 @@ static bool select_scans(const struct plan_query *q, json_t *selects, json_t *fi
 			if (plan_is_scan_filter(name, e))
 				json_array_append(own, e);
 		if (json_array_size(own))
-			json_array_append_new(selects,
-			                      select_one(ast_new_table(name), ast_and(own)));
+			json_array_append_new(
+				selects,
+				select_one(ast_new_table(name), plan_use_kernels(q, ast_and(own))));
 		json_array_extend(filters, own);
 	}
 	return true;

@@ -1,5 +1,6 @@
 #include "engine/planner/query/hints.h"
 
+#include "engine/common/types/types.h"
 #include "engine/parser/ast/ast.h"
 #include "lib/data/json.h"
 
@@ -246,7 +247,7 @@ static void find_codes(struct hinter *h, json_t *select)
 	DATA_EACH(key, json_object_get(select, "group_expressions")) {
 		const char *column;
 		const struct plan_scan *s = scan_of(h, key, &column);
-		if (!s || strcmp(plan_column_type(s->table, column), "VARCHAR") != 0)
+		if (!s || types_parse(plan_column_type(s->table, column)).kind != TYPES_VARCHAR)
 			continue;
 		plan_hint_codes(h->all, s->name, column);
 		ast_replace(h->q->node, cast_to_string, key);

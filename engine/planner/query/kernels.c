@@ -1,49 +1,61 @@
 #include "engine/planner/query/kernels.h"
 
-#include <pthread.h>
-
+#include "engine/catalog/state/level.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/exact.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/query/exact_json.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-#define CHECKED_SECONDS "(253402243199 - roost_natural(253402243199 - roost_natural(x)))"
-#define EPOCH_SECONDS "CAST(TRY_CAST(floor(epoch(CAST(x AS TIMESTAMP))) AS BIGINT) AS BIGINT)"
-#define RULE PLAN_SUBSTITUTION
-
-static struct plan_substitution rules[] = {
-	RULE("TRY_CAST(roost_whole(x) AS BIGINT)", "roost_bigint(x)"),
-	RULE("TRY_CAST(roost_whole(x) AS INTEGER)", "TRY_CAST(roost_bigint(x) AS INTEGER)"),
-	RULE("make_timestamp(" CHECKED_SECONDS " * 1000000)", "roost_from_unix(x, 0)"),
-	RULE("make_timestamp((" CHECKED_SECONDS " + y) * 1000000)", "roost_from_unix(x, y)"),
-	RULE("roost_at_least(" EPOCH_SECONDS ", 0)", "roost_to_unix(CAST(x AS TIMESTAMP), 0)"),
-	RULE("roost_at_least(" EPOCH_SECONDS " - y, 0)", "roost_to_unix(CAST(x AS TIMESTAMP), y)"),
-	RULE("date_diff('day', x, y)", "CAST(y AS DATE) - CAST(x AS DATE)"),
-	RULE("ltrim(x, ' ')", "roost_ltrim(x)"),
-	RULE("rtrim(x, ' ')", "roost_rtrim(x)"),
-	RULE("trim(x, ' ')", "roost_trim(x)"),
-	RULE("replace(x, y, z)", "roost_replace(x, y, z)"),
-	{ 0 },
+/* Calls that become a macro of the same arguments. */
+static const struct kernel {
+	const char *name, *macro;
+	size_t arguments;
+	size_t at; /* this argument must be the string `constant`, unless that is NULL */
+	const char *constant;
+} kernels[] = {
+	{ "date_diff", "(unit, a, b) -> CAST(b AS DATE) - CAST(a AS DATE)", 3, 0, "day" },
+	{ "ltrim", "(s) -> roost_ltrim(s)", 2, 1, " " },
+	{ "rtrim", "(s) -> roost_rtrim(s)", 2, 1, " " },
+	{ "trim", "(s) -> roost_trim(s)", 2, 1, " " },
+	{ "replace", "(s, old, new) -> roost_replace(s, old, new)", 3, 0, NULL },
 };
 
-static void parse_patterns(void)
+static json_t *call_kernel(const struct kernel *k, const json_t *call)
 {
-	plan_substitutions_parse(rules);
+	const char *given = plan_constant(ast_argument(call, k->at), "STRING");
+	if (ast_arg_count(call) != k->arguments ||
+	    (k->constant && !str_eqs(str_of(given), k->constant)))
+		return NULL;
+	json_t *arguments = json_array();
+	for (size_t i = 0; i < k->arguments; i++)
+		json_array_append_new(arguments, ast_arg(call, i));
+	return sql_macro(k->macro, arguments);
 }
 
-/* The tree has no types, so DuckDB chooses the branch when it plans. */
-#define OF_INTEGERS(kernel)                                                                  \
-	"(a, low, high, other, wide) -> CASE WHEN contains('TINYINT[] SMALLINT[] INTEGER[] " \
-	"BIGINT[] ', concat(typeof(a), ' ')) THEN " kernel " ELSE other END"
+/* A string is parsed in 64 bits where they are enough. */
+static json_t *integer_kernel(json_t *cast)
+{
+	json_t *parsed = json_object_get(cast, "child");
+	const enum types_kind to = types_parse(data_text(cast, "type_expr.type_name")).kind;
+	if ((to != TYPES_INT && to != TYPES_BIGINT) || !data_get_bool(cast, "try_cast", false) ||
+	    !data_is(parsed, "function_name", "roost_whole"))
+		return NULL;
+	json_t *call = ast_new_call1("roost_bigint", ast_arg(parsed, 0));
+	return to == TYPES_BIGINT ? call : ast_new_try_cast(call, "INTEGER");
+}
 
-/* For a lambda that compares the elements of a column with an integer. */
+/* For a lambda that compares the integers of a column with a constant. */
 static json_t *range_kernel(json_t *call, bool filter)
 {
 	json_t *array = ast_argument(call, 0), *lambda = ast_argument(call, 1),
 	       *test = json_object_get(lambda, "expr");
 	int64_t c = 0;
-	if (!ast_is(array, "COLUMN_REF") || !ast_is(test, "COMPARISON") ||
+	if (!ast_is(array, "COLUMN_REF") || !json_object_get(lambda, PLAN_OF_INTEGERS) ||
+	    !ast_is(test, "COMPARISON") ||
 	    !json_equal(data_get(test, "left.column_names"),
 	                data_get(lambda, "lhs.column_names")) ||
 	    !ast_int(json_object_get(test, "right"), &c) || c == INT64_MIN || c == INT64_MAX)
@@ -59,35 +71,78 @@ static json_t *range_kernel(json_t *call, bool filter)
 		{ "COMPARE_GREATERTHAN", c + 1, INT64_MAX },
 		{ "COMPARE_GREATERTHANOREQUALTO", c, INT64_MAX },
 	};
-	const char *sql = filter ? OF_INTEGERS("cast_to_type(roost_filter_range(wide, low, high), "
-	                                       "coalesce(a, []))")
-	                         : OF_INTEGERS("roost_test_range(wide, low, high)");
+	const char *sql =
+		filter ? "(a, low, high) -> cast_to_type(roost_filter_range(CAST(a AS BIGINT[]), "
+			 "low, high), coalesce(a, []))"
+		       : "(a, low, high) -> roost_test_range(CAST(a AS BIGINT[]), low, high)";
 	for (size_t i = 0; i < ARRAY_LEN(ranges); i++)
 		if (strcmp(ast_type(test), ranges[i].comparison) == 0)
-			return sql_macro(
-				sql,
-				json_pack("[O,o,o,o,o]", array, ast_new_int(ranges[i].first),
-			                  ast_new_int(ranges[i].last),
-			                  ast_alias(json_copy(call), ""),
-			                  ast_new_try_cast(json_deep_copy(array), "BIGINT[]")));
+			return sql_macro(sql,
+			                 json_pack("[O,o,o]", array, ast_new_int(ranges[i].first),
+			                           ast_new_int(ranges[i].last)));
 	return NULL;
 }
 
-/* NULL: no rule matches. */
-static json_t *replacement(json_t *node)
+/* The union of the sketches of single values as one aggregate. An HLL that is only counted needs one of its two hash functions. */
+static json_t *sketch_kernel(const json_t *call, const char *name)
+{
+	static const struct {
+		const char *outer, *inner, *fused, *of_integers;
+		bool is_counted;
+	} pairs[] = {
+		{ "roost_hll_union", "roost_hll_hash", "roost_hll_of", "roost_hll_of_integers",
+		  false },
+		{ "roost_percentile_union", "roost_percentile_hash", "roost_percentile_of", NULL,
+		  false },
+		{ "roost_hll_cardinality", "roost_hll_of", "roost_hll_counted", NULL, true },
+		{ "roost_hll_cardinality", "roost_hll_of_integers", "roost_hll_counted_integers",
+		  NULL, true },
+	};
+	const json_t *operand = ast_argument(call, 0);
+	for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
+		if (strcmp(name, pairs[i].outer) != 0 ||
+		    !data_is(operand, "function_name", pairs[i].inner) ||
+		    json_is_object(json_object_get(call, "filter")) ||
+		    data_get_bool(call, "distinct", false) || data_get(call, "order_bys.orders.0"))
+			continue;
+		json_t *member = ast_argument(operand, 0);
+		if (pairs[i].of_integers && json_object_get(operand, PLAN_OF_INTEGERS) &&
+		    ast_is(member, "CAST"))
+			return ast_new_call1(pairs[i].of_integers,
+			                     json_incref(json_object_get(member, "child")));
+		json_t *fused = ast_new_call1(pairs[i].fused, json_incref(member));
+		return pairs[i].is_counted ? ast_new_call1(name, fused) : fused;
+	}
+	return NULL;
+}
+
+/* For a call or a cast whose operands are lowered. NULL: it stays. */
+static json_t *implementation(json_t *node, int level)
 {
 	const char *name = ast_str(node, "function_name");
+	if (plan_is_exact_call(node))
+		return level && level < META_LEVEL_15 ? plan_exact_fallback(node) : NULL;
+	json_t *json = plan_exact_json(node, level);
+	if (json || level < META_LEVEL_14)
+		return json;
+	for (const struct kernel *k = kernels; k < kernels + ARRAY_LEN(kernels); k++)
+		if (strcmp(name, k->name) == 0)
+			return call_kernel(k, node);
 	const bool filter = strcmp(name, "list_filter") == 0;
 	if (filter || strcmp(name, "list_transform") == 0)
 		return range_kernel(node, filter);
-	json_t *exact = plan_exact_json_node(node, replacement);
-	return exact ? exact : plan_substitutions_apply(rules, node, replacement);
+	if (ast_is(node, "CAST"))
+		return integer_kernel(node);
+	return level >= META_LEVEL_15 ? sketch_kernel(node, name) : NULL;
+}
+
+json_t *plan_lower(json_t *tree, int level)
+{
+	return ast_lower(tree, implementation, level);
 }
 
 json_t *plan_use_kernels(const struct plan_query *q, json_t *tree)
 {
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
-	(void)pthread_once(&once, parse_patterns);
 	_cleanup_json_ json_t *given = tree;
-	return q->kernels ? plan_substitute(given, replacement) : TAKE_PTR(given);
+	return plan_lower(given, q->level);
 }

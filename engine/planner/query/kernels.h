@@ -1,13 +1,16 @@
-/* Replaces bound expressions with faster functions of executor/functions/kernels.c that have the same results.
- * The same pass applies exact_json.h.
+/* The last pass over a bound tree. It chooses the implementation of each call for a feature level: its body (parser/ast/call.h), a faster
+ * function of executor/functions/kernels.c, the exact JSON of exact_json.h, or what older workers have in place of a decimal kernel.
  *
- * This comes last in planning, because partition pruning and stored expressions depend on the binder's output. Thread: any. */
+ * Partition pruning and view matching read the tree before it. Stored digests cover the bodies, but no choice of a level. Thread: any. */
 #ifndef ROOST_ENGINE_PLANNER_QUERY_KERNELS_H
 #define ROOST_ENGINE_PLANNER_QUERY_KERNELS_H
 
 #include "engine/planner/query/query.h"
 
-/* Steals a reference to the tree, but does not change it: the result shares its other nodes. */
+/* Returns a new reference. The tree does not change, and the result shares its other nodes.
+ * Level 0 lowers only the calls that DuckDB does not know. */
+json_t *plan_lower(json_t *tree, int level);
+/* The same for the query's level. Steals a reference to the tree. */
 json_t *plan_use_kernels(const struct plan_query *q, json_t *tree);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "engine/catalog/state/partition_index.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/planner/query/query.h"
@@ -33,7 +34,7 @@ const char *plan_constant_text(const json_t *node)
 		const char *type = ast_str(json_object_get(node, "type_expr"), "type_name");
 		if (!keeps_text(type, json_object_get(node, "child")))
 			return NULL;
-		dated |= strcasecmp(type, "DATE") == 0;
+		dated |= types_parse(type).kind == TYPES_DATE;
 	}
 	const char *text = plan_constant(node, "STRING");
 	if (text && dated && strchr(text, ':')) /* the cast takes its time away */
@@ -69,7 +70,7 @@ static int unqualify(void *arg, json_t *node, struct err *err)
 
 json_t *plan_row_expression(const struct plan_scan *s, const json_t *node, json_t *of)
 {
-	json_t *copy = ast_alias(json_deep_copy(node), "");
+	json_t *copy = ast_alias(ast_expanded(node), "");
 	ast_canonical(copy);
 	(void)ast_walk(copy, unqualify, &(struct row){ s->name, of }, NULL);
 	return copy;
@@ -81,6 +82,7 @@ static int use_stored_name(void *arg, json_t *node, struct err *err)
 	static const char *const calendar_units[] = { "month", "quarter", "year" };
 	(void)arg;
 	(void)err;
+	(void)json_object_del(node, PLAN_OF_INTEGERS);
 	if (!data_is(node, "function_name", "roost_date_diff"))
 		return 0;
 	const char *unit = plan_constant(ast_argument(node, 0), "STRING");
@@ -98,7 +100,28 @@ int64_t plan_row_digest(const struct plan_scan *s, const json_t *node)
 	return (int64_t)(str_hash(str_of(text), 0) >> 1);
 }
 
-static bool is_element(const struct plan_scan *s, const json_t *node, struct meta_condition *ret)
+static int use_old_parser(void *found, json_t *node, struct err *err)
+{
+	(void)err;
+	if (!data_is(node, "function_name", "roost_str_to_date"))
+		return 0;
+	*(bool *)found = true;
+	return json_object_set_new(node, "function_name", json_string("roost_parse_time"));
+}
+
+/* An expression from before format 15 reads a two-digit %Y as a year below 100, and otherwise gives the same. */
+static bool matches_old_parser(const struct plan_scan *s, const json_t *node, const json_t *stored)
+{
+	_cleanup_json_ json_t *old = json_deep_copy(node);
+	bool found = false;
+	(void)ast_walk(old, use_old_parser, &found, NULL);
+	return found && types_is_time(types_parse(ast_str(stored, "type"))) &&
+	       data_get_int(stored, "digest", -1) == plan_row_digest(s, old);
+}
+
+/* early: unless its text stays NULL, the bounds tell nothing about a partition in which this condition may hold. */
+static bool is_element(const struct plan_scan *s, const json_t *node, struct meta_condition *ret,
+                       struct meta_condition *early)
 {
 	const char *relation, *name;
 	bool plain = ast_column(node, &relation, &name), found = false;
@@ -107,9 +130,14 @@ static bool is_element(const struct plan_scan *s, const json_t *node, struct met
 	DATA_EACH(c, json_object_get(s->table->partitions->by, "columns")) {
 		const json_t *e = json_object_get(c, "expression");
 		if ((found && !ret->source) ||
-		    (plain ? strcasecmp(ast_str(c, "name"), name) != 0
-		           : !e || data_get_int(e, "digest", -1) != plan_row_digest(s, node)))
+		    (plain ? strcasecmp(ast_str(c, "name"), name) != 0 : !e))
 			continue;
+		if (!plain && data_get_int(e, "digest", -1) != plan_row_digest(s, node)) {
+			if (!matches_old_parser(s, node, e))
+				continue;
+			*early = (struct meta_condition){ c_at, ast_str(e, "type"), .op = META_LESS,
+				                          .text = "0100-01-01" };
+		}
 		ret->column = c_at;
 		ret->source = plain && e;
 		ret->type = plain ? plan_column_type(s->table, name) : ast_str(e, "type");
@@ -118,32 +146,55 @@ static bool is_element(const struct plan_scan *s, const json_t *node, struct met
 	return found;
 }
 
-bool plan_partition_column(const struct plan_scan *s, const json_t *node,
-                           struct meta_condition *ret)
+/* For a cast of a partition column. False: it does not keep the order. */
+static bool follow_cast(const json_t *cast, struct meta_condition *ret)
+{
+	const char *name = data_text(cast, "type_expr.type_name");
+	const enum types_kind from = types_parse(ret->type).kind, to = types_parse(name).kind;
+	if (to == TYPES_DATETIME && from == TYPES_DATE)
+		ret->type = "TIMESTAMP";
+	else if (to == TYPES_BIGINT && (from == TYPES_INT || from == TYPES_SMALLINT))
+		ret->type = "BIGINT";
+	else if (to == TYPES_DATE && from == TYPES_DATETIME && !ret->unit)
+		ret->unit = "day";
+	else
+		return from == to && from != TYPES_UNKNOWN && from != TYPES_DECIMAL;
+	return true;
+}
+
+static bool find_column(const struct plan_scan *s, const json_t *node, struct meta_condition *ret,
+                        struct meta_condition *early)
 {
 	ret->unit = NULL;
-	if (is_element(s, node, ret))
+	if (is_element(s, node, ret, early))
 		return true;
-	if (ast_is(node, "CAST")) {
-		const char *cast = ast_str(json_object_get(node, "type_expr"), "type_name");
-		if (!plan_partition_column(s, json_object_get(node, "child"), ret))
-			return false;
-		if (strcasecmp(cast, "TIMESTAMP") == 0 && strcmp(ret->type, "DATE") == 0)
-			ret->type = "TIMESTAMP";
-		if (strcasecmp(cast, "BIGINT") == 0 &&
-		    (strcmp(ret->type, "INTEGER") == 0 || strcmp(ret->type, "SMALLINT") == 0))
-			ret->type = "BIGINT";
-		if (strcasecmp(cast, "DATE") != 0 || strcmp(ret->type, "TIMESTAMP") != 0 ||
-		    ret->unit)
-			return strcasecmp(cast, ret->type) == 0;
-		ret->unit = "day";
-		return true;
-	}
+	if (ast_is(node, "CAST"))
+		return find_column(s, json_object_get(node, "child"), ret, early) &&
+		       follow_cast(node, ret);
 	if (strcmp(ast_str(node, "function_name"), "date_trunc") != 0)
 		return false;
 	ret->unit = plan_constant(data_get(node, "arguments.0.expression"), "STRING");
 	return ret->unit && meta_partition_unit(ret->unit) &&
-	       is_element(s, data_get(node, "arguments.1.expression"), ret);
+	       is_element(s, data_get(node, "arguments.1.expression"), ret, early);
+}
+
+static bool may_be_early(const struct meta_partitions *p, size_t partition,
+                         const struct meta_condition *early)
+{
+	return early->text && meta_partition_judge(p, partition, early) != META_NO_ROW;
+}
+
+bool plan_partition_column(const struct plan_scan *s, const json_t *node,
+                           struct meta_condition *ret)
+{
+	const struct meta_partitions *p = s->table->partitions;
+	struct meta_condition early = { 0 };
+	if (!find_column(s, node, ret, &early))
+		return false;
+	for (size_t i = 0; early.text && i < p->n; i++)
+		if (may_be_early(p, i, &early))
+			return false;
+	return true;
 }
 
 /* A condition as comparisons of one such column with constants: all of them, or with `any` one. */
@@ -151,6 +202,7 @@ struct test {
 	const struct plan_scan *scan;
 	VEC(struct meta_condition) parts;
 	bool any;
+	struct meta_condition early;
 };
 
 static void add(struct test *t, struct meta_condition c, enum meta_compare op,
@@ -178,24 +230,24 @@ static struct test test_of(const struct plan_scan *s, const json_t *e)
 		     *list = json_object_get(e, "children");
 	struct test t = { .scan = s, .any = strcmp(type, "COMPARE_IN") == 0 };
 	struct meta_condition c = { 0 };
-	if (t.any && plan_partition_column(s, json_array_get(list, 0), &c))
+	if (t.any && find_column(s, json_array_get(list, 0), &c, &t.early))
 		for (size_t i = 1; i < json_array_size(list); i++)
 			add(&t, c, META_EQUAL, json_array_get(list, i));
-	if (strcmp(type, "COMPARE_NOTEQUAL") == 0 && plan_partition_column(s, left, &c)) {
+	if (strcmp(type, "COMPARE_NOTEQUAL") == 0 && find_column(s, left, &c, &t.early)) {
 		t.any = true;
 		add(&t, c, META_LESS, right);
 		add(&t, c, META_MORE, right);
 	}
-	if (ast_is(e, "BETWEEN") && plan_partition_column(s, json_object_get(e, "input"), &c)) {
+	if (ast_is(e, "BETWEEN") && find_column(s, json_object_get(e, "input"), &c, &t.early)) {
 		add(&t, c, META_AT_LEAST, json_object_get(e, "lower"));
 		add(&t, c, META_AT_MOST, json_object_get(e, "upper"));
 	}
 	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
 		if (strcmp(type, known[i].type) != 0)
 			continue;
-		if (plan_partition_column(s, left, &c))
+		if (find_column(s, left, &c, &t.early))
 			add(&t, c, known[i].op, right);
-		else if (plan_partition_column(s, right, &c))
+		else if (find_column(s, right, &c, &t.early))
 			add(&t, c, known[i].turned, left);
 	}
 	return t;
@@ -209,7 +261,7 @@ static enum meta_rows evaluate(const struct test *t, const struct meta_partition
 		enum meta_rows one = meta_partition_judge(p, partition, &t->parts.v[i]);
 		rows = (t->any ? one > rows : one < rows) ? one : rows;
 	}
-	return t->parts.n ? rows : META_SOME_ROWS;
+	return t->parts.n && !may_be_early(p, partition, &t->early) ? rows : META_SOME_ROWS;
 }
 
 static const json_t *operands(const json_t *condition)
@@ -277,7 +329,7 @@ static uint64_t *possible_ranks(struct search *s, const json_t *condition)
 	uint64_t *bits = NULL;
 	for (size_t i = 0; i < t.parts.n; i++) {
 		const struct meta_condition *c = &t.parts.v[i];
-		bool seeks = c->text && c->column == s->column && !c->source;
+		bool seeks = c->text && c->column == s->column && !c->source && !t.early.text;
 		s->compares |= c->text != NULL;
 		s->order = seeks ? meta_partitions_order(p, c) : s->order;
 		bits = combine(s, bits, ranks_between(s, seeks ? meta_partitions_seek(p, c) : all),

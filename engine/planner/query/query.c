@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/names.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/common/types/parts.h"
+#include "engine/catalog/state/buckets.h"
 #include "engine/catalog/state/volume.h"
 #include "lib/data/json.h"
 #include "lib/base/str.h"
@@ -25,23 +27,80 @@ static void copy_rowsets(const struct meta_tablet *t, struct plan_table *table,
                          struct plan_tablet *to)
 {
 	for (size_t i = 0; i < t->n_rowsets; i++) {
+		const struct meta_rowset *r = &t->rowsets[i];
+		if (r->marks.vector) {
+			vec_push(&table->vectors,
+			         (struct plan_vector){ r->marks.id, r->partition, (int64_t)r->bytes,
+			                               xstrdup(r->id), NULL, r->crc });
+			continue;
+		}
 		vec_push(&to->rowsets, t->rowsets[i]);
 		add_schema(table, t->rowsets[i].schema);
 		to->bytes += (int64_t)t->rowsets[i].bytes;
 	}
 }
 
+static void copy_object(const struct meta_object *o, struct plan_table *t)
+{
+	if (o->marks.vector) {
+		vec_push(&t->vectors,
+		         (struct plan_vector){ o->marks.id, o->partition, (int64_t)o->bytes,
+		                               xstrdup(o->key), xstrdup(o->etag), 0 });
+		return;
+	}
+	t->objects[t->n_objects++] =
+		(struct plan_object){ .key = xstrdup(o->key),
+		                      .etag = xstrdup(o->etag),
+		                      .bytes = (int64_t)o->bytes,
+		                      .rows = (int64_t)o->rows,
+		                      .schema = o->schema,
+		                      .partition = o->partition,
+		                      .deletes = o->deletes,
+		                      .origin = o->origin,
+		                      .write = o->write,
+		                      .bucket = o->bucket <= t->buckets ? o->bucket : 0,
+		                      .marks = o->marks };
+	add_schema(t, o->schema);
+}
+
+static int by_data_file(const void *left, const void *right)
+{
+	const struct plan_vector *a = left, *b = right;
+	if (a->id != b->id)
+		return a->id < b->id ? -1 : 1;
+	return (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+size_t plan_vectors_of(const struct plan_table *t, const struct meta_marks *marks,
+                       int64_t partition, const struct plan_vector **ret)
+{
+	const struct plan_vector key = { .id = marks->id, .partition = partition },
+				 *all = t->vectors.v;
+	const struct plan_vector *first = *ret =
+		marks->id && all ? bsearch(&key, all, t->vectors.n, sizeof(key), by_data_file)
+				 : NULL;
+	if (!first)
+		return 0;
+	const struct plan_vector *end = first;
+	while (first > all && !by_data_file(first - 1, &key))
+		first--;
+	while (end < all + t->vectors.n && !by_data_file(end, &key))
+		end++;
+	*ret = first;
+	return (size_t)(end - first);
+}
+
 /* Pieces of one load have no key in common, nor have those of two partitions; of very many it is not looked for. */
-static bool may_overlap(const struct meta_table *t)
+static bool may_overlap(const struct plan_table *t)
 {
 	enum { MANY = 64 };
 	for (size_t i = 0; i < t->n_tablets; i++) {
-		const struct meta_tablet *tablet = &t->tablets[i];
-		for (size_t k = 0; k < tablet->n_rowsets; k++) {
-			if (tablet->rowsets[k].deletes || tablet->n_rowsets > MANY)
+		const struct meta_rowset *v = t->tablets[i].rowsets.v;
+		for (size_t k = 0, n = t->tablets[i].rowsets.n; k < n; k++) {
+			if (v[k].deletes || n > MANY)
 				return true;
 			for (size_t j = 0; j < k; j++) {
-				if (tablet->rowsets[j].partition == tablet->rowsets[k].partition)
+				if (v[j].partition == v[k].partition)
 					return true;
 			}
 		}
@@ -56,11 +115,9 @@ static bool may_overlap(const struct meta_table *t)
 
 char *plan_own_type(const char *type, const char *declared)
 {
-	static const char *const names[] = { "json", "bitmap", "hll", "percentile" };
-	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-		if (strcmp(declared, names[i]) == 0)
-			return xstrdup(declared);
-	}
+	const enum types_kind kind = types_kind_declared(declared);
+	if (kind != TYPES_UNKNOWN && kind != TYPES_TIME)
+		return xstrdup(declared);
 	return strstr(declared, "json") ? types_marked(type, declared) : NULL;
 }
 
@@ -72,6 +129,7 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 		                  .db = xstrdup(t->db),
 		                  .name = xstrdup(t->name),
 		                  .storage = t->storage,
+		                  .buckets = meta_object_buckets(t),
 		                  .unique = !t->view && t->keys_type &&
 		                            (strcmp(t->keys_type, "PRIMARY") == 0 ||
 		                             strcmp(t->keys_type, "UNIQUE") == 0),
@@ -106,7 +164,6 @@ void plan_table_add_files(struct plan_table *c, const struct meta_table *t)
 	c->version = t->version;
 	c->rows = (int64_t)t->rows;
 	c->bytes = (int64_t)t->bytes;
-	c->merge = !t->view && may_overlap(t) ? meta_table_merge(t) : NULL;
 	c->partitions = meta_partitions_share(t->partitions);
 	bool local = t->storage == META_LOCAL;
 	c->n_tablets = local ? t->n_tablets : 0;
@@ -118,18 +175,13 @@ void plan_table_add_files(struct plan_table *c, const struct meta_table *t)
 		memcpy(to->replicas, t->tablets[i].replicas, sizeof(to->replicas));
 		copy_rowsets(&t->tablets[i], c, to);
 	}
-	c->n_objects = local ? 0 : t->n_objects;
-	c->objects = xcalloc(c->n_objects + 1, sizeof(*c->objects));
-	for (size_t i = 0; i < c->n_objects; i++) {
-		c->objects[i] = (struct plan_object){
-			xstrdup(t->objects[i].key),   xstrdup(t->objects[i].etag),
-			(int64_t)t->objects[i].bytes, (int64_t)t->objects[i].rows,
-			t->objects[i].schema,         t->objects[i].partition,
-			t->objects[i].deletes,        NULL,
-			t->objects[i].origin,         t->objects[i].write
-		};
-		add_schema(c, t->objects[i].schema);
-	}
+	c->n_objects = 0;
+	c->objects = xcalloc(t->n_objects + 1, sizeof(*c->objects));
+	for (size_t i = 0; !local && i < t->n_objects; i++)
+		copy_object(&t->objects[i], c);
+	if (c->vectors.n)
+		qsort(c->vectors.v, c->vectors.n, sizeof(*c->vectors.v), by_data_file);
+	c->merge = !t->view && may_overlap(c) ? meta_table_merge(t) : NULL;
 }
 
 void plan_table_drop_files(struct plan_table *t)
@@ -143,9 +195,15 @@ void plan_table_drop_files(struct plan_table *t)
 		free(t->objects[i].etag);
 		json_decref(t->objects[i].lake);
 	}
+	for (size_t i = 0; i < t->vectors.n; i++) {
+		free(t->vectors.v[i].name);
+		free(t->vectors.v[i].etag);
+	}
+	vec_free(&t->vectors);
 	free(TAKE_PTR(t->schemas));
 	free(TAKE_PTR(t->tablets));
 	free(TAKE_PTR(t->objects));
+	free(TAKE_PTR(t->shards));
 	t->n_schemas = t->n_tablets = t->n_objects = 0;
 }
 

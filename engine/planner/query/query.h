@@ -45,6 +45,15 @@ struct plan_object {
 	bool deletes;
 	json_t *lake; /* rpc.h's LAKE, or NULL */
 	uint64_t origin, write;
+	size_t bucket; /* 1 + the bucket of all its rows; 0: it is mixed */
+	struct meta_marks marks;
+};
+
+struct plan_vector { /* a stored delete vector */
+	uint64_t id;
+	int64_t partition, bytes;
+	char *name, *etag; /* etag: NULL for a rowset */
+	uint32_t crc;
 };
 
 struct plan_table { /* a table as it was when the query was bound */
@@ -60,7 +69,9 @@ struct plan_table { /* a table as it was when the query was bound */
 	size_t n_tablets;
 	struct plan_object *objects;
 	size_t n_objects;
-	char **distribution; /* columns by whose hash rows lie in tablets */
+	size_t buckets;             /* that its objects are divided into; 0: they are not */
+	struct plan_shards *shards; /* placement/shards.h, one allocation; NULL: placed by object */
+	char **distribution;        /* columns by whose hash rows lie in tablets */
 	size_t n_distribution;
 	json_t *indexed; /* meta_table_indexed() */
 	int64_t rows, bytes;
@@ -73,15 +84,22 @@ struct plan_table { /* a table as it was when the query was bound */
 	bool unique;            /* no two rows agree in all key columns */
 	bool uncached;          /* datacache.enable is false */
 	json_t *lake; /* of an external table: its input's, with all fields and what EXPLAIN is `told` */
+	VEC(struct plan_vector) vectors; /* sorted; tablets and objects list only data files */
+	bool derives;  /* of a key table: scans do not use its stored delete vectors */
+	bool inverted; /* scans return only the rows that delete vectors hide */
 };
 struct plan_table *plan_table_copy(const struct meta_table *t);
 /* The part of a copy that loads change: version, size, partitions and files. */
 void plan_table_add_files(struct plan_table *c, const struct meta_table *t);
 void plan_table_drop_files(struct plan_table *t);
+/* The delete vectors of a data file: their number, and the first. */
+size_t plan_vectors_of(const struct plan_table *t, const struct meta_marks *marks,
+                       int64_t partition, const struct plan_vector **ret);
 /* "": no such column. */
 const char *plan_column_type(const struct plan_table *t, const char *column);
 json_t *plan_column_path(const struct plan_table *t, const char *column); /* borrowed, or NULL */
-json_t *plan_piece_names(const struct plan_table *t); /* [id of a rowset or key of an object…] */
+/* [id of a rowset or key of an object…], of the data files and their delete vectors. */
+json_t *plan_piece_names(const struct plan_table *t);
 void plan_keep_named(struct plan_table *t, const json_t *names); /* {name: true} */
 void plan_table_free(struct plan_table *t);
 
@@ -108,10 +126,10 @@ struct plan_query {
 	char **names; /* of the result's columns, as the user sees them */
 	size_t n_names;
 	struct types_type *types; /* of the same, in StarRocks' terms */
-	bool kernels;             /* the workers have those of kernels.h */
-	json_t *warnings;         /* [message…] about constants that cannot be converted, or NULL */
-	bool may_wrap;            /* after an overflow, it would run again with SQL_MODE_WRAPS */
-	struct map *texts;        /* of those that hold others, each to itself */
+	int level; /* the feature level that kernels.h lowers it for; 0: it stays as it is bound */
+	json_t *warnings;  /* [message…] about constants that cannot be converted, or NULL */
+	bool may_wrap;     /* after an overflow, it would run again with SQL_MODE_WRAPS */
+	struct map *texts; /* of those that hold others, each to itself */
 };
 struct plan_query *plan_query_new(void);
 void plan_query_free(struct plan_query *q);
@@ -142,6 +160,8 @@ const char *plan_scan_constant(const struct plan_scan *s, const json_t *node);
  * "1/6", malloc'd, NULL: none is. */
 void plan_look_at_keys(struct plan_scan *s, const json_t *conjuncts); /* and needles */
 void plan_skip_tablets(struct plan_query *q);
+/* For each bucket of a shared-data table, whether the scan needs it; malloc'd. NULL: it needs all. */
+bool *plan_wanted_buckets(const struct plan_scan *s);
 /* For each tablet of t, whether a scan needs it; malloc'd. */
 bool *plan_wanted_tablets(const struct plan_query *q, const struct plan_table *t);
 char *plan_skipped_text(const struct plan_table *t);

@@ -402,10 +402,8 @@ static void add_task(struct cached *c, struct coord_stage *stage, const struct c
 		like++;
 	struct coord_task *t = coord_stage_task(stage, like->node);
 	json_array_extend(t->inputs, like->inputs);
-	_cleanup_json_ json_t *own = plan_ranges_input(c->p, c->fact, some, n);
 	json_t *input = json_copy(json_array_get(like->inputs, c->pin.input));
-	const char *files = c->fact->table->storage == META_LOCAL ? "tablets" : "objects";
-	json_object_set(input, files, json_object_get(own, files));
+	plan_ranges_input(c->p, c->fact, some, n, input);
 	json_array_set_new(t->inputs, c->pin.input, input);
 	t->others = xcalloc(like->n_others + 1, sizeof(*t->others));
 	for (; t->n_others < like->n_others; t->n_others++)

@@ -1,8 +1,14 @@
 /* Splits a table into immutable, independent scan ranges. */
 #include "engine/catalog/state/origin.h"
+#include "engine/catalog/state/vectors.h"
+#include "engine/planner/placement/shards.h"
 #include "engine/planner/querycache/split.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+
+#define BUCKET_STEP 0x9e3779b97f4a7c15U
+
+enum { ROWSET_NAME_MAX = 80 };
 
 typedef VEC(struct plan_cached_range) pieces;
 
@@ -29,14 +35,48 @@ static void add(pieces *all, json_t *merged, struct plan_cached_range one, const
 static void rowset_name(const struct plan_tablet *t, const struct meta_rowset *rowset, char *ret,
                         size_t size)
 {
-	(void)snprintf(ret, size, "%lld/%s", (long long)t->id, rowset->id);
+	if (meta_marks_removed(&rowset->marks))
+		(void)snprintf(ret, size, "%lld/%s-%llx", (long long)t->id, rowset->id,
+		               (unsigned long long)rowset->marks.deleted);
+	else
+		(void)snprintf(ret, size, "%lld/%s", (long long)t->id, rowset->id);
 }
 
-/* An external file's rows also depend on its bytes, its partition and its deletes. */
+/* A file's rows depend on its deletes, and those of an external one also on its bytes and its partition. */
 static char *object_name(const struct plan_object *o)
 {
+	if (meta_marks_removed(&o->marks))
+		return xasprintf("%s\n%llx", o->key, (unsigned long long)o->marks.deleted);
 	autofree char *lake = o->lake ? data_json_text(o->lake) : NULL;
 	return lake ? xasprintf("%s\n%s\n%s", o->key, o->etag, lake) : xstrdup(o->key);
+}
+
+/* As with tablets, `at` is the shard. A mixed object has a range in each bucket. Their origins are multiples of its own, so their sums
+ * still survive compaction. */
+static void add_shards(pieces *all, const struct plan_scan *s)
+{
+	const struct plan_table *t = s->table;
+	for (size_t shard = 0; shard < t->shards->n; shard++) {
+		_cleanup_json_ json_t *merged = json_object();
+		size_t n = 0;
+		autofree size_t *objects = plan_shard_objects(t, &shard, 1, &n);
+		for (const size_t *at = objects; at < objects + n; at++) {
+			const struct plan_object *o = &t->objects[*at];
+			uint64_t factor =
+				o->bucket ? 1 : 2 * (shard % t->buckets + 1) * BUCKET_STEP + 1;
+			struct plan_cached_range one = {
+				.origin = meta_origin(o->origin, 0, o->key) * factor,
+				.partition = o->partition,
+				.rows = o->bucket ? o->rows : o->rows / (int64_t)t->buckets,
+				.at = shard,
+				.rowset = t->merge ? SIZE_MAX : *at
+			};
+			if (plan_is_pruned(s, o->partition))
+				continue;
+			autofree char *called = o->marks.deleted ? object_name(o) : NULL;
+			add(all, merged, one, called ? called : o->key);
+		}
+	}
 }
 
 struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
@@ -44,7 +84,7 @@ struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
 	const struct plan_table *t = s->table;
 	pieces all = { 0 };
 	_cleanup_json_ json_t *merged = json_object();
-	char name[64];
+	char name[ROWSET_NAME_MAX];
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		json_object_clear(merged);
 		for (size_t k = 0; !t->tablets[i].skipped && k < t->tablets[i].rowsets.n; k++) {
@@ -60,7 +100,9 @@ struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
 			add(&all, merged, one, name);
 		}
 	}
-	for (size_t i = 0; i < t->n_objects; i++) {
+	if (t->shards && t->n_objects)
+		add_shards(&all, s);
+	for (size_t i = 0; !t->shards && i < t->n_objects; i++) {
 		const struct plan_object *o = &t->objects[i];
 		struct plan_cached_range one = { .partition = o->partition,
 			                         .rows = o->rows,
@@ -78,7 +120,7 @@ struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
 uint64_t plan_table_rows_id(const struct plan_table *t)
 {
 	uint64_t id = 0;
-	char name[64];
+	char name[ROWSET_NAME_MAX];
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++) {
 			rowset_name(&t->tablets[i], &t->tablets[i].rowsets.v[k], name,
@@ -97,7 +139,11 @@ uint64_t plan_scan_origin(const struct plan_scan *s)
 {
 	size_t n = 0;
 	uint64_t sum = 0;
-	autofree struct plan_cached_range *all = plan_ranges(s, &n);
+	struct plan_table whole = *s->table; /* the same on any number of nodes */
+	struct plan_scan scan = *s;
+	whole.shards = NULL;
+	scan.table = &whole;
+	autofree struct plan_cached_range *all = plan_ranges(&scan, &n);
 	for (size_t i = 0; i < n; i++)
 		sum += all[i].origin;
 	return sum;
@@ -119,7 +165,7 @@ static json_t *set_of(const struct plan_table *t, const struct plan_cached_range
 	json_t *set = json_object();
 	for (size_t i = 0; i < n; i++) {
 		struct piece_key key =
-			t->storage == META_LOCAL
+			t->storage == META_LOCAL || t->shards
 				? key_of(t, some[i].at, some[i].rowset, some[i].partition)
 				: key_of(t, 0, some[i].at, some[i].partition);
 		json_object_setn_new_nocheck(set, (const char *)&key, sizeof(key), json_true());
@@ -144,40 +190,66 @@ static struct plan_tablet take_rowsets(const struct plan_table *t, size_t tablet
 	return to;
 }
 
-json_t *plan_ranges_input(const struct planner *p, const struct plan_scan *s,
-                          const struct plan_cached_range *some, size_t n)
+struct chosen {
+	const struct plan_table *table;
+	const json_t *set;
+};
+
+static bool is_chosen(const void *arg, size_t object, size_t bucket)
+{
+	const struct chosen *c = arg;
+	const struct plan_table *t = c->table;
+	int64_t partition = t->objects[object].partition;
+	return is_in(c->set, key_of(t, t->shards ? plan_shard_of(t, bucket, partition) : 0, object,
+	                            partition));
+}
+
+void plan_ranges_input(const struct planner *p, const struct plan_scan *s,
+                       const struct plan_cached_range *some, size_t n, json_t *input)
 {
 	struct plan_table t = *s->table; /* as if it had these alone */
 	struct plan_scan scan = *s;
+	_cleanup_json_ json_t *set = set_of(&t, some, n);
+	if (t.storage != META_LOCAL) {
+		plan_input_objects(input, s, is_chosen, &(struct chosen){ s->table, set });
+		return;
+	}
 	scan.table = &t;
 	t.tablets = xcalloc(t.n_tablets + 1, sizeof(*t.tablets));
-	t.objects = xcalloc((t.merge ? t.n_objects : n) + 1, sizeof(*t.objects));
-	t.n_objects = 0;
-	_cleanup_json_ json_t *set = set_of(&t, some, n);
 	for (size_t i = 0; i < t.n_tablets; i++) {
 		t.tablets[i] = take_rowsets(s->table, i, set);
 		t.tablets[i].skipped = !t.tablets[i].rowsets.n;
 	}
-	for (size_t i = 0; i < s->table->n_objects; i++)
-		if (is_in(set, key_of(&t, 0, i, s->table->objects[i].partition)))
-			t.objects[t.n_objects++] = s->table->objects[i];
-	json_t *input = plan_scan_input(p, &scan, NULL, some->node);
-	(void)json_object_del(input, "tabletRatio");
+	_cleanup_json_ json_t *own = plan_scan_input(p, &scan, NULL, some->node);
+	json_object_set(input, "tablets", json_object_get(own, "tablets"));
 	for (size_t i = 0; i < t.n_tablets; i++)
 		vec_free(&t.tablets[i].rowsets);
 	free(t.tablets);
-	free(t.objects);
-	return input;
+}
+
+static void add_names(const struct plan_table *t, const char *name, const struct meta_marks *marks,
+                      int64_t partition, json_t *names)
+{
+	const struct plan_vector *vectors = NULL;
+	json_array_append_new(names, json_string(name));
+	if (t->derives && marks->resolved) /* the leader adds those that exist at the commit */
+		return;
+	for (size_t i = 0, n = plan_vectors_of(t, marks, partition, &vectors); i < n; i++)
+		json_array_append_new(names, json_string(vectors[i].name));
 }
 
 json_t *plan_piece_names(const struct plan_table *t)
 {
 	json_t *names = json_array();
-	for (size_t i = 0; i < t->n_tablets; i++)
-		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++)
-			json_array_append_new(names, json_string(t->tablets[i].rowsets.v[k].id));
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++) {
+			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
+			add_names(t, r->id, &r->marks, r->partition, names);
+		}
+	}
 	for (size_t i = 0; i < t->n_objects; i++)
-		json_array_append_new(names, json_string(t->objects[i].key));
+		add_names(t, t->objects[i].key, &t->objects[i].marks, t->objects[i].partition,
+		          names);
 	return names;
 }
 

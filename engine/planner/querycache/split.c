@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/names.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/functions/aggregates.h"
 #include "lib/data/json.h"
@@ -25,13 +27,7 @@ static int no(struct phases *f, const char *why)
 
 static bool is_number_type(const char *type)
 {
-	static const char *const types[] = { "TINYINT", "SMALLINT", "INTEGER", "BIGINT", "HUGEINT",
-		                             "FLOAT",   "DOUBLE",   "DECIMAL", "UBIGINT" };
-	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-		if (strncmp(type, types[i], strlen(types[i])) == 0)
-			return true;
-	}
-	return false;
+	return types_is_numeric(types_parse(type));
 }
 
 static bool is_number(const struct plan_query *q, json_t *e);
@@ -66,6 +62,8 @@ static bool is_number(const struct plan_query *q, json_t *e)
 		return strcmp(kind, "INTEGER") == 0 || strcmp(kind, "NUMERIC") == 0;
 	if (ast_is(e, "CAST"))
 		return is_number_type(ast_str(json_object_get(e, "type_expr"), "type_name"));
+	if (ast_is(e, "CALL"))
+		return is_number(q, json_object_get(e, AST_CALL_BODY));
 	if (ast_is(e, "CASE"))
 		return is_number_case(q, e);
 	const struct plan_function *f = plan_function_called(ast_str(e, "function_name"));

@@ -33,8 +33,9 @@ struct plan_cached_range {
 };
 /* Those that the scan reads: rowsets or objects, or where a key counts once, all that may have the same key. malloc'd. */
 struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n);
-json_t *plan_ranges_input(const struct planner *p, const struct plan_scan *s,
-                          const struct plan_cached_range *some, size_t n);
+/* Makes an INPUT of the scan read only these. */
+void plan_ranges_input(const struct planner *p, const struct plan_scan *s,
+                       const struct plan_cached_range *some, size_t n, json_t *input);
 void plan_keep_ranges(struct plan_table *t, const struct plan_cached_range *some, size_t n);
 uint64_t plan_table_rows_id(const struct plan_table *t); /* another when it has other pieces */
 uint64_t plan_scan_origin(const struct plan_scan *s);

@@ -43,10 +43,16 @@ const struct rel_expr *rel_expr_new(struct rel_query *q, struct rel_expr node)
 	*e = node;
 	e->name = node.name ? rel_strndup(q, node.name, strlen(node.name)) : NULL;
 	e->args = copied(q, node.args, node.args.n);
-	e->uses = node.kind == REL_EXPR_COLUMN ? (struct rel_cols){ &e->column, 1 }
+	e->uses = node.kind == REL_EXPR_COLUMN ? (struct rel_cols){ .v = &e->column, .n = 1 }
 	                                       : columns_of(q, &e->args);
-	for (size_t i = 0; i < e->args.n; i++)
+	uint64_t size = 1;
+	e->height = 1;
+	for (size_t i = 0; i < e->args.n; i++) {
 		e->is_volatile |= e->args.v[i]->is_volatile;
+		size += e->args.v[i]->size;
+		e->height = e->args.v[i]->height < e->height ? e->height : e->args.v[i]->height + 1;
+	}
+	e->size = size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 	return e;
 }
 

@@ -18,7 +18,8 @@ struct rel_query;
 
 struct rel_cols {
 	uint32_t *v;
-	size_t n;
+	size_t n, cap;
+	struct rel_query *arena; /* NULL: a view of another list, which cannot grow */
 };
 
 struct rel_exprs {
@@ -96,7 +97,9 @@ struct rel_expr {
 	struct rel_exprs args;
 	/* Derived by rel_expr_new(), for the whole subtree. */
 	struct rel_cols uses; /* each column once */
-	bool is_volatile;     /* it must be evaluated once for each row, where it stands */
+	uint32_t size;        /* nodes, with shared ones counted at each use; it saturates */
+	uint32_t height;
+	bool is_volatile; /* it must be evaluated once for each row, where it stands */
 };
 
 /* A temporary list for the constructors, which copy it. */

@@ -1,4 +1,5 @@
 #include "engine/planner/rel/form.h"
+#include "engine/common/types/names.h"
 
 #include <string.h>
 
@@ -75,7 +76,7 @@ static json_t *text_search(const struct rel *scan, const struct rel_expr *e, boo
 		return NULL;
 	const struct rel_expr *needle = e->args.v[1];
 	json_int_t column = position(scan, e->args.v[0]);
-	if (column < 0 || !is_value(needle) || strcmp(needle->type, "VARCHAR") != 0 ||
+	if (column < 0 || !is_value(needle) || types_kind_of(needle->type) != TYPES_VARCHAR ||
 	    !*needle->name)
 		return NULL;
 	bool unlike = strcmp(e->name, "!~~") == 0;
@@ -180,13 +181,9 @@ void rel_form_join(struct rel_writer *w, const struct rel *join, size_t at)
 /* Whether a value's text compares as the value does. */
 static bool is_ordered_type(const char *type)
 {
-	static const char *const types[] = { "TINYINT", "SMALLINT",  "INTEGER",
-		                             "BIGINT",  "HUGEINT",   "DOUBLE",
-		                             "DATE",    "TIMESTAMP", "VARCHAR" };
-	bool any = type && str_starts(str_of(type), "DECIMAL(") && str_ends(str_of(type), ")");
-	for (size_t i = 0; type && i < ARRAY_LEN(types); i++)
-		any |= strcmp(type, types[i]) == 0;
-	return any;
+	const struct types_type t = types_of(types_kind_of(type));
+	return types_is_exact(t) || types_is_time(t) || t.kind == TYPES_DOUBLE ||
+	       t.kind == TYPES_VARCHAR;
 }
 
 /* The first rows of one scan, which may be read twice. */

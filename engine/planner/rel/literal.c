@@ -5,6 +5,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/planner/rel/rel_priv.h"
+#include "engine/common/types/names.h"
 #include "lib/base/str.h"
 
 int rel_unknown(struct rel_reader *r, const char *what, const char *name)
@@ -24,11 +25,13 @@ static uint64_t half(const json_t *value, const char *key)
 /* The bytes of the value as the exchange format has them, whose text form then serves. */
 static bool bytes_of(const json_t *value, const struct xchg_column *c, uint8_t out[16])
 {
-	double real = json_number_value(value);
+	double real = json_is_string(value)
+	                      ? strtod(json_string_value(value), NULL) /* Infinity, NaN */
+	                      : json_number_value(value);
 	float single = (float)real;
 	if (c->type == XCHG_DOUBLE || c->type == XCHG_FLOAT) {
 		memcpy(out, c->type == XCHG_FLOAT ? (void *)&single : (void *)&real, xchg_width(c));
-		return json_is_number(value);
+		return json_is_number(value) || json_is_string(value);
 	}
 	uint64_t low = (uint64_t)json_integer_value(value);
 	uint64_t high = json_integer_value(value) < 0 ? UINT64_MAX : 0;
@@ -122,7 +125,7 @@ static int typed(struct rel_reader *r, const json_t *value, const json_t *of,
 		if (strlen(json_string_value(v)) != json_string_length(v))
 			return rel_unknown(r, "a string", "with a NUL character");
 		*ret = rel_new_constant(r->q, type, json_string_value(v));
-	} else if (strcmp(type, "BOOLEAN") == 0) {
+	} else if (types_kind_of(type) == TYPES_BOOLEAN) {
 		*ret = rel_new_constant(r->q, type, json_is_true(v) ? "TRUE" : "FALSE");
 	} else if (strcmp(type, "INTERVAL") == 0 && json_is_object(v)) {
 		*ret = interval(r->q, v);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/planner/rel/expr.h"
+#include "engine/common/types/names.h"
 
 const char *rel_compare_sign(enum rel_compare compare)
 {
@@ -49,7 +50,7 @@ static void one(const struct rel_printer *p, const struct rel_expr *e, size_t at
 
 static void constant(const struct rel_printer *p, const struct rel_expr *e)
 {
-	if (e->name && (!e->type || strcmp(e->type, "BOOLEAN") == 0)) {
+	if (e->name && (!e->type || types_kind_of(e->type) == TYPES_BOOLEAN)) {
 		add(p, e->name);
 		return;
 	}
@@ -57,7 +58,7 @@ static void constant(const struct rel_printer *p, const struct rel_expr *e)
 		buf_add_quoted(p->out, e->name, '\'');
 	else
 		add(p, "NULL");
-	if (e->type && (!e->name || strcmp(e->type, "VARCHAR") != 0))
+	if (e->type && (!e->name || types_kind_of(e->type) != TYPES_VARCHAR))
 		(void)buf_addf(p->out, "::%s", e->type);
 }
 

@@ -6,6 +6,7 @@
 #include "engine/parser/functions/aggregates.h"
 #include "engine/planner/rel/rel_priv.h"
 #include "lib/base/str.h"
+#include "lib/base/stack.h"
 
 static int read_node(struct rel_reader *r, const json_t *o, struct rel_view *ret);
 
@@ -38,13 +39,14 @@ static uint32_t add_column(struct rel_query *q, struct rel_view *v, const struct
                            const char *type)
 {
 	uint32_t col = rel_column_new(q, type);
-	struct rel *p = rel_new(q, REL_PROJECT, 1);
-	p->kids[0] = v->node;
-	p->made = rel_alloc(q, sizeof(*p->made));
-	p->made[p->n_made++] = (struct rel_made){ col, x };
-	p->cols = rel_cols_new(q, v->node->cols.v, v->node->cols.n, 1);
-	rel_cols_push(&p->cols, col);
-	v->node = p;
+	if (!rel_can_compute(v->node, x)) {
+		struct rel *p = rel_new(q, REL_PROJECT, 1);
+		p->kids[0] = v->node;
+		p->cols = rel_cols_new(q, v->node->cols.v, v->node->cols.n, 1);
+		v->node = p;
+	}
+	rel_made_push(q, v->node, col, x);
+	rel_cols_push(&v->node->cols, col);
 	return col;
 }
 
@@ -77,7 +79,7 @@ static int scan_filters(struct rel_reader *r, const json_t *o, const struct rel_
 			if (list == 0 && (at < 0 || (size_t)at >= all->n))
 				rc = rel_unknown(r, "a filter", "out of range");
 			else if (list == 0)
-				cols = (struct rel_cols){ &all->v[at], 1 };
+				cols = (struct rel_cols){ .v = &all->v[at], .n = 1 };
 			if (rc == 0)
 				rc = rel_table_filter(r, value, &cols, &e);
 			if (rc != 0)
@@ -293,8 +295,10 @@ static int groupings(struct rel_reader *r, const json_t *o, struct rel *n)
 static int group_by(struct rel_reader *r, const json_t *o, struct rel *n, struct rel_view *v)
 {
 	const json_t *groups = rel_key(o, "groups"), *sets = rel_key(o, "grouping_sets"), *e;
-	bool one = json_array_size(sets) <= 1 &&
-	           json_array_size(json_array_get(sets, 0)) == json_array_size(groups);
+	/* Decorrelation adds groups without a set. */
+	bool one = !json_array_size(sets) ||
+	           (json_array_size(sets) == 1 &&
+	            json_array_size(json_array_get(sets, 0)) == json_array_size(groups));
 	n->groups = rel_alloc(r->q, (json_array_size(groups) + 1) * sizeof(*n->groups));
 	size_t i;
 	json_array_foreach(groups, i, e)
@@ -509,6 +513,21 @@ static struct rel *last_sorted(struct rel *n)
 	return kid;
 }
 
+/* of_ctes: by number, the depth of the definitions that are in scope. */
+static size_t depth_of(const struct rel *n, size_t *of_ctes)
+{
+	size_t deepest = n->op == REL_REF ? of_ctes[n->number] : 0;
+	if (stack_is_low())
+		return REL_DEPTH_MAX;
+	for (size_t i = 0; i < n->n_kids; i++) {
+		size_t depth = depth_of(n->kids[i], of_ctes);
+		if (n->op == REL_CTE && i == 0)
+			of_ctes[n->number] = depth;
+		deepest = depth > deepest ? depth : deepest;
+	}
+	return deepest + 1;
+}
+
 int rel_read(const json_t *plan, struct rel_query **ret, char *why, size_t why_size)
 {
 	_cleanup_(rel_query_freep) struct rel_query *q = rel_query_new();
@@ -524,6 +543,8 @@ int rel_read(const json_t *plan, struct rel_query **ret, char *why, size_t why_s
 	vec_free(&r.ctes);
 	if (rc != 0)
 		return rc;
+	if (depth_of(v.node, rel_alloc(q, q->n_ctes * sizeof(size_t))) > REL_DEPTH_MAX)
+		return rel_unknown(&r, "a plan", "that is nested too deeply");
 	q->root = last_sorted(v.node);
 	q->result = v.cols;
 	*ret = TAKE_PTR(q);

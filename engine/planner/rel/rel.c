@@ -1,9 +1,10 @@
 #include "engine/planner/rel/rel.h"
+#include "lib/base/sanitizer.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { BLOCK_BYTES = 64 * 1024, ALIGN = 16 };
+enum { BLOCK_BYTES = 64 * 1024, ALIGN = 16, RED_ZONE = SANITIZER_ADDRESS ? 32 : 0 };
 
 struct rel_block {
 	struct rel_block *next;
@@ -30,17 +31,19 @@ void rel_query_free(struct rel_query *q)
 
 void *rel_alloc(struct rel_query *q, size_t size)
 {
-	size = (size + ALIGN - 1) / ALIGN * ALIGN;
-	if ((size_t)(q->end - q->at) < size || !q->at) {
-		size_t room = size > BLOCK_BYTES ? size : BLOCK_BYTES;
+	size_t taken = (size + RED_ZONE + ALIGN - 1) / ALIGN * ALIGN;
+	if ((size_t)(q->end - q->at) < taken || !q->at) {
+		size_t room = taken > BLOCK_BYTES ? taken : BLOCK_BYTES;
 		struct rel_block *b = xcalloc(1, sizeof(*b) + room);
+		SANITIZER_FORBID(b->data, room);
 		b->next = q->blocks;
 		q->blocks = b;
 		q->at = b->data;
 		q->end = b->data + room;
 	}
 	void *p = q->at;
-	q->at += size;
+	q->at += taken;
+	SANITIZER_ALLOW(p, size);
 	return p;
 }
 
@@ -91,7 +94,7 @@ bool rel_join_returns_right(enum rel_join join)
 
 struct rel_cols rel_cols_new(struct rel_query *q, const uint32_t *v, size_t n, size_t more)
 {
-	struct rel_cols c = { rel_alloc(q, (n + more + 1) * sizeof(uint32_t)), n };
+	struct rel_cols c = { rel_alloc(q, (n + more) * sizeof(uint32_t)), n, n + more, q };
 	if (n)
 		memcpy(c.v, v, n * sizeof(uint32_t));
 	return c;
@@ -99,7 +102,29 @@ struct rel_cols rel_cols_new(struct rel_query *q, const uint32_t *v, size_t n, s
 
 void rel_cols_push(struct rel_cols *c, uint32_t col)
 {
+	if (c->n == c->cap)
+		*c = rel_cols_new(c->arena, c->v, c->n, c->n + 1);
 	c->v[c->n++] = col;
+}
+
+void rel_made_push(struct rel_query *q, struct rel *n, uint32_t col, const struct rel_expr *e)
+{
+	if (n->n_made >= n->made_cap) {
+		struct rel_made *before = n->made;
+		n->made_cap = 2 * n->n_made + 1;
+		n->made = rel_alloc(q, n->made_cap * sizeof(*n->made));
+		for (size_t i = 0; i < n->n_made; i++)
+			n->made[i] = before[i];
+	}
+	n->made[n->n_made++] = (struct rel_made){ col, e };
+}
+
+bool rel_can_compute(const struct rel *n, const struct rel_expr *e)
+{
+	bool can = n->op == REL_PROJECT;
+	for (size_t i = 0; can && i < n->n_made; i++)
+		can = !rel_cols_has(&e->uses, n->made[i].col);
+	return can;
 }
 
 size_t rel_cols_find(const struct rel_cols *c, uint32_t col)

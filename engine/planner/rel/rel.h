@@ -77,7 +77,7 @@ struct rel {
 	} *sources;
 	size_t n_sources;
 	struct rel_made *made;
-	size_t n_made;
+	size_t n_made, made_cap;
 	struct rel_cols *
 		parts; /* WINDOW: by made column, what it is partitioned by; AGG: by what its rows best move, or NULL */
 	struct rel_group {
@@ -133,22 +133,28 @@ struct rel_query {
 struct rel_query *rel_query_new(void);
 void rel_query_free(struct rel_query *q);
 DEFINE_CLEANUP(struct rel_query, rel_query_free)
-void *rel_alloc(struct rel_query *q, size_t size); /* zeroed */
+void *rel_alloc(struct rel_query *q, size_t size); /* zeroed; under ASan a red zone follows */
 char *rel_strndup(struct rel_query *q, const char *s, size_t n);
 uint32_t rel_column_new(struct rel_query *q, const char *type);
 struct rel *rel_new(struct rel_query *q, enum rel_op op, size_t n_kids);
+void rel_made_push(struct rel_query *q, struct rel *n, uint32_t col, const struct rel_expr *e);
+/* Whether n is a projection that can compute e beside its own columns. */
+bool rel_can_compute(const struct rel *n, const struct rel_expr *e);
 bool rel_is_volatile(const struct rel *n);       /* the operator itself */
 bool rel_join_returns_right(enum rel_join join); /* whether it has columns of its right input */
 
 /* ---- columns ---- */
 struct rel_cols rel_cols_new(struct rel_query *q, const uint32_t *v, size_t n, size_t more);
-void rel_cols_push(struct rel_cols *c, uint32_t col); /* into the room that `more` left */
+/* c is from rel_cols_new(). It moves once the room that `more` left is used up. */
+void rel_cols_push(struct rel_cols *c, uint32_t col);
 bool rel_cols_has(const struct rel_cols *c, uint32_t col);
 /* Position of col, or n. */
 size_t rel_cols_find(const struct rel_cols *c, uint32_t col);
 
 /* ---- in and out ---- */
 enum { REL_UNKNOWN = 1 };
+/* Of the tree that is read, also through references to CTEs. Passes recurse without checks of their own. */
+enum { REL_DEPTH_MAX = 1024 };
 /* plan: of json_serialize_plan(), with integers beyond int64 as text. REL_UNKNOWN: it holds something that has no
  * exact translation, named in why. */
 int rel_read(const json_t *plan, struct rel_query **ret, char *why, size_t why_size);

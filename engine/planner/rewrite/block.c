@@ -118,8 +118,7 @@ bool rewrite_among(const json_t *list, const json_t *e)
 
 bool rewrite_calls(const json_t *e, unsigned flag)
 {
-	const struct plan_function *f =
-		ast_is(e, "FUNCTION") ? plan_function_called(ast_str(e, "function_name")) : NULL;
+	const struct plan_function *f = plan_function_of(e);
 	return f && f->flags & flag;
 }
 

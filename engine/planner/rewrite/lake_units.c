@@ -18,8 +18,7 @@ static size_t determined(const struct plan_scan *s, const char *column, const js
 	const char *relation, *name, *cast = data_text(e, "type_expr.type_name");
 	if (ast_column(e, &relation, &name))
 		return strcmp(relation, s->name) == 0 && strcasecmp(name, column) == 0 ? WHOLE : 0;
-	if (ast_is(e, "CAST") &&
-	    (strcasecmp(cast, "DATE") == 0 || strcasecmp(cast, "TIMESTAMP") == 0))
+	if (ast_is(e, "CAST") && types_is_time(types_parse(cast)))
 		return least(DAY, determined(s, column, json_object_get(e, "child")));
 	if (!data_is(e, "function_name", "date_trunc"))
 		return 0;

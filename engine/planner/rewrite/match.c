@@ -135,6 +135,8 @@ static json_t *stored_column(const struct rewrite_view *v, size_t at)
 	const struct plan_column *c = &v->stored->columns[at];
 	json_t *column = ast_new_column(REWRITE_VIEW, c->name);
 	enum types_kind kind = v->def->types[at].kind, stored = types_parse(c->type).kind;
+	if (types_is_decimal(v->def->types[at]) && types_is_decimal(types_parse(c->type)))
+		plan_convert_exactly(column, types_parse(c->type), v->def->types[at]);
 	if (kind == TYPES_DATE && stored == TYPES_DATETIME)
 		return ast_new_cast(column, "DATE");
 	return kind == TYPES_BIGINT && stored == TYPES_DOUBLE ? ast_new_cast(column, "BIGINT")
@@ -144,7 +146,7 @@ static json_t *stored_column(const struct rewrite_view *v, size_t at)
 /* A view from before format 13 stores the array form. */
 static void offer_sketch(struct matcher *t, json_t *e, size_t at)
 {
-	for (enum types_sketch s = TYPES_BITMAP; s < TYPES_SKETCHES; s++) {
+	for (enum types_kind s = TYPES_BITMAP; s <= TYPES_PERCENTILE; s++) {
 		autofree char *name = xasprintf("roost_%s_to_array", types_sketch_name(s));
 		if (!data_is(e, "function_name", name) || !rewrite_holds(e))
 			continue;
@@ -227,13 +229,16 @@ static json_t *sketch_of(const struct matcher *t, const json_t *call, const json
 {
 	const char *name = exact ? "roost_bitmap_union" : "roost_hll_union";
 	json_t *member = json_deep_copy(value);
+	const struct types_type type = types_parse(type_of(t, value));
 	if (*type_of(t, value))
-		plan_convert_exactly(member, types_parse(type_of(t, value)),
+		plan_convert_exactly(member, type,
 		                     types_of(exact ? TYPES_LARGEINT : TYPES_VARCHAR));
+	json_t *sketch = ast_new_call1(exact ? "roost_to_bitmap" : "roost_hll_hash", member);
+	if (!exact && types_is_integer(type) && type.kind != TYPES_LARGEINT)
+		json_object_set_new(sketch, PLAN_OF_INTEGERS, json_true());
 	_cleanup_json_ json_t *all = json_deep_copy(call);
 	json_object_set_new(all, "distinct", json_false());
-	json_object_set_new(data_get(all, "arguments.0"), "expression",
-	                    ast_new_call1(exact ? "roost_to_bitmap" : "roost_hll_hash", member));
+	json_object_set_new(data_get(all, "arguments.0"), "expression", sketch);
 	return rolled_up(t, all, name);
 }
 

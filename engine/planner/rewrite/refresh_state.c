@@ -1,5 +1,6 @@
 /* The units of a view, against its tables as they are. */
 #include "engine/planner/rewrite/block.h"
+#include "engine/parser/ast/call.h"
 
 struct word {
 	char text[24];
@@ -39,7 +40,7 @@ static const char *find_fact(struct rewrite_view *v)
 
 static json_int_t digest(const struct rewrite_view *v)
 {
-	_cleanup_json_ json_t *what = json_pack("[O]", v->def->node);
+	_cleanup_json_ json_t *what = json_pack("[o]", ast_lower(v->def->node, NULL, 0));
 	for (size_t i = 0; i < v->def->n_scans; i++) {
 		const struct plan_scan *s = &v->def->scans[i];
 		const struct plan_table *t = s->table;

@@ -1,6 +1,7 @@
 #include "engine/scheduler/admit/admit_priv.h"
 
 #include "engine/common/sqlerr.h"
+#include "engine/scheduler/admit/watch.h"
 
 void admit_list_add(struct list *l, struct admit_ticket *t)
 {
@@ -253,11 +254,7 @@ static int64_t *copy_ids(const int64_t *ids, size_t n)
 struct admit_ticket *admit_ticket_new(struct admit *a, const struct admit_request *rq)
 {
 	struct admit_ticket *t = xcalloc(1, sizeof(*t));
-	pthread_condattr_t attr;
-	pthread_condattr_init(&attr);
-	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-	pthread_cond_init(&t->granted, &attr);
-	pthread_condattr_destroy(&attr);
+	pthread_cond_init(&t->granted, NULL);
 	t->owner = a;
 	t->pending = true;
 	t->terms = rq->terms;
@@ -284,13 +281,6 @@ void admit_ticket_free(struct admit_ticket *t)
 	free(t);
 }
 
-static void wait_a_little(struct admit *a, struct admit_ticket *t, struct deadline by)
-{
-	int64_t at_ms = deadline_min(by, deadline_in(ASK_CANCELLED_MS)).at_ms;
-	struct timespec at = clock_timespec(at_ms);
-	(void)pthread_cond_timedwait(&t->granted, &a->lock, &at);
-}
-
 /* Why a query waited in vain, for its user: what was missing is what an operator acts on. */
 static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *err)
 {
@@ -313,12 +303,17 @@ static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *
 	               t->group, limit ? limit : "add nodes");
 }
 
+static int64_t capacity_of(const struct admit_ticket *t)
+{
+	return t->terms.all_pending > 0 && t->terms.all_pending < ADMIT_PENDING_MAX
+	               ? t->terms.all_pending
+	               : ADMIT_PENDING_MAX;
+}
+
 /* A follower knows that one has to wait only when the leader has had the time to say otherwise. */
 static int check_capacity(struct admit *a, const struct admit_ticket *t, int place, struct err *err)
 {
-	int64_t most = t->terms.all_pending > 0 && t->terms.all_pending < ADMIT_PENDING_MAX
-	                       ? t->terms.all_pending
-	                       : ADMIT_PENDING_MAX;
+	int64_t most = capacity_of(t);
 	if (place <= most || a->pending.n <= most ||
 	    (a->follows && clock_mono_us() - t->since_us < 1000LL * ADMIT_SETTLE_MS))
 		return 0;
@@ -335,30 +330,28 @@ static int check_capacity(struct admit *a, const struct admit_ticket *t, int pla
 static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct admit_request *rq,
                           struct err *err)
 {
+	struct admit_watch watch = { &a->lock, &t->granted, rq->cancelled, .arg = rq->arg };
 	int rc = 0, place = a->pending.n;
 	while (t->pending && rc == 0) {
-		bool cancelled = false;
-		if (rq->cancelled) {
-			pthread_mutex_unlock(&a->lock);
-			cancelled = rq->cancelled(rq->arg);
-			pthread_mutex_lock(&a->lock);
-		}
-		if (!t->pending)
-			break;
-		if (cancelled)
+		if (watch.cancelled)
 			rc = err_set(err, SQL_ERR(1317), "Query execution was interrupted");
 		else if (deadline_passed(rq->by))
 			rc = timed_out(a, t, err);
 		else
 			rc = check_capacity(a, t, place, err);
 		if (rc == 0)
-			wait_a_little(a, t, rq->by);
+			admit_watch_wait(
+				&watch,
+				place <= capacity_of(t)
+					? rq->by
+					: deadline_min(rq->by, deadline_in(ADMIT_SETTLE_MS)));
 	}
 	if (rc < 0) {
 		admit_remove(a, t);
 		admit_share_left(a, t);
 		admit_dispatch(a); /* whom it held up */
 	}
+	admit_watch_end(&watch);
 	return rc;
 }
 

@@ -51,7 +51,7 @@ struct admit_request {
 	size_t n_cn;
 	struct admit_terms terms;
 	struct deadline by;           /* the pending timeout */
-	bool (*cancelled)(void *arg); /* asked about twice a second while waiting; may be NULL */
+	bool (*cancelled)(void *arg); /* polled by another thread (watch.h); may be NULL */
 	void *arg;
 };
 
@@ -128,6 +128,9 @@ void admit_get_load(struct admit *a, struct admit_load *ret);
 enum { ADMIT_ANY = -1 };
 void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
                        struct admit_load *ret);
+
+/* Whether more queries wait for the warehouse's CNs than those have slots. *ret_used: the slots in use. */
+bool admit_is_crowded(struct admit *a, int64_t warehouse, int *ret_used);
 
 struct admit_query { /* a row of SHOW RUNNING QUERIES */
 	char query_id[40], user[64], group[64], sql[260];

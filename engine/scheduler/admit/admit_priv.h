@@ -10,9 +10,12 @@
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
 
-enum { HISTORY = 256, ASK_CANCELLED_MS = 500 };
+enum { HISTORY = 256 };
 enum kind { BE, CN, KINDS };
 enum way { BY_SLOT, BY_LANE, BESIDE }; /* how it was admitted; the last two hold no slot */
+
+/* What a pending query needs to run without a slot. */
+enum beside_class { LANE_ON_BE = BE, LANE_ON_CN = CN, NO_LANE, NEVER_BESIDE, BESIDE_CLASSES };
 
 struct slots { /* of a node; kept while a ticket holds some */
 	int64_t id;
@@ -44,6 +47,8 @@ struct queue { /* of a group in a warehouse */
 	double clock,
 		users_clock; /* virtual times: among the warehouse's groups, among its users */
 	VEC(struct account *) users; /* who have a query */
+	int beside[BESIDE_CLASSES];  /* its pending queries */
+	int wanting_cns;             /* of those */
 	bool full;       /* while dispatch() looks: the group has no memory for its first */
 	int64_t counted; /* while the load is summed */
 	struct service {
@@ -63,6 +68,7 @@ struct admit_ticket {
 	pthread_cond_t granted;
 	bool pending;
 	enum way way;
+	enum beside_class beside;
 	struct admit_terms terms;
 	struct queue *queue;
 	struct account *account; /* of its user */

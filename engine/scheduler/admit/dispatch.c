@@ -54,13 +54,18 @@ static bool has_slot_for_group(const struct admit_ticket *t, const struct slots 
 }
 
 /* One slot says that queries are to run one at a time. */
+static bool has_lane(const struct slots *n)
+{
+	return n->slots > 1 && n->in_lane * SLOTS_A_LANE < n->slots;
+}
+
 static bool has_capacity_beside(const struct admit_ticket *t, const struct slots *n)
 {
 	if (t->terms.unqueued)
 		return true;
 	if (t->terms.cores)
 		return group_has_capacity(t, n);
-	return n->slots > 1 && n->in_lane * SLOTS_A_LANE < n->slots;
+	return has_lane(n);
 }
 
 static bool is_its_cn(const struct admit_ticket *t, const struct slots *n)
@@ -169,9 +174,25 @@ static bool may_have_slots(const struct admit *a, const struct admit_ticket *t)
 
 static bool may_run_beside(const struct admit *a, const struct admit_ticket *t)
 {
-	bool small = t->terms.work_ms > 0 && t->terms.work_ms < ADMIT_SMALL_MS;
-	return (t->terms.unqueued || ((small || t->terms.cores) && !admit_limit_reached(a, t))) &&
+	return t->beside != NEVER_BESIDE && (t->terms.unqueued || !admit_limit_reached(a, t)) &&
 	       fits(a, t, has_capacity_beside);
+}
+
+/* Spares most arrivals and departures a pass over a long queue. */
+static bool any_beside(const struct admit *a)
+{
+	for (size_t i = 0; i < a->queues.n; i++) {
+		const struct queue *q = a->queues.v[i];
+		if (q->beside[NO_LANE])
+			return true;
+		for (size_t k = 0; q->account.pending && k < a->nodes.n; k++) {
+			const struct slots *n = a->nodes.v[k];
+			if (q->beside[n->kind] && has_lane(n) &&
+			    (n->kind == BE || n->warehouse == q->warehouse))
+				return true;
+		}
+	}
+	return false;
 }
 
 /* What it waits for is not for those behind it, so that narrow queries do not starve a wide one: its backends, and every
@@ -187,10 +208,23 @@ static void block_for(struct admit *a, const struct admit_ticket *t)
 		a->nodes.v[i]->blocked |= is_its_cn(t, a->nodes.v[i]);
 }
 
+static bool is_wanted(const struct admit *a, const struct slots *n)
+{
+	for (size_t i = 0; i < a->queues.n; i++) {
+		const struct queue *q = a->queues.v[i];
+		if (q->account.pending > q->wanting_cns ||
+		    (q->wanting_cns && n->kind == CN && n->warehouse == q->warehouse))
+			return true;
+	}
+	return false;
+}
+
+/* An idle BE is of no use to a queue for CNs, and must not cause passes over it. */
 static bool any_slot(const struct admit *a)
 {
 	for (size_t i = 0; i < a->nodes.n; i++)
-		if (admit_is_free(a->nodes.v[i]) && !a->nodes.v[i]->blocked)
+		if (admit_is_free(a->nodes.v[i]) && !a->nodes.v[i]->blocked &&
+		    is_wanted(a, a->nodes.v[i]))
 			return true;
 	return a->running.n == 0;
 }
@@ -212,7 +246,7 @@ void admit_dispatch(struct admit *a)
 		a->nodes.v[i]->blocked = false;
 	for (size_t i = 0; i < a->queues.n; i++)
 		a->queues.v[i]->full = false;
-	while ((t = admit_fair_next(a, may_run_beside)) != NULL)
+	while (any_beside(a) && (t = admit_fair_next(a, may_run_beside)) != NULL)
 		grant(a, t, t->terms.unqueued || t->terms.cores ? BESIDE : BY_LANE,
 		      has_capacity_beside);
 }

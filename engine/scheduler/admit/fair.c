@@ -71,6 +71,21 @@ static void arrive(struct account *account, double clock, bool pending)
 	(*(pending ? &account->pending : &account->running))++;
 }
 
+static enum beside_class beside_class_of(const struct admit_ticket *t)
+{
+	if (t->terms.unqueued || t->terms.cores)
+		return NO_LANE;
+	if (t->terms.work_ms <= 0 || t->terms.work_ms >= ADMIT_SMALL_MS)
+		return NEVER_BESIDE;
+	return t->want[CN] ? LANE_ON_CN : t->want[BE] ? LANE_ON_BE : NO_LANE;
+}
+
+static void count_pending(const struct admit_ticket *t, int change)
+{
+	t->queue->beside[t->beside] += change;
+	t->queue->wanting_cns += t->want[CN] ? change : 0;
+}
+
 void admit_fair_join(struct admit *a, struct admit_ticket *t)
 {
 	int64_t doublings = 0;
@@ -79,6 +94,8 @@ void admit_fair_join(struct admit *a, struct admit_ticket *t)
 	t->due_us = t->since_us + doublings * DOUBLING_US;
 	t->queue = queue_of(a, t);
 	t->account = user_of(t->queue, t);
+	t->beside = beside_class_of(t);
+	count_pending(t, t->pending);
 	arrive(&t->queue->account, t->queue->clock, t->pending);
 	arrive(t->account, t->queue->users_clock, t->pending);
 }
@@ -112,6 +129,7 @@ void admit_fair_begin(struct admit *a, struct admit_ticket *t)
 	q->users_clock = fmax(q->users_clock, finish(t->account, t, 1));
 	q->account.served = fmax(q->account.served, q->clock - (double)CREDIT_MS);
 	t->account->served = fmax(t->account->served, q->users_clock - (double)CREDIT_MS);
+	count_pending(t, -1);
 	q->account.pending--;
 	t->account->pending--;
 	q->account.running++;
@@ -123,6 +141,7 @@ void admit_fair_leave(struct admit_ticket *t)
 {
 	struct queue *q = t->queue;
 	struct account *user = t->account;
+	count_pending(t, -t->pending);
 	(*(t->pending ? &q->account.pending : &q->account.running))--;
 	(*(t->pending ? &user->pending : &user->running))--;
 	if (user->pending || user->running)

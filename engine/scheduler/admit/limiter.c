@@ -3,10 +3,10 @@
 #include <pthread.h>
 #include <sys/queue.h>
 
-#include "lib/base/clock.h"
+#include "engine/scheduler/admit/watch.h"
 #include "lib/base/mem.h"
 
-enum { LOOK_MS = 500 };
+enum { FIRST_WAIT_MS = ADMIT_GATE_MS / 2, OTHERS_WAIT_MS = 60 * 1000 };
 
 struct waiter {
 	pthread_cond_t first;
@@ -61,22 +61,21 @@ static void wake_first(struct admit_gate *g)
 uint64_t admit_gate_enter(struct admit_gate *g, bool (*cancelled)(void *arg), void *arg)
 {
 	struct waiter me = { .first = PTHREAD_COND_INITIALIZER };
+	struct admit_watch watch = { &g->lock, &me.first, cancelled, .arg = arg };
 	uint64_t pass = 0;
-	bool gone = false;
 	pthread_mutex_lock(&g->lock);
 	TAILQ_INSERT_TAIL(&g->line, &me, link);
-	while (!gone) {
-		pass = TAILQ_FIRST(&g->line) == &me ? take_place(g) : 0;
+	while (!watch.cancelled) {
+		bool first = TAILQ_FIRST(&g->line) == &me;
+		pass = first ? take_place(g) : 0;
 		if (pass)
 			break;
-		struct timespec at = clock_timespec(clock_mono_ms() + LOOK_MS);
-		(void)pthread_cond_clockwait(&me.first, &g->lock, CLOCK_MONOTONIC, &at);
-		pthread_mutex_unlock(&g->lock);
-		gone = cancelled && cancelled(arg);
-		pthread_mutex_lock(&g->lock);
+		/* Only the first can take the place of a holder that stops counting. */
+		admit_watch_wait(&watch, deadline_in(first ? FIRST_WAIT_MS : OTHERS_WAIT_MS));
 	}
 	TAILQ_REMOVE(&g->line, &me, link);
 	wake_first(g);
+	admit_watch_end(&watch);
 	pthread_mutex_unlock(&g->lock);
 	pthread_cond_destroy(&me.first);
 	return pass;

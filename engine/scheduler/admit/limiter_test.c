@@ -42,11 +42,54 @@ static void everybody_gets_through(void **state)
 	admit_gate_free(g);
 }
 
+struct waiter {
+	struct admit_gate *gate;
+	pthread_t self;
+	int polls;
+	bool polled_itself;
+	uint64_t pass;
+};
+
+static bool cancels_at_once(void *arg)
+{
+	struct waiter *w = arg;
+	w->polled_itself |= pthread_equal(w->self, pthread_self());
+	return ++w->polls;
+}
+
+static void *wait_in_line(void *arg)
+{
+	struct waiter *w = arg;
+	w->self = pthread_self();
+	w->pass = admit_gate_enter(w->gate, cancels_at_once, w);
+	return NULL;
+}
+
+static void waiters_are_cancelled_without_polling(void **state)
+{
+	(void)state;
+	struct admit_gate *closed = admit_gate_new(0);
+	struct waiter waiters[THREADS];
+	pthread_t threads[THREADS];
+	for (int i = 0; i < THREADS; i++) {
+		waiters[i] = (struct waiter){ .gate = closed };
+		assert_int_equal(pthread_create(&threads[i], NULL, wait_in_line, &waiters[i]), 0);
+	}
+	for (int i = 0; i < THREADS; i++) {
+		pthread_join(threads[i], NULL);
+		assert_int_equal(waiters[i].pass, 0);
+		assert_int_equal(waiters[i].polls, 1);
+		assert_false(waiters[i].polled_itself);
+	}
+	admit_gate_free(closed);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(who_stays_holds_the_next_up_for_a_time_only),
 		cmocka_unit_test(everybody_gets_through),
+		cmocka_unit_test(waiters_are_cancelled_without_polling),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -131,6 +131,29 @@ void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
 	*ret = s.load;
 }
 
+static int waiting_for_cns(const struct admit_load *l)
+{
+	return l->pending - l->be.pending - l->held_back;
+}
+
+bool admit_is_crowded(struct admit *a, int64_t warehouse, int *ret_used)
+{
+	struct sum s = { .warehouse = warehouse };
+	const struct list *const lists[] = { &a->running, &a->pending };
+	pthread_mutex_lock(&a->lock);
+	const int slots = admit_slots_of(a, CN, warehouse, false);
+	*ret_used = a->follows ? 0 : admit_slots_of(a, CN, warehouse, true);
+	for (size_t i = 0; i < a->queues.n; i++)
+		a->queues.v[i]->counted = 0;
+	for (size_t i = 0; !a->follows && a->pending.n > slots && i < ARRAY_LEN(lists); i++)
+		for (const struct admit_ticket *t = lists[i]->first;
+		     t && waiting_for_cns(&s.load) <= slots; t = t->next)
+			if (is_asked(&s, t->queue))
+				add_ticket(a, &s, t);
+	pthread_mutex_unlock(&a->lock);
+	return waiting_for_cns(&s.load) > slots;
+}
+
 void admit_get_load(struct admit *a, struct admit_load *ret)
 {
 	admit_get_load_of(a, ADMIT_ANY, NULL, ret);

@@ -99,6 +99,11 @@ bool coord_is_silent(struct coord *c, const struct coord_node *n)
 	return c->config.cluster && cluster_silent_ms(c->config.cluster, n->id) > COORD_SILENT_MS;
 }
 
+bool coord_is_cut_off(struct coord *c, const struct coord_node *n)
+{
+	return c->config.cluster && cluster_is_cut_off(c->config.cluster, n->id);
+}
+
 int coord_take_batch(struct coord *c, struct http_batch **ret, struct err *err)
 {
 	pthread_mutex_lock(&c->lock);
@@ -174,6 +179,8 @@ static void *forget_main(void *arg)
 	struct err err = ERR_INIT;
 	if (http_batch_new(http_node_tls(), &b, &err) < 0)
 		log_error("%s", err.msg);
+	else
+		http_batch_keep(b, FORGET_AT_ONCE);
 	pthread_mutex_lock(&c->lock);
 	while (b && !(c->stop && c->forgets.n == 0)) {
 		if (c->forgets.n == 0) {

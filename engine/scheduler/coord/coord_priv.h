@@ -25,6 +25,7 @@ void coord_forget(struct coord *c, const char *query_id, const struct coord_dag 
 void coord_suspect(struct coord *c, const struct coord_node *n);
 /* Its machine or network seems gone without a word, so that no connection breaks. */
 bool coord_is_silent(struct coord *c, const struct coord_node *n);
+bool coord_is_cut_off(struct coord *c, const struct coord_node *n);
 
 struct coord_sweep *coord_sweep(const struct coord *c); /* NULL: there is no bucket */
 

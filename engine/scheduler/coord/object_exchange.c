@@ -1,4 +1,5 @@
 /* The coordinator's side of exchange through object storage: choice of outputs, read-ahead and cleanup. */
+#include "engine/common/donors.h"
 #include "engine/scheduler/coord/coord_priv.h"
 #include "lib/data/json.h"
 
@@ -33,11 +34,29 @@ bool coord_stores(const struct run *r, const struct run_task *t)
 	return r->prefix && t->stage + 1 < r->d->n_stages && direct_ms(r, t) == 0;
 }
 
+/* The other CNs of the warehouse, whose caches may have the task's columns. */
+static json_t *donors_of(const struct run *r, const struct run_task *t)
+{
+	bool reads = false;
+	size_t n = 0;
+	DATA_EACH(input, r->d->stages[t->stage].tasks[t->task].inputs)
+		reads |= data_is(input, "kind", "objects");
+	autofree struct coord_node *nodes = reads && r->job->compute_nodes
+	                                            ? r->job->compute_nodes(r->job->nodes_arg, &n)
+	                                            : NULL;
+	json_t *donors = n > 1 ? json_array() : NULL;
+	for (size_t i = 0; donors && i < n && json_array_size(donors) < RPC_DONORS_MAX; i++)
+		if (nodes[i].id != r->d->nodes[t->node].id)
+			json_array_append_new(donors, json_string(nodes[i].rpc));
+	return donors;
+}
+
 json_t *coord_bucket_terms(const struct run *r, const struct run_task *t)
 {
 	const struct coord_terms *terms = &r->job->terms;
 	bool optional = terms->medium == COORD_AUTO;
-	json_t *j = json_pack("{s:b, s:b}", "hedge", terms->hedge, "serial", terms->serial);
+	json_t *j = json_pack("{s:b, s:b, s:o*}", "hedge", terms->hedge, "serial", terms->serial,
+	                      "donors", donors_of(r, t));
 	if (r->prefix)
 		json_object_set_new(j, "s3", coord_sweep_s3(coord_sweep(r->c)));
 	if (r->prefix && t->stage + 1 < r->d->n_stages && !(optional && r->bucket_failed))

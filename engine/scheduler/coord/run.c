@@ -11,6 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
+enum { SPARE_CONNECTIONS = 12 };
 enum { TOKEN_MAX = 4096, SLACK_MS = 2000 /* a worker's own timeout comes first */ };
 
 static void run_init(struct run *r)
@@ -176,7 +177,9 @@ static void look_at_nodes(struct run *r)
 	if (r->waits)
 		coord_add_nodes(r);
 	for (size_t i = 0; i < r->d->n_nodes; i++) {
-		if (r->used[i] && !r->gone[i] && coord_is_silent(r->c, &r->d->nodes[i]))
+		if (r->used[i] && !r->gone[i] &&
+		    (coord_is_silent(r->c, &r->d->nodes[i]) ||
+		     coord_is_cut_off(r->c, &r->d->nodes[i])))
 			lose_silent(r, i);
 	}
 }
@@ -535,6 +538,8 @@ int coord_run(struct coord *c, const struct coord_dag *d, const struct coord_job
 		buf_free(&r.token);
 		return rc;
 	}
+	/* By default curl closes all but four connections when the last call ends. */
+	http_batch_keep(r.batch, SPARE_CONNECTIONS + d->n_nodes);
 	run_init(&r);
 	rc = run_result(&r, ret_answer, ret_rows);
 	if (rc == 0)

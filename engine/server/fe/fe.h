@@ -3,8 +3,8 @@
 
 #include "engine/common/conf/fe.h"
 #include "engine/sql/session/session.h"
+#include "lib/base/version.h"
 
-#define ROOST_VERSION "0.1.0"
 #define SERVER_VERSION "8.0.33-roost-" ROOST_VERSION
 
 enum { FE_STOP_MS = 2000, FE_FOLLOW_MS = 50 };

@@ -67,6 +67,7 @@ static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out
                         char ret_query_id[33], struct err *err)
 {
 	const struct wire_http_sql q = { .user = from->user,
+		                         .groups = from->groups,
 		                         .peer = from->peer,
 		                         .db = from->db,
 		                         .request = from->request,

@@ -137,6 +137,8 @@ static int start_ground(struct fe *fe, struct err *err)
 		                          .fe_rpc = fe->fe_rpc,
 		                          .lost_ms = 1000 * fe->conf.lost_s,
 		                          .balance_ms = 1000 * fe->conf.balance_s,
+		                          .limits_staleness = fe->conf.stale_s >= 0,
+		                          .stale_s = fe->conf.stale_s,
 		                          .on_change = on_change,
 		                          .arg = fe };
 	return cluster_start(&cluster, &fe->cluster, err);
@@ -160,7 +162,7 @@ static void leads(void *arg)
 	struct fe *fe = arg;
 	if (sql_startup_apply(fe->meta, &fe->conf, &err) < 0)
 		log_warn("could not apply the startup settings: %s", err.msg);
-	sql_startup_zone(fe->meta, fe->parser);
+	sql_startup_zone(fe->meta);
 }
 
 /* Several front ends number their connections far from each other, for KILL finds them by number alone. */
@@ -183,7 +185,6 @@ static int start_wire(struct fe *fe, struct err *err)
 		                                   .server = &fe->sql,
 		                                   .token_file = fe->token_file,
 		                                   .fe_rpc = fe->fe_rpc,
-		                                   .stale_s = fe->conf.stale_s,
 		                                   .leads = leads,
 		                                   .arg = fe };
 	int rc = wire_follow_start(&follow, &fe->follow, err);
@@ -286,8 +287,8 @@ static int start_sql(struct fe *fe, struct err *err)
 		                    err);
 	if (rc < 0)
 		return rc;
-	sql_startup_zone(fe->meta, fe->parser);
-	fe->upkeep = sql_maintenance_start(&fe->sql);
+	sql_startup_zone(fe->meta);
+	fe->upkeep = sql_maintenance_start(&fe->sql, (uint64_t)fe->conf.delete_vector_rows);
 	bool retains = !fe->conf.garbage_s || fe->conf.garbage_s > BACKUP_GARBAGE_S;
 	fe->reclaim = backup_reclaim_start(fe->meta, fe->cluster, fe->backup,
 	                                   retains ? (struct backup_place){ 0 } : place_of(fe));

@@ -9,8 +9,9 @@
 #include "lib/base/fd_tune.h"
 #include "lib/base/thread.h"
 #include "lib/net/listen.h"
+#include "lib/base/stack.h"
 
-enum { SWEEP_MS = 500, PAUSE_MS = 20, LAST_WAIT_MS = 5000, STACK_BYTES = 1024 * 1024 };
+enum { SWEEP_MS = 500, PAUSE_MS = 20, LAST_WAIT_MS = 5000 };
 
 /* The port accepts both TLS and clear text, as the MySQL port does. */
 static bool negotiate(struct flight_client *c)
@@ -62,7 +63,7 @@ static void accept_client(struct flight *f)
 	memcpy(c->address, c->peer, port ? (size_t)(port - c->peer) : 0);
 	pthread_mutex_lock(&f->lock);
 	if (f->clients.n < f->config.max_connections &&
-	    thread_detached(client_main, c, STACK_BYTES) == 0)
+	    thread_detached(client_main, c, STACK_STATEMENT_BYTES) == 0)
 		vec_push(&f->clients, TAKE_PTR(c));
 	else
 		close(fd);

@@ -39,6 +39,7 @@ struct flight_result {
 	struct sql_cursor *cursor;
 	struct arrow_writer *arrow;
 	struct flight_call *reading; /* its DoGet, or NULL */
+	struct deadline until;       /* for the DoGet to begin */
 	atomic_bool cancelled;
 };
 
@@ -96,6 +97,7 @@ enum flight_status flight_handle(void *client, struct flight_call *call, struct 
 
 /* results.c */
 void flight_result_release(struct flight_result *result);
+void flight_results_expire(struct flight_session *s); /* while it has no calls */
 struct flight_result *flight_result_find(struct flight_request *r, struct str ticket);
 struct arrow_writer *flight_arrow_of(const struct sql_cursor *c);
 /* Takes the result over, and responds with its FlightInfo. */

@@ -12,8 +12,11 @@
 #include "lib/base/mem.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
+#include "lib/base/stack.h"
 
-enum { STACK_BYTES = 1024 * 1024, SEND_BYTES = 256 * 1024, HEADER_MAX = 16 * 1024, TICK_MS = 500 };
+enum { SEND_BYTES = 256 * 1024, HEADER_MAX = 16 * 1024, TICK_MS = 500 };
+/* For the client to read what has been sent, which a reset would discard, or to make the statement's next call. */
+enum { LINGER_MS = 5000 };
 
 struct connection {
 	struct wire_io *io;
@@ -28,6 +31,7 @@ struct connection {
 	size_t request_bytes;
 	int64_t idle_ms; /* 0 before a login */
 	struct deadline until;
+	bool lingers; /* it was busy while the FE stopped */
 };
 
 struct stream {
@@ -222,8 +226,9 @@ static int on_header(nghttp2_session *h2, const nghttp2_frame *frame, const uint
 	struct flight_call *call = nghttp2_session_get_stream_user_data(h2, frame->hd.stream_id);
 	const struct str key = { (const char *)name, name_len };
 	(void)flags, (void)arg;
-	if (!call || len > HEADER_MAX)
-		return call ? NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE : 0;
+	if (!call)
+		return 0;
+	len = len < HEADER_MAX ? len : HEADER_MAX; /* a truncated token fails with a status */
 	char **to = str_eqs(key, ":path")           ? &call->path
 	            : str_eqs(key, "authorization") ? &call->authorization
 	            : str_eqs(key, "database")      ? &call->database
@@ -256,7 +261,7 @@ static int on_frame(nghttp2_session *h2, const nghttp2_frame *frame, void *arg)
 	(void)arg;
 	if (!s || frame->hd.type > NGHTTP2_HEADERS || !(frame->hd.flags & NGHTTP2_FLAG_END_STREAM))
 		return 0;
-	s->running = thread_detached(call_main, s, STACK_BYTES) == 0;
+	s->running = thread_detached(call_main, s, STACK_STATEMENT_BYTES) == 0;
 	return s->running ? 0 : nghttp2_submit_rst_stream(h2, 0, s->id, NGHTTP2_REFUSED_STREAM);
 }
 
@@ -286,6 +291,18 @@ static bool start(struct connection *c)
 	return rc == 0 && nghttp2_submit_settings(c->h2, 0, &settings, 1) == 0;
 }
 
+/* Tells the client that a call that is on its way can be retried (RFC 9113, 6.8). It does not wait for the socket. */
+static void send_goaway(struct connection *c)
+{
+	const uint8_t *data = NULL;
+	short events = 0;
+	if (nghttp2_session_terminate_session(c->h2, NGHTTP2_NO_ERROR) < 0)
+		return;
+	const ssize_t n = nghttp2_session_mem_send(c->h2, &data);
+	if (n > 0)
+		(void)wire_transmit(c->io, (const char *)data, (size_t)n, &events);
+}
+
 /* Passes input to nghttp2 and collects its output. False: the connection is over. */
 static bool process(struct connection *c, const uint8_t *input, size_t len, bool draining)
 {
@@ -297,12 +314,16 @@ static bool process(struct connection *c, const uint8_t *input, size_t len, bool
 	ssize_t n = len ? nghttp2_session_mem_recv(c->h2, input, len) : 0;
 	while (n >= 0 && out->len < SEND_BYTES && (n = nghttp2_session_mem_send(c->h2, &data)) > 0)
 		(void)buf_add(out, data, (size_t)n);
-	if (reap(c) && draining) /* leaves time for the next call of the same statement */
-		c->until = deadline_in(TICK_MS * 4L);
-	else if (draining)
-		c->until = deadline_min(c->until, deadline_in(TICK_MS));
+	if ((reap(c) || out->len) && draining) {
+		c->until = deadline_in(LINGER_MS);
+		c->lingers = true;
+	} else if (draining) {
+		c->until = deadline_min(c->until, deadline_in(c->lingers ? LINGER_MS : TICK_MS));
+	}
 	bool alive = n >= 0 && !deadline_passed(c->until) &&
 	             (out->len || nghttp2_session_want_read(c->h2));
+	if (!alive && n >= 0 && !out->len)
+		send_goaway(c);
 	pthread_mutex_unlock(&c->lock);
 	return alive;
 }

@@ -6,13 +6,21 @@
 #include "engine/parser/dialect/errors.h"
 #include "lib/base/fd.h"
 
-enum { BATCH_BYTES = 1024 * 1024 };
+enum { BATCH_BYTES = 1024 * 1024, PIECE_BYTES = 2 * BATCH_BYTES, WIDEST_VALUE = 32 };
 
 void flight_result_release(struct flight_result *result)
 {
 	sql_cursor_free(result->cursor);
 	arrow_free(result->arrow);
 	*result = (struct flight_result){ 0 };
+}
+
+void flight_results_expire(struct flight_session *s)
+{
+	for (size_t i = 0; i < ARRAY_LEN(s->results); i++)
+		if (s->results[i].cursor && !s->results[i].reading &&
+		    deadline_passed(s->results[i].until))
+			flight_result_release(&s->results[i]);
 }
 
 struct flight_result *flight_result_find(struct flight_request *r, struct str ticket)
@@ -38,7 +46,9 @@ struct arrow_writer *flight_arrow_of(const struct sql_cursor *c)
 		const char *type = column->type < ARRAY_LEN(types) ? types[column->type] : NULL;
 		autofree char *decimal =
 			xasprintf("DECIMAL(%u,%u)", column->precision, column->scale);
-		if (column->type != SQL_TYPE_DECIMAL)
+		if (column->type == SQL_TYPE_TIME)
+			arrow_add_duration_column(a, column->name);
+		else if (column->type != SQL_TYPE_DECIMAL)
 			arrow_add_column(a, column->name, type ? type : "VARCHAR", 0);
 		else if (column->precision <= 38)
 			arrow_add_column(a, column->name, decimal, 0);
@@ -71,6 +81,7 @@ int flight_publish(struct flight_request *r, struct flight_result *result)
 	if (!slot)
 		return err_set(r->err, -E2BIG, "Cannot read more than %d results at once",
 		               WIRE_CURSORS_MAX);
+	slot->until = deadline_in(r->call->write_ms);
 	slot->cursor = TAKE_PTR(result->cursor);
 	slot->arrow = result->arrow ? TAKE_PTR(result->arrow) : flight_arrow_of(slot->cursor);
 	fd_random_hex(slot->ticket, FLIGHT_ID / 2);
@@ -125,9 +136,9 @@ void flight_allow_streaming(struct sql_cursor *c)
 
 bool flight_stream_cancelled(struct flight_request *r)
 {
-	if (!r->unlocked)
+	/* Another request can hold the lock for a whole statement, and the caller must not block. */
+	if (!r->unlocked || pthread_mutex_trylock(&r->session->lock) != 0)
 		return false;
-	pthread_mutex_lock(&r->session->lock);
 	const struct flight_result *result = flight_result_find(r, str_of(r->ticket));
 	const bool cancelled = !result || result->cancelled ||
 	                       (result->reading && flight_call_cancelled(result->reading));
@@ -151,6 +162,35 @@ static int send_data(struct flight_request *r, struct arrow_writer *a, bool sche
 	return flight_send(r->call, &r->out, r->err);
 }
 
+/* The most that the rows can add to a batch: a value of fixed width may become a decimal256. */
+static size_t row_bytes(const struct sql_batch *b, size_t columns, uint32_t from, uint32_t to)
+{
+	size_t bytes = (size_t)(to - from) * columns * WIDEST_VALUE;
+	for (size_t i = 0; i < columns; i++)
+		if (!xchg_width(&b->types[i]) && b->types[i].type != XCHG_NULL)
+			bytes += b->block->columns[i].offsets[to] -
+			         b->block->columns[i].offsets[from];
+	return bytes;
+}
+
+/* A block can exceed the 4 MiB that gRPC clients accept by default. *bytes: of the unsent rows. */
+static int add_block(struct flight_request *r, struct flight_result *result,
+                     const struct sql_batch *b, size_t *bytes)
+{
+	for (uint32_t from = b->from, to = b->to; from < b->to; from = to, to = b->to) {
+		while (to - from > 1 &&
+		       row_bytes(b, result->cursor->n_columns, from, to) > PIECE_BYTES)
+			to = from + (to - from) / 2;
+		*bytes = arrow_add(result->arrow, b->types, b->block, from, to);
+		if (*bytes < BATCH_BYTES)
+			continue;
+		*bytes = 0;
+		if (send_data(r, result->arrow, false) < 0)
+			return r->err->code;
+	}
+	return 0;
+}
+
 static int stream(struct flight_request *r, struct flight_result *result)
 {
 	struct sql_batch b;
@@ -159,8 +199,12 @@ static int stream(struct flight_request *r, struct flight_result *result)
 	while (rc == 0 && (rc = sql_cursor_next(result->cursor, UINT32_MAX, &b, r->err)) == 0) {
 		if (result->cancelled || sql_session_killed(r->session->sql, false))
 			return err_set(r->err, SQL_ERR(1317), "Query execution was interrupted");
-		bytes = b.block ? arrow_add(result->arrow, b.types, b.block, b.from, b.to) : 0;
-		for (size_t i = 0; !b.block && i < result->cursor->n_columns; i++)
+		if (b.block) {
+			rc = add_block(r, result, &b, &bytes);
+			continue;
+		}
+		bytes = 0;
+		for (size_t i = 0; i < result->cursor->n_columns; i++)
 			bytes += arrow_add_text(result->arrow, i,
 			                        (struct str){ b.cells[i].p, b.cells[i].len });
 		if (bytes >= BATCH_BYTES) {
@@ -176,8 +220,8 @@ int flight_do_get(struct flight_request *r)
 	struct flight_result *result = flight_result_find(r, flight_get(r->message, 1));
 	if (!result || result->reading)
 		return err_set(r->err, -ENOENT,
-		               "Unknown ticket; a result can be read once, by the session that ran "
-		               "the statement");
+		               "Unknown ticket; a result can be read once, within "
+		               "net_write_timeout, by the session that ran the statement");
 	result->reading = r->call;
 	if (!r->session->computing)
 		sql_session_resume(r->session->sql);

@@ -1,6 +1,7 @@
 /* The methods and actions of the Flight service. */
 #include <errno.h>
 
+#include "engine/catalog/state/external.h"
 #include "engine/server/flight/flight_priv.h"
 #include "engine/sql/query/variables.h"
 
@@ -156,6 +157,16 @@ static int cancel(struct flight_request *r, struct str info)
 	return 0;
 }
 
+static void put_option(struct buf *out, const char *name, struct str value)
+{
+	_cleanup_buf_ struct buf entry = BUF_INIT(FLIGHT_RESPONSE_MAX),
+				 option = BUF_INIT(FLIGHT_RESPONSE_MAX);
+	flight_put(&option, 1, value);
+	flight_put(&entry, 1, str_of(name));
+	flight_put(&entry, 2, buf_str(&option));
+	flight_put(out, 1, buf_str(&entry));
+}
+
 static int do_action(struct flight_request *r)
 {
 	enum { CLOSED = 1 };
@@ -177,6 +188,10 @@ static int do_action(struct flight_request *r)
 	} else if (str_eqs(type, "SetSessionOptions")) {
 		for (struct flight_field entry; rc == 0 && flight_next_field(&body, &entry);)
 			rc = set_option(r, entry.bytes);
+	} else if (str_eqs(type, "GetSessionOptions")) {
+		const char *db = sql_session_db(r->session->sql);
+		put_option(&r->out, "catalog", meta_catalog_name(db));
+		put_option(&r->out, "schema", str_of(meta_db_name(db)));
 	} else if (str_eqs(type, "CloseSession")) {
 		sql_session_kill(r->session->sql, true);
 		flight_put_int(&r->out, 1, CLOSED);
@@ -260,6 +275,7 @@ static enum flight_status status_of(int rc)
 		return FLIGHT_RESOURCE_EXHAUSTED;
 	case -ENOTSUP:
 		return FLIGHT_UNIMPLEMENTED;
+	case -EBUSY:
 	case -ESHUTDOWN:
 		return FLIGHT_UNAVAILABLE;
 	default:

@@ -8,6 +8,7 @@
 #include "engine/sql/session/audit.h"
 #include "lib/base/fd.h"
 #include "lib/data/base64.h"
+#include "lib/data/json.h"
 #include "lib/net/address.h"
 
 #define BEARER "Bearer flight-"
@@ -31,7 +32,7 @@ static int64_t idle_ms(const struct flight_session *s)
 	return 1000 * sql_session_int(s->sql, "wait_timeout", 28800);
 }
 
-static int authenticate(struct flight_request *r, char user[META_USER_MAX])
+static int authenticate(struct flight_request *r, char user[META_USER_MAX], json_t **ret_groups)
 {
 	const struct flight_client *c = r->client;
 	struct sql_server *server = c->server->config.server;
@@ -55,7 +56,7 @@ static int authenticate(struct flight_request *r, char user[META_USER_MAX])
 	                 strcmp(hash, META_BY_CERTIFICATE) == 0 && wire_tls_proves(&c->io, name);
 	int rc = certified    ? 0
 	         : credential ? meta_authenticate(server->meta, name, credential, c->address, user,
-	                                          r->err)
+	                                          ret_groups, r->err)
 	                      : err_set(r->err, -EACCES,
 	                                "Access denied: send a user name and password, or a JWT");
 	if (rc < 0)
@@ -97,9 +98,12 @@ static int log_in(struct flight_request *r, const char login[SQL_PASSWORD_HASH_M
 		                      .calls = 1,
 		                      .lock = PTHREAD_MUTEX_INITIALIZER,
 		                      .computed = PTHREAD_COND_INITIALIZER };
-	if (authenticate(r, s->user) < 0 || sql_session_new(f->config.server, wire_next_id(f->wire),
-	                                                    s->user, c->peer, &s->sql, r->err) < 0)
+	_cleanup_json_ json_t *groups = NULL;
+	if (authenticate(r, s->user, &groups) < 0 ||
+	    sql_session_new(f->config.server, wire_next_id(f->wire), s->user, c->peer, &s->sql,
+	                    r->err) < 0)
 		return r->err->code;
+	sql_session_set_groups(s->sql, groups);
 	s->stamp = meta_login_stamp(f->config.server->meta, s->user);
 	fd_random_hex(s->token, FLIGHT_ID / 2);
 	memcpy(s->login, login, sizeof(s->login));
@@ -238,6 +242,8 @@ void flight_sessions_expire(struct flight *f, bool all)
 		    (all || deadline_passed(s->until) || sql_session_killed(s->sql, true))) {
 			vec_push(&ended, s);
 			f->sessions.v[i] = f->sessions.v[--f->sessions.n];
+		} else if (!s->calls) {
+			flight_results_expire(s);
 		}
 	}
 	pthread_mutex_unlock(&f->lock);

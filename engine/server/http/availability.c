@@ -1,6 +1,7 @@
 /* Metrics of replicas, transactions and catalog copies. Only the leader knows them; a follower reports zeros. */
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/upgrade.h"
+#include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/cluster/backup/backup.h"
@@ -24,12 +25,29 @@ static void add_level(struct meta *m, struct buf *out)
 	      meta_upgrade_is_held(m));
 }
 
+static void add_members(struct front *f, bool leads, struct buf *out)
+{
+	autofree struct meta_frontend *fes = xcalloc(META_FRONTENDS_MAX, sizeof(*fes));
+	size_t n = 0, n_fes = leads ? meta_frontends(f->config.meta, fes) : 0;
+	autofree struct cluster_node *workers =
+		cluster_list(f->config.cluster, 1U << META_BE | 1U << META_CN, &n);
+	int64_t lost = 0, cut_off = 0;
+	for (size_t i = 0; i < n_fes; i++)
+		lost += fes[i].id && !fes[i].alive;
+	for (size_t i = 0; leads && i < n; i++)
+		cut_off += workers[i].misses[0] != '\0';
+	gauge(out, "roost_fe_frontends_lost", "FEs that do not answer the leader", lost);
+	gauge(out, "roost_fe_workers_cut_off",
+	      "Live workers that cannot reach other workers or object storage", cut_off);
+}
+
 void front_availability_metrics(struct front *f, struct buf *out)
 {
 	struct err err = ERR_INIT;
 	_cleanup_json_ json_t *health = NULL;
 	bool leads = cluster_health_here(f->config.cluster, &health, &err) == 0;
 	add_level(f->config.meta, out);
+	add_members(f, leads, out);
 	gauge(out, "roost_fe_tablets_under_replicated",
 	      "Tablets with fewer live, complete replicas than replication_num",
 	      data_get_int(health, "total.unhealthy", 0));

@@ -36,7 +36,7 @@ struct front_stats {
 
 struct front_sql { /* a statement that came over HTTP */
 	const char *user, *peer, *db;
-	const json_t *request;
+	const json_t *groups, *request;
 	bool (*gone)(void *arg); /* it is to end */
 	void *gone_arg;
 	json_t *failure; /* gets the position of an error in a script */

@@ -83,9 +83,9 @@ void front_profile(void *front, struct http_req *r);
 /* live.c: what front_ui() answers, pushed to watchers; a key is good for one to two minutes. */
 int front_live_start(struct front *f, struct err *err);
 void front_live(void *front, struct http_req *r);
-char *front_live_key(struct front *f, const struct http_req *r,
+char *front_live_key(struct front *f, const struct http_req *r, const json_t *groups,
                      const char *user /* NULL: anonymous */); /* malloc'd */
-bool front_is_operator(struct front *f, const char *user);
+bool front_is_operator(struct front *f, const char *user, const json_t *groups);
 /* only: a user who sees his own queries and no nodes; or NULL. */
 json_t *front_document(struct front *f, enum front_who who, const char *only);
 void front_page(void *front, struct http_req *r);
@@ -115,11 +115,12 @@ void front_node_draining(void *front, struct http_req *r);
 struct front_stats front_get_stats(struct front *f);
 /* Whether the request has a user of the database and his password. *ret_user: whom it names, for the caller to free; NULL:
  * nobody. */
-/* login.c. 0: *ret_user is the caller's; else the status to answer with, and err says why. */
-int front_login(struct front *f, struct http_req *r, char **ret_user, struct err *err);
-/* meta_login(), with a line in the audit log for a refusal. */
+/* login.c. 0: *ret_user and *ret_groups (optional) are the caller's; else the status to answer with, and err says why. */
+int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
+                struct err *err);
+/* meta_authenticate(), with a line in the audit log for a refusal. */
 int front_authenticate(struct front *f, const char *name, const char *password, const char *peer,
-                       char out[META_USER_MAX], struct err *err);
+                       char out[META_USER_MAX], json_t **ret_groups, struct err *err);
 /* Adds WWW-Authenticate. The web UI has its own login page, and gets a scheme for which browsers open no dialog. */
 void front_challenge(struct http_req *r);
 /* session.c */

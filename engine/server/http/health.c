@@ -1,5 +1,6 @@
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/cluster/nodes/standing.h"
 #include "lib/data/json.h"
 
 void front_health(void *arg, struct http_req *r)
@@ -12,6 +13,8 @@ void front_health(void *arg, struct http_req *r)
 	const char *trouble = meta_is_dropped(f->config.meta) ? "DROPPED"
 	                      : atomic_load(&f->draining)     ? "SHUTDOWN"
 	                                                      : meta_unfit(f->config.meta);
+	if (!trouble)
+		trouble = cluster_unfit(f->config.cluster);
 	front_answer(r, trouble ? 500 : 200,
 	             json_pack("{s:I, s:I, s:s}", "total_backend_num", (json_int_t)n,
 	                       "online_backend_num", (json_int_t)online, "status",

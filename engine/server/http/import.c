@@ -26,6 +26,7 @@ struct upload {
 	struct import_job job;
 	struct import_file file;
 	char *account, *user, *password;
+	json_t *groups, *sheets;
 	size_t bytes;
 	struct buf report;
 	atomic_int owners; /* the request and the loading thread */
@@ -39,6 +40,8 @@ static void on_free(void *arg, void *state)
 	((struct front *)arg)->imports--;
 	fd_closep(&u->file.fd);
 	free(u->account);
+	json_decref(u->groups);
+	json_decref(u->sheets);
 	free(u->user);
 	mem_free_secret(u->password);
 	buf_free(&u->report);
@@ -52,9 +55,11 @@ static int run_sql(void *arg, const char *statement, json_t **ret_rows, struct e
 	_cleanup_json_ json_t *request =
 				      json_pack("{s:s, s:b}", "query", statement, "script", true),
 			      *rows = json_array();
-	const struct front_sql q = {
-		.user = u->account, .peer = http_req_peer(u->req), .db = "", .request = request
-	};
+	const struct front_sql q = { .user = u->account,
+		                     .groups = u->groups,
+		                     .peer = http_req_peer(u->req),
+		                     .db = "",
+		                     .request = request };
 	char query_id[33];
 	if (u->front->config.sql(u->front->config.arg, &q, &out, query_id, err) < 0)
 		return err->code;
@@ -108,8 +113,9 @@ static void *run(void *arg)
 	int64_t rows = 0;
 	int rc = load(u, &rows, &err);
 	front_answer(u->req, rc < 0 ? 400 : 200,
-	             json_pack("{s:I, s:o, s:o}", "rows", (json_int_t)rows, "report",
-	                       data_json_string(buf_cstr(&u->report), ""), "msg",
+	             json_pack("{s:I, s:O, s:o, s:o}", "rows", (json_int_t)rows, "sheets",
+	                       u->sheets, "report", data_json_string(buf_cstr(&u->report), ""),
+	                       "msg",
 	                       data_json_string(rc < 0 ? err.msg : "OK", "the import failed")));
 	on_free(f, u);
 	f->statements--;
@@ -123,6 +129,7 @@ static int prepare(struct upload *u, struct err *err)
 	u->file.name = http_req_query(r, "name") ? http_req_query(r, "name") : "upload";
 	u->job = (struct import_job){ .files = &u->file,
 		                      .n_files = 1,
+		                      .sheets = u->sheets,
 		                      .db = http_req_query(r, "db"),
 		                      .table = http_req_query(r, "table"),
 		                      .temp_dir = u->front->config.spool_dir,
@@ -153,9 +160,10 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	struct front *f = arg;
 	struct err err = ERR_INIT;
 	char *account = NULL;
+	json_t *groups = NULL;
 	if (front_rejects_site(f, r))
 		return;
-	int denied = front_login(f, r, &account, &err);
+	int denied = front_login(f, r, &account, &groups, &err);
 	if (denied) {
 		http_answer_error(r, denied, "%s", err.msg);
 		return;
@@ -164,6 +172,8 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	*u = (struct upload){ .front = f,
 		              .req = r,
 		              .account = account,
+		              .groups = groups,
+		              .sheets = json_array(),
 		              .file.fd = -1,
 		              .report = BUF_INIT(REPORT_MAX),
 		              .owners = 1 };

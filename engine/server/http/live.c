@@ -18,7 +18,7 @@ static char *text(void *arg, unsigned kind)
 	return data_json_text(j);
 }
 
-/* identity: {user, stamp, session?}, or {} for an anonymous watcher. */
+/* identity: {user, stamp, session?, groups?}, or {} for an anonymous watcher. */
 static enum front_who who_is(struct front *f, const char *identity)
 {
 	_cleanup_json_ json_t *j = json_loads(identity, 0, NULL);
@@ -27,10 +27,12 @@ static enum front_who who_is(struct front *f, const char *identity)
 		return j && meta_password_ok(f->config.meta, "root", "") ? FRONT_ANYBODY
 		                                                         : FRONT_REFUSED;
 	const char *session = data_get_str(j, "session");
-	autofree char *owner = session ? meta_web_session_user(f->config.meta, session) : NULL;
+	_cleanup_json_ json_t *groups = session ? NULL : json_incref(data_get(j, "groups"));
+	autofree char *owner =
+		session ? meta_web_session_user(f->config.meta, session, &groups) : NULL;
 	bool same = (!session || owner) && meta_login_stamp(f->config.meta, user) ==
 	                                           (uint64_t)data_get_int(j, "stamp", -1);
-	return same && front_is_operator(f, user) ? FRONT_SIGNED_IN : FRONT_REFUSED;
+	return same && front_is_operator(f, user, groups) ? FRONT_SIGNED_IN : FRONT_REFUSED;
 }
 
 static bool is_allowed(void *arg, const char *identity)
@@ -75,11 +77,13 @@ static char *key_of(struct front *f, size_t generation, const char *identity)
 	return buf_take(&key);
 }
 
-char *front_live_key(struct front *f, const struct http_req *r, const char *user)
+char *front_live_key(struct front *f, const struct http_req *r, const json_t *groups,
+                     const char *user)
 {
 	autofree char *session = front_session_of(r);
 	_cleanup_json_ json_t *j =
-		user ? json_pack("{s:s, s:s*, s:I}", "user", user, "session", session, "stamp",
+		user ? json_pack("{s:s, s:s*, s:o*, s:I}", "user", user, "session", session,
+	                         "groups", session ? NULL : json_deep_copy(groups), "stamp",
 	                         (json_int_t)meta_login_stamp(f->config.meta, user))
 		     : json_object();
 	autofree char *identity = data_json_text(j);

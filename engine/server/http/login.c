@@ -3,9 +3,11 @@
 
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/state/login.h"
+#include "engine/cluster/nodes/standing.h"
 #include "engine/common/sqlerr.h"
 #include "engine/catalog/meta/authenticate.h"
 #include "lib/base/fd.h"
+#include "lib/data/json.h"
 #include "lib/net/http_login.h"
 
 char *front_token(const struct front *f)
@@ -26,30 +28,37 @@ bool front_has_token(const struct front *f, const struct http_req *r)
 }
 
 int front_authenticate(struct front *f, const char *name, const char *password, const char *peer,
-                       char out[META_USER_MAX], struct err *err)
+                       char out[META_USER_MAX], json_t **ret_groups, struct err *err)
 {
-	int rc = meta_authenticate(f->config.meta, name, password, peer, out, err);
+	int rc = meta_authenticate(f->config.meta, name, password, peer, out, ret_groups, err);
 	if (rc < 0 && f->config.audit)
 		f->config.audit(f->config.arg, name, peer, "", "(login)", SQL_ERR(1045));
 	return rc;
 }
 
-int front_login(struct front *f, struct http_req *r, char **ret_user, struct err *err)
+int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
+                struct err *err)
 {
 	char *password = NULL, user[META_USER_MAX];
 	autofree char *name = NULL;
+	if (cluster_check_current(f->config.cluster, err) < 0)
+		return 503;
+	_cleanup_json_ json_t *groups = NULL;
 	int rc =
 		http_req_login(r, &name, &password)
-			? front_authenticate(f, name, password, http_req_peer(r), user, err)
+			? front_authenticate(f, name, password, http_req_peer(r), user, &groups,
+	                                     err)
 			: err_set(err, -EACCES, "Access denied: HTTP Basic credentials are needed");
 	mem_free_secret(password);
 	if (rc == 0) {
 		*ret_user = xstrdup(user);
+		if (ret_groups)
+			*ret_groups = TAKE_PTR(groups);
 		return 0;
 	}
-	if (rc == -EAGAIN) {
+	if (rc == -EAGAIN || rc == -EBUSY) {
 		http_answer_header(r, "Retry-After", "1");
-		return 429;
+		return rc == -EBUSY ? 503 : 429;
 	}
 	front_challenge(r);
 	return 401;

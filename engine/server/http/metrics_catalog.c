@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "engine/catalog/log/stats.h"
+#include "engine/catalog/meta/slowdown.h"
 #include "engine/server/http/front_priv.h"
 #include "lib/net/prom.h"
 
@@ -90,6 +91,13 @@ static void add_tablets(struct front *f, struct buf *out)
 
 void front_catalog_metrics(struct front *f, struct buf *out)
 {
+	const struct meta_slowdown_stats slowdown = meta_slowdown_stats();
+	prom_single(out, "roost_fe_compaction_slowed_tables", "gauge",
+	            "Tables whose loads are delayed because compaction is behind",
+	            (double)slowdown.tables);
+	prom_single(out, "roost_fe_compaction_slowdown_seconds_total", "counter",
+	            "Time by which loads were delayed for compaction",
+	            (double)slowdown.waited_ms / 1000);
 	add_counters(out);
 	add_tablets(f, out);
 }

@@ -72,13 +72,13 @@ void front_query_plan(void *arg, struct http_req *r)
 	struct str tail = http_req_tail(r), db, table;
 	struct err err = ERR_INIT;
 	autofree char *account = NULL;
-	_cleanup_json_ json_t *body = NULL;
+	_cleanup_json_ json_t *body = NULL, *groups = NULL;
 	if (!f->config.plan_scan || !str_split(&tail, '/', &db) || !str_split(&tail, '/', &table) ||
 	    !str_eqs(tail, "_query_plan")) {
 		http_answer_error(r, 405, "method not allowed here");
 		return;
 	}
-	int denied = front_login(f, r, &account, &err);
+	int denied = front_login(f, r, &account, &groups, &err);
 	if (denied || data_json_parse(http_req_body(r), &body, &err) < 0) {
 		refuse(r, denied ? denied : 400, err.msg);
 		return;
@@ -88,12 +88,13 @@ void front_query_plan(void *arg, struct http_req *r)
 		return;
 	}
 	struct call *c = xmalloc(sizeof(*c));
-	*c = (struct call){ .front = f,
-		            .req = r,
-		            .request = json_pack("{s:s, s:s, s:s%, s:s%, s:s}", "user", account,
-		                                 "peer", http_req_peer(r), "db", db.p, db.len,
-		                                 "table", table.p, table.len, "sql",
-		                                 data_get_str(body, "sql")) };
+	*c = (struct call){
+		.front = f,
+		.req = r,
+		.request = json_pack("{s:s, s:o*, s:s, s:s%, s:s%, s:s}", "user", account, "groups",
+		                     TAKE_PTR(groups), "peer", http_req_peer(r), "db", db.p, db.len,
+		                     "table", table.p, table.len, "sql", data_get_str(body, "sql"))
+	};
 	bool busy =
 		atomic_fetch_add(&f->statements, 1) >= STATEMENTS_MAX || atomic_load(&f->stopping);
 	bool valid = c->request && http_req_login(r, &c->user, &c->password);

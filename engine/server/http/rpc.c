@@ -11,8 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
-
-enum { STACK_BYTES = 1024 * 1024 }; /* of a thread that runs a statement */
+#include "lib/base/stack.h"
 
 static void refuse(struct http_req *r, int status, const char *code, bool retryable,
                    const char *message)
@@ -73,13 +72,16 @@ static void refuse_err(struct http_req *r, const struct err *err)
 
 /* False: answered. */
 static bool authenticate(struct front *f, struct http_req *r, const json_t *j,
-                         char user[META_USER_MAX])
+                         char user[META_USER_MAX], json_t **ret_groups)
 {
 	struct err err = ERR_INIT;
 	if (front_authenticate(f, text(j, "user"), text(j, "password"), text(j, "peer"), user,
-	                       &err) >= 0)
+	                       ret_groups, &err) >= 0)
 		return true;
-	refuse(r, 401, RPC_E_AUTH, false, err.msg);
+	if (err.code == -EBUSY)
+		refuse(r, 503, RPC_E_INTERNAL, true, err.msg);
+	else
+		refuse(r, 401, RPC_E_AUTH, false, err.msg);
 	return false;
 }
 
@@ -95,11 +97,12 @@ static void audit_load(struct front *f, const json_t *j, const char *label, int 
 /* False: answered. Otherwise the message's user becomes the account. */
 static bool may_load(struct front *f, struct http_req *r, json_t *j, char user[META_USER_MAX])
 {
-	if (!authenticate(f, r, j, user))
+	_cleanup_json_ json_t *groups = NULL;
+	if (!authenticate(f, r, j, user, &groups))
 		return false;
 	json_object_set_new(j, "user", json_string(user));
-	if (meta_may(f->config.meta, &(struct meta_who){ .user = user }, META_ON_ANY, text(j, "db"),
-	             text(j, "table"), META_MAY(INSERT)))
+	if (meta_may(f->config.meta, &(struct meta_who){ .user = user, .groups = groups },
+	             META_ON_ANY, text(j, "db"), text(j, "table"), META_MAY(INSERT)))
 		return true;
 	audit_load(f, j, text(j, "label"), SQL_ERR(5203));
 	refuse(r, 403, RPC_E_AUTH, false,
@@ -242,7 +245,8 @@ static void update(struct front *f, struct http_req *r, json_t *message /* taken
 	atomic_fetch_add(&f->statements, 1);
 	http_hold(r);
 	if ((f->config.update || !json_object_get(message, "update")) &&
-	    !atomic_load(&f->stopping) && thread_detached(update_main, u, STACK_BYTES) == 0)
+	    !atomic_load(&f->stopping) &&
+	    thread_detached(update_main, u, STACK_STATEMENT_BYTES) == 0)
 		return;
 	refuse(r, 503, RPC_E_INTERNAL, true, "no thread for this load");
 	json_decref(message);
@@ -299,8 +303,8 @@ void front_load_resume(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
 	char user[META_USER_MAX];
-	_cleanup_json_ json_t *j = message(r);
-	if (!j || !authenticate(f, r, j, user))
+	_cleanup_json_ json_t *j = message(r), *groups = NULL;
+	if (!j || !authenticate(f, r, j, user, &groups))
 		return;
 	bool leads = meta_leads(f->config.meta);
 	_cleanup_json_ json_t *txn =
@@ -332,28 +336,28 @@ void front_load_abort(void *arg, struct http_req *r)
 }
 
 /* By id: grants follow a table through a rename. */
-static bool may_select(struct meta *m, const char *user, int64_t table)
+static bool may_select(struct meta *m, const struct meta_who *who, int64_t table)
 {
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table_by_id(m, table);
 	autofree char *db = t ? xstrdup(t->db) : NULL, *name = t ? xstrdup(t->name) : NULL;
 	meta_rdunlock(m);
-	return db && meta_may(m, &(struct meta_who){ .user = user }, META_ON_ANY, db, name,
-	                      META_MAY(SELECT));
+	return db && meta_may(m, who, META_ON_ANY, db, name, META_MAY(SELECT));
 }
 
 void front_scan_check(void *front, struct http_req *r)
 {
 	struct front *f = front;
 	char user[META_USER_MAX];
-	_cleanup_json_ json_t *j = message(r);
-	if (!j || !authenticate(f, r, j, user))
+	_cleanup_json_ json_t *j = message(r), *groups = NULL;
+	if (!j || !authenticate(f, r, j, user, &groups))
 		return;
 	if (!meta_leads(f->config.meta))
 		refuse(r, 503, RPC_E_NO_LEADER, true, "no FE is the leader");
 	else if (f->config.scans_refused)
 		refuse(r, 403, RPC_E_AUTH, false, FRONT_SCANS_REFUSED);
-	else if (!may_select(f->config.meta, user, data_get_int(j, "table", 0)))
+	else if (!may_select(f->config.meta, &(struct meta_who){ .user = user, .groups = groups },
+	                     data_get_int(j, "table", 0)))
 		refuse(r, 403, RPC_E_AUTH, false,
 		       "Access denied; the SELECT privilege was revoked, or the table was dropped");
 	else

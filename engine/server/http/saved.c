@@ -62,8 +62,7 @@ static int check(struct meta *m, const char *name, const char *database, const c
 		return err_set(err, -EINVAL,
 		               "A saved query needs a name of up to %d bytes, and SQL of up to %d",
 		               NAME_BYTES, SQL_BYTES);
-	autofree char *masked = sql_redact_in_place(str_of(sql));
-	if (strcmp(masked, sql) != 0)
+	if (sql_has_credential(str_of(sql)))
 		return err_set(err, -EINVAL, "Cannot save a query that contains a password or key");
 	return meta_level_reached(m, META_LEVEL_13)
 	               ? 0
@@ -110,7 +109,7 @@ static void serve(struct front *f, struct http_req *r, bool changes)
 	autofree char *user = NULL;
 	if (front_rejects_site(f, r))
 		return;
-	int status = front_login(f, r, &user, &err), rc = 0;
+	int status = front_login(f, r, &user, NULL, &err), rc = 0;
 	struct owner o = { f->config.meta, user };
 	if (!status && changes && (rc = meta_catch_up(o.meta, deadline_in(CATCH_UP_MS), &err)) >= 0)
 		rc = save(&o, http_req_body(r), &err);

@@ -19,17 +19,18 @@ void front_session_open(void *front, struct http_req *r)
 	struct front *f = front;
 	struct err err = ERR_INIT;
 	autofree char *user = NULL, *current = front_session_of(r);
+	_cleanup_json_ json_t *groups = NULL;
 	char *token = NULL;
 	if (front_rejects_site(f, r))
 		return;
-	int denied = front_login(f, r, &user, &err);
+	int denied = front_login(f, r, &user, &groups, &err);
 	http_answer_header(r, "Cache-Control", "no-store");
 	if (denied)
 		http_answer_error(r, denied, "%s", err.msg);
 	else if (current)
 		http_answer_error(r, 403, "A session cannot be extended; sign in again");
-	else if (meta_web_session_open(f->config.meta, user, 1000 * f->config.session_s, &token,
-	                               &err) < 0)
+	else if (meta_web_session_open(f->config.meta, user, groups, 1000 * f->config.session_s,
+	                               &token, &err) < 0)
 		http_answer_error(r, 503, "Could not start a session: %s", err.msg);
 	else
 		front_answer(r, 200,

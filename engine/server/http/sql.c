@@ -8,14 +8,15 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
+#include "lib/base/stack.h"
 
-enum { STATEMENTS_PER_THREAD = 32, STACK_BYTES = 1024 * 1024, STOP_STEP_MS = 20 };
+enum { STATEMENTS_PER_THREAD = 32, STOP_STEP_MS = 20 };
 
 struct statement {
 	struct front *front;
 	struct http_req *req;
 	char *user, *db;
-	json_t *request;
+	json_t *groups, *request;
 };
 
 static int statements_max(const struct front *f)
@@ -27,6 +28,7 @@ static void drop(struct statement *s)
 {
 	free(s->user);
 	free(s->db);
+	json_decref(s->groups);
 	json_decref(s->request);
 	free(s);
 }
@@ -51,6 +53,7 @@ static void *run(void *arg)
 	char query_id[33] = "";
 	_cleanup_json_ json_t *failure = json_object();
 	const struct front_sql q = { .user = s->user,
+		                     .groups = s->groups,
 		                     .peer = http_req_peer(s->req),
 		                     .db = s->db,
 		                     .request = s->request,
@@ -98,13 +101,13 @@ void front_sql(void *arg, struct http_req *r)
 	struct front *f = arg;
 	struct err err = ERR_INIT;
 	autofree char *user = NULL, *db = db_of(http_req_tail(r));
-	_cleanup_json_ json_t *request = NULL;
+	_cleanup_json_ json_t *groups = NULL, *request = NULL;
 	if (!db || !f->config.sql) {
 		refuse(r, 404,
 		       "Unknown path; use POST /api/v1/catalogs/{catalog}/databases/{db}/sql");
 		return;
 	}
-	int denied = front_login(f, r, &user, &err);
+	int denied = front_login(f, r, &user, &groups, &err);
 	if (denied) {
 		refuse(r, denied, err.msg);
 	} else if (!is_json(r)) {
@@ -121,9 +124,11 @@ void front_sql(void *arg, struct http_req *r)
 		       "protocol");
 	} else {
 		struct statement *s = xcalloc(1, sizeof(*s));
-		*s = (struct statement){ f, r, TAKE_PTR(user), TAKE_PTR(db), TAKE_PTR(request) };
+		*s = (struct statement){
+			f, r, TAKE_PTR(user), TAKE_PTR(db), TAKE_PTR(groups), TAKE_PTR(request)
+		};
 		http_hold(r);
-		if (thread_detached(run, s, STACK_BYTES) < 0) {
+		if (thread_detached(run, s, STACK_STATEMENT_BYTES) < 0) {
 			refuse(r, 503, "Could not start a thread for the statement; retry later");
 			atomic_fetch_sub(&f->statements, 1);
 			drop(s);

@@ -29,23 +29,24 @@ static bool find_worker(struct front *f, const char *rpc, struct cluster_node *r
 }
 
 /* "" for a user who may not see the database. */
-static void label_state(struct front *f, const char *user, const char *db, const char *label,
-                        char out[META_TXN_STATE_MAX])
+static void label_state(struct front *f, const struct meta_who *who, const char *db,
+                        const char *label, char out[META_TXN_STATE_MAX])
 {
 	meta_rdlock(f->config.meta);
-	bool sees = meta_sees_db(f->config.meta, &(struct meta_who){ .user = user }, db);
+	bool sees = meta_sees_db(f->config.meta, who, db);
 	meta_rdunlock(f->config.meta);
 	*out = '\0';
 	if (sees)
 		meta_txn_state(f->config.meta, db, label, out);
 }
 
-static void answer_not_open(struct front *f, struct http_req *r, const char *user, void **stream)
+static void answer_not_open(struct front *f, struct http_req *r, const struct meta_who *who,
+                            void **stream)
 {
 	struct meta_frontend leader;
 	char state[META_TXN_STATE_MAX];
 	bool leads = meta_leads(f->config.meta);
-	label_state(f, user, http_req_header(r, "db"), http_req_header(r, "label"), state);
+	label_state(f, who, http_req_header(r, "db"), http_req_header(r, "label"), state);
 	if (str_eqs(http_req_tail(r), "commit") && strcmp(state, "FINISHED") == 0)
 		say(r, 200, "OK", "the transaction is already committed");
 	else if (leads)
@@ -64,7 +65,8 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	const char *db = http_req_header(r, "db"), *label = http_req_header(r, "label");
 	autofree char *user = NULL;
 	struct err err = ERR_INIT;
-	int denied = front_login(f, r, &user, &err);
+	_cleanup_json_ json_t *groups = NULL;
+	int denied = front_login(f, r, &user, &groups, &err);
 	if (denied || !db || !label) {
 		say(r, denied ? denied : 200, "FAILED",
 		    denied ? err.msg : "the headers db and label are needed");
@@ -86,7 +88,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 		front_route_load_later(f, r, user, 0, json_pack("{s:s}", "Status", "FAILED"),
 		                       state);
 	else
-		answer_not_open(f, r, user, state);
+		answer_not_open(f, r, &(struct meta_who){ .user = user, .groups = groups }, state);
 }
 
 const struct http_stream front_transaction = {
@@ -114,14 +116,15 @@ void front_label_state(void *front, struct http_req *r)
 		return;
 	}
 	struct err err = ERR_INIT;
-	int denied = front_login(f, r, &user, &err);
+	_cleanup_json_ json_t *groups = NULL;
+	int denied = front_login(f, r, &user, &groups, &err);
 	if (denied) {
 		say(r, denied, "FAILED", err.msg);
 		return;
 	}
 	autofree char *name = str_dup(db);
 	char state[META_TXN_STATE_MAX];
-	label_state(f, user, name, label, state);
+	label_state(f, &(struct meta_who){ .user = user, .groups = groups }, name, label, state);
 	size_t i = 0;
 	while (i + 1 < ARRAY_LEN(words) && strcmp(words[i].ours, state) != 0)
 		i++;

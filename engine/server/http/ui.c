@@ -192,41 +192,49 @@ json_t *front_document(struct front *f, enum front_who who, const char *only)
 	return j;
 }
 
-bool front_is_operator(struct front *f, const char *user)
+bool front_is_operator(struct front *f, const char *user, const json_t *groups)
 {
-	const struct meta_who who = { .user = user };
+	const struct meta_who who = { .user = user, .groups = groups };
 	return meta_may(f->config.meta, &who, META_ON_SYSTEM, NULL, NULL,
 	                META_MAY(OPERATE) | META_MAY(NODE));
 }
 
 /* Without root's password the page is open, but shows neither statements nor users to one who has not signed in as who may
  * operate the system. Whoever is refused has been answered. ret_user: who signed in, for the caller to free; may be NULL. */
-enum front_who front_asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user)
+static enum front_who asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user,
+                           json_t **ret_groups)
 {
 	autofree char *user = NULL;
 	struct err err = ERR_INIT;
 	if (!must_sign_in && !http_req_header(r, "Authorization") &&
 	    meta_password_ok(f->config.meta, "root", ""))
 		return FRONT_ANYBODY;
-	int denied = front_login(f, r, &user, &err);
+	int denied = front_login(f, r, &user, ret_groups, &err);
 	if (denied) {
 		http_answer_error(r, denied, "%s", err.msg);
 		return FRONT_REFUSED;
 	}
-	bool all = front_is_operator(f, user);
+	bool all = front_is_operator(f, user, *ret_groups);
 	if (ret_user)
 		*ret_user = TAKE_PTR(user);
 	return all ? FRONT_SIGNED_IN : FRONT_ANYBODY;
+}
+
+enum front_who front_asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user)
+{
+	_cleanup_json_ json_t *groups = NULL;
+	return asks(f, r, must_sign_in, ret_user, &groups);
 }
 
 void front_ui(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
 	autofree char *user = NULL;
-	enum front_who who = front_asks(f, r, http_req_query(r, "login") != NULL, &user);
+	_cleanup_json_ json_t *groups = NULL;
+	enum front_who who = asks(f, r, http_req_query(r, "login") != NULL, &user, &groups);
 	if (who == FRONT_REFUSED)
 		return;
-	autofree char *key = front_live_key(f, r, user);
+	autofree char *key = front_live_key(f, r, groups, user);
 	const char *only = who == FRONT_ANYBODY ? user : NULL;
 	json_t *j = front_document(f, who, only);
 	if (user)

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/common/types/calendar.h"
 #include "engine/server/mysql/handshake.h"
 #include "engine/server/mysql/latin1.h"
 #include "engine/server/mysql/packet.h"
@@ -29,6 +30,7 @@ static const struct {
 	[SQL_TYPE_DATETIME] = { 12, 26, false, true },
 	[SQL_TYPE_VARCHAR] = { 253, 65533 * 4, true, false },
 	[SQL_TYPE_VARBINARY] = { 252, 1024 * 1024, false, true },
+	[SQL_TYPE_TIME] = { 11, 17, false, true },
 };
 
 static void put_column(struct buf *out, const struct sql_column *column, unsigned charset)
@@ -40,7 +42,7 @@ static void put_column(struct buf *out, const struct sql_column *column, unsigne
 		decimals = column->scale;
 	} else if (column->type == SQL_TYPE_FLOAT || column->type == SQL_TYPE_DOUBLE) {
 		decimals = DECIMALS_ANY;
-	} else if (column->type == SQL_TYPE_DATETIME) {
+	} else if (column->type == SQL_TYPE_DATETIME || column->type == SQL_TYPE_TIME) {
 		decimals = MICROSECONDS;
 	}
 	size_t name = strlen(column->name);
@@ -168,6 +170,22 @@ static int put_datetime(struct buf *out, struct sql_cell cell, bool date_only, s
 	return size > 7 ? buf_addle(out, micro, 4) : 0;
 }
 
+static int put_time(struct buf *out, struct sql_cell cell, struct err *err)
+{
+	int64_t micros = 0;
+	if (!types_duration_of((struct str){ cell.p, cell.len }, &micros))
+		return not_of_type(cell, "time", err);
+	const uint64_t length = (uint64_t)(micros < 0 ? -micros : micros),
+		       seconds = length / 1000000, fraction = length % 1000000;
+	(void)buf_addle(out, fraction ? 12 : 8, 1);
+	(void)buf_addle(out, micros < 0, 1);
+	(void)buf_addle(out, seconds / 86400, 4);
+	(void)buf_addle(out, seconds / 3600 % 24, 1);
+	(void)buf_addle(out, seconds / 60 % 60, 1);
+	(void)buf_addle(out, seconds % 60, 1);
+	return fraction ? buf_addle(out, fraction, 4) : 0;
+}
+
 int wire_put_binary(struct buf *out, enum sql_type type, struct sql_cell cell, struct err *err)
 {
 	switch (type) {
@@ -186,6 +204,8 @@ int wire_put_binary(struct buf *out, enum sql_type type, struct sql_cell cell, s
 	case SQL_TYPE_DATE:
 	case SQL_TYPE_DATETIME:
 		return put_datetime(out, cell, type == SQL_TYPE_DATE, err);
+	case SQL_TYPE_TIME:
+		return put_time(out, cell, err);
 	default:
 		wire_put_lenstr(out, cell.p, cell.len);
 		return 0;

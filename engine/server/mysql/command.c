@@ -57,6 +57,11 @@ int wire_do_ping(struct wire_conn *c, struct str payload)
 int wire_do_init_db(struct wire_conn *c, struct str payload)
 {
 	struct err err = ERR_INIT;
+	_cleanup_buf_ struct buf converted = BUF_INIT(WIRE_PACKET_MAX);
+	if (payload.len && sql_session_uses_latin1(c->session, "character_set_client")) {
+		wire_from_latin1(payload, &converted);
+		payload = buf_str(&converted);
+	}
 	autofree char *db = str_dup(payload);
 	if (strlen(db) + 1 < payload.len) /* a client may terminate the name */
 		(void)err_set(&err, SQL_ERR(1102), "A database name cannot contain a zero byte");
@@ -72,6 +77,11 @@ static int run_one(struct wire_conn *c, struct str sql, bool binary, bool more, 
 	wire_result_init(&r, &c->io, c->session, c->caps, binary, more);
 	int rc = (binary ? sql_session_run : sql_session_run_said)(c->session, sql, &r.sink, &err);
 	*ret_failed = rc < 0;
+	if (rc < 0 && sql_session_uses_latin1(c->session, "character_set_results")) {
+		_cleanup_buf_ struct buf message = BUF_INIT(sizeof(err.msg));
+		wire_to_latin1(str_of(err.msg), &message);
+		(void)snprintf(err.msg, sizeof(err.msg), "%s", buf_cstr(&message));
+	}
 	rc = wire_result_end(&r, rc, &err);
 	wire_result_free(&r);
 	return rc;

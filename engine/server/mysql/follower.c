@@ -6,6 +6,7 @@
 
 #include "engine/scheduler/admit/admit.h"
 #include "engine/cluster/nodes/health.h"
+#include "engine/cluster/nodes/standing.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/sql/session/connections.h"
@@ -25,18 +26,6 @@ struct wire_follow {
 };
 
 /* ---- who serves ---- */
-
-static bool is_too_stale(const struct wire_follow *f, struct err *err)
-{
-	int64_t ms = meta_leaderless_ms(f->config.meta);
-	if (f->config.stale_s < 0 || ms <= f->config.stale_s * 1000)
-		return false;
-	(void)err_set(err, SQL_ERR(1105),
-	              "no front end has led for %lld s, so what this one knows may be old "
-	              "(meta_delay_toleration_second = %lld)",
-	              (long long)(ms / 1000), (long long)f->config.stale_s);
-	return true;
-}
 
 static bool find_leader(const struct wire_follow *f, struct wire_place *ret)
 {
@@ -68,7 +57,8 @@ static int where(void *arg, struct wire_place *ret, struct err *err)
 			                         "This FE lags behind the leader; connect again")
 			               : WIRE_THERE;
 		if (meta_has_waited_out(m) || atomic_load(&f->ends))
-			return is_too_stale(f, err) ? -EAGAIN : WIRE_HERE;
+			return cluster_check_current(f->config.cluster, err) < 0 ? -EAGAIN
+			                                                         : WIRE_HERE;
 		clock_sleep_ms(AGAIN_MS);
 	}
 }
@@ -120,6 +110,10 @@ static int answer(void *arg, const char *what, const json_t *p, json_t **ret_r, 
 	const struct wire_follow *f = arg;
 	if (strcmp(what, CLUSTER_HEALTH) == 0)
 		return cluster_health_here(f->config.cluster, ret_r, err);
+	if (strcmp(what, CLUSTER_REACHED) == 0) {
+		*ret_r = cluster_reached(f->config.cluster);
+		return 0;
+	}
 	if (strcmp(what, SQL_INSPECT_FE) == 0) {
 		*ret_r = sql_inspect_fe(f->config.server, p);
 		return 0;

@@ -2,7 +2,7 @@
  *
  * Each serves its own: one that follows asks its leader before each statement how far the catalog is, so that a client reads what
  * anybody was told. Clients of one whose leader is of an older version go to that one, as do those of one that cannot read what a newer
- * leader wrote. While nobody leads, after a moment, each answers queries from what it has, unless stale_s forbids it.
+ * leader wrote. While nobody leads, after a moment, each answers queries from what it has, unless cluster_check_current() forbids it.
  * Thread: a thread of its own tells the workers and the queue who leads. */
 #ifndef ROOST_ENGINE_SERVER_MYSQL_FOLLOWER_H
 #define ROOST_ENGINE_SERVER_MYSQL_FOLLOWER_H
@@ -16,7 +16,6 @@ struct wire_follow_config { /* borrowed */
 	struct admit *admit;
 	struct sql_server *server;
 	const char *token_file, *fe_rpc;
-	int64_t stale_s; /* without a leader, before statements are refused; -1: never */
 	/* This one leads from now on. */
 	void (*leads)(void *arg);
 	void *arg;

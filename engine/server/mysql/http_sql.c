@@ -61,6 +61,7 @@ static void put_type(struct buf *out, const struct sql_column *c)
 		[SQL_TYPE_DATETIME] = "datetime",
 		[SQL_TYPE_VARCHAR] = "varchar",
 		[SQL_TYPE_VARBINARY] = "varbinary",
+		[SQL_TYPE_TIME] = "time",
 	};
 	if (c->type == SQL_TYPE_DECIMAL)
 		(void)buf_addf(out, "\"decimal%s(%u, %u)\"", c->precision > 18 ? "128" : "64",
@@ -263,9 +264,13 @@ static int run_script(struct json_sink *s, struct err *err)
 		             ? err_set(err, SQL_ERR(1317), "Query execution was interrupted")
 		             : sql_session_run_said(s->session, sql, &s->sink, err);
 		done += rc >= 0;
-		(void)buf_addf(
-			s->out, "{\"statement\":{\"affectedRows\":%llu,\"queryId\":\"%s\"}}\n",
-			(unsigned long long)s->affected, strcmp(previous, id) != 0 ? id : "");
+		autofree char *warnings = json_array_size(s->session->warnings)
+		                                  ? data_json_text(s->session->warnings)
+		                                  : NULL;
+		(void)buf_addf(s->out,
+		               "{\"statement\":{\"affectedRows\":%llu,\"queryId\":\"%s\"%s%s}}\n",
+		               (unsigned long long)s->affected, strcmp(previous, id) != 0 ? id : "",
+		               warnings ? ",\"warnings\":" : "", str_of(warnings).p);
 	}
 	if (rc < 0)
 		locate_error(s->q, done + 1, err);
@@ -295,6 +300,8 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 	struct str sql = { "", 0 };
 	uint32_t id = wire_next_id(w);
 	int rc = sql_session_new(wire_server(w), id, q->user, q->peer, &session, err);
+	if (rc == 0)
+		sql_session_set_groups(session, q->groups);
 	if (rc == 0 && *q->db)
 		rc = sql_session_use(session, q->db, err);
 	if (rc == 0)

@@ -14,6 +14,7 @@ enum { WIRE_JSON_MAX = 64 * 1024 * 1024 };
 
 struct wire_http_sql {
 	const char *user, *peer; /* who has proved his password */
+	const json_t *groups;
 	const char *db;          /* "": none */
 	const json_t *request;   /* {query, sessionVariables?:{name: value}} */
 	bool (*gone)(void *arg); /* whether he still waits */

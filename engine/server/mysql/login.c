@@ -9,6 +9,7 @@
 #include "engine/server/mysql/sha2.h"
 #include "engine/server/mysql/tls.h"
 #include "engine/catalog/meta/authenticate.h"
+#include "lib/data/json.h"
 #include "lib/net/address.h"
 
 enum { FAST_GOOD = 3, ASK_ALL = 4, WANTS_KEY = 2 }; /* bytes of caching_sha2_password */
@@ -162,9 +163,13 @@ static int login_jwt(struct wire_conn *c, const char *user, struct str response,
 	                 : ask(c, "authentication_openid_connect_client", by, &response, err);
 	if (rc < 0)
 		return rc;
+	_cleanup_json_ json_t *groups = NULL;
 	rc = meta_authenticate_jwt(c->server->meta, c->user, token_in(response), c->peer, true,
-	                           err);
-	return enter(c, user, rc == 0, false, err);
+	                           &groups, err);
+	if (enter(c, user, rc == 0, false, err) < 0)
+		return err->code;
+	sql_session_set_groups(c->session, groups);
+	return 0;
 }
 
 int wire_login(struct wire_conn *c, const char *user, struct str response, bool asked,

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -51,6 +52,15 @@ static void integers_and_strings(void **state)
 	assert_true(c.bad);
 }
 
+/* Large payloads repeat it, because a loop over their bytes takes minutes under TSan. Its length is prime, so that a part in the wrong
+ * place differs. */
+static char pattern[65521];
+
+static size_t pattern_bytes(size_t left)
+{
+	return left < sizeof(pattern) ? left : sizeof(pattern);
+}
+
 struct sent {
 	struct wire_io io;
 	size_t len;
@@ -62,8 +72,8 @@ static void *send_large(void *arg)
 	struct sent *s = arg;
 	wire_begin(&s->io);
 	char *to = buf_reserve(&s->io.out, s->len);
-	for (size_t i = 0; to && i < s->len; i++)
-		to[i] = (char)(i * 31 >> 3);
+	for (size_t at = 0; to && at < s->len; at += sizeof(pattern))
+		memcpy(to + at, pattern, pattern_bytes(s->len - at));
 	s->io.out.len += s->len;
 	s->rc = wire_end(&s->io, NULL);
 	if (s->rc == 0)
@@ -81,6 +91,8 @@ static void large_payloads_are_cut_and_joined(void **state)
 		                          WIRE_PART_MAX + 1,
 		                          2 * WIRE_PART_MAX,
 		                          2 * WIRE_PART_MAX + 100 };
+	for (size_t i = 0; i < sizeof(pattern); i++)
+		pattern[i] = (char)(i * 31 >> 3);
 	for (size_t i = 0; i < ARRAY_LEN(lengths); i++) {
 		int fds[2];
 		assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
@@ -97,9 +109,9 @@ static void large_payloads_are_cut_and_joined(void **state)
 		assert_int_equal(got.len, lengths[i]);
 		assert_int_equal(io.seq, lengths[i] / WIRE_PART_MAX + 1);
 		assert_int_equal(s.io.seq, io.seq);
-		for (size_t at = 0; at < got.len; at++) {
-			if (got.p[at] != (char)(at * 31 >> 3))
-				fail_msg("byte %zu of %zu", at, got.len);
+		for (size_t at = 0; at < got.len; at += sizeof(pattern)) {
+			if (memcmp(got.p + at, pattern, pattern_bytes(got.len - at)) != 0)
+				fail_msg("bytes from %zu of %zu", at, got.len);
 		}
 		close(fds[0]);
 		assert_int_equal(wire_read(&io, deadline_in(30000), true, &got, NULL), WIRE_CLOSED);

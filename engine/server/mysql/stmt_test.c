@@ -137,6 +137,9 @@ static void cells_in_binary(void **state)
 		  { "\4"
 		    "1.50",
 		    5 } },
+		{ SQL_TYPE_TIME, "-26:03:04", { "\x08\1\1\0\0\0\2\3\4", 9 } },
+		{ SQL_TYPE_TIME, "00:00:01.5", { "\x0c\0\0\0\0\0\0\0\1\x20\xa1\7\0", 13 } },
+		{ SQL_TYPE_TIME, "1", { NULL, 0 } },
 		{ SQL_TYPE_INT, "x", { NULL, 0 } },
 		{ SQL_TYPE_DOUBLE, "", { NULL, 0 } },
 		{ SQL_TYPE_DATE, "2024-02", { NULL, 0 } },

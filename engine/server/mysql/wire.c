@@ -23,8 +23,9 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/net/listen.h"
+#include "lib/base/stack.h"
 
-enum { STACK_BYTES = 1024 * 1024, LAST_WAIT_MS = 5000, SHORT_OF_FDS_MS = 100, SWEEP_MS = 500 };
+enum { LAST_WAIT_MS = 5000, SHORT_OF_FDS_MS = 100, SWEEP_MS = 500 };
 
 struct wire {
 	struct sql_server *server;
@@ -208,7 +209,7 @@ static void start_connection(struct wire *w, struct wire_conn *c)
 	int rc = w->stopping || w->open >= w->max_connections ? -EUSERS : 0;
 	c->id = ++w->last_id;
 	if (rc == 0) {
-		rc = thread_detached(conn_main, c, STACK_BYTES);
+		rc = thread_detached(conn_main, c, STACK_STATEMENT_BYTES);
 		if (rc < 0)
 			log_warn("connection=%u no thread: %s", c->id, strerror(-rc));
 	}
@@ -260,7 +261,7 @@ void wire_move(struct wire *w)
 /* Under the lock. Without a thread it stays, and is found again. */
 static bool resume(struct wire *w, struct wire_conn *c)
 {
-	if (thread_detached(conn_main, c, STACK_BYTES) < 0)
+	if (thread_detached(conn_main, c, STACK_STATEMENT_BYTES) < 0)
 		return false;
 	c->parked = false;
 	(void)epoll_ctl(w->parked_fd, EPOLL_CTL_DEL, c->io.fd, NULL);

@@ -39,6 +39,11 @@ int sql_session_new(struct sql_server *server, uint32_t id, const char *user, co
 	return 0;
 }
 
+void sql_session_set_groups(struct sql_session *s, const json_t *groups)
+{
+	(void)s, (void)groups;
+}
+
 void sql_session_free(struct sql_session *s)
 {
 	if (!s)

@@ -75,7 +75,7 @@ int sql_repository_locate(struct sql_server *server, const json_t *definition,
 
 int sql_repository_check_root(struct sql_session *s, struct err *err)
 {
-	const struct meta_who who = { s->user, s->roles };
+	const struct meta_who who = sql_who(s);
 	meta_rdlock(s->server->meta);
 	bool root = meta_role_is_active(s->server->meta, &who, "root");
 	meta_rdunlock(s->server->meta);

@@ -6,6 +6,8 @@
 #include "engine/catalog/state/transfer.h"
 #include "engine/sql/admin/copier.h"
 #include "engine/sql/admin/restored.h"
+#include "engine/sql/admin/restored_views.h"
+#include "engine/sql/jobs/expiry.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/sql/query/materialized.h"
@@ -369,6 +371,7 @@ static int restore_cluster(struct job *j, json_t *snapshot, struct err *err)
 	if ((rc = backup_bring(&j->work, snapshot, tables, err)) == 0 &&
 	    (rc = j->work.go_on(j->work.arg, err)) == 0) {
 		sql_restored_prepare(j->work.meta, snapshot);
+		sql_expiry_pause(j->s, tables);
 		rc = sql_session_submit(j->s, META_RESTORE_CLUSTER, json_incref(snapshot), err);
 	}
 	return end_restore(j, snapshot, tables, rc, err);
@@ -397,8 +400,6 @@ static int settle(struct job *j, json_t *t, struct err *err)
 {
 	json_t *def = json_object_get(t, "def"), *tablets = json_object_get(t, "tablets");
 	_cleanup_json_ json_t *ids = NULL;
-	if (data_is(def, "view.db", data_text(def, "db")))
-		(void)data_set(def, "view.db", json_string(j->db));
 	json_object_set_new(def, "db", json_string(j->db));
 	int rc = place(j, t, err);
 	if (rc == 0)
@@ -472,6 +473,8 @@ int sql_run_restore(struct sql_session *s, const struct sql_statement *st, struc
 		rc = rc < 0 ? rc : settle(&j, t, err);
 	if (rc < 0 || (rc = begin(&j, "DOWNLOADING", err)) < 0)
 		return rc;
+	sql_restored_views(s, tables, data_text(snapshot, "db"), j.db);
+	sql_expiry_pause(s, tables);
 	rc = backup_bring(&j.work, snapshot, tables, err);
 	if (rc == 0)
 		rc = j.work.go_on(j.work.arg, err);

@@ -37,7 +37,7 @@ static bool names_jwt(const struct sql_rights *r)
 /* Who may grant in general may do all of this; others pass on what they got WITH GRANT OPTION, and change their own password. */
 static int check_privileges(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
-	const struct meta_who who = { s->user, s->roles };
+	const struct meta_who who = sql_who(s);
 	bool own = r->names.n == 1 && strcmp(r->names.v[0], s->user) == 0;
 	size_t i;
 	json_t *right;
@@ -216,24 +216,25 @@ static int grant(struct sql_session *s, const struct sql_rights *r, struct err *
 	return rc;
 }
 
-static json_t *all_except(const struct meta_account *a, const sql_names *names)
+static json_t *all_except(const json_t *granted, const sql_names *names)
 {
 	_cleanup_json_ json_t *except = sql_names_json(names);
 	json_t *roles = json_array();
-	for (size_t i = 0; a && i < json_array_size(a->roles); i++)
-		if (!data_has(except, json_string_value(json_array_get(a->roles, i))))
-			json_array_append(roles, json_array_get(a->roles, i));
+	DATA_EACH(role, granted)
+		if (!data_has(except, json_string_value(role)))
+			json_array_append(roles, role);
 	return roles;
 }
 
 static int set_role(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	struct meta *m = s->server->meta;
+	const struct meta_who me = sql_who(s);
 	bool has = true;
 	size_t i;
 	for (i = 0; i < r->roles.n; i++) {
 		meta_rdlock(m);
-		has = meta_has_role(m, s->user, r->roles.v[i]);
+		has = meta_has_role(m, &me, r->roles.v[i]);
 		meta_rdunlock(m);
 		if (!has)
 			return err_set(err, SQL_ERR(3530),
@@ -241,9 +242,9 @@ static int set_role(struct sql_session *s, const struct sql_rights *r, struct er
 			               META_USER_ARG(s->user));
 	}
 	meta_rdlock(m);
-	const struct meta_account *a = meta_account(m, s->user, false);
+	_cleanup_json_ json_t *granted = meta_roles_of(m, &me, false);
 	json_t *roles = r->which == SQL_ROLES_DEFAULT ? NULL
-	                : r->which == SQL_ROLES_ALL   ? all_except(a, &r->roles)
+	                : r->which == SQL_ROLES_ALL   ? all_except(granted, &r->roles)
 	                                              : sql_names_json(&r->roles);
 	meta_rdunlock(m);
 	json_decref(s->roles);
@@ -261,6 +262,7 @@ static int execute_as(struct sql_session *s, const struct sql_rights *r, struct 
 	sql_session_become(s, r->names.v[0]);
 	json_decref(s->roles);
 	s->roles = NULL;
+	sql_session_set_groups(s, NULL);
 	return 0;
 }
 

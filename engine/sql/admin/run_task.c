@@ -47,8 +47,8 @@ static int add_schedule(struct sql_session *s, const struct sql_statement *st, j
 		return err_set(err, SQL_ERR(1235),
 		               "SUBMIT TASK ... SCHEDULE requires that the upgrade of the cluster "
 		               "is finalized");
-	if (sql_schedule_start(s->server->parser, start, now, &when, err) < 0 ||
-	    sql_schedule_slot(s->server->parser, &when, now, &slot, err) < 0)
+	if (sql_schedule_start(start, now, &when, err) < 0 ||
+	    sql_schedule_slot(&when, now, &slot, err) < 0)
 		return err->code;
 	if (!st->number)
 		(void)json_object_del(is, "expires");

@@ -42,7 +42,7 @@ int sql_startup_apply(struct meta *m, const struct conf_fe *conf, struct err *er
 	return set_variable(m, "query_queue_pending_timeout_second", conf->pending_timeout_s, err);
 }
 
-void sql_startup_zone(struct meta *m, struct exec *parser)
+void sql_startup_zone(struct meta *m)
 {
 	const char *tz = getenv("TZ");
 	autofree char *zone = NULL;
@@ -50,7 +50,7 @@ void sql_startup_zone(struct meta *m, struct exec *parser)
 	if (!tz || !*tz || !meta_leads(m))
 		return;
 	tz += *tz == ':';
-	if (sql_zone_parse(parser, strcmp(tz, "Etc/UTC") == 0 ? "UTC" : tz, &zone, &err) < 0) {
+	if (sql_zone_parse(strcmp(tz, "Etc/UTC") == 0 ? "UTC" : tz, &zone, &err) < 0) {
 		log_warn("TZ has no effect: %s", err.msg);
 		return;
 	}

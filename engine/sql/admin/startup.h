@@ -9,7 +9,6 @@
 int sql_startup_apply(struct meta *m, const struct conf_fe *conf, struct err *err);
 /* A new cluster takes its global time_zone from $TZ. Any other keeps its zone, and a differing $TZ is logged as a warning. Does
  * nothing on a follower. */
-struct exec;
-void sql_startup_zone(struct meta *m, struct exec *parser);
+void sql_startup_zone(struct meta *m);
 
 #endif

@@ -107,7 +107,7 @@ static int find_group(struct sql_session *s, const char *name, struct meta_group
 int sql_show_resource_groups(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                              struct err *err)
 {
-	const struct meta_asker me = { .who = { s->user, s->roles }, .peer = s->peer };
+	const struct meta_asker me = { .who = sql_who(s), .peer = s->peer };
 	struct meta *m = s->server->meta;
 	struct meta_group g;
 	const json_t *list = NULL;

@@ -3,11 +3,13 @@
 
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/authorize.h"
+#include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "engine/catalog/state/secret.h"
 #include "engine/catalog/metastore/jdbc.h"
 #include "engine/catalog/state/level.h"
 #include "engine/common/jdbc/jdbc.h"
+#include "engine/parser/dialect/seal.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
 
@@ -35,7 +37,6 @@ static int check_jdbc(struct sql_session *s, const json_t *given, const struct m
 	if (!meta_level_reached(s->server->meta, META_LEVEL_13))
 		return err_set(m->err, -ENOTSUP,
 		               "JDBC catalogs need feature level 13; complete the upgrade first");
-	/* Otherwise the stored password could be sent to any server. */
 	if ((json_object_get(given, "jdbc_uri") || json_object_get(given, "type")) &&
 	    !json_object_get(given, "password"))
 		return err_set(m->err, -EINVAL,
@@ -62,6 +63,8 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 		               "An external catalog's name must have at most %d bytes and no dot, "
 		               "and cannot be default_catalog",
 		               NAME_LONGEST);
+	if (sql_check_new_address(data_get(old, "is.properties"), properties, err) < 0)
+		return err->code;
 	(void)json_object_update_missing(properties, data_get(old, "is.properties"));
 	if (meta_secret_open_all(properties, err) < 0)
 		return err->code;
@@ -121,6 +124,9 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	     sql_create_table_columns(c, described, err) < 0))
 		return err->code;
 	for (size_t i = 0; i < c->columns.n; i++) {
+		autofree char *narrowed = types_narrowed(c->columns.v[i].type.type);
+		if (c->query.p && types_parse(c->columns.v[i].type.type).kind == TYPES_DECIMAL256)
+			(void)sql_type_of(narrowed, &c->columns.v[i].type);
 		if (types_parse(c->columns.v[i].type.type).kind == TYPES_DECIMAL256)
 			return err_set(err, SQL_ERR(1235),
 			               "A DECIMAL of more than 38 digits is not supported in "
@@ -130,7 +136,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 			return err_set(err, SQL_ERR(1235),
 			               "DEFAULT is not supported in Iceberg tables (column %s)",
 			               c->columns.v[i].name);
-		enum types_sketch sketch = types_sketch_named(c->columns.v[i].type.declared);
+		enum types_kind sketch = types_sketch_named(c->columns.v[i].type.declared);
 		if (sketch && c->query.p)
 			(void)sql_type_of(types_sketch_array(sketch).nested, &c->columns.v[i].type);
 		json_array_append_new(columns, sql_column_json(&c->columns.v[i], false));

@@ -133,7 +133,7 @@ static int copy(const struct table *t, const char *to)
 	t->s->changes_db = t->db;
 	t->s->changes_table = t->name;
 	const struct sql_insert in = {
-		.db = t->db, .table = to, .query = buf_str(&query), .whole = true
+		.db = t->db, .table = to, .query = buf_str(&query), .whole = true, .copies = true
 	};
 	const struct sql_query_context cx = sql_session_write_context(t->s);
 	int rc = sql_query_insert(&cx, &in, &rows, t->err);

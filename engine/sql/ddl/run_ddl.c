@@ -1,3 +1,5 @@
+#include <sys/param.h>
+
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/materialized.h"
@@ -16,10 +18,13 @@
 #include "engine/sql/jobs/expiry.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/ddl/sketch_column.h"
+#include "engine/sql/session/temporary.h"
+#include "engine/sql/ddl/definition.h"
+#include "engine/common/exchange/format.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
-enum { BUCKETS_DEFAULT_MAX = 16 };
+enum { BUCKETS_DEFAULT_MAX = 16, SHARED_KEY_BUCKETS = 12 };
 
 int sql_run_create_database(struct sql_session *s, const struct sql_statement *st,
                             struct sql_sink *sink, struct err *err)
@@ -58,6 +63,17 @@ int sql_run_drop_database(struct sql_session *s, const struct sql_statement *st,
 	return sink->ok(sink, 0, NULL, err);
 }
 
+/* 0: there is none. */
+static int64_t table_id(struct sql_session *s, const char *db, const char *name)
+{
+	struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, name) : NULL;
+	int64_t id = t ? t->id : 0;
+	meta_rdunlock(m);
+	return id;
+}
+
 static int change_table(struct sql_session *s, const struct sql_statement *st,
                         enum meta_command command, struct sql_sink *sink, struct err *err)
 {
@@ -67,6 +83,7 @@ static int change_table(struct sql_session *s, const struct sql_statement *st,
 		rc = sql_refuse_system(db, err);
 	if (rc == 0)
 		rc = sql_check_materialized(s->server, db, st->name, st->materialized, err);
+	int64_t table = rc == 0 ? table_id(s, db, st->name) : 0;
 	if (rc == 0)
 		rc = sql_session_submit(s, command,
 		                        json_pack("{s:s, s:s, s:b, s:b, s:I}", "db", db, "name",
@@ -74,6 +91,8 @@ static int change_table(struct sql_session *s, const struct sql_statement *st,
 		                                  st->kind == SQL_STATEMENT_DROP_VIEW, "ts",
 		                                  (json_int_t)clock_real_ms()),
 		                        err);
+	if (rc == 0) /* only for a temporary table is the transaction still open */
+		sql_txn_forget(&s->txn, table, s->server->meta);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 
@@ -261,8 +280,36 @@ int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *
 	return rc < 0 ? rc : place(s, definition, err);
 }
 
+/* StarRocks accepts some invalid defaults, and no row has the value yet, so they are only a warning here. */
+static int complete_columns(struct sql_session *s, const json_t *columns, struct err *err)
+{
+	DATA_EACH(column, columns) {
+		struct err invalid = ERR_INIT;
+		if (sql_sketch_column_add(s->server->meta, column, err) < 0)
+			return err->code;
+		if (sql_definition_check_default(s->server, column, &invalid) == 0)
+			continue;
+		if (xchg_text_max(data_text(column, "declared"))) /* an INSERT that uses it fails */
+			sql_warn(s, 1067, "%s", invalid.msg);
+		else
+			sql_warn_ignored(s, "A DEFAULT that is invalid for its column's type",
+			                 NULL);
+	}
+	return 0;
+}
+
+/* One CN reads a bucket of a key table's partition, whereas other objects can go to any. Colocation groups of earlier releases have
+ * one bucket. */
+static int64_t shared_data_buckets(struct sql_session *s, const struct sql_create_table *c)
+{
+	bool divided = strcmp(c->keys_type, "DUPLICATE") != 0 && c->distribution.n &&
+	               !json_object_get(c->properties, "colocate_with") &&
+	               meta_level_reached(s->server->meta, META_LEVEL_15);
+	return divided ? SHARED_KEY_BUCKETS : 1;
+}
+
 static int create_table(struct sql_session *s, const struct sql_statement *st, const char *db,
-                        struct err *err)
+                        const char *name, struct err *err)
 {
 	const struct sql_create_table *c = st->create;
 	if (sql_volume_choose(s, db, c->properties, err) < 0)
@@ -279,10 +326,10 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		return rc;
 	size_t n = nodes.live > (size_t)replication ? nodes.live : (size_t)replication;
 	if (!buckets)
-		buckets = bucket ? 1 : n > BUCKETS_DEFAULT_MAX ? BUCKETS_DEFAULT_MAX : (int64_t)n;
+		buckets = bucket ? shared_data_buckets(s, c) : (int64_t)MIN(n, BUCKETS_DEFAULT_MAX);
 	_cleanup_json_ json_t *payload = json_pack(
 		"{s:s, s:s, s:b, s:o, s:s, s:o, s:o, s:I, s:I, s:s, s:o, s:s*, s:o*}", "db", db,
-		"name", st->name, "if_not_exists", st->if_exists && !c->query.p, "columns",
+		"name", name, "if_not_exists", st->if_exists && !c->query.p, "columns",
 		columns_json(c), "keys_type", c->keys_type, "keys", sql_names_json(&c->keys),
 		"distribution", sql_names_json(&c->distribution), "buckets", (json_int_t)buckets,
 		"replication_num", (json_int_t)replication, "storage", bucket ? "bucket" : "local",
@@ -290,9 +337,8 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		c->partitions ? json_deep_copy(c->partitions) : NULL);
 	if (!payload)
 		return err_set(err, SQL_ERR(1064), "An index name or comment is not valid UTF-8");
-	DATA_EACH(column, json_object_get(payload, "columns"))
-		if (sql_sketch_column_add(s->server->meta, column, err) < 0)
-			return err->code;
+	if (complete_columns(s, json_object_get(payload, "columns"), err) < 0)
+		return err->code;
 	rc = sql_expressions_compile(s, payload, err);
 	if (meta_level_reached(s->server->meta, META_LEVEL_13))
 		sql_bounds_admit_booleans(payload);
@@ -303,49 +349,75 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 	if (rc == 0)
 		rc = sql_create_placed(s, payload, err);
 	if (rc == 0)
-		sql_expiry_warn(s, db, st->name, c->properties);
+		sql_expiry_warn(s, db, name, c->properties);
 	if (rc == 0 && json_object_get(c->properties, "dynamic_partition.time_unit"))
 		sql_partition_upkeep(s->server); /* the first load wants them */
 	return rc;
 }
 
-/* AS: filled from the query; a table that could not be filled is none. */
+static int fill(struct sql_session *s, const struct sql_statement *st, const char *db,
+                const char *name, uint64_t *ret_rows, struct err *err)
+{
+	const struct sql_create_table *c = st->create;
+	if (c->refresh) /* the refresher fills those that it looks after */
+		return c->deferred || strcmp(c->refresh, "MANUAL") != 0
+		               ? 0
+		               : sql_materialized_refresh(s, st, db, err);
+	struct sql_query_context cx = sql_session_write_context(s);
+	cx.rewrites = sql_session_rewrites(s);
+	return sql_query_insert(&cx, &(struct sql_insert){ db, name, .query = c->query }, ret_rows,
+	                        err);
+}
+
+/* Creates the table as `name`, fills it, and only then gives it the statement's name. */
+static int create_and_fill(struct sql_session *s, const struct sql_statement *st, const char *db,
+                           const char *name, uint64_t *ret_rows, struct err *err)
+{
+	if (create_table(s, st, db, name, err) < 0)
+		return err->code;
+	int64_t table = table_id(s, db, name);
+	int rc = fill(s, st, db, name, ret_rows, err);
+	if (rc == 0 && strcmp(name, st->name) != 0)
+		rc = sql_session_submit(
+			s, META_RENAME_TABLE,
+			json_pack("{s:s, s:s, s:s}", "db", db, "name", name, "to", st->name), err);
+	if (rc == 0)
+		return 0;
+	*ret_rows = 0;
+	sql_txn_forget(&s->txn, table, s->server->meta);
+	(void)sql_session_submit(
+		s, META_DROP_TABLE,
+		json_pack("{s:s, s:s, s:b}", "db", db, "name", name, "if_exists", 1),
+		&(struct err)ERR_INIT);
+	return rc;
+}
+
+/* AS: others see the table complete or not at all. A materialized view may be empty, and level 11 has no hidden tables. */
 static int create_filled(struct sql_session *s, const struct sql_statement *st, const char *db,
                          uint64_t *ret_rows, struct err *err)
 {
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
-	struct sql_query_context cx = sql_session_write_context(s);
+	const struct sql_query_context cx = sql_session_write_context(s);
+	char prefix[SQL_TEMPORARY_PREFIX] = "";
 	int rc = sql_query_describe(&cx, st->create->query, db,
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
 	if (rc == 0 && st->create->refresh)
 		rc = sql_materialized_describe(&cx, st, db, reads, err);
 	if (*s->label)
 		json_object_set_new(st->create->properties, SQL_MADE_BY, json_string(s->label));
-	if (rc == 0)
-		rc = sql_create_table_columns(st->create, columns, err);
-	if (rc == 0)
-		rc = create_table(s, st, db, err);
-	if (rc == SQL_ERR(1050) && st->if_exists)
-		return 0; /* somebody was faster */
-	/* The refresher fills those that it looks after. */
-	if (rc < 0 || (st->create->refresh &&
-	               (st->create->deferred || strcmp(st->create->refresh, "MANUAL") != 0)))
+	if (rc < 0 || (rc = sql_create_table_columns(st->create, columns, err)) < 0)
 		return rc;
-	const struct sql_insert insert = { .db = db,
-		                           .table = st->name,
-		                           .query = st->create->query,
-		                           .label = *s->label ? s->label : NULL };
-	cx.rewrites = sql_session_rewrites(s);
-	rc = st->create->refresh ? sql_materialized_refresh(s, st, db, err)
-	                         : sql_query_insert(&cx, &insert, ret_rows, err);
-	if (rc < 0) {
-		struct err ignored = ERR_INIT;
-		(void)sql_session_submit(
-			s, META_DROP_TABLE,
-			json_pack("{s:s, s:s, s:b}", "db", db, "name", st->name, "if_exists", 1),
-			&ignored);
-	}
-	return rc;
+	if (!st->create->refresh && meta_level_reached(s->server->meta, META_LEVEL_12))
+		sql_temporary_begin(s->server, prefix);
+	const char *shown = sql_temporary_shown(st->name);
+	bool fits = strlen(prefix) + strlen(shown) < META_NAME_MAX;
+	autofree char *name =
+		*prefix ? xasprintf("%s%s", prefix, fits ? shown : "new") : xstrdup(st->name);
+	rc = create_and_fill(s, st, db, name, ret_rows, err);
+	if (rc < 0)
+		sql_temporary_hide(prefix, err->msg);
+	sql_temporary_end(prefix);
+	return rc == SQL_ERR(1050) && st->if_exists ? 0 : rc; /* somebody was faster */
 }
 
 /* LIKE: the definition of the other table, under this name and without rows. */
@@ -368,7 +440,8 @@ static int create_like(struct sql_session *s, const struct sql_statement *st, co
 		return err->code;
 	_cleanup_json_ json_t *names = data_keys(json_object_get(p, "properties"));
 	DATA_EACH(name, names) /* of a materialized view it is a plain table */
-		if (strncmp(json_string_value(name), "roost.mv_", 9) == 0)
+		if (strncmp(json_string_value(name), "roost.mv_", 9) == 0 ||
+		    str_eqs(data_str(name), SQL_EXPIRY_PAUSED))
 			(void)json_object_del(json_object_get(p, "properties"),
 			                      json_string_value(name));
 	json_object_set_new(p, "db", json_string(db));
@@ -378,14 +451,6 @@ static int create_like(struct sql_session *s, const struct sql_statement *st, co
 	    sql_volume_choose(s, db, json_object_get(p, "properties"), err) < 0)
 		return err->code;
 	return sql_create_placed(s, p, err);
-}
-
-static bool is_there(struct sql_session *s, const char *db, const char *name)
-{
-	meta_rdlock(s->server->meta);
-	bool there = meta_has_db(s->server->meta, db) && meta_table(s->server->meta, db, name);
-	meta_rdunlock(s->server->meta);
-	return there;
 }
 
 int sql_run_create_table(struct sql_session *s, const struct sql_statement *st,
@@ -404,8 +469,10 @@ int sql_run_create_table(struct sql_session *s, const struct sql_statement *st,
 	if (st->other)
 		rc = create_like(s, st, db, err);
 	else if (!st->create->query.p)
-		rc = create_table(s, st, db, err);
-	else if (!st->if_exists || !is_there(s, db, st->name))
+		rc = create_table(s, st, db, st->name, err);
+	else if (!table_id(s, db, st->name))
 		rc = create_filled(s, st, db, &rows, err);
+	else if (!st->if_exists)
+		rc = err_set(err, SQL_ERR(1050), "Table '%s' already exists", st->name);
 	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
 }

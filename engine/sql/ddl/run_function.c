@@ -1,6 +1,7 @@
 /* CREATE FUNCTION and DROP FUNCTION. */
 #include "engine/catalog/state/function.h"
 #include "engine/catalog/state/level.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/udf.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
@@ -59,7 +60,8 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 		struct sql_query_context cx = sql_session_context(s);
 		cx.db = db ? db : "";
 		is = json_pack("{s:s, s:I, s:O, s:O, s:i}", "name", st->name, "db_id", scope,
-		               "parameters", parameters, "body", body, "mode", (int)cx.modes);
+		               "parameters", parameters, "body", body, "mode",
+		               (int)sql_mode_stored(cx.modes));
 		if (!is)
 			return err_set(err, SQL_ERR(1064), "The function's name is not UTF-8");
 		int rc = old ? may_drop(s, db, err)

@@ -1,6 +1,7 @@
 /* Views. */
 #include <string.h>
 
+#include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/query/stars.h"
 #include "lib/data/json.h"
@@ -63,7 +64,7 @@ static int set_security(struct sql_session *s, const char *db, const struct sql_
 	if (!payload)
 		return err->code;
 	cx.db = data_text(payload, "view.db");
-	cx.modes = (unsigned)data_get_int(payload, "view.mode", 0);
+	cx.modes = sql_mode_stored((unsigned)data_get_int(payload, "view.mode", 0));
 	int rc = sql_query_describe(&cx, str_of(data_text(payload, "view.query")), db, st->name,
 	                            &columns, NULL, err);
 	return rc < 0 ? rc : sql_session_submit(s, META_CREATE_VIEW, TAKE_PTR(payload), err);
@@ -95,8 +96,8 @@ int sql_run_create_view(struct sql_session *s, const struct sql_statement *st,
 	                  "name", st->name, "if_not_exists", st->if_exists, "or_replace",
 	                  st->replace != SQL_REPLACE_NEVER, "columns", columns, "comment",
 	                  st->comment, "view", "query", query, "db", s->db, "mode",
-	                  (json_int_t)cx.modes, "own_names", st->names.n == 0, "invoker",
-	                  st->invoker),
+	                  (json_int_t)sql_mode_stored(cx.modes), "own_names", st->names.n == 0,
+	                  "invoker", st->invoker),
 		err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }

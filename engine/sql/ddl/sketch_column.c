@@ -7,7 +7,7 @@
 
 int sql_sketch_column_add(struct meta *m, json_t *column, struct err *err)
 {
-	enum types_sketch sketch = types_sketch_named(data_text(column, "declared"));
+	enum types_kind sketch = types_sketch_named(data_text(column, "declared"));
 	const struct str aggregate = str_of(data_text(column, "aggregate"));
 	autofree char *own = xasprintf("%s_UNION", types_sketch_name(sketch));
 	bool fits =
@@ -28,7 +28,7 @@ int sql_sketch_column_add(struct meta *m, json_t *column, struct err *err)
 
 int sql_sketch_column_modify(struct meta_column *old, json_t *step, int level, struct err *err)
 {
-	enum types_sketch sketch = types_sketch_stored(old->type, old->declared);
+	enum types_kind sketch = types_sketch_stored(old->type, old->declared);
 	json_t *column = json_object_get(step, "column");
 	if (!sketch)
 		return 0;

@@ -1,3 +1,4 @@
+#include "engine/parser/dialect/seal.h"
 #include "engine/sql/ddl/volumes.h"
 
 #include <errno.h>
@@ -183,6 +184,8 @@ static int save(struct sql_session *s, const struct sql_statement *st, json_t *b
 	if (!data_get_bool(v, "enabled", true) && is_default(s, st->name))
 		return err_set(err, SQL_ERR(1064), "Cannot disable the default storage volume");
 	json_object_del(properties, "enabled");
+	if (sql_check_new_address(json_object_get(v, "properties"), properties, err) < 0)
+		return err->code;
 	json_object_update_recursive(v, st->payload);
 	json_object_del(v, "verb");
 	if ((!before || json_object_size(properties)) && locate(s, v, err) < 0)

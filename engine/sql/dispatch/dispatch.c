@@ -109,7 +109,7 @@ static int run_known(struct sql_session *s, struct str sql, struct sql_sink *sin
 {
 	struct sql_known known;
 	if (map_get(s->variables, "sql_select_limit") || s->txn.open || s->next_access ||
-	    !sql_session_autocommits(s) ||
+	    !sql_session_autocommits(s) || s->runs_stored ||
 	    !sql_query_known(s->server, scope(s), modes(s), sql, &known))
 		return SQL_NOT_MINE;
 	struct sql_query_context cx = sql_session_context(s);
@@ -179,10 +179,10 @@ static int run_audited(struct sql_session *s, struct str said, struct str sql,
 	int rc = s->server->audit ? sql_audit_run(s, said, sql, sink, how, err)
 	                          : how(s, sql, sink, err);
 	s->client = outer;
-	for (char *at; rc < 0 && *s->temporary && (at = strstr(err->msg, s->temporary));)
-		memmove(at, at + strlen(s->temporary), strlen(at) - strlen(s->temporary) + 1);
-	if (rc < 0)
+	if (rc < 0) {
+		sql_temporary_hide(s->temporary, err->msg);
 		(void)meta_shown(err->msg);
+	}
 	return rc;
 }
 

@@ -5,6 +5,7 @@
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/vars.h"
+#include "engine/sql/session/warnings.h"
 
 static void remember(struct sql_session *s, struct sql_hints *h, const char *name, bool user)
 {
@@ -41,9 +42,10 @@ static int set_user(struct sql_session *s, struct sql_hints *h, const char *name
 static void set_system(struct sql_session *s, struct sql_hints *h, const char *name,
                        const char *value)
 {
-	struct err ignored = ERR_INIT;
+	struct err err = ERR_INIT;
 	remember(s, h, name, false);
-	(void)sql_var_set(s, name, SQL_SCOPE_SESSION, value, &ignored);
+	if (sql_var_set(s, name, SQL_SCOPE_SESSION, value, &err) < 0)
+		sql_warn(s, 1618, "The SET_VAR hint is ignored: %s", err.msg);
 }
 
 /* name = value */

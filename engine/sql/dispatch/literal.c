@@ -47,7 +47,8 @@ static int eval_number(const char *text, struct item *it)
 	}
 	if (dot && (s.p[0] == '.' || dot + 1 == s.p + s.len || s.len > 38))
 		return SQL_NOT_MINE;
-	if (!dot && (str_to_i64(s, &v) < 0 || (s.len > 1 && s.p[0] == '0')))
+	if ((!dot && str_to_i64(s, &v) < 0) || (s.len > 1 && s.p[0] == '0' && s.p[1] != '.') ||
+	    (minus && !strpbrk(text, "123456789")))
 		return SQL_NOT_MINE;
 	it->value = xasprintf("%s%.*s", minus ? "-" : "", STR_ARG(s));
 	it->column.type = dot ? SQL_TYPE_DECIMAL : v <= INT32_MAX ? SQL_TYPE_INT : SQL_TYPE_BIGINT;
@@ -312,7 +313,7 @@ static bool reads_table(struct str sql)
 int sql_local_select(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
 {
 	const struct qp_options options = { modes(s), sql_variable_literal, s,
-		                            sql_infoschema_reads(s->db, sql) };
+		                            .metadata = sql_infoschema_reads(s->db, sql) };
 	_cleanup_json_ json_t *node = NULL;
 	if (!options.metadata && reads_table(sql))
 		return SQL_NOT_MINE;

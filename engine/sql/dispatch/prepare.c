@@ -23,24 +23,23 @@ static int on_columns(struct sql_sink *sink, const struct sql_column *columns, s
 	return rc < 0 ? rc : -ECANCELED;
 }
 
-static enum sql_type type_of(const char *duck)
+static enum sql_type type_of(enum types_kind kind)
 {
 	static const struct {
-		const char *name;
+		enum types_kind kind;
 		enum sql_type type;
 	} types[] = {
-		{ "BOOLEAN", SQL_TYPE_BOOL },       { "TINYINT", SQL_TYPE_TINYINT },
-		{ "SMALLINT", SQL_TYPE_SMALLINT },  { "INTEGER", SQL_TYPE_INT },
-		{ "BIGINT", SQL_TYPE_BIGINT },      { "HUGEINT", SQL_TYPE_DECIMAL },
-		{ "FLOAT", SQL_TYPE_FLOAT },        { "DOUBLE", SQL_TYPE_DOUBLE },
-		{ "DECIMAL", SQL_TYPE_DECIMAL },    { "DATE", SQL_TYPE_DATE },
-		{ "TIMESTAMP", SQL_TYPE_DATETIME }, { "BLOB", SQL_TYPE_VARBINARY },
+		{ TYPES_BOOLEAN, SQL_TYPE_BOOL },      { TYPES_TINYINT, SQL_TYPE_TINYINT },
+		{ TYPES_SMALLINT, SQL_TYPE_SMALLINT }, { TYPES_INT, SQL_TYPE_INT },
+		{ TYPES_BIGINT, SQL_TYPE_BIGINT },     { TYPES_LARGEINT, SQL_TYPE_DECIMAL },
+		{ TYPES_FLOAT, SQL_TYPE_FLOAT },       { TYPES_DOUBLE, SQL_TYPE_DOUBLE },
+		{ TYPES_DECIMAL, SQL_TYPE_DECIMAL },   { TYPES_DECIMAL256, SQL_TYPE_DECIMAL },
+		{ TYPES_DATE, SQL_TYPE_DATE },         { TYPES_DATETIME, SQL_TYPE_DATETIME },
+		{ TYPES_TIME, SQL_TYPE_TIME },         { TYPES_VARBINARY, SQL_TYPE_VARBINARY },
 	};
-	size_t len = strcspn(duck, "(");
-	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-		if (str_eqs((struct str){ duck, len }, types[i].name))
+	for (size_t i = 0; i < ARRAY_LEN(types); i++)
+		if (types[i].kind == kind)
 			return types[i].type;
-	}
 	return SQL_TYPE_VARCHAR;
 }
 
@@ -50,11 +49,11 @@ static int report(const json_t *columns, struct sql_sink *to, struct err *err)
 	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
 	for (size_t i = 0; i < n; i++) {
 		const json_t *c = json_array_get(columns, i);
-		const char *type = data_get_str(c, "type");
-		const struct types_type parsed = types_parse(type);
+		const struct types_type parsed = data_get_bool(c, "is_time", false)
+		                                         ? types_of(TYPES_TIME)
+		                                         : types_parse(data_text(c, "type"));
 		shown[i] = (struct sql_column){ .name = data_get_str(c, "name"),
-			                        .type = parsed.precision ? SQL_TYPE_DECIMAL
-			                                                 : type_of(type) };
+			                        .type = type_of(parsed.kind) };
 		if (shown[i].type != SQL_TYPE_DECIMAL)
 			continue;
 		shown[i].precision = parsed.precision ? (unsigned)parsed.precision : 38;

@@ -77,9 +77,11 @@ static int try_step(struct run *r, struct sql_session *s, struct str sql, struct
 	meta_rdlock(m);
 	const struct meta_load *load = meta_load_by_label(m, db, s->label);
 	const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, st->name) : NULL;
-	bool done = load && strcmp(load->state, "FINISHED") == 0,
-	     half = t && strcmp(ast_str(t->properties, SQL_MADE_BY), s->label) == 0 && !t->rows;
-	r->rows += done ? (int64_t)load->rows : 0;
+	/* CREATE TABLE AS names its table last. An empty one may be incomplete, if an older release made it. */
+	bool made = t && strcmp(ast_str(t->properties, SQL_MADE_BY), s->label) == 0;
+	bool loaded = load && strcmp(load->state, "FINISHED") == 0;
+	bool done = loaded || (made && t->rows), half = made && !t->rows;
+	r->rows += (int64_t)(loaded ? load->rows : made ? t->rows : 0);
 	meta_rdunlock(m);
 	if (half && !done)
 		rc = sql_session_submit(s, META_DROP_TABLE,
@@ -160,8 +162,7 @@ static void reschedule(struct sql_tasks *t)
 		const struct sql_schedule s = { data_text(d, "is.schedule.zone"),
 			                        data_get_int(d, "is.schedule.start", 0),
 			                        data_get_int(d, "is.schedule.every", 1) };
-		if (s.every > 0 &&
-		    sql_schedule_slot(t->server.parser, &s, now / 1000, &slot, &err) == 0 &&
+		if (s.every > 0 && sql_schedule_slot(&s, now / 1000, &slot, &err) == 0 &&
 		    slot > data_get_int(d, "is.slot", 0))
 			(void)redefine(
 				t, d,

@@ -57,8 +57,8 @@ static char *literal_of(enum sql_type type, const char *text, size_t len)
 	bool real = type == SQL_TYPE_FLOAT || type == SQL_TYPE_DOUBLE;
 	if (real && strpbrk(text, "iIaA")) /* inf and nan have no literal */
 		return xstrdup("NULL");
-	if (real)
-		return xasprintf("%s%s", text, strpbrk(text, "eE") ? "" : "e0");
+	if (real) /* with fewer digits it would be a DECIMAL */
+		return xasprintf("%.16e", strtod(text, NULL));
 	if (type >= SQL_TYPE_BOOL && type <= SQL_TYPE_DECIMAL)
 		return xstrdup(text);
 	struct buf out = BUF_INIT(SQL_TEXT_MAX);

@@ -1,11 +1,13 @@
 #include "engine/sql/dml/change.h"
 
+#include "engine/common/rpc.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
 #include "engine/planner/bind/bind.h"
+#include "engine/sql/dml/defaults.h"
 #include "lib/data/json.h"
 
-#define ROW "__roost_row" /* beside the target's columns: NULL where an outer join found no row */
+#define ROW RPC_ROW_ID /* beside the target's columns: NULL where an outer join found no row */
 #define ACTION "__roost_action"
 #define NUMBERED "__roost_rows" /* the WITH entry in which ROW is a number */
 #define MATCHED "__roost_matched"
@@ -19,7 +21,8 @@ struct builder {
 	const json_t *clauses;
 	json_t *values;             /* of c->values */
 	json_t *row_number, *count; /* window functions without a partition */
-	json_t *moving;             /* the actions that assign a key column */
+	json_t *new_keys; /* [[action, value…]…]: the keys that INSERT clauses give their rows */
+	json_t *moving;   /* the actions that assign a key column */
 	bool merges, joins, deletes;
 };
 
@@ -28,6 +31,8 @@ void sql_change_clear(struct sql_change *c)
 	json_decref(c->rows);
 	json_decref(c->matches);
 	json_decref(c->affected);
+	json_decref(c->numbered);
+	json_decref(c->stated);
 	vec_free(&c->values);
 	*c = (struct sql_change){ 0 };
 }
@@ -217,26 +222,40 @@ static json_t *window_over(const json_t *window, const json_t *partitions)
 	return e;
 }
 
-/* A MERGE must not change a row twice. An UPDATE or DELETE takes any one of a row's matches. */
+/* The key column of a row that is inserted; NULL for the others. */
+static json_t *new_key(const struct builder *b, size_t column)
+{
+	json_t *key = ast_new_null();
+	DATA_EACH(clause, b->new_keys)
+		key = ast_new_case(ast_new_compare("COMPARE_EQUAL",
+		                                   numbered(MATCHED, b->t->n_columns),
+		                                   ast_new_int(data_get_int(clause, "0", 0))),
+		                   json_deep_copy(json_array_get(clause, 1 + column)), key);
+	return key;
+}
+
+/* A MERGE must not change a row twice, nor insert a key twice. An UPDATE or DELETE takes any one of a row's matches. */
 static json_t *one_match(const struct builder *b, size_t row)
 {
 	_cleanup_json_ json_t *identity = json_pack("[o]", numbered(MATCHED, row));
-	for (size_t i = 0; b->c->by_key && i < b->t->n_columns; i++)
-		if (b->t->columns[i].key)
-			json_array_append_new(identity, numbered(MATCHED, i));
+	bool inserts_keys = json_array_size(b->new_keys);
+	for (size_t i = 0; b->c->by_key && i < b->t->n_columns && b->t->columns[i].key; i++) {
+		json_array_append_new(identity, numbered(MATCHED, i));
+		if (inserts_keys)
+			json_array_append_new(identity, new_key(b, i));
+	}
 	json_t *once = ast_new_compare("COMPARE_EQUAL",
 	                               window_over(b->merges ? b->count : b->row_number, identity),
 	                               ast_new_int(1));
 	if (!b->merges)
 		return once;
-	autofree char *why =
-		xasprintf("MERGE cannot change a row of table %s twice: several source "
-	                  "rows match it",
-	                  alias_of(b));
-	return ast_new_call2("assert_true",
-	                     ast_new_case(not_null(numbered(MATCHED, row)), once,
-	                                  is_null(numbered(MATCHED, row))),
-	                     ast_new_string(why));
+	autofree char *why = xasprintf(
+		"MERGE cannot change a row of table %s twice: several source rows match it%s",
+		alias_of(b), inserts_keys ? ", or insert the same key" : "");
+	if (!inserts_keys)
+		once = ast_new_case(not_null(numbered(MATCHED, row)), once,
+		                    is_null(numbered(MATCHED, row)));
+	return ast_new_call2("assert_true", once, ast_new_string(why));
 }
 
 /* The derived table MATCHED: the columns of `rows` for each row that changes, and then ROW. */
@@ -276,13 +295,19 @@ static bool has_outer_join(const json_t *ref)
 	                                        has_outer_join(json_object_get(ref, "right")));
 }
 
+static json_t *new_columns(const struct builder *b)
+{
+	json_t *items = old_columns(b);
+	DATA_EACH(value, b->values)
+		json_array_set_new(items, b->c->values.v[value_at].column, json_deep_copy(value));
+	return items;
+}
+
 /* Several matches of a row have the same key, so the writer keeps one. */
 static json_t *direct(const struct builder *b)
 {
 	bool outer = has_outer_join(json_object_get(b->s->statement, "from"));
-	json_t *items = old_columns(b);
-	DATA_EACH(value, b->values)
-		json_array_set_new(items, b->c->values.v[value_at].column, json_deep_copy(value));
+	json_t *items = new_columns(b);
 	if (b->deletes)
 		json_array_append_new(items, ast_new_int(1));
 	return select_of(items, from_clause(b, outer ? MARKED : PLAIN),
@@ -312,6 +337,27 @@ static json_t *by_key(const struct builder *b)
 	json_t *wanted =
 		ast_new_case(json_deep_copy(second), moves, not_null(numbered(MATCHED, n)));
 	return select_of(items, ast_new_join(matched(b, MARKED), copies, NULL), wanted);
+}
+
+/* Each row that changes comes once, with its id. */
+static json_t *by_row_id(const struct builder *b)
+{
+	bool only_ids = b->c->marking == SQL_MARKS_ONLY;
+	if (b->joins && !only_ids) {
+		json_t *items = matched_columns(b, 0, json_array());
+		json_array_append_new(items, numbered(MATCHED, json_array_size(items)));
+		return select_of(items, matched(b, PLAIN), NULL);
+	}
+	json_t *items = only_ids ? json_array() : new_columns(b);
+	json_array_append_new(items, target_column(b, ROW));
+	json_t *rows =
+		select_of(items, from_clause(b, PLAIN),
+	                  both(condition(b), b->joins ? not_null(target_column(b, ROW)) : NULL));
+	if (b->joins)
+		json_array_append_new(json_object_get(rows, "modifiers"),
+		                      json_pack("{s:s, s:[]}", "type", "DISTINCT_MODIFIER",
+		                                "distinct_on_targets"));
+	return rows;
 }
 
 /* One pass over the target, with the condition as a column. */
@@ -351,6 +397,12 @@ static void build(const struct builder *b)
 {
 	struct sql_change *c = b->c;
 	bool moves = json_array_size(b->moving), keyed = strcmp(b->t->keys_type, "DUPLICATE") != 0;
+	if (b->s->marks) {
+		c->marking = b->deletes && !b->merges ? SQL_MARKS_ONLY : SQL_MARKS_ROWS;
+		c->direct = !b->joins;
+		c->rows = with_entries(b, by_row_id(b), false);
+		return;
+	}
 	c->direct = c->by_key && !b->merges && !moves;
 	c->tombstones = c->by_key && (b->deletes || moves);
 	c->ordered = keyed && (moves || (c->inserts && (b->deletes || !c->by_key)));
@@ -370,6 +422,27 @@ static void build(const struct builder *b)
 			!c->by_key);
 }
 
+/* What a MERGE must know to reserve its AUTO_INCREMENT values. */
+static void build_id_probes(const struct builder *b)
+{
+	_cleanup_json_ json_t *from = from_clause(b, MARKED);
+	json_object_set_new(from, "join_type", json_string("LEFT"));
+	b->c->numbered = with_entries(b, count_of(json_deep_copy(from), NULL), false);
+	b->c->stated = json_array();
+	DATA_EACH(clause, b->clauses) {
+		const json_t *value = sql_change_stated_id(clause, b->t);
+		if (!value)
+			continue;
+		json_t *applies = ast_new_compare("COMPARE_EQUAL", action(b),
+		                                  ast_new_int(action_of(clause, clause_at)));
+		json_t *items = json_pack("[o]", ast_alias(json_deep_copy(value), SQL_ID_COLUMN));
+		json_array_append_new(
+			b->c->stated,
+			ast_new_subquery(ast_new_select(items, json_deep_copy(from), applies),
+		                         "stated"));
+	}
+}
+
 static bool partitions_by(const struct meta_table *t, const char *column)
 {
 	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
@@ -387,10 +460,18 @@ static int add_clause(struct builder *b, const json_t *clause, int number, struc
 		return err->code;
 	b->deletes |= number == SQL_CHANGE_DELETE;
 	b->c->inserts |= inserts;
+	json_t *key = inserts && b->c->by_key ? json_pack("[i]", number) : NULL;
+	json_array_append_new(b->new_keys, key);
 	DATA_EACH(value, values) {
 		const struct meta_column *column = &b->t->columns[value_at];
 		if (json_is_null(value))
 			continue;
+		json_t *part = NULL;
+		size_t at = b->t->n_columns + 1 + json_array_size(b->values);
+		if (key && column->key &&
+		    sql_cast_to_column(numbered(MATCHED, at), column, &part, err) < 0)
+			return err->code;
+		json_array_append_new(key, part);
 		json_array_append(b->values, value);
 		vec_push(&b->c->values, (struct sql_change_value){ number, value_at });
 		moves |= !inserts && column->key;
@@ -403,10 +484,10 @@ static int add_clause(struct builder *b, const json_t *clause, int number, struc
 
 int sql_change_build(const struct sql_change_source *s, struct sql_change *ret, struct err *err)
 {
-	_cleanup_json_ json_t *values = json_array(), *moving = json_array(), *row_number = NULL,
-			      *count = NULL;
-	if (sql_change_expression("row_number() OVER ()", &row_number, err) < 0 ||
-	    sql_change_expression("count(*) OVER ()", &count, err) < 0)
+	_cleanup_json_ json_t *values = json_array(), *moving = json_array(),
+			      *new_keys = json_array(), *row_number = NULL, *count = NULL;
+	if (sql_own_expression("row_number() OVER ()", &row_number, err) < 0 ||
+	    sql_own_expression("count(*) OVER ()", &count, err) < 0)
 		return err->code;
 	struct builder b = { s,
 		             s->table,
@@ -415,6 +496,7 @@ int sql_change_build(const struct sql_change_source *s, struct sql_change *ret, 
 		             values,
 		             row_number,
 		             count,
+		             new_keys,
 		             moving,
 		             .merges = data_is(s->statement, "kind", "MERGE"),
 		             .joins = data_is(s->statement, "from.type", "JOIN") };
@@ -422,6 +504,9 @@ int sql_change_build(const struct sql_change_source *s, struct sql_change *ret, 
 	DATA_EACH(clause, b.clauses)
 		if (add_clause(&b, clause, action_of(clause, clause_at), err) < 0)
 			return err->code;
-	build(&b);
+	if (s->ids && !s->ids->first)
+		build_id_probes(&b);
+	else
+		build(&b);
 	return 0;
 }

@@ -1,6 +1,7 @@
 /* The queries that carry out an UPDATE, DELETE or MERGE, built as trees from the parsed statement.
  *
- * Primary Key and Unique Key tables get the new rows and tombstones. In other tables the files with a matching row are rewritten.
+ * Primary Key and Unique Key tables get the new rows and tombstones, and Duplicate Key tables the new rows and delete vectors. In
+ * Aggregate tables, and where delete vectors cannot be used, the files that may have a matching row are rewritten.
  * The query `rows` has the target's columns as they were, the row's action, and each new value. An action is NULL for a row that stays,
  * SQL_CHANGE_DELETE, or the number of its clause from 1 on. sql_change_shape() makes the table's columns of those.
  * Thread: the statement's. */
@@ -9,6 +10,8 @@
 
 #include "engine/catalog/state/meta.h"
 #include "engine/planner/query/query.h"
+#include "engine/sql/dml/ids.h"
+#include "engine/sql/query/subset.h"
 #include "lib/base/vec.h"
 
 enum { SQL_CHANGE_DELETE = -1 };
@@ -22,8 +25,12 @@ struct sql_change { /* starts zeroed */
 	json_t *rows;
 	json_t *matches; /* counts the matches of the target's rows; NULL by key */
 	json_t *affected; /* counts the changed rows; NULL: `matches` does, or else the rows that are written */
+	/* Only before a MERGE has its AUTO_INCREMENT values: */
+	json_t *numbered; /* counts the rows that take one */
+	json_t *stated;   /* table references, each with explicit values as SQL_ID_COLUMN */
 	VEC(struct sql_change_value) values;
 	bool by_key, tombstones;
+	enum sql_marking marking; /* unless it is NONE, the last column of `rows` is the row id */
 	bool direct;      /* `rows` has the table's columns already, which only need converting */
 	bool single_node; /* `rows` numbers the target's rows and reads them twice */
 	bool ordered;     /* two of its rows may have the same key, and the changed one must win */
@@ -39,7 +46,9 @@ struct sql_change_source {
 	const struct meta_table *table;
 	const char *alias;   /* of the target, or NULL */
 	const json_t *extra; /* a further condition, or NULL */
-	int64_t first_id;    /* for the AUTO_INCREMENT column of inserted rows */
+	const struct sql_ids
+		*ids; /* for the AUTO_INCREMENT column of inserted rows; NULL: they need none */
+	bool marks;   /* it writes delete vectors, so the target has RPC_ROW_ID */
 };
 /* These are called under the catalog's read lock. */
 bool sql_change_is_by_key(const struct meta_table *t);
@@ -48,10 +57,10 @@ int sql_change_build(const struct sql_change_source *s, struct sql_change *ret, 
 /* change_values.c. One clause's value for each column: an expression, or JSON null where the column stays. */
 int sql_change_values(const struct sql_change_source *s, const json_t *clause, json_t **ret,
                       struct err *err);
+/* The clause's explicit value for the AUTO_INCREMENT column, or NULL; borrowed. */
+const json_t *sql_change_stated_id(const json_t *clause, const struct meta_table *t);
 /* Whether an INSERT clause leaves the AUTO_INCREMENT column to the table. */
 bool sql_change_needs_ids(const json_t *statement, const struct meta_table *t);
-/* The tree of an expression that Roost has written. */
-int sql_change_expression(const char *text, json_t **ret, struct err *err);
 
 /* change_columns.c. columns: of meta_txn_begun. */
 int sql_change_shape(const struct sql_change *c, struct plan_query *q, const json_t *columns,

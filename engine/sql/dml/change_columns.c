@@ -1,6 +1,7 @@
 /* From the bound query of a change to the table's columns. New values are converted as an INSERT converts them. */
 #include "engine/sql/dml/change.h"
 
+#include "engine/common/rpc.h"
 #include "engine/parser/ast/assign.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/query_priv.h"
@@ -49,18 +50,30 @@ static void drop_check(struct plan_query *q, const struct plan_target *t)
 	                             t->name));
 }
 
+static bool is_assigned(const struct sql_change *c, size_t column)
+{
+	for (size_t i = 0; i < c->values.n; i++)
+		if (c->values.v[i].column == column)
+			return true;
+	return false;
+}
+
 static void convert(const struct sql_change *c, struct plan_query *q, const json_t *columns)
 {
 	size_t n = json_array_size(columns), all = c->direct ? n : n + 1 + c->values.n;
-	autofree struct plan_target *targets = xcalloc(all, sizeof(*targets));
+	autofree struct plan_target *targets = xcalloc(all + 1, sizeof(*targets));
 	for (size_t i = 0; i < all; i++) {
 		size_t column = i > n ? c->values.v[i - n - 1].column : i;
 		targets[i] = i == n ? (struct plan_target){ "action", "INTEGER", .from = (int)i }
 		                    : sql_insert_target(json_array_get(columns, column), (int)i);
 	}
-	plan_cast_columns(q, targets, all, false);
+	targets[all] = (struct plan_target){ RPC_ROW_ID, "BIGINT", .from = (int)all };
+	plan_cast_columns(q, targets, all + (c->marking != SQL_MARKS_NONE), false);
 	for (size_t i = 0; c->lenient && q->types && i < all; i++)
 		drop_check(q, &targets[i]);
+	for (size_t i = 0; i < n; i++)
+		if (!c->direct || !is_assigned(c, i))
+			sql_copy_column(q, &targets[i], i);
 	sql_count_losses(c->session, q, targets, all, c->lenient);
 	DATA_EACH(item, c->direct ? NULL : json_object_get(q->node, "select_list")) {
 		autofree char *name = xasprintf("c%zu", item_at);
@@ -92,12 +105,17 @@ int sql_change_shape(const struct sql_change *c, struct plan_query *q, const jso
 {
 	size_t n = json_array_size(columns);
 	json_t *items = json_object_get(q->node, "select_list");
+	const bool marks = c->marking != SQL_MARKS_NONE;
 	if (c->direct) {
-		INVARIANT(json_array_size(items) == n, err);
+		INVARIANT(json_array_size(items) == n + marks, err);
 		convert(c, q, columns);
+		if (marks)
+			json_array_append_new(
+				json_object_get(q->node, "select_list"),
+				ast_alias(ast_new_cast(ast_new_int(0), "TINYINT"), "__op"));
 		return 0;
 	}
-	INVARIANT(json_array_size(items) == n + 1 + c->values.n, err);
+	INVARIANT(json_array_size(items) == n + 1 + c->values.n + marks, err);
 	guard_values(c, items, n);
 	convert(c, q, columns);
 	json_t *list = json_array();
@@ -107,7 +125,9 @@ int sql_change_shape(const struct sql_change *c, struct plan_query *q, const jso
 	json_t *op = ast_new_case(is_action(converted(n), SQL_CHANGE_DELETE), ast_new_int(1),
 	                          ast_new_int(0));
 	json_t *stays = NULL;
-	if (c->tombstones)
+	if (marks)
+		json_array_append_new(list, ast_alias(converted(n + 1 + c->values.n), RPC_ROW_ID));
+	if (c->tombstones || marks)
 		json_array_append_new(list, ast_alias(ast_new_cast(op, "TINYINT"), "__op"));
 	else
 		stays = ast_new_compare("COMPARE_EQUAL", op, ast_new_int(0));

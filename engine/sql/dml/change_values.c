@@ -9,29 +9,7 @@
 #include "engine/sql/dml/defaults.h"
 #include "lib/data/json.h"
 
-int sql_change_expression(const char *text, json_t **ret, struct err *err)
-{
-	autofree char *select = xasprintf("SELECT %s AS e", text);
-	_cleanup_json_ json_t *node = NULL;
-	int rc = qp_parse(str_of(select), &(struct qp_options){ 0 }, &node, err);
-	if (rc < 0)
-		return rc;
-	*ret = json_incref(data_get(node, "select_list.0"));
-	return json_object_set_new(*ret, "alias", json_string(""));
-}
-
-static int default_of(const struct sql_change_source *s, const struct meta_column *c, bool inserts,
-                      json_t **ret, struct err *err)
-{
-	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	if (inserts && meta_column_is_auto(c))
-		(void)buf_addf(&text, "row_number() OVER () + %lld", (long long)s->first_id - 1);
-	else if (sql_default_add(c, &text, err) < 0)
-		return err->code;
-	return sql_change_expression(buf_cstr(&text), ret, err);
-}
-
-static int fill_cast(void *value, json_t *node, struct err *err)
+static int fill_id(void *value, json_t *node, struct err *err)
 {
 	(void)err;
 	if (!ast_is(node, "CAST"))
@@ -40,23 +18,41 @@ static int fill_cast(void *value, json_t *node, struct err *err)
 	return AST_SKIP;
 }
 
-/* An AUTO_INCREMENT value must not be one that another clause may generate. */
+/* The AUTO_INCREMENT values were reserved for what the source gave before, and a random source may give more or others now. */
+static int guard_id(const struct sql_ids *ids, json_t *value, bool generated, json_t **ret,
+                    struct err *err)
+{
+	autofree char *guard = xasprintf(
+		"CASE WHEN NOT assert_true(coalesce(CAST(id AS BIGINT), 0) %s BETWEEN %lld "
+		"AND %lld, '%s') THEN NULL END",
+		generated ? "" : "NOT", (long long)ids->first,
+		(long long)(ids->first + ids->reserved - 1),
+		generated ? "The source of the MERGE has more rows than AUTO_INCREMENT "
+			    "values were reserved for; try again"
+			  : META_IDS_OVERLAP);
+	if (sql_own_expression(guard, ret, err) < 0)
+		return err->code;
+	(void)ast_walk(*ret, fill_id, value, err);
+	return json_object_set_new(*ret, "else_expr", json_deep_copy(value));
+}
+
+static int default_of(const struct sql_change_source *s, const struct meta_column *c, bool inserts,
+                      json_t **ret, struct err *err)
+{
+	_cleanup_json_ json_t *id = NULL;
+	if (!inserts || !s->ids || !meta_column_is_auto(c))
+		return sql_default_value(c, ret, err);
+	int rc = sql_ids_expression(s->ids->first, &id, err);
+	return rc < 0 ? rc : guard_id(s->ids, id, true, ret, err);
+}
+
 static int explicit_value(const struct sql_change_source *s, const struct meta_column *c,
                           json_t *value, json_t **ret, struct err *err)
 {
-	if (!s->first_id || !meta_column_is_auto(c)) {
-		*ret = json_deep_copy(value);
-		return 0;
-	}
-	autofree char *guard =
-		xasprintf("CASE WHEN NOT assert_true(coalesce(CAST(id AS BIGINT), 0) "
-	                  "NOT BETWEEN %lld AND %lld, '%s') THEN NULL END",
-	                  (long long)s->first_id, (long long)s->first_id + META_IDS_MAX - 1,
-	                  META_IDS_OVERLAP);
-	if (sql_change_expression(guard, ret, err) < 0)
-		return err->code;
-	(void)ast_walk(*ret, fill_cast, value, err);
-	return json_object_set_new(*ret, "else_expr", json_deep_copy(value));
+	if (s->ids && meta_column_is_auto(c))
+		return guard_id(s->ids, value, false, ret, err);
+	*ret = json_deep_copy(value);
+	return 0;
 }
 
 /* The column that value number `at` is for; NULL: there is none. */
@@ -87,7 +83,9 @@ static int check_column(const struct meta_table *t, const struct meta_column *c,
 {
 	if (!c)
 		return err_set(err, SQL_ERR(1054), "Unknown column '%.200s' in 'field list'", name);
-	if (!inserts && c->key && strcmp(t->keys_type, "PRIMARY") == 0)
+	/* Without other columns a new key overwrites no value. Alembic updates its version table so. */
+	if (!inserts && c->key && strcmp(t->keys_type, "PRIMARY") == 0 &&
+	    !t->columns[t->n_columns - 1].key)
 		return err_set(err, SQL_ERR(1064), "primary key column cannot be updated: %.200s",
 		               name);
 	if (c->generated)
@@ -138,16 +136,21 @@ int sql_change_values(const struct sql_change_source *s, const json_t *clause, j
 	return 0;
 }
 
+const json_t *sql_change_stated_id(const json_t *clause, const struct meta_table *t)
+{
+	DATA_EACH(value, json_object_get(clause, "values")) {
+		const struct meta_column *c = column_at(t, clause, value_at);
+		if (c && meta_column_is_auto(c) &&
+		    !takes_default(c, value, data_is(clause, "action", "INSERT")))
+			return value;
+	}
+	return NULL;
+}
+
 bool sql_change_needs_ids(const json_t *statement, const struct meta_table *t)
 {
-	const struct meta_column *counted = meta_auto_column(t);
-	DATA_EACH(clause, counted ? json_object_get(statement, "clauses") : NULL) {
-		bool needs = data_is(clause, "action", "INSERT");
-		DATA_EACH(value, json_object_get(clause, "values"))
-			needs = needs && (column_at(t, clause, value_at) != counted ||
-			                  takes_default(counted, value, true));
-		if (needs)
+	DATA_EACH(clause, meta_auto_column(t) ? json_object_get(statement, "clauses") : NULL)
+		if (data_is(clause, "action", "INSERT") && !sql_change_stated_id(clause, t))
 			return true;
-	}
 	return false;
 }

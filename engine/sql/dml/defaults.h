@@ -1,15 +1,14 @@
-/* DEFAULT in the place of a value, in INSERT … VALUES and in UPDATE.
- *
- * Thread: the session's. Errors: 1364 for a column that has no default and takes no NULL. */
-#ifndef ROOST_ENGINE_SQL_DEFAULTS_H
-#define ROOST_ENGINE_SQL_DEFAULTS_H
+/* Columns' defaults as expression trees, which are not yet bound. Thread: any. */
+#ifndef ROOST_ENGINE_SQL_DML_DEFAULTS_H
+#define ROOST_ENGINE_SQL_DML_DEFAULTS_H
 
-#include "engine/sql/session/query.h"
+#include "engine/catalog/state/meta.h"
 
-/* Adds it as an expression. Under meta's lock. */
-int sql_default_add(const struct meta_column *c, struct buf *out, struct err *err);
-/* Makes text in's query, if that is a list of values with DEFAULT in it; an AUTO_INCREMENT column gets a number also for NULL. */
-int sql_insert_defaults(const struct sql_query_context *cx, struct sql_insert *in, struct buf *text,
-                        struct err *err);
+/* The tree of an expression that Roost has written. */
+int sql_own_expression(const char *text, json_t **ret, struct err *err);
+/* CAST(value AS the column's type); value is stolen. */
+int sql_cast_to_column(json_t *value, const struct meta_column *c, json_t **ret, struct err *err);
+/* Error 1364 for a column that has no default and takes no NULL, and for an AUTO_INCREMENT column. */
+int sql_default_value(const struct meta_column *c, json_t **ret, struct err *err);
 
 #endif

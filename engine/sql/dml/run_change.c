@@ -1,7 +1,9 @@
 /* UPDATE, DELETE, MERGE and ALTER TABLE … COMPACT. */
 #include "engine/catalog/meta/write_order.h"
+#include "engine/catalog/state/level.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/dml/change.h"
+#include "engine/sql/query/marks.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/probe.h"
@@ -10,6 +12,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/sql/dml/defaults.h"
 #include "lib/data/json.h"
 
 struct change {
@@ -17,8 +20,9 @@ struct change {
 	const struct sql_statement *st;
 	const char *db;
 	json_t *statement;
-	int64_t first_id;
 	/* Of the last attempt. */
+	struct sql_ids ids;
+	bool states_ids; /* a clause gives the AUTO_INCREMENT column a value */
 	struct sql_change plan;
 	bool by_file;      /* the table has no keys, so single files can be rewritten */
 	json_t *unmatched; /* the files that a rewrite leaves alone */
@@ -65,15 +69,53 @@ static int build(struct change *c, const struct sql_query_context *cx,
 	if (t->id != txn->table || t->schema != txn->schema)
 		return meta_txn_conflict(t->db, t->name, err);
 	_cleanup_(sql_txn_table_clear) struct sql_txn_table seen = { 0 };
-	if (c->st->partitions &&
-	    (sql_txn_table(cx->txn, t, &seen, err) < 0 ||
-	     sql_partitions_condition(&seen.table, c->st->partitions, cx->zone, &text, err) < 0 ||
-	     sql_change_expression(buf_cstr(&text), &partitions, err) < 0))
-		return err->code;
 	c->by_file = strcmp(t->keys_type, "DUPLICATE") == 0;
-	const struct sql_change_source source = { c->statement, t, c->st->alias, partitions,
-		                                  c->first_id };
+	if ((c->st->partitions || c->by_file) && sql_txn_table(cx->txn, t, &seen, err) < 0)
+		return err->code;
+	if (c->st->partitions &&
+	    (sql_partitions_condition(&seen.table, c->st->partitions, cx->zone, &text, err) < 0 ||
+	     sql_own_expression(buf_cstr(&text), &partitions, err) < 0))
+		return err->code;
+	bool marks = c->by_file && meta_level_reached(locked, META_LEVEL_15) &&
+	             sql_marks_possible(&seen.table);
+	c->states_ids = false;
+	DATA_EACH(clause, json_object_get(c->statement, "clauses"))
+		c->states_ids |= sql_change_stated_id(clause, t) != NULL;
+	const struct sql_change_source source = {
+		c->statement,
+		t,
+		c->st->alias,
+		partitions,
+		sql_change_needs_ids(c->statement, t) ? &c->ids : NULL,
+		marks
+	};
 	return sql_change_build(&source, &c->plan, err);
+}
+
+/* Reserves AUTO_INCREMENT values above those that the statement specifies, and builds its queries with them. */
+static int number_rows(struct change *c, const struct sql_query_context *cx,
+                       const struct meta_txn_begun *txn, struct err *err)
+{
+	int64_t rows = 0;
+	DATA_EACH(from, c->plan.stated)
+		if (sql_ids_skip(cx, txn->table, c->st->change, json_incref(from),
+		                 json_object_get(c->statement, "with"), err) < 0)
+			return err->code;
+	if (sql_probe_count(cx, &(struct sql_probe){ c->st->change, .tree = c->plan.numbered },
+	                    &rows, err) < 0 ||
+	    sql_ids_reserve(cx->server->meta, &c->ids, txn->table, rows, err) < 0)
+		return err->code;
+	sql_change_clear(&c->plan);
+	return build(c, cx, txn, err);
+}
+
+static int written(void *arg, json_t *pieces, uint64_t rows, struct err *err)
+{
+	const struct change *c = arg;
+	(void)rows;
+	(void)err;
+	sql_ids_declare(&c->ids, c->states_ids, pieces);
+	return 0;
 }
 
 /* Counts the rows that change, and finds the files that need no rewrite. */
@@ -89,7 +131,7 @@ static int locate_rows(struct change *c, const struct sql_query_context *cx, str
 		return rc;
 	/* A row that enters a partition of a key table must meet the rows that are there. */
 	if (c->plan.matches && (c->by_file || !c->plan.moves_partitions))
-		rc = sql_probe_unmatched(cx, &matches, n, c->by_file, c->unmatched, err);
+		rc = sql_probe_unmatched(cx, &matches, c->by_file, c->unmatched, err);
 	return rc == 0 && c->plan.affected ? sql_probe_count(cx, &affected, &c->affected, err) : rc;
 }
 
@@ -104,8 +146,11 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	struct change *c = arg;
 	sql_change_clear(&c->plan);
 	json_object_clear(c->unmatched);
-	c->subset = (struct sql_subset){ txn->table, c->unmatched, SQL_SUBSET_EXCEPT, false };
+	c->subset = (struct sql_subset){ txn->table, c->unmatched, .mode = SQL_SUBSET_EXCEPT };
+	c->ids = (struct sql_ids){ 0 };
 	int rc = build(c, cx, txn, err);
+	if (rc == 0 && c->plan.numbered)
+		rc = number_rows(c, cx, txn, err);
 	if (rc == 0)
 		rc = locate_rows(c, cx, err);
 	if (rc < 0 || c->affected == 0)
@@ -114,11 +159,12 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	in->tree = c->plan.rows;
 	in->takes = c->plan.tombstones;
 	in->single_node = c->plan.single_node;
-	in->subset = json_object_size(c->unmatched) ? &c->subset : NULL;
-	in->ret_replaced = c->random && !c->plan.inserts ? &c->affected : NULL;
+	c->subset.marking = c->plan.marking;
+	in->subset = c->plan.marking || json_object_size(c->unmatched) ? &c->subset : NULL;
+	in->ret_replaced = c->plan.marking || (c->random && !c->plan.inserts) ? &c->affected : NULL;
 	c->plan.session = cx->session;
 	c->plan.lenient = !sql_session_bool(c->s, "enable_insert_strict");
-	in->shape = c->plan.direct && !c->plan.values.n ? NULL : shape;
+	in->shape = c->plan.direct && !c->plan.values.n && !c->plan.marking ? NULL : shape;
 	return 0;
 }
 
@@ -156,12 +202,9 @@ static int look_at_target(struct change *c, enum meta_txn_kind *ret, struct err 
 	struct meta *m = c->s->server->meta;
 	meta_rdlock(m);
 	const struct meta_table *t = find_target(c, err);
-	int64_t counted = t && sql_change_needs_ids(c->statement, t) ? t->id : 0;
 	*ret = t && sql_change_is_by_key(t) ? META_TXN_CHANGE : META_TXN_REWRITE;
 	meta_rdunlock(m);
-	if (!t)
-		return err->code;
-	return counted ? meta_take_ids(m, counted, META_IDS_MAX, &c->first_id, err) : 0;
+	return t ? 0 : err->code;
 }
 
 static int change(struct sql_session *s, const struct sql_statement *st, const char *verb,
@@ -175,8 +218,9 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 		                     .label = label,
 		                     .whole = true,
 		                     .compose = compose,
+		                     .written = written,
 		                     .arg = &c };
-	uint64_t written = 0;
+	uint64_t rows = 0;
 	int rc = sql_session_resolve(s, st->db, &c.db, err);
 	if (rc == 0)
 		rc = sql_refuse_system(c.db, err);
@@ -187,11 +231,11 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 	if (rc == 0)
 		rc = look_at_target(&c, &insert.kind, err);
 	insert.db = c.db;
-	insert.only_deletes = data_is(c.statement, "kind", "DELETE");
+	insert.copies = data_is(c.statement, "kind", "DELETE");
 	if (rc == 0)
-		rc = sql_query_insert(&cx, &insert, &written, err);
+		rc = sql_query_insert(&cx, &insert, &rows, err);
 	return rc < 0 ? rc
-	              : sink->ok(sink, c.affected < 0 ? written : (uint64_t)c.affected, NULL, err);
+	              : sink->ok(sink, c.affected < 0 ? rows : (uint64_t)c.affected, NULL, err);
 }
 
 int sql_run_update(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
@@ -220,37 +264,38 @@ static bool is_pinned(struct meta *m, int64_t table)
 	return pinned;
 }
 
-int sql_compact_table(struct sql_session *s, const char *db, const struct sql_statement *st,
-                      struct sql_sink *sink, struct err *err)
+int sql_compact(struct sql_session *s, const char *db, const char *name, uint64_t *ret_rows,
+                struct err *err)
 {
 	enum { TRIES = 10 };
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	struct meta *m = s->server->meta;
-	uint64_t rows = 0;
+	const struct sql_statement st = { .name = (char *)name };
 	meta_rdlock(m);
-	const struct meta_table *t = find_target(&(struct change){ s, st, .db = db }, err);
+	const struct meta_table *t = find_target(&(struct change){ s, &st, .db = db }, err);
 	bool empty = t && !t->bytes;
 	int64_t table = t ? t->id : 0;
 	meta_rdunlock(m);
-	add_table(&text, "SELECT * FROM ", db, st->name);
+	add_table(&text, "SELECT * FROM ", db, name);
 	int rc = !t ? err->code : empty ? 0 : SQL_ERR(1213);
 	for (int i = 0; rc == SQL_ERR(1213) && i < TRIES; i++) {
 		const struct sql_query_context cx = sql_session_write_context(s);
 		autofree char *label = xasprintf("compact_%s", cx.query_id);
 		const struct sql_insert insert = { .db = db,
-			                           .table = st->name,
+			                           .table = name,
 			                           .query = buf_str(&text),
 			                           .label = label,
 			                           .kind = META_TXN_COMPACTION,
 			                           .whole = true };
-		rc = sql_query_insert(&cx, &insert, &rows, err);
+		rc = sql_query_insert(&cx, &insert, ret_rows, err);
 		if (rc == SQL_ERR(1213) && is_pinned(m, table)) {
 			sql_warn(s, 1205,
 			         "Table %s.%s was not compacted: an open transaction is rewriting "
 			         "it",
-			         db, st->name);
-			return sink->ok(sink, 0, NULL, err);
+			         db, name);
+			*ret_rows = 0;
+			return 0;
 		}
 	}
-	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
+	return rc;
 }

@@ -1,74 +1,148 @@
 /* INSERT and INSERT OVERWRITE. */
-#include "engine/sql/dml/omitted.h"
-#include "engine/sql/dml/defaults.h"
+#include "engine/parser/query/parse.h"
+#include "engine/sql/dml/insert.h"
 #include "engine/sql/query/materialized.h"
-#include "engine/sql/session/query.h"
+#include "engine/sql/query/variables.h"
+#include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/run.h"
+#include "lib/data/json.h"
 
-struct completed { /* the statement with its defaults and omitted columns */
-	const struct sql_insert *asked;
-	struct sql_insert insert;
-	struct buf filled;
-	struct sql_omitted omitted;
+struct insert {
+	struct sql_insert asked;
+	json_t *parsed, *described; /* the user's query; its columns, for BY NAME */
+	sql_insert_columns
+		names; /* the user's columns, and those that the last attempt has added */
+	/* Of the last attempt. */
+	json_t *tree;
+	struct meta *meta;
+	struct sql_ids ids;
+	bool omits_id, gaps;
 };
 
-static void completed_clear(struct completed *c)
+static void insert_clear(struct insert *i)
 {
-	buf_free(&c->filled);
-	sql_omitted_clear(&c->omitted);
+	json_decref(i->parsed);
+	json_decref(i->described);
+	json_decref(i->tree);
+	vec_free(&i->names);
 }
 
-static int complete(const struct sql_query_context *cx, struct completed *c, struct err *err)
+/* The table as the transaction has it. It borrows all but its array of columns. */
+static struct meta_table outline_of(const struct meta_txn_begun *txn)
 {
-	completed_clear(c);
-	*c = (struct completed){ c->asked, *c->asked, .filled = BUF_INIT(SQL_TEXT_MAX) };
-	int rc = sql_insert_defaults(cx, &c->insert, &c->filled, err);
-	return rc < 0 ? rc : sql_omitted_add(cx, &c->insert, &c->omitted, err);
+	bool primary = data_get_bool(txn->output, "merge.deletes", false);
+	struct meta_table t = { .id = txn->table, .keys_type = (char *)(primary ? "PRIMARY" : "") };
+	t.columns = xcalloc(json_array_size(txn->columns), sizeof(*t.columns));
+	DATA_EACH(c, txn->columns)
+		t.columns[t.n_columns++] = (struct meta_column){
+			.name = (char *)data_text(c, "name"),
+			.type = (char *)data_text(c, "type"),
+			.declared = (char *)data_text(c, "declared"),
+			.nullable = data_get_bool(c, "nullable", true),
+			.key = data_get_bool(c, "key", false),
+			.default_text = (char *)(json_object_get(c, "default_in_utc")
+			                                 ? "CURRENT_TIMESTAMP"
+			                                 : data_get_str(c, "default")),
+			.generated = json_object_get(c, "generated")
+		};
+	return t;
 }
 
-struct partial {
-	const struct completed *first;
-	struct completed again;
-};
+static void set_partial(struct sql_insert *in, bool partial)
+{
+	in->partial = partial;
+	if (in->kind != META_TXN_OVERWRITE)
+		in->kind = partial ? META_TXN_CHANGE : META_TXN_APPEND;
+}
 
-/* A partial update names every stored column, so an attempt after a schema change needs a new query. */
 static int compose(void *arg, const struct sql_query_context *cx, const struct meta_txn_begun *txn,
                    struct sql_insert *in, struct err *err)
 {
-	struct partial *p = arg;
-	if (p->first->omitted.table == txn->table && p->first->omitted.schema == txn->schema)
-		return 0;
-	if (complete(cx, &p->again, err) < 0)
-		return err->code;
-	if (p->again.omitted.table != txn->table || p->again.omitted.schema != txn->schema)
+	struct insert *i = arg;
+	const struct meta_table t = outline_of(txn);
+	autofree struct meta_column *columns = t.columns;
+	const struct sql_insert_source source = { cx, &i->asked, &t, &i->ids };
+	if (sql_insert_is_partial(&t, in) !=
+	    in->partial) { /* only a partial update has a snapshot */
+		set_partial(&i->asked, !in->partial);
 		return meta_txn_conflict(in->db, in->table, err);
-	*in = p->again.insert;
+	}
+	json_decref(TAKE_PTR(i->tree));
+	i->ids.first = i->ids.reserved = 0;
+	i->omits_id = meta_auto_column(&t) && sql_insert_omits(in, meta_auto_column(&t));
+	i->names.n = 0;
+	for (size_t k = 0; k < in->n; k++)
+		vec_push(&i->names, in->columns[k]);
+	if (sql_insert_fill(&source, &i->tree, err) < 0 ||
+	    sql_insert_complete(&source, &i->tree, &i->names, err) < 0)
+		return err->code;
+	in->tree = i->tree;
+	in->columns = i->names.v;
+	in->added = i->names.n - in->n;
+	in->n = i->names.n;
+	in->auto_increment = i->omits_id;
+	return 0;
+}
+
+static int written(void *arg, json_t *pieces, uint64_t rows, struct err *err)
+{
+	struct insert *i = arg;
+	if (i->omits_id && sql_ids_extend(i->meta, &i->ids, pieces, rows, err) < 0)
+		return err->code;
+	sql_ids_declare(&i->ids, !i->omits_id, pieces);
+	return 0;
+}
+
+static int parse(const struct sql_query_context *cx, struct insert *i, sql_insert_columns *by_name,
+                 struct err *err)
+{
+	struct sql_insert *in = &i->asked;
+	const struct qp_options options = { .modes = cx->modes,
+		                            .variable = sql_variable_literal,
+		                            .arg = cx->session,
+		                            .metadata = sql_infoschema_reads(cx->db, in->query),
+		                            .defaults = true };
+	if (qp_parse(in->query, &options, &i->parsed, err) < 0 ||
+	    (in->by_name &&
+	     sql_query_describe(cx, in->query, NULL, NULL, &i->described, NULL, err) < 0))
+		return err->code;
+	in->tree = i->parsed;
+	DATA_EACH(c, i->described)
+		vec_push(by_name, data_text(c, "name"));
+	if (in->by_name) {
+		in->columns = by_name->v;
+		in->n = by_name->n;
+		in->by_name = false;
+	}
 	return 0;
 }
 
 static int run(struct sql_query_context *cx, const struct sql_insert *asked, uint64_t *ret_rows,
                uint64_t *ret_id, struct err *err)
 {
-	_cleanup_(completed_clear) struct completed c = { .asked = asked };
-	struct partial partial = { &c, { .asked = asked } };
-	if (complete(cx, &c, err) < 0)
-		return err->code;
-	if (c.insert.partial) {
-		cx->rewrites = false;
-		c.insert.compose = compose;
-		c.insert.arg = &partial;
-	}
-	bool gaps = false;
-	c.insert.id_gaps = &gaps;
-	int rc = sql_query_insert(cx, &c.insert, ret_rows, err);
-	completed_clear(&partial.again);
-	if (rc == 0 && *ret_rows && c.insert.first_id) {
+	if (meta_is_external(asked->db)) /* its columns have no defaults */
+		return sql_query_insert(cx, asked, ret_rows, err);
+	_cleanup_(insert_clear) struct insert i = { *asked, .meta = cx->server->meta };
+	sql_insert_columns by_name = { 0 };
+	int rc = parse(cx, &i, &by_name, err);
+	meta_rdlock(i.meta);
+	const struct meta_table *t = meta_table(i.meta, asked->db, asked->table);
+	set_partial(&i.asked, t && sql_insert_is_partial(t, &i.asked));
+	meta_rdunlock(i.meta);
+	cx->rewrites &= !i.asked.partial;
+	i.asked.compose = compose;
+	i.asked.written = written;
+	i.asked.arg = &i;
+	i.asked.id_gaps = &i.gaps;
+	if (rc == 0)
+		rc = sql_query_insert(cx, &i.asked, ret_rows, err);
+	vec_free(&by_name);
+	if (rc == 0 && *ret_rows && i.ids.first) {
 		/* Drivers count on from the first value, which is wrong if rows keep their stored value or are filtered. */
-		cx->session->last_insert_id =
-			c.insert.partial || c.insert.lenient ? 0 : c.insert.first_id;
-		*ret_id = gaps ? 0 : (uint64_t)cx->session->last_insert_id;
+		cx->session->last_insert_id = i.asked.partial || i.asked.lenient ? 0 : i.ids.first;
+		*ret_id = i.gaps ? 0 : (uint64_t)cx->session->last_insert_id;
 	}
-	return rc == SQL_ERR(1353) && c.insert.partial
+	return rc == SQL_ERR(1353) && i.asked.partial
 	               ? err_set(err, SQL_ERR(1136), "Column count doesn't match value count")
 	               : rc;
 }
@@ -100,7 +174,6 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 		.n = st->names.n,
 		.query = st->query,
 		.label = label,
-		.shown = st->query,
 		.kind = st->overwrite ? META_TXN_OVERWRITE : META_TXN_APPEND,
 		.by_name = st->by_name,
 		.lenient =

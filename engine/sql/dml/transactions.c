@@ -4,6 +4,7 @@
 #include "engine/sql/query/commit.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
 
 int sql_transaction_commit(struct sql_session *s, struct err *err)
@@ -48,6 +49,13 @@ static bool is_definition(const struct sql_statement *st)
 	       st->kind == SQL_STATEMENT_RESTORE;
 }
 
+static bool is_temporary_definition(const struct sql_statement *st)
+{
+	return meta_is_temporary(st->name) &&
+	       (st->kind == SQL_STATEMENT_CREATE_TABLE || st->kind == SQL_STATEMENT_DROP_TABLE ||
+	        (st->kind == SQL_STATEMENT_TRUNCATE_TABLE && !st->names.n));
+}
+
 static bool writes(const struct sql_statement *st)
 {
 	return (changes_rows(st) && !st->files) || is_definition(st) ||
@@ -74,7 +82,8 @@ int sql_transaction_enter(struct sql_session *s, const struct sql_statement *st,
 		meta_read_view_idle(s->txn.view, false);
 	if (starts)
 		(void)sql_transaction_start_for_driver(s);
-	if (s->txn.open && (is_definition(st) || st->kind == SQL_STATEMENT_BEGIN))
+	if (s->txn.open && !is_temporary_definition(st) &&
+	    (is_definition(st) || st->kind == SQL_STATEMENT_BEGIN))
 		return sql_transaction_commit(s, err);
 	return 0;
 }

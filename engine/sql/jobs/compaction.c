@@ -3,9 +3,13 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "engine/catalog/meta/slowdown.h"
 #include "engine/catalog/meta/txn.h"
+#include "engine/catalog/state/file_index.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/level.h"
 #include "engine/cluster/nodes/cluster.h"
+#include "engine/common/rpc.h"
 #include "engine/sql/jobs/compaction_policy.h"
 #include "engine/sql/query/subset.h"
 #include "engine/catalog/meta/write_order.h"
@@ -16,15 +20,18 @@
 
 enum {
 	JOBS_MIN = 4,
-	JOBS_MAX = 32,
+	JOBS_MAX = 512,
+	SLICE_SHARE = 4, /* beyond a quarter of the partitions, a walk over all files is faster */
 	SURVEY_MS = 1000,
 	COLD_MS = 10 * 60 * 1000,
+	VECTORS_DELAY_MS = 5000, /* more changes may follow */
+	VECTORS_PAUSE = 20, /* times a job's duration, so that a busy table spends little on them */
 	BACKOFF_MS = 1000,
 	BACKOFF_DOUBLINGS = 8,
 	TIMEOUT_MS = 600 * 1000, /* and a second for each MB */
 };
 
-enum { SMALL, LARGE, LANES }; /* a large job that waits or fails delays no small one */
+enum { SMALL, LARGE, VECTORS, LANES }; /* a large job that waits or fails delays no small one */
 
 struct lane {
 	sql_compaction_jobs queue; /* the most urgent last */
@@ -34,9 +41,11 @@ struct lane {
 
 struct table {
 	int64_t id;
-	int64_t version; /* that the queues were chosen for; 0: choose again */
+	int64_t version; /* that the queues were chosen for; 0: examine all partitions again */
 	int64_t pinned;  /* the same */
 	int64_t cold_version, cooling_version;
+	meta_partition_ids due; /* with queued or running jobs, at that version */
+	bool job_ended;         /* since then */
 	bool shared, materialized;
 	struct lane lanes[LANES];
 };
@@ -48,6 +57,7 @@ struct task {
 	char *db, *name;
 	pthread_t thread;
 	int rc;
+	int64_t took_ms;
 	atomic_bool done;
 };
 
@@ -57,7 +67,8 @@ struct sql_compaction {
 	size_t turn;
 	struct task tasks[JOBS_MAX];
 	unsigned workers, compute_nodes; /* alive */
-	bool converts;
+	bool converts, splits, marks;
+	uint64_t vector_rows; /* 0: delete vectors are stored without delay */
 	int64_t survey_ms, cool_ms;
 	atomic_bool stop;
 	struct sql_compaction_stats stats;
@@ -67,7 +78,7 @@ struct sql_compaction {
 
 static int lane_of(const struct sql_compaction_job *job)
 {
-	return job->bytes > SQL_COMPACTION_SMALL_BYTES ? LARGE : SMALL;
+	return job->vectors ? VECTORS : job->bytes > SQL_COMPACTION_SMALL_BYTES ? LARGE : SMALL;
 }
 
 static bool is_stopping(void *arg)
@@ -84,7 +95,7 @@ static void *run_task(void *arg)
 	int64_t began = clock_mono_ms();
 	_cleanup_buf_ struct buf text = BUF_INIT((size_t)4 * META_NAME_MAX);
 	fd_random_hex(id, SQL_QUERY_ID / 2);
-	(void)buf_adds(&text, "SELECT * FROM ");
+	(void)buf_addf(&text, "SELECT %s FROM ", t->job.vectors ? RPC_ROW_ID : "*");
 	buf_add_quoted(&text, t->name, '`');
 	const struct sql_query_context cx = { .server = t->owner->server,
 		                              .db = t->db,
@@ -93,8 +104,10 @@ static void *run_task(void *arg)
 		                              .query_timeout_ms =
 		                                      TIMEOUT_MS + (int64_t)t->job.bytes / 1000,
 		                              .pending_timeout_ms = TIMEOUT_MS };
-	const struct sql_subset subset = { t->table->id, t->job.files, SQL_SUBSET_EXACTLY,
-		                           t->job.tombstones };
+	const struct sql_subset subset = {
+		t->table->id,      t->job.files,  SQL_SUBSET_EXACTLY,
+		t->job.tombstones, t->job.splits, t->job.vectors ? SQL_MARKS_RENEW : SQL_MARKS_NONE
+	};
 	const char *kind = lane_of(&t->job) == LARGE ? "base" : "cumulative";
 	const struct sql_insert insert = { .db = t->db,
 		                           .table = t->name,
@@ -107,23 +120,33 @@ static void *run_task(void *arg)
 		                           .cancelled = is_stopping,
 		                           .cancelled_arg = t->owner };
 	t->rc = sql_query_insert(&cx, &insert, &rows, &err);
+	t->took_ms = clock_mono_ms() - began;
 	if (t->rc < 0)
 		log_info("table=%s.%s could not be compacted: %s", t->db, t->name, err.msg);
+	else if (t->job.vectors)
+		log_info("table=%s.%s files=%zu ms=%lld stored delete vectors", t->db, t->name,
+		         json_object_size(t->job.files), (long long)t->took_ms);
 	else
 		log_info("table=%s.%s pieces=%zu bytes=%llu rows=%llu ms=%lld compacted", t->db,
 		         t->name, json_object_size(t->job.files), (unsigned long long)t->job.bytes,
-		         (unsigned long long)rows, (long long)(clock_mono_ms() - began));
+		         (unsigned long long)rows, (long long)t->took_ms);
 	t->done = true;
 	return NULL;
 }
 
 static void release_task(struct task *t)
 {
-	t->table->version = 0;
+	t->table->job_ended = true;
 	t->table = NULL;
 	json_decref(t->job.files);
 	free(t->db);
 	free(t->name);
+}
+
+static void postpone(struct lane *lane, int64_t ms)
+{
+	int64_t then = clock_mono_ms() + ms;
+	lane->retry_ms = then > lane->retry_ms ? then : lane->retry_ms;
 }
 
 static void finish_task(struct sql_compaction *c, struct task *t)
@@ -135,7 +158,7 @@ static void finish_task(struct sql_compaction *c, struct task *t)
 	if (t->rc == 0) {
 		lane->failures = 0;
 		c->stats.succeeded++;
-		c->stats.bytes += t->job.bytes;
+		c->stats.bytes += t->job.vectors ? 0 : t->job.bytes;
 	} else if (t->rc == SQL_ERR(1213) ||
 	           t->rc == SQL_ERR(1146)) { /* a statement changed or dropped the table first */
 		sql_compaction_jobs_clear(&lane->queue);
@@ -144,6 +167,8 @@ static void finish_task(struct sql_compaction *c, struct task *t)
 		lane->failures += lane->failures < BACKOFF_DOUBLINGS;
 		c->stats.failed++;
 	}
+	if (t->job.vectors && c->vector_rows)
+		postpone(lane, VECTORS_DELAY_MS + VECTORS_PAUSE * t->took_ms);
 	release_task(t);
 }
 
@@ -183,9 +208,9 @@ static bool may_start(const struct sql_compaction *c, const struct table *table,
 		failing += t->table && t->table->lanes[lane_of(&t->job)].failures;
 	}
 	if (table->shared && !c->compute_nodes &&
-	    shared) /* one waiting job is enough to ask for a CN */
+	    (shared || which == VECTORS)) /* one waiting job is enough to ask for a CN */
 		return false;
-	if ((which == LARGE && large >= limit / 4) ||
+	if ((which == LARGE && large >= limit / 4) || (which == VECTORS && lane->running) ||
 	    (lane->failures && (lane->running || failing >= limit / 2)))
 		return false;
 	return c->stats.running < limit && lane->running < limit / 2;
@@ -216,7 +241,41 @@ static void clear_queues(struct table *table)
 {
 	for (int k = 0; k < LANES; k++)
 		sql_compaction_jobs_clear(&table->lanes[k].queue);
+	vec_free(&table->due);
 	table->version = 0;
+	table->job_ended = false;
+}
+
+static void add_due(struct table *table, const struct meta_table *t, const json_t *files)
+{
+	meta_file_places places = meta_files_named(t, files);
+	for (size_t i = 0; i < places.n; i++)
+		if (!i || places.v[i].partition != places.v[i - 1].partition)
+			vec_push(&table->due, places.v[i].partition);
+	vec_free(&places);
+}
+
+static int by_number(const void *left, const void *right)
+{
+	const int64_t *a = left, *b = right;
+	return (*a > *b) - (*a < *b);
+}
+
+/* Adds the changed partitions to those that were due. False: all must be examined. */
+static bool narrow_survey(struct table *table, const struct meta_table *t, int64_t pinned)
+{
+	meta_partition_ids *ids = &table->due;
+	size_t distinct = 0;
+	if (!table->version || table->pinned != pinned || table->materialized ||
+	    !meta_changed_partitions(t, table->version, ids))
+		return false;
+	if (ids->n)
+		qsort(ids->v, ids->n, sizeof(*ids->v), by_number);
+	for (size_t i = 0; i < ids->n; i++)
+		if (!i || ids->v[i] != ids->v[distinct - 1])
+			ids->v[distinct++] = ids->v[i];
+	ids->n = distinct;
+	return distinct <= t->partitions->n / SLICE_SHARE;
 }
 
 static void fill_queues(struct sql_compaction *c, struct table *table, const struct meta_table *t,
@@ -227,24 +286,38 @@ static void fill_queues(struct sql_compaction *c, struct table *table, const str
 	for (const struct task *task = c->tasks; task < c->tasks + JOBS_MAX; task++)
 		if (task->table == table)
 			json_object_update(busy, task->job.files);
+	if (!table->lanes[VECTORS].queue.n && c->vector_rows)
+		postpone(&table->lanes[VECTORS], VECTORS_DELAY_MS);
 	clear_queues(table);
 	table->version = t->version;
 	table->pinned = pinned;
-
-	sql_compaction_choose(
-		t,
-		&(struct sql_compaction_settings){ busy, pinned, table->cold_version, c->converts },
-		&jobs);
+	const struct sql_compaction_settings settings = {
+		busy,          pinned,    table->cold_version,
+		c->converts,   c->splits, table->shared ? c->splits : c->marks,
+		c->vector_rows
+	};
+	sql_compaction_choose(t, &settings, &jobs);
+	sql_compaction_choose_vectors(t, &settings, &jobs);
+	for (size_t i = 0; t->partitions && i < jobs.n; i++)
+		json_object_update(busy, jobs.v[i].files);
+	if (t->partitions)
+		add_due(table, t, busy);
 	if (jobs.n)
 		qsort(jobs.v, jobs.n, sizeof(*jobs.v), by_cost);
 	/* After a failure the order rotates, so that a damaged tablet does not block the others. */
 	size_t shift =
 		table->lanes[SMALL].failures || table->lanes[LARGE].failures ? c->stats.failed : 0;
+	size_t depth = 0;
 	for (size_t i = 0; i < jobs.n; i++) {
 		const struct sql_compaction_job *job = &jobs.v[(i + shift) % jobs.n];
+		depth = job->depth > depth ? job->depth : depth;
 		vec_push(&table->lanes[lane_of(job)].queue, *job);
 	}
 	vec_free(&jobs);
+	for (const struct task *task = c->tasks; task < c->tasks + JOBS_MAX; task++)
+		if (task->table == table && task->job.depth > depth)
+			depth = task->job.depth;
+	meta_slowdown_set(table->id, depth);
 }
 
 /* Returns whether the entry is still needed. */
@@ -255,7 +328,9 @@ static bool survey_table(struct sql_compaction *c, struct table *table, bool lea
 	const struct meta_table *t = leads ? meta_table_by_id(locked, table->id) : NULL;
 	if (!t) {
 		clear_queues(table);
-		return table->lanes[SMALL].running || table->lanes[LARGE].running;
+		meta_slowdown_set(table->id, 0);
+		return table->lanes[SMALL].running || table->lanes[LARGE].running ||
+		       table->lanes[VECTORS].running;
 	}
 	if (cools && table->cold_version != table->cooling_version) {
 		table->cold_version = table->cooling_version;
@@ -264,8 +339,15 @@ static bool survey_table(struct sql_compaction *c, struct table *table, bool lea
 	if (cools)
 		table->cooling_version = t->version;
 	int64_t pinned = meta_pinned_version(locked, t->id);
-	if (table->version != t->version || table->pinned != pinned)
+	if (table->version == t->version && table->pinned == pinned && !table->job_ended)
+		return true;
+	if (narrow_survey(table, t, pinned)) {
+		_cleanup_(meta_table_slice_clear) struct meta_table slice =
+			meta_table_slice(t, table->due.v, table->due.n);
+		fill_queues(c, table, &slice, pinned);
+	} else {
 		fill_queues(c, table, t, pinned);
+	}
 	return true;
 }
 
@@ -313,9 +395,15 @@ static void survey(struct sql_compaction *c)
 	size_t kept = 0;
 	count_workers(c);
 	bool converts = c->workers && cluster_writes_segments(c->server->cluster);
-	for (size_t i = 0; converts != c->converts && i < c->tables.n; i++)
+	/* Splitting old objects is not worth starting a CN. */
+	bool marks = meta_level_reached(c->server->meta, META_LEVEL_15);
+	bool splits = c->compute_nodes && marks;
+	bool differs = converts != c->converts || splits != c->splits || marks != c->marks;
+	for (size_t i = 0; differs && i < c->tables.n; i++)
 		c->tables.v[i]->version = 0;
 	c->converts = converts;
+	c->splits = splits;
+	c->marks = marks;
 	if (leads)
 		add_new_tables(c);
 	for (size_t i = 0; i < c->tables.n; i++) {
@@ -343,7 +431,7 @@ static void publish(struct sql_compaction *c)
 	struct sql_compaction_stats s = c->stats;
 	for (size_t i = 0; i < c->tables.n; i++)
 		for (const struct lane *l = c->tables.v[i]->lanes;
-		     l < c->tables.v[i]->lanes + LANES; l++)
+		     l < c->tables.v[i]->lanes + VECTORS; l++)
 			add_backlog(&s, l->queue.v, l->queue.n);
 	for (size_t i = 0; i < JOBS_MAX; i++)
 		add_backlog(&s, &c->tasks[i].job, c->tasks[i].table != NULL);
@@ -376,10 +464,11 @@ struct sql_compaction_stats sql_compaction_stats(struct sql_compaction *c)
 	return s;
 }
 
-struct sql_compaction *sql_compaction_new(struct sql_server *server)
+struct sql_compaction *sql_compaction_new(struct sql_server *server, uint64_t vector_rows)
 {
 	struct sql_compaction *c = xcalloc(1, sizeof(*c));
 	c->server = server;
+	c->vector_rows = vector_rows;
 	c->survey_ms = clock_mono_ms() + SURVEY_MS;
 	pthread_mutex_init(&c->lock, NULL);
 	return c;

@@ -7,7 +7,8 @@
 #include "engine/sql/session/session.h"
 
 struct sql_compaction;
-struct sql_compaction *sql_compaction_new(struct sql_server *server);
+/* vector_rows: roost_delete_vector_rows */
+struct sql_compaction *sql_compaction_new(struct sql_server *server, uint64_t vector_rows);
 void sql_compaction_free(struct sql_compaction *c); /* cancels the jobs and waits for them */
 /* Collects finished jobs and starts others, without waiting. Returns whether any runs. */
 bool sql_compaction_tick(struct sql_compaction *c);

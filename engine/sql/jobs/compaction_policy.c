@@ -2,8 +2,11 @@
 
 #include <string.h>
 
+#include "engine/catalog/state/buckets.h"
+#include "engine/catalog/state/vectors.h"
 #include "engine/common/rowset.h"
 #include "engine/planner/rewrite/rewrite.h"
+#include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
 enum { OBJECT_COST = 4, OLD_FORMAT_COST = 16 };
@@ -13,6 +16,11 @@ struct file {
 	int64_t partition, version;
 	uint64_t bytes;
 	bool deletes, old_format;
+	bool wasted; /* many of its rows are hidden */
+	bool held;   /* a file of another list is in the way */
+	bool split;  /* a mixed object that is due, whatever the number of files */
+	bool alone;  /* other lists have newer files of its partition */
+	bool above;  /* or older ones */
 };
 
 /* Files that are taken together or not at all. */
@@ -20,13 +28,14 @@ struct unit {
 	const struct file *first, *end;
 	uint64_t bytes;
 	size_t count, cost; /* count: toward SQL_COMPACTION_FILES */
-	bool busy, deletes, old_format;
+	bool busy, deletes, old_format, wasted;
 };
 
 struct chooser {
 	const struct sql_compaction_settings *terms;
 	sql_compaction_jobs *out;
 	bool local, keyed;
+	bool splits;            /* of the jobs that are added */
 	VEC(struct file) files; /* of one tablet */
 	VEC(struct unit) units; /* of one partition: newest first if keyed, else smallest first */
 	size_t batch[2];        /* by `tombstones`: 1 + the job that further partitions may join */
@@ -60,7 +69,8 @@ static void make_units(struct chooser *c, const struct file *first, const struct
 	struct unit *u = NULL;
 	c->units.n = 0;
 	for (const struct file *f = first; f < end; f++) {
-		if (!u || f->version != f[-1].version || (c->local && !c->keyed)) {
+		if (!u || f->version != f[-1].version ||
+		    ((c->local || f->split || f->wasted || f[-1].wasted) && !c->keyed)) {
 			u = vec_more(&c->units);
 			*u = (struct unit){ .first = f };
 		}
@@ -69,8 +79,9 @@ static void make_units(struct chooser *c, const struct file *first, const struct
 		u->count = c->local ? u->count + 1 : 1;
 		u->cost += f->old_format ? OLD_FORMAT_COST : c->local ? 1 : OBJECT_COST;
 		u->old_format |= f->old_format;
-		u->busy |= json_object_get(c->terms->busy, f->name) != NULL;
+		u->busy |= f->held || json_object_get(c->terms->busy, f->name) != NULL;
 		u->deletes |= f->deletes;
+		u->wasted |= f->wasted;
 	}
 	if (!c->keyed && c->units.n > 1)
 		qsort(c->units.v, c->units.n, sizeof(*u), smallest_first);
@@ -101,19 +112,25 @@ static void add_job(struct chooser *c, size_t from, size_t end)
 	for (size_t i = from; i < end; i++) {
 		run.bytes += c->units.v[i].bytes;
 		run.cost += c->units.v[i].cost;
-		run.tombstones |= c->units.v[i].deletes && (end < c->units.n || c->terms->pinned);
+		run.depth += c->units.v[i].first->split ? 0 : c->units.v[i].count;
+		run.tombstones |= c->units.v[i].deletes && (end < c->units.n || c->terms->pinned ||
+		                                            c->units.v[i].first->above);
 	}
 	/* All results of a job get its newest version, which must not pass a file that stays. */
-	size_t alone = 0, *batch = !c->keyed || from == 0 ? &c->batch[run.tombstones] : &alone;
+	const struct file *newest = c->units.v[from].first;
+	bool joins = !newest->split && (!c->keyed || (from == 0 && !newest->alone));
+	size_t alone = 0, *batch = joins ? &c->batch[run.tombstones] : &alone;
 	struct sql_compaction_job *job = *batch ? &c->out->v[*batch - 1] : NULL;
 	if (!job || job->bytes + run.bytes > SQL_COMPACTION_SMALL_BYTES ||
 	    job->cost + run.cost > SQL_COMPACTION_FILES_MAX) {
 		job = vec_more(c->out);
-		*job = (struct sql_compaction_job){ json_object(), .tombstones = run.tombstones };
+		*job = (struct sql_compaction_job){ json_object(), .tombstones = run.tombstones,
+			                            .splits = c->splits || newest->split };
 		*batch = c->out->n;
 	}
 	job->bytes += run.bytes;
 	job->cost += run.cost;
+	job->depth = run.depth > job->depth ? run.depth : job->depth;
 	for (size_t i = from; i < end; i++) {
 		c->units.v[i].busy = true;
 		for (const struct file *f = c->units.v[i].first; f < c->units.v[i].end; f++)
@@ -145,11 +162,32 @@ static void choose_conversions(struct chooser *c)
 	}
 }
 
+/* An object that is `alone` keeps its version: a bucket may have files of the next one. */
+static void choose_splits(struct chooser *c)
+{
+	const struct unit *v = c->units.v;
+	for (size_t from = 0; from < c->units.n; from++) {
+		size_t end = from, cost = 0;
+		for (uint64_t bytes = 0; end < c->units.n && v[end].first->split && !v[end].busy;
+		     end++) {
+			bytes += v[end].bytes;
+			cost += v[end].cost;
+			if (end > from &&
+			    (v[end].first->alone || bytes > SQL_COMPACTION_BYTES / 2 ||
+			     cost > SQL_COMPACTION_FILES_MAX))
+				break;
+		}
+		if (end > from)
+			add_job(c, from, end);
+	}
+}
+
 static void choose_in_partition(struct chooser *c, const struct file *first, const struct file *end)
 {
 	static const uint64_t limits[] = { SQL_COMPACTION_SMALL_BYTES, SQL_COMPACTION_BYTES };
 	size_t least = least_files(c, first->version);
 	make_units(c, first, end);
+	choose_splits(c);
 	for (size_t k = 0; k < ARRAY_LEN(limits); k++) {
 		for (size_t i = 0; i < c->units.n; i++) {
 			size_t to = due_run(c, i, least, limits[k], SQL_COMPACTION_FILES_MAX);
@@ -165,6 +203,9 @@ static void choose_in_partition(struct chooser *c, const struct file *first, con
 		add_job(c, from, c->units.n);
 	if (c->terms->converts)
 		choose_conversions(c);
+	for (size_t i = 0; i < c->units.n; i++)
+		if (c->units.v[i].wasted && !c->units.v[i].busy)
+			add_job(c, i, i + 1);
 }
 
 /* Spares the sort most partitions with few files. A collision only lets more through. */
@@ -174,7 +215,9 @@ static void drop_settled(struct chooser *c)
 	autofree uint32_t *weights = xcalloc(slots, sizeof(*weights));
 	for (size_t i = 0; i < c->files.n; i++) {
 		const struct file *f = &c->files.v[i];
-		size_t least = f->old_format && c->terms->converts ? 1 : least_files(c, f->version);
+		size_t least = f->split || f->wasted || (f->old_format && c->terms->converts)
+		                       ? 1
+		                       : least_files(c, f->version);
 		weights[(uint64_t)f->partition % slots] += (uint32_t)(SQL_COMPACTION_FILES / least);
 	}
 	for (size_t i = 0; i < c->files.n; i++)
@@ -196,6 +239,81 @@ static void choose_in_tablet(struct chooser *c)
 		choose_in_partition(c, v + i, v + end);
 	}
 	c->files.n = c->batch[0] = c->batch[1] = 0;
+}
+
+static bool is_wasted(const struct chooser *c, uint64_t rows, const struct meta_marks *marks)
+{
+	return c->terms->marks && marks->deleted >= SQL_COMPACTION_DELETED_ROWS &&
+	       marks->deleted * SQL_COMPACTION_DELETED_SHARE >= rows + meta_marks_removed(marks);
+}
+
+struct partition { /* what its buckets and its mixed objects must know of each other */
+	int64_t id;
+	int64_t newest_split, oldest_mixed; /* versions; 0: there is none */
+	int64_t mixed_rows;
+	bool used;
+};
+
+static struct partition *find_partition(struct partition *slots, size_t n, int64_t id)
+{
+	size_t at = (uint64_t)id % n;
+	while (slots[at].used && slots[at].id != id)
+		at = (at + 1) % n;
+	slots[at].id = id;
+	slots[at].used = true;
+	return &slots[at];
+}
+
+/* In a key table, files that may share keys keep their order. A bucket's files therefore wait for older mixed objects, which are split. */
+static void add_object(struct chooser *c, const struct meta_table *t, const struct meta_object *o,
+                       const struct partition *p)
+{
+	struct file f = {
+		o->key,   o->partition,          o->version,
+		o->bytes, .deletes = o->deletes, .wasted = is_wasted(c, o->rows, &o->marks)
+	};
+	if (o->bucket) {
+		f.alone = c->keyed && p->oldest_mixed;
+		f.held = f.alone && o->version >= p->oldest_mixed;
+	} else if (meta_object_buckets(t)) {
+		f.above = p->newest_split > 0;
+		f.alone = c->keyed && o->version <= p->newest_split;
+		f.split = f.alone || (c->terms->splits && p->mixed_rows >= meta_split_rows(t));
+	}
+	if (c->keyed || f.split || f.wasted ||
+	    o->rows < META_OBJECT_ROWS / 2) /* a full one would be cut as it was */
+		vec_push(&c->files, f);
+}
+
+static void choose_objects(struct chooser *c, const struct meta_table *t)
+{
+	size_t n = 2 * t->n_objects + 1, buckets = meta_object_buckets(t);
+	autofree struct partition *partitions = xcalloc(n, sizeof(*partitions));
+	/* Lists by bucket, the mixed objects first: 1 + the position of the first object, and of the next. */
+	autofree size_t *first = xcalloc(buckets + 1, sizeof(*first));
+	autofree size_t *next = xcalloc(t->n_objects + 1, sizeof(*next));
+	for (size_t i = t->n_objects; i-- > 0;) {
+		const struct meta_object *o = &t->objects[i];
+		if (o->marks.vector)
+			continue;
+		struct partition *p = find_partition(partitions, n, o->partition);
+		if (o->bucket && o->version > p->newest_split)
+			p->newest_split = o->version;
+		if (!o->bucket && (!p->oldest_mixed || o->version < p->oldest_mixed))
+			p->oldest_mixed = o->version;
+		p->mixed_rows += o->bucket ? 0 : (int64_t)o->rows;
+		if (!INVARIANT_HOLDS(o->bucket <= buckets))
+			return;
+		next[i] = first[o->bucket];
+		first[o->bucket] = i + 1;
+	}
+	for (size_t list = 0; list <= buckets; list++) {
+		for (size_t at = first[list]; at; at = next[at - 1])
+			add_object(c, t, &t->objects[at - 1],
+			           find_partition(partitions, n, t->objects[at - 1].partition));
+		c->splits = list > 0;
+		choose_in_tablet(c);
+	}
 }
 
 /* A refresh replaces the files of one unit of a materialized view, so units are converted one by one and never merged. */
@@ -223,21 +341,16 @@ void sql_compaction_choose(const struct meta_table *t, const struct sql_compacti
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
-			if (!only || json_object_get(only, r->id))
+			if (!r->marks.vector && (!only || json_object_get(only, r->id)))
 				vec_push(&c.files,
 				         (struct file){ r->id, r->partition, r->version, r->bytes,
-				                        r->deletes, !rpc_is_segment(r->id) });
+				                        .deletes = r->deletes,
+				                        .wasted = is_wasted(&c, r->rows, &r->marks),
+				                        .old_format = !rpc_is_segment(r->id) });
 		}
 		choose_in_tablet(&c);
 	}
-	for (size_t i = 0; i < t->n_objects; i++) {
-		const struct meta_object *o = &t->objects[i];
-		if (c.keyed ||
-		    o->rows < META_OBJECT_ROWS / 2) /* a full one would be cut as it was */
-			vec_push(&c.files, (struct file){ o->key, o->partition, o->version,
-			                                  o->bytes, o->deletes, false });
-	}
-	choose_in_tablet(&c);
+	choose_objects(&c, t);
 	vec_free(&c.files);
 	vec_free(&c.units);
 }

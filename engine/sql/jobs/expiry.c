@@ -1,10 +1,13 @@
 #include "engine/sql/jobs/expiry.h"
 
+#include <strings.h>
+
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/detached.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/parser/dialect/zone.h"
+#include "engine/sql/jobs/partition_period.h"
 #include "engine/sql/jobs/partition_ttl.h"
 #include "engine/sql/jobs/retention.h"
 #include "engine/sql/jobs/schedule.h"
@@ -17,6 +20,7 @@
 #include "engine/sql/query/writer_zones.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/sql/session/temporary.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -47,35 +51,117 @@ void sql_expiry_reset_view(json_t *properties)
 			json_object_set_new(properties, SQL_MV_EXPIRED, json_string(""));
 }
 
-void sql_expiry_warn(struct sql_session *s, const char *db, const char *name,
-                     const json_t *properties)
+static bool is_dated(const struct meta_table *t, const json_t *element)
 {
-	if (!age_property(properties))
+	const struct meta_column *c = meta_table_column(t, data_text(element, "name"));
+	const char *type = data_get_str(element, "expression.type");
+	struct sql_period period;
+	if (type && sql_partition_period(element, &period))
+		return true;
+	return c && types_is_time(types_parse(c->type)) &&
+	       (!type || types_is_time(types_parse(type)));
+}
+
+/* Why dynamic partitioning cannot create partitions of t, or NULL. */
+static const char *dynamic_obstacle(const struct meta_table *t, const json_t *properties)
+{
+	const struct meta_partitions *all = t->partitions;
+	_cleanup_json_ json_t *first = all && all->n ? meta_partition_values(all->v) : NULL;
+	const char *unit = json_string_value(json_object_get(properties, SQL_DYNAMIC "time_unit"));
+	if (!all || data_get_bool(all->by, "auto", false) || json_object_get(first, "in"))
+		return "the table is not partitioned by RANGE";
+	if (!unit || !json_object_get(properties, SQL_DYNAMIC "end"))
+		return "it needs the properties time_unit and end";
+	const struct meta_column *c = meta_table_column(t, data_text(all->by, "columns.0.name"));
+	const char *type = data_get_str(all->by, "columns.0.expression.type");
+	if (c && types_parse(type ? type : c->type).kind == TYPES_DATE &&
+	    strncasecmp(unit, "HOUR", strlen("HOUR")) == 0)
+		return "the time_unit HOUR needs a DATETIME column";
+	return NULL;
+}
+
+/* Warnings, since earlier releases accepted these statements. */
+static void warn_dynamic(struct sql_session *s, const char *db, const char *name,
+                         const json_t *properties)
+{
+	_cleanup_json_ json_t *names = data_keys((json_t *)(uintptr_t)properties);
+	bool named = false;
+	DATA_EACH(key, names)
+		named |= str_starts(data_str(key), SQL_DYNAMIC);
+	if (!named)
 		return;
 	meta_rdlock(s->server->meta);
 	const struct meta_table *t = meta_table(s->server->meta, db, name);
-	bool dated = !t;
-	DATA_EACH(by, t && t->partitions ? json_object_get(t->partitions->by, "columns") : NULL) {
-		const struct meta_column *c = meta_table_column(t, data_text(by, "name"));
-		const char *type = data_get_str(by, "expression.type");
-		dated |= c && types_is_time(types_parse(type ? type : c->type));
-	}
+	_cleanup_json_ json_t *all = t ? json_deep_copy(t->properties) : json_object();
+	json_object_update_new(all, json_deep_copy(properties));
+	const char *obstacle = t ? dynamic_obstacle(t, all) : NULL;
 	meta_rdunlock(s->server->meta);
-	if (!dated)
+	const char *enable = json_string_value(json_object_get(all, SQL_DYNAMIC "enable"));
+	if (!enable || strcasecmp(enable, "true") == 0) {
+		if (obstacle)
+			sql_warn(s, 1618, "dynamic_partition creates no partitions of '%s': %s",
+			         sql_temporary_shown(name), obstacle);
+	} else if (strcasecmp(enable, "false") != 0) {
+		sql_warn(s, 1618,
+		         "Property '" SQL_DYNAMIC "enable' is '%.40s', which counts as 'false'; "
+		         "write 'true' to enable it",
+		         enable);
+	}
+}
+
+void sql_expiry_warn(struct sql_session *s, const char *db, const char *name,
+                     const json_t *properties)
+{
+	if (properties)
+		warn_dynamic(s, db, name, properties);
+	if (!depends_on_time(properties))
+		return;
+	meta_rdlock(s->server->meta);
+	const struct meta_table *t = meta_table(s->server->meta, db, name);
+	_cleanup_json_ json_t *all = t ? json_deep_copy(t->properties) : json_object();
+	bool dated = !t;
+	DATA_EACH(by, t && t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
+		dated |= is_dated(t, by);
+	meta_rdunlock(s->server->meta);
+	if (!dated && age_property(properties))
 		sql_warn(s, 1618,
 		         "Property '%s' applies only to partitions with values such as "
-		         "'2026-01-31', and '%s' is not partitioned by DATE or DATETIME",
-		         age_property(properties), name);
+		         "'2026-01-31', and '%s' is not partitioned by DATE or DATETIME, or by a "
+		         "known rounding of a time",
+		         age_property(properties), sql_temporary_shown(name));
+	json_object_update_new(all, json_deep_copy(properties));
+	const char *rule = sql_partition_rule(all);
+	(void)json_object_del(all, rule);
+	if (*sql_partition_rule(all))
+		sql_warn(s, 1618, "Property '%s' has no effect while '%s' is set",
+		         sql_partition_rule(all), rule);
+}
+
+void sql_expiry_pause(struct sql_session *s, const json_t *tables)
+{
+	DATA_EACH(t, tables) {
+		json_t *properties = data_get(t, "def.properties");
+		if (!*sql_partition_rule(properties) &&
+		    !json_object_get(properties, SQL_DYNAMIC "start"))
+			continue;
+		json_object_set_new(properties, SQL_EXPIRY_PAUSED, json_string("true"));
+		sql_warn(s, 1105,
+		         "Partitions of the restored table %s.%s do not expire until you set its "
+		         "retention property again with ALTER TABLE",
+		         data_text(t, "def.db"), data_text(t, "def.name"));
+	}
 }
 
 int sql_expiry_prepare(struct sql_session *s, json_t *properties, struct err *err)
 {
 	const char *named = json_string_value(json_object_get(properties, SQL_DYNAMIC "time_zone"));
 	autofree char *zone = NULL, *own = sql_session_text(s, "time_zone");
-	if (named && sql_zone_parse(s->server->parser, named, &zone, err) < 0)
+	if (named && sql_zone_parse(named, &zone, err) < 0)
 		return err->code;
 	if (zone)
 		json_object_set_new(properties, NAMED_ZONE, json_string(zone));
+	if (*sql_partition_rule(properties) || json_object_get(properties, SQL_DYNAMIC "start"))
+		json_object_set_new(properties, SQL_EXPIRY_PAUSED, json_string(""));
 	/* A dump does not say in which zones its rows were written. */
 	if (!depends_on_time(properties) || sql_restores_dump(s))
 		return 0;
@@ -91,7 +177,7 @@ static void add_zone(json_t *zones, const char *zone)
 		json_array_append_new(zones, json_string(zone));
 }
 
-/* What can be decided without the lock: {id, db, name, properties, zones, unrecorded}. The first zone leads. */
+/* What can be decided without the lock: {id, db, name, properties, zones, unrecorded, paused}. The first zone leads. */
 static json_t *describe(struct meta *m, const struct meta_table *t)
 {
 	const char *named = json_string_value(json_object_get(t->properties, NAMED_ZONE)),
@@ -112,9 +198,10 @@ static json_t *describe(struct meta *m, const struct meta_table *t)
 		      strcmp(name, SQL_RETENTION_CONDITION) == 0))
 			json_object_set_new(properties, name, json_deep_copy(value));
 	}
-	return json_pack("{s:I, s:s, s:s, s:o, s:o, s:b}", "id", (json_int_t)t->id, "db", t->db,
-	                 "name", t->name, "properties", properties, "zones", zones, "unrecorded",
-	                 !named && !session);
+	return json_pack("{s:I, s:s, s:s, s:o, s:o, s:b, s:b}", "id", (json_int_t)t->id, "db",
+	                 t->db, "name", t->name, "properties", properties, "zones", zones,
+	                 "unrecorded", !named && !session, "paused",
+	                 *ast_str(t->properties, SQL_EXPIRY_PAUSED) != 0);
 }
 
 static time_t earlier(time_t a, time_t b)
@@ -122,8 +209,8 @@ static time_t earlier(time_t a, time_t b)
 	return a < b ? a : b;
 }
 
-static int read_clock(struct sql_server *server, const json_t *table, time_t now,
-                      struct sql_partition_clock *ret, struct err *err)
+static int read_clock(const json_t *table, time_t now, struct sql_partition_clock *ret,
+                      struct err *err)
 {
 	const json_t *properties = json_object_get(table, "properties");
 	time_t written = sql_partition_ttl_before(properties, now);
@@ -132,9 +219,8 @@ static int read_clock(struct sql_server *server, const json_t *table, time_t now
 		const char *zone = json_string_value(name);
 		int offset = 0, then = 0;
 		/* The hour that daylight saving time skips has not passed. */
-		if (sql_zone_offset_at(server->parser, zone, now, &offset, err) < 0 ||
-		    sql_zone_offset_at(server->parser, zone, written > 0 ? written : now, &then,
-		                       err) < 0)
+		if (sql_zone_offset_at(zone, now, &offset, err) < 0 ||
+		    sql_zone_offset_at(zone, written > 0 ? written : now, &then, err) < 0)
 			return err->code;
 		ret->now = name_at ? ret->now : now + offset;
 		ret->earliest = earlier(ret->earliest, now + offset);
@@ -229,11 +315,12 @@ static int maintain(struct sql_server *server, const json_t *table, struct err *
 {
 	struct sql_partition_clock clock;
 	char until[TYPES_TIME_TEXT] = "";
-	if (read_clock(server, table, (time_t)(clock_real_ms() / 1000), &clock, err) < 0)
+	if (read_clock(table, (time_t)(clock_real_ms() / 1000), &clock, err) < 0)
 		return err->code;
 	meta_rdlock(server->meta);
 	const struct meta_table *t = unchanged(server->meta, table);
-	_cleanup_json_ json_t *old = t ? sql_partitions_old(t, &clock) : NULL,
+	bool paused = data_get_bool(table, "paused", false);
+	_cleanup_json_ json_t *old = t && !paused ? sql_partitions_old(t, &clock) : NULL,
 			      *missing = t ? sql_partitions_new(t, &clock) : NULL;
 	bool view = t && sql_is_materialized(t) && json_array_size(old);
 	if (view)
@@ -245,7 +332,7 @@ static int maintain(struct sql_server *server, const json_t *table, struct err *
 	if ((view && !again && mark_expired(server, table, until, err) < 0) ||
 	    drop(server, table, old, again, err) < 0 || add(server, table, missing, err) < 0)
 		return err->code;
-	return apply_condition(server, table, err);
+	return paused ? 0 : apply_condition(server, table, err);
 }
 
 void sql_partition_upkeep(struct sql_server *server)

@@ -47,11 +47,11 @@ struct sql_compaction_stats sql_maintenance_stats(struct sql_maintenance *u)
 	return u ? sql_compaction_stats(u->compaction) : (struct sql_compaction_stats){ 0 };
 }
 
-struct sql_maintenance *sql_maintenance_start(struct sql_server *server)
+struct sql_maintenance *sql_maintenance_start(struct sql_server *server, uint64_t vector_rows)
 {
 	struct sql_maintenance *u = xcalloc(1, sizeof(*u));
 	u->server = server;
-	u->compaction = sql_compaction_new(server);
+	u->compaction = sql_compaction_new(server, vector_rows);
 	if (pthread_create(&u->thread, NULL, run, u) != 0)
 		abort();
 	return u;

@@ -1,5 +1,6 @@
 /* The session in which a task or a load job runs. */
 #include "engine/sql/jobs/tasks.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "lib/data/json.h"
 
@@ -23,9 +24,10 @@ static void restore(json_t *from, struct map *to)
 
 json_t *sql_owner_of(const struct sql_session *s)
 {
-	return json_pack("{s:s, s:I, s:O*, s:s, s:o, s:o}", "user", s->user, "made",
-	                 (json_int_t)s->made, "roles", s->roles, "db", s->db, "variables",
-	                 saved(s->variables), "user_variables", saved(s->user_variables));
+	return json_pack("{s:s, s:I, s:o*, s:s, s:o, s:o}", "user", s->user, "made",
+	                 (json_int_t)s->made, "roles", sql_stored_roles(s), "db", s->db,
+	                 "variables", saved(s->variables), "user_variables",
+	                 saved(s->user_variables));
 }
 
 struct sql_session *sql_owner_session(struct sql_server *server, const json_t *owner)

@@ -5,6 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/catalog/state/state.h"
+#include "engine/common/types/types.h"
+#include "engine/sql/jobs/partition_period.h"
 #include "engine/sql/jobs/retention.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -106,9 +109,30 @@ static time_t floor_of(time_t at, const struct dynamic *d)
 	return timegm(&tm);
 }
 
+const char *sql_partition_rule(const json_t *properties)
+{
+	static const char *const rules[] = { SQL_RETENTION_CONDITION, "partition_ttl",
+		                             "partition_live_number", "partition_ttl_number" };
+	for (size_t i = 0; i < ARRAY_LEN(rules); i++)
+		if (*data_text(properties, rules[i]) && !data_is(properties, rules[i], "-1"))
+			return rules[i];
+	return "";
+}
+
+/* INT64_MAX unless a number of periods is the rule. */
+static int64_t live_periods(const json_t *properties)
+{
+	const char *rule = sql_partition_rule(properties);
+	return str_ends(str_of(rule), "_number")
+	               ? number_of(properties, rule, 1, INT64_MAX, INT64_MAX)
+	               : INT64_MAX;
+}
+
 time_t sql_partition_ttl_before(const json_t *properties, time_t at)
 {
-	const char *ttl = property(properties, "partition_ttl");
+	const char *ttl = *data_text(properties, SQL_RETENTION_CONDITION)
+	                          ? NULL
+	                          : property(properties, "partition_ttl");
 	enum unit unit = DAY;
 	int64_t n = 0;
 	return ttl && ttl_of(ttl, &n, &unit) ? add(at, unit, -n) : INT64_MIN;
@@ -138,34 +162,80 @@ static bool time_of(const char *text, time_t *ret)
 
 struct span {
 	time_t from, to;
+	bool bounded;     /* no row is as late as `to` */
 	const char *name; /* borrowed */
 };
 
+struct periods { /* by element of PARTITION BY */
+	struct sql_period v[META_PARTITION_COLUMNS_MAX];
+	bool known[META_PARTITION_COLUMNS_MAX];
+	bool dated[META_PARTITION_COLUMNS_MAX]; /* its values are times */
+};
+
+static struct periods periods_of(const struct meta_table *t)
+{
+	struct periods p = { 0 };
+	DATA_EACH(element, json_object_get(t->partitions->by, "columns")) {
+		const struct meta_column *c = meta_table_column(t, data_text(element, "name"));
+		const char *type = data_get_str(element, "expression.type");
+		struct sql_period *period = &p.v[element_at];
+		p.known[element_at] = sql_partition_period(element, period);
+		p.dated[element_at] =
+			period->months || period->seconds ||
+			((type || c) && types_is_time(types_parse(type ? type : c->type)));
+	}
+	return p;
+}
+
+/* Whether rounding down takes no later time to before `at`. */
+static bool begins_period(time_t at, struct sql_period p)
+{
+	struct tm tm;
+	(void)gmtime_r(&at, &tm);
+	if (!p.months)
+		return !p.seconds || (86400 % p.seconds == 0 && at % p.seconds == 0);
+	return !p.seconds && 12 % p.months == 0 && tm.tm_mon % p.months == 0 && tm.tm_mday == 1 &&
+	       at % 86400 == 0;
+}
+
+/* Without a known period, only the greatest time that the partition's rows have had is a bound. */
+static void bound_span(const struct meta_partitions *all, size_t at, size_t element, bool known,
+                       struct span *span)
+{
+	const json_t *by = json_array_get(json_object_get(all->by, "columns"), element);
+	time_t last = 0;
+	bool recorded = time_of(data_get_str(meta_partition_bounds(all, at, element), "1"), &last);
+	span->to = recorded && last > span->to ? last : span->to;
+	span->bounded = known || (recorded && !data_get(by, "expression.of.1"));
+}
+
 /* Of rows that say when: a range with an end, or a value that loads made a partition of. */
-static bool span_of(const struct meta_partitions *all, size_t at, struct span *ret)
+static bool span_of(const struct meta_partitions *all, const struct periods *periods, size_t at,
+                    struct span *ret)
 {
 	_cleanup_json_ json_t *values = meta_partition_values(&all->v[at]);
 	const json_t *in = json_object_get(values, "in");
-	const json_t *columns = json_object_get(all->by, "columns");
 	const char *from = data_get_str(values, "from");
 	*ret = (struct span){ .name = all->v[at].name };
-	if (!in)
-		return time_of(data_get_str(values, "to"), &ret->to) &&
-		       (!from || time_of(from, &ret->from));
-	for (size_t i = 0; i < json_array_size(columns) && json_array_size(in) == 1; i++) {
-		const json_t *value = json_array_get(json_array_get(in, 0), i);
-		const char *unit = data_get_str(json_array_get(columns, i), "unit");
-		enum unit step = DAY;
+	if (!in) {
+		if (!time_of(data_get_str(values, "to"), &ret->to) ||
+		    (from && !time_of(from, &ret->from)))
+			return false;
+		if (!begins_period(ret->to, *periods->v))
+			ret->to = add(ret->to, MONTH, periods->v->months) + periods->v->seconds;
+		bound_span(all, at, 0, *periods->known, ret);
+		return true;
+	}
+	DATA_EACH(value, json_array_size(in) == 1 ? json_array_get(in, 0) : NULL) {
+		const struct sql_period p = periods->v[value_at];
+		/* The first time decides the age; a later one must not stand in for its NULL. */
+		if (json_is_null(value) && periods->dated[value_at])
+			return false;
 		if (!time_of(json_string_value(value), &ret->from))
 			continue;
-		if (unit)
-			(void)unit_of(str_of(unit), &step);
-		ret->to = str_eqs(str_of(unit), "quarter") ? add(ret->from, MONTH, 3)
-		                                           : add(ret->from, step, 1);
-		time_t last = 0; /* of time_slice() and its like */
-		if (time_of(data_get_str(meta_partition_bounds(all, at, i), "1"), &last) &&
-		    last > ret->to)
-			ret->to = last;
+		ret->to = p.months || p.seconds ? add(ret->from, MONTH, p.months) + p.seconds
+		                                : add(ret->from, DAY, 1);
+		bound_span(all, at, value_at, periods->known[value_at], ret);
 		return true;
 	}
 	return false;
@@ -174,7 +244,9 @@ static bool span_of(const struct meta_partitions *all, size_t at, struct span *r
 time_t sql_partition_end(const struct meta_table *t, const char *name)
 {
 	struct span span;
-	(void)span_of(t->partitions, meta_partition_called(t->partitions, str_of(name)), &span);
+	const struct periods periods = periods_of(t);
+	(void)span_of(t->partitions, &periods, meta_partition_called(t->partitions, str_of(name)),
+	              &span);
 	return span.to;
 }
 
@@ -188,21 +260,21 @@ json_t *sql_partitions_old(const struct meta_table *t, const struct sql_partitio
 {
 	json_t *names = json_array();
 	VEC(struct span) begun = { 0 };
-	int64_t most = number_of(t->properties, "partition_live_number", 1, INT64_MAX, INT64_MAX);
-	most = number_of(t->properties, "partition_ttl_number", 1, most, most);
-	int64_t periods = 0;
+	int64_t most = live_periods(t->properties), periods = 0;
 	time_t now = clock->safe, oldest = expired_until(t->properties, now);
-	bool ends = most < INT64_MAX || oldest > INT64_MIN;
-	for (size_t i = 0; ends && t->partitions && i < t->partitions->n; i++) {
+	if (!t->partitions || (most == INT64_MAX && oldest == INT64_MIN))
+		return names;
+	const struct periods lengths = periods_of(t);
+	for (size_t i = 0; i < t->partitions->n; i++) {
 		struct span span;
-		if (span_of(t->partitions, i, &span) && span.from <= now)
+		if (span_of(t->partitions, &lengths, i, &span) && span.from <= now)
 			vec_push(&begun, span);
 	}
 	if (begun.n)
 		qsort(begun.v, begun.n, sizeof(*begun.v), newest_first);
 	for (size_t i = 0; i < begun.n; i++) {
 		periods += !i || begun.v[i].from != begun.v[i - 1].from;
-		if (periods > most || begun.v[i].to <= oldest)
+		if (periods > most || (begun.v[i].bounded && begun.v[i].to <= oldest))
 			json_array_append_new(names, json_string(begun.v[i].name));
 	}
 	vec_free(&begun);
@@ -260,7 +332,7 @@ static time_t covered_until(const struct meta_partitions *all, time_t from, time
 static int64_t history_of(const json_t *properties)
 {
 	int64_t history = number_of(properties, DYNAMIC "history_partition_num", 0, AHEAD_MAX, 0);
-	int64_t live = number_of(properties, "partition_live_number", 1, INT64_MAX, INT64_MAX);
+	int64_t live = live_periods(properties);
 	if (*data_text(properties, SQL_RETENTION_CONDITION))
 		return 0;
 	return history < live ? history : live - 1;
@@ -278,7 +350,7 @@ json_t *sql_partitions_new(const struct meta_table *t, const struct sql_partitio
 	const struct meta_column *column =
 		meta_table_column(t, data_get_str(t->partitions->by, "columns.0.name"));
 	const char *type = data_get_str(t->partitions->by, "columns.0.expression.type");
-	bool timed = column && strcmp(type ? type : column->type, "TIMESTAMP") == 0;
+	bool timed = column && types_parse(type ? type : column->type).kind == TYPES_DATETIME;
 	time_t last = add(floor_of(clock->now, &d), d.unit, ahead),
 	       expired = expired_until(t->properties, clock->earliest);
 	for (time_t from = add(floor_of(clock->earliest, &d), d.unit, -history_of(t->properties));

@@ -23,7 +23,9 @@ struct sql_partition_clock {
 int sql_partition_check(const json_t *properties, struct err *err);
 /* Of a new table: whether its properties apply to its partitioning. */
 int sql_partition_check_table(const json_t *properties, const json_t *partitions, struct err *err);
-/* The time that lies partition_ttl before `at`; INT64_MIN without that property. */
+/* The one retention property that applies, in StarRocks' order of precedence; or "". dynamic_partition.start applies beside it. */
+const char *sql_partition_rule(const json_t *properties);
+/* The time that lies partition_ttl before `at`; INT64_MIN unless that property applies. */
 time_t sql_partition_ttl_before(const json_t *properties, time_t at);
 /* The names of the expired partitions, newest first; a new list. */
 json_t *sql_partitions_old(const struct meta_table *t, const struct sql_partition_clock *clock);

@@ -8,6 +8,9 @@
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/settings.h"
 #include "engine/catalog/state/detached.h"
+#include "engine/sql/query/stored_ids.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -15,6 +18,16 @@
 enum {
 	DISK_PART = 20
 }; /* with less than this part of a disk left, rows that are wanted come first */
+
+/* The column may have become AUTO_INCREMENT while the partition was in the recycle bin. */
+static void skip_recovered_ids(struct sql_session *s, const char *db, const char *name,
+                               struct sql_sink *sink)
+{
+	struct err err = ERR_INIT;
+	if (sql_skip_stored_ids(s, db, name, NULL, sink, &err) < 0)
+		sql_warn(s, 1105, "Could not advance AUTO_INCREMENT past the recovered rows: %s",
+		         err.msg);
+}
 
 int sql_run_recover(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                     struct err *err)
@@ -33,6 +46,8 @@ int sql_run_recover(struct sql_session *s, const struct sql_statement *st, struc
 	                        : st->name ? META_RECOVER_TABLE
 	                                   : META_RECOVER_DATABASE,
 	                        p, err);
+	if (rc == 0 && st->other)
+		skip_recovered_ids(s, db, st->name, sink);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 

@@ -144,6 +144,9 @@ static int plan(struct sql_pull *p, struct err *err)
 	json_object_update_new(sql, json_pack("{s:s, s:s, s:s}", "db", p->job->db, "table",
 	                                      p->table, "user", p->job->session->user));
 	(void)json_object_set(sql, "sql_mode", data_get(p->job->is, "variables.sql_mode"));
+	(void)json_object_set(sql, "types", p->types);
+	(void)json_object_set(sql, "jsonpaths", json_object_get(p->headers, "jsonpaths"));
+	(void)json_object_set(sql, "json_root", json_object_get(p->headers, "json_root"));
 	DATA_EACH(warning, p->txn.txn ? NULL : json_object_get(sql, "warnings"))
 		sql_warn(p->job->session, 1618, "%s", data_str(warning).p);
 	int rc = sql_load_plan(p->job->session->server, sql, p->plan = json_object(), err);

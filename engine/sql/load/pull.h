@@ -16,6 +16,7 @@ struct sql_pull {
 	json_t *headers;
 	struct deadline by;
 	struct meta_txn_begun txn;
+	json_t *types; /* of the fields of typed messages (formats/logical.h), or NULL; borrowed */
 	json_t *plan;
 	json_t *commit, *report; /* the sums of the tasks' */
 };

@@ -1,6 +1,7 @@
 /* Routine Load. Each batch starts from the committed progress, has workers consume and write their partitions, and commits the rows
  * together with the new progress: {job, epoch, batch, offsets (the next to read), high, timestamps, report, window_rows, window_errors}.
  * Feature level 13 adds anchors and pending (engine/worker/load/pull.h), and the number of tombstones. */
+#include "engine/common/formats/logical.h"
 #include "engine/sql/load/routine.h"
 
 #include "engine/catalog/state/level.h"
@@ -61,7 +62,10 @@ static json_t *request_of(const struct sql_job *j, const char *op, size_t task)
 	                                         (long long)data_get_int(j->is, "epoch", 0), task),
 	                            "config", sql_routine_client_config(j->is), "topic",
 	                            data_text(j->is, "kafka.kafka_topic"));
+	_cleanup_json_ json_t *headers = sql_pull_headers(j, json_object_get(j->is, "headers"));
 	json_object_update_new(request, sql_routine_source(j->is));
+	/* Any request may create the consumer, and with it the decoder. */
+	(void)json_object_set_new(request, "key_fields", sql_routine_key_fields(j, headers));
 	return request;
 }
 
@@ -234,6 +238,8 @@ static int consume(struct stream *s, const struct sql_pull *p, json_t *progress,
 		json_object_update(anchors, json_object_get(answer, "anchors"));
 		json_integer_set(tombstones, json_integer_value(tombstones) +
 		                                     data_get_int(answer, "tombstones", 0));
+		if (p->types)
+			logical_merge_types(p->types, json_object_get(answer, "types"));
 		s->behind |= data_get_bool(answer, "full", false);
 		if (data_get_int(answer, "messages", 0))
 			json_array_append_new(batches,
@@ -289,8 +295,10 @@ static int run_batch(struct stream *s, struct err *err)
 {
 	struct sql_job *j = s->job;
 	_cleanup_json_ json_t *progress = progress_of(j), *before = json_deep_copy(progress),
-			      *clauses = sql_routine_clauses(j->is), *batches = json_array();
+			      *clauses = sql_routine_clauses(j->is), *batches = json_array(),
+			      *types = sql_routine_is_typed(j) ? json_object() : NULL;
 	_cleanup_(sql_pull_release) struct sql_pull p = { .job = j,
+		                                          .types = types,
 		                                          .table = j->table,
 		                                          .headers = sql_pull_headers(j, clauses),
 		                                          .by = task_deadline(j) };

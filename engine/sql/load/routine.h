@@ -16,7 +16,11 @@ bool sql_routine_is_source_property(const char *name);
 int sql_routine_check_source(struct sql_job *j, struct err *err);
 /* A job that signs its tokens with the workers' AWS identity needs the FILE privilege. */
 int sql_routine_authorize_login(struct sql_job *j, struct err *err);
-json_t *sql_routine_source(const json_t *is);  /* {login?, registry?, debezium} of a task */
+json_t *sql_routine_source(const json_t *is); /* {login?, registry?, debezium} of a task */
+/* Whether its messages carry types, and all workers can apply them. */
+bool sql_routine_is_typed(const struct sql_job *j);
+/* The fields of a change event from which the table's key is made; NULL without the Debezium envelope. */
+json_t *sql_routine_key_fields(const struct sql_job *j, const json_t *headers);
 json_t *sql_routine_clauses(const json_t *is); /* is.headers, for the decoded messages; new */
 
 #endif

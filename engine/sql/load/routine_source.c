@@ -1,6 +1,7 @@
 /* How a Routine Load job logs in to Kafka and decodes its messages. An empty property counts as absent, so ALTER can remove one. */
 #include "engine/catalog/state/level.h"
 #include "engine/common/s3/identity.h"
+#include "engine/parser/dialect/lex.h"
 #include "engine/sql/load/routine.h"
 #include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
@@ -74,6 +75,75 @@ json_t *sql_routine_clauses(const json_t *is)
 	if ((avro || is_debezium(is)) && !data_get(is, "properties.strict_mode"))
 		json_object_set_new(clauses, "strict_mode", json_string("true"));
 	return clauses;
+}
+
+bool sql_routine_is_typed(const struct sql_job *j)
+{
+	return (is_debezium(j->is) || *property(j->is, REGISTRY)) &&
+	       meta_level_reached(j->meta, META_LEVEL_15);
+}
+
+static bool has_name(const json_t *names, const char *name)
+{
+	DATA_EACH(one, names)
+		if (str_caseeqs(data_str(one), name))
+			return true;
+	return false;
+}
+
+/* Lists the fields of COLUMNS, and adds to `needed` the names in the expressions of needed columns. */
+static void read_columns(struct str columns, json_t *fields, json_t *needed)
+{
+	_cleanup_json_ json_t *keys = json_copy(needed);
+	struct sql_lexer lx;
+	struct sql_token t;
+	size_t position = 0; /* in the item */
+	bool is_key = false;
+	sql_lex_init(&lx, columns);
+	for (int depth = 0; sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END;) {
+		autofree char *name = t.kind == SQL_TOK_WORD || t.kind == SQL_TOK_QUOTED
+		                              ? sql_token_value(&t)
+		                              : NULL;
+		depth += (str_eqs(t.text, "(") || str_eqs(t.text, "[")) -
+		         (str_eqs(t.text, ")") || str_eqs(t.text, "]"));
+		position = !depth && str_eqs(t.text, ",") ? 0 : position + 1;
+		if (position == 1) {
+			json_array_append_new(fields, json_string(str_of(name).p));
+			is_key = has_name(keys, str_of(name).p);
+		} else if (position == 2 && str_eqs(t.text, "=")) {
+			json_array_remove(fields, json_array_size(fields) - 1);
+		} else if (name && is_key) {
+			json_array_append_new(needed, json_string(name));
+		}
+	}
+}
+
+json_t *sql_routine_key_fields(const struct sql_job *j, const json_t *headers)
+{
+	if (!is_debezium(j->is))
+		return NULL;
+	_cleanup_json_ json_t *needed = json_array(), *fields = json_array(),
+			      *paths = json_loads(data_text(headers, "jsonpaths"), 0, NULL);
+	const struct str columns = str_of(data_text(headers, "columns"));
+	meta_rdlock(j->meta);
+	const struct meta_table *t = meta_table(j->meta, j->db, j->table);
+	for (size_t i = 0; t && i < t->n_columns; i++)
+		if (t->columns[i].key)
+			json_array_append_new(needed, json_string(t->columns[i].name));
+	read_columns(columns, fields, needed);
+	for (size_t i = 0, listed = json_array_size(fields); t && !listed && i < t->n_columns; i++)
+		json_array_append_new(fields, json_string(t->columns[i].name));
+	meta_rdunlock(j->meta);
+	json_t *found = json_array();
+	DATA_EACH(field, fields) {
+		const char *path = data_str(json_array_get(paths, field_at)).p;
+		path += strspn(path, "$.\"");
+		if (has_name(needed, data_str(field).p))
+			json_array_append_new(found,
+			                      *path ? json_stringn(path, strcspn(path, ".[\""))
+			                            : json_copy(field));
+	}
+	return found;
 }
 
 int sql_routine_authorize_login(struct sql_job *j, struct err *err)

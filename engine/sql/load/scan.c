@@ -4,6 +4,7 @@
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/placement/place.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
@@ -135,10 +136,11 @@ static int split(struct sql_query *q, json_t *columns, json_t *answer)
 	plan_open(&p);
 	json_t *input = plan_scan_input(&p, q->bound->scans, NULL, SIZE_MAX);
 	json_object_update_new(
-		answer, json_pack("{s:{}, s:{s:o, s:O, s:o, s:{}, s:I}}", "partitions", "plan",
-	                          "ast", ast_new_statement(json_incref(q->bound->node)), "columns",
-	                          columns, "input", input, "splits", "expires",
-	                          (json_int_t)clock_real_ms() + VALID_MS));
+		answer,
+		json_pack("{s:{}, s:{s:o, s:O, s:o, s:{}, s:I}}", "partitions", "plan", "ast",
+	                  ast_new_statement(plan_lower(q->bound->node, q->bound->level)), "columns",
+	                  columns, "input", input, "splits", "expires",
+	                  (json_int_t)clock_real_ms() + VALID_MS));
 	int rc = data_get(input, "tablets")
 	                 ? split_tablets(q, &p, data_get(input, "tablets"), answer)
 	                 : split_objects(q, data_text(input, "objects"), answer);
@@ -180,6 +182,7 @@ int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answ
 {
 	_cleanup_(sql_session_freep) struct sql_session *s = sql_background_session(
 		server, data_text(request, "user"), data_text(request, "peer"));
+	sql_session_set_groups(s, json_object_get(request, "groups"));
 	data_get_copy(request, "db", s->db, sizeof(s->db));
 	const struct sql_query_context cx = sql_session_context(s);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };

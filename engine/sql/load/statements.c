@@ -1,6 +1,7 @@
 /* The statements that create and control load jobs. */
 #include <ctype.h>
 
+#include "engine/parser/dialect/seal.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/load/job.h"
 #include "engine/sql/query/materialized.h"
@@ -127,6 +128,9 @@ static int alter(struct sql_job *j, const struct sql_statement *st, json_t *fiel
 		return err_set(err, SQL_ERR(1064), "Only supports modification of PAUSED jobs");
 	if (data_get(st->payload, "kafka") && !sql_task_is_own(j->session, j->definition) &&
 	    sql_may(j->session, META_ON_SYSTEM, NULL, NULL, META_MAY(OPERATE), err) < 0)
+		return err->code;
+	if (sql_check_new_address(json_object_get(is, "kafka"), data_get(st->payload, "kafka"),
+	                          err) < 0)
 		return err->code;
 	json_object_update_recursive(is, st->payload);
 	json_object_update(is, fields);

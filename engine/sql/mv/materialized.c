@@ -1,5 +1,6 @@
 #include "engine/sql/query/materialized.h"
 
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/ast/ast.h"
@@ -92,7 +93,7 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 	                           json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", META_MATERIALIZED,
 	                                     query, SQL_MV_REFRESH, c->refresh, SQL_MV_READS, names,
 	                                     SQL_MV_DB, cx->db, SQL_MV_ZONE, cx->zone, SQL_MV_MODE,
-	                                     json_sprintf("%u", cx->modes))) < 0)
+	                                     json_sprintf("%u", sql_mode_stored(cx->modes)))) < 0)
 		return err_set(err, SQL_ERR(1064), "The query is not UTF-8");
 	if (sql_mv_schedule(cx, c->properties, !c->deferred, err) < 0)
 		return err->code;

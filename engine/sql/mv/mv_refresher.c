@@ -107,7 +107,7 @@ static void refresh(struct sql_refresher *r, const struct due *d)
 	const struct sql_refresh job = { r->server, d->view, .quiet = true,
 		                         .cancelled = is_stopping, .arg = r };
 	int64_t slot = l->slot;
-	if (d->every && sql_mv_slot(r->server, d->schedule, d->every, &slot, &err) < 0)
+	if (d->every && sql_mv_slot(d->schedule, d->every, &slot, &err) < 0)
 		sql_mv_record_outcome(r->server->meta, d->view, &err);
 	if (!d->certain && slot <= l->slot)
 		return;

@@ -26,8 +26,8 @@ static bool can_store(struct types_type from, struct types_type to)
 
 static bool can_round(struct types_type from, struct types_type to)
 {
-	return (from.nested && to.nested) ||
-	       (types_is_numeric(from) && types_is_numeric(to) && !types_is_integer(to));
+	return (from.nested && to.nested) || ((types_is_numeric(from) || types_is_decimal(from)) &&
+	                                      (types_is_numeric(to) || types_is_decimal(to)));
 }
 
 /* same_inputs: only an upgrade can have changed a type, and the view goes on rounding as it did before. Returns 1 if so. */
@@ -47,7 +47,8 @@ static int compare_columns(const json_t *stored, const json_t *now, bool same_in
 			continue;
 		if (data_is(given, "type", data_text(c, "type")) || can_store(from, to))
 			continue;
-		rounds = 1;
+		/* Another precision changes no value: a refresh fails on one that does not fit. */
+		rounds |= !types_is_decimal(from) || !types_is_decimal(to) || from.scale > to.scale;
 		if (!same_inputs || !can_round(from, to))
 			return err_set(err, SQL_ERR(1356),
 			               "column '%s' is %s, but its query now gives %s",

@@ -18,9 +18,8 @@ int sql_mv_schedule(const struct sql_query_context *cx, json_t *properties, bool
 		json_object_set_new(properties, SQL_MV_DEFERRED, json_string(""));
 	if (!s.every)
 		return 0;
-	if (sql_schedule_start(cx->server->parser, ast_str(properties, SQL_SCHEDULE_START), now, &s,
-	                       err) < 0 ||
-	    sql_schedule_slot(cx->server->parser, &s, now, &slot, err) < 0)
+	if (sql_schedule_start(ast_str(properties, SQL_SCHEDULE_START), now, &s, err) < 0 ||
+	    sql_schedule_slot(&s, now, &slot, err) < 0)
 		return err->code;
 	json_object_set_new(properties, SQL_MV_SCHEDULE,
 	                    json_sprintf("%lld %s", (long long)s.start, s.zone));
@@ -29,13 +28,12 @@ int sql_mv_schedule(const struct sql_query_context *cx, json_t *properties, bool
 	return 0;
 }
 
-int sql_mv_slot(struct sql_server *server, const char *schedule, int64_t every, int64_t *ret,
-                struct err *err)
+int sql_mv_slot(const char *schedule, int64_t every, int64_t *ret, struct err *err)
 {
 	char *zone = NULL;
 	struct sql_schedule s = { .start = strtoll(schedule, &zone, 10), .every = every };
 	s.zone = zone + (*zone == ' ');
-	return sql_schedule_slot(server->parser, &s, (time_t)(clock_real_ms() / 1000), ret, err);
+	return sql_schedule_slot(&s, (time_t)(clock_real_ms() / 1000), ret, err);
 }
 
 static bool is_excluded(const char *db, struct str table, const char *list)

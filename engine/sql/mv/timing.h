@@ -18,8 +18,7 @@
 int sql_mv_schedule(const struct sql_query_context *cx, json_t *properties, bool immediate,
                     struct err *err);
 /* The slot that is due now. schedule: SQL_MV_SCHEDULE, or "" for a view of an older version. */
-int sql_mv_slot(struct sql_server *server, const char *schedule, int64_t every, int64_t *ret,
-                struct err *err);
+int sql_mv_slot(const char *schedule, int64_t every, int64_t *ret, struct err *err);
 /* Under the lock: changes whenever a table changes whose loads trigger a refresh. Never 0. */
 uint64_t sql_mv_trigger_state(struct meta *m, const char *db, const json_t *properties);
 /* Both write to the catalog only if they have to; a failure to do so is logged. failure: NULL after a success. */

@@ -23,6 +23,17 @@ static int count_accepted(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
+/* Lowering may compute with a constant or drop it. The statement then holds for that value only. */
+static void pin_consumed(struct sql_generic *g, json_t *statement, const struct sql_parameters *p,
+                         const int *accepted)
+{
+	int left[SQL_PARAMETERS_MAX] = { 0 };
+	(void)ast_walk(statement, count_accepted, left, NULL);
+	for (size_t i = 0; i < p->n; i++)
+		if (left[i] < accepted[i])
+			json_array_set(g->pinned, i, json_array_get(p->texts, i));
+}
+
 struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
                                     const struct sql_parameters *p, const int *counts)
 {
@@ -35,15 +46,20 @@ struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
 		json_array_append(g->pinned, counts[i] > 0 && accepted[i] == counts[i]
 		                                     ? json_null()
 		                                     : json_array_get(p->texts, i));
+	for (size_t i = 0; i < q->n_tables; i++)
+		g->shared_data |= q->tables[i]->storage != META_LOCAL;
+	g->tried_task = pruning != NULL;
 	g->plain = q->n_scans == 1 && data_is(q->node, "from_table.type", "BASE_TABLE");
 	if (!pruning)
 		return g;
 	_cleanup_json_ json_t *filters = NULL,
 			      *statement = plan_generic_task(g->plan, pruning, &filters);
+	pin_consumed(g, statement, p, accepted);
 	g->form = exec_form(statement);
-	g->lookup = g->plain ? sql_point_lookup(q->scans[0].table,
-	                                        data_get(statement, "statements.0.node"))
-	                     : NULL;
+	g->lookup = g->plain && !g->shared_data
+	                    ? sql_point_lookup(q->scans[0].table,
+	                                       data_get(statement, "statements.0.node"))
+	                    : NULL;
 	g->parts = exec_print_parts(statement, AST_PARAMETER);
 	g->filters = filters ? exec_print_parts(filters, AST_PARAMETER) : NULL;
 	return g;
@@ -59,6 +75,9 @@ void sql_generic_free(struct sql_generic *g)
 	json_decref(g->form);
 	json_decref(g->pinned);
 	json_decref(g->lookup);
+	json_decref(g->logical.plan);
+	json_decref(g->logical.texts);
+	sql_logical_clear(&g->logical.slots);
 	free(g);
 }
 
@@ -68,6 +87,15 @@ bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters
 		if (!json_is_null(text) && !json_equal(text, json_array_get(p->texts, text_at)))
 			return false;
 	return json_array_size(g->pinned) == p->n;
+}
+
+json_t *sql_generic_values(const struct sql_generic *g, const struct sql_parameters *p)
+{
+	DATA_EACH(text, g->logical.texts)
+		if (g->logical.fixed >> text_at & 1 &&
+		    !json_equal(text, json_array_get(p->texts, text_at)))
+			return NULL;
+	return sql_logical_values(&g->logical.slots, p->texts);
 }
 
 /* With `values`, the text has ? for each parameter, whose value is appended there. */
@@ -97,7 +125,7 @@ void sql_generic_print(const struct sql_generic *g, const struct sql_parameters 
 		autofree char *filters = joined(g->filters, p, NULL);
 		json_object_set_new(stage->form, "filters", json_string(filters));
 	}
-	if (g->plain) {
+	if (g->plain && !g->shared_data && !g->logical.plan) {
 		json_t *values = json_array();
 		autofree char *marked = joined(g->parts, p, values);
 		stage->kept = json_pack("{s:s, s:o}", "sql", marked, "values", values);

@@ -1,4 +1,4 @@
-/* A generic plan (planner/plan/generic.h) in the plan cache. One that runs as one task on a BE also has that task's statement.
+/* A generic plan (planner/plan/generic.h) in the plan cache. One that runs as one task also has that task's statement.
  *
  * A literal that the binder did not accept as a parameter is pinned: the plan serves only queries that have the same value there.
  * Thread: read only once it is made, except for `declines`. */
@@ -8,7 +8,17 @@
 #include <stdatomic.h>
 
 #include "engine/planner/plan/generic.h"
+#include "engine/sql/plancache/logical.h"
 #include "engine/sql/plancache/parameters.h"
+
+/* DuckDB's plan of the task's statement, from which each run derives its aggregation in the scan. */
+struct sql_generic_logical {
+	json_t *plan; /* NULL: the task does not aggregate in the scan */
+	size_t bytes; /* of its text */
+	struct sql_logical slots;
+	uint64_t fixed; /* a bit for each parameter that is a constant in the plan */
+	json_t *texts;  /* of the parameters that it was made for */
+};
 
 struct sql_generic {
 	struct plan_generic *plan;
@@ -20,7 +30,12 @@ struct sql_generic {
 	json_t *lookup;       /* of point.h, or NULL */
 	atomic_uint declines; /* lookups since the last that needed no ordinary query */
 	int64_t scan_rows;    /* of the run that it was made for */
-	uint64_t digest;      /* sql_statement_digest() */
+	struct sql_generic_logical logical;
+	bool shared_data; /* it reads such a table */
+	bool tried_task;  /* so `parts` is final */
+	bool tried_cache,
+		tried_aggregation; /* the planner considered the query cache; aggregation in the scan */
+	uint64_t digest;           /* sql_statement_digest() */
 };
 
 extern _Atomic uint64_t sql_generic_used; /* plans that needed no parsing and binding */
@@ -30,6 +45,8 @@ struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
                                     const struct sql_parameters *p, const int *counts);
 void sql_generic_free(struct sql_generic *g);
 bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters *p);
+/* The values of g->logical's plan for these parameters; NULL: that plan does not serve them. */
+json_t *sql_generic_values(const struct sql_generic *g, const struct sql_parameters *p);
 void sql_generic_print(const struct sql_generic *g, const struct sql_parameters *p,
                        struct coord_stage *stage);
 

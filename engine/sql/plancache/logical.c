@@ -1,8 +1,13 @@
 #include "engine/sql/plancache/logical.h"
 
+#include <sys/param.h>
+
+#include "engine/common/types/types.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/planner/query/query.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/parameter.h"
+#include "engine/planner/plan/generic.h"
 #include "engine/sql/plancache/parameters.h"
 #include "lib/data/json.h"
 
@@ -25,38 +30,92 @@ static json_t *integer_value(const json_t *e, const char *type)
 	return NULL;
 }
 
+/* Unscaled, if that fits 64 bits. */
+static json_t *decimal_value(const json_t *e, struct types_type type)
+{
+	enum { DIGITS_MAX = 18 };
+	const char *text =
+		plan_constant(e, data_is(e, "literal.kind", "INTEGER") ? "INTEGER" : "NUMERIC");
+	if (!text)
+		return NULL;
+	struct str places = str_of(text + (*text == '-')), whole;
+	(void)str_split(&places, '.', &whole);
+	if (places.len > (size_t)type.scale ||
+	    (int)whole.len + type.scale > MIN(type.precision, DIGITS_MAX))
+		return NULL;
+	char digits[DIGITS_MAX + 1] = { 0 };
+	uint64_t n = 0;
+	memset(digits, '0', whole.len + (size_t)type.scale);
+	memcpy(digits, whole.p, whole.len);
+	if (places.len)
+		memcpy(digits + whole.len, places.p, places.len);
+	return str_to_u64(str_of(digits), &n) < 0
+	               ? NULL
+	               : json_integer(*text == '-' ? -(json_int_t)n : (json_int_t)n);
+}
+
+static json_t *type_json(const char *name)
+{
+	const struct types_type type = types_parse(name);
+	return type.kind != TYPES_DECIMAL
+	               ? json_pack("{s:s}", "id", name)
+	               : json_pack("{s:s, s:{s:i, s:i}}", "id", "DECIMAL", "type_info", "width",
+	                           type.precision, "scale", type.scale);
+}
+
 /* NULL unless e is a constant that the type holds exactly. */
 static json_t *value_of(const json_t *e, const char *type)
 {
 	static const int64_t day_micros = 86400000000;
+	const struct types_type parsed = types_parse(type);
+	if (parsed.kind == TYPES_DECIMAL)
+		return decimal_value(e, parsed);
 	if (ast_is(e, "CAST") && data_is(e, "type_expr.type_name", type) &&
 	    !data_get(e, "type_expr.children.0"))
 		e = json_object_get(e, "child");
 	if (!data_is(e, "literal.kind", "STRING"))
 		return integer_value(e, type);
 	json_t *text = data_get(e, "literal.text");
-	if (strcmp(type, "VARCHAR") == 0)
+	if (parsed.kind == TYPES_VARCHAR)
 		return json_incref(text);
 	int64_t micros = 0;
 	const enum types_kind written = sql_parameter_string_type(data_str(text));
 	if (written == TYPES_VARCHAR || *data_str(text).p == '0' ||
 	    !types_time_of(data_str(text), &micros))
 		return NULL;
-	if (strcmp(type, "DATE") == 0 && written == TYPES_DATE)
+	if (parsed.kind == TYPES_DATE && written == TYPES_DATE)
 		return json_integer(micros / day_micros);
-	return strcmp(type, "TIMESTAMP") == 0 ? json_integer(micros) : NULL;
+	return parsed.kind == TYPES_DATETIME ? json_integer(micros) : NULL;
 }
 
-/* Equal values share a number, so DuckDB still finds common conditions and subplans. */
+static json_t *typed_value(const char *type, json_t *plain)
+{
+	return json_pack("{s:o, s:b, s:O}", "type", type_json(type), "is_null", 0, "value", plain);
+}
+
+static int stop_at_parameter(void *arg, json_t *node, struct err *err)
+{
+	(void)arg, (void)err;
+	return json_object_get(node, AST_PARAMETER) ? -1 : 0;
+}
+
+/* Equal values share a number, so DuckDB still finds common conditions and subplans. Those that can differ in a later run do not. */
 static void make_parameter(struct sql_logical *l, json_t *e, const char *type, json_t *plain)
 {
-	_cleanup_json_ json_t *value =
-		json_pack("{s:{s:s}, s:b, s:O}", "type", "id", type, "is_null", 0, "value", plain);
+	_cleanup_json_ json_t *value = typed_value(type, plain);
+	_cleanup_json_ json_t *origin =
+		ast_walk(e, stop_at_parameter, NULL, NULL) == 0
+			? json_null()
+			: json_pack("{s:o, s:s}", "constant", json_deep_copy(e), "type", type);
 	size_t at = 0;
-	while (at < json_array_size(l->values) && !json_equal(value, json_array_get(l->values, at)))
+	while (at < json_array_size(l->values) &&
+	       !(json_equal(value, json_array_get(l->values, at)) &&
+	         json_equal(origin, json_array_get(l->origins, at))))
 		at++;
-	if (at == json_array_size(l->values))
+	if (at == json_array_size(l->values)) {
 		json_array_append(l->values, value);
+		json_array_append(l->origins, origin);
+	}
 	json_t *parameter = json_pack("{s:s, s:s, s:o}", "class", "PARAMETER", "type",
 	                              "VALUE_PARAMETER", "identifier", json_sprintf("%zu", at + 1));
 	json_object_clear(e);
@@ -111,7 +170,7 @@ static void take_values(struct sql_logical *l, const struct scan *s, const json_
 		make_parameter(l, operand, type, json_array_get(values, operand_at));
 }
 
-/* DuckDB copies a filter to the other side of a join only if it knows the constant. A subquery's columns may be joined outside it. */
+/* DuckDB copies a filter to the other side of a join only if it knows the constant. */
 static int find_joined(void *joined, json_t *node, struct err *err)
 {
 	(void)err;
@@ -121,11 +180,28 @@ static int find_joined(void *joined, json_t *node, struct err *err)
 		json_array_append(joined, left);
 		json_array_append(joined, right);
 	}
-	const json_t *subquery = json_object_get(json_object_get(node, "subquery"), "node");
+	const json_t *subquery = ast_is(node, "SUBQUERY") ? data_get(node, "subquery.node") : NULL;
 	if (subquery)
 		(void)json_array_append(joined, data_get(node, "child.column_names"));
 	DATA_EACH(item, json_object_get(subquery, "select_list"))
 		(void)json_array_append(joined, json_object_get(item, "column_names"));
+	return 0;
+}
+
+/* Also the columns that a derived table passes to a join outside it. */
+static int find_joined_outside(void *joined, json_t *node, struct err *err)
+{
+	(void)err;
+	const json_t *table =
+		json_object_get(node, "class") ? NULL : data_get(node, "subquery.node");
+	DATA_EACH(item, json_object_get(table, "select_list")) {
+		bool passed = !*ast_str(item, "alias") || data_get(node, "column_name_alias.0");
+		DATA_EACH(names, (json_t *)joined)
+			passed |= data_is(names, "0", ast_str(node, "alias")) &&
+			          data_is(names, "1", ast_str(item, "alias"));
+		if (passed)
+			(void)json_array_append(joined, json_object_get(item, "column_names"));
+	}
 	return 0;
 }
 
@@ -146,13 +222,17 @@ static void take_limit(struct sql_logical *l, json_t *modifiers)
 
 struct sql_logical sql_logical_of(const json_t *ddl, const json_t *ast)
 {
-	struct sql_logical l = { .statement = json_deep_copy(ast), .values = json_array() };
+	struct sql_logical l = { .statement = json_deep_copy(ast),
+		                 .values = json_array(),
+		                 .origins = json_array() };
 	json_t *node = data_get(l.statement, "statements.0.node");
 	/* These exclude the conditions that turn an outer join into an inner one, for which DuckDB needs the constant too. */
 	_cleanup_json_ json_t *scans = plan_scan_conjuncts(&(struct plan_query){ .node = node }),
 			      *joined = json_array();
-	if (json_array_size(ddl) > 1)
+	if (json_array_size(ddl) > 1) {
 		(void)ast_walk(node, find_joined, joined, NULL);
+		(void)ast_walk(node, find_joined_outside, joined, NULL);
+	}
 	DATA_EACH(pair, scans)
 		DATA_EACH(table, ddl)
 			DATA_EACH(e, data_is(table, "table", data_text(pair, "0"))
@@ -167,20 +247,59 @@ void sql_logical_clear(struct sql_logical *l)
 {
 	json_decref(l->statement);
 	json_decref(l->values);
+	json_decref(l->origins);
 }
 
-static int put_value(void *values, json_t *node, struct err *err)
+json_t *sql_logical_values(const struct sql_logical *l, const json_t *parameters)
+{
+	_cleanup_json_ json_t *values = json_copy(l->values);
+	DATA_EACH(origin, l->origins) {
+		if (json_is_null(origin))
+			continue;
+		const char *type = data_text(origin, "type");
+		_cleanup_json_ json_t *constant =
+			plan_generic_values(json_object_get(origin, "constant"), parameters);
+		_cleanup_json_ json_t *plain = value_of(constant, type);
+		if (!plain)
+			return NULL;
+		json_array_set_new(values, origin_at, typed_value(type, plain));
+	}
+	return TAKE_PTR(values);
+}
+
+/* NULL: the node has no parameter. */
+/* NOLINTNEXTLINE(misc-no-recursion): the JSON parser has limited the depth */
+static json_t *with_values(json_t *node, const json_t *values)
 {
 	uint64_t number = 0;
-	(void)err;
-	if (strcmp(ast_str(node, "expression_class"), "BOUND_PARAMETER") != 0 ||
-	    str_to_u64(str_of(ast_str(node, "identifier")), &number) < 0)
-		return 0;
-	json_object_clear(node);
-	json_object_update_new(node, json_pack("{s:s, s:s, s:O}", "expression_class",
-	                                       "BOUND_CONSTANT", "type", "VALUE_CONSTANT", "value",
-	                                       json_array_get(values, number - 1)));
-	return AST_SKIP;
+	json_t *copy = NULL;
+	DATA_EACH(item, node) {
+		json_t *fresh = with_values(item, values);
+		copy = fresh && !copy ? json_copy(node) : copy;
+		if (fresh)
+			json_array_set_new(copy, item_at, fresh);
+	}
+	const json_t *name = json_object_get(node, "identifier");
+	if (name && data_is(node, "expression_class", "BOUND_PARAMETER") &&
+	    str_to_u64(data_str(name), &number) == 0)
+		return json_pack("{s:s, s:s, s:O}", "expression_class", "BOUND_CONSTANT", "type",
+		                 "VALUE_CONSTANT", "value", json_array_get(values, number - 1));
+	for (void *at = json_object_iter(node); at; at = json_object_iter_next(node, at)) {
+		json_t *part = json_object_iter_value(at);
+		json_t *fresh = json_is_object(part) || json_is_array(part)
+		                        ? with_values(part, values)
+		                        : NULL;
+		copy = fresh && !copy ? json_copy(node) : copy;
+		if (fresh)
+			json_object_set_new(copy, json_object_iter_key(at), fresh);
+	}
+	return copy;
+}
+
+json_t *sql_logical_instance(json_t *plan, const json_t *values)
+{
+	json_t *fresh = json_array_size(values) ? with_values(plan, values) : NULL;
+	return fresh ? fresh : json_incref(plan);
 }
 
 static bool is_sorted(const json_t *op)
@@ -209,10 +328,8 @@ static void put_limit(const struct sql_logical *l, json_t *siblings, size_t at)
 	json_array_set_new(siblings, at, top);
 }
 
-void sql_logical_apply(const struct sql_logical *l, json_t *plan)
+void sql_logical_put_limit(const struct sql_logical *l, json_t *plan)
 {
-	if (json_array_size(l->values))
-		(void)ast_walk(plan, put_value, l->values, NULL);
 	if (l->limit)
 		put_limit(l, json_object_get(plan, "plans"), 0);
 }

@@ -15,7 +15,8 @@ enum { SQL_LOGICAL_VALUES = 64 };
 
 struct sql_logical {
 	json_t *statement;
-	json_t *values;        /* of $1, $2…, as a plan has them */
+	json_t *values; /* of $1, $2…, as a plan has them */
+	json_t *origins; /* of each value: {constant, type} if that has a parameter of a generic plan, else null */
 	int64_t limit, offset; /* limit 0: the statement has kept its own */
 };
 
@@ -24,7 +25,12 @@ extern _Atomic uint64_t sql_logical_used; /* plans that needed no call of DuckDB
 /* ddl and ast as for exec_plan(). */
 struct sql_logical sql_logical_of(const json_t *ddl, const json_t *ast);
 void sql_logical_clear(struct sql_logical *l);
-/* Turns the plan of l->statement into one of the original statement. */
-void sql_logical_apply(const struct sql_logical *l, json_t *plan);
+/* With this and sql_logical_instance(), the plan of l->statement becomes one of the original statement. */
+void sql_logical_put_limit(const struct sql_logical *l, json_t *plan);
+
+/* For a statement with the parameters of a generic plan: l->values for other texts of those. NULL: a type cannot hold its value. */
+json_t *sql_logical_values(const struct sql_logical *l, const json_t *parameters);
+/* A plan with these values. It shares all other nodes with `plan`. */
+json_t *sql_logical_instance(json_t *plan, const json_t *values);
 
 #endif

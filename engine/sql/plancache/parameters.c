@@ -62,6 +62,15 @@ static json_t *value_of(const struct sql_token *t, enum types_kind *ret_type)
 	return json_string(buf_cstr(&value)); /* NULL for bytes that are not UTF-8 */
 }
 
+/* The parser makes the sign part of a number. A negative zero would not be printed as it is written. */
+static json_t *negative_value_of(const struct sql_token *t, enum types_kind *ret_type)
+{
+	_cleanup_json_ json_t *text = t->kind == SQL_TOK_NUMBER ? value_of(t, ret_type) : NULL;
+	return text && strpbrk(json_string_value(text), "123456789")
+	               ? json_sprintf("-%s", json_string_value(text))
+	               : NULL;
+}
+
 static bool is_comparison(const struct sql_token *t)
 {
 	return t->kind == SQL_TOK_OP && strchr("=<>!", *t->text.p) &&
@@ -71,7 +80,7 @@ static bool is_comparison(const struct sql_token *t)
 
 /* What precedes a token. This only proposes parameters; the binder decides. */
 struct context {
-	bool compares, after_in, in_list, in_between;
+	bool compares, negates, after_in, in_list, in_between;
 };
 
 static void advance(struct context *c, const struct sql_token *t)
@@ -79,6 +88,9 @@ static void advance(struct context *c, const struct sql_token *t)
 	if (str_caseeqs(t->text, "DATE") || str_caseeqs(t->text, "DATETIME") ||
 	    str_caseeqs(t->text, "TIMESTAMP") || str_caseeqs(t->text, AST_PREPARED_DATE) ||
 	    str_caseeqs(t->text, AST_PREPARED_DATETIME))
+		return;
+	c->negates = c->compares && !c->negates && str_eqs(t->text, "-");
+	if (c->negates)
 		return;
 	const bool literal = t->kind == SQL_TOK_NUMBER || t->kind == SQL_TOK_STRING,
 		   lower = str_caseeqs(t->text, "BETWEEN"),
@@ -98,7 +110,9 @@ static bool find_parameters(struct sql_lexer *lx, struct sql_parameters *p)
 		if (t.kind == SQL_TOK_END)
 			return buf_add(&p->key, lx->sql.p + copied, lx->sql.len - copied) == 0;
 		enum types_kind type = TYPES_UNKNOWN;
-		json_t *text = c.compares && p->n < SQL_PARAMETERS_MAX ? value_of(&t, &type) : NULL;
+		if (!c.compares || p->n == SQL_PARAMETERS_MAX)
+			continue;
+		json_t *text = (c.negates ? negative_value_of : value_of)(&t, &type);
 		if (!text)
 			continue;
 		json_array_append_new(p->texts, text);

@@ -49,9 +49,12 @@ static void literals_after_comparisons_are_parameters(void **state)
 	       "DATE '2024-02-29';VARCHAR '2024-02-30';");
 	expect("SELECT 1 WHERE d = '2024-02-29 10:00:00' AND d != '2024/02/29'",
 	       "TIMESTAMP '2024-02-29 10:00:00';VARCHAR '2024/02/29';");
-	expect("SELECT k = 1.5e0, k = .5, k = 1., k = 0.1234567, k = 9223372036854775808, k = -4, "
+	expect("SELECT k = 1.5e0, k = .5, k = 1., k = 0.1234567, k = 9223372036854775808, k = -0, "
 	       "k = 07, k = 0x1f, k >> 2",
 	       "");
+	expect("SELECT k > -4, k IN (-1.5, 2), k BETWEEN -3 AND - 2, k = - -6, k = -'7', k = -0.0, "
+	       "k -8",
+	       "BIGINT -4;DECIMAL(0,0) -1.5;BIGINT 2;BIGINT -3;BIGINT -2;");
 	expect("SELECT '= 3', k = 'a\\0b', k = '\xff', j -> 'a' /* k = 5 */", "");
 	expect("INSERT INTO t SELECT k = 1", NULL);
 	expect("SELECT k = 'open", NULL);

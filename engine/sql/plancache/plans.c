@@ -31,7 +31,7 @@ void sql_plan_drop(struct sql_plan *p)
 	for (size_t i = 0; i < p->n_names; i++)
 		free(p->names[i]);
 	free(p->names);
-	free(p->large);
+	free(p->types);
 	free(p);
 }
 
@@ -61,10 +61,11 @@ void sql_plans_free(struct sql_plans *p)
 
 static size_t weight_of(const struct sql_plan *plan)
 {
-	/* A generic plan holds its tree, which is a hundred times its text. */
-	enum { LIGHT_TEXT = 256 };
+	/* A generic plan holds trees: a hundred times the size of its text, and twelve times that of its logical plan. */
+	enum { LIGHT_TEXT = 256, LIGHT_LOGICAL = 2048 };
 	if (plan->generic)
-		return 1 + strlen(plan->key) / LIGHT_TEXT;
+		return 1 + strlen(plan->key) / LIGHT_TEXT +
+		       plan->generic->logical.bytes / LIGHT_LOGICAL;
 	return plan->dag || plan->logical ? SQL_PLANS_LIGHT : 1;
 }
 

@@ -33,7 +33,7 @@ struct sql_plan {
 	char *logical; /* DuckDB's optimized plan, as JSON */
 	bool refused;  /* no generic plan can be made */
 	char **names;  /* of the result's columns */
-	bool *large;
+	struct types_type *types;
 	size_t n_names;
 	size_t scan_width; /* of the query that the dag was made for */
 	uint64_t affinity; /* likewise */

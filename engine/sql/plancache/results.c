@@ -22,7 +22,7 @@ void sql_result_drop(struct sql_result *r)
 	for (size_t i = 0; i < r->n_names; i++)
 		free(r->names[i]);
 	free(r->names);
-	free(r->large);
+	free(r->types);
 	free(r->versions);
 	free(r->rows);
 	free(r->key);

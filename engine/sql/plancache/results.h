@@ -23,7 +23,7 @@ struct sql_result {
 	void *rows; /* in the exchange format */
 	size_t len;
 	char **names;
-	bool *large; /* by column: see result.h */
+	struct types_type *types; /* by column: see result.h */
 	size_t n_names;
 	struct coord_version *versions; /* of its tables */
 	size_t n_versions;

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/file_index.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/sql/query/probe.h"
+#include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
 
 enum { PLACE_MAX = 48 };
@@ -46,12 +47,12 @@ static struct check *check_of(checks *all, const struct sql_txn_part *part)
 	return &all->v[all->n - 1];
 }
 
-/* Tables that the transaction has only added to, without reading them, need none. */
+/* Tables that the transaction has only added to, without reading them, need none. Nor do temporary ones. */
 static void list_checks(const struct sql_txn *t, checks *out)
 {
 	char key[PLACE_MAX];
 	for (const struct sql_txn_part *p = t->parts.v; p < t->parts.v + t->parts.n; p++)
-		if (p->gone || sql_txn_has_read(t, p->table))
+		if ((p->gone || sql_txn_has_read(t, p->table)) && !meta_is_temporary(p->name))
 			check_of(out, p)->read = sql_txn_has_read(t, p->table);
 	for (const struct sql_txn_part *p = t->parts.v; p < t->parts.v + t->parts.n; p++) {
 		for (struct check *c = out->v; c && c < out->v + out->n; c++) {

@@ -4,8 +4,10 @@
 
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/sql/query/subset.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/load_update.h"
@@ -13,10 +15,11 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
-#include "engine/sql/result/result.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/transaction.h"
 #include "engine/sql/query/deferred.h"
+#include "engine/common/types/decimal256.h"
+#include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "lib/data/json.h"
 
@@ -27,7 +30,8 @@ static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, ch
 	struct sql_query *q = arg;
 	q->inlined += str_hash(str_of(v->query), 0);
 	q->in_view = !v->invoker;
-	int rc = sql_query_parse_text(q, v->db, (unsigned)v->mode, str_of(v->query), ret_node);
+	int rc = sql_query_parse_text(q, v->db, sql_mode_stored((unsigned)v->mode),
+	                              str_of(v->query), ret_node);
 	q->in_view = false;
 	if (rc == 0)
 		*ret_text = xstrdup(v->query);
@@ -181,26 +185,34 @@ static json_t *tables_of(const struct plan_query *q)
 	return ddl;
 }
 
-/* A sum of integers is of 128 bits to DuckDB and a BIGINT to StarRocks; what was never more than NULL holds anything. */
-static const char *type_of(const json_t *column, bool large)
+/* The binder's type. Integers keep DuckDB's width, which earlier releases gave them, except that its sum of 128 bits is a BIGINT.
+ * A decimal is limited to what a column can hold, and NULL becomes a string. malloc'd. */
+static char *type_of(const json_t *column, struct types_type bound)
 {
 	const char *type = data_get_str(column, "type");
-	if (strcmp(type, "HUGEINT") == 0 && !large)
-		return "BIGINT";
-	return strcmp(type, "NULL") == 0 || strcmp(type, "\"NULL\"") == 0 ? "VARCHAR" : type;
+	if (bound.precision > TYPES_DECIMAL256_MAX)
+		bound = types_decimal256(TYPES_DECIMAL256_MAX, TYPES_DECIMAL_MAX);
+	if (types_is_decimal(bound))
+		return types_text(bound);
+	if (types_has_decimal256(bound))
+		return types_narrowed(type);
+	if (types_parse(type).kind == TYPES_LARGEINT && bound.kind != TYPES_LARGEINT)
+		return xstrdup("BIGINT");
+	return xstrdup(strcmp(type, "NULL") == 0 || strcmp(type, "\"NULL\"") == 0 ? "VARCHAR"
+	                                                                          : type);
 }
 
 static int add_column(const struct plan_query *bound, size_t i, const char *type, json_t *columns,
                       struct err *err)
 {
 	struct sql_type_name name, marked;
-	enum types_sketch sketch = bound->types ? bound->types[i].sketch : TYPES_NO_SKETCH;
+	enum types_kind sketch = bound->types ? types_sketch(bound->types[i]) : TYPES_UNKNOWN;
 	if (!sql_type_of(sketch ? types_sketch_array(sketch).nested : type, &name))
 		return err_set(err, SQL_ERR(1064),
 		               "Column '%.200s' has the type %.100s, which cannot be stored in a "
 		               "table; CAST it to another type",
 		               bound->names[i], type);
-	bool json = bound->types && bound->types[i].json;
+	bool json = bound->types && bound->types[i].kind == TYPES_JSON;
 	const char *nested = bound->types ? bound->types[i].nested : NULL;
 	if (nested && strstr(nested, TYPES_JSON_LEAF) && sql_nested_type_of(nested, &marked))
 		memcpy(name.declared, marked.declared, sizeof(name.declared));
@@ -216,18 +228,19 @@ static int add_column(const struct plan_query *bound, size_t i, const char *type
 static int add_columns(struct sql_query *q, json_t *columns)
 {
 	_cleanup_json_ json_t *ddl = tables_of(q->bound), *types = NULL;
-	_cleanup_json_ json_t *tree = ast_new_statement(json_incref(q->bound->node));
+	_cleanup_json_ json_t *tree = ast_new_statement(plan_lower(q->bound->node, 0));
 	autofree char *sql = NULL;
 	int rc = exec_deparse(q->cx->server->parser, tree, &sql, q->err);
 	if (rc == 0)
 		rc = exec_types(q->cx->server->parser, ddl, sql, &types, q->err);
 	if (rc < 0)
 		return q->err->code = SQL_ERR(1064);
-	for (size_t i = 0; rc == 0 && i < q->bound->n_names && i < json_array_size(types); i++)
-		rc = add_column(q->bound, i,
-		                type_of(json_array_get(types, i),
-		                        q->large[i] || q->bound->types[i].kind == TYPES_LARGEINT),
-		                columns, q->err);
+	for (size_t i = 0; rc == 0 && i < q->bound->n_names && i < json_array_size(types); i++) {
+		autofree char *type = type_of(json_array_get(types, i), q->bound->types[i]);
+		rc = add_column(q->bound, i, type, columns, q->err);
+		if (rc == 0 && !q->stored && q->bound->types[i].kind == TYPES_TIME)
+			json_object_set_new(json_array_get(columns, i), "is_time", json_true());
+	}
 	return rc;
 }
 
@@ -259,10 +272,8 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 		rc = sql_query_parse(&q);
 	if (rc == 0)
 		rc = bind_query(&catalog, in, buf_cstr(&q.text), json_incref(q.ast), &q.bound, err);
-	if (rc == 0) {
-		q.large = sql_result_large(q.bound);
+	if (rc == 0)
 		rc = add_columns(&q, columns);
-	}
 	if (rc == 0)
 		*ret_columns = json_incref(columns);
 	if (rc == 0 && ret_tables)
@@ -271,6 +282,5 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	json_decref(q.ast);
 	sql_lake_clear(&q);
 	plan_query_free(q.bound);
-	free(q.large);
 	return rc;
 }

@@ -4,7 +4,7 @@
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/mode.h"
-#include "engine/planner/query/exact_json.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/query/expression_level.h"
@@ -75,8 +75,7 @@ static json_t *select_of(const struct sql_query *q, json_t *of)
 {
 	_cleanup_json_ json_t *bound =
 		plan_row_expression(q->bound->scans, data_get(q->bound->node, "select_list.0"), of);
-	json_t *e = meta_level_reached(q->cx->server->meta, META_LEVEL_14) ? plan_exact_json(bound)
-	                                                                   : json_incref(bound);
+	json_t *e = plan_lower(bound, meta_level(q->cx->server->meta));
 	return ast_new_statement(ast_new_select(json_pack("[o]", e), NULL, NULL));
 }
 
@@ -84,18 +83,19 @@ static json_t *select_of(const struct sql_query *q, json_t *of)
 static void fit_sketch(struct plan_query *q, const json_t *target)
 {
 	json_t *e = data_get(q->node, "select_list.0");
-	enum types_sketch stored =
+	enum types_kind stored =
 		types_sketch_stored(data_text(target, "type"), data_text(target, "declared"));
 	bool decodes = data_is(e, "function_name", "roost_base64_to_bitmap") ||
 	               data_is(e, "function_name", "roost_bitmap_from_binary") ||
 	               data_is(e, "function_name", "roost_hll_deserialize");
 	if (decodes &&
-	    stored == q->types->sketch) /* the load gets a malformed value, and rejects its row */
+	    stored == types_sketch(
+			      *q->types)) /* the load gets a malformed value, and rejects its row */
 		plan_become(e, ast_new_coalesce(ast_alias(json_copy(e), ""),
 		                                json_deep_copy(ast_argument(e, 0))));
 	if (!decodes && !data_get_bool(target, "nullable", true))
 		plan_sketch_or_empty(e, *q->types);
-	if (stored != q->types->sketch)
+	if (stored != types_sketch(*q->types))
 		bind_sketch_as_array(q, 0);
 }
 
@@ -125,9 +125,10 @@ static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 		/* Partition pruning must not match it with a query's expression. */
 		bound = data_get(tree, "statements.0.node.select_list.0");
 		sql_warn(q->cx->session, 1105,
-		         "The expression '%.200s' keeps the previous release's parsing, which "
-		         "gives NULL for some valid strings; define it again at feature level 13",
-		         data_text(expression, "text"));
+		         "The expression '%.200s' keeps the previous release's parsing or "
+		         "calculation, which differs from a query's for some values; define it "
+		         "again at feature level %d",
+		         data_text(expression, "text"), FEATURE_LEVEL_SUPPORTED);
 	}
 	if (sql_expression_check_level(tree, level, q->err) < 0)
 		return q->err->code;

@@ -4,6 +4,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/dialect/zone.h"
 #include "engine/parser/translate/macro.h"
 #include "lib/base/mem.h"
 
@@ -37,39 +38,75 @@ static const char SINCE_13[] =
 	"percentile_approx_raw percentile_from_array percentile_hash percentile_to_array "
 	"percentile_union shape sketch sketch_count sketch_import sketch_merge st_contains "
 	"sub_bitmap to_bitmap to_tera_timestamp ";
+static const char SINCE_14[] =
+	"any_is bigint decimal_cum_sum double_cum_sum filter_range from_unix json_build json_quote "
+	"json_unquote ltrim replace rtrim test_range to_unix trim ";
 
-_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_14, "list the functions of 14");
+_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_15, "list the functions of 15");
+
+/* DuckDB's spelling of a time zone. */
+#define ZONE(z)                                           \
+	"regexp_replace(regexp_replace(regexp_replace(" z \
+	", '^(CST|PRC)$', 'Asia/Shanghai', 'i'), "        \
+	"'^(SYSTEM|Z)$', 'UTC', 'i'), '^([+-])', 'GMT\\\\1')"
 
 /* Newer functions that existing SQL now calls, as macros that every earlier release runs. */
 static const struct fallback {
 	const char *name, *macro;
-	bool exact; /* otherwise it gives the earlier releases' result */
+	bool exact;     /* otherwise it gives the earlier releases' result */
+	bool from_zone; /* so it does if its second argument is a zone with repeated or skipped hours */
 } FALLBACKS[] = {
 	/* DuckDB's datesub accepts more units. */
 	{ "roost_date_diff",
 	  "(unit, a, b) -> datesub(list_transform([unit], u -> coalesce(CASE WHEN roost_units(u, "
 	  "make_timestamp(0), make_timestamp(0)) IS NOT NULL THEN u END, error('date_diff does not "
 	  "know the unit ' || u)))[1], a, b)",
-	  true },
+	  .exact = true },
 	{ "roost_json_or_string",
 	  "(x) -> list_transform([x], s -> coalesce(roost_json_text(s), CAST(to_json(s) AS "
 	  "VARCHAR)))[1]",
-	  true },
+	  .exact = true },
 	{ "roost_to_tera_timestamp",
 	  "(s, format) -> roost_parse_time(s, "
 	  "replace(replace(replace(replace(replace(replace(replace(regexp_replace(format, '[ap]m', "
 	  "'%p'), 'hh24', '%H'), 'hh', '%h'), 'mi', '%i'), 'ss', '%s'), 'yyyy', '%Y'), 'mm', "
 	  "'%m'), 'dd', '%d'))",
-	  false },
-	{ "roost_map_text", "(x) -> x", false },
-	{ "roost_nested_json", "(x) -> x", false },
+	  .exact = false },
+	{ "roost_map_text", "(x) -> x", .exact = false },
+	{ "roost_nested_json", "(x) -> x", .exact = false },
 	/* array_cum_sum then sums each prefix. */
-	{ "roost_decimal_cum_sum", "(a) -> NULL", true },
-	{ "roost_double_cum_sum", "(a) -> NULL", true },
+	{ "roost_decimal_cum_sum", "(a) -> NULL", .exact = true },
+	{ "roost_double_cum_sum", "(a) -> NULL", .exact = true },
 	{ "roost_any_is",
 	  "(a, truth) -> if(list_contains(a, truth), TRUE, CASE WHEN NOT has_null(a) THEN FALSE "
 	  "END)",
-	  true },
+	  .exact = true },
+	{ "roost_from_unixtime",
+	  "(x, z) -> timezone(" ZONE("z") ", to_timestamp(253402243199 - "
+	                                  "roost_natural(253402243199 - roost_natural(x))))",
+	  .exact = true },
+	{ "roost_to_datetime",
+	  "(x, scale, z) -> roost_moment(timezone(" ZONE(
+		  "z") ", timezone('UTC', roost_moment(make_timestamp(TRY_CAST(CAST(x AS HUGEINT) "
+	               "* "
+	               "[1000000, 1000, 1][list_position([0, 3, 6], scale)] AS BIGINT))))))",
+	  .exact = true },
+	{ "roost_unix_timestamp",
+	  "(t, z) -> roost_at_least(CAST(floor(epoch(timezone(" ZONE("z") ", t))) AS BIGINT), 0)",
+	  .exact = true, .from_zone = true },
+	{ "roost_convert_tz",
+	  "(t, a, b) -> roost_moment(timezone(" ZONE("b") ", timezone(" ZONE("a") ", t)))",
+	  .exact = true, .from_zone = true },
+	{ "roost_cosine_similarity", "(a, b) -> roost_finite(list_cosine_similarity(a, b))",
+	  .exact = false },
+	{ "roost_l2_distance", "(a, b) -> pow(list_distance(a, b), 2)", .exact = false },
+	{ "roost_duration", "(s) -> roost_seconds_text(roost_time_seconds(s))", .exact = false },
+	{ "roost_time_to_sec", "(s) -> roost_time_seconds(s)", .exact = false },
+	{ "roost_str_to_date", "(s, format) -> roost_parse_time(s, format)", .exact = false },
+	{ "roost_time_format",
+	  "(t, format) -> roost_format(coalesce(roost_time('1970-01-01 ' || t), roost_time(t)), "
+	  "format)",
+	  .exact = false },
 };
 
 static bool is_listed(const char *list, const char *name)
@@ -86,7 +123,8 @@ static int level_of(const char *name)
 	return is_listed(SINCE_11, name)   ? META_LEVEL_11
 	       : is_listed(SINCE_12, name) ? META_LEVEL_12
 	       : is_listed(SINCE_13, name) ? META_LEVEL_13
-	                                   : META_LEVEL_14;
+	       : is_listed(SINCE_14, name) ? META_LEVEL_14
+	                                   : META_LEVEL_15;
 }
 
 struct lowering {
@@ -101,11 +139,13 @@ static int lower_call(void *arg, json_t *node, struct err *err)
 		if (strcmp(ast_str(node, "function_name"), f->name) != 0 ||
 		    level_of(f->name + strlen(PREFIX)) <= l->level)
 			continue;
+		const char *zone = plan_constant(ast_argument(node, 1), "STRING");
+		l->exact &=
+			f->exact && (!f->from_zone || (zone && sql_zone_offset(zone, &(int){ 0 })));
 		json_t *arguments = json_array();
 		for (size_t i = 0; i < ast_arg_count(node); i++)
 			json_array_append_new(arguments, ast_arg(node, i));
 		plan_become(node, sql_macro(f->macro, arguments));
-		l->exact &= f->exact;
 		return lower_call(l, node, err);
 	}
 	return 0;

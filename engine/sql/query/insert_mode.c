@@ -6,6 +6,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/vars.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/common/types/sketch.h"
 #include "lib/data/json.h"
 
 enum { MILLION = 1000000 };
@@ -64,6 +65,16 @@ json_t *sql_cast_source(const struct plan_query *q, const struct plan_target *t)
 {
 	autofree char *name = xasprintf("c%d", t->from);
 	return ast_new_column(data_text(q->node, "from_table.alias"), name);
+}
+
+void sql_copy_column(struct plan_query *q, const struct plan_target *t, size_t at)
+{
+	/* Queries have these in another form than files, and the way back loses nothing. */
+	if (t->from < 0 || types_sketch_named(t->declared) ||
+	    types_parse(t->type).kind == TYPES_DECIMAL256)
+		return;
+	json_array_set_new(json_object_get(q->node, "select_list"), at,
+	                   ast_alias(ast_new_cast(sql_cast_source(q, t), t->type), t->name));
 }
 
 bool sql_counts_losses(const struct sql_session *session)

@@ -12,6 +12,8 @@ void sql_cast_inserted(struct sql_session *session, struct plan_query *q,
                        struct plan_target *targets, size_t n, bool lenient);
 /* After plan_cast_columns(): a new reference to the value that the target is converted from. */
 json_t *sql_cast_source(const struct plan_query *q, const struct plan_target *t);
+/* After plan_cast_columns(): column `at` has been read from the table, so it is neither converted nor checked again. */
+void sql_copy_column(struct plan_query *q, const struct plan_target *t, size_t at);
 bool sql_counts_losses(const struct sql_session *session);
 /* After plan_cast_columns() or sql_cast_inserted(): counts the changed values and the filtered rows. */
 void sql_count_losses(const struct sql_session *session, struct plan_query *q,

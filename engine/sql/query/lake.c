@@ -98,8 +98,7 @@ int sql_external_open(struct sql_server *server, const char *db, const char *nam
 json_t *sql_external_zone(const struct sql_query_context *cx)
 {
 	int east = 0;
-	return !*cx->zone || sql_zone_offset(cx->zone, &east) ? json_integer(east)
-	                                                      : json_string(cx->zone);
+	return sql_zone_offset(cx->zone, &east) ? json_integer(east) : json_string(cx->zone);
 }
 
 /* == AS OF =================================================================================================== */
@@ -114,8 +113,6 @@ static int no_table(void *arg, const char *db, const char *name, struct plan_tab
 static int as_of(struct sql_query *q, const char *said, json_t **ret)
 {
 	_cleanup_(plan_query_freep) struct plan_query *bound = NULL;
-	_cleanup_json_ json_t *zone =
-		str_ends(str_of(said), " UTC'") ? NULL : sql_external_zone(q->cx);
 	bool time = *said == 'T';
 	autofree char *select =
 		xasprintf("SELECT CAST(%s AS %s)", said + !!*said, time ? "DATETIME" : "VARCHAR");
@@ -127,11 +124,12 @@ static int as_of(struct sql_query *q, const char *said, json_t **ret)
 	if (rc < 0)
 		return rc;
 	json_t *e = ast_alias(json_incref(data_get(bound->node, "select_list.0")), "");
-	if (time && json_is_string(zone))
-		e = ast_new_call2("timezone", ast_new_string(json_string_value(zone)), e);
+	const char *zone = *q->cx->zone && !str_ends(str_of(said), " UTC'") ? q->cx->zone : "UTC";
 	if (time)
-		e = ast_new_operator("-", ast_new_call1("epoch_ms", e),
-		                     ast_new_int(1000 * json_integer_value(zone)));
+		e = ast_new_call1("epoch_ms",
+		                  ast_new_function("roost_convert_tz",
+		                                   json_pack("[o,o,o]", e, ast_new_string(zone),
+		                                             ast_new_string("UTC"))));
 	*ret = sql_lake_evaluate(
 		q, "",
 		ast_new_select(json_pack("[o]", ast_new_call1("json_array", e)), NULL, NULL));
@@ -165,9 +163,11 @@ static struct plan_table *table_of(const struct sql_query *q, const struct sql_e
 	autofree char *how = data_json_text(t->lake);
 	t->schema = (int64_t)(str_hash(str_of(how), 0) >> 1);
 	DATA_EACH(field, from->fields)
-		t->columns[t->n_columns++] =
-			(struct plan_column){ .name = xstrdup(data_text(field, "name")),
-			                      .type = xstrdup(data_text(field, "type")) };
+		t->columns[t->n_columns++] = (struct plan_column){
+			.name = xstrdup(data_text(field, "name")),
+			.type = xstrdup(data_text(field, "type")),
+			.own = data_is(field, "stored", "TIME") ? xstrdup("time") : NULL
+		};
 	return t;
 }
 
@@ -232,14 +232,18 @@ static void take_files(const struct sql_external *x, const struct lake_files *fi
 
 int sql_lake_files(struct sql_query *q)
 {
+	const size_t batch = sql_lake_batch(q);
+	q->batch.partial = false;
 	for (size_t i = 0; i < q->externals.n; i++) {
 		__attribute__((cleanup(lake_files_clear))) struct lake_files files = { 0 };
 		struct sql_external *x = q->externals.v[i];
-		int rc = sql_external_result(x, sql_lake_prune(q, x, &files));
+		int rc = sql_external_result(x, sql_lake_prune(q, x, batch, &files));
 		if (rc < 0)
 			return rc;
 		take_files(x, &files);
+		q->batch.partial |= files.partial;
 	}
+	sql_lake_keep_batch(q, batch);
 	return 0;
 }
 

@@ -37,9 +37,16 @@ void sql_lake_clear(struct sql_query *q);
 bool sql_lake_was_stale(struct sql_query *q, int rc);
 
 /* lake_prune.c: what the scans of x need. */
-int sql_lake_prune(struct sql_query *q, struct sql_external *x, struct lake_files *ret);
+int sql_lake_prune(struct sql_query *q, struct sql_external *x, size_t batch,
+                   struct lake_files *ret);
 /* The first value of a bound SELECT (stolen) behind `with`, which is JSON, by the parser's process; NULL: it failed. */
 json_t *sql_lake_evaluate(struct sql_query *q, const char *with, json_t *select);
+
+/* lake_limit.c: a query with a LIMIT reads a batch of files first, and a larger one if that gives too few rows. */
+int sql_lake_execute(struct sql_query *q, struct str sql, struct xchg_reader **ret_rows);
+/* Of a bound query: the files of this batch, or 0 for all. Sets q->batch.rows. */
+size_t sql_lake_batch(struct sql_query *q);
+void sql_lake_keep_batch(struct sql_query *q, size_t files);
 
 /* lake_run.c, lake_show.c: SQL_NOT_MINE unless it is about an external catalog. */
 int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -1,7 +1,9 @@
 /* Derives pruning conditions for an external table from a query's filters. DuckDB folds constants, so any expression prunes. */
+#include "engine/catalog/state/level.h"
 #include "engine/common/exec/exec.h"
 #include "engine/common/formats/field.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/sql/query/lake.h"
 #include "engine/planner/rewrite/block.h"
 #include "lib/data/json.h"
@@ -20,7 +22,9 @@ struct prune {
 
 json_t *sql_lake_evaluate(struct sql_query *q, const char *with, json_t *select)
 {
-	_cleanup_json_ json_t *tree = ast_new_statement(select), *inputs = json_array();
+	_cleanup_json_ json_t *bound = ast_new_statement(select),
+			      *tree = plan_lower(bound, FEATURE_LEVEL_SUPPORTED),
+			      *inputs = json_array();
 	autofree char *sql = NULL, *text = NULL;
 	struct err err = ERR_INIT;
 	json_t *value = NULL;
@@ -260,10 +264,13 @@ static int64_t rows_needed(const struct plan_query *q)
 	return rows > 0 ? rows : 1;
 }
 
-int sql_lake_prune(struct sql_query *q, struct sql_external *x, struct lake_files *ret)
+int sql_lake_prune(struct sql_query *q, struct sql_external *x, size_t batch,
+                   struct lake_files *ret)
 {
 	struct prune p = { .q = q, .x = x, .asked = json_array() };
-	struct lake_wanted wanted = { .choose = choose, .arg = &p, .limit = rows_needed(q->bound) };
+	struct lake_wanted wanted = {
+		.choose = choose, .arg = &p, .limit = rows_needed(q->bound), .batch = batch
+	};
 	test_of_scans(&p, &wanted.test);
 	if (p.next)
 		p.answers = sql_lake_evaluate(

@@ -4,6 +4,7 @@
 
 #include "engine/parser/dialect/lex.h"
 #include "engine/catalog/meta/ids.h"
+#include "engine/catalog/meta/ids_conflict.h"
 #include "engine/catalog/meta/prepared.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/txn_lease.h"
@@ -16,6 +17,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/parser/grammar/create_table.h"
 #include "engine/common/types/sketch.h"
+#include "engine/common/types/names.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -160,14 +162,15 @@ const char *sql_zero_value(const char *type, const char *declared, bool nullable
 		return "[]";
 	if (nullable || strchr(declared, '<'))
 		return "NULL";
-	if (strcmp(type, "DATE") == 0 || strcmp(type, "TIMESTAMP") == 0)
+	if (types_is_time(types_parse(type)))
 		return "'1970-01-01'";
-	return strcmp(type, "VARCHAR") == 0 || strcmp(type, "BLOB") == 0 ? "''" : "0";
+	return types_kind_of(type) == TYPES_VARCHAR || types_kind_of(type) == TYPES_VARBINARY ? "''"
+	                                                                                      : "0";
 }
 
 char *sql_cast_type(const char *type, const char *declared)
 {
-	enum types_sketch sketch = types_sketch_named(declared);
+	enum types_kind sketch = types_sketch_named(declared);
 	if (!sketch)
 		return types_declared_sql(type, declared);
 	if (types_sketch_stored(type, declared))
@@ -192,24 +195,30 @@ static void add_default(struct buf *b, const json_t *column, int64_t first_id)
 		                                 data_get_bool(column, "nullable", true)));
 }
 
-/* One AUTO_INCREMENT value for each row, since any of them may have a new key. */
-static int take_ids(struct meta *m, const struct meta_txn_begun *b, const struct sql_loaded *l,
-                    int64_t *ret, struct err *err)
+static int64_t loaded_rows(const struct sql_loaded *l)
 {
 	int64_t rows = 0;
 	DATA_EACH(piece, l->pieces)
 		rows += data_get_int(piece, "rows", 0);
+	return rows;
+}
+
+/* One AUTO_INCREMENT value for each row, since any of them may have a new key. */
+static int take_ids(struct meta *m, const struct meta_txn_begun *b, const struct sql_loaded *l,
+                    int64_t *ret, struct err *err)
+{
 	DATA_EACH(c, b->columns)
 		if (meta_is_auto(data_text(c, "type"), data_text(c, "default")) &&
 		    !has(l->columns, data_text(c, "name")))
-			return meta_take_ids(m, b->table, rows, ret, err);
+			return meta_take_ids(m, b->table, loaded_rows(l), ret, err);
 	return 0;
 }
 
 struct completion { /* the query that completes the loaded rows */
 	struct sql_loaded loaded;
 	const char *condition;
-	int64_t schema; /* with which the transaction began; the loaded rows are read by name */
+	int64_t schema;   /* with which the transaction began; the loaded rows are read by name */
+	int64_t first_id; /* of the last attempt, if the load omits an AUTO_INCREMENT column */
 	bool prepared;
 	char *db, *table;
 	struct buf query;
@@ -222,11 +231,12 @@ static void write_query(const struct meta_table *t, struct completion *completio
 	const struct sql_loaded *l = &completion->loaded;
 	const char *condition = completion->condition;
 	struct buf *out = &completion->query;
-	const char *key = NULL;
+	const char *key = t->columns->name; /* is NULL only where the join finds no row */
+	for (size_t i = t->n_columns; i-- > 0;)
+		key = t->columns[i].nullable ? key : t->columns[i].name;
 	(void)buf_adds(out, "SELECT ");
 	for (size_t i = 0; i < t->n_columns; i++) {
 		const struct meta_column *c = &t->columns[i];
-		key = c->key && !key ? c->name : key;
 		(void)buf_adds(out, i ? ", " : "");
 		if (has(l->columns, c->name)) {
 			add_name(out, "s.", c->name);
@@ -241,7 +251,7 @@ static void write_query(const struct meta_table *t, struct completion *completio
 		add_name(out, "t.", c->name);
 		(void)buf_adds(out, " END");
 	}
-	(void)buf_adds(out, l->op ? ", s.`__op` FROM " : " FROM ");
+	(void)buf_adds(out, l->op ? ", CAST(s.`__op` = 1 AS TINYINT) FROM " : " FROM ");
 	add_name(out, "", t->db);
 	(void)buf_adds(out, ".`" SQL_LOADED "` AS s LEFT JOIN ");
 	add_name(out, "", t->db);
@@ -251,17 +261,15 @@ static void write_query(const struct meta_table *t, struct completion *completio
 		if (!t->columns[i].key)
 			continue;
 		add_name(out, " AND s.", t->columns[i].name);
-		add_name(out, " = t.", t->columns[i].name);
+		add_name(out, t->columns[i].nullable ? " <=> t." : " = t.", t->columns[i].name);
 	}
 	if (!condition)
 		return;
 	add_name(out, " WHERE t.", condition);
 	add_name(out, " IS NULL OR s.", condition);
 	add_name(out, " >= t.", condition);
-	if (!l->op)
-		return;
-	add_name(out, " OR s.", condition);
-	(void)buf_adds(out, " IS NULL AND s.`__op` = 1");
+	if (l->op) /* a delete, or 2 for a row that follows one */
+		(void)buf_adds(out, " OR s.`__op` <> 0");
 }
 
 static void completion_clear(struct completion *c)
@@ -276,9 +284,9 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 {
 	struct completion *c = arg;
 	const struct sql_loaded *l = &c->loaded;
-	int64_t first_id = 0;
+	c->first_id = 0;
 	if (meta_check_ids(cx->server->meta, txn->table, l->pieces, err) < 0 ||
-	    take_ids(cx->server->meta, txn, l, &first_id, err) < 0)
+	    take_ids(cx->server->meta, txn, l, &c->first_id, err) < 0)
 		return err->code;
 	_cleanup_meta_rdunlock_ struct meta *locked = cx->server->meta;
 	meta_rdlock(locked);
@@ -304,9 +312,24 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	in->db = c->db = xstrdup(t->db);
 	in->table = c->table = xstrdup(t->name);
 	c->query = (struct buf)BUF_INIT(SQL_TEXT_MAX);
-	write_query(t, c, txn->columns, first_id);
+	write_query(t, c, txn->columns, c->first_id);
 	in->query = buf_str(&c->query);
 	return c->query.overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
+}
+
+/* The completed rows also have stored AUTO_INCREMENT values, which cannot conflict. */
+static int written(void *arg, json_t *pieces, uint64_t rows, struct err *err)
+{
+	const struct completion *c = arg;
+	(void)rows;
+	(void)err;
+	meta_inherit_id_ranges(pieces, c->loaded.pieces);
+	if (c->first_id)
+		json_object_set_new(
+			json_array_get(pieces, 0), "generated_ids",
+			json_pack("[I,I]", (json_int_t)c->first_id,
+		                  (json_int_t)(c->first_id + loaded_rows(&c->loaded) - 1)));
+	return 0;
 }
 
 static bool table_exists(struct meta *m, int64_t id)
@@ -339,6 +362,7 @@ static int complete(struct sql_server *server, const json_t *message, const json
 		                           .sources = sources,
 		                           .properties = json_object_get(message, "properties"),
 		                           .compose = compose,
+		                           .written = written,
 		                           .arg = &c };
 	struct sql_query_context cx = { .server = server,
 		                        .db = data_text(txn, "db"),

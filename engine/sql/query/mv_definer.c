@@ -3,6 +3,7 @@
 #include "engine/catalog/state/login.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/background.h"
 #include "engine/sql/session/session_priv.h"
 #include "lib/data/json.h"
@@ -13,8 +14,9 @@ void sql_mv_set_definer(const struct sql_session *s, json_t *properties)
 {
 	if (strcmp(s->user, "root") == 0)
 		return;
-	_cleanup_json_ json_t *definer = json_pack("{s:s, s:I, s:O*}", "user", s->user, "made",
-	                                           (json_int_t)s->made, "roles", s->roles);
+	_cleanup_json_ json_t *definer =
+		json_pack("{s:s, s:I, s:o*}", "user", s->user, "made", (json_int_t)s->made, "roles",
+	                  sql_stored_roles(s));
 	autofree char *text = data_json_text(definer);
 	json_object_set_new(properties, DEFINER, json_string(text));
 }

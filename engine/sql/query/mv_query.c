@@ -33,18 +33,19 @@ struct meta_view *sql_synchronous_view(const struct meta_table *t)
 
 struct sql_query_context sql_mv_context(struct sql_server *server, const json_t *properties)
 {
-	struct sql_query_context cx = { .server = server,
-		                        .db = ast_str(properties, SQL_MV_DB),
-		                        .modes = (unsigned)sql_mv_number(properties, SQL_MV_MODE),
-		                        .group = META_MV_GROUP,
-		                        .cache = { server->cache,
-		                                   .least_rows = SQL_CACHE_LEAST_ROWS,
-		                                   .entry_rows = SQL_CACHE_ENTRY_ROWS,
-		                                   .entry_bytes = SQL_CACHE_ENTRY_BYTES },
-		                        .user = "root",
-		                        .query_id = "",
-		                        .query_timeout_ms = TIMEOUT_MS,
-		                        .pending_timeout_ms = TIMEOUT_MS };
+	struct sql_query_context cx = {
+		.server = server,
+		.db = ast_str(properties, SQL_MV_DB),
+		.modes = sql_mode_stored((unsigned)sql_mv_number(properties, SQL_MV_MODE)),
+		.group = META_MV_GROUP,
+		.cache = { server->cache, .least_rows = SQL_CACHE_LEAST_ROWS,
+		           .entry_rows = SQL_CACHE_ENTRY_ROWS,
+		           .entry_bytes = SQL_CACHE_ENTRY_BYTES },
+		.user = "root",
+		.query_id = "",
+		.query_timeout_ms = TIMEOUT_MS,
+		.pending_timeout_ms = TIMEOUT_MS
+	};
 	(void)snprintf(cx.zone, sizeof(cx.zone), "%s", ast_str(properties, SQL_MV_ZONE));
 	return cx;
 }

@@ -2,9 +2,12 @@
 
 #include "engine/catalog/state/state.h"
 #include "engine/common/exec/exec.h"
+#include "engine/common/types/types.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/dialect/syntax.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/session/warnings.h"
@@ -86,7 +89,7 @@ static bool find_columns(struct match *m)
 	DATA_EACH(name, m->read) {
 		DATA_EACH(c, by) {
 			autofree char *own = name_of(c, c_at);
-			bool date = strcmp(type_of(m, c_at), "DATE") == 0;
+			bool date = types_parse(type_of(m, c_at)).kind == TYPES_DATE;
 			if (found == name_at && found < META_PARTITION_COLUMNS_MAX &&
 			    str_caseeqs(data_str(name), own) &&
 			    (!json_object_get(c, "unit") || (date && data_is(c, "unit", "day"))))
@@ -154,16 +157,16 @@ static int evaluate(struct match *m, struct buf *rows)
 
 static int decide_lists(struct sql_query *q, const json_t *where, enum meta_rows *verdicts)
 {
-	_cleanup_json_ json_t *read = json_array(),
-			      *holder = json_pack("[o]", json_deep_copy(where));
+	_cleanup_json_ json_t *read = json_array(), *holder = json_pack("[o]", ast_expanded(where));
 	struct match m = { q, q->bound->scans->table->partitions, .read = read };
 	DATA_EACH(c, json_object_get(m.all->by, "columns"))
 		m.digests[c_at] = current_digest(q, json_object_get(c, "expression"));
 	ast_replace(holder, expression_as_column, &m);
 	json_t *condition = plan_row_expression(q->bound->scans, json_array_get(holder, 0), read);
 	bool plain = !(rewrite_holds(condition) & (REWRITE_NESTED | REWRITE_VOLATILE));
-	_cleanup_json_ json_t *tree =
-		ast_new_statement(ast_new_select(json_pack("[o]", condition), NULL, NULL));
+	_cleanup_json_ json_t *tree = plan_use_kernels(
+		q->bound,
+		ast_new_statement(ast_new_select(json_pack("[o]", condition), NULL, NULL)));
 	_cleanup_buf_ struct buf rows = BUF_INIT(SQL_TEXT_MAX);
 	autofree char *select = NULL;
 	if (!plain || !find_columns(&m))

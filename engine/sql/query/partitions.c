@@ -4,7 +4,9 @@
 #include "engine/common/exec/print.h"
 #include "engine/parser/grammar/partition.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/common/types/names.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/sql/query/deferred.h"
@@ -14,7 +16,7 @@
 enum { FOLDS_MAX = 16 }; /* each is two calls of the parser */
 
 struct fold {
-	struct exec *parser;
+	const struct sql_query *q;
 	const struct plan_scan *scan;
 	unsigned done;
 };
@@ -29,15 +31,14 @@ static int stop_at_parameter(void *arg, json_t *node, struct err *err)
 /* What fails here fails on the worker, in its words. */
 static void fold(struct fold *f, json_t *e)
 {
-	static const char *const types[] = { "DATE",     "TIMESTAMP", "VARCHAR", "TINYINT",
-		                             "SMALLINT", "INTEGER",   "BIGINT" };
 	if (ast_is(e, "CONSTANT") || plan_constant_text(e) || rewrite_holds(e) ||
 	    ast_walk(e, stop_at_parameter, NULL, NULL) < 0 || f->done++ >= FOLDS_MAX)
 		return;
 
 	struct err ignored = ERR_INIT;
-	_cleanup_json_ json_t *none = json_array(), *tree = ast_new_statement(ast_new_select(
-							    json_pack("[O]", e), NULL, NULL));
+	_cleanup_json_ json_t *none = json_array();
+	_cleanup_json_ json_t *tree = plan_use_kernels(
+		f->q->bound, ast_new_statement(ast_new_select(json_pack("[O]", e), NULL, NULL)));
 	autofree char *select = exec_print(tree, NULL), *answer = NULL;
 	if (!select)
 		return;
@@ -45,19 +46,20 @@ static void fold(struct fold *f, json_t *e)
 		xasprintf("SELECT typeof(v) || '|' || CAST(v AS VARCHAR) FROM (%s) AS t(v) "
 	                  "WHERE NOT contains(CAST(v AS VARCHAR), chr(0))",
 	                  select);
-	char *value = exec_count(f->parser, none, sql, &answer, &ignored) == 0 && answer
-	                      ? strchr(answer, '|')
-	                      : NULL;
+	char *value =
+		exec_count(f->q->cx->server->parser, none, sql, &answer, &ignored) == 0 && answer
+			? strchr(answer, '|')
+			: NULL;
 	if (!value)
 		return;
 
 	*value++ = '\0';
-	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-		if (strcmp(types[i], answer) != 0)
-			continue;
-		json_object_clear(e);
-		json_object_update_new(e, ast_new_cast(ast_new_string(value), answer));
-	}
+	const struct types_type type = types_parse(answer);
+	if (!types_is_time(type) && type.kind != TYPES_VARCHAR &&
+	    !types_kind_is_machine_integer(type.kind))
+		return;
+	json_object_clear(e);
+	json_object_update_new(e, ast_new_cast(ast_new_string(value), answer));
 }
 
 static int fold_compared(void *arg, json_t *node, struct err *err)
@@ -84,7 +86,7 @@ static int fold_compared(void *arg, json_t *node, struct err *err)
 json_t *sql_pruning_condition(const struct sql_query *q, const struct plan_scan *s,
                               bool *ret_folded)
 {
-	struct fold f = { q->cx->server->parser, s, 0 };
+	struct fold f = { q, s, 0 };
 	json_t *all = s->table->partitions ? ast_and(s->filters) : NULL;
 	if (all)
 		(void)ast_walk(all, fold_compared, &f, NULL);
@@ -111,8 +113,7 @@ int sql_partitions_classify(struct sql_query *q, struct str query, enum meta_row
 	if (q->bound->n_scans != 1 || !q->bound->scans->table->partitions)
 		return 0;
 	json_t *where = json_object_get(q->bound->node, "where_clause");
-	(void)ast_walk(where, fold_compared,
-	               &(struct fold){ q->cx->server->parser, q->bound->scans, 0 }, NULL);
+	(void)ast_walk(where, fold_compared, &(struct fold){ q, q->bound->scans, 0 }, NULL);
 	*ret = plan_judge_partitions(q->bound->scans, where);
 	return 0;
 }

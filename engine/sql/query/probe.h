@@ -13,13 +13,16 @@ struct sql_probe { /* a SELECT of one integer */
 };
 int sql_probe_count(const struct sql_query_context *cx, const struct sql_probe *p, int64_t *ret,
                     struct err *err);
+/* The same for one string in at most one row; *ret is malloc'd, and NULL without a row. */
+int sql_probe_text(const struct sql_query_context *cx, const struct sql_probe *p, char **ret,
+                   struct err *err);
 
 /* The rows of its table that the transaction's last write has changed or deleted. */
 int sql_probe_replaced(const struct sql_query_context *cx, int64_t *ret, struct err *err);
 
-/* Finds files of the target in which `count`, a SELECT count(*) that gave `matches`, finds no row. They become keys of `unmatched`;
- * others may have none either. by_file false: only those of whole partitions, as a key table needs. */
+/* Adds the target's files that pruning rules out for this query as keys of `unmatched`. by_file false: only those of whole partitions, as
+ * a key table needs. */
 int sql_probe_unmatched(const struct sql_query_context *cx, const struct sql_probe *count,
-                        int64_t matches, bool by_file, json_t *unmatched, struct err *err);
+                        bool by_file, json_t *unmatched, struct err *err);
 
 #endif

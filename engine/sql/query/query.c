@@ -49,7 +49,7 @@ void sql_query_free(struct sql_query *q)
 	json_decref(q->ast);
 	sql_lake_clear(q);
 	plan_query_free(q->bound);
-	free(q->large);
+	free(q->types);
 	coord_dag_free(q->dag);
 	if (q->ticket)
 		admit_leave(q->ticket);
@@ -155,7 +155,7 @@ static int bind_tables(struct sql_query *q, bool defers)
 		                json_deep_copy(q->ast), &q->bound, q->err);
 	if (rc < 0)
 		return rc;
-	q->bound->kernels = meta_level_reached(cx->server->meta, META_LEVEL_14);
+	q->bound->level = meta_level(cx->server->meta);
 	q->warned |= q->bound->warnings != NULL;
 	if (cx->session)
 		sql_warn_constants(cx->session, q->bound->warnings);
@@ -247,8 +247,9 @@ static int plan(struct sql_query *q)
 	int rc = bind_and_prune(q, q->sink && !q->step && !q->shape && !cx->txn);
 	if (rc < 0)
 		return rc;
-	free(q->large);
-	q->large = sql_result_large(q->bound); /* planning takes the tree apart */
+	free(q->types);
+	q->types = sql_result_types(q->bound->types,
+	                            q->bound->n_names); /* planning takes the tree apart */
 	if (cx->rewrites && !q->whole && !(cx->txn && cx->txn->open))
 		sql_query_rewrite(q);
 	if (q->views.used)
@@ -275,6 +276,7 @@ static int plan(struct sql_query *q)
 		                                        ? cx->preagg_rows
 		                                        : 0,
 		                 .paths = meta_level_reached(cx->server->meta, META_LEVEL_14),
+		                 .shards = meta_level_reached(cx->server->meta, META_LEVEL_15),
 		                 .outgrown = q->outgrown,
 		                 .n_outgrown = q->n_outgrown,
 		                 .random = cx->plan_seed };
@@ -320,14 +322,15 @@ static bool is_refused(struct sql_query *q, int rc)
 	enum {
 		ONE_NODE_VALUES = 1000 * 1000 * 1000
 	}; /* a larger write would be gathered only to fail again */
-	bool refused =
-		rc == SQL_ERR(1064) && !q->whole && !(q->planned && q->planned->generic) &&
-		q->dag->n_stages &&
-		(q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
-	         q->dag->cost.values < ONE_NODE_VALUES) &&
-		((q->dag->stages[0].sql && !q->dag->stages[0].ast) || q->dag->cached.pieces ||
-	         q->views.used || data_get(q->dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
-		(q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
+	if (rc != SQL_ERR(1064) || q->whole || !q->dag->n_stages)
+		return false;
+	bool generic = q->planned && q->planned->generic;
+	bool refused = (q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
+	                q->dag->cost.values < ONE_NODE_VALUES) &&
+	               ((q->dag->stages[0].sql && !q->dag->stages[0].ast && !generic) ||
+	                q->dag->cached.pieces || q->views.used ||
+	                data_get(q->dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
+	               (q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
 	q->whole |= refused;
@@ -422,16 +425,16 @@ static int run_select(struct sql_query *q, struct str sql)
 	rc = sql_point_run(q, sql, &rows);
 	q->streams = q->sink->stream;
 	if (rc == 0 && !rows)
-		rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
+		rc = sql_lake_execute(q, sql, &rows);
 	if (rc < 0)
 		return rc;
 	if (q->streamed)
 		rc = q->sink->done(q->sink, q->err);
 	else if (q->planned)
 		rc = sql_result_send(rows, (const char *const *)q->planned->names,
-		                     q->planned->large, q->planned->n_names, q->sink, q->err);
+		                     q->planned->types, q->planned->n_names, q->sink, q->err);
 	else
-		rc = sql_result_send(rows, (const char *const *)q->bound->names, q->large,
+		rc = sql_result_send(rows, (const char *const *)q->bound->names, q->types,
 		                     q->bound->n_names, q->sink, q->err);
 	/* A lookup is as cheap as its cached result, and would displace others. */
 	if (rc == 0 && rows && !(q->planned && q->planned->generic && q->planned->generic->lookup))

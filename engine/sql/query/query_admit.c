@@ -243,6 +243,24 @@ static bool is_as_planned(const struct sql_query *q)
 	return true;
 }
 
+/* Any CN can run a plan that is one task on a CN. Under load most queries get another than they asked for, and planning twice
+ * would make the FE the limit. */
+static void follow_grant(struct sql_query *q)
+{
+	struct coord_dag *d = q->dag;
+	size_t n = 0;
+	autofree int64_t *granted = get_granted(q, &n);
+	struct cluster_node to;
+	if (n != 1 || (q->planned && q->planned->dag) || q->on_backends || d->n_stages != 1 ||
+	    d->stages->n_tasks != 1 || d->stages->place != META_CN ||
+	    !cluster_node(q->cx->server->cluster, *granted, &to) || !to.alive || to.draining)
+		return;
+	for (size_t i = 0; i < d->n_nodes; i++)
+		if (d->nodes[i].id == to.id)
+			return;
+	d->nodes[d->stages->tasks->node] = node_of(&to);
+}
+
 /* After a wait: whether planning again would see the same. */
 static bool is_current(struct sql_query *q)
 {
@@ -290,9 +308,12 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 				return rc;
 			continue;
 		}
+		follow_grant(q);
 		if (waits || (clock_mono_ms() - before > REPLAN_AFTER_MS && !is_current(q)) ||
-		    !is_as_planned(q))
+		    !is_as_planned(q)) {
+			sql_query_look_again(q);
 			rc = sql_query_from_generic(q) ? 0 : sql_query_plan(q);
+		}
 		if (rc < 0 || !q->dag->needs_cn)
 			return rc;
 		/* The CN that came is gone again, or has not said yet that it lives. */

@@ -1,5 +1,6 @@
 /* Validates a parsed query, and turns its session functions into constants. */
 #include "engine/parser/translate/allow.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/authorize.h"
@@ -27,8 +28,9 @@ int sql_query_allow(struct sql_query *q, const char *db, json_t *node)
 		                           .warehouse = cx->warehouse,
 		                           .roles = roles_of,
 		                           .roles_arg = cx->session,
-		                           .parser = cx->server->parser,
 		                           .modes = cx->modes };
+	if (q->stored && !q->in_view) /* a table's expressions outlive the mode */
+		allow.modes &= ~(unsigned)SQL_MODE_ALLOW_THROW_EXCEPTION;
 	int rc = sql_udf_expand(q, db, node);
 	if (rc == 0)
 		rc = sql_allow(&allow, node, q->err);

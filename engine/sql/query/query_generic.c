@@ -1,8 +1,17 @@
 /* Using and making generic plans (plancache/generic.h). */
+#include "engine/catalog/state/level.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
+
+/* Whether p, which may be NULL, is a generic plan that is valid now for these values. */
+static bool serves_now(const struct sql_server *server, const struct sql_plan *p,
+                       const struct sql_parameters *parameters)
+{
+	return p && p->generic && p->shaped == meta_last_shaped(server->meta) &&
+	       sql_generic_serves(p->generic, parameters);
+}
 
 bool sql_query_known(struct sql_server *server, const char *scope, unsigned modes, struct str sql,
                      struct sql_known *ret)
@@ -12,8 +21,7 @@ bool sql_query_known(struct sql_server *server, const char *scope, unsigned mode
 		return false;
 	struct sql_plan *p = ret->plan =
 		sql_plans_get(server->plans, buf_cstr(&ret->parameters.key));
-	if (p && p->generic && p->shaped == meta_last_shaped(server->meta) &&
-	    sql_generic_serves(p->generic, &ret->parameters))
+	if (serves_now(server, p, &ret->parameters))
 		return true;
 	sql_known_clear(ret);
 	return false;
@@ -46,12 +54,95 @@ void sql_query_look(struct sql_query *q)
 	}
 }
 
-/* A much larger scan may deserve hints, or the query cache. */
+void sql_query_look_again(struct sql_query *q)
+{
+	const struct sql_server *server = q->cx->server;
+	/* A bound tree would describe the result as it was, and a batch of lookups keeps its plan. */
+	if (!q->generic || q->planned != q->generic || q->bound || q->generic->generic->lookup ||
+	    q->generic->shaped == meta_last_shaped(server->meta))
+		return;
+	_cleanup_(sql_plan_dropp) struct sql_plan *p =
+		sql_plans_get(server->plans, buf_cstr(&q->parameters.key));
+	if (!serves_now(server, p, &q->parameters))
+		return;
+	sql_plan_drop(q->generic);
+	q->generic = TAKE_PTR(p);
+	q->generic_state = SQL_GENERIC_CACHED;
+}
+
+static int64_t aggregation_rows(const struct sql_query *q)
+{
+	return meta_level_reached(q->cx->server->meta, META_LEVEL_13) ? q->cx->preagg_rows : 0;
+}
+
+static bool may_aggregate(const struct sql_query *q, int64_t rows)
+{
+	return q->cx->preagg_rows && rows >= q->cx->preagg_rows;
+}
+
+static bool may_cache(const struct sql_query *q, int64_t rows)
+{
+	return q->cx->cached && rows >= q->cx->cache.scan_rows;
+}
+
+/* A larger scan, or another session, may deserve hints or the query cache. */
 static bool is_outgrown(const struct sql_query *q, const struct sql_generic *g, int64_t rows)
 {
 	enum { GROWTH = 4, FEW_ROWS = 100000 };
-	const int64_t cached = q->cx->cached && !g->lookup ? q->cx->cache.scan_rows : 0;
-	return rows / GROWTH > g->scan_rows + FEW_ROWS || (g->scan_rows < cached && rows >= cached);
+	return rows / GROWTH > g->scan_rows + FEW_ROWS ||
+	       (!g->lookup && ((may_cache(q, rows) && !g->tried_cache) ||
+	                       (may_aggregate(q, rows) && !g->tried_aggregation)));
+}
+
+struct maker {
+	const struct sql_query *query;
+	struct sql_generic_logical *logical;
+};
+
+static int make_logical(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
+                        struct err *err)
+{
+	const struct maker *m = arg;
+	int rc = sql_query_make_logical(m->query, ddl, ast, m->logical, err);
+	if (rc == 0)
+		*ret_plan = sql_logical_instance(m->logical->plan, m->logical->slots.values);
+	return rc;
+}
+
+/* Still without its statement. NULL: no single worker should run the query.
+ * values: of g's logical plan, if it has one. maker: NULL unless that plan is to be made. */
+static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *g,
+                                 const json_t *values, struct maker *maker)
+{
+	const struct sql_server *server = q->cx->server;
+	_cleanup_(plan_generic_close) struct plan_generic_run run;
+	if (!plan_generic_open(g->plan, server->meta, q->parameters.texts, &run))
+		return NULL;
+	struct plan_query *bound = q->bound;
+	q->bound = g->shared_data ? &run.query : bound;
+	if (g->shared_data)
+		sql_query_add_volumes(q);
+	if (!maker)
+		sql_query_look_at_nodes(q);
+	q->bound = bound;
+	const struct plan_input in = { .nodes = q->nodes,
+		                       .n_nodes = q->n_nodes,
+		                       .s3_json = g->shared_data ? server->s3_json : NULL,
+		                       .spread = str_hash(str_of(q->cx->query_id), 0),
+		                       .optimise = make_logical,
+		                       .optimise_arg = maker,
+		                       .terms = g->shared_data ? sql_query_exchange(q) : NULL,
+		                       .stats = server->stats,
+		                       .shards = g->shared_data &&
+		                                 meta_level_reached(server->meta, META_LEVEL_15),
+		                       .preagg_rows = maker || values ? aggregation_rows(q) : 0,
+		                       .everywhere_rows = server->everywhere_rows };
+	_cleanup_json_ json_t *logical =
+		values ? sql_logical_instance(g->logical.plan, values) : NULL;
+	struct coord_dag *d = plan_generic_dag(g->plan, &run, &in, logical);
+	if (d && (d->stages->place == META_CN) != g->shared_data)
+		coord_dag_free(TAKE_PTR(d));
+	return d;
 }
 
 bool sql_query_from_generic(struct sql_query *q)
@@ -60,26 +151,23 @@ bool sql_query_from_generic(struct sql_query *q)
 	if (q->generic_state != SQL_GENERIC_CACHED)
 		return false;
 	const struct sql_generic *g = q->generic->generic;
-	if (!g->parts) {
-		q->generic_state = SQL_GENERIC_DUE; /* this run may turn out to be one task */
+	_cleanup_json_ json_t *values =
+		g->logical.plan ? sql_generic_values(g, &q->parameters) : NULL;
+	if (!g->parts || (g->logical.plan && !values)) {
+		/* This run may turn out to be the first that is one task. */
+		q->generic_state = g->tried_task ? SQL_GENERIC_REFUSED : SQL_GENERIC_DUE;
 		return false;
 	}
 	if (q->reader.meta)
 		meta_reader_begin(q->reader.meta, &q->reader);
-	sql_query_look_at_nodes(q);
-	const struct plan_input in = { .nodes = q->nodes,
-		                       .n_nodes = q->n_nodes,
-		                       .spread = str_hash(str_of(q->cx->query_id), 0),
-		                       .optimise = sql_query_optimise,
-		                       .everywhere_rows = server->everywhere_rows };
-	_cleanup_(coord_dag_freep) struct coord_dag *d =
-		plan_generic_dag(g->plan, server->meta, &in, q->parameters.texts);
+	_cleanup_(coord_dag_freep) struct coord_dag *d = task_of(q, g, values, NULL);
 	if (!d || q->generic->shaped != meta_last_shaped(server->meta) ||
 	    is_outgrown(q, g, d->cost.scan_rows)) {
 		q->generic_state = SQL_GENERIC_DUE;
 		return false;
 	}
 	sql_generic_print(g, &q->parameters, &d->stages[0]);
+	sql_logical_used += values != NULL;
 	coord_dag_free(q->dag);
 	q->dag = TAKE_PTR(d);
 	sql_plan_drop(q->planned);
@@ -103,20 +191,33 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 	return true;
 }
 
+static const json_t *aggregation_of(const struct coord_dag *d)
+{
+	return data_get(d->stages[0].tasks[0].inputs, "0.hints.preagg.sql");
+}
+
 /* Whether the planner has chosen what plan_generic_dag() does. */
 static bool is_one_task(const struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
+	bool shared_data = false;
 	for (size_t i = 0; i < q->bound->n_tables; i++)
-		if (q->bound->tables[i]->storage != META_LOCAL)
-			return false;
+		shared_data |= q->bound->tables[i]->storage != META_LOCAL;
 	DATA_EACH(input,
 	          d->n_stages == 1 && d->stages[0].n_tasks ? d->stages[0].tasks[0].inputs : NULL)
 		if (json_object_get(input, "select"))
 			return false;
 	return d->n_stages == 1 && d->stages[0].n_tasks == 1 && d->stages[0].ast &&
-	       !data_get(d->stages[0].tasks[0].inputs, "0.hints.preagg") &&
-	       d->stages[0].place == META_BE && !d->cached.pieces && !q->views.used && !q->width;
+	       d->stages[0].place == (shared_data ? META_CN : META_BE) && !d->cached.pieces &&
+	       !q->views.used && (!q->width || (shared_data && q->terms.goal == COORD_FAST));
+}
+
+/* Gives g its logical plan. False: with that, it does not aggregate in the scan as the run did. */
+static bool adopt_aggregation(struct sql_query *q, struct sql_generic *g)
+{
+	_cleanup_(coord_dag_freep) struct coord_dag *d =
+		task_of(q, g, NULL, &(struct maker){ q, &g->logical });
+	return d && json_equal(aggregation_of(d), aggregation_of(q->dag));
 }
 
 /* Binds the query with its parameters marked. */
@@ -155,6 +256,14 @@ static bool awaits_views(const struct sql_query *q, const struct sql_generic *g)
 	return q->views.versions.n && !g->lookup;
 }
 
+/* At the start of a burst every session finds the plan missing, and only the first to finish need make it. */
+static bool was_made_meanwhile(const struct sql_query *q)
+{
+	_cleanup_(sql_plan_dropp) struct sql_plan *p =
+		sql_plans_get(q->cx->server->plans, buf_cstr(&q->parameters.key));
+	return p && p->shaped == q->shaped && (p->generic || p->refused);
+}
+
 void sql_query_keep_generic(struct sql_query *q)
 {
 	if (q->generic_state != SQL_GENERIC_DUE)
@@ -166,14 +275,21 @@ void sql_query_keep_generic(struct sql_query *q)
 	if (q->generic && q->generic->shaped == q->shaped &&
 	    (!one_task || awaits_views(q, q->generic->generic)))
 		return;
+	if ((!q->generic || q->generic->shaped != q->shaped) && was_made_meanwhile(q))
+		return;
 	if (!q->ast && sql_query_parse(q) < 0)
 		return;
 	struct sql_plan p = sql_query_entry(q);
 	p.generic = make(q, one_task);
 	p.refused = !p.generic;
 	if (p.generic) {
-		if (awaits_views(q, p.generic))
+		p.generic->tried_task &= !awaits_views(q, p.generic);
+		if (p.generic->parts &&
+		    (!p.generic->tried_task ||
+		     (aggregation_of(q->dag) && !adopt_aggregation(q, p.generic))))
 			json_decref(TAKE_PTR(p.generic->parts));
+		p.generic->tried_cache = may_cache(q, q->dag->cost.scan_rows);
+		p.generic->tried_aggregation = may_aggregate(q, q->dag->cost.scan_rows);
 		p.generic->scan_rows = q->dag->cost.scan_rows;
 		p.generic->digest = q->statement;
 		q->generic_state = p.generic->parts ? SQL_GENERIC_CACHED : SQL_GENERIC_REFUSED;

@@ -134,7 +134,7 @@ static void keep_preferred(struct sql_query *q, size_t width, size_t skipped)
 
 void sql_query_narrow(struct sql_query *q)
 {
-	struct admit_load load;
+	int used = 0;
 	size_t all = 0;
 	for (size_t i = 0; i < q->n_nodes; i++)
 		all += q->nodes[i].role == META_CN;
@@ -148,12 +148,12 @@ void sql_query_narrow(struct sql_query *q)
 	size_t width = q->width ? q->width : useful_width(q);
 	if (!may_crowd && (!width || all <= width))
 		return;
-	admit_get_load_of(q->cx->server->admit, q->warehouse, NULL, &load);
+	bool crowded = admit_is_crowded(q->cx->server->admit, q->warehouse, &used);
 	/* Behind a long queue, more nodes only add work. */
-	if (may_crowd && load.pending - load.be.pending - load.held_back > load.slots_cn)
+	if (may_crowd && crowded)
 		width = q->width = 1;
 	/* Concurrent queries spread over as many CNs as they occupy slots. */
-	size_t busy = q->scan_width ? (size_t)load.running_slots_cn : 0;
+	size_t busy = q->scan_width ? (size_t)used : 0;
 	if (width && width < all)
 		keep_preferred(q, width, q->statement % (busy + 1));
 }

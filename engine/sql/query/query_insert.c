@@ -8,6 +8,7 @@
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/common/exec/overflow.h"
 #include "engine/parser/dialect/mode.h"
+#include "engine/planner/plan/simplify.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/query_priv.h"
@@ -15,6 +16,7 @@
 #include "engine/sql/query/subset.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/query/insert_mode.h"
+#include "engine/sql/query/marks.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -22,6 +24,7 @@ struct insert {
 	const json_t *wanted;  /* the table's columns, of meta_txn_begin() */
 	int64_t table, schema; /* that they are of; 0: an external table */
 	struct sql_session *session;
+	json_t *merge; /* of the output, or NULL */
 };
 
 /* Which of the query's columns goes into the table's column; -1: none. */
@@ -53,7 +56,7 @@ static int check_names(const struct insert *insert, size_t given, struct err *er
 	if (given != want)
 		return err_set(err, SQL_ERR(1136),
 		               "Column count doesn't match value count: %zu columns, %zu values",
-		               want, given);
+		               want - in->added, given - in->added);
 	for (size_t i = 0; i < in->n; i++) {
 		bool known = false;
 		size_t k;
@@ -84,6 +87,11 @@ struct plan_target sql_insert_target(const json_t *column, int from)
 		                                 !json_object_get(column, "generated") };
 }
 
+static bool only_copies(const struct sql_insert *in)
+{
+	return in->copies || in->kind == META_TXN_COMPACTION;
+}
+
 static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 {
 	struct insert own = *(const struct insert *)arg, *in = &own;
@@ -94,6 +102,12 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 			return meta_txn_conflict(named.db, named.table, err);
 	if (named.subset && q->target)
 		sql_subset_skip_empty(q->target);
+	if (named.kind == META_TXN_COMPACTION && !named.subset && q->target)
+		q->target->derives = true; /* so ALTER TABLE … COMPACT repairs a damaged vector */
+	if (named.kind == META_TXN_CHANGE && q->target)
+		json_object_set_new(in->merge, "unique", json_boolean(plan_has_unique_keys(q)));
+	if (named.subset && named.subset->marking > SQL_MARKS_ROWS)
+		return 0;
 	if (named.shape)
 		return named.shape(named.arg, q, in->wanted, err);
 	if (named.by_name) {
@@ -125,6 +139,10 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 	                (in->rq->kind != META_TXN_APPEND && in->rq->kind != META_TXN_OVERWRITE);
 	sql_cast_inserted(rewrites ? NULL : in->session, q, targets, n + in->rq->takes,
 	                  in->rq->lenient);
+	size_t given = in->rq->n - in->rq->added;
+	for (i = 0; i < n; i++)
+		if (only_copies(in->rq) || (in->rq->partial && targets[i].from >= (int)given))
+			sql_copy_column(q, &targets[i], i);
 	sql_count_losses(in->session, q, targets, n, in->rq->lenient);
 	return 0;
 }
@@ -189,7 +207,8 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	if (rc < 0 || (rc = lake_output(x->table, &output)) < 0)
 		return sql_external_result(x, rc);
 	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
-	struct insert in = { insert, json_object_get(output, "columns"), 0, 0, q->cx->session };
+	struct insert in = { insert, json_object_get(output, "columns"),
+		             .session = q->cx->session };
 	autofree char *into = meta_shown(xasprintf("%s.%s", insert->db, insert->table));
 	mark_values(q->ast, &in);
 	q->shape = shape_insert;
@@ -231,16 +250,23 @@ int sql_insert_parse(struct sql_query *q, const struct sql_insert *in)
 int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
                        const struct meta_txn_begun *txn, json_t **ret_answer)
 {
-	struct insert in = { insert, txn->columns, txn->table, txn->schema, q->cx->session };
+	struct insert in = { insert,      txn->columns,   txn->table,
+		             txn->schema, q->cx->session, json_object_get(txn->output, "merge") };
 	_cleanup_json_ json_t *checks = NULL;
-	if (q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW && insert->kind != META_TXN_COMPACTION &&
-	    !insert->only_deletes && sql_overflow_checks(q->cx, txn->columns, &checks, q->err) < 0)
+	DATA_EACH(column, only_copies(insert) ? txn->columns : NULL)
+		(void)json_object_del(column, "generated"); /* else the writer computes it again */
+	if (q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW &&
+	    sql_overflow_checks(q->cx, txn->columns, &checks, q->err) < 0)
 		return q->err->code;
 	exec_check_overflow(txn->output, checks);
 	if (insert->takes)
 		add_op(txn->output);
+	if (insert->subset && insert->subset->marking)
+		sql_marks_output(txn->output, insert->subset->marking);
 	if (insert->compaction)
 		json_object_set_new(txn->output, "compaction", json_string(insert->compaction));
+	if (insert->subset && insert->subset->splits)
+		(void)json_object_del(txn->output, "split_rows");
 	mark_values(q->ast, &in);
 	if (insert->partial)
 		json_object_set_new(data_get(q->ast, "from_table.right"), BIND_TRUSTED,
@@ -248,8 +274,7 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	q->shape = shape_insert;
 	q->shape_arg = &in;
 	q->output = txn->output;
-	int rc = sql_query_execute(q, insert->shown.p ? insert->shown : insert->query, txn->query,
-	                           ret_answer, NULL);
+	int rc = sql_query_execute(q, insert->query, txn->query, ret_answer, NULL);
 	q->shape_arg = NULL;
 	for (size_t i = 0; rc == 0 && insert->id_gaps && i < q->dag->n_stages; i++)
 		*insert->id_gaps |= q->dag->stages[i].numbered && q->dag->stages[i].n_tasks > 1;

@@ -19,7 +19,8 @@ static void choose_group(struct sql_query *q)
 	if (!cx->session) {
 		(void)meta_group(m, *cx->group ? cx->group : META_DEFAULT_GROUP, &q->group);
 	} else if (!meta_group(m, cx->group, &q->group)) {
-		const struct meta_asker asker = { .who = { cx->user, cx->session->roles },
+		const struct meta_asker asker = { .who = { cx->user, cx->session->roles,
+			                                   cx->session->groups },
 			                          .peer = cx->session->peer,
 			                          .insert = !q->sink,
 			                          .dbs = cost->dbs,

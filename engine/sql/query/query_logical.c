@@ -4,6 +4,8 @@
 
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/print.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/parameter.h"
 #include "engine/sql/plancache/logical.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
@@ -57,10 +59,43 @@ int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t *
 	if (q->text.len > SQL_PLANS_TEXT)
 		return exec_plan(q->cx->server->parser, ddl, ast, ret_plan, err);
 	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
-	int rc = cached_plan(q, ddl, l.statement, ret_plan, err);
-	if (rc == 0)
-		sql_logical_apply(&l, *ret_plan);
+	_cleanup_json_ json_t *plan = NULL;
+	int rc = cached_plan(q, ddl, l.statement, &plan, err);
+	if (rc == 0) {
+		sql_logical_put_limit(&l, plan);
+		*ret_plan = sql_logical_instance(plan, l.values);
+	}
 	/* Some of DuckDB's rules need the values. */
 	return rc == -EINVAL && json_array_size(l.values) ? cached_plan(q, ddl, ast, ret_plan, err)
 	                                                  : rc;
+}
+
+static int find_parameters(void *mask, json_t *node, struct err *err)
+{
+	const json_t *number = json_object_get(node, AST_PARAMETER);
+	(void)err;
+	if (number)
+		*(uint64_t *)mask |= 1ULL << json_integer_value(number);
+	return 0;
+}
+
+int sql_query_make_logical(const struct sql_query *q, const json_t *ddl, const json_t *ast,
+                           struct sql_generic_logical *ret, struct err *err)
+{
+	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
+	_cleanup_json_ json_t *statement = plan_generic_values(l.statement, q->parameters.texts);
+	_cleanup_json_ json_t *plan = NULL;
+	int rc = cached_plan(q, ddl, statement, &plan, err);
+	if (rc < 0)
+		return rc;
+	sql_logical_put_limit(&l, plan);
+	autofree char *text = data_json_text(plan);
+	if (strlen(text) > PLAN_BYTES)
+		return err_set(err, -E2BIG, "the logical plan is too large to be cached");
+	*ret = (struct sql_generic_logical){ .plan = TAKE_PTR(plan),
+		                             .bytes = strlen(text),
+		                             .slots = { .values = TAKE_PTR(l.values),
+		                                        .origins = TAKE_PTR(l.origins) },
+		                             .texts = json_deep_copy(q->parameters.texts) };
+	return ast_walk(l.statement, find_parameters, &ret->fixed, NULL);
 }

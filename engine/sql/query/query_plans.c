@@ -5,6 +5,7 @@
 #include "engine/catalog/lake/lake.h"
 #include "engine/common/rowset/list.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/sql/result/result.h"
 #include "lib/base/str.h"
 
 /* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. The next is
@@ -30,12 +31,10 @@ struct sql_plan sql_query_entry(const struct sql_query *q)
 	struct sql_plan p = { .shaped = q->shaped,
 		              .repeatable = sql_query_is_repeatable(q),
 		              .n_names = q->bound->n_names,
-		              .large = xcalloc(q->bound->n_names + 1, sizeof(*p.large)),
+		              .types = sql_result_types(q->types, q->bound->n_names),
 		              .names = xcalloc(q->bound->n_names + 1, sizeof(*p.names)) };
-	for (size_t i = 0; i < p.n_names; i++) {
+	for (size_t i = 0; i < p.n_names; i++)
 		p.names[i] = xstrdup(q->bound->names[i]);
-		p.large[i] = q->large && q->large[i];
-	}
 	return p;
 }
 
@@ -144,7 +143,7 @@ void sql_query_keep_plan(struct sql_query *q)
 	             q->generic_state != SQL_GENERIC_REFUSED &&
 	             !q->views.used; /* it has, or may get, a generic plan */
 	if (q->momentary || q->warned || q->whole || d->guessed || !d->n_stages || small ||
-	    !outlasts_its_run(q) || pieces(d) > SQL_PLANS_PIECES)
+	    q->batch.partial || !outlasts_its_run(q) || pieces(d) > SQL_PLANS_PIECES)
 		return;
 	autofree char *key = key_of(q);
 	if (!key)

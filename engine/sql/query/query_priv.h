@@ -35,9 +35,14 @@ struct sql_query {
 	VEC(struct sql_external *) externals; /* its tables of other catalogs */
 	bool uncached;                        /* their metadata is read again at each binding */
 	bool renewed;                         /* their metadata was, after a failure */
-	bool *large;                          /* by column of the result: see sql/result/result.h */
-	struct sql_mv_step *step;             /* of a refresh, or NULL */
-	struct {                              /* materialized ones */
+	struct {                              /* lake_limit.c */
+		size_t files;                 /* to try first; 0: all */
+		int64_t rows;                 /* that make the result complete */
+		bool partial;                 /* the plan lacks some files */
+	} batch;
+	struct types_type *types; /* of the result: see sql/result/result.h */
+	struct sql_mv_step *step; /* of a refresh, or NULL */
+	struct {                  /* materialized ones */
 		bool used;
 		char *told;
 		VEC(struct coord_version) versions; /* that the choice depends on */
@@ -167,6 +172,8 @@ void sql_query_unclaim(struct sql_query *q);
 
 /* query_generic.c: looks up its key; sql_query_plan() from a generic plan, false if none serves; makes one after a run. */
 void sql_query_look(struct sql_query *q);
+/* After a wait. DDL, such as adding a node, outdates the plans of all waiting queries, and only the first need make a new one. */
+void sql_query_look_again(struct sql_query *q);
 bool sql_query_from_generic(struct sql_query *q);
 void sql_query_keep_generic(struct sql_query *q);
 /* sql_query_bind() from its generic plan; false: none serves. */
@@ -174,6 +181,9 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 /* query_logical.c: exec_plan() for the planner; arg: the query. */
 int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
                        struct err *err);
+/* The same for the statement of a generic plan, which has parameters. */
+int sql_query_make_logical(const struct sql_query *q, const json_t *ddl, const json_t *ast,
+                           struct sql_generic_logical *ret, struct err *err);
 
 /* Gives the tables outside the built-in volume their own location and credentials. */
 void sql_query_add_volumes(struct sql_query *q);

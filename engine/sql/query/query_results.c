@@ -34,7 +34,7 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 	sql_results_hit(q->cx->server->results);
 	int rc = xchg_reader_open_mem(r->rows, r->len, &rows, q->err);
 	return rc < 0 ? rc
-	              : sql_result_send(rows, (const char *const *)r->names, r->large, r->n_names,
+	              : sql_result_send(rows, (const char *const *)r->names, r->types, r->n_names,
 	                                q->sink, q->err);
 }
 
@@ -54,17 +54,14 @@ void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 	struct sql_result *r = xcalloc(1, sizeof(*r));
 	const char *const *names =
 		(const char *const *)(q->planned ? q->planned->names : q->bound->names);
-	const bool *large = q->planned ? q->planned->large : q->large;
 	r->users = 1;
 	r->len = bytes.len;
 	r->rows = buf_take(&bytes);
 	r->n_names = q->planned ? q->planned->n_names : q->bound->n_names;
 	r->names = xcalloc(r->n_names + 1, sizeof(*r->names));
-	r->large = xcalloc(r->n_names + 1, sizeof(*r->large));
-	for (size_t i = 0; i < r->n_names; i++) {
+	r->types = sql_result_types(q->planned ? q->planned->types : q->types, r->n_names);
+	for (size_t i = 0; i < r->n_names; i++)
 		r->names[i] = xstrdup(names[i]);
-		r->large[i] = large && large[i];
-	}
 	r->n_versions = d->n_versions;
 	r->versions = xcalloc(d->n_versions + 1, sizeof(*r->versions));
 	memcpy(r->versions, d->versions, d->n_versions * sizeof(*r->versions));

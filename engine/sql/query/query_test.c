@@ -17,6 +17,8 @@
 #include "engine/parser/translate/allow.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/query/parse.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -304,6 +306,44 @@ static void no_worker_no_plan(void **state)
 	}
 }
 
+/* The only select item of a query of `fact`. */
+static json_t *bound_item(const char *expression)
+{
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *catalog = load(DATA "catalog.json"), *node = NULL;
+	_cleanup_(plan_query_freep) struct plan_query *q = NULL;
+	autofree char *sql = xasprintf("SELECT %s FROM fact", expression);
+	if (qp_parse(str_of(sql), &(struct qp_options){ 0 }, &node, &err) < 0 ||
+	    bind_text(catalog, sql, node, &q, &err) < 0)
+		fail_msg("%s: %s", expression, err.msg);
+	return json_incref(data_get(q->node, "select_list.0"));
+}
+
+static int stop_at_class(void *class, json_t *node, struct err *err)
+{
+	(void)err;
+	return -ast_is(node, class);
+}
+
+static void calls_stay_until_they_are_lowered(void **state)
+{
+	static const char *const cases[][2] = { { "lcase(concat(note, qty))", "lower" },
+		                                { "from_unixtime(k DIV 1000)", "from_unixtime" },
+		                                { "greatest(price, qty, 0)", "greatest" },
+		                                { "price DIV 2", "//" } };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *call = bound_item(cases[i][0]),
+				      *lowered = ast_expanded(call);
+		assert_string_equal(ast_call_name(call), cases[i][1]);
+		assert_int_equal(ast_walk(json_object_get(call, AST_CALL_BODY), stop_at_class,
+		                          "COLUMN_REF", NULL),
+		                 0);
+		assert_int_equal(ast_walk(lowered, stop_at_class, "CALL", NULL), 0);
+		assert_int_equal(ast_walk(lowered, stop_at_class, "ARGUMENT", NULL), 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -312,6 +352,7 @@ int main(void)
 		cmocka_unit_test(equal_digests_are_equal_work),
 		cmocka_unit_test(the_rest_is_refused_by_name),
 		cmocka_unit_test(no_worker_no_plan),
+		cmocka_unit_test(calls_stay_until_they_are_lowered),
 	};
 	exec_name_program();
 	return cmocka_run_group_tests(tests, NULL, NULL);

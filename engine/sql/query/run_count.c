@@ -1,4 +1,4 @@
-/* A query of one number, for a statement of our own. */
+/* A query of one number, for a schema change: it has the timeout of a write. */
 #include "engine/sql/session/run.h"
 
 struct counted {
@@ -46,7 +46,7 @@ int sql_run_count(struct sql_session *s, struct str query, struct sql_sink *clie
 		                       .done = on_done,
 		                       .cancelled = on_cancelled },
 		             .client = client };
-	struct sql_query_context cx = sql_session_context(s);
+	struct sql_query_context cx = sql_session_write_context(s);
 	int rc = sql_query_run(&cx, query, SQL_QUERY_SELECT, &c.sink, err);
 	*ret = c.n;
 	return rc;

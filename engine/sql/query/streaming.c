@@ -13,19 +13,36 @@ static int begin(void *arg, struct xchg_reader *rows, struct err *err)
 	const size_t n = p ? p->n_names : q->bound->n_names;
 	autofree struct sql_column *columns =
 		sql_result_columns(rows, (const char *const *)(p ? p->names : q->bound->names),
-	                           p ? p->large : q->large, n);
+	                           p ? p->types : q->types, n);
 	if (columns && q->cx->session && sql_session_bool(q->cx->session, "roost_stream_results"))
 		return q->sink->stream(q->sink, columns, n, rows, err);
 	xchg_reader_free(rows);
 	return COORD_DECLINED;
 }
 
+/* The coordinator and the workers know only the deadline, and take it for query_timeout. */
+static void name_timeout(struct sql_query *q)
+{
+	struct sql_session *s = q->cx->session;
+	int64_t seconds = q->cx->query_timeout_ms / 1000;
+	bool reads = seconds == sql_session_int(s, "query_timeout", 300),
+	     writes = seconds == sql_session_int(s, "insert_timeout", 14400);
+	if (writes || !reads)
+		(void)err_set(q->err, SQL_ERR(3024), "Query exceeded its time limit of %lld s%s",
+		              (long long)seconds,
+		              !writes ? ""
+		              : reads ? " (query_timeout, or insert_timeout for a write)"
+		                      : " (insert_timeout)");
+}
+
 int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret_answer,
                          struct xchg_reader **ret_rows)
 {
 	struct coord_streaming streaming = { .begin = begin, .arg = q };
-	job.streaming = q->streams && q->dag->may_stream ? &streaming : NULL;
+	job.streaming = q->streams && q->dag->may_stream && !q->batch.partial ? &streaming : NULL;
 	int rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
+	if (rc == SQL_ERR(3024) && q->cx->session)
+		name_timeout(q);
 	q->streamed = streaming.begun;
 	if (!q->streamed)
 		return rc;

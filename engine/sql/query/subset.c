@@ -2,8 +2,9 @@
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/planner/rewrite/rewrite.h"
-#include "engine/catalog/state/file_index.h"
 #include "engine/sql/session/transaction.h"
+#include "engine/catalog/state/vectors.h"
+#include "engine/sql/query/marks.h"
 #include "lib/data/json.h"
 
 enum { KEY_MAX = 40 };
@@ -23,17 +24,22 @@ void sql_subset_add_partition(json_t *files, int64_t partition)
 static bool includes(const struct sql_subset *s, const char *name, int64_t partition)
 {
 	char key[KEY_MAX];
-	if (s->mode != SQL_SUBSET_EXCEPT)
-		return json_object_get(s->files, name) != NULL;
-	return !json_object_get(s->files, name) &&
-	       !json_object_get(s->files, partition_key(partition, key));
+	return !json_object_size(s->files) ||
+	       (!json_object_get(s->files, name) &&
+	        !json_object_get(s->files, partition_key(partition, key)));
 }
 
-/* Gives t arrays of its own; returns the number of files. */
+/* Gives t arrays of its own; returns the number of the named files. Delete vectors without their data file do no harm. */
 static size_t narrow(struct meta_table *t, const struct sql_subset *s)
 {
 	const struct meta_table all = *t;
 	size_t n = 0;
+	if (s->mode != SQL_SUBSET_EXCEPT) {
+		meta_file_places named = meta_files_with_vectors(&all, s->files, &n);
+		*t = meta_table_slice_at(&all, &named);
+		vec_free(&named);
+		return n;
+	}
 	t->tablets = xcalloc(all.n_tablets + 1, sizeof(*t->tablets));
 	t->objects = xreallocarray(NULL, all.n_objects + 1, sizeof(*t->objects));
 	t->rows = t->bytes = t->n_objects = 0;
@@ -50,7 +56,6 @@ static size_t narrow(struct meta_table *t, const struct sql_subset *s)
 			t->rows += r->rows;
 			t->bytes += r->bytes;
 		}
-		n += to->n_rowsets;
 	}
 	for (size_t i = 0; i < all.n_objects; i++) {
 		if (!includes(s, all.objects[i].key, all.objects[i].partition))
@@ -59,7 +64,7 @@ static size_t narrow(struct meta_table *t, const struct sql_subset *s)
 		t->rows += all.objects[i].rows;
 		t->bytes += all.objects[i].bytes;
 	}
-	return n + t->n_objects;
+	return 0;
 }
 
 int sql_subset_table(const struct meta_table *t, const struct sql_subset *s,
@@ -81,6 +86,8 @@ int sql_subset_table(const struct meta_table *t, const struct sql_subset *s,
 		p->columns[p->n_columns++] =
 			(struct plan_column){ .name = xstrdup("__op"), .type = xstrdup("TINYINT") };
 	}
+	if (s->marking && sql_marks_number(p, s->marking, err) < 0)
+		return err->code;
 	*ret = TAKE_PTR(p);
 	return 0;
 }

@@ -5,15 +5,24 @@
 #include "engine/planner/query/query.h"
 #include "engine/sql/session/query.h"
 
+/* Unless it is NONE, the files have a further column, RPC_ROW_ID, and the write stores delete vectors (marks.h). */
+enum sql_marking {
+	SQL_MARKS_NONE,
+	SQL_MARKS_ROWS,  /* the query has the table's columns, RPC_ROW_ID and __op (rpc.h) */
+	SQL_MARKS_ONLY,  /* it has only RPC_ROW_ID */
+	SQL_MARKS_RENEW, /* the same, but it reads the hidden rows, and replaces their vectors */
+};
+
 struct sql_subset {
 	int64_t table;
-	const json_t *files; /* {rowset id or object key: true} */
+	const json_t *files; /* {rowset id or object key: true} of data files */
 	enum {
 		SQL_SUBSET_EXACTLY, /* error 1213 if one has been replaced */
-		SQL_SUBSET_AMONG,
 		SQL_SUBSET_EXCEPT,
 	} mode;
 	bool tombstones; /* deleted keys are rows too, with 1 in a further column, __op */
+	bool splits;     /* however few the rows are, each bucket gets its own objects */
+	enum sql_marking marking;
 };
 
 /* For SQL_SUBSET_EXCEPT: all files of the partition, also those that compaction makes later. */

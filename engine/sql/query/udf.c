@@ -5,6 +5,7 @@
 #include "engine/common/types/sketch.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/query/expression.h"
@@ -14,12 +15,13 @@
 #include "lib/data/json.h"
 
 enum { NESTING_MAX = 16, VALUES_MAX = 1000000, DEPTH_MAX = 600 }; /* the last two: of JSON values */
+enum { VALUE_BYTES = 128 }; /* a string of this length counts as a value */
 
 struct expansion {
 	struct sql_query *q;
 	const char *db;
 	int nesting;
-	size_t calls, values; /* so far */
+	size_t values; /* so far */
 };
 
 struct instance {
@@ -28,11 +30,12 @@ struct instance {
 	json_t *items;     /* the body, and then an argument for each parameter */
 	json_t *variables; /* [{name}…] of the body's lambdas */
 	uint64_t used;     /* a bit for each parameter that the body mentions */
+	uint64_t identity; /* of the function */
 };
 
 static void measure(struct expansion *x, json_t *v, int depth)
 {
-	x->values += depth > DEPTH_MAX ? VALUES_MAX : 1;
+	x->values += depth > DEPTH_MAX ? VALUES_MAX : 1 + json_string_length(v) / VALUE_BYTES;
 	if (x->values > VALUES_MAX)
 		return;
 	DATA_EACH(item, v)
@@ -68,17 +71,34 @@ static int note_lambda(void *arg, json_t *node, struct err *err)
 	               : 0;
 }
 
-/* Lambda variables are renamed, so that they capture no column of an argument. */
+/* The argument that is a keyword although it parses as a column: DAY in timestampdiff, or CEIL in time_slice. */
+static json_t *keyword_of(const json_t *call)
+{
+	const struct plan_function *f = plan_function(ast_str(call, "function_name"));
+	if (f && (f->rewrite == PLAN_RW_TIMESTAMPDIFF || f->rewrite == PLAN_RW_TIMESTAMPADD))
+		return ast_argument(call, 0);
+	return f && f->rewrite == PLAN_RW_SLICE ? ast_argument(call, 2) : NULL;
+}
+
+/* Lambda variables are renamed, so that they capture no column of an argument. The names are the same in each call of a function,
+ * which GROUP BY needs. */
 static int substitute(void *arg, json_t *node, struct err *err)
 {
 	struct instance *in = arg;
 	json_t *names = json_object_get(node, "column_names");
-	(void)err;
+	const json_t *keyword = ast_is(node, "FUNCTION") ? keyword_of(node) : NULL;
+	for (size_t i = 0; keyword && i < ast_arg_count(node); i++)
+		if (ast_argument(node, i) != keyword)
+			(void)ast_walk(ast_argument(node, i), substitute, in, err);
+	if (keyword)
+		return AST_SKIP;
 	if (!names)
 		return 0;
 	size_t parameter = position(in->parameters, node), variable = position(in->variables, node);
 	if (variable)
-		json_array_set_new(names, 0, json_sprintf("__udf%zu_%zu", in->x->calls, variable));
+		json_array_set_new(
+			names, 0,
+			json_sprintf("__udf%llx_%zu", (unsigned long long)in->identity, variable));
 	if (parameter)
 		measure(in->x, json_array_get(in->items, parameter), 0);
 	if (!parameter || in->x->values > VALUES_MAX)
@@ -116,7 +136,8 @@ static int parse(const json_t *function, struct instance *in, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	_cleanup_json_ json_t *select = NULL;
-	const struct qp_options options = { .modes = (unsigned)data_get_int(function, "mode", 0) };
+	const struct qp_options options = { .modes = sql_mode_stored(
+						    (unsigned)data_get_int(function, "mode", 0)) };
 	in->parameters = json_object_get(function, "parameters");
 	in->variables = json_array();
 	(void)buf_addf(&text, "SELECT (%s\n)", data_text(function, "body"));
@@ -178,7 +199,7 @@ static int inline_call(struct expansion *x, const json_t *function, const char *
 		               ? json_object_set_new(cast, "child", ast_arg(call, i))
 		               : json_array_set_new(in.items, i + 1, ast_arg(call, i)));
 	}
-	x->calls++;
+	in.identity = str_hash(str_of(data_text(function, "body")), str_hash(str_of(db), 0));
 	(void)ast_walk(body, substitute, &in, err);
 	keep_unused(&in, body);
 	measure(x, body, 0);

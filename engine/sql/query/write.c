@@ -10,6 +10,8 @@
 #include "engine/sql/query/subset.h"
 #include "engine/catalog/meta/ids.h"
 #include "engine/sql/query/writer_zones.h"
+#include "engine/sql/query/rewrite_check.h"
+#include "engine/sql/query/marks.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
@@ -105,7 +107,8 @@ static bool needs_snapshot(const struct write *w, const struct sql_query *q,
 {
 	return w->txn->open || (w->asked->kind != META_TXN_APPEND && !is_maintenance(w->asked)) ||
 	       (!is_maintenance(w->asked) && json_object_get(txn->output, "merge") &&
-	        ast_walk(q->ast, stop_at_table, NULL, NULL) < 0);
+	        ast_walk(q->ast ? q->ast : (json_t *)(uintptr_t)w->asked->tree, stop_at_table, NULL,
+	                 NULL) < 0);
 }
 
 /* == what it has written ===================================================================================== */
@@ -158,9 +161,15 @@ static json_t *partitions_with_files(const struct plan_table *t)
 	return ids;
 }
 
+static enum sql_marking marking_of(const struct sql_insert *in)
+{
+	return in->subset ? in->subset->marking : SQL_MARKS_NONE;
+}
+
 /* Fills gone and scope, and checks a PARTITION clause. */
 static int find_replaced(const struct write *w, const struct sql_query *q,
-                         const struct sql_insert *in, struct sql_txn_part *part)
+                         const struct sql_insert *in, struct sql_txn_part *part,
+                         json_t **ret_resolved)
 {
 	_cleanup_(plan_table_freep) struct plan_table *seen = NULL;
 	_cleanup_json_ json_t *chosen = NULL;
@@ -168,6 +177,11 @@ static int find_replaced(const struct write *w, const struct sql_query *q,
 		INVARIANT(q->bound->target, w->err);
 		if (q->bound->target->id != w->table)
 			return redefined(in, w->err);
+		if (marking_of(in) == SQL_MARKS_RENEW)
+			return sql_marks_renew(q->bound->target, part, ret_resolved, w->err);
+		if (marking_of(in))
+			return sql_marks_name(w->cx.server->meta, q->bound->target, w->txn, part,
+			                      in->ret_replaced, w->err);
 		part->gone = plan_piece_names(q->bound->target);
 		part->scope = partitions_with_files(q->bound->target);
 		return 0;
@@ -178,6 +192,7 @@ static int find_replaced(const struct write *w, const struct sql_query *q,
 	if (rc == 0 && (in->partitions || in->dynamic))
 		rc = sql_partitions_written(in, part->pieces, seen, &chosen, w->err);
 	if (rc == 0 && in->kind == META_TXN_OVERWRITE) {
+		seen->derives = true; /* a key table may have other vectors by the commit */
 		part->gone = plan_piece_names(seen);
 		part->scope = TAKE_PTR(chosen);
 	}
@@ -185,17 +200,18 @@ static int find_replaced(const struct write *w, const struct sql_query *q,
 }
 
 static int commit_maintenance(struct sql_query *q, const struct sql_insert *in,
-                              const struct sql_txn_part *from)
+                              const struct sql_txn_part *from, const json_t *resolved)
 {
 	const struct meta_txn_part part = { .txn = from->txn,
 		                            .kind = from->kind,
 		                            .rows = from->rows,
 		                            .bytes = from->bytes,
 		                            .pieces = from->pieces,
-		                            .gone = from->gone };
+		                            .gone = from->gone,
+		                            .resolved = resolved };
 	if (in->step)
 		return sql_mv_step_commit(q, from->table, part);
-	DATA_EACH(piece, in->subset ? from->pieces : NULL)
+	DATA_EACH(piece, in->subset && !marking_of(in) ? from->pieces : NULL)
 		json_object_set_new(piece, "compacted", json_true());
 	return sql_subset_commit(q->cx->server->meta, q->bound->target, &part, q->err);
 }
@@ -220,12 +236,15 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 		                              scans > (in->kind != META_TXN_OVERWRITE) };
 	size_t at = w->txn->parts.n;
 	w->rows = part.rows;
-	int rc = find_replaced(w, q, in, &part);
+	_cleanup_json_ json_t *resolved = NULL;
+	int rc = find_replaced(w, q, in, &part, &resolved);
 	if (rc == 0 && (in->kind == META_TXN_CHANGE || in->kind == META_TXN_REWRITE) &&
 	    !reads_as_begun(q->bound, txn))
 		rc = redefined(in, w->err);
-	if (rc == 0 && in->auto_increment && part.rows > META_IDS_MAX)
-		rc = err_set(w->err, SQL_ERR(1064), PLAN_TOO_MANY_IDS);
+	if (rc == 0 && in->written)
+		rc = in->written(in->arg, part.pieces, part.rows, w->err);
+	if (rc == 0 && in->kind == META_TXN_COMPACTION && !marking_of(in))
+		rc = sql_rewrite_check(&w->cx, q->bound->target, &part, w->err);
 	/* The transaction's later statements must not generate this one's explicit values. */
 	if (rc == 0 && w->txn->open)
 		rc = meta_raise_ids(w->cx.server->meta, txn->table, meta_greatest_id(pieces),
@@ -236,16 +255,17 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 	struct err failure = *w->err;
 	if (sql_txn_add(w->txn, &part, w->err) < 0)
 		return w->err->code;
-	if (rc == 0 && in->ret_replaced)
+	if (rc == 0 && in->ret_replaced && !marking_of(in))
 		rc = sql_probe_replaced(&w->cx, in->ret_replaced, &failure);
-	bool needless = in->kind == META_TXN_CHANGE && !part.rows && !in->txn;
+	bool needless = marking_of(in) ? in->ret_replaced && !*in->ret_replaced
+	                               : in->kind == META_TXN_CHANGE && !part.rows && !in->txn;
 	if (rc < 0 || needless) {
 		sql_txn_undo(w->txn, at, w->cx.server->meta, NULL);
 		*w->err = failure;
 		return rc;
 	}
 	if (is_maintenance(in))
-		rc = commit_maintenance(q, in, &w->txn->parts.v[at]);
+		rc = commit_maintenance(q, in, &w->txn->parts.v[at], resolved);
 	else if (!w->txn->open)
 		rc = sql_commit(&w->cx, w->txn, w->err);
 	if (is_maintenance(in) && rc != SQL_ERR(1213))
@@ -297,8 +317,8 @@ static int attempt(struct write *w)
 	int rc = unless_altered(w, &txn, prepare(w, &q, &in, &txn));
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
-	autofree char *into = in.tree ? NULL : xasprintf("%s.%s", in.db, in.table);
-	sql_query_watch(&q, in.shown.p ? in.shown : in.query, into);
+	autofree char *into = in.tree && in.whole ? NULL : xasprintf("%s.%s", in.db, in.table);
+	sql_query_watch(&q, in.query, into);
 	rc = unless_altered(w, &txn, sql_insert_execute(&q, &in, &txn, &answer));
 	if (rc == 0)
 		rc = finish(w, &q, &in, &txn, answer);

@@ -6,10 +6,10 @@
 
 #include "engine/common/exchange/block.h"
 #include "engine/common/exchange/format.h"
-#include "engine/parser/ast/ast.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/exchange/wide_type.h"
+#include "lib/base/log.h"
 #include "lib/base/mem.h"
 
 enum { ROW_BYTES_MAX = 256 * 1024 * 1024 };
@@ -31,22 +31,18 @@ enum sql_type sql_result_type(enum xchg_type type)
 	return type < ARRAY_LEN(types) ? types[type] : SQL_TYPE_VARCHAR;
 }
 
-bool *sql_result_large(const struct plan_query *q)
+struct types_type *sql_result_types(const struct types_type *types, size_t n)
 {
-	bool *large = xcalloc(q->n_names + 1, sizeof(*large));
-	const json_t *list = json_object_get(q->node, "select_list");
-	for (size_t i = 0; i < q->n_names; i++) {
-		const json_t *item = json_array_get(list, i);
-		const char *relation, *column;
-		large[i] = item && ast_is(item, "CAST");
-		const struct plan_scan *s = item && ast_column(item, &relation, &column)
-		                                    ? plan_query_find(q, relation)
-		                                    : NULL;
-		for (size_t k = 0; s && k < s->table->n_columns; k++)
-			large[i] = large[i] || (strcmp(s->table->columns[k].name, column) == 0 &&
-			                        strcmp(s->table->columns[k].type, "HUGEINT") == 0);
-	}
-	return large;
+	struct types_type *copy = xcalloc(n + 1, sizeof(*copy));
+	for (size_t i = 0; types && i < n; i++)
+		copy[i] = types[i].nested ? types_of(TYPES_UNKNOWN) : types[i];
+	return copy;
+}
+
+/* A sum of integers, or a value that DuckDB has merged with one. */
+static bool is_sum(const struct xchg_column *c, struct types_type type)
+{
+	return c->type == XCHG_HUGEINT && type.kind != TYPES_LARGEINT;
 }
 
 /* Whether all values of a 128-bit column of this block are those of 64 bits. */
@@ -64,12 +60,13 @@ static bool block_is_narrow(const struct xchg_vector *v, uint32_t rows)
 }
 
 /* Which columns are sums that fit a BIGINT: reads all rows first, but only when there is a candidate. */
-static int find_narrow(struct xchg_reader *rows, const bool *large, bool *narrow, struct err *err)
+static int find_narrow(struct xchg_reader *rows, const struct types_type *types, bool *narrow,
+                       struct err *err)
 {
 	size_t n, left = 0;
 	const struct xchg_column *columns = xchg_reader_columns(rows, &n);
 	for (size_t i = 0; i < n; i++) {
-		narrow[i] = columns[i].type == XCHG_HUGEINT && !(large && large[i]);
+		narrow[i] = is_sum(&columns[i], types[i]);
 		left += narrow[i];
 	}
 	if (left == 0)
@@ -86,11 +83,54 @@ static int find_narrow(struct xchg_reader *rows, const bool *large, bool *narrow
 	}
 }
 
-/* Larger sums of integers are DECIMAL, as MySQL's SUM() is: drivers make numbers of them. */
-static struct sql_column column_of(const char *name, const struct xchg_column *c, bool narrow)
+/* DuckDB may compute an integer in more bits, and gives 0.5 a digit before the point. */
+static bool agrees(const struct xchg_column *c, struct types_type type)
 {
+	static const enum xchg_type same[TYPES_N] = {
+		[TYPES_BOOLEAN] = XCHG_BOOLEAN,    [TYPES_FLOAT] = XCHG_FLOAT,
+		[TYPES_DOUBLE] = XCHG_DOUBLE,      [TYPES_DATE] = XCHG_DATE,
+		[TYPES_DATETIME] = XCHG_TIMESTAMP, [TYPES_VARCHAR] = XCHG_VARCHAR,
+		[TYPES_VARBINARY] = XCHG_BLOB,
+	};
+	if (type.kind <= TYPES_NULL || c->type == XCHG_NULL)
+		return true;
+	if (types_is_decimal(type))
+		return (c->type == XCHG_DECIMAL || xchg_is_decimal256(c)) &&
+		       (int)c->scale == type.scale &&
+		       ((int)c->precision == type.precision ||
+		        (type.precision == type.scale && (int)c->precision == type.scale + 1));
+	if (types_is_integer(type))
+		return (c->type >= XCHG_TINYINT && c->type <= XCHG_HUGEINT) ||
+		       (c->type >= XCHG_UTINYINT && c->type <= XCHG_UBIGINT);
+	return c->type == same[types_stored(type).kind];
+}
+
+/* The rows are sent as they are: their values may well be right. */
+static void check_type(const char *name, const struct xchg_column *c, struct types_type type)
+{
+	enum { TYPE_TEXT = 256 };
+	char bound[TYPE_TEXT];
+	_cleanup_buf_ struct buf computed = BUF_INIT(TYPE_TEXT);
+	if (agrees(c, type))
+		return;
+	types_show(type, bound, sizeof(bound));
+	(void)xchg_type_name(c, &computed);
+	log_warn("event=type_mismatch column=\"%.200s\" bound=\"%s\" computed=\"%s\"", name, bound,
+	         buf_cstr(&computed));
+}
+
+/* Larger sums of integers are DECIMAL, as MySQL's SUM() is: drivers make numbers of them. */
+static struct sql_column column_of(const char *name, const struct xchg_column *c,
+                                   struct types_type type, bool narrow)
+{
+	check_type(name, c, type);
 	if (narrow)
 		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false };
+	if (type.kind == TYPES_TIME && c->type == XCHG_VARCHAR)
+		return (struct sql_column){ name, SQL_TYPE_TIME, 0, 0, false };
+	if (type.kind == TYPES_DECIMAL && c->type == XCHG_DECIMAL && agrees(c, type))
+		return (struct sql_column){ name, SQL_TYPE_DECIMAL, (unsigned)type.precision,
+			                    c->scale, false };
 	if (xchg_is_decimal256(c))
 		return (struct sql_column){ name, SQL_TYPE_DECIMAL, c->precision, c->scale, false };
 	bool wide = c->type == XCHG_HUGEINT || c->type == XCHG_UBIGINT;
@@ -99,15 +139,15 @@ static struct sql_column column_of(const char *name, const struct xchg_column *c
 }
 
 struct sql_column *sql_result_columns(const struct xchg_reader *rows, const char *const *names,
-                                      const bool *large, size_t n)
+                                      const struct types_type *types, size_t n)
 {
 	size_t have = 0;
 	const struct xchg_column *columns = xchg_reader_columns(rows, &have);
 	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
 	for (size_t i = 0; i < n; i++) {
-		if (have != n || (columns[i].type == XCHG_HUGEINT && !(large && large[i])))
+		if (have != n || is_sum(&columns[i], types[i]))
 			return NULL;
-		shown[i] = column_of(names[i], &columns[i], false);
+		shown[i] = column_of(names[i], &columns[i], types[i], false);
 	}
 	return TAKE_PTR(shown);
 }
@@ -137,8 +177,9 @@ static int send_row(const struct xchg_column *columns, size_t n, const struct xc
 	return sink->row(sink, cells, n, err);
 }
 
-int sql_result_send(struct xchg_reader *rows, const char *const *names, const bool *large, size_t n,
-                    struct sql_sink *sink, struct err *err)
+int sql_result_send(struct xchg_reader *rows, const char *const *names,
+                    const struct types_type *types, size_t n, struct sql_sink *sink,
+                    struct err *err)
 {
 	size_t have;
 	const struct xchg_column *columns = xchg_reader_columns(rows, &have);
@@ -147,14 +188,14 @@ int sql_result_send(struct xchg_reader *rows, const char *const *names, const bo
 	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
 	autofree struct sql_cell *cells = xcalloc(n + 1, sizeof(*cells));
 	autofree bool *narrow = xcalloc(n + 1, sizeof(*narrow));
-	int rc = find_narrow(rows, large, narrow, err);
+	int rc = find_narrow(rows, types, narrow, err);
 	struct xchg_block b = { 0 };
 	if (rc == 0)
 		rc = xchg_reader_next(rows, &b, err);
 	if (rc < 0)
 		return rc == SQL_ERR(1317) ? rc : err_cause(err, RPC_CAUSE_RESULT_LOST, rc);
 	for (size_t i = 0; i < n; i++)
-		shown[i] = column_of(names[i], &columns[i], narrow[i]);
+		shown[i] = column_of(names[i], &columns[i], types[i], narrow[i]);
 	rc = sink->columns(sink, shown, n, err);
 	if (rc == 0 && sink->blocks) {
 		rc = sink->blocks(sink, &b, rows, err);

@@ -30,6 +30,7 @@ enum sql_type {
 	SQL_TYPE_DATETIME,
 	SQL_TYPE_VARCHAR,
 	SQL_TYPE_VARBINARY,
+	SQL_TYPE_TIME,
 };
 
 struct sql_column {

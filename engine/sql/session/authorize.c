@@ -4,12 +4,24 @@
 #include "engine/sql/session/temporary.h"
 #include "engine/catalog/meta/authenticate.h"
 #include "lib/base/buf.h"
+#include "lib/data/json.h"
 
 enum { GRANT_TEXT = 16384 };
 
-static struct meta_who who(const struct sql_session *s)
+struct meta_who sql_who(const struct sql_session *s)
 {
-	return (struct meta_who){ s->user, s->roles };
+	return (struct meta_who){ s->user, s->roles, s->groups };
+}
+
+json_t *sql_stored_roles(const struct sql_session *s)
+{
+	const struct meta_who me = sql_who(s);
+	if (!s->groups)
+		return json_deep_copy(s->roles);
+	meta_rdlock(s->server->meta);
+	json_t *active = meta_roles_of(s->server->meta, &me, true);
+	meta_rdunlock(s->server->meta);
+	return active;
 }
 
 static bool is_root(const struct sql_session *s)
@@ -29,21 +41,14 @@ static void add_privileges(struct buf *out, uint64_t any_of)
 /* The roles of the user that are active, or those that are not. */
 static void add_roles(const struct sql_session *s, bool active, struct buf *out)
 {
-	const struct meta_account *a = meta_account(s->server->meta, s->user, false);
-	size_t i, k, before = out->len;
-	json_t *role, *one;
-	json_array_foreach(a ? a->roles : NULL, i, role)
-	{
-		const json_t *now = s->roles ? s->roles : a->defaults ? a->defaults : a->roles;
-		bool is_active = false;
-		json_array_foreach((json_t *)(uintptr_t)now, k, one)
-		{
-			is_active |= json_equal(one, role);
-		}
-		if (is_active == active)
+	const struct meta_who me = sql_who(s);
+	const size_t before = out->len;
+	_cleanup_json_ json_t *granted = meta_roles_of(s->server->meta, &me, false),
+			      *now = meta_roles_of(s->server->meta, &me, true);
+	DATA_EACH(role, granted)
+		if (data_has(now, data_str(role).p) == active)
 			(void)buf_addf(out, "%s%s", out->len > before ? ", " : "",
 			               json_string_value(role));
-	}
 	(void)buf_adds(out, out->len > before ? "" : "NONE");
 }
 
@@ -82,7 +87,7 @@ static int refuse(struct sql_session *s, enum meta_on on, const char *db, const 
 int sql_may(struct sql_session *s, enum meta_on on, const char *db, const char *name,
             uint64_t any_of, struct err *err)
 {
-	const struct meta_who me = who(s);
+	const struct meta_who me = sql_who(s);
 	if (is_root(s) || (meta_is_hidden(name) && on == META_ON_ANY
 	                           ? sql_temporary_is_own(s, name)
 	                           : meta_may(s->server->meta, &me, on, db, name, any_of)))
@@ -112,7 +117,7 @@ char *sql_active_roles(const struct sql_session *s)
 
 bool sql_is_operator(const struct sql_session *s)
 {
-	const struct meta_who me = who(s);
+	const struct meta_who me = sql_who(s);
 	return meta_may(s->server->meta, &me, META_ON_SYSTEM, NULL, NULL,
 	                META_MAY(OPERATE) | META_MAY(NODE));
 }
@@ -120,7 +125,7 @@ bool sql_is_operator(const struct sql_session *s)
 /* == what is seen ============================================================================================ */
 bool sql_sees_table(struct sql_session *s, const struct meta_table *t)
 {
-	const struct meta_who me = who(s);
+	const struct meta_who me = sql_who(s);
 	const struct meta_table *owner = meta_staging_owner(s->server->meta, t);
 	t = owner ? owner : t;
 	return is_root(s) || (meta_is_hidden(t->name) ? sql_temporary_is_own(s, t->name)
@@ -141,7 +146,7 @@ bool sql_sees_errors_of(const struct sql_session *s, const char *user)
 
 bool sql_sees_db(struct sql_session *s, const char *db)
 {
-	const struct meta_who me = who(s);
+	const struct meta_who me = sql_who(s);
 	return is_root(s) || meta_sees_db(s->server->meta, &me, db);
 }
 
@@ -255,6 +260,9 @@ static int may_show(struct sql_session *s, const struct sql_show *q, struct err 
 		if (q->kind == sql_show_kind(words[i]))
 			return sql_may(s, META_ON_SYSTEM, NULL, NULL,
 			               META_MAY(OPERATE) | META_MAY(NODE), err);
+	if (q->kind == sql_show_kind("BACKEND BLACKLIST") ||
+	    q->kind == sql_show_kind("COMPUTE NODE BLACKLIST"))
+		return sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(BLACKLIST), err);
 	return 0;
 }
 
@@ -282,6 +290,8 @@ int sql_may_run(struct sql_session *s, const struct sql_statement *st, struct er
 		return sql_may(s, META_ON_DATABASE, st->name, NULL, META_MAY(DROP), err);
 	case SQL_STATEMENT_ALTER_SYSTEM:
 		return sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(NODE), err);
+	case SQL_STATEMENT_BLACKLIST:
+		return sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(BLACKLIST), err);
 	case SQL_STATEMENT_SET:
 		return may_set(s, st, err);
 	case SQL_STATEMENT_SHOW:

@@ -8,6 +8,10 @@
 #include "engine/catalog/state/privileges.h"
 #include "engine/sql/session/session.h"
 
+struct meta_who sql_who(const struct sql_session *s);
+/* The roles that a job or view records of its creator; NULL: the default ones. Its groups count only while the account has them. */
+json_t *sql_stored_roles(const struct sql_session *s);
+
 /* One of these rights on db.name, or as meta_may() has it. */
 int sql_may(struct sql_session *s, enum meta_on on, const char *db, const char *name,
             uint64_t any_of, struct err *err);

@@ -94,9 +94,9 @@ struct sql_insert {
 	const char *db, *table;
 	const char *const *columns; /* n 0: all in order */
 	size_t n;
+	size_t added; /* the last of them, which the user has omitted */
 	struct str
 		query; /* SELECT… or VALUES…; with a tree, the statement that this was built from */
-	struct str shown;   /* the user's query, if that is another one */
 	const json_t *tree; /* the query as qp_parse() would give it; or NULL */
 	const char *label;  /* NULL: one is made */
 	/* A rewrite and a compaction replace the files that the query's QP_TARGET reads, or else its only table. */
@@ -104,15 +104,14 @@ struct sql_insert {
 	bool partial; /* the query completes the user's rows with the stored ones */
 	const json_t *
 		partitions; /* sql_parse_partitions_meant(): only these take rows, and are replaced; or NULL */
-	bool dynamic;                     /* only partitions that get rows are replaced */
-	bool whole;                       /* the query has places for generated columns, too */
-	bool lenient;                     /* rows that do not fit are left out */
-	bool auto_increment;              /* its outermost ROW_NUMBER() generates such values */
-	int64_t first_id;                 /* of its AUTO_INCREMENT values; or 0 */
-	bool *id_gaps;                    /* set if several tasks generate them; may be NULL */
-	bool by_name;                     /* the query's columns are called as the table's */
-	bool takes;                       /* its last column is 1 for a tombstone */
-	bool only_deletes;                /* the rows that it writes are unchanged */
+	bool dynamic;        /* only partitions that get rows are replaced */
+	bool whole;          /* the query has places for generated columns, too */
+	bool lenient;        /* rows that do not fit are left out */
+	bool auto_increment; /* its outermost ROW_NUMBER() generates such values */
+	bool *id_gaps;       /* set if several tasks generate them; may be NULL */
+	bool by_name;        /* the query's columns are called as the table's */
+	bool takes;          /* its last column is 1 for a tombstone */
+	bool copies; /* the rows that it writes are stored ones, unchanged; implied for a compaction */
 	bool single_node;                 /* the query must not be distributed */
 	const struct sql_subset *subset;  /* of the target; NULL: all its files */
 	const struct sql_source *sources; /* or NULL */
@@ -129,7 +128,9 @@ struct sql_insert {
 	               const struct meta_txn_begun *txn, struct sql_insert *in, struct err *err);
 	/* Not NULL: turns the bound query into the table's columns, which are those of meta_txn_begun. */
 	int (*shape)(void *arg, struct plan_query *q, const json_t *columns, struct err *err);
-	void *arg; /* of these two */
+	/* Not NULL: checks, and may annotate, what an attempt has written. Error 1213 repeats it. */
+	int (*written)(void *arg, json_t *pieces, uint64_t rows, struct err *err);
+	void *arg; /* of these three */
 };
 /* In the context's transaction, or else in one of its own, which runs again after a conflict. *ret_rows: rows written. */
 int sql_query_insert(const struct sql_query_context *cx, const struct sql_insert *insert,

@@ -24,8 +24,8 @@ int sql_refuse_system(const char *db, struct err *err);
 int sql_run_count(struct sql_session *s, struct str query, struct sql_sink *client, int64_t *ret,
                   struct err *err);
 /* run_change.c: ALTER TABLE … COMPACT */
-int sql_compact_table(struct sql_session *s, const char *db, const struct sql_statement *st,
-                      struct sql_sink *sink, struct err *err);
+int sql_compact(struct sql_session *s, const char *db, const char *name, uint64_t *ret_rows,
+                struct err *err);
 /* unload.c: INSERT INTO FILES() */
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                struct err *err);

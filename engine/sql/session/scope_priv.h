@@ -10,7 +10,10 @@ static inline unsigned modes(struct sql_session *s)
 	autofree char *value = sql_session_text(s, "sql_mode");
 	unsigned ret = 0;
 	(void)sql_mode_parse(value, &ret, NULL); /* one of an older version: as if not set */
-	return ret;
+	/* Jobs do not store the type that 1e9 had when they were created. */
+	return ret | (s->runs_stored ? SQL_MODE_DOUBLE_EXPONENTS : 0) |
+	       (sql_session_bool(s, "enable_groupby_use_output_alias") ? SQL_MODE_ALIASES_FIRST
+	                                                               : 0);
 }
 
 /* root's plans are of the database alone; another's are his own, and those that an UPDATE was allowed are no SELECT's. */
@@ -29,10 +32,11 @@ static inline const char *scope(struct sql_session *s)
 	if (!cached && !preagg && !plain && !*s->temporary && strcmp(s->user, "root") == 0)
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
-	(void)snprintf(
-		s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
-		(unsigned long long)str_hash(str_of(roles), str_hash(str_of(s->temporary), preagg)),
-		cached + 3 * plain, s->changes_table ? "\001" : "");
+	autofree char *groups = s->groups ? json_dumps(s->groups, JSON_COMPACT) : NULL;
+	const uint64_t rest = str_hash(str_of(groups), str_hash(str_of(s->temporary), preagg));
+	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
+	               (unsigned long long)str_hash(str_of(roles), rest), cached + 3 * plain,
+	               s->changes_table ? "\001" : "");
 	return s->scope;
 }
 

@@ -53,7 +53,7 @@ struct sql_session *sql_background_session(struct sql_server *server, const char
 	s->user_variables = map_new(free);
 	s->prepared = map_new(free);
 	s->changed = map_new(NULL);
-	sql_var_note_dialect(s);
+	sql_var_note_login(s);
 	pthread_mutex_init(&s->lock, NULL);
 	return s;
 }
@@ -71,6 +71,7 @@ struct sql_session *sql_background_copy(const struct sql_session *from, const ch
 	struct sql_session *s = sql_background_session(from->server, from->user, peer);
 	s->made = from->made;
 	s->roles = json_deep_copy(from->roles);
+	s->groups = json_deep_copy(from->groups);
 	memcpy(s->db, from->db, sizeof(s->db));
 	copy_texts(from->variables, s->variables);
 	copy_texts(from->user_variables, s->user_variables);
@@ -89,6 +90,12 @@ int sql_session_new(struct sql_server *server, uint32_t connection_id, const cha
 	return 0;
 }
 
+void sql_session_set_groups(struct sql_session *s, const json_t *groups)
+{
+	json_decref(s->groups);
+	s->groups = json_deep_copy(groups);
+}
+
 void sql_session_free(struct sql_session *s)
 {
 	if (!s)
@@ -102,6 +109,7 @@ void sql_session_free(struct sql_session *s)
 	map_free(s->prepared);
 	map_free(s->changed);
 	json_decref(s->roles);
+	json_decref(s->groups);
 	json_decref(s->warnings);
 	pthread_mutex_destroy(&s->lock);
 	free(s);
@@ -119,7 +127,7 @@ void sql_session_reset(struct sql_session *s)
 	s->prepared = map_new(free);
 	s->variables = map_new(free);
 	s->user_variables = map_new(free);
-	sql_var_note_dialect(s);
+	sql_var_note_login(s);
 	sql_connections_warehouse(s->server->connections, s->id, NULL);
 }
 
@@ -266,11 +274,10 @@ struct sql_query_context sql_session_context(struct sql_session *s)
 
 struct sql_query_context sql_session_write_context(struct sql_session *s)
 {
-	enum { UNSET = 14400 }; /* then query_timeout holds for writes, too */
 	struct sql_query_context cx = sql_session_context(s);
-	int64_t seconds = sql_session_int(s, "insert_timeout", UNSET);
-	if (seconds != UNSET || map_get(s->variables, "insert_timeout"))
-		cx.query_timeout_ms = 1000 * seconds;
+	/* A query_timeout that somebody has chosen has always limited writes, too. */
+	if (sql_session_is_set(s, "insert_timeout") || !sql_session_is_set(s, "query_timeout"))
+		cx.query_timeout_ms = 1000 * sql_session_int(s, "insert_timeout", 14400);
 	return cx;
 }
 

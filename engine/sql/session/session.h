@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include <jansson.h>
+
 #include "engine/sql/result/sink.h"
 #include "lib/base/buf.h"
 #include "lib/base/err.h"
@@ -62,6 +64,8 @@ struct sql_server {
 struct sql_session;
 int sql_session_new(struct sql_server *server, uint32_t connection_id, const char *user,
                     const char *peer, struct sql_session **ret, struct err *err);
+/* groups: those of the login, from meta_authenticate(); copied. */
+void sql_session_set_groups(struct sql_session *s, const json_t *groups);
 void sql_session_free(struct sql_session *s);
 int sql_session_use(struct sql_session *s, const char *db,
                     struct err *err);                    /* COM_INIT_DB, handshake */

@@ -21,12 +21,14 @@ struct sql_session {
 	struct map *prepared;       /* name -> text, of PREPARE */
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
 	bool trino; /* sql_dialect as of its login or last SET: its client must know before it quotes a text */
-	bool runs_stored;     /* of a task or load job: its statements come from the catalog */
-	bool told_no_escapes; /* its client has read NO_BACKSLASH_ESCAPES in sql_mode */
-	char label[48];       /* of a task's step; else "" */
+	bool driver_transactions; /* the global roost_driver_transactions as of its login */
+	bool runs_stored;         /* of a task or load job: its statements come from the catalog */
+	bool told_no_escapes;     /* its client has read NO_BACKSLASH_ESCAPES in sql_mode */
+	char label[48];           /* of a task's step; else "" */
 	char told_db[META_NAME_MAX];
 	char query_id[33]; /* of the last query */
 	json_t *roles;     /* active ones, once SET ROLE said so; NULL: as after the login */
+	json_t *groups;    /* struct meta_who */
 	char scope[META_NAME_MAX + 96]; /* see query.h */
 	/* The table that the running UPDATE or DELETE may read without the right to. */
 	const char *changes_db, *changes_table;

@@ -26,19 +26,38 @@ static void set_live(const char *prefix, bool is)
 	pthread_mutex_unlock(&lock);
 }
 
+void sql_temporary_begin(struct sql_server *server, char prefix[SQL_TEMPORARY_PREFIX])
+{
+	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
+	size_t n = meta_frontends(server->meta, all), self = 0;
+	while (self + 1 < n && !all[self].self)
+		self++;
+	autofree char *fe = prefix_of(&all[self]);
+	char session[17];
+	fd_random_hex(session, sizeof(session) / 2);
+	(void)snprintf(prefix, SQL_TEMPORARY_PREFIX, "%.25s%s#", fe, session);
+	set_live(prefix, true);
+}
+
+/* The next sweep drops its tables, so that closing a session does not wait for the leader. */
+void sql_temporary_end(char prefix[SQL_TEMPORARY_PREFIX])
+{
+	if (*prefix)
+		set_live(prefix, false);
+	*prefix = '\0';
+}
+
+void sql_temporary_hide(const char *prefix, char *message)
+{
+	for (char *at; *prefix && (at = strstr(message, prefix));)
+		memmove(at, at + strlen(prefix), strlen(at) - strlen(prefix) + 1);
+}
+
 char *sql_temporary_name(struct sql_session *s, const char *name)
 {
-	if (!*s->temporary) {
-		autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
-		size_t n = meta_frontends(s->server->meta, all), self = 0;
-		while (self + 1 < n && !all[self].self)
-			self++;
-		autofree char *fe = prefix_of(&all[self]);
-		char session[17];
-		fd_random_hex(session, sizeof(session) / 2);
-		(void)snprintf(s->temporary, sizeof(s->temporary), "%.25s%s#", fe, session);
-		set_live(s->temporary, true);
-	}
+	_Static_assert(sizeof(s->temporary) == SQL_TEMPORARY_PREFIX, "it holds a prefix");
+	if (!*s->temporary)
+		sql_temporary_begin(s->server, s->temporary);
 	return xasprintf("%s%s", s->temporary, name);
 }
 
@@ -165,7 +184,7 @@ int sql_temporary_resolve(struct sql_session *s, struct sql_statement *st, struc
 static bool is_orphan(struct meta *m, const struct meta_table *t, const struct meta_frontend *all,
                       size_t n)
 {
-	if (!str_starts(str_of(t->name), META_HIDDEN_TEMPORARY))
+	if (!meta_is_temporary(t->name))
 		return str_starts(str_of(t->name), META_HIDDEN_PARTITIONS) &&
 		       !meta_staging_owner(m, t);
 	for (size_t i = 0; i < n; i++) {
@@ -204,9 +223,5 @@ void sql_temporary_sweep(struct sql_server *server)
 
 void sql_temporary_drop_all(struct sql_session *s)
 {
-	if (*s->temporary)
-		set_live(
-			s->temporary,
-			false); /* the next sweep drops them, so that closing does not wait for the leader */
-	*s->temporary = '\0';
+	sql_temporary_end(s->temporary);
 }

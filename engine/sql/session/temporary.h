@@ -7,6 +7,12 @@
 #include "engine/parser/grammar/statement.h"
 #include "engine/sql/session/session_priv.h"
 
+enum { SQL_TEMPORARY_PREFIX = 48 };
+/* A prefix for the names of tables that are dropped after sql_temporary_end(), or after this process has ended. */
+void sql_temporary_begin(struct sql_server *server, char prefix[SQL_TEMPORARY_PREFIX]);
+void sql_temporary_end(char prefix[SQL_TEMPORARY_PREFIX]);
+void sql_temporary_hide(const char *prefix, char *message); /* removes it from the message */
+
 /* The catalog name of a new temporary table, and of an existing one (else NULL); malloc'd. */
 char *sql_temporary_name(struct sql_session *s, const char *name);
 char *sql_temporary_find(void *session, const char *db, const char *name);

@@ -5,6 +5,8 @@
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/state/file_index.h"
 #include "engine/common/sqlerr.h"
+#include "engine/catalog/state/hidden.h"
+#include "engine/catalog/state/vectors.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
@@ -68,7 +70,10 @@ int sql_txn_table(const struct sql_txn *t, const struct meta_table *stored,
 	*ret = (struct sql_txn_table){ .table = *stored };
 	if (!t || stored->view)
 		return 0;
-	int rc = meta_read_view_files(t->view, stored, &ret->files, &own.partitions, err);
+	/* Nobody else writes a temporary table, so it needs no snapshot and may be newer than that. */
+	int rc = meta_is_temporary(stored->name)
+	                 ? META_VIEW_CURRENT
+	                 : meta_read_view_files(t->view, stored, &ret->files, &own.partitions, err);
 	if (rc < 0 || (rc == META_VIEW_CURRENT && !has_written(t, stored->id)))
 		return rc < 0 ? rc : 0;
 	if (rc == META_VIEW_CURRENT) {
@@ -76,11 +81,16 @@ int sql_txn_table(const struct sql_txn *t, const struct meta_table *stored,
 		own.partitions = meta_partitions_share(stored->partitions);
 	}
 	rc = 0;
-	for (size_t i = 0; rc == 0 && i < t->parts.n; i++)
-		if (t->parts.v[i].table == stored->id)
-			rc = meta_files_decode(&own, t->parts.v[i].pieces, t->parts.v[i].schema,
-			                       &ret->files, err);
-	if (!remove_replaced(t, stored->id, &ret->files) && rc == 0)
+	_cleanup_json_ json_t *pieces = json_array();
+	for (size_t i = 0; rc == 0 && i < t->parts.n; i++) {
+		const struct sql_txn_part *p = &t->parts.v[i];
+		if (p->table != stored->id)
+			continue;
+		json_array_extend(pieces, p->pieces);
+		rc = meta_files_decode(&own, p->pieces, p->schema, &ret->files, err);
+	}
+	if (rc == 0 &&
+	    !(meta_files_mark(&ret->files, pieces) && remove_replaced(t, stored->id, &ret->files)))
 		rc = err_set(err, SQL_ERR(1412),
 		             "Cannot read table %s.%s: the transaction was aborted; roll back and "
 		             "retry it",
@@ -144,6 +154,22 @@ void sql_txn_undo(struct sql_txn *t, size_t from, struct meta *m, const char *wh
 	if (!reachable)
 		json_array_clear(writes);
 	meta_txn_discard(m, writes);
+}
+
+void sql_txn_forget(struct sql_txn *t, int64_t table, struct meta *m)
+{
+	for (size_t i = t->parts.n; i-- > 0;) {
+		const struct sql_txn_part part = t->parts.v[i];
+		if (part.table != table)
+			continue;
+		memmove(&t->parts.v[i], &t->parts.v[i + 1], (t->parts.n - 1 - i) * sizeof(part));
+		t->parts.v[t->parts.n - 1] = part;
+		sql_txn_undo(t, t->parts.n - 1, m, "its table was dropped or truncated");
+		DATA_EACH(savepoint, t->savepoints) {
+			json_int_t n = data_get_int(savepoint, "parts", 0);
+			json_object_set_new(savepoint, "parts", json_integer(n - ((size_t)n > i)));
+		}
+	}
 }
 
 void sql_txn_clear(struct sql_txn *t)

@@ -55,6 +55,8 @@ int64_t sql_private_version(void);
 int sql_txn_add(struct sql_txn *t, struct sql_txn_part *part, struct err *err);
 /* Removes the parts from that one on, and has their files deleted. why: aborts their catalog transactions too, unless NULL. */
 void sql_txn_undo(struct sql_txn *t, size_t from, struct meta *m, const char *why);
+/* The same for the parts of one table. */
+void sql_txn_forget(struct sql_txn *t, int64_t table, struct meta *m);
 /* Both leave it zeroed. The first only frees it: for a commit that succeeded or may have. The second rolls it back. */
 void sql_txn_clear(struct sql_txn *t);
 void sql_txn_drop(struct sql_txn *t, struct meta *m, const char *why);

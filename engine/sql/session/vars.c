@@ -62,6 +62,7 @@ static const struct var {
 	{ "enable_exchange_pass_through", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_group_level_query_queue", SQL_VAR_BOOL, "true", FIXED },
 	{ "dynamic_overwrite", SQL_VAR_BOOL, "false", OBEYED },
+	{ "enable_groupby_use_output_alias", SQL_VAR_BOOL, "false", OBEYED },
 	{ "enable_insert_strict", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_load_profile", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_materialized_view_rewrite", SQL_VAR_BOOL, "true", OBEYED },
@@ -273,6 +274,8 @@ static char *value_of(struct sql_session *s, const struct var *v, enum sql_scope
 	const char *text = scope == SQL_SCOPE_SESSION ? map_get(s->variables, v->name) : NULL;
 	if (text)
 		return xstrdup(text);
+	if (scope == SQL_SCOPE_SESSION && strcmp(v->name, "roost_driver_transactions") == 0)
+		return xstrdup(s->driver_transactions ? "true" : "false");
 	if (v->flags & READ_ONLY || !s->server->meta)
 		return xstrdup(v->value);
 	struct meta *m = s->server->meta;
@@ -483,7 +486,7 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 		return err_set(err, SQL_ERR(1232),
 		               "Incorrect argument type to variable '%s': an integer", v->name);
 	if (strcmp(v->name, "time_zone") == 0)
-		return sql_zone_parse(s->server->parser, value, ret, err);
+		return sql_zone_parse(value, ret, err);
 	if (strcmp(v->name, "warehouse") == 0 &&
 	    meta_warehouse_id(s->server->meta, value, &n, err) < 0)
 		return err->code;
@@ -513,10 +516,17 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	return rc;
 }
 
-void sql_var_note_dialect(struct sql_session *s)
+static void note_dialect(struct sql_session *s)
 {
 	autofree char *dialect = value_of(s, find("sql_dialect"), SQL_SCOPE_SESSION);
 	s->trino = strcasecmp(dialect, "trino") == 0;
+}
+
+void sql_var_note_login(struct sql_session *s)
+{
+	autofree char *global = value_of(s, find("roost_driver_transactions"), SQL_SCOPE_GLOBAL);
+	s->driver_transactions = strcmp(global, "true") == 0;
+	note_dialect(s);
 }
 
 int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, const char *value,
@@ -549,7 +559,7 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 		(void)map_del(s->variables, v->name);
 	map_put(s->changed, v->name, s);
 	if (strcmp(v->name, "sql_dialect") == 0) {
-		sql_var_note_dialect(s);
+		note_dialect(s);
 		map_put(s->changed, "sql_mode", s);
 	}
 	if (strcmp(v->name, "warehouse") == 0)

@@ -26,6 +26,7 @@ char *sql_session_text(struct sql_session *s, const char *variable); /* malloc'd
 bool sql_var_medium(const char *text, enum coord_medium *ret);
 bool sql_var_goal(const char *text, enum coord_goal *ret, double *ret_limit);
 
-void sql_var_note_dialect(struct sql_session *s);
+/* Takes the global values that must not change under a connected client. */
+void sql_var_note_login(struct sql_session *s);
 
 #endif

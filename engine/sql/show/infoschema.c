@@ -142,7 +142,7 @@ static int text_length(const struct meta_column *c)
 {
 	enum { LONGEST = 65533 };
 	const char *open = strchr(c->declared, '(');
-	if (strcmp(c->type, "VARCHAR") != 0)
+	if (types_parse(c->type).kind != TYPES_VARCHAR)
 		return -1;
 	return open ? (int)strtol(open + 1, NULL, 10) : LONGEST;
 }
@@ -182,7 +182,7 @@ static void add_column(struct sql_rows *rows, const struct meta_table *t, size_t
 	add_number(rows, length < 0 ? -1 : length * 3);
 	add_number(rows, precision);
 	add_number(rows, scale);
-	add_number(rows, strcmp(c->type, "TIMESTAMP") == 0 ? 6 : -1);
+	add_number(rows, types_parse(c->type).kind == TYPES_DATETIME ? 6 : -1);
 	sql_rows_addn(rows, 2, NULL);
 	add_type(rows, c, true);
 	sql_rows_add(rows, !c->key                                  ? ""

@@ -7,7 +7,8 @@
 #include "engine/common/exec/exec.h"
 #include "engine/common/rpc.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/planner/query/exact_json.h"
+#include "engine/common/level.h"
+#include "engine/planner/query/kernels.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/session/infoschema.h"
@@ -143,10 +144,10 @@ static int execute(struct select *q, struct buf *result, struct err *err)
 			return SQL_NOT_MINE;
 	}
 	plan_show_json(q->bound, q->bound->node);
-	json_t *request =
-		json_pack("{s:s, s:o, s:O, s:{s:s, s:s, s:i}}", "op", "run", "ast",
-	                  ast_new_statement(plan_exact_json(q->bound->node)), "inputs", inputs,
-	                  "output", "kind", "exchange", "path", "", "inline", SQL_INFOSCHEMA_BYTES);
+	json_t *request = json_pack(
+		"{s:s, s:o, s:O, s:{s:s, s:s, s:i}}", "op", "run", "ast",
+		ast_new_statement(plan_lower(q->bound->node, FEATURE_LEVEL_SUPPORTED)), "inputs",
+		inputs, "output", "kind", "exchange", "path", "", "inline", SQL_INFOSCHEMA_BYTES);
 	int rc = exec_run(q->session->server->parser, request, deadline_in(EXEC_PARSE_MS), NULL,
 	                  NULL, &reply, err);
 	if (rc == EXEC_FAILED && data_is(reply, "error.code", RPC_E_SQL) &&
@@ -166,7 +167,6 @@ int sql_infoschema_select(struct sql_session *s, struct str sql, json_t *node,
 	int rc = bind_select(&q, sql, node, err);
 	if (rc != 0)
 		return rc;
-	autofree bool *large = sql_result_large(q.bound);
 	_cleanup_buf_ struct buf result = BUF_INIT(EXEC_MESSAGE_MAX);
 	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
 	rc = execute(&q, &result, err);
@@ -175,6 +175,6 @@ int sql_infoschema_select(struct sql_session *s, struct str sql, json_t *node,
 	if (rc != 0)
 		return rc;
 	sql_warn_constants(s, q.bound->warnings);
-	return sql_result_send(rows, (const char *const *)q.bound->names, large, q.bound->n_names,
-	                       sink, err);
+	return sql_result_send(rows, (const char *const *)q.bound->names, q.bound->types,
+	                       q.bound->n_names, sink, err);
 }

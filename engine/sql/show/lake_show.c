@@ -6,8 +6,8 @@
 
 static bool sees(struct sql_session *s, const char *db, const char *name)
 {
-	return meta_may(s->server->meta, &(struct meta_who){ s->user, s->roles }, META_ON_ANY, db,
-	                name, META_MAY_ALL);
+	return meta_may(s->server->meta, &(struct meta_who){ s->user, s->roles, s->groups },
+	                META_ON_ANY, db, name, META_MAY_ALL);
 }
 
 static int visit(struct sql_session *s, const char *db, struct sql_external **ret, struct err *err)
@@ -84,8 +84,10 @@ static int describe(struct sql_session *s, const char *db, const char *name, str
 		d->t.columns[d->t.n_columns++] = (struct meta_column){
 			.name = borrowed(data_text(f, "name")),
 			.type = borrowed(data_text(f, "type")),
-			.declared = xstrdup(sql_type_of(data_text(f, "type"), &type) ? type.declared
-			                                                             : "unknown"),
+			.declared =
+				xstrdup(data_is(f, "stored", "TIME")               ? "time"
+			                : sql_type_of(data_text(f, "type"), &type) ? type.declared
+			                                                           : "unknown"),
 			.nullable = !data_get_bool(f, "required", false),
 			.comment = borrowed(data_get_str(f, "doc"))
 		};

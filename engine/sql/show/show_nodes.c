@@ -35,6 +35,10 @@ static void add_error(struct sql_rows *rows, const struct cluster_node *n)
 {
 	if (n->alive && n->unwritable)
 		sql_rows_add(rows, n->error);
+	else if (n->alive && n->misses[0])
+		sql_rows_addf(rows, "cut off from %s", n->misses);
+	else if (n->alive && n->blacklisted_ts)
+		sql_rows_add(rows, "blacklisted, takes no new work");
 	else if (n->alive && n->draining)
 		sql_rows_add(rows, "SHUTDOWN: draining, takes no new work");
 	else

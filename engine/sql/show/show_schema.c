@@ -177,7 +177,8 @@ static void add_column(struct sql_rows *rows, const struct meta_table *t,
 	sql_rows_add(rows, c->name);
 	sql_rows_add(rows, c->declared);
 	if (full)
-		sql_rows_add(rows, strcmp(c->type, "VARCHAR") == 0 ? "utf8_general_ci" : NULL);
+		sql_rows_add(rows,
+		             types_parse(c->type).kind == TYPES_VARCHAR ? "utf8_general_ci" : NULL);
 	sql_rows_add(rows, c->nullable ? "YES" : "NO");
 	if (full)
 		sql_rows_add(rows, c->key ? "YES" : "");
@@ -286,7 +287,7 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 	if (!json_object_get(t->properties, SQL_AUTO_BUCKETS))
 		(void)buf_addf(b, " BUCKETS %d", t->buckets);
 	const char *order = data_get_str(t->properties, "roost\\.order_by");
-	if (order)
+	if (order && *order)
 		(void)buf_addf(b, "\nORDER BY(%s)", order);
 	sql_properties_ddl(b, t);
 	(void)buf_addc(b, ';');

@@ -141,6 +141,19 @@ static int64_t high_watermark(const struct consumer *c, size_t partition)
 	return high;
 }
 
+static int add_frame(struct batch *b, const rd_kafka_message_t *m, struct str row, bool rejected,
+                     struct err *err)
+{
+	const struct records_frame frame = { m->offset, m->partition, row.len & INT32_MAX,
+		                             rejected };
+	b->messages++;
+	b->bytes += (int64_t)row.len;
+	if (!fwrite_unlocked(&frame, sizeof(frame), 1, b->file) ||
+	    !fwrite_unlocked(row.p, row.len, 1, b->file))
+		return err_errno(err, "could not store Kafka messages");
+	return 0;
+}
+
 static int add_message(struct consumer *c, const rd_kafka_message_t *m, struct batch *b,
                        struct err *err)
 {
@@ -167,15 +180,11 @@ static int add_message(struct consumer *c, const rd_kafka_message_t *m, struct b
 		b->tombstones++;
 		return 0;
 	}
-	const struct records_frame frame = { m->offset, m->partition, row.len & INT32_MAX,
-		                             rc == NODE_KAFKA_REJECTED };
 	p->timestamp = rd_kafka_message_timestamp(m, NULL);
-	b->messages++;
-	b->bytes += (int64_t)row.len;
-	if (!fwrite_unlocked(&frame, sizeof(frame), 1, b->file) ||
-	    !fwrite_unlocked(row.p, row.len, 1, b->file))
-		return err_errno(err, "could not store Kafka messages");
-	return 0;
+	const struct str former = rc == 0 ? node_kafka_former_row(c->decoder) : STR_LIT("");
+	if (former.len && add_frame(b, m, former, false, err) < 0)
+		return err->code;
+	return add_frame(b, m, row, rc == NODE_KAFKA_REJECTED, err);
 }
 
 static bool is_behind(const struct consumer *c)
@@ -331,6 +340,7 @@ static int consume(struct consumer *c, struct node_ctx *ctx, const json_t *reque
 		return err->code;
 	note_positions(c, answer);
 	json_object_set_new(answer, "tombstones", json_integer(c->next.tombstones));
+	json_object_set_new(answer, "types", node_kafka_take_types(c->decoder));
 	fd_random_hex(c->batch, RPC_ID_LEN / 2);
 	json_object_update_new(answer,
 	                       json_pack("{s:s, s:b, s:I, s:I}", "batch", c->batch, "full",
@@ -379,12 +389,14 @@ int node_kafka_read(struct node_ctx *c, const json_t *request, json_t *answer, s
 	return 0;
 }
 
-int node_kafka_take(struct node_kafka *k, const json_t *request, const char *path, struct err *err)
+int node_kafka_take(struct node_kafka *k, const json_t *request, const char *path, bool *ret_typed,
+                    struct err *err)
 {
 	(void)pthread_mutex_lock(&k->lock);
 	const struct consumer *c = map_get(k->idle, data_text(request, "consumer"));
 	autofree char *from =
 		c && data_is(request, "batch", c->batch) ? xasprintf("%s/batch", c->dir) : NULL;
+	*ret_typed = c && node_kafka_is_typed(c->decoder);
 	bool moved = from && rename(from, path) == 0;
 	(void)pthread_mutex_unlock(&k->lock);
 	return moved ? 0

@@ -12,10 +12,12 @@ struct node_kafka_decoder {
 	struct {
 		uint32_t id;
 		struct avro *schema;
+		bool noted; /* in types */
 	} cache[SCHEMAS_MAX];
 	size_t fetched;
 	struct debezium debezium;
-	struct buf record, row;
+	json_t *key_fields, *types;
+	struct buf record, row, former;
 	struct err reason;
 };
 
@@ -24,7 +26,9 @@ struct node_kafka_decoder *node_kafka_decoder_new(const json_t *request)
 	struct node_kafka_decoder *d = xcalloc(1, sizeof(*d));
 	d->registry = xstrdup(data_text(request, "registry"));
 	d->unwraps = data_get_bool(request, "debezium", false);
-	d->record.max = d->row.max = RECORDS_BYTES_MAX;
+	d->key_fields = json_deep_copy(json_object_get(request, "key_fields"));
+	d->types = json_object();
+	d->record.max = d->row.max = d->former.max = RECORDS_BYTES_MAX;
 	return d;
 }
 
@@ -35,8 +39,29 @@ void node_kafka_decoder_free(struct node_kafka_decoder *d)
 	debezium_release(&d->debezium);
 	buf_free(&d->record);
 	buf_free(&d->row);
+	buf_free(&d->former);
+	json_decref(d->key_fields);
+	json_decref(d->types);
 	mem_free_secret(d->registry);
 	free(d);
+}
+
+static const struct avro *use_schema(struct node_kafka_decoder *d, size_t slot)
+{
+	if (!d->cache[slot].noted)
+		avro_note_types(d->cache[slot].schema, d->unwraps ? "after" : NULL, d->types);
+	d->cache[slot].noted = true;
+	return d->cache[slot].schema;
+}
+
+json_t *node_kafka_take_types(struct node_kafka_decoder *d)
+{
+	json_t *types = d->types;
+	d->types = json_object();
+	d->debezium.noted = false;
+	for (size_t i = 0; i < SCHEMAS_MAX; i++)
+		d->cache[i].noted = false;
+	return types;
 }
 
 static int find_schema(struct node_kafka_decoder *d, uint32_t id, const struct avro **ret,
@@ -44,7 +69,7 @@ static int find_schema(struct node_kafka_decoder *d, uint32_t id, const struct a
 {
 	for (size_t i = 0; i < SCHEMAS_MAX; i++) {
 		if (d->cache[i].schema && d->cache[i].id == id) {
-			*ret = d->cache[i].schema;
+			*ret = use_schema(d, i);
 			return 0;
 		}
 	}
@@ -64,7 +89,9 @@ static int find_schema(struct node_kafka_decoder *d, uint32_t id, const struct a
 	size_t slot = d->fetched++ % SCHEMAS_MAX;
 	avro_close(d->cache[slot].schema);
 	d->cache[slot].id = id;
-	*ret = d->cache[slot].schema = schema;
+	d->cache[slot].schema = schema;
+	d->cache[slot].noted = false;
+	*ret = use_schema(d, slot);
 	return 0;
 }
 
@@ -83,28 +110,53 @@ static int decode_avro(struct node_kafka_decoder *d, struct str *message, struct
 	if (find_schema(d, (uint32_t)bytes_signed((struct str){ message->p, HEADER_BYTES }, true),
 	                &schema, err) < 0)
 		return err->code;
-	buf_reset(&d->record);
-	if (!avro_print(schema,
-	                (struct str){ message->p + HEADER_BYTES, message->len - HEADER_BYTES },
-	                &d->record))
+	if (!avro_decode(schema,
+	                 (struct str){ message->p + HEADER_BYTES, message->len - HEADER_BYTES },
+	                 &d->record))
 		return reject(message, d->record.overflow
 		                               ? "the row is too large"
 		                               : "the message does not match its Avro schema");
-	*message = buf_str(&d->record);
 	return 0;
+}
+
+static int decode_json(struct node_kafka_decoder *d, struct str *message)
+{
+	if (debezium_decode(&d->debezium, *message, &d->record, &d->reason) < 0)
+		return reject(message, d->reason.msg);
+	debezium_note_types(&d->debezium, d->types);
+	return 0;
+}
+
+bool node_kafka_is_typed(const struct node_kafka_decoder *d)
+{
+	return *d->registry || d->unwraps;
 }
 
 int node_kafka_decode(struct node_kafka_decoder *d, struct str *message, struct err *err)
 {
 	if (!message->len)
 		return NODE_KAFKA_TOMBSTONE;
-	int rc = *d->registry ? decode_avro(d, message, err) : 0;
-	if (rc != 0 || !d->unwraps)
+	if (!node_kafka_is_typed(d))
+		return 0;
+	buf_reset(&d->record);
+	int rc = *d->registry ? decode_avro(d, message, err) : decode_json(d, message);
+	if (rc != 0)
 		return rc;
+	*message = buf_str(&d->record);
+	if (!d->unwraps)
+		return 0;
 	buf_reset(&d->row);
-	rc = debezium_row(&d->debezium, *message, &d->row, &d->reason);
+	rc = debezium_row(*message, &d->row, &d->reason);
 	if (rc < 0)
 		return reject(message, d->reason.msg);
 	*message = buf_str(&d->row);
 	return rc == DEBEZIUM_TOMBSTONE ? NODE_KAFKA_TOMBSTONE : 0;
+}
+
+struct str node_kafka_former_row(struct node_kafka_decoder *d)
+{
+	buf_reset(&d->former);
+	return d->key_fields && debezium_former_row(buf_str(&d->record), d->key_fields, &d->former)
+	               ? buf_str(&d->former)
+	               : STR_LIT("");
 }

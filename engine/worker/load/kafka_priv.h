@@ -50,11 +50,17 @@ struct node_kafka_anchor node_kafka_anchor_of(const rd_kafka_message_t *m);
 int node_kafka_sample(struct node_kafka_client *c, struct node_kafka_anchor *all, size_t n,
                       struct deadline by, struct err *err);
 
-/* kafka_decode.c: Avro and change events as JSON rows. */
+/* kafka_decode.c: Avro and change events as values of formats/typed.h. */
 enum { NODE_KAFKA_TOMBSTONE = 1, NODE_KAFKA_REJECTED };
 struct node_kafka_decoder *node_kafka_decoder_new(const json_t *request);
 void node_kafka_decoder_free(struct node_kafka_decoder *d);
+/* If not, messages stay as they are. */
+bool node_kafka_is_typed(const struct node_kafka_decoder *d);
 /* Replaces the message with its row, or with the reason for NODE_KAFKA_REJECTED. Both are valid until the next call. */
 int node_kafka_decode(struct node_kafka_decoder *d, struct str *message, struct err *err);
+/* After a message was decoded: the delete that must precede its row, because it changes the table's key; or empty. */
+struct str node_kafka_former_row(struct node_kafka_decoder *d);
+/* The TYPES (formats/logical.h) of the messages since the last call. */
+json_t *node_kafka_take_types(struct node_kafka_decoder *d);
 
 #endif

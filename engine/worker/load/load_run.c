@@ -84,6 +84,7 @@ static int take_expressions(struct node_load *l, const json_t *reply)
 		json_array_append_new(
 			l->spec.warnings,
 			json_string("timezone is ignored until the leader FE is upgraded"));
+	(void)json_object_set(l->spec.options, "replaces", json_object_get(reply, "replaces"));
 	node_load_check_overflow(l, json_object_get(reply, "overflow_checks"));
 	if (json_object_size(trees))
 		json_object_set(l->spec.options, "expressions", trees);
@@ -148,9 +149,21 @@ static int begin(struct node_load *l)
 	return call_leader(l, "load/begin", message, &reply) == 200 ? begin_read(l, reply) : -1;
 }
 
+/* Back-pressure: the leader asks for it while the table's compaction is behind. */
+static void wait_for_compaction(struct node_load *l)
+{
+	enum { STEP_MS = 50 };
+	struct deadline until = deadline_in(data_get_int(l->output, "delay_ms", 0));
+	(void)json_object_del(l->output, "delay_ms");
+	while (!deadline_passed(until) && !node_refuses(l->node) &&
+	       deadline_left_ms(l->ctx.by) > NODE_FE_CALL_MS)
+		clock_sleep_ms(STEP_MS);
+}
+
 /* == two-phase commit ======================================================================================== */
 int node_load_prepare(struct node_load *l, json_t *message, int64_t timeout_ms)
 {
+	wait_for_compaction(l);
 	(void)json_object_set_new(message, "prepared_timeout_ms", json_integer(timeout_ms));
 	(void)json_object_set_new(message, "counts",
 	                          json_pack("{s:I, s:I, s:I, s:I}", "total", (json_int_t)l->total,
@@ -228,6 +241,7 @@ static bool asks_again(int rc, int status, const json_t *reply)
 
 enum node_load_status node_load_commit(struct node_load *l, const json_t *message)
 {
+	wait_for_compaction(l);
 	int64_t left = deadline_left_ms(l->ctx.by);
 	struct deadline by = deadline_in(left > COMMIT_LEAST_MS ? left : COMMIT_LEAST_MS);
 	for (unsigned attempt = 0; !deadline_passed(by) && !stopping(l->node); attempt++) {

@@ -68,7 +68,11 @@ static int gather(struct node_load *l, const json_t *request, struct err *err)
 	json_object_set(l->spec.options, "change_events", json_object_get(request, "debezium"));
 	l->bytes = data_get_int(request, "bytes", 0);
 	json_array_append_new(l->batch.paths, json_sprintf("%s/messages", l->ctx.scratch));
-	return node_kafka_take(l->node->kafka, request, data_text(l->batch.paths, "0"), err);
+	bool typed = false;
+	int rc = node_kafka_take(l->node->kafka, request, data_text(l->batch.paths, "0"), &typed,
+	                         err);
+	json_object_set_new(l->spec.options, "typed_rows", json_boolean(typed));
+	return rc;
 }
 
 static int write_rows(struct node_load *l, const json_t *request, json_t *answer)

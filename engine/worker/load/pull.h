@@ -12,6 +12,8 @@
  *   pending    {partition: time in ms, or -2 for the beginning}; watermarks returns their offsets, and low is null for offline partitions
  *   anchors    {partition: [offset, digest]}; consume verifies them and returns new ones, and the number of tombstones
  *
+ * key_fields names the fields of change events that make up the table's key. consume returns the `types` of its messages' fields.
+ *
  * All have timeout_ms. A failure that a retry cannot cure is answered with {fatal: message}. Thread: safe. */
 #ifndef ROOST_ENGINE_NODE_PULL_H
 #define ROOST_ENGINE_NODE_PULL_H
@@ -28,6 +30,7 @@ void node_kafka_free(struct node_kafka *k);
 void node_kafka_expire(struct node_kafka *k);
 int node_kafka_read(struct node_ctx *c, const json_t *request, json_t *answer, struct err *err);
 /* Moves the file of the consumer's last batch to path. */
-int node_kafka_take(struct node_kafka *k, const json_t *request, const char *path, struct err *err);
+int node_kafka_take(struct node_kafka *k, const json_t *request, const char *path, bool *ret_typed,
+                    struct err *err);
 
 #endif

@@ -9,24 +9,46 @@
 #include "lib/data/json.h"
 #include "lib/net/node_tls.h"
 
-static struct http_client *client_take(struct node *n, struct err *err)
+/* The scheme and authority of a URL. */
+static uint64_t peer_of(const char *url)
+{
+	const char *host = strstr(url, "://");
+	size_t len = host ? (size_t)(host + 3 - url) + strcspn(host + 3, "/") : strlen(url);
+	return str_hash((struct str){ url, len }, 0);
+}
+
+static struct http_client *remove_client(struct node *n, size_t at)
+{
+	struct http_client *c = n->clients[at].client;
+	memmove(&n->clients[at], &n->clients[at + 1], (--n->n_clients - at) * sizeof(*n->clients));
+	return c;
+}
+
+/* A client serves one peer only, so that its connection stays open however many peers there are. */
+static struct http_client *client_take(struct node *n, uint64_t peer, struct err *err)
 {
 	struct http_client *c = NULL;
 	(void)pthread_mutex_lock(&n->lock);
-	if (n->n_clients)
-		c = n->clients[--n->n_clients];
+	for (size_t i = n->n_clients; i > 0 && !c; i--)
+		if (n->clients[i - 1].peer == peer)
+			c = remove_client(n, i - 1);
 	(void)pthread_mutex_unlock(&n->lock);
 	if (!c)
 		(void)http_client_new(http_node_tls(), &c, err);
 	return c;
 }
 
-static void client_give(struct node *n, struct http_client *c)
+static void client_give(struct node *n, uint64_t peer, struct http_client *c)
 {
+	size_t same = 0;
 	(void)pthread_mutex_lock(&n->lock);
-	if (c && n->n_clients < n->sizes.idle_clients) {
-		n->clients[n->n_clients++] = c;
-		c = NULL;
+	for (size_t i = 0; i < n->n_clients; i++)
+		same += n->clients[i].peer == peer;
+	if (same < n->sizes.idle_clients) {
+		struct http_client *oldest =
+			n->n_clients == ARRAY_LEN(n->clients) ? remove_client(n, 0) : NULL;
+		n->clients[n->n_clients++] = (struct node_client){ peer, c };
+		c = oldest;
 	}
 	(void)pthread_mutex_unlock(&n->lock);
 	http_client_free(c);
@@ -101,7 +123,8 @@ static int fe_url(struct node *n, const char *path, struct buf *out, struct err 
 int node_call(struct node *n, const struct http_call *call, struct http_reply *reply,
               struct err *err)
 {
-	struct http_client *client = client_take(n, err);
+	uint64_t peer = peer_of(call->url);
+	struct http_client *client = client_take(n, peer, err);
 	if (!client)
 		return -EIO;
 	char *token = node_token(n);
@@ -109,7 +132,7 @@ int node_call(struct node *n, const struct http_call *call, struct http_reply *r
 	own.bearer = token;
 	int rc = http_call(client, &own, reply, err);
 	mem_free_secret(token);
-	client_give(n, client);
+	client_give(n, peer, client);
 	return rc;
 }
 

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "engine/common/exchange/combine.h"
+#include "engine/common/exec/inbox.h"
 #include "engine/worker/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -26,6 +27,19 @@ static int finish(struct xchg_writer *w, uint32_t partitions, json_t *columns, j
 	return 0;
 }
 
+/* A part is in memory only if its producer could not store it. */
+static int open_input(const struct node_ctx *c, const json_t *file, struct err *err)
+{
+	const struct exec_inbox_part held = { data_get_int(file, "inbox", 0),
+		                              data_get_int(file, "bytes", 0) };
+	if (held.bytes) {
+		autofree char *path = xasprintf("%s/held-%lld.rx", c->scratch, (long long)held.at);
+		return exec_inbox_save(&held, path, err);
+	}
+	int fd = open(data_text(file, "path"), O_RDONLY | O_CLOEXEC);
+	return fd < 0 ? err_errno(err, "an input to combine") : fd;
+}
+
 int node_combine(struct node_ctx *c, const json_t *run, const json_t *request, json_t **ret_reply)
 {
 	struct err err = ERR_INIT;
@@ -41,8 +55,8 @@ int node_combine(struct node_ctx *c, const json_t *run, const json_t *request, j
 	for (; rc == 0 && n < json_array_size(files); n++) {
 		const json_t *file = json_array_get(files, n);
 		runs[n].first = (uint32_t)data_get_int(file, "from", 0);
-		runs[n].fd = open(data_text(file, "path"), O_RDONLY | O_CLOEXEC);
-		rc = runs[n].fd < 0 ? err_errno(&err, "an input to combine") : 0;
+		runs[n].fd = open_input(c, file, &err);
+		rc = runs[n].fd < 0 ? runs[n].fd : 0;
 	}
 	if (rc == 0)
 		rc = xchg_combine(runs, n, (uint32_t)data_get_int(run, "from", 0),

@@ -1,22 +1,17 @@
 /* Inputs of a task become files on this disk: rowsets are pinned, those of other nodes and objects come through the
- * cache, exchange files of peers are streamed into the scratch folder, our own are linked there. Memory does not grow with
- * their size. */
-#include <errno.h>
-#include <fcntl.h>
+ * cache, and exchange parts through parts.h. Memory is bounded whatever their size. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/parts.h"
 #include "engine/common/rowset/list.h"
-#include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum { BUCKET_THREADS = 16, FETCH_IDLE_MS = 15000, FETCH_TRIES = 3, COLD_BYTES = 4 << 20 };
+enum { BUCKET_THREADS = 16, COLD_BYTES = 4 << 20 };
 
 enum file_kind {
 	FILE_ROWSET,
@@ -31,7 +26,10 @@ struct file {
 	const char *form;
 	int64_t partition;
 	bool deletes;
-	const struct s3_target *s3; /* of an object */
+	bool vector;                     /* a delete vector of the last data file before it */
+	bool disjoint;                   /* it shares no key with the other files of its input */
+	int64_t deleted, write, row_ids; /* rpc.h's deleted, write and number */
+	const struct s3_target *s3;      /* of an object */
 	struct store_rowset rowset;
 	struct store_entry *replica; /* pinned unless NULL */
 	const json_t *peers;         /* that have the rowset; may be NULL */
@@ -39,9 +37,10 @@ struct file {
 	bool native;                 /* not the object, but its columns, decoded */
 	struct store_cached *cached; /* pinned unless NULL */
 	struct store_cached *keys;   /* likewise; see node_object_file */
+	json_t *stored;              /* see node_object_file */
 	bool keys_first;
 	char *path;
-	int64_t part_from, part_to; /* of the file at path */
+	struct node_part part;
 	size_t number;
 	const json_t *input; /* of FILE_LAKE and FILE_OBJECT */
 	struct node_lake_file lake;
@@ -52,6 +51,7 @@ struct input {
 	struct s3_target s3;
 	size_t first, end; /* its files */
 	json_t *stored;    /* by form: the columns that such objects have */
+	bool disjoint;
 };
 
 struct node_inputs {
@@ -89,8 +89,11 @@ static int fetch_rowset(struct node_ctx *c, struct file *f)
 /* == an object =============================================================================================== */
 static struct node_object object_of(const struct file *f)
 {
-	const json_t *merge = json_object_get(f->input, "merge");
+	const json_t *merge = f->disjoint ? NULL : json_object_get(f->input, "merge");
+	if (f->vector)
+		return (struct node_object){ .s3 = f->s3, .object = f->from, .whole = true };
 	return (struct node_object){ .s3 = f->s3,
+		                     .numbered = !merge && (f->deleted || f->row_ids),
 		                     .object = f->from,
 		                     .columns = f->columns,
 		                     .uncached = data_get_bool(f->input, "uncached", false),
@@ -99,7 +102,8 @@ static struct node_object object_of(const struct file *f)
 		                                           : NULL };
 }
 
-/* A key table's scan waits for a few missing segments, since it is fastest with all. If many are missing, it waits only for their keys. */
+/* Cached segments need no thread.
+ * A key table's scan waits for a few missing ones, since it is fastest with all. If many are missing, it waits only for their keys. */
 static void pin_segments(struct node_ctx *c, struct file *files, const struct input *in)
 {
 	int64_t all = 0, missing = 0;
@@ -108,13 +112,15 @@ static void pin_segments(struct node_ctx *c, struct file *files, const struct in
 	for (size_t i = in->first; i < in->end; i++) {
 		struct file *f = &files[i];
 		const struct node_object o = object_of(f);
-		if (!o.keyed || o.uncached)
+		if (f->vector)
+			continue;
+		if (o.uncached)
 			return;
 		int64_t bytes = data_get_int(f->from, "bytes", 0);
 		f->cached = node_object_segment(c, &o);
 		f->native = f->cached != NULL;
 		f->path = f->cached ? xstrdup(store_cached_path(f->cached)) : NULL;
-		missing += f->cached ? 0 : bytes;
+		missing += f->cached || !o.keyed ? 0 : bytes;
 		all += bytes;
 	}
 	for (size_t i = in->first; i < in->end && missing > COLD_BYTES && missing > all / 4; i++)
@@ -132,143 +138,8 @@ static int fetch_object(struct node_ctx *c, struct file *f)
 	f->cached = file.cached;
 	f->native = file.native;
 	f->keys = file.keys;
+	f->stored = file.stored;
 	return 0;
-}
-
-/* == a part of an exchange =================================================================================== */
-static int lost(struct node_ctx *c, const struct file *f, const char *why)
-{
-	const char *addr = data_get_str(f->from, "addr");
-	(void)pthread_mutex_lock(c->fail_lock);
-	if (!c->fail->code) {
-		c->fail->stage = (int)data_get_int(f->from, "stage", 0);
-		c->fail->task = (int)data_get_int(f->from, "task", 0);
-		(void)snprintf(c->fail->node, sizeof(c->fail->node), "%s", addr);
-	}
-	(void)node_fail(c->fail, RPC_E_INPUT_LOST, true,
-	                "output of stage %" PRId64 " task %" PRId64 " at %s: %s",
-	                data_get_int(f->from, "stage", 0), data_get_int(f->from, "task", 0), addr,
-	                why);
-	(void)pthread_mutex_unlock(c->fail_lock);
-	return -1;
-}
-
-static struct store_attempt producer(const struct node_ctx *c, const struct file *f)
-{
-	struct store_attempt a = { .stage = (int)data_get_int(f->from, "stage", 0),
-		                   .task = (int)data_get_int(f->from, "task", 0),
-		                   .attempt = (int)data_get_int(f->from, "attempt", 0) };
-	memcpy(a.query, c->id.query, sizeof(a.query));
-	return a;
-}
-
-/* A link keeps the bytes for this task when the query's files are dropped meanwhile. */
-static int link_part(struct node_ctx *c, struct file *f)
-{
-	struct store_attempt a = producer(c, f);
-	autofree char *from = NULL;
-	struct err err = { .msg = "not here" };
-	if (store_spill_find(c->node->spill, &a, &from) == STORE_ABSENT &&
-	    (!json_object_get(f->from, "stored") ||
-	     node_bucket_get(c, &a, f->from, &from, &err) < 0))
-		return lost(c, f, err.msg);
-	if (link(from, f->path) < 0)
-		return lost(c, f, strerror(errno));
-	return 0;
-}
-
-struct part_fetch {
-	struct node_ctx *ctx;
-	int fd;
-	struct err err; /* of the local write */
-	struct buf refusal;
-	int64_t bytes;
-};
-
-static int part_body(void *arg, int status, const char *data, size_t len)
-{
-	struct part_fetch *p = arg;
-	if (status != 200) {
-		(void)buf_add(&p->refusal, data, len);
-		return 0;
-	}
-	p->bytes += (int64_t)len;
-	return fd_write_all(p->fd, data, len, &p->err) < 0;
-}
-
-static bool part_stop(void *arg)
-{
-	return node_ctx_should_stop(((struct part_fetch *)arg)->ctx);
-}
-
-static int part_call(struct node_ctx *c, const struct file *f, struct part_fetch *p,
-                     struct http_reply *reply, struct err *err)
-{
-	struct store_attempt a = producer(c, f);
-	autofree char *url =
-		xasprintf("http://%s/rpc/v1/exchange/%s/%d/%d/%d?from=%" PRId64 "&to=%" PRId64,
-	                  data_get_str(f->from, "addr"), a.query, a.stage, a.task, a.attempt,
-	                  data_get_int(f->from, "from", 0), data_get_int(f->from, "to", 0));
-	const struct http_call call = { .url = url,
-		                        .by = c->by,
-		                        .idle_timeout_ms = FETCH_IDLE_MS,
-		                        .on_body = part_body,
-		                        .should_stop = part_stop,
-		                        .arg = p };
-	return node_call(c->node, &call, reply, err);
-}
-
-/* One try: 0, -1 failed for good (ctx filled), 1 try again (err says why). */
-static int part_try(struct node_ctx *c, struct file *f, struct err *err)
-{
-	_cleanup_(fd_closep) int fd = open(f->path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	struct part_fetch p = { .ctx = c, .fd = fd, .err = ERR_INIT, .refusal = BUF_INIT(16384) };
-	if (fd < 0) {
-		(void)err_errno(err, "%s", f->path);
-		return node_ctx_fail_err(c, err);
-	}
-	int rc = part_call(c, f, &p, &reply, err);
-	_cleanup_buf_ struct buf refusal = p.refusal;
-	if (p.err.code)
-		return node_ctx_fail_err(c, &p.err);
-	if (rc == -ECANCELED || rc == -ETIMEDOUT) {
-		if (part_stop(&p) || deadline_passed(c->by))
-			return node_ctx_fail_err(c, err);
-		return 1;
-	}
-	if (rc < 0)
-		return 1;
-	if (reply.status == 200) {
-		atomic_fetch_add(&c->node->count.exchange_bytes_fetched, (uint64_t)p.bytes);
-		return 0;
-	}
-	(void)err_set(err, -EIO, "HTTP %d", reply.status);
-	return reply.status == 404 ? lost(c, f, "the node does not have it any more") : 1;
-}
-
-static int fetch_part(struct node_ctx *c, struct file *f)
-{
-	const char *addr = data_get_str(f->from, "addr");
-	struct err err = ERR_INIT;
-	if (data_get_str(f->from, "data")) /* it came with its task, and needs no file */
-		return 0;
-	f->path = xasprintf("%s/in-%zu.rx", c->scratch, f->number);
-	f->part_from = 0;
-	f->part_to = data_get_int(f->from, "to", 0) - data_get_int(f->from, "from", 0);
-	if (json_object_get(f->from, "stored") || node_is_self(c->node, addr)) {
-		f->part_from = data_get_int(f->from, "from", 0);
-		f->part_to = data_get_int(f->from, "to", 0);
-		return link_part(c, f);
-	}
-	for (unsigned attempt = 0; attempt < FETCH_TRIES; attempt++) {
-		if (attempt)
-			clock_sleep_ms(http_backoff_ms(attempt, 50, 500));
-		int rc = part_try(c, f, &err);
-		if (rc <= 0)
-			return rc;
-	}
-	return lost(c, f, err.msg);
 }
 
 /* == all of them ============================================================================================= */
@@ -293,7 +164,9 @@ static void fetch_one(void *arg, size_t i)
 		(void)node_lake_get(x->ctx, f->input, f->from, &f->lake);
 		break;
 	case FILE_PART:
-		(void)fetch_part(x->ctx, f);
+		f->part.from = f->from;
+		(void)node_part_fetch(x->ctx, f->number, &f->part);
+		f->path = TAKE_PTR(f->part.path);
 		break;
 	}
 }
@@ -333,6 +206,10 @@ static void list_tablets(struct node_inputs *all, const json_t *input)
 			f->form = form_of(forms, r.schema);
 			f->partition = r.partition;
 			f->deletes = r.deletes;
+			f->vector = r.vector;
+			f->deleted = r.deleted;
+			f->write = r.write;
+			f->row_ids = r.number;
 		}
 	}
 }
@@ -350,32 +227,67 @@ static void add_stored(json_t *columns, const json_t *forms)
 	}
 }
 
-/* Those of the columns that an object of that form has, as it has them; and whether keys go, when it tells. */
-static const json_t *stored_columns(struct input *in, const char *form, bool deletes)
+static void add_column(json_t *columns, json_t *column)
 {
-	if (!form && !deletes)
+	DATA_EACH(there, columns)
+		if (data_is(there, "name", data_text(column, "name")))
+			return;
+	json_array_append(columns, column);
+}
+
+/* Those of the columns that the object has, as it has them; __op if it has tombstones; and the distribution columns if only some
+ * of its buckets are read. */
+static const json_t *stored_columns(struct input *in, const struct file *f)
+{
+	bool shared = json_object_get(f->from, "keep");
+	if (!f->form && !f->deletes && !shared && !f->row_ids)
 		return json_object_get(in->json, "columns");
 	if (!in->stored)
 		in->stored = json_object();
-	autofree char *key = xasprintf("%s%s", form ? form : "", deletes ? "-" : "");
+	autofree char *key = xasprintf("%s %d %d", f->form ? f->form : "", f->deletes, shared);
 	json_t *columns = json_object_get(in->stored, key);
 	if (columns)
 		return columns;
-	columns = form ? json_array() : json_copy(json_object_get(in->json, "columns"));
+	columns = f->form ? json_array() : json_copy(json_object_get(in->json, "columns"));
 	json_object_set_new(in->stored, key, columns);
-	if (deletes)
+	if (f->deletes)
 		json_array_append_new(columns,
 		                      json_pack("{s:s, s:s}", "name", "__op", "type", "TINYINT"));
-	if (!form)
-		return columns;
-	add_stored(columns, json_object_get(json_object_get(in->json, "forms"), form));
+	if (f->form)
+		add_stored(columns, json_object_get(json_object_get(in->json, "forms"), f->form));
+	DATA_EACH(column, shared ? data_get(in->json, "distribution.columns") : NULL)
+		add_column(columns, column);
+	for (size_t i = f->row_ids ? json_array_size(columns) : 0; i-- > 0;)
+		if (data_is(json_array_get(columns, i), "name", RPC_ROW_ID))
+			json_array_remove(columns, i);
 	return columns;
+}
+
+/* Whether stored delete vectors leave each key once, so that no keys need to be read. */
+static bool is_disjoint(const json_t *input)
+{
+	if (!data_get(input, "merge") || data_get(input, "merge.keep"))
+		return false;
+	_cleanup_json_ json_t *writes = json_object();
+	bool resolved = false;
+	DATA_EACH(object, json_object_get(input, "objects")) {
+		const int64_t partition = data_get_int(object, "partition", 0);
+		const char *key = (const char *)&partition;
+		json_t *write = json_object_get(object, "write");
+		const json_t *other = json_object_getn(writes, key, sizeof(partition));
+		if (!write || (other && !json_equal(other, write)))
+			return false;
+		json_object_setn_nocheck(writes, key, sizeof(partition), write);
+		resolved |= data_get_bool(object, "resolved", false);
+	}
+	return resolved;
 }
 
 static void list_objects(struct node_inputs *all, struct input *in)
 {
 	size_t i;
 	json_t *item;
+	in->disjoint = is_disjoint(in->json);
 	json_array_foreach(json_object_get(in->json, "objects"), i, item)
 	{
 		struct file *f = add_file(all, FILE_OBJECT, item);
@@ -384,7 +296,13 @@ static void list_objects(struct node_inputs *all, struct input *in)
 		                  data_get_int(item, "schema", 0));
 		f->partition = data_get_int(item, "partition", 0);
 		f->deletes = data_get_bool(item, "deletes", false);
-		f->columns = stored_columns(in, f->form, f->deletes);
+		f->disjoint = in->disjoint;
+		f->deleted = data_get_int(item, "deleted", 0);
+		f->write = data_get_int(item, "write", 0);
+		f->row_ids = data_get_int(item, "number", 0);
+		f->columns = stored_columns(in, f);
+		DATA_EACH(vector, json_object_get(item, "vectors"))
+			add_file(all, FILE_OBJECT, vector)->vector = true;
 	}
 }
 
@@ -412,6 +330,20 @@ static int list_input(struct node_inputs *all, const json_t *json, struct err *e
 	return rc;
 }
 
+static void add_marks(const struct file *f, json_t *item)
+{
+	if (f->write)
+		json_object_set_new(item, "write", json_integer(f->write));
+	if (f->stored)
+		json_object_set(item, "stored", f->stored);
+	if (f->row_ids)
+		json_object_set_new(item, "number", json_integer(f->row_ids));
+	if (f->deleted)
+		json_object_update_new(item, json_pack("{s:I, s:[], s:O*}", "deleted",
+		                                       (json_int_t)f->deleted, "vectors", "rows",
+		                                       json_object_get(f->from, "rows")));
+}
+
 static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 {
 	json_t *files = json_array();
@@ -420,21 +352,34 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 		const struct file *f = &all->files.v[i];
 		json_t *item =
 			f->lake.item ? json_incref(f->lake.item) : json_string_nocheck(f->path);
+		if (f->vector) {
+			const json_t *last = json_array_get(files, json_array_size(files) - 1);
+			(void)json_array_append_new(json_object_get(last, "vectors"), item);
+			continue;
+		}
 		/* The executor knows a replica's format by its file name, but not that of a copy. */
 		bool segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
-		if (f->kind == FILE_PART && !f->path)
+		if (f->kind == FILE_PART && f->part.inbox.bytes)
+			item = json_pack("{s:I, s:I}", "inbox", (json_int_t)f->part.inbox.at,
+			                 "bytes", (json_int_t)f->part.inbox.bytes);
+		else if (f->kind == FILE_PART && !f->path)
 			item = json_pack("{s:O}", "data", json_object_get(f->from, "data"));
 		else if (f->kind == FILE_PART)
 			item = json_pack("{s:o, s:I, s:I}", "path", item, "from",
-			                 (json_int_t)f->part_from, "to", (json_int_t)f->part_to);
-		else if (merge || segment || f->form)
+			                 (json_int_t)f->part.first, "to", (json_int_t)f->part.end);
+		else if (merge || segment || f->form || f->deleted || f->row_ids ||
+		         json_object_get(f->from, "keep"))
 			item = json_pack("{s:o, s:o*, s:s*, s:o*, s:o*, s:o*}", "path", item,
 			                 "native", segment ? json_true() : NULL, "form", f->form,
 			                 "group", merge ? json_integer(f->rowset.tablet) : NULL,
 			                 "deletes", merge && f->deletes ? json_true() : NULL,
 			                 "partition", merge ? json_integer(f->partition) : NULL);
+		if (json_is_object(item))
+			add_marks(f, item);
 		if (merge && f->kind == FILE_OBJECT)
-			(void)json_object_set(item, "write", json_object_get(f->from, "write"));
+			(void)json_object_set(item, "bucket", json_object_get(f->from, "bucket"));
+		if (f->kind == FILE_OBJECT)
+			(void)json_object_set(item, "keep", json_object_get(f->from, "keep"));
 		if (f->keys)
 			json_object_set_new(item, "keys",
 			                    json_string_nocheck(store_cached_path(f->keys)));
@@ -458,6 +403,11 @@ static json_t *exec_inputs(const struct node_inputs *all)
 		                  json_object_get(in->json, "needles"), "rows",
 		                  json_object_get(in->json, "rows"), "files", exec_files(all, in));
 		(void)json_object_set(item, "select", json_object_get(in->json, "select"));
+		(void)json_object_set(item, "distribution",
+		                      json_object_get(in->json, "distribution"));
+		(void)json_object_set(item, "inverted", json_object_get(in->json, "inverted"));
+		if (in->disjoint)
+			(void)json_object_set_new(item, "disjoint", json_true());
 		(void)json_object_set(item, "hints", json_object_get(in->json, "hints"));
 		(void)json_object_set(item, "lake", json_object_get(in->json, "lake"));
 		(void)json_array_append_new(list, item);
@@ -538,7 +488,7 @@ static bool failed_strangely(struct node_ctx *c)
 /* What was made here is made anew, whether it is to blame or not. */
 static bool damaged(struct store *store, const struct file *f)
 {
-	if (f->native || f->keys)
+	if (f->native || f->keys || (f->vector && f->kind == FILE_OBJECT))
 		return true;
 	return f->kind == FILE_ROWSET && f->path &&
 	       !(f->cached ? store_file_is(f->path, &f->rowset) : store_verify(store, &f->rowset));
@@ -583,6 +533,8 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 			store_cache_release(c->node->cache, f->keys);
 		if (f->lake.item)
 			node_lake_release(c, f->input, &f->lake);
+		exec_inbox_free(&f->part.inbox);
+		json_decref(f->stored);
 		free(f->path);
 	}
 	for (size_t i = 0; i < all->inputs.n; i++) {

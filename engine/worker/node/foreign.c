@@ -58,6 +58,7 @@ static int copy_call(struct copy *p, const char *peer, struct http_reply *reply,
 	const struct http_call call = { .url = url,
 		                        .by = c->by,
 		                        .idle_timeout_ms = PEER_IDLE_MS,
+		                        .watched = true,
 		                        .on_body = copy_body,
 		                        .should_stop = copy_stop,
 		                        .arg = p };
@@ -118,7 +119,7 @@ static int foreign_load(void *arg, int fd, struct err *err)
 
 char *node_foreign_name(const struct store_rowset *rowset)
 {
-	return xasprintf("rowset\n%" PRId64 "\n%s\n%08x", rowset->tablet, rowset->id, rowset->crc);
+	return xasprintf("%" PRId64 "/%s\n%08x", rowset->tablet, rowset->id, rowset->crc);
 }
 
 int node_foreign_get(struct node_ctx *c, const struct store_rowset *rowset, const json_t *peers,
@@ -134,6 +135,8 @@ int node_foreign_get(struct node_ctx *c, const struct store_rowset *rowset, cons
 		                             .should_stop = foreign_stop,
 		                             .arg = &f,
 		                             .by = c->by };
-	return store_cache_get(c->node->cache, &ask, ret, &err) < 0 ? node_ctx_fail_err(c, &err)
-	                                                            : 0;
+	if (store_cache_get(c->node->cache, &ask, ret, &err) < 0)
+		return node_ctx_fail_err(c, &err);
+	store_cached_read_by(*ret, c->id.query);
+	return 0;
 }

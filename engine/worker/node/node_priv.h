@@ -77,6 +77,11 @@ struct node {
 	atomic_int loads; /* from their first byte to their answer */
 	struct node_counters count;
 	struct s3_link link;
+	struct node_donors {
+		/* Monotonic. Asking pauses while the other nodes are cold too, or unreachable. */
+		_Atomic int64_t resume_ms;
+		atomic_uint misses, last;
+	} donors;
 
 	pthread_mutex_t lock;        /* for what follows */
 	pthread_cond_t wake;         /* of the keeper */
@@ -84,8 +89,13 @@ struct node {
 	int64_t generation;          /* of its front ends: rpc.h */
 	int64_t last_heartbeat_ms;   /* monotonic; 0: none yet */
 	char fe[NODE_ADDR_MAX];      /* "" until the first heartbeat */
+	int64_t fe_term, fe_ms;      /* the Raft term of `fe`, and when it was named */
+	int64_t leader_ms;           /* monotonic; of the last heartbeat from a leader, or 0 */
 	char self[NODE_ADDR_MAX];    /* "host:brpc_port", as the FE reaches this node */
-	struct http_client **clients;
+	struct node_client {
+		uint64_t peer;
+		struct http_client *client;
+	} clients[256]; /* idle ones, the least recently used first */
 	size_t n_clients;
 	struct s3_client **s3_clients;
 	size_t n_s3_clients;
@@ -190,6 +200,7 @@ struct node_object {
 	bool keyed;         /* of a table with delete vectors: it is decoded at once */
 	const json_t *keys; /* [name…]: if possible, only these are decoded at once; may be NULL */
 	bool uncached;      /* only its footer is added to the cache */
+	bool numbered;      /* the scan needs the position of each row */
 };
 /* A Parquet file in which other columns may be missing, a segment (native), or a stub (stream.h). */
 struct node_object_file {
@@ -197,7 +208,11 @@ struct node_object_file {
 	struct store_cached *cached; /* pinned; NULL for a stub */
 	bool native;
 	struct store_cached *keys; /* pinned: a segment with the keys of a Parquet file, or NULL */
+	json_t *stored;            /* owned: exec/request.h's, or NULL */
 };
+/* Moves a segment with the rows of a new object into the cache, if that has room. */
+void node_object_add_segment(struct node_ctx *c, const struct s3_target *s3, const char *key,
+                             const char *etag, const char *path);
 /* The cached segment with the columns, pinned, or NULL. It does no I/O on object storage. */
 struct store_cached *node_object_segment(struct node_ctx *c, const struct node_object *o);
 int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct node_object_file *ret,
@@ -261,6 +276,7 @@ void node_rpc_copy(void *arg, struct http_req *req);
 void node_rpc_lacking(void *arg, struct http_req *req);
 void node_rpc_keep(void *arg, struct http_req *req);
 void node_rpc_delete(void *arg, struct http_req *req);
+void node_rpc_uncache(void *arg, struct http_req *req);
 void node_rpc_drain(void *arg, struct http_req *req);
 void node_rpc_stats(void *arg, struct http_req *req);
 void node_rpc_files(void *arg, struct http_req *req);

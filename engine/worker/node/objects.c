@@ -7,6 +7,7 @@
 
 #include "engine/common/formats/field.h"
 #include "engine/common/formats/parquet.h"
+#include "engine/worker/node/donor.h"
 #include "engine/worker/node/stream.h"
 #include "engine/worker/node/transcode.h"
 #include "lib/base/fd.h"
@@ -62,11 +63,11 @@ static int load_init(struct load *l, struct node_ctx *c, const struct node_objec
 		l->hot_columns = o->columns;
 	int rc = o->lake ? node_lake_target(o, &l->lake_s3, err) : 0;
 	if (rc == 0)
-		l->name = xasprintf("%s%s\n%s\n%s\n%s",
+		l->name = xasprintf("%s\n%s%s\n%s\n%s", l->key,
 		                    is_private(c, o) ? c->scratch
 		                    : o->owner       ? o->owner
 		                                     : "",
-		                    l->s3->endpoint, l->s3->bucket, l->key, l->known.etag);
+		                    l->s3->endpoint, l->s3->bucket, l->known.etag);
 	return rc;
 }
 
@@ -130,7 +131,10 @@ static int pin(struct load *l, bool whole, struct err *err)
 		                             .arg = l,
 		                             .by = l->ctx->by };
 	int rc = l->cached ? 0 : store_cache_get(l->cache, &ask, &l->cached, err);
-	return rc < 0 ? rc : reopen(l, err);
+	if (rc < 0)
+		return rc;
+	store_cached_read_by(l->cached, l->ctx->id.query);
+	return reopen(l, err);
 }
 
 static struct s3_range aligned(int64_t at, int64_t end, int64_t size)
@@ -280,6 +284,16 @@ static int fetch_columns(struct load *l, char **ret_stub, struct err *err)
 	return *ret_stub ? 0 : fill_holes(l, err);
 }
 
+static struct store_cached *find_segment(const struct load *l)
+{
+	struct store_cached *segment =
+		l->hot_columns ? node_transcoded(l->ctx->node->transcoder, l->name, l->hot_columns)
+			       : NULL;
+	if (segment)
+		store_cached_read_by(segment, l->ctx->id.query);
+	return segment;
+}
+
 static int fetch(struct node_ctx *c, const struct node_object *o, struct node_object_file *ret,
                  struct err *err)
 {
@@ -287,8 +301,10 @@ static int fetch(struct node_ctx *c, const struct node_object *o, struct node_ob
 	struct store_cached *segment = NULL;
 	int rc = load_init(&l, c, o, err);
 	*ret = (struct node_object_file){ 0 };
-	if (rc == 0 && l.hot_columns)
-		segment = node_transcoded(c->node->transcoder, l.name, l.hot_columns);
+	if (rc == 0)
+		segment = find_segment(&l);
+	if (rc == 0 && !segment && l.hot_columns && !o->lake)
+		segment = node_donor_fetch(c, l.name, l.known.bytes, l.hot_columns);
 	if (rc == 0 && !segment)
 		rc = fetch_columns(&l, &ret->path, err);
 	if (l.cached && is_private(c, o))
@@ -305,21 +321,30 @@ static int fetch(struct node_ctx *c, const struct node_object *o, struct node_ob
 	return 0;
 }
 
+void node_object_add_segment(struct node_ctx *c, const struct s3_target *s3, const char *key,
+                             const char *etag, const char *path)
+{
+	_cleanup_json_ json_t *object = json_pack("{s:s, s:s}", "key", key, "etag", etag);
+	const struct node_object o = { .s3 = s3, .object = object };
+	_cleanup_(load_release) struct load l;
+	struct err err = ERR_INIT;
+	struct stat st;
+	if (load_init(&l, c, &o, &err) == 0 && stat(path, &st) == 0)
+		(void)store_cache_add_segment(l.cache, l.name, path, st.st_size, &err);
+}
+
 struct store_cached *node_object_segment(struct node_ctx *c, const struct node_object *o)
 {
 	_cleanup_(load_release) struct load l;
-	return load_init(&l, c, o, &(struct err)ERR_INIT) == 0 && l.hot_columns
-	               ? node_transcoded(c->node->transcoder, l.name, l.hot_columns)
-	               : NULL;
+	return load_init(&l, c, o, &(struct err)ERR_INIT) == 0 ? find_segment(&l) : NULL;
 }
 
-/* A stored column would hide DuckDB's virtual column of the same name. */
-static int check_row_numbers(struct node_ctx *c, const struct node_object *o, bool *ret,
-                             struct err *err)
+/* *ret stays NULL if the footer cannot be parsed. */
+static int read_fields(struct node_ctx *c, const struct node_object *o, json_t **ret,
+                       struct err *err)
 {
 	_cleanup_(load_release) struct load l;
 	_cleanup_buf_ struct buf footer = { 0 };
-	_cleanup_json_ json_t *fields = NULL;
 	int rc = load_init(&l, c, o, err);
 	if (rc == 0)
 		rc = pin(&l,
@@ -327,19 +352,56 @@ static int check_row_numbers(struct node_ctx *c, const struct node_object *o, bo
 		         err);
 	if (rc == 0)
 		rc = fetch_footer(&l, err);
-	*ret = rc == 0 && read_footer(l.fd, l.known.bytes, &footer) &&
-	       parquet_fields(buf_str(&footer), &fields, &(struct err)ERR_INIT) == 0 &&
-	       !field_by_name(fields, "file_index") && !field_by_name(fields, "file_row_number");
+	if (rc == 0 && read_footer(l.fd, l.known.bytes, &footer))
+		(void)parquet_fields(buf_str(&footer), ret, &(struct err)ERR_INIT);
 	return rc;
+}
+
+/* A stored column hides DuckDB's virtual column of the same name. */
+static bool hides_row_numbers(const json_t *fields)
+{
+	return field_by_name(fields, "file_index") || field_by_name(fields, "file_row_number");
+}
+
+/* The positions of rows come from a segment, or from DuckDB's virtual columns. */
+static int fetch_numbered(struct node_ctx *c, const struct node_object *o,
+                          struct node_object_file *ret, struct err *err)
+{
+	struct store_cached *segment = node_object_segment(c, o);
+	struct node_object wanted = *o;
+	_cleanup_json_ json_t *fields = NULL;
+	if (segment) {
+		*ret = (struct node_object_file){ xstrdup(store_cached_path(segment)), segment,
+			                          .native = true };
+		return 0;
+	}
+	int rc = read_fields(c, o, &fields, err);
+	wanted.keyed = !fields;
+	if (rc == 0)
+		rc = fetch(c, &wanted, ret, err);
+	if (rc < 0 || ret->native)
+		return rc;
+	ret->stored = hides_row_numbers(fields) ? json_array() : NULL;
+	DATA_EACH(field, ret->stored ? fields : NULL)
+		json_array_append(ret->stored, json_object_get(field, "name"));
+	if (fields)
+		return 0;
+	if (ret->cached)
+		store_cache_release(c->node->cache, ret->cached);
+	free(ret->path);
+	return err_set(err, -EIO, "could not number the rows of object %s: its footer is damaged",
+	               data_text(o->object, "key"));
 }
 
 int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct node_object_file *ret,
                       struct err *err)
 {
-	bool numbered = false;
+	_cleanup_json_ json_t *fields = NULL;
 	*ret = (struct node_object_file){ 0 };
-	int rc = o->keys ? check_row_numbers(c, o, &numbered, err) : 0;
-	if (rc < 0 || !numbered)
+	if (o->numbered)
+		return fetch_numbered(c, o, ret, err);
+	int rc = o->keys ? read_fields(c, o, &fields, err) : 0;
+	if (rc < 0 || !fields || hides_row_numbers(fields))
 		return rc < 0 ? rc : fetch(c, o, ret, err);
 	_cleanup_json_ json_t *columns = json_array();
 	struct node_object of_keys = *o, rest = *o;

@@ -102,6 +102,7 @@ static int put(struct replication *r, const struct node_new_rowset *made, const 
 		                        .body_file = made->path,
 		                        .by = r->ctx->by,
 		                        .idle_timeout_ms = IDLE_MS,
+		                        .watched = true,
 		                        .should_stop = should_stop,
 		                        .arg = r };
 	int rc = node_call(r->ctx->node, &call, &reply, err);

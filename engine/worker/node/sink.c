@@ -14,7 +14,7 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum { SINK_THREADS = 4 };
+enum { SINK_THREADS = 8 };
 
 static bool is_kind(const json_t *output, const char *kind)
 {
@@ -44,7 +44,9 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 		                            "columns",         "sort",       "distribution",
 		                            "rows_per_object", "merge",      "route",
 		                            "compression",     "index",      "lake",
-		                            "unload",          "compaction", "import" };
+		                            "unload",          "compaction", "import",
+		                            "buckets",         "split_rows", "marks",
+		                            "segments" };
 	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
 		json_t *value = json_object_get(output, same[i]);
 		if (value)
@@ -71,9 +73,9 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 }
 
 /* A path of the executor's reply must lie in the scratch folder: what a broken executor names is not touched. */
-static const char *made_path(struct node_ctx *c, const json_t *made)
+static const char *made_path(struct node_ctx *c, const json_t *made, const char *field)
 {
-	const char *path = data_get_str(made, "path");
+	const char *path = data_get_str(made, field);
 	size_t len = strlen(c->scratch);
 	if (path && strncmp(path, c->scratch, len) == 0 && path[len] == '/' && !strstr(path, "/.."))
 		return path;
@@ -95,7 +97,7 @@ static int name_rowset(struct node_ctx *c, const json_t *output, const json_t *m
                        struct node_new_rowset *out)
 {
 	out->target = target_of(output, data_get_int(made, "bucket", -1));
-	out->path = made_path(c, made);
+	out->path = made_path(c, made, "path");
 	if (!out->path)
 		return -1;
 	if (!out->target || store_crc_parse(data_get_str(made, "crc"), &out->rowset.crc) < 0)
@@ -104,13 +106,14 @@ static int name_rowset(struct node_ctx *c, const json_t *output, const json_t *m
 	out->rowset.bytes = data_get_int(made, "bytes", -1);
 	out->rowset.tablet = data_get_int(out->target, "id", 0);
 	fd_random_hex(out->rowset.id, RPC_ID_LEN / 2);
-	if (str_ends(str_of(out->path), SEGMENT_SUFFIX))
+	if (str_ends(str_of(out->path), SEGMENT_SUFFIX) || json_object_get(made, "marks"))
 		rpc_mark_segment(out->rowset.id);
 	out->answer = json_pack(
 		"{s:O*, s:I, s:s, s:I, s:I, s:s, s:O*}", "bounds", json_object_get(made, "bounds"),
 		"tablet", (json_int_t)out->rowset.tablet, "id", out->rowset.id, "rows",
 		(json_int_t)data_get_int(made, "rows", 0), "bytes", (json_int_t)out->rowset.bytes,
 		"crc", data_get_str(made, "crc"), "partition", json_object_get(made, "partition"));
+	(void)json_object_set(out->answer, "marks", json_object_get(made, "marks"));
 	return 0;
 }
 
@@ -130,10 +133,10 @@ static int finish_rowsets(struct node_ctx *c, const json_t *output, const json_t
 
 /* == objects ================================================================================================= */
 struct object_out {
-	const char *path;
+	const char *path, *segment;
 	char *key;
 	int64_t rows;
-	const json_t *partition, *bounds;
+	const json_t *partition, *bounds, *bucket, *marks;
 	struct s3_object object;
 };
 
@@ -165,6 +168,8 @@ static void put_one(void *arg, size_t i)
 		(void)node_ctx_fail(c, RPC_E_INTERNAL, true,
 		                    "s3://%s/%s: is there already with other bytes", all->s3.bucket,
 		                    out->key);
+	else if (out->segment && c->node->config.role == NODE_CN) /* BEs read no objects */
+		node_object_add_segment(c, &all->s3, out->key, out->object.etag, out->segment);
 }
 
 /* The key names the attempt, so that two attempts never meet, and a random part, so that a repeat after a restart of
@@ -179,17 +184,22 @@ static int list_objects(struct objects *all, const json_t *output, const json_t 
 	json_array_foreach(json_object_get(reply, "objects"), i, made)
 	{
 		struct object_out *out = vec_more(&all->made);
-		*out = (struct object_out){ .path = made_path(all->ctx, made),
+		*out = (struct object_out){ .path = made_path(all->ctx, made, "path"),
 			                    .rows = data_get_int(made, "rows", 0),
 			                    .bounds = json_object_get(made, "bounds"),
+			                    .marks = json_object_get(made, "marks"),
+			                    .bucket = json_object_get(made, "bucket"),
 			                    .partition = json_object_get(made, "partition") };
-		if (!out->path)
+		if (json_object_get(made, "segment"))
+			out->segment = made_path(all->ctx, made, "segment");
+		if (node_ctx_failed(all->ctx))
 			return -1;
 		out->key =
 			xasprintf("%s%s%s%s-%d-%d-%d-%s-%zu.%s", data_text(output, "prefix"),
 		                  data_text(made, "directory"), data_text(output, "unload.name"),
 		                  c->id.query, c->id.stage, c->id.task, c->id.attempt, nonce, i,
 		                  data_get(output, "unload") ? data_text(output, "unload.extension")
+		                  : out->marks               ? "vector"
 		                                             : "parquet");
 	}
 	return 0;
@@ -211,11 +221,12 @@ static int finish_objects(struct node_ctx *c, const json_t *output, const json_t
 		const struct object_out *out = &all.made.v[i];
 		if (rc == 0)
 			(void)json_array_append_new(
-				list,
-				json_pack("{s:O*, s:s, s:s, s:I, s:I, s:O*}", "bounds", out->bounds,
-			                  "key", out->key, "etag", out->object.etag, "bytes",
-			                  (json_int_t)out->object.bytes, "rows",
-			                  (json_int_t)out->rows, "partition", out->partition));
+				list, json_pack("{s:O*, s:O*, s:s, s:s, s:I, s:I, s:O*, s:O*}",
+			                        "bounds", out->bounds, "bucket", out->bucket, "key",
+			                        out->key, "etag", out->object.etag, "bytes",
+			                        (json_int_t)out->object.bytes, "rows",
+			                        (json_int_t)out->rows, "partition", out->partition,
+			                        "marks", out->marks));
 		free(out->key);
 	}
 	vec_free(&all.made);
@@ -248,9 +259,11 @@ int node_sink_finish(struct node_ctx *c, const json_t *output, const json_t *rep
 		if (!i)
 			(void)json_object_update_new(
 				piece,
-				json_pack("{s:O*, s:O*, s:O*}", "max_id", data_get(reply, "max_id"),
-			                  "generated_ids", data_get(reply, "load.generated_ids"),
-			                  "explicit_ids", data_get(reply, "load.explicit_ids")));
+				json_pack("{s:O*, s:O*, s:O*, s:O*}", "id_ranges",
+			                  data_get(reply, "id_ranges"), "max_id",
+			                  data_get(reply, "max_id"), "generated_ids",
+			                  data_get(reply, "load.generated_ids"), "explicit_ids",
+			                  data_get(reply, "load.explicit_ids")));
 		if (data_get_bool(output, "op", false))
 			(void)json_object_set_new(piece, "deletes", json_true());
 	}

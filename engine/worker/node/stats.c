@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/stream.h"
 #include "engine/common/rowset/list.h"
 #include "engine/common/colstats/colstats.h"
 #include "lib/base/fd.h"
@@ -19,6 +19,12 @@
 #include "lib/data/json.h"
 
 enum { PIECES_MAX = 10000, OBJECT_AGE_S = 24 * 3600, NAME_LEN_MAX = 80 };
+enum {
+	COSTLY_BYTES = 512 * 1024, /* of a file whose statistics would slow down a statement */
+	YIELD_MS = 2000,           /* how long a request lets tasks go first */
+	QUIET_MS = 50,             /* a shorter pause may be that between two statements */
+	POLL_MS = 5,
+};
 
 static char *dir_of(const struct node *n)
 {
@@ -46,6 +52,7 @@ struct piece {
 	json_t *input; /* the INPUT of this rowset or object alone */
 	char name[NAME_LEN_MAX];
 	const char *dir;
+	int64_t bytes;
 };
 
 static bool load(const struct piece *p, struct tally **ret)
@@ -89,7 +96,8 @@ static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct tal
 	autofree char *path = xasprintf("%s/sample.rx", c->scratch);
 	json_t *request = json_pack("{s:s, s:o, s:{s:s, s:s, s:s}}", "op", "run", "inputs", inputs,
 	                            "output", "kind", "stats", "path", path, "codec", "lz4");
-	if (node_run_exec(c, request, &reply) < 0)
+	(void)json_object_set_new(request, "stream", node_stream_start(c->stream));
+	if (node_run_exec(c, request, &reply) < 0 || node_ctx_failed(c))
 		return -1;
 	if (tally_from_json(reply, &t, &err) < 0)
 		return node_ctx_fail(c, RPC_E_INTERNAL, true, "the executor's statistics: %s",
@@ -100,15 +108,25 @@ static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct tal
 	return 0;
 }
 
-static int make(struct node_ctx *c, const struct piece *p, struct tally **ret)
+/* Streams an object, since only a few of its row groups are read. A stream needs a directory of its own. */
+static int make(struct node_ctx *request, const struct piece *p, struct tally **ret)
 {
+	autofree char *scratch = xasprintf("%s/%s", request->scratch, p->name);
+	struct node_ctx own = *request, *c = &own;
+	struct err err = ERR_INIT;
+	if (fd_mkdir_p(scratch, 0700, &err) < 0)
+		return node_ctx_fail_err(c, &err);
+	c->scratch = scratch;
+	c->stream = node_stream_new(c, false);
 	struct node_inputs *held = NULL;
 	json_t *inputs = NULL;
 	_cleanup_json_ json_t *list = json_pack("[O]", p->input);
 	int rc = node_fetch(c, list, &inputs, &held);
 	if (rc == 0)
 		rc = make_with(c, inputs, ret);
+	node_stream_free(TAKE_PTR(c->stream));
 	node_inputs_free(c, held);
+	(void)fd_rm_rf(scratch, &err);
 	if (rc == 0)
 		keep(p, *ret);
 	return rc;
@@ -130,9 +148,11 @@ static void add_form(const json_t *input, const json_t *piece, char name[NAME_LE
 		               str_hash(str_of(text), 1));
 }
 
-static void add_piece(pieces *all, const json_t *input, const char *key, json_t *item /* stolen */)
+static void add_piece(pieces *all, const json_t *input, const char *key, int64_t bytes,
+                      json_t *item /* stolen */)
 {
 	struct piece *p = vec_more(all);
+	p->bytes = bytes;
 	p->input = json_copy((json_t *)(uintptr_t)input);
 	(void)json_object_set_new(p->input, key, json_pack("[o]", item));
 }
@@ -148,7 +168,7 @@ static void list_pieces(const json_t *input, pieces *all)
 		for (size_t at = 0; rowset_next(json_object_get(tablet, "rowsets"), &at, &ref);) {
 			_cleanup_json_ json_t *rowset = rowset_json(&ref);
 			add_piece(
-				all, input, "tablets",
+				all, input, "tablets", ref.bytes,
 				json_pack("{s:I, s:[O]}", "id", (json_int_t)id, "rowsets", rowset));
 			rowset_name(id, data_get_str(rowset, "id"), all->v[all->n - 1].name);
 			add_form(input, rowset, all->v[all->n - 1].name);
@@ -156,7 +176,8 @@ static void list_pieces(const json_t *input, pieces *all)
 	}
 	json_array_foreach(json_object_get(input, "objects"), i, object)
 	{
-		add_piece(all, input, "objects", json_incref(object));
+		add_piece(all, input, "objects", data_get_int(object, "bytes", 0),
+		          json_incref(object));
 		object_name(input, object, all->v[all->n - 1].name);
 		add_form(input, object, all->v[all->n - 1].name);
 	}
@@ -197,6 +218,21 @@ static void keep_only(const char *dir, const pieces *all)
 	(void)closedir(d);
 }
 
+struct pause {
+	struct deadline quiet, by;
+};
+
+/* The statement after a load tends to use the same table, and would share the CPUs with its statistics. */
+static void await_pause(struct node_ctx *c, struct pause *p)
+{
+	for (; !deadline_passed(p->by) && !node_ask_should_stop(c->arg); clock_sleep_ms(POLL_MS)) {
+		if (node_tasks_running(c->node->tasks))
+			p->quiet = deadline_in(QUIET_MS);
+		else if (deadline_passed(p->quiet))
+			return;
+	}
+}
+
 static int serve(struct node_ctx *c, const struct node_ask *a)
 {
 	pieces all = { 0 };
@@ -211,12 +247,19 @@ static int serve(struct node_ctx *c, const struct node_ask *a)
 	if (table > 0)
 		keep_only(dir, &all);
 	struct tally **parts = xcalloc(all.n + 1, sizeof(struct tally *));
+	struct pause pause = { deadline_in(QUIET_MS), deadline_in(YIELD_MS) };
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < all.n; i++) {
+		bool stored = load(&all.v[i], &parts[i]);
+		if (!stored && all.v[i].bytes >= COSTLY_BYTES)
+			await_pause(c, &pause);
 		if (node_ask_should_stop(c->arg))
 			rc = node_ctx_fail(c, RPC_E_CANCELLED, false, "cancelled");
-		else if (!load(&all.v[i], &parts[i]))
+		else if (!stored)
 			rc = make(c, &all.v[i], &parts[i]);
+		if (parts[i])
+			parts[i]->weight = json_integer_value(
+				json_array_get(json_object_get(a->message, "weights"), i));
 	}
 	if (rc == 0)
 		rc = answer(c, a, parts, all.n);

@@ -180,6 +180,14 @@ static int check_object(const json_t *item, void *arg, struct err *err)
 	return rc;
 }
 
+static int check_data_object(const json_t *item, void *arg, struct err *err)
+{
+	int rc = check_object(item, arg, err);
+	return rc < 0 || !json_object_get(item, "vectors")
+	               ? rc
+	               : want_each(item, "vectors", NODE_FILES_MAX, check_object, NULL, err);
+}
+
 static int check_s3(const json_t *from, struct err *err)
 {
 	_cleanup_s3_target_ struct s3_target t = { .endpoint = NULL };
@@ -294,7 +302,8 @@ static int check_input(const json_t *item, void *arg, struct err *err)
 	if (strcmp(kind, "objects") == 0) {
 		rc = check_s3(item, err);
 		return rc < 0 ? rc
-		              : want_each(item, "objects", NODE_FILES_MAX, check_object, NULL, err);
+		              : want_each(item, "objects", NODE_FILES_MAX, check_data_object, NULL,
+		                          err);
 	}
 	return err_set(err, -EINVAL, "kind: must be tablets, objects or exchange");
 }

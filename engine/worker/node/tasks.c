@@ -391,6 +391,10 @@ int node_ctx_fail(struct node_ctx *c, const char *code, bool retryable, const ch
 
 int node_ctx_fail_err(struct node_ctx *c, const struct err *err)
 {
+	enum { NEARLY_OVER_MS = 1000 };
+	/* A request timed out, not the task: another node may do better. */
+	if (err->code == -ETIMEDOUT && !err->cause && deadline_left_ms(c->by) > NEARLY_OVER_MS)
+		return node_ctx_fail(c, RPC_E_INTERNAL, true, "%s", err->msg);
 	(void)pthread_mutex_lock(c->fail_lock);
 	(void)node_fail_err(c->fail, err);
 	(void)pthread_mutex_unlock(c->fail_lock);

@@ -12,6 +12,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/common/exec/exec.h"
+#include "engine/common/exec/inbox.h"
 #include "engine/common/rpc.h"
 #include "engine/common/segment/segment.h"
 #include "lib/base/buf.h"
@@ -110,17 +111,21 @@ static void fake_read(const json_t *file, struct buf *out)
 	struct xchg_reader *r = NULL;
 	struct xchg_block block;
 	int64_t sum = 0;
-	FILE *f = fopen(path, "r");
-	if (!f || xchg_reader_open_fd(dup(fileno(f)), &r, NULL) < 0 ||
-	    xchg_reader_seek(r, (uint32_t)data_get_int(file, "from", 0),
-	                     (uint32_t)data_get_int(file, "to", 0), NULL) < 0)
+	const struct exec_inbox_part held = { data_get_int(file, "inbox", 0),
+		                              data_get_int(file, "bytes", 0) };
+	FILE *f = path ? fopen(path, "r") : NULL;
+	if (!path ? exec_inbox_open(&held, &r, NULL) < 0
+	          : !f || xchg_reader_open_fd(dup(fileno(f)), &r, NULL) < 0 ||
+	                    xchg_reader_seek(r, (uint32_t)data_get_int(file, "from", 0),
+	                                     (uint32_t)data_get_int(file, "to", 0), NULL) < 0)
 		abort();
 	while (xchg_reader_next(r, &block, NULL) == 0)
 		for (uint32_t i = 0; i < block.rows; i++)
 			sum += ((const int64_t *)(const void *)block.columns[0].data)[i];
 	(void)buf_addf(out, "sum=%lld ", (long long)sum);
 	xchg_reader_free(r);
-	(void)fclose(f);
+	if (f)
+		(void)fclose(f);
 }
 
 static void fake_inputs(const json_t *request)

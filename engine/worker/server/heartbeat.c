@@ -7,9 +7,11 @@
 #include "engine/common/conf/machine.h"
 #include "engine/common/level.h"
 #include "engine/worker/node/node_priv.h"
+#include "engine/worker/server/reach.h"
 #include "engine/common/segment/segment.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/version.h"
 #include "lib/data/json.h"
 
 static int read_number(const struct node *n, const char *name, int64_t *ret, struct err *err)
@@ -82,6 +84,20 @@ static void learn_self(struct node *n, const char *host)
 	               node_brpc_port(n));
 }
 
+/* An FE that is cut off from the others still names the old leader. */
+static void learn_leader(struct node *n, const char *fe, const json_t *message)
+{
+	enum { NAMED_MS = 5000 };
+	int64_t now = clock_mono_ms(), term = data_get_int(message, "term", n->fe_term);
+	if (data_get_bool(message, "leads", false))
+		n->leader_ms = now;
+	if (term < n->fe_term && now - n->fe_ms < NAMED_MS)
+		return;
+	(void)snprintf(n->fe, sizeof(n->fe), "%s", fe);
+	n->fe_term = term;
+	n->fe_ms = now;
+}
+
 static int accept_heartbeat(struct node *n, struct http_req *req, const json_t *message,
                             struct err *err)
 {
@@ -99,7 +115,7 @@ static int accept_heartbeat(struct node *n, struct http_req *req, const json_t *
 		n->node_id = hello.node;
 		n->writes_segments = data_get_bool(message, "segments", false);
 		n->last_heartbeat_ms = clock_mono_ms();
-		(void)snprintf(n->fe, sizeof(n->fe), "%s", hello.fe);
+		learn_leader(n, hello.fe, message);
 		learn_self(n, http_req_header(req, "Host"));
 	}
 	(void)pthread_mutex_unlock(&n->lock);
@@ -127,10 +143,10 @@ static json_t *report(struct node *n)
 	node_executors_stats(n->executors, &exec);
 	int state = atomic_load(&n->state);
 	(void)pthread_mutex_lock(&n->lock);
-	int64_t cluster = n->cluster_id, id = n->node_id;
+	int64_t cluster = n->cluster_id, id = n->node_id, leader_ms = n->leader_ms;
 	(void)pthread_mutex_unlock(&n->lock);
 	json_t *j = json_pack("{s:i, s:s, s:s, s:I, s:i, s:i, s:i, s:i, s:b}", "v", RPC_VERSION,
-	                      "role", c->role == NODE_BE ? "be" : "cn", "version", NODE_VERSION,
+	                      "role", c->role == NODE_BE ? "be" : "cn", "version", ROOST_VERSION,
 	                      "start_ts", (json_int_t)n->start_ms, "be_port", c->be_port,
 	                      "http_port", node_http_port(n), "brpc_port", node_brpc_port(n),
 	                      "cpu_cores", n->cores, "spot", c->spot);
@@ -156,6 +172,10 @@ static json_t *report(struct node *n)
 		(void)json_object_set_new(j, numbers[i].key, json_integer(numbers[i].value));
 	(void)json_object_set_new(j, "leases", leases(n));
 	(void)json_object_set_new(j, "segments", json_true());
+	(void)json_object_set_new(j, "reach", node_reach_report());
+	if (leader_ms)
+		(void)json_object_set_new(j, "leader_ms",
+		                          json_integer(clock_mono_ms() - leader_ms));
 	struct err disk = ERR_INIT;
 	if (store_check_writable(n->store, &disk) < 0)
 		(void)json_object_set_new(j, "unwritable", node_json_text(disk.msg));
@@ -181,6 +201,7 @@ void node_heartbeat(void *arg, struct http_req *req)
 		node_fail_answer(&fail, req);
 		return;
 	}
+	node_reach_ask(json_object_get(message, "probe"));
 	_cleanup_json_ json_t *body = report(n);
 	autofree char *text = data_json_text(body);
 	http_answer_json(req, 200, text);

@@ -15,6 +15,7 @@
 #include "engine/worker/server/scanner.h"
 #include "engine/worker/load/pull.h"
 #include "engine/worker/server/inspect.h"
+#include "engine/worker/server/segment.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
@@ -71,8 +72,10 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
 
 /* Routes are borrowed by their server, so they live as long as the node. */
 struct routes {
-	struct http_route heartbeat[1], brpc[16], web[6];
+	struct http_route heartbeat[1], brpc[18], web[6];
 };
+
+#define POST(at, run) { .method = "POST", .path = (at), .handler = (run) }
 
 static struct routes *routes_new(struct node *n)
 {
@@ -90,18 +93,10 @@ static struct routes *routes_new(struct node *n)
 		          { .method = "GET",
 		            .path = "/rpc/v1/exchange/*",
 		            .handler = node_rpc_exchange },
-		          { .method = "POST",
-		            .path = "/rpc/v1/tablets/clone",
-		            .handler = node_rpc_clone },
-		          { .method = "POST",
-		            .path = "/rpc/v1/tablets/keep",
-		            .handler = node_rpc_keep },
-		          { .method = "POST",
-		            .path = "/rpc/v1/tablets/delete",
-		            .handler = node_rpc_delete },
-		          { .method = "POST",
-		            .path = "/rpc/v1/tablets/lacking",
-		            .handler = node_rpc_lacking },
+		          POST("/rpc/v1/tablets/clone", node_rpc_clone),
+		          POST("/rpc/v1/tablets/keep", node_rpc_keep),
+		          POST("/rpc/v1/tablets/delete", node_rpc_delete),
+		          POST("/rpc/v1/tablets/lacking", node_rpc_lacking),
 		          { .method = "POST", .path = "/rpc/v1/copy", .handler = node_rpc_copy },
 		          { .method = "GET",
 		            .path = "/rpc/v1/tablets/*",
@@ -110,6 +105,8 @@ static struct routes *routes_new(struct node *n)
 		            .path = "/rpc/v1/tablets/*",
 		            .body = HTTP_BODY_STREAM,
 		            .stream = &node_rpc_tablet_put },
+		          POST(NODE_SEGMENT_PATH, node_rpc_segment),
+		          POST("/rpc/v1/uncache", node_rpc_uncache),
 		          { .method = "POST", .path = "/rpc/v1/drain", .handler = node_rpc_drain },
 		          { .method = "POST", .path = "/rpc/v1/stats", .handler = node_rpc_stats },
 		          { .method = "POST",
@@ -277,7 +274,6 @@ static struct node *node_new(const struct node_config *config)
 	n->start_ms = clock_real_ms();
 	n->cores = config->cores ? config->cores : conf_machine_cores();
 	n->sizes = conf_sizes_for(n->cores, config->mem_limit);
-	n->clients = xcalloc(n->sizes.idle_clients, sizeof(*n->clients));
 	n->s3_clients = xcalloc(n->sizes.idle_clients, sizeof(*n->s3_clients));
 	/* The FE decides how much runs here; threads beyond the slots serve retries and duplicates. */
 	n->task_pool = node_pool_new((unsigned)config->slots * 4 + 8);
@@ -376,10 +372,9 @@ void node_drain(struct node *n, bool (*hurry)(void *arg), void *arg)
 static void free_clients(struct node *n)
 {
 	for (size_t i = 0; i < n->n_clients; i++)
-		http_client_free(n->clients[i]);
+		http_client_free(n->clients[i].client);
 	for (size_t i = 0; i < n->n_s3_clients; i++)
 		s3_client_free(n->s3_clients[i]);
-	free(n->clients);
 	free(n->s3_clients);
 }
 

@@ -338,6 +338,7 @@ static int clone_rowset(struct node *n, struct http_req *req, const char *from, 
 	const struct http_call call = { .url = url,
 		                        .by = deadline_in(CLONE_MS),
 		                        .idle_timeout_ms = CLONE_IDLE_MS,
+		                        .watched = true,
 		                        .on_body = clone_body,
 		                        .should_stop = clone_stop,
 		                        .arg = &one };
@@ -499,6 +500,19 @@ void node_rpc_delete(void *arg, struct http_req *req)
 		deleted += store_id_valid(data_text(one, "id")) && store_remove(n->store, &rowset);
 	}
 	answer_json(req, json_pack("{s:i, s:I}", "v", RPC_VERSION, "deleted", deleted));
+}
+
+void node_rpc_uncache(void *arg, struct http_req *req)
+{
+	struct node *n = arg;
+	_cleanup_json_ json_t *message = node_message(req);
+	size_t dropped = 0;
+	if (!message)
+		return;
+	DATA_EACH(file, json_object_get(message, "files"))
+		if (json_is_string(file))
+			dropped += store_cache_drop(n->cache, json_string_value(file));
+	answer_json(req, json_pack("{s:i, s:I}", "v", RPC_VERSION, "dropped", (json_int_t)dropped));
 }
 
 void node_rpc_lacking(void *arg, struct http_req *req)

@@ -115,7 +115,7 @@ static void what_cannot_be_decoded_is_left_alone(void **state)
 	wait_runs(1);
 }
 
-static void columns_take_the_room_that_is_left(void **state)
+static void a_full_cache_admits_hot_columns(void **state)
 {
 	struct place *p = *state;
 	struct node *n = p->nodes[0];
@@ -126,12 +126,11 @@ static void columns_take_the_room_that_is_left(void **state)
 	}
 	for (int i = 0; i < 2; i++)
 		assert_false(reads(n, "a0", K, NULL));
-	wait_runs(1);
-	assert_false(reads(n, "a0", K, NULL));
+	wait_made(n, 1);
+	assert_true(reads(n, "a0", K, NULL));
 	store_cache_stats(n->cache, &stats);
-	assert_int_equal(stats.objects, 4);
-	assert_int_equal(stats.columns, 0);
-	assert_int_equal(stats.evictions, 0);
+	assert_int_equal(stats.objects, 3);
+	assert_int_equal(stats.columns, 1);
 }
 
 int main(void)
@@ -140,8 +139,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(what_is_read_again_is_decoded, setup, teardown),
 		cmocka_unit_test_setup_teardown(what_cannot_be_decoded_is_left_alone, setup,
 		                                teardown),
-		cmocka_unit_test_setup_teardown(columns_take_the_room_that_is_left, setup,
-		                                teardown),
+		cmocka_unit_test_setup_teardown(a_full_cache_admits_hot_columns, setup, teardown),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

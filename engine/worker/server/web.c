@@ -216,6 +216,8 @@ static void add_disk(struct node *n, struct buf *out)
 	            (double)s.misses);
 	prom_single(out, "roost_datacache_evictions_total", "counter",
 	            "Files evicted to free space.", (double)s.evictions);
+	prom_single(out, "roost_datacache_dropped_total", "counter",
+	            "Files removed because they were compacted or dropped.", (double)s.dropped);
 	prom_single(out, "roost_datacache_fetched_bytes_total", "counter",
 	            "Bytes read from buckets and peers.", (double)s.bytes_fetched);
 }

@@ -1,44 +1,22 @@
-#include "engine/worker/store/cache.h"
-
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/queue.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <openssl/evp.h>
-
+#include "engine/worker/store/cache_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/base/str.h"
 
-enum { DIGEST_HEX = 64, WAIT_MS = 200, NAME_BYTES = DIGEST_HEX + 40 };
-/* Of a segment's digest so many digits name its object. The others are random, because executors cache segments by path. */
-enum { OBJECT_HEX = 48 };
+enum { WAIT_MS = 200 };
 
-struct store_cached {
-	char name[NAME_BYTES]; /* DIGEST-BYTES.ENDING */
-	enum store_cache_kind kind;
-	char *path;
-	int64_t bytes;                  /* on the disk */
-	TAILQ_ENTRY(store_cached) link; /* while it has no pins */
-	int64_t used_ms;                /* monotonic */
-	unsigned pins;
-	bool loading, condemned;
-};
-
-static const char *const endings[STORE_CACHE_KINDS] = {
-	[STORE_CACHE_OBJECT] = ".parquet",
-	[STORE_CACHE_ROWSET] = ".rowset",
-	[STORE_CACHE_COLUMNS] = ".segment",
-};
+typedef VEC(char *) paths;
 
 struct store_cache {
 	char *dir, *making;
@@ -46,11 +24,11 @@ struct store_cache {
 	pthread_mutex_t lock;
 	pthread_cond_t changed; /* a download ended */
 	struct map *objects;    /* name -> struct store_cached */
-	struct map *segments;   /* by object: its current one, of `objects` */
-	TAILQ_HEAD(unpinned, store_cached)
-	unpinned[2]; /* segments, then the rest; least recently used first */
+	struct map *sources;    /* SOURCE_HEX digits -> the first of those `objects` */
+	struct store_order order;
+	paths trash; /* evicted files that unlock() deletes */
 	uint64_t next_tmp;
-	struct store_cache_stats stats; /* all but the counts of files */
+	struct store_cache_stats stats;
 };
 
 static void cached_free(void *p)
@@ -60,167 +38,86 @@ static void cached_free(void *p)
 	free(o);
 }
 
-static void name_of(enum store_cache_kind kind, const char *text, int64_t bytes,
-                    char out[NAME_BYTES])
+/* Deleting a large file takes long, so it happens outside the lock. */
+static void unlock(struct store_cache *c)
 {
-	unsigned char digest[EVP_MAX_MD_SIZE];
-	unsigned len = 0;
-	if (EVP_Digest(text, strlen(text), digest, &len, EVP_sha256(), NULL) != 1)
-		abort();
-	for (unsigned i = 0; i < 2 * len; i++)
-		out[i] = "0123456789abcdef"[digest[i / 2] >> (i % 2 ? 0 : 4) & 15];
-	(void)snprintf(out + DIGEST_HEX, NAME_BYTES - DIGEST_HEX, "-%" PRId64 "%s", bytes,
-	               endings[kind]);
+	paths trash = c->trash;
+	c->trash = (paths){ 0 };
+	(void)pthread_mutex_unlock(&c->lock);
+	for (size_t i = 0; i < trash.n; i++) {
+		if (unlink(trash.v[i]) < 0)
+			log_warn("file=%s cannot be deleted: %s", trash.v[i], strerror(errno));
+		free(trash.v[i]);
+	}
+	vec_free(&trash);
 }
 
-/* Of a name of ours. */
-static enum store_cache_kind kind_of(const char *name)
+static size_t *count_of(struct store_cache *c, enum store_cache_kind kind)
 {
-	size_t kind = 0;
-	while (kind + 1 < STORE_CACHE_KINDS && !str_ends(str_of(name), endings[kind]))
-		kind++;
-	return (enum store_cache_kind)kind;
+	return kind == STORE_CACHE_OBJECT   ? &c->stats.objects
+	       : kind == STORE_CACHE_ROWSET ? &c->stats.rowsets
+	                                    : &c->stats.columns;
 }
 
-static struct unpinned *list_of(struct store_cache *c, const struct store_cached *o)
+struct source {
+	char hex[SOURCE_HEX + 1];
+};
+
+static struct source source_of(const char *file)
 {
-	return &c->unpinned[o->kind != STORE_CACHE_COLUMNS];
+	struct source s = { 0 };
+	memcpy(s.hex, file, SOURCE_HEX);
+	return s;
+}
+
+/* The usable entry of that kind for the same object as the file, or NULL. */
+static struct store_cached *sibling(struct store_cache *c, const char *file,
+                                    enum store_cache_kind kind)
+{
+	struct source source = source_of(file);
+	struct store_cached *o = map_get(c->sources, source.hex);
+	while (o && (o->kind != kind || o->condemned || o->loading ||
+	             memcmp(o->name, file, OBJECT_HEX) != 0))
+		o = o->same_source;
+	return o;
 }
 
 static void pin(struct store_cache *c, struct store_cached *o)
 {
-	if (o->pins++ == 0)
-		TAILQ_REMOVE(list_of(c, o), o, link);
-	o->used_ms = clock_mono_ms();
-}
-
-static void unpin(struct store_cache *c, struct store_cached *o);
-
-static void replace_segment(struct store_cache *c, struct store_cached *o)
-{
-	autofree char *object = xstrndup(o->name, OBJECT_HEX);
-	struct store_cached *old = map_get(c->segments, object);
-	map_put(c->segments, object, o);
-	if (!old)
+	if (o->pins++)
 		return;
-	old->condemned = true;
-	pin(c, old);
-	unpin(c, old);
-}
-
-static struct store_cached *object_add(struct store_cache *c, const char *name, int64_t bytes)
-{
-	struct store_cached *o = xcalloc(1, sizeof(*o));
-	(void)snprintf(o->name, sizeof(o->name), "%.*s", NAME_BYTES - 1, name);
-	o->kind = kind_of(name);
-	o->path = xasprintf("%s/%s", c->dir, name);
-	o->bytes = bytes;
-	o->used_ms = clock_mono_ms();
-	TAILQ_INSERT_TAIL(list_of(c, o), o, link);
-	c->stats.used += bytes;
-	map_put(c->objects, name, o);
-	if (o->kind == STORE_CACHE_COLUMNS)
-		replace_segment(c, o);
-	return o;
+	store_order_remove(&c->order, o);
+	c->stats.pinned++;
 }
 
 static void object_drop(struct store_cache *c, struct store_cached *o)
 {
 	char name[NAME_BYTES];
 	memcpy(name, o->name, sizeof(name));
-	if (!o->pins)
-		TAILQ_REMOVE(list_of(c, o), o, link);
+	if (o->pins)
+		c->stats.pinned--;
+	else
+		store_order_remove(&c->order, o);
 	c->stats.used -= o->bytes;
-	o->name[OBJECT_HEX] = '\0';
-	if (map_get(c->segments, o->name) == o)
-		(void)map_del(c->segments, o->name);
+	--*count_of(c, o->kind);
+	struct source source = source_of(name);
+	struct store_cached *first = map_get(c->sources, source.hex), **at = &first;
+	while (*at != o)
+		at = &(*at)->same_source;
+	*at = o->same_source;
+	if (first)
+		map_put(c->sources, source.hex, first);
+	else
+		(void)map_del(c->sources, source.hex);
 	(void)map_del(c->objects, name);
-}
-
-/* -1 unless the name is one of ours. */
-static int64_t bytes_of(const char *name)
-{
-	struct str s = str_of(name), digits;
-	int64_t bytes;
-	const char *ending = endings[kind_of(name)];
-	if (strspn(name, "0123456789abcdef") != DIGEST_HEX || name[DIGEST_HEX] != '-' ||
-	    !str_ends(s, ending) || s.len >= NAME_BYTES)
-		return -1;
-	digits = (struct str){ name + DIGEST_HEX + 1, s.len - DIGEST_HEX - 1 - strlen(ending) };
-	return str_to_i64(digits, &bytes) < 0 ? -1 : bytes;
-}
-
-struct found {
-	char name[NAME_BYTES];
-	int64_t bytes, used_ms;
-};
-
-static int by_use(const void *a, const void *b)
-{
-	const struct found *x = a, *y = b;
-	return x->used_ms < y->used_ms ? -1 : x->used_ms > y->used_ms;
-}
-
-/* What a file takes of the disk: holes take nothing. */
-static int64_t room_of(const struct stat *st)
-{
-	int64_t blocks = (int64_t)st->st_blocks * 512;
-	return st->st_size > STORE_SPARSE_PIECE && blocks < st->st_size ? blocks : st->st_size;
-}
-
-/* Whether what a process left behind can be used by the next. */
-static bool lasts(const char *name, const char *path, struct stat *ret)
-{
-	int64_t bytes = bytes_of(name);
-	return bytes >= 0 && lstat(path, ret) == 0 && S_ISREG(ret->st_mode) &&
-	       ret->st_size == bytes && !store_sparse_torn(ret);
-}
-
-/* Takes over whole files, oldest use first; everything else of ours is removed. */
-static int scan(struct store_cache *c, struct err *err)
-{
-	DIR *d = opendir(c->dir);
-	const struct dirent *e;
-	struct found *found = NULL;
-	size_t n = 0, cap = 0;
-	if (!d)
-		return err_errno(err, "%s", c->dir);
-	while ((e = readdir(d)) != NULL) {
-		struct stat st;
-		if (e->d_name[0] == '.')
-			continue;
-		autofree char *path = xasprintf("%s/%s", c->dir, e->d_name);
-		if (!lasts(e->d_name, path, &st)) {
-			(void)unlink(path);
-			continue;
-		}
-		if (n == cap) {
-			cap = cap ? 2 * cap : 64;
-			found = xreallocarray(found, cap, sizeof(*found));
-		}
-		found[n] = (struct found){ .bytes = room_of(&st),
-			                   .used_ms = (int64_t)st.st_atim.tv_sec * 1000 +
-			                              st.st_atim.tv_nsec / 1000000 };
-		(void)snprintf(found[n++].name, NAME_BYTES, "%.*s", NAME_BYTES - 1, e->d_name);
-	}
-	(void)closedir(d);
-	if (n)
-		qsort(found, n, sizeof(*found), by_use);
-	for (size_t i = 0; i < n; i++)
-		(void)object_add(c, found[i].name, found[i].bytes);
-	free(found);
-	return 0;
-}
-
-/* Segments first, since they can be made again here. */
-static struct store_cached *next_to_go(struct store_cache *c)
-{
-	return TAILQ_FIRST(&c->unpinned[TAILQ_EMPTY(&c->unpinned[0])]);
 }
 
 static void object_delete(struct store_cache *c, struct store_cached *o)
 {
-	if (unlink(o->path) < 0 && errno != ENOENT)
+	autofree char *trash = xasprintf("%s/trash-%" PRIu64, c->making, c->next_tmp++);
+	if (rename(o->path, trash) == 0)
+		vec_push(&c->trash, TAKE_PTR(trash));
+	else if (unlink(o->path) < 0 && errno != ENOENT) /* a rename may need disk space */
 		log_warn("file=%s cannot be deleted: %s", o->path, strerror(errno));
 	object_drop(c, o);
 }
@@ -228,20 +125,62 @@ static void object_delete(struct store_cache *c, struct store_cached *o)
 /* Under the lock. o may be gone afterwards. */
 static void unpin(struct store_cache *c, struct store_cached *o)
 {
-	if (--o->pins)
-		return;
-	TAILQ_INSERT_TAIL(list_of(c, o), o, link);
-	if (o->condemned) {
+	if (o->pins == 1 && (o->condemned || o->dropped)) {
 		object_delete(c, o);
 		(void)pthread_cond_broadcast(&c->changed);
+	} else if (--o->pins == 0) {
+		c->stats.pinned--;
+		store_order_add(&c->order, o);
 	}
+}
+
+/* Under the lock: deletes it now, or at its last release. */
+static void discard(struct store_cache *c, struct store_cached *o)
+{
+	o->condemned = true;
+	if (!o->pins)
+		object_delete(c, o);
+}
+
+/* Queries read a new segment in place of the previous one or the object, so it takes over their protection. */
+static void succeed(struct store_cache *c, struct store_cached *segment)
+{
+	struct store_cached *previous = sibling(c, segment->name, STORE_CACHE_COLUMNS),
+			    *object = sibling(c, segment->name, STORE_CACHE_OBJECT);
+	segment->reused = (previous && previous->reused) || (object && object->reused);
+	if (previous)
+		discard(c, previous);
+	if (object) {
+		pin(c, object);
+		object->reused = false;
+		unpin(c, object);
+	}
+}
+
+static struct store_cached *object_add(struct store_cache *c, const char *name, int64_t bytes)
+{
+	struct store_cached *o = xcalloc(1, sizeof(*o));
+	struct source source = source_of(name);
+	(void)snprintf(o->name, sizeof(o->name), "%.*s", NAME_BYTES - 1, name);
+	o->kind = store_cache_file_kind(name);
+	o->path = xasprintf("%s/%s", c->dir, name);
+	o->bytes = bytes;
+	if (o->kind == STORE_CACHE_COLUMNS)
+		succeed(c, o);
+	store_order_add(&c->order, o);
+	c->stats.used += bytes;
+	++*count_of(c, o->kind);
+	map_put(c->objects, name, o);
+	o->same_source = map_get(c->sources, source.hex);
+	map_put(c->sources, source.hex, o);
+	return o;
 }
 
 /* Under the lock: removes unpinned objects until `more` bytes fit, or none is left to remove. */
 static void shrink(struct store_cache *c, int64_t more)
 {
 	while (c->stats.used + more > c->stats.capacity) {
-		struct store_cached *o = next_to_go(c);
+		struct store_cached *o = store_order_victim(&c->order);
 		if (!o)
 			return;
 		object_delete(c, o);
@@ -261,7 +200,7 @@ bool store_cache_make_room(struct store_cache *c, int64_t bytes)
 {
 	(void)pthread_mutex_lock(&c->lock);
 	bool fits = make_room(c, bytes);
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 	return fits;
 }
 
@@ -269,14 +208,29 @@ void store_cache_expire(struct store_cache *c, int64_t max_bytes, int64_t idle_m
 {
 	int64_t before = clock_mono_ms() - idle_ms;
 	(void)pthread_mutex_lock(&c->lock);
-	for (size_t i = 0; i < ARRAY_LEN(c->unpinned); i++)
-		for (struct store_cached *o = TAILQ_FIRST(&c->unpinned[i]), *next;
-		     o && o->used_ms <= before; o = next) {
-			next = TAILQ_NEXT(o, link);
-			if (o->bytes <= max_bytes)
-				object_delete(c, o);
-		}
-	(void)pthread_mutex_unlock(&c->lock);
+	for (struct store_cached *o; (o = store_order_next_idle(&c->order, before));)
+		if (o->bytes <= max_bytes)
+			object_delete(c, o);
+	unlock(c);
+}
+
+size_t store_cache_drop(struct store_cache *c, const char *source)
+{
+	char file[NAME_BYTES];
+	size_t dropped = 0;
+	store_cache_file_name(STORE_CACHE_OBJECT, source, 0, file);
+	file[SOURCE_HEX] = '\0';
+	(void)pthread_mutex_lock(&c->lock);
+	for (struct store_cached *o = map_get(c->sources, file), *next; o; o = next) {
+		next = o->same_source;
+		dropped += !o->dropped;
+		o->dropped = true;
+		if (!o->pins)
+			object_delete(c, o);
+	}
+	c->stats.dropped += dropped;
+	unlock(c);
+	return dropped;
 }
 
 bool store_cache_sparse(const struct store_cache *c)
@@ -287,16 +241,16 @@ bool store_cache_sparse(const struct store_cache *c)
 int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret, struct err *err)
 {
 	_cleanup_(store_cache_closep) struct store_cache *c = xcalloc(1, sizeof(*c));
+	store_cache_file_list found = { 0 };
 	pthread_condattr_t attr;
 	(void)pthread_mutex_init(&c->lock, NULL);
 	(void)pthread_condattr_init(&attr);
 	(void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	(void)pthread_cond_init(&c->changed, &attr);
 	(void)pthread_condattr_destroy(&attr);
-	TAILQ_INIT(&c->unpinned[0]);
-	TAILQ_INIT(&c->unpinned[1]);
+	store_order_init(&c->order, capacity);
 	c->objects = map_new(cached_free);
-	c->segments = map_new(NULL);
+	c->sources = map_new(NULL);
 	c->dir = xstrdup(dir);
 	c->making = xasprintf("%s/.making", dir);
 	c->stats.capacity = capacity;
@@ -304,11 +258,16 @@ int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret
 	if (rc == 0)
 		rc = fd_mkdir_p(c->making, 0700, err);
 	if (rc == 0)
-		rc = scan(c, err);
+		rc = store_cache_scan(dir, &found, err);
 	if (rc < 0)
 		return rc;
 	c->sparse = store_sparse_works(c->making);
+	(void)pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; i < found.n; i++)
+		(void)object_add(c, found.v[i].name, found.v[i].bytes);
 	shrink(c, 0);
+	unlock(c);
+	vec_free(&found);
 	*ret = TAKE_PTR(c);
 	return 0;
 }
@@ -318,7 +277,7 @@ void store_cache_close(struct store_cache *c)
 	if (!c)
 		return;
 	map_free(c->objects);
-	map_free(c->segments);
+	map_free(c->sources);
 	(void)pthread_cond_destroy(&c->changed);
 	(void)pthread_mutex_destroy(&c->lock);
 	free(c->making);
@@ -363,7 +322,7 @@ static int load_to(const struct store_cache_ask *ask, const char *tmp, const cha
 		rc = err_errno(err, "%s", path);
 	if (rc < 0)
 		(void)unlink(tmp);
-	*ret_room = room_of(&st);
+	*ret_room = store_cache_file_space(&st);
 	return rc;
 }
 
@@ -389,17 +348,17 @@ int store_cache_fill(struct store_cache *c, struct store_cached *o, int from,
 	         : make_room(c, holes->bytes) ? 0
 	                                      : STORE_CACHE_FULL;
 	c->stats.used += rc == 0 ? holes->bytes : 0;
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 	if (rc != 0)
 		return rc;
 	rc = store_sparse_fill(fd, from, holes, err);
 	(void)pthread_mutex_lock(&c->lock);
 	c->stats.used -= holes->bytes;
 	if (fstat(fd, &st) == 0) {
-		object_takes(c, o, room_of(&st));
-		o->condemned |= rc < 0 && store_sparse_torn(&st);
+		object_takes(c, o, store_cache_file_space(&st));
+		o->condemned |= store_sparse_damaged(&st);
 	}
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 	return rc;
 }
 
@@ -411,7 +370,7 @@ static int download(struct store_cache *c, struct store_cached *o,
 	o->loading = true;
 	pin(c, o);
 	c->stats.misses++;
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 	int64_t room = 0;
 	int rc = load_to(ask, tmp, o->path, &room, err);
 	(void)pthread_mutex_lock(&c->lock);
@@ -437,7 +396,7 @@ static int wait_changed(struct store_cache *c, const struct store_cache_ask *ask
 	(void)pthread_cond_timedwait(&c->changed, &c->lock, &until);
 	if (!ask->should_stop)
 		return 0;
-	(void)pthread_mutex_unlock(&c->lock); /* it may take locks of its own */
+	unlock(c); /* it may take locks of its own */
 	bool stop = ask->should_stop(ask->arg);
 	(void)pthread_mutex_lock(&c->lock);
 	return stop ? err_set(err, -ECANCELED, "cancelled") : 0;
@@ -478,10 +437,10 @@ int store_cache_get(struct store_cache *c, const struct store_cache_ask *ask,
 	char name[NAME_BYTES];
 	if (ask->bytes < 0)
 		return err_set(err, -EINVAL, "object bytes: must not be negative");
-	name_of(ask->kind, ask->name, ask->bytes, name);
+	store_cache_file_name(ask->kind, ask->name, ask->bytes, name);
 	(void)pthread_mutex_lock(&c->lock);
 	int rc = get(c, ask, name, ret, err);
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 	if (rc == 0) { /* its time of use survives a restart; its time of change says who it is */
 		const struct timespec times[2] = { { .tv_nsec = UTIME_NOW },
 			                           { .tv_nsec = UTIME_OMIT } };
@@ -490,32 +449,39 @@ int store_cache_get(struct store_cache *c, const struct store_cache_ask *ask,
 	return rc;
 }
 
-static struct store_cached *find_in(struct store_cache *c, const struct map *index, const char *key)
-{
-	(void)pthread_mutex_lock(&c->lock);
-	struct store_cached *o = map_get(index, key);
-	if (o && (o->loading || o->condemned))
-		o = NULL;
-	if (o)
-		pin(c, o);
-	(void)pthread_mutex_unlock(&c->lock);
-	return o;
-}
-
 struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_kind kind,
                                       const char *name, int64_t bytes)
 {
 	char file[NAME_BYTES];
-	name_of(kind, name, bytes, file);
-	return find_in(c, c->objects, file);
+	store_cache_file_name(kind, name, bytes, file);
+	(void)pthread_mutex_lock(&c->lock);
+	struct store_cached *o = map_get(c->objects, file);
+	if (o && (o->loading || o->condemned))
+		o = NULL;
+	if (o)
+		pin(c, o);
+	unlock(c);
+	return o;
 }
 
 struct store_cached *store_cache_segment(struct store_cache *c, const char *name)
 {
 	char file[NAME_BYTES];
-	name_of(STORE_CACHE_COLUMNS, name, 0, file);
-	file[OBJECT_HEX] = '\0';
-	return find_in(c, c->segments, file);
+	store_cache_file_name(STORE_CACHE_COLUMNS, name, 0, file);
+	(void)pthread_mutex_lock(&c->lock);
+	struct store_cached *o = sibling(c, file, STORE_CACHE_COLUMNS);
+	if (o)
+		pin(c, o);
+	unlock(c);
+	return o;
+}
+
+void store_cached_read_by(struct store_cached *o, const char *query)
+{
+	uint64_t reader = str_hash(str_of(query), 0) | 1,
+		 previous = atomic_exchange(&o->reader, reader);
+	if (previous && previous != reader)
+		o->reused = true;
 }
 
 const char *store_cache_making(const struct store_cache *c)
@@ -523,35 +489,21 @@ const char *store_cache_making(const struct store_cache *c)
 	return c->making;
 }
 
-/* Under the lock: whether the bytes fit once columns that nobody used lately are gone. */
-static bool room_left(struct store_cache *c, int64_t bytes)
-{
-	while (c->stats.used + bytes > c->stats.capacity) {
-		struct store_cached *o = next_to_go(c);
-		if (!o || o->kind != STORE_CACHE_COLUMNS ||
-		    clock_mono_ms() - o->used_ms < STORE_CACHE_FRESH_MS)
-			return false;
-		object_delete(c, o);
-		c->stats.evictions++;
-	}
-	return true;
-}
-
 int store_cache_add_segment(struct store_cache *c, const char *name, const char *path,
                             int64_t bytes, struct err *err)
 {
 	char file[NAME_BYTES];
-	name_of(STORE_CACHE_COLUMNS, name, bytes, file);
+	store_cache_file_name(STORE_CACHE_COLUMNS, name, bytes, file);
 	fd_random_hex(file + OBJECT_HEX, (DIGEST_HEX - OBJECT_HEX) / 2);
 	file[DIGEST_HEX] = '-';
 	autofree char *to = xasprintf("%s/%s", c->dir, file);
 	(void)pthread_mutex_lock(&c->lock);
-	int rc = room_left(c, bytes) ? 0 : STORE_CACHE_FULL;
+	int rc = make_room(c, bytes) ? 0 : STORE_CACHE_FULL;
 	if (rc == 0 && rename(path, to) < 0)
 		rc = err_errno(err, "%s", to);
 	if (rc == 0)
 		(void)object_add(c, file, bytes);
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 	return rc;
 }
 
@@ -565,28 +517,19 @@ void store_cache_release(struct store_cache *c, struct store_cached *o)
 	(void)pthread_mutex_lock(&c->lock);
 	unpin(c, o);
 	shrink(c, 0);
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 }
 
 void store_cache_condemn(struct store_cache *c, struct store_cached *o)
 {
 	(void)pthread_mutex_lock(&c->lock);
 	o->condemned = true;
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 }
 
 void store_cache_stats(struct store_cache *c, struct store_cache_stats *ret)
 {
-	size_t at = 0;
-	void *value;
 	(void)pthread_mutex_lock(&c->lock);
 	*ret = c->stats;
-	while (map_next(c->objects, &at, NULL, &value)) {
-		const struct store_cached *o = value;
-		ret->objects += o->kind == STORE_CACHE_OBJECT;
-		ret->rowsets += o->kind == STORE_CACHE_ROWSET;
-		ret->columns += o->kind == STORE_CACHE_COLUMNS;
-		ret->pinned += o->pins > 0;
-	}
-	(void)pthread_mutex_unlock(&c->lock);
+	unlock(c);
 }

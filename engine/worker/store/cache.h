@@ -1,6 +1,7 @@
 /* Files that others keep, as local copies: objects of a bucket, and rowsets of which this node has no replica. Fetched
- * once, kept while they are used, least recently used goes first. What this node made of them (segments with their hot columns) has the
- * room that is left: it goes before anything that would have to be fetched again.
+ * once and kept while they are used, together with what this node made of them (segments with their hot columns).
+ * All kinds share one eviction order: entries that two queries have read are protected, up to four fifths of the capacity; the
+ * others go first. Within each group the least recently used goes first.
  *
  * Thread: safe. Ownership: a struct store_cached pins its file until store_cache_release().
  * A file is found by what names its bytes (of an object: endpoint, bucket, key and etag), so that it never goes stale.
@@ -37,7 +38,7 @@ enum store_cache_kind {
 
 struct store_cache_ask {
 	enum store_cache_kind kind;
-	const char *name; /* names the bytes for ever: endpoint, bucket, key, etag */
+	const char *name; /* names the bytes forever; its first line is their source */
 	int64_t bytes;
 	/* Writes the file, `bytes` long, to fd from offset 0; called without locks, by one caller at a time.
 	 * NULL, only where store_cache_sparse(): a new file is one hole, for store_cache_fill(). */
@@ -52,8 +53,10 @@ int store_cache_get(struct store_cache *c, const struct store_cache_ask *ask,
 bool store_cache_sparse(const struct store_cache *c); /* store_sparse_works() */
 /* Evicts files until so many bytes more fit the capacity; false if they cannot. */
 bool store_cache_make_room(struct store_cache *c, int64_t bytes);
-/* Evicts idle files up to that size. Small loads leave many, which would never reach the capacity. */
+/* Idle files lose their protection, and those up to that size are evicted: many small ones never reach the capacity. */
 void store_cache_expire(struct store_cache *c, int64_t max_bytes, int64_t idle_ms);
+/* Deletes the files of a source that no longer exists, pinned ones at their last release. Returns their number. */
+size_t store_cache_drop(struct store_cache *c, const char *source);
 /* store_sparse_fill() of a pinned file. Unless `required`, bytes beyond the capacity are dropped: STORE_CACHE_FULL. */
 int store_cache_fill(struct store_cache *c, struct store_cached *o, int from,
                      const struct store_holes *holes, bool required, struct err *err);
@@ -62,11 +65,12 @@ struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_ki
                                       const char *name, int64_t bytes);
 /* The same for the segment that holds columns of the object of that name. */
 struct store_cached *store_cache_segment(struct store_cache *c, const char *name);
+/* Records that a query reads this pinned file. A query uses a file many times, so only another query protects it. */
+void store_cached_read_by(struct store_cached *o, const char *query);
 /* A folder of the cache's file system for files that are to be added; empty after a start. */
 const char *store_cache_making(const struct store_cache *c);
-/* Takes over the file at path (renames it) in place of the object's previous segment. STORE_CACHE_FULL: there is no room without removing what was
- * fetched, or columns that were used in the last STORE_CACHE_FRESH_MS. */
-enum { STORE_CACHE_FULL = 1, STORE_CACHE_FRESH_MS = 10 * 60 * 1000 };
+/* Takes over the file at path (renames it) in place of the object's previous segment. STORE_CACHE_FULL: pinned files leave no room. */
+enum { STORE_CACHE_FULL = 1 };
 int store_cache_add_segment(struct store_cache *c, const char *name, const char *path,
                             int64_t bytes, struct err *err);
 const char *store_cached_path(const struct store_cached *o);
@@ -79,7 +83,7 @@ struct store_cache_stats {
 	int64_t capacity, used; /* bytes */
 	size_t objects, rowsets, columns /* files of them */, pinned;
 	uint64_t hits, misses, evictions; /* a shared download is a hit */
-	uint64_t bytes_fetched;
+	uint64_t bytes_fetched, dropped;
 };
 void store_cache_stats(struct store_cache *c, struct store_cache_stats *ret);
 

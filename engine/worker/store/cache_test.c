@@ -190,28 +190,94 @@ static int add_columns(struct place *p, const char *name, int64_t bytes)
 	return store_cache_add_segment(p->cache, name, path, bytes, NULL);
 }
 
-static void columns_go_first_and_take_nobodys_place(void **state)
+static void read_by(struct place *p, const char *name, int64_t bytes, const char *query)
+{
+	struct source s = { .bytes = bytes };
+	struct store_cached *o = store_cache_segment(p->cache, name);
+	if (!o)
+		assert_int_equal(get(p, name, bytes, &s, &o), 0);
+	store_cached_read_by(o, query);
+	store_cache_release(p->cache, o);
+}
+
+/* Reads more than fits, each file twice by the same query. */
+static void scan_once(struct place *p, char prefix)
+{
+	for (int i = 0; i < 20; i++)
+		read_by(p, (char[]){ prefix, (char)('a' + i / 2), '\0' }, 20, "scan");
+}
+
+static struct store_cache_stats stats_of(struct place *p)
+{
+	struct store_cache_stats stats;
+	store_cache_stats(p->cache, &stats);
+	return stats;
+}
+
+static void a_scan_does_not_evict_what_two_queries_read(void **state)
 {
 	struct place *p = *state;
-	struct store_cache_stats stats;
-	touch(p, "a", 40);
-	assert_int_equal(add_columns(p, "ca", 50), 0);
-	assert_int_equal(add_columns(p, "cb", 20), STORE_CACHE_FULL);
-	struct store_cached *o = store_cache_segment(p->cache, "ca");
-	assert_non_null(o);
-	assert_null(store_cache_find(p->cache, STORE_CACHE_OBJECT, "ca", 50));
-	store_cache_release(p->cache, o);
-	touch(p, "b", 40); /* ca goes, though a is older */
-	assert_null(store_cache_segment(p->cache, "ca"));
-	store_cache_stats(p->cache, &stats);
-	assert_int_equal(stats.objects, 2);
-	assert_int_equal(add_columns(p, "cc", 20), 0);
+	for (const char *const *query = (const char *[]){ "1", "2", NULL }; *query; query++) {
+		read_by(p, "object", 30, *query);
+		read_by(p, "transcoded", 20, *query);
+	}
+	assert_int_equal(add_columns(p, "transcoded", 30), 0);
+	scan_once(p, 'x');
+	uint64_t misses = stats_of(p).misses;
+	read_by(p, "object", 30, "3");
+	read_by(p, "transcoded", 20, "3");
+	assert_int_equal(stats_of(p).misses, misses);
+	assert_null(store_cache_find(p->cache, STORE_CACHE_OBJECT, "transcoded", 20));
+
+	store_cache_expire(p->cache, 0, 0); /* idle entries lose their protection */
+	scan_once(p, 'y');
+	assert_int_equal(stats_of(p).columns, 0);
+	assert_null(store_cache_find(p->cache, STORE_CACHE_OBJECT, "object", 30));
+}
+
+static void protected_entries_leave_room_for_new_ones(void **state)
+{
+	struct place *p = *state;
+	for (int i = 0; i < 20; i++)
+		read_by(p, (char[]){ (char)('a' + i / 2), '\0' }, 10, i % 2 ? "1" : "2");
+	touch(p, "new", 10);
+	touch(p, "newer", 10);
+	touch(p, "new", 10);
+	assert_int_equal(stats_of(p).misses, 12);
+}
+
+static void a_segment_is_admitted_to_a_full_cache(void **state)
+{
+	struct place *p = *state;
+	scan_once(p, 'x');
+	assert_int_equal(add_columns(p, "a", 101), STORE_CACHE_FULL);
+	assert_int_equal(stats_of(p).used, 100);
+	assert_int_equal(add_columns(p, "a", 40), 0);
+	assert_int_equal(add_columns(p, "a", 20), 0);
 	store_cache_close(p->cache);
 	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
-	store_cache_stats(p->cache, &stats);
-	assert_int_equal(stats.objects, 2);
-	assert_int_equal(stats.columns, 1);
-	assert_int_equal(stats.used, 100);
+	assert_int_equal(stats_of(p).columns, 1);
+	assert_int_equal(stats_of(p).objects, 2);
+}
+
+static void a_dropped_source_leaves_the_cache_also_after_a_restart(void **state)
+{
+	struct place *p = *state;
+	struct source s = { .bytes = 10 };
+	struct store_cached *in_use = NULL;
+	touch(p, "key\netag 1", 10);
+	touch(p, "key\netag 2", 10);
+	touch(p, "key 2\netag 1", 10);
+	assert_int_equal(add_columns(p, "key\netag 1", 10), 0);
+	store_cache_close(p->cache);
+	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
+	assert_int_equal(get(p, "key\netag 2", 10, &s, &in_use), 0);
+	assert_int_equal(store_cache_drop(p->cache, "key"), 3);
+	assert_true(fd_exists(store_cached_path(in_use)));
+	store_cache_release(p->cache, in_use);
+	assert_int_equal(stats_of(p).used, 10);
+	assert_int_equal(stats_of(p).pinned, 0);
+	assert_int_equal(rmdir(store_cache_making(p->cache)), 0); /* no trash is left */
 }
 
 struct pieces { /* what a load adds: the piece `next`, 64 KB in; or half of it, and fails */
@@ -284,6 +350,55 @@ static void parts_of_a_file_come_as_they_are_needed(void **state)
 	store_cache_close(p->cache);
 	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
 	assert_false(fd_exists(path));
+}
+
+struct filler {
+	const char *path;
+	int from, first;
+	bool ok;
+};
+
+static void *fill_all(void *arg)
+{
+	struct filler *f = arg;
+	_cleanup_(fd_closep) int fd = open(f->path, O_RDWR | O_CLOEXEC);
+	for (int i = 0; i < PIECES_BYTES / PIECE_BYTES; i++) {
+		int64_t at = (int64_t)(f->first + i) * PIECE_BYTES % PIECES_BYTES;
+		struct s3_range range = { at, at + PIECE_BYTES };
+		const struct store_holes holes = { { &range, 1, 1 }, PIECE_BYTES };
+		char last = 0;
+		if (!store_sparse_has(fd, range.at, range.end))
+			f->ok &= store_sparse_fill(fd, f->from, &holes, NULL) == 0;
+		f->ok &= pread(fd, &last, 1, range.end - 1) == 1 && last == 'x';
+	}
+	return NULL;
+}
+
+static void concurrent_fills_leave_a_durable_file(void **state)
+{
+	struct place *p = *state;
+	const struct store_cache_ask ask = { .name = "large", .bytes = PIECES_BYTES };
+	struct store_cached *o = NULL;
+	struct filler fillers[8];
+	pthread_t threads[ARRAY_LEN(fillers)];
+	struct stat st;
+	if (!store_cache_sparse(p->cache))
+		skip();
+	_cleanup_(fd_closep) int from = memfd_create("object", MFD_CLOEXEC);
+	autofree char *bytes = memset(xmalloc(PIECES_BYTES), 'x', PIECES_BYTES);
+	assert_int_equal(fd_write_all(from, bytes, PIECES_BYTES, NULL), 0);
+	assert_int_equal(store_cache_get(p->cache, &ask, &o, NULL), 0);
+	for (size_t i = 0; i < ARRAY_LEN(fillers); i++) {
+		fillers[i] = (struct filler){ store_cached_path(o), from, (int)i, true };
+		assert_int_equal(pthread_create(&threads[i], NULL, fill_all, &fillers[i]), 0);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(fillers); i++) {
+		assert_int_equal(pthread_join(threads[i], NULL), 0);
+		assert_true(fillers[i].ok);
+	}
+	assert_int_equal(stat(store_cached_path(o), &st), 0);
+	assert_false(store_sparse_torn(&st));
+	store_cache_release(p->cache, o);
 }
 
 static void pinned_objects_stay_and_may_pass_the_size(void **state)
@@ -394,7 +509,15 @@ int main(void)
 		cmocka_unit_test_setup_teardown(small_idle_files_expire, setup, teardown),
 		cmocka_unit_test_setup_teardown(damaged_files_are_fetched_again, setup, teardown),
 		cmocka_unit_test_setup_teardown(rowsets_are_told_from_objects, setup, teardown),
-		cmocka_unit_test_setup_teardown(columns_go_first_and_take_nobodys_place, setup,
+		cmocka_unit_test_setup_teardown(a_scan_does_not_evict_what_two_queries_read, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(protected_entries_leave_room_for_new_ones, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(a_segment_is_admitted_to_a_full_cache, setup,
+		                                teardown),
+		cmocka_unit_test_setup_teardown(
+			a_dropped_source_leaves_the_cache_also_after_a_restart, setup, teardown),
+		cmocka_unit_test_setup_teardown(concurrent_fills_leave_a_durable_file, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(parts_of_a_file_come_as_they_are_needed, setup,
 		                                teardown),

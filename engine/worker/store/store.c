@@ -172,7 +172,8 @@ struct store_entry *store_pin(struct store *s, const struct store_rowset *rowset
 void store_unpin(struct store *s, struct store_entry *e)
 {
 	(void)pthread_mutex_lock(&s->lock);
-	e->pins--;
+	if (!--e->pins && e->retired && store_remove_files(e->volume, &e->rowset))
+		index_drop(s, e);
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
@@ -230,16 +231,23 @@ bool store_remove_files(const struct store_volume *v, const struct store_rowset 
 }
 
 /* Under the lock for one at a time: heartbeats and queries must not wait for thousands. */
-bool store_remove(struct store *s, const struct store_rowset *rowset)
+static bool remove_unpinned(struct store *s, const struct store_rowset *rowset, bool retired)
 {
 	(void)pthread_mutex_lock(&s->lock);
-	const struct store_entry *e = find(s, rowset->tablet, rowset->id);
+	struct store_entry *e = find(s, rowset->tablet, rowset->id);
+	if (e && retired)
+		e->retired = true;
 	bool gone = e && !e->pins && store_remove_files(e->volume, rowset);
 	if (gone)
 		index_drop(s, e);
 	(void)pthread_mutex_unlock(&s->lock);
 	(void)sched_yield();
 	return gone;
+}
+
+bool store_remove(struct store *s, const struct store_rowset *rowset)
+{
+	return remove_unpinned(s, rowset, true);
 }
 
 size_t store_keep(struct store *s, store_keep_fn keep, void *arg, int64_t grace_ms)
@@ -256,7 +264,7 @@ size_t store_keep(struct store *s, store_keep_fn keep, void *arg, int64_t grace_
 	}
 	(void)pthread_mutex_unlock(&s->lock);
 	for (size_t i = 0; i < n; i++)
-		deleted += store_remove(s, &go[i]);
+		deleted += remove_unpinned(s, &go[i], false); /* a clone may bring it back */
 	return deleted;
 }
 

@@ -89,7 +89,7 @@ bool store_verify(struct store *s, const struct store_rowset *rowset);
 /* Verifies the next rowsets until so many bytes are read, each once a day at most; returns the bytes. */
 int64_t store_scrub(struct store *s, int64_t bytes);
 
-/* By tablet and id; false if it is absent or pinned. */
+/* By tablet and id, for a rowset that has left the catalog. False if it is absent, or pinned: then the last store_unpin() deletes it. */
 bool store_remove(struct store *s, const struct store_rowset *rowset);
 /* Deletes every rowset older than grace_ms that keep does not want and nobody has pinned. */
 typedef bool (*store_keep_fn)(void *arg, int64_t tablet, const char *rowset);

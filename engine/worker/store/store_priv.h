@@ -29,6 +29,7 @@ struct store_entry {
 	int64_t verified_ms; /* 0: not since the start */
 	unsigned pins;
 	bool damaged;
+	bool retired; /* it is deleted with its last pin */
 };
 
 struct store_health {

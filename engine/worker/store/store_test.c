@@ -194,6 +194,22 @@ static void keep_deletes_what_is_not_named(void **state)
 	assert_int_equal(put(p, 9, R1, "one", kept.crc), 0);
 }
 
+static void a_removed_rowset_goes_with_its_last_pin(void **state)
+{
+	struct place *p = *state;
+	struct store_rowset r = named(7, R1, "one");
+	autofree char *path = NULL, *again = NULL;
+	assert_int_equal(put(p, 7, R1, "one", r.crc), 0);
+	struct store_entry *first = store_pin(p->store, &r, &path),
+			   *second = store_pin(p->store, &r, &again);
+	assert_false(store_remove(p->store, &r));
+	store_unpin(p->store, first);
+	assert_true(fd_exists(path));
+	store_unpin(p->store, second);
+	assert_false(fd_exists(path));
+	assert_false(store_has(p->store, &r));
+}
+
 static void files_are_installed_by_name(void **state)
 {
 	struct place *p = *state;
@@ -352,6 +368,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(names_are_checked, setup, teardown),
 		cmocka_unit_test_setup_teardown(torn_files_go_aside, setup, teardown),
 		cmocka_unit_test_setup_teardown(keep_deletes_what_is_not_named, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_removed_rowset_goes_with_its_last_pin, setup,
+		                                teardown),
 		cmocka_unit_test_setup_teardown(files_are_installed_by_name, setup, teardown),
 		cmocka_unit_test_setup_teardown(each_file_of_a_batch_has_its_own_outcome, setup,
 		                                teardown),

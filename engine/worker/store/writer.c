@@ -153,7 +153,7 @@ static void add_to_index(struct store *s, struct store_volume *v, const struct s
 	struct store_entry *e = map_get(s->rowsets, key);
 	if (e->volume != v) /* a concurrent writer chose another */
 		(void)store_remove_files(v, r);
-	e->damaged = false;
+	e->damaged = e->retired = false;
 	e->verified_ms = clock_real_ms();
 	(void)pthread_mutex_unlock(&s->lock);
 }

@@ -8,6 +8,8 @@
 
 struct step;
 
+#define STEP_RESTART "spec.template.metadata.annotations.roost\\.io/restart"
+
 struct step_change {
 	enum model_role held_by[MODEL_ROLES]; /* whose change comes first; MODEL_ROLES: nobody's */
 	bool want_health;     /* the FE is to be asked for tablets short of a replica */
@@ -30,6 +32,8 @@ void step_tell_order(struct step *s);
 bool step_only_renewed(struct step *s, enum model_role role, const json_t *live, json_t *desired);
 /* What is to be applied now of a set; false: nothing, this time. live may be NULL. */
 bool step_shape_set(struct step *s, enum model_role role, const json_t *live, json_t *desired);
+/* Writes only the replica count, if it differs. */
+void step_scale(struct step *s, const json_t *live, int64_t replicas);
 /* Of a set that keeps its template for now. */
 void step_only_replicas(struct step *s, const json_t *live, const json_t *desired);
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired);

@@ -117,8 +117,18 @@ static void late_first(const struct step *s, enum model_role role, struct str co
 		snprintf(out, 17, "%s", first);
 }
 
+/* The last request stays in the template, so that removing the annotation restarts nothing. */
+static void carry_restart(const struct step *s, const json_t *live, json_t *desired)
+{
+	const char *asked = data_get_str(s->world, "cr.metadata.annotations.roost\\.io/restart");
+	asked = asked && *asked ? asked : data_get_str(live, STEP_RESTART);
+	if (asked)
+		data_set(desired, STEP_RESTART, json_string(asked));
+}
+
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired)
 {
+	carry_restart(s, live, desired);
 	const char *conf = data_get_str(json_object_get(s->world, "conf"), MODEL_ROLE_NAME[role]);
 	const char *has = carried(s, role, live);
 	const char *first = data_get_str(live, FIRST);

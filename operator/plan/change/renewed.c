@@ -80,7 +80,8 @@ static void digests(const struct step *s, enum model_role role, const json_t *de
 	_cleanup_json_ json_t *spec = without_numbers(s->m->part[role].spec);
 	_cleanup_json_ json_t *more = common(s->m, s->options, without);
 	_cleanup_json_ json_t *all =
-		json_pack("[O, O, s*]", spec, more, data_get_str(desired, CONFIG));
+		json_pack("[O, O, s*, s*]", spec, more, data_get_str(desired, CONFIG),
+	                  data_get_str(desired, STEP_RESTART));
 	digest(all, from);
 	digest(data_get(desired, "spec.template"), template);
 	snprintf(made, 34, "%s.%s", from, template);
@@ -121,12 +122,6 @@ bool step_only_renewed(struct step *s, enum model_role role, const json_t *live,
 		data_set(desired, MADE, json_string(made));
 		return false;
 	}
-	if (data_get_int(live, "spec.replicas", 1) != n)
-		json_array_append_new(s->writes,
-		                      json_pack("{s:s, s:s, s:s, s:I, s:s*}", "verb", "scale",
-		                                "kind", data_get_str(desired, "kind"), "name",
-		                                data_get_str(live, "metadata.name"), "replicas",
-		                                (json_int_t)n, "version",
-		                                data_get_str(live, "metadata.resourceVersion")));
+	step_scale(s, live, n);
 	return true;
 }

@@ -7,6 +7,7 @@
 #include "lib/data/json.h"
 #include "lib/data/quantity.h"
 #include "operator/plan/change/level.h"
+#include "operator/plan/change/repair.h"
 
 enum { VERSION_PARTS = 4, STEP_MS = 2000, ASK_SOON_MS = 1000 };
 
@@ -201,7 +202,8 @@ void step_order(struct step *s)
 	const enum model_role *order = back ? down : up;
 	for (int i = 1; i < MODEL_ROLES; i++) {
 		/* An FE that serves nobody cannot be protected by waiting, and the others may need it. */
-		if (!change[order[i]] || (order[i] == MODEL_FE && !s->fe_was_up))
+		if (!change[order[i]] || (order[i] == MODEL_FE && !s->fe_was_up) ||
+		    step_undoes_image(s, order[i]))
 			continue;
 		for (int j = i - 1; j >= 0; j--) {
 			const json_t *live = step_live(s, RENDER_ROLE_SET(order[j]));
@@ -340,9 +342,8 @@ static bool leads(const struct step *s, const json_t *pod)
 	return role && strcmp(role, "LEADER") == 0;
 }
 
-/* Not ready ones first (they serve nobody); then the highest ordinal; a leader after all others. */
-static const json_t *next_pod(const struct step *s, enum model_role role, const json_t *live,
-                              bool ready)
+/* The highest ordinal first; a leader after all others. */
+static const json_t *next_pod(const struct step *s, enum model_role role, const json_t *live)
 {
 	size_t i;
 	const json_t *pod, *best = NULL;
@@ -350,7 +351,7 @@ static const json_t *next_pod(const struct step *s, enum model_role role, const 
 	json_array_foreach(json_object_get(s->world, "pods"), i, pod)
 	{
 		int64_t n = step_ordinal(s, role, pod);
-		if (n < 0 || !step_is_stale(pod, live) || step_pod_ready(pod) != ready)
+		if (n < 0 || !step_is_stale(pod, live))
 			continue;
 		bool lead = role == MODEL_FE && leads(s, pod);
 		if (best &&
@@ -362,40 +363,45 @@ static const json_t *next_pod(const struct step *s, enum model_role role, const 
 	return best;
 }
 
-static void restart_next(struct step *s, enum model_role role, const json_t *live)
+/* The only way to a working pod's restart: every other pod is ready, and the FE has confirmed since that it can be spared. */
+static const json_t *spare_pod(struct step *s, enum model_role role, const json_t *live)
 {
 	struct tally t;
 	int64_t n = data_get_int(live, "spec.replicas", 1);
 	tally_of(s, role, live, &t);
-	step_requeue(s, STEP_MS);
-	step_ask(s, ASK_SOON_MS);
 	if (t.leaving > 0 || t.pods < n) {
 		step_wait(s, "%s: %lld of %lld pods have the new template", MODEL_ROLE_NAME[role],
 		          (long long)(t.pods - t.stale), (long long)n);
-		return;
+		return NULL;
 	}
-	const json_t *victim = next_pod(s, role, live, false);
-	if (!victim && t.ready < n) {
+	if (t.ready < t.pods) {
 		step_wait(s, "%s: the change halts until the pods that have it are ready",
 		          MODEL_ROLE_NAME[role]);
-		return;
+		return NULL;
 	}
-	if (!victim && t.stale > 0 && awaits_min_ready(s, &t)) {
+	if (t.stale > 0 && awaits_min_ready(s, &t)) {
 		step_wait(s,
 		          "%s: the next pod restarts once all have been ready for minReadySeconds",
 		          MODEL_ROLE_NAME[role]);
-		return;
+		return NULL;
 	}
-	if (!victim && step_window_waits(s, live))
-		return;
-	if (!victim) {
-		if (!answer_is_newer(s, &t) ||
-		    (role == MODEL_BE ? !backends_are_well(s) : !frontends_are_well(s, n)))
-			return;
-		victim = next_pod(s, role, live, true);
-	}
-	if (!victim ||
-	    (role == MODEL_FE && step_hand_over(s, data_get_str(victim, "metadata.name"))))
+	if (step_window_waits(s, live) || !answer_is_newer(s, &t) ||
+	    (role == MODEL_BE ? !backends_are_well(s) : !frontends_are_well(s, n)))
+		return NULL;
+	const json_t *pod = next_pod(s, role, live);
+	return pod && role == MODEL_FE && step_hand_over(s, data_get_str(pod, "metadata.name"))
+	               ? NULL
+	               : pod;
+}
+
+static void restart_next(struct step *s, enum model_role role, const json_t *live)
+{
+	step_requeue(s, STEP_MS);
+	step_ask(s, ASK_SOON_MS);
+	const json_t *victim = step_pod_to_repair(s, role, live);
+	if (!victim)
+		victim = spare_pod(s, role, live);
+	if (!victim)
 		return;
 	step_wait(s, "%s restarts with the new template", data_get_str(victim, "metadata.name"));
 	step_delete(s, "Pod", victim);
@@ -445,17 +451,31 @@ static void choose_first_strategy(const struct step *s, enum model_role role, js
 		data_set(desired, "spec.updateStrategy", json_pack("{s:s}", "type", "OnDelete"));
 }
 
-void step_only_replicas(struct step *s, const json_t *live, const json_t *desired)
+void step_scale(struct step *s, const json_t *live, int64_t replicas)
 {
-	int64_t n = data_get_int(desired, "spec.replicas", 0);
-	step_requeue(s, STEP_MS);
-	if (data_get_int(live, "spec.replicas", 1) == n)
+	if (data_get_int(live, "spec.replicas", 1) == replicas)
 		return;
 	json_array_append_new(s->writes, json_pack("{s:s, s:s, s:s, s:I, s:s*}", "verb", "scale",
-	                                           "kind", data_get_str(desired, "kind"), "name",
-	                                           data_get_str(live, "metadata.name"), "replicas",
-	                                           (json_int_t)n, "version",
+	                                           "kind", data_text(live, "kind"), "name",
+	                                           data_text(live, "metadata.name"), "replicas",
+	                                           (json_int_t)replicas, "version",
 	                                           data_get_str(live, "metadata.resourceVersion")));
+}
+
+void step_only_replicas(struct step *s, const json_t *live, const json_t *desired)
+{
+	step_requeue(s, STEP_MS);
+	step_scale(s, live, data_get_int(desired, "spec.replicas", 0));
+}
+
+/* Whether a new template may be a repair, and restarts no working pod that would not restart anyway. */
+static bool may_repair(const struct step *s, enum model_role role, const json_t *live)
+{
+	bool harmless = role == MODEL_CN ? data_get_int(live, "status.updatedReplicas", 0) <
+	                                           data_get_int(live, "status.replicas", 0)
+	                                 : ours_to_roll(&s->m->part[role]) &&
+	                                           data_get_int(live, "spec.replicas", 1) > 1;
+	return harmless && step_has_broken_pod(s, role);
 }
 
 void step_tell_order(struct step *s)
@@ -483,7 +503,7 @@ bool step_shape_set(struct step *s, enum model_role role, const json_t *live, js
 		step_fixed(s, role, live, desired);
 	if (role != MODEL_CN && !step_expand(s, role, live, desired))
 		return false;
-	if (step_window_holds(s, live, desired))
+	if (!may_repair(s, role, live) && step_window_holds(s, live, desired))
 		return false;
 	if (s->change.held_by[role] != MODEL_ROLES ||
 	    (role == MODEL_FE && step_observers_first(s))) {

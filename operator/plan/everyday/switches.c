@@ -259,13 +259,7 @@ bool step_window_holds(struct step *s, const json_t *live, const json_t *desired
 	if (!json_is_object(data_get(s->m->cr, "spec.maintenanceWindow")) ||
 	    !step_template_differs(desired, live) || !step_window_waits(s, live))
 		return false;
-	if (data_get_int(live, "spec.replicas", 1) != n)
-		json_array_append_new(s->writes,
-		                      json_pack("{s:s, s:s, s:s*, s:s, s:I}", "verb", "scale",
-		                                "kind", data_get_str(desired, "kind"), "version",
-		                                data_get_str(live, "metadata.resourceVersion"),
-		                                "name", data_get_str(live, "metadata.name"),
-		                                "replicas", (json_int_t)n));
+	step_scale(s, live, n);
 	return true;
 }
 

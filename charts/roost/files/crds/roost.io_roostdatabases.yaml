@@ -43,6 +43,7 @@ spec:
                 description: Whether deleting this resource drops the database and its tables.
           status:
             type: object
+            default: {observedGeneration: -1} # kstatus takes a resource without a status for reconciled
             properties:
               observedGeneration: {type: integer, format: int64}
               conditions:

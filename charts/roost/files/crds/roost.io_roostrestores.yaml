@@ -44,6 +44,7 @@ spec:
               source: {type: string, minLength: 1, maxLength: 64, description: Selects among several clusters that wrote to the repository.}
           status:
             type: object
+            default: {observedGeneration: -1} # kstatus takes a resource without a status for reconciled
             properties:
               observedGeneration: {type: integer, format: int64}
               phase: {type: string, enum: [Pending, Running, Completed, Failed]}

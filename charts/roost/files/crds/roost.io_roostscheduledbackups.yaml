@@ -51,6 +51,7 @@ spec:
               suspend: {type: boolean}
           status:
             type: object
+            default: {observedGeneration: -1} # kstatus takes a resource without a status for reconciled
             properties:
               observedGeneration: {type: integer, format: int64}
               continuous:

@@ -145,4 +145,6 @@ def verify(file):
 
 for scale in range(6, 38):
     db.execute(f"create macro roost_divide_{scale}(a, b) as cast(a / b as decimal(38, {scale}))")
+db.execute("create macro roost_exact_multiply(a, b, p, s) as a * b")
+db.execute("create macro roost_exact_key(a, places, p, s) as a")
 sys.exit(bool(verify("plans.json") + verify("distributed.json")))

@@ -3,20 +3,32 @@
 const IMPORT_MAX = 100 << 20, importFields = $("import-form").elements;
 let upload = null;
 
+// The importer names command-line options; the dialog has a field for each.
+const inOwnTerms = (text) => text.replace(/(?<= )--([a-z-]+)/g, (option, name) =>
+  importFields[name] ? `“${importFields[name].labels[0].firstChild.textContent.trim()}”` : option).replaceAll("specify “", "set “");
+
+function offerSheets(names) {
+  const chosen = importFields.sheet.value;
+  importFields.sheet.replaceChildren(...names.map((name) => new Option(name, name, false, name === chosen)));
+  importFields.sheet.disabled = names.length < 2;
+}
+
 function finishImport(parameters, { status, response }) {
   upload = null;
   put("import-close", "Close");
-  put("import-report", response?.report ?? "");
+  put("import-report", inOwnTerms(response?.report ?? ""));
+  if (response?.sheets) offerSheets(response.sheets);
   if (status !== 200) {
     const message = messageOf(response) ?? "The import was interrupted. Check Loads and tasks before you repeat it.";
-    const field = importFields[/ --([a-z-]+)/.exec(message)?.[1]];
+    const field = importFields[/ --([a-z-]+)/.exec(`${message} ${response?.report}`)?.[1]];
     if (field) $("import-options").open = true;
     field?.focus();
-    return report("import-status", message, true);
+    return report("import-status", inOwnTerms(message), true);
   }
   if (parameters.get("dry-run") === "true") return report("import-status", "Nothing has been loaded yet.");
   report("import-status", `Loaded ${many(response.rows, "row", "rows")}.`);
-  $("import-file").value = "";
+  $("import-file").value = importFields.replace.value = "";
+  offerSheets([]);
   for (const option of $("import-options").querySelectorAll("[name]")) option.value = ""; // the next file may have another format
   useDatabase(parameters.get("db"));
   showCatalog();
@@ -41,6 +53,7 @@ $("import-form").addEventListener("submit", (event) => {
 });
 
 $("import-file").addEventListener("change", ({ target }) => {
+  offerSheets([]);
   importFields.table.value = target.files[0]?.name.split(".")[0].replace(/[^\p{L}\p{N}]+/gu, "_").toLowerCase() ?? "";
 });
 $("import-open").addEventListener("click", () => {

@@ -92,6 +92,9 @@ function showResult(from = 0) {
 }
 
 function setResults(list) {
+  const warnings = list.flatMap((one, i) => (one.warnings ?? []).map(({ code, message }) =>
+    `${list.length > 1 ? `Statement ${i + 1}: ` : ""}Warning ${code}: ${message}`));
+  Object.assign($("warnings"), { textContent: warnings.join("\n"), hidden: !warnings.length });
   results = list.filter((one) => one.columns.length);
   result = results.at(-1) ?? NOTHING;
   $("results").replaceChildren(...results.map((one, i) => new Option(`Result ${i + 1}`, i, false, one === result)));

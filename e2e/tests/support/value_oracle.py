@@ -1,0 +1,247 @@
+"""A model of the type rules in docs/reference/types.md, which computes with exact fractions and shares no code with the engine.
+
+An expression has its SQL, its type, and its value in each row of a table. An operation that overflows gives FAILS.
+"""
+
+import dataclasses
+import datetime
+import functools
+import math
+import operator
+from collections.abc import Callable, Sequence
+from fractions import Fraction
+from typing import Any
+
+FAILS = "an error"
+NARROW, WIDE, WIDE_PLACES, WIDE_DIGITS, SUMMED_PLACES = 38, 76, 152, 300, 18
+INTEGERS = {3: "TINYINT", 5: "SMALLINT", 10: "INT", 19: "BIGINT", 39: "LARGEINT"}
+INTEGER_BITS = {3: 7, 5: 15, 10: 31, 19: 63, 39: 127}
+COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+
+
+class UndefinedError(Exception):
+    """The rules do not fix one answer, so the generator tries another expression."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Type:
+    kind: str  # integer, decimal, boolean, varchar, date, datetime, time, json or null
+    precision: int = 0  # of an integer: its digits
+    scale: int = 0
+
+    @property
+    def digits(self) -> int:
+        return self.precision - self.scale
+
+    @property
+    def wide(self) -> bool:
+        return self.kind == "decimal" and self.precision > NARROW
+
+    @property
+    def sql(self) -> str:
+        if self.kind == "integer":
+            return INTEGERS[self.precision]
+        return f"DECIMAL({self.precision}, {self.scale})" if self.kind == "decimal" else self.kind.upper()
+
+    def holds(self, value: Any) -> bool:
+        return self.kind != "decimal" or value is None or abs(value) < 10**self.digits
+
+
+BOOLEAN, VARCHAR, DATE, DATETIME, TIME, JSON, NULL = map(Type, ["boolean", "varchar", "date", "datetime", "time", "json", "null"])
+BIGINT = Type("integer", 19)
+
+
+@dataclasses.dataclass(frozen=True)
+class Expr:
+    form: str  # with {0}, {1}… for the operands
+    operands: tuple["Expr", ...]
+    type: Type
+    values: tuple[Any, ...]
+    column: bool = False
+
+    @functools.cached_property
+    def fails(self) -> bool:
+        return any(v is FAILS for v in self.values)
+
+    @functools.cached_property
+    def sql(self) -> str:
+        return self.form.format(*(e.sql for e in self.operands))
+
+    def constant(self, row: int) -> str:
+        """The SQL with that row's values in place of the columns."""
+        return typed_literal(self.values[row], self.type) if self.column else self.form.format(*(e.constant(row) for e in self.operands))
+
+
+def decimal(precision: int, scale: int) -> Type:
+    return Type("decimal", precision, scale)
+
+
+def text(value: Any, t: Type) -> str | None:
+    """As a client receives the value."""
+    if value is None:
+        return None
+    if t.kind in ("integer", "decimal", "boolean"):
+        digits = str(abs(int(value * 10**t.scale))).rjust(t.scale + 1, "0")
+        return "-" * (value < 0) + (f"{digits[:-t.scale]}.{digits[-t.scale:]}" if t.scale else digits)
+    if t == TIME:
+        return f"{'-' * (value < 0)}{abs(value) // 3600:02}:{abs(value) // 60 % 60:02}:{abs(value) % 60:02}"
+    if t == JSON:
+        return repr(float(value)) if value.denominator > 1 else str(value)
+    return str(value.date() if t == DATE else value)
+
+
+def typed_literal(value: Any, t: Type) -> str:
+    quoted = "NULL" if value is None else f"'{text(value, t)}'"
+    return f"parse_json({quoted})" if t == JSON else f"CAST({quoted} AS {t.sql})"
+
+
+def number(written: str, rows: int) -> Expr:
+    value = Fraction(written)
+    mantissa, _, exponent = written.partition("e")
+    if written.lstrip("-").isdigit():
+        t = Type("integer", next(digits for digits, bits in INTEGER_BITS.items() if -2**bits <= value < 2**bits))
+    else:
+        scale = max(len(mantissa.partition(".")[2]) - int(exponent or 0), 0)
+        t = decimal(max(len(str(abs(int(value))).lstrip("0")) + scale, 1), scale)
+    return Expr(written, (), t, (value,) * rows)
+
+
+def apply(form: str, t: Type, compute: Callable[..., Any], *operands: Expr, strict: bool = True) -> Expr:
+    """Whether a failing operand is evaluated depends on the plan, so only the outermost operation may fail."""
+    if any(e.fails for e in operands):
+        raise UndefinedError
+    rows = zip(*(e.values for e in operands), strict=True)
+    return Expr(form, operands, t, tuple(None if strict and any(v is None for v in row) else compute(*row) for row in rows))
+
+
+def rounded(value: Fraction, places: int, how: str = "round") -> Fraction:
+    scaled = value * Fraction(10)**places
+    whole = {"round": math.trunc(scaled + Fraction(1 if scaled > 0 else -1, 2)), "truncate": math.trunc(scaled),
+             "floor": math.floor(scaled), "ceil": math.ceil(scaled)}[how]
+    return whole / Fraction(10)**places
+
+
+def checked(value: Fraction, t: Type, otherwise: str | None = FAILS) -> Any:
+    if t.wide and abs(value) * 10**t.scale >= 10**WIDE_DIGITS:
+        raise UndefinedError
+    return value if t.wide or t.holds(value) else otherwise
+
+
+def computed(precision: int, scale: int, *operands: Type) -> Type:
+    if scale > WIDE_PLACES:
+        raise UndefinedError
+    wide = scale > NARROW or any(t.wide for t in operands)
+    return decimal(max(WIDE, scale) if wide else min(precision, NARROW), scale)
+
+
+def quotient_type(a: Type, b: Type) -> Type:
+    return computed(NARROW, a.scale + 6 if a.scale <= 6 else max(a.scale, 12), a, b)
+
+
+def arithmetic(op: str, left: Expr, right: Expr) -> Expr:
+    if "decimal" not in (left.type.kind, right.type.kind) or NULL in (left.type, right.type):
+        raise UndefinedError
+    a, b = (Type("integer", max(e.type.precision, 9)) if e.type.kind == "integer" else e.type for e in (left, right))
+    scale = max(a.scale, b.scale)
+    t = {"*": lambda: computed(a.precision + b.precision, a.scale + b.scale, a, b), "/": lambda: quotient_type(a, b),
+         "%": lambda: computed(NARROW if max(a.precision, b.precision) > 18 else 18, scale, a, b), "DIV": lambda: BIGINT,
+         }.get(op, lambda: computed(max(a.digits, b.digits) + scale + 1, scale, a, b))()
+
+    def compute(x: Fraction, y: Fraction) -> Any:
+        if op in "+-*":
+            return checked({"+": x + y, "-": x - y, "*": x * y}[op], t)
+        if y == 0:
+            return None
+        whole = math.trunc(x / y)
+        if op == "DIV":
+            return Fraction(whole) if abs(whole) < 2**63 else None
+        return x - whole * y if op == "%" else checked(rounded(x / y, t.scale), t, None)
+
+    return apply(f"({{0}} {op} {{1}})", t, compute, left, right)
+
+
+def rounding(name: str, e: Expr, places: int | None) -> Expr:
+    a = e.type
+    if a.kind != "decimal":
+        raise UndefinedError
+    t = computed(NARROW if places is not None else a.digits + (a.scale > 0), max(places or 0, 0), a)
+    return apply(f"{name}({{0}}{'' if places is None else f', {places}'})", t, lambda x: checked(rounded(x, places or 0, name), t), e)
+
+
+def convert(value: Any, source: Type, target: Type) -> Any:
+    """As CAST does."""
+    if value is None or source == target and target.holds(value):
+        return value
+    if target == VARCHAR:
+        return text(value, source)
+    if target == DATE:
+        return datetime.datetime.combine(value.date(), datetime.time())
+    if target.kind == "decimal":
+        value = rounded(Fraction(value), target.scale)
+    return value if target.holds(value) else None
+
+
+def cast(e: Expr, t: Type) -> Expr:
+    return apply(f"CAST({{0}} AS {t.sql})", t, lambda x: convert(x, e.type, t), e)
+
+
+def common(*types: Type) -> Type:
+    known = [t for t in types if t != NULL]
+    kinds = {t.kind for t in known}
+    if not known:
+        raise UndefinedError
+    if kinds <= {"integer", "decimal"} and "decimal" in kinds and len(set(known)) > 1:
+        scale = max(t.scale for t in known)
+        return decimal(max(min(max(t.digits for t in known) + scale, WIDE), scale), scale)
+    if len(kinds) == 1:
+        return max(known, key=lambda t: t.precision)
+    return DATETIME if kinds == {"date", "datetime"} else VARCHAR
+
+
+def merged(value: Any, source: Type, target: Type) -> Any:
+    return text(value, source) if target == VARCHAR else value
+
+
+def choice(form: str, pick: Callable[..., int | None], branches: Sequence[Expr], *others: Expr) -> Expr:
+    """pick returns the number of a branch, from the values of the branches and the other operands."""
+    t = common(*(e.type for e in branches))
+
+    def compute(*row: Any) -> Any:
+        i = pick(*row)
+        return None if i is None else merged(row[i], branches[i].type, t)
+
+    return apply(form, t, compute, *branches, *others, strict=False)
+
+
+def any_of(*truths: bool | None) -> bool | None:
+    return True if any(truths) else None if None in truths else False
+
+
+def all_of(*truths: bool | None) -> bool | None:
+    return False if False in truths else None if None in truths else True
+
+
+def compared(op: str, x: Any, y: Any) -> bool | None:
+    if op == "<=>":
+        return bool(x == y)
+    return None if x is None or y is None else COMPARISONS[op](x, y)
+
+
+def aggregate(name: str, e: Expr, groups: Sequence[Sequence[int]]) -> Expr:
+    """The result has a row for each group of rows."""
+    a = e.type
+    if e.fails or a == NULL or name in ("sum", "avg") and a.kind != "decimal":
+        raise UndefinedError
+    total = computed(NARROW, a.scale if a.wide else min(a.scale, SUMMED_PLACES), a)
+    t = {"sum": total, "avg": quotient_type(total, BIGINT)}.get(name, a)
+
+    def compute(rows: Sequence[int]) -> Any:
+        values = [e.values[i] for i in rows if e.values[i] is not None]
+        if not values or name in ("min", "max"):
+            return (min if name == "min" else max)(values, default=None)
+        values = [rounded(v, total.scale) for v in values]
+        if checked(sum(map(abs, values), Fraction(0)), total) == FAILS:
+            raise UndefinedError
+        return sum(values) if name == "sum" else checked(rounded(sum(values) / len(values), t.scale), t, None)
+
+    return Expr(f"{name}({{0}})", (e,), t, tuple(map(compute, groups)))

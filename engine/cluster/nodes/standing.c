@@ -1,0 +1,200 @@
+#include "engine/cluster/nodes/standing.h"
+
+#include <sys/param.h>
+
+#include "engine/catalog/meta/forward.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/cluster/nodes/cluster_priv.h"
+#include "engine/common/sqlerr.h"
+#include "lib/base/log.h"
+#include "lib/base/thread.h"
+#include "lib/data/json.h"
+#include "lib/net/http_probe.h"
+
+enum {
+	TICK_MS = 100,
+	PROBE_MS = 1500,
+	PROBE_EVERY_MS = 500,
+	EVIDENCE_MS = 10 * 1000, /* older evidence does not count */
+	JUST_NOW_MS = 2500,      /* two heartbeats: the leader's, and this FE's */
+	COMPARE_EVERY_MS = 1000,
+	ASK_MS = 2000,
+	BEHIND_ROUNDS = 4, /* longer than JUST_NOW_MS, for which a dead worker may still count */
+};
+
+struct workers {
+	int all, alive, closed;
+	int heard; /* just now: FEs notice the death of a worker seconds apart */
+};
+
+static struct workers count_workers(struct cluster *c)
+{
+	struct workers w = { 0 };
+	pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; i < c->live.n; i++) {
+		w.all++;
+		w.alive += c->live.v[i]->node.alive;
+		w.heard += c->live.v[i]->node.alive &&
+		           clock_mono_ms() - c->live.v[i]->good_ms < JUST_NOW_MS;
+		w.closed += !c->live.v[i]->node.alive && c->live.v[i]->refuses;
+	}
+	pthread_mutex_unlock(&c->lock);
+	return w;
+}
+
+/* ---- without a leader ---- */
+
+struct census {
+	struct meta_frontend fes[META_FRONTENDS_MAX];
+	bool answers[META_FRONTENDS_MAX];
+};
+
+static void probe_frontend(void *arg, size_t i)
+{
+	struct census *census = arg;
+	const struct meta_frontend *f = &census->fes[i];
+	_cleanup_buf_ struct buf address = BUF_INIT(META_NAME_MAX + 16);
+	(void)http_host_port(f->host, f->edit_log_port, &address);
+	census->answers[i] =
+		f->voter && (f->self || http_probe(buf_cstr(&address), deadline_in(PROBE_MS)) !=
+	                                        HTTP_PROBE_SILENT);
+}
+
+/* An FE that is known to be down counts: it belongs to no other majority. Silent FEs are taken for down only if most of all nodes answer. */
+static bool is_on_the_larger_side(struct cluster *c)
+{
+	autofree struct census *census = xcalloc(1, sizeof(*census));
+	size_t n = meta_frontends(c->meta, census->fes);
+	int voters = 0, answers = 0;
+	thread_each(n, META_FRONTENDS_MAX, probe_frontend, census);
+	for (size_t i = 0; i < n; i++) {
+		voters += census->fes[i].voter;
+		answers += census->answers[i];
+	}
+	struct workers w = count_workers(c);
+	return 2 * answers >= voters || 2 * (answers + w.alive + w.closed) > voters + w.all;
+}
+
+/* Whether the workers heard a leader well after this FE had lost its own. */
+static bool others_have_a_leader(struct cluster *c)
+{
+	int64_t heard_ms = atomic_load(&c->leader_ms),
+		window = meta_leaderless_ms(c->meta) - JUST_NOW_MS;
+	if (!atomic_load(&c->was_led))
+		window = MAX(window, JUST_NOW_MS);
+	return heard_ms && clock_mono_ms() - heard_ms < MIN(window, EVIDENCE_MS);
+}
+
+/* Without evidence either way, meta_delay_toleration_second decides if it is set. */
+static bool is_in_minority(struct cluster *c)
+{
+	int64_t larger_ms = atomic_load(&c->larger_side_ms);
+	bool larger = larger_ms && clock_mono_ms() - larger_ms < EVIDENCE_MS;
+	bool tolerated = meta_leaderless_ms(c->meta) <= c->stale_s * 1000;
+	return others_have_a_leader(c) || (!larger && !tolerated);
+}
+
+int cluster_check_current(struct cluster *c, struct err *err)
+{
+	if (!meta_has_waited_out(c->meta))
+		return 0;
+	int64_t ms = meta_leaderless_ms(c->meta);
+	if (c->stale_s >= 0 && ms > c->stale_s * 1000)
+		return err_set(err, SQL_ERR(1105),
+		               "no front end has led for %lld s, so what this one knows may be old "
+		               "(meta_delay_toleration_second = %lld)",
+		               (long long)(ms / 1000), (long long)c->stale_s);
+	if (is_in_minority(c))
+		return err_set(err, SQL_ERR(1105),
+		               "This FE is cut off from the majority of FEs, so its catalog may be "
+		               "stale; connect to another FE");
+	return 0;
+}
+
+const char *cluster_unfit(struct cluster *c)
+{
+	/* An FE that is restarted in a minority must not pass its startup probe. */
+	bool starts = !atomic_load(&c->was_led) && meta_leaderless_ms(c->meta) > 0;
+	if ((starts || meta_has_waited_out(c->meta)) && is_in_minority(c))
+		return "MINORITY";
+	return atomic_load(&c->behind) >= BEHIND_ROUNDS && !count_workers(c).alive &&
+	                       !meta_leads(c->meta)
+	               ? "NO_WORKERS"
+	               : NULL;
+}
+
+/* ---- with a leader ---- */
+
+json_t *cluster_reached(struct cluster *c)
+{
+	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
+	json_t *r = json_pack("{s:i}", "workers", count_workers(c).heard);
+	size_t n = meta_frontends(c->meta, all);
+	/* Of two FEs, the first always leads. */
+	for (size_t i = 0; n > 2 && i < n; i++)
+		if (all[i].self && all[i].voter && !meta_unfit(c->meta))
+			json_object_set_new(r, "heir",
+			                    json_pack("{s:s, s:i}", "host", all[i].host, "port",
+			                              all[i].edit_log_port));
+	return r;
+}
+
+static bool keep_best_heir(void *arg, const json_t *r)
+{
+	json_t **best = arg;
+	if (json_object_get(r, "heir") &&
+	    data_get_int(r, "workers", 0) > data_get_int(*best, "workers", 0)) {
+		json_decref(*best);
+		*best = json_deep_copy(r);
+	}
+	return false;
+}
+
+static void compare_workers(struct cluster *c)
+{
+	struct workers w = count_workers(c);
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *other = NULL, *nothing = json_object();
+	bool leads = meta_leads(c->meta);
+	if (leads && w.alive < w.all)
+		meta_ask_others(c->meta, CLUSTER_REACHED, nothing, deadline_in(ASK_MS),
+		                keep_best_heir, (void *)&other);
+	else if (!leads && w.all && !w.alive)
+		(void)meta_ask_leader(c->meta, CLUSTER_REACHED, json_object(), META_ASK_AGAIN,
+		                      deadline_in(ASK_MS), &other, &err);
+	int64_t theirs = data_get_int(other, "workers", 0);
+	int behind = atomic_load(&c->behind);
+	behind = theirs > count_workers(c).alive ? behind + (behind < BEHIND_ROUNDS) : 0;
+	atomic_store(&c->behind, behind);
+	if (!leads || behind < BEHIND_ROUNDS)
+		return;
+	const char *host = data_text(other, "heir.host");
+	log_warn("handing over to the FE %s, which reaches %lld workers; this FE reaches %d", host,
+	         (long long)theirs, w.alive);
+	if (meta_transfer_leader(c->meta, host, (int)data_get_int(other, "heir.port", 0), &err) < 0)
+		log_warn("could not hand over: %s", err.msg);
+}
+
+void *cluster_standing_main(void *cluster)
+{
+	struct cluster *c = cluster;
+	struct deadline probe = deadline_in(0), compare = deadline_in(COMPARE_EVERY_MS);
+	for (; !atomic_load(&c->stopping); clock_sleep_ms(TICK_MS)) {
+		bool led = meta_leaderless_ms(c->meta) == 0;
+		if (led) {
+			atomic_store(&c->was_led, true);
+			/* A slow first census must not make it a minority. */
+			atomic_store(&c->larger_side_ms, clock_mono_ms());
+		}
+		if (led && deadline_passed(compare)) {
+			compare_workers(c);
+			compare = deadline_in(COMPARE_EVERY_MS);
+		} else if (!led && deadline_passed(probe)) {
+			atomic_store(&c->behind, 0);
+			if (is_on_the_larger_side(c))
+				atomic_store(&c->larger_side_ms, clock_mono_ms());
+			probe = deadline_in(PROBE_EVERY_MS);
+		}
+	}
+	return NULL;
+}

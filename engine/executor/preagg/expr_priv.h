@@ -1,0 +1,40 @@
+/* Inside engine/executor/preagg: what checking a program and running it share. */
+#ifndef ROOST_ENGINE_PREAGG_EXPR_PRIV_H
+#define ROOST_ENGINE_PREAGG_EXPR_PRIV_H
+
+#include "engine/executor/preagg/expr.h"
+
+/* clang-format off */
+#define OPS(X) /* name, arguments */ \
+	X(COLUMN, "column", 0) X(PRESENCE, "presence", 0) X(OPERAND, "operand", 0) \
+	X(CONSTANT, "constant", 0) X(CAST, "cast", 1) \
+	X(FLOOR, "floor", 1) X(CEIL, "ceil", 1) X(ROUND, "round", 1) X(SINGLE, "single", 1) X(QUOTIENT, "//", 2) X(REMAINDER, "%", 2) \
+	X(NEGATE, "negate", 1) X(ABS, "abs", 1) \
+	X(ADD, "+", 2) X(SUBTRACT, "-", 2) X(MULTIPLY, "*", 2) X(DIVIDE, "/", 2) X(COALESCE, "coalesce", 2) X(IF, "if", 3) \
+	X(COMPARE, "compare", 2) X(AND, "and", 2) X(OR, "or", 2) X(NOT, "not", 1) X(IS_NULL, "is_null", 1)
+enum op {
+#define X(id, name, n) OP_##id,
+	OPS(X)
+#undef X
+};
+/* clang-format on */
+
+SEGMENT_INLINE __int128 magnitude(__int128 value)
+{
+	return value < 0 ? -value : value;
+}
+
+SEGMENT_INLINE int64_t stored(double real)
+{
+	return scan_stored_int(sizeof(real), true, &real, 0);
+}
+
+SEGMENT_INLINE double widened(int64_t stored)
+{
+	int32_t bits = (int32_t)scan_float_order(sizeof(float), stored);
+	float single;
+	memcpy(&single, &bits, sizeof(single));
+	return single;
+}
+
+#endif

@@ -1,0 +1,79 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "engine/executor/scan/cache.h"
+#include "lib/base/clock.h"
+#include "lib/base/thread.h"
+
+enum { SLOTS = 512, BYTES = 1000, THREADS = 8, STEPS = 20000 };
+
+static struct scan_block *slots[SLOTS];
+
+static struct scan_block *put(size_t slot)
+{
+	size_t *data = xmalloc(sizeof(*data));
+	*data = slot;
+	return scan_cache_put(&slots[slot], data, BYTES);
+}
+
+static int empty_cache(void **state)
+{
+	(void)state;
+	scan_cache_set_capacity(0);
+	return scan_cache_used() != 0;
+}
+
+static void all_shards_share_one_lru_order(void **state)
+{
+	(void)state;
+	scan_cache_set_capacity(SIZE_MAX);
+	for (size_t i = 0; i < SLOTS; i++)
+		scan_cache_release(put(i));
+	clock_sleep_ms(1);
+	for (size_t i = 0; i < SLOTS; i += 2)
+		scan_cache_release(scan_cache_get(&slots[i]));
+	scan_cache_set_capacity(scan_cache_used() / 2);
+	for (size_t i = 0; i < SLOTS; i++)
+		assert_int_equal(slots[i] != NULL, i % 2 == 0);
+}
+
+static void use_slots(void *wrong, size_t thread)
+{
+	for (size_t i = 0; i < STEPS; i++) {
+		uint64_t random = segment_hash_int((int64_t)(thread * STEPS + i));
+		size_t slot = (random >> 32) % SLOTS;
+		struct scan_block *b = random % 7 ? scan_cache_get(&slots[slot]) : NULL;
+		b = b ? b : put(slot);
+		if (random % 11 == 0)
+			scan_cache_grow(b, BYTES);
+		if (random % 13 == 0)
+			scan_cache_drop(b);
+		*(atomic_int *)wrong += *(size_t *)b->data != slot;
+		scan_cache_release(b);
+	}
+}
+
+static void threads_replace_and_evict_blocks_in_use(void **state)
+{
+	const size_t capacity = SLOTS * BYTES / 2;
+	atomic_int wrong = 0;
+	(void)state;
+	scan_cache_set_capacity(capacity);
+	thread_each(THREADS, THREADS, use_slots, &wrong);
+	assert_int_equal(wrong, 0);
+	assert_in_range(scan_cache_used(), capacity / 2, capacity);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_teardown(all_shards_share_one_lru_order, empty_cache),
+		cmocka_unit_test_teardown(threads_replace_and_evict_blocks_in_use, empty_cache),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

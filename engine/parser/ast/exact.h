@@ -1,0 +1,47 @@
+/* Calls of the kernels for decimal arithmetic (executor/functions/exact.c), which are told their result type. DuckDB's own
+ * operators choose other types, and overflow in intermediate values.
+ * Thread: values of one thread. */
+#ifndef ROOST_ENGINE_PARSER_AST_EXACT_H
+#define ROOST_ENGINE_PARSER_AST_EXACT_H
+
+#include <jansson.h>
+
+#include "engine/common/types/types.h"
+
+/* Name, and the operator of roost_decimal_compute() or the rounding of roost_decimal_round() that does the same. */
+#define PLAN_EXACT_KERNELS(X)                   \
+	X(ADD, "add", "+", HALF_UP)             \
+	X(SUBTRACT, "subtract", "-", HALF_UP)   \
+	X(MULTIPLY, "multiply", "*", HALF_UP)   \
+	X(DIVIDE, "divide", "/", HALF_UP)       \
+	X(QUOTIENT, "quotient", "//", DOWN)     \
+	X(REMAINDER, "remainder", "%", HALF_UP) \
+	X(ROUND, "round", "", HALF_UP)          \
+	X(TRUNCATE, "truncate", "", DOWN)       \
+	X(CEIL, "ceil", "", CEILING)            \
+	X(FLOOR, "floor", "", FLOOR)            \
+	X(FIT, "fit", "", HALF_UP)              \
+	X(KEY, "key", "", HALF_UP)
+
+/* From ROUND on, the second operand is a number of places. A result that does not fit its type is an error, except that FIT and QUOTIENT give
+ * NULL. KEY gives the unscaled value as a LARGEINT, limited to 10^38 in magnitude. */
+enum plan_exact {
+#define X(id, name, op, how) PLAN_EXACT_##id,
+	PLAN_EXACT_KERNELS(X)
+#undef X
+};
+
+/* The operands are stolen. */
+json_t *plan_exact_call(enum plan_exact kernel, json_t *a, struct types_type a_type, json_t *b,
+                        struct types_type b_type, struct types_type result);
+/* e becomes the kernel's result for it, at the scale of `to`. */
+void plan_exact_rescale(enum plan_exact kernel, json_t *e, struct types_type from,
+                        struct types_type to);
+/* For a CASE, if() or coalesce() of more than 38 digits whose branches are known to need at most `digits` integer digits: the same
+ * values in the type `to`. Else NULL. */
+json_t *plan_exact_narrowed(const json_t *e, struct types_type to, int digits);
+bool plan_is_exact_call(const json_t *e);
+/* The same value from the functions of feature level 14, for a call whose operands are of that level. */
+json_t *plan_exact_fallback(const json_t *call);
+
+#endif

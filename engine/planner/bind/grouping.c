@@ -1,0 +1,191 @@
+/* GROUP BY ALL, HAVING without groups, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/functions/functions.h"
+#include "engine/planner/bind/scope.h"
+#include "engine/planner/bind/typed.h"
+#include "lib/base/map.h"
+#include "lib/data/json.h"
+
+struct grouping {
+	struct map *relations; /* of the SELECT's own FROM */
+	const json_t *keys;
+	bool in_subquery, has_totals;
+	bool has_column, has_aggregate, has_window; /* set by survey() */
+};
+
+static int note_relation(void *relations, json_t *node, struct err *err)
+{
+	const char *relation, *column;
+	(void)err;
+	if (ast_column(node, &relation, &column))
+		map_put(relations, relation, relations);
+	return 0;
+}
+
+static struct grouping grouping_of(const struct bind_scope *scope, const json_t *node)
+{
+	struct grouping g = { .relations = map_new(NULL),
+		              .keys = json_object_get(node, "group_expressions") };
+	for (size_t i = 0; i < scope->columns.n; i++)
+		(void)ast_walk(scope->columns.v[i].expr, note_relation, g.relations, NULL);
+	return g;
+}
+
+static void grouping_release(struct grouping *g)
+{
+	map_free(g->relations);
+}
+
+static bool is_own_column(const struct grouping *g, const json_t *node)
+{
+	const char *relation, *column;
+	return ast_column(node, &relation, &column) && map_get(g->relations, relation);
+}
+
+static bool is_aggregate(const json_t *node)
+{
+	const struct plan_function *f =
+		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
+					 : NULL;
+	return (f && f->flags & PLAN_FN_AGGREGATE) || data_is(node, "type", "GROUPING_FUNCTION");
+}
+
+/* A subquery has its own aggregates and windows. */
+static int survey(void *arg, json_t *node, struct err *err)
+{
+	struct grouping *g = arg;
+	g->has_column |= is_own_column(g, node);
+	if (g->in_subquery)
+		return 0;
+	g->has_aggregate |= is_aggregate(node);
+	g->has_window |= ast_is(node, "WINDOW");
+	if (!ast_is(node, "SUBQUERY"))
+		return 0;
+	(void)ast_walk(json_object_get(node, "child"), survey, g, err);
+	g->in_subquery = true;
+	(void)ast_walk(json_object_get(node, "subquery"), survey, g, err);
+	g->in_subquery = false;
+	return AST_SKIP;
+}
+
+/* Whether two expressions differ only in their names and their places in the text. */
+static bool is_same(json_t *a, json_t *b)
+{
+	const char *key;
+	json_t *value;
+	if (json_is_array(a)) {
+		DATA_EACH(item, a)
+			if (!is_same(item, json_array_get(b, item_at)))
+				return false;
+		return json_array_size(a) == json_array_size(b);
+	}
+	if (!json_is_object(a) || !json_is_object(b))
+		return json_equal(a, b);
+	json_object_foreach(a, key, value)
+	{
+		if (!bind_is_one_of(key,
+		                    "alias qualified_name query_location query_location_length "
+		                    "query_name " PLAN_ARGUMENT_OF) &&
+		    !is_same(value, json_object_get(b, key)))
+			return false;
+	}
+	return true;
+}
+
+static bool is_key(const json_t *keys, json_t *e)
+{
+	DATA_EACH(key, keys)
+		if (strcmp(ast_type(key), ast_type(e)) == 0 && is_same(key, e))
+			return true;
+	return false;
+}
+
+void bind_group_by_all(const struct bind_scope *scope, json_t *node)
+{
+	_cleanup_(grouping_release) struct grouping g = grouping_of(scope, node);
+	json_t *keys = json_object_get(node, "group_expressions"), *set = json_array();
+	DATA_EACH(item, json_object_get(node, "select_list")) {
+		g.has_column = g.has_aggregate = g.has_window = false;
+		(void)ast_walk(item, survey, &g, NULL);
+		if (!g.has_column || g.has_aggregate || g.has_window || is_key(keys, item))
+			continue;
+		json_array_append_new(set, json_integer((json_int_t)json_array_size(keys)));
+		json_array_append_new(keys, json_deep_copy(item));
+	}
+	json_object_set_new(node, "group_sets", json_pack("[o]", set));
+	json_object_set_new(node, "aggregate_handling", json_string("STANDARD_HANDLING"));
+}
+
+static int stop_at_same(void *column, json_t *node, struct err *err)
+{
+	(void)err;
+	return -(ast_is(node, "COLUMN_REF") && is_same(node, column));
+}
+
+static json_t *unless_total(const json_t *key, json_t *value)
+{
+	json_t *grouping =
+		json_pack("{s:s, s:s, s:s, s:[o]}", "class", "OPERATOR", "type",
+	                  "GROUPING_FUNCTION", "alias", "", "children", json_deep_copy(key));
+	return ast_new_case(ast_new_compare("COMPARE_EQUAL", grouping, ast_new_int(0)), value,
+	                    ast_new_null());
+}
+
+/* The column may be part of another spelling of a key, so it is NULL where that key is totaled. In several keys it stays ungrouped,
+ * which is an error. */
+static json_t *any_value(void *arg, json_t *node)
+{
+	const struct grouping *g = arg;
+	const json_t *user = NULL;
+	if (is_aggregate(node) || (*ast_class(node) && is_key(g->keys, node)))
+		return json_incref(node);
+	if (!is_own_column(g, node))
+		return NULL;
+	DATA_EACH(key, g->keys) {
+		if (!g->has_totals || ast_walk(key, stop_at_same, node, NULL) == 0)
+			continue;
+		if (user)
+			return NULL;
+		user = key;
+	}
+	json_t *value = ast_new_call1("any_value", json_incref(node));
+	return user ? unless_total(user, value) : value;
+}
+
+/* The clauses that are evaluated for each group. */
+static const char *const parts[] = { "select_list", "having", "qualify", "modifiers" };
+
+static bool aggregates(struct grouping *g, json_t *node)
+{
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		(void)ast_walk(json_object_get(node, parts[i]), survey, g, NULL);
+	return g->has_aggregate || data_get(node, "group_sets.0");
+}
+
+void bind_ungrouped(const struct bind_scope *scope, json_t *node)
+{
+	_cleanup_(grouping_release) struct grouping g = grouping_of(scope, node);
+	if (!aggregates(&g, node))
+		return;
+	g.has_totals = json_array_size(json_object_get(node, "group_sets")) > 1;
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+		_cleanup_json_ json_t *holder = json_pack("[O?]", json_object_get(node, parts[i]));
+		ast_replace(holder, any_value, &g);
+		json_object_set(node, parts[i], json_array_get(holder, 0));
+	}
+}
+
+void bind_having_as_where(const struct bind_scope *scope, json_t *node)
+{
+	json_t *having = json_object_get(node, "having");
+	if (!json_is_object(having) || data_get(node, "group_sets.0"))
+		return;
+	_cleanup_(grouping_release) struct grouping g = grouping_of(scope, node);
+	if (aggregates(&g, node) || plan_tree_is_volatile(having))
+		return;
+	_cleanup_json_ json_t *all = json_array();
+	ast_conjuncts(json_object_get(node, "where_clause"), all);
+	ast_conjuncts(having, all);
+	json_object_set_new(node, "where_clause", ast_and(all));
+	json_object_set_new(node, "having", json_null());
+}

@@ -1,0 +1,78 @@
+/* Calls that have a body (parser/ast/call.h). Each argument is bound once, and the body is then bound for the arguments' types. */
+#include <assert.h>
+
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/translate/body.h"
+#include "engine/parser/translate/macro.h"
+#include "engine/planner/bind/typed.h"
+#include "lib/base/mem.h"
+#include "lib/data/json.h"
+
+static int stop_at_variable(void *arg, json_t *node, struct err *err)
+{
+	const struct plan_function *f = plan_function_of(node);
+	(void)arg;
+	(void)err;
+	return -(bind_is_one_of(ast_class(node), "COLUMN_REF CALL SLOT SUBQUERY WINDOW") ||
+	         (f && f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_VOLATILE)));
+}
+
+/* What stands for argument i in the body. A literal is copied, because its conversion and the choice of the body may depend on
+ * its value. */
+static int bind_argument(const struct typed_call *c, size_t i, json_t **ret)
+{
+	json_t *entry = json_array_get(json_object_get(c->e, "arguments"), i);
+	json_t *e = json_object_get(entry, "expression");
+	if (ast_walk(e, stop_at_variable, NULL, NULL) == 0) {
+		json_object_set_new(entry, AST_CALL_LITERAL, json_true());
+		*ret = json_deep_copy(e);
+		return 0;
+	}
+	/* Conversions are cheap to repeat, so they do not count. The bodies of nested calls do. */
+	const size_t calls = c->t->calls;
+	const int written = sql_weight(e);
+	if (bind_typed_value(c->t, e, &c->types[i]) < 0)
+		return c->t->err->code;
+	*ret = ast_new_call_argument(i, c->t->calls == calls ? written : sql_weight(e), e);
+	(void)json_object_set(*ret, PLAN_ARGUMENT_OF, json_object_get(e, PLAN_ARGUMENT_OF));
+	return 0;
+}
+
+int bind_typed_body(struct typed *t, json_t *e, struct types_type *ret)
+{
+	const struct plan_function *f = plan_function_of(e);
+	autofree struct types_type *types = xcalloc(ast_arg_count(e) + 1, sizeof(*types));
+	const struct typed_call c = { t, e, NULL, types, ast_arg_count(e) };
+	_cleanup_json_ json_t *arguments = json_array(), *body = NULL;
+	assert(f && !t->call);
+	for (size_t i = 0; i < c.n; i++) {
+		json_t *argument = NULL;
+		if (bind_argument(&c, i, &argument) < 0)
+			return t->err->code;
+		json_array_append_new(arguments, argument);
+	}
+	_cleanup_json_ json_t *written = ast_new_function(f->name, TAKE_PTR(arguments));
+	if (sql_body(f, written, &body, t->err) < 0)
+		return t->err->code;
+	t->call = &c;
+	const int rc = bind_typed_value(t, body, ret);
+	t->call = NULL;
+	if (rc < 0)
+		return rc;
+	t->calls++;
+	t->widened = t->widened == body && ast_is(body, "CAST") ? e : NULL;
+	if (ast_is(body, "CONSTANT"))
+		plan_become(e, TAKE_PTR(body));
+	else
+		ast_call_set_body(e, TAKE_PTR(body));
+	return 0;
+}
+
+struct types_type bind_typed_argument(const struct typed *t, const json_t *e)
+{
+	const size_t i = (size_t)data_get_int(e, "index", 0);
+	assert(t->call && i < t->call->n);
+	return t->call->types[i];
+}

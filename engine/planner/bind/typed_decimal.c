@@ -1,0 +1,264 @@
+/* Literals, operators and functions of decimals. Their types are those of common/types/common_type.c, and kernels compute them. */
+#include "engine/common/sqlerr.h"
+#include "engine/common/types/parts.h"
+#include "engine/common/types/value.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/convert_decimal256.h"
+#include "engine/parser/ast/exact.h"
+#include "engine/parser/functions/definition.h"
+#include "engine/parser/translate/macro.h"
+#include "engine/planner/bind/typed.h"
+#include "lib/data/json.h"
+
+/* These only move, count or compare their arguments. */
+#define TRANSPARENT                                                                           \
+	"count min max first last any_value arg_min_null arg_max_null approx_count_distinct " \
+	"first_value last_value nth_value lag lead if nullif greatest least list array_agg "  \
+	"list_pack list_value list_transform list_extract list_sort len row struct_pack "     \
+	"struct_extract struct_extract_at"
+
+struct types_type bind_typed_number(json_t *e)
+{
+	const char *text = data_text(e, "literal.text");
+	struct types_type type = types_number(text);
+	struct types_big v;
+	__int128 whole;
+	bool wide = type.kind == TYPES_LARGEINT ? !types_integer_of(str_of(text), &whole)
+	                                        : type.kind == TYPES_DOUBLE && !strpbrk(text, "eE");
+	if (!wide || !types_big_parse(str_of(text), &v) || v.n > TYPES_BIG_SCALE ||
+	    v.scale > TYPES_BIG_SCALE)
+		return type;
+	type = types_decimal256(v.n, v.scale);
+	plan_become(e, ast_new_string(text));
+	plan_convert(e, types_of(TYPES_VARCHAR), type);
+	return type;
+}
+
+static void convert(const struct typed_call *c, size_t i, struct types_type to)
+{
+	plan_convert(c->args[i], c->types[i], to);
+	c->types[i] = to;
+}
+
+/* The operands are stolen. Up to 38 digits an overflow is NULL, as in StarRocks, unless ERROR_IF_OVERFLOW is set. */
+static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_type, json_t *b,
+                        struct types_type b_type, struct types_type result)
+{
+	if (result.kind == TYPES_DECIMAL256)
+		return plan_exact_call(PLAN_EXACT_DIVIDE, a, a_type, b, b_type, result);
+	autofree char *name = xasprintf("roost_divide_%d", result.scale);
+	return ast_new_function(name,
+	                        json_pack("[o,o,o*]", a, b, t->raises ? ast_new_int(1) : NULL));
+}
+
+struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
+                                              struct types_type result)
+{
+	static const char *const operators[] = {
+#define X(id, name, op, how) op,
+		PLAN_EXACT_KERNELS(X)
+#undef X
+	};
+	enum plan_exact kernel = PLAN_EXACT_ADD;
+	while (kernel < PLAN_EXACT_REMAINDER && strcmp(operators[kernel], op) != 0)
+		kernel++;
+	for (size_t i = 0; i < c->n; i++)
+		if (c->types[i].kind == TYPES_BOOLEAN)
+			convert(c, i, types_of(TYPES_TINYINT));
+	json_t *a = json_incref(c->args[0]), *b = json_incref(c->args[1]);
+	plan_become(c->e,
+	            kernel == PLAN_EXACT_DIVIDE
+	                    ? quotient(c->t, a, c->types[0], b, c->types[1], result)
+	                    : plan_exact_call(kernel, a, c->types[0], b, c->types[1], result));
+	c->t->decimal256 |= result.kind == TYPES_DECIMAL256 &&
+	                    c->types[0].kind != TYPES_DECIMAL256 &&
+	                    c->types[1].kind != TYPES_DECIMAL256;
+	return result;
+}
+
+/* A CASE that has more than 38 digits only because round() has 38 is summed in 38, which the scan can do.
+ * The argument of a window function stays, because it may have to match a key of GROUP BY. */
+static bool narrow_summand(const struct typed_call *c, struct types_type type)
+{
+	enum { SPARE_DIGITS = 2 };
+	if (ast_is(c->e, "WINDOW"))
+		return false;
+	json_t *narrowed =
+		plan_exact_narrowed(c->args[0], type, types_integer_digits(type) - SPARE_DIGITS);
+	if (narrowed)
+		plan_become(c->args[0], narrowed);
+	return narrowed != NULL;
+}
+
+/* sum() and avg(). DuckDB's mean of decimals is a DOUBLE. */
+static struct types_type aggregate(const struct typed_call *c, bool mean)
+{
+	const struct types_type given = c->types[0], type = types_sum(given),
+				narrow = types_sum(types_decimal(TYPES_DECIMAL_MAX, type.scale));
+	const bool wide = type.kind == TYPES_DECIMAL256 &&
+	                  !(narrow.scale == type.scale && narrow_summand(c, narrow));
+	if (type.scale != given.scale)
+		bind_typed_merge(c->args[0], TYPES_ONE_COLUMN, given, type);
+	json_t *count = mean ? bind_typed_renamed(c->e, "count") : NULL;
+	if (wide)
+		plan_decimal256_text(c->args[0], given);
+	json_t *sum = bind_typed_renamed(c->e, wide ? "roost_decimal_sum" : "sum");
+	plan_convert(sum, wide ? types_of(TYPES_VARCHAR) : narrow, type);
+	plan_become(c->e, mean ? quotient(c->t, sum, type, count, types_of(TYPES_BIGINT),
+	                                  types_avg(given))
+	                       : sum);
+	return mean ? types_avg(given) : type;
+}
+
+/* Without places the result is an integer. With places that are no constant, the scale stays. */
+static struct types_type rounded(const struct typed_call *c, enum plan_exact kernel)
+{
+	const struct types_type given = c->types[0];
+	int64_t places = 0;
+	if (c->n == 2 && !types_is_integer(c->types[1]))
+		convert(c, 1, types_of(TYPES_BIGINT));
+	if (c->n == 2 && c->types[1].kind == TYPES_BIGINT && !ast_is(c->args[1], "CONSTANT"))
+		plan_cast(c->args[1], "BIGINT");
+	if (c->n == 2 && !ast_int(c->args[1], &places))
+		places = given.scale;
+	struct types_type type = types_round(given, places);
+	if (c->n == 1 && given.kind == TYPES_DECIMAL)
+		type = types_decimal(types_integer_digits(given) + (given.scale > 0), 0);
+	plan_become(c->e, plan_exact_call(kernel, json_incref(c->args[0]), given,
+	                                  c->n == 2 ? json_incref(c->args[1]) : ast_new_int(0),
+	                                  c->n == 2 ? c->types[1] : types_of(TYPES_INT), type));
+	return type;
+}
+
+/* Unary operators and abs() of a DECIMAL256. */
+static struct types_type with_sign(const struct typed_call *c, const char *name)
+{
+	const struct types_type type = c->types[0];
+	json_t *e = json_incref(c->args[0]);
+	if (*name == '-') {
+		e = plan_exact_call(PLAN_EXACT_SUBTRACT, ast_new_int(0), types_of(TYPES_INT), e,
+		                    type, type);
+	} else if (*name != '+') {
+		plan_decimal256_text(e, type);
+		e = ast_new_call2("ltrim", e, ast_new_string("-"));
+		plan_convert(e, types_of(TYPES_VARCHAR), type);
+	}
+	plan_become(c->e, e);
+	return type;
+}
+
+/* DuckDB's nullif() returns its first argument, but compares in a type of its own choice. */
+static bool null_if(const struct typed_call *c, struct types_type *ret)
+{
+	struct types_type common;
+	if (!bind_typed_common(c->t, TYPES_ONE_COLUMN, c->types, 2, &common) ||
+	    common.kind == TYPES_UNKNOWN ||
+	    !(types_is_decimal(common) || types_is_decimal(c->types[0])))
+		return false;
+	/* A DECIMAL that is only compared with a DOUBLE keeps its digits. */
+	const bool stays = c->types[0].kind == TYPES_DECIMAL && common.kind == TYPES_DOUBLE;
+	*ret = stays ? c->types[0] : common;
+	for (size_t i = stays; i < c->n; i++)
+		bind_typed_merge(c->args[i], TYPES_ONE_COLUMN, c->types[i], common);
+	sql_evaluate_once(c->e, c->args, c->n);
+	return true;
+}
+
+static bool exact_call(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	static const char *const roundings[] = { [PLAN_EXACT_ROUND] = "round",
+		                                 [PLAN_EXACT_TRUNCATE] = "trunc",
+		                                 [PLAN_EXACT_CEIL] = "ceil ceiling",
+		                                 [PLAN_EXACT_FLOOR] = "floor" };
+	if (strcmp(name, "nullif") == 0)
+		return null_if(c, ret);
+	if (!types_is_decimal(c->types[0]) || c->n > 2 || (c->n == 2 && c->types[1].nested))
+		return false;
+	if (c->n == 1 && c->types[0].kind == TYPES_DECIMAL256 && bind_is_one_of(name, "+ - abs")) {
+		*ret = with_sign(c, name);
+		return true;
+	}
+	if (c->n == 1 && bind_is_one_of(name, "sum avg")) {
+		*ret = aggregate(c, *name == 'a');
+		return true;
+	}
+	for (size_t i = PLAN_EXACT_ROUND; i < ARRAY_LEN(roundings); i++) {
+		if (!bind_is_one_of(name, roundings[i]))
+			continue;
+		*ret = rounded(c, (enum plan_exact)i);
+		return true;
+	}
+	return false;
+}
+
+/* lag() and lead() return their first argument or their last one. */
+static void match_last(const struct typed_call *c)
+{
+	struct types_type common;
+	if (!bind_typed_common(c->t, TYPES_ONE_COLUMN,
+	                       (struct types_type[]){ c->types[0], c->types[2] }, 2, &common) ||
+	    !types_is_decimal(common))
+		return;
+	for (size_t i = 0; i < c->n; i += 2) {
+		bind_typed_merge(c->args[i], TYPES_ONE_COLUMN, c->types[i], common);
+		c->types[i] = common;
+	}
+}
+
+/* For a function that has no rule above 38 digits. A value that it cannot take is an error. */
+static void narrow_argument(const struct typed_call *c, const char *name, size_t i)
+{
+	const struct plan_parameter p = plan_parameter(plan_function_called(name), i);
+	enum types_kind to = p.generic == PLAN_TYPE_FIXED ? p.type.kind : TYPES_UNKNOWN;
+	if (bind_is_one_of(name, "roost_joined roost_json"))
+		to = TYPES_VARCHAR;
+	if (bind_is_one_of(name, "sign median quantile_cont"))
+		to = TYPES_DOUBLE;
+	if (to != TYPES_UNKNOWN && !c->types[i].nested)
+		convert(c, i, types_of(to));
+	else
+		c->types[i] = bind_typed_narrow(c->t, c->args[i], c->types[i]);
+}
+
+struct types_type bind_typed_narrow(struct typed *t, json_t *e, struct types_type type)
+{
+	const struct types_type narrowed = bind_typed_narrowed(t, type);
+	if (!type.nested || !t->decimal256) {
+		bind_typed_merge(e, TYPES_ONE_COLUMN, type, narrowed);
+		return narrowed;
+	}
+	autofree char *name = types_with_leaves(narrowed.nested, "VARCHAR", NULL);
+	plan_cast(e, name);
+	if (!bind_typed_cast_or_fail(e, type, narrowed))
+		plan_convert_cast(e, type, narrowed);
+	return narrowed;
+}
+
+int bind_typed_decimal(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	bool any = false, known = true;
+	for (size_t i = 0; i < c->n; i++) {
+		any |= types_is_decimal(c->types[i]) || types_has_decimal256(c->types[i]);
+		known &= c->types[i].kind != TYPES_UNKNOWN;
+	}
+	if (!any || exact_call(c, name, ret))
+		return any;
+	if (c->n == 2 && strcmp(name, "*") == 0 &&
+	    c->types[0].scale + c->types[1].scale > TYPES_BIG_SCALE)
+		return err_set(
+			c->t->err, SQL_ERR(1235),
+			"A DECIMAL product cannot have more than %d places; round an operand",
+			TYPES_BIG_SCALE);
+	if (c->n == 3 && bind_is_one_of(name, "lag lead"))
+		match_last(c);
+	/* A lambda is already bound to the type of the items. */
+	if (c->n > 1 && ast_is(c->args[1], "LAMBDA"))
+		return 0;
+	if (bind_is_one_of(name, TRANSPARENT) || (known && bind_is_one_of(name, "+ - * / % //")))
+		return 0;
+	for (size_t i = 0; i < c->n; i++)
+		if (types_has_decimal256(c->types[i]))
+			narrow_argument(c, name, i);
+	return 0;
+}

@@ -1,0 +1,322 @@
+#include "engine/sql/ddl/modify.h"
+
+#include "engine/catalog/meta/txn.h"
+#include "engine/catalog/state/level.h"
+#include "engine/common/exchange/format.h"
+#include "engine/common/types/parts.h"
+#include "engine/common/types/sketch.h"
+#include "engine/parser/grammar/create_table.h"
+#include "engine/sql/ddl/definition.h"
+#include "engine/sql/ddl/sketch_column.h"
+#include "engine/sql/query/expression.h"
+#include "engine/sql/query/probe.h"
+#include "engine/sql/session/authorize.h"
+#include "engine/sql/session/session_priv.h"
+#include "engine/common/types/names.h"
+#include "lib/data/json.h"
+
+#define ROWS "__roost_stored"
+
+enum { SCALAR_TEXT_MAX = 41 };
+
+struct modify {
+	struct sql_session *s;
+	const struct meta_column *old;
+	json_t *step, *column;
+	const char *type, *declared; /* the new ones */
+	const char *name;            /* quoted */
+	struct buf misfit;           /* the condition of a check */
+	struct err *err;
+};
+
+/* == types =================================================================================================== */
+static int whole_digits(const char *type)
+{
+	static const struct {
+		const char *type;
+		int digits;
+	} known[] = { { "BOOLEAN", 1 },  { "TINYINT", 3 }, { "SMALLINT", 5 },
+		      { "INTEGER", 10 }, { "BIGINT", 19 }, { "HUGEINT", 39 } };
+	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+		if (strcmp(known[i].type, type) == 0)
+			return known[i].digits;
+	}
+	return 0;
+}
+
+/* Whether every value of one type is one of the other. */
+static bool holds(const struct xchg_column *from, const char *from_name,
+                  const struct xchg_column *to, const char *to_name)
+{
+	int digits = whole_digits(from_name), room = whole_digits(to_name);
+	if (to->type == XCHG_VARCHAR)
+		return from->type != XCHG_BLOB && types_parse(from_name).kind != TYPES_DECIMAL256;
+	if (to->type == XCHG_DOUBLE)
+		return digits || from->type == XCHG_FLOAT || from->type == XCHG_DECIMAL;
+	if (to->type == XCHG_FLOAT)
+		return digits && digits <= 5;
+	if (to->type == XCHG_DECIMAL && from->type == XCHG_DECIMAL)
+		return to->scale >= from->scale &&
+		       to->precision - to->scale >= from->precision - from->scale;
+	if (to->type == XCHG_DECIMAL)
+		return digits && digits <= (int)to->precision - (int)to->scale;
+	if (to->type == XCHG_TIMESTAMP || to->type == XCHG_DATE)
+		return from->type == XCHG_DATE || from->type == XCHG_TIMESTAMP;
+	return digits && digits <= room;
+}
+
+/* The strings that Roost's CAST and the executor's read alike. */
+static const char *pattern_of(const struct xchg_column *to, const char *to_name)
+{
+	if (to->type == XCHG_DATE)
+		return "^[0-9]{4}-[0-9]{2}-[0-9]{2}$";
+	if (to->type == XCHG_TIMESTAMP)
+		return "^[0-9]{4}-[0-9]{2}-[0-9]{2}( [0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,6})?)?$";
+	if (to->type == XCHG_DOUBLE || to->type == XCHG_FLOAT)
+		return "^[+-]?[0-9]{1,30}([.][0-9]{1,30})?$";
+	return whole_digits(to_name) > 1 ? "^[+-]?[0-9]{1,38}$" : NULL;
+}
+
+static int refuse(const struct modify *m)
+{
+	return err_set(m->err, SQL_ERR(1064), "Can not change %.200s to %.200s in column '%.200s'",
+	               m->old->declared, m->declared, m->old->name);
+}
+
+static int check_cast(struct modify *m)
+{
+	(void)buf_addf(&m->misfit, "CAST(%s AS %s) IS NULL", m->name, m->declared);
+	return 0;
+}
+
+/* JSON is stored as text of one form, so older files are read through a CAST (catalog/state/column_history.c). */
+static int change_to_json(struct modify *m)
+{
+	if (!meta_level_reached(m->s->server->meta, META_LEVEL_15))
+		return err_set(m->err, SQL_ERR(1064),
+		               "Can not change column '%.200s' to JSON before feature level 15",
+		               m->old->name);
+	if (types_sketch_named(m->old->declared))
+		return refuse(m);
+	_cleanup_json_ json_t *expression = json_pack("{s:s}", "text", m->name),
+			      *columns =
+				      json_pack("[{s:s, s:s, s:s}]", "name", m->old->name, "type",
+	                                        m->old->type, "declared", m->old->declared);
+	if (sql_expression_compile(m->s, columns, m->declared, expression, m->err) < 0)
+		return refuse(m);
+	json_object_set(m->step, "using", json_object_get(expression, "sql"));
+	return check_cast(m);
+}
+
+static int change_type(struct modify *m)
+{
+	const struct meta_column *old = m->old;
+	struct xchg_column from = { 0 }, to = { 0 };
+	int64_t most = xchg_text_max(m->declared);
+	if (xchg_type_parse(old->type, &from, m->err) < 0 ||
+	    xchg_type_parse(m->type, &to, m->err) < 0)
+		return m->err->code = SQL_ERR(1064);
+	if (old->aggregate && !strstr(old->aggregate, "REPLACE") &&
+	    (from.type == XCHG_VARCHAR || to.type == XCHG_VARCHAR))
+		return err_set(m->err, SQL_ERR(1064), "Can not change %s to %s in a %s column",
+		               old->declared, m->declared, old->aggregate);
+	if (types_kind_declared(m->declared) == TYPES_JSON)
+		return change_to_json(m);
+	if (to.type == XCHG_VARCHAR && most && (from.type == XCHG_NESTED || most < SCALAR_TEXT_MAX))
+		(void)buf_addf(&m->misfit, "length(CAST(%s AS STRING)) > %lld", m->name,
+		               (long long)most);
+	if (holds(&from, old->type, &to, m->type))
+		return 0;
+	/* At the greatest precision, more places leave fewer digits before the point. */
+	if ((str_eqs(str_of(old->aggregate), "SUM") || to.precision == TYPES_DECIMAL_MAX) &&
+	    from.type == XCHG_DECIMAL && to.type == XCHG_DECIMAL && to.scale >= from.scale)
+		return check_cast(m);
+	const char *pattern = from.type == XCHG_VARCHAR ? pattern_of(&to, m->type) : NULL;
+	if (!pattern)
+		return refuse(m);
+	(void)buf_addf(&m->misfit, "NOT %s REGEXP '%s' OR ", m->name, pattern);
+	return check_cast(m);
+}
+
+/* Both types are stored alike, but the new one may allow fewer values. */
+static int change_declared(const struct modify *m)
+{
+	int64_t before = xchg_text_max(m->old->declared), now = xchg_text_max(m->declared);
+	autofree char *from = types_marked(m->type, m->old->declared),
+		      *to = types_marked(m->type, m->declared);
+	if (now && (!before || now < before))
+		return err_set(m->err, SQL_ERR(1064),
+		               "Cannot shorten string length: %s to %s in column '%.200s'",
+		               m->old->declared, m->declared, m->old->name);
+	bool adds_json = strcmp(from, to) != 0 && strcmp(to, m->type) != 0;
+	bool other_sketch =
+		types_sketch_named(m->declared) && strcmp(m->declared, m->old->declared) != 0;
+	return adds_json || other_sketch ? refuse(m) : 0;
+}
+
+/* == the step ================================================================================================ */
+/* What the statement does not name stays as it is. */
+static int inherit(const struct meta_table *t, const struct meta_column *old, json_t *step,
+                   struct err *err)
+{
+	json_t *column = json_object_get(step, "column");
+	json_object_set_new(column, "key", json_boolean(old->key));
+	if (old->comment && !json_object_get(column, "comment"))
+		json_object_set_new(column, "comment", json_string(old->comment));
+	if (old->default_text && !data_get_bool(step, "names_default", false))
+		json_object_set_new(column, "default", json_string(old->default_text));
+	if (!data_get_bool(step, "names_null", false) ||
+	    (old->key && strcmp(t->keys_type, "PRIMARY") == 0))
+		json_object_set_new(column, "nullable", json_boolean(old->nullable));
+	if (!old->aggregate || data_is(column, "aggregate", old->aggregate))
+		return 0;
+	if (json_object_get(column, "aggregate"))
+		return err_set(err, SQL_ERR(1064),
+		               "Can not change aggregation type of column '%.200s'", old->name);
+	struct sql_type_name widest;
+	json_object_set_new(column, "aggregate", json_string(old->aggregate));
+	if (sql_type_of_sum(old->aggregate, data_text(column, "type"), &widest))
+		json_object_update_new(column, json_pack("{s:s, s:s}", "type", widest.type,
+		                                         "declared", widest.declared));
+	return 0;
+}
+
+/* For a step that names only a default. */
+static int inherit_type(const struct meta_column *old, json_t *column, struct err *err)
+{
+	if (old->generated || meta_column_is_auto(old))
+		return err_set(err, SQL_ERR(1067),
+		               "The generated or AUTO_INCREMENT column '%.200s' has no default",
+		               old->name);
+	return json_object_update_new(
+		column, json_pack("{s:s, s:s}", "type", old->type, "declared", old->declared));
+}
+
+static int check_default(const struct modify *m)
+{
+	const char *text = data_get_str(m->column, "default");
+	bool inherited = !data_get_bool(m->step, "names_default", false);
+	if (inherited && meta_column_is_auto(m->old) && !meta_is_auto(m->type, text))
+		return err_set(m->err, SQL_ERR(1064), "The AUTO_INCREMENT column must be BIGINT");
+	if (inherited && strcmp(m->declared, m->old->declared) == 0)
+		return 0;
+	if (sql_definition_check_default(m->s->server, m->column, m->err) == 0)
+		return 0;
+	autofree char *why = xstrdup(m->err->msg);
+	return err_set(m->err, SQL_ERR(1067), "%s%s", why,
+	               inherited ? "; specify another default, or DEFAULT NULL" : "");
+}
+
+static int convert(struct modify *m, const struct meta_table *t)
+{
+	bool to_json = types_kind_declared(m->declared) == TYPES_JSON &&
+	               types_kind_declared(m->old->declared) != TYPES_JSON;
+	if (m->old->nullable && !data_get_bool(m->column, "nullable", true))
+		return err_set(m->err, SQL_ERR(1064),
+		               "Can not change from nullable to non-nullable column: '%.200s'",
+		               m->old->name);
+	if (strcmp(m->old->type, m->type) == 0 && !to_json)
+		return change_declared(m);
+	for (size_t i = 0; i < t->n_distribution; i++)
+		if (strcmp(t->distribution[i], m->old->name) == 0)
+			return err_set(m->err, SQL_ERR(1064),
+			               "Can not modify distribution column[%s]", m->old->name);
+	return change_type(m);
+}
+
+int sql_modify_complete(struct sql_session *s, const struct meta_table *t, json_t *step,
+                        json_t *checks, struct err *err)
+{
+	json_t *column = json_object_get(step, "column");
+	const struct meta_column *stored = meta_table_column(t, data_text(column, "name"));
+	if (!stored)
+		return err_set(err, SQL_ERR(1091), "Column does not exists: %.200s",
+		               data_text(column, "name"));
+	struct meta_column old = *stored;
+	json_object_set_new(step, "was", json_string(old.type));
+	if (!json_object_get(column, "type") && inherit_type(&old, column, err) < 0)
+		return err->code;
+	if (sql_sketch_column_modify(&old, step, meta_level(s->server->meta), err) < 0 ||
+	    inherit(t, &old, step, err) < 0)
+		return err->code;
+	if (old.generated || json_object_get(column, "generated"))
+		return 0;
+	_cleanup_buf_ struct buf name = BUF_INIT(SQL_TEXT_MAX);
+	buf_add_quoted(&name, old.name, '`');
+	struct modify m = { s,
+		            &old,
+		            step,
+		            column,
+		            data_text(column, "type"),
+		            data_text(column, "declared"),
+		            buf_cstr(&name),
+		            BUF_INIT(SQL_TEXT_MAX),
+		            err };
+	int rc = convert(&m, t);
+	if (rc == 0 && m.misfit.len)
+		json_array_append_new(checks, json_pack("{s:s, s:s, s:o}", "column", old.name,
+		                                        "type", m.declared, "condition",
+		                                        json_sprintf("%s IS NOT NULL AND (%s)",
+		                                                     m.name, buf_cstr(&m.misfit))));
+	buf_free(&m.misfit);
+	return rc < 0 ? rc : check_default(&m);
+}
+
+/* == stored rows ============================================================================================= */
+/* JSON is read as the text that the executor will convert. *merged false: with overwritten rows and tombstones. */
+static struct plan_table *stored_rows(const struct meta_table *t, const void *merged)
+{
+	struct meta_table rows = *t;
+	bool all = !*(const bool *)merged;
+	rows.keys_type = all ? (char *)"DUPLICATE" : rows.keys_type;
+	struct plan_table *copy = plan_table_copy(&rows);
+	copy->derives = all;
+	for (size_t i = 0; all && i < copy->n_tablets; i++)
+		for (size_t k = 0; k < copy->tablets[i].rowsets.n; k++)
+			copy->tablets[i].rowsets.v[k].deletes = false;
+	for (size_t i = 0; all && i < copy->n_objects; i++)
+		copy->objects[i].deletes = false;
+	for (size_t i = 0; i < copy->n_columns; i++)
+		if (types_kind_declared(t->columns[i].declared) == TYPES_JSON)
+			free(TAKE_PTR(copy->columns[i].own));
+	sql_subset_skip_empty(copy);
+	return copy;
+}
+
+static int find_misfit(struct sql_session *s, const struct meta_table *t, const json_t *check,
+                       bool merged, struct err *err)
+{
+	const struct sql_source sources[] = { { ROWS, t->id, stored_rows, &merged }, { 0 } };
+	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
+	autofree char *value = NULL;
+	sql_add_name(&text, "SELECT left(CAST(", data_text(check, "column"));
+	sql_add_name(&text, " AS STRING), 64) FROM default_catalog.", t->db);
+	(void)buf_addf(&text, "." ROWS " WHERE %s LIMIT 1", data_text(check, "condition"));
+	struct sql_query_context cx = sql_session_write_context(s);
+	cx.modes = 0;
+	s->changes_db = t->db;
+	s->changes_table = ROWS;
+	int rc = sql_probe_text(&cx,
+	                        &(struct sql_probe){ .text = buf_str(&text), .sources = sources },
+	                        &value, err);
+	s->changes_db = s->changes_table = NULL;
+	if (rc < 0 || !value)
+		return rc;
+	rc = err_set(err, SQL_ERR(1292),
+	             "Cannot change column '%.200s' to %.100s: the value '%s' does not convert; %s",
+	             data_text(check, "column"), data_text(check, "type"), value,
+	             merged ? "update or delete such rows first"
+	                    : "its row has been overwritten, so run ALTER TABLE ... COMPACT first");
+	return merged ? rc : SQL_MODIFY_OVERWRITTEN;
+}
+
+int sql_modify_check(struct sql_session *s, const struct meta_table *t, const json_t *checks,
+                     struct err *err)
+{
+	int rc = json_array_size(checks) ? sql_may_read(s, t->db, t->name, err) : 0;
+	DATA_EACH(check, checks)
+		rc = rc ? rc : find_misfit(s, t, check, true, err);
+	DATA_EACH(check, strcmp(t->keys_type, "DUPLICATE") != 0 ? checks : NULL)
+		rc = rc ? rc : find_misfit(s, t, check, false, err);
+	return rc;
+}

@@ -1,0 +1,60 @@
+/* The data cache's entries, their file names (cache_files.c) and their eviction order (cache_order.c). */
+#ifndef ROOST_ENGINE_STORE_CACHE_PRIV_H
+#define ROOST_ENGINE_STORE_CACHE_PRIV_H
+
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include "engine/worker/store/cache.h"
+
+/* A file is called DIGEST-BYTES.ENDING. The digest's first SOURCE_HEX digits stand for the first line of the entry's name.
+ * A segment's digits from OBJECT_HEX on are random, because executors cache segments by path. */
+enum { SOURCE_HEX = 16, OBJECT_HEX = 48, DIGEST_HEX = 64, NAME_BYTES = DIGEST_HEX + 40 };
+
+struct store_cached {
+	char name[NAME_BYTES];
+	enum store_cache_kind kind;
+	char *path;
+	int64_t bytes; /* on the disk */
+	unsigned pins;
+	bool loading, condemned;
+	bool dropped; /* like condemned, but new readers may still pin it instead of waiting */
+	struct store_cached *same_source;
+	_Atomic uint64_t reader; /* the last one; 0: none */
+	atomic_bool reused;
+	/* The order's own, while the entry has no pins. */
+	TAILQ_ENTRY(store_cached) in_segment, in_aging;
+	bool is_protected, ages;
+	int64_t used_ms; /* monotonic */
+};
+
+/* == cache_files.c =========================================================================================== */
+void store_cache_file_name(enum store_cache_kind kind, const char *name, int64_t bytes,
+                           char out[NAME_BYTES]);
+enum store_cache_kind store_cache_file_kind(const char *file);
+/* Holes take no space. */
+int64_t store_cache_file_space(const struct stat *st);
+struct store_cache_file {
+	char name[NAME_BYTES];
+	int64_t bytes, used_ms;
+};
+typedef VEC(struct store_cache_file) store_cache_file_list;
+/* Appends the complete files, least recently used first, and deletes the others. */
+int store_cache_scan(const char *dir, store_cache_file_list *out, struct err *err);
+
+/* == cache_order.c: segmented LRU (Karedla, Love and Wherry, 1994) of the unpinned entries =================== */
+TAILQ_HEAD(store_cached_list, store_cached);
+struct store_order {
+	struct store_cached_list probation, protected, aging; /* oldest first */
+	int64_t protected_bytes, protected_max;
+};
+void store_order_init(struct store_order *o, int64_t capacity);
+/* As the most recently used entry; protected if it was reused. */
+void store_order_add(struct store_order *o, struct store_cached *e);
+void store_order_remove(struct store_order *o, struct store_cached *e);
+/* The next entry to evict, or NULL. */
+struct store_cached *store_order_victim(const struct store_order *o);
+/* Ends the protection of an entry last used at or before that time, and returns it. Each is returned once; then NULL. */
+struct store_cached *store_order_next_idle(struct store_order *o, int64_t before_ms);
+
+#endif

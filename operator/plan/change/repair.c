@@ -1,0 +1,108 @@
+#include "operator/plan/change/repair.h"
+
+#include <string.h>
+
+#include "lib/base/clock.h"
+#include "lib/data/json.h"
+#include "operator/plan/everyday/lost.h"
+
+#define REVISION "metadata.labels.controller-revision-hash"
+
+enum { PROBE_PATIENCE_MS = 120 * 1000 };
+
+static bool is_broken(const struct step *s, const json_t *pod)
+{
+	struct blame b = { 0 };
+	int64_t since = s->now_ms;
+	if (step_pod_ready(pod) || step_lost_node(s, pod) || !step_pod_blame(pod, s->now_ms, &b))
+		return false;
+	(void)clock_from_rfc3339(data_text(step_condition(pod, "Ready"), "lastTransitionTime"),
+	                         &since);
+	return strcmp(b.reason, "ProbeFailing") != 0 || s->now_ms - since > PROBE_PATIENCE_MS;
+}
+
+bool step_has_broken_pod(const struct step *s, enum model_role role)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (step_pod_role(s, pod) == role && is_broken(s, pod))
+			return true;
+	return false;
+}
+
+bool step_undoes_image(const struct step *s, enum model_role role)
+{
+	bool runs = false;
+	DATA_EACH(pod, json_object_get(s->world, "pods")) {
+		if (step_pod_role(s, pod) != role || !step_pod_ready(pod))
+			continue;
+		if (!data_is(pod, "spec.containers.0.image", s->m->part[role].image))
+			return false;
+		runs = true;
+	}
+	return runs && step_has_broken_pod(s, role);
+}
+
+static bool revision_works(const struct step *s, enum model_role role, const char *revision)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (step_ordinal(s, role, pod) >= 0 && step_pod_ready(pod) &&
+		    data_is(pod, REVISION, revision))
+			return true;
+	return false;
+}
+
+struct rollout {
+	bool settled; /* no pod with the new template is unready or still to come */
+	bool fails;   /* one is broken */
+	bool works;   /* one is ready */
+	bool serves;  /* any pod is ready */
+};
+
+static struct rollout rollout_of(const struct step *s, enum model_role role, const json_t *live)
+{
+	struct rollout r = { .settled = true };
+	int64_t pods = 0;
+	DATA_EACH(pod, json_object_get(s->world, "pods")) {
+		if (step_ordinal(s, role, pod) < 0)
+			continue;
+		bool updated = !step_is_stale(pod, live), ready = step_pod_ready(pod);
+		pods++;
+		if ((updated && !ready) || data_get(pod, "metadata.deletionTimestamp"))
+			r.settled = false;
+		r.fails |= updated && is_broken(s, pod);
+		r.works |= updated && ready;
+		r.serves |= ready;
+	}
+	r.settled = r.settled && pods >= data_get_int(live, "spec.replicas", 1);
+	return r;
+}
+
+/* An old pod may be about to recover in place, so it keeps its template until the new one has proved itself or its own has failed. */
+static bool gains(struct step *s, enum model_role role, const json_t *live, const struct rollout *r,
+                  const json_t *pod)
+{
+	if (!is_broken(s, pod))
+		return r->settled && !step_window_waits(s, live);
+	return r->settled || (!revision_works(s, role, data_text(pod, REVISION)) &&
+	                      (r->works || !r->fails || !r->serves));
+}
+
+const json_t *step_pod_to_repair(struct step *s, enum model_role role, const json_t *live)
+{
+	const struct rollout r = rollout_of(s, role, live);
+	const json_t *best = NULL;
+	int64_t best_rank = -1;
+	DATA_EACH(pod, json_object_get(s->world, "pods")) {
+		int64_t ordinal = step_ordinal(s, role, pod);
+		/* On a lost Node it would only stay Terminating. */
+		if (ordinal < 0 || !step_is_stale(pod, live) || step_pod_ready(pod) ||
+		    data_get(pod, "metadata.deletionTimestamp") || step_lost_node(s, pod))
+			continue;
+		int64_t rank = ordinal + (is_broken(s, pod) ? INT32_MAX : 0);
+		if (rank > best_rank) {
+			best = pod;
+			best_rank = rank;
+		}
+	}
+	return best && gains(s, role, live, &r, best) ? best : NULL;
+}
