@@ -65,6 +65,14 @@ def debian(package):
     return pathlib.Path(run(REPO / "e2e/tools/unpacked", package, timeout=300).stdout.strip())
 
 
+def need_autoscaler(*programs):
+    """Programs of KEDA or Karpenter. Only the soak compiles them: a new machine would spend a third of CI's time on it."""
+    if os.environ.get("ROOST_SOAK") == "1":
+        run(TOOLS / "build-bin", *programs, timeout=3600)
+    elif run(TOOLS / "build-bin", "--cached", *programs, check=False).returncode:
+        pytest.skip(f"{programs[0]} is not built: run `e2e/tools/test-programs autoscalers` once, or `make soak`")
+
+
 class Cluster:
     def __init__(self, kubeconfig, foreign):
         self.kubeconfig = kubeconfig
@@ -146,7 +154,6 @@ def pytest_generate_tests(metafunc):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "cluster: runs on a real Kubernetes")
-    config.addinivalue_line("markers", "late: comes last, since a fresh machine builds its programs while the others run")
     config.addinivalue_line("markers", "down: ends the local Kubernetes")
 
 
@@ -155,7 +162,7 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if "cluster" in getattr(item, "fixturenames", ()):
             item.add_marker(pytest.mark.cluster)
-    items.sort(key=lambda item: [item.get_closest_marker(name) is not None for name in ("down", "late")])
+    items.sort(key=lambda item: item.get_closest_marker("down") is not None)
 
 
 @pytest.fixture(scope="session")

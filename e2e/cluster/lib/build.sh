@@ -69,16 +69,11 @@ build_tool() {
   esac
 }
 
-# fetch_sources NAME: into Go's module cache, unless the program is built.
-fetch_sources() {
-  local name=$1 info dir pkg ld what
-  info=$(tool_info "$name") || die "no tool called $name; have: $tools"
-  IFS='|' read -r dir pkg ld what <<<"$info"
-  ! take_packaged "$name" || return 0
-  check_go
-  [ ! -e "$kept/$name-$(tool_stamp "$name" "$dir" "$pkg" "$ld")" ] || return 0
-  long "fetching the sources of $name" "$log/build-$name.log" env -C "$here/$dir" \
-    CGO_ENABLED=0 GOFLAGS=-mod=readonly GOTOOLCHAIN=local GOWORK=off go list -deps "$pkg" || build_failed "$name"
+is_cached() { # NAME
+  local info dir pkg ld
+  info=$(tool_info "$1") || die "no tool called $1; have: $tools"
+  IFS='|' read -r dir pkg ld _ <<<"$info"
+  [ -e "$kept/$1-$(tool_stamp "$1" "$dir" "$pkg" "$ld")" ]
 }
 
 is_built() { # NAME STAMP
@@ -118,7 +113,7 @@ compile_tool() { # NAME STAMP
   rm -f "$bin/.stamp/$1"
   long "building $1" "$log/build-$1.log" env -C "$here/$dir" \
     CGO_ENABLED=0 GOFLAGS=-mod=readonly GOTOOLCHAIN=local GOWORK=off "GOGC=$gogc" \
-    nice -n "${ROOST_BUILD_NICE:-10}" go build -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l' \
+    nice -n 10 go build -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l' \
     -ldflags "-s -w $ld" -o "$bin/.new.$1" "$pkg" ||
     build_failed "$1"
   exec 6>&-

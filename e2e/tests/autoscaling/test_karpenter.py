@@ -8,11 +8,11 @@ import pytest
 import yaml
 
 import go_modules
-from conftest import REPO, run, wait_until
+from conftest import REPO, need_autoscaler, wait_until
 from engine_fixture import free_ports
 from keda_fixture import StubScaler
 from operator_fixture import operators
-from plane_fixture import BIN, TOOLS, Plane
+from plane_fixture import BIN, Plane
 
 KARPENTER = REPO / "manifests/karpenter"
 WORKERS = {"r6i.24xlarge", "m6in.24xlarge", "r6in.24xlarge", "m5n.24xlarge"}
@@ -44,7 +44,7 @@ def types():
 
 @pytest.fixture(scope="module")
 def karpenter(types):
-    run(TOOLS / "build-bin", "karpenter", timeout=2400)
+    need_autoscaler("karpenter")
     with KarpenterPlane() as p:
         p.crds()
         go_modules.install(p, go_modules.karpenter_crds())

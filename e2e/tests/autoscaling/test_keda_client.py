@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from conftest import REPO, TOOLS, run, wait_until
+from conftest import REPO, need_autoscaler, wait_until
 from scaler_double import TOKEN, FeDouble
 from scaler_process import Scaler, healthy
 
@@ -16,7 +16,7 @@ PATH = "/v1/namespaces/ns/clusters/c/pools/cn"
 @pytest.fixture(scope="module")
 def keda():
     """A function: a trigger's kind, metadata and credentials to what KEDA makes of our answer."""
-    run(TOOLS / "build-bin", "scalerclient", timeout=2400)
+    need_autoscaler("scalerclient")
 
     def ask(kind, metadata, auth=None, timeout_ms=1000):
         question = json.dumps({"kind": kind, "metadata": metadata, "auth": auth or {}, "timeout_ms": timeout_ms})

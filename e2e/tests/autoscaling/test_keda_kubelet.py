@@ -5,17 +5,18 @@ Kubernetes.
 import pytest
 
 from conftest import TOOLS, run, wait_until
+from keda_fixture import keda_programs
 from kubelet_fixture import Quick, Scaler, roost, timeline
 
 SCALING = {"minReplicas": 0, "maxReplicas": 3, "slotsPerNode": 2, "waitTargetSeconds": 1, "scaleInWindowSeconds": 5,
            "keda": {"cooldownSeconds": 5}}
 
 
-@pytest.mark.late
 @pytest.mark.timeout(1500)
 def test_keda_scales_our_cluster_from_none_to_many_and_back(cluster, namespace):
     if cluster.foreign:
         pytest.skip("KEDA, images and the chart are put on the local cluster only")
+    keda_programs()
     run(TOOLS / "up", "--with", "keda", timeout=2400)
     with roost(cluster):
         quick = Quick(cluster, namespace, {"roostAutoscaling": SCALING})

@@ -5,7 +5,8 @@ import base64
 import boto3
 import pytest
 
-from conftest import TOOLS, run, wait_until
+from conftest import TOOLS, need_autoscaler, run, wait_until
+from keda_fixture import keda_programs
 
 
 def with_part(cluster, part):
@@ -51,9 +52,9 @@ def test_kwok_nodes_and_pods_become_ready(cluster, namespace):
         cluster.kubectl("delete", "node", node, check=False)
 
 
-@pytest.mark.late
 def test_keda_answers_on_the_aggregation_layer(cluster, namespace):
     """A ScaledObject makes an HPA: KEDA watches, and the API server reaches its adapter."""
+    keda_programs()
     with_part(cluster, "keda")
     conditions = cluster.get("apiservice", "v1beta1.external.metrics.k8s.io")["status"]["conditions"]
     assert [c["status"] for c in conditions if c["type"] == "Available"] == ["True"]
@@ -70,8 +71,8 @@ def test_keda_answers_on_the_aggregation_layer(cluster, namespace):
     wait_until("KEDA scales from zero", lambda: cluster.get("-n", namespace, "deployment", "d")["spec"]["replicas"] >= 1, timeout=60)
 
 
-@pytest.mark.late
 def test_karpenter_makes_a_node_for_a_pod(cluster, namespace):
+    need_autoscaler("karpenter")
     with_part(cluster, "karpenter")
     pool = f"pool-{namespace}"
     label = {"roost-test": namespace}

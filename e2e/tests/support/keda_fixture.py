@@ -10,17 +10,16 @@ import threading
 import yaml
 
 import go_modules
-from conftest import run, wait_until
+from conftest import need_autoscaler, run, wait_until
 from engine_fixture import free_ports
-from plane_fixture import BIN, TOOLS, Plane
+from plane_fixture import BIN, Plane
 
 HEADERS = ("--requestheader-username-headers=X-Remote-User", "--requestheader-group-headers=X-Remote-Group",
            "--requestheader-extra-headers-prefix=X-Remote-Extra-", "--requestheader-allowed-names=front-proxy-client")
 
 
 def keda_programs():
-    """10 minutes on a machine that has never built them."""
-    run(TOOLS / "build-bin", "keda-operator", "keda-adapter", timeout=3600)
+    need_autoscaler("keda-operator", "keda-adapter")
 
 
 class StubScaler:
