@@ -210,3 +210,20 @@ def test_background_jobs(engine):
         assert engine.sql(f"SELECT count(*), sum(v) FROM d.keyed_{kind}") == ((269981, 270077),)
         engine.sql(f"INSERT INTO d.keyed_{kind} VALUES (0, 10), (200, 10)")
         assert engine.sql(f"SELECT count(*), sum(v) FROM d.keyed_{kind}") == ((269981, 270094),)
+
+
+@pytest.mark.parametrize("kind", ["local", "buckets"])
+@pytest.mark.parametrize("key", ["PRIMARY", "UNIQUE"])
+def test_a_delete_by_key_does_not_read_nullable_values(engine, key, kind):
+    t = f"d.narrow_{key}_{kind}"
+    engine.sql(f"CREATE TABLE {t} (k INT NOT NULL, required INT NOT NULL, v INT, memo STRING, tags ARRAY<INT>) {key} KEY(k) {KINDS[kind]}")
+    engine.sql(f"INSERT INTO {t} SELECT r.range, 1, r.range % 2, 'x', [1] FROM range(100) r")
+    with engine.connect(autocommit=True) as c, c.cursor() as cursor:
+        cursor.execute("SET enable_profile = true")
+        assert cursor.execute(f"DELETE FROM {t} WHERE v = 1") == 50
+        cursor.execute("SELECT get_query_profile(last_query_id())")
+        inputs = next(line for line in cursor.fetchone()[0].splitlines() if "Inputs:" in line)
+    assert "required" in inputs and "memo" not in inputs and "tags" not in inputs
+    for _ in range(2):
+        assert engine.sql(f"SELECT count(*), count(memo), sum(k), max(v) FROM {t}") == ((50, 50, sum(range(0, 100, 2)), 0),)
+        engine.sql(f"ALTER TABLE {t} COMPACT")

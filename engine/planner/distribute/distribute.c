@@ -193,7 +193,7 @@ static int spread(struct distributor *s, char *why, size_t why_size)
 	}
 	if (s->p->pin)
 		return spread_pinned(s, why, why_size);
-	if (plan_write_is_large(s))
+	if (plan_write_is_spread(s))
 		return plan_write(s, why, why_size) == 0 ? 0 : PLAN_NOT;
 	s->q->root = plan_distribute_tree(s, s->q->root);
 	return plan_cut(s, s->q->root, why, why_size) == 0 ? 0 : PLAN_NOT;

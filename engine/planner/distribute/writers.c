@@ -25,10 +25,18 @@ static double row_bytes(const struct plan_query *q)
 	return widest;
 }
 
-bool plan_write_is_large(struct distributor *s)
+/* A file's delete vector is written where the file is read, however few rows it marks. */
+static bool only_marks(const json_t *output)
+{
+	return data_is(output, "marks", "only");
+}
+
+bool plan_write_is_spread(struct distributor *s)
 {
 	if (!s->p->in->output || s->p->in->one_writer)
 		return false;
+	if (only_marks(s->p->in->output))
+		return true;
 	plan_estimate(s, s->q->root);
 	double rows = s->q->root->rows;
 	return s->random || rows > (double)LARGE_ROWS ||
@@ -213,8 +221,7 @@ int plan_write(struct distributor *s, char *why, size_t why_size)
 	if (rc != 0)
 		return rc;
 	s->p->dag->stages[s->p->dag->n_stages - 1].numbered = numbered;
-	if (data_is(output, "marks",
-	            "only")) /* a file's delete vector is written where it is read */
+	if (only_marks(output))
 		return 0;
 	bool tablets = data_is(output, "kind", "tablets");
 	if (tablets || data_get(output, "buckets")

@@ -303,13 +303,33 @@ static json_t *new_columns(const struct builder *b)
 	return items;
 }
 
+static bool partitions_by(const struct meta_table *t, const char *column)
+{
+	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
+		if (json_object_get(c, "expression") ||
+		    str_caseeqs(str_of(column), data_text(c, "name")))
+			return true;
+	return false;
+}
+
+/* Only its key and partition matter, so a DELETE neither reads nor copies the values that may be NULL. */
+static json_t *tombstone(const struct builder *b)
+{
+	json_t *items = json_array();
+	for (size_t i = 0; i < b->t->n_columns; i++) {
+		const struct meta_column *c = &b->t->columns[i];
+		bool needed = c->key || !c->nullable || partitions_by(b->t, c->name);
+		json_array_append_new(items, needed ? target_column(b, c->name) : ast_new_null());
+	}
+	json_array_append_new(items, ast_new_int(1));
+	return items;
+}
+
 /* Several matches of a row have the same key, so the writer keeps one. */
 static json_t *direct(const struct builder *b)
 {
 	bool outer = has_outer_join(json_object_get(b->s->statement, "from"));
-	json_t *items = new_columns(b);
-	if (b->deletes)
-		json_array_append_new(items, ast_new_int(1));
+	json_t *items = b->deletes ? tombstone(b) : new_columns(b);
 	return select_of(items, from_clause(b, outer ? MARKED : PLAIN),
 	                 both(condition(b), outer ? not_null(target_column(b, ROW)) : NULL));
 }
@@ -441,15 +461,6 @@ static void build_id_probes(const struct builder *b)
 			ast_new_subquery(ast_new_select(items, json_deep_copy(from), applies),
 		                         "stated"));
 	}
-}
-
-static bool partitions_by(const struct meta_table *t, const char *column)
-{
-	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
-		if (json_object_get(c, "expression") ||
-		    str_caseeqs(str_of(column), data_text(c, "name")))
-			return true;
-	return false;
 }
 
 static int add_clause(struct builder *b, const json_t *clause, int number, struct err *err)
