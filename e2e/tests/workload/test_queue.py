@@ -99,6 +99,22 @@ def test_many_clients_and_few_slots(engine):
     engine.wait("nothing is left", lambda: [engine.load_document()[k] for k in ("pending", "running", "required_slots")] == [0, 0, 0])
 
 
+def test_a_node_that_joins_has_work_at_once(engine):
+    clients = [Client(engine, SLOW.format("bucket")) for _ in range(16)]
+    engine.wait("most of them wait", lambda: engine.load_document()["pending"] >= 8, timeout=60)
+    engine.start_worker("cn", "cn2")
+    engine.wait("it works", lambda: metric(engine, "cn2", "roost_tasks_total") > 0, timeout=120)
+    for c in clients:
+        c.join(300)
+        assert c.rows == ((ROWS**3,),), c.error
+    most = at_once(engine)
+    print(f"tasks at once at most, with one slot each: {most}")
+    assert set(most.values()) == {1}
+    assert engine.kill("cn2", how=15, timeout=60) == 0
+    engine.sql(f'ALTER SYSTEM DROP COMPUTE NODE "{engine.addresses.pop("cn2")}"')
+
+
+# After the tests of at_once(): KILL frees a slot before the worker has ended its task.
 def test_waiting_queries_share_the_plan_that_follows_ddl(engine):
     def hits():
         body = call(engine.http_port, "GET", "/metrics")[2]
@@ -125,21 +141,6 @@ def test_waiting_queries_share_the_plan_that_follows_ddl(engine):
         c.join()
         assert c.rows == ((100, 7),), c.error
     assert hits() > before
-
-
-def test_a_node_that_joins_has_work_at_once(engine):
-    clients = [Client(engine, SLOW.format("bucket")) for _ in range(16)]
-    engine.wait("most of them wait", lambda: engine.load_document()["pending"] >= 8, timeout=60)
-    engine.start_worker("cn", "cn2")
-    engine.wait("it works", lambda: metric(engine, "cn2", "roost_tasks_total") > 0, timeout=120)
-    for c in clients:
-        c.join(300)
-        assert c.rows == ((ROWS**3,),), c.error
-    most = at_once(engine)
-    print(f"tasks at once at most, with one slot each: {most}")
-    assert set(most.values()) == {1}
-    assert engine.kill("cn2", how=15, timeout=60) == 0
-    engine.sql(f'ALTER SYSTEM DROP COMPUTE NODE "{engine.addresses.pop("cn2")}"')
 
 
 def test_a_drain_needs_the_token_and_a_node(engine):
