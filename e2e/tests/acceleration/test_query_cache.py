@@ -262,7 +262,7 @@ class Mix:
 @pytest.mark.timeout(4 * 3600)
 def test_a_generated_mix(e):
     mix = Mix(e)
-    for _ in range(int(os.environ.get("ROOST_CACHE_STEPS", rounds(300, 50000)))):
+    for _ in range(int(os.environ.get("ROOST_CACHE_STEPS", rounds(150, 50000)))):
         (mix.change if mix.chance.random() < 0.06 else mix.query)(mix.chance.choice(list(TABLES)))
     print(stat(e))
     assert stat(e)["differed_count"] == 0

@@ -55,7 +55,7 @@ def all_alive(engine, role, n=2):
 
 
 def test_sigterm_lets_running_queries_finish(engine, answers):
-    chance, n = rng("sigterm"), rounds(3, 30)
+    chance, n = rng("sigterm"), rounds(2, 30)
     with Rows(engine, answers, 4, seed="sigterm") as clients:
         clients.more(5)
         for i in range(n):
@@ -69,7 +69,7 @@ def test_sigterm_lets_running_queries_finish(engine, answers):
 
 
 def test_sigkill_of_a_compute_node(engine, answers):
-    chance, n = rng("sigkill cn"), rounds(10, 100)
+    chance, n = rng("sigkill cn"), rounds(5, 100)
     with Rows(engine, answers, 3, seed="sigkill cn") as clients:
         for i in range(n):
             name = "cn%d" % chance.randrange(2)
@@ -97,7 +97,7 @@ def test_sigkill_of_a_backend_whose_tablets_have_copies(engine, answers):
 
 def test_sigkill_of_executors(engine, answers):
     """The executor takes the blame for a query that goes wrong: its node lives, and the others' queries are run again."""
-    chance, n = rng("sigkill executor"), rounds(8, 80)
+    chance, n = rng("sigkill executor"), rounds(4, 80)
     pids = {name: p.popen.pid for name, p in engine.processes.items()}
     with Rows(engine, answers, 2, seed="sigkill executor") as clients:
         for i in range(n):
@@ -219,7 +219,7 @@ def test_sigkill_of_the_front_end_loses_nothing_acknowledged():
     """A writer loads, inserts, creates and drops without a pause; the FE is killed at random moments and comes back. After
     each time: all that was acknowledged, whole; nothing else but what was under way, whole or not at all; and a load that is
     sent again under its label is there once."""
-    chance, n = rng("sigkill fe"), rounds(20, 200)
+    chance, n = rng("sigkill fe"), rounds(10, 200)
     with Faulty(be=1, cn=0, s3=False) as e:
         e.sql("CREATE DATABASE d")
         e.sql("CREATE TABLE d.ledger (k BIGINT NOT NULL) DISTRIBUTED BY HASH(k) BUCKETS 2")

@@ -101,9 +101,8 @@ def test_lint_compares_readmes_with_files(tmp_path, monkeypatch):
         "README.md: no row or heading names the module b"]
 
 
-def test_lint_sees_what_it_guards():
-    """The planted bugs that need no compiler run here too; all of them: e2e/mutants/run."""
-    done = subprocess.run([str(REPO / "e2e/mutants/run"), "arrow-up", "unformatted", "banned", "leak"], cwd=REPO, text=True,
-                          capture_output=True, timeout=600)
+def test_a_planted_bug_is_caught():
+    """One cheap planted bug shows that the runner works. `make soak` runs them all."""
+    done = subprocess.run([str(REPO / "e2e/mutants/run"), "banned"], cwd=REPO, text=True, capture_output=True, timeout=600)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "4 of 4 planted bugs caught" in done.stdout
+    assert "1 of 1 planted bugs caught" in done.stdout
