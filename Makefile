@@ -32,6 +32,9 @@ endif
 # The same source compiled in another folder or variant before is taken from there.
 CCACHE := $(shell command -v ccache 2>/dev/null)
 export CCACHE_MAXSIZE ?= 10G
+# An image build shares these objects, although it has no locale and resets the compiler's timestamp.
+export CCACHE_COMPILERCHECK ?= content
+export CCACHE_SLOPPINESS ?= locale
 
 VARIANT := $(notdir $(CC))$(if $(SAN),-$(subst $(comma),-,$(SAN)))
 OBJ ?= build/obj
@@ -50,9 +53,6 @@ endif
 
 WARN := -Wall -Wextra -Wshadow -Wconversion -Wformat=2 -Wmissing-prototypes -Wstrict-prototypes -Werror
 ifeq ($(SAN),)
-# An image build shares these objects, although it has no locale and resets the compiler's timestamp.
-export CCACHE_COMPILERCHECK ?= content
-export CCACHE_SLOPPINESS ?= locale
 # What is shipped is hardened; what a compiler does not know is left out, the rest is the same.
 HARDEN := -O2 -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection \
 	$(BRANCH_PROTECTION) -ftrivial-auto-var-init=zero -fzero-call-used-regs=used-gpr \
