@@ -5,6 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
+#include "lib/data/shared_copy.h"
 
 json_t *ast_new_defined_call(const char *name, const json_t *written)
 {
@@ -50,7 +51,7 @@ struct lowering {
 	const json_t *arguments; /* in a body: those of its call, lowered */
 };
 
-static json_t *lowered(const struct lowering *l, json_t *node);
+static json_t *lowered(const void *lowering, json_t *node);
 
 /* NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 static json_t *lowered_or_same(const struct lowering *l, json_t *node)
@@ -83,34 +84,13 @@ static json_t *lowered_call(const struct lowering *l, const json_t *call)
 	return lowered_or_same(&(struct lowering){ l->choose, l->level, arguments }, body);
 }
 
-/* NULL: none of them changes. */
-/* NOLINTNEXTLINE(misc-no-recursion) */
-static json_t *with_lowered_parts(const struct lowering *l, json_t *node)
-{
-	json_t *copy = NULL;
-	DATA_EACH(item, node) {
-		json_t *fresh = lowered(l, item);
-		if (fresh) {
-			copy = copy ? copy : json_copy(node);
-			json_array_set_new(copy, item_at, fresh);
-		}
-	}
-	for (void *at = json_object_iter(node); at; at = json_object_iter_next(node, at)) {
-		json_t *fresh = lowered(l, json_object_iter_value(at));
-		if (fresh) {
-			copy = copy ? copy : json_copy(node);
-			json_object_set_new(copy, json_object_iter_key(at), fresh);
-		}
-	}
-	return copy;
-}
-
 /* NULL: nothing in the node changes. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static json_t *lowered(const struct lowering *l, json_t *node)
+static json_t *lowered(const void *lowering, json_t *node)
 {
+	const struct lowering *l = lowering;
 	if (!json_is_object(node))
-		return json_is_array(node) ? with_lowered_parts(l, node) : NULL;
+		return json_is_array(node) ? data_copy_changed(node, lowered, l) : NULL;
 	const struct str class = str_of(ast_class(node));
 	if (str_eqs(class, "COLUMN_REF") || str_eqs(class, "CONSTANT"))
 		return NULL;
@@ -121,7 +101,7 @@ static json_t *lowered(const struct lowering *l, json_t *node)
 			json_array_get(l->arguments, (size_t)data_get_int(node, "index", 0));
 		return value ? in_place_of(node, json_incref(value)) : NULL;
 	}
-	json_t *copy = with_lowered_parts(l, node);
+	json_t *copy = data_copy_changed(node, lowered, l);
 	json_t *chosen = l->choose && (str_eqs(class, "FUNCTION") || str_eqs(class, "CAST"))
 	                         ? l->choose(copy ? copy : node, l->level)
 	                         : NULL;

@@ -10,6 +10,7 @@
 #include "engine/planner/plan/generic.h"
 #include "engine/sql/plancache/parameters.h"
 #include "lib/data/json.h"
+#include "lib/data/shared_copy.h"
 
 _Atomic uint64_t sql_logical_used;
 
@@ -269,36 +270,22 @@ json_t *sql_logical_values(const struct sql_logical *l, const json_t *parameters
 
 /* NULL: the node has no parameter. */
 /* NOLINTNEXTLINE(misc-no-recursion): the JSON parser has limited the depth */
-static json_t *with_values(json_t *node, const json_t *values)
+static json_t *with_values(const void *values, json_t *node)
 {
 	uint64_t number = 0;
-	json_t *copy = NULL;
-	DATA_EACH(item, node) {
-		json_t *fresh = with_values(item, values);
-		copy = fresh && !copy ? json_copy(node) : copy;
-		if (fresh)
-			json_array_set_new(copy, item_at, fresh);
-	}
+	if (!json_is_object(node) && !json_is_array(node))
+		return NULL;
 	const json_t *name = json_object_get(node, "identifier");
 	if (name && data_is(node, "expression_class", "BOUND_PARAMETER") &&
 	    str_to_u64(data_str(name), &number) == 0)
 		return json_pack("{s:s, s:s, s:O}", "expression_class", "BOUND_CONSTANT", "type",
 		                 "VALUE_CONSTANT", "value", json_array_get(values, number - 1));
-	for (void *at = json_object_iter(node); at; at = json_object_iter_next(node, at)) {
-		json_t *part = json_object_iter_value(at);
-		json_t *fresh = json_is_object(part) || json_is_array(part)
-		                        ? with_values(part, values)
-		                        : NULL;
-		copy = fresh && !copy ? json_copy(node) : copy;
-		if (fresh)
-			json_object_set_new(copy, json_object_iter_key(at), fresh);
-	}
-	return copy;
+	return data_copy_changed(node, with_values, values);
 }
 
 json_t *sql_logical_instance(json_t *plan, const json_t *values)
 {
-	json_t *fresh = json_array_size(values) ? with_values(plan, values) : NULL;
+	json_t *fresh = json_array_size(values) ? with_values(values, plan) : NULL;
 	return fresh ? fresh : json_incref(plan);
 }
 
