@@ -90,6 +90,14 @@ size_t plan_vectors_of(const struct plan_table *t, const struct meta_marks *mark
 	return (size_t)(end - first);
 }
 
+void plan_add_vector_names(const struct plan_table *t, const struct meta_marks *marks,
+                           int64_t partition, json_t *names)
+{
+	const struct plan_vector *vectors = NULL;
+	for (size_t i = 0, n = plan_vectors_of(t, marks, partition, &vectors); i < n; i++)
+		json_array_append_new(names, json_string(vectors[i].name));
+}
+
 /* Pieces of one load have no key in common, nor have those of two partitions; of very many it is not looked for. */
 static bool may_overlap(const struct plan_table *t)
 {

@@ -95,6 +95,8 @@ void plan_table_drop_files(struct plan_table *t);
 /* The delete vectors of a data file: their number, and the first. */
 size_t plan_vectors_of(const struct plan_table *t, const struct meta_marks *marks,
                        int64_t partition, const struct plan_vector **ret);
+void plan_add_vector_names(const struct plan_table *t, const struct meta_marks *marks,
+                           int64_t partition, json_t *names);
 /* "": no such column. */
 const char *plan_column_type(const struct plan_table *t, const char *column);
 json_t *plan_column_path(const struct plan_table *t, const char *column); /* borrowed, or NULL */

@@ -230,12 +230,10 @@ void plan_ranges_input(const struct planner *p, const struct plan_scan *s,
 static void add_names(const struct plan_table *t, const char *name, const struct meta_marks *marks,
                       int64_t partition, json_t *names)
 {
-	const struct plan_vector *vectors = NULL;
 	json_array_append_new(names, json_string(name));
 	if (t->derives && marks->resolved) /* the leader adds those that exist at the commit */
 		return;
-	for (size_t i = 0, n = plan_vectors_of(t, marks, partition, &vectors); i < n; i++)
-		json_array_append_new(names, json_string(vectors[i].name));
+	plan_add_vector_names(t, marks, partition, names);
 }
 
 json_t *plan_piece_names(const struct plan_table *t)

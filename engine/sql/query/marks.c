@@ -116,14 +116,6 @@ static int describe(const struct plan_table *t, json_t *piece, struct data_file 
 	return 0;
 }
 
-static void add_vectors(const struct plan_table *t, const struct meta_marks *marks,
-                        int64_t partition, json_t *names)
-{
-	const struct plan_vector *vectors = NULL;
-	for (size_t i = 0, n = plan_vectors_of(t, marks, partition, &vectors); i < n; i++)
-		json_array_append_new(names, json_string(vectors[i].name));
-}
-
 /* {name: a piece in its partition}, of the data files that the transaction has written or marked. */
 static json_t *touched_files(const struct sql_txn *txn, int64_t table)
 {
@@ -186,7 +178,7 @@ static int name_vector(struct naming *n, json_t *piece, struct err *err)
 	if (!json_object_get(n->emptied, f.name)) {
 		json_object_set_new(n->emptied, f.name, json_true());
 		json_array_append_new(n->part->gone, json_string(f.name));
-		add_vectors(n->table, f.marks, f.partition, n->part->gone);
+		plan_add_vector_names(n->table, f.marks, f.partition, n->part->gone);
 	}
 	return 0;
 }
@@ -225,12 +217,12 @@ int sql_marks_renew(const struct plan_table *t, struct sql_txn_part *part, json_
 		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets.v[k];
 			json_array_append_new(names, json_string(r->id));
-			add_vectors(t, &r->marks, r->partition, part->gone);
+			plan_add_vector_names(t, &r->marks, r->partition, part->gone);
 		}
 	}
 	for (size_t i = 0; i < t->n_objects; i++) {
 		json_array_append_new(names, json_string(t->objects[i].key));
-		add_vectors(t, &t->objects[i].marks, t->objects[i].partition, part->gone);
+		plan_add_vector_names(t, &t->objects[i].marks, t->objects[i].partition, part->gone);
 	}
 	DATA_EACH(piece, part->pieces) {
 		struct data_file f;
