@@ -126,3 +126,7 @@ def test_objects_of_a_bucket():
         e.wait("another is there", lambda: e.alive("cn") == 1)
         e.sql("ANALYZE TABLE d.t")
         assert list(pathlib.Path(e.folder).glob("cn1/stats/o*"))
+        e.sql("CREATE TABLE d.numbered (k INT, File_Row_Number INT) PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
+        e.sql("INSERT INTO d.numbered VALUES (1, NULL), (2, -1), (3, NULL)")
+        e.sql("ANALYZE TABLE d.numbered")
+        assert known(e, 3, "numbered")["File_Row_Number"]["null_count"] == 2

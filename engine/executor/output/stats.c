@@ -84,7 +84,7 @@ struct look {
 	const json_t *forms; /* of an older file's columns, or NULL */
 	struct buf from;     /* the file as a table */
 	const char *segment; /* its path, if it is one */
-	const char *row;     /* the number of a row in it */
+	const char *row;     /* the number of a row in it; NULL: all rows are read */
 	int64_t rows, seen;  /* of the file */
 	int64_t picked;      /* rows, by pick_groups() */
 	bool samples;        /* the file's reader can leave out blocks by chance */
@@ -133,6 +133,15 @@ static int open_file(struct look *l, const json_t *input, struct err *err)
 		(void)buf_adds(&l->from, ")");
 		l->row = "file_row_number";
 	}
+	/* A stored column, even a dropped one, hides DuckDB's virtual column of the same name. */
+	autofree char *hiding = xasprintf("SELECT count(*) FROM (DESCRIBE SELECT * FROM %s) "
+	                                  "WHERE lower(column_name) = '%s'",
+	                                  buf_cstr(&l->from), l->row);
+	int64_t hidden = 0;
+	if (duck_number(&l->task->session, hiding, &hidden, err) < 0)
+		return err->code;
+	if (hidden)
+		l->row = NULL;
 	autofree char *count = xasprintf("SELECT count(*) FROM %s", buf_cstr(&l->from));
 	return duck_number(&l->task->session, count, &l->rows, err);
 }
@@ -163,8 +172,8 @@ static void where_half(const struct look *l, int half, struct buf *out)
 {
 	int64_t groups = (l->rows + GROUP_ROWS - 1) / GROUP_ROWS;
 	int64_t looked = groups < LOOK_GROUPS ? groups : LOOK_GROUPS;
-	(void)buf_adds(out, l->segment ? " WHERE (true" : " WHERE (false");
-	for (int64_t i = half; !l->segment && i < looked; i += 2) {
+	(void)buf_adds(out, l->segment || (!l->row && !half) ? " WHERE (true" : " WHERE (false");
+	for (int64_t i = half; l->row && i < looked; i += 2) {
 		int64_t first = i * groups / looked * GROUP_ROWS;
 		(void)buf_addf(out, " OR %s BETWEEN %" PRId64 " AND %" PRId64, l->row, first,
 		               first + GROUP_ROWS - 1);
