@@ -2,8 +2,11 @@
 import datetime
 import os
 import random
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import duckdb
+import pymysql
 import pytest
 
 from faults_fixture import Faulty
@@ -133,6 +136,33 @@ def test_a_view_does_not_round(shop):
         shop.sql("REFRESH MATERIALIZED VIEW m")
     assert shop.sql("SELECT sum(v) FROM n") == ((1.25,),) and int(shop.sql("SELECT l FROM m")[0][0]) == 10**20
     assert len(shop.sql("SELECT * FROM items [_SYNC_MV_]")) == 2
+
+
+def test_a_view_created_during_an_alter_does_not_round(shop):
+    def create(name, delay):
+        time.sleep(max(delay, 0))
+        try:
+            shop.sql(f"CREATE MATERIALIZED VIEW {name}_sum REFRESH DEFERRED MANUAL AS SELECT sum(v) v FROM {name}")
+        except pymysql.MySQLError as error:
+            assert error.args[0] == 1213, error
+            return False
+        return True
+
+    with ThreadPoolExecutor(1) as pool:
+        for i in range(30):
+            name, delay = f"raced{i}", shop.rng.uniform(-0.004, 0.004)
+            shop.sql(f"CREATE TABLE {name} (k INT, v INT)")
+            created = pool.submit(create, name, delay)
+            time.sleep(max(-delay, 0))
+            shop.sql(f"ALTER TABLE {name} MODIFY COLUMN v DOUBLE")
+            if not created.result():
+                continue
+            shop.sql(f"INSERT INTO {name} VALUES (1, 0.25)")
+            try:
+                shop.sql(f"REFRESH MATERIALIZED VIEW {name}_sum")
+                assert shop.sql(f"SELECT v FROM {name}_sum") == ((0.25,),)
+            except pymysql.MySQLError as error:
+                assert error.args[0] == 1356, error
 
 
 @pytest.mark.parametrize("kind", KINDS)

@@ -402,7 +402,7 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 	int rc = sql_query_describe(&cx, st->create->query, db,
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
 	if (rc == 0 && st->create->refresh)
-		rc = sql_materialized_describe(&cx, st, db, reads, err);
+		rc = sql_materialized_describe(&cx, st, db, columns, reads, err);
 	if (*s->label)
 		json_object_set_new(st->create->properties, SQL_MADE_BY, json_string(s->label));
 	if (rc < 0 || (rc = sql_create_table_columns(st->create, columns, err)) < 0)

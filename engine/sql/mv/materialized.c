@@ -76,7 +76,8 @@ const char *sql_mv_inactive(struct meta *m, const struct meta_table *view)
 }
 
 int sql_materialized_describe(const struct sql_query_context *cx, const struct sql_statement *st,
-                              const char *db, const json_t *reads, struct err *err)
+                              const char *db, const json_t *columns, const json_t *reads,
+                              struct err *err)
 {
 	const struct sql_create_table *c = st->create;
 	autofree char *query = sql_stars_expand(cx, c->query), *names = sql_mv_reads(reads);
@@ -84,8 +85,9 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 		                                                        .stored = true,
 		                                                        .err = err };
 	int rc = sql_query_normalise(&q, c->query);
-	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
-		return rc;
+	if (rc < 0 || sql_query_bind(&q) < 0 ||
+	    sql_mv_check_unchanged(cx, c->query, db, st->name, columns, err) < 0)
+		return err->code;
 	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.bound));
 	json_object_set_new(c->properties, SQL_MV_INLINED, sql_mv_inlined(q.inlined));
 	sql_mv_set_definer(cx->session, c->properties);

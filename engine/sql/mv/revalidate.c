@@ -58,6 +58,18 @@ static int compare_columns(const json_t *stored, const json_t *now, bool same_in
 	return rounds;
 }
 
+int sql_mv_check_unchanged(const struct sql_query_context *cx, struct str query, const char *db,
+                           const char *name, const json_t *columns, struct err *err)
+{
+	_cleanup_json_ json_t *now = NULL;
+	if (sql_query_describe(cx, query, db, name, &now, NULL, err) < 0)
+		return err->code;
+	return json_equal(columns, now)
+	               ? 0
+	               : err_set(err, SQL_ERR(1213),
+	                         "A table that the view reads was altered meanwhile; try again");
+}
+
 /* Fills `set` with the properties of a view that fits. */
 static int examine(struct sql_server *server, const json_t *definition, json_t *set,
                    struct err *err)
@@ -68,7 +80,8 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
 	_cleanup_json_ json_t *columns = NULL, *tables = NULL;
 	if (sql_query_describe(&cx, query, NULL, NULL, &columns, &tables, err) < 0 ||
-	    sql_query_normalise(&q, query) < 0 || sql_query_bind(&q) < 0)
+	    sql_query_normalise(&q, query) < 0 || sql_query_bind(&q) < 0 ||
+	    sql_mv_check_unchanged(&cx, query, NULL, NULL, columns, err) < 0)
 		return err->code;
 	_cleanup_json_ json_t *types = sql_mv_types(q.bound);
 	const json_t *before = json_object_get(properties, SQL_MV_TYPES);

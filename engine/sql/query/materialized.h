@@ -14,7 +14,8 @@ bool sql_is_synchronous(const struct meta_table *t);
 struct meta_view *sql_synchronous_view(const struct meta_table *t);
 /* Gives st the properties that make a table one; reads: "db.table"… of its query. 1462: it would read itself. */
 int sql_materialized_describe(const struct sql_query_context *cx, const struct sql_statement *st,
-                              const char *db, const json_t *reads, struct err *err);
+                              const char *db, const json_t *columns, const json_t *reads,
+                              struct err *err);
 /* sql_check_properties() with those that only such views have. */
 int sql_materialized_properties(const json_t *properties, struct err *err);
 /* 1064 when it is one (wanted false), or is none (true). Nothing that is not there is refused. */

@@ -25,6 +25,10 @@
 
 /* Compares the view with the current definitions of what it reads, and records its tables or SQL_MV_MISMATCH (1356). */
 int sql_mv_follow(struct sql_server *server, int64_t id, struct err *err);
+/* Call after binding for SQL_MV_TYPES. Fails with 1213 unless the query still gives `columns`: new input types beside old columns
+ * would later pass for an upgrade, and the view would round. */
+int sql_mv_check_unchanged(const struct sql_query_context *cx, struct str query, const char *db,
+                           const char *name, const json_t *columns, struct err *err);
 const struct meta_table *sql_mv_table_called(struct meta *m,
                                              struct str name); /* "db.table", or NULL */
 char *sql_mv_reads(const json_t *tables);                      /* as SQL_MV_READS; malloc'd */
