@@ -56,7 +56,7 @@ def test_all_tables_are_read_as_of_the_first_statement(engine, run):
                       "ALTER TABLE d.p DROP PARTITION p1 FORCE", "INSERT INTO d.p VALUES (30)", "CREATE TABLE d.n AS SELECT 1 AS k"):
         engine.sql(statement)
     assert run(query) == ((200, 3),)
-    assert run("SELECT k FROM d.p WHERE k = 1 UNION ALL SELECT min(x) FROM d.t") == ((1,), (7,))
+    assert run("SELECT k FROM d.p WHERE k = 1 UNION ALL SELECT min(x) FROM d.t ORDER BY 1") == ((1,), (7,))
     assert "d.n" in fails(run, "SELECT * FROM d.n", 1412)
     assert run("COMMIT", query) == ((0, 32),)
 
