@@ -21,28 +21,41 @@ int ast_check_stack(struct err *err)
 	return stack_is_low() ? too_deep(err) : 0;
 }
 
+struct walk {
+	size_t visits;
+	int lambdas; /* whose bodies enclose the node */
+};
+
 /* NOLINTNEXTLINE(misc-no-recursion): `levels` limits the depth */
-static bool fits(json_t *node, int levels, size_t *visits)
+static bool fits(json_t *node, int levels, struct walk *w)
 {
 	if (!json_is_object(node) && !json_is_array(node))
 		return true;
-	bool all = levels > 0 && ++*visits <= VISITS_MAX;
+	const int lambda = ast_is(node, "LAMBDA");
+	w->lambdas += lambda;
+	bool all = levels > 0 && ++w->visits <= VISITS_MAX && w->lambdas <= AST_LAMBDAS_MAX;
 	for (size_t i = 0; all && i < json_array_size(node); i++)
-		all = fits(json_array_get(node, i), levels - 1, visits);
+		all = fits(json_array_get(node, i), levels - 1, w);
 	for (void *at = json_object_iter(node); all && at; at = json_object_iter_next(node, at))
-		all = fits(json_object_iter_value(at), levels - 1, visits);
+		all = fits(json_object_iter_value(at), levels - 1, w);
+	w->lambdas -= all && lambda;
 	return all;
 }
 
 int ast_check_depth(json_t *tree, struct err *err)
 {
-	size_t visits = 0;
-	if (fits(tree, AST_DEPTH_MAX, &visits))
+	struct walk w = { 0 };
+	if (fits(tree, AST_DEPTH_MAX, &w))
 		return 0;
-	return visits > VISITS_MAX ? err_set(err, SQL_ERR(1064),
-	                                     "The statement is too large with its functions "
-	                                     "expanded; compute nested calls in a subquery")
-	                           : too_deep(err);
+	if (w.lambdas > AST_LAMBDAS_MAX)
+		return err_set(err, SQL_ERR(1064),
+		               "The statement nests too many lambda functions: with its functions "
+		               "expanded, the maximum is %d; compute nested calls in a subquery",
+		               AST_LAMBDAS_MAX);
+	return w.visits > VISITS_MAX ? err_set(err, SQL_ERR(1064),
+	                                       "The statement is too large with its functions "
+	                                       "expanded; compute nested calls in a subquery")
+	                             : too_deep(err);
 }
 
 static int count_operands(void *arg, json_t *node, struct err *err)

@@ -8,6 +8,8 @@
 
 /* Levels of JSON. The passes over a bound tree recurse without checks of their own. */
 enum { AST_DEPTH_MAX = 1024 };
+/* Each level of lambda functions doubles the time that DuckDB takes to bind their bodies. */
+enum { AST_LAMBDAS_MAX = 12 };
 
 /* For each level of a recursion that makes a tree deeper (lib/base/stack.h). */
 int ast_check_stack(struct err *err);
