@@ -315,16 +315,14 @@ static int bind_set_modifier(struct bind *b, const struct bind_cte *ctes, json_t
 static int bind_part(struct bind *b, const struct bind_cte *ctes, const struct bind_scope *parent,
                      json_t *part, struct bind_names *names, bool first)
 {
+	if (first)
+		return bind_node(b, ctes, parent, part, names);
 	struct bind_names own = { 0 };
 	int rc = bind_node(b, ctes, parent, part, &own);
-	if (rc < 0)
-		return rc;
-	if (first) {
-		*names = own;
-		return 0;
-	}
 	size_t n = own.n;
 	bind_names_free(&own);
+	if (rc < 0)
+		return rc;
 	return n == names->n ? 0
 	                     : err_set(b->err, SQL_ERR(1222),
 	                               "The used SELECT statements have a different number of "

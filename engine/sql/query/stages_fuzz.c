@@ -14,7 +14,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { LEVELS_MAX = 40, TEXT_MAX = 64 * 1024, NODES = 4, CHOICES_MAX = 24 };
+enum { LEVELS_MAX = 40, TEXT_MAX = 64 * 1024, NODES = 4, CHOICES_MAX = 32 };
 
 /* $x is a symbol, # a number, and {…} repeats. Every relation has the same columns. The first choice ends the recursion. */
 static const char *const grammar[][CHOICES_MAX] = {
@@ -24,7 +24,11 @@ static const char *const grammar[][CHOICES_MAX] = {
 	  "SELECT $A FROM $F GROUP BY {$v, }$v HAVING count(*) > #",
 	  "SELECT a.code, a.k, $A, grouping(a.k) FROM $F GROUP BY ROLLUP (a.code, a.k)",
 	  "SELECT DISTINCT {$v, }$v FROM $F", "SELECT {$W, }$v FROM $F ORDER BY 1",
-	  "WITH f AS (SELECT * FROM $R a WHERE $b) $Q", "SELECT count(*) FROM ($Q) x" },
+	  "WITH f AS (SELECT * FROM $R a WHERE $b) $Q", "SELECT count(*) FROM ($Q) x",
+	  "SELECT $n AS m, {m + $n AS m, }$A FROM $F WHERE m > # GROUP BY ALL",
+	  "SELECT * FROM $R a PIVOT (sum(amount) FOR code IN ({'#', }'x'))",
+	  "SELECT u.e, $A FROM $R a, unnest($l) u(e) GROUP BY 1",
+	  "SELECT a.code, sum($A) OVER (ORDER BY a.code) FROM $F GROUP BY a.code" },
 	{ "F", "$R a", "$R a $J $R b ON a.code = b.code", "$R a $J $R b ON a.k = b.k AND $c",
 	  "$R a{ $J d d# USING (k)}", "$R a, $R b" },
 	{ "J", "JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN", "LEFT SEMI JOIN", "LEFT ANTI JOIN" },
@@ -37,7 +41,8 @@ static const char *const grammar[][CHOICES_MAX] = {
 	  "(WITH w AS (SELECT * FROM $R a) SELECT * FROM w{ $U SELECT * FROM w a WHERE $b})" },
 	{ "U", "UNION ALL", "UNION", "EXCEPT", "INTERSECT" },
 	{ "A", "count(*)", "sum($n)", "avg($n)", "min($v)", "max($v)", "count($v)",
-	  "count(DISTINCT $v)", "stddev($n)", "max_by($s, $n)", "count_if($b)", "sum($n) / $A" },
+	  "count(DISTINCT $v)", "stddev($n)", "max_by($s, $n)", "count_if($b)", "sum($n) / $A",
+	  "corr($n, $n)", "var_pop($n)", "min_by($n, $t)" },
 	{ "W", "rank() OVER (ORDER BY $v)", "sum($n) OVER (PARTITION BY $v)" },
 	{ "v", "a.code", "$n", "$s", "$t", "($b)" },
 	{ "n",
@@ -58,11 +63,16 @@ static const char *const grammar[][CHOICES_MAX] = {
 	  "round($n, 2)",
 	  "coalesce({$n, }$n)",
 	  "CASE {WHEN $b THEN $n }WHEN $b THEN $n END",
+	  "nullif($n, $n)",
+	  "pmod($n, #)",
+	  "array_sum($l)",
+	  "greatest($n, $n)",
 	  "length($s)",
 	  "hour($t)",
 	  "unix_timestamp($t)",
 	  "CAST($n AS DECIMAL(20, 4))",
 	  "(SELECT max(b.k) FROM $R b WHERE $c)" },
+	{ "l", "[a.k]", "[{$n, }$n]", "array_map(x -> x + $n, $l)", "array_filter(x -> $b, $l)" },
 	{ "s", "a.code", "'#'", "upper($s)", "concat($s, $v)", "if($b, $s, $s)",
 	  "date_format($t, '%Y-%m')", "CASE $s {WHEN '#' THEN '#' }WHEN '' THEN '' ELSE $s END" },
 	{ "t", "a.ts", "TIMESTAMP('2024-03-05')", "date($t)", "date_trunc('month', $t)",
@@ -70,7 +80,8 @@ static const char *const grammar[][CHOICES_MAX] = {
 	  "convert_tz($t, 'UTC', 'Asia/Tokyo')", "time_slice($t, INTERVAL 5 MINUTE)" },
 	{ "b", "a.k > #", "$n < $n", "$s = $s", "$t >= $t", "$v IS NULL", "NOT ($b)",
 	  "({$b AND }$b)", "({$b OR }$b)", "$n IN ({#, }#)", "$n BETWEEN # AND #", "$s LIKE '%#%'",
-	  "EXISTS (SELECT 1 FROM $R b WHERE $c)", "$n IN (SELECT k FROM $R b)" },
+	  "EXISTS (SELECT 1 FROM $R b WHERE $c)", "$n IN (SELECT k FROM $R b)",
+	  "array_contains($l, $n)" },
 	{ "c", "a.k = b.k", "a.code = b.code AND $b", "$n > b.amount", "b.k = #" },
 };
 
