@@ -9,6 +9,22 @@
 #include "engine/common/types/types.h"
 #include "engine/parser/functions/functions.h"
 
+/* How a function that DuckDB calls reads a time. It lets a scan group by periods (planner/distribute/star_time.c). */
+enum plan_time_use {
+	PLAN_TIME_ANYHOW, /* nothing is known */
+	/* Its result is the same throughout a day, an hour or a minute, */
+	PLAN_TIME_DAY,
+	PLAN_TIME_HOUR,
+	PLAN_TIME_MINUTE,
+	/* or a period that other arguments give: a unit before the time, MySQL's format, or a number and a unit. */
+	PLAN_TIME_UNIT,
+	PLAN_TIME_FORMAT,
+	PLAN_TIME_SLICE,
+	PLAN_TIME_KEPT,  /* it returns the time, unless that is out of range */
+	PLAN_TIME_ZONED, /* it moves the time; the other arguments are zones */
+	PLAN_TIME_UNIX,  /* likewise, as seconds since 1970 that are never negative */
+};
+
 struct plan_definition {
 	/* "name(TYPE, TYPE?, TYPE = default, TYPE...) -> TYPE". A default is NULL, an integer or a 'string'. docs/reference/functions.md explains the types. */
 	const char *signature;
@@ -22,6 +38,7 @@ struct plan_definition {
 	 * With "...", one macro folds the arguments from the left. */
 	const char *sql[4];
 	enum plan_rewrite rewrite;
+	enum plan_time_use time;
 	bool strict; /* adds the test for NULL arguments that the macros lack */
 	bool is_synonym; /* the macro is another spelling of an operator or function, and replaces the call before binding */
 	unsigned char flags;    /* PLAN_FN_… */

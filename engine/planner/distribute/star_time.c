@@ -1,9 +1,10 @@
 /* The period within which an expression of a timestamp is constant, so that the period can be the key instead of the timestamp.
  *
- * It follows from how each function reads a time. Most only move it, as a time zone or an interval does; some then read a field of
+ * It follows from how each function reads a time, which its definition says. Most only move it, as a time zone or an interval does; some then read a field of
  * it. DATE(ts + INTERVAL 90 MINUTE) moves by a multiple of 30 minutes and reads the day, so it is constant within each half hour. */
 #include <inttypes.h>
 
+#include "engine/parser/functions/definition.h"
 #include "engine/planner/distribute/star.h"
 #include "lib/base/str.h"
 
@@ -23,49 +24,6 @@ enum reading {
 struct use {
 	enum reading reading;
 	int64_t period; /* seconds; it divides a day */
-};
-
-enum rule {
-	READS,        /* a field that is constant within `seconds` */
-	READS_UNIT,   /* the first argument names the field */
-	READS_FORMAT, /* MySQL's */
-	READS_SLICE,
-	KEEPS,         /* the time, unless it is out of range */
-	MOVES_TO_ZONE, /* the other arguments are zones */
-	COUNTS_UNIX,   /* likewise; the result is at least 0 */
-};
-
-/* Functions as they are after lowering. */
-static const struct function {
-	const char *name;
-	size_t arg; /* the time */
-	enum rule rule;
-	int seconds;
-} functions[] = {
-	{ "year", 0, READS, DAY },
-	{ "quarter", 0, READS, DAY },
-	{ "month", 0, READS, DAY },
-	{ "week", 0, READS, DAY },
-	{ "day", 0, READS, DAY },
-	{ "dayofweek", 0, READS, DAY },
-	{ "weekday", 0, READS, DAY },
-	{ "dayofyear", 0, READS, DAY },
-	{ "isodow", 0, READS, DAY },
-	{ "dayname", 0, READS, DAY },
-	{ "monthname", 0, READS, DAY },
-	{ "last_day", 0, READS, DAY },
-	{ "roost_week", 0, READS, DAY },
-	{ "roost_yearweek", 0, READS, DAY },
-	{ "hour", 0, READS, HOUR },
-	{ "minute", 0, READS, MINUTE },
-	{ "date_trunc", 1, READS_UNIT, 0 },
-	{ "date_part", 1, READS_UNIT, 0 },
-	{ "roost_format", 0, READS_FORMAT, 0 },
-	{ "roost_slice", 0, READS_SLICE, 0 },
-	{ "roost_moment", 0, KEEPS, 0 },
-	{ "TRY", 0, KEEPS, 0 },
-	{ "roost_convert_tz", 0, MOVES_TO_ZONE, 0 },
-	{ "roost_unix_timestamp", 0, COUNTS_UNIX, 0 },
 };
 
 static struct use with_period(enum reading reading, int64_t period, int64_t seconds)
@@ -89,20 +47,25 @@ static int64_t integer_of(const struct rel_expr *e)
 	return n > INT32_MIN && n < INT32_MAX && n == (double)(int64_t)n ? (int64_t)n : 1;
 }
 
-static const struct function *function_named(const char *name)
+static enum plan_time_use time_use(const char *function)
 {
-	for (size_t i = 0; i < ARRAY_LEN(functions); i++)
-		if (str_caseeqs(str_of(name), functions[i].name))
-			return &functions[i];
-	return NULL;
+	const struct plan_defined *d = plan_defined(plan_function_called(function));
+	return d ? d->definition->time : PLAN_TIME_ANYHOW;
 }
 
-/* Of "month" or "months"; 1 if it is unknown. */
+static int64_t seconds_of_field(enum plan_time_use use)
+{
+	return use == PLAN_TIME_DAY      ? DAY
+	       : use == PLAN_TIME_HOUR   ? HOUR
+	       : use == PLAN_TIME_MINUTE ? MINUTE
+	                                 : 1;
+}
+
+/* Of "month" or "months", as the function of that name reads it; 1 if it is unknown. */
 static int64_t seconds_of_unit(const char *unit)
 {
 	autofree char *one = xstrndup(unit, strlen(unit) - str_ends(str_of(unit), "s"));
-	const struct function *f = function_named(one);
-	return f && f->rule == READS ? f->seconds : 1;
+	return seconds_of_field(time_use(one));
 }
 
 static int64_t seconds_of_format(const char *format)
@@ -161,39 +124,39 @@ static int64_t seconds_of_zones(const struct rel_expr *e)
 
 static bool needs_check(const struct rel_expr *e)
 {
-	const struct function *f = e->kind == REL_EXPR_CALL ? function_named(e->name) : NULL;
+	const bool zoned = e->kind == REL_EXPR_CALL && time_use(e->name) >= PLAN_TIME_ZONED;
 	bool any = false;
-	for (size_t i = 1; f && f->rule >= MOVES_TO_ZONE && i < e->args.n; i++)
+	for (size_t i = 1; zoned && i < e->args.n; i++)
 		any |= is_named_zone(e->args.v[i]);
 	return any;
 }
 
 static struct use of_call(const struct rel_expr *e, size_t at, int64_t period)
 {
-	const struct function *f = function_named(e->name);
+	const enum plan_time_use use = time_use(e->name);
 	const struct rel_expr *const *args = e->args.v;
-	if (!f || f->arg != at || (f->rule == READS_SLICE && e->args.n < 3) ||
-	    (f->rule == READS_FORMAT && e->args.n < 2))
+	if (use == PLAN_TIME_ANYHOW || at != (use == PLAN_TIME_UNIT) ||
+	    (use == PLAN_TIME_SLICE && e->args.n < 3) || (use == PLAN_TIME_FORMAT && e->args.n < 2))
 		return (struct use){ UNKNOWN, 0 };
-	switch (f->rule) {
-	case READS:
-		return with_period(CONSTANT, period, f->seconds);
-	case READS_UNIT:
+	switch (use) {
+	case PLAN_TIME_KEPT:
+		return with_period(TIME, period, 0);
+	case PLAN_TIME_UNIT:
 		return with_period(CONSTANT, period, seconds_of_unit(text_of(args[0])));
-	case READS_FORMAT:
+	case PLAN_TIME_FORMAT:
 		return with_period(CONSTANT, period, seconds_of_format(text_of(args[1])));
-	case READS_SLICE: /* "milliseconds" counts as unknown, not as a second */
+	case PLAN_TIME_SLICE: /* "milliseconds" counts as unknown, not as a second */
 		return with_period(CONSTANT, period,
 		                   strcmp(text_of(args[2]), "seconds") == 0 ||
 		                                   seconds_of_unit(text_of(args[2])) > 1
 		                           ? integer_of(args[1]) * seconds_of_unit(text_of(args[2]))
 		                           : 1);
-	case MOVES_TO_ZONE:
+	case PLAN_TIME_ZONED:
 		return with_period(TIME, period, seconds_of_zones(e));
-	case COUNTS_UNIX:
+	case PLAN_TIME_UNIX:
 		return with_period(NATURAL_SECONDS, period, seconds_of_zones(e));
 	default:
-		return with_period(TIME, period, 0);
+		return with_period(CONSTANT, period, seconds_of_field(use));
 	}
 }
 
@@ -209,7 +172,7 @@ static struct use of_time(const struct rel_expr *e, size_t at, int64_t period)
 	if ((sign == '+' || (sign == '-' && at == 0)) &&
 	    str_eqs(str_of(args[!at]->type), "INTERVAL"))
 		return with_period(TIME, period, seconds_of_interval(args[!at]));
-	if (plan_star_is_named(e, "COALESCE") ||
+	if (plan_star_is_named(e, "COALESCE") || plan_star_is_named(e, "TRY") ||
 	    (e->kind == REL_EXPR_CASE && (at % 2 || at == e->args.n - 1)))
 		return with_period(TIME, period, 0);
 	if (e->kind == REL_EXPR_CALL)
@@ -322,7 +285,7 @@ static void list_checks(struct rel_query *q, const struct rel_expr *e, const str
 		q, "+", key, number(q, "INTERVAL", period * MICROS - 1, " microseconds"));
 	const struct rel_expr *first = e, *last = replaced(q, e, key->column, end);
 	int64_t second = 1; /* a skipped time keeps its fraction */
-	if (function_named(e->name)->rule == MOVES_TO_ZONE) {
+	if (time_use(e->name) == PLAN_TIME_ZONED) {
 		first = rel_new_call(q, "epoch_us", REL_ARGS(first));
 		last = rel_new_call(q, "epoch_us", REL_ARGS(last));
 		second = MICROS;
