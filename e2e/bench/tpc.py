@@ -30,13 +30,15 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+import tpc_rewritings
+
 REPO = pathlib.Path(__file__).resolve().parents[2]
 Clock = Callable[[], float]
 
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("suite", choices=("tpch", "tpcds", "ssb", "ssbflat", "weblog", "ledger", "billing", "clickbench"))
+    parser.add_argument("suite", choices=("tpch", "tpcds", "ssb", "ssbflat", "weblog", "ledger", "billing", "clickbench", "shapes"))
     parser.add_argument("queries", nargs="*", help="q01 q02 … (default: all)")
     parser.add_argument("--scale", default="1", help="scale factor (default 1)")
     parser.add_argument("--be", type=int, default=1, help="backends (default 1)")
@@ -46,6 +48,8 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--memory", default="4G", help="mem_limit of each worker (default 4G)")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="session variable")
     parser.add_argument("--sql", action="append", default=[], help="a query of your own")
+    parser.add_argument("--rewritings", action="store_true", help="tpch: generated spellings instead of its queries")
+    parser.add_argument("--restart", action="store_true", help="then restart both engines, and measure one round once Roost is idle")
     parser.add_argument("--tls", action="store_true", help="require TLS between nodes")
     parser.add_argument("--cpu", action="store_true", help="measure CPU time, which a busy machine disturbs less")
     parser.add_argument("--clickhouse", action="store_true", help="then run the queries through chDB, on MergeTree tables")
@@ -55,6 +59,8 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--exec", metavar="COMMAND", help="a shell command instead of queries; $PORT: MySQL, $HTTP: the web page")
     parser.add_argument("--reload", action="store_true", help="load the tables again (after a change of what a load writes)")
     args = parser.parse_intermixed_args()
+    if args.rewritings and args.suite != "tpch":
+        parser.error("--rewritings needs tpch")
     if args.iceberg and not args.cn:
         parser.error("--iceberg needs --cn")
     if args.upserts and (args.iceberg or args.suite not in ("ledger", "billing")):
@@ -105,11 +111,12 @@ def measure(args: argparse.Namespace, engine: Any, queries: dict[str, str], vari
     import tpc_data
     import tpc_engine
 
-    con = tpc_data.oracle(engine.suite)
     times, ratios, wrong = {}, [], 0
     clocks = (engine.cpu_seconds, time.process_time) if args.cpu else (time.perf_counter, time.perf_counter)
     print(f"{'query':11} {'Roost':>9} {'DuckDB':>9} {'ratio':>6}  equal", flush=True)
     with contextlib.ExitStack() as stack:
+        con = stack.enter_context(tpc_data.oracle(engine.suite))
+
         def connect() -> Any:
             return stack.enter_context(contextlib.closing(engine.client(init_command=variables))).cursor()
         cursor = connect()
@@ -161,7 +168,7 @@ def suite_run(args: argparse.Namespace, engine: Any, suite: Any) -> int:
     import tpc_setups
 
     own = {f"sql{i}": q for i, q in enumerate(args.sql)}
-    known = suite.queries() | own
+    known = (tpc_rewritings.queries() if args.rewritings else suite.queries()) | own
     unknown = [q for q in args.queries if q not in known]
     if unknown:
         sys.exit(f"tpc: no query {' '.join(unknown)}; have: {' '.join(known)}")
@@ -176,6 +183,9 @@ def suite_run(args: argparse.Namespace, engine: Any, suite: Any) -> int:
             changing, more = measure(args, engine, queries, variables)
         wrong += more
         compare("the quiet table", changing, times)
+    if args.restart:
+        tpc_setups.restart(engine)
+        wrong += measure(argparse.Namespace(**vars(args) | {"runs": 0}), engine, queries, variables)[1]
     if args.clickhouse:
         compare("ClickHouse", times, measure_clickhouse(args, suite, queries))
     return 1 if wrong else 0

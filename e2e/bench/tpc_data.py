@@ -32,7 +32,7 @@ SPREAD_DS = {
     "customer_demographics": "cd_demo_sk", "item": "i_item_sk",
 }
 FACTS = {"lineitem", "orders", "partsupp", "lineorder", "lineorder_flat", "store_sales", "store_returns", "catalog_sales",
-         "catalog_returns", "web_sales", "web_returns", "inventory", "journal", "charge"}
+         "catalog_returns", "web_sales", "web_returns", "inventory", "journal", "charge", "payment"}
 
 
 class Suite:

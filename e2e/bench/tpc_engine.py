@@ -104,6 +104,12 @@ class Loaded(engine_fixture.Engine):
                 return ()
             raise
 
+    def restart(self) -> None:
+        problems = self.end()
+        assert not problems, problems
+        engine_fixture.PORTS = itertools.cycle(range(self.edit_log_port + 1, 30000))  # workers get the same ones again
+        self.__enter__()
+
     def client(self, **options: object) -> Any:
         """A connection whose rows C decodes, as DuckDB's are: PyMySQL takes longer for 18,000 rows than the engine."""
         return c_client().connect(host="127.0.0.1", port=self.query_port, user="root", charset="utf8mb4", database=self.suite.name,

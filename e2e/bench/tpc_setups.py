@@ -15,6 +15,11 @@ import tpc_literals
 import workloads
 
 
+def restart(engine: Any) -> None:
+    engine.restart()
+    engine_bench.wait_until_idle(engine)
+
+
 def warm(engine: Any, queries: list[str], variables: str) -> None:
     """Statistics are fetched in the background, and so are the segments of objects that CNs read repeatedly."""
     with contextlib.closing(engine.client(init_command=variables)) as con:

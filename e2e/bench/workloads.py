@@ -6,7 +6,7 @@ import sys
 
 import duckdb
 
-ROWS = {"ledger": 6_000_000, "billing": 3_000_000, "clickbench": 4_000_000}  # of the fact table, at scale 1
+ROWS = {"ledger": 6_000_000, "billing": 3_000_000, "clickbench": 4_000_000, "shapes": 4_000_000}  # of the fact table, at scale 1
 
 
 def sections(name: str) -> dict[str, str]:
