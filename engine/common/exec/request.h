@@ -62,6 +62,8 @@
  *    {kind:"native", path, columns}   one segment, with the rows in order -> bytes
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/common/tally) instead of rows, and a
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as tally_from_json()
+ *    {kind:"warm", files:[path of a segment…], columns:[name…], keys:[name…], table}   without inputs: reads the columns into the block
+ *     cache, and encodes the keys as preagg.h would for that table; -> pages, cancelled
  * stats: cpu_ms and mem are the task's (executor/runtime/meter.h), peak_mem is the whole process'.
  * {"id":n,"op":"cancel","target":id}   no answer of its own: the target's answer comes sooner
  * {"op":"limits","memory_limit":bytes}   no answer: it holds as soon as what runs fits into it

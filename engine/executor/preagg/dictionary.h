@@ -10,6 +10,8 @@
 #include "engine/executor/preagg/values.h"
 #include "engine/executor/scan/cursor.h"
 
+enum { PREAGG_DICTIONARY_SHARE = 8 }; /* of the memory limit, for max_bytes */
+
 struct preagg_codes { /* of one page */
 	uint64_t dictionary;
 	uint32_t width, max;
@@ -27,5 +29,9 @@ const struct preagg_values *preagg_dictionary_values(const struct preagg_diction
 /* A pinned preagg_codes for the cursor's row group; NULL after a failure, which is the cursor's. */
 struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct scan_cursor *c,
                                           size_t column);
+/* The same for a column of arrays whose elements have that width. Its codes have 32 bits: where each row's begin and the last row's
+ * end, counted from the first of these, and then those of the elements. */
+struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struct scan_cursor *c,
+                                              size_t column, unsigned width);
 
 #endif

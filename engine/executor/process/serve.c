@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "engine/executor/db/meter.h"
+#include "engine/executor/input/warm.h"
 #include "engine/executor/task/parse.h"
 #include "engine/executor/process/sandbox.h"
 #include "engine/executor/process/stream.h"
@@ -170,7 +171,11 @@ static void remove_job(struct server *s, struct job *job)
 static void run_job(struct server *s, struct job *job)
 {
 	struct duck_stream *stream = duck_stream_open(job->request, &job->task.session.cancelled);
-	json_t *j = duck_task_run(s->duck, &job->task, job->request);
+	/* It is no task for the meter, or a query that arrives meanwhile would get fewer threads. */
+	json_t *j = data_is(job->request, "output.kind", "warm")
+	                    ? duck_warm(json_object_get(job->request, "output"),
+	                                s->duck->memory_limit, &job->task.session.cancelled)
+	                    : duck_task_run(s->duck, &job->task, job->request);
 	(void)pthread_mutex_lock(&s->lock);
 	remove_job(s, job); /* nobody cancels it from here on */
 	(void)pthread_mutex_unlock(&s->lock);

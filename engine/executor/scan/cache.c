@@ -178,6 +178,11 @@ void scan_cache_set_capacity(size_t bytes)
 	evict();
 }
 
+size_t scan_cache_capacity(void)
+{
+	return capacity;
+}
+
 size_t scan_cache_used(void)
 {
 	return used;

@@ -41,6 +41,7 @@ struct scan_file {
 };
 
 void scan_cache_set_capacity(size_t bytes);
+size_t scan_cache_capacity(void);
 size_t scan_cache_used(void);
 
 /* Pinned until scan_cache_release(&file->block). Errors name the file. */

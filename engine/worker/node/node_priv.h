@@ -36,12 +36,14 @@ struct node_counters {
 	atomic_uint_fast64_t replicas_received, replicas_sent;
 	atomic_uint_fast64_t foreign_asked, foreign_bytes;
 	atomic_uint_fast64_t columns_made, columns_read; /* native files of objects */
-	struct s3_usage bucket;                          /* of tasks that have ended */
+	atomic_uint_fast64_t warmed_pages;
+	struct s3_usage bucket; /* of tasks that have ended */
 };
 
 struct map;
 struct node_tasks;
 struct node_transcoder;
+struct node_warmer;
 struct node_txns;
 struct node_merged;
 struct routes;
@@ -61,6 +63,7 @@ struct node {
 	struct node_pool *clone_pool; /* clones take minutes, and loads wait for copy_pool */
 	struct node_tasks *tasks;
 	struct node_transcoder *transcoder;
+	struct node_warmer *warmer;
 	struct node_txns *txns;
 	struct node_scan_server *scan_server;
 	struct node_kafka *kafka;

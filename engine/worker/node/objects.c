@@ -10,6 +10,7 @@
 #include "engine/worker/node/donor.h"
 #include "engine/worker/node/stream.h"
 #include "engine/worker/node/transcode.h"
+#include "engine/worker/node/warm.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -329,8 +330,14 @@ void node_object_add_segment(struct node_ctx *c, const struct s3_target *s3, con
 	_cleanup_(load_release) struct load l;
 	struct err err = ERR_INIT;
 	struct stat st;
-	if (load_init(&l, c, &o, &err) == 0 && stat(path, &st) == 0)
-		(void)store_cache_add_segment(l.cache, l.name, path, st.st_size, &err);
+	if (load_init(&l, c, &o, &err) < 0 || stat(path, &st) < 0 ||
+	    store_cache_add_segment(l.cache, l.name, path, st.st_size, &err) != 0)
+		return;
+	struct store_cached *added = store_cache_segment(l.cache, l.name);
+	if (!added)
+		return;
+	node_warmer_add(c->node->warmer, key, store_cached_path(added));
+	store_cache_release(l.cache, added);
 }
 
 struct store_cached *node_object_segment(struct node_ctx *c, const struct node_object *o)

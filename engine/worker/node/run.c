@@ -5,6 +5,7 @@
 #include "engine/worker/node/activity.h"
 #include "engine/worker/node/stream.h"
 #include "engine/worker/node/jdbc.h"
+#include "engine/worker/node/warm.h"
 #include "lib/data/json.h"
 
 int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
@@ -88,6 +89,8 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 	if (node_ctx_failed(c)) /* by a streamed read */
 		return -1;
 	*ret_answer = answer_of(reply);
+	if (data_is(task->output, "kind", "exchange") && !json_object_get(task->body, "kept"))
+		node_warmer_note(c->node->warmer, task->inputs, inputs, reply);
 	return node_sink_finish(c, task->output, reply, *ret_answer);
 }
 

@@ -12,6 +12,7 @@
 #include "engine/common/conf/machine.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/transcode.h"
+#include "engine/worker/node/warm.h"
 #include "engine/worker/server/scanner.h"
 #include "engine/worker/load/pull.h"
 #include "engine/worker/server/inspect.h"
@@ -286,6 +287,7 @@ static struct node *node_new(const struct node_config *config)
 	n->stats_pool = node_pool_new(n->sizes.stats_threads);
 	n->tasks = node_tasks_new(n);
 	n->transcoder = node_transcoder_new(n);
+	n->warmer = node_warmer_new(n);
 	n->txns = node_txns_new(n);
 	n->kafka = node_kafka_new();
 	n->pull_pool = node_pool_new(NODE_PULL_THREADS);
@@ -310,6 +312,7 @@ int node_start(const struct node_config *config, struct node **ret, struct err *
 	n->scan_server = node_scan_start(n);
 	n->keeper_runs = pthread_create(&n->keeper, NULL, keeper, n) == 0;
 	node_set_state(n, NODE_RUNNING);
+	node_warmer_start(n->warmer);
 	*ret = TAKE_PTR(n);
 	return 0;
 }
@@ -411,6 +414,7 @@ static void stop_threads(struct node *n)
 	node_kafka_free(n->kafka);
 	node_txns_free(n->txns);
 	node_transcoder_free(n->transcoder);
+	node_warmer_free(n->warmer);
 }
 
 void node_stop(struct node *n)

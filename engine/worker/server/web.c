@@ -155,6 +155,8 @@ static void add_throughput(const struct node_counters *c, struct buf *out)
 	            "Rows of scanned segments, before pruning.", (double)c->scan_rows);
 	prom_single(out, "starrocks_be_query_scan_bytes", "counter",
 	            "Size of the tasks' inputs, before pruning.", (double)c->scan_bytes);
+	prom_single(out, "roost_warmed_pages_total", "counter",
+	            "Pages read or encoded in idle time.", (double)c->warmed_pages);
 	prom_single(out, "starrocks_be_push_request_write_rows", "counter",
 	            "Rows written by SQL statements and compaction.", (double)c->written_rows);
 	prom_single(out, "starrocks_be_push_request_write_bytes", "counter",

@@ -1,0 +1,50 @@
+"""Workers read recently used columns in idle time, after loads and after restarts."""
+import re
+import signal
+import urllib.request
+
+import pytest
+from faults_fixture import Faulty
+from scan_fixture import LOCAL, SHARED, USED, Both
+
+GROUP_ROWS, GROUPS = 16_384, 14
+REPORT = "SELECT code, sum(amount) FROM facts GROUP BY 1"
+
+
+def rows(first, n):
+    return f"SELECT k::INT AS k, 'c' || k % 500 AS code, (k % 7)::INT AS amount, k * 3 AS unused FROM range({first}, {first + n}) r(k)"
+
+
+def warmed(engine, node):
+    with urllib.request.urlopen(f"http://127.0.0.1:{engine.conf(node)['be_http_port']}/metrics", timeout=60) as answer:
+        return int(float(re.search(r"^roost_warmed_pages_total (\S+)", answer.read().decode(), re.M)[1]))
+
+
+@pytest.mark.parametrize(("node", "place"), [("be0", LOCAL), ("cn0", SHARED)])
+def test_used_columns_are_warmed(node, place):
+    shared = place == SHARED
+    with Faulty(be=int(not shared), cn=int(shared), s3=shared) as engine:
+        both = Both(engine, "d")
+        both.cursor.execute("SET enable_query_cache = false")
+        both.create("facts", rows(0, GROUPS * GROUP_ROWS), properties=place)
+        engine.wait("it is read from segments", lambda: both.check(REPORT) == USED)
+        engine.wait("the columns are known", lambda: warmed(engine, node) >= 2 * GROUPS)
+        assert engine.kill(node, signal.SIGINT) == 0
+        engine.back(node)
+        engine.wait("a restart warms them", lambda: warmed(engine, node) >= 2 * GROUPS)
+        assert warmed(engine, node) == 2 * GROUPS, "only the two columns that were used"
+        engine.wait_alive()
+        if not shared:
+            both.load("facts", rows(10**6, GROUP_ROWS))
+            engine.wait("a load is warmed", lambda: warmed(engine, node) >= 2 * GROUPS + 2)
+        assert both.check(REPORT) == USED
+
+
+@pytest.mark.parametrize("text", ["{", "[]", '{"/": 1, "": {"day": 99999, "files": 3, "columns": [1], "keys": {"a": 99999}}}'])
+def test_a_damaged_list_is_ignored(text):
+    with Faulty(be=1, s3=False) as engine:
+        engine.kill("be0")
+        (engine.folder / "be0/recent_columns.json").write_text(text)
+        engine.back("be0")
+        engine.wait_alive()
+        assert warmed(engine, "be0") == 0

@@ -1,0 +1,355 @@
+/* The state is {place: {columns:{name:day}, keys:{name:day}, table?, day, files:{path:true}?}}, and is saved as it is.
+ * A place is the directory of a tablet, whose files are listed, or the prefix of a table's objects, which has `files`. */
+#include "engine/worker/node/warm.h"
+
+#include <dirent.h>
+#include <sys/stat.h>
+
+#include "engine/common/segment/segment.h"
+#include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum {
+	PLACES_MAX = 1024,
+	FILES_MAX = 4096, /* of a place */
+	STATE_BYTES_MAX = 64 << 20,
+	LEAST_ROWS = 200000,
+	RECENT_DAYS = 7,
+	DAY_MS = 24 * 60 * 60 * 1000,
+	TICK_MS = 1000,
+	REQUEST_MS = 60 * 1000,
+};
+
+struct node_warmer {
+	struct node *node;
+	char *path; /* of the state */
+	pthread_t thread;
+	bool started;
+	/* The thread's: {place: {files:{path:true}, columns, keys, version}}, as they were last warmed. */
+	json_t *done;
+
+	pthread_mutex_t lock; /* for what follows */
+	pthread_cond_t wake;
+	json_t *places;
+	json_int_t changes, saved;
+	atomic_bool stop;
+};
+
+static json_int_t today(void)
+{
+	return clock_real_ms() / DAY_MS;
+}
+
+/* ---- what queries read ---- */
+
+static json_t *member(json_t *object, const char *name)
+{
+	if (!json_is_object(json_object_get(object, name)))
+		json_object_set_new(object, name, json_object());
+	return json_object_get(object, name);
+}
+
+static void set_number(struct node_warmer *w, json_t *place, json_t *object, const char *name,
+                       json_int_t n)
+{
+	if (json_integer_value(json_object_get(object, name)) == n)
+		return;
+	json_object_set_new(object, name, json_integer(n));
+	json_object_set_new(place, "change", json_integer(++w->changes));
+}
+
+static json_t *place_of(struct node_warmer *w, struct str file, bool creates)
+{
+	const char *slash = memrchr(file.p, '/', file.len), *name, *oldest = NULL;
+	autofree char *folder = xstrndup(file.p, slash ? (size_t)(slash - file.p) : 0);
+	json_t *place = json_object_get(w->places, folder), *other;
+	if (place || !creates)
+		return place;
+	json_int_t day = INT64_MAX;
+	json_object_foreach(json_object_size(w->places) >= PLACES_MAX ? w->places : NULL, name,
+	                    other)
+	{
+		oldest = data_get_int(other, "day", 0) < day ? name : oldest;
+		day = oldest == name ? data_get_int(other, "day", 0) : day;
+	}
+	if (oldest && day == today())
+		return NULL;
+	if (oldest)
+		json_object_del(w->places, oldest);
+	return member(w->places, folder);
+}
+
+static void add_file(struct node_warmer *w, json_t *place, const char *path)
+{
+	json_t *files = member(place, "files");
+	if (json_object_get(files, path))
+		return;
+	if (json_object_size(files) >= FILES_MAX)
+		json_object_del(files, json_object_iter_key(json_object_iter(files)));
+	json_object_set_new(files, path, json_true());
+	json_object_set_new(place, "change", json_integer(++w->changes));
+}
+
+static bool is_key(const json_t *scan, const char *column)
+{
+	static const char *const lists[] = { "keys", "measures" };
+	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+		DATA_EACH(item, json_object_get(scan, lists[i]))
+			if (data_is(item, "column", column))
+				return true;
+	return false;
+}
+
+/* scan: the SCAN of preagg.h that aggregated the input, or NULL. */
+static void add_columns(struct node_warmer *w, json_t *place, const json_t *input,
+                        const json_t *scan)
+{
+	const json_t *select = json_object_get(input, "select");
+	const json_int_t day = today();
+	DATA_EACH(column, select ? select : json_object_get(input, "columns")) {
+		const char *name = data_text(column, "name");
+		if (!json_object_get(column, "path"))
+			set_number(w, place, member(place, is_key(scan, name) ? "keys" : "columns"),
+			           name, day);
+	}
+	if (scan)
+		set_number(w, place, place, "table", data_get_int(scan, "table", 0));
+	set_number(w, place, place, "day", day);
+}
+
+static void add_input(struct node_warmer *w, const json_t *input, const json_t *files,
+                      const json_t *scan)
+{
+	const json_t *object = data_get(input, "objects.0.key");
+	json_t *last = object ? place_of(w, data_str(object), true) : NULL;
+	if (last)
+		add_columns(w, last, input, scan);
+	DATA_EACH(file, files) {
+		const struct str path =
+			data_str(json_is_object(file) ? json_object_get(file, "path") : file);
+		const bool cached = json_is_true(json_object_get(file, "native"));
+		if (object && last && cached)
+			add_file(w, last, path.p);
+		json_t *place = object || cached ? NULL : place_of(w, path, true);
+		if (place && place != last)
+			add_columns(w, last = place, input, scan);
+	}
+}
+
+void node_warmer_note(struct node_warmer *w, const json_t *inputs, const json_t *fetched,
+                      const json_t *answer)
+{
+	const json_t *scans = NULL;
+	if (data_get_int(answer, "stats.scan.rows", 0) < LEAST_ROWS)
+		return;
+	DATA_EACH(input, data_get(answer, "stats.preagg.rows") ? inputs : NULL)
+		scans = scans ? scans : data_get(input, "hints.preagg.scans");
+	pthread_mutex_lock(&w->lock);
+	DATA_EACH(input, inputs) {
+		const json_t *scan = NULL;
+		DATA_EACH(one, scans)
+			scan = data_is(one, "input", data_text(input, "name")) ? one : scan;
+		if (data_is(input, "kind", "tablets") || data_is(input, "kind", "objects"))
+			add_input(w, input,
+			          json_object_get(json_array_get(fetched, input_at), "files"),
+			          scan);
+	}
+	pthread_mutex_unlock(&w->lock);
+}
+
+void node_warmer_add(struct node_warmer *w, const char *key, const char *path)
+{
+	pthread_mutex_lock(&w->lock);
+	json_t *place = place_of(w, str_of(key), false);
+	if (place)
+		add_file(w, place, path);
+	pthread_mutex_unlock(&w->lock);
+}
+
+/* ---- warming ---- */
+
+static bool is_busy(void *arg)
+{
+	const struct node_warmer *w = arg;
+	return w->stop || w->node->state != NODE_RUNNING || w->node->loads ||
+	       node_tasks_running(w->node->tasks);
+}
+
+static json_t *recent_names(json_t *days)
+{
+	json_t *names = json_array(), *day;
+	const char *name;
+	json_object_foreach(days, name, day)
+	{
+		if (json_integer_value(day) >= today() - RECENT_DAYS)
+			json_array_append_new(names, json_string(name));
+	}
+	return names;
+}
+
+static json_t *list_segments(const char *folder)
+{
+	json_t *files = json_object();
+	DIR *d = opendir(folder);
+	for (const struct dirent *e;
+	     d && json_object_size(files) < FILES_MAX && (e = readdir(d));) {
+		autofree char *path = xasprintf("%s/%s", folder, e->d_name);
+		if (str_ends(str_of(path), SEGMENT_SUFFIX))
+			json_object_set_new(files, path, json_true());
+	}
+	if (d)
+		(void)closedir(d);
+	return files;
+}
+
+/* What is to be in the cache, in the form of `done`; NULL if it is there. */
+static json_t *wanted(struct node_warmer *w, const char *name)
+{
+	struct stat st = { 0 };
+	if (*name == '/')
+		(void)stat(name, &st);
+	pthread_mutex_lock(&w->lock);
+	const json_t *place = json_object_get(w->places, name);
+	json_t *version = json_pack("[I, I, I]", (json_int_t)data_get_int(place, "change", 0),
+	                            (json_int_t)st.st_mtim.tv_sec, (json_int_t)st.st_mtim.tv_nsec),
+	       *now = NULL;
+	if (place &&
+	    !json_equal(version, json_object_get(json_object_get(w->done, name), "version")))
+		now = json_pack("{s:O, s:o, s:o, s:I, s:o*}", "version", version, "columns",
+		                recent_names(json_object_get(place, "columns")), "keys",
+		                recent_names(json_object_get(place, "keys")), "table",
+		                (json_int_t)data_get_int(place, "table", 0), "files",
+		                json_copy(json_object_get(place, "files")));
+	pthread_mutex_unlock(&w->lock);
+	json_decref(version);
+	if (now && st.st_nlink)
+		json_object_set_new(now, "files", list_segments(name));
+	return now;
+}
+
+/* Returns the pages that it read. */
+static int64_t warm_place(struct node_warmer *w, const char *name)
+{
+	_cleanup_json_ json_t *now = wanted(w, name), *files = json_array(), *reply = NULL;
+	const json_t *before = json_object_get(w->done, name);
+	const bool same = json_equal(data_get(now, "columns"), data_get(before, "columns")) &&
+	                  json_equal(data_get(now, "keys"), data_get(before, "keys"));
+	const char *path;
+	json_t *ignored;
+	json_object_foreach(json_object_get(now, "files"), path, ignored)
+	{
+		if (!same || !json_object_get(json_object_get(before, "files"), path))
+			json_array_append_new(files, json_string(path));
+	}
+	if (json_array_size(files))
+		(void)node_executors_run(
+			w->node->executors, NULL,
+			json_pack("{s:s, s:{s:s, s:O, s:O, s:O, s:O}}", "op", "run", "output",
+		                  "kind", "warm", "files", files, "columns",
+		                  data_get(now, "columns"), "keys", data_get(now, "keys"), "table",
+		                  data_get(now, "table")),
+			deadline_in(REQUEST_MS), is_busy, w, &reply, &(struct err)ERR_INIT);
+	/* Any other failure is not repeated. */
+	if (now && !data_get_bool(reply, "cancelled", false) &&
+	    !data_is(reply, "error.code", RPC_E_CANCELLED))
+		json_object_set(w->done, name, now);
+	return data_get_int(reply, "pages", 0);
+}
+
+static void warm_all(struct node_warmer *w)
+{
+	int64_t pages = 0;
+	const char *known;
+	json_t *place;
+	void *next;
+	pthread_mutex_lock(&w->lock);
+	json_object_foreach_safe(w->places, next, known, place)
+	{
+		if (data_get_int(place, "day", 0) < today() - RECENT_DAYS)
+			json_object_del(w->places, known);
+	}
+	json_object_foreach_safe(w->done, next, known, place)
+	{
+		if (!json_object_get(w->places, known))
+			json_object_del(w->done, known);
+	}
+	_cleanup_json_ json_t *names = data_keys(w->places);
+	pthread_mutex_unlock(&w->lock);
+	DATA_EACH(name, names)
+		pages += is_busy(w) ? 0 : warm_place(w, data_str(name).p);
+	w->node->count.warmed_pages += (uint64_t)pages;
+}
+
+/* Losing it costs only time. */
+static void save(struct node_warmer *w)
+{
+	struct err err = ERR_INIT;
+	pthread_mutex_lock(&w->lock);
+	autofree char *text = w->saved == w->changes ? NULL : data_json_text(w->places);
+	w->saved = w->changes;
+	pthread_mutex_unlock(&w->lock);
+	if (text && fd_write_file(w->path, text, strlen(text), 0600, &err) < 0)
+		log_debug("recent columns are not saved: %s", err.msg);
+}
+
+static void *run(void *arg)
+{
+	enum { TICKS_PER_SAVE = 5 };
+	struct node_warmer *w = arg;
+	for (unsigned tick = 1; !w->stop; tick++) {
+		warm_all(w);
+		const struct timespec at = clock_timespec(clock_mono_ms() + TICK_MS);
+		pthread_mutex_lock(&w->lock);
+		if (!w->stop)
+			(void)pthread_cond_clockwait(&w->wake, &w->lock, CLOCK_MONOTONIC, &at);
+		pthread_mutex_unlock(&w->lock);
+		if (tick % TICKS_PER_SAVE == 0)
+			save(w);
+	}
+	save(w);
+	return NULL;
+}
+
+struct node_warmer *node_warmer_new(struct node *n)
+{
+	struct node_warmer *w = xcalloc(1, sizeof(*w));
+	_cleanup_buf_ struct buf text = BUF_INIT(STATE_BYTES_MAX);
+	struct err ignored = ERR_INIT;
+	w->node = n;
+	w->path = xasprintf("%s/recent_columns.json", n->config.storage_path);
+	w->done = json_object();
+	if (fd_read_file(w->path, &text, &ignored) < 0 ||
+	    data_json_parse(buf_str(&text), &w->places, &ignored) < 0 ||
+	    !json_is_object(w->places)) {
+		json_decref(w->places);
+		w->places = json_object();
+	}
+	const char *name;
+	json_t *place;
+	json_object_foreach(w->places, name, place) json_object_del(place, "change");
+	pthread_mutex_init(&w->lock, NULL);
+	pthread_cond_init(&w->wake, NULL);
+	return w;
+}
+
+void node_warmer_start(struct node_warmer *w)
+{
+	w->started = pthread_create(&w->thread, NULL, run, w) == 0;
+}
+
+void node_warmer_free(struct node_warmer *w)
+{
+	pthread_mutex_lock(&w->lock);
+	w->stop = true;
+	pthread_cond_signal(&w->wake);
+	pthread_mutex_unlock(&w->lock);
+	if (w->started)
+		pthread_join(w->thread, NULL);
+	pthread_cond_destroy(&w->wake);
+	pthread_mutex_destroy(&w->lock);
+	json_decref(w->places);
+	json_decref(w->done);
+	free(w->path);
+	free(w);
+}
