@@ -6,7 +6,8 @@
 
 #include "engine/planner/query/query.h"
 
-/* Drops unread columns of derived tables, and each LEFT JOIN on a unique key whose table is not otherwise read. */
+/* Drops unread columns of derived tables, and each LEFT JOIN on a unique key whose table is not otherwise read.
+ * A LEFT JOIN whose unmatched rows cannot pass becomes an inner join. */
 void plan_eliminate_joins(struct plan_query *q);
 /* Whether the result has the key columns of q->target at their positions, and no key twice. False if in doubt. */
 bool plan_has_unique_keys(const struct plan_query *q);
