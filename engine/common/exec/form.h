@@ -11,6 +11,7 @@
  *   FILTER: {op: "and" or "or", args: [FILTER…]}, or of the input's column at a position:
  *    {op: "null" or "not null", column}, {op: "in" or "not in", column, type, values: [text…]},
  *    {op: "like" or "not like", column, parts: [the text before, between and after the % signs; at least two, and no inner one empty]},
+ *    {op: "has", column (an array), type, value: text},
  *    {op: "=", "<>", "<", ">", "<=" or ">=", column, type, value: text}, or the same with `other`, a column, instead of type and value.
  *
  * Only the distributed planner sends inputs and top. sql is complete without its form, so a worker may ignore it.

@@ -12,11 +12,14 @@
  *   others of its combination, in the order of that column. The window that makes this safe may be in the next stage.
  *   With top:{rows, measure?, descending, nulls_first, ties} only the first rows by that measure are needed, and perhaps those that tie.
  * KEY: {id, column, seconds?, sql?, inputs:[name…]?, attributes:n, operands:n}; or with step, a condition or a small integer, instead of column
+ *   unnests:true: the column is an array, and a row counts once for each element, which is the key's value. One key at most.
  *   seconds: whole minutes that divide a day, to which a TIMESTAMP is truncated. operands: further columns of sql, which steps read.
  *   sql reads the table PREAGG_DICTIONARY(value, code) and inputs that nothing else reads, and returns the code and n attributes for each value that stays.
  *   matches, values (both optional): estimates of the column's values that a selective join keeps, and of all.
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
+ *   or, of DOUBLEs, {op:"mean", step, type} or {op:"comoment", step, other:step, type}: the sum of the products of their deviations
+ *   or {op:"at_max"|"at_min", step, of:column, type}: that column in a row with the step's greatest or least value
  * STEP: {op, type, args:[earlier step…]}; types are DuckDB's
  *   op: "column" or "presence" (only whether it is NULL) with column; "constant" with value (text; absent: NULL); "compare" with orders (bits: 1 less, 2 equal, 4 greater);
  *   "operand" with key (its id) and position; "cast" (rounds half away from zero), "/" (NULL for a zero divisor),

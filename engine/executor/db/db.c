@@ -19,6 +19,7 @@
 #include "engine/executor/output/stats.h"
 #include "engine/executor/scan/function.h"
 #include "engine/executor/types/types.h"
+#include "engine/executor/functions/moments.h"
 #include "engine/executor/functions/values.h"
 #include "engine/common/rpc.h"
 #include "engine/executor/db/losses.h"
@@ -189,7 +190,8 @@ static int register_functions(duckdb_connection con, struct err *err)
 	duckdb_state (*const others[])(duckdb_connection) = {
 		duck_calls_register,        duck_json_register,     duck_words_register,
 		duck_vectors_register,      duck_sessions_register, duck_lake_register,
-		duck_lake_readers_register, duck_load_register,     duck_losses_register
+		duck_lake_readers_register, duck_load_register,     duck_losses_register,
+		duck_moments_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
 		state = others[i](con);

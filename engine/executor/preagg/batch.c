@@ -79,6 +79,7 @@ static bool make_room(struct preagg_worker *w, struct preagg_hash *h)
 		return true;
 	size_t growth = w->preagg->job.source->estimate / w->rows_read,
 	       cell = h->width * sizeof(*h->cells), before = h->capacity;
+	growth += !growth; /* an array repeats its row */
 	while (growth > GROWTH_MAX)
 		growth /= GROWTH_MAX / 2;
 	size_t capacity = before ? before * (growth + 1) : CAPACITY_MIN;
@@ -301,6 +302,33 @@ SEGMENT_INLINE void update_total(struct preagg_worker *w, size_t at, size_t n)
 	preagg_add_wide(w->table.cells + at, (__int128)high * (1LL << 32) + low);
 }
 
+SEGMENT_INLINE void update_moments(struct preagg_worker *w, size_t at, size_t n)
+{
+	const struct preagg_word word = w->preagg->words.v[at];
+	const struct preagg_register *x = &w->registers[word.input], *y = &w->registers[word.flip];
+	uint64_t *cells = w->table.cells + at;
+	const size_t width = w->table.width;
+	for (size_t i = 0; i < n; i++)
+		if (x->valid[i] & y->valid[i])
+			duck_moments_add((struct duck_moments *)&cells[w->slots[i] * width],
+			                 preagg_real(x->values[i]), preagg_real(y->values[i]));
+}
+
+SEGMENT_INLINE void update_chosen(struct preagg_worker *w, size_t at, const uint16_t *rows,
+                                  size_t n)
+{
+	const struct preagg_word word = w->preagg->words.v[at];
+	const struct preagg_register *r = &w->registers[word.input];
+	const uint64_t first =
+		(uint64_t)(w->cursor->unit - w->cursor->source->units.v + 1) * SEGMENT_GROUP_ROWS;
+	uint64_t *cells = w->table.cells + at;
+	const size_t width = w->table.width;
+	for (size_t i = 0; i < n; i++)
+		if (r->valid[i])
+			preagg_keep_row(&cells[w->slots[i] * width],
+			                (uint64_t)r->values[i] ^ word.flip, first + rows[i]);
+}
+
 SEGMENT_INLINE void update_words(struct preagg_worker *w, const uint16_t *rows, size_t n)
 {
 	const struct preagg *p = w->preagg;
@@ -309,6 +337,10 @@ SEGMENT_INLINE void update_words(struct preagg_worker *w, const uint16_t *rows, 
 		const struct preagg_word *word = &p->words.v[at];
 		if (word->kind == PREAGG_COUNTS_DISTINCT)
 			count_distinct(w, word, rows, n, w->table.cells + at);
+		else if (word->kind == PREAGG_ADDS_MOMENTS)
+			update_moments(w, at, n);
+		else if (word->kind == PREAGG_KEEPS_ROW)
+			update_chosen(w, at, rows, n);
 		else if (single)
 			update_total(w, at, n);
 		else if (word->kind == PREAGG_ADDS)

@@ -44,6 +44,15 @@ SEGMENT_INLINE void preagg_add_real(uint64_t *cell, double value)
 	memcpy(cell, &sum, sizeof(sum));
 }
 
+/* Of rows that tie the earliest stays, whichever thread has read it. */
+SEGMENT_INLINE void preagg_keep_row(uint64_t *cell, uint64_t rank, uint64_t position)
+{
+	if (rank < cell[0] || (rank == cell[0] && cell[1] && cell[1] < position))
+		return;
+	cell[0] = rank;
+	cell[1] = position;
+}
+
 SEGMENT_INLINE void preagg_add_rank(uint64_t *ranks, size_t n, uint64_t rank)
 {
 	size_t at = n - 1;

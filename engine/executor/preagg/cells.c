@@ -60,10 +60,24 @@ static void add_zones(const struct preagg *p, const struct scan_cursor *c, uint6
 static bool may_take_all(const struct preagg *p, size_t selected, size_t rows)
 {
 	bool may = selected > rows - rows / ROWS_PER_GAP && !p->hashed && !p->first.rows &&
-	           p->combinations > 1 && p->n_keys == p->n_groups;
+	           p->combinations > 1 && p->n_keys == p->n_groups && !p->unnested;
 	for (size_t i = 0; may && i < p->n_groups; i++)
 		may = p->keys[i].classes->keeps == 1;
 	return may;
+}
+
+/* One pass for each position in the arrays, over the rows that are long enough. */
+static void add_elements(struct preagg_worker *w, size_t n)
+{
+	const size_t key = (size_t)(w->preagg->unnested - w->preagg->keys);
+	uint32_t *scratch = w->scratch + key * SEGMENT_GROUP_ROWS;
+	uint16_t rows[SEGMENT_GROUP_ROWS];
+	memcpy(rows, w->rows, n * sizeof(*rows));
+	for (uint32_t position = 0; n && !w->cursor->reader.err.code; position++) {
+		n = preagg_key_element(w->views[key], position, rows, n, scratch);
+		memcpy(w->rows, rows, n * sizeof(*rows));
+		preagg_add_rows(w, n);
+	}
 }
 
 static void add_unit(struct preagg_worker *w)
@@ -82,8 +96,9 @@ static void add_unit(struct preagg_worker *w)
 	uint64_t all[SEGMENT_GROUP_WORDS];
 	scan_mask_fill(all, c->rows);
 	w->takes_all = may_take_all(p, n, c->rows);
-	preagg_add_rows(w, scan_kernels()->select(w->takes_all ? all : c->mask,
-	                                          n ? segment_words(c->rows) : 0, w->rows));
+	(p->unnested ? add_elements : preagg_add_rows)(
+		w, scan_kernels()->select(w->takes_all ? all : c->mask,
+	                                  n ? segment_words(c->rows) : 0, w->rows));
 	for (size_t i = 0; i < viewed; i++)
 		scan_cache_release(w->views[i].block);
 }
@@ -163,7 +178,13 @@ static bool merge_cell(const struct preagg *p, uint64_t *to, const uint64_t *fro
 			preagg_add_rank(to, p->words.n, from[i]);
 		else if (p->words.v[i].kind == PREAGG_KEEPS_GREATEST)
 			to[i] = from[i] > to[i] ? from[i] : to[i];
-		else
+		else if (p->words.v[i].kind == PREAGG_ADDS_MOMENTS)
+			duck_moments_merge((struct duck_moments *)&to[i],
+			                   (const struct duck_moments *)&from[i]);
+		else if (p->words.v[i].kind == PREAGG_KEEPS_ROW)
+			preagg_keep_row(&to[i], from[i + 1] ? from[i] : to[i],
+			                from[i + 1] ? from[i + 1] : to[i + 1]);
+		else if (p->words.v[i].kind != PREAGG_CONTINUES)
 			overflow |= __builtin_add_overflow((int64_t)to[i], (int64_t)from[i],
 			                                   (int64_t *)&to[i]);
 	}

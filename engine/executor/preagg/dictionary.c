@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 
+#include "engine/executor/scan/elements.h"
 #include "lib/base/clock.h"
 
 enum { HOMES = 4096, WAYS = 4, REFUSED_MS = 10 * 60 * 1000, AHEAD = 24 };
@@ -213,30 +214,99 @@ static struct preagg_codes *pack(const struct encoding *e, uint64_t id, size_t *
 	return out;
 }
 
-struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct scan_cursor *c,
-                                          size_t column)
+static struct scan_block **slot_of(const struct scan_cursor *c, size_t column)
 {
-	struct scan_block **slot = &scan_part_pages(c->part, column).codes[c->unit->group];
-	struct scan_block *cached = scan_cache_get(slot);
-	if (cached && ((struct preagg_codes *)cached->data)->dictionary == d->id)
-		return cached;
-	scan_cache_release(cached);
+	return &scan_part_pages(c->part, column).codes[c->unit->group];
+}
+
+/* The page that is to be encoded; NULL if *ret has its codes already, or after a failure. */
+static const struct segment_page *uncoded_page(const struct preagg_dictionary *d,
+                                               struct scan_cursor *c, size_t column,
+                                               struct scan_block **ret)
+{
+	*ret = scan_cache_get(slot_of(c, column));
+	if (*ret && ((struct preagg_codes *)(*ret)->data)->dictionary == d->id)
+		return NULL;
+	scan_cache_release(TAKE_PTR(*ret));
 	c->reader.once = true; /* the codes take its place in the cache */
 	const struct segment_page *page = scan_cursor_page(c, column);
 	c->reader.once = c->source->once;
+	return page;
+}
+
+static struct scan_block *too_large(struct scan_cursor *c, size_t column)
+{
+	(void)err_set(&c->reader.err, -E2BIG, "the dictionary of '%s' exceeds its memory",
+	              c->source->columns.v[column].name);
+	return NULL;
+}
+
+struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct scan_cursor *c,
+                                          size_t column)
+{
+	struct scan_block *cached = NULL;
+	const struct segment_page *page = uncoded_page(d, c, column, &cached);
 	if (!page)
-		return NULL;
+		return cached;
 	const struct scan_column *about = &c->source->columns.v[column];
 	autofree struct encoding *e = xmalloc(sizeof(*e));
 	e->page = page;
 	e->n = page->offsets ? page->entries : page->rows;
 	e->number_bytes = about->type.kind == SEGMENT_WIDE ? sizeof(__int128) : sizeof(int64_t);
-	if (!find_values(d, e) && !add_values(d, e)) {
-		(void)err_set(&c->reader.err, -E2BIG, "the dictionary of '%s' exceeds its memory",
-		              about->name);
-		return NULL;
-	}
+	if (!find_values(d, e) && !add_values(d, e))
+		return too_large(c, column);
 	size_t bytes;
 	struct preagg_codes *codes = pack(e, d->id, &bytes);
-	return scan_cache_put(slot, codes, bytes);
+	return scan_cache_put(slot_of(c, column), codes, bytes);
+}
+
+/* Under the write lock. 0: NULL, or the set is full. */
+static uint32_t add_element(struct preagg_dictionary *d, struct str value, unsigned width)
+{
+	const int64_t number = value.p && width ? segment_load_signed(width, value.p) : 0;
+	const struct str member =
+		width ? (struct str){ (const char *)&number, sizeof(number) } : value;
+	return value.p ? preagg_values_add(d->values, member, segment_hash_bytes(member)) : 0;
+}
+
+struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struct scan_cursor *c,
+                                              size_t column, unsigned width)
+{
+	struct scan_block *cached = NULL;
+	const struct segment_page *page = uncoded_page(d, c, column, &cached);
+	if (!page)
+		return cached;
+	size_t n = (size_t)page->rows + 1;
+	for (size_t row = 0; row < page->rows; row++)
+		n += segment_is_null(page, row)
+		             ? 0
+		             : scan_elements_of(segment_string(page, row), width).left;
+	if (n > d->max_bytes / sizeof(uint32_t) || n > UINT32_MAX)
+		return too_large(c, column);
+	const size_t bytes = sizeof(struct preagg_codes) + n * sizeof(uint32_t);
+	autofree struct preagg_codes *out = xmalloc(bytes);
+	uint32_t *codes = (uint32_t *)(void *)out->codes, at = page->rows + 1;
+	bool fits = true;
+	pthread_rwlock_wrlock(&d->lock);
+	const size_t before = d->values->bytes;
+	for (size_t row = 0; fits && row < page->rows; row++) {
+		struct scan_elements e = { 0 };
+		if (!segment_is_null(page, row))
+			e = scan_elements_of(segment_string(page, row), width);
+		codes[row] = at;
+		for (struct str one; fits && scan_elements_next(&e, &one); at++) {
+			codes[at] = add_element(d, one, width);
+			fits = (codes[at] || !one.p) && d->values->bytes <= d->max_bytes;
+		}
+	}
+	codes[page->rows] = at;
+	*out = (struct preagg_codes){ d->id, sizeof(uint32_t), d->values->n };
+	const size_t added = d->values->bytes - before;
+	pthread_rwlock_unlock(&d->lock);
+	if (!fits)
+		refuse(d);
+	/* A damaged array has fewer elements than it claims. DuckDB's scan then reports it. */
+	if (!account(d, added) || !fits || at != n)
+		return too_large(c, column);
+	return scan_cache_put(slot_of(c, column), TAKE_PTR(out), bytes);
 }

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/executor/preagg/expr.h"
+#include "engine/executor/scan/elements.h"
 #include "lib/data/json.h"
 
 enum {
@@ -11,7 +12,6 @@ enum {
 	DENSE_ROWS_PER_CODE = 4,
 	SPARSE_ROWS = 16, /* for each selected one: only those are converted */
 	AHEAD = 16,
-	DICTIONARY_SHARE = 8,
 	SAMPLED_GROUPS = 3,
 };
 
@@ -34,6 +34,26 @@ static int open_truncated(struct preagg_key *k, struct preagg_zone z, int64_t se
 	return 0;
 }
 
+static int open_dictionary(struct preagg_key *k, const struct preagg_job *job, struct err *err)
+{
+	k->dictionary = preagg_dictionary_open(data_get_int(job->scan, "table", 0), k->about,
+	                                       (size_t)job->memory_limit / PREAGG_DICTIONARY_SHARE);
+	return k->dictionary ? 0
+	                     : err_set(err, -E2BIG, "the dictionary of '%s' exceeds its memory",
+	                               k->about->name);
+}
+
+static int open_elements(struct preagg_key *k, const struct preagg_job *job, struct err *err)
+{
+	k->unnests = k->nulls = true;
+	k->computed.name = k->about->name;
+	k->computed.type_name = scan_element_type(k->about->type_name, &k->computed.type);
+	k->about = &k->computed;
+	return k->computed.type_name ? open_dictionary(k, job, err)
+	                             : err_set(err, -EINVAL, "the elements of '%s' cannot be a key",
+	                                       k->about->name);
+}
+
 int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const json_t *json,
                     struct err *err)
 {
@@ -51,6 +71,8 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
 	}
 	k->column = scan_source_stored(s, data_text(json, "column"));
 	k->about = k->column < s->columns.n ? &s->columns.v[k->column] : NULL;
+	if (k->about && data_get_bool(json, "unnests", false))
+		return open_elements(k, job, err);
 	if (!k->about || scan_is_float(&k->about->type) || k->about->type.id == XCHG_NESTED)
 		return err_set(err, -EINVAL, "'%s' cannot be a key", data_text(json, "column"));
 	struct preagg_zone z = preagg_zone_of(s, k->column);
@@ -64,11 +86,7 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
 		k->max_code = z.min <= z.max ? (uint32_t)span + 1 : 0;
 		return 0;
 	}
-	k->dictionary = preagg_dictionary_open(data_get_int(job->scan, "table", 0), k->about,
-	                                       (size_t)job->memory_limit / DICTIONARY_SHARE);
-	return k->dictionary ? 0
-	                     : err_set(err, -E2BIG, "the dictionary of '%s' exceeds its memory",
-	                               k->about->name);
+	return open_dictionary(k, job, err);
 }
 
 double preagg_key_matching_groups(const struct preagg_key *k, struct scan_source *s)
@@ -98,6 +116,8 @@ void preagg_key_close(struct preagg_key *k)
 	preagg_dictionary_close(k->dictionary);
 	scan_cache_release(k->block);
 	free((void *)k->used);
+	if (k->unnests)
+		free(k->computed.type_name);
 }
 
 static void clear_nulls(const struct segment_page *p, uint32_t *codes)
@@ -198,7 +218,10 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scra
                      struct preagg_view *ret)
 {
 	if (k->dictionary) {
-		struct scan_block *block = preagg_dictionary_page(k->dictionary, c, k->column);
+		struct scan_block *block =
+			k->unnests ? preagg_dictionary_elements(k->dictionary, c, k->column,
+		                                                k->about->type.width)
+				   : preagg_dictionary_page(k->dictionary, c, k->column);
 		if (!block)
 			return false;
 		const struct preagg_codes *page = block->data;
@@ -206,7 +229,8 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scra
 		while (known < page->max &&
 		       !atomic_compare_exchange_weak(&k->max_code, &known, page->max))
 			continue;
-		*ret = (struct preagg_view){ page->codes, page->width, 0, block };
+		*ret = (struct preagg_view){ k->unnests ? (void *)scratch : page->codes,
+			                     page->width, 0, block };
 		return true;
 	}
 	*ret = (struct preagg_view){ scratch, sizeof(*scratch), 0, NULL };
@@ -219,6 +243,25 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scra
 		return true;
 	(void)err_set(&c->reader.err, -EIO, "a value is outside its zone map");
 	return false;
+}
+
+static const uint32_t *elements_of(struct preagg_view v)
+{
+	return (const void *)((const struct preagg_codes *)v.block->data)->codes;
+}
+
+size_t preagg_key_element(struct preagg_view v, uint32_t position, uint16_t *restrict rows,
+                          size_t n, uint32_t *restrict scratch)
+{
+	const uint32_t *codes = elements_of(v);
+	size_t kept = 0;
+	for (size_t i = 0; i < n; i++) {
+		const size_t row = rows[kept] = rows[i], at = (size_t)codes[row] + position;
+		const bool has = at < codes[row + 1];
+		scratch[row] = codes[has ? at : 0];
+		kept += has;
+	}
+	return kept;
 }
 
 SEGMENT_INLINE void mark_rows(unsigned width, struct preagg_view v, const struct scan_cursor *c,
@@ -237,7 +280,11 @@ void preagg_key_mark(struct preagg_key *k, struct scan_cursor *c)
 	struct preagg_view v;
 	if (!preagg_key_view(k, c, scratch, &v))
 		return;
-	SEGMENT_BY_WIDTH(v.width, mark_rows, v, c, k->used);
+	const uint32_t *codes = k->unnests ? elements_of(v) : NULL;
+	for (size_t i = c->rows + 1; codes && i < codes[c->rows]; i++)
+		atomic_store_explicit(&k->used[codes[i]], 1, memory_order_relaxed);
+	if (!codes)
+		SEGMENT_BY_WIDTH(v.width, mark_rows, v, c, k->used);
 	scan_cache_release(v.block);
 }
 

@@ -36,12 +36,12 @@ struct preagg_key {
 	const json_t *json;
 	size_t column, step; /* the step of a key that is a condition or a bin, else SIZE_MAX */
 	const struct scan_column *about;
-	struct scan_column computed; /* `about` of a step */
+	struct scan_column computed; /* `about` of a step, or of an array's elements */
 	struct preagg_dictionary
 		*dictionary; /* NULL: a number's code is its distance from min, plus one */
 	int64_t min, unit;   /* of that distance */
 	_Atomic uint32_t max_code;
-	bool nulls;
+	bool nulls, unnests;
 	bool recurs;        /* an earlier task needed the same lookup */
 	atomic_uchar *used; /* by code, whether a row has it; NULL: not known */
 
@@ -74,6 +74,11 @@ SEGMENT_INLINE uint32_t preagg_code(unsigned width, struct preagg_view v, size_t
 {
 	return v.offset + (uint32_t)segment_load(v.stored, width, row);
 }
+
+/* For the view of a key that unnests: keeps the n rows that have an element at that position, and puts its code into the view's
+ * scratch. Returns their number. */
+size_t preagg_key_element(struct preagg_view v, uint32_t position, uint16_t *rows, size_t n,
+                          uint32_t *scratch);
 
 /* The estimated share of the row groups in which the key's join has a match; 1 if that is not known. */
 double preagg_key_matching_groups(const struct preagg_key *k, struct scan_source *s);

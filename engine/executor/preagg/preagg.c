@@ -57,6 +57,10 @@ void preagg_free(struct preagg *p)
 		preagg_key_close(&p->keys[i]);
 	for (size_t i = 0; i < p->words.n; i++)
 		free((void *)p->words.v[i].seen);
+	for (size_t i = 0; i < p->measures.n; i++) {
+		buf_free(&p->measures.v[i].bytes);
+		free(p->measures.v[i].spans);
+	}
 	preagg_program_release(&p->program);
 	vec_free(&p->words);
 	vec_free(&p->measures);
@@ -92,7 +96,7 @@ static size_t sum_of(struct preagg *p, size_t at)
 	const struct preagg_step *step = &p->program.steps[at];
 	if (step->type.id == XCHG_DOUBLE)
 		return word_of(p, PREAGG_ADDS_REALS, at, 0);
-	if (step->bound * p->job.source->estimate <= INT64_MAX)
+	if (!p->unnested && step->bound * p->job.source->estimate <= INT64_MAX)
 		return word_of(p, PREAGG_ADDS, at, 0);
 	(void)word_of(p, PREAGG_ADDS_WIDE, at, 0);
 	return word_of(p, PREAGG_CARRIES, at, 0) - 1;
@@ -137,9 +141,42 @@ static bool add_state(struct preagg *p, struct preagg_measure *m, const json_t *
 	       type.scale == step->type.scale;
 }
 
+/* A state of several words. */
+static size_t words_of(struct preagg *p, enum preagg_word_kind kind, size_t input, uint64_t flip,
+                       size_t bytes)
+{
+	const size_t before = p->words.n, first = word_of(p, kind, input, flip);
+	while (first == before && (p->words.n - first) * sizeof(uint64_t) < bytes)
+		vec_push(&p->words, (struct preagg_word){ .kind = PREAGG_CONTINUES });
+	return first;
+}
+
+static bool add_composite(struct preagg *p, struct preagg_measure *m, const json_t *json)
+{
+	const struct scan_source *s = p->job.source;
+	const struct preagg_step *steps = p->program.steps;
+	const size_t at = (size_t)data_get_int(json, "step", -1),
+		     other = (size_t)data_get_int(json, "other", (int64_t)at);
+	if (at >= p->program.n || other >= p->program.n)
+		return false;
+	preagg_program_need(&p->program, at, PREAGG_FOR_MEASURES);
+	preagg_program_need(&p->program, other, PREAGG_FOR_MEASURES);
+	if (m->op <= PREAGG_COMOMENT) {
+		m->word = words_of(p, PREAGG_ADDS_MOMENTS, at, other, sizeof(struct duck_moments));
+		return steps[at].type.id == XCHG_DOUBLE && steps[other].type.id == XCHG_DOUBLE &&
+		       data_is(json, "type", "DOUBLE");
+	}
+	m->word = words_of(p, PREAGG_KEEPS_ROW, at, m->op == PREAGG_AT_MAX ? 1ULL << 63 : INT64_MAX,
+	                   2 * sizeof(uint64_t));
+	m->column = scan_source_stored(s, data_text(json, "of"));
+	return m->column < s->columns.n && s->columns.v[m->column].type.id != XCHG_NESTED &&
+	       data_is(json, "type", s->columns.v[m->column].type_name);
+}
+
 static int add_measure(struct preagg *p, const json_t *json, struct err *err)
 {
-	static const char *const ops[] = { "rows", "sum", "min", "max", "count", "distinct" };
+	static const char *const ops[] = { "rows",     "sum",  "min",      "max",    "count",
+		                           "distinct", "mean", "comoment", "at_max", "at_min" };
 	size_t op = 0;
 	while (op < ARRAY_LEN(ops) && !data_is(json, "op", ops[op]))
 		op++;
@@ -152,7 +189,9 @@ static int add_measure(struct preagg *p, const json_t *json, struct err *err)
 		p->words.v[m.word].condition = condition;
 		if (need_condition(p, condition, PREAGG_FOR_MEASURES, err) < 0)
 			return err->code;
-	} else if (op == ARRAY_LEN(ops) || (op != PREAGG_ROWS && !add_state(p, &m, json))) {
+	} else if (op == ARRAY_LEN(ops) ||
+	           (op != PREAGG_ROWS &&
+	            !(op > PREAGG_DISTINCT ? add_composite : add_state)(p, &m, json))) {
 		return err_set(err, -EINVAL, "an aggregate is not supported");
 	}
 	vec_push(&p->measures, m);
@@ -211,6 +250,11 @@ static int open_keys(struct preagg *p, struct err *err)
 	DATA_EACH(key, json_object_get(p->job.scan, "keys"))
 		rc = rc < 0 ? rc : open_key(p, key, err);
 	p->n_groups = p->n_keys;
+	for (const struct preagg_key *k = p->keys; rc == 0 && k < p->keys + p->n_keys; k++) {
+		if (k->unnests && (p->unnested || json_object_get(p->job.scan, "first")))
+			rc = err_set(err, -EINVAL, "an array is not supported");
+		p->unnested = k->unnests ? k : p->unnested;
+	}
 	DATA_EACH(measure, json_object_get(p->job.scan, "measures"))
 		if (rc == 0 && data_is(measure, "op", "distinct"))
 			rc = open_key(p, measure, err);

@@ -6,10 +6,22 @@
 #ifndef ROOST_ENGINE_PREAGG_PREAGG_PRIV_H
 #define ROOST_ENGINE_PREAGG_PREAGG_PRIV_H
 
+#include "engine/executor/functions/moments.h"
 #include "engine/executor/preagg/expr.h"
 #include "engine/executor/preagg/hash.h"
 
-enum preagg_op { PREAGG_ROWS, PREAGG_SUM, PREAGG_MIN, PREAGG_MAX, PREAGG_COUNT, PREAGG_DISTINCT };
+enum preagg_op {
+	PREAGG_ROWS,
+	PREAGG_SUM,
+	PREAGG_MIN,
+	PREAGG_MAX,
+	PREAGG_COUNT,
+	PREAGG_DISTINCT,
+	PREAGG_MEAN,
+	PREAGG_COMOMENT,
+	PREAGG_AT_MAX,
+	PREAGG_AT_MIN
+};
 
 /* How a word takes a row, and how two words merge. */
 enum preagg_word_kind {
@@ -22,6 +34,9 @@ enum preagg_word_kind {
 	PREAGG_ADDS_REALS,
 	PREAGG_RANKS,          /* one of the greatest ranks, in descending order */
 	PREAGG_KEEPS_GREATEST, /* of value ^ flip, as unsigned numbers */
+	PREAGG_KEEPS_ROW,      /* likewise; the next word has its position, or 0 (chosen.c) */
+	PREAGG_ADDS_MOMENTS,   /* a duck_moments begins here; flip is the step of y */
+	PREAGG_CONTINUES,      /* one of those */
 };
 
 struct preagg_word {
@@ -32,10 +47,19 @@ struct preagg_word {
 	_Atomic uint64_t *seen; /* a bit for each code and slot, unless those are hashed */
 };
 
+struct preagg_span {
+	uint32_t at, len;
+	bool valid;
+};
+
 struct preagg_measure {
 	enum preagg_op op;
 	size_t word, values; /* its state, and its number of values that are not NULL */
 	__int128 offset;     /* of a sum: still to add for each value */
+	/* Of a chosen row: the column, and its values by group. */
+	size_t column;
+	struct buf bytes;
+	struct preagg_span *spans;
 };
 
 struct preagg_group {
@@ -46,7 +70,8 @@ struct preagg_group {
 struct preagg {
 	struct preagg_job job;
 	struct preagg_key keys[PREAGG_KEYS_MAX];
-	size_t n_groups, n_keys; /* the keys that form slots come first */
+	const struct preagg_key *unnested; /* or NULL */
+	size_t n_groups, n_keys;           /* the keys that form slots come first */
 	struct preagg_program program;
 	size_t where; /* a step, or SIZE_MAX */
 	VEC(struct preagg_word) words;
@@ -64,6 +89,9 @@ struct preagg {
 
 int preagg_reserve(struct preagg *p, size_t bytes, struct err *err); /* from any thread */
 void preagg_unreserve(struct preagg *p, size_t bytes);
+
+/* ---- chosen.c ---- */
+int preagg_read_chosen(struct preagg *p, struct preagg_measure *m, struct err *err);
 
 /* ---- result.c ---- */
 int preagg_make_result(struct preagg *p, struct err *err);

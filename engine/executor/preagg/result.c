@@ -1,5 +1,6 @@
 /* The cells as a table, without the groups that a LIMIT rules out. */
 #include <errno.h>
+#include <math.h>
 
 #include "engine/executor/preagg/preagg_priv.h"
 #include "lib/data/json.h"
@@ -19,6 +20,42 @@ SEGMENT_INLINE bool value_of(const struct preagg *p, const struct preagg_measure
 	if (m->offset)
 		*ret += m->offset * cell[m->values];
 	return m->op == PREAGG_ROWS || m->op >= PREAGG_COUNT || cell[m->values];
+}
+
+static bool moment_of(const struct preagg_measure *m, const uint64_t *cell, double *ret)
+{
+	const struct duck_moments *state = (const struct duck_moments *)(cell + m->word);
+	*ret = state->n == 0          ? 0
+	       : m->op == PREAGG_MEAN ? duck_moments_mean(state)
+	                              : duck_comoment(state);
+	return state->n > 0;
+}
+
+static void output_composite(const struct preagg *p, const struct preagg_measure *m, size_t first,
+                             size_t n, struct preagg_output *o)
+{
+	for (size_t i = 0; i < n; i++) {
+		double real[2] = { 0 };
+		const struct preagg_span *span = m->spans ? &m->spans[first + i] : NULL;
+		struct str value = { 0 };
+		if (span && span->valid)
+			value = (struct str){ m->bytes.p + span->at, span->len };
+		else if (!span && moment_of(m, p->groups.v[first + i].cell, real))
+			value = (struct str){ (const char *)real, sizeof(*real) };
+		preagg_output_put(o, i, value);
+	}
+}
+
+static int finish_composite(struct preagg *p, struct preagg_measure *m, struct err *err)
+{
+	if (m->op >= PREAGG_AT_MAX)
+		return preagg_read_chosen(p, m, err);
+	for (size_t i = 0; i < p->groups.n; i++) {
+		double real;
+		if (moment_of(m, p->groups.v[i].cell, &real) && !isfinite(real))
+			return err_set(err, -ERANGE, "a variance is not finite");
+	}
+	return 0;
 }
 
 static void output_measure(const struct preagg *p, const struct preagg_measure *m,
@@ -51,8 +88,11 @@ static void fill_result(void *arg, size_t first, size_t n, duckdb_data_chunk chu
 	}
 	for (size_t i = 0; i < p->measures.n; i++, column++) {
 		struct preagg_output o = preagg_output_of(&p->result, chunk, column);
-		output_measure(p, &p->measures.v[i], groups, n,
-		               p->result.columns.v[column].type == XCHG_DOUBLE, &o);
+		if (p->measures.v[i].op > PREAGG_DISTINCT)
+			output_composite(p, &p->measures.v[i], first, n, &o);
+		else
+			output_measure(p, &p->measures.v[i], groups, n,
+			               p->result.columns.v[column].type == XCHG_DOUBLE, &o);
 	}
 }
 
@@ -160,6 +200,9 @@ int preagg_make_result(struct preagg *p, struct err *err)
 		heap[i] = -RANK_OF_NULL - 1;
 	for (size_t i = 0; rc == 0 && i < p->tables.n; i++)
 		rc = collect(p, p->tables.v[i], top, err);
+	for (size_t i = 0; rc == 0 && i < p->measures.n; i++)
+		if (p->measures.v[i].op > PREAGG_DISTINCT)
+			rc = finish_composite(p, &p->measures.v[i], err);
 	p->result.rows = p->groups.n;
 	return rc;
 }

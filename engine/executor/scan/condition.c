@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <time.h>
 
+#include "engine/executor/scan/elements.h"
 #include "lib/data/json.h"
 
 enum { DEPTH_MAX = 32, DIGITS_MAX = 38, DAY_SECONDS = 86400, MICRO_DIGITS = 6 };
@@ -125,6 +126,23 @@ static struct scan_predicate *like(size_t column, const json_t *f)
 	return p->strings.n > 1 ? TAKE_PTR(p) : NULL;
 }
 
+static struct scan_predicate *has_element(const struct scan_column *c, size_t column,
+                                          const json_t *f)
+{
+	struct scan_type type;
+	autofree char *name = scan_element_type(c->type_name, &type);
+	const json_t *value = json_object_get(f, "value");
+	__int128 n = 0;
+	if (!name || !data_is(f, "type", name) || !json_is_string(value) ||
+	    (type.width && !scan_constant(&type, json_string_value(value), &n)))
+		return NULL;
+	struct scan_predicate *p = scan_predicate_new(SCAN_ELEMENT, column);
+	p->low = type.width;
+	scan_predicate_add_string(p, type.width ? (struct str){ (const char *)&n, type.width }
+	                                        : data_str(value));
+	return p;
+}
+
 static struct scan_predicate *comparison(const struct scan_source *s, size_t column,
                                          const json_t *f, unsigned orders)
 {
@@ -187,6 +205,8 @@ static struct scan_predicate *on_column(const struct scan_source *s, const json_
 		return data_is(f, "type", c->type_name) ? in_list(c, column, f) : NULL;
 	if (data_is(f, "op", "like") || data_is(f, "op", "not like"))
 		return c->type.id == XCHG_VARCHAR ? like(column, f) : NULL;
+	if (data_is(f, "op", "has"))
+		return has_element(c, column, f);
 	bool negate = data_is(f, "op", "not null");
 	if (!negate && !data_is(f, "op", "null"))
 		return NULL;

@@ -1,5 +1,6 @@
 /* Evaluates predicates on the pages of one row group. */
 #include "engine/executor/scan/cursor.h"
+#include "engine/executor/scan/elements.h"
 
 static bool like(const struct scan_predicate *p, struct str s)
 {
@@ -51,6 +52,8 @@ static bool string_passes(const struct scan_predicate *p, struct str s)
 		return has_string(p, s);
 	case SCAN_LIKE:
 		return like(p, s);
+	case SCAN_ELEMENT:
+		return scan_elements_have(s, (unsigned)p->low, p->strings.v[0]);
 	default: {
 		int order = segment_compare(s, p->strings.v[0]);
 		return p->orders >> ((order >= 0) + (order > 0)) & 1;
@@ -58,12 +61,12 @@ static bool string_passes(const struct scan_predicate *p, struct str s)
 	}
 }
 
-/* One search through all of the page's text leaves the entries that contain the pattern's longest inner part. */
+/* One search through all of the page's text leaves the entries that contain the element, or the pattern's longest inner part. */
 static void search_page(const struct scan_predicate *p, const struct segment_page *page,
                         uint64_t *mask)
 {
 	uint64_t found[SEGMENT_GROUP_WORDS] = { 0 };
-	struct str needle = p->strings.v[1];
+	struct str needle = p->strings.v[p->op == SCAN_LIKE];
 	for (size_t i = 2; i + 1 < p->strings.n; i++)
 		needle = p->strings.v[i].len > needle.len ? p->strings.v[i] : needle;
 	const uint32_t *offsets = page->offsets;
@@ -88,7 +91,9 @@ static void test_strings(const struct scan_predicate *p, const struct segment_pa
 		scan_keys_filter(p->keys, page, mask);
 	if (p->op == SCAN_RUNTIME)
 		return;
-	if (p->op == SCAN_LIKE && p->strings.n > 2 && !page->codes && selected > page->rows / 4)
+	bool searches = p->op == SCAN_LIKE ? p->strings.n > 2
+	                                   : p->op == SCAN_ELEMENT && p->strings.v[0].len;
+	if (searches && !page->codes && selected > page->rows / 4)
 		search_page(p, page, mask);
 	SCAN_EACH(row, mask, segment_words(page->rows))
 		mask[row / 64] ^= (uint64_t)!string_passes(p, segment_string(page, row))

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "engine/executor/scan/elements.h"
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define autotype _cleanup_(duckdb_destroy_logical_type) duckdb_logical_type
@@ -48,6 +50,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	autotype strings = duckdb_create_list_type(string);
 	autotype numbers = duckdb_create_list_type(number);
 	autotype map = duckdb_create_map_type(string, numbers);
+	(void)scan_elements_have(bytes, 0, STR_LIT("absent"));
+	(void)scan_elements_have(bytes, 2, STR_LIT("no"));
 	check(strings, bytes);
 	check(numbers, bytes);
 	check(map, bytes);

@@ -121,8 +121,9 @@ bool scan_predicate_equal(const struct scan_predicate *a, const struct scan_pred
 unsigned scan_predicate_cost(const struct scan_predicate *p)
 {
 	static const unsigned costs[] = {
-		[SCAN_IS_NULL] = 1, [SCAN_RANGE] = 1,  [SCAN_COLUMNS] = 3,   [SCAN_IN] = 6,
-		[SCAN_RUNTIME] = 8, [SCAN_STRING] = 4, [SCAN_STRING_IN] = 4, [SCAN_LIKE] = 40
+		[SCAN_IS_NULL] = 1,   [SCAN_RANGE] = 1,   [SCAN_COLUMNS] = 3,
+		[SCAN_IN] = 6,        [SCAN_RUNTIME] = 8, [SCAN_STRING] = 4,
+		[SCAN_STRING_IN] = 4, [SCAN_LIKE] = 40,   [SCAN_ELEMENT] = 40
 	};
 	unsigned cost = costs[p->op] * (p->keys && !p->keys->bitmap.bits ? 4 : 1);
 	for (size_t i = 0; i < p->children.n; i++)

@@ -18,7 +18,8 @@ enum scan_op {
 	SCAN_RUNTIME, /* keys; may pass rows that have no match */
 	SCAN_STRING,  /* column against strings[0], by orders */
 	SCAN_STRING_IN,
-	SCAN_LIKE, /* strings: the parts before, between and after the % signs; at least two */
+	SCAN_LIKE,    /* strings: the parts before, between and after the % signs; at least two */
+	SCAN_ELEMENT, /* the array has strings[0], as elements.h has it; low: the width of its type */
 };
 
 struct scan_predicate {

@@ -148,13 +148,15 @@ static json_t *key_json(const struct rewriting *r, struct plan_star *x,
 	json_t *json = k->lookup == k->dictionary
 	                       ? json_object()
 	                       : write_statement(r, k->dictionary, k->lookup, &cols);
-	if (k->source && !k->seconds)
+	if (k->source && !k->seconds && !k->unnests)
 		json_object_set_new(json, "step",
 		                    json_integer((json_int_t)plan_star_step(x, k->source)));
 	else
 		json_object_set_new(
 			json, "column",
 			json_string(q->columns[k->source ? k->source->column : k->col].name));
+	if (k->unnests)
+		json_object_set_new(json, "unnests", json_true());
 	if (k->matches > 0)
 		json_object_update_new(json, json_pack("{s:I, s:I}", "matches",
 		                                       (json_int_t)k->matches + 1, "values",

@@ -5,6 +5,7 @@
 
 #include "engine/cluster/stats/stats.h"
 #include "lib/base/stack.h"
+#include "lib/base/str.h"
 
 enum {
 	KEY_VALUES_MAX = 1 << 23,
@@ -288,7 +289,8 @@ static json_t *predicate_of(const struct plan_star *x, const struct rel_expr *e)
 {
 	for (size_t i = 0; i < e->uses.n; i++) {
 		const struct xchg_column type = plan_star_type(x->q->columns[e->uses.v[i]].type);
-		if (!plan_star_is_exact(&type) && type.type != XCHG_VARCHAR &&
+		bool array = str_ends(str_of(x->q->columns[e->uses.v[i]].type), "[]");
+		if (!array && !plan_star_is_exact(&type) && type.type != XCHG_VARCHAR &&
 		    type.type != XCHG_DATE && type.type != XCHG_TIMESTAMP)
 			return NULL;
 	}
@@ -457,9 +459,27 @@ static void add_join(struct plan_star *x, const struct rel *n, bool from_right)
 		add_conditions(x, &n->where);
 }
 
+static void add_unnest(struct plan_star *x, const struct rel_made *made)
+{
+	const struct rel_expr *array = plan_star_expand(x, made->expr->args.v[0]);
+	const struct xchg_column type = plan_star_type(x->q->columns[made->col].type);
+	bool supported = array->kind == REL_EXPR_COLUMN && plan_star_is_fact(x, array->column) &&
+	                 type.type && !plan_star_is_real(type.type) && x->n_keys < PREAGG_KEYS_MAX;
+	for (size_t i = 0; i < x->n_keys; i++)
+		supported &= !x->keys[i].unnests;
+	if (!supported) {
+		plan_star_decline(x, "unnest is supported for one stored array of exact values");
+		return;
+	}
+	struct plan_star_key *k = add_key(x, made->col);
+	k->source = array;
+	k->unnests = true;
+	place(x, k->col, k, NULL);
+}
+
 const struct rel *plan_star_below(const struct distributor *s, const struct rel *n)
 {
-	if (n->op == REL_FILTER || n->op == REL_PROJECT)
+	if (n->op == REL_FILTER || n->op == REL_PROJECT || (n->op == REL_UNNEST && n->n_made == 1))
 		return n->kids[0];
 	if (n->op == REL_CTE) {
 		const struct rel *reader = n->kids[1];
@@ -498,6 +518,10 @@ void plan_star_divide(struct plan_star *x, const struct rel *n)
 		plan_star_decline(x, "another stage reads the facts");
 	if (x->failed)
 		return;
+	if (n->op == REL_UNNEST) {
+		add_unnest(x, n->made);
+		return;
+	}
 	if (n->op == REL_JOIN)
 		add_join(x, n, below == n->kids[1]);
 	else

@@ -18,6 +18,7 @@ struct plan_star_key {
 	const struct rel_expr *
 		source; /* unless col is the scan's: a condition, a bin, or a truncated timestamp */
 	int seconds;
+	bool unnests;   /* source is an array, and a row counts once for each element */
 	double matches; /* an estimate of the values that its joins keep; 0: all */
 };
 
@@ -96,6 +97,11 @@ const struct rel_expr *plan_star_expand(struct plan_star *x, const struct rel_ex
 const struct rel_expr *plan_star_coarsen(struct plan_star *x, const struct rel_expr *e);
 bool plan_star_is_factor(const struct plan_star *x,
                          const struct rel_expr *e); /* it reads no number of the facts */
+/* otherwise may be NULL. */
+const struct rel_expr *plan_star_case(struct rel_query *q, const char *type,
+                                      const struct rel_expr *when, const struct rel_expr *then,
+                                      const struct rel_expr *otherwise);
+const struct rel_expr *plan_star_not_null(struct rel_query *q, const struct rel_expr *e);
 
 /* ---- star_time.c ---- */
 bool plan_star_is_instant(const struct plan_star *x,
@@ -121,6 +127,17 @@ bool plan_star_is_exact(const struct xchg_column *type);
 /* ---- star_split.c ---- */
 /* The operator that replaces the aggregate, over x->above. */
 struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg);
+/* The column of the scan's result for a MEASURE of preagg.h, which is stolen. */
+const struct rel_expr *plan_star_measure(struct plan_star *x, const char *type, json_t *json);
+
+/* ---- star_composite.c ---- */
+enum { PLAN_STAR_PARTS_MAX = 6 };
+/* Whether an expanded aggregate follows from several measures. Then the second adds those, and the third combines them. */
+bool plan_star_is_composite(struct plan_star *x, const struct rel_expr *call);
+void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,
+                               const struct rel_expr **parts);
+const struct rel_expr *plan_star_composite(const struct plan_star *x, const struct rel_expr *call,
+                                           const struct rel_expr *const *parts);
 
 /* ---- star_variance.c ---- */
 /* Whether an expanded aggregate is a variance or a standard deviation that follows from exact sums. */

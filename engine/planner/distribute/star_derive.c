@@ -72,3 +72,24 @@ const struct rel_expr *plan_star_coarsen(struct plan_star *x, const struct rel_e
 		return plan_star_derive(x, e, 0);
 	return plan_star_map(x, e, plan_star_coarsen);
 }
+
+const struct rel_expr *plan_star_case(struct rel_query *q, const char *type,
+                                      const struct rel_expr *when, const struct rel_expr *then,
+                                      const struct rel_expr *otherwise)
+{
+	return rel_expr_new(
+		q,
+		(struct rel_expr){ .kind = REL_EXPR_CASE,
+	                           .type = type,
+	                           .args = REL_ARGS(when, then,
+	                                            otherwise ? otherwise
+	                                                      : rel_new_constant(q, type, NULL)) });
+}
+
+const struct rel_expr *plan_star_not_null(struct rel_query *q, const struct rel_expr *e)
+{
+	return rel_expr_new(q, (struct rel_expr){ .kind = REL_EXPR_IS_NULL,
+	                                          .flags = REL_NEGATED,
+	                                          .type = "BOOLEAN",
+	                                          .args = REL_ARGS(e) });
+}

@@ -49,7 +49,7 @@ const struct rel *plan_star_ranked(const struct distributor *s, const struct rel
 		return NULL;
 	for (const struct rel *n = window->kids[0]; n;
 	     n = n->op == REL_MOVE ? n->kids[0] : plan_star_below(s, n))
-		if (n->op == REL_JOIN)
+		if (n->op == REL_JOIN || n->op == REL_UNNEST)
 			return NULL;
 	return window->kids[0];
 }

@@ -177,7 +177,8 @@ static bool split(struct distributor *s, struct rel *agg)
 	bool *needed = rel_alloc(s->q, s->q->n_columns), outer = false;
 	struct rel **at = &agg, *n = agg;
 	for (; !outer && n->op != REL_SETOP; n = *at) {
-		bool commutes = n == agg || (n->op != REL_CTE && plan_star_below(s, n));
+		bool commutes = n == agg ||
+		                (n->op != REL_CTE && n->op != REL_UNNEST && plan_star_below(s, n));
 		outer = !commutes && n->op == REL_JOIN &&
 		        (n->join == REL_LEFT || n->join == REL_RIGHT);
 		if ((!commutes && !outer) || rel_is_volatile(n))

@@ -10,7 +10,7 @@
 enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value in the scan has at most 19 digits */
 enum { FEW_BRANCHES = 4, BRANCHES_MAX = 512 };
 
-enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE };
+enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE, COMPOSITE };
 static const char *const functions[] = { "sum", "count", "min", "max", "avg" };
 
 struct call {
@@ -18,7 +18,7 @@ struct call {
 	const struct rel_expr *node, *arg; /* expanded; arg includes the FILTER */
 	const char *type;
 	const struct rel_expr *partial, *count; /* count: of an average or a variance */
-	const struct rel_expr *squares;
+	const struct rel_expr *squares, *parts[PLAN_STAR_PARTS_MAX];
 };
 
 struct split {
@@ -45,8 +45,7 @@ static const char *result_type(struct rel_query *q, enum function function, cons
 	return rel_strndup(q, name, strlen(name));
 }
 
-/* json is stolen. */
-static const struct rel_expr *measure(struct plan_star *x, const char *type, json_t *json)
+const struct rel_expr *plan_star_measure(struct plan_star *x, const char *type, json_t *json)
 {
 	_cleanup_json_ json_t *owned = json;
 	DATA_EACH(known, x->measures)
@@ -61,20 +60,7 @@ static const struct rel_expr *measure(struct plan_star *x, const char *type, jso
 
 static const struct rel_expr *rows(struct plan_star *x)
 {
-	return measure(x, "BIGINT", json_pack("{s:s}", "op", "rows"));
-}
-
-static const struct rel_expr *new_case(struct rel_query *q, const char *type,
-                                       const struct rel_expr *when, const struct rel_expr *then,
-                                       const struct rel_expr *otherwise)
-{
-	return rel_expr_new(
-		q,
-		(struct rel_expr){ .kind = REL_EXPR_CASE,
-	                           .type = type,
-	                           .args = REL_ARGS(when, then,
-	                                            otherwise ? otherwise
-	                                                      : rel_new_constant(q, type, NULL)) });
+	return plan_star_measure(x, "BIGINT", json_pack("{s:s}", "op", "rows"));
 }
 
 static const struct rel_expr *conjunction(struct rel_query *q, struct rel_exprs all)
@@ -178,9 +164,9 @@ static const struct rel_expr *split_case(struct split s, const struct rel_expr *
 		plan_star_spend(s.x, e->args.n > 3 ? e->size : e->args.v[2]->size - 1);
 		rel_exprs_push(q, &out, plan_star_lift(s.x, conjunction(q, of_keys)));
 		rel_exprs_push(q, &out,
-		               new_case(q, e->type,
-		                        conjunction(q, conjuncts(s.x, e->args.v[0], true)),
-		                        e->args.v[1], rest_of(q, e, n)));
+		               plan_star_case(q, e->type,
+		                              conjunction(q, conjuncts(s.x, e->args.v[0], true)),
+		                              e->args.v[1], rest_of(q, e, n)));
 	}
 	for (size_t i = 1; i < out.n; i += 2)
 		out.v[i] = split(s, out.v[i]);
@@ -265,11 +251,8 @@ static const struct rel_expr *repeated(struct split s, const struct rel_expr *e,
 	if (s.function == COUNT && e->kind == REL_EXPR_CONSTANT)
 		return rows(s.x);
 	if (s.function == COUNT) {
-		e = plan_star_lift(s.x, rel_expr_new(q, (struct rel_expr){ .kind = REL_EXPR_IS_NULL,
-		                                                           .flags = REL_NEGATED,
-		                                                           .type = "BOOLEAN",
-		                                                           .args = REL_ARGS(e) }));
-		return new_case(q, type, e, rows(s.x), NULL);
+		e = plan_star_lift(s.x, plan_star_not_null(q, e));
+		return plan_star_case(q, type, e, rows(s.x), NULL);
 	}
 	e = rel_new_cast(q, plan_star_lift(s.x, e), type, 0);
 	return s.function == SUM ? rel_new_operator(q, "*", e, rows(s.x)) : e;
@@ -278,9 +261,9 @@ static const struct rel_expr *repeated(struct split s, const struct rel_expr *e,
 static const struct rel_expr *row_measure(struct split s, const struct rel_expr *e,
                                           const char *type)
 {
-	return measure(s.x, type,
-	               json_pack("{s:s, s:I, s:s}", "op", functions[s.function], "step",
-	                         (json_int_t)plan_star_step(s.x, e), "type", type));
+	return plan_star_measure(s.x, type,
+	                         json_pack("{s:s, s:I, s:s}", "op", functions[s.function], "step",
+	                                   (json_int_t)plan_star_step(s.x, e), "type", type));
 }
 
 /* The function over the rows behind one row of the scan's result. A count may be NULL for 0. */
@@ -337,12 +320,14 @@ static struct call read_call(struct plan_star *x, const struct rel_agg *a)
 		c.function = OTHER;
 	c.arg = n ? args->v[0] : rel_new_constant(x->q, "INTEGER", "1");
 	if (filtered && c.function != OTHER)
-		c.arg = new_case(x->q, c.arg->type, args->v[n]->args.v[0], c.arg, NULL);
+		c.arg = plan_star_case(x->q, c.arg->type, args->v[n]->args.v[0], c.arg, NULL);
 	c.type = all != c.node         ? all->type
 	         : c.function == OTHER ? NULL
 	                               : result_type(x->q, c.function, c.arg->type);
 	if (!x->failed && plan_star_is_variance(x, c.node))
 		c.function = VARIANCE;
+	else if (!x->failed && plan_star_is_composite(x, c.node))
+		c.function = COMPOSITE;
 	return c;
 }
 
@@ -380,9 +365,9 @@ static const struct rel_expr *distinct_count(struct plan_star *x, const struct r
 {
 	const struct rel_expr *guard = guard_of(arg), *value = guard ? arg->args.v[1] : arg;
 	json_t *step = guard ? json_integer((json_int_t)plan_star_step(x, guard)) : NULL;
-	return measure(x, "BIGINT",
-	               json_pack("{s:s, s:s, s:o*}", "op", "distinct", "column",
-	                         x->q->columns[value->column].name, "step", step));
+	return plan_star_measure(x, "BIGINT",
+	                         json_pack("{s:s, s:s, s:o*}", "op", "distinct", "column",
+	                                   x->q->columns[value->column].name, "step", step));
 }
 
 /* Whether each group is one row of the scan's result. Equal floating-point values may have different bytes. */
@@ -426,6 +411,8 @@ static const struct rel_expr *finished(const struct plan_star *x, const struct c
 	else if (c->function == VARIANCE)
 		e = plan_star_variance(x->q, c->node, merged(x, COUNT, c->count),
 		                       merged(x, SUM, c->partial), merged(x, SUM, c->squares));
+	else if (c->function == COMPOSITE)
+		e = plan_star_composite(x, c->node, c->parts);
 	else if (c->function != OTHER)
 		e = merged(x, c->function, c->partial);
 	return rel_new_cast(x->q, e, c->type, 0);
@@ -490,6 +477,8 @@ static bool split_calls(struct plan_star *x, const struct rel *agg, struct call 
 			c->count = split((struct split){ .x = x, .function = COUNT }, c->arg);
 		if (c->function == VARIANCE)
 			split_variance(x, c);
+		else if (c->function == COMPOSITE)
+			plan_star_composite_parts(x, c->node, c->parts);
 		else if (c->function != OTHER)
 			c->partial = split((struct split){ .x = x,
 			                                   .function = c->function == AVG
@@ -541,6 +530,10 @@ struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg)
 	struct call *calls = rel_alloc(x->q, (agg->n_aggs + 1) * sizeof(*calls));
 	for (size_t i = 0; i < agg->n_groups; i++)
 		plan_star_need(x, agg->groups[i].from);
+	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
+		if (k->unnests &&
+		    k->lookup == k->dictionary) /* or it would be left out as unused */
+			plan_star_need(x, k->col);
 	/* Without groups there is a row even for no input. */
 	x->regrouped = !split_calls(x, agg, calls) || !agg->n_groups;
 	if (x->failed)

@@ -121,6 +121,10 @@ static json_t *filter(const struct rel *scan, const struct rel_expr *e, unsigned
 		return json_pack("{s:s, s:I}", "op", e->flags & REL_NEGATED ? "not null" : "null",
 		                 "column", column);
 	default:
+		if (e->kind == REL_EXPR_CALL && strcmp(e->name, "list_contains") == 0 &&
+		    is_value(e->args.v[1]))
+			return json_pack("{s:s, s:I, s:s, s:s}", "op", "has", "column", column,
+			                 "type", e->args.v[1]->type, "value", e->args.v[1]->name);
 		return text_search(scan, e, false);
 	}
 }

@@ -1,0 +1,33 @@
+/* The sum of the products of two variables' deviations from their means, from which variance and covariance follow.
+ *
+ * The sums are of differences from the first pair, so large values with a small spread do not cancel. It starts zeroed. */
+#ifndef ROOST_ENGINE_EXECUTOR_FUNCTIONS_MOMENTS_H
+#define ROOST_ENGINE_EXECUTOR_FUNCTIONS_MOMENTS_H
+
+#include <duckdb.h>
+
+struct __attribute__((may_alias)) duck_moments {
+	double n, first_x, first_y, x, y, products;
+};
+
+static inline void duck_moments_add(struct duck_moments *m, double x, double y)
+{
+	if (m->n == 0) {
+		m->first_x = x;
+		m->first_y = y;
+	}
+	m->n++;
+	m->x += x - m->first_x;
+	m->y += y - m->first_y;
+	m->products += (x - m->first_x) * (y - m->first_y);
+}
+
+void duck_moments_merge(struct duck_moments *m, const struct duck_moments *other);
+/* Both need a pair. */
+double duck_moments_mean(const struct duck_moments *m); /* of x */
+double duck_comoment(const struct duck_moments *m);
+
+/* roost_comoment(n, mean of x, mean of y, comoment): that of the union of several sets of pairs. */
+duckdb_state duck_moments_register(duckdb_connection con);
+
+#endif
