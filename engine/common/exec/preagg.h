@@ -18,7 +18,7 @@
  *   matches, values (both optional): estimates of the column's values that a selective join keeps, and of all.
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
- *   or, of DOUBLEs, {op:"mean", step, type} or {op:"comoment", step, other:step, type}: the sum of the products of their deviations
+ *   or, of DOUBLEs, {op:"mean"|"other_mean"|"comoment", step, other:step, type}; the last sums the products of their deviations
  *   or {op:"at_max"|"at_min", step, of:column, type}: that column in a row with the step's greatest or least value
  * STEP: {op, type, args:[earlier step…]}; types are DuckDB's
  *   op: "column" or "presence" (only whether it is NULL) with column; "constant" with value (text; absent: NULL); "compare" with orders (bits: 1 less, 2 equal, 4 greater);

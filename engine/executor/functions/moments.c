@@ -15,9 +15,9 @@ void duck_moments_merge(struct duck_moments *m, const struct duck_moments *other
 	}
 }
 
-double duck_moments_mean(const struct duck_moments *m)
+double duck_moments_mean(const struct duck_moments *m, bool of_y)
 {
-	return m->first_x + m->x / m->n;
+	return of_y ? m->first_y + m->y / m->n : m->first_x + m->x / m->n;
 }
 
 double duck_comoment(const struct duck_moments *m)

@@ -5,9 +5,10 @@
 #define ROOST_ENGINE_EXECUTOR_FUNCTIONS_MOMENTS_H
 
 #include <duckdb.h>
+#include <stdbool.h>
 
 struct __attribute__((may_alias)) duck_moments {
-	double n, first_x, first_y, x, y, products;
+	double first_x, first_y, x, y, n, products;
 };
 
 static inline void duck_moments_add(struct duck_moments *m, double x, double y)
@@ -16,15 +17,17 @@ static inline void duck_moments_add(struct duck_moments *m, double x, double y)
 		m->first_x = x;
 		m->first_y = y;
 	}
+	x -= m->first_x;
+	y -= m->first_y;
 	m->n++;
-	m->x += x - m->first_x;
-	m->y += y - m->first_y;
-	m->products += (x - m->first_x) * (y - m->first_y);
+	m->x += x;
+	m->y += y;
+	m->products += x * y;
 }
 
 void duck_moments_merge(struct duck_moments *m, const struct duck_moments *other);
 /* Both need a pair. */
-double duck_moments_mean(const struct duck_moments *m); /* of x */
+double duck_moments_mean(const struct duck_moments *m, bool of_y);
 double duck_comoment(const struct duck_moments *m);
 
 /* roost_comoment(n, mean of x, mean of y, comoment): that of the union of several sets of pairs. */

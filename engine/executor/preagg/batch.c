@@ -308,10 +308,15 @@ SEGMENT_INLINE void update_moments(struct preagg_worker *w, size_t at, size_t n)
 	const struct preagg_register *x = &w->registers[word.input], *y = &w->registers[word.flip];
 	uint64_t *cells = w->table.cells + at;
 	const size_t width = w->table.width;
+	double xs[PREAGG_BATCH], ys[PREAGG_BATCH];
+	for (size_t i = 0; i < n; i++) {
+		xs[i] = preagg_real(x->values[i]);
+		ys[i] = preagg_real(y->values[i]);
+	}
 	for (size_t i = 0; i < n; i++)
 		if (x->valid[i] & y->valid[i])
-			duck_moments_add((struct duck_moments *)&cells[w->slots[i] * width],
-			                 preagg_real(x->values[i]), preagg_real(y->values[i]));
+			duck_moments_add((struct duck_moments *)&cells[w->slots[i] * width], xs[i],
+			                 ys[i]);
 }
 
 SEGMENT_INLINE void update_chosen(struct preagg_worker *w, size_t at, const uint16_t *rows,

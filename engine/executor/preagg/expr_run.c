@@ -53,13 +53,30 @@ SEGMENT_INLINE void run_reals(enum op op, struct operands x, int64_t *restrict o
 	}
 }
 
+/* Truncates. Below 2^52 the quotient of two DOUBLEs never rounds up to an integer, and it is several times as fast. */
+SEGMENT_INLINE int64_t divided(int64_t a, int64_t b)
+{
+	const uint64_t half = 1ULL << 51;
+	return (((uint64_t)a + half) | ((uint64_t)b + half)) >> 52
+	               ? a / b
+	               : (int64_t)((double)a / (double)b);
+}
+
+/* direction: -1 for floor, 1 for ceil. */
+SEGMENT_INLINE int64_t rounded_toward(int direction, int64_t a, int64_t power)
+{
+	const int64_t whole = divided(a, power), rest = a - whole * power;
+	return direction < 0 ? whole - (rest < 0) : whole + (rest > 0);
+}
+
 /* Rounds half away from zero. */
 SEGMENT_INLINE int64_t quotient(__int128 a, int64_t b)
 {
 	uint64_t by = b ? (uint64_t)magnitude(b) : 1, sign = -(uint64_t)((a < 0) != (b < 0));
 	unsigned __int128 size = (unsigned __int128)magnitude(a) + by / 2;
-	return (int64_t)(((size >> 64 ? (uint64_t)(size / by) : (uint64_t)size / by) ^ sign) -
-	                 sign);
+	uint64_t whole = (size | by) >> 63 ? (uint64_t)(size / by)
+	                                   : (uint64_t)divided((int64_t)size, (int64_t)by);
+	return (int64_t)((whole ^ sign) - sign);
 }
 
 SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_type *from,
@@ -99,13 +116,13 @@ SEGMENT_INLINE void run_rounding(const struct preagg_step *step, struct operands
 	else if (step->op == OP_SINGLE)
 		EACH(stored((float)preagg_real(a[i])));
 	else if (step->op == OP_FLOOR)
-		EACH(a[i] / power - (a[i] % power < 0));
+		EACH(rounded_toward(-1, a[i], power));
 	else if (step->op == OP_CEIL)
-		EACH(a[i] / power + (a[i] % power > 0));
+		EACH(rounded_toward(1, a[i], power));
 	else if (step->op == OP_QUOTIENT)
-		EACH(b[i] && a[i] != INT64_MIN ? a[i] / b[i] : 0);
+		EACH(b[i] && a[i] != INT64_MIN ? divided(a[i], b[i]) : 0);
 	else
-		EACH(b[i] && a[i] != INT64_MIN ? a[i] % b[i] : 0);
+		EACH(b[i] && a[i] != INT64_MIN ? a[i] - divided(a[i], b[i]) * b[i] : 0);
 }
 
 /* Arithmetic is unsigned, because the value of a NULL may be anything. */

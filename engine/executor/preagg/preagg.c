@@ -175,8 +175,9 @@ static bool add_composite(struct preagg *p, struct preagg_measure *m, const json
 
 static int add_measure(struct preagg *p, const json_t *json, struct err *err)
 {
-	static const char *const ops[] = { "rows",     "sum",  "min",      "max",    "count",
-		                           "distinct", "mean", "comoment", "at_max", "at_min" };
+	static const char *const ops[] = { "rows",     "sum",      "min",   "max",
+		                           "count",    "distinct", "mean",  "other_mean",
+		                           "comoment", "at_max",   "at_min" };
 	size_t op = 0;
 	while (op < ARRAY_LEN(ops) && !data_is(json, "op", ops[op]))
 		op++;

@@ -25,10 +25,11 @@ SEGMENT_INLINE bool value_of(const struct preagg *p, const struct preagg_measure
 static bool moment_of(const struct preagg_measure *m, const uint64_t *cell, double *ret)
 {
 	const struct duck_moments *state = (const struct duck_moments *)(cell + m->word);
-	*ret = state->n == 0          ? 0
-	       : m->op == PREAGG_MEAN ? duck_moments_mean(state)
-	                              : duck_comoment(state);
-	return state->n > 0;
+	if (state->n == 0)
+		return false;
+	*ret = m->op == PREAGG_COMOMENT ? duck_comoment(state)
+	                                : duck_moments_mean(state, m->op == PREAGG_OTHER_MEAN);
+	return true;
 }
 
 static void output_composite(const struct preagg *p, const struct preagg_measure *m, size_t first,

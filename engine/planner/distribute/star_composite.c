@@ -67,10 +67,10 @@ static const struct rel_expr *of_step(struct plan_star *x, const char *op, const
 	return plan_star_measure(x, type, json);
 }
 
-static const struct rel_expr *comoment(struct plan_star *x, const struct rel_expr *a,
-                                       const struct rel_expr *b)
+static const struct rel_expr *moment(struct plan_star *x, const char *op, const struct rel_expr *a,
+                                     const struct rel_expr *b)
 {
-	return of_step(x, "comoment", "DOUBLE", a,
+	return of_step(x, op, "DOUBLE", a,
 	               json_pack("{s:I}", "other", (json_int_t)plan_star_step(x, b)));
 }
 
@@ -94,11 +94,13 @@ void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,
 			      *b = kind < COVARIANCE ? last
 	                                             : only(q, plan_star_not_null(q, first), last);
 	parts[COUNT] = of_step(x, "count", "BIGINT", a, NULL);
-	parts[MEAN_X] = of_step(x, "mean", "DOUBLE", a, NULL);
-	parts[MEAN_Y] = of_step(x, "mean", "DOUBLE", b, NULL);
-	parts[XX] = comoment(x, a, a);
-	parts[YY] = comoment(x, b, b);
-	parts[XY] = comoment(x, a, b);
+	parts[MEAN_X] = moment(x, "mean", a, b);
+	parts[MEAN_Y] = moment(x, "other_mean", a, b);
+	parts[XY] = moment(x, "comoment", a, b);
+	if (kind != CORRELATION)
+		return;
+	parts[XX] = moment(x, "comoment", a, a);
+	parts[YY] = moment(x, "comoment", b, b);
 }
 
 static const struct rel_expr *merged(const struct plan_star *x, const struct rel_expr *const *parts,
