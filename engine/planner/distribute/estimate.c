@@ -15,6 +15,8 @@
 /* Arrays have no statistics. */
 #define ARRAY_ELEMENTS 5
 #define LEAST 1e-3
+/* Stages keep their estimates as integers. */
+#define MOST 1e18
 
 static double least(double a, double b)
 {
@@ -391,5 +393,5 @@ void plan_estimate(struct distributor *s, struct rel *n)
 		renamed(s, n, kid, &n->cols);
 		break;
 	}
-	n->rows = most(n->rows, LEAST);
+	n->rows = least(most(n->rows, LEAST), MOST);
 }
