@@ -74,6 +74,14 @@ def test_large_values_with_a_small_spread_do_not_cancel(both):
     assert both.path(sql) == USED
 
 
+def test_an_outlier_in_the_first_row_does_not_cancel(both):
+    both.create("opening", "SELECT k::INT AS k, if(k = 0, 1e9, 0.1 + k % 2 * 1e-3)::DOUBLE AS v FROM range(110000) r(k)", properties=LOCAL)
+    sql = "SELECT var_pop(v) FROM opening"
+    both.cursor.execute(sql)
+    assert both.cursor.fetchall()[0][0] == pytest.approx(9090826444453.736, rel=1e-10)
+    assert both.path(sql) == USED
+
+
 @pytest.mark.parametrize("sql", [
     "SELECT code, sum(amount) FROM lists WHERE array_contains(numbers, -3) GROUP BY 1",
     "SELECT count(*) FROM lists WHERE array_contains(numbers, 0) OR array_contains(words, 'c7')",

@@ -143,7 +143,6 @@ def test_expansion_is_limited(cursor, definition, sql):
     ("(n + 1) / (@)", lambda value, n: (n + 1) / value if value else None),
     ("n DIV (@)", lambda value, n: n // value if value else None),
     ("if(@ BETWEEN 2 AND 3, n, 4)", lambda value, n: n if 2 <= value <= 3 else 4),
-    ("CASE @ WHEN 1 THEN 2 WHEN 2 THEN 3 ELSE 1 END", lambda value, _: {1: 2, 2: 3}.get(value, 1)),
 ])
 def test_nested_operands_are_not_copied_at_each_level(cursor, pattern, model):
     """DuckDB expands each of these into two copies of the operand."""

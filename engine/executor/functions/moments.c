@@ -2,17 +2,30 @@
 
 #include "engine/executor/functions/values.h"
 
+void duck_moments_center(struct duck_moments *m)
+{
+	const struct duck_moments was = *m;
+	m->first_x = duck_moments_mean(&was, false);
+	m->first_y = duck_moments_mean(&was, true);
+	/* The new origin is rounded, so small sums remain. */
+	m->x -= m->n * (m->first_x - was.first_x);
+	m->y -= m->n * (m->first_y - was.first_y);
+	m->products = duck_comoment(&was) + m->x / m->n * m->y;
+}
+
+/* The larger set keeps its origin. */
 void duck_moments_merge(struct duck_moments *m, const struct duck_moments *other)
 {
-	if (m->n == 0)
+	const struct duck_moments small = m->n < other->n ? *m : *other;
+	if (m->n < other->n)
 		*m = *other;
-	else if (other->n > 0) {
-		const double dx = other->first_x - m->first_x, dy = other->first_y - m->first_y;
-		m->products += other->products + dx * other->y + dy * other->x + other->n * dx * dy;
-		m->x += other->x + other->n * dx;
-		m->y += other->y + other->n * dy;
-		m->n += other->n;
-	}
+	if (small.n == 0)
+		return;
+	const double dx = small.first_x - m->first_x, dy = small.first_y - m->first_y;
+	m->products += small.products + dx * small.y + dy * small.x + small.n * dx * dy;
+	m->x += small.x + small.n * dx;
+	m->y += small.y + small.n * dy;
+	m->n += small.n;
 }
 
 double duck_moments_mean(const struct duck_moments *m, bool of_y)

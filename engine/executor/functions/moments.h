@@ -1,6 +1,6 @@
 /* The sum of the products of two variables' deviations from their means, from which variance and covariance follow.
  *
- * The sums are of differences from the first pair, so large values with a small spread do not cancel. It starts zeroed. */
+ * The sums are of differences from an origin that follows the means, so neither large values nor an outlier cancel. It starts zeroed. */
 #ifndef ROOST_ENGINE_EXECUTOR_FUNCTIONS_MOMENTS_H
 #define ROOST_ENGINE_EXECUTOR_FUNCTIONS_MOMENTS_H
 
@@ -10,6 +10,8 @@
 struct __attribute__((may_alias)) duck_moments {
 	double first_x, first_y, x, y, n, products;
 };
+
+void duck_moments_center(struct duck_moments *m); /* moves the origin to the means */
 
 static inline void duck_moments_add(struct duck_moments *m, double x, double y)
 {
@@ -23,6 +25,9 @@ static inline void duck_moments_add(struct duck_moments *m, double x, double y)
 	m->x += x;
 	m->y += y;
 	m->products += x * y;
+	const int64_t n = (int64_t)m->n;
+	if (!(n & (n - 1)))
+		duck_moments_center(m);
 }
 
 void duck_moments_merge(struct duck_moments *m, const struct duck_moments *other);

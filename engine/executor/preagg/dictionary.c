@@ -269,6 +269,25 @@ static uint32_t add_element(struct preagg_dictionary *d, struct str value, unsig
 	return value.p ? preagg_values_add(d->values, member, segment_hash_bytes(member)) : 0;
 }
 
+/* 0 after a failure. Each position in the arrays takes a pass, which a few long ones would leave nearly empty. */
+static size_t count_codes(struct scan_cursor *c, const struct segment_page *page, unsigned width)
+{
+	enum { ROWS_PER_PASS = 64, FEW_PASSES = 256 };
+	size_t n = (size_t)page->rows + 1, longest = 0;
+	for (size_t row = 0; row < page->rows; row++) {
+		const size_t len =
+			segment_is_null(page, row)
+				? 0
+				: scan_elements_of(segment_string(page, row), width).left;
+		longest = len > longest ? len : longest;
+		n += len;
+	}
+	if (longest <= FEW_PASSES + n / ROWS_PER_PASS)
+		return n;
+	(void)err_set(&c->reader.err, -E2BIG, "a few arrays are much longer than the others");
+	return 0;
+}
+
 struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struct scan_cursor *c,
                                               size_t column, unsigned width)
 {
@@ -276,11 +295,9 @@ struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struc
 	const struct segment_page *page = uncoded_page(d, c, column, &cached);
 	if (!page)
 		return cached;
-	size_t n = (size_t)page->rows + 1;
-	for (size_t row = 0; row < page->rows; row++)
-		n += segment_is_null(page, row)
-		             ? 0
-		             : scan_elements_of(segment_string(page, row), width).left;
+	const size_t n = count_codes(c, page, width);
+	if (!n)
+		return NULL;
 	if (n > d->max_bytes / sizeof(uint32_t) || n > UINT32_MAX)
 		return too_large(c, column);
 	const size_t bytes = sizeof(struct preagg_codes) + n * sizeof(uint32_t);

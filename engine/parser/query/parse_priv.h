@@ -22,9 +22,8 @@ struct qp {
 	const struct sql_token *t;
 	int depth, height; /* of the current rule, and of the deepest node below it */
 	size_t nodes;
-	int copied_cases; /* the most CASE operands within each other that were copied */
-	int items;        /* the number of select items around the cursor */
-	struct qp_spelling *spellings;               /* one for each token, or NULL */
+	int items;                     /* the number of select items around the cursor */
+	struct qp_spelling *spellings; /* one for each token, or NULL */
 	const struct sql_token *not_first, *not_end; /* the last ! with its operand */
 	bool unlocated;     /* the text is a variable's value, not the statement */
 	bool named_windows; /* a call has referred to one */

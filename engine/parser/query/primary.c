@@ -12,17 +12,11 @@ json_t *qp_subquery(struct qp *p, const char *kind, json_t *left, const char *co
 	return e;
 }
 
-/* Each arm compares the operand, so it is bound to a lambda's parameter if it is not deterministic, or if nesting would
- * multiply its copies. */
+/* Each arm compares the operand, so one that is not deterministic is bound to a lambda's parameter. */
 static json_t *case_expression(struct qp *p)
 {
-	enum { COPIED_MAX = 5 };
-	const int before = p->copied_cases;
-	p->copied_cases = 0;
 	_cleanup_json_ json_t *operand = qp_at(p, "WHEN") ? NULL : qp_expression(p);
-	p->copied_cases += operand != NULL;
-	bool once = p->copied_cases > COPIED_MAX || plan_tree_is_volatile(operand);
-	p->copied_cases = before > p->copied_cases ? before : p->copied_cases;
+	bool once = plan_tree_is_volatile(operand);
 	json_t *arms = json_array();
 	do {
 		qp_expect(p, "WHEN");

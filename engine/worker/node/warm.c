@@ -59,25 +59,15 @@ static void set_number(struct node_warmer *w, json_t *place, json_t *object, con
 	json_object_set_new(place, "change", json_integer(++w->changes));
 }
 
+/* NULL also while the list is full; places leave it when they expire or vanish. */
 static json_t *place_of(struct node_warmer *w, struct str file, bool creates)
 {
-	const char *slash = memrchr(file.p, '/', file.len), *name, *oldest = NULL;
+	const char *slash = memrchr(file.p, '/', file.len);
 	autofree char *folder = xstrndup(file.p, slash ? (size_t)(slash - file.p) : 0);
-	json_t *place = json_object_get(w->places, folder), *other;
-	if (place || !creates)
-		return place;
-	json_int_t day = INT64_MAX;
-	json_object_foreach(json_object_size(w->places) >= PLACES_MAX ? w->places : NULL, name,
-	                    other)
-	{
-		oldest = data_get_int(other, "day", 0) < day ? name : oldest;
-		day = oldest == name ? data_get_int(other, "day", 0) : day;
-	}
-	if (oldest && day == today())
-		return NULL;
-	if (oldest)
-		json_object_del(w->places, oldest);
-	return member(w->places, folder);
+	json_t *place = json_object_get(w->places, folder);
+	return place || !creates || json_object_size(w->places) >= PLACES_MAX
+	               ? place
+	               : member(w->places, folder);
 }
 
 static void add_file(struct node_warmer *w, json_t *place, const char *path)
@@ -207,9 +197,10 @@ static json_t *list_segments(const char *folder)
 static json_t *wanted(struct node_warmer *w, const char *name)
 {
 	struct stat st = { 0 };
-	if (*name == '/')
-		(void)stat(name, &st);
+	const bool dropped = *name == '/' && stat(name, &st) < 0;
 	pthread_mutex_lock(&w->lock);
+	if (dropped)
+		json_object_del(w->places, name);
 	const json_t *place = json_object_get(w->places, name);
 	json_t *version = json_pack("[I, I, I]", (json_int_t)data_get_int(place, "change", 0),
 	                            (json_int_t)st.st_mtim.tv_sec, (json_int_t)st.st_mtim.tv_nsec),
