@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 struct __attribute__((may_alias)) duck_moments {
-	double first_x, first_y, x, y, n, products;
+	double origin_x, origin_y, x, y, n, products;
 };
 
 void duck_moments_center(struct duck_moments *m); /* moves the origin to the means */
@@ -16,11 +16,11 @@ void duck_moments_center(struct duck_moments *m); /* moves the origin to the mea
 static inline void duck_moments_add(struct duck_moments *m, double x, double y)
 {
 	if (m->n == 0) {
-		m->first_x = x;
-		m->first_y = y;
+		m->origin_x = x;
+		m->origin_y = y;
 	}
-	x -= m->first_x;
-	y -= m->first_y;
+	x -= m->origin_x;
+	y -= m->origin_y;
 	m->n++;
 	m->x += x;
 	m->y += y;

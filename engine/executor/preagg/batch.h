@@ -44,10 +44,10 @@ SEGMENT_INLINE void preagg_add_real(uint64_t *cell, double value)
 	memcpy(cell, &sum, sizeof(sum));
 }
 
-/* Of rows that tie the earliest stays, whichever thread has read it. */
+/* Of rows that tie the earliest stays, whichever thread has read it. Position 0 is no row. */
 SEGMENT_INLINE void preagg_keep_row(uint64_t *cell, uint64_t rank, uint64_t position)
 {
-	if (rank < cell[0] || (rank == cell[0] && cell[1] && cell[1] < position))
+	if (!position || rank < cell[0] || (rank == cell[0] && cell[1] && cell[1] < position))
 		return;
 	cell[0] = rank;
 	cell[1] = position;

@@ -182,8 +182,7 @@ static bool merge_cell(const struct preagg *p, uint64_t *to, const uint64_t *fro
 			duck_moments_merge((struct duck_moments *)&to[i],
 			                   (const struct duck_moments *)&from[i]);
 		else if (p->words.v[i].kind == PREAGG_KEEPS_ROW)
-			preagg_keep_row(&to[i], from[i + 1] ? from[i] : to[i],
-			                from[i + 1] ? from[i + 1] : to[i + 1]);
+			preagg_keep_row(&to[i], from[i], from[i + 1]);
 		else if (p->words.v[i].kind != PREAGG_CONTINUES)
 			overflow |= __builtin_add_overflow((int64_t)to[i], (int64_t)from[i],
 			                                   (int64_t *)&to[i]);

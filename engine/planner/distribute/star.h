@@ -127,8 +127,9 @@ bool plan_star_is_exact(const struct xchg_column *type);
 /* ---- star_split.c ---- */
 /* The operator that replaces the aggregate, over x->above. */
 struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg);
-/* The column of the scan's result for a MEASURE of preagg.h, which is stolen. */
-const struct rel_expr *plan_star_measure(struct plan_star *x, const char *type, json_t *json);
+/* The column of the scan's result for a MEASURE (preagg.h) of the step e. more: its other fields, stolen; may be NULL. */
+const struct rel_expr *plan_star_measure(struct plan_star *x, const char *op, const char *type,
+                                         const struct rel_expr *e, json_t *more);
 
 /* ---- star_composite.c ---- */
 enum { PLAN_STAR_PARTS_MAX = 6 };

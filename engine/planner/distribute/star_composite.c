@@ -58,20 +58,11 @@ static const struct rel_expr *only(struct rel_query *q, const struct rel_expr *w
 	return when ? plan_star_case(q, e->type, when, e, NULL) : e;
 }
 
-static const struct rel_expr *of_step(struct plan_star *x, const char *op, const char *type,
-                                      const struct rel_expr *e, json_t *more /* stolen */)
-{
-	json_t *json = json_pack("{s:s, s:I, s:s}", "op", op, "step",
-	                         (json_int_t)plan_star_step(x, e), "type", type);
-	json_object_update_new(json, more);
-	return plan_star_measure(x, type, json);
-}
-
 static const struct rel_expr *moment(struct plan_star *x, const char *op, const struct rel_expr *a,
                                      const struct rel_expr *b)
 {
-	return of_step(x, op, "DOUBLE", a,
-	               json_pack("{s:I}", "other", (json_int_t)plan_star_step(x, b)));
+	return plan_star_measure(x, op, "DOUBLE", a,
+	                         json_pack("{s:I}", "other", (json_int_t)plan_star_step(x, b)));
 }
 
 void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,
@@ -82,10 +73,11 @@ void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,
 	const struct rel_expr *first = call->args.v[0],
 			      *last = only(q, filter_of(call), call->args.v[kind >= COVARIANCE]);
 	if (kind >= AT_MAX) {
-		parts[VALUE] = of_step(x, kind == AT_MAX ? "at_max" : "at_min", first->type, last,
-		                       json_pack("{s:s}", "of", q->columns[first->column].name));
-		parts[ORDER] = of_step(x, kind == AT_MAX ? "max" : "min",
-		                       plan_star_step_type(last->type), last, NULL);
+		parts[VALUE] = plan_star_measure(
+			x, kind == AT_MAX ? "at_max" : "at_min", first->type, last,
+			json_pack("{s:s}", "of", q->columns[first->column].name));
+		parts[ORDER] = plan_star_measure(x, kind == AT_MAX ? "max" : "min",
+		                                 plan_star_step_type(last->type), last, NULL);
 		return;
 	}
 	/* Only pairs count. */
@@ -93,7 +85,7 @@ void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,
 	                                             : only(q, plan_star_not_null(q, last), first),
 			      *b = kind < COVARIANCE ? last
 	                                             : only(q, plan_star_not_null(q, first), last);
-	parts[COUNT] = of_step(x, "count", "BIGINT", a, NULL);
+	parts[COUNT] = plan_star_measure(x, "count", "BIGINT", a, NULL);
 	parts[MEAN_X] = moment(x, "mean", a, b);
 	parts[MEAN_Y] = moment(x, "other_mean", a, b);
 	parts[XY] = moment(x, "comoment", a, b);

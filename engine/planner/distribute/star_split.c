@@ -45,7 +45,8 @@ static const char *result_type(struct rel_query *q, enum function function, cons
 	return rel_strndup(q, name, strlen(name));
 }
 
-const struct rel_expr *plan_star_measure(struct plan_star *x, const char *type, json_t *json)
+/* json is stolen. */
+static const struct rel_expr *measure(struct plan_star *x, const char *type, json_t *json)
 {
 	_cleanup_json_ json_t *owned = json;
 	DATA_EACH(known, x->measures)
@@ -60,7 +61,7 @@ const struct rel_expr *plan_star_measure(struct plan_star *x, const char *type, 
 
 static const struct rel_expr *rows(struct plan_star *x)
 {
-	return plan_star_measure(x, "BIGINT", json_pack("{s:s}", "op", "rows"));
+	return measure(x, "BIGINT", json_pack("{s:s}", "op", "rows"));
 }
 
 static const struct rel_expr *conjunction(struct rel_query *q, struct rel_exprs all)
@@ -258,12 +259,19 @@ static const struct rel_expr *repeated(struct split s, const struct rel_expr *e,
 	return s.function == SUM ? rel_new_operator(q, "*", e, rows(s.x)) : e;
 }
 
+const struct rel_expr *plan_star_measure(struct plan_star *x, const char *op, const char *type,
+                                         const struct rel_expr *e, json_t *more)
+{
+	json_t *json = json_pack("{s:s, s:I, s:s}", "op", op, "step",
+	                         (json_int_t)plan_star_step(x, e), "type", type);
+	json_object_update_new(json, more);
+	return measure(x, type, json);
+}
+
 static const struct rel_expr *row_measure(struct split s, const struct rel_expr *e,
                                           const char *type)
 {
-	return plan_star_measure(s.x, type,
-	                         json_pack("{s:s, s:I, s:s}", "op", functions[s.function], "step",
-	                                   (json_int_t)plan_star_step(s.x, e), "type", type));
+	return plan_star_measure(s.x, functions[s.function], type, e, NULL);
 }
 
 /* The function over the rows behind one row of the scan's result. A count may be NULL for 0. */
@@ -365,9 +373,9 @@ static const struct rel_expr *distinct_count(struct plan_star *x, const struct r
 {
 	const struct rel_expr *guard = guard_of(arg), *value = guard ? arg->args.v[1] : arg;
 	json_t *step = guard ? json_integer((json_int_t)plan_star_step(x, guard)) : NULL;
-	return plan_star_measure(x, "BIGINT",
-	                         json_pack("{s:s, s:s, s:o*}", "op", "distinct", "column",
-	                                   x->q->columns[value->column].name, "step", step));
+	return measure(x, "BIGINT",
+	               json_pack("{s:s, s:s, s:o*}", "op", "distinct", "column",
+	                         x->q->columns[value->column].name, "step", step));
 }
 
 /* Whether each group is one row of the scan's result. Equal floating-point values may have different bytes. */

@@ -63,11 +63,11 @@ static void set_number(struct node_warmer *w, json_t *place, json_t *object, con
 static json_t *place_of(struct node_warmer *w, struct str file, bool creates)
 {
 	const char *slash = memrchr(file.p, '/', file.len);
-	autofree char *folder = xstrndup(file.p, slash ? (size_t)(slash - file.p) : 0);
-	json_t *place = json_object_get(w->places, folder);
-	return place || !creates || json_object_size(w->places) >= PLACES_MAX
-	               ? place
-	               : member(w->places, folder);
+	const struct str folder = { file.p, slash ? (size_t)(slash - file.p) : 0 };
+	if (creates && json_object_size(w->places) < PLACES_MAX &&
+	    !json_object_getn(w->places, folder.p, folder.len))
+		json_object_setn_new(w->places, folder.p, folder.len, json_object());
+	return json_object_getn(w->places, folder.p, folder.len);
 }
 
 static void add_file(struct node_warmer *w, json_t *place, const char *path)
