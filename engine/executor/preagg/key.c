@@ -1,6 +1,7 @@
 #include "engine/executor/preagg/key.h"
 
 #include <errno.h>
+#include <math.h>
 
 #include "engine/executor/preagg/expr.h"
 #include "engine/executor/scan/elements.h"
@@ -108,7 +109,7 @@ double preagg_key_matching_groups(const struct preagg_key *k, struct scan_source
 		              : ((double)z.max - (double)z.min + 1) /
 		                         ((double)all.max - (double)all.min + 1);
 	}
-	return share > 0 ? matches * share / (double)SAMPLED_GROUPS : 1;
+	return share > 0 ? 1 - pow(fmax(1 - share / (double)SAMPLED_GROUPS, 0), matches) : 1;
 }
 
 void preagg_key_close(struct preagg_key *k)

@@ -188,13 +188,27 @@ static double scan_keeps(const struct distributor *s, const struct rel *n, const
 	             1);
 }
 
+/* A single match in the sample is chance, and says less than a column's number of distinct values. */
+static double scan_selectivity(const struct distributor *s, const struct rel *n)
+{
+	const double sampled = s->kept[n->number], few_matches = 1.5;
+	double product = 1, lowest = 1;
+	for (size_t i = 0; i < n->where.n; i++) {
+		const double one = scan_keeps(s, n, n->where.v[i]);
+		product *= one;
+		lowest = least(lowest, one);
+	}
+	if (sampled < 0)
+		return product;
+	return sampled * (double)s->known[n->number]->sample_rows < few_matches
+	               ? least(sampled, lowest)
+	               : sampled;
+}
+
 static void scan(struct distributor *s, struct rel *n)
 {
 	const struct plan_table *t = s->p->q->scans[n->number].table;
-	double part = s->kept[n->number];
-	for (size_t i = 0; s->kept[n->number] < 0 && i < n->where.n; i++)
-		part = (i ? part : 1) * scan_keeps(s, n, n->where.v[i]);
-	double rows = (double)t->rows * (n->where.n ? part : 1);
+	const double part = scan_selectivity(s, n), rows = (double)t->rows * part;
 	n->rows = rows;
 	struct rel_cols cols = rel_cols_new(s->q, NULL, 0, n->n_sources);
 	for (size_t i = 0; i < n->n_sources; i++)
