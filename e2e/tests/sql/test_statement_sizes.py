@@ -142,6 +142,8 @@ def test_expansion_is_limited(cursor, definition, sql):
     ("nullif(@, 3)", lambda value, _: None if value == 3 else value),
     ("(n + 1) / (@)", lambda value, n: (n + 1) / value if value else None),
     ("n DIV (@)", lambda value, n: n // value if value else None),
+    ("CASE @ WHEN 1 THEN 2 WHEN 2 THEN n + 1 ELSE 1 END", lambda value, n: {1: 2, 2: n + 1}.get(value, 1)),
+    ("length(array_join([n, @], '--'))", lambda *_: 4),
     ("if(@ BETWEEN 2 AND 3, n, 4)", lambda value, n: n if 2 <= value <= 3 else 4),
 ])
 def test_nested_operands_are_not_copied_at_each_level(cursor, pattern, model):
@@ -151,6 +153,12 @@ def test_nested_operands_are_not_copied_at_each_level(cursor, pattern, model):
         values = [model(value, n) for n, value in enumerate(values)]
     cursor.execute(f"SELECT {nested(levels, pattern, 'n')} FROM codes GROUP BY n ORDER BY n")
     assert [row[0] for row in cursor.fetchall()] == values
+
+
+def test_a_nested_case_may_have_subqueries_and_aggregates(cursor):
+    inner = nested(8, "CASE @ WHEN 9 THEN 0 ELSE n END", "n")
+    cursor.execute(f"SELECT CASE {inner} WHEN 1 THEN (SELECT count(*) FROM facts) ELSE sum(n) END FROM codes GROUP BY n ORDER BY n")
+    assert [row[0] for row in cursor.fetchall()] == [0, ROWS, 2, 3, 4]
 
 
 @pytest.mark.parametrize("pattern", ["pmod(@, 7)", "array_map(x -> x + @, [n])[1]"])

@@ -22,6 +22,7 @@ struct qp {
 	const struct sql_token *t;
 	int depth, height; /* of the current rule, and of the deepest node below it */
 	size_t nodes;
+	int copied_cases;              /* the most simple CASEs that are operands of each other */
 	int items;                     /* the number of select items around the cursor */
 	struct qp_spelling *spellings; /* one for each token, or NULL */
 	const struct sql_token *not_first, *not_end; /* the last ! with its operand */

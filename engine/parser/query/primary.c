@@ -12,19 +12,31 @@ json_t *qp_subquery(struct qp *p, const char *kind, json_t *left, const char *co
 	return e;
 }
 
-/* Each arm compares the operand, so one that is not deterministic is bound to a lambda's parameter. */
+/* Stops at what a lambda cannot contain, or may not once it is expanded. */
+static int stop_unless_scalar(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	const struct plan_function *f = plan_function_of(node);
+	const bool is_call = ast_is(node, "FUNCTION") && !data_get_bool(node, "is_operator", false);
+	return -(ast_is(node, "SUBQUERY") || ast_is(node, "WINDOW") ||
+	         (is_call && (!f || f->flags & PLAN_FN_AGGREGATE)));
+}
+
+/* Each arm compares the operand. It is bound to a lambda's parameter instead of being copied if it is not deterministic,
+ * or if nesting would multiply its copies. */
 static json_t *case_expression(struct qp *p)
 {
+	enum { COPIED_MAX = 7 };
+	const int around = p->copied_cases;
+	p->copied_cases = 0;
 	_cleanup_json_ json_t *operand = qp_at(p, "WHEN") ? NULL : qp_expression(p);
-	bool once = plan_tree_is_volatile(operand);
+	const int copied = p->copied_cases + (operand != NULL);
+	p->copied_cases = around > copied ? around : copied;
 	json_t *arms = json_array();
 	do {
 		qp_expect(p, "WHEN");
 		json_t *when = qp_expression(p);
-		if (operand)
-			when = ast_new_compare(
-				"COMPARE_EQUAL",
-				once ? ast_new_parameter(OPERAND) : qp_copy(p, operand), when);
 		qp_expect(p, "THEN");
 		json_array_append_new(arms, json_pack("{s:o, s:o}", "when_expr", when, "then_expr",
 		                                      qp_expression(p)));
@@ -33,6 +45,14 @@ static json_t *case_expression(struct qp *p)
 	                         qp_accept(p, "ELSE") ? qp_expression(p) : ast_new_null());
 	json_object_set_new(e, "case_checks", arms);
 	qp_expect(p, "END");
+	const bool once = plan_tree_is_volatile(operand) ||
+	                  (copied > COPIED_MAX && ast_walk(e, stop_unless_scalar, NULL, NULL) == 0);
+	DATA_EACH(arm, operand ? arms : NULL)
+		json_object_set_new(
+			arm, "when_expr",
+			ast_new_compare("COMPARE_EQUAL",
+		                        once ? ast_new_parameter(OPERAND) : qp_copy(p, operand),
+		                        json_incref(json_object_get(arm, "when_expr"))));
 	if (!once)
 		return e;
 	e = ast_new_call2("array_map", ast_new_lambda(OPERAND, e),

@@ -100,14 +100,19 @@ static json_t *with_hoisted(json_t *body, json_t *values, int depth)
 	                 json_pack("[o,o]", ast_new_function("row", json_incref(values)), lambda));
 }
 
-/* Each NULLIF or BETWEEN around an operand doubles its copies in DuckDB, and so may a call that has one in its body.
+bool sql_repeats_operand(const char *function)
+{
+	return strcmp(function, "nullif") == 0 || strcmp(function, "array_to_string") == 0;
+}
+
+/* Each such function or BETWEEN around an operand doubles its copies in DuckDB, and so may a call that has one in its body.
  * NOLINTNEXTLINE(misc-no-recursion): DOUBLINGS_MAX */
 static int stop_at_many_doublings(void *arg, json_t *node, struct err *err)
 {
 	json_t *operand = NULL, *body = json_object_get(node, AST_CALL_BODY);
 	if (ast_is(node, "BETWEEN"))
 		operand = json_object_get(node, "input");
-	else if (data_is(node, "function_name", "nullif"))
+	else if (sql_repeats_operand(ast_str(node, "function_name")))
 		operand = ast_argument(node, 0);
 	else if (ast_walk(body, stop_at_many_doublings, &(int){ DOUBLINGS_MAX - 1 }, err) < 0)
 		operand = json_object_get(node, "arguments");

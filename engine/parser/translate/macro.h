@@ -32,6 +32,8 @@ json_t *sql_macro_over(const struct plan_function *f, const json_t *window);
 void sql_add_defaults(const struct plan_function *f, json_t *call);
 /* name() of the call's arguments, but a NULL of its type if one of them is NULL. */
 json_t *sql_strict_call(const char *name, const json_t *call);
+/* Whether it is a macro of DuckDB that names its first argument twice. */
+bool sql_repeats_operand(const char *function);
 /* For an expression whose first operand DuckDB repeats: if that is not deterministic, or has many such expressions nested in it,
  * e is changed to compute it once. */
 void sql_evaluate_once(json_t *e, json_t *const *operands, size_t n);

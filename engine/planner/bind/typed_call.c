@@ -434,7 +434,7 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 		                    json_string(f->name + strlen(PLAN_FN_DUCK)));
 	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
 		*ret = bind_typed_made(c->t, c->e, c->types, c->n);
-	if (strcmp(name, "nullif") == 0)
+	if (sql_repeats_operand(name))
 		sql_evaluate_once(c->e, c->args, c->n);
 	return 0;
 }
