@@ -107,6 +107,7 @@ class Loaded(engine_fixture.Engine):
     def restart(self) -> None:
         problems = self.end()
         assert not problems, problems
+        self.processes.clear()
         engine_fixture.PORTS = itertools.cycle(range(self.edit_log_port + 1, 30000))  # workers get the same ones again
         self.__enter__()
 

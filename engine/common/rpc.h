@@ -111,7 +111,7 @@
  *   With &offset=N: up to RPC_PAGE_BYTES of the whole output from that byte on. Older workers ignore it
  *   With only ?running=N: the same of a task that still writes (exchange/growing.h), no bytes before its first full page. Older workers reject it
  * GET  /rpc/v1/tablets/{tablet}/{rowset}   -> the rowset's file (X-Roost-Crc: crc32c of the bytes)
- * PUT  /rpc/v1/tablets/{tablet}/{rowset}   X-Roost-Crc; stores a replica (atomic, checked) -> {v, bytes}
+ * PUT  /rpc/v1/tablets/{tablet}/{rowset}   X-Roost-Crc, X-Roost-Table? (its id); stores a replica (atomic, checked) -> {v, bytes}
  * POST /rpc/v1/tablets/clone   {v, tablet, rowsets:[{id,rows,bytes,crc}…], from:"host:brpc_port"} -> {v, copied:int}
  *   a rowset with source_tablet and source_id is a link to that one, or a copy of it
  * POST /rpc/v1/tablets/keep    {v, tablets:[{id, rowsets:[id…]}…], grace_ms}  deletes what is not named and is

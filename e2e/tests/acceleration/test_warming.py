@@ -1,4 +1,6 @@
 """Workers read recently used columns in idle time, after loads and after restarts."""
+import os
+import pathlib
 import re
 import signal
 import urllib.request
@@ -37,6 +39,22 @@ def test_used_columns_are_warmed(node, place):
         if not shared:
             both.load("facts", rows(10**6, GROUP_ROWS))
             engine.wait("a load is warmed", lambda: warmed(engine, node) >= 2 * GROUPS + 2)
+        assert both.check(REPORT) == USED
+
+
+def test_new_tablets_and_a_new_executor_are_warmed():
+    with Faulty(be=2, s3=False) as engine:
+        both = Both(engine, "d")
+        both.cursor.execute("SET enable_query_cache = false")
+        both.create("facts", rows(0, GROUPS * GROUP_ROWS), properties="'replication_num' = '2'")
+        assert both.check(REPORT) == USED
+        node = engine.wait("the columns are known", lambda: next((n for n in ("be0", "be1") if warmed(engine, n) >= 2 * GROUPS), None))
+        both.cursor.execute("INSERT OVERWRITE facts SELECT * FROM facts WHERE k >= 0")
+        engine.wait("the new tablet is warmed", lambda: warmed(engine, node) >= 4 * GROUPS)
+        for path in pathlib.Path(f"/proc/{engine.processes[node].popen.pid}/task").glob("*/children"):
+            for pid in path.read_text().split():
+                os.kill(int(pid), signal.SIGKILL)
+        engine.wait("the new executor is warmed", lambda: warmed(engine, node) >= 6 * GROUPS)
         assert both.check(REPORT) == USED
 
 

@@ -90,10 +90,11 @@ static int put(struct replication *r, const struct node_new_rowset *made, const 
                bool *ret_final, struct err *err)
 {
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	char crc[STORE_CRC_MAX], header[64];
+	char crc[STORE_CRC_MAX], header[64], table[64];
 	store_crc_text(made->rowset.crc, crc);
 	(void)snprintf(header, sizeof(header), "X-Roost-Crc: %s", crc);
-	const char *const headers[] = { header, NULL };
+	(void)snprintf(table, sizeof(table), "X-Roost-Table: %" PRId64, made->table);
+	const char *const headers[] = { header, table, NULL };
 	autofree char *url = xasprintf("http://%s/rpc/v1/tablets/%" PRId64 "/%s", to,
 	                               made->rowset.tablet, made->rowset.id);
 	const struct http_call call = { .method = "PUT",

@@ -6,6 +6,7 @@
 
 struct node_new_rowset {
 	struct store_rowset rowset;
+	int64_t table;
 	const char *path;     /* moved into the store if this node is a replica */
 	const json_t *target; /* its tablet in rpc.h's OUTPUT */
 	json_t *answer;       /* its ROWSET, which gets stored_on */

@@ -9,6 +9,7 @@
 #include "engine/common/rowset.h"
 #include "engine/common/segment/segment.h"
 #include "engine/worker/node/running.h"
+#include "engine/worker/node/warm.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
 #include "lib/base/vec.h"
@@ -103,6 +104,7 @@ static int name_rowset(struct node_ctx *c, const json_t *output, const json_t *m
 	if (!out->target || store_crc_parse(data_get_str(made, "crc"), &out->rowset.crc) < 0)
 		return node_ctx_fail(c, RPC_E_INTERNAL, false,
 		                     "the executor made a rowset of an unknown bucket");
+	out->table = data_get_int(output, "table", 0);
 	out->rowset.bytes = data_get_int(made, "bytes", -1);
 	out->rowset.tablet = data_get_int(out->target, "id", 0);
 	fd_random_hex(out->rowset.id, RPC_ID_LEN / 2);
@@ -128,7 +130,10 @@ static int finish_rowsets(struct node_ctx *c, const json_t *output, const json_t
 			return -1;
 		(void)json_array_append_new(list, rowsets[made_at].answer);
 	}
-	return node_replicate(c, rowsets, json_array_size(all));
+	int rc = node_replicate(c, rowsets, json_array_size(all));
+	for (size_t i = 0; rc == 0 && i < json_array_size(all); i++)
+		node_warmer_add_rowset(c->node->warmer, rowsets[i].table, &rowsets[i].rowset);
+	return rc;
 }
 
 /* == objects ================================================================================================= */

@@ -28,6 +28,7 @@ struct node_warmer {
 	bool started;
 	/* The thread's: {place: {files:{path:true}, columns, keys, version}}, as they were last warmed. */
 	json_t *done;
+	uint64_t crashes;
 
 	pthread_mutex_t lock; /* for what follows */
 	pthread_cond_t wake;
@@ -157,6 +158,36 @@ void node_warmer_add(struct node_warmer *w, const char *key, const char *path)
 	pthread_mutex_unlock(&w->lock);
 }
 
+static void adopt(struct node_warmer *w, struct str path, int64_t table)
+{
+	const char *name;
+	json_t *sibling, *newest = NULL;
+	json_object_foreach(w->places, name, sibling)
+	{
+		if (*name == '/' && data_get_int(sibling, "table", 0) == table &&
+		    data_get_int(sibling, "day", 0) >= data_get_int(newest, "day", 0))
+			newest = sibling;
+	}
+	json_t *place = newest ? place_of(w, path, true) : NULL;
+	if (!place)
+		return;
+	json_object_update_new(place, json_deep_copy(newest));
+	json_object_set_new(place, "change", json_integer(++w->changes));
+}
+
+void node_warmer_add_rowset(struct node_warmer *w, int64_t table, const struct store_rowset *rowset)
+{
+	autofree char *path = NULL;
+	struct store_entry *pinned = table > 0 ? store_pin(w->node->store, rowset, &path) : NULL;
+	if (!pinned)
+		return;
+	store_unpin(w->node->store, pinned);
+	pthread_mutex_lock(&w->lock);
+	if (json_object_size(w->places) < PLACES_MAX && !place_of(w, str_of(path), false))
+		adopt(w, str_of(path), table);
+	pthread_mutex_unlock(&w->lock);
+}
+
 /* ---- warming ---- */
 
 static bool is_busy(void *arg)
@@ -248,12 +279,23 @@ static int64_t warm_place(struct node_warmer *w, const char *name)
 	return data_get_int(reply, "pages", 0);
 }
 
+static bool executor_has_ended(struct node_warmer *w)
+{
+	struct exec_stats executors;
+	node_executors_stats(w->node->executors, &executors);
+	const uint64_t before = w->crashes;
+	w->crashes = executors.crashes + executors.kills;
+	return w->crashes != before;
+}
+
 static void warm_all(struct node_warmer *w)
 {
 	int64_t pages = 0;
 	const char *known;
 	json_t *place;
 	void *next;
+	if (executor_has_ended(w)) /* and its cache with it */
+		json_object_clear(w->done);
 	pthread_mutex_lock(&w->lock);
 	json_object_foreach_safe(w->places, next, known, place)
 	{
@@ -269,6 +311,7 @@ static void warm_all(struct node_warmer *w)
 	pthread_mutex_unlock(&w->lock);
 	DATA_EACH(name, names)
 		pages += is_busy(w) ? 0 : warm_place(w, data_str(name).p);
+	(void)executor_has_ended(w); /* if warming ended it, a repetition would too */
 	w->node->count.warmed_pages += (uint64_t)pages;
 }
 

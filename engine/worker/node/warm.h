@@ -17,5 +17,8 @@ void node_warmer_note(struct node_warmer *w, const json_t *inputs, const json_t 
                       const json_t *answer);
 /* The object of that key has a new segment in the data cache. */
 void node_warmer_add(struct node_warmer *w, const char *key, const char *path);
+/* A load has stored the rowset. If its tablet is new, it has the recent columns of the table's other tablets. */
+void node_warmer_add_rowset(struct node_warmer *w, int64_t table,
+                            const struct store_rowset *rowset);
 
 #endif

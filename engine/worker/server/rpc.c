@@ -10,6 +10,7 @@
 #include "engine/worker/node/activity.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/running.h"
+#include "engine/worker/node/warm.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -207,6 +208,7 @@ struct put { /* one replica that a peer sends */
 	struct node *node;
 	struct store_writer *writer;
 	uint32_t crc;
+	int64_t table; /* 0: not known */
 	struct http_req *req;
 };
 
@@ -237,6 +239,9 @@ static void put_head(void *arg, struct http_req *req, void **state)
 	}
 	struct put *p = xcalloc(1, sizeof(*p));
 	*p = (struct put){ .node = n, .writer = writer, .crc = crc };
+	const char *table = http_req_header(req, "X-Roost-Table");
+	if (table && str_to_i64(str_of(table), &p->table) < 0)
+		p->table = 0;
 	*state = p;
 }
 
@@ -264,6 +269,7 @@ static void put_commit(void *arg)
 		return;
 	}
 	atomic_fetch_add(&p->node->count.replicas_received, 1);
+	node_warmer_add_rowset(p->node->warmer, p->table, &rowset);
 	answer_json(req,
 	            json_pack("{s:i, s:I}", "v", RPC_VERSION, "bytes", (json_int_t)rowset.bytes));
 }
