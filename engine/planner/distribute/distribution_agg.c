@@ -175,8 +175,10 @@ static struct rel *in_two_steps(struct distributor *s, struct rel *n, bool gathe
 	for (size_t i = 0; i < n->n_aggs; i++)
 		combine(s, first, &n->aggs[i]);
 	first->spread = kid->spread;
-	first->rows = n->rows * (double)s->n_workers < kid->rows ? n->rows * (double)s->n_workers
-	                                                         : kid->rows;
+	first->rows = n->rows * (double)s->n_workers;
+	for (size_t i = n->n_groups; i < first->n_groups; i++) /* values of DISTINCT aggregates */
+		first->rows *= plan_distinct(first->kids[0], first->groups[i].from);
+	first->rows = fmin(first->rows, kid->rows);
 	first->known = kid->known;
 	first->distinct = kid->distinct;
 	struct rel_cols keys = gather ? (struct rel_cols){ 0 } : moving_keys(s, n, kid);

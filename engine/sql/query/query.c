@@ -290,6 +290,27 @@ static int plan(struct sql_query *q)
 	return 0;
 }
 
+static bool aggregates_in_scan(const struct coord_dag *d)
+{
+	bool any = false;
+	for (const struct coord_stage *s = d->stages; s < d->stages + d->n_stages; s++)
+		any |= s->n_tasks && data_get(s->tasks[0].inputs, "0.hints.preagg");
+	return any;
+}
+
+/* Groups leave a node as values, and merging millions of those costs many times more than one CN needs on its codes. */
+static int plan_for_one_cn(struct sql_query *q)
+{
+	q->width = 1;
+	int rc = plan(q);
+	if (rc == 0 && !aggregates_in_scan(q->dag)) {
+		q->width = 0;
+		return plan(q);
+	}
+	q->scan_width = 1; /* for the cached plan */
+	return rc;
+}
+
 int sql_query_plan(struct sql_query *q)
 {
 	if (q->reader.meta)
@@ -303,6 +324,8 @@ int sql_query_plan(struct sql_query *q)
 		free(TAKE_PTR(q->views.told));
 		rc = plan(q);
 	}
+	if (rc == 0 && sql_query_shuffle_dominates(q))
+		rc = plan_for_one_cn(q);
 	if (rc < 0 || !q->dag->n_stages)
 		return rc;
 	const struct plan_width chosen = sql_query_width(q);

@@ -106,6 +106,22 @@ static size_t useful_width(const struct sql_query *q)
 	return MAX(q->scan_width, (size_t)(known.work_ms / NODE_MS));
 }
 
+bool sql_query_shuffle_dominates(const struct sql_query *q)
+{
+	enum { ROWS_MIN = 500 * 1000, ROWS_MAX = 32 * 1000 * 1000, ROWS_PER_MS = 1000 };
+	const struct coord_dag *d = q->dag;
+	if (q->width || !useful_width(q) || d->slots_cn < 2)
+		return false;
+	struct admit_cost known = { .work_ms = d->cost.work_ms };
+	(void)admit_history_get(q->cx->server->history, q->statement, &known);
+	double rows = 0;
+	for (size_t i = 0; i + 1 < d->n_stages; i++)
+		rows = fmax(rows, (double)d->stages[i].est_rows);
+	/* The history may be of runs that had this shuffle. */
+	return rows >= (double)ROWS_MIN && rows <= (double)ROWS_MAX &&
+	       (double)known.work_ms < 2 * rows / (double)ROWS_PER_MS;
+}
+
 /* Queries of one table prefer the same CNs, for their caches. A larger table is better spread by statement. */
 static uint64_t affinity(const struct sql_query *q)
 {

@@ -156,6 +156,8 @@ struct plan_target sql_insert_target(const json_t *column,
 /* query_goal.c */
 const struct coord_terms *sql_query_exchange(struct sql_query *q);
 struct plan_width sql_query_width(struct sql_query *q); /* once it is planned for all nodes */
+/* Whether its plan exchanges so many rows between CNs that this costs more than all its other work. */
+bool sql_query_shuffle_dominates(const struct sql_query *q);
 void sql_query_narrow(struct sql_query *q); /* leaves q->width compute nodes in q->nodes */
 void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w);
 
