@@ -4,7 +4,7 @@ import re
 import pytest
 from faults_fixture import Faulty, rng, rounds
 from report_generator import MEASURES, TIMES, report, tables
-from scan_fixture import LOCAL, USED, Both
+from scan_fixture import LOCAL, SHARED, USED, Both
 from size_generator import each, statement
 
 
@@ -112,6 +112,20 @@ def test_a_selective_join_on_a_clustered_key_keeps_its_runtime_filter(shop, key,
     assert shop.check(f"SELECT count(*), sum(k) FROM {name} JOIN {name}_skus ON id = sku WHERE brand = 'b7'") == path
 
 
+@pytest.mark.parametrize(("where", "order", "used"), [("", "2 DESC, 1", True), ("", "3 DESC, 1", True), ("", "1", False),
+                                                      ("WHERE units = 3", "2 DESC, 1", False)])
+def test_the_first_groups_of_a_unique_key(shop, where, order, used):
+    path = shop.check(f"SELECT k, sum(amount), count(*) FROM sales {where} GROUP BY k, store ORDER BY {order} LIMIT 7")
+    assert (path == USED) == used
+
+
+@pytest.mark.parametrize("where", ["units > 0", "units * units = 2", "upper(store) = 'NONE'"])
+def test_a_total_has_one_row_even_without_input(shop, where):
+    sql = f"SELECT count(*), sum(amount), sum(2), min(3), count(DISTINCT store), avg(units) FROM sales WHERE {where}"
+    assert not shop.difference(sql)
+    assert ("UNGROUPED_AGGREGATE" in shop.profile(sql)) == (where != "units > 0")
+
+
 def test_one_task_does_not_pair_dimensions_on_a_column_of_few_values(shop):
     create(shop, people="SELECT n::INT AS id, 'region ' || n % 6 AS region FROM range(20000) r(n)")
     sql = ("SELECT n FROM (SELECT DISTINCT region AS n FROM stores) r WHERE NOT EXISTS (SELECT 1 FROM people p, sales, stores s "
@@ -128,3 +142,17 @@ def test_a_shared_join_returns_what_either_reader_needs(shop, column):
         seeded = sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_plan_seed = {seed}) */", 1)
         assert "an invalid plan" not in explain(shop, seeded)
         assert not shop.difference(seeded)
+
+
+def test_one_cn_aggregates_what_several_would_shuffle():
+    with Faulty(be=0, cn=2) as engine:
+        engine.sql("CREATE DATABASE d")
+        engine.sql(f"CREATE TABLE d.t (k INT, kind INT, a INT, b INT) DISTRIBUTED BY HASH(k) BUCKETS 2 PROPERTIES ({SHARED})")
+        engine.sql("INSERT INTO d.t SELECT range, range % 3, range DIV 8, range DIV 16 FROM range(8100000)")
+        engine.sql("ANALYZE TABLE d.t")
+
+        def tasks(select):
+            return max(int(row[3]) for row in engine.sql(f"EXPLAIN SELECT {select} FROM d.t GROUP BY 1"))
+        assert tasks("kind, count(DISTINCT a), count(DISTINCT b)") == 1
+        assert tasks("kind, sum(a)") > 1
+        assert tasks("a, median(b)") > 1, "the scan cannot compute it"

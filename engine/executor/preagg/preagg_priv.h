@@ -80,7 +80,7 @@ struct preagg {
 	struct scan_top first; /* rows 0: it aggregates */
 	uint64_t combinations;
 	size_t width; /* words of a cell */
-	bool hashed, regrouped;
+	bool hashed, regrouped, needs_row;
 	atomic_size_t reserved_bytes;
 	VEC(struct preagg_hash)
 	tables; /* no two have the same combination; one array unless they are hashed */

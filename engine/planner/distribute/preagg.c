@@ -265,13 +265,14 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 	r->why = x.failed ? x.why : r->why;
 	if (x.failed)
 		return NULL;
+	const int64_t least_rows = x.has_unique_key ? rows_of(p, scan->number) : p->in->preagg_rows;
 	json_t *json = json_pack("{s:o, s:s, s:I, s:O, s:O, s:O, s:O, s:O*, s:O, s:I, s:O*}",
 	                         "name", json_sprintf("aggregated%zu", r->results.n), "input",
 	                         r->stage->input(r->stage->arg, scan), "table",
 	                         (json_int_t)p->q->scans[scan->number].table->id, "keys", keys,
 	                         "filters", x.filters, "prune", x.prune, "steps", x.program,
 	                         "where", where, "measures", x.measures, "least_rows",
-	                         (json_int_t)p->in->preagg_rows / 4, "first", first);
+	                         (json_int_t)least_rows / 4, "first", first);
 	json_object_set_new(json, "regrouped", json_boolean(x.regrouped));
 	json_object_set(json, "top", x.top);
 	json_object_set_new(json, "columns", columns_json(scan));

@@ -78,6 +78,12 @@ static bool has_rows_per_value(const struct plan_star *x, uint32_t col, double r
 	return plan_star_values(x, col) <= (double)FEW_VALUES + (double)table_of(x)->rows / rows;
 }
 
+/* A dictionary of such a column pays only if few groups leave the scan. */
+bool plan_star_is_nearly_unique(const struct plan_star *x, uint32_t col)
+{
+	return plan_star_is_fact(x, col) && !has_rows_per_value(x, col, 2);
+}
+
 bool plan_star_may_be_key(const struct plan_star *x, uint32_t col)
 {
 	enum xchg_type type = plan_star_type(x->q->columns[col].type).type;
@@ -86,7 +92,7 @@ bool plan_star_may_be_key(const struct plan_star *x, uint32_t col)
 	double share = read < all ? (double)read / (double)all : 1;
 	return type && type != XCHG_FLOAT && type != XCHG_DOUBLE &&
 	       plan_star_values(x, col) * share < (double)KEY_VALUES_MAX &&
-	       has_rows_per_value(x, col, 2);
+	       (has_rows_per_value(x, col, 2) || x->selects_first_groups);
 }
 
 bool plan_star_has_many_values(const struct plan_star *x, const struct rel_expr *e)

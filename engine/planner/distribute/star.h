@@ -47,6 +47,8 @@ struct plan_star {
 	bool regrouped;                       /* the statement aggregates that result again */
 	bool keeps_groups;      /* measures add no keys, so each group is one row of that result */
 	const struct rel *sort; /* with a limit, of the aggregate's rows; or NULL */
+	bool selects_first_groups; /* while the groups become keys: that limit is small */
+	bool has_unique_key;
 	struct rel_exprs where;
 	VEC(uint32_t) measured; /* the column of each measure */
 	json_t *filters, *prune, *program, *measures, *top;
@@ -70,6 +72,7 @@ const struct rel *plan_star_scan(const struct distributor *s, const struct rel *
 bool plan_star_is_fact(const struct plan_star *x, uint32_t col);
 /* Distinct values of a column of the scan; 0: not known. */
 double plan_star_values(const struct plan_star *x, uint32_t col);
+bool plan_star_is_nearly_unique(const struct plan_star *x, uint32_t col);
 bool plan_star_may_be_key(const struct plan_star *x, uint32_t col);
 bool plan_star_has_many_values(const struct plan_star *x,
                                const struct rel_expr *e); /* any of its columns may */

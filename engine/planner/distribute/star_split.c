@@ -509,12 +509,16 @@ static bool split_calls(struct plan_star *x, const struct rel *agg, struct call 
 	return complete;
 }
 
+static bool has_small_limit(const struct rel *sort)
+{
+	return sort && sort->limit > 0 && sort->offset <= PREAGG_TOP_MAX - sort->limit;
+}
+
 /* The scan's `top`; NULL unless the groups are first ordered by a measure, or not at all. */
 static json_t *top_of(const struct plan_star *x, const struct rel *agg, const struct call *calls)
 {
 	const struct rel *sort = x->sort;
-	if (!sort || x->regrouped || sort->limit <= 0 ||
-	    sort->offset > PREAGG_TOP_MAX - sort->limit)
+	if (x->regrouped || !has_small_limit(sort))
 		return NULL;
 	json_int_t first = sort->limit + sort->offset;
 	if (!sort->order)
@@ -533,25 +537,38 @@ static json_t *top_of(const struct plan_star *x, const struct rel *agg, const st
 	return NULL;
 }
 
-struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg)
+static void need_groups(struct plan_star *x, const struct rel *agg)
 {
-	struct call *calls = rel_alloc(x->q, (agg->n_aggs + 1) * sizeof(*calls));
-	for (size_t i = 0; i < agg->n_groups; i++)
-		plan_star_need(x, agg->groups[i].from);
+	for (const struct rel_group *g = agg->groups; g < agg->groups + agg->n_groups; g++) {
+		x->selects_first_groups = has_small_limit(x->sort) && x->sort->order &&
+		                          plan_star_is_nearly_unique(x, g->from);
+		x->has_unique_key |= x->selects_first_groups;
+		plan_star_need(x, g->from);
+	}
+	x->selects_first_groups = false;
 	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
 		if (k->unnests &&
 		    k->lookup == k->dictionary) /* or it would be left out as unused */
 			plan_star_need(x, k->col);
-	/* Without groups there is a row even for no input. */
-	x->regrouped = !split_calls(x, agg, calls) || !agg->n_groups;
+}
+
+struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg)
+{
+	struct call *calls = rel_alloc(x->q, (agg->n_aggs + 1) * sizeof(*calls));
+	need_groups(x, agg);
+	x->regrouped = !split_calls(x, agg, calls);
 	if (x->failed)
 		return NULL;
 	bool has_columns = false;
 	for (size_t i = 0; i < x->n_keys; i++)
 		has_columns |= x->keys[i].attributes.n > 0;
-	if (!has_columns)
+	if (!agg->n_groups && !x->regrouped) /* there is a row even for no input */
+		(void)measure(x, "BIGINT", json_pack("{s:s}", "op", "some_rows"));
+	else if (!has_columns)
 		(void)rows(x);
 	x->top = top_of(x, agg, calls);
+	if (x->has_unique_key && !x->top)
+		plan_star_decline(x, "it has nearly as many groups as rows");
 	struct rel *n = rel_new(x->q, REL_PROJECT, 1), **kids = n->kids;
 	if (x->regrouped) {
 		*n = *agg;
