@@ -155,6 +155,11 @@ def test_nested_operands_are_not_copied_at_each_level(cursor, pattern, model):
     assert [row[0] for row in cursor.fetchall()] == values
 
 
+def test_a_large_operand_is_not_copied_for_each_branch(cursor):
+    cursor.execute(f"SELECT CASE greatest(n, {each(400, 'n - {i}')}) {each(1000, 'WHEN {i} THEN {i}', ' ')} END FROM codes WHERE n = 3")
+    assert cursor.fetchall() == ((3,),)
+
+
 def test_a_nested_case_may_have_subqueries_and_aggregates(cursor):
     inner = nested(8, "CASE @ WHEN 9 THEN 0 ELSE n END", "n")
     cursor.execute(f"SELECT CASE {inner} WHEN 1 THEN (SELECT count(*) FROM facts) ELSE sum(n) END FROM codes GROUP BY n ORDER BY n")

@@ -24,14 +24,16 @@ static int stop_unless_scalar(void *arg, json_t *node, struct err *err)
 }
 
 /* Each arm compares the operand. It is bound to a lambda's parameter instead of being copied if it is not deterministic,
- * or if nesting would multiply its copies. */
+ * or if its copies would be large. */
 static json_t *case_expression(struct qp *p)
 {
-	enum { COPIED_MAX = 7 };
+	enum { COPIED_MAX = 7, SMALL_NODES = 8, COPIED_NODES_MAX = 20000 };
+	const size_t before = p->nodes;
 	const int around = p->copied_cases;
 	p->copied_cases = 0;
 	_cleanup_json_ json_t *operand = qp_at(p, "WHEN") ? NULL : qp_expression(p);
 	const int copied = p->copied_cases + (operand != NULL);
+	const size_t nodes = p->nodes - before;
 	p->copied_cases = around > copied ? around : copied;
 	json_t *arms = json_array();
 	do {
@@ -45,8 +47,11 @@ static json_t *case_expression(struct qp *p)
 	                         qp_accept(p, "ELSE") ? qp_expression(p) : ast_new_null());
 	json_object_set_new(e, "case_checks", arms);
 	qp_expect(p, "END");
+	const bool grows =
+		copied > COPIED_MAX ||
+		(nodes > SMALL_NODES && nodes * (json_array_size(arms) - 1) > COPIED_NODES_MAX);
 	const bool once = plan_tree_is_volatile(operand) ||
-	                  (copied > COPIED_MAX && ast_walk(e, stop_unless_scalar, NULL, NULL) == 0);
+	                  (grows && ast_walk(e, stop_unless_scalar, NULL, NULL) == 0);
 	DATA_EACH(arm, operand ? arms : NULL)
 		json_object_set_new(
 			arm, "when_expr",
