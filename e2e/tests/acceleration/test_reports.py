@@ -119,11 +119,15 @@ def test_the_first_groups_of_a_unique_key(shop, where, order, used):
     assert (path == USED) == used
 
 
-@pytest.mark.parametrize("where", ["units > 0", "units * units = 2", "upper(store) = 'NONE'"])
+@pytest.mark.parametrize("where", ["units > 0", "units * units = 2", "upper(store) = 'NONE'", "brand = 'none' AND upper(region) = 'NONE'"])
 def test_a_total_has_one_row_even_without_input(shop, where):
-    sql = f"SELECT count(*), sum(amount), sum(2), min(3), count(DISTINCT store), avg(units) FROM sales WHERE {where}"
+    source = f"FROM sales JOIN stores ON stores.id = store JOIN products ON products.id = product WHERE {where}"
+    sql = f"SELECT count(*), count(1), sum(amount), min(units), count(DISTINCT customer), avg(units), stddev_pop(units) {source}"
     assert not shop.difference(sql)
-    assert ("UNGROUPED_AGGREGATE" in shop.profile(sql)) == (where != "units > 0")
+    assert shop.path(sql) == shop.check(f"SELECT sum(2), min(3), sum(units * price) {source}") == USED
+    assert "UNGROUPED_AGGREGATE" not in shop.profile(sql)
+    assert not shop.difference(f"SELECT sum(2), min(3) {source}")
+    assert not shop.difference(f"SELECT corr(units, cost), max_by(k, k), var_pop(cost) {source}")
 
 
 def test_one_task_does_not_pair_dimensions_on_a_column_of_few_values(shop):

@@ -18,7 +18,7 @@
  *   matches, values (both optional): estimates of the column's values that a selective join keeps, and of all.
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
- *   or {op:"some_rows"}: as "rows", but sql is valid only if the result has a row
+ *   or {op:"total_rows"}: as "rows", and the result, which has no attributes, has a row even for no input
  *   or, of DOUBLEs, {op:"mean"|"other_mean"|"comoment", step, other:step, type}; the last sums the products of their deviations
  *   or {op:"at_max"|"at_min", step, of:column, type}: that column in a row with the step's greatest or least value
  * STEP: {op, type, args:[earlier step…]}; types are DuckDB's

@@ -178,7 +178,7 @@ static int add_measure(struct preagg *p, const json_t *json, struct err *err)
 	static const char *const ops[] = { "rows",     "sum",      "min",   "max",
 		                           "count",    "distinct", "mean",  "other_mean",
 		                           "comoment", "at_max",   "at_min" };
-	const bool needs_row = data_is(json, "op", "some_rows");
+	const bool needs_row = data_is(json, "op", "total_rows");
 	size_t op = 0;
 	p->needs_row |= needs_row;
 	while (!needs_row && op < ARRAY_LEN(ops) && !data_is(json, "op", ops[op]))
@@ -562,8 +562,6 @@ int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *er
 		rc = aggregate(p, err);
 	if (rc == 0 && !p->first.rows)
 		rc = preagg_make_result(p, err);
-	if (rc == 0 && p->needs_row && !p->result.rows)
-		rc = err_set(err, -E2BIG, "few rows pass its conditions");
 	if (rc == 0)
 		*ret = TAKE_PTR(p);
 	return rc;

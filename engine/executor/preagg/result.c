@@ -78,7 +78,7 @@ static void fill_result(void *arg, size_t first, size_t n, duckdb_data_chunk chu
 	uint32_t classes[XCHG_BLOCK_ROWS];
 	size_t column = 0;
 	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++) {
-		for (size_t i = 0; i < n; i++)
+		for (size_t i = 0; k->classes->attributes.n && i < n; i++)
 			classes[i] = (uint32_t)(p->n_groups > 1 ? groups[i].combination /
 			                                                  k->stride % k->classes->n
 			                                        : groups[i].combination);
@@ -178,6 +178,13 @@ static int collect(struct preagg *p, struct preagg_hash table, struct top top, s
 	return 0;
 }
 
+static void add_empty_group(struct preagg *p)
+{
+	uint64_t *cell = xcalloc(p->words.n + 1, sizeof(*cell));
+	vec_push(&p->tables, (struct preagg_hash){ .cells = cell });
+	vec_push(&p->groups, (struct preagg_group){ 0, cell });
+}
+
 int preagg_make_result(struct preagg *p, struct err *err)
 {
 	const json_t *json = json_object_get(p->job.scan, "top");
@@ -201,6 +208,8 @@ int preagg_make_result(struct preagg *p, struct err *err)
 		heap[i] = -RANK_OF_NULL - 1;
 	for (size_t i = 0; rc == 0 && i < p->tables.n; i++)
 		rc = collect(p, p->tables.v[i], top, err);
+	if (rc == 0 && p->needs_row && !p->groups.n)
+		add_empty_group(p);
 	for (size_t i = 0; rc == 0 && i < p->measures.n; i++)
 		if (p->measures.v[i].op > PREAGG_DISTINCT)
 			rc = finish_composite(p, &p->measures.v[i], err);

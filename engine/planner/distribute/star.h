@@ -49,6 +49,7 @@ struct plan_star {
 	const struct rel *sort; /* with a limit, of the aggregate's rows; or NULL */
 	bool selects_first_groups; /* while the groups become keys: that limit is small */
 	bool has_unique_key;
+	bool assumes_rows; /* a partial result, as of min(1), is not NULL for no input */
 	struct rel_exprs where;
 	VEC(uint32_t) measured; /* the column of each measure */
 	json_t *filters, *prune, *program, *measures, *top;

@@ -255,6 +255,7 @@ static const struct rel_expr *repeated(struct split s, const struct rel_expr *e,
 		e = plan_star_lift(s.x, plan_star_not_null(q, e));
 		return plan_star_case(q, type, e, rows(s.x), NULL);
 	}
+	s.x->assumes_rows = true;
 	e = rel_new_cast(q, plan_star_lift(s.x, e), type, 0);
 	return s.function == SUM ? rel_new_operator(q, "*", e, rows(s.x)) : e;
 }
@@ -556,14 +557,14 @@ struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg)
 {
 	struct call *calls = rel_alloc(x->q, (agg->n_aggs + 1) * sizeof(*calls));
 	need_groups(x, agg);
-	x->regrouped = !split_calls(x, agg, calls);
+	x->regrouped = !split_calls(x, agg, calls) || (!agg->n_groups && x->assumes_rows);
 	if (x->failed)
 		return NULL;
 	bool has_columns = false;
 	for (size_t i = 0; i < x->n_keys; i++)
 		has_columns |= x->keys[i].attributes.n > 0;
-	if (!agg->n_groups && !x->regrouped) /* there is a row even for no input */
-		(void)measure(x, "BIGINT", json_pack("{s:s}", "op", "some_rows"));
+	if (!agg->n_groups && !x->regrouped)
+		(void)measure(x, "BIGINT", json_pack("{s:s}", "op", "total_rows"));
 	else if (!has_columns)
 		(void)rows(x);
 	x->top = top_of(x, agg, calls);
