@@ -164,6 +164,8 @@ def test_a_nested_case_may_have_subqueries_and_aggregates(cursor):
     inner = nested(8, "CASE @ WHEN 9 THEN 0 ELSE n END", "n")
     cursor.execute(f"SELECT CASE {inner} WHEN 1 THEN (SELECT count(*) FROM facts) ELSE sum(n) END FROM codes GROUP BY n ORDER BY n")
     assert [row[0] for row in cursor.fetchall()] == [0, ROWS, 2, 3, 4]
+    cursor.execute(f"SELECT (SELECT count(*) FROM facts) AS z, CASE {inner} WHEN 1 THEN z END FROM codes WHERE n = 1")
+    assert cursor.fetchall() == ((ROWS, ROWS),)
 
 
 @pytest.mark.parametrize("pattern", ["pmod(@, 7)", "array_map(x -> x + @, [n])[1]"])

@@ -26,6 +26,7 @@ struct qp {
 	int items;                     /* the number of select items around the cursor */
 	struct qp_spelling *spellings; /* one for each token, or NULL */
 	const struct sql_token *not_first, *not_end; /* the last ! with its operand */
+	bool may_alias_subquery;                     /* a select item so far has one */
 	bool unlocated;     /* the text is a variable's value, not the statement */
 	bool named_windows; /* a call has referred to one */
 	bool changes;       /* the statement is an UPDATE, so SET is no alias */

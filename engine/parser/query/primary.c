@@ -8,6 +8,7 @@ json_t *qp_subquery(struct qp *p, const char *kind, json_t *left, const char *co
 {
 	qp_expect(p, "(");
 	json_t *e = ast_new_subquery_value(kind, qp_query(p), left, comparison);
+	p->may_alias_subquery |= p->items > 0;
 	qp_expect(p, ")");
 	return e;
 }
@@ -15,11 +16,12 @@ json_t *qp_subquery(struct qp *p, const char *kind, json_t *left, const char *co
 /* Stops at what a lambda cannot contain, or may not once it is expanded. */
 static int stop_unless_scalar(void *arg, json_t *node, struct err *err)
 {
-	(void)arg;
+	const struct qp *p = arg;
 	(void)err;
 	const struct plan_function *f = plan_function_of(node);
 	const bool is_call = ast_is(node, "FUNCTION") && !data_get_bool(node, "is_operator", false);
 	return -(ast_is(node, "SUBQUERY") || ast_is(node, "WINDOW") ||
+	         (p->may_alias_subquery && ast_is(node, "COLUMN_REF")) ||
 	         (is_call && (!f || f->flags & PLAN_FN_AGGREGATE)));
 }
 
@@ -51,7 +53,7 @@ static json_t *case_expression(struct qp *p)
 		copied > COPIED_MAX ||
 		(nodes > SMALL_NODES && nodes * (json_array_size(arms) - 1) > COPIED_NODES_MAX);
 	const bool once = plan_tree_is_volatile(operand) ||
-	                  (grows && ast_walk(e, stop_unless_scalar, NULL, NULL) == 0);
+	                  (grows && ast_walk(e, stop_unless_scalar, p, NULL) == 0);
 	DATA_EACH(arm, operand ? arms : NULL)
 		json_object_set_new(
 			arm, "when_expr",
