@@ -1,11 +1,13 @@
 """Background compaction, and the deletion of the files that it and other statements replace."""
 
 import re
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from faults_fixture import KINDS, Faulty, call, rng, rounds
+from history_cluster import PausingCluster, Relay
 
 ONE_TABLET = "DISTRIBUTED BY HASH(k) BUCKETS 1 PROPERTIES ('replication_num' = '1')"
 
@@ -116,3 +118,26 @@ def test_tables_of_all_types_follow_a_model_while_they_are_compacted(engine):
         runs = [pool.submit(follow_model, engine, keys, kind) for keys in ("DUPLICATE", "PRIMARY", "UNIQUE", "AGGREGATE") for kind in KINDS]
     for run in runs:
         run.result()
+
+
+def test_the_fe_stops_during_the_check_of_an_altered_column(monkeypatch):
+    reached, released = threading.Event(), threading.Event()
+
+    def hold(_relay, task):
+        if b"concat_ws" in task:
+            reached.set()
+            released.wait()
+
+    monkeypatch.setattr(Relay, "hold", hold)
+    with PausingCluster(replicated=False) as e:
+        e.pauses[0] = None  # a relay reads tasks only while there is a pause
+        try:
+            e.sql("CREATE DATABASE d")
+            e.sql(f"CREATE TABLE d.altered (k INT, v INT) DUPLICATE KEY(k) {ONE_TABLET}")
+            e.sql("INSERT INTO d.altered VALUES (0, 0)")
+            e.sql("ALTER TABLE d.altered MODIFY COLUMN v BIGINT")
+            insert_at_once(e, "altered", [f"{k}, 1" for k in range(12)])
+            e.wait("the check runs", reached.is_set)
+            assert e.processes.pop(e.name(0)).stop() == 0
+        finally:
+            released.set()

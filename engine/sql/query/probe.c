@@ -46,6 +46,8 @@ static int parse(struct sql_query *q, const struct sql_probe *p)
 {
 	q->subset = p->subset;
 	q->sources = p->sources;
+	q->cancelled = p->cancelled;
+	q->cancelled_arg = p->cancelled_arg;
 	return p->tree ? sql_query_take_tree(q, p->text, p->tree) : sql_query_normalise(q, p->text);
 }
 

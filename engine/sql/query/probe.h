@@ -10,6 +10,8 @@ struct sql_probe { /* a SELECT of one integer */
 	const struct sql_subset *subset;  /* of its target; or NULL */
 	const struct sql_source *sources; /* or NULL */
 	bool *ret_volatile;               /* whether another run may count other rows; or NULL */
+	bool (*cancelled)(void *arg);     /* NULL: only the session's client can cancel it */
+	void *cancelled_arg;
 };
 int sql_probe_count(const struct sql_query_context *cx, const struct sql_probe *p, int64_t *ret,
                     struct err *err);

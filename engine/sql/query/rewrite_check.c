@@ -9,6 +9,7 @@
 #define FILES "__roost_files"
 
 struct check {
+	const struct sql_insert *compaction;
 	meta_files before, after;
 	struct buf query; /* empty: no column has been altered */
 };
@@ -77,9 +78,11 @@ static int count(const struct sql_query_context *cx, const struct sql_txn_part *
 	own.session = NULL; /* it needs no privilege, since it reveals no row */
 	own.txn = NULL;
 	own.modes = 0;
-	return sql_probe_text(&own,
-	                      &(struct sql_probe){ .text = buf_str(&c->query), .sources = sources },
-	                      ret, err);
+	const struct sql_probe probe = { .text = buf_str(&c->query),
+		                         .sources = sources,
+		                         .cancelled = c->compaction->cancelled,
+		                         .cancelled_arg = c->compaction->cancelled_arg };
+	return sql_probe_text(&own, &probe, ret, err);
 }
 
 /* As the compaction did, which may have run because one of them is damaged. */
@@ -93,10 +96,11 @@ static void ignore_derived_vectors(meta_files *files)
 	}
 }
 
-int sql_rewrite_check(const struct sql_query_context *cx, const struct plan_table *read,
-                      const struct sql_txn_part *part, struct err *err)
+int sql_rewrite_check(const struct sql_query_context *cx, const struct sql_insert *in,
+                      const struct plan_table *read, const struct sql_txn_part *part,
+                      struct err *err)
 {
-	_cleanup_(check_clear) struct check c = { .query = BUF_INIT(SQL_TEXT_MAX) };
+	_cleanup_(check_clear) struct check c = { in, .query = BUF_INIT(SQL_TEXT_MAX) };
 	autofree char *before = NULL, *after = NULL;
 	int64_t oldest = read->schema;
 	for (size_t i = 0; i < read->n_schemas; i++)

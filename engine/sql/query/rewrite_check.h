@@ -6,7 +6,8 @@
 #include "engine/sql/session/transaction.h"
 
 /* Error 1105 unless the new files have as many rows as the old ones, and as many NULLs in each altered column. */
-int sql_rewrite_check(const struct sql_query_context *cx, const struct plan_table *read,
-                      const struct sql_txn_part *part, struct err *err);
+int sql_rewrite_check(const struct sql_query_context *cx, const struct sql_insert *in,
+                      const struct plan_table *read, const struct sql_txn_part *part,
+                      struct err *err);
 
 #endif

@@ -244,7 +244,7 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 	if (rc == 0 && in->written)
 		rc = in->written(in->arg, part.pieces, part.rows, w->err);
 	if (rc == 0 && in->kind == META_TXN_COMPACTION && !marking_of(in))
-		rc = sql_rewrite_check(&w->cx, q->bound->target, &part, w->err);
+		rc = sql_rewrite_check(&w->cx, in, q->bound->target, &part, w->err);
 	/* The transaction's later statements must not generate this one's explicit values. */
 	if (rc == 0 && w->txn->open)
 		rc = meta_raise_ids(w->cx.server->meta, txn->table, meta_greatest_id(pieces),
