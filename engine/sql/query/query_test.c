@@ -1,6 +1,6 @@
-/* Allow, bind and plan over trees recorded from DuckDB; what comes out is golden: engine/planner/plan/testdata/plans.json.
- * ROOST_WRITE_GOLDEN=1 writes it anew (then look at the difference). distributed.json holds the same queries spread over
- * all nodes whatever their size, by DuckDB's own plans, which the parser's process makes here as well. */
+/* Allow, bind and plan over trees recorded from DuckDB, and compare with the golden plans in engine/planner/plan/testdata.
+ * distributed.txt has the queries of plans.txt spread over all nodes whatever their size.
+ * ROOST_WRITE_GOLDEN=1 rewrites both, and writes the plans as JSON into build/ for verify.py. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,10 +24,12 @@
 
 #define DATA "engine/planner/plan/testdata/"
 
+enum { FILE_MAX = 64 * 1024 * 1024 };
+
 static json_t *load(const char *path)
 {
 	struct err err = ERR_INIT;
-	_cleanup_buf_ struct buf text = BUF_INIT(64 * 1024 * 1024);
+	_cleanup_buf_ struct buf text = BUF_INIT(FILE_MAX);
 	json_t *j = NULL;
 	if (fd_read_file(path, &text, &err) < 0 ||
 	    data_json_parse((struct str){ buf_cstr(&text), text.len }, &j, &err) < 0)
@@ -170,54 +172,147 @@ static json_t *plan_case(json_t *catalog, const char *name, const json_t *c, str
 	return plan;
 }
 
-static void compare(const char *file, struct exec *parser)
+/* By the name of the case. */
+static json_t *plan_cases(bool distributed)
 {
+	struct err err = ERR_INIT;
+	const struct exec_config config = { .mode = EXEC_PARSER };
+	_cleanup_(exec_closep) struct exec *parser = NULL;
+	if (distributed)
+		assert_int_equal(exec_open(&config, &parser, &err), 0);
 	_cleanup_json_ json_t *catalog = load(DATA "catalog.json");
 	_cleanup_json_ json_t *cases = load(DATA "asts.json");
-	bool write = getenv("ROOST_WRITE_GOLDEN") != NULL;
-	_cleanup_json_ json_t *golden = write ? json_object() : load(file);
-	_cleanup_buf_ struct buf out = BUF_INIT(64 * 1024 * 1024);
+	json_t *plans = json_object(), *c;
 	const char *name;
-	json_t *c;
 	json_object_foreach(cases, name, c)
 	{
-		_cleanup_json_ json_t *plan = plan_case(catalog, name, c, parser);
-		autofree char *text = data_json_text(plan);
-		if (write) {
-			(void)buf_addf(&out, "%s\"%s\": %s", out.len ? ",\n" : "{\n", name, text);
-			continue;
-		}
-		autofree char *want = data_json_text(json_object_get(golden, name));
-		if (strcmp(text, want) != 0)
-			fail_msg("%s:\n%s\nwanted:\n%s", name, text, want);
+		json_t *plan = plan_case(catalog, name, c, parser);
+		json_object_set(plan, "query", json_object_get(c, "sql"));
+		json_object_set_new(plans, name, plan);
 	}
+	return plans;
+}
+
+/* " key=value" for each field that is not empty and that the list, with a space around each name, does not omit. */
+static void add_fields(struct buf *out, json_t *object, const char *omitted)
+{
+	const char *key;
+	json_t *value;
+	json_object_foreach(object, key, value)
+	{
+		autofree char *word = xasprintf(" %s ", key), *text = data_json_text(value);
+		if (!strstr(omitted, word) && strcmp(text, "[]") != 0 && !json_is_false(value))
+			(void)buf_addf(out, " %s=%s", key, text);
+	}
+}
+
+/* An input is described again only where it differs from that of the previous task. */
+static void add_inputs(struct buf *out, const json_t *task, json_t *described)
+{
+	DATA_EACH(input, json_object_get(task, "inputs")) {
+		const char *name = data_text(input, "name");
+		_cleanup_buf_ struct buf text = BUF_INIT(FILE_MAX);
+		DATA_EACH(column, json_object_get(input, "columns"))
+			(void)buf_addf(&text, "%s %s %s", column_at ? "," : "",
+			               data_text(column, "name"), data_text(column, "type"));
+		add_fields(&text, input, " name kind columns objects tablets ");
+		if (!data_is(described, name, buf_cstr(&text)))
+			(void)buf_addf(out, "    %s:%s\n", name, buf_cstr(&text));
+		json_object_set_new(described, name, json_string(buf_cstr(&text)));
+	}
+}
+
+static void add_task(struct buf *out, json_t *task)
+{
+	(void)buf_adds(out, "    task");
+	add_fields(out, task, " inputs ");
+	DATA_EACH(input, json_object_get(task, "inputs")) {
+		(void)buf_addf(out, "; %s:", data_text(input, "name"));
+		DATA_EACH(object, json_object_get(input, "objects"))
+			(void)buf_addf(out, " %s", data_text(object, "key"));
+		DATA_EACH(tablet, json_object_get(input, "tablets")) {
+			(void)buf_addf(out, " %lld", (long long)data_get_int(tablet, "id", 0));
+			add_fields(out, tablet, " id rowsets ");
+		}
+	}
+	(void)buf_adds(out, "\n");
+}
+
+/* The stage's row of EXPLAIN, its SQL, and what EXPLAIN does not show. */
+static void add_stage(struct buf *out, const json_t *row, json_t *stage)
+{
+	_cleanup_json_ json_t *described = json_object();
+	(void)buf_addf(out, "  Stage %s", json_string_value(json_array_get(row, 0)));
+	DATA_EACH(cell, row)
+		if (cell_at && json_string_length(cell))
+			(void)buf_addf(out, " | %s: %s", plan_explain_columns[cell_at],
+			               json_string_value(cell));
+	(void)buf_addf(out, "\n    %s\n   ", data_text(stage, "sql"));
+	add_fields(out, stage, " name place est_bytes reason sql tasks digest ");
+	(void)buf_addf(out, "\n    digest %.16s\n", data_text(stage, "digest"));
+	DATA_EACH(task, json_object_get(stage, "tasks")) {
+		add_inputs(out, task, described);
+		add_task(out, task);
+	}
+}
+
+static void add_plan(struct buf *out, const char *name, json_t *plan)
+{
+	(void)buf_addf(out, "%s%s: %s\n ", out->len ? "\n" : "", name, data_text(plan, "query"));
+	add_fields(out, plan, " query explain stages ");
+	(void)buf_adds(out, "\n");
+	DATA_EACH(row, json_object_get(plan, "explain"))
+		add_stage(out, row, json_array_get(json_object_get(plan, "stages"), row_at));
+}
+
+static void assert_same_lines(const char *path, const char *got, const char *want)
+{
+	for (int line = 1; *got || *want; line++) {
+		size_t n = strcspn(got, "\n"), m = strcspn(want, "\n");
+		if (n != m || memcmp(got, want, n) != 0)
+			fail_msg("%s:%d:\n%.*s\nwanted:\n%.*s", path, line, (int)n, got, (int)m,
+			         want);
+		got += n + (got[n] != 0);
+		want += m + (want[m] != 0);
+	}
+}
+
+static void compare(const char *file, bool distributed)
+{
 	struct err err = ERR_INIT;
-	(void)buf_adds(&out, "\n}\n");
-	if (write)
-		assert_int_equal(fd_write_file(file, out.p, out.len, 0644, &err), 0);
+	_cleanup_json_ json_t *plans = plan_cases(distributed);
+	_cleanup_buf_ struct buf text = BUF_INIT(FILE_MAX), golden = BUF_INIT(FILE_MAX);
+	autofree char *path = xasprintf(DATA "%s.txt", file);
+	const char *name;
+	json_t *plan;
+	json_object_foreach(plans, name, plan) add_plan(&text, name, plan);
+	if (getenv("ROOST_WRITE_GOLDEN")) {
+		autofree char *json = data_json_text(plans),
+			      *json_path = xasprintf("build/%s.json", file);
+		assert_int_equal(fd_write_file(json_path, json, strlen(json), 0644, &err), 0);
+		assert_int_equal(fd_write_file(path, text.p, text.len, 0644, &err), 0);
+	}
+	assert_int_equal(fd_read_file(path, &golden, &err), 0);
+	assert_same_lines(path, buf_cstr(&text), buf_cstr(&golden));
 }
 
 static void plans_are_the_golden_ones(void **state)
 {
 	(void)state;
-	compare(DATA "plans.json", NULL);
+	compare("plans", false);
 }
 
 static void so_are_those_over_many_nodes(void **state)
 {
 	(void)state;
-	struct err err = ERR_INIT;
-	const struct exec_config config = { .mode = EXEC_PARSER };
-	_cleanup_(exec_closep) struct exec *parser = NULL;
-	assert_int_equal(exec_open(&config, &parser, &err), 0);
-	compare(DATA "distributed.json", parser);
+	compare("distributed", true);
 }
 
 /* Whatever is read, and of which version, is in a digest; where it is read is not. */
 static void equal_digests_are_equal_work(void **state)
 {
 	(void)state;
-	_cleanup_json_ json_t *plans = load(DATA "distributed.json");
+	_cleanup_json_ json_t *plans = plan_cases(true);
 	_cleanup_json_ json_t *seen = json_object();
 	const char *name;
 	json_t *plan, *stage;

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Runs the golden plans stage by stage in DuckDB 2.0 and compares with the query run whole: plans.json and distributed.json
-are not only what the planner says, they are right. Needs: pip install duckdb==2.0.0; exits non-zero with the names that differ."""
+"""Runs the golden plans stage by stage in DuckDB 2.0 and compares with the query run whole. It reads them as JSON from build/,
+where query_test writes them with ROOST_WRITE_GOLDEN=1. Needs duckdb==2.0.0; exits non-zero with the names that differ."""
 import json
 import math
 import pathlib
@@ -125,7 +125,7 @@ def key(row):
 
 
 def verify(file):
-    plans, bad = json.loads((here / file).read_text()), []
+    plans, bad = json.loads((here.resolve().parents[3] / "build" / file).read_text()), []
     for name, case in cases.items():
         try:
             want = db.execute(case["sql"]).fetchall()
