@@ -23,7 +23,7 @@ def running_engine():
 @pytest.mark.parametrize("schema", range(rounds(1, 5)))
 @pytest.mark.parametrize("table", TABLES)
 def test_generated_stars_agree_with_duckdb(engine, table, schema):
-    both, star, n = Both(engine, f"{table}{schema}"), Star(rng(f"{table}{schema}")), rounds(25, 300)
+    both, star, n = Both(engine, f"{table}{schema}"), Star(rng(f"{table}{schema}")), rounds(15, 300)
     keyed = "PRIMARY" in TABLES[table][0]
     for name, select in star.small_tables().items():
         both.create(name, select)

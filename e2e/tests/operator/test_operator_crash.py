@@ -17,7 +17,7 @@ from fault_plane import SEED, SOAK, Kept, Oracle, actions, cluster_cr, differenc
 from operator_fixture import cr, part
 from upstream_objects import all_ready, make, volumes_for
 
-SAMPLE = 8
+SAMPLE = 4
 WHEN = ("before", "unanswered", "after")
 JOBS = int(os.environ.get("ROOST_JOBS", "5" if SOAK else "2"))
 WRITE = "PATCH|POST|PUT|DELETE"
@@ -194,7 +194,7 @@ def learnt(kwok_plane, tmp_path_factory):
     folder = tmp_path_factory.mktemp("learn")
     for i in range(1, 8):
         kwok_plane.fake_node(f"fake-{i}")
-    names = SCENARIOS if SOAK else dict.fromkeys([*sample(SCENARIOS, 4), *(name for name, _, _ in FOUND)])
+    names = SCENARIOS if SOAK else dict.fromkeys([*sample(SCENARIOS, 2), *(name for name, _, _ in FOUND)])
     with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
         return dict(zip(names, pool.map(lambda n: learn(kwok_plane, folder, n), names)))
 

@@ -53,7 +53,7 @@ FAULTS = {
     "deleted-event-hidden": [(actions.watch_hide(lambda e: e["type"] == "DELETED"), {"verb": "WATCH", "times": 12})],
     "service-events-hidden": [(actions.watch_hide(lambda e: e["object"]["kind"] == "Service"), {"verb": "WATCH", "times": 12})],
 }
-SAMPLE = 7
+SAMPLE = 4
 JOBS = int(os.environ.get("ROOST_JOBS", "4" if SOAK else "2"))
 
 

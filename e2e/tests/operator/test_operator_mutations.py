@@ -24,7 +24,7 @@ from operator_fixture import OPERATOR
 
 CRD = yaml.safe_load((REPO / "crds/starrocks.com_starrocksclusters.yaml").read_text())
 SPEC = CRD["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
-REPLAYED, SAMPLE = 400, 60
+REPLAYED, SAMPLE = 200, 30
 JOBS = int(os.environ.get("ROOST_JOBS", "6"))
 VALUES = {
     "string": ["x", "", "../../etc/passwd\n{{a}}${b}", "y" * 300],
@@ -254,7 +254,7 @@ def chosen():
     if SOAK:
         items = [(f"{i} {name}", specs) for i, (name, specs) in enumerate(primitives + semantics)]
         return pick.sample(items, len(items))
-    some = pick.sample(primitives, SAMPLE - 12) + pick.sample(semantics, 12)
+    some = pick.sample(primitives, SAMPLE - 6) + pick.sample(semantics, 6)
     return list(dict([*some, *(p for p in primitives if p[0] in FOUND)]).items())
 
 

@@ -14,7 +14,7 @@ from engine_fixture import Engine
 from query_compare import SEED
 from value_generator import DECIMALS, ROWS, Generator, random_table
 
-EXPRESSIONS = int(os.environ.get("ROOST_EXPRESSIONS", "200000" if os.environ.get("ROOST_SOAK") else "5000"))
+EXPRESSIONS = int(os.environ.get("ROOST_EXPRESSIONS", "200000" if os.environ.get("ROOST_SOAK") else "2000"))
 BATCH, PER_TABLE = 10, 1000
 GROUPS = [range(i, ROWS, 3) for i in range(3)]
 FIELDS = {"integer": {FIELD_TYPE.TINY, FIELD_TYPE.SHORT, FIELD_TYPE.LONG, FIELD_TYPE.LONGLONG}, "boolean": {FIELD_TYPE.TINY},

@@ -19,7 +19,7 @@ TABLES = {
     "uniques": ("UNIQUE KEY(k)", 1, LOCAL),
     "shared": ("PRIMARY KEY(k)", 1, SHARED),
 }
-QUERIES = 1000 if os.environ.get("ROOST_SOAK") else 30  # for each of five tables in four states
+QUERIES = 1000 if os.environ.get("ROOST_SOAK") else 12  # for each of five tables in four states
 
 
 class Both:

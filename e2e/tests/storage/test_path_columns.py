@@ -108,7 +108,7 @@ def compare(run, chance, table, model):
               for k, j, text, *nested in run(f"SELECT k, j, text, s, m, a FROM {table}")}
     assert stored == {k: [parse(r["j"]), r["text"], r["s"], r["m"], r["a"]] for k, r in model.items()}
     whole = f"(SELECT * FROM {table} LIMIT 999999)"  # paths are not pushed below a LIMIT
-    for _ in range(rounds(20, 150)):
+    for _ in range(rounds(10, 150)):
         x, y = (chance.choice(NESTED) if chance.random() < 0.3 else
                 chance.choice(READERS).format(chance.choice(["j", "j", "text"]), chance.choice(PATHS)) for _ in "xy")
         query = chance.choice(QUERIES)

@@ -7,6 +7,7 @@ side, on any machine.
 import concurrent.futures
 import ctypes
 import fcntl
+import functools
 import json
 import os
 import pathlib
@@ -66,7 +67,7 @@ class Kept(Faulty):
             self.wait("the object store answers", self.has_bucket)
             objects = self.folder / "objects"
             for path in filter(pathlib.Path.is_file, objects.rglob("*")):
-                self.bucket().put_object(Bucket="roost", Key=str(path.relative_to(objects)), Body=path.read_bytes())
+                self.bucket.put_object(Bucket="roost", Key=str(path.relative_to(objects)), Body=path.read_bytes())
         return super().__enter__()
 
     def ports(self, name, _):
@@ -79,6 +80,7 @@ class Kept(Faulty):
         if not self.kept:
             super().join(role, name)
 
+    @functools.cached_property
     def bucket(self):
         return boto3.client("s3", endpoint_url=f"http://127.0.0.1:{PORTS['s3'][0]}", region_name="us-east-1",
                             aws_access_key_id=S3_USER, aws_secret_access_key=S3_PASSWORD)
@@ -86,7 +88,7 @@ class Kept(Faulty):
     def has_bucket(self):
         """MinIO calls itself ready before its buckets are."""
         try:
-            self.bucket().list_objects_v2(Bucket="roost")
+            self.bucket.list_objects_v2(Bucket="roost")
         except (botocore.exceptions.ClientError, botocore.exceptions.BotoCoreError):
             return False
         return True
@@ -98,10 +100,10 @@ class Kept(Faulty):
                 out.add(self.folder / name, name, filter=plain)
 
     def fetch_objects(self):
-        for item in self.bucket().list_objects_v2(Bucket="roost").get("Contents", []):
+        for item in self.bucket.list_objects_v2(Bucket="roost").get("Contents", []):
             path = self.folder / "objects" / item["Key"]
             path.parent.mkdir(parents=True, exist_ok=True)
-            self.bucket().download_file("roost", item["Key"], str(path))
+            self.bucket.download_file("roost", item["Key"], str(path))
 
     def dump(self):
         """All that users stored, as they see it; text where JSON has no type of its own."""

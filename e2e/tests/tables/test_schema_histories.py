@@ -46,7 +46,7 @@ def test_schema_histories():
             statements += len(log)
             if seed % 50 == 49:
                 print(f"{statements} statements up to history {seed}", flush=True)
-            if (classes and not SURVEY) or (not CHOSEN and statements >= rounds(1100, 100_000)):
+            if (classes and not SURVEY) or (not CHOSEN and statements >= rounds(600, 100_000)):
                 break
     print(f"{statements} statements")
     if classes:

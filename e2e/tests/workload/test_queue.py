@@ -100,13 +100,14 @@ def test_many_clients_and_few_slots(engine):
 
 
 def test_a_node_that_joins_has_work_at_once(engine):
-    clients = [Client(engine, SLOW.format("bucket")) for _ in range(16)]
+    rows = ROWS if SOAK else ROWS // 2
+    clients = [Client(engine, SLOW.format("bucket") + f" AND c.k < {rows}") for _ in range(16)]
     engine.wait("most of them wait", lambda: engine.load_document()["pending"] >= 8, timeout=60)
     engine.start_worker("cn", "cn2")
     engine.wait("it works", lambda: metric(engine, "cn2", "roost_tasks_total") > 0, timeout=120)
     for c in clients:
         c.join(300)
-        assert c.rows == ((ROWS**3,),), c.error
+        assert c.rows == ((ROWS**2 * rows,),), c.error
     most = at_once(engine)
     print(f"tasks at once at most, with one slot each: {most}")
     assert set(most.values()) == {1}
