@@ -21,7 +21,7 @@ QUERIES = [
     "SELECT t.v, sum(f.k) FROM d.f f JOIN d.t t ON t.k = f.k GROUP BY t.v HAVING count(*) > 10",
     "SELECT count(*) FROM d.f WHERE k IN (SELECT k FROM d.t WHERE g = 3)",
     # About a second: what is killed or told to go is in the middle of it.
-    "SELECT count(*), sum((a.k * b.k) % 7) FROM d.f a JOIN d.f b ON a.g = b.g",
+    "SELECT count(*), sum((a.k * b.k) % 7) FROM d.f a JOIN d.f b ON a.g = b.g" + rounds(" WHERE a.k % 4 = 0", ""),
 ]
 LOCAL = [q for q in QUERIES if "d.f" not in q]
 

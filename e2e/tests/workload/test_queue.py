@@ -15,8 +15,8 @@ CLIENTS = 1000 if SOAK else 200
 LOCAL = "SELECT sum(k), count(*) FROM q.local WHERE k >= %d"
 BUCKET = "SELECT sum(k), count(*) FROM q.bucket WHERE k >= %d"
 ROWS = 500
-HELD = ROWS if SOAK else 80  # rows of the third table in a query that holds a slot
-SLOW = "SELECT count(*) FROM q.{0} a, q.{0} b, q.{0} c WHERE (a.k * b.k + c.k) % 7 < 9"  # about a second of work
+HELD = ROWS if SOAK else 30  # rows of the third table in a query that holds a slot
+SLOW = "SELECT count(*) FROM q.{0} a, q.{0} b, q.{0} c WHERE (a.k * b.k + c.k) % 7 < 9"  # several seconds of CPU time
 ENDLESS = "SELECT count(*) FROM q.local a, q.local b, q.local c, q.local d, q.local e WHERE (a.k * b.k + c.k * d.k + e.k) % 7 < 9"
 
 
@@ -100,7 +100,7 @@ def test_many_clients_and_few_slots(engine):
 
 
 def test_a_node_that_joins_has_work_at_once(engine):
-    rows = ROWS if SOAK else ROWS // 2
+    rows = ROWS if SOAK else 80
     clients = [Client(engine, SLOW.format("bucket") + f" AND c.k < {rows}") for _ in range(16)]
     engine.wait("most of them wait", lambda: engine.load_document()["pending"] >= 8, timeout=60)
     engine.start_worker("cn", "cn2")
