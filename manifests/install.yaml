@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   podSelector:
     matchLabels:
@@ -36,7 +36,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   podSelector:
     matchLabels:
@@ -57,7 +57,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -77,7 +77,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -97,7 +97,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/rbac.yaml
@@ -111,7 +111,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/secrets.yaml
@@ -125,7 +125,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/secrets.yaml
@@ -139,7 +139,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
   annotations:
     roost.io/value: made-once
 type: Opaque
@@ -154,7 +154,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 rules:
 - apiGroups: [starrocks.com]
   resources: [starrocksclusters]
@@ -209,16 +209,19 @@ rules:
   verbs: [list, create, patch]
 - apiGroups: [roost.io]
   resources: [roostbackups]
-  verbs: [list, create, delete]
+  verbs: [list, watch, create, delete]
 - apiGroups: [roost.io]
-  resources: [roostscheduledbackups, roostrestores]
-  verbs: [list]
+  resources: [roostscheduledbackups]
+  verbs: [list, watch]
+- apiGroups: [roost.io]
+  resources: [roostrestores]
+  verbs: [list, watch, create, patch]
 - apiGroups: [roost.io]
   resources: [roostbackups/status, roostscheduledbackups/status, roostrestores/status]
   verbs: [patch]
 - apiGroups: [roost.io]
   resources: [roostdatabases, roostroles, roostusers]
-  verbs: [list, patch]
+  verbs: [list, watch, patch]
 - apiGroups: [roost.io]
   resources: [roostdatabases/status, roostroles/status, roostusers/status]
   verbs: [patch]
@@ -237,7 +240,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 rules:
 - apiGroups: [starrocks.com]
   resources: [starrocksclusters, starrockswarehouses]
@@ -262,7 +265,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: roost-operator}
 subjects:
 - {kind: ServiceAccount, name: roost-operator, namespace: "roost-system"}
@@ -277,7 +280,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: roost-scaler}
 subjects:
 - {kind: ServiceAccount, name: roost-scaler, namespace: "roost-system"}
@@ -294,7 +297,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -316,7 +319,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -337,7 +340,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 rules:
 - apiGroups: [""]
   resources: [secrets]
@@ -355,7 +358,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-operator-lease}
 subjects:
 - {kind: ServiceAccount, name: roost-operator, namespace: "roost-system"}
@@ -371,7 +374,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-scaler-lease}
 subjects:
 - {kind: ServiceAccount, name: roost-scaler, namespace: "roost-system"}
@@ -387,7 +390,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-secrets}
 subjects:
 - {kind: ServiceAccount, name: roost-secrets, namespace: "roost-system"}
@@ -403,7 +406,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   selector:
     app.kubernetes.io/name: roost-scaler
@@ -422,7 +425,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   replicas: 1
   selector:
@@ -436,7 +439,7 @@ spec:
         app.kubernetes.io/instance: "roost"
         app.kubernetes.io/part-of: roost
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: roost-0.2.0
+        helm.sh/chart: roost-0.2.1
     spec:
       serviceAccountName: roost-operator
       automountServiceAccountToken: true
@@ -520,7 +523,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   replicas: 1
   selector:
@@ -534,7 +537,7 @@ spec:
         app.kubernetes.io/instance: "roost"
         app.kubernetes.io/part-of: roost
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: roost-0.2.0
+        helm.sh/chart: roost-0.2.1
     spec:
       serviceAccountName: roost-scaler
       automountServiceAccountToken: true
@@ -612,7 +615,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.2.0
+    helm.sh/chart: roost-0.2.1
 spec:
   
   backoffLimit: 20

@@ -15,14 +15,12 @@
 #include "lib/data/pool.h"
 #include "lib/kube/lease.h"
 #include "lib/net/http_server.h"
-#include "operator/act/backups.h"
-#include "operator/act/sql_objects.h"
 #include "operator/act/flags.h"
 #include "operator/act/lost_nodes.h"
 #include "operator/observe/metrics.h"
 #include "operator/observe/scale.h"
 #include "operator/act/release.h"
-#include "operator/act/run.h"
+#include "operator/act/resources.h"
 #include "operator/plan/step.h"
 
 enum { TRIM_EVERY_MS = 10000 };
@@ -36,14 +34,13 @@ struct program {
 	struct kube_lease *lease;
 	struct observe_store *store;
 	struct observe_conf *conf;
+	struct observe_resources *resources;
 	struct observe_queue *queue;
 	struct observe_fe *fe;
 	struct observe_watches *watches;
 	struct observe_nodes *nodes;
 	struct observe_scale *scale;
 	struct act *act;
-	struct act_backups *backups;
-	struct act_sql_objects *sql_objects;
 	atomic_bool ready, writing; /* writing: act is set and stays */
 	_Atomic int64_t beat_ms;    /* the main loop's last round */
 };
@@ -101,8 +98,8 @@ static void on_metrics(void *arg, struct http_req *req)
 		observe_metric_set(OBSERVE_QUEUE_DEPTH, (int64_t)observe_queue_depth(p->queue));
 	observe_metrics_text(&text);
 	act_lost_nodes_metrics(&text);
-	if (atomic_load(&p->writing) && p->backups)
-		act_backups_metrics(p->backups, &text);
+	if (atomic_load(&p->writing))
+		act_metrics(p->act, &text);
 	http_answer(req, 200, "text/plain; version=0.0.4", (struct str){ text.p, text.len });
 }
 
@@ -181,11 +178,15 @@ static int start_observing(struct program *p, struct err *err)
 	struct observe_watches_config watches = { .kube = p->kube,
 		                                  .namespaces = p->flags.namespaces.v,
 		                                  .n = p->flags.namespaces.n,
+		                                  .backups = p->flags.backups,
+		                                  .sql_objects = p->flags.sql_objects,
 		                                  .idle_ms = p->flags.watch_idle_s * 1000 };
 	p->queue = observe_queue_new();
 	p->store = observe_store_new(changed, p);
 	observe_store_on_touch(p->store, touched);
 	p->conf = observe_conf_new(changed, p);
+	p->resources = observe_resources_new(act_resource_changed, p->queue);
+	watches.resources = p->resources;
 	watches.store = p->store;
 	watches.conf = p->conf;
 	struct observe_nodes_config nodes = { .kube = p->kube,
@@ -218,6 +219,8 @@ static int start_writing(struct program *p, struct err *err)
 		.scaler_token_file = p->flags.scaler_token,
 		.store = p->store,
 		.conf = p->conf,
+		.resources = p->resources,
+		.backups = p->flags.backups,
 		.fe = p->fe,
 		.watches = p->watches,
 		.nodes = p->nodes,
@@ -237,12 +240,6 @@ static int start_writing(struct program *p, struct err *err)
 	int rc = act_start(&config, &p->act, err);
 	if (rc == 0 && scale.url && *scale.url)
 		rc = observe_scale_start(&scale, &p->scale, err);
-	if (rc == 0 && p->flags.backups)
-		rc = act_backups_start(&config, p->flags.namespaces.v, p->flags.namespaces.n,
-		                       &p->backups, err);
-	if (rc == 0 && p->flags.sql_objects)
-		rc = act_sql_objects_start(&config, p->flags.namespaces.v, p->flags.namespaces.n,
-		                           &p->sql_objects, err);
 	observe_metric_set(OBSERVE_LEADER, 1);
 	atomic_store(&p->writing, rc == 0);
 	return rc;
@@ -253,13 +250,12 @@ static void stop_all(struct program *p)
 	if (p->queue)
 		observe_queue_close(p->queue);
 	observe_scale_free(p->scale);
-	act_backups_free(p->backups);
-	act_sql_objects_free(p->sql_objects);
 	act_free(p->act);
 	observe_watches_free(p->watches);
 	observe_nodes_free(p->nodes);
 	observe_fe_free(p->fe);
 	observe_conf_free(p->conf);
+	observe_resources_free(p->resources);
 	observe_store_free(p->store);
 	observe_queue_free(p->queue);
 }

@@ -251,8 +251,10 @@ int64_t kube_pace_next(struct kube_pace *p, const struct kube_try *t)
 }
 
 /* After a failure: whether the version is still good to go on from. */
-static bool resumable(int rc)
+static bool resumable(const struct kube_watch_config *w, int rc)
 {
+	if (rc == KUBE_FORBIDDEN)
+		return !w->polls_if_forbidden;
 	return rc != KUBE_GONE && rc != KUBE_NOT_FOUND && rc != KUBE_INVALID && rc != -E2BIG;
 }
 
@@ -289,7 +291,7 @@ void kube_watch_run(struct kube_client *c, const struct kube_watch_config *w)
 			break;
 		/* Nothing has said how far it came: the version would be too old one day. */
 		bool stale = t.watch && !t.heard && !has_bookmarks(w);
-		listed = trouble ? listed && resumable(t.rc) : !stale;
+		listed = trouble ? listed && resumable(w, t.rc) : !stale;
 		if (trouble && w->on_trouble)
 			w->on_trouble(w->arg, t.rc, &err);
 		pause_for(&r, kube_pace_next(&pace, &t));

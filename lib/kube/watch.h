@@ -23,6 +23,8 @@ struct kube_watch_config {
 	struct kube_list_query query; /* borrowed for the time of the run */
 	int64_t idle_ms;              /* no byte for so long cuts the connection; 0: 90 s */
 	int timeout_s; /* the server ends a watch after this; 0: 300, of Events less than idle_ms */
+	/* While watching is forbidden, it lists again after each attempt. */
+	bool polls_if_forbidden;
 	void (*on_change)(void *arg, enum kube_change change, json_t *object);
 	/* May be NULL: a list's items come here, each as its text (kube_list_text()), and not by KUBE_PUT. */
 	void (*on_listed)(void *arg, struct str item);

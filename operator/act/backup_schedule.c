@@ -1,14 +1,15 @@
-/* A RoostScheduledBackup creates RoostBackups and chooses those that expire. */
+/* What the backup resources need besides statements: schedules create RoostBackups and choose those that expire. */
 #include "lib/data/json.h"
-#include "operator/act/backups_priv.h"
+#include "operator/act/resources_priv.h"
 #include "operator/model/cron.h"
 
 #define LABEL "roost.io/schedule"
 
-enum { FAILURES_KEPT = 3, DAY_MS = 86400 * 1000 };
+/* CLOCK_CHECK_MS: a step of the wall clock is noticed within it. */
+enum { FAILURES_KEPT = 3, CLOCK_CHECK_MS = 60000, DAY_MS = 86400 * 1000 };
 
 struct history {
-	const json_t *unfinished, *last_finished, *last_success, *expired;
+	const json_t *unfinished, *last_finished, *last_success, *expired, *surplus_failure;
 };
 
 static bool is_past_retention(const json_t *schedule, const json_t *backup)
@@ -19,14 +20,13 @@ static bool is_past_retention(const json_t *schedule, const json_t *backup)
 }
 
 /* Only completed backups count towards spec.keep, so a failure never displaces one. */
-static struct history review(struct kube_client *kube, const json_t *schedule,
-                             const json_t *backups)
+static struct history review(const struct act_pass *p, const json_t *schedule)
 {
+	const json_t *backups = act_pass_list(p, &OBSERVE_BACKUP_KIND);
 	struct history h = { 0 };
 	int64_t completed = 0, failed = 0;
 	for (size_t i = json_array_size(backups); i-- > 0;) {
 		const json_t *b = json_array_get(backups, i);
-		const struct kube_ref ref = act_backup_ref(b);
 		if (!json_equal(json_object_get(data_get(b, "metadata.labels"), LABEL),
 		                data_get(schedule, "metadata.name")))
 			continue;
@@ -37,8 +37,7 @@ static struct history review(struct kube_client *kube, const json_t *schedule,
 		h.last_finished = h.last_finished ? h.last_finished : b;
 		if (data_is(b, "status.phase", "Failed")) {
 			if (++failed > FAILURES_KEPT)
-				(void)kube_delete(kube, &ref, data_get_str(b, "metadata.uid"), NULL,
-				                  &(struct err)ERR_INIT);
+				h.surplus_failure = b;
 		} else if (++completed == 1) {
 			h.last_success = b;
 		} else if (
@@ -67,33 +66,31 @@ static json_t *backup_spec(const json_t *schedule)
 }
 
 /* Named after the time at which it was due, so that a repeated attempt creates no second one. */
-static int create(struct kube_client *kube, const json_t *schedule, int64_t due_ms, struct err *err)
+static int create(struct act_pass *p, const json_t *schedule, int64_t due_ms, struct err *err)
 {
 	char t[CLOCK_RFC3339_MAX];
 	clock_rfc3339(due_ms, t);
 	const char *owner = data_text(schedule, "metadata.name");
 	autofree char *name = xasprintf("%s-%.10s-%.2s%.2s%.2s", owner, t, t + 11, t + 14, t + 17);
-	const struct kube_ref ref = { &act_backup_kind, data_text(schedule, "metadata.namespace"),
-		                      name, NULL };
 	_cleanup_json_ json_t *backup =
-		json_pack("{s:s, s:s, s:{s:s, s:{s:s}}, s:o}", "apiVersion", ref.kind->api, "kind",
-	                  ref.kind->kind, "metadata", "name", name, "labels", LABEL, owner, "spec",
-	                  backup_spec(schedule));
-	int rc = kube_create(kube, &ref, backup, NULL, err);
+		json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}, s:o}", "apiVersion",
+	                  OBSERVE_BACKUP_KIND.api, "kind", OBSERVE_BACKUP_KIND.kind, "metadata",
+	                  "name", name, "namespace", data_text(schedule, "metadata.namespace"),
+	                  "labels", LABEL, owner, "spec", backup_spec(schedule));
+	int rc = act_pass_create(p, backup, err);
 	return rc == KUBE_EXISTS ? 0 : rc;
 }
 
 /* A backup that waits for a wrong repository must not block the corrected schedule. */
-static int replace_outdated(struct kube_client *kube, const json_t *schedule, const json_t *backup,
+static int replace_outdated(struct act_pass *p, const json_t *schedule, const json_t *backup,
                             struct err *err)
 {
 	_cleanup_json_ json_t *spec = backup_spec(schedule);
-	const struct kube_ref ref = act_backup_ref(backup);
 	if (!data_is(backup, "status.phase", "Pending") ||
 	    json_equal(spec, data_get(backup, "spec")))
 		return 0;
-	int rc = kube_delete(kube, &ref, data_get_str(backup, "metadata.uid"), NULL, err);
-	return rc != 0 ? rc : create(kube, schedule, clock_real_ms(), err);
+	int rc = act_pass_delete(p, backup, err);
+	return rc != 0 ? rc : create(p, schedule, clock_real_ms(), err);
 }
 
 static const json_t *troubled(const struct history *h)
@@ -105,11 +102,21 @@ static const json_t *troubled(const struct history *h)
 	return data_is(h->expired, "status.conditions.0.status", "False") ? h->expired : NULL;
 }
 
-const json_t *act_backup_schedule(struct kube_client *kube, const json_t *schedule,
-                                  const json_t *backups)
+const json_t *act_backup_expired(const struct act_pass *p, const json_t *schedule)
+{
+	int64_t due = 0;
+	bool active = !data_get_bool(schedule, "spec.suspend", false) &&
+	              model_cron_next(str_of(data_text(schedule, "spec.schedule")), clock_real_ms(),
+	                              &due, &(struct err)ERR_INIT) == 0;
+	return active ? review(p, schedule).expired : NULL;
+}
+
+static void run_schedule(struct act_pass *p, const json_t *schedule)
 {
 	struct err err = ERR_INIT;
-	struct history h = review(kube, schedule, backups);
+	struct history h = review(p, schedule);
+	if (h.surplus_failure)
+		(void)act_pass_delete(p, h.surplus_failure, &err);
 	int64_t created = act_backup_ms(schedule, "metadata.creationTimestamp"),
 		last = act_backup_ms(schedule, "status.lastScheduleTime"), now = clock_real_ms(),
 		due = 0;
@@ -120,25 +127,58 @@ const json_t *act_backup_schedule(struct kube_client *kube, const json_t *schedu
 	if (model_cron_next(str_of(data_text(schedule, "spec.schedule")), last ? last : created,
 	                    &due, &err) < 0) {
 		(void)err_wrap(&err, "spec.schedule");
-		act_backup_report(kube, schedule, status, false, "InvalidSchedule", err.msg);
-		return NULL;
+		act_backup_report(p, schedule, status, false, "InvalidSchedule", err.msg);
+		return;
 	}
 	due = !last && data_get_bool(schedule, "spec.immediate", false) ? created : due;
 	json_object_set_new(status, "nextScheduleTime", act_backup_time(due));
-	int rc = h.unfinished ? replace_outdated(kube, schedule, h.unfinished, &err) : 0;
-	if (due <= now && !suspended && !h.unfinished &&
-	    (rc = create(kube, schedule, due, &err)) == 0)
+	act_pass_again(p, due > now && due - now < CLOCK_CHECK_MS ? due - now : CLOCK_CHECK_MS);
+	int rc = h.unfinished ? replace_outdated(p, schedule, h.unfinished, &err) : 0;
+	if (due <= now && !suspended && !h.unfinished && (rc = create(p, schedule, due, &err)) == 0)
 		json_object_set_new(status, "lastScheduleTime", act_backup_time(now));
 	const json_t *trouble = data_get(troubled(&h), "status.conditions.0");
 	if (!trouble && data_get(schedule, "status.continuous.reason"))
 		trouble = data_get(schedule, "status.continuous");
 	if (rc != 0)
-		act_backup_report(kube, schedule, status, false, "WriteFails", err.msg);
+		act_backup_report(p, schedule, status, false, "WriteFails", err.msg);
 	else if (trouble)
-		act_backup_report(kube, schedule, status, false, data_text(trouble, "reason"),
+		act_backup_report(p, schedule, status, false, data_text(trouble, "reason"),
 		                  data_text(trouble, "message"));
 	else
-		act_backup_report(kube, schedule, status, true,
-		                  suspended ? "Suspended" : "Scheduled", "");
-	return suspended ? NULL : h.expired;
+		act_backup_report(p, schedule, status, true, suspended ? "Suspended" : "Scheduled",
+		                  "");
+}
+
+/* Reopens it for a new cluster, or acknowledges an edit: GitOps tools wait until observedGeneration is current. */
+static void review_restore(struct act_pass *p, const json_t *restore)
+{
+	if (!data_is(restore, "status.phase", "Completed"))
+		return;
+	if (!act_restore_is_complete(p, restore))
+		act_backup_report(p, restore, json_pack("{s:s}", "phase", "Pending"), false,
+		                  "ClusterUnavailable", "the cluster was created again");
+	else if (act_backup_is_finished(restore) && data_get(restore, "status.request"))
+		act_backup_report(p, restore, json_object(), true, "Completed", "");
+}
+
+/* The memory holds the figures for act_resources_metrics(). */
+void act_reconcile_schedules(struct act_pass *p)
+{
+	const json_t *restores = act_pass_list(p, &OBSERVE_RESTORE_KIND),
+		     *schedules = act_pass_list(p, &OBSERVE_SCHEDULE_KIND),
+		     *backups = act_pass_list(p, &OBSERVE_BACKUP_KIND);
+	json_int_t last = 0, failing = 0;
+	DATA_EACH(restore, restores)
+		review_restore(p, restore);
+	DATA_EACH(schedule, schedules) {
+		run_schedule(p, schedule);
+		failing += data_is(schedule, "status.conditions.0.status", "False");
+	}
+	DATA_EACH(backup, backups) {
+		int64_t at = act_backup_ms(backup, "status.completionTime") / 1000;
+		last = at > last ? at : last;
+	}
+	json_decref(TAKE_PTR(p->memory));
+	if (json_array_size(restores) || json_array_size(schedules) || json_array_size(backups))
+		p->memory = json_pack("{s:I, s:I}", "last_success_s", last, "failing", failing);
 }

@@ -1,26 +1,6 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
-#include "operator/act/backups_priv.h"
-
-const struct kube_kind act_backup_kind = { "roost.io/v1", "RoostBackup", "roostbackups" };
-const struct kube_kind act_restore_kind = { "roost.io/v1", "RoostRestore", "roostrestores" };
-const struct kube_kind act_schedule_kind = { "roost.io/v1", "RoostScheduledBackup",
-	                                     "roostscheduledbackups" };
-const struct kube_kind act_database_kind = { "roost.io/v1", "RoostDatabase", "roostdatabases" };
-const struct kube_kind act_role_kind = { "roost.io/v1", "RoostRole", "roostroles" };
-const struct kube_kind act_user_kind = { "roost.io/v1", "RoostUser", "roostusers" };
-
-struct kube_ref act_backup_ref(const json_t *object)
-{
-	static const struct kube_kind *const kinds[] = { &act_backup_kind, &act_restore_kind,
-		                                         &act_database_kind, &act_role_kind,
-		                                         &act_user_kind };
-	const struct kube_kind *kind = &act_schedule_kind;
-	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-		kind = data_is(object, "kind", kinds[i]->kind) ? kinds[i] : kind;
-	return (struct kube_ref){ kind, data_text(object, "metadata.namespace"),
-		                  data_text(object, "metadata.name"), NULL };
-}
+#include "operator/act/resources_priv.h"
 
 json_t *act_backup_time(int64_t ms)
 {
@@ -59,7 +39,14 @@ bool act_backup_is_finished(const json_t *object)
 	                   data_get(object, "metadata.generation")));
 }
 
-void act_backup_report(struct kube_client *kube, const json_t *object, json_t *fields, bool ready,
+bool act_restore_is_complete(const struct act_pass *p, const json_t *restore)
+{
+	const char *filled = data_get_str(restore, "status.clusterUID");
+	return data_is(restore, "status.phase", "Completed") &&
+	       (!filled || !p->cr || data_is(p->cr, "metadata.uid", filled));
+}
+
+void act_backup_report(struct act_pass *p, const json_t *object, json_t *fields, bool ready,
                        const char *reason, const char *message)
 {
 	const json_t *before = data_get(object, "status.conditions.0");
@@ -78,11 +65,10 @@ void act_backup_report(struct kube_client *kube, const json_t *object, json_t *f
 	                  "status", fields);
 	_cleanup_json_ json_t *merged = json_copy(data_get(object, "status"));
 	json_object_update(merged, fields);
-	struct kube_ref ref = act_backup_ref(object);
+	const struct kube_ref ref = observe_resource_ref(object);
 	struct err err = ERR_INIT;
-	ref.sub = "status";
 	if (!json_equal(merged, data_get(object, "status")) &&
-	    kube_merge_patch(kube, &ref, patch, NULL, &err) != 0)
+	    act_pass_patch(p, object, "status", patch, &err) != 0)
 		log_warn("%s=%s/%s could not write the status: %s", ref.kind->kind, ref.ns,
 		         ref.name, err.msg);
 }

@@ -63,6 +63,7 @@ static void forget(struct act *r, const char *key)
 	map_del(r->records, key);
 	pthread_mutex_unlock(&r->lock);
 	observe_fe_forget(r->config.fe, key);
+	act_resources_wake(r->resources, key);
 }
 
 /* ---- the world ---- */
@@ -129,13 +130,14 @@ json_t *act_target(const struct act *r, const struct model_cluster *m, const jso
 	const json_t *env = m->part[MODEL_FE].env;
 	if (ip && (!*ip || strcmp(ip, "None") == 0))
 		ip = dns;
-	return json_pack("{s:s, s:s, s:s, s:s*, s:i, s:i, s:b, s:s, s:o*, s:o*, s:o*, s:o*, s:o*}",
-	                 "ns", m->ns, "name", m->name, "uid", m->uid, "host", ip, "query_port",
-	                 m->part[MODEL_FE].ports.query, "http_port", m->part[MODEL_FE].ports.http,
-	                 "engine", m->engine, "cn_selector", selector, "env",
-	                 env ? json_deep_copy(env) : NULL, "root_secret", root_secret_of(m),
-	                 "sql_user", step_sql_user_target(m), "tls", tls_of(m, dns), "certificate",
-	                 kube_login_certificate(m->cr, dns));
+	return json_pack(
+		"{s:s, s:s, s:s, s:s*, s:i, s:i, s:b, s:s, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}",
+		"ns", m->ns, "name", m->name, "uid", m->uid, "host", ip, "query_port",
+		m->part[MODEL_FE].ports.query, "http_port", m->part[MODEL_FE].ports.http, "engine",
+		m->engine, "cn_selector", selector, "env", env ? json_deep_copy(env) : NULL,
+		"root_secret", root_secret_of(m), "sql_user", step_sql_user_target(m), "tls",
+		tls_of(m, dns), "certificate", kube_login_certificate(m->cr, dns), "restore",
+		data_get(m->cr, "spec.restore") ? json_true() : NULL);
 }
 
 bool act_any_fe_ready(const json_t *world)
@@ -206,6 +208,7 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 	json_t *answer = observe_fe_answer(w->r->config.fe, key);
 	if (answer)
 		json_object_set_new(world, "fe", answer);
+	act_keep_restore(w, key, world);
 	if (act_any_fe_ready(world) && !m->deleting)
 		*ret_target = act_target(w->r, m, world);
 	return 0;
@@ -354,6 +357,20 @@ static bool nothing_new(struct worker *w, const char *key)
 	return now.cr == seen.cr && now.rest == seen.rest;
 }
 
+static void wake_resources(struct act *r, const char *key, struct record *rec, const json_t *world,
+                           const json_t *plan)
+{
+	const json_t *cr = json_object_get(world, "cr");
+	autofree char *state =
+		xasprintf("%s %s %d %d", data_text(cr, "metadata.uid"),
+	                  data_text(world, "fe.restore"), data_get_bool(world, "fe.ok", false),
+	                  act_cluster_can_restore(json_object_get(plan, "status")));
+	uint64_t digest = str_hash(str_of(state), str_hash(str_of(act_cluster_obstacle(cr)), 0));
+	if (digest != rec->availability)
+		act_resources_wake(r->resources, key);
+	rec->availability = digest;
+}
+
 static void one(struct worker *w, const char *key)
 {
 	struct act *r = w->r;
@@ -396,13 +413,13 @@ static void one(struct worker *w, const char *key)
 	if (target)
 		observe_fe_set(r->config.fe, key, target, json_object_get(plan, "intents"),
 		               data_get_int(plan, "ask_ms", 0));
+	wake_resources(r, key, rec, world, plan);
 }
 
-static bool served(const struct act *r, const char *key)
+bool act_serves(const struct act_config *config, const char *cluster)
 {
-	const char *slash = strchr(key, '/');
-	autofree char *ns = xstrndup(key, slash ? (size_t)(slash - key) : strlen(key));
-	return r->config.serves(r->config.arg, ns);
+	autofree char *ns = xstrndup(cluster, strcspn(cluster, "/"));
+	return config->serves(config->arg, ns) && observe_watches_cover(config->watches, ns);
 }
 
 static void *worker_thread(void *arg)
@@ -413,7 +430,11 @@ static void *worker_thread(void *arg)
 	bool touched = false;
 	data_pool_keep(POOL_BYTES);
 	while ((key = observe_queue_take_any(r->config.queue, &touched))) {
-		if (touched && served(r, key) && nothing_new(w, key)) {
+		if (act_resources_take(r->resources, w->kube, key)) {
+			free(key);
+			continue;
+		}
+		if (touched && act_serves(&r->config, key) && nothing_new(w, key)) {
 			observe_queue_skipped(r->config.queue, key);
 			observe_metric_add(OBSERVE_SKIPS, 1);
 			free(key);
@@ -423,7 +444,7 @@ static void *worker_thread(void *arg)
 		observe_metric_set(OBSERVE_QUEUE_DEPTH,
 		                   (int64_t)observe_queue_depth(r->config.queue));
 		atomic_store(&w->busy_since_ms, clock_mono_ms());
-		if (served(r, key))
+		if (act_serves(&r->config, key))
 			one(w, key);
 		atomic_store(&w->busy_since_ms, 0);
 		observe_queue_done(r->config.queue, key);
@@ -446,12 +467,19 @@ int64_t act_busy_ms(const struct act *r, int64_t now_mono_ms)
 	return longest;
 }
 
+void act_metrics(struct act *r, struct buf *out)
+{
+	if (r->config.backups)
+		act_resources_metrics(r->resources, out);
+}
+
 /* ---- life ---- */
 int act_start(const struct act_config *config, struct act **ret, struct err *err)
 {
 	_cleanup_(act_freep) struct act *r = xcalloc(1, sizeof(*r));
 	r->config = *config;
 	r->records = map_new(record_free);
+	r->resources = act_resources_new(&r->config);
 	pthread_mutex_init(&r->lock, NULL);
 	r->workers = xcalloc(config->workers, sizeof(*r->workers));
 	for (unsigned i = 0; i < config->workers; i++) {
@@ -480,6 +508,7 @@ void act_free(struct act *r)
 		pthread_join(r->workers[i].thread, NULL);
 		kube_client_free(r->workers[i].kube);
 	}
+	act_resources_free(r->resources);
 	free(r->workers);
 	map_free(r->records);
 	pthread_mutex_destroy(&r->lock);

@@ -22,6 +22,8 @@ struct act_config {
 	const char *scaler_url, *scaler_token_file; /* may be NULL; borrowed */
 	struct observe_store *store;
 	struct observe_conf *conf;
+	struct observe_resources *resources;
+	bool backups; /* --backups */
 	struct observe_fe *fe;
 	struct observe_watches *watches;
 	struct observe_nodes *nodes; /* NULL: machines are not watched */
@@ -36,6 +38,7 @@ int act_start(const struct act_config *config, struct act **ret, struct err *err
 void act_free(struct act *r); /* closes the queue, waits for the workers */
 /* How long the worker that has been at one cluster for longest has been so; each of its calls has a deadline. */
 int64_t act_busy_ms(const struct act *r, int64_t now_mono_ms);
+void act_metrics(struct act *r, struct buf *out); /* of the backups */
 
 DEFINE_CLEANUP(struct act, act_free)
 

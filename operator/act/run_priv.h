@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 
 #include "operator/observe/metrics.h"
-#include "operator/act/run.h"
+#include "operator/act/resources.h"
 
 struct record {          /* what is remembered of one cluster; lost at a restart without harm */
 	json_t *applied; /* {"Kind/name": {desired, live}} */
@@ -38,6 +38,7 @@ struct record {          /* what is remembered of one cluster; lost at a restart
 	/* Of the last check of an issued certificate (tls_secret.c): */
 	int64_t certificate_generation, certificate_due_ms;
 	char *certificate_error;
+	uint64_t availability; /* digest of what the cluster's roost.io resources wait for */
 };
 
 struct worker {
@@ -51,6 +52,7 @@ struct act {
 	struct act_config config;
 	pthread_mutex_t lock;
 	struct map *records;
+	struct act_resources *resources;
 	struct worker *workers;
 	unsigned n;
 	_Atomic int64_t
@@ -68,6 +70,11 @@ int act_apply_set(struct kube_client *kube, const struct kube_ref *ref, const js
 
 /* Issues or renews the certificate of spec.tls.issue; a failure becomes world.unissued (tls_secret.c). */
 void act_keep_certificate(struct worker *w, const char *key, struct record *rec, json_t *world);
+
+/* Applies the RoostRestore of spec.restore while the FE awaits it, and sets world.restore (restore_spec.c). */
+void act_keep_restore(struct worker *w, const char *key, json_t *world);
+/* Whether the namespace of "namespace/name" is served, and its objects are all listed. */
+bool act_serves(const struct act_config *config, const char *cluster);
 
 enum { WRITE_FAILED = 1, WRITE_LATER };
 

@@ -8,7 +8,7 @@
 #include "operator/observe/metrics.h"
 #include "operator/observe/warehouse.h"
 
-enum { LOAD_MS = 1000 };
+enum { LOAD_MS = 1000, UNKNOWN_PATH = 1064 };
 
 /* ---- lists ---- */
 /* Left out when the FE has no such value. */
@@ -175,6 +175,19 @@ bool observe_replicas_to_spare(const struct ask *a, struct mysqlc *sql)
 	       ask_health(&again, sql, &err) == 0 && data_get_int(now, "unhealthy", -1) == 0;
 }
 
+static int ask_restore(struct ask *a, struct mysqlc *sql, struct err *err)
+{
+	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
+	int rc = mysqlc_query(sql, "SHOW PROC '/restore'", a->by, &r, err);
+	if (rc != 0 && !(rc == MYSQLC_REFUSED && r.server_errno == UNKNOWN_PATH))
+		return rc;
+	json_object_set_new(a->answer, "restore",
+	                    json_string(rc != 0 || !r.n_rows      ? "unsupported"
+	                                : truth(&r, 0, "Awaited") ? "awaited"
+	                                                          : "done"));
+	return 0;
+}
+
 static int ask_sql(struct ask *a, const json_t *intents, struct err *err)
 {
 	_cleanup_(mysqlc_closep) struct mysqlc *sql = NULL;
@@ -197,6 +210,8 @@ static int ask_sql(struct ask *a, const json_t *intents, struct err *err)
 		rc = ask_health(a, sql, err);
 	if (rc == 0 && data_get_bool(a->target, "want.queue", false))
 		rc = observe_query_queue(a, sql, err);
+	if (rc == 0 && data_get(a->target, "restore"))
+		rc = ask_restore(a, sql, err);
 	int64_t draining = data_get_int(a->target, "want.tables_on", 0);
 	if (rc == 0 && draining > 0)
 		json_object_set_new(a->answer, "remaining", observe_tables_on(a, draining));

@@ -16,7 +16,7 @@ enum {
 	STATEMENT_MAX = 64 * 1024
 };
 enum { DAY_S = 86400, RETENTION_DAYS = 7 };
-enum { ANOTHER_JOB_RUNS = 1205, INTERRUPTED = 1317, NO_WORKER = 5905 };
+enum { ANOTHER_JOB_RUNS = 1205, INTERRUPTED = 1317, OFFLINE = 3032, NO_WORKER = 5905 };
 
 static char *read_secret(void *ask, const char *name, const char *key)
 {
@@ -89,7 +89,8 @@ static int carry_out(struct mysqlc *sql, struct observe_snapshot *s, struct err 
 	add_statement(s, retention_for(sql, s), &statement);
 	rc = mysqlc_query(sql, statement.p, by, &r, err);
 	s->final = rc == MYSQLC_REFUSED && r.server_errno != ANOTHER_JOB_RUNS &&
-	           r.server_errno != INTERRUPTED && r.server_errno != NO_WORKER;
+	           r.server_errno != INTERRUPTED && r.server_errno != NO_WORKER &&
+	           r.server_errno != OFFLINE;
 	s->reason = s->final ? "Failed" : r.server_errno == NO_WORKER ? "NoWorker" : "Interrupted";
 	if (rc == 0 && r.n_rows) {
 		(void)str_to_i64(str_of(mysqlc_cell(&r, 0, "Bytes")), &s->bytes);

@@ -14,6 +14,7 @@ static const struct {
 	const struct kube_kind *kind;
 	/* optional: its CRD may be missing; spare: a cluster may do without, so that we need not be allowed to read it */
 	bool labelled, metadata_only, optional, spare;
+	bool backups, sql_objects; /* a roost.io kind, watched with one of these flags */
 } collections[] = {
 	{ .kind = &KUBE_CLUSTER },
 	{ .kind = &KUBE_WAREHOUSE, .optional = true },
@@ -28,8 +29,19 @@ static const struct {
 	{ .kind = &KUBE_CONFIG_MAP, .metadata_only = true },
 	{ .kind = &KUBE_SCALED_OBJECT, .labelled = true, .optional = true },
 	{ .kind = &KUBE_TRIGGER_AUTH, .labelled = true, .optional = true },
+	{ .kind = &OBSERVE_BACKUP_KIND, .backups = true },
+	{ .kind = &OBSERVE_SCHEDULE_KIND, .backups = true },
+	{ .kind = &OBSERVE_RESTORE_KIND, .backups = true, .sql_objects = true },
+	{ .kind = &OBSERVE_DATABASE_KIND, .sql_objects = true },
+	{ .kind = &OBSERVE_ROLE_KIND, .sql_objects = true },
+	{ .kind = &OBSERVE_USER_KIND, .sql_objects = true },
 };
-enum { KINDS = ARRAY_LEN(collections), POOL_BYTES = 64 * 1024, TURN_MS = 5 };
+enum {
+	KINDS = ARRAY_LEN(collections),
+	POOL_BYTES = 64 * 1024,
+	TURN_MS = 5,
+	FORBIDDEN_TURN_MS = 500
+};
 /* A right may come a moment after the program; a trouble that stays is a line each so often. */
 enum { REFUSALS = 3, TELL_AGAIN_MS = 600000 };
 
@@ -40,8 +52,8 @@ struct one {
 	pthread_t thread;
 	int last_trouble;
 	int64_t told_ms;
-	bool listing;
-	unsigned refusals;
+	bool started, listing, told_of_list;
+	atomic_uint refusals; /* of its list, in a row */
 	char *refused; /* the server's words, under the lock; NULL: the kind is seen, or is not there */
 };
 
@@ -49,7 +61,7 @@ struct observe_watches {
 	struct observe_watches_config config;
 	char **namespaces;
 	struct one *ones;
-	unsigned n, started;
+	unsigned n;
 	atomic_bool stop;
 	pthread_mutex_t lock;
 };
@@ -113,7 +125,8 @@ static bool counts_as_absent(struct one *o, int rc)
 		return optional || lost_its_clusters(o);
 	if (rc != KUBE_FORBIDDEN || !o->listing)
 		return false;
-	return optional || (collections[o->number % KINDS].spare && ++o->refusals >= REFUSALS);
+	bool lasts = ++o->refusals >= REFUSALS;
+	return optional || (collections[o->number % KINDS].spare && lasts);
 }
 
 static void on_trouble(void *arg, int rc, const struct err *err)
@@ -139,31 +152,82 @@ static void on_trouble(void *arg, int rc, const struct err *err)
 	o->last_trouble = rc;
 }
 
+static void on_resource_change(void *arg, enum kube_change change, json_t *object)
+{
+	struct one *o = arg;
+	o->listing = change == KUBE_LIST_BEGIN || (o->listing && change != KUBE_LIST_END);
+	observe_resources_event(o->all->config.resources, collections[o->number % KINDS].kind,
+	                        o->ns, change, object);
+}
+
+/* Earlier releases lack some of the CRDs, and grant only `list`. That lasts, so it is logged once and not counted. */
+static void on_resource_trouble(void *arg, int rc, const struct err *err)
+{
+	struct one *o = arg;
+	const struct kube_kind *kind = collections[o->number % KINDS].kind;
+	if (rc != KUBE_FORBIDDEN && rc != KUBE_NOT_FOUND) {
+		on_trouble(o, rc, err);
+		return;
+	}
+	if (o->listing)
+		observe_resources_unlisted(o->all->config.resources, kind, o->ns);
+	else if (rc == KUBE_NOT_FOUND)
+		return;
+	if (rc != o->last_trouble || o->listing != o->told_of_list)
+		log_warn("watch=%s namespace=%s %s; check the roost.io CRDs and RBAC: %s",
+		         kind->plural, o->ns ? o->ns : "*",
+		         o->listing ? "not reconciled" : "listed periodically instead", err->msg);
+	o->last_trouble = rc;
+	o->told_of_list = o->listing;
+}
+
 static bool should_stop(void *arg)
 {
 	struct one *o = arg;
 	return atomic_load(&o->all->stop);
 }
 
+static bool is_resource(unsigned number)
+{
+	return collections[number % KINDS].backups || collections[number % KINDS].sql_objects;
+}
+
+static bool is_wanted(const struct observe_watches_config *config, unsigned number)
+{
+	return !is_resource(number) || (config->backups && collections[number % KINDS].backups) ||
+	       (config->sql_objects && collections[number % KINDS].sql_objects);
+}
+
 /* Of the kinds that a step must not be without. */
 static bool needed(unsigned number)
 {
-	return !collections[number % KINDS].metadata_only;
+	return !collections[number % KINDS].metadata_only && !is_resource(number);
 }
 
-static bool needed_synced(const struct observe_watches *w)
+enum scope_state { COVERED, LISTING, FORBIDDEN };
+
+/* Of the namespace of this watch. */
+static enum scope_state state_of(const struct observe_watches *w, unsigned number)
 {
-	for (unsigned i = 0; i < w->n; i++)
-		if (needed(i) && !observe_store_synced(w->config.store, i))
-			return false;
-	return true;
+	enum scope_state state = COVERED;
+	for (unsigned first = number - number % KINDS, i = first; i < first + KINDS; i++) {
+		if (!needed(i) || observe_store_synced(w->config.store, i))
+			continue;
+		if (w->ones[i].refusals >= REFUSALS && !collections[i % KINDS].spare)
+			return FORBIDDEN;
+		state = LISTING;
+	}
+	return state;
 }
 
-/* ConfigMaps are read when they are asked for, and there may be ten thousand that nobody asks for: their names come last. */
+/* ConfigMaps are read when they are asked for, and there may be ten thousand that nobody asks for: their names come last. So do the
+ * roost.io resources, which are reconciled against their cluster. */
 static void wait_for_turn(struct one *o)
 {
-	while (!needed(o->number) && !needed_synced(o->all) && !should_stop(o))
-		clock_sleep_ms(TURN_MS);
+	enum scope_state state;
+	while (!needed(o->number) && (state = state_of(o->all, o->number)) != COVERED &&
+	       !should_stop(o))
+		clock_sleep_ms(state == FORBIDDEN ? FORBIDDEN_TURN_MS : TURN_MS);
 }
 
 static void *watch_thread(void *arg)
@@ -186,6 +250,11 @@ static void *watch_thread(void *arg)
 	};
 	if (needed(o->number))
 		w.on_listed = on_listed;
+	if (is_resource(o->number)) {
+		w.polls_if_forbidden = true;
+		w.on_change = on_resource_change;
+		w.on_trouble = on_resource_trouble;
+	}
 	if (kube_client_new(o->all->config.kube, &kube, &err) < 0) {
 		log_error("a watch cannot start: %s", err.msg);
 		return NULL;
@@ -224,9 +293,11 @@ int observe_watches_start(const struct observe_watches_config *config, struct ob
 		               config->n, (int)(OBSERVE_WATCHES_MAX / KINDS));
 	_cleanup_(observe_watches_freep) struct observe_watches *w = new_watches(config);
 	for (unsigned i = 0; i < w->n; i++) {
+		if (!is_wanted(config, i))
+			continue;
 		if (pthread_create(&w->ones[i].thread, NULL, watch_thread, &w->ones[i]) != 0)
 			return err_set(err, -EAGAIN, "cannot start a thread");
-		w->started++;
+		w->ones[i].started = true;
 	}
 	*ret = TAKE_PTR(w);
 	return 0;
@@ -237,8 +308,9 @@ void observe_watches_free(struct observe_watches *w)
 	if (!w)
 		return;
 	atomic_store(&w->stop, true);
-	for (unsigned i = 0; i < w->started; i++)
-		pthread_join(w->ones[i].thread, NULL);
+	for (unsigned i = 0; i < w->n; i++)
+		if (w->ones[i].started)
+			pthread_join(w->ones[i].thread, NULL);
 	for (size_t i = 0; i < w->config.n; i++)
 		free(w->namespaces[i]);
 	free(w->namespaces);
@@ -249,9 +321,24 @@ void observe_watches_free(struct observe_watches *w)
 	free(w);
 }
 
+bool observe_watches_cover(struct observe_watches *w, const char *ns)
+{
+	for (unsigned i = 0; i < w->n; i += KINDS)
+		if (!w->ones[i].ns || strcmp(w->ones[i].ns, ns) == 0)
+			return state_of(w, i) == COVERED;
+	return false;
+}
+
 bool observe_watches_synced(struct observe_watches *w)
 {
-	return needed_synced(w);
+	bool some = false;
+	for (unsigned i = 0; i < w->n; i += KINDS) {
+		enum scope_state state = state_of(w, i);
+		if (state == LISTING)
+			return false;
+		some |= state == COVERED;
+	}
+	return some;
 }
 
 unsigned observe_watch_of(struct observe_watches *w, const struct kube_kind *kind, const char *ns)

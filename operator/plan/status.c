@@ -6,7 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
-#include "operator/plan/step_priv.h"
+#include "operator/plan/everyday/restore.h"
 
 static const char *const status_key[MODEL_ROLES] = { "starRocksFeStatus", "starRocksBeStatus",
 	                                             "starRocksCnStatus" };
@@ -299,6 +299,7 @@ json_t *step_status(struct step *s)
 		if (strcmp(phase, "running") == 0 || strcmp(role_phase, "failed") == 0)
 			phase = role_phase;
 	}
+	step_restore(s, switches);
 	if (recovery)
 		json_object_set_new(status, "disasterRecoveryStatus", json_deep_copy(recovery));
 	json_object_set_new(status, "phase", json_string(phase));

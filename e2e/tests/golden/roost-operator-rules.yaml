@@ -162,15 +162,25 @@
   - roostbackups
   verbs:
   - list
+  - watch
   - create
   - delete
 - apiGroups:
   - roost.io
   resources:
   - roostscheduledbackups
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - roost.io
+  resources:
   - roostrestores
   verbs:
   - list
+  - watch
+  - create
+  - patch
 - apiGroups:
   - roost.io
   resources:
@@ -187,6 +197,7 @@
   - roostusers
   verbs:
   - list
+  - watch
   - patch
 - apiGroups:
   - roost.io

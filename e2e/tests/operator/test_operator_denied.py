@@ -30,8 +30,8 @@ UNUSED = {("statefulsets", "delete"), ("persistentvolumeclaims", "get"), ("starr
     ("starrockswarehouses", "get"), ("starrockswarehouses", "patch"), ("starrockswarehouses/status", "patch"),
     ("starrockswarehouses/scale", "patch"),
     ("starrockswarehouses/finalizers", "update"), ("persistentvolumeclaims", "patch")}
-# Nor does it declare a database, role or user, have a certificate to renew, or lose a Node.
-UNUSED |= {(f"{r}/status", "patch") for r in ("roostdatabases", "roostroles", "roostusers")} | {("secrets", "update"), ("nodes", "get")}
+# Nor does it have a certificate to renew, or lose a Node. The operator runs without its flags for the roost.io resources.
+UNUSED |= {("secrets", "update"), ("nodes", "get")}
 
 
 def chart_rules():
@@ -43,7 +43,7 @@ def chart_rules():
 @functools.cache
 def rights():
     return [(group, resource, verb) for rule in chart_rules() for group in rule["apiGroups"] for resource in rule["resources"]
-            for verb in rule["verbs"]]
+            for verb in rule["verbs"] if group != "roost.io"]
 
 
 def role(namespace, without=None):

@@ -80,7 +80,12 @@ def forwarded(address, port):
 
 
 @pytest.fixture
-def site(plane, plane_namespace, tmp_path):
+def restore():
+    """The cluster's spec.restore."""
+
+
+@pytest.fixture
+def site(plane, plane_namespace, tmp_path, restore):
     for crd in (REPO / "crds").glob("roost.io_*.yaml"):
         plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", crd)
         plane.wait_established(crd.stem.removeprefix("roost.io_") + ".roost.io")
@@ -89,7 +94,11 @@ def site(plane, plane_namespace, tmp_path):
     with (Faulty(s3=False, fe_conf=conf + "aws_s3_path = roost", worker_conf=conf) as engine,
           operators(plane, plane_namespace, tmp_path) as start):
         one = Site(plane, plane_namespace, engine)
-        plane.apply([cr(plane_namespace, starRocksFeSpec=part())])
+        plane.apply([cr(plane_namespace, starRocksFeSpec=part(), **({"restore": restore} if restore else {}))])
+        if restore:
+            engine.processes["fe"].stop()
+            engine.start("fe", "env", "ROOST_AWAIT_RESTORE=true", *engine.fe_command)
+            engine.wait_alive()
         start("--backups", "--sql-objects")
         one.log = (tmp_path / "operator-0.log").read_text
         service = wait_until("the Service", lambda: plane.get("-n", plane_namespace, "svc/c-fe-service"))
@@ -238,6 +247,49 @@ def test_a_completed_restore_does_not_speak_for_a_new_cluster(site):
     site.wait("roostrestore/c", "ClusterUnavailable")
 
 
+def back_up_a_lost_shop(folder):
+    conf = f"roost_bucket_path = {folder}\n"
+    with Faulty(s3=False, fe_conf=conf + "aws_s3_path = roost", worker_conf=conf) as lost:
+        for statement in ("CREATE DATABASE shop", "CREATE TABLE shop.t AS SELECT 7 k", "CREATE REPOSITORY r ON LOCATION 's3://roost/saved'",
+                          "BACKUP CLUSTER SNAPSHOT monday TO r"):
+            lost.sql(statement)
+
+
+def test_a_declared_database_does_not_block_a_restore(site, tmp_path):
+    site.put("RoostDatabase", "shop", name="shop")
+    back_up_a_lost_shop(tmp_path)
+    site.wait("roostdatabase/shop", "Applied")
+    site.put("RoostRestore", "c", pointInTime="latest", repository={"location": "s3://roost/saved"})
+    site.wait("roostrestore/c", "Completed")
+    assert site.engine.scalar("SELECT k FROM shop.t") == 7
+
+
+@pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved"}, "snapshot": "mistyped"}])
+def test_a_cluster_accepts_no_client_until_it_is_restored(site, tmp_path):
+    back_up_a_lost_shop(tmp_path)
+    site.put("RoostDatabase", "shop", name="shop")
+    site.put("RoostBackup", "first", repository={"location": "s3://roost/saved"})
+    site.wait("src/c", "RestoreFailed", "mistyped")
+    for resource in "roostdatabase/shop", "roostbackup/first":
+        site.wait(resource, "ClusterUnavailable", "spec.restore")
+    for statement in "SELECT 1", "CREATE DATABASE d", "USE shop":
+        with pytest.raises(pymysql.OperationalError, match="3032"):
+            site.engine.sql(statement)
+    site.kubectl("patch", "src/c", "--type=merge", "-p", '{"spec": {"restore": {"snapshot": "monday"}}}')
+    site.wait("src/c", "Running")
+    assert site.engine.scalar("SELECT k FROM shop.t") == 7
+    site.wait("roostdatabase/shop", "Applied")
+    site.wait("roostbackup/first", "Completed")
+
+    # The catalog decides, so neither a restart nor the loss of the RoostRestore closes the cluster again.
+    site.wait("roostrestore/c-initial", "Completed")
+    site.kubectl("delete", "roostrestore/c-initial")
+    site.engine.processes["fe"].stop()
+    site.engine.start("fe", "env", "ROOST_AWAIT_RESTORE=true", *site.engine.fe_command)
+    assert site.engine.wait("the FE", lambda: site.engine.sql("SHOW PROC '/restore'")) == (("false",),)
+    assert not site.plane.there("-n", site.namespace, "roostrestore", "c-initial")
+
+
 def test_a_user_is_dropped_if_its_policy_changes_just_before_the_deletion(site):
     user = {"apiVersion": "roost.io/v1", "kind": "RoostUser", "metadata": {"name": "ann"},
             "spec": {"cluster": "c", "name": "ann", "passwordSecret": {"name": "ann"}}}
@@ -274,6 +326,11 @@ def test_a_schedule_with_retention_backs_up_the_previous_release(previous_releas
              retentionDays=3)
     manifest, = wait_until("a snapshot", lambda: list(tmp_path.glob("roost/saved/snapshots/nightly*")), 90)
     assert json.loads(manifest.read_text())["v"] == 12
+
+
+@pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved"}, "pointInTime": "latest"}])
+def test_a_release_that_cannot_await_a_restore_is_not_ready(previous_release, site):
+    site.wait("src/c", "RestoreUnsupported", "RoostRestore")
 
 
 def test_the_operator_issues_the_certificate(plane, plane_namespace, tmp_path):

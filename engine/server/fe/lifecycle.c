@@ -28,6 +28,7 @@
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/jobs/maintenance.h"
 #include "engine/sql/plancache/plans.h"
+#include "engine/sql/session/offline.h"
 #include "engine/sql/plancache/results.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/query/refiner.h"
@@ -122,6 +123,8 @@ static int start_ground(struct fe *fe, struct err *err)
 {
 	int rc = conf_fe_token(&fe->conf, &fe->token_file, err);
 	fe_configure_access(fe);
+	if (getenv("ROOST_AWAIT_RESTORE"))
+		sql_offline_until_restored();
 	if (rc == 0)
 		rc = open_catalog(fe, err);
 	fe->profiles = profile_open((size_t)fe->conf.profiles);

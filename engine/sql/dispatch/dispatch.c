@@ -5,6 +5,7 @@
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/session/authorize.h"
+#include "engine/sql/session/offline.h"
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/scope_priv.h"
@@ -147,7 +148,9 @@ static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink
 		return rc;
 	begins(s, st, sql);
 	bool trino = s->trino;
-	rc = sql_temporary_resolve(s, st, err);
+	rc = sql_check_online(s->server->meta, st, err);
+	if (rc == 0)
+		rc = sql_temporary_resolve(s, st, err);
 	if (rc == 0)
 		rc = sql_may_run(s, st, err);
 	if (rc == 0)

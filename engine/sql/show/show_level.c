@@ -3,6 +3,7 @@
 #include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/level.h"
 #include "engine/cluster/nodes/upgrade.h"
+#include "engine/sql/session/offline.h"
 
 enum { WAITING_MAX = 4096 };
 
@@ -25,5 +26,15 @@ int sql_show_feature_level(struct sql_session *s, const struct sql_show *q, stru
 	                   : limit <= level                 ? "HELD"
 	                                                    : "WAITING");
 	sql_rows_add(rows, buf_cstr(&waiting));
+	return 0;
+}
+
+int sql_show_awaited_restore(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                             struct err *err)
+{
+	(void)q;
+	(void)err;
+	sql_rows_init(rows, "Awaited");
+	sql_rows_add(rows, sql_is_offline(s->server->meta) ? "true" : "false");
 	return 0;
 }

@@ -42,6 +42,7 @@ metadata:
   namespace: flux-system
 spec:
   interval: 10m
+  retryInterval: 30s  # the first attempts fail until the HelmRelease has installed the CRDs
   sourceRef: {kind: GitRepository, name: platform}
   path: ./clusters/analytics
   prune: true

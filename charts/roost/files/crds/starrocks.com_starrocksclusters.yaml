@@ -7700,6 +7700,27 @@ spec:
                     minLength: 1
                     maxLength: 253
                     description: Left out, password.
+              restore:
+                type: object
+                description: 'Roost: the backup that a new cluster starts from. The cluster rejects clients until it is restored. A cluster
+                  that has data is not restored.'
+                required: [repository]
+                x-kubernetes-validations:
+                - {rule: has(self.snapshot) != has(self.pointInTime), message: specify either snapshot or pointInTime}
+                - {rule: has(self.pointInTime) || !has(self.source), message: source requires pointInTime}
+                properties:
+                  repository:
+                    type: object
+                    description: With only a location, the endpoint and credentials are those of the cluster's object storage.
+                    required: [location]
+                    properties:
+                      location: {type: string, pattern: '^s3a?://[^/]+/.+', maxLength: 1024}
+                      region: {type: string, maxLength: 64}
+                      endpoint: {type: string, maxLength: 1024}
+                      credentialsSecret: {type: string, maxLength: 253, description: A Secret with access_key and secret_key.}
+                  snapshot: {type: string, minLength: 1, maxLength: 255, description: status.snapshot of a RoostBackup.}
+                  pointInTime: {type: string, minLength: 1, maxLength: 64, description: 'An RFC 3339 time, or latest.'}
+                  source: {type: string, minLength: 1, maxLength: 64, description: Selects among several clusters that wrote to the repository.}
               workerRegistration:
                 type: string
                 enum: [RootPassword, Token]
