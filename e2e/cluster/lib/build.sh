@@ -24,11 +24,13 @@ tool_info() {
     kstatus) echo "go-kstatus|./kstatus||kstatus as a program (go, 1 min when cold)" ;;
     kwok) echo "go-kwok|sigs.k8s.io/kwok/cmd/kwok||kwok (go, 2 min when cold)" ;;
     karpenter) echo "go-karpenter|sigs.k8s.io/karpenter/kwok||Karpenter with its kwok provider (go, 3 min when cold)" ;;
+    source-controller | kustomize-controller | helm-controller)
+      echo "go-flux/controllers|github.com/fluxcd/$1||Flux's $1 (go, 10 min for all three on 2 cores when cold)" ;;
     *) return 1 ;;
   esac
 }
 
-tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter kstatus kwok karpenter kubectl'
+tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter kstatus kwok karpenter source-controller kustomize-controller helm-controller kubectl'
 
 # module_dir GO-DIR MODULE: where the module's files lie; its manifests are used
 # from there, so that they always fit the program.
@@ -104,7 +106,9 @@ compile_tool() { # NAME STAMP
   # One at a time: each uses all processors, and most of them begin with the same packages of Kubernetes.
   # A quarter of a compiler's time is its own garbage collection: with room it collects seldom.
   # Another fifth goes into inlining and debugging information, which no test needs.
-  local free_kb gogc=100
+  local free_kb gogc=100 toolchain=local
+  # Go fetches it from the module proxy.
+  [ "$dir" != go-flux/controllers ] || toolchain=go1.27.3
   free_kb=$(awk '/^MemAvailable/ { print $2 }' /proc/meminfo)
   if ((free_kb > 12 * 1024 * 1024)); then gogc=400; fi
   exec 6>"$kept/.go.lock"
@@ -112,7 +116,7 @@ compile_tool() { # NAME STAMP
   say "building $what"
   rm -f "$bin/.stamp/$1"
   long "building $1" "$log/build-$1.log" env -C "$here/$dir" \
-    CGO_ENABLED=0 GOFLAGS=-mod=readonly GOTOOLCHAIN=local GOWORK=off "GOGC=$gogc" \
+    CGO_ENABLED=0 GOFLAGS=-mod=readonly "GOTOOLCHAIN=$toolchain" GOWORK=off "GOGC=$gogc" \
     nice -n 10 go build -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l' \
     -ldflags "-s -w $ld" -o "$bin/.new.$1" "$pkg" ||
     build_failed "$1"

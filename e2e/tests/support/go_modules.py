@@ -17,7 +17,7 @@ OLDEST_KEDA = "github.com/kedacore/keda/v2@v2.14.1"
 KARPENTER = "sigs.k8s.io/karpenter@v1.14.1"
 KARPENTER_AWS = "github.com/aws/karpenter-provider-aws@v1.14.1"
 PROMETHEUS_OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
-# Of Flux' helm-controller the proxy has the types only (the controller itself: 403): a CRD is made of them, as its own build does.
+# The CRD is generated from helm-controller's types, because the controller needs a newer Go (go-flux/controllers).
 HELM_RELEASE = REPO / "e2e/cluster/go-flux"
 FLUX_KUSTOMIZE = "github.com/fluxcd/kustomize-controller@v1.7.3"
 FLUX_SOURCE = "github.com/fluxcd/source-controller@v1.8.5"
