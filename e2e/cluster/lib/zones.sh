@@ -69,6 +69,15 @@ zone_up() (
 
 zone_is_held() { [ "$(cat "/proc/$(pid_of "zone-$1")/comm")" = sleep ]; }
 
+# cgroup_weigh NODES: otherwise the pods of all nodes together get the CPU share of one process, and elections time out on a busy machine.
+cgroup_weigh() {
+  local root
+  for root in $(cgroup_roots); do
+    [ ! -e "$root/$cgroup_name/cpu.shares" ] || echo $((1024 * $1)) >"$root/$cgroup_name/cpu.shares"
+    [ ! -e "$root/$cgroup_name/cpu.weight" ] || echo $((100 * $1)) >"$root/$cgroup_name/cpu.weight"
+  done
+}
+
 # The control plane's node cannot be cut off. It keeps the pods that it has, such as DNS, and gets new ones only if no zone can take them.
 zones_up() {
   local zone
@@ -78,8 +87,45 @@ zones_up() {
   for zone in $(zones); do
     node_name=$node_name-$zone wait_for 300 node_ready || die "the node of zone $zone is not Ready: $(reason_in "$log/kubelet-$zone.log")"
   done
+  cgroup_weigh $(($1 + 1))
   kube taint node "$node_name" --overwrite node-role.kubernetes.io/control-plane:PreferNoSchedule >/dev/null
   say "nodes of the zones $(zones | xargs) are Ready"
+}
+
+zone_pod_pids() {
+  local root
+  for root in $(cgroup_roots); do
+    find "$root/$cgroup_name/zone-$1" -name cgroup.procs -exec cat {} + 2>/dev/null || true
+  done | sort -u
+}
+
+# Kills what runs on a zone's node, and succeeds if nothing did.
+zone_is_empty() {
+  local pids
+  pids=$(ip netns pids "roost-zone-$1"; zone_pod_pids "$1")
+  [ -n "$pids" ] || return 0
+  xargs kill -KILL <<<"$pids"
+  return 1
+}
+
+# Leaves the control plane's node as it was before zones_up.
+zones_remove() {
+  local zone n root
+  for zone in $(zones); do
+    n=$(zone_number "$zone")
+    wait_for 60 zone_is_empty "$zone" || die "the processes of zone $zone do not end"
+    kube delete node "$node_name-$zone" --ignore-not-found >/dev/null
+    kube delete pods --all-namespaces --field-selector "spec.nodeName=$node_name-$zone" --force >/dev/null 2>&1
+    ip route del "$pod_net.$n.0/24"
+    ip route del "$node_net.$n/32"
+    for root in $(cgroup_roots); do
+      find "$root/$cgroup_name/zone-$zone" -depth -type d -exec rmdir {} + 2>/dev/null || true
+    done
+    rm -rf --one-file-system "$data/zone-$zone" "$run/zone-$zone"
+  done
+  zones_down
+  cgroup_weigh 1
+  kube taint node "$node_name" node-role.kubernetes.io/control-plane- >/dev/null 2>&1 || true
 }
 
 zone_namespaces_left() { find /run/netns -maxdepth 1 -name 'roost-zone-?' -printf '%f\n' 2>/dev/null || true; }

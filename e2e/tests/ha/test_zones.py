@@ -1,9 +1,11 @@
 """A cluster in three zones of the local Kubernetes: the loss of a zone, and a seeded nemesis, while clients write and check a ledger.
 
-The worker nodes stay until `make down`. ROOST_SEED picks the faults, and ROOST_NEMESIS_SECONDS is the length of the run.
+ROOST_SEED picks the faults, and ROOST_NEMESIS_SECONDS is the length of the run.
 """
 
+import collections
 import contextlib
+import functools
 import itertools
 import json
 import os
@@ -12,16 +14,25 @@ import time
 
 import pymysql
 import pytest
+from pymysql.constants import CR
 
 from conftest import TOOLS, run, wait_until
-from faults_fixture import rng
-from kubelet_fixture import IMAGE, NAME, QUICK, QUICK_ROWS, Quick, roost
+from faults_fixture import rng, rounds
+from kubelet_fixture import IMAGE, NAME, QUICK, QUICK_ROWS, ROWS, Quick, images, roost
 
 pytestmark = pytest.mark.skipif(os.environ.get("ROOST_ZONES") != "1", reason="in make soak, since it adds nodes: ROOST_ZONES=1")
 ZONES = "abc"
 ZONE = "topology.kubernetes.io/zone"
-TABLES = ("replicated", "shared")
+ROLES = ("Fe", "Be", "Cn")
+TABLES = {"replicated": "'replication_num' = '3'", "shared": "'storage_volume' = 'builtin_storage_volume'"}
 RECOVERY_S = 900  # the kubelet's back-off alone can take 300
+EVICTION_S = 300  # after which Kubernetes itself replaces the pods of a lost Node
+NEMESIS_S = int(os.environ.get("ROOST_NEMESIS_SECONDS", rounds(0, 3600)))
+
+
+def is_ready(pod):
+    conditions = {c["type"]: c["status"] for c in pod["status"].get("conditions", [])}
+    return conditions.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"]
 
 
 class Zoned(Quick):
@@ -31,7 +42,7 @@ class Zoned(Quick):
         super().__init__(cluster, namespace, {"replicas": 1})
         spec = next(d for d in self.objects if d["kind"] == "StarRocksCluster")["spec"]
         in_a_zone = {"nodeSelectorTerms": [{"matchExpressions": [{"key": ZONE, "operator": "Exists"}]}]}
-        for role in "Fe", "Be", "Cn":
+        for role in ROLES:
             spec[f"starRocks{role}Spec"]["affinity"] = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": in_a_zone}}
         for role in "Fe", "Be":
             spread = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule",
@@ -42,10 +53,16 @@ class Zoned(Quick):
     def condition(self, kind):
         return next((c for c in self.object()["status"].get("conditions", []) if c["type"] == kind), {})
 
+    def leader_zone(self):
+        pod = next(row["IP"].split(".")[0] for row in self.nodes("FRONTENDS") if row["Role"] == "LEADER")
+        return self.cluster.get(*self.of, "pod", pod)["spec"]["nodeName"][-1]
+
     def recovered(self):
         def ready():
             found = self.condition("Ready")
             assert found.get("status") == "True" and found["observedGeneration"] == self.object()["metadata"]["generation"], found
+            for role in "fe", "be":
+                assert [is_ready(pod) for pod in self.pods(role)] == [True] * len(ZONES), role
             return self.try_sql(QUICK) == QUICK_ROWS
         wait_until("the cluster is ready without a person's help", ready, RECOVERY_S, every=2)
 
@@ -69,37 +86,27 @@ class Zoned(Quick):
             self.cluster.kubectl("uncordon", f"roost-{zone}")
 
     @contextlib.contextmanager
-    def evicted(self, pod):
+    def edited(self, role, fields, undo):
+        self.patch({f"starRocks{role}Spec": fields})
+        yield
+        self.patch({f"starRocks{role}Spec": undo})
+
+    def evict(self, pod):
         """A disruption budget may refuse it."""
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod, "namespace": self.namespace}}
         self.cluster.kubectl("create", "--raw", f"/api/v1/namespaces/{self.namespace}/pods/{pod}/eviction", "-f", "-",
                              stdin=json.dumps(eviction), check=False)
-        yield
-
-    @contextlib.contextmanager
-    def restarted(self):
-        self.cluster.kubectl(*self.of, "annotate", "--overwrite", f"src/{NAME}", f"roost.io/restart={time.time()}")
-        yield
-
-    @contextlib.contextmanager
-    def new_operator(self):
-        self.cluster.kubectl("-n", "roost-system", "rollout", "restart", "deployment/roost-operator")
-        yield
-
-    @contextlib.contextmanager
-    def mistyped(self, role):
-        self.patch({f"starRocks{role}Spec": {"image": "roost/engine:mistyped", "imagePullPolicy": "Never"}})
-        yield
-        self.patch({f"starRocks{role}Spec": {"image": IMAGE, "imagePullPolicy": "IfNotPresent"}})
 
 
-class Books:
-    """Writers and checked readers. A statement may fail, but none may lose, double or miss an acknowledged row."""
+class Ledger:
+    """Writers and checked readers. A statement may fail, but a row that was acknowledged or read is in every later read, once."""
 
     def __init__(self, quick):
         self.quick, self.numbers, self.ended = quick, itertools.count(), threading.Event()
-        self.booked, self.wrong, self.failed = {table: set() for table in TABLES}, [], 0
-        self.threads = [threading.Thread(target=self.repeat, args=(step, table)) for step in (self.write, self.check) for table in TABLES]
+        self.sent, self.known = {table: set() for table in TABLES}, {table: set() for table in TABLES}
+        self.done, self.errors, self.wrong = collections.Counter(), [], []
+        self.clients = [(step, table) for step in ("write", "read") for table in TABLES] + [("join", "f")]
+        self.threads = [threading.Thread(target=self.repeat, args=client) for client in self.clients]
 
     def __enter__(self):
         for thread in self.threads:
@@ -110,79 +117,156 @@ class Books:
         self.ended.set()
         for thread in self.threads:
             thread.join()
+        print(f"\ndone: {dict(self.done)}\nfailed, by error code: {dict(collections.Counter(self.errors))}")
 
     def repeat(self, step, table):
-        while not self.ended.wait(0.5):
+        while not self.ended.wait(1):
             try:
-                step(table)
-            except (OSError, pymysql.MySQLError):
-                self.failed += 1
+                getattr(self, step)(table)
+                self.done[step, table] += 1
+            except pymysql.MySQLError as error:
+                self.errors.append(error.args[0])
+                if error.args[0] != CR.CR_CONN_HOST_ERROR:
+                    log(f"    {step} {table}: {error}")
+            except Exception as error:  # the main thread reports it
+                self.wrong.append(f"{step} {table}: {error!r}")
+                log(f"WRONG {self.wrong[-1]}")
+
+    def sql(self, statement):
+        return self.quick.sql(statement, connect_timeout=3, read_timeout=60)
 
     def write(self, table):
         number = next(self.numbers)
-        self.quick.sql(f"INSERT INTO d.{table} VALUES (-1, {number}), (1, {number})", connect_timeout=3, read_timeout=60)
-        self.booked[table].add(number)
+        self.sent[table].add(number)
+        self.sql(f"INSERT INTO d.{table} VALUES (-1, {number}), (0, {number}), (1, {number})")
+        self.known[table].add(number)
 
-    def check(self, table):
-        booked = set(self.booked[table])
-        found = dict(self.quick.sql(f"SELECT number, count(*) FROM d.{table} GROUP BY number", connect_timeout=3, read_timeout=60))
-        if booked - found.keys() or set(found.values()) - {2}:
-            self.wrong.append(f"{table}: missing {booked - found.keys()}, counts {set(found.values())}")
+    def read(self, table):
+        known = set(self.known[table])
+        rows = self.sql(f"SELECT number, count(*), sum(side) FROM d.{table} GROUP BY number")
+        found = {row[0] for row in rows}
+        assert not known - found, f"lost: {sorted(known - found)}"
+        assert not found - self.sent[table], f"never written: {sorted(found - self.sent[table])}"
+        odd = [row for row in rows if row[1:] != (3, 0)]
+        assert not odd and len(found) == len(rows), f"doubled or partial: {odd}"
+        self.known[table] |= found
+
+    def join(self, table):
+        """The changing literal defeats the result cache."""
+        rows = self.sql(f"SELECT a.g, count(*) FROM d.{table} a JOIN d.{table} b ON a.k = b.k WHERE a.k >= -{next(self.numbers)} "
+                        "GROUP BY 1 ORDER BY 1")
+        assert rows == QUICK_ROWS, rows
 
     def go_on(self):
-        goals = {table: len(self.booked[table]) + 2 for table in TABLES}
-        wait_until("writes go on", lambda: all(len(self.booked[table]) >= goals[table] for table in TABLES), RECOVERY_S)
+        goals = {client: self.done[client] + 2 for client in self.clients}
+        wait_until("every client goes on", lambda: self.wrong or all(self.done[c] >= goals[c] for c in goals), RECOVERY_S)
         assert not self.wrong
 
 
+def log(text):
+    print(f"{time.strftime('%T')} {text}", flush=True)
+
+
 @pytest.fixture(scope="module")
-def zoned(cluster):
-    run(TOOLS / "up", "--nodes", str(len(ZONES)), timeout=1200)
-    run(TOOLS / "image", "engine", "operator", "minio", timeout=1800)
-    namespace = cluster.new_namespace()
-    with roost(cluster):
-        quick = Zoned(cluster, namespace)
+def nodes(cluster):
+    """Removed at the end unless they were there before, since the other tests expect one node."""
+    were_there = cluster.there("node", "roost-a")
+    try:
+        run(TOOLS / "up", "--nodes", str(len(ZONES)), timeout=1200)
+        images()
+        yield
+    finally:
+        if not were_there:
+            run(TOOLS / "down", "--nodes")
+
+
+@pytest.fixture(scope="module")
+def zoned(cluster, nodes):
+    with roost(cluster, "--set", "operator.replicas=2,scaler.replicas=2"):
+        quick = Zoned(cluster, cluster.new_namespace())
         quick.start(RECOVERY_S)
         quick.load()
         quick.recovered()
-        for table, place in zip(TABLES, ("'replication_num' = '3'", "'storage_volume' = 'builtin_storage_volume'"), strict=True):
+        for table, place in TABLES.items():
             quick.sql(f"CREATE TABLE d.{table} (side INT, number INT) DISTRIBUTED BY HASH(side) BUCKETS 2 PROPERTIES ({place})")
-        with Books(quick) as books:
-            yield quick, books
-        for table in TABLES:
-            books.check(table)
-        assert not books.wrong
-        print(f"\n{sum(map(len, books.booked.values()))} writes were acknowledged, and {books.failed} statements failed")
-    cluster.drop_namespace(namespace)
+        with Ledger(quick) as ledger:
+            ledger.go_on()
+            yield quick, ledger
+        cluster.kubectl("delete", "namespace", quick.namespace, check=False)
 
 
 @pytest.mark.timeout(3600)
 def test_the_zone_of_the_only_cn_is_lost(zoned):
-    quick, books = zoned
+    def answer():
+        """The Service still leads to the lost FE. Only connecting may fail: the query itself waits for a CN."""
+        try:
+            return quick.sql(f"{QUICK} LIMIT {ROWS}", connect_timeout=2)
+        except pymysql.OperationalError as error:
+            if error.args[0] != CR.CR_CONN_HOST_ERROR:
+                raise
+
+    quick, ledger = zoned
     zone = quick.pods()[0]["spec"]["nodeName"][-1]
     with quick.network("crash", zone):
         began = time.monotonic()
-        wait_until("a query of shared data is answered", lambda: quick.try_sql(QUICK + f" LIMIT {int(time.time())}") == QUICK_ROWS, 280)
-        print(f"\nanswered after {time.monotonic() - began:.0f} s")
+        assert wait_until("an FE accepts the query", answer) == QUICK_ROWS
+        log(f"answered after {time.monotonic() - began:.0f} s, at a load of {os.getloadavg()[0]:.0f}")
         wait_until("Degraded names the Node", lambda: f"Node roost-{zone} in zone {zone}" in quick.condition("Degraded")["message"], 120)
-        assert any(pod["spec"].get("nodeName") != f"roost-{zone}" for pod in quick.pods())
-        books.go_on()
+        wait_until("a CN runs in another zone", lambda: any(map(is_ready, quick.pods())))
+        log(f"a new CN is ready after {time.monotonic() - began:.0f} s")
+        assert time.monotonic() - began < EVICTION_S
+        ledger.go_on()
     quick.recovered()
+    ledger.go_on()
 
 
-@pytest.mark.timeout(4 * 3600)
+def zone_faults(quick):
+    faults = {name: functools.partial(quick.network, name) for name in ("cut", "mute", "crash")}
+    return faults | {"storage": quick.without_storage, "drain": quick.drained}
+
+
+def changes(quick, chance):
+    """Each takes a role, acts, and returns a context manager if it must be undone."""
+    kubectl = quick.cluster.kubectl
+    return {
+        "evict": lambda role: quick.evict(chance.choice(quick.pods(role.lower()))["metadata"]["name"]),
+        "new operator": lambda _: kubectl("-n", "roost-system", "rollout", "restart", "deployment/roost-operator"),
+        "restart": lambda _: kubectl(*quick.of, "annotate", "--overwrite", f"src/{NAME}", f"roost.io/restart={time.time()}"),
+        "good edit": lambda role: quick.patch({f"starRocks{role}Spec": {"limits": {"memory": f"{chance.randrange(1024, 2048)}Mi"}}}),
+        "scale": lambda _: quick.scale(quick.replicas() % 3 + 1),
+        "bad image": lambda role: quick.edited(role, {"image": "roost/engine:mistyped", "imagePullPolicy": "Never"},
+                                               {"image": IMAGE, "imagePullPolicy": "IfNotPresent"}),
+        "bad request": lambda role: quick.edited(role, {"requests": {"memory": "4Gi"}}, {"requests": {"memory": "192Mi"}}),
+    }
+
+
+def shuffled(chance, names):
+    """Endlessly, with every name once in each pass."""
+    while True:
+        yield from chance.sample(names, len(names))
+
+
+@pytest.mark.skipif(not NEMESIS_S, reason="in make soak")
+@pytest.mark.timeout(NEMESIS_S + 3600)
 def test_nemesis(zoned):
-    quick, books = zoned
-    chance, end = rng("nemesis"), time.monotonic() + int(os.environ.get("ROOST_NEMESIS_SECONDS", "3600"))
-    faults = {"cut": lambda zone: quick.network("cut", zone), "mute": lambda zone: quick.network("mute", zone),
-              "crash": lambda zone: quick.network("crash", zone), "storage": quick.without_storage, "drain": quick.drained,
-              "evict": lambda _: quick.evicted(chance.choice(quick.pods(chance.choice(("fe", "be", "cn"))))["metadata"]["name"]),
-              "operator": lambda _: quick.new_operator(), "restart": lambda _: quick.restarted(),
-              "bad edit": lambda _: quick.mistyped(chance.choice(("Fe", "Be", "Cn")))}
-    while time.monotonic() < end:
-        name, zone, seconds = chance.choice(sorted(faults)), chance.choice(ZONES), chance.choice((5, 30, 90))
-        print(f"{name} in zone {zone} for {seconds} s")
-        with faults[name](zone):
+    """Each round has a fault of a zone, a change, or both at once. After it the cluster must recover by itself."""
+    quick, ledger = zoned
+    chance, end = rng("nemesis"), time.monotonic() + NEMESIS_S
+    faults, actions = zone_faults(quick), changes(quick, chance)
+    for fault, change in zip(shuffled(chance, [*faults, None]), shuffled(chance, [*actions, None]), strict=False):
+        if time.monotonic() > end:
+            break
+        zone, role, seconds = chance.choice([*ZONES, quick.leader_zone()]), chance.choice(ROLES), chance.choice((5, 30, 90))
+        log(f"zone {zone}: {fault}; {role}: {change}; for {seconds} s, at a load of {os.getloadavg()[0]:.0f}")
+        steps = [(actions.get(change), role), (faults.get(fault), zone)]
+        with contextlib.ExitStack() as stack:
+            # After a bad edit, the disruption budgets would rightly refuse the drain.
+            for step, target in reversed(steps) if fault == "drain" else steps:
+                if step and isinstance(effect := step(target), contextlib.AbstractContextManager):
+                    stack.enter_context(effect)
+                time.sleep(chance.uniform(0, 5))
             time.sleep(seconds)
+        began = time.monotonic()
         quick.recovered()
-        books.go_on()
+        ledger.go_on()
+        log(f"    recovered after {time.monotonic() - began:.0f} s")

@@ -189,19 +189,19 @@ def images():
     run(TOOLS / "image", "engine", "operator", "minio", timeout=1800)
 
 
-def helm_roost():
+def helm_roost(*flags):
     """The operator and the scaler as a user installs them."""
     run(TOOLS / "helm", "upgrade", "--install", "roost", REPO / "charts/roost", "--namespace", "roost-system", "--create-namespace",
-        "--take-ownership", "--wait", "--timeout", "180s", timeout=240)
+        "--take-ownership", "--wait", "--timeout", "180s", *flags, timeout=240)
 
 
 @contextlib.contextmanager
-def roost(cluster):
+def roost(cluster, *helm_flags):
     """Installed from the chart; gone at the end unless it was there before, since other tests run an operator of their own."""
     was = cluster.there("-n", "roost-system", "deployment", "roost-operator")
     if not was:
         images()
-        helm_roost()
+        helm_roost(*helm_flags)
     yield
     if not was:
         run(TOOLS / "helm", "uninstall", "roost", "--namespace", "roost-system", "--wait", timeout=180, check=False)
