@@ -142,11 +142,22 @@ def test_an_fe_in_a_minority_refuses_clients(net, fault):
         began = time.monotonic()
         net.wait("it refuses logins", lambda: net.refuses(alone))
         print(f"\n{fault}: clients were refused after {time.monotonic() - began:.1f} s")
-        assert net.health(alone) == "MINORITY"
+        net.wait("it is not ready", lambda: net.health(alone) == "MINORITY")
         with pytest.raises(pymysql.MySQLError, match="cut off from the majority"):
             session.query("SELECT count(*) FROM d.t")
         assert net.get(alone, net.fe_ports[alone][0], "/api/d/get_load_state?label=x", Authorization="Basic cm9vdDo=")[0] == 503
         net.wait("the majority writes", lambda: net.sql(f"CREATE DATABASE IF NOT EXISTS {fault}s", fe=others[0]) is not None)
+
+
+@soak
+def test_a_leader_that_is_cut_off_refuses_queries_once_it_misses_the_workers(net):
+    alone = net.wait_together()
+    log = net.folder / f"{net.name(alone)}.log"
+    before = log.read_text().count("is not alive")
+    with net.apart([alone], [*(fe for fe in FES if fe != alone), *CNS]):
+        net.wait("it misses the workers", lambda: log.read_text().count("is not alive") >= before + len(CNS))
+        time.sleep(4)  # two censuses
+        assert net.refuses(alone)
 
 
 def test_fes_without_any_leader_answer_queries(net):

@@ -73,8 +73,9 @@ struct cluster {
 	bool beats_run, mover_run, standing_run;
 
 	/* standing.c. The times are monotonic; 0: never. */
-	_Atomic int64_t leader_ms;      /* a worker heard a leader */
-	_Atomic int64_t larger_side_ms; /* this FE had a leader, or reached most nodes */
+	_Atomic int64_t leader_ms;       /* a worker heard a leader */
+	_Atomic int64_t larger_side_ms;  /* this FE had a leader, or reached most nodes */
+	_Atomic int64_t smaller_side_ms; /* it reached too few */
 	atomic_bool was_led;
 	atomic_int behind; /* rounds in which another FE reached more workers */
 };

@@ -16,6 +16,7 @@ enum {
 	PROBE_MS = 1500,
 	PROBE_EVERY_MS = 500,
 	EVIDENCE_MS = 10 * 1000, /* older evidence does not count */
+	REJOIN_MS = 5000,        /* for a leader to reach an FE whose links work again */
 	JUST_NOW_MS = 2500,      /* two heartbeats: the leader's, and this FE's */
 	COMPARE_EVERY_MS = 1000,
 	ASK_MS = 2000,
@@ -86,10 +87,10 @@ static bool others_have_a_leader(struct cluster *c)
 }
 
 /* Without evidence either way, meta_delay_toleration_second decides if it is set. */
-static bool is_in_minority(struct cluster *c)
+static bool is_in_minority(struct cluster *c, bool in_doubt)
 {
 	int64_t larger_ms = atomic_load(&c->larger_side_ms);
-	bool larger = larger_ms && clock_mono_ms() - larger_ms < EVIDENCE_MS;
+	bool larger = !in_doubt && larger_ms && clock_mono_ms() - larger_ms < EVIDENCE_MS;
 	bool tolerated = meta_leaderless_ms(c->meta) <= c->stale_s * 1000;
 	return others_have_a_leader(c) || (!larger && !tolerated);
 }
@@ -104,7 +105,9 @@ int cluster_check_current(struct cluster *c, struct err *err)
 		               "no front end has led for %lld s, so what this one knows may be old "
 		               "(meta_delay_toleration_second = %lld)",
 		               (long long)(ms / 1000), (long long)c->stale_s);
-	if (is_in_minority(c))
+	/* One failed census stops queries, which would be stale, but not yet the health check, which would restart the FE. */
+	int64_t smaller_ms = atomic_load(&c->smaller_side_ms);
+	if (is_in_minority(c, smaller_ms && clock_mono_ms() - smaller_ms < REJOIN_MS))
 		return err_set(err, SQL_ERR(1105),
 		               "This FE is cut off from the majority of FEs, so its catalog may be "
 		               "stale; connect to another FE");
@@ -115,7 +118,7 @@ const char *cluster_unfit(struct cluster *c)
 {
 	/* An FE that is restarted in a minority must not pass its startup probe. */
 	bool starts = !atomic_load(&c->was_led) && meta_leaderless_ms(c->meta) > 0;
-	if ((starts || meta_has_waited_out(c->meta)) && is_in_minority(c))
+	if ((starts || meta_has_waited_out(c->meta)) && is_in_minority(c, false))
 		return "MINORITY";
 	return atomic_load(&c->behind) >= BEHIND_ROUNDS && !count_workers(c).alive &&
 	                       !meta_leads(c->meta)
@@ -191,8 +194,9 @@ void *cluster_standing_main(void *cluster)
 			compare = deadline_in(COMPARE_EVERY_MS);
 		} else if (!led && deadline_passed(probe)) {
 			atomic_store(&c->behind, 0);
-			if (is_on_the_larger_side(c))
-				atomic_store(&c->larger_side_ms, clock_mono_ms());
+			bool larger = is_on_the_larger_side(c);
+			atomic_store(larger ? &c->larger_side_ms : &c->smaller_side_ms,
+			             clock_mono_ms());
 			probe = deadline_in(PROBE_EVERY_MS);
 		}
 	}
