@@ -2,10 +2,14 @@
 
 import json
 
+import pytest
+
 import operator_fixture
 from conftest import wait_until
 from operator_fixture import cr, operators, part
 from cluster_status import make_ready, wait_cluster_ready
+from faults_fixture import SOAK
+from releases import release
 
 ROLES = ("fe", "be", "cn")
 
@@ -54,3 +58,31 @@ def test_a_new_version_replaces_no_pod(plane, plane_namespace, tmp_path, monkeyp
                       json.dumps({"spec": {"starRocksFeSpec": {"requests": {"memory": "300Mi"}}}}))
         wait_until("the FE's new template", lambda: make_ready(plane, ns, "fe") or policy(plane, ns, "sts", "c-fe") == "Always", 60)
         assert policy(plane, ns, "sts", "c-be") == "OnRootMismatch"
+
+
+@pytest.mark.skipif(not SOAK, reason="it builds an earlier operator: ROOST_SOAK=1")
+@pytest.mark.timeout(1800)
+def test_an_upgrade_from_the_last_release_replaces_no_pod(plane, plane_namespace, tmp_path, monkeypatch):
+    ns = plane_namespace
+
+    def state():
+        pods = {p["metadata"]["name"]: p["metadata"]["uid"] for p in plane.get("-n", ns, "pods")["items"]}
+        return pods | {f"c-{role}": plane.get("-n", ns, kind, f"c-{role}")["spec"]["template"]
+                       for kind, role in zip(("sts", "sts", "deploy"), ROLES, strict=True)}
+
+    with operators(plane, ns, tmp_path) as start:
+        with monkeypatch.context() as patch:
+            patch.setattr(operator_fixture, "OPERATOR", release("375d6c57", "roost-operator") / "roost-operator")
+            old = start()
+        plane.kubectl("-n", ns, "create", "configmap", "conf", "--from-literal=be.conf=roost_slots = 2")
+        conf = {"configMapInfo": {"configMapName": "conf", "resolveKey": "be.conf"}, "configRestartPolicy": "OnChange"}
+        plane.apply([cr(ns, starRocksFeSpec=part(), starRocksBeSpec=part(2, **conf), starRocksCnSpec=part(2))])
+        wait_cluster_ready(plane, ns, ROLES)
+        before = state()
+        old.stop()
+        start()
+        plane.kubectl("-n", ns, "scale", "src", "c", "--replicas=3")
+        wait_until("three compute nodes", lambda: plane.get("-n", ns, "deploy", "c-cn")["spec"]["replicas"] == 3, 60)
+        wait_cluster_ready(plane, ns, ROLES)
+        after = state()
+        assert {name: after.get(name) for name in before} == before
