@@ -121,7 +121,7 @@ zones_remove() {
     for root in $(cgroup_roots); do
       find "$root/$cgroup_name/zone-$zone" -depth -type d -exec rmdir {} + 2>/dev/null || true
     done
-    rm -rf --one-file-system "$data/zone-$zone" "$run/zone-$zone"
+    rm -rf --one-file-system "$data/zone-$zone" "$run/zone-$zone" "$run"/*-"$zone".pid
   done
   zones_down
   cgroup_weigh 1
