@@ -404,7 +404,7 @@ static const struct rel_expr *merged(const struct plan_star *x, enum function fu
 	if (x->regrouped)
 		partial = rel_new_aggregate(x->q, functions[function == COUNT ? SUM : function],
 		                            REL_ARGS(partial), NULL, 0);
-	return function == COUNT
+	return function == COUNT && partial->kind != REL_EXPR_COLUMN /* a measure is never NULL */
 	               ? rel_new_call(x->q, "coalesce",
 	                              REL_ARGS(partial, rel_new_constant(x->q, NULL, "0")))
 	               : partial;
@@ -424,7 +424,10 @@ static const struct rel_expr *finished(const struct plan_star *x, const struct c
 		e = plan_star_composite(x, c->node, c->parts);
 	else if (c->function != OTHER)
 		e = merged(x, c->function, c->partial);
-	return rel_new_cast(x->q, e, c->type, 0);
+	/* DuckDB looks each cast's type up in its catalog. */
+	bool is_typed =
+		e->kind == REL_EXPR_COLUMN && e->type && c->type && !strcmp(e->type, c->type);
+	return is_typed ? e : rel_new_cast(x->q, e, c->type, 0);
 }
 
 /* A pivot's conditions as keys would multiply so many groups, which DuckDB would then aggregate again. */
