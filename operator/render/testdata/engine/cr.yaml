@@ -6,7 +6,6 @@ metadata:
   uid: 11111111-2222-3333-4444-555555555555
   annotations: {roost.io/engine: "true"}
 spec:
-  restore: {repository: {location: "s3://backups/roost"}, pointInTime: latest}
   starRocksFeSpec:
     image: roost/engine:1.0.0
     imagePullPolicy: Always

@@ -79,7 +79,6 @@ spec:
         - name: ROOST_CLUSTER_FOUNDED
           valueFrom:
             configMapKeyRef: {key: persistent, name: roost-fe-founded, optional: true}
-        - {name: ROOST_AWAIT_RESTORE, value: "true"}
         - {name: ROOST_FEATURE_LEVEL_HOLD, value: "12"}
         image: roost/engine:1.0.0
         imagePullPolicy: Always
