@@ -192,17 +192,15 @@ static double scan_keeps(const struct distributor *s, const struct rel *n, const
 static double scan_selectivity(const struct distributor *s, const struct rel *n)
 {
 	const double sampled = s->kept[n->number], few_matches = 1.5;
+	if (sampled >= 0 && sampled * (double)s->known[n->number]->sample_rows >= few_matches)
+		return sampled;
 	double product = 1, lowest = 1;
 	for (size_t i = 0; i < n->where.n; i++) {
 		const double one = scan_keeps(s, n, n->where.v[i]);
 		product *= one;
 		lowest = least(lowest, one);
 	}
-	if (sampled < 0)
-		return product;
-	return sampled * (double)s->known[n->number]->sample_rows < few_matches
-	               ? least(sampled, lowest)
-	               : sampled;
+	return sampled < 0 ? product : least(sampled, lowest);
 }
 
 static void scan(struct distributor *s, struct rel *n)

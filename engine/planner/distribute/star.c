@@ -12,6 +12,7 @@ enum {
 	FEW_VALUES = 4096,
 	ROWS_PER_LOOKUP = 8, /* with fewer, a lookup costs as much as the join */
 	ROWS_PER_EXPRESSION = 3,
+	ROWS_PER_KEY = 2,
 	ROWS_PER_FILTER = 32,
 	WHY_MAX = 160,
 	OPERATORS_MAX = 256,
@@ -81,7 +82,7 @@ static bool has_rows_per_value(const struct plan_star *x, uint32_t col, double r
 /* A dictionary of such a column pays only if few groups leave the scan. */
 bool plan_star_is_nearly_unique(const struct plan_star *x, uint32_t col)
 {
-	return plan_star_is_fact(x, col) && !has_rows_per_value(x, col, 2);
+	return plan_star_is_fact(x, col) && !has_rows_per_value(x, col, ROWS_PER_KEY);
 }
 
 bool plan_star_may_be_key(const struct plan_star *x, uint32_t col)
@@ -92,7 +93,7 @@ bool plan_star_may_be_key(const struct plan_star *x, uint32_t col)
 	double share = read < all ? (double)read / (double)all : 1;
 	return type && type != XCHG_FLOAT && type != XCHG_DOUBLE &&
 	       plan_star_values(x, col) * share < (double)KEY_VALUES_MAX &&
-	       (has_rows_per_value(x, col, 2) || x->selects_first_groups);
+	       (has_rows_per_value(x, col, ROWS_PER_KEY) || x->selects_first_groups);
 }
 
 bool plan_star_has_many_values(const struct plan_star *x, const struct rel_expr *e)

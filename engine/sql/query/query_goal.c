@@ -43,11 +43,18 @@ const struct coord_terms *sql_query_exchange(struct sql_query *q)
 	return t;
 }
 
+/* Of the statement's earlier runs, or else its plan's estimate. */
+static struct admit_cost known_cost(const struct sql_query *q)
+{
+	struct admit_cost known = { .work_ms = q->dag->cost.work_ms };
+	(void)admit_history_get(q->cx->server->history, q->statement, &known);
+	return known;
+}
+
 struct plan_width sql_query_width(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	struct admit_cost known = { .work_ms = d->cost.work_ms };
-	(void)admit_history_get(q->cx->server->history, q->statement, &known);
+	const struct admit_cost known = known_cost(q);
 	const struct plan_work work = { .cpu_ms = (double)known.work_ms,
 		                        .bytes = fmax((double)d->cost.bytes * d->slots_cn,
 		                                      (double)known.bytes),
@@ -110,16 +117,14 @@ bool sql_query_shuffle_dominates(const struct sql_query *q)
 {
 	enum { ROWS_MIN = 500 * 1000, ROWS_MAX = 32 * 1000 * 1000, ROWS_PER_MS = 1000 };
 	const struct coord_dag *d = q->dag;
-	if (q->width || !useful_width(q) || d->slots_cn < 2)
+	if (q->width || d->slots_cn < 2)
 		return false;
-	struct admit_cost known = { .work_ms = d->cost.work_ms };
-	(void)admit_history_get(q->cx->server->history, q->statement, &known);
 	double rows = 0;
 	for (size_t i = 0; i + 1 < d->n_stages; i++)
 		rows = fmax(rows, (double)d->stages[i].est_rows);
 	/* The history may be of runs that had this shuffle. */
-	return rows >= (double)ROWS_MIN && rows <= (double)ROWS_MAX &&
-	       (double)known.work_ms < 2 * rows / (double)ROWS_PER_MS;
+	return rows >= (double)ROWS_MIN && rows <= (double)ROWS_MAX && useful_width(q) &&
+	       (double)known_cost(q).work_ms < 2 * rows / (double)ROWS_PER_MS;
 }
 
 /* Queries of one table prefer the same CNs, for their caches. A larger table is better spread by statement. */
