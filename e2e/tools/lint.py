@@ -58,7 +58,7 @@ NARROW = {
     "engine/common/segment": LIB[:2] + ["engine/common/types", "engine/common/exchange"],
     "engine/common/tally": LIB[:2] + ["engine/common/exchange"],
     "engine/common/s3": LIB[:3] + ["engine/common/conf"],
-    "engine/common/jdbc": LIB[:2] + ["lib/mysql"],
+    "engine/common/jdbc": LIB[:3] + ["lib/mysql"],
     "engine/catalog/raft": ["lib/base"],
     "engine/scheduler/admit": LIB[:3] + ["engine/common", "engine/common/conf"],
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],

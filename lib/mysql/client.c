@@ -16,7 +16,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/fd_bundle.h"
 #include "lib/base/vec.h"
-#include "lib/mysql/resolve.h"
+#include "lib/net/resolve.h"
 #include "lib/mysql/greeting.h"
 
 /* libmariadb's own timeouts count whole seconds for each read, so that a server which drips a byte a second
@@ -239,8 +239,10 @@ static int open_at(const struct mysqlc_address *a, const char *at, bool tls, str
 int mysqlc_open(const struct mysqlc_address *a, struct deadline by, struct mysqlc **ret,
                 struct err *err)
 {
-	struct mysqlc_addresses found;
-	int rc = mysqlc_resolve(a->host, by, a->should_stop, a->arg, &found, err);
+	struct http_addresses found;
+	int rc = http_resolve(a->host, by, a->should_stop, a->arg, &found, err);
+	if (rc == -ENOENT || rc == -EHOSTUNREACH)
+		return err_set(err, -ECONNREFUSED, "%s: the name does not resolve", a->host);
 	if (rc < 0)
 		return rc;
 	/* A certificate is for a name, and the library takes that only as what it connects to: it resolves it once more, now

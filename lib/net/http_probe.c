@@ -4,8 +4,19 @@
 #include <stdatomic.h>
 
 #include "lib/net/http_client_priv.h"
+#include "lib/net/resolve.h"
 
 static _Atomic(http_stall_fn) on_stall;
+
+/* curl has one error for an unknown name and for a resolver that cannot be reached. */
+static bool is_unknown(const char *host_port, struct deadline by)
+{
+	struct http_addresses found;
+	const char *colon = strrchr(host_port, ':');
+	autofree char *host = str_dup(
+		(struct str){ host_port, colon ? (size_t)(colon - host_port) : strlen(host_port) });
+	return http_resolve(host, by, NULL, NULL, &found, NULL) == -ENOENT;
+}
 
 enum http_probe http_probe(const char *host_port, struct deadline by)
 {
@@ -24,8 +35,9 @@ enum http_probe http_probe(const char *host_port, struct deadline by)
 	curl_easy_cleanup(e);
 	if (rc == CURLE_OK)
 		return HTTP_PROBE_OPEN;
-	return rc == CURLE_COULDNT_RESOLVE_HOST || reason == ECONNREFUSED ? HTTP_PROBE_ABSENT
-	                                                                  : HTTP_PROBE_SILENT;
+	bool absent = rc == CURLE_COULDNT_RESOLVE_HOST ? is_unknown(host_port, by)
+	                                               : reason == ECONNREFUSED;
+	return absent ? HTTP_PROBE_ABSENT : HTTP_PROBE_SILENT;
 }
 
 void http_on_stall(http_stall_fn fn)

@@ -9,8 +9,8 @@
 
 enum http_probe {
 	HTTP_PROBE_OPEN,
-	HTTP_PROBE_ABSENT, /* the port is closed, or the name does not resolve */
-	HTTP_PROBE_SILENT, /* no answer in time, or no route */
+	HTTP_PROBE_ABSENT, /* the port is closed, or the resolver says that there is no such name */
+	HTTP_PROBE_SILENT, /* no answer in time, no route, or no resolver */
 };
 /* Opens a TCP connection, without a proxy, and closes it. */
 enum http_probe http_probe(const char *host_port, struct deadline by);

@@ -7,7 +7,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
-#include "lib/mysql/resolve.h"
+#include "lib/net/resolve.h"
 
 enum { POLL_MS = 200, STACK_BYTES = 1024 * 1024 };
 
@@ -119,8 +119,8 @@ int jdbc_run_postgres(const struct jdbc_query *q, const struct jdbc_uri *uri, st
 {
 	const struct deadline by = deadline_min(q->by, deadline_in(JDBC_CONNECT_MS));
 	_cleanup_(PQfinishp) PGconn *c = NULL;
-	struct mysqlc_addresses found;
-	if (mysqlc_resolve(uri->host, by, q->should_stop, q->stop_arg, &found, err) < 0)
+	struct http_addresses found;
+	if (http_resolve(uri->host, by, q->should_stop, q->stop_arg, &found, err) < 0)
 		return err->code;
 	int rc = -ECONNREFUSED;
 	for (size_t i = 0; i < found.n && rc == -ECONNREFUSED; i++)

@@ -1,4 +1,4 @@
-#include "lib/mysql/resolve.h"
+#include "lib/net/resolve.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -19,7 +19,7 @@ struct lookup {
 	char *host;
 	bool done, left;
 	int gai;
-	struct mysqlc_addresses found;
+	struct http_addresses found;
 };
 
 static atomic_int under_way;
@@ -32,9 +32,9 @@ static void lookup_free(struct lookup *l)
 	free(l);
 }
 
-static void take(struct mysqlc_addresses *a, const struct addrinfo *ai)
+static void take(struct http_addresses *a, const struct addrinfo *ai)
 {
-	for (; ai && a->n < MYSQLC_ADDRESSES_MAX; ai = ai->ai_next)
+	for (; ai && a->n < HTTP_ADDRESSES_MAX; ai = ai->ai_next)
 		if (getnameinfo(ai->ai_addr, ai->ai_addrlen, a->text[a->n], sizeof(a->text[0]),
 		                NULL, 0, NI_NUMERICHOST) == 0)
 			a->n++;
@@ -44,7 +44,7 @@ static void *lookup_thread(void *arg)
 {
 	struct lookup *l = arg;
 	struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM }, *ai = NULL;
-	struct mysqlc_addresses found = { 0 };
+	struct http_addresses found = { 0 };
 	int gai = getaddrinfo(l->host, NULL, &hints, &ai);
 	if (gai == 0) {
 		take(&found, ai);
@@ -96,11 +96,11 @@ static bool wait_for(struct lookup *l, struct deadline by, bool (*should_stop)(v
 	return l->done;
 }
 
-int mysqlc_resolve(const char *host, struct deadline by, bool (*should_stop)(void *arg), void *arg,
-                   struct mysqlc_addresses *ret, struct err *err)
+int http_resolve(const char *host, struct deadline by, bool (*should_stop)(void *arg), void *arg,
+                 struct http_addresses *ret, struct err *err)
 {
 	char raw[sizeof(struct in6_addr)];
-	*ret = (struct mysqlc_addresses){ 0 };
+	*ret = (struct http_addresses){ 0 };
 	if (strlen(host) < sizeof(ret->text[0]) &&
 	    (inet_pton(AF_INET, host, raw) == 1 || inet_pton(AF_INET6, host, raw) == 1)) {
 		memcpy(ret->text[0], host, strlen(host) + 1);
@@ -108,7 +108,7 @@ int mysqlc_resolve(const char *host, struct deadline by, bool (*should_stop)(voi
 		return 0;
 	}
 	struct lookup *l = NULL;
-	if (atomic_fetch_add(&under_way, 1) < MYSQLC_LOOKUPS_MAX)
+	if (atomic_fetch_add(&under_way, 1) < HTTP_LOOKUPS_MAX)
 		l = lookup_start(host);
 	if (!l) {
 		atomic_fetch_sub(&under_way, 1);
@@ -128,7 +128,8 @@ int mysqlc_resolve(const char *host, struct deadline by, bool (*should_stop)(voi
 		return err_set(err, -ETIMEDOUT, "%s: the name was not resolved before the deadline",
 		               host);
 	if (gai != 0 || ret->n == 0)
-		return err_set(err, -ECONNREFUSED, "%s: %s", host,
-		               gai ? gai_strerror(gai) : "no address");
+		return err_set(err,
+		               gai == EAI_NONAME || gai == EAI_NODATA ? -ENOENT : -EHOSTUNREACH,
+		               "%s: %s", host, gai ? gai_strerror(gai) : "no address");
 	return 0;
 }
