@@ -347,6 +347,25 @@ static void a_batch_keeps_what_it_is_told(void **state)
 	}
 }
 
+/* The stub holds the first connection open and silent, like a crashed machine. */
+static void an_idle_connection_is_not_reused(void **state)
+{
+	(void)state;
+	struct stub s = { .answers = { TWICE }, .hold = true };
+	stub_start(&s);
+	_cleanup_(http_client_freep) struct http_client *c = client();
+	_cleanup_http_reply_ struct http_reply r = HTTP_REPLY_INIT;
+	autofree char *url = xasprintf("http://127.0.0.1:%d/", s.port);
+	struct http_call call = { .url = url, .by = deadline_in(30000) };
+	assert_int_equal(http_call(c, &call, &r, NULL), 0);
+	assert_int_equal(shutdown(s.fd, SHUT_RDWR), 0);
+	clock_sleep_ms(5100);
+	call.by = deadline_in(10000);
+	assert_int_equal(http_call(c, &call, &r, NULL), -ECONNREFUSED);
+	stub_stop(&s);
+	buf_free(&s.seen);
+}
+
 static void small_things(void **state)
 {
 	(void)state;
@@ -391,6 +410,7 @@ int main(void)
 		cmocka_unit_test(calls_can_be_ended),
 		cmocka_unit_test(a_batch_runs_side_by_side),
 		cmocka_unit_test(a_batch_keeps_what_it_is_told),
+		cmocka_unit_test(an_idle_connection_is_not_reused),
 		cmocka_unit_test(small_things),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

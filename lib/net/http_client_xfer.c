@@ -16,6 +16,8 @@ enum {
 	REDIRECTS_MAX = 3,
 	STALL_MS = 900, /* curl reports the progress of an idle call about once a second */
 	ASK_EVERY_MS = 500,
+	CONNECT_MS = 10 * 1000,
+	IDLE_REUSE_S = 4,
 	RETRY_AFTER_CAP_MS = 60 * 1000,
 	RETRY_AFTER_ABSURD_S = 24 * 3600,
 };
@@ -364,7 +366,11 @@ static void set_common(struct http_xfer *x, bool https)
 	curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
 	curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, left);
-	curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT_MS, left);
+	curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT_MS,
+	                 x->call.external || left < CONNECT_MS ? left : (long)CONNECT_MS);
+	/* A crashed machine closes no connection, and its pod returns under the same name at another address. */
+	if (!x->call.external)
+		curl_easy_setopt(e, CURLOPT_MAXAGE_CONN, (long)IDLE_REUSE_S);
 	/* Else a call whose name lookup hangs would wait for it past its deadline. */
 	curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
 	curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
