@@ -149,15 +149,16 @@ def test_an_fe_in_a_minority_refuses_clients(net, fault):
         net.wait("the majority writes", lambda: net.sql(f"CREATE DATABASE IF NOT EXISTS {fault}s", fe=others[0]) is not None)
 
 
-@soak
-def test_a_leader_that_is_cut_off_refuses_queries_once_it_misses_the_workers(net):
+@pytest.mark.parametrize("workers", [CNS[:2], pytest.param((), marks=soak)])
+def test_a_leader_that_is_cut_off_answers_no_query(net, workers):
+    """With two CNs its side has half of the nodes, and all of them seem alive for some seconds."""
     alone = net.wait_together()
-    log = net.folder / f"{net.name(alone)}.log"
-    before = log.read_text().count("is not alive")
-    with net.apart([alone], [*(fe for fe in FES if fe != alone), *CNS]):
-        net.wait("it misses the workers", lambda: log.read_text().count("is not alive") >= before + len(CNS))
-        time.sleep(4)  # two censuses
-        assert net.refuses(alone)
+    inside = [alone, *workers]
+    outside = [at for at in FES + CNS if at not in inside]
+    with net.connect(fe=alone) as session, net.apart(inside, outside):
+        time.sleep(1)  # its lease
+        with pytest.raises(pymysql.MySQLError, match="cut off from the majority"):
+            session.query("SHOW DATABASES")
 
 
 def test_fes_without_any_leader_answer_queries(net):

@@ -50,6 +50,11 @@ struct cluster_live {
 
 void cluster_live_free(struct cluster_live *l);
 
+/* The voting FEs, and how many of them this FE reached since it lost its leader; 0: not counted yet. */
+struct cluster_census {
+	int voters, reached;
+};
+
 struct cluster {
 	struct meta *meta;
 	char *token_file, *fe_rpc;
@@ -76,6 +81,7 @@ struct cluster {
 	_Atomic int64_t leader_ms;       /* a worker heard a leader */
 	_Atomic int64_t larger_side_ms;  /* this FE had a leader, or reached most nodes */
 	_Atomic int64_t smaller_side_ms; /* it reached too few */
+	_Atomic struct cluster_census census;
 	atomic_bool was_led;
 	atomic_int behind; /* rounds in which another FE reached more workers */
 };

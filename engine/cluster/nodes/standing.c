@@ -61,19 +61,28 @@ static void probe_frontend(void *arg, size_t i)
 	                                        HTTP_PROBE_SILENT);
 }
 
-/* An FE that is known to be down counts: it belongs to no other majority. Silent FEs are taken for down only if most of all nodes answer. */
-static bool is_on_the_larger_side(struct cluster *c)
+/* An FE that is known to be down counts as reached: it belongs to no other majority. */
+static void take_census(struct cluster *c)
 {
 	autofree struct census *census = xcalloc(1, sizeof(*census));
 	size_t n = meta_frontends(c->meta, census->fes);
-	int voters = 0, answers = 0;
+	struct cluster_census result = { 0 };
 	thread_each(n, META_FRONTENDS_MAX, probe_frontend, census);
 	for (size_t i = 0; i < n; i++) {
-		voters += census->fes[i].voter;
-		answers += census->answers[i];
+		result.voters += census->fes[i].voter;
+		result.reached += census->answers[i];
 	}
+	atomic_store(&c->census, result);
+}
+
+/* Silent FEs are taken for down only if most nodes answer and no worker is silent: with a worker, they could accept writes. */
+static bool is_on_the_larger_side(struct cluster *c)
+{
+	struct cluster_census fes = atomic_load(&c->census);
 	struct workers w = count_workers(c);
-	return 2 * answers >= voters || 2 * (answers + w.alive + w.closed) > voters + w.all;
+	return fes.voters &&
+	       (2 * fes.reached >= fes.voters ||
+	        (w.heard + w.closed == w.all && 2 * (fes.reached + w.all) > fes.voters + w.all));
 }
 
 /* Whether the workers heard a leader well after this FE had lost its own. */
@@ -105,9 +114,11 @@ int cluster_check_current(struct cluster *c, struct err *err)
 		               "no front end has led for %lld s, so what this one knows may be old "
 		               "(meta_delay_toleration_second = %lld)",
 		               (long long)(ms / 1000), (long long)c->stale_s);
-	/* One failed census stops queries, which would be stale, but not yet the health check, which would restart the FE. */
+	/* Doubt stops queries, which would be stale, but not yet the health check, which would restart the FE. */
 	int64_t smaller_ms = atomic_load(&c->smaller_side_ms);
-	if (is_in_minority(c, smaller_ms && clock_mono_ms() - smaller_ms < REJOIN_MS))
+	bool in_doubt = !is_on_the_larger_side(c) ||
+	                (smaller_ms && clock_mono_ms() - smaller_ms < REJOIN_MS);
+	if (is_in_minority(c, in_doubt))
 		return err_set(err, SQL_ERR(1105),
 		               "This FE is cut off from the majority of FEs, so its catalog may be "
 		               "stale; connect to another FE");
@@ -186,6 +197,7 @@ void *cluster_standing_main(void *cluster)
 		bool led = meta_leaderless_ms(c->meta) == 0;
 		if (led) {
 			atomic_store(&c->was_led, true);
+			atomic_store(&c->census, (struct cluster_census){ 0 });
 			/* A slow first census must not make it a minority. */
 			atomic_store(&c->larger_side_ms, clock_mono_ms());
 		}
@@ -194,8 +206,9 @@ void *cluster_standing_main(void *cluster)
 			compare = deadline_in(COMPARE_EVERY_MS);
 		} else if (!led && deadline_passed(probe)) {
 			atomic_store(&c->behind, 0);
-			bool larger = is_on_the_larger_side(c);
-			atomic_store(larger ? &c->larger_side_ms : &c->smaller_side_ms,
+			take_census(c);
+			atomic_store(is_on_the_larger_side(c) ? &c->larger_side_ms
+			                                      : &c->smaller_side_ms,
 			             clock_mono_ms());
 			probe = deadline_in(PROBE_EVERY_MS);
 		}
