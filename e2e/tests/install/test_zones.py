@@ -20,7 +20,6 @@ from conftest import TOOLS, run, wait_until
 from faults_fixture import rng, rounds
 from kubelet_fixture import IMAGE, NAME, QUICK, QUICK_ROWS, ROWS, Quick, images, roost
 
-pytestmark = pytest.mark.skipif(os.environ.get("ROOST_ZONES") != "1", reason="in make soak, since it adds nodes: ROOST_ZONES=1")
 ZONES = "abc"
 ZONE = "topology.kubernetes.io/zone"
 ROLES = ("Fe", "Be", "Cn")
@@ -170,6 +169,8 @@ def log(text):
 @pytest.fixture(scope="module")
 def nodes(cluster):
     """Removed at the end unless they were there before, since the other tests expect one node."""
+    if cluster.foreign:
+        pytest.skip("it adds nodes to the local cluster")
     were_there = cluster.there("node", "roost-a")
     try:
         run(TOOLS / "up", "--nodes", str(len(ZONES)), timeout=1200)
