@@ -37,6 +37,7 @@ static const struct data_field snap_rows[] = {
 	SNAP(tasks, DATA_INT),
 	SNAP(slots, DATA_INT),
 	SNAP(slots_of_a_node, DATA_INT),
+	{ "blacklisted", DATA_INT, offsetof(struct source_snapshot, blacklisted), false },
 	{ "unqueued", DATA_BOOL, offsetof(struct source_snapshot, unqueued), false },
 	{ "needs_node", DATA_BOOL, offsetof(struct source_snapshot, needs_node), false },
 };

@@ -143,6 +143,7 @@ static struct demand measure(const struct source_limits *l, const struct source_
 	if (!d.worth && d.need > snap->nodes)
 		d.need = at_least(snap->nodes, nodes_for((double)d.running, d.node_slots));
 	d.need = at_least(d.need, with_headroom(l, &d, s, now));
+	d.need += d.need ? snap->blacklisted : 0;
 	d.need = clamp(at_least(d.need, snap->needs_node), l);
 	return d;
 }

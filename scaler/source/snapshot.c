@@ -47,6 +47,9 @@ static int take_node(const json_t *node, const char *own, struct source_snapshot
 	s->tasks += running;
 	if (data_get_bool(node, "draining", false)) {
 		s->draining++;
+		/* A BE is not replaced: it holds data, and a new one would stay. */
+		s->blacklisted +=
+			data_get_bool(node, "blacklisted", false) && strcmp(own, "cn") == 0;
 		return 0;
 	}
 	s->nodes++;

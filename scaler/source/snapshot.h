@@ -29,6 +29,7 @@ struct source_snapshot {
 	/* Compute nodes that are alive. */
 	int64_t nodes;           /* not draining */
 	int64_t draining;        /* leaving */
+	int64_t blacklisted;     /* of those: it keeps its replica, but cannot work */
 	int64_t idle_nodes;      /* not draining, nothing runs there */
 	int64_t tasks;           /* running on all of them */
 	int64_t slots;           /* of those not draining, together */

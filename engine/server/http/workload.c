@@ -13,12 +13,15 @@ static json_t *list_nodes(const struct cluster_node *nodes, size_t n, enum meta_
 {
 	json_t *list = json_array();
 	for (const struct cluster_node *node = nodes; node < nodes + n; node++) {
+		bool blacklisted = node->draining &&
+		                   (node->blacklisted_ts || node->misses[0] || node->unwritable);
 		if (node->alive && node->role == role && node->warehouse == warehouse)
 			json_array_append_new(
-				list, json_pack("{s:I, s:s, s:i, s:i, s:b, s:s, s:I, s:I}", "id",
-			                        (json_int_t)node->id, "address", node->host,
+				list, json_pack("{s:I, s:s, s:i, s:i, s:b, s:o*, s:s, s:I, s:I}",
+			                        "id", (json_int_t)node->id, "address", node->host,
 			                        "slots", node->slots, "running", node->running,
-			                        "draining", node->draining, "role",
+			                        "draining", node->draining, "blacklisted",
+			                        blacklisted ? json_true() : NULL, "role",
 			                        role == META_BE ? "be" : "cn", "cached_bytes",
 			                        (json_int_t)node->cached_bytes, "memory_bytes",
 			                        (json_int_t)rpc_query_memory(node->mem_limit)));

@@ -72,6 +72,11 @@ static int64_t cost_of(const struct candidate *c)
 	return running * (CACHED_MAX + 1) + cached;
 }
 
+static bool is_blacklisted(const struct candidate *c)
+{
+	return data_get_bool(c->row, "blacklisted", false);
+}
+
 /* ---- who leaves ---- */
 /* As a ReplicaSet chooses: what does not serve goes before what does, then by cost. Whoever was chosen stays so, unless
  * another one runs less. */
@@ -80,6 +85,8 @@ static int cheapest_first(const void *a, const void *b)
 	const struct candidate *x = a, *y = b;
 	if (x->serves != y->serves)
 		return x->serves ? 1 : -1;
+	if (is_blacklisted(x) != is_blacklisted(y))
+		return is_blacklisted(x) ? -1 : 1;
 	int64_t xr = data_get_int(x->row, "running", 0), yr = data_get_int(y->row, "running", 0);
 	if (xr != yr)
 		return xr < yr ? -1 : 1;
@@ -186,7 +193,7 @@ static void unmark(struct step *s, const struct candidate *c, size_t n, size_t v
 {
 	json_t *nodes = json_array();
 	for (size_t i = victims; i < n; i++) {
-		if (!c[i].ip ||
+		if (!c[i].ip || is_blacklisted(&c[i]) ||
 		    !(sure ? data_get_bool(c[i].row, "draining", false) : c[i].chosen_before))
 			continue;
 		json_array_append_new(nodes, json_string(c[i].ip));

@@ -61,6 +61,12 @@ static void work_first_then_the_cache(void **state)
 		{ NODE("0", "0", "9" MIB, "false") "," NODE("1", "2", "0", "false") "," NODE(
 			  "2", "1", "5" MIB, "false"),
 		  "60: 0 2", 1 },
+		/* A blacklisted one goes first, or else keeps its mark. */
+		{ NODE("0", "0", "0", "false") "," NODE(
+			  "1", "0", "8" MIB,
+			  "true,\"blacklisted\":true") "," NODE("2", "0", "9" MIB,
+		                                                "true,\"blacklisted\":true"),
+		  "60: 1", 2 },
 		/* A full cache never weighs as much as one query. */
 		{ NODE("0", "0", "900000000000000000",
 		       "false") "," NODE("1", "1", "0", "false") "," NODE("2", "1", "0", "false"),
