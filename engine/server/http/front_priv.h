@@ -118,6 +118,9 @@ struct front_stats front_get_stats(struct front *f);
 /* login.c. 0: *ret_user and *ret_groups (optional) are the caller's; else the status to answer with, and err says why. */
 int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
                 struct err *err);
+/* For routes that read or load tables, which a cluster that awaits its restore refuses. */
+int front_login_online(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
+                       struct err *err);
 /* meta_authenticate(), with a line in the audit log for a refusal. */
 int front_authenticate(struct front *f, const char *name, const char *password, const char *peer,
                        char out[META_USER_MAX], json_t **ret_groups, struct err *err);

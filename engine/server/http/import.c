@@ -163,7 +163,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	json_t *groups = NULL;
 	if (front_rejects_site(f, r))
 		return;
-	int denied = front_login(f, r, &account, &groups, &err);
+	int denied = front_login_online(f, r, &account, &groups, &err);
 	if (denied) {
 		http_answer_error(r, denied, "%s", err.msg);
 		return;

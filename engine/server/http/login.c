@@ -4,6 +4,7 @@
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/state/login.h"
 #include "engine/cluster/nodes/standing.h"
+#include "engine/sql/session/offline.h"
 #include "engine/common/sqlerr.h"
 #include "engine/catalog/meta/authenticate.h"
 #include "lib/base/fd.h"
@@ -62,6 +63,14 @@ int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **r
 	}
 	front_challenge(r);
 	return 401;
+}
+
+int front_login_online(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
+                       struct err *err)
+{
+	return sql_check_online(f->config.meta, NULL, err) < 0
+	               ? 503
+	               : front_login(f, r, ret_user, ret_groups, err);
 }
 
 void front_challenge(struct http_req *r)

@@ -78,7 +78,7 @@ void front_query_plan(void *arg, struct http_req *r)
 		http_answer_error(r, 405, "method not allowed here");
 		return;
 	}
-	int denied = front_login(f, r, &account, &groups, &err);
+	int denied = front_login_online(f, r, &account, &groups, &err);
 	if (denied || data_json_parse(http_req_body(r), &body, &err) < 0) {
 		refuse(r, denied ? denied : 400, err.msg);
 		return;

@@ -63,7 +63,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 		return;
 	}
 	struct err err = ERR_INIT;
-	int denied = front_login(f, r, &user, NULL, &err);
+	int denied = front_login_online(f, r, &user, NULL, &err);
 	if (denied) {
 		refuse(r, denied, err.msg);
 		return;

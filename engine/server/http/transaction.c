@@ -66,7 +66,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	autofree char *user = NULL;
 	struct err err = ERR_INIT;
 	_cleanup_json_ json_t *groups = NULL;
-	int denied = front_login(f, r, &user, &groups, &err);
+	int denied = front_login_online(f, r, &user, &groups, &err);
 	if (denied || !db || !label) {
 		say(r, denied ? denied : 200, "FAILED",
 		    denied ? err.msg : "the headers db and label are needed");
@@ -117,7 +117,7 @@ void front_label_state(void *front, struct http_req *r)
 	}
 	struct err err = ERR_INIT;
 	_cleanup_json_ json_t *groups = NULL;
-	int denied = front_login(f, r, &user, &groups, &err);
+	int denied = front_login_online(f, r, &user, &groups, &err);
 	if (denied) {
 		say(r, denied, "FAILED", err.msg);
 		return;

@@ -42,7 +42,7 @@ static bool runs_offline(enum sql_statement_kind kind)
 
 int sql_check_online(struct meta *m, const struct sql_statement *st, struct err *err)
 {
-	if (!sql_is_offline(m) || runs_offline(st->kind))
+	if (!sql_is_offline(m) || (st && runs_offline(st->kind)))
 		return 0;
 	return err_set(err, SQL_ERR(SERVER_OFFLINE_MODE),
 	               "The cluster is offline until it is restored from its backup");

@@ -8,6 +8,7 @@
 
 void sql_offline_until_restored(void); /* before the servers start */
 bool sql_is_offline(struct meta *m);
+/* st NULL: an access to tables that is no statement. */
 int sql_check_online(struct meta *m, const struct sql_statement *st, struct err *err);
 
 #endif
