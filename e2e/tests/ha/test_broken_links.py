@@ -218,3 +218,15 @@ def test_the_leader_stays_when_it_is_first_to_notice_a_dead_worker():
         net.processes.pop("cn0").stop(signal.SIGKILL)
         time.sleep(8)
         assert net.wait_together() == leader
+
+
+@soak
+def test_an_observer_answers_when_the_machine_of_the_only_voter_is_lost():
+    net = Network()
+    net.fes, net.want["cn"] = 1, 1
+    with net:
+        net.add_fe(1, "OBSERVER")
+        net.wait_together()
+        net.cut(1, 0)
+        net.kill_fe(0)
+        assert net.sql("SELECT 1", fe=1) == ((1,),)

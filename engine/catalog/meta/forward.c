@@ -233,31 +233,38 @@ int meta_ask_submit(struct meta *m, const json_t *command, json_t **ret_result, 
 	                       META_ASK_ONCE, deadline_in(META_ASK_MS), ret_result, err);
 }
 
+bool meta_ask_frontend(struct meta *m, const struct meta_frontend *f, const char *what,
+                       const json_t *p, struct deadline by, json_t **ret_r)
+{
+	struct meta_quorum *q = quorum_of(m);
+	_cleanup_buf_ struct buf at = BUF_INIT(META_ADDRESS_MAX);
+	_cleanup_json_ json_t *answer = NULL,
+			      *question = json_pack("{s:i, s:s, s:O, s:b}", "v", RPC_VERSION, "do",
+	                                            what, "p", p, "any", true);
+	const struct meta_peers_wait wait = { .by = by };
+	(void)http_host_port(f->host, f->edit_log_port, &at);
+	if (!q ||
+	    meta_peers_request(q->peers, buf_cstr(&at), question, false, &wait, &answer,
+	                       &(struct err)ERR_INIT) != 0 ||
+	    data_get_int(answer, "rc", 0) != 0)
+		return false;
+	*ret_r = json_incref(json_object_get(answer, "r"));
+	return true;
+}
+
 void meta_ask_others(struct meta *m, const char *what, const json_t *p, struct deadline by,
                      bool (*fn)(void *arg, const json_t *r), void *arg)
 {
-	struct meta_quorum *q = quorum_of(m);
-	struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
-	size_t n = q ? meta_frontends(m, all) : 0;
-	_cleanup_json_ json_t *question = json_pack("{s:i, s:s, s:O, s:b}", "v", RPC_VERSION, "do",
-	                                            what, "p", p, "any", true);
+	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
+	size_t n = quorum_of(m) ? meta_frontends(m, all) : 0;
 	for (size_t i = 0; i < n; i++) {
-		_cleanup_json_ json_t *answer = NULL;
-		struct err err = ERR_INIT;
-		struct buf at = BUF_INIT(META_ADDRESS_MAX);
-		if (all[i].self || !all[i].id)
-			continue;
-		(void)http_host_port(all[i].host, all[i].edit_log_port, &at);
-		const struct meta_peers_wait wait = { .by = deadline_min(by,
-			                                                 deadline_in(OTHERS_MS)) };
-		int rc = meta_peers_request(q->peers, buf_cstr(&at), question, false, &wait,
-		                            &answer, &err);
-		buf_free(&at);
-		if (rc == 0 && data_get_int(answer, "rc", 0) == 0 &&
-		    fn(arg, json_object_get(answer, "r")))
+		_cleanup_json_ json_t *r = NULL;
+		if (!all[i].self && all[i].id &&
+		    meta_ask_frontend(m, &all[i], what, p, deadline_min(by, deadline_in(OTHERS_MS)),
+		                      &r) &&
+		    fn(arg, r))
 			break;
 	}
-	free(all);
 }
 
 /* ---- who is asked ---- */

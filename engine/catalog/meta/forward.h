@@ -30,6 +30,10 @@ int meta_ask_leader(struct meta *m, const char *what, json_t *p, int how, struct
 /* Of each other FE that answers, until fn says that it is enough. */
 void meta_ask_others(struct meta *m, const char *what, const json_t *p, struct deadline by,
                      bool (*fn)(void *arg, const json_t *r), void *arg);
+struct meta_frontend;
+/* The same of one FE. False: it gave no answer. */
+bool meta_ask_frontend(struct meta *m, const struct meta_frontend *f, const char *what,
+                       const json_t *p, struct deadline by, json_t **ret_r);
 
 /* For questions that this room does not know: -ENOENT: nor does fn. After a call with NULL none is under way. */
 typedef int (*meta_answer_fn)(void *arg, const char *what, const json_t *p, json_t **ret_r,

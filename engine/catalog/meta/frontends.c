@@ -1,6 +1,7 @@
 #include "engine/catalog/state/frontends.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/meta/forward.h"
@@ -8,6 +9,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/common/rpc.h"
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
@@ -163,6 +165,30 @@ static int64_t unled_ms(struct meta *m, bool noticed)
 int64_t meta_leaderless_ms(struct meta *m)
 {
 	return unled_ms(m, false);
+}
+
+int64_t meta_leader_heard_ms(struct meta *m)
+{
+	struct meta_quorum_view v = { 0 };
+	if (quorum_of(m))
+		meta_quorum_look(quorum_of(m), &v);
+	return v.leader_heard_ms;
+}
+
+void meta_set_outlived(struct meta *m, bool outlived)
+{
+	struct err err = ERR_INIT;
+	autofree char *path = xasprintf("%s/outlived", m->config.dir);
+	if (fd_exists(path) == outlived)
+		return;
+	if (outlived ? fd_write_file(path, "", 0, 0600, &err) < 0 : unlink(path) < 0)
+		log_warn("could not %s %s", outlived ? "write" : "remove", path);
+}
+
+bool meta_is_outlived(struct meta *m)
+{
+	autofree char *path = xasprintf("%s/outlived", m->config.dir);
+	return fd_exists(path);
 }
 
 bool meta_has_waited_out(struct meta *m)

@@ -1,5 +1,6 @@
 /* A worker that is alive but cannot work, because of its disk or its network, is drained, provided that others can serve all its
  * data. Otherwise it keeps its tasks, and only writers that have a choice avoid a failing disk. */
+#include "engine/catalog/state/volume.h"
 #include "engine/cluster/nodes/blame.h"
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "lib/base/log.h"
@@ -70,8 +71,26 @@ static void take_verdict(struct cluster_live *l, const struct cluster_witness *w
 	               w->storage ? "object storage at" : "the worker at", w->misses);
 }
 
+/* With the catalog's lock. */
+static json_t *volume_endpoints(const struct cluster *c, const json_t *definitions)
+{
+	json_t *endpoints = json_array();
+	for (size_t i = 0; i <= json_array_size(definitions);
+	     i++) { /* the last is the built-in one */
+		_cleanup_json_ json_t *properties =
+			json_pack("{s:s*}", "storage_volume",
+		                  data_get_str(json_array_get(definitions, i), "name"));
+		struct meta_volume v =
+			meta_volume_of(c->meta, properties, (struct meta_volume){ c->s3_json, "" });
+		_cleanup_json_ json_t *s3 = v.s3_json ? json_loads(v.s3_json, 0, NULL) : NULL;
+		if (data_get_str(s3, "endpoint"))
+			json_array_append(endpoints, json_object_get(s3, "endpoint"));
+	}
+	return endpoints;
+}
+
 /* Sets missed[i] to what c->live.v[i] is cut off from. */
-static void review_links(struct cluster *c, const char **missed)
+static void review_links(struct cluster *c, const json_t *volumes, const char **missed)
 {
 	autofree struct cluster_witness *all = xcalloc(c->live.n + 1, sizeof(*all));
 	size_t n = 0;
@@ -80,7 +99,7 @@ static void review_links(struct cluster *c, const char **missed)
 			all[n++] = (struct cluster_witness){ .rpc = c->live.v[i]->node.rpc,
 				                             .reach = c->live.v[i]->reach };
 	json_decref(c->probes);
-	c->probes = cluster_blame(all, n);
+	c->probes = cluster_blame(all, n, volumes);
 	for (size_t i = 0, at = 0; i < c->live.n; i++) {
 		const struct cluster_witness *w = &all[c->live.v[i]->node.alive ? at++ : n];
 		take_verdict(c->live.v[i], w);
@@ -95,10 +114,13 @@ void cluster_review_avoided(struct cluster *c)
 	if (clock_mono_ms() < c->avoided_due_ms)
 		return;
 	c->avoided_due_ms = clock_mono_ms() + REVIEW_MS;
+	_cleanup_json_ json_t *definitions =
+		json_array_size(c->probes) ? meta_definitions(c->meta, META_VOLUME) : NULL;
 	meta_rdlock(c->meta);
+	_cleanup_json_ json_t *volumes = volume_endpoints(c, definitions);
 	pthread_mutex_lock(&c->lock);
 	autofree const char **missed = (const char **)xcalloc(c->live.n + 1, sizeof(*missed));
-	review_links(c, missed);
+	review_links(c, volumes, missed);
 	for (size_t i = 0; i < c->live.n; i++) {
 		struct cluster_live *l = c->live.v[i];
 		l->avoided =

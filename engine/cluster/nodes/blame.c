@@ -12,6 +12,7 @@ struct trial {
 	json_t *places; /* {rpc: index} */
 	int *faults;    /* failed probes less good ones, from and to each worker */
 	json_t *probes;
+	const json_t *volumes;
 };
 
 static size_t place_of(const struct trial *t, const char *rpc)
@@ -42,9 +43,29 @@ static void count_faults(struct trial *t, size_t from)
 	}
 }
 
+/* The address may have a bucket before the endpoint's host. */
+static bool is_of_a_volume(const struct trial *t, const char *address)
+{
+	DATA_EACH(volume, t->volumes) {
+		struct str endpoint = data_str(volume);
+		bool https = str_starts(endpoint, "https://");
+		const char *host = strstr(endpoint.p, "://");
+		host = host ? host + 3 : endpoint.p;
+		int len = (int)strcspn(host, "/");
+		autofree char *as_is = xasprintf(".%.*s", len, host),
+			      *with_port = xasprintf("%s:%d", as_is, https ? 443 : 80),
+			      *name = xasprintf(".%s", address);
+		if (str_ends(str_of(name), as_is) || str_ends(str_of(name), with_port))
+			return true;
+	}
+	return false;
+}
+
 static void judge_storage(struct trial *t, size_t from, const char *address, int64_t stalled_ms)
 {
 	bool reached = false;
+	if (stalled_ms >= RPC_STALL_RECENT_MS && !is_of_a_volume(t, address))
+		return;
 	for (size_t i = 0; i < t->n && !reached; i++)
 		reached = data_get_bool(json_object_get(t->all[i].reach, address), "ok", false);
 	if (reached || stalled_ms < RPC_STALL_RECENT_MS)
@@ -82,11 +103,11 @@ static void judge(struct trial *t, size_t from, bool storage)
 	}
 }
 
-json_t *cluster_blame(struct cluster_witness *all, size_t n)
+json_t *cluster_blame(struct cluster_witness *all, size_t n, const json_t *volumes)
 {
 	_cleanup_json_ json_t *places = json_object();
 	autofree int *faults = xcalloc(n + 1, sizeof(*faults));
-	struct trial t = { all, n, places, faults, json_array() };
+	struct trial t = { all, n, places, faults, json_array(), volumes };
 	for (size_t i = 0; i < n; i++) {
 		json_object_set_new(places, all[i].rpc, json_integer((json_int_t)i));
 		all[i].misses = NULL;

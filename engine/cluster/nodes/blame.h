@@ -15,7 +15,8 @@ struct cluster_witness { /* a live worker */
 	bool storage;       /* out: that is object storage */
 };
 
-/* Returns the addresses that all workers are to probe. */
-json_t *cluster_blame(struct cluster_witness *all, size_t n);
+/* Returns the addresses that all workers are to probe. volumes: the endpoints of the storage volumes. Blame for another address
+ * ends soon after the last stall, since no query may need it again. */
+json_t *cluster_blame(struct cluster_witness *all, size_t n, const json_t *volumes);
 
 #endif

@@ -12,7 +12,8 @@
 #define GOOD(to) "\"" to "\":{\"ok\":true}"
 #define BAD(to) "\"" to "\":{\"ok\":false}"
 #define STALLED(to) "\"" to "\":{\"ok\":false,\"stalled_ms\":5}"
-#define STORE(ms) "\"s3\":{\"ok\":false,\"stalled_ms\":" #ms ",\"storage\":true}"
+#define STORE(ms) STORE_AT("s3", ms)
+#define STORE_AT(to, ms) "\"" to "\":{\"ok\":false,\"stalled_ms\":" #ms ",\"storage\":true}"
 
 static void blames_the_worker_that_is_cut_off(void **state)
 {
@@ -23,6 +24,9 @@ static void blames_the_worker_that_is_cut_off(void **state)
 	} cases[] = {
 		{ { STORE(5), GOOD("s3"), "" }, "a", 1 },
 		{ { STORE(99000), GOOD("s3"), "" }, "a", 1 },
+		{ { STORE_AT("b.store:443", 99000), GOOD("b.store:443"), "" }, "a", 1 },
+		{ { STORE_AT("restore:443", 5), GOOD("restore:443"), "" }, "a", 1 },
+		{ { STORE_AT("restore:443", 99000), GOOD("restore:443"), "" }, "", 0 },
 		{ { STORE(5), STORE(5), BAD("s3") }, "", 1 }, /* an outage */
 		{ { STORE(99000), BAD("s3"), BAD("s3") },
 		  "",
@@ -35,6 +39,7 @@ static void blames_the_worker_that_is_cut_off(void **state)
 		{ { STALLED("dead"), "", "" }, "", 0 },
 	};
 	(void)state;
+	_cleanup_json_ json_t *volumes = json_pack("[s, s]", "http://s3", "https://store/");
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct cluster_witness all[3] = { 0 };
 		char blamed[4] = "";
@@ -43,7 +48,7 @@ static void blames_the_worker_that_is_cut_off(void **state)
 			all[k].rpc = names[k];
 			assert_int_equal(data_json_parse(str_of(text), &all[k].reach, NULL), 0);
 		}
-		_cleanup_json_ json_t *probes = cluster_blame(all, 3);
+		_cleanup_json_ json_t *probes = cluster_blame(all, 3, volumes);
 		for (size_t k = 0, n = 0; k < 3; k++) {
 			if (all[k].misses)
 				blamed[n++] = names[k][0];

@@ -30,6 +30,7 @@ int cluster_start(const struct cluster_config *config, struct cluster **ret, str
 	c->token_file = config->token_file ? xstrdup(config->token_file) : NULL;
 	c->fe_rpc = xstrdup(config->fe_rpc);
 	c->heartbeat_ms = config->heartbeat_ms ? config->heartbeat_ms : RPC_HEARTBEAT_MS;
+	c->s3_json = config->s3_json;
 	c->lost_ms = config->lost_ms;
 	c->balance_ms = config->balance_ms;
 	c->stale_s = config->limits_staleness ? config->stale_s : -1;

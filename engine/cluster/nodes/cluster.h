@@ -45,6 +45,7 @@ struct cluster_config {
 	struct meta *meta;
 	const char *token_file; /* may be NULL: tests only */
 	const char *fe_rpc;     /* "host:rpc_port" that workers are told: of the leader */
+	const char *s3_json;    /* of the built-in storage volume, borrowed; may be NULL */
 	int64_t lost_ms; /* replicas of a backend that is dead for so long are made anew; 0: never */
 	int64_t balance_ms; /* tablets are evened out once all backends are well for so long; 0: never */
 	bool limits_staleness; /* meta_delay_toleration_second is set */

@@ -52,12 +52,14 @@ void cluster_live_free(struct cluster_live *l);
 
 /* The voting FEs, and how many of them this FE reached since it lost its leader; 0: not counted yet. */
 struct cluster_census {
-	int voters, reached;
+	int16_t voters, reached;
+	int32_t observers; /* 1 if this FE does not vote */
 };
 
 struct cluster {
 	struct meta *meta;
 	char *token_file, *fe_rpc;
+	const char *s3_json;
 	int heartbeat_ms;
 	int64_t lost_ms, balance_ms;
 	int64_t stale_s; /* -1: not set */
@@ -78,7 +80,7 @@ struct cluster {
 	bool beats_run, mover_run, standing_run;
 
 	/* standing.c. The times are monotonic; 0: never. */
-	_Atomic int64_t leader_ms;       /* a worker heard a leader */
+	_Atomic int64_t leader_ms;       /* another node heard a leader */
 	_Atomic int64_t larger_side_ms;  /* this FE had a leader, or reached most nodes */
 	_Atomic int64_t smaller_side_ms; /* it reached too few */
 	_Atomic struct cluster_census census;
@@ -89,6 +91,7 @@ struct cluster {
 void *cluster_beats_main(void *cluster);
 void *cluster_mover_main(void *cluster);
 void *cluster_standing_main(void *cluster);
+void cluster_note_leader(struct cluster *c, int64_t heard_ms);
 
 /* With `lock`: draining is what the worker said or somebody asked for. */
 void cluster_settle_drain(struct cluster_live *l);

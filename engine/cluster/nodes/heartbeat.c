@@ -156,8 +156,8 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 			log_info("node=%lld address=%s:%d is alive", (long long)l->node.id,
 			         l->node.host, l->node.heartbeat_port);
 		take_answer(l, &a);
-		if (a.leader_ms >= 0 && l->beat.sent_ms - a.leader_ms > atomic_load(&c->leader_ms))
-			atomic_store(&c->leader_ms, l->beat.sent_ms - a.leader_ms);
+		if (a.leader_ms >= 0)
+			cluster_note_leader(c, l->beat.sent_ms - a.leader_ms);
 	} else {
 		(void)snprintf(l->node.error, sizeof(l->node.error), "%.255s", err.msg);
 		/* Nobody listens there: no need to wait for the age of the last answer. */

@@ -17,6 +17,7 @@ enum {
 	PROBE_EVERY_MS = 500,
 	EVIDENCE_MS = 10 * 1000, /* older evidence does not count */
 	REJOIN_MS = 5000,        /* for a leader to reach an FE whose links work again */
+	OUTLIVED_MS = 12 * 1000, /* longer than any election timeout */
 	JUST_NOW_MS = 2500,      /* two heartbeats: the leader's, and this FE's */
 	COMPARE_EVERY_MS = 1000,
 	ASK_MS = 2000,
@@ -45,20 +46,38 @@ static struct workers count_workers(struct cluster *c)
 
 /* ---- without a leader ---- */
 
+void cluster_note_leader(struct cluster *c, int64_t heard_ms)
+{
+	int64_t known = atomic_load(&c->leader_ms);
+	while (heard_ms > known && !atomic_compare_exchange_weak(&c->leader_ms, &known, heard_ms))
+		;
+}
+
 struct census {
+	struct cluster *cluster;
+	int64_t asked_ms;
 	struct meta_frontend fes[META_FRONTENDS_MAX];
 	bool answers[META_FRONTENDS_MAX];
 };
 
-static void probe_frontend(void *arg, size_t i)
+/* Each FE is probed, and those that listen are asked, all at once. */
+static void survey(void *arg, size_t i)
 {
 	struct census *census = arg;
 	const struct meta_frontend *f = &census->fes[i];
 	_cleanup_buf_ struct buf address = BUF_INIT(META_NAME_MAX + 16);
+	_cleanup_json_ json_t *nothing = json_object(), *r = NULL;
 	(void)http_host_port(f->host, f->edit_log_port, &address);
-	census->answers[i] =
-		f->voter && (f->self || http_probe(buf_cstr(&address), deadline_in(PROBE_MS)) !=
-	                                        HTTP_PROBE_SILENT);
+	enum http_probe found =
+		f->self ? HTTP_PROBE_ABSENT : http_probe(buf_cstr(&address), deadline_in(PROBE_MS));
+	census->answers[i] = found != HTTP_PROBE_SILENT;
+	if (found != HTTP_PROBE_OPEN ||
+	    !meta_ask_frontend(census->cluster->meta, f, CLUSTER_REACHED, nothing,
+	                       deadline_in(PROBE_MS), &r))
+		return;
+	int64_t ago_ms = data_get_int(r, "leader_ms", -1);
+	if (ago_ms >= 0)
+		cluster_note_leader(census->cluster, census->asked_ms - ago_ms);
 }
 
 /* An FE that is known to be down counts as reached: it belongs to no other majority. */
@@ -67,10 +86,14 @@ static void take_census(struct cluster *c)
 	autofree struct census *census = xcalloc(1, sizeof(*census));
 	size_t n = meta_frontends(c->meta, census->fes);
 	struct cluster_census result = { 0 };
-	thread_each(n, META_FRONTENDS_MAX, probe_frontend, census);
+	census->cluster = c;
+	census->asked_ms = clock_mono_ms();
+	thread_each(n, META_FRONTENDS_MAX, survey, census);
 	for (size_t i = 0; i < n; i++) {
-		result.voters += census->fes[i].voter;
-		result.reached += census->answers[i];
+		result.voters = (int16_t)(result.voters + census->fes[i].voter);
+		result.reached =
+			(int16_t)(result.reached + (census->fes[i].voter && census->answers[i]));
+		result.observers += !census->fes[i].voter && census->fes[i].self;
 	}
 	atomic_store(&c->census, result);
 }
@@ -80,12 +103,12 @@ static bool is_on_the_larger_side(struct cluster *c)
 {
 	struct cluster_census fes = atomic_load(&c->census);
 	struct workers w = count_workers(c);
-	return fes.voters &&
-	       (2 * fes.reached >= fes.voters ||
-	        (w.heard + w.closed == w.all && 2 * (fes.reached + w.all) > fes.voters + w.all));
+	return fes.voters && (2 * fes.reached >= fes.voters ||
+	                      (w.heard + w.closed == w.all &&
+	                       2 * fes.reached + fes.observers + w.all > fes.voters));
 }
 
-/* Whether the workers heard a leader well after this FE had lost its own. */
+/* Whether other nodes heard a leader well after this FE had lost its own. */
 static bool others_have_a_leader(struct cluster *c)
 {
 	int64_t heard_ms = atomic_load(&c->leader_ms),
@@ -95,13 +118,21 @@ static bool others_have_a_leader(struct cluster *c)
 	return heard_ms && clock_mono_ms() - heard_ms < MIN(window, EVIDENCE_MS);
 }
 
+/* It stays behind when that leader ends too, and when it restarts. */
+static void note_outlived(struct cluster *c)
+{
+	int64_t lost_ms = clock_mono_ms() - meta_leaderless_ms(c->meta);
+	if (meta_has_waited_out(c->meta) && atomic_load(&c->leader_ms) - lost_ms > OUTLIVED_MS)
+		meta_set_outlived(c->meta, true);
+}
+
 /* Without evidence either way, meta_delay_toleration_second decides if it is set. */
 static bool is_in_minority(struct cluster *c, bool in_doubt)
 {
 	int64_t larger_ms = atomic_load(&c->larger_side_ms);
 	bool larger = !in_doubt && larger_ms && clock_mono_ms() - larger_ms < EVIDENCE_MS;
 	bool tolerated = meta_leaderless_ms(c->meta) <= c->stale_s * 1000;
-	return others_have_a_leader(c) || (!larger && !tolerated);
+	return others_have_a_leader(c) || ((!larger || meta_is_outlived(c->meta)) && !tolerated);
 }
 
 int cluster_check_current(struct cluster *c, struct err *err)
@@ -144,6 +175,8 @@ json_t *cluster_reached(struct cluster *c)
 	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
 	json_t *r = json_pack("{s:i}", "workers", count_workers(c).heard);
 	size_t n = meta_frontends(c->meta, all);
+	if (atomic_load(&c->was_led))
+		json_object_set_new(r, "leader_ms", json_integer(meta_leader_heard_ms(c->meta)));
 	/* Of two FEs, the first always leads. */
 	for (size_t i = 0; n > 2 && i < n; i++)
 		if (all[i].self && all[i].voter && !meta_unfit(c->meta))
@@ -202,11 +235,13 @@ void *cluster_standing_main(void *cluster)
 			atomic_store(&c->larger_side_ms, clock_mono_ms());
 		}
 		if (led && deadline_passed(compare)) {
+			meta_set_outlived(c->meta, false);
 			compare_workers(c);
 			compare = deadline_in(COMPARE_EVERY_MS);
 		} else if (!led && deadline_passed(probe)) {
 			atomic_store(&c->behind, 0);
 			take_census(c);
+			note_outlived(c);
 			atomic_store(is_on_the_larger_side(c) ? &c->larger_side_ms
 			                                      : &c->smaller_side_ms,
 			             clock_mono_ms());

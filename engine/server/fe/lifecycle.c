@@ -138,6 +138,7 @@ static int start_ground(struct fe *fe, struct err *err)
 	struct cluster_config cluster = { .meta = fe->meta,
 		                          .token_file = fe->token_file,
 		                          .fe_rpc = fe->fe_rpc,
+		                          .s3_json = fe->conf.s3_json,
 		                          .lost_ms = 1000 * fe->conf.lost_s,
 		                          .balance_ms = 1000 * fe->conf.balance_s,
 		                          .limits_staleness = fe->conf.stale_s >= 0,

@@ -1,0 +1,57 @@
+"""An FE that lost its leader serves nobody while the others have one: FEs in network namespaces, without workers."""
+
+import contextlib
+import os
+import time
+
+import pymysql
+import pytest
+import requests
+import websocket
+
+from engine_fixture import PATIENCE
+from partition_fixture import CutQuorum
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it creates network namespaces")
+
+
+def refuses(q, fe):
+    try:
+        q.sql("SELECT 1", fe=fe)
+    except pymysql.MySQLError as error:
+        return "cut off from the majority" in str(error)
+    return False
+
+
+def test_an_fe_that_misses_only_the_leader_refuses_clients_also_after_the_leader_has_ended():
+    with CutQuorum() as q:
+        leader = q.wait_together()
+        alone, third = (leader + 1) % 3, (leader + 2) % 3
+        q.cut(alone, leader)
+        q.wait("it refuses", lambda: refuses(q, alone))
+        q.wait("it knows that it is behind", (q.folder / f"meta{alone}/outlived").exists)
+        for fe in leader, third, alone:
+            q.kill_fe(fe)
+        q.heal()
+        q.run_fe(alone)
+        q.wait("it refuses after a restart, although the others' ports are closed", lambda: refuses(q, alone))
+        q.run_fe(third)
+        q.wait("it has a leader again", lambda: not (q.folder / f"meta{alone}/outlived").exists())
+        q.kill_fe(third)
+        q.wait("no FE leads", lambda: q.leader(fe=alone) is None)
+        assert q.sql("SELECT 1", fe=alone) == ((1,),)
+
+
+def test_the_socket_of_the_web_ui_closes():
+    with CutQuorum() as q:
+        alone = q.wait_together()
+        address = f"{q.host(alone)}:{q.fe_ports[alone][0]}"
+        key = requests.get(f"http://{address}/api/roost/ui", auth=("root", ""), timeout=PATIENCE).json()["key"]
+        with contextlib.closing(websocket.create_connection(f"ws://{address}/api/roost/live?key={key}", timeout=PATIENCE)) as link:
+            assert link.recv()
+            q.cut(alone, *({0, 1, 2} - {alone}))
+            end = time.monotonic() + PATIENCE
+            with contextlib.suppress(websocket.WebSocketConnectionClosedException):
+                while link.recv():
+                    assert time.monotonic() < end, "it is still open"
+        assert refuses(q, alone)
