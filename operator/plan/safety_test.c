@@ -268,6 +268,12 @@ static void a_restart_is_requested_once(void **unused)
 	json_object_clear(data_get(w, "cr.metadata.annotations"));
 	_cleanup_json_ json_t *next = plan_of(w);
 	assert_null(write_of(next, "apply", "c-be"));
+	/* A volume expansion creates the StatefulSet again around its pods. */
+	json_object_del(json_object_get(w, "objects"), "StatefulSet/c-be");
+	data_set(pod_of(w, "c-be-0"), "metadata.annotations.roost\\.io/restart",
+	         json_string("monday"));
+	_cleanup_json_ json_t *again = plan_of(w);
+	assert_true(data_is(write_of(again, "apply", "c-be"), path, "monday"));
 }
 
 int main(void)

@@ -13,7 +13,6 @@
 #define FIRST "metadata.annotations.roost\\.io/config-first"
 #define LATE "metadata.annotations.roost\\.io/config-late"
 #define IN_TEMPLATE "spec.template.metadata.annotations.roost\\.io/config"
-#define IN_POD "metadata.annotations.roost\\.io/config"
 
 bool step_restarts_on_change(const struct model_cluster *m, enum model_role role)
 {
@@ -85,16 +84,18 @@ static void digest_of(const struct step *s, enum model_role role, struct str con
 }
 
 /* ---- the annotations ---- */
-/* What the pods carry: the template's, or, where the set was just made anew, a pod's. */
-static const char *carried(const struct step *s, enum model_role role, const json_t *live)
+/* What the pods carry at this path of the template: the template's, or, where the set was just made anew, a pod's. */
+static const char *carried(const struct step *s, enum model_role role, const json_t *live,
+                           const char *path)
 {
 	size_t i;
 	const json_t *pod;
+	const char *in_pod = path + strlen("spec.template.");
 	if (live)
-		return data_get_str(live, IN_TEMPLATE);
+		return data_get_str(live, path);
 	json_array_foreach(json_object_get(s->world, "pods"), i, pod)
 	{
-		const char *has = step_pod_role(s, pod) == role ? data_get_str(pod, IN_POD) : NULL;
+		const char *has = step_pod_role(s, pod) == role ? data_get_str(pod, in_pod) : NULL;
 		if (has)
 			return has;
 	}
@@ -118,19 +119,20 @@ static void late_first(const struct step *s, enum model_role role, struct str co
 }
 
 /* The last request stays in the template, so that removing the annotation restarts nothing. */
-static void carry_restart(const struct step *s, const json_t *live, json_t *desired)
+static void carry_restart(const struct step *s, enum model_role role, const json_t *live,
+                          json_t *desired)
 {
 	const char *asked = data_get_str(s->world, "cr.metadata.annotations.roost\\.io/restart");
-	asked = asked && *asked ? asked : data_get_str(live, STEP_RESTART);
+	asked = asked && *asked ? asked : carried(s, role, live, STEP_RESTART);
 	if (asked)
 		data_set(desired, STEP_RESTART, json_string(asked));
 }
 
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired)
 {
-	carry_restart(s, live, desired);
+	carry_restart(s, role, live, desired);
 	const char *conf = data_get_str(json_object_get(s->world, "conf"), MODEL_ROLE_NAME[role]);
-	const char *has = carried(s, role, live);
+	const char *has = carried(s, role, live, IN_TEMPLATE);
 	const char *first = data_get_str(live, FIRST);
 	char now[17], late[17];
 	/* Without the ConfigMap nothing is known: pods that run are not restarted into that. */
