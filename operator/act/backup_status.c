@@ -46,6 +46,11 @@ bool act_restore_is_complete(const struct act_pass *p, const json_t *restore)
 	       (!filled || !p->cr || data_is(p->cr, "metadata.uid", filled));
 }
 
+bool act_restore_is_outstanding(const struct act_pass *p, const json_t *restore)
+{
+	return !act_restore_is_complete(p, restore) && !act_restore_is_withdrawn(p->cr, restore);
+}
+
 void act_backup_report(struct act_pass *p, const json_t *object, json_t *fields, bool ready,
                        const char *reason, const char *message)
 {

@@ -4,7 +4,7 @@
 #include "operator/act/resources_priv.h"
 #include "operator/observe/snapshots.h"
 
-enum { POSTPONED_MS = 5000, RETRY_MS = 15000, EXPIRY_CHECK_MS = 60000 };
+enum { POSTPONED_MS = 5000, RETRY_MS = 15000, RETRY_MAX_MS = 600000, EXPIRY_CHECK_MS = 60000 };
 
 static void report_result(struct act_pass *p, const json_t *object,
                           const struct observe_snapshot *s, const struct err *failure)
@@ -107,7 +107,7 @@ static int note_restore(void *arg, json_t *restore)
 	if (!data_is(restore, "spec.cluster", data_text(r->pass->cr, "metadata.name")) ||
 	    data_get(restore, "metadata.deletionTimestamp"))
 		return 0;
-	r->incomplete |= !act_restore_is_complete(r->pass, restore);
+	r->incomplete |= act_restore_is_outstanding(r->pass, restore);
 	r->use_snapshot |=
 		!act_backup_is_finished(restore) && data_is(restore, "spec.snapshot", r->snapshot);
 	return 0;
@@ -132,11 +132,37 @@ static bool run_backup(struct act_pass *p, const json_t *backup, enum observe_sn
 	return true;
 }
 
+/* A cluster that still awaits its finished restore is of no use: the restore has failed, or the FE has lost its catalog. The pause grows
+ * with the restore's age, because each attempt may copy much data. */
+static bool is_due_again(struct act_pass *p, const json_t *restore)
+{
+	if (!act_restore_is_initial(p->cr, restore) || !data_is(p->answer, "restore", "awaited"))
+		return false;
+	int64_t ended = act_backup_ms(restore, data_is(restore, "status.phase", "Failed")
+	                                               ? "status.lastFailureTime"
+	                                               : "status.completionTime");
+	int64_t pause = (ended - act_backup_ms(restore, "metadata.creationTimestamp")) / 2;
+	pause = pause < RETRY_MS ? RETRY_MS : pause > RETRY_MAX_MS ? RETRY_MAX_MS : pause;
+	act_pass_again(p, POSTPONED_MS);
+	return data_get_int(p->answer, "at_ms", 0) > ended + pause;
+}
+
+static bool must_run(struct act_pass *p, const json_t *restore)
+{
+	if (act_backup_is_finished(restore))
+		return is_due_again(p, restore);
+	if (!act_restore_is_withdrawn(p->cr, restore))
+		return true;
+	act_backup_report(p, restore, json_pack("{s:s}", "phase", "Failed"), false, "Withdrawn",
+	                  "spec.restore was removed from the cluster");
+	return false;
+}
+
 /* A job takes long, so the next one waits for a new pass. */
 void act_reconcile_jobs(struct act_pass *p)
 {
 	DATA_EACH(restore, act_pass_list(p, &OBSERVE_RESTORE_KIND)) {
-		if (act_backup_is_finished(restore) || !may_start(p, restore, OBSERVE_RESTORE))
+		if (!must_run(p, restore) || !may_start(p, restore, OBSERVE_RESTORE))
 			continue;
 		carry_out(p, restore, OBSERVE_RESTORE, false);
 		return;

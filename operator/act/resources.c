@@ -155,7 +155,9 @@ const char *act_pass_obstacle(const struct act_pass *p)
 	if (why)
 		return why;
 	if (data_is(p->answer, "restore", "awaited"))
-		return "the cluster awaits the restore of its spec.restore";
+		return data_get(p->cr, "spec.restore")
+		               ? "the cluster awaits the restore of its spec.restore"
+		               : "the cluster awaits its restore";
 	return data_get(p->target, "host") ? NULL : "the cluster is not ready";
 }
 

@@ -40,6 +40,11 @@ int64_t act_backup_ms(const json_t *object, const char *path); /* 0 if absent */
 json_t *act_restore_request(const json_t *restore);
 /* A restore is complete only for the cluster that it filled, not for a new one of the same name. */
 bool act_restore_is_complete(const struct act_pass *p, const json_t *restore);
+/* Whether an empty cluster must be kept empty for it. */
+bool act_restore_is_outstanding(const struct act_pass *p, const json_t *restore);
+/* The restore that the cluster starts from; the one of a spec.restore that has been removed. cr may be NULL. */
+bool act_restore_is_initial(const json_t *cr, const json_t *restore);
+bool act_restore_is_withdrawn(const json_t *cr, const json_t *restore);
 /* Merges fields (stolen) and the condition Ready into the status, unless that changes nothing. */
 void act_backup_report(struct act_pass *p, const json_t *object, json_t *fields, bool ready,
                        const char *reason, const char *message);

@@ -11,6 +11,7 @@
 #include "operator/observe/metrics.h"
 #include "operator/act/lost_nodes.h"
 #include "operator/act/run_priv.h"
+#include "operator/plan/everyday/restore.h"
 #include "operator/plan/step.h"
 #include "operator/render/catalog_key.h"
 
@@ -128,6 +129,7 @@ json_t *act_target(const struct act *r, const struct model_cluster *m, const jso
 	const json_t *service = json_object_get(json_object_get(world, "objects"), key);
 	const char *ip = data_get_str(service, "spec.clusterIP");
 	const json_t *env = m->part[MODEL_FE].env;
+	bool may_await = data_get(m->cr, "spec.restore") || step_fe_may_await_restore(world);
 	if (ip && (!*ip || strcmp(ip, "None") == 0))
 		ip = dns;
 	return json_pack(
@@ -137,7 +139,7 @@ json_t *act_target(const struct act *r, const struct model_cluster *m, const jso
 		m->engine, "cn_selector", selector, "env", env ? json_deep_copy(env) : NULL,
 		"root_secret", root_secret_of(m), "sql_user", step_sql_user_target(m), "tls",
 		tls_of(m, dns), "certificate", kube_login_certificate(m->cr, dns), "restore",
-		data_get(m->cr, "spec.restore") ? json_true() : NULL);
+		may_await ? json_true() : NULL);
 }
 
 bool act_any_fe_ready(const json_t *world)

@@ -162,7 +162,7 @@ static void open_session(struct session *s, const struct observe_fe_config *conf
 	else
 		(void)observe_sql_open(p->kube, p->target, config, &s->sql, &s->unavailable);
 	DATA_EACH(restore, act_pass_list(p, &OBSERVE_RESTORE_KIND))
-		s->restoring |= !act_restore_is_complete(p, restore);
+		s->restoring |= act_restore_is_outstanding(p, restore);
 }
 
 void act_reconcile_sql_objects(struct act_pass *p)

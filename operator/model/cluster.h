@@ -67,6 +67,7 @@ struct model_cluster {
 	bool deleting;
 	bool engine; /* the image is Roost's: annotation roost.io/engine: "true" */
 	bool wait_for_full_rollout;
+	bool awaits_named_restore; /* MODEL_AWAIT_RESTORE applies; the planner decides */
 	struct model_part part[MODEL_ROLES];
 	struct model_scaling scaling;
 	bool hpa;                 /* autoScalingPolicy is given */
@@ -87,6 +88,8 @@ void model_cluster_free(struct model_cluster *m);
 bool model_says(const json_t *cr, const char *annotation);
 /* On a cluster: this operator leaves it alone. `release` sets it; taking it away takes the cluster over again. */
 #define MODEL_RELEASED "roost.io/released"
+/* On a cluster: the RoostRestore that it awaits if it is new. The chart sets it. */
+#define MODEL_AWAIT_RESTORE "metadata.annotations.roost\\.io/await-restore"
 /* On a cluster or a claim: the claims of FEs that were dropped are kept. */
 #define MODEL_KEEP_CLAIMS "roost.io/keep-claims"
 

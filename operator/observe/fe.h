@@ -12,7 +12,7 @@
  * sql_user {name, secret} in the target: the operator's own user, whose password the Secret holds; root only makes it.
  * sql_user in the answer: used|refused (with sql_user_error: root goes on)|no_secret (nobody is asked).
  * tls {ca: a Secret with ca.crt, name} in the target: over TLS to that name, or not at all; tls_refused in the answer.
- * restore in the target: the cluster has spec.restore; in the answer: awaited|done|unsupported.
+ * restore in the target: the FE may await one; in the answer: awaited|done|unsupported.
  * denied in the answer: the FE takes no password that is known; rotated: it was just changed.
  * Answer: {at_ms, since_ms, ok, error, backends [{id, host, port, alive, decommissioned, tablets, location}],
  * nodes [{host, port, alive, warehouse, running, cached_bytes}], frontends [{host, port, role, join, alive}],

@@ -6,6 +6,7 @@
 #include "lib/data/json.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/everyday/lost.h"
+#include "operator/plan/everyday/restore.h"
 #include "operator/plan/everyday/tls.h"
 #include "operator/plan/step_priv.h"
 
@@ -300,6 +301,7 @@ int step_plan(const json_t *world, const struct render_options *options, json_t 
 		return 0;
 	}
 	step_tls_begin(&s, m);
+	step_restore_begin(&s, m);
 	run_passes(&s, m);
 	*ret_plan = plan_of(&s, status_of(&s));
 	json_t *machines = step_backend_machines(&s);

@@ -127,7 +127,7 @@ static json_t *pod_env(const struct model_cluster *m, enum model_role role,
 		env_add(&e, json_pack("{s:s, s:{s:{s:s, s:s, s:b}}}", "name",
 		                      "ROOST_CLUSTER_FOUNDED", "valueFrom", "configMapKeyRef",
 		                      "name", founded, "key", "persistent", "optional", true));
-		if (data_get(m->cr, "spec.restore"))
+		if (data_get(m->cr, "spec.restore") || m->awaits_named_restore)
 			env_value(&e, "ROOST_AWAIT_RESTORE", "true");
 	}
 	return e.list;

@@ -16,7 +16,7 @@ import pytest
 
 from conftest import REPO, wait_until
 from engine_fixture import BUILD
-from faults_fixture import Faulty
+from faults_fixture import SOAK, Faulty
 from operator_fixture import condition, cr, operators, part, wait_ready
 from plane_fixture import BIN
 from releases import release
@@ -61,11 +61,11 @@ class Site:
 
 
 @contextlib.contextmanager
-def forwarded(address, port):
+def forwarded(address, site):
     """Stands in for kube-proxy."""
     class Forward(socketserver.BaseRequestHandler):
         def handle(self):
-            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as fe:
+            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", site.engine.query_port)) as fe:
                 peers = {self.request: fe, fe: self.request}
                 while data := (source := select.select(list(peers), [], [])[0][0]).recv(65536):
                     peers[source].sendall(data)
@@ -79,9 +79,15 @@ def forwarded(address, port):
             server.shutdown()
 
 
+def restart_fe(site, *variables):
+    site.engine.processes["fe"].stop()
+    site.engine.start("fe", "env", *variables, *site.engine.fe_command)
+    site.engine.wait_alive()
+
+
 @pytest.fixture
 def restore():
-    """The cluster's spec.restore."""
+    """The cluster's spec.restore, or the name of the RoostRestore that it awaits."""
 
 
 @pytest.fixture
@@ -94,15 +100,16 @@ def site(plane, plane_namespace, tmp_path, restore):
     with (Faulty(s3=False, fe_conf=conf + "aws_s3_path = roost", worker_conf=conf) as engine,
           operators(plane, plane_namespace, tmp_path) as start):
         one = Site(plane, plane_namespace, engine)
-        plane.apply([cr(plane_namespace, starRocksFeSpec=part(), **({"restore": restore} if restore else {}))])
+        cluster = cr(plane_namespace, starRocksFeSpec=part(), **({"restore": restore} if isinstance(restore, dict) else {}))
+        if isinstance(restore, str):
+            cluster["metadata"]["annotations"]["roost.io/await-restore"] = restore
+        plane.apply([cluster])
         if restore:
-            engine.processes["fe"].stop()
-            engine.start("fe", "env", "ROOST_AWAIT_RESTORE=true", *engine.fe_command)
-            engine.wait_alive()
+            restart_fe(one, "ROOST_AWAIT_RESTORE=true")
         start("--backups", "--sql-objects")
         one.log = (tmp_path / "operator-0.log").read_text
         service = wait_until("the Service", lambda: plane.get("-n", plane_namespace, "svc/c-fe-service"))
-        with forwarded(service["spec"]["clusterIP"], engine.query_port):
+        with forwarded(service["spec"]["clusterIP"], one):
             one.start_fe_pod()
             yield one
 
@@ -284,10 +291,51 @@ def test_a_cluster_accepts_no_client_until_it_is_restored(site, tmp_path):
     # The catalog decides, so neither a restart nor the loss of the RoostRestore closes the cluster again.
     site.wait("roostrestore/c-initial", "Completed")
     site.kubectl("delete", "roostrestore/c-initial")
-    site.engine.processes["fe"].stop()
-    site.engine.start("fe", "env", "ROOST_AWAIT_RESTORE=true", *site.engine.fe_command)
-    assert site.engine.wait("the FE", lambda: site.engine.sql("SHOW PROC '/restore'")) == (("false",),)
+    restart_fe(site, "ROOST_AWAIT_RESTORE=true")
+    assert site.engine.sql("SHOW PROC '/restore'") == (("false",),)
     assert not site.plane.there("-n", site.namespace, "roostrestore", "c-initial")
+
+
+@pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved", "credentialsSecret": "lost"}, "snapshot": "monday"}])
+def test_a_cluster_starts_empty_once_its_restore_is_removed(site):
+    site.put("RoostDatabase", "shop", name="shop")
+    site.wait("roostrestore/c-initial", "SecretMissing")
+    site.kubectl("patch", "src/c", "--type=merge", "-p", '{"spec": {"restore": null}}')
+    restart_fe(site)
+    wait_until("the FE's new pod", lambda: "ROOST_AWAIT_RESTORE" not in site.kubectl("get", "pod/c-fe-0", "-o", "json"))
+    site.start_fe_pod()
+    site.wait("roostdatabase/shop", "Applied")
+    site.wait("roostrestore/c-initial", "Withdrawn")
+
+
+@pytest.mark.parametrize("restore", ["named"])
+def test_a_cluster_awaits_the_restore_that_it_names(site, tmp_path):
+    back_up_a_lost_shop(tmp_path)
+    site.wait("src/c", "Progressing", "there is no RoostRestore named")
+    site.put("RoostRestore", "named", snapshot="monday", repository={"location": "s3://roost/saved"})
+    site.wait("src/c", "Running")
+    assert site.engine.scalar("SELECT k FROM shop.t") == 7
+
+
+@pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved"}, "snapshot": "monday"}])
+def test_a_failed_initial_restore_is_retried(site, tmp_path):
+    site.wait("src/c", "RestoreFailed", "monday")
+    back_up_a_lost_shop(tmp_path)
+    site.wait("src/c", "Running")
+    assert site.engine.scalar("SELECT k FROM shop.t") == 7
+
+
+@pytest.mark.skipif(not SOAK, reason="it waits for the retry, as the test above does: ROOST_SOAK=1")
+@pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved", "credentialsSecret": "lost"}, "snapshot": "monday"}])
+def test_a_cluster_that_loses_its_catalog_is_restored_again(site, tmp_path):
+    back_up_a_lost_shop(tmp_path)
+    site.kubectl("patch", "src/c", "--type=merge", "-p", '{"spec": {"restore": {"repository": {"credentialsSecret": null}}}}')
+    site.wait("src/c", "Running")
+    conf = f"roost_bucket_path = {tmp_path}\n"
+    with Faulty(s3=False, fe_conf=conf + "aws_s3_path = roost", worker_conf=conf) as site.engine:
+        restart_fe(site, "ROOST_AWAIT_RESTORE=true")
+        assert wait_until("the table is back", lambda: ("shop",) in site.engine.sql("SHOW DATABASES"), 120)
+        site.wait("src/c", "Running")
 
 
 def test_a_user_is_dropped_if_its_policy_changes_just_before_the_deletion(site):

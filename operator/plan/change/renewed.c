@@ -60,6 +60,8 @@ static json_t *common(const struct model_cluster *m, const struct render_options
 	json_array_append_new(list, without_switches(data_get(m->cr, "spec"), without));
 	if (data_get(m->cr, "status.tls"))
 		json_array_append(list, data_get(m->cr, "status.tls"));
+	if (m->awaits_named_restore)
+		json_array_append_new(list, json_true());
 	return list;
 }
 

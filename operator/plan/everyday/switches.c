@@ -240,8 +240,8 @@ bool step_window_waits(struct step *s, const json_t *live)
 	const json_t *window = data_get(s->m->cr, "spec.maintenanceWindow");
 	const char *name = data_get_str(live, "metadata.name");
 	int64_t opens = 0;
-	/* A set without a ready pod has nothing to lose. */
-	if (!json_is_object(window) || !name ||
+	/* A set without a ready pod has nothing to lose, nor has a cluster that rejects clients. */
+	if (!json_is_object(window) || !name || data_is(step_fe(s), "restore", "awaited") ||
 	    data_get_int(live, "status.readyReplicas", 0) == 0 ||
 	    !step_window_closed(window, s->now_ms, &opens))
 		return false;
