@@ -25,11 +25,13 @@ kind: ServiceAccount
 {{- $spec := include "roost.clusterSpec" . | fromYaml }}
 {{- if $spec.Error }}{{ fail $spec.Error }}{{ end }}
 {{- include "roost.merge" (list $spec $c.spec) }}
+{{- $annotations := dict "roost.io/engine" "true" }}
+{{- if or ($c.backup).restoreFrom ($c.backup).restoreTime }}{{ $_ := set $annotations "roost.io/await-restore" $c.name }}{{ end }}
 ---
 apiVersion: starrocks.com/v1
 kind: StarRocksCluster
 {{ include "roost.metadata" (list . $c.name) }}
-  annotations: {{- include "roost.texts" (mergeOverwrite (dict "roost.io/engine" "true") ($c.annotations | default dict)) | nindent 4 }}
+  annotations: {{- include "roost.texts" (mergeOverwrite $annotations ($c.annotations | default dict)) | nindent 4 }}
 spec: {{- toYaml $spec | nindent 2 }}
 {{- end }}
 

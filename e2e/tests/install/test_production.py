@@ -42,6 +42,12 @@ def test_the_real_crds_accept_it(eks):
     eks.kubectl("apply", "--server-side", "--dry-run=server", "--validate=strict", "-f", "-", stdin=yaml.safe_dump_all(docs))
 
 
+@pytest.mark.parametrize("value", ["restoreFrom=x", "restoreTime=latest", "keep=3"])
+def test_a_cluster_awaits_the_restore_of_its_release(value):
+    metadata = {doc["kind"]: doc["metadata"] for doc in render("default", f"cluster.backup.{value}")}
+    assert metadata["StarRocksCluster"]["annotations"].get("roost.io/await-restore") == metadata.get("RoostRestore", {}).get("name")
+
+
 def test_a_placeholder_reserves_what_a_cn_needs():
     docs = {(doc["kind"], doc["metadata"]["name"]): doc for doc in render("own", "cluster.cn.spareNodes=2")}
     cn, spare = docs["StarRocksCluster", "analytics"]["spec"]["starRocksCnSpec"], docs["Deployment", "analytics-cn-spare"]["spec"]
