@@ -148,7 +148,8 @@ static void on_trouble(void *arg, int rc, const struct err *err)
 	struct watch *w = arg;
 	/* No such kind here, or not for us: the clusters are all there is, for now. */
 	bool without = w->kind == &KUBE_WAREHOUSE && (rc == KUBE_NOT_FOUND || rc == KUBE_FORBIDDEN);
-	if (without)
+	/* A deleted namespace takes the scaler's Role with it. */
+	if (without || (w->ns && rc == KUBE_FORBIDDEN))
 		listed(w);
 	if (!w->troubled && rc != KUBE_NOT_FOUND)
 		log_warn("watching %s in %s: %s (%d)", w->kind->plural,

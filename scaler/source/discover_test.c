@@ -288,7 +288,13 @@ static void pools_follow_the_clusters(void **state)
 	map_free(seen);
 }
 
-/* Where the kind is not installed, the clusters are all there is, and all of it is known. */
+static void forbidden(void *arg, struct http_req *r)
+{
+	(void)arg;
+	http_answer_json(r, 403, "{\"kind\":\"Status\",\"reason\":\"Forbidden\",\"code\":403}");
+}
+
+/* Neither a kind that is not installed nor a deleted namespace keeps the scaler from serving the rest. */
 static void without_warehouses_there_are_clusters(void **state)
 {
 	(void)state;
@@ -296,6 +302,9 @@ static void without_warehouses_there_are_clusters(void **state)
 		{ .method = "GET",
 		  .path = "/apis/starrocks.com/v1/namespaces/ns/starrocksclusters",
 		  .handler = clusters },
+		{ .method = "GET",
+		  .path = "/apis/starrocks.com/v1/namespaces/deleted/*",
+		  .handler = forbidden },
 		{ .method = "GET", .path = "/api/v1/namespaces/ns/secrets/*", .handler = secret },
 	};
 	struct http_server_config sc = { .listen = "127.0.0.1:0",
@@ -314,9 +323,10 @@ static void without_warehouses_there_are_clusters(void **state)
 		fail_msg("%s", err.msg);
 	struct source_events events = { on_target, on_gone, on_snapshot, on_failure, NULL, NULL };
 	assert_int_equal(source_start(&events, NULL, &source, NULL), 0);
-	struct source_discover_config dc = {
-		.kube = kube, .namespaces = "ns", .source = source, .on_complete = on_complete
-	};
+	struct source_discover_config dc = { .kube = kube,
+		                             .namespaces = "ns,deleted",
+		                             .source = source,
+		                             .on_complete = on_complete };
 	assert_int_equal(source_discover_start(&dc, &d, NULL), 0);
 	wait_max("ns/c/cn", 5);
 	struct deadline by = deadline_in(30000);
