@@ -71,6 +71,42 @@ static void take_verdict(struct cluster_live *l, const struct cluster_witness *w
 	               w->storage ? "object storage at" : "the worker at", w->misses);
 }
 
+static bool is_alive(struct cluster *c, int64_t node)
+{
+	const struct cluster_live *l = cluster_find(c, node);
+	return l && l->node.alive;
+}
+
+static bool has_last_replica(struct cluster *c, int64_t node)
+{
+	size_t at = 0;
+	for (const struct meta_table *t; (t = meta_next_stored(c->meta, &at));)
+		for (const struct meta_tablet *k = t->tablets; k < t->tablets + t->n_tablets; k++) {
+			bool here = false, elsewhere = false;
+			for (size_t i = 0; i < k->n_replicas; i++) {
+				here |= k->replicas[i] == node;
+				elsewhere |= k->replicas[i] != node && is_alive(c, k->replicas[i]);
+			}
+			if (here && !elsewhere)
+				return true;
+		}
+	return false;
+}
+
+/* Only the ends of a broken link are asked about, and those are probed. */
+static bool is_needed(struct cluster *c, const struct cluster_node *n)
+{
+	bool alone = true;
+	if (!data_has(c->probes, n->rpc))
+		return false;
+	for (size_t i = 0; i < c->live.n; i++) {
+		const struct cluster_node *other = &c->live.v[i]->node;
+		alone &= other == n || !other->alive || other->role != n->role ||
+		         other->warehouse != n->warehouse;
+	}
+	return alone || (n->role == META_BE && has_last_replica(c, n->id));
+}
+
 /* With the catalog's lock. */
 static json_t *volume_endpoints(const struct cluster *c, const json_t *definitions)
 {
@@ -97,7 +133,9 @@ static void review_links(struct cluster *c, const json_t *volumes, const char **
 	for (size_t i = 0; i < c->live.n; i++)
 		if (c->live.v[i]->node.alive)
 			all[n++] = (struct cluster_witness){ .rpc = c->live.v[i]->node.rpc,
-				                             .reach = c->live.v[i]->reach };
+				                             .reach = c->live.v[i]->reach,
+				                             .needed = is_needed(
+								     c, &c->live.v[i]->node) };
 	json_decref(c->probes);
 	c->probes = cluster_blame(all, n, volumes);
 	for (size_t i = 0, at = 0; i < c->live.n; i++) {

@@ -84,6 +84,8 @@ static void judge_link(struct trial *t, size_t from, size_t to)
 	ask(t, t->all[to].rpc);
 	bool sender =
 		t->faults[from] == t->faults[to] ? from > to : t->faults[from] > t->faults[to];
+	if (t->all[from].needed != t->all[to].needed)
+		sender = t->all[to].needed;
 	t->all[sender ? from : to].misses = t->all[sender ? to : from].rpc;
 }
 

@@ -59,8 +59,23 @@ static void blames_the_worker_that_is_cut_off(void **state)
 	}
 }
 
+static void spares_the_end_that_cannot_be_replaced(void **state)
+{
+	(void)state;
+	for (size_t needed = 0; needed < 2; needed++) {
+		_cleanup_json_ json_t *a = json_loads("{" STALLED("b") "}", 0, NULL);
+		struct cluster_witness all[2] = { { .rpc = "a", .reach = a }, { .rpc = "b" } };
+		all[needed].needed = true;
+		json_decref(cluster_blame(all, 2, NULL));
+		assert_null(all[needed].misses);
+		assert_non_null(all[1 - needed].misses);
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(blames_the_worker_that_is_cut_off) };
+	const struct CMUnitTest tests[] = { cmocka_unit_test(blames_the_worker_that_is_cut_off),
+		                            cmocka_unit_test(
+						    spares_the_end_that_cannot_be_replaced) };
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
