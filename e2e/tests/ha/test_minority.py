@@ -1,7 +1,8 @@
-"""An FE that lost its leader serves nobody while the others have one: FEs in network namespaces, without workers."""
+"""An FE that lost its leader serves nobody while the others have one, or once it knows that it lacks changes."""
 
 import contextlib
 import os
+import signal
 import time
 
 import pymysql
@@ -11,6 +12,7 @@ import websocket
 
 from engine_fixture import PATIENCE
 from partition_fixture import CutQuorum
+from quorum_fixture import Quorum
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it creates network namespaces")
 
@@ -29,6 +31,7 @@ def test_an_fe_that_misses_only_the_leader_refuses_clients_also_after_the_leader
         alone, third = (leader + 1) % 3, (leader + 2) % 3
         q.cut(alone, leader)
         q.wait("it refuses", lambda: refuses(q, alone))
+        q.sql("CREATE DATABASE missed", fe=leader)
         q.wait("it knows that it is behind", (q.folder / f"meta{alone}/outlived").exists)
         for fe in leader, third, alone:
             q.kill_fe(fe)
@@ -40,6 +43,20 @@ def test_an_fe_that_misses_only_the_leader_refuses_clients_also_after_the_leader
         q.kill_fe(third)
         q.wait("no FE leads", lambda: q.leader(fe=alone) is None)
         assert q.sql("SELECT 1", fe=alone) == ((1,),)
+
+
+def test_an_fe_that_was_down_learns_from_a_worker_that_it_is_behind():
+    with Quorum(be=1) as q:
+        assert q.sql("SHOW BACKENDS", fe=2)
+        q.kill_fe(2, signal.SIGTERM)
+        q.wait("the others write", lambda: q.sql("CREATE DATABASE IF NOT EXISTS missed") is not None)
+        time.sleep(14)  # two periods until the commit is settled, and heartbeats
+        q.kill_fe(0)
+        q.kill_fe(1)
+        time.sleep(3)  # the worker's news of a leader gets old
+        q.run_fe(2)
+        q.wait("it knows that it is behind", (q.folder / "meta2/outlived").exists)
+        assert refuses(q, 2)
 
 
 def test_the_socket_of_the_web_ui_closes():

@@ -69,6 +69,7 @@ def test_full_disks():
         with pytest.raises(pymysql.MySQLError, match="front end"):
             for i in range(1000):
                 q.sql(f"CREATE DATABASE three{i}")
+        assert all(("before",) in q.sql("SHOW DATABASES", fe=fe) for fe in range(3))
         logs = "".join(process.log.read_text() for process in q.processes.values())
         assert "this front end cannot keep changes" in logs and "No space left on device" in logs
         for i in range(3):
@@ -77,6 +78,18 @@ def test_full_disks():
         q.wait_together()
         seen = {q.sql("SHOW DATABASES", fe=fe) for fe in range(3)}
         assert len(seen) == 1 and ("freed",) in seen.pop()
+
+
+def test_all_disks_fill_at_once():
+    """A leader is elected, but never takes office. The followers had an answer from a leader a moment before."""
+    with Small(be=0) as q:
+        leader = q.wait_together()
+        q.sql("CREATE DATABASE d")
+        for i in range(3):
+            q.fill(i)
+        with pytest.raises(pymysql.MySQLError, match="front end"):
+            q.sql(f"CREATE VIEW d.large AS SELECT '{'x' * 20000}' x", fe=leader)
+        assert all(("d",) in q.sql("SHOW DATABASES", fe=fe) for fe in (0, 1, 2, 0))
 
 
 def end_fe(q, i):

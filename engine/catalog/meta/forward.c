@@ -123,7 +123,7 @@ void meta_probe_leader(struct meta_quorum *q)
 static void note_led(struct meta_quorum *q, bool leads)
 {
 	int64_t now = clock_mono_ms();
-	if (leads || now - q->asked.unled_ms > META_PATIENCE_MS)
+	if (leads || !q->asked.unled_from_ms || now - q->asked.unled_ms > META_PATIENCE_MS)
 		q->asked.unled_from_ms = leads ? 0 : now;
 	q->asked.unled_ms = now;
 }
@@ -153,7 +153,8 @@ int meta_catch_up(struct meta *m, struct deadline by, struct err *err)
 		rc = ask_committed(q, by, &committed, err);
 		pthread_mutex_lock(&q->lock);
 		q->asked.under_way = false;
-		note_led(q, rc != -EAGAIN);
+		if (rc >= 0 || rc == -EAGAIN) /* a timeout is no answer */
+			note_led(q, rc != -EAGAIN);
 		if (rc == 0) {
 			q->asked.answered = upto;
 			q->asked.committed = committed;

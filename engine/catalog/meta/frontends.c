@@ -155,11 +155,11 @@ static int64_t unled_ms(struct meta *m, bool noticed)
 	struct meta_quorum_view v = { .leader = 1 };
 	if (q)
 		meta_quorum_look(q, &v);
-	/* A stalled leader is not missed before it could have been replaced. */
-	if (v.leader && noticed)
-		return v.unled_ms - m->config.election_timeout_ms;
-	/* An elected one that can store nothing, or whose followers cannot, never leads. */
-	return v.leader ? v.unled_ms : (noticed ? v.leader_missed_ms : v.leader_heard_ms) + 1;
+	/* An elected one that can store nothing, or whose followers cannot, never leads, and may be elected again and again.
+	 * A stalled leader is not missed before it could have been replaced. */
+	int64_t elected = v.unled_ms - (noticed ? m->config.election_timeout_ms : 0);
+	int64_t none = (noticed ? v.leader_missed_ms : v.leader_heard_ms) + 1;
+	return v.leader || elected > none ? elected : none;
 }
 
 int64_t meta_leaderless_ms(struct meta *m)
@@ -167,12 +167,20 @@ int64_t meta_leaderless_ms(struct meta *m)
 	return unled_ms(m, false);
 }
 
-int64_t meta_leader_heard_ms(struct meta *m)
+int64_t meta_commit_index(struct meta *m)
 {
 	struct meta_quorum_view v = { 0 };
 	if (quorum_of(m))
 		meta_quorum_look(quorum_of(m), &v);
-	return v.leader_heard_ms;
+	return (int64_t)v.commit;
+}
+
+bool meta_has_missed(struct meta *m, int64_t index)
+{
+	struct meta_quorum_view v = { 0 };
+	if (quorum_of(m))
+		meta_quorum_look(quorum_of(m), &v);
+	return !v.disk_failed && (int64_t)v.commit < index;
 }
 
 void meta_set_outlived(struct meta *m, bool outlived)

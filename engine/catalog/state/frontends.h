@@ -35,9 +35,10 @@ bool meta_leader(struct meta *m, struct meta_frontend *ret);
 bool meta_leads(struct meta *m);
 /* For how long nobody has led, as far as this one knows; 0: somebody does. */
 int64_t meta_leaderless_ms(struct meta *m);
-/* How long ago it last heard a leader, or as the leader a majority. */
-int64_t meta_leader_heard_ms(struct meta *m);
-/* A mark in its directory: the others kept a leader long after this FE had lost it. */
+int64_t meta_commit_index(struct meta *m); /* as far as this FE knows; 0 for one that is alone */
+/* False for one whose disk is full: while no FE can lead, those answer with what they have. */
+bool meta_has_missed(struct meta *m, int64_t index);
+/* A mark in its directory: it is known to lack committed changes. */
 void meta_set_outlived(struct meta *m, bool outlived);
 bool meta_is_outlived(struct meta *m);
 /* Whether it has waited for a leader in vain for META_PATIENCE_MS (forward.h). The time before it noticed does not count: it may not have

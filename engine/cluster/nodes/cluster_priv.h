@@ -80,9 +80,10 @@ struct cluster {
 	bool beats_run, mover_run, standing_run;
 
 	/* standing.c. The times are monotonic; 0: never. */
-	_Atomic int64_t leader_ms;       /* another node heard a leader */
-	_Atomic int64_t larger_side_ms;  /* this FE had a leader, or reached most nodes */
-	_Atomic int64_t smaller_side_ms; /* it reached too few */
+	_Atomic int64_t leader_ms;               /* another node heard a leader */
+	_Atomic int64_t larger_side_ms;          /* this FE had a leader, or reached most nodes */
+	_Atomic int64_t smaller_side_ms;         /* it reached too few */
+	_Atomic int64_t settled, others_settled; /* commit indexes of some seconds ago */
 	_Atomic struct cluster_census census;
 	atomic_bool was_led;
 	atomic_int behind; /* rounds in which another FE reached more workers */
@@ -91,7 +92,8 @@ struct cluster {
 void *cluster_beats_main(void *cluster);
 void *cluster_mover_main(void *cluster);
 void *cluster_standing_main(void *cluster);
-void cluster_note_leader(struct cluster *c, int64_t heard_ms);
+/* What another node knows: when it heard a leader, and a settled commit index. 0: nothing. */
+void cluster_note_witness(struct cluster *c, int64_t leader_ms, int64_t settled);
 
 /* With `lock`: draining is what the worker said or somebody asked for. */
 void cluster_settle_drain(struct cluster_live *l);

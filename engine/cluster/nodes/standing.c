@@ -17,8 +17,9 @@ enum {
 	PROBE_EVERY_MS = 500,
 	EVIDENCE_MS = 10 * 1000, /* older evidence does not count */
 	REJOIN_MS = 5000,        /* for a leader to reach an FE whose links work again */
-	OUTLIVED_MS = 12 * 1000, /* longer than any election timeout */
-	JUST_NOW_MS = 2500,      /* two heartbeats: the leader's, and this FE's */
+	SETTLE_MS = 5000,        /* a healthy follower has a commit long before */
+	CONFIRM_MS = 500,
+	JUST_NOW_MS = 2500, /* two heartbeats: the leader's, and this FE's */
 	COMPARE_EVERY_MS = 1000,
 	ASK_MS = 2000,
 	BEHIND_ROUNDS = 4, /* longer than JUST_NOW_MS, for which a dead worker may still count */
@@ -46,11 +47,17 @@ static struct workers count_workers(struct cluster *c)
 
 /* ---- without a leader ---- */
 
-void cluster_note_leader(struct cluster *c, int64_t heard_ms)
+static void raise_to(_Atomic int64_t *to, int64_t value)
 {
-	int64_t known = atomic_load(&c->leader_ms);
-	while (heard_ms > known && !atomic_compare_exchange_weak(&c->leader_ms, &known, heard_ms))
+	int64_t known = atomic_load(to);
+	while (value > known && !atomic_compare_exchange_weak(to, &known, value))
 		;
+}
+
+void cluster_note_witness(struct cluster *c, int64_t leader_ms, int64_t settled)
+{
+	raise_to(&c->leader_ms, leader_ms);
+	raise_to(&c->others_settled, settled);
 }
 
 struct census {
@@ -66,18 +73,16 @@ static void survey(void *arg, size_t i)
 	struct census *census = arg;
 	const struct meta_frontend *f = &census->fes[i];
 	_cleanup_buf_ struct buf address = BUF_INIT(META_NAME_MAX + 16);
-	_cleanup_json_ json_t *nothing = json_object(), *r = NULL;
+	_cleanup_json_ json_t *question = json_pack("{s:b}", "census", true), *r = NULL;
 	(void)http_host_port(f->host, f->edit_log_port, &address);
 	enum http_probe found =
 		f->self ? HTTP_PROBE_ABSENT : http_probe(buf_cstr(&address), deadline_in(PROBE_MS));
 	census->answers[i] = found != HTTP_PROBE_SILENT;
-	if (found != HTTP_PROBE_OPEN ||
-	    !meta_ask_frontend(census->cluster->meta, f, CLUSTER_REACHED, nothing,
-	                       deadline_in(PROBE_MS), &r))
-		return;
-	int64_t ago_ms = data_get_int(r, "leader_ms", -1);
-	if (ago_ms >= 0)
-		cluster_note_leader(census->cluster, census->asked_ms - ago_ms);
+	if (found == HTTP_PROBE_OPEN && meta_ask_frontend(census->cluster->meta, f, CLUSTER_REACHED,
+	                                                  question, deadline_in(PROBE_MS), &r))
+		cluster_note_witness(census->cluster,
+		                     data_get_bool(r, "led", false) ? census->asked_ms : 0,
+		                     data_get_int(r, "settled", 0));
 }
 
 /* An FE that is known to be down counts as reached: it belongs to no other majority. */
@@ -118,12 +123,11 @@ static bool others_have_a_leader(struct cluster *c)
 	return heard_ms && clock_mono_ms() - heard_ms < MIN(window, EVIDENCE_MS);
 }
 
-/* It stays behind when that leader ends too, and when it restarts. */
-static void note_outlived(struct cluster *c)
+/* Whether it lacks a change that the others had for some time. That stays so when their leader ends too. */
+static bool is_outlived(struct cluster *c)
 {
-	int64_t lost_ms = clock_mono_ms() - meta_leaderless_ms(c->meta);
-	if (meta_has_waited_out(c->meta) && atomic_load(&c->leader_ms) - lost_ms > OUTLIVED_MS)
-		meta_set_outlived(c->meta, true);
+	return meta_has_missed(c->meta, atomic_load(&c->others_settled)) ||
+	       meta_is_outlived(c->meta);
 }
 
 /* Without evidence either way, meta_delay_toleration_second decides if it is set. */
@@ -132,7 +136,7 @@ static bool is_in_minority(struct cluster *c, bool in_doubt)
 	int64_t larger_ms = atomic_load(&c->larger_side_ms);
 	bool larger = !in_doubt && larger_ms && clock_mono_ms() - larger_ms < EVIDENCE_MS;
 	bool tolerated = meta_leaderless_ms(c->meta) <= c->stale_s * 1000;
-	return others_have_a_leader(c) || ((!larger || meta_is_outlived(c->meta)) && !tolerated);
+	return others_have_a_leader(c) || ((!larger || is_outlived(c)) && !tolerated);
 }
 
 int cluster_check_current(struct cluster *c, struct err *err)
@@ -170,13 +174,18 @@ const char *cluster_unfit(struct cluster *c)
 
 /* ---- with a leader ---- */
 
-json_t *cluster_reached(struct cluster *c)
+json_t *cluster_reached(struct cluster *c, const json_t *question)
 {
 	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
 	json_t *r = json_pack("{s:i}", "workers", count_workers(c).heard);
 	size_t n = meta_frontends(c->meta, all);
-	if (atomic_load(&c->was_led))
-		json_object_set_new(r, "leader_ms", json_integer(meta_leader_heard_ms(c->meta)));
+	if (data_get_bool(question, "census", false)) {
+		/* An elected leader is not enough: with full disks it never takes office. */
+		bool led =
+			meta_catch_up(c->meta, deadline_in(CONFIRM_MS), &(struct err)ERR_INIT) == 0;
+		json_object_update_new(r, json_pack("{s:b, s:I}", "led", led, "settled",
+		                                    (json_int_t)atomic_load(&c->settled)));
+	}
 	/* Of two FEs, the first always leads. */
 	for (size_t i = 0; n > 2 && i < n; i++)
 		if (all[i].self && all[i].voter && !meta_unfit(c->meta))
@@ -226,6 +235,8 @@ void *cluster_standing_main(void *cluster)
 {
 	struct cluster *c = cluster;
 	struct deadline probe = deadline_in(0), compare = deadline_in(COMPARE_EVERY_MS);
+	struct deadline settle = deadline_in(0);
+	int64_t committed = 0;
 	for (; !atomic_load(&c->stopping); clock_sleep_ms(TICK_MS)) {
 		bool led = meta_leaderless_ms(c->meta) == 0;
 		if (led) {
@@ -234,6 +245,13 @@ void *cluster_standing_main(void *cluster)
 			/* A slow first census must not make it a minority. */
 			atomic_store(&c->larger_side_ms, clock_mono_ms());
 		}
+		if (led && deadline_passed(settle)) {
+			atomic_store(&c->settled, committed);
+			/* A forced recovery may have shortened the log. */
+			atomic_store(&c->others_settled, 0);
+			committed = meta_commit_index(c->meta);
+			settle = deadline_in(SETTLE_MS);
+		}
 		if (led && deadline_passed(compare)) {
 			meta_set_outlived(c->meta, false);
 			compare_workers(c);
@@ -241,7 +259,8 @@ void *cluster_standing_main(void *cluster)
 		} else if (!led && deadline_passed(probe)) {
 			atomic_store(&c->behind, 0);
 			take_census(c);
-			note_outlived(c);
+			if (meta_has_waited_out(c->meta))
+				meta_set_outlived(c->meta, is_outlived(c));
 			atomic_store(is_on_the_larger_side(c) ? &c->larger_side_ms
 			                                      : &c->smaller_side_ms,
 			             clock_mono_ms());

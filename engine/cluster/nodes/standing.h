@@ -8,7 +8,7 @@
 #include "engine/cluster/nodes/cluster.h"
 
 #define CLUSTER_REACHED "workers_reached" /* as FEs ask each other (catalog/meta/forward.h) */
-json_t *cluster_reached(struct cluster *c);
+json_t *cluster_reached(struct cluster *c, const json_t *question);
 
 /* Whether this FE may answer from its catalog. SQL_ERR(1105): it has waited for a leader in vain, and either the others may have one
  * or meta_delay_toleration_second has passed. */

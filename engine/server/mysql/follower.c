@@ -111,7 +111,7 @@ static int answer(void *arg, const char *what, const json_t *p, json_t **ret_r, 
 	if (strcmp(what, CLUSTER_HEALTH) == 0)
 		return cluster_health_here(f->config.cluster, ret_r, err);
 	if (strcmp(what, CLUSTER_REACHED) == 0) {
-		*ret_r = cluster_reached(f->config.cluster);
+		*ret_r = cluster_reached(f->config.cluster, p);
 		return 0;
 	}
 	if (strcmp(what, SQL_INSPECT_FE) == 0) {

@@ -89,8 +89,10 @@ static void learn_leader(struct node *n, const char *fe, const json_t *message)
 {
 	enum { NAMED_MS = 5000 };
 	int64_t now = clock_mono_ms(), term = data_get_int(message, "term", n->fe_term);
-	if (data_get_bool(message, "leads", false))
+	if (data_get_bool(message, "leads", false)) {
 		n->leader_ms = now;
+		n->settled = data_get_int(message, "settled", 0);
+	}
 	if (term < n->fe_term && now - n->fe_ms < NAMED_MS)
 		return;
 	(void)snprintf(n->fe, sizeof(n->fe), "%s", fe);
@@ -143,7 +145,8 @@ static json_t *report(struct node *n)
 	node_executors_stats(n->executors, &exec);
 	int state = atomic_load(&n->state);
 	(void)pthread_mutex_lock(&n->lock);
-	int64_t cluster = n->cluster_id, id = n->node_id, leader_ms = n->leader_ms;
+	int64_t cluster = n->cluster_id, id = n->node_id, leader_ms = n->leader_ms,
+		settled = n->settled;
 	(void)pthread_mutex_unlock(&n->lock);
 	json_t *j = json_pack("{s:i, s:s, s:s, s:I, s:i, s:i, s:i, s:i, s:b}", "v", RPC_VERSION,
 	                      "role", c->role == NODE_BE ? "be" : "cn", "version", ROOST_VERSION,
@@ -156,6 +159,7 @@ static json_t *report(struct node *n)
 	} numbers[] = {
 		{ "cluster_id", cluster },
 		{ "node_id", id },
+		{ "settled", settled },
 		{ "level", FEATURE_LEVEL_SUPPORTED },
 		{ "mem_limit", c->mem_limit },
 		{ "mem_used", conf_machine_rss() + exec.rss },
