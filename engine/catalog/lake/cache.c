@@ -2,18 +2,18 @@
 #include <pthread.h>
 
 #include "engine/catalog/lake/lake_priv.h"
+#include "lib/base/lru.h"
 #include "lib/base/map.h"
 #include "lib/base/thread.h"
 
-enum { UNUSED_MS = 3600 * 1000, SWEEP_MS = 60 * 1000, VALUE_BYTES = 100, WAIT_STEP_MS = 250 };
+enum { UNUSED_MS = 3600 * 1000, VALUE_BYTES = 100, WAIT_STEP_MS = 250 };
 enum { BACKGROUND_MAX = 4 };
 
 struct lake {
 	pthread_mutex_t lock;
 	pthread_cond_t released;
-	struct map *items, *claims;
-	size_t bytes;
-	struct deadline sweep;
+	struct lru *items;
+	struct map *claims;
 	_Atomic int64_t removals;
 	unsigned background; /* threads */
 	atomic_bool closing;
@@ -51,7 +51,7 @@ struct lake *lake_new(void)
 	pthread_mutex_init(&l->lock, NULL);
 	pthread_cond_init(&l->released, NULL);
 	l->claims = map_new(NULL);
-	l->items = map_new(drop);
+	l->items = lru_new(LAKE_CACHE_BYTES, drop);
 	return l;
 }
 
@@ -64,7 +64,7 @@ void lake_free(struct lake *l)
 	while (l->background)
 		pthread_cond_wait(&l->released, &l->lock);
 	pthread_mutex_unlock(&l->lock);
-	map_free(l->items);
+	lru_free(l->items);
 	map_free(l->claims);
 	free(l);
 }
@@ -72,11 +72,9 @@ void lake_free(struct lake *l)
 struct lake_item *lake_cache(struct lake *l, const char *key)
 {
 	pthread_mutex_lock(&l->lock);
-	struct lake_item *i = map_get(l->items, key);
-	if (i) {
+	struct lake_item *i = lru_get(l->items, key);
+	if (i)
 		i->users++;
-		i->used_ms = clock_mono_ms();
-	}
 	pthread_mutex_unlock(&l->lock);
 	return i;
 }
@@ -91,48 +89,20 @@ static size_t size_of(json_t *j)
 	return bytes;
 }
 
-static void sweep(struct lake *l, int64_t unused_ms)
-{
-	_cleanup_(map_freep) struct map *old = l->items;
-	int64_t now = clock_mono_ms();
-	const char *key;
-	void *value;
-	l->items = map_new(drop);
-	l->bytes = 0;
-	l->sweep = deadline_in(SWEEP_MS);
-	for (size_t at = 0; map_next(old, &at, &key, &value);) {
-		struct lake_item *i = value;
-		if (now - i->used_ms >= unused_ms)
-			continue;
-		i->users++;
-		l->bytes += i->bytes;
-		map_put(l->items, key, i);
-	}
-}
-
 void lake_replace(struct lake *l, const char *key, const struct lake_item *old, struct lake_item *i)
 {
-	if (i)
-		i->bytes = size_of(i->json) + size_of(i->job) +
-		           (i->avro ? avro_bytes(i->avro) : 0) +
-		           i->entries.cap * sizeof(*i->entries.v);
+	const size_t bytes = i ? size_of(i->json) + size_of(i->job) + (i->avro ? avro_bytes(i->avro) : 0) + i->entries.cap * sizeof(*i->entries.v) : 0;
 	pthread_mutex_lock(&l->lock);
-	if (old && map_get(l->items, key) != old) {
+	if (old && lru_get(l->items, key) != old) {
 		pthread_mutex_unlock(&l->lock);
 		return;
 	}
-	_cleanup_(lake_item_dropp) struct lake_item *gone = map_take(l->items, key);
-	l->bytes -= gone ? gone->bytes : 0;
+	_cleanup_(lake_item_dropp) struct lake_item *gone = lru_take(l->items, key);
 	l->removals += !i;
-	if (l->bytes > LAKE_CACHE_BYTES || deadline_passed(l->sweep))
-		for (int64_t ms = UNUSED_MS;
-		     ms == UNUSED_MS || l->bytes > (size_t)LAKE_CACHE_BYTES / 4 * 3; ms /= 4)
-			sweep(l, ms);
+	lru_expire(l->items, UNUSED_MS);
 	if (i) {
 		i->users++;
-		i->used_ms = clock_mono_ms();
-		l->bytes += i->bytes;
-		map_put(l->items, key, i);
+		lru_put(l->items, key, i, bytes);
 	}
 	pthread_mutex_unlock(&l->lock);
 }
@@ -146,10 +116,9 @@ json_t *lake_recent_jobs(struct lake *l, const struct lake_item *table, int64_t 
 {
 	_cleanup_lake_items_ lake_items outdated = { 0 };
 	json_t *jobs = json_array();
-	void *value;
+	size_t at = 0;
 	pthread_mutex_lock(&l->lock);
-	for (size_t at = 0; map_next(l->items, &at, NULL, &value);) {
-		struct lake_item *i = value;
+	for (struct lake_item *i; (i = lru_next(l->items, &at));) {
 		int64_t version = json_integer_value(json_object_get(i->job, "version"));
 		if (version && version == table->previous)
 			vec_push(&outdated, i);
@@ -159,10 +128,8 @@ json_t *lake_recent_jobs(struct lake *l, const struct lake_item *table, int64_t 
 		json_object_set_new(job, "asked_ms", json_integer(i->asked_ms));
 		json_array_append_new(jobs, job);
 	}
-	for (size_t i = 0; i < outdated.n; i++) {
-		(void)map_take(l->items, data_text(outdated.v[i]->job, "key"));
-		l->bytes -= outdated.v[i]->bytes;
-	}
+	for (size_t i = 0; i < outdated.n; i++)
+		(void)lru_take(l->items, data_text(outdated.v[i]->job, "key"));
 	pthread_mutex_unlock(&l->lock);
 	return jobs;
 }

@@ -24,12 +24,11 @@ struct lake_entry { /* of a manifest: a file that is part of the table */
 /* == cache.c: read only once it is put ======================================================================== */
 struct lake_item {
 	atomic_uint users;
-	int64_t serial, made_ms, until_ms, used_ms;
+	int64_t serial, made_ms, until_ms;
 	int64_t previous;         /* of a refreshed table: the serial that it replaced */
 	_Atomic int64_t asked_ms; /* when a query last needed it */
 	atomic_size_t requests;   /* of a table: about what its listings have cost */
 	atomic_bool refreshing;
-	size_t bytes;
 	json_t *job; /* that made a Hive listing */
 	json_t *json;
 	struct avro *avro;

@@ -13,6 +13,7 @@
 
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/lru.h"
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
 
@@ -26,8 +27,8 @@ enum {
 struct item {
 	char name[NAME_LEN + 1];
 	struct cache_key key;
-	int64_t bytes;
-	TAILQ_ENTRY(item) by_use, of_digest;
+	struct cache *owner;
+	TAILQ_ENTRY(item) of_digest;
 };
 TAILQ_HEAD(items, item);
 
@@ -35,10 +36,9 @@ struct cache {
 	char *dir, *salt;
 	pthread_mutex_t lock;
 	pthread_cond_t released;
-	bool loaded;
-	struct items by_use;
-	struct map *by_name,
-		*by_digest; /* the second: struct items, oldest first, so that a query finds what it found before */
+	bool loaded, closing;
+	struct lru *by_name;
+	struct map *by_digest; /* struct items, oldest first, so that a query finds what it found before */
 	struct map *claims;
 	uint64_t refused[REFUSED_MAX], seen[REFUSED_MAX], undeferred[REFUSED_MAX];
 	struct cache_stats stats;
@@ -119,44 +119,30 @@ static bool write_file(const struct cache *c, const char *name, const struct buf
 
 /* ---- the index, with the lock ---- */
 
-static void item_free(void *p)
+static void evict(void *p)
 {
 	struct item *item = p;
+	struct cache *c = item->owner;
+	struct items *family = map_get(c->by_digest, item->key.digest);
+	TAILQ_REMOVE(family, item, of_digest);
+	if (TAILQ_EMPTY(family))
+		(void)map_del(c->by_digest, item->key.digest);
+	if (!c->closing)
+		remove_file(c, item->name);
 	free(item->key.pieces);
 	free(item);
 }
 
-static void drop(struct cache *c, const char *name)
-{
-	struct item *item = map_take(c->by_name, name);
-	if (!item)
-		return;
-	struct items *family = map_get(c->by_digest, item->key.digest);
-	TAILQ_REMOVE(&c->by_use, item, by_use);
-	TAILQ_REMOVE(family, item, of_digest);
-	if (TAILQ_EMPTY(family))
-		(void)map_del(c->by_digest, item->key.digest);
-	c->stats.usage -= item->bytes;
-	remove_file(c, item->name);
-	item_free(item);
-}
-
-static void shrink(struct cache *c, int64_t to)
-{
-	while (c->stats.usage > to)
-		drop(c, TAILQ_FIRST(&c->by_use)->name);
-}
-
 static void add(struct cache *c, const char *name, struct str pieces, size_t bytes)
 {
-	if (map_get(c->by_name, name))
+	if (lru_get(c->by_name, name))
 		return;
 	struct item *item = xcalloc(1, sizeof(*item));
 	memcpy(item->name, name, NAME_LEN);
 	memcpy(item->key.digest, name, CACHE_DIGEST_LEN);
 	item->key.n = pieces.len / sizeof(uint64_t);
 	item->key.pieces = memcpy(xmalloc(pieces.len), pieces.p, pieces.len);
-	item->bytes = bytes < CACHE_ENTRY_LEAST ? CACHE_ENTRY_LEAST : (int64_t)bytes;
+	item->owner = c;
 	struct items *family = map_get(c->by_digest, item->key.digest);
 	if (!family) {
 		family = xmalloc(sizeof(*family));
@@ -164,10 +150,9 @@ static void add(struct cache *c, const char *name, struct str pieces, size_t byt
 		map_put(c->by_digest, item->key.digest, family);
 	}
 	TAILQ_INSERT_TAIL(family, item, of_digest);
-	TAILQ_INSERT_TAIL(&c->by_use, item, by_use);
-	map_put(c->by_name, name, item);
-	c->stats.usage += item->bytes;
-	shrink(c, c->stats.capacity);
+	lru_put(c->by_name, name, item, bytes < CACHE_ENTRY_LEAST ? CACHE_ENTRY_LEAST : bytes);
+	if (lru_weight(c->by_name) > (size_t)c->stats.capacity)
+		lru_del(c->by_name, name);
 }
 
 struct found {
@@ -230,8 +215,7 @@ int cache_open(const char *dir, int64_t capacity, const char *salt, struct cache
 	c->stats.capacity = capacity;
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->released, NULL);
-	TAILQ_INIT(&c->by_use);
-	c->by_name = map_new(item_free);
+	c->by_name = lru_new((size_t)capacity, evict);
 	c->by_digest = map_new(free);
 	c->claims = map_new(NULL);
 	*ret = c;
@@ -242,7 +226,8 @@ void cache_close(struct cache *c)
 {
 	if (!c)
 		return;
-	map_free(c->by_name);
+	c->closing = true;
+	lru_free(c->by_name);
 	map_free(c->by_digest);
 	map_free(c->claims);
 	pthread_cond_destroy(&c->released);
@@ -255,7 +240,7 @@ void cache_close(struct cache *c)
 void cache_clear(struct cache *c)
 {
 	lock_loaded(c);
-	shrink(c, 0);
+	lru_expire(c->by_name, 0);
 	memset(c->refused, 0, sizeof(c->refused));
 	pthread_mutex_unlock(&c->lock);
 }
@@ -300,8 +285,7 @@ void cache_find(struct cache *c, const struct cache_key *wanted, bool *covered,
 			continue;
 		struct found *f = vec_more(&found);
 		memcpy(f->name, item->name, sizeof(f->name));
-		TAILQ_REMOVE(&c->by_use, item, by_use);
-		TAILQ_INSERT_TAIL(&c->by_use, item, by_use);
+		(void)lru_get(c->by_name, item->name);
 	}
 	pthread_mutex_unlock(&c->lock);
 	autofree bool *added = xcalloc(found.n + 1, sizeof(*added));
@@ -311,7 +295,7 @@ void cache_find(struct cache *c, const struct cache_key *wanted, bool *covered,
 			continue;
 		}
 		pthread_mutex_lock(&c->lock);
-		drop(c, found.v[i].name);
+		lru_del(c->by_name, found.v[i].name);
 		pthread_mutex_unlock(&c->lock);
 	}
 	for (size_t i = 0; i < wanted->n; i++)
@@ -337,7 +321,7 @@ void cache_put(struct cache *c, const struct cache_key *key, struct str columns,
 	if (written)
 		add(c, name, e.pieces, bytes.len);
 	else if (differs)
-		drop(c, name);
+		lru_del(c->by_name, name);
 	pthread_mutex_unlock(&c->lock);
 }
 
@@ -403,7 +387,7 @@ enum cache_claim cache_claim(struct cache *c, const struct cache_key *key)
 	char name[NAME_LEN + 1];
 	name_of(key->digest, pieces_of(key), name);
 	lock_loaded(c);
-	enum cache_claim is = map_get(c->by_name, name) ? CACHE_THERE : CACHE_MINE;
+	enum cache_claim is = lru_get(c->by_name, name) ? CACHE_THERE : CACHE_MINE;
 	if (map_get(c->claims, name))
 		is = CACHE_BUSY;
 	if (is == CACHE_MINE)
@@ -449,6 +433,7 @@ struct cache_stats cache_stats(struct cache *c)
 		return (struct cache_stats){ 0 };
 	pthread_mutex_lock(&c->lock);
 	struct cache_stats stats = c->stats;
+	stats.usage = (int64_t)lru_weight(c->by_name);
 	pthread_mutex_unlock(&c->lock);
 	return stats;
 }

@@ -11,7 +11,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/queue.h>
 
 #include "engine/scheduler/coord/dag.h"
 
@@ -28,9 +27,6 @@ struct sql_result {
 	struct coord_version *versions; /* of its tables */
 	size_t n_versions;
 	int64_t shaped; /* meta_last_shaped() when it was planned */
-	/* The cache's own. */
-	char *key;
-	TAILQ_ENTRY(sql_result) by_use;
 };
 void sql_result_drop(struct sql_result *r); /* NULL is fine */
 
