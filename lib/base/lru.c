@@ -24,7 +24,9 @@ struct lru {
 struct lru *lru_new(size_t capacity, void (*free_value)(void *value))
 {
 	struct lru *l = xmalloc(sizeof(*l));
-	*l = (struct lru){ .by_key = map_new(NULL), .capacity = capacity, .free_value = free_value };
+	*l = (struct lru){ .by_key = map_new(NULL),
+		           .capacity = capacity,
+		           .free_value = free_value };
 	TAILQ_INIT(&l->by_use);
 	return l;
 }

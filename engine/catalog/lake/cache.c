@@ -91,7 +91,10 @@ static size_t size_of(json_t *j)
 
 void lake_replace(struct lake *l, const char *key, const struct lake_item *old, struct lake_item *i)
 {
-	const size_t bytes = i ? size_of(i->json) + size_of(i->job) + (i->avro ? avro_bytes(i->avro) : 0) + i->entries.cap * sizeof(*i->entries.v) : 0;
+	const size_t bytes = i ? size_of(i->json) + size_of(i->job) +
+	                                     (i->avro ? avro_bytes(i->avro) : 0) +
+	                                     i->entries.cap * sizeof(*i->entries.v)
+	                       : 0;
 	pthread_mutex_lock(&l->lock);
 	if (old && lru_get(l->items, key) != old) {
 		pthread_mutex_unlock(&l->lock);

@@ -6,6 +6,7 @@
 
 #include "engine/executor/types/types.h"
 #include "lib/base/clock.h"
+#include "lib/base/invariant.h"
 #include "lib/base/map.h"
 
 enum { SWEEP_MS = 1000, SWEEP_ATTACHES = 16 };
@@ -165,7 +166,7 @@ void duck_attach_drop(struct duck_session *s, struct duck_attached *d)
 {
 	struct duck_attach *a = s->duck->attach;
 	(void)pthread_mutex_lock(&a->lock);
-	if (--d->users == 0)
+	if (INVARIANT_HOLDS(d->users > 0) && --d->users == 0)
 		link_idle(a, d);
 	while (a->n_idle > DUCK_ATTACH_IDLE)
 		detach(s, a, a->idle.next);

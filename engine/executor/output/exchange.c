@@ -13,6 +13,7 @@
 #include "engine/common/exchange/queue.h"
 #include "engine/common/exchange/space.h"
 #include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 #include "lib/base/str.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
@@ -88,6 +89,7 @@ static void reduce(const uint64_t *hash, uint32_t rows, uint32_t modulus, uint32
 
 static int shuffle_block(struct sink *s, const struct xchg_block *b, struct err *err)
 {
+	INVARIANT(b->rows <= XCHG_BLOCK_ROWS, err);
 	uint64_t hash[XCHG_BLOCK_ROWS] = { 0 };
 	uint32_t partition[XCHG_BLOCK_ROWS];
 	uint32_t turn = s->n_keys ? 0 : atomic_fetch_add(&s->turn, b->rows);

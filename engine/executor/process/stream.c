@@ -9,6 +9,7 @@
 
 #include "engine/common/exec/stream.h"
 #include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -95,7 +96,7 @@ static struct duck_stream *take_lane(const struct exec_stub *stub, uint32_t *ret
 static void give_lane(struct duck_stream *s, uint32_t lane, bool clean)
 {
 	pthread_mutex_lock(&s->lock);
-	if (!clean)
+	if (!INVARIANT_HOLDS(s->busy >> lane & 1) || !clean)
 		s->broken = true;
 	s->busy &= ~(1ULL << lane);
 	s->readers--;

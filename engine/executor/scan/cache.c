@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 #include "lib/base/map.h"
 
 /* A full cache admits one new block in so many, so that a scan larger than the cache does not evict all that is hot. */
@@ -244,7 +245,9 @@ void scan_cache_release(struct scan_block *b)
 	} else if (b) {
 		const int64_t now_us = clock_mono_us();
 		pthread_mutex_lock(&b->shard->lock);
-		bool idle = --b->pins == 0;
+		const bool pinned = INVARIANT_HOLDS(b->pins > 0);
+		b->pins -= pinned;
+		const bool idle = pinned && b->pins == 0;
 		if (idle && b->slot)
 			link_idle(b, now_us);
 		unlock_and_destroy(b->shard, idle && !b->slot ? b : NULL);

@@ -2,6 +2,7 @@
 
 #include "engine/common/sqlerr.h"
 #include "engine/scheduler/admit/watch.h"
+#include "lib/base/invariant.h"
 
 void admit_list_add(struct list *l, struct admit_ticket *t)
 {
@@ -96,6 +97,8 @@ void admit_hold(struct admit_ticket *t, struct hold h)
 
 void admit_runs(struct admit *a, struct admit_ticket *t)
 {
+	if (!INVARIANT_HOLDS(t->pending))
+		return;
 	list_del(&a->pending, t);
 	admit_list_add(&a->running, t);
 	t->pending = false;
@@ -112,6 +115,7 @@ void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
 	for (size_t i = 0; i < a->nodes.n; i++) {
 		struct slots *s = a->nodes.v[i];
 		s->slots = 0;
+		(void)INVARIANT_HOLDS(s->refs > 0 || (s->used == 0 && s->reserved == 0));
 		if (s->refs > 0 || s->owed > 0)
 			a->nodes.v[kept++] = s;
 		else

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "engine/scheduler/admit/admit_priv.h"
+#include "lib/base/invariant.h"
 
 enum {
 	DOUBLING_US = 10000000, /* twice the work is due so much later */
@@ -144,6 +145,7 @@ void admit_fair_leave(struct admit_ticket *t)
 	count_pending(t, -t->pending);
 	(*(t->pending ? &q->account.pending : &q->account.running))--;
 	(*(t->pending ? &user->pending : &user->running))--;
+	(void)INVARIANT_HOLDS(user->pending >= 0 && user->running >= 0);
 	if (user->pending || user->running)
 		return;
 	size_t at = 0;

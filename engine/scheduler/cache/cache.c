@@ -38,7 +38,8 @@ struct cache {
 	pthread_cond_t released;
 	bool loaded, closing;
 	struct lru *by_name;
-	struct map *by_digest; /* struct items, oldest first, so that a query finds what it found before */
+	struct map *
+		by_digest; /* struct items, oldest first, so that a query finds what it found before */
 	struct map *claims;
 	uint64_t refused[REFUSED_MAX], seen[REFUSED_MAX], undeferred[REFUSED_MAX];
 	struct cache_stats stats;

@@ -11,6 +11,7 @@
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
+#include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
 /* What a worker reads, less the levels of the request around a fragment. */
@@ -111,6 +112,18 @@ void coord_stage_link(struct coord_stage *s, size_t stage, const char *name, enu
 	struct coord_link *l = &s->links[s->n_links++];
 	*l = (struct coord_link){ .stage = stage, .flow = flow };
 	snprintf(l->name, sizeof(l->name), "%s", name);
+}
+
+int coord_dag_verify(const struct coord_dag *d, struct err *err)
+{
+	for (size_t stage = 0; stage < d->n_stages; stage++) {
+		const struct coord_stage *s = &d->stages[stage];
+		for (size_t i = 0; i < s->n_links; i++)
+			INVARIANT(s->links[i].stage < stage, err);
+		for (size_t i = 0; i < s->n_tasks; i++)
+			INVARIANT(s->tasks[i].node < d->n_nodes, err);
+	}
+	return 0;
 }
 
 struct coord_dag *coord_dag_single(const struct coord_node *node, json_t *output)

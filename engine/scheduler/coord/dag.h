@@ -164,6 +164,8 @@ void coord_stage_reads(struct coord_stage *s, const char *name, int64_t table, i
 void coord_dag_version(struct coord_dag *d, int64_t table, int64_t version); /* once a table */
 /* Fills slots, the digests of all stages, and checks the limits. */
 int coord_dag_finish(struct coord_dag *d, struct err *err);
+/* ERR_INVARIANT unless each stage reads only earlier stages, and each task is on one of the nodes. */
+int coord_dag_verify(const struct coord_dag *d, struct err *err);
 /* For golden tests and logs: everything, as JSON; the caller owns it. */
 json_t *coord_dag_json(const struct coord_dag *d);
 

@@ -531,7 +531,9 @@ int coord_run(struct coord *c, const struct coord_dag *d, const struct coord_job
 		*ret_rows = NULL;
 	if (d->n_stages == 0)
 		return err_set(r.err, -EINVAL, "a plan without stages");
-	int rc = coord_token(c, &r.token, r.err);
+	int rc = coord_dag_verify(d, r.err);
+	if (rc == 0)
+		rc = coord_token(c, &r.token, r.err);
 	if (rc == 0)
 		rc = coord_take_batch(c, &r.batch, r.err);
 	if (rc < 0) {

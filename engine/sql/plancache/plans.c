@@ -59,8 +59,7 @@ static size_t weight_of(const char *key, const struct sql_plan *plan)
 	/* A generic plan holds trees: a hundred times the size of its text, and twelve times that of its logical plan. */
 	enum { LIGHT_TEXT = 256, LIGHT_LOGICAL = 2048 };
 	if (plan->generic)
-		return 1 + strlen(key) / LIGHT_TEXT +
-		       plan->generic->logical.bytes / LIGHT_LOGICAL;
+		return 1 + strlen(key) / LIGHT_TEXT + plan->generic->logical.bytes / LIGHT_LOGICAL;
 	return plan->dag || plan->logical ? SQL_PLANS_LIGHT : 1;
 }
 

@@ -38,7 +38,7 @@ struct sql_plan {
 	uint64_t affinity; /* likewise */
 	bool repeatable;   /* its result is the same each time */
 	int64_t shaped;    /* meta_last_shaped() when it was made */
-	int64_t made_ms; /* set by the cache */
+	int64_t made_ms;   /* set by the cache */
 };
 struct sql_plan *sql_plan_use(struct sql_plan *p); /* one more user */
 void sql_plan_drop(struct sql_plan *p);            /* NULL is fine */

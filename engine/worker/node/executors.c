@@ -5,6 +5,7 @@
 #include "engine/worker/node/executors_priv.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
 enum { STEER_MS = 20, REST_MS = 1000, EXECUTORS_MAX = 64, ISOLATED_MAX = 8 };
@@ -231,6 +232,8 @@ static int find_executor(struct node_executors *x, struct call *c, struct err *e
 
 static void isolate(struct node_executors *x, const struct call *c)
 {
+	if (!INVARIANT_HOLDS(c->executor->running == 1 && !c->executor->isolated))
+		return;
 	c->executor->isolated = true;
 	x->isolated++;
 	if (c->terms.last_attempt)

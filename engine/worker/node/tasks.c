@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/invariant.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
@@ -106,6 +107,7 @@ static void run_end(struct node_run *r, char *answer /* taken; NULL: failed */,
 	__typeof__(r->waiting) waiting = r->waiting;
 	r->waiting.v = NULL;
 	r->waiting.n = r->waiting.cap = 0;
+	(void)INVARIANT_HOLDS(!r->done && t->running > 0);
 	r->done = true;
 	r->ended_ms = clock_mono_ms();
 	t->running--;

@@ -10,6 +10,7 @@
 
 #include "engine/worker/store/cache_priv.h"
 #include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/base/str.h"
@@ -125,6 +126,8 @@ static void object_delete(struct store_cache *c, struct store_cached *o)
 /* Under the lock. o may be gone afterwards. */
 static void unpin(struct store_cache *c, struct store_cached *o)
 {
+	if (!INVARIANT_HOLDS(o->pins > 0))
+		return;
 	if (o->pins == 1 && (o->condemned || o->dropped)) {
 		object_delete(c, o);
 		(void)pthread_cond_broadcast(&c->changed);
@@ -181,7 +184,7 @@ static void shrink(struct store_cache *c, int64_t more)
 {
 	while (c->stats.used + more > c->stats.capacity) {
 		struct store_cached *o = store_order_victim(&c->order);
-		if (!o)
+		if (!o || !INVARIANT_HOLDS(!o->pins && !o->loading))
 			return;
 		object_delete(c, o);
 		c->stats.evictions++;
