@@ -66,7 +66,7 @@ def test_equal_in_meaning_is_equal(e):
                 "SELECT count(*) FROM (SELECT sum(v) + max(m) AS n FROM months WHERE v > 1 AND k < 200 GROUP BY dim, g) t WHERE n > 0",
                 "WITH t AS (SELECT sum(v) s, max(m) FROM months WHERE v > 1 AND k < 200 GROUP BY ROLLUP(g, dim)) SELECT s FROM t",
                 "SELECT g, count(DISTINCT dim), max(m), rank() OVER (ORDER BY sum(v)) FROM months WHERE v > 1 AND k < 200 GROUP BY g"):
-        assert "query cache: 10 of 10 pieces" in told(e, sql)
+        assert "query cache: 10 of 10 scan ranges" in told(e, sql)
         assert pieces(e, sql) == (10, 10)
     assert pieces(e, "SELECT g, dim, sum(v), max(m) FROM months WHERE v > 2 AND k < 200 GROUP BY g, dim") == (0, 10)
 
@@ -139,8 +139,8 @@ def test_by_default_a_first_run_has_one_task_and_later_ranges_share(e):
     assert [run(first) for first in (0, 0)] == [[1, 1], [1]]
     narrower = "SELECT sum(v) FROM c.days WHERE p >= 1"
     assert "in the background" in told(e, narrower, None) and run(1) == [1]
-    e.wait("entries by partition", lambda: "6 of 6 pieces" in told(e, narrower, None))
-    assert "5 of 5 pieces" in told(e, "SELECT sum(v) FROM c.days WHERE p >= 2", None) and run(2) == [1]
+    e.wait("entries by partition", lambda: "6 of 6 scan ranges" in told(e, narrower, None))
+    assert "5 of 5 scan ranges" in told(e, "SELECT sum(v) FROM c.days WHERE p >= 2", None) and run(2) == [1]
     assert run(2) == [1]  # from the plan cache
     e.sql("INSERT INTO c.days VALUES (2, 1)")
     assert e.scalar("SELECT sum(v) FROM c.days WHERE p >= 2") == (5 << 22) + 1
@@ -155,7 +155,7 @@ def test_equal_misses_compute_once(e):
 
 def test_what_is_not_cached_says_why(e):
     for sql, why in (("SELECT sum(v) FROM months WHERE rand() < 2", "non-deterministic function"), ("SELECT k FROM months", "no aggregate"),
-                     ("SELECT stddev(v) FROM months", "two steps"), ("SELECT (SELECT max(id) FROM dim), sum(v) FROM months", "one FROM")):
+                     ("SELECT stddev(v) FROM months", "two-phase"), ("SELECT (SELECT max(id) FROM dim), sum(v) FROM months", "one FROM")):
         assert re.search(f"not cached: .*{why}", told(e, sql)), sql
     large, tight = "SELECT k + 1, sum(v) FROM months GROUP BY 1", f"{ON}, query_cache_entry_max_rows = 3"
     assert [pieces(e, large, tight) for _ in range(2)] == [(0, 10), (0, 0)]

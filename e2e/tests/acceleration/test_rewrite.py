@@ -90,7 +90,7 @@ def shop(engine):
     ("SELECT date_trunc('year', day), sum(v), avg(v) FROM t LEFT JOIN u ON k = uk WHERE day >= '2024-01-02' "
      "GROUP BY ROLLUP(date_trunc('year', day))", "not from daily: it joins"),
     ("SELECT sum(k) FROM t", "not from daily: an aggregate cannot"),
-    ("SELECT k FROM t", "not from daily: the query wants single rows"),
+    ("SELECT k FROM t", "not from daily: the query needs unaggregated rows"),
     ("SELECT uk, min(v) FROM u, t x WHERE uk = x.k GROUP BY 1", "View: joined"),
     ("SELECT uk, k, min(v) FROM t JOIN u ON uk = k GROUP BY ROLLUP(uk, k)", "not from joined: it lacks a column"),
     ("SELECT name, day, sum(v) FROM t JOIN u ON k = uk GROUP BY 1, 2", "View: daily"),

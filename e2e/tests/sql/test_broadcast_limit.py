@@ -36,10 +36,10 @@ def reasons(engine, statement):
 
 def test_a_large_side_is_hashed(engine):
     query = JOIN.format(least=0)
-    assert "reads few, few; to every node" in reasons(engine, f"EXPLAIN {query}")
+    assert "reads few, few; broadcast" in reasons(engine, f"EXPLAIN {query}")
     ran = reasons(engine, f"EXPLAIN ANALYZE {query}")
-    assert "reads few, few; to 5 nodes by the hash" in ran or "reads many; to every node" in ran, ran
-    assert "reads few, few; to every node" not in ran and "planned again: a side for every node had" in ran
+    assert "reads few, few; shuffle to 5 nodes by" in ran or "reads many; broadcast" in ran, ran
+    assert "reads few, few; broadcast" not in ran and "exceeded the broadcast row limit" in ran
     assert engine.sql(query, database="d") == right(query)
     engine.sql(f"CREATE TABLE made AS SELECT * FROM ({query}) q(n, k, low)", database="d")
     assert engine.sql("SELECT * FROM d.made") == right(query)
@@ -48,5 +48,5 @@ def test_a_large_side_is_hashed(engine):
 def test_a_small_side_goes_to_all(engine):
     query = JOIN.format(least=1)
     ran = reasons(engine, f"EXPLAIN ANALYZE {query}")
-    assert "reads few, few; to every node" in ran and "planned again" not in ran
+    assert "reads few, few; broadcast" in ran and "replanned" not in ran
     assert engine.sql(query, database="d") == right(query)

@@ -50,7 +50,7 @@ def test_results_by_any_strategy(engine, name):
 
 
 def test_a_nearly_unique_key_has_no_partial_aggregation(engine):
-    assert stages(engine, "unique")[0] == ("scan", "reads f; to 3 nodes by the hash of u")
+    assert stages(engine, "unique")[0] == ("scan", "reads f; shuffle to 3 nodes by u")
 
 
 def test_union_all_keeps_the_distribution_of_its_inputs(engine):

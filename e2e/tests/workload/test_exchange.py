@@ -207,7 +207,7 @@ def test_auto_takes_the_bucket_for_long_queries_and_spot_machines(engine):
 
 
 def test_a_goal_chooses_the_tasks(engine):
-    for goal, words in (("fast", "goal fast: 4 tasks a stage through the bucket"), ("cheap", "goal cheap: 1 task a stage"),
+    for goal, words in (("fast", "goal fast: 4 tasks per stage through object storage"), ("cheap", "goal cheap: 1 task per stage"),
                         ("1h", "goal 1h: 1 task"), ("0.001s", "is out of reach"), ("$0", "$0 is out of reach: 1 task")):
         assert words in engine.explain(SHUFFLE, f"query_goal = '{goal}'")[-1][-2]
     cheap, fast = (engine.run(SHUFFLE.replace("max", "min"), f"query_goal = '{goal}'") for goal in ("cheap", "fast"))

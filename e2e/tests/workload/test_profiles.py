@@ -79,7 +79,7 @@ def test_a_profile_tells_what_each_stage_did(engine, cursor):
     scan = next(s for s in stages if s["name"] == "scan")
     assert scan["rows"] == scan["est_rows"] == ROWS**2 and scan["bytes"] > 0
     # Where its rows go is told, and the reader says how they come.
-    assert any("to every node" in s["reason"] or "by the hash of" in s["reason"] for s in stages)
+    assert any("broadcast" in s["reason"] or "shuffle to" in s["reason"] for s in stages)
     assert all(link["stage"] < i for i, s in enumerate(stages) for link in s["links"])
     cursor.execute(f"ANALYZE PROFILE FROM '{query}'")
     assert [d[0] for d in cursor.description] == ["Explain String"]

@@ -29,7 +29,7 @@ static int read_plan(struct planner *p, struct rel_query **ret, char *why, size_
 		                                     "columns", plan_columns(&p->q->scans[i])));
 	/* Whoever is wrong, the statement or DuckDB's serialiser: run whole, it gets its answer or its error. */
 	if (p->in->optimise(p->in->optimise_arg, ddl, ast, &plan, &err) < 0)
-		return not(why, why_size, "no plan for it");
+		return not(why, why_size, "the optimizer returned no plan");
 	return rel_read(plan, ret, why, why_size) == 0 ? 0 : PLAN_NOT;
 }
 

@@ -332,7 +332,7 @@ static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const
 	if (n->op == REL_AGG && !r->why)
 		r->why = count_facts(r, n) > 1 ? WHY_SEVERAL
 		                               : "an operator between the scan and the aggregate "
-		                                 "needs single rows";
+		                                 "needs unaggregated rows";
 	r->leaves_facts |= n->op == REL_SCAN;
 	if (n->op == REL_SCAN || n->recursive)
 		return n->recursive ? NULL : n;

@@ -471,11 +471,11 @@ static void describe(const struct body *b, const struct plan_move *move, struct 
 	for (size_t i = 0; i < b->leaves.n; i++) {
 		const struct leaf *leaf = &b->leaves.v[i];
 		if (leaf->n->op == REL_MOVE && leaf->n->move->filters)
-			(void)buf_addf(&text, "%sonly what matches stage %zu", text.len ? "; " : "",
-			               leaf->stage);
+			(void)buf_addf(&text, "%sruntime filter from stage %zu",
+			               text.len ? "; " : "", leaf->stage);
 	}
 	if (move && move->to == PLAN_PART) {
-		(void)buf_addf(&text, "%sto %zu nodes by the hash of", text.len ? "; " : "",
+		(void)buf_addf(&text, "%sshuffle to %zu nodes by", text.len ? "; " : "",
 		               b->c->s->n_workers);
 		for (size_t i = 0; i < move->keys.n; i++) {
 			const char *name = b->c->s->q->columns[move->keys.v[i]].name;
@@ -483,7 +483,7 @@ static void describe(const struct body *b, const struct plan_move *move, struct 
 		}
 	} else if (move) {
 		(void)buf_addf(&text, "%s%s", text.len ? "; " : "",
-		               move->to == PLAN_ALL ? "to every node: the other side is larger"
+		               move->to == PLAN_ALL ? "broadcast: the other side is larger"
 		                                    : "to one node");
 	}
 	(void)buf_addf(&text, "%s%s", text.len && stage->reason[0] ? "; " : "", stage->reason);
@@ -546,7 +546,7 @@ static int make_stage(struct cutter *c, const struct rel *top, const struct rel_
 	/* A LIMIT ends a node's scan early, but not its other splits. */
 	struct body b = { .c = c, .top = top, .may_split = top->op != REL_SORT || top->order };
 	int rc = can_travel(c, cols) ? collect(&b, top)
-	                             : cannot(c, "a column of a type that does not travel");
+	                             : cannot(c, "a column of a type that cannot be exchanged");
 	if (rc == 0)
 		rc = fill_stage(&b, cols, move, ret);
 	vec_free(&b.leaves);

@@ -67,15 +67,15 @@ static char *explain_reason(const struct coord_dag *d, size_t stage)
 	if (d->fallback[0] && d->n_stages == 1)
 		(void)buf_addf(&text, "; not distributed: %s", d->fallback);
 	if (d->outgrown)
-		(void)buf_addf(&text, "%splanned again: a side for every node had %lld rows",
+		(void)buf_addf(&text, "%sreplanned: %lld rows exceeded the broadcast row limit",
 		               text.len ? "; " : "", (long long)d->outgrown);
 	if (d->views)
 		(void)buf_adds(&text, d->views);
 	if (d->cached.why)
 		(void)buf_addf(&text, "; not cached: %s", d->cached.why);
 	if (d->cached.pieces)
-		(void)buf_addf(&text, "; query cache: %zu of %zu pieces, %lld rows", d->cached.hits,
-		               d->cached.pieces,
+		(void)buf_addf(&text, "; query cache: %zu of %zu scan ranges, %lld rows",
+		               d->cached.hits, d->cached.pieces,
 		               (long long)data_get_int(d->cached.input, "rows", 0));
 	return buf_take(&text);
 }

@@ -73,7 +73,7 @@ static int gather(struct planner *p, size_t node, const char *why)
 		snprintf(f->reason, sizeof(f->reason), "gather: %s", why);
 	else
 		snprintf(f->reason, sizeof(f->reason), "%s",
-		         p->q->n_scans ? "router: one node has all that is read"
+		         p->q->n_scans ? "router: a single node has all the data"
 		                       : "constant: no table is read");
 	_cleanup_json_ json_t *hints = plan_hints(p->q);
 	f->described = p->in->explains ? plan_describe(p) : NULL;

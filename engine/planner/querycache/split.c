@@ -122,7 +122,7 @@ static int look(void *arg, json_t *e, struct err *err)
 	if (f->why)
 		return AST_SKIP;
 	if (ast_is(e, "SUBQUERY") || strcmp(ast_type(e), "SUBQUERY") == 0)
-		return no(f, "it holds a subquery");
+		return no(f, "it contains a subquery");
 	if (!is_aggregate(e))
 		return 0;
 	if (is_of_distinct(e)) { /* the values become groups, and the call stays as it is */
@@ -131,7 +131,7 @@ static int look(void *arg, json_t *e, struct err *err)
 		return 0;
 	}
 	if (!splits(f, e))
-		return no(f, "an aggregate cannot be computed in two steps");
+		return no(f, "an aggregate does not support two-phase aggregation");
 	_cleanup_json_ json_t *call = json_deep_copy(e);
 	ast_alias(call, "");
 	if (!holds(f->calls, call))

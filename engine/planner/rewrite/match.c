@@ -93,7 +93,7 @@ static const char *subtract(struct matcher *t, const struct rewrite_block *view)
 		DATA_EACH(e, own.conjuncts)
 			follows |= rewrite_implies(t->q, e, its);
 		if (!follows)
-			return "it has a condition that the query has not";
+			return "it has a condition that the query lacks";
 	}
 	DATA_EACH(e, own.conjuncts)
 		if (!rewrite_among(view->conjuncts, e))
@@ -282,7 +282,7 @@ static json_t *over_view(void *arg, json_t *e)
 		plan_aggregate(ast_str(e, "function_name"), ast_arg_count(e));
 	bool of_set = data_get_bool(e, "distinct", false) || (a && a->idempotent);
 	if (call && !made && (!of_set || t->scalar))
-		t->why = "an aggregate cannot be made of its own";
+		t->why = "an aggregate cannot be derived from its columns";
 	return made ? ast_alias(made, ast_str(e, "alias")) : NULL;
 }
 
@@ -322,7 +322,7 @@ static const char *match(struct matcher *t)
 		if (!t->why && json_object_get(left, json_string_value(name)))
 			return "it lacks a column";
 	return t->why                         ? t->why
-	       : t->grouped && !t->aggregates ? "the query wants single rows"
+	       : t->grouped && !t->aggregates ? "the query needs unaggregated rows"
 	       : rewrite_holds(parts) & REWRITE_VOLATILE
 	               ? "the query calls a non-deterministic function"
 	       : is_read_elsewhere(t) ? "the query reads it or its tables once more"

@@ -26,7 +26,7 @@ static const char *find_fact(struct rewrite_view *v)
 	if (cuts || rewrite_holds(node) & REWRITE_NESTED)
 		return "it has HAVING, DISTINCT, LIMIT, grouping sets, a window or a subquery";
 	if (!v->def->n_scans || json_object_size(scans) != v->def->n_scans)
-		return "it is no inner or left join of tables";
+		return "it is not an inner or left join of tables";
 	for (struct plan_scan *s = v->def->scans; s < v->def->scans + v->def->n_scans; s++) {
 		size_t times = 0;
 		for (size_t i = 0; i < v->def->n_scans; i++)

@@ -140,7 +140,7 @@ static const char *evaluate(const struct sql_query *q, struct choice *c)
 	    *ast_str(p, SQL_MV_INACTIVE))
 		return "it is switched off";
 	if (*ast_str(p, SQL_MV_PLACES) && strcmp(ast_str(p, SQL_MV_ZONE), q->cx->zone) != 0)
-		return "it was made in another time zone";
+		return "it was created in another time zone";
 	const char *why = rewrite_match(q->bound, &c->v, tail, &c->m);
 	for (size_t i = 0; i < c->v.units.n; i++)
 		some |= c->v.units.v[i].state != REWRITE_STALE &&
@@ -188,7 +188,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		return false;
 	bool stale = best.v.due && !best.m.tail;
 	(void)buf_addf(used, "; MaterializedView: %s%s", best.v.stored->name,
-	               stale ? ", stale as it may be" : "");
+	               stale ? ", stale within the allowed limit" : "");
 	if (best.m.tail) {
 		(void)buf_addf(used, " and %lld newer rows", (long long)best.v.tail_rows);
 		rewrite_narrow(&best.v, NULL);

@@ -190,10 +190,10 @@ void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w)
 	if (!stored && terms->goal == COORD_FAST)
 		return;
 	autofree char *goal = sql_session_text(q->cx->session, "query_goal");
-	const char *why = terms->medium == COORD_AUTO ? " through the bucket (spot machines)"
-	                                              : " through the bucket";
+	const char *why = terms->medium == COORD_AUTO ? " through object storage (spot machines)"
+	                                              : " through object storage";
 	(void)snprintf(d->choice, sizeof(d->choice),
-	               "goal %.20s%s: %zu task%s a stage%s, about %.2f s for $%.7f", goal,
+	               "goal %.20s%s: %zu task%s per stage%s, about %.2f s for $%.7f", goal,
 	               w->missed ? " is out of reach" : "", w->tasks, w->tasks == 1 ? "" : "s",
 	               stored ? why : "", w->seconds, w->money);
 }
